@@ -1,0 +1,109 @@
+package main
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/devstack/seeded"
+)
+
+// Failures that a second run cannot excuse.
+const (
+	dataRace       = "data race"
+	failedProperty = "failed property"
+	failedBuild    = "build failed"
+)
+
+var (
+	raceReport   = regexp.MustCompile(`^(WARNING: DATA RACE|fatal error: concurrent map)`)
+	rapidFailure = regexp.MustCompile(`\[rapid\] (failed|panic|flaky)`)
+)
+
+// result is what one run of one package has shown.
+type result struct {
+	name          string
+	ended, failed bool
+	seconds       float64
+	finalCause    string  // why a failure gets no second run; "" if it gets one
+	second        *result // the second run, if there was one
+
+	// Subtests are not counted.
+	passed      int
+	failedTests []string
+	slowest     event
+
+	properties map[string]bool
+	output     map[string][]string // of tests that have not ended; "" is the package itself
+}
+
+func newResult(name string) *result {
+	return &result{name: name, properties: map[string]bool{}, output: map[string][]string{}}
+}
+
+// add takes in an event and returns the text that is due to be printed.
+func (r *result) add(e event) string {
+	switch e.Action {
+	case "attr":
+		if e.Key == seeded.PropertyAttribute {
+			r.properties[e.Test] = true
+		}
+	case "output":
+		r.keep(e)
+	case "pass", "fail", "skip":
+		if e.Test == "" {
+			return r.end(e)
+		}
+		return r.endTest(e)
+	}
+	return ""
+}
+
+func (r *result) keep(e event) {
+	switch {
+	case raceReport.MatchString(e.Output):
+		r.finalCause = dataRace
+	case rapidFailure.MatchString(e.Output):
+		r.finalCause = failedProperty
+	case e.Output == "PASS\n", strings.HasPrefix(e.Output, "=== "):
+		return
+	}
+	r.output[e.Test] = append(r.output[e.Test], e.Output)
+}
+
+func (r *result) endTest(e event) string {
+	output := r.output[e.Test]
+	delete(r.output, e.Test)
+	if e.Seconds > r.slowest.Seconds {
+		r.slowest = e
+	}
+	if !strings.Contains(e.Test, "/") {
+		switch e.Action {
+		case "pass":
+			r.passed++
+		case "fail":
+			r.failedTests = append(r.failedTests, e.Test)
+		}
+	}
+	if e.Action != "fail" {
+		return ""
+	}
+	if r.properties[e.Test] {
+		r.finalCause = failedProperty
+	}
+	return strings.Join(output, "")
+}
+
+// end also returns the output of tests that never ended: it has the panic or the time-out.
+func (r *result) end(e event) string {
+	r.ended, r.failed, r.seconds = true, e.Action == "fail", e.Seconds
+	if e.FailedBuild != "" {
+		r.finalCause = failedBuild
+	}
+	var lines []string
+	for _, test := range slices.Backward(slices.Sorted(maps.Keys(r.output))) {
+		lines = append(lines, r.output[test]...)
+	}
+	return strings.Join(lines, "")
+}

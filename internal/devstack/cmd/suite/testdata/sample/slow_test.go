@@ -1,0 +1,7 @@
+//go:build slow
+
+package sample
+
+import "testing"
+
+func TestSlowPasses(t *testing.T) { firstRun(t) }
