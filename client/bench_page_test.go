@@ -81,7 +81,7 @@ func (p page) write(t *testing.T, file string) {
 const pageText = `# Gateway under load
 
 The loads of spec §8, each with %d users and %d requests at once, one call of ` + "`Gateway.Reserve`" + ` a request, with a budget of %d ms. Who is told
-SYSTEM_BUSY asks again %d ms later with the same ` + "`request_id`" + `, until there is an answer. While something goes wrong, more users come. The client, Redis 8.2
+SYSTEM_BUSY asks again %d ms later with the same ` + "`request_id`" + `, until there is an answer. While something goes wrong, more users come. The client, Redis
 and, for buckets, its six-node cluster share %d cores of one machine, whose load average was %s before: above 0 it had other work, and the figures are that
 much too low.
 

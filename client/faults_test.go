@@ -166,7 +166,7 @@ func TestOutOfMemory(t *testing.T) {
 // one, neither by a second attempt nor later, when the right is there.
 func TestMissingRight(t *testing.T) {
 	t.Parallel()
-	s := on(t, "8-standalone", 1, 100)
+	s := on(t, "standalone", 1, 100)
 	name := "lacks-" + s.ActivityID
 	s.must(s.rdb.Do(t.Context(), "acl", "setuser", name, "on", "nopass", "~*", "&*", "+@all", "-zadd").Err())
 	t.Cleanup(func() { _ = s.rdb.Do(context.Background(), "acl", "deluser", name).Err() })
@@ -253,7 +253,7 @@ func (h *crossSlot) fail(tag string, err error) {
 
 func TestCrossSlotStopsOneSKU(t *testing.T) {
 	t.Parallel()
-	s := on(t, "8-cluster", 1, 100)
+	s := on(t, "cluster", 1, 100)
 	node := redis.NewClient(&redis.Options{Addr: s.addrs[0]})
 	t.Cleanup(func() { _ = node.Close() })
 	refusal := node.MGet(t.Context(), "a", "b").Err()
@@ -374,7 +374,7 @@ func (s *sale) noticeEndsMarker(g *client.Gateway, scope reservation.Scope) {
 // finds out for all.
 func TestRecheckEndsMarker(t *testing.T) {
 	t.Parallel()
-	s, g, last := soldOut(t, "8-standalone")
+	s, g, last := soldOut(t, "standalone")
 	s.release(last)
 	eventually(t, func() string {
 		r, err := g.Reserve(t.Context(), s.click("lucky"))
@@ -390,7 +390,7 @@ func TestRecheckEndsMarker(t *testing.T) {
 // reservation, whatever the marker says.
 func TestRetryPassesMarker(t *testing.T) {
 	t.Parallel()
-	s, g, last := soldOut(t, "7.0-standalone")
+	s, g, last := soldOut(t, "standalone")
 	click := s.click("first")
 	click.Retry = true
 	if r, err := g.Reserve(t.Context(), click); err != nil || !r.Replay || r.ReservationID != last.ReservationID {
@@ -401,7 +401,7 @@ func TestRetryPassesMarker(t *testing.T) {
 // TestSoldOutNotice: the gateway that takes the last unit tells the others.
 func TestSoldOutNotice(t *testing.T) {
 	t.Parallel()
-	for _, target := range []string{"8-standalone", "7.0-cluster"} {
+	for _, target := range []string{"standalone", "cluster"} {
 		t.Run(target, func(t *testing.T) {
 			t.Parallel()
 			s := on(t, target, 1, 2)

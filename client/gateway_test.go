@@ -107,7 +107,7 @@ func TestOneUnit(t *testing.T) {
 // nothing, and bad ids never reach Redis.
 func TestOtherAnswers(t *testing.T) {
 	t.Parallel()
-	s := on(t, "8-standalone", 1, 10)
+	s := on(t, "standalone", 1, 10)
 	g := s.gateway(s.connect(), client.Options{})
 	ctx := t.Context()
 	first := s.accept(g, "alice")
@@ -173,7 +173,7 @@ func TestOtherAnswers(t *testing.T) {
 // TestMessage: the body is interface §3's, and the same as the daemon's.
 func TestMessage(t *testing.T) {
 	t.Parallel()
-	s := on(t, "8-standalone", 4, 10)
+	s := on(t, "standalone", 4, 10)
 	r := s.accept(s.gateway(s.connect(), client.Options{}), "alice")
 	key, body, err := r.Message()
 	s.must(err)
@@ -248,7 +248,7 @@ func TestReplyLost(t *testing.T) {
 // so that the call goes on, and the note after it.
 func TestUserLeaves(t *testing.T) {
 	t.Parallel()
-	s := on(t, "8-standalone", 1, 10)
+	s := on(t, "standalone", 1, 10)
 	rdb := s.connect()
 	ctx, cancel := context.WithCancel(t.Context())
 	hook := &lossOnce{end: cancel}
@@ -324,7 +324,7 @@ func TestRepliesLostTwice(t *testing.T) {
 // time-outs.
 func TestRedisHangs(t *testing.T) {
 	t.Parallel()
-	for _, target := range []string{"8-standalone", "8-cluster"} {
+	for _, target := range []string{"standalone", "cluster"} {
 		t.Run(target, func(t *testing.T) {
 			t.Parallel()
 			s := on(t, target, 1, 10)
@@ -359,7 +359,7 @@ func TestRedisHangs(t *testing.T) {
 
 func TestUnsafeClients(t *testing.T) {
 	t.Parallel()
-	s := on(t, "8-cluster", 1, 1)
+	s := on(t, "cluster", 1, 1)
 	catalog, err := client.NewCatalog(s.Sale)
 	s.must(err)
 	for name, rdb := range map[string]redis.UniversalClient{
@@ -386,7 +386,7 @@ func TestUnsafeClients(t *testing.T) {
 // TestMarks: notes follow the legal path, and late ones are benign.
 func TestMarks(t *testing.T) {
 	t.Parallel()
-	s := on(t, "7.0-cluster", 4, 100)
+	s := on(t, "cluster", 4, 100)
 	rdb := s.connect()
 	g := s.gateway(rdb, client.Options{RetryAfter: time.Minute})
 	c, err := client.NewConsumer(rdb, client.ConsumerOptions{Timeout: patient})
@@ -453,7 +453,7 @@ func TestMarks(t *testing.T) {
 // namespace of its own, and an unknown one is not on sale.
 func TestVersionsRoll(t *testing.T) {
 	t.Parallel()
-	for _, target := range []string{"8-standalone", "8-cluster"} {
+	for _, target := range []string{"standalone", "cluster"} {
 		t.Run(target, func(t *testing.T) {
 			t.Parallel()
 			s := on(t, target, 4, 100)
@@ -508,7 +508,7 @@ func TestVersionsRoll(t *testing.T) {
 // TestFollow: a catalog that follows current_version sees a roll by itself.
 func TestFollow(t *testing.T) {
 	t.Parallel()
-	s := on(t, "7.0-standalone", 1, 1)
+	s := on(t, "standalone", 1, 1)
 	next := s.Sale
 	next.Version, next.Secret = 2, []byte("another")
 	catalog, err := client.NewCatalog(s.Sale, next)
@@ -596,7 +596,7 @@ func value(t *testing.T, g *client.Gateway, name string, labels ...string) float
 // buckets make no more of them.
 func TestMetrics(t *testing.T) {
 	t.Parallel()
-	s := on(t, "8-cluster", 16, 16)
+	s := on(t, "cluster", 16, 16)
 	g := s.gateway(s.connect(), client.Options{})
 	var page []client.Request
 	for i := range 200 {

@@ -42,7 +42,7 @@ const position = "broker-a,1,2,00"
 // The consumer takes each step itself, and what the gateway notes later is done.
 func TestFastConsumer(t *testing.T) {
 	t.Parallel()
-	for _, target := range []string{"8-standalone", "7.0-cluster"} {
+	for _, target := range []string{"standalone", "cluster"} {
 		t.Run(target, func(t *testing.T) {
 			t.Parallel()
 			s := on(t, target, 4, 100)
@@ -88,7 +88,7 @@ func TestFastConsumer(t *testing.T) {
 // touched.
 func TestFastConsumerTakesNothingBack(t *testing.T) {
 	t.Parallel()
-	s := on(t, "7.0-standalone", 1, 100)
+	s := on(t, "standalone", 1, 100)
 	ctx, rdb := t.Context(), s.connect()
 	g := s.gateway(rdb, client.Options{})
 	c, err := client.NewConsumer(rdb, client.ConsumerOptions{Timeout: patient})
@@ -133,7 +133,7 @@ func TestFastConsumerTakesNothingBack(t *testing.T) {
 func TestMarksRace(t *testing.T) {
 	t.Parallel()
 	const users = 200
-	s := on(t, "8-cluster", 4, 4*users)
+	s := on(t, "cluster", 4, 4*users)
 	ctx, rdb := t.Context(), s.connect()
 	g := s.gateway(rdb, client.Options{})
 	c, err := client.NewConsumer(rdb, client.ConsumerOptions{Timeout: patient})

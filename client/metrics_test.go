@@ -29,7 +29,7 @@ var hotPath = []string{
 // outcomes has counted some.
 func TestMetricsPage(t *testing.T) {
 	t.Parallel()
-	s := on(t, "8-standalone", 1, 2)
+	s := on(t, "standalone", 1, 2)
 	g := s.gateway(s.connect(), client.Options{Budget: time.Second, Cooldown: never})
 	exported := s.everyOutcome(g)
 

@@ -100,7 +100,7 @@ func (s *shop) fence(r client.Result) {
 
 func TestConsumer(t *testing.T) {
 	t.Parallel()
-	s := shopOn(t, "8-standalone", 4, 100)
+	s := shopOn(t, "standalone", 4, 100)
 	ctx := t.Context()
 
 	r, m := s.sent("alice")
@@ -148,7 +148,7 @@ func TestConsumer(t *testing.T) {
 // TestClaimErrors: a consumer without claims meets the trigger's errors, typed.
 func TestClaimErrors(t *testing.T) {
 	t.Parallel()
-	s := shopOn(t, "7.0-standalone", 1, 100)
+	s := shopOn(t, "standalone", 1, 100)
 	ctx := t.Context()
 	create := func(m client.Message, orderID string) error {
 		return pgx.BeginFunc(ctx, s.consumer, func(tx pgx.Tx) error { return insert(ctx, tx, m, orderID) })
@@ -185,7 +185,7 @@ func TestClaimErrors(t *testing.T) {
 // nothing is said to be missing as long as somebody did not answer.
 func TestLookup(t *testing.T) {
 	t.Parallel()
-	for _, target := range []string{"8-standalone", "7.0-cluster"} {
+	for _, target := range []string{"standalone", "cluster"} {
 		t.Run(target, func(t *testing.T) {
 			t.Parallel()
 			s := shopOn(t, target, 4, 100)
@@ -285,7 +285,7 @@ func (u *unhurried) Query(ctx context.Context, sql string, args ...any) (pgx.Row
 // and what it does not know is not "not found".
 func TestLookupOfWhatDoesNotAnswer(t *testing.T) {
 	t.Parallel()
-	s := shopOn(t, "8-standalone", 1, 100)
+	s := shopOn(t, "standalone", 1, 100)
 	_, m := s.sent("alice")
 	if _, err := s.order(m, "o-1"); err != nil {
 		t.Fatal(err)

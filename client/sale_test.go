@@ -255,10 +255,10 @@ func eventually(t *testing.T, want func() string) {
 	}
 }
 
-// everyTarget runs a test on all four servers.
+// everyTarget runs a test on the standalone server and on the cluster.
 func everyTarget(t *testing.T, test func(t *testing.T, target string)) {
 	t.Helper()
-	for _, target := range []string{"8-standalone", "7.0-standalone", "8-cluster", "7.0-cluster"} {
+	for _, target := range []string{"standalone", "cluster"} {
 		t.Run(target, func(t *testing.T) {
 			t.Parallel()
 			test(t, target)

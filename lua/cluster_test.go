@@ -23,27 +23,21 @@ type breakable struct {
 	nodes devstack.RedisCluster
 }
 
-// Two clusters that may be broken.
 func TestClustersInTrouble(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Cluster: true, ClusterFloor: true})
-	for name, nodes := range map[string]devstack.RedisCluster{"8": stack.Cluster(), "7.0": stack.ClusterFloor()} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			if err := nodes.BePatient(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			client := newClient(t, true, nodes.Addrs()...)
-			for _, test := range []struct {
-				name string
-				run  func(*breakable)
-			}{
-				{"slot migration", (*breakable).slotMigration},
-				{"slot not served", (*breakable).slotNotServed},
-				{"stalled and dead nodes", (*breakable).stalledAndDeadNodes}, // the last: it kills a node
-			} {
-				t.Run(test.name, func(t *testing.T) { test.run(&breakable{newWorld(t, client), nodes}) })
-			}
-		})
+	nodes := stacktest.Own(t, devstack.Options{Cluster: true}).Cluster()
+	if err := nodes.BePatient(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	client := newClient(t, true, nodes.Addrs()...)
+	for _, test := range []struct {
+		name string
+		run  func(*breakable)
+	}{
+		{"slot migration", (*breakable).slotMigration},
+		{"slot not served", (*breakable).slotNotServed},
+		{"stalled and dead nodes", (*breakable).stalledAndDeadNodes}, // the last: it kills a node
+	} {
+		t.Run(test.name, func(t *testing.T) { test.run(&breakable{newWorld(t, client), nodes}) })
 	}
 }
 

@@ -294,22 +294,15 @@ func (l *ledger) stepLose() {
 // Whatever order the scripts run in: the invariant, S2 and the legal
 // transitions hold.
 func TestAnyOrderOfScriptsKeepsTheInvariants(t *testing.T) {
-	shared := stacktest.Shared(t)
-	for _, svc := range []struct{ name, addr string }{
-		{"8", shared.Redis().Addr()}, {"7.0", shared.RedisFloor().Addr()},
-	} {
-		t.Run(svc.name, func(t *testing.T) {
-			t.Parallel()
-			base := newWorld(t, newClient(t, false, svc.addr))
-			rapid.Check(t, func(rt *rapid.T) {
-				l := &ledger{
-					world: base.fresh(), rt: rt, taken: map[string]int{}, given: map[string]int{},
-					status: map[string]reservation.Status{}, lost: map[string]bool{},
-				}
-				l.stock = rapid.Int64Range(1, 4).Draw(rt, "stock")
-				l.sale(l.stock, 0)
-				rt.Repeat(l.actions())
-			})
-		})
-	}
+	t.Parallel()
+	base := newWorld(t, newClient(t, false, stacktest.Shared(t).Redis().Addr()))
+	rapid.Check(t, func(rt *rapid.T) {
+		l := &ledger{
+			world: base.fresh(), rt: rt, taken: map[string]int{}, given: map[string]int{},
+			status: map[string]reservation.Status{}, lost: map[string]bool{},
+		}
+		l.stock = rapid.Int64Range(1, 4).Draw(rt, "stock")
+		l.sale(l.stock, 0)
+		rt.Repeat(l.actions())
+	})
 }

@@ -151,13 +151,11 @@ func TestOneBadItemNeverFailsThePage(t *testing.T) {
 	})
 }
 
-// onOwn runs a test on standalone servers that it may break.
+// onOwn runs a test on a standalone server that it may break.
 func onOwn(t *testing.T, test func(*world, *devstack.Service)) {
 	t.Helper()
-	stack := stacktest.Own(t, devstack.Options{Redis: true, RedisFloor: true})
-	for _, svc := range []*devstack.Service{stack.Redis(), stack.RedisFloor()} {
-		t.Run(svc.Name(), func(t *testing.T) { test(newWorld(t, newClient(t, false, svc.Addr())), svc) })
-	}
+	svc := stacktest.Own(t, devstack.Options{Redis: true}).Redis()
+	test(newWorld(t, newClient(t, false, svc.Addr())), svc)
 }
 
 // flusher empties the script cache after each of the first n pipelines.
@@ -260,73 +258,71 @@ func TestRepliesAreLost(t *testing.T) {
 		"all but a byte":             {CutAfter: 1},
 		"half way":                   {CutAfter: 2000},
 	}
-	shared := stacktest.Shared(t)
-	for _, addr := range []string{shared.Redis().Addr(), shared.RedisFloor().Addr()} {
-		for name, fault := range faults {
-			w := newWorld(t, newClient(t, false, addr))
-			w.sale(1000, 0)
-			proxy, err := faultproxy.Start(addr)
-			w.must(err)
-			t.Cleanup(proxy.Close)
-			client, sent := tellingClient(t, proxy.Addr())
-			runner := newRunner(t, client)
-			b := runner.Batch()
-			b.Snapshot(w.scope) // the connection is up and its handshake done
-			w.must(b.Run(t.Context()))
-			<-sent
+	addr := stacktest.Shared(t).Redis().Addr()
+	for name, fault := range faults {
+		w := newWorld(t, newClient(t, false, addr))
+		w.sale(1000, 0)
+		proxy, err := faultproxy.Start(addr)
+		w.must(err)
+		t.Cleanup(proxy.Close)
+		client, sent := tellingClient(t, proxy.Addr())
+		runner := newRunner(t, client)
+		b := runner.Batch()
+		b.Snapshot(w.scope) // the connection is up and its handshake done
+		w.must(b.Run(t.Context()))
+		<-sent
 
-			page := func(ctx context.Context) []*lua.Result[lua.ReserveReply] {
-				b := runner.Batch()
-				results := make([]*lua.Result[lua.ReserveReply], n)
-				for i := range results {
-					results[i] = b.Reserve(w.scope, w.numbered(i))
-				}
-				_ = b.Run(ctx) // each result has its own error
-				return results
+		page := func(ctx context.Context) []*lua.Result[lua.ReserveReply] {
+			b := runner.Batch()
+			results := make([]*lua.Result[lua.ReserveReply], n)
+			for i := range results {
+				results[i] = b.Reserve(w.scope, w.numbered(i))
 			}
-			// The fault begins once the whole page is on its way: a cut in the middle
-			// of it would leave calls that were never sent.
-			proxy.Set(faultproxy.Faults{Stall: true})
-			ctx, cancel := context.WithCancel(t.Context())
-			t.Cleanup(cancel)
-			var first []*lua.Result[lua.ReserveReply]
-			var running sync.WaitGroup
-			running.Go(func() { first = page(ctx) })
-			<-sent
-			proxy.Set(fault)
-			if fault.DropReplies { // nothing but the context ends the wait for them
-				waitFor(w, func() bool { return w.field(stockKey(w), "reserved") == itoa(n) })
-				cancel()
-			}
-			running.Wait()
-			known := 0
-			for i, result := range first {
-				r, err := result.Get()
-				switch {
-				case errors.Is(err, lua.ErrOutcomeUnknown):
-				case err != nil || r.Code != lua.ReserveAccepted || r.Replay:
-					t.Errorf("%s: item %d: %+v, %v", name, i, r, err)
-				case known < i:
-					t.Errorf("%s: item %d was answered after one that was not", name, i)
-				default:
-					known++
-				}
-			}
-			if (name == "half way") != (known > 0) || known == n {
-				t.Errorf("%s: %d of %d answered", name, known, n)
-			}
-			proxy.Set(faultproxy.Faults{})
-			for i, result := range page(t.Context()) {
-				r, err := result.Get()
-				// A cut also loses what the server has not read yet, so only the
-				// dropped replies are certain to be of scripts that ran.
-				ran := i < known || fault.DropReplies
-				if err != nil || r.Code != lua.ReserveAccepted || (ran && !r.Replay) {
-					t.Errorf("%s: asked again, item %d: %+v, %v", name, i, r, err)
-				}
-			}
-			same(w, "stock", w.dump()["stock"].(dumped).Content, any(stockOf(1000-n, n)))
+			_ = b.Run(ctx) // each result has its own error
+			return results
 		}
+		// The fault begins once the whole page is on its way: a cut in the middle
+		// of it would leave calls that were never sent.
+		proxy.Set(faultproxy.Faults{Stall: true})
+		ctx, cancel := context.WithCancel(t.Context())
+		t.Cleanup(cancel)
+		var first []*lua.Result[lua.ReserveReply]
+		var running sync.WaitGroup
+		running.Go(func() { first = page(ctx) })
+		<-sent
+		proxy.Set(fault)
+		if fault.DropReplies { // nothing but the context ends the wait for them
+			waitFor(w, func() bool { return w.field(stockKey(w), "reserved") == itoa(n) })
+			cancel()
+		}
+		running.Wait()
+		known := 0
+		for i, result := range first {
+			r, err := result.Get()
+			switch {
+			case errors.Is(err, lua.ErrOutcomeUnknown):
+			case err != nil || r.Code != lua.ReserveAccepted || r.Replay:
+				t.Errorf("%s: item %d: %+v, %v", name, i, r, err)
+			case known < i:
+				t.Errorf("%s: item %d was answered after one that was not", name, i)
+			default:
+				known++
+			}
+		}
+		if (name == "half way") != (known > 0) || known == n {
+			t.Errorf("%s: %d of %d answered", name, known, n)
+		}
+		proxy.Set(faultproxy.Faults{})
+		for i, result := range page(t.Context()) {
+			r, err := result.Get()
+			// A cut also loses what the server has not read yet, so only the
+			// dropped replies are certain to be of scripts that ran.
+			ran := i < known || fault.DropReplies
+			if err != nil || r.Code != lua.ReserveAccepted || (ran && !r.Replay) {
+				t.Errorf("%s: asked again, item %d: %+v, %v", name, i, r, err)
+			}
+		}
+		same(w, "stock", w.dump()["stock"].(dumped).Content, any(stockOf(1000-n, n)))
 	}
 }
 

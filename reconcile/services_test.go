@@ -27,7 +27,7 @@ func sold(t *testing.T, s *sale) []booking {
 	return all
 }
 
-// every runs a test on each of the four Redis deployments.
+// every runs a test on each Redis deployment.
 func every(t *testing.T, buckets int64, test func(t *testing.T, s *sale)) {
 	t.Helper()
 	stack := stacktest.Shared(t)

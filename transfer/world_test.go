@@ -57,7 +57,7 @@ func newWorld(tb testing.TB, store *redisstore.Store, client redis.UniversalClie
 	return w
 }
 
-// onEach runs a test on each of the four Redis targets.
+// onEach runs a test on each Redis target.
 func onEach(t *testing.T, test func(t *testing.T, open func(units ...int64) *world)) {
 	t.Helper()
 	for _, target := range stacktest.RedisTargets(t) {

@@ -39,7 +39,7 @@ func TestGateway(t *testing.T) {
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	for _, target := range stacktest.RedisTargets(t)[1:3] {
+	for _, target := range stacktest.RedisTargets(t) {
 		t.Run(target.Name, func(t *testing.T) {
 			t.Parallel()
 			buy(t, binary, target)

@@ -40,7 +40,7 @@ func TestEveryRowIsDrivenToItsEnd(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Shared(t)
 	for name, addrs := range map[string][]string{
-		"standalone": {stack.Redis().Addr()}, "7.0": {stack.RedisFloor().Addr()}, "cluster": stack.Cluster().Addrs(),
+		"standalone": {stack.Redis().Addr()}, "cluster": stack.Cluster().Addrs(),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -17,27 +17,24 @@ import (
 	"golang.org/x/term"
 )
 
-// Versions that are fetched. The floor of Redis and PostgreSQL are Debian's.
-const (
-	rocketmqVersion = "5.5.0"
-	redisPackage    = "falkordb-bin"
-	redisRelease    = "1.4.1" // has Redis 8.2.3
-)
+const rocketmqVersion = "5.5.0"
 
 // program is an installed server.
 type program struct{ path, version string }
 
 // Installer finds the programs that a stack needs and installs what is missing:
-// Debian packages by apt-get (with sudo unless we are root), Redis 8 by pip and
-// RocketMQ by Maven into a cache directory.
+// Debian packages by apt-get (with sudo unless we are root), and into a cache
+// directory RocketMQ by Maven and chosen versions of the others by micromamba.
 type Installer struct {
 	cache string
 	log   io.Writer
 
-	redis, redisFloor program
-	postgres          program // path is the directory of the programs
-	redisCLI, psql    string
-	java, rocketmq    string // the JVM and the directory of jars
+	condaRedis, condaPostgres condaPackage
+
+	redis          program
+	postgres       program // path is the directory of the programs
+	redisCLI, psql string
+	java, rocketmq string // the JVM and the directory of jars
 }
 
 // NewInstaller keeps downloads in cache; "" is [DefaultCache].
@@ -59,8 +56,10 @@ func NewInstaller(cache string, log io.Writer) (*Installer, error) {
 // missing. Two processes that install at once wait for each other. Who misses
 // nothing waits for nobody: a browser, say, takes minutes to install.
 func (in *Installer) Ensure(ctx context.Context, p parts) error {
-	redis, jars := in.toFetch(p)
-	if !redis && !jars && len(in.missingPackages(ctx, p)) == 0 {
+	if err := in.choose(p); err != nil {
+		return err
+	}
+	if !in.condaRedis.missing() && !in.condaPostgres.missing() && !in.missingJars(p) && len(in.missingPackages(p)) == 0 {
 		return in.find(ctx, p)
 	}
 	return in.alone(ctx, func() error {
@@ -71,10 +70,7 @@ func (in *Installer) Ensure(ctx context.Context, p parts) error {
 	})
 }
 
-// toFetch says what of the parts is not in the cache.
-func (in *Installer) toFetch(p parts) (redis, jars bool) {
-	return (p.Redis || p.Cluster || p.Sentinel) && !exists(in.redisPath()), p.Brokers > 0 && !exists(in.jarDir())
-}
+func (in *Installer) missingJars(p parts) bool { return p.Brokers > 0 && !exists(in.jarDir()) }
 
 // alone keeps other processes from installing at the same time.
 func (in *Installer) alone(ctx context.Context, install func() error) error {
@@ -95,9 +91,8 @@ func (in *Installer) find(ctx context.Context, p parts) error {
 		wanted bool
 		do     func(context.Context) error
 	}{
-		{p.Redis || p.Cluster || p.Sentinel, in.ensureRedis},
-		{p.RedisFloor || p.ClusterFloor, in.findRedisFloor},
-		{p.Postgres, in.findPostgres},
+		{p.anyRedis(), in.ensureRedis},
+		{p.Postgres, in.ensurePostgres},
 		{p.Brokers > 0, in.ensureRocketMQ},
 	}
 	for _, step := range steps {
@@ -113,21 +108,17 @@ func (in *Installer) find(ctx context.Context, p parts) error {
 }
 
 // missingPackages are the Debian packages of all programs that are missing.
-func (in *Installer) missingPackages(ctx context.Context, p parts) (missing []string) {
-	newRedis := p.Redis || p.Cluster || p.Sentinel
-	oldRedis := p.RedisFloor || p.ClusterFloor
-	needPip, needMaven := in.toFetch(p)
+func (in *Installer) missingPackages(p parts) (missing []string) {
 	for _, need := range []struct {
 		wanted bool
 		have   func() bool
 		pkg    string
 	}{
-		{oldRedis, onPath("redis-server"), "redis-server"},
-		{newRedis || oldRedis, onPath("redis-cli"), "redis-tools"},
-		{p.Postgres, func() bool { return postgresBin() != "" }, "postgresql"},
-		{needPip, havePip(ctx), "python3-pip"},
+		{p.anyRedis() && !in.condaRedis.chosen(), onPath("redis-server"), "redis-server"},
+		{p.anyRedis(), onPath("redis-cli"), "redis-tools"},
+		{p.Postgres, func() bool { return postgresBin() != "" }, "postgresql"}, // its account runs the other versions too
 		{p.Brokers > 0, onPath("java"), "openjdk-17-jre-headless"},
-		{needMaven, onPath("mvn"), "maven"},
+		{in.missingJars(p), onPath("mvn"), "maven"},
 	} {
 		if need.wanted && !need.have() {
 			missing = append(missing, need.pkg)
@@ -138,7 +129,7 @@ func (in *Installer) missingPackages(ctx context.Context, p parts) (missing []st
 
 // ensurePackages installs the Debian packages of all programs that are missing.
 func (in *Installer) ensurePackages(ctx context.Context, p parts) error {
-	missing := in.missingPackages(ctx, p)
+	missing := in.missingPackages(p)
 	if len(missing) == 0 {
 		return nil
 	}
@@ -151,10 +142,6 @@ func (in *Installer) ensurePackages(ctx context.Context, p parts) error {
 
 func onPath(name string) func() bool {
 	return func() bool { _, err := exec.LookPath(name); return err == nil }
-}
-
-func havePip(ctx context.Context) func() bool {
-	return func() bool { return exec.CommandContext(ctx, "python3", "-m", "pip", "--version").Run() == nil }
 }
 
 func exists(path string) bool { _, err := os.Stat(path); return err == nil }
@@ -259,43 +246,23 @@ func (in *Installer) fetch(dir string, fill func(fresh string) error) error {
 	return nil
 }
 
-func (in *Installer) redisDir() string {
-	return filepath.Join(in.cache, redisPackage+"-"+redisRelease)
-}
-
-func (in *Installer) redisPath() string {
-	return filepath.Join(in.redisDir(), "falkordb_bin", "bin", "redis-server")
-}
-
-func (in *Installer) ensureRedis(ctx context.Context) error {
-	err := in.fetch(in.redisDir(), func(fresh string) error {
-		in.sayf("fetching Redis 8 (%s %s)", redisPackage, redisRelease)
-		return in.run(ctx, "", "", "python3", "-m", "pip", "install", "-q", "--no-deps", "--no-compile", "--target", fresh, redisPackage+"=="+redisRelease)
-	})
-	if err != nil {
-		return fmt.Errorf("install Redis 8: %w", err)
-	}
-	if err := os.Chmod(in.redisPath(), 0o755); err != nil {
-		return fmt.Errorf("install Redis 8: %w", err)
-	}
-	in.redis, err = redisProgram(ctx, in.redisPath())
-	return err
-}
-
-func (in *Installer) findRedisFloor(ctx context.Context) error {
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		return fmt.Errorf("find Debian's Redis: %w", err)
-	}
-	in.redisFloor, err = redisProgram(ctx, path)
-	return err
-}
-
 var redisVersion = regexp.MustCompile(`v=(\d+\.\d+\.\d+)`)
 
-func redisProgram(ctx context.Context, path string) (program, error) {
+func (in *Installer) ensureRedis(ctx context.Context) error {
+	if err := in.ensureConda(ctx, in.condaRedis); err != nil {
+		return err
+	}
+	name := "redis-server"
+	if in.condaRedis.chosen() {
+		name = filepath.Join(in.condaRedis.bin(), in.condaRedis.name)
+	}
+	path, err := exec.LookPath(name)
+	if err != nil {
+		return fmt.Errorf("find Redis: %w", err)
+	}
 	version, err := versionOf(ctx, redisVersion, path, "--version")
-	return program{path: path, version: version}, err
+	in.redis = program{path: path, version: version}
+	return err
 }
 
 func versionOf(ctx context.Context, pattern *regexp.Regexp, command ...string) (string, error) {
@@ -321,8 +288,14 @@ func postgresBin() string {
 
 var postgresVersion = regexp.MustCompile(`\(PostgreSQL\) (\d+\.\d+)`)
 
-func (in *Installer) findPostgres(ctx context.Context) error {
+func (in *Installer) ensurePostgres(ctx context.Context) error {
+	if err := in.ensureConda(ctx, in.condaPostgres); err != nil {
+		return err
+	}
 	dir := postgresBin()
+	if in.condaPostgres.chosen() {
+		dir = in.condaPostgres.bin()
+	}
 	if dir == "" {
 		return errors.New("find PostgreSQL: no server under /usr/lib/postgresql")
 	}

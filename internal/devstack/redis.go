@@ -18,10 +18,8 @@ import (
 
 // Names of the Redis services.
 const (
-	redisName        = "redis"
-	redisFloorName   = "redis-floor"
-	clusterName      = "cluster"
-	clusterFloorName = "cluster-floor"
+	redisName   = "redis"
+	clusterName = "cluster"
 )
 
 const (
@@ -93,23 +91,11 @@ func (c RedisCluster) WaitReady(ctx context.Context) error {
 
 func (s *Stack) bringUpRedis(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	for _, server := range []struct {
-		wanted, cluster bool
-		name            string
-		program         program
-	}{
-		{s.parts.Redis, false, redisName, s.install.redis},
-		{s.parts.RedisFloor, false, redisFloorName, s.install.redisFloor},
-		{s.parts.Cluster, true, clusterName, s.install.redis},
-		{s.parts.ClusterFloor, true, clusterFloorName, s.install.redisFloor},
-	} {
-		switch {
-		case !server.wanted:
-		case server.cluster:
-			g.Go(func() error { return s.bringUpCluster(ctx, server.name, server.program) })
-		default:
-			g.Go(func() error { return s.bringUpStandalone(ctx, server.name, server.program) })
-		}
+	if s.parts.Redis {
+		g.Go(func() error { return s.bringUpStandalone(ctx) })
+	}
+	if s.parts.Cluster {
+		g.Go(func() error { return s.bringUpCluster(ctx) })
 	}
 	if s.parts.Sentinel {
 		g.Go(func() error { return s.bringUpSentinel(ctx) })
@@ -117,9 +103,9 @@ func (s *Stack) bringUpRedis(ctx context.Context) error {
 	return g.Wait()
 }
 
-func (s *Stack) bringUpStandalone(ctx context.Context, name string, p program) error {
-	svc, err := s.service(name, 1, 0, func(rec *record) error {
-		s.defineRedis(rec, kindRedis, p)
+func (s *Stack) bringUpStandalone(ctx context.Context) error {
+	svc, err := s.service(redisName, 1, 0, func(rec *record) error {
+		s.defineRedis(rec, kindRedis)
 		return nil
 	})
 	if err != nil {
@@ -128,8 +114,8 @@ func (s *Stack) bringUpStandalone(ctx context.Context, name string, p program) e
 	return s.run(ctx, svc)
 }
 
-func (s *Stack) defineRedis(rec *record, k kind, p program, extra ...string) {
-	rec.Kind, rec.Version, rec.Launch.Path = k, p.version, p.path
+func (s *Stack) defineRedis(rec *record, k kind, extra ...string) {
+	rec.Kind, rec.Version, rec.Launch.Path = k, s.install.redis.version, s.install.redis.path
 	rec.Launch.Args = []string{
 		"--port", strconv.Itoa(rec.Port), "--bind", "127.0.0.1", "--dir", rec.Dir,
 		"--save", "", "--appendonly", "no", "--maxmemory-policy", "noeviction",
@@ -140,13 +126,13 @@ func (s *Stack) defineRedis(rec *record, k kind, p program, extra ...string) {
 }
 
 // bringUpCluster starts the nodes and joins them to a cluster once.
-func (s *Stack) bringUpCluster(ctx context.Context, name string, p program) error {
+func (s *Stack) bringUpCluster(ctx context.Context) error {
 	nodes := make(RedisCluster, clusterNodes)
 	g, gctx := errgroup.WithContext(ctx)
 	for i := range nodes {
-		svc, err := s.service(fmt.Sprintf("%s-%d", name, i), 2, 0, func(rec *record) error {
+		svc, err := s.service(fmt.Sprintf("%s-%d", clusterName, i), 2, 0, func(rec *record) error {
 			// The bus would take port + 10000, which is another stack's block.
-			s.defineRedis(rec, kindNode, p, "--cluster-enabled", "yes", "--cluster-config-file", "nodes.conf",
+			s.defineRedis(rec, kindNode, "--cluster-enabled", "yes", "--cluster-config-file", "nodes.conf",
 				"--cluster-port", strconv.Itoa(rec.Port+1), "--cluster-node-timeout", clusterTimeout,
 				"--cluster-require-full-coverage", "no", "--repl-diskless-sync-delay", "0",
 				// CLUSTER SLOTS omits a replica until the first ping moved its offset.

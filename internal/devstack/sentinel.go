@@ -91,14 +91,14 @@ func askSentinel(ctx context.Context, addr string) (map[string]string, error) {
 // bringUpSentinel starts the pair and then its sentinels.
 func (s *Stack) bringUpSentinel(ctx context.Context) error {
 	master, err := s.service(sentinelRedisName+"-0", 1, 0, func(rec *record) error {
-		s.defineRedis(rec, kindRedis, s.install.redis, "--repl-diskless-sync-delay", "0")
+		s.defineRedis(rec, kindRedis, "--repl-diskless-sync-delay", "0")
 		return nil
 	})
 	if err != nil {
 		return err
 	}
 	replica, err := s.service(sentinelRedisName+"-1", 1, 0, func(rec *record) error {
-		s.defineRedis(rec, kindRedis, s.install.redis, "--repl-diskless-sync-delay", "0", "--replicaof", "127.0.0.1", strconv.Itoa(master.Port()))
+		s.defineRedis(rec, kindRedis, "--repl-diskless-sync-delay", "0", "--replicaof", "127.0.0.1", strconv.Itoa(master.Port()))
 		return nil
 	})
 	if err != nil {

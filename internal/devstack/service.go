@@ -48,8 +48,8 @@ type Service struct {
 	reaped chan struct{} // closed when our own child was collected; nil if it is not ours
 }
 
-// Name is unique in its stack: redis, redis-floor, cluster-0 … cluster-5,
-// cluster-floor-0 …, sentinel-redis-0 and -1, sentinel-0 … sentinel-2, postgres,
+// Name is unique in its stack: redis, cluster-0 … cluster-5,
+// sentinel-redis-0 and -1, sentinel-0 … sentinel-2, postgres,
 // name-server, broker-0 ….
 func (s *Service) Name() string { return s.rec.Name }
 
@@ -62,7 +62,7 @@ func (s *Service) Addr() string { return address(s.rec.Port) }
 // Dir holds the service's data and configuration.
 func (s *Service) Dir() string { return s.rec.Dir }
 
-// Version is the server's own version, such as 8.2.3.
+// Version is the server's own version, such as 7.0.15.
 func (s *Service) Version() string { return s.rec.Version }
 
 // LogFile has what the service printed.

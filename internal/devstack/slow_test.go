@@ -51,8 +51,8 @@ func TestSlowRocketMQSurvivesRestarts(t *testing.T) {
 }
 
 func TestSlowClusterFailsOver(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{ClusterFloor: true})
-	cluster := stack.ClusterFloor()
+	stack := stacktest.Own(t, devstack.Options{Cluster: true})
+	cluster := stack.Cluster()
 	before, err := cluster.Masters(t.Context())
 	if err != nil || len(before) != 3 {
 		t.Fatalf("masters %v, %v", before, err)

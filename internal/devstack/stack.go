@@ -1,6 +1,7 @@
 package devstack
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,13 +29,18 @@ type Options struct {
 	// Log gets progress lines; nil drops them.
 	Log io.Writer
 
-	Redis        bool // standalone, 8.x
-	RedisFloor   bool // standalone, 7.0
-	Cluster      bool // 3 masters and 3 replicas, 8.x
-	ClusterFloor bool // 3 masters and 3 replicas, 7.0
-	Sentinel     bool // a master, a replica and 3 sentinels, 8.x
-	Postgres     bool
-	Brokers      int // RocketMQ brokers; a name server comes with the first
+	Redis    bool // standalone
+	Cluster  bool // 3 masters and 3 replicas
+	Sentinel bool // a master, a replica and 3 sentinels
+	Postgres bool
+	Brokers  int // RocketMQ brokers; a name server comes with the first
+
+	// RedisVersion is fetched from conda-forge, for example "redis-8.8" or
+	// "valkey-9". "" is [RedisVariable], else the redis-server on the PATH.
+	RedisVersion string
+	// PostgresVersion is fetched from conda-forge, for example "18". "" is
+	// [PostgresVariable], else Debian's.
+	PostgresVersion string
 
 	// RedisArgs are added to the command line of every Redis server, for
 	// example "--maxmemory", "64mb".
@@ -51,25 +57,35 @@ type Options struct {
 // the services that are started with them, so they are not merged.
 func (o Options) merge(old parts) parts {
 	return parts{
-		Redis:        o.Redis || old.Redis,
-		RedisFloor:   o.RedisFloor || old.RedisFloor,
-		Cluster:      o.Cluster || old.Cluster,
-		ClusterFloor: o.ClusterFloor || old.ClusterFloor,
-		Sentinel:     o.Sentinel || old.Sentinel,
-		Postgres:     o.Postgres || old.Postgres,
-		Brokers:      max(o.Brokers, old.Brokers),
+		Redis:    o.Redis || old.Redis,
+		Cluster:  o.Cluster || old.Cluster,
+		Sentinel: o.Sentinel || old.Sentinel,
+		Postgres: o.Postgres || old.Postgres,
+		Brokers:  max(o.Brokers, old.Brokers),
+		versions: versions{
+			RedisVersion:    cmp.Or(o.RedisVersion, os.Getenv(RedisVariable)),
+			PostgresVersion: cmp.Or(o.PostgresVersion, os.Getenv(PostgresVariable)),
+		},
 	}
 }
 
 // parts are the services of a stack, as the state file keeps them.
 type parts struct {
-	Redis        bool `json:"redis"`
-	RedisFloor   bool `json:"redis_floor"`
-	Cluster      bool `json:"cluster"`
-	ClusterFloor bool `json:"cluster_floor"`
-	Sentinel     bool `json:"sentinel"`
-	Postgres     bool `json:"postgres"`
-	Brokers      int  `json:"brokers"`
+	versions
+
+	Redis    bool `json:"redis"`
+	Cluster  bool `json:"cluster"`
+	Sentinel bool `json:"sentinel"`
+	Postgres bool `json:"postgres"`
+	Brokers  int  `json:"brokers"`
+}
+
+func (p parts) anyRedis() bool { return p.Redis || p.Cluster || p.Sentinel }
+
+// versions are those that were asked for; "" is the default.
+type versions struct {
+	RedisVersion    string `json:"redis_version,omitempty"`
+	PostgresVersion string `json:"postgres_version,omitempty"`
 }
 
 // state is the content of the state file.
@@ -142,6 +158,9 @@ func Up(ctx context.Context, opts Options) (*Stack, error) {
 	}
 	s.adopt(old)
 	s.parts = opts.merge(old.Parts)
+	if len(old.Services) > 0 && s.parts.versions != old.Parts.versions {
+		return nil, fmt.Errorf("the stack in %s was started with other versions (%+v): take it down first, or use another directory", s.dir, old.Parts.versions)
+	}
 	defer s.ports.release()
 	if err := s.reacquirePorts(); err != nil {
 		return nil, err
@@ -484,17 +503,11 @@ func (s *Stack) Service(name string) *Service {
 	return nil
 }
 
-// Redis is the standalone 8.x server; nil if the stack has none.
+// Redis is the standalone server; nil if the stack has none.
 func (s *Stack) Redis() *Service { return s.Service(redisName) }
 
-// RedisFloor is the standalone 7.0 server; nil if the stack has none.
-func (s *Stack) RedisFloor() *Service { return s.Service(redisFloorName) }
-
-// Cluster has the nodes of the 8.x cluster; empty if the stack has none.
+// Cluster has the nodes of the cluster; empty if the stack has none.
 func (s *Stack) Cluster() RedisCluster { return s.named(clusterName + "-") }
-
-// ClusterFloor has the nodes of the 7.0 cluster; empty if the stack has none.
-func (s *Stack) ClusterFloor() RedisCluster { return s.named(clusterFloorName + "-") }
 
 // Postgres is the PostgreSQL server; nil if the stack has none.
 func (s *Stack) Postgres() *Service { return s.Service(postgresName) }

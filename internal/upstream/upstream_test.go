@@ -74,7 +74,7 @@ func TestFaults(t *testing.T) {
 	for _, kind := range kinds {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			s := open(t, "8-standalone", 4, 1000)
+			s := open(t, "standalone", 4, 1000)
 			s.throughAllFaults(kind)
 		})
 	}
@@ -219,7 +219,7 @@ func TestFencedReservation(t *testing.T) {
 	for _, kind := range kinds {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			s := open(t, "7.0-standalone", 1, 10)
+			s := open(t, "standalone", 1, 10)
 			made := s.reserve("alice")
 			if _, err := s.gateway.Deliver(t.Context(), upstream.None, upstream.Faults{}, upstream.Delays{}, made); err != nil {
 				t.Fatal(err)
@@ -255,7 +255,7 @@ func TestNoStock(t *testing.T) {
 	for _, kind := range kinds {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			s := open(t, "8-standalone", 1, 10)
+			s := open(t, "standalone", 1, 10)
 			s.exec(`UPDATE shop.stock SET total = 1 WHERE activity_id = $1`, s.activity.ActivityID)
 			made := s.reserve("alice", "bob")
 			if _, err := s.gateway.Deliver(t.Context(), upstream.None, upstream.Faults{}, upstream.Delays{}, made); err != nil {
@@ -289,7 +289,7 @@ func TestSecondOrderOfAUser(t *testing.T) {
 	for _, kind := range kinds {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
-			s := open(t, "8-standalone", 1, 10)
+			s := open(t, "standalone", 1, 10)
 			first := s.reserve("alice")[0]
 			second := first
 			second.RequestID, second.ID = "q-other", reservation.NewID(s.gateway.Secret, first.ActivityID, first.SKUID, "alice", "q-other")
@@ -320,7 +320,7 @@ func TestMalformedMessageIsNotAcknowledged(t *testing.T) {
 
 func TestConsumerSurvivesAPanic(t *testing.T) {
 	t.Parallel()
-	s := open(t, "8-standalone", 1, 1)
+	s := open(t, "standalone", 1, 1)
 	consumer := s.order(upstream.Claiming, upstream.Faults{})
 	consumer.FaultOf = func(string) upstream.Fault { panic("a bug in a handler") }
 	event, acknowledged, err := consumer.Consume(t.Context(), upstream.Delivery{Body: body(t, s.reserve("alice")[0])})
@@ -334,7 +334,7 @@ func TestConsumerSurvivesAPanic(t *testing.T) {
 // its one reservation.
 func TestUnknownOutcome(t *testing.T) {
 	t.Parallel()
-	s := open(t, "8-standalone", 1, 10)
+	s := open(t, "standalone", 1, 10)
 	proxy, err := faultproxy.Start(s.stack.Redis().Addr())
 	if err != nil {
 		t.Fatal(err)
@@ -380,7 +380,7 @@ func (lossySender) Send(_ context.Context, messages []rocketmq.Outgoing) []rocke
 // its reservation where the scanner finds it.
 func TestUnavailableStaysReserved(t *testing.T) {
 	t.Parallel()
-	s := open(t, "7.0-cluster", 4, 10)
+	s := open(t, "cluster", 4, 10)
 	s.gateway.Sender = lossySender{}
 	made := s.reserve("alice", "bob", "carol")
 	if _, err := s.gateway.Deliver(t.Context(), upstream.None, upstream.Faults{}, upstream.Delays{}, made); err != nil {
@@ -398,7 +398,7 @@ func TestUnavailableStaysReserved(t *testing.T) {
 func TestSale(t *testing.T) {
 	t.Parallel()
 	const units, users = 400, 1200
-	s := open(t, "8-cluster", 4, units)
+	s := open(t, "cluster", 4, units)
 	faults := upstream.Evenly(1, 0.05, upstream.AllFaults[1:]...)
 	var consumers []*upstream.Consumer
 	for _, kind := range kinds {
@@ -458,7 +458,7 @@ func TestSale(t *testing.T) {
 // was reserved in between is gone.
 func TestRollback(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"8-standalone", "7.0-cluster"} {
+	for _, name := range []string{"standalone", "cluster"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			const units, users = 200, 150
@@ -522,7 +522,7 @@ func TestRollback(t *testing.T) {
 // with its marker, in this scope alone.
 func TestRollbackTakesTransfersBack(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"8-standalone", "7.0-cluster"} {
+	for _, name := range []string{"standalone", "cluster"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := open(t, name, 2, 40)
@@ -577,7 +577,7 @@ func TestRollbackTakesTransfersBack(t *testing.T) {
 // are turned away ask again until there is something for them.
 func TestUnevenCrowd(t *testing.T) {
 	t.Parallel()
-	s := open(t, "8-standalone", 4, 40)
+	s := open(t, "standalone", 4, 40)
 	s.gateway.Sender = lossySender{}
 	sale := &upstream.Sale{Gateway: s.gateway, Users: 1000, Popularity: []float64{8, 8, 1, 1}, Recall: true}
 	if err := sale.Run(t.Context()); err != nil {
@@ -655,7 +655,7 @@ func (b *recordedBroker) Start(context.Context) error { b.note("start"); return 
 // when the sale is abandoned meanwhile.
 func TestOutageEndsWithTheSale(t *testing.T) {
 	t.Parallel()
-	s := open(t, "8-standalone", 1, 100)
+	s := open(t, "standalone", 1, 100)
 	s.gateway.Sender = lossySender{}
 	for _, test := range []struct {
 		name    string

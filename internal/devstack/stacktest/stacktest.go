@@ -70,7 +70,7 @@ func sharedDir() (string, error) {
 	return filepath.Join(root, ".run", "test"), nil
 }
 
-// Shared is the stack of the whole test run: Redis 8 and 7.0, each standalone
+// Shared is the stack of the whole test run: one version of Redis, standalone
 // and as a cluster, PostgreSQL, and RocketMQ with two brokers. Its services
 // cannot be broken. Without one the test fails.
 func Shared(tb testing.TB) *devstack.Stack {
@@ -195,27 +195,19 @@ func Topic(tb testing.TB, stack *devstack.Stack, queues int) (topic, group strin
 // RedisTarget is one of the servers on which everything that runs in Redis has
 // to work.
 type RedisTarget struct {
-	Name    string // "8-standalone", "7.0-standalone", "8-cluster", "7.0-cluster"
+	Name    string // "standalone" or "cluster"
 	Version string
 	Cluster bool
 	Addrs   []string
 }
 
-// RedisTargets are the four Redis servers of the shared stack.
+// RedisTargets are the standalone server and the cluster of the shared stack.
 func RedisTargets(tb testing.TB) []RedisTarget {
 	tb.Helper()
 	stack := Shared(tb)
-	standalone := func(name string, svc *devstack.Service) RedisTarget {
-		return RedisTarget{Name: name, Version: svc.Version(), Addrs: []string{svc.Addr()}}
-	}
-	cluster := func(name string, nodes devstack.RedisCluster) RedisTarget {
-		return RedisTarget{Name: name, Version: nodes[0].Version(), Cluster: true, Addrs: nodes.Addrs()}
-	}
 	return []RedisTarget{
-		standalone("8-standalone", stack.Redis()),
-		standalone("7.0-standalone", stack.RedisFloor()),
-		cluster("8-cluster", stack.Cluster()),
-		cluster("7.0-cluster", stack.ClusterFloor()),
+		{Name: "standalone", Version: stack.Redis().Version(), Addrs: []string{stack.Redis().Addr()}},
+		{Name: "cluster", Version: stack.Cluster()[0].Version(), Cluster: true, Addrs: stack.Cluster().Addrs()},
 	}
 }
 

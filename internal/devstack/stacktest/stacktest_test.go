@@ -23,10 +23,10 @@ func TestRedisTargetsAnswer(t *testing.T) {
 	for _, target := range stacktest.RedisTargets(t) {
 		t.Run(target.Name, func(t *testing.T) {
 			t.Parallel()
-			if want := strings.TrimSuffix(target.Name, "-standalone"); !strings.HasPrefix(target.Version, strings.TrimSuffix(want, "-cluster")) {
-				t.Errorf("version %s", target.Version)
-			}
 			client := target.Client(t)
+			if info, err := client.Info(t.Context(), "server").Result(); err != nil || !strings.Contains(info, "_version:"+target.Version+"\r\n") {
+				t.Errorf("the server is not version %s: %q, %v", target.Version, info, err)
+			}
 			key := stacktest.Scope(t).StockKey()
 			if err := client.HSet(t.Context(), key, "available", 7).Err(); err != nil {
 				t.Fatal(err)

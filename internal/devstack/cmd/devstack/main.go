@@ -65,14 +65,14 @@ type stackFlags struct {
 func (f *stackFlags) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.cluster, "cluster", false, "add a six-node Redis Cluster, which the environment then names")
 	cmd.Flags().IntVar(&f.brokers, "brokers", 1, "number of RocketMQ brokers")
-	cmd.Flags().BoolVar(&f.forTests, "for-tests", false, "everything the tests share: Redis 8 and 7.0, standalone and cluster, PostgreSQL, two brokers")
+	cmd.Flags().BoolVar(&f.forTests, "for-tests", false, "everything the tests share: Redis standalone and cluster, PostgreSQL, two brokers")
 	cmd.Flags().StringVar(&f.binary, "binary", "", "path that the environment file gives as RECONCILER")
 }
 
 func (f *stackFlags) options(dir string, log io.Writer) devstack.Options {
 	opts := devstack.Options{Dir: dir, Log: log, Redis: true, Postgres: true, Cluster: f.cluster, Brokers: f.brokers}
 	if f.forTests {
-		opts.RedisFloor, opts.Cluster, opts.ClusterFloor = true, true, true
+		opts.Cluster = true
 		opts.Brokers = max(opts.Brokers, 2)
 	}
 	return opts
@@ -83,11 +83,9 @@ func (f *stackFlags) up(ctx context.Context, dir string, log io.Writer) (*devsta
 	if err != nil {
 		return nil, err
 	}
-	if f.forTests { // nobody may break these clusters: what looked like a failure would be a busy machine
-		for _, cluster := range []devstack.RedisCluster{stack.Cluster(), stack.ClusterFloor()} {
-			if err := cluster.BePatient(ctx); err != nil {
-				return nil, err
-			}
+	if f.forTests { // nobody may break this cluster: what looked like a failure would be a busy machine
+		if err := stack.Cluster().BePatient(ctx); err != nil {
+			return nil, err
 		}
 	}
 	if err := stack.PrepareDatabase(ctx); err != nil {
