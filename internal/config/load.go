@@ -169,7 +169,9 @@ func (l *loader) addEnvironment(environ []string) {
 		TransformFunc: func(name, value string) (string, any) {
 			path, ok := l.known[name]
 			if !ok || path == name {
-				l.unknown(name, name, true)
+				if !setByKubernetes(name, value) {
+					l.unknown(name, name, true)
+				}
 				return "", nil
 			}
 			if value == "" && !isText(path) {
