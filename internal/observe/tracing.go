@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/url"
 	"time"
 
 	"go.opentelemetry.io/otel"
@@ -34,6 +35,9 @@ func StartTracing(ctx context.Context, t Tracing) (stop func(context.Context) er
 		return func(context.Context) error { return nil }, nil
 	}
 	options := []otlptracehttp.Option{otlptracehttp.WithEndpointURL(t.Endpoint), otlptracehttp.WithTimeout(t.Timeout)}
+	if u, err := url.Parse(t.Endpoint); err == nil && u.Path == "" { // the library would post to /
+		options = append(options, otlptracehttp.WithURLPath("/v1/traces"))
+	}
 	if t.Authorization != "" {
 		options = append(options, otlptracehttp.WithHeaders(map[string]string{"Authorization": t.Authorization}))
 	}
