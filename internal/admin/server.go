@@ -42,6 +42,8 @@ type Options struct {
 	AllowedHosts []string
 	// CheckTimeout bounds one readiness check; 0 means 2 s.
 	CheckTimeout time.Duration
+	// Stalled says which jobs make no progress, for /healthz; nil: there are no jobs.
+	Stalled func() error
 	// Checks are the dependencies that /readyz asks.
 	Checks []Check
 	// Lease says how the lease stands; nil: there is none.
@@ -77,10 +79,7 @@ func New(opts Options) *Server {
 		opts.CheckTimeout = 2 * time.Second
 	}
 	s := &Server{opts: opts, mux: http.NewServeMux(), done: make(chan struct{})}
-	s.mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		_, _ = w.Write([]byte("ok\n")) // the client may be gone
-	})
+	s.mux.HandleFunc("GET /healthz", s.health)
 	s.mux.Handle("GET /readyz", newReadiness(opts))
 	if opts.Metrics != nil {
 		s.mux.Handle("GET /metrics", opts.Metrics)
@@ -95,6 +94,18 @@ func New(opts Options) *Server {
 		ErrorLog:          slog.NewLogLogger(opts.Logger.Handler(), slog.LevelWarn),
 	}
 	return s
+}
+
+// health fails only for what a restart of the process mends.
+func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
+	if s.opts.Stalled != nil {
+		if err := s.opts.Stalled(); err != nil {
+			http.Error(w, "jobs have stalled, so their work is not done: restart the daemon\n"+err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	_, _ = w.Write([]byte("ok\n")) // the client may be gone
 }
 
 // Handle adds a page, with a pattern of [http.ServeMux], before the start.

@@ -194,6 +194,7 @@ func (d *Daemon) adminServer(state *leaseState) (*admin.Server, error) {
 	server := admin.New(admin.Options{
 		TLS: encryption, Listen: c.Listen, AllowRemote: c.AllowRemote, AllowedHosts: c.AllowedHosts, CheckTimeout: c.CheckTimeout,
 		Lease: state.get, Mode: func(ctx context.Context) string { return d.Mode(ctx).Mode() }, Metrics: d.metrics.Handler(), Logger: d.log,
+		Stalled: d.Stalled,
 		Checks: []admin.Check{
 			{Name: "redis", Run: d.clients.Ping},
 			{Name: "postgres", Run: d.Postgres.Ping},

@@ -1,4 +1,4 @@
-// Package schedule runs the workers: each is one job under robfig/cron that
+// Package schedule runs the workers: each is one job with a schedule. It
 // never overlaps itself, survives its own panics, ends within a time limit and
 // can also be run by hand (protocol §4).
 //
@@ -120,21 +120,10 @@ var (
 	ErrStopped        = errors.New("the scheduler has been stopped")
 )
 
-// every is a fixed pause, of any length: cron's own has whole seconds only. The
-// first run comes after a delay of its own. Only cron's goroutine calls Next.
-type every struct {
-	pause   time.Duration
-	first   time.Duration
-	started bool
-}
+// every is a fixed pause, of any length: cron's own has whole seconds only.
+type every time.Duration
 
-func (e *every) Next(t time.Time) time.Time {
-	if !e.started {
-		e.started = true
-		return t.Add(e.first)
-	}
-	return t.Add(e.pause)
-}
+func (e every) Next(t time.Time) time.Time { return t.Add(time.Duration(e)) }
 
 var parser = cron.NewParser(cron.Second | cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor)
 
@@ -149,7 +138,7 @@ func ParseSchedule(spec string) (cron.Schedule, error) {
 		if pause < 10*time.Millisecond {
 			return nil, fmt.Errorf("schedule %q: shorter than 10ms", spec)
 		}
-		return &every{pause: pause, first: pause}, nil
+		return every(pause), nil
 	}
 	s, err := parser.Parse(spec)
 	if err != nil {

@@ -46,8 +46,8 @@ type Options struct {
 // can be run by hand before it is started, which is how a single pass is made.
 type Scheduler struct {
 	opts   Options
-	cron   *cron.Cron
-	base   context.Context //nolint:containedctx // the scheduler's life, to which every run is bound
+	wall   func() time.Time // the wall clock, which may be stepped
+	base   context.Context  //nolint:containedctx // the scheduler's life, to which every run is bound
 	cancel context.CancelFunc
 
 	mu      sync.Mutex
@@ -55,18 +55,18 @@ type Scheduler struct {
 	started bool
 	stopped bool
 	running sync.WaitGroup // grows only under mu and while not stopped
+	ticks   sync.WaitGroup // the jobs' clocks and the runs that they start
 }
 
 // entry is one job and its state, which Scheduler.mu guards.
 type entry struct {
 	job    Job
 	when   cron.Schedule
-	id     cron.EntryID
 	paused bool
 	busy   bool
 	began  time.Time // of the run that is going on
 	last   *Run
-	due    atomic.Pointer[time.Time] // when cron is to start it next; not guarded by mu
+	due    atomic.Pointer[time.Time] // when it is to be started next; not guarded by mu
 
 	trouble  Outcome   // of the runs that fail in a row, or notRun; empty: the last one succeeded
 	failures int       // how many they are
@@ -88,7 +88,7 @@ func New(opts Options) *Scheduler {
 	base, cancel := context.WithCancel(context.Background())
 	return &Scheduler{
 		opts:   opts,
-		cron:   cron.New(cron.WithLocation(time.UTC), cron.WithLogger(cron.DiscardLogger)),
+		wall:   time.Now,
 		base:   base,
 		cancel: cancel,
 	}
@@ -139,12 +139,8 @@ func (s *Scheduler) Start() error {
 	}
 	s.started = true
 	for i, e := range s.jobs {
-		if ev, ok := e.when.(*every); ok {
-			ev.first = ev.pause * time.Duration(i) / time.Duration(len(s.jobs))
-		}
-		e.id = s.cron.Schedule(noting{e.when, &e.due}, cron.FuncJob(func() { s.tick(e) }))
+		s.keepTime(e, i)
 	}
-	s.cron.Start()
 	return nil
 }
 
@@ -155,12 +151,11 @@ func (s *Scheduler) Stop(ctx context.Context) error {
 	s.stopped = true
 	s.mu.Unlock()
 	s.cancel()
-	ticks := s.cron.Stop()
 
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		<-ticks.Done()   // scheduled runs, their last log line included
+		s.ticks.Wait()   // scheduled runs, their last log line included
 		s.running.Wait() // runs by hand
 	}()
 	select {
@@ -240,7 +235,7 @@ func (s *Scheduler) Jobs() []Status {
 			Paused: e.paused, Running: e.busy, Last: e.last,
 		}
 		if s.started && !s.stopped {
-			st.Next = s.cron.Entry(e.id).Next
+			st.Next = s.nextRun(e)
 		}
 		out = append(out, st)
 	}

@@ -3,10 +3,7 @@ package schedule
 import (
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
-
-	"github.com/robfig/cron/v3"
 )
 
 // stallSlack is how late everything may be on a machine that has other things
@@ -39,25 +36,4 @@ func (s *Scheduler) Stalled() error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// noting is a schedule that notes what it told cron last. Cron asks it right
-// when it starts a job, so a note in the past means that cron stands still.
-type noting struct {
-	cron.Schedule
-
-	due *atomic.Pointer[time.Time]
-}
-
-// Next is part of [cron.Schedule]. The note is on the monotonic clock: a step
-// of the wall clock makes nothing late.
-func (n noting) Next(t time.Time) time.Time {
-	next := n.Schedule.Next(t)
-	if next.IsZero() { // never again
-		n.due.Store(nil)
-		return next
-	}
-	due := time.Now().Add(next.Sub(t))
-	n.due.Store(&due)
-	return next
 }

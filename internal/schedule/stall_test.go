@@ -10,7 +10,7 @@ import (
 )
 
 // A run that outlasts its limit is cut off by its context. One that does not
-// listen is a defect, and so is a cron that starts nothing.
+// listen is a defect, and so is a clock that starts nothing.
 func TestStalled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Options{Logger: quiet()})
@@ -55,23 +55,23 @@ func TestStalled(t *testing.T) {
 	})
 }
 
-func TestStalledCron(t *testing.T) {
+func TestStalledClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Options{Logger: quiet()})
 		add(t, s, Job{Name: "scanner", Schedule: "@every 1s", Run: func(context.Context) (Result, error) { return nil, nil }})
 		start(t, s)
-		time.Sleep(10 * time.Second)
+		time.Sleep(10500 * time.Millisecond)
 		if err := s.Stalled(); err != nil {
 			t.Errorf("while it ticks: %v", err)
 		}
-		<-s.cron.Stop().Done() // stands for a cron that hangs
+		s.cancel() // ends the clocks without a Stop, as if they hung
 		time.Sleep(stallSlack)
 		if err := s.Stalled(); err != nil {
 			t.Errorf("within the slack: %v", err)
 		}
 		time.Sleep(2 * time.Second)
 		if err := s.Stalled(); err == nil || !strings.Contains(err.Error(), "job scanner: not started") {
-			t.Errorf("cron does not tick, Stalled says %v", err)
+			t.Errorf("the clock does not tick, Stalled says %v", err)
 		}
 		stop(t, s)
 	})
