@@ -11,19 +11,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// evidenceColumns are the columns of order_evidence (protocol §2) with the
-// types that an adopter's SELECT is cast to.
-var evidenceColumns = []struct{ name, typ string }{
-	{"reservation_id", "text"},
-	{"order_id", "text"},
-	{"request_id", "text"},
-	{"activity_id", "text"},
-	{"sku_id", "text"},
-	{"activity_version", "bigint"},
-	{"bucket_id", "bigint"},
-	{"user_id", "text"},
-	{"active", "boolean"},
-	{"created_at", "timestamptz"},
+// evidenceColumns are the columns of order_evidence (protocol §2).
+var evidenceColumns = []string{
+	"reservation_id", "order_id", "request_id", "activity_id", "sku_id", "activity_version", "bucket_id", "user_id", "active", "created_at",
 }
 
 // EvidenceError says why a SELECT cannot become order_evidence.
@@ -40,55 +30,88 @@ type EvidenceResult struct {
 
 // InstallEvidence makes query, one SELECT with the view's columns, the view
 // seckill.order_evidence (protocol §2): it drops the view in force, creates the
-// new one with every column cast to its type, gives it to the owner of schema
-// seckill and grants SELECT to the daemon and the operator, all in one
+// new one with every column cast to its type and without rows that have no
+// reservation, gives it to the owner of schema seckill and grants SELECT to the
+// daemon, the operator and whoever could read it before, all in one
 // transaction. A [*EvidenceError] names what is wrong with the query: more
 // than one statement, a missing column, a view with security_invoker behind
-// it, a table that the owner may not read. version and bucket may be NULL.
+// it, a table that the owner may not read or that has row security. version and
+// bucket may be NULL.
 //
 // The role of url owns schema seckill, or is a superuser.
 func InstallEvidence(ctx context.Context, url, query string) (EvidenceResult, error) {
+	return changeEvidence(ctx, url, func(tx pgx.Tx) error { return installEvidence(ctx, tx, query) })
+}
+
+// SuspendEvidence takes the view off the shop's tables, so that the types of
+// their columns can be changed. Orders are still taken and claimed. Nothing is
+// released until [ResumeEvidence] or [InstallEvidence].
+func SuspendEvidence(ctx context.Context, url string) (EvidenceResult, error) {
+	return changeEvidence(ctx, url, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, `SELECT seckill.suspend_evidence()`); err != nil {
+			return fmt.Errorf("take the evidence view off: %w", err)
+		}
+		return nil
+	})
+}
+
+// ResumeEvidence puts back the view that [SuspendEvidence] took off, if any. A
+// [*EvidenceError] says that it no longer fits the tables: it stays off then.
+func ResumeEvidence(ctx context.Context, url string) (EvidenceResult, error) {
+	return changeEvidence(ctx, url, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, `SELECT seckill.resume_evidence()`); err != nil {
+			return evidenceFailure("put it back", err)
+		}
+		return nil
+	})
+}
+
+// changeEvidence makes the change and checks the view, in one transaction.
+func changeEvidence(ctx context.Context, url string, change func(pgx.Tx) error) (EvidenceResult, error) {
 	conn, err := pgx.Connect(ctx, url)
 	if err != nil {
 		return EvidenceResult{}, fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+	if err := Check(ctx, conn); err != nil {
+		return EvidenceResult{}, err
+	}
 	var result EvidenceResult
 	err = pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		result, err = installEvidence(ctx, tx, query)
+		if err := change(tx); err != nil {
+			return err
+		}
+		result, err = checkEvidence(ctx, tx)
 		return err
 	})
 	return result, err
 }
 
-func installEvidence(ctx context.Context, tx pgx.Tx, query string) (EvidenceResult, error) {
+func installEvidence(ctx context.Context, tx pgx.Tx, query string) error {
 	definition, err := canonicalQuery(ctx, tx, query)
 	if err != nil {
-		return EvidenceResult{}, err
+		return err
 	}
-	casts := make([]string, 0, len(evidenceColumns))
-	for _, c := range evidenceColumns {
-		casts = append(casts, fmt.Sprintf("orders.%s::%s AS %[1]s", c.name, c.typ))
+	if _, err := tx.Exec(ctx, `SELECT seckill.replace_evidence(seckill.evidence_over($1), 'installed by reconciler migrate evidence')`, definition); err != nil {
+		return evidenceFailure("create the view", err)
 	}
-	var owner string
-	if err := tx.QueryRow(ctx, `SELECT quote_ident(pg_get_userbyid(nspowner)) FROM pg_namespace WHERE nspname = 'seckill'`).Scan(&owner); err != nil {
-		return EvidenceResult{}, fmt.Errorf("find the owner of schema seckill: %w", err)
+	// A policy may fail in this session, and that error would hide its remedy.
+	var unreadable *string
+	if err := tx.QueryRow(ctx, `SELECT string_agg(problem, '; ') FROM seckill.unreadable_evidence() AS problem`).Scan(&unreadable); err != nil {
+		return fmt.Errorf("check the view: %w", err)
 	}
-	for _, step := range []struct{ what, sql string }{
-		{"drop the view in force", `DROP VIEW IF EXISTS seckill.order_evidence`},
-		{"create the view", `CREATE VIEW seckill.order_evidence AS SELECT ` + strings.Join(casts, ", ") + ` FROM (` + definition + `) AS orders`},
-		{"give the view to the schema's owner", `ALTER VIEW seckill.order_evidence OWNER TO ` + owner},
-		{"grant SELECT on the view", `GRANT SELECT ON seckill.order_evidence TO seckill_daemon, seckill_operator`},
-		{"mark the view as the adopter's", `COMMENT ON VIEW seckill.order_evidence IS 'installed by reconciler migrate evidence'`},
-		{"read the view with its owner's rights", `SELECT 1 FROM seckill.order_evidence LIMIT 0`},
-		{"record the change", `INSERT INTO seckill.audit_log (actor, action, detail)
-			SELECT session_user, 'evidence_installed', jsonb_build_object('hash', seckill.evidence_hash())`},
-	} {
-		if _, err := tx.Exec(ctx, step.sql); err != nil {
-			return EvidenceResult{}, evidenceFailure(step.what, err)
-		}
+	const read = "read the view with its owner's rights"
+	if unreadable != nil {
+		return &EvidenceError{read + ": " + *unreadable}
 	}
-	return checkEvidence(ctx, tx)
+	if _, err := tx.Exec(ctx, `SELECT 1 FROM seckill.order_evidence LIMIT 0`); err != nil {
+		return evidenceFailure(read, err)
+	}
+	if _, err := tx.Exec(ctx, `INSERT INTO seckill.audit_log (actor, action, detail)
+		SELECT session_user, 'evidence_installed', jsonb_build_object('hash', seckill.evidence_hash())`); err != nil {
+		return evidenceFailure("record the change", err)
+	}
+	return nil
 }
 
 // canonicalQuery lets PostgreSQL parse query as the body of a view and prints
@@ -112,8 +135,8 @@ func canonicalQuery(ctx context.Context, tx pgx.Tx, query string) (string, error
 	}
 	var missing []string
 	for _, c := range evidenceColumns {
-		if !slices.Contains(have, c.name) {
-			missing = append(missing, c.name)
+		if !slices.Contains(have, c) {
+			missing = append(missing, c)
 		}
 	}
 	if len(missing) > 0 {
@@ -133,7 +156,7 @@ func canonicalQuery(ctx context.Context, tx pgx.Tx, query string) (string, error
 // checkEvidence refuses what can be put right only by another query, and
 // reports what can be put right later.
 func checkEvidence(ctx context.Context, tx pgx.Tx) (EvidenceResult, error) {
-	rows, err := tx.Query(ctx, `SELECT problem FROM seckill.evidence_problems() AS problem`)
+	rows, err := tx.Query(ctx, `SELECT problem FROM seckill.fence_problems() AS problem`)
 	if err != nil {
 		return EvidenceResult{}, fmt.Errorf("check the view: %w", err)
 	}

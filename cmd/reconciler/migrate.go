@@ -134,46 +134,73 @@ func printSteps(out *result, none string, steps []migrations.Migration) error {
 }
 
 func newMigrateEvidence(a *app) *cobra.Command {
+	var suspend, resume bool
 	cmd := &cobra.Command{
 		Use:   "evidence FILE",
 		Short: "Install a view of your own over your order tables",
 		Long: `Makes the query in FILE ("-" is standard input) the view order_evidence, through
 which orders are found: one SELECT with the columns reservation_id, order_id, request_id,
 activity_id, sku_id, activity_version, bucket_id, user_id, active and created_at.
-It replaces the view in force in one transaction, or changes nothing.`,
-		Example: "  reconciler migrate evidence orders.sql",
-		Args:    args("FILE"),
+It replaces the view in force in one transaction, or changes nothing.
+
+PostgreSQL does not change the type of a column that a view reads. --suspend takes the
+view off your tables, and --resume puts it back; neither takes a FILE. Meanwhile orders
+are taken as always, and nothing is released.`,
+		Example: `  reconciler migrate evidence orders.sql
+  reconciler migrate evidence --suspend   # then ALTER TABLE, then --resume`,
+		Args: func(cmd *cobra.Command, got []string) error {
+			if suspend || resume {
+				return args()(cmd, got)
+			}
+			return args("FILE")(cmd, got)
+		},
 	}
+	cmd.Flags().BoolVar(&suspend, "suspend", false, "take the view off your tables; releases stop")
+	cmd.Flags().BoolVar(&resume, "resume", false, "put back the view that --suspend took off")
+	cmd.MarkFlagsMutuallyExclusive("suspend", "resume")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		url, err := a.migrateURL(cmd)
 		if err != nil {
 			return err
 		}
-		query, err := readArgument(a.stdin, args[0])
+		var evidence migrations.EvidenceResult
+		state := "installed"
+		switch {
+		case suspend:
+			state = "suspended"
+			evidence, err = migrations.SuspendEvidence(cmd.Context(), url)
+		case resume:
+			evidence, err = migrations.ResumeEvidence(cmd.Context(), url)
+		default:
+			var query string
+			if query, err = readArgument(a.stdin, args[0]); err == nil {
+				evidence, err = migrations.InstallEvidence(cmd.Context(), url, query)
+			}
+		}
 		if err != nil {
 			return err
 		}
-		installed, err := migrations.InstallEvidence(cmd.Context(), url, query)
-		if err != nil {
-			return err
-		}
-		return out.print(struct {
-			Schema   int      `json:"schema"`
-			Problems []string `json:"problems"`
-		}{1, view.NonNil(installed.Problems)}, func() error {
-			if err := out.line("the view order_evidence is installed"); err != nil {
-				return err
-			}
-			for _, p := range installed.Problems {
-				if err := out.line("releases are stopped until this is put right: %s", p); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
+		return printEvidence(out, state, evidence.Problems)
 	}
 	return cmd
+}
+
+func printEvidence(out *result, state string, problems []string) error {
+	return out.print(struct {
+		Schema   int      `json:"schema"`
+		Problems []string `json:"problems"`
+	}{1, view.NonNil(problems)}, func() error {
+		if err := out.line("the view order_evidence is %s", state); err != nil {
+			return err
+		}
+		for _, p := range problems {
+			if err := out.line("releases are stopped until this is put right: %s", p); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // readArgument reads the named file, "-" being standard input.
