@@ -2,6 +2,7 @@ package devstack
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/xml"
 	"errors"
@@ -17,7 +18,10 @@ import (
 	"golang.org/x/term"
 )
 
-const rocketmqVersion = "5.5.0"
+// RocketMQVariable names the version of RocketMQ where [Options] name none.
+const RocketMQVariable = "DEVSTACK_ROCKETMQ"
+
+const defaultRocketMQ = "5.5.0"
 
 // program is an installed server.
 type program struct{ path, version string }
@@ -31,10 +35,11 @@ type Installer struct {
 
 	condaRedis, condaPostgres condaPackage
 
-	redis          program
-	postgres       program // path is the directory of the programs
-	redisCLI, psql string
-	java, rocketmq string // the JVM and the directory of jars
+	redis           program
+	postgres        program // path is the directory of the programs
+	redisCLI, psql  string
+	java, rocketmq  string // the JVM and the directory of jars
+	rocketmqVersion string
 }
 
 // NewInstaller keeps downloads in cache; "" is [DefaultCache].
@@ -58,6 +63,10 @@ func NewInstaller(cache string, log io.Writer) (*Installer, error) {
 func (in *Installer) Ensure(ctx context.Context, p parts) error {
 	if err := in.choose(p); err != nil {
 		return err
+	}
+	in.rocketmqVersion = cmp.Or(p.RocketMQVersion, defaultRocketMQ)
+	if !rocketmqRelease.MatchString(in.rocketmqVersion) {
+		return fmt.Errorf("%q is not a release of RocketMQ: set %s to one like 4.9.7", in.rocketmqVersion, RocketMQVariable)
 	}
 	if !in.condaRedis.missing() && !in.condaPostgres.missing() && !in.missingJars(p) && len(in.missingPackages(p)) == 0 {
 		return in.find(ctx, p)
@@ -305,8 +314,10 @@ func (in *Installer) ensurePostgres(ctx context.Context) error {
 	return err
 }
 
+var rocketmqRelease = regexp.MustCompile(`^\d+\.\d+\.\d+$`)
+
 func (in *Installer) jarDir() string {
-	return filepath.Join(in.cache, "rocketmq-"+rocketmqVersion, "lib")
+	return filepath.Join(in.cache, "rocketmq-"+in.rocketmqVersion, "lib")
 }
 
 func (in *Installer) ensureRocketMQ(ctx context.Context) error {
@@ -316,8 +327,8 @@ func (in *Installer) ensureRocketMQ(ctx context.Context) error {
 	}
 	in.rocketmq = in.jarDir()
 	err = in.fetch(filepath.Dir(in.jarDir()), func(fresh string) error {
-		in.sayf("fetching RocketMQ %s (94 MB)", rocketmqVersion)
-		pom, err := rocketmqPom()
+		in.sayf("fetching RocketMQ %s", in.rocketmqVersion)
+		pom, err := rocketmqPom(in.rocketmqVersion)
 		if err != nil {
 			return err
 		}
@@ -339,7 +350,7 @@ type pomDependency struct {
 	Version  string `xml:"version"`
 }
 
-func rocketmqPom() ([]byte, error) {
+func rocketmqPom(version string) ([]byte, error) {
 	const group = "org.apache.rocketmq"
 	pom := struct {
 		XMLName      xml.Name        `xml:"project"`
@@ -351,7 +362,7 @@ func rocketmqPom() ([]byte, error) {
 		Dependencies []pomDependency `xml:"dependencies>dependency"`
 	}{Model: "4.0.0", Group: "devstack", Artifact: "devstack", Version: "1", Packaging: "pom"}
 	for _, artifact := range []string{"rocketmq-namesrv", "rocketmq-broker", "rocketmq-tools"} {
-		pom.Dependencies = append(pom.Dependencies, pomDependency{group, artifact, rocketmqVersion})
+		pom.Dependencies = append(pom.Dependencies, pomDependency{group, artifact, version})
 	}
 	out, err := xml.MarshalIndent(pom, "", "  ")
 	if err != nil {

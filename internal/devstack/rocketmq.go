@@ -18,9 +18,10 @@ import (
 )
 
 const (
-	nameServerName = "name-server"
-	brokerName     = "broker"
-	clusterOfMQ    = "devstack"
+	nameServerName    = "name-server"
+	brokerName        = "broker"
+	brokerReplicaName = "broker-replica"
+	clusterOfMQ       = "devstack"
 )
 
 // Requests that bring a broker into service; the daemon makes none of them.
@@ -34,6 +35,8 @@ const (
 var jvmFlags = []string{
 	"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:-UsePerfData", "-Xss512k",
 	"-Djava.net.preferIPv4Stack=true",
+	// The transient store and 4.9 use internals that JDK 17 has closed.
+	"--add-exports=java.base/sun.nio.ch=ALL-UNNAMED", "--add-opens=java.base/java.nio=ALL-UNNAMED", "--add-opens=java.base/jdk.internal.ref=ALL-UNNAMED",
 }
 
 // brokerDefaults: small files, no slow background services, no topics that
@@ -65,22 +68,36 @@ func (s *Stack) bringUpRocketMQ(ctx context.Context) error {
 	if err := s.run(ctx, ns); err != nil {
 		return err
 	}
-	g, ctx := errgroup.WithContext(ctx)
+	g, starting := errgroup.WithContext(ctx)
 	for i := range s.parts.Brokers {
 		// A broker listens on L (clients), L−2 (fast remoting) and L+1 (replication).
 		svc, err := s.service(fmt.Sprintf("%s-%d", brokerName, i), 4, 2, s.defineBroker)
 		if err != nil {
 			return errors.Join(err, g.Wait())
 		}
-		g.Go(func() error { return s.run(ctx, svc) })
+		g.Go(func() error { return s.run(starting, svc) })
 	}
-	return g.Wait()
+	if err := g.Wait(); err != nil || !s.opts.BrokerReplica {
+		return err
+	}
+	replica, err := s.service(brokerReplicaName, 4, 2, s.defineBroker)
+	if err != nil {
+		return err
+	}
+	return s.run(ctx, replica)
 }
+
+// BrokerReplica is the replica of the first broker; nil if the stack has none.
+func (s *Stack) BrokerReplica() *Service { return s.Service(brokerReplicaName) }
+
+// RocketMQ4 says whether the brokers are of 4.x, which has another ACL, no POP
+// and no replica that stands in for its master.
+func (s *Stack) RocketMQ4() bool { return strings.HasPrefix(s.NameServer().Version(), "4.") }
 
 func (s *Stack) defineNameServer(rec *record) error {
 	rec.Kind = kindNameServer
-	conf := []string{"listenPort=" + strconv.Itoa(rec.Port), "bindAddress=127.0.0.1"}
-	return s.defineJava(rec, "org.apache.rocketmq.namesrv.NamesrvStartup", conf, "-Xms32m", "-Xmx128m")
+	conf := []string{"listenPort=" + strconv.Itoa(rec.Port), "bindAddress=127.0.0.1", "supportActingMaster=" + strconv.FormatBool(s.opts.BrokerReplica)}
+	return s.defineJava(rec, "org.apache.rocketmq.namesrv.NamesrvStartup", "logback_namesrv.xml", conf, "-Xms32m", "-Xmx128m")
 }
 
 func (s *Stack) defineBroker(rec *record) error {
@@ -89,20 +106,36 @@ func (s *Stack) defineBroker(rec *record) error {
 		"brokerName=" + rec.Name, "listenPort=" + strconv.Itoa(rec.Port), "haListenPort=" + strconv.Itoa(rec.Port+1),
 		"namesrvAddr=" + s.NameServer().Addr(), "storePathRootDir=" + filepath.Join(rec.Dir, "store"),
 	}, brokerDefaults...)
+	if s.opts.BrokerReplica {
+		conf = append(conf, "enableSlaveActingMaster=true", "brokerNotActiveTimeoutMillis=600000")
+	}
+	if s.opts.BrokerACL {
+		acl, err := s.defineACL(rec.Dir)
+		if err != nil {
+			return fmt.Errorf("write the ACL of %s: %w", rec.Name, err)
+		}
+		conf = append(conf, acl...)
+	}
 	conf = append(conf, s.opts.BrokerSettings...) // a later line wins
-	return s.defineJava(rec, "org.apache.rocketmq.broker.BrokerStartup", conf, "-Xms64m", "-Xmx384m", "-XX:MaxDirectMemorySize=256m")
+	if rec.Name == brokerReplicaName {
+		conf = append(conf, "brokerName="+s.Brokers()[0].Name(), "brokerId=1", "brokerRole=SLAVE")
+	}
+	return s.defineJava(rec, "org.apache.rocketmq.broker.BrokerStartup", "logback_broker.xml", conf, "-Xms64m", "-Xmx384m", "-XX:MaxDirectMemorySize=256m")
 }
 
-func (s *Stack) defineJava(rec *record, class string, conf []string, memory ...string) error {
+func (s *Stack) defineJava(rec *record, class, logConf string, conf []string, memory ...string) error {
 	confFile := filepath.Join(rec.Dir, "server.conf")
-	logFile := filepath.Join(rec.Dir, "logback.xml")
+	logFile := filepath.Join(rec.Dir, "conf", logConf) // 4.9 looks nowhere else
+	if err := os.MkdirAll(filepath.Dir(logFile), 0o755); err != nil {
+		return fmt.Errorf("create the configuration directory of %s: %w", rec.Name, err)
+	}
 	if err := os.WriteFile(confFile, []byte(strings.Join(conf, "\n")+"\n"), 0o644); err != nil {
 		return fmt.Errorf("write the configuration of %s: %w", rec.Name, err)
 	}
 	if err := os.WriteFile(logFile, logback, 0o644); err != nil {
 		return fmt.Errorf("write the log configuration of %s: %w", rec.Name, err)
 	}
-	rec.Version = rocketmqVersion
+	rec.Version = s.install.rocketmqVersion
 	rec.Launch.Path = s.install.java
 	rec.Launch.Env = []string{"ROCKETMQ_HOME=" + rec.Dir}
 	// A server unpacks 12 MB of libraries and leaves them there when it is killed.
@@ -122,7 +155,7 @@ func (s *Stack) nameServerReady(ctx context.Context) error {
 // did. Its own registration at boot is often lost and the next one comes 10 s
 // later; a change of its configuration registers it completely at once.
 func (s *Stack) brokerReady(ctx context.Context, svc *Service) error {
-	if err := request(ctx, svc, requestUpdateBrokerConfig, nil, []byte("brokerPermission=6\n")); err != nil {
+	if err := ConfigureBroker(ctx, svc, "brokerPermission=6"); err != nil {
 		return err
 	}
 	const looks, pause = 10, 50 * time.Millisecond
@@ -131,7 +164,7 @@ func (s *Stack) brokerReady(ctx context.Context, svc *Service) error {
 		if err != nil {
 			return err
 		}
-		if brokers[svc.Name()] {
+		if brokers[svc.Addr()] {
 			return brokerAnswers(ctx, svc)
 		}
 		time.Sleep(pause)
@@ -143,7 +176,7 @@ func (s *Stack) brokerReady(ctx context.Context, svc *Service) error {
 // broker fails at its own statistics, of which there are none yet. One that wants
 // to know who asks has answered.
 func brokerAnswers(ctx context.Context, svc *Service) error {
-	peer := patientPeer(svc)
+	peer := AdminPeer(svc)
 	defer peer.Close()
 	if _, err := peer.BrokerRuntimeInfo(ctx); err != nil && !remoting.IsCode(err, remoting.NoPermission) {
 		return err
@@ -165,6 +198,7 @@ func (s *Stack) registerBrokers(ctx context.Context) error {
 	return nil
 }
 
+// registeredBrokers are the addresses that the name server lists.
 func (s *Stack) registeredBrokers(ctx context.Context) (map[string]bool, error) {
 	peer := remoting.NewPeer(s.NameServer().Addr(), remoting.Options{})
 	defer peer.Close()
@@ -174,7 +208,9 @@ func (s *Stack) registeredBrokers(ctx context.Context) (map[string]bool, error) 
 	}
 	out := make(map[string]bool, len(brokers))
 	for _, b := range brokers {
-		out[b.Name] = true
+		for _, addr := range b.Addrs {
+			out[addr] = true
+		}
 	}
 	return out, nil
 }
@@ -182,14 +218,23 @@ func (s *Stack) registeredBrokers(ctx context.Context) (map[string]bool, error) 
 // request asks a broker to do something, on a connection of its own: they are
 // few, and a broker that was restarted has closed the old ones.
 func request(ctx context.Context, broker *Service, code int, fields map[string]string, body []byte) error {
-	peer := patientPeer(broker)
+	peer := AdminPeer(broker)
 	defer peer.Close()
 	_, err := peer.Do(ctx, code, fields, body)
 	return err
 }
 
-func patientPeer(broker *Service) *remoting.Peer {
-	return remoting.NewPeer(broker.Addr(), remoting.Options{DialTimeout: answerLimit, CallTimeout: answerLimit})
+// AdminPeer is a patient connection to a broker or name server, with every right.
+func AdminPeer(svc *Service) *remoting.Peer {
+	admin := svc.stack.BrokerAdmin()
+	return remoting.NewPeer(svc.Addr(), remoting.Options{
+		DialTimeout: answerLimit, CallTimeout: answerLimit, AccessKey: admin.AccessKey, SecretKey: admin.SecretKey,
+	})
+}
+
+// ConfigureBroker changes settings of a running broker, each "name=value".
+func ConfigureBroker(ctx context.Context, broker *Service, settings ...string) error {
+	return request(ctx, broker, requestUpdateBrokerConfig, nil, []byte(strings.Join(settings, "\n")+"\n"))
 }
 
 // CreateTopic creates a topic with so many queues on every broker and returns

@@ -41,6 +41,16 @@ type Options struct {
 	// PostgresVersion is fetched from conda-forge, for example "18". "" is
 	// [PostgresVariable], else Debian's.
 	PostgresVersion string
+	// RocketMQVersion is fetched by Maven, for example "4.9.7". "" is
+	// [RocketMQVariable], else 5.5.0.
+	RocketMQVersion string
+
+	// BrokerACL makes the brokers of an owned stack check who asks: see
+	// [Stack.BrokerAdmin] and [Stack.CreateAccount].
+	BrokerACL bool
+	// BrokerReplica gives the first broker of an owned stack a replica. From 5.0
+	// on, the route lists it as the master while its master is away.
+	BrokerReplica bool
 
 	// RedisArgs are added to the command line of every Redis server, for
 	// example "--maxmemory", "64mb".
@@ -65,6 +75,7 @@ func (o Options) merge(old parts) parts {
 		versions: versions{
 			RedisVersion:    cmp.Or(o.RedisVersion, os.Getenv(RedisVariable)),
 			PostgresVersion: cmp.Or(o.PostgresVersion, os.Getenv(PostgresVariable)),
+			RocketMQVersion: cmp.Or(o.RocketMQVersion, os.Getenv(RocketMQVariable)),
 		},
 	}
 }
@@ -86,6 +97,7 @@ func (p parts) anyRedis() bool { return p.Redis || p.Cluster || p.Sentinel }
 type versions struct {
 	RedisVersion    string `json:"redis_version,omitempty"`
 	PostgresVersion string `json:"postgres_version,omitempty"`
+	RocketMQVersion string `json:"rocketmq_version,omitempty"`
 }
 
 // state is the content of the state file.

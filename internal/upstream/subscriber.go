@@ -22,6 +22,8 @@ type Subscription struct {
 	Topic       string
 	Group       string
 	Tag         string
+	AccessKey   string // with SecretKey: for brokers with ACL
+	SecretKey   string
 	Goroutines  int   // deliveries at once; default 16
 	MaxAttempts int32 // further deliveries before a dead letter; default 3
 	Logger      *slog.Logger
@@ -71,6 +73,7 @@ func (s *Subscriber) start(o Subscription) error {
 		consumer.WithGroupName(o.Group),
 		consumer.WithInstance(fmt.Sprintf("order-consumer-%d-%d", os.Getpid(), subscribers.Add(1))),
 		consumer.WithNsResolver(primitive.NewPassthroughResolver(servers)),
+		consumer.WithCredentials(primitive.Credentials{AccessKey: o.AccessKey, SecretKey: o.SecretKey}),
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
 		consumer.WithConsumeGoroutineNums(orDefault(o.Goroutines, 16)),
 		consumer.WithMaxReconsumeTimes(orDefault(o.MaxAttempts, 3)),
