@@ -30,6 +30,9 @@ type Dispatcher struct {
 	// RefusalsKept is how long a refusal counts: beyond it the message is tried
 	// again, since the broker's limit may have been raised meanwhile.
 	RefusalsKept time.Duration
+	// TellFirstRefusal opens the task send_refused at once. It is for a process
+	// that ends after one pass, and so never counts up to max_refusals.
+	TellFirstRefusal bool
 
 	mu       sync.Mutex
 	refusals map[string]refusal
@@ -94,7 +97,7 @@ func (d *Dispatcher) Send(ctx context.Context, cases []pass.Case, tally *pass.Ta
 		case reservation.SendWithheld:
 		default:
 			transition.To, transition.ErrorCode = reservation.StatusSendUnknown, s.Cause
-			transition.AtMS = s.Input.NowMS + s.Input.Policy.Backoff(m.ID, m.Reservation.SendCount).Milliseconds()
+			transition.AtMS = retryAt(s.Input, m.Reservation.SendCount, tally)
 			chains = append(chains, []reservation.Effect{transition})
 		}
 		d.count(s, pass.DoneSent, tally)
@@ -187,6 +190,9 @@ func (d *Dispatcher) count(s sent, stored string, tally *pass.Tally) {
 	case reservation.SendRefused:
 		tally.Did(pass.DoneSendRefused, 1)
 		d.refused(m.ID)
+		if d.TellFirstRefusal {
+			tally.Task(m.Scope, reservation.TaskSendRefused, "message_refused", m.ID)
+		}
 	case reservation.SendUnavailable:
 		tally.Did(pass.DoneSendBlocked, 1)
 		tally.Task(m.Scope, TaskSendBlocked, s.Cause, m.ID)
@@ -213,10 +219,16 @@ func (d *Dispatcher) apply(ctx context.Context, chains [][]reservation.Effect, t
 // wait defers the cases with backoff.
 func (d *Dispatcher) wait(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
 	for i := range cases {
-		in := &cases[i].Input
-		cases[i].Action.DeferMS = in.NowMS + in.Policy.Backoff(in.Member.ID, in.Member.Reservation.RetryCount).Milliseconds()
+		in := cases[i].Input
+		cases[i].Action.DeferMS = retryAt(in, in.Member.Reservation.RetryCount, tally)
 	}
 	d.Actor.Defer(ctx, cases, tally)
+}
+
+// retryAt counts the backoff from now, when the send has ended. A send that
+// timed out took longer than the first backoffs are.
+func retryAt(in reservation.Input, attempts int64, tally *pass.Tally) int64 {
+	return in.NowMS + (tally.RoundAge() + in.Policy.Backoff(in.Member.ID, attempts)).Milliseconds()
 }
 
 func takes(results []sent) bool {

@@ -58,6 +58,20 @@ tests:
             exp_annotations:
               summary: 'Job fencer has not succeeded for 10m 0s'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillJobNotSucceeding.md
+  - name: SeckillScopesSkipped
+    interval: 1m
+    input_series:
+      - {series: 'seckill_job_skipped_scopes{instance="a",worker="scanner"}', values: '0x4 2x5'}
+      - {series: 'seckill_job_skipped_scopes{instance="a",worker="fencer"}', values: '0x4 2x5'}
+    alert_rule_test:
+      - {alertname: SeckillScopesSkipped, eval_time: 4m, exp_alerts: []}
+      - alertname: SeckillScopesSkipped
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: 'Jobs leave out 2 scopes that need a person'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillScopesSkipped.md
   - name: SeckillJobHalted
     interval: 1m
     input_series:
@@ -179,6 +193,21 @@ tests:
             exp_annotations:
               summary: 'Many messages are lost, or consumed without an order'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillLostMessages.md
+  - name: SeckillLostMessages before the first scrape
+    interval: 1m
+    input_series:
+      - {series: 'seckill_acting{instance="a"}', values: '1x20'}
+      - {series: 'process_start_time_seconds{instance="a"}', values: '0x20'}
+      - {series: 'seckill_decisions_total{instance="a",row="12",verb="resend"}', values: '500x20'}
+    alert_rule_test:
+      - alertname: SeckillLostMessages
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: 'Many messages are lost, or consumed without an order'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillLostMessages.md
+      - {alertname: SeckillLostMessages, eval_time: 15m, exp_alerts: []}
   - name: SeckillTasksWaiting
     interval: 1m
     input_series:

@@ -36,6 +36,14 @@ groups:
         annotations:
           summary: 'Job {{ $labels.worker }} has not succeeded for {{ $value | humanizeDuration }}'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillJobNotSucceeding.md
+      - alert: SeckillScopesSkipped
+        expr: 'max by (instance) (seckill_job_skipped_scopes) > 0'
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Jobs leave out {{ $value }} scopes that need a person'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillScopesSkipped.md
       - alert: SeckillJobHalted
         expr: 'seckill_job_halted > 0'
         labels:
@@ -104,7 +112,8 @@ groups:
           summary: 'What waits in {{ $value }} live scopes is not known'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillScopesUnreadable.md
       - alert: SeckillLostMessages
-        expr: 'sum by (instance) (increase(seckill_decisions_total{row=~"12|14"}[10m])) > 100 and on (instance) seckill_acting == 1'
+        # The second term counts what a new process met before its first scrape.
+        expr: '(sum by (instance) (increase(seckill_decisions_total{row=~"12|14"}[10m])) > 100 or (sum by (instance) (seckill_decisions_total{row=~"12|14"}) > 100 and on (instance) time() - process_start_time_seconds < 600)) and on (instance) seckill_acting == 1'
         labels:
           severity: warning
         annotations:

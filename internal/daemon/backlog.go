@@ -5,7 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -33,22 +35,22 @@ func (d *Daemon) watchBacklog(ctx context.Context) (schedule.Result, error) {
 			scopes = append(scopes, names[i])
 		}
 	}
-	var errs []error
-	read := 0
+	tally := pass.NewTally()
+	var read []reservation.Scope
 	var pending, pendingDue, due int64
 	var pendingAge, dueAge time.Duration
 	for _, b := range d.Redis.Backlogs(ctx, scopes) {
 		if b.Err != nil {
-			errs = append(errs, b.Err)
+			tally.Unread(b.Scope, b.Err, redisstore.Damaged(b.Err))
 			continue
 		}
-		read++
+		read = append(read, b.Scope)
 		pending += b.Pending
 		pendingDue += b.PendingDue
 		due += b.ExpiryDue
 		pendingAge, dueAge = max(pendingAge, b.PendingAge), max(dueAge, b.ExpiryAge)
 	}
-	if read > 0 || len(scopes) == 0 {
+	if len(read) > 0 || len(scopes) == 0 {
 		d.metrics.SetSendPending(pending, pendingAge)
 		d.metrics.SetReservationExpired(due, dueAge)
 		d.metrics.SetBacklog(JobScanner, int(pendingDue), pendingAge)
@@ -57,15 +59,15 @@ func (d *Daemon) watchBacklog(ctx context.Context) (schedule.Result, error) {
 		d.metrics.BacklogUnknown()
 	}
 	halted, err := d.haltedScopes(ctx, len(registered))
-	errs = append(errs, err)
+	tally.Failed(err)
 	if err == nil {
 		d.metrics.SetHalted(JobCompensator, halted)
 	}
-	errs = append(errs, d.endOvercome(ctx, scopes))
+	tally.Failed(d.endOvercome(ctx, read))
 	if !oldestStart.IsZero() {
-		errs = append(errs, d.Evidence.Forget(ctx, oldestStart.UnixMilli()))
+		tally.Failed(d.Evidence.Forget(ctx, oldestStart.UnixMilli()))
 	}
-	return nil, errors.Join(errs...)
+	return nil, tally.Err()
 }
 
 // haltedScopes is in how many scopes nothing is released now: those with a

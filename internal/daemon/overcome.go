@@ -112,5 +112,6 @@ func (d *Daemon) endOvercome(ctx context.Context, worked []reservation.Scope) er
 // wentThrough says whether a pass left nothing that was due, and RocketMQ took all
 // that it sent.
 func wentThrough(tally *pass.Tally, err error) bool {
-	return err == nil && tally.Complete && tally.Done[pass.DoneSendBlocked] == 0
+	_, skipped := errors.AsType[*pass.SkippedError](err)
+	return (err == nil || skipped) && !tally.HasFailed() && tally.Complete && tally.Done[pass.DoneSendBlocked] == 0
 }

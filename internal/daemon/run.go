@@ -93,6 +93,7 @@ func (d *Daemon) takingOver(holder pgstore.LeaseHolder, err error) {
 // running passes are told to end and waited for. The HTTP server answers all
 // the while.
 func (d *Daemon) Run(ctx context.Context) error {
+	d.startCounters()
 	state := &leaseState{metrics: d.metrics}
 	state.set(admin.LeaseWaiting)
 	stopping := context.AfterFunc(ctx, func() { d.supervisor.Stopping(StopLimit(d.cfg)) })

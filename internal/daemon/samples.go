@@ -2,10 +2,11 @@ package daemon
 
 import (
 	"context"
-	"errors"
 	"time"
 
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/schedule"
 )
 
@@ -22,10 +23,10 @@ func (d *Daemon) keepSamples(ctx context.Context) (schedule.Result, error) {
 	}
 	scopes := pgstore.ScopesOf(registered)
 	var samples []pgstore.VersionSample
-	var errs []error
+	tally := pass.NewTally()
 	for i, s := range d.Redis.Snapshots(ctx, scopes) { // the buckets of a version follow each other
 		if s.Err != nil || !s.Configured() {
-			errs = append(errs, s.Err)
+			tally.Unread(scopes[i], s.Err, redisstore.Damaged(s.Err))
 			continue
 		}
 		of := scopes[i]
@@ -41,7 +42,7 @@ func (d *Daemon) keepSamples(ctx context.Context) (schedule.Result, error) {
 		v.Undecided += s.Expiry
 	}
 	if len(samples) > 0 {
-		errs = append(errs, d.Postgres.RecordSamples(ctx, samples))
+		tally.Failed(d.Postgres.RecordSamples(ctx, samples))
 	}
-	return schedule.Result{"kept": len(samples)}, errors.Join(errs...)
+	return schedule.Result{"kept": len(samples)}, tally.Err()
 }

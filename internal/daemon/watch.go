@@ -245,7 +245,9 @@ func (w *watcher) measure(ctx context.Context, scopes []reservation.Scope, metri
 	var errs []error
 	for _, k := range w.store.KeySizes(ctx, w.turn(scopes)) {
 		if k.Err != nil {
-			errs = append(errs, k.Err)
+			if !redisstore.Damaged(k.Err) { // that is no failure of the probe: the workers and the comparisons tell of it
+				errs = append(errs, k.Err)
+			}
 			continue
 		}
 		w.rates[k.Scope] = k.RequestRate(w.sizes[k.Scope])
@@ -382,12 +384,14 @@ func (p pages) Pages(ctx context.Context, requests []pass.PageRequest) []pass.Pa
 	return replies
 }
 
+const causeError = "error"
+
 // failures is a count of failed questions without a cause of their own.
 func failures(n int) map[string]int {
 	if n == 0 {
 		return nil
 	}
-	return map[string]int{"error": n}
+	return map[string]int{causeError: n}
 }
 
 // Records is part of [fencer.ClaimStore]; it counts what the workers ask PostgreSQL.

@@ -28,6 +28,7 @@ type Metrics struct {
 	items       *prometheus.CounterVec
 	backlog     *prometheus.GaugeVec
 	oldestAge   *prometheus.GaugeVec
+	skipped     *prometheus.GaugeVec
 	halted      *prometheus.GaugeVec
 	acting      *prometheus.GaugeVec // without labels, so that it is absent until set
 	decisions   *prometheus.CounterVec
@@ -63,6 +64,7 @@ func NewMetrics(version string) *Metrics {
 	m.oldestAge = gauge("job_oldest_age_seconds", "How long the oldest of a job's due items has been due.", worker...)
 	m.acting = gauge("acting", "Whether what is decided is carried out: 1 in mode act, 0 in mode observe.")
 	m.halted = gauge("job_halted", "Scopes for which a job has halted, such as by a release storm.", worker...)
+	m.skipped = gauge("job_skipped_scopes", "Scopes that a job's last run without a failure left out, since their data is lost or damaged.", worker...)
 	m.decisions = counter("decisions_total", "Decisions by row of the decision table (orphan: the hash is gone) and verb.", "row", "verb")
 	m.pending = gauge("send_pending_count", "Reservations still to be sent or of unknown outcome, over all scopes.")
 	m.pendingAge = gauge("send_pending_oldest_age_seconds", "How long the oldest of them has been due.")
@@ -79,7 +81,7 @@ func NewMetrics(version string) *Metrics {
 	build.WithLabelValues(version).Set(1)
 
 	m.registry.MustRegister(
-		m.runs, m.duration, m.lastSuccess, m.items, m.backlog, m.oldestAge, m.halted, m.acting, m.decisions,
+		m.runs, m.duration, m.lastSuccess, m.items, m.backlog, m.oldestAge, m.skipped, m.halted, m.acting, m.decisions,
 		m.pending, m.pendingAge, m.expired, m.expiredAge, m.compared, m.findings, m.invariant, m.deviation, m.deliveries, build,
 		m.evidence.queries, m.evidence.failures, m.evidence.complete, m.lease.held, m.lease.since, m.lease.losses, m.board,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
@@ -117,11 +119,12 @@ func (m *Metrics) JobStarted(schedule.Run) {}
 func (m *Metrics) JobFinished(run schedule.Run) {
 	m.runs.WithLabelValues(run.Job, string(run.Outcome)).Inc()
 	m.duration.WithLabelValues(run.Job).Observe(run.Finished.Sub(run.Started).Seconds())
-	if run.Outcome == schedule.Succeeded {
+	if run.Outcome == schedule.Succeeded || run.Outcome == schedule.Partial {
+		m.skipped.WithLabelValues(run.Job).Set(float64(run.Items[schedule.ItemSkippedScopes]))
 		m.lastSuccess.WithLabelValues(run.Job).Set(float64(run.Finished.UnixMilli()) / 1000)
 	}
 	for result, n := range run.Items {
-		if n > 0 {
+		if n > 0 && result != schedule.ItemSkippedScopes {
 			m.items.WithLabelValues(run.Job, result).Add(float64(n))
 		}
 	}

@@ -126,6 +126,7 @@ seckill_job_oldest_age_seconds{worker="scanner"} 90
 seckill_job_runs_total{result="panic",worker="scanner"} 1
 seckill_job_runs_total{result="skipped",worker="scanner"} 1
 seckill_job_runs_total{result="success",worker="scanner"} 1
+seckill_job_skipped_scopes{worker="scanner"} 0
 seckill_reservation_expired_count 12
 seckill_reservation_expired_oldest_age_seconds 0
 seckill_send_pending_count 11

@@ -302,6 +302,14 @@ func newEvidence() evidence {
 	}
 }
 
+// ExpectEvidence exports the counters of a source, and of its causes of failure, at 0.
+func (m *Metrics) ExpectEvidence(source string, causes ...string) {
+	m.evidence.queries.WithLabelValues(source)
+	for _, cause := range causes {
+		m.evidence.failures.WithLabelValues(source, cause)
+	}
+}
+
 // Asked counts what a source was asked, and by cause what it could not answer.
 // Causes are the stable names of package rocketmq, or "error".
 func (m *Metrics) Asked(source string, queries int, failures map[string]int) {
@@ -348,7 +356,7 @@ func (m *Metrics) SetLease(held, lost bool) {
 	m.lease.held.WithLabelValues().Set(0)
 	m.board.clear()
 	m.BacklogUnknown()
-	for _, v := range []*prometheus.GaugeVec{m.halted, m.acting, m.compared, m.findings, m.invariant, m.deviation} {
+	for _, v := range []*prometheus.GaugeVec{m.skipped, m.halted, m.acting, m.compared, m.findings, m.invariant, m.deviation} {
 		v.Reset()
 	}
 }

@@ -3,6 +3,7 @@ package pass
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/reservation"
@@ -83,14 +84,17 @@ type Workable struct {
 	// them: nobody is asked what became of them. They can come back, by a restore of
 	// Redis or the end of the hold.
 	GivenUp, HeldMissing []reservation.Scope
+	// Unanswered says of some of Scopes and Held why their server did not show their
+	// meta and stock. They may be lost as well.
+	Unanswered map[reservation.Scope]error
 }
 
 // TaskConfigMissing asks a person about a scope whose meta or stock is gone
 // from Redis: nothing fills them in again (protocol §4).
 const TaskConfigMissing = reservation.TaskConfigMissing
 
-// ListScopes lists the scopes of a pass. Those that Redis has lost make the
-// pass incomplete (interface §7), and the others go on.
+// ListScopes lists the scopes of a pass. Those that Redis has lost are skipped,
+// and those that it did not answer for fail the pass. The others go on.
 func ListScopes(ctx context.Context, scopes Scopes, tally *Tally) ([]reservation.Scope, error) {
 	workable, err := scopes.Workable(ctx)
 	if err != nil {
@@ -98,9 +102,15 @@ func ListScopes(ctx context.Context, scopes Scopes, tally *Tally) ([]reservation
 	}
 	for _, s := range workable.Missing {
 		tally.Task(s, TaskConfigMissing, reservation.CauseRedisLostIt, "")
-		tally.Failed(fmt.Errorf("scope %s: Redis has lost its meta or stock: nothing is done in it, see `reconciler reconcile`", s))
+		tally.Skipped(s, fmt.Errorf("scope %s: Redis has lost its meta or stock: nothing is done in it, see `reconciler reconcile`", s))
 	}
-	return workable.Scopes, nil
+	return slices.DeleteFunc(slices.Clone(workable.Scopes), func(s reservation.Scope) bool {
+		err := workable.Unanswered[s]
+		if err != nil {
+			tally.Failed(fmt.Errorf("scope %s is left for the next pass: read its meta and stock: %w", s, err))
+		}
+		return err != nil
+	}), nil
 }
 
 // UnreadableError says that what stands under a key is not what the contract puts

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -46,11 +47,13 @@ type Tally struct {
 	Decisions map[Decision]int // of those decided
 	Done      map[string]int   // effects by name
 	Unknown   int              // decisions that rested on UNKNOWN evidence
-	Complete  bool             // every due range was walked to its end
+	Complete  bool             // every due range was walked to its end, those of skipped scopes aside
 
-	tasks    map[taskKey]*reservation.TaskReport
-	errs     []error
-	moreErrs int // beyond maxErrors
+	tasks      map[taskKey]*reservation.TaskReport
+	errs       []error
+	moreErrs   int // beyond maxErrors
+	skipped    *SkippedError
+	roundBegan time.Time
 }
 
 type taskKey struct{ kind, scope, cause string }
@@ -60,8 +63,12 @@ const sampleSize = 10
 
 // NewTally is an empty tally.
 func NewTally() *Tally {
-	return &Tally{Decisions: map[Decision]int{}, Done: map[string]int{}, tasks: map[taskKey]*reservation.TaskReport{}}
+	return &Tally{Decisions: map[Decision]int{}, Done: map[string]int{}, tasks: map[taskKey]*reservation.TaskReport{}, roundBegan: time.Now()}
 }
+
+// RoundAge is how long ago the pages at hand were asked for. Their Redis time is
+// behind by that much at most.
+func (t *Tally) RoundAge() time.Duration { return time.Since(t.roundBegan) }
 
 // Decided counts one decision and notes its task.
 func (t *Tally) Decided(m reservation.Member, a reservation.Action, unknown bool) {
@@ -148,11 +155,18 @@ func (t *Tally) Failed(err error) {
 	}
 }
 
-// Err joins the errors noted, as many as are kept, and counts the others.
+// Err joins the errors noted, as many as are kept, and counts the others. It
+// is a bare *[SkippedError] if skipped scopes are all that went wrong.
 func (t *Tally) Err() error {
+	if t.skipped != nil && !t.HasFailed() {
+		return t.skipped
+	}
 	err := errors.Join(t.errs...)
 	if t.moreErrs > 0 {
 		err = fmt.Errorf("%w\nand %d more errors", err, t.moreErrs)
+	}
+	if t.skipped != nil {
+		err = errors.Join(err, t.skipped)
 	}
 	return err
 }

@@ -34,9 +34,10 @@ type PageRequest struct {
 // read says nothing about its scope: it is not an empty one.
 type PageReply struct {
 	reservation.Page
-	Next Cursor
-	End  bool // the range ended with this page
-	Err  error
+	Next    Cursor
+	End     bool // the range ended with this page
+	Err     error
+	Damaged bool // Err is about what the index holds, so no retry helps
 }
 
 // Pager reads pages of indexes, one reply for each request.
@@ -94,9 +95,10 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 		var pages []reservation.Page
 		rest := open[len(requests):]
 		var more []reservation.Scope
+		tally.roundBegan = time.Now()
 		for _, reply := range pager.Pages(ctx, requests) {
 			if reply.Err != nil {
-				tally.Failed(reply.Err)
+				tally.Unread(reply.Scope, reply.Err, reply.Damaged)
 				continue
 			}
 			until[reply.Scope] = cmp.Or(until[reply.Scope], reply.NowMS)
@@ -116,7 +118,7 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 		}
 		open = append(append([]reservation.Scope(nil), rest...), more...)
 	}
-	tally.Complete = tally.Err() == nil
+	tally.Complete = !tally.HasFailed()
 }
 
 // notHeld drops the scopes that are held by now; all of them if that cannot be

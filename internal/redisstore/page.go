@@ -166,6 +166,7 @@ func (s *Store) readIDs(ctx context.Context, requests []pass.PageRequest, replie
 			read, err := cmds[k].Result()
 			if err != nil {
 				replies[i].Err = fmt.Errorf("read %s of %s: %w", requests[i].Index, requests[i].Scope, err)
+				replies[i].Damaged = Damaged(err)
 				continue
 			}
 			if !take(&replies[i], requests[i], read) {

@@ -36,7 +36,7 @@ type Job struct {
 	// looked at and still waits.
 	Quiet []string
 	// Run does one pass. It returns soon after its context ends, and what it has
-	// done so far even when it fails.
+	// done so far even when it fails. A [Skipping] error is no failure.
 	Run func(ctx context.Context) (Result, error)
 }
 
@@ -51,6 +51,16 @@ func (j Job) validate() error {
 	}
 	return nil
 }
+
+// Skipping is the error of a run that was done but for some scopes. It counts
+// only if it is the run's whole error: wrapped or joined, something else failed.
+type Skipping interface {
+	error
+	SkippedScopes() int
+}
+
+// ItemSkippedScopes is the name of their number in a run's [Result].
+const ItemSkippedScopes = "skipped_scopes"
 
 // Result is what one run did: how many items met which fate.
 type Result map[string]int
@@ -93,6 +103,7 @@ type Outcome string
 // The outcomes.
 const (
 	Succeeded Outcome = "success"
+	Partial   Outcome = "partial" // done but for some scopes
 	Failed    Outcome = "error"
 	Panicked  Outcome = "panic"
 	TimedOut  Outcome = "timeout"   // failed after its time limit
@@ -107,9 +118,21 @@ type Run struct {
 	Finished time.Time // zero while it is running
 	Outcome  Outcome
 	Items    Result
-	Err      error  // nil exactly when Outcome is Succeeded
+	Err      error  // nil exactly when Outcome is Succeeded or Partial
+	Skipped  error  // why scopes were left out, if Outcome is Partial
 	Changed  bool   // it did something that is worth a line in the log
 	TraceID  string // of its trace; empty if it was not traced
+}
+
+// excuseSkipped makes a partial run of one whose only error is skipped scopes.
+func (r *Run) excuseSkipped() {
+	skipped, ok := r.Err.(Skipping) //nolint:errorlint // see Skipping
+	if !ok {
+		return
+	}
+	items := Result{ItemSkippedScopes: skipped.SkippedScopes()}
+	maps.Copy(items, r.Items)
+	r.Outcome, r.Items, r.Skipped, r.Err = Partial, items, skipped, nil
 }
 
 // Reasons for which a run does not take place.

@@ -71,6 +71,9 @@ type entry struct {
 	trouble  Outcome   // of the runs that fail in a row, or notRun; empty: the last one succeeded
 	failures int       // how many they are
 	told     time.Time // when the log last said so aloud
+
+	skipped     int // scopes that the last run without a failure left out
+	skippedTold time.Time
 }
 
 // notRun is the trouble of a job that the gate does not let run, because it could
@@ -289,6 +292,7 @@ func (s *Scheduler) logRun(log *slog.Logger, e *entry, run Run) {
 		if n := s.recovered(e); n > 0 {
 			log.Info("job succeeds again", "failures", n)
 		}
+		s.logSkipped(log, e, run)
 	}
 	attrs := []any{"latency_ms", run.Finished.Sub(run.Started).Milliseconds(), "items", run.Items}
 	if run.TraceID != "" {
@@ -307,6 +311,25 @@ func (s *Scheduler) logRun(log *slog.Logger, e *entry, run Run) {
 		log.Info("job done", attrs...)
 	default:
 		log.Debug("job done", attrs...)
+	}
+}
+
+// logSkipped tells when the number of skipped scopes changes, and now and then
+// while there are any.
+func (s *Scheduler) logSkipped(log *slog.Logger, e *entry, run Run) {
+	n := run.Items[ItemSkippedScopes]
+	s.mu.Lock()
+	tell := n != e.skipped || n > 0 && time.Since(e.skippedTold) >= tellEvery
+	if tell {
+		e.skipped, e.skippedTold = n, time.Now()
+	}
+	s.mu.Unlock()
+	switch {
+	case !tell:
+	case n > 0:
+		log.Warn("job skips scopes that need a person; it works on the others", "count", n, "error", run.Skipped)
+	default:
+		log.Info("job skips no scope any more")
 	}
 }
 
@@ -340,6 +363,7 @@ func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error)
 	run.Items, run.Err = guarded(ctx, e.job.Run)
 	run.Finished = time.Now()
 	run.Outcome, run.Changed = outcome(ctx, run.Err), run.Items.changed(e.job.Quiet)
+	run.excuseSkipped()
 	endSpan(span, run)
 	s.mu.Lock()
 	e.last = &run
