@@ -4,7 +4,7 @@ version: "2"
 run:
   timeout: 10m
   allow-serial-runners: true # another clone may be at it: wait for it
-  build-tags: [slow, matrix, bench] # all tiers of tests, and the benchmarks, are linted too
+  build-tags: [slow, matrix, breakages, bench] # all tiers of tests, and the benchmarks, are linted too
 
 linters:
   default: all

@@ -1,0 +1,55 @@
+package fencer
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// sources are PostgreSQL and RocketMQ for one expired reservation whose message was consumed.
+type sources struct {
+	record         reservation.Record
+	err            error
+	whileGathering func()
+}
+
+func (s *sources) Records(context.Context, []string) (map[string]reservation.Record, error) {
+	return map[string]reservation.Record{"r": s.record}, s.err
+}
+
+func (s *sources) Gather(context.Context, int64, []reservation.MessageQuery) map[string]reservation.MessageEvidence {
+	s.whileGathering()
+	return map[string]reservation.MessageEvidence{"m": {State: reservation.MessageConsumed}}
+}
+
+func (*sources) Resend(context.Context, []pass.Case, *pass.Tally) {}
+
+func (*sources) Refusals(string) int64 { return 0 }
+
+// orders is the evidence on which the fencer would decide.
+func (s *sources) orders(ctx context.Context) reservation.OrderState {
+	f := &Fencer{Messages: s, Resender: s}
+	f.Claims, f.Policy = s, func() reservation.Policy { return reservation.Policy{} }
+	expired := reservation.Reservation{Status: reservation.StatusEnqueued, MessageID: "m", ExpiresAtMS: 1}
+	page := reservation.Page{NowMS: 2, Members: []reservation.Member{{ID: "r", Reservation: expired}}}
+	return f.Inputs(ctx, []reservation.Page{page}, pass.NewTally())[0].Orders.State
+}
+
+func TestAnOrderMadeWhileMessagesAreReadIsSeen(t *testing.T) {
+	s := &sources{}
+	s.whileGathering = func() { s.record.Orders = []reservation.Order{{OrderID: "o", Active: true, StatusKnown: true}} }
+	if got := s.orders(t.Context()); got != reservation.OrderExists {
+		t.Errorf("the orders are %v, want %v", got, reservation.OrderExists)
+	}
+}
+
+func TestUnreadableOrdersAreUnknown(t *testing.T) {
+	s := &sources{}
+	s.whileGathering = func() { s.err = errors.New("PostgreSQL is away") }
+	if got := s.orders(t.Context()); got != reservation.OrderUnknown {
+		t.Errorf("the orders are %v, want %v", got, reservation.OrderUnknown)
+	}
+}

@@ -1,0 +1,170 @@
+# Each entry replaces one text in one file, and names the package and the test that must fail then.
+# Where `file` is a pattern, the last file with the text is changed: a later migration overrides an earlier one.
+
+- name: skip the fence
+  file: compensator/compensator.go
+  find: c.Gate.Fence(ctx, releases, tally)
+  replace: "fencer.Fenced{Won: releases}"
+  package: internal/daemon
+  test: TestEveryRowIsDrivenToItsEnd
+
+- name: take a lost fence for a won one
+  file: fencer/gate.go
+  find: "case r.Outcome == reservation.OutcomeFenced:"
+  replace: "case r.Known:"
+  package: fencer
+  test: TestGateSortsByOutcome
+
+- name: ignore max_release
+  file: fencer/gate.go
+  find: left[s]--
+  replace: ""
+  package: fencer
+  test: TestGateHoldsBackWhatExceedsTheBudget
+
+- name: read the orders before the messages
+  file: fencer/fencer.go
+  find: "messages := f.Messages.Gather(ctx, nowMS, queries)\n\torders := pass.ReadOrders(ctx, f.Claims, ids, tally)"
+  replace: "orders := pass.ReadOrders(ctx, f.Claims, ids, tally)\n\tmessages := f.Messages.Gather(ctx, nowMS, queries)"
+  package: fencer
+  test: TestAnOrderMadeWhileMessagesAreReadIsSeen
+
+- name: take unreadable orders for no orders
+  file: internal/pass/case.go
+  find: 'return Evidence{cause: "orders_unreadable"}'
+  replace: return Evidence{}
+  package: fencer
+  test: TestUnreadableOrdersAreUnknown
+
+- name: let the order of a fenced reservation in
+  file: migrations/sql/*.sql
+  find: "RAISE EXCEPTION 'reservation % is %: no order can be created for it', claim."
+  replace: "RAISE DEBUG 'reservation % is %', claim."
+  package: migrations
+  test: TestOrderFenceByStatement
+
+- name: compensate from ENQUEUED
+  file: lua/compensate.lua
+  find: if status ~= 'REJECTED' and
+  replace: if status ~= 'ENQUEUED' and status ~= 'REJECTED' and
+  package: lua
+  test: TestCompensate
+
+- name: give a unit back twice
+  file: lua/compensate.lua
+  find: "'status', 'RELEASED', 'released_at_ms'"
+  replace: "'released_at_ms'"
+  package: lua
+  test: TestScenario4OneReservationManyCompensations
+
+- name: sell a unit that is not there
+  file: lua/reserve.lua
+  find: if available <= 0 then
+  replace: if available < 0 then
+  package: lua
+  test: TestScenario1OneUnitForManyUsers
+
+- name: release while the message is retried
+  file: reservation/decide.go
+  find: return waits("message_retrying")
+  replace: return in.act(14, VerbRelease, releasePath(), "consumed_without_claim")
+  package: reservation
+  test: TestDecide
+
+- name: overlook a second order
+  file: reservation/evidence.go
+  find: "case len(orders) > 1:"
+  replace: "case len(orders) > 2:"
+  package: reservation
+  test: TestClassifyOrders
+
+- name: send without a record
+  file: scanner/dispatch.go
+  find: if applied[0].Result != reservation.Changed {
+  replace: if false {
+  package: scanner
+  test: TestSendLeavesAloneWhatMovedOn
+
+- name: trust an empty index of a Redis that has lost the scope
+  file: internal/pass/case.go
+  find: range workable.Missing {
+  replace: range workable.Missing[:0] {
+  package: internal/daemon
+  test: TestSlowRedisRestartedEmpty
+
+- name: trust a sweep that is not complete
+  file: internal/rocketmq/conclude.go
+  find: p.incomplete(i); why != nil {
+  replace: p.incomplete(i); false {
+  package: internal/rocketmq
+  test: TestHostileBrokersLeaveEverythingUnknown
+
+- name: call consistent what could not be read
+  file: reconcile/report.go
+  find: return VerdictIncomplete
+  replace: return VerdictConsistent
+  package: reconcile
+  test: TestWhatCannotBeReadIsIncomplete
+
+- name: leave units in both buckets after a failover
+  file: transfer/next.go
+  find: "case in > out:"
+  replace: "case false:"
+  package: transfer
+  test: TestRandomHistories
+
+- name: refill a bucket that Redis has lost
+  file: internal/lifecycle/create.go
+  find: if !r.ConfirmedAt.IsZero() {
+  replace: if false {
+  package: internal/lifecycle
+  test: TestCreateNeverRefillsAConfirmedBucket
+
+- name: approve something else than was shown
+  file: internal/approval/apply.go
+  find: 'case moved != "":'
+  replace: "case false:"
+  package: internal/approval
+  test: TestTheWorldMovesBetweenShowAndApprove
+
+- name: stay sold out after a unit came back
+  file: client/soldout.go
+  find: m.until.Swap(0)
+  replace: m.until.Load()
+  package: client
+  test: TestMarker
+
+- name: take a form without its token
+  file: internal/admin/auth.go
+  find: case changes && subtle
+  replace: case false && subtle
+  package: internal/admin
+  test: TestRequire
+
+- name: show secrets
+  file: internal/config/show.go
+  find: "Value: f.secret.mask(value)"
+  replace: "Value: value"
+  package: internal/config
+  test: TestNoSecretIsShown
+
+- name: sign the webhook without the secret
+  file: internal/notify/notify.go
+  find: hmac.New(sha256.New, []byte(secret))
+  replace: hmac.New(sha256.New, nil)
+  package: internal/notify
+  test: TestSignKnownAnswer
+
+- name: ship a Redis user that may not announce released units
+  file: deploy/redis/users.acl
+  find: "~seckill:reconciler:* resetchannels &seckill:{a:*}:events"
+  replace: "~seckill:reconciler:* resetchannels"
+  package: internal/daemon
+  test: TestEveryRowIsDrivenToItsEnd
+
+- name: count a resend that the broker did not take
+  file: scanner/dispatch.go
+  find: if s.Outcome == reservation.SendUnavailable || s.Outcome == reservation.SendRefused {
+  replace: if s.Outcome == reservation.SendRefused {
+  package: scanner
+  test: TestResendCountsWhatTheBrokerMayHave
