@@ -25,9 +25,15 @@ TESTFLAGS ?=
 # make demo DEMOFLAGS='--users 3000 --units 1000'
 DEMOFLAGS ?=
 
-# Two packages at a time: they share one stack, and a machine may have two cores.
-GOTEST    := $(GO) test -timeout 10m -p 2
-WITH_TEST_STACK = $(DEVSTACK) with --dir .run/test --for-tests --
+# Without paths in what is compiled, all checkouts of a machine share one build cache.
+export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
+# Compiler and linter are faster when they collect garbage less often.
+ROOMY := GOGC=400
+
+SUITE           := $(GO) run ./internal/devstack/cmd/suite
+WITH_TEST_STACK := $(DEVSTACK) with --dir .run/test --for-tests --
+# Most tests wait for a service, so more of them run at a time than two cores would suggest.
+SIDE_BY_SIDE    := -p 3 -parallel 4 -timeout 60m
 
 .PHONY: help
 help: ## list the targets
@@ -59,28 +65,34 @@ package: ## build the Debian package, dist/reconciler_*.deb (VERSION=1.2.0 ARCH=
 	@GO='$(GO)' NFPM_VERSION='$(NFPM_VERSION)' deploy/package.sh '$(VERSION)' '$(ARCH)'
 
 .PHONY: test
-test: $(DEVSTACK) $(GOLANGCI_LINT) ## vet, lint and test on real services (PKG=./lua/..., TESTFLAGS='-run X')
-	$(GO) vet ./...
-	$(GOLANGCI_LINT) config verify
-	$(GOLANGCI_LINT) run ./...
-	$(WITH_TEST_STACK) $(GOTEST) $(TESTFLAGS) $(PKG)
+test: lint $(DEVSTACK) ## lint, then test on real services (PKG=./lua/..., TESTFLAGS='-run X')
+	@$(WITH_TEST_STACK) $(SUITE) $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
+
+.PHONY: test-race
+test-race: $(DEVSTACK) ## the tests that need no service, under the race detector
+	@$(DEVSTACK) install-compiler
+	@CGO_ENABLED=1 $(ROOMY) $(SUITE) $(PKG) -- -race -short -timeout 60m $(TESTFLAGS)
 
 .PHONY: test-slow
-test-slow: $(DEVSTACK) ## only the slow tests: faults and installation
-	$(WITH_TEST_STACK) $(GO) test -timeout 90m -p 1 -tags slow -run '^TestSlow' $(TESTFLAGS) $(PKG)
+test-slow: $(DEVSTACK) ## the slow tests: crashes, failovers, the demo, the console in a browser
+	@$(WITH_TEST_STACK) $(SUITE) -tier slow $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
 
 .PHONY: test-package
-test-package: $(DEVSTACK) ## only the slow tests of the package: it is installed on a Debian 12 that systemd runs (as root)
-	$(WITH_TEST_STACK) $(GO) test -timeout 90m -count 1 -tags slow -v $(TESTFLAGS) ./deploy
+test-package: $(DEVSTACK) ## install, upgrade and purge the package on a Debian 12 that systemd runs (as root)
+	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./deploy -- -timeout 90m -v $(TESTFLAGS)
+
+.PHONY: breakages
+breakages: $(DEVSTACK) ## break the code on purpose, in a copy: the named test must catch each fault
+	@$(WITH_TEST_STACK) $(GO) test -timeout 90m -count 1 -tags breakages -run '^TestBreakages' -v $(TESTFLAGS) ./internal/breakages
 
 # make soak SOAK=30m
 SOAK ?= 10m
 .PHONY: soak
 soak: $(DEVSTACK) ## restart every service again and again under load, then reconcile a hot scope under full load: ten minutes each (SOAK=30m)
-	@$(GO) test -timeout 3h -count 1 -tags slow -run '^TestSlow(RestartsUnderLoad|HotScope)$$' -v ./internal/daemon -restarts $(SOAK) -soak $(SOAK)
+	@$(WITH_TEST_STACK) $(GO) test -timeout 3h -count 1 -parallel 1 -tags slow -run '^TestSlow(RestartsUnderLoad|HotScope)$$' -v ./internal/daemon -restarts $(SOAK) -soak $(SOAK) -soak-rate 1000
 
 .PHONY: test-all
-test-all: test test-slow ## everything: test and test-slow
+test-all: test test-race test-slow ## test, test-race and test-slow
 
 .PHONY: test-up
 test-up: $(DEVSTACK) ## start the shared test stack and leave it running, for `go test` by hand
@@ -103,7 +115,7 @@ bench-gateway: $(DEVSTACK) ## a gateway under the loads of spec §8; writes docs
 .PHONY: lint
 lint: $(GOLANGCI_LINT) ## run the linters (make lint FIX=1 corrects what it can)
 	$(GOLANGCI_LINT) config verify
-	$(GOLANGCI_LINT) run $(if $(FIX),--fix) ./...
+	$(ROOMY) $(GOLANGCI_LINT) run $(if $(FIX),--fix) ./...
 
 .PHONY: vuln
 vuln: $(GOVULNCHECK) ## look for known vulnerabilities in what the daemon calls
@@ -112,7 +124,7 @@ vuln: $(GOVULNCHECK) ## look for known vulnerabilities in what the daemon calls
 
 .PHONY: cover
 cover: $(DEVSTACK) ## test with coverage of all packages, written to coverage.out
-	$(WITH_TEST_STACK) $(GOTEST) -coverpkg ./... -coverprofile coverage.out $(TESTFLAGS) $(PKG)
+	$(WITH_TEST_STACK) $(GO) test $(SIDE_BY_SIDE) -coverpkg ./... -coverprofile coverage.out $(TESTFLAGS) $(PKG)
 	$(GO) tool cover -func coverage.out | tail -1
 
 .PHONY: clean
@@ -129,7 +141,7 @@ $(DEVSTACK):
 $(GOLANGCI_LINT):
 	@if ! $@ version --short 2>/dev/null | grep -qx '$(GOLANGCI_LINT_VERSION:v%=%)'; then \
 		echo 'building golangci-lint $(GOLANGCI_LINT_VERSION), which takes two minutes once' >&2; \
-		GOBIN='$(CURDIR)/.bin' $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION); \
+		$(ROOMY) GOBIN='$(CURDIR)/.bin' $(GO) install -ldflags=-w github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION); \
 	fi
 
 .PHONY: $(GOVULNCHECK)

@@ -4,6 +4,7 @@ package transfer_test
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"testing"
 	"time"
@@ -11,12 +12,19 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/transfer"
 )
 
-// Many more histories than the fast part has time for, and longer ones.
-func TestSlowRandomHistories(t *testing.T) { random(t, 800, 120) }
+var histories = flag.Uint64("histories", 100, "how many long histories are played")
+
+// Longer histories than those of the fast tier; make histories plays many more of them.
+func TestSlowRandomHistories(t *testing.T) {
+	t.Parallel()
+	seeded.Property(t)
+	random(t, *histories, 120)
+}
 
 // broken is a version of two buckets on different masters of a six-node cluster
 // that the test may break.
@@ -77,6 +85,7 @@ func (b *broken) settles(what string) {
 // A master is killed while units are on their way out of one of its buckets, and
 // one while they come in. The replica may lack what the master acknowledged.
 func TestSlowMasterKilledDuringATransfer(t *testing.T) {
+	t.Parallel()
 	b := newBroken(t, 300, 100)
 	for _, bucket := range []int64{0, 1} {
 		before := len(b.version.Transfers)
@@ -122,6 +131,7 @@ func TestSlowMasterKilledDuringATransfer(t *testing.T) {
 // A slot moves to another node in the middle of a transfer: nothing is moved
 // while its keys are on both nodes (TRYAGAIN, ASK), and all of it afterwards.
 func TestSlowSlotMigrationDuringATransfer(t *testing.T) {
+	t.Parallel()
 	for _, bucket := range []int64{0, 1} {
 		t.Run(fmt.Sprint("bucket ", bucket), func(t *testing.T) {
 			b := newBroken(t, 30, 1)

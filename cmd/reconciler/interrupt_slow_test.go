@@ -49,6 +49,7 @@ func (r *reconciled) shown(ids []string) (n int) {
 // Repairs that a signal interrupts: the report says what was done, and that it is
 // incomplete (exit status 3); nothing is half done, and another run does the rest.
 func TestSlowRepairsInterrupted(t *testing.T) {
+	t.Parallel()
 	const orders = 90
 	stack := stacktest.Shared(t)
 	r := newReconciled(t, stack)

@@ -139,7 +139,8 @@ func found(r reconcile.Report) []string {
 // A deep pass that is killed, or ended by a signal, in the middle is continued
 // by --resume: it finds what an uninterrupted one finds and reads less.
 func TestSlowResumeAfterKill(t *testing.T) {
-	r := newReconciled(t, stacktest.Own(t, devstack.Options{Redis: true, Postgres: true}))
+	t.Parallel()
+	r := newReconciled(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true}))
 	r.crowd()
 	whole, all := r.deep(exitDrift)
 	if whole.Summary[reconcile.CheckLostReservation] != 40 || whole.Summary[reconcile.CheckUnindexedReservation] != 10 {

@@ -17,6 +17,7 @@ import (
 // The program is killed (SIGKILL) at random moments while it moves units, again and
 // again. Whatever it left behind, the next one finishes: every unit is in one bucket.
 func TestSlowTransferKilled(t *testing.T) {
+	t.Parallel()
 	stack := stacktest.Shared(t)
 	client := stacktest.RedisTarget{Addrs: []string{stack.Redis().Addr()}}.Client(t)
 	scope := stacktest.Scope(t)

@@ -317,7 +317,7 @@ func TestReaderRole(t *testing.T) {
 }
 
 // TestDaemonRole runs every script of the daemon and what its probes ask; the
-// daemon's own tests run under this user too (TestSlowUnderACL).
+// daemon's own tests run under this user too.
 func TestDaemonRole(t *testing.T) {
 	onEach(t, func(t *testing.T, s *shop) {
 		t.Helper()

@@ -1,56 +1,62 @@
 package daemon_test
 
 import (
+	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// aclVariable makes the tests' daemons log in to Redis as seckill-daemon of
-// deploy/redis/users.acl: see TestSlowUnderACL.
-const aclVariable = "DAEMON_TEST_UNDER_ACL"
-
-// limitRights gives the daemon that user, if the run asks for it.
+// limitRights lets the daemon log in to Redis with only the rights that deploy/redis/users.acl
+// gives it. The test fails if Redis refuses it a command.
 func limitRights(t *testing.T, c *config.Config) {
 	t.Helper()
-	if os.Getenv(aclVariable) == "" {
-		return
+	user, password := "daemon-"+rand.Text(), rand.Text()
+	for _, addr := range c.Redis.Addrs {
+		server := redis.NewClient(&redis.Options{Addr: addr, DialTimeout: stacktest.Patience, ReadTimeout: stacktest.Patience})
+		t.Cleanup(func() { _ = server.Close() })
+		if err := server.ACLSetUser(t.Context(), user, daemonRules(t, password)...).Err(); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() {
+			ctx := context.WithoutCancel(t.Context())
+			refusals, err := server.ACLLog(ctx, 128).Result()
+			if err != nil {
+				t.Error(err)
+			}
+			for _, e := range refusals {
+				// The check environment asks for the login's own rights, and takes no for an answer.
+				if e.Username == user && e.Object != "acl|getuser" {
+					t.Errorf("users.acl lacks a right of the daemon: %s refused %s %s (%s)", addr, e.Reason, e.Object, e.Context)
+				}
+			}
+			server.ACLDelUser(ctx, user)
+		})
 	}
-	root, err := devstack.ModuleRoot()
+	c.Redis.Username, c.Redis.Password = user, password
+}
+
+// daemonRules are those of seckill-daemon in users.acl, with the password filled in.
+func daemonRules(t *testing.T, password string) []string {
+	t.Helper()
+	text, err := os.ReadFile("../../deploy/redis/users.acl")
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(filepath.Join(root, "deploy", "redis", "users.acl"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	const password = "daemon"
 	hash := sha256.Sum256([]byte(password))
 	for line := range strings.Lines(string(text)) {
-		words := strings.Fields(strings.ReplaceAll(line, strings.Repeat("0", 64), hex.EncodeToString(hash[:])))
-		if words[1] != "seckill-daemon" {
-			continue
-		}
-		args := []any{"acl", "setuser", words[1]}
-		for _, w := range words[2:] {
-			args = append(args, w)
-		}
-		for _, addr := range c.Redis.Addrs {
-			server := redis.NewClient(&redis.Options{Addr: addr})
-			err := server.Do(t.Context(), args...).Err()
-			_ = server.Close() // nothing is in flight
-			if err != nil {
-				t.Fatal(err)
-			}
+		if rules, found := strings.CutPrefix(line, "user seckill-daemon "); found {
+			return strings.Fields(strings.ReplaceAll(rules, strings.Repeat("0", 64), hex.EncodeToString(hash[:])))
 		}
 	}
-	c.Redis.Username, c.Redis.Password = "seckill-daemon", password
+	t.Fatal("users.acl has no user seckill-daemon")
+	return nil
 }

@@ -54,11 +54,11 @@ func (s *sale) lostOf(id string) []string {
 // with all that there is to find and nothing else. Without PostgreSQL it says
 // nothing.
 func TestSlowDeepPassGoesOn(t *testing.T) {
+	t.Parallel()
 	// How far it is is noted every five seconds. The second note comes before the
 	// end, and is beyond what a pass that began anew would note first.
 	const orders, rate, midway = 1200, 90, 700
-	program := binary(t)
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+	program := stacktest.Program(t)
 	for name, cut := range map[string]func(s *sale, p *process){
 		"killed": func(s *sale, p *process) {
 			p.kill()
@@ -69,13 +69,15 @@ func TestSlowDeepPassGoesOn(t *testing.T) {
 			s.start(program, "run", "--mode", "act")
 		},
 		"PostgreSQL crashes": func(s *sale, p *process) {
-			if err := stack.Postgres().Restart(s.t.Context()); err != nil {
+			if err := s.stack.Postgres().Restart(s.t.Context()); err != nil {
 				s.t.Fatal(err)
 			}
 			p.awaitLog(2, logHolding)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true})
 			s := newSale(t, stack, unhurried, hurried, func(c *config.Config) {
 				c.Reconcile.Deep, c.Reconcile.Rate, c.Reconcile.Batch = "* * * * * *", rate, 20
 			}).beside(orders)

@@ -34,16 +34,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// restartsFor is how long the daemon runs in [TestSlowRestartsUnderLoad]: its
-// load begins at once and the restarts follow, until there is no more time for
-// another one and for the sale to settle. Each service is restarted at least once.
-var restartsFor = flag.Duration("restarts", 4*time.Minute, "how long services are restarted under load")
+// Each service is restarted once; make soak goes on for longer.
+var restartsFor = flag.Duration("restarts", 0, "how long services are restarted under load at least")
 
 const (
-	settling   = time.Minute      // of restartsFor, for the end
-	restartGap = 12 * time.Second // between two restarts, if the daemon is back by then
-	backWithin = 5 * time.Minute  // how long it may take to be back
-	enduring   = 1_000_000        // units
+	backWithin = 5 * time.Minute // how long the daemon may take to be back after a restart
+	enduring   = 1_000_000       // units
 )
 
 // outage is one way in which a service goes away. What ends it starts the
@@ -368,7 +364,8 @@ type watchdog struct {
 const watchdogInterval = 30 * time.Second
 
 // watch makes processes that are started from now on feed a watchdog.
-func watch(t *testing.T) *watchdog {
+func (s *sale) watch() *watchdog {
+	t := s.t
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "notify")
 	socket, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
@@ -376,9 +373,7 @@ func watch(t *testing.T) *watchdog {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = socket.Close() })
-	t.Setenv("NOTIFY_SOCKET", path)
-	t.Setenv("WATCHDOG_USEC", strconv.FormatInt(watchdogInterval.Microseconds(), 10))
-	t.Setenv("WATCHDOG_PID", "")
+	s.env = []string{"NOTIFY_SOCKET=" + path, fmt.Sprint("WATCHDOG_USEC=", watchdogInterval.Microseconds()), "WATCHDOG_PID="}
 	w := &watchdog{socket, make(chan time.Duration, 1)}
 	go w.read()
 	return w
@@ -463,7 +458,8 @@ func (s *sale) accounts(sold *upstream.Sale) {
 // jobs succeed again by themselves. In the end every reservation is decided, no
 // unit is lost or sold twice, and the daemon holds no more than before.
 func TestSlowRestartsUnderLoad(t *testing.T) {
-	program := binary(t)
+	t.Parallel()
+	program := stacktest.Program(t)
 	stack := stacktest.Own(t, devstack.Options{
 		Redis: true, RedisArgs: []string{"--appendonly", "yes", "--appendfsync", "always"}, Postgres: true, Brokers: 2,
 	})
@@ -478,7 +474,7 @@ func TestSlowRestartsUnderLoad(t *testing.T) {
 	})
 	s := first.beside(enduring)
 	s.subscribe(upstream.Subscription{}, enduringFaults().Of)
-	manager := watch(t)
+	manager := s.watch()
 	began := time.Now()
 	p := s.start(program, "run", "--mode", "act")
 	p.awaitLog(1, logHolding)
@@ -486,7 +482,7 @@ func TestSlowRestartsUnderLoad(t *testing.T) {
 
 	warm := crowd()
 	stop := first.sellTo(warm, reservationTTL)
-	time.Sleep(10 * time.Second)
+	first.awaitSales(warm, 200)
 	_ = stop() // what a crowd leaves undone is what the daemon is for
 	first.rests(5 * time.Minute)
 	before := s.quiet(p, address)
@@ -495,11 +491,12 @@ func TestSlowRestartsUnderLoad(t *testing.T) {
 	selling := crowd()
 	stop = s.sellTo(selling, reservationTTL)
 	restarts := 0
-	for turn := 0; turn == 0 || time.Since(began) < *restartsFor-settling; turn++ {
+	for turn := 0; turn == 0 || time.Since(began) < *restartsFor; turn++ {
 		for _, o := range s.outages() {
-			if turn > 0 && time.Since(began) > *restartsFor-settling {
+			if turn > 0 && time.Since(began) > *restartsFor {
 				break
 			}
+			s.awaitSales(selling, 40)
 			s.restart(p, address, o)
 			restarts++
 		}
@@ -527,10 +524,21 @@ func TestSlowRestartsUnderLoad(t *testing.T) {
 	}
 }
 
+// awaitSales waits until the crowd has made n more reservations.
+func (s *sale) awaitSales(crowd *upstream.Sale, n int) {
+	s.t.Helper()
+	want := crowd.Ledger().Len() + n
+	s.eventually(backWithin, func() error {
+		if got := crowd.Ledger().Len(); got < want {
+			return fmt.Errorf("%d reservations, want %d", got, want)
+		}
+		return nil
+	})
+}
+
 // restart lets one outage come and go, and waits until the daemon is back.
 func (s *sale) restart(p *process, address string, o outage) {
 	s.t.Helper()
-	next := time.After(restartGap)
 	if err := o.begin(); err != nil {
 		s.t.Fatal(err)
 	}
@@ -542,7 +550,6 @@ func (s *sale) restart(p *process, address string, o outage) {
 	h := s.holds(p, address)
 	s.t.Logf("%s: back %v after the service; %.0f goroutines, %.0f open files, %.0f and %.0f connections to Redis and PostgreSQL, heap %.1f MB",
 		o.name, time.Since(up).Round(100*time.Millisecond), h[goroutines], h[files], h[toRedis], h[toPostgres], h[heap]/(1<<20))
-	<-next
 }
 
 // provenBy lets the program compare both sides once more, and ends the daemon.

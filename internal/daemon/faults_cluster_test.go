@@ -4,6 +4,7 @@ package daemon_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -20,7 +21,8 @@ import (
 // its replica takes over, perhaps without the newest writes: what went back is
 // driven forward again, and nothing is given back twice.
 func TestSlowMasterOfTheClusterIsKilled(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Cluster: true, Postgres: true, Brokers: 1})
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Cluster: true})
 	setCluster(t, stack, failsOverNever)
 	s := newSale(t, stack, hurried, func(c *config.Config) {
 		c.Redis.Addrs = stack.Cluster().Addrs()
@@ -45,7 +47,12 @@ func TestSlowMasterOfTheClusterIsKilled(t *testing.T) {
 	}
 	running := s.serve()
 	running.awaitLog(1, logHolding)
-	time.Sleep(300 * time.Millisecond)
+	s.eventually(patience, func() error {
+		if s.stock()[3] == 0 {
+			return errors.New("nothing is released yet")
+		}
+		return nil
+	})
 	setCluster(t, stack, failsOverSoon)
 	killMaster(t, stack, s.scope.StockKey())
 	s.eventually(patience, func() error {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
@@ -40,7 +41,7 @@ type market struct {
 
 func (s *sale) market(units int64) *market {
 	s.t.Helper()
-	return &market{sale: s.beside(units), gateway: &upstream.Gateway{Redis: s.redis}, binary: binary(s.t)}
+	return &market{sale: s.beside(units), gateway: &upstream.Gateway{Redis: s.redis}, binary: stacktest.Program(s.t)}
 }
 
 // take makes an ENQUEUED reservation that expires after ttl; "" if none is left.
@@ -203,9 +204,10 @@ func (m *market) balanced() {
 // A slot loses its last writes, several times, while the daemon releases units
 // and users take them again: after one run with repairs L2 holds.
 func TestSlowFailoverUndoesReleasesAndReservations(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	m := newSale(t, stack, unhurried, busy, leftToHand).market(60)
-	random := seeded(t)
+	random := seeded.Rand(t)
 	running := m.serve()
 	running.awaitLog(1, logHolding)
 	const users, orders, window = 240, 40, 25
@@ -245,7 +247,8 @@ func TestSlowFailoverUndoesReleasesAndReservations(t *testing.T) {
 // could have them again: a deficit says by how much, and as units come free it
 // heals, with nobody doing anything but what cron does.
 func TestSlowDeficitHealsWhenUnitsComeFree(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	m := newSale(t, stack, unhurried, busy, leftToHand).market(20)
 	running := m.serve()
 	for range 6 {
@@ -315,7 +318,8 @@ func TestSlowDeficitHealsWhenUnitsComeFree(t *testing.T) {
 // A real failover of a cluster: the replica has not had the newest writes when
 // its master dies, and is promoted without them.
 func TestSlowPromotedReplicaLacksTheNewestWrites(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Cluster: true, Postgres: true, Brokers: 1})
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Cluster: true})
 	setCluster(t, stack, failsOverNever)
 	m := newSale(t, stack, unhurried, busy, leftToHand, func(c *config.Config) { c.Redis.Addrs = stack.Cluster().Addrs() }).market(60)
 	running := m.serve()

@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -165,14 +163,6 @@ func (r *service) awaitLog(n int, prefix string) {
 	})
 }
 
-// seeded is a source of random moments. Its seed is in the test's log.
-func seeded(t *testing.T) *rand.Rand {
-	t.Helper()
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	return rand.New(rand.NewPCG(seed, 1))
-}
-
 // eventually waits until holds returns nil.
 func (s *sale) eventually(within time.Duration, holds func() error) {
 	s.t.Helper()
@@ -187,10 +177,12 @@ func (s *sale) eventually(within time.Duration, holds func() error) {
 	}
 }
 
-// throughout checks for a while that something stays as it is.
-func (s *sale) throughout(while time.Duration, holds func() error) {
+// throughPasses checks that something stays as it is while each worker of the running daemon
+// makes three more passes.
+func (s *sale) throughPasses(holds func() error) {
 	s.t.Helper()
-	for end := time.Now().Add(while); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	for range 3 {
+		s.passesEnd()
 		if err := holds(); err != nil {
 			s.t.Fatal(err)
 		}
@@ -352,7 +344,7 @@ func (s *sale) keepsPromises() {
 		s.t.Fatal(err)
 	}
 	if err := s.promised(all); err != nil {
-		s.t.Error(err)
+		s.brokenf("%v", err)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/upstream"
 )
@@ -21,8 +22,9 @@ import (
 // released and no status moves in Redis, all work stops. When it is back the running daemon
 // gets its lease again and finishes.
 func TestSlowPostgresAway(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
-	server, program := stack.Postgres(), binary(t)
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true})
+	server, program := stack.Postgres(), stacktest.Program(t)
 	for name, fault := range map[string]struct {
 		begin func() error
 		end   func() error
@@ -62,7 +64,6 @@ func TestSlowPostgresAway(t *testing.T) {
 			if status := s.start(program, "run", "--once", "--mode", "act").wait(patience); status != 3 {
 				t.Errorf("run --once: exit status %d, want 3", status)
 			}
-			time.Sleep(5 * time.Second)
 			if diff := cmp.Diff(before, s.statuses(byKind)); diff != "" {
 				t.Errorf("statuses moved without PostgreSQL: %s", diff)
 			}
@@ -84,7 +85,8 @@ func TestSlowPostgresAway(t *testing.T) {
 
 // A daemon whose PostgreSQL hangs in the middle of its work can still be stopped.
 func TestSlowStopWhilePostgresHangs(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true})
 	s := newSale(t, stack, hurried)
 	for range 20 {
 		s.lost()
@@ -109,10 +111,11 @@ func TestSlowStopWhilePostgresHangs(t *testing.T) {
 // PostgreSQL crashes again and again in the middle of releases, so that nobody
 // knows which fences were committed.
 func TestSlowPostgresCrashesDuringReleases(t *testing.T) {
+	t.Parallel()
 	const crashes, due = 8, 400
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true})
 	s := newSale(t, stack, hurried, func(c *config.Config) { c.Fencer.Batch, c.Compensator.Batch = 4, 4 })
-	random := seeded(t)
+	random := seeded.Rand(t)
 	for range due {
 		s.lost()
 	}

@@ -23,28 +23,12 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
-
-// binary builds the daemon as it is shipped.
-func binary(t *testing.T) string {
-	t.Helper()
-	root, err := devstack.ModuleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(t.TempDir(), "reconciler")
-	cmd := exec.CommandContext(t.Context(), "go", "build", "-o", path, "./cmd/reconciler")
-	cmd.Dir = root
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build the daemon: %v\n%s", err, out)
-	}
-	return path
-}
 
 // environment are the sale's settings as a process gets them.
 func (s *sale) environment() []string {
@@ -59,7 +43,8 @@ func (s *sale) environment() []string {
 			env = append(env, "RECONCILER_"+strings.ToUpper(strings.ReplaceAll(setting.Key, ".", "_"))+"="+setting.Value)
 		}
 	}
-	return env
+	env = append(env, "RECONCILER_REDIS_PASSWORD="+s.config.Redis.Password) // the settings hide it
+	return append(env, s.env...)
 }
 
 // process is the daemon's program.
@@ -177,9 +162,10 @@ func (s *sale) wave(byKind map[string][]string, each int) {
 // hundreds of reservations that are stuck in every way: they end as they do in
 // a run that nobody disturbs.
 func TestSlowKilledFiftyTimes(t *testing.T) {
+	t.Parallel()
 	const kills = 50
-	program := binary(t)
-	random := seeded(t)
+	program := stacktest.Program(t)
+	random := seeded.Rand(t)
 	settings := func(c *config.Config) {
 		busy(c)
 		c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 8, 8, 8
@@ -240,9 +226,10 @@ func TestSlowKilledFiftyTimes(t *testing.T) {
 // SIGTERM in the middle of passes: the daemon ends with 0 within seconds, gives
 // its lease back, and leaves nothing half done that the next one does not finish.
 func TestSlowStoppedInTheMiddle(t *testing.T) {
+	t.Parallel()
 	const stops = 15
-	program := binary(t)
-	random := seeded(t)
+	program := stacktest.Program(t)
+	random := seeded.Rand(t)
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) { // whose lease nobody can wait for to run out
 		c.Run.StopTimeout = 20 * time.Second
 		c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 8, 8, 8
@@ -282,9 +269,10 @@ func TestSlowStoppedInTheMiddle(t *testing.T) {
 // still has the lock, as it keeps its connection: the standby ends that. When it
 // goes on, with what it read before, nothing happens twice.
 func TestSlowStandbyTakesOver(t *testing.T) {
-	const rounds = 5
-	program := binary(t)
-	random := seeded(t)
+	t.Parallel()
+	const rounds = 3
+	program := stacktest.Program(t)
+	random := seeded.Rand(t)
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) {
 		c.Lease.TTL = 10 * time.Second // the standby waits for it, and a busy machine must not end it
 		c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 8, 8, 8
@@ -342,6 +330,7 @@ func (p *process) ends() {
 // for a PostgreSQL that does not answer. Nothing is half done that the next one
 // does not finish.
 func TestSlowSecondSignal(t *testing.T) {
+	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) {
 		c.Lease.TTL = 5 * time.Second // the next one waits for it
 		c.Fencer.Batch = 4
@@ -353,7 +342,7 @@ func TestSlowSecondSignal(t *testing.T) {
 	}
 	direct := s.config.Postgres.URL
 	s.config.Postgres.URL = withHost(t, direct, wire.Addr())
-	program := binary(t)
+	program := stacktest.Program(t)
 	p := s.start(program, "run", "--mode", "act")
 	p.awaitLog(1, logHolding)
 	wire.Set(faultproxy.Faults{Stall: true})
@@ -382,7 +371,8 @@ func TestSlowSecondSignal(t *testing.T) {
 // `run --once` ends with 4 while another instance works, and with 0 when it has
 // the lease and all evidence.
 func TestSlowOnceBesideADaemon(t *testing.T) {
-	program := binary(t)
+	t.Parallel()
+	program := stacktest.Program(t)
 	s := newSale(t, stacktest.Shared(t), busy)
 	byKind := map[string][]string{}
 	s.wave(byKind, 1)

@@ -23,7 +23,8 @@ import (
 // is incomplete, nobody is flooded with tasks, and nothing is fenced for
 // reservations of which nothing is known.
 func TestSlowRedisRestartedEmpty(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	s := newSale(t, stack, hurried)
 	for _, k := range everyKind {
 		s.stuckOne(k, time.Hour)
@@ -56,7 +57,7 @@ func TestSlowRedisRestartedEmpty(t *testing.T) {
 	}
 	running.end()
 
-	program := binary(t)
+	program := stacktest.Program(t)
 	if status := s.start(program, "run", "--once", "--mode", "act").wait(patience); status != 3 {
 		t.Errorf("run --once over an empty Redis: exit status %d, want 3", status)
 	}
@@ -72,7 +73,8 @@ func TestSlowRedisRestartedEmpty(t *testing.T) {
 // the verdict is incomplete. Nothing is sent that could not be put on record,
 // and nothing fenced that could not be shown. It goes on by itself afterwards.
 func TestSlowRedisReadOnly(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	for name, fault := range map[string]struct{ begin, end []string }{
 		"replica of a dead master": {[]string{"REPLICAOF", "127.0.0.1", "1"}, []string{"REPLICAOF", "NO", "ONE"}},
 		"too few replicas":         {[]string{"CONFIG", "SET", "min-replicas-to-write", "1"}, []string{"CONFIG", "SET", "min-replicas-to-write", "0"}},
@@ -93,7 +95,7 @@ func TestSlowRedisReadOnly(t *testing.T) {
 				}
 			}
 			service := s.serve()
-			time.Sleep(3 * time.Second)
+			s.passesEnd()
 			if diff := cmp.Diff(before, s.dumpAll(byKind)); diff != "" {
 				t.Errorf("Redis changed: %s", diff)
 			}
@@ -115,7 +117,8 @@ func TestSlowRedisReadOnly(t *testing.T) {
 // Redis hangs with its connections open: a pass ends in bounded time and is
 // incomplete, the daemon can be stopped, and nothing is fenced meanwhile.
 func TestSlowRedisHangs(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	s := newSale(t, stack, hurried)
 	byKind := map[string][]string{}
 	for _, k := range everyKind {
@@ -164,7 +167,8 @@ func TestSlowRedisHangs(t *testing.T) {
 // Redis is full: what frees stock and what only moves statuses runs all the same
 // (spec §4), so units come back while no new reservation can be made.
 func TestSlowRedisOutOfMemory(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	s := newSale(t, stack, hurried)
 	byKind := map[string][]string{}
 	for _, k := range everyKind {

@@ -34,11 +34,13 @@ type history struct {
 // that was released is fenced again; the one whose late message was faster is
 // named; what contradicts is found; and then releases go on.
 func TestSlowPostgresLosesItsNewestCommits(t *testing.T) {
+	t.Parallel()
 	for name, prepare := range map[string]func(*testing.T, *devstack.Stack) history{
 		"restored from a base backup": restored, "promoted standby": promoted,
 	} {
 		t.Run(name, func(t *testing.T) {
-			stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+			t.Parallel()
+			stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true})
 			loseNewestCommits(t, stack, prepare(t, stack))
 		})
 	}
@@ -189,7 +191,7 @@ func loseNewestCommits(t *testing.T, stack *devstack.Stack, h history) {
 		return nil
 	})
 	s.eventually(patience, func() error { return s.named("order_after_release", loser) })
-	s.throughout(3*time.Second, func() error { // several passes of every worker
+	s.throughPasses(func() error {
 		for _, id := range late {
 			if s.claim(id) != "" || s.status(id) == reservation.StatusReleased {
 				return fmt.Errorf("%s was released while PostgreSQL had changed", id)
@@ -240,7 +242,7 @@ func (s *sale) named(kind, id string) error {
 // not touch, and nothing else that is wrong.
 func (s *sale) foundAfterTheLoss(loser string, ordered []string) {
 	s.t.Helper()
-	program := binary(s.t)
+	program := stacktest.Program(s.t)
 	ctx, cancel := context.WithTimeout(s.t.Context(), 2*patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, "reconcile", "--deep", "--activity", s.scope.ActivityID, "--output", "json")

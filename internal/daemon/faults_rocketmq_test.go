@@ -3,6 +3,7 @@
 package daemon_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -27,11 +28,24 @@ func (s *sale) nothingReleased() error {
 	return nil
 }
 
+// awaitExpiry waits until the reservation has expired by the clock of Redis.
+func (s *sale) awaitExpiry(id string) {
+	s.t.Helper()
+	s.eventually(patience, func() error {
+		expires, err := reservation.ParseNumber(s.hash(id)["expires_at_ms"])
+		if err == nil && s.redis.Time(s.t.Context()).Val().UnixMilli() < expires {
+			return fmt.Errorf("%s has not expired", id)
+		}
+		return err
+	})
+}
+
 // RocketMQ is away for longer than the reservations live: nothing is released
 // and every status stays; a person gets one task for each cause. Afterwards all
 // that was unsent is sent, and what is sent becomes an order.
 func TestSlowRocketMQDownBeyondTheExpiry(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 1})
 	s := newSale(t, stack, hurried)
 	const each, ttl = 40, time.Second
 	sent := s.sendAll(each) // with the broker, which is about to die
@@ -57,10 +71,17 @@ func TestSlowRocketMQDownBeyondTheExpiry(t *testing.T) {
 		}
 		return s.nothingReleased()
 	}
-	s.throughout(10*ttl, stays)
+	s.awaitExpiry(unknown[each-1])
+	s.eventually(patience, func() error {
+		if len(s.taskCauses("send_blocked")) == 0 {
+			return errors.New("no task send_blocked")
+		}
+		return nil
+	})
+	s.throughPasses(stays)
 	causes := s.taskCauses("send_blocked")
 	t.Logf("send_blocked: %v", causes)
-	if len(causes) == 0 || len(causes) > 3 {
+	if len(causes) > 3 {
 		t.Errorf("tasks send_blocked by cause: %v, want a few for %d reservations", causes, 2*each)
 	}
 	s.keepsPromises()
@@ -85,7 +106,8 @@ func TestSlowRocketMQDownBeyondTheExpiry(t *testing.T) {
 // reservations, and all that only a complete sweep could decide, wait until an
 // operator says that it will not come back; those of the other broker go on.
 func TestSlowOneOfTwoBrokersGoneForGood(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 2})
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 2})
 	s := newSale(t, stack, hurried)
 	gone := stack.Brokers()[1]
 	var atLimit, belowLimit, onKept []string
@@ -115,7 +137,7 @@ func TestSlowOneOfTwoBrokersGoneForGood(t *testing.T) {
 	s.subscribe(upstream.Subscription{}, nil)
 	unsent := []string{s.expired(), s.expired("SEND_UNKNOWN")}
 	s.eventually(patience, func() error { return s.is(reservation.StatusOrderCreated, append(unsent, onKept...)...) })
-	s.throughout(3*time.Second, func() error {
+	s.throughPasses(func() error {
 		if err := s.is(reservation.StatusEnqueued, waiting...); err != nil {
 			return err
 		}
@@ -145,7 +167,8 @@ func TestSlowOneOfTwoBrokersGoneForGood(t *testing.T) {
 // The broker refuses every send for the whole test while it answers every
 // question: nothing is capped and nothing is released for it.
 func TestSlowFlowControl(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 1})
 	for name, refusing := range map[string]struct{ on, off, cause string }{
 		// A pool without a free buffer is how a broker notices that its disk is too slow.
 		"busy":          {"transientStorePoolEnable=true", "transientStorePoolEnable=false", "broker_busy"},
@@ -168,7 +191,13 @@ func TestSlowFlowControl(t *testing.T) {
 				}
 				return nil
 			})
-			s.throughout(10*time.Second, func() error {
+			s.eventually(patience, func() error { // more often than would be allowed, if the tries counted
+				if tries, _ := reservation.ParseNumber(s.hash(lost[0])["retry_count"]); tries <= 2*s.config.Fencer.MaxResends {
+					return fmt.Errorf("%d tries, status %s", tries, s.status(lost[0]))
+				}
+				return nil
+			})
+			s.throughPasses(func() error {
 				for _, id := range lost {
 					if n := s.hash(id)["resend_count"]; n != "" && n != "0" {
 						return fmt.Errorf("resend_count %s for a broker that takes nothing", n)

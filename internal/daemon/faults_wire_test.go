@@ -6,6 +6,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
@@ -16,7 +17,7 @@ import (
 // back once, and everything ends as it should.
 func TestRepliesOfRedisAreLost(t *testing.T) {
 	t.Parallel()
-	random := seeded(t)
+	random := seeded.Rand(t)
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) {
 		c.Redis.CommandTimeout = 200 * time.Millisecond
 		c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 8, 8, 8
@@ -61,7 +62,7 @@ func TestRepliesOfRedisAreLost(t *testing.T) {
 // committed is unknown, and asking again tells.
 func TestRepliesOfPostgresAreLost(t *testing.T) {
 	t.Parallel()
-	random := seeded(t)
+	random := seeded.Rand(t)
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) {
 		c.Lease.TTL = 300 * time.Millisecond
 		c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 4, 4, 4

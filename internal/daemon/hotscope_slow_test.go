@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -23,12 +24,11 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// soak is how long the hot scope is watched: make soak takes ten minutes. The
-// rate is one that the order consumer of a small machine keeps up with: beyond it
-// only the backlog would grow, and with it every deep pass.
+// make soak sets both flags. The order consumer has to keep up with the rate, or the backlog
+// grows, and every deep pass with it. On two idle cores it keeps up with 1,000 a second.
 var (
-	soak     = flag.Duration("soak", time.Minute, "how long a hot scope is sold and reconciled")
-	soakRate = flag.Float64("soak-rate", 1000, "requests per second")
+	soak     = flag.Duration("soak", 0, "how long a hot scope is sold and reconciled at least")
+	soakRate = flag.Float64("soak-rate", 100, "requests per second")
 )
 
 // hot is one scope under the full load of a gateway and an order consumer, with
@@ -43,7 +43,7 @@ const hotUnits = 10_000_000
 
 func newHot(t *testing.T) *hot {
 	t.Helper()
-	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true, Brokers: 1})
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	h := &hot{sale: newSale(t, stack, unhurried, busy, func(c *config.Config) {
 		c.Fencer.Every = time.Second
 		c.Fencer.MaxRelease.Min = hotUnits
@@ -132,6 +132,7 @@ func (h *hot) watch(ctx context.Context, deep bool, judge func(began time.Time, 
 // found that is only in motion, and a real fault in the midst of it is found by
 // the first deep pass that begins after it, in two rounds.
 func TestSlowHotScope(t *testing.T) {
+	t.Parallel()
 	h := newHot(t)
 	h.serve()
 	stop := h.sell()
@@ -180,6 +181,12 @@ func TestSlowHotScope(t *testing.T) {
 	defer cancel()
 
 	time.Sleep(*soak)
+	h.eventually(3*patience, func() error {
+		if n, released := moving.Load(), h.stock()[3]; n < 5 || released == 0 {
+			return fmt.Errorf("%d passes met a scope in motion, %d units were given back: that is no hot scope", n, released)
+		}
+		return nil
+	})
 	lost.Store(h.ordered())
 	id, _ := lost.Load().(string)
 	fault.Store(time.Now().UnixNano())
@@ -197,9 +204,6 @@ func TestSlowHotScope(t *testing.T) {
 		t.Error(err)
 	}
 	stock := h.stock()
-	if moving.Load() == 0 || stock[3] == 0 {
-		t.Errorf("%d passes met a scope in motion, %d units were given back: that is no hot scope", moving.Load(), stock[3])
-	}
 	t.Logf("%v: %d quick and %d deep passes, %d of them in motion; %d reservations, %d released", *soak, quick, deep,
 		moving.Load(), h.selling.Ledger().Len(), stock[3])
 }

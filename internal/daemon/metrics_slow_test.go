@@ -21,8 +21,9 @@ import (
 // with a broker that has gone, each documented metric is exported, those that
 // are rare included.
 func TestSlowEveryMetric(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{
-		Redis: true, Cluster: true, Postgres: true, Brokers: 2,
+	t.Parallel()
+	stack := stacktest.PartlyOwn(t, devstack.Options{
+		Cluster: true, Brokers: 2,
 		RedisArgs: []string{"--maxmemory", "256mb", "--latency-monitor-threshold", "1"},
 	})
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))

@@ -40,7 +40,7 @@ func TestSlowModeIsSwitchedWhileMessagesWaitToBeSent(t *testing.T) {
 	if sent >= int64(len(ids)) {
 		t.Fatalf("%d of %d messages were sent", sent, len(ids))
 	}
-	s.throughout(2*time.Second, func() error {
+	s.throughPasses(func() error {
 		if now := s.messages(); now != sent {
 			return fmt.Errorf("%d messages, %d after the switch", now, sent)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -73,7 +74,7 @@ func TestOrdersRaceTheFence(t *testing.T) {
 		c.Fencer.MaxRelease.Min = 2 * races // see TestTwoDaemonsHaveOneEffect
 		c.Fencer.Batch = 64
 	})
-	random := seeded(t)
+	random := seeded.Rand(t)
 	ids := make([]string, races)
 	for i := range ids {
 		ids[i] = s.expired("ENQUEUED")

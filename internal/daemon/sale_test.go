@@ -17,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/pgstore"
@@ -41,6 +42,7 @@ type sale struct {
 	runner *lua.Runner
 	db     *pgxpool.Pool // as the superuser
 	users  int
+	env    []string // for its processes, beside the settings
 
 	sending *daemon.Daemon // of [sale.sender]
 	person  *pgstore.Store // of [sale.operator]
@@ -76,7 +78,9 @@ func newSale(t *testing.T, stack *devstack.Stack, change ...func(*config.Config)
 	for _, f := range change {
 		f(&c)
 	}
-	limitRights(t, &c)
+	if stack.Shared() { // a Redis that is restarted forgets its users
+		limitRights(t, &c)
+	}
 	s.config = c
 
 	s.redis = redis.NewUniversalClient(lua.ClientOptions(&redis.UniversalOptions{Addrs: c.Redis.Addrs, DialTimeout: redisLimit, ReadTimeout: redisLimit}))
@@ -325,7 +329,7 @@ func (s *sale) holdsPromises(ids []string) {
 	s.t.Helper()
 	stock := s.stock()
 	if stock[0] != stock[1]+stock[2] {
-		s.t.Errorf("initial %d is not available %d + reserved %d", stock[0], stock[1], stock[2])
+		s.brokenf("initial %d is not available %d + reserved %d", stock[0], stock[1], stock[2])
 	}
 	var held, released int64
 	for _, id := range ids {
@@ -333,15 +337,22 @@ func (s *sale) holdsPromises(ids []string) {
 		case reservation.StatusReleased:
 			released++
 			if claim := s.claim(id); claim != reservation.OutcomeFenced && claim != reservation.OutcomeRejected {
-				s.t.Errorf("S1: %s is RELEASED and its claim is %q", id, claim)
+				s.brokenf("S1: %s is RELEASED and its claim is %q", id, claim)
 			}
 		default:
 			held++
 		}
 	}
 	if stock[2] != held || stock[3] != released {
-		s.t.Errorf("S2: reserved %d, released_total %d; want %d and %d", stock[2], stock[3], held, released)
+		s.brokenf("S2: reserved %d, released_total %d; want %d and %d", stock[2], stock[3], held, released)
 	}
+}
+
+// brokenf reports a broken promise, which no second run of the test can excuse.
+func (s *sale) brokenf(format string, args ...any) {
+	s.t.Helper()
+	seeded.Property(s.t)
+	s.t.Errorf(format, args...)
 }
 
 // due waits until what was deferred a moment ago is due again.

@@ -5,7 +5,6 @@ package demo_test
 import (
 	"bytes"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -17,7 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/demo"
-	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/lua"
 )
@@ -25,25 +24,17 @@ import (
 // small is a demo that is over soon.
 func small(t *testing.T) demo.Options {
 	t.Helper()
-	root, err := devstack.ModuleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
 	o := demo.Default()
 	o.Dir = t.TempDir()
-	o.Binary = filepath.Join(o.Dir, "reconciler")
+	o.Binary = stacktest.Program(t)
 	o.Users, o.Units, o.Rate, o.Share = 1500, 600, 300, 0.05
 	o.Limit = 10 * time.Minute // no test depends on a quick machine
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", o.Binary, "./cmd/reconciler")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the reconciler: %v\n%s", err, out)
-	}
 	return o
 }
 
 // TestSlowDemo plays the whole demo in small.
 func TestSlowDemo(t *testing.T) {
+	t.Parallel()
 	o := small(t)
 	var progress bytes.Buffer
 	o.Progress = &progress
@@ -141,6 +132,7 @@ func (w *trigger) Write(p []byte) (int, error) {
 // TestSlowDemoFindsATamperedUnit: one unit is taken out of the stock while the
 // daemon works, and the demo says so.
 func TestSlowDemoFindsATamperedUnit(t *testing.T) {
+	t.Parallel()
 	o := small(t)
 	w := &trigger{text: "Let the daemon finish"}
 	w.do = func() {

@@ -18,6 +18,7 @@ import (
 const patience = 4 * time.Minute
 
 func TestSlowRocketMQSurvivesRestarts(t *testing.T) {
+	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Brokers: 2})
 	topic, _ := stacktest.Topic(t, stack, 4)
 	ask := func() (remoting.Route, error) { // on a new connection: a restart ends the old ones
@@ -51,6 +52,7 @@ func TestSlowRocketMQSurvivesRestarts(t *testing.T) {
 }
 
 func TestSlowClusterFailsOver(t *testing.T) {
+	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Cluster: true})
 	cluster := stack.Cluster()
 	before, err := cluster.Masters(t.Context())
@@ -79,6 +81,7 @@ func TestSlowClusterFailsOver(t *testing.T) {
 }
 
 func TestSlowSentinelPromotesTheReplica(t *testing.T) {
+	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Sentinel: true})
 	group := stack.Sentinel()
 	master, err := group.Master(t.Context())

@@ -117,6 +117,7 @@ type Stack struct {
 	spawn   *spawner // nil for a detached stack
 	shared  bool     // attached to: others use it too
 	temp    bool     // dir is ours to remove
+	rest    *Stack   // of [Stack.CompleteWith]
 
 	portsMu sync.Mutex
 	ports   ports
@@ -505,12 +506,19 @@ func (s *Stack) Services() []*Service {
 	return slices.Clone(s.services)
 }
 
+// CompleteWith makes the stack hand out the other one's services where it has none of a kind.
+// They stay the other one's: [Stack.Services] does not list them and [Stack.Stop] leaves them.
+func (s *Stack) CompleteWith(other *Stack) { s.rest = other }
+
 // Service finds a service by name; nil if the stack has none.
 func (s *Stack) Service(name string) *Service {
 	for _, svc := range s.Services() {
 		if svc.Name() == name {
 			return svc
 		}
+	}
+	if s.rest != nil {
+		return s.rest.Service(name)
 	}
 	return nil
 }
@@ -538,6 +546,9 @@ func (s *Stack) named(prefix string) []*Service {
 		if ok && len(number) == 1 && number[0] >= '0' && number[0] <= '9' {
 			out = append(out, svc)
 		}
+	}
+	if len(out) == 0 && s.rest != nil {
+		return s.rest.named(prefix)
 	}
 	slices.SortFunc(out, func(a, b *Service) int { return strings.Compare(a.Name(), b.Name()) })
 	return out

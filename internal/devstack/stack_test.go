@@ -18,6 +18,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
 // ownerVariable makes the test binary the owner of a stack that waits to be killed.
@@ -54,6 +55,7 @@ func detached(t *testing.T, dir string, opts devstack.Options) *devstack.Stack {
 
 func stackDir(t *testing.T) string {
 	t.Helper()
+	stacktest.NeedsServices(t)
 	dir, err := os.MkdirTemp("", "devstack-test-") //nolint:usetesting // PostgreSQL's account cannot go through those
 	if err != nil {
 		t.Fatal(err)
@@ -237,6 +239,7 @@ func connect(t *testing.T, s *devstack.Stack) *pgx.Conn {
 }
 
 func TestSingleServicesCanBeBroken(t *testing.T) {
+	stacktest.NeedsServices(t)
 	stack, err := devstack.Start(t.Context(), devstack.Options{Redis: true, Postgres: true, PostgresSettings: []string{"deadlock_timeout=250ms"}})
 	if err != nil {
 		t.Fatal(err)

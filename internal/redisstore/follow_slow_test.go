@@ -16,6 +16,7 @@ import (
 // Who only reads finds the new master of a slot, too, once the old one is dead: a
 // worker whose pages cannot be read runs no script that could find it.
 func TestSlowReadsFollowAFailover(t *testing.T) {
+	t.Parallel()
 	nodes := stacktest.Own(t, devstack.Options{Cluster: true}).Cluster()
 	if err := nodes.BePatient(t.Context()); err != nil {
 		t.Fatal(err)

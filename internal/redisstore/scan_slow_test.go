@@ -17,6 +17,7 @@ import (
 // The master of a cluster's slot changes while its keys are walked: the client
 // follows, and no member is missed.
 func TestSlowWalksOverAFailoverOfTheCluster(t *testing.T) {
+	t.Parallel()
 	nodes := stacktest.Own(t, devstack.Options{Cluster: true}).Cluster()
 	if err := nodes.BePatient(t.Context()); err != nil {
 		t.Fatal(err)

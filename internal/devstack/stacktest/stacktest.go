@@ -3,19 +3,17 @@
 // Most tests use [Shared], the one stack that `make test` starts, and keep to
 // their own activity ([Scope]), topic and group ([Topic]) and database
 // ([Database]), so that they can run side by side. A test that breaks a service
-// starts a stack with [Own].
+// starts that service with [PartlyOwn], or a whole stack with [Own].
 package stacktest
 
 import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -34,8 +32,7 @@ const DirVariable = "DEVSTACK_TEST_DIR"
 // may let both of them wait for seconds, and most clients do not ask again.
 const Patience = time.Minute
 
-// setupLimit bounds what a helper here does before its test begins, the wait for other
-// tests' own stacks included: below the ten minutes that go test has for a package.
+// setupLimit bounds what a helper here does before its test begins.
 const setupLimit = 8 * time.Minute
 
 var sharedStack = sync.OnceValues(func() (*devstack.Stack, error) {
@@ -70,11 +67,21 @@ func sharedDir() (string, error) {
 	return filepath.Join(root, ".run", "test"), nil
 }
 
+// NeedsServices leaves the test out of a run with -short, which is how `make test-race` picks the
+// tests that need no service. Whatever hands out a service calls it.
+func NeedsServices(tb testing.TB) {
+	tb.Helper()
+	if testing.Short() {
+		tb.Skip("it needs a service: make test runs it")
+	}
+}
+
 // Shared is the stack of the whole test run: one version of Redis, standalone
 // and as a cluster, PostgreSQL, and RocketMQ with two brokers. Its services
 // cannot be broken. Without one the test fails.
 func Shared(tb testing.TB) *devstack.Stack {
 	tb.Helper()
+	NeedsServices(tb)
 	stack, err := sharedStack()
 	if err != nil {
 		tb.Fatalf("no test stack (%v): run `make test`, or start one with `make test-up`", err)
@@ -83,13 +90,12 @@ func Shared(tb testing.TB) *devstack.Stack {
 }
 
 // Own starts a stack for this test alone, which may break it, and ends it with
-// the test. A few test processes at a time have such stacks: more would make
-// each other slow enough to fail, so they wait.
+// the test.
 func Own(tb testing.TB, opts devstack.Options) *devstack.Stack {
 	tb.Helper()
+	NeedsServices(tb)
 	ctx, cancel := context.WithTimeout(tb.Context(), setupLimit)
 	defer cancel()
-	turn.take(ctx, tb)
 	stack, err := devstack.Start(ctx, opts)
 	if err != nil {
 		tb.Fatalf("start a stack of the test's own: %v", err)
@@ -107,63 +113,13 @@ func Own(tb testing.TB, opts devstack.Options) *devstack.Stack {
 	return stack
 }
 
-// ownTurn is the right of a test process to have own stacks, shared by its
-// tests. There are a few of them on a machine.
-type ownTurn struct {
-	mu    sync.Mutex
-	users int
-	lock  *os.File
-}
-
-// turns is how many test processes may have own stacks at a time: enough for
-// `go test -p 2`, and for a second run beside it.
-const turns = 4
-
-var turn ownTurn
-
-func (o *ownTurn) take(ctx context.Context, tb testing.TB) {
+// PartlyOwn starts only the services that the test breaks, and takes the others from [Shared].
+func PartlyOwn(tb testing.TB, opts devstack.Options) *devstack.Stack {
 	tb.Helper()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.users == 0 {
-		lock, err := waitForTurn(ctx)
-		if err != nil {
-			tb.Fatalf("wait for the stacks of other tests to end: %v", err)
-		}
-		o.lock = lock
-	}
-	o.users++
-	tb.Cleanup(func() {
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		if o.users--; o.users == 0 {
-			_ = o.lock.Close()
-		}
-	})
-}
-
-func waitForTurn(ctx context.Context) (*os.File, error) {
-	for {
-		for i := range turns {
-			f, err := os.OpenFile(filepath.Join(os.TempDir(), fmt.Sprintf("seckill-stacktest-%d-%d.lock", os.Getuid(), i)), os.O_CREATE|os.O_RDWR, 0o644)
-			if err != nil {
-				return nil, err
-			}
-			err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-			if err == nil {
-				return f, nil
-			}
-			_ = f.Close()
-			if !errors.Is(err, syscall.EWOULDBLOCK) {
-				return nil, err
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
+	shared := Shared(tb)
+	stack := Own(tb, opts)
+	stack.CompleteWith(shared)
+	return stack
 }
 
 // unique is a name that no other test of any run has.

@@ -118,14 +118,14 @@ func exec(t *testing.T, url, sql string) {
 	}
 }
 
-// A slow test of another name would be run by neither `make test` nor `make
-// test-slow`, and nobody would notice.
-func TestSlowTestsHaveTheNameThatMakeRuns(t *testing.T) {
+// A test behind a tier's tag and of another name would be run by no target, and nobody
+// would notice.
+func TestTaggedTestsAreNamedAfterTheirTier(t *testing.T) {
 	root, err := devstack.ModuleRoot()
 	if err != nil {
 		t.Fatal(err)
 	}
-	slow := regexp.MustCompile(`(?m)^//go:build .*\bslow\b`)
+	tiers := regexp.MustCompile(`(?m)^//go:build .*?\b(slow|matrix)\b`)
 	test := regexp.MustCompile(`(?m)^func (Test\w+)\(\w+ \*testing\.T\)`)
 	files := 0
 	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
@@ -139,18 +139,19 @@ func TestSlowTestsHaveTheNameThatMakeRuns(t *testing.T) {
 			return nil
 		}
 		source, err := os.ReadFile(path)
-		if err != nil || !slow.Match(source) {
+		tier := tiers.FindSubmatch(source)
+		if err != nil || tier == nil {
 			return err
 		}
 		files++
 		for _, name := range test.FindAllSubmatch(source, -1) {
-			if !strings.HasPrefix(string(name[1]), "TestSlow") && string(name[1]) != "TestMain" {
-				t.Errorf("%s: %s has the build tag slow but not a name that begins with TestSlow", path, name[1])
+			if !strings.HasPrefix(strings.ToLower(string(name[1])), "test"+string(tier[1])) && string(name[1]) != "TestMain" {
+				t.Errorf("%s: %s has the build tag %s, so its name must begin with that word", path, name[1], tier[1])
 			}
 		}
 		return nil
 	})
 	if err != nil || files == 0 {
-		t.Errorf("looked at %d slow files, %v", files, err)
+		t.Errorf("looked at %d tagged files, %v", files, err)
 	}
 }

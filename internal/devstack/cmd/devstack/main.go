@@ -50,7 +50,7 @@ func command() *cobra.Command {
 		SilenceUsage: true, SilenceErrors: true,
 	}
 	dir := root.PersistentFlags().String("dir", ".run", "the stack's directory")
-	root.AddCommand(upCommand(dir), downCommand(dir), statusCommand(dir), withCommand(dir))
+	root.AddCommand(upCommand(dir), downCommand(dir), statusCommand(dir), withCommand(dir), installCompilerCommand())
 	return root
 }
 
@@ -159,6 +159,19 @@ func statusCommand(dir *string) *cobra.Command {
 				fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\n", svc.Name(), svc.Version(), svc.Addr(), svc.PID(), state)
 			}
 			return table.Flush()
+		},
+	}
+}
+
+func installCompilerCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "install-compiler", Short: "Install the C compiler that the race detector needs, if it is missing", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			installer, err := devstack.NewInstaller("", cmd.ErrOrStderr())
+			if err != nil {
+				return err
+			}
+			return installer.EnsureCompiler(cmd.Context())
 		},
 	}
 }

@@ -1,4 +1,4 @@
-//go:build slow
+//go:build matrix
 
 package deploy
 
@@ -87,9 +87,9 @@ func buildPackage(ctx context.Context, version string) (string, error) {
 	return filepath.Join(module, strings.TrimSpace(string(out))), nil
 }
 
-// TestSlowPackage follows one machine from the installation of the package to its
+// TestMatrixPackage follows one machine from the installation of the package to its
 // purge. Redis, PostgreSQL and RocketMQ are the shared ones of the tests.
-func TestSlowPackage(t *testing.T) {
+func TestMatrixPackage(t *testing.T) {
 	p := prepare(t)
 	m := boot(t, p.debian)
 	for version, file := range p.packages {
@@ -396,9 +396,9 @@ func purge(m *machine, _ *site) {
 	}
 }
 
-// TestSlowComposeFile has the file read by the library that docker compose reads
+// TestMatrixComposeFile has the file read by the library that docker compose reads
 // it with. No image is run: there is no engine here.
-func TestSlowComposeFile(t *testing.T) {
+func TestMatrixComposeFile(t *testing.T) {
 	const validator = "github.com/compose-spec/compose-go/v2/cmd@v2.16.2"
 	dir := t.TempDir()
 	ctx := t.Context()
