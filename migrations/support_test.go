@@ -23,8 +23,12 @@ const adopterConsumer = "adopter_consumer"
 
 func newAdopter(t *testing.T) adopter {
 	t.Helper()
+	return adopterIn(t, stacktest.Database(t, stacktest.Shared(t)))
+}
+
+func adopterIn(t *testing.T, url string) adopter {
+	t.Helper()
 	stack := stacktest.Shared(t)
-	url := stacktest.Database(t, stack)
 	a := adopter{url: url, super: connect(t, url)}
 	ownerURL := stacktest.LoginURL(t, stack, url, "seckill_installer")
 	consumerURL := stacktest.LoginURL(t, stack, url, adopterConsumer)

@@ -202,6 +202,10 @@ END $$;
 CREATE OR REPLACE FUNCTION seckill.fence_problems() RETURNS SETOF text
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = seckill, pg_temp SET jit = off SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
+    IF evidence_is_suspended() THEN
+        RETURN NEXT 'the view seckill.order_evidence was taken off: when the tables are altered, run "reconciler migrate evidence --resume"';
+        RETURN; -- reading a trigger's condition would wait for the ALTER TABLE
+    END IF;
     IF NOT EXISTS (SELECT FROM order_table) THEN
         RETURN NEXT 'no order table has the fence: run seckill.install_order_fence() on each table that creates orders';
     END IF;
@@ -210,12 +214,8 @@ BEGIN
                  WHERE NOT fenced_from_above(t.relation);
     RETURN QUERY SELECT format('the back-fill of %s is not done: run CALL seckill.backfill_order_fence(%L)', relation, relation)
                  FROM order_table WHERE backfilled_at IS NULL;
-    IF evidence_is_suspended() THEN
-        RETURN NEXT 'the view seckill.order_evidence was taken off: when the tables are altered, run "reconciler migrate evidence --resume"';
-    ELSE
-        RETURN QUERY SELECT evidence_problems();
-        RETURN QUERY SELECT unreadable_evidence();
-    END IF;
+    RETURN QUERY SELECT evidence_problems();
+    RETURN QUERY SELECT unreadable_evidence();
 END $$;
 -- +goose StatementEnd
 
