@@ -71,7 +71,7 @@ func (r *rows) schema(p probe.Postgres) bool {
 }
 
 func (r *rows) fence(p probe.Postgres) {
-	const remedy = "run seckill.install_order_fence and seckill.backfill_order_fence (docs/adopting.md)"
+	const remedy = "run the commands that are named, the SQL as the table's owner (docs/adopting.md)"
 	switch {
 	case p.FenceErr != nil && p.Settings.InRecovery:
 		r.add("order-fence", Broken, "not to be judged on a standby", "name the primary in postgres.url")
@@ -79,6 +79,10 @@ func (r *rows) fence(p probe.Postgres) {
 		r.unread("order-fence", p.FenceErr, "see `reconciler migrate status`")
 	case len(p.FenceProblems) > 0:
 		r.add("order-fence", Broken, "nothing is released: "+strings.Join(p.FenceProblems, "; "), remedy)
+	case p.FenceWarningsErr != nil:
+		r.unread("order-fence", p.FenceWarningsErr, "see `reconciler migrate status`")
+	case len(p.FenceWarnings) > 0:
+		r.add("order-fence", Warning, "releases go on, but "+strings.Join(p.FenceWarnings, "; "), remedy)
 	default:
 		r.ok("order-fence", "installed, enabled and back-filled on every order table")
 	}

@@ -34,6 +34,7 @@ func (s *Store) Examine(ctx context.Context, url, topic string, connectTimeout t
 		p.FenceProblems, err = notReady.Problems, nil
 	}
 	p.FenceErr = err
+	p.FenceWarnings, p.FenceWarningsErr = collect(ctx, s, "examine the order tables", pgx.RowTo[string], `SELECT seckill.fence_warnings()`)
 	p.Scans, p.ScansErr = s.tableScans(ctx)
 	p.Unreserved, p.UnreservedErr = s.OrdersWithoutReservation(ctx)
 	err = checkPooler(ctx, url, connectTimeout)

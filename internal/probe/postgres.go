@@ -24,6 +24,9 @@ type Postgres struct {
 	// FenceProblems is what keeps releases from being made (protocol §1).
 	FenceProblems []string
 	FenceErr      error
+	// FenceWarnings is what is amiss with the order tables and stops no release.
+	FenceWarnings    []string
+	FenceWarningsErr error
 	// Scans are the tables that the evidence queries read whole, for want of an index.
 	Scans    []TableScan
 	ScansErr error
