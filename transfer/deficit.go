@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -71,7 +72,7 @@ func (f *Filler) FillDeficit(ctx context.Context, scope reservation.Scope, units
 		}
 		r := probe
 		r.Donor, r.Amount = donor, min(units, books.Buckets[donor].Available)
-		t, _, err := f.Planner.Plan(ctx, r)
+		t, _, err := f.Planner.plan(ctx, r, true)
 		if _, refused := errors.AsType[*RefusedError](err); refused {
 			continue
 		}
@@ -119,4 +120,26 @@ func (f *Filler) came(ctx context.Context, r Request, planned []string) (int64, 
 		units += books.Buckets[r.Receiver].Markers[id].Amount
 	}
 	return units, nil
+}
+
+// deficitByHand stands before the reason of a person whose transfer fills a deficit.
+const deficitByHand = ReasonDeficit + ": "
+
+// fillsDeficit says whether the units are for orders that exist, and not for sale.
+func (t Transfer) fillsDeficit() bool {
+	return t.Reason == ReasonDeficit || strings.HasPrefix(t.Reason, deficitByHand)
+}
+
+// receiverLacks says whether the receiver's orders need all the units of a request,
+// beyond those that it has.
+func (p *Planner) receiverLacks(ctx context.Context, r Request, b Books) (bool, error) {
+	receiver := b.Buckets[r.Receiver]
+	if !takesPart(receiver.State, true) {
+		return false, nil
+	}
+	d := p.Drift.Deviations(ctx, []reservation.Scope{r.Key.Scope(r.Receiver)})[0]
+	if d.Err != nil {
+		return false, fmt.Errorf("whether the receiver's orders lack units is not known: %w", d.Err)
+	}
+	return -d.Units-receiver.Available >= r.Amount, nil
 }

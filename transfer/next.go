@@ -122,12 +122,15 @@ func unmoved(p Pair) Step {
 		return Step{Rest, 0, Cancelled, "cancelled: no unit has moved"}
 	case t.State == Done:
 		return Step{Cancel, 0, Cancelled, "failovers undid both legs: the units are in the donor's bucket"}
-	case !sells(p.Donor.State) || !sells(p.Receiver.State):
+	case !takesPart(p.Donor.State, t.fillsDeficit()) || !takesPart(p.Receiver.State, t.fillsDeficit()):
 		return Step{Cancel, 0, Cancelled, fmt.Sprintf("the donor's bucket is %s and the receiver's %s", p.Donor.State, p.Receiver.State)}
 	default:
 		return Step{Begin, t.Amount, t.State, fmt.Sprintf("no unit has moved: %d are to leave the donor's bucket, all or none", t.Amount)}
 	}
 }
 
-// sells says whether a bucket in this state has a use for units.
-func sells(state string) bool { return state == "ACTIVE" || state == "PAUSED" }
+// takesPart says whether a transfer may begin with a bucket in this state. Units that
+// fill a deficit go to orders that exist. Nothing is sold by that, so CLOSED allows it.
+func takesPart(state string, fillsDeficit bool) bool {
+	return state == "ACTIVE" || state == "PAUSED" || state == closed && fillsDeficit
+}

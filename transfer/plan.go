@@ -51,7 +51,12 @@ type Planner struct {
 // Plan journals the transfer that is asked for. What it returns besides are
 // warnings. A [*RefusedError] says that nothing was journalled, and why.
 func (p *Planner) Plan(ctx context.Context, r Request) (Transfer, []string, error) {
-	t, warnings, err := p.Propose(ctx, r)
+	return p.plan(ctx, r, false)
+}
+
+// plan is Plan. A caller that has met the receiver's deficit itself says so by knownDeficit.
+func (p *Planner) plan(ctx context.Context, r Request, knownDeficit bool) (Transfer, []string, error) {
+	t, warnings, err := p.propose(ctx, r, knownDeficit)
 	if err != nil {
 		return Transfer{}, nil, err
 	}
@@ -63,11 +68,23 @@ func (p *Planner) Plan(ctx context.Context, r Request) (Transfer, []string, erro
 
 // Propose is Plan without the journal: it makes every check and changes nothing.
 func (p *Planner) Propose(ctx context.Context, r Request) (Transfer, []string, error) {
+	return p.propose(ctx, r, false)
+}
+
+func (p *Planner) propose(ctx context.Context, r Request, fillsDeficit bool) (Transfer, []string, error) {
 	books, err := p.open(ctx, r)
 	if err != nil {
 		return Transfer{}, nil, err
 	}
-	if err := r.check(books); err != nil {
+	if !fillsDeficit && (books.Buckets[r.Donor].State == closed || books.Buckets[r.Receiver].State == closed) {
+		if fillsDeficit, err = p.receiverLacks(ctx, r, books); err != nil {
+			return Transfer{}, nil, err
+		}
+		if fillsDeficit {
+			r.Reason = deficitByHand + r.Reason
+		}
+	}
+	if err := r.check(books, fillsDeficit); err != nil {
 		return Transfer{}, nil, err
 	}
 	if err := p.spares(ctx, r); err != nil {
@@ -106,7 +123,7 @@ func (p *Planner) open(ctx context.Context, r Request) (Books, error) {
 }
 
 // check says whether the transfer may be planned, as far as the books tell.
-func (r Request) check(b Books) error {
+func (r Request) check(b Books, fillsDeficit bool) error {
 	switch {
 	case b.Version.Count < 2:
 		return r.refuse("the version has one bucket")
@@ -128,8 +145,8 @@ func (r Request) check(b Books) error {
 			return r.refuse("a person holds %s", side.name)
 		case transfers >= MostPerBucket:
 			return r.refuse("%s has %d transfers in this version already, and every pass reads all of them", side.name, transfers)
-		case reading.Err == nil && reading.State != "" && !sells(reading.State):
-			return r.refuse("%s is %s: only ACTIVE and PAUSED buckets take part", side.name, reading.State)
+		case reading.Err == nil && reading.State != "" && !takesPart(reading.State, fillsDeficit):
+			return r.refuse("%s is %s: only ACTIVE and PAUSED buckets take part, and CLOSED ones for as many units as the receiver's orders lack", side.name, reading.State)
 		}
 	}
 	if err := b.Check(); err != nil {

@@ -250,7 +250,7 @@ func (r *round) move(ctx context.Context) {
 	var restocked []reservation.Scope
 	for i, o := range r.worker.Stocks.MoveUnits(ctx, moves) {
 		r.moved(r.pairs[i], r.steps[i], o)
-		if o.Changed && r.steps[i].Verb == Raise && r.pairs[i].Transfer.Reason != ReasonDeficit {
+		if o.Changed && r.steps[i].Verb == Raise && !r.pairs[i].Transfer.fillsDeficit() {
 			restocked = append(restocked, r.pairs[i].Transfer.ReceiverScope())
 		}
 	}

@@ -61,6 +61,7 @@ done. Both may do so at once. All of the units are moved or none: if the donor h
 few of them by then, the transfer is cancelled.
 
 Buckets take part that are ACTIVE or PAUSED and not held, in a version whose sums hold.
+CLOSED ones take part for as many units as the receiver's orders lack (deficit).
 A bucket that has lost reservations gives nothing: its units are needed for them.
 Where the setting mode is observe it makes every check and journals nothing; while a
 person has switched to observe it is refused.
