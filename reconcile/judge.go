@@ -191,30 +191,29 @@ func judgeOrdered(v view, cause, says string) []contradiction {
 	}
 }
 
-// judgeIndexes compares the status with the indexes. What PostgreSQL has
-// decided leaves or enters them with its status.
+// judgeIndexes compares the status with the indexes. A hash that is not final belongs
+// into reservation_expiry whatever PostgreSQL has decided: only there is its unit counted.
 func judgeIndexes(v view) []contradiction {
 	m := v.state.Member
 	status := m.Reservation.Status
-	switch {
-	case status.Terminal():
+	if status.Terminal() {
 		if m.InPending || m.InExpiry {
 			return []contradiction{v.found(CheckLeftoverMember, string(status), string(status)+", and still in an index")}
 		}
-	case v.evidence.State == reservation.OrderNone:
-		var missing []string
-		if !m.InExpiry {
-			missing = append(missing, string(reservation.ReservationExpiry))
-		}
-		if status.Unsent() && !m.InPending {
-			missing = append(missing, string(reservation.SendPending))
-		}
-		if len(missing) > 0 {
-			where := strings.Join(missing, ", ")
-			return []contradiction{v.found(CheckUnindexedReservation, where, string(status)+", and not in "+where)}
-		}
+		return nil
 	}
-	return nil
+	var missing []string
+	if !m.InExpiry {
+		missing = append(missing, string(reservation.ReservationExpiry))
+	}
+	if status.Unsent() && !m.InPending && v.evidence.State == reservation.OrderNone {
+		missing = append(missing, string(reservation.SendPending))
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	where := strings.Join(missing, ", ")
+	return []contradiction{v.found(CheckUnindexedReservation, where, string(status)+", and not in "+where)}
 }
 
 // judgeMarker compares a reservation with its user's marker. Of cancelled

@@ -28,8 +28,8 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 	tasks := map[key]*reservation.TaskReport{}
 	for _, f := range r.Findings {
 		kind, cause, asks := f.task()
-		if f.Check == CheckCountDrift && r.unexplained(f.Scope) {
-			kind, cause, asks = f.Check, "units_held_by_nobody", true
+		if drift := r.unexplained(f); drift != "" {
+			kind, cause, asks = f.Check, drift, true
 		}
 		if !asks || (kind == CheckDeficit && (overdue == nil || !overdue(f.Subject))) {
 			continue
@@ -63,20 +63,34 @@ func (r *Report) AwaitApproval() {
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		_, _, asks := f.task()
-		if (asks && slices.Contains(approvable, f.Check)) || (f.Check == CheckCountDrift && r.unexplained(f.Scope)) {
+		if (asks && slices.Contains(approvable, f.Check)) || r.unexplained(*f) != "" {
 			f.Repair.State = RepairStatePendingApproval
 		}
 	}
 }
 
-// unexplained says that units of a scope are held by nobody, and that its members
-// were compared and none of them says why: a recount is all that is left, which a
-// person approves.
-func (r *Report) unexplained(at Scope) bool {
-	leaks := slices.ContainsFunc(r.Scopes, func(s ScopeReport) bool { return s.Scope == at && s.Deviation != nil && *s.Deviation > 0 })
-	return leaks && r.members[at] && !slices.ContainsFunc(r.Findings, func(f Finding) bool {
-		return f.Scope == at && f.Check != CheckCountDrift && f.Severity.Drift() && f.Stands()
+// explainNoDrift are the checks whose findings do not say where a unit went.
+var explainNoDrift = []string{CheckCountDrift, CheckMissingTTL, CheckRequestResultMismatch, CheckUserMarkerMismatch}
+
+// unexplained is the cause of the task for a count drift, in either direction, that none
+// of its scope's members explains; "" for any other finding. A recount is all that is
+// left then, which a person approves.
+func (r *Report) unexplained(drift Finding) string {
+	if drift.Check != CheckCountDrift || !r.members[drift.Scope] {
+		return ""
+	}
+	explained := slices.ContainsFunc(r.Findings, func(f Finding) bool {
+		return f.Scope == drift.Scope && f.Severity.Drift() && f.Stands() && !slices.Contains(explainNoDrift, f.Check)
 	})
+	i := slices.IndexFunc(r.Scopes, func(s ScopeReport) bool { return s.Scope == drift.Scope && s.Deviation != nil && *s.Deviation != 0 })
+	switch {
+	case explained || i < 0:
+		return ""
+	case *r.Scopes[i].Deviation > 0:
+		return "units_held_by_nobody"
+	default:
+		return "held_units_for_sale"
+	}
 }
 
 // ReportKinds are the kinds of task that a report may name or disprove.

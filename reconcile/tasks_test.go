@@ -6,7 +6,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Units that nobody holds, and nothing that explains them, are a person's.
+// A drift that nothing explains is a person's, in either direction.
 func TestUnexplainedDriftAsksForARecount(t *testing.T) {
 	t.Parallel()
 	at := jsonScope(reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1})
@@ -20,7 +20,9 @@ func TestUnexplainedDriftAsksForARecount(t *testing.T) {
 	}{
 		"held by nobody":                      {3, true, []Finding{drift}, true},
 		"members were not compared":           {3, false, []Finding{drift}, false},
-		"reservations are lost":               {-3, true, []Finding{drift}, false},
+		"reservations are lost":               {-3, true, []Finding{drift, {Check: CheckLostReservation, Severity: SeverityCritical, Scope: at}}, false},
+		"held, and for sale":                  {-3, true, []Finding{drift}, true},
+		"beside a key without expiry":         {-3, true, []Finding{drift, {Check: CheckMissingTTL, Severity: SeverityError, Scope: at}}, true},
 		"something else has to be done first": {3, true, []Finding{drift, leaked}, false},
 	} {
 		r := &Report{Scopes: []ScopeReport{{Scope: at, Deviation: &c.deviation}}, Findings: c.findings, members: map[Scope]bool{at: c.compared}}

@@ -297,18 +297,30 @@ func (r *Recounting) take(report *reconcile.Report) error {
 	r.Undecided = *row.Redis.ReservationExpiry
 	r.Held = *row.Redis.Reserved - *row.Deviation
 	for _, f := range report.Findings {
-		switch {
-		case !slices.Contains(harmless, f.Check):
-			return notNow("%s of %s stands in the way: %s", f.Check, f.Subject, f.Repair.Detail)
-		case f.Check == reconcile.CheckLeakedReservation && f.Evidence.Postgres["claim"] == nil:
-			return notNow("an order could still come for reservation %s, which leaked: approve its fence in the task %s first", f.Subject, f.Check)
-		case f.Check == reconcile.CheckLostReservation && f.Evidence.Redis["unit_deducted"] == nil:
-			return notNow("reservation %s of a cancelled order was lost, and its unit is still deducted: run `reconciler reconcile --repair` first", f.Subject)
-		case f.Check == reconcile.CheckOrderAfterRelease, f.Check == reconcile.CheckLostReservation && f.Evidence.Redis["unit_deducted"] == false:
+		if err := inTheWay(f); err != nil {
+			return err
+		}
+		if f.Check == reconcile.CheckOrderAfterRelease || f.Check == reconcile.CheckLostReservation && f.Evidence.Redis["unit_deducted"] == false {
 			r.ToBeTaken++
 		}
 	}
 	return nil
+}
+
+// inTheWay says why a scope may not be recounted beside a finding; nil if it may.
+func inTheWay(f reconcile.Finding) error {
+	switch {
+	case !slices.Contains(harmless, f.Check):
+		return notNow("%s of %s stands in the way: %s", f.Check, f.Subject, f.Repair.Detail)
+	case f.Check == reconcile.CheckOrphanMember && f.Evidence.Redis[string(reservation.ReservationExpiry)] == false:
+		return notNow("reservation %s is not counted, so that its unit would be given back twice: approve its task %s first", f.Subject, f.Check)
+	case f.Check == reconcile.CheckLeakedReservation && f.Evidence.Postgres["claim"] == nil:
+		return notNow("an order could still come for reservation %s, which leaked: approve its fence in the task %s first", f.Subject, f.Check)
+	case f.Check == reconcile.CheckLostReservation && f.Evidence.Redis["unit_deducted"] == nil:
+		return notNow("reservation %s of a cancelled order was lost, and its unit is still deducted: run `reconciler reconcile --repair` first", f.Subject)
+	default:
+		return nil
+	}
 }
 
 // proposeLeaked proposes for a scope from which reservations leaked: first the
