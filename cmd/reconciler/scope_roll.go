@@ -27,11 +27,12 @@ of buckets. Sold units stay with the old version, whose stuck reservations are w
 until its retention ends.
 
 Where the reference schema holds the stock, one transaction caps the old version at what was
-sold. Where the stock table is your own, it waits until every reservation of the old version
-is decided (let the daemon run), proves by a deep comparison that none is missing, and stops
-with the new version prepared. Then, in one transaction, set the old version's total to what
-was sold and give the new version its row; running it again opens it, with --old-stock-capped
-unless your view seckill.stock_evidence shows that the old version is capped.
+sold. Where the stock table is your own, it pauses the old version, waits until its
+reservations are decided (let the daemon run), and proves by a deep comparison what is left.
+If that fails the version stays paused: repair it and roll again, or resume it. Otherwise it
+is closed and the new one is prepared. Then, in one transaction, set the old version's total to
+what was sold and give the new version its row; running it again opens it, with
+--old-stock-capped unless your view seckill.stock_evidence shows that the old version is capped.
 
 A SKU whose sale was closed or has ended is left out, unless --reopen names it. What can be
 known before is checked first: a roll that is refused there leaves the sale as it was. Running
@@ -51,7 +52,7 @@ it again goes on where it stopped.`,
 	f.Var(&ends, "ends", "end of the sale: +1h or RFC 3339 (default: as before)")
 	f.DurationVar(&r.Retention, "retention", 0, "how long keys are kept after the end (default: as before)")
 	f.StringSliceVar(&r.Reopen, "reopen", nil, "`SKUs` that go on although their sale was paused or closed, or has ended")
-	f.BoolVar(&r.LeaveLost, "leave-lost", false, "give up buckets that Redis has lost since the roll closed them")
+	f.BoolVar(&r.LeaveLost, "leave-lost", false, "give up buckets that Redis has lost since the roll began")
 	f.BoolVar(&r.Prepare, "prepare", false, "stop before the new version is opened")
 	f.BoolVar(&r.OldCapped, "old-stock-capped", false, "your stock table sells nothing of the old version any more: its total is what was sold")
 	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (0: until they are decided)")
@@ -98,7 +99,7 @@ func proveConsistent(m *lifecycle.Manager, c config.Reconcile) func(ctx context.
 			return err
 		}
 		if report.Verdict != reconcile.VerdictConsistent {
-			return fmt.Errorf("its comparison ends as %s: see `reconciler reconcile --deep --activity %s --sku %s --version %d`",
+			return fmt.Errorf("its comparison ends as %s: see `reconciler reconcile --deep --repair --activity %s --sku %s --version %d`, then `reconciler task list`",
 				report.Verdict, v.ActivityID, v.SKUID, v.Version)
 		}
 		return nil

@@ -86,7 +86,7 @@ func Check(t pgstore.Task, sel Selection) error {
 // advice says what a person does about a task without an action.
 func advice(t pgstore.Task) string {
 	if scope, err := reservation.ParseTag(t.Scope); err == nil {
-		if steps := scopeSteps(t.Kind, scope); steps != "" {
+		if steps := scopeSteps(t.Kind, t.Cause, scope); steps != "" {
 			return steps
 		}
 	}

@@ -69,13 +69,16 @@ func (s subject) steps(kind string) string {
 
 // scopeSteps are the exact steps for kinds that concern a scope as a whole;
 // "" where the kind's own advice says it all.
-func scopeSteps(kind string, scope reservation.Scope) string {
+func scopeSteps(kind, cause string, scope reservation.Scope) string {
 	flags := scopeFlags(scope)
 	switch kind {
 	case reconcile.CheckOversold:
 		return fmt.Sprintf("more orders are active than the version has units: cancel orders in the shop until `reconciler reconcile --activity %s --sku %s --version %d` is consistent; no unit is taken back by itself",
 			scope.ActivityID, scope.SKUID, scope.Version)
 	case reconcile.CheckStateRegressed:
+		if strings.Contains(cause, "CLOSED") {
+			return fmt.Sprintf("the scope was closed for good, and one side has lost that: run `reconciler scope close %s` again", flags)
+		}
 		return fmt.Sprintf("a failover undid the scope's state: run `reconciler scope pause %s`, or `reconciler scope close` with the same flags, again", flags)
 	case reconcile.CheckSoldMismatch:
 		return fmt.Sprintf("in one transaction that locks the counter's row, set it to the number of active orders of activity %s, SKU %s, version %d, then run `reconciler reconcile %s --checks sold_mismatch`",

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -27,7 +26,7 @@ type Roll struct {
 	// although it has ended.
 	Reopen []string
 	// LeaveLost is a person's word that the units of buckets stay behind which Redis
-	// has lost since this roll closed them.
+	// has lost since this roll began.
 	LeaveLost bool
 	// OldCapped is a person's word that an adopter's stock table sells nothing of
 	// the old version any more, where seckill.stock_evidence does not tell.
@@ -57,7 +56,7 @@ type RolledSKU struct {
 }
 
 // ErrUndecided says that reservations of the old version were not decided in
-// time. Nothing is undone: the old version stays closed, and rolling again goes
+// time. Nothing is undone: the old version stays paused, and rolling again goes
 // on from there.
 var ErrUndecided = errors.New("reservations of the old version are still undecided")
 
@@ -67,11 +66,10 @@ var ErrUndecided = errors.New("reservations of the old version are still undecid
 //
 // Everything that can be known before is checked first, and the successors are
 // noted in the registry: a roll that is refused leaves the sale as it was, and only
-// a version that was noted counts as begun. Then Redis is closed, so that nothing is
-// reserved any more. Where the stock table is ours, one transaction caps the old row
-// at what was sold: late orders of the old version find no stock. An adopter's table
-// cannot be capped, so there every reservation of the old version must have been
-// decided.
+// a version that was noted counts as begun. Where the stock table is ours, Redis is
+// closed and one transaction caps the old row at what was sold: late orders of the old
+// version find no stock. An adopter's table cannot be capped, so there the old version
+// is paused, and closed only once it is proved what is left of it.
 func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]RolledSKU, error) {
 	if err := reservation.ValidateID(r.ActivityID); err != nil { // to the registry an empty one is every activity
 		return nil, fmt.Errorf("activity: %w", err)
@@ -93,14 +91,11 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 	if err != nil {
 		return nil, err
 	}
-	var closing []reservation.Scope
 	steps := make([]pgstore.RollStep, len(old))
 	for i, v := range old {
-		standing, err := m.mayEnd(ctx, r, v)
-		if err != nil {
+		if err := m.mayEnd(ctx, r, v); err != nil {
 			return nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
-		closing = append(closing, standing...)
 		steps[i] = pgstore.RollStep{
 			ActivityID: v.last.ActivityID, SKUID: v.last.SKUID, From: v.last.Version, To: r.To,
 			Registration: func(left int64) (pgstore.Version, []pgstore.Bucket) { return r.successor(v.last, left).registration() },
@@ -108,9 +103,6 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 	}
 	if err := m.Registry.BeginRoll(ctx, steps); err != nil {
 		return nil, err
-	}
-	if err := m.Change(ctx, closing, lua.StateClosed, actor, reason); err != nil {
-		return nil, fmt.Errorf("close the old version: %w", err)
 	}
 	rolled, err := m.moveStock(ctx, r, old, steps, actor, reason)
 	if err != nil {
@@ -194,7 +186,7 @@ func (m *Manager) nextVersion(ctx context.Context, r Roll, registered []pgstore.
 type ending struct {
 	last    pgstore.Version
 	buckets []pgstore.RegisteredScope
-	begun   bool // a roll has noted it, and may have closed it
+	begun   bool // a roll has noted it, and may have paused or closed it
 	moved   bool // its units are there
 }
 
@@ -255,17 +247,15 @@ func (r Roll) goingOn(last map[string]*ending) ([]ending, error) {
 	for _, sku := range slices.Sorted(maps.Keys(last)) { // the order in which rows are locked
 		v := last[sku]
 		var stopped string
-		has := func(state pgstore.ScopeState) bool {
-			return slices.ContainsFunc(v.buckets, func(b pgstore.RegisteredScope) bool { return b.State == state })
-		}
+		has := func(state pgstore.ScopeState) bool { return slices.ContainsFunc(v.buckets, inState(state)) }
 		switch {
 		case v.moved || slices.Contains(r.Reopen, sku):
 		case !v.last.EndsAt.After(time.Now()):
 			stopped = "has ended"
 		case has(pgstore.ScopeActive), has(pgstore.ScopePrepared):
+		case v.begun: // the roll paused or closed it
 		case has(pgstore.ScopePaused):
 			return nil, fmt.Errorf("version %d of SKU %s is paused, and the new one would be open: resume or close it first, or say --reopen %s", v.last.Version, sku, sku)
-		case v.begun: // the roll closed it
 		default:
 			stopped = "is closed"
 		}
@@ -282,18 +272,18 @@ func (r Roll) goingOn(last map[string]*ending) ([]ending, error) {
 }
 
 // mayEnd checks, while the old version still sells, what would stop the roll once
-// it is closed, and returns the buckets to close.
-func (m *Manager) mayEnd(ctx context.Context, r Roll, v ending) ([]reservation.Scope, error) {
-	standing, left, err := m.standing(ctx, r, v)
+// it is stopped.
+func (m *Manager) mayEnd(ctx context.Context, r Roll, v ending) error {
+	_, left, err := m.standing(ctx, r, v)
 	if err != nil || v.moved {
 		if v.moved && (r.Starts != nil || r.Ends != nil || r.Retention > 0 || r.Buckets > 0) {
 			r.notef("SKU %s: version %d was begun before and keeps its times and buckets; roll again for others", v.last.SKUID, r.To)
 		}
-		return standing, err
+		return err
 	}
 	next := r.successor(v.last, left)
 	if err := next.Validate(); err != nil {
-		return nil, err
+		return err
 	}
 	if next.Buckets < r.Buckets {
 		r.notef("%s: %d buckets, not %d: %d units are left, and each gets %d at least", next, next.Buckets, r.Buckets, left, MinPerBucket)
@@ -301,30 +291,29 @@ func (m *Manager) mayEnd(ctx context.Context, r Roll, v ending) ([]reservation.S
 	for _, doubt := range next.doubts(time.Now()) {
 		r.notef("%s: %s", next, doubt)
 	}
-	return standing, nil
+	return nil
 }
 
 // standing are the buckets that Redis has of a version, and the units that are left
 // in them. One that it has lost stops the roll until a person closes it, and so gives
 // it up. Once the roll itself has closed them that says nothing: then LeaveLost does.
 func (m *Manager) standing(ctx context.Context, r Roll, v ending) (scopes []reservation.Scope, left int64, err error) {
-	closedByRoll := v.begun && !v.moved && !r.LeaveLost
-	var all, lost []reservation.Scope
-	for _, b := range v.buckets {
-		all = append(all, b.Scope)
-	}
+	closedByRoll := v.begun && !v.moved && !notAllClosed(v.buckets)
+	all := pgstore.ScopesOf(v.buckets)
+	var lost []reservation.Scope
 	for i, s := range m.Redis.Snapshots(ctx, all) {
 		switch {
 		case s.Err != nil:
 			return nil, 0, s.Err
 		case s.Configured():
 			scopes, left = append(scopes, all[i]), left+s.Available
+		case v.begun && r.LeaveLost:
 		case closedByRoll || v.buckets[i].State != pgstore.ScopeClosed:
 			lost = append(lost, all[i])
 		}
 	}
 	switch {
-	case len(lost) > 0 && closedByRoll:
+	case len(lost) > 0 && v.begun:
 		return nil, 0, fmt.Errorf("%w; restore Redis, or say --leave-lost to give them up", &ConfigMissingError{lost})
 	case len(lost) > 0:
 		return nil, 0, fmt.Errorf("%w; `reconciler scope close` gives them up", &ConfigMissingError{lost})
@@ -357,96 +346,36 @@ func (r Roll) successor(old pgstore.Version, left int64) Spec {
 	return s
 }
 
-// moveStock registers the new versions with what is left of the old ones.
+// moveStock closes the old versions, and registers the new ones with what is left of them.
 func (m *Manager) moveStock(ctx context.Context, r Roll, old []ending, steps []pgstore.RollStep, actor, reason string) ([]pgstore.Rolled, error) {
 	ours, err := m.Registry.HasReferenceStock(ctx)
 	if err != nil {
 		return nil, err
 	}
+	c := closing{Manager: m, roll: r, actor: actor, reason: reason}
 	if ours {
+		if err := c.closeAll(ctx, old); err != nil {
+			return nil, err
+		}
 		return m.Registry.RollReferenceStock(ctx, steps, actor, reason)
 	}
-	if err := m.awaitDecided(ctx, r, old); err != nil {
+	proved, err := c.proveAndClose(ctx, old)
+	if err != nil {
 		return nil, err
 	}
 	rolled := make([]pgstore.Rolled, len(steps))
 	for i, step := range steps {
-		standing, _, err := m.standing(ctx, r, old[i])
+		left, err := m.Registry.RegisterSuccessor(ctx, step, proved.available(step.SKUID), actor)
 		if err != nil {
 			return nil, err
 		}
-		if err := r.prove(ctx, old[i], standing); err != nil {
-			return nil, fmt.Errorf("what is left of version %d of SKU %s cannot be said: %w", step.From, step.SKUID, err)
-		}
-		_, left, err := m.standing(ctx, r, old[i]) // after the proof, which waits for what still moves
-		if err != nil {
-			return nil, err
-		}
-		if left, err = m.Registry.RegisterSuccessor(ctx, step, left, actor); err != nil {
-			return nil, err
+		if now := proved.available(step.SKUID); now < left {
+			r.notef("SKU %s: version %d was given %d units, and version %d shows only %d as left by now. Give the new row of your stock table no more than the old one had left",
+				step.SKUID, step.To, left, step.From, now)
 		}
 		rolled[i] = pgstore.Rolled{Sold: old[i].last.Total - left, Left: left}
 	}
 	return rolled, nil
-}
-
-// prove asks for the proof of a version as a whole, or of the buckets that are not
-// lost. What the others had left stays behind: nobody can say how much it was.
-func (r Roll) prove(ctx context.Context, v ending, standing []reservation.Scope) error {
-	if len(standing) == len(v.buckets) {
-		return r.Consistent(ctx, v.last, nil)
-	}
-	r.notef("SKU %s: Redis has lost %d of %d buckets of version %d; their units are not moved", v.last.SKUID, len(v.buckets)-len(standing), len(v.buckets), v.last.Version)
-	for _, s := range standing {
-		if err := r.Consistent(ctx, v.last, &s.Bucket); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// lookAgain is the pause between two looks at what is undecided.
-const lookAgain = 500 * time.Millisecond
-
-// awaitDecided waits until no reservation of the versions is undecided.
-func (m *Manager) awaitDecided(ctx context.Context, r Roll, versions []ending) error {
-	bounded := ctx
-	if r.Wait > 0 {
-		var cancel context.CancelFunc
-		bounded, cancel = context.WithTimeout(ctx, r.Wait)
-		defer cancel()
-	}
-	var scopes []reservation.Scope
-	for _, v := range versions {
-		standing, _, err := m.standing(ctx, r, v)
-		if err != nil {
-			return err
-		}
-		scopes = append(scopes, standing...)
-	}
-	for {
-		var undecided int64
-		for _, s := range m.Redis.Snapshots(ctx, scopes) {
-			if s.Err != nil {
-				return s.Err
-			}
-			undecided += s.Pending + s.Expiry
-		}
-		if undecided == 0 {
-			return nil
-		}
-		if r.Undecided != nil {
-			r.Undecided(undecided)
-		}
-		select {
-		case <-bounded.Done():
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			return fmt.Errorf("%w: the indexes hold %d; let the daemon settle them, then roll again", ErrUndecided, undecided)
-		case <-time.After(lookAgain):
-		}
-	}
 }
 
 // begin opens the new versions as they are registered, and makes them current.

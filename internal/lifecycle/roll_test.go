@@ -459,9 +459,9 @@ func TestRollWithALostBucket(t *testing.T) {
 	}
 }
 
-// A roll that was cut off has closed its versions itself. What Redis loses then is
+// A roll that was cut off has stopped its versions itself. What Redis loses then is
 // given up by nobody yet, and a SKU whose sale ends meanwhile holds up no other one.
-func TestRollGoesOnAfterItsOwnClose(t *testing.T) {
+func TestRollGoesOnAfterItsOwnPause(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	second := b.second()

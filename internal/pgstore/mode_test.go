@@ -85,7 +85,7 @@ var free = []string{
 	"LiftChanged", "OrderPage", "OrdersWithoutReservation", "Records",
 
 	// The registry of activities and scopes, which a person changes.
-	"BeginRoll", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "RegisterVersion", "SKUs",
+	"BeginRoll", "CallOffRoll", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "RegisterVersion", "SKUs",
 	"Scope", "Scopes", "SetScopeState", "UnholdScopes", "Versions",
 
 	// Queues of RocketMQ.

@@ -105,6 +105,20 @@ func (s *Store) BeginRoll(ctx context.Context, steps []RollStep) error {
 	})
 }
 
+// ErrRollCalledOff says that a person resumed or closed a version while it was rolled.
+var ErrRollCalledOff = errors.New("somebody resumed or closed the old version, which calls off its roll: " +
+	"see `reconciler scope list`, and roll again if it is to go on (with --reopen if it is closed)")
+
+// CallOffRoll forgets the successor that was noted for a version, unless that has its
+// units already.
+func (s *Store) CallOffRoll(ctx context.Context, activityID, skuID string, version int64) error {
+	return s.write(ctx, "call off the roll", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET successor = NULL
+			WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 AND moved_at IS NULL`, activityID, skuID, version)
+		return err
+	})
+}
+
 // tryStock is rollStock without an effect. The orders of one SKU wait for it, not
 // those of all.
 func tryStock(ctx context.Context, tx pgx.Tx, step RollStep) error {
@@ -124,18 +138,21 @@ func (step RollStep) failed(err error) error {
 // whether it has its units. The lock of rolls is a session's, which a roll may lose
 // under way; the row that is locked here is the transaction's own.
 func mayFollow(ctx context.Context, tx pgx.Tx, step RollStep) (moved bool, err error) {
-	var noted bool
-	err = tx.QueryRow(ctx, `SELECT successor IS NOT DISTINCT FROM $4, moved_at IS NOT NULL FROM seckill.scope_allocation
+	var successor *int64
+	err = tx.QueryRow(ctx, `SELECT successor, moved_at IS NOT NULL FROM seckill.scope_allocation
 		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 FOR UPDATE`,
-		step.ActivityID, step.SKUID, step.From, step.To).Scan(&noted, &moved)
+		step.ActivityID, step.SKUID, step.From).Scan(&successor, &moved)
 	if err != nil {
 		return false, err
+	}
+	if successor == nil {
+		return false, ErrRollCalledOff
 	}
 	var other bool
 	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.scope_allocation
 		WHERE activity_id = $1 AND sku_id = $2 AND activity_version > $3 AND (activity_version <> $4 OR NOT $5))`,
 		step.ActivityID, step.SKUID, step.From, step.To, moved).Scan(&other)
-	if err == nil && (other || !noted) {
+	if err == nil && (other || *successor != step.To) {
 		err = ErrRolledMeanwhile
 	}
 	return moved, err

@@ -2,6 +2,7 @@ package pgstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -243,10 +244,15 @@ func (s *Store) ConfirmScopes(ctx context.Context, scopes []reservation.Scope) e
 }
 
 // SetScopeState notes the state that Redis has now, with actor and reason in
-// the audit trail. A scope that is not registered is [ErrNotFound], and none
-// is changed.
+// the audit trail. A scope that is not registered is [ErrNotFound], one that
+// would leave CLOSED is [ErrClosed], and none is changed.
 func (s *Store) SetScopeState(ctx context.Context, scopes []reservation.Scope, state ScopeState, actor, reason string) error {
 	return s.write(ctx, "note the state of scopes", func(tx pgx.Tx) error {
+		if state != ScopeClosed {
+			if err := lockUnclosed(ctx, tx, scopes); err != nil {
+				return err
+			}
+		}
 		if err := updateScopes(ctx, tx, scopes, `state = $6`, state); err != nil {
 			return err
 		}
@@ -254,6 +260,26 @@ func (s *Store) SetScopeState(ctx context.Context, scopes []reservation.Scope, s
 			Actor: actor, Action: "scope_state", Reason: reason, Detail: map[string]any{"state": state},
 		})
 	})
+}
+
+// ErrClosed says that a scope is closed, which is final.
+var ErrClosed = errors.New("it is closed for good")
+
+// lockUnclosed locks the rows of the scopes, and refuses if one is CLOSED. A slow pause
+// or resume must not overwrite a close that has overtaken it.
+func lockUnclosed(ctx context.Context, tx pgx.Tx, scopes []reservation.Scope) error {
+	parts := splitScopes(scopes)
+	var closed *string
+	err := tx.QueryRow(ctx, `
+		SELECT min(tag) FILTER (WHERE state = 'CLOSED') FROM (
+			SELECT w.tag, s.state FROM seckill.scope AS s
+			JOIN unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $5::text[]) AS w (activity_id, sku_id, activity_version, bucket_id, tag)
+			USING (activity_id, sku_id, activity_version, bucket_id) FOR NO KEY UPDATE OF s) AS locked`,
+		parts.activities, parts.skus, parts.versions, parts.buckets, parts.tags).Scan(&closed)
+	if err == nil && closed != nil {
+		return fmt.Errorf("scope %s: %w", *closed, ErrClosed)
+	}
+	return err
 }
 
 // NoteCurrent notes that a version is the activity's current one in Redis now.

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	repairAll   = "reconcile --deep --repair --yes"
+	approveKind = "task approve --actor alice --reason checked --yes --kind "
+)
+
+// newShopInDeficit has 13 orders in a bucket of 10 units, and a second bucket with 10 left.
+func newShopInDeficit(t *testing.T) *ownShop {
+	t.Helper()
+	s := newOwnShop(t, 2)
+	s.buy(s.scope, "x", "y", "z")
+	s.failOver(s.scope, "x", "y", "z")
+	s.buy(s.scope, strings.Split("abcdefghij", "")...)
+	return s
+}
+
+func TestDeficitIsFilledInAClosedVersion(t *testing.T) {
+	t.Parallel()
+	s := newShopInDeficit(t)
+	s.run(exitDone, "scope close $SKU --version 1")
+	const byHand = "transfer create $SKU --version 1 --from 1 --to 0 --wait "
+	s.run(exitFailed, byHand+"--units 4 --reason deficit", "is CLOSED")
+	s.run(exitDone, byHand+"--units 1 --reason short")
+	s.wantStock(s.at(1, 1), "CLOSED", 9, 0)
+	s.run(exitDone, "reconcile --repair --yes")
+	s.wantStock(s.at(1, 0), "CLOSED", 0, 13)
+	s.wantStock(s.at(1, 1), "CLOSED", 7, 0)
+}
+
+func TestRollAfterAFailover(t *testing.T) {
+	t.Parallel()
+	s := newShopInDeficit(t)
+	s.run(exitFailed, "scope roll $ACTIVITY", "stays PAUSED", "--repair")
+	s.run(exitDone, repairAll)
+	s.run(exitDone, "scope roll $ACTIVITY")
+	s.run(exitDone, "scope roll $ACTIVITY --old-stock-capped")
+	s.wantStock(s.at(1, 0), "CLOSED", 0, 13)
+	s.wantStock(s.at(2, 0), "ACTIVE", 7, 0)
+}
+
+func TestRollLeavesRoomForARecount(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		available, reserved int
+		kind, cause         string
+	}{
+		"the sum is broken":       {1, 0, "invariant_broken", "sum"},
+		"a unit has leaked":       {-1, 1, "count_drift", "units_held_by_nobody"},
+		"a sold unit is for sale": {1, -1, "count_drift", "held_units_for_sale"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newOwnShop(t, 1)
+			s.buy(s.scope, "a", "b")
+			s.shift(s.scope, c.available, c.reserved)
+			s.run(exitFailed, "scope roll $ACTIVITY", "stays PAUSED", "scope resume")
+			s.run(exitDrift, repairAll)
+			s.run(exitDone, "task list", c.kind, c.cause)
+			s.run(exitDone, approveKind+c.kind, "applied")
+			s.run(exitDone, "scope roll $ACTIVITY")
+			s.wantStock(s.at(1, 0), "CLOSED", 8, 2)
+			s.wantStock(s.at(2, 0), "PREPARED", 8, 0)
+		})
+	}
+}
+
+// A reservation outside reservation_expiry is not counted. A recount beside it would give
+// back the unit that its release gives back later.
+func TestRecountWaitsForWhatIsNotIndexed(t *testing.T) {
+	t.Parallel()
+	s := newOwnShop(t, 1)
+	s.buy(s.scope, "a", "b")
+	s.reserve(s.scope, "orphan")
+	s.reserve(s.scope, "rejected", reservation.StatusEnqueued, reservation.StatusRejected)
+	s.sql(`SELECT seckill.reject_reservation('rejected', 'no', $1)`, s.scope.Tag())
+	s.shift(s.scope, 1, 0)
+	s.run(exitDone, "scope pause $SKU --version 1")
+	s.run(exitDrift, repairAll)
+	expiry := s.scope.IndexKey(reservation.ReservationExpiry)
+
+	s.inRedis("zrem", expiry, "rejected")
+	s.run(exitFailed, approveKind+"invariant_broken", "unindexed_reservation of rejected")
+
+	s.inRedis("zrem", expiry, "orphan")
+	s.inRedis("del", s.scope.ReservationKey("orphan"))
+	s.run(exitDrift, repairAll)
+	s.run(exitFailed, approveKind+"invariant_broken", "orphan_member first")
+	s.run(exitFailed, approveKind+"orphan_member", "INVARIANT") // adopted, and released once the sum is right
+
+	s.run(exitDone, approveKind+"invariant_broken", "applied")
+	s.wantStock(s.scope, "PAUSED", 6, 4)
+	s.run(exitDone, repairAll)
+	s.wantStock(s.scope, "PAUSED", 8, 2)
+}
