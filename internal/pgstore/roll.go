@@ -29,7 +29,7 @@ var ErrNoStockRow = errors.New("shop.stock has no row of this version")
 
 // referenceStock says that shop.stock is what orders deduct from: it is there,
 // and the orders that count are those of the same schema.
-const referenceStock = `SELECT to_regclass('shop.stock') IS NOT NULL AND seckill.evidence_is_shipped()`
+const referenceStock = `SELECT seckill.reference_stock_counts()`
 
 // HasReferenceStock says whether the stock table is that of the reference schema.
 // Otherwise it is the adopter's.
