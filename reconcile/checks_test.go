@@ -198,7 +198,7 @@ func TestEnvironmentOfRealServers(t *testing.T) {
 		}
 	}
 	want("in order", full, nil)
-	want("forbidden", few, nil, "ACL WHOAMI", "INFO")
+	want("forbidden", few, nil, "INFO")
 	want("as default", s.stocks, nil, "acl-user")
 	s.do("config", "set", "maxmemory-policy", "allkeys-lru")
 	s.do("config", "set", "maxmemory", "0")

@@ -39,6 +39,7 @@ type RedisNode struct {
 	// From ACL WHOAMI and ACL GETUSER.
 	User      string
 	AllRights bool // on every key, with every command
+	NoACL     bool // the server does not offer these commands, so the rights are not known
 }
 
 // PostgresServer is how PostgreSQL is set up for the daemon's login.

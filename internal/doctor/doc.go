@@ -43,8 +43,9 @@ type Row struct {
 	Check   string `json:"check"`
 	State   State  `json:"state"`
 	Why     string `json:"why"`
-	Remedy  string `json:"remedy"` // "" for what is ok
-	Unread  bool   `json:"unread"` // it could not be read, so nothing is known
+	Remedy  string `json:"remedy"`         // "" for what is ok
+	Unread  bool   `json:"unread"`         // it could not be read, so nothing is known
+	Note    bool   `json:"note,omitempty"` // ok, but the service does not offer what the check needs
 }
 
 // Report is everything that was looked at.
@@ -84,6 +85,11 @@ func (r *rows) add(check string, state State, why, remedy string) {
 }
 
 func (r *rows) ok(check, why string) { r.add(check, OK, why, "") }
+
+// note says what a service does not offer. Nobody can mend that, so it is no failure.
+func (r *rows) note(check, why string) {
+	r.list = append(r.list, Row{Area: r.area, Subject: r.subject, Check: check, State: OK, Why: why, Note: true})
+}
 
 // unread says that nothing is known.
 func (r *rows) unread(check string, err error, remedy string) {

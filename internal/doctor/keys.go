@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/seckill/reconciler/internal/probe"
 )
@@ -21,6 +22,9 @@ const (
 func Keys(sizes []probe.KeySizes, rates []float64) []Row {
 	all := &rows{area: AreaKeys}
 	all.ok("scopes", fmt.Sprintf("%d live scopes measured, without SCAN and MONITOR", len(sizes)))
+	if slices.ContainsFunc(sizes, func(k probe.KeySizes) bool { return k.BytesUnknown }) {
+		all.note("memory", "the server does not offer MEMORY USAGE to this login: keys are judged by their members alone")
+	}
 	list := all.list
 	for i, k := range sizes {
 		list = append(list, scopeKeys(k, rates[i])...)
@@ -34,9 +38,13 @@ func scopeKeys(k probe.KeySizes, rate float64) []Row {
 		r.unread("sizes", k.Err, "see the rows of the server that holds the scope")
 		return r.list
 	}
+	size := bytes(k.ShardBytes)
+	if k.BytesUnknown {
+		size = "an unknown size"
+	}
 	r.judge("request-shards", k.MaxFields() < bigShardFields && k.ShardBytes < bigKeyBytes,
-		fmt.Sprintf("%d requests, at most %d in a shard of %s", k.Requests(), k.MaxFields(), bytes(k.ShardBytes)), Warning,
-		fmt.Sprintf("a shard has %d requests and takes %s: deleting or moving it stops the server", k.MaxFields(), bytes(k.ShardBytes)),
+		fmt.Sprintf("%d requests, at most %d in a shard of %s", k.Requests(), k.MaxFields(), size), Warning,
+		fmt.Sprintf("a shard has %d requests and takes %s: deleting or moving it stops the server", k.MaxFields(), size),
 		"limit requests per user at the gateway; use a new version, or more buckets, for the next sale")
 	r.judge("shard-skew", k.Skew() < skewLimit, fmt.Sprintf("%.1f times the average", k.Skew()), Warning,
 		fmt.Sprintf("the biggest shard has %.1f times the average", k.Skew()), "compare the gateway's hash with spec §2: FNV-1a-32(request_id) mod 256")

@@ -79,6 +79,9 @@ func redisNode(n probe.RedisNode, now time.Time) []Row {
 	if n.ClusterEnabled {
 		r.cluster(n)
 	}
+	if slices.Contains(n.NotOffered, "CONFIG GET") {
+		r.note("config", "the server does not offer CONFIG GET: see slowlog-log-slower-than and latency-monitor-threshold at its provider")
+	}
 	r.slowLog(n, now)
 	r.latency(n, now)
 	return r.list
@@ -156,6 +159,10 @@ func (r *rows) aclUser(n probe.RedisNode) {
 	if _, unread := n.Settings.Unread["ACL WHOAMI"]; unread {
 		return
 	}
+	if n.Settings.NoACL {
+		r.note("acl-user", "the server does not offer ACL commands: see the rights of the daemon's login at its provider")
+		return
+	}
 	why := n.Settings.User + " with limited rights"
 	if n.Refused["CONFIG GET"] != nil {
 		why += "; slowlog-log-slower-than and latency-monitor-threshold are not shown to it"
@@ -212,6 +219,10 @@ func (r *rows) replication(n probe.RedisNode) {
 }
 
 func (r *rows) cluster(n probe.RedisNode) {
+	if slices.Contains(n.NotOffered, "CLUSTER INFO") {
+		r.note("cluster-state", "the server does not offer CLUSTER INFO: see the state of the cluster at its provider")
+		return
+	}
 	if err := n.Refused["CLUSTER INFO"]; err != nil {
 		r.unread("cluster-state", err, "allow CLUSTER INFO to the daemon's user (deploy/redis/users.acl)")
 		return
@@ -227,6 +238,10 @@ func (r *rows) cluster(n probe.RedisNode) {
 }
 
 func (r *rows) slowLog(n probe.RedisNode, now time.Time) {
+	if slices.Contains(n.NotOffered, "SLOWLOG GET") {
+		r.note("slow-log", "the server does not offer SLOWLOG GET: see slow commands at its provider")
+		return
+	}
 	if err := n.Refused["SLOWLOG GET"]; err != nil {
 		r.add("slow-log", Warning, "could not be read: "+err.Error(), "allow SLOWLOG GET to the daemon's user (deploy/redis/users.acl)")
 		return
@@ -252,6 +267,10 @@ func (r *rows) slowLog(n probe.RedisNode, now time.Time) {
 }
 
 func (r *rows) latency(n probe.RedisNode, now time.Time) {
+	if slices.Contains(n.NotOffered, "LATENCY LATEST") {
+		r.note("latency", "the server does not offer LATENCY LATEST: see its latency at its provider")
+		return
+	}
 	if err := n.Refused["LATENCY LATEST"]; err != nil {
 		r.add("latency", Warning, "could not be read: "+err.Error(), "allow LATENCY LATEST to the daemon's user (deploy/redis/users.acl)")
 		return

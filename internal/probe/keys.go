@@ -18,7 +18,9 @@ type KeySizes struct {
 	Pending, Expiry int64
 	// Bytes of memory of the biggest shard and of the indexes, by estimate.
 	ShardBytes, PendingBytes, ExpiryBytes int64
-	Err                                   error
+	// BytesUnknown says that the server withholds MEMORY USAGE: the bytes are 0.
+	BytesUnknown bool
+	Err          error
 }
 
 // Requests is how many request results all shards hold.

@@ -39,6 +39,8 @@ type RedisNode struct {
 	// Commands that failed although the server answers, by name, such as
 	// "SLOWLOG GET": mostly an ACL that forbids them.
 	Refused map[string]error
+	// NotOffered are those of them that the server does not have at all.
+	NotOffered []string
 
 	// SlowTotal is how many commands were entered in the slow log since the
 	// server started, or -1: its ids count up from 0.
@@ -59,7 +61,7 @@ type RedisNode struct {
 
 // RedisInfo is what INFO says of a server. Times are in seconds, sizes in bytes.
 type RedisInfo struct {
-	Version           string
+	Version           string // of Valkey its own, not the Redis version that it also names
 	UptimeSeconds     int64
 	UsedMemory        int64
 	MaxMemory         int64 // 0: no limit
@@ -132,7 +134,7 @@ func ParseRedisInfo(text string) (info RedisInfo, role string, replicas []RedisR
 		}
 	}
 	info = RedisInfo{
-		Version: f.values["redis_version"], UptimeSeconds: f.number("uptime_in_seconds"),
+		Version: cmp.Or(f.values["valkey_version"], f.values["redis_version"]), UptimeSeconds: f.number("uptime_in_seconds"),
 		UsedMemory: f.number("used_memory"), MaxMemory: f.number("maxmemory"), EvictedKeys: f.number("evicted_keys"),
 		ConnectedClients: f.number("connected_clients"), Ops: f.number("instantaneous_ops_per_sec"),
 		ConnectedReplicas: f.number("connected_slaves"), GoodReplicas: -1, ReplOffset: f.number("master_repl_offset"),

@@ -84,7 +84,8 @@ func universalOptions(c config.Redis) (*redis.UniversalOptions, error) {
 	return o, nil
 }
 
-var redisMode = regexp.MustCompile(`(?m)^redis_mode:(\w+)`)
+// Valkey calls the field server_mode.
+var redisMode = regexp.MustCompile(`(?m)^(?:redis|server)_mode:(\w+)`)
 
 // detectMode asks the servers in turn: INFO names standalone, sentinel or cluster.
 func detectMode(ctx context.Context, c config.Redis, o *redis.UniversalOptions) (string, error) {
@@ -106,7 +107,7 @@ func detectMode(ctx context.Context, c config.Redis, o *redis.UniversalOptions) 
 		}
 		switch m := redisMode.FindStringSubmatch(info); {
 		case m == nil:
-			errs = append(errs, fmt.Errorf("%s: INFO names no redis_mode; set redis.mode", addr))
+			errs = append(errs, fmt.Errorf("%s: INFO names neither redis_mode nor server_mode; set redis.mode", addr))
 		case m[1] == config.RedisSentinel:
 			return "", fmt.Errorf("redis.addrs: %s is a sentinel: set redis.sentinel.master to the name of its master set", addr)
 		default:

@@ -71,6 +71,10 @@ func (s *Store) measureMemory(ctx context.Context, sizes []probe.KeySizes) {
 	for i := range sizes {
 		for j, into := range []*int64{&sizes[i].ShardBytes, &sizes[i].PendingBytes, &sizes[i].ExpiryBytes} {
 			err := cmds[i][j].Err()
+			if withheld(err) {
+				sizes[i].BytesUnknown = true
+				continue
+			}
 			*into = cmds[i][j].Val()                                   // 0 for a key that is not there
 			if err != nil && err != redis.Nil && sizes[i].Err == nil { //nolint:errorlint // the library returns it as it is
 				sizes[i].Err = fmt.Errorf("measure the memory of %s: %w", sizes[i].Scope, err)

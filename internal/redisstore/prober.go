@@ -294,6 +294,9 @@ func refused(n *probe.RedisNode, command string, err error) {
 	if err != nil {
 		n.Refused[command] = err
 	}
+	if notOffered(err) {
+		n.NotOffered = append(n.NotOffered, command)
+	}
 }
 
 // clock compares the server's clock with ours, around half the round trip.

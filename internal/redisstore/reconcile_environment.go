@@ -1,6 +1,7 @@
 package redisstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +15,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// Nodes reads how the servers that take writes are set up, each once. What an
+// Nodes reads how the servers that take writes are set up, each once. An INFO that an
 // ACL forbids, or a server that does not answer, is named in Unread.
 func (s *Store) Nodes(ctx context.Context) []reconcile.RedisNode {
 	bound, cancel := s.bound(ctx)
@@ -55,19 +56,29 @@ func readNode(ctx context.Context, client *redis.Client) reconcile.RedisNode {
 	} else if err := parseInfo(info, &n); err != nil {
 		n.Unread["INFO"] = err.Error()
 	}
-	if n.User, err = client.Do(ctx, "acl", "whoami").Text(); err != nil {
-		n.Unread["ACL WHOAMI"] = err.Error()
-		return n
+	readRights(ctx, client, &n)
+	return n
+}
+
+// readRights finds out whether the login may do everything.
+func readRights(ctx context.Context, client *redis.Client, n *reconcile.RedisNode) {
+	var rights any
+	var err error
+	command := "ACL WHOAMI"
+	if n.User, err = client.Do(ctx, "acl", "whoami").Text(); err == nil {
+		command = "ACL GETUSER"
+		rights, err = client.Do(ctx, "acl", "getuser", n.User).Result()
 	}
-	reply, err := client.Do(ctx, "acl", "getuser", n.User).Result()
 	switch {
 	case redis.HasErrorPrefix(err, "NOPERM"): // so it has not every right
+		n.User = cmp.Or(n.User, client.Options().Username, "default")
+	case notOffered(err):
+		n.NoACL = true
 	case err != nil:
-		n.Unread["ACL GETUSER"] = err.Error()
+		n.Unread[command] = err.Error()
 	default:
-		n.AllRights = allRights(reply)
+		n.AllRights = allRights(rights)
 	}
-	return n
 }
 
 // parseInfo reads the lines of INFO that are judged.

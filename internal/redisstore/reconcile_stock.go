@@ -46,7 +46,7 @@ func (s *Store) Stocks(ctx context.Context, scopes []reservation.Scope) []reconc
 var ErrReplica = errors.New("the Redis server is a replica: it may show an old state, and takes no writes")
 
 // refuseReplica asks a single server whether it is the master; the masters of a
-// cluster answer for their own slots alone. Where the question is not allowed
+// cluster answer for their own slots alone. Where neither ROLE nor INFO is allowed
 // nothing is known against it.
 func (s *Store) refuseReplica(ctx context.Context) error {
 	client, single := s.reading.(*redis.Client)
@@ -56,6 +56,10 @@ func (s *Store) refuseReplica(ctx context.Context) error {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
 	reply, err := client.Do(bound, "role").Slice()
+	if withheld(err) {
+		info := client.InfoMap(bound, "replication")
+		reply, err = []any{info.Item("Replication", "role")}, info.Err()
+	}
 	switch {
 	case redis.HasErrorPrefix(err, "NOPERM"):
 		return nil
