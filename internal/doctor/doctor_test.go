@@ -142,7 +142,7 @@ func TestRocketMQ(t *testing.T) {
 			NameServers: map[string]error{"n1": nil}, TopicExists: true,
 			Brokers: []probe.Broker{{
 				Name: "b1", Addr: "a", GroupKnown: true, Retention: 72 * time.Hour,
-				Consumers: probe.Consumers{Clients: []string{"c1"}, Type: "CONSUME_PASSIVELY", Model: "CLUSTERING", Subscribe: map[string]probe.Subscription{"t": {Type: "TAG", Expression: "*"}}},
+				Consumers: probe.Consumers{Clients: []string{"c1"}, Model: "CLUSTERING", Subscribe: map[string]probe.Subscription{"t": {Type: "TAG", Expression: "*"}}},
 			}},
 		}
 		c := settings
@@ -162,10 +162,10 @@ func TestRocketMQ(t *testing.T) {
 		want   map[string]string
 	}{
 		"one of two name servers": {func(m *probe.RocketMQ, _ *Messaging) { m.NameServers["n2"] = errors.New("refused") }, map[string]string{"n2|answers": ">warning"}},
-		"no topic":                {func(m *probe.RocketMQ, _ *Messaging) { m.TopicExists, m.Brokers = false, nil }, map[string]string{"|topic": "ok>broken", "|group": "ok>", "|consumers": "ok>", "|subscription": "ok>", "|message-model": "ok>", "|consumer-protocol": "ok>", "|known-brokers": "ok>", "b1|answers": "ok>", "b1|retention": "ok>"}},
-		"pop by heartbeat":        {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].Consumers.Type = "CONSUME_POP" }, map[string]string{"|consumer-protocol": "ok>broken"}},
+		"no topic":                {func(m *probe.RocketMQ, _ *Messaging) { m.TopicExists, m.Brokers = false, nil }, map[string]string{"|topic": "ok>broken", "|group": "ok>", "|consumers": "ok>", "|subscription": "ok>", "|message-model": "ok>", "|consumer-protocol": "ok>", "|known-brokers": "ok>", "b1|answers": "ok>", "b1|retention": "ok>", "b1|read-rights": "ok>", "b1|delay-levels": "ok>"}},
+		"pop by a broker":         {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].PopSign = "popped" }, map[string]string{"|consumer-protocol": "ok>broken"}},
 		"pop by its topic":        {func(m *probe.RocketMQ, _ *Messaging) { m.PopTopic = "%RETRY%g_t" }, map[string]string{"|consumer-protocol": "ok>broken"}},
-		"pop, and configured":     {func(m *probe.RocketMQ, c *Messaging) { m.Brokers[0].Consumers.Type, c.Pop = "CONSUME_POP", true }, map[string]string{}},
+		"pop, and configured":     {func(m *probe.RocketMQ, c *Messaging) { m.Brokers[0].PopSign, c.Pop = "popped", true }, map[string]string{}},
 		"configured, and no pop":  {func(_ *probe.RocketMQ, c *Messaging) { c.Pop = true }, map[string]string{"|consumer-protocol": "ok>warning"}},
 		"broadcasting":            {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].Consumers.Model = "BROADCASTING" }, map[string]string{"|message-model": "ok>broken"}},
 		"another topic":           {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].Consumers.Subscribe = nil }, map[string]string{"|subscription": "ok>broken"}},
@@ -177,6 +177,8 @@ func TestRocketMQ(t *testing.T) {
 		}, map[string]string{"|subscription": "ok>broken"}},
 		"dead letters vanish": {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].Retention = 24 * time.Hour }, map[string]string{"b1|retention": "ok>warning"}},
 		"claims go first":     {func(_ *probe.RocketMQ, c *Messaging) { c.ClaimsAfter = 72 * time.Hour }, map[string]string{"b1|retention": "ok>broken"}},
+		"timer wheel":         {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].RetriesInTimerWheel = true }, map[string]string{"b1|delay-levels": "ok>broken"}},
+		"a read timed out":    {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].ReadsErr = errors.New("x") }, map[string]string{"b1|read-rights": "ok>unread"}},
 		"claims stay":         {func(_ *probe.RocketMQ, c *Messaging) { c.ClaimsAfter = 0 }, map[string]string{}},
 		"a broker is away": {func(m *probe.RocketMQ, _ *Messaging) {
 			m.Brokers = append(m.Brokers, probe.Broker{Name: "b2", Err: errors.New("x")})

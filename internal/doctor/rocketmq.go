@@ -1,9 +1,11 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/probe"
@@ -97,20 +99,33 @@ func (r *rows) consumers(m probe.RocketMQ, c Messaging) {
 
 // protocol compares how the consumers read with how evidence is concluded.
 func (r *rows) protocol(m probe.RocketMQ, first *probe.Consumers, c Messaging) {
-	pop := m.PopTopic != "" || first != nil && first.Type == "CONSUME_POP"
+	sign, err := popSign(m)
 	switch {
-	case pop && !c.Pop:
-		why := "the consumers use POP"
-		if m.PopTopic != "" {
-			why = "there is a retry topic of POP consumers, " + m.PopTopic
-		}
-		r.add("consumer-protocol", Broken, why+": a passed offset does not mean that a message was handled", "set rocketmq.consumer_protocol: pop")
-	case first != nil && c.Pop && !pop:
-		r.add("consumer-protocol", Warning, "rocketmq.consumer_protocol is pop, and the consumers do not use it: more is left undecided than has to be",
-			"set rocketmq.consumer_protocol: remoting")
+	case sign != "" && !c.Pop:
+		r.add("consumer-protocol", Broken, sign+": a passed offset does not mean that a message was handled", "set rocketmq.consumer_protocol: pop")
+	case err != nil && !c.Pop:
+		r.add("consumer-protocol", Warning, "POP consumers could go unnoticed, and their users lose their units: "+err.Error(),
+			"grant the account Get on the cluster and on the group; set rocketmq.consumer_protocol: pop if they use it")
+	case sign == "" && err == nil && first != nil && c.Pop:
+		r.add("consumer-protocol", Warning, "rocketmq.consumer_protocol is pop, and no broker has seen the consumers use it: more may be left undecided than has to be",
+			"if they do not, set rocketmq.consumer_protocol: remoting")
 	default:
 		r.ok("consumer-protocol", "as configured")
 	}
+}
+
+// popSign is what shows that the group uses POP, or else why that is not certain.
+func popSign(m probe.RocketMQ) (sign string, err error) {
+	if m.PopTopic != "" {
+		return "there is a retry topic of POP consumers, " + m.PopTopic, nil
+	}
+	for _, b := range m.Brokers {
+		if b.PopSign != "" {
+			return b.PopSign, nil
+		}
+		err = cmp.Or(err, b.PopErr)
+	}
+	return "", err
 }
 
 func (r *rows) subscription(online probe.Consumers, c Messaging) {
@@ -154,11 +169,57 @@ func broker(b probe.Broker, c Messaging) []Row {
 		return r.list
 	}
 	r.ok("answers", fmt.Sprintf("%s, %d queues", b.Version, b.Queues))
+	r.reads(b)
+	if b.SettingsErr != nil {
+		r.unread("retention", b.SettingsErr, "see the broker's access control")
+		return r.list
+	}
+	r.retention(b, c)
+	r.delayLevels(b)
+	return r.list
+}
+
+// reads judges what came of trying the reads that evidence needs.
+func (r *rows) reads(b probe.Broker) {
+	const harm = ": expired reservations wait and keep their units"
 	switch {
-	case b.RetentionErr != nil:
-		r.unread("retention", b.RetentionErr, "see the broker's access control")
+	case b.ReadsErr != nil:
+		r.unread("read-rights", b.ReadsErr, "see the broker's log")
+	case len(b.DeniedTopics) > 0:
+		r.add("read-rights", Broken, fmt.Sprintf("the account may not read %s%s (%v)", strings.Join(b.DeniedTopics, ", "), harm, b.Denial),
+			"grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on the group TOOLS_CONSUMER: see docs/rocketmq.md")
+	case len(b.WriteOnlyTopics) > 0:
+		var commands []string
+		for _, topic := range b.WriteOnlyTopics {
+			commands = append(commands, fmt.Sprintf("`mqadmin updateTopicPerm -n NAME_SERVER -b %s -t '%s' -p 6`", b.Addr, topic))
+		}
+		r.add("read-rights", Broken, "nobody may read the write-only "+strings.Join(b.WriteOnlyTopics, ", ")+harm, strings.Join(commands, "; "))
+	default:
+		r.ok("read-rights", "the order, retry, delay and dead-letter topics can be read")
+	}
+	if len(b.OffsetsBeyondEnd) > 0 {
+		r.add("offsets", Broken, "the group's offset lies beyond the end of "+strings.Join(b.OffsetsBeyondEnd, ", ")+": the consumer may skip orders, and their reservations wait",
+			"set the group's offsets back to before the sale: `mqadmin resetOffsetByTime`")
+	}
+}
+
+func (r *rows) delayLevels(b probe.Broker) {
+	switch {
+	case b.RetriesInTimerWheel:
+		r.add("delay-levels", Broken, "retries wait in the timer wheel, which cannot be read: expired reservations wait and keep their units",
+			"set the broker's timerInterceptDelayLevel=false")
+	case b.UnreadableLevels > 0:
+		r.add("delay-levels", Warning, fmt.Sprintf("the last %d of the delay levels cannot be read: while anybody's message waits there, expired reservations wait too", b.UnreadableLevels),
+			"keep the broker's messageDelayLevel to 18 values, or leave the further ones unused")
+	default:
+		r.ok("delay-levels", "all can be read")
+	}
+}
+
+func (r *rows) retention(b probe.Broker, c Messaging) {
+	switch {
 	case c.ClaimsAfter > 0 && b.Retention >= c.ClaimsAfter:
-		r.add("retention", Broken, fmt.Sprintf("messages are kept for %s, claims for %s: a late message could make an order for a unit that was given back", b.Retention, c.ClaimsAfter),
+		r.add("retention", Broken, fmt.Sprintf("messages are kept for %s, claims for %s: purge cannot keep to that, and where claims go by their age alone (an older daemon, seckill.purge_claims) a late message could make an order for a unit that was given back", b.Retention, c.ClaimsAfter),
 			"raise purge.claims_after, or lower the broker's fileReservedTime")
 	case b.Retention <= c.DeadLetterAfter:
 		r.add("retention", Warning, fmt.Sprintf("messages are kept for %s, dead letters are held for %s: they vanish before they are decided", b.Retention, c.DeadLetterAfter),
@@ -166,7 +227,6 @@ func broker(b probe.Broker, c Messaging) []Row {
 	default:
 		r.ok("retention", fmt.Sprintf("messages %s, claims %s, dead letters held for %s", b.Retention, kept(c.ClaimsAfter), c.DeadLetterAfter))
 	}
-	return r.list
 }
 
 func kept(d time.Duration) string {

@@ -31,11 +31,13 @@ type Broker struct {
 	Addr string // of its master; "" if the route names none
 	Err  error  // why it could not be asked
 
-	Version      string
-	Queues       int32
-	GroupKnown   bool
-	Retention    time.Duration // how long it keeps messages; 0: not known
-	RetentionErr error
+	Version             string
+	Queues              int32
+	GroupKnown          bool
+	Retention           time.Duration // how long it keeps messages; 0: not known
+	UnreadableLevels    int32         // delay levels that cannot be pulled
+	RetriesInTimerWheel bool
+	SettingsErr         error // why the three above are not known
 	// Clock is the broker's time minus that of this process, ± ClockError; the
 	// broker tells whole seconds.
 	Clock      time.Duration
@@ -44,12 +46,20 @@ type Broker struct {
 	// Consumers are those of the group that are online at this broker.
 	Consumers    Consumers
 	ConsumersErr error
+	PopSign      string // in words what shows that the group uses POP; "" if nothing does
+	PopErr       error  // why not every sign could be read
+
+	// What came of trying the reads that evidence needs.
+	DeniedTopics     []string // by the ACL
+	Denial           error    // the broker's words for one of them
+	WriteOnlyTopics  []string
+	OffsetsBeyondEnd []string // queues, in words
+	ReadsErr         error    // any other failure
 }
 
 // Consumers is what the members of a consumer group have told a broker.
 type Consumers struct {
 	Clients   []string // client ids
-	Type      string   // CONSUME_PASSIVELY, CONSUME_ACTIVELY or CONSUME_POP
 	Model     string   // CLUSTERING or BROADCASTING
 	Subscribe map[string]Subscription
 }

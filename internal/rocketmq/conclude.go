@@ -37,9 +37,11 @@ func (p *pass) concludeOne(i int) reservation.MessageEvidence {
 	if !m.any {
 		e = reservation.MessageEvidence{State: reservation.MessageAbsent}
 	}
-	if p.e.cfg.ConsumerProtocol == ProtocolPOP &&
-		(e.State == reservation.MessageConsumed || e.State == reservation.MessageAbsent) {
-		return problem{UnknownPOP, "a POP consumer's offsets do not say what was acknowledged"}.evidence()
+	if e.State != reservation.MessageConsumed && e.State != reservation.MessageAbsent {
+		return e
+	}
+	if reason := p.popReason(); reason != "" {
+		return problem{UnknownPOP, "a POP consumer's offsets do not say what was acknowledged: " + reason}.evidence()
 	}
 	return e
 }

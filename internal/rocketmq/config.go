@@ -127,6 +127,16 @@ func (c Config) peerOptions() remoting.Options {
 func (c Config) retryTopic() string { return "%RETRY%" + c.ConsumerGroup }
 func (c Config) deadTopic() string  { return "%DLQ%" + c.ConsumerGroup }
 
+// sweptTopics are those in which a copy of an order message can lie.
+func (c Config) sweptTopics() []string {
+	return []string{c.Topic, c.retryTopic(), c.deadTopic(), scheduleTopic}
+}
+
+// popRetryTopics are the two names that brokers give the retry topic of POP consumers.
+func (c Config) popRetryTopics() []string {
+	return []string{c.retryTopic() + "_" + c.Topic, c.retryTopic() + "+" + c.Topic}
+}
+
 // scheduleTopic holds the messages of all groups that wait for a later delivery.
 const scheduleTopic = "SCHEDULE_TOPIC_XXXX"
 

@@ -24,7 +24,7 @@ const (
 	UnknownBroker         = "broker_unreachable"  // did not answer in time
 	UnknownBrokerMissing  = "broker_missing"      // seen before, now out of the route: `broker forget` ends it
 	UnknownQueueMissing   = "queue_missing"       // a broker has fewer queues than it had
-	UnknownMasterMissing  = "master_missing"      // the route names no master for a broker
+	UnknownMasterMissing  = "master_missing"      // the route names no master for a broker, or a replica in its place
 	UnknownRegistry       = "registry_unreadable" // the expected queues could not be read or recorded
 	UnknownRefused        = "broker_refused"      // the broker refused a read, for example by its ACL
 	UnknownProtocol       = "broker_protocol"     // the broker sent what the protocol does not allow
@@ -37,7 +37,20 @@ const (
 	UnknownDispatchBehind = "dispatch_behind"     // the broker's queues lag behind its log
 	UnknownTimerWheel     = "timer_wheel_retries" // retries wait in the timer wheel, which cannot be read
 	UnknownPOP            = "pop_consumer"        // POP: a passed offset proves nothing
+	UnknownOffsetBeyond   = "offset_beyond_end"   // an offset lies beyond its queue's end, so it does not say what was read
+	UnknownDelayLevel     = "delay_level_unread"  // something waits in a delay level that cannot be pulled
 )
+
+// UnknownCauses lists the causes above.
+func UnknownCauses() []string {
+	return []string{
+		UnknownInvalidQuery, UnknownNameServers, UnknownNoRoute, UnknownGroup, UnknownBroker,
+		UnknownBrokerMissing, UnknownQueueMissing, UnknownMasterMissing, UnknownRegistry, UnknownRefused,
+		UnknownProtocol, UnknownQueueChanged, UnknownBatchQueue, UnknownRetention, UnknownWindowTooLarge,
+		UnknownInterrupted, UnknownClockSkew, UnknownDispatchBehind, UnknownTimerWheel, UnknownPOP,
+		UnknownOffsetBeyond, UnknownDelayLevel,
+	}
+}
 
 const (
 	// maxDispatchBehind is how far, in bytes, a broker's queues may lag behind its
@@ -172,7 +185,7 @@ func (e *Evidence) giveBack() { e.turn <- struct{}{} }
 // message be in SCHEDULE (or %RETRY%) when that topic's offset is read; its copy
 // there counts, or it was moved meanwhile to the other one, where it counts too,
 // because it was stored after that one's offset was read or before its being
-// passed. "Stored" is in the commit log; the queues that the sweeps read follow a
+// passed. "Stored" is acknowledged by the broker; the queues that the sweeps read follow a
 // moment later, so the pass waits until they have caught up with what was stored
 // when the last offset was read. The topic itself may be swept at any time: a copy that is found is
 // compared with an offset that is too old at worst, which makes PENDING of

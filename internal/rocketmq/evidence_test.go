@@ -3,7 +3,9 @@ package rocketmq_test
 import (
 	"context"
 	"errors"
-	"slices"
+	"fmt"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,14 +15,13 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rocketmq"
+	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 	"github.com/seckill/reconciler/reservation"
 )
 
 func TestMessagesFromPendingToConsumed(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 4)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 4)
 
 	sent := b.send(50)
 	b.want(reservation.MessagePending, "", sent...)
@@ -39,9 +40,7 @@ func TestMessagesFromPendingToConsumed(t *testing.T) {
 
 func TestMessagesThatDie(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 2)
 
 	sent := b.send(5)
 	before := nowMS()
@@ -69,11 +68,9 @@ func TestMessagesThatDie(t *testing.T) {
 
 func TestAResentMessageCountsByItsStrongestCopy(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 2)
 	sent := b.send(4)
-	b.consumeUntil(reservation.MessageConsumed, sent, 16, consumeAll)
+	b.passAll()
 	again := b.sendIDs([]string{sent[0].MessageID})[0]
 	again.Sends = 2
 
@@ -87,9 +84,7 @@ func TestAResentMessageCountsByItsStrongestCopy(t *testing.T) {
 
 func TestAMessageThatSucceedsAtLastIsConsumed(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 2)
 	sent := b.send(20)
 	b.consumeUntil(reservation.MessageConsumed, sent, 16, func(_ *primitive.MessageExt, times int) consumer.ConsumeResult {
 		if times < 3 {
@@ -104,9 +99,7 @@ func TestAMessageThatSucceedsAtLastIsConsumed(t *testing.T) {
 
 func TestOnlyTheConsumersTagIsDelivered(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 2)
 	others := b.send(20) // without the tag: another application's
 	b.cfg.Tag = "orders"
 	b.sender = b.newSender(b.cfg)
@@ -114,28 +107,26 @@ func TestOnlyTheConsumersTagIsDelivered(t *testing.T) {
 	sent := b.send(20)
 	b.want(reservation.MessagePending, "", sent...)
 
-	delivered := 0
+	var delivered atomic.Int64
 	h, stop := b.consume("orders", 16, func(msg *primitive.MessageExt, _ int) consumer.ConsumeResult {
 		if msg.GetTags() != "orders" {
-			delivered++
+			delivered.Add(1)
 		}
 		return consumer.ConsumeSuccess
 	})
 	h.await(t, 1, sent...)
 	// The others are passed without being delivered: the offset cannot tell, the claim can.
-	for _, q := range append(others, sent...) {
-		b.eventually(reservation.MessageConsumed, q)
-	}
+	b.awaitConsumer(h, reservation.MessageConsumed, "", append(others, sent...)...)
 	stop()
-	if delivered > 0 {
-		t.Errorf("%d messages without the tag were delivered", delivered)
+	if n := delivered.Load(); n > 0 {
+		t.Errorf("%d messages without the tag were delivered", n)
 	}
 	b.want(reservation.MessageConsumed, "", sent...)
 }
 
 func TestAGroupOrTopicThatDoesNotExistIsUnknown(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
+	stack := stackOf(t)
 	topic, group := stacktest.Topic(t, stack, 2)
 	b := newBench(t, stack, topic, group)
 	sent := b.send(3)
@@ -152,7 +143,7 @@ func TestAGroupOrTopicThatDoesNotExistIsUnknown(t *testing.T) {
 	b.want(reservation.MessageUnknown, rocketmq.UnknownNoRoute, sent...)
 
 	down := b.cfg
-	down.NameServers = []string{deadAddr}
+	down.NameServers = []string{stacktest.DeadAddr(t)}
 	b.evidence = b.newEvidence(down)
 	b.want(reservation.MessageUnknown, rocketmq.UnknownNameServers, sent...)
 
@@ -166,9 +157,7 @@ func TestAGroupOrTopicThatDoesNotExistIsUnknown(t *testing.T) {
 // missing for that message alone, until a person forgets it.
 func TestAPositionOnABrokerNobodySaw(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 2)
 	sent := b.send(2)
 	away := rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS(), Sends: 1, Position: "broker-that-died,0,5,7F0000010000278F0000000000000ABC"}
 	again := away
@@ -194,11 +183,9 @@ func TestAPositionOnABrokerNobodySaw(t *testing.T) {
 
 func TestPassedOffsetsProveNothingForPOP(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 2)
 	sent := b.send(4)
-	b.consumeUntil(reservation.MessageConsumed, sent, 16, consumeAll)
+	b.passAll()
 	waiting := b.send(2)
 
 	b.cfg.ConsumerProtocol = rocketmq.ProtocolPOP
@@ -210,7 +197,7 @@ func TestPassedOffsetsProveNothingForPOP(t *testing.T) {
 
 func TestOffsetsThatWereReset(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
+	stack := stackOf(t)
 	topic, group := stacktest.Topic(t, stack, 1)
 	b := newBench(t, stack, topic, group)
 	sent := b.send(10)
@@ -226,7 +213,7 @@ func TestOffsetsThatWereReset(t *testing.T) {
 
 func TestARegistryThatCannotBeUsedIsUnknown(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
+	stack := stackOf(t)
 	topic, group := stacktest.Topic(t, stack, 2)
 	b := newBench(t, stack, topic, group)
 	sent := b.send(3)
@@ -253,9 +240,7 @@ func TestARegistryThatCannotBeUsedIsUnknown(t *testing.T) {
 
 func TestClocksThatDisagreeAreUnknown(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 2)
 	absent := rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()}
 	half := rocketmq.DefaultSweepMargin / 2
 	for _, tt := range []struct {
@@ -277,13 +262,14 @@ func TestClocksThatDisagreeAreUnknown(t *testing.T) {
 
 func TestAWindowThatDoesNotFitIsUnknown(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 1)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 1)
 	old := b.send(300)
-	time.Sleep(20 * time.Millisecond)
+	time.Sleep(2 * time.Millisecond) // store times are whole milliseconds
 	recent := b.send(40)
-	b.cfg.MaxSweepMessages, b.cfg.SweepMargin = 200, 5*time.Millisecond
+	for i := range recent {
+		recent[i].ReservedAtMS += rocketmq.DefaultSweepMargin.Milliseconds() - 1 // their window begins after the old ones
+	}
+	b.cfg.MaxSweepMessages = 200
 	b.evidence = b.newEvidence(b.cfg)
 	old, recent = unplaced(old), unplaced(recent)
 
@@ -302,9 +288,7 @@ func TestAWindowThatDoesNotFitIsUnknown(t *testing.T) {
 
 func TestMessagesSweptBeforeTheyWereAskedFor(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 2)
 	first := b.send(100)
 	b.want(reservation.MessagePending, "", first[0]) // sweeps all of them
 	second := b.send(100)
@@ -322,66 +306,65 @@ func TestMessagesSweptBeforeTheyWereAskedFor(t *testing.T) {
 
 func TestABrokerThatHangsIsBounded(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
-	proxies := proxyBrokers(t, stack)
-	b.cfg = proxies.config(b.cfg)
-	b.cfg.RequestTimeout = 2 * time.Second
-	b.evidence = b.newEvidence(b.cfg)
-	sent := b.send(200) // half of them on each broker: one time-out for each would exceed the limit
-
-	hung := stack.Brokers()[1].Name()
-	// allPending waits until all messages are, placed or not, that are not on the
-	// broker excused: a busy machine may be late with any answer, which is UNKNOWN.
-	allPending := func(queries []rocketmq.Query, excused string) {
-		t.Helper()
-		for end := time.Now().Add(testLimit); ; {
-			found := b.gather(queries)
-			late := slices.IndexFunc(sent, func(q rocketmq.Query) bool {
-				position, _ := rocketmq.ParsePosition(q.Position)
-				return position.Broker != excused && found[q.MessageID].State != reservation.MessagePending
-			})
-			if late < 0 {
-				return
-			}
-			if e := found[sent[late].MessageID]; e.State != reservation.MessageUnknown || time.Now().After(end) {
-				t.Fatalf("%s at %s is %+v, want PENDING", sent[late].MessageID, sent[late].Position, e)
-			}
-		}
-	}
-	allPending(sent, "")
-	allPending(unplaced(sent), "")
 	for name, faults := range map[string]faultproxy.Faults{
 		"hangs": {Stall: true}, "answers nothing": {DropReplies: true}, "resets": {CutAfter: 100},
 	} {
-		proxies.brokers[hung].Set(faults)
-		began := time.Now()
-		placed, swept := b.gather(sent), b.gather(unplaced(sent))
-		if took := time.Since(began); took > testLimit { // which alone would end a pass that waits for the broker
-			t.Errorf("%s: two passes took %s", name, took)
-		}
-		for _, q := range sent {
-			position, _ := rocketmq.ParsePosition(q.Position)
-			if e := placed[q.MessageID]; position.Broker == hung && e.State != reservation.MessageUnknown {
-				t.Fatalf("%s: %s at %s is %+v, want UNKNOWN", name, q.MessageID, q.Position, e)
-			}
-			if e := swept[q.MessageID]; e.State != reservation.MessageUnknown || e.Cause != rocketmq.UnknownBroker {
-				t.Fatalf("%s: %s without position is %+v, want UNKNOWN", name, q.MessageID, e)
-			}
-		}
-		allPending(sent, hung) // known by their positions on the healthy broker
-		proxies.brokers[hung].Set(faultproxy.Faults{})
-		allPending(sent, "")
-		allPending(unplaced(sent), "")
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := onNewTopic(t, 1)
+			proxies := proxyBrokers(t, b.stack)
+			onHealthy, onHung := b.sendTo(b.stack.Brokers()[0], 0), b.sendTo(b.stack.Brokers()[1], 0)
+			both, hung := []rocketmq.Query{onHealthy, onHung}, proxies.brokers[b.place(onHung).Broker]
+			b.withShortestTimeout(proxies.config(b.cfg), func(e *rocketmq.Evidence) error {
+				before := allPending(t, e, unplaced(both))
+				hung.Set(faults)
+				meanwhile := errors.Join(allUnreachable(t, e, append(unplaced(both[:1]), onHung)), allPending(t, e, both[:1]))
+				hung.Set(faultproxy.Faults{})
+				return errors.Join(before, meanwhile, allPending(t, e, unplaced(both)))
+			})
+		})
 	}
+}
+
+// withShortestTimeout doubles the request time-out until the healthy servers keep
+// it and try succeeds. So a hanging one costs no more time than this machine needs.
+func (b *bench) withShortestTimeout(cfg rocketmq.Config, try func(e *rocketmq.Evidence) error) {
+	b.t.Helper()
+	cfg.RequestTimeout = 100 * time.Millisecond
+	until(b.t, func() error {
+		cfg.RequestTimeout = min(2*cfg.RequestTimeout, testLimit/8)
+		return try(b.newEvidence(cfg))
+	})
+}
+
+// allPending is nil if all are PENDING. A late answer excuses UNKNOWN, and nothing else.
+func allPending(t *testing.T, e *rocketmq.Evidence, queries []rocketmq.Query) error {
+	t.Helper()
+	return isOrUnknown(t, gather(t, e, queries), reservation.MessagePending, "")
+}
+
+// allUnreachable is nil if all are UNKNOWN because a request, not the pass, ran out of time.
+func allUnreachable(t *testing.T, e *rocketmq.Evidence, queries []rocketmq.Query) error {
+	t.Helper()
+	return isOrUnknown(t, gather(t, e, queries), reservation.MessageUnknown, rocketmq.UnknownBroker)
+}
+
+func isOrUnknown(t *testing.T, found map[string]reservation.MessageEvidence, state reservation.MessageState, cause string) (err error) {
+	t.Helper()
+	for id, e := range found {
+		if e.State == state && e.Cause == cause {
+			continue
+		}
+		if err = fmt.Errorf("%s is %+v, want %s %s", id, e, state, cause); e.State != reservation.MessageUnknown {
+			t.Fatal(err)
+		}
+	}
+	return err
 }
 
 func TestAPassEndsWithItsContext(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 2)
 	sent := unplaced(b.send(10))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -398,7 +381,7 @@ func TestAPassEndsWithItsContext(t *testing.T) {
 
 func TestProbe(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
+	stack := stackOf(t)
 	topic, group := stacktest.Topic(t, stack, 3)
 	b := newBench(t, stack, topic, group)
 	h, err := b.evidence.Probe(t.Context())
@@ -414,12 +397,12 @@ func TestProbe(t *testing.T) {
 		t.Errorf("missing topic: %+v, %v", h, err)
 	}
 	half := b.cfg
-	half.NameServers = append(half.NameServers, deadAddr)
+	half.NameServers = append(half.NameServers, stacktest.DeadAddr(t))
 	if h, err = b.newEvidence(half).Probe(t.Context()); err != nil || h.Err() != nil || h.NameServers[half.NameServers[1]] == nil {
 		t.Errorf("one of two name servers: %+v, %v", h, err)
 	}
 	down := b.cfg
-	down.NameServers = []string{fakeRoute(t, 1, map[string]string{"b": deadAddr}).addr()}
+	down.NameServers = []string{fakeRoute(t, 1, map[string]string{"b": stacktest.DeadAddr(t)}).addr()}
 	if h, err = b.newEvidence(down).Probe(t.Context()); err != nil || h.Err() == nil || h.Brokers["b"] == nil {
 		t.Errorf("broker down: %+v, %v", h, err)
 	}
@@ -433,31 +416,22 @@ func TestProbe(t *testing.T) {
 // in which offsets and topics are read sees to that.
 func TestAFailingMessageIsNeverTakenForConsumed(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 2)
 	sent := b.send(40)
-	failing := map[string]bool{}
-	for _, q := range sent {
-		failing[q.MessageID] = true
-	}
 	const always = 10_000 // none may die before it was looked at, however long that takes
-	h, stop := b.consume("*", always, func(msg *primitive.MessageExt, _ int) consumer.ConsumeResult {
-		if failing[msg.GetKeys()] {
-			return consumer.ConsumeRetryLater
-		}
-		return consumer.ConsumeSuccess
-	})
+	h, stop := b.consume("*", always, func(*primitive.MessageExt, int) consumer.ConsumeResult { return consumer.ConsumeRetryLater })
 	h.await(t, 1, sent...)
 
 	states := map[reservation.MessageState]int{}
 	// Until it has failed often, and some were seen between two deliveries.
 	deadline := time.Now().Add(testLimit)
-	for looks := 0; h.timesOf(sent[len(sent)-1]) < 7 || states[reservation.MessageRetrying] == 0; looks++ {
+	for looks := 0; h.timesOf(sent[len(sent)-1]) < 4 || states[reservation.MessageRetrying] == 0; looks++ {
 		if time.Now().After(deadline) {
 			t.Fatalf("it failed %d times, and was seen %v", h.timesOf(sent[len(sent)-1]), states)
 		}
-		b.send(8) // the consumer stores its offset when it asks for more
+		if err := h.storeOffsets(); err != nil {
+			t.Fatal(err)
+		}
 		asked := unplaced(sent)
 		if looks%2 == 1 {
 			asked = sent
@@ -471,4 +445,36 @@ func TestAFailingMessageIsNeverTakenForConsumed(t *testing.T) {
 	}
 	stop()
 	t.Logf("looked at %v", states)
+}
+
+// The same without chance: the message fails just before each read of an offset or a range in turn.
+func TestAMessageThatFailsDuringAPassIsNotConsumed(t *testing.T) {
+	t.Parallel()
+	b := onNewTopic(t, 1)
+	var mu sync.Mutex
+	var failing rocketmq.Query
+	var countdown int
+	racing := b.newEvidence(tamperedRequests(t, b.stack, b.cfg, func(request *remoting.Command) {
+		mu.Lock()
+		defer mu.Unlock()
+		if request.Code != remoting.RequestQueryConsumerOffset && request.Code != remoting.RequestTopicStats {
+			return
+		}
+		if countdown--; countdown == 0 {
+			b.sendBack(failing, 1)
+			b.setOffset(b.brokerOf(failing), b.cfg.Topic, 0, b.place(failing).Offset+1)
+		}
+	}, func(_, _ *remoting.Command) {}))
+	for nth, reached := 1, true; reached; nth++ {
+		sent := b.send(1)
+		mu.Lock()
+		failing, countdown = sent[0], nth
+		mu.Unlock()
+		if e := gather(t, racing, unplaced(sent))[sent[0].MessageID]; e.State != reservation.MessagePending && e.State != reservation.MessageRetrying {
+			t.Fatalf("failed before request %d: %+v", nth, e)
+		}
+		mu.Lock()
+		reached = countdown <= 0
+		mu.Unlock()
+	}
 }

@@ -3,9 +3,11 @@ package rocketmq
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,9 +22,7 @@ import (
 func (e *Evidence) Examine(ctx context.Context) probe.RocketMQ {
 	r := probe.RocketMQ{NameServers: make(map[string]error)}
 	merged := topicRoute{masters: map[string]string{}, queues: map[string]int32{}}
-	// Retry topics of POP consumers, in the forms of both versions of the broker.
 	topic := e.cfg.Topic
-	popTopics := []string{e.cfg.retryTopic() + "_" + topic, e.cfg.retryTopic() + "+" + topic}
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for _, peer := range e.servers.peers {
@@ -39,7 +39,7 @@ func (e *Evidence) Examine(ctx context.Context) probe.RocketMQ {
 			}
 			r.NameServers[peer.Addr()] = err
 		})
-		for _, pop := range popTopics {
+		for _, pop := range e.cfg.popRetryTopics() {
 			asking.Go(func() {
 				if _, err := peer.Route(ctx, pop); err == nil {
 					mu.Lock()
@@ -78,7 +78,11 @@ func (e *Evidence) examineBroker(ctx context.Context, name, addr string) probe.B
 		return b
 	}
 	b.GroupKnown = groups[e.cfg.ConsumerGroup]
-	b.Retention, b.RetentionErr = retention(ctx, peer)
+	e.examineSettings(ctx, peer, &b)
+	if b.Err != nil {
+		return b
+	}
+	e.examineReads(ctx, peer, &b)
 	began := time.Now()
 	info, err := peer.BrokerRuntimeInfo(ctx)
 	half := time.Since(began) / 2
@@ -89,7 +93,7 @@ func (e *Evidence) examineBroker(ctx context.Context, name, addr string) probe.B
 	}
 	online, err := peer.Consumers(ctx, e.cfg.ConsumerGroup)
 	b.ConsumersErr = err
-	b.Consumers = probe.Consumers{Type: online.ConsumeType, Model: online.MessageModel, Subscribe: map[string]probe.Subscription{}}
+	b.Consumers = probe.Consumers{Model: online.MessageModel, Subscribe: map[string]probe.Subscription{}}
 	for _, c := range online.Connections {
 		b.Consumers.Clients = append(b.Consumers.Clients, c.ClientID)
 	}
@@ -100,15 +104,70 @@ func (e *Evidence) examineBroker(ctx context.Context, name, addr string) probe.B
 	return b
 }
 
-// retention is how long the broker keeps its files, by its own setting.
-func retention(ctx context.Context, peer *remoting.Peer) (time.Duration, error) {
-	settings, err := peer.BrokerConfig(ctx)
-	if err != nil {
-		return 0, err
+// examineSettings fills in what the broker's configuration tells.
+func (e *Evidence) examineSettings(ctx context.Context, peer *remoting.Peer, b *probe.Broker) {
+	settings, err := masterSettings(ctx, peer)
+	if errors.Is(err, errReplica) {
+		b.Err = err
 	}
-	hours, err := strconv.ParseInt(settings["fileReservedTime"], 10, 32)
 	if err != nil {
-		return 0, fmt.Errorf("%s: fileReservedTime is %.40q", peer.Addr(), settings["fileReservedTime"])
+		b.SettingsErr = err
+		return
 	}
-	return time.Duration(hours) * time.Hour, nil
+	b.Retention, b.SettingsErr = settings.retention()
+	b.UnreadableLevels = max(settings.delayLevels()-pullableDelayLevels, 0)
+	b.RetriesInTimerWheel = settings.retriesInTimerWheel()
+	sign, denied, err := popSign(ctx, peer, e.cfg, settings)
+	b.PopSign, b.PopErr = sign, errors.Join(denied, err)
+}
+
+// examineReads tries on each topic what evidence will ask of it. A pass pulls only
+// where a message lies, so a missing right would otherwise show in the middle of a sale.
+func (e *Evidence) examineReads(ctx context.Context, peer *remoting.Peer, b *probe.Broker) {
+	for _, topic := range e.cfg.sweptTopics() {
+		beyond, err := e.tryTopic(ctx, peer, topic)
+		b.OffsetsBeyondEnd = append(b.OffsetsBeyondEnd, beyond...)
+		switch {
+		case err == nil:
+		case !remoting.IsDenied(err):
+			b.ReadsErr = err
+		case strings.Contains(err.Error(), "the topic["+topic+"] pulling message is forbidden"):
+			b.WriteOnlyTopics = append(b.WriteOnlyTopics, topic)
+		default:
+			b.DeniedTopics, b.Denial = append(b.DeniedTopics, topic), err
+		}
+	}
+}
+
+// tryTopic reads a topic, and names the queues where the group's offset lies beyond the end.
+func (e *Evidence) tryTopic(ctx context.Context, peer *remoting.Peer, topic string) (beyond []string, err error) {
+	ranges, err := queueRanges(ctx, peer, topic, 0)
+	if err != nil {
+		return nil, err
+	}
+	// The ACL answers first, so this also tries a topic that does not exist yet.
+	if _, err := peer.Pull(ctx, topic, 0, ranges[0].Max, 1); err != nil && !remoting.IsCode(err, remoting.TopicNotExist) {
+		return nil, err
+	}
+	switch topic {
+	case e.cfg.deadTopic():
+		return nil, nil
+	case scheduleTopic:
+		_, err := peer.AllDelayOffsets(ctx)
+		return nil, err
+	}
+	for _, queue := range slices.Sorted(maps.Keys(ranges)) {
+		offset, _, err := peer.ConsumerOffset(ctx, e.cfg.ConsumerGroup, topic, queue)
+		if err != nil {
+			return beyond, err
+		}
+		end, err := peer.MaxOffset(ctx, topic, queue) // after the offset, which moves on meanwhile
+		if err != nil {
+			return beyond, err
+		}
+		if offset > end {
+			beyond = append(beyond, fmt.Sprintf("%s queue %d (offset %d, end %d)", topic, queue, offset, end))
+		}
+	}
+	return beyond, nil
 }

@@ -138,8 +138,15 @@ func proxyBrokers(t *testing.T, stack *devstack.Stack) *proxied {
 		p.brokers[svc.Name()] = proxy
 		swaps[svc.Addr()] = []byte(proxy.Addr())
 	}
+	p.names = rerouted(t, stack, swaps)
+	return p
+}
+
+// rerouted is the stack's name server with other addresses in place of the brokers'.
+func rerouted(t *testing.T, stack *devstack.Stack, swaps map[string][]byte) *fakeServer {
+	t.Helper()
 	upstream := newPeer(t, stack.NameServer())
-	p.names = startFake(t, func(request *remoting.Command) *remoting.Command {
+	return startFake(t, func(request *remoting.Command) *remoting.Command {
 		reply, err := upstream.Call(context.Background(), request.Code, request.ExtFields, request.Body)
 		if err != nil {
 			return nil
@@ -149,7 +156,6 @@ func proxyBrokers(t *testing.T, stack *devstack.Stack) *proxied {
 		}
 		return reply
 	})
-	return p
 }
 
 // config is cfg with the proxies between.
@@ -157,10 +163,6 @@ func (p *proxied) config(cfg rocketmq.Config) rocketmq.Config {
 	cfg.NameServers = []string{p.names.addr()}
 	return cfg
 }
-
-// deadAddr is an address where nobody listens, and no port that another program
-// may be given meanwhile.
-const deadAddr = "127.0.0.1:1"
 
 // tampered puts a server in front of every broker that asks the real one and
 // lets alter change its replies, and returns cfg with these between: for states
@@ -173,21 +175,33 @@ func tampered(t *testing.T, stack *devstack.Stack, cfg rocketmq.Config, alter fu
 // tamperedRequests changes the requests too.
 func tamperedRequests(t *testing.T, stack *devstack.Stack, cfg rocketmq.Config, ask func(request *remoting.Command), alter func(request, reply *remoting.Command)) rocketmq.Config {
 	t.Helper()
-	addrs := make(map[string]string)
+	return relayed(t, stack, cfg, func(_ string, request *remoting.Command, forward func() *remoting.Command) *remoting.Command {
+		ask(request)
+		reply := forward()
+		if reply != nil {
+			alter(request, reply)
+		}
+		return reply
+	})
+}
+
+// relayed lets the test decide whether and when each request is forwarded to its
+// broker, and what is answered; nil is no answer.
+func relayed(t *testing.T, stack *devstack.Stack, cfg rocketmq.Config, relay func(broker string, request *remoting.Command, forward func() *remoting.Command) *remoting.Command) rocketmq.Config {
+	t.Helper()
+	swaps := make(map[string][]byte)
 	for _, svc := range stack.Brokers() {
 		broker := newPeer(t, svc)
 		front := startFake(t, func(request *remoting.Command) *remoting.Command {
-			ask(request)
-			reply, err := broker.Call(context.Background(), request.Code, request.ExtFields, request.Body)
-			if err != nil {
-				return nil
-			}
-			alter(request, reply)
-			return reply
+			return relay(svc.Name(), request, func() *remoting.Command {
+				reply, _ := broker.Call(context.Background(), request.Code, request.ExtFields, request.Body)
+				return reply
+			})
 		})
-		addrs[svc.Name()] = front.addr()
+		swaps[svc.Addr()] = []byte(front.addr())
 	}
-	cfg.NameServers = []string{fakeRoute(t, 1, addrs).addr()}
+	cfg.NameServers = []string{rerouted(t, stack, swaps).addr()}
+	cfg.AccessKey, cfg.SecretKey = "", "" // the relay signs
 	return cfg
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rocketmq"
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 	"github.com/seckill/reconciler/reservation"
@@ -38,7 +39,7 @@ func patient(cfg rocketmq.Config) rocketmq.Config {
 // newPeer is a connection of a test's own.
 func newPeer(t *testing.T, svc *devstack.Service) *remoting.Peer {
 	t.Helper()
-	p := remoting.NewPeer(svc.Addr(), remoting.Options{DialTimeout: testLimit / 4, CallTimeout: testLimit / 4})
+	p := devstack.AdminPeer(svc)
 	t.Cleanup(p.Close)
 	return p
 }
@@ -115,10 +116,26 @@ type bench struct {
 	next     int
 }
 
+// stackOf is the stack that the tests run on. The matrix puts its own here.
+var stackOf = stacktest.Shared
+
+// onNewTopic is a bench with so many queues on each broker.
+func onNewTopic(t *testing.T, queues int) *bench {
+	t.Helper()
+	return benchOn(t, stackOf(t), queues)
+}
+
+func benchOn(t *testing.T, stack *devstack.Stack, queues int) *bench {
+	t.Helper()
+	topic, group := stacktest.Topic(t, stack, queues)
+	return newBench(t, stack, topic, group)
+}
+
 func newBench(t *testing.T, stack *devstack.Stack, topic, group string) *bench {
 	t.Helper()
 	b := &bench{t: t, stack: stack, prefix: "r-" + topic, registry: &memoryRegistry{}, cfg: rocketmq.Config{
 		NameServers: []string{stack.NameServer().Addr()}, Topic: topic, ConsumerGroup: group,
+		AccessKey: stack.BrokerAdmin().AccessKey, SecretKey: stack.BrokerAdmin().SecretKey, SendRate: 1e6,
 	}}
 	b.sender = b.newSender(b.cfg)
 	b.evidence = b.newEvidence(b.cfg)
@@ -213,23 +230,6 @@ func decided(t *testing.T, s *rocketmq.Sender, messages []rocketmq.Outgoing) []r
 		}
 	}
 	return results
-}
-
-// awaitConnections sends until all that was sent together is stored within the
-// sender's limit, which may be short.
-func (b *bench) awaitConnections(s *rocketmq.Sender, messages int) {
-	b.t.Helper()
-	for end := time.Now().Add(testLimit); ; {
-		results := s.Send(b.t.Context(), outgoing(b.ids(messages)))
-		i := slices.IndexFunc(results, func(r rocketmq.SendResult) bool { return r.Outcome != rocketmq.Stored })
-		if i < 0 {
-			return
-		}
-		if time.Now().After(end) {
-			b.t.Fatalf("still not all stored: %+v", results[i])
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
 }
 
 // awaitQueued waits until the queues show what was sent: a broker acknowledges
@@ -329,20 +329,12 @@ func (b *bench) want2(placed, swept reservation.MessageState, cause string, quer
 // commit sets the group's offset on all queues of the topic on a broker.
 func (b *bench) commit(svc *devstack.Service, offset int64) {
 	b.t.Helper()
-	const updateConsumerOffset = 15
-	peer := newPeer(b.t, svc)
-	ranges, err := peer.TopicStats(b.t.Context(), b.cfg.Topic)
+	ranges, err := newPeer(b.t, svc).TopicStats(b.t.Context(), b.cfg.Topic)
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	for queue, kept := range ranges {
-		_, err := peer.Do(b.t.Context(), updateConsumerOffset, map[string]string{
-			"consumerGroup": b.cfg.ConsumerGroup, "topic": b.cfg.Topic, "queueId": strconv.Itoa(int(queue)),
-			"commitOffset": strconv.FormatInt(min(offset, kept.Max), 10),
-		}, nil)
-		if err != nil {
-			b.t.Fatal(err)
-		}
+		b.setOffset(svc, b.cfg.Topic, queue, min(offset, kept.Max))
 	}
 }
 
@@ -360,6 +352,8 @@ type handled struct {
 	mu    sync.Mutex
 	times map[string]int // by message id
 	more  chan struct{}  // closed and replaced with each delivery
+	// storeOffsets sends the offsets to the brokers now; the library does after 10 s.
+	storeOffsets func() error
 }
 
 func (h *handled) add(msg *primitive.MessageExt) int {
@@ -420,14 +414,19 @@ func (b *bench) consume(tag string, maxRetries int32, handle func(msg *primitive
 	c, err := rmq.NewPushConsumer(
 		consumer.WithGroupName(b.cfg.ConsumerGroup), consumer.WithInstance(name),
 		consumer.WithNameServer(b.cfg.NameServers), consumer.WithMaxReconsumeTimes(maxRetries),
+		consumer.WithCredentials(primitive.Credentials{AccessKey: b.cfg.AccessKey, SecretKey: b.cfg.SecretKey}),
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
 	)
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	h := &handled{times: make(map[string]int), more: make(chan struct{})}
+	h.storeOffsets = c.(interface{ PersistConsumerOffset() error }).PersistConsumerOffset
 	err = c.Subscribe(b.cfg.Topic, consumer.MessageSelector{Type: consumer.TAG, Expression: tag},
-		func(_ context.Context, msgs ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
+		func(ctx context.Context, msgs ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
+			if retry, ok := primitive.GetConcurrentlyCtx(ctx); ok && msgs[0].ReconsumeTimes >= 15 {
+				retry.DelayLevelWhenNextConsume = 18 // a further level would blind the evidence of all tests
+			}
 			result := consumer.ConsumeSuccess
 			for _, msg := range msgs {
 				if r := handle(msg, h.add(msg)); r != consumer.ConsumeSuccess {
@@ -447,39 +446,46 @@ func (b *bench) consume(tag string, maxRetries int32, handle func(msg *primitive
 	return h, stop
 }
 
-// consumeUntil runs a consumer until the group's offsets on the brokers show
-// the state. A consumer stores its offsets when it is stopped, but not those of
-// messages that it is handling just then: it is started again for those.
+// consumeUntil runs a consumer until the brokers show the state of all queries.
 func (b *bench) consumeUntil(state reservation.MessageState, queries []rocketmq.Query, maxRetries int32, handle func(msg *primitive.MessageExt, times int) consumer.ConsumeResult) {
 	b.t.Helper()
-	quiet := time.Second + 500*time.Millisecond               // longer than a retry's delay
-	for deadline := time.Now().Add(testLimit); ; quiet *= 2 { // a busy machine may need more until the first delivery
-		found, settled := b.gather(unplaced(queries)), true
-		for _, e := range found {
-			settled = settled && e.State == state
+	h, stop := b.consume("*", maxRetries, handle)
+	defer stop()
+	b.awaitConsumer(h, state, "", queries...)
+}
+
+// awaitConsumer waits until a running consumer has brought all queries to the
+// state, at a place whose name has the text in it.
+func (b *bench) awaitConsumer(h *handled, state reservation.MessageState, place string, queries ...rocketmq.Query) {
+	b.t.Helper()
+	until(b.t, func() error {
+		if err := h.storeOffsets(); err != nil {
+			return err
 		}
-		if settled {
+		return b.allAre(state, place, queries)
+	})
+}
+
+func (b *bench) allAre(state reservation.MessageState, place string, queries []rocketmq.Query) error {
+	b.t.Helper()
+	for id, e := range b.gather(unplaced(queries)) {
+		if e.State != state || !strings.Contains(e.Detail, place) {
+			return fmt.Errorf("%s is %+v, want %s %s", id, e, state, place)
+		}
+	}
+	return nil
+}
+
+// until asks until there is no error.
+func until(t *testing.T, holds func() error) {
+	t.Helper()
+	for deadline := time.Now().Add(testLimit); ; time.Sleep(100 * time.Millisecond) {
+		err := holds()
+		if err == nil {
 			return
 		}
 		if time.Now().After(deadline) {
-			b.t.Fatalf("not all %s after %s: %+v", state, testLimit, found)
-		}
-		h, stop := b.consume("*", maxRetries, handle)
-		h.awaitQuiet(quiet)
-		stop()
-	}
-}
-
-// awaitQuiet waits until nothing was delivered for so long.
-func (h *handled) awaitQuiet(quiet time.Duration) {
-	for {
-		h.mu.Lock()
-		more := h.more
-		h.mu.Unlock()
-		select {
-		case <-more:
-		case <-time.After(quiet):
-			return
+			t.Fatalf("after %s: %v", testLimit, err)
 		}
 	}
 }
@@ -487,17 +493,9 @@ func (h *handled) awaitQuiet(quiet time.Duration) {
 func consumeAll(*primitive.MessageExt, int) consumer.ConsumeResult { return consumer.ConsumeSuccess }
 
 // eventually waits until the sweep sees the state.
-func (b *bench) eventually(state reservation.MessageState, query rocketmq.Query) {
+func (b *bench) eventually(state reservation.MessageState, queries ...rocketmq.Query) {
 	b.t.Helper()
-	for deadline := time.Now().Add(testLimit); ; time.Sleep(50 * time.Millisecond) {
-		e := b.gather(unplaced([]rocketmq.Query{query}))[query.MessageID]
-		if e.State == state {
-			return
-		}
-		if time.Now().After(deadline) {
-			b.t.Fatalf("%s is %+v after %s, want %s", query.MessageID, e, testLimit, state)
-		}
-	}
+	until(b.t, func() error { return b.allAre(state, "", queries) })
 }
 
 func containsAll(s string, parts ...string) bool {

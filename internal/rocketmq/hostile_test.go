@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,8 +40,11 @@ func TestHostileBrokersLeaveEverythingUnknown(t *testing.T) {
 			broker := startFake(t, answer)
 			b := &bench{t: t, registry: &memoryRegistry{}, cfg: rocketmq.Config{
 				NameServers: []string{fakeRoute(t, 4, map[string]string{"b": broker.addr()}).addr()},
-				Topic:       "t", ConsumerGroup: "g", RequestTimeout: 300 * time.Millisecond,
+				Topic:       "t", ConsumerGroup: "g",
 			}}
+			if name == "never answers" {
+				b.cfg.RequestTimeout = 50 * time.Millisecond
+			}
 			b.evidence = b.newEvidence(b.cfg)
 			began := time.Now()
 			for i := range 3 {
@@ -59,7 +63,7 @@ func TestHostileBrokersLeaveEverythingUnknown(t *testing.T) {
 
 // A broker that says it holds an absurd number of messages costs no memory.
 func TestAnAbsurdQueueIsUnknown(t *testing.T) {
-	stack := stacktest.Shared(t)
+	stack := stackOf(t)
 	topic, group := stacktest.Topic(t, stack, 1)
 	b := newBench(t, stack, topic, group)
 	query := unplaced(b.send(1))[0]
@@ -82,7 +86,7 @@ func TestAnAbsurdQueueIsUnknown(t *testing.T) {
 
 func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
+	stack := stackOf(t)
 	topic, group := stacktest.Topic(t, stack, 1)
 	b := newBench(t, stack, topic, group)
 	sent := b.send(40)
@@ -125,6 +129,21 @@ func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 				setJSON(reply, `"earliestMessageTimeStamp":`, `"`+future+`"`)
 			}
 		}, rocketmq.UnknownRetention},
+		"records were deleted, and 4.9 does not say up to when": {func(request, reply *remoting.Command) {
+			switch {
+			case ofTopic(request, remoting.RequestTopicStats):
+				setJSON(reply, `"minOffset":`, "10")
+			case request.Code == remoting.RequestBrokerRuntimeInfo:
+				setJSON(reply, `"earliestMessageTimeStamp":`, `"-1"`)
+			case request.Code == remoting.RequestEarliestStoreTime:
+				reply.ExtFields["timestamp"] = strconv.FormatInt(query.ReservedAtMS, 10)
+			}
+		}, rocketmq.UnknownRetention},
+		"a replica is listed as master": {func(request, reply *remoting.Command) {
+			if request.Code == remoting.RequestBrokerConfig {
+				reply.Body = bytes.Replace(reply.Body, []byte("brokerRole=ASYNC_MASTER"), []byte("brokerRole=SLAVE"), 1)
+			}
+		}, rocketmq.UnknownMasterMissing},
 		"queues lag behind": {func(request, reply *remoting.Command) {
 			if request.Code == remoting.RequestBrokerRuntimeInfo {
 				setJSON(reply, `"dispatchBehindBytes":`, `"99999999"`)
@@ -190,7 +209,7 @@ func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 // worthless, although the queue is as long as before.
 func TestATailThatWasReplacedIsReadAgain(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
+	stack := stackOf(t)
 	before, group := stacktest.Topic(t, stack, 1)
 	after, _ := stacktest.Topic(t, stack, 1)
 	b := newBench(t, stack, before, group)
@@ -202,9 +221,9 @@ func TestATailThatWasReplacedIsReadAgain(t *testing.T) {
 	b.cfg.Topic = before
 
 	// To the daemon one topic: at first as before, then as after.
-	replaced := false
+	var replaced atomic.Bool
 	b.evidence = b.newEvidence(tamperedRequests(t, stack, b.cfg, func(request *remoting.Command) {
-		if request.ExtFields["topic"] == before && replaced {
+		if request.ExtFields["topic"] == before && replaced.Load() {
 			request.ExtFields["topic"] = after
 		}
 	}, func(_, reply *remoting.Command) {
@@ -212,7 +231,7 @@ func TestATailThatWasReplacedIsReadAgain(t *testing.T) {
 	}))
 	b.want(reservation.MessagePending, "", lost...)
 	b.want(reservation.MessageAbsent, "", kept...)
-	replaced = true
+	replaced.Store(true)
 	b.want(reservation.MessageAbsent, "", lost...)
 	b.want(reservation.MessagePending, "", kept...)
 }

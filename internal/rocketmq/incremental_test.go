@@ -1,7 +1,6 @@
 package rocketmq_test
 
 import (
-	"context"
 	"math/rand/v2"
 	"runtime"
 	"testing"
@@ -18,7 +17,7 @@ import (
 // sweep concludes what a fresh one does.
 func TestAnIncrementalSweepEqualsAFreshOne(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
+	stack := stackOf(t)
 	topic, group := stacktest.Topic(t, stack, 3)
 	b := newBench(t, stack, topic, group)
 	all := b.send(1)
@@ -41,6 +40,8 @@ func TestAnIncrementalSweepEqualsAFreshOne(t *testing.T) {
 				}
 			}
 			asked := unplaced(all[random.IntN(len(all)):])
+			random.Shuffle(len(asked), func(i, j int) { asked[i], asked[j] = asked[j], asked[i] })
+			asked = append(asked[:min(len(asked), 30)], unplaced(all[len(all)-1:])...) // each hit costs a request
 			asked = append(asked, rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()})
 			want, got := gather(t, b.newEvidence(b.cfg), asked), gather(t, kept, asked)
 			if diff := cmp.Diff(want, got); diff != "" {
@@ -52,19 +53,15 @@ func TestAnIncrementalSweepEqualsAFreshOne(t *testing.T) {
 
 // 20,000 messages: how long the sweep takes, and what it keeps.
 func TestTwentyThousandMessages(t *testing.T) {
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 4)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 4)
 	began := time.Now()
 	sent := b.send(20_000)
 	t.Logf("sent in %s", time.Since(began).Round(time.Millisecond))
 
-	ctx, cancel := context.WithTimeout(t.Context(), testLimit)
-	defer cancel()
 	ask := func(what string, queries []rocketmq.Query) {
 		t.Helper()
 		began := time.Now()
-		for id, e := range b.evidence.Gather(ctx, nowMS(), queries) {
+		for id, e := range b.gather(queries) {
 			if e.State != reservation.MessagePending {
 				t.Fatalf("%s: %s is %+v", what, id, e)
 			}

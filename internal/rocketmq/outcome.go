@@ -29,22 +29,21 @@ const (
 
 // Causes of outcomes other than Stored, stable names.
 const (
-	CauseMessageIllegal     = "message_illegal"       // too large, or properties that the broker does not accept
-	CauseInvalidParameter   = "invalid_parameter"     // a name that the broker does not accept
-	CauseNameServersDown    = "name_servers_down"     // none answered
-	CauseNoRoute            = "no_route"              // the topic has no route, or its broker left
-	CauseBrokersUnavailable = "brokers_unavailable"   // every broker failed a moment ago and is given time
-	CauseDialFailed         = "dial_failed"           // refused, or no answer to the dial
-	CauseBrokerBusy         = "broker_busy"           // code 2, 14 or flow control
-	CauseNoPermission       = "no_permission"         // code 16: ACL, or a topic that is not writeable
-	CauseTopicMissing       = "topic_missing"         // code 17: the broker does not have the topic
-	CauseSenderClosed       = "sender_closed"         //
-	CauseNotSent            = "not_sent"              // the context ended while the message waited for its turn
-	CauseNotPermitted       = "not_permitted"         // nothing may be changed now
-	CauseSendTimeout        = "send_timeout"          //
-	CauseConnectionLost     = "connection_lost"       //
-	CauseBrokerError        = "broker_error"          // any other code
-	CauseStoredWeakly       = "stored_not_replicated" // stored with weaker durability: flush or replica missing
+	CauseMessageIllegal   = "message_illegal"       // too large, or properties that the broker does not accept
+	CauseInvalidParameter = "invalid_parameter"     // a name that the broker does not accept
+	CauseNameServersDown  = "name_servers_down"     // none answered
+	CauseNoRoute          = "no_route"              // the topic has no route, or its broker left
+	CauseDialFailed       = "dial_failed"           // refused, or no answer to the dial
+	CauseBrokerBusy       = "broker_busy"           // flow control, a store that takes nothing, too few replicas
+	CauseNoPermission     = "no_permission"         // ACL, or a topic that is not writeable
+	CauseTopicMissing     = "topic_missing"         // code 17: the broker does not have the topic
+	CauseSenderClosed     = "sender_closed"         //
+	CauseNotSent          = "not_sent"              // the context ended while the message waited for its turn
+	CauseNotPermitted     = "not_permitted"         // nothing may be changed now
+	CauseSendTimeout      = "send_timeout"          //
+	CauseConnectionLost   = "connection_lost"       //
+	CauseBrokerError      = "broker_error"          // any other code
+	CauseStoredWeakly     = "stored_not_replicated" // stored with weaker durability: flush or replica missing
 )
 
 // SendResult is the outcome of one message.
@@ -96,7 +95,7 @@ func classifyError(err error) (Outcome, string) {
 	text := err.Error()
 	if match := codePattern.FindStringSubmatch(text); match != nil {
 		code, _ := strconv.Atoi(match[1])
-		return classifyCode(code)
+		return classifyCode(code, text)
 	}
 	var op *net.OpError
 	switch {
@@ -116,8 +115,25 @@ func classifyError(err error) (Outcome, string) {
 // refusedUnsent says whether the library refused a message before it sent anything.
 func refusedUnsent(err error) bool { return strings.Contains(err.Error(), "route info not found") }
 
-func classifyCode(code int) (Outcome, string) {
+// classifySystemError knows the texts with which brokers report their own state
+// under the code of any error. Such a send must not use up a resend.
+func classifySystemError(text string) (Outcome, string) {
+	switch {
+	case strings.Contains(text, remoting.ACLException):
+		return Unavailable, CauseNoPermission
+	case strings.Contains(text, "[PC_SYNCHRONIZED]broker busy"),
+		strings.Contains(text, "in-sync replicas not enough"),
+		strings.Contains(text, "create mapped file failed"):
+		return Unavailable, CauseBrokerBusy
+	default:
+		return Unknown, CauseBrokerError
+	}
+}
+
+func classifyCode(code int, text string) (Outcome, string) {
 	switch code {
+	case remoting.SystemError:
+		return classifySystemError(text)
 	case remoting.MessageIllegal:
 		return Refused, CauseMessageIllegal
 	case remoting.InvalidParameter:

@@ -36,6 +36,8 @@ func problemOf(broker string, err error) problem {
 		cause = UnknownBatchQueue
 	case errors.Is(err, remoting.ErrProtocol):
 		cause = UnknownProtocol
+	case errors.Is(err, errReplica):
+		cause = UnknownMasterMissing
 	case errors.Is(err, errInterrupted):
 		cause = UnknownInterrupted
 	case errors.As(err, &refused):
@@ -77,6 +79,7 @@ type pass struct {
 	messages []messageState
 
 	brokers  []*brokerPass
+	routes   map[string]topicRoute      // by topic, of those that have one
 	expected map[string][]ExpectedQueue // by topic
 	overall  *problem                   // nothing can be said of any message
 	sweeping *problem                   // nothing can be said of a message that a sweep decides
@@ -104,6 +107,9 @@ type brokerPass struct {
 	name string
 	peer *remoting.Peer // nil if it has no master
 
+	settings  brokerSettings
+	popSign   string        // what shows that the group uses POP
+	oldest    time.Duration // see [Evidence.OldestMessage]
 	info      remoting.RuntimeInfo
 	groups    map[string]bool
 	hasOffset bool
@@ -150,6 +156,8 @@ func (p *pass) run(ctx context.Context) {
 	}
 	sweepCtx, cancel := p.sweepContext(ctx)
 	p.each(sweepCtx, (*brokerPass).readRanges)
+	p.each(sweepCtx, (*brokerPass).lookForPOP)
+	p.doubtPositions()
 	p.checkExpected(ctx)
 	p.sweep(sweepCtx)
 	cancel()
@@ -229,7 +237,7 @@ func (p *pass) sweepContext(ctx context.Context) (context.Context, context.Cance
 // dead-letter topics, are on or ever were.
 func (p *pass) findBrokers(ctx context.Context) bool {
 	cfg := p.e.cfg
-	topics := []string{cfg.Topic, cfg.retryTopic(), cfg.deadTopic()}
+	topics := append([]string{cfg.Topic, cfg.retryTopic(), cfg.deadTopic()}, cfg.popRetryTopics()...)
 	routes, errs := make([]topicRoute, len(topics)), make([]error, len(topics))
 	var asking sync.WaitGroup
 	for i, topic := range topics {
@@ -238,10 +246,12 @@ func (p *pass) findBrokers(ctx context.Context) bool {
 	asking.Go(func() { p.readExpected(ctx) })
 	asking.Wait()
 
+	p.routes = make(map[string]topicRoute, len(topics))
 	masters := make(map[string]string)
 	for i, err := range errs {
 		switch {
 		case err == nil:
+			p.routes[topics[i]] = routes[i]
 			maps.Copy(masters, routes[i].masters)
 		case !errors.Is(err, errNoRoute):
 			p.fail(problem{UnknownNameServers, err.Error()})
@@ -273,7 +283,7 @@ func (p *pass) newBroker(name string) *brokerPass {
 
 func (p *pass) readExpected(ctx context.Context) {
 	p.expected = make(map[string][]ExpectedQueue, 4)
-	for _, topic := range p.sweptTopics() {
+	for _, topic := range p.e.cfg.sweptTopics() {
 		queues, err := p.e.registry.Expected(ctx, topic)
 		if err != nil {
 			p.failSweep(problem{UnknownRegistry, fmt.Sprintf("read the expected queues of %s: %v", topic, err)})
@@ -283,11 +293,6 @@ func (p *pass) readExpected(ctx context.Context) {
 	}
 }
 
-func (p *pass) sweptTopics() []string {
-	cfg := p.e.cfg
-	return []string{cfg.Topic, cfg.retryTopic(), cfg.deadTopic(), scheduleTopic}
-}
-
 // readOffsets reads what must be read before the sweeps: the group's offsets,
 // the delivered offsets of the delay levels, and the records at the positions.
 func (b *brokerPass) readOffsets(ctx context.Context) error {
@@ -295,16 +300,16 @@ func (b *brokerPass) readOffsets(ctx context.Context) error {
 		return err
 	}
 	cfg := b.p.e.cfg
+	var err error
+	queues := make(map[string]map[int32]remoting.QueueRange)
 	for _, topic := range []string{cfg.Topic, cfg.retryTopic()} {
-		ranges, err := b.stats(ctx, topic)
-		if err != nil {
+		if queues[topic], err = b.stats(ctx, topic); err != nil {
 			return err
 		}
-		if err := b.readCommitted(ctx, topic, slices.Collect(maps.Keys(ranges))); err != nil {
+		if err := b.readCommitted(ctx, topic, slices.Collect(maps.Keys(queues[topic]))); err != nil {
 			return err
 		}
 	}
-	var err error
 	if b.delivered, err = b.peer.AllDelayOffsets(ctx); err != nil {
 		return err
 	}
@@ -313,13 +318,16 @@ func (b *brokerPass) readOffsets(ctx context.Context) error {
 			return err
 		}
 	}
-	return b.verifyPositions(ctx)
+	return b.verifyPositions(ctx, queues[cfg.Topic])
 }
 
 // readInfo compares the clocks and finds out what would make a sweep blind.
 func (b *brokerPass) readInfo(ctx context.Context) error {
-	cfg, asked := b.p.e.cfg, time.Now()
 	var err error
+	if b.settings, err = masterSettings(ctx, b.peer); err != nil {
+		return err
+	}
+	cfg, asked := b.p.e.cfg, time.Now()
 	if b.info, err = b.peer.BrokerRuntimeInfo(ctx); err != nil {
 		return err
 	}
@@ -331,45 +339,10 @@ func (b *brokerPass) readInfo(ctx context.Context) error {
 	if b.info.DispatchBehind > maxDispatchBehind {
 		b.p.failSweepLocked(problem{UnknownDispatchBehind, fmt.Sprintf("broker %s: its queues lag %d bytes behind its log", b.name, b.info.DispatchBehind)})
 	}
-	settings, err := b.peer.BrokerConfig(ctx)
-	if err != nil {
-		return err
-	}
-	if settings["timerInterceptDelayLevel"] == "true" && settings["timerWheelEnable"] == "true" {
+	if b.settings.retriesInTimerWheel() {
 		b.p.failSweepLocked(problem{UnknownTimerWheel, "broker " + b.name + " has timerInterceptDelayLevel=true"})
 	}
 	return nil
-}
-
-// awaitDispatch waits until everything that was stored before the offsets were
-// read is in the broker's queues, where the sweeps look. A message is stored
-// first and put into its queue a moment later: one that has just moved from
-// SCHEDULE to %RETRY% is behind the offset of the one, and not yet in the other.
-func (b *brokerPass) awaitDispatch(ctx context.Context) error {
-	info, err := b.peer.BrokerRuntimeInfo(ctx)
-	if err != nil {
-		return err
-	}
-	stored, logEnd := info.LogEnd, info.LogEnd
-	for began := time.Now(); ; {
-		if info, err = b.peer.BrokerRuntimeInfo(ctx); err != nil {
-			return err
-		}
-		// The end that was read before the lag: the log can only have grown.
-		if logEnd-info.DispatchBehind >= stored {
-			return nil
-		}
-		if time.Since(began) > dispatchLimit {
-			b.p.failSweepLocked(problem{UnknownDispatchBehind, fmt.Sprintf("broker %s: its queues lag %d bytes behind its log", b.name, info.DispatchBehind)})
-			return nil
-		}
-		logEnd = info.LogEnd
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(dispatchPause):
-		}
-	}
 }
 
 // clockSkew is how far the clocks are apart at least. The broker's is known to
@@ -391,15 +364,6 @@ func (p *pass) failSweepLocked(why problem) {
 	p.failSweep(why)
 }
 
-// stats reads what the broker keeps of a topic; nothing if it has no such topic.
-func (b *brokerPass) stats(ctx context.Context, topic string) (map[int32]remoting.QueueRange, error) {
-	ranges, err := b.peer.TopicStats(ctx, topic)
-	if remoting.IsCode(err, remoting.TopicNotExist) {
-		return nil, nil
-	}
-	return ranges, err
-}
-
 func (b *brokerPass) readCommitted(ctx context.Context, topic string, queues []int32) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(confirmsAtOnce)
@@ -413,7 +377,7 @@ func (b *brokerPass) readCommitted(ctx context.Context, topic string, queues []i
 			mu.Lock()
 			defer mu.Unlock()
 			b.committed[queueKey{b.name, topic, queue}] = offset
-			b.hasOffset = true
+			b.hasOffset = b.hasOffset || offset > 0 // 4.9 answers 0 for any group
 			return nil
 		})
 	}
@@ -422,7 +386,9 @@ func (b *brokerPass) readCommitted(ctx context.Context, topic string, queues []i
 
 // verifyPositions reads the record at each position that names this broker.
 // A broker that lost its tail reuses offsets, so the record must carry the id.
-func (b *brokerPass) verifyPositions(ctx context.Context) error {
+// It is read by its queue offset: a reused log offset points into the middle of
+// another record.
+func (b *brokerPass) verifyPositions(ctx context.Context, queues map[int32]remoting.QueueRange) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(confirmsAtOnce)
 	for i := range b.p.messages {
@@ -430,24 +396,23 @@ func (b *brokerPass) verifyPositions(ctx context.Context) error {
 		if m.position == nil || m.position.Broker != b.name {
 			continue
 		}
+		if kept := queues[m.position.Queue]; m.position.Offset < kept.Min || m.position.Offset >= kept.Max {
+			continue // not there: the sweep decides
+		}
 		group.Go(func() error {
-			logOffset, err := m.position.LogOffset()
-			if err != nil {
-				return nil //nolint:nilerr // of no use: the sweep decides
+			record, err := b.reader(b.p.queueOf(m.position)).record(ctx, m.position.Offset)
+			if errors.Is(err, errQueueChanged) {
+				return nil // gone meanwhile
 			}
-			record, err := b.peer.ViewMessage(ctx, b.p.e.cfg.Topic, logOffset)
-			switch {
-			case remoting.IsCode(err, remoting.SystemError): // no record there
-			case err != nil:
-				return err
-			case record.Topic == b.p.e.cfg.Topic && record.QueueID == m.position.Queue &&
-				record.QueueOffset == m.position.Offset && record.HasKey(q.MessageID):
-				m.verified = true // each query belongs to one broker: no lock needed
-			}
-			return nil
+			m.verified = err == nil && record.HasKey(q.MessageID) // each query belongs to one broker: no lock needed
+			return err
 		})
 	}
 	return group.Wait()
+}
+
+func (p *pass) queueOf(position *Position) queueKey {
+	return queueKey{position.Broker, p.e.cfg.Topic, position.Queue}
 }
 
 // knowsGroup says whether any broker knows the consumer group. An unknown one
@@ -473,17 +438,33 @@ func (p *pass) knowsGroup() bool {
 func (p *pass) settlePositions() {
 	for i := range p.messages {
 		m := &p.messages[i]
-		if m.problem != nil || !m.verified {
-			continue
+		if b := p.holder(m); b != nil {
+			m.add(b.copyInTopic(p.queueOf(m.position), m.position.Offset))
+			m.final = m.found.State == reservation.MessagePending
 		}
-		key := queueKey{m.position.Broker, p.e.cfg.Topic, m.position.Queue}
-		b := p.broker(m.position.Broker)
-		if b.problem != nil {
-			continue
-		}
-		m.add(b.copyInTopic(key, m.position.Offset))
-		m.final = m.found.State == reservation.MessagePending
 	}
+}
+
+// doubtPositions takes back what was concluded from an offset beyond the end of
+// its queue. It needs the ranges.
+func (p *pass) doubtPositions() {
+	for i := range p.messages {
+		m := &p.messages[i]
+		if b := p.holder(m); b != nil && !m.final {
+			m.problem = b.beyondEnd(p.queueOf(m.position))
+		}
+	}
+}
+
+// holder is the broker that has the message at its position; nil if none is known to.
+func (p *pass) holder(m *messageState) *brokerPass {
+	if m.problem != nil || !m.verified {
+		return nil
+	}
+	if b := p.broker(m.position.Broker); b.problem == nil {
+		return b
+	}
+	return nil
 }
 
 // copyInTopic is what a copy in the topic says.
@@ -519,23 +500,16 @@ func (p *pass) openQueries() map[uint64][]int {
 // needsTopic says whether a query's copies in the topic have to be looked for.
 func (m *messageState) needsTopic() bool { return m.problem == nil && !m.verified }
 
-// readRanges reads what each topic holds now, after the offsets were read.
-func (b *brokerPass) readRanges(ctx context.Context) error {
-	for _, topic := range b.p.sweptTopics() {
-		ranges, err := b.stats(ctx, topic)
-		if err != nil {
-			return err
-		}
-		if ranges != nil {
-			b.ranges[topic] = ranges
+// missingBroker is the problem of a broker that was seen and is not in the route, else nil.
+func (p *pass) missingBroker() *problem {
+	for topic, queues := range p.expected {
+		for _, want := range queues {
+			if p.broker(want.Broker) == nil {
+				return &problem{UnknownBrokerMissing, fmt.Sprintf("broker %s, seen with %s, is not in the route; `broker forget %s` if it is gone for good", want.Broker, topic, want.Broker)}
+			}
 		}
 	}
 	return nil
-}
-
-// queues is how many queues of a topic the broker has.
-func (b *brokerPass) queues(topic string) int32 {
-	return int32(len(b.ranges[topic])) //nolint:gosec // remoting refuses more than 4,096
 }
 
 // checkExpected compares what is there with what was ever seen, and records
@@ -544,15 +518,14 @@ func (p *pass) checkExpected(ctx context.Context) {
 	if p.sweeping != nil && p.sweeping.cause == UnknownRegistry {
 		return
 	}
+	if why := p.missingBroker(); why != nil {
+		p.failSweep(*why)
+	}
 	known := make(map[queueKey]int32)
 	for topic, queues := range p.expected {
 		for _, want := range queues {
 			known[queueKey{broker: want.Broker, topic: topic}] = want.Queues
-			b := p.broker(want.Broker)
-			switch {
-			case b == nil:
-				p.failSweep(problem{UnknownBrokerMissing, fmt.Sprintf("broker %s, seen with %s, is not in the route; `broker forget %s` if it is gone for good", want.Broker, topic, want.Broker)})
-			case b.problem == nil && b.queues(topic) < want.Queues:
+			if b := p.broker(want.Broker); b != nil && b.problem == nil && b.queues(topic) < want.Queues {
 				p.failSweep(problem{UnknownQueueMissing, fmt.Sprintf("broker %s has %d queues of %s, %d were seen; `broker forget %s` if that is intended", want.Broker, b.queues(topic), topic, want.Queues, want.Broker)})
 			}
 		}

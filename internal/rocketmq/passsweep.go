@@ -176,13 +176,13 @@ func (b *brokerPass) window(ctx context.Context, q queueReader, key queueKey, ru
 // passed is the offset before which a copy in %RETRY% or SCHEDULE does not
 // count: it was delivered again. The other topics have none.
 func (b *brokerPass) passed(key queueKey) (offset int64, ok bool) {
-	switch key.topic {
-	case b.p.e.cfg.retryTopic():
-		return b.committed[key], true // 0 if the group has no offset
-	case scheduleTopic:
-		return b.delivered[int(key.queue)+1], true // queue n holds level n+1; 0 if it delivered nothing
-	default:
+	switch {
+	case key.topic != b.p.e.cfg.retryTopic() && key.topic != scheduleTopic:
 		return 0, false
+	case b.beyondEnd(key) != nil:
+		return 0, true // any copy may be unread
+	default:
+		return b.progress(key), true
 	}
 }
 
@@ -262,6 +262,9 @@ func (p *pass) addCopy(i int, e reservation.MessageEvidence) {
 
 // copyAt is what a copy that counts says.
 func (b *brokerPass) copyAt(key queueKey, r remoting.Record) reservation.MessageEvidence {
+	if why := b.beyondEnd(key); why != nil {
+		return why.evidence()
+	}
 	e := reservation.MessageEvidence{Detail: fmt.Sprintf("%s, offset %d", key, r.QueueOffset)}
 	switch key.topic {
 	case b.p.e.cfg.Topic:

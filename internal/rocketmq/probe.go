@@ -111,7 +111,7 @@ func (e *Evidence) Probe(ctx context.Context) (Health, error) {
 	return h, nil
 }
 
-// probeBroker says whether the broker answers, and knows the consumer group.
+// probeBroker says whether the broker's master answers, and knows the consumer group.
 // The connection is the probe's own: those of the passes belong to the pass.
 func (e *Evidence) probeBroker(ctx context.Context, name, addr string) (knowsGroup bool, err error) {
 	if addr == "" {
@@ -119,6 +119,9 @@ func (e *Evidence) probeBroker(ctx context.Context, name, addr string) (knowsGro
 	}
 	peer := remoting.NewPeer(addr, e.cfg.peerOptions())
 	defer peer.Close()
+	if _, err := masterSettings(ctx, peer); err != nil && !remoting.IsDenied(err) {
+		return false, fmt.Errorf("broker %s: %w", name, err)
+	}
 	groups, err := peer.Groups(ctx)
 	if err != nil {
 		return false, fmt.Errorf("broker %s: %w", name, err)

@@ -1,7 +1,9 @@
 package rocketmq
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,8 +18,9 @@ const (
 
 // attempt is one send in the library's hands.
 type attempt struct {
-	ctx    context.Context //nolint:containedctx // the library does not hand it to a selector
-	broker string          // set by the selector
+	ctx      context.Context //nolint:containedctx // the library does not hand it to a selector
+	broker   string          // set by the selector
+	heldBack string          // the cause, while the selector finds no broker
 }
 
 // brokerState is what the selector knows of a broker.
@@ -26,6 +29,7 @@ type brokerState struct {
 	proven    bool // answered since it last failed
 	failures  int  // in a row
 	restUntil time.Time
+	restCause string
 	turn      int // picks its queues in turn
 }
 
@@ -83,13 +87,13 @@ func (s *healthSelector) end(msg *primitive.Message, result SendResult) {
 func (b *brokerState) learn(result SendResult) {
 	switch result.Cause {
 	case CauseDialFailed, CauseSendTimeout, CauseConnectionLost, CauseNoRoute:
-		b.proven = false
+		b.proven, b.restCause = false, result.Cause
 		if now := time.Now(); !now.Before(b.restUntil) { // sends that fail together are one failure
 			b.restUntil = now.Add(min(shortestRest<<min(b.failures, 10), longestRest))
 			b.failures++
 		}
 	case CauseBrokerBusy, CauseNoPermission, CauseTopicMissing:
-		b.proven = true
+		b.proven, b.restCause = true, result.Cause
 		b.restUntil = time.Now().Add(shortestRest)
 	case CauseNotSent, CauseNotPermitted:
 	default:
@@ -152,8 +156,10 @@ func (s *healthSelector) pick(msg *primitive.Message, queues []*primitive.Messag
 		a.broker = best
 		return nthOf(queues, best, state.turn), nil, nil
 	case trial:
+		a.heldBack = CauseSendTimeout // if the trial does not end in time
 		return nil, s.changed, a.ctx
 	default:
+		a.heldBack = s.restCause(queues)
 		return nil, nil, nil
 	}
 }
@@ -188,15 +194,23 @@ func nthOf(queues []*primitive.MessageQueue, broker string, n int) *primitive.Me
 	return own[n%len(own)]
 }
 
-// allResting says whether no broker would be picked now although some are known.
-func (s *healthSelector) allResting() bool {
+// heldBack is why the selector gave the message to no broker; "" if it did, or
+// was never asked.
+func (s *healthSelector) heldBack(msg *primitive.Message) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := time.Now()
-	for _, state := range s.brokers {
-		if !now.Before(state.restUntil) {
-			return false
-		}
+	if a := s.attempts[msg]; a != nil && a.broker == "" {
+		return a.heldBack
 	}
-	return len(s.brokers) > 0
+	return ""
+}
+
+// restCause is why the first of the brokers by name rests, so that all messages
+// that one outage holds back have one cause.
+func (s *healthSelector) restCause(queues []*primitive.MessageQueue) string {
+	if len(queues) == 0 {
+		return ""
+	}
+	first := slices.MinFunc(queues, func(a, b *primitive.MessageQueue) int { return cmp.Compare(a.BrokerName, b.BrokerName) })
+	return s.state(first.BrokerName).restCause
 }

@@ -302,8 +302,8 @@ func (s *Sender) handOver(ctx context.Context, msg *primitive.Message) (*primiti
 // settle tells the selector how the attempt ended, and names the true cause of
 // an attempt that the selector itself prevented.
 func (s *Sender) settle(msg *primitive.Message, result SendResult) SendResult {
-	if result.Cause == CauseNoRoute && s.selector.allResting() {
-		result.Cause = CauseBrokersUnavailable
+	if result.Cause == CauseNoRoute {
+		result.Cause = orDefault(s.selector.heldBack(msg), CauseNoRoute)
 	}
 	s.selector.end(msg, result)
 	return result

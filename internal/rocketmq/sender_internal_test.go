@@ -161,3 +161,43 @@ func TestAPauseEndsWithThePermit(t *testing.T) {
 	}
 	s.flying.Wait()
 }
+
+func TestASendEndsAtItsTimeoutWhateverTheLibraryDoes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		answer := make(chan struct{})
+		defer close(answer)
+		s := playedSender(func(*Sender, *primitive.Message) (*primitive.SendResult, error) {
+			<-answer
+			return &primitive.SendResult{Status: primitive.SendOK}, nil
+		})
+		began := time.Now()
+		r := s.sendOne(t.Context(), Outgoing{MessageID: "m"})
+		if took := time.Since(began); r.Outcome != Unknown || r.Cause != CauseSendTimeout || took != s.cfg.SendTimeout {
+			t.Errorf("%+v after %s", r, took)
+		}
+	})
+}
+
+// Tasks are by cause: what is held back while a broker rests has that broker's.
+func TestOneBusyBrokerIsOneCause(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var reached atomic.Int64
+		s := playedSender(func(s *Sender, msg *primitive.Message) (*primitive.SendResult, error) {
+			if s.selector.Select(msg, []*primitive.MessageQueue{{Topic: "t", BrokerName: "a"}}, "") == nil {
+				return nil, errors.New("topic=t route info not found")
+			}
+			reached.Add(1)
+			return nil, errors.New("CODE: 2, DESC: busy")
+		})
+		for range 5 {
+			if r := s.sendOne(t.Context(), Outgoing{MessageID: "m"}); r.Outcome != Unavailable || r.Cause != CauseBrokerBusy {
+				t.Errorf("%+v", r)
+			}
+		}
+		if n := reached.Load(); n != 1 {
+			t.Errorf("%d sends reached the broker, want 1", n)
+		}
+	})
+}

@@ -4,9 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,7 +34,7 @@ func TestConfigNamesEveryMistake(t *testing.T) {
 
 func TestSentMessagesCarryKeysTagAndProperties(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
+	stack := stackOf(t)
 	topic, group := stacktest.Topic(t, stack, 1)
 	b := newBench(t, stack, topic, group)
 	b.cfg.Tag = "orders"
@@ -48,14 +47,12 @@ func TestSentMessagesCarryKeysTagAndProperties(t *testing.T) {
 	if results[0].Outcome != rocketmq.Stored || err != nil {
 		t.Fatalf("%+v, %v", results[0], err)
 	}
-	at, err := position.LogOffset()
-	if err != nil {
-		t.Fatal(err)
+	b.awaitQueued([]rocketmq.Query{{Position: results[0].Position}})
+	pulled, err := newPeer(t, stack.Service(position.Broker)).Pull(t.Context(), topic, position.Queue, position.Offset, 1)
+	if at, _ := position.LogOffset(); err != nil || len(pulled.Records) != 1 || pulled.Records[0].LogOffset != at {
+		t.Fatalf("%+v, %v, want the record at %s", pulled, err, position)
 	}
-	r, err := newPeer(t, stack.Service(position.Broker)).ViewMessage(t.Context(), topic, at)
-	if err != nil || r.QueueID != position.Queue || r.QueueOffset != position.Offset {
-		t.Fatalf("%+v, %v, want the record at %s", r, err, position)
-	}
+	r := pulled.Records[0]
 	got := map[string]string{}
 	for _, name := range []string{"KEYS", "TAGS", "trace_id"} {
 		got[name] = r.Properties[name]
@@ -88,13 +85,19 @@ func TestRepliesAreClassified(t *testing.T) {
 		"no topic":          {17, nil, rocketmq.Unavailable, rocketmq.CauseTopicMissing},
 		"invalid parameter": {29, nil, rocketmq.Refused, rocketmq.CauseInvalidParameter},
 		"flow control":      {215, nil, rocketmq.Unavailable, rocketmq.CauseBrokerBusy},
-		"something new":     {4711, nil, rocketmq.Unknown, rocketmq.CauseBrokerError},
+
+		// The name of a case is the text of its reply.
+		"org.apache.rocketmq.acl.common.AclException: no": {1, nil, rocketmq.Unavailable, rocketmq.CauseNoPermission},
+		"[PC_SYNCHRONIZED]broker busy":                    {1, nil, rocketmq.Unavailable, rocketmq.CauseBrokerBusy},
+		"in-sync replicas not enough":                     {1, nil, rocketmq.Unavailable, rocketmq.CauseBrokerBusy},
+		"create mapped file failed":                       {1, nil, rocketmq.Unavailable, rocketmq.CauseBrokerBusy},
+		"something new":                                   {4711, nil, rocketmq.Unknown, rocketmq.CauseBrokerError},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			broker := startFake(t, func(*remoting.Command) *remoting.Command {
-				return &remoting.Command{Code: tt.code, Remark: "as told", ExtFields: tt.ext}
+				return &remoting.Command{Code: tt.code, Remark: name, ExtFields: tt.ext}
 			})
 			names := fakeRoute(t, 1, map[string]string{"b": broker.addr()})
 			b := bench{t: t, cfg: rocketmq.Config{NameServers: []string{names.addr()}, Topic: "t", ConsumerGroup: "g"}}
@@ -111,9 +114,7 @@ func TestRepliesAreClassified(t *testing.T) {
 
 func TestARealBrokerRefusesWhatIsTooLarge(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 1)
-	b := newBench(t, stack, topic, group)
+	b := onNewTopic(t, 1)
 	body := make([]byte, 5<<20)
 	if _, err := rand.Read(body); err != nil { // random: it cannot be compressed
 		t.Fatal(err)
@@ -132,8 +133,8 @@ func TestARealBrokerRefusesWhatIsTooLarge(t *testing.T) {
 
 func TestUnavailableIsNotUnknown(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	dead := deadAddr
+	stack := stackOf(t)
+	dead := stacktest.DeadAddr(t)
 	base := rocketmq.Config{Topic: "nobody-made-this", ConsumerGroup: "g"}
 	tests := map[string]struct {
 		names string
@@ -176,7 +177,7 @@ func TestUnavailableIsNotUnknown(t *testing.T) {
 
 func TestASenderOutlivesANameServerThatComesLater(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
+	stack := stackOf(t)
 	topic, group := stacktest.Topic(t, stack, 1)
 	proxy, err := faultproxy.Start(stack.NameServer().Addr())
 	if err != nil {
@@ -195,109 +196,118 @@ func TestASenderOutlivesANameServerThatComesLater(t *testing.T) {
 	}
 }
 
-// lateSend is after how long a send counts as late: time enough for a busy machine
-// to hand it over, so that it is under way by then.
-const lateSend = 8 * time.Second
+// isSend tells a message from the library's heartbeats.
+func isSend(request *remoting.Command) bool {
+	const send, sendV2 = 10, 310
+	return request.Code == send || request.Code == sendV2
+}
 
+// The send is given up once it is known to be on its way.
 func TestATimedOutSendIsUnknownAndCanBeStoredLater(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 1)
-	b := newBench(t, stack, topic, group)
-	proxies := proxyBrokers(t, stack)
-	cfg := proxies.config(b.cfg)
-	cfg.SendTimeout = lateSend
-	s := b.newSender(cfg)
-	b.awaitConnections(s, 10)
-	for _, proxy := range proxies.brokers {
-		proxy.Set(faultproxy.Faults{Stall: true})
-	}
-	id := b.ids(1)[0]
-	query := rocketmq.Query{MessageID: id, ReservedAtMS: nowMS(), Sends: 1}
-	r := decided(t, s, outgoing([]string{id}))[0]
-	if r.Outcome != rocketmq.Unknown || r.Cause != rocketmq.CauseSendTimeout || r.Position != "" {
+	b := onNewTopic(t, 1)
+	ctx, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	held := make(chan func() *remoting.Command, 1)
+	s := b.newSender(relayed(t, b.stack, b.cfg, func(_ string, request *remoting.Command, forward func() *remoting.Command) *remoting.Command {
+		if !isSend(request) {
+			return forward()
+		}
+		held <- forward
+		giveUp()
+		return nil
+	}))
+	query := b.neverSent()
+	if r := sendUntilTaken(ctx, t, s, query); r.Outcome != rocketmq.Unknown || r.Cause != rocketmq.CauseSendTimeout || r.Position != "" {
 		t.Fatalf("%+v, want unknown", r)
 	}
 	b.want(reservation.MessageAbsent, "", query)
-	for _, proxy := range proxies.brokers {
-		proxy.Set(faultproxy.Faults{})
-	}
-	b.eventually(reservation.MessagePending, query)
+	(<-held)()
+	b.want(reservation.MessagePending, "", query)
 }
 
 func TestALostReplyIsUnknownAndStored(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 1)
-	b := newBench(t, stack, topic, group)
-	proxies := proxyBrokers(t, stack)
-	cfg := proxies.config(b.cfg)
-	cfg.SendTimeout = lateSend
-	s := b.newSender(cfg)
-	for _, proxy := range proxies.brokers {
-		proxy.Set(faultproxy.Faults{DropReplies: true})
-	}
-	query := rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS(), Sends: 1}
-	if r := decided(t, s, outgoing([]string{query.MessageID}))[0]; r.Outcome != rocketmq.Unknown {
+	b := onNewTopic(t, 1)
+	ctx, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	s := b.newSender(relayed(t, b.stack, b.cfg, func(_ string, request *remoting.Command, forward func() *remoting.Command) *remoting.Command {
+		if reply := forward(); !isSend(request) {
+			return reply
+		}
+		giveUp()
+		return nil
+	}))
+	query := b.neverSent()
+	if r := sendUntilTaken(ctx, t, s, query); r.Outcome != rocketmq.Unknown {
 		t.Fatalf("%+v, want unknown", r)
 	}
-	b.eventually(reservation.MessagePending, query)
+	b.want(reservation.MessagePending, "", query)
 }
 
+// sendUntilTaken sends again while the library does not know the brokers yet.
+func sendUntilTaken(ctx context.Context, t *testing.T, s *rocketmq.Sender, query rocketmq.Query) (r rocketmq.SendResult) {
+	t.Helper()
+	until(t, func() error {
+		if r = s.Send(ctx, outgoing([]string{query.MessageID}))[0]; r.Outcome == rocketmq.Unavailable && ctx.Err() == nil {
+			return r.Err
+		}
+		return nil
+	})
+	return r
+}
+
+// No send to the hanging broker ends before all messages were handed over.
 func TestABrokerThatHangsDoesNotHoldUpTheOther(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
-	proxies := proxyBrokers(t, stack)
-	cfg := proxies.config(b.cfg)
-	cfg.SendTimeout = lateSend
-	s := b.newSender(cfg)
-	send := func(n int) (map[rocketmq.Outcome]int, time.Duration) {
-		began := time.Now()
-		outcomes := map[rocketmq.Outcome]int{}
-		for _, r := range s.Send(t.Context(), outgoing(b.ids(n))) {
-			outcomes[r.Outcome]++
+	b := onNewTopic(t, 1)
+	ctx, giveUp := context.WithTimeout(t.Context(), testLimit)
+	defer giveUp()
+	const messages = 500
+	hung := b.stack.Brokers()[0]
+	var hanging atomic.Bool
+	var arrived atomic.Int64
+	cfg := relayed(t, b.stack, b.cfg, func(broker string, request *remoting.Command, forward func() *remoting.Command) *remoting.Command {
+		if !hanging.Load() || !isSend(request) {
+			return forward()
 		}
-		return outcomes, time.Since(began)
+		if arrived.Add(1) == messages {
+			giveUp()
+		}
+		if broker == hung.Name() {
+			return nil
+		}
+		return forward()
+	})
+	cfg.SendTimeout = testLimit
+	b.sender = b.newSender(cfg)
+	for _, broker := range b.stack.Brokers() {
+		b.sendTo(broker, 0)
 	}
-	b.awaitConnections(s, 200)
-	hung := slices.Sorted(maps.Keys(proxies.brokers))[0]
-	proxies.brokers[hung].Set(faultproxy.Faults{Stall: true})
 
-	outcomes, took := send(1000)
-	if outcomes[rocketmq.Unknown] > rocketmq.DefaultSendConcurrency || outcomes[rocketmq.Stored] < 900 {
-		t.Errorf("with %s hanging: %v", hung, outcomes)
+	hanging.Store(true)
+	outcomes := map[rocketmq.Outcome]int{}
+	for _, r := range b.sender.Send(ctx, outgoing(b.ids(messages))) {
+		outcomes[r.Outcome]++
 	}
-	if most := 500 * lateSend / rocketmq.DefaultSendConcurrency; took > most { // if each message to it held up others
-		t.Errorf("with %s hanging it took %s", hung, took)
+	if outcomes[rocketmq.Unknown] == 0 || outcomes[rocketmq.Stored] < messages-rocketmq.DefaultSendConcurrency {
+		t.Errorf("with %s hanging: %v", hung.Name(), outcomes)
 	}
-	t.Logf("1000 messages with one of two brokers hanging: %v in %s", outcomes, took)
-
-	proxies.brokers[hung].Set(faultproxy.Faults{})
-	for deadline := time.Now().Add(testLimit); ; {
-		placed := map[string]bool{}
-		for _, r := range s.Send(t.Context(), outgoing(b.ids(20))) {
-			if position, err := rocketmq.ParsePosition(r.Position); err == nil {
-				placed[position.Broker] = true
-			}
-		}
-		if placed[hung] {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s was never tried again", hung)
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+	hanging.Store(false)
+	b.sendTo(hung, 0) // it is tried again
 }
 
 func TestCloseDuringSends(t *testing.T) {
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	topic, group := stacktest.Topic(t, stack, 2)
-	b := newBench(t, stack, topic, group)
-	s := b.newSender(b.cfg)
+	b := onNewTopic(t, 2)
+	s, underWay := b.sender, make(chan struct{})
+	var turns atomic.Int64
+	s.Permit = func(context.Context) error {
+		if turns.Add(1) == 100 {
+			close(underWay)
+		}
+		return nil
+	}
 	if r := decided(t, s, outgoing(b.ids(1)))[0]; r.Outcome != rocketmq.Stored {
 		t.Fatalf("%+v", r)
 	}
@@ -312,7 +322,7 @@ func TestCloseDuringSends(t *testing.T) {
 			}
 		})
 	}
-	time.Sleep(20 * time.Millisecond) // let some be under way; the outcome does not depend on it
+	<-underWay
 	ctx, cancel := context.WithTimeout(t.Context(), testLimit)
 	defer cancel()
 	if err := s.Close(ctx); err != nil {
@@ -331,21 +341,29 @@ func TestCloseDoesNotWaitForEver(t *testing.T) {
 	t.Parallel()
 	asked := make(chan struct{})
 	first := sync.OnceFunc(func() { close(asked) })
-	broker := startFake(t, func(*remoting.Command) *remoting.Command { first(); return nil })
+	broker := startFake(t, func(request *remoting.Command) *remoting.Command {
+		if isSend(request) {
+			first()
+		}
+		return nil
+	})
 	names := fakeRoute(t, 1, map[string]string{"b": broker.addr()})
-	cfg := rocketmq.Config{NameServers: []string{names.addr()}, Topic: "t", ConsumerGroup: "g", SendTimeout: lateSend}
+	cfg := rocketmq.Config{NameServers: []string{names.addr()}, Topic: "t", ConsumerGroup: "g", SendTimeout: testLimit}
 	s, err := rocketmq.NewSender(patient(cfg), quiet())
 	if err != nil {
 		t.Fatal(err)
 	}
 	done := make(chan []rocketmq.SendResult, 1)
-	go func() { done <- s.Send(t.Context(), outgoing([]string{"m"})) }()
+	sending, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	go func() { done <- s.Send(sending, outgoing([]string{"m"})) }()
 	<-asked // the send is under way
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	if err := s.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("Close: %v, want a time-out", err)
 	}
+	giveUp()
 	if r := (<-done)[0]; r.Outcome != rocketmq.Unknown {
 		t.Errorf("%+v, want unknown", r)
 	}

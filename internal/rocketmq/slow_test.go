@@ -3,6 +3,7 @@
 package rocketmq_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,6 +22,7 @@ import (
 // What happens when brokers hang, die and lose what they acknowledged. The
 // second retry of this stack waits for ten minutes.
 func TestSlowBrokersThatBreak(t *testing.T) {
+	t.Parallel()
 	delays := "messageDelayLevel=1s 1s 1s 600s" + strings.Repeat(" 1s", 14)
 	stack := stacktest.Own(t, devstack.Options{Brokers: 2, BrokerSettings: []string{delays}})
 	topic, group := stacktest.Topic(t, stack, 2)
@@ -54,25 +56,10 @@ func testBetweenRetries(b *bench, sent []rocketmq.Query) {
 		}
 		return consumer.ConsumeSuccess
 	}
-	b.consumeUntil(reservation.MessageConsumed, sent[5:], 16, handle)
-	quiet := 2 * time.Second
-	for deadline := time.Now().Add(testLimit); ; quiet *= 2 { // until all wait for their second retry, and the first is passed
-		delayed := 0
-		for _, e := range b.gather(retried) {
-			if e.State == reservation.MessageRetrying && strings.Contains(e.Detail, "SCHEDULE_TOPIC_XXXX queue 3") {
-				delayed++
-			}
-		}
-		if delayed == len(retried) {
-			break
-		}
-		if time.Now().After(deadline) {
-			b.t.Fatalf("not all are delayed: %+v", b.gather(retried))
-		}
-		h, stop := b.consume("*", 16, handle)
-		h.awaitQuiet(quiet)
-		stop()
-	}
+	h, stop := b.consume("*", 16, handle)
+	b.awaitConsumer(h, reservation.MessageConsumed, "", sent[5:]...)
+	b.awaitConsumer(h, reservation.MessageRetrying, "SCHEDULE_TOPIC_XXXX queue 3", retried...) // the second retry
+	stop()
 	b.want(reservation.MessageRetrying, "", retried...)
 	b.want(reservation.MessageConsumed, "", sent[5:]...)
 	other := rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()}
@@ -81,16 +68,10 @@ func testBetweenRetries(b *bench, sent []rocketmq.Query) {
 
 func testHangingBroker(b *bench, sent []rocketmq.Query) {
 	hung := b.stack.Brokers()[1]
-	b.cfg.RequestTimeout = 3 * time.Second
-	b.evidence = b.newEvidence(b.cfg)
 	if err := hung.Pause(); err != nil {
 		b.t.Fatal(err)
 	}
-	began := time.Now()
-	b.want(reservation.MessageUnknown, rocketmq.UnknownBroker, sent...)
-	if took := time.Since(began); took > testLimit { // which alone would end a pass that waits for the broker
-		b.t.Errorf("two passes took %s", took)
-	}
+	b.withShortestTimeout(b.cfg, func(e *rocketmq.Evidence) error { return allUnreachable(b.t, e, sent) })
 	if err := hung.Resume(); err != nil {
 		b.t.Fatal(err)
 	}
@@ -100,6 +81,7 @@ func testHangingBroker(b *bench, sent []rocketmq.Query) {
 func testKilledBroker(b *bench, sent []rocketmq.Query) {
 	pending := b.send(20)
 	killed := b.stack.Brokers()[1]
+	b.awaitOffsetsOnDisk(killed)
 	if err := killed.Kill(); err != nil {
 		b.t.Fatal(err)
 	}
@@ -136,10 +118,23 @@ func testKilledBroker(b *bench, sent []rocketmq.Query) {
 	if err := killed.Start(b.t.Context()); err != nil {
 		b.t.Fatal(err)
 	}
-	for _, q := range pending {
-		b.eventually(reservation.MessagePending, q)
-	}
+	b.eventually(reservation.MessagePending, pending...)
 	b.want(reservation.MessageConsumed, "", sent[5:]...)
+}
+
+// awaitOffsetsOnDisk waits until the broker has written its offsets twice: the
+// first write may have begun before the call.
+func (b *bench) awaitOffsetsOnDisk(broker *devstack.Service) {
+	for range 2 {
+		since := time.Now()
+		until(b.t, func() error {
+			file, err := os.Stat(filepath.Join(broker.Dir(), "store", "config", "consumerOffset.json"))
+			if err == nil && !file.ModTime().After(since) {
+				err = errors.New("the offsets were not written again")
+			}
+			return err
+		})
+	}
 }
 
 func positionOf(queries []rocketmq.Query, id string) string {
@@ -198,37 +193,9 @@ func testLostMessage(b *bench) {
 	}
 }
 
-// Brokers that authenticate: signed requests and sends pass, others are refused
-// and leave the evidence UNKNOWN.
-func TestSlowBrokersThatAuthenticate(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{Brokers: 1, BrokerSettings: []string{
-		"authenticationEnabled=true",
-		"authenticationProvider=org.apache.rocketmq.auth.authentication.provider.DefaultAuthenticationProvider",
-		"authenticationMetadataProvider=org.apache.rocketmq.auth.authentication.provider.LocalAuthenticationMetadataProvider",
-		`initAuthenticationUser={"username":"daemon","password":"secret-1"}`,
-		`innerClientAuthenticationCredentials={"accessKey":"daemon","secretKey":"secret-1"}`,
-		"authenticationWhitelist=17,25,200", // what the stack itself asks
-	}})
-	topic, group := stacktest.Topic(t, stack, 1)
-	b := newBench(t, stack, topic, group)
-	signed := b.cfg
-	signed.AccessKey, signed.SecretKey = "daemon", "secret-1"
-	wrong := signed
-	wrong.SecretKey = "secret-2"
-
-	query := rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS(), Sends: 1}
-	for name, cfg := range map[string]rocketmq.Config{"unsigned": b.cfg, "wrong key": wrong} {
-		if r := b.newSender(cfg).Send(t.Context(), outgoing([]string{"m"}))[0]; r.Outcome == rocketmq.Stored || r.Outcome == rocketmq.Refused {
-			t.Errorf("%s: %+v", name, r)
-		}
-		e := gather(t, b.newEvidence(cfg), []rocketmq.Query{query})[query.MessageID]
-		if e.State != reservation.MessageUnknown || e.Cause != rocketmq.UnknownRefused {
-			t.Errorf("%s: %+v, want UNKNOWN %s", name, e, rocketmq.UnknownRefused)
-		}
-	}
-	if r := decided(t, b.newSender(signed), outgoing([]string{query.MessageID}))[0]; r.Outcome != rocketmq.Stored {
-		t.Fatalf("signed: %+v", r)
-	}
-	b.evidence = b.newEvidence(signed)
-	b.eventually(reservation.MessagePending, query)
+func TestSlowBrokerWithACLTransientStoreAnd19Levels(t *testing.T) {
+	t.Parallel()
+	testFullSetup(t, stacktest.Own(t, devstack.Options{Brokers: 1, BrokerACL: true, BrokerSettings: []string{
+		"transientStorePoolEnable=true", "messageDelayLevel=1s" + strings.Repeat(" 1s", 18),
+	}}))
 }

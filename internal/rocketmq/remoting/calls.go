@@ -80,25 +80,9 @@ func (p *Peer) QueryByKey(ctx context.Context, topic, key string, begin, end tim
 	return matching, nil
 }
 
-// ViewMessage reads the record at a commit-log offset. A broker that has none
-// there refuses with SystemError.
-func (p *Peer) ViewMessage(ctx context.Context, topic string, logOffset int64) (Record, error) {
-	reply, err := p.Do(ctx, RequestViewMessage, map[string]string{"topic": topic, "offset": itoa(logOffset)}, nil)
-	if err != nil {
-		return Record{}, err
-	}
-	records, err := DecodeRecords(reply.Body, 1)
-	if err == nil && len(records) != 1 {
-		err = fmt.Errorf("%w: no record in the reply", ErrProtocol)
-	}
-	if err != nil {
-		return Record{}, p.wrap(RequestViewMessage, err)
-	}
-	return records[0], nil
-}
-
 // ConsumerOffset is the group's committed offset of a queue. found is false
-// if it has none: then nothing has been passed.
+// if it has none: then nothing has been passed. A 4.9 broker answers 0 then,
+// even for a group that it has never heard of.
 func (p *Peer) ConsumerOffset(ctx context.Context, group, topic string, queue int32) (offset int64, found bool, err error) {
 	offset, err = p.offset(ctx, RequestQueryConsumerOffset, map[string]string{
 		"consumerGroup": group, "topic": topic, "queueId": itoa(queue), "setZeroIfNotFound": "false",
@@ -127,6 +111,20 @@ func (p *Peer) MaxOffset(ctx context.Context, topic string, queue int32) (int64,
 // that does not exist see [Peer.MaxOffset].
 func (p *Peer) MinOffset(ctx context.Context, topic string, queue int32) (int64, error) {
 	return p.offset(ctx, RequestMinOffset, map[string]string{"topic": topic, "queueId": itoa(queue)})
+}
+
+// EarliestStoreTime is when the first record of a queue was stored, in milliseconds.
+// The queue must hold a record. It need not be one that can be pulled.
+func (p *Peer) EarliestStoreTime(ctx context.Context, topic string, queue int32) (int64, error) {
+	reply, err := p.Do(ctx, RequestEarliestStoreTime, map[string]string{"topic": topic, "queueId": itoa(queue)}, nil)
+	if err != nil {
+		return 0, err
+	}
+	var storeMS int64
+	if err := reply.number("timestamp", &storeMS); err != nil {
+		return 0, p.wrap(RequestEarliestStoreTime, err)
+	}
+	return storeMS, nil
 }
 
 func (p *Peer) offset(ctx context.Context, code int, ext map[string]string) (int64, error) {
@@ -161,40 +159,6 @@ func (p *Peer) AllDelayOffsets(ctx context.Context) (map[int]int64, error) {
 	return offsets, nil
 }
 
-// RuntimeInfo is what a broker says of itself.
-type RuntimeInfo struct {
-	Now        time.Time // the broker's clock, cut to the second
-	EarliestMS int64     // store time of the oldest record of any topic; 0 if there is none
-	// DispatchBehind is how many bytes of the commit log are not yet in the queues:
-	// stored messages that a read of the queues cannot see.
-	DispatchBehind int64
-	LogEnd         int64 // end of the commit log: whatever was stored before lies before it
-	Version        string
-}
-
-// BrokerRuntimeInfo reads the broker's clock and the age of its oldest record.
-func (p *Peer) BrokerRuntimeInfo(ctx context.Context) (RuntimeInfo, error) {
-	var body struct {
-		Table map[string]string `json:"table"`
-	}
-	if err := p.query(ctx, RequestBrokerRuntimeInfo, nil, &body); err != nil {
-		return RuntimeInfo{}, err
-	}
-	now, err := brokerClock(body.Table)
-	if err != nil {
-		return RuntimeInfo{}, p.wrap(RequestBrokerRuntimeInfo, err)
-	}
-	earliest, err1 := strconv.ParseInt(body.Table["earliestMessageTimeStamp"], 10, 64)
-	behind, err2 := strconv.ParseInt(body.Table["dispatchBehindBytes"], 10, 64)
-	logEnd, err3 := strconv.ParseInt(body.Table["commitLogMaxOffset"], 10, 64)
-	if err := errors.Join(err1, err2, err3); err != nil {
-		return RuntimeInfo{}, p.wrap(RequestBrokerRuntimeInfo, fmt.Errorf("%w: %w", ErrProtocol, err))
-	}
-	return RuntimeInfo{
-		Now: now, EarliestMS: max(earliest, 0), DispatchBehind: behind, LogEnd: logEnd, Version: body.Table["brokerVersionDesc"],
-	}, nil
-}
-
 // BrokerConfig is the broker's settings by name.
 func (p *Peer) BrokerConfig(ctx context.Context) (map[string]string, error) {
 	reply, err := p.Do(ctx, RequestBrokerConfig, nil, nil)
@@ -208,21 +172,6 @@ func (p *Peer) BrokerConfig(ctx context.Context) (map[string]string, error) {
 		}
 	}
 	return settings, nil
-}
-
-// brokerClock is the boot time plus the uptime, "[ 0 days, 1 hours, 2 minutes, 3 seconds ]".
-func brokerClock(table map[string]string) (time.Time, error) {
-	bootMS, err := strconv.ParseInt(table["bootTimestamp"], 10, 64)
-	if err != nil || bootMS <= 0 {
-		return time.Time{}, fmt.Errorf("%w: bootTimestamp %.40q", ErrProtocol, table["bootTimestamp"])
-	}
-	var days, hours, minutes, seconds int64
-	if _, err := fmt.Sscanf(table["runtime"], "[ %d days, %d hours, %d minutes, %d seconds ]",
-		&days, &hours, &minutes, &seconds); err != nil {
-		return time.Time{}, fmt.Errorf("%w: runtime %.80q", ErrProtocol, table["runtime"])
-	}
-	up := time.Duration(((days*24+hours)*60+minutes)*60+seconds) * time.Second
-	return time.UnixMilli(bootMS).Add(up), nil
 }
 
 // Route says where a topic is.

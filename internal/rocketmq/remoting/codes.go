@@ -10,13 +10,15 @@ const (
 	RequestSearchOffset        = 29
 	RequestMaxOffset           = 30
 	RequestMinOffset           = 31
-	RequestViewMessage         = 33
+	RequestEarliestStoreTime   = 32
 	RequestAllDelayOffset      = 45
 	RequestRoute               = 105
 	RequestClusterInfo         = 106
 	RequestAllGroups           = 201
 	RequestTopicStats          = 202
 	RequestConsumeStats        = 208
+	RequestStatistic           = 315
+	RequestConsumeModes        = 402
 )
 
 // Response codes.
@@ -24,6 +26,7 @@ const (
 	Success               = 0
 	SystemError           = 1
 	SystemBusy            = 2
+	NotSupported          = 3
 	MessageIllegal        = 13
 	ServiceNotAvailable   = 14
 	NoPermission          = 16

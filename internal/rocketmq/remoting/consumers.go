@@ -2,7 +2,9 @@ package remoting
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 )
 
 // RequestConsumers asks for the clients of a consumer group that are online.
@@ -37,4 +39,26 @@ func (p *Peer) Consumers(ctx context.Context, group string) (ConsumerConnections
 		err = p.wrap(RequestConsumers, fmt.Errorf("%w: %d clients", ErrProtocol, len(found.Connections)))
 	}
 	return found, err
+}
+
+// ConsumeMode is what `mqadmin setConsumeMode` has set for a group on a topic:
+// "POP", "PULL", or "" if nothing was set. Brokers know the request from 5.0 on.
+func (p *Peer) ConsumeMode(ctx context.Context, group, topic string) (string, error) {
+	var body struct {
+		Modes map[string]map[string]struct {
+			Mode string `json:"mode"`
+		} `json:"messageRequestModeMap"`
+	}
+	err := p.query(ctx, RequestConsumeModes, nil, &body)
+	return body.Modes[topic][group].Mode, err
+}
+
+// Counted says whether the broker keeps the statistic for a group on a topic.
+// It does from the first event that it counts until it is restarted.
+func (p *Peer) Counted(ctx context.Context, statistic, group, topic string) (bool, error) {
+	_, err := p.Do(ctx, RequestStatistic, map[string]string{"statsName": statistic, "statsKey": topic + "@" + group}, nil)
+	if refused, ok := errors.AsType[*CodeError](err); ok && refused.Code == SystemError && strings.HasSuffix(refused.Remark, "not exist") {
+		return false, nil
+	}
+	return err == nil, err
 }

@@ -13,6 +13,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,6 +46,15 @@ func (e *CodeError) Error() string {
 func IsCode(err error, codes ...int) bool {
 	var refused *CodeError
 	return errors.As(err, &refused) && slices.Contains(codes, refused.Code)
+}
+
+// ACLException marks a refusal by the ACL of 4.x, which comes with SystemError.
+const ACLException = "AclException"
+
+// IsDenied says whether err is the server's refusal for want of a right.
+func IsDenied(err error) bool {
+	refused, ok := errors.AsType[*CodeError](err)
+	return ok && (refused.Code == NoPermission || refused.Code == SystemError && strings.Contains(refused.Remark, ACLException))
 }
 
 // Options of a [Peer]. The zero value works.

@@ -193,7 +193,7 @@ func TestALostConnectionIsReplacedAndNothingIsSentTwice(t *testing.T) {
 }
 
 func TestARefusedDialIsToldApart(t *testing.T) {
-	p := newPeer(t, "127.0.0.1:1", remoting.Options{}) // where nobody listens
+	p := newPeer(t, stacktest.DeadAddr(t), remoting.Options{})
 	_, err := p.Call(t.Context(), 1, nil, nil)
 	var op *net.OpError
 	if !errors.As(err, &op) || op.Op != "dial" {
@@ -266,12 +266,12 @@ func TestHostileContentsAreRefused(t *testing.T) {
 			ctx := t.Context()
 			ask := map[string]func() error{
 				"pull":    func() error { _, err := p.Pull(ctx, "t", 0, 0, 32); return err },
-				"view":    func() error { _, err := p.ViewMessage(ctx, "t", 0); return err },
+				"oldest":  func() error { _, err := p.EarliestStoreTime(ctx, "t", 0); return err },
 				"offset":  func() error { _, _, err := p.ConsumerOffset(ctx, "g", "t", 0); return err },
 				"runtime": func() error { _, err := p.BrokerRuntimeInfo(ctx); return err },
 			}
 			for name, call := range ask {
-				if c.ext["maxOffset"] == "1" && name != "pull" && name != "view" {
+				if c.ext["maxOffset"] == "1" && name != "pull" {
 					continue
 				}
 				if err := call(); !errors.Is(err, remoting.ErrProtocol) {

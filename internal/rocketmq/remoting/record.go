@@ -52,7 +52,7 @@ const (
 // (topic attribute queue.type=BatchCQ), which evidence cannot be read from.
 var ErrInnerBatch = errors.New("record is an inner batch, which is not supported")
 
-// DecodeRecords decodes the body of a PULL, QUERY or VIEW reply: at most limit
+// DecodeRecords decodes the body of a PULL or QUERY reply: at most limit
 // records. Any length that does not add up is [ErrProtocol].
 func DecodeRecords(body []byte, limit int) ([]Record, error) {
 	var records []Record
