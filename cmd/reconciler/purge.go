@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/retention"
@@ -24,6 +26,9 @@ func newPurge(a *app) *cobra.Command {
 versions past their retention, the journal of their transfers, decided tasks, reports,
 the samples behind the charts, and jobs that do not run any more. A claim whose order exists stays, as does what is undecided
 or under way. In mode observe claims and the journal stay.
+
+A claim also stays until it is a day older than the oldest message that the brokers hold.
+If one of them cannot be asked, no claim goes, and the exit status is 3.
 
 --plan says what would go and deletes nothing. Otherwise it asks on a terminal, unless
 --yes is given; without a terminal it needs --yes.`,
@@ -47,7 +52,12 @@ or under way. In mode observe claims and the journal stay.
 		return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
 			switched, policy := a.mode(store), retention.PolicyOf(loaded.Config)
 			policy.Act = !switched.Observes(ctx)
-			return a.purge(ctx, store.Guarded(switched.Permit), redisClocks(loaded.Config.Redis), policy, out, *by, plan, yes)
+			brokers := daemon.Brokers{Settings: loaded.Config.RocketMQ, Store: store}
+			err := a.purge(ctx, store.Guarded(switched.Permit), redisClocks(loaded.Config.Redis), brokers, policy, out, *by, plan, yes)
+			if errors.Is(err, retention.ErrBrokersUnasked) {
+				return &verdict{exitIncomplete, err}
+			}
+			return err
 		})
 	}
 	return cmd
@@ -71,15 +81,15 @@ func (c redisClocks) Clocks(ctx context.Context) (map[string]time.Duration, erro
 }
 
 // purge plans, asks and deletes.
-func (a *app) purge(ctx context.Context, store *pgstore.Store, redis retention.Clocks, policy retention.Policy, out *result, by act, plan, yes bool) error {
+func (a *app) purge(ctx context.Context, store *pgstore.Store, redis retention.Clocks, brokers retention.Brokers, policy retention.Policy, out *result, by act, plan, yes bool) error {
 	if !plan && yes {
-		done, err := retention.Apply(ctx, store, redis, policy, retention.By{Actor: by.actor, Reason: by.reason})
+		done, err := retention.Apply(ctx, store, redis, brokers, policy, retention.By{Actor: by.actor, Reason: by.reason})
 		if done == nil { // it did not begin
 			return err
 		}
 		return errors.Join(printPurge(out, done, true), err)
 	}
-	amounts, err := retention.Plan(ctx, store, policy)
+	amounts, err := retention.Plan(ctx, store, brokers, policy)
 	if err != nil || plan {
 		return errors.Join(printPurge(out, amounts, false), err)
 	}
@@ -97,7 +107,7 @@ func (a *app) purge(ctx context.Context, store *pgstore.Store, redis retention.C
 	if !a.agreed(ctx, fmt.Sprintf("Delete these %d?", total)) {
 		return errors.New("nothing was deleted")
 	}
-	return a.purge(ctx, store, redis, policy, out, by, false, true)
+	return a.purge(ctx, store, redis, brokers, policy, out, by, false, true)
 }
 
 // purgeView is one kind in JSON. Of what was deleted there are no times.
@@ -108,6 +118,7 @@ type purgeView struct {
 	Oldest  *time.Time `json:"oldest"`
 	Newest  *time.Time `json:"newest"`
 	Skipped string     `json:"skipped"` // why nothing of it is deleted, or empty
+	Note    string     `json:"note"`    // why it is kept longer than the settings say, or empty
 }
 
 func printPurge(out *result, amounts []retention.Amount, deleted bool) error {
@@ -122,12 +133,12 @@ func printPurge(out *result, amounts []retention.Amount, deleted bool) error {
 		if amount.Keep > 0 {
 			keep = config.FormatDuration(amount.Keep)
 		}
-		views = append(views, purgeView{string(amount.Kind), keep, amount.Count, view.OrNull(amount.Oldest), view.OrNull(amount.Newest), amount.Skipped})
+		views = append(views, purgeView{string(amount.Kind), keep, amount.Count, view.OrNull(amount.Oldest), view.OrNull(amount.Newest), amount.Skipped, amount.Note})
 		row := table.Row{amount.Kind, orDash(keep), amount.Count}
 		if !deleted {
 			row = append(row, stamp(amount.Oldest), stamp(amount.Newest))
 		}
-		rows = append(rows, append(row, orDash(amount.Skipped)))
+		rows = append(rows, append(row, orDash(cmp.Or(amount.Skipped, amount.Note))))
 	}
 	return out.print(struct {
 		Schema  int         `json:"schema"`

@@ -2,9 +2,13 @@ package daemon
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/retention"
+	"github.com/seckill/reconciler/internal/rocketmq"
 	"github.com/seckill/reconciler/internal/schedule"
 )
 
@@ -25,10 +29,31 @@ func (d *Daemon) purging() []schedule.Job {
 func (d *Daemon) purge(ctx context.Context) (schedule.Result, error) {
 	policy := retention.PolicyOf(d.cfg)
 	policy.Act = !d.mode.Observes(ctx)
-	amounts, err := retention.Apply(ctx, d.Postgres, d.Redis, policy, retention.By{Actor: actor, Reason: "purge.schedule"})
+	amounts, err := retention.Apply(ctx, d.Postgres, d.Redis, Brokers{Settings: d.cfg.RocketMQ, Store: d.Postgres}, policy, retention.By{Actor: actor, Reason: "purge.schedule"})
 	result := schedule.Result{}
 	for _, a := range amounts {
 		result[string(a.Kind)] = int(a.Count)
 	}
 	return result, err
+}
+
+// Brokers are RocketMQ as a purge asks it: on connections of its own, so that a
+// broker that hangs holds up no pass of the fencer.
+type Brokers struct {
+	Settings config.RocketMQ
+	Store    *pgstore.Store // knows which brokers there should be
+}
+
+// OldestMessage is part of [retention.Brokers].
+func (b Brokers) OldestMessage(ctx context.Context) (time.Duration, error) {
+	mq, err := rocketmq.FromSettings(b.Settings)
+	if err != nil {
+		return 0, err
+	}
+	evidence, err := rocketmq.NewEvidence(mq, queueRegistry{b.Store}, slog.Default())
+	if err != nil {
+		return 0, err
+	}
+	defer evidence.Close()
+	return evidence.OldestMessage(ctx)
 }

@@ -3,7 +3,8 @@
 // jobs, each by its own policy. A plan says beforehand what would go.
 //
 // Each kind goes by rules that the policy cannot loosen: a claim stays while
-// its order exists and until its version is CLOSED and past its retention, the
+// its order exists, while a broker may hold its message,
+// and until its version is CLOSED and past its retention, the
 // journal until its version's retention has passed, and what is undecided or
 // under way always. The audit trail is never deleted. While the clocks of
 // PostgreSQL, Redis and this machine are apart nothing goes at all.
@@ -55,6 +56,7 @@ type Amount struct {
 	Keep time.Duration // 0: for ever
 	pgstore.Purgeable
 	Skipped string // why nothing of it is deleted, or empty
+	Note    string // why Keep is longer than the policy says, or empty
 }
 
 // kept is one kind with its policy.
@@ -92,16 +94,16 @@ func (p Policy) kinds() []kept {
 // Plan counts what may be deleted of each kind, and changes nothing. A kind
 // that cannot be counted is in the error, and the others are counted all the
 // same.
-func Plan(ctx context.Context, store *pgstore.Store, p Policy) ([]Amount, error) {
+func Plan(ctx context.Context, store *pgstore.Store, brokers Brokers, p Policy) ([]Amount, error) {
 	var plan []Amount
 	var failures []error
 	for _, k := range p.kinds() {
 		a := Amount{Kind: k.kind, Keep: k.keep, Skipped: k.skipped}
 		if k.keep > 0 {
 			var err error
-			if a.Purgeable, err = count(ctx, store, p, k); err != nil {
+			if a, err = count(ctx, store, brokers, p, a); err != nil {
 				failures = append(failures, err)
-				a.Skipped = "could not be counted"
+				a.Skipped = cmp.Or(a.Skipped, "could not be counted")
 			}
 		}
 		plan = append(plan, a)
@@ -109,11 +111,20 @@ func Plan(ctx context.Context, store *pgstore.Store, p Policy) ([]Amount, error)
 	return plan, errors.Join(failures...)
 }
 
-func count(ctx context.Context, store *pgstore.Store, p Policy, k kept) (pgstore.Purgeable, error) {
-	if k.kind != KindReportFiles {
-		return store.PlanPurge(ctx, k.kind, k.keep, p.Batch)
+func count(ctx context.Context, store *pgstore.Store, brokers Brokers, p Policy, a Amount) (_ Amount, err error) {
+	switch a.Kind {
+	case pgstore.PurgeClaims:
+		return planClaims(ctx, store, brokers, p.Batch, a)
+	case KindReportFiles:
+		a.Purgeable, err = countFiles(p.ReportDir, a.Keep)
+	default:
+		a.Purgeable, err = store.PlanPurge(ctx, a.Kind, a.Keep, p.Batch)
 	}
-	files, err := reportfile.Older(p.ReportDir, time.Now().Add(-k.keep))
+	return a, err
+}
+
+func countFiles(dir string, keep time.Duration) (pgstore.Purgeable, error) {
+	files, err := reportfile.Older(dir, time.Now().Add(-keep))
 	if err != nil || len(files) == 0 {
 		return pgstore.Purgeable{}, err
 	}
@@ -128,7 +139,7 @@ type By struct{ Actor, Reason string }
 // stays deleted and is counted. Two entries in the audit trail say that it began,
 // without which nothing is deleted, and what it deleted. [ErrClocksApart]: a clock
 // is wrong, and nothing is deleted.
-func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, p Policy, by By) ([]Amount, error) {
+func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, brokers Brokers, p Policy, by By) ([]Amount, error) {
 	if err := clocksAgree(ctx, store, redis); err != nil {
 		return nil, err
 	}
@@ -146,7 +157,7 @@ func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, p Policy, by
 		a := Amount{Kind: k.kind, Keep: k.keep, Skipped: k.skipped}
 		if k.skipped == "" {
 			var err error
-			if a.Count, err = purge(ctx, store, p, k); err != nil {
+			if a, err = purge(ctx, store, brokers, p, a); err != nil {
 				failures = append(failures, err)
 			}
 			deleted[string(k.kind)] = a.Count
@@ -165,13 +176,22 @@ func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, p Policy, by
 // auditLimit bounds the last entry of a run that was told to stop.
 const auditLimit = 5 * time.Second
 
-func purge(ctx context.Context, store *pgstore.Store, p Policy, k kept) (int64, error) {
-	if k.kind == KindReportFiles {
-		return purgeFiles(ctx, p.ReportDir, k.keep)
+func purge(ctx context.Context, store *pgstore.Store, brokers Brokers, p Policy, a Amount) (_ Amount, err error) {
+	switch a.Kind {
+	case pgstore.PurgeClaims:
+		return purgeClaims(ctx, store, brokers, p.Batch, a)
+	case KindReportFiles:
+		a.Count, err = purgeFiles(ctx, p.ReportDir, a.Keep)
+	default:
+		a.Count, err = purgeRows(ctx, store, p.Batch, a)
 	}
+	return a, err
+}
+
+func purgeRows(ctx context.Context, store *pgstore.Store, batch int, a Amount) (int64, error) {
 	var total int64
 	for position := ""; ; {
-		deleted, next, err := store.PurgePage(ctx, k.kind, k.keep, p.Batch, position)
+		deleted, next, err := store.PurgePage(ctx, a.Kind, a.Keep, batch, position)
 		total += deleted
 		if err != nil || next == "" {
 			return total, err

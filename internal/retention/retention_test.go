@@ -93,7 +93,7 @@ func TestPlanAndApply(t *testing.T) {
 	ctx := t.Context()
 	everything := []string{"claims=1", "transfers=1", "tasks=1", "reports=1", "jobs=1", "samples=1", "report_files=1"}
 	for range 2 { // a plan changes nothing
-		plan, err := retention.Plan(ctx, store, policy)
+		plan, err := retention.Plan(ctx, store, threeDays, policy)
 		if diff := cmp.Diff(everything, counts(plan)); err != nil || diff != "" {
 			t.Errorf("plan (-want +got): %v\n%s", err, diff)
 		}
@@ -105,12 +105,12 @@ func TestPlanAndApply(t *testing.T) {
 	// Observing deletes no claim and no journal; 0 keeps for ever.
 	observed := policy
 	observed.Act, observed.Jobs = false, 0
-	done, err := retention.Apply(ctx, store, inStep, observed, retention.By{Actor: "ann", Reason: "test"})
+	done, err := retention.Apply(ctx, store, inStep, threeDays, observed, retention.By{Actor: "ann", Reason: "test"})
 	want := []string{"claims=0: mode is observe", "transfers=0: mode is observe", "tasks=1", "reports=1", "jobs=0: kept for ever", "samples=1", "report_files=1"}
 	if diff := cmp.Diff(want, counts(done)); err != nil || diff != "" {
 		t.Errorf("in observe (-want +got): %v\n%s", err, diff)
 	}
-	if done, err = retention.Apply(ctx, store, inStep, policy, retention.By{Actor: "ann"}); err != nil {
+	if done, err = retention.Apply(ctx, store, inStep, threeDays, policy, retention.By{Actor: "ann"}); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff([]string{"claims=1", "transfers=1", "tasks=0", "reports=0", "jobs=1", "samples=0", "report_files=0"}, counts(done)); diff != "" {
@@ -160,7 +160,7 @@ func TestNothingGoesWhileClocksAreApart(t *testing.T) {
 		"one is ahead":    {clocks{ahead: 3 * time.Minute}, retention.ErrClocksApart, "off that of Redis 10.0.0.2:6379"},
 		"one is not read": {clocks{err: away}, away, "unless the clocks"},
 	} {
-		done, err := retention.Apply(ctx, store, c.redis, policy, retention.By{Actor: "ann"})
+		done, err := retention.Apply(ctx, store, c.redis, threeDays, policy, retention.By{Actor: "ann"})
 		if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.says) || len(done) != 0 {
 			t.Errorf("%s: %v, %v; want %q", name, counts(done), err, c.says)
 			continue
@@ -187,10 +187,10 @@ func TestOneKindFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	policy.ReportDir += "/gone"
-	if plan, err := retention.Plan(ctx, store, policy); err == nil || plan[0].Skipped != "could not be counted" || plan[2].Count != 1 {
+	if plan, err := retention.Plan(ctx, store, threeDays, policy); err == nil || plan[0].Skipped != "could not be counted" || plan[2].Count != 1 {
 		t.Errorf("plan %v, %v", counts(plan), err)
 	}
-	done, err := retention.Apply(ctx, store, inStep, policy, retention.By{Actor: "ann"})
+	done, err := retention.Apply(ctx, store, inStep, threeDays, policy, retention.By{Actor: "ann"})
 	if diff := cmp.Diff([]string{"claims=0", "transfers=0", "tasks=1", "reports=1", "jobs=1", "samples=1", "report_files=0"}, counts(done)); err == nil || diff != "" {
 		t.Errorf("(-want +got): %v\n%s", err, diff)
 	}
