@@ -67,6 +67,7 @@ func TestServiceScripts(t *testing.T) {
 			setPatience(env)
 			env.Setenv("RECONCILER_POSTGRES_URL", url)
 			env.Setenv("REDIS_ADDRS", stack.Redis().Addr())
+			env.Setenv("DEAD_ADDR", stacktest.DeadAddr(t))
 			env.Setenv("ACTIVITY", stacktest.Scope(t).ActivityID)
 			return nil
 		},

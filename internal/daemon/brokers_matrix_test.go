@@ -1,0 +1,58 @@
+//go:build matrix
+
+package daemon_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/upstream"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// A short sale on each set-up of RocketMQ, with no more rights than the docs
+// name. All reservations have expired, so evidence alone keeps them from release.
+func TestMatrixSaleOnBrokers(t *testing.T) {
+	for _, setup := range stacktest.BrokerSetups(1) {
+		t.Run(setup.Name, func(t *testing.T) {
+			stack := stacktest.PartlyOwn(t, setup.Options)
+			s := newSale(t, stack, unhurried, busy, func(c *config.Config) {
+				account, err := stack.CreateAccount(t.Context(), devstack.DaemonRights(c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup))
+				if err != nil {
+					t.Fatal(err)
+				}
+				c.RocketMQ.AccessKey, c.RocketMQ.SecretKey = account.AccessKey, account.SecretKey
+				c.Fencer.DeadLetterAfter = time.Millisecond
+			})
+			var unsent, lost, retried, dropped, dead []string
+			for range 10 {
+				unsent, lost = append(unsent, s.expired(), s.expired("SEND_UNKNOWN")), append(lost, s.expired("ENQUEUED"))
+				retried, dropped, dead = append(retried, s.expired()), append(dropped, s.expired()), append(dead, s.expired())
+			}
+			running := s.serve()
+			failures, admin := &deliveries{}, stack.BrokerAdmin()
+			s.subscribe(upstream.Subscription{AccessKey: admin.AccessKey, SecretKey: admin.SecretKey}, func(id string) upstream.Fault {
+				switch {
+				case slices.Contains(dropped, id):
+					return upstream.Dropped
+				case slices.Contains(dead, id), slices.Contains(retried, id) && failures.of(id) < 2:
+					return failures.fail(id)
+				default:
+					return upstream.None
+				}
+			})
+			s.settles(patience)
+			err := errors.Join(s.is(reservation.StatusOrderCreated, slices.Concat(unsent, lost, retried)...),
+				s.is(reservation.StatusReleased, slices.Concat(dropped, dead)...))
+			if err != nil {
+				t.Error(err)
+			}
+			running.end()
+		})
+	}
+}
