@@ -387,6 +387,16 @@ func (s *State) Orphans() []string {
 	return ids
 }
 
+// OrderedWithoutHash counts the index members whose hash is gone and whose order exists.
+// They stand behind the same tasks as orphans, and an approval restores them.
+func (s *State) OrderedWithoutHash() int {
+	n := 0
+	for _, scope := range s.Scopes {
+		n += scope.count(func(r *Reservation) bool { return r.Status == "" && r.Indexed && len(r.Orders) > 0 })
+	}
+	return n
+}
+
 // Unfinished counts the transfers for which something is left to be done.
 func (s *State) Unfinished() int {
 	n := 0

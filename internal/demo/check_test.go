@@ -473,3 +473,19 @@ func TestForeignDirectoryIsLeftAlone(t *testing.T) {
 	}
 	wantFile(t, o.Dir+"/stack/precious")
 }
+
+// An approval that left these out of its --max would stop before the last orphan.
+func TestOrderedMembersWithoutHashAreCountedBesideOrphans(t *testing.T) {
+	t.Parallel()
+	b := open(t)
+	ordered := b.orders[0]
+	b.redis("del", b.scope(ordered).ReservationKey(ordered.ID))
+	b.redis("zadd", b.scope(ordered).IndexKey(reservation.ReservationExpiry), 1, ordered.ID)
+	state, err := demo.Look(t.Context(), b.client, b.db, b.activity)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(state.Orphans()) != 1 || state.OrderedWithoutHash() != 1 {
+		t.Errorf("orphans %v and %d with an order, want one of each", state.Orphans(), state.OrderedWithoutHash())
+	}
+}

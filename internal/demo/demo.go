@@ -42,14 +42,18 @@ func Default() Options {
 	}
 }
 
+// MaxShare is the largest share that every fault can have. It is rounded down, so that
+// a person who types it is not refused.
+func MaxShare() float64 { return float64(1000/(len(upstream.AllFaults)-1)) / 1000 }
+
 // Validate reports what makes no demo.
 func (o Options) Validate() error {
 	var errs []error
 	if o.Users < 1 || o.Units < 1 || o.Buckets < 1 || o.Rate <= 0 {
 		errs = append(errs, errors.New("users, units, buckets and rate must be positive"))
 	}
-	if most := 1 / float64(len(upstream.AllFaults)-1); o.Share < 0 || o.Share > most {
-		errs = append(errs, fmt.Errorf("share: %g is not in [0, %.3f], the most that each of %d faults can have", o.Share, most, len(upstream.AllFaults)-1))
+	if o.Share < 0 || o.Share > 1/float64(len(upstream.AllFaults)-1) {
+		errs = append(errs, fmt.Errorf("share: %g is not in [0, %g], the most that each of %d faults can have", o.Share, MaxShare(), len(upstream.AllFaults)-1))
 	}
 	return errors.Join(errs...)
 }
@@ -350,11 +354,12 @@ func (p *play) approve(ctx context.Context) error {
 		return err
 	}
 	orphans := len(p.expectedOrphans(s))
-	if orphans == 0 {
+	behindTasks := orphans + s.OrderedWithoutHash()
+	if behindTasks == 0 {
 		return p.heal(ctx)
 	}
 	command := []string{
-		"task", "approve", "--kind", reservation.TaskOrphanMember, "--max", strconv.Itoa(orphans),
+		"task", "approve", "--kind", reservation.TaskOrphanMember, "--max", strconv.Itoa(behindTasks),
 		"--actor", "demo", "--reason", "the demo deleted their hashes", "--yes",
 	}
 	p.screen.sayf("reconciler %s", quoteless(command))
