@@ -56,7 +56,7 @@ func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass
 	}
 	for decisions := 1; len(cases) > 0; decisions++ {
 		if movesStock(cases) {
-			if err := c.Gate.Ready(ctx); err != nil {
+			if err := pass.ReadyIn(ctx, c.Gate, pass.ScopesOf(cases)...); err != nil {
 				cases = c.hold(ctx, cases, err, tally)
 			}
 		}

@@ -61,6 +61,12 @@ type ClaimStore interface {
 	ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]ReleaseUse, error)
 }
 
+// ScopedClaimStore is a [ClaimStore] that can answer for some scopes alone, so
+// that one which cannot be reached holds up no other.
+type ScopedClaimStore interface {
+	ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+}
+
 // ReleaseUse is how much of its budget a scope has used.
 type ReleaseUse struct {
 	Fenced int64 // in the window, and since the last halt was lifted
@@ -100,6 +106,14 @@ type Gate struct {
 // Ready says whether anything may be released now, fenced before or not. Claims
 // that were read or made before it can no longer be lost unseen.
 func (g *Gate) Ready(ctx context.Context) error { return g.Claims.ReadyToRelease(ctx) }
+
+// ReadyIn is [Gate.Ready] for releases in these scopes.
+func (g *Gate) ReadyIn(ctx context.Context, scopes []reservation.Scope) error {
+	if scoped, ok := g.Claims.(ScopedClaimStore); ok {
+		return scoped.ReadyToReleaseIn(ctx, scopes)
+	}
+	return g.Ready(ctx)
+}
 
 // Fenced sorts the cases of one Fence call by what became of them.
 type Fenced struct {
@@ -150,7 +164,7 @@ func (g *Gate) sight(ctx context.Context, fenced *Fenced, tally *pass.Tally) {
 	if len(fenced.Won)+len(fenced.Lost) == 0 {
 		return
 	}
-	if err := g.Ready(ctx); err != nil {
+	if err := g.ReadyIn(ctx, pass.ScopesOf(slices.Concat(fenced.Won, fenced.Lost))); err != nil {
 		tally.Failed(fmt.Errorf("nothing that was fenced is released: %w", err))
 		fenced.Unknown = slices.Concat(fenced.Unknown, fenced.Won, fenced.Lost)
 		fenced.Won, fenced.Lost = nil, nil
@@ -160,12 +174,7 @@ func (g *Gate) sight(ctx context.Context, fenced *Fenced, tally *pass.Tally) {
 // admit holds back what exceeds a scope's budget, and opens the task that is
 // the halt.
 func (g *Gate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tally *pass.Tally) ([]pass.Case, error) {
-	var scopes []reservation.Scope
-	for _, c := range cases {
-		if s := c.Member().Scope; !slices.Contains(scopes, s) {
-			scopes = append(scopes, s)
-		}
-	}
+	scopes := pass.ScopesOf(cases)
 	use, err := g.Claims.ReleaseUse(ctx, scopes, g.Max.Window)
 	if err != nil {
 		return nil, fmt.Errorf("read how much was released lately: %w", err)

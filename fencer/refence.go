@@ -19,7 +19,7 @@ const TaskOrderAfterRelease = "order_after_release"
 
 // NotRefenced is the cause of the task [TaskReleaseStorm] of a scope whose
 // released reservations could not be fenced again, since Redis has lost it or
-// what stands under its keys cannot be read. Its releases stay halted until a
+// some of them, or what stands under its keys cannot be read. Its releases stay halted until a
 // person resolves the task; those of all other scopes go on.
 const NotRefenced = "not_refenced"
 
@@ -27,6 +27,12 @@ const NotRefenced = "not_refenced"
 // could go through but for keys that cannot be read is a *[pass.UnreadableError].
 type Released interface {
 	EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+}
+
+// ReleaseAccounts is a [Released] that can also tell whether it found them all.
+// Beside a *[pass.UnreadableError] the account holds what could be read.
+type ReleaseAccounts interface {
+	AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
 }
 
 // Registered compares the registry with what Redis sells.
@@ -157,29 +163,83 @@ func (r *Refencer) scopes(ctx context.Context, tally *pass.Tally) ([]reservation
 }
 
 func (r *Refencer) refence(ctx context.Context, scope reservation.Scope, tally *pass.Tally) error {
-	return r.Released.EachReleased(ctx, scope, func(ctx context.Context, ids []string) error {
-		requests := make([]reservation.FenceRequest, len(ids))
-		for i, id := range ids {
-			requests[i] = reservation.FenceRequest{ID: id, Scope: scope}
-		}
-		results, err := r.Claims.Refence(ctx, requests)
-		if err != nil {
-			return fmt.Errorf("fence the released reservations of %s again: %w", scope, err)
-		}
-		var unknown []string
-		for _, result := range results {
-			tally.Seen++
-			switch {
-			case !result.Known:
-				unknown = append(unknown, result.ID)
-			case result.Outcome == reservation.OutcomeOrder:
-				tally.Task(scope, TaskOrderAfterRelease, TaskPostgresChanged, result.ID)
-			case result.Won:
-				tally.Did(DoneRefenced, 1)
+	fenceReleased := func(ctx context.Context, ids []string) error {
+		outcomes, err := r.fence(ctx, scope, ids, tally)
+		for _, id := range ids {
+			if outcomes[id] == reservation.OutcomeOrder {
+				tally.Task(scope, TaskOrderAfterRelease, TaskPostgresChanged, id)
 			}
 		}
-		return r.explain(ctx, scope, unknown, tally)
-	})
+		return err
+	}
+	accounts, ok := r.Released.(ReleaseAccounts)
+	if !ok {
+		return r.Released.EachReleased(ctx, scope, fenceReleased)
+	}
+	account, readErr := accounts.AccountForReleases(ctx, scope, fenceReleased)
+	if _, partly := errors.AsType[*pass.UnreadableError](readErr); readErr != nil && !partly {
+		return readErr
+	}
+	missing, err := r.fenceVanished(ctx, scope, account, tally)
+	if err != nil {
+		return err
+	}
+	if missing > 0 && readErr == nil {
+		tally.Task(scope, TaskReleaseStorm, NotRefenced, fmt.Sprintf("%d of %d released reservations were not found", missing, account.Total))
+	}
+	return readErr
+}
+
+// vanishedPage is how many vanished reservations are fenced in one call.
+const vanishedPage = 500
+
+// fenceVanished fences the reservations that may be the missing releases, and
+// says how many are missing then. One that has an order is not fenced and
+// explains nothing: whether it was released before, nobody can say.
+func (r *Refencer) fenceVanished(ctx context.Context, scope reservation.Scope, account reservation.ReleaseAccount, tally *pass.Tally) (int64, error) {
+	missing := account.Missing()
+	for page := range slices.Chunk(account.Vanished, vanishedPage) {
+		ids := make([]string, len(page))
+		for i, v := range page {
+			ids[i] = v.ID
+		}
+		outcomes, err := r.fence(ctx, scope, ids, tally)
+		if err != nil {
+			return 0, err
+		}
+		for _, v := range page {
+			if outcome, known := outcomes[v.ID]; known && outcome != reservation.OutcomeOrder && !v.Marked {
+				missing--
+			}
+		}
+	}
+	return missing, nil
+}
+
+// fence fences one page again, and returns the claims in force as far as they are known.
+func (r *Refencer) fence(ctx context.Context, scope reservation.Scope, ids []string, tally *pass.Tally) (map[string]reservation.Outcome, error) {
+	requests := make([]reservation.FenceRequest, len(ids))
+	for i, id := range ids {
+		requests[i] = reservation.FenceRequest{ID: id, Scope: scope}
+	}
+	results, err := r.Claims.Refence(ctx, requests)
+	if err != nil {
+		return nil, fmt.Errorf("fence the released reservations of %s again: %w", scope, err)
+	}
+	outcomes := make(map[string]reservation.Outcome, len(results))
+	var unknown []string
+	for _, result := range results {
+		tally.Seen++
+		if !result.Known {
+			unknown = append(unknown, result.ID)
+			continue
+		}
+		outcomes[result.ID] = result.Outcome
+		if result.Won {
+			tally.Did(DoneRefenced, 1)
+		}
+	}
+	return outcomes, r.explain(ctx, scope, unknown, tally)
 }
 
 // explain asks a person about those that are not fenced because their order

@@ -109,6 +109,8 @@ type reader struct {
 	batch    int
 	tries    int
 
+	authority Authority // nil: not asked
+
 	transfers  *transfer.Reader // nil: no transfers are read
 	stuckAfter time.Duration
 	journalled []transfer.Version // the versions that have transfers, as the round began
@@ -118,6 +120,9 @@ type reader struct {
 // read fills the reading of one SKU. Its errors are in the scopes' failures:
 // one that cannot be read never stops the others.
 func (r *reader) read(ctx context.Context, k *skuReading, strays bool) {
+	if !r.readAuthority(ctx, k) {
+		return
+	}
 	full := k.where(func(s *scopeReading) bool { return s.full })
 	if r.needs.config {
 		r.readFields(ctx, full)

@@ -19,6 +19,8 @@ type Reconciler struct {
 	Registry Registry
 	Stocks   Stocks
 	Orders   Orders
+	// Authority says whether Orders are those that count; without it they are taken to be.
+	Authority Authority
 	// Members and Claims are for the set checks; without them none is made.
 	Members Members
 	Claims  Claims
@@ -288,7 +290,7 @@ func newRun(r *Reconciler, checks []Check, o Options) *run {
 	o.Patience = orDefault(o.Patience, defaultPatience)
 	started := &run{
 		source: r, reader: reader{
-			registry: r.Registry, stocks: r.Stocks, members: r.Members, orders: r.Orders, needs: union(checks),
+			registry: r.Registry, stocks: r.Stocks, members: r.Members, orders: r.Orders, authority: r.Authority, needs: union(checks),
 			batch: o.Batch, tries: o.Tries, transfers: r.Transfers, stuckAfter: orDefault(o.StuckAfter, defaultStuckAfter),
 		},
 		checks: checks, options: o, report: newReport(checks, time.Now()),

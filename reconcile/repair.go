@@ -466,7 +466,7 @@ func (p *repairer) apply(ctx context.Context, items []*item) {
 	}
 	var chosen []*item
 	var chains [][]reservation.Effect
-	ready := sync.OnceValue(func() error { return p.guard.MayMoveStock(ctx) })
+	ready := sync.OnceValue(func() error { return p.mayMoveStock(ctx, items) })
 	for _, i := range items {
 		chain := p.effects(i)
 		if len(chain) == 0 {
@@ -529,7 +529,7 @@ func (p *repairer) restore(ctx context.Context, items []*item) {
 	if len(items) == 0 {
 		return
 	}
-	if err := p.guard.MayMoveStock(ctx); err != nil {
+	if err := p.mayMoveStock(ctx, items); err != nil {
 		for _, i := range items {
 			i.finding.skip("no stock is moved: " + oneLine(err.Error()))
 		}

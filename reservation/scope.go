@@ -88,6 +88,9 @@ func (s Scope) MetaKey() string { return s.key("meta") }
 // StockKey is the hash of initial, available, reserved and released_total.
 func (s Scope) StockKey() string { return s.key("stock") }
 
+// PostgresKey notes which PostgreSQL decides the scope. Only the reconciler uses it.
+func (s Scope) PostgresKey() string { return s.key("postgres") }
+
 // SoldOutKey is the marker that a gateway reads before it runs the script.
 func (s Scope) SoldOutKey() string { return s.key("soldout") }
 

@@ -67,7 +67,7 @@ func errorMessage(err error) string {
 // from one that answered with a refusal: wrong password, no such database and
 // missing rights are mistakes of the configuration.
 func isUnreachable(err error) bool {
-	for _, known := range []error{pgstore.ErrUnavailable, pgstore.ErrInRecovery, redisstore.ErrUnreachable} {
+	for _, known := range []error{pgstore.ErrUnavailable, pgstore.ErrInRecovery, pgstore.ErrOtherServer, redisstore.ErrUnreachable} {
 		if errors.Is(err, known) {
 			return true
 		}
@@ -78,7 +78,7 @@ func isUnreachable(err error) bool {
 			strings.HasPrefix(pe.Code, "53"),  // too many connections, disk full, out of memory
 			strings.HasPrefix(pe.Code, "57P"), // shutting down, starting up
 			pe.Code == "57014",                // statement time-out
-			pe.Code == "25006":                // a read-only server: in recovery
+			pe.Code == "25006":                // a read-only server
 			return true
 		}
 		return false

@@ -61,6 +61,7 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 		newTask(a),
 		newJob(a),
 		newBroker(a),
+		newPostgres(a),
 		newDoctor(a),
 		newDemo(a),
 		newMan(),

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -133,9 +134,9 @@ func (a *Approver) admitted(ctx context.Context, plan Plan, proposals []Proposal
 		return fmt.Errorf("%s: %w", plan.Scope, ErrHeld)
 	}
 	if !slices.ContainsFunc(proposals, func(p Proposal) bool { return p.Action.movesStock() }) {
-		return nil
+		return a.Postgres.MustDecide(ctx, a.Redis)
 	}
-	if err := a.Gate.Ready(ctx); err != nil {
+	if err := pass.ReadyIn(ctx, a.Gate, plan.Scope); err != nil {
 		return fmt.Errorf("no unit may be moved now: %w", err)
 	}
 	return nil

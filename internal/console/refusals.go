@@ -95,7 +95,8 @@ func notText(err error) bool {
 // away says that something that is asked could not answer, or not in time.
 func away(err error) bool {
 	return typed[*net.OpError](err) || slices.ContainsFunc([]error{
-		context.DeadlineExceeded, pgstore.ErrUnavailable, pgstore.ErrInRecovery, pgstore.ErrNoWitness, approval.ErrIncomplete,
+		context.DeadlineExceeded, pgstore.ErrUnavailable, pgstore.ErrInRecovery, pgstore.ErrReadOnly,
+		pgstore.ErrOtherServer, pgstore.ErrNoWitness, approval.ErrIncomplete,
 		lua.ErrUnreachable, lua.ErrOutcomeUnknown, lua.ErrLoading, lua.ErrMasterDown, lua.ErrClusterDown,
 	}, func(cause error) bool { return errors.Is(err, cause) })
 }

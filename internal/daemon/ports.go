@@ -31,15 +31,15 @@ type scopes struct {
 // is the first call of every pass, and compares PostgreSQL's identity with the last
 // one's (protocol §1).
 func (s scopes) Workable(ctx context.Context) (pass.Workable, error) {
-	if err := s.identity.begin(ctx); err != nil {
-		return pass.Workable{}, err
-	}
 	registered, err := s.registry.Scopes(ctx, pgstore.ScopeFilter{RetainedAfter: s.mark.retainedAfter()})
 	if err != nil {
 		return pass.Workable{}, err
 	}
 	names := pgstore.ScopesOf(registered)
 	snapshots := s.redis.Snapshots(ctx, names)
+	if err := s.identity.begin(ctx, answering(names, snapshots)); err != nil {
+		return pass.Workable{}, err
+	}
 	s.mark.note(registered, snapshots)
 	var w pass.Workable
 	lists := map[standing]*[]reservation.Scope{
@@ -125,10 +125,19 @@ type claims struct {
 
 // ReadyToRelease is part of [fencer.ClaimStore].
 func (c claims) ReadyToRelease(ctx context.Context) error {
+	scopes, err := c.LiveScopes(ctx)
+	if err != nil {
+		return err
+	}
+	return c.ReadyToReleaseIn(ctx, scopes)
+}
+
+// ReadyToReleaseIn is part of [fencer.ScopedClaimStore].
+func (c claims) ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error {
 	if err := c.FenceReady(ctx); err != nil {
 		return notReady(err)
 	}
-	halted, err := c.identity.check(ctx)
+	halted, err := c.identity.check(ctx, scopes...)
 	if err != nil {
 		return err
 	}
@@ -153,8 +162,16 @@ func (c claims) Refence(ctx context.Context, requests []reservation.FenceRequest
 	return results, notReady(err)
 }
 
-// ChangedTasks is part of [fencer.ChangedPostgres].
+// ChangedTasks is part of [fencer.ChangedPostgres]. It looks for a change first, so
+// that a single pass both finds it and fences again.
 func (c claims) ChangedTasks(ctx context.Context) (map[int64]time.Time, error) {
+	scopes, err := c.identity.reachable(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.identity.begin(ctx, scopes); err != nil {
+		return nil, err
+	}
 	tasks, err := c.Tasks(ctx, pgstore.TaskFilter{Kinds: []string{pgstore.TaskPostgresChanged}, States: pgstore.Unresolved})
 	reported := make(map[int64]time.Time, len(tasks))
 	for _, task := range tasks {
@@ -166,7 +183,11 @@ func (c claims) ChangedTasks(ctx context.Context) (map[int64]time.Time, error) {
 // LiftChanged is part of [fencer.ChangedPostgres]. The check reports a change that
 // nobody has met yet, and from then on the new fences cannot be lost unseen.
 func (c claims) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error {
-	if _, err := c.identity.check(ctx); err != nil {
+	scopes, err := c.identity.reachable(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := c.identity.check(ctx, scopes...); err != nil {
 		return err
 	}
 	return c.Store.LiftChanged(ctx, tasks, refenced)

@@ -6,7 +6,6 @@ import (
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/reconciliation"
 	"github.com/seckill/reconciler/internal/schedule"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -28,7 +27,7 @@ type transfers struct {
 // newTransfers wires them. Whether a donor can spare its units is what the
 // comparison of level 2 says.
 func (d *Daemon) newTransfers() transfers {
-	drift := &reconcile.Reconciler{Registry: d.Postgres, Stocks: d.Redis, Orders: d.Postgres}
+	drift := reconciliation.Counter(d.Redis, d.Postgres)
 	parts := reconciliation.NewTransfers(d.Redis, d.Postgres, drift, planner)
 	parts.Worker.Observe, parts.Worker.Stocks = d.mode.Observes, effects{d.Redis, d.log, d.users}
 	r := d.cfg.Rebalance

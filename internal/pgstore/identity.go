@@ -17,12 +17,19 @@ type Identity struct {
 	SystemIdentifier int64
 	// Database is the database's OID: one that was restored beside another, or in
 	// the place of one that was dropped, has its own. 0: not known.
-	Database    uint32
-	Timeline    int64  // of the WAL being written: it changes with a promotion at once
-	WALPosition uint64 // flushed up to here; only ever grows on one history
+	Database uint32
+	// Timeline is that of the WAL being written: it changes with a promotion at
+	// once. 0: the server refuses its WAL functions.
+	Timeline int64
+	// WALPosition is how far the WAL is flushed, or without a timeline a counter
+	// that each check raises. It only ever grows on one history.
+	WALPosition uint64
 }
 
 func (i Identity) String() string {
+	if i.Timeline == 0 {
+		return fmt.Sprintf("system %d, sighting %d", i.SystemIdentifier, i.WALPosition)
+	}
 	return fmt.Sprintf("system %d, timeline %d, WAL %X/%X", i.SystemIdentifier, i.Timeline, i.WALPosition>>32, uint32(i.WALPosition)) //nolint:gosec // the low half
 }
 
@@ -90,8 +97,8 @@ const (
 	identitySQL = `
 SELECT (SELECT system_identifier FROM pg_control_system()),
        (SELECT oid FROM pg_database WHERE datname = current_database()),
-       ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::bigint,
-       (pg_current_wal_flush_lsn() - '0/0'::pg_lsn)::bigint`
+       timeline, flushed
+FROM seckill.wal_state()`
 	storedIdentitySQL = `
 SELECT system_identifier, coalesce(database_oid, 0), timeline, (wal_position - '0/0'::pg_lsn)::bigint FROM seckill.server_identity`
 )
@@ -129,6 +136,13 @@ type IdentityCheck struct {
 //
 // On a standby it returns [ErrInRecovery] and changes nothing.
 func (s *Store) CheckIdentity(ctx context.Context, seenElsewhere ...Identity) (IdentityCheck, error) {
+	return s.checkIdentityAnd(ctx, seenElsewhere, nil)
+}
+
+// alongside is done in the transaction of a check, before it looks for a halt.
+type alongside func(pgx.Tx, IdentityCheck) error
+
+func (s *Store) checkIdentityAnd(ctx context.Context, seenElsewhere []Identity, also alongside) (IdentityCheck, error) {
 	const action = "check PostgreSQL's identity"
 	s.server.mu.Lock()
 	defer s.server.mu.Unlock()
@@ -145,20 +159,40 @@ func (s *Store) CheckIdentity(ctx context.Context, seenElsewhere ...Identity) (I
 			return ErrInRecovery
 		}
 		var err error
-		check, err = checkIdentity(ctx, tx, seenElsewhere)
+		check, err = checkIdentity(ctx, tx, seenElsewhere, also)
 		return err
 	})
 	if err != nil {
 		return IdentityCheck{}, err
 	}
 	s.server.identity = &check.Identity
+	if check.Changed != "" {
+		s.pool.Reset() // other connections may still lead to the server before
+	}
 	return check, nil
 }
 
-func checkIdentity(ctx context.Context, tx pgx.Tx, seen []Identity) (IdentityCheck, error) {
-	// One checker at a time, also before there is a row to lock: a position
-	// read before another's must not be compared with it.
-	if _, err := tx.Exec(ctx, `LOCK TABLE seckill.server_identity IN SHARE ROW EXCLUSIVE MODE`); err != nil {
+// lockIdentity admits one checker at a time, also before there is a row to lock:
+// a position read before another's must not be compared with it.
+func lockIdentity(ctx context.Context, tx pgx.Tx) error {
+	_, err := tx.Exec(ctx, `LOCK TABLE seckill.server_identity IN SHARE ROW EXCLUSIVE MODE`)
+	return err
+}
+
+// nextSighting is the counter that stands in for the WAL position. It passes all
+// that were seen, so that one restore is reported once.
+func nextSighting(stored Identity, seen []Identity) uint64 {
+	var highest uint64
+	for _, before := range append([]Identity{stored}, seen...) {
+		if before.Timeline == 0 {
+			highest = max(highest, before.WALPosition)
+		}
+	}
+	return highest + 1
+}
+
+func checkIdentity(ctx context.Context, tx pgx.Tx, seen []Identity, also alongside) (IdentityCheck, error) {
+	if err := lockIdentity(ctx, tx); err != nil {
 		return IdentityCheck{}, err
 	}
 	var check IdentityCheck
@@ -168,6 +202,9 @@ func checkIdentity(ctx context.Context, tx pgx.Tx, seen []Identity) (IdentityChe
 	}
 	if err != nil {
 		return IdentityCheck{}, err
+	}
+	if check.Identity.Timeline == 0 {
+		check.Identity.WALPosition = nextSighting(stored, seen)
 	}
 	now := check.Identity
 	var before Identity
@@ -187,6 +224,11 @@ func checkIdentity(ctx context.Context, tx pgx.Tx, seen []Identity) (IdentityChe
 			wal_position = excluded.wal_position, database_oid = excluded.database_oid, checked_at = clock_timestamp()`,
 		now.SystemIdentifier, now.Timeline, strconv.FormatUint(now.WALPosition, 10), now.Database); err != nil {
 		return IdentityCheck{}, err
+	}
+	if also != nil {
+		if err := also(tx, check); err != nil {
+			return IdentityCheck{}, err
+		}
 	}
 	err = tx.QueryRow(ctx, `SELECT `+serverNameSQL+`, EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND state IN ('open', 'approved'))`,
 		TaskPostgresChanged).Scan(&check.Server, &check.Halted)

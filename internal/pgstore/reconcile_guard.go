@@ -11,28 +11,33 @@ import (
 
 // ErrPostgresChanged says that claims may be lost of which Redis shows the
 // effects: nothing moves stock until they were made again (protocol §1).
-var ErrPostgresChanged = errors.New("PostgreSQL is another one, or went back in time, and what was lost with it has not been fenced again")
+var ErrPostgresChanged = errors.New("PostgreSQL is another one, or went back in time, and what was lost with it has not been fenced again: the daemon does that, or `reconciler run --once`")
 
 // RepairGuard says what repairs of a reconciliation may change.
 type RepairGuard struct {
 	*Store
 	// Witness remembers PostgreSQL outside of it. A restored one has forgotten.
-	Witness Witness
+	Witness ScopeWitness
 }
 
 // MayMoveStock checks that the order fence is in place and that this is the
 // PostgreSQL of the passes before, and has it seen outside of it: ask once the
 // claims are read that the move rests on. Errors: [*FenceNotReadyError],
-// [ErrPostgresChanged], [ErrNoWitness], and those of a read.
+// [ErrOtherServer], [ErrPostgresChanged], [ErrNoWitness], and those of a read.
 func (g RepairGuard) MayMoveStock(ctx context.Context) error {
-	if err := g.FenceReady(ctx); err != nil {
-		return err
-	}
-	name, err := g.ServerName(ctx)
+	scopes, err := g.LiveScopes(ctx)
 	if err != nil {
 		return err
 	}
-	check, err := g.CheckBeside(ctx, g.Witness, name, true)
+	return g.MayMoveStockIn(ctx, scopes)
+}
+
+// MayMoveStockIn is [RepairGuard.MayMoveStock] for some scopes.
+func (g RepairGuard) MayMoveStockIn(ctx context.Context, scopes []reservation.Scope) error {
+	if err := g.FenceReady(ctx); err != nil {
+		return err
+	}
+	check, err := g.CheckScopes(ctx, g.Witness, "", scopes, true)
 	if err != nil {
 		return err
 	}
@@ -40,6 +45,18 @@ func (g RepairGuard) MayMoveStock(ctx context.Context) error {
 		return ErrPostgresChanged
 	}
 	return nil
+}
+
+// Decides is part of [reconcile.Authority].
+func (g RepairGuard) Decides(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error) {
+	st, err := g.Standing(ctx, g.Witness, scopes)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range st.Readings {
+		unknown = append(unknown, r.Err)
+	}
+	return unknown, st.Err()
 }
 
 // Refence claims RELEASED reservations as FENCED again, which counts as no

@@ -52,6 +52,9 @@ var (
 	// ErrInRecovery: the server is a standby. Nothing can be fenced on it, and
 	// its evidence may be old.
 	ErrInRecovery = errors.New("PostgreSQL is in recovery: a standby, not the primary")
+	// ErrReadOnly: the server refused a write. Managed servers do so when their
+	// disk is full, so this does not mean a standby.
+	ErrReadOnly = errors.New("PostgreSQL is read-only, so no unit is released: see whether its disk is full, and run `reconciler doctor`")
 	// ErrNotFound: no such scope, task or broker.
 	ErrNotFound = errors.New("not found")
 )
@@ -180,8 +183,12 @@ func failed(action string, err error) error {
 		return nil
 	case errors.Is(err, ErrUnavailable), errors.Is(err, ErrInRecovery):
 		return fmt.Errorf("%s: %w", action, err)
-	case sqlState(err) == stateInRecovery, sqlState(err) == "25006": // read-only transaction
+	case sqlState(err) == stateInRecovery:
 		return fmt.Errorf("%s: %w: %w", action, ErrInRecovery, err)
+	case sqlState(err) == "25006": // read_only_sql_transaction
+		return fmt.Errorf("%s: %w: %w", action, ErrReadOnly, err)
+	case sequenceBehind(err):
+		return fmt.Errorf("%s: a sequence is behind its table, as after logical replication: run `reconciler migrate up`: %w", action, err)
 	case unreachable(err):
 		return fmt.Errorf("%s: %w: %w", action, ErrUnavailable, err)
 	default:
@@ -201,6 +208,12 @@ func sqlState(err error) string {
 		return refused.Code
 	}
 	return ""
+}
+
+// sequenceBehind says that a number drawn for a task or an audit entry is taken.
+func sequenceBehind(err error) bool {
+	refused, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && refused.Code == "23505" && slices.Contains([]string{"manual_task_pkey", "audit_log_pkey"}, refused.ConstraintName)
 }
 
 // unreachable tells a server that did not answer from one that said no.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -185,7 +186,8 @@ func scanTask(row pgx.CollectableRow) (Task, error) {
 // reservation of the live versions has been fenced again (protocol §1). Each comes
 // with when it was last reported, as it was read before the first of those fences:
 // one that was reported since stays open, since what changed may have taken them
-// back. It is noted in the audit trail with how many fences had been lost.
+// back. It is noted in the audit trail with how many fences had been lost. A task
+// that names another server stays: only [Store.Designate] ends it.
 func (s *Store) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error {
 	const actor = "reconciler"
 	return s.write(ctx, "lift the halt of the changed PostgreSQL", func(tx pgx.Tx) error {
@@ -198,8 +200,8 @@ func (s *Store) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refe
 		rows, err := tx.Query(ctx, `
 			UPDATE seckill.manual_task AS t SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $3, decision = $4
 			FROM unnest($1::bigint[], $2::timestamptz[]) AS done (id, last_seen_at)
-			WHERE (t.id, t.last_seen_at) = (done.id, done.last_seen_at) AND t.kind = $5 AND t.state IN ('open', 'approved')
-			RETURNING t.id`, ids, reported, actor, decision, TaskPostgresChanged)
+			WHERE (t.id, t.last_seen_at) = (done.id, done.last_seen_at) AND t.kind = $5 AND t.cause <> $6 AND t.state IN ('open', 'approved')
+			RETURNING t.id`, ids, reported, actor, decision, TaskPostgresChanged, authority.CauseOtherServer)
 		if err != nil {
 			return err
 		}
@@ -217,7 +219,8 @@ func (s *Store) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refe
 // person's word: claims were lost, and with them the reason why units of
 // RELEASED reservations may be sold again. Releases go on once those have been
 // fenced again (protocol §1).
-var ErrNotLiftedByHand = errors.New("a changed PostgreSQL is not lifted by hand: the daemon lifts it once every RELEASED reservation of the live versions is fenced again; see the errors of its job refence")
+var ErrNotLiftedByHand = errors.New("a changed PostgreSQL is not lifted by hand: the daemon lifts it once every RELEASED reservation of the live versions is fenced again; see the errors of its job refence. " +
+	"With cause other_server, see `reconciler postgres show` first")
 
 // ErrHaltNotRejected says that a release_storm task cannot be rejected: the
 // open task is the halt, and no other end of it means that releases stay

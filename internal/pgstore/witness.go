@@ -27,6 +27,10 @@ type Witness interface {
 // row that is renewed without it could be the one that would have told.
 // [ErrNoWitness].
 func (s *Store) CheckBeside(ctx context.Context, w Witness, name string, keep bool) (IdentityCheck, error) {
+	return s.checkBeside(ctx, w, name, keep, nil)
+}
+
+func (s *Store) checkBeside(ctx context.Context, w Witness, name string, keep bool, also alongside) (IdentityCheck, error) {
 	var seen []Identity
 	kept, err := w.Sighting(ctx, name)
 	if err == nil && kept != "" {
@@ -37,7 +41,7 @@ func (s *Store) CheckBeside(ctx context.Context, w Witness, name string, keep bo
 	if err != nil {
 		return IdentityCheck{}, fmt.Errorf("%w: read it: %w", ErrNoWitness, err)
 	}
-	check, err := s.CheckIdentity(ctx, seen...)
+	check, err := s.checkIdentityAnd(ctx, seen, also)
 	if err != nil || !keep {
 		return check, err
 	}

@@ -6,10 +6,18 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
+// Counter compares the numbers alone, and repairs nothing.
+func Counter(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconciler {
+	return &reconcile.Reconciler{
+		Registry: postgres, Stocks: redis, Orders: postgres, Authority: pgstore.RepairGuard{Store: postgres, Witness: redis},
+	}
+}
+
 // Reconciler compares and repairs over the given connections.
 func Reconciler(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconciler {
+	guard := pgstore.RepairGuard{Store: postgres, Witness: redis}
 	return addTransfers(&reconcile.Reconciler{
 		Registry: postgres, Stocks: redis, Orders: postgres, Members: redis, Claims: postgres, Mender: redis,
-		Guard: pgstore.RepairGuard{Store: postgres, Witness: redis}, Trail: postgres, Nodes: redis, Server: postgres,
+		Authority: guard, Guard: guard, Trail: postgres, Nodes: redis, Server: postgres,
 	}, redis, postgres)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -58,6 +59,9 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 		_, err := s.Recount(ctx, scope, lua.RecountArgs{})
 		return err
 	},
+	"RenewNotes": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
+		return all(s.RenewNotes(ctx, []authority.Change{{Scope: scope}}))
+	},
 	"SetSighting": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
 		return s.SetSighting(ctx, "guard-test-"+scope.ActivityID, "", "x")
 	},
@@ -70,9 +74,9 @@ var (
 	reads = []string{
 		"Backlogs", "CurrentVersion", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "Markers",
 		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "ResultPages",
-		"Results", "ScopeKeys", "Sighting", "Snapshots", "StockText", "Stocks", "TransferMarkers", "Unregistered",
+		"Results", "ScopeKeys", "Sighting", "Snapshots", "StockText", "Stocks", "TransferMarkers", "Unregistered", "Notes", "AccountForReleases",
 	}
-	control = []string{"AwaitDurability", "Guarded", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "Writer"}
+	control = []string{"AwaitDurability", "ForceNotes", "Guarded", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "Writer"}
 )
 
 var lost = lua.RestoreArgs{
@@ -102,7 +106,7 @@ func TestNothingIsChangedWithoutPermission(t *testing.T) {
 		guarded := s.store.Guarded(func(context.Context) error { return handsOff })
 		for name, change := range changes {
 			err := change(s.t.Context(), guarded, scope, id)
-			if !errors.Is(err, handsOff) || name != "SetSighting" && lua.Classify(err) != lua.ClassNotExecuted {
+			if !errors.Is(err, handsOff) || name != "SetSighting" && name != "RenewNotes" && lua.Classify(err) != lua.ClassNotExecuted {
 				s.t.Errorf("%s: %v, want the refusal", name, err)
 			}
 		}
@@ -138,7 +142,7 @@ func (s sale) dump(scope reservation.Scope, id string) map[string]string {
 	for _, key := range []string{
 		scope.StockKey(), scope.MetaKey(), scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry), scope.SoldOutKey(), scope.UserKey("u0"), scope.UserKey("lost"),
 		scope.ReservationKey(id), scope.ReservationKey(lost.ReservationID), scope.RequestShardKey(reservation.RequestShard("q")), scope.TransferKey("t1"),
-		"seckill:reconciler:postgres:guard-test-" + scope.ActivityID,
+		"seckill:reconciler:postgres:guard-test-" + scope.ActivityID, scope.PostgresKey(),
 	} {
 		value, err := s.client.Dump(s.t.Context(), key).Result()
 		if err != nil && !errors.Is(err, redis.Nil) {

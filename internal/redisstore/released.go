@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/redis/go-redis/v9"
@@ -20,19 +21,32 @@ const shardPage = 500
 // EachReleased goes through the reservations of a scope that are RELEASED, by
 // the request results of its 256 shards: they outlive the release, until the
 // scope's retention. Pages are handed to do as they come. A shard that is being
-// written meanwhile may show a field twice, never miss one that stays. What
+// written meanwhile never hides a field that stays. What
 // stands under a shard's key and is no hash is a *[pass.UnreadableError], after
 // the other shards were gone through.
 func (s *Store) EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error {
-	return s.eachShard(ctx, scope, func(_ int, fields []string) error {
-		var ids []string
+	_, err := s.walkReleased(ctx, scope, do)
+	return err
+}
+
+// releasedWalk is what a walk met among the accepted reservations.
+type releasedWalk struct {
+	found    int64
+	restored int64             // released once, and ORDER_CREATED by an operator's word
+	hashless map[string]string // those without a hash, with their users
+}
+
+func (s *Store) walkReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (releasedWalk, error) {
+	walk := releasedWalk{hashless: map[string]string{}}
+	err := s.eachShard(ctx, scope, func(_ int, fields []string) error {
+		users := map[string]string{}
 		for i := 1; i < len(fields); i += 2 {
-			if id, _ := acceptedResult(fields[i]); id != "" {
-				ids = append(ids, id)
+			if id, user := acceptedResult(fields[i]); id != "" {
+				users[id] = user
 			}
 		}
-		for page := range slices.Chunk(ids, shardPage) {
-			released, err := s.released(ctx, scope, page)
+		for page := range slices.Chunk(slices.Sorted(maps.Keys(users)), shardPage) {
+			released, err := s.released(ctx, scope, page, users, &walk)
 			if err != nil {
 				return err
 			}
@@ -45,6 +59,7 @@ func (s *Store) EachReleased(ctx context.Context, scope reservation.Scope, do fu
 		}
 		return nil
 	})
+	return walk, err
 }
 
 // shardsAtOnce is how many request shards are read side by side: most of a scope's
@@ -58,7 +73,7 @@ func (s *Store) eachShard(ctx context.Context, scope reservation.Scope, do func(
 	var unreadable []error
 	for first := 0; first < reservation.RequestShards; first += shardsAtOnce {
 		for i, w := range s.shards(ctx, scope, first, min(shardsAtOnce, reservation.RequestShards-first)) {
-			if _, wrong := errors.AsType[*pass.UnreadableError](w.err); wrong {
+			if isUnreadable(w.err) {
 				unreadable = append(unreadable, w.err)
 				continue
 			}
@@ -130,26 +145,29 @@ func acceptedResult(value string) (id, user string) {
 	return result.ReservationID, result.UserID
 }
 
-func (s *Store) released(ctx context.Context, scope reservation.Scope, ids []string) ([]string, error) {
-	if len(ids) == 0 {
-		return nil, nil
-	}
+// released picks the RELEASED ones of a page, and adds the page to the walk.
+func (s *Store) released(ctx context.Context, scope reservation.Scope, ids []string, users map[string]string, walk *releasedWalk) ([]string, error) {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
 	pipe := s.reading.Pipeline()
-	statuses := make([]*redis.StringCmd, len(ids))
+	hashes := make([]*redis.SliceCmd, len(ids))
 	for i, id := range ids {
-		statuses[i] = pipe.HGet(bound, scope.ReservationKey(id), "status")
+		hashes[i] = pipe.HMGet(bound, scope.ReservationKey(id), "status", "released_at_ms")
 	}
 	_, _ = pipe.Exec(bound) // each command has its own error
 	var released []string
 	for i, id := range ids {
-		status, err := statuses[i].Result()
-		if err != nil && err != redis.Nil && !isWrongType(err) { //nolint:errorlint // a reply, never wrapped
+		if err := unanswered(hashes[i]); err != nil {
 			return nil, fmt.Errorf("read the status of %s of %s: %w", id, scope, err)
 		}
-		if reservation.Status(status) == reservation.StatusReleased {
+		switch fields := hashes[i].Val(); {
+		case len(fields) == 0 || fields[0] == nil:
+			walk.hashless[id] = users[id]
+		case fields[0] == string(reservation.StatusReleased):
+			walk.found++
 			released = append(released, id)
+		case fields[0] == string(reservation.StatusOrderCreated) && fields[1] != nil && fields[1] != "":
+			walk.restored++
 		}
 	}
 	return released, nil

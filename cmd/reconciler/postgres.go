@@ -1,0 +1,121 @@
+package main
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/cobra"
+
+	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/lifecycle"
+)
+
+func newPostgres(a *app) *cobra.Command {
+	cmd := group("postgres", "See and name the PostgreSQL that decides",
+		`Redis notes for each scope which PostgreSQL holds its claims. After a failover the
+daemon goes on by itself. On any other server or database, and on an earlier timeline,
+it does nothing until a person says that this is where the orders are.`,
+		newPostgresShow(a), newPostgresDesignate(a))
+	cmd.Example = "  reconciler postgres show"
+	return cmd
+}
+
+func newPostgresShow(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "show",
+		Short: "Compare the server of postgres.url with the one that Redis names",
+		Long: `Shows the server's name, and which server Redis names for each live scope. It changes nothing.
+
+Exit status: 0 this server decides, 3 it does not, or a scope could not be read.`,
+		Example: "  reconciler postgres show",
+		Args:    args(),
+	}
+	out := outputFlag(a, cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, _ config.Config) error {
+			return showStanding(ctx, m, out, "This server decides.")
+		})
+	}
+	return cmd
+}
+
+func newPostgresDesignate(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "designate NAME",
+		Short: "Say that the shop's orders are in this PostgreSQL now",
+		Long: `Run it after a move, an upgrade or a restore, once no consumer writes to the old server.
+NAME is the server of postgres.url as "reconciler postgres show" prints it. Units whose
+orders this server lacks will be released and sold again, so be sure.
+
+Every other server, and every earlier copy of this one, stops deciding at once. Releases go
+on here when the daemon has fenced the released reservations again. It needs the role
+seckill_operator, works in either mode, and may be repeated.`,
+		Example: `  reconciler postgres designate 7423150918264403512/shop --reason "upgrade to 18"`,
+		Args:    args("NAME"),
+	}
+	by := actFlags(cmd)
+	out := outputFlag(a, cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, _ config.Config) error {
+			if err := m.Registry.Designate(ctx, m.Redis, args[0], by.actor, by.reason); err != nil {
+				return err
+			}
+			return showStanding(ctx, m, out, "This server decides. Releases go on once the daemon, or `reconciler run --once`, has fenced the released reservations again.")
+		})
+	}
+	return cmd
+}
+
+// standingView is a server beside the notes of the live scopes in JSON.
+type standingView struct {
+	Schema  int              `json:"schema"`
+	Name    string           `json:"name"`
+	Server  authority.Server `json:"server"`
+	Decides bool             `json:"decides"`
+	Scopes  []noteView       `json:"scopes"`
+}
+
+type noteView struct {
+	Scope string            `json:"scope"`
+	Noted *authority.Server `json:"noted"` // null: no note, or none that can be read
+	Error string            `json:"error,omitempty"`
+}
+
+// showStanding prints which server decides, and ends with the conclusion if it is this one.
+func showStanding(ctx context.Context, m *lifecycle.Manager, out *result, conclusion string) error {
+	st, err := m.Registry.LiveStanding(ctx, m.Redis)
+	if err != nil {
+		return err
+	}
+	objection := cmp.Or(st.Err(), st.Unread())
+	v := standingView{Schema: 1, Name: st.Name, Server: st.Server, Decides: objection == nil, Scopes: []noteView{}}
+	var rows []table.Row
+	for i, r := range st.Readings {
+		scope, names := noteView{Scope: st.Scopes[i].Tag()}, r.Names()
+		if note, ok := r.Note(); ok {
+			scope.Noted = &note.Server
+			if note.Server == st.Server {
+				names = "this server"
+			}
+		}
+		if r.Err != nil {
+			scope.Error, names = r.Err.Error(), "could not be read"
+		}
+		v.Scopes, rows = append(v.Scopes, scope), append(rows, table.Row{scope.Scope, names})
+	}
+	err = out.print(v, func() error {
+		if err := out.line("postgres.url leads to %s (%s)\n", st.Name, st.Server); err != nil {
+			return err
+		}
+		if err := out.table("no live scope is registered here", table.Row{"SCOPE", "REDIS NAMES"}, rows); err != nil || !v.Decides {
+			return err
+		}
+		return out.line("\n%s", conclusion)
+	})
+	if err == nil && objection != nil {
+		return &verdict{exitIncomplete, objection}
+	}
+	return err
+}

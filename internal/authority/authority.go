@@ -1,0 +1,130 @@
+// Package authority holds the rules for which PostgreSQL decides a scope
+// (protocol §1).
+//
+// A database cannot know that the shop has left it, or that it lacks claims. So
+// Redis keeps a [Note] beside each scope's stock, and whoever is about to move
+// stock compares it with the server at hand. The package does no I/O.
+package authority
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+)
+
+// Server is one database on one history of a PostgreSQL server.
+type Server struct {
+	System   int64  `json:"system_identifier,string"`
+	Database uint32 `json:"database_oid"`
+	// Timeline is 0 where the server refuses its WAL functions.
+	Timeline int64 `json:"timeline"`
+	// Designation is drawn anew whenever a person names the server, and empty
+	// before. It tells physical copies apart, which agree in all the rest.
+	Designation string `json:"designation"`
+}
+
+func (s Server) String() string {
+	text := fmt.Sprintf("system %d, database %d", s.System, s.Database)
+	if s.Timeline != 0 {
+		text += fmt.Sprintf(", timeline %d", s.Timeline)
+	}
+	if s.Designation != "" {
+		text += ", designation " + s.Designation
+	}
+	return text
+}
+
+// continues says whether s is the noted server, on the same timeline or a later one.
+func (s Server) continues(noted Server) bool {
+	same := s.System == noted.System && s.Database == noted.Database && s.Designation == noted.Designation
+	return same && (s.Timeline >= noted.Timeline || s.Timeline == 0)
+}
+
+// Note is what Redis remembers of the PostgreSQL that decides a scope.
+type Note struct {
+	Server Server
+	// ClaimsFile is the file node of the table of claims. A table that was
+	// emptied or created again has another.
+	ClaimsFile uint32
+	// LastFence is the scope's newest reservation with a claim FENCED, if any. No
+	// purge takes that claim while the scope lives, so it is gone only if claims were lost.
+	LastFence string
+}
+
+// Encode is the note as Redis keeps it. The server stands before the first blank.
+func (n Note) Encode() string {
+	s := n.Server
+	return fmt.Sprintf("%d/%d/%d/%s %d %s", s.System, s.Database, s.Timeline, s.Designation, n.ClaimsFile, n.LastFence)
+}
+
+var notePattern = regexp.MustCompile(`(?s)^(-?\d+)/(\d+)/(\d+)/(\w*) (\d+) (.*)$`)
+
+// parseNote is the inverse of [Note.Encode].
+func parseNote(text string) (Note, bool) {
+	part := notePattern.FindStringSubmatch(text)
+	if part == nil {
+		return Note{}, false
+	}
+	// A number out of range shows below: it is encoded as another.
+	system, _ := strconv.ParseInt(part[1], 10, 64)
+	database, _ := strconv.ParseUint(part[2], 10, 32)
+	timeline, _ := strconv.ParseInt(part[3], 10, 64)
+	file, _ := strconv.ParseUint(part[5], 10, 32)
+	n := Note{Server{system, uint32(database), timeline, part[4]}, uint32(file), part[6]}
+	return n, n.Encode() == text
+}
+
+// Reading is what Redis has of one scope.
+type Reading struct {
+	Text     string // what stands under the note's key; empty: nothing
+	HasStock bool   // without a stock nothing can be released, and no note is made
+	Released bool   // released_total is not 0
+	Err      error  // nothing is known
+}
+
+// Note is the scope's note, if it has a readable one.
+func (r Reading) Note() (Note, bool) { return parseNote(r.Text) }
+
+// Names says in words whom the note names.
+func (r Reading) Names() string {
+	if note, ok := r.Note(); ok {
+		return note.Server.String()
+	}
+	if r.Text == "" {
+		return "no server yet"
+	}
+	return "an unknown server (the note is damaged)"
+}
+
+// Excludes says that the server may not decide the scope until a person names it.
+// A damaged note excludes every server.
+func (r Reading) Excludes(server Server) bool {
+	note, ok := r.Note()
+	return r.Text != "" && (!ok || !server.continues(note.Server))
+}
+
+// Causes of a task postgres_changed that follow from notes.
+const (
+	CauseOtherServer = "other_server"     // only a person ends it
+	CauseDesignated  = "designated"       // a person has named this server
+	CauseTimeline    = "timeline_changed" // a failover, or a restore to a point in time
+	CauseNotNoted    = "not_noted"        // units were released, and nobody knows by whose claims
+	CauseClaimsLost  = "claims_lost"      // a claim is gone, or their table was written anew
+)
+
+// Doubt says why the scope has to be fenced again before now may become its
+// note; "" if it need not. fenceKept says whether the noted last fence still stands.
+func (r Reading) Doubt(now Note, fenceKept bool) string {
+	note, noted := r.Note()
+	switch {
+	case !noted && r.Released:
+		return CauseNotNoted
+	case !noted:
+		return ""
+	case note.Server.Timeline != now.Server.Timeline:
+		return CauseTimeline
+	case note.LastFence != "" && !fenceKept, note.ClaimsFile != now.ClaimsFile && r.Released:
+		return CauseClaimsLost
+	}
+	return ""
+}

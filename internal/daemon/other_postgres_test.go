@@ -1,0 +1,214 @@
+package daemon_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// inNewDatabase is the same sale in a database that has its registry and no claim.
+func (s *sale) inNewDatabase() *sale {
+	s.t.Helper()
+	moved, url := *s, stacktest.Database(s.t, s.stack)
+	moved.config.Postgres.URL, moved.person = stacktest.LoginURL(s.t, s.stack, url, "seckill_daemon"), nil
+	var err error
+	if moved.db, err = pgxpool.New(s.t.Context(), url); err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(moved.db.Close)
+	saletest.Register(s.t, url, s.scope, s.units)
+	saletest.Stock(s.t, moved.db, s.scope, s.units)
+	return &moved
+}
+
+// designate names the sale's PostgreSQL as the one that decides.
+func (s *sale) designate(d *daemon.Daemon) {
+	s.t.Helper()
+	name, err := d.Postgres.ServerName(s.t.Context())
+	if err == nil {
+		err = s.operator().Designate(s.t.Context(), d.Redis, name, "test", "a move")
+	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// decidesNothing makes passes, none of which may touch the reservation or call anything consistent.
+func (s *sale) decidesNothing(d *daemon.Daemon, waiting string) {
+	s.t.Helper()
+	before := fmt.Sprint(s.hash(waiting), s.stock())
+	v := s.passes(d, 2)
+	if err := v.Err(); err == nil || !strings.Contains(err.Error(), "reconciler postgres designate") {
+		s.t.Errorf("the pass: %v, want it to name the command", err)
+	}
+	if v.Reconciliation == nil || v.Reconciliation.Verdict != "incomplete" {
+		s.t.Errorf("the comparison: %+v, want it incomplete", v.Reconciliation)
+	}
+	if after := fmt.Sprint(s.hash(waiting), s.stock()); after != before || s.claim(waiting) != "" {
+		s.t.Errorf("claim %q, and Redis went from %s to %s", s.claim(waiting), before, after)
+	}
+}
+
+// changesOfPostgres are the causes of all tasks postgres_changed, ended ones too.
+func (s *sale) changesOfPostgres() []string {
+	s.t.Helper()
+	rows, _ := s.db.Query(s.t.Context(), `SELECT cause FROM seckill.manual_task WHERE kind = 'postgres_changed' ORDER BY id`)
+	causes, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return causes
+}
+
+func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
+	t.Parallel()
+	old := newSale(t, stacktest.Shared(t))
+	oldPod := old.open()
+	released := old.releasedBy(oldPod, 1)[0]
+	moved := old.inNewDatabase()
+	newPod := moved.open()
+	waiting := moved.expired("RELEASE_PENDING")
+	moved.decidesNothing(newPod, waiting)
+	halts, err := newPod.Postgres.Halts(t.Context())
+	if err != nil || len(halts) != 1 || halts[0].Cause != authority.CauseOtherServer {
+		t.Fatalf("halts %+v, %v", halts, err)
+	}
+	if err := moved.operator().ResolveTask(t.Context(), halts[0].ID, "test", ""); !errors.Is(err, pgstore.ErrNotLiftedByHand) {
+		t.Errorf("resolving the halt: %v", err)
+	}
+
+	moved.designate(newPod)
+	moved.passesUntil(newPod, func(daemon.Verdict) error { return moved.is(reservation.StatusReleased, waiting) })
+	if err := moved.order(released); !fencedOff(err) {
+		t.Errorf("a late order of what the old server released: %v, want SK001", err)
+	}
+
+	sold := moved.expired("RELEASE_PENDING")
+	moved.mustOrder(sold)
+	if err := (pgstore.RepairGuard{Store: old.operator(), Witness: oldPod.Redis}).MayMoveStock(t.Context()); !errors.Is(err, pgstore.ErrOtherServer) {
+		t.Errorf("a repair from a shell with the old URL: %v", err)
+	}
+	old.decidesNothing(oldPod, sold)
+	old.redis.Del(t.Context(), old.scope.PostgresKey()) // not even when Redis forgets
+	old.decidesNothing(old.open(), sold)
+	moved.passesUntil(newPod, func(v daemon.Verdict) error {
+		return errors.Join(v.Err(), moved.is(reservation.StatusOrderCreated, sold))
+	})
+}
+
+func TestANoteThatExcludesTheServerHaltsUntilItIsDesignated(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*sale, *daemon.Daemon){
+		"an earlier timeline": func(s *sale, d *daemon.Daemon) {
+			note, _ := d.Redis.Notes(s.t.Context(), []reservation.Scope{s.scope})[0].Note()
+			note.Server.Timeline++
+			s.redis.Set(s.t.Context(), s.scope.PostgresKey(), note.Encode(), patience)
+		},
+		"a copy from before the designation": func(s *sale, d *daemon.Daemon) {
+			s.designate(d)
+			s.exec(`DELETE FROM seckill.server_designation`)
+		},
+		"a key of another type": func(s *sale, _ *daemon.Daemon) {
+			s.redis.Del(s.t.Context(), s.scope.PostgresKey())
+			s.redis.HSet(s.t.Context(), s.scope.PostgresKey(), "a", "b")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSale(t, stacktest.Shared(t))
+			d := s.open()
+			d.Once(t.Context())
+			change(s, d)
+			waiting := s.expired("RELEASE_PENDING")
+			s.decidesNothing(d, waiting)
+			s.designate(d)
+			s.passesUntil(d, func(daemon.Verdict) error { return s.is(reservation.StatusReleased, waiting) })
+		})
+	}
+}
+
+func TestAScopeWithoutANoteIsFencedAgainIfItHasReleased(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	s.open(func(o *daemon.Options) { o.DryRun = true }).Once(t.Context())
+	if s.redis.Exists(t.Context(), s.scope.PostgresKey()).Val() != 0 {
+		t.Error("a dry run wrote a note")
+	}
+	released := s.releasedBy(s.open(), 1)[0]
+	if causes := s.changesOfPostgres(); len(causes) != 0 {
+		t.Errorf("a scope that had released nothing was halted: %v", causes)
+	}
+	s.redis.Del(t.Context(), s.scope.PostgresKey())
+	fresh := s.inNewDatabase()
+	fresh.releasedBy(fresh.open(), 1)
+	if err := fresh.order(released); !fencedOff(err) {
+		t.Errorf("a late order: %v, want SK001", err)
+	}
+	if causes := fresh.changesOfPostgres(); !slices.Equal(causes, []string{authority.CauseNotNoted}) {
+		t.Errorf("halts: %v", causes)
+	}
+}
+
+// The identity row is as everybody saw it last, and no claim was FENCED.
+func TestAnEmptiedTableOfClaimsIsNoticed(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	d, rejected := s.open(), s.expired("ENQUEUED")
+	s.exec(`SELECT seckill.reject_reservation($1, 'no stock')`, rejected)
+	s.passesUntil(d, func(daemon.Verdict) error { return s.is(reservation.StatusReleased, rejected) })
+	s.exec(`ALTER TABLE seckill.reservation_claim DISABLE TRIGGER guard_truncate; TRUNCATE seckill.reservation_claim`)
+	s.releasedBy(d, 1)
+	if err := s.order(rejected); !fencedOff(err) {
+		t.Errorf("a late order: %v, want SK001", err)
+	}
+	if causes := s.changesOfPostgres(); !slices.Equal(causes, []string{authority.CauseClaimsLost}) {
+		t.Errorf("halts: %v", causes)
+	}
+}
+
+// The database answers as Aurora does below wal_level logical.
+func TestWithoutWALFunctionsACounterShowsARestore(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	s.exec(`ALTER FUNCTION pg_catalog.pg_current_wal_lsn() RENAME TO real_wal_lsn;
+		CREATE FUNCTION pg_catalog.pg_current_wal_lsn() RETURNS pg_lsn LANGUAGE plpgsql AS
+		$$ BEGIN RAISE 'wal_level must be set to ''logical''' USING ERRCODE = '55000'; END $$`)
+	goesOn := func(want ...string) {
+		t.Helper()
+		s.releasedBy(s.open(), 1)
+		if causes := s.changesOfPostgres(); !slices.Equal(causes, want) {
+			t.Fatalf("halts %v, want %v", causes, want)
+		}
+	}
+	goesOn()
+	s.exec(`UPDATE seckill.server_identity SET wal_position = wal_position - 1`)
+	goesOn("row_went_back")
+	s.exec(`DROP FUNCTION pg_catalog.pg_current_wal_lsn(); ALTER FUNCTION pg_catalog.real_wal_lsn() RENAME TO pg_current_wal_lsn`)
+	goesOn("row_went_back", "timeline_changed")
+}
+
+func TestAReadOnlyPostgresIsNoStandby(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	waiting := s.expired("RELEASE_PENDING")
+	s.exec(`ALTER DATABASE ` + s.db.Config().ConnConfig.Database + ` SET default_transaction_read_only = on`)
+	err := s.passes(s.open(), 1).Err()
+	if err == nil || !strings.Contains(err.Error(), pgstore.ErrReadOnly.Error()) || strings.Contains(err.Error(), "standby") {
+		t.Errorf("the pass: %v", err)
+	}
+	if err := s.is(reservation.StatusReleasePending, waiting); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,260 @@
+package pgstore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// ErrOtherServer says that Redis names another PostgreSQL for a scope. Orders
+// that are made there cannot be seen here.
+var ErrOtherServer = errors.New("this PostgreSQL is not the one that decides")
+
+// errServerSwapped says that two statements of one check met different servers.
+var errServerSwapped = fmt.Errorf("%w: another server answered in the middle of a check; the next one looks at it", ErrUnavailable)
+
+// ScopeWitness is Redis: it keeps the sighting of the server and the notes of the scopes.
+type ScopeWitness interface {
+	Witness
+	authority.Keeper
+}
+
+// Standing is this server beside the notes of some scopes.
+type Standing struct {
+	Name     string // as [Store.ServerName] says it
+	Server   authority.Server
+	Scopes   []reservation.Scope
+	Readings []authority.Reading // one for each scope
+
+	claimsFile uint32
+	// deposed: a task says that a note named another server. It holds even if
+	// Redis loses that note.
+	deposed bool
+}
+
+// rowQuerier is a pool or a transaction.
+type rowQuerier interface {
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+}
+
+// describeServer reads PostgreSQL's half of a standing.
+func describeServer(ctx context.Context, db rowQuerier) (st Standing, err error) {
+	err = db.QueryRow(ctx, `
+		SELECT `+serverNameSQL+`, (SELECT system_identifier FROM pg_control_system()),
+		       (SELECT oid FROM pg_database WHERE datname = current_database()), timeline,
+		       coalesce((SELECT designation FROM seckill.server_designation), ''),
+		       pg_relation_filenode('seckill.reservation_claim'),
+		       EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND cause = $2 AND state IN ('open', 'approved'))
+		FROM seckill.wal_state()`, TaskPostgresChanged, authority.CauseOtherServer).
+		Scan(&st.Name, &st.Server.System, &st.Server.Database, &st.Server.Timeline, &st.Server.Designation, &st.claimsFile, &st.deposed)
+	return st, err
+}
+
+// Standing compares the server with the notes of the scopes. It changes nothing.
+func (s *Store) Standing(ctx context.Context, notes authority.Keeper, scopes []reservation.Scope) (Standing, error) {
+	// The server first: whoever sees a designation then also sees its notes.
+	st, err := describeServer(ctx, s.pool)
+	if err != nil {
+		return Standing{}, failed("ask which PostgreSQL this is", err)
+	}
+	st.Scopes, st.Readings = scopes, notes.Notes(ctx, scopes)
+	return st, nil
+}
+
+// LiveScopes are the names of the scopes that are not past their retention.
+func (s *Store) LiveScopes(ctx context.Context) ([]reservation.Scope, error) {
+	registered, err := s.Scopes(ctx, ScopeFilter{Live: true})
+	return ScopesOf(registered), err
+}
+
+// LiveStanding is [Store.Standing] for all live scopes.
+func (s *Store) LiveStanding(ctx context.Context, notes authority.Keeper) (Standing, error) {
+	scopes, err := s.LiveScopes(ctx)
+	if err != nil {
+		return Standing{}, err
+	}
+	return s.Standing(ctx, notes, scopes)
+}
+
+// MustDecide is [ErrOtherServer] if a live scope is known to belong to another
+// server. It is for work that gives no unit back, and changes nothing.
+func (s *Store) MustDecide(ctx context.Context, notes authority.Keeper) error {
+	st, err := s.LiveStanding(ctx, notes)
+	if err != nil {
+		return err
+	}
+	return st.Err()
+}
+
+// Objection says why this server may not decide; "" if nothing speaks against it.
+func (st Standing) Objection() string {
+	for i, r := range st.Readings {
+		if r.Excludes(st.Server) {
+			return fmt.Sprintf("Redis names %s for scope %s, and this is %s", r.Names(), st.Scopes[i], st.Server)
+		}
+	}
+	if st.deposed {
+		return "Redis has named another server, and nobody has designated this one since"
+	}
+	return ""
+}
+
+// Remedy says what a person does about an objection.
+func (st Standing) Remedy() string {
+	return fmt.Sprintf("correct postgres.url; only if the shop writes its orders here now, run `reconciler postgres designate %s`", st.Name)
+}
+
+// Err is the objection as an [ErrOtherServer], or nil.
+func (st Standing) Err() error {
+	objection := st.Objection()
+	if objection == "" {
+		return nil
+	}
+	return fmt.Errorf("%w: %s. Orders may be missing here, so nothing is released or compared: %s", ErrOtherServer, objection, st.Remedy())
+}
+
+// Unread is the error of the first note that could not be read, or nil.
+func (st Standing) Unread() error {
+	for _, r := range st.Readings {
+		if r.Err != nil {
+			return r.Err
+		}
+	}
+	return nil
+}
+
+// CheckScopes is what precedes every release (protocol §1): it compares the server
+// with the notes of the scopes, and then as [Store.CheckBeside] does. name may be
+// empty for that of the server at hand.
+//
+// A server that a note excludes is [ErrOtherServer], and leaves no trace in Redis.
+// Otherwise, with keep, the notes are renewed. Where claims may be missing, the
+// task postgres_changed is committed and sighted first, so the new note never
+// hides that fencing again is due. With [ErrNoWitness] everything was done for the
+// scopes that could be reached.
+func (s *Store) CheckScopes(ctx context.Context, w ScopeWitness, name string, scopes []reservation.Scope, keep bool) (IdentityCheck, error) {
+	st, err := s.Standing(ctx, w, scopes)
+	if err != nil {
+		return IdentityCheck{}, err
+	}
+	if err := st.Err(); err != nil {
+		defer s.pool.Reset() // the address may lead to the right server by now
+		return IdentityCheck{}, errors.Join(err, s.depose(ctx, st))
+	}
+	var due renewal
+	if keep {
+		if due, err = s.planRenewal(ctx, st); err != nil {
+			return IdentityCheck{}, err
+		}
+	}
+	check, err := s.checkBeside(ctx, w, cmp.Or(name, st.Name), keep, func(tx pgx.Tx, check IdentityCheck) error {
+		if err := stillServer(ctx, tx, st.Server); err != nil || check.Changed != "" || len(due.doubts) == 0 {
+			return err // a change has its task already
+		}
+		return reportTasks(ctx, tx, due.doubts)
+	})
+	if err != nil {
+		return check, err
+	}
+	if err := cmp.Or(due.write(ctx, w), st.Unread()); err != nil {
+		return check, fmt.Errorf("%w: %w", ErrNoWitness, err)
+	}
+	return check, nil
+}
+
+func stillServer(ctx context.Context, tx pgx.Tx, server authority.Server) error {
+	now, err := describeServer(ctx, tx)
+	if err == nil && now.Server != server {
+		return errServerSwapped
+	}
+	return err
+}
+
+// depose opens the task that only a designation ends.
+func (s *Store) depose(ctx context.Context, st Standing) error {
+	if st.deposed {
+		return nil
+	}
+	return s.write(ctx, "open the task for it", func(tx pgx.Tx) error {
+		// The lock waits for a designation under way, whose notes may be what was read.
+		if err := lockIdentity(ctx, tx); err != nil {
+			return err
+		}
+		if err := stillServer(ctx, tx, st.Server); err != nil {
+			return err
+		}
+		return reportTasks(ctx, tx, []reservation.TaskReport{{
+			Kind: TaskPostgresChanged, Cause: authority.CauseOtherServer, Count: 1, Sample: []string{st.Objection()},
+		}})
+	})
+}
+
+// renewal is the notes that are out of date, and the reasons among them to fence again.
+type renewal struct {
+	changes []authority.Change
+	doubts  []reservation.TaskReport
+}
+
+// scopeFences is what the claims of one scope say to its note.
+type scopeFences struct {
+	Newest    string
+	NotedKept bool
+}
+
+func (s *Store) planRenewal(ctx context.Context, st Standing) (renewal, error) {
+	noted := make([]string, len(st.Scopes))
+	for i, r := range st.Readings {
+		note, _ := r.Note()
+		noted[i] = storable(note.LastFence)
+	}
+	parts := splitScopes(st.Scopes)
+	fences, err := collect(ctx, s, "read the newest fences", pgx.RowToStructByPos[scopeFences], `
+		SELECT coalesce((SELECT c.reservation_id FROM seckill.reservation_claim AS c
+		                 WHERE c.outcome = 'FENCED' AND c.activity_id = s.activity_id AND c.sku_id = s.sku_id
+		                   AND c.activity_version = s.activity_version AND c.bucket_id = s.bucket_id
+		                 ORDER BY c.claimed_at DESC LIMIT 1), ''),
+		       coalesce((SELECT c.outcome = 'FENCED' FROM seckill.reservation_claim AS c WHERE c.reservation_id = s.noted), false)
+		FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $5::text[])
+		     WITH ORDINALITY AS s (activity_id, sku_id, activity_version, bucket_id, noted, place)
+		ORDER BY s.place`, parts.activities, parts.skus, parts.versions, parts.buckets, noted)
+	if err != nil {
+		return renewal{}, err
+	}
+	var due renewal
+	for i, r := range st.Readings {
+		now := authority.Note{Server: st.Server, ClaimsFile: st.claimsFile, LastFence: fences[i].Newest}
+		// A scope without stock keeps its old note, which tells if it ever comes back.
+		if !r.HasStock || r.Text == now.Encode() {
+			continue
+		}
+		due.changes = append(due.changes, authority.Change{Scope: st.Scopes[i], Before: r, Note: now})
+		if cause := r.Doubt(now, fences[i].NotedKept); cause != "" {
+			due.doubts = append(due.doubts, reservation.TaskReport{
+				Kind: TaskPostgresChanged, Cause: cause, Count: 1, Sample: []string{"scope " + st.Scopes[i].Tag()},
+			})
+		}
+	}
+	return due, nil
+}
+
+// write renews the notes, and fails if one does not name this server yet. One
+// that is merely behind is left to the next check: a node that refuses writes
+// must not hold up the scopes of the others.
+func (r renewal) write(ctx context.Context, notes authority.Keeper) error {
+	if len(r.changes) == 0 {
+		return nil
+	}
+	for i, err := range notes.RenewNotes(ctx, r.changes) {
+		before, _ := r.changes[i].Before.Note()
+		if err != nil && (before.Server != r.changes[i].Note.Server || errors.Is(err, authority.ErrTaken)) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package redisstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Notes is part of [authority.Keeper].
+func (s *Store) Notes(ctx context.Context, scopes []reservation.Scope) []authority.Reading {
+	readings := make([]authority.Reading, 0, len(scopes))
+	for page := range slices.Chunk(scopes, scopesAtOnce) {
+		readings = append(readings, s.notePage(ctx, page)...)
+	}
+	return readings
+}
+
+func (s *Store) notePage(ctx context.Context, scopes []reservation.Scope) []authority.Reading {
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	pipe := s.reading.Pipeline()
+	stocks, notes := make([]*redis.SliceCmd, len(scopes)), make([]*redis.StringCmd, len(scopes))
+	for i, scope := range scopes {
+		// The stock first: a release that it shows was preceded by its note.
+		stocks[i] = pipe.HMGet(bound, scope.StockKey(), "initial", "released_total")
+		notes[i] = pipe.Get(bound, scope.PostgresKey())
+	}
+	_, _ = pipe.Exec(bound) // each command has its own error
+	readings := make([]authority.Reading, len(scopes))
+	for i, scope := range scopes {
+		if err := unanswered(stocks[i], notes[i]); err != nil {
+			readings[i].Err = fmt.Errorf("read which PostgreSQL decides %s: %w", scope, err)
+			continue
+		}
+		r := authority.Reading{Text: notes[i].Val()}
+		if isWrongType(notes[i].Err()) {
+			r.Text = "no string"
+		}
+		if stock := stocks[i].Val(); len(stock) == 2 {
+			r.HasStock, r.Released = stock[0] != nil, stock[1] != nil && stock[1] != "0"
+		}
+		readings[i] = r
+	}
+	return readings
+}
+
+// unanswered is the first error that says nothing about a key. That a key is
+// missing, or of another type, is an answer.
+func unanswered(commands ...redis.Cmder) error {
+	for _, command := range commands {
+		if err := command.Err(); err != nil && !errors.Is(err, redis.Nil) && !isWrongType(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+// setNote writes a note (KEYS[1]) that expires with the stock (KEYS[2]). ARGV: the
+// note that was read, the new one, and 1 to overwrite any. It also runs where
+// memory is full, since releases wait for it.
+const setNote = `#!lua flags=allow-oom
+local function server(note) return string.match(note, '^%S*') end
+if ARGV[3] ~= '1' then
+  local named = server(redis.call('GET', KEYS[1]) or '')
+  if named ~= server(ARGV[1]) and named ~= server(ARGV[2]) then return 0 end
+end
+local expiry = redis.call('PEXPIRETIME', KEYS[2])
+if expiry > 0 then
+  redis.call('SET', KEYS[1], ARGV[2], 'PXAT', string.format('%.0f', expiry))
+elseif expiry == -1 then
+  redis.call('SET', KEYS[1], ARGV[2])
+else
+  redis.call('SET', KEYS[1], ARGV[2], 'XX', 'KEEPTTL')
+end
+return 1
+`
+
+// RenewNotes is part of [authority.Keeper].
+func (s *Store) RenewNotes(ctx context.Context, changes []authority.Change) []error {
+	if err := s.permitted(ctx); err != nil {
+		return slices.Repeat([]error{err}, len(changes))
+	}
+	return s.setNotes(ctx, changes, false)
+}
+
+// ForceNotes is part of [authority.Keeper].
+func (s *Store) ForceNotes(ctx context.Context, changes []authority.Change) []error {
+	return s.setNotes(ctx, changes, true)
+}
+
+func (s *Store) setNotes(ctx context.Context, changes []authority.Change, force bool) []error {
+	errs := make([]error, 0, len(changes))
+	for page := range slices.Chunk(changes, scopesAtOnce) {
+		bound, cancel := s.bound(ctx)
+		pipe := s.reading.Pipeline()
+		replies := make([]*redis.Cmd, len(page))
+		for i, c := range page {
+			replies[i] = pipe.Eval(bound, setNote, []string{c.Scope.PostgresKey(), c.Scope.StockKey()}, c.Before.Text, c.Note.Encode(), force)
+		}
+		_, _ = pipe.Exec(bound) // each command has its own error
+		cancel()
+		for i, reply := range replies {
+			written, err := reply.Bool()
+			if err == nil && !written {
+				err = authority.ErrTaken
+			}
+			if err != nil {
+				err = fmt.Errorf("note which PostgreSQL decides %s: %w", page[i].Scope, err)
+			}
+			errs = append(errs, err)
+		}
+	}
+	return errs
+}
