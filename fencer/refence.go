@@ -109,11 +109,7 @@ func (r *Refencer) Pass(ctx context.Context) (*pass.Tally, error) {
 		if r.done[scope] {
 			continue
 		}
-		err := r.refence(ctx, scope, tally)
-		if unreadable, ok := errors.AsType[*pass.UnreadableError](err); ok {
-			tally.Task(scope, TaskReleaseStorm, NotRefenced, unreadable.Key)
-			err = nil
-		}
+		err := r.refenceOrHalt(ctx, scope, tally)
 		tally.Failed(err)
 		if err == nil {
 			done = append(done, scope)
@@ -132,6 +128,25 @@ func (r *Refencer) Pass(ctx context.Context) (*pass.Tally, error) {
 		return tally, fmt.Errorf("lift the halt of the changed PostgreSQL: %w", err)
 	}
 	return tally, nil
+}
+
+// FenceAgain goes through one scope, whether or not a halt asks for it. It uses
+// Claims, Released and Tasks alone.
+func (r *Refencer) FenceAgain(ctx context.Context, scope reservation.Scope) error {
+	tally := pass.NewTally()
+	tally.Failed(r.refenceOrHalt(ctx, scope, tally))
+	pass.Finish(ctx, r.Tasks, tally)
+	return tally.Err()
+}
+
+// refenceOrHalt halts a scope whose keys cannot be read, which is no failure.
+func (r *Refencer) refenceOrHalt(ctx context.Context, scope reservation.Scope, tally *pass.Tally) error {
+	err := r.refence(ctx, scope, tally)
+	if unreadable, ok := errors.AsType[*pass.UnreadableError](err); ok {
+		tally.Task(scope, TaskReleaseStorm, NotRefenced, unreadable.Key)
+		return nil
+	}
+	return err
 }
 
 // scopes are all whose reservations may have been released, of those that the
@@ -159,7 +174,14 @@ func (r *Refencer) scopes(ctx context.Context, tally *pass.Tally) ([]reservation
 	for _, scope := range lost {
 		tally.Task(scope, TaskReleaseStorm, NotRefenced, "")
 	}
-	return slices.Concat(workable.Scopes, workable.Held, lost), nil
+	// One that did not answer may be lost, and would then look as if it had released nothing.
+	return slices.DeleteFunc(slices.Concat(workable.Scopes, workable.Held, lost), func(scope reservation.Scope) bool {
+		err := workable.Unanswered[scope]
+		if err != nil {
+			tally.Failed(fmt.Errorf("whether Redis still has %s is not known: %w", scope, err))
+		}
+		return err != nil
+	}), nil
 }
 
 func (r *Refencer) refence(ctx context.Context, scope reservation.Scope, tally *pass.Tally) error {

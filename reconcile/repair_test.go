@@ -288,6 +288,9 @@ func (s *sale) dump() map[string]string {
 		s.t.Fatalf("%d keys, %v", len(keys), err)
 	}
 	for _, key := range keys {
+		if key == s.scopes[0].PostgresKey() {
+			continue // the guard's own note
+		}
 		if out[key], err = s.redis.Dump(s.t.Context(), key).Result(); err != nil {
 			s.t.Fatal(err)
 		}

@@ -127,7 +127,11 @@ func examinePostgres(ctx context.Context, c config.Config) (probe.Postgres, []do
 	if found.SchemaErr != nil {
 		return found, nil
 	}
-	return found, examineKeys(ctx, c.Redis, store)
+	rows := examineKeys(ctx, c.Redis, store)
+	if !found.Settings.InRecovery {
+		rows = append(rows, doctor.Authority(examineAuthority(ctx, c.Redis, store))...)
+	}
+	return found, rows
 }
 
 // Looks at the keys are a second apart, so that they show how hot a slot is.

@@ -68,6 +68,9 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 			}
 		}
 		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, c config.Config) error {
+			if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+				return err
+			}
 			if err := a.createScopes(ctx, m, c.Redis, specs, by.actor); err != nil {
 				return err
 			}

@@ -17,7 +17,6 @@ import (
 	"github.com/seckill/reconciler/internal/reconciliation"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/view"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -45,7 +44,7 @@ func (a *app) withTransfers(cmd *cobra.Command, do func(context.Context, stores)
 	return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, c config.Config) error {
 		s := stores{cfg: c, mode: a.mode(m.Registry)}
 		s.postgres, s.redis = m.Registry.Guarded(s.mode.Permit), m.Redis.Guarded(s.mode.Permit)
-		drift := &reconcile.Reconciler{Registry: s.postgres, Stocks: s.redis, Orders: s.postgres}
+		drift := reconciliation.Counter(s.redis, s.postgres)
 		s.transfers = reconciliation.NewTransfers(s.redis, s.postgres, drift, loginName())
 		return do(ctx, s)
 	})

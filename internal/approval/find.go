@@ -74,7 +74,7 @@ func Check(t pgstore.Task, sel Selection) error {
 	case pgstore.TaskReleaseStorm:
 		return &NoActionError{t.Kind, "resolve it, and the scope's releases go on with another budget"}
 	case pgstore.TaskPostgresChanged:
-		return &NoActionError{t.Kind, "the daemon ends it once every released reservation is fenced again"}
+		return &NoActionError{t.Kind, "the daemon ends it once every released reservation is fenced again; with cause other_server, see `reconciler postgres show` first"}
 	default:
 		if slices.Contains(explained, t.Kind) {
 			return nil

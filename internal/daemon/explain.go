@@ -48,6 +48,9 @@ func (d *Daemon) Status(ctx context.Context, most int) (Status, error) {
 	if err = d.Postgres.FenceReady(ctx); err != nil {
 		s.NotReady = err.Error()
 	}
+	if err = d.Postgres.MustDecide(ctx, d.Redis); err != nil {
+		s.NotReady = err.Error()
+	}
 	registered, err := d.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})
 	if err != nil {
 		return s, err

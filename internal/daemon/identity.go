@@ -33,9 +33,14 @@ type identity struct {
 // of PostgreSQL. [pgstore.ErrNoWitness]: it has not. [pgstore.ErrOtherServer]: one
 // of the scopes belongs to another server.
 func (i *identity) check(ctx context.Context, scopes ...reservation.Scope) (halted bool, err error) {
+	return i.compare(ctx, pgstore.ScopeCheck{Scopes: scopes, Refence: true})
+}
+
+func (i *identity) compare(ctx context.Context, c pgstore.ScopeCheck) (halted bool, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	check, err := i.postgres.CheckScopes(ctx, i.redis, i.name, scopes, !i.observes.Now(ctx))
+	c.Name, c.Keep = i.name, !i.observes.Now(ctx)
+	check, err := i.postgres.CheckScopes(ctx, i.redis, c)
 	if check.Server != "" {
 		i.name = check.Server
 	}
@@ -67,7 +72,7 @@ func (i *identity) reachable(ctx context.Context) ([]reservation.Scope, error) {
 // pass goes on with what moves no stock: whatever does asks again, and is
 // refused.
 func (i *identity) begin(ctx context.Context, scopes []reservation.Scope) error {
-	_, err := i.check(ctx, scopes...)
+	_, err := i.compare(ctx, pgstore.ScopeCheck{Scopes: scopes})
 	if errors.Is(err, pgstore.ErrNoWitness) {
 		i.log.Debug("PostgreSQL was not compared with its last sighting", "error", err)
 		return nil

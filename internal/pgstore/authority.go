@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -23,6 +24,7 @@ var errServerSwapped = fmt.Errorf("%w: another server answered in the middle of 
 type ScopeWitness interface {
 	Witness
 	authority.Keeper
+	fencer.Released
 }
 
 // Standing is this server beside the notes of some scopes.
@@ -129,17 +131,26 @@ func (st Standing) Unread() error {
 	return nil
 }
 
+// ScopeCheck says what [Store.CheckScopes] is to do.
+type ScopeCheck struct {
+	Scopes []reservation.Scope
+	Name   string // that the sighting is kept under; empty: that of the server at hand
+	Keep   bool   // renew the sighting and the notes
+	// Refence fences a scope without a note again on the spot, instead of leaving it
+	// to the job refence: a command has to work where no daemon has run yet.
+	Refence bool
+}
+
 // CheckScopes is what precedes every release (protocol §1): it compares the server
-// with the notes of the scopes, and then as [Store.CheckBeside] does. name may be
-// empty for that of the server at hand.
+// with the notes of the scopes, and then as [Store.CheckBeside] does.
 //
 // A server that a note excludes is [ErrOtherServer], and leaves no trace in Redis.
-// Otherwise, with keep, the notes are renewed. Where claims may be missing, the
+// Otherwise, with Keep, the notes are renewed. Where claims may be missing, the
 // task postgres_changed is committed and sighted first, so the new note never
 // hides that fencing again is due. With [ErrNoWitness] everything was done for the
 // scopes that could be reached.
-func (s *Store) CheckScopes(ctx context.Context, w ScopeWitness, name string, scopes []reservation.Scope, keep bool) (IdentityCheck, error) {
-	st, err := s.Standing(ctx, w, scopes)
+func (s *Store) CheckScopes(ctx context.Context, w ScopeWitness, c ScopeCheck) (IdentityCheck, error) {
+	st, err := s.Standing(ctx, w, c.Scopes)
 	if err != nil {
 		return IdentityCheck{}, err
 	}
@@ -148,16 +159,21 @@ func (s *Store) CheckScopes(ctx context.Context, w ScopeWitness, name string, sc
 		return IdentityCheck{}, errors.Join(err, s.depose(ctx, st))
 	}
 	var due renewal
-	if keep {
+	if c.Keep && c.Refence {
+		if err := s.refenceUnnoted(ctx, w, &st); err != nil {
+			return IdentityCheck{}, err
+		}
+	}
+	if c.Keep {
 		if due, err = s.planRenewal(ctx, st); err != nil {
 			return IdentityCheck{}, err
 		}
 	}
-	check, err := s.checkBeside(ctx, w, cmp.Or(name, st.Name), keep, func(tx pgx.Tx, check IdentityCheck) error {
-		if err := stillServer(ctx, tx, st.Server); err != nil || check.Changed != "" || len(due.doubts) == 0 {
-			return err // a change has its task already
+	check, err := s.checkBeside(ctx, w, cmp.Or(c.Name, st.Name), c.Keep, func(tx pgx.Tx) error {
+		if err := stillServer(ctx, tx, st.Server); err != nil {
+			return err
 		}
-		return reportTasks(ctx, tx, due.doubts)
+		return due.report(ctx, tx)
 	})
 	if err != nil {
 		return check, err
@@ -166,6 +182,22 @@ func (s *Store) CheckScopes(ctx context.Context, w ScopeWitness, name string, sc
 		return check, fmt.Errorf("%w: %w", ErrNoWitness, err)
 	}
 	return check, nil
+}
+
+// refenceUnnoted fences again what the scopes without a note have released. They
+// then stand like scopes that have released nothing.
+func (s *Store) refenceUnnoted(ctx context.Context, released fencer.Released, st *Standing) error {
+	refencer := &fencer.Refencer{Claims: RepairGuard{Store: s}, Released: released, Tasks: s}
+	for i, r := range st.Readings {
+		if r.Text != "" || !r.Released {
+			continue
+		}
+		if err := refencer.FenceAgain(ctx, st.Scopes[i]); err != nil {
+			return err
+		}
+		st.Readings[i].Released = false
+	}
+	return nil
 }
 
 func stillServer(ctx context.Context, tx pgx.Tx, server authority.Server) error {
@@ -241,6 +273,20 @@ func (s *Store) planRenewal(ctx context.Context, st Standing) (renewal, error) {
 		}
 	}
 	return due, nil
+}
+
+// report halts releases if there are doubts. A halt that stands already is marked
+// as reported again, which makes the job refence begin anew.
+func (r renewal) report(ctx context.Context, tx pgx.Tx) error {
+	if len(r.doubts) == 0 {
+		return nil
+	}
+	marked, err := tx.Exec(ctx, `
+		UPDATE seckill.manual_task SET last_seen_at = clock_timestamp() WHERE kind = $1 AND state IN ('open', 'approved')`, TaskPostgresChanged)
+	if err != nil || marked.RowsAffected() > 0 {
+		return err
+	}
+	return reportTasks(ctx, tx, r.doubts)
 }
 
 // write renews the notes, and fails if one does not name this server yet. One

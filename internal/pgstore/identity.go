@@ -140,7 +140,7 @@ func (s *Store) CheckIdentity(ctx context.Context, seenElsewhere ...Identity) (I
 }
 
 // alongside is done in the transaction of a check, before it looks for a halt.
-type alongside func(pgx.Tx, IdentityCheck) error
+type alongside func(pgx.Tx) error
 
 func (s *Store) checkIdentityAnd(ctx context.Context, seenElsewhere []Identity, also alongside) (IdentityCheck, error) {
 	const action = "check PostgreSQL's identity"
@@ -226,7 +226,7 @@ func checkIdentity(ctx context.Context, tx pgx.Tx, seen []Identity, also alongsi
 		return IdentityCheck{}, err
 	}
 	if also != nil {
-		if err := also(tx, check); err != nil {
+		if err := also(tx); err != nil {
 			return IdentityCheck{}, err
 		}
 	}

@@ -37,7 +37,7 @@ func (g RepairGuard) MayMoveStockIn(ctx context.Context, scopes []reservation.Sc
 	if err := g.FenceReady(ctx); err != nil {
 		return err
 	}
-	check, err := g.CheckScopes(ctx, g.Witness, "", scopes, true)
+	check, err := g.CheckScopes(ctx, g.Witness, ScopeCheck{Scopes: scopes, Keep: true, Refence: true})
 	if err != nil {
 		return err
 	}
