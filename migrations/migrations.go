@@ -115,10 +115,14 @@ func compare(have, want int64) error {
 // Up applies what is missing and returns it, oldest first. The role of url
 // owns, or may create, schema seckill; it needs CREATEROLE the first time that
 // the server sees the seckill roles. Several Ups at once wait for each other.
+// It also sets the sequences that logical replication has left behind.
 func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 	var applied []Migration
 	err := withDB(url, func(db *sql.DB) error {
 		if err := createSchema(ctx, db); err != nil {
+			return err
+		}
+		if err := advanceSequences(ctx, db); err != nil {
 			return err
 		}
 		for _, s := range o.sets() {

@@ -28,6 +28,7 @@ func newMigrateUp(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "up",
 		Short: "Apply what is missing",
+		Long:  "Applies the missing steps. After logical replication it also sets the sequences of schema seckill.",
 		Example: `  reconciler migrate up
   reconciler migrate up --with-reference   # and schema shop, the reference order side`,
 		Args: args(),
