@@ -69,6 +69,9 @@ it again goes on where it stopped.`,
 			r.Ends = &ends
 		}
 		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, c config.Config) error {
+			if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+				return err
+			}
 			r.Consistent = proveConsistent(m, c.Reconcile)
 			r.Undecided = a.tellUndecided()
 			r.Note = func(text string) { a.warn(text) }

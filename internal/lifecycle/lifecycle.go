@@ -84,6 +84,12 @@ func (e *StateError) Error() string { return fmt.Sprintf("scope %s %s", e.Scope,
 // CLOSED can only be closed again, whatever Redis says. Resuming a version that a roll
 // has paused calls off that roll.
 func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target lua.State, actor, reason string) error {
+	// Stopping a sale is always safe. An outdated registry may not know that it was closed.
+	if target == lua.StateActive {
+		if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+			return err
+		}
+	}
 	byState, err := m.movable(ctx, scopes, target)
 	if err != nil {
 		return err
