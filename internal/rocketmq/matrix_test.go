@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -66,9 +65,6 @@ func TestMatrixBrokers(t *testing.T) {
 					t.Run(name, test)
 				}
 			})
-			if slices.Contains(setup.Options.BrokerSettings, "timerWheelEnable=true") {
-				t.Run("popped", func(t *testing.T) { testPopped(benchOn(t, stack, 1)) })
-			}
 			// What follows leaves a broker broken.
 			if stack.BrokerReplica() == nil {
 				t.Run("no new log file", func(t *testing.T) { testNoNewLogFile(benchOn(t, stack, 1)) })
@@ -84,7 +80,10 @@ func TestMatrixBrokers(t *testing.T) {
 
 // A proxy pops for its clients without a consume mode or a registration. The
 // offset passes the message, which nobody has acknowledged.
-func testPopped(b *bench) {
+func TestMatrixPoppedAndNotAcknowledged(t *testing.T) {
+	b := benchOn(t, stacktest.Own(t, devstack.Options{
+		Brokers: 1, RocketMQVersion: "5.5.0", BrokerSettings: []string{"timerWheelEnable=true", "popConsumerFSServiceInit=true"},
+	}), 1)
 	const requestPop = 200050
 	popped := b.send(1)[0]
 	b.ask(b.brokerOf(popped), requestPop, map[string]string{

@@ -14,8 +14,7 @@ type BrokerSetup struct {
 
 // BrokerSetups are those of the matrix, beside the plain 5.5 of the shared stack.
 // A "full" one has ACL, the transient store, 19 delay levels and a replica.
-// Synchronous flushing excludes the transient store, so it has a set-up of its own,
-// which also has what POP needs.
+// Synchronous flushing excludes the transient store, so it has a set-up of its own.
 func BrokerSetups(brokers int) []BrokerSetup {
 	full := func(version string) devstack.Options {
 		return devstack.Options{
@@ -29,7 +28,7 @@ func BrokerSetups(brokers int) []BrokerSetup {
 		{"5.5-full", full("5.5.0")},
 		{"5.5-sync-flush", devstack.Options{
 			Brokers: brokers, RocketMQVersion: "5.5.0",
-			BrokerSettings: []string{"flushDiskType=SYNC_FLUSH", "syncFlushTimeout=60000", "timerWheelEnable=true", "popConsumerFSServiceInit=true"},
+			BrokerSettings: []string{"flushDiskType=SYNC_FLUSH", "syncFlushTimeout=60000"},
 		}},
 	}
 }
