@@ -407,7 +407,7 @@ observe:
 # Spans of every job's run and of its calls, for an OpenTelemetry collector.
 tracing:
   # Address of an OTLP/HTTP collector, such as http://127.0.0.1:4318; empty
-  # for no traces.
+  # for no traces. Without a path, /v1/traces is added.
   endpoint: ""
   # Value of the Authorization header at the collector; empty for none.
   # Instead of it, authorization_file may name a file that holds it.

@@ -132,12 +132,17 @@ func (r *round) judge(b Books) {
 		if r.first {
 			r.tally.Seen += len(b.Version.Transfers)
 		}
-		r.tally.Failed(fmt.Errorf("transfers of %s: %w", b.Version.first(), err))
+		r.tally.Unread(b.Version.first(), fmt.Errorf("transfers of %s: %w", b.Version.first(), err), b.answered())
 	default:
 		for _, p := range b.Pairs() {
 			r.decide(p, Next(p))
 		}
 	}
+}
+
+// answered says whether every server answered: what is missing then is lost.
+func (b Books) answered() bool {
+	return b.problem == nil && !slices.ContainsFunc(b.Version.Buckets, func(bucket Bucket) bool { return b.Buckets[bucket.ID].Err != nil })
 }
 
 // conflict asks a person, if there is anything that is not done for it.
@@ -156,7 +161,7 @@ func (r *round) conflict(b Books, cause string, err error) {
 	for _, id := range waiting {
 		r.tally.Task(b.Version.first(), TaskConflict, cause, id)
 	}
-	r.tally.Failed(fmt.Errorf("transfers of %s are not driven: %w", b.Version.first(), err))
+	r.tally.Skipped(b.Version.first(), fmt.Errorf("transfers of %s are not driven: %w", b.Version.first(), err))
 }
 
 // decide notes what is to be done for a pair.

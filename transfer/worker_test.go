@@ -198,8 +198,8 @@ func TestConflict(t *testing.T) {
 			row := w.plan(0, 1, 4)
 			c.spoil(w, row)
 			before := w.numbers()
-			if _, err := w.worker().Pass(t.Context()); err == nil {
-				t.Error("the pass did not fail")
+			if tally, err := w.worker().Pass(t.Context()); err == nil || tally.HasFailed() {
+				t.Errorf("got %v, want the version skipped", err)
 			}
 			if !slices.Equal(before, w.numbers()) || w.state(row.ID) != transfer.Planned {
 				t.Errorf("%v became %v, the row %s", before, w.numbers(), w.state(row.ID))
@@ -217,8 +217,8 @@ func TestMissingBucket(t *testing.T) {
 	w := newWorld(t, store, client, 9, 0, 0)
 	w.plan(0, 1, 4)
 	w.must(client.Del(t.Context(), w.key.Scope(2).StockKey()).Err())
-	_, err := w.worker().Pass(t.Context())
-	if !errors.Is(err, transfer.ErrUnreadable) || len(w.tasks) != 0 || w.stock(0).Available != 9 {
+	tally, err := w.worker().Pass(t.Context())
+	if !errors.Is(err, transfer.ErrUnreadable) || tally.HasFailed() || len(w.tasks) != 0 || w.stock(0).Available != 9 {
 		t.Errorf("%v, tasks %v, %d available", err, w.tasks, w.stock(0).Available)
 	}
 }

@@ -3,6 +3,7 @@ package daemon
 import (
 	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/rocketmq"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -19,5 +20,5 @@ func (d *Daemon) startCounters() {
 	}
 	d.metrics.ExpectEvidence(observe.SourceRedis, causeError)
 	d.metrics.ExpectEvidence(observe.SourcePostgres, causeError)
-	d.metrics.ExpectEvidence(observe.SourceRocketMQ)
+	d.metrics.ExpectEvidence(observe.SourceRocketMQ, rocketmq.UnknownCauses()...)
 }

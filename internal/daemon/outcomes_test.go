@@ -79,6 +79,7 @@ func TestCountersOfAlertsStartAtZero(t *testing.T) {
 		{"seckill_evidence_queries_total", "rocketmq"},
 		{"seckill_evidence_failures_total", "error", "postgres"},
 		{"seckill_evidence_failures_total", "error", "redis"},
+		{"seckill_evidence_failures_total", "broker_unreachable", "rocketmq"},
 	} {
 		if got := series(families[want[0]], want[1:]...); got != 0 {
 			t.Errorf("%v is %v, want 0", want, got)
