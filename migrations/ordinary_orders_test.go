@@ -16,7 +16,8 @@ func TestOnlyMappedColumnsAreRead(t *testing.T) {
 		exec(t, s.super, `CREATE SCHEMA gis; CREATE TABLE gis.systems (name text); CREATE TYPE gis.place AS ENUM ('here');
 			CREATE FUNCTION gis.as_json(gis.place) RETURNS json LANGUAGE sql AS 'SELECT json_agg(name) FROM gis.systems';
 			CREATE CAST (gis.place AS json) WITH FUNCTION gis.as_json;
-			ALTER TABLE adopter.orders ADD note json, ADD place gis.place`)
+			ALTER TABLE adopter.orders ADD note json, ADD place gis.place;
+			REVOKE USAGE ON SCHEMA adopter FROM adopter_migrator`)
 		for i, values := range []string{`'"\ud83d"', NULL`, `'"\u0000"', NULL`, `'1e999999', NULL`, `NULL, 'here'`} {
 			exec(t, s.consumer, fmt.Sprintf(`INSERT INTO adopter.orders VALUES (1%[1]d, NULL, 'u', %[2]s), (%[1]d, 'r%[1]d', 'u', %[2]s)`, i, values))
 		}

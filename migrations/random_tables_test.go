@@ -12,16 +12,18 @@ import (
 	"github.com/jackc/pgx/v5"
 	"pgregory.net/rapid"
 
+	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/migrations"
 )
 
-var randomTables = flag.Int("tables", 30, "number of random order tables; the seed of each is its number")
+var randomTables = flag.Int("tables", 20, "number of random order tables")
 
 // Random statements on random order tables do the same with and without the
 // fence, as long as no reservation is used twice or changed. Afterwards the claims
 // are those of the orders, and an order of a fenced reservation is refused.
 func TestRandomTablesBehaveTheSameWithTheFence(t *testing.T) {
 	t.Parallel()
+	seeded.Property(t)
 	s := shopAt(t, migrations.Latest())
 	exec(t, s.owner, `CREATE DOMAIN adopter.code AS varchar(40); CREATE TYPE adopter.pair AS (a int, b json);
 		CREATE FUNCTION adopter.drop_some() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
@@ -32,11 +34,12 @@ func TestRandomTablesBehaveTheSameWithTheFence(t *testing.T) {
 	exec(t, s.super, `SELECT seckill.reject_reservation('released', 'test')`)
 	virtual := get[bool](t, s.super, `SELECT current_setting('server_version_num')::int >= 180000`)
 	tables := rapid.Custom(func(t *rapid.T) randomTable { return drawTable(t, virtual) })
-	for seed := range *randomTables {
-		t.Run(strconv.Itoa(seed), func(t *testing.T) {
-			table := tables.Example(seed)
+	for i := range *randomTables {
+		t.Run(strconv.Itoa(i), func(t *testing.T) {
+			table := tables.Example(seeded.Rand(t).Int())
 			t.Log(table.create)
-			want, got := table.play(t, s.super, false), table.play(t, s.super, true)
+			conn := connect(t, s.url) // a session keeps the plans of every trigger that it ever ran
+			want, got := table.play(t, conn, false), table.play(t, conn, true)
 			for i, statement := range table.statements {
 				if got[i] != want[i] {
 					t.Fatalf("%s\nwithout the fence: %s\nwith it: %s", statement, want[i], got[i])

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -27,7 +28,7 @@ const (
 )
 
 func TestAdoption(t *testing.T) {
-	l := openLaden(t)
+	l := openLaden(t, stacktest.Shared(t))
 	l.follow(installation...)
 	for bucket := range int64(buckets) {
 		l.tool(l.scope(bucket), perBucket)
@@ -169,11 +170,7 @@ func (l *laden) unknownStatusIsHeld() {
 		l.t.Errorf("findings (-want +got):\n%s", diff)
 	}
 
-	for _, b := range l.guide {
-		if b.label == "orders.sql" {
-			l.write("orders.sql", strings.Replace(b.text, "'versandt')", "'versandt', 'in_klaerung')", 1))
-		}
-	}
+	l.write("orders.sql", strings.Replace(l.file("orders.sql"), "'versandt')", "'versandt', 'in_klaerung')", 1))
 	l.want(0, "migrate", "evidence", "orders.sql")
 	stop = l.run()
 	l.becomes(orderCreated, held, releasing)

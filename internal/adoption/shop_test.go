@@ -53,13 +53,15 @@ type laden struct {
 	consumer *pgx.Conn
 	guide    []block
 	users    int
+
+	firstUser string // who the guide calls postgres
 }
 
 // openLaden prepares the services, and the shop as it was before.
-func openLaden(t *testing.T) *laden {
+func openLaden(t *testing.T, stack *devstack.Stack) *laden {
 	t.Helper()
 	l := &laden{
-		t: t, stack: stacktest.Shared(t), activity: stacktest.Scope(t).ActivityID, opened: time.Now().Truncate(time.Second),
+		t: t, stack: stack, firstUser: "postgres", activity: stacktest.Scope(t).ActivityID, opened: time.Now().Truncate(time.Second),
 		dir: t.TempDir(), guide: readGuide(t),
 	}
 	l.url = stacktest.EmptyDatabase(t, l.stack)
@@ -122,6 +124,11 @@ func (l *laden) settings() {
 		l.t.Fatal("the guide shows no config.yaml")
 	}
 	l.write("config.yaml", l.guide[config].text)
+}
+
+// file is the text of a file that the guide shows.
+func (l *laden) file(name string) string {
+	return l.guide[slices.IndexFunc(l.guide, func(b block) bool { return b.label == name })].text
 }
 
 func (l *laden) write(name, text string) {
@@ -196,6 +203,9 @@ func (l *laden) do(b block) bool {
 	l.t.Helper()
 	role, byRole := strings.CutPrefix(b.label, "as ")
 	role, wantNone := strings.CutSuffix(role, ", none")
+	if role == "postgres" {
+		role = l.firstUser
+	}
 	switch {
 	case b.language == "sql" && byRole:
 		l.statements(role, strings.ReplaceAll(b.text, guideDatabase, "DATABASE "+l.super.Config().Database+" "), wantNone)

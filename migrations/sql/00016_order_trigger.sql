@@ -172,7 +172,8 @@ DECLARE
     placeholder  CONSTANT text := TG_ARGV[7];
     reservation  text;
     earlier      text;
-    order_number text;
+    new_ids      text[]; -- the reservation and the order number
+    old_ids      text[];
     mapped       text[];
     claim        reservation_claim;
 BEGIN
@@ -181,9 +182,11 @@ BEGIN
             RETURN NEW; -- the publisher has decided, and its claim is replicated too
         END IF;
     END IF;
-    reservation := nullif(nullif((column_texts(NEW, TG_ARGV[0:0]))[1], ''), placeholder);
+    new_ids := column_texts(NEW, TG_ARGV[0:1]);
+    reservation := nullif(nullif(new_ids[1], ''), placeholder);
     IF TG_OP = 'UPDATE' THEN
-        earlier := nullif(nullif((column_texts(OLD, TG_ARGV[0:0]))[1], ''), placeholder);
+        old_ids := column_texts(OLD, TG_ARGV[0:1]);
+        earlier := nullif(nullif(old_ids[1], ''), placeholder);
     END IF;
 
     IF earlier IS NOT NULL THEN
@@ -193,10 +196,9 @@ BEGIN
         END IF;
         -- A row that moves to another partition arrives there as an INSERT, so
         -- in a partition the claim must follow before the row does.
-        IF TG_WHEN = 'AFTER' OR pg_partition_root(TG_RELID) IS NOT NULL THEN
-            order_number := (column_texts(NEW, TG_ARGV[0:1]))[2];
-            IF order_number IS NOT NULL THEN
-                PERFORM renumber_claim(reservation, order_number);
+        IF (TG_WHEN = 'AFTER' AND new_ids <> old_ids) OR pg_partition_root(TG_RELID) IS NOT NULL THEN
+            IF new_ids[2] IS NOT NULL THEN
+                PERFORM renumber_claim(reservation, new_ids[2]);
             ELSIF TG_WHEN = 'BEFORE' AND EXISTS (SELECT FROM pg_attribute
                                                  WHERE attrelid = TG_RELID AND attname = TG_ARGV[1] AND attgenerated = 's') THEN
                 PERFORM renumber_claim(reservation, NULL); -- not computed yet: the AFTER trigger fills it in

@@ -97,7 +97,7 @@ END $$;
 -- read the view before, such as a gateway, still can.
 -- +goose StatementBegin
 CREATE FUNCTION seckill.replace_evidence(definition text, mark text) RETURNS void
-LANGUAGE plpgsql VOLATILE SET search_path = '' AS $$
+LANGUAGE plpgsql VOLATILE SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
     readers text[];
 BEGIN

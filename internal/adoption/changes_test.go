@@ -1,0 +1,121 @@
+//go:build slow
+
+package adoption_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// The guide on a server whose first user is no superuser, and then every change
+// of the order table that it describes, in the middle of a sale.
+func TestSlowLaterChangesOnAManagedServer(t *testing.T) {
+	t.Parallel()
+	l := openLaden(t, stacktest.PartlyOwn(t, devstack.Options{Postgres: true}))
+	l.firstUser = "first_user"
+	l.exec(l.super, `CREATE ROLE first_user LOGIN CREATEROLE CREATEDB; ALTER DATABASE `+l.super.Config().Database+` OWNER TO first_user`)
+	l.follow(installation...)
+	l.follow("Managed servers")
+	for bucket := range int64(buckets) {
+		l.tool(l.scope(bucket), perBucket)
+	}
+	l.follow("7. ")
+	l.env = append(l.env, "RECONCILER_MODE=act")
+
+	l.follow("Column types")
+	l.saleGoesOn()
+
+	l.copyOrders()
+	l.follow("Online schema changes")
+	l.saleGoesOn()
+	l.swapUnprepared()
+
+	l.follow("Partitioning later")
+	owner := l.connect("laden_owner")
+	l.exec(owner, `ALTER TABLE laden.bestellung ALTER angelegt_am SET DEFAULT '2090-07-01'`) // the new partition's time has come
+	l.saleGoesOn()
+
+	l.exec(owner, `ALTER TABLE laden.bestellung ALTER vormerkung SET DEFAULT '0'`)
+	l.doctorSays("releases go on, but column vormerkung")
+	l.follow("A placeholder")
+	l.exec(l.consumer, `INSERT INTO laden.bestellung (kunde_nr) VALUES (1), (2)`)
+
+	l.exec(owner, `ALTER TABLE laden.bestellung ENABLE ROW LEVEL SECURITY; CREATE POLICY shop ON laden.bestellung TO laden_consumer USING (true)`)
+	l.doctorSays("row security on laden.bestellung")
+	l.write("orders.sql", strings.Replace(l.file("orders.sql"), "laden.bestellung AS", "laden.aktionsbestellung AS", 1))
+	l.follow("Row security")
+	l.saleGoesOn()
+	l.doctorSays("installed, enabled and back-filled")
+	l.agree(5, 0)
+}
+
+// copyOrders does what an online schema change tool does before its swap.
+func (l *laden) copyOrders() {
+	l.exec(l.connect("laden_owner"), `
+		CREATE TABLE laden.bestellung_neu (LIKE laden.bestellung INCLUDING DEFAULTS INCLUDING INDEXES);
+		CREATE SEQUENCE IF NOT EXISTS laden.nummer START 1000;
+		ALTER TABLE laden.bestellung_neu ALTER bestell_nr SET DEFAULT nextval('laden.nummer');
+		INSERT INTO laden.bestellung_neu TABLE laden.bestellung;
+		GRANT ALL ON laden.bestellung_neu, laden.nummer TO laden_consumer;
+		ALTER TABLE laden.position DROP CONSTRAINT IF EXISTS position_bestell_nr_angelegt_am_fkey`)
+}
+
+// swapUnprepared: after a swap that nobody prepared, the unit of an order that
+// the daemon cannot see is not released, and no command is content.
+func (l *laden) swapUnprepared() {
+	l.copyOrders()
+	owner := l.connect("laden_owner")
+	l.exec(owner, `ALTER TABLE laden.bestellung RENAME TO ersetzt; ALTER TABLE laden.bestellung_neu RENAME TO bestellung;
+		GRANT SELECT ON laden.bestellung TO seckill_owner`)
+	unseen := l.reserve(enqueued, pending)
+	if err := l.insertUnclaimed(unseen); err != nil {
+		l.t.Fatal(err)
+	}
+	l.want(3, "run", "--once")
+	if got := l.status(unseen); got != pending {
+		l.t.Fatalf("a reservation whose order is in the new table is %s", got)
+	}
+	l.reconcile(3)
+	l.doctorSays("laden.bestellung is no longer the table that was fenced")
+
+	l.exec(owner, `SELECT seckill.install_order_fence('laden.bestellung', 'vormerkung', 'bestell_nr')`)
+	l.exec(owner, `CALL seckill.backfill_order_fence('laden.bestellung')`)
+	l.want(0, "migrate", "evidence", "orders.sql")
+	l.exec(owner, `SELECT seckill.remove_order_fence('laden.ersetzt')`)
+	defer l.run()()
+	l.becomes(orderCreated, unseen)
+}
+
+// saleGoesOn: an order keeps its unit, a reservation without one is released,
+// and its late order is refused.
+func (l *laden) saleGoesOn() {
+	l.t.Helper()
+	ordered, lost := l.reserve(enqueued, pending), l.reserve(enqueued, pending)
+	if err := l.insertUnclaimed(ordered); err != nil {
+		l.t.Fatal(err)
+	}
+	defer l.run()()
+	l.becomes(orderCreated, ordered)
+	l.becomes(released, lost)
+	if err := l.insertUnclaimed(lost); sqlState(err) != "SK001" {
+		l.t.Errorf("a late order: %v, want SK001", err)
+	}
+}
+
+// insertUnclaimed is a consumer that relies on the trigger alone.
+func (l *laden) insertUnclaimed(m reservation.OrderMessage) error {
+	return pgx.BeginFunc(l.t.Context(), l.consumer, func(tx pgx.Tx) error { return insertOrder(l.t.Context(), tx, m) })
+}
+
+func (l *laden) doctorSays(want string) {
+	l.t.Helper()
+	if out, _, log := l.command("doctor", "--output", "json"); !strings.Contains(out, want) {
+		l.t.Errorf("doctor does not say %q:\n%s%s", want, out, log)
+	}
+}
