@@ -53,6 +53,11 @@ var taskKinds = []Check{
 		Advice:   "`reconciler transfer show` says how many: no bucket of this version sells them, only a new version can (`scope roll`); then resolve the task",
 	},
 	{
+		ID: TaskOrderWithoutVersion, Severity: SeverityCritical, Source: RaisedByReconcile, Repair: RepairManual,
+		Compares: "count_drift: an order that names none of its SKU's versions, and whose reservation Redis has lost",
+		Advice:   "its unit may be sold twice: find its version in the order message, write it into its claim by seckill.place_claims, and run --repair",
+	},
+	{
 		ID: taskRestoreImpossible, Severity: SeverityCritical, Source: RaisedByReconcile, Repair: RepairManual,
 		Compares: "lost_reservation: an order that names no user or no request, so that its reservation cannot be rebuilt",
 		Advice:   "fill in user_id and request_id in order_evidence, and run --repair again",

@@ -192,7 +192,8 @@ func allocation(k *skuReading, v Version) (contradiction, bool) {
 func countDrift(k *skuReading) []contradiction {
 	var out []contradiction
 	for _, s := range k.scopes {
-		if !s.counted || s.failed() || (s.lo <= 0 && s.hi >= 0) {
+		// Each order of an unknown version may account for one reserved unit.
+		if !s.counted || s.failed() || (s.lo <= s.unplaced.orders && s.hi >= 0) {
 			continue
 		}
 		what := "units are reserved by no reservation and no order"

@@ -23,8 +23,6 @@ type count struct {
 	scopes map[reservation.Scope]*tally
 
 	byVersion map[int64]OrderCount // what was counted of each version
-	unplaced  int64                // orders of no version that could be found
-	example   string               // the reservation of one of them
 }
 
 // tally is a scope in a count.
@@ -35,6 +33,7 @@ type tally struct {
 	active, cancelled, holding int64
 	met                        map[string]struct{} // members of E with an active order
 	uncertain                  map[string]struct{} // members of E whose order is not active
+	unplaced                   unplaced
 }
 
 // compare reads both sides of the scopes once and narrows their ranges. With
@@ -219,9 +218,6 @@ func (c *count) countRest(ctx context.Context, walk OrderWalk, rest bool) error 
 			return err
 		}
 	}
-	if c.unplaced > 0 {
-		return c.sku.ambiguous(c.unplaced, c.example)
-	}
 	if c.needs.sold {
 		return c.readSold(ctx, walk.Versions)
 	}
@@ -265,8 +261,7 @@ func (c *count) countPage(ctx context.Context, page []Order) error {
 	for i, o := range page {
 		owner, ok := c.sku.ownerOf(o)
 		if !ok {
-			c.unplaced++
-			c.example = o.ReservationID
+			c.countUnplaced(o)
 			continue
 		}
 		if versionless[i] {
@@ -294,6 +289,19 @@ func (c *count) countPage(ctx context.Context, page []Order) error {
 		c.scopes[refs[i].Scope].add(orders[i], reply)
 	}
 	return nil
+}
+
+// countUnplaced counts an order of an unknown version wherever it may belong.
+func (c *count) countUnplaced(o Order) {
+	for _, v := range c.sku.begun(o) {
+		c.add(v.Number, one(OrderUnknown)) // the version's counter of sold units may include it
+	}
+	c.sku.noteUnplaced(o, func(s reservation.Scope) *unplaced {
+		if t := c.scopes[s]; t != nil {
+			return &t.unplaced
+		}
+		return nil
+	})
 }
 
 // one is the count of one order.
@@ -342,6 +350,6 @@ func (t *tally) conclude() {
 			lo, hi = l, h
 		}
 	}
-	s.counted, s.lo, s.hi = true, lo, hi
+	s.counted, s.lo, s.hi, s.unplaced = true, lo, hi, t.unplaced
 	s.active, s.canceled, s.holding, s.met = t.active, t.cancelled, t.holding, met
 }

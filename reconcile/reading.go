@@ -23,6 +23,8 @@ type skuReading struct {
 	unregistered []reservation.Scope // versions that Redis holds and that are not registered
 	straysUnread Incomplete          // why not both were read, if they were looked for
 
+	versionless bool // Redis had to be asked for the versions of orders
+
 	sold map[int64]soldReading // by version; those of which something says where the counter is
 
 	books      map[int64]transfer.Books // of the versions that have transfers, by number
@@ -73,6 +75,9 @@ type scopeReading struct {
 	holding  int64 // cancelled orders, and such of unknown status, whose reservation holds a unit
 	met      int64 // orders of O that are met in E
 	lo, hi   int64 // the deviation lies between, both included
+
+	unplaced       unplaced // left out of these numbers
+	unplacedInWalk unplaced
 
 	soldCompared bool // the counter of the version's sold units was there
 }

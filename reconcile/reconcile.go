@@ -458,6 +458,9 @@ func (r *run) sums(sku SKU, v Version) bool {
 // keep makes the readings the newest ones of their scopes. Of a sibling only
 // its failure counts: the check that sums over all could not be made.
 func (r *run) keep(k *skuReading) {
+	if k.versionless {
+		r.report.versionless[k.name()] = true
+	}
 	for _, s := range k.scopes {
 		before := r.latest[s.scope]
 		switch {
@@ -592,7 +595,7 @@ func (r *run) again() bool {
 // againUnread has what could not be read be read once more.
 func (r *run) againUnread() {
 	for s, reading := range r.latest {
-		if reading.asked && reading.failed() {
+		if reading.asked && (reading.failed() || reading.unplaced.orders > 0) {
 			r.retry[s] = true
 		}
 	}
@@ -620,6 +623,7 @@ func (r *run) settle(ctx context.Context) error {
 func (r *run) result() *Report {
 	for s, reading := range r.latest {
 		r.report.Incomplete = append(r.report.Incomplete, reading.failures...)
+		r.addUnplaced(reading)
 		if reading.asked {
 			r.report.Scopes = append(r.report.Scopes, reading.row(r.moved[s]))
 		}

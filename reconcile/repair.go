@@ -666,7 +666,7 @@ func (r *Report) unread(f Finding) bool {
 		switch {
 		case i.Scope == nil:
 			return true
-		case i.ofMembers && check.Level != LevelSet:
+		case i.ofUnplaced, i.ofMembers && check.Level != LevelSet:
 			return false
 		case i.ofSKU:
 			return f.Check == CheckUnregisteredScope && i.Scope.ActivityID == f.Scope.ActivityID && i.Scope.SKUID == f.Scope.SKUID

@@ -35,7 +35,7 @@ func (p *repairer) incomplete(f Finding) bool {
 	if f.Check != CheckStuckTransfer {
 		return p.sets.targets[f.Scope.Reservation()].failed()
 	}
-	return slices.ContainsFunc(p.report.Incomplete, func(i Incomplete) bool { return i.Scope == nil || *i.Scope == f.Scope })
+	return slices.ContainsFunc(p.report.Incomplete, func(i Incomplete) bool { return i.Scope == nil || *i.Scope == f.Scope && !i.ofUnplaced })
 }
 
 // finishTransfers makes the pairs of the findings equal, as far as it goes. The

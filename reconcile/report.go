@@ -57,6 +57,9 @@ type Report struct {
 	closed     map[Scope]bool // those of them whose version takes no reservations any more
 
 	strays map[skuName]bool // SKUs of which all was looked for that the registry lacks, on both sides
+
+	versionless map[skuName]bool         // SKUs with orders whose version Redis was asked for
+	unplaced    []reservation.TaskReport // about those for which it had no answer
 }
 
 // ScopeReport is one scope's row. What could not be read, or was not asked
@@ -168,8 +171,9 @@ type Incomplete struct {
 	Scope  *Scope `json:"scope"`
 	Reason string `json:"reason"`
 
-	ofSKU     bool // concerns no row: the scope, bucket 0 of the newest version, only names the SKU
-	ofMembers bool // the numbers of the scope were compared
+	ofSKU      bool // concerns no row: the scope, bucket 0 of the newest version, only names the SKU
+	ofMembers  bool // the numbers of the scope were compared
+	ofUnplaced bool // all was compared but orders of an unknown version
 }
 
 // Unreachable is the report of a run that could not begin, because a source
@@ -194,7 +198,7 @@ func newReport(checks []Check, startedAt time.Time) *Report {
 	r := &Report{
 		Schema: SchemaVersion, RunID: NewRunID(), Mode: ModeQuick, StartedAt: startedAt.UTC(),
 		Scopes: []ScopeReport{}, Findings: []Finding{}, Incomplete: []Incomplete{}, Summary: map[string]int{},
-		members: map[Scope]bool{}, closed: map[Scope]bool{}, strays: map[skuName]bool{},
+		members: map[Scope]bool{}, closed: map[Scope]bool{}, strays: map[skuName]bool{}, versionless: map[skuName]bool{},
 	}
 	for _, c := range checks {
 		r.Summary[c.ID] = 0

@@ -226,7 +226,8 @@ func (p *sets) choose() {
 	}
 	o := p.run.options
 	for s, reading := range p.run.latest {
-		if reading.asked && !reading.failed() && (o.Deep || len(o.Checks) > 0 || drift[s] || o.also[s] != nil) {
+		hidden := reading.unplaced.orders > 0 && reading.lo > 0 // such orders keep a drift from being a finding
+		if reading.asked && !reading.failed() && (o.Deep || len(o.Checks) > 0 || drift[s] || hidden || o.also[s] != nil) {
 			p.targets[s] = reading
 		}
 	}
@@ -323,11 +324,12 @@ func (p *sets) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress) e
 	return nil
 }
 
-// anyFailed says whether one of the scopes could not be read.
+// anyFailed says whether one of the scopes could not be read. Orders of an unknown version
+// count as that where no count is made: a run that goes on would not meet them again.
 func (p *sets) anyFailed(scopes []Scope) bool {
 	return slices.ContainsFunc(scopes, func(s Scope) bool {
 		reading := p.targets[s.Reservation()]
-		return reading != nil && reading.failed()
+		return reading != nil && (reading.failed() || !reading.counted && reading.unplacedInWalk.orders > 0)
 	})
 }
 
@@ -360,13 +362,22 @@ func (p *sets) orderPage(ctx context.Context, k *skuReading, after string) (ids 
 	for _, o := range orders {
 		owner, ok := k.ownerOf(o)
 		if !ok {
-			return nil, nil, k.ambiguous(1, o.ReservationID)
+			k.noteUnplaced(o, p.unplacedIn)
 		}
 		if owner != nil {
 			queries = append(queries, MemberQuery{Ref{owner.scope, o.ReservationID}, o.UserID, o.RequestID})
 		}
 	}
 	return ids, queries, nil
+}
+
+// unplacedIn is where the walk notes orders of an unknown version; nil for a scope that
+// is not walked.
+func (p *sets) unplacedIn(s reservation.Scope) *unplaced {
+	if reading := p.targets[s]; reading != nil {
+		return &reading.unplacedInWalk
+	}
+	return nil
 }
 
 // failSKU notes that a SKU's orders could not be read.

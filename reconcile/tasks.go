@@ -47,6 +47,7 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 	for _, t := range tasks {
 		out = append(out, *t)
 	}
+	out = append(out, r.unplaced...)
 	slices.SortFunc(out, func(a, b reservation.TaskReport) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Cause, b.Cause))
 	})
@@ -95,7 +96,7 @@ func (r *Report) unexplained(drift Finding) string {
 
 // ReportKinds are the kinds of task that a report may name or disprove.
 func ReportKinds() []string {
-	kinds := []string{taskRestoreImpossible}
+	kinds := []string{taskRestoreImpossible, TaskOrderWithoutVersion}
 	for _, c := range registry {
 		kinds = append(kinds, c.ID)
 	}
@@ -146,15 +147,15 @@ func (f *Finding) task() (kind, cause string, asks bool) {
 	}
 }
 
+// foundBy names the check that meets a kind of task which is no check itself.
+var foundBy = map[string]string{taskRestoreImpossible: CheckLostReservation, TaskOrderWithoutVersion: CheckCountDrift}
+
 // Disproves says whether the run looked for what a task of the kind is about,
 // in the whole of its scope, and could read everything. A task that the run
 // does not name again is over then. An incomplete run disproves nothing.
 func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 	at := jsonScope(s)
-	check := kind
-	if kind == taskRestoreImpossible {
-		check = CheckLostReservation
-	}
+	check := cmp.Or(foundBy[kind], kind)
 	_, made := r.Summary[check]
 	if !made || !r.Complete() {
 		return false

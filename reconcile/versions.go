@@ -3,7 +3,6 @@ package reconcile
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -56,6 +55,14 @@ type placing struct {
 // any proof keeps no version: it is never guessed. Its error is a [*redisError]: what
 // could not be read is no proof against a version.
 func (r *reader) findVersions(ctx context.Context, k *skuReading, orders []Order) error {
+	open := k.versionsByTime(orders)
+	k.versionless = k.versionless || len(open) > 0
+	return r.versionsByRedis(ctx, k, open)
+}
+
+// versionsByTime sets the versions that the times of the claims tell, and returns the
+// orders to ask Redis for.
+func (k *skuReading) versionsByTime(orders []Order) []placing {
 	var open []placing
 	for i := range orders {
 		o := &orders[i]
@@ -71,7 +78,12 @@ func (r *reader) findVersions(ctx context.Context, k *skuReading, orders []Order
 			open = append(open, placing{o, live})
 		}
 	}
-	open, err := k.prove(ctx, open, r.hashes)
+	return open
+}
+
+// versionsByRedis sets the versions of the orders whose reservations Redis shows.
+func (r *reader) versionsByRedis(ctx context.Context, k *skuReading, orders []placing) error {
+	open, err := k.prove(ctx, orders, r.hashes)
 	if err != nil || len(open) == 0 || r.members == nil {
 		return err
 	}
@@ -143,12 +155,6 @@ func (k *skuReading) bucketOf(o Order, v Version) int64 {
 		return o.Bucket
 	}
 	return reservation.BucketOf(k.sku.ActivityID, k.sku.SKUID, o.UserID, v.Count)
-}
-
-// ambiguous is why orders that name no version cannot be counted.
-func (k *skuReading) ambiguous(orders int64, example string) error {
-	return fmt.Errorf("%d orders name no activity_version, such as that of reservation %s, and nothing says of which of the %d versions of a:%s:s:%s they are: "+
-		"give seckill.order_evidence the column, or their claims the number", orders, example, len(k.sku.Versions), k.sku.ActivityID, k.sku.SKUID)
 }
 
 // redisError is a failure of Redis where orders are read.

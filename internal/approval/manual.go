@@ -83,6 +83,10 @@ func scopeSteps(kind, cause string, scope reservation.Scope) string {
 	case reconcile.CheckSoldMismatch:
 		return fmt.Sprintf("in one transaction that locks the counter's row, set it to the number of active orders of activity %s, SKU %s, version %d, then run `reconciler reconcile %s --checks sold_mismatch`",
 			scope.ActivityID, scope.SKUID, scope.Version, flags)
+	case reconcile.TaskOrderWithoutVersion:
+		return fmt.Sprintf("Redis has lost these reservations, and their units may be sold twice. Find the version of each in its order message or your gateway's log. "+
+			"Then run `SELECT seckill.place_claims(ARRAY['RESERVATION'], '%s', '%s', VERSION)`, which cannot be undone. The next repair restores them",
+			scope.ActivityID, scope.SKUID)
 	case reconcile.CheckUnregisteredScope:
 		return "register it with `reconciler scope import`, or find out who sells under it"
 	default:

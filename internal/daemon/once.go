@@ -78,7 +78,11 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 func (d *Daemon) compareOnce(ctx context.Context) (reconciliation.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.Reconcile.QuickLimit)
 	defer cancel()
-	return d.comparison.runner.Run(ctx, d.request(ctx, false))
+	out, err := d.comparison.runner.Run(ctx, d.request(ctx, false))
+	if err == nil {
+		d.placeOrders(ctx, out.Report)
+	}
+	return out, err
 }
 
 // with is the verdict with what the comparison came to.

@@ -133,6 +133,7 @@ func (d *Daemon) compare(ctx context.Context, c *comparing) (schedule.Result, er
 	}
 	d.observed(out.Report)
 	d.tell(c, out.Report)
+	d.placeOrders(limited, out.Report)
 	return counted(out), errors.Join(context.Cause(ctx), verdictError(out.Report), out.NotStored, d.keepCurrent(ctx))
 }
 

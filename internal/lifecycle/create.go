@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -228,6 +229,11 @@ func (m *Manager) activate(ctx context.Context, version pgstore.Version, actor s
 			states[s.State] = append(states[s.State], scopes[i])
 		}
 	}
+	if len(prepared) > 0 {
+		if err := m.placeOrders(ctx, version); err != nil {
+			return err
+		}
+	}
 	if err := m.setState(ctx, prepared, lua.StatePrepared, lua.StateActive); err != nil {
 		return err
 	}
@@ -237,6 +243,17 @@ func (m *Manager) activate(ctx context.Context, version pgstore.Version, actor s
 		}
 	}
 	return nil
+}
+
+// placeOrders writes their version into the claims of a SKU's orders, before the next
+// version opens. From then on nothing but Redis tells which one an order is of.
+func (m *Manager) placeOrders(ctx context.Context, next pgstore.Version) error {
+	all, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: next.ActivityID, SKUID: next.SKUID})
+	if err != nil || !slices.ContainsFunc(all, func(s pgstore.RegisteredScope) bool { return s.Scope.Version != next.Version }) {
+		return err
+	}
+	r := &reconcile.Reconciler{Registry: m.Registry, Stocks: m.Redis, Orders: m.Registry, Members: m.Redis}
+	return r.PlaceOrders(ctx, m.Registry, next.ActivityID, next.SKUID)
 }
 
 // setCurrent makes the version the one in force for its activity, unless a

@@ -96,6 +96,10 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 		if err := m.mayEnd(ctx, r, v); err != nil {
 			return nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
+		// Most of this work is done here, while the old version still sells.
+		if err := m.placeOrders(ctx, pgstore.Version{ActivityID: r.ActivityID, SKUID: v.last.SKUID, Version: r.To}); err != nil {
+			return nil, err
+		}
 		steps[i] = pgstore.RollStep{
 			ActivityID: v.last.ActivityID, SKUID: v.last.SKUID, From: v.last.Version, To: r.To,
 			Registration: func(left int64) (pgstore.Version, []pgstore.Bucket) { return r.successor(v.last, left).registration() },

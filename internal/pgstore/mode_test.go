@@ -53,6 +53,9 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 		_, err := s.Fence(ctx, "test", []reservation.FenceRequest{{ID: "r1", Scope: scope}})
 		return err
 	},
+	"PlaceClaims": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.PlaceClaims(ctx, []string{"r1"}, scope.ActivityID, scope.SKUID, scope.Version)
+	},
 	"CreateTransfers": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.CreateTransfers(ctx, []transfer.Transfer{{ID: "t1", Key: transfer.KeyOf(scope), Receiver: 1, Amount: 1, State: transfer.Planned}})
 	},
@@ -82,7 +85,7 @@ var free = []string{
 
 	// What is examined: fence, clocks, orders.
 	"AfterRelease", "CheckBeside", "CheckIdentity", "DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze",
-	"LiftChanged", "OrderPage", "OrdersWithoutReservation", "Records",
+	"LiftChanged", "HasVersionlessClaims", "OrderPage", "OrdersWithoutReservation", "Records",
 
 	// The registry of activities and scopes, which a person changes.
 	"BeginRoll", "CallOffRoll", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "RegisterVersion", "SKUs",

@@ -1,0 +1,123 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Placer keeps the versions of orders in their claims.
+type Placer interface {
+	// HasVersionlessClaims says whether a SKU has an order of which neither the view nor
+	// its claim names the version.
+	HasVersionlessClaims(ctx context.Context, activityID, skuID string) (bool, error)
+	// PlaceClaims writes a version into those of the claims that have none.
+	PlaceClaims(ctx context.Context, reservationIDs []string, activityID, skuID string, version int64) error
+}
+
+// PlaceOrders writes the version into the claims of a SKU's orders that name none, so
+// that it is still known when Redis loses their reservations. While only one version
+// was ever open, all orders are of that one. Otherwise Redis has to show the reservation.
+// A claim is final, so nothing is guessed.
+func (r *Reconciler) PlaceOrders(ctx context.Context, placer Placer, activityID, skuID string) error {
+	if err := r.placeOrders(ctx, placer, activityID, skuID); err != nil {
+		return fmt.Errorf("note which version the orders of a:%s:s:%s are of: %w", activityID, skuID, err)
+	}
+	return nil
+}
+
+// PlaceOrdersOf is [Reconciler.PlaceOrders] for the SKUs in which a run had to ask Redis
+// for the versions of orders.
+func (r *Reconciler) PlaceOrdersOf(ctx context.Context, placer Placer, report *Report) error {
+	var errs []error
+	for sku := range report.versionless {
+		errs = append(errs, r.PlaceOrders(ctx, placer, sku.activityID, sku.skuID))
+	}
+	return errors.Join(errs...)
+}
+
+func (r *Reconciler) placeOrders(ctx context.Context, placer Placer, activityID, skuID string) error {
+	if some, err := placer.HasVersionlessClaims(ctx, activityID, skuID); err != nil || !some {
+		return err
+	}
+	orders, err := r.Orders.Freeze(ctx)
+	if err != nil {
+		return err
+	}
+	defer orders.Close()
+	// The orders come first: a version that opens later has none among them.
+	if err := orders.Fix(ctx); err != nil {
+		return err
+	}
+	opened, err := r.openedVersions(ctx, activityID, skuID)
+	if err != nil || len(opened) == 0 {
+		return err
+	}
+	k := &skuReading{sku: SKU{ActivityID: activityID, SKUID: skuID, Versions: opened}}
+	redis := &reader{stocks: r.Stocks, members: r.Members}
+	walk := OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: []int64{}, Versionless: true, Limit: defaultBatch}
+	return orders.Walk(ctx, walk, func(page []Order) error {
+		proved, err := redis.provedVersions(ctx, k, page)
+		if err != nil {
+			return err
+		}
+		for version, ids := range proved {
+			if err := placer.PlaceClaims(ctx, ids, activityID, skuID, version); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// openedVersions are the versions of a SKU that may have sold something. It returns none
+// while Redis holds a version that the registry lacks: any order could be of that one.
+func (r *Reconciler) openedVersions(ctx context.Context, activityID, skuID string) ([]Version, error) {
+	skus, err := r.Registry.SKUs(ctx, activityID, skuID)
+	if err != nil || len(skus) != 1 {
+		return nil, err
+	}
+	if strays := r.Stocks.Unregistered(ctx, skus)[0]; strays.Err != nil || len(strays.Scopes) > 0 {
+		return nil, strays.Err
+	}
+	const prepared = "PREPARED"
+	return slices.DeleteFunc(slices.Clone(skus[0].Versions), func(v Version) bool {
+		scopes := make([]reservation.Scope, len(v.Buckets))
+		for i, b := range v.Buckets {
+			if b.State != prepared {
+				return false
+			}
+			scopes[i] = skus[0].scope(v, b)
+		}
+		// Redis opens a version before the registry notes it.
+		return !slices.ContainsFunc(r.Stocks.Stocks(ctx, scopes), func(s StockReply) bool { return s.State != prepared })
+	}), nil
+}
+
+// provedVersions groups the reservations of orders that name no version by the version
+// that they are proved to be of. What the time of a claim tells is left out: it is not lost.
+func (r *reader) provedVersions(ctx context.Context, k *skuReading, orders []Order) (map[int64][]string, error) {
+	proved := map[int64][]string{}
+	if len(k.sku.Versions) == 1 {
+		only := k.sku.Versions[0].Number
+		for _, o := range orders {
+			if o.Version < 0 {
+				proved[only] = append(proved[only], o.ReservationID)
+			}
+		}
+		return proved, nil
+	}
+	open := k.versionsByTime(orders)
+	if err := r.versionsByRedis(ctx, k, open); err != nil {
+		return nil, err
+	}
+	for _, o := range open {
+		if o.Version >= 0 {
+			proved[o.Version] = append(proved[o.Version], o.ReservationID)
+		}
+	}
+	return proved, nil
+}

@@ -1,0 +1,66 @@
+package reconcile
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// TaskOrderWithoutVersion asks a person which version orders are of: they name none,
+// nor do their claims, and Redis has lost their reservations.
+const TaskOrderWithoutVersion = "order_without_version"
+
+// unplaced are orders of an unknown version that may be a scope's. They keep its verdict
+// incomplete. Its other members are compared and repaired all the same.
+type unplaced struct {
+	orders  int64
+	example string
+	// An order is in one task only, that of the newest scope that it may be of.
+	inTask int
+	sample []string
+}
+
+// noteUnplaced adds an order to each scope that it may be of. in gives the list of a
+// scope, or nil for one that is not compared.
+func (k *skuReading) noteUnplaced(o Order, in func(reservation.Scope) *unplaced) {
+	var newest *unplaced
+	for _, v := range k.begun(o) {
+		bucket := k.bucketOf(o, v)
+		for _, b := range v.Buckets {
+			if u := in(k.sku.scope(v, b)); u != nil && (b.ID == bucket || !v.registered(bucket)) {
+				u.orders++
+				u.example, newest = o.ReservationID, u
+			}
+		}
+	}
+	if newest == nil {
+		return
+	}
+	if newest.inTask++; len(newest.sample) < taskSample {
+		newest.sample = append(newest.sample, o.ReservationID)
+	}
+}
+
+// addUnplaced makes a scope incomplete that orders of an unknown version may be of. Both
+// the count and the walk over the members may have met them.
+func (r *run) addUnplaced(s *scopeReading) {
+	u := s.unplaced
+	if s.unplacedInWalk.orders > u.orders {
+		u = s.unplacedInWalk
+	}
+	if u.orders == 0 {
+		return
+	}
+	name := jsonScope(s.scope)
+	r.report.Incomplete = append(r.report.Incomplete, Incomplete{
+		Source: SourcePostgres, Scope: &name, ofUnplaced: true,
+		Reason: fmt.Sprintf("%d orders name no activity_version, such as that of reservation %s, and Redis does not show of which version they are. "+
+			"If they are of this one, their units may be sold twice: name their version by seckill.place_claims (task %s)", u.orders, u.example, TaskOrderWithoutVersion),
+	})
+	if u.inTask > 0 {
+		r.report.unplaced = append(r.report.unplaced, reservation.TaskReport{
+			Kind: TaskOrderWithoutVersion, Scope: s.scope.Tag(), Cause: "reservation_lost", Count: u.inTask, Sample: slices.Clone(u.sample),
+		})
+	}
+}
