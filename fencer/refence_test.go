@@ -153,6 +153,23 @@ func TestRefencerHaltsOnlyWhatItCannotRead(t *testing.T) {
 	}
 }
 
+// A scope that did not answer may be a lost one, in which nothing would be found.
+func TestRefencerWaitsForAScopeThatDidNotAnswer(t *testing.T) {
+	c := &changed{
+		workable: pass.Workable{Scopes: []reservation.Scope{scopeA}, Unanswered: map[reservation.Scope]error{scopeA: errors.New("i/o timeout")}},
+		released: map[reservation.Scope][]string{scopeA: {"a"}},
+		reported: map[int64]time.Time{1: time.Unix(1, 0)},
+	}
+	refencer := c.refencer()
+	if _, err := refencer.Pass(t.Context()); err == nil || c.lifted {
+		t.Errorf("lifted %t, %v", c.lifted, err)
+	}
+	c.workable.Unanswered, c.fenced = nil, nil
+	if _, err := refencer.Pass(t.Context()); err != nil || !c.lifted || len(c.fenced) != 1 {
+		t.Errorf("once it answers: lifted %t, fenced %v, %v", c.lifted, c.fenced, err)
+	}
+}
+
 // A pass that was cut off is gone on with where it ended. A change that is reported
 // meanwhile may have taken back every fence that was set before it: all begins anew.
 func TestRefencerGoesOnUntilAnotherChange(t *testing.T) {

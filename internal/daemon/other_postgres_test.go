@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/doctor"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -70,6 +71,20 @@ func (s *sale) changesOfPostgres() []string {
 		s.t.Fatal(err)
 	}
 	return causes
+}
+
+// doctorFinds wants one row on the deciding server that is not ok.
+func (s *sale) doctorFinds(d *daemon.Daemon, check string, state doctor.State, why string) {
+	s.t.Helper()
+	var found []doctor.Row
+	for _, row := range doctor.Authority(d.Postgres.ExamineAuthority(s.t.Context(), d.Redis)) {
+		if row.State != doctor.OK {
+			found = append(found, row)
+		}
+	}
+	if len(found) != 1 || found[0].Check != check || found[0].State != state || !strings.Contains(found[0].Why, why) {
+		s.t.Errorf("doctor finds %+v, want %s %s with %q", found, check, state, why)
+	}
 }
 
 func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
@@ -159,6 +174,17 @@ func TestAScopeWithoutANoteIsFencedAgainIfItHasReleased(t *testing.T) {
 	if causes := fresh.changesOfPostgres(); !slices.Equal(causes, []string{authority.CauseNotNoted}) {
 		t.Errorf("halts: %v", causes)
 	}
+
+	// A repair by hand needs no daemon for it.
+	s.redis.Del(t.Context(), s.scope.PostgresKey())
+	byHand := s.inNewDatabase()
+	d := byHand.open()
+	if err := (pgstore.RepairGuard{Store: d.Postgres, Witness: d.Redis}).MayMoveStock(t.Context()); err != nil {
+		t.Error(err)
+	}
+	if err := byHand.order(released); !fencedOff(err) {
+		t.Errorf("a late order after a repair was allowed: %v, want SK001", err)
+	}
 }
 
 // The identity row is as everybody saw it last, and no claim was FENCED.
@@ -169,6 +195,7 @@ func TestAnEmptiedTableOfClaimsIsNoticed(t *testing.T) {
 	s.exec(`SELECT seckill.reject_reservation($1, 'no stock')`, rejected)
 	s.passesUntil(d, func(daemon.Verdict) error { return s.is(reservation.StatusReleased, rejected) })
 	s.exec(`ALTER TABLE seckill.reservation_claim DISABLE TRIGGER guard_truncate; TRUNCATE seckill.reservation_claim`)
+	s.doctorFinds(d, "decides", doctor.Warning, "may be missing")
 	s.releasedBy(d, 1)
 	if err := s.order(rejected); !fencedOff(err) {
 		t.Errorf("a late order: %v, want SK001", err)
@@ -193,6 +220,7 @@ func TestWithoutWALFunctionsACounterShowsARestore(t *testing.T) {
 		}
 	}
 	goesOn()
+	s.doctorFinds(s.open(), "wal-functions", doctor.Warning, "wal_level")
 	s.exec(`UPDATE seckill.server_identity SET wal_position = wal_position - 1`)
 	goesOn("row_went_back")
 	s.exec(`DROP FUNCTION pg_catalog.pg_current_wal_lsn(); ALTER FUNCTION pg_catalog.real_wal_lsn() RENAME TO pg_current_wal_lsn`)
@@ -204,7 +232,9 @@ func TestAReadOnlyPostgresIsNoStandby(t *testing.T) {
 	s := newSale(t, stacktest.Shared(t))
 	waiting := s.expired("RELEASE_PENDING")
 	s.exec(`ALTER DATABASE ` + s.db.Config().ConnConfig.Database + ` SET default_transaction_read_only = on`)
-	err := s.passes(s.open(), 1).Err()
+	d := s.open()
+	s.doctorFinds(d, "writable", doctor.Broken, "read-only")
+	err := s.passes(d, 1).Err()
 	if err == nil || !strings.Contains(err.Error(), pgstore.ErrReadOnly.Error()) || strings.Contains(err.Error(), "standby") {
 		t.Errorf("the pass: %v", err)
 	}
