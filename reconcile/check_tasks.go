@@ -39,8 +39,8 @@ var taskKinds = []Check{
 	},
 	{
 		ID: "postgres_changed", Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairNone,
-		Compares: "every pass: identity, timeline and WAL position of PostgreSQL with those of the passes before",
-		Advice:   "all releases are halted until the job refence has fenced every RELEASED reservation again: it ends the task",
+		Compares: "every pass: identity, timeline and WAL position of PostgreSQL with those of the passes before, and with the scopes' notes in Redis",
+		Advice:   "all releases are halted until the job refence has fenced every RELEASED reservation again: it ends the task; if other_server, see `postgres show` first",
 	},
 	{
 		ID: "fence_not_ready", Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairManual,
