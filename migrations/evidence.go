@@ -9,6 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/seckill/reconciler/internal/connstring"
 )
 
 // evidenceColumns are the columns of order_evidence (protocol §2).
@@ -68,7 +70,11 @@ func ResumeEvidence(ctx context.Context, url string) (EvidenceResult, error) {
 
 // changeEvidence makes the change and checks the view, in one transaction.
 func changeEvidence(ctx context.Context, url string, change func(pgx.Tx) error) (EvidenceResult, error) {
-	conn, err := pgx.Connect(ctx, url)
+	config, err := connstring.Conn(url)
+	if err != nil {
+		return EvidenceResult{}, fmt.Errorf("parse the PostgreSQL URL: %w", err)
+	}
+	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
 		return EvidenceResult{}, fmt.Errorf("connect to PostgreSQL: %w", err)
 	}

@@ -26,6 +26,8 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/pressly/goose/v3"
 	"github.com/pressly/goose/v3/lock"
+
+	"github.com/seckill/reconciler/internal/connstring"
 )
 
 //go:embed sql/*.sql reference/*.sql
@@ -183,7 +185,7 @@ func (o Options) sets() []set {
 }
 
 func withDB(url string, do func(*sql.DB) error) (err error) {
-	config, err := pgx.ParseConfig(url)
+	config, err := connstring.Conn(url)
 	if err != nil {
 		return fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}

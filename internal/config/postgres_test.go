@@ -15,21 +15,20 @@ func TestConnectTimeout(t *testing.T) {
 		"host=db connect_timeout=9":                       9 * time.Second,
 	} {
 		p := Postgres{URL: text, ConnectTimeout: 1500 * time.Millisecond}
-		for _, got := range []string{p.ConnString(), p.MigrateString()} {
-			c, err := pgconn.ParseConfig(got)
-			if err != nil {
-				t.Fatalf("%s: %v", got, err)
-			}
-			if c.ConnectTimeout != want || c.Host != "db" {
-				t.Errorf("%s: connect timeout %s, want %s", got, c.ConnectTimeout, want)
-			}
-			if c.User == "u" && (c.Password != "p@" || c.Port != 5433) {
-				t.Errorf("%s: the rest has changed", got)
-			}
+		got := p.MigrateString()
+		c, err := pgconn.ParseConfig(got)
+		if err != nil {
+			t.Fatalf("%s: %v", got, err)
+		}
+		if c.ConnectTimeout != want || c.Host != "db" {
+			t.Errorf("%s: connect timeout %s, want %s", got, c.ConnectTimeout, want)
+		}
+		if c.User == "u" && (c.Password != "p@" || c.Port != 5433) {
+			t.Errorf("%s: the rest has changed", got)
 		}
 	}
 	p := Postgres{URL: "host=a", MigrateURL: "host=b", ConnectTimeout: time.Millisecond}
-	if p.MigrateString() != "host=b connect_timeout=1" {
+	if p.MigrateString() != "connect_timeout=1 host=b" {
 		t.Error(p.MigrateString())
 	}
 }

@@ -46,7 +46,7 @@ func format(value any) string {
 }
 
 // passwordWord finds the passwords of a keyword=value connection string.
-var passwordWord = regexp.MustCompile(`(?i)\b((?:ssl)?password\s*=\s*)('(?:[^'\\]|\\.)*'|\S+)`)
+var passwordWord = regexp.MustCompile(`(?i)\b((?:ssl)?password\s*=\s*)('(?:[^'\\]|\\.)*'|(?:\\.|\S)+)`)
 
 // mask hides what is secret of a value.
 func (s secrecy) mask(value string) string {
@@ -56,7 +56,7 @@ func (s secrecy) mask(value string) string {
 	case s == secretText:
 		return masked
 	default:
-		return maskConnection(value)
+		return maskConnection(strings.TrimSpace(value))
 	}
 }
 
@@ -91,17 +91,4 @@ func maskURL(text string) string {
 	}
 	u.RawQuery = query.Encode()
 	return u.String()
-}
-
-// redact takes every password of a connection string out of a message.
-func redact(message, connString string) string {
-	for _, m := range passwordWord.FindAllStringSubmatch(connString, -1) {
-		message = strings.ReplaceAll(message, strings.Trim(m[2], "'"), masked)
-	}
-	if u, err := url.Parse(connString); err == nil && u.User != nil {
-		if password, ok := u.User.Password(); ok && password != "" {
-			message = strings.ReplaceAll(message, password, masked)
-		}
-	}
-	return strings.ReplaceAll(message, connString, maskConnection(connString))
 }

@@ -14,8 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
+	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -128,12 +127,12 @@ func (k *checker) tls(path string, t TLS) {
 }
 
 func (k *checker) postgres(p Postgres) {
-	if p.URL == "" {
+	if strings.TrimSpace(p.URL) == "" {
 		k.failf("postgres.url", "is empty")
 	} else {
 		k.connString("postgres.url", p.URL)
 	}
-	if p.MigrateURL != "" {
+	if strings.TrimSpace(p.MigrateURL) != "" {
 		k.connString("postgres.migrate_url", p.MigrateURL)
 	}
 	k.atLeast("postgres.max_conns", p.MaxConns, 2)
@@ -144,22 +143,10 @@ func (k *checker) postgres(p Postgres) {
 	k.positive("postgres.statement_timeout", p.StatementTimeout)
 }
 
-// connString checks what can be checked without connecting. The causes are not
-// passed on as they are, since they may quote the string.
+// connString checks what can be checked without connecting.
 func (k *checker) connString(path, text string) {
-	if strings.Contains(text, "://") {
-		if u, err := url.Parse(text); err != nil || (u.Scheme != "postgres" && u.Scheme != "postgresql") {
-			k.failf(path, "is not a URL of the form postgres://user:password@host:port/database")
-			return
-		}
-	}
-	if _, err := pgconn.ParseConfig(text); err != nil {
-		cause := errors.Unwrap(err)
-		if cause == nil {
-			k.failf(path, "is not a connection string")
-			return
-		}
-		k.failf(path, "is not a usable connection string: %s", redact(cause.Error(), text))
+	if _, err := connstring.Pool(text); err != nil {
+		k.failf(path, "is not a usable connection string: %v", err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/pgstore/claims"
 	"github.com/seckill/reconciler/internal/probe"
 )
@@ -63,7 +64,7 @@ func (s *Store) knownBrokers(ctx context.Context, topic string) ([]string, error
 // checkPooler finds out whether the URL leads to a session of its own.
 func checkPooler(ctx context.Context, url string, connectTimeout time.Duration) error {
 	const action = "look for a pooler"
-	config, err := pgx.ParseConfig(url)
+	config, err := connstring.Conn(url)
 	if err != nil {
 		return fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}

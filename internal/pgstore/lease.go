@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/connstring"
 )
 
 // LeaseDaemon is the lease of the one daemon that works on a database.
@@ -128,7 +130,7 @@ type Lease struct {
 func AcquireLease(ctx context.Context, o LeaseOptions) (*Lease, error) {
 	o = o.withDefaults()
 	action := "acquire lease " + o.Name
-	config, err := pgx.ParseConfig(o.URL)
+	config, err := connstring.Conn(o.URL)
 	if err != nil {
 		return nil, fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/connstring"
 )
 
 // runLockClass is the first half of the keys of run locks.
@@ -44,7 +46,7 @@ type RunLocks struct{ conn *pgx.Conn }
 // hold a lock.
 func LockRuns(ctx context.Context, o RunLockOptions) (*RunLocks, error) {
 	const action = "lock the run"
-	config, err := pgx.ParseConfig(o.URL)
+	config, err := connstring.Conn(o.URL)
 	if err != nil {
 		return nil, fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/seckill/reconciler/internal/connstring"
 )
 
 // Config says how to connect.
@@ -92,7 +94,7 @@ func (s *Store) MayChange(ctx context.Context) error {
 // that a server that is down is an error of that call.
 func Open(ctx context.Context, c Config) (*Store, error) {
 	c = c.withDefaults()
-	config, err := pgxpool.ParseConfig(c.URL)
+	config, err := connstring.Pool(c.URL)
 	if err != nil {
 		return nil, fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}
