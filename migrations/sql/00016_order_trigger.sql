@@ -1,6 +1,9 @@
 -- The order trigger reads only the columns that were named for it, knows a
 -- table's placeholder, and follows an order that gets another number. Triggers
 -- that are installed already call the same function.
+--
+-- Helpers that only our own functions may call use their caller's search_path:
+-- setting it again would cost every order time.
 
 -- +goose Up
 
@@ -55,7 +58,7 @@ END $$;
 
 -- +goose StatementBegin
 CREATE FUNCTION seckill.renumber_claim(reservation text, order_number text) RETURNS void
-LANGUAGE plpgsql VOLATILE SET search_path = seckill, pg_temp AS $$
+LANGUAGE plpgsql VOLATILE AS $$
 BEGIN
     -- Not as a SET clause of the function, which takes a superuser to write.
     PERFORM set_config('seckill.renumbering', 'on', true);
@@ -95,7 +98,7 @@ END $$;
 -- Makes the claim of an order that was just inserted, or refuses the order.
 -- +goose StatementBegin
 CREATE FUNCTION seckill.claim_order(claim seckill.reservation_claim) RETURNS void
-LANGUAGE plpgsql VOLATILE SET search_path = seckill, pg_temp AS $$
+LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
     in_force record := claim_once(claim);
 BEGIN
@@ -129,7 +132,7 @@ END $$;
 -- other one is NULL if it is '' or was renamed.
 -- +goose StatementBegin
 CREATE FUNCTION seckill.column_texts(order_row anyelement, columns text[]) RETURNS text[]
-LANGUAGE plpgsql STABLE SET search_path = seckill, pg_temp AS $$
+LANGUAGE plpgsql STABLE AS $$
 DECLARE
     one   text;
     casts text[];
@@ -177,8 +180,8 @@ DECLARE
     mapped       text[];
     claim        reservation_claim;
 BEGIN
-    IF applying_replication() THEN
-        IF EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = 'seckill.reservation_claim'::regclass) THEN
+    IF current_setting('session_replication_role') = 'replica' THEN
+        IF applying_replication() AND EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = 'seckill.reservation_claim'::regclass) THEN
             RETURN NEW; -- the publisher has decided, and its claim is replicated too
         END IF;
     END IF;
