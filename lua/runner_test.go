@@ -560,7 +560,7 @@ func TestServersInTrouble(t *testing.T) {
 // refused before they write anything.
 func TestOutOfMemory(t *testing.T) {
 	allowed := map[string]bool{
-		"compensate": true, "transition": true, "confirm": true, "defer": true, "record_send": true, "unindex": true,
+		"compensate": true, "transition": true, "confirm": true, "defer": true, "record_send": true, "unindex": true, "renumber": true,
 		"snapshot": true,
 	}
 	onOwn(t, func(w *world, _ *devstack.Service) {

@@ -123,6 +123,12 @@ func subjects() []subject {
 			try((*lua.Batch).Unindex, func(*world) lua.UnindexArgs { return lua.UnindexArgs{ReservationID: rid} }), nil,
 		},
 		{
+			"renumber", then(in(reservation.StatusOrderCreated), resv("order_id", "o1")),
+			[]key{hashKey},
+			nil,
+			try((*lua.Batch).Renumber, renumberArgs), nil,
+		},
+		{
 			"mark_user", then(in(reservation.StatusEnqueued), noKey(markerKey)),
 			[]key{hashKey, markerKey},
 			nil,

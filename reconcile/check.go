@@ -80,6 +80,7 @@ const (
 	CheckOrderAfterFence          = "order_after_fence"
 	CheckOrderMissing             = "order_missing"
 	CheckOrderWithoutClaim        = "order_without_claim"
+	CheckOrderRenumbered          = "order_renumbered"
 	CheckDuplicateOrder           = "duplicate_order"
 	CheckOrderScopeMismatch       = "order_scope_mismatch"
 	CheckUnknownOrderStatus       = "unknown_order_status"

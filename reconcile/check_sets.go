@@ -78,7 +78,7 @@ var setChecks = []Check{
 	},
 	{
 		ID: CheckDuplicateOrder, Severity: SeverityCritical, Level: LevelSet,
-		Compares: "the order ids of each reservation in orders, claim and Redis",
+		Compares: "the orders of each reservation with each other: there are two at once",
 		Cost:     costScanned, Repair: RepairManual,
 		Advice: "one of the orders is wrong: cancel it",
 	},
@@ -135,6 +135,12 @@ var setChecks = []Check{
 		Compares: "the expiry of each hash, and of the scope's own keys, with its retention",
 		Cost:     costScanned, Repair: RepairManual,
 		Advice: "give the key the scope's retention: PEXPIREAT <key> <retention_until_ms>",
+	},
+	{
+		ID: CheckOrderRenumbered, Severity: SeverityInfo, Level: LevelSet,
+		Compares: "the number of each order with those that its claim and Redis have noted",
+		Cost:     costScanned, Repair: RepairAutomatic,
+		Advice: "no unit is concerned, but a buyer who asks may be told the old number: correct it with --repair",
 	},
 	{
 		ID: CheckCancelledHoldsStock, Severity: SeverityInfo, Level: LevelSet,

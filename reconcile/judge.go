@@ -44,7 +44,7 @@ func judge(v view) []contradiction {
 	if found, alone := judgeOrders(v); alone {
 		return found
 	}
-	var found []contradiction
+	found := judgeNumber(v)
 	if v.evidence.Cause == reservation.CauseOrderWithoutClaim {
 		found = append(found, v.found(CheckOrderWithoutClaim, v.evidence.OrderID, "order "+v.evidence.OrderID+" has no claim"))
 	}
@@ -182,8 +182,6 @@ func judgeOrdered(v view, cause, says string) []contradiction {
 		return []contradiction{v.found(CheckOrderAfterReleasePending, cause, says)}
 	case r.Status != reservation.StatusOrderCreated:
 		return []contradiction{v.found(CheckStatusBehind, cause, says)}
-	case r.OrderID != "" && r.OrderID != order.OrderID:
-		return []contradiction{v.found(CheckDuplicateOrder, "redis:"+r.OrderID, "Redis names order "+r.OrderID+", PostgreSQL "+order.OrderID)}
 	case !order.Active:
 		return []contradiction{v.found(CheckCancelledHoldsStock, "cancelled", "cancelled order "+order.OrderID+" holds a unit")}
 	default:

@@ -126,6 +126,7 @@ var steps = [][]string{
 	{CheckLostReservation, CheckDeficit},
 	{CheckStuckTransfer},
 	{CheckUserMarkerMismatch, CheckUnindexedReservation, CheckLeftoverMember},
+	{CheckOrderRenumbered},
 }
 
 // findingKey tells findings of a report apart.
@@ -407,7 +408,7 @@ func (p *repairer) readAgain(ctx context.Context, items []*item) []*item {
 
 // carry runs the scripts of items of one step, and returns them all.
 func (p *repairer) carry(ctx context.Context, items []*item) []*item {
-	var released, effects, lost, marks []*item
+	var released, effects, lost, marks, renumbered []*item
 	for _, i := range items {
 		switch i.finding.Check {
 		case CheckReleaseWithoutClaim:
@@ -416,6 +417,8 @@ func (p *repairer) carry(ctx context.Context, items []*item) []*item {
 			lost = append(lost, i)
 		case CheckUserMarkerMismatch:
 			marks = append(marks, i)
+		case CheckOrderRenumbered:
+			renumbered = append(renumbered, i)
 		default:
 			effects = append(effects, i)
 		}
@@ -424,6 +427,7 @@ func (p *repairer) carry(ctx context.Context, items []*item) []*item {
 	p.apply(ctx, effects)
 	p.restore(ctx, lost)
 	p.mark(ctx, marks)
+	p.renumber(ctx, renumbered)
 	return items
 }
 

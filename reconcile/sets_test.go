@@ -334,14 +334,21 @@ var faults = map[string]faultCase{
 			s.exec(`SELECT seckill.claim_reservation($1, $2, $3)`, all[0].id, "o-"+all[0].id, all[0].scope.Tag())
 		},
 	},
-	reconcile.CheckDuplicateOrder: {
+	reconcile.CheckOrderRenumbered: {
 		fault: func(s *sale, all []booking) string {
 			s.unguarded(`UPDATE shop.orders SET order_id = 'another' WHERE reservation_id = $1`, all[0].id)
 			return all[0].id
 		},
-		heal: func(s *sale, all []booking) {
-			s.unguarded(`UPDATE shop.orders SET order_id = 'o-' || reservation_id WHERE reservation_id = $1`, all[0].id)
+		repaired: true,
+	},
+	reconcile.CheckDuplicateOrder: {
+		fault: func(s *sale, all []booking) string {
+			s.exec(`ALTER TABLE shop.orders DROP CONSTRAINT orders_reservation_id_key; DROP INDEX shop.orders_one_active`)
+			s.unguarded(`INSERT INTO shop.orders SELECT 'another', reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id
+				FROM shop.orders WHERE reservation_id = $1`, all[0].id)
+			return all[0].id
 		},
+		heal: func(s *sale, _ []booking) { s.exec(`DELETE FROM shop.orders WHERE order_id = 'another'`) },
 	},
 	reconcile.CheckOrderScopeMismatch: {
 		fault: func(s *sale, all []booking) string {

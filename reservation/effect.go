@@ -12,6 +12,7 @@ const (
 	OpUnindex    Op = "unindex"
 	OpDefer      Op = "defer"
 	OpRecordSend Op = "record_send"
+	OpRenumber   Op = "renumber"
 )
 
 // SendRecord is what record_send.lua is to note.
@@ -34,13 +35,13 @@ type Effect struct {
 
 	To        Status     // OpTransition
 	MessageID string     // OpTransition; empty: not compared
-	OrderID   string     // OpTransition, OpConfirm
+	OrderID   string     // OpTransition, OpConfirm, OpRenumber
 	ErrorCode string     // OpTransition
 	Position  string     // OpTransition, OpRecordSend
 	UserID    string     // OpCompensate
 	Reason    string     // OpCompensate: the release_reason
 	Index     Index      // OpDefer
-	Expected  string     // OpDefer, OpRecordSend: the status that was read; see Expect…
+	Expected  string     // OpDefer, OpRecordSend: the status that was read; see Expect…; OpRenumber: the order_id that was read
 	AtMS      int64      // OpDefer: the new score; OpTransition to SEND_UNKNOWN: the next retry
 	Record    SendRecord // OpRecordSend
 }
@@ -88,6 +89,15 @@ func (m Member) Defer(index Index, atMS int64) Effect {
 	return Effect{Op: OpDefer, Scope: m.Scope, ID: m.ID, Index: index, Expected: expected, AtMS: atMS}
 }
 
+// Renumber is the effect that gives the hash its order's number, if it has noted
+// another. Until then the scripts that take an order_id refuse the new one.
+func (m Member) Renumber(orders OrderEvidence) []Effect {
+	if !orders.Supersedes(m.Reservation.OrderID) {
+		return nil
+	}
+	return []Effect{{Op: OpRenumber, Scope: m.Scope, ID: m.ID, Expected: m.Reservation.OrderID, OrderID: orders.OrderID}}
+}
+
 // Effects are the script calls that carry the action out on m, in their order;
 // index is the one through which m was found. [VerbSend] and [VerbResend] have
 // none of their own, and those of [VerbRelease] hold only once the fence is won.
@@ -113,9 +123,9 @@ func (a Action) Effects(m Member, index Index, orders OrderEvidence) []Effect {
 	case VerbConfirm:
 		e := on(OpConfirm)
 		e.OrderID = orders.OrderID
-		return []Effect{e}
+		return append(m.Renumber(orders), e)
 	case VerbAdvance:
-		return walk()
+		return append(m.Renumber(orders), walk()...)
 	case VerbCompensate, VerbRelease:
 		e := on(OpCompensate)
 		e.UserID, e.Reason = m.Reservation.UserID, a.Cause

@@ -75,11 +75,17 @@ type OrderEvidence struct {
 	Reason  string // the claim's reason, for FENCED and REJECTED
 }
 
+// Supersedes says whether the order has another number than one that a claim or
+// a hash noted earlier. The order's own number counts (protocol §2).
+func (e OrderEvidence) Supersedes(noted string) bool {
+	return e.State == OrderExists && e.OrderID != "" && noted != "" && noted != e.OrderID
+}
+
 // Causes of contradictions; each is the kind of the task that it opens.
 const (
 	CauseOrderMissing       = "order_missing"        // claim ORDER without an order row
 	CauseOrderAfterFence    = "order_after_fence"    // an order beside FENCED or REJECTED
-	CauseDuplicateOrder     = "duplicate_order"      // two order ids under one reservation
+	CauseDuplicateOrder     = "duplicate_order"      // two orders at once under one reservation
 	CauseOrderScopeMismatch = "order_scope_mismatch" // order or claim of another scope or user
 	CauseUnknownOrderStatus = "unknown_order_status" // a status that the view does not map
 	CauseOrderWithoutClaim  = "order_without_claim"  // no contradiction: reported beside ORDER
@@ -145,8 +151,6 @@ func (o Order) contradiction(claim *Claim, s Scope, userID string) string {
 	switch {
 	case !o.belongs(s, userID), claim != nil && !claim.belongs(s, userID):
 		return CauseOrderScopeMismatch
-	case claim != nil && claim.OrderID != "" && claim.OrderID != o.OrderID:
-		return CauseDuplicateOrder
 	case !o.StatusKnown:
 		return CauseUnknownOrderStatus
 	default:

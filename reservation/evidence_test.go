@@ -67,9 +67,9 @@ func TestClassifyOrders(t *testing.T) {
 			claim: claim("ORDER"), orders: []reservation.Order{order(), order(func(o *reservation.Order) { o.OrderID = "o2" })},
 			want: evidence{State: "CONTRADICTORY", Cause: "duplicate_order", OrderID: "o1", Active: true},
 		},
-		"claim of another order": {
+		"claim with an earlier number": {
 			claim: claim("ORDER", func(c *reservation.Claim) { c.OrderID = "o2" }), orders: []reservation.Order{order()},
-			want: evidence{State: "CONTRADICTORY", Cause: "duplicate_order", OrderID: "o1", Active: true},
+			want: evidence{State: "ORDER", OrderID: "o1", Active: true},
 		},
 		"order of another activity": {claim: claim("ORDER"), orders: []reservation.Order{order(func(o *reservation.Order) { o.ActivityID = "x" })}, want: mismatch()},
 		"order of another sku":      {claim: claim("ORDER"), orders: []reservation.Order{order(func(o *reservation.Order) { o.SKUID = "x" })}, want: mismatch()},

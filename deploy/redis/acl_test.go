@@ -421,6 +421,9 @@ func (s *shop) daemonScripts(c redis.UniversalClient, g *client.Gateway) {
 	})
 	status(orphan.ID, reservation.StatusOrderCreated)
 	run(func(b *lua.Batch) func() error {
+		return get(b.Renumber(scope, lua.RenumberArgs{ReservationID: orphan.ID, Seen: "o3", OrderID: "o4"}))
+	})
+	run(func(b *lua.Batch) func() error {
 		return get(b.Restore(scope, lua.RestoreArgs{
 			ReservationID: lost, RequestID: "q-u9", UserID: "u9", MessageID: reservation.MessageID(lost), OrderID: "o9",
 			ReservedAtMS: now, ExpiresAtMS: now + 60_000, SchemaVersion: 1, Mode: lua.RestoreActive,

@@ -24,9 +24,8 @@ func (r *Result) failed(err error) { r.is(Failed, err.Error()) }
 func (a *Approver) confirm(ctx context.Context, w *work, results []*Result) {
 	chains := make([][]reservation.Effect, len(results))
 	for i, r := range results {
-		chains[i] = []reservation.Effect{{
-			Op: reservation.OpConfirm, Scope: r.Scope, ID: r.ID, OrderID: w.is[r.ID].orders.OrderID,
-		}}
+		is := w.is[r.ID]
+		chains[i] = append(is.Renumber(is.orders), reservation.Effect{Op: reservation.OpConfirm, Scope: r.Scope, ID: r.ID, OrderID: is.orders.OrderID})
 	}
 	for i, applied := range a.Redis.Apply(ctx, chains) {
 		results[i].judge(applied)

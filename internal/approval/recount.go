@@ -78,7 +78,7 @@ var harmless = []string{
 	reconcile.CheckCountDrift, reconcile.CheckLostReservation, reconcile.CheckOrderAfterRelease, reconcile.CheckStatusBehind,
 	reconcile.CheckOrderAfterReleasePending, reconcile.CheckOrphanMember, reconcile.CheckLeakedReservation,
 	reconcile.CheckReleaseWithoutClaim, reconcile.CheckUserMarkerMismatch, reconcile.CheckRequestResultMismatch,
-	reconcile.CheckMissingTTL, reconcile.CheckCancelledHoldsStock,
+	reconcile.CheckMissingTTL, reconcile.CheckCancelledHoldsStock, reconcile.CheckOrderRenumbered,
 }
 
 // anyStock lets a scope be compared whose stock holds no numbers: nothing but

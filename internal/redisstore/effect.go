@@ -57,6 +57,11 @@ func enqueue(b *lua.Batch, e reservation.Effect) func() reservation.Applied {
 		return result(e, r, func(reply lua.ConfirmReply) (lua.ConfirmCode, reservation.Status) {
 			return reply.Code, reply.Status
 		})
+	case reservation.OpRenumber:
+		r := b.Renumber(e.Scope, lua.RenumberArgs{ReservationID: e.ID, Seen: e.Expected, OrderID: e.OrderID})
+		return result(e, r, func(reply lua.RenumberReply) (lua.RenumberCode, reservation.Status) {
+			return reply.Code, reply.Status
+		})
 	case reservation.OpReindex:
 		r := b.Reindex(e.Scope, lua.ReindexArgs{ReservationID: e.ID})
 		return result(e, r, func(reply lua.ReindexReply) (lua.ReindexCode, reservation.Status) {

@@ -1,0 +1,30 @@
+#!lua flags=allow-oom
+-- renumber: compare-and-set of the order_id in a reservation's hash, from what
+-- the caller saw to what PostgreSQL shows (protocol §2). Nothing else changes:
+-- updated_at_ms counts as a send attempt, so it stays too.
+--
+-- KEYS  1 reservation
+-- ARGV  1 reservation_id  2 order_id seen  3 order_id
+-- reply {code, status}
+--   0 RENUMBERED  1 ALREADY_RENUMBERED  2 NOT_FOUND
+--   3 ORDER_CHANGED: the hash has neither of the two  4 ID_CONFLICT
+-- error WRONGDATA <key or ARGV[n]>, before any write
+
+local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+
+if #KEYS ~= 1 or #ARGV ~= 3 then return wrong('ARGV') end
+for i = 1, 3 do
+  if ARGV[i] == '' then return wrong('ARGV[' .. i .. ']') end
+end
+local rid, seen, order = ARGV[1], ARGV[2], ARGV[3]
+local t = redis.call('TYPE', KEYS[1])['ok']
+if t == 'none' then return {2, ''} end
+if t ~= 'hash' then return wrong(KEYS[1]) end
+
+local r = redis.call('HMGET', KEYS[1], 'reservation_id', 'status', 'order_id')
+local status = r[2] or ''
+if r[1] ~= rid then return {4, status} end
+if r[3] == order then return {1, status} end
+if r[3] ~= seen then return {3, status} end
+redis.call('HSET', KEYS[1], 'order_id', order)
+return {0, status}

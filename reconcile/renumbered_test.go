@@ -1,0 +1,48 @@
+package reconcile_test
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// The one order under a reservation is its order, whatever claim or hash noted.
+func TestTheOrdersNumberCounts(t *testing.T) {
+	s := one(t, 1)
+	all := s.reserve(6)
+	s.order(all...)
+	s.finish(all[:3]...)
+	paid, unseen, madeAgain, undecided, releasing, unnoted := all[0], all[1], all[2], all[3], all[4], all[5]
+	s.advance([]booking{releasing}, reservation.StatusReleasePending)
+	for _, b := range all[:5] {
+		s.do("hset", b.scope.ReservationKey(b.id), "order_id", "o-"+b.id)
+	}
+
+	const renumber = `UPDATE shop.orders SET order_id = 'ORD-' || reservation_id WHERE reservation_id = ANY ($1)`
+	s.exec(renumber, []string{paid.id, undecided.id, releasing.id})
+	s.unguarded(renumber, []string{unseen.id, unnoted.id}) // as under the triggers of an earlier release
+	// A failover loses order and claim, and the message is delivered again.
+	s.unguarded(`DELETE FROM seckill.reservation_claim WHERE reservation_id = $1`, madeAgain.id)
+	s.exec(`WITH lost AS (DELETE FROM shop.orders WHERE reservation_id = $1 RETURNING *)
+		INSERT INTO shop.orders SELECT 'ORD-' || reservation_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id FROM lost`, madeAgain.id)
+
+	found := s.run(s.deep())
+	if tasks := found.Tasks(nil); len(tasks) > 0 || found.Summary[reconcile.CheckOrderRenumbered] != len(all) {
+		t.Errorf("tasks %+v, findings %+v", tasks, found.Findings)
+	}
+	o := s.deep()
+	o.Repair = approved()
+	s.run(o)
+	clean(t, s, "after one repair")
+	for i, b := range all {
+		hash := s.stocks.MemberStates(t.Context(), []reconcile.MemberQuery{{Ref: reconcile.Ref{Scope: b.scope, ID: b.id}}})[0].Reservation
+		records, err := s.orders.Records(t.Context(), []string{b.id})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if claim := records[b.id].Claim; hash.Status != reservation.StatusOrderCreated || hash.OrderID != "ORD-"+b.id || claim.OrderID != hash.OrderID {
+			t.Errorf("reservation %d: %s with order %s, claim %+v", i, hash.Status, hash.OrderID, claim)
+		}
+	}
+}
