@@ -24,7 +24,7 @@ func TestSlowMasterOfTheClusterIsKilled(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Cluster: true})
 	setCluster(t, stack, failsOverNever)
-	s := newSale(t, stack, hurried, func(c *config.Config) {
+	s := newSale(t, stack, busy, func(c *config.Config) {
 		c.Redis.Addrs = stack.Cluster().Addrs()
 		c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 16, 16, 16 // passes long enough to be hit
 	})

@@ -163,9 +163,10 @@ func TestWorkEndsBeforeTheLeasePassesOn(t *testing.T) {
 	}
 	takesTurns(t, ttl, ttl/4, stood, shiftsOf(first, second))
 	slow.Set(faultproxy.Faults{})
-	s.settles(patience)
 	first.end()
 	second.end()
+	s.serveThrough(func(c *config.Config) { c.Fencer.Batch, c.Compensator.Batch = 100, 100 })
+	s.settles(patience)
 }
 
 // PostgreSQL does not answer the holder any more, and no connection breaks: it

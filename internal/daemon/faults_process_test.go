@@ -188,7 +188,6 @@ func TestSlowKilledFiftyTimes(t *testing.T) {
 	calm.wantEnds(calmKinds)
 
 	s, byKind, consume := sold()
-	s.config.Lease.TTL = 300 * time.Millisecond // the next one waits for it
 	for i := range kills {
 		s.wave(byKind, 1)
 		if i == kills/2 {
@@ -209,8 +208,8 @@ func TestSlowKilledFiftyTimes(t *testing.T) {
 			time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
 		}
 		p.kill()
+		s.exec(`UPDATE seckill.lease SET released_at = now()`) // or the next one would wait for it to run out
 	}
-	s.config.Lease.TTL = calm.config.Lease.TTL
 	last := s.start(program, "run", "--mode", "act")
 	s.settles(patience)
 	s.wantEnds(byKind)

@@ -25,7 +25,7 @@ import (
 func TestSlowRedisRestartedEmpty(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
-	s := newSale(t, stack, hurried)
+	s := newSale(t, stack, busy)
 	for _, k := range everyKind {
 		s.stuckOne(k, time.Hour)
 	}
@@ -80,7 +80,7 @@ func TestSlowRedisReadOnly(t *testing.T) {
 		"too few replicas":         {[]string{"CONFIG", "SET", "min-replicas-to-write", "1"}, []string{"CONFIG", "SET", "min-replicas-to-write", "0"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSale(t, stack, hurried)
+			s := newSale(t, stack, busy)
 			byKind := map[string][]string{}
 			for _, k := range everyKind {
 				byKind[k.kind] = []string{s.stuckOne(k, time.Millisecond)}
@@ -119,7 +119,7 @@ func TestSlowRedisReadOnly(t *testing.T) {
 func TestSlowRedisHangs(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
-	s := newSale(t, stack, hurried)
+	s := newSale(t, stack, busy)
 	byKind := map[string][]string{}
 	for _, k := range everyKind {
 		byKind[k.kind] = []string{s.stuckOne(k, time.Millisecond)}
@@ -169,7 +169,7 @@ func TestSlowRedisHangs(t *testing.T) {
 func TestSlowRedisOutOfMemory(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
-	s := newSale(t, stack, hurried)
+	s := newSale(t, stack, busy)
 	byKind := map[string][]string{}
 	for _, k := range everyKind {
 		byKind[k.kind] = []string{s.stuckOne(k, time.Millisecond)}

@@ -46,7 +46,7 @@ func (s *sale) awaitExpiry(id string) {
 func TestSlowRocketMQDownBeyondTheExpiry(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 1})
-	s := newSale(t, stack, hurried)
+	s := newSale(t, stack, busy)
 	const each, ttl = 40, time.Second
 	sent := s.sendAll(each) // with the broker, which is about to die
 	broker, names := stack.Brokers()[0], stack.NameServer()
@@ -108,7 +108,7 @@ func TestSlowRocketMQDownBeyondTheExpiry(t *testing.T) {
 func TestSlowOneOfTwoBrokersGoneForGood(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 2})
-	s := newSale(t, stack, hurried)
+	s := newSale(t, stack, busy)
 	gone := stack.Brokers()[1]
 	var atLimit, belowLimit, onKept []string
 	for len(onKept) < 10 || len(belowLimit) < 10 { // a broker that was slow is left out for a while

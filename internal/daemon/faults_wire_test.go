@@ -1,10 +1,12 @@
 package daemon_test
 
 import (
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -19,15 +21,16 @@ func TestRepliesOfRedisAreLost(t *testing.T) {
 	t.Parallel()
 	random := seeded.Rand(t)
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) {
-		c.Redis.CommandTimeout = 200 * time.Millisecond
 		c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 8, 8, 8
 	})
 	wire := s.proxy(s.stack.Redis().Addr())
-	daemon := s.serveThrough(func(c *config.Config) { c.Redis.Addrs = []string{wire.Addr()} })
-	daemon.awaitLog(1, logHolding)
+	running := s.serveThrough(func(c *config.Config) {
+		c.Redis.Addrs, c.Redis.CommandTimeout = []string{wire.Addr()}, 200*time.Millisecond
+	})
+	running.awaitLog(1, logHolding)
 	s.subscribe(upstream.Subscription{}, nil)
 	var released, ordered []string
-	unknown := func() int { return daemon.log.mentions("outcome unknown") }
+	unknown := func() int { return running.log.mentions("outcome unknown") }
 	for round := 0; round < 30 || unknown() == 0; round++ {
 		if round == 200 {
 			t.Fatal("no fault came in the middle of a script: the test proved nothing")
@@ -47,6 +50,8 @@ func TestRepliesOfRedisAreLost(t *testing.T) {
 		wire.Set(faultproxy.Faults{})
 		time.Sleep(time.Duration(random.IntN(150)) * time.Millisecond)
 	}
+	running.end()
+	s.serve() // with time-outs that a busy machine keeps
 	s.settles(patience)
 	if err := s.is("RELEASED", released...); err != nil {
 		t.Error(err)
@@ -55,52 +60,53 @@ func TestRepliesOfRedisAreLost(t *testing.T) {
 		t.Error(err)
 	}
 	t.Logf("%d passes had scripts of unknown outcome", unknown())
-	daemon.end()
 }
 
-// The wire to PostgreSQL breaks in the middle of fences: whether they were
-// committed is unknown, and asking again tells.
+// PostgreSQL commits a fence and its reply is lost. Nothing is released until the daemon has
+// asked again, and then each unit comes back once.
 func TestRepliesOfPostgresAreLost(t *testing.T) {
 	t.Parallel()
-	random := seeded.Rand(t)
-	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) {
-		c.Lease.TTL = 300 * time.Millisecond
-		c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 4, 4, 4
-	})
+	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Fencer.Batch = 4 })
 	wire := s.proxy(s.stack.Postgres().Addr())
-	daemon := s.serveThrough(func(c *config.Config) { c.Postgres.URL = withHost(t, c.Postgres.URL, wire.Addr()) })
-	var due []string
-	cut := 0 // fences that were committed, and that the daemon has no answer of
-	for round := 0; round < 10 || cut == 0; round++ {
-		if round == 60 {
-			t.Fatal("no cut came in the middle of a fence: the test proved nothing")
-		}
-		for range 12 {
-			due = append(due, s.lost())
-		}
-		daemon.awaitLog(1+len(daemon.log.when(logLost)), logHolding)
-		// Longer from round to round: a busy machine comes to its first fence late.
-		time.Sleep(time.Duration(random.IntN(250+50*round)) * time.Millisecond)
-		wire.Set(faultproxy.Faults{DropReplies: true})
-		time.Sleep(time.Duration(random.IntN(30)) * time.Millisecond)
-		worked := len(daemon.log.when(logHolding)) // before the cut: it gets the lease again soon
-		wire.Set(faultproxy.Faults{})              // and no later connection waits for a reply that was dropped
-		wire.Reset()
-		daemon.awaitLog(worked, logLost)
-		all, err := s.census()
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, e := range all {
-			if e.status == "ENQUEUED" && e.claim == reservation.OutcomeFenced {
-				cut++
-			}
-		}
+	d := s.open(func(o *daemon.Options) { o.Config.Postgres.URL = withHost(t, o.Config.Postgres.URL, wire.Addr()) })
+	var lost []string
+	for range 12 {
+		lost = append(lost, s.lost())
 	}
-	t.Logf("%d fences of unknown outcome", cut)
+	s.exec(`
+		CREATE TABLE public.go_on ();
+		CREATE FUNCTION public.hold_up() RETURNS trigger LANGUAGE plpgsql AS $$
+		BEGIN
+			WHILE NOT EXISTS (SELECT FROM public.go_on) LOOP PERFORM pg_sleep(0.01); END LOOP;
+			RETURN NEW;
+		END $$;
+		CREATE TRIGGER hold_up BEFORE INSERT ON seckill.reservation_claim FOR EACH ROW EXECUTE FUNCTION public.hold_up()`)
+	var passes sync.WaitGroup
+	t.Cleanup(passes.Wait)
+	passes.Go(func() {
+		for t.Context().Err() == nil {
+			due()
+			d.Once(t.Context())
+		}
+	})
+	awaitRow := func(query string) {
+		t.Helper()
+		s.eventually(patience, func() error { return s.db.QueryRow(t.Context(), query).Scan(nil) })
+	}
+
+	awaitRow(`SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'`)
+	wire.Set(faultproxy.Faults{DropReplies: true})
+	s.exec(`INSERT INTO public.go_on DEFAULT VALUES`)
+	awaitRow(`SELECT outcome FROM seckill.reservation_claim`)
+	if err := s.is(reservation.StatusEnqueued, lost...); err != nil {
+		t.Errorf("without the fence's reply: %v", err)
+	}
+	wire.Reset()
+	wire.Set(faultproxy.Faults{})
+	wire.Reset() // also the connections that were made while replies were dropped
+
 	s.settles(patience)
-	if err := s.is("RELEASED", due...); err != nil {
+	if err := s.is(reservation.StatusReleased, lost...); err != nil {
 		t.Error(err)
 	}
-	daemon.end()
 }

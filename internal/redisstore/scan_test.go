@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/redisstore"
@@ -194,18 +195,12 @@ func fill(t *testing.T, client redis.UniversalClient, scope reservation.Scope, r
 // happens again and again it is an error, and never a short answer.
 func TestWalksOverAChangeOfTheServer(t *testing.T) {
 	t.Parallel()
-	var addrs []string
-	var servers []redis.UniversalClient
-	for _, target := range stacktest.RedisTargets(t) {
-		if !target.Cluster {
-			addrs, servers = append(addrs, target.Addrs...), append(servers, target.Client(t))
-		}
-	}
+	addrs := []string{stacktest.Shared(t).Redis().Addr(), stacktest.Own(t, devstack.Options{Redis: true}).Redis().Addr()}
 	scope := stacktest.Scope(t)
 	requests := inShard0(1500)
 	var ids []string
-	for _, server := range servers {
-		ids = fill(t, server, scope, requests)
+	for _, addr := range addrs {
+		ids = fill(t, stacktest.RedisTarget{Addrs: []string{addr}}.Client(t), scope, requests)
 	}
 	address := newAddress(t, addrs...)
 	store, clients := saletest.Store(t, saletest.Redis(address.listener.Addr().String()), stacktest.Patience)

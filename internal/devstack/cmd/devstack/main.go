@@ -64,7 +64,7 @@ type stackFlags struct {
 
 func (f *stackFlags) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.cluster, "cluster", false, "add a six-node Redis Cluster, which the environment then names")
-	cmd.Flags().IntVar(&f.brokers, "brokers", 1, "number of RocketMQ brokers")
+	cmd.Flags().IntVar(&f.brokers, "brokers", 1, "number of RocketMQ brokers; 0: no RocketMQ")
 	cmd.Flags().BoolVar(&f.forTests, "for-tests", false, "everything the tests share: Redis standalone and cluster, PostgreSQL, two brokers")
 	cmd.Flags().StringVar(&f.binary, "binary", "", "path that the environment file gives as RECONCILER")
 }
@@ -73,7 +73,9 @@ func (f *stackFlags) options(dir string, log io.Writer) devstack.Options {
 	opts := devstack.Options{Dir: dir, Log: log, Redis: true, Postgres: true, Cluster: f.cluster, Brokers: f.brokers}
 	if f.forTests {
 		opts.Cluster = true
-		opts.Brokers = max(opts.Brokers, 2)
+		if opts.Brokers > 0 {
+			opts.Brokers = max(opts.Brokers, 2)
+		}
 	}
 	return opts
 }
@@ -91,11 +93,13 @@ func (f *stackFlags) up(ctx context.Context, dir string, log io.Writer) (*devsta
 	if err := stack.PrepareDatabase(ctx); err != nil {
 		return nil, err
 	}
-	if err := stack.CreateTopic(ctx, devstack.Topic, devstack.TopicQueues); err != nil {
-		return nil, err
-	}
-	if err := stack.CreateGroup(ctx, devstack.ConsumerGroup); err != nil {
-		return nil, err
+	if stack.NameServer() != nil {
+		if err := stack.CreateTopic(ctx, devstack.Topic, devstack.TopicQueues); err != nil {
+			return nil, err
+		}
+		if err := stack.CreateGroup(ctx, devstack.ConsumerGroup); err != nil {
+			return nil, err
+		}
 	}
 	binary := f.binary
 	if binary != "" {
