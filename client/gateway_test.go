@@ -18,6 +18,7 @@ import (
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -363,8 +364,8 @@ func TestUnsafeClients(t *testing.T) {
 	catalog, err := client.NewCatalog(s.Sale)
 	s.must(err)
 	for name, rdb := range map[string]redis.UniversalClient{
-		"standalone": redis.NewClient(&redis.Options{Addr: "127.0.0.1:1"}),
-		"cluster":    redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{"127.0.0.1:1"}}),
+		"standalone": redis.NewClient(&redis.Options{Addr: stacktest.DeadAddr(t)}),
+		"cluster":    redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{stacktest.DeadAddr(t)}}),
 		"repeats":    s.connect(func(o *redis.UniversalOptions) { o.IsClusterMode, o.MaxRetries = false, 3 }),
 		"replicas":   s.connect(func(o *redis.UniversalOptions) { o.ReadOnly = true }),
 	} {

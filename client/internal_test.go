@@ -6,6 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -141,7 +142,7 @@ func TestCounters(t *testing.T) {
 // TestPastSalesAreForgotten: with them go their subscriptions, and what stopped them.
 func TestPastSalesAreForgotten(t *testing.T) {
 	t.Parallel()
-	rdb := redis.NewUniversalClient(RedisOptions(&redis.UniversalOptions{Addrs: []string{"127.0.0.1:1"}}))
+	rdb := redis.NewUniversalClient(RedisOptions(&redis.UniversalOptions{Addrs: []string{stacktest.DeadAddr(t)}}))
 	t.Cleanup(func() { _ = rdb.Close() })
 	g, err := NewGateway(rdb, nil, Options{})
 	if err != nil {

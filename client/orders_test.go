@@ -290,7 +290,7 @@ func TestLookupOfWhatDoesNotAnswer(t *testing.T) {
 	if _, err := s.order(m, "o-1"); err != nil {
 		t.Fatal(err)
 	}
-	away := redis.NewUniversalClient(client.RedisOptions(&redis.UniversalOptions{Addrs: []string{"127.0.0.1:1"}}))
+	away := redis.NewUniversalClient(client.RedisOptions(&redis.UniversalOptions{Addrs: []string{stacktest.DeadAddr(t)}}))
 	t.Cleanup(func() { _ = away.Close() })
 	g := s.gateway(away, client.Options{Orders: s.owner})
 	query := client.Query{ActivityID: s.ActivityID, SKUID: s.SKUID, UserID: "alice", RequestID: "q-alice"}
@@ -311,7 +311,7 @@ func TestLookupOfWhatDoesNotAnswer(t *testing.T) {
 	if e := busy(t, err, client.KindNotRead); !e.Response().Retryable {
 		t.Errorf("%+v", e.Response())
 	}
-	dead := pool(t, "postgres://127.0.0.1:1/x?connect_timeout=1")
+	dead := pool(t, "postgres://"+stacktest.DeadAddr(t)+"/x?connect_timeout=1")
 	both := s.gateway(away, client.Options{Orders: dead, Timeout: 5 * time.Second})
 	_, err = both.Lookup(t.Context(), query)
 	busy(t, err, client.KindNotRead)

@@ -254,7 +254,7 @@ func (g *Gate) budgets(ctx context.Context, scopes []reservation.Scope, use map[
 		case use[s].Halted:
 			left[s] = 0
 		case reserved.Err != nil:
-			tally.Failed(fmt.Errorf("how much %s has reserved: %w", s, reserved.Err))
+			tally.Unread(s, fmt.Errorf("how much %s has reserved: %w", s, reserved.Err), reserved.Broken)
 			if reserved.Broken {
 				tally.Task(s, TaskInvariantBroken, "stock_unreadable", "")
 			}

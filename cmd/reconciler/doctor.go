@@ -31,7 +31,8 @@ func newDoctor(a *app) *cobra.Command {
 		Short: "Examine Redis, PostgreSQL and RocketMQ, and say what to put right",
 		Long: `Asks every Redis server, PostgreSQL, every name server and broker how it is set up,
 and says of each thing whether it is ok, a risk (warning) or broken, why, and what to
-do. It changes nothing and uses neither SCAN nor MONITOR.
+do. It changes nothing and uses neither SCAN nor MONITOR. What a managed service does
+not offer is a note, and counts as ok.
 
 Exit status: 0 nothing is broken, 1 something is, 3 something could not be read.`,
 		Example: "  reconciler doctor\n  reconciler doctor --all --output json",
@@ -211,8 +212,12 @@ func printExamination(out *result, report doctor.Report, all bool) error {
 		coloured := os.Getenv("NO_COLOR") == "" && isTerminal(out.a.stdout)
 		var rows []table.Row
 		for _, r := range report.Rows {
-			if r.State != doctor.OK || all {
-				rows = append(rows, table.Row{paint(r.State, coloured), r.Area, orDash(r.Subject), r.Check, wrapped(r.Why), wrapped(orDash(r.Remedy))})
+			state := paint(r.State, coloured)
+			if r.Note {
+				state = "note"
+			}
+			if r.State != doctor.OK || r.Note || all {
+				rows = append(rows, table.Row{state, r.Area, orDash(r.Subject), r.Check, wrapped(r.Why), wrapped(orDash(r.Remedy))})
 			}
 		}
 		if err := out.table("nothing is broken, and there is no warning", table.Row{"STATE", "AREA", "SUBJECT", "CHECK", "WHY", "REMEDY"}, rows); err != nil {

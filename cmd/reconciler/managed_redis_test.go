@@ -48,6 +48,9 @@ func TestRedisWithoutAdministrativeCommands(t *testing.T) {
 			if status == exitIncomplete || !slices.Equal(notes, tt.notes) {
 				t.Errorf("status %d with notes %v, want notes %v\n%s", status, notes, tt.notes, stderr)
 			}
+			if _, table, _ := r.program("doctor", "--limit", "5m"); !strings.Contains(table, "does not offer MEMORY USAGE") {
+				t.Errorf("the table shows no note:\n%s", table)
+			}
 			if status, stdout, stderr := r.exec("--deep"); status != exitDone || strings.Contains(stdout, "could not be read") {
 				t.Errorf("reconcile --deep: status %d\n%s%s", status, stdout, stderr)
 			}

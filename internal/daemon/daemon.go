@@ -177,7 +177,7 @@ func (d *Daemon) assemble() {
 	pages := pages{d.Redis, d.metrics}
 	d.setPolicy(d.cfg)
 	policy := func() reservation.Policy { return *d.policies.Load() }
-	live := scopes{d.Postgres, d.Redis, known, &retentionMark{}}
+	live := scopes{d.Postgres, d.Redis, known, &retentionMark{}, d.metrics}
 	d.gate = &fencer.Gate{Claims: claims, Stock: stock{d.Redis}, Tasks: d.Postgres, Max: maxRelease(d.cfg)}
 	d.dispatch = &scanner.Dispatcher{
 		Effects: applying, Sender: messageSender{d.sender}, Actor: actor, RefusalsKept: policy().EscalateAfter,

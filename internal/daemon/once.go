@@ -60,6 +60,7 @@ type JobVerdict struct {
 // Its verdict is incomplete when a decision rested on evidence that could not be
 // read, or a scope could not be (interface §7); open tasks alone change nothing.
 func (d *Daemon) Once(ctx context.Context) Verdict {
+	d.dispatch.TellFirstRefusal = true
 	var v Verdict
 	for _, w := range d.workers() {
 		tally, err := w.pass(ctx)

@@ -21,13 +21,14 @@ type scopes struct {
 	redis    *redisstore.Store
 	identity *identity
 	mark     *retentionMark
+	metrics  *observe.Metrics
 }
 
 // Workable is part of [pass.Scopes]. CLOSED versions are workable until their
 // retention (protocol §4), unless Redis has lost them: who closes what is lost
 // gives it up. A scope that was never confirmed, or whose retention has passed by
 // the clock of its own node, which alone counts, is not missing: it is left out.
-// One whose node does not answer is in the list, so that reading it says why. It
+// One whose node does not answer is in the list, and among the unanswered. It
 // is the first call of every pass, and compares PostgreSQL's identity with the last
 // one's (protocol §1).
 func (s scopes) Workable(ctx context.Context) (pass.Workable, error) {
@@ -41,7 +42,7 @@ func (s scopes) Workable(ctx context.Context) (pass.Workable, error) {
 		return pass.Workable{}, err
 	}
 	s.mark.note(registered, snapshots)
-	var w pass.Workable
+	w := pass.Workable{Unanswered: map[reservation.Scope]error{}}
 	lists := map[standing]*[]reservation.Scope{
 		scopeWorkable: &w.Scopes, scopeHeld: &w.Held, scopeHeldMissing: &w.HeldMissing, scopeGivenUp: &w.GivenUp, scopeMissing: &w.Missing,
 	}
@@ -49,7 +50,11 @@ func (s scopes) Workable(ctx context.Context) (pass.Workable, error) {
 		if list := lists[standingOf(registered[i], snapshot)]; list != nil {
 			*list = append(*list, names[i])
 		}
+		if snapshot.Err != nil && !redisstore.Damaged(snapshot.Err) {
+			w.Unanswered[names[i]] = snapshot.Err
+		}
 	}
+	s.metrics.Asked(observe.SourceRedis, len(w.Unanswered), failures(len(w.Unanswered))) // no page of them is asked for
 	return w, nil
 }
 

@@ -346,7 +346,7 @@ func TestPublishAvailable(t *testing.T) {
 }
 
 func TestUnreachable(t *testing.T) {
-	c := config.Redis{Addrs: []string{"127.0.0.1:1"}, Mode: config.RedisAuto, DialTimeout: time.Second, CommandTimeout: time.Second, PoolSize: 2}
+	c := config.Redis{Addrs: []string{stacktest.DeadAddr(t)}, Mode: config.RedisAuto, DialTimeout: time.Second, CommandTimeout: time.Second, PoolSize: 2}
 	if _, err := redisstore.Open(t.Context(), c); err == nil {
 		t.Error("mode auto without a server: no error")
 	}
