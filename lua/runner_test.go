@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -29,7 +30,7 @@ func TestNewRunnerRefusesUnsafeClients(t *testing.T) {
 		return redis.NewFailoverClient(o.Failover())
 	}
 	ring := func(*redis.UniversalOptions) redis.UniversalClient {
-		return redis.NewRing(&redis.RingOptions{Addrs: map[string]string{"a": "127.0.0.1:1"}})
+		return redis.NewRing(&redis.RingOptions{Addrs: map[string]string{"a": stacktest.DeadAddr(t)}})
 	}
 	asIs := func(*redis.UniversalOptions) {}
 	repeats := func(n int) func(*redis.UniversalOptions) {
@@ -61,7 +62,7 @@ func TestNewRunnerRefusesUnsafeClients(t *testing.T) {
 		{"ring", ring, asIs, true},
 	}
 	for _, c := range cases {
-		o := lua.ClientOptions(&redis.UniversalOptions{Addrs: []string{"127.0.0.1:1"}})
+		o := lua.ClientOptions(&redis.UniversalOptions{Addrs: []string{stacktest.DeadAddr(t)}})
 		c.change(o)
 		client := c.client(o)
 		_, err := lua.NewRunner(client)
@@ -452,7 +453,7 @@ func TestUnreachableServers(t *testing.T) {
 		return err
 	}
 	for _, cluster := range []bool{false, true} {
-		if err := call(newClient(t, cluster, "127.0.0.1:1")); !errors.Is(err, lua.ErrUnreachable) || lua.Classify(err) != lua.ClassNotExecuted {
+		if err := call(newClient(t, cluster, stacktest.DeadAddr(t))); !errors.Is(err, lua.ErrUnreachable) || lua.Classify(err) != lua.ClassNotExecuted {
 			t.Errorf("nobody listens (cluster %v): %v", cluster, err)
 		}
 	}
@@ -502,7 +503,8 @@ func TestServersInTrouble(t *testing.T) {
 		config("min-replicas-to-write", "0")
 
 		config("replica-serve-stale-data", "yes")
-		w.must(admin.Do(w.ctx(), "replicaof", "127.0.0.1", "1").Err())
+		host, port, _ := strings.Cut(stacktest.DeadAddr(t), ":")
+		w.must(admin.Do(w.ctx(), "replicaof", host, port).Err())
 		expect("a replica", lua.ErrReadOnly, lua.ClassNotExecuted)
 		config("replica-serve-stale-data", "no")
 		_, err := one(w, func(b *lua.Batch) *lua.Result[lua.SnapshotReply] { return b.Snapshot(w.scope) })
