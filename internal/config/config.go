@@ -484,7 +484,7 @@ type Observe struct {
 // Tracing is where spans go.
 type Tracing struct {
 	// Address of an OTLP/HTTP collector, such as http://127.0.0.1:4318; empty
-	// for no traces.
+	// for no traces. Without a path, /v1/traces is added.
 	Endpoint string `koanf:"endpoint"`
 	// Value of the Authorization header at the collector; empty for none.
 	Authorization string `koanf:"authorization" secret:"text"`
