@@ -1,0 +1,184 @@
+package histories
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// The count reads keys, tables and the log of writes. It uses nothing of the product but the
+// names of the keys. Every exception that it allows is in docs/promises.md.
+
+// checkRelease checks S1 at the moment at which a unit is given back, by a process that has
+// been at work since the given step.
+func (w *world) checkRelease(r *purchase, since int) {
+	v := w.verdicts()[r.id]
+	fenceLostMeanwhile := r.fenceLostAt > since
+	if (!v.excluded() || v.ordered()) && !fenceLostMeanwhile {
+		w.breaks = append(w.breaks, fmt.Sprintf("S1: a unit is released without a fence: %s at step %d, %+v", r.name, len(w.played), v))
+	}
+}
+
+// A census is one count of a system at rest.
+type census struct {
+	*world
+	verdicts map[string]verdict
+	tasks    []task
+	deficit  bool // some order holds no unit
+	broken   []string
+}
+
+// books are the sums of one version.
+type books struct {
+	allocated, initial, available int64
+	idle                          int64       // units that are held without an active order
+	deficits                      []*purchase // active orders that hold no unit
+	beyondRepair                  bool        // one of its buckets is
+}
+
+type stock struct {
+	Initial   int64 `redis:"initial"`
+	Available int64 `redis:"available"`
+	Reserved  int64 `redis:"reserved"`
+}
+
+// count returns the broken promises, each as "promise: rule: details".
+// comparison is the outcome of the daemon's last deep pass.
+func (w *world) count(comparison string) []string {
+	c := &census{world: w, verdicts: w.verdicts(), tasks: w.tasks()}
+	for _, r := range w.purchases {
+		c.countMoves(r)
+	}
+	buckets := w.buckets()
+	newest := buckets[len(buckets)-1].Version
+	for version := int64(1); version <= newest; version++ {
+		var sums books
+		for _, b := range buckets {
+			if b.Version == version {
+				c.countBucket(b, &sums)
+				state := c.redis.HGet(c.ctx, b.MetaKey(), "state").Val()
+				c.expect(version == newest || state == "CLOSED", "L2: two versions sell the same units: %s is %s", slotOf(b.Scope), state)
+			}
+		}
+		c.countVersion(version, sums)
+	}
+	units := column[int64](w, `SELECT sum(total)::bigint FROM shop.stock`)[0]
+	c.expect(units == w.played[0].number("units"), "L2: a roll changed the number of units: the shop has %d", units)
+	if !w.restored && len(w.damaged) == 0 && !c.deficit {
+		alarmed := strings.Contains(comparison, "drift=") || strings.Contains(comparison, "incomplete=")
+		c.expect(!alarmed, "L2: the comparison does not end as consistent: %s", comparison)
+		c.expect(!w.rolling(), "L1: a roll leaves the sale closed: v%d", newest)
+	}
+	return c.broken
+}
+
+func breaksRule(breaks []string, rule string) bool {
+	return slices.ContainsFunc(breaks, func(broken string) bool { return strings.HasPrefix(broken, rule) })
+}
+
+func (c *census) expect(kept bool, format string, args ...any) {
+	if !kept {
+		c.broken = append(c.broken, fmt.Sprintf(format, args...))
+	}
+}
+
+// asks says whether a task of one of these kinds or causes puts the scope in front of a person.
+func (c *census) asks(scope reservation.Scope, about ...string) bool {
+	return slices.ContainsFunc(c.tasks, func(t task) bool {
+		return t.Slot == slotOf(scope) && (slices.Contains(about, t.Kind) || slices.Contains(about, t.Cause))
+	})
+}
+
+// countMoves checks S2 and S1 on the writes in force. They also tell of reservations whose keys are gone.
+func (c *census) countMoves(r *purchase) {
+	moves := c.redis.moves(r)
+	allowed := []int64{+1, -1}
+	if r.fenceLostAt > 0 {
+		allowed = append(allowed, +1) // an order came after the release, and a person gave it a unit
+	}
+	once := len(moves) <= len(allowed) && slices.Equal(moves, allowed[:len(moves)])
+	c.expect(once || r.nameless, "S2: a reservation moves more than its unit: %s moved %v", r.name, moves)
+
+	if v := c.verdicts[r.id]; len(moves) > 0 && moves[len(moves)-1] < 0 {
+		known := r.fenceLostAt > 0 && c.asks(r.scope, "order_after_release", "not_refenced")
+		c.expect(v.excluded() && !v.ordered() || known, "S1: a released unit has or can get an order: %s, %+v", r.name, v)
+	}
+}
+
+// countBucket checks L1, and L2 as far as one bucket tells.
+func (c *census) countBucket(b bucket, sums *books) {
+	slot := slotOf(b.Scope)
+	var s stock
+	c.must(c.redis.HGetAll(c.ctx, b.StockKey()).Scan(&s))
+	sums.allocated += b.Initial
+	sums.initial += s.Initial
+	sums.available += s.Available
+
+	// Damage stays with a person where the recount is refused: in a closed bucket, and beside a lost order.
+	refused := b.State == "CLOSED" || c.restored && c.asks(b.Scope, "order_created_without_order")
+	if refused && c.damaged[slot] && c.asks(b.Scope, recounted...) {
+		sums.beyondRepair = true
+		return
+	}
+	var held int64
+	for _, r := range c.purchases {
+		if r.scope == b.Scope && c.holdsUnit(r, sums) {
+			held++
+		}
+	}
+	c.expect(s.Reserved == held, "L2: reserved is not what the orders hold: %s has %+v, they hold %d", slot, s, held)
+	c.expect(s.Initial == s.Available+s.Reserved && s.Available >= 0, "L2: the stock does not add up: %s has %+v", slot, s)
+}
+
+// holdsUnit checks one reservation, and says whether it accounts for a reserved unit.
+func (c *census) holdsUnit(r *purchase, sums *books) bool {
+	v := c.verdicts[r.id]
+	status := c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "status").Val()
+	marked := c.redis.Get(c.ctx, r.scope.UserKey(r.user)).Val() == r.id
+	if r.nameless && status == "" && c.indexed(r) && c.asks(r.scope, "orphan_member") {
+		sums.idle++
+		return true
+	}
+	c.expect(!c.indexed(r), "L1: a reservation stays in an index: %s is %q, %+v", r.name, status, v)
+	switch status {
+	case "ORDER_CREATED":
+		known := r.orderLost && c.asks(r.scope, "order_created_without_order")
+		c.expect(v.ordered() || known, "L2: a unit is held for no order: %s, %+v", r.name, v)
+		if !v.active() {
+			sums.idle++
+		}
+		return true
+	case "RELEASED", "":
+		c.expect(status == "" || !marked, "L1: a released reservation keeps its user from buying: %s", r.name)
+		if v.active() {
+			sums.deficits = append(sums.deficits, r)
+		}
+		return false
+	default:
+		c.expect(false, "L1: a reservation stays undecided: %s is %s, %+v", r.name, status, v)
+		return true
+	}
+}
+
+func (c *census) indexed(r *purchase) bool {
+	return slices.ContainsFunc([]reservation.Index{reservation.SendPending, reservation.ReservationExpiry}, func(index reservation.Index) bool {
+		return c.redis.ZScore(c.ctx, r.scope.IndexKey(index), r.id).Err() == nil
+	})
+}
+
+// countVersion checks L2 across the buckets.
+func (c *census) countVersion(version int64, sums books) {
+	if sums.beyondRepair {
+		return
+	}
+	c.expect(sums.initial == sums.allocated, "L2: transfers changed the number of units: v%d has %d of %d", version, sums.initial, sums.allocated)
+	// PostgreSQL may have sold the unit of a cancelled order again, while Redis still holds it.
+	soldAgain := sums.available == 0 && int64(len(sums.deficits)) <= sums.idle
+	for _, r := range sums.deficits {
+		c.deficit = true
+		c.expect(soldAgain && c.asks(r.scope, "deficit", "order_after_release"),
+			"L2: an order holds no unit: %s in %s; its version has %d available and %d idle", r.name, slotOf(r.scope), sums.available, sums.idle)
+	}
+}

@@ -1,0 +1,64 @@
+//go:build slow
+
+package histories
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the seed of the first history; the others count up from it")
+	atLeast   = flag.Uint64("histories", 50, "how many histories to play at least")
+	duration  = flag.Duration("duration", 0, "go on with more histories until this time has passed")
+	length    = flag.Int("steps", 150, "the length of a history")
+	shrinkFor = flag.Duration("shrink", 3*time.Minute, "how long to shrink the first history that breaks a promise; 0 prints it whole and goes on")
+)
+
+func TestSlowRandomHistories(t *testing.T) {
+	redisAddr := ownRedis(t)
+	began := time.Now()
+	for n := uint64(0); n < *atLeast || time.Since(began) < *duration; n++ {
+		seed := *firstSeed + n
+		kept := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			w := newWorld(t, redisAddr)
+			w.playRandom(seed, *length)
+			h := slices.Clone(w.played)
+			if w.comeToRest(); len(w.breaks) == 0 {
+				return
+			}
+			t.Errorf("\n%s\n%s", w.transcript(), w.report())
+			if *shrinkFor > 0 {
+				t.Logf("save this as testdata/NAME.history:\n\n%s", shortest(t, redisAddr, h, ruleOf(w.breaks[0])))
+			}
+		})
+		if !kept && *shrinkFor > 0 {
+			return
+		}
+		if (n+1)%25 == 0 {
+			fmt.Printf("%d histories in %s, the last with seed %d\n", n+1, time.Since(began).Round(time.Second), seed)
+		}
+	}
+}
+
+// ruleOf is a break without its details.
+func ruleOf(broken string) string { return strings.Join(strings.SplitN(broken, ":", 3)[:2], ":") }
+
+// shortest shrinks a history for as long as it breaks the same rule.
+func shortest(t *testing.T, redisAddr string, h history, rule string) history {
+	t.Helper()
+	deadline := time.Now().Add(*shrinkFor)
+	return shrink(h, func(h history) (fails bool) {
+		if time.Now().After(deadline) {
+			return false
+		}
+		t.Run("shrink", func(t *testing.T) {
+			fails = breaksRule(replay(t, redisAddr, h).breaks, rule)
+		})
+		return fails
+	})
+}

@@ -1,0 +1,190 @@
+package histories
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// A master is a real Redis with a clock that the history sets, and a log of its writes.
+// Each scope fails over by itself, as the slots of a cluster do.
+type master struct {
+	*redis.Client
+	w       *world
+	now     time.Time
+	scripts map[string]script  // by the SHA-1 under which the product calls them
+	log     map[string][]write // the writes in force, by slot
+}
+
+type script struct{ name, sha string }
+
+// A write is a command that Redis has executed.
+type write struct {
+	name  string // of the script or command
+	args  []any
+	at    time.Time
+	of    *purchase // nil if it is not about one reservation
+	taken int64     // by how much it raised the scope's reserved units
+}
+
+func (e write) String() string {
+	if e.of == nil {
+		return e.name
+	}
+	return e.name + ":" + e.of.name
+}
+
+const (
+	clockKey    = "clock"
+	controlSlot = "control" // has the keys that belong to no scope
+)
+
+// slotOf is what steps call a scope.
+func slotOf(s reservation.Scope) string { return fmt.Sprintf("v%db%d", s.Version, s.Bucket) }
+
+func (m *master) setClock(to time.Time) {
+	m.now = to
+	m.w.must(m.HSet(m.w.ctx, clockKey, "s", to.Unix(), "us", to.Nanosecond()/1000).Err())
+}
+
+var scriptName = regexp.MustCompile(`(?m)^-- (\w+):`)
+
+// learn loads a twin of the script that reads the history's clock instead of TIME.
+func (m *master) learn(source string) {
+	sha := redis.NewScript(source).Hash()
+	if _, known := m.scripts[sha]; known {
+		return
+	}
+	twin := strings.ReplaceAll(source, "redis.call('TIME')", "redis.call('HMGET', '"+clockKey+"', 's', 'us')")
+	s := script{sha: m.ScriptLoad(m.w.ctx, twin).Val()}
+	if match := scriptName.FindStringSubmatch(source); match != nil {
+		s.name = match[1]
+	}
+	m.scripts[sha], m.scripts[s.sha] = s, s
+}
+
+// prepare points the calls of scripts to their twins.
+func (m *master) prepare(cmds []redis.Cmder) {
+	for _, cmd := range cmds {
+		switch args := cmd.Args(); cmd.Name() {
+		case "script":
+			m.learn(fmt.Sprint(args[2]))
+		case "evalsha", "evalsha_ro":
+			if s, known := m.scripts[fmt.Sprint(args[1])]; known {
+				args[1] = s.sha
+			}
+		}
+	}
+}
+
+func (m *master) nameOf(cmd redis.Cmder) string {
+	if strings.HasPrefix(cmd.Name(), "eval") {
+		return cmp.Or(m.scripts[fmt.Sprint(cmd.Args()[1])].name, "eval")
+	}
+	return cmd.Name()
+}
+
+// writes says whether a command may change a key. The product writes through scripts only.
+func writes(cmd redis.Cmder) bool { return cmd.Name() == "evalsha" || cmd.Name() == "eval" }
+
+// execute runs the commands of a process that has been at work since the given step.
+func (m *master) execute(ctx context.Context, cmds []redis.Cmder, since int) {
+	reads := m.Pipeline()
+	for _, cmd := range cmds {
+		switch clock, isTime := cmd.(*redis.TimeCmd); {
+		case isTime:
+			clock.SetVal(m.now)
+		case cmd.Name() == "multi", cmd.Name() == "exec": // nobody else runs meanwhile
+		case writes(cmd):
+			reads.Exec(ctx)
+			if e := m.write(cmd); e.of != nil && e.taken < 0 {
+				m.w.checkRelease(e.of, since)
+			}
+		default:
+			reads.Process(ctx, cmd)
+		}
+	}
+	reads.Exec(ctx)
+}
+
+var scopedKey = regexp.MustCompile(`^seckill:\{(.+)\}:(?:resv:(.+))?`)
+
+// write runs a command and logs it. What it did to the stock is measured, not taken from its reply.
+func (m *master) write(cmd redis.Cmder) write {
+	e := write{name: m.nameOf(cmd), args: slices.Clone(cmd.Args()), at: m.now}
+	slot, scope := controlSlot, reservation.Scope{}
+	for _, arg := range e.args {
+		if match := scopedKey.FindStringSubmatch(fmt.Sprint(arg)); match != nil {
+			scope, _ = reservation.ParseTag(match[1])
+			slot, e.of = slotOf(scope), cmp.Or(e.of, m.w.purchaseWithID(match[2]))
+		}
+	}
+	pipe := m.Pipeline()
+	before := pipe.HGet(m.w.ctx, scope.StockKey(), "reserved")
+	pipe.Process(m.w.ctx, cmd)
+	after := pipe.HGet(m.w.ctx, scope.StockKey(), "reserved")
+	pipe.Exec(m.w.ctx)
+	if cmd.Err() == nil {
+		was, _ := before.Int64()
+		is, _ := after.Int64()
+		e.taken = is - was
+		m.log[slot] = append(m.log[slot], e)
+	}
+	return e
+}
+
+// moves are the changes of reserved that a reservation has made, in the writes in force.
+func (m *master) moves(r *purchase) (moves []int64) {
+	for _, e := range m.log[slotOf(r.scope)] {
+		if e.of == r && e.taken != 0 {
+			moves = append(moves, e.taken)
+		}
+	}
+	return moves
+}
+
+// newestFirst names the writes that a failover of the slot can lose. The making of the
+// scope is not among them: a scope that is lost as a whole is never filled again.
+func (m *master) newestFirst(slot string) (names []string) {
+	seen := map[string]int{}
+	for _, e := range slices.Backward(m.log[slot]) {
+		if e.name == "provision" {
+			break
+		}
+		seen[e.String()]++
+		names = append(names, nth(e.String(), seen[e.String()]))
+	}
+	return names
+}
+
+// failOver builds the slot anew without its newest writes, as a replica that lags has it.
+func (m *master) failOver(slot string, lost int) {
+	for _, key := range m.Keys(m.w.ctx, "seckill:*").Val() {
+		if slotOfKey(key) == slot {
+			m.w.must(m.Del(m.w.ctx, key).Err())
+		}
+	}
+	m.log[slot] = m.log[slot][:len(m.log[slot])-lost]
+	defer m.setClock(m.now)
+	for _, e := range m.log[slot] {
+		m.setClock(e.at)
+		m.w.must(m.Do(m.w.ctx, e.args...).Err())
+	}
+}
+
+func slotOfKey(key string) string {
+	match := scopedKey.FindStringSubmatch(key)
+	if match == nil {
+		return controlSlot
+	}
+	scope, _ := reservation.ParseTag(match[1])
+	return slotOf(scope)
+}

@@ -1,0 +1,102 @@
+package histories
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/reconcile"
+)
+
+// maxRounds bounds the way to rest. Rounds are counted, not seconds, so a slow machine changes nothing.
+const maxRounds = 10
+
+var workers = []string{daemon.JobRefence, daemon.JobScanner, daemon.JobFencer, daemon.JobCompensator, daemon.JobTransfer}
+
+// comeToRest ends the faults, lets everybody work, and notes the promises that stay broken.
+func (w *world) comeToRest() {
+	w.endFaults()
+	var breaks []string
+	for round := range maxRounds {
+		w.play(step{"clock", "1h"})
+		for _, job := range workers {
+			w.play(step{"pass", job, "by=A"})
+			w.play(w.deliveries()...)
+		}
+		w.play(step{"pass", daemon.JobReconcileDeep, "by=A"})
+		comparison := w.outcomes[len(w.outcomes)-1]
+		chores := w.chores()
+		// A person gets a turn even if all is well, since an approval could still do harm.
+		if breaks = w.count(comparison); len(breaks) == 0 && (len(chores) == 0 || round > 0) {
+			break
+		}
+		w.play(chores...)
+	}
+	w.breaks = append(w.breaks, breaks...)
+}
+
+func (w *world) endFaults() {
+	w.dice = nil
+	for _, name := range everybody {
+		for w.processes[name].work != nil {
+			w.play(step{"resume", name})
+		}
+		if len(w.processes[name].delays) > 0 {
+			w.play(step{"arrive", name})
+		}
+	}
+	for _, version := range column[int64](w, `SELECT DISTINCT activity_version FROM seckill.scope ORDER BY 1`) {
+		w.play(stepf("unhold v%d", version))
+	}
+	w.play(step{"mode", "act"})
+}
+
+// deliveries hand every message that is due to a consumer, once.
+func (w *world) deliveries() (steps history) {
+	for i, r := range w.purchases {
+		for _, m := range r.messages {
+			if m.due() {
+				steps = append(steps, stepf("deliver %s to=%s", r.name, consumers[i%len(consumers)]))
+			}
+		}
+	}
+	return steps
+}
+
+// chores are the work of a person who knows only the open tasks. Nothing is approved unless keys
+// or commits were lost: the daemon has to mend everything else by itself.
+func (w *world) chores() (steps history) {
+	for _, t := range w.tasks() {
+		if t.Kind == reconcile.CheckStateRegressed || w.restored || w.damaged[t.Slot] {
+			steps = append(steps, w.runbook(t)...)
+		}
+	}
+	if w.rolling() {
+		steps = append(steps, step{"roll"})
+	}
+	return steps
+}
+
+// recounted are the tasks that a recount ends.
+var recounted = []string{reconcile.CheckInvariantBroken, reconcile.CheckCountDrift, reconcile.CheckLeakedReservation}
+
+// runbook is what a person does about a task.
+func (w *world) runbook(t task) history {
+	registered := first(w.buckets(), func(b bucket) bool { return slotOf(b.Scope) == t.Slot }).State
+	approve, setState := stepf("approve %s in=%s", t.Kind, t.Slot), stepf("state %s to=%s", t.Slot, registered)
+	switch {
+	case t.Kind == reconcile.CheckStateRegressed && strings.Contains(t.Cause, "CLOSED"): // on either side
+		return history{setState.with("to", "CLOSED")}
+	case t.Kind == reconcile.CheckStateRegressed:
+		return history{setState}
+	case slices.Contains(recounted, t.Kind) && registered == "ACTIVE":
+		return history{setState.with("to", "PAUSED"), approve, setState}
+	default:
+		return history{approve}
+	}
+}
+
+// rolling says whether a roll has ended a version and not yet opened the next one.
+func (w *world) rolling() bool {
+	return column[bool](w, `SELECT bool_or(state = 'PREPARED') OR bool_and(state = 'CLOSED') FROM seckill.scope`)[0]
+}
