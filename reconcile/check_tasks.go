@@ -24,7 +24,7 @@ var taskKinds = []Check{
 	{
 		ID: "evidence_stuck", Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
 		Compares: "fencer: an expired reservation whose message cannot be found out about for fencer.escalate_after",
-		Advice:   "bring the missing broker or queue back, or `broker forget` it; or settle one reservation by `task approve ID --reservation …`",
+		Advice:   "`doctor` explains the cause; bring a missing broker or queue back, or `broker forget` it; or settle one reservation by `task approve ID --reservation …`",
 	},
 	{
 		ID: "dead_letter", Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"net"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 
@@ -90,7 +91,7 @@ func (s *fakeServer) serve(conn net.Conn) {
 	}
 }
 
-// fakeRoute is a name server that routes every topic to the brokers by name,
+// fakeRoute is a name server that routes all but retry topics to the brokers by name,
 // with so many queues each.
 func fakeRoute(t *testing.T, queues int, brokers map[string]string) *fakeServer {
 	t.Helper()
@@ -113,6 +114,9 @@ func fakeRoute(t *testing.T, queues int, brokers map[string]string) *fakeServer 
 	return startFake(t, func(request *remoting.Command) *remoting.Command {
 		if request.Code != remoting.RequestRoute {
 			return &remoting.Command{Code: remoting.SystemError}
+		}
+		if strings.HasPrefix(request.ExtFields["topic"], "%RETRY%") { // one would be a sign of POP
+			return &remoting.Command{Code: remoting.TopicNotExist}
 		}
 		return &remoting.Command{Body: body}
 	})
