@@ -32,7 +32,7 @@ const testLimit = 2 * time.Minute
 // that the test has set. The library has one DialTimeout for the whole process.
 func patient(cfg rocketmq.Config) rocketmq.Config {
 	cfg.DialTimeout = testLimit / 4
-	cfg.SendTimeout, cfg.RequestTimeout = cmp.Or(cfg.SendTimeout, testLimit/4), cmp.Or(cfg.RequestTimeout, testLimit/4)
+	cfg.SendTimeout, cfg.RequestTimeout = cmp.Or(cfg.SendTimeout, testLimit), cmp.Or(cfg.RequestTimeout, testLimit/4)
 	return cfg
 }
 

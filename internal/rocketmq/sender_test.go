@@ -115,7 +115,7 @@ func TestRepliesAreClassified(t *testing.T) {
 func TestARealBrokerRefusesWhatIsTooLarge(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 1)
-	body := make([]byte, 5<<20)
+	body := make([]byte, 4<<20+1)
 	if _, err := rand.Read(body); err != nil { // random: it cannot be compressed
 		t.Fatal(err)
 	}
@@ -279,7 +279,6 @@ func TestABrokerThatHangsDoesNotHoldUpTheOther(t *testing.T) {
 		}
 		return forward()
 	})
-	cfg.SendTimeout = testLimit
 	b.sender = b.newSender(cfg)
 	for _, broker := range b.stack.Brokers() {
 		b.sendTo(broker, 0)
@@ -348,7 +347,7 @@ func TestCloseDoesNotWaitForEver(t *testing.T) {
 		return nil
 	})
 	names := fakeRoute(t, 1, map[string]string{"b": broker.addr()})
-	cfg := rocketmq.Config{NameServers: []string{names.addr()}, Topic: "t", ConsumerGroup: "g", SendTimeout: testLimit}
+	cfg := rocketmq.Config{NameServers: []string{names.addr()}, Topic: "t", ConsumerGroup: "g"}
 	s, err := rocketmq.NewSender(patient(cfg), quiet())
 	if err != nil {
 		t.Fatal(err)
