@@ -1,0 +1,77 @@
+//go:build slow
+
+package adoption_test
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+func TestSlowRestoreFromADump(t *testing.T) {
+	t.Parallel()
+	postgres := stacktest.PartlyOwn(t, devstack.Options{Postgres: true})
+	m := beginSale(t, postgres)
+	oldURL, newURL := m.url, stacktest.EmptyDatabase(t, postgres)
+	m.shell(m.commands("A dump"), "OLD="+oldURL, "NEW="+newURL)
+	m.unsold = append(m.unsold, m.reserve(enqueued, pending))
+	m.want(0, "run", "--once") // a release that the dump lacks
+	m.becomes(released, m.unsold...)
+
+	m.switchTo(newURL)
+	m.want(1, "postgres", "designate", guideServer)
+	m.nameTheServer()
+	m.oldServerIsOut(oldURL)
+	m.promisesHeld()
+}
+
+// The database stays the same one, and its identity row comes back as it was seen last.
+func TestSlowRestoreOfDataOnly(t *testing.T) {
+	t.Parallel()
+	m := beginSale(t, stacktest.PartlyOwn(t, devstack.Options{Postgres: true}))
+	const emptied = `pg_dump --format=custom --file=laden.dump "$NEW"
+		pg_dump --format=custom --data-only --file=data.dump "$NEW"
+		psql "$NEW" --command="DROP SCHEMA seckill, laden CASCADE"
+		pg_restore --exit-on-error --schema-only --dbname="$NEW" laden.dump
+	`
+	m.shell(emptied+m.commands("Data only"), "NEW="+m.url)
+	if got := m.fences(); got != len(m.unsold) {
+		t.Errorf("the guide's way keeps %d of %d fences", got, len(m.unsold))
+	}
+	m.switchTo(m.url)
+	m.promisesHeld()
+
+	m.shell(emptied+`! pg_restore --data-only --dbname="$NEW" data.dump`, "NEW="+m.url)
+	if got := m.fences(); got != 0 {
+		t.Fatalf("the plain way keeps %d fences, so this test shows nothing", got)
+	}
+	m.switchTo(m.url)
+	m.promisesHeld()
+
+	m.shell(emptied+`pg_restore --data-only --disable-triggers --dbname="$NEW" data.dump`, "NEW="+m.url)
+	if !one[bool](m.laden, `SELECT EXISTS (SELECT FROM seckill.fence_problems())`) {
+		t.Error("releases go on although --disable-triggers has weakened the fence")
+	}
+}
+
+// The old primary lives on beside the promoted standby.
+func TestSlowRestoreByPromotionRulesTheOldPrimaryOut(t *testing.T) {
+	t.Parallel()
+	postgres := stacktest.PartlyOwn(t, devstack.Options{Postgres: true})
+	m := beginSale(t, postgres)
+	standby, err := postgres.StartStandby(t.Context())
+	if err == nil {
+		err = postgres.PromoteStandby(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.unsold = append(m.unsold, m.reserve(enqueued, pending))
+	m.want(0, "run", "--once") // a release that the standby lacks
+	oldURL := m.url
+	m.switchTo("postgres://postgres@" + standby.Addr() + "/" + m.super.Config().Database + "?sslmode=disable")
+	m.want(0, "run", "--once") // no person is needed
+	m.oldServerIsOut(oldURL)
+	m.promisesHeld()
+}
