@@ -226,6 +226,7 @@ func (s *sale) follow(host string) {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(s.db.Close)
+	s.person = s.store(u.String())
 }
 
 // named says whether an open task has the reservation among its subjects.

@@ -51,8 +51,10 @@ func (s *sale) decidesNothing(d *daemon.Daemon, waiting string) {
 	s.t.Helper()
 	before := fmt.Sprint(s.hash(waiting), s.stock())
 	v := s.passes(d, 2)
-	if err := v.Err(); err == nil || !strings.Contains(err.Error(), "reconciler postgres designate") {
-		s.t.Errorf("the pass: %v, want it to name the command", err)
+	for _, job := range v.Jobs {
+		if !strings.Contains(job.Error, "not the one that decides") {
+			s.t.Errorf("job %s: %q, want it refused", job.Job, job.Error)
+		}
 	}
 	if v.Reconciliation == nil || v.Reconciliation.Verdict != "incomplete" {
 		s.t.Errorf("the comparison: %+v, want it incomplete", v.Reconciliation)

@@ -37,6 +37,19 @@ func (d *Daemon) newTransfers() transfers {
 	}}
 }
 
+// transferPass leaves the journal of a PostgreSQL alone that the other passes have
+// found not to decide: it may be out of date.
+func (d *Daemon) transferPass(ctx context.Context) (*pass.Tally, error) {
+	standing, err := d.Postgres.Standing(ctx, d.Redis, nil)
+	if err == nil {
+		err = standing.Err()
+	}
+	if err != nil {
+		return pass.NewTally(), err
+	}
+	return d.transfers.worker.Pass(ctx)
+}
+
 // rebalancing is the job that plans, if it is enabled.
 func (d *Daemon) rebalancing() []schedule.Job {
 	if !d.cfg.Rebalance.Enabled {
