@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -209,7 +210,7 @@ func TestRefusedRepairs(t *testing.T) {
 				if err != nil {
 					s.t.Fatal(err)
 				}
-				check, err := s.orders.CheckIdentity(s.t.Context())
+				check, err := s.orders.CheckScopes(s.t.Context(), s.stocks, pgstore.ScopeCheck{})
 				if err != nil {
 					s.t.Fatal(err)
 				}

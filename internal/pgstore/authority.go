@@ -142,7 +142,7 @@ type ScopeCheck struct {
 }
 
 // CheckScopes is what precedes every release (protocol §1): it compares the server
-// with the notes of the scopes, and then as [Store.CheckBeside] does.
+// with the notes of the scopes, and then with its earlier sightings.
 //
 // A server that a note excludes is [ErrOtherServer], and leaves no trace in Redis.
 // Otherwise, with Keep, the notes are renewed. Where claims may be missing, the

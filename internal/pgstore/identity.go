@@ -112,7 +112,7 @@ func readIdentity(ctx context.Context, tx pgx.Tx, sql string) (i Identity, err e
 	return i, err
 }
 
-// IdentityCheck is what [Store.CheckIdentity] found.
+// IdentityCheck is what [Store.CheckScopes] found.
 type IdentityCheck struct {
 	Identity Identity
 	Server   string // its name, as [Store.ServerName] says it
@@ -120,7 +120,10 @@ type IdentityCheck struct {
 	Halted   bool   // a postgres_changed task is open: nothing may be released
 }
 
-// CheckIdentity compares the server with what the last pass met: the row of
+// alongside is done in the transaction of a check, before it looks for a halt.
+type alongside func(pgx.Tx) error
+
+// compareIdentity compares the server with what the last pass met: the row of
 // server_identity, what this process saw last, and further sightings that the
 // caller kept elsewhere. Another system, database or timeline, or a smaller WAL
 // position, opens the task postgres_changed, in the transaction that stores the
@@ -135,14 +138,7 @@ type IdentityCheck struct {
 // behind a sighting, went back. A sighting that is older than the row is none.
 //
 // On a standby it returns [ErrInRecovery] and changes nothing.
-func (s *Store) CheckIdentity(ctx context.Context, seenElsewhere ...Identity) (IdentityCheck, error) {
-	return s.checkIdentityAnd(ctx, seenElsewhere, nil)
-}
-
-// alongside is done in the transaction of a check, before it looks for a halt.
-type alongside func(pgx.Tx) error
-
-func (s *Store) checkIdentityAnd(ctx context.Context, seenElsewhere []Identity, also alongside) (IdentityCheck, error) {
+func (s *Store) compareIdentity(ctx context.Context, seenElsewhere []Identity, also alongside) (IdentityCheck, error) {
 	const action = "check PostgreSQL's identity"
 	s.server.mu.Lock()
 	defer s.server.mu.Unlock()

@@ -94,6 +94,9 @@ var free = []string{
 	// Queues of RocketMQ.
 	"ExpectedQueues", "ForgetBroker", "ForgottenBrokers", "RecordQueues",
 
+	// Which server decides. What a check fences again goes through Fence.
+	"CheckScopes", "Designate", "ExamineAuthority", "LiveScopes", "LiveStanding", "MustDecide", "Standing",
+
 	// The reference stock.
 	"CreateReferenceStock", "HasReferenceStock", "RollReferenceStock", "StockCapped",
 

@@ -19,7 +19,7 @@ import (
 // Kinds of the tasks that halt releases: the open task is the halt.
 const (
 	TaskReleaseStorm    = "release_storm"    // of one scope; for why, see its cause
-	TaskPostgresChanged = "postgres_changed" // of everything: see [Store.CheckIdentity]
+	TaskPostgresChanged = "postgres_changed" // of everything: see [Store.CheckScopes]
 )
 
 // CauseMaxRelease is the cause of a [TaskReleaseStorm] whose end gives the scope

@@ -20,16 +20,12 @@ type Witness interface {
 	SetSighting(ctx context.Context, server, before, sighting string) error
 }
 
-// CheckBeside is [Store.CheckIdentity] with the sighting that a witness has of
+// checkBeside is compareIdentity with the sighting that a witness has of
 // the server of that name, which is renewed with keep: where another server has
 // come in its place, under that one's name too, since whoever starts from now on
 // knows no other. A sighting that cannot be read leaves everything as it is: the
 // row that is renewed without it could be the one that would have told.
 // [ErrNoWitness].
-func (s *Store) CheckBeside(ctx context.Context, w Witness, name string, keep bool) (IdentityCheck, error) {
-	return s.checkBeside(ctx, w, name, keep, nil)
-}
-
 func (s *Store) checkBeside(ctx context.Context, w Witness, name string, keep bool, also alongside) (IdentityCheck, error) {
 	var seen []Identity
 	kept, err := w.Sighting(ctx, name)
@@ -41,7 +37,7 @@ func (s *Store) checkBeside(ctx context.Context, w Witness, name string, keep bo
 	if err != nil {
 		return IdentityCheck{}, fmt.Errorf("%w: read it: %w", ErrNoWitness, err)
 	}
-	check, err := s.checkIdentityAnd(ctx, seen, also)
+	check, err := s.compareIdentity(ctx, seen, also)
 	if err != nil || !keep {
 		return check, err
 	}
