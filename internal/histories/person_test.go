@@ -67,6 +67,21 @@ func (w *world) approve(s step) string {
 	})
 }
 
+const orderWithoutVersion = "order_without_version"
+
+// placeOrders looks up the versions of the task's reservations, as in the gateway's log.
+func (w *world) placeOrders(s step) string {
+	open := first(w.tasks(), func(t task) bool { return t.Kind == orderWithoutVersion && t.Slot == s.subject() })
+	if open.ID == 0 {
+		return skipped("no such task")
+	}
+	ids := column[string](w, `SELECT unnest(sample) FROM seckill.manual_task WHERE id = $1`, open.ID)
+	for _, id := range ids {
+		w.exec(`SELECT seckill.place_claims($1, $2, $3, $4)`, []string{id}, activity, sku, w.purchaseWithID(id).scope.Version)
+	}
+	return fmt.Sprint("placed ", ids)
+}
+
 func changeState(w *world, s step, scopes []reservation.Scope) string {
 	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
 		return "asked", manager(d).Change(ctx, scopes, lua.State(s.option("to")), person, reason)

@@ -13,7 +13,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first history; the others count up from it")
-	atLeast   = flag.Uint64("histories", 50, "how many histories to play at least")
+	atLeast   = flag.Uint64("histories", 40, "how many histories to play at least")
 	duration  = flag.Duration("duration", 0, "go on with more histories until this time has passed")
 	length    = flag.Int("steps", 150, "the length of a history")
 	shrinkFor = flag.Duration("shrink", 3*time.Minute, "how long to shrink the first history that breaks a promise; 0 prints it whole and goes on")

@@ -67,7 +67,7 @@ func (w *world) deliveries() (steps history) {
 // or commits were lost: the daemon has to mend everything else by itself.
 func (w *world) chores() (steps history) {
 	for _, t := range w.tasks() {
-		if t.Kind == reconcile.CheckStateRegressed || w.restored || w.damaged[t.Slot] {
+		if t.Kind == reconcile.CheckStateRegressed || t.Kind == orderWithoutVersion || w.restored || w.damaged[t.Slot] {
 			steps = append(steps, w.runbook(t)...)
 		}
 	}
@@ -89,6 +89,8 @@ func (w *world) runbook(t task) history {
 		return history{setState.with("to", "CLOSED")}
 	case t.Kind == reconcile.CheckStateRegressed:
 		return history{setState}
+	case t.Kind == orderWithoutVersion:
+		return history{{"place", t.Slot}}
 	case slices.Contains(recounted, t.Kind) && registered == "ACTIVE":
 		return history{setState.with("to", "PAUSED"), approve, setState}
 	default:

@@ -36,6 +36,7 @@ var verbs = map[string]func(*world, step) string{
 	"unhold":   ofScopes(hold),         // v1b0
 	"transfer": ofScopes(planTransfer), // v1b0 to=1 units=2
 	"roll":     (*world).roll,          // [buckets=2]
+	"place":    (*world).placeOrders,   // v1b0: names the versions that its task order_without_version asks for
 	"mode":     (*world).switchMode,    // observe|act
 
 	// Time and the network.
