@@ -77,6 +77,18 @@ test-race: $(DEVSTACK) ## the tests that need no service, under the race detecto
 test-slow: $(DEVSTACK) ## the slow tests: crashes, failovers, the demo, the console in a browser
 	@$(WITH_TEST_STACK) $(SUITE) -tier slow $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
 
+PARTS ?= postgres redis setups
+.PHONY: test-matrix
+test-matrix: $(DEVSTACK) ## other versions and set-ups of the servers; needs micromamba and root (PARTS=redis)
+	@.ci/matrix $(PARTS)
+
+HISTORIES ?= 30m
+SEED      ?= $(shell date +%s)
+.PHONY: histories
+histories: $(DEVSTACK) ## random histories of all faults at once, 200 at least (HISTORIES=30m SEED=1)
+	@$(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags slow -run '^TestSlowRandomHistories$$' ./transfer -histories 800
+	@$(WITH_TEST_STACK) $(GO) test -C internal/histories -timeout 0 -tags slow -run '^TestSlowRandomHistories$$' -histories 200 -duration $(HISTORIES) -seed $(SEED)
+
 .PHONY: test-package
 test-package: $(DEVSTACK) ## install, upgrade and purge the package on a Debian 12 that systemd runs (as root)
 	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./deploy -- -timeout 90m -v $(TESTFLAGS)

@@ -65,7 +65,7 @@ func TestWhoseViewAndWhoseStock(t *testing.T) {
 		shipped, reference bool
 	}{
 		"upgraded":                   {upgraded, true, true},
-		"upgraded without orders":    {`SELECT seckill.ship_evidence('SELECT * FROM seckill.no_evidence()');` + upgraded, true, false},
+		"upgraded without orders":    {`SELECT seckill.ship_evidence('SELECT * FROM seckill.no_evidence()');` + upgraded, true, false}, //nolint:unqueryvet // the released text
 		"upgraded and edited":        {upgraded + from + `shop.orders`, false, true},
 		"joined to a lookup table":   {from + `shop.orders LEFT JOIN adopter.names USING (user_id)`, false, true},
 		"other orders":               {from + `adopter.orders`, false, false},

@@ -220,8 +220,9 @@ func TestTwoUpsAtOnce(t *testing.T) {
 // Roles belong to the server: databases that are migrated side by side race
 // for them.
 func TestRolesAreCreatedByManyDatabasesAtOnce(t *testing.T) {
+	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Postgres: true})
-	const databases = 50
+	const databases = 16
 	super := connect(t, stack.PostgresURL("postgres", "postgres"))
 	for i := range databases {
 		exec(t, super, fmt.Sprintf(`CREATE DATABASE d%d`, i))

@@ -121,7 +121,7 @@ func TestRowSecurityIsNamedWithItsRemedy(t *testing.T) {
 	}
 
 	exec(t, s.owner, `CREATE VIEW adopter.flash AS `+ordersQuery)
-	s.installView(t, `SELECT * FROM adopter.flash`)
+	s.installView(t, `SELECT * FROM adopter.flash`) //nolint:unqueryvet // as shops write it
 	s.wantWarnings(t)
 	s.wantOrders(t, "r1/1/u1")
 

@@ -88,7 +88,8 @@ func (l *laden) swapUnprepared() {
 	l.exec(owner, `CALL seckill.backfill_order_fence('laden.bestellung')`)
 	l.want(0, "migrate", "evidence", "orders.sql")
 	l.exec(owner, `SELECT seckill.remove_order_fence('laden.ersetzt')`)
-	defer l.run()()
+	stop := l.run()
+	defer stop()
 	l.becomes(orderCreated, unseen)
 }
 
@@ -100,7 +101,8 @@ func (l *laden) saleGoesOn() {
 	if err := l.insertUnclaimed(ordered); err != nil {
 		l.t.Fatal(err)
 	}
-	defer l.run()()
+	stop := l.run()
+	defer stop()
 	l.becomes(orderCreated, ordered)
 	l.becomes(released, lost)
 	if err := l.insertUnclaimed(lost); sqlState(err) != "SK001" {

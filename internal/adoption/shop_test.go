@@ -83,11 +83,7 @@ func openLaden(t *testing.T, stack *devstack.Stack) *laden {
 	if l.scripts, err = lua.NewRunner(l.redis); err != nil {
 		t.Fatal(err)
 	}
-	l.binary = filepath.Join(l.dir, "reconciler")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", l.binary, "github.com/seckill/reconciler/cmd/reconciler")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the program: %v\n%s", err, out)
-	}
+	l.binary = stacktest.Program(t)
 	l.settings()
 	return l
 }

@@ -97,7 +97,7 @@
   find: p.incomplete(i); why != nil {
   replace: p.incomplete(i); false {
   package: internal/rocketmq
-  test: TestHostileBrokersLeaveEverythingUnknown
+  test: TestWhatMakesASweepBlindIsUnknown
 
 - name: call consistent what could not be read
   file: reconcile/report.go

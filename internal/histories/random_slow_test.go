@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/seckill/reconciler/internal/devstack/seeded"
 )
 
 var (
@@ -31,6 +33,7 @@ func TestSlowRandomHistories(t *testing.T) {
 			if w.comeToRest(); len(w.breaks) == 0 {
 				return
 			}
+			seeded.Property(t)
 			t.Errorf("\n%s\n%s", w.transcript(), w.report())
 			if *shrinkFor > 0 {
 				t.Logf("save this as testdata/NAME.history:\n\n%s", shortest(t, redisAddr, h, ruleOf(w.breaks[0])))
