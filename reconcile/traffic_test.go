@@ -133,8 +133,8 @@ func orderAndDeduct(ctx context.Context, db *pgxpool.Pool, b booking) error {
 	})
 }
 
-// runsInMotion is how many runs must have met a moving scope, and found nothing, before the fault comes.
-const runsInMotion = 3
+// So many runs must have met a moving scope, and found nothing, before the fault comes.
+const quickRuns, deepRuns = 20, 3
 
 // Under traffic nothing is ever found, and one fault in its midst is: with the
 // few reservations of a sale that runs well in reservation_expiry, and with the
@@ -158,7 +158,7 @@ func (s *sale) underTraffic() {
 	tr := s.startTraffic(4, false)
 	defer tr.stop()
 	runs, moving := 0, 0
-	for ; moving < runsInMotion; runs++ {
+	for ; moving < quickRuns; runs++ {
 		r := s.run(s.options())
 		if r.Verdict != reconcile.VerdictConsistent {
 			t.Fatalf("run %d: %v\n%+v\n%+v", runs, short(r), r.Findings, r.Incomplete)
@@ -229,7 +229,7 @@ func TestDeepUnderTraffic(t *testing.T) {
 	}
 	runs, moving, looked := 0, 0, int64(0)
 	o.Progress = func(int64, int64) { looked++ }
-	for ; moving < runsInMotion; runs++ {
+	for ; moving < deepRuns; runs++ {
 		r := run()
 		if r.Verdict != reconcile.VerdictConsistent {
 			t.Fatalf("run %d: %s\n%+v\n%+v", runs, r.Verdict, standing(r), r.Incomplete)
