@@ -227,19 +227,27 @@ func (k *skuReading) journals() []transfer.Books {
 // to leave them, and asks again the next time.
 func (r *Reconciler) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
 	reader := &reader{
-		registry: r.Registry, stocks: r.Stocks, orders: r.Orders, needs: needs{orders: true}, batch: defaultBatch, tries: defaultTries,
+		registry: r.Registry, stocks: r.Stocks, members: r.Members, orders: r.Orders, authority: r.Authority,
+		needs: needs{orders: true}, batch: defaultBatch, tries: defaultTries,
 	}
 	deviations := make([]transfer.Deviation, len(scopes))
 	for i, scope := range scopes {
-		deviations[i].Units, deviations[i].Err = reader.deviation(ctx, scope)
+		s, err := reader.countScope(ctx, scope)
+		if err != nil {
+			deviations[i].Err = err
+			continue
+		}
+		// A unit that is reserved for nobody else covers one order of an unknown version.
+		surplus := max(s.deviation(), 0)
+		deviations[i] = transfer.Deviation{Units: s.deviation(), KeepBack: max(s.unplaced.orders-surplus, 0)}
 	}
 	return deviations
 }
 
-func (r *reader) deviation(ctx context.Context, scope reservation.Scope) (int64, error) {
+func (r *reader) countScope(ctx context.Context, scope reservation.Scope) (*scopeReading, error) {
 	skus, err := r.registry.SKUs(ctx, scope.ActivityID, scope.SKUID)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	for _, sku := range skus {
 		k := &skuReading{sku: sku, byName: map[reservation.Scope]*scopeReading{}}
@@ -257,12 +265,12 @@ func (r *reader) deviation(ctx context.Context, scope reservation.Scope) (int64,
 		r.read(ctx, k, false)
 		switch s := k.scopes[0]; {
 		case s.failed():
-			return 0, fmt.Errorf("read %s: %s", s.failures[0].Source, s.failures[0].Reason)
+			return nil, fmt.Errorf("read %s: %s", s.failures[0].Source, s.failures[0].Reason)
 		case !s.counted:
-			return 0, fmt.Errorf("scope %s could not be counted", scope)
+			return nil, fmt.Errorf("scope %s could not be counted", scope)
 		default:
-			return s.deviation(), nil
+			return s, nil
 		}
 	}
-	return 0, fmt.Errorf("scope %s is not registered", scope)
+	return nil, fmt.Errorf("scope %s is not registered", scope)
 }

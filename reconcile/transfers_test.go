@@ -303,3 +303,13 @@ func TestDeviations(t *testing.T) {
 		}
 	}
 }
+
+func TestDeviationsAreUnknownOnAnotherPostgres(t *testing.T) {
+	s := one(t, 2)
+	s.do("set", s.scopes[0].PostgresKey(), "another server", "ex", 3600)
+	r := s.reconciler()
+	r.Authority = pgstore.RepairGuard{Store: s.orders, Witness: s.stocks}
+	if d := r.Deviations(t.Context(), s.scopes)[0]; d.Err == nil || !strings.Contains(d.Err.Error(), pgstore.ErrOtherServer.Error()) {
+		t.Errorf("%+v", d)
+	}
+}

@@ -80,7 +80,7 @@ func (f *Filler) FillDeficit(ctx context.Context, scope reservation.Scope, units
 			errs = append(errs, err)
 			break
 		}
-		planned, units = append(planned, t.ID), units-r.Amount
+		planned, units = append(planned, t.ID), units-t.Amount
 	}
 	if len(planned) == 0 {
 		return 0, errors.Join(errs...)

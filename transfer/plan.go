@@ -55,6 +55,7 @@ func (p *Planner) Plan(ctx context.Context, r Request) (Transfer, []string, erro
 }
 
 // plan is Plan. A caller that has met the receiver's deficit itself says so by knownDeficit.
+// It is then given fewer units if the donor cannot spare all.
 func (p *Planner) plan(ctx context.Context, r Request, knownDeficit bool) (Transfer, []string, error) {
 	t, warnings, err := p.propose(ctx, r, knownDeficit)
 	if err != nil {
@@ -71,11 +72,12 @@ func (p *Planner) Propose(ctx context.Context, r Request) (Transfer, []string, e
 	return p.propose(ctx, r, false)
 }
 
-func (p *Planner) propose(ctx context.Context, r Request, fillsDeficit bool) (Transfer, []string, error) {
+func (p *Planner) propose(ctx context.Context, r Request, knownDeficit bool) (Transfer, []string, error) {
 	books, err := p.open(ctx, r)
 	if err != nil {
 		return Transfer{}, nil, err
 	}
+	fillsDeficit := knownDeficit
 	if !fillsDeficit && (books.Buckets[r.Donor].State == closed || books.Buckets[r.Receiver].State == closed) {
 		if fillsDeficit, err = p.receiverLacks(ctx, r, books); err != nil {
 			return Transfer{}, nil, err
@@ -87,7 +89,7 @@ func (p *Planner) propose(ctx context.Context, r Request, fillsDeficit bool) (Tr
 	if err := r.check(books, fillsDeficit); err != nil {
 		return Transfer{}, nil, err
 	}
-	if err := p.spares(ctx, r); err != nil {
+	if r.Amount, err = p.spares(ctx, r, books, knownDeficit); err != nil {
 		return Transfer{}, nil, err
 	}
 	var warnings []string
@@ -174,16 +176,20 @@ func (b Books) bucket(id int64) (registered Bucket, transfers int) {
 	return registered, transfers
 }
 
-// spares says whether the donor's own orders need its units.
-func (p *Planner) spares(ctx context.Context, r Request) error {
+// spares is how many of the request's units the donor's own orders do not need. Fewer
+// than all are a refusal, unless a part will do.
+func (p *Planner) spares(ctx context.Context, r Request, b Books, partWillDo bool) (int64, error) {
 	d := p.Drift.Deviations(ctx, []reservation.Scope{r.Key.Scope(r.Donor)})[0]
-	switch {
+	switch spare := d.spare(r.Amount, b.Buckets[r.Donor].Available); {
 	case d.Err != nil:
-		return fmt.Errorf("whether the donor's own orders need its units is not known: %w", d.Err)
+		return 0, fmt.Errorf("whether the donor's own orders need its units is not known: %w", d.Err)
 	case d.Units < 0:
-		return r.refuse("the donor has lost %d reservations, whose units it needs: run `reconciler reconcile --repair` first", -d.Units)
+		return 0, r.refuse("the donor has lost %d reservations, whose units it needs: run `reconciler reconcile --repair` first", -d.Units)
+	case spare == 0, spare < r.Amount && !partWillDo:
+		return 0, r.refuse("the donor can spare %d units, because %d orders of an unknown version may be its own: name their version first (task order_without_version)",
+			spare, d.KeepBack)
 	default:
-		return nil
+		return spare, nil
 	}
 }
 

@@ -210,6 +210,17 @@ type Stocks interface {
 type Deviation struct {
 	Units int64
 	Err   error // it could not be told
+	// KeepBack is how many available units may be needed by orders of an unknown version.
+	KeepBack int64
+}
+
+// spare is how many of the wanted units may leave a bucket that has so many available.
+// Where nothing is kept back, the script alone judges whether there are enough.
+func (d Deviation) spare(wanted, available int64) int64 {
+	if d.KeepBack == 0 {
+		return wanted
+	}
+	return min(wanted, max(available-d.KeepBack, 0))
 }
 
 // Drift compares buckets with their orders (protocol §5, level 2).

@@ -211,7 +211,7 @@ func (r *round) tell(ctx context.Context) {
 }
 
 // holdBack drops planned legs out of buckets whose units are needed there: no
-// OUT is begun from a negative deviation (protocol §4).
+// OUT is begun from a negative deviation, or takes units that are kept back (protocol §4).
 func (r *round) holdBack(ctx context.Context) {
 	var donors []reservation.Scope
 	for i, s := range r.steps {
@@ -223,7 +223,9 @@ func (r *round) holdBack(ctx context.Context) {
 		return
 	}
 	needed := map[reservation.Scope]bool{}
+	deviations := map[reservation.Scope]Deviation{}
 	for i, d := range r.worker.Drift.Deviations(ctx, donors) {
+		deviations[donors[i]] = d
 		switch {
 		case d.Err != nil:
 			needed[donors[i]] = true
@@ -233,10 +235,27 @@ func (r *round) holdBack(ctx context.Context) {
 			r.tally.Did(DoneWaiting, 1)
 		}
 	}
+	leaving := map[reservation.Scope]int64{}
+	r.keepBeginnings(func(p Pair) bool {
+		donor, amount := p.Transfer.DonorScope(), p.Transfer.Amount
+		if needed[donor] {
+			return false
+		}
+		if deviations[donor].spare(amount, p.Donor.Available-leaving[donor]) < amount {
+			r.tally.Did(DoneWaiting, 1)
+			return false
+		}
+		leaving[donor] += amount
+		return true
+	})
+}
+
+// keepBeginnings drops the planned legs that may not begin.
+func (r *round) keepBeginnings(mayBegin func(Pair) bool) {
 	var pairs []Pair
 	var steps []Step
 	for i, s := range r.steps {
-		if s.Verb != Begin || !needed[r.pairs[i].Transfer.DonorScope()] {
+		if s.Verb != Begin || mayBegin(r.pairs[i]) {
 			pairs, steps = append(pairs, r.pairs[i]), append(steps, s)
 		}
 	}

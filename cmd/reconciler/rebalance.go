@@ -63,6 +63,11 @@ Exit status: 0, or 3 if not everything could be read or moved.`,
 			if err := s.mode.Refusal(ctx); err != nil && given.apply {
 				return err
 			}
+			if given.apply {
+				if err := s.postgres.MustDecide(ctx, s.redis); err != nil {
+					return err
+				}
+			}
 			f := selected.filter()
 			tally := pass.NewTally()
 			plans, err := s.balance(ctx, transfer.Filter{ActivityID: f.ActivityID, SKUID: f.SKUID, Version: f.Version}, given.watch, tally)

@@ -93,7 +93,8 @@ it again goes on where it stopped.`,
 func proveConsistent(m *lifecycle.Manager, c config.Reconcile) func(ctx context.Context, v pgstore.Version, bucket *int64) error {
 	return func(ctx context.Context, v pgstore.Version, bucket *int64) error {
 		report, err := (&reconcile.Reconciler{
-			Registry: m.Registry, Stocks: m.Redis, Orders: m.Registry, Members: m.Redis, Claims: m.Registry,
+			Authority: pgstore.RepairGuard{Store: m.Registry, Witness: m.Redis},
+			Registry:  m.Registry, Stocks: m.Redis, Orders: m.Registry, Members: m.Redis, Claims: m.Registry,
 		}).Run(ctx, reconcile.Options{
 			Filter: reconcile.Filter{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: &v.Version, Bucket: bucket},
 			Settle: c.Settle, Batch: c.Batch, Deep: true,

@@ -106,6 +106,9 @@ func (a *app) createTransfer(ctx context.Context, s stores, out *result, r trans
 	if err := s.mode.Refusal(ctx); err != nil {
 		return err
 	}
+	if err := s.postgres.MustDecide(ctx, s.redis); err != nil {
+		return err
+	}
 	plan := s.transfers.Planner.Plan
 	if s.cfg.Mode != config.ModeAct {
 		plan = s.transfers.Planner.Propose
@@ -371,6 +374,9 @@ carried through: move the units back by another one.`,
 // cancel stops a transfer, if neither the journal nor the buckets have seen its
 // OUT. Buckets that cannot be read may have.
 func (s stores) cancel(ctx context.Context, row transfer.Transfer, by act) error {
+	if err := s.postgres.MustDecide(ctx, s.redis); err != nil {
+		return err
+	}
 	books, pair, err := s.live(ctx, row)
 	switch {
 	case errors.Is(err, errPast):

@@ -107,7 +107,10 @@ func (a *Approver) evidence(ctx context.Context, scope reservation.Scope) (*reco
 			checks = append(checks, c.ID)
 		}
 	}
-	r := reconcile.Reconciler{Registry: a.Postgres, Stocks: anyStock{a.Redis}, Orders: a.Postgres, Members: a.Redis, Claims: a.Postgres}
+	r := reconcile.Reconciler{
+		Registry: a.Postgres, Stocks: anyStock{a.Redis}, Orders: a.Postgres, Members: a.Redis, Claims: a.Postgres,
+		Authority: pgstore.RepairGuard{Store: a.Postgres, Witness: a.Redis},
+	}
 	report, err := r.Run(ctx, reconcile.Options{
 		Filter: reconcile.Filter{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: &scope.Version, Bucket: &scope.Bucket},
 		Checks: checks, Deep: true, Settle: a.Settle,

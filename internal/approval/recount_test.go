@@ -522,3 +522,16 @@ func TestOrderAfterReleaseBesideANewerReservation(t *testing.T) {
 	wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Applied: 1})
 	s.wantStatus(id, reservation.StatusOrderCreated)
 }
+
+func TestNoRecountBesideASwappedTable(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.sold()
+	s.setStock("available", 5)
+	task := s.task(reconcile.CheckInvariantBroken)
+	s.pause()
+	s.exec(`ALTER TABLE shop.orders RENAME TO retired; CREATE TABLE shop.orders (LIKE shop.retired)`)
+	if _, err := s.approver.Propose(t.Context(), task, all); err == nil || !strings.Contains(err.Error(), "shop.retired") {
+		t.Errorf("the proposal: %v, want it refused for the swap", err)
+	}
+}

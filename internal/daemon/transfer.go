@@ -37,14 +37,10 @@ func (d *Daemon) newTransfers() transfers {
 	}}
 }
 
-// transferPass leaves the journal of a PostgreSQL alone that the other passes have
-// found not to decide: it may be out of date.
+// transferPass leaves the journal of a PostgreSQL alone that does not decide:
+// it may be out of date.
 func (d *Daemon) transferPass(ctx context.Context) (*pass.Tally, error) {
-	standing, err := d.Postgres.Standing(ctx, d.Redis, nil)
-	if err == nil {
-		err = standing.Err()
-	}
-	if err != nil {
+	if err := d.Postgres.MustDecide(ctx, d.Redis); err != nil {
 		return pass.NewTally(), err
 	}
 	return d.transfers.worker.Pass(ctx)

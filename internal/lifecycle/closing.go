@@ -64,8 +64,12 @@ func (c closing) closeAll(ctx context.Context, versions []ending) error {
 // and only then closes them. A paused version can be recounted and resumed, a closed one
 // cannot. It returns numbers that were the same before the proof and after the close.
 func (c closing) proveAndClose(ctx context.Context, versions []ending) (numbers, error) {
+	var timeUp <-chan time.Time
+	if c.roll.Wait > 0 {
+		timeUp = time.After(c.roll.Wait)
+	}
 	for range mostProofs {
-		before, err := c.awaitDecided(ctx, versions)
+		before, err := c.awaitDecided(ctx, versions, timeUp)
 		if err != nil {
 			return nil, err
 		}
@@ -91,11 +95,7 @@ func (c closing) proveAndClose(ctx context.Context, versions []ending) (numbers,
 }
 
 // awaitDecided keeps the versions stopped until none of their reservations is undecided.
-func (c closing) awaitDecided(ctx context.Context, versions []ending) (numbers, error) {
-	var timeUp <-chan time.Time
-	if c.roll.Wait > 0 {
-		timeUp = time.After(c.roll.Wait)
-	}
+func (c closing) awaitDecided(ctx context.Context, versions []ending, timeUp <-chan time.Time) (numbers, error) {
 	for {
 		now, err := c.stop(ctx, versions)
 		if err != nil || now.undecided() == 0 {

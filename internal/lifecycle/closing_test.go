@@ -10,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/lifecycle"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // newAdoptersBench is a version on sale whose stock table is not ours.
@@ -115,6 +116,23 @@ func TestRollProvesAgainWhatChangedDuringTheClose(t *testing.T) {
 	})
 	if err != nil || proofs != 2 || rolled[0].Left != 1000 {
 		t.Errorf("%+v, %v after %d proofs; want 1000 units after 2", rolled, err, proofs)
+	}
+}
+
+func TestRollWaitsOnceForAllProofs(t *testing.T) {
+	t.Parallel()
+	b := newAdoptersBench(t)
+	const wait = time.Second
+	looks := 0
+	_, err := b.Roll(t.Context(), lifecycle.Roll{
+		ActivityID: b.spec.ActivityID, Wait: wait, Undecided: func(int64) { looks++ },
+		Consistent: func(ctx context.Context, _ pgstore.Version, _ *int64) error {
+			<-time.After(wait) // the proof uses up the time
+			return b.redis.Do(ctx, "zadd", b.spec.Scopes()[0].IndexKey(reservation.ReservationExpiry), 1, "late").Err()
+		},
+	}, "test", "")
+	if !errors.Is(err, lifecycle.ErrUndecided) || looks != 1 {
+		t.Errorf("%v after %d looks, want ErrUndecided after the first", err, looks)
 	}
 }
 

@@ -281,6 +281,10 @@ func (m *Manager) KeepCurrent(ctx context.Context, change bool) (behind []pgstor
 		if err == nil && (!known || current < v.Version) {
 			behind = append(behind, v)
 			if change {
+				// An outdated registry may name a version that has a successor.
+				if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+					return behind, err
+				}
 				err = m.setCurrent(ctx, v)
 			}
 		}

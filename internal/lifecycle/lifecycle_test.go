@@ -351,3 +351,14 @@ func TestImport(t *testing.T) {
 		t.Errorf("importing nothing: %v, want ErrNotThere", err)
 	}
 }
+
+func TestOnlyTheDecidingPostgresKeepsAVersionCurrent(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.create()
+	b.redis.Set(t.Context(), reservation.CurrentVersionKey(b.spec.ActivityID), 6, time.Hour)
+	b.redis.Set(t.Context(), b.spec.Scopes()[0].PostgresKey(), "another server", time.Hour)
+	if _, err := b.KeepCurrent(t.Context(), true); !errors.Is(err, pgstore.ErrOtherServer) || b.current() != "6" {
+		t.Errorf("%v, and the current version is %s", err, b.current())
+	}
+}

@@ -7,7 +7,7 @@ import (
 )
 
 // HasVersionlessClaims says whether a SKU has an order of which neither the view nor its
-// claim names the version. Without a view no order is known.
+// claim names the version. Without a view, or while it is suspended, no order is known.
 func (s *Store) HasVersionlessClaims(ctx context.Context, activityID, skuID string) (bool, error) {
 	const action = "look for orders without a version"
 	var found bool
@@ -18,6 +18,9 @@ func (s *Store) HasVersionlessClaims(ctx context.Context, activityID, skuID stri
 		SELECT FROM seckill.order_evidence AS o WHERE o.activity_id = $1 AND o.sku_id = $2 AND o.activity_version IS NULL
 		AND (SELECT c.outcome = 'ORDER' AND c.activity_version IS NULL FROM seckill.reservation_claim AS c
 		     WHERE c.reservation_id = o.reservation_id COLLATE "C"))`, activityID, skuID).Scan(&found)
+	if sqlState(err) == stateNoEvidence {
+		return false, nil
+	}
 	return found, failed(action, err)
 }
 

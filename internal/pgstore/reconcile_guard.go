@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -47,16 +49,27 @@ func (g RepairGuard) MayMoveStockIn(ctx context.Context, scopes []reservation.Sc
 	return nil
 }
 
-// Decides is part of [reconcile.Authority].
+// Decides is part of [reconcile.Authority]. While the shop may make orders that the
+// view does not show, no comparison is right: the error is a [*FenceNotReadyError].
 func (g RepairGuard) Decides(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error) {
 	st, err := g.Standing(ctx, g.Witness, scopes)
 	if err != nil {
 		return nil, err
 	}
+	if err := st.Err(); err != nil {
+		return nil, err
+	}
+	replaced, err := collect(ctx, g.Store, "look for replaced order tables", pgx.RowTo[string], `SELECT seckill.replaced_order_tables()`)
+	if err != nil {
+		return nil, err
+	}
+	if len(replaced) > 0 {
+		return nil, &FenceNotReadyError{replaced}
+	}
 	for _, r := range st.Readings {
 		unknown = append(unknown, r.Err)
 	}
-	return unknown, st.Err()
+	return unknown, nil
 }
 
 // Refence claims RELEASED reservations as FENCED again, which counts as no

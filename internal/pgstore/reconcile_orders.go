@@ -50,17 +50,8 @@ func (s *Store) SKUs(ctx context.Context, activityID, skuID string) ([]reconcile
 
 // Freeze prepares a view of the orders at one instant: a transaction whose
 // snapshot the first statement takes. It holds a connection until it is closed.
-// While the shop may make orders that the view does not show, no count is right:
-// the error is a [*FenceNotReadyError].
 func (s *Store) Freeze(ctx context.Context) (reconcile.Frozen, error) {
 	const action = "begin to read the orders"
-	replaced, err := collect(ctx, s, action, pgx.RowTo[string], `SELECT seckill.replaced_order_tables()`)
-	if err != nil {
-		return nil, err
-	}
-	if len(replaced) > 0 {
-		return nil, &FenceNotReadyError{replaced}
-	}
 	tx, err := s.pool.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
 	if err != nil {
 		return nil, failed(action, err)

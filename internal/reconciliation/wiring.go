@@ -9,7 +9,7 @@ import (
 // Counter compares the numbers alone, and repairs nothing.
 func Counter(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconciler {
 	return &reconcile.Reconciler{
-		Registry: postgres, Stocks: redis, Orders: postgres, Authority: pgstore.RepairGuard{Store: postgres, Witness: redis},
+		Registry: postgres, Stocks: redis, Orders: postgres, Members: redis, Authority: pgstore.RepairGuard{Store: postgres, Witness: redis},
 	}
 }
 

@@ -1,0 +1,20 @@
+package daemon_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/pgstore"
+)
+
+func TestTheTransferJobNoticesAnotherPostgresByItself(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	d := s.open()
+	s.redis.Set(t.Context(), s.scope.PostgresKey(), "another server", patience)
+	if _, err := d.Step(t.Context(), daemon.JobTransfer); !errors.Is(err, pgstore.ErrOtherServer) {
+		t.Errorf("a pass before any other job has opened the task: %v", err)
+	}
+}
