@@ -56,3 +56,16 @@ func TestTheDaemonCorrectsOrderNumbers(t *testing.T) {
 	}
 	refused(t, s.super, "23001", `UPDATE seckill.reservation_claim SET order_id = 'x' WHERE reservation_id = 'same'`)
 }
+
+func TestEarlierTriggersRefuseANewNumberInAnotherPartition(t *testing.T) {
+	t.Parallel()
+	s := upgradedShop(t, `CREATE TABLE adopter.orders (id bigint, rid text, buyer text) PARTITION BY LIST (id);
+		CREATE TABLE adopter.one PARTITION OF adopter.orders FOR VALUES IN (1);
+		CREATE TABLE adopter.two PARTITION OF adopter.orders FOR VALUES IN (2)`)
+	exec(t, s.consumer, `INSERT INTO adopter.orders VALUES (1, 'r1', 'a')`)
+	const move = `UPDATE adopter.orders SET id = 2`
+	refused(t, s.consumer, "SK002", move)
+	s.wantWarnings(t, "another partition fails with SK002", installFence)
+	exec(t, s.super, installFence)
+	exec(t, s.consumer, move)
+}

@@ -206,17 +206,13 @@ func TestRefusedRepairs(t *testing.T) {
 		"Redis has seen PostgreSQL further on": {
 			func(s *sale, all []booking) {
 				s.fence(all[30])
-				name, err := s.orders.ServerName(s.t.Context())
-				if err != nil {
-					s.t.Fatal(err)
-				}
 				check, err := s.orders.CheckScopes(s.t.Context(), s.stocks, pgstore.ScopeCheck{})
 				if err != nil {
 					s.t.Fatal(err)
 				}
 				seen := check.Identity
 				seen.WALPosition += 1 << 40
-				if err := s.stocks.SetSighting(s.t.Context(), name, "", seen.Encode()); err != nil {
+				if err := s.stocks.SetSighting(s.t.Context(), check.Server, "", seen.Encode()); err != nil {
 					s.t.Fatal(err)
 				}
 			}, "status_behind none", "no stock is moved",

@@ -102,11 +102,11 @@ func TestReleaseStormIsLiftedByAPerson(t *testing.T) {
 func (s *sale) forgetPosition(d *daemon.Daemon) {
 	s.t.Helper()
 	s.exec(`DELETE FROM seckill.server_identity`)
-	name, err := d.Postgres.ServerName(s.t.Context())
+	server, err := d.Postgres.Standing(s.t.Context(), d.Redis, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	key := "seckill:reconciler:postgres:" + name
+	key := "seckill:reconciler:postgres:" + server.Name
 	kept, err := s.redis.Get(s.t.Context(), key).Result()
 	if err != nil {
 		s.t.Fatal(err)
@@ -291,11 +291,11 @@ func TestWithoutItsSightingNothingIsReleased(t *testing.T) {
 	waiting, ordered := s.expired("RELEASE_PENDING"), s.expired("ENQUEUED")
 	s.mustOrder(ordered)
 	d := s.open()
-	name, err := d.Postgres.ServerName(t.Context())
+	server, err := d.Postgres.Standing(t.Context(), d.Redis, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	key := "seckill:reconciler:postgres:" + name
+	key := "seckill:reconciler:postgres:" + server.Name
 	kept, err := s.redis.Get(t.Context(), key).Result()
 	if err != nil {
 		t.Fatal(err)

@@ -32,10 +32,11 @@ func TestAfterASwapTheSightingIsUnderTheNewName(t *testing.T) {
 		t.Fatal(err)
 	}
 	swapped := process(before)
-	name, err := swapped.postgres.ServerName(t.Context())
+	met, err := swapped.postgres.Standing(t.Context(), store, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+	name := met.Name
 	t.Cleanup(func() {
 		for _, server := range []string{before, name} {
 			clients.Mutating.Del(context.WithoutCancel(t.Context()), "seckill:reconciler:postgres:"+server)

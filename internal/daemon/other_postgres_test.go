@@ -1,6 +1,7 @@
 package daemon_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -37,9 +38,9 @@ func (s *sale) inNewDatabase() *sale {
 // designate names the sale's PostgreSQL as the one that decides.
 func (s *sale) designate(d *daemon.Daemon) {
 	s.t.Helper()
-	name, err := d.Postgres.ServerName(s.t.Context())
+	server, err := d.Postgres.Standing(s.t.Context(), d.Redis, nil)
 	if err == nil {
-		err = s.operator().Designate(s.t.Context(), d.Redis, name, "test", "a move")
+		err = s.operator().Designate(s.t.Context(), d.Redis, server.Name, "test", "a move")
 	}
 	if err != nil {
 		s.t.Fatal(err)
@@ -104,6 +105,11 @@ func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
 	}
 	if err := moved.operator().ResolveTask(t.Context(), halts[0].ID, "test", ""); !errors.Is(err, pgstore.ErrNotLiftedByHand) {
 		t.Errorf("resolving the halt: %v", err)
+	}
+	// The first release ends every such task once it has fenced again.
+	_, err = newPod.Postgres.Pool().Exec(t.Context(), `UPDATE seckill.manual_task SET state = 'resolved' WHERE kind = 'postgres_changed'`)
+	if err == nil || !strings.Contains(err.Error(), "postgres designate") {
+		t.Errorf("an older daemon lifts the halt: %v, want a refusal", err)
 	}
 
 	moved.designate(newPod)
@@ -243,4 +249,33 @@ func TestAReadOnlyPostgresIsNoStandby(t *testing.T) {
 	if err := s.is(reservation.StatusReleasePending, waiting); err != nil {
 		t.Error(err)
 	}
+}
+
+var errNoteRefused = errors.New("NOREPLICAS")
+
+// refusingNotes is a cluster in which only the node of the scopes refuses writes.
+type refusingNotes struct{ pgstore.ScopeWitness }
+
+func (refusingNotes) RenewNotes(_ context.Context, changes []authority.Change) []error {
+	return slices.Repeat([]error{errNoteRefused}, len(changes))
+}
+
+func TestARefusedNoteIsAnErrorIfItKeepsReleasesHalted(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	d, scopes := s.open(), []reservation.Scope{s.scope}
+	s.releasedBy(d, 1)
+	note, _ := d.Redis.Notes(t.Context(), scopes)[0].Note()
+	checkWith := func(lastFence string) (pgstore.IdentityCheck, error) {
+		note.LastFence = lastFence
+		s.redis.Set(t.Context(), s.scope.PostgresKey(), note.Encode(), patience)
+		return d.Postgres.CheckScopes(t.Context(), refusingNotes{d.Redis}, pgstore.ScopeCheck{Scopes: scopes, Keep: true})
+	}
+	if check, err := checkWith(""); err != nil || check.Halted {
+		t.Errorf("a note that is merely behind: %+v, %v", check, err)
+	}
+	if check, err := checkWith("lost"); !errors.Is(err, errNoteRefused) || !check.Halted {
+		t.Errorf("a note that names a lost fence: %+v, %v; want a halt and the refusal", check, err)
+	}
+	s.releasedBy(d, 1)
 }

@@ -19,9 +19,6 @@ func Authority(a probe.Authority) []Row {
 	switch {
 	case a.Objection != "":
 		r.add(decides, Broken, a.Objection+": orders may be missing here, so nothing is released or compared", a.Remedy)
-	case a.Subscribed:
-		r.add(decides, Broken, "its claims arrive by logical replication: a fence made here stops no order on the publisher",
-			"name the publisher in postgres.url, or finish the switch (docs/adopting.md)")
 	case a.NotesErr != nil:
 		r.unread(decides, a.NotesErr, "see the rows of Redis")
 	case a.Unfenced:

@@ -13,8 +13,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ErrOtherServer says that Redis names another PostgreSQL for a scope. Orders
-// that are made there cannot be seen here.
+// ErrOtherServer says that Redis names another PostgreSQL for a scope, or that
+// this one subscribes to another. Orders that are made there cannot be seen here.
 var ErrOtherServer = errors.New("this PostgreSQL is not the one that decides")
 
 // errServerSwapped says that two statements of one check met different servers.
@@ -29,7 +29,7 @@ type ScopeWitness interface {
 
 // Standing is this server beside the notes of some scopes.
 type Standing struct {
-	Name     string // as [Store.ServerName] says it
+	Name     string // the system identifier and the name of the database
 	Server   authority.Server
 	Scopes   []reservation.Scope
 	Readings []authority.Reading // one for each scope
@@ -38,6 +38,8 @@ type Standing struct {
 	// deposed: a task says that a note named another server. It holds even if
 	// Redis loses that note.
 	deposed bool
+	// subscribed: the claims arrive by logical replication.
+	subscribed bool
 }
 
 // rowQuerier is a pool or a transaction.
@@ -51,10 +53,10 @@ func describeServer(ctx context.Context, db rowQuerier) (st Standing, err error)
 		SELECT `+serverNameSQL+`, (SELECT system_identifier FROM pg_control_system()),
 		       (SELECT oid FROM pg_database WHERE datname = current_database()), timeline,
 		       coalesce((SELECT designation FROM seckill.server_designation), ''),
-		       pg_relation_filenode('seckill.reservation_claim'),
+		       pg_relation_filenode('seckill.reservation_claim'), `+subscribedSQL+`,
 		       EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND cause = $2 AND state IN ('open', 'approved'))
 		FROM seckill.wal_state()`, TaskPostgresChanged, authority.CauseOtherServer).
-		Scan(&st.Name, &st.Server.System, &st.Server.Database, &st.Server.Timeline, &st.Server.Designation, &st.claimsFile, &st.deposed)
+		Scan(&st.Name, &st.Server.System, &st.Server.Database, &st.Server.Timeline, &st.Server.Designation, &st.claimsFile, &st.subscribed, &st.deposed)
 	return st, err
 }
 
@@ -96,6 +98,9 @@ func (s *Store) MustDecide(ctx context.Context, notes authority.Keeper) error {
 
 // Objection says why this server may not decide; "" if nothing speaks against it.
 func (st Standing) Objection() string {
+	if st.subscribed {
+		return "its claims arrive by logical replication, and a fence made here stops no order on the publisher"
+	}
 	for i, r := range st.Readings {
 		if r.Excludes(st.Server) {
 			return fmt.Sprintf("Redis names %s for scope %s, and this is %s", r.Names(), st.Scopes[i], st.Server)
@@ -109,6 +114,9 @@ func (st Standing) Objection() string {
 
 // Remedy says what a person does about an objection.
 func (st Standing) Remedy() string {
+	if st.subscribed {
+		return "name the publisher in postgres.url, or finish the switch and drop the subscription (docs/adopting.md)"
+	}
 	return fmt.Sprintf("correct postgres.url; only if the shop writes its orders here now, run `reconciler postgres designate %s`", st.Name)
 }
 
@@ -144,7 +152,8 @@ type ScopeCheck struct {
 // CheckScopes is what precedes every release (protocol §1): it compares the server
 // with the notes of the scopes, and then with its earlier sightings.
 //
-// A server that a note excludes is [ErrOtherServer], and leaves no trace in Redis.
+// A logical subscriber, or a server that a note excludes, is [ErrOtherServer] and
+// leaves no trace in Redis.
 // Otherwise, with Keep, the notes are renewed. Where claims may be missing, the
 // task postgres_changed is committed and sighted first, so the new note never
 // hides that fencing again is due. With [ErrNoWitness] everything was done for the
@@ -208,9 +217,10 @@ func stillServer(ctx context.Context, tx pgx.Tx, server authority.Server) error 
 	return err
 }
 
-// depose opens the task that only a designation ends.
+// depose opens the task that only a designation ends. A subscriber gets none: the
+// row would collide with a replicated one and stop the subscription.
 func (s *Store) depose(ctx context.Context, st Standing) error {
-	if st.deposed {
+	if st.deposed || st.subscribed {
 		return nil
 	}
 	return s.write(ctx, "open the task for it", func(tx pgx.Tx) error {
@@ -291,14 +301,15 @@ func (r renewal) report(ctx context.Context, tx pgx.Tx) error {
 
 // write renews the notes, and fails if one does not name this server yet. One
 // that is merely behind is left to the next check: a node that refuses writes
-// must not hold up the scopes of the others.
+// must not hold up the scopes of the others. With doubts all are halted anyway, and
+// stay so until the note is written, so then every refusal is an error.
 func (r renewal) write(ctx context.Context, notes authority.Keeper) error {
 	if len(r.changes) == 0 {
 		return nil
 	}
 	for i, err := range notes.RenewNotes(ctx, r.changes) {
 		before, _ := r.changes[i].Before.Note()
-		if err != nil && (before.Server != r.changes[i].Note.Server || errors.Is(err, authority.ErrTaken)) {
+		if err != nil && (len(r.doubts) > 0 || before.Server != r.changes[i].Note.Server || errors.Is(err, authority.ErrTaken)) {
 			return err
 		}
 	}

@@ -88,6 +88,9 @@ func recordDesignation(ctx context.Context, tx pgx.Tx, server authority.Server, 
 		ON CONFLICT (only_row) DO UPDATE SET designation = excluded.designation`, server.Designation); err != nil {
 		return err
 	}
+	if _, err := tx.Exec(ctx, `SET LOCAL seckill.designating = on`); err != nil { // for the trigger guard_other_server
+		return err
+	}
 	if _, err := tx.Exec(ctx, `
 		UPDATE seckill.manual_task SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $3, decision = 'this server was designated'
 		WHERE kind = $1 AND cause = $2 AND state IN ('open', 'approved')`,

@@ -11,9 +11,9 @@ import (
 func (s *Store) ExamineAuthority(ctx context.Context, notes authority.Keeper) probe.Authority {
 	var a probe.Authority
 	err := s.pool.QueryRow(ctx, `
-		SELECT current_setting('transaction_read_only')::boolean, refusal, `+subscribedSQL+`,
+		SELECT current_setting('transaction_read_only')::boolean, refusal,
 		       EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND state IN ('open', 'approved'))
-		FROM seckill.wal_state()`, TaskPostgresChanged).Scan(&a.ReadOnly, &a.WALRefusal, &a.Subscribed, &a.Unfenced)
+		FROM seckill.wal_state()`, TaskPostgresChanged).Scan(&a.ReadOnly, &a.WALRefusal, &a.Unfenced)
 	if err != nil {
 		return probe.Authority{Err: failed("ask whether PostgreSQL takes writes", err)}
 	}

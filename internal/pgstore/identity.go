@@ -50,14 +50,6 @@ func ParseIdentity(text string) (Identity, error) {
 
 const serverNameSQL = `(SELECT system_identifier || '/' || current_database() FROM pg_control_system())`
 
-// ServerName names the server and the database: under it a sighting of the
-// server's identity can be kept elsewhere.
-func (s *Store) ServerName(ctx context.Context) (string, error) {
-	var name string
-	err := s.pool.QueryRow(ctx, `SELECT `+serverNameSQL).Scan(&name)
-	return name, failed("name the server", err)
-}
-
 // succeeds says why i is not the same server later on than before; "" if it is.
 func (i Identity) succeeds(before Identity) string {
 	switch {
@@ -115,7 +107,7 @@ func readIdentity(ctx context.Context, tx pgx.Tx, sql string) (i Identity, err e
 // IdentityCheck is what [Store.CheckScopes] found.
 type IdentityCheck struct {
 	Identity Identity
-	Server   string // its name, as [Store.ServerName] says it
+	Server   string // its name, under which its sighting is kept
 	Changed  string // why, when this check found a change; else empty
 	Halted   bool   // a postgres_changed task is open: nothing may be released
 }

@@ -12,15 +12,21 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/migrations"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func checkIdentity(t *testing.T, store *pgstore.Store, elsewhere ...pgstore.Identity) pgstore.IdentityCheck {
 	t.Helper()
-	check, err := store.CheckIdentity(t.Context(), elsewhere...)
+	w := &witness{}
+	if len(elsewhere) > 0 {
+		w.kept = elsewhere[0].Encode()
+	}
+	check, err := store.CheckScopes(t.Context(), w, pgstore.ScopeCheck{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,8 +198,15 @@ func TestIdentityOfSeveralProcesses(t *testing.T) {
 	}
 }
 
+// noScopes is the rest of Redis for a check that names no scope.
+type noScopes struct{ pgstore.ScopeWitness }
+
+func (noScopes) Notes(context.Context, []reservation.Scope) []authority.Reading { return nil }
+
 // witness is Redis as a sighting is kept there.
 type witness struct {
+	noScopes
+
 	kept        string
 	read, write error
 }
@@ -214,47 +227,51 @@ func TestIdentityWithoutAWitness(t *testing.T) {
 	db := newDatabase(t)
 	away := errors.New("away")
 	w := &witness{}
-	if check, err := db.store.CheckBeside(t.Context(), w, "server", true); err != nil || check.Changed != "" || w.kept == "" {
+	if check, err := db.store.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); err != nil || check.Changed != "" || w.kept == "" {
 		t.Fatalf("the first check: %+v, %v, kept %q", check, err, w.kept)
 	}
 	first := w.kept
-	if _, err := db.store.CheckBeside(t.Context(), w, "server", false); err != nil || w.kept != first {
+	if _, err := db.store.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: false}); err != nil || w.kept != first {
 		t.Errorf("a check that keeps nothing: %v, kept %q", err, w.kept)
 	}
 	w.write = away
-	if _, err := db.store.CheckBeside(t.Context(), w, "server", true); !errors.Is(err, pgstore.ErrNoWitness) || !errors.Is(err, away) {
+	if _, err := db.store.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); !errors.Is(err, pgstore.ErrNoWitness) || !errors.Is(err, away) {
 		t.Errorf("a sighting that is not kept: %v, want ErrNoWitness", err)
 	}
 	w.write = nil
-	if _, err := db.store.CheckBeside(t.Context(), w, "server", true); err != nil {
+	if _, err := db.store.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); err != nil {
 		t.Fatal(err)
 	}
 	exec(t, connect(t, db.url), `UPDATE seckill.server_identity SET wal_position = wal_position - 1`) // the restore
 	restarted := db.open(t, "seckill_daemon")
 	kept := w.kept
 	w.read = away
-	if _, err := restarted.CheckBeside(t.Context(), w, "server", true); !errors.Is(err, pgstore.ErrNoWitness) {
+	if _, err := restarted.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); !errors.Is(err, pgstore.ErrNoWitness) {
 		t.Errorf("a sighting that is not read: %v, want ErrNoWitness", err)
 	}
 	w.read, w.kept = nil, "no identity"
-	if _, err := restarted.CheckBeside(t.Context(), w, "server", true); !errors.Is(err, pgstore.ErrNoWitness) {
+	if _, err := restarted.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); !errors.Is(err, pgstore.ErrNoWitness) {
 		t.Errorf("a sighting that is none: %v, want ErrNoWitness", err)
 	}
 	w.kept = kept
-	if check, err := restarted.CheckBeside(t.Context(), w, "server", true); err != nil || check.Changed != "row_went_back" || !check.Halted {
+	if check, err := restarted.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); err != nil || check.Changed != "row_went_back" || !check.Halted {
 		t.Errorf("once it is there: %+v, %v; want row_went_back and a halt", check, err)
 	}
 }
 
 // sightings is a witness of every server, by name.
-type sightings map[string]string
+type sightings struct {
+	noScopes
+
+	byName map[string]string
+}
 
 func (s sightings) Sighting(_ context.Context, server string) (string, error) {
-	return s[server], nil
+	return s.byName[server], nil
 }
 
 func (s sightings) SetSighting(_ context.Context, server, _, sighting string) error {
-	s[server] = sighting
+	s.byName[server] = sighting
 	return nil
 }
 
@@ -263,17 +280,18 @@ func (s sightings) SetSighting(_ context.Context, server, _, sighting string) er
 func TestASightingIsKeptUnderTheNameOfTheServerThatWasMet(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
-	kept := sightings{"1/before": "1,1,5"}
-	check, err := db.store.CheckBeside(t.Context(), kept, "1/before", true)
+	kept := sightings{byName: map[string]string{"1/before": "1,1,5"}}
+	check, err := db.store.CheckScopes(t.Context(), kept, pgstore.ScopeCheck{Name: "1/before", Keep: true})
 	if err != nil || check.Changed != "system_identifier_changed" {
 		t.Fatalf("%+v, %v; want system_identifier_changed", check, err)
 	}
-	name, err := db.store.ServerName(t.Context())
+	standing, err := db.store.Standing(t.Context(), kept, nil)
+	name := standing.Name
 	if err != nil || check.Server != name {
 		t.Errorf("the server met is %q, its name %q, %v", check.Server, name, err)
 	}
 	now := check.Identity.Encode()
-	if diff := cmp.Diff(sightings{"1/before": now, name: now}, kept); diff != "" {
+	if diff := cmp.Diff(map[string]string{"1/before": now, name: now}, kept.byName); diff != "" {
 		t.Errorf("kept (-want +got):\n%s", diff)
 	}
 }
@@ -304,8 +322,8 @@ func TestStandbyAndPromotion(t *testing.T) {
 	if err := standby.FenceReady(t.Context()); !errors.Is(err, pgstore.ErrInRecovery) {
 		t.Errorf("FenceReady on the standby: %v", err)
 	}
-	if _, err := standby.CheckIdentity(t.Context()); !errors.Is(err, pgstore.ErrInRecovery) {
-		t.Errorf("CheckIdentity on the standby: %v", err)
+	if _, err := standby.CheckScopes(t.Context(), &witness{}, pgstore.ScopeCheck{}); !errors.Is(err, pgstore.ErrInRecovery) {
+		t.Errorf("CheckScopes on the standby: %v", err)
 	}
 
 	if err := stack.PromoteStandby(t.Context()); err != nil {

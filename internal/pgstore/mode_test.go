@@ -81,10 +81,10 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 // claims or the journal of transfers belongs to heldBack, and asks MayChange.
 var free = []string{
 	// The connection and the server.
-	"Close", "Guarded", "MayChange", "Now", "Ping", "Pool", "Server", "ServerName", "ServerTime",
+	"Close", "Guarded", "MayChange", "Now", "Ping", "Pool", "Server", "ServerTime",
 
 	// What is examined: fence, clocks, orders.
-	"AfterRelease", "CheckBeside", "CheckIdentity", "DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze",
+	"AfterRelease", "DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze",
 	"LiftChanged", "HasVersionlessClaims", "OrderPage", "OrdersWithoutReservation", "Records",
 
 	// The registry of activities and scopes, which a person changes.

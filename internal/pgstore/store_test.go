@@ -269,7 +269,7 @@ func TestASilentTransactionEnds(t *testing.T) {
 	if _, err := silent.Exec(t.Context(), `BEGIN; LOCK TABLE seckill.server_identity IN SHARE ROW EXCLUSIVE MODE`); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := db.store.CheckIdentity(t.Context()); err != nil {
+	if _, err := db.store.CheckScopes(t.Context(), &witness{}, pgstore.ScopeCheck{}); err != nil {
 		t.Errorf("behind the silent one: %v", err)
 	}
 	if err := view.Fix(t.Context()); err != nil {

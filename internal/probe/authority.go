@@ -7,9 +7,8 @@ type Authority struct {
 
 	ReadOnly   bool
 	WALRefusal string // the server's answer to its WAL functions, if it refuses them
-	Subscribed bool   // claims arrive by logical replication
 
-	Objection, Remedy string // why Redis rules the server out, if it does
+	Objection, Remedy string // why the server may not decide, if so
 	Unfenced          bool   // released reservations have to be fenced again
 	NotesErr          error
 }

@@ -20,6 +20,22 @@ BEGIN
 END $$;
 -- +goose StatementEnd
 
+-- Whether this worker of a subscription may leave an order's claim to replication.
+-- It may if its own subscription carries the claims, also during the first copy.
+-- Another enabled one may have another publisher, so it counts only once the claim
+-- is here. That claim may be ahead and name a later number of the order.
+-- +goose StatementBegin
+CREATE FUNCTION seckill.claim_is_replicated(reservation text) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    RETURN EXISTS (
+        SELECT FROM pg_stat_subscription AS worker, pg_subscription_rel AS r JOIN pg_subscription AS s ON s.oid = r.srsubid
+        WHERE worker.pid = pg_backend_pid() AND r.srrelid = 'seckill.reservation_claim'::regclass
+          AND (s.oid = worker.subid
+               OR s.subenabled AND EXISTS (SELECT FROM reservation_claim WHERE reservation_id = reservation COLLATE "C" AND outcome = 'ORDER')));
+END $$;
+-- +goose StatementEnd
+
 -- What a claim decided never changes. What it left open may be completed, and
 -- its order number follows the order through renumber_claim().
 -- +goose StatementBegin
@@ -180,13 +196,13 @@ DECLARE
     mapped       text[];
     claim        reservation_claim;
 BEGIN
-    IF current_setting('session_replication_role') = 'replica' THEN
-        IF applying_replication() AND EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = 'seckill.reservation_claim'::regclass) THEN
-            RETURN NEW; -- the publisher has decided, and its claim is replicated too
-        END IF;
-    END IF;
     new_ids := column_texts(NEW, TG_ARGV[0:1]);
     reservation := nullif(nullif(new_ids[1], ''), placeholder);
+    IF current_setting('session_replication_role') = 'replica' THEN
+        IF claim_is_replicated(reservation) THEN
+            RETURN NEW; -- the publisher has decided
+        END IF;
+    END IF;
     IF TG_OP = 'UPDATE' THEN
         old_ids := column_texts(OLD, TG_ARGV[0:1]);
         earlier := nullif(nullif(old_ids[1], ''), placeholder);
@@ -233,7 +249,7 @@ END $$;
 -- +goose StatementEnd
 
 REVOKE EXECUTE ON FUNCTION seckill.renumber_claim, seckill.correct_order_numbers, seckill.claim_order, seckill.column_texts,
-    seckill.number_or_null FROM PUBLIC;
+    seckill.number_or_null, seckill.claim_is_replicated FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION seckill.applying_replication TO PUBLIC;
 GRANT EXECUTE ON FUNCTION seckill.correct_order_numbers TO seckill_daemon, seckill_operator;
 
@@ -338,4 +354,4 @@ BEGIN
 END $$;
 -- +goose StatementEnd
 DROP FUNCTION seckill.number_or_null, seckill.column_texts, seckill.claim_order, seckill.correct_order_numbers,
-    seckill.renumber_claim, seckill.applying_replication;
+    seckill.renumber_claim, seckill.claim_is_replicated, seckill.applying_replication;

@@ -18,7 +18,8 @@ BEGIN
         SELECT w FROM unnamed_placeholder(entry.relation, entry.reservation_column, entry.columns ->> 'placeholder') AS w WHERE w IS NOT NULL;
         IF has_earlier_triggers(entry.relation) THEN
             RETURN NEXT format('%s has the triggers of an earlier release, which cost every ordinary order some time and '
-                               'do not follow a new order number: run %s', entry.relation, install);
+                               'do not follow a new order number. An UPDATE that renumbers a flash-sale order and moves it to '
+                               'another partition fails with SK002: run %s', entry.relation, install);
         END IF;
         IF relation_named(entry.schema_name, entry.table_name) IS NULL THEN
             RETURN NEXT format('%s was fenced under another name, so a swap under this one would go unnoticed: run %s', entry.relation, install);

@@ -33,6 +33,27 @@ END $$;
 REVOKE EXECUTE ON FUNCTION seckill.wal_state() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION seckill.wal_state() TO seckill_daemon, seckill_operator;
 
+-- A daemon of the first release would end this halt by fencing again, and go on
+-- releasing. Deferred, so that "task resolve" still gives its own refusal.
+-- +goose StatementBegin
+CREATE FUNCTION seckill.guard_other_server() RETURNS trigger
+LANGUAGE plpgsql SET search_path = seckill, pg_temp AS $$
+BEGIN
+    IF current_setting('seckill.designating', true) IS DISTINCT FROM 'on' THEN
+        RAISE EXCEPTION 'Redis has named another PostgreSQL, so orders may be missing here and releases stay halted: '
+                        'correct postgres.url, or see "reconciler postgres designate --help" of the current release'
+            USING ERRCODE = 'restrict_violation';
+    END IF;
+    RETURN NULL;
+END $$;
+-- +goose StatementEnd
+REVOKE EXECUTE ON FUNCTION seckill.guard_other_server() FROM PUBLIC;
+CREATE CONSTRAINT TRIGGER guard_other_server AFTER UPDATE OF state ON seckill.manual_task INITIALLY DEFERRED FOR EACH ROW
+    WHEN (OLD.kind = 'postgres_changed' AND OLD.cause = 'other_server' AND NEW.state IN ('resolved', 'rejected'))
+    EXECUTE FUNCTION seckill.guard_other_server();
+
 -- +goose Down
+DROP TRIGGER guard_other_server ON seckill.manual_task;
+DROP FUNCTION seckill.guard_other_server();
 DROP FUNCTION seckill.wal_state();
 DROP TABLE seckill.server_designation;

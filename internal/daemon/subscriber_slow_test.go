@@ -1,0 +1,34 @@
+//go:build slow
+
+package daemon_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// The scope has no note yet, so only the subscription speaks against the server.
+func TestSlowALogicalSubscriberDecidesNothing(t *testing.T) {
+	t.Parallel()
+	publisher := newSale(t, stacktest.PartlyOwn(t, devstack.Options{Postgres: true, PostgresSettings: []string{"wal_level=logical"}}))
+	s := publisher.inNewDatabase()
+	publisher.exec(`CREATE PUBLICATION p FOR TABLE shop.orders, seckill.reservation_claim`)
+	publisher.exec(`SELECT pg_create_logical_replication_slot('s', 'pgoutput')`) // by hand, since both are on one server
+	s.exec(fmt.Sprintf(`CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION p WITH (create_slot = false, copy_data = false)`, publisher.db.Config().ConnString()))
+
+	d, waiting := s.open(), s.expired("RELEASE_PENDING")
+	s.decidesNothing(d, waiting)
+	s.doctorFinds(d, "decides", doctor.Broken, "logical replication")
+	if note, halts := s.redis.Get(t.Context(), s.scope.PostgresKey()).Val(), s.changesOfPostgres(); note != "" || len(halts) != 0 {
+		t.Errorf("the subscriber wrote the note %q and the halts %v", note, halts)
+	}
+
+	s.exec(`DROP SUBSCRIPTION s`)
+	s.passesUntil(d, func(daemon.Verdict) error { return s.is(reservation.StatusReleased, waiting) })
+}
