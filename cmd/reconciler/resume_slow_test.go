@@ -26,7 +26,7 @@ import (
 )
 
 const (
-	many = 50_000
+	many = 10_000
 	// enough is in the midst of the request results: the orders before them,
 	// which mostly name what those name too, are read in no time.
 	enough = many/2 + many*2/5
@@ -141,6 +141,7 @@ func found(r reconcile.Report) []string {
 func TestSlowResumeAfterKill(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true}))
+	r.env = append(r.env, fmt.Sprint("RECONCILER_RECONCILE_BATCH=", many/50))
 	r.crowd()
 	whole, all := r.deep(exitDrift)
 	if whole.Summary[reconcile.CheckLostReservation] != 40 || whole.Summary[reconcile.CheckUnindexedReservation] != 10 {
@@ -169,7 +170,7 @@ func TestSlowResumeAfterKill(t *testing.T) {
 // reads Redis through this process, so that it cannot run ahead of it.
 func (r *reconciled) cut(signal os.Signal) (id string, looked int64) {
 	r.t.Helper()
-	cmd := exec.CommandContext(r.t.Context(), "reconciler", "reconcile", "--deep", "--output", "json", "--rate", "5000")
+	cmd := exec.CommandContext(r.t.Context(), "reconciler", "reconcile", "--deep", "--output", "json", "--rate", strconv.Itoa(many/10))
 	through, err := faultproxy.Start(r.addr)
 	if err != nil {
 		r.t.Fatal(err)

@@ -4,7 +4,6 @@ package daemon_test
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -31,7 +30,6 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/upstream"
-	"github.com/seckill/reconciler/reservation"
 )
 
 // Each service is restarted once; make soak goes on for longer.
@@ -405,20 +403,6 @@ func (w *watchdog) longest() time.Duration {
 	return <-w.late
 }
 
-// rests waits until everything that was accepted is decided.
-func (s *sale) rests(within time.Duration) {
-	s.t.Helper()
-	s.eventually(within, func() error {
-		for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
-			if n, err := s.redis.ZCard(s.t.Context(), s.scope.IndexKey(index)).Result(); err != nil || n > 0 {
-				return fmt.Errorf("%d members in %s (%w)", n, index, cmp.Or(err, errors.New("no error")))
-			}
-		}
-		return nil
-	})
-	s.settles(within)
-}
-
 // accounts checks the whole sale from outside: what the gateway was told of is
 // there, and every order stands for a reservation and a unit.
 func (s *sale) accounts(sold *upstream.Sale) {
@@ -484,7 +468,7 @@ func TestSlowRestartsUnderLoad(t *testing.T) {
 	stop := first.sellTo(warm, reservationTTL)
 	first.awaitSales(warm, 200)
 	_ = stop() // what a crowd leaves undone is what the daemon is for
-	first.rests(5 * time.Minute)
+	first.settles(5 * time.Minute)
 	before := s.quiet(p, address)
 	t.Logf("after %v under load, nothing restarted:%v", time.Since(began).Round(time.Second), before)
 
@@ -502,7 +486,7 @@ func TestSlowRestartsUnderLoad(t *testing.T) {
 		}
 	}
 	t.Logf("%d restarts; the sale: %v", restarts, stop())
-	s.rests(5 * time.Minute)
+	s.settles(5 * time.Minute)
 	s.accounts(selling)
 	after := s.quiet(p, address)
 	t.Logf("after %v and %d restarts:%v", time.Since(began).Round(time.Second), restarts, after)

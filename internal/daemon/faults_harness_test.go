@@ -307,6 +307,12 @@ const units = 1000
 // each order shown, as many units reserved as there are orders, no index
 // member left over.
 func (s *sale) settled() error {
+	// The indexes come first: tests ask again and again, and the census is costly.
+	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
+		if n, err := s.redis.ZCard(s.t.Context(), s.scope.IndexKey(index)).Result(); err != nil || n != 0 {
+			return errors.Join(err, fmt.Errorf("L1: %d members are left in %s", n, index))
+		}
+	}
 	all, err := s.census()
 	if err != nil {
 		return err
@@ -327,11 +333,6 @@ func (s *sale) settled() error {
 	}
 	if reserved := s.stock()[2]; reserved != orders {
 		return fmt.Errorf("L2: %d units reserved and %d orders", reserved, orders)
-	}
-	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
-		if n := s.redis.ZCard(s.t.Context(), s.scope.IndexKey(index)).Val(); n != 0 {
-			return fmt.Errorf("L1: %d members are left in %s", n, index)
-		}
 	}
 	return nil
 }

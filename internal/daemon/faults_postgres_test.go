@@ -112,16 +112,17 @@ func TestSlowStopWhilePostgresHangs(t *testing.T) {
 // knows which fences were committed.
 func TestSlowPostgresCrashesDuringReleases(t *testing.T) {
 	t.Parallel()
-	const crashes, due = 8, 400
+	const crashes, perLife = 8, 24
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true})
 	s := newSale(t, stack, hurried, func(c *config.Config) { c.Fencer.Batch, c.Compensator.Batch = 4, 4 })
 	random := seeded.Rand(t)
-	for range due {
-		s.lost()
-	}
 	running := s.serve()
-	midway, released := 0, int64(0)
-	for i := range crashes {
+	var midway, due, released int64
+	// On a quick machine a life may be through before its crash comes.
+	for i := 0; i < crashes || midway == 0 && i < 4*crashes; i++ {
+		for ; due < released+perLife; due++ {
+			s.lost()
+		}
 		running.awaitLog(i+1, logHolding)
 		s.eventually(patience, func() error { // however slow the machine is, each life gets somewhere
 			if now := s.stock()[3]; now == released && now < due {
@@ -129,7 +130,7 @@ func TestSlowPostgresCrashesDuringReleases(t *testing.T) {
 			}
 			return nil
 		})
-		time.Sleep(time.Duration(random.IntN(100)) * time.Millisecond)
+		time.Sleep(time.Duration(random.IntN(20)) * time.Millisecond)
 		if err := stack.Postgres().Restart(t.Context()); err != nil {
 			t.Fatal(err)
 		}
