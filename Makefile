@@ -68,10 +68,11 @@ package: ## build the Debian package, dist/reconciler_*.deb (VERSION=1.2.0 ARCH=
 test: lint $(DEVSTACK) ## lint, then test on real services (PKG=./lua/..., TESTFLAGS='-run X')
 	@$(WITH_TEST_STACK) $(SUITE) $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
 
+# Nearly all of its time is the compiler's, so that does not optimize.
 .PHONY: test-race
 test-race: $(DEVSTACK) ## the tests that need no service, under the race detector
 	@$(DEVSTACK) install-compiler
-	@CGO_ENABLED=1 $(ROOMY) $(SUITE) $(PKG) -- -race -short -timeout 60m $(TESTFLAGS)
+	@CGO_ENABLED=1 $(ROOMY) $(SUITE) $(PKG) -- -race -gcflags 'all=-N -l -dwarf=false' -short -timeout 60m $(TESTFLAGS)
 
 .PHONY: test-slow
 test-slow: $(DEVSTACK) ## the slow tests: crashes, failovers, the demo, the console in a browser
@@ -101,7 +102,7 @@ breakages: $(DEVSTACK) ## break the code on purpose, in a copy: the named test m
 SOAK ?= 10m
 .PHONY: soak
 soak: $(DEVSTACK) ## restart every service again and again under load, then reconcile a hot scope under full load: ten minutes each (SOAK=30m)
-	@$(WITH_TEST_STACK) $(GO) test -timeout 3h -count 1 -parallel 1 -tags slow -run '^TestSlow(RestartsUnderLoad|HotScope)$$' -v ./internal/daemon -restarts $(SOAK) -soak $(SOAK) -soak-rate 1000
+	@$(WITH_TEST_STACK) $(GO) test -timeout 3h -count 1 -parallel 1 -tags slow,matrix -run 'RestartsUnderLoad|HotScope|KilledAgain' -v ./internal/daemon -restarts $(SOAK) -soak $(SOAK) -soak-rate 1000 -kills 50
 
 .PHONY: test-all
 test-all: test test-race test-slow ## test, test-race and test-slow

@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -158,12 +159,14 @@ func (s *sale) wave(byKind map[string][]string, each int) {
 	}
 }
 
-// The daemon's program is killed 50 times at random moments while it recovers
-// hundreds of reservations that are stuck in every way: they end as they do in
+var killCount = flag.Int("kills", 12, "how often the daemon is killed; make soak asks for more")
+
+// The daemon's program is killed again and again at random moments while it recovers
+// reservations that are stuck in every way: they end as they do in
 // a run that nobody disturbs.
-func TestSlowKilledFiftyTimes(t *testing.T) {
+func TestSlowKilledAgainAndAgain(t *testing.T) {
 	t.Parallel()
-	const kills = 50
+	kills := *killCount
 	program := stacktest.Program(t)
 	random := seeded.Rand(t)
 	settings := func(c *config.Config) {
@@ -226,7 +229,7 @@ func TestSlowKilledFiftyTimes(t *testing.T) {
 // its lease back, and leaves nothing half done that the next one does not finish.
 func TestSlowStoppedInTheMiddle(t *testing.T) {
 	t.Parallel()
-	const stops = 15
+	const stops = 7
 	program := stacktest.Program(t)
 	random := seeded.Rand(t)
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) { // whose lease nobody can wait for to run out

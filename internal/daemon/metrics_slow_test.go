@@ -3,6 +3,7 @@
 package daemon_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -66,4 +67,17 @@ func awaitReplicas(t *testing.T, stack *devstack.Stack) {
 		}
 		_ = server.Close() // nothing is in flight
 	}
+}
+
+// ready says why the daemon is not.
+func ready(address string) error {
+	reply, err := http.Get("http://" + address + "/readyz")
+	if err != nil {
+		return err
+	}
+	_ = reply.Body.Close() // only read
+	if reply.StatusCode != http.StatusOK {
+		return fmt.Errorf("/readyz: %s", reply.Status)
+	}
+	return nil
 }

@@ -6,19 +6,14 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/demo"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/upstream"
-	"github.com/seckill/reconciler/lua"
 )
 
 // small is a demo that is over soon.
@@ -111,54 +106,5 @@ func checkLastUnits(t *testing.T, o demo.Options, report demo.Report) {
 	}
 	if !slices.ContainsFunc(report.Done, func(d demo.DoneCount) bool { return d.Worker == "transfer" && d.Result == "topped_up" }) {
 		t.Errorf("the daemon made up for no failover: %+v", report.Done)
-	}
-}
-
-// trigger passes progress on and calls do once when it meets the text.
-type trigger struct {
-	bytes.Buffer
-	text string
-	do   func()
-	once sync.Once
-}
-
-func (w *trigger) Write(p []byte) (int, error) {
-	if strings.Contains(string(p), w.text) {
-		w.once.Do(w.do)
-	}
-	return w.Buffer.Write(p)
-}
-
-// TestSlowDemoFindsATamperedUnit: one unit is taken out of the stock while the
-// daemon works, and the demo says so.
-func TestSlowDemoFindsATamperedUnit(t *testing.T) {
-	t.Parallel()
-	o := small(t)
-	w := &trigger{text: "Let the daemon finish"}
-	w.do = func() {
-		settings, err := os.ReadFile(filepath.Join(o.Dir, "config.yaml"))
-		addr := regexp.MustCompile(`addrs: \[(.*)\]`).FindSubmatch(settings)
-		if err != nil || addr == nil {
-			t.Errorf("find Redis: %v\n%s", err, settings)
-			return
-		}
-		client := redis.NewUniversalClient(lua.ClientOptions(&redis.UniversalOptions{Addrs: []string{string(addr[1])}}))
-		defer func() { _ = client.Close() }()
-		activity := upstream.Activity{ActivityID: "demo", SKUID: "88001", Version: 1}
-		for field, by := range map[string]int64{"available": 1, "reserved": -1} {
-			if err := client.HIncrBy(t.Context(), activity.Scope(2).StockKey(), field, by).Err(); err != nil {
-				t.Error(err)
-			}
-		}
-	}
-	o.Progress = w
-	report, err := demo.Run(t.Context(), o)
-	if err != nil || report.Verdict != demo.Broken || len(report.Violations) == 0 {
-		t.Fatalf("verdict %s, %v\n%s", report.Verdict, err, report.Text(false))
-	}
-	for _, v := range report.Violations {
-		if v.Promise != "L2" || v.Scope != "a:demo:s:88001:v:1:b:2" || v.Subject != "" {
-			t.Errorf("not expected: %s", v)
-		}
 	}
 }

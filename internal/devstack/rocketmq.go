@@ -34,7 +34,7 @@ const (
 // jvmFlags keep the JVMs small and quick to start.
 var jvmFlags = []string{
 	"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:-UsePerfData", "-Xss512k",
-	"-Djava.net.preferIPv4Stack=true",
+	"-Djava.net.preferIPv4Stack=true", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
 	// The transient store and 4.9 use internals that JDK 17 has closed.
 	"--add-exports=java.base/sun.nio.ch=ALL-UNNAMED", "--add-opens=java.base/java.nio=ALL-UNNAMED", "--add-opens=java.base/jdk.internal.ref=ALL-UNNAMED",
 }

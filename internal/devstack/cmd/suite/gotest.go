@@ -17,6 +17,7 @@ import (
 // goTest is one way to call `go test`.
 type goTest struct {
 	tier  string
+	with  string
 	seed  string
 	flags []string
 	out   io.Writer
@@ -38,7 +39,7 @@ func (g goTest) run(ctx context.Context, packages ...string) ([]*result, error) 
 	// No result is taken from the cache, which knows nothing of the services. The linter runs vet.
 	args := []string{"test", "-json", "-count=1", "-vet=off"}
 	if g.tier != "" {
-		args = append(args, "-tags", g.tier, "-run", "^Test(?i:"+g.tier+")")
+		args = append(args, "-tags", g.tier+","+g.with, "-run", "^Test(?i:"+g.tier+")")
 	}
 	cmd := exec.CommandContext(ctx, "go", slices.Concat(args, packages, g.flags)...)
 	cmd.Env = append(os.Environ(), seeded.Variable+"="+g.seed, "RAPID_SEED="+g.seed)

@@ -1,6 +1,6 @@
 // Command suite runs `go test` for the Makefile's targets:
 //
-//	suite [-tier slow] PACKAGE… [-- FLAG OF GO TEST…]
+//	suite [-tier TAG [-with TAG]] PACKAGE… [-- FLAG OF GO TEST…]
 //
 // A package that fails runs once more at the end, alone and with the same seed. If it passes
 // then, it is listed as flaky and the run is green. A data race, a failed property and a
@@ -46,12 +46,13 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	}
 	flags := flag.NewFlagSet("suite", flag.ContinueOnError)
 	flags.StringVar(&tests.tier, "tier", "", "run only the tests behind this build tag, such as slow")
+	flags.StringVar(&tests.with, "with", "", "a build tag of files that the tier needs, whose tests are not run")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
 	tests.seed = cmp.Or(os.Getenv(seeded.Variable), strconv.Itoa(1+rand.IntN(1e9))) //nolint:gosec // a seed is no secret
 
-	packages, err := packagesOf(ctx, tests.tier, flags.Args())
+	packages, err := packagesOf(ctx, tests.tier, tests.with, flags.Args())
 	if err != nil {
 		return err
 	}

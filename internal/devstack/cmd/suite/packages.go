@@ -13,17 +13,17 @@ import (
 
 // packagesOf lists the packages that have tests of the tier. Those with the most test files
 // come first, so that the longest one does not run alone at the end.
-func packagesOf(ctx context.Context, tier string, patterns []string) ([]string, error) {
-	files, err := countTestFiles(ctx, tier, patterns)
+func packagesOf(ctx context.Context, tier, with string, patterns []string) ([]string, error) {
+	files, err := countTestFiles(ctx, tier+","+with, patterns)
 	if err != nil {
 		return nil, err
 	}
 	if tier != "" {
-		untagged, err := countTestFiles(ctx, "", patterns)
+		others, err := countTestFiles(ctx, with, patterns)
 		if err != nil {
 			return nil, err
 		}
-		for name, n := range untagged {
+		for name, n := range others {
 			files[name] -= n
 		}
 	}
@@ -33,11 +33,11 @@ func packagesOf(ctx context.Context, tier string, patterns []string) ([]string, 
 	}), nil
 }
 
-// countTestFiles counts each package's test files under a build tag. A package that cannot be
+// countTestFiles counts each package's test files under the build tags. A package that cannot be
 // read counts as one, so that `go test` tells what is wrong with it.
-func countTestFiles(ctx context.Context, tag string, patterns []string) (map[string]int, error) {
+func countTestFiles(ctx context.Context, tags string, patterns []string) (map[string]int, error) {
 	const format = `{{.ImportPath}} {{join .TestGoFiles " "}} {{join .XTestGoFiles " "}} {{if and .Error (not .IgnoredGoFiles)}}unreadable{{end}}`
-	cmd := exec.CommandContext(ctx, "go", append([]string{"list", "-e", "-find", "-tags", tag, "-f", format}, patterns...)...)
+	cmd := exec.CommandContext(ctx, "go", append([]string{"list", "-e", "-find", "-tags", tags, "-f", format}, patterns...)...)
 	cmd.Stderr = os.Stderr
 	listed, err := cmd.Output()
 	if err != nil {

@@ -1,4 +1,4 @@
-//go:build slow
+//go:build matrix && slow
 
 package daemon_test
 
@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"maps"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -274,19 +273,6 @@ var promptJobs = []string{
 	daemon.JobRefence, daemon.JobScanner, daemon.JobFencer, daemon.JobCompensator, daemon.JobTransfer, daemon.JobReconcileQuick, daemon.JobBacklog,
 }
 
-// ready says why the daemon is not.
-func ready(address string) error {
-	reply, err := http.Get("http://" + address + "/readyz")
-	if err != nil {
-		return err
-	}
-	_ = reply.Body.Close() // only read
-	if reply.StatusCode != http.StatusOK {
-		return fmt.Errorf("/readyz: %s", reply.Status)
-	}
-	return nil
-}
-
 // back says what the daemon has not taken up again since a moment.
 func (s *sale) back(address string, since time.Time) error {
 	if err := ready(address); err != nil {
@@ -441,7 +427,7 @@ func (s *sale) accounts(sold *upstream.Sale) {
 // while the daemon works under load. Each time it is ready again and all its
 // jobs succeed again by themselves. In the end every reservation is decided, no
 // unit is lost or sold twice, and the daemon holds no more than before.
-func TestSlowRestartsUnderLoad(t *testing.T) {
+func TestMatrixRestartsUnderLoad(t *testing.T) {
 	t.Parallel()
 	program := stacktest.Program(t)
 	stack := stacktest.Own(t, devstack.Options{
