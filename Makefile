@@ -75,7 +75,7 @@ test-race: $(DEVSTACK) ## the tests that need no service, under the race detecto
 	@CGO_ENABLED=1 $(ROOMY) $(SUITE) $(PKG) -- -race -gcflags 'all=-N -l -dwarf=false' -short -timeout 60m $(TESTFLAGS)
 
 .PHONY: test-slow
-test-slow: $(DEVSTACK) ## the slow tests: crashes, failovers, the demo, the console in a browser
+test-slow: $(DEVSTACK) ## the slow tests: crashes, failovers, the demo, fixed random histories
 	@$(WITH_TEST_STACK) $(SUITE) -tier slow $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
 
 PARTS ?= postgres redis setups
@@ -89,6 +89,10 @@ SEED      ?= $(shell date +%s)
 histories: $(DEVSTACK) ## random histories of all faults at once, 200 at least (HISTORIES=30m SEED=1)
 	@$(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags slow -run '^TestSlowRandomHistories$$' ./transfer -histories 800
 	@$(WITH_TEST_STACK) $(GO) test -C internal/histories -timeout 0 -tags slow -run '^TestSlowRandomHistories$$' -histories 200 -duration $(HISTORIES) -seed $(SEED)
+
+.PHONY: test-browser
+test-browser: $(DEVSTACK) ## the console in Chromium (TESTFLAGS=-update draws docs/images anew)
+	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./internal/console -- -timeout 60m $(TESTFLAGS)
 
 .PHONY: test-package
 test-package: $(DEVSTACK) ## install, upgrade and purge the package on a Debian 12 that systemd runs (as root)

@@ -59,17 +59,17 @@ func (w *world) count(comparison string) []string {
 			if b.Version == version {
 				c.countBucket(b, &sums)
 				state := c.redis.HGet(c.ctx, b.MetaKey(), "state").Val()
-				c.expect(version == newest || state == "CLOSED", "L2: two versions sell the same units: %s is %s", slotOf(b.Scope), state)
+				c.expectf(version == newest || state == "CLOSED", "L2: two versions sell the same units: %s is %s", slotOf(b.Scope), state)
 			}
 		}
 		c.countVersion(version, sums)
 	}
 	units := column[int64](w, `SELECT sum(total)::bigint FROM shop.stock`)[0]
-	c.expect(units == w.played[0].number("units"), "L2: a roll changed the number of units: the shop has %d", units)
+	c.expectf(units == w.played[0].number("units"), "L2: a roll changed the number of units: the shop has %d", units)
 	if !w.restored && len(w.damaged) == 0 && !c.deficit {
 		alarmed := strings.Contains(comparison, "drift=") || strings.Contains(comparison, "incomplete=")
-		c.expect(!alarmed, "L2: the comparison does not end as consistent: %s", comparison)
-		c.expect(!w.rolling(), "L1: a roll leaves the sale closed: v%d", newest)
+		c.expectf(!alarmed, "L2: the comparison does not end as consistent: %s", comparison)
+		c.expectf(!w.rolling(), "L1: a roll leaves the sale closed: v%d", newest)
 	}
 	return c.broken
 }
@@ -78,7 +78,7 @@ func breaksRule(breaks []string, rule string) bool {
 	return slices.ContainsFunc(breaks, func(broken string) bool { return strings.HasPrefix(broken, rule) })
 }
 
-func (c *census) expect(kept bool, format string, args ...any) {
+func (c *census) expectf(kept bool, format string, args ...any) {
 	if !kept {
 		c.broken = append(c.broken, fmt.Sprintf(format, args...))
 	}
@@ -99,11 +99,11 @@ func (c *census) countMoves(r *purchase) {
 		allowed = append(allowed, +1) // an order came after the release, and a person gave it a unit
 	}
 	once := len(moves) <= len(allowed) && slices.Equal(moves, allowed[:len(moves)])
-	c.expect(once || r.nameless, "S2: a reservation moves more than its unit: %s moved %v", r.name, moves)
+	c.expectf(once || r.nameless, "S2: a reservation moves more than its unit: %s moved %v", r.name, moves)
 
 	if v := c.verdicts[r.id]; len(moves) > 0 && moves[len(moves)-1] < 0 {
 		known := r.fenceLostAt > 0 && c.asks(r.scope, "order_after_release", "not_refenced")
-		c.expect(v.excluded() && !v.ordered() || known, "S1: a released unit has or can get an order: %s, %+v", r.name, v)
+		c.expectf(v.excluded() && !v.ordered() || known, "S1: a released unit has or can get an order: %s, %+v", r.name, v)
 	}
 }
 
@@ -128,8 +128,8 @@ func (c *census) countBucket(b bucket, sums *books) {
 			held++
 		}
 	}
-	c.expect(s.Reserved == held, "L2: reserved is not what the orders hold: %s has %+v, they hold %d", slot, s, held)
-	c.expect(s.Initial == s.Available+s.Reserved && s.Available >= 0, "L2: the stock does not add up: %s has %+v", slot, s)
+	c.expectf(s.Reserved == held, "L2: reserved is not what the orders hold: %s has %+v, they hold %d", slot, s, held)
+	c.expectf(s.Initial == s.Available+s.Reserved && s.Available >= 0, "L2: the stock does not add up: %s has %+v", slot, s)
 }
 
 // holdsUnit checks one reservation, and says whether it accounts for a reserved unit.
@@ -141,23 +141,23 @@ func (c *census) holdsUnit(r *purchase, sums *books) bool {
 		sums.idle++
 		return true
 	}
-	c.expect(!c.indexed(r), "L1: a reservation stays in an index: %s is %q, %+v", r.name, status, v)
+	c.expectf(!c.indexed(r), "L1: a reservation stays in an index: %s is %q, %+v", r.name, status, v)
 	switch status {
 	case "ORDER_CREATED":
 		known := r.orderLost && c.asks(r.scope, "order_created_without_order")
-		c.expect(v.ordered() || known, "L2: a unit is held for no order: %s, %+v", r.name, v)
+		c.expectf(v.ordered() || known, "L2: a unit is held for no order: %s, %+v", r.name, v)
 		if !v.active() {
 			sums.idle++
 		}
 		return true
 	case "RELEASED", "":
-		c.expect(status == "" || !marked, "L1: a released reservation keeps its user from buying: %s", r.name)
+		c.expectf(status == "" || !marked, "L1: a released reservation keeps its user from buying: %s", r.name)
 		if v.active() {
 			sums.deficits = append(sums.deficits, r)
 		}
 		return false
 	default:
-		c.expect(false, "L1: a reservation stays undecided: %s is %s, %+v", r.name, status, v)
+		c.expectf(false, "L1: a reservation stays undecided: %s is %s, %+v", r.name, status, v)
 		return true
 	}
 }
@@ -173,12 +173,12 @@ func (c *census) countVersion(version int64, sums books) {
 	if sums.beyondRepair {
 		return
 	}
-	c.expect(sums.initial == sums.allocated, "L2: transfers changed the number of units: v%d has %d of %d", version, sums.initial, sums.allocated)
+	c.expectf(sums.initial == sums.allocated, "L2: transfers changed the number of units: v%d has %d of %d", version, sums.initial, sums.allocated)
 	// PostgreSQL may have sold the unit of a cancelled order again, while Redis still holds it.
 	soldAgain := sums.available == 0 && int64(len(sums.deficits)) <= sums.idle
 	for _, r := range sums.deficits {
 		c.deficit = true
-		c.expect(soldAgain && c.asks(r.scope, "deficit", "order_after_release"),
+		c.expectf(soldAgain && c.asks(r.scope, "deficit", "order_after_release"),
 			"L2: an order holds no unit: %s in %s; its version has %d available and %d idle", r.name, slotOf(r.scope), sums.available, sums.idle)
 	}
 }

@@ -129,6 +129,7 @@ func (w *world) adoptOrders() {
 
 // moveOwnStock does an adopter's part of a roll (docs/scopes.md).
 func (w *world) moveOwnStock(from, to int64) {
+	//nolint:unqueryvet // a backup takes every column
 	w.exec(`
 		WITH old AS (SELECT * FROM shop.stock WHERE activity_version = $1),
 		     capped AS (UPDATE shop.stock SET total = sold WHERE activity_version = $1 AND NOT EXISTS (SELECT FROM shop.stock WHERE activity_version = $2))

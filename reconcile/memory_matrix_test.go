@@ -1,4 +1,4 @@
-//go:build slow
+//go:build matrix
 
 package reconcile_test
 
@@ -17,7 +17,7 @@ import (
 // A deep pass streams: its memory does not grow with the sale. The heap is
 // measured against the same sale grown fourfold, in one process: what is live, since
 // how much garbage lies beside it is a matter of when the collector gets to run.
-func TestSlowDeepMemory(t *testing.T) {
+func TestMatrixDeepMemory(t *testing.T) {
 	const least, most, within = 50_000, 200_000, 10 << 20
 	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true})
 	s := newSale(t, stack, []string{stack.Redis().Addr()}, 1)

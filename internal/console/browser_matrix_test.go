@@ -1,4 +1,4 @@
-//go:build slow
+//go:build matrix
 
 package console_test
 
@@ -348,7 +348,7 @@ func (s *staged) drawTrends(t *testing.T) {
 }
 
 // The console in a real browser, from signing in to signing out.
-func TestSlowConsole(t *testing.T) {
+func TestMatrixConsole(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
 	for _, step := range []struct {
