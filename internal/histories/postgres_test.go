@@ -129,9 +129,8 @@ func (w *world) adoptOrders() {
 
 // moveOwnStock does an adopter's part of a roll (docs/scopes.md).
 func (w *world) moveOwnStock(from, to int64) {
-	//nolint:unqueryvet // a backup takes every column
 	w.exec(`
-		WITH old AS (SELECT * FROM shop.stock WHERE activity_version = $1),
+		WITH old AS (SELECT activity_id, sku_id, total, sold FROM shop.stock WHERE activity_version = $1),
 		     capped AS (UPDATE shop.stock SET total = sold WHERE activity_version = $1 AND NOT EXISTS (SELECT FROM shop.stock WHERE activity_version = $2))
 		INSERT INTO shop.stock SELECT activity_id, sku_id, $2, total - sold FROM old ON CONFLICT DO NOTHING`, from, to)
 }

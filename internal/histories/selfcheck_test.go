@@ -17,13 +17,13 @@ func TestCountNoticesBrokenPromises(t *testing.T) {
 			t.Errorf("%q is not among\n%s\nafter\n%s", rule, strings.Join(breaks, "\n"), w.transcript())
 		}
 	}
-	expectf("L1: a reservation stays undecided", `
+	expect("L1: a reservation stays undecided", `
 		sale units=5 buckets=1
 		reserve r1 user=1 version=1`)
-	expectf("L2: an order holds no unit", `
+	expect("L2: an order holds no unit", `
 		deliver r1 to=claiming
 		failover v1b0 before=reserve:r1`)
-	expectf("S1: a released unit has or can get an order", `
+	expect("S1: a released unit has or can get an order", `
 		reserve r2 user=2 version=1
 		reserve r3 user=3 version=1
 		backup
@@ -34,9 +34,9 @@ func TestCountNoticesBrokenPromises(t *testing.T) {
 		restore`)
 
 	w.purchase("r3").fenceLostAt = 0 // as if there had never been a fence
-	expectf("S1: a unit is released without a fence", `resume A`)
+	expect("S1: a unit is released without a fence", `resume A`)
 
 	w.play(parse(`lose r3 keys=hash,request`)...)
 	w.purchase("r3").nameless = false // as if the script had overlooked the keys
-	expectf("S2: a reservation moves more than its unit", `reserve r3 user=3 version=1`)
+	expect("S2: a reservation moves more than its unit", `reserve r3 user=3 version=1`)
 }
