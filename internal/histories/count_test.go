@@ -102,7 +102,9 @@ func (c *census) countMoves(r *purchase) {
 	c.expectf(once || r.nameless, "S2: a reservation moves more than its unit: %s moved %v", r.name, moves)
 
 	if v := c.verdicts[r.id]; len(moves) > 0 && moves[len(moves)-1] < 0 {
-		known := r.fenceLostAt > 0 && c.asks(r.scope, "order_after_release", "not_refenced")
+		// Cancelling the late order is one of the task's remedies, and ends it.
+		cancelled := v.ordered() && !v.active()
+		known := r.fenceLostAt > 0 && (cancelled || c.asks(r.scope, "order_after_release", "not_refenced"))
 		c.expectf(v.excluded() && !v.ordered() || known, "S1: a released unit has or can get an order: %s, %+v", r.name, v)
 	}
 }
