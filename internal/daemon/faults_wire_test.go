@@ -1,9 +1,15 @@
 package daemon_test
 
 import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
@@ -24,17 +30,14 @@ func TestRepliesOfRedisAreLost(t *testing.T) {
 		c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 8, 8, 8
 	})
 	wire := s.proxy(s.stack.Redis().Addr())
+	s.loseTheReplyOfARelease(wire)
 	running := s.serveThrough(func(c *config.Config) {
 		c.Redis.Addrs, c.Redis.CommandTimeout = []string{wire.Addr()}, 200*time.Millisecond
 	})
 	running.awaitLog(1, logHolding)
 	s.subscribe(upstream.Subscription{}, nil)
 	var released, ordered []string
-	unknown := func() int { return running.log.mentions("outcome unknown") }
-	for round := 0; round < 30 || unknown() == 0; round++ {
-		if round == 200 {
-			t.Fatal("no fault came in the middle of a script: the test proved nothing")
-		}
+	for range 20 {
 		for range 4 {
 			released = append(released, s.lost(), s.expired("ENQUEUED", "REJECTED"))
 			ordered = append(ordered, s.expired(), s.expired("SEND_UNKNOWN"))
@@ -59,7 +62,48 @@ func TestRepliesOfRedisAreLost(t *testing.T) {
 	if err := s.is("ORDER_CREATED", ordered...); err != nil {
 		t.Error(err)
 	}
-	t.Logf("%d passes had scripts of unknown outcome", unknown())
+}
+
+// loseTheReplyOfARelease makes sure of the fault that matters most, which chance may miss.
+func (s *sale) loseTheReplyOfARelease(wire *faultproxy.Proxy) {
+	s.t.Helper()
+	d := s.open(func(o *daemon.Options) { o.Config.Redis.Addrs = []string{wire.Addr()} })
+	release := func(id string) (passErr error) {
+		s.eventually(patience, func() error {
+			_, passErr = d.Step(s.t.Context(), daemon.JobCompensator)
+			return s.is(reservation.StatusReleased, id)
+		})
+		return passErr
+	}
+	// The first release loads the script, so that the reply that is cut is not NOSCRIPT.
+	if err := release(s.expired("ENQUEUED", "REJECTED")); err != nil {
+		s.t.Fatal(err)
+	}
+	id := s.expired("ENQUEUED", "REJECTED")
+	// Of the compensator's scripts, only the release names the user's marker.
+	d.Intercept(replyCutter{wire, s.scope.UserKey(s.hash(id)["user_id"])}, nil)
+	if err := release(id); !strings.Contains(fmt.Sprint(err), "outcome unknown") {
+		s.t.Errorf("the pass that lost its reply ended with: %v", err)
+	}
+}
+
+// replyCutter cuts the wire within the reply to each pipeline that names the key.
+type replyCutter struct {
+	wire *faultproxy.Proxy
+	key  string
+}
+
+func (replyCutter) DialHook(next redis.DialHook) redis.DialHook          { return next }
+func (replyCutter) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
+
+func (c replyCutter) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		if slices.ContainsFunc(cmds, func(cmd redis.Cmder) bool { return slices.Contains(cmd.Args(), any(c.key)) }) {
+			c.wire.Set(faultproxy.Faults{CutAfter: 1})
+			defer c.wire.Set(faultproxy.Faults{})
+		}
+		return next(ctx, cmds)
+	}
 }
 
 // PostgreSQL commits a fence and its reply is lost. Nothing is released until the daemon has
