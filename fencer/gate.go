@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -147,8 +148,8 @@ func (g *Gate) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) 
 	for _, c := range admitted {
 		byReason[c.Action.Cause] = append(byReason[c.Action.Cause], c)
 	}
-	for reason, group := range byReason {
-		g.fence(ctx, reason, group, &fenced, tally)
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		g.fence(ctx, reason, byReason[reason], &fenced, tally)
 	}
 	tally.Did(pass.DoneFenced, len(fenced.Won))
 	tally.Did(pass.DoneFenceLost, len(fenced.Lost))

@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -113,8 +114,8 @@ func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target
 	if err := m.callOffRolls(ctx, resumed); err != nil {
 		return err
 	}
-	for state, group := range byState {
-		if err := m.setState(ctx, group, state, target); err != nil {
+	for _, state := range slices.Sorted(maps.Keys(byState)) {
+		if err := m.setState(ctx, byState[state], state, target); err != nil {
 			return err
 		}
 	}
