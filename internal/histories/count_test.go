@@ -144,6 +144,10 @@ func (c *census) holdsUnit(r *purchase, sums *books) bool {
 		return true
 	}
 	c.expectf(!c.indexed(r), "L1: a reservation stays in an index: %s is %q, %+v", r.name, status, v)
+	if status == "" && v.active() && c.holdsUnprovedUnit(r) {
+		c.deficit = true
+		return true
+	}
 	switch status {
 	case "ORDER_CREATED":
 		known := r.orderLost && c.asks(r.scope, "order_created_without_order")
@@ -162,6 +166,12 @@ func (c *census) holdsUnit(r *purchase, sums *books) bool {
 		c.expectf(false, "L1: a reservation stays undecided: %s is %s, %+v", r.name, status, v)
 		return true
 	}
+}
+
+// holdsUnprovedUnit reports whether the reservation still has its unit, although every key that
+// would prove it is gone. The daemon wants another unit for it and, finding none, asks a person.
+func (c *census) holdsUnprovedUnit(r *purchase) bool {
+	return r.nameless && slices.Equal(c.redis.moves(r), []int64{+1}) && c.asks(r.scope, "deficit")
 }
 
 func (c *census) indexed(r *purchase) bool {
