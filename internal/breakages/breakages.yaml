@@ -90,7 +90,7 @@
   find: range workable.Missing {
   replace: range workable.Missing[:0] {
   package: internal/daemon
-  test: TestSlowRedisRestartedEmpty
+  test: TestLostAndDamagedScopesFailNoJob
 
 - name: trust a sweep that is not complete
   file: internal/rocketmq/conclude.go
