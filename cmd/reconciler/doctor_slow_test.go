@@ -20,11 +20,11 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/doctor"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -81,10 +81,10 @@ const consumersTag = "order"
 // consume has an order consumer online.
 func (p *patient) consume() {
 	p.t.Helper()
-	sub, err := upstream.Subscribe(upstream.Subscription{
+	sub, err := shop.Subscribe(shop.Subscription{
 		NameServers: p.config.RocketMQ.NameServers, Topic: p.config.RocketMQ.Topic, Group: p.config.RocketMQ.ConsumerGroup,
 		Tag: consumersTag, Logger: slog.New(slog.DiscardHandler),
-	}, &upstream.Consumer{})
+	}, &shop.Consumer{})
 	if err != nil {
 		p.t.Fatal(err)
 	}

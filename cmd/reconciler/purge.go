@@ -13,8 +13,8 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/purge"
 	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/retention"
 	"github.com/seckill/reconciler/internal/view"
 )
 
@@ -50,11 +50,11 @@ If one of them cannot be asked, no claim goes, and the exit status is 3.
 			return err
 		}
 		return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
-			switched, policy := a.mode(store), retention.PolicyOf(loaded.Config)
+			switched, policy := a.mode(store), purge.PolicyOf(loaded.Config)
 			policy.Act = !switched.Observes(ctx)
 			brokers := daemon.Brokers{Settings: loaded.Config.RocketMQ, Store: store}
 			err := a.purge(ctx, store.Guarded(switched.Permit), redisClocks(loaded.Config.Redis), brokers, policy, out, *by, plan, yes)
-			if errors.Is(err, retention.ErrBrokersUnasked) {
+			if errors.Is(err, purge.ErrBrokersUnasked) {
 				return &verdict{exitIncomplete, err}
 			}
 			return err
@@ -66,7 +66,7 @@ If one of them cannot be asked, no claim goes, and the exit status is 3.
 // redisClocks connects to Redis once its clocks are asked for: a plan needs none.
 type redisClocks config.Redis
 
-// Clocks is part of [retention.Clocks].
+// Clocks is part of [purge.Clocks].
 func (c redisClocks) Clocks(ctx context.Context) (map[string]time.Duration, error) {
 	clients, err := redisstore.Open(ctx, config.Redis(c))
 	if err != nil {
@@ -81,15 +81,15 @@ func (c redisClocks) Clocks(ctx context.Context) (map[string]time.Duration, erro
 }
 
 // purge plans, asks and deletes.
-func (a *app) purge(ctx context.Context, store *pgstore.Store, redis retention.Clocks, brokers retention.Brokers, policy retention.Policy, out *result, by act, plan, yes bool) error {
+func (a *app) purge(ctx context.Context, store *pgstore.Store, redis purge.Clocks, brokers purge.Brokers, policy purge.Policy, out *result, by act, plan, yes bool) error {
 	if !plan && yes {
-		done, err := retention.Apply(ctx, store, redis, brokers, policy, retention.By{Actor: by.actor, Reason: by.reason})
+		done, err := purge.Apply(ctx, store, redis, brokers, policy, purge.By{Actor: by.actor, Reason: by.reason})
 		if done == nil { // it did not begin
 			return err
 		}
 		return errors.Join(printPurge(out, done, true), err)
 	}
-	amounts, err := retention.Plan(ctx, store, brokers, policy)
+	amounts, err := purge.Plan(ctx, store, brokers, policy)
 	if err != nil || plan {
 		return errors.Join(printPurge(out, amounts, false), err)
 	}
@@ -121,7 +121,7 @@ type purgeView struct {
 	Note    string     `json:"note"`    // why it is kept longer than the settings say, or empty
 }
 
-func printPurge(out *result, amounts []retention.Amount, deleted bool) error {
+func printPurge(out *result, amounts []purge.Amount, deleted bool) error {
 	views := make([]purgeView, 0, len(amounts))
 	rows := make([]table.Row, 0, len(amounts))
 	header := table.Row{"KIND", "KEPT", "WOULD GO", "OLDEST", "NEWEST", "NOTE"}

@@ -17,9 +17,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/reconciliation"
 	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/reportfile"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
@@ -157,14 +156,14 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 	if err := migrations.Check(ctx, orders.Pool()); err != nil {
 		return unreachable(reconcile.SourcePostgres, err)
 	}
-	runner := reconciliation.Runner{
+	runner := runs.Runner{
 		Store: orders, Holder: lockHolder(), Log: slog.Default(),
-		Locks:   reconciliation.LockOptions{URL: c.Postgres.URL, ConnectTimeout: c.Postgres.ConnectTimeout},
-		Archive: reportfile.Archive(c.Reconcile.ReportDir),
+		Locks:   runs.LockOptions{URL: c.Postgres.URL, ConnectTimeout: c.Postgres.ConnectTimeout},
+		Archive: runs.Archive(c.Reconcile.ReportDir),
 	}
 	clients, err := redisstore.Open(ctx, c.Redis)
 	if isUnreachable(err) {
-		return stored(runner.Unreachable(ctx, reconciliation.Request{Options: o, NoStore: given.noStore}, reconcile.SourceRedis, err)), nil
+		return stored(runner.Unreachable(ctx, runs.Request{Options: o, NoStore: given.noStore}, reconcile.SourceRedis, err)), nil
 	}
 	if err != nil {
 		return nil, err
@@ -191,8 +190,8 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 			},
 		}
 	}
-	runner.Reconciler = reconciliation.Reconciler(stocks, orders)
-	outcome, err := runner.Run(ctx, reconciliation.Request{
+	runner.Reconciler = runs.Reconciler(stocks, orders)
+	outcome, err := runner.Run(ctx, runs.Request{
 		Options: o, Resume: given.resume, Wait: given.wait, LockRepairs: true, NoStore: given.noStore,
 		Tasks: given.repair, Actor: given.actor, EscalateAfter: c.Fencer.EscalateAfter,
 	})
@@ -204,7 +203,7 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 
 // stored is the report of an outcome; that it could not be stored is only a
 // warning.
-func stored(o reconciliation.Outcome) *reconcile.Report {
+func stored(o runs.Outcome) *reconcile.Report {
 	if o.NotStored != nil {
 		slog.Warn("the report is not stored, or its tasks are not up to date", "run_id", o.Report.RunID, "error", o.NotStored)
 	}

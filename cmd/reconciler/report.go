@@ -14,7 +14,7 @@ import (
 
 	"github.com/seckill/reconciler/docs"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/reportfile"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
@@ -196,7 +196,7 @@ Exit status: 0 whatever the verdict of the report is, 3 if the run has no report
 			return usageError(cmd, err)
 		}
 		return a.withReport(cmd, args[0], func(r *reconcile.Report) error {
-			return reportfile.Atomically(file, func(w io.Writer) error { return render.Write(w, format, r) })
+			return runs.Atomically(file, func(w io.Writer) error { return render.Write(w, format, r) })
 		})
 	}
 	return cmd

@@ -15,7 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/console"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/observe"
-	"github.com/seckill/reconciler/internal/service"
+	"github.com/seckill/reconciler/internal/systemd"
 )
 
 // serve is the daemon under a service manager, or under a terminal.
@@ -29,11 +29,11 @@ func (a *app) serve(cmd *cobra.Command, dryRun bool) error {
 	if err != nil {
 		return err
 	}
-	interval, err := service.WatchdogInterval()
+	interval, err := systemd.WatchdogInterval()
 	if err != nil {
 		return err
 	}
-	manager := service.New(slog.Default())
+	manager := systemd.New(slog.Default())
 	manager.Status("connecting")
 	o := daemon.Options{Config: loaded.Config, DryRun: dryRun, Supervisor: manager}
 	o.Pages = func(d *daemon.Daemon, server *admin.Server) error { return addConsole(loaded.Config, d, server) }

@@ -14,8 +14,8 @@ import (
 	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/reconciliation"
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -36,7 +36,7 @@ type stores struct {
 	redis     *redisstore.Store
 	cfg       config.Config
 	mode      *mode.Switch
-	transfers reconciliation.Transfers
+	transfers runs.Transfers
 }
 
 // withTransfers runs do with PostgreSQL and Redis, and with what moves units.
@@ -44,8 +44,8 @@ func (a *app) withTransfers(cmd *cobra.Command, do func(context.Context, stores)
 	return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, c config.Config) error {
 		s := stores{cfg: c, mode: a.mode(m.Registry)}
 		s.postgres, s.redis = m.Registry.Guarded(s.mode.Permit), m.Redis.Guarded(s.mode.Permit)
-		drift := reconciliation.Counter(s.redis, s.postgres)
-		s.transfers = reconciliation.NewTransfers(s.redis, s.postgres, drift, loginName())
+		drift := runs.Counter(s.redis, s.postgres)
+		s.transfers = runs.NewTransfers(s.redis, s.postgres, drift, loginName())
 		return do(ctx, s)
 	})
 }

@@ -5,8 +5,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -19,7 +19,7 @@ func TestHeldDeadLetterIsReleasedByAPerson(t *testing.T) {
 	d := s.open()
 	consumer := &deliveries{until: make(chan struct{})}
 	close(consumer.until)
-	s.subscribe(upstream.Subscription{MaxAttempts: 1}, consumer.fail)
+	s.subscribe(shop.Subscription{MaxAttempts: 1}, consumer.fail)
 	s.passesUntil(d, func(v daemon.Verdict) error { return wantDecided(v, 13, "dead_letter_held", 1) })
 	task := s.tasksOf(reservation.TaskDeadLetter)[0]
 	pending := s.expired("ENQUEUED") // its message was never sent: it is lost, and no dead letter

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -36,14 +36,14 @@ func TestMatrixSaleOnBrokers(t *testing.T) {
 			}
 			running := s.serve()
 			failures, admin := &deliveries{}, stack.BrokerAdmin()
-			s.subscribe(upstream.Subscription{AccessKey: admin.AccessKey, SecretKey: admin.SecretKey}, func(id string) upstream.Fault {
+			s.subscribe(shop.Subscription{AccessKey: admin.AccessKey, SecretKey: admin.SecretKey}, func(id string) shop.Fault {
 				switch {
 				case slices.Contains(dropped, id):
-					return upstream.Dropped
+					return shop.Dropped
 				case slices.Contains(dead, id), slices.Contains(retried, id) && failures.of(id) < 2:
 					return failures.fail(id)
 				default:
-					return upstream.None
+					return shop.None
 				}
 			})
 			s.settles(patience)

@@ -25,10 +25,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/upstream"
 )
 
 // Each service is restarted once; make soak goes on for longer.
@@ -320,18 +320,18 @@ func (p *process) address() string {
 }
 
 // enduringFaults are all that the daemon brings to an end by itself.
-func enduringFaults() upstream.Faults {
-	f := upstream.Evenly(3, 0.025, upstream.AllFaults...)
-	delete(f.Share, upstream.None)
-	delete(f.Share, upstream.DeletedHash) // a person's
+func enduringFaults() shop.Faults {
+	f := shop.Evenly(3, 0.025, shop.AllFaults...)
+	delete(f.Share, shop.None)
+	delete(f.Share, shop.DeletedHash) // a person's
 	return f
 }
 
 // crowd is a sale that does not end by itself.
-func crowd() *upstream.Sale {
-	return &upstream.Sale{
+func crowd() *shop.Sale {
+	return &shop.Sale{
 		Users: 1_000_000, Faults: enduringFaults(), Rate: 40, Page: 8,
-		Delays: upstream.Delays{Mark: 5 * time.Second, Send: 5 * time.Second, Replay: 15 * time.Second},
+		Delays: shop.Delays{Mark: 5 * time.Second, Send: 5 * time.Second, Replay: 15 * time.Second},
 	}
 }
 
@@ -391,7 +391,7 @@ func (w *watchdog) longest() time.Duration {
 
 // accounts checks the whole sale from outside: what the gateway was told of is
 // there, and every order stands for a reservation and a unit.
-func (s *sale) accounts(sold *upstream.Sale) {
+func (s *sale) accounts(sold *shop.Sale) {
 	s.t.Helper()
 	all, err := s.census()
 	if err != nil {
@@ -443,7 +443,7 @@ func TestMatrixRestartsUnderLoad(t *testing.T) {
 		c.Reconcile.Settle = time.Second
 	})
 	s := first.beside(enduring)
-	s.subscribe(upstream.Subscription{}, enduringFaults().Of)
+	s.subscribe(shop.Subscription{}, enduringFaults().Of)
 	manager := s.watch()
 	began := time.Now()
 	p := s.start(program, "run", "--mode", "act")
@@ -495,7 +495,7 @@ func TestMatrixRestartsUnderLoad(t *testing.T) {
 }
 
 // awaitSales waits until the crowd has made n more reservations.
-func (s *sale) awaitSales(crowd *upstream.Sale, n int) {
+func (s *sale) awaitSales(crowd *shop.Sale, n int) {
 	s.t.Helper()
 	want := crowd.Ledger().Len() + n
 	s.eventually(backWithin, func() error {

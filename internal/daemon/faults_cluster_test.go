@@ -12,9 +12,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/upstream"
 )
 
 // The master that holds the scope is killed while the daemon works on it, and
@@ -63,7 +63,7 @@ func TestSlowMasterOfTheClusterIsKilled(t *testing.T) {
 		}
 		return nil
 	})
-	s.subscribe(upstream.Subscription{}, func(string) upstream.Fault { return upstream.None })
+	s.subscribe(shop.Subscription{}, func(string) shop.Fault { return shop.None })
 	s.settles(patience)
 	running.end()
 }

@@ -16,10 +16,10 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -34,14 +34,14 @@ func leftToHand(c *config.Config) {
 // released and made again.
 type market struct {
 	*sale
-	sold    []upstream.Sold
-	gateway *upstream.Gateway
+	sold    []shop.Sold
+	gateway *shop.Gateway
 	binary  string
 }
 
 func (s *sale) market(units int64) *market {
 	s.t.Helper()
-	return &market{sale: s.beside(units), gateway: &upstream.Gateway{Redis: s.redis}, binary: stacktest.Program(s.t)}
+	return &market{sale: s.beside(units), gateway: &shop.Gateway{Redis: s.redis}, binary: stacktest.Program(s.t)}
 }
 
 // take makes an ENQUEUED reservation that expires after ttl; "" if none is left.
@@ -51,7 +51,7 @@ func (m *market) take(ttl time.Duration) string {
 		return ""
 	}
 	id := m.reserveAnd(ttl, m.walking([]reservation.Status{reservation.StatusEnqueued})...)
-	m.sold = append(m.sold, upstream.Sold{Reservation: reservation.Reservation{ID: id, UserID: fmt.Sprint("u", m.users)}})
+	m.sold = append(m.sold, shop.Sold{Reservation: reservation.Reservation{ID: id, UserID: fmt.Sprint("u", m.users)}})
 	return id
 }
 
@@ -80,7 +80,7 @@ func (m *market) drop(id string) {
 	m.redis.ZAddXX(ctx, m.scope.IndexKey(reservation.ReservationExpiry), z(id, float64(past)))
 }
 
-func (m *market) dump() *upstream.Dump {
+func (m *market) dump() *shop.Dump {
 	m.t.Helper()
 	d, err := m.gateway.DumpScope(m.t.Context(), m.scope, m.sold)
 	if err != nil {
@@ -89,7 +89,7 @@ func (m *market) dump() *upstream.Dump {
 	return d
 }
 
-func (m *market) rollBack(d *upstream.Dump) {
+func (m *market) rollBack(d *shop.Dump) {
 	m.t.Helper()
 	if err := m.gateway.RestoreScope(m.t.Context(), d, m.sold); err != nil {
 		m.t.Fatal(err)
@@ -213,7 +213,7 @@ func TestSlowFailoverUndoesReleasesAndReservations(t *testing.T) {
 	const users, orders, window = 240, 40, 25
 	starts := []int{40 + random.IntN(20), 100 + random.IntN(20), 160 + random.IntN(40)}
 	ordered := 0
-	var dump *upstream.Dump
+	var dump *shop.Dump
 	for i := range users {
 		if slices.Contains(starts, i) {
 			dump = m.dump()

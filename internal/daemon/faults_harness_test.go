@@ -16,10 +16,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -369,7 +369,7 @@ func (s *sale) is(want reservation.Status, ids ...string) error {
 }
 
 // subscribe starts an order consumer of the sale's topic.
-func (s *sale) subscribe(o upstream.Subscription, faultOf func(id string) upstream.Fault) *upstream.Subscriber {
+func (s *sale) subscribe(o shop.Subscription, faultOf func(id string) shop.Fault) *shop.Subscriber {
 	s.t.Helper()
 	o.NameServers = s.config.RocketMQ.NameServers
 	if o.Topic == "" {
@@ -379,8 +379,8 @@ func (s *sale) subscribe(o upstream.Subscription, faultOf func(id string) upstre
 		o.Group = s.config.RocketMQ.ConsumerGroup
 	}
 	o.Logger = slog.New(slog.DiscardHandler)
-	sub, err := upstream.Subscribe(o, &upstream.Consumer{
-		Kind: upstream.Claiming, DB: s.consumer(), Redis: s.redis, FaultOf: faultOf,
+	sub, err := shop.Subscribe(o, &shop.Consumer{
+		Kind: shop.Claiming, DB: s.consumer(), Redis: s.redis, FaultOf: faultOf,
 	})
 	if err != nil {
 		s.t.Fatal(err)
@@ -389,7 +389,7 @@ func (s *sale) subscribe(o upstream.Subscription, faultOf func(id string) upstre
 	return sub
 }
 
-func (s *sale) unsubscribe(sub *upstream.Subscriber) {
+func (s *sale) unsubscribe(sub *shop.Subscriber) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.t.Context()), stacktest.Patience)
 	defer cancel()

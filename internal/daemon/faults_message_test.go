@@ -9,8 +9,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -22,7 +22,7 @@ type deliveries struct {
 	until chan struct{} // … until this is closed
 }
 
-func (d *deliveries) fail(id string) upstream.Fault {
+func (d *deliveries) fail(id string) shop.Fault {
 	d.mu.Lock()
 	if d.count == nil {
 		d.count = map[string]int{}
@@ -33,7 +33,7 @@ func (d *deliveries) fail(id string) upstream.Fault {
 	if n == d.hold {
 		<-d.until
 	}
-	return upstream.DeadLetter
+	return shop.DeadLetter
 }
 
 func (d *deliveries) of(id string) int {
@@ -62,7 +62,7 @@ func TestMessageInItsSecondRetryThenDeadLetter(t *testing.T) {
 	consumer := &deliveries{hold: 3, until: make(chan struct{})}
 	release := sync.OnceFunc(func() { close(consumer.until) })
 	t.Cleanup(release) // before the subscriber waits for the delivery
-	s.subscribe(upstream.Subscription{MaxAttempts: 2}, consumer.fail)
+	s.subscribe(shop.Subscription{MaxAttempts: 2}, consumer.fail)
 
 	s.eventually(patience, func() error {
 		if n := consumer.of(id); n < 2 {
@@ -134,11 +134,11 @@ func TestLostMessageIsResentAndConsumed(t *testing.T) {
 		}
 	}
 	s.passesUntil(d, func(v daemon.Verdict) error { return wantDecided(v, 11, "message_pending", 3) })
-	s.subscribe(upstream.Subscription{}, func(id string) upstream.Fault {
+	s.subscribe(shop.Subscription{}, func(id string) shop.Fault {
 		if id == dropped {
-			return upstream.Dropped
+			return shop.Dropped
 		}
-		return upstream.None
+		return shop.None
 	})
 	s.passesUntil(d, func(v daemon.Verdict) error { return wantDecided(v, 14, "consumed_without_claim", 1) })
 	s.passesUntil(d, func(daemon.Verdict) error { return s.settled() })

@@ -12,10 +12,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/upstream"
 )
 
 // PostgreSQL crashes, or hangs, with every kind of reservation stuck: nothing is
@@ -75,7 +75,7 @@ func TestSlowPostgresAway(t *testing.T) {
 				t.Fatal(err)
 			}
 			running.awaitLog(2, logHolding)
-			s.subscribe(upstream.Subscription{}, nil)
+			s.subscribe(shop.Subscription{}, nil)
 			s.settles(patience)
 			s.wantEnds(byKind)
 			running.end()

@@ -24,10 +24,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -177,7 +177,7 @@ func TestSlowKilledAgainAndAgain(t *testing.T) {
 		s = newSale(t, stacktest.Shared(t), settings)
 		sent := s.sendAll(20)
 		byKind = map[string][]string{"sent, dropped by the consumer": sent[:10], "sent": sent[10:]}
-		return s, byKind, func() { s.subscribe(upstream.Subscription{}, dropping(sent[:10])) }
+		return s, byKind, func() { s.subscribe(shop.Subscription{}, dropping(sent[:10])) }
 	}
 
 	calm, calmKinds, consume := sold()
@@ -260,7 +260,7 @@ func TestSlowStoppedInTheMiddle(t *testing.T) {
 	if slowest, limit := took[stops-1], daemon.StopLimit(s.config); slowest > limit {
 		t.Errorf("a stop took %s, and the service manager is told %s", slowest, limit)
 	}
-	s.subscribe(upstream.Subscription{}, nil)
+	s.subscribe(shop.Subscription{}, nil)
 	s.start(program, "run", "--mode", "act")
 	s.settles(patience)
 	s.wantEnds(byKind)
@@ -279,7 +279,7 @@ func TestSlowStandbyTakesOver(t *testing.T) {
 		c.Lease.TTL = 10 * time.Second // the standby waits for it, and a busy machine must not end it
 		c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 8, 8, 8
 	})
-	s.subscribe(upstream.Subscription{}, nil)
+	s.subscribe(shop.Subscription{}, nil)
 	byKind := map[string][]string{}
 	interrupted := 0
 	first := s.start(program, "run", "--mode", "act")

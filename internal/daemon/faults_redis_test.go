@@ -12,11 +12,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
-	"github.com/seckill/reconciler/internal/upstream"
 )
 
 // Redis is restarted and has lost everything. Missing is not zero: the verdict
@@ -106,7 +106,7 @@ func TestSlowRedisReadOnly(t *testing.T) {
 				t.Errorf("%d messages were sent that are not on record", n)
 			}
 			s.admin(fault.end...)
-			s.subscribe(upstream.Subscription{}, nil)
+			s.subscribe(shop.Subscription{}, nil)
 			s.settles(patience)
 			s.wantEnds(byKind)
 			service.end()
@@ -158,7 +158,7 @@ func TestSlowRedisHangs(t *testing.T) {
 	if err := stack.Redis().Resume(); err != nil {
 		t.Fatal(err)
 	}
-	s.subscribe(upstream.Subscription{}, nil)
+	s.subscribe(shop.Subscription{}, nil)
 	s.serve()
 	s.settles(patience)
 	s.wantEnds(byKind)
@@ -179,7 +179,7 @@ func TestSlowRedisOutOfMemory(t *testing.T) {
 		t.Fatalf("a write to a full Redis: %v, want OOM", err)
 	}
 	running := s.serve()
-	s.subscribe(upstream.Subscription{}, nil)
+	s.subscribe(shop.Subscription{}, nil)
 	const needsMemory = "reserved, index lost" // it has to be put into an index again
 	s.eventually(patience, func() error {
 		for _, k := range everyKind {

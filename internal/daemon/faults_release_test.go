@@ -7,9 +7,9 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -122,7 +122,7 @@ func TestWrongConsumerGroupIsStoppedByMaxRelease(t *testing.T) {
 	right := s.config.RocketMQ.ConsumerGroup
 	_, wrong := stacktest.Topic(t, s.stack, 1)
 	ids := s.sendAll(sold)
-	consumed := s.subscribe(upstream.Subscription{Group: wrong}, func(string) upstream.Fault { return upstream.Dropped })
+	consumed := s.subscribe(shop.Subscription{Group: wrong}, func(string) shop.Fault { return shop.Dropped })
 	s.config.RocketMQ.ConsumerGroup = wrong
 	d := s.open()
 	// Until the group has consumed everything, and its offsets are stored.
@@ -154,7 +154,7 @@ func TestWrongConsumerGroupIsStoppedByMaxRelease(t *testing.T) {
 	d = s.open()
 	s.passes(d, 2)
 	s.wantReleased(ids, 2*budget)
-	s.subscribe(upstream.Subscription{}, nil)
+	s.subscribe(shop.Subscription{}, nil)
 	s.passesUntil(d, func(daemon.Verdict) error { return s.settled() })
 	s.wantReleased(ids, 2*budget)
 	s.keepsPromises()
@@ -180,7 +180,7 @@ func TestWrongTopicIsStoppedByMaxRelease(t *testing.T) {
 	s.wantReleased(ids, budget)
 	s.config.RocketMQ.Topic = right
 	d = s.open()
-	s.subscribe(upstream.Subscription{}, nil)
+	s.subscribe(shop.Subscription{}, nil)
 	s.passesUntil(d, func(daemon.Verdict) error { return s.settled() })
 	s.wantReleased(ids, budget)
 	s.keepsPromises()

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -92,7 +92,7 @@ func TestSlowRocketMQDownBeyondTheExpiry(t *testing.T) {
 		}
 	}
 	s.eventually(patience, func() error { return s.is(reservation.StatusEnqueued, append(unsent, unknown...)...) })
-	s.subscribe(upstream.Subscription{}, nil)
+	s.subscribe(shop.Subscription{}, nil)
 	s.settles(patience)
 	for want, ids := range map[reservation.Status][]string{"ORDER_CREATED": append(append(sent, unsent...), unknown...), "RELEASED": lost} {
 		if err := s.is(want, ids...); err != nil {
@@ -134,7 +134,7 @@ func TestSlowOneOfTwoBrokersGoneForGood(t *testing.T) {
 	nowhere := s.lost() // it might be on the one that is gone
 	waiting := append(append([]string{nowhere}, atLimit...), belowLimit...)
 	running := s.serve()
-	s.subscribe(upstream.Subscription{}, nil)
+	s.subscribe(shop.Subscription{}, nil)
 	unsent := []string{s.expired(), s.expired("SEND_UNKNOWN")}
 	s.eventually(patience, func() error { return s.is(reservation.StatusOrderCreated, append(unsent, onKept...)...) })
 	s.throughPasses(func() error {
@@ -216,7 +216,7 @@ func TestSlowFlowControl(t *testing.T) {
 			s.keepsPromises()
 
 			configureBroker(t, stack, refusing.off)
-			s.subscribe(upstream.Subscription{}, nil)
+			s.subscribe(shop.Subscription{}, nil)
 			s.settles(patience)
 			if err := s.is(reservation.StatusOrderCreated, append(unsent, lost...)...); err != nil {
 				t.Error(err)

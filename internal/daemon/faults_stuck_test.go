@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/upstream"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -130,11 +130,11 @@ func (s *sale) statuses(byKind map[string][]string) map[string]reservation.Statu
 }
 
 // dropping makes a consumer that acknowledges these messages and does nothing.
-func dropping(ids []string) func(id string) upstream.Fault {
-	return func(id string) upstream.Fault {
+func dropping(ids []string) func(id string) shop.Fault {
+	return func(id string) shop.Fault {
 		if slices.Contains(ids, id) {
-			return upstream.Dropped
+			return shop.Dropped
 		}
-		return upstream.None
+		return shop.None
 	}
 }

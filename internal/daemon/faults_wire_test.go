@@ -13,10 +13,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -35,7 +35,7 @@ func TestRepliesOfRedisAreLost(t *testing.T) {
 		c.Redis.Addrs, c.Redis.CommandTimeout = []string{wire.Addr()}, 200*time.Millisecond
 	})
 	running.awaitLog(1, logHolding)
-	s.subscribe(upstream.Subscription{}, nil)
+	s.subscribe(shop.Subscription{}, nil)
 	var released, ordered []string
 	for range 20 {
 		for range 4 {

@@ -14,13 +14,13 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/reconciliation"
 	"github.com/seckill/reconciler/internal/rocketmq"
-	"github.com/seckill/reconciler/internal/upstream"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -36,7 +36,7 @@ var (
 type hot struct {
 	*sale
 	reconciler *reconcile.Reconciler
-	selling    *upstream.Sale
+	selling    *shop.Sale
 }
 
 const hotUnits = 10_000_000
@@ -60,7 +60,7 @@ func newHot(t *testing.T) *hot {
 		t.Fatal(err)
 	}
 	t.Cleanup(postgres.Close)
-	h.reconciler = reconciliation.Reconciler(redis, postgres)
+	h.reconciler = runs.Reconciler(redis, postgres)
 	h.reconciler.Nodes, h.reconciler.Server = nil, nil // the test's servers are as they are
 	return h
 }
@@ -68,15 +68,15 @@ func newHot(t *testing.T) *hot {
 // sell lets everybody in; a few of their requests are refused by the shop or sent
 // twice.
 func (h *hot) sell() (stop func() error) {
-	faults := upstream.Evenly(1, 0.05, upstream.RejectClaimed, upstream.Duplicate)
-	h.subscribe(upstream.Subscription{}, faults.Of)
-	h.selling = &upstream.Sale{Users: 5_000_000, Faults: faults, Rate: *soakRate}
+	faults := shop.Evenly(1, 0.05, shop.RejectClaimed, shop.Duplicate)
+	h.subscribe(shop.Subscription{}, faults.Of)
+	h.selling = &shop.Sale{Users: 5_000_000, Faults: faults, Rate: *soakRate}
 	return h.sellTo(h.selling, 15*time.Minute)
 }
 
 // sellTo lets a crowd in, through a gateway of its own whose reservations expire
 // after ttl, until stop is called, which returns the sale's errors.
-func (s *sale) sellTo(crowd *upstream.Sale, ttl time.Duration) (stop func() error) {
+func (s *sale) sellTo(crowd *shop.Sale, ttl time.Duration) (stop func() error) {
 	s.t.Helper()
 	c := s.config.RocketMQ
 	sender, err := rocketmq.NewSender(rocketmq.Config{
@@ -87,8 +87,8 @@ func (s *sale) sellTo(crowd *upstream.Sale, ttl time.Duration) (stop func() erro
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	crowd.Gateway = &upstream.Gateway{
-		Activity: upstream.Activity{ActivityID: s.scope.ActivityID, SKUID: s.scope.SKUID, Version: s.scope.Version, Buckets: 1, Total: s.units},
+	crowd.Gateway = &shop.Gateway{
+		Activity: shop.Activity{ActivityID: s.scope.ActivityID, SKUID: s.scope.SKUID, Version: s.scope.Version, Buckets: 1, Total: s.units},
 		Secret:   []byte("secret"), TTL: ttl, Redis: s.redis, Sender: sender, Timeout: 10 * time.Second,
 	}
 	ctx, cancel := context.WithCancel(s.t.Context())

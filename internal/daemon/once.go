@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/reconciliation"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/reconcile"
 )
@@ -76,7 +76,7 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 }
 
 // compareOnce makes the quick pass of [Daemon.Once].
-func (d *Daemon) compareOnce(ctx context.Context) (reconciliation.Outcome, error) {
+func (d *Daemon) compareOnce(ctx context.Context) (runs.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.Reconcile.QuickLimit)
 	defer cancel()
 	out, err := d.comparison.runner.Run(ctx, d.request(ctx, false))
@@ -87,7 +87,7 @@ func (d *Daemon) compareOnce(ctx context.Context) (reconciliation.Outcome, error
 }
 
 // with is the verdict with what the comparison came to.
-func (v Verdict) with(out reconciliation.Outcome, err error) Verdict {
+func (v Verdict) with(out runs.Outcome, err error) Verdict {
 	job := JobVerdict{Job: JobReconcileQuick, Counts: map[string]int{}, Rows: map[string]int{}, Decisions: []pass.Counted{}}
 	if err == nil {
 		v.Reconciliation, job.Counts = out.Report, counted(out)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/retention"
+	"github.com/seckill/reconciler/internal/purge"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -49,7 +49,7 @@ func TestClocksOfRedis(t *testing.T) {
 	stack := stacktest.Shared(t)
 	for name, addrs := range map[string][]string{"standalone": {stack.Redis().Addr()}, "cluster": stack.Cluster().Addrs()} {
 		s := newSale(t, stack, func(c *config.Config) { c.Redis.Addrs = addrs })
-		var clocks retention.Clocks = s.open().Redis
+		var clocks purge.Clocks = s.open().Redis
 		ahead, err := clocks.Clocks(t.Context())
 		if err != nil || len(ahead) == 0 || (name == "cluster") != (len(ahead) > 1) {
 			t.Errorf("%s: %v, %v; want every master's", name, ahead, err)

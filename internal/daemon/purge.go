@@ -7,7 +7,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/retention"
+	"github.com/seckill/reconciler/internal/purge"
 	"github.com/seckill/reconciler/internal/rocketmq"
 	"github.com/seckill/reconciler/internal/schedule"
 )
@@ -27,9 +27,9 @@ func (d *Daemon) purging() []schedule.Job {
 }
 
 func (d *Daemon) purge(ctx context.Context) (schedule.Result, error) {
-	policy := retention.PolicyOf(d.cfg)
+	policy := purge.PolicyOf(d.cfg)
 	policy.Act = !d.mode.Observes(ctx)
-	amounts, err := retention.Apply(ctx, d.Postgres, d.Redis, Brokers{Settings: d.cfg.RocketMQ, Store: d.Postgres}, policy, retention.By{Actor: actor, Reason: "purge.schedule"})
+	amounts, err := purge.Apply(ctx, d.Postgres, d.Redis, Brokers{Settings: d.cfg.RocketMQ, Store: d.Postgres}, policy, purge.By{Actor: actor, Reason: "purge.schedule"})
 	result := schedule.Result{}
 	for _, a := range amounts {
 		result[string(a.Kind)] = int(a.Count)
@@ -44,7 +44,7 @@ type Brokers struct {
 	Store    *pgstore.Store // knows which brokers there should be
 }
 
-// OldestMessage is part of [retention.Brokers].
+// OldestMessage is part of [purge.Brokers].
 func (b Brokers) OldestMessage(ctx context.Context) (time.Duration, error) {
 	mq, err := rocketmq.FromSettings(b.Settings)
 	if err != nil {

@@ -13,9 +13,8 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/lifecycle"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/reconciliation"
 	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/reportfile"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/reconcile"
 )
@@ -34,7 +33,7 @@ const actor = "reconciler"
 type comparison struct {
 	clients  *redisstore.Clients
 	postgres *pgstore.Store
-	runner   *reconciliation.Runner
+	runner   *runs.Runner
 
 	mu       sync.Mutex
 	deviates map[reconcile.Scope]deviation // as last compared
@@ -66,14 +65,14 @@ func (d *Daemon) openComparison(ctx context.Context) (err error) {
 		return err
 	}
 	c.postgres = postgres.Guarded(d.permit)
-	reconciler, repairing := reconciliation.Reconciler(redis, c.postgres), effects{redis, d.log, d.users}
-	transfers := reconciliation.NewTransfers(redis, c.postgres, reconciler, planner)
+	reconciler, repairing := runs.Reconciler(redis, c.postgres), effects{redis, d.log, d.users}
+	transfers := runs.NewTransfers(redis, c.postgres, reconciler, planner)
 	transfers.Worker.Stocks = repairing
 	reconciler.Mender, reconciler.Mover = repairing, transfers.Filler
-	c.runner = &reconciliation.Runner{
+	c.runner = &runs.Runner{
 		Reconciler: reconciler, Store: c.postgres,
-		Locks:  reconciliation.LockOptions{URL: p.URL, ConnectTimeout: p.ConnectTimeout},
-		Holder: holder(), Log: d.log, Archive: reportfile.Archive(d.cfg.Reconcile.ReportDir),
+		Locks:  runs.LockOptions{URL: p.URL, ConnectTimeout: p.ConnectTimeout},
+		Holder: holder(), Log: d.log, Archive: runs.Archive(d.cfg.Reconcile.ReportDir),
 	}
 	return nil
 }
@@ -159,9 +158,9 @@ func limit(ctx context.Context, c *comparing) (context.Context, context.CancelFu
 }
 
 // request is a pass of the daemon: all scopes, all checks, its own repairs.
-func (d *Daemon) request(ctx context.Context, deep bool) reconciliation.Request {
+func (d *Daemon) request(ctx context.Context, deep bool) runs.Request {
 	r := d.cfg.Reconcile
-	q := reconciliation.Request{
+	q := runs.Request{
 		Options:     reconcile.Options{Settle: r.Settle, Batch: r.Batch, Rate: r.Rate, Deep: deep, StuckAfter: d.cfg.Transfer.StuckAfter},
 		ResumeIfAny: true, Tasks: true, Actor: actor, EscalateAfter: d.policies.Load().EscalateAfter,
 	}
@@ -175,7 +174,7 @@ func (d *Daemon) request(ctx context.Context, deep bool) reconciliation.Request 
 }
 
 // counted is what a pass came to.
-func counted(out reconciliation.Outcome) schedule.Result {
+func counted(out runs.Outcome) schedule.Result {
 	items := schedule.Result{"scopes": len(out.Report.Scopes), "tasks": out.Opened, "resolved": out.Resolved}
 	for _, s := range out.Report.Scopes {
 		if s.Verdict != reconcile.VerdictConsistent {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -43,7 +43,7 @@ func sellStuckUnits(s *sale) {
 		}
 	}
 	running := s.serve()
-	s.subscribe(upstream.Subscription{}, nil)
+	s.subscribe(shop.Subscription{}, nil)
 	s.settles(patience)
 	running.end()
 	for id, end := range ends {

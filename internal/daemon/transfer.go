@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/reconciliation"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -27,8 +27,8 @@ type transfers struct {
 // newTransfers wires them. Whether a donor can spare its units is what the
 // comparison of level 2 says.
 func (d *Daemon) newTransfers() transfers {
-	drift := reconciliation.Counter(d.Redis, d.Postgres)
-	parts := reconciliation.NewTransfers(d.Redis, d.Postgres, drift, planner)
+	drift := runs.Counter(d.Redis, d.Postgres)
+	parts := runs.NewTransfers(d.Redis, d.Postgres, drift, planner)
 	parts.Worker.Observe, parts.Worker.Stocks = d.mode.Observes, effects{d.Redis, d.log, d.users}
 	r := d.cfg.Rebalance
 	return transfers{parts.Worker, &transfer.Rebalancer{

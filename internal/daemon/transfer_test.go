@@ -11,13 +11,13 @@ import (
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/reconciliation"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/rocketmq"
-	"github.com/seckill/reconciler/internal/upstream"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -28,15 +28,15 @@ import (
 // gateway before it.
 type bucketed struct {
 	*sale
-	activity upstream.Activity
-	gateway  *upstream.Gateway
+	activity shop.Activity
+	gateway  *shop.Gateway
 	postgres *pgstore.Store
 	redis    *redisstore.Store
 }
 
 func (s *sale) buckets(buckets, total int64) *bucketed {
 	s.t.Helper()
-	b := &bucketed{sale: s, activity: upstream.Activity{
+	b := &bucketed{sale: s, activity: shop.Activity{
 		ActivityID: s.scope.ActivityID, SKUID: s.scope.SKUID, Version: 2, Buckets: buckets, Total: total,
 	}}
 	b.postgres = s.store(s.config.Postgres.URL)
@@ -69,7 +69,7 @@ func (b *bucketed) open() {
 	limit := max(10*time.Second, b.config.Redis.CommandTimeout)
 	gatewayRedis := redis.NewUniversalClient(client.RedisOptions(&redis.UniversalOptions{Addrs: b.config.Redis.Addrs, ReadTimeout: limit}))
 	b.t.Cleanup(func() { _ = gatewayRedis.Close() })
-	b.gateway = &upstream.Gateway{
+	b.gateway = &shop.Gateway{
 		Activity: b.activity, Secret: []byte("secret"), TTL: 3 * time.Second, Timeout: limit, Redis: gatewayRedis, Sender: sender,
 	}
 }
@@ -89,9 +89,9 @@ func (b *bucketed) fans(bucket int64, n int) []string {
 // got nothing.
 func (b *bucketed) click(users []string, turn int) (left []string) {
 	b.t.Helper()
-	requests := make([]upstream.Request, len(users))
+	requests := make([]shop.Request, len(users))
 	for i, user := range users {
-		requests[i] = upstream.Request{UserID: user, RequestID: fmt.Sprintf("q-%d-%s", turn, user)}
+		requests[i] = shop.Request{UserID: user, RequestID: fmt.Sprintf("q-%d-%s", turn, user)}
 	}
 	var accepted []reservation.Reservation
 	for i, answer := range b.gateway.Reserve(b.t.Context(), requests) {
@@ -104,7 +104,7 @@ func (b *bucketed) click(users []string, turn int) (left []string) {
 			b.t.Fatalf("user %s: %+v", users[i], answer)
 		}
 	}
-	if _, err := b.gateway.DeliverAll(b.t.Context(), upstream.Faults{}, upstream.Delays{}, accepted); err != nil {
+	if _, err := b.gateway.DeliverAll(b.t.Context(), shop.Faults{}, shop.Delays{}, accepted); err != nil {
 		b.t.Fatal(err)
 	}
 	return left
@@ -112,7 +112,7 @@ func (b *bucketed) click(users []string, turn int) (left []string) {
 
 // consistent compares everything of the version.
 func (b *bucketed) consistent() error {
-	r := reconciliation.Reconciler(b.redis, b.postgres)
+	r := runs.Reconciler(b.redis, b.postgres)
 	r.Nodes, r.Server = nil, nil // the test's servers are as they are
 	version := int64(2)
 	report, err := r.Run(b.t.Context(), reconcile.Options{
@@ -143,7 +143,7 @@ func TestLastUnitsOfASkewedSaleAreSold(t *testing.T) {
 		c.Rebalance.Enabled, c.Rebalance.Every, c.Rebalance.CoolDown = true, 100*time.Millisecond, 0
 	})
 	b := s.buckets(4, total)
-	s.subscribe(upstream.Subscription{}, nil)
+	s.subscribe(shop.Subscription{}, nil)
 	waiting := b.click(b.fans(2, total+30), 0)
 	if len(waiting) != 120 {
 		t.Fatalf("%d users of a bucket of 30 units got none, want 120", len(waiting))
@@ -192,7 +192,7 @@ func TestTwoWorkersDriveOneTransfer(t *testing.T) {
 	s := newSale(t, stacktest.Shared(t), busy)
 	b := s.buckets(2, 200)
 	drift := &reconcile.Reconciler{Registry: b.postgres, Stocks: b.redis, Orders: b.postgres}
-	parts := reconciliation.NewTransfers(b.redis, b.postgres, drift, "test")
+	parts := runs.NewTransfers(b.redis, b.postgres, drift, "test")
 	key := transfer.Key{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2}
 	for n := range int64(20) {
 		row, _, err := parts.Planner.Plan(t.Context(), transfer.Request{

@@ -12,8 +12,8 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/probe"
 	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/reportfile"
 	"github.com/seckill/reconciler/internal/rocketmq"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -329,7 +329,7 @@ func (d *Daemon) sampleReports(ctx context.Context) error {
 		overdue["postgres"] = late(stored.Oldest)
 	}
 	if dir != "" {
-		files, err := reportfile.Older(dir, time.Now().Add(-keep))
+		files, err := runs.Older(dir, time.Now().Add(-keep))
 		if err != nil {
 			return err
 		}

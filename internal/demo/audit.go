@@ -12,14 +12,14 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/upstream"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // State is everything that Redis and PostgreSQL hold of an activity, read once.
 // It means something only while nothing moves.
 type State struct {
-	Activity upstream.Activity
+	Activity shop.Activity
 	Scopes   []ScopeState
 	// Transfers are those of the journal, with what their buckets have of them.
 	Transfers []Transfer
@@ -87,7 +87,7 @@ func (r *Reservation) Gone() bool { return r.Status == "" && !r.Indexed && len(r
 func (r *Reservation) Open() bool { return r.Status != "" && !r.Status.Terminal() }
 
 // Look reads the state of the activity.
-func Look(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, activity upstream.Activity) (*State, error) {
+func Look(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, activity shop.Activity) (*State, error) {
 	// The numbers come first: see stock.
 	s, err := lookBuckets(ctx, client, db, activity)
 	if err != nil {
@@ -112,7 +112,7 @@ const journalTries = 20
 // at one moment of its own: what moves units changes both at once. A row is
 // committed before a unit moves, so a journal that is the same before and after
 // names every marker that there was.
-func lookBuckets(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, activity upstream.Activity) (*State, error) {
+func lookBuckets(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, activity shop.Activity) (*State, error) {
 	journal, err := readJournal(ctx, db, activity)
 	for range journalTries {
 		if err != nil {
@@ -134,7 +134,7 @@ func lookBuckets(ctx context.Context, client redis.UniversalClient, db *pgxpool.
 }
 
 // readJournal is every transfer of the activity; none is ever deleted here.
-func readJournal(ctx context.Context, db *pgxpool.Pool, activity upstream.Activity) ([]Transfer, error) {
+func readJournal(ctx context.Context, db *pgxpool.Pool, activity shop.Activity) ([]Transfer, error) {
 	rows, err := db.Query(ctx, `SELECT transfer_id, donor_bucket, receiver_bucket, amount, state, reason, 0, 0
 		FROM seckill.bucket_transfer WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 ORDER BY transfer_id`,
 		activity.ActivityID, activity.SKUID, activity.Version)

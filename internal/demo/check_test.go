@@ -13,9 +13,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/demo"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rocketmq"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -26,7 +26,7 @@ type books struct {
 	t        *testing.T
 	client   redis.UniversalClient
 	db       *pgxpool.Pool
-	activity upstream.Activity
+	activity shop.Activity
 	orders   []reservation.Reservation
 	released reservation.Reservation
 	orphan   reservation.Reservation
@@ -48,7 +48,7 @@ func open(t *testing.T) *books {
 	t.Helper()
 	stack := stacktest.Shared(t)
 	scope := stacktest.Scope(t)
-	b := &books{t: t, activity: upstream.Activity{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 1, Buckets: 2, Total: 40}}
+	b := &books{t: t, activity: shop.Activity{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 1, Buckets: 2, Total: 40}}
 	b.client = redis.NewUniversalClient(lua.ClientOptions(&redis.UniversalOptions{
 		Addrs: []string{stack.Redis().Addr()}, DialTimeout: stacktest.Patience, ReadTimeout: stacktest.Patience, WriteTimeout: stacktest.Patience,
 	}))
@@ -62,11 +62,11 @@ func open(t *testing.T) *books {
 	if err := b.activity.Open(t.Context(), scripts, b.db, time.Hour); err != nil {
 		t.Fatal(err)
 	}
-	b.tell(scripts, &upstream.Gateway{
+	b.tell(scripts, &shop.Gateway{
 		Activity: b.activity, Secret: []byte("secret"), TTL: time.Hour, Timeout: stacktest.Patience,
 		Redis: b.client, Sender: stored{},
-	}, &upstream.Consumer{
-		Kind: upstream.Claiming, Redis: b.client, DB: b.pool(stacktest.LoginURL(t, stack, url, "seckill_consumer")),
+	}, &shop.Consumer{
+		Kind: shop.Claiming, Redis: b.client, DB: b.pool(stacktest.LoginURL(t, stack, url, "seckill_consumer")),
 	})
 	return b
 }
@@ -82,12 +82,12 @@ func (b *books) pool(url string) *pgxpool.Pool {
 }
 
 // tell lets the story happen, with the daemon's part in it done by hand.
-func (b *books) tell(scripts *lua.Runner, g *upstream.Gateway, c *upstream.Consumer) {
+func (b *books) tell(scripts *lua.Runner, g *shop.Gateway, c *shop.Consumer) {
 	b.t.Helper()
 	ctx := b.t.Context()
-	var requests []upstream.Request
+	var requests []shop.Request
 	for i := range 8 {
-		requests = append(requests, upstream.Request{UserID: fmt.Sprintf("u%d", i), RequestID: fmt.Sprintf("q%d", i)})
+		requests = append(requests, shop.Request{UserID: fmt.Sprintf("u%d", i), RequestID: fmt.Sprintf("q%d", i)})
 	}
 	var made []reservation.Reservation
 	for _, a := range g.Reserve(ctx, requests) {
@@ -97,8 +97,8 @@ func (b *books) tell(scripts *lua.Runner, g *upstream.Gateway, c *upstream.Consu
 		made = append(made, a.Reservation)
 	}
 	b.released, b.orphan, b.orders = made[0], made[1], made[2:]
-	for fault, rs := range map[upstream.Fault][]reservation.Reservation{upstream.None: append(b.orders, b.released), upstream.DeletedHash: {b.orphan}} {
-		if _, err := g.Deliver(ctx, fault, upstream.Faults{}, upstream.Delays{}, rs); err != nil {
+	for fault, rs := range map[shop.Fault][]reservation.Reservation{shop.None: append(b.orders, b.released), shop.DeletedHash: {b.orphan}} {
+		if _, err := g.Deliver(ctx, fault, shop.Faults{}, shop.Delays{}, rs); err != nil {
 			b.t.Fatal(err)
 		}
 	}
@@ -107,7 +107,7 @@ func (b *books) tell(scripts *lua.Runner, g *upstream.Gateway, c *upstream.Consu
 		if err != nil {
 			b.t.Fatal(err)
 		}
-		if event, done, err := c.Consume(ctx, upstream.Delivery{Body: body}); event != upstream.EventOrdered || !done {
+		if event, done, err := c.Consume(ctx, shop.Delivery{Body: body}); event != shop.EventOrdered || !done {
 			b.t.Fatalf("consumed: %s, %t, %v", event, done, err)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -44,7 +44,7 @@ func Default() Options {
 
 // MaxShare is the largest share that every fault can have. It is rounded down, so that
 // a person who types it is not refused.
-func MaxShare() float64 { return float64(1000/(len(upstream.AllFaults)-1)) / 1000 }
+func MaxShare() float64 { return float64(1000/(len(shop.AllFaults)-1)) / 1000 }
 
 // Validate reports what makes no demo.
 func (o Options) Validate() error {
@@ -52,14 +52,14 @@ func (o Options) Validate() error {
 	if o.Users < 1 || o.Units < 1 || o.Buckets < 1 || o.Rate <= 0 {
 		errs = append(errs, errors.New("users, units, buckets and rate must be positive"))
 	}
-	if o.Share < 0 || o.Share > 1/float64(len(upstream.AllFaults)-1) {
-		errs = append(errs, fmt.Errorf("share: %g is not in [0, %g], the most that each of %d faults can have", o.Share, MaxShare(), len(upstream.AllFaults)-1))
+	if o.Share < 0 || o.Share > 1/float64(len(shop.AllFaults)-1) {
+		errs = append(errs, fmt.Errorf("share: %g is not in [0, %g], the most that each of %d faults can have", o.Share, MaxShare(), len(shop.AllFaults)-1))
 	}
 	return errors.Join(errs...)
 }
 
-func (o Options) activity() upstream.Activity {
-	return upstream.Activity{ActivityID: "demo", SKUID: "88001", Version: 1, Buckets: o.Buckets, Total: o.Units}
+func (o Options) activity() shop.Activity {
+	return shop.Activity{ActivityID: "demo", SKUID: "88001", Version: 1, Buckets: o.Buckets, Total: o.Units}
 }
 
 // The demo's clock: seconds where a real sale has minutes.
@@ -89,9 +89,9 @@ type play struct {
 	stage   *stage
 	screen  *screen
 	report  Report
-	sale    *upstream.Sale
-	late    *upstream.Sale // to those who were turned away: nothing befalls it
-	workers []*upstream.Consumer
+	sale    *shop.Sale
+	late    *shop.Sale // to those who were turned away: nothing befalls it
+	workers []*shop.Consumer
 	saleEnd chan struct{} // closed when the sale is over, late messages included
 	saleErr error         // once saleEnd is closed
 	lateErr error
@@ -195,31 +195,31 @@ func (p *play) startDaemon(ctx context.Context) error {
 // goes on behind it.
 func (p *play) sell(ctx context.Context) error {
 	s := p.stage
-	faults := upstream.Evenly(p.o.Seed, p.o.Share, upstream.AllFaults[1:]...)
-	gateway := &upstream.Gateway{
+	faults := shop.Evenly(p.o.Seed, p.o.Share, shop.AllFaults[1:]...)
+	gateway := &shop.Gateway{
 		Activity: s.activity, Secret: []byte("the demo's secret"), TTL: ttl, Redis: s.client, Sender: s.sender,
 		Transfers: s.transfers,
 	}
-	p.late = &upstream.Sale{Gateway: gateway, Rate: p.o.Rate * lateRate}
-	befalls := func(reservationID string) upstream.Fault {
+	p.late = &shop.Sale{Gateway: gateway, Rate: p.o.Rate * lateRate}
+	befalls := func(reservationID string) shop.Fault {
 		if p.late.Ledger().Has(reservationID) {
-			return upstream.None
+			return shop.None
 		}
 		return faults.Of(reservationID)
 	}
-	for _, kind := range []upstream.Kind{upstream.Claiming, upstream.Unmodified} {
-		p.workers = append(p.workers, &upstream.Consumer{Kind: kind, DB: s.shop, Redis: s.client, FaultOf: befalls})
+	for _, kind := range []shop.Kind{shop.Claiming, shop.Unmodified} {
+		p.workers = append(p.workers, &shop.Consumer{Kind: kind, DB: s.shop, Redis: s.client, FaultOf: befalls})
 	}
-	p.sale = &upstream.Sale{
+	p.sale = &shop.Sale{
 		Gateway: gateway,
 		Users:   p.o.Users, Popularity: p.o.popularity(), Rate: p.o.Rate, Faults: faults, Recall: true,
-		Delays: upstream.Delays{Mark: markLate, Send: sendLate, Replay: replayLate},
-		Outage: &upstream.Outage{Broker: s.stack.Brokers()[0], At: outageStart, For: outageTime},
-		Rollback: &upstream.Rollback{
+		Delays: shop.Delays{Mark: markLate, Send: sendLate, Replay: replayLate},
+		Outage: &shop.Outage{Broker: s.stack.Brokers()[0], At: outageStart, For: outageTime},
+		Rollback: &shop.Rollback{
 			Scope: s.activity.Scope(rolledBack % p.o.Buckets), DumpAt: rollBackTo, LoseAt: rollBackAt, Least: rollBackMin,
 		},
 	}
-	subscriber, err := upstream.Subscribe(upstream.Subscription{
+	subscriber, err := shop.Subscribe(shop.Subscription{
 		NameServers: []string{s.stack.NameServer().Addr()}, Topic: devstack.Topic, Group: devstack.ConsumerGroup,
 		Goroutines: consumerGoroutines, MaxAttempts: 2, Logger: slog.New(slog.DiscardHandler),
 	}, p.workers...)
@@ -466,8 +466,8 @@ func (p *play) whole(do func() error) error {
 	return p.sale.Rollback.During(do)
 }
 
-func (p *play) events() map[upstream.Event]int {
-	sum := map[upstream.Event]int{}
+func (p *play) events() map[shop.Event]int {
+	sum := map[shop.Event]int{}
 	for _, c := range p.workers {
 		for event, n := range c.Events() {
 			sum[event] += n
@@ -484,7 +484,7 @@ func (p *play) expectedOrphans(s *State) []string {
 	var ids []string
 	for _, sold := range p.sale.Ledger().All() {
 		id := sold.Reservation.ID
-		if sold.Fault != upstream.DeletedHash || lost != nil && lost.Reservations[id] {
+		if sold.Fault != shop.DeletedHash || lost != nil && lost.Reservations[id] {
 			continue
 		}
 		if one := s.find(id, sold.Reservation.Bucket); one == nil || len(one.Orders) == 0 {

@@ -1,5 +1,5 @@
 // Package demo runs a whole flash sale on real services, breaks it in every way
-// that package upstream knows, lets the daemon repair it, and checks by itself
+// that package shop knows, lets the daemon repair it, and checks by itself
 // what became of it.
 //
 // The daemon is a process of its own, started from the same binary as anybody

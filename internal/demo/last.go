@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/upstream"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -157,7 +157,7 @@ func (d *daemon) plan(ctx context.Context, args ...string) ([]PlanRole, error) {
 
 // breakTransfers lets the daemon begin, kills it in the middle of the first
 // transfers, and undoes the donor's side of them once they are done.
-func (p *play) breakTransfers(ctx context.Context, dump *upstream.Dump, ended <-chan struct{}) error {
+func (p *play) breakTransfers(ctx context.Context, dump *shop.Dump, ended <-chan struct{}) error {
 	if err := p.command(ctx, "job", "resume", rebalancing, "--actor", jobActor, "--reason", "the rush is over"); err != nil {
 		return err
 	}
@@ -292,7 +292,7 @@ func (r PlanRole) String() string {
 	return text
 }
 
-func newLastUnits(s *State, rush upstream.Tally) LastUnits {
+func newLastUnits(s *State, rush shop.Tally) LastUnits {
 	var l LastUnits
 	for _, scope := range s.Scopes {
 		bucket := scope.Scope.Bucket
@@ -305,7 +305,7 @@ func newLastUnits(s *State, rush upstream.Tally) LastUnits {
 }
 
 // finish adds what became of them.
-func (l *LastUnits) finish(s *State, late *upstream.Sale) {
+func (l *LastUnits) finish(s *State, late *shop.Sale) {
 	if l.Buckets == nil {
 		return
 	}

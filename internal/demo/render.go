@@ -9,7 +9,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
 
-	"github.com/seckill/reconciler/internal/upstream"
+	"github.com/seckill/reconciler/internal/demo/shop"
 )
 
 // rowMeaning tells what each row of the daemon's decision table is about.
@@ -200,15 +200,15 @@ func (r *Report) deliverySection() section {
 }
 
 // eventMeaning tells what each event of a delivery is.
-var eventMeaning = map[upstream.Event]string{
-	upstream.EventOrdered:   "an order was created",
-	upstream.EventDuplicate: "the order was there before",
-	upstream.EventRejected:  "refused for good",
-	upstream.EventFenced:    "the claim forbade an order: the reservation was released, or is about to be",
-	upstream.EventDropped:   "acknowledged without doing anything",
-	upstream.EventCrashed:   "the consumer died half way; delivered again",
-	upstream.EventFailed:    "an error; delivered again, at last to the dead letters",
-	upstream.EventMalformed: "no order message",
+var eventMeaning = map[shop.Event]string{
+	shop.EventOrdered:   "an order was created",
+	shop.EventDuplicate: "the order was there before",
+	shop.EventRejected:  "refused for good",
+	shop.EventFenced:    "the claim forbade an order: the reservation was released, or is about to be",
+	shop.EventDropped:   "acknowledged without doing anything",
+	shop.EventCrashed:   "the consumer died half way; delivered again",
+	shop.EventFailed:    "an error; delivered again, at last to the dead letters",
+	shop.EventMalformed: "no order message",
 }
 
 func (r *Report) phaseSection() section {
@@ -304,7 +304,7 @@ func (r *Report) story() string {
 	return fmt.Sprintf("%d users, %d units; %d requests accepted, %d with an unknown outcome; %d deliveries made an order; "+
 		"%sthe broker was stopped for a while, the daemon killed (kills: %d); %d reservations whose hash was deleted were given back "+
 		"when a person approved it; %d units that nobody wanted where they were went to other buckets, and %d of them were sold; %d looks at both sides on the way. Seed %d.",
-		r.Users, r.Units, r.Sale.Accepted, r.Sale.Unknown, r.Consumers[upstream.EventOrdered], failover, r.DaemonKills, r.Approved, r.Last.Moved, r.Last.Sold, r.Looks, r.Seed)
+		r.Users, r.Units, r.Sale.Accepted, r.Sale.Unknown, r.Consumers[shop.EventOrdered], failover, r.DaemonKills, r.Approved, r.Last.Moved, r.Last.Sold, r.Looks, r.Seed)
 }
 
 // VerdictLine is the last word.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/upstream"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -27,29 +27,29 @@ const (
 
 // Report is what the demo leaves behind.
 type Report struct {
-	Schema      int                    `json:"schema"`
-	Verdict     Verdict                `json:"verdict"`
-	StartedAt   time.Time              `json:"started_at"`
-	FinishedAt  time.Time              `json:"finished_at"`
-	Seed        uint64                 `json:"seed"`
-	Users       int                    `json:"users"`
-	Units       int64                  `json:"units"`
-	Phases      []Phase                `json:"phases"`
-	Sale        upstream.Tally         `json:"sale"`
-	Consumers   map[upstream.Event]int `json:"deliveries"`
-	DaemonKills int                    `json:"daemon_kills"`
-	Approved    int                    `json:"approved"` // deleted hashes whose units the person had given back
-	Looks       int                    `json:"looks"`    // at which everything was checked that holds at any moment
-	TimedOut    bool                   `json:"timed_out"`
-	Scopes      []ScopeReport          `json:"scopes"`
-	Rollback    RollbackReport         `json:"rollback"`
-	Last        LastUnits              `json:"last_units"`
-	Faults      []FaultReport          `json:"faults"`
-	Rows        []RowCount             `json:"decisions"`
-	Done        []DoneCount            `json:"done"`
-	Violations  []Violation            `json:"violations"`
-	Notes       []string               `json:"notes"`
-	Error       string                 `json:"error,omitempty"`
+	Schema      int                `json:"schema"`
+	Verdict     Verdict            `json:"verdict"`
+	StartedAt   time.Time          `json:"started_at"`
+	FinishedAt  time.Time          `json:"finished_at"`
+	Seed        uint64             `json:"seed"`
+	Users       int                `json:"users"`
+	Units       int64              `json:"units"`
+	Phases      []Phase            `json:"phases"`
+	Sale        shop.Tally         `json:"sale"`
+	Consumers   map[shop.Event]int `json:"deliveries"`
+	DaemonKills int                `json:"daemon_kills"`
+	Approved    int                `json:"approved"` // deleted hashes whose units the person had given back
+	Looks       int                `json:"looks"`    // at which everything was checked that holds at any moment
+	TimedOut    bool               `json:"timed_out"`
+	Scopes      []ScopeReport      `json:"scopes"`
+	Rollback    RollbackReport     `json:"rollback"`
+	Last        LastUnits          `json:"last_units"`
+	Faults      []FaultReport      `json:"faults"`
+	Rows        []RowCount         `json:"decisions"`
+	Done        []DoneCount        `json:"done"`
+	Violations  []Violation        `json:"violations"`
+	Notes       []string           `json:"notes"`
+	Error       string             `json:"error,omitempty"`
 }
 
 // Phase is a part of the demo with the time that it took.
@@ -115,10 +115,10 @@ func counted(counts map[string]int) string {
 
 // FaultReport is what became of the reservations of one fault.
 type FaultReport struct {
-	Fault        upstream.Fault `json:"fault"`
-	Reservations int            `json:"reservations"`
-	Before       Ends           `json:"before"`
-	After        Ends           `json:"after"`
+	Fault        shop.Fault `json:"fault"`
+	Reservations int        `json:"reservations"`
+	Before       Ends       `json:"before"`
+	After        Ends       `json:"after"`
 }
 
 // Ends counts reservations by where they are.
@@ -151,7 +151,7 @@ func newReport(o Options) Report {
 	}
 }
 
-func (r *Report) before(s *State, ledger *upstream.Ledger) {
+func (r *Report) before(s *State, ledger *shop.Ledger) {
 	for i := range s.Scopes {
 		scope := &s.Scopes[i]
 		r.Scopes = append(r.Scopes, ScopeReport{Scope: scope.Scope.Tag(), Before: scope.counts()})
@@ -161,7 +161,7 @@ func (r *Report) before(s *State, ledger *upstream.Ledger) {
 	}
 }
 
-func (r *Report) after(s *State, ledger *upstream.Ledger, orphans []string) {
+func (r *Report) after(s *State, ledger *shop.Ledger, orphans []string) {
 	for i := range s.Scopes {
 		r.Scopes[i].After = s.Scopes[i].counts()
 	}
@@ -172,7 +172,7 @@ func (r *Report) after(s *State, ledger *upstream.Ledger, orphans []string) {
 		r.faultReport(fault).Reservations = n
 	}
 	slices.SortFunc(r.Faults, func(a, b FaultReport) int {
-		return slices.Index(upstream.AllFaults, a.Fault) - slices.Index(upstream.AllFaults, b.Fault)
+		return slices.Index(shop.AllFaults, a.Fault) - slices.Index(shop.AllFaults, b.Fault)
 	})
 	for _, v := range s.Check(true, orphans) {
 		r.violated(v)
@@ -184,7 +184,7 @@ func (r *Report) after(s *State, ledger *upstream.Ledger, orphans []string) {
 }
 
 // rolledBack notes what the failover took, once everything else is at rest.
-func (r *Report) rolledBack(s *State, b *upstream.Rollback) {
+func (r *Report) rolledBack(s *State, b *shop.Rollback) {
 	lost := b.Lost()
 	r.Rollback = RollbackReport{
 		Scope: b.Scope.Tag(), Reserved: lost.Reserved, Left: lost.ReservedAfter, Reservations: len(lost.Reservations),
@@ -201,7 +201,7 @@ func (s *State) scopeCounts(scope reservation.Scope) ScopeCounts {
 	return s.Scopes[scope.Bucket].counts()
 }
 
-func (r *Report) faultReport(fault upstream.Fault) *FaultReport {
+func (r *Report) faultReport(fault shop.Fault) *FaultReport {
 	for i := range r.Faults {
 		if r.Faults[i].Fault == fault {
 			return &r.Faults[i]
@@ -278,7 +278,7 @@ func (s *ScopeState) counts() ScopeCounts {
 }
 
 // of is a reservation of the ledger as the state has it; nil if it has not.
-func (s *State) of(sold upstream.Sold) *Reservation {
+func (s *State) of(sold shop.Sold) *Reservation {
 	bucket := sold.Reservation.Bucket
 	if bucket < 0 || bucket >= int64(len(s.Scopes)) {
 		return nil
@@ -286,8 +286,8 @@ func (s *State) of(sold upstream.Sold) *Reservation {
 	return s.Scopes[bucket].Reservations[sold.Reservation.ID]
 }
 
-func (s *State) ends(ledger *upstream.Ledger) map[upstream.Fault]Ends {
-	all := map[upstream.Fault]Ends{}
+func (s *State) ends(ledger *shop.Ledger) map[shop.Fault]Ends {
+	all := map[shop.Fault]Ends{}
 	for _, sold := range ledger.All() {
 		r := s.of(sold)
 		e := all[sold.Fault]

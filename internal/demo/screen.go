@@ -10,7 +10,7 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/text"
 
-	"github.com/seckill/reconciler/internal/upstream"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -165,19 +165,19 @@ func bar(done, all int) string {
 
 // openByFault lists the faults with undecided reservations, most first.
 func (p *play) openByFault(s *State) string {
-	counts := map[upstream.Fault]int{}
+	counts := map[shop.Fault]int{}
 	for _, sold := range p.sale.Ledger().All() {
 		if r := s.of(sold); r != nil && r.Open() {
 			counts[sold.Fault]++
 		}
 	}
-	var faults []upstream.Fault
-	for _, fault := range upstream.AllFaults {
+	var faults []shop.Fault
+	for _, fault := range shop.AllFaults {
 		if counts[fault] > 0 {
 			faults = append(faults, fault)
 		}
 	}
-	slices.SortStableFunc(faults, func(a, b upstream.Fault) int { return counts[b] - counts[a] })
+	slices.SortStableFunc(faults, func(a, b shop.Fault) int { return counts[b] - counts[a] })
 	const most = 6
 	var parts []string
 	for _, fault := range faults[:min(len(faults), most)] {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/demo"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/upstream"
 )
 
 // small is a demo that is over soon.
@@ -40,11 +40,11 @@ func TestSlowDemo(t *testing.T) {
 	if report.DaemonKills != 2 || report.TimedOut || report.Sale.Requests != o.Users || len(report.Scopes) != int(o.Buckets) {
 		t.Errorf("kills %d, timed out %t, sale %+v, %d scopes", report.DaemonKills, report.TimedOut, report.Sale, len(report.Scopes))
 	}
-	befell := map[upstream.Fault]demo.FaultReport{}
+	befell := map[shop.Fault]demo.FaultReport{}
 	for _, f := range report.Faults {
 		befell[f.Fault] = f
 	}
-	for _, fault := range upstream.AllFaults {
+	for _, fault := range shop.AllFaults {
 		f := befell[fault]
 		if f.Reservations == 0 || f.After.Undecided != 0 || f.After.Person != 0 {
 			t.Errorf("%s: %+v", fault, f)
@@ -52,7 +52,7 @@ func TestSlowDemo(t *testing.T) {
 	}
 	// The failover may have taken some. On a busy machine the daemon may have sent others
 	// before their hash was deleted: they are lost reservations with an order.
-	deleted := befell[upstream.DeletedHash]
+	deleted := befell[shop.DeletedHash]
 	if a := deleted.After; report.Approved == 0 || a.Released != report.Approved || a.Released+a.Gone+a.Ordered != deleted.Reservations {
 		t.Errorf("%d approved; deleted hashes: %+v, want all of them ended", report.Approved, deleted)
 	}

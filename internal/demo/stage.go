@@ -16,9 +16,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/rocketmq"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/lua"
 )
 
@@ -34,9 +34,9 @@ type stage struct {
 	owner    *pgxpool.Pool // for the check: sees everything
 	shop     *pgxpool.Pool // the consumers', as their login
 	sender   *rocketmq.Sender
-	activity upstream.Activity
+	activity shop.Activity
 
-	subscriber *upstream.Subscriber
+	subscriber *shop.Subscriber
 	endSale    context.CancelFunc
 	saleEnd    <-chan struct{}
 }

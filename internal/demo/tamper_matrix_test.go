@@ -14,7 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/demo"
-	"github.com/seckill/reconciler/internal/upstream"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/lua"
 )
 
@@ -48,7 +48,7 @@ func TestMatrixDemoFindsATamperedUnit(t *testing.T) {
 		}
 		client := redis.NewUniversalClient(lua.ClientOptions(&redis.UniversalOptions{Addrs: []string{string(addr[1])}}))
 		defer func() { _ = client.Close() }()
-		activity := upstream.Activity{ActivityID: "demo", SKUID: "88001", Version: 1}
+		activity := shop.Activity{ActivityID: "demo", SKUID: "88001", Version: 1}
 		for field, by := range map[string]int64{"available": 1, "reserved": -1} {
 			if err := client.HIncrBy(t.Context(), activity.Scope(2).StockKey(), field, by).Err(); err != nil {
 				t.Error(err)

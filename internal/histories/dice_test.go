@@ -7,7 +7,7 @@ import (
 
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/upstream"
+	"github.com/seckill/reconciler/internal/demo/shop"
 )
 
 // dice invent a history while it is played, so they can choose among what exists.
@@ -136,7 +136,7 @@ func (d *dice) repeatRequest() history {
 func (d *dice) deliver() history {
 	return d.about(func(r *purchase) bool { return slices.ContainsFunc(r.messages, (*message).due) }, func(r *purchase) history {
 		to := pick(d, consumers...)
-		fault := pick(d, upstream.CrashBeforeCommit, upstream.CrashAfterCommit, upstream.RejectClaimed, upstream.RejectUnclaimed, upstream.Dropped, upstream.DeadLetter)
+		fault := pick(d, shop.CrashBeforeCommit, shop.CrashAfterCommit, shop.RejectClaimed, shop.RejectUnclaimed, shop.Dropped, shop.DeadLetter)
 		return d.by(to, stepf("deliver %s to=%s", r.name, to).with("fault", pick(d, "", string(fault), string(fault))))
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/lifecycle"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/reconciliation"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -99,7 +99,7 @@ func hold(w *world, s step, scopes []reservation.Scope) string {
 
 func planTransfer(w *world, s step, donor []reservation.Scope) string {
 	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
-		planner := reconciliation.NewTransfers(d.Redis, d.Postgres, reconciliation.Reconciler(d.Redis, d.Postgres), person).Planner
+		planner := runs.NewTransfers(d.Redis, d.Postgres, runs.Reconciler(d.Redis, d.Postgres), person).Planner
 		_, _, err := planner.Plan(ctx, transfer.Request{
 			Key: transfer.KeyOf(donor[0]), Donor: donor[0].Bucket, Receiver: s.number("to"), Amount: s.number("units"), Actor: person, Reason: reason,
 		})
@@ -125,7 +125,7 @@ func (w *world) roll(s step) string {
 
 // compare is `reconciler reconcile --deep`. It returns nil for the verdict "consistent".
 func (w *world) compare(ctx context.Context, d *daemon.Daemon, filter reconcile.Filter) error {
-	report, err := reconciliation.Reconciler(d.Redis, d.Postgres).Run(ctx, reconcile.Options{Filter: filter, Settle: w.settings.Reconcile.Settle, Deep: true})
+	report, err := runs.Reconciler(d.Redis, d.Postgres).Run(ctx, reconcile.Options{Filter: filter, Settle: w.settings.Reconcile.Settle, Deep: true})
 	if err != nil || report.Verdict == reconcile.VerdictConsistent {
 		return err
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/rocketmq"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -77,8 +77,8 @@ func (w *world) reserve(s step) string {
 		return skipped("no such version")
 	}
 	p := w.processes[gateway]
-	g := &upstream.Gateway{
-		Activity: upstream.Activity{ActivityID: activity, SKUID: sku, Version: s.number("version"), Buckets: int64(buckets)},
+	g := &shop.Gateway{
+		Activity: shop.Activity{ActivityID: activity, SKUID: sku, Version: s.number("version"), Buckets: int64(buckets)},
 		Secret:   []byte("the same secret in every history"), TTL: 15 * time.Minute, Timeout: forever, Redis: w.redisClient(p),
 	}
 	name, user := s.subject(), s.option("user")
@@ -87,7 +87,7 @@ func (w *world) reserve(s step) string {
 		w.purchases = append(w.purchases, &purchase{name: name, user: user, id: id, scope: g.Activity.ScopeOf(user)})
 	}
 	return p.do(s, func(ctx context.Context) (any, error) {
-		answer := g.Reserve(ctx, []upstream.Request{{UserID: user, RequestID: name}})[0]
+		answer := g.Reserve(ctx, []shop.Request{{UserID: user, RequestID: name}})[0]
 		outcome := answer.Reply.Status + " in " + slotOf(answer.Scope)
 		if !answer.Accepted() {
 			return outcome, answer.Err
@@ -104,12 +104,12 @@ func deliver(w *world, s step, r *purchase) string {
 		return skipped("no message is due")
 	}
 	p := w.processes[s.option("to")]
-	consumer := &upstream.Consumer{
-		Kind: upstream.Kind(p.name), DB: w.shop, Redis: w.redisClient(p), Timeout: forever,
-		FaultOf: func(string) upstream.Fault { return cmp.Or(upstream.Fault(s.option("fault")), upstream.None) },
+	consumer := &shop.Consumer{
+		Kind: shop.Kind(p.name), DB: w.shop, Redis: w.redisClient(p), Timeout: forever,
+		FaultOf: func(string) shop.Fault { return cmp.Or(shop.Fault(s.option("fault")), shop.None) },
 	}
 	return p.do(s, func(ctx context.Context) (any, error) {
-		event, acknowledged, err := consumer.Consume(ctx, upstream.Delivery{Body: m.body, Attempt: m.attempts})
+		event, acknowledged, err := consumer.Consume(ctx, shop.Delivery{Body: m.body, Attempt: m.attempts})
 		m.delivered(acknowledged, w.redis.now.UnixMilli())
 		return event, err
 	})

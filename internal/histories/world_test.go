@@ -16,10 +16,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/observe"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -35,7 +35,7 @@ const gateway, person = "gateway", "person"
 
 var (
 	daemons   = []string{"A", "B"}
-	consumers = []string{string(upstream.Claiming), string(upstream.Unmodified)}
+	consumers = []string{string(shop.Claiming), string(shop.Unmodified)}
 	everybody = slices.Concat([]string{gateway, person}, daemons, consumers)
 )
 

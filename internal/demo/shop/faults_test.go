@@ -1,4 +1,4 @@
-package upstream_test
+package shop_test
 
 import (
 	"context"
@@ -17,10 +17,10 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rocketmq"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -34,21 +34,21 @@ const (
 	releasePending = reservation.StatusReleasePending
 )
 
-var kinds = []upstream.Kind{upstream.Claiming, upstream.Unmodified}
+var kinds = []shop.Kind{shop.Claiming, shop.Unmodified}
 
 func TestFaultsOf(t *testing.T) {
 	t.Parallel()
-	shares := map[upstream.Fault]float64{upstream.CrashAfterReserve: 0.05, upstream.Duplicate: 0.2, upstream.DeadLetter: 0.01}
-	faults := upstream.Faults{Seed: 7, Share: shares}
+	shares := map[shop.Fault]float64{shop.CrashAfterReserve: 0.05, shop.Duplicate: 0.2, shop.DeadLetter: 0.01}
+	faults := shop.Faults{Seed: 7, Share: shares}
 	const n = 100_000
-	counts, differ := map[upstream.Fault]int{}, 0
+	counts, differ := map[shop.Fault]int{}, 0
 	for i := range n {
 		id := reservation.NewID([]byte("s"), "a", "s", strconv.Itoa(i), "q")
 		counts[faults.Of(id)]++
-		if faults.Of(id) != (upstream.Faults{Seed: 7, Share: maps.Clone(shares)}).Of(id) {
+		if faults.Of(id) != (shop.Faults{Seed: 7, Share: maps.Clone(shares)}).Of(id) {
 			t.Fatalf("%s has two faults under one seed", id)
 		}
-		if faults.Of(id) != (upstream.Faults{Seed: 8, Share: shares}).Of(id) {
+		if faults.Of(id) != (shop.Faults{Seed: 8, Share: shares}).Of(id) {
 			differ++
 		}
 	}
@@ -61,7 +61,7 @@ func TestFaultsOf(t *testing.T) {
 	if differ == 0 {
 		t.Error("another seed gives the same faults")
 	}
-	if got := upstream.Only(upstream.Delayed).Of("x"); got != upstream.Delayed {
+	if got := shop.Only(shop.Delayed).Of("x"); got != shop.Delayed {
 		t.Errorf("Only gave %s", got)
 	}
 }
@@ -83,7 +83,7 @@ func TestFaults(t *testing.T) {
 // left says what a fault leaves, message counts aside where copies vary.
 type left struct{ gateway, consumer, later found }
 
-func expectations(kind upstream.Kind) map[upstream.Fault]left {
+func expectations(kind shop.Kind) map[shop.Fault]left {
 	sent := found{Status: enqueued, Messages: 1, Expiry: true, Position: true}
 	done := found{Status: orderCreated, Claim: "ORDER", Orders: 1, Messages: 1, Position: true}
 	with := func(f found, change func(*found)) found { change(&f); return f }
@@ -102,47 +102,47 @@ func expectations(kind upstream.Kind) map[upstream.Fault]left {
 	dead := with(sent, func(f *found) { f.Dead = true })
 	lost := with(sent, func(f *found) { f.Messages = 0 })
 	gone := found{Pending: true, Expiry: true}
-	all := map[upstream.Fault]left{
-		upstream.None:              {sent, done, done},
-		upstream.CrashAfterReserve: {unsent, unsent, unsent},
-		upstream.TimeoutStored:     {unknownStored, walked, walked},
-		upstream.TimeoutLost:       {unknown, unknown, unknown},
-		upstream.LateEnqueued:      {lateSent, walked, walked},
-		upstream.Duplicate:         {sent, done, done},
-		upstream.LostAfterAck:      {lost, lost, lost},
-		upstream.Delayed:           {unknown, unknown, walked},
-		upstream.DeletedHash:       {gone, gone, gone},
-		upstream.CrashBeforeCommit: {sent, done, done},
-		upstream.CrashAfterCommit:  {sent, behindRedis, behindRedis},
-		upstream.TimeoutAndCrash:   {unknownStored, unknownOrdered, unknownOrdered},
-		upstream.LateAndCrash:      {lateSent, lateOrdered, lateMarked},
-		upstream.RejectClaimed:     {sent, claimed, claimed},
-		upstream.RejectUnclaimed:   {sent, unclaimed, unclaimed},
-		upstream.Dropped:           {sent, sent, sent},
-		upstream.Replayed:          {sent, sent, with(done, func(f *found) { f.Messages = 2 })},
-		upstream.DeadLetter:        {sent, dead, dead},
+	all := map[shop.Fault]left{
+		shop.None:              {sent, done, done},
+		shop.CrashAfterReserve: {unsent, unsent, unsent},
+		shop.TimeoutStored:     {unknownStored, walked, walked},
+		shop.TimeoutLost:       {unknown, unknown, unknown},
+		shop.LateEnqueued:      {lateSent, walked, walked},
+		shop.Duplicate:         {sent, done, done},
+		shop.LostAfterAck:      {lost, lost, lost},
+		shop.Delayed:           {unknown, unknown, walked},
+		shop.DeletedHash:       {gone, gone, gone},
+		shop.CrashBeforeCommit: {sent, done, done},
+		shop.CrashAfterCommit:  {sent, behindRedis, behindRedis},
+		shop.TimeoutAndCrash:   {unknownStored, unknownOrdered, unknownOrdered},
+		shop.LateAndCrash:      {lateSent, lateOrdered, lateMarked},
+		shop.RejectClaimed:     {sent, claimed, claimed},
+		shop.RejectUnclaimed:   {sent, unclaimed, unclaimed},
+		shop.Dropped:           {sent, sent, sent},
+		shop.Replayed:          {sent, sent, with(done, func(f *found) { f.Messages = 2 })},
+		shop.DeadLetter:        {sent, dead, dead},
 	}
-	if kind == upstream.Unmodified {
-		all[upstream.RejectClaimed] = left{sent, unclaimed, unclaimed}
+	if kind == shop.Unmodified {
+		all[shop.RejectClaimed] = left{sent, unclaimed, unclaimed}
 	}
 	return all
 }
 
-func (s *shop) throughAllFaults(kind upstream.Kind) {
+func (s *fixture) throughAllFaults(kind shop.Kind) {
 	t := s.t
 	t.Helper()
 	const each = 3
-	byFault := map[upstream.Fault][]reservation.Reservation{}
-	faultOf := map[string]upstream.Fault{}
+	byFault := map[shop.Fault][]reservation.Reservation{}
+	faultOf := map[string]shop.Fault{}
 	var all []reservation.Reservation
-	var later []upstream.Later
-	for _, fault := range upstream.AllFaults { // None first: LostAfterAck needs a real position
+	var later []shop.Later
+	for _, fault := range shop.AllFaults { // None first: LostAfterAck needs a real position
 		var users []string
 		for i := range each {
 			users = append(users, fmt.Sprintf("%s-%d", fault, i))
 		}
 		made := s.reserve(users...)
-		more, err := s.gateway.Deliver(t.Context(), fault, upstream.Only(fault), upstream.Delays{}, made)
+		more, err := s.gateway.Deliver(t.Context(), fault, shop.Only(fault), shop.Delays{}, made)
 		if err != nil {
 			t.Fatalf("%s: %v", fault, err)
 		}
@@ -160,7 +160,7 @@ func (s *shop) throughAllFaults(kind upstream.Kind) {
 		for fault, rs := range byFault {
 			for _, r := range rs {
 				expected := stage(want[fault])
-				if copies := got[r.ID].Messages; fault == upstream.Duplicate && (copies == 2 || copies == 3) {
+				if copies := got[r.ID].Messages; fault == shop.Duplicate && (copies == 2 || copies == 3) {
 					expected.Messages = copies
 				}
 				if diff := cmp.Diff(expected, got[r.ID]); diff != "" {
@@ -178,13 +178,13 @@ func (s *shop) throughAllFaults(kind upstream.Kind) {
 		return ""
 	})
 
-	consumer := s.order(kind, upstream.Faults{})
-	consumer.FaultOf = func(id string) upstream.Fault { return faultOf[id] }
+	consumer := s.order(kind, shop.Faults{})
+	consumer.FaultOf = func(id string) shop.Fault { return faultOf[id] }
 	s.start(consumer)
 	// Deliveries are counted from below: what the client library hands back for more
 	// than three seconds, it hands back twice.
 	eventually(t, func() string {
-		if dropped := consumer.Events()[upstream.EventDropped]; dropped < 2*each {
+		if dropped := consumer.Events()[shop.EventDropped]; dropped < 2*each {
 			return fmt.Sprintf("%d messages were dropped, want %d", dropped, 2*each)
 		}
 		if diff := compare(func(l left) found { return l.consumer }); diff != "" {
@@ -207,7 +207,7 @@ func (s *shop) throughAllFaults(kind upstream.Kind) {
 	if got := s.stock(); got.Sold != got.Orders || got.Reserved != int64(len(all)) {
 		t.Errorf("stock %+v of %d reservations", got, len(all))
 	}
-	if crashed := consumer.Events()[upstream.EventCrashed]; crashed < 4*each {
+	if crashed := consumer.Events()[shop.EventCrashed]; crashed < 4*each {
 		t.Errorf("the consumer crashed %d times, want %d", crashed, 4*each)
 	}
 }
@@ -221,21 +221,21 @@ func TestFencedReservation(t *testing.T) {
 			t.Parallel()
 			s := open(t, "standalone", 1, 10)
 			made := s.reserve("alice")
-			if _, err := s.gateway.Deliver(t.Context(), upstream.None, upstream.Faults{}, upstream.Delays{}, made); err != nil {
+			if _, err := s.gateway.Deliver(t.Context(), shop.None, shop.Faults{}, shop.Delays{}, made); err != nil {
 				t.Fatal(err)
 			}
 			s.fence(made[0])
-			consumer := s.order(kind, upstream.Faults{})
-			event, acknowledged, err := consumer.Consume(t.Context(), upstream.Delivery{Body: body(t, made[0])})
+			consumer := s.order(kind, shop.Faults{})
+			event, acknowledged, err := consumer.Consume(t.Context(), shop.Delivery{Body: body(t, made[0])})
 			wantStatus := rejected
 			switch kind {
-			case upstream.Claiming:
-				if event != upstream.EventFenced || !acknowledged || err != nil {
+			case shop.Claiming:
+				if event != shop.EventFenced || !acknowledged || err != nil {
 					t.Errorf("consumed: %s, acknowledged %t, %v", event, acknowledged, err)
 				}
-			case upstream.Unmodified:
+			case shop.Unmodified:
 				wantStatus = enqueued
-				if event != upstream.EventFenced || acknowledged || err == nil {
+				if event != shop.EventFenced || acknowledged || err == nil {
 					t.Errorf("consumed: %s, acknowledged %t, %v", event, acknowledged, err)
 				}
 			}
@@ -258,19 +258,19 @@ func TestNoStock(t *testing.T) {
 			s := open(t, "standalone", 1, 10)
 			s.exec(`UPDATE shop.stock SET total = 1 WHERE activity_id = $1`, s.activity.ActivityID)
 			made := s.reserve("alice", "bob")
-			if _, err := s.gateway.Deliver(t.Context(), upstream.None, upstream.Faults{}, upstream.Delays{}, made); err != nil {
+			if _, err := s.gateway.Deliver(t.Context(), shop.None, shop.Faults{}, shop.Delays{}, made); err != nil {
 				t.Fatal(err)
 			}
-			consumer := s.order(kind, upstream.Faults{})
-			want := []upstream.Event{upstream.EventOrdered, upstream.EventRejected}
+			consumer := s.order(kind, shop.Faults{})
+			want := []shop.Event{shop.EventOrdered, shop.EventRejected}
 			for i, r := range made {
-				event, acknowledged, err := consumer.Consume(t.Context(), upstream.Delivery{Body: body(t, r)})
+				event, acknowledged, err := consumer.Consume(t.Context(), shop.Delivery{Body: body(t, r)})
 				if event != want[i] || !acknowledged || err != nil {
 					t.Errorf("consumed %d: %s, acknowledged %t, %v", i, event, acknowledged, err)
 				}
 			}
 			claim := "REJECTED"
-			if kind == upstream.Unmodified {
+			if kind == shop.Unmodified {
 				claim = ""
 			}
 			if got := s.look(made)[made[1].ID]; got.Status != rejected || got.Claim != claim || got.Orders != 0 {
@@ -294,10 +294,10 @@ func TestSecondOrderOfAUser(t *testing.T) {
 			second := first
 			second.RequestID, second.ID = "q-other", reservation.NewID(s.gateway.Secret, first.ActivityID, first.SKUID, "alice", "q-other")
 			second.MessageID = reservation.MessageID(second.ID)
-			consumer := s.order(kind, upstream.Faults{})
-			for i, want := range []upstream.Event{upstream.EventOrdered, upstream.EventRejected, upstream.EventDuplicate} {
+			consumer := s.order(kind, shop.Faults{})
+			for i, want := range []shop.Event{shop.EventOrdered, shop.EventRejected, shop.EventDuplicate} {
 				r := []reservation.Reservation{first, second, first}[i]
-				event, acknowledged, err := consumer.Consume(t.Context(), upstream.Delivery{Body: body(t, r)})
+				event, acknowledged, err := consumer.Consume(t.Context(), shop.Delivery{Body: body(t, r)})
 				if event != want || !acknowledged || err != nil {
 					t.Errorf("consumed %d: %s, acknowledged %t, %v", i, event, acknowledged, err)
 				}
@@ -311,9 +311,9 @@ func TestSecondOrderOfAUser(t *testing.T) {
 
 func TestMalformedMessageIsNotAcknowledged(t *testing.T) {
 	t.Parallel()
-	consumer := &upstream.Consumer{Kind: upstream.Claiming}
-	event, acknowledged, err := consumer.Consume(t.Context(), upstream.Delivery{Body: []byte(`{"schema_version":1}`)})
-	if event != upstream.EventMalformed || acknowledged || err == nil {
+	consumer := &shop.Consumer{Kind: shop.Claiming}
+	event, acknowledged, err := consumer.Consume(t.Context(), shop.Delivery{Body: []byte(`{"schema_version":1}`)})
+	if event != shop.EventMalformed || acknowledged || err == nil {
 		t.Errorf("consumed: %s, acknowledged %t, %v", event, acknowledged, err)
 	}
 }
@@ -321,10 +321,10 @@ func TestMalformedMessageIsNotAcknowledged(t *testing.T) {
 func TestConsumerSurvivesAPanic(t *testing.T) {
 	t.Parallel()
 	s := open(t, "standalone", 1, 1)
-	consumer := s.order(upstream.Claiming, upstream.Faults{})
-	consumer.FaultOf = func(string) upstream.Fault { panic("a bug in a handler") }
-	event, acknowledged, err := consumer.Consume(t.Context(), upstream.Delivery{Body: body(t, s.reserve("alice")[0])})
-	if event != upstream.EventFailed || acknowledged || err == nil {
+	consumer := s.order(shop.Claiming, shop.Faults{})
+	consumer.FaultOf = func(string) shop.Fault { panic("a bug in a handler") }
+	event, acknowledged, err := consumer.Consume(t.Context(), shop.Delivery{Body: body(t, s.reserve("alice")[0])})
+	if event != shop.EventFailed || acknowledged || err == nil {
 		t.Errorf("consumed: %s, acknowledged %t, %v", event, acknowledged, err)
 	}
 }
@@ -340,13 +340,13 @@ func TestUnknownOutcome(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(proxy.Close)
-	cut := &upstream.Gateway{
+	cut := &shop.Gateway{
 		Activity: s.activity, Secret: s.gateway.Secret, TTL: time.Minute, Timeout: stacktest.Patience,
 		Redis: connect(t, proxy.Addr()), Sender: s.sender,
 	}
-	click := []upstream.Request{{UserID: "alice", RequestID: "q-1"}}
+	click := []shop.Request{{UserID: "alice", RequestID: "q-1"}}
 	// Loads the scripts, so that the call itself is what gets no reply.
-	if a := cut.Reserve(t.Context(), []upstream.Request{{UserID: "bob", RequestID: "q-2"}})[0]; !a.Accepted() {
+	if a := cut.Reserve(t.Context(), []shop.Request{{UserID: "bob", RequestID: "q-2"}})[0]; !a.Accepted() {
 		t.Fatalf("before the fault: %+v, %v", a.Reply, a.Err)
 	}
 	proxy.Set(faultproxy.Faults{CutAfter: 1}) // at the answer: what was asked is done
@@ -383,7 +383,7 @@ func TestUnavailableStaysReserved(t *testing.T) {
 	s := open(t, "cluster", 4, 10)
 	s.gateway.Sender = lossySender{}
 	made := s.reserve("alice", "bob", "carol")
-	if _, err := s.gateway.Deliver(t.Context(), upstream.None, upstream.Faults{}, upstream.Delays{}, made); err != nil {
+	if _, err := s.gateway.Deliver(t.Context(), shop.None, shop.Faults{}, shop.Delays{}, made); err != nil {
 		t.Fatal(err)
 	}
 	for id, got := range s.look(made) {
@@ -399,15 +399,15 @@ func TestSale(t *testing.T) {
 	t.Parallel()
 	const units, users = 400, 1200
 	s := open(t, "cluster", 4, units)
-	faults := upstream.Evenly(1, 0.05, upstream.AllFaults[1:]...)
-	var consumers []*upstream.Consumer
+	faults := shop.Evenly(1, 0.05, shop.AllFaults[1:]...)
+	var consumers []*shop.Consumer
 	for _, kind := range kinds {
 		consumers = append(consumers, s.order(kind, faults))
 	}
 	s.start(consumers...)
-	sale := &upstream.Sale{
+	sale := &shop.Sale{
 		Gateway: s.gateway, Users: users, Faults: faults, Page: 50, Concurrency: 8,
-		Delays: upstream.Delays{Mark: 2 * time.Second, Send: 2 * time.Second, Replay: 4 * time.Second},
+		Delays: shop.Delays{Mark: 2 * time.Second, Send: 2 * time.Second, Replay: 4 * time.Second},
 	}
 	if err := sale.Run(t.Context()); err != nil {
 		t.Fatal(err)
@@ -420,15 +420,15 @@ func TestSale(t *testing.T) {
 		t.Errorf("the ledger has %d reservations", ledger.Len())
 	}
 	counts := ledger.ByFault()
-	for _, fault := range upstream.AllFaults {
+	for _, fault := range shop.AllFaults {
 		if counts[fault] == 0 {
 			t.Errorf("%s befell nobody: %v", fault, counts)
 		}
 	}
 	ordering := 0 // reservations that end with an order even without a daemon
-	for _, fault := range []upstream.Fault{
-		upstream.None, upstream.TimeoutStored, upstream.LateEnqueued, upstream.Duplicate, upstream.Delayed,
-		upstream.CrashBeforeCommit, upstream.CrashAfterCommit, upstream.TimeoutAndCrash, upstream.LateAndCrash, upstream.Replayed,
+	for _, fault := range []shop.Fault{
+		shop.None, shop.TimeoutStored, shop.LateEnqueued, shop.Duplicate, shop.Delayed,
+		shop.CrashBeforeCommit, shop.CrashAfterCommit, shop.TimeoutAndCrash, shop.LateAndCrash, shop.Replayed,
 	} {
 		ordering += counts[fault]
 	}
@@ -448,7 +448,7 @@ func TestSale(t *testing.T) {
 		t.Errorf("stock %+v", got)
 	}
 	for _, consumer := range consumers {
-		if consumer.Events()[upstream.EventOrdered] == 0 {
+		if consumer.Events()[shop.EventOrdered] == 0 {
 			t.Errorf("the %s consumer created no order: %v", consumer.Kind, consumer.Events())
 		}
 	}
@@ -464,9 +464,9 @@ func TestRollback(t *testing.T) {
 			const units, users = 200, 150
 			s := open(t, name, 2, units)
 			s.gateway.Sender = lossySender{}
-			sale := &upstream.Sale{
+			sale := &shop.Sale{
 				Gateway: s.gateway, Users: users, Page: 10, Concurrency: 4,
-				Rollback: &upstream.Rollback{Scope: s.activity.Scope(1), DumpAt: 0.3, LoseAt: 1},
+				Rollback: &shop.Rollback{Scope: s.activity.Scope(1), DumpAt: 0.3, LoseAt: 1},
 			}
 			if err := sale.Run(t.Context()); err != nil {
 				t.Fatal(err)
@@ -579,7 +579,7 @@ func TestUnevenCrowd(t *testing.T) {
 	t.Parallel()
 	s := open(t, "standalone", 4, 40)
 	s.gateway.Sender = lossySender{}
-	sale := &upstream.Sale{Gateway: s.gateway, Users: 1000, Popularity: []float64{8, 8, 1, 1}, Recall: true}
+	sale := &shop.Sale{Gateway: s.gateway, Users: 1000, Popularity: []float64{8, 8, 1, 1}, Recall: true}
 	if err := sale.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -598,7 +598,7 @@ func TestUnevenCrowd(t *testing.T) {
 	if len(away) != 960 {
 		t.Fatalf("%d were turned away", len(away))
 	}
-	late := &upstream.Sale{Gateway: s.gateway, Page: 5}
+	late := &shop.Sale{Gateway: s.gateway, Page: 5}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
@@ -628,7 +628,7 @@ func TestUnevenCrowd(t *testing.T) {
 		t.Fatal("there are units for all of them, and they do not end")
 	}
 	for _, sold := range late.Ledger().All() {
-		if sold.Fault != upstream.None || !late.Ledger().Has(sold.Reservation.ID) || sale.Ledger().Has(sold.Reservation.ID) {
+		if sold.Fault != shop.None || !late.Ledger().Has(sold.Reservation.ID) || sale.Ledger().Has(sold.Reservation.ID) {
 			t.Errorf("%+v", sold)
 		}
 	}
@@ -668,9 +668,9 @@ func TestOutageEndsWithTheSale(t *testing.T) {
 				cancel()
 			}
 		}}
-		sale := &upstream.Sale{
+		sale := &shop.Sale{
 			Gateway: s.gateway, Users: 40, Page: 10, Concurrency: 1,
-			Outage: &upstream.Outage{Broker: broker, At: 0.5, For: test.outage},
+			Outage: &shop.Outage{Broker: broker, At: 0.5, For: test.outage},
 		}
 		err := sale.Run(ctx)
 		cancel()

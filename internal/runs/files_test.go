@@ -1,4 +1,4 @@
-package reportfile_test
+package runs_test
 
 import (
 	"encoding/json"
@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/internal/reportfile"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -40,7 +40,7 @@ func report(id string) *reconcile.Report {
 func TestWrite(t *testing.T) {
 	dir := t.TempDir()
 	id := reconcile.NewRunID()
-	files, err := reportfile.Write(dir, report(id))
+	files, err := runs.Write(dir, report(id))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,11 +54,11 @@ func TestWrite(t *testing.T) {
 		t.Errorf("the JSON file: %v, %s", err, text)
 	}
 	for _, bad := range []string{"", "../escape", "20260102T030405Z-a/b"} {
-		if _, err := reportfile.Write(dir, report(bad)); err == nil {
+		if _, err := runs.Write(dir, report(bad)); err == nil {
 			t.Errorf("run id %q is accepted", bad)
 		}
 	}
-	if _, err := reportfile.Write(filepath.Join(dir, "none"), report(id)); err == nil || !strings.Contains(err.Error(), "none") {
+	if _, err := runs.Write(filepath.Join(dir, "none"), report(id)); err == nil || !strings.Contains(err.Error(), "none") {
 		t.Errorf("a directory that does not exist: %v", err)
 	}
 }
@@ -68,7 +68,7 @@ func TestAtomically(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "r.json")
 	write := func(text string, fail error) error {
-		return reportfile.Atomically(file, func(w io.Writer) error {
+		return runs.Atomically(file, func(w io.Writer) error {
 			_, err := io.WriteString(w, text)
 			return errors.Join(err, fail)
 		})
@@ -93,7 +93,7 @@ func TestAtomically(t *testing.T) {
 		t.Errorf("files (-want +got):\n%s", diff)
 	}
 	t.Chdir(dir)
-	if err := reportfile.Atomically("here.json", func(io.Writer) error { return nil }); err != nil || !slices.Contains(names(t, dir), "here.json") {
+	if err := runs.Atomically("here.json", func(io.Writer) error { return nil }); err != nil || !slices.Contains(names(t, dir), "here.json") {
 		t.Errorf("a file in the working directory: %v", err)
 	}
 }
@@ -111,7 +111,7 @@ func TestOlder(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "reconcile-20260101T000000Z-directory.json"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	files, err := reportfile.Older(dir, time.Date(2026, 2, 1, 0, 0, 0, 0, time.UTC))
+	files, err := runs.Older(dir, time.Date(2026, 2, 1, 0, 0, 0, 0, time.UTC))
 	if err != nil || len(files) != 3 || !strings.HasSuffix(files[2].Path, ".tmp") {
 		t.Fatalf("got %v, %v", files, err)
 	}

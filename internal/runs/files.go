@@ -1,7 +1,4 @@
-// Package reportfile keeps the reports of reconciliations as files, beside
-// those in PostgreSQL: each one as JSON and as a page to look at, named after
-// its run. A file is there as a whole or not at all, also after a crash.
-package reportfile
+package runs
 
 import (
 	"cmp"

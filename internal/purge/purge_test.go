@@ -1,4 +1,4 @@
-package retention_test
+package purge_test
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/retention"
+	"github.com/seckill/reconciler/internal/purge"
 )
 
 func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }
@@ -35,7 +35,7 @@ var inStep = clocks{ahead: time.Second}
 
 // filled is a database with one old claim, transfer, task, report, job and sample that
 // may go, and a directory with one old file.
-func filled(t *testing.T) (store *pgstore.Store, super *pgx.Conn, policy retention.Policy) {
+func filled(t *testing.T) (store *pgstore.Store, super *pgx.Conn, policy purge.Policy) {
 	t.Helper()
 	stack := stacktest.Shared(t)
 	url := stacktest.Database(t, stack)
@@ -71,11 +71,11 @@ func filled(t *testing.T) (store *pgstore.Store, super *pgx.Conn, policy retenti
 			t.Fatal(err)
 		}
 	}
-	return store, super, retention.PolicyOf(settings)
+	return store, super, purge.PolicyOf(settings)
 }
 
 // counts is kind=count, or kind: why not.
-func counts(amounts []retention.Amount) []string {
+func counts(amounts []purge.Amount) []string {
 	var all []string
 	for _, a := range amounts {
 		text := string(a.Kind) + "=" + string(rune('0'+a.Count))
@@ -93,7 +93,7 @@ func TestPlanAndApply(t *testing.T) {
 	ctx := t.Context()
 	everything := []string{"claims=1", "transfers=1", "tasks=1", "reports=1", "jobs=1", "samples=1", "report_files=1"}
 	for range 2 { // a plan changes nothing
-		plan, err := retention.Plan(ctx, store, threeDays, policy)
+		plan, err := purge.Plan(ctx, store, threeDays, policy)
 		if diff := cmp.Diff(everything, counts(plan)); err != nil || diff != "" {
 			t.Errorf("plan (-want +got): %v\n%s", err, diff)
 		}
@@ -105,12 +105,12 @@ func TestPlanAndApply(t *testing.T) {
 	// Observing deletes no claim and no journal; 0 keeps for ever.
 	observed := policy
 	observed.Act, observed.Jobs = false, 0
-	done, err := retention.Apply(ctx, store, inStep, threeDays, observed, retention.By{Actor: "ann", Reason: "test"})
+	done, err := purge.Apply(ctx, store, inStep, threeDays, observed, purge.By{Actor: "ann", Reason: "test"})
 	want := []string{"claims=0: mode is observe", "transfers=0: mode is observe", "tasks=1", "reports=1", "jobs=0: kept for ever", "samples=1", "report_files=1"}
 	if diff := cmp.Diff(want, counts(done)); err != nil || diff != "" {
 		t.Errorf("in observe (-want +got): %v\n%s", err, diff)
 	}
-	if done, err = retention.Apply(ctx, store, inStep, threeDays, policy, retention.By{Actor: "ann"}); err != nil {
+	if done, err = purge.Apply(ctx, store, inStep, threeDays, policy, purge.By{Actor: "ann"}); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff([]string{"claims=1", "transfers=1", "tasks=0", "reports=0", "jobs=1", "samples=0", "report_files=0"}, counts(done)); diff != "" {
@@ -156,11 +156,11 @@ func TestNothingGoesWhileClocksAreApart(t *testing.T) {
 		want  error
 		says  string
 	}{
-		"one is behind":   {clocks{ahead: -time.Hour}, retention.ErrClocksApart, "off that of Redis 10.0.0.2:6379"},
-		"one is ahead":    {clocks{ahead: 3 * time.Minute}, retention.ErrClocksApart, "off that of Redis 10.0.0.2:6379"},
+		"one is behind":   {clocks{ahead: -time.Hour}, purge.ErrClocksApart, "off that of Redis 10.0.0.2:6379"},
+		"one is ahead":    {clocks{ahead: 3 * time.Minute}, purge.ErrClocksApart, "off that of Redis 10.0.0.2:6379"},
 		"one is not read": {clocks{err: away}, away, "unless the clocks"},
 	} {
-		done, err := retention.Apply(ctx, store, c.redis, threeDays, policy, retention.By{Actor: "ann"})
+		done, err := purge.Apply(ctx, store, c.redis, threeDays, policy, purge.By{Actor: "ann"})
 		if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.says) || len(done) != 0 {
 			t.Errorf("%s: %v, %v; want %q", name, counts(done), err, c.says)
 			continue
@@ -187,10 +187,10 @@ func TestOneKindFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	policy.ReportDir += "/gone"
-	if plan, err := retention.Plan(ctx, store, threeDays, policy); err == nil || plan[0].Skipped != "could not be counted" || plan[2].Count != 1 {
+	if plan, err := purge.Plan(ctx, store, threeDays, policy); err == nil || plan[0].Skipped != "could not be counted" || plan[2].Count != 1 {
 		t.Errorf("plan %v, %v", counts(plan), err)
 	}
-	done, err := retention.Apply(ctx, store, inStep, threeDays, policy, retention.By{Actor: "ann"})
+	done, err := purge.Apply(ctx, store, inStep, threeDays, policy, purge.By{Actor: "ann"})
 	if diff := cmp.Diff([]string{"claims=0", "transfers=0", "tasks=1", "reports=1", "jobs=1", "samples=1", "report_files=0"}, counts(done)); err == nil || diff != "" {
 		t.Errorf("(-want +got): %v\n%s", err, diff)
 	}

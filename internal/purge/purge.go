@@ -1,4 +1,4 @@
-// Package retention deletes what has been kept for long enough (protocol §4,
+// Package purge deletes what has been kept for long enough (protocol §4,
 // purge): claims, decided tasks, reports, the journal of transfers and forgotten
 // jobs, each by its own policy. A plan says beforehand what would go.
 //
@@ -8,7 +8,7 @@
 // journal until its version's retention has passed, and what is undecided or
 // under way always. The audit trail is never deleted. While the clocks of
 // PostgreSQL, Redis and this machine are apart nothing goes at all.
-package retention
+package purge
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/reportfile"
+	"github.com/seckill/reconciler/internal/runs"
 )
 
 // KindReportFiles are the files in reconcile.report_dir of this machine; the
@@ -124,7 +124,7 @@ func count(ctx context.Context, store *pgstore.Store, brokers Brokers, p Policy,
 }
 
 func countFiles(dir string, keep time.Duration) (pgstore.Purgeable, error) {
-	files, err := reportfile.Older(dir, time.Now().Add(-keep))
+	files, err := runs.Older(dir, time.Now().Add(-keep))
 	if err != nil || len(files) == 0 {
 		return pgstore.Purgeable{}, err
 	}
@@ -201,7 +201,7 @@ func purgeRows(ctx context.Context, store *pgstore.Store, batch int, a Amount) (
 }
 
 func purgeFiles(ctx context.Context, dir string, keep time.Duration) (int64, error) {
-	files, err := reportfile.Older(dir, time.Now().Add(-keep))
+	files, err := runs.Older(dir, time.Now().Add(-keep))
 	var total int64
 	for _, f := range files {
 		if ctx.Err() != nil {

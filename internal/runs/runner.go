@@ -1,4 +1,4 @@
-// Package reconciliation carries out reconciliations, for the daemon's jobs and
+// Package runs carries out reconciliations, for the daemon's jobs and
 // for the command alike: it takes the locks, stores each run with its report,
 // continues one that was cut off, and asks a person about what only a person can
 // put right (protocol §5).
@@ -8,7 +8,7 @@
 // What a run leaves behind in PostgreSQL is enough for the next one: locks end
 // with the session that holds them, and a run without a report is one that was
 // cut off.
-package reconciliation
+package runs
 
 import (
 	"context"

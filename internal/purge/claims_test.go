@@ -1,4 +1,4 @@
-package retention_test
+package purge_test
 
 import (
 	"context"
@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/retention"
+	"github.com/seckill/reconciler/internal/purge"
 )
 
 // brokers tell the age of their oldest message, or why they cannot.
@@ -34,21 +34,21 @@ func TestAClaimOutlivesItsMessages(t *testing.T) {
 		left    int
 		err     error
 	}{
-		{"a broker is away", away, "claims=0: a broker could not be asked", 30 * day, 1, retention.ErrBrokersUnasked},
+		{"a broker is away", away, "claims=0: a broker could not be asked", 30 * day, 1, purge.ErrBrokersUnasked},
 		{"its message is still there", brokers{oldest: 200 * day}, "claims=0", 201 * day, 1, nil},
 		{"its dead letter is still there", brokers{oldest: 199*day - 5*time.Hour}, "claims=0", 200*day - 5*time.Hour, 1, nil},
 		{"all messages are younger", brokers{oldest: 197 * day}, "claims=1", 198 * day, 0, nil},
 		{"without an old claim nobody is asked", away, "claims=0", 30 * day, 0, nil},
 	} {
-		check := func(amounts []retention.Amount, err error) {
+		check := func(amounts []purge.Amount, err error) {
 			t.Helper()
 			claims := amounts[0]
 			if !errors.Is(err, step.err) || counts(amounts)[0] != step.want || claims.Keep != step.keep || (claims.Note != "") != (step.keep > policy.Claims) {
 				t.Errorf("%s: %+v, %v", step.name, claims, err)
 			}
 		}
-		check(retention.Plan(t.Context(), store, step.brokers, policy))
-		check(retention.Apply(t.Context(), store, inStep, step.brokers, policy, retention.By{Actor: "ann"}))
+		check(purge.Plan(t.Context(), store, step.brokers, policy))
+		check(purge.Apply(t.Context(), store, inStep, step.brokers, policy, purge.By{Actor: "ann"}))
 		var claims, tasks int
 		err := super.QueryRow(t.Context(), `SELECT (SELECT count(*) FROM seckill.reservation_claim), (SELECT count(*) FROM seckill.manual_task)`).Scan(&claims, &tasks)
 		if err != nil || claims != step.left || tasks != 0 {

@@ -1,4 +1,4 @@
-// Package service is the daemon's side of a service manager's protocol
+// Package systemd is the daemon's side of a service manager's protocol
 // (sd_notify(3)): systemd starts it with Type=notify and learns from it when it
 // is ready, what it is doing, that it reloads and that it stops.
 //
@@ -13,7 +13,7 @@
 //	               stopping
 //
 // Without a service manager, that is without NOTIFY_SOCKET, nothing is sent.
-package service
+package systemd
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package reconciliation
+package runs
 
 import (
 	"github.com/seckill/reconciler/internal/pgstore"

@@ -1,4 +1,4 @@
-// Package upstream is a flash sale in small: a gateway that reserves and sends,
+// Package shop is a flash sale in small: a gateway that reserves and sends,
 // and order consumers that create orders, with switches for everything that
 // can go wrong between them. The demo, tests and benchmarks use it to bring
 // real reservations, messages and orders into the states that the daemon
@@ -17,4 +17,4 @@
 //
 // The package knows no more than a gateway and a consumer do: it reads no
 // claims, looks into no other's table, and nothing here repairs anything.
-package upstream
+package shop

@@ -1,4 +1,4 @@
-package reconciliation_test
+package runs_test
 
 import (
 	"errors"
@@ -11,13 +11,13 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/reconciliation"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/reconcile"
 )
 
 // started is a runner over a version of one bucket, and something that breaks its
 // invariant.
-func started(t *testing.T) (runner *reconciliation.Runner, fault func()) {
+func started(t *testing.T) (runner *runs.Runner, fault func()) {
 	t.Helper()
 	stack := stacktest.Shared(t)
 	redis, clients := saletest.Store(t, saletest.Redis(stack.Redis().Addr()), stacktest.Patience)
@@ -31,9 +31,9 @@ func started(t *testing.T) (runner *reconciliation.Runner, fault func()) {
 	scope := stacktest.Scope(t)
 	saletest.Register(t, url, scope, 100)
 	saletest.Provision(t, redis.Writer(), scope, 100)
-	runner = &reconciliation.Runner{
-		Reconciler: reconciliation.Reconciler(redis, store), Store: store, Holder: "test", Log: slog.New(slog.DiscardHandler),
-		Locks: reconciliation.LockOptions{URL: login, ConnectTimeout: stacktest.Patience},
+	runner = &runs.Runner{
+		Reconciler: runs.Reconciler(redis, store), Store: store, Holder: "test", Log: slog.New(slog.DiscardHandler),
+		Locks: runs.LockOptions{URL: login, ConnectTimeout: stacktest.Patience},
 	}
 	return runner, func() {
 		if err := clients.Reading.HIncrBy(t.Context(), scope.StockKey(), "available", 3).Err(); err != nil {
@@ -42,9 +42,9 @@ func started(t *testing.T) (runner *reconciliation.Runner, fault func()) {
 	}
 }
 
-func request(o reconcile.Options) reconciliation.Request {
+func request(o reconcile.Options) runs.Request {
 	o.Settle = time.Millisecond
-	return reconciliation.Request{Options: o, ResumeIfAny: true, Tasks: true, Actor: "test", EscalateAfter: time.Hour}
+	return runs.Request{Options: o, ResumeIfAny: true, Tasks: true, Actor: "test", EscalateAfter: time.Hour}
 }
 
 // A directory that takes no report keeps no task from a person.
@@ -109,7 +109,7 @@ func TestInterruptedDeepPasses(t *testing.T) {
 	}
 	again := request(reconcile.Options{Deep: true})
 	again.Resume = true
-	if _, err := runner.Run(t.Context(), again); !errors.Is(err, reconciliation.ErrNothingToResume) || !strings.Contains(err.Error(), "--resume") {
+	if _, err := runner.Run(t.Context(), again); !errors.Is(err, runs.ErrNothingToResume) || !strings.Contains(err.Error(), "--resume") {
 		t.Errorf("after one that finished: %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package upstream_test
+package shop_test
 
 import (
 	"context"
@@ -14,21 +14,21 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rocketmq"
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
-	"github.com/seckill/reconciler/internal/upstream"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// shop is one activity of a test: its own keys, database, topic and group.
-type shop struct {
+// fixture is one activity of a test: its own keys, database, topic and group.
+type fixture struct {
 	t        *testing.T
 	stack    *devstack.Stack
-	activity upstream.Activity
-	gateway  *upstream.Gateway
+	activity shop.Activity
+	gateway  *shop.Gateway
 	sender   *rocketmq.Sender
 	client   redis.UniversalClient
 	owner    *pgxpool.Pool // sees everything
@@ -70,12 +70,12 @@ func runner(t *testing.T, c redis.UniversalClient) *lua.Runner {
 }
 
 // open starts an activity of so many units on the given Redis.
-func open(t *testing.T, redisName string, buckets, total int64) *shop {
+func open(t *testing.T, redisName string, buckets, total int64) *fixture {
 	t.Helper()
 	stack := stacktest.Shared(t)
-	s := &shop{t: t, stack: stack, client: connect(t, target(t, redisName).Addrs...)}
+	s := &fixture{t: t, stack: stack, client: connect(t, target(t, redisName).Addrs...)}
 	scope := stacktest.Scope(t)
-	s.activity = upstream.Activity{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 1, Buckets: buckets, Total: total}
+	s.activity = shop.Activity{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 1, Buckets: buckets, Total: total}
 	s.topic, s.group = stacktest.Topic(t, stack, 4)
 	url := stacktest.Database(t, stack)
 	s.owner = pool(t, url)
@@ -94,7 +94,7 @@ func open(t *testing.T, redisName string, buckets, total int64) *shop {
 			t.Error(err)
 		}
 	})
-	s.gateway = &upstream.Gateway{
+	s.gateway = &shop.Gateway{
 		Activity: s.activity, Secret: []byte("a secret of the tests"), TTL: time.Second, Timeout: stacktest.Patience,
 		Redis: s.client, Sender: sureSender{t, s.sender},
 	}
@@ -145,15 +145,15 @@ func pool(t *testing.T, url string) *pgxpool.Pool {
 }
 
 // order is a consumer of the shop; start lets it take messages from the broker.
-func (s *shop) order(kind upstream.Kind, faults upstream.Faults) *upstream.Consumer {
-	return &upstream.Consumer{
+func (s *fixture) order(kind shop.Kind, faults shop.Faults) *shop.Consumer {
+	return &shop.Consumer{
 		Kind: kind, DB: s.consumer, Redis: s.client, FaultOf: faults.Of, Timeout: stacktest.Patience,
 	}
 }
 
-func (s *shop) start(consumers ...*upstream.Consumer) {
+func (s *fixture) start(consumers ...*shop.Consumer) {
 	s.t.Helper()
-	subscriber, err := upstream.Subscribe(upstream.Subscription{
+	subscriber, err := shop.Subscribe(shop.Subscription{
 		NameServers: []string{s.stack.NameServer().Addr()}, Topic: s.topic, Group: s.group,
 		Goroutines: 8, MaxAttempts: 3, Logger: quiet(),
 	}, consumers...)
@@ -170,11 +170,11 @@ func (s *shop) start(consumers ...*upstream.Consumer) {
 }
 
 // reserve makes one request for each user and wants all of them accepted.
-func (s *shop) reserve(users ...string) []reservation.Reservation {
+func (s *fixture) reserve(users ...string) []reservation.Reservation {
 	s.t.Helper()
-	requests := make([]upstream.Request, len(users))
+	requests := make([]shop.Request, len(users))
 	for i, user := range users {
-		requests[i] = upstream.Request{UserID: user, RequestID: "q-" + user}
+		requests[i] = shop.Request{UserID: user, RequestID: "q-" + user}
 	}
 	var made []reservation.Reservation
 	for _, a := range s.gateway.Reserve(s.t.Context(), requests) {
@@ -199,7 +199,7 @@ type found struct {
 }
 
 // look finds all reservations at once.
-func (s *shop) look(rs []reservation.Reservation) map[string]found {
+func (s *fixture) look(rs []reservation.Reservation) map[string]found {
 	s.t.Helper()
 	ctx := s.t.Context()
 	messages, dead := s.messages(s.topic), s.messages("%DLQ%"+s.group)
@@ -226,7 +226,7 @@ func (s *shop) look(rs []reservation.Reservation) map[string]found {
 	return all
 }
 
-func (s *shop) indexed(scope reservation.Scope, index reservation.Index, id string) bool {
+func (s *fixture) indexed(scope reservation.Scope, index reservation.Index, id string) bool {
 	s.t.Helper()
 	err := s.client.ZScore(s.t.Context(), scope.IndexKey(index), id).Err()
 	if err != nil && !errors.Is(err, redis.Nil) {
@@ -236,7 +236,7 @@ func (s *shop) indexed(scope reservation.Scope, index reservation.Index, id stri
 }
 
 // messages counts the copies of each message in a topic of the stack.
-func (s *shop) messages(topic string) map[string]int {
+func (s *fixture) messages(topic string) map[string]int {
 	s.t.Helper()
 	counts := map[string]int{}
 	for _, broker := range s.stack.Brokers() {
@@ -245,7 +245,7 @@ func (s *shop) messages(topic string) map[string]int {
 	return counts
 }
 
-func (s *shop) messagesOn(broker, topic string, counts map[string]int) {
+func (s *fixture) messagesOn(broker, topic string, counts map[string]int) {
 	s.t.Helper()
 	peer := remoting.NewPeer(broker, remoting.Options{DialTimeout: stacktest.Patience, CallTimeout: stacktest.Patience})
 	defer peer.Close()
@@ -278,7 +278,7 @@ func (s *shop) messagesOn(broker, topic string, counts map[string]int) {
 // stock is what both sides say of all buckets.
 type stock struct{ Available, Reserved, Sold, Orders int64 }
 
-func (s *shop) stock() stock {
+func (s *fixture) stock() stock {
 	s.t.Helper()
 	var sum stock
 	for _, scope := range s.activity.Scopes() {
@@ -320,7 +320,7 @@ func eventually(t *testing.T, want func() string) {
 }
 
 // exec runs a statement as the database's owner.
-func (s *shop) exec(sql string, args ...any) {
+func (s *fixture) exec(sql string, args ...any) {
 	s.t.Helper()
 	if _, err := s.owner.Exec(s.t.Context(), sql, args...); err != nil {
 		s.t.Fatal(err)
@@ -328,7 +328,7 @@ func (s *shop) exec(sql string, args ...any) {
 }
 
 // fence does what the daemon does before it releases.
-func (s *shop) fence(r reservation.Reservation) {
+func (s *fixture) fence(r reservation.Reservation) {
 	s.t.Helper()
 	rows, err := s.owner.Query(s.t.Context(), `SELECT outcome, won FROM seckill.fence_reservations($1, 'test', $2)`,
 		[]string{r.ID}, []string{s.activity.Scope(r.Bucket).Tag()})
@@ -346,7 +346,7 @@ func (s *shop) fence(r reservation.Reservation) {
 }
 
 // unordered lists the reservations that have no order, for a failing test.
-func (s *shop) unordered(sold []upstream.Sold) string {
+func (s *fixture) unordered(sold []shop.Sold) string {
 	s.t.Helper()
 	var rs []reservation.Reservation
 	for _, one := range sold {
