@@ -1,10 +1,13 @@
 package console
 
 import (
+	"context"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/view"
 )
 
 func (c *Console) jobs(w http.ResponseWriter, r *http.Request) error {
@@ -47,4 +50,39 @@ func (c *Console) applyToJob(r *http.Request) error {
 	default:
 		return failedWith(http.StatusBadRequest, "%q is no action on a job: pause, resume or run", action)
 	}
+}
+
+// jobRow is a job with what its last run came to.
+type jobRow struct {
+	view.Job
+
+	State  string // scheduled, paused, requested or off
+	Off    string // the setting that keeps it off
+	Result string
+	Late   bool       // the last run that ended failed
+	Next   *time.Time // nil: paused, or another instance works
+}
+
+func (c *Console) jobRows(ctx context.Context) ([]jobRow, error) {
+	jobs, err := daemon.ListJobs(ctx, c.Daemon.Postgres)
+	if err != nil {
+		return nil, err
+	}
+	next, settings := c.Daemon.NextRuns(), c.Daemon.Config()
+	rows := make([]jobRow, len(jobs))
+	for i, j := range jobs {
+		rows[i] = jobRow{Job: view.OfJob(j), State: "scheduled", Result: view.Counts(j.LastResult), Late: j.LastError != ""}
+		if at := next[j.Name]; !j.Paused {
+			rows[i].Next = view.OrNull(at)
+		}
+		switch rows[i].Off = daemon.OffBy(settings, j.Name); {
+		case rows[i].Off != "":
+			rows[i].State = "off"
+		case j.Paused:
+			rows[i].State = "paused"
+		case !j.RunRequestedAt.IsZero():
+			rows[i].State = "requested"
+		}
+	}
+	return rows, nil
 }

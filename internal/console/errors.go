@@ -3,6 +3,8 @@ package console
 import (
 	"context"
 	"errors"
+	"fmt"
+	"html/template"
 	"net"
 	"net/http"
 	"slices"
@@ -129,4 +131,45 @@ func speak(err error) spoken {
 		return spoken{Word: r.word}
 	}
 	return spoken{Word: r.word, Detail: err.Error()}
+}
+
+// problem is an error with the status of the answer.
+type problem struct {
+	status int
+	err    error
+}
+
+func (p *problem) Error() string { return p.err.Error() }
+
+func (p *problem) Unwrap() error { return p.err }
+
+func failedWith(status int, format string, args ...any) error {
+	return &problem{status, fmt.Errorf(format, args...)}
+}
+
+// fail answers with an error, as page or as JSON.
+func (c *Console) fail(w http.ResponseWriter, r *http.Request, status int, err error) {
+	if status >= http.StatusInternalServerError {
+		c.Log.Warn("a page could not be made", "path", r.URL.Path, "error", err)
+	}
+	if isAPI(r) {
+		writeJSON(w, status, map[string]any{"schema": 1, "error": err.Error()})
+		return
+	}
+	c.render(w, r, status, "error", map[string]any{"Status": status, "Error": speak(err)})
+}
+
+// deny answers a caller without the right token. A person is led to the page
+// where one signs in.
+func (c *Console) deny(w http.ResponseWriter, r *http.Request, status int, err error) {
+	c.noteWrongToken(r, err)
+	if status == http.StatusUnauthorized && !isAPI(r) && r.Method == http.MethodGet {
+		http.Redirect(w, r, "/login?next="+ //nolint:gosec // to a path of ours; localPath checks where it leads in the end
+			template.URLQueryEscaper(r.URL.RequestURI()), http.StatusSeeOther)
+		return
+	}
+	if status == http.StatusUnauthorized && isAPI(r) {
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	}
+	c.fail(w, r, status, err)
 }

@@ -1,0 +1,91 @@
+package console
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/seckill/reconciler/internal/lifecycle"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// changeVersion holds, pauses, resumes or closes a version's buckets.
+func (c *Console) changeVersion(w http.ResponseWriter, r *http.Request) error {
+	filter, err := versionOf(r)
+	if err != nil {
+		return err
+	}
+	action := r.PostFormValue("action")
+	if err := c.changeScopes(r, filter, action); err != nil {
+		return err
+	}
+	return c.seeOther(w, r, versionPath(filter.ActivityID, filter.SKUID, *filter.Version), action)
+}
+
+// changeActivity holds all scopes of an activity, or lets go of them.
+func (c *Console) changeActivity(w http.ResponseWriter, r *http.Request) error {
+	if err := c.holdActivity(r); err != nil {
+		return err
+	}
+	return c.seeOther(w, r, "/", r.PostFormValue("action"))
+}
+
+func (c *Console) holdActivity(r *http.Request) error {
+	action := r.PostFormValue("action")
+	if action != "hold" && action != "unhold" {
+		return failedWith(http.StatusBadRequest, "%q is no action on an activity: hold or unhold", action)
+	}
+	return c.changeScopes(r, pgstore.ScopeFilter{ActivityID: r.PathValue("activity"), Live: true}, action)
+}
+
+// changeScopes does what `reconciler scope` does under the same name.
+func (c *Console) changeScopes(r *http.Request, filter pgstore.ScopeFilter, action string) error {
+	ctx, actor := r.Context(), actorOf(r)
+	registered, err := c.Daemon.Postgres.Scopes(ctx, filter)
+	if err != nil {
+		return err
+	}
+	if len(registered) == 0 {
+		return failedWith(http.StatusNotFound, "no such scope is registered")
+	}
+	scopes := pgstore.ScopesOf(registered)
+	reason, err := reasonOf(r)
+	if err != nil {
+		return err
+	}
+	states := map[string]lua.State{"pause": lua.StatePaused, "resume": lua.StateActive, "close": lua.StateClosed}
+	switch action {
+	case "hold":
+		return c.Daemon.Postgres.HoldScopes(ctx, scopes, actor, reason)
+	case "unhold":
+		return c.Daemon.Postgres.UnholdScopes(ctx, scopes, actor, reason)
+	}
+	target, known := states[action]
+	if !known {
+		return failedWith(http.StatusBadRequest, "%q is no action on a scope: hold, unhold, pause, resume or close", action)
+	}
+	manager := &lifecycle.Manager{Redis: c.Daemon.Redis, Registry: c.Daemon.Postgres}
+	if target == lua.StateClosed {
+		_, err := manager.Close(ctx, scopes, actor, reason) // the page shows which are lost
+		return err
+	}
+	return manager.Change(ctx, c.changeable(ctx, scopes, target), target, actor, reason)
+}
+
+// changeable leaves out the buckets that sell nothing and cannot be paused or resumed:
+// one that is closed, not opened yet or lost by Redis must not keep the others from it. Where
+// there are no others all stay, and the change says why it cannot be made.
+func (c *Console) changeable(ctx context.Context, scopes []reservation.Scope, target lua.State) []reservation.Scope {
+	var some []reservation.Scope
+	for i, s := range c.Daemon.Redis.Snapshots(ctx, scopes) {
+		if s.Err == nil && (s.State == lua.StateClosed || s.State == "" || s.State == lua.StatePrepared && target == lua.StatePaused) {
+			continue
+		}
+		some = append(some, scopes[i])
+	}
+	if len(some) == 0 {
+		return scopes
+	}
+	return some
+}
