@@ -112,3 +112,27 @@ func trips(err error) bool {
 	}
 	return false
 }
+
+// Stop is a SKU that is stopped.
+type Stop struct {
+	ActivityID string
+	SKUID      string
+	Version    int64
+	Kind       string // of the failure that stopped it
+	Since      time.Time
+}
+
+// Stopped lists the SKUs that are stopped now: an alert is due for each. One that
+// nobody has asked for in ten minutes is not among them.
+func (g *Gateway) Stopped() []Stop {
+	var stopped []Stop
+	for _, s := range g.states() {
+		if !s.breaker.open.Load() {
+			continue
+		}
+		s.breaker.mu.Lock()
+		stopped = append(stopped, Stop{s.sale.ActivityID, s.sale.SKUID, s.sale.Version, s.breaker.kind, s.breaker.since})
+		s.breaker.mu.Unlock()
+	}
+	return stopped
+}

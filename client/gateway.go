@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -90,17 +87,6 @@ type Gateway struct {
 
 var _ prometheus.Collector = (*Gateway)(nil)
 
-type skuKey struct{ activityID, skuID string }
-
-// saleState is what a gateway keeps of the version of a SKU that is on sale, while
-// it is asked for.
-type saleState struct {
-	sale    Sale
-	breaker breaker
-	asked   atomic.Int64                 // when last, in ns since the gateway's start
-	scopes  []atomic.Pointer[scopeState] // by bucket, made when first met
-}
-
 // maxInFlight leaves the waiting to the connection pool, where it is measured.
 const maxInFlight = 1 << 16
 
@@ -135,144 +121,6 @@ func (g *Gateway) Close() {
 
 // now is the time since the gateway's start.
 func (g *Gateway) now() time.Duration { return time.Since(g.started) }
-
-// state finds or makes what is kept of a sale. A new version of a SKU takes the
-// old one's place.
-func (g *Gateway) state(s Sale) *saleState {
-	key, now := skuKey{s.ActivityID, s.SKUID}, g.now()
-	same := func(state *saleState) bool {
-		return state != nil && state.sale.Version == s.Version && state.sale.Buckets == s.Buckets
-	}
-	g.mu.RLock()
-	state := g.sales[key]
-	g.mu.RUnlock()
-	if same(state) && !state.past(now) {
-		state.seen(now)
-		return state
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.forget(now)
-	old := g.sales[key]
-	if same(old) {
-		return old
-	}
-	if old != nil {
-		g.drop(old)
-	}
-	state = &saleState{sale: s, scopes: make([]atomic.Pointer[scopeState], max(s.Buckets, 1))}
-	state.seen(now)
-	g.sales[key] = state
-	return state
-}
-
-// keepSale is how long a sale is remembered that nobody asks for any more.
-const keepSale = 10 * time.Minute
-
-// seen notes that the sale is asked for, once a second: every request comes here.
-func (s *saleState) seen(now time.Duration) {
-	if now-time.Duration(s.asked.Load()) > time.Second {
-		s.asked.Store(int64(now))
-	}
-}
-
-func (s *saleState) past(now time.Duration) bool { return now-time.Duration(s.asked.Load()) > keepSale }
-
-// forget drops the sales that are past. The caller holds the lock.
-func (g *Gateway) forget(now time.Duration) {
-	for _, s := range g.sales {
-		if s.past(now) {
-			g.drop(s)
-		}
-	}
-}
-
-// drop ends what is kept of a sale, its subscriptions too. The caller holds the lock.
-func (g *Gateway) drop(s *saleState) {
-	delete(g.sales, skuKey{s.sale.ActivityID, s.sale.SKUID})
-	if g.notices == nil {
-		return
-	}
-	for i := range s.scopes {
-		if left := s.scopes[i].Load(); left != nil {
-			g.notices.drop(left.scope)
-		}
-	}
-}
-
-// states are the sales that go on.
-func (g *Gateway) states() []*saleState {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.forget(g.now())
-	return slices.Collect(maps.Values(g.sales))
-}
-
-// scopeState finds or makes what is kept of a bucket.
-func (g *Gateway) scopeState(sale *saleState, scope reservation.Scope) *scopeState {
-	slot := &sale.scopes[scope.Bucket]
-	if s := slot.Load(); s != nil {
-		return s
-	}
-	if s := newScopeState(scope); slot.CompareAndSwap(nil, s) && g.notices != nil {
-		g.notices.add(s)
-	}
-	return slot.Load()
-}
-
-// heard is told of a notice on a scope's channel (spec §5).
-func (g *Gateway) heard(s *scopeState, payload string) {
-	switch payload {
-	case reservation.NoticeAvailable:
-		s.marker.epoch.Add(1)
-		g.proveWrong(s, "notice")
-	case reservation.NoticeSoldOut:
-		s.marker.set(g.now(), g.o.SoldOutTTL, s.marker.epoch.Load())
-	}
-}
-
-// proveWrong ends a marker that stood although units had come free.
-func (g *Gateway) proveWrong(s *scopeState, by string) {
-	if stood := s.marker.clear(g.now()); stood > 0 {
-		g.metrics.falseSoldOut.Inc()
-		g.metrics.invalidation.WithLabelValues(by).Observe(stood.Seconds())
-	}
-}
-
-// Stop is a SKU that is stopped.
-type Stop struct {
-	ActivityID string
-	SKUID      string
-	Version    int64
-	Kind       string // of the failure that stopped it
-	Since      time.Time
-}
-
-// Stopped lists the SKUs that are stopped now: an alert is due for each. One that
-// nobody has asked for in ten minutes is not among them.
-func (g *Gateway) Stopped() []Stop {
-	var stopped []Stop
-	for _, s := range g.states() {
-		if !s.breaker.open.Load() {
-			continue
-		}
-		s.breaker.mu.Lock()
-		stopped = append(stopped, Stop{s.sale.ActivityID, s.sale.SKUID, s.sale.Version, s.breaker.kind, s.breaker.since})
-		s.breaker.mu.Unlock()
-	}
-	return stopped
-}
-
-// poolWait is how long and how often commands waited for a connection.
-func (g *Gateway) poolWait() (time.Duration, int64) {
-	stats := g.redis.PoolStats()
-	wait, waits := stats.WaitDurationNs, int64(stats.WaitCount)
-	if p := stats.PipelineStats; p != nil {
-		wait += p.WaitDurationNs
-		waits += int64(p.WaitCount)
-	}
-	return time.Duration(wait), waits
-}
 
 // lookAgain makes a cluster client look for its masters, after a read failed. By
 // itself it does so when a node redirects it, and once a minute: a dead one does

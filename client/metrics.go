@@ -2,6 +2,7 @@ package client
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -117,4 +118,15 @@ func (g *Gateway) Collect(out chan<- prometheus.Metric) {
 			gauge(descSoldOut, s.SoldOutAfter.Seconds(), rank)
 		}
 	}
+}
+
+// poolWait is how long and how often commands waited for a connection.
+func (g *Gateway) poolWait() (time.Duration, int64) {
+	stats := g.redis.PoolStats()
+	wait, waits := stats.WaitDurationNs, int64(stats.WaitCount)
+	if p := stats.PipelineStats; p != nil {
+		wait += p.WaitDurationNs
+		waits += int64(p.WaitCount)
+	}
+	return time.Duration(wait), waits
 }

@@ -321,22 +321,6 @@ func (g *Gateway) failed(ctx context.Context, t *try, err *BusyError, trip bool)
 	return err
 }
 
-// believe keeps the local marker in step with what Redis replied.
-func (g *Gateway) believe(t *try, r lua.ReserveReply) {
-	if g.notices == nil || r.Replay { // what was kept of an earlier call is old
-		return
-	}
-	switch {
-	case r.Code == lua.ReserveSoldOut:
-		t.scope.marker.set(g.now(), g.o.SoldOutTTL, t.epoch)
-	case r.Code == lua.ReserveAccepted && r.Remaining == 0:
-		t.scope.marker.set(g.now(), g.o.SoldOutTTL, t.epoch)
-		g.notices.publish(t.answer.Scope, reservation.NoticeSoldOut)
-	case r.Code == lua.ReserveAccepted && t.look == recheck:
-		g.proveWrong(t.scope, "recheck")
-	}
-}
-
 // readBack reads the accepted reservations, within one budget. When one was made
 // is part of its message, and only Redis knows it.
 func (g *Gateway) readBack(ctx context.Context, tries []*try) {

@@ -4,6 +4,9 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
+
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Limits of the local sold-out marker (spec §5). It holds for at most
@@ -75,4 +78,39 @@ func (m *marker) clear(now time.Duration) time.Duration {
 		return 0
 	}
 	return now - time.Duration(m.since.Load())
+}
+
+// heard is told of a notice on a scope's channel (spec §5).
+func (g *Gateway) heard(s *scopeState, payload string) {
+	switch payload {
+	case reservation.NoticeAvailable:
+		s.marker.epoch.Add(1)
+		g.proveWrong(s, "notice")
+	case reservation.NoticeSoldOut:
+		s.marker.set(g.now(), g.o.SoldOutTTL, s.marker.epoch.Load())
+	}
+}
+
+// proveWrong ends a marker that stood although units had come free.
+func (g *Gateway) proveWrong(s *scopeState, by string) {
+	if stood := s.marker.clear(g.now()); stood > 0 {
+		g.metrics.falseSoldOut.Inc()
+		g.metrics.invalidation.WithLabelValues(by).Observe(stood.Seconds())
+	}
+}
+
+// believe keeps the local marker in step with what Redis replied.
+func (g *Gateway) believe(t *try, r lua.ReserveReply) {
+	if g.notices == nil || r.Replay { // what was kept of an earlier call is old
+		return
+	}
+	switch {
+	case r.Code == lua.ReserveSoldOut:
+		t.scope.marker.set(g.now(), g.o.SoldOutTTL, t.epoch)
+	case r.Code == lua.ReserveAccepted && r.Remaining == 0:
+		t.scope.marker.set(g.now(), g.o.SoldOutTTL, t.epoch)
+		g.notices.publish(t.answer.Scope, reservation.NoticeSoldOut)
+	case r.Code == lua.ReserveAccepted && t.look == recheck:
+		g.proveWrong(t.scope, "recheck")
+	}
 }

@@ -3,9 +3,6 @@ package lua
 import (
 	"errors"
 	"strconv"
-	"sync/atomic"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -87,25 +84,6 @@ func enqueue[T any](
 	}
 	b.calls = append(b.calls, c)
 	return result
-}
-
-// command is a script call on the wire.
-//
-// The client library repeats a command, or a whole pipeline, whose reply it
-// did not get, unless NoRetry says otherwise: see (*baseClient)
-// .generalProcessPipelineFrom and .processWithRetry of go-redis 9.23. Args is
-// called by the library at one place only, where it writes the command to a
-// connection; from then on the outcome may be unknown.
-type command struct {
-	*redis.Cmd
-	written atomic.Bool
-}
-
-func (c *command) NoRetry() bool { return true }
-
-func (c *command) Args() []any {
-	c.written.Store(true)
-	return c.Cmd.Args()
 }
 
 func decimal(n int64) string { return strconv.FormatInt(n, 10) }

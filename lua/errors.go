@@ -186,18 +186,6 @@ func kindOfReply(text string) kind {
 	return ErrRefused
 }
 
-// stale says whether a call's failure suggests that the client's picture of the
-// cluster is out of date.
-func stale(err error) bool {
-	k, _ := errors.AsType[kind](err)
-	switch k {
-	case ErrOutcomeUnknown, ErrUnreachable, ErrReadOnly, ErrMasterDown, ErrClusterDown, ErrRedirected:
-		return true
-	default:
-		return false
-	}
-}
-
 // wrongKey reads the key that a script refused from `WRONGDATA <key>`.
 func wrongKey(err error, fallback string) string {
 	if fromRedis, ok := errors.AsType[redis.Error](err); ok {

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Clocks asks every master for its time, by address: how far it is ahead of this
@@ -38,4 +41,41 @@ func (s *Store) Clocks(ctx context.Context) (map[string]time.Duration, error) {
 		err = fmt.Errorf("read the time of Redis: no way to ask a %T", client)
 	}
 	return ahead, err
+}
+
+// readTimes fills in the times of the scopes' own nodes (protocol §2), asking
+// each node once and all of them at the same time. They are not the
+// snapshots': a stock that cannot be read must not stop what does not need it.
+func (s *Store) readTimes(ctx context.Context, replies []pass.PageReply) {
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	onNode := map[*redis.Client][]*pass.PageReply{}
+	for i := range replies {
+		node, err := s.node(bound, replies[i].Scope)
+		if err != nil {
+			replies[i].Err = fmt.Errorf("find the node of %s: %w", replies[i].Scope, err)
+			continue
+		}
+		onNode[node] = append(onNode[node], &replies[i])
+	}
+	var wg sync.WaitGroup
+	for node, own := range onNode {
+		wg.Go(func() {
+			now, err := node.Time(bound).Result()
+			for _, reply := range own {
+				reply.NowMS = now.UnixMilli()
+				if err != nil {
+					reply.Err = fmt.Errorf("read the time of the node of %s: %w", reply.Scope, err)
+				}
+			}
+		})
+	}
+	wg.Wait()
+}
+
+// Now is the time of the scope's own node, in milliseconds since 1970.
+func (s *Store) Now(ctx context.Context, scope reservation.Scope) (int64, error) {
+	reply := []pass.PageReply{{Page: reservation.Page{Scope: scope}}}
+	s.readTimes(ctx, reply)
+	return reply[0].NowMS, reply[0].Err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"regexp"
 
 	"github.com/redis/go-redis/extra/redisotel/v9"
@@ -131,4 +132,16 @@ func (c *Clients) Ping(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	return nil
+}
+
+// RouteLibraryLog sends what the client library writes to logger, at level
+// debug: what matters of it comes back as errors. It is a global of the
+// library: call it before the first client is made.
+func RouteLibraryLog(logger *slog.Logger) { redis.SetLogger(libraryLog{logger}) }
+
+type libraryLog struct{ logger *slog.Logger }
+
+// Printf is part of the library's logging interface.
+func (l libraryLog) Printf(ctx context.Context, format string, v ...any) {
+	l.logger.DebugContext(ctx, fmt.Sprintf(format, v...), "component", "redis-client")
 }

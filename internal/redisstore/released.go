@@ -10,13 +10,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
-
-// shardPage is how many fields of a request shard are read at a time.
-const shardPage = 500
 
 // EachReleased goes through the reservations of a scope that are RELEASED, by
 // the request results of its 256 shards: they outlive the release, until the
@@ -62,89 +57,6 @@ func (s *Store) walkReleased(ctx context.Context, scope reservation.Scope, do fu
 	return walk, err
 }
 
-// shardsAtOnce is how many request shards are read side by side: most of a scope's
-// are empty or one page, so that a scope costs a few round trips and not 256.
-const shardsAtOnce = 32
-
-// eachShard goes through the request results of a scope's 256 shards, each as a
-// whole: field, value, field, value and so on. A shard is a small part of a
-// scope, and one that has to be read again shows nothing of it before.
-func (s *Store) eachShard(ctx context.Context, scope reservation.Scope, do func(shard int, fields []string) error) error {
-	var unreadable []error
-	for first := 0; first < reservation.RequestShards; first += shardsAtOnce {
-		for i, w := range s.shards(ctx, scope, first, min(shardsAtOnce, reservation.RequestShards-first)) {
-			if isUnreadable(w.err) {
-				unreadable = append(unreadable, w.err)
-				continue
-			}
-			if w.err != nil {
-				return w.err
-			}
-			if err := do(first+i, w.fields); err != nil {
-				return err
-			}
-		}
-	}
-	return errors.Join(unreadable...)
-}
-
-// shardWalk is how far one shard has been read.
-type shardWalk struct {
-	key    string
-	cursor reconcile.Cursor
-	fields []string
-	err    error
-}
-
-// shards reads n shards from first on to their ends, a page of each at a time.
-func (s *Store) shards(ctx context.Context, scope reservation.Scope, first, n int) []shardWalk {
-	walks := make([]shardWalk, n)
-	for i := range walks {
-		walks[i].key = scope.RequestShardKey(first + i)
-	}
-	for {
-		var pages []page
-		var of []*shardWalk
-		for i := range walks {
-			if w := &walks[i]; w.err == nil && !w.cursor.End {
-				pages, of = append(pages, page{scope, w.key, lua.ScanHash, w.cursor, shardPage}), append(of, w)
-			}
-		}
-		if len(pages) == 0 {
-			return walks
-		}
-		for i, reply := range s.scan(ctx, pages) {
-			of[i].take(reply)
-		}
-	}
-}
-
-// take adds one page.
-func (w *shardWalk) take(reply scanned) {
-	switch {
-	case errors.Is(reply.err, lua.ErrWrongData):
-		w.err = &pass.UnreadableError{Key: w.key, Err: reply.err}
-	case reply.err != nil:
-		w.err = fmt.Errorf("read the request results %s: %w", w.key, reply.err)
-	case reply.cursor.Anew > w.cursor.Anew:
-		w.fields = nil
-	default:
-		w.fields = append(w.fields, reply.items...)
-	}
-	w.cursor = reply.cursor
-}
-
-// acceptedResult is the reservation that a request result accepted, and its
-// user; empty for any other one. What else is wrong with it hides no reservation
-// here: that is a finding of the reconciliation.
-func acceptedResult(value string) (id, user string) {
-	result, _ := reservation.ParseRequestResult(value)
-	if !result.Accepted() {
-		return "", ""
-	}
-	return result.ReservationID, result.UserID
-}
-
 // released picks the RELEASED ones of a page, and adds the page to the walk.
 func (s *Store) released(ctx context.Context, scope reservation.Scope, ids []string, users map[string]string, walk *releasedWalk) ([]string, error) {
 	bound, cancel := s.bound(ctx)
@@ -171,4 +83,88 @@ func (s *Store) released(ctx context.Context, scope reservation.Scope, ids []str
 		}
 	}
 	return released, nil
+}
+
+// AccountForReleases is [Store.EachReleased], and then says whether those were
+// all: a lost shard or hash hides a reservation, but not its part of released_total.
+func (s *Store) AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error) {
+	before, totalErr := s.releasedTotal(ctx, scope)
+	if totalErr != nil && !isUnreadable(totalErr) {
+		return reservation.ReleaseAccount{}, totalErr
+	}
+	walk, walkErr := s.walkReleased(ctx, scope, do)
+	account := reservation.ReleaseAccount{Found: walk.found, Restored: walk.restored}
+	if walkErr != nil && !isUnreadable(walkErr) {
+		return account, walkErr
+	}
+	var err error
+	if account.Total, err = s.releasedTotal(ctx, scope); err != nil {
+		return account, err
+	}
+	if account.Missing() <= 0 {
+		return account, walkErr
+	}
+	if account.Total != before {
+		return reservation.ReleaseAccount{}, fmt.Errorf("%s released units while they were counted: the next pass counts again", scope)
+	}
+	for page := range slices.Chunk(slices.Sorted(maps.Keys(walk.hashless)), shardPage) {
+		vanished, err := s.vanished(ctx, scope, page, walk.hashless)
+		if err != nil {
+			return account, err
+		}
+		account.Vanished = append(account.Vanished, vanished...)
+	}
+	return account, walkErr
+}
+
+func isUnreadable(err error) bool {
+	_, is := errors.AsType[*pass.UnreadableError](err)
+	return is
+}
+
+func (s *Store) releasedTotal(ctx context.Context, scope reservation.Scope) (int64, error) {
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	reply := s.reading.HGet(bound, scope.StockKey(), "released_total")
+	if err := unanswered(reply); err != nil {
+		return 0, fmt.Errorf("read released_total of %s: %w", scope, err)
+	}
+	if errors.Is(reply.Err(), redis.Nil) {
+		return 0, nil
+	}
+	total, err := reservation.ParseNumber(reply.Val())
+	if err != nil {
+		return 0, &pass.UnreadableError{Key: scope.StockKey(), Err: err}
+	}
+	return total, nil
+}
+
+// vanished picks those of the reservations that are in no index.
+func (s *Store) vanished(ctx context.Context, scope reservation.Scope, ids []string, users map[string]string) ([]reservation.Vanished, error) {
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	type traces struct {
+		pending, expiry *redis.FloatCmd
+		marker          *redis.StringCmd
+	}
+	pipe := s.reading.Pipeline()
+	all := make([]traces, len(ids))
+	for i, id := range ids {
+		all[i] = traces{
+			pipe.ZScore(bound, scope.IndexKey(reservation.SendPending), id),
+			pipe.ZScore(bound, scope.IndexKey(reservation.ReservationExpiry), id),
+			pipe.Get(bound, scope.UserKey(users[id])),
+		}
+	}
+	_, _ = pipe.Exec(bound) // each command has its own error
+	var vanished []reservation.Vanished
+	for i, t := range all {
+		if err := unanswered(t.pending, t.expiry, t.marker); err != nil {
+			return nil, fmt.Errorf("look for traces of %s of %s: %w", ids[i], scope, err)
+		}
+		if errors.Is(t.pending.Err(), redis.Nil) && errors.Is(t.expiry.Err(), redis.Nil) {
+			vanished = append(vanished, reservation.Vanished{ID: ids[i], Marked: t.marker.Val() == ids[i]})
+		}
+	}
+	return vanished, nil
 }

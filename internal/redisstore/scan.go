@@ -2,6 +2,7 @@ package redisstore
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -45,6 +46,33 @@ func (s *Store) scan(ctx context.Context, pages []page) []scanned {
 		var usable bool
 		if replies[i].cursor, usable, replies[i].err = p.cursor.Next(reply.Server, reply.Cursor); usable {
 			replies[i].items = reply.Items
+		}
+	}
+	return replies
+}
+
+// ExpiryPages reads pages of reservation_expiry. ZSCAN and not a range by
+// score: while workers move scores, only ZSCAN meets every member that stays.
+func (s *Store) ExpiryPages(ctx context.Context, requests []reconcile.PageRequest) []reconcile.PageReply {
+	return s.IndexPages(ctx, reservation.ReservationExpiry, requests)
+}
+
+// IndexPages is ExpiryPages for either index.
+func (s *Store) IndexPages(ctx context.Context, index reservation.Index, requests []reconcile.PageRequest) []reconcile.PageReply {
+	pages := make([]page, len(requests))
+	for i, r := range requests {
+		pages[i] = page{r.Scope, r.Scope.IndexKey(index), lua.ScanSortedSet, r.Cursor, r.Limit}
+	}
+	replies := make([]reconcile.PageReply, len(requests))
+	for i, reply := range s.scan(ctx, pages) {
+		if reply.err != nil {
+			replies[i].Err = fmt.Errorf("read %s of %s: %w", index, requests[i].Scope, reply.err)
+			continue
+		}
+		replies[i].Cursor = reply.cursor
+		replies[i].IDs = make([]string, 0, len(reply.items)/2)
+		for j := 0; j < len(reply.items); j += 2 { // member, score
+			replies[i].IDs = append(replies[i].IDs, reply.items[j])
 		}
 	}
 	return replies

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -45,4 +46,102 @@ func (s *Store) ScopeKeys(ctx context.Context, scopes []reservation.Scope) ([]Sc
 		keys[i] = ScopeKeys{r.meta.Val(), r.stock.Val(), r.metaExpiry.Val().Milliseconds(), r.stockExpiry.Val().Milliseconds()}
 	}
 	return keys, nil
+}
+
+// Immortal names the scopes' own keys that exist and never expire: meta,
+// stock, both indexes, soldout and the request shards.
+func (s *Store) Immortal(ctx context.Context, scopes []reservation.Scope) []reconcile.FieldsReply {
+	replies := make([]reconcile.FieldsReply, len(scopes))
+	if len(scopes) == 0 {
+		return replies
+	}
+	pipe := s.reading.Pipeline()
+	keys := make([][]string, len(scopes))
+	cmds := make([][]*redis.IntCmd, len(scopes))
+	for i, scope := range scopes {
+		keys[i] = []string{
+			scope.MetaKey(), scope.StockKey(), scope.SoldOutKey(),
+			scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry),
+		}
+		for shard := range reservation.RequestShards {
+			keys[i] = append(keys[i], scope.RequestShardKey(shard))
+		}
+		for _, key := range keys[i] {
+			cmds[i] = append(cmds[i], pttl(ctx, pipe, key))
+		}
+	}
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	_, _ = pipe.Exec(bound) // each command has its own error
+	for i, scope := range scopes {
+		for j, cmd := range cmds[i] {
+			if err := cmd.Err(); err != nil {
+				replies[i].Err = fmt.Errorf("read the expiry of the keys of %s: %w", scope, err)
+				break
+			}
+			if cmd.Val() == neverExpires {
+				replies[i].Missing = append(replies[i].Missing, keys[i][j])
+			}
+		}
+	}
+	return replies
+}
+
+// metaFields are those of the hash meta that reserve.lua demands (spec §2, §4).
+var metaFields = []string{
+	"activity_id", "sku_id", "bucket_id", "version", "state", "starts_at_ms", "ends_at_ms", "retention_until_ms", "schema_version",
+}
+
+// MissingFields names what the scopes lack of meta and stock.
+func (s *Store) MissingFields(ctx context.Context, scopes []reservation.Scope) []reconcile.FieldsReply {
+	replies := make([]reconcile.FieldsReply, len(scopes))
+	if len(scopes) == 0 {
+		return replies
+	}
+	keys := []struct {
+		name   string
+		fields []string
+		key    func(reservation.Scope) string
+	}{
+		{"meta", metaFields, reservation.Scope.MetaKey},
+		{"stock", stockFields[:3], reservation.Scope.StockKey}, // released_total comes with the first release
+	}
+	pipe := s.reading.Pipeline()
+	cmds := make([]*redis.SliceCmd, 0, len(keys)*len(scopes))
+	for _, scope := range scopes {
+		for _, k := range keys {
+			cmds = append(cmds, pipe.HMGet(ctx, k.key(scope), k.fields...))
+		}
+	}
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	_, _ = pipe.Exec(bound) // each command has its own error
+	for i, scope := range scopes {
+		for j, k := range keys {
+			cmd := cmds[i*len(keys)+j]
+			switch err := cmd.Err(); {
+			case isWrongType(err) && k.name == "stock": // present, and malformed: another check's
+			case isWrongType(err):
+				replies[i].Missing = append(replies[i].Missing, k.name+" as a hash")
+			case err != nil:
+				replies[i].Err = fmt.Errorf("read %s of %s: %w", k.name, scope, err)
+			default:
+				replies[i].Missing = append(replies[i].Missing, missingOf(k.name, k.fields, cmd.Val())...)
+			}
+		}
+	}
+	return replies
+}
+
+func missingOf(key string, fields []string, values []any) []string {
+	var missing []string
+	for i, v := range values {
+		if v == nil {
+			missing = append(missing, key+"."+fields[i])
+		}
+	}
+	if len(missing) == len(fields) {
+		return []string{key}
+	}
+	return missing
 }

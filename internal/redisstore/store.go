@@ -2,15 +2,12 @@ package redisstore
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/reservation"
 )
 
 // Store reads scopes and reservations, and changes them through the scripts.
@@ -96,53 +93,5 @@ func (s *Store) bound(ctx context.Context) (context.Context, context.CancelFunc)
 	return context.WithTimeout(ctx, roundTrips*s.timeout)
 }
 
-// Snapshot is a scope's numbers at one instant, or why they could not be read.
-type Snapshot struct {
-	lua.SnapshotReply
-	Err error
-}
-
-// Snapshots reads the numbers of the scopes, one reply for each, in batches of
-// which each has a time-out of its own.
-func (s *Store) Snapshots(ctx context.Context, scopes []reservation.Scope) []Snapshot {
-	snapshots := make([]Snapshot, 0, len(scopes))
-	for page := range slices.Chunk(scopes, scopesAtOnce) {
-		snapshots = append(snapshots, s.snapshotPage(ctx, page)...)
-	}
-	return snapshots
-}
-
-func (s *Store) snapshotPage(ctx context.Context, scopes []reservation.Scope) []Snapshot {
-	snapshots := make([]Snapshot, len(scopes))
-	batch := s.reader.Batch()
-	results := make([]*lua.Result[lua.SnapshotReply], len(scopes))
-	for i, scope := range scopes {
-		results[i] = batch.Snapshot(scope)
-	}
-	s.run(ctx, batch)
-	for i, r := range results {
-		snapshots[i].SnapshotReply, snapshots[i].Err = r.Get()
-	}
-	return snapshots
-}
-
-// Configured says whether the scope's meta and stock are there and complete.
-func (s Snapshot) Configured() bool {
-	return s.State != "" && min(s.Initial, s.Available, s.Reserved) >= 0
-}
-
-// ErrNoStock says that Redis holds no complete stock for a scope.
-var ErrNoStock = errors.New("stock is missing or incomplete")
-
-// PublishAvailable tells the gateways of the scopes that units are available
-// again (spec §5).
-func (s *Store) PublishAvailable(ctx context.Context, scopes []reservation.Scope) error {
-	bound, cancel := s.bound(ctx)
-	defer cancel()
-	pipe := s.reading.Pipeline()
-	for _, scope := range scopes {
-		pipe.Publish(bound, scope.EventsChannel(), reservation.NoticeAvailable)
-	}
-	_, err := pipe.Exec(bound)
-	return err
-}
+// scopesAtOnce bounds what one batch asks for, and so what one time-out covers.
+const scopesAtOnce = 200

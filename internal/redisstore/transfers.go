@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/redis/go-redis/v9"
 
@@ -133,36 +132,4 @@ func (s *Store) TransferMarkers(ctx context.Context, scope reservation.Scope, id
 		markers[id] = transfer.Marker{Leg: transfer.Leg(leg), Amount: n}
 	}
 	return markers, nil
-}
-
-// requestPage is how many scopes' shards are counted in one pipeline.
-const requestPage = 16
-
-// Requests counts the requests that each scope has answered, whatever the
-// answer: the fields of its 256 shards of request results.
-func (s *Store) Requests(ctx context.Context, scopes []reservation.Scope) ([]int64, error) {
-	counts := make([]int64, 0, len(scopes))
-	for page := range slices.Chunk(scopes, requestPage) {
-		bound, cancel := s.bound(ctx)
-		pipe := s.reading.Pipeline()
-		lengths := make([]*redis.IntCmd, 0, len(page)*reservation.RequestShards)
-		for _, scope := range page {
-			for shard := range reservation.RequestShards {
-				lengths = append(lengths, pipe.HLen(bound, scope.RequestShardKey(shard)))
-			}
-		}
-		_, _ = pipe.Exec(bound) // each command has its own error
-		cancel()
-		for i, scope := range page {
-			var requests int64
-			for _, n := range lengths[i*reservation.RequestShards : (i+1)*reservation.RequestShards] {
-				if err := n.Err(); err != nil {
-					return nil, fmt.Errorf("count the request results of %s: %w", scope, err)
-				}
-				requests += n.Val()
-			}
-			counts = append(counts, requests)
-		}
-	}
-	return counts, nil
 }

@@ -16,9 +16,6 @@ import (
 // at: Redis has no list of what it holds.
 const versionsLooked = 100
 
-// scopesAtOnce bounds what one batch asks for, and so what one time-out covers.
-const scopesAtOnce = 200
-
 // Unregistered finds the versions of each SKU that Redis holds, by meta or stock
 // of their bucket 0, and that are not among its registered ones. It looks at
 // current_version and the 99 numbers below it, as far as they are above the oldest

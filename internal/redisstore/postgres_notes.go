@@ -2,7 +2,6 @@ package redisstore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -48,17 +47,6 @@ func (s *Store) notePage(ctx context.Context, scopes []reservation.Scope) []auth
 		readings[i] = r
 	}
 	return readings
-}
-
-// unanswered is the first error that says nothing about a key. That a key is
-// missing, or of another type, is an answer.
-func unanswered(commands ...redis.Cmder) error {
-	for _, command := range commands {
-		if err := command.Err(); err != nil && !errors.Is(err, redis.Nil) && !isWrongType(err) {
-			return err
-		}
-	}
-	return nil
 }
 
 // setNote writes a note (KEYS[1]) that expires with the stock (KEYS[2]). ARGV: the

@@ -1,0 +1,220 @@
+package redisstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// neverExpires is what PTTL replies for a key without an expiry.
+const neverExpires = -1
+
+// MemberStates reads reservations with their places in the indexes, their
+// users' markers and the results of their requests. The latter two are where
+// the hash says; without one, where the query says.
+func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuery) []reconcile.MemberState {
+	states := make([]reconcile.MemberState, len(queries))
+	if len(queries) == 0 {
+		return states
+	}
+	refs := make([]Ref, len(queries))
+	for i, q := range queries {
+		refs[i] = Ref{q.Scope, q.ID}
+	}
+	for i, m := range s.Members(ctx, refs) {
+		states[i].Member, states[i].Err = m.Member, m.Err
+	}
+	type commands struct {
+		expiry, markerExpiry *redis.IntCmd
+		marker, request      *redis.StringCmd
+	}
+	pipe := s.reading.Pipeline()
+	cmds := make([]commands, len(queries))
+	for i, q := range queries {
+		user, request := q.UserID, q.RequestID
+		if r := states[i].Reservation; !states[i].Missing && states[i].Malformed == nil {
+			user, request = r.UserID, r.RequestID
+		}
+		cmds[i].expiry = pttl(ctx, pipe, q.Scope.ReservationKey(q.ID))
+		if user != "" {
+			cmds[i].marker = pipe.Get(ctx, q.Scope.UserKey(user))
+			cmds[i].markerExpiry = pttl(ctx, pipe, q.Scope.UserKey(user))
+		}
+		if request != "" {
+			cmds[i].request = pipe.HGet(ctx, q.Scope.RequestKey(request), request)
+		}
+	}
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	_, _ = pipe.Exec(bound) // each command has its own error
+	for i, q := range queries {
+		state := &states[i]
+		if state.Err != nil {
+			continue
+		}
+		var errs [3]error
+		state.NoExpiry = cmds[i].expiry.Val() == neverExpires
+		if cmd := cmds[i].markerExpiry; cmd != nil {
+			state.MarkerNoExpiry, errs[2] = cmd.Val() == neverExpires, cmd.Err()
+		}
+		state.Marker, errs[0] = stringOf(cmds[i].marker)
+		state.Request, errs[1] = stringOf(cmds[i].request)
+		if err := errors.Join(append(errs[:], cmds[i].expiry.Err())...); err != nil {
+			state.Err = fmt.Errorf("read what belongs to reservation %s of %s: %w", q.ID, q.Scope, err)
+		}
+	}
+	return states
+}
+
+// pttl asks for the time that a key has left, as the server says it: the
+// library's own call reads the reply as a duration.
+func pttl(ctx context.Context, pipe redis.Pipeliner, key string) *redis.IntCmd {
+	cmd := redis.NewIntCmd(ctx, "pttl", key)
+	_ = pipe.Process(ctx, cmd)
+	return cmd
+}
+
+// Ref names a reservation.
+type Ref struct {
+	Scope reservation.Scope
+	ID    string
+}
+
+// MemberReply is a member, or why it could not be read.
+type MemberReply struct {
+	reservation.Member
+	Err error
+}
+
+// Members reads reservations by name, with their places in both indexes.
+func (s *Store) Members(ctx context.Context, refs []Ref) []MemberReply {
+	replies := make([]MemberReply, len(refs))
+	if len(refs) == 0 {
+		return replies
+	}
+	type commands struct {
+		hash            *redis.SliceCmd
+		pending, expiry *redis.FloatCmd
+	}
+	pipe := s.reading.Pipeline()
+	cmds := make([]commands, len(refs))
+	for i, r := range refs {
+		cmds[i] = commands{
+			hash:    pipe.HMGet(ctx, r.Scope.ReservationKey(r.ID), reservation.Fields...),
+			pending: pipe.ZScore(ctx, r.Scope.IndexKey(reservation.SendPending), r.ID),
+			expiry:  pipe.ZScore(ctx, r.Scope.IndexKey(reservation.ReservationExpiry), r.ID),
+		}
+	}
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	_, _ = pipe.Exec(bound) // each command has its own error
+	for i, r := range refs {
+		replies[i].Member, replies[i].Err = member(r, cmds[i].hash)
+		if replies[i].Err == nil {
+			replies[i].InPending, replies[i].PendingScoreMS, replies[i].Err = score(cmds[i].pending)
+		}
+		if replies[i].Err == nil {
+			replies[i].InExpiry, replies[i].ExpiryScoreMS, replies[i].Err = score(cmds[i].expiry)
+		}
+		if replies[i].Err != nil {
+			replies[i].Err = fmt.Errorf("read reservation %s of %s: %w", r.ID, r.Scope, replies[i].Err)
+		}
+	}
+	return replies
+}
+
+func member(r Ref, cmd *redis.SliceCmd) (reservation.Member, error) {
+	values, err := cmd.Result()
+	if isWrongType(err) {
+		// One key of another type must not hide its neighbours.
+		return reservation.Member{
+			Scope: r.Scope, ID: r.ID,
+			Malformed: &reservation.MalformedError{Cause: "not_a_hash"},
+		}, nil
+	}
+	if err != nil {
+		return reservation.Member{}, err
+	}
+	fields := make(map[string]string, len(values))
+	for i, v := range values {
+		if text, ok := v.(string); ok {
+			fields[reservation.Fields[i]] = text
+		}
+	}
+	return reservation.NewMember(r.Scope, r.ID, fields), nil
+}
+
+func score(cmd *redis.FloatCmd) (bool, int64, error) {
+	value, err := cmd.Result()
+	if errors.Is(err, redis.Nil) {
+		return false, 0, nil
+	}
+	return err == nil, int64(value), err
+}
+
+// heldFields tell a hash that exists from one that does not.
+var heldFields = []string{"status", "reservation_id", "request_id"}
+
+// Held says which reservations' hashes exist, and which of them are not RELEASED.
+// A key of another type is a malformed reservation, whose unit is not given back.
+func (s *Store) Held(ctx context.Context, refs []reconcile.Ref) []reconcile.HeldReply {
+	replies := make([]reconcile.HeldReply, len(refs))
+	if len(refs) == 0 {
+		return replies
+	}
+	pipe := s.reading.Pipeline()
+	cmds := make([]*redis.SliceCmd, len(refs))
+	for i, r := range refs {
+		cmds[i] = pipe.HMGet(ctx, r.Scope.ReservationKey(r.ID), heldFields...)
+	}
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	_, _ = pipe.Exec(bound) // each command has its own error
+	for i, r := range refs {
+		values, err := cmds[i].Result()
+		switch {
+		case isWrongType(err):
+			replies[i].There, replies[i].Held = true, true
+		case err != nil:
+			replies[i].Err = fmt.Errorf("read reservation %s of %s: %w", r.ID, r.Scope, err)
+		default:
+			replies[i].There = values[0] != nil || values[1] != nil || values[2] != nil
+			replies[i].Held = replies[i].There && values[0] != string(reservation.StatusReleased)
+		}
+	}
+	return replies
+}
+
+// MarkerReply is what a scope's marker of a user names, or why it could not be
+// read.
+type MarkerReply struct {
+	ReservationID string // "": the user has no live reservation there
+	Err           error
+}
+
+// Markers reads the user's marker in each of the scopes.
+func (s *Store) Markers(ctx context.Context, scopes []reservation.Scope, userID string) []MarkerReply {
+	replies := make([]MarkerReply, len(scopes))
+	if len(scopes) == 0 {
+		return replies
+	}
+	pipe := s.reading.Pipeline()
+	cmds := make([]*redis.StringCmd, len(scopes))
+	for i, scope := range scopes {
+		cmds[i] = pipe.Get(ctx, scope.UserKey(userID))
+	}
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	_, _ = pipe.Exec(bound) // each command has its own error
+	for i, scope := range scopes {
+		if replies[i].ReservationID, replies[i].Err = stringOf(cmds[i]); replies[i].Err != nil {
+			replies[i].Err = fmt.Errorf("read a user's marker of %s: %w", scope, replies[i].Err)
+		}
+	}
+	return replies
+}

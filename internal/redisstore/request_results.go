@@ -1,0 +1,214 @@
+package redisstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// ResultPages reads pages of request shards.
+func (s *Store) ResultPages(ctx context.Context, requests []reconcile.ShardRequest) []reconcile.ShardReply {
+	pages := make([]page, len(requests))
+	for i, r := range requests {
+		pages[i] = page{r.Scope, r.Scope.RequestShardKey(r.Shard), lua.ScanHash, r.Cursor, r.Limit}
+	}
+	replies := make([]reconcile.ShardReply, len(requests))
+	for i, reply := range s.scan(ctx, pages) {
+		r := requests[i]
+		if reply.err != nil {
+			replies[i].Err = fmt.Errorf("read request shard %03d of %s: %w", r.Shard, r.Scope, reply.err)
+			continue
+		}
+		replies[i].Cursor = reply.cursor
+		for j := 0; j+1 < len(reply.items); j += 2 { // field, value
+			replies[i].Results = append(replies[i].Results, reconcile.RequestResult{
+				Scope: r.Scope, Shard: r.Shard, RequestID: reply.items[j], Value: reply.items[j+1],
+			})
+		}
+	}
+	return replies
+}
+
+// Results reads single request results.
+func (s *Store) Results(ctx context.Context, results []reconcile.RequestResult) []reconcile.ResultReply {
+	replies := make([]reconcile.ResultReply, len(results))
+	if len(results) == 0 {
+		return replies
+	}
+	pipe := s.reading.Pipeline()
+	cmds := make([]*redis.StringCmd, len(results))
+	for i, r := range results {
+		cmds[i] = pipe.HGet(ctx, r.Scope.RequestShardKey(r.Shard), r.RequestID)
+	}
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	_, _ = pipe.Exec(bound) // each command has its own error
+	for i, r := range results {
+		replies[i].RequestResult = r
+		if replies[i].Value, replies[i].Err = stringOf(cmds[i]); replies[i].Err != nil {
+			replies[i].Err = fmt.Errorf("read request %s of %s: %w", r.RequestID, r.Scope, replies[i].Err)
+		}
+	}
+	return replies
+}
+
+// OwnResults reads the results of the reservations' own requests.
+func (s *Store) OwnResults(ctx context.Context, queries []reconcile.MemberQuery) []string {
+	requests := make([]string, len(queries))
+	hashes := make([]*redis.StringCmd, len(queries))
+	pipe := s.reading.Pipeline()
+	for i, q := range queries {
+		if requests[i] = q.RequestID; requests[i] == "" {
+			hashes[i] = pipe.HGet(ctx, q.Scope.ReservationKey(q.ID), "request_id")
+		}
+	}
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	if pipe.Len() > 0 {
+		_, _ = pipe.Exec(bound) // what has no reply has no request
+	}
+	results := make([]*redis.StringCmd, len(queries))
+	pipe = s.reading.Pipeline()
+	for i, q := range queries {
+		if hashes[i] != nil {
+			requests[i], _ = stringOf(hashes[i])
+		}
+		if requests[i] != "" {
+			results[i] = pipe.HGet(ctx, q.Scope.RequestKey(requests[i]), requests[i])
+		}
+	}
+	if pipe.Len() > 0 {
+		_, _ = pipe.Exec(bound)
+	}
+	values := make([]string, len(queries))
+	for i, cmd := range results {
+		values[i], _ = stringOf(cmd)
+	}
+	return values
+}
+
+// requestPage is how many scopes' shards are counted in one pipeline.
+const requestPage = 16
+
+// Requests counts the requests that each scope has answered, whatever the
+// answer: the fields of its 256 shards of request results.
+func (s *Store) Requests(ctx context.Context, scopes []reservation.Scope) ([]int64, error) {
+	counts := make([]int64, 0, len(scopes))
+	for page := range slices.Chunk(scopes, requestPage) {
+		bound, cancel := s.bound(ctx)
+		pipe := s.reading.Pipeline()
+		lengths := make([]*redis.IntCmd, 0, len(page)*reservation.RequestShards)
+		for _, scope := range page {
+			for shard := range reservation.RequestShards {
+				lengths = append(lengths, pipe.HLen(bound, scope.RequestShardKey(shard)))
+			}
+		}
+		_, _ = pipe.Exec(bound) // each command has its own error
+		cancel()
+		for i, scope := range page {
+			var requests int64
+			for _, n := range lengths[i*reservation.RequestShards : (i+1)*reservation.RequestShards] {
+				if err := n.Err(); err != nil {
+					return nil, fmt.Errorf("count the request results of %s: %w", scope, err)
+				}
+				requests += n.Val()
+			}
+			counts = append(counts, requests)
+		}
+	}
+	return counts, nil
+}
+
+// shardPage is how many fields of a request shard are read at a time.
+const shardPage = 500
+
+// shardsAtOnce is how many request shards are read side by side: most of a scope's
+// are empty or one page, so that a scope costs a few round trips and not 256.
+const shardsAtOnce = 32
+
+// eachShard goes through the request results of a scope's 256 shards, each as a
+// whole: field, value, field, value and so on. A shard is a small part of a
+// scope, and one that has to be read again shows nothing of it before.
+func (s *Store) eachShard(ctx context.Context, scope reservation.Scope, do func(shard int, fields []string) error) error {
+	var unreadable []error
+	for first := 0; first < reservation.RequestShards; first += shardsAtOnce {
+		for i, w := range s.shards(ctx, scope, first, min(shardsAtOnce, reservation.RequestShards-first)) {
+			if isUnreadable(w.err) {
+				unreadable = append(unreadable, w.err)
+				continue
+			}
+			if w.err != nil {
+				return w.err
+			}
+			if err := do(first+i, w.fields); err != nil {
+				return err
+			}
+		}
+	}
+	return errors.Join(unreadable...)
+}
+
+// shardWalk is how far one shard has been read.
+type shardWalk struct {
+	key    string
+	cursor reconcile.Cursor
+	fields []string
+	err    error
+}
+
+// shards reads n shards from first on to their ends, a page of each at a time.
+func (s *Store) shards(ctx context.Context, scope reservation.Scope, first, n int) []shardWalk {
+	walks := make([]shardWalk, n)
+	for i := range walks {
+		walks[i].key = scope.RequestShardKey(first + i)
+	}
+	for {
+		var pages []page
+		var of []*shardWalk
+		for i := range walks {
+			if w := &walks[i]; w.err == nil && !w.cursor.End {
+				pages, of = append(pages, page{scope, w.key, lua.ScanHash, w.cursor, shardPage}), append(of, w)
+			}
+		}
+		if len(pages) == 0 {
+			return walks
+		}
+		for i, reply := range s.scan(ctx, pages) {
+			of[i].take(reply)
+		}
+	}
+}
+
+// take adds one page.
+func (w *shardWalk) take(reply scanned) {
+	switch {
+	case errors.Is(reply.err, lua.ErrWrongData):
+		w.err = &pass.UnreadableError{Key: w.key, Err: reply.err}
+	case reply.err != nil:
+		w.err = fmt.Errorf("read the request results %s: %w", w.key, reply.err)
+	case reply.cursor.Anew > w.cursor.Anew:
+		w.fields = nil
+	default:
+		w.fields = append(w.fields, reply.items...)
+	}
+	w.cursor = reply.cursor
+}
+
+// acceptedResult is the reservation that a request result accepted, and its
+// user; empty for any other one. What else is wrong with it hides no reservation
+// here: that is a finding of the reconciliation.
+func acceptedResult(value string) (id, user string) {
+	result, _ := reservation.ParseRequestResult(value)
+	if !result.Accepted() {
+		return "", ""
+	}
+	return result.ReservationID, result.UserID
+}

@@ -1,0 +1,173 @@
+package lua
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// node is what the runner remembers of one server.
+type node struct {
+	client *redis.Client
+	slots  chan struct{}
+	loaded *loadedScripts
+}
+
+// loadedScripts are the scripts that a server is believed to know.
+type loadedScripts struct {
+	mu  sync.Mutex
+	sha map[string]bool
+}
+
+func (r *Runner) node(client *redis.Client) *node {
+	address := client.Options().Addr
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n := r.nodes[address]
+	if n == nil {
+		n = &node{
+			client: client,
+			slots:  make(chan struct{}, r.inFlight),
+			loaded: &loadedScripts{sha: map[string]bool{}},
+		}
+		r.nodes[address] = n
+	}
+	if n.client != client { // the cluster client dropped and re-made the node
+		n = &node{client: client, slots: n.slots, loaded: n.loaded}
+		r.nodes[address] = n
+	}
+	return n
+}
+
+func (l *loadedScripts) missing(calls []outcome) []*script {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var missing []*script
+	for _, o := range calls {
+		if s := o.call.script; !l.sha[s.sha] && !slices.Contains(missing, s) {
+			missing = append(missing, s)
+		}
+	}
+	return missing
+}
+
+func (l *loadedScripts) add(s *script) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.sha[s.sha] = true
+}
+
+// forget is called on NOSCRIPT: after a restart, a failover or SCRIPT FLUSH
+// none of the scripts is there any more.
+func (l *loadedScripts) forget() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	clear(l.sha)
+}
+
+// run sends one pipeline, and again those calls alone that the node had no
+// script for. What it returns is settled, or redirected to another node.
+func (n *node) run(ctx context.Context, to route, calls []outcome) (settled, redirected []outcome) {
+	var loadErr error
+	for load := 1; ; load++ {
+		var unloaded []outcome
+		commands, err := n.send(ctx, to, calls, &loadErr)
+		for i, o := range calls {
+			o.reply, o.err = commands[i].outcome(o.call, err)
+			switch {
+			case errors.Is(o.err, ErrNoScript) && load < maxLoads:
+				unloaded = append(unloaded, o)
+			case o.redirectTo() && o.hops <= maxRedirects:
+				redirected = append(redirected, o)
+			default:
+				if loadErr != nil && errors.Is(o.err, ErrNoScript) {
+					o.err = o.call.failure(ErrNoScript, loadErr)
+				}
+				settled = append(settled, o)
+			}
+		}
+		if len(unloaded) == 0 {
+			return settled, redirected
+		}
+		n.loaded.forget()
+		calls = unloaded
+	}
+}
+
+// send writes one pipeline: the scripts that the node does not know yet, then
+// the calls. The error is the pipeline's own, for calls that have none.
+func (n *node) send(ctx context.Context, to route, calls []outcome, loadErr *error) ([]*command, error) {
+	pipe := n.client.Pipeline()
+	missing := n.loaded.missing(calls)
+	loads := make([]*redis.StringCmd, len(missing))
+	for i, s := range missing {
+		loads[i] = redis.NewStringCmd(ctx, "script", "load", s.source)
+		_ = pipe.Process(ctx, loads[i]) // queued: the error comes with Exec
+	}
+	commands := make([]*command, len(calls))
+	for i, o := range calls {
+		if to.asking {
+			_ = pipe.Process(ctx, redis.NewStatusCmd(ctx, "asking"))
+		}
+		commands[i] = &command{Cmd: redis.NewCmd(ctx, o.call.args...)}
+		_ = pipe.Process(ctx, commands[i])
+	}
+	_, err := pipe.Exec(ctx)
+	for i, s := range missing {
+		if loadFailed := loads[i].Err(); loadFailed != nil {
+			*loadErr = loadFailed
+		} else if loads[i].Val() == s.sha {
+			n.loaded.add(s)
+		}
+	}
+	return commands, err
+}
+
+// command is a script call on the wire.
+//
+// The client library repeats a command, or a whole pipeline, whose reply it
+// did not get, unless NoRetry says otherwise: see (*baseClient)
+// .generalProcessPipelineFrom and .processWithRetry of go-redis 9.23. Args is
+// called by the library at one place only, where it writes the command to a
+// connection; from then on the outcome may be unknown.
+type command struct {
+	*redis.Cmd
+	written atomic.Bool
+}
+
+func (c *command) NoRetry() bool { return true }
+
+func (c *command) Args() []any {
+	c.written.Store(true)
+	return c.Cmd.Args()
+}
+
+// outcome types what a command came back with. A complete reply counts whatever
+// the error: when the connection is lost half way through a pipeline, the
+// library stamps the loss on the calls that were answered before it, too. A
+// reply that was lost half way through is a nil slice. And a pipeline that
+// failed before its first command (a refused login) leaves no error on the
+// commands at all.
+func (c *command) outcome(of *call, pipeline error) (any, error) {
+	if reply, ok := c.Val().([]any); ok && reply != nil {
+		return reply, nil
+	}
+	err := c.Err()
+	if err == nil && (c.Val() != nil || pipeline == nil) {
+		return nil, of.failure(ErrBadReply, fmt.Errorf("want an array, got %T", c.Val()))
+	}
+	if err == nil {
+		err = pipeline
+	}
+	k := kindOf(err, c.written.Load())
+	failure := of.failure(k, err)
+	if k == ErrWrongData {
+		failure.Key = wrongKey(err, failure.Key)
+	}
+	return nil, failure
+}
