@@ -113,9 +113,7 @@ func examineRedis(ctx context.Context, c config.Redis) ([]probe.RedisNode, error
 // measured.
 func examinePostgres(ctx context.Context, c config.Config) (probe.Postgres, []doctor.Row) {
 	p := c.Postgres
-	store, err := pgstore.Open(ctx, pgstore.Config{
-		URL: p.URL, MaxConns: p.MaxConns, ConnectTimeout: p.ConnectTimeout, StatementTimeout: p.StatementTimeout, ApplicationName: "reconciler-doctor",
-	})
+	store, err := pgstore.Open(ctx, p, pgstore.Named("reconciler-doctor"))
 	if err != nil {
 		return probe.Postgres{Err: err}, nil
 	}
@@ -194,10 +192,7 @@ func measureKeys(ctx context.Context, store *redisstore.Store, scopes []reservat
 }
 
 func examineRocketMQ(ctx context.Context, c config.RocketMQ) (probe.RocketMQ, error) {
-	mq, err := rocketmq.FromSettings(c)
-	if err != nil {
-		return probe.RocketMQ{}, err
-	}
+	mq := c
 	evidence, err := rocketmq.NewEvidence(mq, nil, slog.Default())
 	if err != nil {
 		return probe.RocketMQ{}, err

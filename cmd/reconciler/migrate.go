@@ -10,6 +10,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/migrations"
@@ -55,7 +56,7 @@ switched to observe: an older program does not know the switch.`,
 // act as their settings say.
 func downUnlessSwitched(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) {
 	if !o.WithReference {
-		store, err := pgstore.Open(ctx, pgstore.Config{URL: url})
+		store, err := pgstore.Open(ctx, config.Postgres{URL: url})
 		if err != nil {
 			return nil, err
 		}

@@ -145,10 +145,7 @@ func (s *selector) reconcileFilter() reconcile.Filter {
 func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Options, given reconcileFlags) (*reconcile.Report, error) {
 	o.Settle, o.Batch, o.StuckAfter = c.Reconcile.Settle, c.Reconcile.Batch, c.Transfer.StuckAfter
 	redisstore.RouteLibraryLog(slog.Default())
-	orders, err := pgstore.Open(ctx, pgstore.Config{
-		URL: c.Postgres.URL, MaxConns: c.Postgres.MaxConns, ApplicationName: "reconciler reconcile",
-		ConnectTimeout: c.Postgres.ConnectTimeout, StatementTimeout: c.Postgres.StatementTimeout,
-	})
+	orders, err := pgstore.Open(ctx, c.Postgres, pgstore.Named("reconciler reconcile"))
 	if err != nil {
 		return nil, err
 	}

@@ -78,10 +78,7 @@ func (a *app) withStore(cmd *cobra.Command, do func(context.Context, *pgstore.St
 		return err
 	}
 	p := loaded.Config.Postgres
-	store, err := pgstore.Open(cmd.Context(), pgstore.Config{
-		URL: p.URL, MaxConns: p.MaxConns, ApplicationName: cmd.CommandPath(),
-		ConnectTimeout: p.ConnectTimeout, StatementTimeout: p.StatementTimeout,
-	})
+	store, err := pgstore.Open(cmd.Context(), p, pgstore.Named(cmd.CommandPath()))
 	if err != nil {
 		return err
 	}

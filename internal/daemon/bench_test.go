@@ -170,7 +170,7 @@ type bare struct {
 
 func newBare(s *sale) *bare {
 	s.t.Helper()
-	sender, err := rocketmq.NewSender(rocketmq.Config{
+	sender, err := rocketmq.NewSender(config.RocketMQ{
 		NameServers: s.config.RocketMQ.NameServers, Topic: s.config.RocketMQ.Topic, ConsumerGroup: s.config.RocketMQ.ConsumerGroup,
 		SendRate: s.config.RocketMQ.SendRate, SendTimeout: s.config.RocketMQ.SendTimeout, SendConcurrency: s.config.RocketMQ.SendConcurrency,
 		DialTimeout: s.config.RocketMQ.DialTimeout,

@@ -123,10 +123,11 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 		return nil, err
 	}
 	p := o.Config.Postgres
-	postgres, err := pgstore.Open(ctx, pgstore.Config{
-		URL: p.URL, MaxConns: p.MaxConns, ConnectTimeout: p.ConnectTimeout, StatementTimeout: p.StatementTimeout,
-		Trace: traced,
-	})
+	var options []pgstore.Option
+	if traced {
+		options = append(options, pgstore.Traced)
+	}
+	postgres, err := pgstore.Open(ctx, p, options...)
 	if err != nil {
 		return nil, err
 	}
@@ -154,10 +155,7 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 }
 
 func (d *Daemon) openRocketMQ() (err error) {
-	mq, err := rocketmq.FromSettings(d.cfg.RocketMQ)
-	if err != nil {
-		return err
-	}
+	mq := d.cfg.RocketMQ
 	if d.sender, err = rocketmq.NewSender(mq, d.log); err != nil {
 		return fmt.Errorf("rocketmq sender: %w", err)
 	}

@@ -55,7 +55,7 @@ func newHot(t *testing.T) *hot {
 	h.exec(`UPDATE shop.stock SET total = $1`, hotUnits)
 
 	redis, _ := saletest.Store(t, h.config.Redis, stacktest.Patience)
-	postgres, err := pgstore.Open(t.Context(), pgstore.Config{URL: h.config.Postgres.URL, MaxConns: 8, ConnectTimeout: stacktest.Patience, StatementTimeout: stacktest.Patience})
+	postgres, err := pgstore.Open(t.Context(), config.Postgres{URL: h.config.Postgres.URL, MaxConns: 8, ConnectTimeout: stacktest.Patience, StatementTimeout: stacktest.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,8 +79,8 @@ func (h *hot) sell() (stop func() error) {
 func (s *sale) sellTo(crowd *shop.Sale, ttl time.Duration) (stop func() error) {
 	s.t.Helper()
 	c := s.config.RocketMQ
-	sender, err := rocketmq.NewSender(rocketmq.Config{
-		NameServers: c.NameServers, Topic: c.Topic, ConsumerGroup: c.ConsumerGroup, ConsumerProtocol: rocketmq.ProtocolRemoting,
+	sender, err := rocketmq.NewSender(config.RocketMQ{
+		NameServers: c.NameServers, Topic: c.Topic, ConsumerGroup: c.ConsumerGroup, ConsumerProtocol: config.ProtocolRemoting,
 		DialTimeout: c.DialTimeout, RequestTimeout: c.RequestTimeout, SendTimeout: c.SendTimeout,
 		SendRate: 1e6, SendConcurrency: c.SendConcurrency, SweepMargin: c.SweepMargin, MaxSweepMessages: c.MaxSweepMessages,
 	}, slog.New(slog.DiscardHandler))

@@ -79,9 +79,7 @@ func OpenInspector(ctx context.Context, o Options) (_ *Inspector, err error) {
 		return nil, i.redisErr
 	}
 	p := o.Config.Postgres
-	d.Postgres, err = pgstore.Open(ctx, pgstore.Config{
-		URL: p.URL, MaxConns: p.MaxConns, ConnectTimeout: p.ConnectTimeout, StatementTimeout: p.StatementTimeout,
-	})
+	d.Postgres, err = pgstore.Open(ctx, p)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/schedule"
 )
@@ -19,7 +20,7 @@ func TestNotesAreGivenUpTogether(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = hanging.Close() }()
-	store, err := pgstore.Open(t.Context(), pgstore.Config{URL: "postgres://x@" + hanging.Addr().String() + "/x?sslmode=disable"})
+	store, err := pgstore.Open(t.Context(), config.Postgres{URL: "postgres://x@" + hanging.Addr().String() + "/x?sslmode=disable"})
 	if err != nil {
 		t.Fatal(err)
 	}

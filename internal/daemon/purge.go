@@ -46,10 +46,7 @@ type Brokers struct {
 
 // OldestMessage is part of [purge.Brokers].
 func (b Brokers) OldestMessage(ctx context.Context) (time.Duration, error) {
-	mq, err := rocketmq.FromSettings(b.Settings)
-	if err != nil {
-		return 0, err
-	}
+	mq := b.Settings
 	evidence, err := rocketmq.NewEvidence(mq, queueRegistry{b.Store}, slog.Default())
 	if err != nil {
 		return 0, err

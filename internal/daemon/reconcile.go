@@ -57,10 +57,8 @@ func (d *Daemon) openComparison(ctx context.Context) (err error) {
 	}
 	redis = redis.Guarded(d.permit)
 	p := d.cfg.Postgres
-	postgres, err := pgstore.Open(ctx, pgstore.Config{
-		URL: p.URL, MaxConns: comparisonConns, ApplicationName: "reconciler reconcile",
-		ConnectTimeout: p.ConnectTimeout, StatementTimeout: p.StatementTimeout,
-	})
+	p.MaxConns = comparisonConns
+	postgres, err := pgstore.Open(ctx, p, pgstore.Named("reconciler reconcile"))
 	if err != nil {
 		return err
 	}

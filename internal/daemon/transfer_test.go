@@ -52,7 +52,7 @@ func (s *sale) buckets(buckets, total int64) *bucketed {
 // open puts the gateway before the version.
 func (b *bucketed) open() {
 	b.t.Helper()
-	sender, err := rocketmq.NewSender(rocketmq.Config{
+	sender, err := rocketmq.NewSender(config.RocketMQ{
 		NameServers: b.config.RocketMQ.NameServers, Topic: b.config.RocketMQ.Topic, ConsumerGroup: b.config.RocketMQ.ConsumerGroup,
 		DialTimeout: b.config.RocketMQ.DialTimeout, SendTimeout: max(10*time.Second, b.config.RocketMQ.SendTimeout),
 	}, slog.New(slog.DiscardHandler))

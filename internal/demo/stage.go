@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/rocketmq"
@@ -141,7 +142,7 @@ func (s *stage) connect(ctx context.Context) (err error) {
 	if s.shop, err = pgxpool.NewWithConfig(ctx, shop); err != nil {
 		return fmt.Errorf("connect to PostgreSQL as %s: %w", shopLogin, err)
 	}
-	s.sender, err = rocketmq.NewSender(rocketmq.Config{
+	s.sender, err = rocketmq.NewSender(config.RocketMQ{
 		NameServers: []string{s.stack.NameServer().Addr()}, Topic: devstack.Topic, ConsumerGroup: devstack.ConsumerGroup,
 		SendTimeout: 2 * time.Second,
 	}, slog.New(slog.DiscardHandler))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -15,7 +16,7 @@ func benchStore(b *testing.B) *pgstore.Store {
 	b.Helper()
 	stack := stacktest.Shared(b)
 	url := stacktest.LoginURL(b, stack, stacktest.Database(b, stack), "seckill_daemon")
-	store, err := pgstore.Open(b.Context(), pgstore.Config{URL: url})
+	store, err := pgstore.Open(b.Context(), config.Postgres{URL: url})
 	if err != nil {
 		b.Fatal(err)
 	}

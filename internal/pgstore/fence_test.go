@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -385,7 +386,7 @@ func TestFenceRefusesOtherIsolation(t *testing.T) {
 		_ = tx.Rollback(t.Context())
 	}
 	// A role's default does not get in the way of the store.
-	store := open(t, pgstore.Config{URL: withParameter(t, db.as(t, "seckill_daemon"), "options",
+	store := open(t, config.Postgres{URL: withParameter(t, db.as(t, "seckill_daemon"), "options",
 		"-c default_transaction_isolation=serializable -c synchronous_commit=off")})
 	results, err := store.Fence(t.Context(), "x", requests(db.scope, "r1"))
 	if err != nil || !results[0].Won {

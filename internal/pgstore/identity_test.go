@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
@@ -304,7 +305,7 @@ func TestStandbyAndPromotion(t *testing.T) {
 	if _, err := migrations.Up(t.Context(), super, migrations.Options{WithReference: true}); err != nil {
 		t.Fatal(err)
 	}
-	primary := open(t, pgstore.Config{URL: stacktest.LoginURL(t, stack, super, "seckill_daemon")})
+	primary := open(t, config.Postgres{URL: stacktest.LoginURL(t, stack, super, "seckill_daemon")})
 	before := checkIdentity(t, primary)
 	scope := stacktest.Scope(t)
 	if results, err := primary.Fence(t.Context(), "x", requests(scope, "r1")); err != nil || !results[0].Won {
@@ -315,7 +316,7 @@ func TestStandbyAndPromotion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	standby := open(t, pgstore.Config{URL: "postgres://test_seckill_daemon@" + service.Addr() + "/postgres?sslmode=disable"})
+	standby := open(t, config.Postgres{URL: "postgres://test_seckill_daemon@" + service.Addr() + "/postgres?sslmode=disable"})
 	if results, err := standby.Fence(t.Context(), "x", requests(scope, "r2")); !errors.Is(err, pgstore.ErrInRecovery) || results[0].Known {
 		t.Errorf("fence on the standby: %+v, %v", results, err)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgstore/claims"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reservation"
@@ -226,7 +226,7 @@ func TestPlansHoldWhileTablesGrow(t *testing.T) {
 	db := newDatabase(t)
 	super := connect(t, db.url)
 	exec(t, super, `ALTER TABLE seckill.reservation_claim SET (autovacuum_enabled = off); ALTER TABLE shop.orders SET (autovacuum_enabled = off)`)
-	store := open(t, pgstore.Config{URL: db.as(t, "seckill_daemon"), MaxConns: 1})
+	store := open(t, config.Postgres{URL: db.as(t, "seckill_daemon"), MaxConns: 1})
 	consumer := connect(t, db.as(t, "seckill_consumer"))
 	work := func(phase string) {
 		t.Helper()

@@ -1,6 +1,7 @@
 package pgstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,33 +18,21 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/connstring"
 )
 
-// Config says how to connect.
-type Config struct {
-	URL              string        // as a URL or keyword=value pairs
-	MaxConns         int           // in the pool; 0 means 8. The lease has one of its own
-	ApplicationName  string        // shown in pg_stat_activity; empty means "reconciler"
-	ConnectTimeout   time.Duration // of one connection; 0 means 3 s
-	StatementTimeout time.Duration // the server ends a longer statement; 0 means 10 s
-	Trace            bool          // make spans of statements, without their parameters
+// Option adjusts the connections of a pool.
+type Option func(*pgx.ConnConfig)
+
+// Named sets the name that pg_stat_activity shows.
+func Named(name string) Option {
+	return func(c *pgx.ConnConfig) { c.RuntimeParams["application_name"] = name }
 }
 
-func (c Config) withDefaults() Config {
-	if c.MaxConns <= 0 {
-		c.MaxConns = 8
-	}
-	if c.ApplicationName == "" {
-		c.ApplicationName = "reconciler"
-	}
-	if c.ConnectTimeout <= 0 {
-		c.ConnectTimeout = 3 * time.Second
-	}
-	if c.StatementTimeout <= 0 {
-		c.StatementTimeout = 10 * time.Second
-	}
-	return c
+// Traced makes spans of statements, without their parameters.
+func Traced(c *pgx.ConnConfig) {
+	c.Tracer = otelpgx.NewTracer(otelpgx.WithDisableConnectionDetailsInAttributes())
 }
 
 // Errors that callers act on.
@@ -92,8 +81,11 @@ func (s *Store) MayChange(ctx context.Context) error {
 
 // Open prepares a pool; the first connection is made by the first call, so
 // that a server that is down is an error of that call.
-func Open(ctx context.Context, c Config) (*Store, error) {
-	c = c.withDefaults()
+func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, error) {
+	defaults := config.Default().Postgres
+	c.MaxConns = cmp.Or(c.MaxConns, defaults.MaxConns)
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, defaults.ConnectTimeout)
+	c.StatementTimeout = cmp.Or(c.StatementTimeout, defaults.StatementTimeout)
 	config, err := connstring.Pool(c.URL)
 	if err != nil {
 		return nil, fmt.Errorf("parse the PostgreSQL URL: %w", err)
@@ -106,9 +98,9 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	config.MaxConnLifetime, config.MaxConnLifetimeJitter = time.Minute, 10*time.Second
 	config.ConnConfig.ConnectTimeout = c.ConnectTimeout
 	config.ConnConfig.DialFunc = impatient(config.ConnConfig.DialFunc, replyLimit(c.StatementTimeout))
-	config.ConnConfig.RuntimeParams["application_name"] = c.ApplicationName
-	if c.Trace {
-		config.ConnConfig.Tracer = otelpgx.NewTracer(otelpgx.WithDisableConnectionDetailsInAttributes())
+	config.ConnConfig.RuntimeParams["application_name"] = "reconciler"
+	for _, option := range options {
+		option(config.ConnConfig)
 	}
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
 		return prepareSession(ctx, conn, c.StatementTimeout)

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
@@ -43,11 +44,11 @@ func (db database) as(t *testing.T, group string) string {
 
 func (db database) open(t *testing.T, group string) *pgstore.Store {
 	t.Helper()
-	return open(t, pgstore.Config{URL: db.as(t, group), ApplicationName: t.Name()})
+	return open(t, config.Postgres{URL: db.as(t, group)}, pgstore.Named(t.Name()))
 }
 
 // open opens a store that gives up only where c says when.
-func open(t *testing.T, c pgstore.Config) *pgstore.Store {
+func open(t *testing.T, c config.Postgres, options ...pgstore.Option) *pgstore.Store {
 	t.Helper()
 	if c.ConnectTimeout == 0 {
 		c.ConnectTimeout = stacktest.Patience
@@ -55,7 +56,7 @@ func open(t *testing.T, c pgstore.Config) *pgstore.Store {
 	if c.StatementTimeout == 0 {
 		c.StatementTimeout = stacktest.Patience
 	}
-	store, err := pgstore.Open(t.Context(), c)
+	store, err := pgstore.Open(t.Context(), c, options...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -167,7 +168,7 @@ func serverTime(t *testing.T, store *pgstore.Store) time.Time {
 
 func TestPostgresThatCannotBeReachedIsUnavailable(t *testing.T) {
 	t.Parallel()
-	store := open(t, pgstore.Config{URL: "postgres://nobody@127.0.0.1:1/none?sslmode=disable"})
+	store := open(t, config.Postgres{URL: "postgres://nobody@127.0.0.1:1/none?sslmode=disable"})
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	if _, err := store.Records(ctx, []string{"r"}); !errors.Is(err, pgstore.ErrUnavailable) {
@@ -226,8 +227,8 @@ func TestAHangingServerIsGivenUp(t *testing.T) {
 	}
 	t.Cleanup(proxy.Close)
 	target.Host = proxy.Addr()
-	store := open(t, pgstore.Config{URL: target.String(), StatementTimeout: time.Second})
-	patient := open(t, pgstore.Config{URL: target.String()}) // would wait for two minutes
+	store := open(t, config.Postgres{URL: target.String(), StatementTimeout: time.Second})
+	patient := open(t, config.Postgres{URL: target.String()}) // would wait for two minutes
 	for _, s := range []*pgstore.Store{store, patient} {
 		if err := s.Ping(t.Context()); err != nil {
 			t.Fatal(err)
@@ -254,7 +255,7 @@ func TestAHangingServerIsGivenUp(t *testing.T) {
 func TestASilentTransactionEnds(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
-	short := open(t, pgstore.Config{URL: db.as(t, "seckill_daemon"), StatementTimeout: time.Second})
+	short := open(t, config.Postgres{URL: db.as(t, "seckill_daemon"), StatementTimeout: time.Second})
 	view, err := short.Freeze(t.Context()) // first, so that it is idle for longer than the silent one
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -142,7 +143,7 @@ func TestClockAheadHidesNoVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	exec(t, connect(t, db.url), `ALTER DATABASE `+pgx.Identifier{config.Database}.Sanitize()+` SET search_path = ahead, pg_catalog, public`)
-	ahead := open(t, pgstore.Config{URL: db.url})
+	ahead := open(t, saletest.Postgres(db.url))
 	versions, err := ahead.Versions(ctx, transfer.Filter{Journalled: true})
 	if err != nil || len(versions) != 1 || time.Until(versions[0].ReadAt) < time.Hour {
 		t.Errorf("versions %+v, %v", versions, err)

@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -73,7 +74,7 @@ type Query = reservation.MessageQuery
 // Evidence should live as long as the daemon. It is safe for concurrent use;
 // passes run one at a time.
 type Evidence struct {
-	cfg      Config
+	cfg      setup
 	registry QueueRegistry
 	logger   *slog.Logger
 	servers  *nameServers
@@ -111,8 +112,8 @@ func (k queueKey) String() string {
 
 // NewEvidence makes the gatherer. It fails only on a wrong configuration;
 // RocketMQ need not be up.
-func NewEvidence(cfg Config, registry QueueRegistry, logger *slog.Logger) (*Evidence, error) {
-	cfg, err := cfg.withDefaults()
+func NewEvidence(c config.RocketMQ, registry QueueRegistry, logger *slog.Logger) (*Evidence, error) {
+	cfg, err := newSetup(c)
 	if err != nil {
 		return nil, err
 	}

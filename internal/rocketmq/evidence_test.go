@@ -12,6 +12,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rocketmq"
@@ -188,7 +189,7 @@ func TestPassedOffsetsProveNothingForPOP(t *testing.T) {
 	b.passAll()
 	waiting := b.send(2)
 
-	b.cfg.ConsumerProtocol = rocketmq.ProtocolPOP
+	b.cfg.ConsumerProtocol = config.ProtocolPop
 	b.evidence = b.newEvidence(b.cfg)
 	b.want(reservation.MessageUnknown, rocketmq.UnknownPOP, sent...)
 	b.want(reservation.MessagePending, "", waiting...)
@@ -242,7 +243,7 @@ func TestClocksThatDisagreeAreUnknown(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 2)
 	absent := rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()}
-	half := rocketmq.DefaultSweepMargin / 2
+	half := config.Default().RocketMQ.SweepMargin / 2
 	for _, tt := range []struct {
 		skew time.Duration
 		want reservation.MessageState
@@ -267,7 +268,7 @@ func TestAWindowThatDoesNotFitIsUnknown(t *testing.T) {
 	time.Sleep(2 * time.Millisecond) // store times are whole milliseconds
 	recent := b.send(40)
 	for i := range recent {
-		recent[i].ReservedAtMS += rocketmq.DefaultSweepMargin.Milliseconds() - 1 // their window begins after the old ones
+		recent[i].ReservedAtMS += config.Default().RocketMQ.SweepMargin.Milliseconds() - 1 // their window begins after the old ones
 	}
 	b.cfg.MaxSweepMessages = 200
 	b.evidence = b.newEvidence(b.cfg)
@@ -298,7 +299,7 @@ func TestMessagesSweptBeforeTheyWereAskedFor(t *testing.T) {
 	older := first[7]
 	older.ReservedAtMS -= 3_600_000 // an older start back-fills
 	b.want(reservation.MessagePending, "", older)
-	if err := b.evidence.Forget(t.Context(), nowMS()+rocketmq.DefaultSweepMargin.Milliseconds()+60_000); err != nil {
+	if err := b.evidence.Forget(t.Context(), nowMS()+config.Default().RocketMQ.SweepMargin.Milliseconds()+60_000); err != nil {
 		t.Fatal(err)
 	}
 	b.want(reservation.MessagePending, "", append(first, second...)...) // forgotten, and read again
@@ -328,7 +329,7 @@ func TestABrokerThatHangsIsBounded(t *testing.T) {
 
 // withShortestTimeout doubles the request time-out until the healthy servers keep
 // it and try succeeds. So a hanging one costs no more time than this machine needs.
-func (b *bench) withShortestTimeout(cfg rocketmq.Config, try func(e *rocketmq.Evidence) error) {
+func (b *bench) withShortestTimeout(cfg config.RocketMQ, try func(e *rocketmq.Evidence) error) {
 	b.t.Helper()
 	cfg.RequestTimeout = 100 * time.Millisecond
 	until(b.t, func() error {

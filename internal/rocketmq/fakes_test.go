@@ -11,9 +11,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
-	"github.com/seckill/reconciler/internal/rocketmq"
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
@@ -163,7 +163,7 @@ func rerouted(t *testing.T, stack *devstack.Stack, swaps map[string][]byte) *fak
 }
 
 // config is cfg with the proxies between.
-func (p *proxied) config(cfg rocketmq.Config) rocketmq.Config {
+func (p *proxied) config(cfg config.RocketMQ) config.RocketMQ {
 	cfg.NameServers = []string{p.names.addr()}
 	return cfg
 }
@@ -171,13 +171,13 @@ func (p *proxied) config(cfg rocketmq.Config) rocketmq.Config {
 // tampered puts a server in front of every broker that asks the real one and
 // lets alter change its replies, and returns cfg with these between: for states
 // of a broker that take days to come about.
-func tampered(t *testing.T, stack *devstack.Stack, cfg rocketmq.Config, alter func(request, reply *remoting.Command)) rocketmq.Config {
+func tampered(t *testing.T, stack *devstack.Stack, cfg config.RocketMQ, alter func(request, reply *remoting.Command)) config.RocketMQ {
 	t.Helper()
 	return tamperedRequests(t, stack, cfg, func(*remoting.Command) {}, alter)
 }
 
 // tamperedRequests changes the requests too.
-func tamperedRequests(t *testing.T, stack *devstack.Stack, cfg rocketmq.Config, ask func(request *remoting.Command), alter func(request, reply *remoting.Command)) rocketmq.Config {
+func tamperedRequests(t *testing.T, stack *devstack.Stack, cfg config.RocketMQ, ask func(request *remoting.Command), alter func(request, reply *remoting.Command)) config.RocketMQ {
 	t.Helper()
 	return relayed(t, stack, cfg, func(_ string, request *remoting.Command, forward func() *remoting.Command) *remoting.Command {
 		ask(request)
@@ -191,7 +191,7 @@ func tamperedRequests(t *testing.T, stack *devstack.Stack, cfg rocketmq.Config, 
 
 // relayed lets the test decide whether and when each request is forwarded to its
 // broker, and what is answered; nil is no answer.
-func relayed(t *testing.T, stack *devstack.Stack, cfg rocketmq.Config, relay func(broker string, request *remoting.Command, forward func() *remoting.Command) *remoting.Command) rocketmq.Config {
+func relayed(t *testing.T, stack *devstack.Stack, cfg config.RocketMQ, relay func(broker string, request *remoting.Command, forward func() *remoting.Command) *remoting.Command) config.RocketMQ {
 	t.Helper()
 	swaps := make(map[string][]byte)
 	for _, svc := range stack.Brokers() {

@@ -17,6 +17,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rocketmq"
@@ -30,7 +31,7 @@ const testLimit = 2 * time.Minute
 
 // patient is a configuration whose limits no busy machine runs into, but for those
 // that the test has set. The library has one DialTimeout for the whole process.
-func patient(cfg rocketmq.Config) rocketmq.Config {
+func patient(cfg config.RocketMQ) config.RocketMQ {
 	cfg.DialTimeout = testLimit / 4
 	cfg.SendTimeout, cfg.RequestTimeout = cmp.Or(cfg.SendTimeout, testLimit), cmp.Or(cfg.RequestTimeout, testLimit/4)
 	return cfg
@@ -108,7 +109,7 @@ func (r *memoryRegistry) breakWith(err error) {
 type bench struct {
 	t        *testing.T
 	stack    *devstack.Stack
-	cfg      rocketmq.Config
+	cfg      config.RocketMQ
 	registry *memoryRegistry
 	sender   *rocketmq.Sender
 	evidence *rocketmq.Evidence
@@ -133,7 +134,7 @@ func benchOn(t *testing.T, stack *devstack.Stack, queues int) *bench {
 
 func newBench(t *testing.T, stack *devstack.Stack, topic, group string) *bench {
 	t.Helper()
-	b := &bench{t: t, stack: stack, prefix: "r-" + topic, registry: &memoryRegistry{}, cfg: rocketmq.Config{
+	b := &bench{t: t, stack: stack, prefix: "r-" + topic, registry: &memoryRegistry{}, cfg: config.RocketMQ{
 		NameServers: []string{stack.NameServer().Addr()}, Topic: topic, ConsumerGroup: group,
 		AccessKey: stack.BrokerAdmin().AccessKey, SecretKey: stack.BrokerAdmin().SecretKey, SendRate: 1e6,
 	}}
@@ -142,7 +143,7 @@ func newBench(t *testing.T, stack *devstack.Stack, topic, group string) *bench {
 	return b
 }
 
-func (b *bench) newSender(cfg rocketmq.Config) *rocketmq.Sender {
+func (b *bench) newSender(cfg config.RocketMQ) *rocketmq.Sender {
 	b.t.Helper()
 	s, err := rocketmq.NewSender(patient(cfg), quiet())
 	if err != nil {
@@ -158,7 +159,7 @@ func (b *bench) newSender(cfg rocketmq.Config) *rocketmq.Sender {
 	return s
 }
 
-func (b *bench) newEvidence(cfg rocketmq.Config) *rocketmq.Evidence {
+func (b *bench) newEvidence(cfg config.RocketMQ) *rocketmq.Evidence {
 	b.t.Helper()
 	e, err := rocketmq.NewEvidence(patient(cfg), b.registry, quiet())
 	if err != nil {

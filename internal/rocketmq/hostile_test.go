@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rocketmq"
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
@@ -38,7 +39,7 @@ func TestHostileBrokersLeaveEverythingUnknown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			broker := startFake(t, answer)
-			b := &bench{t: t, registry: &memoryRegistry{}, cfg: rocketmq.Config{
+			b := &bench{t: t, registry: &memoryRegistry{}, cfg: config.RocketMQ{
 				NameServers: []string{fakeRoute(t, 4, map[string]string{"b": broker.addr()}).addr()},
 				Topic:       "t", ConsumerGroup: "g",
 			}}

@@ -22,7 +22,7 @@ type nameServers struct {
 	peers []*remoting.Peer
 }
 
-func newNameServers(c Config) *nameServers {
+func newNameServers(c setup) *nameServers {
 	n := &nameServers{}
 	for _, addr := range c.NameServers {
 		n.peers = append(n.peers, remoting.NewPeer(addr, c.peerOptions()))

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/doctor"
 	"github.com/seckill/reconciler/internal/rocketmq"
@@ -25,7 +26,7 @@ func testFullSetup(t *testing.T, stack *devstack.Stack) {
 	t.Run("delay level 19", func(t *testing.T) { testDelayLevel19(benchOn(t, stack, 1)) })
 }
 
-func (b *bench) signedBy(account devstack.Account) rocketmq.Config {
+func (b *bench) signedBy(account devstack.Account) config.RocketMQ {
 	cfg := b.cfg
 	cfg.AccessKey, cfg.SecretKey = account.AccessKey, account.SecretKey
 	return cfg
@@ -52,7 +53,7 @@ func testWrongKeys(b *bench) {
 // The documented rights are enough, and doctor misses each of them before a
 // message lies where it is needed.
 func testRights(b *bench) {
-	grant := func(rights devstack.Rights) rocketmq.Config {
+	grant := func(rights devstack.Rights) config.RocketMQ {
 		account, err := b.stack.CreateAccount(b.t.Context(), rights)
 		if err != nil {
 			b.t.Fatal(err)

@@ -3,6 +3,7 @@ package rocketmq
 import (
 	"context"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
@@ -10,7 +11,7 @@ import (
 // POP; "" if nothing does. No single sign covers every client: Java clients are
 // told to pop by the consume mode, and those behind a proxy show only in the
 // broker's counters. denied is a sign that the account may not read.
-func popSign(ctx context.Context, peer *remoting.Peer, cfg Config, settings brokerSettings) (sign string, denied, err error) {
+func popSign(ctx context.Context, peer *remoting.Peer, cfg setup, settings brokerSettings) (sign string, denied, err error) {
 	if !settings.offersPOP() {
 		return "", nil, nil
 	}
@@ -46,7 +47,7 @@ func popSign(ctx context.Context, peer *remoting.Peer, cfg Config, settings brok
 // runs after the offsets were read, so it sees whoever moved them. Where the
 // account may not look, the setting stands, and `doctor` warns of it.
 func (b *brokerPass) lookForPOP(ctx context.Context) (err error) {
-	if cfg := b.p.e.cfg; cfg.ConsumerProtocol != ProtocolPOP {
+	if cfg := b.p.e.cfg; cfg.ConsumerProtocol != config.ProtocolPop {
 		b.popSign, _, err = popSign(ctx, b.peer, cfg, b.settings)
 	}
 	return err
@@ -54,7 +55,7 @@ func (b *brokerPass) lookForPOP(ctx context.Context) (err error) {
 
 // popReason is why the group counts as one of POP consumers; "" if it does not.
 func (p *pass) popReason() string {
-	if p.e.cfg.ConsumerProtocol == ProtocolPOP {
+	if p.e.cfg.ConsumerProtocol == config.ProtocolPop {
 		return "rocketmq.consumer_protocol is pop"
 	}
 	for _, topic := range p.e.cfg.popRetryTopics() {

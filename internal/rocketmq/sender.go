@@ -1,6 +1,7 @@
 package rocketmq
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,8 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
 	"golang.org/x/time/rate"
+
+	"github.com/seckill/reconciler/internal/config"
 )
 
 // ProducerGroup is the producer group that the daemon sends as.
@@ -45,7 +48,7 @@ type Sender struct {
 	// Nil: every message may be sent. It is set before the first Send.
 	Permit func(ctx context.Context) error
 
-	cfg      Config
+	cfg      setup
 	limiter  *rate.Limiter
 	slots    chan struct{}
 	selector *healthSelector
@@ -74,8 +77,8 @@ type connectionSettings struct {
 // library keeps its connection settings in a global: a second sender of the
 // process must have the same DialTimeout and TLS, and the first one must be made
 // before any other client of the library.
-func NewSender(cfg Config, logger *slog.Logger) (*Sender, error) {
-	cfg, err := cfg.withDefaults()
+func NewSender(c config.RocketMQ, logger *slog.Logger) (*Sender, error) {
+	cfg, err := newSetup(c)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +111,7 @@ func (s *Sender) newProducer() (rmq.Producer, error) {
 		producer.WithQueueSelector(s.selector),
 		producer.WithCredentials(primitive.Credentials{AccessKey: s.cfg.AccessKey, SecretKey: s.cfg.SecretKey}),
 	}
-	settings := connectionSettings{s.cfg.DialTimeout, s.cfg.TLS != nil}
+	settings := connectionSettings{s.cfg.DialTimeout, s.cfg.tls != nil}
 	libraryConnections.Lock()
 	defer libraryConnections.Unlock()
 	switch {
@@ -303,7 +306,7 @@ func (s *Sender) handOver(ctx context.Context, msg *primitive.Message) (*primiti
 // an attempt that the selector itself prevented.
 func (s *Sender) settle(msg *primitive.Message, result SendResult) SendResult {
 	if result.Cause == CauseNoRoute {
-		result.Cause = orDefault(s.selector.heldBack(msg), CauseNoRoute)
+		result.Cause = cmp.Or(s.selector.heldBack(msg), CauseNoRoute)
 	}
 	s.selector.end(msg, result)
 	return result
@@ -331,7 +334,7 @@ func (s *Sender) message(ctx context.Context, m Outgoing) *primitive.Message {
 		msg.WithProperty(name, value)
 	}
 	msg.WithKeys([]string{m.MessageID})
-	if tag := orDefault(m.Tag, s.cfg.Tag); tag != "" {
+	if tag := cmp.Or(m.Tag, s.cfg.Tag); tag != "" {
 		msg.WithTag(tag)
 	}
 	return msg

@@ -12,6 +12,8 @@ import (
 	rmq "github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"golang.org/x/time/rate"
+
+	"github.com/seckill/reconciler/internal/config"
 )
 
 // playedProducer answers sends as a test says.
@@ -25,7 +27,7 @@ func (p playedProducer) SendSync(_ context.Context, msgs ...*primitive.Message) 
 }
 
 func playedSender(send func(s *Sender, msg *primitive.Message) (*primitive.SendResult, error)) *Sender {
-	s := &Sender{cfg: Config{Topic: "t", SendTimeout: time.Hour}, selector: newHealthSelector(), started: true}
+	s := &Sender{cfg: setup{RocketMQ: config.RocketMQ{Topic: "t", SendTimeout: time.Hour}}, selector: newHealthSelector(), started: true}
 	s.producer = playedProducer{send: func(msg *primitive.Message) (*primitive.SendResult, error) { return send(s, msg) }}
 	return s
 }

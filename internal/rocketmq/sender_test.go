@@ -11,26 +11,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rocketmq"
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 	"github.com/seckill/reconciler/reservation"
 )
-
-func TestConfigNamesEveryMistake(t *testing.T) {
-	t.Parallel()
-	if err := (rocketmq.Config{NameServers: []string{"h:1"}, Topic: "t", ConsumerGroup: "g"}).Validate(); err != nil {
-		t.Errorf("a good one: %v", err)
-	}
-	bad := rocketmq.Config{NameServers: []string{"nohost"}, Topic: "a b", ConsumerProtocol: "grpc", AccessKey: "x", SendRate: -1, SendTimeout: -1}
-	err := bad.Validate()
-	for _, setting := range []string{"name_servers", "topic", "consumer_group", "consumer_protocol", "access_key", "send_rate", "request_timeout"} {
-		if err == nil || !containsAll(err.Error(), "rocketmq."+setting) {
-			t.Errorf("%v does not name %s", err, setting)
-		}
-	}
-}
 
 func TestSentMessagesCarryKeysTagAndProperties(t *testing.T) {
 	t.Parallel()
@@ -100,7 +87,7 @@ func TestRepliesAreClassified(t *testing.T) {
 				return &remoting.Command{Code: tt.code, Remark: name, ExtFields: tt.ext}
 			})
 			names := fakeRoute(t, 1, map[string]string{"b": broker.addr()})
-			b := bench{t: t, cfg: rocketmq.Config{NameServers: []string{names.addr()}, Topic: "t", ConsumerGroup: "g"}}
+			b := bench{t: t, cfg: config.RocketMQ{NameServers: []string{names.addr()}, Topic: "t", ConsumerGroup: "g"}}
 			r := b.newSender(b.cfg).Send(t.Context(), outgoing([]string{"m"}))[0]
 			if r.Outcome != tt.outcome || r.Cause != tt.cause || (r.Err == nil) != (tt.outcome == rocketmq.Stored) {
 				t.Errorf("%+v, want %s %s", r, tt.outcome, tt.cause)
@@ -135,7 +122,7 @@ func TestUnavailableIsNotUnknown(t *testing.T) {
 	t.Parallel()
 	stack := stackOf(t)
 	dead := stacktest.DeadAddr(t)
-	base := rocketmq.Config{Topic: "nobody-made-this", ConsumerGroup: "g"}
+	base := config.RocketMQ{Topic: "nobody-made-this", ConsumerGroup: "g"}
 	tests := map[string]struct {
 		names string
 		cause string
@@ -185,7 +172,7 @@ func TestASenderOutlivesANameServerThatComesLater(t *testing.T) {
 	}
 	t.Cleanup(proxy.Close)
 	proxy.Set(faultproxy.Faults{Refuse: true})
-	b := bench{t: t, cfg: rocketmq.Config{NameServers: []string{proxy.Addr()}, Topic: topic, ConsumerGroup: group}}
+	b := bench{t: t, cfg: config.RocketMQ{NameServers: []string{proxy.Addr()}, Topic: topic, ConsumerGroup: group}}
 	s := b.newSender(b.cfg)
 	if r := s.Send(t.Context(), outgoing([]string{"m"}))[0]; r.Outcome != rocketmq.Unavailable {
 		t.Errorf("while it is down: %+v", r)
@@ -289,7 +276,7 @@ func TestABrokerThatHangsDoesNotHoldUpTheOther(t *testing.T) {
 	for _, r := range b.sender.Send(ctx, outgoing(b.ids(messages))) {
 		outcomes[r.Outcome]++
 	}
-	if outcomes[rocketmq.Unknown] == 0 || outcomes[rocketmq.Stored] < messages-rocketmq.DefaultSendConcurrency {
+	if outcomes[rocketmq.Unknown] == 0 || outcomes[rocketmq.Stored] < messages-config.Default().RocketMQ.SendConcurrency {
 		t.Errorf("with %s hanging: %v", hung.Name(), outcomes)
 	}
 	hanging.Store(false)
@@ -347,7 +334,7 @@ func TestCloseDoesNotWaitForEver(t *testing.T) {
 		return nil
 	})
 	names := fakeRoute(t, 1, map[string]string{"b": broker.addr()})
-	cfg := rocketmq.Config{NameServers: []string{names.addr()}, Topic: "t", ConsumerGroup: "g"}
+	cfg := config.RocketMQ{NameServers: []string{names.addr()}, Topic: "t", ConsumerGroup: "g"}
 	s, err := rocketmq.NewSender(patient(cfg), quiet())
 	if err != nil {
 		t.Fatal(err)

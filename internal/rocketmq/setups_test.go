@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/doctor"
 	"github.com/seckill/reconciler/internal/rocketmq"
@@ -140,7 +141,7 @@ func TestTheOldestMessageOfAllTopicsCounts(t *testing.T) {
 func TestTheOldestMessageNeedsEveryBroker(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 1)
-	fails := func(cfg rocketmq.Config, says string) {
+	fails := func(cfg config.RocketMQ, says string) {
 		t.Helper()
 		if age, err := b.newEvidence(cfg).OldestMessage(t.Context()); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s, %v, want an error with %q", age, err, says)

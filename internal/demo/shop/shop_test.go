@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -81,7 +82,7 @@ func open(t *testing.T, redisName string, buckets, total int64) *fixture {
 	s.owner = pool(t, url)
 	s.consumer = pool(t, stacktest.LoginURL(t, stack, url, "seckill_consumer"))
 	var err error
-	s.sender, err = rocketmq.NewSender(rocketmq.Config{
+	s.sender, err = rocketmq.NewSender(config.RocketMQ{
 		NameServers: []string{stack.NameServer().Addr()}, Topic: s.topic, ConsumerGroup: s.group, SendTimeout: stacktest.Patience,
 	}, quiet())
 	if err != nil {

@@ -32,8 +32,8 @@ func Redis(addrs ...string) config.Redis {
 }
 
 // Postgres are those of a patient client of the database.
-func Postgres(url string) pgstore.Config {
-	return pgstore.Config{URL: url, ConnectTimeout: stacktest.Patience, StatementTimeout: stacktest.Patience}
+func Postgres(url string) config.Postgres {
+	return config.Postgres{URL: url, ConnectTimeout: stacktest.Patience, StatementTimeout: stacktest.Patience}
 }
 
 // Patient gives the daemon's services the time that they need on a busy machine: for a

@@ -1,0 +1,141 @@
+// Package stores opens Redis, PostgreSQL and RocketMQ, and guards them.
+//
+// A guarded store asks [Stores.Permit] before it changes reservations, stock, claims
+// or transfers, and before it sends a message. So no caller can forget the mode.
+package stores
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/mode"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/rocketmq"
+)
+
+// Options are what the settings leave to the caller.
+type Options struct {
+	Log    *slog.Logger // nil: the default logger
+	DryRun bool         // change nothing, whatever the mode
+	// Veto, if set, can forbid a change that the mode allows. The daemon checks its lease here.
+	Veto func() error
+}
+
+// Stores are the guarded connections of one process.
+type Stores struct {
+	Redis    *redisstore.Store // nil if RedisErr is set
+	Postgres *pgstore.Store
+	Sender   *rocketmq.Sender
+	Evidence *rocketmq.Evidence
+	Mode     *mode.Switch
+
+	// RedisErr and PostgresErr say why [OpenAvailable] could not reach a service.
+	RedisErr, PostgresErr error
+
+	settings config.Config
+	log      *slog.Logger
+	veto     func() error
+	redis    *Redis
+}
+
+// Open connects to Redis and PostgreSQL, which must both answer, and checks the
+// schema's version. RocketMQ may be away: whatever needs it waits.
+func Open(ctx context.Context, c config.Config, o Options) (*Stores, error) {
+	return open(ctx, c, o, func(ctx context.Context, s *Stores) error {
+		if err := s.openRedis(ctx); err != nil {
+			return err
+		}
+		if err := s.PingRedis(ctx); err != nil {
+			return err
+		}
+		return s.checkPostgres(ctx)
+	})
+}
+
+// OpenAvailable connects to whatever answers, for callers that can do with a part.
+// It fails only on wrong settings or a schema of another version.
+func OpenAvailable(ctx context.Context, c config.Config, o Options) (*Stores, error) {
+	return open(ctx, c, o, func(ctx context.Context, s *Stores) error {
+		if s.RedisErr = s.openRedis(ctx); s.RedisErr != nil && !errors.Is(s.RedisErr, redisstore.ErrUnreachable) {
+			return s.RedisErr
+		}
+		if s.PostgresErr = s.checkPostgres(ctx); !errors.Is(s.PostgresErr, pgstore.ErrUnavailable) {
+			return s.PostgresErr
+		}
+		return nil
+	})
+}
+
+// StartLimit is how long opening may wait for the services.
+func StartLimit(c config.Config) time.Duration {
+	return max(15*time.Second, 10*time.Second+c.Redis.DialTimeout+c.Postgres.ConnectTimeout)
+}
+
+func open(ctx context.Context, c config.Config, o Options, connect func(context.Context, *Stores) error) (*Stores, error) {
+	ctx, cancel := context.WithTimeout(ctx, StartLimit(c))
+	defer cancel()
+	s := &Stores{settings: c, log: cmp.Or(o.Log, slog.Default()), veto: o.Veto}
+	if err := s.openPostgres(ctx, "reconciler"); err != nil {
+		return nil, err
+	}
+	s.Mode = mode.New(s.Postgres, c, o.DryRun, s.log)
+	err := connect(ctx, s)
+	if err == nil {
+		err = s.openRocketMQ()
+	}
+	if err != nil {
+		s.Close(context.WithoutCancel(ctx))
+		return nil, err
+	}
+	return s, nil
+}
+
+// Separate opens Redis and PostgreSQL again under the same guard, for work that
+// must not keep the workers waiting for a connection. It has no RocketMQ and makes
+// no spans. name shows in pg_stat_activity.
+func (s *Stores) Separate(ctx context.Context, name string, postgresConns int) (*Stores, error) {
+	separate := &Stores{Mode: s.Mode, settings: s.settings, log: s.log, veto: s.veto}
+	separate.settings.Postgres.MaxConns = postgresConns
+	separate.settings.Tracing.Endpoint = ""
+	if err := separate.openPostgres(ctx, name); err != nil {
+		return nil, err
+	}
+	if err := separate.openRedis(ctx); err != nil {
+		separate.Close(ctx)
+		return nil, err
+	}
+	return separate, nil
+}
+
+// Permit returns the reason why nothing may be changed now, or nil.
+func (s *Stores) Permit(ctx context.Context) error {
+	if s.veto != nil {
+		if err := s.veto(); err != nil {
+			return err
+		}
+	}
+	return s.Mode.Permit(ctx)
+}
+
+// Close ends every connection. Their users must have stopped.
+func (s *Stores) Close(ctx context.Context) {
+	if s.Sender != nil {
+		if err := s.Sender.Close(ctx); err != nil {
+			s.log.Warn("connections were not closed cleanly", "error", err)
+		}
+	}
+	if s.Evidence != nil {
+		s.Evidence.Close()
+	}
+	if s.redis != nil {
+		s.redis.Close()
+	}
+	s.Postgres.Close()
+}
+
+func (s *Stores) traced() bool { return s.settings.Tracing.Endpoint != "" }
