@@ -16,7 +16,7 @@
   test: TestGateSortsByOutcome
 
 - name: ignore max_release
-  file: fencer/gate.go
+  file: fencer/max_release.go
   find: left[s]--
   replace: ""
   package: fencer
@@ -30,7 +30,7 @@
   test: TestAnOrderMadeWhileMessagesAreReadIsSeen
 
 - name: take unreadable orders for no orders
-  file: internal/pass/case.go
+  file: internal/pass/orders.go
   find: 'return Evidence{cause: "orders_unreadable"}'
   replace: return Evidence{}
   package: fencer
@@ -86,7 +86,7 @@
   test: TestSendLeavesAloneWhatMovedOn
 
 - name: trust an empty index of a Redis that has lost the scope
-  file: internal/pass/case.go
+  file: internal/pass/scopes.go
   find: range workable.Missing {
   replace: range workable.Missing[:0] {
   package: internal/daemon

@@ -2,21 +2,9 @@ package pass
 
 import (
 	"context"
-	"slices"
 
 	"github.com/seckill/reconciler/reservation"
 )
-
-// ScopesOf are the scopes of the cases, each once.
-func ScopesOf(cases []Case) []reservation.Scope {
-	var scopes []reservation.Scope
-	for _, c := range cases {
-		if s := c.Member().Scope; !slices.Contains(scopes, s) {
-			scopes = append(scopes, s)
-		}
-	}
-	return scopes
-}
 
 // Gate says whether units may be moved now.
 type Gate interface {

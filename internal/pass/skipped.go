@@ -55,3 +55,15 @@ func (t *Tally) Unread(s reservation.Scope, err error, damaged bool) {
 
 // HasFailed says whether anything went wrong, skipped scopes aside.
 func (t *Tally) HasFailed() bool { return len(t.errs) > 0 }
+
+// UnreadableError says that what stands under a key is not what the contract puts
+// there, so that no retry helps.
+type UnreadableError struct {
+	Key string
+	Err error
+}
+
+func (e *UnreadableError) Error() string { return e.Key + " cannot be read: " + e.Err.Error() }
+
+// Unwrap is the reason.
+func (e *UnreadableError) Unwrap() error { return e.Err }

@@ -204,19 +204,3 @@ func (t *Tally) Counts() map[string]int {
 	}
 	return counts
 }
-
-// RestsOnUnknown says whether a decision was a wait for evidence that could
-// not be read: such a pass is incomplete, not clean (interface §7).
-func RestsOnUnknown(in reservation.Input, a reservation.Action) bool {
-	if a.Verb != reservation.VerbWait || a.Row == reservation.RowOrphan || a.Row == 0 {
-		return false
-	}
-	if a.Row == 2 {
-		return in.Orders.State != reservation.OrderContradictory
-	}
-	if !reservation.NeedsMessages(in) {
-		return false
-	}
-	known := []reservation.MessageState{reservation.MessagePending, reservation.MessageRetrying, reservation.MessageDead}
-	return !slices.Contains(known, in.Messages.State) && a.Cause != "send_refused"
-}

@@ -2,6 +2,8 @@ package pass
 
 import (
 	"context"
+	"fmt"
+	"time"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -39,3 +41,27 @@ func (w *Worker) Through(ctx context.Context, index reservation.Index,
 	Finish(ctx, w.Tasks, tally)
 	return tally, tally.Err()
 }
+
+// Tasks takes what a person is asked for.
+type Tasks interface {
+	ReportTasks(ctx context.Context, reports []reservation.TaskReport) error
+}
+
+// Finish reports the tally's tasks. It is given time even when the pass has
+// none left, since a task that is lost is a person not asked. What could not be
+// reported is an error of the tally, and taken is false.
+func Finish(ctx context.Context, tasks Tasks, tally *Tally) (taken bool) {
+	reports := tally.Tasks()
+	if len(reports) == 0 {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
+	defer cancel()
+	if err := tasks.ReportTasks(ctx, reports); err != nil {
+		tally.Failed(fmt.Errorf("report %d tasks: %w", len(reports), err))
+		return false
+	}
+	return true
+}
+
+const reportTimeout = 5 * time.Second

@@ -76,13 +76,6 @@ type entry struct {
 	skippedTold time.Time
 }
 
-// notRun is the trouble of a job that the gate does not let run, because it could
-// not find out whether it may.
-const notRun Outcome = "not_run"
-
-// tellEvery is how often the log says aloud that a job goes on failing.
-const tellEvery = 10 * time.Minute
-
 // New returns a scheduler without jobs.
 func New(opts Options) *Scheduler {
 	if opts.Logger == nil {
@@ -261,75 +254,6 @@ func (s *Scheduler) tick(e *entry) {
 	}
 	if err != nil && s.opts.Recorder != nil {
 		s.opts.Recorder.JobSkipped(e.job.Name, err)
-	}
-}
-
-// failed notes a failure and says at which level it is logged: in an outage the
-// first of its kind and then one now and then are loud, the others are for those
-// who debug.
-func (s *Scheduler) failed(e *entry, trouble Outcome, loud slog.Level) slog.Level {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	e.failures++
-	if e.trouble == trouble && time.Since(e.told) < tellEvery {
-		return slog.LevelDebug
-	}
-	e.trouble, e.told = trouble, time.Now()
-	return loud
-}
-
-// recovered forgets the failures in a row, and says how many they were.
-func (s *Scheduler) recovered(e *entry) int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	n := e.failures
-	e.trouble, e.failures = "", 0
-	return n
-}
-
-func (s *Scheduler) logRun(log *slog.Logger, e *entry, run Run) {
-	if run.Err == nil {
-		if n := s.recovered(e); n > 0 {
-			log.Info("job succeeds again", "failures", n)
-		}
-		s.logSkipped(log, e, run)
-	}
-	attrs := []any{"latency_ms", run.Finished.Sub(run.Started).Milliseconds(), "items", run.Items}
-	if run.TraceID != "" {
-		attrs = append(attrs, "trace_id", run.TraceID)
-	}
-	switch {
-	case run.Outcome == Cancelled:
-		log.Info("job cancelled", attrs...)
-	case run.Err != nil:
-		attrs = append(attrs, "outcome", string(run.Outcome), "error", run.Err)
-		if p, ok := errors.AsType[*panicError](run.Err); ok {
-			attrs = append(attrs, "stack", string(p.stack))
-		}
-		log.Log(s.base, s.failed(e, run.Outcome, slog.LevelError), "job failed", attrs...)
-	case run.Changed:
-		log.Info("job done", attrs...)
-	default:
-		log.Debug("job done", attrs...)
-	}
-}
-
-// logSkipped tells when the number of skipped scopes changes, and now and then
-// while there are any.
-func (s *Scheduler) logSkipped(log *slog.Logger, e *entry, run Run) {
-	n := run.Items[ItemSkippedScopes]
-	s.mu.Lock()
-	tell := n != e.skipped || n > 0 && time.Since(e.skippedTold) >= tellEvery
-	if tell {
-		e.skipped, e.skippedTold = n, time.Now()
-	}
-	s.mu.Unlock()
-	switch {
-	case !tell:
-	case n > 0:
-		log.Warn("job skips scopes that need a person; it works on the others", "count", n, "error", run.Skipped)
-	default:
-		log.Info("job skips no scope any more")
 	}
 }
 
