@@ -16,9 +16,9 @@ import (
 // Kinds of the tasks that halt releases. The open task is the halt: a person
 // who resolves it lets releases go on.
 const (
-	TaskReleaseStorm    = "release_storm"    // a scope released more than max_release
-	TaskPostgresChanged = "postgres_changed" // another PostgreSQL, or one that went back in time
-	TaskFenceNotReady   = "fence_not_ready"  // the order trigger is not in place everywhere
+	TaskReleaseStorm    = reservation.TaskReleaseStorm    // a scope released more than max_release
+	TaskPostgresChanged = reservation.TaskPostgresChanged // another PostgreSQL, or one that went back in time
+	TaskFenceNotReady   = reservation.TaskFenceNotReady   // the order trigger is not in place everywhere
 )
 
 // NotReadyError says that nothing may be released now, in any scope.
@@ -54,7 +54,7 @@ type ScopedClaimStore interface {
 }
 
 // TaskInvariantBroken asks a person about a scope whose stock is not one.
-const TaskInvariantBroken = "invariant_broken"
+const TaskInvariantBroken = reservation.TaskInvariantBroken
 
 // Gate is the only way to a fence: it holds back what max_release or a halt
 // forbids, and fences the rest.

@@ -15,7 +15,7 @@ import (
 // TaskOrderAfterRelease asks a person about a released unit whose order exists
 // all the same: its fence was lost with PostgreSQL's newest commits, and a late
 // message was faster than the new one.
-const TaskOrderAfterRelease = "order_after_release"
+const TaskOrderAfterRelease = reservation.TaskOrderAfterRelease
 
 // NotRefenced is the cause of the task [TaskReleaseStorm] of a scope whose
 // released reservations could not be fenced again, since Redis has lost it or

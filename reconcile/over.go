@@ -20,7 +20,7 @@ func (r *run) findOver(ctx context.Context) {
 		for _, v := range sku.Versions {
 			for i := range v.Buckets {
 				b := &v.Buckets[i]
-				if scope := sku.scope(v, *b); b.Expired && !r.over[scope] && r.options.Filter.match(scope) {
+				if scope := sku.scope(v, *b); b.Expired && !r.over[scope] && r.options.Filter.Matches(scope) {
 					asked, scopes = append(asked, b), append(scopes, scope)
 				}
 			}

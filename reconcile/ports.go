@@ -33,17 +33,7 @@ type Version struct {
 }
 
 // Bucket is a registered bucket.
-type Bucket struct {
-	ID        int64
-	Initial   int64
-	Confirmed bool // Redis was seen to hold it: from then on missing keys are config_missing
-	// Expired: past its retention, within [RetentionMargin], by PostgreSQL's clock.
-	// It is over only if its own node agrees; its keys are gone by design then.
-	Expired     bool
-	RetentionMS int64 // when its retention ends, as it is registered
-	State       string
-	Held        bool // a person holds it: nothing changes it
-}
+type Bucket = reservation.Bucket
 
 // RetentionMargin is how long before its retention ends a scope is no longer
 // compared: its keys go one after the other.

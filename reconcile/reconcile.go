@@ -94,21 +94,7 @@ func (o Options) limited(ctx context.Context) bool {
 }
 
 // Filter selects scopes; what is not set selects all.
-type Filter struct {
-	ActivityID string
-	SKUID      string
-	Version    *int64
-	Bucket     *int64
-}
-
-func (f Filter) empty() bool { return f == Filter{} }
-
-func (f Filter) match(s reservation.Scope) bool {
-	return (f.ActivityID == "" || f.ActivityID == s.ActivityID) &&
-		(f.SKUID == "" || f.SKUID == s.SKUID) &&
-		(f.Version == nil || *f.Version == s.Version) &&
-		(f.Bucket == nil || *f.Bucket == s.Bucket)
-}
+type Filter = reservation.Selection
 
 // ErrNoScope says that a filter selects nothing: that is a mistake, and never
 // "consistent".
@@ -301,7 +287,7 @@ func newRun(r *Reconciler, checks []Check, o Options) *run {
 	if o.Deep {
 		started.report.Mode = ModeDeep
 	}
-	started.report.unfiltered = o.Filter.empty()
+	started.report.unfiltered = o.Filter.All()
 	if o.Resume != nil {
 		started.report.resumed = true
 		started.report.RunID, started.report.StartedAt = o.Resume.RunID, o.Resume.StartedAt.UTC()
@@ -333,7 +319,7 @@ func (r *run) oneRound(ctx context.Context) error {
 	r.findOver(ctx)
 	r.readTransfers(ctx)
 	readings, asked := r.prepare(skus)
-	if r.round == 1 && asked == 0 && r.unasked == nil && !r.options.Filter.empty() {
+	if r.round == 1 && asked == 0 && r.unasked == nil && !r.options.Filter.All() {
 		return ErrNoScope
 	}
 	var lost time.Duration
@@ -427,7 +413,7 @@ func (r *run) prepareVersion(sku SKU, v Version) []*scopeReading {
 			continue
 		}
 		s := &scopeReading{scope: sku.scope(v, b), version: v, bucket: b}
-		s.asked = r.options.Filter.match(s.scope)
+		s.asked = r.options.Filter.Matches(s.scope)
 		s.full = s.asked && (r.round == 1 || r.retry[s.scope])
 		work = work || s.full
 		all = append(all, s)
@@ -512,7 +498,7 @@ func (r *run) weigh(k *skuReading) {
 			continue
 		}
 		for _, c := range check.compare(k) {
-			if r.options.Filter.match(c.scope) {
+			if r.options.Filter.Matches(c.scope) {
 				seen[subject{c.check, c.scope}] = c
 			}
 		}

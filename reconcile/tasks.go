@@ -10,7 +10,7 @@ import (
 
 // taskRestoreImpossible is the kind of task of a lost reservation that nothing
 // can rebuild: its order does not say whose it is (protocol §2).
-const taskRestoreImpossible = "restore_impossible"
+const taskRestoreImpossible = reservation.TaskRestoreImpossible
 
 // taskSample bounds the subjects named in one task.
 const taskSample = 20

@@ -9,7 +9,7 @@ import (
 
 // TaskOrderWithoutVersion asks a person which version orders are of: they name none,
 // nor do their claims, and Redis has lost their reservations.
-const TaskOrderWithoutVersion = "order_without_version"
+const TaskOrderWithoutVersion = reservation.TaskOrderWithoutVersion
 
 // unplaced are orders of an unknown version that may be a scope's. They keep its verdict
 // incomplete. Its other members are compared and repaired all the same.

@@ -21,22 +21,6 @@ const (
 	VerbResend     Verb = "resend"     // send a lost message again, same message_id
 )
 
-// Kinds of tasks that a decision opens, beside the causes of a contradiction.
-const (
-	TaskMalformed      = "malformed_reservation"
-	TaskOrphanMember   = "orphan_member"
-	TaskSendRefused    = "send_refused"
-	TaskEvidenceStuck  = "evidence_stuck"
-	TaskDeadLetter     = "dead_letter"
-	TaskConfirmPending = "order_after_release_pending"
-)
-
-// Task asks for a person. Tasks are aggregated by (kind, scope, cause).
-type Task struct {
-	Kind  string
-	Cause string
-}
-
 // RowOrphan is the row shown for a member whose hash is gone: protocol §3
 // handles it beside the table.
 const RowOrphan = -1

@@ -1,18 +1,50 @@
 package reservation
 
-// Names under which workers and reconciliation report the same task, so that it is
-// one (protocol §5).
+// Kinds of tasks that halt releases for as long as they are open.
 const (
-	TaskConfigMissing     = "config_missing"     // meta or stock is gone from Redis: nothing fills them in again (protocol §4)
-	TaskUnregisteredScope = "unregistered_scope" // orders, or Redis, name what the registry lacks
+	TaskReleaseStorm    = "release_storm"    // in one scope: it went past max_release, or could not be fenced again
+	TaskPostgresChanged = "postgres_changed" // everywhere: PostgreSQL is another server, or went back in time
+	TaskFenceNotReady   = "fence_not_ready"  // everywhere: an order table lacks the order trigger
+)
 
+// Kinds of tasks about reservations. The cause of contradictory [OrderEvidence] is a
+// kind too, and so is the name of every check of a comparison.
+const (
+	TaskMalformed           = "malformed_reservation"       // its hash breaks the contract
+	TaskOrphanMember        = "orphan_member"               // an index names it, but its hash is gone
+	TaskSendBlocked         = "send_blocked"                // RocketMQ takes no messages; nothing is released for that
+	TaskSendRefused         = "send_refused"                // RocketMQ refuses this message
+	TaskEvidenceStuck       = "evidence_stuck"              // the fate of its message stays unknown
+	TaskDeadLetter          = "dead_letter"                 // its message is in the dead-letter queue
+	TaskConfirmPending      = "order_after_release_pending" // it has an order, though its release had begun
+	TaskOrderAfterRelease   = "order_after_release"         // it has an order, though its unit was released
+	TaskOrderWithoutVersion = "order_without_version"       // Redis lost it, and its order names no version
+	TaskRestoreImpossible   = "restore_impossible"          // Redis lost it, and its order names no user or request
+)
+
+// Kinds of tasks about scopes and their stock.
+const (
+	TaskConfigMissing     = "config_missing"     // Redis lost meta or stock; they are never filled in again
+	TaskUnregisteredScope = "unregistered_scope" // orders or Redis name a scope that the registry lacks
+	TaskInvariantBroken   = "invariant_broken"   // the stock does not add up
+	TaskTransferConflict  = "transfer_conflict"  // markers or stock contradict the journal
+	TaskTransferStranded  = "transfer_stranded"  // units were on their way from or to a bucket that was given up
+)
+
+// Causes that both workers and comparisons report, so that they open the same task.
+const (
 	CauseRedisLostIt = "redis_lost_it" // of TaskConfigMissing
 	CauseOnSale      = "on_sale"       // of TaskUnregisteredScope: Redis holds the version
 )
 
-// TaskReport asks for a person: one per kind, scope and cause, however many
-// reservations stand behind it (protocol §3). An hour without RocketMQ is one
-// task, not a hundred thousand.
+// Task asks a person to look at a reservation.
+type Task struct {
+	Kind  string
+	Cause string
+}
+
+// TaskReport gathers the tasks of one kind, scope and cause. An hour without
+// RocketMQ is thus one task, not a hundred thousand.
 type TaskReport struct {
 	Kind   string
 	Scope  string // a scope's tag, or empty for the whole installation

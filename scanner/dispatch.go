@@ -11,7 +11,7 @@ import (
 
 // TaskSendBlocked asks a person to look at RocketMQ: nothing can be sent, and
 // nothing is released for it, however long it takes.
-const TaskSendBlocked = "send_blocked"
+const TaskSendBlocked = reservation.TaskSendBlocked
 
 // Sender sends order messages, one result for each reservation in the same
 // order. It makes each send at most once, and asks before each whether anything

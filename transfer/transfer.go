@@ -3,7 +3,6 @@ package transfer
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"strings"
 	"time"
 
@@ -23,22 +22,10 @@ const (
 )
 
 // Key names an activity version of a SKU: donor and receiver share it.
-type Key struct {
-	ActivityID string
-	SKUID      string
-	Version    int64
-}
-
-// Scope is a bucket of the version.
-func (k Key) Scope(bucket int64) reservation.Scope {
-	return reservation.Scope{ActivityID: k.ActivityID, SKUID: k.SKUID, Version: k.Version, Bucket: bucket}
-}
-
-// String is the version's part of its scopes' tags.
-func (k Key) String() string { return fmt.Sprintf("a:%s:s:%s:v:%d", k.ActivityID, k.SKUID, k.Version) }
+type Key = reservation.VersionID
 
 // KeyOf is the version that a scope is a bucket of.
-func KeyOf(s reservation.Scope) Key { return Key{s.ActivityID, s.SKUID, s.Version} }
+func KeyOf(s reservation.Scope) Key { return s.VersionID() }
 
 // Transfer is a row of the journal.
 type Transfer struct {
@@ -83,12 +70,7 @@ type Version struct {
 }
 
 // Bucket is a registered bucket.
-type Bucket struct {
-	ID      int64
-	Initial int64  // as registered: transfers move it in Redis alone
-	State   string // as registered
-	Held    bool   // a person holds it: nothing changes it
-}
+type Bucket = reservation.Bucket
 
 // Filter selects versions; what is not set selects all. Versions past their
 // retention are never among them: their markers expire with everything else.

@@ -26,7 +26,7 @@ const (
 
 // TaskConflict asks a person about a version whose stock somebody else changed
 // while units are to be moved (protocol §4).
-const TaskConflict = "transfer_conflict"
+const TaskConflict = reservation.TaskTransferConflict
 
 // Causes of [TaskConflict].
 const (
@@ -36,7 +36,7 @@ const (
 
 // TaskStranded tells a person of units that were on their way from or to a bucket
 // that was given up. They are in no bucket, and nobody brings them back.
-const TaskStranded = "transfer_stranded"
+const TaskStranded = reservation.TaskTransferStranded
 
 // Tasks takes what a person is asked for.
 type Tasks interface {

@@ -92,7 +92,7 @@ whether or not there is drift too, 4 another run of --deep or --repair is at wor
 		if given.listChecks {
 			return printChecks(cmd, out)
 		}
-		options := reconcile.Options{Filter: selected.reconcileFilter(), Checks: given.checks, Deep: given.deep, Rate: given.rate}
+		options := reconcile.Options{Filter: selected.filter().Selection, Checks: given.checks, Deep: given.deep, Rate: given.rate}
 		if err := errors.Join(options.Validate(), given.validate()); err != nil {
 			return usageError(cmd, err)
 		}
@@ -132,12 +132,6 @@ func (f reconcileFlags) validate() error {
 	default:
 		return nil
 	}
-}
-
-// reconcileFilter is the selection as a reconciliation takes it.
-func (s *selector) reconcileFilter() reconcile.Filter {
-	f := s.filter()
-	return reconcile.Filter{ActivityID: f.ActivityID, SKUID: f.SKUID, Version: f.Version, Bucket: f.Bucket}
 }
 
 // reconcile connects and runs. A source that cannot be reached is a report

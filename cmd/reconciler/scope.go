@@ -52,7 +52,7 @@ func selectorFlags(cmd *cobra.Command, oneVersion bool) *selector {
 
 // filter is the selection as the registry takes it.
 func (s *selector) filter() pgstore.ScopeFilter {
-	f := pgstore.ScopeFilter{ActivityID: s.activity, SKUID: s.sku}
+	f := pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: s.activity, SKUID: s.sku}}
 	if s.flags.Changed("version") {
 		f.Version = &s.version
 	}

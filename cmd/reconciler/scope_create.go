@@ -154,7 +154,7 @@ func (a *app) warn(warnings ...string) {
 func filtersOf(specs []lifecycle.Spec) []pgstore.ScopeFilter {
 	filters := make([]pgstore.ScopeFilter, len(specs))
 	for i, s := range specs {
-		filters[i] = pgstore.ScopeFilter{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: &s.Version}
+		filters[i] = pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: &s.Version}}
 	}
 	return filters
 }

@@ -90,8 +90,8 @@ it again goes on where it stopped.`,
 }
 
 // proveConsistent compares one version, or one bucket of it, deeply.
-func proveConsistent(m *lifecycle.Manager, c config.Reconcile) func(ctx context.Context, v pgstore.Version, bucket *int64) error {
-	return func(ctx context.Context, v pgstore.Version, bucket *int64) error {
+func proveConsistent(m *lifecycle.Manager, c config.Reconcile) func(ctx context.Context, v reservation.Version, bucket *int64) error {
+	return func(ctx context.Context, v reservation.Version, bucket *int64) error {
 		report, err := (&reconcile.Reconciler{
 			Authority: pgstore.RepairGuard{Store: m.Registry, Witness: m.Redis},
 			Registry:  m.Registry, Stocks: m.Redis, Orders: m.Registry, Members: m.Redis, Claims: m.Registry,

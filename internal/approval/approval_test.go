@@ -657,13 +657,13 @@ func TestSelectionIsBounded(t *testing.T) {
 func TestKindsWithoutAnAction(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	for _, kind := range []string{pgstore.TaskReleaseStorm, "oversold", "send_blocked", "state_regressed", "sold_mismatch", "config_missing"} {
+	for _, kind := range []string{reservation.TaskReleaseStorm, "oversold", "send_blocked", "state_regressed", "sold_mismatch", "config_missing"} {
 		var none *approval.NoActionError
 		if _, err := s.approve(s.task(kind), all); !errors.As(err, &none) {
 			t.Errorf("%s: %v", kind, err)
 		}
 	}
-	storm, blocked := s.task(pgstore.TaskReleaseStorm), s.task("send_blocked")
+	storm, blocked := s.task(reservation.TaskReleaseStorm), s.task("send_blocked")
 	if err := s.daemon.Postgres.RejectTask(t.Context(), storm.ID, "alice", "no"); !errors.Is(err, pgstore.ErrHaltNotRejected) || s.state(storm) != pgstore.TaskOpen {
 		t.Errorf("rejecting a halt: %v, it is %s", err, s.state(storm))
 	}

@@ -71,9 +71,9 @@ func Check(t pgstore.Task, sel Selection) error {
 			return ErrNoReservation
 		}
 		return nil
-	case pgstore.TaskReleaseStorm:
+	case reservation.TaskReleaseStorm:
 		return &NoActionError{t.Kind, "resolve it, and the scope's releases go on with another budget"}
-	case pgstore.TaskPostgresChanged:
+	case reservation.TaskPostgresChanged:
 		return &NoActionError{t.Kind, "the daemon ends it once every released reservation is fenced again; with cause other_server, see `reconciler postgres show` first"}
 	default:
 		if slices.Contains(explained, t.Kind) {

@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile/render"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // registerAPI adds /api/v1: what the commands print with --output json, and
@@ -93,7 +94,7 @@ func (c *Console) apiStatus(w http.ResponseWriter, r *http.Request) error {
 
 func (c *Console) apiScopes(w http.ResponseWriter, r *http.Request) error {
 	registered, err := c.Daemon.Postgres.Scopes(r.Context(), pgstore.ScopeFilter{
-		ActivityID: r.URL.Query().Get("activity"), SKUID: r.URL.Query().Get("sku"), Live: true,
+		Selection: reservation.Selection{ActivityID: r.URL.Query().Get("activity"), SKUID: r.URL.Query().Get("sku")}, Live: true,
 	})
 	if err != nil {
 		return err

@@ -112,8 +112,8 @@ func (c *Console) task(w http.ResponseWriter, r *http.Request) error {
 	}
 	data := taskData{taskRow: taskRow{Task: view.OfTask(t), ScopePath: pathOfTag(t.Scope)}}
 	kind, _ := reconcile.Kind(t.Kind)
-	data.Compares, data.Advice, data.Halts = kind.Compares, kind.Advice, t.Kind == pgstore.TaskReleaseStorm
-	data.EndsItself = t.Kind == pgstore.TaskPostgresChanged
+	data.Compares, data.Advice, data.Halts = kind.Compares, kind.Advice, t.Kind == reservation.TaskReleaseStorm
+	data.EndsItself = t.Kind == reservation.TaskPostgresChanged
 	data.Open = t.State == pgstore.TaskOpen || t.State == pgstore.TaskApproved
 	if data.Open {
 		sel := selectionOf(r)

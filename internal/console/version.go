@@ -82,7 +82,7 @@ func versionOf(r *http.Request) (pgstore.ScopeFilter, error) {
 	if err != nil || number < 0 {
 		return pgstore.ScopeFilter{}, failedWith(http.StatusNotFound, "%q is no version", r.PathValue("version"))
 	}
-	return pgstore.ScopeFilter{ActivityID: r.PathValue("activity"), SKUID: r.PathValue("sku"), Version: &number}, nil
+	return pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: r.PathValue("activity"), SKUID: r.PathValue("sku"), Version: &number}}, nil
 }
 
 // bars shows the buckets' units beside each other.

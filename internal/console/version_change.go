@@ -36,7 +36,7 @@ func (c *Console) holdActivity(r *http.Request) error {
 	if action != "hold" && action != "unhold" {
 		return failedWith(http.StatusBadRequest, "%q is no action on an activity: hold or unhold", action)
 	}
-	return c.changeScopes(r, pgstore.ScopeFilter{ActivityID: r.PathValue("activity"), Live: true}, action)
+	return c.changeScopes(r, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: r.PathValue("activity")}, Live: true}, action)
 }
 
 // changeScopes does what `reconciler scope` does under the same name.

@@ -79,7 +79,7 @@ func (d *Daemon) haltedScopes(ctx context.Context, all int) (int, error) {
 	}
 	storms := 0
 	for _, task := range halts {
-		if task.Kind == pgstore.TaskPostgresChanged {
+		if task.Kind == reservation.TaskPostgresChanged {
 			return all, nil
 		}
 		storms++

@@ -202,7 +202,7 @@ func TestChangedPostgresHaltsEveryLostScope(t *testing.T) {
 	if err := s.operator().HoldScopes(t.Context(), []reservation.Scope{held}, "test", "a test"); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.operator().SetScopeState(t.Context(), []reservation.Scope{closed}, pgstore.ScopeClosed, "test", "a test"); err != nil {
+	if err := s.operator().SetScopeState(t.Context(), []reservation.Scope{closed}, reservation.ScopeClosed, "test", "a test"); err != nil {
 		t.Fatal(err)
 	}
 	s.forgetPosition(s.open())

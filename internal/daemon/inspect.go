@@ -123,7 +123,7 @@ func (i *Inspector) candidates(ctx context.Context, in In) ([]candidate, error) 
 	err := i.postgresErr
 	var registered []pgstore.RegisteredScope
 	if err == nil {
-		registered, err = i.d.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true, ActivityID: in.ActivityID, SKUID: in.SKUID})
+		registered, err = i.d.Postgres.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: in.ActivityID, SKUID: in.SKUID}, Live: true})
 	}
 	switch {
 	case err != nil && len(named) == 0:

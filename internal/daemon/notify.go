@@ -3,7 +3,7 @@ package daemon
 import (
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/notify"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // newNotifier tells the webhook of new tasks; nil if there is none. What it has
@@ -15,7 +15,7 @@ func (d *Daemon) newNotifier() *notify.Notifier {
 	}
 	return notify.New(notify.Options{
 		URL: w.URL, Secret: w.Secret, Timeout: w.Timeout, Every: w.Every, Tasks: d.comparison.postgres,
-		Halts: []string{pgstore.TaskReleaseStorm, pgstore.TaskPostgresChanged, fencer.TaskFenceNotReady},
+		Halts: []string{reservation.TaskReleaseStorm, reservation.TaskPostgresChanged, fencer.TaskFenceNotReady},
 		Log:   d.log, Delivered: d.metrics.WebhookAnswered,
 	})
 }

@@ -84,7 +84,7 @@ func standingOf(r pgstore.RegisteredScope, snapshot redisstore.Snapshot) standin
 		return scopeUnopened
 	case r.Hold != nil:
 		return scopeHeldMissing
-	case r.State == pgstore.ScopeClosed:
+	case r.State == reservation.ScopeClosed:
 		return scopeGivenUp
 	default:
 		return scopeMissing
@@ -177,7 +177,7 @@ func (c claims) ChangedTasks(ctx context.Context) (map[int64]time.Time, error) {
 	if err := c.identity.begin(ctx, scopes); err != nil {
 		return nil, err
 	}
-	tasks, err := c.Tasks(ctx, pgstore.TaskFilter{Kinds: []string{pgstore.TaskPostgresChanged}, States: pgstore.Unresolved})
+	tasks, err := c.Tasks(ctx, pgstore.TaskFilter{Kinds: []string{reservation.TaskPostgresChanged}, States: pgstore.Unresolved})
 	reported := make(map[int64]time.Time, len(tasks))
 	for _, task := range tasks {
 		reported[task.ID] = task.LastSeenAt

@@ -23,7 +23,7 @@ func TestStockOfEveryStanding(t *testing.T) {
 	var snapshots []redisstore.Snapshot
 	add := func(version, bucket int64, s redisstore.Snapshot, change func(*pgstore.RegisteredScope)) {
 		r := pgstore.RegisteredScope{
-			Scope: reservation.Scope{ActivityID: "a", SKUID: "s", Version: version, Bucket: bucket}, State: pgstore.ScopeActive,
+			Scope: reservation.Scope{ActivityID: "a", SKUID: "s", Version: version, Bucket: bucket}, State: reservation.ScopeActive,
 			ConfirmedAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(2 * time.Hour),
 		}
 		if change != nil {
@@ -37,7 +37,7 @@ func TestStockOfEveryStanding(t *testing.T) {
 	}
 	hold := &pgstore.Hold{By: "alice"}
 	add(1, 0, redisstore.Snapshot{}, nil)
-	add(2, 0, redisstore.Snapshot{}, func(r *pgstore.RegisteredScope) { r.State = pgstore.ScopeClosed }) // given up
+	add(2, 0, redisstore.Snapshot{}, func(r *pgstore.RegisteredScope) { r.State = reservation.ScopeClosed }) // given up
 	add(3, 0, redisstore.Snapshot{}, func(r *pgstore.RegisteredScope) { r.Hold = hold })
 	add(4, 0, redisstore.Snapshot{}, func(r *pgstore.RegisteredScope) { r.ConfirmedAt = time.Time{} })
 	add(5, 0, redisstore.Snapshot{Err: errors.New("refused")}, nil)

@@ -10,7 +10,6 @@ import (
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -115,7 +114,7 @@ func (w *world) roll(s step) string {
 		}
 		rolled, err := manager(d).Roll(ctx, lifecycle.Roll{
 			ActivityID: activity, Buckets: s.number("buckets"), Wait: time.Nanosecond,
-			Consistent: func(ctx context.Context, v pgstore.Version, bucket *int64) error {
+			Consistent: func(ctx context.Context, v reservation.Version, bucket *int64) error {
 				return w.compare(ctx, d, reconcile.Filter{ActivityID: activity, SKUID: sku, Version: &v.Version, Bucket: bucket})
 			},
 		}, person, reason)

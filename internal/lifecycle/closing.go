@@ -138,7 +138,7 @@ func (c closing) stop(ctx context.Context, versions []ending) (numbers, error) {
 }
 
 // stopBuckets pauses the buckets that sell, and closes those that only one side has as closed.
-func (c closing) stopBuckets(ctx context.Context, version pgstore.Version, scopes []reservation.Scope) error {
+func (c closing) stopBuckets(ctx context.Context, version reservation.Version, scopes []reservation.Scope) error {
 	// Redis is read first. Whoever resumes calls off the roll before Redis shows it.
 	snapshots := c.Redis.Snapshots(ctx, scopes)
 	buckets, err := c.registered(ctx, version)

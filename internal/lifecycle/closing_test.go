@@ -27,7 +27,7 @@ func (b bench) rollProving(proof func(n int) error) ([]lifecycle.RolledSKU, erro
 	n := 0
 	return b.Roll(b.t.Context(), lifecycle.Roll{
 		ActivityID: b.spec.ActivityID, OldCapped: true,
-		Consistent: func(context.Context, pgstore.Version, *int64) error { n++; return proof(n) },
+		Consistent: func(context.Context, reservation.Version, *int64) error { n++; return proof(n) },
 	}, "test", "")
 }
 
@@ -57,14 +57,14 @@ func TestRollClosesNoSKUWhileOneIsInDoubt(t *testing.T) {
 	if _, err := b.rollProving(secondDrifts); !errors.Is(err, errDrift) {
 		t.Fatal(err)
 	}
-	b.wantAllStates(7, pgstore.ScopePaused)
+	b.wantAllStates(7, reservation.ScopePaused)
 	if _, err := b.Close(t.Context(), b.second().Scopes(), "test", "given up"); err != nil {
 		t.Fatal(err)
 	}
 	if rolled, err := b.rollProving(secondDrifts); err != nil || len(rolled) != 1 {
 		t.Fatalf("once a person has closed the second SKU: %+v, %v; want the first alone", rolled, err)
 	}
-	b.wantAllStates(7, pgstore.ScopeClosed)
+	b.wantAllStates(7, reservation.ScopeClosed)
 	if rolled, err := b.rollProving(func(int) error { return errDrift }); err != nil || !rolled[0].Open {
 		t.Errorf("later drift in the closed version keeps the new one shut: %+v, %v", rolled, err)
 	}
@@ -126,7 +126,7 @@ func TestRollWaitsOnceForAllProofs(t *testing.T) {
 	looks := 0
 	_, err := b.Roll(t.Context(), lifecycle.Roll{
 		ActivityID: b.spec.ActivityID, Wait: wait, Undecided: func(int64) { looks++ },
-		Consistent: func(ctx context.Context, _ pgstore.Version, _ *int64) error {
+		Consistent: func(ctx context.Context, _ reservation.Version, _ *int64) error {
 			<-time.After(wait) // the proof uses up the time
 			return b.redis.Do(ctx, "zadd", b.spec.Scopes()[0].IndexKey(reservation.ReservationExpiry), 1, "late").Err()
 		},
@@ -173,7 +173,7 @@ func TestClosedCanOnlyBeClosedAgain(t *testing.T) {
 			}
 		}
 	}
-	if err := b.Registry.SetScopeState(t.Context(), scopes, pgstore.ScopeActive, "test", ""); !errors.Is(err, pgstore.ErrClosed) {
+	if err := b.Registry.SetScopeState(t.Context(), scopes, reservation.ScopeActive, "test", ""); !errors.Is(err, pgstore.ErrClosed) {
 		t.Errorf("the late note of a resume: %v", err)
 	}
 	b.wantFindings(map[string]int{"state_regressed": 1})

@@ -68,7 +68,7 @@ func byActivity(specs []Spec) [][]Spec {
 }
 
 func (m *Manager) createActivity(ctx context.Context, specs []Spec, actor string, done func(Spec)) error {
-	current := pgstore.Version{Version: -1}
+	current := reservation.Version{VersionID: reservation.VersionID{Version: -1}}
 	for _, spec := range specs {
 		version, buckets, err := m.describe(ctx, spec)
 		if err != nil {
@@ -94,11 +94,11 @@ func (m *Manager) createActivity(ctx context.Context, specs []Spec, actor string
 }
 
 // describe is the version as the registry takes it.
-func (m *Manager) describe(ctx context.Context, spec Spec) (pgstore.Version, []pgstore.Bucket, error) {
+func (m *Manager) describe(ctx context.Context, spec Spec) (reservation.Version, []reservation.Bucket, error) {
 	if spec.StartsRelative || spec.EndsRelative {
-		begun, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: spec.ActivityID, SKUID: spec.SKUID, Version: &spec.Version})
+		begun, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: spec.ActivityID, SKUID: spec.SKUID, Version: &spec.Version}})
 		if err != nil {
-			return pgstore.Version{}, nil, err
+			return reservation.Version{}, nil, err
 		}
 		if len(begun) > 0 && spec.StartsRelative {
 			spec.StartsAt = begun[0].StartsAt
@@ -112,21 +112,21 @@ func (m *Manager) describe(ctx context.Context, spec Spec) (pgstore.Version, []p
 }
 
 // registration is what is registered of the description.
-func (s Spec) registration() (pgstore.Version, []pgstore.Bucket) {
-	version := pgstore.Version{
-		ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version, Total: s.Total, Buckets: s.Buckets,
+func (s Spec) registration() (reservation.Version, []reservation.Bucket) {
+	version := reservation.Version{
+		VersionID: reservation.VersionID{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version}, Total: s.Total, Buckets: s.Buckets,
 		StartsAt: s.StartsAt.Truncate(time.Millisecond), EndsAt: s.EndsAt.Truncate(time.Millisecond),
 		RetentionUntil: s.EndsAt.Add(s.Retention).Truncate(time.Millisecond),
 	}
-	var buckets []pgstore.Bucket
+	var buckets []reservation.Bucket
 	for i, units := range reservation.Allocation(s.Total, s.Buckets) {
-		buckets = append(buckets, pgstore.Bucket{ID: int64(i), Initial: units, State: pgstore.ScopePrepared})
+		buckets = append(buckets, reservation.Bucket{ID: int64(i), Initial: units, State: reservation.ScopePrepared})
 	}
 	return version, buckets
 }
 
 // open writes a registered version to Redis and lets gateways sell it.
-func (m *Manager) open(ctx context.Context, version pgstore.Version, actor string) error {
+func (m *Manager) open(ctx context.Context, version reservation.Version, actor string) error {
 	if err := m.provision(ctx, version); err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (e *ConfigMissingError) Error() string {
 
 // provision writes meta and stock of the buckets that were never confirmed,
 // and confirms them.
-func (m *Manager) provision(ctx context.Context, version pgstore.Version) error {
+func (m *Manager) provision(ctx context.Context, version reservation.Version) error {
 	registered, err := m.registered(ctx, version)
 	if err != nil {
 		return err
@@ -181,8 +181,8 @@ func (m *Manager) provision(ctx context.Context, version pgstore.Version) error 
 	return m.Registry.ConfirmScopes(ctx, fresh)
 }
 
-func (m *Manager) registered(ctx context.Context, v pgstore.Version) ([]pgstore.RegisteredScope, error) {
-	return m.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: &v.Version})
+func (m *Manager) registered(ctx context.Context, v reservation.Version) ([]pgstore.RegisteredScope, error) {
+	return m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: &v.Version}})
 }
 
 // stillThere checks that Redis holds scopes that were confirmed.
@@ -206,7 +206,7 @@ func (m *Manager) stillThere(ctx context.Context, scopes []reservation.Scope) er
 // running a creation again must not resume it. The registry notes only what it has as
 // PREPARED: another difference means that Redis went back, and stays to be seen
 // (state_regressed).
-func (m *Manager) activate(ctx context.Context, version pgstore.Version, actor string) error {
+func (m *Manager) activate(ctx context.Context, version reservation.Version, actor string) error {
 	registered, err := m.registered(ctx, version)
 	if err != nil {
 		return err
@@ -220,8 +220,8 @@ func (m *Manager) activate(ctx context.Context, version pgstore.Version, actor s
 		if s.Err != nil {
 			return s.Err
 		}
-		fresh := registered[i].State == pgstore.ScopePrepared
-		if s.State == lua.StatePrepared && (fresh || registered[i].State == pgstore.ScopeActive) {
+		fresh := registered[i].State == reservation.ScopePrepared
+		if s.State == lua.StatePrepared && (fresh || registered[i].State == reservation.ScopeActive) {
 			prepared = append(prepared, scopes[i])
 			s.State = lua.StateActive
 		}
@@ -238,7 +238,7 @@ func (m *Manager) activate(ctx context.Context, version pgstore.Version, actor s
 		return err
 	}
 	for state, group := range states {
-		if err := m.Registry.SetScopeState(ctx, group, pgstore.ScopeState(state), actor, "created"); err != nil {
+		if err := m.Registry.SetScopeState(ctx, group, string(state), actor, "created"); err != nil {
 			return err
 		}
 	}
@@ -247,8 +247,8 @@ func (m *Manager) activate(ctx context.Context, version pgstore.Version, actor s
 
 // placeOrders writes their version into the claims of a SKU's orders, before the next
 // version opens. From then on nothing but Redis tells which one an order is of.
-func (m *Manager) placeOrders(ctx context.Context, next pgstore.Version) error {
-	all, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: next.ActivityID, SKUID: next.SKUID})
+func (m *Manager) placeOrders(ctx context.Context, next reservation.Version) error {
+	all, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: next.ActivityID, SKUID: next.SKUID}})
 	if err != nil || !slices.ContainsFunc(all, func(s pgstore.RegisteredScope) bool { return s.Scope.Version != next.Version }) {
 		return err
 	}
@@ -258,7 +258,7 @@ func (m *Manager) placeOrders(ctx context.Context, next pgstore.Version) error {
 
 // setCurrent makes the version the one in force for its activity, unless a
 // newer one is.
-func (m *Manager) setCurrent(ctx context.Context, v pgstore.Version) error {
+func (m *Manager) setCurrent(ctx context.Context, v reservation.Version) error {
 	key := reservation.CurrentVersionKey(v.ActivityID)
 	if err := m.Redis.RaiseVersion(ctx, key, v.Version, v.EndsAt.Add(currentVersionKept)); err != nil {
 		return fmt.Errorf("set the current version of activity %s: %w", v.ActivityID, err)
@@ -270,7 +270,7 @@ func (m *Manager) setCurrent(ctx context.Context, v pgstore.Version) error {
 // gateways would look for the sale in a version that is closed. The registry notes a
 // version after Redis has it, so that one that is ahead means just that. Without change it
 // only looks. It returns what was behind, also beside an error.
-func (m *Manager) KeepCurrent(ctx context.Context, change bool) (behind []pgstore.Version, err error) {
+func (m *Manager) KeepCurrent(ctx context.Context, change bool) (behind []reservation.Version, err error) {
 	noted, err := m.Registry.CurrentVersions(ctx, currentVersionKept)
 	if err != nil {
 		return nil, err

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -39,8 +38,8 @@ func (m *Manager) Import(ctx context.Context, activityID, skuID string, number, 
 	if beyond := keys[buckets]; len(beyond.Meta)+len(beyond.Stock) > 0 {
 		return fmt.Errorf("import: there is a bucket %d too: say by --buckets how many there are", buckets)
 	}
-	version := pgstore.Version{ActivityID: activityID, SKUID: skuID, Version: number, Buckets: buckets}
-	var found []pgstore.Bucket
+	version := reservation.Version{VersionID: reservation.VersionID{ActivityID: activityID, SKUID: skuID, Version: number}, Buckets: buckets}
+	var found []reservation.Bucket
 	var errs []error
 	for i, scope := range scopes[:buckets] {
 		b, err := readBucket(scope, keys[i])
@@ -53,7 +52,7 @@ func (m *Manager) Import(ctx context.Context, activityID, skuID string, number, 
 		}
 		version.StartsAt, version.EndsAt, version.RetentionUntil = b.times.starts, b.times.ends, b.times.retention
 		version.Total += b.initial
-		found = append(found, pgstore.Bucket{ID: scope.Bucket, Initial: b.initial, State: pgstore.ScopeState(b.state), Confirmed: true})
+		found = append(found, reservation.Bucket{ID: scope.Bucket, Initial: b.initial, State: string(b.state), Confirmed: true})
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err

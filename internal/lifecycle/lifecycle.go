@@ -102,11 +102,11 @@ func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target
 	var resumed [][]pgstore.RegisteredScope
 	for _, buckets := range versions {
 		chosen := slices.DeleteFunc(slices.Clone(buckets), func(b pgstore.RegisteredScope) bool { return !slices.Contains(scopes, b.Scope) })
-		if i := slices.IndexFunc(chosen, inState(pgstore.ScopeClosed)); i >= 0 && target != lua.StateClosed {
+		if i := slices.IndexFunc(chosen, inState(reservation.ScopeClosed)); i >= 0 && target != lua.StateClosed {
 			return &StateError{chosen[i].Scope, fmt.Sprintf("was closed for good and cannot become %s. Redis has lost that, and may sell units "+
 				"that belong to a newer version: run `reconciler scope close` again", target)}
 		}
-		if target == lua.StateActive && slices.ContainsFunc(chosen, inState(pgstore.ScopePaused)) {
+		if target == lua.StateActive && slices.ContainsFunc(chosen, inState(reservation.ScopePaused)) {
 			resumed = append(resumed, buckets)
 		}
 	}
@@ -119,7 +119,7 @@ func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target
 			return err
 		}
 	}
-	return m.Registry.SetScopeState(ctx, scopes, pgstore.ScopeState(target), actor, reason)
+	return m.Registry.SetScopeState(ctx, scopes, string(target), actor, reason)
 }
 
 // movable groups the scopes that are not at the target by their state in Redis, or says
@@ -146,9 +146,9 @@ func (m *Manager) movable(ctx context.Context, scopes []reservation.Scope, targe
 // versionsOf reads all registered buckets of each version that one of the scopes is of.
 func (m *Manager) versionsOf(ctx context.Context, scopes []reservation.Scope) ([][]pgstore.RegisteredScope, error) {
 	var versions [][]pgstore.RegisteredScope
-	seen := map[pgstore.Version]bool{}
+	seen := map[reservation.Version]bool{}
 	for _, s := range scopes {
-		v := pgstore.Version{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version}
+		v := reservation.Version{VersionID: reservation.VersionID{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version}}
 		if seen[v] {
 			continue
 		}
@@ -165,13 +165,13 @@ func (m *Manager) versionsOf(ctx context.Context, scopes []reservation.Scope) ([
 	return versions, nil
 }
 
-func inState(state pgstore.ScopeState) func(pgstore.RegisteredScope) bool {
+func inState(state string) func(pgstore.RegisteredScope) bool {
 	return func(b pgstore.RegisteredScope) bool { return b.State == state }
 }
 
 // notAllClosed says whether the registry has one of the buckets in another state than CLOSED.
 func notAllClosed(buckets []pgstore.RegisteredScope) bool {
-	return slices.ContainsFunc(buckets, func(b pgstore.RegisteredScope) bool { return b.State != pgstore.ScopeClosed })
+	return slices.ContainsFunc(buckets, func(b pgstore.RegisteredScope) bool { return b.State != reservation.ScopeClosed })
 }
 
 // callOffRolls ends the unfinished rolls of versions about which a person has decided.
@@ -230,7 +230,7 @@ func (m *Manager) closeScopes(ctx context.Context, scopes []reservation.Scope, a
 		}
 	}
 	if len(gone) > 0 {
-		if err := m.Registry.SetScopeState(ctx, gone, pgstore.ScopeClosed, actor, reason); err != nil {
+		if err := m.Registry.SetScopeState(ctx, gone, reservation.ScopeClosed, actor, reason); err != nil {
 			return nil, err
 		}
 	}

@@ -62,7 +62,7 @@ func (b bench) create() {
 }
 
 // states are the buckets' states in Redis and in the registry.
-func (b bench) states() (inRedis []lua.State, registered []pgstore.ScopeState) {
+func (b bench) states() (inRedis []lua.State, registered []string) {
 	b.t.Helper()
 	for _, s := range b.Redis.Snapshots(b.t.Context(), b.spec.Scopes()) {
 		if s.Err != nil {
@@ -70,7 +70,7 @@ func (b bench) states() (inRedis []lua.State, registered []pgstore.ScopeState) {
 		}
 		inRedis = append(inRedis, s.State)
 	}
-	found, err := b.Registry.Scopes(b.t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID})
+	found, err := b.Registry.Scopes(b.t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID}})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -82,15 +82,15 @@ func (b bench) states() (inRedis []lua.State, registered []pgstore.ScopeState) {
 
 func (b bench) wantStates(states ...lua.State) {
 	b.t.Helper()
-	var alike []pgstore.ScopeState
+	var alike []string
 	for _, s := range states {
-		alike = append(alike, pgstore.ScopeState(s))
+		alike = append(alike, string(s))
 	}
 	b.wantStatesApart(states, alike...)
 }
 
 // wantStatesApart is wantStates where Redis and the registry differ.
-func (b bench) wantStatesApart(states []lua.State, alike ...pgstore.ScopeState) {
+func (b bench) wantStatesApart(states []lua.State, alike ...string) {
 	b.t.Helper()
 	inRedis, registered := b.states()
 	if diff := cmp.Diff(states, inRedis); diff != "" {
@@ -337,7 +337,7 @@ func TestImport(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.wantStates("ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE")
-	found, err := b.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: spec.ActivityID})
+	found, err := b.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: spec.ActivityID}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -37,7 +37,7 @@ type Roll struct {
 	Wait time.Duration
 	// Consistent proves that nothing of a version, or of one of its buckets, is lost
 	// or leaked, or says what is.
-	Consistent func(ctx context.Context, v pgstore.Version, bucket *int64) error
+	Consistent func(ctx context.Context, v reservation.Version, bucket *int64) error
 	// Undecided is told how many reservations are waited for; it may be nil.
 	Undecided func(left int64)
 	// Note is told what is allowed and a person ought to know; it may be nil.
@@ -80,7 +80,7 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 		return nil, err
 	}
 	defer unlock()
-	registered, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: r.ActivityID})
+	registered, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: r.ActivityID}})
 	if err != nil {
 		return nil, err
 	}
@@ -97,12 +97,14 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 			return nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 		// Most of this work is done here, while the old version still sells.
-		if err := m.placeOrders(ctx, pgstore.Version{ActivityID: r.ActivityID, SKUID: v.last.SKUID, Version: r.To}); err != nil {
+		if err := m.placeOrders(ctx, reservation.Version{VersionID: reservation.VersionID{ActivityID: r.ActivityID, SKUID: v.last.SKUID, Version: r.To}}); err != nil {
 			return nil, err
 		}
 		steps[i] = pgstore.RollStep{
 			ActivityID: v.last.ActivityID, SKUID: v.last.SKUID, From: v.last.Version, To: r.To,
-			Registration: func(left int64) (pgstore.Version, []pgstore.Bucket) { return r.successor(v.last, left).registration() },
+			Registration: func(left int64) (reservation.Version, []reservation.Bucket) {
+				return r.successor(v.last, left).registration()
+			},
 		}
 	}
 	if err := m.Registry.BeginRoll(ctx, steps); err != nil {
@@ -179,7 +181,7 @@ func (m *Manager) nextVersion(ctx context.Context, r Roll, registered []pgstore.
 	}
 	if slices.ContainsFunc(registered, func(s pgstore.RegisteredScope) bool {
 		return s.Scope.Version == newest && moved[s.Scope.SKUID] &&
-			(s.State == pgstore.ScopePrepared || s.State == pgstore.ScopeActive && s.CurrentSince.IsZero())
+			(s.State == reservation.ScopePrepared || s.State == reservation.ScopeActive && s.CurrentSince.IsZero())
 	}) {
 		return newest, nil // that roll has not come to its end
 	}
@@ -188,7 +190,7 @@ func (m *Manager) nextVersion(ctx context.Context, r Roll, registered []pgstore.
 
 // ending is a version that a roll ends.
 type ending struct {
-	last    pgstore.Version
+	last    reservation.Version
 	buckets []pgstore.RegisteredScope
 	begun   bool // a roll has noted it, and may have paused or closed it
 	moved   bool // its units are there
@@ -204,8 +206,8 @@ func lastVersions(registered []pgstore.RegisteredScope, to int64) map[string]*en
 		v := last[s.Scope.SKUID]
 		if v == nil || v.last.Version != s.Scope.Version {
 			v = &ending{
-				last: pgstore.Version{
-					ActivityID: s.Scope.ActivityID, SKUID: s.Scope.SKUID, Version: s.Scope.Version, Total: s.Total, Buckets: s.Buckets,
+				last: reservation.Version{
+					VersionID: reservation.VersionID{ActivityID: s.Scope.ActivityID, SKUID: s.Scope.SKUID, Version: s.Scope.Version}, Total: s.Total, Buckets: s.Buckets,
 					StartsAt: s.StartsAt, EndsAt: s.EndsAt, RetentionUntil: s.RetentionUntil,
 				},
 				begun: s.Successor != 0, moved: s.Successor == to && s.Moved,
@@ -232,7 +234,7 @@ func (r Roll) ending(registered []pgstore.RegisteredScope) ([]ending, error) {
 		case of == nil: // it began with the new version
 		case v == r.To && !of.moved:
 			return nil, fmt.Errorf("version %d of SKU %s was not begun by a roll: it has units of its own. Close version %d, or roll to a newer one", v, s.Scope.SKUID, of.last.Version)
-		case v < of.last.Version && s.State != pgstore.ScopeClosed && s.RetentionUntil.After(time.Now()):
+		case v < of.last.Version && s.State != reservation.ScopeClosed && s.RetentionUntil.After(time.Now()):
 			return nil, fmt.Errorf("version %d of SKU %s is %s beside version %d: close it first, its units are not moved", v, s.Scope.SKUID, s.State, of.last.Version)
 		}
 	}
@@ -251,14 +253,14 @@ func (r Roll) goingOn(last map[string]*ending) ([]ending, error) {
 	for _, sku := range slices.Sorted(maps.Keys(last)) { // the order in which rows are locked
 		v := last[sku]
 		var stopped string
-		has := func(state pgstore.ScopeState) bool { return slices.ContainsFunc(v.buckets, inState(state)) }
+		has := func(state string) bool { return slices.ContainsFunc(v.buckets, inState(state)) }
 		switch {
 		case v.moved || slices.Contains(r.Reopen, sku):
 		case !v.last.EndsAt.After(time.Now()):
 			stopped = "has ended"
-		case has(pgstore.ScopeActive), has(pgstore.ScopePrepared):
+		case has(reservation.ScopeActive), has(reservation.ScopePrepared):
 		case v.begun: // the roll paused or closed it
-		case has(pgstore.ScopePaused):
+		case has(reservation.ScopePaused):
 			return nil, fmt.Errorf("version %d of SKU %s is paused, and the new one would be open: resume or close it first, or say --reopen %s", v.last.Version, sku, sku)
 		default:
 			stopped = "is closed"
@@ -312,7 +314,7 @@ func (m *Manager) standing(ctx context.Context, r Roll, v ending) (scopes []rese
 		case s.Configured():
 			scopes, left = append(scopes, all[i]), left+s.Available
 		case v.begun && r.LeaveLost:
-		case closedByRoll || v.buckets[i].State != pgstore.ScopeClosed:
+		case closedByRoll || v.buckets[i].State != reservation.ScopeClosed:
 			lost = append(lost, all[i])
 		}
 	}
@@ -326,7 +328,7 @@ func (m *Manager) standing(ctx context.Context, r Roll, v ending) (scopes []rese
 }
 
 // successor describes the version after old, of the units that are left.
-func (r Roll) successor(old pgstore.Version, left int64) Spec {
+func (r Roll) successor(old reservation.Version, left int64) Spec {
 	s := Spec{
 		ActivityID: old.ActivityID, SKUID: old.SKUID, Version: r.To, Total: left, Buckets: r.Buckets,
 		StartsAt: time.Now(), EndsAt: old.EndsAt, Retention: old.RetentionUntil.Sub(old.EndsAt),
@@ -385,17 +387,17 @@ func (m *Manager) moveStock(ctx context.Context, r Roll, old []ending, steps []p
 // begin opens the new versions as they are registered, and makes them current.
 func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgstore.Rolled, actor string) ([]RolledSKU, error) {
 	out := make([]RolledSKU, len(old))
-	var last pgstore.Version
+	var last reservation.Version
 	for i, v := range old {
-		found, err := m.registered(ctx, pgstore.Version{ActivityID: v.last.ActivityID, SKUID: v.last.SKUID, Version: r.To})
+		found, err := m.registered(ctx, reservation.Version{VersionID: reservation.VersionID{ActivityID: v.last.ActivityID, SKUID: v.last.SKUID, Version: r.To}})
 		if err != nil {
 			return nil, err
 		}
 		if len(found) == 0 {
 			return nil, fmt.Errorf("version %d of SKU %s is not registered", r.To, v.last.SKUID)
 		}
-		next := pgstore.Version{
-			ActivityID: v.last.ActivityID, SKUID: v.last.SKUID, Version: r.To, Buckets: found[0].Buckets, EndsAt: found[0].EndsAt,
+		next := reservation.Version{
+			VersionID: reservation.VersionID{ActivityID: v.last.ActivityID, SKUID: v.last.SKUID, Version: r.To}, Buckets: found[0].Buckets, EndsAt: found[0].EndsAt,
 		}
 		if err := m.provision(ctx, next); err != nil {
 			return nil, err

@@ -184,7 +184,7 @@ func TestRollWaitsForAnAdoptersOrders(t *testing.T) {
 	var told int64
 	r := lifecycle.Roll{
 		ActivityID: b.spec.ActivityID, Wait: time.Millisecond,
-		Consistent: func(context.Context, pgstore.Version, *int64) error { return proof },
+		Consistent: func(context.Context, reservation.Version, *int64) error { return proof },
 		Undecided:  func(left int64) { told = left },
 	}
 	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, lifecycle.ErrUndecided) || told != 2 {
@@ -223,12 +223,12 @@ func TestRollWaitsForAnAdoptersOrders(t *testing.T) {
 	if rolled, err = b.Roll(t.Context(), r, "test", ""); err != nil || !rolled[0].Open {
 		t.Errorf("once the old version is capped: %+v, %v", rolled, err)
 	}
-	b.wantAllStates(8, pgstore.ScopeActive)
+	b.wantAllStates(8, reservation.ScopeActive)
 }
 
-func (b bench) wantAllStates(version int64, want pgstore.ScopeState) {
+func (b bench) wantAllStates(version int64, want string) {
 	b.t.Helper()
-	found, err := b.Registry.Scopes(b.t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID, Version: &version})
+	found, err := b.Registry.Scopes(b.t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID, Version: &version}})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -252,7 +252,7 @@ func TestRollBelievesNoCounterAlone(t *testing.T) {
 	if _, err := b.Roll(t.Context(), lifecycle.Roll{ActivityID: b.spec.ActivityID}, "test", ""); err == nil || !strings.Contains(err.Error(), "sold_mismatch") {
 		t.Errorf("with a counter of 3 and 5 orders: %v", err)
 	}
-	if found, _ := b.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID}); len(found) != 4 {
+	if found, _ := b.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID}}); len(found) != 4 {
 		t.Errorf("%d scopes are registered, want those of the old version alone", len(found))
 	}
 	b.wantStates("ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE") // the sale survives
@@ -304,11 +304,11 @@ func TestOneSuccessor(t *testing.T) {
 	}
 	late := pgstore.RollStep{
 		ActivityID: b.spec.ActivityID, SKUID: b.spec.SKUID, From: 7, To: 9,
-		Registration: func(left int64) (pgstore.Version, []pgstore.Bucket) {
-			return pgstore.Version{
-				ActivityID: b.spec.ActivityID, SKUID: b.spec.SKUID, Version: 9, Total: left, Buckets: 1,
+		Registration: func(left int64) (reservation.Version, []reservation.Bucket) {
+			return reservation.Version{
+				VersionID: reservation.VersionID{ActivityID: b.spec.ActivityID, SKUID: b.spec.SKUID, Version: 9}, Total: left, Buckets: 1,
 				StartsAt: b.spec.StartsAt, EndsAt: b.spec.EndsAt, RetentionUntil: b.spec.EndsAt.Add(time.Hour),
-			}, []pgstore.Bucket{{Initial: left}}
+			}, []reservation.Bucket{{Initial: left}}
 		},
 	}
 	if err := b.Registry.BeginRoll(t.Context(), []pgstore.RollStep{late}); !errors.Is(err, pgstore.ErrRolledMeanwhile) {
@@ -320,7 +320,7 @@ func TestOneSuccessor(t *testing.T) {
 	if _, err := b.Registry.RegisterSuccessor(t.Context(), late, 5, "late"); !errors.Is(err, pgstore.ErrRolledMeanwhile) {
 		t.Errorf("an adopter's: %v, want ErrRolledMeanwhile", err)
 	}
-	found, err := b.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID, Version: new(int64(9))})
+	found, err := b.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID, Version: new(int64(9))}})
 	if err != nil || len(found) != 0 {
 		t.Errorf("version 9: %v, %v", found, err)
 	}
@@ -370,8 +370,8 @@ func TestRollToACreatedVersion(t *testing.T) {
 			t.Errorf("to version %d: %v, want %q", to, err, want)
 		}
 	}
-	b.wantAllStates(7, pgstore.ScopeActive)
-	b.wantAllStates(8, pgstore.ScopeActive)
+	b.wantAllStates(7, reservation.ScopeActive)
+	b.wantAllStates(8, reservation.ScopeActive)
 	if err := b.Change(t.Context(), b.spec.Scopes(), lua.StateClosed, "test", ""); err != nil {
 		t.Fatal(err)
 	}
@@ -412,7 +412,7 @@ func TestRollLeavesOutWhatWasStopped(t *testing.T) {
 	if all := strings.Join(notes, "\n"); !strings.Contains(all, "version 7 is closed") || !strings.Contains(all, "version 7 has ended") {
 		t.Errorf("notes: %s", all)
 	}
-	next, err := b.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID, Version: new(int64(8))})
+	next, err := b.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID, Version: new(int64(8))}})
 	if err != nil || !next[0].StartsAt.Equal(b.spec.StartsAt) {
 		t.Errorf("the new version starts at %s, want as before at %s", next[0].StartsAt, b.spec.StartsAt)
 	}
@@ -438,7 +438,7 @@ func TestRollWithALostBucket(t *testing.T) {
 			b.redis.Del(t.Context(), lost.MetaKey())
 			b.redis.Del(t.Context(), lost.StockKey())
 			var proofs int64
-			r := lifecycle.Roll{ActivityID: b.spec.ActivityID, Consistent: func(_ context.Context, _ pgstore.Version, bucket *int64) error {
+			r := lifecycle.Roll{ActivityID: b.spec.ActivityID, Consistent: func(_ context.Context, _ reservation.Version, bucket *int64) error {
 				if bucket == nil {
 					return errors.New("a version with a lost bucket is never consistent")
 				}
@@ -475,7 +475,7 @@ func TestRollGoesOnAfterItsOwnPause(t *testing.T) {
 	}
 	r := lifecycle.Roll{
 		ActivityID: b.spec.ActivityID, Wait: time.Millisecond,
-		Consistent: func(context.Context, pgstore.Version, *int64) error { return nil },
+		Consistent: func(context.Context, reservation.Version, *int64) error { return nil },
 	}
 	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, lifecycle.ErrUndecided) {
 		t.Fatalf("with an undecided reservation: %v, want ErrUndecided", err)
@@ -522,7 +522,7 @@ func TestCreateAll(t *testing.T) {
 	if err := b.CreateAll(t.Context(), []lifecycle.Spec{b.spec, wrong}, "test", nil); err == nil {
 		t.Error("a wrong description among them was accepted")
 	}
-	if found, _ := b.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID}); len(found) != 0 {
+	if found, _ := b.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID}}); len(found) != 0 {
 		t.Errorf("%d scopes were registered beside a wrong description", len(found))
 	}
 	if err := b.CreateAll(t.Context(), []lifecycle.Spec{b.spec, b.spec}, "test", nil); err == nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const (
@@ -68,7 +69,7 @@ func (s Spec) doubts(now time.Time) []string {
 // version: gateways look for them under a version that they do not have.
 func (m *Manager) leftBehind(ctx context.Context, specs []Spec) ([]string, error) {
 	activity := specs[0].ActivityID
-	registered, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: activity, Live: true})
+	registered, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activity}, Live: true})
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +81,7 @@ func (m *Manager) leftBehind(ctx context.Context, specs []Spec) ([]string, error
 	open := map[string]int64{}
 	for _, r := range registered {
 		has[r.Scope.SKUID] = has[r.Scope.SKUID] || r.Scope.Version >= newest
-		if r.State != pgstore.ScopeClosed {
+		if r.State != reservation.ScopeClosed {
 			open[r.Scope.SKUID] = max(open[r.Scope.SKUID], r.Scope.Version)
 		}
 	}

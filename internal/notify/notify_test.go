@@ -124,7 +124,7 @@ func (o *office) report(kinds ...string) {
 func (o *office) run(url string, tasks notify.Tasks, change ...func(*notify.Options)) (stop func()) {
 	options := notify.Options{
 		URL: url, Secret: secret, Timeout: time.Minute, Every: 20 * time.Millisecond, Tasks: tasks,
-		Halts: []string{pgstore.TaskReleaseStorm}, Log: slog.New(slog.NewTextHandler(&o.log, nil)),
+		Halts: []string{reservation.TaskReleaseStorm}, Log: slog.New(slog.NewTextHandler(&o.log, nil)),
 		BackoffMin: 20 * time.Millisecond, BackoffMax: 100 * time.Millisecond,
 		Delivered: func(result string) {
 			if result == "delivered" {
@@ -184,7 +184,7 @@ func TestEachTaskOnce(t *testing.T) {
 	tasks := &watched{Tasks: o.store}
 	stop := o.run(r.server.URL, tasks)
 	eventually(t, r.takes("task_opened dead_letter"))
-	o.report("dead_letter", pgstore.TaskReleaseStorm)
+	o.report("dead_letter", reservation.TaskReleaseStorm)
 	eventually(t, r.takes("halt_opened release_storm", "task_opened dead_letter"))
 	seen := tasks.looks.Load()
 	eventually(t, func() error {

@@ -55,7 +55,7 @@ func describeServer(ctx context.Context, db rowQuerier) (st Standing, err error)
 		       coalesce((SELECT designation FROM seckill.server_designation), ''),
 		       pg_relation_filenode('seckill.reservation_claim'), `+subscribedSQL+`,
 		       EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND cause = $2 AND state IN ('open', 'approved'))
-		FROM seckill.wal_state()`, TaskPostgresChanged, authority.CauseOtherServer).
+		FROM seckill.wal_state()`, reservation.TaskPostgresChanged, authority.CauseOtherServer).
 		Scan(&st.Name, &st.Server.System, &st.Server.Database, &st.Server.Timeline, &st.Server.Designation, &st.claimsFile, &st.subscribed, &st.deposed)
 	return st, err
 }
@@ -232,7 +232,7 @@ func (s *Store) depose(ctx context.Context, st Standing) error {
 			return err
 		}
 		return reportTasks(ctx, tx, []reservation.TaskReport{{
-			Kind: TaskPostgresChanged, Cause: authority.CauseOtherServer, Count: 1, Sample: []string{st.Objection()},
+			Kind: reservation.TaskPostgresChanged, Cause: authority.CauseOtherServer, Count: 1, Sample: []string{st.Objection()},
 		}})
 	})
 }
@@ -278,7 +278,7 @@ func (s *Store) planRenewal(ctx context.Context, st Standing) (renewal, error) {
 		due.changes = append(due.changes, authority.Change{Scope: st.Scopes[i], Before: r, Note: now})
 		if cause := r.Doubt(now, fences[i].NotedKept); cause != "" {
 			due.doubts = append(due.doubts, reservation.TaskReport{
-				Kind: TaskPostgresChanged, Cause: cause, Count: 1, Sample: []string{"scope " + st.Scopes[i].Tag()},
+				Kind: reservation.TaskPostgresChanged, Cause: cause, Count: 1, Sample: []string{"scope " + st.Scopes[i].Tag()},
 			})
 		}
 	}
@@ -292,7 +292,7 @@ func (r renewal) report(ctx context.Context, tx pgx.Tx) error {
 		return nil
 	}
 	marked, err := tx.Exec(ctx, `
-		UPDATE seckill.manual_task SET last_seen_at = clock_timestamp() WHERE kind = $1 AND state IN ('open', 'approved')`, TaskPostgresChanged)
+		UPDATE seckill.manual_task SET last_seen_at = clock_timestamp() WHERE kind = $1 AND state IN ('open', 'approved')`, reservation.TaskPostgresChanged)
 	if err != nil || marked.RowsAffected() > 0 {
 		return err
 	}

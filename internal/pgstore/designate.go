@@ -94,11 +94,11 @@ func recordDesignation(ctx context.Context, tx pgx.Tx, server authority.Server, 
 	if _, err := tx.Exec(ctx, `
 		UPDATE seckill.manual_task SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $3, decision = 'this server was designated'
 		WHERE kind = $1 AND cause = $2 AND state IN ('open', 'approved')`,
-		TaskPostgresChanged, authority.CauseOtherServer, storable(entry.Actor)); err != nil {
+		reservation.TaskPostgresChanged, authority.CauseOtherServer, storable(entry.Actor)); err != nil {
 		return err
 	}
 	if err := reportTasks(ctx, tx, []reservation.TaskReport{{
-		Kind: TaskPostgresChanged, Cause: authority.CauseDesignated, Count: 1, Sample: []string{"now: " + server.String()},
+		Kind: reservation.TaskPostgresChanged, Cause: authority.CauseDesignated, Count: 1, Sample: []string{"now: " + server.String()},
 	}}); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // ExamineAuthority asks what a check before a release would find. It changes nothing.
@@ -13,7 +14,7 @@ func (s *Store) ExamineAuthority(ctx context.Context, notes authority.Keeper) pr
 	err := s.pool.QueryRow(ctx, `
 		SELECT current_setting('transaction_read_only')::boolean, refusal,
 		       EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND state IN ('open', 'approved'))
-		FROM seckill.wal_state()`, TaskPostgresChanged).Scan(&a.ReadOnly, &a.WALRefusal, &a.Unfenced)
+		FROM seckill.wal_state()`, reservation.TaskPostgresChanged).Scan(&a.ReadOnly, &a.WALRefusal, &a.Unfenced)
 	if err != nil {
 		return probe.Authority{Err: failed("ask whether PostgreSQL takes writes", err)}
 	}

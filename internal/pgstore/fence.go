@@ -199,7 +199,7 @@ func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, wi
 		          AND c.reason IS DISTINCT FROM $7)
 		FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $8::text[])
 		     AS s (activity_id, sku_id, activity_version, bucket_id, tag)`,
-		parts.activities, parts.skus, parts.versions, parts.buckets, window.Microseconds(), TaskReleaseStorm, ReasonRefence, parts.tags,
+		parts.activities, parts.skus, parts.versions, parts.buckets, window.Microseconds(), reservation.TaskReleaseStorm, ReasonRefence, parts.tags,
 		CauseMaxRelease)
 	if err != nil {
 		return nil, failed(action, err)

@@ -560,7 +560,7 @@ func TestDaemonFences(t *testing.T) {
 	// A person lifts a halt of the scope: its budget begins anew only if it was used up.
 	lift := func(cause string) {
 		t.Helper()
-		report := reservation.TaskReport{Kind: pgstore.TaskReleaseStorm, Scope: db.scope.Tag(), Cause: cause, Count: 1}
+		report := reservation.TaskReport{Kind: reservation.TaskReleaseStorm, Scope: db.scope.Tag(), Cause: cause, Count: 1}
 		if err := db.store.ReportTasks(t.Context(), []reservation.TaskReport{report}); err != nil {
 			t.Fatal(err)
 		}

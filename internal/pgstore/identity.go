@@ -198,7 +198,7 @@ func checkIdentity(ctx context.Context, tx pgx.Tx, seen []Identity, also alongsi
 	var before Identity
 	if check.Changed, before = now.changedSince(stored, seen); check.Changed != "" {
 		report := reservation.TaskReport{
-			Kind: TaskPostgresChanged, Cause: check.Changed, Count: 1,
+			Kind: reservation.TaskPostgresChanged, Cause: check.Changed, Count: 1,
 			Sample: []string{"before: " + before.String(), "now: " + now.String()},
 		}
 		if err := reportTasks(ctx, tx, []reservation.TaskReport{report}); err != nil {
@@ -219,7 +219,7 @@ func checkIdentity(ctx context.Context, tx pgx.Tx, seen []Identity, also alongsi
 		}
 	}
 	err = tx.QueryRow(ctx, `SELECT `+serverNameSQL+`, EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND state IN ('open', 'approved'))`,
-		TaskPostgresChanged).Scan(&check.Server, &check.Halted)
+		reservation.TaskPostgresChanged).Scan(&check.Server, &check.Halted)
 	return check, err
 }
 

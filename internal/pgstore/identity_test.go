@@ -78,7 +78,7 @@ func TestIdentityThatChanged(t *testing.T) {
 				t.Errorf("second check: %+v, want no change more, but the halt", check)
 			}
 			halts, err := store.Halts(t.Context())
-			if err != nil || len(halts) != 1 || halts[0].Kind != pgstore.TaskPostgresChanged || halts[0].Cause != want || len(halts[0].Sample) != 2 {
+			if err != nil || len(halts) != 1 || halts[0].Kind != reservation.TaskPostgresChanged || halts[0].Cause != want || len(halts[0].Sample) != 2 {
 				t.Fatalf("halts: %+v, %v", halts, err)
 			}
 			if err := store.ResolveTask(t.Context(), halts[0].ID, "ann", "never mind"); !errors.Is(err, pgstore.ErrNotLiftedByHand) {

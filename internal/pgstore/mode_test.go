@@ -147,11 +147,11 @@ func TestOrdersWithoutReservation(t *testing.T) {
 	db := newDatabase(t)
 	super := connect(t, db.url)
 	now := time.Now()
-	v := pgstore.Version{
-		ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: 1, Total: 10, Buckets: 1,
+	v := reservation.Version{
+		VersionID: reservation.VersionID{ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: 1}, Total: 10, Buckets: 1,
 		StartsAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(2 * time.Hour),
 	}
-	if err := db.store.RegisterVersion(t.Context(), v, []pgstore.Bucket{{Initial: 10}}, "ann"); err != nil {
+	if err := db.store.RegisterVersion(t.Context(), v, []reservation.Bucket{{Initial: 10}}, "ann"); err != nil {
 		t.Fatal(err)
 	}
 	count := func() (n int64) {

@@ -39,11 +39,11 @@ func TestScopes(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
 	ctx, now := t.Context(), time.Now().UTC().Truncate(time.Millisecond)
-	version := pgstore.Version{
-		ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: db.scope.Version, Total: 11, Buckets: 2,
+	version := reservation.Version{
+		VersionID: reservation.VersionID{ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: db.scope.Version}, Total: 11, Buckets: 2,
 		StartsAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(8 * 24 * time.Hour),
 	}
-	buckets := []pgstore.Bucket{{ID: 0, Initial: 6}, {ID: 1, Initial: 5, Confirmed: true}}
+	buckets := []reservation.Bucket{{ID: 0, Initial: 6}, {ID: 1, Initial: 5, Confirmed: true}}
 	for range 2 { // repeating it is no error
 		if err := db.store.RegisterVersion(ctx, version, buckets, "ann"); err != nil {
 			t.Fatal(err)
@@ -54,7 +54,7 @@ func TestScopes(t *testing.T) {
 	second := first
 	second.Bucket = 1
 	want := pgstore.RegisteredScope{
-		Scope: first, Initial: 6, State: pgstore.ScopePrepared, StartsAt: version.StartsAt, EndsAt: version.EndsAt,
+		Scope: first, Initial: 6, State: reservation.ScopePrepared, StartsAt: version.StartsAt, EndsAt: version.EndsAt,
 		RetentionUntil: version.RetentionUntil, Total: 11, Buckets: 2,
 	}
 	got, err := db.store.Scope(ctx, first)
@@ -69,13 +69,15 @@ func TestScopes(t *testing.T) {
 	}
 
 	// A version is never changed in place.
-	for name, change := range map[string]func(v *pgstore.Version, b []pgstore.Bucket){
-		"total":     func(v *pgstore.Version, _ []pgstore.Bucket) { v.Total++ },
-		"buckets":   func(v *pgstore.Version, _ []pgstore.Bucket) { v.Buckets++ },
-		"retention": func(v *pgstore.Version, _ []pgstore.Bucket) { v.RetentionUntil = v.RetentionUntil.Add(time.Second) },
-		"initial":   func(_ *pgstore.Version, b []pgstore.Bucket) { b[1].Initial++ },
+	for name, change := range map[string]func(v *reservation.Version, b []reservation.Bucket){
+		"total":   func(v *reservation.Version, _ []reservation.Bucket) { v.Total++ },
+		"buckets": func(v *reservation.Version, _ []reservation.Bucket) { v.Buckets++ },
+		"retention": func(v *reservation.Version, _ []reservation.Bucket) {
+			v.RetentionUntil = v.RetentionUntil.Add(time.Second)
+		},
+		"initial": func(_ *reservation.Version, b []reservation.Bucket) { b[1].Initial++ },
 	} {
-		v, b := version, append([]pgstore.Bucket{}, buckets...)
+		v, b := version, append([]reservation.Bucket{}, buckets...)
 		change(&v, b)
 		if err := db.store.RegisterVersion(ctx, v, b, "ann"); !errors.As(err, new(*pgstore.VersionDiffersError)) {
 			t.Errorf("another %s: %v", name, err)
@@ -92,14 +94,14 @@ func TestScopes(t *testing.T) {
 	if err := db.store.ConfirmScopes(ctx, []reservation.Scope{first, second}); err != nil {
 		t.Fatal(err)
 	}
-	if err := db.store.SetScopeState(ctx, []reservation.Scope{first, second}, pgstore.ScopeActive, "ann", "the sale begins"); err != nil {
+	if err := db.store.SetScopeState(ctx, []reservation.Scope{first, second}, reservation.ScopeActive, "ann", "the sale begins"); err != nil {
 		t.Fatal(err)
 	}
 	if err := db.store.HoldScopes(ctx, []reservation.Scope{second}, "bob", "looks odd"); err != nil {
 		t.Fatal(err)
 	}
 	if got, err = db.store.Scope(ctx, second); err != nil || got.Hold == nil || got.Hold.By != "bob" || got.Hold.Reason != "looks odd" || got.Hold.At.IsZero() ||
-		got.State != pgstore.ScopeActive || got.ConfirmedAt.IsZero() {
+		got.State != reservation.ScopeActive || got.ConfirmedAt.IsZero() {
 		t.Errorf("held: %+v, %v", got, err)
 	}
 	workable := func(want ...reservation.Scope) {
@@ -123,7 +125,7 @@ func TestScopes(t *testing.T) {
 		t.Fatal(err)
 	}
 	workable(first, second)
-	if err := db.store.SetScopeState(ctx, []reservation.Scope{second}, pgstore.ScopeClosed, "ann", "over"); err != nil {
+	if err := db.store.SetScopeState(ctx, []reservation.Scope{second}, reservation.ScopeClosed, "ann", "over"); err != nil {
 		t.Fatal(err)
 	}
 	workable(first, second) // CLOSED versions are processed until their retention
@@ -136,10 +138,10 @@ func TestScopes(t *testing.T) {
 		want   int
 	}{
 		"all":      {pgstore.ScopeFilter{}, 2},
-		"activity": {pgstore.ScopeFilter{ActivityID: first.ActivityID}, 2},
-		"another":  {pgstore.ScopeFilter{ActivityID: first.ActivityID, SKUID: "none"}, 0},
-		"bucket":   {pgstore.ScopeFilter{Version: &first.Version, Bucket: &first.Bucket}, 1},
-		"state":    {pgstore.ScopeFilter{States: []pgstore.ScopeState{pgstore.ScopeClosed, pgstore.ScopePaused}}, 1},
+		"activity": {pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: first.ActivityID}}, 2},
+		"another":  {pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: first.ActivityID, SKUID: "none"}}, 0},
+		"bucket":   {pgstore.ScopeFilter{Selection: reservation.Selection{Version: &first.Version, Bucket: &first.Bucket}}, 1},
+		"state":    {pgstore.ScopeFilter{States: []string{reservation.ScopeClosed, reservation.ScopePaused}}, 1},
 		"live":     {pgstore.ScopeFilter{Live: true}, 1},
 	} {
 		if found, err := db.store.Scopes(ctx, tt.filter); err != nil || len(found) != tt.want {
@@ -239,7 +241,7 @@ func TestLiftChangedLeavesAnotherChange(t *testing.T) {
 	db := newDatabase(t)
 	changes := func() {
 		t.Helper()
-		if err := db.store.ReportTasks(t.Context(), []reservation.TaskReport{{Kind: pgstore.TaskPostgresChanged, Cause: "timeline_changed", Count: 1}}); err != nil {
+		if err := db.store.ReportTasks(t.Context(), []reservation.TaskReport{{Kind: reservation.TaskPostgresChanged, Cause: "timeline_changed", Count: 1}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 // RollStep is one SKU's part in rolling an activity to a new version.
@@ -15,7 +17,7 @@ type RollStep struct {
 	From       int64 // the version that ends
 	To         int64 // the one that begins
 	// Registration describes the new version when so many units are left.
-	Registration func(left int64) (Version, []Bucket)
+	Registration func(left int64) (reservation.Version, []reservation.Bucket)
 }
 
 // Rolled is what became of a [RollStep].

@@ -9,16 +9,17 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestSamples(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
 	now := time.Now()
-	err := db.store.RegisterVersion(t.Context(), pgstore.Version{
-		ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: db.scope.Version, Total: 10, Buckets: 1,
+	err := db.store.RegisterVersion(t.Context(), reservation.Version{
+		VersionID: reservation.VersionID{ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: db.scope.Version}, Total: 10, Buckets: 1,
 		StartsAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(2 * time.Hour),
-	}, []pgstore.Bucket{{Initial: 10, Confirmed: true}}, "test")
+	}, []reservation.Bucket{{Initial: 10, Confirmed: true}}, "test")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,42 +11,11 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ScopeState is the registry's view of meta.state (spec §2).
-type ScopeState string
-
-// The states of a scope.
-const (
-	ScopePrepared ScopeState = "PREPARED"
-	ScopeActive   ScopeState = "ACTIVE"
-	ScopePaused   ScopeState = "PAUSED"
-	ScopeClosed   ScopeState = "CLOSED"
-)
-
-// Version is one activity version of one SKU, and what was allocated to it.
-type Version struct {
-	ActivityID     string
-	SKUID          string
-	Version        int64
-	Total          int64 // units over all buckets
-	Buckets        int64 // never changes within a version
-	StartsAt       time.Time
-	EndsAt         time.Time
-	RetentionUntil time.Time
-}
-
-// Bucket is what is registered of one bucket of a [Version].
-type Bucket struct {
-	ID        int64
-	Initial   int64
-	State     ScopeState
-	Confirmed bool // Redis holds it: from now on missing keys are config_missing
-}
-
 // RegisteredScope is a row of the registry.
 type RegisteredScope struct {
 	Scope          reservation.Scope
 	Initial        int64
-	State          ScopeState
+	State          string
 	StartsAt       time.Time
 	EndsAt         time.Time
 	RetentionUntil time.Time
@@ -71,7 +40,7 @@ type Hold struct {
 // VersionDiffersError says that a version is registered with other values: a
 // version is never changed in place (spec §2).
 type VersionDiffersError struct {
-	Version Version
+	Version reservation.Version
 	Bucket  int64 // −1: the version as a whole
 }
 
@@ -89,13 +58,13 @@ func (e *VersionDiffersError) Error() string {
 // notes it in the audit trail. Repeating it is no error; a bucket that is
 // confirmed now stays confirmed. Values that differ from the registered ones
 // are a [*VersionDiffersError]; the state of a registered bucket is left alone.
-func (s *Store) RegisterVersion(ctx context.Context, v Version, buckets []Bucket, actor string) error {
+func (s *Store) RegisterVersion(ctx context.Context, v reservation.Version, buckets []reservation.Bucket, actor string) error {
 	return s.write(ctx, "register the version", func(tx pgx.Tx) error {
 		return registerVersion(ctx, tx, v, buckets, actor)
 	})
 }
 
-func registerVersion(ctx context.Context, tx pgx.Tx, v Version, buckets []Bucket, actor string) error {
+func registerVersion(ctx context.Context, tx pgx.Tx, v reservation.Version, buckets []reservation.Bucket, actor string) error {
 	tag, err := tx.Exec(ctx, `
 			INSERT INTO seckill.scope_allocation (activity_id, sku_id, activity_version, total, buckets, created_by)
 			VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING`,
@@ -129,9 +98,9 @@ func registerVersion(ctx context.Context, tx pgx.Tx, v Version, buckets []Bucket
 	})
 }
 
-func registerBucket(ctx context.Context, tx pgx.Tx, v Version, b Bucket) error {
+func registerBucket(ctx context.Context, tx pgx.Tx, v reservation.Version, b reservation.Bucket) error {
 	if b.State == "" {
-		b.State = ScopePrepared
+		b.State = reservation.ScopePrepared
 	}
 	_, err := tx.Exec(ctx, `
 		INSERT INTO seckill.scope AS s (activity_id, sku_id, activity_version, bucket_id, initial, state,
@@ -160,12 +129,9 @@ func registerBucket(ctx context.Context, tx pgx.Tx, v Version, b Bucket) error {
 
 // ScopeFilter selects scopes; what is not set selects all.
 type ScopeFilter struct {
-	ActivityID string
-	SKUID      string
-	Version    *int64
-	Bucket     *int64
-	States     []ScopeState
-	Live       bool // not past the retention, by the server's clock or by this process's
+	reservation.Selection
+	States []string
+	Live   bool // not past the retention, by the server's clock or by this process's
 	// RetainedAfter: only scopes whose retention ends later than that.
 	RetainedAfter time.Time
 }
@@ -184,7 +150,7 @@ func (s *Store) Scopes(ctx context.Context, f ScopeFilter) ([]RegisteredScope, e
 		  AND (cardinality($5::text[]) = 0 OR s.state = ANY ($5))
 		  AND (NOT $6 OR s.retention_until > least(clock_timestamp(), $8)) AND s.retention_until > $7
 		ORDER BY s.activity_id, s.sku_id, s.activity_version, s.bucket_id`,
-		f.ActivityID, f.SKUID, f.Version, f.Bucket, append([]ScopeState{}, f.States...), f.Live, f.RetainedAfter, time.Now())
+		f.ActivityID, f.SKUID, f.Version, f.Bucket, append([]string{}, f.States...), f.Live, f.RetainedAfter, time.Now())
 }
 
 // ScopesOf are the names of registered scopes, in their order.
@@ -208,7 +174,7 @@ func (s *Store) HeldScopes(ctx context.Context) ([]reservation.Scope, error) {
 // Scope is one registered scope, or [ErrNotFound].
 func (s *Store) Scope(ctx context.Context, scope reservation.Scope) (RegisteredScope, error) {
 	found, err := s.Scopes(ctx, ScopeFilter{
-		ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: &scope.Version, Bucket: &scope.Bucket,
+		Selection: scope.Selection(),
 	})
 	if err != nil {
 		return RegisteredScope{}, err
@@ -246,9 +212,9 @@ func (s *Store) ConfirmScopes(ctx context.Context, scopes []reservation.Scope) e
 // SetScopeState notes the state that Redis has now, with actor and reason in
 // the audit trail. A scope that is not registered is [ErrNotFound], one that
 // would leave CLOSED is [ErrClosed], and none is changed.
-func (s *Store) SetScopeState(ctx context.Context, scopes []reservation.Scope, state ScopeState, actor, reason string) error {
+func (s *Store) SetScopeState(ctx context.Context, scopes []reservation.Scope, state string, actor, reason string) error {
 	return s.write(ctx, "note the state of scopes", func(tx pgx.Tx) error {
-		if state != ScopeClosed {
+		if state != reservation.ScopeClosed {
 			if err := lockUnclosed(ctx, tx, scopes); err != nil {
 				return err
 			}
@@ -294,9 +260,9 @@ func (s *Store) NoteCurrent(ctx context.Context, activityID string, version int6
 // CurrentVersions are the newest versions that were noted as current, of every
 // activity whose current_version Redis keeps still, for so long after the end of the
 // activity, with that end.
-func (s *Store) CurrentVersions(ctx context.Context, kept time.Duration) ([]Version, error) {
-	return collect(ctx, s, "list the current versions", func(row pgx.CollectableRow) (Version, error) {
-		var v Version
+func (s *Store) CurrentVersions(ctx context.Context, kept time.Duration) ([]reservation.Version, error) {
+	return collect(ctx, s, "list the current versions", func(row pgx.CollectableRow) (reservation.Version, error) {
+		var v reservation.Version
 		err := row.Scan(&v.ActivityID, &v.Version, &v.EndsAt)
 		return v, err
 	}, `SELECT activity_id, max(activity_version), max(ends_at)

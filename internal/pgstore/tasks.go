@@ -16,13 +16,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Kinds of the tasks that halt releases: the open task is the halt.
-const (
-	TaskReleaseStorm    = "release_storm"    // of one scope; for why, see its cause
-	TaskPostgresChanged = "postgres_changed" // of everything: see [Store.CheckScopes]
-)
-
-// CauseMaxRelease is the cause of a [TaskReleaseStorm] whose end gives the scope
+// CauseMaxRelease is the cause of a [reservation.TaskReleaseStorm] whose end gives the scope
 // another budget of max_release. Those of other causes have to do with no budget.
 const CauseMaxRelease = "max_release"
 
@@ -201,7 +195,7 @@ func (s *Store) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refe
 			UPDATE seckill.manual_task AS t SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $3, decision = $4
 			FROM unnest($1::bigint[], $2::timestamptz[]) AS done (id, last_seen_at)
 			WHERE (t.id, t.last_seen_at) = (done.id, done.last_seen_at) AND t.kind = $5 AND t.cause <> $6 AND t.state IN ('open', 'approved')
-			RETURNING t.id`, ids, reported, actor, decision, TaskPostgresChanged, authority.CauseOtherServer)
+			RETURNING t.id`, ids, reported, actor, decision, reservation.TaskPostgresChanged, authority.CauseOtherServer)
 		if err != nil {
 			return err
 		}
@@ -255,9 +249,9 @@ func (s *Store) decideTask(ctx context.Context, id int64, as TaskState, actor, r
 			return notDecided(ctx, tx, id)
 		case err != nil:
 			return err
-		case t.Kind == TaskPostgresChanged:
+		case t.Kind == reservation.TaskPostgresChanged:
 			return ErrNotLiftedByHand // and the transaction takes the change back
-		case t.Kind == TaskReleaseStorm && as == TaskRejected:
+		case t.Kind == reservation.TaskReleaseStorm && as == TaskRejected:
 			return ErrHaltNotRejected
 		}
 		return addAudit(ctx, tx, AuditEntry{
@@ -300,5 +294,5 @@ func (s *Store) OpenTasks(ctx context.Context) (map[string]int64, error) {
 // Halts lists the open tasks that stop releases: release_storm for a scope,
 // postgres_changed for all.
 func (s *Store) Halts(ctx context.Context) ([]Task, error) {
-	return s.Tasks(ctx, TaskFilter{States: Unresolved, Kinds: []string{TaskReleaseStorm, TaskPostgresChanged}})
+	return s.Tasks(ctx, TaskFilter{States: Unresolved, Kinds: []string{reservation.TaskReleaseStorm, reservation.TaskPostgresChanged}})
 }

@@ -81,12 +81,10 @@ const transferColumns = `transfer_id, activity_id, sku_id, activity_version, don
 
 // TransferFilter selects rows of the journal; what is not set selects all.
 type TransferFilter struct {
-	ID         string
-	ActivityID string
-	SKUID      string
-	Version    *int64
-	Open       bool // only those of which something is still to be done, as far as the journal knows
-	Limit      int  // 0: no limit
+	reservation.Selection // its bucket is ignored
+	ID                    string
+	Open                  bool // only those of which something is still to be done, as far as the journal knows
+	Limit                 int  // 0: no limit
 }
 
 // Transfers lists rows of the journal, the newest first.

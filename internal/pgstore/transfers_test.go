@@ -21,13 +21,13 @@ import (
 func sellingIn(t *testing.T, db database, version, buckets int64, until time.Duration) transfer.Key {
 	t.Helper()
 	now := time.Now().UTC().Truncate(time.Millisecond)
-	v := pgstore.Version{
-		ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: version, Total: 10 * buckets, Buckets: buckets,
+	v := reservation.Version{
+		VersionID: reservation.VersionID{ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: version}, Total: 10 * buckets, Buckets: buckets,
 		StartsAt: now.Add(-2 * time.Hour), EndsAt: now.Add(-time.Hour), RetentionUntil: now.Add(until),
 	}
-	var all []pgstore.Bucket
+	var all []reservation.Bucket
 	for id := range buckets {
-		all = append(all, pgstore.Bucket{ID: id, Initial: 10, State: pgstore.ScopeActive, Confirmed: true})
+		all = append(all, reservation.Bucket{ID: id, Initial: 10, State: reservation.ScopeActive, Confirmed: true})
 	}
 	if err := db.store.RegisterVersion(t.Context(), v, all, "ann"); err != nil {
 		t.Fatal(err)

@@ -101,13 +101,13 @@ func Register(tb testing.TB, databaseURL string, of reservation.Scope, units ...
 		tb.Fatal(err)
 	}
 	defer store.Close()
-	v := pgstore.Version{
-		ActivityID: of.ActivityID, SKUID: of.SKUID, Version: of.Version, Total: sum(units), Buckets: int64(len(units)),
+	v := reservation.Version{
+		VersionID: reservation.VersionID{ActivityID: of.ActivityID, SKUID: of.SKUID, Version: of.Version}, Total: sum(units), Buckets: int64(len(units)),
 	}
 	v.StartsAt, v.EndsAt, v.RetentionUntil = times(of)
-	var buckets []pgstore.Bucket
+	var buckets []reservation.Bucket
 	for id, n := range units {
-		buckets = append(buckets, pgstore.Bucket{ID: int64(id), Initial: n, State: pgstore.ScopeActive, Confirmed: true})
+		buckets = append(buckets, reservation.Bucket{ID: int64(id), Initial: n, State: reservation.ScopeActive, Confirmed: true})
 	}
 	if err := store.RegisterVersion(tb.Context(), v, buckets, "test"); err != nil {
 		tb.Fatal(err)

@@ -1,0 +1,55 @@
+package reservation
+
+import (
+	"strconv"
+	"time"
+)
+
+// VersionID names one activity version of one SKU. Its buckets are the scopes.
+type VersionID struct {
+	ActivityID string
+	SKUID      string
+	Version    int64
+}
+
+// VersionID returns the version that the scope is a bucket of.
+func (s Scope) VersionID() VersionID { return VersionID{s.ActivityID, s.SKUID, s.Version} }
+
+// Scope returns one bucket of the version.
+func (v VersionID) Scope(bucket int64) Scope { return Scope{v.ActivityID, v.SKUID, v.Version, bucket} }
+
+// String returns the part that the tags of the version's scopes share: a:…:s:…:v:….
+func (v VersionID) String() string {
+	return "a:" + v.ActivityID + ":s:" + v.SKUID + ":v:" + strconv.FormatInt(v.Version, 10)
+}
+
+// Version is a version as it was registered. None of its values ever changes.
+type Version struct {
+	VersionID
+	Total          int64 // units over all buckets
+	Buckets        int64
+	StartsAt       time.Time
+	EndsAt         time.Time
+	RetentionUntil time.Time // when its keys expire, by the clocks of their Redis nodes
+}
+
+// Bucket is what the registry knows of one bucket of a [Version].
+type Bucket struct {
+	ID        int64
+	Initial   int64 // as registered; transfers change the number in Redis only
+	Confirmed bool  // it was seen in Redis, so missing keys are a loss
+	// Expired means that its retention is over, or nearly, by PostgreSQL's clock.
+	// It counts as over only once its Redis node agrees.
+	Expired     bool
+	RetentionMS int64  // when its retention ends
+	State       string // ScopePrepared, ScopeActive, ScopePaused or ScopeClosed
+	Held        bool   // a person holds it, so no worker changes it
+}
+
+// The states of a scope, in Redis and in the registry.
+const (
+	ScopePrepared = "PREPARED"
+	ScopeActive   = "ACTIVE"
+	ScopePaused   = "PAUSED"
+	ScopeClosed   = "CLOSED" // final
+)
