@@ -1,16 +1,11 @@
-// Package compensator gives stock back, once: rows 3 to 5 of the table of
-// protocol §3.
+// Package compensator is the only place that gives a reserved unit back.
 //
-// A release is always the same three steps: fence the reservation in
-// PostgreSQL, walk its status to RELEASE_PENDING or REJECTED, and run
-// compensate.lua, which moves the unit and is idempotent. Each step leaves
-// what the next pass needs to find it again, so a crash between any two of
-// them loses nothing: the claim shows the fence, reservation_expiry holds the
-// reservation.
+// A release has three steps: fence the reservation in PostgreSQL, set it to RELEASE_PENDING or REJECTED,
+// and compensate, which is idempotent. A crash between them loses nothing: the claim shows the fence, and
+// the reservation stays in reservation_expiry.
 //
-// The fencer hands what it decides to release to [Compensator.Settle] in the
-// same pass; [Compensator.Pass] finds what was left behind by a crash, a halt
-// or a consumer that rejected.
+// The fencer calls [Compensator.Settle] for its releases. [Compensator.Pass] picks up what a crash, a halt
+// or a rejecting consumer left behind.
 package compensator
 
 import (
@@ -30,8 +25,7 @@ type Gate interface {
 	Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) fencer.Fenced
 }
 
-// Events tells gateways that units are available again (spec §5). It is best
-// effort: a notice that is lost only leaves a local marker stale for a while.
+// Events tells gateways that units are available again.
 type Events interface {
 	PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
 }
@@ -44,19 +38,17 @@ type Compensator struct {
 	Events Events
 }
 
-// maxDecisions bounds how often a pass decides one reservation: once, and
-// twice more when its fence was lost (protocol §3). Then it waits.
+// maxDecisions bounds how often one pass decides a reservation that keeps losing its fence.
 const maxDecisions = 3
 
-// Settle carries out decisions to release, compensate or confirm. What a lost
-// fence turns into another decision is decided and carried out here too.
+// Settle releases, compensates or confirms. A case that loses its fence is decided again.
 func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
 	if len(cases) == 0 || c.Actor.Observe.Now(ctx) {
 		return
 	}
 	for decisions := 1; len(cases) > 0; decisions++ {
-		if movesStock(cases) {
-			if err := pass.ReadyIn(ctx, c.Gate, pass.ScopesOf(cases)...); err != nil {
+		if slices.ContainsFunc(cases, movesStock) {
+			if err := c.ready(ctx, cases); err != nil {
 				cases = c.hold(ctx, cases, err, tally)
 			}
 		}
@@ -68,8 +60,7 @@ func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass
 				settled = append(settled, k)
 			}
 		}
-		// Before anything is fenced, which may take long: Ready speaks for the
-		// claims that were read before it, and not for a server that changes meanwhile.
+		// These go first. Fencing may take long, and PostgreSQL could change after the check above.
 		c.publish(ctx, c.Actor.Carry(ctx, settled, tally), tally)
 		var lost []pass.Case
 		if releases = c.Actor.Writable(ctx, releases, tally); len(releases) > 0 {
@@ -86,19 +77,17 @@ func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass
 	}
 }
 
-// hold defers every case that moves stock, since nothing may be released now,
-// and returns the others. Releases that the claims in force already allow wait
+// hold defers the cases that move stock and returns the others. Reservations that are already fenced wait
 // too: without the trigger a claim stops no order.
 func (c *Compensator) hold(ctx context.Context, cases []pass.Case, err error, tally *pass.Tally) []pass.Case {
 	tally.Failed(fmt.Errorf("nothing is released: %w", err))
-	// A changed PostgreSQL opened its task where it was noticed. Opening it here
-	// would set again what a person has just lifted.
+	// The identity check opens postgres_changed itself. Reporting it here could reopen a lifted halt.
 	if notReady, ok := errors.AsType[*fencer.NotReadyError](err); ok && notReady.Kind == fencer.TaskFenceNotReady {
 		tally.Task(reservation.Scope{}, notReady.Kind, notReady.Kind, "")
 	}
 	var held, others []pass.Case
 	for _, k := range cases {
-		if movesStock([]pass.Case{k}) {
+		if movesStock(k) {
 			held = append(held, k)
 		} else {
 			others = append(others, k)
@@ -109,18 +98,21 @@ func (c *Compensator) hold(ctx context.Context, cases []pass.Case, err error, ta
 	return others
 }
 
-func movesStock(cases []pass.Case) bool {
-	return slices.ContainsFunc(cases, func(k pass.Case) bool {
-		return k.Action.Verb == reservation.VerbRelease || k.Action.Verb == reservation.VerbCompensate
-	})
+func movesStock(k pass.Case) bool {
+	return k.Action.Verb == reservation.VerbRelease || k.Action.Verb == reservation.VerbCompensate
 }
 
-// decideAgain reads P anew for reservations whose fence was lost: their order,
-// or another claim, was there first.
-func (c *Compensator) decideAgain(ctx context.Context, lost []pass.Case, tally *pass.Tally) []pass.Case {
-	if len(lost) == 0 {
-		return nil
+// ready asks the gate about the cases' scopes, or about all scopes if it has no method for that.
+func (c *Compensator) ready(ctx context.Context, cases []pass.Case) error {
+	if scoped, ok := c.Gate.(interface {
+		ReadyIn(ctx context.Context, scopes []reservation.Scope) error
+	}); ok {
+		return scoped.ReadyIn(ctx, pass.ScopesOf(cases))
 	}
+	return c.Gate.Ready(ctx)
+}
+
+func (c *Compensator) decideAgain(ctx context.Context, lost []pass.Case, tally *pass.Tally) []pass.Case {
 	ids := make([]string, len(lost))
 	for i, k := range lost {
 		ids[i] = k.Member().ID
@@ -137,12 +129,7 @@ func (c *Compensator) decideAgain(ctx context.Context, lost []pass.Case, tally *
 
 // publish announces the scopes in which units became available.
 func (c *Compensator) publish(ctx context.Context, done []pass.Case, tally *pass.Tally) {
-	var scopes []reservation.Scope
-	for _, k := range done {
-		if s := k.Member().Scope; movesStock([]pass.Case{k}) && !slices.Contains(scopes, s) {
-			scopes = append(scopes, s)
-		}
-	}
+	scopes := pass.ScopesOf(slices.DeleteFunc(done, func(k pass.Case) bool { return !movesStock(k) }))
 	if len(scopes) == 0 {
 		return
 	}
@@ -152,8 +139,7 @@ func (c *Compensator) publish(ctx context.Context, done []pass.Case, tally *pass
 	}
 }
 
-// Pass settles the due reservations in RELEASE_PENDING and REJECTED. It steps
-// over the others, which are the fencer's.
+// Pass settles the due reservations in RELEASE_PENDING and REJECTED. It leaves the others to the fencer.
 func (c *Compensator) Pass(ctx context.Context) (*pass.Tally, error) {
 	return c.Through(ctx, reservation.ReservationExpiry, c.settlePages)
 }
@@ -169,9 +155,6 @@ func (c *Compensator) settlePages(ctx context.Context, pages []reservation.Page,
 				ids = append(ids, m.ID)
 			}
 		}
-	}
-	if len(inputs) == 0 {
-		return
 	}
 	orders := pass.ReadOrders(ctx, c.Claims, ids, tally)
 	var waits, cases []pass.Case

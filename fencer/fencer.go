@@ -1,11 +1,8 @@
-// Package fencer settles what has expired: the due members of
-// reservation_expiry (protocol §4).
+// Package fencer settles expired reservations: the due members of reservation_expiry.
 //
-// For each round of pages it reads claims and orders, then the whereabouts of
-// the messages that the decision needs, then claims and orders again, since a
-// consumer may have finished meanwhile; it decides, and acts on every row of
-// the table. What it releases goes through the [Gate], which fences within the
-// limit of max_release, and to the compensator in the same pass.
+// It gathers the evidence, applies the decision table of docs/protocol.md, and hands releases to the
+// compensator in the same pass. The [Gate] is the only way to a fence. The [Refencer] restores the fences
+// that a failover or restore of PostgreSQL has lost.
 package fencer
 
 import (
@@ -15,8 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Messages finds messages in RocketMQ: M of protocol §2, by message_id. What
-// it has no answer for is UNKNOWN.
+// Messages finds messages in RocketMQ by message_id. A message without an answer is UNKNOWN.
 type Messages interface {
 	Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
 }
@@ -48,9 +44,7 @@ func (f *Fencer) Pass(ctx context.Context) (*pass.Tally, error) {
 	})
 }
 
-// Inputs gathers the evidence for the members of the pages: P, then M where
-// the decision needs it, then P again for those. It changes nothing; `status`
-// and `show` explain members with it.
+// Inputs gathers the evidence for the members of the pages. It changes nothing.
 func (f *Fencer) Inputs(ctx context.Context, pages []reservation.Page, tally *pass.Tally) []reservation.Input {
 	var ids []string
 	for _, page := range pages {
@@ -71,8 +65,8 @@ func (f *Fencer) Inputs(ctx context.Context, pages []reservation.Page, tally *pa
 	return inputs
 }
 
-// addMessages fills in M where it matters and reads P again behind it: an
-// order that was created while RocketMQ was asked must not be missed.
+// addMessages asks RocketMQ where the decision needs it, and then reads the orders again. A consumer may
+// have created one in the meantime.
 func (f *Fencer) addMessages(ctx context.Context, inputs []reservation.Input, tally *pass.Tally) {
 	var queries []reservation.MessageQuery
 	var ids []string
@@ -97,7 +91,6 @@ func (f *Fencer) addMessages(ctx context.Context, inputs []reservation.Input, ta
 	}
 }
 
-// settle decides the inputs and acts on every row.
 func (f *Fencer) settle(ctx context.Context, inputs []reservation.Input, tally *pass.Tally) {
 	var simple, unsent, resends, settles []pass.Case
 	for _, in := range inputs {
@@ -121,8 +114,7 @@ func (f *Fencer) settle(ctx context.Context, inputs []reservation.Input, tally *
 	}
 }
 
-// leaveToScanner puts unsent members back into send_pending if they are
-// missing there: otherwise nobody would ever send them (row 9 ⚑).
+// leaveToScanner puts unsent members back into send_pending if they are missing there.
 func (f *Fencer) leaveToScanner(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
 	var missing []pass.Case
 	for _, c := range cases {

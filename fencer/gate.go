@@ -21,7 +21,7 @@ const (
 	TaskFenceNotReady   = reservation.TaskFenceNotReady   // the order trigger is not in place everywhere
 )
 
-// NotReadyError says that nothing may be released now, in any scope.
+// NotReadyError means that nothing may be released now, in any scope.
 type NotReadyError struct {
 	Kind string // of the task that says so
 	Err  error
@@ -35,20 +35,17 @@ func (e *NotReadyError) Unwrap() error { return e.Err }
 // ClaimStore is what the gate asks PostgreSQL.
 type ClaimStore interface {
 	pass.Claims
-	// ReadyToRelease reports a *[NotReadyError] unless the fence trigger is in
-	// place and enabled on every order table, and this is the PostgreSQL of the
-	// passes before, with nothing undone. It has that noted outside of
-	// PostgreSQL: a restore takes back the claims and what says that they are gone.
+	// ReadyToRelease returns a *[NotReadyError] if the order trigger is missing or PostgreSQL has changed. It
+	// saves PostgreSQL's identity in Redis, so that a later restore is detected.
 	ReadyToRelease(ctx context.Context) error
 	// Fence claims reservations as FENCED; whoever claimed first wins.
 	Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	// ReleaseUse says, for each scope, how many claims the daemon fenced in the
-	// window, and whether its releases are halted by an open task.
+	// ReleaseUse reads how much of its budget each scope has used.
 	ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]ReleaseUse, error)
 }
 
-// ScopedClaimStore is a [ClaimStore] that can answer for some scopes alone, so
-// that one which cannot be reached holds up no other.
+// ScopedClaimStore is a [ClaimStore] that can check single scopes, so that an unreachable scope does not
+// block the others.
 type ScopedClaimStore interface {
 	ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
 }
@@ -56,22 +53,19 @@ type ScopedClaimStore interface {
 // TaskInvariantBroken asks a person about a scope whose stock is not one.
 const TaskInvariantBroken = reservation.TaskInvariantBroken
 
-// Gate is the only way to a fence: it holds back what max_release or a halt
-// forbids, and fences the rest.
+// Gate is the only way to a fence. It holds back what max_release or a halt forbids.
 type Gate struct {
 	Claims ClaimStore
 	Stock  Stock
 	Tasks  pass.Tasks
 	Max    MaxRelease // once it is in use, changed by [Gate.SetMax]
 
-	// One call counts and fences at a time: fencer and compensator share the
-	// budget. Instances beside each other, which the lease keeps from working,
-	// could each count before the other fences.
+	// mu makes counting and fencing one step, so the budget is exact within a process. The lease keeps other
+	// processes from using the same budget.
 	mu sync.Mutex
 }
 
-// Ready says whether anything may be released now, fenced before or not. Claims
-// that were read or made before it can no longer be lost unseen.
+// Ready returns nil if units may be released now. After that, the loss of any earlier claim is detected.
 func (g *Gate) Ready(ctx context.Context) error { return g.Claims.ReadyToRelease(ctx) }
 
 // ReadyIn is [Gate.Ready] for releases in these scopes.
@@ -90,8 +84,8 @@ type Fenced struct {
 	Halted  []pass.Case // held back
 }
 
-// Fence fences the cases, as far as each scope's budget goes. The budget is
-// counted from PostgreSQL right before, so a restart gives no new one.
+// Fence fences the cases within each scope's budget. The budget is counted from the claims in PostgreSQL,
+// so a restart does not renew it.
 func (g *Gate) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) Fenced {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -113,14 +107,13 @@ func (g *Gate) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) 
 	tally.Did(pass.DoneFenced, len(fenced.Won))
 	tally.Did(pass.DoneFenceLost, len(fenced.Lost))
 	tally.Did(pass.DoneHalted, len(fenced.Halted))
-	g.sight(ctx, &fenced, tally)
+	g.recheckIdentity(ctx, &fenced, tally)
 	return fenced
 }
 
-// sight has PostgreSQL looked at once more before Redis shows what its claims
-// allow. Were it restored to a moment before them, the look would be missing
-// there, and the loss is seen (protocol §1). Until that is done nobody knows.
-func (g *Gate) sight(ctx context.Context, fenced *Fenced, tally *pass.Tally) {
+// recheckIdentity checks PostgreSQL's identity after the fence and before Redis acts on it. A restore that
+// loses the fence then also loses this check, which gives it away.
+func (g *Gate) recheckIdentity(ctx context.Context, fenced *Fenced, tally *pass.Tally) {
 	if len(fenced.Won)+len(fenced.Lost) == 0 {
 		return
 	}

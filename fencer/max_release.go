@@ -10,17 +10,14 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// MaxRelease bounds the releases of one scope in a window: a wrong consumer
-// group or topic must not cancel a sale (protocol §3).
+// MaxRelease bounds the releases of a scope, so that a wrong consumer group or topic cannot cancel a sale.
 type MaxRelease struct {
 	Percent float64       // of what the scope had reserved when the window began
 	Min     int64         // always allowed
 	Window  time.Duration // its length, on PostgreSQL's clock
 }
 
-// allows is the number of fences that a scope may have in one window.
-// Reserved units at the window's start are those reserved now and those
-// released since.
+// allows is the budget of one window. What was reserved at its start is reserved or fenced now.
 func (m MaxRelease) allows(reserved, fenced int64) int64 {
 	return max(m.Min, int64(float64(reserved+fenced)*m.Percent/100))
 }
@@ -40,7 +37,7 @@ type Stock interface {
 type Reserved struct {
 	Units int64
 	Err   error
-	// Broken: Redis answered, and what it holds is no stock. No retry helps.
+	// Broken means that the stock is missing or damaged, so no retry helps.
 	Broken bool
 }
 
@@ -51,8 +48,7 @@ func (g *Gate) SetMax(m MaxRelease) {
 	g.Max = m
 }
 
-// admit holds back what exceeds a scope's budget, and opens the task that is
-// the halt.
+// admit returns the cases within the budget. If any exceed it, it opens the task that halts the scope.
 func (g *Gate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tally *pass.Tally) ([]pass.Case, error) {
 	scopes := pass.ScopesOf(cases)
 	use, err := g.Claims.ReleaseUse(ctx, scopes, g.Max.Window)
@@ -77,16 +73,14 @@ func (g *Gate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tal
 			}
 		}
 	}
-	// It is written before anything else happens, and not at the pass's end: a
-	// person may have lifted it by then.
+	// Store the halt now. At the end of the pass it could reopen one that a person has just lifted.
 	pass.Finish(ctx, g.Tasks, storm)
 	tally.Failed(storm.Err())
 	return admitted, nil
 }
 
-// undecided gives the cases that need a fence. Where a scope has more of them
-// than budget, those that were decided since their evidence was read go to
-// fenced, and take none of it: another worker or instance was faster.
+// undecided returns the cases that still need a fence. Where the budget is short, it reads the claims
+// again: what another worker has decided meanwhile needs no budget.
 func (g *Gate) undecided(ctx context.Context, cases []pass.Case, left map[reservation.Scope]int64, fenced *Fenced, tally *pass.Tally) []pass.Case {
 	wanted := map[reservation.Scope]int64{}
 	for _, c := range cases {
@@ -124,8 +118,7 @@ func (g *Gate) undecided(ctx context.Context, cases []pass.Case, left map[reserv
 	})
 }
 
-// budgets is how many fences each scope has left; a scope whose stock cannot
-// be read has none and is not in it, and holds up no other.
+// budgets is how many fences each scope has left. Scopes with unreadable stock are absent.
 func (g *Gate) budgets(ctx context.Context, scopes []reservation.Scope, use map[reservation.Scope]ReleaseUse, tally *pass.Tally) map[reservation.Scope]int64 {
 	left := map[reservation.Scope]int64{}
 	for i, reserved := range g.Stock.Reserved(ctx, scopes) {

@@ -17,33 +17,29 @@ import (
 // message was faster than the new one.
 const TaskOrderAfterRelease = reservation.TaskOrderAfterRelease
 
-// NotRefenced is the cause of the task [TaskReleaseStorm] of a scope whose
-// released reservations could not be fenced again, since Redis has lost it or
-// some of them, or what stands under its keys cannot be read. Its releases stay halted until a
-// person resolves the task; those of all other scopes go on.
+// NotRefenced is the cause of a [TaskReleaseStorm] for a scope whose released reservations could not all
+// be found. Its releases stay halted until a person resolves the task.
 const NotRefenced = "not_refenced"
 
-// Released finds the reservations of a scope that are RELEASED in Redis. What it
-// could go through but for keys that cannot be read is a *[pass.UnreadableError].
+// Released finds a scope's RELEASED reservations. If it skips damaged keys, it returns a
+// *[pass.UnreadableError].
 type Released interface {
 	EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
 }
 
-// ReleaseAccounts is a [Released] that can also tell whether it found them all.
-// Beside a *[pass.UnreadableError] the account holds what could be read.
+// ReleaseAccounts is a [Released] that can tell whether it found them all. With a *[pass.UnreadableError],
+// the account covers the readable keys.
 type ReleaseAccounts interface {
 	AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
 }
 
 // Registered compares the registry with what Redis sells.
 type Registered interface {
-	// Unregistered are the versions that Redis holds and the registry lacks, by
-	// their bucket 0. With failures there may be more.
+	// Unregistered returns bucket 0 of each version that is in Redis but not in the registry.
 	Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
 }
 
-// Refencing sets fences again that a changed PostgreSQL may have lost. They are
-// no releases and need no budget of max_release.
+// Refencing restores fences. They release nothing, so max_release does not apply.
 type Refencing interface {
 	pass.Claims
 	Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
@@ -51,24 +47,17 @@ type Refencing interface {
 
 // ChangedPostgres is the halt that a changed PostgreSQL sets.
 type ChangedPostgres interface {
-	// ChangedTasks are the open tasks postgres_changed, each with when a change
-	// was last reported to it.
+	// ChangedTasks returns the open postgres_changed tasks, each with the time of its last report.
 	ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
-	// LiftChanged looks once more whether PostgreSQL has changed, and ends those of
-	// the tasks that no change was reported to since: what they asked for is done.
+	// LiftChanged checks the identity again and resolves the tasks that were not reported again.
 	LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
 }
 
-// Refencer lifts the halt of a changed PostgreSQL (protocol §1). Claims may have
-// been lost whose effects Redis already shows, so it fences every RELEASED
-// reservation of the live versions again. Where an order was faster, a person
-// is asked; then releases go on.
+// Refencer lifts the halt after a failover or restore of PostgreSQL. Claims may be lost, so it fences
+// every RELEASED reservation again. If an order got there first, it opens a task.
 //
-// A scope that a person holds is gone through like any other: a fence that was
-// there before moves no stock and changes nothing in Redis. So is one that Redis
-// has lost, held or given up or neither: whatever is left of it is fenced again,
-// and its own releases stay halted ([NotRefenced]), since what is not there says
-// nothing and may come back.
+// Held scopes are included, since a fence changes nothing in Redis. Of a lost scope it fences what is
+// left. That scope stays halted ([NotRefenced]), because its data may come back.
 type Refencer struct {
 	Observe    pass.Observing
 	Claims     Refencing
@@ -78,8 +67,7 @@ type Refencer struct {
 	Scopes     pass.Scopes
 	Tasks      pass.Tasks
 
-	// What passes before got done for the tasks that were open then: a pass that
-	// ran out of time is gone on with, and another change begins anew.
+	// Progress so far. A pass that runs out of time is continued, unless PostgreSQL changes again.
 	done     map[reservation.Scope]bool
 	doneFor  map[int64]time.Time
 	refenced int
@@ -88,9 +76,8 @@ type Refencer struct {
 // DoneRefenced counts reservations whose fence is in force again.
 const DoneRefenced = "refenced"
 
-// Pass does nothing unless a task postgres_changed is open. The tasks that were
-// open at its start end only if every scope was gone through whole, and if no
-// change came meanwhile: it could have taken the new fences back. One at a time.
+// Pass does nothing unless a postgres_changed task is open. It resolves the task once all scopes are done
+// and PostgreSQL has not changed again. Calls must not overlap.
 func (r *Refencer) Pass(ctx context.Context) (*pass.Tally, error) {
 	tally := pass.NewTally()
 	tasks, err := r.Changed.ChangedTasks(ctx)
@@ -116,7 +103,7 @@ func (r *Refencer) Pass(ctx context.Context) (*pass.Tally, error) {
 		}
 	}
 	r.refenced += tally.Done[DoneRefenced]
-	if pass.Finish(ctx, r.Tasks, tally) { // before anything goes on: these tasks halt
+	if pass.Finish(ctx, r.Tasks, tally) { // a scope's own halt must exist before the general one ends
 		for _, scope := range done {
 			r.done[scope] = true
 		}
@@ -130,8 +117,7 @@ func (r *Refencer) Pass(ctx context.Context) (*pass.Tally, error) {
 	return tally, nil
 }
 
-// FenceAgain goes through one scope, whether or not a halt asks for it. It uses
-// Claims, Released and Tasks alone.
+// FenceAgain restores the fences of one scope, halted or not. It needs only Claims, Released and Tasks.
 func (r *Refencer) FenceAgain(ctx context.Context, scope reservation.Scope) error {
 	tally := pass.NewTally()
 	tally.Failed(r.refenceOrHalt(ctx, scope, tally))
@@ -139,7 +125,7 @@ func (r *Refencer) FenceAgain(ctx context.Context, scope reservation.Scope) erro
 	return tally.Err()
 }
 
-// refenceOrHalt halts a scope whose keys cannot be read, which is no failure.
+// refenceOrHalt halts a scope with damaged keys instead of failing.
 func (r *Refencer) refenceOrHalt(ctx context.Context, scope reservation.Scope, tally *pass.Tally) error {
 	err := r.refence(ctx, scope, tally)
 	if unreadable, ok := errors.AsType[*pass.UnreadableError](err); ok {
@@ -149,10 +135,8 @@ func (r *Refencer) refenceOrHalt(ctx context.Context, scope reservation.Scope, t
 	return err
 }
 
-// scopes are all whose reservations may have been released, of those that the
-// registry has. What it lacks, or may lack, keeps the halt and no scope from being
-// fenced: PostgreSQL was restored to a moment before that version, and its
-// released reservations are nobody's until `scope import` registers it.
+// scopes lists the scopes to fence again. A restore may have lost versions from the registry. Then the
+// halt stays until `scope import` registers them, and the other scopes are fenced meanwhile.
 func (r *Refencer) scopes(ctx context.Context, tally *pass.Tally) ([]reservation.Scope, error) {
 	workable, err := r.Scopes.Workable(ctx)
 	if err != nil {
@@ -160,7 +144,7 @@ func (r *Refencer) scopes(ctx context.Context, tally *pass.Tally) ([]reservation
 	}
 	lacking, failures := r.Registered.Unregistered(ctx)
 	for _, err := range failures {
-		tally.Failed(fmt.Errorf("which versions are not registered: %w", err))
+		tally.Failed(fmt.Errorf("look for unregistered versions: %w", err))
 	}
 	for _, scope := range lacking {
 		tally.Task(scope, reservation.TaskUnregisteredScope, reservation.CauseOnSale, "")
@@ -174,11 +158,11 @@ func (r *Refencer) scopes(ctx context.Context, tally *pass.Tally) ([]reservation
 	for _, scope := range lost {
 		tally.Task(scope, TaskReleaseStorm, NotRefenced, "")
 	}
-	// One that did not answer may be lost, and would then look as if it had released nothing.
+	// A scope that did not answer may be lost. It would then seem to have released nothing.
 	return slices.DeleteFunc(slices.Concat(workable.Scopes, workable.Held, lost), func(scope reservation.Scope) bool {
 		err := workable.Unanswered[scope]
 		if err != nil {
-			tally.Failed(fmt.Errorf("whether Redis still has %s is not known: %w", scope, err))
+			tally.Failed(fmt.Errorf("cannot tell whether Redis still has %s: %w", scope, err))
 		}
 		return err != nil
 	}), nil
@@ -215,9 +199,8 @@ func (r *Refencer) refence(ctx context.Context, scope reservation.Scope, tally *
 // vanishedPage is how many vanished reservations are fenced in one call.
 const vanishedPage = 500
 
-// fenceVanished fences the reservations that may be the missing releases, and
-// says how many are missing then. One that has an order is not fenced and
-// explains nothing: whether it was released before, nobody can say.
+// fenceVanished fences the reservations that may be the missing releases, and returns how many are still
+// missing. One with an order does not count: nobody can tell whether it was released.
 func (r *Refencer) fenceVanished(ctx context.Context, scope reservation.Scope, account reservation.ReleaseAccount, tally *pass.Tally) (int64, error) {
 	missing := account.Missing()
 	for page := range slices.Chunk(account.Vanished, vanishedPage) {
@@ -261,18 +244,17 @@ func (r *Refencer) fence(ctx context.Context, scope reservation.Scope, ids []str
 			tally.Did(DoneRefenced, 1)
 		}
 	}
-	return outcomes, r.explain(ctx, scope, unknown, tally)
+	return outcomes, r.reportUnfenced(ctx, scope, unknown, tally)
 }
 
-// explain asks a person about those that are not fenced because their order
-// stands beside a claim that excludes it. Any other one is held by somebody's
-// open transaction, and the halt stays for another pass.
-func (r *Refencer) explain(ctx context.Context, scope reservation.Scope, unknown []string, tally *pass.Tally) error {
+// reportUnfenced opens tasks for reservations whose order contradicts their claim. Any other unfenced one
+// is locked by an open transaction, so the halt stays for another pass.
+func (r *Refencer) reportUnfenced(ctx context.Context, scope reservation.Scope, unknown []string, tally *pass.Tally) error {
 	orders := pass.ReadOrders(ctx, r.Claims, unknown, tally)
 	for _, id := range unknown {
 		p := orders.Of(reservation.Member{Scope: scope, ID: id})
 		if p.State != reservation.OrderContradictory {
-			return fmt.Errorf("whether %s of %s is fenced is not known yet", id, scope)
+			return fmt.Errorf("cannot tell yet whether %s of %s is fenced", id, scope)
 		}
 		tally.Task(scope, p.Cause, p.Cause, id)
 	}

@@ -13,25 +13,20 @@ import (
 // nothing is released for it, however long it takes.
 const TaskSendBlocked = reservation.TaskSendBlocked
 
-// Sender sends order messages, one result for each reservation in the same
-// order. It makes each send at most once, and asks before each whether anything
-// may be changed still.
+// Sender sends order messages and returns one result for each, in order. It never repeats a send.
 type Sender interface {
 	Send(ctx context.Context, reservations []reservation.Reservation) []reservation.SendResult
 }
 
-// Dispatcher sends the messages of reservations so that every send is on
-// record before it is made: a message that the broker stores late is then
-// known to have been possible (protocol §4).
+// Dispatcher records every send in Redis before making it. So the fencer knows when the broker may still
+// store a message late.
 type Dispatcher struct {
 	Effects pass.Effects
 	Sender  Sender
 	Actor   *pass.Actor
-	// RefusalsKept is how long a refusal counts: beyond it the message is tried
-	// again, since the broker's limit may have been raised meanwhile.
+	// RefusalsKept is how long a refusal counts. By then the broker's limit may have been raised.
 	RefusalsKept time.Duration
-	// TellFirstRefusal opens the task send_refused at once. It is for a process
-	// that ends after one pass, and so never counts up to max_refusals.
+	// TellFirstRefusal opens send_refused at once. A single pass would never reach max_refusals.
 	TellFirstRefusal bool
 
 	mu       sync.Mutex
@@ -44,11 +39,11 @@ type refusal struct {
 	last  time.Time
 }
 
-// maxRefusalsKept bounds the memory of refused messages; beyond it counting
-// starts anew, which costs some more refused sends and nothing else.
+// maxRefusalsKept bounds the memory for refusals. Forgetting them, as a restart also does, only costs some
+// more refused sends.
 const maxRefusalsKept = 100_000
 
-// Refusals says how often the message itself was refused lately.
+// Refusals is how often the broker has recently refused this message.
 func (d *Dispatcher) Refusals(id string) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -75,10 +70,8 @@ type sent struct {
 	reservation.SendResult
 }
 
-// Send sends what was never acknowledged (row 9): stored → ENQUEUED, unknown →
-// SEND_UNKNOWN with backoff. What was certainly not stored keeps its status
-// and waits, and what was withheld is left as it is, due. It reports whether
-// RocketMQ took any message at all, or was not asked.
+// Send sends messages that were never acknowledged. A stored message makes its reservation ENQUEUED, an
+// unknown outcome SEND_UNKNOWN. It returns false if RocketMQ was unavailable for all of them.
 func (d *Dispatcher) Send(ctx context.Context, cases []pass.Case, tally *pass.Tally) (available bool) {
 	var chains [][]reservation.Effect
 	var waiting []pass.Case
@@ -104,13 +97,12 @@ func (d *Dispatcher) Send(ctx context.Context, cases []pass.Case, tally *pass.Ta
 	}
 	d.apply(ctx, chains, tally)
 	d.wait(ctx, waiting, tally)
-	return takes(results)
+	return brokerAvailable(results)
 }
 
-// Resend sends messages that were proved lost (row 12), with the same
-// message_id. A resend counts towards max_resends only if the broker took it
-// or may have: with RocketMQ busy or away nothing is capped, and so nothing is
-// released for it.
+// Resend sends lost messages again, with the same message_id. Only a send that the broker may have stored
+// counts towards max_resends, so an outage never leads to a release. A crash before the count costs one
+// extra resend.
 func (d *Dispatcher) Resend(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
 	var chains [][]reservation.Effect
 	var waiting []pass.Case
@@ -174,8 +166,7 @@ func (d *Dispatcher) send(ctx context.Context, cases []pass.Case, tally *pass.Ta
 	return all
 }
 
-// message is the reservation with the scope that its key proves: the hash of
-// an old gateway may lack the fields.
+// message takes the scope from the key, since an old gateway's hash may lack those fields.
 func message(m reservation.Member) reservation.Reservation {
 	r := m.Reservation
 	r.ActivityID, r.SKUID, r.Version, r.Bucket = m.Scope.ActivityID, m.Scope.SKUID, m.Scope.Version, m.Scope.Bucket
@@ -206,8 +197,7 @@ func (d *Dispatcher) count(s sent, stored string, tally *pass.Tally) {
 	}
 }
 
-// apply notes in Redis what became of sends. A note that cannot be written
-// leaves the member due, and it is sent again with the same message_id.
+// apply records the outcomes. If that fails, the member stays due and is sent again.
 func (d *Dispatcher) apply(ctx context.Context, chains [][]reservation.Effect, tally *pass.Tally) {
 	for _, applied := range d.Effects.Apply(ctx, chains) {
 		for _, a := range applied {
@@ -225,13 +215,12 @@ func (d *Dispatcher) wait(ctx context.Context, cases []pass.Case, tally *pass.Ta
 	d.Actor.Defer(ctx, cases, tally)
 }
 
-// retryAt counts the backoff from now, when the send has ended. A send that
-// timed out took longer than the first backoffs are.
+// retryAt counts the backoff from the end of the send. A time-out is longer than the first backoffs.
 func retryAt(in reservation.Input, attempts int64, tally *pass.Tally) int64 {
 	return in.NowMS + (tally.RoundAge() + in.Policy.Backoff(in.Member.ID, attempts)).Milliseconds()
 }
 
-func takes(results []sent) bool {
+func brokerAvailable(results []sent) bool {
 	asked := false
 	for _, s := range results {
 		switch s.Outcome {

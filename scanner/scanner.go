@@ -1,10 +1,7 @@
-// Package scanner re-sends what is still to be sent: the due members of
-// send_pending (protocol §4).
+// Package scanner sends the order messages that are still unsent: the due members of send_pending.
 //
-// For each page it reads claims and orders, decides, and acts on rows 1, 2, 6
-// and 9 of the table; whatever else it meets it leaves to the fencer, after
-// making sure that the fencer can find it. It never releases anything: a
-// message that cannot be sent waits, for as long as it takes.
+// It acts on rows 1, 2, 6 and 9 of the decision table (docs/protocol.md) and leaves the rest to the
+// fencer. It never releases: a message that cannot be sent waits for as long as it takes.
 package scanner
 
 import (
@@ -24,14 +21,13 @@ type Scanner struct {
 
 // Pass sends the messages of the due members of send_pending.
 func (s *Scanner) Pass(ctx context.Context) (*pass.Tally, error) {
-	blocked := false // with RocketMQ away a pass is not spent on failing sends: one round tells
+	blocked := false // once RocketMQ has failed a whole round, the pass sends no more
 	return s.Through(ctx, reservation.SendPending, func(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
 		blocked = !s.scan(ctx, pages, blocked, tally)
 	})
 }
 
-// scan decides one round of pages and acts on it. It reports whether RocketMQ
-// takes messages; with blocked it sends none, and the members stay due.
+// scan handles one round and reports whether RocketMQ takes messages. Unsent members stay due.
 func (s *Scanner) scan(ctx context.Context, pages []reservation.Page, blocked bool, tally *pass.Tally) (available bool) {
 	var ids []string
 	for _, page := range pages {
@@ -69,8 +65,7 @@ func (s *Scanner) scan(ctx context.Context, pages []reservation.Page, blocked bo
 	return s.Dispatch.Send(ctx, sends, tally)
 }
 
-// owns says whether the scanner acts on decisions of the row itself. Orphans
-// and malformed members wait here as they do there.
+// owns reports whether the scanner itself acts on the row.
 func owns(row int) bool {
 	return slices.Contains([]int{reservation.RowOrphan, 0, 1, 2, 6, 9}, row)
 }

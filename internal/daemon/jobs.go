@@ -24,24 +24,24 @@ type jobGate struct {
 }
 
 // Enter is part of [schedule.Gate].
-func (g jobGate) Enter(ctx context.Context, job string, manual bool) (func(), error) {
+func (g jobGate) Enter(ctx context.Context, job string, manual bool) error {
 	// A process that was suspended must not go on with a lease that has passed
 	// to another meanwhile.
 	if !g.lease.Valid() {
-		return nil, fmt.Errorf("the lease is not valid: %w", schedule.ErrStopped)
+		return fmt.Errorf("the lease is not valid: %w", schedule.ErrStopped)
 	}
 	if !manual {
 		jobs, err := g.store.Jobs(ctx)
 		if err != nil {
-			return nil, fmt.Errorf("whether the job is paused cannot be read: %w", err)
+			return fmt.Errorf("cannot read whether the job is paused: %w", err)
 		}
 		for _, j := range jobs {
 			if j.Name == job && j.Paused {
-				return nil, schedule.ErrPaused
+				return schedule.ErrPaused
 			}
 		}
 	}
-	return func() {}, nil
+	return nil
 }
 
 // ListJobs lists every job by its name, also one that has never run.

@@ -174,7 +174,7 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, lost func(
 	}()
 	journal := newJournal(d.Postgres, d.log)
 	d.smooth.begin()
-	scheduler := schedule.New(schedule.Options{Logger: d.log, Recorder: recorders{d.metrics, journal, &d.smooth}, Gate: jobGate{d.Postgres, lease}})
+	scheduler := schedule.New(schedule.Options{Logger: d.log, Recorder: recorders{d.metrics, journal, &d.smooth}, Gate: jobGate{d.Postgres, lease}.Enter})
 	if err := d.addJobs(scheduler); err != nil {
 		return err
 	}

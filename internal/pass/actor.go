@@ -8,19 +8,17 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Effects runs script calls. Each chain belongs to one reservation and is run
-// in its order; chains are independent of each other, and every effect has a
-// result.
+// Effects runs script calls and returns one result for each. A chain belongs to one reservation and runs
+// in order. Chains are independent of each other.
 type Effects interface {
 	Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied
 }
 
-// Observing says whether the mode is observe now: then whatever is decided is
-// counted and reported, and nothing is changed (protocol §3). It is asked before
-// each batch, since a person may switch it at any time. Nil is never.
+// Observing reports whether the mode is observe, in which decisions are only counted. It is asked before
+// each batch, since a person may switch the mode at any time.
 type Observing func(ctx context.Context) bool
 
-// Now asks.
+// Now calls o. A nil Observing never observes.
 func (o Observing) Now(ctx context.Context) bool { return o != nil && o(ctx) }
 
 // Actor carries decisions out.
@@ -29,8 +27,7 @@ type Actor struct {
 	Observe Observing
 }
 
-// Carry runs the effects of the cases and defers those that a script refused
-// or that could not be run. It returns the cases whose effects are in force.
+// Carry runs the effects of the cases and returns those that succeeded. The others are deferred.
 func (a *Actor) Carry(ctx context.Context, cases []Case, tally *Tally) []Case {
 	if len(cases) == 0 || a.Observe.Now(ctx) {
 		return nil
@@ -41,7 +38,7 @@ func (a *Actor) Carry(ctx context.Context, cases []Case, tally *Tally) []Case {
 	}
 	var done, failed []Case
 	for i, applied := range a.Effects.Apply(ctx, chains) {
-		if note(cases[i], applied, tally) {
+		if countResult(cases[i], applied, tally) {
 			done = append(done, cases[i])
 		} else if cases[i].Action.Verb != reservation.VerbWait {
 			failed = append(failed, cases[i])
@@ -51,10 +48,8 @@ func (a *Actor) Carry(ctx context.Context, cases []Case, tally *Tally) []Case {
 	return done
 }
 
-// Defer moves the cases' scores forward, to where their decisions say, so that
-// a member that cannot be helped now never blocks those behind it. The hash
-// counts the wait, and the next one is longer. A member whose status is no
-// longer what was read is left as it is: the next pass decides it anew.
+// Defer moves the cases' scores forward, so that a stuck member never blocks those behind it. A member
+// whose status has changed since it was read is left to the next pass.
 func (a *Actor) Defer(ctx context.Context, cases []Case, tally *Tally) {
 	if len(cases) == 0 || a.Observe.Now(ctx) {
 		return
@@ -65,9 +60,9 @@ func (a *Actor) Defer(ctx context.Context, cases []Case, tally *Tally) {
 	}
 	var unreadable [][]reservation.Effect
 	for i, applied := range a.Effects.Apply(ctx, chains) {
-		note(cases[i], applied, tally)
+		countResult(cases[i], applied, tally)
 		if e := applied[0].Effect; applied[0].Result == reservation.Refused && cases[i].Member().Missing {
-			// The hash is there and has no field of a reservation.
+			// The hash exists, but has none of a reservation's fields.
 			e.Expected = reservation.ExpectAny
 			unreadable = append(unreadable, []reservation.Effect{e})
 		}
@@ -77,9 +72,8 @@ func (a *Actor) Defer(ctx context.Context, cases []Case, tally *Tally) {
 	}
 }
 
-// Writable returns the cases of those scopes in which Redis takes writes now: it
-// moves the score of one member of each forward, as a wait would. A fence that
-// cannot be shown in Redis would forbid an order and give nothing back.
+// Writable returns the cases of the scopes where Redis accepts writes. It finds out by deferring one
+// member of each. Elsewhere a fence would forbid an order without giving the unit back.
 func (a *Actor) Writable(ctx context.Context, cases []Case, tally *Tally) []Case {
 	asked := map[reservation.Scope]bool{}
 	var chains [][]reservation.Effect
@@ -102,8 +96,7 @@ func (a *Actor) Writable(ctx context.Context, cases []Case, tally *Tally) []Case
 	return slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return refuses[c.Member().Scope] })
 }
 
-// Reindex puts members back into the indexes that their status calls for, so
-// that the worker whose business they are can find them.
+// Reindex puts members back into the indexes that their status calls for.
 func (a *Actor) Reindex(ctx context.Context, cases []Case, tally *Tally) {
 	if len(cases) == 0 || a.Observe.Now(ctx) {
 		return
@@ -113,14 +106,13 @@ func (a *Actor) Reindex(ctx context.Context, cases []Case, tally *Tally) {
 		chains[i] = []reservation.Effect{{Op: reservation.OpReindex, Scope: c.Member().Scope, ID: c.Member().ID}}
 	}
 	for i, applied := range a.Effects.Apply(ctx, chains) {
-		note(cases[i], applied, tally)
+		countResult(cases[i], applied, tally)
 	}
 }
 
-// note counts the results of one case's effects; true when all are in force.
-// A chain is judged by its last effect: a step before it that was refused
-// because the reservation is further already does no harm.
-func note(c Case, applied []reservation.Applied, tally *Tally) bool {
+// countResult counts the result of a chain and reports whether it succeeded. The last effect decides: an
+// earlier step is refused when the reservation is already past it, which does no harm.
+func countResult(c Case, applied []reservation.Applied, tally *Tally) bool {
 	if len(applied) == 0 {
 		return true
 	}
@@ -136,21 +128,20 @@ func note(c Case, applied []reservation.Applied, tally *Tally) bool {
 	case last.Result == reservation.Changed:
 		tally.Did(doneName(last.Effect), 1)
 	case last.Result == reservation.Refused && last.Err != nil:
-		// The data under a key is not the contract's: no retry will help.
+		// A key holds damaged data, so no retry will help.
 		tally.Did(DoneRefused, 1)
 		tally.Task(c.Member().Scope, reservation.TaskMalformed, "wrong_data", c.Member().ID)
 	case last.Result == reservation.Refused && last.Effect.Op == reservation.OpDefer:
 		// The member moved on meanwhile, or is gone: nothing to wait for.
 	case last.Result == reservation.Refused:
 		tally.Did(DoneRefused, 1)
-		noteRefusal(c.Member(), applied, tally)
+		reportRefusal(c.Member(), applied, tally)
 	}
 	return last.Done()
 }
 
-// noteRefusal asks a person about refusals that no retry ends: stock that does
-// not add up, and ids that contradict those of PostgreSQL.
-func noteRefusal(m reservation.Member, applied []reservation.Applied, tally *Tally) {
+// reportRefusal opens a task for the refusals that no retry can end.
+func reportRefusal(m reservation.Member, applied []reservation.Applied, tally *Tally) {
 	for _, a := range applied {
 		switch a.Code {
 		case "INVARIANT_VIOLATION":

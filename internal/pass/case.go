@@ -21,7 +21,7 @@ func (c Case) Effects() []reservation.Effect {
 	return c.Action.Effects(c.Input.Member, c.Index, c.Input.Orders)
 }
 
-// Decide makes a case of the input and notes it in the tally.
+// Decide applies the decision table to the input and counts the decision.
 func Decide(in reservation.Input, index reservation.Index, tally *Tally) Case {
 	c := Case{Input: in, Action: reservation.Decide(in), Index: index}
 	tally.Decided(in.Member, c.Action, RestsOnUnknown(in, c.Action))
@@ -43,8 +43,7 @@ func ScopesOf(cases []Case) []reservation.Scope {
 	return scopes
 }
 
-// RestsOnUnknown says whether a decision was a wait for evidence that could
-// not be read: such a pass is incomplete, not clean (interface §7).
+// RestsOnUnknown reports whether a decision waits for evidence that could not be read.
 func RestsOnUnknown(in reservation.Input, a reservation.Action) bool {
 	if a.Verb != reservation.VerbWait || a.Row == reservation.RowOrphan || a.Row == 0 {
 		return false

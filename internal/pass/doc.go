@@ -1,4 +1,3 @@
-// Package pass holds what a pass of every worker has in common: a tally of
-// what was decided and done, tasks aggregated by cause, and the walk over the
-// due members of many scopes, bounded and fair.
+// Package pass holds what all workers share: the bounded, fair walk over due members, the code that
+// carries out decisions, and the tally of what was decided and done.
 package pass

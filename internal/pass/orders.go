@@ -7,21 +7,18 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Claims is the order side as the workers read it: claim and orders of each
-// reservation in one statement. Ids without either are absent from the map; an
-// error says nothing about any of them.
+// Claims reads the claim and the orders of reservations in one statement. Ids with neither are absent.
 type Claims interface {
 	Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
 }
 
-// Evidence is P of protocol §2 for the members of some pages.
+// Evidence is what PostgreSQL knows about some reservations.
 type Evidence struct {
 	records map[string]reservation.Record
 	cause   string // why nothing is known
 }
 
-// ReadOrders reads P for the ids. A failed read makes it UNKNOWN for all of
-// them, which no decision rests a release on (S3).
+// ReadOrders reads claims and orders. If the read fails, all of them are UNKNOWN and none is released.
 func ReadOrders(ctx context.Context, claims Claims, ids []string, tally *Tally) Evidence {
 	if len(ids) == 0 {
 		return Evidence{}
@@ -34,7 +31,7 @@ func ReadOrders(ctx context.Context, claims Claims, ids []string, tally *Tally) 
 	return Evidence{records: records}
 }
 
-// Of is P for one member.
+// Of is the evidence about one member.
 func (e Evidence) Of(m reservation.Member) reservation.OrderEvidence {
 	if e.cause != "" {
 		return reservation.UnknownOrders(e.cause)

@@ -19,20 +19,15 @@ type Scopes interface {
 type Workable struct {
 	// Scopes are those to work on; Held are left alone, since a person holds them.
 	Scopes, Held []reservation.Scope
-	// Missing are those of which Redis has lost meta or stock. Whatever else it
-	// shows of them is not to be believed: an empty Redis is not an idle one.
+	// Missing have lost their meta or stock in Redis. Their empty indexes prove nothing.
 	Missing []reservation.Scope
-	// GivenUp and HeldMissing are lost as well, and a person has closed or holds
-	// them: nobody is asked what became of them. They can come back, by a restore of
-	// Redis or the end of the hold.
+	// GivenUp and HeldMissing are lost too, but a person has closed or holds them, so they get no task.
 	GivenUp, HeldMissing []reservation.Scope
-	// Unanswered says of some of Scopes and Held why their server did not show their
-	// meta and stock. They may be lost as well.
+	// Unanswered are those of Scopes and Held whose server did not answer. They may be lost.
 	Unanswered map[reservation.Scope]error
 }
 
-// ListScopes lists the scopes of a pass. Those that Redis has lost are skipped,
-// and those that it did not answer for fail the pass. The others go on.
+// ListScopes returns the scopes to work on. Lost scopes count as skipped, unanswered ones as failures.
 func ListScopes(ctx context.Context, scopes Scopes, tally *Tally) ([]reservation.Scope, error) {
 	workable, err := scopes.Workable(ctx)
 	if err != nil {

@@ -10,14 +10,13 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// SkippedError is the error of a pass that did all its work but for scopes that
-// need a person. A single pass is incomplete with it. For the schedule it is no
-// failure: it would repeat in every run, and hide the failures that are new.
+// SkippedError means that a pass did all its work except in scopes that need a person. The schedule does
+// not count it as a failure: it would repeat in every run and hide new failures.
 type SkippedError struct {
 	reasons map[reservation.Scope]error
 }
 
-// SkippedScopes is how many they are.
+// SkippedScopes is the number of skipped scopes.
 func (e *SkippedError) SkippedScopes() int { return len(e.reasons) }
 
 // Unwrap lists the reasons, in a fixed order.
@@ -34,8 +33,7 @@ func (e *SkippedError) Error() string {
 	return text
 }
 
-// Skipped notes a scope whose data is lost or damaged, so that no retry helps.
-// A server that does not answer is [Tally.Failed].
+// Skipped records a scope whose data is lost or damaged, so that no retry helps.
 func (t *Tally) Skipped(s reservation.Scope, reason error) {
 	if t.skipped == nil {
 		t.skipped = &SkippedError{reasons: map[reservation.Scope]error{}}
@@ -43,8 +41,7 @@ func (t *Tally) Skipped(s reservation.Scope, reason error) {
 	t.skipped.reasons[s] = reason
 }
 
-// Unread notes why a scope could not be read: it is skipped if its data is
-// damaged, and any other error is a failure.
+// Unread records a scope that could not be read: as skipped if it is damaged, otherwise as a failure.
 func (t *Tally) Unread(s reservation.Scope, err error, damaged bool) {
 	if damaged {
 		t.Skipped(s, err)
@@ -53,11 +50,10 @@ func (t *Tally) Unread(s reservation.Scope, err error, damaged bool) {
 	t.Failed(err)
 }
 
-// HasFailed says whether anything went wrong, skipped scopes aside.
+// HasFailed reports whether anything went wrong, apart from skipped scopes.
 func (t *Tally) HasFailed() bool { return len(t.errs) > 0 }
 
-// UnreadableError says that what stands under a key is not what the contract puts
-// there, so that no retry helps.
+// UnreadableError means that a key holds damaged data, so that no retry helps.
 type UnreadableError struct {
 	Key string
 	Err error

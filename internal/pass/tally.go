@@ -12,8 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Decision counts decisions alike: the row of the table of protocol §3, what
-// it asks for, and why.
+// Decision is the key under which decisions are counted.
 type Decision struct {
 	Row   int              `json:"row"`
 	Verb  reservation.Verb `json:"verb"`
@@ -35,7 +34,7 @@ const (
 	DoneSendUnknown  = "send_unknown"
 	DoneSendBlocked  = "send_blocked"
 	DoneSendRefused  = "send_refused"
-	DoneRefused      = "refused"     // a script found another state than the decision rested on
+	DoneRefused      = "refused"     // the state changed after the decision
 	DoneFailed       = "failed"      // a script that could not be run, or of unknown outcome
 	DoneHalted       = "halted"      // a release that max_release or another halt holds back
 	DoneNoticeLost   = "notice_lost" // a restock notice that no gateway got
@@ -66,8 +65,7 @@ func NewTally() *Tally {
 	return &Tally{Decisions: map[Decision]int{}, Done: map[string]int{}, tasks: map[taskKey]*reservation.TaskReport{}, roundBegan: time.Now()}
 }
 
-// RoundAge is how long ago the pages at hand were asked for. Their Redis time is
-// behind by that much at most.
+// RoundAge is how long ago the current pages were requested. Their Redis time is at most that old.
 func (t *Tally) RoundAge() time.Duration { return time.Since(t.roundBegan) }
 
 // Decided counts one decision and notes its task.
@@ -89,9 +87,7 @@ func (t *Tally) Did(name string, n int) {
 	}
 }
 
-// Task notes that a person is asked, once per (kind, scope, cause) however
-// many members ask for it (protocol §3). The zero scope is the whole
-// installation.
+// Task records a task, one per kind, scope and cause. The zero scope means the whole installation.
 func (t *Tally) Task(s reservation.Scope, kind, cause, subject string) {
 	tag := ""
 	if s != (reservation.Scope{}) {
@@ -139,12 +135,10 @@ func (t *Tally) Sorted() []Counted {
 	return all
 }
 
-// maxErrors bounds the errors that are kept: a Redis that refuses writes fails
-// every member of a pass alike.
+// maxErrors bounds the errors kept: a Redis that refuses writes fails every member.
 const maxErrors = 10
 
-// Failed notes an error that did not end the pass: one bad scope, page or item
-// never stops the others.
+// Failed records an error, unless it is nil. The pass goes on.
 func (t *Tally) Failed(err error) {
 	switch {
 	case err == nil:
@@ -155,8 +149,7 @@ func (t *Tally) Failed(err error) {
 	}
 }
 
-// Err joins the errors noted, as many as are kept, and counts the others. It
-// is a bare *[SkippedError] if skipped scopes are all that went wrong.
+// Err joins the recorded errors. It is a bare *[SkippedError] if nothing else went wrong.
 func (t *Tally) Err() error {
 	if t.skipped != nil && !t.HasFailed() {
 		return t.skipped
@@ -180,8 +173,7 @@ func (t *Tally) ByRow() map[string]int {
 	return rows
 }
 
-// QuietCounts are the names in [Tally.Counts] of what was looked at and still
-// waits: with a broker away that is every pass.
+// QuietCounts names the counts of members that still wait. Alone they are not worth a log line.
 func QuietCounts() []string {
 	return []string{"seen", "unknown", DoneDeferred, DoneHalted, DoneSendBlocked}
 }
@@ -194,8 +186,7 @@ func RowName(row int) string {
 	return strconv.Itoa(row)
 }
 
-// Counts flattens the tally for logs, metrics and the job table: what was
-// done, and how many members were seen.
+// Counts flattens the tally for logs, metrics and the job table.
 func (t *Tally) Counts() map[string]int {
 	counts := maps.Clone(t.Done)
 	counts["seen"] = t.Seen

@@ -10,9 +10,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Cursor is a place in an index: behind the member Member at Score. The zero
-// Cursor is the start. Scores are kept as Redis has them, fractions and
-// negative ones included, since a corrupt score must not hide a member.
+// Cursor is the position after a member of an index. The zero Cursor is the start. The score is kept
+// exactly as Redis has it, so that a corrupt score hides no member.
 type Cursor struct {
 	Score   float64
 	Member  string
@@ -30,8 +29,7 @@ type PageRequest struct {
 	All     bool // every member, not only those whose score has passed
 }
 
-// PageReply is one page, or why it could not be read. A page that could not be
-// read says nothing about its scope: it is not an empty one.
+// PageReply is one page, or why it could not be read.
 type PageReply struct {
 	reservation.Page
 	Next    Cursor
@@ -52,26 +50,20 @@ type Limits struct {
 	Time  time.Duration // no further round begins after it
 }
 
-// Walk goes through the due members of one index of many scopes. Its cursors
-// outlive a pass: what a bounded pass did not reach is where the next one
-// begins, and only the end of a range returns to its start. So members that
-// stay due, of another worker or undecidable, never hide those behind them.
+// Walk goes through the due members of one index in many scopes. Its cursors outlive a pass and reset only
+// at the end of a range. So members that stay due never hide those behind them.
 type Walk struct {
 	Index reservation.Index
 	All   bool // walk every member, due or not
-	// Held is asked before every round, so that a hold takes effect within one:
-	// a pass may be long. Nil: nothing is held.
+	// Held, if set, is asked before every round, so that a hold also stops a long pass.
 	Held func(ctx context.Context) (map[reservation.Scope]bool, error)
 
 	cursors map[reservation.Scope]Cursor
 	turn    int // which scope comes first, when not all fit into a round
 }
 
-// Each reads rounds of pages and gives each round to handle, until every
-// range has ended or a limit is reached; complete tells which. The range is what
-// was due at a scope's first page: members that a pass defers, and that are due
-// again while it is still going on, are the next one's. A scope whose
-// page cannot be read is noted in the tally and left for the next pass.
+// Each reads rounds of pages and gives them to handle, until all ranges end or a limit is reached. A
+// scope's range is what was due at its first page. An unreadable scope is left to the next pass.
 func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope, limits Limits, tally *Tally,
 	handle func(ctx context.Context, pages []reservation.Page),
 ) {
@@ -121,22 +113,20 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 	tally.Complete = !tally.HasFailed()
 }
 
-// notHeld drops the scopes that are held by now; all of them if that cannot be
-// told.
+// notHeld drops the held scopes, or all of them if the holds cannot be read.
 func (w *Walk) notHeld(ctx context.Context, open []reservation.Scope, tally *Tally) []reservation.Scope {
 	if w.Held == nil {
 		return open
 	}
 	held, err := w.Held(ctx)
 	if err != nil {
-		tally.Failed(fmt.Errorf("which scopes are held: %w", err))
+		tally.Failed(fmt.Errorf("read which scopes are held: %w", err))
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(open), func(s reservation.Scope) bool { return held[s] })
 }
 
-// requests shares a round's members out evenly: with more scopes than members
-// the rest wait for the next round.
+// requests divides a round evenly among the scopes. Those that do not fit wait for the next round.
 func (w *Walk) requests(open []reservation.Scope, batch int, until map[reservation.Scope]int64) []PageRequest {
 	share := max(batch/len(open), min(minShare, batch))
 	requests := make([]PageRequest, 0, len(open))
@@ -152,8 +142,7 @@ func (w *Walk) requests(open []reservation.Scope, batch int, until map[reservati
 // minShare keeps pages from becoming so small that round trips outweigh them.
 const minShare = 32
 
-// inTurn starts each pass with another scope, so that a pass that ends early
-// does not always end before the same ones.
+// inTurn rotates the scopes, so that passes that end early do not always miss the same ones.
 func (w *Walk) inTurn(scopes []reservation.Scope) []reservation.Scope {
 	if len(scopes) == 0 {
 		return nil

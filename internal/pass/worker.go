@@ -8,8 +8,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Worker is what every worker has in common: whose due members it decides, by
-// which claims and policy, how it acts, and how far one pass goes.
+// Worker is the part that scanner, fencer and compensator share.
 type Worker struct {
 	Actor  *Actor
 	Claims Claims
@@ -22,10 +21,8 @@ type Worker struct {
 	walk Walk
 }
 
-// Through is one pass: it goes once through the due members of the index, within
-// the limits, gives each round of pages to handle, and reports the tasks of
-// its tally. Its error joins what went wrong; the tally counts what was done
-// all the same.
+// Through makes one pass over the due members of the index and reports its tasks. The tally is valid even
+// if there is an error.
 func (w *Worker) Through(ctx context.Context, index reservation.Index,
 	handle func(ctx context.Context, pages []reservation.Page, tally *Tally),
 ) (*Tally, error) {
@@ -42,14 +39,13 @@ func (w *Worker) Through(ctx context.Context, index reservation.Index,
 	return tally, tally.Err()
 }
 
-// Tasks takes what a person is asked for.
+// Tasks stores tasks for people.
 type Tasks interface {
 	ReportTasks(ctx context.Context, reports []reservation.TaskReport) error
 }
 
-// Finish reports the tally's tasks. It is given time even when the pass has
-// none left, since a task that is lost is a person not asked. What could not be
-// reported is an error of the tally, and taken is false.
+// Finish stores the tally's tasks and reports whether that worked. It does so even after ctx has ended, or
+// nobody would learn of them.
 func Finish(ctx context.Context, tasks Tasks, tally *Tally) (taken bool) {
 	reports := tally.Tasks()
 	if len(reports) == 0 {

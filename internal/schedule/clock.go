@@ -5,12 +5,11 @@ import "time"
 // Cron's own runner compares readings of the wall clock, so it starts nothing
 // after that clock was put back. Here cron only says when a schedule is due.
 
-// lookEvery is how soon a step of the wall clock is noticed.
-const lookEvery = time.Second
+// clockCheckInterval is how soon a step of the wall clock is noticed.
+const clockCheckInterval = time.Second
 
-// keepTime starts the job whenever it is due, until the scheduler stops. place
-// is the job's position in the list. The caller holds mu.
-func (s *Scheduler) keepTime(e *entry, place int) {
+// startTimer starts the job whenever it is due. place is its position in the list. The caller holds mu.
+func (s *Scheduler) startTimer(e *entry, place int) {
 	if pause, ok := e.when.(every); ok {
 		first := time.Duration(pause) * time.Duration(place) / time.Duration(len(s.jobs))
 		e.expect(first)
@@ -29,10 +28,9 @@ func (s *Scheduler) byPause(e *entry, first, pause time.Duration) {
 	}
 }
 
-// byCalendar computes the next time anew at each look at the wall clock. All
-// times that a step forward passed over make one run.
+// byCalendar follows the wall clock. If the clock jumps over several due times, the job runs once.
 func (s *Scheduler) byCalendar(e *entry, next time.Time, wait time.Duration) {
-	for !next.IsZero() && s.sleep(min(wait, lookEvery)) {
+	for !next.IsZero() && s.sleep(min(wait, clockCheckInterval)) {
 		now := s.wall()
 		if !now.Before(next) {
 			s.ticks.Go(func() { s.tick(e) })

@@ -1,13 +1,5 @@
-// Package schedule runs the workers: each is one job with a schedule. It
-// never overlaps itself, survives its own panics, ends within a time limit and
-// can also be run by hand (protocol §4).
-//
-// Every run, scheduled or by hand, goes through the same steps:
-//
-//	pause → gate → overlap guard → time limit → recovery → the job
-//
-// Recovery is the innermost step: a panic ends one run with an error and gives
-// back everything that the outer steps hold, so that the next tick runs.
+// Package schedule runs jobs, on a schedule or by hand. A job never overlaps itself, has a time limit, and
+// runs again after a panic.
 package schedule
 
 import (
@@ -27,16 +19,13 @@ import (
 type Job struct {
 	// Name is the job's name in commands, logs and metrics.
 	Name string
-	// Schedule is "@every 300ms", or six cron fields beginning with the second,
-	// in UTC; see [ParseSchedule].
+	// Schedule is read by [ParseSchedule]. Times are in UTC.
 	Schedule string
 	// Limit is the longest time of one run; its context ends then.
 	Limit time.Duration
-	// Quiet names items that alone are not worth a line in the log: what was
-	// looked at and still waits.
+	// Quiet names the items that alone are not worth a log line.
 	Quiet []string
-	// Run does one pass. It returns soon after its context ends, and what it has
-	// done so far even when it fails. A [Skipping] error is no failure.
+	// Run does one pass and returns soon after its context ends. Its result counts even with an error.
 	Run func(ctx context.Context) (Result, error)
 }
 
@@ -52,8 +41,8 @@ func (j Job) validate() error {
 	return nil
 }
 
-// Skipping is the error of a run that was done but for some scopes. It counts
-// only if it is the run's whole error: wrapped or joined, something else failed.
+// Skipping is the error of a run that only skipped some scopes. It is not a failure. If it is wrapped or
+// joined, something else has failed.
 type Skipping interface {
 	error
 	SkippedScopes() int
@@ -62,10 +51,10 @@ type Skipping interface {
 // ItemSkippedScopes is the name of their number in a run's [Result].
 const ItemSkippedScopes = "skipped_scopes"
 
-// Result is what one run did: how many items met which fate.
+// Result counts what a run did, by name.
 type Result map[string]int
 
-// changed says whether the run did anything but the quiet items.
+// changed reports whether any item other than the quiet ones was counted.
 func (r Result) changed(quiet []string) bool {
 	for name, n := range r {
 		if n != 0 && !slices.Contains(quiet, name) {
@@ -103,7 +92,7 @@ type Outcome string
 // The outcomes.
 const (
 	Succeeded Outcome = "success"
-	Partial   Outcome = "partial" // done but for some scopes
+	Partial   Outcome = "partial" // some scopes were skipped
 	Failed    Outcome = "error"
 	Panicked  Outcome = "panic"
 	TimedOut  Outcome = "timeout"   // failed after its time limit
@@ -124,8 +113,8 @@ type Run struct {
 	TraceID  string // of its trace; empty if it was not traced
 }
 
-// excuseSkipped makes a partial run of one whose only error is skipped scopes.
-func (r *Run) excuseSkipped() {
+// markPartial makes a partial run of one whose only error is skipped scopes.
+func (r *Run) markPartial() {
 	skipped, ok := r.Err.(Skipping) //nolint:errorlint // see Skipping
 	if !ok {
 		return

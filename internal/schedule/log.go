@@ -6,28 +6,25 @@ import (
 	"time"
 )
 
-// notRun is the trouble of a job that the gate does not let run, because it could
-// not find out whether it may.
+// notRun stands for a run that was skipped because the gate failed.
 const notRun Outcome = "not_run"
 
-// tellEvery is how often the log says aloud that a job goes on failing.
-const tellEvery = 10 * time.Minute
+// repeatInterval is how often a lasting problem is logged again.
+const repeatInterval = 10 * time.Minute
 
-// failed notes a failure and says at which level it is logged: in an outage the
-// first of its kind and then one now and then are loud, the others are for those
-// who debug.
+// failed counts a failure and returns its log level. Repeats are logged at level debug.
 func (s *Scheduler) failed(e *entry, trouble Outcome, loud slog.Level) slog.Level {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e.failures++
-	if e.trouble == trouble && time.Since(e.told) < tellEvery {
+	if e.trouble == trouble && time.Since(e.told) < repeatInterval {
 		return slog.LevelDebug
 	}
 	e.trouble, e.told = trouble, time.Now()
 	return loud
 }
 
-// recovered forgets the failures in a row, and says how many they were.
+// recovered resets the count of consecutive failures and returns it.
 func (s *Scheduler) recovered(e *entry) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,12 +60,11 @@ func (s *Scheduler) logRun(log *slog.Logger, e *entry, run Run) {
 	}
 }
 
-// logSkipped tells when the number of skipped scopes changes, and now and then
-// while there are any.
+// logSkipped logs the number of skipped scopes when it changes, and now and then while it is above 0.
 func (s *Scheduler) logSkipped(log *slog.Logger, e *entry, run Run) {
 	n := run.Items[ItemSkippedScopes]
 	s.mu.Lock()
-	tell := n != e.skipped || n > 0 && time.Since(e.skippedTold) >= tellEvery
+	tell := n != e.skipped || n > 0 && time.Since(e.skippedTold) >= repeatInterval
 	if tell {
 		e.skipped, e.skippedTold = n, time.Now()
 	}

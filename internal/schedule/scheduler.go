@@ -17,8 +17,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// Recorder observes runs. Its methods are called from the run's goroutine and
-// return at once.
+// Recorder observes runs. Its methods must not block.
 type Recorder interface {
 	JobStarted(run Run)
 	JobFinished(run Run)
@@ -26,24 +25,15 @@ type Recorder interface {
 	JobSkipped(job string, reason error)
 }
 
-// Gate decides outside this process whether a run may take place: another
-// process may be running the job, or a person may have paused it.
-type Gate interface {
-	// Enter returns a function that gives back what the run holds, or an error
-	// that says why it may not run: [ErrAlreadyRunning], [ErrPaused], or that
-	// the question could not be answered, which also means no.
-	Enter(ctx context.Context, job string, manual bool) (leave func(), err error)
-}
-
 // Options is what a [Scheduler] needs. All are optional.
 type Options struct {
 	Logger   *slog.Logger // nil: [slog.Default]
 	Recorder Recorder
-	Gate     Gate
+	// Gate is asked before each run. Any error, such as [ErrPaused], keeps the job from running.
+	Gate func(ctx context.Context, job string, manual bool) error
 }
 
-// Scheduler holds the jobs. It goes once from new to started to stopped; jobs
-// can be run by hand before it is started, which is how a single pass is made.
+// Scheduler runs jobs. It cannot be started again after a stop.
 type Scheduler struct {
 	opts   Options
 	wall   func() time.Time // the wall clock, which may be stepped
@@ -60,17 +50,15 @@ type Scheduler struct {
 
 // entry is one job and its state, which Scheduler.mu guards.
 type entry struct {
-	job    Job
-	when   cron.Schedule
-	paused bool
-	busy   bool
-	began  time.Time // of the run that is going on
-	last   *Run
-	due    atomic.Pointer[time.Time] // when it is to be started next; not guarded by mu
+	job   Job
+	when  cron.Schedule
+	busy  bool
+	began time.Time                 // of the run that is going on
+	due   atomic.Pointer[time.Time] // when it is to be started next; not guarded by mu
 
 	trouble  Outcome   // of the runs that fail in a row, or notRun; empty: the last one succeeded
 	failures int       // how many they are
-	told     time.Time // when the log last said so aloud
+	told     time.Time // when that was last logged above level debug
 
 	skipped     int // scopes that the last run without a failure left out
 	skippedTold time.Time
@@ -90,8 +78,7 @@ func New(opts Options) *Scheduler {
 	}
 }
 
-// Add registers a job. It fails after [Scheduler.Start], for a second job of
-// the same name and for a schedule that cannot be read.
+// Add registers a job. Call it before [Scheduler.Start].
 func (s *Scheduler) Add(job Job) error {
 	if err := job.validate(); err != nil {
 		return err
@@ -121,9 +108,8 @@ func (s *Scheduler) find(name string) *entry {
 	return s.jobs[i]
 }
 
-// Start begins to run the jobs and returns at once. The first runs of jobs with
-// a fixed pause are spread over that pause, the first job's comes at once. A
-// second call does nothing; after [Scheduler.Stop] it fails.
+// Start returns at once. It staggers the first runs of jobs with a fixed pause. A second call does
+// nothing.
 func (s *Scheduler) Start() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,13 +121,12 @@ func (s *Scheduler) Start() error {
 	}
 	s.started = true
 	for i, e := range s.jobs {
-		s.keepTime(e, i)
+		s.startTimer(e, i)
 	}
 	return nil
 }
 
-// Stop ends all runs through their contexts, waits for them until ctx ends, and
-// says which are still going on then. It may be called at any time and again.
+// Stop cancels all runs and waits for them until ctx ends. It may be called at any time, and again.
 func (s *Scheduler) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopped = true
@@ -174,9 +159,7 @@ func (s *Scheduler) busy() []string {
 	return names
 }
 
-// Run runs a job now, in the caller's goroutine, and returns what it did. The
-// error says why it did not run, or is that of the run. A paused job can be run
-// by hand; a running one cannot ([ErrAlreadyRunning]).
+// Run runs a job now, in the caller's goroutine. It returns [ErrAlreadyRunning] if the job is running.
 func (s *Scheduler) Run(ctx context.Context, name string) (Run, error) {
 	s.mu.Lock()
 	e := s.find(name)
@@ -191,33 +174,10 @@ func (s *Scheduler) Run(ctx context.Context, name string) (Run, error) {
 	return run, run.Err
 }
 
-// Pause keeps a job from being run by the schedule; a run that is going on ends
-// as usual.
-func (s *Scheduler) Pause(name string) error { return s.setPaused(name, true) }
-
-// Resume undoes [Scheduler.Pause].
-func (s *Scheduler) Resume(name string) error { return s.setPaused(name, false) }
-
-func (s *Scheduler) setPaused(name string, paused bool) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	e := s.find(name)
-	if e == nil {
-		return fmt.Errorf("job %s: %w", name, ErrUnknownJob)
-	}
-	e.paused = paused
-	return nil
-}
-
 // Status is what is known of a job.
 type Status struct {
-	Name     string
-	Schedule string
-	Limit    time.Duration
-	Paused   bool
-	Running  bool
-	Next     time.Time // zero while the scheduler is not started
-	Last     *Run      // the last run that ended, nil if there is none
+	Name string
+	Next time.Time // zero while the scheduler is not started
 }
 
 // Jobs lists all jobs in the order in which they were added.
@@ -226,10 +186,7 @@ func (s *Scheduler) Jobs() []Status {
 	defer s.mu.Unlock()
 	out := make([]Status, 0, len(s.jobs))
 	for _, e := range s.jobs {
-		st := Status{
-			Name: e.job.Name, Schedule: e.job.Schedule, Limit: e.job.Limit,
-			Paused: e.paused, Running: e.busy, Last: e.last,
-		}
+		st := Status{Name: e.job.Name}
 		if s.started && !s.stopped {
 			st.Next = s.nextRun(e)
 		}
@@ -257,9 +214,9 @@ func (s *Scheduler) tick(e *entry) {
 	}
 }
 
-// try runs the job if it may: the steps of the package comment.
+// try runs the job, unless it is running or the gate refuses.
 func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error) {
-	if err := s.acquire(e, manual); err != nil {
+	if err := s.acquire(e); err != nil {
 		return Run{}, err
 	}
 	defer s.release(e)
@@ -272,11 +229,9 @@ func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error)
 	defer cancelLimit()
 
 	if s.opts.Gate != nil {
-		leave, err := s.opts.Gate.Enter(ctx, e.job.Name, manual)
-		if err != nil {
+		if err := s.opts.Gate(ctx, e.job.Name, manual); err != nil {
 			return Run{}, err
 		}
-		defer leave()
 	}
 	run := Run{Job: e.job.Name, Manual: manual, Started: time.Now()}
 	if s.opts.Recorder != nil {
@@ -284,14 +239,11 @@ func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error)
 	}
 	ctx, span := otel.Tracer(tracerName).Start(ctx, "job "+e.job.Name, trace.WithNewRoot())
 	run.TraceID = traceID(span)
-	run.Items, run.Err = guarded(ctx, e.job.Run)
+	run.Items, run.Err = recovering(ctx, e.job.Run)
 	run.Finished = time.Now()
 	run.Outcome, run.Changed = outcome(ctx, run.Err), run.Items.changed(e.job.Quiet)
-	run.excuseSkipped()
+	run.markPartial()
 	endSpan(span, run)
-	s.mu.Lock()
-	e.last = &run
-	s.mu.Unlock()
 	if s.opts.Recorder != nil {
 		s.opts.Recorder.JobFinished(run)
 	}
@@ -299,14 +251,12 @@ func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error)
 }
 
 // acquire takes the job for one run, or says why it may not run.
-func (s *Scheduler) acquire(e *entry, manual bool) error {
+func (s *Scheduler) acquire(e *entry) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case s.stopped:
 		return ErrStopped
-	case e.paused && !manual:
-		return ErrPaused
 	case e.busy:
 		return ErrAlreadyRunning
 	}
@@ -347,8 +297,8 @@ type panicError struct {
 
 func (p *panicError) Error() string { return fmt.Sprintf("panic: %v", p.value) }
 
-// guarded makes an error of a panic.
-func guarded(ctx context.Context, run func(context.Context) (Result, error)) (items Result, err error) {
+// recovering turns a panic into an error.
+func recovering(ctx context.Context, run func(context.Context) (Result, error)) (items Result, err error) {
 	defer func() {
 		if v := recover(); v != nil {
 			items, err = nil, &panicError{value: v, stack: debug.Stack()}

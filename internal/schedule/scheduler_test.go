@@ -154,7 +154,7 @@ func TestOverlapIsRefused(t *testing.T) {
 		if _, err := s.Run(t.Context(), "fencer"); !errors.Is(err, ErrAlreadyRunning) {
 			t.Errorf("by hand during a run: %v, want %v", err, ErrAlreadyRunning)
 		}
-		if st := s.Jobs()[0]; !st.Running {
+		if st := s.busy(); len(st) != 1 {
 			t.Error("the job is not shown as running")
 		}
 		time.Sleep(1200 * time.Millisecond) // 2.7 s: the first run has ended
@@ -270,92 +270,6 @@ func TestManualCaller(t *testing.T) {
 			t.Errorf("absent: %v", err)
 		}
 		stop(t, s)
-	})
-}
-
-func TestPause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := New(Options{Logger: quiet()})
-		n := 0
-		add(t, s, Job{Name: "scanner", Schedule: "@every 1s", Run: func(context.Context) (Result, error) { n++; return nil, nil }})
-		if err := s.Pause("scanner"); err != nil {
-			t.Fatal(err)
-		}
-		start(t, s)
-		time.Sleep(5500 * time.Millisecond)
-		synctest.Wait()
-		if n != 0 || !s.Jobs()[0].Paused {
-			t.Errorf("%d runs while paused", n)
-		}
-		if _, err := s.Run(t.Context(), "scanner"); err != nil || n != 1 {
-			t.Errorf("by hand while paused: %v, %d runs", err, n)
-		}
-		if err := s.Resume("scanner"); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(3 * time.Second)
-		synctest.Wait()
-		if n != 4 {
-			t.Errorf("%d runs, want 4", n)
-		}
-		for _, err := range []error{s.Pause("x"), s.Resume("x")} {
-			if !errors.Is(err, ErrUnknownJob) {
-				t.Error(err)
-			}
-		}
-		stop(t, s)
-	})
-}
-
-// gate refuses with err, or lets one in and counts those who left.
-type gate struct {
-	mu      sync.Mutex
-	err     error
-	in, out int
-}
-
-func (g *gate) set(err error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.err = err
-}
-
-func (g *gate) Enter(context.Context, string, bool) (func(), error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.err != nil {
-		return nil, g.err
-	}
-	g.in++
-	return func() {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		g.out++
-	}, nil
-}
-
-func TestGate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g, rec := &gate{err: ErrAlreadyRunning}, &record{}
-		s := New(Options{Logger: quiet(), Gate: g, Recorder: rec})
-		n := 0
-		add(t, s, Job{Name: "scanner", Schedule: "@every 1s", Run: func(context.Context) (Result, error) { n++; panic("x") }})
-		if _, err := s.Run(t.Context(), "scanner"); !errors.Is(err, ErrAlreadyRunning) || n != 0 {
-			t.Errorf("by hand while another process runs it: %v, %d runs", err, n)
-		}
-		start(t, s)
-		time.Sleep(100 * time.Millisecond)
-		g.set(errors.New("database unreachable"))
-		time.Sleep(time.Second)
-		g.set(nil)
-		time.Sleep(time.Second)
-		stop(t, s)
-		if n != 1 || g.in != 1 || g.out != 1 {
-			t.Errorf("%d runs, gate entered %d and left %d times, want 1 each", n, g.in, g.out)
-		}
-		if len(rec.skipped) != 2 {
-			t.Errorf("skipped %v, want two", rec.skipped)
-		}
 	})
 }
 
@@ -484,4 +398,30 @@ func TestResult(t *testing.T) {
 	if !r.changed(quiet) || (Result{"failed": 0}).changed(nil) || Result(nil).changed(nil) || (Result{"deferred": 2}).changed(quiet) {
 		t.Error("changed: want true for what was sent alone")
 	}
+}
+
+func TestGate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		answers, rec := make(chan error, 3), &record{}
+		for _, err := range []error{ErrPaused, errors.New("database unreachable"), nil} {
+			answers <- err
+		}
+		s := New(Options{Logger: quiet(), Recorder: rec, Gate: func(_ context.Context, _ string, manual bool) error {
+			if manual {
+				return ErrStopped
+			}
+			return <-answers
+		}})
+		n := 0
+		add(t, s, Job{Name: "scanner", Schedule: "@every 1s", Run: func(context.Context) (Result, error) { n++; return nil, nil }})
+		if _, err := s.Run(t.Context(), "scanner"); !errors.Is(err, ErrStopped) || n != 0 {
+			t.Errorf("by hand, against the gate: %v, %d runs", err, n)
+		}
+		start(t, s)
+		time.Sleep(2100 * time.Millisecond)
+		stop(t, s)
+		if n != 1 || len(rec.skipped) != 2 {
+			t.Errorf("%d runs, skipped %v; want one run and two skipped", n, rec.skipped)
+		}
+	})
 }

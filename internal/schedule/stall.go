@@ -6,19 +6,12 @@ import (
 	"time"
 )
 
-// stallSlack is how late everything may be on a machine that has other things
-// to do, or that stood still for a while.
+// stallSlack allows for a machine that is overloaded or was suspended.
 const stallSlack = 30 * time.Second
 
-// Stalled says what makes no progress any more, one error for each job: a run
-// that goes on although its time limit passed as long ago as the limit is long,
-// and at least half a minute ago, or one that the schedule should have started
-// half a minute ago and did not. A run that fails, is paused or is kept out by
-// the gate has ended, which is progress. It is nil before [Scheduler.Start] and
-// after [Scheduler.Stop], which has a limit of its own.
-//
-// Only a defect stalls a job, since its context ended with its limit: whoever
-// watches the process should replace it.
+// Stalled returns an error for each job that runs far beyond its time limit, or is overdue and was not
+// started. Only a defect causes that, so the process should be restarted. A job that fails or is paused is
+// not stalled: a restart would not help it.
 func (s *Scheduler) Stalled() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
