@@ -1,0 +1,51 @@
+package stores
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/rocketmq"
+	"github.com/seckill/reconciler/migrations"
+)
+
+// ExamineRedis asks every server how it is set up. An error means wrong settings.
+func ExamineRedis(ctx context.Context, c config.Redis) ([]probe.RedisNode, error) {
+	prober, err := OpenProber(c)
+	if err != nil {
+		return nil, err
+	}
+	defer prober.Close()
+	return prober.Nodes(ctx, redisstore.Full), nil
+}
+
+// ExaminePostgres asks the server how it is set up. If the server answers and the
+// schema fits, it also calls more with the open store.
+func ExaminePostgres(ctx context.Context, c config.Config, more func(*pgstore.Store, probe.Postgres)) probe.Postgres {
+	store, err := pgstore.Open(ctx, c.Postgres, pgstore.Named("reconciler-doctor"))
+	if err != nil {
+		return probe.Postgres{Err: err}
+	}
+	defer store.Close()
+	found := store.Examine(ctx, c.Postgres.URL, c.RocketMQ.Topic, c.Postgres.ConnectTimeout)
+	if found.Err != nil {
+		return found
+	}
+	if found.SchemaErr = migrations.Check(ctx, store.Pool()); found.SchemaErr == nil {
+		more(store, found)
+	}
+	return found
+}
+
+// ExamineRocketMQ asks every name server and broker how it is set up. An error means wrong settings.
+func ExamineRocketMQ(ctx context.Context, c config.RocketMQ) (probe.RocketMQ, error) {
+	evidence, err := rocketmq.NewEvidence(c, nil, slog.Default())
+	if err != nil {
+		return probe.RocketMQ{}, err
+	}
+	defer evidence.Close()
+	return evidence.Examine(ctx), nil
+}
