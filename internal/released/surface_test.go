@@ -1,0 +1,163 @@
+package released
+
+import (
+	"encoding/json"
+	"go/ast"
+	"go/constant"
+	"go/types"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/tools/go/packages"
+)
+
+const module = "github.com/seckill/reconciler/"
+
+// surface is what one checkout shows to other programs.
+type surface struct {
+	root     string
+	program  string
+	packages []*packages.Package
+}
+
+func readSurface(t *testing.T, root, program string) surface {
+	t.Helper()
+	mode := packages.NeedName | packages.NeedSyntax | packages.NeedTypes | packages.NeedTypesInfo
+	all, err := packages.Load(&packages.Config{Dir: root, Mode: mode}, "./...")
+	if err != nil || packages.PrintErrors(all) > 0 {
+		t.Fatalf("load the packages of %s: %v", root, err)
+	}
+	// These speak to the services or to developers, not to our users.
+	private := regexp.MustCompile(`/(devstack|remoting)\b`)
+	return surface{root, program, slices.DeleteFunc(all, func(p *packages.Package) bool { return private.MatchString(p.PkgPath) })}
+}
+
+func (s surface) run(t *testing.T, args ...string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), s.program, args...)
+	cmd.Dir, cmd.Env = s.root, []string{}
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("reconciler %v: %v", args, err)
+	}
+	return string(out)
+}
+
+var (
+	subcommandLine = regexp.MustCompile(`(?m)^  ([a-z-]+) `)
+	flagLine       = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[a-z-]+)`)
+	metricRow      = regexp.MustCompile("(?m)^\\| `(seckill_\\w+)")
+	route          = regexp.MustCompile(`^(GET|POST) /`)
+)
+
+// commands walks the help from the given command downwards.
+func (s surface) commands(t *testing.T, path ...string) []string {
+	t.Helper()
+	name := strings.Join(append([]string{"reconciler"}, path...), " ")
+	help, flags, _ := strings.Cut(s.run(t, append(path, "--help")...), "\nFlags:\n")
+	flags, _, _ = strings.Cut(flags, "\nGlobal Flags:\n")
+	found := []string{name}
+	for _, flag := range flagLine.FindAllStringSubmatch(flags, -1) {
+		if flag[2] != "--help" {
+			found = append(found, name+" "+flag[2], strings.TrimSpace(name+" "+flag[1]))
+		}
+	}
+	_, children, _ := strings.Cut(help, "\nAvailable Commands:\n")
+	for _, child := range subcommandLine.FindAllStringSubmatch(children, -1) {
+		found = append(found, s.commands(t, slices.Concat(path, child[1:])...)...)
+	}
+	return found
+}
+
+func (s surface) settings(t *testing.T) (keys []string) {
+	t.Helper()
+	var shown struct {
+		Settings []map[string]any `json:"settings"`
+	}
+	if err := json.Unmarshal([]byte(s.run(t, "config", "show", "--output", "json")), &shown); err != nil {
+		t.Fatal(err)
+	}
+	for _, setting := range shown.Settings {
+		keys = append(keys, setting["key"].(string))
+	}
+	return keys
+}
+
+// metrics reads the manual's page, which other tests compare with a running daemon and gateway.
+func (s surface) metrics(t *testing.T) (names []string) {
+	t.Helper()
+	for _, row := range metricRow.FindAllStringSubmatch(read(t, filepath.Join(s.root, "docs/metrics.md")), -1) {
+		names = append(names, row[1])
+	}
+	return names
+}
+
+// texts lists the value of every constant string in the code.
+func (s surface) texts() (found []string) {
+	for _, p := range s.packages {
+		for _, e := range p.TypesInfo.Types {
+			if e.Value != nil && e.Value.Kind() == constant.String {
+				found = append(found, constant.StringVal(e.Value))
+			}
+		}
+	}
+	return found
+}
+
+func (s surface) routes() []string {
+	return slices.DeleteFunc(s.texts(), func(text string) bool { return !route.MatchString(text) })
+}
+
+// constants lists the exit statuses and the exported constants, with their values.
+func (s surface) constants() (found []string) {
+	for _, p := range s.packages {
+		for _, name := range p.Types.Scope().Names() {
+			c, ok := p.Types.Scope().Lookup(name).(*types.Const)
+			if ok && (importable(p) && c.Exported() || p.Name == "main" && strings.HasPrefix(name, "exit")) {
+				found = append(found, p.Name+"."+name+" = "+c.Val().ExactString())
+			}
+		}
+	}
+	return found
+}
+
+func importable(p *packages.Package) bool {
+	return p.Name != "main" && !strings.Contains(p.PkgPath, "/internal/")
+}
+
+// jsonObjects lists the fields of each struct that is encoded. The struct's name is left out, so it may move.
+func (s surface) jsonObjects() (found []string) {
+	for _, p := range s.packages {
+		for node, e := range p.TypesInfo.Types {
+			if _, declared := node.(*ast.StructType); declared {
+				found = append(found, strings.Join(jsonFields(e.Type), " "))
+			}
+		}
+	}
+	return found
+}
+
+func jsonFields(of types.Type) (fields []string) {
+	if pointer, ok := of.(*types.Pointer); ok {
+		of = pointer.Elem()
+	}
+	object, ok := of.Underlying().(*types.Struct)
+	if !ok {
+		return nil
+	}
+	for i := range object.NumFields() {
+		switch tag := reflect.StructTag(object.Tag(i)).Get("json"); {
+		case tag == "" && object.Field(i).Embedded():
+			fields = append(fields, jsonFields(object.Field(i).Type())...)
+		case tag != "" && tag != "-":
+			fields = append(fields, tag)
+		}
+	}
+	slices.Sort(fields)
+	return fields
+}

@@ -1,0 +1,11 @@
+package migrations
+
+import "testing"
+
+// A released program that migrates at the same moment must wait for the same locks.
+func TestLocksKeepTheirReleasedKeys(t *testing.T) {
+	t.Parallel()
+	if schemaSet.lockID != 0x5ec_c111_0001 || referenceSet.lockID != 0x5ec_c111_0002 {
+		t.Errorf("the keys are %#x and %#x", schemaSet.lockID, referenceSet.lockID)
+	}
+}
