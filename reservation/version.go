@@ -1,6 +1,7 @@
 package reservation
 
 import (
+	"hash/fnv"
 	"strconv"
 	"time"
 )
@@ -53,3 +54,30 @@ const (
 	ScopePaused   = "PAUSED"
 	ScopeClosed   = "CLOSED" // final
 )
+
+// BucketOf is the bucket that a user keeps for a whole activity version:
+// FNV-1a-64(activity ␀ sku ␀ user) mod buckets, and 0 when buckets ≤ 1.
+func BucketOf(activityID, skuID, userID string, buckets int64) int64 {
+	if buckets <= 1 {
+		return 0
+	}
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(activityID + "\x00" + skuID + "\x00" + userID))
+	return int64(h.Sum64() % uint64(buckets)) //nolint:gosec // below buckets, an int64
+}
+
+// Allocation is the initial stock of each bucket: total/buckets, the first
+// total mod buckets get one more (spec §2).
+func Allocation(total, buckets int64) []int64 {
+	if buckets < 1 {
+		buckets = 1
+	}
+	out := make([]int64, buckets)
+	for i := range out {
+		out[i] = total / buckets
+		if int64(i) < total%buckets {
+			out[i]++
+		}
+	}
+	return out
+}

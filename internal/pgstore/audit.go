@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -73,4 +74,55 @@ func auditScopes(ctx context.Context, tx pgx.Tx, scopes []reservation.Scope, e A
 		}
 	}
 	return nil
+}
+
+// AuditEach adds all entries to the audit trail, or none.
+func (s *Store) AuditEach(ctx context.Context, entries []AuditEntry) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	return s.write(ctx, "write the audit trail", func(tx pgx.Tx) error {
+		for _, e := range entries {
+			if err := addAudit(ctx, tx, e); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// trailRow is a note as the statement below reads it.
+type trailRow struct {
+	Actor   string         `json:"actor"`
+	Action  string         `json:"action"`
+	Scope   string         `json:"scope"`
+	Subject string         `json:"subject"`
+	Reason  string         `json:"reason"`
+	Detail  map[string]any `json:"detail"`
+}
+
+// NoteRepairs adds an entry for each note to the audit trail, in one statement.
+func (s *Store) NoteRepairs(ctx context.Context, notes []reconcile.RepairNote) error {
+	if len(notes) == 0 {
+		return nil
+	}
+	rows := make([]trailRow, len(notes))
+	for i, n := range notes {
+		detail := map[string]any{"check": n.Check, "run_id": n.RunID, "before": n.Before}
+		if n.Stage == reconcile.RepairEnded {
+			detail["after"], detail["outcome"] = n.After, n.Outcome
+		}
+		rows[i] = trailRow{n.Actor, string(n.Stage), n.Scope.Tag(), n.Subject, n.Why, detail}
+	}
+	encoded, err := encodeJSON(rows)
+	if err != nil {
+		return fmt.Errorf("encode %d entries of the audit trail: %w", len(notes), err)
+	}
+	return s.write(ctx, "write the audit trail", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `
+			INSERT INTO seckill.audit_log (actor, action, scope, subject, reason, detail)
+			SELECT r.actor, r.action, r.scope, r.subject, r.reason, r.detail
+			FROM jsonb_to_recordset($1::jsonb) AS r (actor text, action text, scope text, subject text, reason text, detail jsonb)`, encoded)
+		return err
+	})
 }

@@ -42,11 +42,6 @@ type Standing struct {
 	subscribed bool
 }
 
-// rowQuerier is a pool or a transaction.
-type rowQuerier interface {
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-}
-
 // describeServer reads PostgreSQL's half of a standing.
 func describeServer(ctx context.Context, db rowQuerier) (st Standing, err error) {
 	err = db.QueryRow(ctx, `
@@ -69,12 +64,6 @@ func (s *Store) Standing(ctx context.Context, notes authority.Keeper, scopes []r
 	}
 	st.Scopes, st.Readings = scopes, notes.Notes(ctx, scopes)
 	return st, nil
-}
-
-// LiveScopes are the names of the scopes that are not past their retention.
-func (s *Store) LiveScopes(ctx context.Context) ([]reservation.Scope, error) {
-	registered, err := s.Scopes(ctx, ScopeFilter{Live: true})
-	return ScopesOf(registered), err
 }
 
 // LiveStanding is [Store.Standing] for all live scopes.

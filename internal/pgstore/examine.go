@@ -11,9 +11,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/pgstore/claims"
 	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Examine asks how PostgreSQL is set up: what the promises rest on (protocol
@@ -161,4 +164,37 @@ func (n planNode) reads() []planNode {
 		found = append(found, child.reads()...)
 	}
 	return found
+}
+
+// Server says what of the server's settings the promises rest on. Our own
+// sessions set synchronous_commit themselves: what others begin with counts.
+func (s *Store) Server(ctx context.Context) (reconcile.PostgresServer, error) {
+	var p reconcile.PostgresServer
+	err := s.pool.QueryRow(ctx, `
+		SELECT pg_is_in_recovery(), (SELECT reset_val FROM pg_settings WHERE name = 'synchronous_commit'), current_setting('fsync'), current_setting('full_page_writes')`).
+		Scan(&p.InRecovery, &p.SynchronousCommit, &p.Fsync, &p.FullPageWrites)
+	return p, failed("read the settings of PostgreSQL", err)
+}
+
+// ExamineAuthority asks what a check before a release would find. It changes nothing.
+func (s *Store) ExamineAuthority(ctx context.Context, notes authority.Keeper) probe.Authority {
+	var a probe.Authority
+	err := s.pool.QueryRow(ctx, `
+		SELECT current_setting('transaction_read_only')::boolean, refusal,
+		       EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND state IN ('open', 'approved'))
+		FROM seckill.wal_state()`, reservation.TaskPostgresChanged).Scan(&a.ReadOnly, &a.WALRefusal, &a.Unfenced)
+	if err != nil {
+		return probe.Authority{Err: failed("ask whether PostgreSQL takes writes", err)}
+	}
+	st, err := s.LiveStanding(ctx, notes)
+	if err != nil {
+		return probe.Authority{Err: err}
+	}
+	due, err := s.planRenewal(ctx, st)
+	if err != nil {
+		return probe.Authority{Err: err}
+	}
+	a.Objection, a.Remedy, a.NotesErr = st.Objection(), st.Remedy(), st.Unread()
+	a.Unfenced = a.Unfenced || len(due.doubts) > 0
+	return a
 }

@@ -229,3 +229,10 @@ func (s *Store) ServerTime(ctx context.Context) (time.Time, error) {
 	err := s.pool.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now)
 	return now.UTC(), failed("read PostgreSQL's clock", err)
 }
+
+// Now is the server's time, which the times of tasks are of.
+func (s *Store) Now(ctx context.Context) (time.Time, error) {
+	var now time.Time
+	err := s.pool.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now)
+	return now, failed("ask for the time", err)
+}

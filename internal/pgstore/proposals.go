@@ -64,18 +64,3 @@ func (s *Store) DropProposals(ctx context.Context, task int64, reservationIDs []
 		return err
 	})
 }
-
-// AuditEach adds all entries to the audit trail, or none.
-func (s *Store) AuditEach(ctx context.Context, entries []AuditEntry) error {
-	if len(entries) == 0 {
-		return nil
-	}
-	return s.write(ctx, "write the audit trail", func(tx pgx.Tx) error {
-		for _, e := range entries {
-			if err := addAudit(ctx, tx, e); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}

@@ -26,37 +26,6 @@ type Rolled struct {
 	Left int64 // units of the new version
 }
 
-// ErrNoStockRow says that the reference schema has no stock of a version.
-var ErrNoStockRow = errors.New("shop.stock has no row of this version")
-
-// referenceStock says that shop.stock is what orders deduct from: it is there,
-// and the orders that count are those of the same schema.
-const referenceStock = `SELECT seckill.reference_stock_counts()`
-
-// HasReferenceStock says whether the stock table is that of the reference schema.
-// Otherwise it is the adopter's.
-func (s *Store) HasReferenceStock(ctx context.Context) (bool, error) {
-	var ours bool
-	err := s.pool.QueryRow(ctx, referenceStock).Scan(&ours)
-	return ours, failed("look for the reference schema", err)
-}
-
-// StockCapped says whether a version of an adopter's stock table can sell nothing
-// more: its total is what was sold. known is false where no row of
-// seckill.stock_evidence tells.
-func (s *Store) StockCapped(ctx context.Context, activityID, skuID string, version int64) (capped, known bool, err error) {
-	const action = "read the stock of the old version"
-	if err := s.pool.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&known); err != nil || !known {
-		return false, false, failed(action, err)
-	}
-	err = s.pool.QueryRow(ctx, `SELECT total <= sold FROM seckill.stock_evidence
-		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`, activityID, skuID, version).Scan(&capped)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return false, false, nil
-	}
-	return capped, true, failed(action, err)
-}
-
 // ErrRolling says that somebody else rolls the activity now.
 var ErrRolling = errors.New("the activity is being rolled by somebody else")
 

@@ -3,19 +3,13 @@ package pgstore
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"net"
-	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/exaring/otelpgx"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -34,21 +28,6 @@ func Named(name string) Option {
 func Traced(c *pgx.ConnConfig) {
 	c.Tracer = otelpgx.NewTracer(otelpgx.WithDisableConnectionDetailsInAttributes())
 }
-
-// Errors that callers act on.
-var (
-	// ErrUnavailable: the server cannot be reached, refuses connections or did
-	// not answer in time. Nothing is known of what was asked.
-	ErrUnavailable = errors.New("PostgreSQL is unavailable")
-	// ErrInRecovery: the server is a standby. Nothing can be fenced on it, and
-	// its evidence may be old.
-	ErrInRecovery = errors.New("PostgreSQL is in recovery: a standby, not the primary")
-	// ErrReadOnly: the server refused a write. Managed servers do so when their
-	// disk is full, so this does not mean a standby.
-	ErrReadOnly = errors.New("PostgreSQL is read-only, so no unit is released: see whether its disk is full, and run `reconciler doctor`")
-	// ErrNotFound: no such scope, task or broker.
-	ErrNotFound = errors.New("not found")
-)
 
 // Store is the daemon's PostgreSQL. It is safe for concurrent use.
 type Store struct {
@@ -170,81 +149,17 @@ func collect[T any](ctx context.Context, s *Store, action string, scan pgx.RowTo
 	return all, failed(action, err)
 }
 
-// failed wraps an error with the action and with what callers ask of it.
-func failed(action string, err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, ErrUnavailable), errors.Is(err, ErrInRecovery):
-		return fmt.Errorf("%s: %w", action, err)
-	case sqlState(err) == stateInRecovery:
-		return fmt.Errorf("%s: %w: %w", action, ErrInRecovery, err)
-	case sqlState(err) == "25006": // read_only_sql_transaction
-		return fmt.Errorf("%s: %w: %w", action, ErrReadOnly, err)
-	case sequenceBehind(err):
-		return fmt.Errorf("%s: a sequence is behind its table, as after logical replication: run `reconciler migrate up`: %w", action, err)
-	case unreachable(err):
-		return fmt.Errorf("%s: %w: %w", action, ErrUnavailable, err)
-	default:
-		return fmt.Errorf("%s: %w", action, err)
+func one(runs []StoredRun, err error, what string) (StoredRun, error) {
+	if err == nil && len(runs) == 0 {
+		err = fmt.Errorf("%s: %w", what, ErrNotFound)
 	}
+	if err != nil {
+		return StoredRun{}, err
+	}
+	return runs[0], nil
 }
 
-// SQLSTATEs of the functions in package migrations.
-const (
-	stateFenceNotReady = "SK010"
-	stateInRecovery    = "SK011"
-	stateNoEvidence    = "SK013"
-)
-
-func sqlState(err error) string {
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return refused.Code
-	}
-	return ""
-}
-
-// sequenceBehind says that a number drawn for a task or an audit entry is taken.
-func sequenceBehind(err error) bool {
-	refused, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && refused.Code == "23505" && slices.Contains([]string{"manual_task_pkey", "audit_log_pkey"}, refused.ConstraintName)
-}
-
-// unreachable tells a server that did not answer from one that said no.
-func unreachable(err error) bool {
-	if code := sqlState(err); code != "" {
-		class := code[:2]
-		// 08 connection, 53 resources, 57 operator intervention (shutdown, cancel, starting up), 58 system
-		return slices.Contains([]string{"08", "53", "57", "58"}, class)
-	}
-	var connect *pgconn.ConnectError
-	var network net.Error
-	return errors.As(err, &connect) || errors.As(err, &network) ||
-		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) ||
-		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) ||
-		strings.Contains(err.Error(), "conn closed") // pgconn has no exported error for it
-}
-
-// text reads a column that may be NULL; ” stands for NULL.
-func text(p *string) string {
-	if p == nil {
-		return ""
-	}
-	return *p
-}
-
-// number reads a column that may be NULL; −1 stands for NULL.
-func number(p *int64) int64 {
-	if p == nil {
-		return -1
-	}
-	return *p
-}
-
-// moment reads a time that may be NULL; the zero time stands for NULL.
-func moment(p *time.Time) time.Time {
-	if p == nil {
-		return time.Time{}
-	}
-	return p.UTC()
+// rowQuerier is a pool or a transaction.
+type rowQuerier interface {
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }

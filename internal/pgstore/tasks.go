@@ -296,3 +296,58 @@ func (s *Store) OpenTasks(ctx context.Context) (map[string]int64, error) {
 func (s *Store) Halts(ctx context.Context) ([]Task, error) {
 	return s.Tasks(ctx, TaskFilter{States: Unresolved, Kinds: []string{reservation.TaskReleaseStorm, reservation.TaskPostgresChanged}})
 }
+
+// TaskAge is how many tasks of a kind are open, and how long the oldest has been.
+type TaskAge struct {
+	Kind   string
+	Count  int
+	Oldest time.Duration
+}
+
+// TaskAges counts the unresolved tasks by kind, with the oldest one's age by
+// the server's clock.
+func (s *Store) TaskAges(ctx context.Context) ([]TaskAge, error) {
+	return collect(ctx, s, "count open tasks", func(row pgx.CollectableRow) (TaskAge, error) {
+		var t TaskAge
+		var seconds float64
+		err := row.Scan(&t.Kind, &t.Count, &seconds)
+		t.Oldest = time.Duration(seconds * float64(time.Second))
+		return t, err
+	}, `SELECT kind, count(*), extract(epoch FROM clock_timestamp() - min(first_seen_at))::float8
+		FROM seckill.manual_task WHERE state IN ('open', 'approved') GROUP BY kind ORDER BY kind`)
+}
+
+// UnresolvedIDs are the tasks that still stand, the oldest first, at most limit.
+func (s *Store) UnresolvedIDs(ctx context.Context, limit int) ([]int64, error) {
+	return collect(ctx, s, "list unresolved tasks", pgx.RowTo[int64],
+		`SELECT id FROM seckill.manual_task WHERE state IN ('open', 'approved') ORDER BY id LIMIT $1`, limit)
+}
+
+// TasksOf are the tasks of those ids that still stand, in their order.
+func (s *Store) TasksOf(ctx context.Context, ids []int64) ([]Task, error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	return collect(ctx, s, "read tasks", scanTask,
+		`SELECT `+taskColumns+` FROM seckill.manual_task WHERE id = ANY ($1) AND state IN ('open', 'approved') ORDER BY id`, ids)
+}
+
+// ResolveOver resolves those of the tasks that are open and were not seen at or
+// after notSince, the server's time, with one entry each in the audit trail. It
+// returns how many.
+func (s *Store) ResolveOver(ctx context.Context, ids []int64, notSince time.Time, actor, reason string) (resolved int, err error) {
+	if len(ids) == 0 {
+		return 0, nil
+	}
+	err = s.write(ctx, "resolve tasks that are over", func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, `
+			WITH over AS (
+				UPDATE seckill.manual_task SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $3, decision = $4
+				WHERE id = ANY ($1) AND state = 'open' AND last_seen_at < $2 RETURNING id, kind, scope, cause),
+			noted AS (
+				INSERT INTO seckill.audit_log (actor, action, scope, subject, reason, detail)
+				SELECT $3, 'task_resolved', scope, id::text, $4, jsonb_build_object('kind', kind, 'cause', cause) FROM over RETURNING id)
+			SELECT count(*) FROM noted`, ids, notSince, actor, reason).Scan(&resolved)
+	})
+	return resolved, err
+}

@@ -196,3 +196,16 @@ func notCancelled(ctx context.Context, tx pgx.Tx, id string) error {
 		return transfer.ErrMoved
 	}
 }
+
+// OpenTransfers is how many transfers the journal has that are not finished,
+// and how long ago the oldest was planned. Past the retention of its version
+// nothing can finish one: its buckets' keys are gone.
+func (s *Store) OpenTransfers(ctx context.Context) (pending int, oldest time.Duration, err error) {
+	var seconds float64
+	err = s.pool.QueryRow(ctx, `
+		SELECT count(*), coalesce(extract(epoch FROM clock_timestamp() - min(t.created_at)), 0)::float8
+		FROM seckill.bucket_transfer AS t JOIN seckill.scope AS s ON s.bucket_id = t.donor_bucket
+		     AND (s.activity_id, s.sku_id, s.activity_version) = (t.activity_id, t.sku_id, t.activity_version)
+		WHERE t.state IN ('PLANNED', 'OUT') AND s.retention_until > least(clock_timestamp(), $1)`, time.Now()).Scan(&pending, &seconds)
+	return pending, time.Duration(seconds * float64(time.Second)), failed("count open transfers", err)
+}

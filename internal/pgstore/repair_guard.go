@@ -3,6 +3,7 @@ package pgstore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -89,4 +90,15 @@ func (g RepairGuard) AfterRelease(ctx context.Context, ref reconcile.Ref) (bool,
 	return slices.ContainsFunc(tasks, func(t Task) bool {
 		return slices.Contains(t.Sample, ref.ID) || t.Count > int64(len(t.Sample))
 	}), nil
+}
+
+var _ reconcile.ClaimCorrector = RepairGuard{}
+
+// CorrectOrderNumbers is part of [reconcile.ClaimCorrector].
+func (g RepairGuard) CorrectOrderNumbers(ctx context.Context, reservationIDs []string) ([]string, error) {
+	const action = "correct the order numbers in claims"
+	if err := g.MayChange(ctx); err != nil {
+		return nil, fmt.Errorf("%s: %w", action, err)
+	}
+	return collect(ctx, g.Store, action, pgx.RowTo[string], `SELECT seckill.correct_order_numbers($1)`, reservationIDs)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -334,4 +335,48 @@ func splitScopes(scopes []reservation.Scope) scopeParts {
 		p.versions, p.buckets = append(p.versions, s.Version), append(p.buckets, s.Bucket)
 	}
 	return p
+}
+
+// LiveScopes are the names of the scopes that are not past their retention.
+func (s *Store) LiveScopes(ctx context.Context) ([]reservation.Scope, error) {
+	registered, err := s.Scopes(ctx, ScopeFilter{Live: true})
+	return ScopesOf(registered), err
+}
+
+// SKUs lists the registered SKUs for reconciliation, with every version and
+// bucket of each; ” selects all.
+func (s *Store) SKUs(ctx context.Context, activityID, skuID string) ([]reconcile.SKU, error) {
+	const action = "read the scope registry"
+	rows, err := s.pool.Query(ctx, `
+		SELECT a.activity_id, a.sku_id, a.activity_version, a.total, a.buckets, s.starts_at,
+		       s.bucket_id, s.initial, s.confirmed_at IS NOT NULL, s.retention_until <= clock_timestamp() + $3,
+		       (extract(epoch FROM s.retention_until) * 1000)::bigint, s.state, s.held_at IS NOT NULL,
+		       (SELECT max(activity_version) FROM seckill.scope_allocation WHERE activity_id = a.activity_id)
+		FROM seckill.scope_allocation AS a JOIN seckill.scope AS s USING (activity_id, sku_id, activity_version)
+		WHERE ($1 = '' OR a.activity_id = $1) AND ($2 = '' OR a.sku_id = $2)
+		ORDER BY a.activity_id, a.sku_id, a.activity_version, s.bucket_id`,
+		activityID, skuID, reconcile.RetentionMargin)
+	if err != nil {
+		return nil, failed(action, err)
+	}
+	var skus []reconcile.SKU
+	var activity, sku string
+	var newest int64
+	var v reconcile.Version
+	var b reconcile.Bucket
+	_, err = pgx.ForEachRow(rows, []any{
+		&activity, &sku, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &newest,
+	}, func() error {
+		if n := len(skus); n == 0 || skus[n-1].ActivityID != activity || skus[n-1].SKUID != sku {
+			skus = append(skus, reconcile.SKU{ActivityID: activity, SKUID: sku, Newest: newest})
+		}
+		k := &skus[len(skus)-1]
+		if n := len(k.Versions); n == 0 || k.Versions[n-1].Number != v.Number {
+			k.Versions = append(k.Versions, v)
+		}
+		last := &k.Versions[len(k.Versions)-1]
+		last.Buckets = append(last.Buckets, b)
+		return nil
+	})
+	return skus, failed(action, err)
 }

@@ -10,44 +10,6 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// SKUs lists the registered SKUs for reconciliation, with every version and
-// bucket of each; ” selects all.
-func (s *Store) SKUs(ctx context.Context, activityID, skuID string) ([]reconcile.SKU, error) {
-	const action = "read the scope registry"
-	rows, err := s.pool.Query(ctx, `
-		SELECT a.activity_id, a.sku_id, a.activity_version, a.total, a.buckets, s.starts_at,
-		       s.bucket_id, s.initial, s.confirmed_at IS NOT NULL, s.retention_until <= clock_timestamp() + $3,
-		       (extract(epoch FROM s.retention_until) * 1000)::bigint, s.state, s.held_at IS NOT NULL,
-		       (SELECT max(activity_version) FROM seckill.scope_allocation WHERE activity_id = a.activity_id)
-		FROM seckill.scope_allocation AS a JOIN seckill.scope AS s USING (activity_id, sku_id, activity_version)
-		WHERE ($1 = '' OR a.activity_id = $1) AND ($2 = '' OR a.sku_id = $2)
-		ORDER BY a.activity_id, a.sku_id, a.activity_version, s.bucket_id`,
-		activityID, skuID, reconcile.RetentionMargin)
-	if err != nil {
-		return nil, failed(action, err)
-	}
-	var skus []reconcile.SKU
-	var activity, sku string
-	var newest int64
-	var v reconcile.Version
-	var b reconcile.Bucket
-	_, err = pgx.ForEachRow(rows, []any{
-		&activity, &sku, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &newest,
-	}, func() error {
-		if n := len(skus); n == 0 || skus[n-1].ActivityID != activity || skus[n-1].SKUID != sku {
-			skus = append(skus, reconcile.SKU{ActivityID: activity, SKUID: sku, Newest: newest})
-		}
-		k := &skus[len(skus)-1]
-		if n := len(k.Versions); n == 0 || k.Versions[n-1].Number != v.Number {
-			k.Versions = append(k.Versions, v)
-		}
-		last := &k.Versions[len(k.Versions)-1]
-		last.Buckets = append(last.Buckets, b)
-		return nil
-	})
-	return skus, failed(action, err)
-}
-
 // Freeze prepares a view of the orders at one instant: a transaction whose
 // snapshot the first statement takes. It holds a connection until it is closed.
 func (s *Store) Freeze(ctx context.Context) (reconcile.Frozen, error) {
@@ -205,4 +167,23 @@ func scanOrder(row pgx.CollectableRow) (reconcile.Order, error) {
 	o.Version, o.Bucket, o.Status = number(version), number(bucket), statuses[status]
 	o.ClaimedAt = moment(claimed)
 	return o, err
+}
+
+// Sold reads the counters of a SKU's sold units from the view
+// seckill.stock_evidence, by version, in the snapshot of the orders. There is
+// such a view only where the reference schema is installed or an adopter made
+// one: otherwise applies is false. Several rows of a version are added up.
+func (f *frozenOrders) Sold(ctx context.Context, activityID, skuID string) (counters []reconcile.SoldCounter, applies bool, err error) {
+	const action = "read the counters of sold units in seckill.stock_evidence"
+	if err := f.tx.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&applies); err != nil || !applies {
+		return nil, false, failed(action, err)
+	}
+	rows, err := f.tx.Query(ctx, `
+		SELECT activity_version, sum(total)::bigint, sum(sold)::bigint FROM seckill.stock_evidence
+		WHERE activity_id = $1 AND sku_id = $2 GROUP BY activity_version ORDER BY activity_version`, activityID, skuID)
+	if err != nil {
+		return nil, false, failed(action, err)
+	}
+	counters, err = pgx.CollectRows(rows, pgx.RowToStructByPos[reconcile.SoldCounter])
+	return counters, err == nil, failed(action, err)
 }

@@ -1,0 +1,83 @@
+package pgstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Errors that callers act on.
+var (
+	// ErrUnavailable: the server cannot be reached, refuses connections or did
+	// not answer in time. Nothing is known of what was asked.
+	ErrUnavailable = errors.New("PostgreSQL is unavailable")
+	// ErrInRecovery: the server is a standby. Nothing can be fenced on it, and
+	// its evidence may be old.
+	ErrInRecovery = errors.New("PostgreSQL is in recovery: a standby, not the primary")
+	// ErrReadOnly: the server refused a write. Managed servers do so when their
+	// disk is full, so this does not mean a standby.
+	ErrReadOnly = errors.New("PostgreSQL is read-only, so no unit is released: see whether its disk is full, and run `reconciler doctor`")
+	// ErrNotFound: no such scope, task or broker.
+	ErrNotFound = errors.New("not found")
+)
+
+// failed wraps an error with the action and with what callers ask of it.
+func failed(action string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, ErrUnavailable), errors.Is(err, ErrInRecovery):
+		return fmt.Errorf("%s: %w", action, err)
+	case sqlState(err) == stateInRecovery:
+		return fmt.Errorf("%s: %w: %w", action, ErrInRecovery, err)
+	case sqlState(err) == "25006": // read_only_sql_transaction
+		return fmt.Errorf("%s: %w: %w", action, ErrReadOnly, err)
+	case sequenceBehind(err):
+		return fmt.Errorf("%s: a sequence is behind its table, as after logical replication: run `reconciler migrate up`: %w", action, err)
+	case unreachable(err):
+		return fmt.Errorf("%s: %w: %w", action, ErrUnavailable, err)
+	default:
+		return fmt.Errorf("%s: %w", action, err)
+	}
+}
+
+// SQLSTATEs of the functions in package migrations.
+const (
+	stateFenceNotReady = "SK010"
+	stateInRecovery    = "SK011"
+	stateNoEvidence    = "SK013"
+)
+
+func sqlState(err error) string {
+	if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return refused.Code
+	}
+	return ""
+}
+
+// sequenceBehind says that a number drawn for a task or an audit entry is taken.
+func sequenceBehind(err error) bool {
+	refused, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && refused.Code == "23505" && slices.Contains([]string{"manual_task_pkey", "audit_log_pkey"}, refused.ConstraintName)
+}
+
+// unreachable tells a server that did not answer from one that said no.
+func unreachable(err error) bool {
+	if code := sqlState(err); code != "" {
+		class := code[:2]
+		// 08 connection, 53 resources, 57 operator intervention (shutdown, cancel, starting up), 58 system
+		return slices.Contains([]string{"08", "53", "57", "58"}, class)
+	}
+	var connect *pgconn.ConnectError
+	var network net.Error
+	return errors.As(err, &connect) || errors.As(err, &network) ||
+		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) ||
+		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) ||
+		strings.Contains(err.Error(), "conn closed") // pgconn has no exported error for it
+}

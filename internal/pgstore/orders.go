@@ -1,0 +1,100 @@
+package pgstore
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/pgstore/claims"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// FoundOrder is a line of order_evidence that was looked for by its request or
+// user.
+type FoundOrder struct {
+	ReservationID string
+	OrderID       string
+	Active        *bool // nil: the view does not say
+	CreatedAt     time.Time
+}
+
+// OrderQuery names the orders of a request or of a user.
+type OrderQuery struct {
+	RequestID  string   // or
+	UserID     string   //
+	Activities []string // nil: of all activities
+	Limit      int
+}
+
+// FindOrders lists the orders of a request or a user, the latest first. An
+// adopter's view may have no index for it: the statement's time limit bounds it.
+func (s *Store) FindOrders(ctx context.Context, q OrderQuery) ([]FoundOrder, error) {
+	column, value := "request_id", q.RequestID
+	if q.UserID != "" {
+		column, value = "user_id", q.UserID
+	}
+	return collect(ctx, s, "look for orders by "+column, func(row pgx.CollectableRow) (FoundOrder, error) {
+		var o FoundOrder
+		var order *string
+		var created *time.Time
+		err := row.Scan(&o.ReservationID, &order, &o.Active, &created)
+		o.OrderID, o.CreatedAt = text(order), moment(created)
+		return o, err
+	}, `SELECT reservation_id, order_id, active, created_at FROM seckill.order_evidence
+		WHERE `+column+` = $1 AND ($2::text[] IS NULL OR activity_id = ANY ($2)) AND reservation_id IS NOT NULL
+		ORDER BY created_at DESC NULLS LAST, reservation_id LIMIT $3`, value, q.Activities, q.Limit)
+}
+
+// Records reads claim and orders of each reservation: see [claims.Read].
+func (s *Store) Records(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
+	records, err := claims.Read(ctx, s.pool, ids)
+	return records, failed("read claims and orders", err)
+}
+
+// orderPageSQL is a page of a SKU's orders after a reservation id.
+const orderPageSQL = `
+	SELECT DISTINCT reservation_id FROM seckill.order_evidence
+	WHERE activity_id = $1 AND sku_id = $2 AND reservation_id > $3
+	ORDER BY reservation_id LIMIT $4`
+
+// OrderPage gives the reservation ids of a SKU's orders that follow after, each
+// once, in the database's order of the column, at most limit of them. A standby
+// may show an old state, so it is refused.
+func (s *Store) OrderPage(ctx context.Context, activityID, skuID, after string, limit int) ([]string, error) {
+	const action = "read a page of the orders"
+	var standby bool
+	if err := s.pool.QueryRow(ctx, `SELECT pg_is_in_recovery()`).Scan(&standby); err != nil {
+		return nil, failed(action, err)
+	}
+	if standby {
+		return nil, failed(action, ErrInRecovery)
+	}
+	return collect(ctx, s, action, pgx.RowTo[string], orderPageSQL, activityID, skuID, after, limit)
+}
+
+// HasVersionlessClaims says whether a SKU has an order of which neither the view nor its
+// claim names the version. Without a view, or while it is suspended, no order is known.
+func (s *Store) HasVersionlessClaims(ctx context.Context, activityID, skuID string) (bool, error) {
+	const action = "look for orders without a version"
+	var found bool
+	if err := s.pool.QueryRow(ctx, `SELECT to_regclass('seckill.order_evidence') IS NOT NULL`).Scan(&found); err != nil || !found {
+		return false, failed(action, err)
+	}
+	err := s.pool.QueryRow(ctx, `SELECT EXISTS (
+		SELECT FROM seckill.order_evidence AS o WHERE o.activity_id = $1 AND o.sku_id = $2 AND o.activity_version IS NULL
+		AND (SELECT c.outcome = 'ORDER' AND c.activity_version IS NULL FROM seckill.reservation_claim AS c
+		     WHERE c.reservation_id = o.reservation_id COLLATE "C"))`, activityID, skuID).Scan(&found)
+	if sqlState(err) == stateNoEvidence {
+		return false, nil
+	}
+	return found, failed(action, err)
+}
+
+// PlaceClaims writes a version into those claims of a SKU's orders that have none.
+func (s *Store) PlaceClaims(ctx context.Context, reservationIDs []string, activityID, skuID string, version int64) error {
+	return s.change(ctx, "write the version into claims", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `SELECT seckill.place_claims($1, $2, $3, $4)`, reservationIDs, activityID, skuID, version)
+		return err
+	})
+}

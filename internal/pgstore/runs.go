@@ -1,0 +1,322 @@
+package pgstore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/reconcile"
+)
+
+// RunState is how far a reconciliation has come.
+type RunState string
+
+// The states of a run. Only a finished one has a verdict: what was cut off is
+// never consistent.
+const (
+	RunRunning     RunState = "running"     // gave a sign of life within two minutes
+	RunFinished    RunState = "finished"    // has a report
+	RunFailed      RunState = "failed"      // ended by an error, without a report
+	RunInterrupted RunState = "interrupted" // was not heard of since: killed, or cut off from PostgreSQL
+)
+
+// RunStates lists the states.
+var RunStates = []RunState{RunRunning, RunFinished, RunFailed, RunInterrupted}
+
+// Errors of stored runs.
+var (
+	// ErrRunExists: a run of that id was begun already.
+	ErrRunExists = errors.New("a run of that id exists already")
+	// ErrRunEnded: the run has finished; its report does not change.
+	ErrRunEnded = errors.New("the run has finished already")
+	// ErrNoReport: the run has not finished, and so has no report.
+	ErrNoReport = errors.New("the run has no report")
+)
+
+// RunSelection is what a run looked at. Two runs can be compared if mode and
+// selection are equal.
+type RunSelection struct {
+	ActivityID string   `json:"activity_id,omitempty"`
+	SKUID      string   `json:"sku_id,omitempty"`
+	Version    *int64   `json:"activity_version,omitempty"`
+	Bucket     *int64   `json:"bucket_id,omitempty"`
+	Checks     []string `json:"checks,omitempty"` // none: all
+}
+
+// Selection is what a reconciliation's options select.
+func Selection(o reconcile.Options) RunSelection {
+	return RunSelection{
+		ActivityID: o.Filter.ActivityID, SKUID: o.Filter.SKUID, Version: o.Filter.Version, Bucket: o.Filter.Bucket, Checks: o.Checks,
+	}
+}
+
+// String names what was selected, as in "activity=10001 checks=oversold"; empty
+// for all of it.
+func (s RunSelection) String() string {
+	var parts []string
+	add := func(name, value string) {
+		if value != "" {
+			parts = append(parts, name+"="+value)
+		}
+	}
+	add("activity", s.ActivityID)
+	add("sku", s.SKUID)
+	if s.Version != nil {
+		add("version", strconv.FormatInt(*s.Version, 10))
+	}
+	if s.Bucket != nil {
+		add("bucket", strconv.FormatInt(*s.Bucket, 10))
+	}
+	add("checks", strings.Join(s.Checks, ","))
+	return strings.Join(parts, " ")
+}
+
+// encode is the selection with its checks in one order.
+func (s RunSelection) encode() ([]byte, error) {
+	checks := slices.Clone(s.Checks)
+	slices.Sort(checks)
+	s.Checks = slices.Compact(checks)
+	encoded, err := json.Marshal(s)
+	if err != nil {
+		return nil, fmt.Errorf("encode the selection: %w", err)
+	}
+	return encoded, nil
+}
+
+// NewRun is a run that begins.
+type NewRun struct {
+	ID        string // of [reconcile.NewRunID], and the report's
+	Mode      string // [reconcile.ModeQuick] or [reconcile.ModeDeep]
+	Selection RunSelection
+	StartedBy string
+	StartedAt time.Time
+}
+
+// StoredRun is a reconciliation as PostgreSQL knows it. Numbers and verdict
+// are of its report, and set only when it is finished.
+type StoredRun struct {
+	ID         string
+	Mode       string
+	Selection  RunSelection
+	StartedBy  string
+	StartedAt  time.Time
+	SeenAt     time.Time // the last sign of life
+	FinishedAt time.Time
+	State      RunState
+	Failure    string          // why it failed
+	Progress   json.RawMessage // of the last [Store.RecordRunProgress]; nil once it is finished
+	Verdict    reconcile.Verdict
+	Scopes     int
+	Findings   int // that stand
+	Incomplete int
+}
+
+// BeginRun notes that a run begins. [ErrRunExists]: one of that id does.
+func (s *Store) BeginRun(ctx context.Context, r NewRun) error {
+	selection, err := r.Selection.encode()
+	if err != nil {
+		return err
+	}
+	return s.write(ctx, "begin run "+r.ID, func(tx pgx.Tx) error {
+		tag, err := tx.Exec(ctx, `
+			INSERT INTO seckill.reconcile_run (run_id, mode, started_at, started_by, selection)
+			VALUES ($1, $2, $3, $4, $5) ON CONFLICT (run_id) DO NOTHING`,
+			r.ID, r.Mode, r.StartedAt, storable(r.StartedBy), selection)
+		if err == nil && tag.RowsAffected() == 0 {
+			err = ErrRunExists
+		}
+		return err
+	})
+}
+
+// RecordRunProgress is a sign of life of a run under way: call it at least once
+// a minute. progress is encoded as JSON and read back by a run that resumes;
+// nil leaves what was recorded before. A run that had failed is under way again.
+// [ErrRunEnded], [ErrNotFound].
+func (s *Store) RecordRunProgress(ctx context.Context, id string, progress any) error {
+	var encoded []byte
+	if progress != nil {
+		var err error
+		if encoded, err = encodeJSON(progress); err != nil {
+			return fmt.Errorf("encode the progress of run %s: %w", id, err)
+		}
+	}
+	return s.updateRun(ctx, "record the progress of run "+id, id, `
+		seen_at = clock_timestamp(), failure = NULL, progress = coalesce($2, progress)`, encoded)
+}
+
+// FailRun notes why a run ended without a report. What it recorded of its
+// progress stays, so that it can be resumed. [ErrRunEnded], [ErrNotFound].
+func (s *Store) FailRun(ctx context.Context, id, reason string) error {
+	return s.updateRun(ctx, "end run "+id, id, `seen_at = clock_timestamp(), failure = $2`, storable(reason))
+}
+
+// updateRun changes a run that is not finished.
+func (s *Store) updateRun(ctx context.Context, action, id, set string, args ...any) error {
+	return s.write(ctx, action, func(tx pgx.Tx) error {
+		tag, err := tx.Exec(ctx, `UPDATE seckill.reconcile_run SET `+set+` WHERE run_id = $1 AND verdict IS NULL`, append([]any{id}, args...)...)
+		if err != nil || tag.RowsAffected() == 1 {
+			return err
+		}
+		return notUnderWay(ctx, tx, id)
+	})
+}
+
+func notUnderWay(ctx context.Context, tx pgx.Tx, id string) error {
+	var there bool
+	if err := tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.reconcile_run WHERE run_id = $1)`, id).Scan(&there); err != nil {
+		return err
+	}
+	if !there {
+		return fmt.Errorf("run %s: %w", id, ErrNotFound)
+	}
+	return ErrRunEnded
+}
+
+// RunFilter selects runs; what is not set selects all.
+type RunFilter struct {
+	Mode       string
+	States     []RunState
+	Verdicts   []reconcile.Verdict
+	Selection  *RunSelection // exactly this one
+	Covers     *RunSelection // runs that looked at all of this, with every check
+	ActivityID string        // of the selection
+	Since      time.Time     // started then or later
+	Before     *StoredRun    // started before it
+	Limit      int           // 0: no limit
+}
+
+const runColumns = `run_id, mode, selection, started_by, started_at, seen_at, finished_at, state, coalesce(failure, ''), progress,
+	coalesce(verdict, ''), coalesce(scopes, 0), coalesce(findings, 0), coalesce(incomplete, 0)`
+
+// runsSQL is the runs with their states; $1 is silentAfter.
+const runsSQL = `seckill.reconcile_run AS r CROSS JOIN LATERAL (
+	SELECT CASE WHEN r.verdict IS NOT NULL THEN 'finished' WHEN r.failure IS NOT NULL THEN 'failed'
+	            WHEN r.seen_at > clock_timestamp() - $1::interval THEN 'running' ELSE 'interrupted' END AS state) AS s`
+
+// Runs lists runs, the newest first.
+func (s *Store) Runs(ctx context.Context, f RunFilter) ([]StoredRun, error) {
+	var encoded [2][]byte
+	for i, selection := range []*RunSelection{f.Selection, f.Covers} {
+		if selection == nil {
+			continue
+		}
+		var err error
+		if encoded[i], err = selection.encode(); err != nil {
+			return nil, err
+		}
+	}
+	var beforeAt *time.Time
+	var beforeID string
+	if f.Before != nil {
+		beforeAt, beforeID = &f.Before.StartedAt, f.Before.ID
+	}
+	return collect(ctx, s, "list runs", scanRun, `
+		SELECT `+runColumns+` FROM `+runsSQL+`
+		WHERE ($2 = '' OR mode = $2) AND (cardinality($3::text[]) = 0 OR state = ANY ($3))
+		  AND (cardinality($4::text[]) = 0 OR verdict = ANY ($4)) AND ($5::jsonb IS NULL OR selection = $5)
+		  AND ($6 = '' OR selection ->> 'activity_id' = $6) AND started_at >= $7
+		  AND ($8::timestamptz IS NULL OR (started_at, run_id) < ($8, $9))
+		  AND ($11::jsonb IS NULL OR $11 @> selection)
+		ORDER BY started_at DESC, run_id DESC LIMIT nullif($10, 0)`,
+		silentAfter, f.Mode, append([]RunState{}, f.States...), append([]reconcile.Verdict{}, f.Verdicts...), encoded[0],
+		f.ActivityID, f.Since, beforeAt, beforeID, f.Limit, encoded[1])
+}
+
+// Run is one run, or [ErrNotFound].
+func (s *Store) Run(ctx context.Context, id string) (StoredRun, error) {
+	runs, err := collect(ctx, s, "read a run", scanRun, `SELECT `+runColumns+` FROM `+runsSQL+` WHERE run_id = $2`, silentAfter, id)
+	return one(runs, err, "run "+id)
+}
+
+// PreviousRun is the newest finished run before the given one with the same
+// mode and selection, or [ErrNotFound].
+func (s *Store) PreviousRun(ctx context.Context, run StoredRun) (StoredRun, error) {
+	runs, err := s.Runs(ctx, RunFilter{
+		Mode: run.Mode, Selection: &run.Selection, States: []RunState{RunFinished}, Before: &run, Limit: 1,
+	})
+	return one(runs, err, "a run of the same mode and selection before "+run.ID)
+}
+
+// ResumableRun is the newest run of the mode and selection that ended without a
+// report, or is not heard of, and recorded how far it came; or [ErrNotFound].
+func (s *Store) ResumableRun(ctx context.Context, mode string, selection RunSelection) (StoredRun, error) {
+	encoded, err := selection.encode()
+	if err != nil {
+		return StoredRun{}, err
+	}
+	runs, err := collect(ctx, s, "look for a run to resume", scanRun, `
+		SELECT `+runColumns+` FROM `+runsSQL+`
+		WHERE mode = $2 AND selection = $3 AND state IN ('failed', 'interrupted') AND progress IS NOT NULL
+		ORDER BY started_at DESC, run_id DESC LIMIT 1`, silentAfter, mode, encoded)
+	return one(runs, err, "an interrupted run of that mode and selection")
+}
+
+func scanRun(row pgx.CollectableRow) (StoredRun, error) {
+	var r StoredRun
+	var finished *time.Time
+	err := row.Scan(&r.ID, &r.Mode, &r.Selection, &r.StartedBy, &r.StartedAt, &r.SeenAt, &finished, &r.State, &r.Failure, &r.Progress,
+		&r.Verdict, &r.Scopes, &r.Findings, &r.Incomplete)
+	r.StartedAt, r.SeenAt, r.FinishedAt = r.StartedAt.UTC(), r.SeenAt.UTC(), moment(finished)
+	return r, err
+}
+
+// decodeProgress reads what a run recorded of its progress.
+func decodeProgress(encoded json.RawMessage) (p reconcile.Progress, err error) {
+	if err := json.Unmarshal(encoded, &p); err != nil {
+		return p, fmt.Errorf("read the progress of the interrupted run: %w", err)
+	}
+	return p, nil
+}
+
+// Interrupted is the newest deep run of the selection that did not finish, recorded
+// how far it got and gave a sign of life since a time; or [ErrNotFound], also where one
+// has finished since. Call it while holding the run's locks: then nobody else is at
+// work on it, however recent its last sign of life.
+func (s *Store) Interrupted(ctx context.Context, selection RunSelection, since time.Time) (reconcile.Resume, error) {
+	const few = 20
+	runs, err := s.Runs(ctx, RunFilter{Mode: reconcile.ModeDeep, Selection: &selection, Limit: few})
+	if err != nil {
+		return reconcile.Resume{}, err
+	}
+	for _, run := range runs {
+		if run.State == RunFinished {
+			break
+		}
+		if run.Progress == nil || run.SeenAt.Before(since) {
+			continue
+		}
+		progress, err := decodeProgress(run.Progress)
+		return reconcile.Resume{RunID: run.ID, StartedAt: run.StartedAt, Progress: progress}, err
+	}
+	return reconcile.Resume{}, fmt.Errorf("an interrupted deep run of this selection: %w", ErrNotFound)
+}
+
+// RunSummary is a finished run without its scopes and findings.
+type RunSummary struct {
+	ID         string
+	Mode       string
+	Verdict    reconcile.Verdict
+	FinishedAt time.Time
+	Incomplete int // what could not be read
+}
+
+// LastRuns is the newest finished run of each mode that looked at every scope
+// with every check.
+func (s *Store) LastRuns(ctx context.Context) ([]RunSummary, error) {
+	return collect(ctx, s, "read the last reconciliations", func(row pgx.CollectableRow) (RunSummary, error) {
+		var r RunSummary
+		err := row.Scan(&r.ID, &r.Mode, &r.Verdict, &r.FinishedAt, &r.Incomplete)
+		r.FinishedAt = r.FinishedAt.UTC()
+		return r, err
+	}, `SELECT DISTINCT ON (mode) run_id, mode, verdict, finished_at, coalesce(incomplete, 0)
+		FROM seckill.reconcile_run WHERE verdict IS NOT NULL AND selection = '{}'
+		ORDER BY mode, started_at DESC, run_id DESC`)
+}
