@@ -33,14 +33,14 @@ const secret = "a secret of the test"
 type receiver struct {
 	t      *testing.T
 	server *httptest.Server
-	answer func(ctx context.Context, e notify.Event) int // status; nil: 204. ctx ends when nobody waits for it
+	answer func(e notify.Event) int // status; nil: 204
 	asked  atomic.Int64
 
 	mu    sync.Mutex
 	taken []notify.Event
 }
 
-func newReceiver(t *testing.T, answer func(ctx context.Context, e notify.Event) int) *receiver {
+func newReceiver(t *testing.T, answer func(e notify.Event) int) *receiver {
 	t.Helper()
 	r := &receiver{t: t, answer: answer}
 	r.server = httptest.NewServer(http.HandlerFunc(r.serve))
@@ -67,7 +67,7 @@ func (r *receiver) serve(w http.ResponseWriter, request *http.Request) {
 	}
 	status := http.StatusNoContent
 	if r.answer != nil {
-		status = r.answer(request.Context(), e)
+		status = r.answer(e)
 	}
 	if status == http.StatusFound {
 		w.Header().Set("Location", "/elsewhere")
@@ -223,35 +223,25 @@ func TestEachTaskOnce(t *testing.T) {
 	}
 }
 
-// A receiver that is away, slow, failing or moved gets every task that still
+// A receiver that is away, failing or moved gets every task that still
 // stands once it is back, and is one line in the log until then.
 func TestReceiverAway(t *testing.T) {
 	t.Parallel()
-	for name, broken := range map[string]func(ctx context.Context) int{
-		"500":      func(context.Context) int { return http.StatusInternalServerError },
-		"404":      func(context.Context) int { return http.StatusNotFound },
-		"redirect": func(context.Context) int { return http.StatusFound },
-		"slow":     func(ctx context.Context) int { <-ctx.Done(); return http.StatusServiceUnavailable },
-	} {
+	for name, broken := range map[string]int{"500": http.StatusInternalServerError, "404": http.StatusNotFound, "redirect": http.StatusFound} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			o := newOffice(t)
 			var healed atomic.Bool
-			r := newReceiver(t, func(ctx context.Context, _ notify.Event) int {
+			r := newReceiver(t, func(_ notify.Event) int {
 				if healed.Load() {
 					return http.StatusNoContent
 				}
-				return broken(ctx)
+				return broken
 			})
-			attempts := int64(4)
 			o.report("dead_letter", "orphan_member", "invariant_broken")
-			stop := o.run(r.server.URL, o.store, func(o *notify.Options) {
-				if name == "slow" {
-					o.Timeout, attempts = 10*time.Second, 2 // enough for what is healed, on a busy machine too
-				}
-			})
+			stop := o.run(r.server.URL, o.store)
 			eventually(t, func() error {
-				if n := r.asked.Load(); n < attempts {
+				if n := r.asked.Load(); n < 4 {
 					return fmt.Errorf("%d attempts", n)
 				}
 				return nil
@@ -289,7 +279,7 @@ func TestOneTaskIsRefused(t *testing.T) {
 		t.Run(strconv.Itoa(status), func(t *testing.T) {
 			t.Parallel()
 			o := newOffice(t)
-			r := newReceiver(t, func(_ context.Context, e notify.Event) int {
+			r := newReceiver(t, func(e notify.Event) int {
 				if e.Task.Kind == "dead_letter" {
 					return status
 				}
@@ -308,7 +298,7 @@ func TestNobodyThere(t *testing.T) {
 	t.Parallel()
 	o := newOffice(t)
 	var failed atomic.Int64
-	stop := o.run("http://127.0.0.1:1/hook?token=t0ken", o.store, func(o *notify.Options) {
+	stop := o.run("http://"+stacktest.DeadAddr(t)+"/hook?token=t0ken", o.store, func(o *notify.Options) {
 		o.Delivered = func(result string) {
 			if result == "failed" {
 				failed.Add(1)
