@@ -2,7 +2,7 @@ package doctor
 
 import "github.com/seckill/reconciler/internal/probe"
 
-// Authority judges whether a primary can and may decide.
+// Authority judges whether this PostgreSQL is writable and is the one that decides.
 func Authority(a probe.Authority) []Row {
 	const decides = "decides"
 	r := &rows{area: AreaPostgres}

@@ -7,14 +7,12 @@ import (
 	"github.com/seckill/reconciler/internal/probe"
 )
 
-// skewWarning is how far a clock may be off PostgreSQL's (protocol §2).
+// skewWarning is how far a clock may differ from PostgreSQL's.
 const skewWarning = 500 * time.Millisecond
 
 const syncClock = "synchronise the clocks of the machines (NTP)"
 
-// Clocks compares the clocks of the Redis servers and the brokers with
-// PostgreSQL's. What the questions' round trips leave open is not held against
-// them.
+// Clocks compares the clocks of Redis servers and brokers with PostgreSQL's, allowing for round trips.
 func Clocks(nodes []probe.RedisNode, p probe.Postgres, m probe.RocketMQ, sweepMargin time.Duration) []Row {
 	if p.Err != nil || p.ClockErr != nil {
 		return nil // PostgreSQL's own row says so
@@ -41,8 +39,7 @@ func Clocks(nodes []probe.RedisNode, p probe.Postgres, m probe.RocketMQ, sweepMa
 	return list
 }
 
-// clock judges an offset that is known to ± uncertain. blind is from where on
-// evidence is unknown; 0: no offset makes it so.
+// clock judges an offset that is known to ± uncertain. Beyond blind, if set, messages cannot be located.
 func (r *rows) clock(offset, uncertain, blind time.Duration) {
 	certain := max(offset.Abs()-uncertain, 0)
 	why := fmt.Sprintf("%s off PostgreSQL's, ± %s", offset.Round(time.Millisecond), uncertain.Round(time.Millisecond))

@@ -1,14 +1,7 @@
-// Package doctor judges how an installation is set up: what the probes read of
-// Redis, PostgreSQL and RocketMQ becomes rows that say ok, warning or broken,
-// why, and what to do.
+// Package doctor judges the set-up of Redis, PostgreSQL and RocketMQ from what the probes read. It does no I/O.
 //
-// Broken is what makes the daemon stop, wait for ever, or break a promise
-// (protocol): it has to be put right. A warning is a risk that an installation
-// may choose to live with. What could not be read is broken too, and marked:
-// nothing is said of it.
-//
-// Judging is pure. What the check environment of a reconciliation judges
-// (package reconcile) is taken from there.
+// Broken means that the daemon stops, waits for ever or cannot keep a promise. Anything unreadable counts as
+// broken. A warning is a risk that an installation may accept, such as having no replica.
 package doctor
 
 import (
@@ -17,7 +10,7 @@ import (
 	"time"
 )
 
-// State is what a row says.
+// State is the result of a check.
 type State string
 
 // The states.
@@ -36,7 +29,7 @@ const (
 	AreaClocks   = "clocks"
 )
 
-// Row is one thing that was looked at.
+// Row is one check of one subject.
 type Row struct {
 	Area    string `json:"area"`
 	Subject string `json:"subject"` // a server, a broker or a scope; "" for the area as a whole
@@ -48,7 +41,7 @@ type Row struct {
 	Note    bool   `json:"note,omitempty"` // ok, but the service does not offer what the check needs
 }
 
-// Report is everything that was looked at.
+// Report holds all rows.
 type Report struct {
 	Schema     int           `json:"schema"`
 	StartedAt  time.Time     `json:"started_at"`
@@ -58,7 +51,7 @@ type Report struct {
 	Unread     int           `json:"unread"`
 }
 
-// Complete counts the rows, which come in the order of areas and subjects.
+// Complete sorts the rows by area and subject, and counts them.
 func (r *Report) Complete() {
 	r.Schema = 1
 	areas := []string{AreaRedis, AreaKeys, AreaPostgres, AreaRocketMQ, AreaClocks}
@@ -74,7 +67,7 @@ func (r *Report) Complete() {
 	}
 }
 
-// rows gathers what is said of one subject.
+// rows collects the rows of one subject.
 type rows struct {
 	area, subject string
 	list          []Row
@@ -86,19 +79,18 @@ func (r *rows) add(check string, state State, why, remedy string) {
 
 func (r *rows) ok(check, why string) { r.add(check, OK, why, "") }
 
-// note says what a service does not offer. Nobody can mend that, so it is no failure.
+// note records a feature that the service lacks. Operators cannot change that, so it is not a failure.
 func (r *rows) note(check, why string) {
 	r.list = append(r.list, Row{Area: r.area, Subject: r.subject, Check: check, State: OK, Why: why, Note: true})
 }
 
-// unread says that nothing is known.
 func (r *rows) unread(check string, err error, remedy string) {
 	r.list = append(r.list, Row{
 		Area: r.area, Subject: r.subject, Check: check, State: Broken, Why: "could not be read: " + err.Error(), Remedy: remedy, Unread: true,
 	})
 }
 
-// judge says why it is ok, or else in which state it is.
+// judge adds an ok row if fine is true, and otherwise a row in the given state.
 func (r *rows) judge(check string, fine bool, why string, otherwise State, whyNot, remedy string) {
 	if fine {
 		r.ok(check, why)

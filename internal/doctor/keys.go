@@ -7,18 +7,16 @@ import (
 	"github.com/seckill/reconciler/internal/probe"
 )
 
-// Limits of one scope's keys. The system is designed for 1,000,000 requests and
-// 10,000 units on one SKU (spec §1): 4,000 request results in a shard.
+// Limits of one scope's keys. The design load of 1,000,000 requests puts about 4,000 results in each shard.
 const (
 	bigShardFields = 50_000
 	bigIndex       = 100_000
 	bigKeyBytes    = 16 << 20
 	skewLimit      = 2.0
-	hotRate        = 30_000 // requests a second: half of what one core takes (services §4)
+	hotRate        = 30_000 // requests a second: half of what one core takes
 )
 
-// Keys judges the sizes of the scopes' keys. rates are the new requests a second
-// of each scope between two looks, in the order of the sizes.
+// Keys judges the sizes of the scopes' keys. rates[i] is the new requests per second of sizes[i].
 func Keys(sizes []probe.KeySizes, rates []float64) []Row {
 	all := &rows{area: AreaKeys}
 	all.ok("scopes", fmt.Sprintf("%d live scopes measured, without SCAN and MONITOR", len(sizes)))
@@ -47,7 +45,7 @@ func scopeKeys(k probe.KeySizes, rate float64) []Row {
 		fmt.Sprintf("a shard has %d requests and takes %s: deleting or moving it stops the server", k.MaxFields(), size),
 		"limit requests per user at the gateway; use a new version, or more buckets, for the next sale")
 	r.judge("shard-skew", k.Skew() < skewLimit, fmt.Sprintf("%.1f times the average", k.Skew()), Warning,
-		fmt.Sprintf("the biggest shard has %.1f times the average", k.Skew()), "compare the gateway's hash with spec §2: FNV-1a-32(request_id) mod 256")
+		fmt.Sprintf("the biggest shard has %.1f times the average", k.Skew()), "compare the gateway's hash with docs/contract.md: FNV-1a-32(request_id) mod 256")
 	members := max(k.Pending, k.Expiry)
 	r.judge("indexes", members < bigIndex && max(k.PendingBytes, k.ExpiryBytes) < bigKeyBytes,
 		fmt.Sprintf("%d to send, %d to check", k.Pending, k.Expiry), Warning,

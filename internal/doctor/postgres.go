@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -35,7 +34,7 @@ func Postgres(p probe.Postgres) []Row {
 	return r.list
 }
 
-// serverChecks are what package reconcile judges, with what is worse than a risk.
+// serverChecks are judged by package reconcile. Unless marked broken, they are warnings.
 var serverChecks = []struct {
 	name   string
 	broken bool
@@ -63,9 +62,9 @@ func (r *rows) serverSettings(p probe.Postgres) {
 	}
 }
 
-// schema judges the schema, without which nothing that lies in it can be.
+// schema reports whether the schema is usable. The other checks need it.
 func (r *rows) schema(p probe.Postgres) bool {
-	r.judge("schema", p.SchemaErr == nil, "the one that this release knows", Broken, fmt.Sprint(p.SchemaErr),
+	r.judge("schema", p.SchemaErr == nil, "up to date", Broken, fmt.Sprint(p.SchemaErr),
 		"run `reconciler migrate up`, or use the release that belongs to the schema")
 	return p.SchemaErr == nil
 }
@@ -74,7 +73,7 @@ func (r *rows) fence(p probe.Postgres) {
 	const remedy = "run the commands that are named, the SQL as the table's owner (docs/adopting.md)"
 	switch {
 	case p.FenceErr != nil && p.Settings.InRecovery:
-		r.add("order-fence", Broken, "not to be judged on a standby", "name the primary in postgres.url")
+		r.add("order-fence", Broken, "cannot be checked on a standby", "name the primary in postgres.url")
 	case p.FenceErr != nil:
 		r.unread("order-fence", p.FenceErr, "see `reconciler migrate status`")
 	case len(p.FenceProblems) > 0:
@@ -88,13 +87,12 @@ func (r *rows) fence(p probe.Postgres) {
 	}
 }
 
-// unreserved judges orders that no fence guards and no check sees (protocol §1).
-// That they cannot be counted breaks no promise: it is said, and no more.
+// unreserved warns of orders without a reservation id: no fence guards them and no comparison sees them.
 func (r *rows) unreserved(p probe.Postgres) {
 	const name = "order-reservations"
 	if p.UnreservedErr != nil {
 		r.add(name, Warning, p.UnreservedErr.Error(),
-			"make an index on the activity's column of the order table WHERE its reservation's is null, or look yourself")
+			"index the order table's activity column WHERE the reservation id IS NULL, or count such orders by hand")
 		return
 	}
 	var orders, unknown []string
@@ -132,5 +130,3 @@ func (r *rows) plans(p probe.Postgres) {
 	r.judge("evidence-indexes", len(parts) == 0, "every evidence query has its index", Warning, strings.Join(parts, "; "),
 		"make an index on the reservation id, and one that begins with activity and SKU")
 }
-
-var errNoServer = errors.New("no name server answered")

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,11 +13,11 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// Limits from which a Redis server is worth a warning, or more.
+// Thresholds for a Redis server.
 const (
 	memoryWarning  = 0.70
 	memoryBroken   = 0.80
-	lagSeconds     = 2       // min-replicas-max-lag of spec §6
+	lagSeconds     = 2       // min-replicas-max-lag, as recommended
 	lagBytes       = 8 << 20 // a second's worth at full load
 	forkLimit      = 0.1     // seconds in which the server answers nobody
 	slowRecent     = 10 * time.Minute
@@ -25,10 +26,7 @@ const (
 	oldestVersion  = 7
 )
 
-const dead = "start it, or see why it hangs; what it holds waits meanwhile"
-
-// Redis judges the servers. now is this process's time, by which entries are
-// old or new.
+// Redis judges the servers. now is used to tell recent slow commands from old ones.
 func Redis(nodes []probe.RedisNode, now time.Time) []Row {
 	all := &rows{area: AreaRedis}
 	masters := 0
@@ -38,7 +36,7 @@ func Redis(nodes []probe.RedisNode, now time.Time) []Row {
 		}
 	}
 	if masters == 0 {
-		all.unread("masters", errNoMaster, "correct redis.addrs, redis.mode and redis.username, or start the servers")
+		all.unread("masters", errors.New("no master answered"), "correct redis.addrs, redis.mode and redis.username, or start the servers")
 	} else {
 		all.ok("masters", fmt.Sprintf("%d of %d servers take writes", masters, len(nodes)))
 	}
@@ -49,16 +47,10 @@ func Redis(nodes []probe.RedisNode, now time.Time) []Row {
 	return list
 }
 
-type constError string
-
-func (e constError) Error() string { return string(e) }
-
-const errNoMaster constError = "no server that takes writes answered"
-
 func redisNode(n probe.RedisNode, now time.Time) []Row {
 	r := &rows{area: AreaRedis, subject: n.Addr}
 	if n.Err != nil {
-		r.unread("answers", n.Err, dead)
+		r.unread("answers", n.Err, "start it, or find out why it hangs; its scopes wait until then")
 		return r.list
 	}
 	r.ok("answers", n.Role)
@@ -87,8 +79,7 @@ func redisNode(n probe.RedisNode, now time.Time) []Row {
 	return r.list
 }
 
-// settingChecks are those that package reconcile judges, with what is worse
-// than a risk.
+// settingChecks are judged by package reconcile. Unless marked broken, they are warnings.
 var settingChecks = []struct {
 	name   string
 	broken bool
@@ -105,7 +96,6 @@ var settingChecks = []struct {
 	{"acl-user", false, "a user with limited rights", false},
 }
 
-// settings are what the check environment of a reconciliation judges.
 func (r *rows) settings(n probe.RedisNode) {
 	if n.Settings == nil {
 		return
@@ -127,15 +117,15 @@ func (r *rows) settings(n probe.RedisNode) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(issues)) {
-		r.unread(name, constError(issues[name].Message), issues[name].Remedy)
+		r.unread(name, errors.New(issues[name].Message), issues[name].Remedy)
 	}
 }
 
-// settingIssues are what package reconcile says of the server, by setting.
+// settingIssues returns the findings of package reconcile by setting.
 func settingIssues(n probe.RedisNode) map[string]reconcile.EnvironmentIssue {
 	judged := *n.Settings
 	if n.Role == probe.RoleReplica && !n.Alone {
-		// A replica in its place: what only a master has is not asked of it.
+		// A regular replica is exempt from the checks for masters.
 		judged.Role, judged.Replicas, judged.MinReplicas = "master", 1, true
 	}
 	issues := map[string]reconcile.EnvironmentIssue{}
@@ -147,7 +137,6 @@ func settingIssues(n probe.RedisNode) map[string]reconcile.EnvironmentIssue {
 	return issues
 }
 
-// applies says whether a setting is asked of the server.
 func applies(name string, ofMasters bool, n probe.RedisNode) bool {
 	if name == "min-replicas-to-write" && n.Settings.Replicas == 0 {
 		return false // judged with the replicas
@@ -171,7 +160,7 @@ func (r *rows) aclUser(n probe.RedisNode) {
 }
 
 func (r *rows) memory(n probe.RedisNode) {
-	r.judge("evicted-keys", n.EvictedKeys == 0, "none", Broken, fmt.Sprintf("%d keys were removed for want of memory since the server started: reservations or stock are lost", n.EvictedKeys),
+	r.judge("evicted-keys", n.EvictedKeys == 0, "none", Broken, fmt.Sprintf("%d keys were evicted since the server started: reservations or stock are lost", n.EvictedKeys),
 		"set maxmemory-policy noeviction, then run `reconciler reconcile --deep`")
 	if n.MaxMemory <= 0 {
 		return
@@ -191,7 +180,7 @@ func (r *rows) persistence(n probe.RedisNode) {
 	}
 	r.judge("snapshot", n.SnapshotOK, "the last snapshot succeeded", Warning, "the last snapshot failed", "see the server's log: disk or memory is short")
 	r.judge("fork-time", n.ForkSeconds < forkLimit, fmt.Sprintf("%.1f ms", n.ForkSeconds*1000), Warning,
-		fmt.Sprintf("the last fork stopped the server for %.0f ms", n.ForkSeconds*1000), "smaller servers, or no transparent huge pages")
+		fmt.Sprintf("the last fork stopped the server for %.0f ms", n.ForkSeconds*1000), "use smaller servers, or turn transparent huge pages off")
 }
 
 func (r *rows) replication(n probe.RedisNode) {
@@ -200,13 +189,13 @@ func (r *rows) replication(n probe.RedisNode) {
 		if wanted, err := strconv.ParseInt(n.Config["min-replicas-to-write"], 10, 64); err == nil {
 			needed = wanted
 		}
-		r.judge("good-replicas", n.GoodReplicas >= needed, fmt.Sprintf("%d near enough for min-replicas-to-write", n.GoodReplicas), Broken,
-			fmt.Sprintf("min-replicas-to-write wants %d replicas, and %d are near enough: every write is refused (NOREPLICAS)", needed, n.GoodReplicas),
+		r.judge("good-replicas", n.GoodReplicas >= needed, fmt.Sprintf("%d in sync for min-replicas-to-write", n.GoodReplicas), Broken,
+			fmt.Sprintf("min-replicas-to-write wants %d replicas, and %d are in sync: every write is refused (NOREPLICAS)", needed, n.GoodReplicas),
 			"start the replicas, or see why they lag")
 	}
 	for _, replica := range n.Replicas {
 		check := "lag " + replica.Addr
-		why := fmt.Sprintf("%d bytes, heard of %d s ago", replica.BehindBytes, replica.AckSeconds)
+		why := fmt.Sprintf("%d bytes, last acknowledged %d s ago", replica.BehindBytes, replica.AckSeconds)
 		switch {
 		case !replica.Online:
 			r.add(check, Warning, "the replica is still loading", "wait; a failover now would lose what it lacks")
@@ -229,7 +218,7 @@ func (r *rows) cluster(n probe.RedisNode) {
 	}
 	switch {
 	case !n.Cluster.OK:
-		r.add("cluster-state", Broken, "the node counts the cluster as failed: some slots are served by nobody", "see `redis-cli --cluster check`")
+		r.add("cluster-state", Broken, "the node counts the cluster as failed: some slots have no master", "see `redis-cli --cluster check`")
 	case n.Cluster.SlotsFail > 0:
 		r.add("cluster-state", Warning, fmt.Sprintf("%d slots are, or may be, without a master", n.Cluster.SlotsFail), "see which node is away")
 	default:

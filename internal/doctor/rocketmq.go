@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,8 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/probe"
 )
 
-// Messaging is how RocketMQ is configured here, as far as it has to agree with
-// what the brokers say.
+// Messaging holds the settings that must agree with the brokers.
 type Messaging struct {
 	Topic, Group, Tag string
 	Pop               bool          // rocketmq.consumer_protocol
@@ -40,7 +40,7 @@ func RocketMQ(m probe.RocketMQ, c Messaging) []Row {
 		list = append(list, r.list...)
 	}
 	if !m.Answers() {
-		all.unread("topic", errNoServer, "start a name server, or correct rocketmq.name_servers")
+		all.unread("topic", errors.New("no name server answered"), "start a name server, or correct rocketmq.name_servers")
 		return append(all.list, list...)
 	}
 	if !m.TopicExists {
@@ -97,7 +97,7 @@ func (r *rows) consumers(m probe.RocketMQ, c Messaging) {
 	r.protocol(m, first, c)
 }
 
-// protocol compares how the consumers read with how evidence is concluded.
+// protocol checks rocketmq.consumer_protocol against what the brokers have seen.
 func (r *rows) protocol(m probe.RocketMQ, first *probe.Consumers, c Messaging) {
 	sign, err := popSign(m)
 	switch {
@@ -107,14 +107,14 @@ func (r *rows) protocol(m probe.RocketMQ, first *probe.Consumers, c Messaging) {
 		r.add("consumer-protocol", Warning, "POP consumers could go unnoticed, and their users lose their units: "+err.Error(),
 			"grant the account Get on the cluster and on the group; set rocketmq.consumer_protocol: pop if they use it")
 	case sign == "" && err == nil && first != nil && c.Pop:
-		r.add("consumer-protocol", Warning, "rocketmq.consumer_protocol is pop, and no broker has seen the consumers use it: more may be left undecided than has to be",
+		r.add("consumer-protocol", Warning, "rocketmq.consumer_protocol is pop, and no broker has seen the consumers use it: reservations may wait needlessly",
 			"if they do not, set rocketmq.consumer_protocol: remoting")
 	default:
 		r.ok("consumer-protocol", "as configured")
 	}
 }
 
-// popSign is what shows that the group uses POP, or else why that is not certain.
+// popSign returns a sign that the group uses POP, or an error that could hide one.
 func popSign(m probe.RocketMQ) (sign string, err error) {
 	if m.PopTopic != "" {
 		return "there is a retry topic of POP consumers, " + m.PopTopic, nil
@@ -158,14 +158,14 @@ func (r *rows) knownBrokers(m probe.RocketMQ, c Messaging) {
 		}
 	}
 	slices.Sort(missing)
-	r.judge("known-brokers", len(missing) == 0, "all in the route", Broken, fmt.Sprintf("%v had the topic and are out of the route: messages on them are neither found nor excluded", missing),
+	r.judge("known-brokers", len(missing) == 0, "all in the route", Broken, fmt.Sprintf("%v had the topic and are out of the route: expired reservations wait, since their messages may be there", missing),
 		"start them; one that is gone for good: `reconciler broker forget NAME`")
 }
 
 func broker(b probe.Broker, c Messaging) []Row {
 	r := &rows{area: AreaRocketMQ, subject: b.Name}
 	if b.Err != nil {
-		r.unread("answers", b.Err, "start it; messages on it are neither found nor excluded meanwhile")
+		r.unread("answers", b.Err, "start it; expired reservations wait until then")
 		return r.list
 	}
 	r.ok("answers", fmt.Sprintf("%s, %d queues", b.Version, b.Queues))
@@ -179,7 +179,6 @@ func broker(b probe.Broker, c Messaging) []Row {
 	return r.list
 }
 
-// reads judges what came of trying the reads that evidence needs.
 func (r *rows) reads(b probe.Broker) {
 	const harm = ": expired reservations wait and keep their units"
 	switch {

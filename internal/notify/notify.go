@@ -1,14 +1,8 @@
-// Package notify tells an HTTP endpoint of what waits for a person: each new
-// task, and each halt of releases, once it is open.
+// Package notify posts each new task to a webhook.
 //
-//	tasks in PostgreSQL → look → queue (bounded) → POST, signed → receiver
-//
-// The task in the database is the queue that lasts. This package looks for
-// unresolved tasks that it has not delivered yet, so no worker waits for a
-// receiver, and what a receiver missed is still there. Delivery is at least
-// once for tasks that are unresolved while the daemon runs: after a restart all
-// of them are sent again, under the same id. What was resolved before it could be
-// delivered is not sent.
+// It polls the tasks in PostgreSQL, so no worker waits for the receiver and an outage loses nothing. Delivery is at
+// least once: after a restart, all unresolved tasks are sent again under the same ids. A task that is resolved
+// before its delivery is not sent.
 //
 // # Signature
 //
@@ -31,6 +25,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -68,7 +63,7 @@ type Event struct {
 	Task   Task      `json:"task"`
 }
 
-// Task is what waits for a person.
+// Task is the task that an event announces.
 type Task struct {
 	ID          int64     `json:"id"`
 	Kind        string    `json:"kind"`
@@ -80,13 +75,13 @@ type Task struct {
 	LastSeenAt  time.Time `json:"last_seen_at"`
 }
 
-// Tasks is where the tasks are; *[pgstore.Store] is one.
+// Tasks reads tasks. *[pgstore.Store] implements it.
 type Tasks interface {
 	UnresolvedIDs(ctx context.Context, limit int) ([]int64, error)
 	TasksOf(ctx context.Context, ids []int64) ([]pgstore.Task, error)
 }
 
-// Options say what to post, and where to.
+// Options configure a [Notifier].
 type Options struct {
 	URL     string
 	Secret  string
@@ -103,14 +98,14 @@ type Options struct {
 	BackoffMin, BackoffMax time.Duration
 }
 
-// Bounds of one look.
+// Limits of one poll.
 const (
 	maxKnown  = 10_000 // unresolved tasks that are looked at
 	maxQueued = 100    // tasks that are posted before the next look
 	maxSample = 5
 )
 
-// Notifier posts tasks. [Notifier.Run] does it; it is to run once at a time.
+// Notifier posts tasks. Only one [Notifier.Run] may be active at a time.
 type Notifier struct {
 	o         Options
 	client    *http.Client
@@ -154,7 +149,7 @@ func (n *Notifier) Run(ctx context.Context) {
 	ticker := time.NewTicker(n.o.Every)
 	defer ticker.Stop()
 	for {
-		n.look(ctx)
+		n.poll(ctx)
 		select {
 		case <-ctx.Done():
 			return
@@ -163,14 +158,14 @@ func (n *Notifier) Run(ctx context.Context) {
 	}
 }
 
-// look posts what is new. A PostgreSQL that cannot be asked is asked next time.
-func (n *Notifier) look(ctx context.Context) {
+// poll posts the tasks that are not delivered yet.
+func (n *Notifier) poll(ctx context.Context) {
 	if time.Now().Before(n.away.until) {
 		return
 	}
 	ids, err := n.o.Tasks.UnresolvedIDs(ctx, maxKnown)
 	if err != nil {
-		n.o.Log.Debug("new tasks cannot be looked for", "error", err)
+		n.o.Log.Debug("cannot list tasks for the webhook", "error", err)
 		return
 	}
 	n.forget(ids)
@@ -179,7 +174,7 @@ func (n *Notifier) look(ctx context.Context) {
 	})
 	tasks, err := n.o.Tasks.TasksOf(ctx, queue[:min(len(queue), maxQueued)])
 	if err != nil {
-		n.o.Log.Debug("new tasks cannot be read", "error", err)
+		n.o.Log.Debug("cannot read tasks for the webhook", "error", err)
 		return
 	}
 	for _, t := range tasks {
@@ -189,32 +184,23 @@ func (n *Notifier) look(ctx context.Context) {
 	}
 }
 
-// forget drops what is resolved by now.
+// forget drops the state of resolved tasks.
 func (n *Notifier) forget(unresolved []int64) {
 	still := make(map[int64]bool, len(unresolved))
 	for _, id := range unresolved {
 		still[id] = true
 	}
-	for id := range n.delivered {
-		if !still[id] {
-			delete(n.delivered, id)
-		}
-	}
-	for id := range n.paused {
-		if !still[id] {
-			delete(n.paused, id)
-		}
-	}
+	maps.DeleteFunc(n.delivered, func(id int64, _ bool) bool { return !still[id] })
+	maps.DeleteFunc(n.paused, func(id int64, _ *pause) bool { return !still[id] })
 }
 
-// RefusedError is an answer that says no to this one request.
+// RefusedError means that the receiver works but rejects this request.
 type RefusedError struct{ Status int }
 
 func (e *RefusedError) Error() string { return fmt.Sprintf("the receiver answered %d", e.Status) }
 
-// deliver posts one task, and reports whether others are worth trying now. A
-// task that could not be delivered is tried again later and holds up no other:
-// next time the others come first.
+// deliver posts one task and reports whether to go on with the next. A failed task backs off by itself, so it
+// cannot block the others.
 func (n *Notifier) deliver(ctx context.Context, t pgstore.Task) bool {
 	err := n.post(ctx, t)
 	if err == nil {
@@ -239,12 +225,12 @@ func (n *Notifier) deliver(ctx context.Context, t pgstore.Task) bool {
 	if isRefused {
 		n.o.Delivered("refused")
 		if p.failures == 0 {
-			n.o.Log.Warn("the webhook refuses a task; it is tried again", "task", t.ID, "kind", t.Kind, "error", refused)
+			n.o.Log.Warn("the webhook rejected a task; retrying later", "task", t.ID, "kind", t.Kind, "error", refused)
 		}
 	} else {
 		n.o.Delivered("failed")
 		if n.away.failures == 0 { // one line, however long it is away
-			n.o.Log.Warn("the webhook does not take tasks; they wait", "error", err)
+			n.o.Log.Warn("the webhook is failing; tasks are delivered once it recovers", "error", err)
 		}
 		n.wait(&n.away)
 	}
@@ -260,11 +246,9 @@ func (n *Notifier) wait(p *pause) {
 	p.until = time.Now().Add(d/2 + rand.N(d/2+1)) //nolint:gosec // jitter
 }
 
-// refusals are the answers that concern one request; all others, such as 404,
-// concern the receiver.
+// refusals are the statuses that concern one request. Any other, such as 404, concerns the receiver.
 var refusals = []int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}
 
-// post sends the event of one task.
 func (n *Notifier) post(ctx context.Context, t pgstore.Task) error {
 	now := time.Now()
 	event := n.event(t, now)
@@ -274,7 +258,7 @@ func (n *Notifier) post(ctx context.Context, t pgstore.Task) error {
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, n.o.URL, bytes.NewReader(body))
 	if err != nil {
-		return errors.New("the URL of the webhook is none") // the cause would show it
+		return errors.New("notify.webhook.url is not a valid URL") // the cause would show it
 	}
 	timestamp := strconv.FormatInt(now.Unix(), 10)
 	request.Header.Set("Content-Type", "application/json")
@@ -299,7 +283,7 @@ func (n *Notifier) post(ctx context.Context, t pgstore.Task) error {
 	case slices.Contains(refusals, status):
 		return &RefusedError{status}
 	case status >= 300 && status < 400:
-		return fmt.Errorf("post task %d: the receiver redirects (%d), which is refused: set notify.webhook.url to where it is", t.ID, status)
+		return fmt.Errorf("post task %d: the receiver redirects (%d), and redirects are not followed: set notify.webhook.url to the new address", t.ID, status)
 	default:
 		return fmt.Errorf("post task %d: the receiver answered %d", t.ID, status)
 	}

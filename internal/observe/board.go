@@ -8,7 +8,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metric is a name with what it means.
 type metric struct {
 	name, help string
 	labels     []string
@@ -19,9 +18,8 @@ func (d metric) desc() *prometheus.Desc {
 	return prometheus.NewDesc(prometheus.BuildFQName(namespace, "", d.name), d.help, d.labels, nil)
 }
 
-// board shows what was last sampled elsewhere. A sample replaces the one before
-// as a whole, so that a server, task or check that is gone is gone here too, and
-// a scrape never meets half of it.
+// board exports sampled values. Each group is replaced as a whole, so series of vanished servers or tasks
+// disappear and a scrape never sees half an update.
 type board struct {
 	metrics map[string]metric
 	descs   map[string]*prometheus.Desc
@@ -65,7 +63,6 @@ func (b *board) show(group string, samples *samples) {
 	b.samples[group] = samples.list
 }
 
-// clear takes everything down.
 func (b *board) clear() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -1,6 +1,4 @@
-// Package observe is what the reconciler tells about itself: its log, the names
-// of the fields in it, the hash that stands for a user, and its metrics
-// (spec §7).
+// Package observe provides the reconciler's log, metrics and traces.
 package observe
 
 import (
@@ -16,8 +14,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Fields of key log lines (spec §7). A raw user id, a password or a token is
-// never a field's value.
+// Names of log fields. Never log a raw user id, a password or a token.
 const (
 	FieldRequestID         = "request_id"
 	FieldReservationID     = "reservation_id"

@@ -13,12 +13,10 @@ import (
 
 const namespace = "seckill"
 
-// Metrics is the process's metrics. No label is an id of a user, reservation,
-// activity or scope: their number has no bound. A metric that nothing has set
-// yet is not exported. docs/metrics.md lists them all.
+// Metrics holds the metrics that docs/metrics.md lists. A metric is absent until it is set.
 //
-// It is a [schedule.Recorder]. The label worker is a job's name, since "job" is
-// taken by Prometheus itself. Names are those of spec §7 where it has one.
+// No label holds the id of a user, reservation or scope, because their number is unbounded. Jobs are labelled
+// "worker", since Prometheus itself uses "job".
 type Metrics struct {
 	registry *prometheus.Registry
 
@@ -48,8 +46,7 @@ type Metrics struct {
 
 var _ schedule.Recorder = (*Metrics)(nil)
 
-// NewMetrics returns metrics that are exported under the namespace seckill, and
-// those of the Go runtime and the process beside them.
+// NewMetrics registers the seckill metrics and those of the Go runtime and the process.
 func NewMetrics(version string) *Metrics {
 	m := &Metrics{registry: prometheus.NewRegistry()}
 	worker := []string{"worker"}
@@ -67,9 +64,9 @@ func NewMetrics(version string) *Metrics {
 	m.skipped = gauge("job_skipped_scopes", "Scopes that a job's last run without a failure left out, since their data is lost or damaged.", worker...)
 	m.decisions = counter("decisions_total", "Decisions by row of the decision table (orphan: the hash is gone) and verb.", "row", "verb")
 	m.pending = gauge("send_pending_count", "Reservations still to be sent or of unknown outcome, over all scopes.")
-	m.pendingAge = gauge("send_pending_oldest_age_seconds", "How long the oldest of them has been due.")
+	m.pendingAge = gauge("send_pending_oldest_age_seconds", "How long the oldest such reservation has been due.")
 	m.expired = gauge("reservation_expired_count", "Undecided reservations past their expiry or next check, over all scopes.")
-	m.expiredAge = gauge("reservation_expired_oldest_age_seconds", "How long the oldest of them has been due.")
+	m.expiredAge = gauge("reservation_expired_oldest_age_seconds", "How long the oldest such reservation has been due.")
 	m.compared = gauge("reconcile_scopes", "Scopes by the verdict of the last pass of that mode.", "mode", "verdict")
 	m.findings = gauge("reconcile_findings", "Findings that stood after the last pass of that mode, by check.", "mode", "check")
 	m.invariant = gauge("stock_invariant_deviation", "Units by which initial differs from available + reserved, over all scopes, as last compared.")
@@ -97,10 +94,7 @@ func gauge(name, help string, labels ...string) *prometheus.GaugeVec {
 	return prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help}, labels)
 }
 
-// Registry is where other packages register collectors of their own.
-func (m *Metrics) Registry() prometheus.Registerer { return m.registry }
-
-// Gatherer is what is exported.
+// Gatherer returns the registry.
 func (m *Metrics) Gatherer() prometheus.Gatherer { return m.registry }
 
 // Handler serves the metrics to Prometheus.
@@ -108,11 +102,10 @@ func (m *Metrics) Handler() http.Handler {
 	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{Registry: m.registry})
 }
 
-// ExpectJob lets the time without a success count from now, for a job that has
-// had none: one that never succeeds is missed as well.
+// ExpectJob sets a job's last success to now, so that an alert also fires for a job that never succeeds.
 func (m *Metrics) ExpectJob(job string) { m.lastSuccess.WithLabelValues(job).SetToCurrentTime() }
 
-// JobStarted is part of [schedule.Recorder]; what matters is known at the end.
+// JobStarted is part of [schedule.Recorder]. It records nothing.
 func (m *Metrics) JobStarted(schedule.Run) {}
 
 // JobFinished counts a run, its time and its items.
@@ -135,14 +128,13 @@ func (m *Metrics) JobSkipped(job string, _ error) {
 	m.runs.WithLabelValues(job, "skipped").Inc()
 }
 
-// SetBacklog says how many due items a job has left, and for how long the
-// oldest has been due.
+// SetBacklog records a job's due items and the age of the oldest.
 func (m *Metrics) SetBacklog(job string, items int, oldest time.Duration) {
 	m.backlog.WithLabelValues(job).Set(float64(items))
 	m.oldestAge.WithLabelValues(job).Set(oldest.Seconds())
 }
 
-// SetActing says whether the mode in force is act.
+// SetActing records whether the mode is act.
 func (m *Metrics) SetActing(acting bool) {
 	value := 0.0
 	if acting {
@@ -151,39 +143,36 @@ func (m *Metrics) SetActing(acting bool) {
 	m.acting.WithLabelValues().Set(value)
 }
 
-// SetHalted says for how many scopes a job has halted.
+// SetHalted records in how many scopes a job is halted.
 func (m *Metrics) SetHalted(job string, scopes int) {
 	m.halted.WithLabelValues(job).Set(float64(scopes))
 }
 
-// Decided counts n decisions of a row, by its shown name, with their verb.
+// Decided counts n decisions.
 func (m *Metrics) Decided(row, verb string, n int) {
 	m.decisions.WithLabelValues(row, verb).Add(float64(n))
 }
 
-// SetSendPending says how many members send_pending has over all scopes, and
-// for how long the oldest has been due (0: none is).
+// SetSendPending records the size of send_pending over all scopes and the age of its oldest due member.
 func (m *Metrics) SetSendPending(members int64, oldest time.Duration) {
 	m.pending.WithLabelValues().Set(float64(members))
 	m.pendingAge.WithLabelValues().Set(oldest.Seconds())
 }
 
-// SetReservationExpired says how many members of reservation_expiry are due
-// over all scopes, and for how long the oldest has been due.
+// SetReservationExpired records the due members of reservation_expiry and the age of the oldest.
 func (m *Metrics) SetReservationExpired(due int64, oldest time.Duration) {
 	m.expired.WithLabelValues().Set(float64(due))
 	m.expiredAge.WithLabelValues().Set(oldest.Seconds())
 }
 
-// BacklogUnknown takes down what waits: a zero would say that nothing does.
+// BacklogUnknown removes the backlog metrics. Zeros would claim that nothing waits.
 func (m *Metrics) BacklogUnknown() {
 	for _, v := range []*prometheus.GaugeVec{m.pending, m.pendingAge, m.expired, m.expiredAge, m.backlog, m.oldestAge} {
 		v.Reset()
 	}
 }
 
-// SetReconciled says what a pass of the mode found: scopes by verdict, and
-// findings by check. Checks that it did not make keep what they had.
+// SetReconciled records scopes by verdict and findings by check. Checks that did not run keep their values.
 func (m *Metrics) SetReconciled(mode string, scopes, findings map[string]int) {
 	for verdict, n := range scopes {
 		m.compared.WithLabelValues(mode, verdict).Set(float64(n))
@@ -193,7 +182,7 @@ func (m *Metrics) SetReconciled(mode string, scopes, findings map[string]int) {
 	}
 }
 
-// SetDeviation says by how many units the sides differ, over all scopes.
+// SetDeviation records by how many units the sides differ, over all scopes.
 func (m *Metrics) SetDeviation(invariant, count int64) {
 	m.invariant.WithLabelValues().Set(float64(invariant))
 	m.deviation.WithLabelValues().Set(float64(count))

@@ -8,7 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/probe"
 )
 
-// Groups of samples, each shown as a whole.
+// Groups of samples.
 const (
 	groupRedis     = "redis"
 	groupStock     = "stock"
@@ -20,7 +20,6 @@ const (
 	groupReports   = "reports"
 )
 
-// The label node is a server's address: as many as there are servers.
 var redisMetrics = []metric{
 	{name: "redis_up", help: "Whether the Redis server answered the last probe.", labels: []string{"node"}},
 	{name: "redis_node_info", help: "1, with the role and version of the Redis server.", labels: []string{"node", "role", "version"}},
@@ -28,11 +27,11 @@ var redisMetrics = []metric{
 	{name: "redis_connected_clients", help: "Connections of clients to the Redis server.", labels: []string{"node"}},
 	{name: "redis_commands_per_second", help: "Commands that the Redis server ran in the last second before the probe.", labels: []string{"node"}},
 	{name: "redis_server_cpu_seconds_total", help: "CPU time of the Redis server.", labels: []string{"node", "mode"}, counter: true},
-	{name: "evicted_keys_total", help: "Keys that Redis removed for want of memory: reservations and stock are lost with them.", labels: []string{"node"}, counter: true},
+	{name: "evicted_keys_total", help: "Keys that Redis evicted: reservations and stock are lost with them.", labels: []string{"node"}, counter: true},
 	{name: "used_memory_bytes", help: "Memory that Redis has allocated.", labels: []string{"node"}},
 	{name: "maxmemory_bytes", help: "Limit of that memory; absent where there is none.", labels: []string{"node"}},
 	{name: "connected_replicas", help: "Replicas that are connected to the master.", labels: []string{"node"}},
-	{name: "redis_good_replicas", help: "Replicas that are near enough for min-replicas-to-write; absent where that is not set.", labels: []string{"node"}},
+	{name: "redis_good_replicas", help: "Replicas that are in sync for min-replicas-to-write; absent where that is not set.", labels: []string{"node"}},
 	{name: "redis_replica_link_up", help: "Whether the replica is connected to its master.", labels: []string{"node"}},
 	{name: "master_repl_offset_bytes", help: "How much the server has of the replication stream.", labels: []string{"node"}},
 	{name: "replication_lag_bytes", help: "How much of the stream the master's slowest replica has not acknowledged.", labels: []string{"node"}},
@@ -42,14 +41,13 @@ var redisMetrics = []metric{
 	{name: "aof_rewrite_in_progress", help: "Whether the append-only file is being rewritten.", labels: []string{"node"}},
 	{name: "latest_fork_seconds", help: "How long the last fork stopped the server.", labels: []string{"node"}},
 	{name: "cluster_state", help: "Whether the node counts the cluster as serving (1) or not (0); absent outside a cluster.", labels: []string{"node"}},
-	{name: "cluster_slots_failed", help: "Slots that the node counts as failed, or begins to.", labels: []string{"node"}},
+	{name: "cluster_slots_failed", help: "Slots that the node counts as failed or suspect.", labels: []string{"node"}},
 	{name: "redis_slowlog_entries_total", help: "Commands that were entered in the slow log since the server started.", labels: []string{"node"}, counter: true},
 	{name: "redis_latency_event_max_seconds", help: "The longest of each kind of latency event that the server remembers.", labels: []string{"node", "event"}},
 	{name: "redis_clock_offset_seconds", help: "The server's clock minus PostgreSQL's.", labels: []string{"node"}},
 }
 
-// SetRedis shows what the servers answered. postgres is PostgreSQL's clock
-// minus this process's; known is false when it could not be read.
+// SetRedis records the servers' state. If known, postgres is PostgreSQL's clock minus the local one.
 func (m *Metrics) SetRedis(nodes []probe.RedisNode, postgres time.Duration, known bool) {
 	s := m.board.sample()
 	for _, n := range nodes {
@@ -117,7 +115,7 @@ func (s *samples) redisMaster(n probe.RedisNode) {
 var stockMetrics = []metric{
 	{name: "scopes", help: "Live scopes by the state that Redis has of them: missing, where meta or stock is lost; absent, where they are not there and nobody is to act, since the scope was given up, is held, or was never opened; unreadable, where its node does not answer.", labels: []string{"state"}},
 	{name: "soldout_scopes", help: "Live scopes with no unit available."},
-	{name: "stock_deviating_scopes", help: "Live scopes whose initial is not available + reserved: something else than the scripts wrote."},
+	{name: "stock_deviating_scopes", help: "Live scopes whose initial is not available + reserved: something other than the scripts changed them."},
 	{name: "bucket_remaining_variance", help: "Variance of the available units of a version's buckets, of the most uneven version on sale."},
 	{name: "bucket_remaining_spread", help: "Most minus least available units of a version's buckets, of the most uneven version on sale."},
 	{name: "bucket_soldout_uneven_seconds", help: "For how long a bucket has been sold out while another of its version had units left, of the version on sale where that has lasted longest."},
@@ -180,7 +178,7 @@ func (m *Metrics) SetKeys(k Keys) {
 
 var workMetrics = []metric{
 	{name: "bucket_transfer_pending", help: "Cross-bucket transfers that are not finished, as the journal has them."},
-	{name: "bucket_transfer_oldest_age_seconds", help: "Age of the oldest of them."},
+	{name: "bucket_transfer_oldest_age_seconds", help: "Age of the oldest unfinished transfer."},
 	{name: "tasks_open", help: "Open tasks by kind: they wait for a person.", labels: []string{"kind"}},
 	{name: "tasks_oldest_age_seconds", help: "Age of the oldest open task of that kind.", labels: []string{"kind"}},
 }
@@ -200,7 +198,7 @@ type OpenTasks struct {
 	Oldest time.Duration
 }
 
-// SetTasks shows the open tasks by kind. Kinds are few: protocol §3 names them.
+// SetTasks records the open tasks by kind.
 func (m *Metrics) SetTasks(kinds []OpenTasks) {
 	s := m.board.sample()
 	for _, k := range kinds {
@@ -215,7 +213,7 @@ var reconcileMetrics = []metric{
 	{name: "reconcile_overdue_seconds", help: "For how long the next one has been due by the schedule of that mode; absent without a schedule.", labels: []string{"mode"}},
 	{name: "reports_overdue_seconds", help: "For how long the oldest report has outlived reconcile.retention, by where it is: postgres or report_dir; counted each hour.", labels: []string{"place"}},
 	{name: "reconcile_verdict", help: "1 for the verdict of that reconciliation, 0 for the others.", labels: []string{"mode", "verdict"}},
-	{name: "reconcile_incomplete", help: "What it could not read.", labels: []string{"mode"}},
+	{name: "reconcile_incomplete", help: "Parts that the last reconciliation could not read.", labels: []string{"mode"}},
 }
 
 // Reconciliation is the last finished run of one mode over all scopes.
@@ -226,10 +224,9 @@ type Reconciliation struct {
 	Incomplete int
 }
 
-// verdicts are those of interface §5.
 var verdicts = []string{"consistent", "drift", "incomplete"}
 
-// SetReports shows for how long reports have outlived what they are kept for.
+// SetReports records how long reports have been kept beyond their retention.
 func (m *Metrics) SetReports(overdue map[string]time.Duration) {
 	s := m.board.sample()
 	for place, late := range overdue {
@@ -261,14 +258,14 @@ var serviceMetrics = []metric{
 	{name: "rocketmq_group_known", help: "Whether a broker knows the order consumer's group."},
 }
 
-// Services is what of the dependencies could be used.
+// Services tells which dependencies are up.
 type Services struct {
 	Up         map[string]bool // redis, postgres, rocketmq
 	Brokers    map[string]bool // by name
 	GroupKnown bool
 }
 
-// SetServices shows what could be used.
+// SetServices records which dependencies are up.
 func (m *Metrics) SetServices(v Services) {
 	s := m.board.sample()
 	for name, up := range v.Up {
@@ -288,7 +285,6 @@ const (
 	SourceRocketMQ = "rocketmq"
 )
 
-// evidence is what workers ask the sources.
 type evidence struct {
 	queries, failures *prometheus.CounterVec
 	complete          *prometheus.GaugeVec
@@ -297,7 +293,7 @@ type evidence struct {
 func newEvidence() evidence {
 	return evidence{
 		queries:  counter("evidence_queries_total", "Reservations or messages that a source was asked about.", "source"),
-		failures: counter("evidence_failures_total", "Those of them that it gave no evidence of, by cause.", "source", "cause"),
+		failures: counter("evidence_failures_total", "Queries that a source could not answer, by cause.", "source", "cause"),
 		complete: gauge("evidence_last_complete_timestamp_seconds", "When a source last answered everything that it was asked.", "source"),
 	}
 }
@@ -310,8 +306,7 @@ func (m *Metrics) ExpectEvidence(source string, causes ...string) {
 	}
 }
 
-// Asked counts what a source was asked, and by cause what it could not answer.
-// Causes are the stable names of package rocketmq, or "error".
+// Asked counts the queries to a source and its failures by cause.
 func (m *Metrics) Asked(source string, queries int, failures map[string]int) {
 	if queries == 0 {
 		return
@@ -327,7 +322,6 @@ func (m *Metrics) Asked(source string, queries int, failures map[string]int) {
 	}
 }
 
-// lease is how the single instance's lease stands.
 type lease struct {
 	held, since *prometheus.GaugeVec // without labels, so that they are absent until set
 	losses      *prometheus.CounterVec
@@ -336,13 +330,13 @@ type lease struct {
 func newLease() lease {
 	return lease{
 		held:   gauge("lease_held", "Whether this instance holds the lease and works."),
-		since:  gauge("lease_since_timestamp_seconds", "Since when it has held it, or not."),
+		since:  gauge("lease_since_timestamp_seconds", "When this instance last took or lost the lease."),
 		losses: counter("lease_losses_total", "Times that it lost the lease while it worked."),
 	}
 }
 
-// SetLease says whether this instance works. One that does not shows nothing of
-// what it sampled while it did: another instance does now.
+// SetLease records whether this instance works. A standby drops its samples, since the working instance exports
+// newer ones.
 func (m *Metrics) SetLease(held, lost bool) {
 	m.lease.since.WithLabelValues().SetToCurrentTime()
 	losses := m.lease.losses.WithLabelValues()

@@ -25,11 +25,10 @@ type Tracing struct {
 	Version       string        // of this program
 }
 
-// complainEvery is how often a collector that is away is logged.
+// complainEvery limits the log lines about an unreachable collector.
 const complainEvery = 10 * time.Minute
 
-// StartTracing sends spans to a collector from now on. A collector that is away
-// costs spans and nothing else. stop sends what is left; ctx bounds it.
+// StartTracing starts exporting spans. They are dropped while the collector is unreachable. stop flushes the rest.
 func StartTracing(ctx context.Context, t Tracing) (stop func(context.Context) error, err error) {
 	if t.Endpoint == "" {
 		return func(context.Context) error { return nil }, nil

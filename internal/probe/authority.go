@@ -1,6 +1,6 @@
 package probe
 
-// Authority is whether the PostgreSQL at hand can and may decide.
+// Authority tells whether this PostgreSQL is writable and is the one that decides.
 type Authority struct {
 	// Err says why PostgreSQL could not be asked. Nothing else is known then.
 	Err error

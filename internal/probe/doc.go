@@ -1,8 +1,5 @@
-// Package probe is what the probes of Redis, PostgreSQL and RocketMQ read: data
-// and what can be computed from it, without any I/O.
+// Package probe holds what the probes read from Redis, PostgreSQL and RocketMQ. It does no I/O.
 //
-// The adapters fill it in (redisstore, pgstore, rocketmq), the daemon exports
-// it as metrics, and package doctor judges it: one place reads each thing, and
-// one judges it. No probe uses KEYS, SCAN or MONITOR, resets anything, or takes
-// a time that grows with the data (spec §6).
+// The stores fill it in, the daemon exports it as metrics, and package doctor judges it. No probe uses KEYS, SCAN
+// or MONITOR, resets a counter, or gets slower as the data grows.
 package probe

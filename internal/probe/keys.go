@@ -10,13 +10,13 @@ import (
 // KeySizes is how big the keys of one scope are, or why that could not be read.
 type KeySizes struct {
 	Scope reservation.Scope
-	// AtMS is the time of the scope's node, so that two looks at it give a rate.
+	// AtMS is the time on the scope's node.
 	AtMS int64
 	// Fields is how many request results each shard of the 256 holds.
 	Fields []int64
 	// Pending and Expiry are the members of the two indexes.
 	Pending, Expiry int64
-	// Bytes of memory of the biggest shard and of the indexes, by estimate.
+	// Estimated memory of the biggest shard and of the indexes.
 	ShardBytes, PendingBytes, ExpiryBytes int64
 	// BytesUnknown says that the server withholds MEMORY USAGE: the bytes are 0.
 	BytesUnknown bool
@@ -40,12 +40,11 @@ func (k KeySizes) MaxFields() int64 {
 	return slices.Max(k.Fields)
 }
 
-// minMeanFields is from how many fields in the average shard the skew says
-// something: with a few requests one shard is always far above the others.
+// minMeanFields is the average shard size below which skew is just noise.
 const minMeanFields = 64
 
-// Skew is the biggest shard in relation to the average one, and 1 while there
-// are too few requests to say. An even hash stays below 1.5.
+// Skew is the size of the biggest shard divided by the average, or 1 with too few requests. A good hash stays
+// below 1.5.
 func (k KeySizes) Skew() float64 {
 	if len(k.Fields) == 0 {
 		return 1
@@ -57,11 +56,8 @@ func (k KeySizes) Skew() float64 {
 	return float64(k.MaxFields()) / mean
 }
 
-// MaxBytes is the size of the biggest of the scope's keys.
-func (k KeySizes) MaxBytes() int64 { return max(k.ShardBytes, k.PendingBytes, k.ExpiryBytes) }
-
-// RequestRate is how many new requests a second the scope took between two
-// looks at it: how hot its slot is. It is 0 without an earlier look.
+// RequestRate is the new requests per second since an earlier reading, or 0 without one. It finds hot scopes
+// without the cost of MONITOR.
 func (k KeySizes) RequestRate(before KeySizes) float64 {
 	if before.Err != nil || k.Err != nil || before.Scope != k.Scope || k.AtMS <= before.AtMS {
 		return 0

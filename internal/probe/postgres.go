@@ -6,8 +6,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// Postgres is PostgreSQL as it answered. Each part has an error of its own, so
-// that one that cannot be read hides no other.
+// Postgres is what PostgreSQL reported. Each part has its own error, so one failure does not hide the rest.
 type Postgres struct {
 	// Err says why it could not be asked at all. Nothing else is known then.
 	Err error
@@ -21,17 +20,15 @@ type Postgres struct {
 	ClockErr   error
 	// SchemaErr says why this build cannot work with the schema.
 	SchemaErr error
-	// FenceProblems is what keeps releases from being made (protocol §1).
+	// FenceProblems block releases.
 	FenceProblems []string
 	FenceErr      error
-	// FenceWarnings is what is amiss with the order tables and stops no release.
+	// FenceWarnings do not block releases.
 	FenceWarnings    []string
 	FenceWarningsErr error
-	// Scans are the tables that the evidence queries read whole, for want of an index.
-	Scans    []TableScan
-	ScansErr error
-	// Unreserved is what each order table has of orders of live activities that
-	// name no reservation.
+	// Scans are the tables that the evidence queries scan because an index is missing.
+	Scans         []TableScan
+	ScansErr      error
 	Unreserved    []UnreservedOrders
 	UnreservedErr error
 	// PoolerErr says why a lease cannot be held over this URL, or why that could
@@ -43,8 +40,7 @@ type Postgres struct {
 	BrokersErr error
 }
 
-// UnreservedOrders is how many orders of one table name no reservation, although
-// their activity is one of ours and lives.
+// UnreservedOrders counts a table's orders of live activities that have no reservation id.
 type UnreservedOrders struct {
 	Table   string
 	Count   int64
@@ -52,7 +48,7 @@ type UnreservedOrders struct {
 	Problem string // why they cannot be told from others, or empty
 }
 
-// TableScan is a table that a query reads from one end to the other.
+// TableScan is a sequential scan in a query's plan.
 type TableScan struct {
 	Query string // what it is for
 	Table string

@@ -21,29 +21,25 @@ const (
 	RoleUnknown  = "unknown" // it did not answer, and nobody said
 )
 
-// RedisNode is one Redis server as it answered.
+// RedisNode is what one Redis server reported.
 type RedisNode struct {
 	Addr string
 	Role string
 	// Err says why it could not be asked. Nothing else is known of it then.
 	Err error
 
-	// Alone says that it is the one server that was named, and not known to be
-	// part of a group: a replica is out of place then.
+	// Alone is set for a standalone server, which must not be a replica.
 	Alone bool
 
 	RedisInfo
-	// Replicas are those that a master names.
 	Replicas []RedisReplica
 	Cluster  ClusterState
-	// Commands that failed although the server answers, by name, such as
-	// "SLOWLOG GET": mostly an ACL that forbids them.
+	// Refused holds failed commands by name, such as "SLOWLOG GET". The usual cause is an ACL.
 	Refused map[string]error
-	// NotOffered are those of them that the server does not have at all.
+	// NotOffered lists the refused commands that the server does not have.
 	NotOffered []string
 
-	// SlowTotal is how many commands were entered in the slow log since the
-	// server started, or -1: its ids count up from 0.
+	// SlowTotal counts slow commands since the server started. It is -1 if unknown.
 	SlowTotal int64
 	Slow      []SlowCommand // the newest entries, newest first
 	Latency   []LatencyEvent
@@ -52,8 +48,7 @@ type RedisNode struct {
 	Clock      time.Duration
 	ClockError time.Duration
 
-	// Settings is how it is set up, with its login's rights; nil unless it was
-	// asked for.
+	// Settings is nil unless it was requested.
 	Settings *reconcile.RedisNode
 	// Config has the settings that CONFIG GET showed.
 	Config map[string]string
@@ -97,7 +92,6 @@ type RedisReplica struct {
 type ClusterState struct {
 	Known      bool
 	OK         bool
-	SlotsOK    int64
 	SlotsFail  int64 // pfail included
 	KnownNodes int64
 }
@@ -119,15 +113,9 @@ type LatencyEvent struct {
 	Max    time.Duration
 }
 
-// ParseRedisInfo reads the reply to INFO. A field that an old server lacks is
-// zero; without those that say what the server is, it is an error.
+// ParseRedisInfo reads the reply to INFO. Optional fields that a server lacks are zero.
 func ParseRedisInfo(text string) (info RedisInfo, role string, replicas []RedisReplica, err error) {
-	f := infoFields{values: map[string]string{}}
-	for line := range strings.Lines(text) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
-			f.values[name] = value
-		}
-	}
+	f := parseFields(text)
 	for _, name := range []string{"role", "used_memory", "master_repl_offset", "aof_enabled"} {
 		if f.values[name] == "" {
 			return RedisInfo{}, "", nil, errors.New("INFO names no " + name)
@@ -158,6 +146,16 @@ func ParseRedisInfo(text string) (info RedisInfo, role string, replicas []RedisR
 type infoFields struct {
 	values map[string]string
 	err    error
+}
+
+func parseFields(text string) infoFields {
+	f := infoFields{values: map[string]string{}}
+	for line := range strings.Lines(text) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
+			f.values[name] = value
+		}
+	}
+	return f
 }
 
 func (f *infoFields) number(name string) int64 {
@@ -209,15 +207,10 @@ func (f *infoFields) replicas(masterOffset int64) []RedisReplica {
 
 // ParseClusterInfo reads the reply to CLUSTER INFO.
 func ParseClusterInfo(text string) ClusterState {
-	f := infoFields{values: map[string]string{}}
-	for line := range strings.Lines(text) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
-			f.values[name] = value
-		}
-	}
+	f := parseFields(text)
 	return ClusterState{
 		Known: f.values["cluster_state"] != "", OK: f.values["cluster_state"] == "ok",
-		SlotsOK: f.number("cluster_slots_ok"), SlotsFail: f.number("cluster_slots_fail") + f.number("cluster_slots_pfail"),
+		SlotsFail:  f.number("cluster_slots_fail") + f.number("cluster_slots_pfail"),
 		KnownNodes: f.number("cluster_known_nodes"),
 	}
 }
@@ -229,9 +222,8 @@ type ClusterNode struct {
 	Fail bool   // others count it as failed, or begin to
 }
 
-// ParseClusterNodes reads the reply to CLUSTER NODES. Nodes without an
-// address, or that are still being introduced, are left out. A node that has met no
-// other does not know its own host: it is the one that was asked.
+// ParseClusterNodes reads the reply to CLUSTER NODES. It skips nodes without an address or still in the handshake.
+// A lone node does not know its own host, so asked stands in.
 func ParseClusterNodes(text, asked string) []ClusterNode {
 	var nodes []ClusterNode
 	for line := range strings.Lines(text) {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// RocketMQ is the name servers and the brokers of the order topic as they answered.
+// RocketMQ is what the name servers and the topic's brokers reported.
 type RocketMQ struct {
 	NameServers map[string]error // by address; nil: it answers
 	TopicExists bool
@@ -15,7 +15,7 @@ type RocketMQ struct {
 	Brokers  []Broker
 }
 
-// Answers says whether a name server does.
+// Answers reports whether any name server answered.
 func (r RocketMQ) Answers() bool {
 	for _, err := range r.NameServers {
 		if err == nil {
@@ -49,7 +49,7 @@ type Broker struct {
 	PopSign      string // in words what shows that the group uses POP; "" if nothing does
 	PopErr       error  // why not every sign could be read
 
-	// What came of trying the reads that evidence needs.
+	// Results of trying the reads that evidence needs.
 	DeniedTopics     []string // by the ACL
 	Denial           error    // the broker's words for one of them
 	WriteOnlyTopics  []string
@@ -70,8 +70,7 @@ type Subscription struct {
 	Expression string // *, or tags joined by ||
 }
 
-// Takes says whether the subscription takes messages of the tag; "" is none.
-// known is false for an expression that is not a list of tags.
+// Takes reports whether the subscription matches the tag ("" for no tag). known is false for SQL filters.
 func (s Subscription) Takes(tag string) (takes, known bool) {
 	if s.Type != "" && s.Type != "TAG" {
 		return false, false

@@ -11,17 +11,15 @@ import (
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
-// errReplica says that a replica stands in the route as the master (supportActingMaster).
+// errReplica means that the route lists a replica as the master (supportActingMaster).
 var errReplica = errors.New("its master is away, and the replica that stands in for it may lack messages")
 
-// maxDelayLevels bounds what a broker is believed: each level costs requests.
+// maxDelayLevels limits the levels that a broker may report, since each one costs requests.
 const maxDelayLevels = 4096
 
-// brokerSettings is a broker's configuration by name.
 type brokerSettings map[string]string
 
-// masterSettings reads the configuration of a broker that the route lists as a
-// master. It fails with errReplica if the broker is none.
+// masterSettings reads a broker's configuration. It returns errReplica if the broker is not a master.
 func masterSettings(ctx context.Context, peer *remoting.Peer) (brokerSettings, error) {
 	var settings brokerSettings
 	settings, err := peer.BrokerConfig(ctx)

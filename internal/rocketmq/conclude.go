@@ -6,8 +6,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// conclude says for each query what the pass found. Of several copies the
-// strongest counts (protocol §2), and what was not read completely is UNKNOWN.
+// conclude returns the evidence for each query. Of several copies, the strongest counts. Anything not read
+// completely is UNKNOWN.
 func (p *pass) conclude() map[string]reservation.MessageEvidence {
 	answer := make(map[string]reservation.MessageEvidence, len(p.queries))
 	for i, q := range p.queries {
@@ -46,7 +46,7 @@ func (p *pass) concludeOne(i int) reservation.MessageEvidence {
 	return e
 }
 
-// incomplete is why the sweeps do not decide the query; nil if they do.
+// incomplete returns why the sweeps cannot answer the query, or nil.
 func (p *pass) incomplete(i int) *problem {
 	if p.sweeping != nil {
 		return p.sweeping

@@ -9,14 +9,13 @@ import (
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
-// awaitDispatch waits until everything that was stored before the offsets were
-// read is in the broker's queues, where the sweeps look. A message is stored
-// first and put into its queue a moment later: one that has just moved from
-// SCHEDULE to %RETRY% is behind the offset of the one, and not yet in the other.
+// awaitDispatch waits until the queues hold everything stored before the offsets were read. A broker stores a
+// message first and queues it a moment later. Without the wait, a message that has just moved from SCHEDULE to
+// %RETRY% would be seen in neither.
 func (b *brokerPass) awaitDispatch(ctx context.Context) error {
 	missing, err := awaitQueues(ctx, b.peer.BrokerRuntimeInfo, b.settings.syncFlush())
 	if missing > 0 {
-		b.p.failSweepLocked(problem{UnknownDispatchBehind, fmt.Sprintf("broker %s: its queues lag %d bytes behind what it has acknowledged", b.name, missing)})
+		b.p.failSweep(problem{UnknownDispatchBehind, fmt.Sprintf("broker %s: its queues lag %d bytes behind what it has acknowledged", b.name, missing)})
 	}
 	return err
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Causes of UNKNOWN evidence, stable names: tasks and counts are by them.
+// Causes of UNKNOWN evidence. Tasks and metrics use these names, so they must not change.
 const (
 	UnknownInvalidQuery   = "invalid_query"       // no message_id or reserved_at_ms to search by
 	UnknownNameServers    = "name_servers_down"   // none answered
@@ -54,11 +54,9 @@ func UnknownCauses() []string {
 }
 
 const (
-	// maxDispatchBehind is how far, in bytes, a broker's queues may lag behind its
-	// log: about a second's worth at full load, far less than `settle` allows.
+	// maxDispatchBehind is how many bytes the queues may lag behind the log: about a second at full load.
 	maxDispatchBehind = 16 << 20
-	// dispatchLimit is how long a pass waits for a broker's queues to catch up
-	// with what was stored before it looked; idle, they lag by a millisecond.
+	// dispatchLimit is how long a pass waits for the queues to catch up. An idle broker needs a millisecond.
 	dispatchLimit = 2 * time.Second
 	dispatchPause = 5 * time.Millisecond
 	// defaultGatherLimit bounds a pass whose caller set no deadline.
@@ -70,9 +68,8 @@ const (
 // Query asks for the evidence of one message.
 type Query = reservation.MessageQuery
 
-// Evidence gathers M of protocol §2. It keeps what its sweeps have read, so one
-// Evidence should live as long as the daemon. It is safe for concurrent use;
-// passes run one at a time.
+// Evidence locates order messages in RocketMQ. It caches what it has swept, so keep one for the life of the
+// daemon. It is safe for concurrent use; passes run one at a time.
 type Evidence struct {
 	cfg      setup
 	registry QueueRegistry
@@ -100,7 +97,6 @@ func (e *Evidence) setIndex(key queueKey, x *queueIndex) {
 	e.indexes[key] = x
 }
 
-// queueKey names a queue.
 type queueKey struct {
 	broker, topic string
 	queue         int32
@@ -137,9 +133,8 @@ func (e *Evidence) Close() {
 	}
 }
 
-// Forget says that no message reserved before oldestLiveMS (Redis time) is
-// going to be asked for: what the sweeps keep of older ones is dropped with the
-// next pass. Asking for an older one all the same reads its window once more.
+// Forget lets the next pass drop cached messages that were reserved before oldestLiveMS (Redis time). A later
+// query for such a message reads its window again.
 func (e *Evidence) Forget(ctx context.Context, oldestLiveMS int64) error {
 	if err := e.take(ctx); err != nil {
 		return fmt.Errorf("forget swept messages: %w", err)
@@ -160,9 +155,7 @@ func (e *Evidence) take(ctx context.Context) error {
 
 func (e *Evidence) giveBack() { e.turn <- struct{}{} }
 
-// Gather concludes M for each query (protocol §2, services §3). nowMS is Redis
-// time at the moment of the call. Every query has an entry in the answer;
-// whatever could not be read is UNKNOWN with a cause, never an error.
+// Gather returns evidence for every query. nowMS is the current Redis time. What cannot be read is UNKNOWN.
 //
 // A message whose position is known is looked up there: the record must carry
 // its id, and only one send was made. All others are looked for in a sweep of
@@ -177,21 +170,15 @@ func (e *Evidence) giveBack() { e.turn <- struct{}{} }
 //	passed, and in none of these                         CONSUMED
 //	nowhere                                              ABSENT
 //
-// Order of reads. A message that fails moves from the topic to SCHEDULE, from
-// there to %RETRY%, back and forth, and at last to %DLQ%; the offset it leaves
-// behind moves only after the copy is stored. So every offset (the group's on
-// the topic and on %RETRY%, and the delivered ones) is read, on all brokers,
-// before the first sweep of SCHEDULE, %RETRY% and %DLQ% begins, on any. Whatever
-// was behind an offset then lies where the sweeps have yet to look: let the
-// message be in SCHEDULE (or %RETRY%) when that topic's offset is read; its copy
-// there counts, or it was moved meanwhile to the other one, where it counts too,
-// because it was stored after that one's offset was read or before its being
-// passed. "Stored" is acknowledged by the broker; the queues that the sweeps read follow a
-// moment later, so the pass waits until they have caught up with what was stored
-// when the last offset was read. The topic itself may be swept at any time: a copy that is found is
-// compared with an offset that is too old at worst, which makes PENDING of
-// CONSUMED, the waiting side. It is swept last, together with the others, so
-// that as few as possible are stored after it; `settle` covers those.
+// The order of reads matters. A failing message moves from the topic to SCHEDULE, back and forth between SCHEDULE
+// and %RETRY%, and finally to %DLQ%. The offset behind it moves only after the next copy is stored. So a pass:
+//
+//  1. reads all offsets, on all brokers;
+//  2. waits until the queues hold everything that was stored by then;
+//  3. sweeps.
+//
+// If a copy lies behind an offset of step 1, its successor is found in step 3. A stale offset can only turn CONSUMED
+// into PENDING, which is safe. fencer.settle covers messages that are stored after the sweep.
 func (e *Evidence) Gather(ctx context.Context, nowMS int64, queries []Query) map[string]reservation.MessageEvidence {
 	if len(queries) == 0 {
 		return map[string]reservation.MessageEvidence{}
@@ -216,7 +203,6 @@ func (e *Evidence) Gather(ctx context.Context, nowMS int64, queries []Query) map
 	return p.conclude()
 }
 
-// peer is the connection to the broker at addr.
 func (e *Evidence) peer(addr string) *remoting.Peer {
 	peer := e.peers[addr]
 	if peer == nil {

@@ -15,41 +15,23 @@ import (
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
-// Examine asks every name server and every broker of the topic how it is set
-// up: what a sale needs, and what evidence rests on (protocol §2). It changes
-// nothing, and does not wait for a pass under way. The error of one that does
-// not answer stands with it.
+// Examine reads the set-up of every name server and every broker of the topic. It changes nothing and does not
+// wait for a running pass.
 func (e *Evidence) Examine(ctx context.Context) probe.RocketMQ {
-	r := probe.RocketMQ{NameServers: make(map[string]error)}
-	merged := topicRoute{masters: map[string]string{}, queues: map[string]int32{}}
-	topic := e.cfg.Topic
+	var r probe.RocketMQ
 	var mu sync.Mutex
 	var asking sync.WaitGroup
-	for _, peer := range e.servers.peers {
+	for _, pop := range e.cfg.popRetryTopics() {
 		asking.Go(func() {
-			route, err := peer.Route(ctx, topic)
-			mu.Lock()
-			defer mu.Unlock()
-			switch {
-			case err == nil:
-				r.TopicExists = true
-				merged.add(route)
-			case isNoRoute(err):
-				err = nil
+			if _, exists, _ := e.servers.survey(ctx, pop); exists {
+				mu.Lock()
+				defer mu.Unlock()
+				r.PopTopic = pop
 			}
-			r.NameServers[peer.Addr()] = err
 		})
-		for _, pop := range e.cfg.popRetryTopics() {
-			asking.Go(func() {
-				if _, err := peer.Route(ctx, pop); err == nil {
-					mu.Lock()
-					defer mu.Unlock()
-					r.PopTopic = pop
-				}
-			})
-		}
 	}
-	asking.Wait()
+	var merged topicRoute
+	merged, r.TopicExists, r.NameServers = e.servers.survey(ctx, e.cfg.Topic)
 	for name, addr := range merged.masters {
 		asking.Go(func() {
 			broker := e.examineBroker(ctx, name, addr)
@@ -104,7 +86,6 @@ func (e *Evidence) examineBroker(ctx context.Context, name, addr string) probe.B
 	return b
 }
 
-// examineSettings fills in what the broker's configuration tells.
 func (e *Evidence) examineSettings(ctx context.Context, peer *remoting.Peer, b *probe.Broker) {
 	settings, err := masterSettings(ctx, peer)
 	if errors.Is(err, errReplica) {

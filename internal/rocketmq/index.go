@@ -3,13 +3,14 @@ package rocketmq
 import (
 	"cmp"
 	"hash/maphash"
+	"maps"
 	"slices"
 
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
-// Fingerprints of message ids, 64 bits; the seed is the process's own. A match
-// is confirmed by reading the record, so a collision costs one read.
+// fingerprintSeed seeds the hashes of message ids. A match is confirmed by reading the record, so a collision only
+// costs one read.
 var fingerprintSeed = maphash.MakeSeed()
 
 // noFingerprint marks a record that carries no id of interest.
@@ -23,14 +24,14 @@ const blockBits = 10
 
 type block [1 << blockBits]uint64
 
-// keyAt is a further key of a record that has several.
+// keyAt is an additional key of a record that has several.
 type keyAt struct {
 	fingerprint uint64
 	offset      int64
 }
 
-// queueIndex holds the fingerprint of every record of a queue from offset
-// `from` to `to`, exclusive. Offsets have no gaps, so the offset is the place.
+// queueIndex holds a fingerprint for every record in the offsets [from, to). It keeps all of them, because a
+// message may be swept long before its reservation expires.
 type queueIndex struct {
 	from, to int64
 	blocks   map[int64]*block // offset >> blockBits
@@ -38,7 +39,7 @@ type queueIndex struct {
 	last     recordMark // the record at to−1: tells a queue whose tail was replaced
 }
 
-// recordMark tells one record from any other at the same offset.
+// recordMark distinguishes records that were stored at the same queue offset.
 type recordMark struct{ logOffset, storeMS int64 }
 
 func markOf(r remoting.Record) recordMark { return recordMark{r.LogOffset, r.StoreMS} }
@@ -58,7 +59,7 @@ type swept struct {
 	end     recordMark // the last record
 }
 
-// add joins a run to either end. It must touch the index, or the index be empty.
+// add joins a run to either end. Unless the index is empty, the run must be adjacent to it.
 func (x *queueIndex) add(run swept) {
 	n := int64(len(run.first))
 	if n == 0 {
@@ -86,7 +87,7 @@ func (x *queueIndex) set(offset int64, f uint64) {
 	b[offset&(1<<blockBits-1)] = f
 }
 
-// trim forgets what is before the offset and returns how much that was.
+// trim drops the records before the offset and returns their number.
 func (x *queueIndex) trim(before int64) int64 {
 	before = min(before, x.to)
 	forgotten := before - x.from
@@ -109,8 +110,7 @@ type hit struct {
 	offset      int64
 }
 
-// wanted is a set of fingerprints with a bitmap in front, since nearly every
-// record of a sweep is not wanted.
+// wanted is a set of fingerprints. A bitmap rejects most records without a map look-up.
 type wanted struct {
 	bits [1 << 10]uint64 // 65,536 bits
 	set  map[uint64]struct{}
@@ -136,7 +136,7 @@ func (w *wanted) has(f uint64) bool {
 // find returns the hits, oldest first.
 func (x *queueIndex) find(w *wanted) []hit {
 	var hits []hit
-	for _, number := range x.blockNumbers() {
+	for _, number := range slices.Sorted(maps.Keys(x.blocks)) {
 		b, base := x.blocks[number], number<<blockBits
 		low, high := max(x.from-base, 0), min(x.to-base, 1<<blockBits)
 		for i := low; i < high; i++ {
@@ -152,13 +152,4 @@ func (x *queueIndex) find(w *wanted) []hit {
 	}
 	slices.SortFunc(hits, func(a, b hit) int { return cmp.Compare(a.offset, b.offset) })
 	return hits
-}
-
-func (x *queueIndex) blockNumbers() []int64 {
-	numbers := make([]int64, 0, len(x.blocks))
-	for number := range x.blocks {
-		numbers = append(numbers, number)
-	}
-	slices.Sort(numbers)
-	return numbers
 }

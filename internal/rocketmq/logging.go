@@ -12,16 +12,13 @@ import (
 
 var routeLibraryLog sync.Once
 
-// RouteLibraryLog sends the client library's log to logger, once per process:
-// the library's logger is a global without synchronisation, so it must be set
-// before the first client exists. [NewSender] does it with its own logger if
-// nobody did before.
+// RouteLibraryLog sends the client library's log to logger. Only the first call counts. The library's logger is an
+// unsynchronised global, so call this before any client exists. [NewSender] does.
 func RouteLibraryLog(logger *slog.Logger) {
 	routeLibraryLog.Do(func() { rlog.SetLogger(libraryLog{logger.With("component", "rocketmq-client")}) })
 }
 
-// libraryLog lowers what the library says by one level: it logs each failed
-// attempt, and the caller gets the same failure as a result.
+// libraryLog lowers each line by one level, since callers get the same failures as results.
 type libraryLog struct{ logger *slog.Logger }
 
 func (l libraryLog) log(level slog.Level, msg string, fields map[string]any) {

@@ -4,20 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
-// errNoRoute says that the name servers know no route for the topic.
 var errNoRoute = errors.New("no route")
 
-// stragglerGrace is how long a slower name server is waited for once another
-// has answered: their views can differ, and one that hangs must not hold up a pass.
+// stragglerGrace is how long to wait for other name servers after the first answer. A silent one does not make the
+// route incomplete: brokers register with all of them, and every broker ever seen is required anyway.
 const stragglerGrace = 300 * time.Millisecond
 
-// nameServers asks all name servers at once and puts their answers together:
-// each broker registers at all of them, but not at the same moment.
+// nameServers asks all name servers and merges their answers, which can differ for a moment.
 type nameServers struct {
 	peers []*remoting.Peer
 }
@@ -36,15 +35,12 @@ func (n *nameServers) Close() {
 	}
 }
 
-// topicRoute is where a topic is, put together from all name servers.
 type topicRoute struct {
 	masters map[string]string // broker name → address of its master; "" if it has none
 	queues  map[string]int32  // broker name → queues of the topic
 }
 
-// route is the union of what the name servers know of the topic. It fails with
-// errNoRoute only if every one that answered knows none; if none answered, with
-// their errors.
+// route returns the merged route of a topic, or errNoRoute if no name server that answered knows it.
 func (n *nameServers) route(ctx context.Context, topic string) (topicRoute, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -104,4 +100,27 @@ func (r *topicRoute) add(route remoting.Route) {
 	for _, q := range route.Queues {
 		r.queues[q.Broker] = max(r.queues[q.Broker], q.ReadQueues, q.WriteQueues)
 	}
+}
+
+// survey is like route, but waits for every name server and returns each one's error by address.
+func (n *nameServers) survey(ctx context.Context, topic string) (merged topicRoute, exists bool, errs map[string]error) {
+	merged, errs = topicRoute{masters: map[string]string{}, queues: map[string]int32{}}, map[string]error{}
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for _, peer := range n.peers {
+		asking.Go(func() {
+			route, err := peer.Route(ctx, topic)
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil {
+				exists = true
+				merged.add(route)
+			} else if remoting.IsCode(err, remoting.TopicNotExist) {
+				err = nil
+			}
+			errs[peer.Addr()] = err
+		})
+	}
+	asking.Wait()
+	return merged, exists, errs
 }

@@ -60,8 +60,7 @@ func (b *brokerPass) readOldest(ctx context.Context) (err error) {
 	return err
 }
 
-// oldestStoreTime is that of the oldest record in the ranges that were read, or
-// the broker's present time if they are empty.
+// oldestStoreTime returns when the oldest record in b.ranges was stored, or the broker's time if there is none.
 func (b *brokerPass) oldestStoreTime(ctx context.Context) (int64, error) {
 	oldestMS := b.info.Now.UnixMilli()
 	for topic, ranges := range b.ranges {

@@ -21,7 +21,7 @@ type Outcome = reservation.SendOutcome
 // The outcomes of a send.
 const (
 	Stored      = reservation.SendStored      // acknowledged with full durability
-	Refused     = reservation.SendRefused     // for the message's own sake: sending it again cannot help
+	Refused     = reservation.SendRefused     // the message itself is invalid: sending it again cannot help
 	Unavailable = reservation.SendUnavailable // not stored, and nothing is wrong with the message: defer
 	Withheld    = reservation.SendWithheld    // not permitted when its turn came, so not handed over
 	Unknown     = reservation.SendUnknown     // it may be stored, now or at any later time
@@ -29,19 +29,19 @@ const (
 
 // Causes of outcomes other than Stored, stable names.
 const (
-	CauseMessageIllegal   = "message_illegal"       // too large, or properties that the broker does not accept
-	CauseInvalidParameter = "invalid_parameter"     // a name that the broker does not accept
-	CauseNameServersDown  = "name_servers_down"     // none answered
-	CauseNoRoute          = "no_route"              // the topic has no route, or its broker left
-	CauseDialFailed       = "dial_failed"           // refused, or no answer to the dial
-	CauseBrokerBusy       = "broker_busy"           // flow control, a store that takes nothing, too few replicas
-	CauseNoPermission     = "no_permission"         // ACL, or a topic that is not writeable
-	CauseTopicMissing     = "topic_missing"         // code 17: the broker does not have the topic
-	CauseSenderClosed     = "sender_closed"         //
-	CauseNotSent          = "not_sent"              // the context ended while the message waited for its turn
-	CauseNotPermitted     = "not_permitted"         // nothing may be changed now
-	CauseSendTimeout      = "send_timeout"          //
-	CauseConnectionLost   = "connection_lost"       //
+	CauseMessageIllegal   = "message_illegal"   // too large, or properties that the broker does not accept
+	CauseInvalidParameter = "invalid_parameter" // a name that the broker does not accept
+	CauseNameServersDown  = "name_servers_down" // none answered
+	CauseNoRoute          = "no_route"          // the topic has no route, or its broker left
+	CauseDialFailed       = "dial_failed"       // refused, or no answer to the dial
+	CauseBrokerBusy       = "broker_busy"       // flow control, a store that takes nothing, too few replicas
+	CauseNoPermission     = "no_permission"     // ACL, or a topic that is not writeable
+	CauseTopicMissing     = "topic_missing"     // code 17: the broker does not have the topic
+	CauseSenderClosed     = "sender_closed"
+	CauseNotSent          = "not_sent"      // the context ended while the message waited for its turn
+	CauseNotPermitted     = "not_permitted" // nothing may be changed now
+	CauseSendTimeout      = "send_timeout"
+	CauseConnectionLost   = "connection_lost"
 	CauseBrokerError      = "broker_error"          // any other code
 	CauseStoredWeakly     = "stored_not_replicated" // stored with weaker durability: flush or replica missing
 )
@@ -50,8 +50,7 @@ const (
 type SendResult struct {
 	MessageID string
 	Outcome   Outcome
-	// Position is set only with Stored: `broker,queueId,queueOffset,offsetMsgId`,
-	// the reservation's mq_position (spec §2).
+	// Position is the reservation's mq_position. It is set only with Stored.
 	Position string
 	Cause    string // stable name; empty with Stored
 	Err      error  // nil with Stored
@@ -60,8 +59,8 @@ type SendResult struct {
 // codePattern finds the response code: the library reports it as text only.
 var codePattern = regexp.MustCompile(`^CODE: (-?\d+), DESC:`)
 
-// classify turns what the library returned into an outcome (services §2). What
-// it does not know is Unknown.
+// classify turns the library's result into an outcome. The library's errors are plain strings; any that is not
+// recognised is Unknown.
 func classify(messageID string, result *primitive.SendResult, err error) SendResult {
 	if err == nil {
 		return classifyStored(messageID, result)
@@ -112,11 +111,11 @@ func classifyError(err error) (Outcome, string) {
 	}
 }
 
-// refusedUnsent says whether the library refused a message before it sent anything.
+// refusedUnsent reports whether the library refused a message before it sent anything.
 func refusedUnsent(err error) bool { return strings.Contains(err.Error(), "route info not found") }
 
-// classifySystemError knows the texts with which brokers report their own state
-// under the code of any error. Such a send must not use up a resend.
+// classifySystemError recognises a broker's own trouble behind the generic error code. Such a send must not use up
+// a resend.
 func classifySystemError(text string) (Outcome, string) {
 	switch {
 	case strings.Contains(text, remoting.ACLException):
@@ -174,8 +173,7 @@ func (p Position) LogOffset() (int64, error) {
 	return offset, nil
 }
 
-// ParsePosition reads an mq_position. An error means that the position is of
-// no use, so that the sweep decides.
+// ParsePosition reads an mq_position.
 func ParsePosition(s string) (Position, error) {
 	parts := strings.Split(s, ",")
 	if len(parts) != 4 || parts[0] == "" {

@@ -25,7 +25,6 @@ func (p problem) evidence() reservation.MessageEvidence {
 	return reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: p.cause, Detail: p.detail}
 }
 
-// problemOf names what an error of a broker means.
 func problemOf(broker string, err error) problem {
 	var refused *remoting.CodeError
 	cause := UnknownBroker
@@ -46,8 +45,7 @@ func problemOf(broker string, err error) problem {
 	return problem{cause, fmt.Sprintf("broker %s: %v", broker, err)}
 }
 
-// errInterrupted is the cause of the sweep's own deadline.
-var errInterrupted = errors.New("the sweep's time is up")
+var errInterrupted = errors.New("the sweep ran out of time")
 
 // messageState is what a pass has found out about one query.
 type messageState struct {
@@ -81,8 +79,8 @@ type pass struct {
 	brokers  []*brokerPass
 	routes   map[string]topicRoute      // by topic, of those that have one
 	expected map[string][]ExpectedQueue // by topic
-	overall  *problem                   // nothing can be said of any message
-	sweeping *problem                   // nothing can be said of a message that a sweep decides
+	overall  *problem                   // makes every message UNKNOWN
+	sweeping *problem                   // makes every message UNKNOWN that needs a sweep
 
 	byFingerprint map[uint64][]int // queries still open
 	mu            sync.Mutex       // guards messages while brokers work
@@ -95,13 +93,14 @@ func (p *pass) fail(why problem) {
 }
 
 func (p *pass) failSweep(why problem) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if p.sweeping == nil {
 		p.sweeping = &why
 	}
 }
 
-// brokerPass is the part of a pass that concerns one broker. Its fields belong
-// to the goroutine that works on the broker, until that has ended.
+// brokerPass is the part of a pass that concerns one broker. One goroutine at a time owns it.
 type brokerPass struct {
 	p    *pass
 	name string
@@ -119,11 +118,11 @@ type brokerPass struct {
 	mu        sync.Mutex // guards windows and coverage while queues are swept
 	windows   map[queueKey]queueWindow
 	coverage  map[string]coverage // by topic; no entry: complete
-	stale     bool                // what is kept of the broker's queues is worthless
+	stale     bool                // the indexes of its queues are invalid
 	problem   *problem
 }
 
-// coverage says that what was stored before sinceMS is not completely covered.
+// coverage marks a topic as completely swept only from sinceMS on.
 type coverage struct {
 	sinceMS int64
 	why     string // cause
@@ -165,7 +164,7 @@ func (p *pass) run(ctx context.Context) {
 	p.dropStale()
 }
 
-// parseQueries takes out what cannot be searched for.
+// parseQueries rejects invalid queries. A position is used only if a single copy can exist.
 func (p *pass) parseQueries() {
 	for i, q := range p.queries {
 		m := &p.messages[i]
@@ -179,9 +178,8 @@ func (p *pass) parseQueries() {
 	}
 }
 
-// checkPositions makes those messages UNKNOWN that an acknowledged send put on
-// a broker that is not there and was never recorded: it came and went before
-// anybody looked. However many sends were made, one copy is known to be on it.
+// checkPositions marks a message UNKNOWN if the broker that acknowledged it has left the route. This catches
+// brokers that came and went before any sweep recorded them.
 func (p *pass) checkPositions(ctx context.Context) {
 	away := make(map[string][]int)
 	for i, q := range p.queries {
@@ -208,7 +206,7 @@ func (p *pass) checkPositions(ctx context.Context) {
 	}
 }
 
-// each runs a step on all brokers at once that have not failed yet.
+// each runs a step concurrently on all brokers that have not failed.
 func (p *pass) each(ctx context.Context, step func(*brokerPass, context.Context) error) {
 	var working sync.WaitGroup
 	for _, b := range p.brokers {
@@ -229,12 +227,11 @@ func (p *pass) each(ctx context.Context, step func(*brokerPass, context.Context)
 
 // sweepContext leaves a quarter of the time for confirming and concluding.
 func (p *pass) sweepContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	deadline, _ := ctx.Deadline() // Gather sees to it that there is one
+	deadline, _ := ctx.Deadline() // Gather always sets one
 	return context.WithDeadlineCause(ctx, time.Now().Add(time.Until(deadline)*3/4), errInterrupted)
 }
 
-// findBrokers finds every broker that the topic, or the group's retry and
-// dead-letter topics, are on or ever were.
+// findBrokers finds the brokers of the order, retry and dead-letter topics.
 func (p *pass) findBrokers(ctx context.Context) bool {
 	cfg := p.e.cfg
 	topics := append([]string{cfg.Topic, cfg.retryTopic(), cfg.deadTopic()}, cfg.popRetryTopics()...)
@@ -321,7 +318,7 @@ func (b *brokerPass) readOffsets(ctx context.Context) error {
 	return b.verifyPositions(ctx, queues[cfg.Topic])
 }
 
-// readInfo compares the clocks and finds out what would make a sweep blind.
+// readInfo checks for conditions under which a sweep could miss a message.
 func (b *brokerPass) readInfo(ctx context.Context) error {
 	var err error
 	if b.settings, err = masterSettings(ctx, b.peer); err != nil {
@@ -334,19 +331,19 @@ func (b *brokerPass) readInfo(ctx context.Context) error {
 	roundTrip := time.Since(asked)
 	redisNow := time.UnixMilli(b.p.nowMS).Add(time.Since(b.p.began))
 	if skew := clockSkew(redisNow, b.info.Now, roundTrip); skew > cfg.SweepMargin/2 {
-		b.p.failSweepLocked(problem{UnknownClockSkew, fmt.Sprintf("broker %s: its clock is %s off Redis, more than half the margin of %s", b.name, skew, cfg.SweepMargin)})
+		b.p.failSweep(problem{UnknownClockSkew, fmt.Sprintf("broker %s: its clock is %s off Redis, more than half the margin of %s", b.name, skew, cfg.SweepMargin)})
 	}
 	if b.info.DispatchBehind > maxDispatchBehind {
-		b.p.failSweepLocked(problem{UnknownDispatchBehind, fmt.Sprintf("broker %s: its queues lag %d bytes behind its log", b.name, b.info.DispatchBehind)})
+		b.p.failSweep(problem{UnknownDispatchBehind, fmt.Sprintf("broker %s: its queues lag %d bytes behind its log", b.name, b.info.DispatchBehind)})
 	}
 	if b.settings.retriesInTimerWheel() {
-		b.p.failSweepLocked(problem{UnknownTimerWheel, "broker " + b.name + " has timerInterceptDelayLevel=true"})
+		b.p.failSweep(problem{UnknownTimerWheel, "broker " + b.name + " has timerInterceptDelayLevel=true"})
 	}
 	return nil
 }
 
-// clockSkew is how far the clocks are apart at least. The broker's is known to
-// lie within the second that begins at cut, and within the round trip.
+// clockSkew returns the least possible difference of the clocks. The broker's time, cut, is truncated to the
+// second and was read at some point of the round trip.
 func clockSkew(redis, cut time.Time, roundTrip time.Duration) time.Duration {
 	switch earliest, latest := cut.Add(-roundTrip), cut.Add(time.Second+roundTrip); {
 	case redis.Before(earliest):
@@ -356,12 +353,6 @@ func clockSkew(redis, cut time.Time, roundTrip time.Duration) time.Duration {
 	default:
 		return 0
 	}
-}
-
-func (p *pass) failSweepLocked(why problem) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.failSweep(why)
 }
 
 func (b *brokerPass) readCommitted(ctx context.Context, topic string, queues []int32) error {
@@ -415,9 +406,8 @@ func (p *pass) queueOf(position *Position) queueKey {
 	return queueKey{position.Broker, p.e.cfg.Topic, position.Queue}
 }
 
-// knowsGroup says whether any broker knows the consumer group. An unknown one
-// has passed nothing, and a name misspelt in the configuration must not make
-// a sale's messages look unread for ever, or consumed.
+// knowsGroup reports whether any broker knows the consumer group. With a misspelt name, the offsets would say
+// nothing about the sale's messages.
 func (p *pass) knowsGroup() bool {
 	for _, b := range p.brokers {
 		if b.hasOffset || b.groups[p.e.cfg.ConsumerGroup] {
@@ -445,8 +435,7 @@ func (p *pass) settlePositions() {
 	}
 }
 
-// doubtPositions takes back what was concluded from an offset beyond the end of
-// its queue. It needs the ranges.
+// doubtPositions withdraws conclusions that rest on an offset beyond its queue's end. Call it after readRanges.
 func (p *pass) doubtPositions() {
 	for i := range p.messages {
 		m := &p.messages[i]
@@ -456,7 +445,7 @@ func (p *pass) doubtPositions() {
 	}
 }
 
-// holder is the broker that has the message at its position; nil if none is known to.
+// holder returns the broker on which the message's position was verified, or nil.
 func (p *pass) holder(m *messageState) *brokerPass {
 	if m.problem != nil || !m.verified {
 		return nil
@@ -467,7 +456,6 @@ func (p *pass) holder(m *messageState) *brokerPass {
 	return nil
 }
 
-// copyInTopic is what a copy in the topic says.
 func (b *brokerPass) copyInTopic(key queueKey, offset int64) reservation.MessageEvidence {
 	state := reservation.MessagePending
 	if committed, ok := b.committed[key]; ok && offset < committed {
@@ -485,7 +473,7 @@ func (p *pass) broker(name string) *brokerPass {
 	return nil
 }
 
-// openQueries are those that the sweeps decide, by the fingerprint of their id.
+// openQueries returns the queries that need a sweep, by fingerprint.
 func (p *pass) openQueries() map[uint64][]int {
 	open := make(map[uint64][]int)
 	for i := range p.messages {
@@ -497,10 +485,9 @@ func (p *pass) openQueries() map[uint64][]int {
 	return open
 }
 
-// needsTopic says whether a query's copies in the topic have to be looked for.
 func (m *messageState) needsTopic() bool { return m.problem == nil && !m.verified }
 
-// missingBroker is the problem of a broker that was seen and is not in the route, else nil.
+// missingBroker returns a problem if a broker that was seen before has left the route.
 func (p *pass) missingBroker() *problem {
 	for topic, queues := range p.expected {
 		for _, want := range queues {
@@ -512,8 +499,8 @@ func (p *pass) missingBroker() *problem {
 	return nil
 }
 
-// checkExpected compares what is there with what was ever seen, and records
-// what is new before anything is concluded from it.
+// checkExpected fails the sweep if a queue that was seen before is gone. It records new queues before any
+// conclusion rests on them.
 func (p *pass) checkExpected(ctx context.Context) {
 	if p.sweeping != nil && p.sweeping.cause == UnknownRegistry {
 		return

@@ -3,7 +3,9 @@ package rocketmq
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -11,9 +13,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// sweep brings the indexes of all queues up to date, on all brokers at once.
-// What is not needed any more is forgotten everywhere before anything is read,
-// so that its room is free for whichever queue comes first.
+// sweep updates the indexes of all queues. It trims all of them before it reads, so that any queue can use the
+// freed memory.
 func (p *pass) sweep(ctx context.Context) {
 	run := &sweepRun{startMS: p.windowStart()}
 	var total int64
@@ -84,8 +85,7 @@ func (b *brokerPass) reader(key queueKey) queueReader {
 	return queueReader{peer: b.peer, topic: key.topic, queue: key.queue, ours: b.relevant(key.topic)}
 }
 
-// prepareQueue finds out which part of the queue matters, and drops what is
-// kept of the rest.
+// prepareQueue works out the queue's window and trims its index.
 func (b *brokerPass) prepareQueue(ctx context.Context, key queueKey, run *sweepRun) error {
 	q := b.reader(key)
 	w, err := b.window(ctx, q, key, run)
@@ -103,7 +103,7 @@ func (b *brokerPass) prepareQueue(ctx context.Context, key queueKey, run *sweepR
 	return nil
 }
 
-// fillQueue reads what is missing, and notes what of the window is not covered.
+// fillQueue reads the missing records and notes any part of the window that stays uncovered.
 func (b *brokerPass) fillQueue(ctx context.Context, key queueKey, run *sweepRun) error {
 	b.mu.Lock()
 	w := b.windows[key]
@@ -135,13 +135,12 @@ func (b *brokerPass) fillQueue(ctx context.Context, key queueKey, run *sweepRun)
 
 type queueWindow struct {
 	window
-	// mayLackOlder: records from before the queue's first one could have been in
-	// the window; only the age of the broker's oldest record tells.
+	// mayLackOlder is set if the broker may have deleted records of the window.
 	mayLackOlder bool
 }
 
-// window is the part of a queue that matters: from the earliest store time in
-// the topic and %DLQ%, from the first record that is not passed in the others.
+// window returns the offsets to sweep. In the order topic and %DLQ% they start at the earliest store time of
+// interest. In the other topics they start at the first undelivered record.
 func (b *brokerPass) window(ctx context.Context, q queueReader, key queueKey, run *sweepRun) (queueWindow, error) {
 	kept := b.ranges[key.topic][key.queue]
 	w := queueWindow{window: window{min: kept.Min, max: kept.Max}}
@@ -173,8 +172,8 @@ func (b *brokerPass) window(ctx context.Context, q queueReader, key queueKey, ru
 	return w, nil
 }
 
-// passed is the offset before which a copy in %RETRY% or SCHEDULE does not
-// count: it was delivered again. The other topics have none.
+// passed returns the offset up to which %RETRY% or SCHEDULE was delivered. Delivered records stay in these topics
+// and must not count.
 func (b *brokerPass) passed(key queueKey) (offset int64, ok bool) {
 	switch {
 	case key.topic != b.p.e.cfg.retryTopic() && key.topic != scheduleTopic:
@@ -186,8 +185,7 @@ func (b *brokerPass) passed(key queueKey) (offset int64, ok bool) {
 	}
 }
 
-// relevant is the filter of a topic's records: SCHEDULE holds those of all
-// groups and topics, of which only ours are of interest.
+// relevant returns a filter for SCHEDULE, which holds the records of all groups and topics.
 func (b *brokerPass) relevant(topic string) func(remoting.Record) bool {
 	if topic != scheduleTopic {
 		return nil
@@ -199,13 +197,9 @@ func (b *brokerPass) relevant(topic string) func(remoting.Record) bool {
 	}
 }
 
-// confirmHits reads the record of every hit and adds what it says.
+// confirmHits reads the record behind each matching fingerprint.
 func (b *brokerPass) confirmHits(ctx context.Context) error {
-	fingerprints := make([]uint64, 0, len(b.p.byFingerprint))
-	for f := range b.p.byFingerprint {
-		fingerprints = append(fingerprints, f)
-	}
-	sought := newWanted(fingerprints)
+	sought := newWanted(slices.Collect(maps.Keys(b.p.byFingerprint)))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(confirmsAtOnce)
 	for topic, ranges := range b.ranges {
@@ -223,8 +217,7 @@ func (b *brokerPass) confirmHits(ctx context.Context) error {
 	return group.Wait()
 }
 
-// dropStale forgets what is kept of brokers whose queues changed under it: the
-// next pass reads them afresh.
+// dropStale drops the indexes of brokers whose queues changed during the pass.
 func (p *pass) dropStale() {
 	for key := range p.e.indexes {
 		if b := p.broker(key.broker); b != nil && b.stale {
@@ -260,7 +253,7 @@ func (p *pass) addCopy(i int, e reservation.MessageEvidence) {
 	p.messages[i].add(e)
 }
 
-// copyAt is what a copy that counts says.
+// copyAt returns the evidence that one copy of a message gives.
 func (b *brokerPass) copyAt(key queueKey, r remoting.Record) reservation.MessageEvidence {
 	if why := b.beyondEnd(key); why != nil {
 		return why.evidence()

@@ -7,10 +7,9 @@ import (
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
-// popSign says in words what shows that the group takes the topic's messages by
-// POP; "" if nothing does. No single sign covers every client: Java clients are
-// told to pop by the consume mode, and those behind a proxy show only in the
-// broker's counters. denied is a sign that the account may not read.
+// popSign describes any sign that the group consumes by POP, or returns "". No single sign covers every client:
+// Java clients follow the consume mode, and clients behind a proxy show only in the broker's counters. denied is
+// set if the account may not read one of the signs.
 func popSign(ctx context.Context, peer *remoting.Peer, cfg setup, settings brokerSettings) (sign string, denied, err error) {
 	if !settings.offersPOP() {
 		return "", nil, nil

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/seckill/reconciler/internal/probe"
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
@@ -21,9 +22,8 @@ type Health struct {
 	Queues      int32
 }
 
-// Err is nil if the topic has a route, a name server answers and every broker
-// in the route does; else it says all that is wrong. Brokers that are Gone are no
-// part of it: the others serve, for as long as it takes.
+// Err returns nil if a name server has the topic's route and every broker in it answers. Gone brokers do not
+// count: the others keep serving, and a new daemon must be able to become ready.
 func (h Health) Err() error {
 	var errs []error
 	for _, addr := range slices.Sorted(maps.Keys(h.NameServers)) {
@@ -41,40 +41,15 @@ func (h Health) Err() error {
 	return errors.Join(errs...)
 }
 
-// answered says whether a name server did.
-func (h Health) answered() bool {
-	for _, err := range h.NameServers {
-		if err == nil {
-			return true
-		}
-	}
-	return false
-}
+func (h Health) answered() bool { return probe.RocketMQ{NameServers: h.NameServers}.Answers() }
 
-// Probe asks every name server and every broker of the topic whether it
-// answers, and records the queues that it sees as expected, so that a broker is
-// known before the first sweep, and missed once the name servers have dropped it.
-// It does not wait for a pass under way.
+// Probe checks that name servers and brokers answer. It records the queues that it sees, so that a broker that
+// vanishes before the first sweep is noticed. It does not wait for a running pass.
 func (e *Evidence) Probe(ctx context.Context) (Health, error) {
-	h := Health{NameServers: make(map[string]error), Brokers: make(map[string]error)}
-	merged := topicRoute{masters: map[string]string{}, queues: map[string]int32{}}
+	merged, exists, servers := e.servers.survey(ctx, e.cfg.Topic)
+	h := Health{NameServers: servers, TopicExists: exists, Brokers: make(map[string]error)}
 	var mu sync.Mutex
 	var asking sync.WaitGroup
-	for _, peer := range e.servers.peers {
-		asking.Go(func() {
-			route, err := peer.Route(ctx, e.cfg.Topic)
-			mu.Lock()
-			defer mu.Unlock()
-			if isNoRoute(err) {
-				err = nil
-			} else if err == nil {
-				h.TopicExists = true
-				merged.add(route)
-			}
-			h.NameServers[peer.Addr()] = err
-		})
-	}
-	asking.Wait()
 
 	var seen []ExpectedQueue
 	for name, addr := range merged.masters {
@@ -111,8 +86,7 @@ func (e *Evidence) Probe(ctx context.Context) (Health, error) {
 	return h, nil
 }
 
-// probeBroker says whether the broker's master answers, and knows the consumer group.
-// The connection is the probe's own: those of the passes belong to the pass.
+// probeBroker uses a connection of its own, because the cached ones belong to the running pass.
 func (e *Evidence) probeBroker(ctx context.Context, name, addr string) (knowsGroup bool, err error) {
 	if addr == "" {
 		return false, fmt.Errorf("broker %s has no master in the route", name)
@@ -128,5 +102,3 @@ func (e *Evidence) probeBroker(ctx context.Context, name, addr string) (knowsGro
 	}
 	return groups[e.cfg.ConsumerGroup], nil
 }
-
-func isNoRoute(err error) bool { return remoting.IsCode(err, remoting.TopicNotExist) }

@@ -7,8 +7,7 @@ import (
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
-// pullableDelayLevels is how many queues brokers declare of SCHEDULE, whatever
-// messageDelayLevel says. Those of further levels are used, and cannot be pulled.
+// pullableDelayLevels is how many queues of SCHEDULE a broker exposes. Higher levels work, but cannot be pulled.
 const pullableDelayLevels = 18
 
 // queueRanges reads what a broker keeps of a topic; nil if it has no such topic.
@@ -59,8 +58,8 @@ func (b *brokerPass) readRanges(ctx context.Context) error {
 		}
 	}
 	if shortened && b.info.EarliestMS == 0 {
-		// The broker has deleted records and does not say up to when. All that
-		// is younger than a record that it still has is there.
+		// The broker has deleted records but does not report its oldest time. Everything younger than a surviving record
+		// is still there.
 		var err error
 		if b.info.EarliestMS, err = b.oldestStoreTime(ctx); err != nil {
 			return err
@@ -69,13 +68,11 @@ func (b *brokerPass) readRanges(ctx context.Context) error {
 	return b.checkUnlistedLevels(ctx)
 }
 
-// queues is how many queues of a topic the broker has.
 func (b *brokerPass) queues(topic string) int32 {
 	return int32(len(b.ranges[topic])) //nolint:gosec // remoting refuses more than 4,096
 }
 
-// checkUnlistedLevels looks at the delay levels that cannot be pulled. Nothing
-// waits in one that was delivered up to its end. In any other, any message may.
+// checkUnlistedLevels fails the sweep if a delay level that cannot be pulled holds undelivered messages.
 func (b *brokerPass) checkUnlistedLevels(ctx context.Context) error {
 	for queue, levels := b.queues(scheduleTopic), b.settings.delayLevels(); queue < levels; queue++ {
 		end, err := b.peer.MaxOffset(ctx, scheduleTopic, queue)
@@ -83,7 +80,7 @@ func (b *brokerPass) checkUnlistedLevels(ctx context.Context) error {
 			return err
 		}
 		if delivered := b.progress(queueKey{b.name, scheduleTopic, queue}); delivered != end {
-			b.p.failSweepLocked(problem{UnknownDelayLevel, fmt.Sprintf(
+			b.p.failSweep(problem{UnknownDelayLevel, fmt.Sprintf(
 				"broker %s: delay level %d cannot be read, and is delivered up to %d of %d", b.name, queue+1, delivered, end)})
 		}
 	}

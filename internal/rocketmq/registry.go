@@ -9,9 +9,8 @@ type ExpectedQueue struct {
 	Queues int32
 }
 
-// QueueRegistry remembers every (broker, topic, queues) ever seen, because a
-// dead broker vanishes from the route: a sweep that lacks one is UNKNOWN until
-// an operator forgets it (services §3).
+// QueueRegistry remembers every queue ever seen, because a dead broker vanishes from the route. A sweep that lacks
+// one is UNKNOWN until an operator forgets the broker.
 type QueueRegistry interface {
 	// Record adds the queues, and raises the number of those that are known.
 	Record(ctx context.Context, queues []ExpectedQueue) error

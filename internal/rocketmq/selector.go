@@ -16,14 +16,13 @@ const (
 	longestRest  = 30 * time.Second
 )
 
-// attempt is one send in the library's hands.
+// attempt is one send that the library is working on.
 type attempt struct {
 	ctx      context.Context //nolint:containedctx // the library does not hand it to a selector
 	broker   string          // set by the selector
 	heldBack string          // the cause, while the selector finds no broker
 }
 
-// brokerState is what the selector knows of a broker.
 type brokerState struct {
 	inFlight  int
 	proven    bool // answered since it last failed
@@ -66,7 +65,7 @@ func (s *healthSelector) begin(ctx context.Context, msg *primitive.Message) {
 	s.attempts[msg] = &attempt{ctx: ctx}
 }
 
-// end takes note of how the attempt went, once, for the broker it was made on.
+// end records the result of an attempt. Only the first call counts.
 func (s *healthSelector) end(msg *primitive.Message, result SendResult) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -110,7 +109,6 @@ func (s *healthSelector) state(broker string) *brokerState {
 	return state
 }
 
-// picked says whether a broker was picked for the attempt.
 func (s *healthSelector) picked(msg *primitive.Message) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -134,8 +132,8 @@ func (s *healthSelector) Select(msg *primitive.Message, queues []*primitive.Mess
 	}
 }
 
-// pick chooses a queue, or says what to wait for: the end of a trial. Neither
-// means that the message is not to be sent.
+// pick returns a queue, or a channel to wait on while a broker is being tried. If both are nil, the message is not
+// sent.
 func (s *healthSelector) pick(msg *primitive.Message, queues []*primitive.MessageQueue) (*primitive.MessageQueue, <-chan struct{}, context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -164,8 +162,8 @@ func (s *healthSelector) pick(msg *primitive.Message, queues []*primitive.Messag
 	}
 }
 
-// bestBroker is the one with the fewest sends under way of those that may get
-// another; trial says that some broker's trial is under way.
+// bestBroker returns the usable broker with the fewest sends in flight. trial is set if an unproven broker has a
+// send in flight.
 func (s *healthSelector) bestBroker(queues []*primitive.MessageQueue) (best string, trial bool) {
 	now := time.Now()
 	s.turn++ // among equals, another one each time
@@ -183,7 +181,7 @@ func (s *healthSelector) bestBroker(queues []*primitive.MessageQueue) (best stri
 	return best, trial
 }
 
-// nthOf is the n-th of the broker's queues, counted round.
+// nthOf returns the broker's n-th queue, wrapping around.
 func nthOf(queues []*primitive.MessageQueue, broker string, n int) *primitive.MessageQueue {
 	var own []*primitive.MessageQueue
 	for _, queue := range queues {
@@ -205,8 +203,7 @@ func (s *healthSelector) heldBack(msg *primitive.Message) string {
 	return ""
 }
 
-// restCause is why the first of the brokers by name rests, so that all messages
-// that one outage holds back have one cause.
+// restCause returns the cause of the first broker by name, so that one outage opens one task.
 func (s *healthSelector) restCause(queues []*primitive.MessageQueue) string {
 	if len(queues) == 0 {
 		return ""

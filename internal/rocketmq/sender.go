@@ -32,8 +32,7 @@ const libraryIOTimeout = 2 * time.Minute
 
 var errSenderClosed = errors.New("the sender is closed")
 
-// senders numbers the senders of the process: clients of one instance name
-// would share their state.
+// senders makes instance names unique. Clients with the same name would share state.
 var senders atomic.Int64
 
 // Sender sends order messages, one by one and many at once. It never batches:
@@ -43,9 +42,8 @@ var senders atomic.Int64
 //
 // It is safe for concurrent use, and RocketMQ need not be up when it is made.
 type Sender struct {
-	// Permit is asked before each message is handed over, when its turn has come:
-	// with an error that message and those behind it in its batch are [Withheld].
-	// Nil: every message may be sent. It is set before the first Send.
+	// Permit, if set, is asked right before each send. After an error, the rest of the batch is [Withheld]. Set it
+	// before the first Send.
 	Permit func(ctx context.Context) error
 
 	cfg      setup
@@ -55,10 +53,10 @@ type Sender struct {
 	producer rmq.Producer
 	servers  *nameServers
 
-	mu      sync.Mutex
-	started bool
-	closed  bool
-	flying  sync.WaitGroup // sends in the library's hands, the given-up ones included
+	mu       sync.Mutex
+	started  bool
+	closed   bool
+	inFlight sync.WaitGroup // sends that the library still works on, including timed-out ones
 }
 
 // libraryConnections guards the library's connection settings, which are global.
@@ -247,17 +245,17 @@ func (s *Sender) start(ctx context.Context) error {
 func (s *Sender) sendOne(ctx context.Context, m Outgoing) SendResult {
 	msg := s.message(ctx, m)
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.SendTimeout)
-	if !s.takeOff() {
+	if !s.track() {
 		cancel()
 		return notSent(m.MessageID, CauseSenderClosed, errSenderClosed)
 	}
 	s.selector.begin(ctx, msg)
 	done := make(chan SendResult, 1)
 	go func() {
-		defer s.flying.Done()
+		defer s.inFlight.Done()
 		defer cancel()
 		result, err := s.handOver(ctx, msg)
-		done <- s.settle(msg, classify(m.MessageID, result, err))
+		done <- s.finish(msg, classify(m.MessageID, result, err))
 	}()
 	select {
 	case result := <-done:
@@ -268,7 +266,7 @@ func (s *Sender) sendOne(ctx context.Context, m Outgoing) SendResult {
 	case result := <-done: // it has ended, and its context with it
 		return result
 	default:
-		return s.settle(msg, SendResult{
+		return s.finish(msg, SendResult{
 			MessageID: m.MessageID, Outcome: Unknown, Cause: CauseSendTimeout,
 			Err: fmt.Errorf("send %s: no answer within %s: %w", m.MessageID, s.cfg.SendTimeout, context.Cause(ctx)),
 		})
@@ -302,9 +300,8 @@ func (s *Sender) handOver(ctx context.Context, msg *primitive.Message) (*primiti
 	}
 }
 
-// settle tells the selector how the attempt ended, and names the true cause of
-// an attempt that the selector itself prevented.
-func (s *Sender) settle(msg *primitive.Message, result SendResult) SendResult {
+// finish reports the result to the selector. If the selector blocked the send, its cause replaces the library's.
+func (s *Sender) finish(msg *primitive.Message, result SendResult) SendResult {
 	if result.Cause == CauseNoRoute {
 		result.Cause = cmp.Or(s.selector.heldBack(msg), CauseNoRoute)
 	}
@@ -312,19 +309,18 @@ func (s *Sender) settle(msg *primitive.Message, result SendResult) SendResult {
 	return result
 }
 
-// takeOff counts a send in, unless the sender is closed.
-func (s *Sender) takeOff() bool {
+// track counts a send as in flight, unless the sender is closed.
+func (s *Sender) track() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return false
 	}
-	s.flying.Add(1)
+	s.inFlight.Add(1)
 	return true
 }
 
-// message is what the broker is given. It carries the trace that it is sent in,
-// unless it carries one.
+// message builds the library's message. m.Properties may override the trace id.
 func (s *Sender) message(ctx context.Context, m Outgoing) *primitive.Message {
 	msg := primitive.NewMessage(s.cfg.Topic, m.Body)
 	if span := trace.SpanContextFromContext(ctx); span.IsSampled() {
@@ -340,9 +336,8 @@ func (s *Sender) message(ctx context.Context, m Outgoing) *primitive.Message {
 	return msg
 }
 
-// Close refuses further sends, waits for those under way, each of which is
-// bounded by SendTimeout, and shuts the producer down. If ctx ends first, the
-// library is left as it is: it does not bear a shutdown during a send.
+// Close waits for running sends and shuts the producer down. If ctx ends first, the producer stays up: the
+// library's Shutdown races with sends.
 func (s *Sender) Close(ctx context.Context) error {
 	s.mu.Lock()
 	already := s.closed
@@ -353,7 +348,7 @@ func (s *Sender) Close(ctx context.Context) error {
 	}
 	s.servers.Close()
 	landed := make(chan struct{})
-	go func() { s.flying.Wait(); close(landed) }()
+	go func() { s.inFlight.Wait(); close(landed) }()
 	select {
 	case <-landed:
 	case <-ctx.Done():

@@ -88,7 +88,7 @@ func TestASendWaitsForTheAddressOfItsBroker(t *testing.T) {
 			if r := s.sendOne(t.Context(), Outgoing{MessageID: "m"}); r.Outcome != test.want || !test.calls(calls.Load()) {
 				t.Errorf("%s after %d calls: %s, %v", r.Outcome, calls.Load(), r.Cause, r.Err)
 			}
-			s.flying.Wait()
+			s.inFlight.Wait()
 			for _, queue := range queues {
 				state := s.selector.state(queue.BrokerName)
 				if state.inFlight != 0 {
@@ -161,7 +161,7 @@ func TestAPauseEndsWithThePermit(t *testing.T) {
 	if r := s.sendOne(t.Context(), Outgoing{MessageID: "m"}); r.Outcome != Unavailable || calls.Load() != 2 {
 		t.Errorf("%s after %d calls: %v", r.Outcome, calls.Load(), r.Err)
 	}
-	s.flying.Wait()
+	s.inFlight.Wait()
 }
 
 func TestASendEndsAtItsTimeoutWhateverTheLibraryDoes(t *testing.T) {

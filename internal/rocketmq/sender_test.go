@@ -49,7 +49,7 @@ func TestSentMessagesCarryKeysTagAndProperties(t *testing.T) {
 	}
 }
 
-// Every reply that a broker can give, and what services §2 makes of it.
+// Every reply that a broker can give, and its outcome.
 func TestRepliesAreClassified(t *testing.T) {
 	t.Parallel()
 	acknowledged := map[string]string{"queueId": "1", "queueOffset": "5", "msgId": "7F00000100002A9F0000000000000123"}

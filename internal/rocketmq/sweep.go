@@ -17,8 +17,7 @@ const (
 	pullsPerChunk = 16   // PULLs of one queue under way at once
 )
 
-// errQueueChanged says that a queue is not what it was: its tail was lost and
-// replaced, or records within it are gone. What was kept of it is worthless.
+// errQueueChanged means that a queue lost or replaced records, so its index is invalid.
 var errQueueChanged = errors.New("queue changed while it was read")
 
 // queueReader reads the records of one queue.
@@ -26,7 +25,7 @@ type queueReader struct {
 	peer  *remoting.Peer
 	topic string
 	queue int32
-	// ours says whether a record can concern our messages; nil: all can.
+	// ours filters the records. Nil keeps all.
 	ours func(remoting.Record) bool
 }
 
@@ -47,8 +46,7 @@ func (q queueReader) record(ctx context.Context, offset int64) (remoting.Record,
 	return pulled.Records[0], nil
 }
 
-// read reads the records from offset from to offset to, exclusive, all of which
-// must exist: many PULLs at once, and any gap or disorder is errQueueChanged.
+// read reads the offsets [from, to) with concurrent PULLs. A gap or a wrong order is errQueueChanged.
 func (q queueReader) read(ctx context.Context, from, to int64) (swept, error) {
 	run := swept{from: from, first: make([]uint64, to-from)}
 	segments := make([]segment, (to-from+pullRecords-1)/pullRecords)
@@ -143,9 +141,7 @@ type window struct {
 	keepFrom int64 // what is before it may be forgotten
 }
 
-// prepare forgets what does not matter any more, or all of it if the broker
-// lost or replaced the tail that the index knows: offsets are reused then, and
-// the fingerprints are those of messages that are gone.
+// prepare trims the index. It drops all of it if the broker lost the indexed tail, since offsets are reused then.
 func (q queueReader) prepare(ctx context.Context, x *queueIndex, w window, b *budget) (*queueIndex, error) {
 	if x == nil {
 		return newQueueIndex(w.max), nil

@@ -5,7 +5,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 )
 
-// Proposal is a proposal in JSON, with what became of it once it was approved.
+// Proposal is a proposed action and, once approved, its outcome.
 type Proposal struct {
 	ReservationID string           `json:"reservation_id"`
 	Action        string           `json:"action"`
@@ -18,12 +18,12 @@ type Proposal struct {
 	After         *approval.Values `json:"after,omitempty"`
 }
 
-// OfProposal is a proposal that nobody has decided.
+// OfProposal converts a proposal.
 func OfProposal(p approval.Proposal) Proposal {
 	return Proposal{ReservationID: p.ID, Action: string(p.Action), Does: p.Does, Why: p.Why, Expected: p.Expected}
 }
 
-// OfProposals are proposals that nobody has decided.
+// OfProposals converts proposals.
 func OfProposals(proposals []approval.Proposal) []Proposal {
 	views := make([]Proposal, len(proposals))
 	for i, p := range proposals {
@@ -37,11 +37,11 @@ type Approval struct {
 	Task      Task       `json:"task"`
 	Proposals []Proposal `json:"proposals"`
 	Truncated bool       `json:"truncated"` // more reservations stand behind the task
-	Unclear   int        `json:"unclear"`   // for want of evidence
+	Unclear   int        `json:"unclear"`   // evidence is missing
 	Resolved  bool       `json:"resolved"`  // nothing is left behind the task
 }
 
-// OfApproval is what became of an approval, or with dryRun what would.
+// OfApproval converts an approval's report. With dryRun it leaves the outcomes out.
 func OfApproval(r approval.Report, dryRun bool) Approval {
 	v := Approval{
 		Task: OfTask(r.Plan.Task), Proposals: []Proposal{},
@@ -63,7 +63,7 @@ type Proposed struct {
 	Task        Task       `json:"task"`
 	Proposals   []Proposal `json:"proposals"`
 	Truncated   bool       `json:"truncated"` // more reservations stand behind it
-	Unclear     int        `json:"unclear"`   // for want of evidence
+	Unclear     int        `json:"unclear"`   // evidence is missing
 	NotProposed string     `json:"not_proposed,omitempty"`
 	Fingerprint string     `json:"fingerprint,omitempty"` // goes into an approval over HTTP
 }

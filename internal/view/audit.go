@@ -12,7 +12,7 @@ import (
 type Audit struct {
 	ID      string          `json:"id"`
 	At      time.Time       `json:"at"`
-	Actor   string          `json:"actor"` // by their own word
+	Actor   string          `json:"actor"` // self-declared
 	Login   string          `json:"login"` // the role in PostgreSQL
 	Action  string          `json:"action"`
 	Scope   string          `json:"scope"` // a tag, or empty

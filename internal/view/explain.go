@@ -175,7 +175,7 @@ func ofRecord(e daemon.Explanation) Record {
 	return p
 }
 
-// OfUnread are the sources that did not answer.
+// OfUnread converts the sources that did not answer.
 func OfUnread(unread []daemon.Unread) []Unread {
 	views := make([]Unread, len(unread))
 	for i, u := range unread {

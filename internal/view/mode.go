@@ -10,7 +10,7 @@ import (
 type Mode struct {
 	Mode       string      `json:"mode"`       // in force: observe or act
 	Configured string      `json:"configured"` // what the settings allow at most
-	Switch     *ModeSwitch `json:"switch"`     // null: nobody ever turned it
+	Switch     *ModeSwitch `json:"switch"`     // null: never switched
 	Why        string      `json:"why"`        // why it is observe, or empty
 }
 

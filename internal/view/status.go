@@ -31,8 +31,7 @@ type Lease struct {
 	HeartbeatAt *time.Time `json:"heartbeat_at"`
 }
 
-// Backlog is what waits in a scope. Without its numbers, which are left out then,
-// error says why.
+// Backlog is what waits in a scope. If Redis cannot be read, Error replaces the numbers.
 type Backlog struct {
 	Scope string `json:"scope"`
 	*Waits
@@ -47,7 +46,7 @@ type Waits struct {
 	DueOldestSeconds  float64 `json:"due_oldest_seconds"`
 }
 
-// OfStatus is how the installation stands.
+// OfStatus converts a status.
 func OfStatus(s daemon.Status) Status {
 	v := Status{
 		Schema: 1, Mode: OfMode(s.Mode), Waiting: NonNil(s.Waiting), Looked: s.Looked, Truncated: s.Truncated, OpenTasks: len(s.Tasks), NotReady: s.NotReady,

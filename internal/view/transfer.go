@@ -53,7 +53,7 @@ type TransferSide struct {
 	Reserved  int64      `json:"reserved"`
 }
 
-// OfLiveTransfer is a pair as the books of its version have it.
+// OfLiveTransfer converts a transfer with its markers.
 func OfLiveTransfer(b transfer.Books, p transfer.Pair) LiveTransfer {
 	v := LiveTransfer{Transfer: OfTransfer(p.Transfer)}
 	if err := b.Check(); err != nil {
@@ -71,14 +71,9 @@ func OfLiveTransfer(b transfer.Books, p transfer.Pair) LiveTransfer {
 
 func side(b transfer.Books, bucket int64, m transfer.Marker) *TransferSide {
 	r := b.Buckets[bucket]
-	s := &TransferSide{
-		Moved: m.Amount, State: r.State, Initial: r.Initial, Expected: b.Expected(bucket), Available: r.Available, Reserved: r.Reserved,
+	return &TransferSide{
+		Moved: m.Amount, MovedAt: AtMS(max(m.UpdatedAtMS, 0)), State: r.State, Initial: r.Initial, Expected: b.Expected(bucket), Available: r.Available, Reserved: r.Reserved,
 	}
-	if m.UpdatedAtMS > 0 {
-		at := time.UnixMilli(m.UpdatedAtMS).UTC()
-		s.MovedAt = &at
-	}
-	return s
 }
 
 // Rebalance is a plan for one version in JSON.

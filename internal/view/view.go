@@ -1,5 +1,4 @@
-// Package view is the JSON in which commands print and the API answers: one
-// shape of each thing, for both.
+// Package view defines the JSON that the commands print and the API returns.
 package view
 
 import (
@@ -14,7 +13,7 @@ func NonNil[T any](s []T) []T {
 	return s
 }
 
-// OrNull makes JSON say null for a time that never was.
+// OrNull makes JSON say null for the zero time.
 func OrNull(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil

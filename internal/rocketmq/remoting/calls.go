@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // Pulled is the reply to [Peer.Pull].
@@ -49,35 +48,6 @@ func (p *Peer) Pull(ctx context.Context, topic string, queue int32, offset int64
 		}
 	}
 	return pulled, nil
-}
-
-// QueryByKey reads up to 64 records that the broker's index has under key in
-// the time window. The index is no proof of absence, and a hash collision
-// returns other keys: only records that carry key are returned.
-func (p *Peer) QueryByKey(ctx context.Context, topic, key string, begin, end time.Time) ([]Record, error) {
-	reply, err := p.Call(ctx, RequestQueryMessage, map[string]string{
-		"topic": topic, "key": key, "maxNum": itoa(maxQueryRecords),
-		"beginTimestamp": itoa(begin.UnixMilli()), "endTimestamp": itoa(end.UnixMilli()),
-	}, nil)
-	switch {
-	case err != nil:
-		return nil, err
-	case reply.Code == QueryNotFound:
-		return nil, nil
-	case reply.Code != Success:
-		return nil, p.refused(RequestQueryMessage, reply)
-	}
-	records, err := DecodeRecords(reply.Body, maxQueryRecords)
-	if err != nil {
-		return nil, p.wrap(RequestQueryMessage, err)
-	}
-	matching := records[:0]
-	for _, r := range records {
-		if r.HasKey(key) {
-			matching = append(matching, r)
-		}
-	}
-	return matching, nil
 }
 
 // ConsumerOffset is the group's committed offset of a queue. found is false
@@ -256,98 +226,33 @@ func (p *Peer) Groups(ctx context.Context) (map[string]bool, error) {
 type QueueRange struct {
 	Queue    int32
 	Min, Max int64
-	LastMS   int64 // store time of the last record; 0 if there is none
 }
 
 // TopicStats is what the broker keeps of each queue of a topic. A topic that
 // the broker does not have is a [*CodeError] with TopicNotExist.
 func (p *Peer) TopicStats(ctx context.Context, topic string) (map[int32]QueueRange, error) {
-	table, err := p.offsetTable(ctx, RequestTopicStats, map[string]string{"topic": topic})
-	if err != nil {
+	var body struct {
+		Table map[string]struct {
+			Min int64 `json:"minOffset"`
+			Max int64 `json:"maxOffset"`
+		} `json:"offsetTable"`
+	}
+	if err := p.query(ctx, RequestTopicStats, map[string]string{"topic": topic}, &body); err != nil {
 		return nil, err
 	}
-	ranges := make(map[int32]QueueRange, len(table))
-	for _, row := range table {
-		r := QueueRange{row.key.Queue, row.value.MinOffset, row.value.MaxOffset, row.value.LastUpdateTimestamp}
-		if row.key.Topic != topic || r.Min < 0 || r.Max < r.Min {
-			return nil, p.wrap(RequestTopicStats, fmt.Errorf("%w: queue %d of %.100q from %d to %d", ErrProtocol, r.Queue, row.key.Topic, r.Min, r.Max))
+	ranges := make(map[int32]QueueRange)
+	for text, r := range body.Table {
+		var key struct {
+			Topic string `json:"topic"`
+			Queue int32  `json:"queueId"`
 		}
-		ranges[r.Queue] = r
+		err := json.Unmarshal([]byte(text), &key)
+		if err != nil || key.Topic != topic || key.Queue < 0 || key.Queue >= maxQueues || r.Min < 0 || r.Max < r.Min {
+			return nil, p.wrap(RequestTopicStats, fmt.Errorf("%w: queue %.200q from %d to %d", ErrProtocol, text, r.Min, r.Max))
+		}
+		ranges[key.Queue] = QueueRange{key.Queue, r.Min, r.Max}
 	}
 	return ranges, nil
-}
-
-// QueueProgress is how far a group is on a queue of a broker.
-type QueueProgress struct {
-	Topic    string
-	Broker   string
-	Queue    int32
-	Max      int64 // where the next record goes
-	Consumed int64 // the committed offset; 0 also if there is none
-	LastMS   int64 // store time of the last consumed record
-}
-
-// ConsumeStats is how far a group is on the broker's queues, of one topic or
-// of all that it has offsets for (topic ""). It cannot tell "offset 0" from
-// "no offset": [Peer.ConsumerOffset] can.
-func (p *Peer) ConsumeStats(ctx context.Context, group, topic string) ([]QueueProgress, error) {
-	ext := map[string]string{"consumerGroup": group}
-	if topic != "" {
-		ext["topic"] = topic
-	}
-	table, err := p.offsetTable(ctx, RequestConsumeStats, ext)
-	if err != nil {
-		return nil, err
-	}
-	progress := make([]QueueProgress, 0, len(table))
-	for _, row := range table {
-		progress = append(progress, QueueProgress{
-			row.key.Topic, row.key.Broker, row.key.Queue,
-			row.value.BrokerOffset, row.value.ConsumerOffset, row.value.LastTimestamp,
-		})
-	}
-	return progress, nil
-}
-
-type offsetRow struct {
-	key struct {
-		Topic  string `json:"topic"`
-		Broker string `json:"brokerName"`
-		Queue  int32  `json:"queueId"`
-	}
-	value struct {
-		BrokerOffset   int64 `json:"brokerOffset"` // consume stats
-		ConsumerOffset int64 `json:"consumerOffset"`
-		LastTimestamp  int64 `json:"lastTimestamp"`
-
-		MinOffset           int64 `json:"minOffset"` // topic stats
-		MaxOffset           int64 `json:"maxOffset"`
-		LastUpdateTimestamp int64 `json:"lastUpdateTimestamp"`
-	}
-}
-
-func (p *Peer) offsetTable(ctx context.Context, code int, ext map[string]string) ([]offsetRow, error) {
-	var body struct {
-		Table map[string]json.RawMessage `json:"offsetTable"`
-	}
-	if err := p.query(ctx, code, ext, &body); err != nil {
-		return nil, err
-	}
-	if len(body.Table) > maxConsumeStatEntries {
-		return nil, p.wrap(code, fmt.Errorf("%w: %d queues", ErrProtocol, len(body.Table)))
-	}
-	rows := make([]offsetRow, 0, len(body.Table))
-	for key, value := range body.Table {
-		var row offsetRow
-		if err := errors.Join(json.Unmarshal([]byte(key), &row.key), json.Unmarshal(value, &row.value)); err != nil {
-			return nil, p.wrap(code, fmt.Errorf("%w: row %.200s: %w", ErrProtocol, key, err))
-		}
-		if row.key.Queue < 0 || row.key.Queue >= maxQueues {
-			return nil, p.wrap(code, fmt.Errorf("%w: queue id %d", ErrProtocol, row.key.Queue))
-		}
-		rows = append(rows, row)
-	}
-	return rows, nil
 }
 
 // query is Do for a request whose reply's body is JSON.

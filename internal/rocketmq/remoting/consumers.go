@@ -7,12 +7,6 @@ import (
 	"strings"
 )
 
-// RequestConsumers asks for the clients of a consumer group that are online.
-const RequestConsumers = 203
-
-// ConsumerNotOnline is the reply when none is.
-const ConsumerNotOnline = 206
-
 // ConsumerConnections is what the online clients of a group have told a broker.
 type ConsumerConnections struct {
 	Connections []struct {
@@ -35,7 +29,7 @@ func (p *Peer) Consumers(ctx context.Context, group string) (ConsumerConnections
 	if IsCode(err, ConsumerNotOnline) {
 		return ConsumerConnections{}, nil
 	}
-	if err == nil && len(found.Connections) > maxConsumeStatEntries {
+	if err == nil && len(found.Connections) > maxConsumers {
 		err = p.wrap(RequestConsumers, fmt.Errorf("%w: %d clients", ErrProtocol, len(found.Connections)))
 	}
 	return found, err
@@ -53,8 +47,7 @@ func (p *Peer) ConsumeMode(ctx context.Context, group, topic string) (string, er
 	return body.Modes[topic][group].Mode, err
 }
 
-// Counted says whether the broker keeps the statistic for a group on a topic.
-// It does from the first event that it counts until it is restarted.
+// Counted reports whether the broker has counted such an event for the group and topic since it started.
 func (p *Peer) Counted(ctx context.Context, statistic, group, topic string) (bool, error) {
 	_, err := p.Do(ctx, RequestStatistic, map[string]string{"statsName": statistic, "statsKey": topic + "@" + group}, nil)
 	if refused, ok := errors.AsType[*CodeError](err); ok && refused.Code == SystemError && strings.HasSuffix(refused.Remark, "not exist") {

@@ -1,6 +1,4 @@
-// Package remoting speaks RocketMQ's remoting protocol, as far as the daemon
-// needs it: the admin and read requests of services §3, which the official
-// client library does not offer.
+// Package remoting implements the admin and read requests of RocketMQ that the official client library lacks.
 //
 // A frame is
 //

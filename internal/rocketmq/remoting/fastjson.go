@@ -8,10 +8,8 @@ import (
 // maxJSONDepth bounds the nesting of a body; real ones have at most 5 levels.
 const maxJSONDepth = 32
 
-// RewriteJSON turns what the servers' JSON library writes into JSON: it uses
-// objects and bare numbers as keys ({{"queueId":3}:{…}}, {0:"addr"}). Such a
-// key becomes a string that holds its text. Anything else that is not JSON is
-// [ErrProtocol].
+// RewriteJSON converts the servers' fastjson to JSON. Fastjson uses objects and bare numbers as keys
+// ({{"queueId":3}:{…}}, {0:"addr"}); they become strings. Any other syntax error is [ErrProtocol].
 func RewriteJSON(body []byte) ([]byte, error) {
 	w := jsonRewriter{in: body, out: make([]byte, 0, len(body)+len(body)/4)}
 	w.space()
@@ -57,7 +55,7 @@ func (w *jsonRewriter) space() {
 	}
 }
 
-// punct copies the byte c, and the space around it is dropped.
+// punct copies the byte c and skips the space around it.
 func (w *jsonRewriter) punct(c byte) error {
 	w.space()
 	if w.peek() != c {

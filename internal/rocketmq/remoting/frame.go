@@ -16,7 +16,7 @@ const (
 	maxHeader       = 256 << 10
 )
 
-// ErrProtocol says that a server sent what the protocol does not allow.
+// ErrProtocol means that a server sent what the protocol does not allow.
 var ErrProtocol = errors.New("remoting protocol violated")
 
 const flagResponse = 1
@@ -37,7 +37,7 @@ type Command struct {
 	Body      []byte            `json:"-"`
 }
 
-// IsResponse says whether the command answers a request.
+// IsResponse reports whether the command answers a request.
 func (c *Command) IsResponse() bool { return c.Flag&flagResponse != 0 }
 
 // AppendFrame appends the command as a frame. It fails only if the header
@@ -70,7 +70,7 @@ func ReadFrame(r io.Reader, maxFrame int) (*Command, error) {
 	headerLen := int64(word & 0xffffff)
 	switch {
 	case word>>24 != 0:
-		return nil, fmt.Errorf("%w: serialize type %d, only 0 (JSON) is spoken", ErrProtocol, word>>24)
+		return nil, fmt.Errorf("%w: serialize type %d, only 0 (JSON) is supported", ErrProtocol, word>>24)
 	case total > int64(maxFrame):
 		return nil, fmt.Errorf("%w: frame of %d bytes, at most %d are allowed", ErrProtocol, total, maxFrame)
 	case headerLen > maxHeader || total < 4+headerLen:

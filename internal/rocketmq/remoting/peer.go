@@ -24,11 +24,11 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// ErrLost says that the connection broke while the request was under way: it
+// ErrLost means that the connection broke while the request was under way: it
 // may have been carried out.
 var ErrLost = errors.New("connection lost")
 
-// ErrClosed says that the peer was closed by its owner.
+// ErrClosed means that the peer was closed by its owner.
 var ErrClosed = errors.New("peer is closed")
 
 // CodeError is the server's own refusal of a request.
@@ -42,7 +42,7 @@ func (e *CodeError) Error() string {
 	return fmt.Sprintf("request %d refused with code %d: %.300s", e.Request, e.Code, e.Remark)
 }
 
-// IsCode says whether err is the server's refusal with one of the codes.
+// IsCode reports whether err is the server's refusal with one of the codes.
 func IsCode(err error, codes ...int) bool {
 	var refused *CodeError
 	return errors.As(err, &refused) && slices.Contains(codes, refused.Code)
@@ -51,7 +51,7 @@ func IsCode(err error, codes ...int) bool {
 // ACLException marks a refusal by the ACL of 4.x, which comes with SystemError.
 const ACLException = "AclException"
 
-// IsDenied says whether err is the server's refusal for want of a right.
+// IsDenied reports whether err is the server's refusal because a permission is missing.
 func IsDenied(err error) bool {
 	refused, ok := errors.AsType[*CodeError](err)
 	return ok && (refused.Code == NoPermission || refused.Code == SystemError && strings.Contains(refused.Remark, ACLException))
@@ -133,7 +133,6 @@ func (p *Peer) Close() {
 	p.readers.Wait()
 }
 
-// tracerName is this package as traces name it.
 const tracerName = "github.com/seckill/reconciler/internal/rocketmq/remoting"
 
 // Call sends a request and waits for its reply, whatever code that has. It is
@@ -295,7 +294,7 @@ func (c *connection) broken() bool {
 	return c.err != nil
 }
 
-// fail ends the connection: the first cause is what every call gets.
+// fail closes the connection. All calls get the first cause.
 func (c *connection) fail(cause error) {
 	c.mu.Lock()
 	if c.err == nil {
@@ -331,9 +330,7 @@ func (c *connection) serve(maxFrame int) {
 	}
 }
 
-// roundTrip sends the request and waits. A server from which nothing came for
-// silence is given up: the path may be dead without a reset, and a new
-// connection recovers sooner than the old one's retransmissions.
+// roundTrip sends the request and waits for its reply.
 func (c *connection) roundTrip(ctx context.Context, request *Command, silence time.Duration) (*Command, error) {
 	frame, err := AppendFrame(nil, request)
 	if err != nil {
@@ -368,8 +365,8 @@ func (c *connection) roundTrip(ctx context.Context, request *Command, silence ti
 	}
 }
 
-// giveUp ends the wait for a reply, and the connection if nothing came over it for so
-// long a silence.
+// giveUp stops waiting for a reply. It also closes a connection that has been silent for too long: the path may be
+// dead, and dialling again is faster than TCP's retransmissions.
 func (c *connection) giveUp(request *Command, framesBefore int64, since time.Time, silence time.Duration) {
 	c.mu.Lock()
 	delete(c.pending, request.Opaque)
@@ -379,8 +376,7 @@ func (c *connection) giveUp(request *Command, framesBefore int64, since time.Tim
 	}
 }
 
-// errTooLate says that nothing was written: the time was up when the frame's turn
-// came. That is the matter of one call, and the connection serves others too.
+// errTooLate means that the deadline passed before anything was written. The connection is still usable.
 var errTooLate = errors.New("too late to write")
 
 func (c *connection) write(ctx context.Context, frame []byte) error {

@@ -280,12 +280,10 @@ func TestHostileContentsAreRefused(t *testing.T) {
 			}
 			// These may accept an empty answer; they must not panic.
 			_, _ = p.TopicStats(ctx, "t")
-			_, _ = p.ConsumeStats(ctx, "g", "")
 			_, _ = p.AllDelayOffsets(ctx)
 			_, _ = p.Route(ctx, "t")
 			_, _ = p.ClusterInfo(ctx)
 			_, _ = p.Groups(ctx)
-			_, _ = p.QueryByKey(ctx, "t", "k", time.Unix(0, 0), time.Now())
 		})
 	}
 }

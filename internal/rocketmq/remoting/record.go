@@ -11,7 +11,6 @@ import (
 // Property names of a record that evidence is read from.
 const (
 	PropertyKeys      = "KEYS"
-	PropertyTags      = "TAGS"
 	PropertyRealTopic = "REAL_TOPIC" // of a delayed record: where it goes afterwards
 )
 
@@ -26,7 +25,7 @@ type Record struct {
 	Properties  map[string]string
 }
 
-// HasKey says whether key is one of the record's keys.
+// HasKey reports whether key is one of the record's keys.
 func (r *Record) HasKey(key string) bool {
 	for k := range r.Keys() {
 		if k == key {
@@ -48,12 +47,12 @@ const (
 	flagInnerBatch  = 1 << 7
 )
 
-// ErrInnerBatch says that a record holds several messages under one offset
+// ErrInnerBatch means that a record holds several messages under one offset
 // (topic attribute queue.type=BatchCQ), which evidence cannot be read from.
 var ErrInnerBatch = errors.New("record is an inner batch, which is not supported")
 
-// DecodeRecords decodes the body of a PULL or QUERY reply: at most limit
-// records. Any length that does not add up is [ErrProtocol].
+// DecodeRecords decodes at most limit records from a PULL reply. Unlike the client library's decoder, it checks
+// every length and returns [ErrProtocol] for a wrong one.
 func DecodeRecords(body []byte, limit int) ([]Record, error) {
 	var records []Record
 	for len(body) > 0 {
@@ -122,7 +121,7 @@ func hostLen(v6 bool) int64 {
 	return 4 + 4
 }
 
-// decodeProperties splits name \x01 value \x02 …; what has no \x01 is no property.
+// decodeProperties parses "name \x01 value \x02 …".
 func decodeProperties(s string) map[string]string {
 	properties := make(map[string]string, 8)
 	for pair := range strings.SplitSeq(s, "\x02") {
@@ -172,7 +171,7 @@ func (f *fields) u32() uint32 {
 	return 0
 }
 
-// i32 and i64 are Java's signed numbers: what is negative is refused later.
+// i32 reads one of Java's signed numbers. The caller rejects negative ones.
 func (f *fields) i32() int32 { return int32(f.u32()) } //nolint:gosec // the wrap is meant
 
 func (f *fields) i64() int64 {
