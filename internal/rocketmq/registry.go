@@ -1,6 +1,9 @@
 package rocketmq
 
-import "context"
+import (
+	"context"
+	"fmt"
+)
 
 // ExpectedQueue says that a broker was seen with that many queues of a topic.
 type ExpectedQueue struct {
@@ -19,4 +22,62 @@ type QueueRegistry interface {
 	// Forgotten are the brokers that an operator forgot and that were not
 	// recorded since.
 	Forgotten(ctx context.Context) ([]string, error)
+}
+
+func (p *pass) readExpected(ctx context.Context) {
+	p.expected = make(map[string][]ExpectedQueue, 4)
+	for _, topic := range p.e.cfg.sweptTopics() {
+		queues, err := p.e.registry.Expected(ctx, topic)
+		if err != nil {
+			p.failSweep(problem{UnknownRegistry, fmt.Sprintf("read the expected queues of %s: %v", topic, err)})
+			return
+		}
+		p.expected[topic] = queues
+	}
+}
+
+// missingBroker returns a problem if a broker that was seen before has left the route.
+func (p *pass) missingBroker() *problem {
+	for topic, queues := range p.expected {
+		for _, want := range queues {
+			if p.broker(want.Broker) == nil {
+				return &problem{UnknownBrokerMissing, fmt.Sprintf("broker %s, seen with %s, is not in the route; `broker forget %s` if it is gone for good", want.Broker, topic, want.Broker)}
+			}
+		}
+	}
+	return nil
+}
+
+// checkExpected fails the sweep if a queue that was seen before is gone. It records new queues before any
+// conclusion rests on them.
+func (p *pass) checkExpected(ctx context.Context) {
+	if p.sweeping != nil && p.sweeping.cause == UnknownRegistry {
+		return
+	}
+	if why := p.missingBroker(); why != nil {
+		p.failSweep(*why)
+	}
+	known := make(map[queueKey]int32)
+	for topic, queues := range p.expected {
+		for _, want := range queues {
+			known[queueKey{broker: want.Broker, topic: topic}] = want.Queues
+			if b := p.broker(want.Broker); b != nil && b.problem == nil && b.queues(topic) < want.Queues {
+				p.failSweep(problem{UnknownQueueMissing, fmt.Sprintf("broker %s has %d queues of %s, %d were seen; `broker forget %s` if that is intended", want.Broker, b.queues(topic), topic, want.Queues, want.Broker)})
+			}
+		}
+	}
+	var news []ExpectedQueue
+	for _, b := range p.brokers {
+		for topic := range b.ranges {
+			if n := b.queues(topic); n > known[queueKey{broker: b.name, topic: topic}] {
+				news = append(news, ExpectedQueue{Broker: b.name, Topic: topic, Queues: n})
+			}
+		}
+	}
+	if len(news) == 0 {
+		return
+	}
+	if err := p.e.registry.Record(ctx, news); err != nil {
+		p.failSweep(problem{UnknownRegistry, fmt.Sprintf("record the expected queues: %v", err)})
+	}
 }

@@ -2,202 +2,275 @@ package rocketmq
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"sync/atomic"
+	"maps"
+	"math"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
-const (
-	pullRecords   = 32   // the broker's own limit for one PULL
-	sweepChunk    = 4096 // records that are read before they are kept
-	pullsPerChunk = 16   // PULLs of one queue under way at once
-)
-
-// errQueueChanged means that a queue lost or replaced records, so its index is invalid.
-var errQueueChanged = errors.New("queue changed while it was read")
-
-// queueReader reads the records of one queue.
-type queueReader struct {
-	peer  *remoting.Peer
-	topic string
-	queue int32
-	// ours filters the records. Nil keeps all.
-	ours func(remoting.Record) bool
-}
-
-func (q queueReader) String() string {
-	return fmt.Sprintf("%s queue %d on %s", q.topic, q.queue, q.peer.Addr())
-}
-
-// record reads the record at an offset that is known to exist.
-func (q queueReader) record(ctx context.Context, offset int64) (remoting.Record, error) {
-	pulled, err := q.peer.Pull(ctx, q.topic, q.queue, offset, 1)
-	if err != nil {
-		return remoting.Record{}, err
+// sweep updates the indexes of all queues. It trims all of them before it reads, so that any queue can use the
+// freed memory.
+func (p *pass) sweep(ctx context.Context) {
+	run := &sweepRun{startMS: p.windowStart()}
+	var total int64
+	for _, x := range p.e.indexes {
+		total += x.len()
 	}
-	if len(pulled.Records) != 1 || pulled.Records[0].QueueOffset != offset {
-		return remoting.Record{}, fmt.Errorf("%w: no record at offset %d of %s (code %d, %d to %d)",
-			errQueueChanged, offset, q, pulled.Code, pulled.Min, pulled.Max)
-	}
-	return pulled.Records[0], nil
-}
-
-// read reads the offsets [from, to) with concurrent PULLs. A gap or a wrong order is errQueueChanged.
-func (q queueReader) read(ctx context.Context, from, to int64) (swept, error) {
-	run := swept{from: from, first: make([]uint64, to-from)}
-	segments := make([]segment, (to-from+pullRecords-1)/pullRecords)
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(pullsPerChunk)
-	for i := range segments {
-		low := from + int64(i)*pullRecords
-		high := min(low+pullRecords, to)
-		group.Go(func() (err error) {
-			segments[i], err = q.segment(ctx, low, high, run.first[low-from:high-from])
-			return err
+	run.kept.left.Store(p.e.cfg.MaxSweepMessages - total)
+	run.crowded = total > p.e.cfg.MaxSweepMessages/2
+	for _, step := range []func(*brokerPass, context.Context, queueKey, *sweepRun) error{
+		(*brokerPass).prepareQueue, (*brokerPass).fillQueue,
+	} {
+		p.each(ctx, func(b *brokerPass, ctx context.Context) error {
+			return b.eachQueue(ctx, func(ctx context.Context, key queueKey) error { return step(b, ctx, key, run) })
 		})
 	}
-	if err := group.Wait(); err != nil {
-		return swept{}, err
-	}
-	for i, s := range segments {
-		if i > 0 && s.begin.logOffset <= run.end.logOffset {
-			return swept{}, fmt.Errorf("%w: records of %s are out of order", errQueueChanged, q)
-		}
-		run.end = s.end
-		run.further = append(run.further, s.further...)
-	}
-	return run, nil
 }
 
-// segment is what one worker read.
-type segment struct {
-	begin, end recordMark
-	further    []keyAt
+// sweepRun is what the queues of one sweep share.
+type sweepRun struct {
+	startMS int64 // the earliest store time that matters
+	crowded bool  // forget what this pass does not ask for
+	kept    budget
 }
 
-func (q queueReader) segment(ctx context.Context, from, to int64, into []uint64) (segment, error) {
-	var s segment
-	for at := from; at < to; {
-		pulled, err := q.peer.Pull(ctx, q.topic, q.queue, at, int(to-at))
-		if err != nil {
-			return segment{}, err
-		}
-		if len(pulled.Records) == 0 {
-			return segment{}, fmt.Errorf("%w: nothing at offset %d of %s (code %d)", errQueueChanged, at, q, pulled.Code)
-		}
-		for _, r := range pulled.Records {
-			if r.QueueOffset != at || (at > from && r.LogOffset <= s.end.logOffset) {
-				return segment{}, fmt.Errorf("%w: offset %d follows %d in %s", errQueueChanged, r.QueueOffset, at-1, q)
-			}
-			if at == from {
-				s.begin = markOf(r)
-			}
-			s.end = markOf(r)
-			q.keep(r, &into[at-from], &s.further)
-			at++
+// windowStart is the earliest time from which an open query's message can be stored.
+func (p *pass) windowStart() int64 {
+	start := int64(math.MaxInt64)
+	for _, open := range p.byFingerprint {
+		for _, i := range open {
+			start = min(start, p.startOf(i))
 		}
 	}
-	return s, nil
+	return start
 }
 
-// keep notes the fingerprints of the record's keys.
-func (q queueReader) keep(r remoting.Record, first *uint64, further *[]keyAt) {
-	if q.ours != nil && !q.ours(r) {
-		return
-	}
-	for key := range r.Keys() {
-		if f := fingerprint(key); *first == noFingerprint {
-			*first = f
-		} else {
-			*further = append(*further, keyAt{f, r.QueueOffset})
-		}
-	}
+func (p *pass) startOf(i int) int64 {
+	return max(p.queries[i].ReservedAtMS-p.e.cfg.SweepMargin.Milliseconds(), 0)
 }
 
-// budget is how many more fingerprints may be kept, over all queues.
-type budget struct{ left atomic.Int64 }
+// queuesAtOnce is how many queues of one broker are swept at once.
+const queuesAtOnce = 4
 
-// take takes up to n and returns how many it got.
-func (b *budget) take(n int64) int64 {
-	for {
-		left := b.left.Load()
-		got := max(min(n, left), 0)
-		if got == 0 || b.left.CompareAndSwap(left, left-got) {
-			return got
+// eachQueue runs a step for every queue that has to be swept.
+func (b *brokerPass) eachQueue(ctx context.Context, step func(context.Context, queueKey) error) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(queuesAtOnce)
+	for topic, ranges := range b.ranges {
+		if topic == b.p.e.cfg.Topic && !b.p.anyNeedsTopic() {
+			continue
+		}
+		for queue := range ranges {
+			group.Go(func() error { return step(ctx, queueKey{b.name, topic, queue}) })
 		}
 	}
+	return group.Wait()
 }
 
-func (b *budget) giveBack(n int64) { b.left.Add(n) }
-
-// window is what a pass wants of a queue.
-type window struct {
-	start    int64 // the first offset that matters
-	min, max int64 // what the broker keeps; max exclusive
-	keepFrom int64 // what is before it may be forgotten
+func (p *pass) anyNeedsTopic() bool {
+	for i := range p.messages {
+		if p.messages[i].needsTopic() {
+			return true
+		}
+	}
+	return false
 }
 
-// prepare trims the index. It drops all of it if the broker lost the indexed tail, since offsets are reused then.
-func (q queueReader) prepare(ctx context.Context, x *queueIndex, w window, b *budget) (*queueIndex, error) {
-	if x == nil {
-		return newQueueIndex(w.max), nil
-	}
-	stale := x.len() == 0 || x.to > w.max || x.to-1 < w.min
-	if !stale {
-		last, err := q.record(ctx, x.to-1)
-		if err != nil && !errors.Is(err, errQueueChanged) {
-			return nil, err
-		}
-		stale = err != nil || markOf(last) != x.last
-	}
-	if stale {
-		b.giveBack(x.len())
-		return newQueueIndex(w.max), nil
-	}
-	b.giveBack(x.trim(max(w.min, w.keepFrom)))
-	return x, nil
+func (b *brokerPass) reader(key queueKey) queueReader {
+	return queueReader{peer: b.peer, topic: key.topic, queue: key.queue, ours: b.relevant(key.topic)}
 }
 
-// fill reads the tail, and then what is missing before the index, newest first,
-// so that an interruption or a used-up budget costs the oldest messages. What
-// was read is kept even if it returns an error. Afterwards the index holds
-// everything from x.from on, provided that x.to reached w.max.
-func (q queueReader) fill(ctx context.Context, x *queueIndex, w window, b *budget) error {
-	for x.to < w.max {
-		n := b.take(min(sweepChunk, w.max-x.to))
-		if n == 0 {
-			return nil
-		}
-		if err := q.fetch(ctx, x, x.to, x.to+n, b); err != nil {
-			return err
-		}
-	}
-	for start := max(w.start, w.min); x.from > start; {
-		n := b.take(min(sweepChunk, x.from-start))
-		if n == 0 {
-			return nil
-		}
-		if err := q.fetch(ctx, x, x.from-n, x.from, b); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (q queueReader) fetch(ctx context.Context, x *queueIndex, from, to int64, b *budget) error {
-	run, err := q.read(ctx, from, to)
+// prepareQueue works out the queue's window and trims its index.
+func (b *brokerPass) prepareQueue(ctx context.Context, key queueKey, run *sweepRun) error {
+	q := b.reader(key)
+	w, err := b.window(ctx, q, key, run)
 	if err != nil {
-		b.giveBack(to - from)
 		return err
 	}
-	if from == x.to && x.len() > 0 && run.end.logOffset <= x.last.logOffset {
-		b.giveBack(to - from)
-		return fmt.Errorf("%w: the tail of %s was replaced", errQueueChanged, q)
+	x, err := q.prepare(ctx, b.p.e.index(key), w.window, &run.kept)
+	if err != nil {
+		return err
 	}
-	x.add(run)
+	b.p.e.setIndex(key, x)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.windows[key] = w
 	return nil
+}
+
+// fillQueue reads the missing records and notes any part of the window that stays uncovered.
+func (b *brokerPass) fillQueue(ctx context.Context, key queueKey, run *sweepRun) error {
+	b.mu.Lock()
+	w := b.windows[key]
+	b.mu.Unlock()
+	q, x := b.reader(key), b.p.e.index(key)
+	if err := q.fill(ctx, x, w.window, &run.kept); err != nil {
+		return err
+	}
+	covered := coverage{}
+	switch {
+	case x.to < w.max, x.len() == 0 && max(w.start, w.min) < w.max:
+		covered = coverage{math.MaxInt64, UnknownWindowTooLarge}
+	case x.from > max(w.start, w.min):
+		first, err := q.record(ctx, x.from)
+		if err != nil {
+			return err
+		}
+		covered = coverage{first.StoreMS + 1, UnknownWindowTooLarge}
+	case w.mayLackOlder && b.info.EarliestMS > run.startMS:
+		covered = coverage{b.info.EarliestMS + 1, UnknownRetention}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if covered.sinceMS > b.coverage[key.topic].sinceMS {
+		b.coverage[key.topic] = covered
+	}
+	return nil
+}
+
+type queueWindow struct {
+	window
+	// mayLackOlder is set if the broker may have deleted records of the window.
+	mayLackOlder bool
+}
+
+// window returns the offsets to sweep. In the order topic and %DLQ% they start at the earliest store time of
+// interest. In the other topics they start at the first undelivered record.
+func (b *brokerPass) window(ctx context.Context, q queueReader, key queueKey, run *sweepRun) (queueWindow, error) {
+	kept := b.ranges[key.topic][key.queue]
+	w := queueWindow{window: window{min: kept.Min, max: kept.Max}}
+	if passed, ok := b.passed(key); ok {
+		w.start, w.keepFrom = passed, passed
+		w.mayLackOlder = w.start < w.min
+		return w, nil
+	}
+	if w.min == w.max {
+		w.start, w.mayLackOlder = w.max, w.min > 0
+		return w, nil
+	}
+	var err error
+	if w.start, err = q.peer.SearchOffset(ctx, q.topic, q.queue, run.startMS); err != nil {
+		return w, err
+	}
+	w.start = min(w.start, w.max)
+	w.mayLackOlder = w.min > 0 && w.start <= w.min
+	if run.crowded {
+		w.keepFrom = w.start
+	}
+	if forgetMS := b.p.e.forgetMS - b.p.e.cfg.SweepMargin.Milliseconds(); forgetMS > 0 {
+		before, err := q.peer.SearchOffset(ctx, q.topic, q.queue, min(forgetMS, run.startMS))
+		if err != nil {
+			return w, err
+		}
+		w.keepFrom = max(w.keepFrom, min(before, w.start))
+	}
+	return w, nil
+}
+
+// passed returns the offset up to which %RETRY% or SCHEDULE was delivered. Delivered records stay in these topics
+// and must not count.
+func (b *brokerPass) passed(key queueKey) (offset int64, ok bool) {
+	switch {
+	case key.topic != b.p.e.cfg.retryTopic() && key.topic != scheduleTopic:
+		return 0, false
+	case b.beyondEnd(key) != nil:
+		return 0, true // any copy may be unread
+	default:
+		return b.progress(key), true
+	}
+}
+
+// relevant returns a filter for SCHEDULE, which holds the records of all groups and topics.
+func (b *brokerPass) relevant(topic string) func(remoting.Record) bool {
+	if topic != scheduleTopic {
+		return nil
+	}
+	ours, retry := b.p.e.cfg.Topic, b.p.e.cfg.retryTopic()
+	return func(r remoting.Record) bool {
+		target := r.Properties[remoting.PropertyRealTopic]
+		return target == ours || target == retry
+	}
+}
+
+// confirmHits reads the record behind each matching fingerprint.
+func (b *brokerPass) confirmHits(ctx context.Context) error {
+	sought := newWanted(slices.Collect(maps.Keys(b.p.byFingerprint)))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(confirmsAtOnce)
+	for topic, ranges := range b.ranges {
+		for queue := range ranges {
+			key := queueKey{b.name, topic, queue}
+			x := b.p.e.index(key)
+			if x == nil {
+				continue
+			}
+			for _, h := range x.find(sought) {
+				group.Go(func() error { return b.confirm(ctx, key, h) })
+			}
+		}
+	}
+	return group.Wait()
+}
+
+// dropStale drops the indexes of brokers whose queues changed during the pass.
+func (p *pass) dropStale() {
+	for key := range p.e.indexes {
+		if b := p.broker(key.broker); b != nil && b.stale {
+			delete(p.e.indexes, key)
+		}
+	}
+}
+
+func (b *brokerPass) confirm(ctx context.Context, key queueKey, h hit) error {
+	q := queueReader{peer: b.peer, topic: key.topic, queue: key.queue}
+	record, err := q.record(ctx, h.offset)
+	if err != nil {
+		return err
+	}
+	same := false
+	for k := range record.Keys() {
+		same = same || fingerprint(k) == h.fingerprint
+	}
+	if !same {
+		return fmt.Errorf("%w: another record at offset %d of %s", errQueueChanged, h.offset, q)
+	}
+	for _, i := range b.p.byFingerprint[h.fingerprint] {
+		if record.HasKey(b.p.queries[i].MessageID) {
+			b.p.addCopy(i, b.copyAt(key, record))
+		}
+	}
+	return nil
+}
+
+func (p *pass) addCopy(i int, e reservation.MessageEvidence) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.messages[i].add(e)
+}
+
+// copyAt returns the evidence that one copy of a message gives.
+func (b *brokerPass) copyAt(key queueKey, r remoting.Record) reservation.MessageEvidence {
+	if why := b.beyondEnd(key); why != nil {
+		return why.evidence()
+	}
+	e := reservation.MessageEvidence{Detail: fmt.Sprintf("%s, offset %d", key, r.QueueOffset)}
+	switch key.topic {
+	case b.p.e.cfg.Topic:
+		return b.copyInTopic(key, r.QueueOffset)
+	case b.p.e.cfg.deadTopic():
+		e.State, e.SinceMS = reservation.MessageDead, r.StoreMS
+	case scheduleTopic:
+		e.State = reservation.MessageRetrying
+		if r.Properties[remoting.PropertyRealTopic] == b.p.e.cfg.Topic {
+			e.State = reservation.MessagePending // its first delivery is delayed
+		}
+	default:
+		e.State = reservation.MessageRetrying
+	}
+	return e
 }
