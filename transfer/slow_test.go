@@ -56,19 +56,6 @@ func (b *broken) owner(bucket int64) *devstack.Service {
 	return owner
 }
 
-// awaitReplica waits until the replica has the bucket. A replica that has just joined may
-// have nothing yet, and a bucket that is lost whole is another fault.
-func (b *broken) awaitReplica(bucket int64) {
-	b.Helper()
-	master := redis.NewClient(&redis.Options{Addr: b.owner(bucket).Addr(), PoolSize: 1, ReadTimeout: stacktest.Patience})
-	defer master.Close()
-	// WAIT counts up to the last write of its own connection.
-	b.must(master.Set(b.Context(), b.key.Scope(bucket).StockKey()+":mark", 1, time.Hour).Err())
-	if n, err := master.Wait(b.Context(), 1, stacktest.Patience).Result(); err != nil || n < 1 {
-		b.Fatalf("%d replicas have bucket %d: %v", n, bucket, err)
-	}
-}
-
 // eventually tries until it is so. The time is generous: machines are busy.
 func (b *broken) eventually(what string, try func() bool) {
 	b.Helper()
@@ -102,7 +89,7 @@ func TestSlowMasterKilledDuringATransfer(t *testing.T) {
 	t.Parallel()
 	b := newBroken(t, 300, 100)
 	for _, bucket := range []int64{0, 1} {
-		b.awaitReplica(bucket)
+		b.must(b.nodes.AwaitReplicas(b.Context())) // losing a whole bucket is another fault
 		before := len(b.version.Transfers)
 		stop, stopped := make(chan struct{}), make(chan int)
 		go func() { // transfers both ways, all the time

@@ -33,17 +33,9 @@ func TestSlowMasterOfTheClusterIsKilled(t *testing.T) {
 			s.stuckOne(k, time.Millisecond)
 		}
 	}
-	cluster, ok := s.redis.(*redis.ClusterClient)
-	if !ok {
-		t.Fatalf("%T is no cluster", s.redis)
-	}
-	node, err := cluster.MasterForKey(t.Context(), s.scope.StockKey())
-	if err != nil {
-		t.Fatal(err)
-	}
 	// What was reserved is on the replica; only what the daemon does may be lost.
-	if n, err := node.Wait(t.Context(), 1, stacktest.Patience).Result(); err != nil || n < 1 {
-		t.Fatalf("%d replicas have the sale, %v", n, err)
+	if err := stack.Cluster().AwaitReplicas(t.Context()); err != nil {
+		t.Fatal(err)
 	}
 	running := s.serve()
 	running.awaitLog(1, logHolding)

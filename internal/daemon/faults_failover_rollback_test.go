@@ -327,6 +327,9 @@ func TestSlowPromotedReplicaLacksTheNewestWrites(t *testing.T) {
 		m.takeOrdered()
 	}
 	m.eventually(patience, m.decided)
+	if err := stack.Cluster().AwaitReplicas(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	m.cutReplication()
 	before := len(m.sold)
 	for range 8 {
@@ -366,9 +369,6 @@ func (m *market) cutReplication() {
 	master, err := cluster.MasterForKey(ctx, m.scope.StockKey())
 	if err != nil {
 		m.t.Fatal(err)
-	}
-	if n, err := master.Wait(ctx, 1, stacktest.Patience).Result(); err != nil || n < 1 {
-		m.t.Fatalf("%d replicas have the sale, %v", n, err)
 	}
 	replica := m.replicaOf(master)
 	// A master that asks for no password refuses one that is given.

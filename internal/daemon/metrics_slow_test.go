@@ -36,7 +36,9 @@ func TestSlowEveryMetric(t *testing.T) {
 	if err := stack.Cluster().BePatient(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	awaitReplicas(t, stack) // without which a master refuses writes from now on
+	if err := stack.Cluster().AwaitReplicas(t.Context()); err != nil { // from now on a master without one refuses writes
+		t.Fatal(err)
+	}
 	setCluster(t, stack, map[string]string{"min-replicas-to-write": "1"})
 	for _, node := range stack.Cluster() {
 		server := redis.NewClient(&redis.Options{Addr: node.Addr(), ReadTimeout: stacktest.Patience})
@@ -51,22 +53,6 @@ func TestSlowEveryMetric(t *testing.T) {
 	}
 	s.expired(reservation.StatusEnqueued) // its evidence is unknown
 	s.awaitExported(address, metricstest.Daemon(t), func(metricstest.Documented) bool { return true })
-}
-
-// awaitReplicas waits until each master of the cluster has one.
-func awaitReplicas(t *testing.T, stack *devstack.Stack) {
-	t.Helper()
-	masters, err := stack.Cluster().Masters(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, master := range masters {
-		server := redis.NewClient(&redis.Options{Addr: master.Addr()})
-		if n, err := server.Wait(t.Context(), 1, stacktest.Patience).Result(); err != nil || n < 1 {
-			t.Fatalf("%s has %d replicas, %v", master.Name(), n, err)
-		}
-		_ = server.Close() // nothing is in flight
-	}
 }
 
 // ready says why the daemon is not.

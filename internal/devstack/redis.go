@@ -62,13 +62,14 @@ func (s *Stack) defineRedis(rec *record, k kind, extra ...string) {
 	rec.Launch.Args = append(rec.Launch.Args, s.opts.RedisArgs...)
 }
 
-func pingRedis(ctx context.Context, addr string) error {
-	if err := pingTCP(ctx, addr); err != nil {
+// redisDo runs one command on a connection of its own.
+func (s *Service) redisDo(ctx context.Context, args ...any) error {
+	if err := pingTCP(ctx, s.Addr()); err != nil {
 		return err // the client would log each refused connection
 	}
-	client := redisClient(addr)
+	client := redisClient(s.Addr())
 	defer func() { _ = client.Close() }()
-	return client.Ping(ctx).Err()
+	return client.Do(ctx, args...).Err()
 }
 
 // redisClient is a plain client of one node for a few commands.

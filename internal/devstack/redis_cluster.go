@@ -8,9 +8,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/redis/go-redis/v9"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -26,28 +28,60 @@ func (c RedisCluster) Addrs() []string {
 	return out
 }
 
-// Masters are the nodes that are masters now, as the first node that answers
-// sees them.
-func (c RedisCluster) Masters(ctx context.Context) ([]*Service, error) {
-	var errs []error
+// askAny returns the first answer that a living node gives.
+func askAny[T any](c RedisCluster, ask func(node *redis.Client) (T, error)) (none T, err error) {
+	err = errors.New("no node gave an answer")
 	for _, node := range c {
 		if !node.Alive() {
 			continue
 		}
-		nodes, err := clusterView(ctx, node.Addr())
-		if err != nil {
-			errs = append(errs, err)
-			continue
+		client := redisClient(node.Addr())
+		answer, failed := ask(client)
+		_ = client.Close()
+		if failed == nil {
+			return answer, nil
 		}
-		var out []*Service
-		for _, svc := range c {
-			if nodes[svc.Addr()].serves() {
-				out = append(out, svc)
+		err = errors.Join(err, fmt.Errorf("%s: %w", node.Name(), failed))
+	}
+	return none, err
+}
+
+// Masters returns the nodes that serve slots now.
+func (c RedisCluster) Masters(ctx context.Context) ([]*Service, error) {
+	return askAny(c, func(node *redis.Client) ([]*Service, error) {
+		addrs, err := servingMasters(ctx, node)
+		return slices.DeleteFunc(slices.Clone(c), func(s *Service) bool { return !slices.Contains(addrs, s.Addr()) }), err
+	})
+}
+
+// Owner returns the master of a key's slot. It fails while that master is dead.
+func (c RedisCluster) Owner(ctx context.Context, key string) (*Service, error) {
+	return askAny(c, func(node *redis.Client) (*Service, error) {
+		slot, err := node.ClusterKeySlot(ctx, key).Result()
+		if err != nil {
+			return nil, fmt.Errorf("find the slot of %s: %w", key, err)
+		}
+		return c.shardMember(ctx, node, "master", func(shard redis.ClusterShard) bool {
+			return slices.ContainsFunc(shard.Slots, func(r redis.SlotRange) bool { return r.Start <= slot && slot <= r.End })
+		})
+	})
+}
+
+// shardMember returns a living node that has the role in the wanted shard.
+func (c RedisCluster) shardMember(ctx context.Context, node *redis.Client, role string, wanted func(redis.ClusterShard) bool) (*Service, error) {
+	shards, err := node.ClusterShards(ctx).Result()
+	if err != nil {
+		return nil, fmt.Errorf("list the shards: %w", err)
+	}
+	for _, shard := range shards {
+		for _, member := range shard.Nodes {
+			i := slices.IndexFunc(c, func(s *Service) bool { return int64(s.Port()) == member.Port })
+			if i >= 0 && member.Role == role && wanted(shard) && c[i].Alive() {
+				return c[i], nil
 			}
 		}
-		return out, nil
 	}
-	return nil, fmt.Errorf("ask for the masters of the cluster: %w", errors.Join(errs...))
+	return nil, fmt.Errorf("the shard has no living %s", role)
 }
 
 // WaitReady returns when every living node sees all slots served and every
@@ -109,10 +143,7 @@ func (s *Stack) form(ctx context.Context, nodes RedisCluster) error {
 		return err
 	}
 	for _, node := range nodes { // an attempt that was interrupted leaves slots behind
-		client := redisClient(node.Addr())
-		err := client.ClusterResetHard(ctx).Err()
-		_ = client.Close()
-		if err != nil {
+		if err := node.redisDo(ctx, "cluster", "reset", "hard"); err != nil {
 			return fmt.Errorf("reset %s before it joins the cluster: %w", node.Name(), err)
 		}
 	}
@@ -154,41 +185,22 @@ func (c RedisCluster) setTimeout(ctx context.Context, timeout string) (was strin
 	return was, nil
 }
 
-// clusterMember is one line of CLUSTER NODES.
-type clusterMember struct {
-	flags string
-	slots int // slot ranges
-	link  string
-}
-
-func (m clusterMember) master() bool { return strings.Contains(m.flags, "master") }
-
-// serves reports a master that has slots and is not known to have failed. A
-// suspicion ("fail?") is no failure.
-func (m clusterMember) serves() bool {
-	failed := strings.Contains(m.flags, "fail") && !strings.Contains(m.flags, "fail?")
-	return m.master() && m.slots > 0 && !failed
-}
-
-// clusterView is the cluster as the node at addr sees it, by address.
-func clusterView(ctx context.Context, addr string) (map[string]clusterMember, error) {
-	client := redisClient(addr)
-	defer func() { _ = client.Close() }()
-	text, err := client.ClusterNodes(ctx).Result()
+// servingMasters lists the masters that have slots and have not failed. A suspicion ("fail?") is no failure.
+func servingMasters(ctx context.Context, node *redis.Client) (addrs []string, err error) {
+	text, err := node.ClusterNodes(ctx).Result()
 	if err != nil {
-		return nil, fmt.Errorf("ask %s for its cluster: %w", addr, err)
+		return nil, fmt.Errorf("list the nodes: %w", err)
 	}
-	out := map[string]clusterMember{}
 	for line := range strings.Lines(text) {
-		f := strings.Fields(line)
 		const fixed = 8 // id address flags master ping pong epoch link, then slots
-		if len(f) < fixed {
-			continue
+		if f := strings.Fields(line); len(f) > fixed {
+			addr, _, _ := strings.Cut(f[1], "@")
+			if flags := strings.Split(f[2], ","); slices.Contains(flags, "master") && !slices.Contains(flags, "fail") {
+				addrs = append(addrs, addr)
+			}
 		}
-		host, _, _ := strings.Cut(f[1], "@")
-		out[host] = clusterMember{flags: f[2], slots: len(f) - fixed, link: f[7]}
 	}
-	return out, nil
+	return addrs, nil
 }
 
 func clusterNodeReady(ctx context.Context, addr string, size int) error {
@@ -203,18 +215,12 @@ func clusterNodeReady(ctx context.Context, addr string, size int) error {
 			return fmt.Errorf("%s does not report %s", addr, want)
 		}
 	}
-	nodes, err := clusterView(ctx, addr)
+	masters, err := servingMasters(ctx, client)
 	if err != nil {
-		return err
+		return fmt.Errorf("%s: %w", addr, err)
 	}
-	masters := 0
-	for _, m := range nodes {
-		if m.serves() {
-			masters++
-		}
-	}
-	if masters != size/2 {
-		return fmt.Errorf("%s sees %d masters with slots, not %d", addr, masters, size/2)
+	if len(masters) != size/2 {
+		return fmt.Errorf("%s sees %d masters with slots, not %d", addr, len(masters), size/2)
 	}
 	repl, err := client.Info(ctx, "replication").Result()
 	if err != nil {

@@ -4,6 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
 )
 
 // BePatient makes the nodes wait a minute for each other before they give one up for
@@ -18,49 +23,51 @@ func (c RedisCluster) BePatient(ctx context.Context) error {
 // returns it. The master may be dead; the others learn of it a moment later. Writes
 // that the replica does not have yet are lost.
 func (c RedisCluster) TakeOver(ctx context.Context, master *Service) (*Service, error) {
-	var errs []error
-	for _, node := range c {
-		if !node.Alive() {
-			continue
-		}
-		replica, err := c.replicaBy(ctx, node, master)
-		if err != nil {
-			errs = append(errs, err)
-			continue
-		}
-		client := redisClient(replica.Addr())
-		err = client.Do(ctx, "cluster", "failover", "takeover").Err()
-		_ = client.Close()
-		if err != nil {
-			return nil, fmt.Errorf("let %s take over from %s: %w", replica.Name(), master.Name(), err)
-		}
-		return replica, nil
+	replica, err := askAny(c, func(node *redis.Client) (*Service, error) {
+		return c.shardMember(ctx, node, "replica", func(shard redis.ClusterShard) bool {
+			return slices.ContainsFunc(shard.Nodes, func(n redis.Node) bool { return n.Port == int64(master.Port()) })
+		})
+	})
+	if err == nil {
+		err = replica.redisDo(ctx, "cluster", "failover", "takeover")
 	}
-	return nil, fmt.Errorf("find the replica of %s: %w", master.Name(), errors.Join(errs...))
+	if err != nil {
+		return nil, fmt.Errorf("let a replica take over from %s: %w", master.Name(), err)
+	}
+	return replica, nil
 }
 
-// replicaBy is a living replica of the master, as node sees it.
-func (c RedisCluster) replicaBy(ctx context.Context, node, master *Service) (*Service, error) {
-	client := redisClient(node.Addr())
-	defer func() { _ = client.Close() }()
-	shards, err := client.ClusterShards(ctx).Result()
+// AwaitReplicas waits until the replica of every master has confirmed all that was written before the call.
+// It compares offsets, because WAIT covers only the writes of its own connection.
+func (c RedisCluster) AwaitReplicas(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startLimit)
+	defer cancel()
+	masters, err := c.Masters(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("ask %s for the shards: %w", node.Name(), err)
+		return err
 	}
-	for _, shard := range shards {
-		var replica *Service
-		of := false
-		for _, member := range shard.Nodes {
-			of = of || member.Port == int64(master.Port())
-			for _, svc := range c {
-				if int64(svc.Port()) == member.Port && member.Role == "replica" && svc.Alive() {
-					replica = svc
-				}
-			}
-		}
-		if of && replica != nil {
-			return replica, nil
-		}
+	var g errgroup.Group
+	for _, master := range masters {
+		g.Go(func() error { return master.awaitReplica(ctx) })
 	}
-	return nil, fmt.Errorf("%s sees no living replica of %s", node.Name(), master.Name())
+	return g.Wait()
+}
+
+func (s *Service) awaitReplica(ctx context.Context) error {
+	client := redisClient(s.Addr())
+	defer func() { _ = client.Close() }()
+	var written, confirmed int64
+	return poll(ctx, func(ctx context.Context) error {
+		info := client.InfoMap(ctx, "replication")
+		// While either offset is missing or 0, the first synchronisation is not over.
+		if written == 0 {
+			_, _ = fmt.Sscan(info.Item("Replication", "master_repl_offset"), &written)
+		}
+		_, offset, _ := strings.Cut(info.Item("Replication", "slave0"), "state=online,")
+		_, _ = fmt.Sscanf(offset, "offset=%d", &confirmed)
+		if written == 0 || confirmed < written {
+			return errors.Join(info.Err(), fmt.Errorf("the replica of %s has confirmed %d of %d bytes", s.Name(), confirmed, written))
+		}
+		return nil
+	})
 }

@@ -4,51 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-
-	"github.com/redis/go-redis/v9"
 )
-
-// Owner is the master that serves a key's slot, as the first node that answers
-// sees it. It is an error while that is a node that has died.
-func (c RedisCluster) Owner(ctx context.Context, key string) (*Service, error) {
-	var errs []error
-	for _, node := range c {
-		if !node.Alive() {
-			continue
-		}
-		owner, err := c.ownerBy(ctx, node, key)
-		if err == nil {
-			return owner, nil
-		}
-		errs = append(errs, err)
-	}
-	return nil, fmt.Errorf("find the node of %s: %w", key, errors.Join(errs...))
-}
-
-func (c RedisCluster) ownerBy(ctx context.Context, node *Service, key string) (*Service, error) {
-	client := redisClient(node.Addr())
-	defer func() { _ = client.Close() }()
-	slot, err := client.ClusterKeySlot(ctx, key).Result()
-	if err != nil {
-		return nil, fmt.Errorf("ask %s for the slot: %w", node.Name(), err)
-	}
-	shards, err := client.ClusterShards(ctx).Result()
-	if err != nil {
-		return nil, fmt.Errorf("ask %s for the slots: %w", node.Name(), err)
-	}
-	for _, shard := range shards {
-		if !slices.ContainsFunc(shard.Slots, func(r redis.SlotRange) bool { return r.Start <= slot && slot <= r.End }) {
-			continue
-		}
-		for _, member := range shard.Nodes {
-			if i := slices.IndexFunc(c, func(svc *Service) bool { return int64(svc.Port()) == member.Port }); i >= 0 && member.Role == "master" && c[i].Alive() {
-				return c[i], nil
-			}
-		}
-	}
-	return nil, fmt.Errorf("%s sees no living master of slot %d", node.Name(), slot)
-}
 
 // migrateTimeout bounds the transport of one batch of keys.
 const migrateTimeout = answerLimit / 2
@@ -104,17 +60,11 @@ func (m *SlotMove) begin(ctx context.Context, key string) error {
 
 // Keys moves these keys.
 func (m *SlotMove) Keys(ctx context.Context, keys ...string) error {
-	from := redisClient(m.From.Addr())
-	defer func() { _ = from.Close() }()
-	return m.migrate(ctx, from, keys)
-}
-
-func (m *SlotMove) migrate(ctx context.Context, from *redis.Client, keys []string) error {
 	args := []any{"migrate", "127.0.0.1", m.To.Port(), "", 0, migrateTimeout.Milliseconds(), "keys"}
 	for _, key := range keys {
 		args = append(args, key)
 	}
-	if err := from.Do(ctx, args...).Err(); err != nil {
+	if err := m.From.redisDo(ctx, args...); err != nil {
 		return fmt.Errorf("move %d keys of slot %d from %s to %s: %w", len(keys), m.Slot, m.From.Name(), m.To.Name(), err)
 	}
 	return nil
@@ -132,7 +82,7 @@ func (m *SlotMove) Rest(ctx context.Context) error {
 		if len(keys) == 0 {
 			return nil
 		}
-		if err := m.migrate(ctx, from, keys); err != nil {
+		if err := m.Keys(ctx, keys...); err != nil {
 			return err
 		}
 	}
@@ -149,10 +99,7 @@ func (m *SlotMove) Finish(ctx context.Context) error {
 		return err
 	}
 	for _, node := range append([]*Service{m.To, m.From}, masters...) { // the new owner first: no other can end its import
-		client := redisClient(node.Addr())
-		err := client.Do(ctx, "cluster", "setslot", m.Slot, "node", m.toID).Err()
-		_ = client.Close()
-		if err != nil {
+		if err := node.redisDo(ctx, "cluster", "setslot", m.Slot, "node", m.toID); err != nil {
 			return fmt.Errorf("give slot %d to %s on %s: %w", m.Slot, m.To.Name(), node.Name(), err)
 		}
 	}

@@ -222,7 +222,7 @@ func (s *Service) waitReady(ctx context.Context) error {
 func (s *Service) ready(ctx context.Context) error {
 	switch s.rec.Kind {
 	case kindRedis, kindNode:
-		return pingRedis(ctx, s.Addr())
+		return s.redisDo(ctx, "ping")
 	case kindPostgres:
 		return pingPostgres(ctx, postgresURL(s.Addr(), superuser, superuser))
 	case kindNameServer:

@@ -3,6 +3,7 @@
 package devstack_test
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -76,5 +77,42 @@ func TestSlowSentinelPromotesTheReplica(t *testing.T) {
 	}
 	if err := group.WaitReady(t.Context()); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestSlowAwaitReplicasCoversEveryConnection(t *testing.T) {
+	t.Parallel()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	cluster := stacktest.Own(t, devstack.Options{Cluster: true}).Cluster()
+	must(cluster.BePatient(t.Context()))
+	must(cluster.AwaitReplicas(t.Context()))
+	masters, err := cluster.Masters(t.Context())
+	must(err)
+	owner, err := cluster.Owner(t.Context(), "k")
+	must(err)
+	replicas := slices.DeleteFunc(slices.Clone(cluster), func(s *devstack.Service) bool { return slices.Contains(masters, s) })
+	for _, replica := range replicas {
+		must(replica.Pause())
+	}
+	must(stacktest.RedisTarget{Addrs: []string{owner.Addr()}}.Client(t).Set(t.Context(), "k", "v", 0).Err())
+	briefly, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	defer cancel()
+	if cluster.AwaitReplicas(briefly) == nil {
+		t.Error("a suspended replica has confirmed a write")
+	}
+	for _, replica := range replicas {
+		must(replica.Resume())
+	}
+	must(cluster.AwaitReplicas(t.Context()))
+	must(owner.Kill())
+	heir, err := cluster.TakeOver(t.Context(), owner)
+	must(err)
+	if keys, err := (stacktest.RedisTarget{Addrs: []string{heir.Addr()}}).Client(t).DBSize(t.Context()).Result(); keys != 1 {
+		t.Errorf("the new master has %d keys, %v", keys, err)
 	}
 }

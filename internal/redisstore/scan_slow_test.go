@@ -45,14 +45,8 @@ func failOver(t *testing.T, nodes devstack.RedisCluster, scope reservation.Scope
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn := stacktest.RedisTarget{Addrs: []string{master.Addr()}}.Client(t).(*redis.Client).Conn()
-	defer func() { _ = conn.Close() }()
-	// WAIT speaks of the writes up to its own connection's newest.
-	if err := conn.Persist(ctx, scope.RequestShardKey(0)).Err(); err != nil {
+	if err := nodes.AwaitReplicas(ctx); err != nil {
 		t.Fatal(err)
-	}
-	if n, err := conn.Wait(ctx, 1, stacktest.Patience).Result(); n != 1 {
-		t.Fatalf("%d replicas have everything, %v", n, err)
 	}
 	if _, err := nodes.TakeOver(ctx, master); err != nil {
 		t.Fatal(err)
