@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
@@ -36,7 +38,7 @@ unknown, of the wrong kind, out of range or in contradiction to another one.`,
 			OK     bool   `json:"ok"`
 			File   string `json:"file"`
 		}{1, true, loaded.File}, func() error {
-			return out.line("the settings are valid (%s)", fileOrNone(loaded))
+			return out.line("the settings are valid (%s)", cmp.Or(loaded.File, "no file, so defaults and environment"))
 		})
 	}
 	return cmd
@@ -65,26 +67,12 @@ func newConfigShow(a *app) *cobra.Command {
 		}{1, loaded.File, settings}, func() error {
 			rows := make([]table.Row, 0, len(settings))
 			for _, s := range settings {
-				rows = append(rows, table.Row{s.Key, orDash(s.Value), orDefault(s.Origin)})
+				rows = append(rows, table.Row{s.Key, orDash(s.Value), cmp.Or(s.Origin, "default")})
 			}
 			return out.table("no settings", table.Row{"SETTING", "VALUE", "FROM"}, rows)
 		})
 	}
 	return cmd
-}
-
-func fileOrNone(l config.Loaded) string {
-	if l.File == "" {
-		return "no file, so defaults and environment"
-	}
-	return l.File
-}
-
-func orDefault(origin string) string {
-	if origin == "" {
-		return "default"
-	}
-	return origin
 }
 
 func newConfigToken(a *app) *cobra.Command {

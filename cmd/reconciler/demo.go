@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/seckill/reconciler/internal/demo"
 )
@@ -64,10 +63,4 @@ Exit status: 0 every promise was kept, 2 one was broken, 1 the demo itself faile
 		return nil
 	}
 	return cmd
-}
-
-// isTerminal says whether a stream is a terminal.
-func isTerminal(stream any) bool {
-	f, ok := stream.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
 }

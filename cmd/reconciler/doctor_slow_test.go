@@ -114,7 +114,7 @@ func (p *patient) set(name, value string) {
 func (p *patient) chart() map[string]string {
 	p.t.Helper()
 	chart := map[string]string{}
-	for _, r := range examine(p.t.Context(), p.config).Rows {
+	for _, r := range doctor.Examine(p.t.Context(), p.config).Rows {
 		state := string(r.State)
 		if r.Unread {
 			state = "unread"
@@ -336,7 +336,7 @@ func (p *patient) nobodyAnswers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	report := examine(t.Context(), p.config)
+	report := doctor.Examine(t.Context(), p.config)
 	areas := map[string]bool{}
 	for _, r := range report.Rows {
 		if !r.Unread {

@@ -10,8 +10,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/migrations"
 )
@@ -56,12 +56,7 @@ switched to observe: an older program does not know the switch.`,
 // act as their settings say.
 func downUnlessSwitched(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) {
 	if !o.WithReference {
-		store, err := pgstore.Open(ctx, config.Postgres{URL: url})
-		if err != nil {
-			return nil, err
-		}
-		defer store.Close()
-		switch now, err := store.ModeSwitch(ctx); {
+		switch now, err := stores.ModeSwitch(ctx, url); {
 		case errors.Is(err, pgstore.ErrNoModeSwitch): // it came with a step that is rolled back already
 		case err != nil:
 			return nil, err

@@ -3,31 +3,14 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/tabular"
+	"github.com/seckill/reconciler/reconcile/render"
 )
-
-// choice is a flag that is one of a few words.
-type choice struct {
-	value   string
-	accepts []string
-}
-
-func (c *choice) String() string { return c.value }
-func (c *choice) Type() string   { return strings.Join(c.accepts, "|") }
-func (c *choice) Set(s string) error {
-	if !slices.Contains(c.accepts, s) {
-		return fmt.Errorf("want %s", strings.Join(c.accepts, ", "))
-	}
-	c.value = s
-	return nil
-}
 
 // result is what a command prints: one value, as people or programs read it.
 type result struct {
@@ -38,6 +21,13 @@ type result struct {
 // outputFlag adds --output table|json.
 func outputFlag(a *app, cmd *cobra.Command) *result {
 	r := &result{a: a, format: choice{value: "table", accepts: []string{"table", "json"}}}
+	cmd.Flags().VarP(&r.format, "output", "o", "how the result is printed")
+	return r
+}
+
+// reportFlag adds --output with the formats of a report.
+func reportFlag(a *app, cmd *cobra.Command) *result {
+	r := &result{a: a, format: choice{value: render.FormatTable, accepts: render.Formats()}}
 	cmd.Flags().VarP(&r.format, "output", "o", "how the result is printed")
 	return r
 }

@@ -11,10 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/purge"
-	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/view"
 )
 
@@ -45,15 +44,11 @@ If one of them cannot be asked, no claim goes, and the exit status is 3.
 		if plan && yes {
 			return usageError(cmd, errors.New("--plan deletes nothing: leave out --yes"))
 		}
-		loaded, err := a.settings(cmd)
-		if err != nil {
-			return err
-		}
 		return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
-			switched, policy := a.mode(store), purge.PolicyOf(loaded.Config)
+			switched, policy := a.mode(store), purge.PolicyOf(a.current.Config)
 			policy.Act = !switched.Observes(ctx)
-			brokers := daemon.Brokers{Settings: loaded.Config.RocketMQ, Store: store}
-			err := a.purge(ctx, store.Guarded(switched.Permit), redisClocks(loaded.Config.Redis), brokers, policy, out, *by, plan, yes)
+			brokers := stores.Brokers{Settings: a.current.Config.RocketMQ, Store: store}
+			err := a.purge(ctx, store.Guarded(switched.Permit), stores.RedisClocks(a.current.Config.Redis), brokers, policy, out, *by, plan, yes)
 			if errors.Is(err, purge.ErrBrokersUnasked) {
 				return &verdict{exitIncomplete, err}
 			}
@@ -61,23 +56,6 @@ If one of them cannot be asked, no claim goes, and the exit status is 3.
 		})
 	}
 	return cmd
-}
-
-// redisClocks connects to Redis once its clocks are asked for: a plan needs none.
-type redisClocks config.Redis
-
-// Clocks is part of [purge.Clocks].
-func (c redisClocks) Clocks(ctx context.Context) (map[string]time.Duration, error) {
-	clients, err := redisstore.Open(ctx, config.Redis(c))
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = clients.Close() }() // nothing is in flight
-	store, err := redisstore.New(clients, c.CommandTimeout)
-	if err != nil {
-		return nil, err
-	}
-	return store.Clocks(ctx)
 }
 
 // purge plans, asks and deletes.

@@ -59,7 +59,7 @@ Exit status: 0, or 3 if not everything could be read or moved.`,
 		case given.watch < 0:
 			return usageError(cmd, fmt.Errorf("--watch %s is negative", given.watch))
 		}
-		return a.withTransfers(cmd, func(ctx context.Context, s stores) error {
+		return a.withTransfers(cmd, func(ctx context.Context, s mover) error {
 			if err := s.mode.Refusal(ctx); err != nil && given.apply {
 				return err
 			}
@@ -81,7 +81,7 @@ Exit status: 0, or 3 if not everything could be read or moved.`,
 }
 
 // balancer is the rebalancer as it is configured.
-func (s stores) balancer() *transfer.Rebalancer {
+func (s mover) balancer() *transfer.Rebalancer {
 	r := s.cfg.Rebalance
 	return &transfer.Rebalancer{
 		Planner: s.transfers.Planner, Demand: s.redis, Actor: loginName(),
@@ -91,7 +91,7 @@ func (s stores) balancer() *transfer.Rebalancer {
 
 // balance looks twice, and plans for the versions that could be read both times. The
 // others are noted in the tally.
-func (s stores) balance(ctx context.Context, f transfer.Filter, watch time.Duration, tally *pass.Tally) ([]transfer.Plan, error) {
+func (s mover) balance(ctx context.Context, f transfer.Filter, watch time.Duration, tally *pass.Tally) ([]transfer.Plan, error) {
 	b := s.balancer()
 	first, err := b.Looks(ctx, f)
 	if err != nil {
@@ -124,7 +124,7 @@ func (s stores) balance(ctx context.Context, f transfer.Filter, watch time.Durat
 
 // rebalance prints the plans and, if they are to be applied, makes the
 // transfers.
-func (a *app) rebalance(ctx context.Context, s stores, out *result, plans []transfer.Plan, apply bool, tally *pass.Tally) error {
+func (a *app) rebalance(ctx context.Context, s mover, out *result, plans []transfer.Plan, apply bool, tally *pass.Tally) error {
 	views := make([]view.Rebalance, 0, len(plans))
 	if apply && s.cfg.Mode != config.ModeAct {
 		a.sayf("nothing is moved: mode is %s. Set it to act to let the transfers be made.", s.cfg.Mode)

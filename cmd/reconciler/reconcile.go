@@ -1,25 +1,19 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
-	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/runs"
-	"github.com/seckill/reconciler/migrations"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
 )
@@ -138,37 +132,29 @@ func (f reconcileFlags) validate() error {
 // too, which says so.
 func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Options, given reconcileFlags) (*reconcile.Report, error) {
 	o.Settle, o.Batch, o.StuckAfter = c.Reconcile.Settle, c.Reconcile.Batch, c.Transfer.StuckAfter
-	redisstore.RouteLibraryLog(slog.Default())
-	orders, err := pgstore.Open(ctx, c.Postgres, pgstore.Named("reconciler reconcile"))
+	orders, err := stores.OpenPostgres(ctx, c.Postgres, "reconciler reconcile")
 	if err != nil {
-		return nil, err
-	}
-	defer orders.Close()
-	if err := migrations.Check(ctx, orders.Pool()); err != nil {
 		return unreachable(reconcile.SourcePostgres, err)
 	}
+	defer orders.Close()
 	runner := runs.Runner{
 		Store: orders, Holder: lockHolder(), Log: slog.Default(),
 		Locks:   runs.LockOptions{URL: c.Postgres.URL, ConnectTimeout: c.Postgres.ConnectTimeout},
 		Archive: runs.Archive(c.Reconcile.ReportDir),
 	}
-	clients, err := redisstore.Open(ctx, c.Redis)
+	redis, err := stores.OpenRedis(ctx, c.Redis)
 	if isUnreachable(err) {
 		return stored(runner.Unreachable(ctx, runs.Request{Options: o, NoStore: given.noStore}, reconcile.SourceRedis, err)), nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = clients.Close() }() // nothing is in flight
-	stocks, err := redisstore.New(clients, c.Redis.CommandTimeout)
-	if err != nil {
-		return nil, err
-	}
+	defer redis.Close()
 	switched := a.mode(orders)
 	if err := switched.Refusal(ctx); err != nil && given.repair {
 		return nil, err
 	}
-	stocks, orders = stocks.Guarded(switched.Permit), orders.Guarded(switched.Permit)
+	stocks, orders := redis.Guarded(switched.Permit), orders.Guarded(switched.Permit)
 	progress := a.newProgress()
 	defer progress.end()
 	o.Progress = progress.report()
@@ -233,61 +219,6 @@ func (a *app) approveRepairs(ctx context.Context, planned int, yes bool, mode st
 		return false
 	}
 	return a.agreed(ctx, count(planned, "repair")+" planned. Make them?")
-}
-
-// agreed asks a person. No answer is a no, and so is a signal.
-func (a *app) agreed(ctx context.Context, question string) bool {
-	_, _ = fmt.Fprintf(a.stderr, "%s [y/N] ", question)
-	answers := make(chan string, 1)
-	go func() { // it ends with the process, if nobody answers
-		answer, _ := bufio.NewReader(a.stdin).ReadString('\n') // no answer is a no
-		answers <- strings.ToLower(strings.TrimSpace(answer))
-	}()
-	select {
-	case answer := <-answers:
-		return answer == "y" || answer == "yes"
-	case <-ctx.Done():
-		_, _ = fmt.Fprintln(a.stderr)
-		return false
-	}
-}
-
-// progress is a bar on standard error while a set pass is under way.
-type progress struct {
-	stderr io.Writer
-	shown  bool
-	bar    *progressbar.ProgressBar
-}
-
-// newProgress shows nothing unless standard error is a terminal.
-func (a *app) newProgress() *progress {
-	return &progress{stderr: a.stderr, shown: isTerminal(a.stderr)}
-}
-
-// report is what a run calls; nil when nothing is shown.
-func (p *progress) report() func(done, expected int64) {
-	if !p.shown {
-		return nil
-	}
-	return func(done, expected int64) {
-		if p.bar == nil {
-			p.bar = progressbar.NewOptions64(expected,
-				progressbar.OptionSetWriter(p.stderr), progressbar.OptionSetDescription("comparing"),
-				progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString("reservations"),
-				progressbar.OptionSetPredictTime(true), progressbar.OptionFullWidth(),
-				progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
-		}
-		p.bar.ChangeMax64(max(expected, done+1)) // it ends by end alone
-		_ = p.bar.Set64(done)                    // only a terminal that is gone
-	}
-}
-
-// end removes the bar; the next report begins another.
-func (p *progress) end() {
-	if p.bar != nil {
-		_ = p.bar.Clear() // only a terminal that is gone
-		p.bar = nil
-	}
 }
 
 func reportVerdict(r *reconcile.Report) error {

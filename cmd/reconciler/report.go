@@ -186,9 +186,7 @@ Exit status: 0 whatever the verdict of the report is, 3 if the run has no report
 	}
 	var file string
 	cmd.Flags().StringVar(&file, "file", "", "`path` of the file")
-	if err := cmd.MarkFlagRequired("file"); err != nil {
-		panic(err) // the flag was defined in the line above
-	}
+	require(cmd, "file")
 	out := reportFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		format, err := exportFormat(cmd, file, out.format.value)

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/seckill/reconciler/internal/config"
 )
@@ -90,18 +89,6 @@ func group(use, short, long string, children ...*cobra.Command) *cobra.Command {
 	cmd.SuggestionsMinimumDistance = 2
 	cmd.AddCommand(children...)
 	return cmd
-}
-
-// refuseEmpty refuses a flag that was given without a text, as by a shell's variable
-// that is not set: an id that is not there selects everything. A reason may be empty.
-func refuseEmpty(cmd *cobra.Command) error {
-	var errs []error
-	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if text := f.Value.String(); (text == "" || text == "[]") && f.Name != "reason" {
-			errs = append(errs, usageError(cmd, fmt.Errorf("--%s must not be empty", f.Name)))
-		}
-	})
-	return errors.Join(errs...)
 }
 
 // usageError adds where help is to be had.

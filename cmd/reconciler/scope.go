@@ -41,11 +41,7 @@ func selectorFlags(cmd *cobra.Command, oneVersion bool) *selector {
 	s.flags.Int64Var(&s.version, "version", 0, "activity `version`")
 	s.flags.Int64Var(&s.bucket, "bucket", 0, "`number` of the bucket (default: all)")
 	if oneVersion {
-		for _, name := range []string{"activity", "sku", "version"} {
-			if err := cmd.MarkFlagRequired(name); err != nil {
-				panic(err) // the flag was defined above
-			}
-		}
+		require(cmd, "activity", "sku", "version")
 	}
 	return s
 }

@@ -143,13 +143,6 @@ func (a *app) reportDurability(ctx context.Context, m *lifecycle.Manager, c conf
 	}
 }
 
-// warn writes to standard error.
-func (a *app) warn(warnings ...string) {
-	for _, w := range warnings {
-		_, _ = fmt.Fprintf(a.stderr, "warning: %s\n", w)
-	}
-}
-
 // filtersOf select the described versions.
 func filtersOf(specs []lifecycle.Spec) []pgstore.ScopeFilter {
 	filters := make([]pgstore.ScopeFilter, len(specs))

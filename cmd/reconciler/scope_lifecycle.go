@@ -12,34 +12,10 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/lifecycle"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
-
-// withScopes runs do with PostgreSQL and Redis.
-func (a *app) withScopes(cmd *cobra.Command, do func(context.Context, *lifecycle.Manager, config.Config) error) error {
-	loaded, err := a.settings(cmd)
-	if err != nil {
-		return err
-	}
-	return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
-		clients, err := redisstore.Open(ctx, loaded.Config.Redis)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = clients.Close() }() // nothing is in flight
-		if err := clients.Ping(ctx); err != nil {
-			return err
-		}
-		rstore, err := redisstore.New(clients, loaded.Config.Redis.CommandTimeout)
-		if err != nil {
-			return err
-		}
-		return do(ctx, &lifecycle.Manager{Redis: rstore, Registry: store}, loaded.Config)
-	})
-}
 
 func newScopeImport(a *app) *cobra.Command {
 	cmd := &cobra.Command{

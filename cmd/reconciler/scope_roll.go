@@ -56,9 +56,7 @@ it again goes on where it stopped.`,
 	f.BoolVar(&r.Prepare, "prepare", false, "stop before the new version is opened")
 	f.BoolVar(&r.OldCapped, "old-stock-capped", false, "your stock table sells nothing of the old version any more: its total is what was sold")
 	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (0: until they are decided)")
-	if err := cmd.MarkFlagRequired("activity"); err != nil {
-		panic(err) // the flag was defined above
-	}
+	require(cmd, "activity")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -214,14 +214,6 @@ func endTask(a *app, cmd *cobra.Command, needsReason bool, end func(*pgstore.Sto
 	}
 }
 
-// checkReason refuses an act without a name or a reason.
-func (by act) checkReason(cmd *cobra.Command) error {
-	if strings.TrimSpace(by.actor) == "" || strings.TrimSpace(by.reason) == "" {
-		return usageError(cmd, errors.New("--actor and --reason are needed: both go into the audit trail"))
-	}
-	return nil
-}
-
 func taskID(cmd *cobra.Command, text string) (int64, error) {
 	id, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || id <= 0 {

@@ -30,8 +30,8 @@ failover or a crash undoes is made up for, as long as the version's keys exist.`
 	return cmd
 }
 
-// stores is what commands about transfers work with.
-type stores struct {
+// mover is what commands about transfers work with.
+type mover struct {
 	postgres  *pgstore.Store
 	redis     *redisstore.Store
 	cfg       config.Config
@@ -40,9 +40,9 @@ type stores struct {
 }
 
 // withTransfers runs do with PostgreSQL and Redis, and with what moves units.
-func (a *app) withTransfers(cmd *cobra.Command, do func(context.Context, stores) error) error {
+func (a *app) withTransfers(cmd *cobra.Command, do func(context.Context, mover) error) error {
 	return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, c config.Config) error {
-		s := stores{cfg: c, mode: a.mode(m.Registry)}
+		s := mover{cfg: c, mode: a.mode(m.Registry)}
 		s.postgres, s.redis = m.Registry.Guarded(s.mode.Permit), m.Redis.Guarded(s.mode.Permit)
 		drift := runs.Counter(s.redis, s.postgres)
 		s.transfers = runs.NewTransfers(s.redis, s.postgres, drift, loginName())
@@ -83,11 +83,7 @@ cannot be reached, or it is not done yet.`,
 	flags.Int64Var(&r.Amount, "units", 0, "`number` of units")
 	flags.BoolVar(&wait, "wait", false, "carry it out here, and end when it is done")
 	flags.DurationVar(&patience, "patience", 30*time.Second, "with --wait: for what `duration` to try")
-	for _, name := range []string{"activity", "sku", "version", "from", "to", "units"} {
-		if err := cmd.MarkFlagRequired(name); err != nil {
-			panic(err) // the flag was defined above
-		}
-	}
+	require(cmd, "activity", "sku", "version", "from", "to", "units")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -95,14 +91,14 @@ cannot be reached, or it is not done yet.`,
 			return err
 		}
 		r.Reason, r.Actor = by.reason, by.actor
-		return a.withTransfers(cmd, func(ctx context.Context, s stores) error {
+		return a.withTransfers(cmd, func(ctx context.Context, s mover) error {
 			return a.createTransfer(ctx, s, out, r, wait, patience)
 		})
 	}
 	return cmd
 }
 
-func (a *app) createTransfer(ctx context.Context, s stores, out *result, r transfer.Request, wait bool, patience time.Duration) error {
+func (a *app) createTransfer(ctx context.Context, s mover, out *result, r transfer.Request, wait bool, patience time.Duration) error {
 	if err := s.mode.Refusal(ctx); err != nil {
 		return err
 	}
@@ -132,11 +128,6 @@ func (a *app) createTransfer(ctx context.Context, s stores, out *result, r trans
 	return errors.Join(showTransfer(context.WithoutCancel(ctx), s, out, row), err)
 }
 
-// sayf writes a note for people.
-func (a *app) sayf(format string, args ...any) {
-	_, _ = fmt.Fprintf(a.stderr, format+"\n", args...) // only a terminal that is gone
-}
-
 // sayWhoDrives tells who carries a transfer out that was only journalled.
 func (a *app) sayWhoDrives(ctx context.Context, store *pgstore.Store) {
 	holder, err := store.LeaseHolder(ctx, pgstore.LeaseDaemon)
@@ -164,7 +155,7 @@ var errNotDone = errors.New("the transfer is not done yet: see what it waits for
 const drivePause = 200 * time.Millisecond
 
 // drive carries a transfer out. The daemon may be doing the same.
-func (s stores) drive(ctx context.Context, id string, patience time.Duration) error {
+func (s mover) drive(ctx context.Context, id string, patience time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {
@@ -256,7 +247,7 @@ Exit status: 0, or 3 if not all of the version could be read.`,
 	}
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.withTransfers(cmd, func(ctx context.Context, s stores) error {
+		return a.withTransfers(cmd, func(ctx context.Context, s mover) error {
 			row, err := s.postgres.Transfer(ctx, args[0])
 			if err != nil {
 				return err
@@ -269,7 +260,7 @@ Exit status: 0, or 3 if not all of the version could be read.`,
 
 // live reads the transfer as its buckets have it. One past its retention has
 // nothing left in Redis.
-func (s stores) live(ctx context.Context, row transfer.Transfer) (transfer.Books, transfer.Pair, error) {
+func (s mover) live(ctx context.Context, row transfer.Transfer) (transfer.Books, transfer.Pair, error) {
 	versions, err := s.postgres.Versions(ctx, transfer.FilterOf(row.Key))
 	if err != nil {
 		return transfer.Books{}, transfer.Pair{}, err
@@ -286,7 +277,7 @@ func (s stores) live(ctx context.Context, row transfer.Transfer) (transfer.Books
 
 var errPast = errors.New("the version's retention is over: its keys are gone, and with them every bucket's side of the transfer")
 
-func showTransfer(ctx context.Context, s stores, out *result, row transfer.Transfer) error {
+func showTransfer(ctx context.Context, s mover, out *result, row transfer.Transfer) error {
 	books, pair, err := s.live(ctx, row)
 	if errors.Is(err, errPast) {
 		return printTransfer(out, view.LiveTransfer{Transfer: view.OfTransfer(row), Next: string(transfer.Rest), Why: err.Error()})
@@ -354,7 +345,7 @@ carried through: move the units back by another one.`,
 		if err := by.checkReason(cmd); err != nil {
 			return err
 		}
-		return a.withTransfers(cmd, func(ctx context.Context, s stores) error {
+		return a.withTransfers(cmd, func(ctx context.Context, s mover) error {
 			row, err := s.postgres.Transfer(ctx, args[0])
 			if err != nil {
 				return err
@@ -373,7 +364,7 @@ carried through: move the units back by another one.`,
 
 // cancel stops a transfer, if neither the journal nor the buckets have seen its
 // OUT. Buckets that cannot be read may have.
-func (s stores) cancel(ctx context.Context, row transfer.Transfer, by act) error {
+func (s mover) cancel(ctx context.Context, row transfer.Transfer, by act) error {
 	if err := s.postgres.MustDecide(ctx, s.redis); err != nil {
 		return err
 	}
@@ -394,7 +385,7 @@ func (s stores) cancel(ctx context.Context, row transfer.Transfer, by act) error
 }
 
 // driven makes a pass over the versions, and counts what it did.
-func (s stores) driven(ctx context.Context, keys []transfer.Key, tally *pass.Tally) {
+func (s mover) driven(ctx context.Context, keys []transfer.Key, tally *pass.Tally) {
 	for _, key := range keys {
 		one, err := s.transfers.Worker.Drive(ctx, transfer.FilterOf(key))
 		tally.Failed(err)

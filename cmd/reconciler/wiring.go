@@ -4,28 +4,16 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
-	"os/user"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/lifecycle"
 	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/migrations"
+	"github.com/seckill/reconciler/internal/stores"
 )
-
-// settingAnnotation marks a flag that overrides a setting.
-const settingAnnotation = "setting"
-
-// settingFlag adds a flag that overrides the setting at path.
-func settingFlag(flags *pflag.FlagSet, path, name, usage string) {
-	flags.String(name, "", usage)
-	if err := flags.SetAnnotation(name, settingAnnotation, []string{path}); err != nil {
-		panic(err) // the flag was defined in the line above
-	}
-}
 
 // settings loads the configuration and makes the log as it says.
 func (a *app) settings(cmd *cobra.Command) (config.Loaded, error) {
@@ -77,37 +65,26 @@ func (a *app) withStore(cmd *cobra.Command, do func(context.Context, *pgstore.St
 	if err != nil {
 		return err
 	}
-	p := loaded.Config.Postgres
-	store, err := pgstore.Open(cmd.Context(), p, pgstore.Named(cmd.CommandPath()))
+	store, err := stores.OpenPostgres(cmd.Context(), loaded.Config.Postgres, cmd.CommandPath())
 	if err != nil {
 		return err
 	}
 	defer store.Close()
-	if err := migrations.Check(cmd.Context(), store.Pool()); err != nil {
-		return err
-	}
 	return do(cmd.Context(), store)
 }
 
-// act is who does something to the installation, and why: both go into the
-// audit trail.
-type act struct{ actor, reason string }
-
-// actFlags adds --actor and --reason.
-func actFlags(cmd *cobra.Command) *act {
-	var by act
-	cmd.Flags().StringVar(&by.actor, "actor", loginName(), "who does it, for the audit trail")
-	cmd.Flags().StringVar(&by.reason, "reason", "", "why, for the audit trail")
-	return &by
-}
-
-// loginName is the person behind the process as far as the system knows.
-func loginName() string {
-	if name := os.Getenv("SUDO_USER"); name != "" {
-		return name
-	}
-	if u, err := user.Current(); err == nil {
-		return u.Username
-	}
-	return "unknown"
+// withScopes runs do with PostgreSQL and Redis. They are not guarded: a person may
+// create, pause and close scopes in either mode.
+func (a *app) withScopes(cmd *cobra.Command, do func(context.Context, *lifecycle.Manager, config.Config) error) error {
+	return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
+		redis, err := stores.OpenRedis(ctx, a.current.Config.Redis)
+		if err != nil {
+			return err
+		}
+		defer redis.Close()
+		if err := redis.Ping(ctx); err != nil {
+			return err
+		}
+		return do(ctx, &lifecycle.Manager{Redis: redis.Store, Registry: store}, a.current.Config)
+	})
 }

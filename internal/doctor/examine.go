@@ -1,0 +1,121 @@
+package doctor
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Examine asks all services at once, so that one that hangs holds up no other.
+func Examine(ctx context.Context, c config.Config) Report {
+	report := Report{StartedAt: time.Now().UTC()}
+	var nodes []probe.RedisNode
+	var nodesErr error
+	var keys []Row
+	var postgres probe.Postgres
+	var messages probe.RocketMQ
+	var messagesErr error
+	var asking sync.WaitGroup
+	asking.Go(func() { nodes, nodesErr = stores.ExamineRedis(ctx, c.Redis) })
+	asking.Go(func() {
+		postgres = stores.ExaminePostgres(ctx, c, func(store *pgstore.Store, found probe.Postgres) {
+			keys = examineKeys(ctx, c.Redis, store)
+			if !found.Settings.InRecovery {
+				keys = append(keys, Authority(examineAuthority(ctx, c.Redis, store))...)
+			}
+		})
+	})
+	asking.Go(func() { messages, messagesErr = stores.ExamineRocketMQ(ctx, c.RocketMQ) })
+	asking.Wait()
+
+	report.Rows = append(report.Rows, Redis(nodes, time.Now())...)
+	report.Rows = append(report.Rows, keys...)
+	report.Rows = append(report.Rows, Postgres(postgres)...)
+	report.Rows = append(report.Rows, RocketMQ(messages, Messaging{
+		Topic: c.RocketMQ.Topic, Group: c.RocketMQ.ConsumerGroup, Tag: c.RocketMQ.Tag, Pop: c.RocketMQ.ConsumerProtocol == config.ProtocolPop,
+		ClaimsAfter: c.Purge.ClaimsAfter, DeadLetterAfter: c.Fencer.DeadLetterAfter, SweepMargin: c.RocketMQ.SweepMargin,
+		Known: postgres.Brokers,
+	})...)
+	report.Rows = append(report.Rows, Clocks(nodes, postgres, messages, c.RocketMQ.SweepMargin)...)
+	for area, err := range map[string]error{AreaRedis: nodesErr, AreaRocketMQ: messagesErr} {
+		if err != nil {
+			report.Rows = append(report.Rows, Row{
+				Area: area, Check: "settings", State: Broken, Why: err.Error(), Remedy: "correct the settings: see `reconciler config check`", Unread: true,
+			})
+		}
+	}
+	report.FinishedAt = time.Now().UTC()
+	report.Complete()
+	return report
+}
+
+// Looks at the keys are a second apart, so that they show how hot a slot is.
+const (
+	heatInterval = time.Second
+	keysAtOnce   = 8
+	mostScopes   = 200 // measured by doctor; the daemon's metrics cover all in turn
+)
+
+// examineKeys measures the keys of the live scopes, twice.
+func examineKeys(ctx context.Context, c config.Redis, registry *pgstore.Store) []Row {
+	unread := func(err error) []Row {
+		return []Row{{
+			Area: AreaKeys, Check: "scopes", State: Broken, Why: "could not be read: " + err.Error(), Unread: true,
+			Remedy: "see the rows of Redis and PostgreSQL",
+		}}
+	}
+	registered, err := registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	if err != nil {
+		return unread(err)
+	}
+	scopes := make([]reservation.Scope, 0, len(registered))
+	for _, r := range registered[:min(len(registered), mostScopes)] {
+		scopes = append(scopes, r.Scope)
+	}
+	redis, err := stores.OpenRedis(ctx, c)
+	if err != nil {
+		return unread(err)
+	}
+	defer redis.Close()
+	began := time.Now()
+	first := measureKeys(ctx, redis.Store, scopes)
+	if len(scopes) > 0 {
+		timer := time.NewTimer(heatInterval - time.Since(began))
+		defer timer.Stop()
+		select {
+		case <-ctx.Done():
+		case <-timer.C:
+		}
+	}
+	second := measureKeys(ctx, redis.Store, scopes)
+	rates := make([]float64, len(scopes))
+	for i := range second {
+		rates[i] = second[i].RequestRate(first[i])
+	}
+	return Keys(second, rates)
+}
+
+func measureKeys(ctx context.Context, store *redisstore.Store, scopes []reservation.Scope) []probe.KeySizes {
+	sizes := make([]probe.KeySizes, 0, len(scopes))
+	for begin := 0; begin < len(scopes); begin += keysAtOnce {
+		sizes = append(sizes, store.KeySizes(ctx, scopes[begin:min(begin+keysAtOnce, len(scopes))])...)
+	}
+	return sizes
+}
+
+// examineAuthority compares PostgreSQL with the one that Redis names.
+func examineAuthority(ctx context.Context, c config.Redis, postgres *pgstore.Store) probe.Authority {
+	redis, err := stores.OpenRedis(ctx, c)
+	if err != nil {
+		return probe.Authority{Err: err}
+	}
+	defer redis.Close()
+	return postgres.ExamineAuthority(ctx, redis.Store)
+}
