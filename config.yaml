@@ -50,18 +50,17 @@ redis:
     server_name: ""
   # Time to wait for a connection.
   dial_timeout: 2s
-  # Time to wait for one reply, or for all replies of one pipeline. What is
-  # not answered by then has an unknown outcome and is asked again with the
-  # same ids (spec §5).
+  # Time to wait for one reply, or for all replies of a pipeline. After it the outcome is
+  # unknown, and the call is repeated later with the same ids.
   command_timeout: 2s
   # Connections to each server, for each of the separate pools of scanning,
   # changing and reconciling.
   pool_size: 10
-  # Replicas of each master that new scopes are to reach before `scope create`
-  # and `scope roll` end (WAIT). A best effort, reported and never an error.
+  # `scope create` and `scope roll` wait until this many replicas have the new scopes
+  # (WAIT). If fewer do, they print a warning.
   wait_replicas: 0
-  # Whether new scopes are to be on the disks of master and replicas too
-  # (WAITAOF; Redis 7.2 or later with appendonly).
+  # Also wait until the new scopes are on disk (WAITAOF; Redis 7.2 or later with
+  # appendonly).
   wait_aof: false
   # Longest such wait at each master.
   wait_timeout: 1s
@@ -104,8 +103,8 @@ rocketmq:
   # Secret key that belongs to it.
   # Instead of it, secret_key_file may name a file that holds it.
   secret_key: ""
-  # TLS to name servers and brokers. Where evidence is read, the servers are
-  # verified; for sending, the client library encrypts but verifies nobody.
+  # TLS to name servers and brokers. Certificates are verified when evidence is read. For
+  # sending, the client library encrypts but does not verify them.
   tls:
     # Whether to use TLS.
     enabled: false
@@ -121,7 +120,7 @@ rocketmq:
     server_name: ""
   # Time to wait for a connection.
   dial_timeout: 1s
-  # Time to wait for the answer to one question.
+  # Time to wait for the answer to one request.
   request_timeout: 3s
   # Time to wait for the answer to one send. After it the outcome is unknown
   # (SEND_UNKNOWN): the message can still be stored later.
@@ -131,17 +130,17 @@ rocketmq:
   send_rate: 5000
   # Sends under way at once at most.
   send_concurrency: 64
-  # How far before a reservation's start a sweep begins: the clocks of Redis
-  # and brokers differ. A skew of over half of it makes the evidence unknown.
+  # The search for a message (the sweep) starts this long before its reservation, since the
+  # clocks of Redis and brokers differ. If they differ by more than half of it, the evidence
+  # is unknown.
   sweep_margin: 5m
-  # Messages of the sweep's window that are remembered at most, 8 bytes each. A
-  # window that does not fit makes the evidence unknown.
+  # Most messages that the sweep remembers, at 8 bytes each. If there are more, the evidence
+  # is unknown.
   max_sweep_messages: 8000000
 
-# Sends what is still to be sent.
+# Sends the order messages that gateways left unsent.
 scanner:
-  # Pause between the starts of two passes; a pass that is still running when
-  # the next is due is not run twice.
+  # Time between the starts of two passes. Passes never overlap.
   every: 1s
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
   batch: 256
@@ -149,7 +148,7 @@ scanner:
   pass_limit: 10s
   # Most reservations in one pass, over all scopes.
   pass_items: 20000
-  # A RESERVED reservation younger than this belongs to its gateway.
+  # How long a gateway has to send the message itself.
   # Taken over by a reload.
   send_grace: 3s
   # What becomes of a reservation that expired unsent. resend: it is sent for
@@ -158,15 +157,14 @@ scanner:
   # One of: resend, release.
   # Taken over by a reload.
   unsent: resend
-  # Times that a broker refuses the message itself (too large, illegal)
-  # before a person is asked. A broker that cannot be reached is not counted.
+  # How often a broker may refuse a message (too large, illegal) before a task is opened. An
+  # unreachable broker does not count.
   # Taken over by a reload.
   max_refusals: 3
 
-# Settles what has expired.
+# Decides expired reservations: order, another send, or release.
 fencer:
-  # Pause between the starts of two passes; a pass that is still running when
-  # the next is due is not run twice.
+  # Time between the starts of two passes. Passes never overlap.
   every: 5s
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
   batch: 256
@@ -178,8 +176,7 @@ fencer:
   # it.
   # Taken over by a reload.
   settle: 10s
-  # Pause before looking again at an unsent reservation, which is the
-  # scanner's.
+  # Pause before looking again at a reservation that the scanner has yet to send.
   # Taken over by a reload.
   recheck: 30s
   # What becomes of a reservation whose message is proven absent. resend: send
@@ -204,8 +201,7 @@ fencer:
   # One of: auto, manual.
   # Taken over by a reload.
   confirm: auto
-  # A wait for evidence becomes a task this long after the reservation's
-  # expiry.
+  # A task is opened if evidence is still missing this long after the expiry.
   # Taken over by a reload.
   escalate_after: 1h
   # First wait before looking again at what cannot be decided; it doubles each
@@ -215,8 +211,8 @@ fencer:
   # Longest such wait.
   # Taken over by a reload.
   backoff_max: 5m
-  # The halt on releases: beyond it a scope's releases stop and a task
-  # release_storm is opened.
+  # Limit on releases. Beyond it a scope's releases halt, and a task release_storm is
+  # opened.
   max_release:
     # Percent of the units that the scope had reserved at the window's start.
     # Taken over by a reload.
@@ -228,10 +224,9 @@ fencer:
     # Taken over by a reload.
     window: 10m
 
-# Gives stock back, once.
+# Puts released units back into stock.
 compensator:
-  # Pause between the starts of two passes; a pass that is still running when
-  # the next is due is not run twice.
+  # Time between the starts of two passes. Passes never overlap.
   every: 1s
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
   batch: 256
@@ -240,19 +235,17 @@ compensator:
   # Most reservations in one pass, over all scopes.
   pass_items: 50000
 
-# Moves units between the buckets of a version, to the end of each transfer.
+# Carries out transfers of units between the buckets of a version.
 transfer:
   # Pause between the starts of two passes. A pass looks at every transfer of
   # the versions that are within their retention.
   every: 2s
   # Longest time of one pass.
   pass_limit: 10s
-  # For how long the units that left one bucket and those that came into the
-  # other may differ before reconciliation reports stuck_transfer.
+  # How long units may be between two buckets before reconciliation reports stuck_transfer.
   stuck_after: 1m
-  # What becomes of an order for which its bucket has no unit left, and of a
-  # transfer that cannot be finished for want of one, while other buckets have
-  # some. auto: a repair moves a unit. off: it waits until one comes free.
+  # What to do when a bucket lacks a unit for an order or a transfer, and other buckets have
+  # some. auto: a repair moves one. off: wait until one comes free.
   # One of: off, auto.
   fill_deficit: auto
 
@@ -261,14 +254,11 @@ rebalance:
   # Whether the daemon does it. `reconciler rebalance --plan` shows what it would
   # do, --apply does it once.
   enabled: false
-  # Pause between two looks at the running versions. What a bucket was asked for
-  # in between is its demand.
+  # Time between two checks. A bucket's requests in that time are its demand.
   every: 10s
-  # Units that a bucket keeps at least. It keeps as many as it was asked for
-  # between two looks in any case.
+  # Units that a bucket keeps at least. It always keeps enough for its demand.
   keep: 0
-  # Percent of what it has above that which a bucket gives at a time. What is
-  # left is given the next time, if it still is not asked for.
+  # Percent of its spare units that a bucket gives at a time.
   share_percent: 50
   # Least units that a bucket gets at a time.
   min_units: 1
@@ -277,7 +267,7 @@ rebalance:
   # A bucket that took part in a transfer is left alone for so long.
   cool_down: 20s
 
-# Compares both sides.
+# Compares the stock in Redis with the orders in PostgreSQL.
 reconcile:
   # Pause between two rounds. A finding counts only if it is the same in a
   # later round.
@@ -292,12 +282,12 @@ reconcile:
   quick: 0 * * * * *
   # Longest time of such a pass; what was not read by then is incomplete.
   quick_limit: 50s
-  # When it compares every member of all scopes; as for quick.
+  # When the daemon compares every reservation and order; written like quick.
   deep: 0 30 3 * * *
   # Longest time of such a pass; the next one goes on where it ended.
   deep_limit: 6h
-  # What the daemon does about findings that are provably safe to put right.
-  # auto: puts them right, in mode act. off: reports them.
+  # What the daemon does about findings that are provably safe to repair. auto: repair them,
+  # in mode act. off: only report them.
   # One of: off, auto.
   repair: auto
   # Most repairs of one pass; what is beyond waits for the next one.
@@ -310,7 +300,7 @@ reconcile:
   # look at; empty for none. It must exist.
   report_dir: ""
 
-# Tells others of what waits for a person.
+# Announces new tasks.
 notify:
   # New tasks and halts are posted to it; see docs/operations.md.
   webhook:
@@ -326,34 +316,33 @@ notify:
     # Pause between two looks for new tasks.
     every: 5s
 
-# What is deleted in time. In mode observe claims and the journal of
+# Deletes old records. An age of 0 keeps them for ever. In mode observe, claims and
 # transfers stay.
 purge:
   # When the daemon purges: six cron fields beginning with the second, in UTC;
   # empty: never. Look at `reconciler purge --plan` before you set it.
   schedule: ""
-  # Age at which a claim may go. It must be longer than the brokers keep
-  # messages, retries and dead letters, and than anybody may replay them: a
-  # message that is later than its claim could still make an order. A claim
-  # stays in any case while its order exists, and until its version is CLOSED
-  # and past its retention.
+  # Age at which a claim may be deleted. It must exceed the time for which brokers keep
+  # messages, retries and dead letters, and for which anybody may replay them: a message
+  # that outlives its claim could still make an order. A claim always stays while its order
+  # exists, and until its version is CLOSED and past its retention.
   claims_after: 720h
-  # Age, since it was decided, at which a task goes. Open ones stay.
+  # How long decided tasks are kept. Open ones stay.
   tasks_after: 2160h
   # How long transfers are kept after the retention of their version.
   transfers_after: 720h
   # Time since its last run after which a job is forgotten, such as one that
   # this version does not have any more. Paused ones stay.
   jobs_after: 720h
-  # Age at which the numbers behind the console's charts go.
+  # How long the numbers behind the console's charts are kept.
   samples_after: 168h
   # Rows that are looked at or deleted in one statement.
   batch: 1000
 
 # The lease lets one instance work at a time.
 lease:
-  # How long a holder that is not heard of keeps the lease. It gives up by
-  # itself after two thirds of that, so two never work at a time.
+  # How long a silent instance keeps the lease. An instance that is cut off stops after two
+  # thirds of it, so two never work at once.
   ttl: 5s
 
 # The daemon as a process.
@@ -369,9 +358,8 @@ admin:
   # Whether listen may be an address that other machines reach. Health and
   # metrics need no token there, and tokens need tls_cert_file.
   allow_remote: false
-  # Names, beside localhost and the address listened on, under which requests
-  # may come (the Host header without its port). Others are refused, which
-  # keeps a web page from reading the server through a rebound name.
+  # Host names that requests may use, beside localhost and the listen address. Others are
+  # refused, which prevents DNS rebinding.
   allowed_hosts: []
   # Time that one readiness check may take.
   check_timeout: 2s
@@ -389,7 +377,7 @@ admin:
 
 # What is written to standard error.
 log:
-  # Least level that is written.
+  # Lowest level that is logged.
   # One of: debug, info, warn, error.
   # Taken over by a reload.
   level: info
@@ -397,7 +385,7 @@ log:
   # One of: text, json.
   format: text
 
-# What logs, metrics and reports may tell.
+# How user ids appear in logs, commands and the console.
 observe:
   # Key of the hash that stands for a user id in logs and reports. Empty: one
   # drawn at start, so hashes of two processes cannot be compared.

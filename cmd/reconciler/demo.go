@@ -34,8 +34,8 @@ Exit status: 0 every promise was kept, 2 one was broken, 1 the demo itself faile
 	f.Int64Var(&o.Units, "units", o.Units, "`number` of units to sell")
 	f.Int64Var(&o.Buckets, "buckets", o.Buckets, "`number` of stock buckets")
 	f.Float64Var(&o.Rate, "rate", o.Rate, "`requests` per second")
-	f.Uint64Var(&o.Seed, "seed", o.Seed, "`number` from which follows what goes wrong with whom")
-	f.Float64Var(&o.Share, "share", o.Share, fmt.Sprintf("`part` of the reservations that each fault befalls, 0 to %g", demo.MaxShare()))
+	f.Uint64Var(&o.Seed, "seed", o.Seed, "`number` that seeds the random faults")
+	f.Float64Var(&o.Share, "share", o.Share, fmt.Sprintf("`part` of the reservations that each fault hits, 0 to %g", demo.MaxShare()))
 	f.DurationVar(&o.Limit, "limit", o.Limit, "`time` that the recovery may take")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/redisstore"
 )
 
-// Exit statuses (interface §1).
+// Exit statuses.
 const (
 	exitDone       = 0
 	exitFailed     = 1 // usage, configuration or internal error
@@ -22,7 +22,7 @@ const (
 	exitLocked     = 4 // another run holds the lock
 )
 
-// verdict is the error by which a command chooses its exit status.
+// verdict is an error with the exit status that it leads to.
 type verdict struct {
 	status int
 	err    error // nil: the result says it all
@@ -54,8 +54,7 @@ func exitStatus(err error) int {
 	return exitFailed
 }
 
-// errorMessage is what people see; "" if there is nothing to say. Joined
-// errors are lines of their own.
+// errorMessage indents the further lines of an error.
 func errorMessage(err error) string {
 	if err == nil {
 		return ""

@@ -51,7 +51,7 @@ func actFlags(cmd *cobra.Command) *act {
 	return &by
 }
 
-// loginName is the person behind the process as far as the system knows.
+// loginName returns the user who started the process, also through sudo.
 func loginName() string {
 	if name := os.Getenv("SUDO_USER"); name != "" {
 		return name
@@ -70,8 +70,8 @@ func (by act) checkReason(cmd *cobra.Command) error {
 	return nil
 }
 
-// refuseEmpty refuses a flag that was given without a text, as by a shell's variable
-// that is not set: an id that is not there selects everything. A reason may be empty.
+// refuseEmpty refuses empty flags, except --reason. They come from unset shell variables,
+// and an empty id would select everything.
 func refuseEmpty(cmd *cobra.Command) error {
 	var errs []error
 	cmd.Flags().Visit(func(f *pflag.Flag) {

@@ -17,7 +17,6 @@ import (
 	"github.com/seckill/reconciler/internal/view"
 )
 
-// jobNames are the jobs of the daemon.
 var jobNames = daemon.JobNames()
 
 func newJob(a *app) *cobra.Command {
@@ -187,7 +186,6 @@ func requestRun(ctx context.Context, store *pgstore.Store, out *result, name, ac
 	return err
 }
 
-// pollEvery is the pause between two looks at a run that is waited for.
 const pollEvery = 200 * time.Millisecond
 
 // awaitRun waits until the request was taken and a run ended after before.

@@ -5,8 +5,7 @@
 // Standard output carries a command's result and nothing else; logs, progress
 // and errors go to standard error. The exit status is 0 for done or
 // consistent, 1 for an error, 2 for confirmed drift, 3 for incomplete evidence
-// or a dependency that cannot be reached, 4 if another run holds the lock
-// (interface §1, §7).
+// or a dependency that cannot be reached, 4 if another run holds the lock.
 package main
 
 import (

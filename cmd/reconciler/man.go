@@ -8,8 +8,7 @@ import (
 	"github.com/spf13/cobra/doc"
 )
 
-// newMan writes the manual for packages. People have it from their package, or
-// ask --help.
+// newMan is hidden: only the package's build needs it.
 func newMan() *cobra.Command {
 	return &cobra.Command{
 		Use:     "man DIR",
@@ -22,7 +21,7 @@ func newMan() *cobra.Command {
 				return fmt.Errorf("write the manual: %w", err)
 			}
 			root := cmd.Root()
-			asForAnybody(root)
+			dropLocalFacts(root)
 			header := &doc.GenManHeader{Section: "8", Manual: "Seckill reconciler", Source: "reconciler " + readBuild().Version}
 			if err := doc.GenManTree(root, header, args[0]); err != nil {
 				return fmt.Errorf("write the manual: %w", err)
@@ -32,14 +31,13 @@ func newMan() *cobra.Command {
 	}
 }
 
-// asForAnybody takes what belongs to this machine out of the help: the date, and
-// the login that --actor defaults to.
-func asForAnybody(cmd *cobra.Command) {
+// dropLocalFacts removes the date and the builder's login from the help.
+func dropLocalFacts(cmd *cobra.Command) {
 	cmd.DisableAutoGenTag = true
 	if actor := cmd.Flags().Lookup("actor"); actor != nil {
 		actor.DefValue = "your login"
 	}
 	for _, child := range cmd.Commands() {
-		asForAnybody(child)
+		dropLocalFacts(child)
 	}
 }

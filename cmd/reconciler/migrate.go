@@ -51,9 +51,8 @@ switched to observe: an older program does not know the switch.`,
 	return migrateSteps(a, cmd, "nothing to roll back", downUnlessSwitched)
 }
 
-// downUnlessSwitched is [migrations.Down], unless the mode's switch stands on
-// observe: it may go with the step, and the programs that fit the schema then
-// act as their settings say.
+// downUnlessSwitched is [migrations.Down], but refuses while the mode is switched to
+// observe. The rollback may drop the switch, and an older daemon would then act.
 func downUnlessSwitched(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) {
 	if !o.WithReference {
 		switch now, err := stores.ModeSwitch(ctx, url); {
@@ -216,7 +215,6 @@ func readArgument(stdin io.Reader, name string) (string, error) {
 	return string(text), nil
 }
 
-// migrateURL is where the schema is changed.
 func (a *app) migrateURL(cmd *cobra.Command) (string, error) {
 	loaded, err := a.settings(cmd)
 	if err != nil {

@@ -16,10 +16,9 @@ import (
 
 func newMode(a *app) *cobra.Command {
 	cmd := group("mode", "See whether anything may be changed, and switch it off at once",
-		`The setting mode says how far an installation may go. Where it is act, a switch in
-PostgreSQL narrows that to observe at once, for every instance and for changes by hand,
-also after a restart; the same switch opens it again. Where the setting is observe, the
-switch opens nothing.`,
+		`With the setting mode: act, a switch in PostgreSQL stops all changes at once: in every
+instance, by hand, and across restarts. The same switch allows them again. It cannot
+override the setting mode: observe.`,
 		newModeShow(a), newModeSet(a, config.ModeObserve), newModeSet(a, config.ModeAct))
 	cmd.Example = `  reconciler mode observe --reason "the numbers look wrong"`
 	return cmd
@@ -49,18 +48,17 @@ func newModeShow(a *app) *cobra.Command {
 var modeWords = map[string]struct{ short, long, example string }{
 	config.ModeObserve: {
 		short: "Hands off, keep watching: nothing is changed any more",
-		long: `Every instance goes on deciding, comparing and reporting, and changes nothing in Redis,
-claims or transfers any more, and sends nothing. What it is in the middle of it leaves
-where it is, and finds again later: at most the calls that are on the wire are still
-made. Changes by hand (reconcile --repair, task approve, rebalance --apply, transfer
-create) are refused. The sale goes on; its orders are made. Scopes may still be paused,
-closed and held.`,
+		long: `Every instance keeps deciding, comparing and reporting, but sends nothing and changes
+nothing in Redis, claims or transfers. Only calls already on the wire take effect;
+unfinished work is picked up later. Changes by hand (reconcile --repair, task approve,
+rebalance --apply, transfer create) are refused. The sale goes on and orders are made.
+Scopes can still be paused, closed and held.`,
 		example: `  reconciler mode observe --reason "the numbers look wrong"`,
 	},
 	config.ModeAct: {
 		short: "Let changes be made again",
-		long: `Ends what mode observe began: every instance acts again, and finishes what was left. It
-is refused where the setting mode is observe: the switch only narrows it.`,
+		long: `Every instance acts again and finishes what was left. Refused if the setting mode is
+observe.`,
 		example: `  reconciler mode act --reason "compared by hand, all is well"`,
 	},
 }
@@ -86,7 +84,6 @@ func newModeSet(a *app, to string) *cobra.Command {
 	return cmd
 }
 
-// mode is the switch as this program's settings bound it.
 func (a *app) mode(store *pgstore.Store) *mode.Switch {
 	return mode.New(store, a.current.Config, false, slog.New(slog.DiscardHandler))
 }

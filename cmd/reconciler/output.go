@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/reconcile/render"
 )
 
-// result is what a command prints: one value, as people or programs read it.
+// result prints a command's result in the chosen format.
 type result struct {
 	a      *app
 	format choice
@@ -32,7 +32,7 @@ func reportFlag(a *app, cmd *cobra.Command) *result {
 	return r
 }
 
-// print writes value as JSON, or what human makes of it.
+// print writes value as JSON, or else calls human.
 func (r *result) print(value any, human func() error) error {
 	if r.format.value != "json" {
 		return human()
@@ -46,12 +46,12 @@ func (r *result) print(value any, human func() error) error {
 	return nil
 }
 
-// table writes rows below a header; without rows it says what there is none of.
+// table writes rows below a header, or the text none if there are no rows.
 func (r *result) table(none string, header table.Row, rows []table.Row) error {
 	return tableTo(r.line, none, header, rows)
 }
 
-// tableTo is [result.table] to where line writes.
+// tableTo is [result.table] for another stream.
 func tableTo(line func(format string, args ...any) error, none string, header table.Row, rows []table.Row) error {
 	if len(rows) == 0 {
 		return line("%s", none)
@@ -74,7 +74,6 @@ func stamp(t time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-// orDash is text that may be empty.
 func orDash(s string) string {
 	if s == "" {
 		return "-"

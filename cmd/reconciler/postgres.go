@@ -35,7 +35,7 @@ Exit status: 0 this server decides, 3 it does not, or a scope could not be read.
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, _ config.Config) error {
-			return showStanding(ctx, m, out, "This server decides.")
+			return showAuthority(ctx, m, out, "This server decides.")
 		})
 	}
 	return cmd
@@ -62,14 +62,14 @@ seckill_operator, works in either mode, and may be repeated.`,
 			if err := m.Registry.Designate(ctx, m.Redis, args[0], by.actor, by.reason); err != nil {
 				return err
 			}
-			return showStanding(ctx, m, out, "This server decides. Releases go on once the daemon, or `reconciler run --once`, has fenced the released reservations again.")
+			return showAuthority(ctx, m, out, "This server decides. Releases go on once the daemon, or `reconciler run --once`, has fenced the released reservations again.")
 		})
 	}
 	return cmd
 }
 
-// standingView is a server beside the notes of the live scopes in JSON.
-type standingView struct {
+// authorityView is the JSON of `postgres show`.
+type authorityView struct {
 	Schema  int              `json:"schema"`
 	Name    string           `json:"name"`
 	Server  authority.Server `json:"server"`
@@ -83,14 +83,14 @@ type noteView struct {
 	Error string            `json:"error,omitempty"`
 }
 
-// showStanding prints which server decides, and ends with the conclusion if it is this one.
-func showStanding(ctx context.Context, m *lifecycle.Manager, out *result, conclusion string) error {
+// showAuthority prints which server decides, and ends with the conclusion if it is this one.
+func showAuthority(ctx context.Context, m *lifecycle.Manager, out *result, conclusion string) error {
 	st, err := m.Registry.LiveStanding(ctx, m.Redis)
 	if err != nil {
 		return err
 	}
 	objection := cmp.Or(st.Err(), st.Unread())
-	v := standingView{Schema: 1, Name: st.Name, Server: st.Server, Decides: objection == nil, Scopes: []noteView{}}
+	v := authorityView{Schema: 1, Name: st.Name, Server: st.Server, Decides: objection == nil, Scopes: []noteView{}}
 	var rows []table.Row
 	for i, r := range st.Readings {
 		scope, names := noteView{Scope: st.Scopes[i].Tag()}, r.Names()

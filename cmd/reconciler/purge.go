@@ -79,7 +79,7 @@ func (a *app) purge(ctx context.Context, store *pgstore.Store, redis purge.Clock
 	for _, amount := range amounts {
 		if amount.Skipped == "" {
 			total += amount.Count
-			_, _ = fmt.Fprintf(a.stderr, "%s: %d\n", amount.Kind, amount.Count)
+			fmt.Fprintf(a.stderr, "%s: %d\n", amount.Kind, amount.Count)
 		}
 	}
 	if !a.agreed(ctx, fmt.Sprintf("Delete these %d?", total)) {

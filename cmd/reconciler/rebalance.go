@@ -16,7 +16,6 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// rebalanceFlags are what rebalance was told.
 type rebalanceFlags struct {
 	plan, apply bool
 	watch       time.Duration
@@ -26,10 +25,9 @@ func newRebalance(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rebalance",
 		Short: "Give sold-out buckets that are still asked for what others have left",
-		Long: `Looks twice at the running versions of several buckets. A bucket that has no unit left
-and was asked for one in between gets a share of what others have above their own
-needs: each keeps as many units as it was asked for in that time, and
-rebalance.keep at least.
+		Long: `Counts each bucket's requests during --watch. A sold-out bucket with requests gets a share
+of the other buckets' spare units. Each of those keeps as many units as it had requests,
+and at least rebalance.keep.
 
 --plan prints what each bucket would give or get, and why. --apply makes the transfers.
 The daemon does it by itself, again and again, if rebalance.enabled is set.
@@ -46,7 +44,7 @@ Exit status: 0, or 3 if not everything could be read or moved.`,
 	flags.BoolVar(&given.apply, "apply", false, "move it")
 	flags.DurationVar(&given.watch, "watch", 2*time.Second, "`time` between the two looks")
 	settingFlag(flags, "rebalance.keep", "keep", "`units` that a bucket keeps at least")
-	settingFlag(flags, "rebalance.share_percent", "share", "`percent` of what it has above that which a bucket gives")
+	settingFlag(flags, "rebalance.share_percent", "share", "`percent` of its spare units that a bucket gives")
 	settingFlag(flags, "rebalance.max_units", "max-units", "most `units` that are moved in one version")
 	selected := selectorFlags(cmd, false)
 	out := outputFlag(a, cmd)
@@ -80,7 +78,6 @@ Exit status: 0, or 3 if not everything could be read or moved.`,
 	return cmd
 }
 
-// balancer is the rebalancer as it is configured.
 func (s mover) balancer() *transfer.Rebalancer {
 	r := s.cfg.Rebalance
 	return &transfer.Rebalancer{
@@ -143,7 +140,7 @@ func (a *app) rebalance(ctx context.Context, s mover, out *result, plans []trans
 		}
 		views = append(views, v)
 	}
-	s.driven(ctx, keys, tally)
+	s.driveAll(ctx, keys, tally)
 	failure := tally.Err()
 	none := "no running version has a bucket without units beside one that has some"
 	if failure != nil {

@@ -18,8 +18,6 @@ import (
 	"github.com/seckill/reconciler/reconcile/render"
 )
 
-// reconcileFlags are what the command line says of a reconciliation beyond the
-// settings.
 type reconcileFlags struct {
 	checks     []string
 	listChecks bool
@@ -39,17 +37,15 @@ func newReconcile(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reconcile",
 		Short: "Compare the stock in Redis with the orders in PostgreSQL",
-		Long: `Compares the invariants of each scope, what was allocated with what its buckets
-hold, and the reserved units with reservations and orders. In scopes with drift,
-and with --deep in all, every order is compared with its reservation and every
-reservation with its claim, to name what is behind it.
+		Long: `Checks that each scope's numbers add up, that the buckets hold what was allocated, and
+that reserved units match reservations and orders. In scopes with drift, or in all with
+--deep, it compares orders, reservations and claims one by one to find the cause.
 
-What contradicts is read again, reconcile.settle later, and counts only if it stands.
-A scope whose numbers changed meanwhile is marked as in motion; that is no fault.
+A difference counts only if it is still there after reconcile.settle. A scope whose
+numbers changed meanwhile is marked as in motion, which is not a fault.
 
-Nothing is changed without --repair, which puts right what is provably safe: it
-asks on a terminal, and elsewhere only plans unless --yes is given. The report is
-then of the state after the repairs.
+Nothing is changed without --repair, which makes the repairs that are provably safe. It
+asks on a terminal; elsewhere it needs --yes. The report shows the state after the repairs.
 
 Each run is stored. A deep one that was cut off, by a signal or a crash, is continued
 by --resume with the same selection. A signal ends a run after the page under way,
@@ -118,7 +114,7 @@ func (f reconcileFlags) validate() error {
 	case f.rate < 0:
 		return fmt.Errorf("--rate %d is negative", f.rate)
 	case f.resume && !f.deep:
-		return errors.New("--resume is for --deep: other runs begin anew in no time")
+		return errors.New("--resume is for --deep: a quick run simply starts again")
 	case f.resume && f.noStore:
 		return errors.New("--resume continues a stored run, and --no-store stores none: use one of them")
 	case f.wait != 0 && !f.deep && !f.repair:
@@ -128,8 +124,8 @@ func (f reconcileFlags) validate() error {
 	}
 }
 
-// reconcile connects and runs. A source that cannot be reached is a report
-// too, which says so.
+// reconcile runs one comparison. An unreachable source gives an incomplete report, not an
+// error.
 func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Options, given reconcileFlags) (*reconcile.Report, error) {
 	o.Settle, o.Batch, o.StuckAfter = c.Reconcile.Settle, c.Reconcile.Batch, c.Transfer.StuckAfter
 	orders, err := stores.OpenPostgres(ctx, c.Postgres, "reconciler reconcile")
@@ -178,8 +174,7 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 	return stored(outcome), nil
 }
 
-// stored is the report of an outcome; that it could not be stored is only a
-// warning.
+// stored returns the report, and warns if it could not be stored.
 func stored(o runs.Outcome) *reconcile.Report {
 	if o.NotStored != nil {
 		slog.Warn("the report is not stored, or its tasks are not up to date", "run_id", o.Report.RunID, "error", o.NotStored)
@@ -196,7 +191,7 @@ func unreachable(source string, err error) (*reconcile.Report, error) {
 	return nil, err
 }
 
-// lockHolder is this process as others are told of it.
+// lockHolder names this process to those who wait for its lock.
 func lockHolder() string {
 	host, err := os.Hostname()
 	if err != nil {
@@ -205,17 +200,16 @@ func lockHolder() string {
 	return fmt.Sprintf("%s:%d", host, os.Getpid())
 }
 
-// approveRepairs decides whether the planned repairs are made: with --yes they are, on
-// a terminal a person is asked, and elsewhere they stay a plan. A signal is a no.
+// approveRepairs needs mode act, and either --yes or a yes on a terminal.
 func (a *app) approveRepairs(ctx context.Context, planned int, yes bool, mode string) bool {
 	switch {
 	case mode != config.ModeAct:
-		_, _ = fmt.Fprintf(a.stderr, "%s planned, none made: mode is %s. Set it to act to let repairs change anything.\n", count(planned, "repair"), mode)
+		fmt.Fprintf(a.stderr, "%s planned, none made: mode is %s. Set it to act to let repairs change anything.\n", count(planned, "repair"), mode)
 		return false
 	case yes:
 		return true
 	case !isTerminal(a.stderr) || !isTerminal(a.stdin):
-		_, _ = fmt.Fprintf(a.stderr, "%s planned, none made: add --yes to make them.\n", count(planned, "repair"))
+		fmt.Fprintf(a.stderr, "%s planned, none made: add --yes to make them.\n", count(planned, "repair"))
 		return false
 	}
 	return a.agreed(ctx, count(planned, "repair")+" planned. Make them?")

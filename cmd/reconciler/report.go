@@ -54,7 +54,7 @@ func listFlags(cmd *cobra.Command) *runFilterFlags {
 	flags.StringSliceVar(&f.verdicts, "verdict", nil, "only runs with these `verdicts`: consistent, drift, incomplete")
 	flags.StringSliceVar(&f.states, "state", nil, "only runs in these `states`: running, finished, failed, interrupted")
 	flags.DurationVar(&f.since, "since", 0, "only runs of the last `duration`, such as 24h")
-	flags.IntVar(&f.limit, "limit", 50, "at most so many (0: no limit)")
+	flags.IntVar(&f.limit, "limit", 50, "most rows to list (0: no limit)")
 	return f
 }
 
@@ -200,7 +200,7 @@ Exit status: 0 whatever the verdict of the report is, 3 if the run has no report
 	return cmd
 }
 
-// endings are the formats by how a file's name ends.
+// endings maps file extensions to formats.
 var endings = map[string]string{
 	".json": render.FormatJSON, ".jsonl": render.FormatJSONL, ".csv": render.FormatCSV,
 	".md": render.FormatMarkdown, ".html": render.FormatHTML, ".txt": render.FormatTable,
@@ -233,8 +233,7 @@ func newReportSchema(a *app) *cobra.Command {
 	}
 }
 
-// withReport runs do with the report of a run. One without a report is
-// incomplete, and never consistent.
+// withReport runs do with the report of a run. A run without one gives exit status 3.
 func (a *app) withReport(cmd *cobra.Command, name string, do func(*reconcile.Report) error) error {
 	return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
 		run, err := findRun(ctx, store, name)
@@ -266,7 +265,7 @@ func findRun(ctx context.Context, store *pgstore.Store, name string) (pgstore.St
 	return runs[0], nil
 }
 
-// readReport says of a run without a report what became of it.
+// readReport explains why a run has no report.
 func readReport(ctx context.Context, store *pgstore.Store, run pgstore.StoredRun) (*reconcile.Report, error) {
 	if run.State == pgstore.RunFinished {
 		return store.Report(ctx, run.ID)

@@ -12,8 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 )
 
-// app is what the commands of one invocation share: the streams and the global
-// flags. What a command needs beyond them it gets from wiring.go.
+// app holds the streams and global flags of one invocation.
 type app struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
@@ -22,7 +21,6 @@ type app struct {
 	current        config.Loaded // of the command that runs, once it has read its settings
 }
 
-// newRoot registers every command that is built.
 func newRoot(a *app) *cobra.Command {
 	root := group("reconciler", "Finish what a flash sale left half done",
 		`Drives stuck Redis reservations of a flash sale to an order or to a release,
@@ -91,7 +89,7 @@ func group(use, short, long string, children ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// usageError adds where help is to be had.
+// usageError adds a pointer to the command's help.
 func usageError(cmd *cobra.Command, err error) error {
 	return fmt.Errorf("%w\nsee %s --help", err, cmd.CommandPath())
 }

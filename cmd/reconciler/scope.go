@@ -129,8 +129,8 @@ func newScopeHold(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "hold",
 		Short: "Keep every worker from changing a scope",
-		Long: `Keeps every worker from changing the scope, not even its index members are
-deferred. The sale itself goes on.`,
+		Long: `No worker changes anything in a held scope, so its stuck reservations stay stuck.
+The sale itself goes on.`,
 		Example: `  reconciler scope hold --activity 10001 --sku 88001 --version 7 --reason "stock recount"
   reconciler scope hold --activity 10001 --sku 88001 --version 7 --bucket 0`,
 		Args: args(),

@@ -80,7 +80,6 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 	return cmd
 }
 
-// readVersions reads the descriptions in a file or from standard input.
 func (a *app) readVersions(name string) ([]lifecycle.Spec, error) {
 	in := a.stdin
 	if name != "-" {
@@ -98,8 +97,7 @@ func (a *app) readVersions(name string) ([]lifecycle.Spec, error) {
 	return specs, nil
 }
 
-// createScopes creates the versions, with doubts, progress and what Redis says
-// of their durability on standard error.
+// createScopes creates the versions. Warnings and progress go to standard error.
 func (a *app) createScopes(ctx context.Context, m *lifecycle.Manager, c config.Redis, specs []lifecycle.Spec, actor string) error {
 	warnings, err := m.Warnings(ctx, specs)
 	if err != nil {
@@ -110,7 +108,7 @@ func (a *app) createScopes(ctx context.Context, m *lifecycle.Manager, c config.R
 	if len(specs) > 1 && isTerminal(a.stderr) {
 		bar := progressbar.NewOptions(len(specs), progressbar.OptionSetWriter(a.stderr), progressbar.OptionSetDescription("creating"),
 			progressbar.OptionShowCount(), progressbar.OptionSetPredictTime(true), progressbar.OptionClearOnFinish())
-		done = func(lifecycle.Spec) { _ = bar.Add(1) } // only a terminal that is gone
+		done = func(lifecycle.Spec) { _ = bar.Add(1) }
 		defer func() { _ = bar.Clear() }()
 	}
 	if err := m.CreateAll(ctx, specs, actor, done); err != nil {
@@ -124,8 +122,8 @@ func (a *app) createScopes(ctx context.Context, m *lifecycle.Manager, c config.R
 	return nil
 }
 
-// reportDurability says how far new scopes have spread, if the settings ask for
-// it. It fails nothing: the scopes are there.
+// reportDurability warns if new scopes have not reached the replicas or disks that the
+// settings ask for.
 func (a *app) reportDurability(ctx context.Context, m *lifecycle.Manager, c config.Redis, scopes []reservation.Scope) {
 	if c.WaitReplicas == 0 && !c.WaitAOF {
 		return
@@ -143,7 +141,6 @@ func (a *app) reportDurability(ctx context.Context, m *lifecycle.Manager, c conf
 	}
 }
 
-// filtersOf select the described versions.
 func filtersOf(specs []lifecycle.Spec) []pgstore.ScopeFilter {
 	filters := make([]pgstore.ScopeFilter, len(specs))
 	for i, s := range specs {

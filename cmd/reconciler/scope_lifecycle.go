@@ -86,9 +86,9 @@ func newScopeClose(a *app) *cobra.Command {
 	return scopeMove(a, lua.StateClosed, &cobra.Command{
 		Use:   "close",
 		Short: "End a sale for good",
-		Long: `A closed version cannot be opened again. Its stuck reservations are worked on until the retention
-ends. A scope of which Redis has lost meta or stock is given up by it: nothing is worked on there, and no
-worker asks about it any more.`,
+		Long: `A closed version cannot be opened again. The daemon still settles its stuck reservations
+until the retention ends. If Redis has lost a scope's meta or stock, closing gives that
+scope up: the daemon stops working on it and opens no more tasks for it.`,
 		Example: "  reconciler scope close --activity 10001 --sku 88001 --version 7",
 	})
 }

@@ -21,22 +21,23 @@ func newScopeRoll(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "roll",
 		Short: "Go on with an activity under a new version",
-		Long: `Closes the version in force of every SKU of the activity and begins a new one with the
-units that are left: after a reset of the configuration, with other times or another number
-of buckets. Sold units stay with the old version, whose stuck reservations are worked on
-until its retention ends.
+		Long: `Closes the current version of every SKU of the activity, and opens a new one with the
+units that are left. Use it to change the times or the number of buckets. Sold units stay
+with the old version, whose stuck reservations are still settled.
 
-Where the reference schema holds the stock, one transaction caps the old version at what was
-sold. Where the stock table is your own, it pauses the old version, waits until its
-reservations are decided (let the daemon run), and proves by a deep comparison what is left.
-If that fails the version stays paused: repair it and roll again, or resume it. Otherwise it
-is closed and the new one is prepared. Then, in one transaction, set the old version's total to
-what was sold and give the new version its row; running it again opens it, with
---old-stock-capped unless your view seckill.stock_evidence shows that the old version is capped.
+With the reference schema, one transaction caps the old version at what was sold.
+With a stock table of your own:
+  1. Roll. It pauses the old version, waits until the daemon has decided its reservations,
+     and counts what is left by a deep comparison. Then it closes the old version and
+     prepares the new one. If the comparison fails, the version stays paused: repair it
+     and roll again, or resume it.
+  2. In one transaction, set the old version's total to what was sold, and add the new
+     version's row.
+  3. Roll again to open it. Add --old-stock-capped unless your view
+     seckill.stock_evidence shows the cap.
 
-A SKU whose sale was closed or has ended is left out, unless --reopen names it. What can be
-known before is checked first: a roll that is refused there leaves the sale as it was. Running
-it again goes on where it stopped.`,
+A SKU that is closed or has ended is left out, unless --reopen names it. The checks come
+first, so a refused roll leaves the sale as it was. An interrupted roll can be run again.`,
 		Example: `  reconciler scope roll --activity 10001 --reason "wrong end"  --ends 2026-11-11T04:00:00Z
   reconciler scope roll --activity 10001 --buckets 8
   reconciler scope roll --activity 10001 --prepare --wait 30m`,
@@ -117,7 +118,7 @@ func (a *app) tellUndecided() func(int64) {
 	return func(left int64) {
 		if time.Since(last) >= tellEvery {
 			last = time.Now()
-			_, _ = fmt.Fprintf(a.stderr, "waiting for the daemon to settle what is undecided: %d in the indexes\n", left)
+			fmt.Fprintf(a.stderr, "waiting for the daemon to settle what is undecided: %d in the indexes\n", left)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func newTaskList(a *app) *cobra.Command {
 	)
 	cmd.Flags().StringSliceVar(&filter.Kinds, "kind", nil, "only tasks of these `kinds`")
 	cmd.Flags().BoolVar(&all, "all", false, "also those that were rejected or resolved")
-	cmd.Flags().IntVar(&filter.Limit, "limit", 0, "at most so many (0: no limit)")
+	cmd.Flags().IntVar(&filter.Limit, "limit", 0, "most rows to list (0: no limit)")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !all {

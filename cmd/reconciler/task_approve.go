@@ -20,7 +20,6 @@ func selectionFlags(cmd *cobra.Command) *approval.Selection {
 	return &sel
 }
 
-// approveFlags are what approve was told.
 type approveFlags struct {
 	sel         *approval.Selection
 	by          *act
@@ -32,17 +31,15 @@ func newTaskApprove(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "approve [ID]",
 		Short: "Carry out what is proposed for a task's reservations",
-		Long: `Carries out the action that task show proposes for each reservation behind a task, or
-behind all tasks of a kind: at most --max in all. Redis and PostgreSQL are read again,
-every script checks its reason once more, and units are given back only through the
-fence. Where the world is no longer what was shown, nothing is done, what moved is
-said, and the new proposal waits for another approval. The task is resolved once
-nothing is left behind it. Each reservation leaves its values before and after, with
-actor and reason, in the audit trail.
+		Long: `Carries out what task show proposes, for one task or for all tasks of a kind, and for at
+most --max reservations. Redis and PostgreSQL are read again first. A reservation that has
+changed since it was shown is skipped and needs a new approval. Units are released only
+through the fence. The audit trail gets actor, reason and the values before and after.
+The task is resolved once none of its reservations is left.
 
-It asks before it begins, unless --yes. Without a terminal and without --yes, with
---dry-run, and where the setting mode is observe it prints what it would do. While a
-person has switched to observe it is refused.
+It asks first, unless you add --yes. It only prints the plan with --dry-run, with the
+setting mode: observe, or with neither a terminal nor --yes. It is refused while the mode
+is switched to observe.
 
 Exit status: 0 all carried out, 1 something was not, 3 a dependency cannot be reached.`,
 		Example: `  reconciler task approve 12 --actor alice --reason "the gateway lost them in the failover"
@@ -127,7 +124,7 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 	return errors.Join(carryOut(ctx, approver, out, plans, approval.Act{Actor: f.by.actor, Reason: f.by.reason}), unplanned)
 }
 
-// onlyPlanned says why the plans are printed and not carried out; empty: they are.
+// onlyPlanned returns why the plans are only printed, or "" if they are carried out.
 func onlyPlanned(observes error, agreed bool) string {
 	switch {
 	case observes != nil:
@@ -139,9 +136,8 @@ func onlyPlanned(observes error, agreed bool) string {
 	}
 }
 
-// plansFor makes the plans of the tasks that were named, with what was shown of
-// them before. One that cannot be planned holds up no other: the error is of
-// those alone.
+// plansFor plans the named tasks, with the proposals that were shown before. It returns
+// the plans that succeeded together with the errors of the others.
 func plansFor(ctx context.Context, store *pgstore.Store, approver *approval.Approver, f approveFlags, id int64) ([]approval.Plan, error) {
 	var tasks []pgstore.Task
 	if f.kind == "" {

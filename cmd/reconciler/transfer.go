@@ -22,9 +22,9 @@ import (
 
 func newTransfer(a *app) *cobra.Command {
 	cmd := group("transfer", "Move units between the buckets of a version",
-		`A transfer takes units out of one bucket and puts them into another of the same
-version. Units between the two can be sold nowhere, and are never lost: whatever a
-failover or a crash undoes is made up for, as long as the version's keys exist.`,
+		`A transfer moves units from one bucket to another of the same version. Units on the way
+cannot be sold and are never lost: after a failover or a crash the daemon repeats the
+missing step, as long as the version's keys exist.`,
 		newTransferCreate(a), newTransferList(a), newTransferShow(a), newTransferCancel(a))
 	cmd.Example = "  reconciler transfer list --open"
 	return cmd
@@ -54,16 +54,15 @@ func newTransferCreate(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create",
 		Short: "Move units from one bucket to another",
-		Long: `Journals a transfer of units between two buckets of one version. The daemon's job
-transfer carries it out; with --wait this command does it itself and ends when it is
-done. Both may do so at once. All of the units are moved or none: if the donor has too
-few of them by then, the transfer is cancelled.
+		Long: `Records a transfer between two buckets of one version in the journal. The daemon carries
+it out; with --wait this command does too, and ends when it is done. All units move or
+none: if the donor has too few by then, the transfer is cancelled.
 
-Buckets take part that are ACTIVE or PAUSED and not held, in a version whose sums hold.
-CLOSED ones take part for as many units as the receiver's orders lack (deficit).
-A bucket that has lost reservations gives nothing: its units are needed for them.
-Where the setting mode is observe it makes every check and journals nothing; while a
-person has switched to observe it is refused.
+Both buckets must be ACTIVE or PAUSED and not held, and the version's numbers must add up.
+CLOSED buckets move only the units that the receiver's orders lack (a deficit).
+A bucket that has lost reservations gives nothing: they need its units.
+With the setting mode: observe it only checks. It is refused while the mode is switched
+to observe.
 
 Exit status: 0 journalled, or with --wait done; 1 refused or cancelled; 3 a dependency
 cannot be reached, or it is not done yet.`,
@@ -128,7 +127,7 @@ func (a *app) createTransfer(ctx context.Context, s mover, out *result, r transf
 	return errors.Join(showTransfer(context.WithoutCancel(ctx), s, out, row), err)
 }
 
-// sayWhoDrives tells who carries a transfer out that was only journalled.
+// sayWhoDrives says who will carry out a transfer that is only journalled.
 func (a *app) sayWhoDrives(ctx context.Context, store *pgstore.Store) {
 	holder, err := store.LeaseHolder(ctx, pgstore.LeaseDaemon)
 	switch {
@@ -139,8 +138,7 @@ func (a *app) sayWhoDrives(ctx context.Context, store *pgstore.Store) {
 	}
 }
 
-// refusal is an error of planning as the exit status has it: what could not be
-// read is incomplete, and no refusal.
+// refusal gives exit status 3 to a plan that failed for lack of evidence.
 func refusal(err error) error {
 	if errors.Is(err, transfer.ErrUnreadable) || errors.Is(err, transfer.ErrMoving) {
 		return &verdict{exitIncomplete, err}
@@ -148,7 +146,6 @@ func refusal(err error) error {
 	return err
 }
 
-// errNotDone says that a transfer waits for something.
 var errNotDone = errors.New("the transfer is not done yet: see what it waits for in `next`")
 
 // drivePause is the pause between two tries.
@@ -197,7 +194,7 @@ say now.`,
 	cmd.Flags().StringVar(&f.SKUID, "sku", "", "only of this SKU `id`")
 	cmd.Flags().Int64Var(&version, "version", 0, "only of this activity `version`")
 	cmd.Flags().BoolVar(&f.Open, "open", false, "only those that are not finished")
-	cmd.Flags().IntVar(&f.Limit, "limit", 0, "at most so many (0: no limit)")
+	cmd.Flags().IntVar(&f.Limit, "limit", 0, "most rows to list (0: no limit)")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Changed("version") {
@@ -362,8 +359,8 @@ carried through: move the units back by another one.`,
 	return cmd
 }
 
-// cancel stops a transfer, if neither the journal nor the buckets have seen its
-// OUT. Buckets that cannot be read may have.
+// cancel stops a transfer if no unit has left the donor. Unreadable buckets prove nothing,
+// so it fails then.
 func (s mover) cancel(ctx context.Context, row transfer.Transfer, by act) error {
 	if err := s.postgres.MustDecide(ctx, s.redis); err != nil {
 		return err
@@ -384,8 +381,8 @@ func (s mover) cancel(ctx context.Context, row transfer.Transfer, by act) error 
 	return s.postgres.CancelTransfer(ctx, row.ID, by.actor, by.reason)
 }
 
-// driven makes a pass over the versions, and counts what it did.
-func (s mover) driven(ctx context.Context, keys []transfer.Key, tally *pass.Tally) {
+// driveAll carries out the transfers of the versions.
+func (s mover) driveAll(ctx context.Context, keys []transfer.Key, tally *pass.Tally) {
 	for _, key := range keys {
 		one, err := s.transfers.Worker.Drive(ctx, transfer.FilterOf(key))
 		tally.Failed(err)

@@ -15,7 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 )
 
-// settings loads the configuration and makes the log as it says.
+// settings loads the configuration and sets up the log.
 func (a *app) settings(cmd *cobra.Command) (config.Loaded, error) {
 	loaded, err := a.load(cmd)
 	if err != nil {
@@ -33,7 +33,6 @@ func (a *app) settings(cmd *cobra.Command) (config.Loaded, error) {
 	return loaded, nil
 }
 
-// setLevel is the least level of the log from now on.
 func (a *app) setLevel(c config.Config) error {
 	level, err := observe.ParseLevel(c.Log.Level)
 	if err != nil {

@@ -1,5 +1,5 @@
 // Package authority holds the rules for which PostgreSQL decides a scope
-// (protocol §1).
+// (docs/postgres.md).
 //
 // A database cannot know that the shop has left it, or that it lacks claims. So
 // Redis keeps a [Note] beside each scope's stock, and whoever is about to move
@@ -34,7 +34,7 @@ func (s Server) String() string {
 	return text
 }
 
-// continues says whether s is the noted server, on the same timeline or a later one.
+// continues reports whether s is the noted server, on the same timeline or a later one.
 func (s Server) continues(noted Server) bool {
 	same := s.System == noted.System && s.Database == noted.Database && s.Designation == noted.Designation
 	return same && (s.Timeline >= noted.Timeline || s.Timeline == 0)
@@ -65,7 +65,7 @@ func parseNote(text string) (Note, bool) {
 	if part == nil {
 		return Note{}, false
 	}
-	// A number out of range shows below: it is encoded as another.
+	// A number out of range fails the comparison below.
 	system, _ := strconv.ParseInt(part[1], 10, 64)
 	database, _ := strconv.ParseUint(part[2], 10, 32)
 	timeline, _ := strconv.ParseInt(part[3], 10, 64)
@@ -85,7 +85,7 @@ type Reading struct {
 // Note is the scope's note, if it has a readable one.
 func (r Reading) Note() (Note, bool) { return parseNote(r.Text) }
 
-// Names says in words whom the note names.
+// Names describes the noted server for people.
 func (r Reading) Names() string {
 	if note, ok := r.Note(); ok {
 		return note.Server.String()
@@ -96,8 +96,8 @@ func (r Reading) Names() string {
 	return "an unknown server (the note is damaged)"
 }
 
-// Excludes says that the server may not decide the scope until a person names it.
-// A damaged note excludes every server.
+// Excludes reports whether the server must be designated by a person before it decides the
+// scope. A damaged note excludes every server.
 func (r Reading) Excludes(server Server) bool {
 	note, ok := r.Note()
 	return r.Text != "" && (!ok || !server.continues(note.Server))
@@ -112,8 +112,8 @@ const (
 	CauseClaimsLost  = "claims_lost"      // a claim is gone, or their table was written anew
 )
 
-// Doubt says why the scope has to be fenced again before now may become its
-// note; "" if it need not. fenceKept says whether the noted last fence still stands.
+// Doubt returns why the scope must be fenced again before its note is replaced by now, or
+// "" if there is no need. fenceKept tells whether the noted last fence still exists.
 func (r Reading) Doubt(now Note, fenceKept bool) string {
 	note, noted := r.Note()
 	switch {

@@ -7,10 +7,10 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ErrTaken says that a note has come to name a third server since it was read.
+// ErrTaken means that another server wrote the note after it was read.
 var ErrTaken = errors.New("another server has taken the scope meanwhile")
 
-// Change puts a note in the place of what was read.
+// Change replaces a note.
 type Change struct {
 	Scope  reservation.Scope
 	Before Reading
@@ -20,7 +20,7 @@ type Change struct {
 // Keeper keeps the notes: Redis. Each method has one result for each scope.
 type Keeper interface {
 	Notes(ctx context.Context, scopes []reservation.Scope) []Reading
-	// RenewNotes changes no note that is taken: [ErrTaken].
+	// RenewNotes fails with [ErrTaken] where another server came first.
 	RenewNotes(ctx context.Context, changes []Change) []error
 	// ForceNotes overwrites whatever is there, in either mode: a person asks for it.
 	ForceNotes(ctx context.Context, changes []Change) []error

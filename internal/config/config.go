@@ -1,6 +1,6 @@
 // Package config reads the settings of the reconciler: defaults, then a YAML
 // file, then the environment, then the command line, each overriding the one
-// before (interface §2). It is the only reader of config.yaml and of
+// before. It is the only reader of config.yaml and of
 // RECONCILER_* variables.
 //
 // A setting has one path, such as scanner.send_grace, which is its place in
@@ -53,10 +53,9 @@ const (
 	RepairAuto = "auto"
 )
 
-// Config is every setting. The tags of a field: koanf is its name, oneof its
-// accepted values, secret marks what may also be given as <name>_file and is
-// never shown: a text, or the passwords in a connection string; reload marks
-// what a running daemon can take over.
+// Config holds every setting. Field tags: koanf is the name, oneof lists the accepted
+// values, and reload marks what a running daemon can take over. secret marks what is never
+// shown and may be given as <name>_file.
 type Config struct {
 	// observe: decide, count and report, but change nothing in Redis, claims or
 	// orders. act: drive every stuck reservation to ORDER_CREATED or RELEASED.
@@ -71,28 +70,28 @@ type Config struct {
 	// The brokers between the gateway and the order consumer.
 	RocketMQ RocketMQ `koanf:"rocketmq"`
 
-	// Sends what is still to be sent.
+	// Sends the order messages that gateways left unsent.
 	Scanner Scanner `koanf:"scanner"`
 
-	// Settles what has expired.
+	// Decides expired reservations: order, another send, or release.
 	Fencer Fencer `koanf:"fencer"`
 
-	// Gives stock back, once.
+	// Puts released units back into stock.
 	Compensator Compensator `koanf:"compensator"`
 
-	// Moves units between the buckets of a version, to the end of each transfer.
+	// Carries out transfers of units between the buckets of a version.
 	Transfer Transfer `koanf:"transfer"`
 
 	// Gives sold-out buckets what others have left.
 	Rebalance Rebalance `koanf:"rebalance"`
 
-	// Compares both sides.
+	// Compares the stock in Redis with the orders in PostgreSQL.
 	Reconcile Reconcile `koanf:"reconcile"`
 
-	// Tells others of what waits for a person.
+	// Announces new tasks.
 	Notify Notify `koanf:"notify"`
 
-	// What is deleted in time. In mode observe claims and the journal of
+	// Deletes old records. An age of 0 keeps them for ever. In mode observe, claims and
 	// transfers stay.
 	Purge Purge `koanf:"purge"`
 
@@ -108,14 +107,14 @@ type Config struct {
 	// What is written to standard error.
 	Log Log `koanf:"log"`
 
-	// What logs, metrics and reports may tell.
+	// How user ids appear in logs, commands and the console.
 	Observe Observe `koanf:"observe"`
 
 	// Spans of every job's run and of its calls, for an OpenTelemetry collector.
 	Tracing Tracing `koanf:"tracing"`
 }
 
-// Redis is how the reservations' servers are reached (spec §6).
+// Redis is how the reservations' servers are reached.
 type Redis struct {
 	// Servers, each host:port: the one server, the sentinels, or some nodes of
 	// the cluster.
@@ -133,18 +132,17 @@ type Redis struct {
 	TLS TLS `koanf:"tls"`
 	// Time to wait for a connection.
 	DialTimeout time.Duration `koanf:"dial_timeout"`
-	// Time to wait for one reply, or for all replies of one pipeline. What is
-	// not answered by then has an unknown outcome and is asked again with the
-	// same ids (spec §5).
+	// Time to wait for one reply, or for all replies of a pipeline. After it the outcome is
+	// unknown, and the call is repeated later with the same ids.
 	CommandTimeout time.Duration `koanf:"command_timeout"`
 	// Connections to each server, for each of the separate pools of scanning,
 	// changing and reconciling.
 	PoolSize int `koanf:"pool_size"`
-	// Replicas of each master that new scopes are to reach before `scope create`
-	// and `scope roll` end (WAIT). A best effort, reported and never an error.
+	// `scope create` and `scope roll` wait until this many replicas have the new scopes
+	// (WAIT). If fewer do, they print a warning.
 	WaitReplicas int `koanf:"wait_replicas"`
-	// Whether new scopes are to be on the disks of master and replicas too
-	// (WAITAOF; Redis 7.2 or later with appendonly).
+	// Also wait until the new scopes are on disk (WAITAOF; Redis 7.2 or later with
+	// appendonly).
 	WaitAOF bool `koanf:"wait_aof"`
 	// Longest such wait at each master.
 	WaitTimeout time.Duration `koanf:"wait_timeout"`
@@ -193,7 +191,7 @@ type Postgres struct {
 	StatementTimeout time.Duration `koanf:"statement_timeout"`
 }
 
-// RocketMQ is how messages are sent and found (protocol §2, interface §3).
+// RocketMQ is how messages are sent and found.
 type RocketMQ struct {
 	// Name servers, each host:port.
 	NameServers []string `koanf:"name_servers"`
@@ -211,12 +209,12 @@ type RocketMQ struct {
 	AccessKey string `koanf:"access_key"`
 	// Secret key that belongs to it.
 	SecretKey string `koanf:"secret_key" secret:"text"`
-	// TLS to name servers and brokers. Where evidence is read, the servers are
-	// verified; for sending, the client library encrypts but verifies nobody.
+	// TLS to name servers and brokers. Certificates are verified when evidence is read. For
+	// sending, the client library encrypts but does not verify them.
 	TLS TLS `koanf:"tls"`
 	// Time to wait for a connection.
 	DialTimeout time.Duration `koanf:"dial_timeout"`
-	// Time to wait for the answer to one question.
+	// Time to wait for the answer to one request.
 	RequestTimeout time.Duration `koanf:"request_timeout"`
 	// Time to wait for the answer to one send. After it the outcome is unknown
 	// (SEND_UNKNOWN): the message can still be stored later.
@@ -225,18 +223,18 @@ type RocketMQ struct {
 	SendRate float64 `koanf:"send_rate" reload:"yes"`
 	// Sends under way at once at most.
 	SendConcurrency int `koanf:"send_concurrency"`
-	// How far before a reservation's start a sweep begins: the clocks of Redis
-	// and brokers differ. A skew of over half of it makes the evidence unknown.
+	// The search for a message (the sweep) starts this long before its reservation, since the
+	// clocks of Redis and brokers differ. If they differ by more than half of it, the evidence
+	// is unknown.
 	SweepMargin time.Duration `koanf:"sweep_margin"`
-	// Messages of the sweep's window that are remembered at most, 8 bytes each. A
-	// window that does not fit makes the evidence unknown.
+	// Most messages that the sweep remembers, at 8 bytes each. If there are more, the evidence
+	// is unknown.
 	MaxSweepMessages int64 `koanf:"max_sweep_messages"`
 }
 
-// Pass bounds one pass of a worker (protocol §4).
+// Pass bounds one pass of a worker.
 type Pass struct {
-	// Pause between the starts of two passes; a pass that is still running when
-	// the next is due is not run twice.
+	// Time between the starts of two passes. Passes never overlap.
 	Every time.Duration `koanf:"every"`
 	// Reservations in one page: one round trip to Redis and one to PostgreSQL.
 	Batch int `koanf:"batch"`
@@ -246,28 +244,27 @@ type Pass struct {
 	PassItems int `koanf:"pass_items"`
 }
 
-// Scanner is how unsent reservations are treated (protocol §4).
+// Scanner is how unsent reservations are treated.
 type Scanner struct {
 	Pass `koanf:",squash"`
-	// A RESERVED reservation younger than this belongs to its gateway.
+	// How long a gateway has to send the message itself.
 	SendGrace time.Duration `koanf:"send_grace" reload:"yes"`
 	// What becomes of a reservation that expired unsent. resend: it is sent for
 	// as long as it takes. release: it is released once its message is proven
 	// absent.
 	Unsent string `koanf:"unsent" oneof:"resend release" reload:"yes"`
-	// Times that a broker refuses the message itself (too large, illegal)
-	// before a person is asked. A broker that cannot be reached is not counted.
+	// How often a broker may refuse a message (too large, illegal) before a task is opened. An
+	// unreachable broker does not count.
 	MaxRefusals int64 `koanf:"max_refusals" reload:"yes"`
 }
 
-// Fencer is how expired reservations are settled (protocol §3).
+// Fencer is how expired reservations are settled.
 type Fencer struct {
 	Pass `koanf:",squash"`
 	// A message counts as absent only this long after the last attempt to send
 	// it.
 	Settle time.Duration `koanf:"settle" reload:"yes"`
-	// Pause before looking again at an unsent reservation, which is the
-	// scanner's.
+	// Pause before looking again at a reservation that the scanner has yet to send.
 	Recheck time.Duration `koanf:"recheck" reload:"yes"`
 	// What becomes of a reservation whose message is proven absent. resend: send
 	// it again, at most max_resends times, then release. release: at once.
@@ -283,20 +280,19 @@ type Fencer struct {
 	// What becomes of a reservation that was to be released but has an order.
 	// auto: it becomes ORDER_CREATED. manual: a person confirms it.
 	Confirm string `koanf:"confirm" oneof:"auto manual" reload:"yes"`
-	// A wait for evidence becomes a task this long after the reservation's
-	// expiry.
+	// A task is opened if evidence is still missing this long after the expiry.
 	EscalateAfter time.Duration `koanf:"escalate_after" reload:"yes"`
 	// First wait before looking again at what cannot be decided; it doubles each
 	// time, with jitter.
 	BackoffMin time.Duration `koanf:"backoff_min" reload:"yes"`
 	// Longest such wait.
 	BackoffMax time.Duration `koanf:"backoff_max" reload:"yes"`
-	// The halt on releases: beyond it a scope's releases stop and a task
-	// release_storm is opened.
+	// Limit on releases. Beyond it a scope's releases halt, and a task release_storm is
+	// opened.
 	MaxRelease MaxRelease `koanf:"max_release"`
 }
 
-// MaxRelease bounds the releases of one scope in a window (protocol §3).
+// MaxRelease bounds the releases of one scope in a window.
 type MaxRelease struct {
 	// Percent of the units that the scope had reserved at the window's start.
 	Percent float64 `koanf:"percent" reload:"yes"`
@@ -306,24 +302,22 @@ type MaxRelease struct {
 	Window time.Duration `koanf:"window" reload:"yes"`
 }
 
-// Compensator is how stock is given back (protocol §4).
+// Compensator is how stock is given back.
 type Compensator struct {
 	Pass `koanf:",squash"`
 }
 
-// Transfer is how transfers are driven (protocol §4).
+// Transfer is how transfers are driven.
 type Transfer struct {
 	// Pause between the starts of two passes. A pass looks at every transfer of
 	// the versions that are within their retention.
 	Every time.Duration `koanf:"every"`
 	// Longest time of one pass.
 	PassLimit time.Duration `koanf:"pass_limit"`
-	// For how long the units that left one bucket and those that came into the
-	// other may differ before reconciliation reports stuck_transfer.
+	// How long units may be between two buckets before reconciliation reports stuck_transfer.
 	StuckAfter time.Duration `koanf:"stuck_after"`
-	// What becomes of an order for which its bucket has no unit left, and of a
-	// transfer that cannot be finished for want of one, while other buckets have
-	// some. auto: a repair moves a unit. off: it waits until one comes free.
+	// What to do when a bucket lacks a unit for an order or a transfer, and other buckets have
+	// some. auto: a repair moves one. off: wait until one comes free.
 	FillDeficit string `koanf:"fill_deficit" oneof:"off auto"`
 }
 
@@ -332,14 +326,11 @@ type Rebalance struct {
 	// Whether the daemon does it. `reconciler rebalance --plan` shows what it would
 	// do, --apply does it once.
 	Enabled bool `koanf:"enabled"`
-	// Pause between two looks at the running versions. What a bucket was asked for
-	// in between is its demand.
+	// Time between two checks. A bucket's requests in that time are its demand.
 	Every time.Duration `koanf:"every"`
-	// Units that a bucket keeps at least. It keeps as many as it was asked for
-	// between two looks in any case.
+	// Units that a bucket keeps at least. It always keeps enough for its demand.
 	Keep int64 `koanf:"keep"`
-	// Percent of what it has above that which a bucket gives at a time. What is
-	// left is given the next time, if it still is not asked for.
+	// Percent of its spare units that a bucket gives at a time.
 	SharePercent int64 `koanf:"share_percent"`
 	// Least units that a bucket gets at a time.
 	MinUnits int64 `koanf:"min_units"`
@@ -349,7 +340,7 @@ type Rebalance struct {
 	CoolDown time.Duration `koanf:"cool_down"`
 }
 
-// Reconcile is how both sides are compared (protocol §5).
+// Reconcile is how both sides are compared.
 type Reconcile struct {
 	// Pause between two rounds. A finding counts only if it is the same in a
 	// later round.
@@ -364,12 +355,12 @@ type Reconcile struct {
 	Quick string `koanf:"quick"`
 	// Longest time of such a pass; what was not read by then is incomplete.
 	QuickLimit time.Duration `koanf:"quick_limit"`
-	// When it compares every member of all scopes; as for quick.
+	// When the daemon compares every reservation and order; written like quick.
 	Deep string `koanf:"deep"`
 	// Longest time of such a pass; the next one goes on where it ended.
 	DeepLimit time.Duration `koanf:"deep_limit"`
-	// What the daemon does about findings that are provably safe to put right.
-	// auto: puts them right, in mode act. off: reports them.
+	// What the daemon does about findings that are provably safe to repair. auto: repair them,
+	// in mode act. off: only report them.
 	Repair string `koanf:"repair" oneof:"off auto"`
 	// Most repairs of one pass; what is beyond waits for the next one.
 	MaxRepairs int `koanf:"max_repairs"`
@@ -382,31 +373,30 @@ type Reconcile struct {
 	ReportDir string `koanf:"report_dir"`
 }
 
-// Purge is what is deleted in time (protocol §4). 0 keeps a kind for ever.
+// Purge is when old records are deleted.
 type Purge struct {
 	// When the daemon purges: six cron fields beginning with the second, in UTC;
 	// empty: never. Look at `reconciler purge --plan` before you set it.
 	Schedule string `koanf:"schedule"`
-	// Age at which a claim may go. It must be longer than the brokers keep
-	// messages, retries and dead letters, and than anybody may replay them: a
-	// message that is later than its claim could still make an order. A claim
-	// stays in any case while its order exists, and until its version is CLOSED
-	// and past its retention.
+	// Age at which a claim may be deleted. It must exceed the time for which brokers keep
+	// messages, retries and dead letters, and for which anybody may replay them: a message
+	// that outlives its claim could still make an order. A claim always stays while its order
+	// exists, and until its version is CLOSED and past its retention.
 	ClaimsAfter time.Duration `koanf:"claims_after"`
-	// Age, since it was decided, at which a task goes. Open ones stay.
+	// How long decided tasks are kept. Open ones stay.
 	TasksAfter time.Duration `koanf:"tasks_after"`
 	// How long transfers are kept after the retention of their version.
 	TransfersAfter time.Duration `koanf:"transfers_after"`
 	// Time since its last run after which a job is forgotten, such as one that
 	// this version does not have any more. Paused ones stay.
 	JobsAfter time.Duration `koanf:"jobs_after"`
-	// Age at which the numbers behind the console's charts go.
+	// How long the numbers behind the console's charts are kept.
 	SamplesAfter time.Duration `koanf:"samples_after"`
 	// Rows that are looked at or deleted in one statement.
 	Batch int `koanf:"batch"`
 }
 
-// Notify is who is told of what waits for a person.
+// Notify is where new tasks are announced.
 type Notify struct {
 	// New tasks and halts are posted to it; see docs/operations.md.
 	Webhook Webhook `koanf:"webhook"`
@@ -426,10 +416,10 @@ type Webhook struct {
 }
 
 // Lease is the single instance's lock, a PostgreSQL advisory lock on its own
-// connection (protocol §4).
+// connection.
 type Lease struct {
-	// How long a holder that is not heard of keeps the lease. It gives up by
-	// itself after two thirds of that, so two never work at a time.
+	// How long a silent instance keeps the lease. An instance that is cut off stops after two
+	// thirds of it, so two never work at once.
 	TTL time.Duration `koanf:"ttl"`
 }
 
@@ -439,7 +429,7 @@ type Run struct {
 	StopTimeout time.Duration `koanf:"stop_timeout"`
 }
 
-// Admin is the HTTP server (interface §6).
+// Admin is the HTTP server.
 type Admin struct {
 	// Address to listen on, host:port; empty for no server, port 0 for a free
 	// one.
@@ -447,9 +437,8 @@ type Admin struct {
 	// Whether listen may be an address that other machines reach. Health and
 	// metrics need no token there, and tokens need tls_cert_file.
 	AllowRemote bool `koanf:"allow_remote"`
-	// Names, beside localhost and the address listened on, under which requests
-	// may come (the Host header without its port). Others are refused, which
-	// keeps a web page from reading the server through a rebound name.
+	// Host names that requests may use, beside localhost and the listen address. Others are
+	// refused, which prevents DNS rebinding.
 	AllowedHosts []string `koanf:"allowed_hosts"`
 	// Time that one readiness check may take.
 	CheckTimeout time.Duration `koanf:"check_timeout"`
@@ -468,13 +457,13 @@ type Admin struct {
 
 // Log is the process's own log, on standard error.
 type Log struct {
-	// Least level that is written.
+	// Lowest level that is logged.
 	Level string `koanf:"level" oneof:"debug info warn error" reload:"yes"`
 	// Lines as text or as JSON objects.
 	Format string `koanf:"format" oneof:"text json"`
 }
 
-// Observe is what logs, metrics and reports may tell (spec §7).
+// Observe is how user ids are shown.
 type Observe struct {
 	// Key of the hash that stands for a user id in logs and reports. Empty: one
 	// drawn at start, so hashes of two processes cannot be compared.
@@ -494,91 +483,7 @@ type Tracing struct {
 	Timeout time.Duration `koanf:"timeout"`
 }
 
-// Default is the settings in force where nothing else is said.
-func Default() Config {
-	p := reservation.DefaultPolicy()
-	return Config{
-		Mode: ModeObserve,
-		Redis: Redis{
-			Addrs:          []string{"127.0.0.1:6379"},
-			Mode:           RedisAuto,
-			DialTimeout:    2 * time.Second,
-			CommandTimeout: 2 * time.Second,
-			PoolSize:       10,
-			WaitTimeout:    time.Second,
-		},
-		Postgres: Postgres{
-			URL:              "postgres://127.0.0.1:5432/seckill",
-			MaxConns:         8,
-			ConnectTimeout:   3 * time.Second,
-			StatementTimeout: 10 * time.Second,
-		},
-		RocketMQ: RocketMQ{
-			NameServers:      []string{"127.0.0.1:9876"},
-			Topic:            "seckill-order",
-			ConsumerGroup:    "seckill-order-consumer",
-			ConsumerProtocol: ProtocolRemoting,
-			DialTimeout:      time.Second,
-			RequestTimeout:   3 * time.Second,
-			SendTimeout:      3 * time.Second,
-			SendRate:         5000,
-			SendConcurrency:  64,
-			SweepMargin:      5 * time.Minute,
-			MaxSweepMessages: 8_000_000,
-		},
-		Scanner: Scanner{
-			Pass:        Pass{Every: time.Second, Batch: 256, PassLimit: 10 * time.Second, PassItems: 20_000},
-			SendGrace:   p.SendGrace,
-			Unsent:      p.Unsent,
-			MaxRefusals: p.MaxRefusals,
-		},
-		Fencer: Fencer{
-			Pass:            Pass{Every: 5 * time.Second, Batch: 256, PassLimit: 30 * time.Second, PassItems: 50_000},
-			Settle:          p.Settle,
-			Recheck:         p.Recheck,
-			LostMessage:     p.LostMessage,
-			MaxResends:      p.MaxResends,
-			DeadLetter:      p.DeadLetter,
-			DeadLetterAfter: p.DeadLetterAfter,
-			Confirm:         p.Confirm,
-			EscalateAfter:   p.EscalateAfter,
-			BackoffMin:      p.BackoffMin,
-			BackoffMax:      p.BackoffMax,
-			MaxRelease:      MaxRelease{Percent: 5, Min: 20, Window: 10 * time.Minute},
-		},
-		Compensator: Compensator{
-			Pass: Pass{Every: time.Second, Batch: 256, PassLimit: 10 * time.Second, PassItems: 50_000},
-		},
-		Transfer: Transfer{
-			Every: 2 * time.Second, PassLimit: 10 * time.Second, StuckAfter: time.Minute, FillDeficit: FillAuto,
-		},
-		Rebalance: Rebalance{
-			Every: 10 * time.Second, SharePercent: 50, MinUnits: 1, MaxUnits: 1000, CoolDown: 20 * time.Second,
-		},
-		Reconcile: Reconcile{
-			Settle: 5 * time.Second, Batch: 1000, Rate: 20_000,
-			Quick: "0 * * * * *", QuickLimit: 50 * time.Second, Deep: "0 30 3 * * *", DeepLimit: 6 * time.Hour,
-			Repair: RepairAuto, MaxRepairs: 1000, Retention: 7 * 24 * time.Hour,
-		},
-		Notify: Notify{Webhook: Webhook{Timeout: 5 * time.Second, Every: 5 * time.Second}},
-		Purge: Purge{
-			ClaimsAfter: 30 * 24 * time.Hour, TasksAfter: 90 * 24 * time.Hour, TransfersAfter: 30 * 24 * time.Hour,
-			JobsAfter: 30 * 24 * time.Hour, SamplesAfter: 7 * 24 * time.Hour, Batch: 1000,
-		},
-		Lease: Lease{TTL: 5 * time.Second},
-		Run:   Run{StopTimeout: 20 * time.Second},
-		Admin: Admin{
-			Listen:       "127.0.0.1:8642",
-			CheckTimeout: 2 * time.Second,
-			SessionTime:  12 * time.Hour,
-		},
-		Log:     Log{Level: "info", Format: "text"},
-		Tracing: Tracing{Sample: 1, Timeout: 5 * time.Second},
-	}
-}
-
-// Policy is the part of the settings that [reservation.Decide] rests on
-// (protocol §3).
+// Policy returns the settings that [reservation.Decide] needs.
 func (c Config) Policy() reservation.Policy {
 	return reservation.Policy{
 		SendGrace:       c.Scanner.SendGrace,

@@ -34,7 +34,7 @@ const (
 
 func (f field) env() string { return envName(f.path) }
 
-// envName is the environment variable of a path (interface §2).
+// envName is the environment variable of a path.
 func envName(path string) string {
 	return envPrefix + strings.ToUpper(strings.ReplaceAll(path, ".", "_"))
 }

@@ -10,7 +10,7 @@ var (
 	serviceURL   = regexp.MustCompile(`^(tcp|udp|sctp)://`)
 )
 
-// setByKubernetes says whether a variable describes a Service. A name that ends
+// setByKubernetes reports whether a variable describes a Service. A name that ends
 // in _PORT may be a guess at a setting, so its value decides.
 func setByKubernetes(name, value string) bool {
 	return serviceField.MatchString(name) || serviceLink.MatchString(name) && serviceURL.MatchString(value)

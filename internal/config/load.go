@@ -23,7 +23,7 @@ import (
 const delim = "."
 
 // DefaultFiles are the files that are looked for, in this order, when none is
-// named (interface §7).
+// named.
 var DefaultFiles = []string{"config.yaml", "/etc/reconciler/config.yaml"}
 
 // Options says where settings come from.

@@ -34,7 +34,7 @@ func TestDefaultIsValid(t *testing.T) {
 	}
 }
 
-// TestFixedNames loads every variable that interface §2 and §7 name.
+// TestFixedNames loads the variables that installations rely on.
 func TestFixedNames(t *testing.T) {
 	l, err := Load(Options{Search: noFile, Environ: []string{
 		"RECONCILER=/somewhere/reconciler", "REDIS_CLI=redis-cli", "PSQL=psql", "PATH=/bin",

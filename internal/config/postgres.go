@@ -6,8 +6,8 @@ import (
 	"github.com/seckill/reconciler/internal/connstring"
 )
 
-// MigrateString is migrate_url, or url where there is none. It is bounded by
-// connect_timeout unless it says a time itself.
+// MigrateString returns migrate_url, or else url. It adds connect_timeout unless the
+// string has one.
 func (p Postgres) MigrateString() string {
 	text := p.MigrateURL
 	if strings.TrimSpace(text) == "" {

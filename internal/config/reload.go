@@ -2,10 +2,8 @@ package config
 
 import "reflect"
 
-// Reload lays the settings of next that a running daemon can take over on c:
-// the level of the log, rates, and policies, which are read anew for each pass.
-// It lists the paths of what it took over, and of what differs and needs a
-// restart, in the order of config.yaml.
+// Reload returns c with the reloadable settings of next. It lists the paths that it took
+// over, and those that differ but need a restart.
 func (c Config) Reload(next Config) (merged Config, taken, restart []string) {
 	merged = c
 	to, from := reflect.ValueOf(&merged).Elem(), reflect.ValueOf(next)

@@ -9,7 +9,6 @@ import (
 	"time"
 )
 
-// masked stands for a secret.
 const masked = "********"
 
 // Setting is one setting as it is shown to people. It holds no secret.
@@ -48,7 +47,6 @@ func format(value any) string {
 // passwordWord finds the passwords of a keyword=value connection string.
 var passwordWord = regexp.MustCompile(`(?i)\b((?:ssl)?password\s*=\s*)('(?:[^'\\]|\\.)*'|(?:\\.|\S)+)`)
 
-// mask hides what is secret of a value.
 func (s secrecy) mask(value string) string {
 	switch {
 	case s == public || value == "":
@@ -60,8 +58,8 @@ func (s secrecy) mask(value string) string {
 	}
 }
 
-// maskConnection hides the passwords only, as the rest helps to find a
-// mistake; what is not understood is hidden whole.
+// maskConnection hides only the passwords, since the rest helps to find a mistake. A
+// string that cannot be parsed is hidden whole.
 func maskConnection(text string) string {
 	if strings.Contains(text, "://") {
 		return maskURL(text)

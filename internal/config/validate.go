@@ -19,8 +19,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// minInterval is the shortest pause between passes and checks: below it a
-// worker would do nothing but start.
+// minInterval is the shortest useful pause between two passes.
 const minInterval = 10 * time.Millisecond
 
 // minLeaseTTL leaves room for a few heartbeats.
@@ -71,7 +70,7 @@ func (k *checker) words(c Config) {
 	}
 }
 
-// policy checks what words does not.
+// policy leaves the choices to words, so that each is reported once.
 func (k *checker) policy(p reservation.Policy) {
 	d := reservation.DefaultPolicy()
 	p.LostMessage, p.DeadLetter, p.Confirm, p.Unsent = d.LostMessage, d.DeadLetter, d.Confirm, d.Unsent
@@ -178,9 +177,7 @@ func (k *checker) rocketmq(r RocketMQ) {
 		k.failf("rocketmq.send_rate", "%v is not above 0", r.SendRate)
 	}
 	k.atLeast("rocketmq.send_concurrency", r.SendConcurrency, 1)
-	if r.MaxSweepMessages < 1 {
-		k.failf("rocketmq.max_sweep_messages", "%d is below 1", r.MaxSweepMessages)
-	}
+	k.atLeast("rocketmq.max_sweep_messages", int(r.MaxSweepMessages), 1)
 }
 
 func (k *checker) workers(c Config) {
@@ -191,9 +188,7 @@ func (k *checker) workers(c Config) {
 	if !(m.Percent >= 0 && m.Percent <= 100) {
 		k.failf("fencer.max_release.percent", "%v is not between 0 and 100", m.Percent)
 	}
-	if m.Min < 0 {
-		k.failf("fencer.max_release.min", "%d is negative", m.Min)
-	}
+	k.atLeast("fencer.max_release.min", int(m.Min), 0)
 	k.positive("fencer.max_release.window", m.Window)
 }
 
@@ -205,21 +200,15 @@ func (k *checker) transfer(t Transfer) {
 
 func (k *checker) rebalance(r Rebalance) {
 	k.interval("rebalance.every", r.Every)
-	if r.Keep < 0 {
-		k.failf("rebalance.keep", "%d is below 0", r.Keep)
-	}
+	k.atLeast("rebalance.keep", int(r.Keep), 0)
 	if r.SharePercent < 1 || r.SharePercent > 100 {
 		k.failf("rebalance.share_percent", "%d is not from 1 to 100", r.SharePercent)
 	}
-	if r.MinUnits < 1 {
-		k.failf("rebalance.min_units", "%d is below 1", r.MinUnits)
-	}
+	k.atLeast("rebalance.min_units", int(r.MinUnits), 1)
 	if r.MaxUnits < r.MinUnits {
 		k.failf("rebalance.max_units", "%d is below rebalance.min_units %d", r.MaxUnits, r.MinUnits)
 	}
-	if r.CoolDown < 0 {
-		k.failf("rebalance.cool_down", "%s is below 0", FormatDuration(r.CoolDown))
-	}
+	k.notNegative("rebalance.cool_down", r.CoolDown)
 }
 
 func (k *checker) reconcile(r Reconcile) {
@@ -242,7 +231,7 @@ func (k *checker) schedule(path, spec string) {
 	}
 }
 
-// minSecret is the least length of a key that signs.
+// minSecret is the shortest signing key.
 const minSecret = 16
 
 func (k *checker) webhook(w Webhook) {
@@ -255,7 +244,7 @@ func (k *checker) webhook(w Webhook) {
 	case err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "":
 		k.failf("notify.webhook.url", "is not a URL of the form https://host/path")
 	case len(w.Secret) < minSecret:
-		k.failf("notify.webhook.secret", "is shorter than %d characters: the receiver verifies with it who sends", minSecret)
+		k.failf("notify.webhook.secret", "is shorter than %d characters: the receiver checks the signature with it", minSecret)
 	}
 }
 
@@ -263,23 +252,14 @@ func (k *checker) webhook(w Webhook) {
 const minClaimAge = time.Hour
 
 func (k *checker) purge(c Config) {
-	for _, age := range []struct {
-		path string
-		d    time.Duration
-	}{
-		{"reconcile.retention", c.Reconcile.Retention},
-		{"purge.claims_after", c.Purge.ClaimsAfter},
-		{"purge.tasks_after", c.Purge.TasksAfter},
-		{"purge.transfers_after", c.Purge.TransfersAfter},
-		{"purge.jobs_after", c.Purge.JobsAfter},
-		{"purge.samples_after", c.Purge.SamplesAfter},
-	} {
-		if age.d < 0 {
-			k.failf(age.path, "%s is negative", FormatDuration(age.d))
-		}
-	}
+	k.notNegative("reconcile.retention", c.Reconcile.Retention)
+	k.notNegative("purge.claims_after", c.Purge.ClaimsAfter)
+	k.notNegative("purge.tasks_after", c.Purge.TasksAfter)
+	k.notNegative("purge.transfers_after", c.Purge.TransfersAfter)
+	k.notNegative("purge.jobs_after", c.Purge.JobsAfter)
+	k.notNegative("purge.samples_after", c.Purge.SamplesAfter)
 	if d := c.Purge.ClaimsAfter; d > 0 && d <= minClaimAge {
-		k.failf("purge.claims_after", "%s is not above %s: a message may be later than its claim", FormatDuration(d), FormatDuration(minClaimAge))
+		k.failf("purge.claims_after", "%s is not above %s: a message could outlive its claim and still make an order", FormatDuration(d), FormatDuration(minClaimAge))
 	}
 	k.schedule("purge.schedule", c.Purge.Schedule)
 	k.atLeast("purge.batch", c.Purge.Batch, 1)
@@ -300,7 +280,7 @@ func (k *checker) admin(a Admin) {
 	k.tokenHash("admin.read_token_sha256", a.ReadTokenSHA256)
 	k.tokenHash("admin.change_token_sha256", a.ChangeTokenSHA256)
 	if a.ReadTokenSHA256 != "" && strings.EqualFold(a.ReadTokenSHA256, a.ChangeTokenSHA256) {
-		k.failf("admin.change_token_sha256", "is the same as admin.read_token_sha256: who may read could change everything")
+		k.failf("admin.change_token_sha256", "is the same as admin.read_token_sha256: every reader could change everything")
 	}
 	if (a.TLSCertFile == "") != (a.TLSKeyFile == "") {
 		k.failf("admin.tls_cert_file", "and admin.tls_key_file belong together: give both or none")
@@ -380,6 +360,12 @@ func splitHostPort(addr string) (string, uint16, error) {
 func (k *checker) positive(path string, d time.Duration) {
 	if d <= 0 {
 		k.failf(path, "%s is not above 0", FormatDuration(d))
+	}
+}
+
+func (k *checker) notNegative(path string, d time.Duration) {
+	if d < 0 {
+		k.failf(path, "%s is negative", FormatDuration(d))
 	}
 }
 

@@ -1,8 +1,7 @@
-// Package mode says whether anything may be changed now.
+// Package mode reports whether anything may be changed now.
 //
-// The settings are the ceiling: where they say observe, nothing is changed. Where
-// they say act, a person narrows that at once by a switch in PostgreSQL, for every
-// instance, and opens it again by the same:
+// The setting is the upper limit. If it is act, a person can stop all instances at once
+// with a switch in PostgreSQL:
 //
 //	settings   switch            in force
 //	observe    any               observe
@@ -10,12 +9,9 @@
 //	act        observe           observe
 //	act        cannot be read    observe
 //
-// It is asked twice. Workers ask [Switch.Observes] before each batch, and decide
-// without acting where it says so. And what writes claims, the journal of
-// transfers or the scopes in Redis, or hands a message to RocketMQ, asks
-// [Switch.Permit], whoever calls it: so nothing that is added later can forget to
-// ask, and of a batch that is under way when the switch is turned only the calls
-// that are on the wire are still made.
+// The mode is checked twice. Workers ask [Switch.Observes] before each batch, and then
+// only decide and report. The stores ask [Switch.Permit] before each write and each send.
+// So after a switch, only the calls already on the wire take effect.
 package mode
 
 import (
@@ -33,21 +29,20 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 )
 
-// fresh is how long a reading counts, from its beginning: one batch asks several
-// times, and the switch works at once as far as a person can tell.
+// fresh is how long a reading is reused, counted from its start. It spares a batch several
+// queries, and is too short for a person to notice.
 const fresh = 50 * time.Millisecond
 
-// unreadFor is how long it counts that the switch cannot be read: a PostgreSQL
-// that is away is not asked again and again.
+// unreadFor is how long a failed reading is reused, to spare a PostgreSQL that is down.
 const unreadFor = time.Second
 
 // ErrObserve says that nothing is changed now. The error is an [*ObserveError].
 var ErrObserve = errors.New("mode is observe: nothing is changed")
 
-// ErrCeiling says that the switch cannot open what the settings keep closed.
+// ErrCeiling refuses a switch to act while the setting is observe.
 var ErrCeiling = errors.New("mode is observe in the settings of this program (config.yaml, mode), and the switch can only narrow mode act: set it to act there, and restart")
 
-// ErrNoReason says that a switch needs one.
+// ErrNoReason refuses a switch without a reason.
 var ErrNoReason = errors.New("say why: the reason goes into the audit trail, and is shown while the switch is on observe")
 
 // ObserveError says why nothing is changed now.
@@ -77,7 +72,7 @@ func (s State) Mode() string {
 	return config.ModeAct
 }
 
-// Switched says whether the switch is what keeps this installation from acting.
+// Switched reports whether the switch is what keeps this installation from acting.
 func (s State) Switched() bool { return s.Configured == config.ModeAct && s.Switch.Observes() }
 
 // Why says why the mode is observe, for people; empty: it is act.
@@ -110,8 +105,7 @@ type Switch struct {
 	dryRun     bool
 	readLimit  time.Duration
 	log        *slog.Logger
-	// Changed is told when the mode in force is another one than before; nil:
-	// nobody. It returns at once.
+	// Changed, if set, is called when the mode in force changes. It must not block.
 	Changed func(State)
 
 	shared singleflight.Group // one reading at a time, whoever asks
@@ -122,9 +116,7 @@ type Switch struct {
 	until time.Time // how long last counts
 }
 
-// New makes the switch of a process with these settings. dryRun keeps the process at
-// observe, whatever the mode. A reading may take 5 s, and longer where a connection to
-// PostgreSQL may: beyond that the switch cannot be read.
+// New returns the switch of a process. dryRun keeps the process at observe.
 func New(store Store, settings config.Config, dryRun bool, log *slog.Logger) *Switch {
 	return &Switch{
 		store: store, configured: settings.Mode, dryRun: dryRun, log: log,
@@ -132,9 +124,8 @@ func New(store Store, settings config.Config, dryRun bool, log *slog.Logger) *Sw
 	}
 }
 
-// Now is the state, read unless it was a moment ago. Callers who come during a
-// reading share it, and each waits no longer than its context allows: the switch
-// cannot be read then, as far as this caller knows.
+// Now returns the state, reading it unless a recent reading exists. Concurrent callers
+// share one reading. If ctx ends first, the switch counts as unreadable.
 func (s *Switch) Now(ctx context.Context) State {
 	asked := time.Now()
 	for {
@@ -145,9 +136,8 @@ func (s *Switch) Now(ctx context.Context) State {
 			return s.unread(context.Cause(ctx))
 		}
 		select {
-		case shared := <-s.shared.DoChan("the switch", func() (any, error) { return s.look(context.WithoutCancel(ctx)), nil }):
-			// One that says act and began before the caller came may miss a switch
-			// that was turned meanwhile.
+		case shared := <-s.shared.DoChan("the switch", func() (any, error) { return s.read(context.WithoutCancel(ctx)), nil }):
+			// A reading that began before this call may have missed a switch to observe.
 			if r, _ := shared.Val.(reading); r.now.Why() != "" || !r.began.Before(asked.Add(-fresh)) {
 				return r.now
 			}
@@ -157,7 +147,6 @@ func (s *Switch) Now(ctx context.Context) State {
 	}
 }
 
-// recent is the last state, if it counts still.
 func (s *Switch) recent() (State, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -174,8 +163,7 @@ type reading struct {
 	began time.Time
 }
 
-// look reads the switch.
-func (s *Switch) look(ctx context.Context) reading {
+func (s *Switch) read(ctx context.Context) reading {
 	ctx, cancel := context.WithTimeout(ctx, s.readLimit)
 	defer cancel()
 	began, now := time.Now(), s.unread(nil)
@@ -187,8 +175,8 @@ func (s *Switch) look(ctx context.Context) reading {
 	return reading{s.keep(now, began, until), began}
 }
 
-// keep takes a state over, unless a later one is known, and tells of a change. It
-// returns the state that is known then.
+// keep stores a state unless a later one is known, and announces a change. It returns the
+// newest state.
 func (s *Switch) keep(now State, began, until time.Time) State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -215,7 +203,7 @@ func (s *Switch) keep(now State, began, until time.Time) State {
 	return now
 }
 
-// Observes says whether whatever is decided now is only counted and reported.
+// Observes reports whether changes are forbidden now.
 func (s *Switch) Observes(ctx context.Context) bool { return s.Permit(ctx) != nil }
 
 // Permit is an [*ObserveError] while nothing may be changed.
@@ -230,9 +218,9 @@ func (s *Switch) Permit(ctx context.Context) error {
 	return &ObserveError{now}
 }
 
-// Refusal is an [*ObserveError] while a person has switched to observe, or while
-// that cannot be read: what changes something by hand refuses then. Settings that
-// say observe are no refusal, they let it plan.
+// Refusal returns an [*ObserveError] while the switch is on observe or cannot be read.
+// Commands that change something fail with it. The setting observe is no refusal: it lets
+// them show their plan.
 func (s *Switch) Refusal(ctx context.Context) error {
 	if now := s.Now(ctx); now.Switched() || now.Configured == config.ModeAct && now.Unread != nil {
 		now.DryRun = false
@@ -248,7 +236,7 @@ func (s *Switch) Set(ctx context.Context, mode, actor, reason string) (State, er
 	case strings.TrimSpace(reason) == "":
 		return State{}, ErrNoReason
 	case mode != config.ModeObserve && mode != config.ModeAct:
-		return State{}, fmt.Errorf("%q is no mode: observe or act", mode)
+		return State{}, fmt.Errorf("%q is not a mode: use observe or act", mode)
 	case mode == config.ModeAct && s.configured != config.ModeAct:
 		return State{}, ErrCeiling
 	}
