@@ -3,14 +3,14 @@ package main
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -34,7 +34,7 @@ daemon would, and decides as it would.`,
 		Example: `  reconciler show reservation uekb4ncu7j4dst4xyjqugyamc3 --output json
   reconciler show reservation uekb4ncu7j4dst4xyjqugyamc3 --scope a:10001:s:88001:v:7:b:0`,
 	}
-	return a.inspecting(cmd, "ID", func(ctx context.Context, i *daemon.Inspector, id string, in daemon.In, hasher observe.UserHasher, out *result) ([]daemon.Unread, error) {
+	return a.inspecting(cmd, "ID", func(ctx context.Context, i *inspect.Inspector, id string, in inspect.In, hasher observe.UserHasher, out *result) ([]inspect.Unread, error) {
 		e, err := i.Reservation(ctx, id, in)
 		if err != nil {
 			return nil, err
@@ -53,7 +53,7 @@ registered scope that may have it, and for its orders in PostgreSQL, and explain
 every reservation that either names.`,
 		Example: "  reconciler show request q-20261111-77 --activity 10001",
 	}
-	return a.inspecting(cmd, "ID", func(ctx context.Context, i *daemon.Inspector, id string, in daemon.In, hasher observe.UserHasher, out *result) ([]daemon.Unread, error) {
+	return a.inspecting(cmd, "ID", func(ctx context.Context, i *inspect.Inspector, id string, in inspect.In, hasher observe.UserHasher, out *result) ([]inspect.Unread, error) {
 		f, err := i.Request(ctx, id, in)
 		if err != nil {
 			return nil, err
@@ -84,7 +84,7 @@ registered version, and for the user's orders in PostgreSQL, and explains every
 reservation that either names. The id itself is not printed.`,
 		Example: "  reconciler show user 4711 --activity 10001 --sku 88001",
 	}
-	return a.inspecting(cmd, "ID", func(ctx context.Context, i *daemon.Inspector, id string, in daemon.In, hasher observe.UserHasher, out *result) ([]daemon.Unread, error) {
+	return a.inspecting(cmd, "ID", func(ctx context.Context, i *inspect.Inspector, id string, in inspect.In, hasher observe.UserHasher, out *result) ([]inspect.Unread, error) {
 		f, err := i.User(ctx, id, in)
 		if err != nil {
 			return nil, err
@@ -108,11 +108,11 @@ const showLimit = 2 * time.Minute
 // inspecting completes a command that looks for one thing and prints what was
 // found; what was not read becomes exit status 3.
 func (a *app) inspecting(cmd *cobra.Command, what string,
-	look func(context.Context, *daemon.Inspector, string, daemon.In, observe.UserHasher, *result) ([]daemon.Unread, error),
+	look func(context.Context, *inspect.Inspector, string, inspect.In, observe.UserHasher, *result) ([]inspect.Unread, error),
 ) *cobra.Command {
 	cmd.Args = args(what)
 	out := outputFlag(a, cmd)
-	var in daemon.In
+	var in inspect.In
 	var scopes []string
 	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "look in this `scope` only (a:…:s:…:v:…:b:…); needs no registry")
 	cmd.Flags().StringVar(&in.ActivityID, "activity", "", "look in the scopes of this activity only")
@@ -131,17 +131,16 @@ func (a *app) inspecting(cmd *cobra.Command, what string,
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), showLimit)
 		defer cancel()
-		i, err := daemon.OpenInspector(ctx, daemon.Options{
-			Config: loaded.Config, Logger: slog.Default(), Metrics: observe.NewMetrics(readBuild().Version),
-		})
+		opened, err := stores.OpenAvailable(ctx, loaded.Config, stores.Options{})
 		if err != nil {
 			return err
 		}
 		defer func() {
 			closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeLimit)
 			defer cancel()
-			i.Close(closing)
+			opened.Close(closing)
 		}()
+		i := &inspect.Inspector{Stores: opened, Config: loaded.Config}
 		unread, err := look(ctx, i, args[0], in, observe.NewUserHasher(loaded.Config.Observe.UserHashKey), out)
 		if err == nil && len(unread) > 0 {
 			err = &verdict{exitIncomplete, nil} // the page names them

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/view"
 )
@@ -35,7 +36,7 @@ what holds back releases, and how the jobs ended last. It changes nothing.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.withDaemon(cmd, true, func(ctx context.Context, d *daemon.Daemon) error {
 			for {
-				s, err := d.Status(ctx, most)
+				s, err := d.Inspector().Status(ctx, most)
 				if err != nil {
 					return err
 				}
@@ -60,7 +61,7 @@ what holds back releases, and how the jobs ended last. It changes nothing.`,
 	return cmd
 }
 
-func printStatus(out *result, s daemon.Status) error {
+func printStatus(out *result, s inspect.Status) error {
 	v := view.OfStatus(s)
 	return out.print(v, func() error {
 		holder := "nobody holds the lease: no daemon is working"

@@ -84,7 +84,7 @@ func (c *Console) apiStatus(w http.ResponseWriter, r *http.Request) error {
 			return failedWith(http.StatusBadRequest, "most: %q is not from 0 to 100000", text)
 		}
 	}
-	s, err := c.Daemon.Status(r.Context(), most)
+	s, err := c.Daemon.Inspector().Status(r.Context(), most)
 	if err != nil {
 		return err
 	}

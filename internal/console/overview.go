@@ -7,22 +7,23 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/view"
 )
 
 // overviewData is the first page: whether everything is well, and if not, where
 // to look.
 type overviewData struct {
-	Answers  []daemon.Answer
+	Answers  []stores.Answer
 	Versions []versionRow // the worst first
 	More     int          // versions that are not shown
 	Problems []unread
 	Known    *knownData // nil: PostgreSQL cannot be read
 	Away     string     // why not
 	KnownAt  time.Time  // when it was last said what is on sale; zero: it never was
-	Waiting  daemon.Status
+	Waiting  inspect.Status
 }
 
 // knownData is what PostgreSQL alone knows.
@@ -80,7 +81,7 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	data := overviewData{Answers: c.Daemon.Answers(answering)}
 	listing, cancel := c.soon(ctx)
 	defer cancel()
-	registered, at, err := c.Daemon.LiveScopes(listing)
+	registered, at, err := c.Daemon.Monitor.LiveScopes(listing)
 	data.KnownAt = at
 	data.Versions, data.Problems = c.live(ctx, registered)
 	if err == nil {
@@ -91,7 +92,7 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	} else {
 		counting, cancel := c.soon(ctx)
 		defer cancel()
-		data.Waiting = c.Daemon.Waiting(counting, pgstore.ScopesOf(registered), shownWaiting)
+		data.Waiting = c.Daemon.Inspector().Waiting(counting, pgstore.ScopesOf(registered), shownWaiting)
 		for i := range data.Versions {
 			data.Versions[i].Verdict = data.Known.Compared.verdict(data.Versions[i])
 		}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -43,7 +43,7 @@ func (c *Console) showLookup(w http.ResponseWriter, r *http.Request, l lookup) e
 		l.Searched = true
 		err := c.find(r.Context(), &l)
 		switch {
-		case errors.Is(err, daemon.ErrNoReservation), errors.Is(err, reservation.ErrInvalidID):
+		case errors.Is(err, inspect.ErrNoReservation), errors.Is(err, reservation.ErrInvalidID):
 			l.Problem = err.Error()
 		case err != nil:
 			return err
@@ -60,20 +60,20 @@ func (c *Console) find(ctx context.Context, l *lookup) error {
 	inspector := c.Daemon.Inspector()
 	switch l.Kind {
 	case "reservation":
-		e, err := inspector.Reservation(ctx, l.ID, daemon.In{})
+		e, err := inspector.Reservation(ctx, l.ID, inspect.In{})
 		if err != nil {
 			return err
 		}
 		l.Found = []view.Explanation{view.OfExplanation(e, c.Hasher)}
 	case "request":
-		f, err := inspector.Request(ctx, l.ID, daemon.In{})
+		f, err := inspector.Request(ctx, l.ID, inspect.In{})
 		if err != nil {
 			return err
 		}
 		v := view.OfRequest(f, c.Hasher)
 		l.Found, l.Results, l.Orders, l.Unread = v.Reservations, v.Results, v.Orders, v.Unread
 	case "user":
-		f, err := inspector.User(ctx, l.ID, daemon.In{})
+		f, err := inspector.User(ctx, l.ID, inspect.In{})
 		if err != nil {
 			return err
 		}
@@ -86,7 +86,7 @@ func (c *Console) find(ctx context.Context, l *lookup) error {
 }
 
 func (c *Console) apiReservation(w http.ResponseWriter, r *http.Request) error {
-	e, err := c.Daemon.Inspector().Reservation(r.Context(), r.PathValue("id"), daemon.In{})
+	e, err := c.Daemon.Inspector().Reservation(r.Context(), r.PathValue("id"), inspect.In{})
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (c *Console) apiReservation(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (c *Console) apiRequest(w http.ResponseWriter, r *http.Request) error {
-	f, err := c.Daemon.Inspector().Request(r.Context(), r.PathValue("id"), daemon.In{})
+	f, err := c.Daemon.Inspector().Request(r.Context(), r.PathValue("id"), inspect.In{})
 	if err != nil {
 		return err
 	}

@@ -11,32 +11,30 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // inspector opens one on the sale's configuration, changed.
-func (s *sale) inspector(change func(*config.Config)) *daemon.Inspector {
+func (s *sale) inspector(change func(*config.Config)) *inspect.Inspector {
 	s.t.Helper()
 	c := s.config
 	if change != nil {
 		change(&c)
 	}
-	i, err := daemon.OpenInspector(s.t.Context(), daemon.Options{
-		Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: observe.NewMetrics("test"),
-	})
+	i, err := stores.OpenAvailable(s.t.Context(), c, stores.Options{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(func() { i.Close(context.WithoutCancel(s.t.Context())) })
-	return i
+	return &inspect.Inspector{Stores: i, Config: c}
 }
 
-func unreadOf(unread []daemon.Unread) []string {
+func unreadOf(unread []inspect.Unread) []string {
 	var sources []string
 	for _, u := range unread {
 		sources = append(sources, u.Source)
@@ -76,9 +74,9 @@ func TestInspect(t *testing.T) {
 		{storm, "puts a fence into PostgreSQL", "row 4", 4},
 		{orphan, "asks a person (task orphan_member)", "row orphan", reservation.RowOrphan},
 	} {
-		var e daemon.Explanation
+		var e inspect.Explanation
 		s.eventually(90*time.Second, func() (err error) { // a busy broker may not answer in time
-			if e, err = i.Reservation(t.Context(), test.id, daemon.In{}); err == nil && (!e.Decided || len(e.Unread) != 0) {
+			if e, err = i.Reservation(t.Context(), test.id, inspect.In{}); err == nil && (!e.Decided || len(e.Unread) != 0) {
 				err = fmt.Errorf("%s: %+v", test.does, e)
 			}
 			return err
@@ -94,7 +92,7 @@ func TestInspect(t *testing.T) {
 			t.Errorf("scope %s", e.Scope)
 		}
 	}
-	if _, err := i.Reservation(t.Context(), "nothing", daemon.In{}); !errors.Is(err, daemon.ErrNoReservation) {
+	if _, err := i.Reservation(t.Context(), "nothing", inspect.In{}); !errors.Is(err, inspect.ErrNoReservation) {
 		t.Errorf("an id that is nowhere: %v", err)
 	}
 }
@@ -135,11 +133,11 @@ func TestInspectWhatOnlyPostgresHas(t *testing.T) {
 		{ofGone, gone.scope, "Redis has lost the scope", "scope show"},
 		{ofPast, reservation.Scope{}, "PostgreSQL alone knows it", "-"},
 	} {
-		e, err := i.Reservation(ctx, test.id, daemon.In{})
+		e, err := i.Reservation(ctx, test.id, inspect.In{})
 		if err != nil || e.Scope != test.scope || !strings.Contains(e.Next.Does, test.does) || !strings.Contains(e.Next.When, test.when) {
 			t.Errorf("want %q: %+v of %s, %v", test.does, e.Next, e.Scope, err)
 		}
-		if slices.Contains(unreadOf(e.Unread), daemon.SourceRedis) || (test.id != unclaimed && len(e.Record.Orders) != 1) {
+		if slices.Contains(unreadOf(e.Unread), inspect.SourceRedis) || (test.id != unclaimed && len(e.Record.Orders) != 1) {
 			t.Errorf("%s: unread %v, record %+v", test.does, e.Unread, e.Record)
 		}
 	}
@@ -161,19 +159,19 @@ func TestInspectRequestAndUser(t *testing.T) {
 	i := s.inspector(nil)
 	ctx := t.Context()
 
-	f, err := i.Request(ctx, "q1", daemon.In{})
+	f, err := i.Request(ctx, "q1", inspect.In{})
 	if err != nil || len(f.Results) != 1 || f.Results[0].Result.Code != 0 || len(f.Reservations) != 1 || f.Reservations[0].ID != id || !f.Reservations[0].Decided {
 		t.Errorf("q1: %+v, %v", f, err)
 	}
-	f, err = i.Request(ctx, "q1-again", daemon.In{ActivityID: s.scope.ActivityID, SKUID: s.scope.SKUID})
+	f, err = i.Request(ctx, "q1-again", inspect.In{ActivityID: s.scope.ActivityID, SKUID: s.scope.SKUID})
 	if err != nil || len(f.Results) != 1 || f.Results[0].Result.Code != 10 || len(f.Reservations) != 1 || f.Reservations[0].ID != id {
 		t.Errorf("q1-again: %+v, %v", f, err)
 	}
-	if _, err := i.Request(ctx, "q9", daemon.In{}); !errors.Is(err, pgstore.ErrNotFound) {
+	if _, err := i.Request(ctx, "q9", inspect.In{}); !errors.Is(err, pgstore.ErrNotFound) {
 		t.Errorf("a request that is nowhere: %v", err)
 	}
 
-	u, err := i.User(ctx, "u1", daemon.In{})
+	u, err := i.User(ctx, "u1", inspect.In{})
 	if err != nil || len(u.Markers) != 1 || u.Markers[0].ReservationID != id || len(u.Orders) != 0 || len(u.Reservations) != 1 {
 		t.Errorf("u1: %+v, %v", u, err)
 	}
@@ -184,13 +182,13 @@ func TestInspectRequestAndUser(t *testing.T) {
 	s.redis.ZRem(ctx, s.scope.IndexKey(reservation.ReservationExpiry), onlyOrder)
 	s.redis.ZRem(ctx, s.scope.IndexKey(reservation.SendPending), onlyOrder)
 	s.redis.HDel(ctx, s.scope.RequestKey("q2"), "q2")
-	for what, find := range map[string]func() ([]daemon.Explanation, []pgstore.FoundOrder, error){
-		"u2": func() ([]daemon.Explanation, []pgstore.FoundOrder, error) {
-			u, err := i.User(ctx, "u2", daemon.In{})
+	for what, find := range map[string]func() ([]inspect.Explanation, []pgstore.FoundOrder, error){
+		"u2": func() ([]inspect.Explanation, []pgstore.FoundOrder, error) {
+			u, err := i.User(ctx, "u2", inspect.In{})
 			return u.Reservations, u.Orders, err
 		},
-		"q2": func() ([]daemon.Explanation, []pgstore.FoundOrder, error) {
-			f, err := i.Request(ctx, "q2", daemon.In{})
+		"q2": func() ([]inspect.Explanation, []pgstore.FoundOrder, error) {
+			f, err := i.Request(ctx, "q2", inspect.In{})
 			return f.Reservations, f.Orders, err
 		},
 	} {
@@ -199,10 +197,10 @@ func TestInspectRequestAndUser(t *testing.T) {
 			t.Errorf("%s: %+v, %+v, %v", what, reservations, orders, err)
 		}
 	}
-	if _, err := i.User(ctx, "u9", daemon.In{}); !errors.Is(err, pgstore.ErrNotFound) {
+	if _, err := i.User(ctx, "u9", inspect.In{}); !errors.Is(err, pgstore.ErrNotFound) {
 		t.Errorf("a user who is nowhere: %v", err)
 	}
-	if _, err := i.User(ctx, "somebody's name", daemon.In{}); err == nil || strings.Contains(err.Error(), "somebody") {
+	if _, err := i.User(ctx, "somebody's name", inspect.In{}); err == nil || strings.Contains(err.Error(), "somebody") {
 		t.Errorf("a bad user id: %v", err)
 	}
 }
@@ -219,9 +217,9 @@ func TestInspectWithoutASource(t *testing.T) {
 	noRedis := func(c *config.Config) { c.Redis.Addrs = []string{dead} }
 	noPostgres := func(c *config.Config) { c.Postgres.URL = "postgres://x@" + dead + "/x" }
 	noRocketMQ := func(c *config.Config) { c.RocketMQ.NameServers = []string{dead} }
-	named := daemon.In{Scopes: []reservation.Scope{s.scope}}
+	named := inspect.In{Scopes: []reservation.Scope{s.scope}}
 
-	e, err := s.inspector(noRedis).Reservation(ctx, id, daemon.In{})
+	e, err := s.inspector(noRedis).Reservation(ctx, id, inspect.In{})
 	if err != nil || e.Decided || !slices.Equal(unreadOf(e.Unread), []string{"redis"}) || e.Record.Claim == nil || e.Scope != s.scope {
 		t.Errorf("without Redis: %+v, %v", e, err)
 	}
@@ -234,7 +232,7 @@ func TestInspectWithoutASource(t *testing.T) {
 	if err != nil || !e.Decided || e.Action.Row != 2 || e.Action.Verb != reservation.VerbWait || !slices.Contains(unreadOf(e.Unread), "postgres") {
 		t.Errorf("without PostgreSQL: %+v, %v", e, err)
 	}
-	e, err = i.Reservation(ctx, id, daemon.In{})
+	e, err = i.Reservation(ctx, id, inspect.In{})
 	if err != nil || e.Decided || !slices.Equal(unreadOf(e.Unread), []string{"postgres", "redis"}) || !strings.Contains(e.Unread[1].Reason, "--scope") {
 		t.Errorf("without PostgreSQL and a scope: %+v, %v", e, err)
 	}
@@ -247,12 +245,12 @@ func TestInspectWithoutASource(t *testing.T) {
 		t.Errorf("without PostgreSQL, by user: %+v, %v", u, err)
 	}
 
-	e, err = s.inspector(noRocketMQ).Reservation(ctx, id, daemon.In{})
+	e, err = s.inspector(noRocketMQ).Reservation(ctx, id, inspect.In{})
 	if err != nil || !e.Decided || e.Action.Row != 6 || !slices.Equal(unreadOf(e.Unread), []string{"rocketmq"}) {
 		t.Errorf("without RocketMQ: %+v, %v", e, err)
 	}
 	all := s.inspector(func(c *config.Config) { noRedis(c); noPostgres(c); noRocketMQ(c) })
-	if f, err := all.Request(ctx, "q1", daemon.In{}); err != nil || !slices.Equal(unreadOf(f.Unread), []string{"postgres", "redis"}) {
+	if f, err := all.Request(ctx, "q1", inspect.In{}); err != nil || !slices.Equal(unreadOf(f.Unread), []string{"postgres", "redis"}) {
 		t.Errorf("without anything: %+v, %v", f, err)
 	}
 }

@@ -2,46 +2,53 @@ package daemon
 
 import (
 	"context"
-	"crypto/tls"
-	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/purge"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores"
 )
 
-// jobGate lets a job run while the lease is valid and nobody has paused it.
-type jobGate struct {
-	store *pgstore.Store
-	lease *pgstore.Lease
+// The names of the jobs.
+const (
+	JobRefence        = "refence" // restores fences after PostgreSQL has changed
+	JobScanner        = pass.JobScanner
+	JobFencer         = pass.JobFencer
+	JobCompensator    = pass.JobCompensator
+	JobTransfer       = "transfer"        // finishes transfers between buckets
+	JobRebalance      = "rebalance"       // plans transfers to sold-out buckets
+	JobReconcileQuick = "reconcile-quick" // compares numbers, and members where the numbers differ
+	JobReconcileDeep  = "reconcile-deep"  // compares all members
+	JobBacklog        = "backlog"         // measures how much waits
+	JobSamples        = "samples"         // records the points of the console's charts
+	JobProbe          = "probe"           // measures the services
+	JobPurge          = "purge"           // deletes what is no longer kept
+)
+
+// JobNames lists every job that a running daemon has.
+func JobNames() []string {
+	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobTransfer, JobRebalance, JobReconcileQuick, JobReconcileDeep, JobBacklog, JobSamples, JobProbe, JobPurge}
 }
 
-// Enter is part of [schedule.Gate].
-func (g jobGate) Enter(ctx context.Context, job string, manual bool) error {
-	// A process that was suspended must not go on with a lease that has passed
-	// to another meanwhile.
-	if !g.lease.Valid() {
-		return fmt.Errorf("the lease is not valid: %w", schedule.ErrStopped)
+// OffBy says which setting keeps a job from being scheduled; empty: none does.
+func OffBy(c config.Config, job string) string {
+	switch {
+	case job == JobRebalance && !c.Rebalance.Enabled:
+		return "rebalance.enabled is false"
+	case job == JobReconcileQuick && c.Reconcile.Quick == "":
+		return "reconcile.quick is empty"
+	case job == JobReconcileDeep && c.Reconcile.Deep == "":
+		return "reconcile.deep is empty"
+	case job == JobPurge && c.Purge.Schedule == "":
+		return "purge.schedule is empty"
+	default:
+		return ""
 	}
-	if !manual {
-		jobs, err := g.store.Jobs(ctx)
-		if err != nil {
-			return fmt.Errorf("cannot read whether the job is paused: %w", err)
-		}
-		for _, j := range jobs {
-			if j.Name == job && j.Paused {
-				return schedule.ErrPaused
-			}
-		}
-	}
-	return nil
 }
 
 // ListJobs lists every job by its name, also one that has never run.
@@ -59,164 +66,66 @@ func ListJobs(ctx context.Context, store *pgstore.Store) ([]pgstore.Job, error) 
 	return jobs, nil
 }
 
-// journal writes the runs of jobs to PostgreSQL, behind their backs: no run
-// waits for it, and runs that it cannot write are dropped.
-type journal struct {
-	store *pgstore.Store
-	log   *slog.Logger
-	runs  chan schedule.Run
-
-	mu      sync.Mutex
-	written map[string]time.Time // when a job's run was last passed on
+// worker is a job that makes passes with a fixed pause between them.
+type worker struct {
+	name         string
+	pause, limit time.Duration
+	pass         func(context.Context) (*pass.Tally, error)
 }
 
-// quietInterval is how often runs that did nothing are noted.
-const quietInterval = 10 * time.Second
-
-func newJournal(store *pgstore.Store, log *slog.Logger) *journal {
-	return &journal{store: store, log: log, runs: make(chan schedule.Run, 64), written: map[string]time.Time{}}
-}
-
-// JobStarted is part of [schedule.Recorder].
-func (j *journal) JobStarted(schedule.Run) {}
-
-// JobSkipped is part of [schedule.Recorder].
-func (j *journal) JobSkipped(string, error) {}
-
-// JobFinished is part of [schedule.Recorder].
-func (j *journal) JobFinished(run schedule.Run) {
-	j.mu.Lock()
-	quiet := !run.Manual && run.Err == nil && !run.Changed && run.Finished.Sub(j.written[run.Job]) < quietInterval
-	if !quiet {
-		j.written[run.Job] = run.Finished
-	}
-	j.mu.Unlock()
-	if quiet {
-		return
-	}
-	select {
-	case j.runs <- run:
-	default:
+// workers are in the order of `run --once`, so that each finishes what the one before leaves to it.
+func (d *Daemon) workers() []worker {
+	c := d.cfg
+	return []worker{
+		{JobRefence, 5 * time.Second, 10 * time.Minute, d.refencer.Pass},
+		{JobScanner, c.Scanner.Every, hardLimit(c.Scanner.PassLimit), d.scanner.Pass},
+		{JobFencer, c.Fencer.Every, hardLimit(c.Fencer.PassLimit), d.fencer.Pass},
+		{JobCompensator, c.Compensator.Every, hardLimit(c.Compensator.PassLimit), d.compensator.Pass},
+		{JobTransfer, c.Transfer.Every, hardLimit(c.Transfer.PassLimit), d.transferPass},
 	}
 }
 
-// write writes what comes in, and at the end what is left: for that it has the time
-// of one run, since PostgreSQL may have stopped answering.
-func (j *journal) write(ctx context.Context) {
-	unending := context.WithoutCancel(ctx)
-	for ctx.Err() == nil {
-		select {
-		case run := <-j.runs:
-			j.writeOne(unending, run)
-		case <-ctx.Done():
-		}
+// jobs are the jobs of [JobNames] that no setting switches off.
+func (d *Daemon) jobs() []schedule.Job {
+	c := d.cfg
+	var jobs []schedule.Job
+	for _, w := range d.workers() {
+		jobs = append(jobs, d.workerJob(w))
 	}
-	rest, cancel := context.WithTimeout(unending, journalLimit)
-	defer cancel()
-	for rest.Err() == nil {
-		select {
-		case run := <-j.runs:
-			j.writeOne(rest, run)
-		default:
-			return
-		}
-	}
+	backlog := func(ctx context.Context) (schedule.Result, error) { return d.Monitor.Backlog(ctx, d.policy()) }
+	jobs = append(jobs,
+		d.comparisonJob(&comparison{name: JobReconcileQuick, schedule: c.Reconcile.Quick, limit: c.Reconcile.QuickLimit}),
+		d.comparisonJob(&comparison{name: JobReconcileDeep, schedule: c.Reconcile.Deep, limit: c.Reconcile.DeepLimit, deep: true}),
+		d.workerJob(worker{JobRebalance, c.Rebalance.Every, hardLimit(c.Transfer.PassLimit), d.transfers.rebalancer.Pass}),
+		schedule.Job{Name: JobPurge, Schedule: c.Purge.Schedule, Limit: time.Hour, Run: d.purge},
+		schedule.Job{Name: JobBacklog, Schedule: "@every 5s", Limit: 5 * time.Second, Run: backlog},
+		schedule.Job{Name: JobSamples, Schedule: "@every 1m", Limit: time.Minute, Quiet: []string{"kept"}, Run: d.Monitor.Samples},
+		schedule.Job{Name: JobProbe, Schedule: "@every 30s", Limit: 30 * time.Second, Run: d.Monitor.Probe})
+	return slices.DeleteFunc(jobs, func(j schedule.Job) bool { return OffBy(c, j.Name) != "" })
 }
 
-const journalLimit = 2 * time.Second
-
-func (j *journal) writeOne(ctx context.Context, run schedule.Run) {
-	ctx, cancel := context.WithTimeout(ctx, journalLimit)
-	defer cancel()
-	note := pgstore.JobRun{Name: run.Job, StartedAt: run.Started, FinishedAt: run.Finished, Result: run.Items}
-	if run.Err != nil {
-		note.Error = run.Err.Error()
+func (d *Daemon) workerJob(w worker) schedule.Job {
+	run := func(ctx context.Context) (schedule.Result, error) {
+		began, acting := time.Now(), !d.Stores.Mode.Observes(ctx)
+		tally, err := w.pass(ctx)
+		d.Monitor.Progress.Passed(w.name, began, acting, tally, err)
+		d.Monitor.Decided(tally)
+		return tally.Counts(), err
 	}
-	if err := j.store.RecordJob(ctx, note); err != nil {
-		j.log.Debug("a job's run was not noted", "job", run.Job, "error", err)
-	}
+	return schedule.Job{Name: w.name, Schedule: "@every " + w.pause.String(), Limit: w.limit, Quiet: pass.QuietCounts(), Run: run}
 }
 
-// recorders passes runs on to all of them.
-type recorders []schedule.Recorder
+// hardLimit is when a pass is cut off that does not end by itself: a pass
+// begins no further round after its limit, and one round takes no longer.
+func hardLimit(limit time.Duration) time.Duration { return 2*limit + 10*time.Second }
 
-// JobStarted is part of [schedule.Recorder].
-func (r recorders) JobStarted(run schedule.Run) {
-	for _, one := range r {
-		one.JobStarted(run)
+func (d *Daemon) purge(ctx context.Context) (schedule.Result, error) {
+	policy := purge.PolicyOf(d.cfg)
+	policy.Act = !d.Stores.Mode.Observes(ctx)
+	amounts, err := purge.Apply(ctx, d.Postgres, d.Redis, stores.Brokers{Settings: d.cfg.RocketMQ, Store: d.Postgres}, policy, purge.By{Actor: actor, Reason: "purge.schedule"})
+	result := schedule.Result{}
+	for _, a := range amounts {
+		result[string(a.Kind)] = int(a.Count)
 	}
-}
-
-// JobFinished is part of [schedule.Recorder].
-func (r recorders) JobFinished(run schedule.Run) {
-	for _, one := range r {
-		one.JobFinished(run)
-	}
-}
-
-// JobSkipped is part of [schedule.Recorder].
-func (r recorders) JobSkipped(job string, reason error) {
-	for _, one := range r {
-		one.JobSkipped(job, reason)
-	}
-}
-
-// leaseState is what /readyz tells of the lease.
-type leaseState struct {
-	metrics *observe.Metrics
-
-	mu    sync.Mutex
-	state admin.LeaseState
-	since time.Time
-}
-
-func (l *leaseState) set(state admin.LeaseState) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.state, l.since = state, time.Now()
-	l.metrics.SetLease(state == admin.LeaseHeld, state == admin.LeaseLost)
-}
-
-func (l *leaseState) get() admin.Lease {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return admin.Lease{State: l.state, Since: l.since}
-}
-
-// adminServer serves health, readiness and metrics, and the pages that were
-// added.
-func (d *Daemon) adminServer(state *leaseState) (*admin.Server, error) {
-	c := d.cfg.Admin
-	encryption, err := serverTLS(c)
-	if err != nil {
-		return nil, err
-	}
-	server := admin.New(admin.Options{
-		TLS: encryption, Listen: c.Listen, AllowRemote: c.AllowRemote, AllowedHosts: c.AllowedHosts, CheckTimeout: c.CheckTimeout,
-		Lease: state.get, Mode: func(ctx context.Context) string { return d.Mode(ctx).Mode() }, Metrics: d.metrics.Handler(), Logger: d.log,
-		Stalled: d.Stalled,
-		Checks: []admin.Check{
-			{Name: "redis", Run: d.clients.Ping},
-			{Name: "postgres", Run: d.Postgres.Ping},
-			{Name: "rocketmq", Run: d.probe},
-		},
-	})
-	if d.pages != nil {
-		if err := d.pages(d, server); err != nil {
-			return nil, err
-		}
-	}
-	return server, nil
-}
-
-// serverTLS is the admin server's certificate; nil without one.
-func serverTLS(c config.Admin) (*tls.Config, error) {
-	if c.TLSCertFile == "" {
-		return nil, nil
-	}
-	pair, err := tls.LoadX509KeyPair(c.TLSCertFile, c.TLSKeyFile)
-	if err != nil {
-		return nil, fmt.Errorf("admin.tls_cert_file and admin.tls_key_file: %w", err)
-	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}}, nil
+	return result, err
 }

@@ -14,7 +14,7 @@ func (d *Daemon) newNotifier() *notify.Notifier {
 		return nil
 	}
 	return notify.New(notify.Options{
-		URL: w.URL, Secret: w.Secret, Timeout: w.Timeout, Every: w.Every, Tasks: d.comparison.postgres,
+		URL: w.URL, Secret: w.Secret, Timeout: w.Timeout, Every: w.Every, Tasks: d.comparing.Postgres,
 		Halts: []string{reservation.TaskReleaseStorm, reservation.TaskPostgresChanged, fencer.TaskFenceNotReady},
 		Log:   d.log, Delivered: d.metrics.WebhookAnswered,
 	})

@@ -4,39 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/runs"
-	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/reconcile"
 )
-
-// Names of the jobs, in the order in which a single pass runs them: what the
-// scanner leaves to the fencer, and the fencer to the compensator, is settled
-// in the same pass, and nothing of it while PostgreSQL has changed.
-const (
-	JobRefence     = "refence"
-	JobScanner     = "scanner"
-	JobFencer      = "fencer"
-	JobCompensator = "compensator"
-)
-
-// worker is a job's pass.
-type worker struct {
-	name string
-	pass func(context.Context) (*pass.Tally, error)
-}
-
-func (d *Daemon) workers() []worker {
-	return []worker{
-		{JobRefence, d.refencer.Pass},
-		{JobScanner, d.scanner.Pass},
-		{JobFencer, d.fencer.Pass},
-		{JobCompensator, d.compensator.Pass},
-		{JobTransfer, d.transferPass},
-	}
-}
 
 // Verdict is what one pass of every worker came to.
 type Verdict struct {
@@ -64,7 +36,7 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 	var v Verdict
 	for _, w := range d.workers() {
 		tally, err := w.pass(ctx)
-		d.count(tally)
+		d.Monitor.Decided(tally)
 		job := JobVerdict{Job: w.name, Counts: tally.Counts(), Rows: tally.ByRow(), Decisions: tally.Sorted()}
 		if err != nil {
 			job.Error = err.Error()
@@ -79,7 +51,7 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 func (d *Daemon) compareOnce(ctx context.Context) (runs.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.Reconcile.QuickLimit)
 	defer cancel()
-	out, err := d.comparison.runner.Run(ctx, d.request(ctx, false))
+	out, err := d.runner.Run(ctx, d.request(ctx, false))
 	if err == nil {
 		d.placeOrders(ctx, out.Report)
 	}
@@ -99,25 +71,6 @@ func (v Verdict) with(out runs.Outcome, err error) Verdict {
 	}
 	v.Jobs = append(v.Jobs, job)
 	return v
-}
-
-// job makes a scheduled job of a worker.
-func (d *Daemon) job(w worker) func(context.Context) (schedule.Result, error) {
-	return func(ctx context.Context) (schedule.Result, error) {
-		began := time.Now()
-		acting := !d.mode.Observes(ctx)
-		tally, err := w.pass(ctx)
-		d.smooth.note(w.name, began, acting && wentThrough(tally, err))
-		d.count(tally)
-		return schedule.Result(tally.Counts()), err
-	}
-}
-
-// count exports what a pass decided.
-func (d *Daemon) count(tally *pass.Tally) {
-	for decision, n := range tally.Decisions {
-		d.metrics.Decided(pass.RowName(decision.Row), string(decision.Verb), n)
-	}
 }
 
 // errIncomplete ends a command with the status of incomplete evidence.

@@ -23,7 +23,7 @@ type Broker interface {
 // to another broker. With [Daemon.Step] it lets package histories decide what happens
 // when, to a daemon that is wired as in production. Call it before any job runs.
 func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
-	for _, clients := range []*redisstore.Clients{d.clients, d.comparison.clients} {
+	for _, clients := range []*redisstore.Clients{d.RedisClients(), d.comparing.RedisClients()} {
 		clients.Mutating.AddHook(hook)
 		clients.Reading.AddHook(hook)
 	}
@@ -32,12 +32,7 @@ func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
 
 // Step runs one pass of a worker or of a comparison, without the schedule and the lease.
 func (d *Daemon) Step(ctx context.Context, job string) (schedule.Result, error) {
-	for _, w := range d.workers() {
-		if w.name == job {
-			return d.job(w)(ctx)
-		}
-	}
-	for _, c := range d.comparisons() {
+	for _, c := range d.jobs() {
 		if c.Name == job {
 			return c.Run(ctx)
 		}

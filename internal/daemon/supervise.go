@@ -3,7 +3,6 @@ package daemon
 import (
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/config"
 )
 
@@ -18,19 +17,12 @@ type Supervisor interface {
 	Stopping(limit time.Duration)
 }
 
-// nobody is the supervisor of a daemon that none watches.
-type nobody struct{}
+// unsupervised is the supervisor of a daemon that none watches.
+type unsupervised struct{}
 
-func (nobody) Ready(string)           {}
-func (nobody) Status(string)          {}
-func (nobody) Stopping(time.Duration) {}
-
-func orNobody(s Supervisor) Supervisor {
-	if s == nil {
-		return nobody{}
-	}
-	return s
-}
+func (unsupervised) Ready(string)           {}
+func (unsupervised) Status(string)          {}
+func (unsupervised) Stopping(time.Duration) {}
 
 // CloseLimit is the time that [Daemon.Close] should be given.
 const CloseLimit = 5 * time.Second
@@ -61,36 +53,4 @@ func (d *Daemon) NextRuns() map[string]time.Time {
 		}
 	}
 	return next
-}
-
-// Reload takes over from c what can change while the daemon runs, for passes
-// and sends that begin from now on. It lists the paths of what it took over, and
-// of what differs from the settings in force and needs a restart.
-//
-// How long refused messages are remembered stays as it was at the start.
-func (d *Daemon) Reload(c config.Config) (taken, restart []string) {
-	d.reloading.Lock()
-	defer d.reloading.Unlock()
-	d.live, taken, restart = d.live.Reload(c)
-	d.setPolicy(d.live)
-	d.gate.SetMax(maxRelease(d.live))
-	d.sender.SetRate(d.live.RocketMQ.SendRate)
-	return taken, restart
-}
-
-// inForce is the settings with what reloads took over.
-func (d *Daemon) inForce() config.Config {
-	d.reloading.Lock()
-	defer d.reloading.Unlock()
-	return d.live
-}
-
-func (d *Daemon) setPolicy(c config.Config) {
-	policy := c.Policy()
-	d.policies.Store(&policy)
-}
-
-func maxRelease(c config.Config) fencer.MaxRelease {
-	m := c.Fencer.MaxRelease
-	return fencer.MaxRelease{Percent: m.Percent, Min: m.Min, Window: m.Window}
 }

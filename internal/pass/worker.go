@@ -61,3 +61,10 @@ func Finish(ctx context.Context, tasks Tasks, tally *Tally) (taken bool) {
 }
 
 const reportTimeout = 5 * time.Second
+
+// The workers' job names.
+const (
+	JobScanner     = "scanner"
+	JobFencer      = "fencer"
+	JobCompensator = "compensator"
+)

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -22,8 +23,6 @@ import (
 type Options struct {
 	Log    *slog.Logger // nil: the default logger
 	DryRun bool         // change nothing, whatever the mode
-	// Veto, if set, can forbid a change that the mode allows. The daemon checks its lease here.
-	Veto func() error
 }
 
 // Stores are the guarded connections of one process.
@@ -39,7 +38,7 @@ type Stores struct {
 
 	settings config.Config
 	log      *slog.Logger
-	veto     func() error
+	lease    *atomic.Pointer[pgstore.Lease] // shared with separate stores
 	redis    *Redis
 }
 
@@ -79,7 +78,7 @@ func StartLimit(c config.Config) time.Duration {
 func open(ctx context.Context, c config.Config, o Options, connect func(context.Context, *Stores) error) (*Stores, error) {
 	ctx, cancel := context.WithTimeout(ctx, StartLimit(c))
 	defer cancel()
-	s := &Stores{settings: c, log: cmp.Or(o.Log, slog.Default()), veto: o.Veto}
+	s := &Stores{settings: c, log: cmp.Or(o.Log, slog.Default()), lease: new(atomic.Pointer[pgstore.Lease])}
 	if err := s.openPostgres(ctx, "reconciler"); err != nil {
 		return nil, err
 	}
@@ -99,7 +98,7 @@ func open(ctx context.Context, c config.Config, o Options, connect func(context.
 // must not keep the workers waiting for a connection. It has no RocketMQ and makes
 // no spans. name shows in pg_stat_activity.
 func (s *Stores) Separate(ctx context.Context, name string, postgresConns int) (*Stores, error) {
-	separate := &Stores{Mode: s.Mode, settings: s.settings, log: s.log, veto: s.veto}
+	separate := &Stores{Mode: s.Mode, settings: s.settings, log: s.log, lease: s.lease}
 	separate.settings.Postgres.MaxConns = postgresConns
 	separate.settings.Tracing.Endpoint = ""
 	if err := separate.openPostgres(ctx, name); err != nil {
@@ -112,12 +111,14 @@ func (s *Stores) Separate(ctx context.Context, name string, postgresConns int) (
 	return separate, nil
 }
 
+// RequireLease forbids changes once the lease is no longer valid; nil ends the requirement.
+// A process that was suspended during a pass must not act on what it read before.
+func (s *Stores) RequireLease(lease *pgstore.Lease) { s.lease.Store(lease) }
+
 // Permit returns the reason why nothing may be changed now, or nil.
 func (s *Stores) Permit(ctx context.Context) error {
-	if s.veto != nil {
-		if err := s.veto(); err != nil {
-			return err
-		}
+	if lease := s.lease.Load(); lease != nil && !lease.Valid() {
+		return errors.New("the lease is not valid any more: nothing is changed")
 	}
 	return s.Mode.Permit(ctx)
 }

@@ -3,7 +3,7 @@ package view
 import (
 	"time"
 
-	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
@@ -106,7 +106,7 @@ type Unread struct {
 }
 
 // OfExplanation is an explanation, with users by their hash.
-func OfExplanation(e daemon.Explanation, hasher observe.UserHasher) Explanation {
+func OfExplanation(e inspect.Explanation, hasher observe.UserHasher) Explanation {
 	m := e.Input.Member
 	v := Explanation{
 		Schema: 1, ReservationID: e.ID, Held: e.Held, Postgres: ofRecord(e), Indexes: []Indexed{}, Unread: OfUnread(e.Unread),
@@ -164,7 +164,7 @@ func ofHash(m reservation.Member, hasher observe.UserHasher) *Hash {
 	return v
 }
 
-func ofRecord(e daemon.Explanation) Record {
+func ofRecord(e inspect.Explanation) Record {
 	p := Record{State: string(e.Input.Orders.State), Cause: e.Input.Orders.Cause, Orders: []Order{}}
 	if c := e.Record.Claim; c != nil {
 		p.Claim, p.ClaimedBy, p.ClaimedAt, p.Reason = string(c.Outcome), c.ClaimedBy, OrNull(c.ClaimedAt), c.Reason
@@ -176,7 +176,7 @@ func ofRecord(e daemon.Explanation) Record {
 }
 
 // OfUnread converts the sources that did not answer.
-func OfUnread(unread []daemon.Unread) []Unread {
+func OfUnread(unread []inspect.Unread) []Unread {
 	views := make([]Unread, len(unread))
 	for i, u := range unread {
 		views[i] = Unread(u)
@@ -214,7 +214,7 @@ type Result struct {
 }
 
 // OfRequest is what was found of a request.
-func OfRequest(f daemon.RequestFinding, hasher observe.UserHasher) RequestFinding {
+func OfRequest(f inspect.RequestFinding, hasher observe.UserHasher) RequestFinding {
 	v := RequestFinding{
 		Schema: 1, RequestID: f.RequestID, Results: []Result{}, Orders: ofOrders(f.Orders),
 		Reservations: ofExplanations(f.Reservations, hasher), Unread: OfUnread(f.Unread),
@@ -247,7 +247,7 @@ type Marker struct {
 }
 
 // OfUser is what was found of a user.
-func OfUser(userID string, f daemon.UserFinding, hasher observe.UserHasher) UserFinding {
+func OfUser(userID string, f inspect.UserFinding, hasher observe.UserHasher) UserFinding {
 	v := UserFinding{
 		Schema: 1, UserIDHash: hasher.Hash(userID), Markers: []Marker{}, Orders: ofOrders(f.Orders),
 		Reservations: ofExplanations(f.Reservations, hasher), Unread: OfUnread(f.Unread),
@@ -266,7 +266,7 @@ func ofOrders(found []pgstore.FoundOrder) []Order {
 	return orders
 }
 
-func ofExplanations(all []daemon.Explanation, hasher observe.UserHasher) []Explanation {
+func ofExplanations(all []inspect.Explanation, hasher observe.UserHasher) []Explanation {
 	views := make([]Explanation, len(all))
 	for i, e := range all {
 		views[i] = OfExplanation(e, hasher)

@@ -3,7 +3,7 @@ package view
 import (
 	"time"
 
-	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pass"
 )
 
@@ -47,7 +47,7 @@ type Waits struct {
 }
 
 // OfStatus converts a status.
-func OfStatus(s daemon.Status) Status {
+func OfStatus(s inspect.Status) Status {
 	v := Status{
 		Schema: 1, Mode: OfMode(s.Mode), Waiting: NonNil(s.Waiting), Looked: s.Looked, Truncated: s.Truncated, OpenTasks: len(s.Tasks), NotReady: s.NotReady,
 		Incomplete: NonNil(s.Incomplete), Scopes: []Backlog{}, Halts: []Task{}, Jobs: []Job{},

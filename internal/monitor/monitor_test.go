@@ -1,4 +1,4 @@
-package daemon
+package monitor
 
 import (
 	"errors"
@@ -16,9 +16,9 @@ import (
 )
 
 // Only what somebody is to act on is missing or uneven.
-func TestStockOfEveryStanding(t *testing.T) {
+func TestStockOfEveryCondition(t *testing.T) {
 	now := time.Now()
-	w := &watcher{uneven: map[reservation.Scope]time.Time{}}
+	w := &Monitor{uneven: map[reservation.Scope]time.Time{}}
 	var registered []pgstore.RegisteredScope
 	var snapshots []redisstore.Snapshot
 	add := func(version, bucket int64, s redisstore.Snapshot, change func(*pgstore.RegisteredScope)) {
@@ -70,7 +70,7 @@ func TestDeviationBesideUnreadScopes(t *testing.T) {
 		return reconcile.ScopeReport{Scope: s, Redis: &reconcile.RedisCount{Initial: n(10), Available: n(available), Reserved: n(5)}, Deviation: n(count)}
 	}
 	unread := reconcile.ScopeReport{Scope: a, Verdict: reconcile.VerdictIncomplete}
-	var c comparison
+	var c Monitor
 	for i, tt := range []struct {
 		report reconcile.Report
 		want   deviation

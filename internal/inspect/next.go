@@ -1,4 +1,4 @@
-package daemon
+package inspect
 
 import (
 	"cmp"
@@ -39,29 +39,29 @@ type situation struct {
 // situation reads what could hold work back. Without PostgreSQL nothing is
 // known of it, and nothing works either.
 func (i *Inspector) situation(ctx context.Context) situation {
-	now := situation{mode: mode.State{Configured: i.d.cfg.Mode}}
-	if i.postgresErr != nil {
+	now := situation{mode: mode.State{Configured: i.Config.Mode}}
+	if i.Stores.PostgresErr != nil {
 		return now
 	}
-	lease, err := i.d.Postgres.LeaseHolder(ctx, pgstore.LeaseDaemon)
+	lease, err := i.Stores.Postgres.LeaseHolder(ctx, pgstore.LeaseDaemon)
 	if err != nil {
 		return now
 	}
-	jobs, err := i.d.Postgres.Jobs(ctx)
+	jobs, err := i.Stores.Postgres.Jobs(ctx)
 	if err != nil {
 		return now
 	}
-	if now.halts, err = i.d.Postgres.Halts(ctx); err != nil {
+	if now.halts, err = i.Stores.Postgres.Halts(ctx); err != nil {
 		return now
 	}
-	now.mode = i.d.Mode(ctx)
+	now.mode = i.Stores.Mode.Now(ctx)
 	now.known, now.running = true, lease.Held
 	for _, j := range jobs {
 		if j.Paused {
 			now.paused = append(now.paused, j)
 		}
 	}
-	now.notReady = i.d.Postgres.FenceReady(ctx) != nil
+	now.notReady = i.Stores.Postgres.FenceReady(ctx) != nil
 	return now
 }
 
@@ -184,7 +184,7 @@ var causes = map[string]string{
 	"hash_missing":                "an index names it, and its hash is gone; stock is never moved on such ground",
 	"decided":                     "Redis shows its final status",
 	"orders_not_read":             "PostgreSQL did not answer, and nothing is decided without it",
-	"confirm_manual":              "its order exists although it was to be released, and fencer.confirm is manual",
+	"confirm_manual":              "its order exists although it was to be released, anreader.confirm is manual",
 	"order_exists":                "PostgreSQL has its order, and that is final",
 	"release_pending":             "it is to be released, and PostgreSQL has neither an order nor a fence yet",
 	"rejected":                    "the consumer has rejected it for good",
@@ -248,11 +248,11 @@ func firstWorker(e Explanation, c config.Config) (name string, every time.Durati
 	scanners := row == 1 || row == 2 || row == 6 || row == 9 && e.Action.Verb != reservation.VerbRelease
 	switch {
 	case scanners && m.InPending && (!m.InExpiry || m.PendingScoreMS <= m.ExpiryScoreMS || e.Action.Verb == reservation.VerbSend):
-		return JobScanner, c.Scanner.Every
+		return pass.JobScanner, c.Scanner.Every
 	case row >= 3 && row <= 5:
-		return JobCompensator, c.Compensator.Every
+		return pass.JobCompensator, c.Compensator.Every
 	default:
-		return JobFencer, c.Fencer.Every
+		return pass.JobFencer, c.Fencer.Every
 	}
 }
 
@@ -260,7 +260,7 @@ func firstWorker(e Explanation, c config.Config) (name string, every time.Durati
 func when(e Explanation, worker string, every time.Duration) (string, time.Time) {
 	m := e.Input.Member
 	due, in := m.ExpiryScoreMS, reservation.ReservationExpiry
-	if worker == JobScanner {
+	if worker == pass.JobScanner {
 		due, in = m.PendingScoreMS, reservation.SendPending
 	}
 	if in == reservation.ReservationExpiry && !m.InExpiry || in == reservation.SendPending && !m.InPending {

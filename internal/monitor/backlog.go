@@ -1,4 +1,4 @@
-package daemon
+package monitor
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -16,9 +17,9 @@ import (
 // worked on, for the metrics: what lies in a held or lost one is no backlog. It also
 // ends tasks of outages that are over, and lets the evidence forget messages that no
 // live version can ask for.
-func (d *Daemon) watchBacklog(ctx context.Context) (schedule.Result, error) {
-	d.metrics.SetActing(!d.mode.Observes(ctx)) // first: with PostgreSQL away it is observe
-	registered, err := d.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+func (m *Monitor) Backlog(ctx context.Context, policy reservation.Policy) (schedule.Result, error) {
+	m.metrics.SetActing(!m.stores.Mode.Observes(ctx)) // first: with PostgreSQL away it is observe
+	registered, err := m.stores.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})
 	if err != nil {
 		return nil, err
 	}
@@ -30,8 +31,8 @@ func (d *Daemon) watchBacklog(ctx context.Context) (schedule.Result, error) {
 		}
 	}
 	var scopes []reservation.Scope
-	for i, snapshot := range d.Redis.Snapshots(ctx, names) {
-		if standingOf(registered[i], snapshot) == scopeWorkable {
+	for i, snapshot := range m.stores.Redis.Snapshots(ctx, names) {
+		if stores.ConditionOf(registered[i], snapshot) == stores.ScopeWorkable {
 			scopes = append(scopes, names[i])
 		}
 	}
@@ -39,7 +40,7 @@ func (d *Daemon) watchBacklog(ctx context.Context) (schedule.Result, error) {
 	var read []reservation.Scope
 	var pending, pendingDue, due int64
 	var pendingAge, dueAge time.Duration
-	for _, b := range d.Redis.Backlogs(ctx, scopes) {
+	for _, b := range m.stores.Redis.Backlogs(ctx, scopes) {
 		if b.Err != nil {
 			tally.Unread(b.Scope, b.Err, redisstore.Damaged(b.Err))
 			continue
@@ -51,29 +52,29 @@ func (d *Daemon) watchBacklog(ctx context.Context) (schedule.Result, error) {
 		pendingAge, dueAge = max(pendingAge, b.PendingAge), max(dueAge, b.ExpiryAge)
 	}
 	if len(read) > 0 || len(scopes) == 0 {
-		d.metrics.SetSendPending(pending, pendingAge)
-		d.metrics.SetReservationExpired(due, dueAge)
-		d.metrics.SetBacklog(JobScanner, int(pendingDue), pendingAge)
-		d.metrics.SetBacklog(JobFencer, int(due), dueAge)
+		m.metrics.SetSendPending(pending, pendingAge)
+		m.metrics.SetReservationExpired(due, dueAge)
+		m.metrics.SetBacklog(pass.JobScanner, int(pendingDue), pendingAge)
+		m.metrics.SetBacklog(pass.JobFencer, int(due), dueAge)
 	} else {
-		d.metrics.BacklogUnknown()
+		m.metrics.BacklogUnknown()
 	}
-	halted, err := d.haltedScopes(ctx, len(registered))
+	halted, err := m.haltedScopes(ctx, len(registered))
 	tally.Failed(err)
 	if err == nil {
-		d.metrics.SetHalted(JobCompensator, halted)
+		m.metrics.SetHalted(pass.JobCompensator, halted)
 	}
-	tally.Failed(d.endOvercome(ctx, read))
+	tally.Failed(m.resolveOutages(ctx, policy, read))
 	if !oldestStart.IsZero() {
-		tally.Failed(d.Evidence.Forget(ctx, oldestStart.UnixMilli()))
+		tally.Failed(m.stores.Evidence.Forget(ctx, oldestStart.UnixMilli()))
 	}
 	return nil, tally.Err()
 }
 
 // haltedScopes is in how many scopes nothing is released now: those with a
 // release storm, or all of them.
-func (d *Daemon) haltedScopes(ctx context.Context, all int) (int, error) {
-	halts, err := d.Postgres.Halts(ctx)
+func (m *Monitor) haltedScopes(ctx context.Context, all int) (int, error) {
+	halts, err := m.stores.Postgres.Halts(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -84,7 +85,7 @@ func (d *Daemon) haltedScopes(ctx context.Context, all int) (int, error) {
 		}
 		storms++
 	}
-	err = d.Postgres.FenceReady(ctx)
+	err = m.stores.Postgres.FenceReady(ctx)
 	if _, missing := errors.AsType[*pgstore.FenceNotReadyError](err); missing {
 		return all, nil
 	}

@@ -1,4 +1,4 @@
-package daemon
+package inspect
 
 import (
 	"strings"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/mode"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -107,7 +108,7 @@ func TestHeldBack(t *testing.T) {
 	e.Input.Member.InExpiry = true
 	now := situation{
 		mode:  mode.State{Configured: config.ModeAct, Switch: pgstore.ModeSwitch{Mode: config.ModeObserve, By: "carol", Reason: "odd numbers"}},
-		known: true, paused: []pgstore.Job{{Name: JobFencer, PausedBy: "dora", PausedReason: "new consumer"}, {Name: JobScanner}}, notReady: true,
+		known: true, paused: []pgstore.Job{{Name: pass.JobFencer, PausedBy: "dora", PausedReason: "new consumer"}, {Name: pass.JobScanner}}, notReady: true,
 		halts: []pgstore.Task{{ID: 7, Kind: "release_storm", Scope: scope.Tag()}, {ID: 8, Kind: "postgres_changed"}, {ID: 9, Kind: "release_storm", Scope: "other"}},
 	}
 	got := strings.Join(now.next(e, config.Default()).HeldBack, "\n")

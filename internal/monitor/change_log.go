@@ -1,4 +1,4 @@
-package daemon
+package monitor
 
 import (
 	"context"
@@ -18,28 +18,33 @@ import (
 // with a line in the log for each that moves stock or is final against what Redis
 // said before: one line per change. What only walks the ordinary path is counted,
 // and told at level debug.
-type effects struct {
+type ChangeLog struct {
 	*redisstore.Store
 	log   *slog.Logger
 	users observe.UserHasher
 }
 
+// LogChanges wraps a store in a [ChangeLog].
+func (m *Monitor) LogChanges(store *redisstore.Store) ChangeLog {
+	return ChangeLog{store, m.log, observe.NewUserHasher(m.cfg.Observe.UserHashKey)}
+}
+
 // Apply is part of [pass.Effects].
-func (e effects) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
+func (e ChangeLog) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
 	began := time.Now()
 	applied := e.Store.Apply(ctx, chains)
 	took := time.Since(began)
 	for _, chain := range applied {
 		for _, one := range chain {
-			e.tell(ctx, one, took)
+			e.logEffect(ctx, one, took)
 		}
 	}
 	return applied
 }
 
-// tell logs one effect that changed something. took is the time of the whole
+// logEffect logs one effect that changed something. took is the time of the whole
 // batch that it was part of.
-func (e effects) tell(ctx context.Context, a reservation.Applied, took time.Duration) {
+func (e ChangeLog) logEffect(ctx context.Context, a reservation.Applied, took time.Duration) {
 	var message string
 	level := slog.LevelDebug
 	switch {
@@ -59,7 +64,7 @@ func (e effects) tell(ctx context.Context, a reservation.Applied, took time.Dura
 	if !e.log.Enabled(ctx, level) {
 		return
 	}
-	attrs := e.of(a.Effect.ID, a.Effect.UserID, a.Status)
+	attrs := e.reservationFields(a.Effect.ID, a.Effect.UserID, a.Status)
 	if a.Effect.Reason != "" {
 		attrs = append(attrs, slog.String("reason", a.Effect.Reason))
 	}
@@ -67,13 +72,13 @@ func (e effects) tell(ctx context.Context, a reservation.Applied, took time.Dura
 }
 
 // RestoreOrders is part of [reconcile.Mender].
-func (e effects) RestoreOrders(ctx context.Context, requests []reconcile.RestoreRequest) []reconcile.RestoreReply {
+func (e ChangeLog) RestoreOrders(ctx context.Context, requests []reconcile.RestoreRequest) []reconcile.RestoreReply {
 	began := time.Now()
 	replies := e.Store.RestoreOrders(ctx, requests)
 	took := time.Since(began)
 	for i, r := range replies {
 		if r.Done && r.Code != lua.RestoreExists.String() {
-			attrs := e.of(requests[i].ID, requests[i].Order.UserID, reservation.StatusOrderCreated)
+			attrs := e.reservationFields(requests[i].ID, requests[i].Order.UserID, reservation.StatusOrderCreated)
 			e.line(ctx, slog.LevelInfo, "reservation restored", requests[i].Scope, r.Code, took, attrs...)
 		}
 	}
@@ -81,7 +86,7 @@ func (e effects) RestoreOrders(ctx context.Context, requests []reconcile.Restore
 }
 
 // MoveUnits is part of [transfer.Stocks].
-func (e effects) MoveUnits(ctx context.Context, moves []transfer.Move) []transfer.Outcome {
+func (e ChangeLog) MoveUnits(ctx context.Context, moves []transfer.Move) []transfer.Outcome {
 	began := time.Now()
 	outcomes := e.Store.MoveUnits(ctx, moves)
 	took := time.Since(began)
@@ -95,7 +100,7 @@ func (e effects) MoveUnits(ctx context.Context, moves []transfer.Move) []transfe
 }
 
 // of are the fields that name a reservation.
-func (e effects) of(id, userID string, status reservation.Status) []slog.Attr {
+func (e ChangeLog) reservationFields(id, userID string, status reservation.Status) []slog.Attr {
 	attrs := []slog.Attr{
 		slog.String(observe.FieldReservationID, id), slog.String(observe.FieldMessageID, reservation.MessageID(id)),
 		slog.String(observe.FieldReservationStatus, string(status)),
@@ -107,7 +112,7 @@ func (e effects) of(id, userID string, status reservation.Status) []slog.Attr {
 }
 
 // line writes one line about a change in a scope.
-func (e effects) line(ctx context.Context, level slog.Level, message string, s reservation.Scope, code string, took time.Duration, more ...slog.Attr) {
+func (e ChangeLog) line(ctx context.Context, level slog.Level, message string, s reservation.Scope, code string, took time.Duration, more ...slog.Attr) {
 	attrs := append(slices.Clone(more),
 		observe.Scope(s), slog.Int(observe.FieldRedisSlot, observe.Slot(s)), slog.String(observe.FieldRedisNode, e.NodeOf(ctx, s)),
 		slog.String(observe.FieldLuaCode, code), slog.Float64(observe.FieldLatencyMS, float64(took.Microseconds())/1000))

@@ -1,8 +1,12 @@
-package daemon
+package inspect
 
 import (
+	"cmp"
 	"context"
 	"time"
+
+	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/scanner"
 
 	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/pass"
@@ -29,51 +33,55 @@ type Status struct {
 
 // Status reads the state of everything. It looks at no more than most
 // undecided reservations, and decides what it sees without acting on it.
-func (d *Daemon) Status(ctx context.Context, most int) (Status, error) {
+func (i *Inspector) Status(ctx context.Context, most int) (Status, error) {
 	var s Status
 	var err error
-	if s.Lease, err = d.Postgres.LeaseHolder(ctx, pgstore.LeaseDaemon); err != nil {
+	if s.Lease, err = i.Stores.Postgres.LeaseHolder(ctx, pgstore.LeaseDaemon); err != nil {
 		return s, err
 	}
-	s.Mode = d.Mode(ctx)
-	if s.Jobs, err = d.Postgres.Jobs(ctx); err != nil {
+	s.Mode = i.Stores.Mode.Now(ctx)
+	if s.Jobs, err = i.Stores.Postgres.Jobs(ctx); err != nil {
 		return s, err
 	}
-	if s.Tasks, err = d.Postgres.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {
+	if s.Tasks, err = i.Stores.Postgres.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {
 		return s, err
 	}
-	if s.Halts, err = d.Postgres.Halts(ctx); err != nil {
+	if s.Halts, err = i.Stores.Postgres.Halts(ctx); err != nil {
 		return s, err
 	}
-	if err = d.Postgres.FenceReady(ctx); err != nil {
+	if err = i.Stores.Postgres.FenceReady(ctx); err != nil {
 		s.NotReady = err.Error()
 	}
-	if err = d.Postgres.MustDecide(ctx, d.Redis); err != nil {
+	if err = i.Stores.Postgres.MustDecide(ctx, i.Stores.Redis); err != nil {
 		s.NotReady = err.Error()
 	}
-	registered, err := d.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	registered, err := i.Stores.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})
 	if err != nil {
 		return s, err
 	}
 	scopes := pgstore.ScopesOf(registered)
-	s.Backlogs = d.Redis.Backlogs(ctx, scopes)
+	s.Backlogs = i.Stores.Redis.Backlogs(ctx, scopes)
 	for _, b := range s.Backlogs {
 		if b.Err != nil {
 			s.Incomplete = append(s.Incomplete, b.Err.Error())
 		}
 	}
-	d.countWaiting(ctx, scopes, most, &s)
+	i.countWaiting(ctx, scopes, most, &s)
 	return s, nil
 }
 
 // countWaiting decides every member of reservation_expiry, due or not: each
 // undecided reservation is in it.
-func (d *Daemon) countWaiting(ctx context.Context, scopes []reservation.Scope, most int, s *Status) {
+func (i *Inspector) countWaiting(ctx context.Context, scopes []reservation.Scope, most int, s *Status) {
+	reader := fencer.Fencer{
+		Worker:   pass.Worker{Claims: i.Stores.Postgres, Policy: i.Config.Policy},
+		Messages: i.Stores.Evidence, Resender: cmp.Or(i.Sends, &scanner.Dispatcher{}),
+	}
 	walk := pass.Walk{Index: reservation.ReservationExpiry, All: true}
 	tally := pass.NewTally()
-	limits := pass.Limits{Batch: d.cfg.Fencer.Batch, Items: most, Time: statusLimit}
-	walk.Each(ctx, d.Redis, scopes, limits, tally, func(ctx context.Context, pages []reservation.Page) {
-		for _, in := range d.fencer.Inputs(ctx, pages, tally) {
+	limits := pass.Limits{Batch: i.Config.Fencer.Batch, Items: most, Time: statusLimit}
+	walk.Each(ctx, i.Stores.Redis, scopes, limits, tally, func(ctx context.Context, pages []reservation.Page) {
+		for _, in := range reader.Inputs(ctx, pages, tally) {
 			pass.Decide(in, reservation.ReservationExpiry, tally)
 		}
 	})
@@ -85,3 +93,10 @@ func (d *Daemon) countWaiting(ctx context.Context, scopes []reservation.Scope, m
 }
 
 const statusLimit = 20 * time.Second
+
+// Waiting is the part of [Inspector.Status] that counts what undecided reservations wait for.
+func (i *Inspector) Waiting(ctx context.Context, scopes []reservation.Scope, most int) Status {
+	var s Status
+	i.countWaiting(ctx, scopes, most, &s)
+	return s
+}

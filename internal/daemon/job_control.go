@@ -1,0 +1,63 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/schedule"
+)
+
+// jobGate lets a job run while the lease is valid and nobody has paused it.
+type jobGate struct {
+	store *pgstore.Store
+	lease *pgstore.Lease
+}
+
+// Enter is part of [schedule.Gate].
+func (g jobGate) Enter(ctx context.Context, job string, manual bool) error {
+	// A process that was suspended must not go on with a lease that has passed
+	// to another meanwhile.
+	if !g.lease.Valid() {
+		return fmt.Errorf("the lease is not valid: %w", schedule.ErrStopped)
+	}
+	if !manual {
+		jobs, err := g.store.Jobs(ctx)
+		if err != nil {
+			return fmt.Errorf("cannot read whether the job is paused: %w", err)
+		}
+		for _, j := range jobs {
+			if j.Name == job && j.Paused {
+				return schedule.ErrPaused
+			}
+		}
+	}
+	return nil
+}
+
+// runRequested runs the jobs that people asked for by `job run`.
+func (d *Daemon) runRequested(ctx context.Context, s *schedule.Scheduler) {
+	var runs sync.WaitGroup
+	defer runs.Wait()
+	for ; ctx.Err() == nil; pause(ctx, requestInterval) {
+		names, err := d.Postgres.TakeRunRequests(ctx)
+		if err != nil {
+			d.log.Debug("requests to run jobs cannot be read", "error", err)
+			continue
+		}
+		for _, name := range names {
+			runs.Go(func() {
+				_, err := s.Run(ctx, name)
+				for errors.Is(err, schedule.ErrAlreadyRunning) && ctx.Err() == nil { // by a run that began before
+					pause(ctx, requestInterval)
+					_, err = s.Run(ctx, name)
+				}
+				if err != nil {
+					d.log.Warn("a job run by hand failed", "job", name, "error", err)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,107 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// RequestFinding is everything that is known of one request_id.
+type RequestFinding struct {
+	RequestID    string
+	Results      []ResultFinding
+	Orders       []pgstore.FoundOrder
+	Reservations []Explanation
+	Unread       []Unread
+}
+
+// ResultFinding is what a scope keeps of a request.
+type ResultFinding struct {
+	Scope     reservation.Scope
+	Result    reservation.RequestResult
+	Malformed string // the value, when it is no result
+}
+
+// most bounds what one look-up explains: each reservation is a sweep.
+const most = 20
+
+// Request looks for a request in the scopes that may have it: each scope has one
+// shard for it. Its orders are looked for in PostgreSQL.
+func (i *Inspector) Request(ctx context.Context, requestID string, in In) (RequestFinding, error) {
+	f := RequestFinding{RequestID: requestID}
+	if err := reservation.ValidateID(requestID); err != nil {
+		return f, err
+	}
+	where, err := i.candidates(ctx, in)
+	addUnread(&f.Unread, SourceRedis, err)
+	homes := map[string][]candidate{} // where each reservation is
+	if i.Stores.RedisErr != nil {
+		addUnread(&f.Unread, SourceRedis, i.Stores.RedisErr)
+	} else {
+		i.results(ctx, &f, where, homes)
+	}
+	f.Orders, err = i.orders(ctx, pgstore.OrderQuery{RequestID: requestID, Activities: in.activities(), Limit: most})
+	addUnread(&f.Unread, SourcePostgres, err)
+	f.Reservations = i.explainAll(ctx, homes, f.Orders, where)
+	for _, e := range f.Reservations {
+		f.Unread = joinUnread(f.Unread, e.Unread)
+	}
+	if len(f.Results)+len(f.Orders) == 0 && len(f.Unread) == 0 {
+		return f, fmt.Errorf("no such request in any registered scope: %w", pgstore.ErrNotFound)
+	}
+	return f, nil
+}
+
+// results reads the request's field in the one shard of each scope.
+func (i *Inspector) results(ctx context.Context, f *RequestFinding, where []candidate, homes map[string][]candidate) {
+	asked := make([]reconcile.RequestResult, len(where))
+	for k, c := range where {
+		asked[k] = reconcile.RequestResult{Scope: c.scope, Shard: reservation.RequestShard(f.RequestID), RequestID: f.RequestID}
+	}
+	for k, reply := range i.Stores.Redis.Results(ctx, asked) {
+		addUnread(&f.Unread, SourceRedis, reply.Err)
+		if reply.Err != nil || reply.Value == "" {
+			continue
+		}
+		result, err := reservation.ParseRequestResult(reply.Value)
+		found := ResultFinding{Scope: reply.Scope, Result: result}
+		if err != nil {
+			found.Malformed = err.Error()
+		}
+		f.Results = append(f.Results, found)
+		if result.ReservationID != "" {
+			homes[result.ReservationID] = append(homes[result.ReservationID], where[k])
+		}
+	}
+}
+
+func (i *Inspector) orders(ctx context.Context, q pgstore.OrderQuery) ([]pgstore.FoundOrder, error) {
+	if i.Stores.PostgresErr != nil {
+		return nil, i.Stores.PostgresErr
+	}
+	return i.Stores.Postgres.FindOrders(ctx, q)
+}
+
+// explainAll explains the reservations that Redis named, and those that only
+// their orders name.
+func (i *Inspector) explainAll(
+	ctx context.Context, homes map[string][]candidate, orders []pgstore.FoundOrder, everywhere []candidate,
+) []Explanation {
+	for _, o := range orders {
+		if _, known := homes[o.ReservationID]; !known {
+			homes[o.ReservationID] = everywhere
+		}
+	}
+	ids := slices.Sorted(maps.Keys(homes))
+	now := i.situation(ctx)
+	explained := make([]Explanation, 0, len(ids))
+	for _, id := range ids[:min(len(ids), most)] {
+		explained = append(explained, i.explain(ctx, id, homes[id], now))
+	}
+	return explained
+}

@@ -1,0 +1,54 @@
+package monitor
+
+import (
+	"github.com/seckill/reconciler/reconcile"
+)
+
+// deviation is by how many units the numbers of a scope differ, in either direction.
+type deviation struct{ invariant, count int64 }
+
+// Compared exports what a pass found.
+func (m *Monitor) Compared(r *reconcile.Report) {
+	scopes := map[string]int{
+		string(reconcile.VerdictConsistent): 0, string(reconcile.VerdictDrift): 0, string(reconcile.VerdictIncomplete): 0,
+	}
+	for _, s := range r.Scopes {
+		scopes[string(s.Verdict)]++
+	}
+	m.metrics.SetReconciled(r.Mode, scopes, r.Summary)
+	if sum, known := m.deviation(r); known {
+		m.metrics.SetDeviation(sum.invariant, sum.count)
+	}
+}
+
+// deviation adds up by how much the scopes deviate. One that this pass could not
+// read counts as last compared, so that it neither hides nor stops the others; one
+// that Redis has lost, and one that is no longer there, count no more. It is not
+// known while no scope was ever compared.
+func (m *Monitor) deviation(r *reconcile.Report) (sum deviation, known bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	lost := map[reconcile.Scope]bool{}
+	for _, f := range r.Findings {
+		lost[f.Scope] = lost[f.Scope] || f.Check == reconcile.CheckConfigMissing
+	}
+	now := map[reconcile.Scope]deviation{}
+	for _, s := range r.Scopes {
+		was, compared := m.deviates[s.Scope]
+		if n := s.Redis; n != nil && n.Initial != nil && n.Available != nil && n.Reserved != nil {
+			was.invariant, compared = abs(*n.Initial-*n.Available-*n.Reserved), true
+		}
+		if s.Deviation != nil {
+			was.count = abs(*s.Deviation)
+		}
+		if compared && !lost[s.Scope] {
+			now[s.Scope] = was
+			sum.invariant += was.invariant
+			sum.count += was.count
+		}
+	}
+	m.deviates = now
+	return sum, len(now) > 0 || r.Verdict != reconcile.VerdictIncomplete
+}
+
+func abs(n int64) int64 { return max(n, -n) }

@@ -1,0 +1,117 @@
+package monitor
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/rocketmq"
+	"github.com/seckill/reconciler/internal/schedule"
+)
+
+// sample is the job probe: it asks every service how it is, and exports the
+// answers. What one service does not answer leaves the others' as they are.
+func (m *Monitor) Probe(ctx context.Context) (schedule.Result, error) {
+	var services observe.Services
+	services.Up = map[string]bool{}
+
+	nodes := m.prober.Nodes(ctx, redisstore.Vital)
+	m.logNodes(nodes)
+	services.Up["redis"] = mastersAnswer(nodes)
+
+	offset, postgresErr := m.postgresClock(ctx)
+	services.Up["postgres"] = postgresErr == nil
+	m.metrics.SetRedis(nodes, offset, postgresErr == nil)
+
+	health, brokersErr := m.stores.Evidence.Probe(ctx)
+	brokersErr = errors.Join(brokersErr, health.Err())
+	services.Up["rocketmq"] = brokersErr == nil
+	services.GroupKnown, services.Brokers = health.GroupKnown, brokersUp(health)
+	m.metrics.SetServices(services)
+
+	if postgresErr != nil {
+		return nil, errors.Join(postgresErr, brokersErr) // what follows would fail the same way
+	}
+	return nil, errors.Join(brokersErr, m.sampleScopes(ctx), m.sampleWork(ctx))
+}
+
+func mastersAnswer(nodes []probe.RedisNode) bool {
+	masters := 0
+	for _, n := range nodes {
+		if n.Err != nil && n.Role != probe.RoleReplica && n.Role != probe.RoleSentinel {
+			return false
+		}
+		if n.Err == nil && n.Role == probe.RoleMaster {
+			masters++
+		}
+	}
+	return masters > 0
+}
+
+func brokersUp(h rocketmq.Health) map[string]bool {
+	up := make(map[string]bool, len(h.Brokers)+len(h.Gone))
+	for name, err := range h.Brokers {
+		up[name] = err == nil
+	}
+	for _, name := range h.Gone {
+		up[name] = false
+	}
+	return up
+}
+
+// postgresClock is PostgreSQL's clock minus ours.
+func (m *Monitor) postgresClock(ctx context.Context) (time.Duration, error) {
+	began := time.Now()
+	at, err := m.stores.Postgres.ServerTime(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return at.Sub(began.Add(time.Since(began) / 2)), nil
+}
+
+// logNodes logs what changed: a server that is gone or back, and new entries
+// of a slow log, which is read from the last seen one on and never reset.
+func (m *Monitor) logNodes(nodes []probe.RedisNode) {
+	for _, n := range nodes {
+		log := m.log.With(observe.FieldRedisNode, n.Addr)
+		if was := m.down[n.Addr]; was != (n.Err != nil) {
+			if n.Err != nil {
+				log.Warn("a Redis server does not answer", "role", n.Role, "error", n.Err)
+			} else {
+				log.Info("a Redis server answers again", "role", n.Role)
+			}
+		}
+		m.down[n.Addr] = n.Err != nil
+		if n.SlowTotal < 0 {
+			continue
+		}
+		seen, known := m.slow[n.Addr]
+		m.slow[n.Addr] = n.SlowTotal
+		if slowest, ok := newlySlow(n, seen); ok && known {
+			log.Info("commands were slow", "count", n.SlowTotal-min(seen, n.SlowTotal), "slowest", slowest.Command,
+				observe.FieldLatencyMS, float64(slowest.Took.Microseconds())/1000)
+		}
+	}
+	maps.DeleteFunc(m.down, func(addr string, _ bool) bool {
+		return !slices.ContainsFunc(nodes, func(n probe.RedisNode) bool { return n.Addr == addr })
+	})
+}
+
+// newlySlow is the slowest command that was entered after the first seen ones.
+// A server that was restarted counts from 0 again.
+func newlySlow(n probe.RedisNode, seen int64) (slowest probe.SlowCommand, ok bool) {
+	if n.SlowTotal < seen {
+		seen = 0
+	}
+	for _, c := range n.Slow {
+		if c.ID >= seen && c.Took >= slowest.Took {
+			slowest, ok = c, true
+		}
+	}
+	return slowest, ok
+}

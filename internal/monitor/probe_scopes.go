@@ -1,0 +1,121 @@
+package monitor
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// sizedAtOnce bounds the scopes whose keys one probe measures, at 260 commands each.
+const sizedAtOnce = 8
+
+// sampleScopes exports what the live scopes hold and how big their keys are.
+func (m *Monitor) sampleScopes(ctx context.Context) error {
+	registered, err := m.stores.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	if err != nil {
+		return err
+	}
+	scopes := pgstore.ScopesOf(registered)
+	snapshots := m.redis.Snapshots(ctx, scopes)
+	m.metrics.SetStock(m.stock(registered, snapshots, time.Now()))
+	return m.measure(ctx, scopes)
+}
+
+// stock adds up the scopes, and remembers since when versions have been uneven.
+func (m *Monitor) stock(registered []pgstore.RegisteredScope, snapshots []redisstore.Snapshot, now time.Time) observe.Stock {
+	s := observe.Stock{States: map[string]int{
+		string(lua.StatePrepared): 0, string(lua.StateActive): 0, string(lua.StatePaused): 0, string(lua.StateClosed): 0, "missing": 0, "absent": 0, "unreadable": 0,
+	}}
+	available := map[reservation.Scope][]int64{} // of the buckets on sale, by the version's bucket 0
+	for i, snapshot := range snapshots {
+		switch {
+		case snapshot.Err != nil:
+			s.States["unreadable"]++
+			continue
+		case !snapshot.Configured() && stores.ConditionOf(registered[i], snapshot) == stores.ScopeMissing:
+			s.States["missing"]++
+			continue
+		case !snapshot.Configured():
+			s.States["absent"]++
+			continue
+		}
+		s.States[string(snapshot.State)]++
+		if snapshot.Available == 0 {
+			s.SoldOut++
+		}
+		if snapshot.Initial != snapshot.Available+snapshot.Reserved {
+			s.Deviating++
+		}
+		if snapshot.State != lua.StateActive || snapshot.TimeMS >= registered[i].EndsAt.UnixMilli() {
+			continue
+		}
+		version := registered[i].Scope
+		version.Bucket = 0
+		available[version] = append(available[version], snapshot.Available)
+	}
+	for version, buckets := range available {
+		spread := probe.SpreadOf(buckets)
+		s.MostVariance, s.MostSpread = max(s.MostVariance, spread.Variance), max(s.MostSpread, spread.Max-spread.Min)
+		if spread.Min > 0 || spread.Max == 0 {
+			delete(m.uneven, version)
+			continue
+		}
+		if _, known := m.uneven[version]; !known {
+			m.uneven[version] = now
+		}
+		s.SoldOutUneven = max(s.SoldOutUneven, now.Sub(m.uneven[version]))
+	}
+	maps.DeleteFunc(m.uneven, func(version reservation.Scope, _ time.Time) bool { return available[version] == nil })
+	return s
+}
+
+// measure looks at the keys of the next few scopes, in turn, and exports the
+// biggest of all as last seen.
+func (m *Monitor) measure(ctx context.Context, scopes []reservation.Scope) error {
+	maps.DeleteFunc(m.sizes, func(scope reservation.Scope, _ probe.KeySizes) bool { return !slices.Contains(scopes, scope) })
+	var errs []error
+	for _, k := range m.redis.KeySizes(ctx, m.turn(scopes)) {
+		if k.Err != nil {
+			if !redisstore.Damaged(k.Err) { // that is no failure of the probe: the workers and the comparisons tell of it
+				errs = append(errs, k.Err)
+			}
+			continue
+		}
+		m.rates[k.Scope] = k.RequestRate(m.sizes[k.Scope])
+		m.sizes[k.Scope] = k
+	}
+	maps.DeleteFunc(m.rates, func(scope reservation.Scope, _ float64) bool { _, live := m.sizes[scope]; return !live })
+	keys := observe.Keys{Skew: 1}
+	for scope, k := range m.sizes {
+		keys.MaxFields, keys.Skew = max(keys.MaxFields, k.MaxFields()), max(keys.Skew, k.Skew())
+		keys.Pending, keys.Expiry = max(keys.Pending, k.Pending), max(keys.Expiry, k.Expiry)
+		keys.ShardBytes, keys.PendingBytes = max(keys.ShardBytes, k.ShardBytes), max(keys.PendingBytes, k.PendingBytes)
+		keys.ExpiryBytes, keys.HottestRate = max(keys.ExpiryBytes, k.ExpiryBytes), max(keys.HottestRate, m.rates[scope])
+	}
+	m.metrics.SetKeys(keys)
+	return errors.Join(errs...)
+}
+
+// turn is the next few scopes after the last ones, around the list.
+func (m *Monitor) turn(scopes []reservation.Scope) []reservation.Scope {
+	if len(scopes) <= sizedAtOnce {
+		return scopes
+	}
+	begin := slices.Index(scopes, m.after) + 1 // from the first, if it has gone
+	next := make([]reservation.Scope, sizedAtOnce)
+	for i := range next {
+		next[i] = scopes[(begin+i)%len(scopes)]
+	}
+	m.after = next[len(next)-1]
+	return next
+}

@@ -1,0 +1,116 @@
+package stores
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// claims is PostgreSQL as the workers ask it.
+type Claims struct {
+	*pgstore.Store
+	identity *identity
+}
+
+// ReadyToRelease is part of [fencer.ClaimStore].
+func (c Claims) ReadyToRelease(ctx context.Context) error {
+	scopes, err := c.LiveScopes(ctx)
+	if err != nil {
+		return err
+	}
+	return c.ReadyToReleaseIn(ctx, scopes)
+}
+
+// ReadyToReleaseIn is part of [fencer.ScopedClaimStore].
+func (c Claims) ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error {
+	if err := c.FenceReady(ctx); err != nil {
+		return notReady(err)
+	}
+	halted, err := c.identity.check(ctx, scopes...)
+	if err != nil {
+		return err
+	}
+	if halted {
+		return &fencer.NotReadyError{
+			Kind: fencer.TaskPostgresChanged,
+			Err:  errors.New("PostgreSQL is another one, or went back in time: claims may be lost that Redis shows the effects of"),
+		}
+	}
+	return nil
+}
+
+// Fence is part of [fencer.ClaimStore].
+func (c Claims) Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
+	results, err := c.Store.Fence(ctx, reason, requests)
+	return results, notReady(err)
+}
+
+// Refence is part of [fencer.Refencing].
+func (c Claims) Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
+	results, err := c.Store.Fence(ctx, pgstore.ReasonRefence, requests)
+	return results, notReady(err)
+}
+
+// ChangedTasks is part of [fencer.ChangedPostgres]. It looks for a change first, so
+// that a single pass both finds it and fences again.
+func (c Claims) ChangedTasks(ctx context.Context) (map[int64]time.Time, error) {
+	scopes, err := c.identity.reachable(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.identity.begin(ctx, scopes); err != nil {
+		return nil, err
+	}
+	tasks, err := c.Tasks(ctx, pgstore.TaskFilter{Kinds: []string{reservation.TaskPostgresChanged}, States: pgstore.Unresolved})
+	reported := make(map[int64]time.Time, len(tasks))
+	for _, task := range tasks {
+		reported[task.ID] = task.LastSeenAt
+	}
+	return reported, err
+}
+
+// LiftChanged is part of [fencer.ChangedPostgres]. The check reports a change that
+// nobody has met yet, and from then on the new fences cannot be lost unseen.
+func (c Claims) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error {
+	scopes, err := c.identity.reachable(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := c.identity.check(ctx, scopes...); err != nil {
+		return err
+	}
+	return c.Store.LiftChanged(ctx, tasks, refenced)
+}
+
+// ReleaseUse is part of [fencer.ClaimStore].
+func (c Claims) ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]fencer.ReleaseUse, error) {
+	fenced, err := c.DaemonFences(ctx, scopes, window)
+	if err != nil {
+		return nil, err
+	}
+	halts, err := c.Tasks(ctx, pgstore.TaskFilter{Kinds: []string{fencer.TaskReleaseStorm}, States: pgstore.Unresolved})
+	if err != nil {
+		return nil, err
+	}
+	halted := map[string]bool{}
+	for _, task := range halts {
+		halted[task.Scope] = true
+	}
+	use := make(map[reservation.Scope]fencer.ReleaseUse, len(scopes))
+	for _, s := range scopes {
+		use[s] = fencer.ReleaseUse{Fenced: fenced[s], Halted: halted[s.Tag()]}
+	}
+	return use, nil
+}
+
+// notReady names the halt behind an error of the store.
+func notReady(err error) error {
+	if _, ok := errors.AsType[*pgstore.FenceNotReadyError](err); ok {
+		return &fencer.NotReadyError{Kind: fencer.TaskFenceNotReady, Err: err}
+	}
+	return err
+}

@@ -1,0 +1,135 @@
+package stores
+
+import (
+	"context"
+	"errors"
+
+	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// scopes is the registry in PostgreSQL, with what Redis has of it.
+type Scopes struct {
+	registry *pgstore.Store
+	redis    *redisstore.Store
+	identity *identity
+	mark     retentionMark
+}
+
+// ForWorkers returns the scopes and the claims as the workers use them. Both check PostgreSQL's identity.
+func (s *Stores) ForWorkers() (*Scopes, Claims) {
+	id := &identity{postgres: s.Postgres, redis: s.Redis, observes: s.Mode.Observes, log: s.log}
+	return &Scopes{registry: s.Postgres, redis: s.Redis, identity: id}, Claims{Store: s.Postgres, identity: id}
+}
+
+// Workable is part of [pass.Scopes]. CLOSED versions are workable until their
+// retention (protocol §4), unless Redis has lost them: who closes what is lost
+// gives it up. A scope that was never confirmed, or whose retention has passed by
+// the clock of its own node, which alone counts, is not missing: it is left out.
+// One whose node does not answer is in the list, and among the unanswered. It
+// is the first call of every pass, and compares PostgreSQL's identity with the last
+// one's (protocol §1).
+func (s *Scopes) Workable(ctx context.Context) (pass.Workable, error) {
+	registered, err := s.registry.Scopes(ctx, pgstore.ScopeFilter{RetainedAfter: s.mark.retainedAfter()})
+	if err != nil {
+		return pass.Workable{}, err
+	}
+	names := pgstore.ScopesOf(registered)
+	snapshots := s.redis.Snapshots(ctx, names)
+	if err := s.identity.begin(ctx, answering(names, snapshots)); err != nil {
+		return pass.Workable{}, err
+	}
+	s.mark.note(registered, snapshots)
+	w := pass.Workable{Unanswered: map[reservation.Scope]error{}}
+	lists := map[Condition]*[]reservation.Scope{
+		ScopeWorkable: &w.Scopes, ScopeHeld: &w.Held, ScopeHeldMissing: &w.HeldMissing, ScopeGivenUp: &w.GivenUp, ScopeMissing: &w.Missing,
+	}
+	for i, snapshot := range snapshots {
+		if list := lists[ConditionOf(registered[i], snapshot)]; list != nil {
+			*list = append(*list, names[i])
+		}
+		if snapshot.Err != nil && !redisstore.Damaged(snapshot.Err) {
+			w.Unanswered[names[i]] = snapshot.Err
+		}
+	}
+	return w, nil
+}
+
+// Condition is what a registered scope is to the workers.
+type Condition int
+
+const (
+	ScopeOver        Condition = iota // its retention has passed
+	ScopeUnopened                     // it was never seen in Redis
+	ScopeWorkable                     // also where its node does not answer
+	ScopeHeld                         // a person holds it
+	ScopeMissing                      // Redis has lost it
+	ScopeHeldMissing                  // the same, and a person holds it
+	ScopeGivenUp                      // the same, and a person has closed it
+)
+
+func ConditionOf(r pgstore.RegisteredScope, snapshot redisstore.Snapshot) Condition {
+	there := snapshot.Err != nil || snapshot.Configured()
+	switch {
+	case retentionPassed(r, snapshot):
+		return ScopeOver
+	case there && r.Hold == nil:
+		return ScopeWorkable
+	case there:
+		return ScopeHeld
+	case r.ConfirmedAt.IsZero():
+		return ScopeUnopened
+	case r.Hold != nil:
+		return ScopeHeldMissing
+	case r.State == reservation.ScopeClosed:
+		return ScopeGivenUp
+	default:
+		return ScopeMissing
+	}
+}
+
+// Held is part of [pass.Scopes].
+func (s *Scopes) Held(ctx context.Context) (map[reservation.Scope]bool, error) {
+	held, err := s.registry.HeldScopes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	names := make(map[reservation.Scope]bool, len(held))
+	for _, scope := range held {
+		names[scope] = true
+	}
+	return names, nil
+}
+
+// Reserved is part of [fencer.Stock].
+func (s *Scopes) Reserved(ctx context.Context, scopes []reservation.Scope) []fencer.Reserved {
+	reserved := make([]fencer.Reserved, len(scopes))
+	for i, snapshot := range s.redis.Snapshots(ctx, scopes) {
+		r := fencer.Reserved{Units: snapshot.Reserved, Err: snapshot.Err}
+		if r.Err == nil && !snapshot.Configured() {
+			r.Err = redisstore.ErrNoStock
+		}
+		r.Broken = errors.Is(r.Err, redisstore.ErrNoStock) || r.Err != nil && lua.Classify(r.Err) == lua.ClassData
+		reserved[i] = r
+	}
+	return reserved
+}
+
+// Unregistered is part of [fencer.Registered].
+func (s *Scopes) Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error) {
+	skus, err := s.registry.SKUs(ctx, "", "")
+	if err != nil {
+		return nil, []error{err}
+	}
+	for _, reply := range s.redis.Unregistered(ctx, skus) {
+		lacking = append(lacking, reply.Scopes...)
+		if reply.Err != nil {
+			failures = append(failures, reply.Err)
+		}
+	}
+	return lacking, failures
+}
