@@ -27,10 +27,8 @@ func (v Violation) String() string {
 	return text
 }
 
-// Check says which promises of protocol.md the state breaks. At rest says
-// whether everything has come to its end: then L1 and L2 must hold too. orphans
-// are the ids of the reservations that are expected to wait for a person: none
-// once the person has approved.
+// Check lists the promises that the state breaks. With atRest, L1 and L2 must hold too.
+// orphans are the reservations that may still wait for a person.
 func (s *State) Check(atRest bool, orphans []string) []Violation {
 	var all []Violation
 	users := map[string]string{} // user → live reservation, over all buckets
@@ -67,7 +65,7 @@ func (c *checker) brokenf(promise, subject, format string, args ...any) {
 	c.found = append(c.found, Violation{promise, c.scope.Scope.Tag(), subject, fmt.Sprintf(format, args...)})
 }
 
-// safety is S1 and the part of S2 that single reservations show. It holds at
+// safety checks S1 and the part of S2 that single reservations show. It holds at
 // every moment, moving or not.
 func (c *checker) safety() {
 	for id, r := range c.scope.Reservations {
@@ -91,9 +89,8 @@ func (c *checker) safety() {
 	}
 }
 
-// stock is what a scope's numbers promise. All of them are changed by one
-// script at a time, so they hold at every moment; the hashes are counted
-// later than the numbers, so released_total may only lag behind while things move.
+// stock checks a scope's counters. Scripts change them atomically, so they add up at every moment.
+// The hashes are read after the counters, so released_total may lag behind them during the sale.
 func (c *checker) stock(registered int64) {
 	s := c.scope
 	if s.Initial != registered+s.In-s.Out {
@@ -111,7 +108,7 @@ func (c *checker) stock(registered int64) {
 	}
 }
 
-// rest is what holds once everything is decided.
+// rest checks what holds once everything is decided.
 func (c *checker) rest() {
 	s := c.scope
 	if open := s.count((*Reservation).Open); open > 0 {
@@ -139,7 +136,7 @@ func (c *checker) rest() {
 
 // checkTransfers: the units in all buckets and on their way between two are those
 // that were allocated, at every moment. In the end nothing is on its way, and
-// nothing is in two buckets (protocol §4).
+// nothing is in two buckets.
 func (s *State) checkTransfers(atRest bool) []Violation {
 	var found []Violation
 	brokenf := func(subject, format string, args ...any) {
@@ -168,7 +165,7 @@ func (s *State) checkTransfers(atRest bool) []Violation {
 	return found
 }
 
-// checkOrders is the order side's own sums, which hold at every moment.
+// checkOrders checks the shop's own sums, which hold at every moment.
 func (s *State) checkOrders() []Violation {
 	var found []Violation
 	brokenf := func(subject, format string, args ...any) {

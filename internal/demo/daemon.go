@@ -35,10 +35,9 @@ type daemon struct {
 	ended   chan struct{} // closed when the process is gone
 	endErr  error         // how it ended, once ended is closed
 
-	mu    sync.Mutex
-	past  map[sample]float64 // of lives that are over
-	now   map[sample]float64 // of this life, as last read
-	lives int
+	mu   sync.Mutex
+	past map[sample]float64 // counters of killed processes
+	now  map[sample]float64 // counters of the running process, as last read
 }
 
 // sample is one counter of /metrics.
@@ -104,8 +103,8 @@ func (d *daemon) reconcile(ctx context.Context, args ...string) (RepairPass, err
 	return pass, nil
 }
 
-// start starts the daemon. It dies with this process: the kernel sees to it,
-// for as long as the thread that started it lives, which is why that is kept.
+// start starts the daemon. The kernel kills it when the thread that started it ends.
+// So that thread is kept for as long as the daemon runs.
 func (d *daemon) start() error {
 	log, err := os.OpenFile(d.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -130,9 +129,6 @@ func (d *daemon) start() error {
 	if err := <-started; err != nil {
 		return fmt.Errorf("start the daemon: %w", err)
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.lives++
 	return nil
 }
 
@@ -195,7 +191,7 @@ func (d *daemon) stop() error {
 	}
 }
 
-// alive says whether the process runs.
+// alive reports whether the process runs.
 func (d *daemon) alive() bool {
 	if d.ended == nil {
 		return false
@@ -267,7 +263,7 @@ func label(m *dto.Metric, name string) string {
 	return ""
 }
 
-// counters are the sums over all lives of the daemon.
+// counters are the sums over all of the daemon's processes.
 func (d *daemon) counters() map[sample]int {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -25,14 +25,14 @@ type Options struct {
 	Buckets int64
 	Rate    float64 // requests per second
 	Seed    uint64  // of the faults
-	Share   float64 // of the reservations that each fault befalls
+	Share   float64 // of the reservations that each fault hits
 
 	// Limit is how long the recovery may take once the last request was made.
 	Limit time.Duration
 
-	Progress io.Writer // gets what happens while it happens
+	Progress io.Writer // receives the progress
 	Terminal bool      // Progress is a terminal: one picture instead of many lines
-	Colour   bool      // titles may stand out
+	Colour   bool      // titles are bold
 }
 
 // Default is the demo at full size.
@@ -46,7 +46,7 @@ func Default() Options {
 // a person who types it is not refused.
 func MaxShare() float64 { return float64(1000/(len(shop.AllFaults)-1)) / 1000 }
 
-// Validate reports what makes no demo.
+// Validate refuses options that cannot be played.
 func (o Options) Validate() error {
 	var errs []error
 	if o.Users < 1 || o.Units < 1 || o.Buckets < 1 || o.Rate <= 0 {
@@ -71,15 +71,15 @@ const (
 	rollBackTo  = 0.08             // share of the requests: what a bucket's failover goes back to
 	rollBackAt  = 0.10             // and when it happens, before the broker stops
 	rolledBack  = 1                // the bucket, modulo their number
-	rollBackMin = 10               // reservations: some of them are ordered, whatever befalls them
+	rollBackMin = 10               // reservations to lose: enough that some have an order
 	outageStart = 0.15             // share of the requests
 	outageTime  = 3 * time.Second  // and until the broker serves again: longer than a reservation lives
 	killPause   = time.Second      // before it is started again
 
 	lookEvery          = 2 * time.Second
 	steadyLooks        = 3 // equal looks in a row that mean rest
-	brokenLooks        = 8 // and that mean that nothing will mend what is broken
-	repairPasses       = 5 // the most after the approval: each takes what came free meanwhile
+	brokenLooks        = 8 // equal looks in a row after which a broken promise counts as final
+	repairPasses       = 5 // at most, after the approval
 	consumerGoroutines = 16
 )
 
@@ -90,7 +90,7 @@ type play struct {
 	screen  *screen
 	report  Report
 	sale    *shop.Sale
-	late    *shop.Sale // to those who were turned away: nothing befalls it
+	late    *shop.Sale // sells to those who were turned away, without faults
 	workers []*shop.Consumer
 	saleEnd chan struct{} // closed when the sale is over, late messages included
 	saleErr error         // once saleEnd is closed
@@ -99,8 +99,8 @@ type play struct {
 	approved bool // a person was asked, and said yes
 }
 
-// Run plays the demo. The report is there whatever happens; its verdict says
-// whether every promise was kept. An error means that the demo itself failed.
+// Run plays the demo. It always returns a report, whose verdict tells if every promise was kept.
+// An error means that the demo itself failed.
 func Run(ctx context.Context, o Options) (Report, error) {
 	if err := o.Validate(); err != nil {
 		return Report{}, err
@@ -108,7 +108,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	p := &play{o: o, screen: newScreen(o), report: newReport(o)}
 	err := p.run(ctx)
 	if p.stage != nil {
-		err = errors.Join(err, p.stage.strike())
+		err = errors.Join(err, p.stage.close())
 	}
 	if p.sale != nil {
 		p.report.Sale, p.report.Consumers = p.sale.Tally(), p.events()
@@ -179,7 +179,7 @@ func (p *play) createActivity(ctx context.Context) error {
 
 // command runs a command of the reconciler, and shows it.
 func (p *play) command(ctx context.Context, args ...string) error {
-	p.screen.sayf("reconciler %s", quoteless(args))
+	p.screen.showCommand(args)
 	return p.stage.daemon.run(ctx, args...)
 }
 
@@ -191,8 +191,7 @@ func (p *play) startDaemon(ctx context.Context) error {
 	return p.stage.daemon.await(ctx)
 }
 
-// sell runs the sale until the last request was made. What the faults put off
-// goes on behind it.
+// sell runs the sale until the last request was made. Delayed messages and marks follow in the background.
 func (p *play) sell(ctx context.Context) error {
 	s := p.stage
 	faults := shop.Evenly(p.o.Seed, p.o.Share, shop.AllFaults[1:]...)
@@ -201,14 +200,14 @@ func (p *play) sell(ctx context.Context) error {
 		Transfers: s.transfers,
 	}
 	p.late = &shop.Sale{Gateway: gateway, Rate: p.o.Rate * lateRate}
-	befalls := func(reservationID string) shop.Fault {
+	faultOf := func(reservationID string) shop.Fault {
 		if p.late.Ledger().Has(reservationID) {
 			return shop.None
 		}
 		return faults.Of(reservationID)
 	}
 	for _, kind := range []shop.Kind{shop.Claiming, shop.Unmodified} {
-		p.workers = append(p.workers, &shop.Consumer{Kind: kind, DB: s.shop, Redis: s.client, FaultOf: befalls})
+		p.workers = append(p.workers, &shop.Consumer{Kind: kind, DB: s.shop, Redis: s.client, FaultOf: faultOf})
 	}
 	p.sale = &shop.Sale{
 		Gateway: gateway,
@@ -277,18 +276,15 @@ func (p *play) kill(ctx context.Context, dead func(context.Context) error) error
 	return p.startDaemon(ctx)
 }
 
-// recover waits until nothing moves any more, the bucket apart that lost its
-// writes.
+// recover waits until everything is at rest. The rolled-back bucket is repaired later.
 func (p *play) recover(ctx context.Context) error {
 	return p.limited(ctx, func(ctx context.Context) error {
 		return p.settle(ctx, steadyLooks, p.saleEnd, p.ofTheRollback)
 	})
 }
 
-// settle waits until nothing moves any more: the sale is over, every reservation
-// is decided or in front of a person, nothing is on its way, and so many looks in
-// a row are equal. Then every promise is kept, or stays broken; those that are
-// excused do not count.
+// settle waits until the sale is over, every reservation is decided, and several looks in a row are equal.
+// It waits longer while a promise that is not excused is broken.
 func (p *play) settle(ctx context.Context, looks int, saleEnd <-chan struct{}, excused func(Violation) bool) error {
 	steady, last := 0, ""
 	return p.watch(ctx, func(ctx context.Context, s *State) (bool, error) {
@@ -305,8 +301,7 @@ func (p *play) settle(ctx context.Context, looks int, saleEnd <-chan struct{}, e
 	})
 }
 
-// ofTheRollback says whether a broken promise is that of the bucket that lost its
-// writes, which is not repaired yet.
+// ofTheRollback reports whether the rollback, which is not repaired yet, explains a broken promise.
 func (p *play) ofTheRollback(v Violation) bool {
 	return v.Promise == "L2" && v.Scope == p.sale.Rollback.Scope.Tag()
 }
@@ -332,7 +327,7 @@ func (p *play) repair(ctx context.Context) error {
 // reconcile is one pass.
 func (p *play) reconcile(ctx context.Context) error {
 	command := []string{"reconcile", "--deep", "--repair", "--yes", "--wait", "30s", "--activity", p.stage.activity.ActivityID, "--output", "json"}
-	p.screen.sayf("reconciler %s", quoteless(command))
+	p.screen.showCommand(command)
 	pass, err := p.stage.daemon.reconcile(ctx, command...)
 	if err != nil {
 		return err
@@ -342,9 +337,8 @@ func (p *play) reconcile(ctx context.Context) error {
 	return nil
 }
 
-// approve does what the person would whom the daemon asks: the reservations
-// whose hash the demo deleted are given back, by the same command and through
-// the same fence. What it cannot end is left for the check to name.
+// approve plays the operator: it approves the release of the reservations whose hash the demo deleted.
+// The final check reports whatever is left.
 func (p *play) approve(ctx context.Context) error {
 	if p.report.TimedOut {
 		return nil
@@ -362,7 +356,7 @@ func (p *play) approve(ctx context.Context) error {
 		"task", "approve", "--kind", reservation.TaskOrphanMember, "--max", strconv.Itoa(behindTasks),
 		"--actor", "demo", "--reason", "the demo deleted their hashes", "--yes",
 	}
-	p.screen.sayf("reconciler %s", quoteless(command))
+	p.screen.showCommand(command)
 	p.approved = true
 	if err := p.stage.daemon.run(ctx, command...); err == nil {
 		p.report.Approved = orphans
@@ -387,7 +381,7 @@ func (p *play) heal(ctx context.Context) error {
 	return nil
 }
 
-// waiting are the reservations that are to be in front of a person at the end.
+// waiting lists the reservations that should be waiting for a person.
 func (p *play) waiting(s *State) []string {
 	if p.approved {
 		return nil
@@ -395,7 +389,7 @@ func (p *play) waiting(s *State) []string {
 	return p.expectedOrphans(s)
 }
 
-// count ends everything that moves and checks.
+// count stops the sale and the daemon, and makes the final check.
 func (p *play) count(ctx context.Context) error {
 	s := p.stage
 	s.endSale()
@@ -444,7 +438,7 @@ func (p *play) watch(ctx context.Context, done func(context.Context, *State) (bo
 // look reads the state and checks what holds at every moment.
 func (p *play) look(ctx context.Context) (*State, error) {
 	var s *State
-	err := p.whole(func() (err error) {
+	err := p.withoutFailover(func() (err error) {
 		s, err = Look(ctx, p.stage.client, p.stage.owner, p.stage.activity)
 		return err
 	})
@@ -458,8 +452,8 @@ func (p *play) look(ctx context.Context) (*State, error) {
 	return s, nil
 }
 
-// whole runs do while no failover takes half of what it reads.
-func (p *play) whole(do func() error) error {
+// withoutFailover holds the rollback off while do runs.
+func (p *play) withoutFailover(do func() error) error {
 	if p.sale == nil {
 		return do()
 	}
@@ -476,9 +470,8 @@ func (p *play) events() map[shop.Event]int {
 	return sum
 }
 
-// expectedOrphans are the reservations whose hash the demo itself deleted, but for
-// those that the failover took as a whole, and those whose message the daemon had sent
-// before: they have their order, and a repair brings them back.
+// expectedOrphans lists the reservations whose hash the demo deleted. It leaves out those that the
+// failover took, and those that have an order: a repair restores these.
 func (p *play) expectedOrphans(s *State) []string {
 	lost := p.sale.Rollback.Lost()
 	var ids []string

@@ -2,17 +2,13 @@
 // that package shop knows, lets the daemon repair it, and checks by itself
 // what became of it.
 //
-// The daemon is a process of its own, started from the same binary as anybody
-// would start it, and killed once in the middle. One bucket goes back to an
-// earlier write, as a failover does that loses the newest ones, and is repaired
-// by `reconcile --repair` when the rush is over.
+// The daemon runs as its own process and is killed on the way. A failover takes the newest writes
+// of one bucket, and `reconcile --repair` restores them after the rush.
 //
 // The crowd is uneven: users keep their bucket, and half of the buckets have fewer
-// users than units. What is left there at the end the daemon's rebalancing moves
-// to the sold-out buckets, whose users ask again, until everything is sold. The
+// users than units. Rebalancing moves their leftover units to the sold-out buckets, whose users ask again, until everything is sold. The
 // daemon is killed while it does so, and a failover undoes what one bucket gave.
 //
 // The check ([Look] and [State.Check]) reads Redis and PostgreSQL directly and
-// shares no code with the daemon beyond the names of keys: it would find the
-// daemon out.
+// shares only the names of keys with the daemon, so it does not share the daemon's mistakes.
 package demo

@@ -15,7 +15,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The last units: what is left where few people ask, and those who ask elsewhere.
+// Settings of the phase that moves leftover units to the sold-out buckets.
 const (
 	quietDemand = 0.7                   // users for each unit of the buckets that few people ask for
 	lateRate    = 1. / 3                // of the rush's, at which those ask again who were turned away
@@ -68,10 +68,8 @@ func (p *play) whoAskAgain(not reservation.Scope) []string {
 	})
 }
 
-// rebalance lets users ask again for what is sold out in their buckets, and the
-// daemon move it there, until everything is sold. Meanwhile the daemon is killed
-// between a transfer's journal and its end, and a failover takes the units of the
-// first transfers back to their donor, which nobody asks for any.
+// rebalance lets users ask again in sold-out buckets while the daemon moves units there. On the way,
+// the daemon is killed in the middle of a transfer, and a failover undoes the donor's side of the first ones.
 func (p *play) rebalance(ctx context.Context, donor reservation.Scope, users []string) error {
 	dump, err := p.sale.Gateway.DumpScope(ctx, donor, p.sale.Ledger().Of(donor))
 	if err != nil {
@@ -123,7 +121,7 @@ func (p *play) buckets(users []string) map[reservation.Scope]bool {
 // plan shows what a rebalancing would do.
 func (p *play) plan(ctx context.Context) ([]PlanRole, error) {
 	command := []string{"rebalance", "--plan", "--watch", planWatch, "--activity", p.stage.activity.ActivityID, "--output", "json"}
-	p.screen.sayf("reconciler %s", quoteless(command))
+	p.screen.showCommand(command)
 	roles, err := p.stage.daemon.plan(ctx, command...)
 	for _, r := range roles {
 		p.screen.sayf("  %s", r)
@@ -329,8 +327,7 @@ func (l *LastUnits) finish(s *State, late *shop.Sale) {
 	}
 }
 
-// limited runs a part of the demo that may take as long as the recovery. Beyond
-// that the check says what is wrong.
+// limited runs a phase under the time limit. After a time-out, the final check says what is wrong.
 func (p *play) limited(ctx context.Context, part func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, p.o.Limit)
 	defer cancel()

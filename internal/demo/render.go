@@ -307,7 +307,7 @@ func (r *Report) story() string {
 		r.Users, r.Units, r.Sale.Accepted, r.Sale.Unknown, r.Consumers[shop.EventOrdered], failover, r.DaemonKills, r.Approved, r.Last.Moved, r.Last.Sold, r.Looks, r.Seed)
 }
 
-// VerdictLine is the last word.
+// VerdictLine is the verdict in one line.
 func (r *Report) VerdictLine(colour bool) string {
 	var line string
 	var colours text.Colors
@@ -326,7 +326,7 @@ func (r *Report) VerdictLine(colour bool) string {
 		line = fmt.Sprintf("BROKEN: %d violations of the promises.", len(r.Violations))
 		colours = text.Colors{text.FgRed, text.Bold}
 	default:
-		line = "INCOMPLETE: the demo failed before it could say: " + r.Error
+		line = "INCOMPLETE: the demo failed before the final check: " + r.Error
 		colours = text.Colors{text.FgYellow, text.Bold}
 	}
 	if colour {

@@ -22,7 +22,7 @@ type Verdict string
 const (
 	Kept       Verdict = "kept"       // every promise, at every look and at the end
 	Broken     Verdict = "broken"     // at least one was not
-	Incomplete Verdict = "incomplete" // the demo itself failed before it could say
+	Incomplete Verdict = "incomplete" // the demo itself failed before the final check
 )
 
 // Report is what the demo leaves behind.
@@ -130,7 +130,7 @@ type Ends struct {
 	Gone      int `json:"gone"` // lost by the failover, without an order
 }
 
-// RowCount is how often the daemon decided by one row of the table of protocol §3.
+// RowCount is how often the daemon decided by one row of the decision table.
 type RowCount struct {
 	Row   string         `json:"row"`
 	Count int            `json:"count"`
@@ -230,7 +230,7 @@ func (r *Report) counters(counts map[sample]int) {
 	})
 }
 
-// Results of the daemon's workers that are not deeds.
+// Results that the report leaves out, since the worker changed nothing.
 const (
 	itemSeen    = "seen"
 	itemUnknown = "unknown"
@@ -277,7 +277,7 @@ func (s *ScopeState) counts() ScopeCounts {
 	}
 }
 
-// of is a reservation of the ledger as the state has it; nil if it has not.
+// of returns the state of a reservation in the ledger, or nil.
 func (s *State) of(sold shop.Sold) *Reservation {
 	bucket := sold.Reservation.Bucket
 	if bucket < 0 || bucket >= int64(len(s.Scopes)) {

@@ -189,4 +189,5 @@ func (p *play) openByFault(s *State) string {
 	return strings.Join(parts, "  ")
 }
 
-func quoteless(args []string) string { return strings.Join(args, " ") }
+// showCommand prints a command that the demo is about to run.
+func (s *screen) showCommand(args []string) { s.sayf("reconciler %s", strings.Join(args, " ")) }

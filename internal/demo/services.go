@@ -23,7 +23,7 @@ import (
 	"github.com/seckill/reconciler/lua"
 )
 
-// stage is where the demo plays: services of its own and what it needs to reach them.
+// stage holds the demo's own services and the connections to them.
 type stage struct {
 	dir    string
 	stack  *devstack.Stack
@@ -81,8 +81,7 @@ func claimDir(dir string) (unlock func(), err error) {
 	return unlock, nil
 }
 
-// makeDir makes a directory that PostgreSQL's own account can pass through,
-// which runs the server when we are root.
+// makeDir makes a directory that others can enter: under root, PostgreSQL runs as its own account.
 func makeDir(dir string) error {
 	return os.MkdirAll(dir, 0o755) //nolint:gosec // see above
 }
@@ -95,7 +94,7 @@ func setStage(ctx context.Context, o Options, progress io.Writer) (_ *stage, err
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, s.strike())
+			err = errors.Join(err, s.close())
 		}
 	}()
 	if s.unlock, err = claimDir(s.dir); err != nil {
@@ -134,12 +133,12 @@ func (s *stage) connect(ctx context.Context) (err error) {
 	if s.owner, err = pgxpool.New(ctx, s.stack.PostgresURL(devstack.Database, ownerLogin)); err != nil {
 		return fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
-	shop, err := pgxpool.ParseConfig(s.stack.PostgresURL(devstack.Database, shopLogin))
+	pool, err := pgxpool.ParseConfig(s.stack.PostgresURL(devstack.Database, shopLogin))
 	if err != nil {
 		return fmt.Errorf("connect to PostgreSQL as %s: %w", shopLogin, err)
 	}
-	shop.MaxConns = consumerGoroutines
-	if s.shop, err = pgxpool.NewWithConfig(ctx, shop); err != nil {
+	pool.MaxConns = consumerGoroutines
+	if s.shop, err = pgxpool.NewWithConfig(ctx, pool); err != nil {
 		return fmt.Errorf("connect to PostgreSQL as %s: %w", shopLogin, err)
 	}
 	s.sender, err = rocketmq.NewSender(config.RocketMQ{
@@ -231,8 +230,8 @@ func (s *stage) transfers(ctx context.Context) ([]string, error) {
 	return ids, err
 }
 
-// strike ends everything that the stage holds.
-func (s *stage) strike() error {
+// close stops the services and everything that uses them.
+func (s *stage) close() error {
 	var errs []error
 	ctx, cancel := context.WithTimeout(context.Background(), stopLimit)
 	defer cancel()

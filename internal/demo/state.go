@@ -17,7 +17,7 @@ import (
 )
 
 // State is everything that Redis and PostgreSQL hold of an activity, read once.
-// It means something only while nothing moves.
+// Its parts are read one after the other, so they agree only at rest.
 type State struct {
 	Activity shop.Activity
 	Scopes   []ScopeState
@@ -52,7 +52,7 @@ type Transfer struct {
 	In              int64 // that the receiver got
 }
 
-// Finished says whether nothing is left to be done for it, on either side.
+// Finished reports whether both buckets and the journal are done with the transfer.
 func (t Transfer) Finished() bool {
 	moved, cancelled := t.Out > 0 && t.State == "DONE", t.Out == 0 && t.State == "CANCELLED"
 	return t.Out == t.In && (moved || cancelled)
@@ -75,15 +75,15 @@ type Order struct {
 	Active bool
 }
 
-// Orphan says whether the reservation's hash is gone, its index member is left
+// Orphan reports whether the reservation's hash is gone, its index member is left
 // and there is no order: the daemon may not touch it, a person has to.
 func (r *Reservation) Orphan() bool { return r.Status == "" && r.Indexed && len(r.Orders) == 0 }
 
-// Gone says whether nothing is left of it in Redis but perhaps a receipt, and no
+// Gone reports whether nothing is left of it in Redis but perhaps a receipt, and no
 // order was made of it: it holds no unit.
 func (r *Reservation) Gone() bool { return r.Status == "" && !r.Indexed && len(r.Orders) == 0 }
 
-// Open says whether the daemon still has to decide it.
+// Open reports whether the daemon still has to decide it.
 func (r *Reservation) Open() bool { return r.Status != "" && !r.Status.Terminal() }
 
 // Look reads the state of the activity.
@@ -108,10 +108,8 @@ func Look(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, a
 // journalled.
 const journalTries = 20
 
-// lookBuckets reads the journal of transfers, and each bucket's stock and markers
-// at one moment of its own: what moves units changes both at once. A row is
-// committed before a unit moves, so a journal that is the same before and after
-// names every marker that there was.
+// lookBuckets reads each bucket's stock and transfer markers atomically. A transfer is journalled before
+// it moves a unit. So if the journal is the same before and after, no marker was missed.
 func lookBuckets(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, activity shop.Activity) (*State, error) {
 	journal, err := readJournal(ctx, db, activity)
 	for range journalTries {
@@ -196,8 +194,7 @@ func (s *ScopeState) at(id string) *Reservation {
 	return r
 }
 
-// readNumbers reads the stock and, for each of the transfers, what the bucket has
-// of it by leg.
+// readNumbers reads the stock and, for each transfer, the amount in the bucket's marker by leg.
 func (s *ScopeState) readNumbers(ctx context.Context, client redis.UniversalClient, transfers []Transfer) ([]map[string]int64, error) {
 	var stock *redis.MapStringStringCmd
 	markers := make([]*redis.SliceCmd, len(transfers))
@@ -226,7 +223,7 @@ func (s *ScopeState) readNumbers(ctx context.Context, client redis.UniversalClie
 		if !there {
 			continue
 		}
-		amount, _ := markers[i].Val()[1].(string) // none is no number
+		amount, _ := markers[i].Val()[1].(string) // a missing amount fails to parse
 		n, err := strconv.ParseInt(amount, 10, 64)
 		if err != nil {
 			return nil, fmt.Errorf("the marker of transfer %s: %w", t.ID, err)
@@ -344,8 +341,8 @@ func (s *State) readClaims(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
-// find is the reservation of an id, new if Redis has never heard of it. nil
-// says that the bucket is none of the activity's.
+// find returns the reservation of an id, a new one if Redis does not know it.
+// It returns nil for a bucket that the activity does not have.
 func (s *State) find(id string, bucket int64) *Reservation {
 	if id == "" || bucket < 0 || bucket >= int64(len(s.Scopes)) {
 		return nil
@@ -452,7 +449,7 @@ func (s *ScopeState) Orders() int {
 }
 
 // Deviation is what Redis has reserved beyond the orders and the reservations
-// that wait for a person. At rest it is 0 (protocol L2).
+// that wait for a person. At rest it is 0 (promise L2).
 func (s *ScopeState) Deviation() int64 {
 	return s.Reserved - int64(s.Orders()) - int64(s.count((*Reservation).Orphan))
 }

@@ -84,7 +84,7 @@ func (c *census) expectf(kept bool, format string, args ...any) {
 	}
 }
 
-// asks says whether a task of one of these kinds or causes puts the scope in front of a person.
+// asks reports whether a task of one of these kinds or causes puts the scope in front of a person.
 func (c *census) asks(scope reservation.Scope, about ...string) bool {
 	return slices.ContainsFunc(c.tasks, func(t task) bool {
 		return t.Slot == slotOf(scope) && (slices.Contains(about, t.Kind) || slices.Contains(about, t.Cause))
@@ -134,7 +134,7 @@ func (c *census) countBucket(b bucket, sums *books) {
 	c.expectf(s.Initial == s.Available+s.Reserved && s.Available >= 0, "L2: the stock does not add up: %s has %+v", slot, s)
 }
 
-// holdsUnit checks one reservation, and says whether it accounts for a reserved unit.
+// holdsUnit checks one reservation, and reports whether it accounts for a reserved unit.
 func (c *census) holdsUnit(r *purchase, sums *books) bool {
 	v := c.verdicts[r.id]
 	status := c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "status").Val()

@@ -92,7 +92,7 @@ func (m *master) nameOf(cmd redis.Cmder) string {
 	return cmd.Name()
 }
 
-// writes says whether a command may change a key. The product writes through scripts only.
+// writes reports whether a command may change a key. The product writes through scripts only.
 func writes(cmd redis.Cmder) bool { return cmd.Name() == "evalsha" || cmd.Name() == "eval" }
 
 // execute runs the commands of a process that has been at work since the given step.

@@ -98,7 +98,7 @@ func (w *world) runbook(t task) history {
 	}
 }
 
-// rolling says whether a roll has ended a version and not yet opened the next one.
+// rolling reports whether a roll has ended a version and not yet opened the next one.
 func (w *world) rolling() bool {
 	return column[bool](w, `SELECT bool_or(state = 'PREPARED') OR bool_and(state = 'CLOSED') FROM seckill.scope`)[0]
 }

@@ -38,7 +38,7 @@ func (a Activity) Scopes() []reservation.Scope {
 	return scopes
 }
 
-// ScopeOf is the bucket that the user keeps (spec §2).
+// ScopeOf is the bucket that the user keeps.
 func (a Activity) ScopeOf(userID string) reservation.Scope {
 	return a.Scope(reservation.BucketOf(a.ActivityID, a.SKUID, userID, a.Buckets))
 }

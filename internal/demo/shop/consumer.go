@@ -20,10 +20,10 @@ type Kind string
 
 // The kinds of consumers.
 const (
-	// Claiming calls claim_reservation and reject_reservation (protocol §1).
+	// Claiming calls claim_reservation and reject_reservation.
 	Claiming Kind = "claiming"
 	// Unmodified knows nothing of claims: the trigger on shop.orders alone
-	// protects it. SK001 is to it an error like any other, so it tries again
+	// protects it. It treats SK001 like any other error, so it tries again
 	// until the message is a dead letter.
 	Unmodified Kind = "unmodified"
 )
@@ -60,7 +60,7 @@ type Consumer struct {
 
 	once sync.Once
 	own  *client.Consumer
-	err  error // why there is none
+	err  error // why own could not be created
 
 	mu     sync.Mutex
 	events map[Event]int
@@ -93,13 +93,13 @@ func (c *Consumer) count(e Event) {
 }
 
 // Consume handles one delivery, under the fault of its reservation. acknowledge
-// says whether the message is done with; otherwise it is to be delivered again.
+// reports whether the message is done with; otherwise it is to be delivered again.
 // The error tells why it failed.
 func (c *Consumer) Consume(ctx context.Context, d Delivery) (event Event, acknowledge bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout())
 	defer cancel()
 	defer func() {
-		// The client library would swallow it, and the queue would stand still.
+		// The client library would swallow a panic, and the queue would stand still.
 		if p := recover(); p != nil {
 			event, acknowledge, err = EventFailed, false, fmt.Errorf("consumer panicked: %v\n%s", p, debug.Stack())
 		}

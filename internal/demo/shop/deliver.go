@@ -26,10 +26,8 @@ type Later struct {
 	Do    func(context.Context) error
 }
 
-// Deliver takes accepted reservations of one fault from the reservation to
-// where the gateway is done with them: as the fault would have it, it sends or
-// does not, notes or does not, and returns what is to happen later. A
-// consumer's fault is no concern of the gateway's: it does its work.
+// Deliver sends and marks accepted reservations as their fault demands, and returns the delayed work.
+// Under a consumer's fault it works normally.
 //
 // Its error tells that Redis could not be written; the reservations are then
 // where a gateway's crash would have left them.
@@ -104,8 +102,7 @@ func (g *Gateway) acknowledged(rs []reservation.Reservation) []rocketmq.SendResu
 	return results
 }
 
-// sendLater sends behind the gateway's back: nothing is noted. What RocketMQ
-// does not take is sent again until it does: these messages do turn up.
+// sendLater sends without marking Redis, and repeats until RocketMQ has taken every message.
 func (g *Gateway) sendLater(after time.Duration, rs []reservation.Reservation, properties map[string]string) Later {
 	return Later{after, func(ctx context.Context) error {
 		left := rs
@@ -133,15 +130,14 @@ const lateRetry = time.Second
 
 func (g *Gateway) duplicate(ctx context.Context, faults Faults, rs []reservation.Reservation) error {
 	results := g.Send(ctx, rs)
-	var twice, thrice []reservation.Reservation
+	var thrice []reservation.Reservation
 	for _, r := range rs {
-		twice = append(twice, r)
 		if faults.copies(r.ID) > 2 {
 			thrice = append(thrice, r)
 		}
 	}
-	// Whether the copies arrive is no matter: the first one counts.
-	_, _ = g.Send(ctx, twice), g.Send(ctx, thrice)
+	// Only the result of the first send is marked.
+	_, _ = g.Send(ctx, rs), g.Send(ctx, thrice)
 	return g.Mark(ctx, rs, results)
 }
 

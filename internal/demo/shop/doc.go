@@ -11,10 +11,9 @@
 // is only the moment at which a program dies or the wire fails: the program
 // then simply does not do what would have come next. Each [Fault] says how.
 //
-// Which fault befalls a reservation follows from its id alone ([Faults.Of]), so
+// A reservation's fault follows from its id alone ([Faults.Of]), so
 // a consumer, a report and a second run of the same seed agree without talking
 // to each other.
 //
-// The package knows no more than a gateway and a consumer do: it reads no
-// claims, looks into no other's table, and nothing here repairs anything.
+// The package knows no more than a shop does, and repairs nothing.
 package shop

@@ -10,8 +10,7 @@ import (
 // Fault is what goes wrong with one reservation.
 type Fault string
 
-// The faults. The daemon is to bring each of them to ORDER_CREATED or RELEASED,
-// but for [DeletedHash], which is a person's.
+// The faults. The daemon brings each to ORDER_CREATED or RELEASED. Only [DeletedHash] needs a person.
 const (
 	// None: everything goes as it should.
 	None Fault = "none"
@@ -75,7 +74,7 @@ var AllFaults = []Fault{
 	CrashBeforeCommit, CrashAfterCommit, TimeoutAndCrash, LateAndCrash, RejectClaimed, RejectUnclaimed, Dropped, Replayed, DeadLetter,
 }
 
-// diesAfterCommit says whether the consumer dies between its commit and Redis.
+// diesAfterCommit reports whether the consumer dies between its commit and Redis.
 func (f Fault) diesAfterCommit() bool {
 	return f == CrashAfterCommit || f == TimeoutAndCrash || f == LateAndCrash
 }
@@ -83,7 +82,7 @@ func (f Fault) diesAfterCommit() bool {
 // Faults assigns faults to reservations.
 type Faults struct {
 	Seed uint64
-	// Share is the part of the reservations that each fault befalls, 0 to 1; the
+	// Share is the part of the reservations that each fault hits, 0 to 1; the
 	// rest, to a sum of 1, is None.
 	Share map[Fault]float64
 }

@@ -41,11 +41,10 @@ type Gateway struct {
 
 	once sync.Once
 	own  *client.Gateway
-	err  error // why there is none
+	err  error // why own could not be created
 }
 
-// client is the gateway proper. It believes no local sold-out marker: every
-// click here is a run of reserve.lua, so that what happens depends on no clock.
+// client returns the library's gateway. Its sold-out cache is off, so the result depends on no clock.
 func (g *Gateway) client() (*client.Gateway, error) {
 	g.once.Do(func() {
 		var catalog *client.Catalog
@@ -80,7 +79,7 @@ type Answer struct {
 	Err         error // [*client.BusyError] or [*client.RefusedError]
 }
 
-// Accepted says whether the user has a reservation whose message is to be sent.
+// Accepted reports whether the user has a reservation whose message is to be sent.
 func (a Answer) Accepted() bool {
 	return a.Err == nil && a.Reply.Code == lua.ReserveAccepted && a.Reservation.ID != ""
 }
@@ -111,7 +110,7 @@ func (g *Gateway) Reserve(ctx context.Context, requests []Request) []Answer {
 // the second time, so that the consumer does not drop it again.
 const propertyReplay = "replay"
 
-// Send sends the order messages (interface §3), one result for each.
+// Send sends the order messages, one result for each.
 func (g *Gateway) Send(ctx context.Context, reservations []reservation.Reservation) []rocketmq.SendResult {
 	return g.send(ctx, reservations, nil)
 }

@@ -30,7 +30,7 @@ func (l *Ledger) add(rs []reservation.Reservation, faults Faults) {
 	}
 }
 
-// Has says whether a gateway was told of the reservation.
+// Has reports whether a gateway was told of the reservation.
 func (l *Ledger) Has(reservationID string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -67,7 +67,7 @@ func (l *Ledger) Of(s reservation.Scope) []Sold {
 	return of
 }
 
-// ByFault counts the reservations that each fault befell.
+// ByFault counts the reservations that each fault hit.
 func (l *Ledger) ByFault() map[Fault]int {
 	counts := map[Fault]int{}
 	for _, sold := range l.All() {

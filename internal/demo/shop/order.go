@@ -41,9 +41,8 @@ const (
 
 var errNoStock = errors.New(reasonNoStock)
 
-// createClaiming creates an order the way of protocol §1: claim, then deduct,
-// in one transaction; a refusal is claimed too, after the rollback. abort ends
-// it before the commit.
+// createClaiming claims the reservation and deducts the stock in one transaction.
+// A refusal is claimed after the rollback. With abort, the consumer dies before the commit.
 func (t tables) createClaiming(ctx context.Context, m client.Message, abort bool) (orderResult, string, error) {
 	orderID := newOrderID()
 	result := orderCreated

@@ -18,7 +18,7 @@ type Dump struct {
 	expireAt map[string]int64  // milliseconds since 1970
 }
 
-// scopeKeys are the keys of a scope (spec §2), those of the given reservations
+// scopeKeys are the keys of a scope, those of the given reservations
 // and the markers of all transfers among them. Nobody else's are known: nothing
 // here scans.
 func (g *Gateway) scopeKeys(ctx context.Context, s reservation.Scope, sold []Sold) ([]string, error) {
@@ -45,9 +45,8 @@ func (g *Gateway) scopeKeys(ctx context.Context, s reservation.Scope, sold []Sol
 // stepTries bounds how often a step is tried whose stock changes meanwhile.
 const stepTries = 20
 
-// step queues commands on all keys of a scope and runs them as one. If the stock
-// changes between the list of the keys and the commands, a transfer may have
-// begun that the list does not have: then it does so again.
+// step runs commands on all keys of a scope in one transaction. It starts over if the stock changes
+// meanwhile, since a new transfer may have added a key.
 func (g *Gateway) step(ctx context.Context, s reservation.Scope, sold []Sold, queue func(redis.Pipeliner, []string)) error {
 	var err error
 	for range stepTries {
@@ -118,7 +117,7 @@ type Rollback struct {
 
 	dump *Dump
 	made map[string]bool // the reservations at the time of the dump
-	err  error           // what is left of it is not done then
+	err  error           // ends the rollback
 
 	mu   sync.Mutex
 	lost *Lost
@@ -138,7 +137,7 @@ func (r *Rollback) Lost() *Lost {
 	return r.lost
 }
 
-// During runs do while the rollback does not happen.
+// During holds the rollback off while do runs.
 func (r *Rollback) During(do func() error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

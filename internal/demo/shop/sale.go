@@ -25,7 +25,7 @@ type Sale struct {
 	Gateway *Gateway
 	Users   int // their ids are u-1, u-2, …
 	// Popularity says how much each bucket is asked for beside the others; nil:
-	// all alike. A user's bucket follows from the id (spec §2), so ids of the
+	// all alike. A user's bucket follows from the id, so ids of the
 	// others are left out.
 	Popularity []float64
 	Faults     Faults
@@ -75,7 +75,7 @@ type Outage struct {
 	over atomic.Bool
 }
 
-// Over says whether the broker was stopped and runs again.
+// Over reports whether the broker was stopped and runs again.
 func (o *Outage) Over() bool { return o.over.Load() }
 
 // Ledger is every reservation so far.
@@ -101,10 +101,8 @@ func (s *Sale) turnedAway(first int) []string {
 	return slices.Clone(s.away[first:])
 }
 
-// Run makes all requests and returns when everything is done, what the faults
-// put off included. Failures of Redis and RocketMQ on the way are what the
-// daemon is there for: they are counted, and those of notes and late sends are
-// returned together, but nothing stops for them. Only the end of ctx does.
+// Run makes all requests and waits for the delayed work. Failures of Redis and RocketMQ do not stop it:
+// they are counted, and failed marks and late sends are returned together. Only the end of ctx stops it.
 func (s *Sale) Run(ctx context.Context) error {
 	var faults deferred
 	var background sync.WaitGroup
@@ -127,7 +125,7 @@ func (s *Sale) Run(ctx context.Context) error {
 		if rollback != nil {
 			rollback.advance(ctx, s, done)
 		}
-		s.paging.RLock() // before its turn comes: the next share counts it as made
+		s.paging.RLock() // taken here, so that a rollback also waits for pages that have not started
 		g.Go(func() error {
 			defer s.paging.RUnlock()
 			return s.sell(gctx, ctx, users, &faults, &background)
@@ -145,7 +143,7 @@ func (s *Sale) Run(ctx context.Context) error {
 }
 
 // AskAgain lets users who were told SOLD_OUT ask again, in their order, each
-// time with a new request: a SOLD_OUT is final for its own (spec §4). Whoever is
+// time with a new request: SOLD_OUT is final for a request id. Whoever is
 // turned away again goes to the end of the queue; whoever gets another answer is
 // done. It returns when ctx ends or the queue is empty, with the errors that
 // [Sale.Run] would return.
@@ -197,7 +195,7 @@ func (s *Sale) users() []Request {
 	return requests
 }
 
-// comes says whether the user is one of the crowd: the more popular the user's
+// comes reports whether the user is one of the crowd: the more popular the user's
 // bucket, the likelier.
 func (s *Sale) comes(user string, draw *rand.Rand) bool {
 	if s.Popularity == nil {
