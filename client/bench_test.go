@@ -67,7 +67,7 @@ func fresh(i, _ int) (userID, request string) { return user(i), "q-" + strconv.I
 
 const replayed = 2_000
 
-// TestBenchGateway measures the loads of spec §8 through [client.Gateway], one
+// TestBenchGateway measures typical loads through [client.Gateway], one
 // request a call. It asserts what must hold under each, and no speed.
 func TestBenchGateway(t *testing.T) {
 	stack := stacktest.Own(t, devstack.Options{ // whose CPU nobody else uses

@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -9,9 +10,8 @@ import (
 	"github.com/seckill/reconciler/lua"
 )
 
-// breaker stops one SKU after a failure that more requests cannot mend. After a
-// while it lets one request through at a time, to the bucket that failed: the
-// others may lie on servers that are well. The first one that proves it closes it.
+// breaker stops all buckets of a SKU after a failure that more requests cannot cure. After the cool-down it lets
+// one probe through at a time. Probes go to the bucket that failed, since the others may be on healthy servers.
 type breaker struct {
 	open atomic.Bool // read by every request; the rest only while it is open
 
@@ -23,8 +23,7 @@ type breaker struct {
 	probing bool
 }
 
-// admit says whether a request to the bucket may go to Redis, and whether it is
-// the probe of an open breaker; kind is why not.
+// admit reports whether a request may go to Redis, and whether as a probe. If it may not, kind names the failure.
 func (b *breaker) admit(now time.Time, bucket int64) (admitted, probe bool, kind string) {
 	if !b.open.Load() {
 		return true, false, ""
@@ -42,7 +41,7 @@ func (b *breaker) admit(now time.Time, bucket int64) (admitted, probe bool, kind
 	}
 }
 
-// trip opens the breaker, or keeps it open; true when it was closed.
+// trip opens the breaker and reports whether it was closed.
 func (b *breaker) trip(now time.Time, kind string, bucket int64, cooldown time.Duration, probe bool) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -59,13 +58,12 @@ func (b *breaker) trip(now time.Time, kind string, bucket int64, cooldown time.D
 	return first
 }
 
-// answered notes the reply to a probe: it closes the breaker, or the next request
-// is a probe.
+// answered closes the breaker if the probe's reply proves recovery. Otherwise the next request probes again.
 func (b *breaker) answered(r lua.ReserveReply) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.probing = false
-	if proves(b.kind, r) {
+	if provesRecovery(b.kind, r) {
 		b.open.Store(false)
 	}
 }
@@ -77,11 +75,10 @@ func (b *breaker) failed(now time.Time, cooldown time.Duration) {
 	b.probing, b.until = false, now.Add(cooldown)
 }
 
-// proves says whether a reply shows that a failure is over. What was kept of an
-// earlier call never does. Where the data are wrong, or the script dies among its
-// writes, an answer about the user or the ids does not either: it never came as far as
-// the stock. That the bucket sells nothing does: it keeps the others waiting for nothing.
-func proves(kind string, r lua.ReserveReply) bool {
+// provesRecovery reports whether a reply shows that the failure is over. A replay never does. After wrong data or a failed
+// script, neither does a refusal of the user or the ids, because it never reached the stock. A bucket that is not
+// selling counts as recovered, so that it does not block the others.
+func provesRecovery(kind string, r lua.ReserveReply) bool {
 	if r.Replay {
 		return false
 	}
@@ -96,21 +93,15 @@ func proves(kind string, r lua.ReserveReply) bool {
 	}
 }
 
-// tripping are the failures that stop a SKU (spec §5). Those of the last line
-// are asked once more first: a failover passes. A script that dies half way has
-// written a reservation, perhaps without taking its unit.
+// tripping are the failures that stop a SKU. Those on the second line get one more attempt first, since a failover
+// ends by itself. Time-outs and lost connections stop nothing.
 var tripping = []error{
 	lua.ErrScriptFailed, lua.ErrCrossSlot, lua.ErrOutOfMemory, lua.ErrNoPermission, lua.ErrRefused,
 	lua.ErrNotEnoughReplicas, lua.ErrPersistence, lua.ErrLoading, lua.ErrBusy, lua.ErrReadOnly,
 }
 
 func trips(err error) bool {
-	for _, kind := range tripping {
-		if errors.Is(err, kind) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(tripping, func(kind error) bool { return errors.Is(err, kind) })
 }
 
 // Stop is a SKU that is stopped.
@@ -122,8 +113,7 @@ type Stop struct {
 	Since      time.Time
 }
 
-// Stopped lists the SKUs that are stopped now: an alert is due for each. One that
-// nobody has asked for in ten minutes is not among them.
+// Stopped lists the stopped SKUs that had a request in the last ten minutes. Each deserves an alert.
 func (g *Gateway) Stopped() []Stop {
 	var stopped []Stop
 	for _, s := range g.states() {

@@ -14,8 +14,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Sale is what a gateway has to know of one version of one SKU. None of it
-// changes within a version (spec §2).
+// Sale describes one version of one SKU. Nothing in it changes within the version.
 type Sale struct {
 	ActivityID string
 	SKUID      string
@@ -55,30 +54,24 @@ func (s Sale) ReservationID(userID, requestID string) string {
 	return reservation.NewID(s.Secret, s.ActivityID, s.SKUID, userID, requestID)
 }
 
-// ErrNotOnSale says that a gateway knows of no sale of a SKU.
+// ErrNotOnSale means that a gateway knows of no sale of a SKU.
 var ErrNotOnSale = errors.New("not on sale")
 
-// ScopeSource tells a gateway which version of a SKU is on sale now, over how
-// many buckets. It is asked for every request and must answer from memory:
-// nothing of the hot path reads current_version. An error that is not
-// [ErrNotOnSale] means that it cannot tell now.
+// ScopeSource tells a gateway which version of a SKU is on sale. It is called for every request and must answer
+// from memory. Any error but [ErrNotOnSale] counts as temporary.
 //
-// One that is a [VersionSource], too, lets [Gateway.Lookup] find what was reserved
-// or ordered in earlier versions.
+// If it is also a [VersionSource], [Gateway.Lookup] searches earlier versions too.
 type ScopeSource interface {
 	Sale(activityID, skuID string) (Sale, error)
 }
 
-// VersionSource tells which versions of a SKU there are or were, in the order in
-// which they are to be looked through. It answers from memory.
+// VersionSource lists a SKU's present and past versions in the order to search them. It answers from memory.
 type VersionSource interface {
 	Versions(activityID, skuID string) []Sale
 }
 
-// Catalog is a [ScopeSource] and [VersionSource] of sales that the gateway was told of, by its
-// configuration or its control plane. An activity with several versions sells
-// the one that [Catalog.Use] or [Catalog.Refresh] named last; with a single one,
-// that. It is safe for concurrent use.
+// Catalog is a [ScopeSource] and [VersionSource] over a list of sales. An activity with several versions sells
+// nothing until [Catalog.Use] or [Catalog.Refresh] has chosen one. It is safe for concurrent use.
 type Catalog struct {
 	mu       sync.RWMutex
 	sales    map[saleKey]Sale
@@ -97,13 +90,11 @@ func NewCatalog(sales ...Sale) (*Catalog, error) {
 	return c, c.Replace(sales...)
 }
 
-// Replace makes sales all that is known. Versions that were in force stay so if
-// they are among them. With an error nothing is replaced. Keep a version that was
-// rolled until nobody asks for its orders any more.
+// Replace replaces all sales, or none if it fails. A current version stays current if it is still listed. Keep
+// listing an old version for as long as users look up its orders.
 //
-// Two versions of an activity may not have one secret: a request that is repeated
-// after the roll would get the reservation_id that it had before, and the order
-// of one version would be taken for that of the other.
+// Each version of an activity needs its own secret. Otherwise a request repeated after a roll would get the same
+// reservation_id in both versions.
 func (c *Catalog) Replace(sales ...Sale) error {
 	known := make(map[saleKey]Sale, len(sales))
 	versions := map[string][]int64{}
@@ -139,15 +130,14 @@ func (c *Catalog) Replace(sales ...Sale) error {
 	return nil
 }
 
-// Use puts a version of an activity, all its SKUs, in force. One that is not in
-// the catalog takes the activity off sale: an old version must not be sold on.
+// Use makes a version current for all SKUs of an activity. An unlisted version takes the activity off sale.
 func (c *Catalog) Use(activityID string, version int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.current[activityID] = version
 }
 
-// Sale is part of [ScopeSource].
+// Sale implements [ScopeSource].
 func (c *Catalog) Sale(activityID, skuID string) (Sale, error) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -159,7 +149,7 @@ func (c *Catalog) Sale(activityID, skuID string) (Sale, error) {
 	return s, nil
 }
 
-// Versions is part of [VersionSource]: the version on sale, then the newest first.
+// Versions implements [VersionSource]: the version on sale, then the newest first.
 func (c *Catalog) Versions(activityID, skuID string) []Sale {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -184,9 +174,8 @@ func (c *Catalog) activities() []string {
 	return slices.Collect(maps.Keys(c.versions))
 }
 
-// Refresh reads current_version of every activity in the catalog, which the
-// control plane writes last when it creates or rolls a version, and puts it in
-// force. What cannot be read stays as it is, and is in the error.
+// Refresh reads each activity's current_version from Redis and uses it. An activity that cannot be read keeps its
+// version and is named in the error.
 func (c *Catalog) Refresh(ctx context.Context, rdb redis.UniversalClient) error {
 	activities := c.activities()
 	if len(activities) == 0 {
@@ -211,13 +200,13 @@ func (c *Catalog) Refresh(ctx context.Context, rdb redis.UniversalClient) error 
 		errs = append(errs, fmt.Errorf("read %s: %w", reservation.CurrentVersionKey(activities[i]), err))
 	}
 	if len(errs) > 0 {
-		lookAgain(ctx, rdb)
+		reloadTopology(ctx, rdb)
 	}
 	return errors.Join(errs...)
 }
 
-// Follow refreshes the catalog now and then at every interval until ctx ends.
-// failed, which may be nil, is told of what could not be read.
+// Follow refreshes the catalog at once and at every interval, until ctx ends. Errors go to failed, which may be
+// nil.
 func (c *Catalog) Follow(ctx context.Context, rdb redis.UniversalClient, every time.Duration, failed func(error)) {
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()

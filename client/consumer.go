@@ -15,11 +15,10 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Message is the body of an order message (interface §3).
+// Message is the body of an order message.
 type Message = reservation.OrderMessage
 
-// ParseMessage reads a body. What is no order message is never acknowledged: it
-// becomes a dead letter, which a person sees.
+// ParseMessage parses a body. Do not acknowledge a malformed message: as a dead letter it reaches a person.
 func ParseMessage(body []byte) (Message, error) { return reservation.ParseOrderMessage(body) }
 
 // Querier runs one statement; pgx transactions, connections and pools do.
@@ -33,8 +32,7 @@ type ConsumerOptions struct {
 	Timeout time.Duration // of one mark in Redis; 0: 2 s
 }
 
-// Consumer is the order side of the contract. It is safe for concurrent use and
-// needs no closing.
+// Consumer is the order side of the contract. It is safe for concurrent use and needs no closing.
 type Consumer struct {
 	scripts *lua.Runner
 	timeout time.Duration
@@ -53,8 +51,7 @@ func NewConsumer(rdb redis.UniversalClient, o ConsumerOptions) (*Consumer, error
 	return &Consumer{scripts: scripts, timeout: o.Timeout}, nil
 }
 
-// Claim is the claim in force after [Consumer.Claim] or [Consumer.Reject]: won,
-// ordered or excluded.
+// Claim is the reservation's claim after [Consumer.Claim] or [Consumer.Reject]: won, ordered or excluded.
 type Claim struct {
 	Outcome reservation.Outcome
 	// OrderID is the order's, when Outcome is ORDER.
@@ -83,24 +80,19 @@ func (c *Consumer) Claim(ctx context.Context, tx Querier, m Message, orderID str
 	return Claim(claim), ClaimError(err)
 }
 
-// Reject claims that no order will ever be created for the message's
-// reservation: no stock in PostgreSQL, a second order of the user, a refusal of
-// the business. Call it after the rollback of what was tried, and commit. The
-// claim in force may be another one: an order stands, whatever the reason was.
-// Then [Claim.Ordered] is true: mark ORDER_CREATED with its OrderID; else
-// [Consumer.MarkRejected].
+// Reject records that the reservation will never get an order, for example for lack of stock. Roll back the
+// attempt first, then call Reject and commit. An existing order wins: if [Claim.Ordered] is true, call
+// [Consumer.MarkOrderCreated] with its OrderID, and otherwise [Consumer.MarkRejected].
 func (c *Consumer) Reject(ctx context.Context, tx Querier, m Message, reason string) (Claim, error) {
 	outcome, err := claims.Reject(ctx, tx, m, reason)
 	if err != nil || outcome != reservation.OutcomeOrder {
 		return Claim{Outcome: outcome}, ClaimError(err)
 	}
-	return c.Claim(ctx, tx, m, "") // changes nothing: there is one, and this says whose
+	return c.Claim(ctx, tx, m, "") // only reads the existing claim's order id
 }
 
-// MarkOrderCreated shows the order in Redis, after the commit. A consumer that is
-// faster than the gateway's note takes the step to ENQUEUED itself: the message
-// in its hand was stored. A reservation that is gone or on another path is benign:
-// PostgreSQL has decided, the daemon follows.
+// MarkOrderCreated records the order in Redis. Call it after the commit. If the gateway has not yet marked the
+// message ENQUEUED, it does that too. A missing or released reservation is no error: the daemon repairs it.
 func (c *Consumer) MarkOrderCreated(ctx context.Context, m Message, orderID string) error {
 	return c.mark(ctx, m, lua.TransitionArgs{Target: reservation.StatusOrderCreated, OrderID: orderID})
 }
@@ -111,13 +103,10 @@ func (c *Consumer) MarkRejected(ctx context.Context, m Message, cause string) er
 	return c.mark(ctx, m, lua.TransitionArgs{Target: reservation.StatusRejected, ErrorCode: cause})
 }
 
-// mark walks the legal path (spec §3). Others may be on it: the gateway with its
-// note, the daemon with a send of its own. Each step asks for the status again,
-// and nobody goes back, so that they all end where PostgreSQL has decided. Dying
-// between two steps leaves an ENQUEUED, which the daemon takes to its end.
+// mark walks the legal path to the target. The gateway and the daemon may take the same steps at the same time,
+// which is harmless because no step leads back. After a crash between two steps the daemon finishes the walk.
 //
-// The steps are one call after the other: in one pipeline, a slot that moves
-// meanwhile could make the second come first.
+// The steps are not pipelined, because a moving slot could reorder them.
 func (c *Consumer) mark(ctx context.Context, m Message, args lua.TransitionArgs) error {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
@@ -145,7 +134,7 @@ func (c *Consumer) step(ctx context.Context, scope reservation.Scope, args lua.T
 	return step.reply()
 }
 
-// What the order tables' trigger and the claim functions refuse (interface §4).
+// What the order tables' trigger and the claim functions refuse.
 var (
 	// ErrExcluded (SK001): the reservation is fenced or rejected. Roll back,
 	// create nothing, mark REJECTED, acknowledge. In a batch of orders, try the
@@ -158,9 +147,8 @@ var (
 	ErrReservationFixed = errors.New("the reservation_id of an order may not change")
 )
 
-// ClaimError adds to an error of PostgreSQL which of [ErrExcluded],
-// [ErrOtherOrder] and [ErrReservationFixed] it is; any other is returned as it
-// is. Use it on the error of your own INSERT.
+// ClaimError wraps the error of your INSERT in [ErrExcluded], [ErrOtherOrder] or [ErrReservationFixed], if it is
+// one of them. Other errors are returned unchanged.
 func ClaimError(err error) error {
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {

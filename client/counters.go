@@ -109,7 +109,7 @@ func (s *scopeState) stats(now time.Duration) ScopeStats {
 	stats := ScopeStats{
 		Scope: s.scope, Requests: s.requests.Load(), Accepted: s.accepted.Load(), SoldOut: s.soldOut.Load(),
 		LocalSoldOut: s.local.Load(), Failures: s.failures.Load(), LuaP99: s.p99(), Available: s.available.Load(),
-		MarkerStanding: s.marker.standing(now),
+		MarkerStanding: s.marker.active(now),
 	}
 	switch second := s.second.Load(); int64(now/time.Second) - second {
 	case 0:
@@ -123,9 +123,8 @@ func (s *scopeState) stats(now time.Duration) ScopeStats {
 	return stats
 }
 
-// HotScopes are the n scopes with most requests in the last full second, the
-// hottest first. One with far more than the others is a hot key; it is one slot,
-// which buckets of another version may spread, once it is measured to be the limit.
+// HotScopes returns the n scopes with the most requests in the last full second, hottest first. If one scope
+// saturates its Redis node, roll to a version with more buckets.
 func (g *Gateway) HotScopes(n int) []ScopeStats {
 	now := g.now()
 	var all []ScopeStats

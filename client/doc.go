@@ -8,15 +8,12 @@
 //	             ├─▶ codes 10–15: an answer, final for its request_id
 //	             └─▶ an error: fail closed, [ResponseTo] says what to tell the user
 //
-// [Gateway.Reserve] runs reserve.lua once, with ids that follow from the
-// request alone. When its reply is lost, the unit may be taken: it asks once
-// more with the same ids, then gives up with a [*BusyError]. The user asks again
-// with the same request_id and finds the one reservation; if the user never
-// does, the daemon finds it. Nothing here takes a unit back.
+// [Gateway.Reserve] derives its ids from the request. If a reply is lost, it asks once more with the same ids and
+// then returns a [*BusyError]. A unit may have been taken. The user finds it by repeating the request_id, and
+// otherwise the daemon does.
 //
-// What goes wrong between Reserve and the end is the daemon's: a gateway may
-// crash at any point. So it never releases, never tries a second bucket, and
-// never reads a time-out as "not done" (spec §5).
+// A gateway may crash at any point, and the daemon finishes its work. So a gateway never releases a unit, never
+// tries a second bucket, and never takes a time-out to mean "not done".
 //
 // # Consumer
 //
@@ -33,11 +30,8 @@
 //	consumer.MarkOrderCreated or consumer.MarkRejected, after the commit
 //	acknowledge
 //
-// PostgreSQL decides and Redis follows. A crash between the commit and the mark
-// is repaired by the daemon; a mark that meets a reservation further on is
-// benign, and one that is faster than the gateway's note takes its step, too. The
-// trigger of install_order_fence stays the last defence: see [ClaimError] for the
-// errors that it raises.
+// PostgreSQL decides and Redis follows. The daemon repairs a crash between the commit and the mark. The trigger of
+// install_order_fence is the last defence; [ClaimError] explains its errors.
 //
 // # Redis clients
 //

@@ -25,9 +25,8 @@ type Response struct {
 	RequestID string `json:"request_id"`
 }
 
-// ResponseTo is the response to an error of [Gateway.Reserve] or
-// [Gateway.Lookup]. An error of another origin is SYSTEM_BUSY, too: a gateway
-// fails closed.
+// ResponseTo turns an error of [Gateway.Reserve] or [Gateway.Lookup] into a response. Unknown errors are
+// SYSTEM_BUSY.
 func ResponseTo(err error, requestID string) Response {
 	if refused, ok := errors.AsType[*RefusedError](err); ok {
 		return Response{Code: refused.Code, RequestID: refused.RequestID}
@@ -48,16 +47,14 @@ const (
 	KindCanceled      = "canceled"       // the caller's context had ended: Redis was not asked
 )
 
-// BusyError says that a request has no result now: {code: SYSTEM_BUSY,
-// retryable: true, request_id}. The same request is to be asked again, with the
-// same request_id; any other id could take a second unit.
+// BusyError means that the request has no result yet. Repeat it with the same request_id, since another one could
+// take a second unit.
 type BusyError struct {
 	RequestID string
 	Scope     reservation.Scope
-	// ReservationID is what the request's reservation is called if it was made.
+	// ReservationID is the id of the request's reservation, if it has one.
 	ReservationID string
-	// OutcomeUnknown: a unit may have been taken. Otherwise none was, by this
-	// request, as far as this call is concerned.
+	// OutcomeUnknown: this call may have taken a unit. If false, it took none.
 	OutcomeUnknown bool
 	Kind           string        // a stable name, as in the metrics
 	Attempts       int           // to run reserve.lua
@@ -65,8 +62,7 @@ type BusyError struct {
 	Err            error         // may be nil
 }
 
-// LogValue makes a log line show the fields of spec §7 that are known of the
-// request.
+// LogValue implements [slog.LogValuer]. It never includes the user id.
 func (e *BusyError) LogValue() slog.Value {
 	attrs := []slog.Attr{
 		slog.String("error", e.Error()), slog.String("kind", e.Kind), slog.String("request_id", e.RequestID),
@@ -103,9 +99,8 @@ func (e *BusyError) Unwrap() error { return e.Err }
 // Response is {code: SYSTEM_BUSY, retryable: true, request_id}.
 func (e *BusyError) Response() Response { return ResponseTo(e, e.RequestID) }
 
-// RefusedError says that a request can never have a result as it is: an
-// identifier that is none, a request_id of somebody else (code 16), a SKU that
-// is not on sale. Asking again does not help.
+// RefusedError means that repeating the request cannot help: an id is invalid, the request_id belongs to another
+// user, or the SKU is not on sale.
 type RefusedError struct {
 	RequestID string
 	Code      string // INVALID_REQUEST, NOT_ON_SALE, or the name of reserve.lua's code
@@ -126,6 +121,5 @@ func (e *RefusedError) Unwrap() error { return e.Err }
 // Response is {code, retryable: false, request_id}.
 func (e *RefusedError) Response() Response { return ResponseTo(e, e.RequestID) }
 
-// ErrNotFound says that neither Redis nor PostgreSQL knows what was looked up.
-// It is said only when all that was asked has answered.
+// ErrNotFound means that every store answered, and none knows the request or reservation.
 var ErrNotFound = errors.New("no such request or reservation")

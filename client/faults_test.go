@@ -417,7 +417,7 @@ func TestSoldOutNotice(t *testing.T) {
 			eventually(t, func() string { // a busy machine may look too late: the marker ages
 				n++
 				click := s.click(user(n))
-				click.Retry = true // past its own marker
+				click.Retry = true // idle its own marker
 				r, err := second.Reserve(t.Context(), click)
 				if err != nil || !r.Accepted() {
 					t.Fatalf("the last unit: %+v, %v", r, err)

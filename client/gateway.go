@@ -18,12 +18,11 @@ import (
 // schemaVersion is that of the reservations written here.
 const schemaVersion = 1
 
-// RedisOptions sets in o what [NewGateway] and [NewConsumer] demand of a
-// go-redis client: no repeats, and the context's deadline in force. Time-outs
-// and pool sizes stay yours. It returns o.
+// RedisOptions sets the options that [NewGateway] and [NewConsumer] require, and returns o: no retries, and
+// context deadlines. Time-outs and pool sizes are left alone.
 func RedisOptions(o *redis.UniversalOptions) *redis.UniversalOptions { return lua.ClientOptions(o) }
 
-// Options are a gateway's settings. The zero value is the contract's.
+// Options are a gateway's settings. The zero value gives the defaults.
 type Options struct {
 	ReservationTTL time.Duration // of a reservation; 0: 15 min
 	Budget         time.Duration // of one attempt to run reserve.lua; 0: 40 ms
@@ -36,7 +35,7 @@ type Options struct {
 	// Orders is PostgreSQL for [Gateway.Lookup], with the right to read
 	// seckill.reservation_claim and seckill.order_evidence; nil: Redis alone.
 	Orders Querier
-	Logger *slog.Logger // tells of stopped SKUs; nil: nobody
+	Logger *slog.Logger // logs stopped SKUs; may be nil
 }
 
 func (o Options) withDefaults() (Options, error) {
@@ -107,7 +106,7 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 		sales: map[skuKey]*saleState{},
 	}
 	if o.SoldOutTTL > 0 {
-		g.notices = newNotices(rdb, o, g.heard)
+		g.notices = newNotices(rdb, o, g.onNotice)
 	}
 	return g, nil
 }
@@ -122,10 +121,9 @@ func (g *Gateway) Close() {
 // now is the time since the gateway's start.
 func (g *Gateway) now() time.Duration { return time.Since(g.started) }
 
-// lookAgain makes a cluster client look for its masters, after a read failed. By
-// itself it does so when a node redirects it, and once a minute: a dead one does
-// not. Package lua does the same for scripts.
-func lookAgain(ctx context.Context, rdb redis.UniversalClient) {
+// reloadTopology refreshes a cluster's topology after a failed read. Otherwise go-redis does so only once a minute or
+// when it is redirected, and a dead node does not redirect.
+func reloadTopology(ctx context.Context, rdb redis.UniversalClient) {
 	if cluster, ok := rdb.(*redis.ClusterClient); ok {
 		cluster.ReloadState(ctx) // asynchronous, and coalesced by the client
 	}

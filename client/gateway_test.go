@@ -171,7 +171,7 @@ func TestOtherAnswers(t *testing.T) {
 	}
 }
 
-// TestMessage: the body is interface §3's, and the same as the daemon's.
+// TestMessage: the body is the contract's, and the same as the daemon's.
 func TestMessage(t *testing.T) {
 	t.Parallel()
 	s := on(t, "standalone", 4, 10)

@@ -14,13 +14,11 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Query names a request or a reservation, of the version on sale or of another
-// that a [VersionSource] knows.
+// Query names a request or a reservation.
 type Query struct {
 	ActivityID string
 	SKUID      string
-	// UserID is the asking user, whose request or reservation alone is found.
-	// With a ReservationID it may be empty; every bucket is asked then.
+	// UserID limits the search to this user's own. It may be empty with a ReservationID; then all buckets are read.
 	UserID        string
 	RequestID     string // or
 	ReservationID string
@@ -58,10 +56,9 @@ type Found struct {
 	Reservation reservation.Reservation
 }
 
-// Lookup finds what became of a request or a reservation: in Redis, else, with
-// [Options].Orders, in PostgreSQL. [ErrNotFound] is said only when all that was
-// asked has answered; otherwise it is a [*BusyError]. Each of the two has
-// [Options].Timeout, and Redis at most half of what ctx leaves.
+// Lookup finds what became of a request or a reservation. It asks Redis, and then PostgreSQL if [Options].Orders
+// is set. If a store does not answer, the error is a [*BusyError], never [ErrNotFound]. Each store gets
+// [Options].Timeout, and Redis at most half of the time left in ctx.
 func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 	places, err := g.places(q)
 	if err != nil {
@@ -77,7 +74,7 @@ func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 		case fromPostgres == nil:
 			return found, nil
 		case errors.Is(err, ErrNotFound), !errors.Is(fromPostgres, ErrNotFound):
-			err = fromPostgres // Redis has nothing: PostgreSQL has the last word, or failed as well
+			err = fromPostgres
 		}
 	}
 	if errors.Is(err, ErrNotFound) {
@@ -86,14 +83,13 @@ func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 	return Found{}, &BusyError{RequestID: q.RequestID, Scope: places[0].scope, ReservationID: places[0].id, Kind: KindNotRead, Err: err}
 }
 
-// place is where a reservation may be, and what it is called there.
+// place is a scope to search, with the id that the reservation would have there.
 type place struct {
 	scope reservation.Scope
 	id    string
 }
 
-// places are at least one: the user's bucket of each version, or all buckets when
-// the user is not known.
+// places returns at least one place: for each version the user's bucket, or all buckets if there is no user.
 func (g *Gateway) places(q Query) ([]place, error) {
 	if err := q.validate(); err != nil {
 		return nil, &RefusedError{q.RequestID, CodeInvalidRequest, err}
@@ -139,7 +135,7 @@ func (q Query) validate() error {
 	return nil
 }
 
-// versions are the sales to look through, at least one without an error.
+// versions returns the sales to search, at least one.
 func (g *Gateway) versions(q Query) ([]Sale, error) {
 	if all, ok := g.source.(VersionSource); ok {
 		if sales := all.Versions(q.ActivityID, q.SKUID); len(sales) > 0 {
@@ -194,14 +190,13 @@ func (g *Gateway) lookupRedis(ctx context.Context, places []place, q Query) (Fou
 		}
 	}
 	if len(errs) > 0 {
-		lookAgain(ctx, g.redis)
+		reloadTopology(ctx, g.redis)
 		return Found{}, errors.Join(errs...)
 	}
 	return Found{}, ErrNotFound
 }
 
-// foundReservation reads a reservation's hash. Where its request is asked for, what
-// was kept of that shows whether a unit was taken for it.
+// foundReservation reads a reservation's hash. The request result, if it was read, shows whether a unit was taken.
 func foundReservation(hash *redis.SliceCmd, kept *redis.StringCmd, p place, q Query) (Found, error) {
 	values, err := hash.Result()
 	if err != nil {
@@ -219,9 +214,8 @@ func foundReservation(hash *redis.SliceCmd, kept *redis.StringCmd, p place, q Qu
 	return Found{Source: FromRedis, State: stateOf(r.Status), Scope: p.scope, ReservationID: p.id, OrderID: r.OrderID, Reservation: r}, nil
 }
 
-// foundResult reads what a request without a reservation of its own was
-// answered. One that was accepted and whose reservation is gone is not found:
-// what was kept is a receipt, not a state.
+// foundResult reads the result of a refused request. An accepted request whose reservation is gone is not found,
+// because the stored QUEUED says nothing about its state today.
 func foundResult(kept *redis.StringCmd, scope reservation.Scope, q Query) (Found, error) {
 	value, err := kept.Result()
 	if errors.Is(err, redis.Nil) {
@@ -250,8 +244,7 @@ func stateOf(s reservation.Status) State {
 	}
 }
 
-// lookupPostgres finds what PostgreSQL alone can tell: an order, or a claim that
-// excludes one.
+// lookupPostgres looks for an order, or for a claim that excludes one.
 func (g *Gateway) lookupPostgres(ctx context.Context, places []place, q Query) (Found, error) {
 	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
 	defer cancel()
@@ -297,16 +290,14 @@ func foundRecord(places []place, id string, record reservation.Record, userID st
 	}
 }
 
-// belongs says whether nothing of a record names another user: what does is not
-// shown, and not even said to be there.
+// belongs reports whether the record names no other user. Another user's record must look like no record.
 func belongs(record reservation.Record, userID string) bool {
 	other := func(named string) bool { return userID != "" && named != "" && named != userID }
 	return (record.Claim == nil || !other(record.Claim.UserID)) &&
 		!slices.ContainsFunc(record.Orders, func(o reservation.Order) bool { return other(o.UserID) })
 }
 
-// scopeOf is the first of an id's places that the record does not contradict, else
-// the first one. Tables of an adopter's may name neither version nor bucket.
+// scopeOf picks the place that fits the record, or else the first. A shop's tables may lack version and bucket.
 func scopeOf(places []place, id string, record reservation.Record) reservation.Scope {
 	version, bucket := int64(-1), int64(-1)
 	if record.Claim != nil {

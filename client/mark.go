@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Sent is what became of the send of a reservation's message.
+// Sent is the outcome of sending a reservation's message.
 type Sent struct {
 	Reservation reservation.Reservation
 	Outcome     reservation.SendOutcome // the zero value counts as unknown
@@ -30,14 +30,11 @@ func (g *Gateway) MarkSendUnknown(ctx context.Context, r reservation.Reservation
 	return g.Mark(ctx, []Sent{{Reservation: r, Outcome: reservation.SendUnknown, Cause: cause}})
 }
 
-// Mark notes what became of a page of sends. What was certainly not stored stays
-// RESERVED and in send_pending, where the daemon finds it. A note that comes
-// late and meets a reservation further on, or none, is done (spec §3): a fast
-// consumer may have seen the message, and taken every step, before.
+// Mark records the outcomes of several sends. A message that was certainly not stored stays RESERVED, and the
+// daemon sends it. It is no error if a fast consumer has already moved the reservation on.
 //
-// It takes [Options].Timeout at most, and is done also when ctx has ended: the
-// user may be gone, the message is not. An error is no reason to send again or to
-// take anything back: the daemon finds out by itself.
+// Mark takes at most [Options].Timeout and runs even if ctx has ended. After an error, neither send again nor undo
+// anything: the daemon finds out what happened.
 func (g *Gateway) Mark(ctx context.Context, sent []Sent) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), g.o.Timeout)
 	defer cancel()
@@ -59,7 +56,6 @@ func (g *Gateway) Mark(ctx context.Context, sent []Sent) error {
 	return runMarks(ctx, batch, marks)
 }
 
-// mark is one transition on its way.
 type mark struct {
 	args   lua.TransitionArgs
 	result *lua.Result[lua.TransitionReply]
@@ -84,7 +80,6 @@ func runMarks(ctx context.Context, b *lua.Batch, marks []mark) error {
 	return errors.Join(errs...)
 }
 
-// reply is what the script said, once it ran.
 func (m mark) reply() (lua.TransitionReply, error) {
 	reply, err := m.result.Get()
 	if err == nil && reply.Code == lua.TransitionIDConflict {
@@ -96,9 +91,7 @@ func (m mark) reply() (lua.TransitionReply, error) {
 	return reply, nil
 }
 
-// Position is the mq_position of a message that the broker acknowledged, as
-// RocketMQ's producers reply it. With it the daemon finds the message without a
-// search.
+// Position formats a producer's send result as mq_position. It lets the daemon find the message without a search.
 func Position(broker string, queueID int, queueOffset int64, offsetMessageID string) string {
 	return fmt.Sprintf("%s,%d,%d,%s", broker, queueID, queueOffset, offsetMessageID)
 }

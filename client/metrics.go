@@ -12,8 +12,7 @@ import (
 // hottest is how many scopes the metrics by rank show.
 const hottest = 5
 
-// metrics are the hot path's (spec §7). No label is an id of anything: scopes
-// appear by their rank among the hottest, and [Gateway.HotScopes] names them.
+// metrics have no ids as labels. Scopes appear by rank, and [Gateway.HotScopes] names them.
 type metrics struct {
 	duration     prometheus.Histogram
 	codes        *prometheus.CounterVec
@@ -44,13 +43,13 @@ func newMetrics() *metrics {
 		codes:        vec("reserve_lua_rc_total", "Replies of reserve.lua by code.", "code", "replay"),
 		failures:     vec("reserve_lua_error_total", "Attempts to run reserve.lua without a reply, by kind of failure.", "kind"),
 		timeouts:     counter("redis_timeout_total", "Attempts to run reserve.lua that used up their budget."),
-		unknown:      counter("redis_outcome_unknown_total", "Attempts to run reserve.lua of which nobody knows whether it ran."),
+		unknown:      counter("redis_outcome_unknown_total", "Attempts to run reserve.lua whose outcome is unknown."),
 		localRejects: counter("local_soldout_reject_total", "Requests answered by the local sold-out marker."),
 		soldOut:      counter("redis_soldout_total", "Requests that Redis answered with SOLD_OUT."),
-		falseSoldOut: counter("soldout_false_positive_total", "Local sold-out markers that stood although units had come free."),
+		falseSoldOut: counter("soldout_false_positive_total", "Local sold-out markers that were still set when units were available again."),
 		invalidation: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Namespace: namespace, Name: "soldout_invalidation_delay_seconds",
-			Help:    "How long such a marker had stood when a notice or a re-check ended it: the units came free at some time in it.",
+			Help:    "Age of a stale sold-out marker when a notice or a re-check ended it.",
 			Buckets: []float64{.01, .05, .1, .2, .3, .4, .5, 1, 5, 30},
 		}, []string{"by"}),
 		trips: vec("sku_stopped_total", "Times that a SKU was stopped, by kind of failure.", "kind"),
@@ -76,7 +75,7 @@ func gaugeDesc(name, help string, labels ...string) *prometheus.Desc {
 
 var (
 	descStopped   = gaugeDesc("sku_stopped", "SKUs that are stopped now.")
-	descPoolWait  = gaugeDesc("redis_pool_wait_seconds_total", "Time that commands waited for a connection of the gateway's pools, those aside that got none in time.")
+	descPoolWait  = gaugeDesc("redis_pool_wait_seconds_total", "Time that commands waited for a connection of the gateway's pools, not counting those that timed out.")
 	descPoolWaits = gaugeDesc("redis_pool_waits_total", "Commands that waited for a connection and got one.")
 	descQPS       = gaugeDesc("bucket_qps", "Requests in the last full second of the hottest buckets.", "rank")
 	descP99       = gaugeDesc("bucket_lua_p99_seconds", "P99 of reserve.lua of the hottest buckets, the upper bound of its class.", "rank")
@@ -84,7 +83,7 @@ var (
 	descSoldOut   = gaugeDesc("bucket_soldout_time_seconds", "From the first request to the sell-out of the hottest buckets.", "rank")
 )
 
-// Describe is part of [prometheus.Collector].
+// Describe implements [prometheus.Collector].
 func (g *Gateway) Describe(out chan<- *prometheus.Desc) {
 	for _, c := range g.metrics.collectors() {
 		c.Describe(out)
@@ -94,8 +93,7 @@ func (g *Gateway) Describe(out chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect is part of [prometheus.Collector]: register the gateway where your
-// metrics are.
+// Collect implements [prometheus.Collector].
 func (g *Gateway) Collect(out chan<- prometheus.Metric) {
 	for _, c := range g.metrics.collectors() {
 		c.Collect(out)

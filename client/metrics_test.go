@@ -66,7 +66,7 @@ func TestMetricsPage(t *testing.T) {
 func (s *sale) everyOutcome(g *client.Gateway) (exported map[string]*dto.MetricFamily) {
 	s.t.Helper()
 	ctx := s.t.Context()
-	reserve := func(user, request string) client.Result { // past the local marker
+	reserve := func(user, request string) client.Result { // idle the local marker
 		click := s.click(user)
 		click.RequestID, click.Retry = request, true
 		r, _ := g.Reserve(ctx, click) // some of them are refused

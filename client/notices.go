@@ -9,12 +9,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// notices listens to the channels of the scopes that a gateway has met, and
-// tells the others of a sell-out. What is missed costs a marker's time at most.
+// notices exchanges sold-out and available notices over Pub/Sub. A lost notice only lets a marker run to its
+// expiry.
 type notices struct {
-	rdb   redis.UniversalClient
-	o     Options
-	heard func(s *scopeState, payload string)
+	rdb      redis.UniversalClient
+	o        Options
+	onNotice func(s *scopeState, payload string)
 
 	ctx    context.Context //nolint:containedctx // the life of the background work
 	cancel context.CancelFunc
@@ -26,8 +26,8 @@ type notices struct {
 	closed bool
 }
 
-func newNotices(rdb redis.UniversalClient, o Options, heard func(*scopeState, string)) *notices {
-	n := &notices{rdb: rdb, o: o, heard: heard, wake: make(chan struct{}, 1), wanted: map[string]*scopeState{}}
+func newNotices(rdb redis.UniversalClient, o Options, onNotice func(*scopeState, string)) *notices {
+	n := &notices{rdb: rdb, o: o, onNotice: onNotice, wake: make(chan struct{}, 1), wanted: map[string]*scopeState{}}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.wg.Go(n.listen)
 	return n
@@ -58,8 +58,7 @@ func (n *notices) want(channel string, s *scopeState) {
 	}
 }
 
-// listen follows what is wanted until the end. The library reconnects, and
-// subscribes again to what it was told, by itself.
+// listen keeps the subscriptions current and delivers notices. go-redis reconnects and resubscribes by itself.
 func (n *notices) listen() {
 	pubsub := n.rdb.Subscribe(n.ctx)
 	defer func() { _ = pubsub.Close() }()
@@ -82,7 +81,7 @@ func (n *notices) listen() {
 			s := n.wanted[m.Channel]
 			n.mu.Unlock()
 			if s != nil {
-				n.heard(s, m.Payload)
+				n.onNotice(s, m.Payload)
 			}
 		}
 	}
@@ -114,8 +113,7 @@ func (n *notices) follow(pubsub *redis.PubSub, subscribed map[string]bool) {
 	}
 }
 
-// publish tells the other gateways, as best it can and without holding up the
-// caller.
+// publish notifies the other gateways in the background, ignoring errors.
 func (n *notices) publish(scope reservation.Scope, payload string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

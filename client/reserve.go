@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -20,17 +21,15 @@ type Request struct {
 	SKUID      string
 	UserID     string
 	RequestID  string
-	// Retry: this RequestID may have been sent before, whatever came back:
-	// SYSTEM_BUSY, a time-out, or nothing. There may be a reservation, so that the
-	// local sold-out marker does not answer: Redis is asked.
+	// Retry: this RequestID may have been sent before. It may have a reservation, so Redis is asked even while the
+	// local sold-out marker is set.
 	Retry bool
 }
 
-// noCode is the code of a result that there is none of: 0 would be ACCEPTED.
+// noCode marks a missing result. The zero value would mean ACCEPTED.
 const noCode lua.ReserveCode = -1
 
-// Result is the answer to a request: a code of reserve.lua of 0 or 10 to 15.
-// Beside an error it answers nothing.
+// Result is the answer to a request: code 0 or 10 to 15 of reserve.lua. Ignore it if there is an error.
 type Result struct {
 	lua.ReserveReply
 	Request Request
@@ -38,15 +37,14 @@ type Result struct {
 	// Local: the local sold-out marker answered, and Redis was not asked. Such a
 	// SOLD_OUT is not final: the same request may be made again, with Retry.
 	Local bool
-	// Reservation is the user's, as Redis held it right after, when Accepted.
+	// Reservation is set when the request was accepted.
 	Reservation reservation.Reservation
 
-	made bool // by this call, as far as it can know
+	made bool // this call made the reservation
 }
 
-// Accepted says whether the user has a reservation by this request: "queued",
-// never "ordered". One that was released, or is about to be, is none, although
-// the code that was kept of the request stays ACCEPTED.
+// Accepted reports whether the request holds a reservation. That means "queued", never "ordered". It is false once
+// the reservation is being released, although Code stays ACCEPTED.
 func (r Result) Accepted() bool {
 	return r.Code == lua.ReserveAccepted && r.ReservationID != "" && !released(r.Reservation.Status)
 }
@@ -61,16 +59,14 @@ func (r Result) State() State {
 	return State(r.Code.String())
 }
 
-// Unsent says whether the order message is to be sent now: this very call made the
-// reservation. A request that is repeated sends nothing, however often: what its
-// first call did not send, the daemon does.
+// Unsent reports whether the caller must send the order message now. Only the call that made the reservation sends
+// it, or a crowd that clicks again would flood the broker. The daemon sends what that call failed to.
 func (r Result) Unsent() bool {
 	return r.made && r.Accepted() && r.Reservation.Status == reservation.StatusReserved
 }
 
-// Message is the order message of an accepted request (interface §3): its key,
-// for KEYS, and its body. Tag and topic are the installation's; a trace_id goes
-// into the user properties. The daemon's re-send has the same key and body.
+// Message returns the key (for KEYS) and the body of an accepted request's order message. Topic and tag are yours
+// to set, and a trace_id goes into the user properties. The daemon re-sends the same key and body.
 func (r Result) Message() (key string, body []byte, err error) {
 	if r.Reservation.ID == "" {
 		return "", nil, fmt.Errorf("request %s has no reservation to send", r.Request.RequestID)
@@ -79,7 +75,7 @@ func (r Result) Message() (key string, body []byte, err error) {
 	return r.Reservation.MessageID, body, err
 }
 
-// Answer is what became of one request of a page.
+// Answer is the outcome of one request of [Gateway.ReserveAll].
 type Answer struct {
 	Result
 	Err error // [*BusyError] or [*RefusedError]
@@ -88,18 +84,17 @@ type Answer struct {
 // reserveAttempts: the first, and one with the same ids.
 const reserveAttempts = 2
 
-// Reserve takes one unit for a user. Codes 0 and 10 to 15 are results;
-// everything else is a [*BusyError] or a [*RefusedError]. It returns after two
-// attempts and the read of what was accepted, each of Budget, at the latest. That
-// is all that bounds it: when ctx ends on the way, a unit may be taken, and its
-// message is to be sent all the same. Once ctx has ended nothing is begun.
+// Reserve takes one unit for a user. Codes 0 and 10 to 15 are results; all else is a [*BusyError] or a
+// [*RefusedError].
+//
+// It takes at most three times [Options].Budget: two attempts and one read. It does not start if ctx has ended.
+// Once started it ignores ctx, because a unit may be taken and its message must still be sent.
 func (g *Gateway) Reserve(ctx context.Context, r Request) (Result, error) {
 	answer := g.ReserveAll(ctx, []Request{r})[0]
 	return answer.Result, answer.Err
 }
 
-// ReserveAll is [Gateway.Reserve] for a page of requests in one round trip, with
-// an answer for each in their order.
+// ReserveAll is [Gateway.Reserve] for several requests in one pipeline. Answers are in the order of the requests.
 func (g *Gateway) ReserveAll(ctx context.Context, requests []Request) []Answer {
 	answers := make([]Answer, len(requests))
 	tries := make([]try, len(requests))
@@ -126,7 +121,7 @@ func (g *Gateway) ReserveAll(ctx context.Context, requests []Request) []Answer {
 	return answers
 }
 
-// try is a request on its way.
+// try is a request in progress.
 type try struct {
 	answer  *Answer
 	id      string // of its reservation
@@ -139,7 +134,7 @@ type try struct {
 	err     error  // of the last attempt
 
 	attempts int
-	took     time.Duration // by them
+	took     time.Duration // by all attempts
 }
 
 func (t *try) busy(kind string, err error) *BusyError {
@@ -156,11 +151,11 @@ func (t *try) withdraw(kind string, err error) {
 	t.answer.Err = t.busy(kind, err)
 }
 
-// begin says whether Redis is to be asked; otherwise the answer is there.
+// begin checks the request. It reports whether to ask Redis; if not, it has set the answer.
 func (g *Gateway) begin(ctx context.Context, t *try) bool {
 	r := t.answer.Request
 	for _, id := range []struct{ name, value string }{{"request_id", r.RequestID}, {"user_id", r.UserID}} {
-		if reservation.ValidateID(id.value) != nil { // whose text would show a raw user id
+		if reservation.ValidateID(id.value) != nil { // its error would show the raw user id
 			t.answer.Err = &RefusedError{r.RequestID, CodeInvalidRequest, fmt.Errorf("%s: %w", id.name, reservation.ErrInvalidID)}
 			return false
 		}
@@ -185,11 +180,11 @@ func (g *Gateway) begin(ctx context.Context, t *try) bool {
 	t.sale = g.state(sale)
 	t.scope = g.scopeState(t.sale, t.answer.Scope)
 	t.scope.seen(g.now())
-	return g.consult(t)
+	return g.admit(t)
 }
 
-// consult asks the local marker and the breaker.
-func (g *Gateway) consult(t *try) bool {
+// admit asks the local marker and the breaker.
+func (g *Gateway) admit(t *try) bool {
 	t.epoch = t.scope.marker.epoch.Load()
 	if g.notices != nil && !t.answer.Request.Retry {
 		if t.look = t.scope.marker.look(g.now()); t.look == rejected {
@@ -239,7 +234,7 @@ func (g *Gateway) attempt(ctx context.Context, tries []*try) []*try {
 	return again
 }
 
-// unanswered notes an attempt without a reply and says whether to ask again.
+// unanswered notes an attempt without a reply and reports whether to ask again.
 func (g *Gateway) unanswered(t *try) (again bool) {
 	t.answer.Code = noCode
 	g.metrics.failures.WithLabelValues(lua.KindName(t.err)).Inc()
@@ -250,8 +245,8 @@ func (g *Gateway) unanswered(t *try) (again bool) {
 	case lua.ClassUnknown:
 		g.metrics.unknown.Inc()
 		t.unknown = t.err
-		// A script that died half way has left a reservation, perhaps without its
-		// unit. The same ids would find it, and take it for an ACCEPTED.
+		// A script that failed half way may have written the reservation without taking a unit. A second attempt would
+		// find it and report ACCEPTED.
 		return !errors.Is(t.err, lua.ErrScriptFailed)
 	case lua.ClassNotExecuted:
 		return true
@@ -265,7 +260,8 @@ func (g *Gateway) unanswered(t *try) (again bool) {
 func (g *Gateway) conclude(ctx context.Context, t *try) {
 	if t.err != nil {
 		t.scope.failures.Add(1)
-		t.answer.Err = g.failed(ctx, t, t.busy(lua.KindName(t.err), errors.Join(t.unknown, only(t.err, t.unknown))), trips(t.err))
+		causes := slices.Compact([]error{t.unknown, t.err})
+		t.answer.Err = g.failed(ctx, t, t.busy(lua.KindName(t.err), errors.Join(causes...)), trips(t.err))
 		return
 	}
 	reply := t.answer.ReserveReply
@@ -281,28 +277,20 @@ func (g *Gateway) conclude(ctx context.Context, t *try) {
 		t.answer.Err = g.failed(ctx, t, t.busy(KindInvariant, reason(reply)), true)
 		return
 	default:
-		t.answer.made = !reply.Replay || t.unknown != nil // a replay of what a lost reply told
-		g.believe(t, reply)
+		t.answer.made = !reply.Replay || t.unknown != nil // after a lost reply, the replay is of our own first attempt
+		g.updateMarker(t, reply)
 	}
 	if t.probe {
 		t.sale.breaker.answered(reply)
 	}
 }
 
-// reason is what a reply says beside its code.
+// reason is the reply's status, if that adds anything to its code.
 func reason(r lua.ReserveReply) error {
 	if r.Status == r.Code.String() {
 		return nil
 	}
 	return errors.New(r.Status)
-}
-
-// only is err, unless it is the other one.
-func only(err, other error) error {
-	if err == other { //nolint:errorlint // the very same one
-		return nil
-	}
-	return err
 }
 
 // failed tells the breaker of a failure, and returns it.
@@ -345,8 +333,8 @@ func (g *Gateway) readBack(ctx context.Context, tries []*try) {
 	}
 }
 
-// errUnproven: a reserve.lua that took a unit has kept how many remained. Until the
-// daemon has taken such a reservation further, it is no ACCEPTED.
+// errUnproven describes a RESERVED reservation whose request result lacks the remaining stock. The script that
+// wrote it may have failed before it took a unit.
 var errUnproven = errors.New("nothing shows that a unit is reserved for it")
 
 // readOnce returns the tries that could not be read.
@@ -371,13 +359,12 @@ func (g *Gateway) readOnce(ctx context.Context, tries []*try) (failed []*try) {
 		}
 	}
 	if len(failed) > 0 {
-		lookAgain(ctx, g.redis)
+		reloadTopology(ctx, g.redis)
 	}
 	return failed
 }
 
-// parse reads a reservation's hash as HMGET gives it. One that is gone or is
-// not the contract's is none: the daemon finds it.
+// parse reads a reservation from the reply of HMGET. A malformed one counts as missing and is left to the daemon.
 func parse(scope reservation.Scope, id string, values []any) (reservation.Reservation, bool) {
 	fields := make(map[string]string, len(values))
 	for i, v := range values {

@@ -11,17 +11,15 @@ import (
 
 type skuKey struct{ activityID, skuID string }
 
-// saleState is what a gateway keeps of the version of a SKU that is on sale, while
-// it is asked for.
+// saleState is what a gateway remembers of a SKU's current version.
 type saleState struct {
 	sale    Sale
 	breaker breaker
-	asked   atomic.Int64                 // when last, in ns since the gateway's start
+	asked   atomic.Int64                 // time of the last request, in ns since the gateway's start
 	scopes  []atomic.Pointer[scopeState] // by bucket, made when first met
 }
 
-// state finds or makes what is kept of a sale. A new version of a SKU takes the
-// old one's place.
+// state returns the sale's state, creating it if needed. A new version replaces the old one, and its breaker too.
 func (g *Gateway) state(s Sale) *saleState {
 	key, now := skuKey{s.ActivityID, s.SKUID}, g.now()
 	same := func(state *saleState) bool {
@@ -30,7 +28,7 @@ func (g *Gateway) state(s Sale) *saleState {
 	g.mu.RLock()
 	state := g.sales[key]
 	g.mu.RUnlock()
-	if same(state) && !state.past(now) {
+	if same(state) && !state.idle(now) {
 		state.seen(now)
 		return state
 	}
@@ -50,28 +48,28 @@ func (g *Gateway) state(s Sale) *saleState {
 	return state
 }
 
-// keepSale is how long a sale is remembered that nobody asks for any more.
+// keepSale is how long an idle sale is remembered. A catalog may list past sales for ever.
 const keepSale = 10 * time.Minute
 
-// seen notes that the sale is asked for, once a second: every request comes here.
+// seen records a request. It writes once a second at most, to avoid contention.
 func (s *saleState) seen(now time.Duration) {
 	if now-time.Duration(s.asked.Load()) > time.Second {
 		s.asked.Store(int64(now))
 	}
 }
 
-func (s *saleState) past(now time.Duration) bool { return now-time.Duration(s.asked.Load()) > keepSale }
+func (s *saleState) idle(now time.Duration) bool { return now-time.Duration(s.asked.Load()) > keepSale }
 
-// forget drops the sales that are past. The caller holds the lock.
+// forget drops the idle sales. The caller holds the lock.
 func (g *Gateway) forget(now time.Duration) {
 	for _, s := range g.sales {
-		if s.past(now) {
+		if s.idle(now) {
 			g.drop(s)
 		}
 	}
 }
 
-// drop ends what is kept of a sale, its subscriptions too. The caller holds the lock.
+// drop forgets a sale and ends its subscriptions. The caller holds the lock.
 func (g *Gateway) drop(s *saleState) {
 	delete(g.sales, skuKey{s.sale.ActivityID, s.sale.SKUID})
 	if g.notices == nil {
@@ -84,7 +82,7 @@ func (g *Gateway) drop(s *saleState) {
 	}
 }
 
-// states are the sales that go on.
+// states lists the sales that are not idle.
 func (g *Gateway) states() []*saleState {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -92,7 +90,6 @@ func (g *Gateway) states() []*saleState {
 	return slices.Collect(maps.Values(g.sales))
 }
 
-// scopeState finds or makes what is kept of a bucket.
 func (g *Gateway) scopeState(sale *saleState, scope reservation.Scope) *scopeState {
 	slot := &sale.scopes[scope.Bucket]
 	if s := slot.Load(); s != nil {

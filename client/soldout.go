@@ -9,9 +9,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Limits of the local sold-out marker (spec §5). It holds for at most
-// TTL·(1+markerSpread), and for one re-check more, together at most half a
-// second.
+// A local sold-out marker lasts at most TTL·(1+markerSpread) plus one re-check: half a second.
 const (
 	defaultMarkerTTL = 300 * time.Millisecond
 	maxMarkerTTL     = 300 * time.Millisecond
@@ -19,13 +17,11 @@ const (
 	markerRecheck    = 100 * time.Millisecond
 )
 
-// marker is a gateway's own belief that a scope is sold out. It saves Redis the
-// requests of a crowd, and is never the truth: only a fresh SOLD_OUT renews it.
+// marker remembers briefly that a scope is sold out, to keep the crowd off Redis. Only a fresh SOLD_OUT renews it.
 type marker struct {
-	// until is when it ages, in ns since the gateway's start; 0: not set. The
-	// lowest bit says that a request re-checks it.
+	// until is the expiry in ns since the gateway's start, or 0. The lowest bit is set during a re-check.
 	until atomic.Int64
-	since atomic.Int64  // when it was set first, re-checks that confirmed it aside
+	since atomic.Int64  // when it was first set; renewals do not count
 	epoch atomic.Uint64 // counts notices of units that came free
 }
 
@@ -38,13 +34,12 @@ const (
 	rejected                // sold out, as far as is known here
 )
 
-// look says what a request is to do. When the marker has aged, one request
-// re-checks it, and the others go on believing it for a moment. If Redis has not
-// confirmed it by then, it is over.
+// look decides about a request. When the marker expires, one request re-checks it in Redis. The others are still
+// rejected for markerRecheck.
 func (m *marker) look(now time.Duration) verdict {
 	until := m.until.Load()
 	switch {
-	case !stands(until, now):
+	case !activeAt(until, now):
 		return ask
 	case int64(now) >= until && until&1 == 0 && m.until.CompareAndSwap(until, until|1):
 		return recheck
@@ -53,12 +48,12 @@ func (m *marker) look(now time.Duration) verdict {
 	}
 }
 
-func stands(until int64, now time.Duration) bool {
+func activeAt(until int64, now time.Duration) bool {
 	return until != 0 && int64(now) < until+int64(markerRecheck)
 }
 
-// standing says whether the marker may turn a request away.
-func (m *marker) standing(now time.Duration) bool { return stands(m.until.Load(), now) }
+// active reports whether the marker may turn a request away.
+func (m *marker) active(now time.Duration) bool { return activeAt(m.until.Load(), now) }
 
 // set starts the marker, or renews it, unless units came free since epoch.
 func (m *marker) set(now, ttl time.Duration, epoch uint64) {
@@ -66,42 +61,42 @@ func (m *marker) set(now, ttl time.Duration, epoch uint64) {
 		return
 	}
 	spread := 1 + markerSpread*(2*rand.Float64()-1) //nolint:gosec // a spread, not a secret
-	if !m.standing(now) {
+	if !m.active(now) {
 		m.since.Store(int64(now))
 	}
 	m.until.Store((int64(now) + int64(float64(ttl)*spread)) &^ 1)
 }
 
-// clear ends the marker and says how long it stood; 0: it did not.
+// clear ends the marker and returns how long it was active, or 0.
 func (m *marker) clear(now time.Duration) time.Duration {
-	if !stands(m.until.Swap(0), now) {
+	if !activeAt(m.until.Swap(0), now) {
 		return 0
 	}
 	return now - time.Duration(m.since.Load())
 }
 
-// heard is told of a notice on a scope's channel (spec §5).
-func (g *Gateway) heard(s *scopeState, payload string) {
+// onNotice handles a notice from a scope's channel.
+func (g *Gateway) onNotice(s *scopeState, payload string) {
 	switch payload {
 	case reservation.NoticeAvailable:
 		s.marker.epoch.Add(1)
-		g.proveWrong(s, "notice")
+		g.clearStaleMarker(s, "notice")
 	case reservation.NoticeSoldOut:
 		s.marker.set(g.now(), g.o.SoldOutTTL, s.marker.epoch.Load())
 	}
 }
 
-// proveWrong ends a marker that stood although units had come free.
-func (g *Gateway) proveWrong(s *scopeState, by string) {
+// clearStaleMarker ends a marker because units are available again.
+func (g *Gateway) clearStaleMarker(s *scopeState, by string) {
 	if stood := s.marker.clear(g.now()); stood > 0 {
 		g.metrics.falseSoldOut.Inc()
 		g.metrics.invalidation.WithLabelValues(by).Observe(stood.Seconds())
 	}
 }
 
-// believe keeps the local marker in step with what Redis replied.
-func (g *Gateway) believe(t *try, r lua.ReserveReply) {
-	if g.notices == nil || r.Replay { // what was kept of an earlier call is old
+// updateMarker keeps the local marker in step with what Redis replied.
+func (g *Gateway) updateMarker(t *try, r lua.ReserveReply) {
+	if g.notices == nil || r.Replay { // a replay says nothing about the stock now
 		return
 	}
 	switch {
@@ -111,6 +106,6 @@ func (g *Gateway) believe(t *try, r lua.ReserveReply) {
 		t.scope.marker.set(g.now(), g.o.SoldOutTTL, t.epoch)
 		g.notices.publish(t.answer.Scope, reservation.NoticeSoldOut)
 	case r.Code == lua.ReserveAccepted && t.look == recheck:
-		g.proveWrong(t.scope, "recheck")
+		g.clearStaleMarker(t.scope, "recheck")
 	}
 }

@@ -7,7 +7,7 @@ var adoptOrphan = load("adopt_orphan")
 // AdoptOrphanCode is the code of a reply of adopt_orphan.lua.
 type AdoptOrphanCode int64
 
-// The codes of adopt_orphan.lua (spec §4).
+// The codes of adopt_orphan.lua.
 const (
 	AdoptOrphanAdopted         AdoptOrphanCode = 0
 	AdoptOrphanHashExists      AdoptOrphanCode = 1
@@ -23,7 +23,7 @@ var adoptOrphanCodes = map[AdoptOrphanCode]string{
 
 func (c AdoptOrphanCode) String() string { return codeText(adoptOrphanCodes, c) }
 
-// AdoptOrphanArgs are the arguments of adopt_orphan.lua beside the scope.
+// AdoptOrphanArgs are the arguments of adopt_orphan.lua.
 type AdoptOrphanArgs struct {
 	ReservationID string
 	RequestID     string
@@ -40,7 +40,7 @@ type AdoptOrphanReply struct {
 }
 
 // AdoptOrphan recreates the hash of an index member as RELEASE_PENDING. A
-// person has approved it and the claim is FENCED or REJECTED (protocol §3).
+// person has approved it and the claim is FENCED or REJECTED.
 func (b *Batch) AdoptOrphan(scope reservation.Scope, a AdoptOrphanArgs) *Result[AdoptOrphanReply] {
 	keys := []string{
 		scope.MetaKey(), scope.RequestKey(a.RequestID), scope.ReservationKey(a.ReservationID),

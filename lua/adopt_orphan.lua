@@ -1,35 +1,33 @@
 #!lua
--- adopt_orphan: gives an index member whose hash is gone a hash again, as
--- RELEASE_PENDING, so that the ordinary compensation can end it (protocol §3
--- ⚑). A person has approved it, and its claim is FENCED or REJECTED. "Hash
--- missing and member present" and the request that made it are checked here, at
--- the moment of the change.
+-- adopt_orphan: recreates the lost hash of an index member as RELEASE_PENDING,
+-- so that compensate can give its unit back. The caller has a person's approval
+-- and a claim FENCED or REJECTED. The script checks again that the hash is
+-- missing, the member is there, and the request made this reservation.
 --
 -- KEYS  1 meta  2 request shard  3 reservation  4 send_pending
 --       5 reservation_expiry
 -- ARGV  1 reservation_id  2 request_id  3 user_id  4 activity_id  5 sku_id
 --       6 activity_version  7 bucket_id  8 message_id  9 schema_version
 --       10 now_ms (0: Redis TIME)
--- reply {code, status}, status being the one after the call, '' for none
+-- reply {code, status}, with the status after the call, '' for none
 --   0 ADOPTED  1 HASH_EXISTS  2 NO_MEMBER
 --   3 REQUEST_MISMATCH: the request field is not 0|<rid>|…|<user>
 --   7 REFUSED: meta missing or of another scope, retention passed
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
-local function num(s)
-  if s and string.find(s, '^%d+$') then
-    local n = tonumber(s)
-    if n < 9007199254740992 then return n end
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+local function text(n) return string.format('%.0f', n) end
+local function id(s, more) return #s <= 128 and s:find('^[a-z0-9A-Z_%-' .. (more or '') .. ']+$') end
+local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function mistyped(types)
+  for i = 1, #types do
+    local t = redis.call('TYPE', KEYS[i]).ok
+    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
   end
 end
-
-local function text(n) return string.format('%.0f', n) end
-
-local function id(s, more)
-  return #s >= 1 and #s <= 128 and not string.find(s, '[^A-Za-z0-9_%-' .. (more or '') .. ']')
-end
-
-local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+-- END helpers
 
 if #KEYS ~= 5 or #ARGV ~= 10 then return wrong('ARGV') end
 for i = 1, 5 do
@@ -40,14 +38,10 @@ for _, i in ipairs({6, 7, 9, 10}) do
   if not num(ARGV[i]) then return wrong('ARGV[' .. i .. ']') end
 end
 local rid, request, user, now = ARGV[1], ARGV[2], ARGV[3], num(ARGV[10])
-local types = {'hash', 'hash', 'hash', 'zset', 'zset'}
-for i = 1, 5 do
-  local t = redis.call('TYPE', KEYS[i])['ok']
-  if t ~= 'none' and t ~= types[i] then return wrong(KEYS[i]) end
-end
+local bad = mistyped{'hash', 'hash', 'hash', 'zset', 'zset'}
+if bad then return wrong(bad) end
 
-local time = redis.call('TIME')
-local clock = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
+local clock = millis(redis.call('TIME'))
 if now == 0 then now = clock end
 local status = redis.call('HGET', KEYS[3], 'status') or ''
 local meta = redis.call('HMGET', KEYS[1], 'activity_id', 'sku_id', 'version', 'bucket_id', 'retention_until_ms')

@@ -29,8 +29,7 @@ type Batch struct {
 // Len is the number of calls in the batch.
 func (b *Batch) Len() int { return len(b.calls) }
 
-// Refuse settles every call of a batch that is not to be run, as
-// [ErrNotAllowed] for the given cause. [Batch.Run] is an error afterwards.
+// Refuse fails every call with [ErrNotAllowed] and the cause. The batch cannot be run afterwards.
 func (b *Batch) Refuse(cause error) {
 	b.ran = true
 	for _, c := range b.calls {
@@ -50,13 +49,11 @@ type call struct {
 	settled bool  // owned by Run's own goroutine
 }
 
-// failure types what went wrong with the call.
 func (c *call) failure(k kind, cause error) *CallError {
 	return &CallError{Script: c.script.name, Scope: c.scope, Key: c.keys[0], Kind: k, Cause: cause}
 }
 
-// enqueue adds a call of a script to the batch. parse reads a reply of n
-// elements.
+// enqueue adds a script call to the batch. Its reply must have n elements.
 func enqueue[T any](
 	b *Batch, s *script, scope reservation.Scope, keys []string, argv []any, n int, parse func(*values) T,
 ) *Result[T] {

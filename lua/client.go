@@ -8,10 +8,9 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 )
 
-// ClientOptions sets in o what [NewRunner] demands of a client, and what makes
-// failures show early: no repeats, the context's deadline in force on every
-// read and write, one attempt to dial, evidence from masters only, and a quiet
-// handshake. Time-outs and pool sizes stay as they are.
+// ClientOptions sets the options that [NewRunner] requires: no retries, context deadlines, reads from masters
+// only. It also limits dialling to one attempt, so that failures show early. Time-outs and pool sizes are left
+// alone.
 func ClientOptions(o *redis.UniversalOptions) *redis.UniversalOptions {
 	o.MaxRetries = -1
 	o.ContextTimeoutEnabled = true
@@ -22,8 +21,7 @@ func ClientOptions(o *redis.UniversalOptions) *redis.UniversalOptions {
 	return o
 }
 
-// ErrUnsafeClient says that a client's options would break a promise of this
-// package.
+// ErrUnsafeClient means that a client's options would break a promise of [Runner].
 var ErrUnsafeClient = errors.New("unsafe Redis client")
 
 func checkSingle(o *redis.Options) error {

@@ -10,8 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// route says where a call goes: to the master of its key's slot when client is
-// nil, else where a redirection pointed.
+// route is the node that a call goes to.
 type route struct {
 	client *redis.Client
 	asking bool // ASK: the node serves the slot only right after ASKING
@@ -28,7 +27,7 @@ func (r *Runner) group(ctx context.Context, calls []outcome) (groups map[route][
 	if slices.ContainsFunc(calls, func(o outcome) bool { return o.redirect != "" }) {
 		byAddress = r.reload(ctx)
 	}
-	masters := map[string]*redis.Client{} // by scope's first key: most calls of a batch share few scopes
+	masters := map[string]*redis.Client{} // by hash tag: a batch has many calls and few scopes
 	for _, o := range calls {
 		to, err := r.routeOf(ctx, o, byAddress, masters)
 		if err != nil {
@@ -67,13 +66,12 @@ func (r *Runner) routeOf(
 	return route{client: client}, nil
 }
 
-// reload reads the cluster's topology anew and returns its masters by address.
-// When it cannot, the old picture serves, and a call that is redirected again
-// and again ends as ErrRedirected.
+// reload refreshes the cluster's topology and returns the masters by address. If that fails the old topology
+// stays, and calls that keep being redirected end with ErrRedirected.
 func (r *Runner) reload(ctx context.Context) map[string]*redis.Client {
 	var mu sync.Mutex
 	byAddress := map[string]*redis.Client{}
-	// ForEachMaster is the one call of the client that reloads at once.
+	// ForEachMaster is the only call of the client that reloads synchronously.
 	_ = r.cluster.ForEachMaster(ctx, func(_ context.Context, client *redis.Client) error {
 		mu.Lock()
 		defer mu.Unlock()
@@ -98,8 +96,7 @@ func (o *outcome) redirectTo() bool {
 	return o.redirect != ""
 }
 
-// stale says whether a call's failure suggests that the client's picture of the
-// cluster is out of date.
+// stale reports whether the failure suggests that the cluster's topology has changed.
 func stale(err error) bool {
 	k, _ := errors.AsType[kind](err)
 	switch k {

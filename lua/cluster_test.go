@@ -243,7 +243,7 @@ func (c *breakable) stalledAndDeadNodes() {
 	}
 
 	c.must(stalled.Kill())
-	// served says whether all were answered, and demands it of the living nodes.
+	// served reports whether all were answered, and demands it of the living nodes.
 	served := func() bool {
 		results, err := page(c.ctx())
 		c.must(err)

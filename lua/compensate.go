@@ -7,7 +7,7 @@ var compensate = load("compensate")
 // CompensateCode is the code of a reply of compensate.lua.
 type CompensateCode int64
 
-// The codes of compensate.lua (spec §4).
+// The codes of compensate.lua.
 const (
 	CompensateReleased           CompensateCode = 0
 	CompensateAlreadyReleased    CompensateCode = 1
@@ -43,7 +43,7 @@ type CompensateReply struct {
 }
 
 // Compensate gives a reservation's unit back, once. The caller holds a claim
-// FENCED or REJECTED for it (protocol S1).
+// FENCED or REJECTED for it.
 func (b *Batch) Compensate(scope reservation.Scope, a CompensateArgs) *Result[CompensateReply] {
 	keys := []string{
 		scope.StockKey(), scope.UserKey(a.UserID), scope.ReservationKey(a.ReservationID),

@@ -1,7 +1,7 @@
 #!lua flags=allow-oom
--- compensate: gives the unit of a REJECTED or RELEASE_PENDING reservation back,
--- once (spec §4). The caller holds a claim FENCED or REJECTED for it
--- (protocol S1). A missing reservation is never answered by adding stock.
+-- compensate: gives back the unit of a REJECTED or RELEASE_PENDING reservation,
+-- once. The caller holds a claim FENCED or REJECTED for it. A missing
+-- reservation never adds stock.
 --
 -- KEYS  1 stock  2 user marker  3 reservation  4 send_pending
 --       5 reservation_expiry  6 soldout
@@ -14,23 +14,22 @@
 --   5 RESERVATION_ID_CONFLICT: also when KEYS[2] is not the marker of the
 --     reservation's own user
 
-local function num(s)
-  if s and string.find(s, '^%d+$') then
-    local n = tonumber(s)
-    if n < 9007199254740992 then return n end
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+local function text(n) return string.format('%.0f', n) end
+local function mistyped(types)
+  for i = 1, #types do
+    local t = redis.call('TYPE', KEYS[i]).ok
+    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
   end
 end
-
-local function text(n) return string.format('%.0f', n) end
+local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+-- END helpers
 
 if #KEYS ~= 6 or #ARGV ~= 3 then return {4, '', 0, ''} end
 local rid, reason, now = ARGV[1], ARGV[2], num(ARGV[3])
 if rid == '' or not now then return {4, '', 0, ''} end
-local types = {'hash', 'string', 'hash', 'zset', 'zset', 'string'}
-for i = 1, 6 do
-  local t = redis.call('TYPE', KEYS[i])['ok']
-  if t ~= 'none' and t ~= types[i] then return {4, '', 0, ''} end
-end
+if mistyped{'hash', 'string', 'hash', 'zset', 'zset', 'string'} then return {4, '', 0, ''} end
 
 local stock = redis.call('HMGET', KEYS[1], 'initial', 'available', 'reserved', 'released_total')
 local initial, available, reserved = num(stock[1]), num(stock[2]), num(stock[3])
@@ -49,14 +48,11 @@ if status ~= 'REJECTED' and status ~= 'RELEASE_PENDING' then return {3, shown, 0
 local released = 0
 if stock[4] then released = num(stock[4]) end
 if not (initial and available and reserved and released) or initial ~= available + reserved
-    or reserved < 1 or released >= 9007199254740991 then
+    or reserved < 1 or released >= 2^53 - 1 then
   return {4, shown, 0, status}
 end
 
-if now == 0 then
-  local time = redis.call('TIME')
-  now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
-end
+if now == 0 then now = millis(redis.call('TIME')) end
 redis.call('HSET', KEYS[3], 'status', 'RELEASED', 'released_at_ms', text(now), 'updated_at_ms', text(now))
 if reason ~= '' then redis.call('HSET', KEYS[3], 'release_reason', reason) end
 redis.call('HSET', KEYS[1], 'available', text(available + 1), 'reserved', text(reserved - 1),

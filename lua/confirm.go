@@ -7,7 +7,7 @@ var confirm = load("confirm")
 // ConfirmCode is the code of a reply of confirm.lua.
 type ConfirmCode int64
 
-// The codes of confirm.lua (spec §4).
+// The codes of confirm.lua.
 const (
 	ConfirmConfirmed        ConfirmCode = 0
 	ConfirmAlreadyConfirmed ConfirmCode = 1
@@ -37,7 +37,7 @@ type ConfirmReply struct {
 }
 
 // Confirm makes a REJECTED or RELEASE_PENDING reservation ORDER_CREATED: its
-// order exists (protocol §3 row 3). No stock moves.
+// order exists. No stock moves.
 func (b *Batch) Confirm(scope reservation.Scope, a ConfirmArgs) *Result[ConfirmReply] {
 	argv := []any{a.ReservationID, a.OrderID, decimal(a.NowMS)}
 	return enqueue(b, confirm, scope, indexedKeys(scope, a.ReservationID), argv, 2, func(v *values) ConfirmReply {

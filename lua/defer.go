@@ -7,7 +7,7 @@ var deferScript = load("defer")
 // DeferCode is the code of a reply of defer.lua.
 type DeferCode int64
 
-// The codes of defer.lua (spec §4).
+// The codes of defer.lua.
 const (
 	DeferMoved              DeferCode = 0
 	DeferNoMemberOrNotLater DeferCode = 1
@@ -20,7 +20,7 @@ var deferCodes = map[DeferCode]string{
 
 func (c DeferCode) String() string { return codeText(deferCodes, c) }
 
-// What DeferArgs.Expected may be beside a status.
+// The values of DeferArgs.Expected that are not a status.
 const (
 	DeferHashMissing reservation.Status = ""  // the hash must be gone
 	DeferHashUnread  reservation.Status = "*" // the hash is not looked at: malformed, or of a wrong type
@@ -41,8 +41,7 @@ type DeferReply struct {
 	Status     reservation.Status // as found; "" where the hash is gone or was not read
 }
 
-// Defer makes a member of an index wait: its score moves forward and the hash
-// counts the wait.
+// Defer postpones a member of an index and counts the wait in the reservation's hash.
 func (b *Batch) Defer(scope reservation.Scope, a DeferArgs) *Result[DeferReply] {
 	keys := []string{scope.ReservationKey(a.ReservationID), scope.IndexKey(a.Index)}
 	argv := []any{a.ReservationID, string(a.Expected), decimal(a.NextMS)}

@@ -1,7 +1,7 @@
 #!lua flags=allow-oom
--- defer: makes a member of an index wait (protocol §3, "wait"). The score moves
--- forward, never back; a removed member is never added again and an expired
--- hash never recreated. updated_at_ms stays: a wait is not a send attempt.
+-- defer: postpones a member of an index. The score only moves forward. A removed
+-- member or an expired hash is never recreated. updated_at_ms stays, because it
+-- would count as a send attempt.
 --
 -- KEYS  1 reservation  2 index (send_pending or reservation_expiry)
 -- ARGV  1 reservation_id
@@ -12,32 +12,29 @@
 --   0 MOVED (retry_count + 1)  1 NO_MEMBER_OR_NOT_LATER  3 STATUS_CHANGED
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
-local function num(s)
-  if s and string.find(s, '^%d+$') then
-    local n = tonumber(s)
-    if n < 9007199254740992 then return n end
-  end
-end
-
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+local function text(n) return string.format('%.0f', n) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+-- END helpers
 
 if #KEYS ~= 2 or #ARGV ~= 3 then return wrong('ARGV') end
 local rid, expected, nextMS = ARGV[1], ARGV[2], num(ARGV[3])
 if rid == '' then return wrong('ARGV[1]') end
 if not nextMS then return wrong('ARGV[3]') end
-local t = redis.call('TYPE', KEYS[2])['ok']
+local t = redis.call('TYPE', KEYS[2]).ok
 if t ~= 'none' and t ~= 'zset' then return wrong(KEYS[2]) end
 
 local status, count, counts = '', '', false
 if expected ~= '*' then
-  t = redis.call('TYPE', KEYS[1])['ok']
+  t = redis.call('TYPE', KEYS[1]).ok
   if t ~= 'none' and t ~= 'hash' then return wrong(KEYS[1]) end
   if t == 'hash' then
     local r = redis.call('HMGET', KEYS[1], 'status', 'retry_count')
     status = r[1] or ''
     if r[2] then
       count = num(r[2])
-      if not count or count >= 9007199254740991 then return wrong(KEYS[1]) end
+      if not count or count >= 2^53 - 1 then return wrong(KEYS[1]) end
     end
     if expected == '' or status ~= expected then return {3, count, status} end
     counts = true
@@ -46,7 +43,7 @@ if expected ~= '*' then
   end
 end
 
-if redis.call('ZADD', KEYS[2], 'XX', 'GT', 'CH', string.format('%.0f', nextMS), rid) == 0 then
+if redis.call('ZADD', KEYS[2], 'XX', 'GT', 'CH', text(nextMS), rid) == 0 then
   return {1, count, status}
 end
 if counts then count = redis.call('HINCRBY', KEYS[1], 'retry_count', 1) end

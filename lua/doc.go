@@ -1,25 +1,18 @@
-// Package lua holds the Redis scripts of the data contract (spec §4), one .lua
-// file each, and runs them: typed arguments, typed replies, typed errors.
+// Package lua holds the Redis scripts of docs/contract.md and runs them with typed arguments, replies and errors.
+// Each .lua file is complete, so a program in another language can load it as it is.
 //
-// A script is atomic on its one node. What reaches it is another matter, and
-// that is what [Runner] is for:
+// A [Runner] promises:
 //
-//   - Calls are gathered in a [Batch] and sent in pipelines, one after another
-//     per node and side by side over nodes. A node that stalls holds up nobody
-//     else, and nothing outlasts the context.
-//   - Each call is executed at most once per [Batch.Run]. The client library
-//     would run a script again when its reply is lost; here that is the typed
-//     error [ErrOutcomeUnknown], and the caller asks again with the same ids.
-//     Only calls that were certainly not executed (NOSCRIPT, MOVED, ASK) are
-//     sent again, a bounded number of times.
-//   - One failed call fails itself alone. [Batch.Run] has an error only when
-//     the batch as a whole could not be run.
+//   - The calls of a [Batch] are pipelined, and nodes are served in parallel. A stalled node delays no other.
+//   - A call is executed at most once. If its reply is lost, it fails with [ErrOutcomeUnknown], and the caller asks
+//     again with the same ids. Only calls that certainly did not run (NOSCRIPT, MOVED, ASK) are sent again.
+//   - A failed call does not affect the others.
 //
-// Calls of one scope are executed in the order in which they were added, but
-// for those that had to be sent again: they may come after later ones. Every
-// script checks the state that it starts from, so the worst of that is a
-// business code, and the next pass.
+// Calls of one scope run in the order in which they were added, unless one has to be sent again. That is harmless,
+// because every script checks the state that it starts from.
 //
-// Times are milliseconds since 1970 on the clock of the scope's node; NowMS 0
-// means that clock, and any other value is for tests.
+// Times are milliseconds since 1970 on the clock of the scope's node. Leave NowMS 0 to use that clock; other
+// values are for tests.
 package lua
+
+//go:generate go run ./internal/helpers

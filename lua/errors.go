@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Class is what a failure means for the caller (spec §5).
+// Class is what a failure means for the caller.
 type Class int
 
 // The classes of failures.
@@ -21,14 +21,11 @@ const (
 	// ClassUnknown: the script may have been executed, or may yet be. Ask again
 	// with the same ids; never read it as "not done".
 	ClassUnknown
-	// ClassNotExecuted: the script was certainly not executed. A bounded retry
-	// with the same ids; then the node's scopes stop and an alert is due.
+	// ClassNotExecuted: the script certainly did not run. Retry a few times with the same ids, then alert.
 	ClassNotExecuted
-	// ClassConfiguration: somebody has to change something (rights, memory,
-	// slots, scripts). Not executed.
+	// ClassConfiguration: the script did not run, and will not until rights, memory or slots are corrected.
 	ClassConfiguration
-	// ClassData: the script refused what it found in a key, or the caller's
-	// arguments, before any write. Not executed; a retry does not help.
+	// ClassData: the script refused a key's content or an argument, and wrote nothing. A retry does not help.
 	ClassData
 )
 
@@ -110,8 +107,7 @@ func (e *CallError) Unwrap() []error {
 	return []error{e.Kind, e.Cause}
 }
 
-// Classify says what an error of a [Result] means. An error of another origin
-// is [ClassUnknown]: nothing is known of it.
+// Classify returns the class of a [Result]'s error. Any other error is [ClassUnknown].
 func Classify(err error) Class {
 	if err == nil {
 		return ClassNone
@@ -155,8 +151,7 @@ var redisKinds = []struct {
 	{"ERR max number of clients reached", ErrMaxClients},
 }
 
-// kindOf classifies what a call came back with. written says whether the
-// command was ever handed to a connection: before that, nothing is unknown.
+// kindOf classifies a call's error. A command that was never written to a connection certainly did not run.
 func kindOf(err error, written bool) kind {
 	if fromRedis, ok := errors.AsType[redis.Error](err); ok {
 		return kindOfReply(fromRedis.Error())
@@ -173,8 +168,7 @@ func kindOf(err error, written bool) kind {
 }
 
 func kindOfReply(text string) kind {
-	// An error raised inside a script carries the place: writes may have
-	// happened before it, whatever its prefix says.
+	// An error raised inside a script names its line. The script may have written before it.
 	if strings.Contains(text, "@user_script") {
 		return ErrScriptFailed
 	}

@@ -28,7 +28,7 @@ func (w *world) expiryOf(key string) int64 {
 }
 
 // A script without meta gives a key that it creates the hash's expiry, and
-// leaves the expiry of one that has its own (spec §2).
+// leaves the expiry of one that has its own.
 func TestCreatedKeysInheritTheHashsExpiry(t *testing.T) {
 	transition := func(target reservation.Status) func(*world) (any, error) {
 		return try((*lua.Batch).Transition, func(w *world) lua.TransitionArgs {

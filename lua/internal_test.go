@@ -119,7 +119,7 @@ func TestBadReplies(t *testing.T) {
 	}
 }
 
-// Every code has a name of its own, the one of spec §4.
+// Every code has a name of its own, the one of docs/contract.md.
 func TestCodeNames(t *testing.T) {
 	for _, pair := range [][2]string{
 		{ReserveAccepted.String(), "ACCEPTED"},

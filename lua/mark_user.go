@@ -7,7 +7,7 @@ var markUser = load("mark_user")
 // MarkUserCode is the code of a reply of mark_user.lua.
 type MarkUserCode int64
 
-// The codes of mark_user.lua (spec §4).
+// The codes of mark_user.lua.
 const (
 	MarkUserMarked        MarkUserCode = 0
 	MarkUserAlreadyMarked MarkUserCode = 1

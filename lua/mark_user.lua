@@ -1,28 +1,35 @@
 #!lua
--- mark_user: compare-and-set of a user's marker from what the caller saw
--- (protocol §5 ⚑). From none it is set for any live reservation; from another
--- reservation's only for ORDER_CREATED: the caller knows that ours has an
--- active order and the other one has none.
+-- mark_user: points a user's marker at a reservation, if the marker is still
+-- what the caller saw. Any live reservation may take a missing marker. Only an
+-- ORDER_CREATED one may take it from another reservation, and the caller has
+-- checked that the other has no active order.
 --
 -- KEYS  1 reservation  2 user marker
 -- ARGV  1 reservation_id  2 marker seen ('': none)
--- reply {code, marker}, marker being the one after the call, '' for none
+-- reply {code, marker}, with the marker after the call, '' for none
 --   0 MARKED  1 ALREADY_MARKED  2 NOT_FOUND  3 NOT_LIVE
 --   4 ID_CONFLICT: also when KEYS[2] is not the marker of the reservation's
 --     own user
 --   5 MARKER_CHANGED
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function text(n) return string.format('%.0f', n) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function mistyped(types)
+  for i = 1, #types do
+    local t = redis.call('TYPE', KEYS[i]).ok
+    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
+  end
+end
+local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+-- END helpers
 
 if #KEYS ~= 2 or #ARGV ~= 2 then return wrong('ARGV') end
 local rid, seen = ARGV[1], ARGV[2]
 if rid == '' then return wrong('ARGV[1]') end
-local types = {'hash', 'string'}
-for i = 1, 2 do
-  local t = redis.call('TYPE', KEYS[i])['ok']
-  if t ~= 'none' and t ~= types[i] then return wrong(KEYS[i]) end
-end
+local bad = mistyped{'hash', 'string'}
+if bad then return wrong(bad) end
 
 local marker = redis.call('GET', KEYS[2]) or ''
 if redis.call('EXISTS', KEYS[1]) == 0 then return {2, marker} end
@@ -41,9 +48,8 @@ if seen ~= '' and r[2] ~= 'ORDER_CREATED' then return {3, marker} end
 redis.call('SET', KEYS[2], rid, 'KEEPTTL')
 if redis.call('PEXPIRETIME', KEYS[2]) == -1 then
   local at = redis.call('PEXPIRETIME', KEYS[1])
-  local time = redis.call('TIME')
-  if at > tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000) then
-    redis.call('PEXPIREAT', KEYS[2], string.format('%.0f', at))
+  if at > millis(redis.call('TIME')) then
+    redis.call('PEXPIREAT', KEYS[2], text(at))
   end
 end
 return {0, rid}

@@ -62,16 +62,14 @@ func (l *loadedScripts) add(s *script) {
 	l.sha[s.sha] = true
 }
 
-// forget is called on NOSCRIPT: after a restart, a failover or SCRIPT FLUSH
-// none of the scripts is there any more.
+// forget is called on NOSCRIPT: a restart, a failover or SCRIPT FLUSH removes all scripts.
 func (l *loadedScripts) forget() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	clear(l.sha)
 }
 
-// run sends one pipeline, and again those calls alone that the node had no
-// script for. What it returns is settled, or redirected to another node.
+// run sends one pipeline and repeats the calls that were answered NOSCRIPT.
 func (n *node) run(ctx context.Context, to route, calls []outcome) (settled, redirected []outcome) {
 	var loadErr error
 	for load := 1; ; load++ {
@@ -128,13 +126,9 @@ func (n *node) send(ctx context.Context, to route, calls []outcome, loadErr *err
 	return commands, err
 }
 
-// command is a script call on the wire.
-//
-// The client library repeats a command, or a whole pipeline, whose reply it
-// did not get, unless NoRetry says otherwise: see (*baseClient)
-// .generalProcessPipelineFrom and .processWithRetry of go-redis 9.23. Args is
-// called by the library at one place only, where it writes the command to a
-// connection; from then on the outcome may be unknown.
+// command is a script call that go-redis never retries (see generalProcessPipelineFrom and processWithRetry in
+// 9.23). The library calls Args only when it writes the command to a connection. From then on the outcome may be
+// unknown.
 type command struct {
 	*redis.Cmd
 	written atomic.Bool
@@ -147,12 +141,9 @@ func (c *command) Args() []any {
 	return c.Cmd.Args()
 }
 
-// outcome types what a command came back with. A complete reply counts whatever
-// the error: when the connection is lost half way through a pipeline, the
-// library stamps the loss on the calls that were answered before it, too. A
-// reply that was lost half way through is a nil slice. And a pipeline that
-// failed before its first command (a refused login) leaves no error on the
-// commands at all.
+// outcome returns a command's reply or its classified error. It works around three habits of go-redis. A
+// connection lost in mid-pipeline puts its error on commands that were already answered. A half-read reply is a
+// nil slice. A pipeline that fails at login leaves no error on its commands.
 func (c *command) outcome(of *call, pipeline error) (any, error) {
 	if reply, ok := c.Val().([]any); ok && reply != nil {
 		return reply, nil

@@ -45,7 +45,7 @@ func (l *ledger) draw() (id string, a lua.ReserveArgs) {
 	}
 }
 
-// ordered says whether the reservation's fate is an order.
+// ordered reports whether the reservation's fate is an order.
 func ordered(a lua.ReserveArgs) bool { return a.RequestID[len(a.RequestID)-1] == '0' }
 
 // statuses are those of all hashes met so far, in one round trip: on a busy machine
@@ -280,7 +280,7 @@ func (l *ledger) stepMark() {
 }
 
 // stepLose loses a hash that is not decided: a released one keeps its request
-// field, which would count as a sibling (spec §4 ⚑, the caller's rule).
+// field, which would count as a sibling.
 func (l *ledger) stepLose() {
 	id, _ := l.draw()
 	if l.status[id] == reservation.StatusReleased || l.status[id] == "" {

@@ -7,7 +7,7 @@ var provision = load("provision")
 // ProvisionCode is the code of a reply of provision.lua.
 type ProvisionCode int64
 
-// The codes of provision.lua (spec §4).
+// The codes of provision.lua.
 const (
 	ProvisionCreated   ProvisionCode = 0
 	ProvisionSame      ProvisionCode = 1
@@ -26,7 +26,7 @@ func (c ProvisionCode) String() string { return codeText(provisionCodes, c) }
 // State is a scope's meta.state.
 type State string
 
-// The states of a scope (spec §2).
+// The states of a scope.
 const (
 	StatePrepared State = "PREPARED"
 	StateActive   State = "ACTIVE"
@@ -34,7 +34,7 @@ const (
 	StateClosed   State = "CLOSED"
 )
 
-// ProvisionArgs are the arguments of provision.lua beside the scope.
+// ProvisionArgs are the arguments of provision.lua.
 type ProvisionArgs struct {
 	State            State
 	StartsAtMS       int64
@@ -50,9 +50,8 @@ type ProvisionReply struct {
 	Code ProvisionCode
 }
 
-// Provision creates a scope's meta and stock if both are missing. The caller
-// knows that this scope was never confirmed before: missing keys of a confirmed
-// one are config_missing and never refilled (protocol §4).
+// Provision creates a scope's meta and stock if both are missing. Call it only for a scope that was never
+// confirmed: refilling a scope that has lost its keys would sell its stock twice.
 func (b *Batch) Provision(scope reservation.Scope, a ProvisionArgs) *Result[ProvisionReply] {
 	keys := []string{scope.MetaKey(), scope.StockKey()}
 	argv := []any{

@@ -1,6 +1,5 @@
 #!lua
--- provision: creates a scope's meta and stock, once (protocol §4, scope
--- lifecycle). Whatever is there already is never refilled.
+-- provision: creates a scope's meta and stock. Existing keys are never refilled.
 --
 -- KEYS  1 meta  2 stock
 -- ARGV  1 activity_id  2 sku_id  3 bucket_id  4 activity_version  5 state
@@ -12,21 +11,14 @@
 --   7 REFUSED: retention passed
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
-local function num(s)
-  if s and string.find(s, '^%d+$') then
-    local n = tonumber(s)
-    if n < 9007199254740992 then return n end
-  end
-end
-
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
 local function text(n) return string.format('%.0f', n) end
-
-local function id(s) return #s >= 1 and #s <= 128 and not string.find(s, '[^A-Za-z0-9_%-]') end
-
--- a version or a bucket: decimal, no leading zero
-local function decimal(s) return num(s) and (s == '0' or string.sub(s, 1, 1) ~= '0') end
-
+local function id(s, more) return #s <= 128 and s:find('^[a-z0-9A-Z_%-' .. (more or '') .. ']+$') end
+local function decimal(s) return num(s) and (s == '0' or s:sub(1, 1) ~= '0') end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+-- END helpers
 
 if #KEYS ~= 2 or #ARGV ~= 11 then return wrong('ARGV') end
 local states = {PREPARED = true, ACTIVE = true, PAUSED = true, CLOSED = true}
@@ -42,7 +34,7 @@ local starts, ends, retention, now = num(ARGV[6]), num(ARGV[7]), num(ARGV[8]), n
 if starts >= ends then return wrong('ARGV[7]') end
 if ends > retention then return wrong('ARGV[8]') end
 for i = 1, 2 do
-  local t = redis.call('TYPE', KEYS[i])['ok']
+  local t = redis.call('TYPE', KEYS[i]).ok
   if t ~= 'none' and t ~= 'hash' then return wrong(KEYS[i]) end
 end
 
@@ -58,8 +50,7 @@ if there == 2 then
   return {1}
 end
 
-local time = redis.call('TIME')
-local clock = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
+local clock = millis(redis.call('TIME'))
 if retention <= math.max(now, clock) then return {7} end
 local set = {}
 for i, field in ipairs(fields) do

@@ -7,7 +7,7 @@ var recordSend = load("record_send")
 // RecordSendCode is the code of a reply of record_send.lua.
 type RecordSendCode int64
 
-// The codes of record_send.lua (spec §4).
+// The codes of record_send.lua.
 const (
 	RecordSendRecorded      RecordSendCode = 0
 	RecordSendNotFound      RecordSendCode = 2
@@ -48,7 +48,7 @@ type RecordSendReply struct {
 	ResendCount int64
 }
 
-// RecordSend writes a send attempt down before it is made, and its position after.
+// RecordSend records a send attempt before it is made, or the message's position afterwards.
 func (b *Batch) RecordSend(scope reservation.Scope, a RecordSendArgs) *Result[RecordSendReply] {
 	keys := []string{scope.ReservationKey(a.ReservationID)}
 	argv := []any{a.ReservationID, string(a.Expected), string(a.Kind), a.Position, decimal(a.NowMS)}

@@ -7,7 +7,7 @@ var recount = load("recount")
 // RecountCode is the code of a reply of recount.lua.
 type RecountCode int64
 
-// The codes of recount.lua (spec §4).
+// The codes of recount.lua.
 const (
 	RecountDone       RecountCode = 0
 	RecountAlready    RecountCode = 1
@@ -24,8 +24,7 @@ var recountCodes = map[RecountCode]string{
 
 func (c RecountCode) String() string { return codeText(recountCodes, c) }
 
-// StockText is a stock as it stands in Redis: what is to be recounted may be
-// no number. A field that is not there is "".
+// StockText is a stock's raw fields, which may be too damaged to be numbers. An absent field is "".
 type StockText struct {
 	Initial       string `json:"initial"`
 	Available     string `json:"available"`
@@ -33,7 +32,7 @@ type StockText struct {
 	ReleasedTotal string `json:"released_total"`
 }
 
-// RecountArgs are the arguments of recount.lua beside the scope.
+// RecountArgs are the arguments of recount.lua.
 type RecountArgs struct {
 	Seen          StockText // the stock that is to be replaced
 	Initial       int64
@@ -43,8 +42,7 @@ type RecountArgs struct {
 	NowMS         int64
 }
 
-// RecountReply is the reply of recount.lua. Its numbers are those after the
-// call; one that is no number of the contract is [Missing].
+// RecountReply is the reply of recount.lua: the numbers after the call, [Missing] where absent or damaged.
 type RecountReply struct {
 	Code      RecountCode
 	Initial   int64

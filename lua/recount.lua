@@ -1,8 +1,7 @@
 #!lua
--- recount: puts a scope's stock right by numbers that a person has approved
--- (spec §4, protocol §5). Only a scope that sells nothing is recounted, and
--- only while its numbers are still those that were seen: what is broken may be
--- no number at all, so they are compared as text.
+-- recount: replaces a scope's stock with numbers that a person has approved. The
+-- scope must not be selling, and the stock must still be what the person saw. It
+-- is compared as text, because a broken field may not be a number.
 --
 -- KEYS  1 meta  2 stock  3 soldout
 -- ARGV  1 initial  2 available  3 reserved  4 released_total, as seen; '' for
@@ -18,26 +17,25 @@
 --   7 REFUSED: meta or stock missing or incomplete, retention passed
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
-local function num(s)
-  if s and string.find(s, '^%d+$') then
-    local n = tonumber(s)
-    if n < 9007199254740992 then return n end
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+local function text(n) return string.format('%.0f', n) end
+local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function mistyped(types)
+  for i = 1, #types do
+    local t = redis.call('TYPE', KEYS[i]).ok
+    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
   end
 end
-
-local function text(n) return string.format('%.0f', n) end
-
-local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+-- END helpers
 
 if #KEYS ~= 3 or #ARGV ~= 9 then return wrong('ARGV') end
 for i = 5, 9 do
   if not num(ARGV[i]) then return wrong('ARGV[' .. i .. ']') end
 end
-local types = {'hash', 'hash', 'string'}
-for i = 1, 3 do
-  local t = redis.call('TYPE', KEYS[i])['ok']
-  if t ~= 'none' and t ~= types[i] then return wrong(KEYS[i]) end
-end
+local bad = mistyped{'hash', 'hash', 'string'}
+if bad then return wrong(bad) end
 
 local meta = redis.call('HMGET', KEYS[1], 'state', 'retention_until_ms')
 local stock = redis.call('HMGET', KEYS[2], 'initial', 'available', 'reserved', 'released_total')
@@ -47,8 +45,7 @@ end
 if not (meta[1] and meta[2] and stock[1] and stock[2] and stock[3]) then return reply(7) end
 local retention = num(meta[2])
 if not retention then return wrong(KEYS[1]) end
-local time = redis.call('TIME')
-local clock = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
+local clock = millis(redis.call('TIME'))
 if retention <= math.max(num(ARGV[9]), clock) then return reply(7) end
 if meta[1] ~= 'PAUSED' and meta[1] ~= 'CLOSED' then return reply(3) end
 if num(ARGV[5]) ~= num(ARGV[6]) + num(ARGV[7]) then return reply(6) end

@@ -7,7 +7,7 @@ var reindex = load("reindex")
 // ReindexCode is the code of a reply of reindex.lua.
 type ReindexCode int64
 
-// The codes of reindex.lua (spec §4).
+// The codes of reindex.lua.
 const (
 	ReindexReindexed      ReindexCode = 0
 	ReindexAlreadyIndexed ReindexCode = 1

@@ -1,6 +1,6 @@
 #!lua
--- reindex: puts an undecided reservation back into the indexes that lost it
--- (spec §4). A member that is there keeps its score (ZADD NX).
+-- reindex: puts an undecided reservation back into the indexes that lost it. An
+-- existing member keeps its score.
 --
 -- send_pending takes RESERVED and SEND_UNKNOWN, at now; reservation_expiry
 -- takes every undecided status, at expires_at_ms, and REJECTED and
@@ -12,26 +12,25 @@
 --   0 REINDEXED  1 ALREADY_INDEXED  2 NOT_FOUND  3 TERMINAL  4 ID_CONFLICT
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
-local function num(s)
-  if s and string.find(s, '^%d+$') then
-    local n = tonumber(s)
-    if n < 9007199254740992 then return n end
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+local function text(n) return string.format('%.0f', n) end
+local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function mistyped(types)
+  for i = 1, #types do
+    local t = redis.call('TYPE', KEYS[i]).ok
+    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
   end
 end
-
-local function text(n) return string.format('%.0f', n) end
-
-local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+-- END helpers
 
 if #KEYS ~= 3 or #ARGV ~= 2 then return wrong('ARGV') end
 local rid, now = ARGV[1], num(ARGV[2])
 if rid == '' then return wrong('ARGV[1]') end
 if not now then return wrong('ARGV[2]') end
-local types = {'hash', 'zset', 'zset'}
-for i = 1, 3 do
-  local t = redis.call('TYPE', KEYS[i])['ok']
-  if t ~= 'none' and t ~= types[i] then return wrong(KEYS[i]) end
-end
+local bad = mistyped{'hash', 'zset', 'zset'}
+if bad then return wrong(bad) end
 
 if redis.call('EXISTS', KEYS[1]) == 0 then return {2, '', 0} end
 local r = redis.call('HMGET', KEYS[1], 'reservation_id', 'status', 'expires_at_ms')
@@ -39,8 +38,7 @@ local status = r[2] or ''
 if r[1] ~= rid then return {4, status, 0} end
 if status == 'ORDER_CREATED' or status == 'RELEASED' then return {3, status, 0} end
 
-local time = redis.call('TIME')
-local clock = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
+local clock = millis(redis.call('TIME'))
 if now == 0 then now = clock end
 local due
 local unsent = status == 'RESERVED' or status == 'SEND_UNKNOWN'

@@ -7,7 +7,7 @@ var renumber = load("renumber")
 // RenumberCode is the code of a reply of renumber.lua.
 type RenumberCode int64
 
-// The codes of renumber.lua (spec §4).
+// The codes of renumber.lua.
 const (
 	RenumberRenumbered        RenumberCode = 0
 	RenumberAlreadyRenumbered RenumberCode = 1
@@ -36,8 +36,7 @@ type RenumberReply struct {
 	Status reservation.Status // "" when the hash is gone
 }
 
-// Renumber gives a reservation the number that its order has now, if the hash
-// still has the one that was seen.
+// Renumber replaces a reservation's order_id, if it is still the one that was seen.
 func (b *Batch) Renumber(scope reservation.Scope, a RenumberArgs) *Result[RenumberReply] {
 	keys := []string{scope.ReservationKey(a.ReservationID)}
 	return enqueue(b, renumber, scope, keys, []any{a.ReservationID, a.Seen, a.OrderID}, 2, func(v *values) RenumberReply {

@@ -1,7 +1,6 @@
 #!lua flags=allow-oom
--- renumber: compare-and-set of the order_id in a reservation's hash, from what
--- the caller saw to what PostgreSQL shows (protocol §2). Nothing else changes:
--- updated_at_ms counts as a send attempt, so it stays too.
+-- renumber: replaces a reservation's order_id, if it is still what the caller
+-- saw. updated_at_ms stays, because it would count as a send attempt.
 --
 -- KEYS  1 reservation
 -- ARGV  1 reservation_id  2 order_id seen  3 order_id
@@ -10,14 +9,16 @@
 --   3 ORDER_CHANGED: the hash has neither of the two  4 ID_CONFLICT
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+-- END helpers
 
 if #KEYS ~= 1 or #ARGV ~= 3 then return wrong('ARGV') end
 for i = 1, 3 do
   if ARGV[i] == '' then return wrong('ARGV[' .. i .. ']') end
 end
 local rid, seen, order = ARGV[1], ARGV[2], ARGV[3]
-local t = redis.call('TYPE', KEYS[1])['ok']
+local t = redis.call('TYPE', KEYS[1]).ok
 if t == 'none' then return {2, ''} end
 if t ~= 'hash' then return wrong(KEYS[1]) end
 

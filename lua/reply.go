@@ -7,12 +7,10 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Missing stands for a number that is not there: numbers of the contract are
-// never negative.
+// Missing stands for an absent number. Numbers of the contract are never negative.
 const Missing int64 = -1
 
-// values reads a script's reply element by element and remembers the first
-// one that is not what the script documents.
+// values reads a reply element by element and remembers the first unexpected one.
 type values struct {
 	all []any
 	err error
@@ -63,7 +61,7 @@ func (v *values) number(i int) int64 {
 	return n
 }
 
-// count is a number of which empty means none yet.
+// count is a number, with 0 for an absent one.
 func (v *values) count(i int) int64 { return max(v.number(i), 0) }
 
 func (v *values) text(i int) string {

@@ -9,7 +9,7 @@ var reserve = load("reserve")
 // ReserveCode is the code of a reply of reserve.lua.
 type ReserveCode int64
 
-// The codes of reserve.lua (spec §4). ReserveReply.Status says more where one
+// The codes of reserve.lua. ReserveReply.Status says more where one
 // code has several reasons.
 const (
 	ReserveAccepted              ReserveCode = 0
@@ -37,7 +37,7 @@ var reserveCodes = map[ReserveCode]string{
 
 func (c ReserveCode) String() string { return codeText(reserveCodes, c) }
 
-// ReserveArgs are the arguments of reserve.lua beside the scope.
+// ReserveArgs are the arguments of reserve.lua.
 type ReserveArgs struct {
 	RequestID     string
 	ReservationID string

@@ -1,5 +1,5 @@
 #!lua
--- reserve: takes one unit of a scope's stock for a user (spec §4).
+-- reserve: takes one unit of a scope's stock for a user.
 --
 -- KEYS  1 meta  2 stock  3 request shard  4 user marker  5 reservation
 --       6 send_pending  7 reservation_expiry  8 soldout
@@ -21,21 +21,19 @@
 --
 -- Everything is checked before the first write, since Redis does not roll back.
 
-local function num(s)
-  if s and string.find(s, '^%d+$') then
-    local n = tonumber(s)
-    if n < 9007199254740992 then return n end
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+local function text(n) return string.format('%.0f', n) end
+local function id(s, more) return #s <= 128 and s:find('^[a-z0-9A-Z_%-' .. (more or '') .. ']+$') end
+local function decimal(s) return num(s) and (s == '0' or s:sub(1, 1) ~= '0') end
+local function mistyped(types)
+  for i = 1, #types do
+    local t = redis.call('TYPE', KEYS[i]).ok
+    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
   end
 end
-
-local function text(n) return string.format('%.0f', n) end
-
-local function id(s, more)
-  return #s >= 1 and #s <= 128 and not string.find(s, '[^A-Za-z0-9_%-' .. (more or '') .. ']')
-end
-
--- a version or a bucket: decimal, no leading zero
-local function decimal(s) return num(s) and (s == '0' or string.sub(s, 1, 1) ~= '0') end
+local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+-- END helpers
 
 local function refuse(code, status, remaining)
   return {code, '', remaining or -1, status, 0}
@@ -52,11 +50,7 @@ if not (id(request) and id(rid) and id(activity) and id(sku) and id(user) and id
 end
 
 -- 2. types
-local types = {'hash', 'hash', 'hash', 'string', 'hash', 'zset', 'zset', 'string'}
-for i = 1, 8 do
-  local t = redis.call('TYPE', KEYS[i])['ok']
-  if t ~= 'none' and t ~= types[i] then return refuse(19, 'WRONG_TYPE') end
-end
+if mistyped{'hash', 'hash', 'hash', 'string', 'hash', 'zset', 'zset', 'string'} then return refuse(19, 'WRONG_TYPE') end
 
 -- 3. the result of an earlier run: the owner first, so that nothing leaks
 local kept = redis.call('HGET', KEYS[3], request)
@@ -77,8 +71,7 @@ end
 
 -- 4. meta. PEXPIREAT into the past would delete a key, so a retention that has
 -- passed on the server's own clock is refused even when now_ms is given.
-local time = redis.call('TIME')
-local clock = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
+local clock = millis(redis.call('TIME'))
 if now == 0 then now = clock end
 local meta = redis.call('HMGET', KEYS[1], 'activity_id', 'sku_id', 'bucket_id', 'version', 'state',
   'starts_at_ms', 'ends_at_ms', 'retention_until_ms', 'schema_version')

@@ -88,7 +88,7 @@ func kept(value string) func(*world, *lua.ReserveArgs) {
 	}
 }
 
-// reserveFaults are the checks of reserve.lua in the order of spec §4. The
+// reserveFaults are the checks of reserve.lua in the order of docs/contract.md. The
 // stock is 10 available, 0 reserved.
 var reserveFaults = []reserveFault{
 	{
@@ -174,7 +174,7 @@ var reserveFaults = []reserveFault{
 	},
 }
 
-// isFinal says whether the reply is kept for its request_id.
+// isFinal reports whether the reply is kept for its request_id.
 func isFinal(r lua.ReserveReply) bool {
 	return !r.Replay && (r.Code == lua.ReserveAccepted || r.Code >= lua.ReserveUserAlreadyReserved && r.Code <= lua.ReserveSoldOut)
 }

@@ -7,7 +7,7 @@ var restore = load("restore")
 // RestoreCode is the code of a reply of restore.lua.
 type RestoreCode int64
 
-// The codes of restore.lua (spec §4).
+// The codes of restore.lua.
 const (
 	RestoreWithUnit   RestoreCode = 0
 	RestoreExists     RestoreCode = 1
@@ -37,7 +37,7 @@ const (
 	RestoreOperator  RestoreMode = "operator"  // approved: RELEASED → ORDER_CREATED, taking a unit
 )
 
-// RestoreArgs are the arguments of restore.lua beside the scope.
+// RestoreArgs are the arguments of restore.lua.
 type RestoreArgs struct {
 	ReservationID string
 	RequestID     string
@@ -59,8 +59,8 @@ type RestoreReply struct {
 	Status         reservation.Status // after the call; "" when there is none
 }
 
-// Restore rebuilds a reservation that PostgreSQL proves and Redis lost. The
-// caller makes none for a reservation with an open order_after_release.
+// Restore rebuilds a reservation that has an order and that Redis has lost. Do not restore one with an open
+// order_after_release finding: its request result outlived the release and would pass as proof of a deducted unit.
 func (b *Batch) Restore(scope reservation.Scope, a RestoreArgs) *Result[RestoreReply] {
 	keys := []string{
 		scope.MetaKey(), scope.StockKey(), scope.RequestKey(a.RequestID), scope.UserKey(a.UserID),

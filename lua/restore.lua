@@ -1,6 +1,6 @@
 #!lua
--- restore: rebuilds a reservation that PostgreSQL proves and Redis lost (spec
--- §4, protocol §5). It becomes ORDER_CREATED.
+-- restore: rebuilds, as ORDER_CREATED, a reservation that has an order in
+-- PostgreSQL and that Redis has lost.
 --
 -- A sibling proves that the unit is still deducted: the user marker names the
 -- reservation, its request field holds code 0 and this rid, or an index holds
@@ -28,20 +28,19 @@
 --   7 REFUSED: meta or stock missing, retention passed, operator without hash
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
-local function num(s)
-  if s and string.find(s, '^%d+$') then
-    local n = tonumber(s)
-    if n < 9007199254740992 then return n end
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+local function text(n) return string.format('%.0f', n) end
+local function id(s, more) return #s <= 128 and s:find('^[a-z0-9A-Z_%-' .. (more or '') .. ']+$') end
+local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function mistyped(types)
+  for i = 1, #types do
+    local t = redis.call('TYPE', KEYS[i]).ok
+    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
   end
 end
-
-local function text(n) return string.format('%.0f', n) end
-
-local function id(s, more)
-  return #s >= 1 and #s <= 128 and not string.find(s, '[^A-Za-z0-9_%-' .. (more or '') .. ']')
-end
-
-local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+-- END helpers
 
 if #KEYS ~= 8 or #ARGV ~= 14 then return wrong('ARGV') end
 for i = 1, 5 do
@@ -54,14 +53,10 @@ for _, i in ipairs({6, 7, 10, 11, 12, 14}) do
 end
 local rid, request, user, mode, now = ARGV[1], ARGV[2], ARGV[3], ARGV[13], num(ARGV[14])
 if mode ~= 'active' and mode ~= 'cancelled' and mode ~= 'operator' then return wrong('ARGV[13]') end
-local types = {'hash', 'hash', 'hash', 'string', 'hash', 'zset', 'zset', 'string'}
-for i = 1, 8 do
-  local t = redis.call('TYPE', KEYS[i])['ok']
-  if t ~= 'none' and t ~= types[i] then return wrong(KEYS[i]) end
-end
+local bad = mistyped{'hash', 'hash', 'hash', 'string', 'hash', 'zset', 'zset', 'string'}
+if bad then return wrong(bad) end
 
-local time = redis.call('TIME')
-local clock = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
+local clock = millis(redis.call('TIME'))
 if now == 0 then now = clock end
 local meta = redis.call('HMGET', KEYS[1], 'activity_id', 'sku_id', 'version', 'bucket_id', 'retention_until_ms')
 local stock = redis.call('HMGET', KEYS[2], 'initial', 'available', 'reserved')

@@ -14,13 +14,11 @@ import (
 const (
 	defaultPipeline = 256 // larger pipelines hardly help
 	defaultInFlight = 4   // pipelines of all batches together, per node
-	// maxLoads bounds how often a chunk's scripts are loaded: a node that
-	// forgets them again and again is not waited for.
+	// maxLoads bounds the attempts to load scripts into a node that keeps losing them.
 	maxLoads = 3
 	// maxRedirects bounds how often a call follows MOVED or ASK.
 	maxRedirects = 3
-	// settleGrace is how long Run waits beyond the context for replies that
-	// have arrived already.
+	// settleGrace is how long Run still collects replies after its context has ended.
 	settleGrace = 100 * time.Millisecond
 )
 
@@ -42,8 +40,7 @@ type Option func(*Runner)
 // WithPipeline sets how many calls go into one pipeline at most (256).
 func WithPipeline(calls int) Option { return func(r *Runner) { r.pipeline = max(calls, 1) } }
 
-// WithInFlight sets how many pipelines, of all batches together, may be on
-// their way to one node (4). A node that stalls never holds more than these.
+// WithInFlight sets how many pipelines, over all batches, may be in flight to one node (4).
 func WithInFlight(pipelines int) Option { return func(r *Runner) { r.inFlight = max(pipelines, 1) } }
 
 // NewRunner makes a runner for a *redis.Client (standalone or Sentinel) or a
@@ -84,10 +81,9 @@ type outcome struct {
 	hops     int
 }
 
-// Run sends the batch and returns when every call has an outcome, at the
-// latest shortly (0.1 s) after the end of ctx; what is still on its way then is
-// [ErrOutcomeUnknown]. Failures of single calls are in their results; Run's own
-// error is that of ctx, or of a batch that was run before.
+// Run sends the batch and waits for every call, but at most 0.1 s beyond the end of ctx. Calls still in flight
+// then fail with [ErrOutcomeUnknown]. Each call has its own error; Run fails only if ctx ended or the batch was
+// run before.
 func (b *Batch) Run(ctx context.Context) error {
 	if b.ran {
 		return errors.New("run a batch: it was run before")
@@ -131,8 +127,7 @@ func (b *Batch) Run(ctx context.Context) error {
 	return nil
 }
 
-// abandon settles what is still on its way when the context has ended. Its
-// goroutines end by the client's time-outs and find nobody listening.
+// abandon fails the calls still in flight. Their goroutines end with the client's time-outs.
 func (b *Batch) abandon(ctx context.Context) {
 	for _, c := range b.calls {
 		if !c.settled {
@@ -146,8 +141,7 @@ func (c *call) finish(reply any, err error) {
 	c.settle(reply, err)
 }
 
-// flight is one run of a batch. Its goroutines only ever read calls; outcomes
-// go to Run, which alone settles them.
+// flight is one run of a batch. Its goroutines only read the calls, and Run alone writes their results.
 type flight struct {
 	runner *Runner
 	out    chan []outcome
@@ -164,8 +158,7 @@ func (f *flight) report(outcomes []outcome) {
 	}
 }
 
-// dispatch sends calls to their nodes, each node on a goroutine of its own, so
-// that one that stalls delays only itself.
+// dispatch gives each node a goroutine, so that a stalled node delays no other.
 func (f *flight) dispatch(ctx context.Context, calls []outcome) {
 	groups, failed := f.runner.group(ctx, calls)
 	for to, group := range groups {

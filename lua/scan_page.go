@@ -17,18 +17,17 @@ const (
 	ScanSortedSet ScanKind = "ZSCAN"
 )
 
-// ScanPageArgs asks for a page of a key. The cursor is that of the page before,
-// from the same server process; 0 begins.
+// ScanPageArgs asks for a page of a key. Cursor is 0, or comes from the previous page of the same server process.
 type ScanPageArgs struct {
 	Key    string // one of the scope's
 	Kind   ScanKind
 	Cursor uint64
-	Count  int // about so many members; at least 1
+	Count  int // a hint; at least 1
 }
 
 // ScanPageReply is the reply of scan_page.lua.
 type ScanPageReply struct {
-	Server string   // run_id of the process that gave the page: its cursor is nothing to any other
+	Server string   // run_id of the answering process, the only one in which Cursor is valid
 	Cursor uint64   // of the next page; 0: this was the last
 	Items  []string // field, value, … of a hash; member, score, … of a sorted set
 }

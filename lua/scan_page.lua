@@ -1,8 +1,7 @@
 #!lua flags=no-writes
--- scan_page: a page of a hash or a sorted set, and the process that gave it.
--- A cursor of HSCAN or ZSCAN is a place in a table whose order hangs on a secret
--- of the server process: taken to another one it skips members without a word.
--- So both are of one call, wherever redirections led it.
+-- scan_page: reads a page of a hash or a sorted set, and names the server
+-- process that answered. A cursor is valid only in the process that gave it. In
+-- another one, after a failover or a restart, it silently skips members.
 --
 -- KEYS  1 hash (HSCAN) or sorted set (ZSCAN)
 -- ARGV  1 HSCAN or ZSCAN  2 cursor ('0': from the start)  3 about how many members
@@ -10,14 +9,16 @@
 --       next page, '0' at the end; field, value, … or member, score, …
 -- error WRONGDATA <key or ARGV[n]>
 
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+-- END helpers
 
 if #KEYS ~= 1 or #ARGV ~= 3 then return wrong('ARGV') end
 local types = {HSCAN = 'hash', ZSCAN = 'zset'}
 if not types[ARGV[1]] then return wrong('ARGV[1]') end
 if not string.find(ARGV[2], '^%d+$') then return wrong('ARGV[2]') end
 if not string.find(ARGV[3], '^[1-9]%d*$') then return wrong('ARGV[3]') end
-local t = redis.call('TYPE', KEYS[1])['ok']
+local t = redis.call('TYPE', KEYS[1]).ok
 if t ~= 'none' and t ~= types[ARGV[1]] then return wrong(KEYS[1]) end
 
 local server = string.match(redis.call('INFO', 'server'), 'run_id:(%x+)')

@@ -71,7 +71,7 @@ func (w *world) forget() {
 	w.must(err)
 }
 
-// The scenarios 1 to 4 of spec §8, at full size.
+// Four crowds that contend for one key, at full size.
 
 func TestScenario1OneUnitForManyUsers(t *testing.T) {
 	onEach(t, func(w *world) {

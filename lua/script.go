@@ -36,7 +36,6 @@ func loadReadOnly(name string) *script {
 	return s
 }
 
-// codeText names a reply code of any script.
 func codeText[C ~int64](names map[C]string, c C) string {
 	if name, ok := names[c]; ok {
 		return name

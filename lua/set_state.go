@@ -7,7 +7,7 @@ var setState = load("set_state")
 // SetStateCode is the code of a reply of set_state.lua.
 type SetStateCode int64
 
-// The codes of set_state.lua (spec §4).
+// The codes of set_state.lua.
 const (
 	SetStateDone          SetStateCode = 0
 	SetStateAlready       SetStateCode = 1

@@ -1,19 +1,21 @@
 #!lua
--- set_state: compare-and-set of a scope's state: PREPARED → ACTIVE, CLOSED;
--- ACTIVE ↔ PAUSED; ACTIVE, PAUSED → CLOSED (spec §2).
+-- set_state: changes a scope's state, if it is still the expected one.
 --
 -- KEYS  1 meta
 -- ARGV  1 expected  2 target  3 now_ms (checked only: meta holds no such time)
--- reply {code, state}, state being the one after the call, '' for none
+-- reply {code, state}, with the state after the call, '' for none
 --   0 CHANGED_STATE  1 ALREADY_IN_STATE  2 CONFIG_MISSING  3 ILLEGAL
 --   5 CHANGED: the state is neither the expected one nor the target
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+-- END helpers
 
 if #KEYS ~= 1 or #ARGV ~= 3 then return wrong('ARGV') end
-if not string.find(ARGV[3], '^%d+$') or tonumber(ARGV[3]) >= 9007199254740992 then return wrong('ARGV[3]') end
-local t = redis.call('TYPE', KEYS[1])['ok']
+if not num(ARGV[3]) then return wrong('ARGV[3]') end
+local t = redis.call('TYPE', KEYS[1]).ok
 if t ~= 'none' and t ~= 'hash' then return wrong(KEYS[1]) end
 local expected, target = ARGV[1], ARGV[2]
 local state = redis.call('HGET', KEYS[1], 'state') or ''

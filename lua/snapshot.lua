@@ -9,24 +9,23 @@
 --       '' for what is missing; oldest is the lowest score, in ms
 -- error WRONGDATA <key>
 
-local function num(s)
-  if s and string.find(s, '^%d+$') then
-    local n = tonumber(s)
-    if n < 9007199254740992 then return n end
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function mistyped(types)
+  for i = 1, #types do
+    local t = redis.call('TYPE', KEYS[i]).ok
+    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
   end
 end
-
-local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+-- END helpers
 
 if #KEYS ~= 4 or #ARGV ~= 0 then return wrong('ARGV') end
-local types = {'hash', 'hash', 'zset', 'zset'}
-for i = 1, 4 do
-  local t = redis.call('TYPE', KEYS[i])['ok']
-  if t ~= 'none' and t ~= types[i] then return wrong(KEYS[i]) end
-end
+local bad = mistyped{'hash', 'hash', 'zset', 'zset'}
+if bad then return wrong(bad) end
 
-local time = redis.call('TIME')
-local reply = {tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)}
+local reply = {millis(redis.call('TIME'))}
 
 local meta = redis.call('HMGET', KEYS[1], 'state', 'retention_until_ms')
 reply[2], reply[3] = meta[1] or '', ''
@@ -47,10 +46,9 @@ for i = 3, 4 do
   reply[at], reply[at + 1] = redis.call('ZCARD', KEYS[i]), ''
   local oldest = redis.call('ZRANGE', KEYS[i], 0, 0, 'WITHSCORES')
   if oldest[2] then
-    -- One member with a score that no script writes must not hide the numbers of
-    -- its scope: it counts as the nearest time.
+    -- Clamped, so that one damaged score does not hide the scope's numbers.
     local score = tonumber(oldest[2]) or 0
-    reply[at + 1] = math.floor(math.max(0, math.min(score, 9007199254740991)))
+    reply[at + 1] = math.floor(math.max(0, math.min(score, 2^53 - 1)))
   end
 end
 return reply

@@ -7,7 +7,7 @@ var transferIn = load("transfer_in")
 // TransferInCode is the code of a reply of transfer_in.lua.
 type TransferInCode int64
 
-// The codes of transfer_in.lua (spec §4).
+// The codes of transfer_in.lua.
 const (
 	TransferInMoved     TransferInCode = 0
 	TransferInAlready   TransferInCode = 1
@@ -33,7 +33,7 @@ const (
 	InLower InMode = "lower" // takes units back, as many as are available, and never gives any
 )
 
-// TransferInArgs are the arguments of transfer_in.lua beside the scope.
+// TransferInArgs are the arguments of transfer_in.lua.
 type TransferInArgs struct {
 	TransferID string
 	Target     int64 // absolute: the units that are to be in after the call
@@ -41,9 +41,8 @@ type TransferInArgs struct {
 	NowMS      int64
 }
 
-// TransferIn gives units to the receiver's bucket until target of them are in,
-// or takes back those beyond it (protocol §4). A raise is for units that were
-// seen to be out of the donor's.
+// TransferIn raises or lowers the units that the bucket has received to the target. Raise only by units that were
+// seen to have left the donor.
 func (b *Batch) TransferIn(scope reservation.Scope, a TransferInArgs) *Result[TransferReply[TransferInCode]] {
 	argv := []any{a.TransferID, decimal(a.Target), string(a.Mode), decimal(a.NowMS)}
 	return enqueue(b, transferIn, scope, transferKeys(scope, a.TransferID), argv, 4, transferReply(transferInCodes))

@@ -1,8 +1,7 @@
 #!lua
--- transfer_in: gives a bucket the units that another one of the same version
--- gave up (protocol §4, transfer), or takes back what was given too much. The
--- target is absolute: what the marker says was given already is not given again,
--- whoever asks and however often.
+-- transfer_in: gives a bucket units that another bucket of the version gave up,
+-- or takes back a surplus. The target is absolute and the marker records what
+-- was given, so a repeated call moves nothing.
 --
 -- KEYS  1 meta  2 stock  3 transfer marker  4 soldout
 -- ARGV  1 transfer_id  2 target  3 raise or lower  4 now_ms (0: Redis TIME)
@@ -14,30 +13,30 @@
 --   5 INVARIANT  7 REFUSED: meta or stock missing, retention passed
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
-local function num(s)
-  if s and string.find(s, '^%d+$') then
-    local n = tonumber(s)
-    if n < 9007199254740992 then return n end
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+local function text(n) return string.format('%.0f', n) end
+local function id(s, more) return #s <= 128 and s:find('^[a-z0-9A-Z_%-' .. (more or '') .. ']+$') end
+local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function mistyped(types)
+  for i = 1, #types do
+    local t = redis.call('TYPE', KEYS[i]).ok
+    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
   end
 end
-
-local function text(n) return string.format('%.0f', n) end
-
-local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+-- END helpers
 
 if #KEYS ~= 4 or #ARGV ~= 4 then return wrong('ARGV') end
-local id, target, mode, now = ARGV[1], num(ARGV[2]), ARGV[3], num(ARGV[4])
-if #id < 1 or #id > 128 or string.find(id, '[^A-Za-z0-9_%-]') then return wrong('ARGV[1]') end
+local transfer, target, mode, now = ARGV[1], num(ARGV[2]), ARGV[3], num(ARGV[4])
+if not id(transfer) then return wrong('ARGV[1]') end
 if not target then return wrong('ARGV[2]') end
 if mode ~= 'raise' and mode ~= 'lower' then return wrong('ARGV[3]') end
 if not now then return wrong('ARGV[4]') end
-local suffix = ':transfer:' .. id
+local suffix = ':transfer:' .. transfer
 if string.sub(KEYS[3], -#suffix) ~= suffix then return wrong('ARGV[1]') end
-local types = {'hash', 'hash', 'hash', 'string'}
-for i = 1, 4 do
-  local t = redis.call('TYPE', KEYS[i])['ok']
-  if t ~= 'none' and t ~= types[i] then return wrong(KEYS[i]) end
-end
+local bad = mistyped{'hash', 'hash', 'hash', 'string'}
+if bad then return wrong(bad) end
 
 local leg, inForce = false, 0
 if redis.call('EXISTS', KEYS[3]) == 1 then
@@ -54,8 +53,7 @@ local retention = num(meta[2])
 if not retention then return wrong(KEYS[1]) end
 local initial, available, reserved = num(stock[1]), num(stock[2]), num(stock[3])
 if not (initial and available and reserved) then return wrong(KEYS[2]) end
-local time = redis.call('TIME')
-local clock = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
+local clock = millis(redis.call('TIME'))
 if now == 0 then now = clock end
 if retention <= math.max(now, clock) then return {7, inForce, available, initial} end
 if leg == 'out' then return {4, inForce, available, initial} end
@@ -66,7 +64,7 @@ if initial ~= available + reserved then return {5, inForce, available, initial} 
 
 local units, code = target - inForce, 0 -- below zero: to be taken back
 if -units > available then units, code = -available, 3 end
-if initial + units >= 9007199254740992 then return {5, inForce, available, initial} end
+if initial + units >= 2^53 then return {5, inForce, available, initial} end
 if units == 0 then return {code, inForce, available, initial} end
 inForce, available, initial = inForce + units, available + units, initial + units
 redis.call('HSET', KEYS[2], 'initial', text(initial), 'available', text(available))

@@ -7,7 +7,7 @@ var transferOut = load("transfer_out")
 // TransferOutCode is the code of a reply of transfer_out.lua.
 type TransferOutCode int64
 
-// The codes of transfer_out.lua (spec §4).
+// The codes of transfer_out.lua.
 const (
 	TransferOutTaken        TransferOutCode = 0
 	TransferOutAlready      TransferOutCode = 1
@@ -26,7 +26,7 @@ var transferOutCodes = map[TransferOutCode]string{
 
 func (c TransferOutCode) String() string { return codeText(transferOutCodes, c) }
 
-// OutMode says what an OUT leg is about.
+// OutMode says whether transfer_out.lua may take less than the target.
 type OutMode string
 
 // The modes of transfer_out.lua.
@@ -35,7 +35,7 @@ const (
 	OutPartial OutMode = "partial" // the leg that makes a pair equal: as much as there is
 )
 
-// TransferOutArgs are the arguments of transfer_out.lua beside the scope.
+// TransferOutArgs are the arguments of transfer_out.lua.
 type TransferOutArgs struct {
 	TransferID string
 	Target     int64 // absolute: the units that are to be out after the call
@@ -51,8 +51,7 @@ type TransferReply[C ~int64] struct {
 	Initial   int64 // of the bucket, after the call, or [Missing]
 }
 
-// TransferOut takes units out of the donor's bucket until target of them are
-// out (protocol §4). Its journal row was committed before.
+// TransferOut raises the units taken from the donor to the target. Commit the journal row first.
 func (b *Batch) TransferOut(scope reservation.Scope, a TransferOutArgs) *Result[TransferReply[TransferOutCode]] {
 	argv := []any{a.TransferID, decimal(a.Target), string(a.Mode), decimal(a.NowMS)}
 	return enqueue(b, transferOut, scope, transferKeys(scope, a.TransferID), argv, 4, transferReply(transferOutCodes))

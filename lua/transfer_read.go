@@ -13,7 +13,7 @@ const (
 	TransferLegIn  TransferLeg = "in"
 )
 
-// TransferMarker is what a bucket has of one transfer.
+// TransferMarker is a bucket's record of one transfer.
 type TransferMarker struct {
 	Leg         TransferLeg // "" when there is no marker
 	Amount      int64       // units moved so far; 0 without a marker

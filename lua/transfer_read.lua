@@ -1,7 +1,6 @@
 #!lua flags=no-writes
--- transfer_read: a bucket's stock and its side of transfers, at one instant.
--- Both scripts that move units change stock and marker together, so only a read
--- of both together adds up, whatever goes on.
+-- transfer_read: reads a bucket's stock and its transfer markers at one instant.
+-- A transfer changes both together, so separate reads might not add up.
 --
 -- KEYS  1 meta  2 stock  3… transfer markers, as many as are asked for
 -- ARGV  –
@@ -9,23 +8,19 @@
 --       for each marker: leg, amount, updated_at_ms}; '' for what is missing
 -- error WRONGDATA <key>
 
-local function num(s)
-  if s and string.find(s, '^%d+$') then
-    local n = tonumber(s)
-    if n < 9007199254740992 then return n end
-  end
-end
-
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+-- END helpers
 
 if #KEYS < 2 or #ARGV ~= 0 then return wrong('ARGV') end
 for i = 1, #KEYS do
-  local t = redis.call('TYPE', KEYS[i])['ok']
+  local t = redis.call('TYPE', KEYS[i]).ok
   if t ~= 'none' and t ~= 'hash' then return wrong(KEYS[i]) end
 end
 
-local time = redis.call('TIME')
-local reply = {tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)}
+local reply = {millis(redis.call('TIME'))}
 local meta = redis.call('HMGET', KEYS[1], 'state', 'retention_until_ms')
 reply[2], reply[3] = meta[1] or '', ''
 if meta[2] then

@@ -7,7 +7,7 @@ var transition = load("transition")
 // TransitionCode is the code of a reply of transition.lua.
 type TransitionCode int64
 
-// The codes of transition.lua (spec §4).
+// The codes of transition.lua.
 const (
 	TransitionUpdated    TransitionCode = 0
 	TransitionIdempotent TransitionCode = 1

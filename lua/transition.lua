@@ -1,7 +1,7 @@
 #!lua flags=allow-oom
--- transition: moves a reservation along the legal path (spec §3, §4). It never
--- changes stock, and it makes neither RELEASED (compensate) nor the way from
--- RELEASE_PENDING or REJECTED to ORDER_CREATED (confirm).
+-- transition: moves a reservation one step along the legal path. It never
+-- changes stock. Only compensate sets RELEASED, and only confirm leads from
+-- REJECTED or RELEASE_PENDING to ORDER_CREATED.
 --
 -- KEYS  1 reservation  2 send_pending  3 reservation_expiry
 -- ARGV  1 reservation_id  2 target  3 now_ms (0: Redis TIME)
@@ -12,16 +12,18 @@
 --   0 UPDATED  1 IDEMPOTENT  2 NOT_FOUND  3 ILLEGAL_TRANSITION  4 ID_CONFLICT
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
-local function num(s)
-  if s and string.find(s, '^%d+$') then
-    local n = tonumber(s)
-    if n < 9007199254740992 then return n end
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
+local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+local function text(n) return string.format('%.0f', n) end
+local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function mistyped(types)
+  for i = 1, #types do
+    local t = redis.call('TYPE', KEYS[i]).ok
+    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
   end
 end
-
-local function text(n) return string.format('%.0f', n) end
-
-local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+-- END helpers
 
 if #KEYS ~= 3 or (#ARGV ~= 7 and #ARGV ~= 8) then return wrong('ARGV') end
 local rid, target = ARGV[1], ARGV[2]
@@ -29,14 +31,10 @@ local now, retry = num(ARGV[3]), num(ARGV[4])
 if rid == '' then return wrong('ARGV[1]') end
 if not now then return wrong('ARGV[3]') end
 if not retry and (target == 'SEND_UNKNOWN' or ARGV[4] ~= '') then return wrong('ARGV[4]') end
-local types = {'hash', 'zset', 'zset'}
-for i = 1, 3 do
-  local t = redis.call('TYPE', KEYS[i])['ok']
-  if t ~= 'none' and t ~= types[i] then return wrong(KEYS[i]) end
-end
+local bad = mistyped{'hash', 'zset', 'zset'}
+if bad then return wrong(bad) end
 
-local time = redis.call('TIME')
-local clock = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
+local clock = millis(redis.call('TIME'))
 if now == 0 then now = clock end
 
 -- An index that the ZADD created would never expire: it gets the hash's own

@@ -35,8 +35,7 @@ type UnindexReply struct {
 	Removed int64              // members removed: 0 to 2
 }
 
-// Unindex drops the leftover index members of a decided reservation
-// (protocol §3 row 1).
+// Unindex drops the leftover index members of a decided reservation.
 func (b *Batch) Unindex(scope reservation.Scope, a UnindexArgs) *Result[UnindexReply] {
 	argv := []any{a.ReservationID}
 	return enqueue(b, unindex, scope, indexedKeys(scope, a.ReservationID), argv, 3, func(v *values) UnindexReply {

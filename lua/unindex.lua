@@ -1,6 +1,5 @@
 #!lua flags=allow-oom
--- unindex: drops the leftover index members of a decided reservation
--- (protocol §3 row 1).
+-- unindex: drops the leftover index members of a decided reservation.
 --
 -- KEYS  1 reservation  2 send_pending  3 reservation_expiry
 -- ARGV  1 reservation_id
@@ -8,16 +7,21 @@
 --   0 REMOVED  1 NOT_INDEXED  2 NOT_FOUND  3 NOT_TERMINAL  4 ID_CONFLICT
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
+-- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
+local function mistyped(types)
+  for i = 1, #types do
+    local t = redis.call('TYPE', KEYS[i]).ok
+    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
+  end
+end
+-- END helpers
 
 if #KEYS ~= 3 or #ARGV ~= 1 then return wrong('ARGV') end
 local rid = ARGV[1]
 if rid == '' then return wrong('ARGV[1]') end
-local types = {'hash', 'zset', 'zset'}
-for i = 1, 3 do
-  local t = redis.call('TYPE', KEYS[i])['ok']
-  if t ~= 'none' and t ~= types[i] then return wrong(KEYS[i]) end
-end
+local bad = mistyped{'hash', 'zset', 'zset'}
+if bad then return wrong(bad) end
 
 if redis.call('EXISTS', KEYS[1]) == 0 then return {2, '', 0} end
 local r = redis.call('HMGET', KEYS[1], 'reservation_id', 'status')

@@ -21,7 +21,7 @@ type subject struct {
 	keys    []func(*world) string
 	numbers map[string]func(*world) string // numeric fields that it reads, and their keys
 	run     func(*world) (any, error)
-	// refused says whether a reply is the script's own way of refusing; nil: WRONGDATA.
+	// refused reports whether a reply is the script's own way of refusing; nil: WRONGDATA.
 	refused func(any) bool
 }
 

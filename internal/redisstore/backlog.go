@@ -46,11 +46,7 @@ func (s *Store) Backlogs(ctx context.Context, scopes []reservation.Scope) []Back
 			oldestExpiry:  pipe.ZRangeWithScores(ctx, expiryKey, 0, 0),
 		}
 	}
-	bound, cancel := s.bound(ctx)
-	defer cancel()
-	if len(scopes) > 0 {
-		_, _ = pipe.Exec(bound) // each command has its own error
-	}
+	s.exec(ctx, pipe)
 	backlogs := make([]Backlog, len(scopes))
 	for i, scope := range scopes {
 		b := Backlog{Scope: scope, Pending: cmds[i].pending.Val(), PendingDue: cmds[i].pendingDue.Val(), ExpiryDue: cmds[i].due.Val(), Err: replies[i].Err}

@@ -12,9 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Clocks asks every master for its time, by address: how far it is ahead of this
-// process's clock, to within the time of the question. One that does not answer
-// is an error.
+// Clocks returns how far each master's clock is ahead of ours, by address. It fails if a master does not answer.
 func (s *Store) Clocks(ctx context.Context) (map[string]time.Duration, error) {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
@@ -31,21 +29,11 @@ func (s *Store) Clocks(ctx context.Context) (map[string]time.Duration, error) {
 		ahead[node.Options().Addr] = now.Sub(began.Add(time.Since(began) / 2))
 		return nil
 	}
-	var err error
-	switch client := s.reading.(type) {
-	case *redis.ClusterClient:
-		err = client.ForEachMaster(bound, ask)
-	case *redis.Client:
-		err = ask(bound, client)
-	default:
-		err = fmt.Errorf("read the time of Redis: no way to ask a %T", client)
-	}
-	return ahead, err
+	return ahead, eachMaster(bound, s.reading, ask)
 }
 
-// readTimes fills in the times of the scopes' own nodes (protocol §2), asking
-// each node once and all of them at the same time. They are not the
-// snapshots': a stock that cannot be read must not stop what does not need it.
+// readTimes sets each reply's NowMS from its scope's node, asking each node once. It does not use snapshots, so
+// that a damaged stock cannot stop work that needs no stock.
 func (s *Store) readTimes(ctx context.Context, replies []pass.PageReply) {
 	bound, cancel := s.bound(ctx)
 	defer cancel()

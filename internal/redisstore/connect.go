@@ -14,8 +14,7 @@ import (
 	"github.com/seckill/reconciler/lua"
 )
 
-// ErrUnreachable says that no Redis server could be asked. Nothing is known of
-// any reservation then.
+// ErrUnreachable means that no Redis server answered.
 var ErrUnreachable = errors.New("redis cannot be reached")
 
 // Clients are the daemon's connection pools.
@@ -27,9 +26,7 @@ type Clients struct {
 	Reading redis.UniversalClient
 }
 
-// Open connects to Redis. Mode auto asks the first server that answers how it
-// is arranged; then a server that answers is required, else servers may come
-// later.
+// Open creates the pools. Only mode auto needs a server to answer now, to learn the kind of deployment.
 func Open(ctx context.Context, c config.Redis) (*Clients, error) {
 	options, err := universalOptions(c)
 	if err != nil {
@@ -44,7 +41,7 @@ func Open(ctx context.Context, c config.Redis) (*Clients, error) {
 	return &Clients{Mutating: newClient(mode, options), Reading: newClient(mode, options)}, nil
 }
 
-// Trace makes spans of commands, without their arguments: keys name users.
+// Trace records a span for each command. Arguments are left out, because keys contain user ids.
 func (c *Clients) Trace() error {
 	return errors.Join(
 		redisotel.InstrumentTracing(c.Mutating, redisotel.WithDBStatement(false), redisotel.WithCallerEnabled(false)),
@@ -121,22 +118,13 @@ func detectMode(ctx context.Context, c config.Redis, o *redis.UniversalOptions) 
 // Ping asks every master for a sign of life.
 func (c *Clients) Ping(ctx context.Context) error {
 	ping := func(ctx context.Context, node *redis.Client) error { return node.Ping(ctx).Err() }
-	var err error
-	switch client := c.Reading.(type) {
-	case *redis.ClusterClient:
-		err = client.ForEachMaster(ctx, ping)
-	default:
-		err = client.Ping(ctx).Err()
-	}
-	if err != nil {
+	if err := eachMaster(ctx, c.Reading, ping); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	return nil
 }
 
-// RouteLibraryLog sends what the client library writes to logger, at level
-// debug: what matters of it comes back as errors. It is a global of the
-// library: call it before the first client is made.
+// RouteLibraryLog sends go-redis's global log to logger, at debug level. Call it before creating a client.
 func RouteLibraryLog(logger *slog.Logger) { redis.SetLogger(libraryLog{logger}) }
 
 type libraryLog struct{ logger *slog.Logger }

@@ -12,9 +12,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// raiseVersion sets the key unless it holds a higher number already. The key
-// has no hash tag, so that it is in no scope's slot: it has its own script. The later
-// expiry stays: the SKUs of an activity may end at different times.
+// raiseVersion sets the key unless it holds a higher number. The later expiry stays, because the SKUs of an
+// activity may end at different times.
 var raiseVersion = redis.NewScript(`
 local current = redis.call('GET', KEYS[1])
 local kept = redis.call('PEXPIRETIME', KEYS[1])
@@ -28,7 +27,7 @@ redis.call('SET', KEYS[1], ARGV[1], 'PXAT', expiry)
 return 1
 `)
 
-// CurrentVersion is the version in force of an activity, if one is.
+// CurrentVersion reads an activity's current version.
 func (s *Store) CurrentVersion(ctx context.Context, activityID string) (version int64, known bool, err error) {
 	current := s.currentVersions(ctx, []string{activityID})[0]
 	return current.number, current.err == nil && !current.none, current.err
@@ -41,16 +40,13 @@ type currentVersion struct {
 	err    error
 }
 
-// currentVersions reads the current versions of activities, one reply for each.
 func (s *Store) currentVersions(ctx context.Context, activityIDs []string) []currentVersion {
-	bound, cancel := s.bound(ctx)
-	defer cancel()
 	pipe := s.reading.Pipeline()
 	replies := make([]*redis.StringCmd, len(activityIDs))
 	for i, id := range activityIDs {
-		replies[i] = pipe.Get(bound, reservation.CurrentVersionKey(id))
+		replies[i] = pipe.Get(ctx, reservation.CurrentVersionKey(id))
 	}
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	current := make([]currentVersion, len(activityIDs))
 	for i, id := range activityIDs {
 		c := &current[i]

@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// start is the lower bound of the range behind a cursor, its own score included.
+// start is the lowest score to read after a cursor. It includes the cursor's own score.
 func start(c pass.Cursor) string {
 	if !c.Started {
 		return "-inf"
@@ -20,7 +20,7 @@ func start(c pass.Cursor) string {
 	return strconv.FormatFloat(c.Score, 'g', -1, 64)
 }
 
-// passed says whether the walk has been at z before.
+// passed reports whether the cursor is at or beyond z.
 func passed(c pass.Cursor, z redis.Z, id string) bool {
 	return c.Started && (z.Score < c.Score || (z.Score == c.Score && id <= c.Member))
 }
@@ -66,10 +66,8 @@ func (s *Store) Pages(ctx context.Context, requests []pass.PageRequest) []pass.P
 	return replies
 }
 
-// readIDs fills the members' ids. Members of one score come in the order of
-// their names, so (score, member) is a total order; those of the cursor's own
-// score that it has passed are read again and dropped, which is why a score
-// that more members share than a page holds is read on by offset.
+// readIDs fills in the members' ids, ordered by score and name. Redis cannot start a range at a name, so members
+// that share the cursor's score are read again and dropped. If they fill a page, reading continues by offset.
 func (s *Store) readIDs(ctx context.Context, requests []pass.PageRequest, replies []pass.PageReply) {
 	offsets := make([]int64, len(requests))
 	open := make([]int, 0, len(requests))
@@ -92,9 +90,7 @@ func (s *Store) readIDs(ctx context.Context, requests []pass.PageRequest, replie
 				Offset: offsets[i], Count: int64(requests[i].Limit),
 			})
 		}
-		bound, cancel := s.bound(ctx)
-		_, _ = pipe.Exec(bound) // each command has its own error
-		cancel()
+		s.exec(ctx, pipe)
 		var again []int
 		for k, i := range open {
 			read, err := cmds[k].Result()
@@ -112,8 +108,7 @@ func (s *Store) readIDs(ctx context.Context, requests []pass.PageRequest, replie
 	}
 }
 
-// take adds to the reply what was read beyond the cursor; false asks to read
-// on, since all of it had been passed.
+// take adds the members beyond the cursor to the reply. It returns false if there were none and more may follow.
 func take(p *pass.PageReply, request pass.PageRequest, read []redis.Z) bool {
 	for _, z := range read {
 		id, _ := z.Member.(string)

@@ -10,19 +10,16 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Durability is how far a node's writes had spread when it was asked. It is a
-// best effort: a failover may still elect a replica that lacks them.
+// Durability is how far a node's writes have spread. A failover may still elect a replica that lacks them.
 type Durability struct {
 	Node     string // host:port
-	Replicas int64  // that have all writes so far; those of an AOF too, if it was asked for
+	Replicas int64  // replicas that have all writes; on disk, if aof was asked for
 	Local    bool   // the node's own AOF has them; false if not asked for
 	Err      error
 }
 
-// AwaitDurability waits until replicas have what was written to the nodes of the
-// scopes and of their activities' current_version, and with aof until they and the
-// nodes have it on disk, or until the time-out. It changes nothing: the expiry that it
-// sets is the one in force.
+// AwaitDurability waits until replicas have the writes to the scopes and their current_version, or until the
+// time-out. With aof the writes must also be on disk. It changes no data.
 func (s *Store) AwaitDurability(ctx context.Context, scopes []reservation.Scope, replicas int, aof bool, timeout time.Duration) []Durability {
 	var all []Durability
 	asked := map[string]bool{}
@@ -44,11 +41,10 @@ func (s *Store) AwaitDurability(ctx context.Context, scopes []reservation.Scope,
 	return all
 }
 
-// waitGrace is the time that a reply may take beyond what it waits for.
+// waitGrace is how long the reply to WAIT may take beyond its time-out.
 const waitGrace = 10 * time.Second
 
-// awaitNode waits on a connection that has written last: WAIT speaks of the
-// writes up to its own connection's newest.
+// awaitNode first rewrites the key's expiry unchanged, because WAIT covers only up to its connection's last write.
 func awaitNode(ctx context.Context, node *redis.Client, key string, replicas int, aof bool, timeout time.Duration) Durability {
 	d := Durability{Node: node.Options().Addr}
 	ctx, cancel := context.WithTimeout(ctx, timeout+waitGrace)

@@ -8,7 +8,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// codeWrongData names a script's refusal of data that is not the contract's.
+// codeWrongData is the code of a script that refused damaged data.
 const codeWrongData = "WRONGDATA"
 
 // Apply runs the effects, every chain in its order and all of them in one
@@ -93,8 +93,7 @@ func enqueue(b *lua.Batch, e reservation.Effect) func() reservation.Applied {
 	}
 }
 
-// code is a reply code of any script: 0 is "done now", 1 "done before" in each
-// of them (spec §4).
+// code is a reply code. In every script 0 means "done now" and 1 "done before".
 type code interface {
 	~int64
 	fmt.Stringer

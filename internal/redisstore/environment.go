@@ -15,25 +15,13 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// Nodes reads how the servers that take writes are set up, each once. An INFO that an
-// ACL forbids, or a server that does not answer, is named in Unread.
+// Nodes reads the settings of every master. What cannot be read is listed in Unread.
 func (s *Store) Nodes(ctx context.Context) []reconcile.RedisNode {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
-	switch client := s.reading.(type) {
-	case *redis.ClusterClient:
-		return clusterNodes(bound, client)
-	case *redis.Client:
-		return []reconcile.RedisNode{readNode(bound, client)}
-	default:
-		return []reconcile.RedisNode{{Unread: map[string]string{"INFO": fmt.Sprintf("no way to ask a %T", client)}}}
-	}
-}
-
-func clusterNodes(ctx context.Context, client *redis.ClusterClient) []reconcile.RedisNode {
 	var mu sync.Mutex
 	var nodes []reconcile.RedisNode
-	err := client.ForEachMaster(ctx, func(ctx context.Context, master *redis.Client) error {
+	err := eachMaster(bound, s.reading, func(ctx context.Context, master *redis.Client) error {
 		node := readNode(ctx, master)
 		mu.Lock()
 		defer mu.Unlock()
@@ -47,7 +35,6 @@ func clusterNodes(ctx context.Context, client *redis.ClusterClient) []reconcile.
 	return nodes
 }
 
-// readNode reads one server.
 func readNode(ctx context.Context, client *redis.Client) reconcile.RedisNode {
 	n := reconcile.RedisNode{Addr: client.Options().Addr, Unread: map[string]string{}}
 	info, err := client.Info(ctx, "replication", "memory", "persistence").Result()
@@ -70,7 +57,7 @@ func readRights(ctx context.Context, client *redis.Client, n *reconcile.RedisNod
 		rights, err = client.Do(ctx, "acl", "getuser", n.User).Result()
 	}
 	switch {
-	case redis.HasErrorPrefix(err, "NOPERM"): // so it has not every right
+	case redis.HasErrorPrefix(err, "NOPERM"): // so the user is restricted
 		n.User = cmp.Or(n.User, client.Options().Username, "default")
 	case notOffered(err):
 		n.NoACL = true
@@ -81,7 +68,6 @@ func readRights(ctx context.Context, client *redis.Client, n *reconcile.RedisNod
 	}
 }
 
-// parseInfo reads the lines of INFO that are judged.
 func parseInfo(info string, n *reconcile.RedisNode) error {
 	fields := map[string]string{}
 	for line := range strings.Lines(info) {
@@ -103,7 +89,7 @@ func parseInfo(info string, n *reconcile.RedisNode) error {
 	return errors.Join(errs[:]...)
 }
 
-// allRights says whether ACL GETUSER shows every command on every key. The
+// allRights reports whether ACL GETUSER shows every command on every key. The
 // reply is a map, or its pairs one after another in the older protocol.
 func allRights(reply any) bool {
 	text := func(name string) string {

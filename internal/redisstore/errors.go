@@ -10,21 +10,19 @@ import (
 	"github.com/seckill/reconciler/lua"
 )
 
-// Redis calls a command that was removed unknown. Proxies have words of their own.
+// Redis says "unknown command" for a removed command. Proxies word it differently.
 var lacksCommand = regexp.MustCompile(`(?i)^ERR .*(unknown (sub)?command|not (allowed|support|available)|unsupported|disabled)`)
 
-// notOffered says whether the server has no such command, as is common with the
-// administrative commands of a managed service.
+// notOffered reports whether the server lacks the command. Managed services often remove administrative ones.
 func notOffered(err error) bool {
 	reply, answered := errors.AsType[redis.Error](err)
 	return answered && lacksCommand.MatchString(reply.Error())
 }
 
-// withheld says whether a command is not offered, or not to this user.
+// withheld reports whether the server lacks the command or forbids it to this user.
 func withheld(err error) bool { return notOffered(err) || redis.HasErrorPrefix(err, "NOPERM") }
 
-// Damaged says whether Redis answered, and a key holds something else than the
-// contract puts there.
+// Damaged reports whether err means that a key's content breaks the contract.
 func Damaged(err error) bool {
 	return lua.Classify(err) == lua.ClassData || redis.HasErrorPrefix(err, "WRONGTYPE")
 }
@@ -33,8 +31,7 @@ func isWrongType(err error) bool {
 	return err != nil && strings.HasPrefix(err.Error(), "WRONGTYPE")
 }
 
-// unanswered is the first error that says nothing about a key. That a key is
-// missing, or of another type, is an answer.
+// unanswered returns the first real failure. A missing key or a wrong type is an answer, not a failure.
 func unanswered(commands ...redis.Cmder) error {
 	for _, command := range commands {
 		if err := command.Err(); err != nil && !errors.Is(err, redis.Nil) && !isWrongType(err) {
@@ -44,8 +41,7 @@ func unanswered(commands ...redis.Cmder) error {
 	return nil
 }
 
-// stringOf is a command's reply; "" where it was not asked for or has none. A
-// key of another type names nothing either.
+// stringOf returns a command's reply. It is "" for a nil command, a missing key and a key of another type.
 func stringOf(cmd *redis.StringCmd) (string, error) {
 	if cmd == nil {
 		return "", nil

@@ -46,8 +46,7 @@ func (s *Store) KeySizes(ctx context.Context, scopes []reservation.Scope) []prob
 	return sizes
 }
 
-// memorySamples is how many of a key's fields MEMORY USAGE weighs; it takes the
-// others to be as big.
+// memorySamples is how many fields MEMORY USAGE measures to estimate a key's size.
 const memorySamples = 5
 
 // measureMemory asks for the bytes of the biggest shard and of the indexes.

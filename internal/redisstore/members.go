@@ -14,14 +14,10 @@ import (
 // neverExpires is what PTTL replies for a key without an expiry.
 const neverExpires = -1
 
-// MemberStates reads reservations with their places in the indexes, their
-// users' markers and the results of their requests. The latter two are where
-// the hash says; without one, where the query says.
+// MemberStates reads reservations with their index entries, user markers and request results. User and request
+// come from the hash, or from the query if the hash is missing or malformed.
 func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuery) []reconcile.MemberState {
 	states := make([]reconcile.MemberState, len(queries))
-	if len(queries) == 0 {
-		return states
-	}
 	refs := make([]Ref, len(queries))
 	for i, q := range queries {
 		refs[i] = Ref{q.Scope, q.ID}
@@ -49,9 +45,7 @@ func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuer
 			cmds[i].request = pipe.HGet(ctx, q.Scope.RequestKey(request), request)
 		}
 	}
-	bound, cancel := s.bound(ctx)
-	defer cancel()
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	for i, q := range queries {
 		state := &states[i]
 		if state.Err != nil {
@@ -71,8 +65,7 @@ func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuer
 	return states
 }
 
-// pttl asks for the time that a key has left, as the server says it: the
-// library's own call reads the reply as a duration.
+// pttl queues PTTL with its raw reply. go-redis would convert it to a duration.
 func pttl(ctx context.Context, pipe redis.Pipeliner, key string) *redis.IntCmd {
 	cmd := redis.NewIntCmd(ctx, "pttl", key)
 	_ = pipe.Process(ctx, cmd)
@@ -94,9 +87,6 @@ type MemberReply struct {
 // Members reads reservations by name, with their places in both indexes.
 func (s *Store) Members(ctx context.Context, refs []Ref) []MemberReply {
 	replies := make([]MemberReply, len(refs))
-	if len(refs) == 0 {
-		return replies
-	}
 	type commands struct {
 		hash            *redis.SliceCmd
 		pending, expiry *redis.FloatCmd
@@ -110,9 +100,7 @@ func (s *Store) Members(ctx context.Context, refs []Ref) []MemberReply {
 			expiry:  pipe.ZScore(ctx, r.Scope.IndexKey(reservation.ReservationExpiry), r.ID),
 		}
 	}
-	bound, cancel := s.bound(ctx)
-	defer cancel()
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	for i, r := range refs {
 		replies[i].Member, replies[i].Err = member(r, cmds[i].hash)
 		if replies[i].Err == nil {
@@ -164,17 +152,12 @@ var heldFields = []string{"status", "reservation_id", "request_id"}
 // A key of another type is a malformed reservation, whose unit is not given back.
 func (s *Store) Held(ctx context.Context, refs []reconcile.Ref) []reconcile.HeldReply {
 	replies := make([]reconcile.HeldReply, len(refs))
-	if len(refs) == 0 {
-		return replies
-	}
 	pipe := s.reading.Pipeline()
 	cmds := make([]*redis.SliceCmd, len(refs))
 	for i, r := range refs {
 		cmds[i] = pipe.HMGet(ctx, r.Scope.ReservationKey(r.ID), heldFields...)
 	}
-	bound, cancel := s.bound(ctx)
-	defer cancel()
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	for i, r := range refs {
 		values, err := cmds[i].Result()
 		switch {
@@ -190,8 +173,7 @@ func (s *Store) Held(ctx context.Context, refs []reconcile.Ref) []reconcile.Held
 	return replies
 }
 
-// MarkerReply is what a scope's marker of a user names, or why it could not be
-// read.
+// MarkerReply is a user's marker, or why it could not be read.
 type MarkerReply struct {
 	ReservationID string // "": the user has no live reservation there
 	Err           error
@@ -200,17 +182,12 @@ type MarkerReply struct {
 // Markers reads the user's marker in each of the scopes.
 func (s *Store) Markers(ctx context.Context, scopes []reservation.Scope, userID string) []MarkerReply {
 	replies := make([]MarkerReply, len(scopes))
-	if len(scopes) == 0 {
-		return replies
-	}
 	pipe := s.reading.Pipeline()
 	cmds := make([]*redis.StringCmd, len(scopes))
 	for i, scope := range scopes {
 		cmds[i] = pipe.Get(ctx, scope.UserKey(userID))
 	}
-	bound, cancel := s.bound(ctx)
-	defer cancel()
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	for i, scope := range scopes {
 		if replies[i].ReservationID, replies[i].Err = stringOf(cmds[i]); replies[i].Err != nil {
 			replies[i].Err = fmt.Errorf("read a user's marker of %s: %w", scope, replies[i].Err)

@@ -10,9 +10,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// follower makes a cluster client look for its masters when one of its nodes gave
-// no reply. By itself the client does so when a node redirects it, and once a
-// minute: a dead node does not redirect. Package lua does the same for scripts.
+// follower is a hook that refreshes the cluster's topology when a node does not answer. Otherwise go-redis does so
+// only once a minute or when it is redirected, and a dead node does not redirect.
 type follower struct{ cluster *redis.ClusterClient }
 
 func (f follower) DialHook(next redis.DialHook) redis.DialHook { return next }
@@ -20,7 +19,7 @@ func (f follower) DialHook(next redis.DialHook) redis.DialHook { return next }
 func (f follower) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		err := next(ctx, cmd)
-		f.look(ctx, err)
+		f.reloadIfUnanswered(ctx, err)
 		return err
 	}
 }
@@ -29,14 +28,13 @@ func (f follower) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Proc
 	return func(ctx context.Context, cmds []redis.Cmder) error {
 		err := next(ctx, cmds)
 		for _, cmd := range cmds {
-			f.look(ctx, cmd.Err())
+			f.reloadIfUnanswered(ctx, cmd.Err())
 		}
 		return err
 	}
 }
 
-// look asks for the cluster's slots unless there was a reply, be it an error.
-func (f follower) look(ctx context.Context, err error) {
+func (f follower) reloadIfUnanswered(ctx context.Context, err error) {
 	if _, replied := errors.AsType[redis.Error](err); err != nil && !replied {
 		f.cluster.ReloadState(ctx) // asynchronous, and coalesced by the client
 	}
@@ -58,8 +56,7 @@ func (s *Store) nodeOfKey(ctx context.Context, key string) (*redis.Client, error
 	}
 }
 
-// NodeOf is the address of the master that holds the scope, as last known; ""
-// if none is.
+// NodeOf is the last known address of the scope's master, or "".
 func (s *Store) NodeOf(ctx context.Context, scope reservation.Scope) string {
 	node, err := s.node(ctx, scope)
 	if err != nil {
@@ -68,13 +65,11 @@ func (s *Store) NodeOf(ctx context.Context, scope reservation.Scope) string {
 	return node.Options().Addr
 }
 
-// ErrReplica says that the server that is read is no master: what it shows may
-// be old, so that nothing is compared with it.
+// ErrReplica means that the server is a replica. Its data may be stale, so nothing is compared with it.
 var ErrReplica = errors.New("the Redis server is a replica: it may show an old state, and takes no writes")
 
-// refuseReplica asks a single server whether it is the master; the masters of a
-// cluster answer for their own slots alone. Where neither ROLE nor INFO is allowed
-// nothing is known against it.
+// refuseReplica fails if a single server is a replica. A cluster needs no check, because its replicas redirect. A
+// server that allows neither ROLE nor INFO is trusted.
 func (s *Store) refuseReplica(ctx context.Context) error {
 	client, single := s.reading.(*redis.Client)
 	if !single {
@@ -96,5 +91,17 @@ func (s *Store) refuseReplica(ctx context.Context) error {
 		return ErrReplica
 	default:
 		return nil
+	}
+}
+
+// eachMaster calls do for every master of the deployment, concurrently.
+func eachMaster(ctx context.Context, client redis.UniversalClient, do func(context.Context, *redis.Client) error) error {
+	switch client := client.(type) {
+	case *redis.ClusterClient:
+		return client.ForEachMaster(ctx, do)
+	case *redis.Client:
+		return do(ctx, client)
+	default:
+		return fmt.Errorf("%T has no nodes", client)
 	}
 }

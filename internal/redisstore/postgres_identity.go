@@ -8,13 +8,12 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// sightingKept is how long a sighting of PostgreSQL outlives its last renewal.
+// sightingKept is how long Redis keeps PostgreSQL's identity after its last update.
 const sightingKept = 30 * 24 * time.Hour
 
 func sightingKey(server string) string { return "seckill:reconciler:postgres:" + server }
 
-// Sighting is what was last kept of the PostgreSQL server of that name; empty
-// if nothing was.
+// Sighting returns the saved identity of a PostgreSQL server, "system,timeline,position", or "" if there is none.
 func (s *Store) Sighting(ctx context.Context, server string) (string, error) {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
@@ -25,11 +24,9 @@ func (s *Store) Sighting(ctx context.Context, server string) (string, error) {
 	return text, err
 }
 
-// setSighting sets the key in the place of what was read from it. If that is not
-// there any more, somebody else has kept a sighting meanwhile: of one system and
-// timeline (the first two of its numbers) the further one stays. Positions are
-// compared as text, since a number of Lua's holds no 64 bits. It also runs where
-// memory is full: releases, which free some, wait for it.
+// setSighting replaces ARGV[1] with ARGV[2]. If another writer came first with the same system and timeline, the
+// higher position stays. Positions are compared as text, because Lua has no 64-bit integers. It runs even when
+// memory is full, since releases wait for it.
 var setSighting = redis.NewScript(`#!lua flags=allow-oom
 local current = redis.call('GET', KEYS[1])
 if current and current ~= ARGV[1] then
@@ -41,9 +38,9 @@ redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])
 return 1
 `)
 
-// SetSighting keeps what was seen of PostgreSQL outside of it, in the place of
-// before, which was read. A late writer does not take back what another one has
-// seen since: its own sighting then counts as kept.
+// SetSighting saves PostgreSQL's identity in Redis, where a restore of the database cannot undo it. before is the
+// value that the caller read. If another writer has since saved a later position, that one stays and the call
+// succeeds.
 func (s *Store) SetSighting(ctx context.Context, server, before, sighting string) error {
 	if err := s.permitted(ctx); err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Notes is part of [authority.Keeper].
+// Notes implements [authority.Keeper].
 func (s *Store) Notes(ctx context.Context, scopes []reservation.Scope) []authority.Reading {
 	readings := make([]authority.Reading, 0, len(scopes))
 	for page := range slices.Chunk(scopes, scopesAtOnce) {
@@ -21,16 +21,14 @@ func (s *Store) Notes(ctx context.Context, scopes []reservation.Scope) []authori
 }
 
 func (s *Store) notePage(ctx context.Context, scopes []reservation.Scope) []authority.Reading {
-	bound, cancel := s.bound(ctx)
-	defer cancel()
 	pipe := s.reading.Pipeline()
 	stocks, notes := make([]*redis.SliceCmd, len(scopes)), make([]*redis.StringCmd, len(scopes))
 	for i, scope := range scopes {
 		// The stock first: a release that it shows was preceded by its note.
-		stocks[i] = pipe.HMGet(bound, scope.StockKey(), "initial", "released_total")
-		notes[i] = pipe.Get(bound, scope.PostgresKey())
+		stocks[i] = pipe.HMGet(ctx, scope.StockKey(), "initial", "released_total")
+		notes[i] = pipe.Get(ctx, scope.PostgresKey())
 	}
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	readings := make([]authority.Reading, len(scopes))
 	for i, scope := range scopes {
 		if err := unanswered(stocks[i], notes[i]); err != nil {
@@ -69,7 +67,7 @@ end
 return 1
 `
 
-// RenewNotes is part of [authority.Keeper].
+// RenewNotes implements [authority.Keeper].
 func (s *Store) RenewNotes(ctx context.Context, changes []authority.Change) []error {
 	if err := s.permitted(ctx); err != nil {
 		return slices.Repeat([]error{err}, len(changes))
@@ -77,7 +75,7 @@ func (s *Store) RenewNotes(ctx context.Context, changes []authority.Change) []er
 	return s.setNotes(ctx, changes, false)
 }
 
-// ForceNotes is part of [authority.Keeper].
+// ForceNotes implements [authority.Keeper].
 func (s *Store) ForceNotes(ctx context.Context, changes []authority.Change) []error {
 	return s.setNotes(ctx, changes, true)
 }
@@ -85,14 +83,12 @@ func (s *Store) ForceNotes(ctx context.Context, changes []authority.Change) []er
 func (s *Store) setNotes(ctx context.Context, changes []authority.Change, force bool) []error {
 	errs := make([]error, 0, len(changes))
 	for page := range slices.Chunk(changes, scopesAtOnce) {
-		bound, cancel := s.bound(ctx)
 		pipe := s.reading.Pipeline()
 		replies := make([]*redis.Cmd, len(page))
 		for i, c := range page {
-			replies[i] = pipe.Eval(bound, setNote, []string{c.Scope.PostgresKey(), c.Scope.StockKey()}, c.Before.Text, c.Note.Encode(), force)
+			replies[i] = pipe.Eval(ctx, setNote, []string{c.Scope.PostgresKey(), c.Scope.StockKey()}, c.Before.Text, c.Note.Encode(), force)
 		}
-		_, _ = pipe.Exec(bound) // each command has its own error
-		cancel()
+		s.exec(ctx, pipe)
 		for i, reply := range replies {
 			written, err := reply.Bool()
 			if err == nil && !written {

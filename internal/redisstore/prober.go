@@ -17,15 +17,13 @@ import (
 	"github.com/seckill/reconciler/internal/probe"
 )
 
-// Prober asks every Redis server by itself, masters and replicas, each in its
-// own time: one that is dead or hangs hides no other. Its connections are its
-// own, one to a server (spec §6).
+// Prober asks each Redis server over a connection of its own, so that a dead or hanging one hides no other.
 type Prober struct {
 	config  config.Redis
 	options redis.UniversalOptions
 
 	mu      sync.Mutex
-	mode    string                   // as found out; "" while it is not known
+	mode    string                   // "" until detected
 	clients map[string]*redis.Client // by address
 	known   []probe.ClusterNode      // as last listed: a node that has left is no longer asked
 }
@@ -35,7 +33,7 @@ type Depth int
 
 // The depths.
 const (
-	Vital Depth = iota // what is worth a sample every half minute
+	Vital Depth = iota // cheap enough for every half minute
 	Full               // its settings and its login's rights too
 )
 
@@ -90,14 +88,12 @@ func (p *Prober) forget(asked []probe.ClusterNode) {
 	}
 }
 
-// limit bounds what is asked of one server.
 func (p *Prober) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, p.config.DialTimeout+cmp.Or(p.config.CommandTimeout, defaultTimeout))
 }
 
-// Nodes asks every server that there is, in the order of their addresses. The
-// error of a server that does not answer stands with it. It takes no longer
-// than a few command time-outs.
+// Nodes probes every server within a few command time-outs. Results are sorted by address, each with its own
+// error.
 func (p *Prober) Nodes(ctx context.Context, depth Depth) []probe.RedisNode {
 	listed := p.list(ctx)
 	p.forget(listed)
@@ -117,8 +113,7 @@ func (p *Prober) Nodes(ctx context.Context, depth Depth) []probe.RedisNode {
 	return nodes
 }
 
-// list finds out which servers there are. Where nobody can say, they are those
-// of the last time, or of the configuration.
+// list discovers the servers. If none answers, it returns the last known or the configured ones.
 func (p *Prober) list(ctx context.Context) []probe.ClusterNode {
 	switch p.findMode(ctx) {
 	case config.RedisCluster:
@@ -158,7 +153,7 @@ func (p *Prober) findMode(ctx context.Context) string {
 	return mode
 }
 
-// listCluster asks the nodes in turn for all of them.
+// listCluster returns the nodes as listed by the first one that answers.
 func (p *Prober) listCluster(ctx context.Context) []probe.ClusterNode {
 	p.mu.Lock()
 	known := slices.Clone(p.known)
@@ -189,7 +184,7 @@ func (p *Prober) listCluster(ctx context.Context) []probe.ClusterNode {
 	return p.configured(probe.RoleUnknown)
 }
 
-// listSentinel is the sentinels, and what the first that answers knows.
+// listSentinel returns the sentinels, and the servers known to the first one that answers.
 func (p *Prober) listSentinel(ctx context.Context) []probe.ClusterNode {
 	nodes := p.configured(probe.RoleSentinel)
 	for _, addr := range p.config.Addrs {
@@ -256,7 +251,7 @@ func (p *Prober) node(ctx context.Context, listed probe.ClusterNode, depth Depth
 	client := p.client(listed.Addr)
 	bound, cancel := p.limit(ctx)
 	defer cancel()
-	// Asked first, so that the clock's question does not wait for the connection.
+	// Connect first, so that dialling does not distort the measurement of the clock.
 	if n.Err = client.Ping(bound).Err(); n.Err != nil {
 		return n
 	}
@@ -311,8 +306,8 @@ func clock(ctx context.Context, client *redis.Client, n *probe.RedisNode) error 
 	return nil
 }
 
-// readSlow keeps what the newest entries tell without their arguments. The
-// slow log is never reset: its ids go on counting.
+// readSlow keeps the newest entries, without their arguments. The log is never reset, so its ids count all
+// entries.
 func readSlow(cmd *redis.SlowLogCmd, n *probe.RedisNode) {
 	entries, err := cmd.Result()
 	refused(n, "SLOWLOG GET", err)
@@ -338,11 +333,8 @@ func readLatency(cmd *redis.LatencyCmd, n *probe.RedisNode) {
 	}
 }
 
-// observedSettings are what slow commands and latency events depend on (spec §6).
 var observedSettings = []string{"slowlog-log-slower-than", "latency-monitor-threshold", "min-replicas-to-write", "min-replicas-max-lag"}
 
-// readSettings reads how the server is set up, for the check environment and
-// for doctor alike.
 func readSettings(ctx context.Context, client *redis.Client, n *probe.RedisNode) {
 	settings := readNode(ctx, client)
 	n.Settings, n.Config = &settings, map[string]string{}

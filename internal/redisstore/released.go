@@ -13,12 +13,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// EachReleased goes through the reservations of a scope that are RELEASED, by
-// the request results of its 256 shards: they outlive the release, until the
-// scope's retention. Pages are handed to do as they come. A shard that is being
-// written meanwhile never hides a field that stays. What
-// stands under a shard's key and is no hash is a *[pass.UnreadableError], after
-// the other shards were gone through.
+// EachReleased calls do with pages of the scope's RELEASED reservations. It finds them through the request
+// results, which outlive a release. A shard of the wrong type is skipped and reported at the end as a
+// *[pass.UnreadableError].
 func (s *Store) EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error {
 	_, err := s.walkReleased(ctx, scope, do)
 	return err
@@ -27,7 +24,7 @@ func (s *Store) EachReleased(ctx context.Context, scope reservation.Scope, do fu
 // releasedWalk is what a walk met among the accepted reservations.
 type releasedWalk struct {
 	found    int64
-	restored int64             // released once, and ORDER_CREATED by an operator's word
+	restored int64             // released, and then restored by an operator
 	hashless map[string]string // those without a hash, with their users
 }
 
@@ -59,14 +56,12 @@ func (s *Store) walkReleased(ctx context.Context, scope reservation.Scope, do fu
 
 // released picks the RELEASED ones of a page, and adds the page to the walk.
 func (s *Store) released(ctx context.Context, scope reservation.Scope, ids []string, users map[string]string, walk *releasedWalk) ([]string, error) {
-	bound, cancel := s.bound(ctx)
-	defer cancel()
 	pipe := s.reading.Pipeline()
 	hashes := make([]*redis.SliceCmd, len(ids))
 	for i, id := range ids {
-		hashes[i] = pipe.HMGet(bound, scope.ReservationKey(id), "status", "released_at_ms")
+		hashes[i] = pipe.HMGet(ctx, scope.ReservationKey(id), "status", "released_at_ms")
 	}
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	var released []string
 	for i, id := range ids {
 		if err := unanswered(hashes[i]); err != nil {
@@ -85,8 +80,8 @@ func (s *Store) released(ctx context.Context, scope reservation.Scope, ids []str
 	return released, nil
 }
 
-// AccountForReleases is [Store.EachReleased], and then says whether those were
-// all: a lost shard or hash hides a reservation, but not its part of released_total.
+// AccountForReleases is [Store.EachReleased], and also compares the count with released_total. A lost shard or
+// hash hides a release from the walk, but not from that counter.
 func (s *Store) AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error) {
 	before, totalErr := s.releasedTotal(ctx, scope)
 	if totalErr != nil && !isUnreadable(totalErr) {
@@ -141,8 +136,6 @@ func (s *Store) releasedTotal(ctx context.Context, scope reservation.Scope) (int
 
 // vanished picks those of the reservations that are in no index.
 func (s *Store) vanished(ctx context.Context, scope reservation.Scope, ids []string, users map[string]string) ([]reservation.Vanished, error) {
-	bound, cancel := s.bound(ctx)
-	defer cancel()
 	type traces struct {
 		pending, expiry *redis.FloatCmd
 		marker          *redis.StringCmd
@@ -151,12 +144,12 @@ func (s *Store) vanished(ctx context.Context, scope reservation.Scope, ids []str
 	all := make([]traces, len(ids))
 	for i, id := range ids {
 		all[i] = traces{
-			pipe.ZScore(bound, scope.IndexKey(reservation.SendPending), id),
-			pipe.ZScore(bound, scope.IndexKey(reservation.ReservationExpiry), id),
-			pipe.Get(bound, scope.UserKey(users[id])),
+			pipe.ZScore(ctx, scope.IndexKey(reservation.SendPending), id),
+			pipe.ZScore(ctx, scope.IndexKey(reservation.ReservationExpiry), id),
+			pipe.Get(ctx, scope.UserKey(users[id])),
 		}
 	}
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	var vanished []reservation.Vanished
 	for i, t := range all {
 		if err := unanswered(t.pending, t.expiry, t.marker); err != nil {

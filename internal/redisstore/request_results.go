@@ -40,17 +40,12 @@ func (s *Store) ResultPages(ctx context.Context, requests []reconcile.ShardReque
 // Results reads single request results.
 func (s *Store) Results(ctx context.Context, results []reconcile.RequestResult) []reconcile.ResultReply {
 	replies := make([]reconcile.ResultReply, len(results))
-	if len(results) == 0 {
-		return replies
-	}
 	pipe := s.reading.Pipeline()
 	cmds := make([]*redis.StringCmd, len(results))
 	for i, r := range results {
 		cmds[i] = pipe.HGet(ctx, r.Scope.RequestShardKey(r.Shard), r.RequestID)
 	}
-	bound, cancel := s.bound(ctx)
-	defer cancel()
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	for i, r := range results {
 		replies[i].RequestResult = r
 		if replies[i].Value, replies[i].Err = stringOf(cmds[i]); replies[i].Err != nil {
@@ -70,11 +65,7 @@ func (s *Store) OwnResults(ctx context.Context, queries []reconcile.MemberQuery)
 			hashes[i] = pipe.HGet(ctx, q.Scope.ReservationKey(q.ID), "request_id")
 		}
 	}
-	bound, cancel := s.bound(ctx)
-	defer cancel()
-	if pipe.Len() > 0 {
-		_, _ = pipe.Exec(bound) // what has no reply has no request
-	}
+	s.exec(ctx, pipe)
 	results := make([]*redis.StringCmd, len(queries))
 	pipe = s.reading.Pipeline()
 	for i, q := range queries {
@@ -85,9 +76,7 @@ func (s *Store) OwnResults(ctx context.Context, queries []reconcile.MemberQuery)
 			results[i] = pipe.HGet(ctx, q.Scope.RequestKey(requests[i]), requests[i])
 		}
 	}
-	if pipe.Len() > 0 {
-		_, _ = pipe.Exec(bound)
-	}
+	s.exec(ctx, pipe)
 	values := make([]string, len(queries))
 	for i, cmd := range results {
 		values[i], _ = stringOf(cmd)
@@ -98,21 +87,18 @@ func (s *Store) OwnResults(ctx context.Context, queries []reconcile.MemberQuery)
 // requestPage is how many scopes' shards are counted in one pipeline.
 const requestPage = 16
 
-// Requests counts the requests that each scope has answered, whatever the
-// answer: the fields of its 256 shards of request results.
+// Requests counts the request results of each scope, accepted or not.
 func (s *Store) Requests(ctx context.Context, scopes []reservation.Scope) ([]int64, error) {
 	counts := make([]int64, 0, len(scopes))
 	for page := range slices.Chunk(scopes, requestPage) {
-		bound, cancel := s.bound(ctx)
 		pipe := s.reading.Pipeline()
 		lengths := make([]*redis.IntCmd, 0, len(page)*reservation.RequestShards)
 		for _, scope := range page {
 			for shard := range reservation.RequestShards {
-				lengths = append(lengths, pipe.HLen(bound, scope.RequestShardKey(shard)))
+				lengths = append(lengths, pipe.HLen(ctx, scope.RequestShardKey(shard)))
 			}
 		}
-		_, _ = pipe.Exec(bound) // each command has its own error
-		cancel()
+		s.exec(ctx, pipe)
 		for i, scope := range page {
 			var requests int64
 			for _, n := range lengths[i*reservation.RequestShards : (i+1)*reservation.RequestShards] {
@@ -130,13 +116,11 @@ func (s *Store) Requests(ctx context.Context, scopes []reservation.Scope) ([]int
 // shardPage is how many fields of a request shard are read at a time.
 const shardPage = 500
 
-// shardsAtOnce is how many request shards are read side by side: most of a scope's
-// are empty or one page, so that a scope costs a few round trips and not 256.
+// shardsAtOnce is how many request shards share a round trip. Most are empty or fit one page.
 const shardsAtOnce = 32
 
-// eachShard goes through the request results of a scope's 256 shards, each as a
-// whole: field, value, field, value and so on. A shard is a small part of a
-// scope, and one that has to be read again shows nothing of it before.
+// eachShard calls do once for each request shard, with alternating fields and values. A shard is read completely
+// first, because a failover can make its walk start over.
 func (s *Store) eachShard(ctx context.Context, scope reservation.Scope, do func(shard int, fields []string) error) error {
 	var unreadable []error
 	for first := 0; first < reservation.RequestShards; first += shardsAtOnce {
@@ -187,7 +171,6 @@ func (s *Store) shards(ctx context.Context, scope reservation.Scope, first, n in
 	}
 }
 
-// take adds one page.
 func (w *shardWalk) take(reply scanned) {
 	switch {
 	case errors.Is(reply.err, lua.ErrWrongData):
@@ -202,9 +185,8 @@ func (w *shardWalk) take(reply scanned) {
 	w.cursor = reply.cursor
 }
 
-// acceptedResult is the reservation that a request result accepted, and its
-// user; empty for any other one. What else is wrong with it hides no reservation
-// here: that is a finding of the reconciliation.
+// acceptedResult returns the reservation and user of an accepted request result, or empty strings. It ignores
+// other damage to the value, which must not hide a reservation. Reconciliation reports that damage.
 func acceptedResult(value string) (id, user string) {
 	result, _ := reservation.ParseRequestResult(value)
 	if !result.Accepted() {

@@ -15,7 +15,7 @@ type page struct {
 	key    string
 	kind   lua.ScanKind
 	cursor reconcile.Cursor
-	limit  int // about so many members
+	limit  int // a hint
 }
 
 // scanned is a page of a key, or why it could not be read.
@@ -25,10 +25,8 @@ type scanned struct {
 	err    error
 }
 
-// scan reads pages of keys, in one round trip. It is the only way to walk a key:
-// each page comes with the process that gave it, so that a cursor that another
-// one gave is not believed. Then the page is empty, and its cursor begins the key
-// anew (see [reconcile.Cursor]).
+// scan reads pages of keys in one round trip. All walks must use it: if another server process answers than gave
+// the cursor, the page is dropped and the key starts over (see [reconcile.Cursor]).
 func (s *Store) scan(ctx context.Context, pages []page) []scanned {
 	replies := make([]scanned, len(pages))
 	batch := s.reader.Batch()

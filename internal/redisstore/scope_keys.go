@@ -10,19 +10,15 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ScopeKeys are a scope's meta and stock as they stand in Redis, whoever wrote
-// them: nothing is checked.
+// ScopeKeys are a scope's raw, unchecked meta and stock.
 type ScopeKeys struct {
 	Meta, Stock map[string]string // empty: there is no such key
 	// When each expires, in milliseconds since 1970; 0: never, or no such key.
 	MetaExpiresAtMS, StockExpiresAtMS int64
 }
 
-// ScopeKeys reads the keys of each scope, in the order of the scopes. A key of
-// another type is an error that names the scope.
+// ScopeKeys reads meta and stock of each scope. A key of another type is an error.
 func (s *Store) ScopeKeys(ctx context.Context, scopes []reservation.Scope) ([]ScopeKeys, error) {
-	bound, cancel := s.bound(ctx)
-	defer cancel()
 	type reads struct {
 		meta, stock             *redis.MapStringStringCmd
 		metaExpiry, stockExpiry *redis.DurationCmd
@@ -31,11 +27,11 @@ func (s *Store) ScopeKeys(ctx context.Context, scopes []reservation.Scope) ([]Sc
 	all := make([]reads, len(scopes))
 	for i, scope := range scopes {
 		all[i] = reads{
-			pipe.HGetAll(bound, scope.MetaKey()), pipe.HGetAll(bound, scope.StockKey()),
-			pipe.PExpireTime(bound, scope.MetaKey()), pipe.PExpireTime(bound, scope.StockKey()),
+			pipe.HGetAll(ctx, scope.MetaKey()), pipe.HGetAll(ctx, scope.StockKey()),
+			pipe.PExpireTime(ctx, scope.MetaKey()), pipe.PExpireTime(ctx, scope.StockKey()),
 		}
 	}
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	keys := make([]ScopeKeys, len(scopes))
 	for i, r := range all {
 		for _, cmd := range []redis.Cmder{r.meta, r.stock, r.metaExpiry, r.stockExpiry} {
@@ -48,13 +44,9 @@ func (s *Store) ScopeKeys(ctx context.Context, scopes []reservation.Scope) ([]Sc
 	return keys, nil
 }
 
-// Immortal names the scopes' own keys that exist and never expire: meta,
-// stock, both indexes, soldout and the request shards.
+// Immortal lists the keys without an expiry among meta, stock, soldout, the indexes and the request shards.
 func (s *Store) Immortal(ctx context.Context, scopes []reservation.Scope) []reconcile.FieldsReply {
 	replies := make([]reconcile.FieldsReply, len(scopes))
-	if len(scopes) == 0 {
-		return replies
-	}
 	pipe := s.reading.Pipeline()
 	keys := make([][]string, len(scopes))
 	cmds := make([][]*redis.IntCmd, len(scopes))
@@ -70,9 +62,7 @@ func (s *Store) Immortal(ctx context.Context, scopes []reservation.Scope) []reco
 			cmds[i] = append(cmds[i], pttl(ctx, pipe, key))
 		}
 	}
-	bound, cancel := s.bound(ctx)
-	defer cancel()
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	for i, scope := range scopes {
 		for j, cmd := range cmds[i] {
 			if err := cmd.Err(); err != nil {
@@ -87,7 +77,7 @@ func (s *Store) Immortal(ctx context.Context, scopes []reservation.Scope) []reco
 	return replies
 }
 
-// metaFields are those of the hash meta that reserve.lua demands (spec §2, §4).
+// metaFields are those of the hash meta that reserve.lua demands.
 var metaFields = []string{
 	"activity_id", "sku_id", "bucket_id", "version", "state", "starts_at_ms", "ends_at_ms", "retention_until_ms", "schema_version",
 }
@@ -95,9 +85,6 @@ var metaFields = []string{
 // MissingFields names what the scopes lack of meta and stock.
 func (s *Store) MissingFields(ctx context.Context, scopes []reservation.Scope) []reconcile.FieldsReply {
 	replies := make([]reconcile.FieldsReply, len(scopes))
-	if len(scopes) == 0 {
-		return replies
-	}
 	keys := []struct {
 		name   string
 		fields []string
@@ -113,14 +100,12 @@ func (s *Store) MissingFields(ctx context.Context, scopes []reservation.Scope) [
 			cmds = append(cmds, pipe.HMGet(ctx, k.key(scope), k.fields...))
 		}
 	}
-	bound, cancel := s.bound(ctx)
-	defer cancel()
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	for i, scope := range scopes {
 		for j, k := range keys {
 			cmd := cmds[i*len(keys)+j]
 			switch err := cmd.Err(); {
-			case isWrongType(err) && k.name == "stock": // present, and malformed: another check's
+			case isWrongType(err) && k.name == "stock": // Stocks reports it as malformed
 			case isWrongType(err):
 				replies[i].Missing = append(replies[i].Missing, k.name+" as a hash")
 			case err != nil:

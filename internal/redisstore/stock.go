@@ -14,9 +14,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Stocks reads the numbers of the scopes, one reply for each. Each scope is
-// read at one instant by snapshot.lua; one whose data the script refuses is
-// read field by field, to say what is wrong with it.
+// Stocks reads each scope's numbers at one instant. If snapshot.lua refuses a scope, it reads the fields one by
+// one to say what is wrong.
 func (s *Store) Stocks(ctx context.Context, scopes []reservation.Scope) []reconcile.StockReply {
 	replies := make([]reconcile.StockReply, len(scopes))
 	if err := s.refuseReplica(ctx); err != nil {
@@ -55,8 +54,7 @@ func stockOf(r lua.SnapshotReply) reconcile.Stock {
 	})
 }
 
-// withReleased reads a released_total that is not there: none yet, unless the
-// stock is not there either.
+// withReleased sets a missing released_total of an existing stock to 0. The first release creates the field.
 func withReleased(s reconcile.Stock) reconcile.Stock {
 	if s.ReleasedTotal == reconcile.Missing && s.Initial != reconcile.Missing {
 		s.ReleasedTotal = 0
@@ -64,15 +62,10 @@ func withReleased(s reconcile.Stock) reconcile.Stock {
 	return s
 }
 
-// stockFields are those of the hash stock (spec §2).
 var stockFields = []string{"initial", "available", "reserved", "released_total"}
 
-// explain reads scopes that snapshot.lua refuses. Their numbers are not of one
-// instant, which does no harm: every script refuses to change such a stock.
+// explain reads the scopes that snapshot.lua refused. The read need not be atomic: no script changes such a stock.
 func (s *Store) explain(ctx context.Context, scopes []reservation.Scope, which []int, replies []reconcile.StockReply) {
-	if len(which) == 0 {
-		return
-	}
 	type commands struct {
 		stock           *redis.SliceCmd
 		pending, expiry *redis.IntCmd
@@ -86,9 +79,7 @@ func (s *Store) explain(ctx context.Context, scopes []reservation.Scope, which [
 			expiry:  pipe.ZCard(ctx, scopes[i].IndexKey(reservation.ReservationExpiry)),
 		}
 	}
-	bound, cancel := s.bound(ctx)
-	defer cancel()
-	_, _ = pipe.Exec(bound) // each command has its own error
+	s.exec(ctx, pipe)
 	for k, i := range which {
 		reply := &replies[i]
 		if reply.Malformed = wrongKey(cmds[k].stock.Err(), cmds[k].pending.Err(), cmds[k].expiry.Err()); reply.Malformed != "" {
@@ -103,7 +94,7 @@ func (s *Store) explain(ctx context.Context, scopes []reservation.Scope, which [
 	}
 }
 
-// wrongKey names the key that is of another type than the contract's.
+// wrongKey describes the first key that has the wrong type.
 func wrongKey(stock, pending, expiry error) string {
 	for _, key := range []struct {
 		err  error
@@ -120,8 +111,7 @@ func wrongKey(stock, pending, expiry error) string {
 	return ""
 }
 
-// parseStock reads the fields of stock, negative numbers too, and says what is
-// no number.
+// parseStock parses the stock's fields, negative ones too, and describes the first that is not a number.
 func parseStock(stock *reconcile.Stock, values []any) (malformed string) {
 	into := []*int64{&stock.Initial, &stock.Available, &stock.Reserved, &stock.ReleasedTotal}
 	for i, value := range values {
@@ -146,8 +136,7 @@ type Snapshot struct {
 	Err error
 }
 
-// Snapshots reads the numbers of the scopes, one reply for each, in batches of
-// which each has a time-out of its own.
+// Snapshots reads the scopes' numbers. Each batch of scopes has its own time-out.
 func (s *Store) Snapshots(ctx context.Context, scopes []reservation.Scope) []Snapshot {
 	snapshots := make([]Snapshot, 0, len(scopes))
 	for page := range slices.Chunk(scopes, scopesAtOnce) {
@@ -170,16 +159,16 @@ func (s *Store) snapshotPage(ctx context.Context, scopes []reservation.Scope) []
 	return snapshots
 }
 
-// Configured says whether the scope's meta and stock are there and complete.
+// Configured reports whether the scope's meta and stock are there and complete.
 func (s Snapshot) Configured() bool {
 	return s.State != "" && min(s.Initial, s.Available, s.Reserved) >= 0
 }
 
-// ErrNoStock says that Redis holds no complete stock for a scope.
+// ErrNoStock means that Redis holds no complete stock for a scope.
 var ErrNoStock = errors.New("stock is missing or incomplete")
 
 // PublishAvailable tells the gateways of the scopes that units are available
-// again (spec §5).
+// again.
 func (s *Store) PublishAvailable(ctx context.Context, scopes []reservation.Scope) error {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
@@ -191,8 +180,7 @@ func (s *Store) PublishAvailable(ctx context.Context, scopes []reservation.Scope
 	return err
 }
 
-// StockText reads a scope's state, "" for none, and its stock as it stands: what
-// is to be recounted may hold no numbers.
+// StockText reads a scope's state ("" if missing) and its raw stock, which may be too damaged to parse.
 func (s *Store) StockText(ctx context.Context, scope reservation.Scope) (state string, stock lua.StockText, err error) {
 	bound, cancel := s.bound(ctx)
 	defer cancel()

@@ -20,10 +20,8 @@ type Store struct {
 	permit  func(context.Context) error // nil: everything may be changed
 }
 
-// Guarded is the same store, which asks permit before every batch of changes:
-// with an error nothing of the batch is sent, and each result has it as
-// [lua.ErrNotAllowed]. Scopes are created and moved between their states all the
-// same ([Store.Writer]): a person does that, in either mode.
+// Guarded returns a store that calls permit before every batch of changes. If permit fails, nothing is sent and
+// each result is [lua.ErrNotAllowed]. [Store.Writer] is not guarded, because people manage scopes in either mode.
 func (s *Store) Guarded(permit func(context.Context) error) *Store {
 	guarded := *s
 	guarded.permit = permit
@@ -53,6 +51,13 @@ func (s *Store) run(ctx context.Context, batch *lua.Batch) {
 	_ = batch.Run(bound)
 }
 
+// exec runs a pipeline within the time of one round trip. Each command has its own error.
+func (s *Store) exec(ctx context.Context, pipe redis.Pipeliner) {
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	_, _ = pipe.Exec(bound)
+}
+
 func (s *Store) permitted(ctx context.Context) error {
 	if s.permit == nil {
 		return nil
@@ -60,8 +65,7 @@ func (s *Store) permitted(ctx context.Context) error {
 	return s.permit(ctx)
 }
 
-// New makes a store on both pools. commandTimeout bounds one command; a page
-// is a few pipelines, each of at most a few times that.
+// New returns a store on both pools. commandTimeout bounds one command.
 func New(clients *Clients, commandTimeout time.Duration) (*Store, error) {
 	writer, err := lua.NewRunner(clients.Mutating)
 	if err != nil {
@@ -77,8 +81,7 @@ func New(clients *Clients, commandTimeout time.Duration) (*Store, error) {
 	return &Store{reading: clients.Reading, reader: reader, writer: writer, timeout: commandTimeout}, nil
 }
 
-// Writer runs scripts that have no place among the effects of decisions:
-// provisioning and state changes of scopes.
+// Writer runs the scripts that create scopes and change their state.
 func (s *Store) Writer() *lua.Runner { return s.writer }
 
 const (

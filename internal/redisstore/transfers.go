@@ -12,8 +12,7 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// ReadTransfers reads buckets with their markers of transfers, each bucket at
-// one instant of its own.
+// ReadTransfers reads each bucket's stock and transfer markers at one instant.
 func (s *Store) ReadTransfers(ctx context.Context, queries []transfer.Query) []transfer.Reading {
 	batch := s.reader.Batch()
 	results := make([]*lua.Result[lua.TransferReadReply], len(queries))
@@ -77,8 +76,7 @@ func (s *Store) MoveUnits(ctx context.Context, moves []transfer.Move) []transfer
 	return outcomes
 }
 
-// outcomeOf reads the reply of either leg: their codes mean the same (spec §4),
-// but for 2, which only OUT has.
+// outcomeOf reads the reply of either leg. Their codes agree, and only OUT has code 2.
 func outcomeOf[C code](r *lua.Result[lua.TransferReply[C]]) func() transfer.Outcome {
 	return func() transfer.Outcome {
 		reply, err := r.Get()
@@ -102,8 +100,7 @@ func outcomeOf[C code](r *lua.Result[lua.TransferReply[C]]) func() transfer.Outc
 	}
 }
 
-// TransferMarkers reads a bucket's markers of transfers alone, for a bucket whose
-// stock no script reads any more. A marker that is none is an error.
+// TransferMarkers reads the transfer markers of a bucket whose stock is damaged. A damaged marker is an error.
 func (s *Store) TransferMarkers(ctx context.Context, scope reservation.Scope, ids []string) (map[string]transfer.Marker, error) {
 	markers := make(map[string]transfer.Marker, len(ids))
 	if len(ids) == 0 {
@@ -127,7 +124,7 @@ func (s *Store) TransferMarkers(ctx context.Context, scope reservation.Scope, id
 		}
 		n, err := reservation.ParseNumber(amount)
 		if err != nil || (leg != string(transfer.LegOut) && leg != string(transfer.LegIn)) {
-			return nil, fmt.Errorf("the marker %s is none: leg %q, amount %q", scope.TransferKey(id), leg, amount)
+			return nil, fmt.Errorf("the transfer marker %s is damaged: leg %q, amount %q", scope.TransferKey(id), leg, amount)
 		}
 		markers[id] = transfer.Marker{Leg: transfer.Leg(leg), Amount: n}
 	}

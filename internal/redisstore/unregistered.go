@@ -12,17 +12,15 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// versionsLooked bounds how many numbers, current_version the highest, are looked
-// at: Redis has no list of what it holds.
+// versionsLooked is how many version numbers are tried, from current_version down. Redis has no list of versions.
 const versionsLooked = 100
 
-// Unregistered finds the versions of each SKU that Redis holds, by meta or stock
-// of their bucket 0, and that are not among its registered ones. It looks at
-// current_version and the 99 numbers below it, as far as they are above the oldest
-// version of the SKU, since a restore loses the newest; and nowhere where that key
-// is missing. A current_version more than 100 above the newest registered version of
-// the activity is an error, since numbers between them were not looked at; so is one
-// that cannot be read. What was found beside an error stands.
+// Unregistered finds versions that exist in Redis but not in the registry, by meta or stock of their bucket 0. It
+// tries current_version and the 99 numbers below, but none below the oldest registered version: a restored
+// database loses the newest ones. Without a current_version it finds nothing.
+//
+// A reply has an error if current_version is unreadable or too far ahead to try every number. Its scopes are still
+// valid.
 func (s *Store) Unregistered(ctx context.Context, skus []reconcile.SKU) []reconcile.UnregisteredReply {
 	replies := make([]reconcile.UnregisteredReply, len(skus))
 	var suspects []suspect
@@ -47,7 +45,7 @@ func (s *Store) Unregistered(ctx context.Context, skus []reconcile.SKU) []reconc
 	return replies
 }
 
-// unregistered are the numbers to look at that the SKU has no version of.
+// unregistered returns the version numbers to try.
 func (c currentVersion) unregistered(k reconcile.SKU) ([]int64, error) {
 	if c.none || c.err != nil {
 		return nil, c.err
@@ -71,23 +69,20 @@ func (c currentVersion) unregistered(k reconcile.SKU) ([]int64, error) {
 	return numbers, nil
 }
 
-// suspect is bucket 0 of a version that is not registered, and the reply that
-// names it if Redis holds it.
+// suspect is bucket 0 of an unregistered version, with the reply to add it to if it exists.
 type suspect struct {
 	reply *reconcile.UnregisteredReply
 	scope reservation.Scope
 }
 
-// findHeld adds those that Redis holds to their replies.
+// findHeld adds the suspects that exist in Redis to their replies.
 func (s *Store) findHeld(ctx context.Context, suspects []suspect) {
-	bound, cancel := s.bound(ctx)
-	defer cancel()
 	pipe := s.reading.Pipeline()
 	keys := make([]*redis.IntCmd, len(suspects))
 	for i, at := range suspects {
-		keys[i] = pipe.Exists(bound, at.scope.MetaKey(), at.scope.StockKey())
+		keys[i] = pipe.Exists(ctx, at.scope.MetaKey(), at.scope.StockKey())
 	}
-	_, _ = pipe.Exec(bound)
+	s.exec(ctx, pipe)
 	for i, at := range suspects {
 		switch n, err := keys[i].Result(); {
 		case err != nil:
