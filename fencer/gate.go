@@ -13,12 +13,13 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Kinds of the tasks that halt releases. The open task is the halt: a person
-// who resolves it lets releases go on.
+// The kinds of tasks that this package opens. Package reservation describes them.
 const (
-	TaskReleaseStorm    = reservation.TaskReleaseStorm    // a scope released more than max_release
-	TaskPostgresChanged = reservation.TaskPostgresChanged // another PostgreSQL, or one that went back in time
-	TaskFenceNotReady   = reservation.TaskFenceNotReady   // the order trigger is not in place everywhere
+	TaskReleaseStorm      = reservation.TaskReleaseStorm
+	TaskPostgresChanged   = reservation.TaskPostgresChanged
+	TaskFenceNotReady     = reservation.TaskFenceNotReady
+	TaskInvariantBroken   = reservation.TaskInvariantBroken
+	TaskOrderAfterRelease = reservation.TaskOrderAfterRelease
 )
 
 // NotReadyError means that nothing may be released now, in any scope.
@@ -49,9 +50,6 @@ type ClaimStore interface {
 type ScopedClaimStore interface {
 	ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
 }
-
-// TaskInvariantBroken asks a person about a scope whose stock is not one.
-const TaskInvariantBroken = reservation.TaskInvariantBroken
 
 // Gate is the only way to a fence. It holds back what max_release or a halt forbids.
 type Gate struct {

@@ -12,11 +12,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// TaskOrderAfterRelease asks a person about a released unit whose order exists
-// all the same: its fence was lost with PostgreSQL's newest commits, and a late
-// message was faster than the new one.
-const TaskOrderAfterRelease = reservation.TaskOrderAfterRelease
-
 // NotRefenced is the cause of a [TaskReleaseStorm] for a scope whose released reservations could not all
 // be found. Its releases stay halted until a person resolves the task.
 const NotRefenced = "not_refenced"
@@ -152,7 +147,7 @@ func (r *Refencer) scopes(ctx context.Context, tally *pass.Tally) ([]reservation
 			scope.Version, scope.SKUID))
 	}
 	for _, scope := range workable.Missing {
-		tally.Task(scope, pass.TaskConfigMissing, reservation.CauseRedisLostIt, "")
+		tally.Task(scope, reservation.TaskConfigMissing, reservation.CauseRedisLostIt, "")
 	}
 	lost := slices.Concat(workable.Missing, workable.GivenUp, workable.HeldMissing)
 	for _, scope := range lost {

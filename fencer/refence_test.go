@@ -94,7 +94,7 @@ func TestRefencerHaltsOnlyWhatItCannotRead(t *testing.T) {
 		"lost by Redis": {
 			changed{workable: pass.Workable{Scopes: []reservation.Scope{scopeA}, Missing: []reservation.Scope{scopeB}}},
 			true,
-			[]reservation.TaskReport{{Kind: pass.TaskConfigMissing, Scope: scopeB.Tag(), Cause: "redis_lost_it", Count: 1}, halts(scopeB)},
+			[]reservation.TaskReport{{Kind: reservation.TaskConfigMissing, Scope: scopeB.Tag(), Cause: "redis_lost_it", Count: 1}, halts(scopeB)},
 		},
 		"given up": {
 			changed{workable: pass.Workable{Scopes: []reservation.Scope{scopeA}, GivenUp: []reservation.Scope{scopeB}}},
@@ -135,7 +135,7 @@ func TestRefencerHaltsOnlyWhatItCannotRead(t *testing.T) {
 		"a halt that was not written": {
 			changed{workable: pass.Workable{Scopes: []reservation.Scope{scopeA}, Missing: []reservation.Scope{scopeB}}, untaken: errors.New("gone")},
 			false,
-			[]reservation.TaskReport{{Kind: pass.TaskConfigMissing, Scope: scopeB.Tag(), Cause: "redis_lost_it", Count: 1}, halts(scopeB)},
+			[]reservation.TaskReport{{Kind: reservation.TaskConfigMissing, Scope: scopeB.Tag(), Cause: "redis_lost_it", Count: 1}, halts(scopeB)},
 		},
 	} {
 		c.is.released = map[reservation.Scope][]string{scopeA: {"a1", "a2"}, scopeB: {"b1"}}

@@ -9,8 +9,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// TaskSendBlocked asks a person to look at RocketMQ: nothing can be sent, and
-// nothing is released for it, however long it takes.
+// TaskSendBlocked is the task that is opened while RocketMQ takes no messages.
 const TaskSendBlocked = reservation.TaskSendBlocked
 
 // Sender sends order messages and returns one result for each, in order. It never repeats a send.

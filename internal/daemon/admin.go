@@ -9,8 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 )
 
-// adminServer serves health, readiness and metrics, and the pages that were
-// added.
+// adminServer serves health, readiness, metrics and the added pages.
 func (d *Daemon) adminServer(state *leaseState) (*admin.Server, error) {
 	c := d.cfg.Admin
 	encryption, err := serverTLS(c)

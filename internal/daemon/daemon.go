@@ -1,9 +1,5 @@
-// Package daemon puts the reconciler together: stores, workers, schedule,
-// lease and HTTP server, for the service and for a single pass alike.
-//
-// Both modes run the same workers over the same adapters (architecture: one
-// code path): [Daemon.Run] schedules them until it is told to stop,
-// [Daemon.Once] runs one pass of each and returns the verdict.
+// Package daemon wires the jobs to the stores and runs them under the lease. [Daemon.Run] runs them on
+// their schedules, and [Daemon.Once] makes one pass of each worker.
 package daemon
 
 import (
@@ -30,17 +26,16 @@ import (
 	"github.com/seckill/reconciler/scanner"
 )
 
-// Options says how a daemon is to be put together.
+// Options configure a [Daemon].
 type Options struct {
 	Config  config.Config
 	Logger  *slog.Logger
 	Metrics *observe.Metrics
 	// DryRun decides and reports as mode observe does, whatever the mode.
 	DryRun bool
-	// Supervisor is told how a running daemon stands; nil: nobody.
+	// Supervisor, if set, is told the daemon's state.
 	Supervisor Supervisor
-	// Pages adds pages to the admin server before it starts; nil: there are none
-	// beside health, readiness and metrics.
+	// Pages, if set, adds pages to the admin server before it starts.
 	Pages func(*Daemon, *admin.Server) error
 }
 
@@ -140,12 +135,11 @@ func (d *Daemon) Inspector() *inspect.Inspector {
 	return &inspect.Inspector{Stores: d.Stores, Config: d.Config(), Sends: d.dispatch}
 }
 
-// Approver carries out what a person approves, over the daemon's connections
-// and through the workers' gate, with its budget and its halts.
+// Approver carries out approvals through the workers' gate, so that they share its budget and halts.
 func (d *Daemon) Approver() *approval.Approver {
 	c := d.Config()
 	return &approval.Approver{
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.Evidence, Policy: c.Policy(), Settle: c.Reconcile.Settle,
-		Gate: d.gate, // the workers' own: they count and fence one at a time
+		Gate: d.gate,
 	}
 }

@@ -96,7 +96,7 @@ func (m *market) rollBack(d *shop.Dump) {
 	}
 }
 
-// decided says whether every reservation that Redis knows has come to its end.
+// decided reports whether every reservation that Redis knows has come to its end.
 func (m *market) decided() error {
 	for _, one := range m.sold {
 		if status := m.status(one.Reservation.ID); status != "" && !status.Terminal() {

@@ -165,7 +165,7 @@ func TestSlowRedisHangs(t *testing.T) {
 }
 
 // Redis is full: what frees stock and what only moves statuses runs all the same
-// (spec §4), so units come back while no new reservation can be made.
+// (docs/contract.md), so units come back while no new reservation can be made.
 func TestSlowRedisOutOfMemory(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})

@@ -229,7 +229,7 @@ func (s *sale) follow(host string) {
 	s.person = s.store(u.String())
 }
 
-// named says whether an open task has the reservation among its subjects.
+// named reports whether an open task has the reservation among its subjects.
 func (s *sale) named(kind, id string) error {
 	var n int
 	err := s.db.QueryRow(s.t.Context(), `SELECT count(*) FROM seckill.manual_task WHERE state = 'open' AND kind = $1 AND $2 = ANY (sample)`, kind, id).Scan(&n)

@@ -16,10 +16,9 @@ type jobGate struct {
 	lease *pgstore.Lease
 }
 
-// Enter is part of [schedule.Gate].
+// Enter returns why the job may not run, or nil.
 func (g jobGate) Enter(ctx context.Context, job string, manual bool) error {
-	// A process that was suspended must not go on with a lease that has passed
-	// to another meanwhile.
+	// The lease may have passed on while this process was suspended.
 	if !g.lease.Valid() {
 		return fmt.Errorf("the lease is not valid: %w", schedule.ErrStopped)
 	}
@@ -50,7 +49,7 @@ func (d *Daemon) runRequested(ctx context.Context, s *schedule.Scheduler) {
 		for _, name := range names {
 			runs.Go(func() {
 				_, err := s.Run(ctx, name)
-				for errors.Is(err, schedule.ErrAlreadyRunning) && ctx.Err() == nil { // by a run that began before
+				for errors.Is(err, schedule.ErrAlreadyRunning) && ctx.Err() == nil { // that run began before the request, so it does not count
 					pause(ctx, requestInterval)
 					_, err = s.Run(ctx, name)
 				}

@@ -35,7 +35,7 @@ func JobNames() []string {
 	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobTransfer, JobRebalance, JobReconcileQuick, JobReconcileDeep, JobBacklog, JobSamples, JobProbe, JobPurge}
 }
 
-// OffBy says which setting keeps a job from being scheduled; empty: none does.
+// OffBy names the setting that switches a job off, or returns "".
 func OffBy(c config.Config, job string) string {
 	switch {
 	case job == JobRebalance && !c.Rebalance.Enabled:
@@ -51,7 +51,7 @@ func OffBy(c config.Config, job string) string {
 	}
 }
 
-// ListJobs lists every job by its name, also one that has never run.
+// ListJobs lists all jobs by name, including those that have never run.
 func ListJobs(ctx context.Context, store *pgstore.Store) ([]pgstore.Job, error) {
 	jobs, err := store.Jobs(ctx)
 	if err != nil {
@@ -115,8 +115,7 @@ func (d *Daemon) workerJob(w worker) schedule.Job {
 	return schedule.Job{Name: w.name, Schedule: "@every " + w.pause.String(), Limit: w.limit, Quiet: pass.QuietCounts(), Run: run}
 }
 
-// hardLimit is when a pass is cut off that does not end by itself: a pass
-// begins no further round after its limit, and one round takes no longer.
+// hardLimit is when a pass is cancelled. It leaves time for a round that began just before the limit.
 func hardLimit(limit time.Duration) time.Duration { return 2*limit + 10*time.Second }
 
 func (d *Daemon) purge(ctx context.Context) (schedule.Result, error) {

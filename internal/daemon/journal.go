@@ -10,8 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/schedule"
 )
 
-// journal writes the runs of jobs to PostgreSQL, behind their backs: no run
-// waits for it, and runs that it cannot write are dropped.
+// journal writes job runs to PostgreSQL in the background. It drops runs rather than delay a job.
 type journal struct {
 	store *pgstore.Store
 	log   *slog.Logger
@@ -51,8 +50,7 @@ func (j *journal) JobFinished(run schedule.Run) {
 	}
 }
 
-// write writes what comes in, and at the end what is left: for that it has the time
-// of one run, since PostgreSQL may have stopped answering.
+// write stores runs until ctx ends. The remaining ones share one time limit, since PostgreSQL may hang.
 func (j *journal) write(ctx context.Context) {
 	unending := context.WithoutCancel(ctx)
 	for ctx.Err() == nil {
@@ -84,11 +82,11 @@ func (j *journal) writeOne(ctx context.Context, run schedule.Run) {
 		note.Error = run.Err.Error()
 	}
 	if err := j.store.RecordJob(ctx, note); err != nil {
-		j.log.Debug("a job's run was not noted", "job", run.Job, "error", err)
+		j.log.Debug("cannot record a job's run", "job", run.Job, "error", err)
 	}
 }
 
-// recorders passes runs on to all of them.
+// recorders forwards to several recorders.
 type recorders []schedule.Recorder
 
 // JobStarted is part of [schedule.Recorder].

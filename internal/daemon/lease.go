@@ -12,8 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 )
 
-// Acquire gets the lease without waiting for it, for a single pass; another
-// holder is [pgstore.ErrLeaseHeld].
+// Acquire takes the lease for a single pass, or returns [pgstore.ErrLeaseHeld].
 func (d *Daemon) Acquire(ctx context.Context) (*pgstore.Lease, error) {
 	lease, err := pgstore.AcquireLease(ctx, d.leaseOptions(ctx, false))
 	if err != nil {
@@ -44,7 +43,6 @@ func (d *Daemon) leaseOptions(ctx context.Context, wait bool) pgstore.LeaseOptio
 	}
 }
 
-// takingOver tells of a holder of the lease that is not heard of.
 func (d *Daemon) takingOver(holder pgstore.LeaseHolder, err error) {
 	if err != nil {
 		d.log.Error("the holder of the lease is silent, and its session cannot be ended", "holder", holder.Holder, "heartbeat", holder.HeartbeatAt, "error", err)
@@ -53,7 +51,7 @@ func (d *Daemon) takingOver(holder pgstore.LeaseHolder, err error) {
 	d.log.Warn("the holder of the lease was silent: its session was ended", "holder", holder.Holder, "heartbeat", holder.HeartbeatAt)
 }
 
-// leaseState is what /readyz tells of the lease.
+// leaseState is the state of the lease as /readyz shows it.
 type leaseState struct {
 	metrics *observe.Metrics
 

@@ -40,7 +40,7 @@ func (b *lockedBuffer) String() string {
 	return b.text.String()
 }
 
-// logFields are the names that a line may have: slog's own, those of spec §7, and
+// logFields are the names that a line may have: slog's own, those of package observe, and
 // those of jobs and services.
 var logFields = []string{
 	slog.TimeKey, slog.LevelKey, slog.MessageKey,

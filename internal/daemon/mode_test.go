@@ -25,7 +25,7 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// world is everything that mode observe leaves alone (interface §7): every key of
+// world is everything that mode observe leaves alone: every key of
 // the activity in Redis, claims, orders and the journal of transfers.
 func (s *sale) world() map[string]string {
 	s.t.Helper()

@@ -10,12 +10,12 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// Verdict is what one pass of every worker came to.
+// Verdict is the result of [Daemon.Once].
 type Verdict struct {
 	Jobs       []JobVerdict `json:"jobs"`
-	Incomplete bool         `json:"incomplete"` // a decision, or the comparison, rested on evidence that could not be read
-	Drift      bool         `json:"drift"`      // both sides contradict each other after it
-	// Reconciliation compared both sides after the workers; nil: it could not.
+	Incomplete bool         `json:"incomplete"` // some evidence could not be read
+	Drift      bool         `json:"drift"`      // Redis and PostgreSQL still disagree
+	// Reconciliation is the comparison after the workers, or nil if it failed.
 	Reconciliation *reconcile.Report `json:"reconciliation"`
 }
 
@@ -28,9 +28,7 @@ type JobVerdict struct {
 	Error     string         `json:"error,omitempty"`
 }
 
-// Once runs one pass of every worker, then a quick pass of the reconciliation.
-// Its verdict is incomplete when a decision rested on evidence that could not be
-// read, or a scope could not be (interface §7); open tasks alone change nothing.
+// Once runs one pass of every worker, then a quick comparison. Open tasks do not affect the verdict.
 func (d *Daemon) Once(ctx context.Context) Verdict {
 	d.dispatch.TellFirstRefusal = true
 	var v Verdict
@@ -47,7 +45,6 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 	return v.with(d.compareOnce(ctx))
 }
 
-// compareOnce makes the quick pass of [Daemon.Once].
 func (d *Daemon) compareOnce(ctx context.Context) (runs.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.Reconcile.QuickLimit)
 	defer cancel()
@@ -58,7 +55,7 @@ func (d *Daemon) compareOnce(ctx context.Context) (runs.Outcome, error) {
 	return out, err
 }
 
-// with is the verdict with what the comparison came to.
+// with adds the result of the comparison.
 func (v Verdict) with(out runs.Outcome, err error) Verdict {
 	job := JobVerdict{Job: JobReconcileQuick, Counts: map[string]int{}, Rows: map[string]int{}, Decisions: []pass.Counted{}}
 	if err == nil {
@@ -73,7 +70,6 @@ func (v Verdict) with(out runs.Outcome, err error) Verdict {
 	return v
 }
 
-// errIncomplete ends a command with the status of incomplete evidence.
 var errIncomplete = errors.New("evidence is incomplete")
 
 // Err is nil for a complete verdict.

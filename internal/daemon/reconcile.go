@@ -17,11 +17,10 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// actor is who acts where nobody asked the daemon to.
+// actor is the daemon's name in the audit trail.
 const actor = "reconciler"
 
-// comparisonConns is one connection for the snapshot of the orders, one for
-// claims, and one each for what is stored meanwhile and for the webhook.
+// comparisonConns is one connection each for orders, claims, reports and the webhook.
 const comparisonConns = 4
 
 func (d *Daemon) openComparison(ctx context.Context) (err error) {
@@ -41,16 +40,16 @@ func (d *Daemon) openComparison(ctx context.Context) (err error) {
 	return nil
 }
 
-// comparison is a job that compares, and how far it may go.
+// comparison is the quick or the deep job.
 type comparison struct {
 	name         string
 	schedule     string
 	limit        time.Duration
 	deep         bool
-	lastFindings string // the findings of the last pass, so that only what changed is logged
+	lastFindings string // only changes are logged
 }
 
-// storeLimit is what a pass may take beyond its limit, to store what it found.
+// storeLimit is the extra time for storing the report.
 const storeLimit = time.Minute
 
 func (d *Daemon) comparisonJob(c *comparison) schedule.Job {
@@ -78,7 +77,7 @@ func (d *Daemon) compare(ctx context.Context, c *comparison) (schedule.Result, e
 	return counted(out), errors.Join(context.Cause(ctx), verdictError(out.Report), out.NotStored, d.keepCurrent(ctx))
 }
 
-// keepCurrent looks whether Redis still sells the versions that it should.
+// keepCurrent checks, and may restore, each activity's current_version.
 func (d *Daemon) keepCurrent(ctx context.Context) error {
 	change := d.cfg.Reconcile.Repair == config.RepairAuto && d.Permit(ctx) == nil
 	behind, err := (&lifecycle.Manager{Redis: d.Redis, Registry: d.Postgres}).KeepCurrent(ctx, change)
@@ -88,8 +87,8 @@ func (d *Daemon) keepCurrent(ctx context.Context) error {
 	return err
 }
 
-// limit bounds a pass. A quick one reports what it could not read in time; a
-// deep one is told to stop, and the next one continues it.
+// limit bounds a pass. A quick one times out and reports what it missed. A deep one is cancelled, and the
+// next one continues it.
 func limit(ctx context.Context, c *comparison) (context.Context, context.CancelFunc) {
 	if !c.deep {
 		return context.WithTimeout(ctx, c.limit)
@@ -115,7 +114,6 @@ func (d *Daemon) request(ctx context.Context, deep bool) runs.Request {
 	return q
 }
 
-// counted is what a pass came to.
 func counted(out runs.Outcome) schedule.Result {
 	items := schedule.Result{"scopes": len(out.Report.Scopes), "tasks": out.Opened, "resolved": out.Resolved}
 	for _, s := range out.Report.Scopes {
@@ -133,7 +131,7 @@ func counted(out runs.Outcome) schedule.Result {
 	return items
 }
 
-// verdictError is why a pass is incomplete; drift is no error of the pass.
+// verdictError says why a report is incomplete. Drift is not an error.
 func verdictError(r *reconcile.Report) error {
 	if r.Verdict != reconcile.VerdictIncomplete {
 		return nil
@@ -146,7 +144,7 @@ func verdictError(r *reconcile.Report) error {
 	return fmt.Errorf("incomplete in %d places, such as %s of %s: %s", len(r.Incomplete), first.Source, where, first.Reason)
 }
 
-// logFindings logs what a pass found, if it is not what the one before found.
+// logFindings logs the findings if they have changed.
 func (d *Daemon) logFindings(c *comparison, r *reconcile.Report) {
 	var found []string
 	for _, check := range slices.Sorted(maps.Keys(r.Summary)) {
@@ -160,19 +158,19 @@ func (d *Daemon) logFindings(c *comparison, r *reconcile.Report) {
 	}
 	c.lastFindings = findings
 	if findings == "" {
-		d.log.Info("what was found before is found no more", "job", c.name, "run_id", r.RunID)
+		d.log.Info("earlier findings are gone", "job", c.name, "run_id", r.RunID)
 		return
 	}
-	d.log.Warn("both sides contradict each other", "job", c.name, "run_id", r.RunID, "findings", findings)
+	d.log.Warn("Redis and PostgreSQL disagree", "job", c.name, "run_id", r.RunID, "findings", findings)
 }
 
-// placeOrders has claims keep the versions that a pass could learn only from Redis. What
-// fails is tried again after the next pass, and changes nothing of this one's verdict.
+// placeOrders saves in the claims the versions that only Redis knew. A failure does not affect the
+// verdict.
 func (d *Daemon) placeOrders(ctx context.Context, report *reconcile.Report) {
 	if d.cfg.Reconcile.Repair != config.RepairAuto || d.Stores.Mode.Observes(ctx) {
 		return
 	}
 	if err := d.runner.Reconciler.PlaceOrdersOf(ctx, d.comparing.Postgres, report); err != nil && ctx.Err() == nil {
-		d.log.Warn("the versions of some orders are known to Redis alone: the next pass tries again to note them", "error", err)
+		d.log.Warn("cannot save the versions of some orders in PostgreSQL; the next pass tries again", "error", err)
 	}
 }

@@ -6,11 +6,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Reload takes over from c what can change while the daemon runs, for passes
-// and sends that begin from now on. It lists the paths of what it took over, and
-// of what differs from the settings in force and needs a restart.
-//
-// How long refused messages are remembered stays as it was at the start.
+// Reload applies the settings that can change at run time. It returns their paths, and those of the
+// changed settings that need a restart.
 func (d *Daemon) Reload(c config.Config) (taken, restart []string) {
 	d.reloading.Lock()
 	defer d.reloading.Unlock()
@@ -20,7 +17,7 @@ func (d *Daemon) Reload(c config.Config) (taken, restart []string) {
 	return taken, restart
 }
 
-// Config is the settings with what reloads took over.
+// Config returns the settings in force.
 func (d *Daemon) Config() config.Config {
 	d.reloading.Lock()
 	defer d.reloading.Unlock()

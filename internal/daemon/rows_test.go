@@ -35,7 +35,7 @@ func (s *sale) passesUntil(d *daemon.Daemon, holds func(daemon.Verdict) error) {
 }
 
 // Each reservation is stuck in its own way; the daemon drives every one of
-// them to where its row of the table says (protocol §3).
+// them to where its row of the table says.
 func TestEveryRowIsDrivenToItsEnd(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Shared(t)

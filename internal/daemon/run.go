@@ -13,10 +13,8 @@ import (
 	"github.com/seckill/reconciler/internal/schedule"
 )
 
-// Run is the service: it waits for the lease, runs the jobs under it, stops
-// all work when it is lost and waits for it again, until ctx ends. Then
-// running passes are told to end and waited for. The HTTP server answers all
-// the while.
+// Run runs the jobs whenever this process holds the lease, until ctx ends. Then it cancels them and waits
+// for them. The admin server answers all the time.
 func (d *Daemon) Run(ctx context.Context) error {
 	d.Monitor.StartCounters()
 	state := &leaseState{metrics: d.metrics}
@@ -42,7 +40,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	}
 	d.log.Info("waiting for the lease", "mode", d.cfg.Mode)
 	d.supervisor.Status("waiting for the lease")
-	told := &rate.Sometimes{Interval: complainEvery}
+	logged := &rate.Sometimes{Interval: logInterval}
 	for ctx.Err() == nil {
 		lease, err := pgstore.AcquireLease(ctx, d.leaseOptions(ctx, true))
 		if errors.Is(err, pgstore.ErrTransactionPooler) {
@@ -50,13 +48,13 @@ func (d *Daemon) Run(ctx context.Context) error {
 		}
 		if err != nil {
 			if ctx.Err() == nil {
-				told.Do(func() { d.log.Error("the lease cannot be had; trying again", "error", err) })
-				d.supervisor.Status("the lease cannot be had; trying again: " + err.Error())
+				logged.Do(func() { d.log.Error("cannot acquire the lease; trying again", "error", err) })
+				d.supervisor.Status("cannot acquire the lease; trying again: " + err.Error())
 			}
 			pause(ctx, leaseRetry)
 			continue
 		}
-		told = &rate.Sometimes{Interval: complainEvery} // the next outage is told at once
+		logged = &rate.Sometimes{Interval: logInterval} // the next outage is logged at once
 		state.set(admin.LeaseHeld)
 		now := d.Mode(ctx).Mode()
 		d.log.Info("holding the lease: working", "mode", now)
@@ -77,14 +75,13 @@ func (d *Daemon) Run(ctx context.Context) error {
 const (
 	adminStopLimit  = 5 * time.Second
 	leaseRetry      = time.Second
-	complainEvery   = 10 * time.Minute // about an outage that lasts
+	logInterval     = 10 * time.Minute // for an outage that lasts
 	requestInterval = time.Second
 	releaseLimit    = 3 * time.Second
 )
 
-// workUnder runs the jobs until ctx ends or the lease is lost. lost is called
-// when they have ended for that: before notes of them, which nobody may be there
-// to take, are given up.
+// workUnder runs the jobs until ctx ends or the lease is lost. It calls lost as soon as the jobs have
+// stopped, since flushing the journal may hang.
 func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, lost func()) error {
 	defer func() {
 		release, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseLimit)
@@ -114,8 +111,8 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, lost func(
 	defer d.working.Store(nil)
 	var background sync.WaitGroup
 	work, cancel := context.WithCancel(ctx)
-	noting, noted := context.WithCancel(context.WithoutCancel(ctx)) // the last runs end after ctx
-	background.Go(func() { journal.write(noting) })
+	journaling, stopJournal := context.WithCancel(context.WithoutCancel(ctx)) // the last runs end after ctx
+	background.Go(func() { journal.write(journaling) })
 	background.Go(func() { d.runRequested(work, scheduler) })
 	if d.notifier != nil {
 		background.Go(func() { d.notifier.Run(work) })
@@ -127,14 +124,14 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, lost func(
 	stop, cancelStop := context.WithTimeout(context.WithoutCancel(ctx), d.cfg.Run.StopTimeout)
 	defer cancelStop()
 	err := scheduler.Stop(stop)
-	if err == nil { // else the process ends, with passes that must not go on
+	if err == nil { // otherwise passes are still running, and must stay blocked
 		d.RequireLease(nil)
 		if ctx.Err() == nil {
 			lost()
 		}
 	}
 	cancel()
-	noted()
+	stopJournal()
 	background.Wait()
 	return err
 }

@@ -19,9 +19,8 @@ type Broker interface {
 	fencer.Messages
 }
 
-// Intercept leads the jobs' calls to Redis through a hook, and their calls to RocketMQ
-// to another broker. With [Daemon.Step] it lets package histories decide what happens
-// when, to a daemon that is wired as in production. Call it before any job runs.
+// Intercept routes the jobs' Redis calls through a hook, and their RocketMQ calls to another broker.
+// Package histories uses it to control the order of events. Call it before any job runs.
 func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
 	for _, clients := range []*redisstore.Clients{d.RedisClients(), d.comparing.RedisClients()} {
 		clients.Mutating.AddHook(hook)
@@ -30,7 +29,7 @@ func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
 	d.dispatch.Sender, d.fencer.Messages = broker, broker
 }
 
-// Step runs one pass of a worker or of a comparison, without the schedule and the lease.
+// Step runs a job once, without the schedule and the lease.
 func (d *Daemon) Step(ctx context.Context, job string) (schedule.Result, error) {
 	for _, c := range d.jobs() {
 		if c.Name == job {

@@ -6,18 +6,16 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 )
 
-// Supervisor is what started the daemon and watches it, such as systemd. Its
-// methods return at once.
+// Supervisor watches the daemon, as systemd does. Its methods must not block.
 type Supervisor interface {
 	// Ready says that the daemon works, or stands by for the instance that does.
 	Ready(status string)
-	// Status says what it does now; whether it is ready does not change.
+	// Status updates the status line only.
 	Status(status string)
-	// Stopping says that it ends, which takes limit at most.
+	// Stopping announces a stop that takes at most limit.
 	Stopping(limit time.Duration)
 }
 
-// unsupervised is the supervisor of a daemon that none watches.
 type unsupervised struct{}
 
 func (unsupervised) Ready(string)           {}
@@ -27,15 +25,12 @@ func (unsupervised) Stopping(time.Duration) {}
 // CloseLimit is the time that [Daemon.Close] should be given.
 const CloseLimit = 5 * time.Second
 
-// StopLimit is how long a stop takes at most: the passes, the notes of them (one that
-// is being made, and the rest), the lease, the HTTP server, the connections and the
-// last traces, one after the other.
+// StopLimit is the longest stop: passes, journal, lease, admin server, connections and traces, in turn.
 func StopLimit(c config.Config) time.Duration {
 	return c.Run.StopTimeout + 2*journalLimit + releaseLimit + adminStopLimit + 2*CloseLimit
 }
 
-// Stalled says which jobs make no progress any more, nil while all do. An
-// instance that stands by has nothing to do, and that it does in time.
+// Stalled returns an error for each job that makes no progress. A standby has no jobs.
 func (d *Daemon) Stalled() error {
 	if s := d.working.Load(); s != nil {
 		return s.Stalled()
@@ -43,8 +38,7 @@ func (d *Daemon) Stalled() error {
 	return nil
 }
 
-// NextRuns is when the jobs of this instance run next, by name; none while it
-// stands by.
+// NextRuns is when each job runs next. It is empty on a standby.
 func (d *Daemon) NextRuns() map[string]time.Time {
 	next := map[string]time.Time{}
 	if s := d.working.Load(); s != nil {

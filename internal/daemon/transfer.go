@@ -14,8 +14,6 @@ type transfers struct {
 	rebalancer *transfer.Rebalancer
 }
 
-// newTransfers wires them. Whether a donor can spare its units is what the
-// comparison of level 2 says.
 func (d *Daemon) newTransfers() transfers {
 	drift := runs.Counter(d.Redis, d.Postgres)
 	parts := runs.NewTransfers(d.Redis, d.Postgres, drift, actor)
@@ -27,8 +25,7 @@ func (d *Daemon) newTransfers() transfers {
 	}}
 }
 
-// transferPass leaves the journal of a PostgreSQL alone that does not decide:
-// it may be out of date.
+// transferPass does nothing if another PostgreSQL decides, since this one's journal may be stale.
 func (d *Daemon) transferPass(ctx context.Context) (*pass.Tally, error) {
 	if err := d.Postgres.MustDecide(ctx, d.Redis); err != nil {
 		return pass.NewTally(), err

@@ -30,7 +30,7 @@ const (
 	SourceRocketMQ = "rocketmq"
 )
 
-// Unread is a source that did not say what it was asked.
+// Unread is a source that could not be read.
 type Unread struct {
 	Source string
 	Reason string
@@ -86,9 +86,9 @@ func (i *Inspector) candidates(ctx context.Context, in In) ([]candidate, error) 
 	}
 	switch {
 	case err != nil && len(named) == 0:
-		return nil, fmt.Errorf("which scopes there are is not known, so that Redis is not asked; name one with --scope: %w", err)
+		return nil, fmt.Errorf("cannot list the scopes to search in Redis; name one with --scope: %w", err)
 	case err != nil:
-		return named, nil //nolint:nilerr // what PostgreSQL would add is said where it is missing
+		return named, nil //nolint:nilerr // later reads report that PostgreSQL is away
 	}
 	all := make([]candidate, len(registered))
 	for k, r := range registered {

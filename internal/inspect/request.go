@@ -24,14 +24,13 @@ type RequestFinding struct {
 type ResultFinding struct {
 	Scope     reservation.Scope
 	Result    reservation.RequestResult
-	Malformed string // the value, when it is no result
+	Malformed string // why the value cannot be parsed
 }
 
-// most bounds what one look-up explains: each reservation is a sweep.
-const most = 20
+// maxExplained bounds one look-up, since each reservation costs a search of RocketMQ.
+const maxExplained = 20
 
-// Request looks for a request in the scopes that may have it: each scope has one
-// shard for it. Its orders are looked for in PostgreSQL.
+// Request finds a request's results in Redis and its orders in PostgreSQL.
 func (i *Inspector) Request(ctx context.Context, requestID string, in In) (RequestFinding, error) {
 	f := RequestFinding{RequestID: requestID}
 	if err := reservation.ValidateID(requestID); err != nil {
@@ -45,7 +44,7 @@ func (i *Inspector) Request(ctx context.Context, requestID string, in In) (Reque
 	} else {
 		i.results(ctx, &f, where, homes)
 	}
-	f.Orders, err = i.orders(ctx, pgstore.OrderQuery{RequestID: requestID, Activities: in.activities(), Limit: most})
+	f.Orders, err = i.orders(ctx, pgstore.OrderQuery{RequestID: requestID, Activities: in.activities(), Limit: maxExplained})
 	addUnread(&f.Unread, SourcePostgres, err)
 	f.Reservations = i.explainAll(ctx, homes, f.Orders, where)
 	for _, e := range f.Reservations {
@@ -87,8 +86,7 @@ func (i *Inspector) orders(ctx context.Context, q pgstore.OrderQuery) ([]pgstore
 	return i.Stores.Postgres.FindOrders(ctx, q)
 }
 
-// explainAll explains the reservations that Redis named, and those that only
-// their orders name.
+// explainAll explains the reservations found in Redis and those that only an order names.
 func (i *Inspector) explainAll(
 	ctx context.Context, homes map[string][]candidate, orders []pgstore.FoundOrder, everywhere []candidate,
 ) []Explanation {
@@ -100,7 +98,7 @@ func (i *Inspector) explainAll(
 	ids := slices.Sorted(maps.Keys(homes))
 	now := i.situation(ctx)
 	explained := make([]Explanation, 0, len(ids))
-	for _, id := range ids[:min(len(ids), most)] {
+	for _, id := range ids[:min(len(ids), maxExplained)] {
 		explained = append(explained, i.explain(ctx, id, homes[id], now))
 	}
 	return explained

@@ -13,8 +13,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Explanation is everything that is known of one reservation, and what the
-// daemon would do with it now.
+// Explanation is all that is known about one reservation, and what the daemon would do with it now.
 type Explanation struct {
 	ID       string
 	Scope    reservation.Scope
@@ -23,19 +22,18 @@ type Explanation struct {
 	Messages reservation.MessageEvidence // read for every status that has a message
 	Held     bool                        // no worker touches its scope
 	Action   reservation.Action
-	Decided  bool // false: no worker would decide about it as it is, and Next says why
-	// Against is what PostgreSQL has against a final status; nil: nothing.
+	Decided  bool // false if no worker would look at it
+	// Against is set if PostgreSQL contradicts the final status. No worker looks at those again.
 	Against   *reconcile.Contradiction
 	ScopeLost bool // Redis has no complete meta and stock of its scope
 	Next      Next
 	Unread    []Unread
 }
 
-// ErrNoReservation says that neither Redis nor PostgreSQL knows an id.
+// ErrNoReservation means that neither Redis nor PostgreSQL knows the id.
 var ErrNoReservation = fmt.Errorf("no such reservation in any registered scope: %w", pgstore.ErrNotFound)
 
-// Reservation explains one reservation. [ErrNoReservation] is said only when
-// everything that was asked has answered.
+// Reservation explains one reservation. It returns [ErrNoReservation] only if every source has answered.
 func (i *Inspector) Reservation(ctx context.Context, id string, in In) (Explanation, error) {
 	if err := reservation.ValidateID(id); err != nil {
 		return Explanation{}, err
@@ -49,8 +47,7 @@ func (i *Inspector) Reservation(ctx context.Context, id string, in In) (Explanat
 	return e, nil
 }
 
-// explain gathers the evidence of a reservation as the fencer would, and
-// decides. A reservation that is nowhere has no Scope.
+// explain gathers evidence and decides as the fencer would. If nothing is found, Scope stays empty.
 func (i *Inspector) explain(ctx context.Context, id string, where []candidate, now situation) Explanation {
 	e := Explanation{ID: id}
 	i.readRecord(ctx, &e)
@@ -67,14 +64,12 @@ func (i *Inspector) explain(ctx context.Context, id string, where []candidate, n
 	return e
 }
 
-// inPostgres says whether PostgreSQL knows the reservation.
 func inPostgres(r reservation.Record) bool { return r.Claim != nil || len(r.Orders) > 0 }
 
 func hasUnread(e Explanation, source string) bool {
 	return slices.ContainsFunc(e.Unread, func(u Unread) bool { return u.Source == source })
 }
 
-// readRecord reads P.
 func (i *Inspector) readRecord(ctx context.Context, e *Explanation) {
 	err := i.Stores.PostgresErr
 	if err == nil {
@@ -106,21 +101,21 @@ func (i *Inspector) find(ctx context.Context, e *Explanation, where []candidate)
 			return m, true
 		}
 	}
-	if len(failures) > 0 { // it may be where nobody answered
+	if len(failures) > 0 { // it may be in one of those scopes
 		addUnread(&e.Unread, SourceRedis, fmt.Errorf("%d of %d scopes did not answer: %w", len(failures), len(where), failures[0]))
 	}
 	return e.lost(where)
 }
 
-// lost is the reservation as a member of the scope that PostgreSQL names.
+// lost returns a member without a hash, in the scope that PostgreSQL names.
 func (e *Explanation) lost(where []candidate) (reservation.Member, bool) {
 	owner, known := ownerOf(e.Record, where)
 	e.Held = owner.held
 	return reservation.Member{Scope: owner.scope, ID: e.ID, Missing: true}, known
 }
 
-// ownerOf finds the scope that claim or order name. Either may leave out the
-// bucket, which the hash rule tells, and the version, if only one is in question.
+// ownerOf finds the scope that the claim or an order names. A missing bucket follows from the user. A
+// missing version is accepted if only one version fits.
 func ownerOf(record reservation.Record, where []candidate) (candidate, bool) {
 	var names []reservation.Order
 	if c := record.Claim; c != nil {
@@ -144,7 +139,7 @@ func ownerOf(record reservation.Record, where []candidate) (candidate, bool) {
 	return candidate{}, false
 }
 
-// decide reads M, P again behind it, and decides, if a worker would.
+// decide reads the message, then the orders again, and decides.
 func (i *Inspector) decide(ctx context.Context, e *Explanation, m reservation.Member) {
 	now, err := i.Stores.Redis.Now(ctx, m.Scope)
 	if err != nil {
@@ -154,7 +149,7 @@ func (i *Inspector) decide(ctx context.Context, e *Explanation, m reservation.Me
 	scope := i.Stores.Redis.Snapshots(ctx, []reservation.Scope{m.Scope})[0]
 	e.ScopeLost = scope.Err == nil && !scope.Configured()
 	if e.ScopeLost || m.Missing && !m.InPending && !m.InExpiry {
-		e.Input.Orders = e.orders(m) // no worker comes to it
+		e.Input.Orders = e.orders(m) // no worker will see it
 		return
 	}
 	if m.Reservation.MessageID != "" {
@@ -172,7 +167,6 @@ func (i *Inspector) decide(ctx context.Context, e *Explanation, m reservation.Me
 	}
 }
 
-// orders is P for the member.
 func (e *Explanation) orders(m reservation.Member) reservation.OrderEvidence {
 	if hasUnread(*e, SourcePostgres) {
 		return reservation.UnknownOrders("orders_not_read")

@@ -15,14 +15,13 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Status is how the whole installation stands, read live. What could not be
-// read is in Incomplete and in no number.
+// Status is the live state of the installation. What could not be read is listed in Incomplete.
 type Status struct {
 	Lease      pgstore.LeaseHolder
 	Mode       mode.State
 	Jobs       []pgstore.Job
 	Halts      []pgstore.Task // open tasks that hold back releases
-	NotReady   string         // why the order fence holds them back; empty: it does not
+	NotReady   string         // why nothing may be released, if so
 	Tasks      []pgstore.Task // all open tasks
 	Backlogs   []redisstore.Backlog
 	Waiting    []pass.Counted // undecided reservations by row, verb and cause
@@ -31,8 +30,7 @@ type Status struct {
 	Incomplete []string
 }
 
-// Status reads the state of everything. It looks at no more than most
-// undecided reservations, and decides what it sees without acting on it.
+// Status reads the state. most bounds how many undecided reservations it looks at.
 func (i *Inspector) Status(ctx context.Context, most int) (Status, error) {
 	var s Status
 	var err error
@@ -70,8 +68,7 @@ func (i *Inspector) Status(ctx context.Context, most int) (Status, error) {
 	return s, nil
 }
 
-// countWaiting decides every member of reservation_expiry, due or not: each
-// undecided reservation is in it.
+// countWaiting decides all members of reservation_expiry, which holds every undecided reservation.
 func (i *Inspector) countWaiting(ctx context.Context, scopes []reservation.Scope, most int, s *Status) {
 	reader := fencer.Fencer{
 		Worker:   pass.Worker{Claims: i.Stores.Postgres, Policy: i.Config.Policy},

@@ -22,11 +22,10 @@ type MarkerFinding struct {
 	ReservationID string
 }
 
-// User looks for a user: the marker in the one bucket that the user has of each
-// registered version, and the orders in PostgreSQL.
+// User finds a user's markers in Redis and orders in PostgreSQL.
 func (i *Inspector) User(ctx context.Context, userID string, in In) (UserFinding, error) {
 	var f UserFinding
-	if reservation.ValidateID(userID) != nil { // whose text would show the id
+	if reservation.ValidateID(userID) != nil { // that error would show the id
 		return f, fmt.Errorf("the user id: %w", reservation.ErrInvalidID)
 	}
 	where, err := i.candidates(ctx, in)
@@ -37,7 +36,7 @@ func (i *Inspector) User(ctx context.Context, userID string, in In) (UserFinding
 	} else {
 		i.markers(ctx, &f, userID, where, homes)
 	}
-	f.Orders, err = i.orders(ctx, pgstore.OrderQuery{UserID: userID, Activities: in.activities(), Limit: most})
+	f.Orders, err = i.orders(ctx, pgstore.OrderQuery{UserID: userID, Activities: in.activities(), Limit: maxExplained})
 	addUnread(&f.Unread, SourcePostgres, err)
 	f.Reservations = i.explainAll(ctx, homes, f.Orders, where)
 	for _, e := range f.Reservations {

@@ -13,12 +13,10 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// watchBacklog measures how much waits in the indexes of the scopes that are
-// worked on, for the metrics: what lies in a held or lost one is no backlog. It also
-// ends tasks of outages that are over, and lets the evidence forget messages that no
-// live version can ask for.
+// Backlog exports how much waits in the workable scopes. It also resolves the tasks of past outages, and
+// drops cached messages that are older than every live version.
 func (m *Monitor) Backlog(ctx context.Context, policy reservation.Policy) (schedule.Result, error) {
-	m.metrics.SetActing(!m.stores.Mode.Observes(ctx)) // first: with PostgreSQL away it is observe
+	m.metrics.SetActing(!m.stores.Mode.Observes(ctx)) // first, so that it is also set while PostgreSQL is away
 	registered, err := m.stores.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})
 	if err != nil {
 		return nil, err
@@ -71,8 +69,7 @@ func (m *Monitor) Backlog(ctx context.Context, policy reservation.Policy) (sched
 	return nil, tally.Err()
 }
 
-// haltedScopes is in how many scopes nothing is released now: those with a
-// release storm, or all of them.
+// haltedScopes counts the scopes whose releases are halted.
 func (m *Monitor) haltedScopes(ctx context.Context, all int) (int, error) {
 	halts, err := m.stores.Postgres.Halts(ctx)
 	if err != nil {

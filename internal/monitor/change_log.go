@@ -14,10 +14,8 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// effects are the scripts' effects, those of workers, repairs and transfers alike,
-// with a line in the log for each that moves stock or is final against what Redis
-// said before: one line per change. What only walks the ordinary path is counted,
-// and told at level debug.
+// ChangeLog is a Redis store that logs one line for each change that moves stock or overrides a planned
+// release. Ordinary transitions are logged at level debug.
 type ChangeLog struct {
 	*redisstore.Store
 	log   *slog.Logger
@@ -42,8 +40,7 @@ func (e ChangeLog) Apply(ctx context.Context, chains [][]reservation.Effect) [][
 	return applied
 }
 
-// logEffect logs one effect that changed something. took is the time of the whole
-// batch that it was part of.
+// logEffect logs a change. took is the duration of its whole batch.
 func (e ChangeLog) logEffect(ctx context.Context, a reservation.Applied, took time.Duration) {
 	var message string
 	level := slog.LevelDebug
@@ -99,7 +96,6 @@ func (e ChangeLog) MoveUnits(ctx context.Context, moves []transfer.Move) []trans
 	return outcomes
 }
 
-// of are the fields that name a reservation.
 func (e ChangeLog) reservationFields(id, userID string, status reservation.Status) []slog.Attr {
 	attrs := []slog.Attr{
 		slog.String(observe.FieldReservationID, id), slog.String(observe.FieldMessageID, reservation.MessageID(id)),
@@ -111,7 +107,6 @@ func (e ChangeLog) reservationFields(id, userID string, status reservation.Statu
 	return attrs
 }
 
-// line writes one line about a change in a scope.
 func (e ChangeLog) line(ctx context.Context, level slog.Level, message string, s reservation.Scope, code string, took time.Duration, more ...slog.Attr) {
 	attrs := append(slices.Clone(more),
 		observe.Scope(s), slog.Int(observe.FieldRedisSlot, observe.Slot(s)), slog.String(observe.FieldRedisNode, e.NodeOf(ctx, s)),

@@ -32,7 +32,6 @@ func (p Pager) Pages(ctx context.Context, requests []pass.PageRequest) []pass.Pa
 
 const causeError = "error"
 
-// failures is a count of failed questions without a cause of their own.
 func failures(n int) map[string]int {
 	if n == 0 {
 		return nil
@@ -76,7 +75,7 @@ type Messages struct {
 	Metrics *observe.Metrics
 }
 
-// Gather is part of [fencer.MessageEvidence].
+// Gather is part of [fencer.Messages].
 func (m Messages) Gather(ctx context.Context, nowMS int64, queries []rocketmq.Query) map[string]reservation.MessageEvidence {
 	gathered := m.Evidence.Gather(ctx, nowMS, queries)
 	unknown := map[string]int{}
@@ -89,8 +88,7 @@ func (m Messages) Gather(ctx context.Context, nowMS int64, queries []rocketmq.Qu
 	return gathered
 }
 
-// StartCounters exports the counters that alerts watch at 0. Prometheus sees no
-// increase in a series that is born with its first burst.
+// StartCounters exports the counters that alerts watch, at 0. Prometheus sees no increase in a new series.
 func (m *Monitor) StartCounters() {
 	for row, verbs := range map[int][]reservation.Verb{
 		12: {reservation.VerbResend, reservation.VerbRelease, reservation.VerbWait},
@@ -105,7 +103,7 @@ func (m *Monitor) StartCounters() {
 	m.metrics.ExpectEvidence(observe.SourceRocketMQ, rocketmq.UnknownCauses()...)
 }
 
-// count exports what a pass decided.
+// Decided exports the decisions of a pass.
 func (m *Monitor) Decided(tally *pass.Tally) {
 	for decision, n := range tally.Decisions {
 		m.metrics.Decided(pass.RowName(decision.Row), string(decision.Verb), n)

@@ -7,7 +7,7 @@ import (
 // deviation is by how many units the numbers of a scope differ, in either direction.
 type deviation struct{ invariant, count int64 }
 
-// Compared exports what a pass found.
+// Compared exports what a comparison found.
 func (m *Monitor) Compared(r *reconcile.Report) {
 	scopes := map[string]int{
 		string(reconcile.VerdictConsistent): 0, string(reconcile.VerdictDrift): 0, string(reconcile.VerdictIncomplete): 0,
@@ -21,10 +21,8 @@ func (m *Monitor) Compared(r *reconcile.Report) {
 	}
 }
 
-// deviation adds up by how much the scopes deviate. One that this pass could not
-// read counts as last compared, so that it neither hides nor stops the others; one
-// that Redis has lost, and one that is no longer there, count no more. It is not
-// known while no scope was ever compared.
+// deviation sums the scopes' deviations. An unreadable scope keeps its last value, so that its alert
+// stays. A lost scope is dropped. The sum is unknown until a scope has been compared.
 func (m *Monitor) deviation(r *reconcile.Report) (sum deviation, known bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -13,19 +13,16 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/scanner"
 )
 
-// Progress is since when a worker's passes have gone through everything that was
-// due, with leave to act and with RocketMQ taking every message, and since when
-// each scope is worked on.
+// Progress records since when the workers have handled everything due, and in which scopes.
 type Progress struct {
 	mu     sync.Mutex
-	since  map[string]time.Time // by job; none: the last pass did not
+	since  map[string]time.Time // by job; absent if its last pass left something
 	scopes map[reservation.Scope]time.Time
 }
 
-// Reset forgets everything: another process may have worked since, or none.
+// Reset starts over. Call it when the lease is acquired.
 func (s *Progress) Reset() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -53,14 +50,14 @@ func (s *Progress) JobStarted(schedule.Run) {}
 // JobFinished is part of [schedule.Recorder].
 func (s *Progress) JobFinished(schedule.Run) {}
 
-// JobSkipped is part of [schedule.Recorder]: while a job is paused, nobody looks.
+// JobSkipped is part of [schedule.Recorder].
 func (s *Progress) JobSkipped(job string, reason error) {
 	if !errors.Is(reason, schedule.ErrAlreadyRunning) {
 		s.record(job, time.Time{}, false)
 	}
 }
 
-// steady are the scopes of which that holds for so long, for each of the jobs.
+// steady returns the tags of the scopes in which all the jobs have kept up for at least d.
 func (s *Progress) steady(d time.Duration, worked []reservation.Scope, jobs ...string) map[string]bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,10 +80,9 @@ func (s *Progress) steady(d time.Duration, worked []reservation.Scope, jobs ...s
 	return steady
 }
 
-// resolveOutages ends the tasks of outages that are over. Each reservation behind such
-// a task is looked at again after backoff_max or recheck at the latest, which reports the task
-// again: one that is not, for twice as long, stands for nothing. Only the scopes
-// that are worked on count, for in others nobody looks.
+// resolveOutages resolves the tasks of outages that are over. A task names only a sample, so this goes by
+// time. A reservation that still waits reports its task again within backoff_max or recheck. If the
+// workers kept up for twice that long without a report, nothing waits.
 func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy, worked []reservation.Scope) error {
 	quiet := 2 * max(policy.BackoffMax, policy.Recheck)
 	steady := m.Progress.steady(quiet, worked, pass.JobScanner, pass.JobFencer)
@@ -94,12 +90,12 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 		return nil
 	}
 	tasks, err := m.stores.Postgres.Tasks(ctx, pgstore.TaskFilter{
-		States: []pgstore.TaskState{pgstore.TaskOpen}, Kinds: []string{scanner.TaskSendBlocked, reservation.TaskEvidenceStuck},
+		States: []pgstore.TaskState{pgstore.TaskOpen}, Kinds: []string{reservation.TaskSendBlocked, reservation.TaskEvidenceStuck},
 	})
 	if err != nil {
 		return err
 	}
-	reason := fmt.Sprintf("over: for %s all that was due was looked at, and none of it waits for that", quiet)
+	reason := fmt.Sprintf("over: no reservation has waited for this in the last %s", quiet)
 	var errs []error
 	for _, t := range tasks {
 		if time.Since(t.LastSeenAt) < quiet || !steady[t.Scope] {
@@ -113,8 +109,7 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 	return errors.Join(errs...)
 }
 
-// leftNothing says whether a pass left nothing that was due, and RocketMQ took all
-// that it sent.
+// leftNothing reports whether a pass handled all that was due and RocketMQ took every message.
 func leftNothing(tally *pass.Tally, err error) bool {
 	_, skipped := errors.AsType[*pass.SkippedError](err)
 	return (err == nil || skipped) && !tally.HasFailed() && tally.Complete && tally.Done[pass.DoneSendBlocked] == 0

@@ -14,8 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/schedule"
 )
 
-// sample is the job probe: it asks every service how it is, and exports the
-// answers. What one service does not answer leaves the others' as they are.
+// Probe exports the health of each service. One that is down does not hide the others.
 func (m *Monitor) Probe(ctx context.Context) (schedule.Result, error) {
 	var services observe.Services
 	services.Up = map[string]bool{}
@@ -74,8 +73,7 @@ func (m *Monitor) postgresClock(ctx context.Context) (time.Duration, error) {
 	return at.Sub(began.Add(time.Since(began) / 2)), nil
 }
 
-// logNodes logs what changed: a server that is gone or back, and new entries
-// of a slow log, which is read from the last seen one on and never reset.
+// logNodes logs servers that went down or came back, and new slow log entries. It never resets that log.
 func (m *Monitor) logNodes(nodes []probe.RedisNode) {
 	for _, n := range nodes {
 		log := m.log.With(observe.FieldRedisNode, n.Addr)
@@ -102,8 +100,7 @@ func (m *Monitor) logNodes(nodes []probe.RedisNode) {
 	})
 }
 
-// newlySlow is the slowest command that was entered after the first seen ones.
-// A server that was restarted counts from 0 again.
+// newlySlow is the slowest command since entry seen. A restarted server counts from 0 again.
 func newlySlow(n probe.RedisNode, seen int64) (slowest probe.SlowCommand, ok bool) {
 	if n.SlowTotal < seen {
 		seen = 0

@@ -79,14 +79,13 @@ func (m *Monitor) stock(registered []pgstore.RegisteredScope, snapshots []rediss
 	return s
 }
 
-// measure looks at the keys of the next few scopes, in turn, and exports the
-// biggest of all as last seen.
+// measure sizes the keys of the next few scopes, and exports the largest known sizes.
 func (m *Monitor) measure(ctx context.Context, scopes []reservation.Scope) error {
 	maps.DeleteFunc(m.sizes, func(scope reservation.Scope, _ probe.KeySizes) bool { return !slices.Contains(scopes, scope) })
 	var errs []error
 	for _, k := range m.redis.KeySizes(ctx, m.turn(scopes)) {
 		if k.Err != nil {
-			if !redisstore.Damaged(k.Err) { // that is no failure of the probe: the workers and the comparisons tell of it
+			if !redisstore.Damaged(k.Err) { // workers and comparisons report damage
 				errs = append(errs, k.Err)
 			}
 			continue
@@ -106,7 +105,7 @@ func (m *Monitor) measure(ctx context.Context, scopes []reservation.Scope) error
 	return errors.Join(errs...)
 }
 
-// turn is the next few scopes after the last ones, around the list.
+// turn returns the next few scopes, round robin.
 func (m *Monitor) turn(scopes []reservation.Scope) []reservation.Scope {
 	if len(scopes) <= sizedAtOnce {
 		return scopes

@@ -12,8 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/schedule"
 )
 
-// sampleWork exports what PostgreSQL knows of work to do: tasks, transfers and
-// the last reconciliations.
+// sampleWork exports open tasks, open transfers and the last comparisons.
 func (m *Monitor) sampleWork(ctx context.Context) error {
 	ages, err := m.stores.Postgres.TaskAges(ctx)
 	if err != nil {

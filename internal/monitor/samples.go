@@ -11,6 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/schedule"
 )
 
+// Samples records the numbers of every live version for the console's charts.
 func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 	registered, _, err := m.LiveScopes(ctx)
 	if err != nil {
@@ -42,16 +43,14 @@ func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 	return schedule.Result{"kept": len(samples)}, tally.Err()
 }
 
-// knownScopes are the live scopes as PostgreSQL had them at a moment.
 type knownScopes struct {
 	scopes []pgstore.RegisteredScope
 	at     time.Time
 }
 
-// LiveScopes are the registered scopes within their retention. Where PostgreSQL does
-// not say, they are those that this process read last, at the moment that is
-// returned, and the error says why: somebody who watches a sale then still sees its
-// numbers in Redis. Nothing may be decided by them.
+// LiveScopes returns the scopes within their retention, and when they were read. If PostgreSQL fails, it
+// returns the last known ones with the error, so that the console still shows the sale. Never decide
+// anything from them.
 func (m *Monitor) LiveScopes(ctx context.Context) ([]pgstore.RegisteredScope, time.Time, error) {
 	at := time.Now()
 	scopes, err := m.stores.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})

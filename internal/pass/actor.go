@@ -145,7 +145,7 @@ func reportRefusal(m reservation.Member, applied []reservation.Applied, tally *T
 	for _, a := range applied {
 		switch a.Code {
 		case "INVARIANT_VIOLATION":
-			tally.Task(m.Scope, "invariant_broken", string(a.Effect.Op), m.ID)
+			tally.Task(m.Scope, reservation.TaskInvariantBroken, string(a.Effect.Op), m.ID)
 		case "ID_CONFLICT", "RESERVATION_ID_CONFLICT":
 			tally.Task(m.Scope, reservation.TaskMalformed, "id_conflict", m.ID)
 		}

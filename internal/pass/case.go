@@ -28,10 +28,6 @@ func Decide(in reservation.Input, index reservation.Index, tally *Tally) Case {
 	return c
 }
 
-// TaskConfigMissing asks a person about a scope whose meta or stock is gone
-// from Redis: nothing fills them in again (protocol §4).
-const TaskConfigMissing = reservation.TaskConfigMissing
-
 // ScopesOf are the scopes of the cases, each once.
 func ScopesOf(cases []Case) []reservation.Scope {
 	var scopes []reservation.Scope

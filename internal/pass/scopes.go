@@ -34,7 +34,7 @@ func ListScopes(ctx context.Context, scopes Scopes, tally *Tally) ([]reservation
 		return nil, fmt.Errorf("list scopes: %w", err)
 	}
 	for _, s := range workable.Missing {
-		tally.Task(s, TaskConfigMissing, reservation.CauseRedisLostIt, "")
+		tally.Task(s, reservation.TaskConfigMissing, reservation.CauseRedisLostIt, "")
 		tally.Skipped(s, fmt.Errorf("scope %s: Redis has lost its meta or stock: nothing is done in it, see `reconciler reconcile`", s))
 	}
 	return slices.DeleteFunc(slices.Clone(workable.Scopes), func(s reservation.Scope) bool {

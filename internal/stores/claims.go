@@ -10,7 +10,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// claims is PostgreSQL as the workers ask it.
+// Claims is PostgreSQL as the gate and the refencer use it.
 type Claims struct {
 	*pgstore.Store
 	identity *identity
@@ -36,8 +36,8 @@ func (c Claims) ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope
 	}
 	if halted {
 		return &fencer.NotReadyError{
-			Kind: fencer.TaskPostgresChanged,
-			Err:  errors.New("PostgreSQL is another one, or went back in time: claims may be lost that Redis shows the effects of"),
+			Kind: reservation.TaskPostgresChanged,
+			Err:  errors.New("PostgreSQL was replaced or restored, and may have lost the claims of released units"),
 		}
 	}
 	return nil
@@ -55,8 +55,8 @@ func (c Claims) Refence(ctx context.Context, requests []reservation.FenceRequest
 	return results, notReady(err)
 }
 
-// ChangedTasks is part of [fencer.ChangedPostgres]. It looks for a change first, so
-// that a single pass both finds it and fences again.
+// ChangedTasks is part of [fencer.ChangedPostgres]. It checks the identity first, so that one pass both
+// finds a change and repairs it.
 func (c Claims) ChangedTasks(ctx context.Context) (map[int64]time.Time, error) {
 	scopes, err := c.identity.reachable(ctx)
 	if err != nil {
@@ -73,8 +73,7 @@ func (c Claims) ChangedTasks(ctx context.Context) (map[int64]time.Time, error) {
 	return reported, err
 }
 
-// LiftChanged is part of [fencer.ChangedPostgres]. The check reports a change that
-// nobody has met yet, and from then on the new fences cannot be lost unseen.
+// LiftChanged is part of [fencer.ChangedPostgres].
 func (c Claims) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error {
 	scopes, err := c.identity.reachable(ctx)
 	if err != nil {
@@ -92,7 +91,7 @@ func (c Claims) ReleaseUse(ctx context.Context, scopes []reservation.Scope, wind
 	if err != nil {
 		return nil, err
 	}
-	halts, err := c.Tasks(ctx, pgstore.TaskFilter{Kinds: []string{fencer.TaskReleaseStorm}, States: pgstore.Unresolved})
+	halts, err := c.Tasks(ctx, pgstore.TaskFilter{Kinds: []string{reservation.TaskReleaseStorm}, States: pgstore.Unresolved})
 	if err != nil {
 		return nil, err
 	}
@@ -107,10 +106,10 @@ func (c Claims) ReleaseUse(ctx context.Context, scopes []reservation.Scope, wind
 	return use, nil
 }
 
-// notReady names the halt behind an error of the store.
+// notReady turns a missing order trigger into a [fencer.NotReadyError].
 func notReady(err error) error {
 	if _, ok := errors.AsType[*pgstore.FenceNotReadyError](err); ok {
-		return &fencer.NotReadyError{Kind: fencer.TaskFenceNotReady, Err: err}
+		return &fencer.NotReadyError{Kind: reservation.TaskFenceNotReady, Err: err}
 	}
 	return err
 }

@@ -13,10 +13,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// identity compares PostgreSQL with what passes before met (protocol §1). What
-// PostgreSQL itself remembers goes back with a restored volume, and this
-// process's memory with a restart, so Redis keeps a sighting too, and a note for
-// each scope.
+// identity detects a failover or restore of PostgreSQL. A restore resets PostgreSQL's own record, and a
+// restart resets this process's, so Redis keeps one too.
 type identity struct {
 	postgres *pgstore.Store
 	redis    *redisstore.Store
@@ -24,14 +22,11 @@ type identity struct {
 	log      *slog.Logger
 
 	mu   sync.Mutex
-	name string // of the server and database as last met: what the sighting is kept under
+	name string // the server and database last seen; Redis keeps the identity under this name
 }
 
-// check compares, and reports whether releases are halted: PostgreSQL is
-// another one or went back in time, and what was lost with it has not been
-// fenced again. From then on what was read or fenced before has been seen outside
-// of PostgreSQL. [pgstore.ErrNoWitness]: it has not. [pgstore.ErrOtherServer]: one
-// of the scopes belongs to another server.
+// check reports whether releases are halted because PostgreSQL has changed. Once it has succeeded, the
+// loss of any earlier claim is detected.
 func (i *identity) check(ctx context.Context, scopes ...reservation.Scope) (halted bool, err error) {
 	return i.compare(ctx, pgstore.ScopeCheck{Scopes: scopes, Refence: true})
 }
@@ -47,8 +42,7 @@ func (i *identity) compare(ctx context.Context, c pgstore.ScopeCheck) (halted bo
 	return check.Halted, err
 }
 
-// answering are the scopes whose nodes gave a snapshot. Asking the others for their
-// notes would keep every worker waiting.
+// answering are the scopes whose nodes answered. Asking the others again would keep every worker waiting.
 func answering(scopes []reservation.Scope, snapshots []redisstore.Snapshot) []reservation.Scope {
 	var answered []reservation.Scope
 	for i, snapshot := range snapshots {
@@ -68,13 +62,12 @@ func (i *identity) reachable(ctx context.Context) ([]reservation.Scope, error) {
 	return answering(scopes, i.redis.Snapshots(ctx, scopes)), nil
 }
 
-// begin is the check of a pass that begins. Without the sighting in Redis the
-// pass goes on with what moves no stock: whatever does asks again, and is
-// refused.
+// begin is the check at the start of a pass. The pass goes on even if Redis cannot save the identity:
+// whatever moves stock checks again.
 func (i *identity) begin(ctx context.Context, scopes []reservation.Scope) error {
 	_, err := i.compare(ctx, pgstore.ScopeCheck{Scopes: scopes})
 	if errors.Is(err, pgstore.ErrNoWitness) {
-		i.log.Debug("PostgreSQL was not compared with its last sighting", "error", err)
+		i.log.Debug("cannot compare PostgreSQL's identity with the one saved in Redis", "error", err)
 		return nil
 	}
 	return err

@@ -8,26 +8,23 @@ import (
 	"github.com/seckill/reconciler/internal/redisstore"
 )
 
-// retentionMark remembers up to which end of a retention all of them have passed,
-// each by the time of its scope's own node, so that a pass need not ask for scopes
-// of last year. PostgreSQL's clock has no part in it: far ahead it would call
-// scopes over that sell.
+// retentionMark is a time up to which all retentions have passed, so that passes can ignore old scopes.
+// Only the clocks of the scopes' Redis nodes count: if PostgreSQL's ran ahead, it would end a live sale.
 type retentionMark struct {
 	mu   sync.Mutex
 	upTo time.Time
 }
 
-// retainedAfter is the mark: scopes whose retention ends later are to be looked at.
 func (m *retentionMark) retainedAfter() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.upTo
 }
 
-// note takes in what a pass saw of the scopes whose retention ends after the mark.
-func (m *retentionMark) note(registered []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) {
+// advance moves the mark, given all scopes whose retention ends after it.
+func (m *retentionMark) advance(registered []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) {
 	until := m.retainedAfter()
-	var first time.Time // the end of the first retention that has not passed, as far as is known
+	var first time.Time // the earliest retention that is not known to have passed
 	for i, r := range registered {
 		switch {
 		case !retentionPassed(r, snapshots[i]):
@@ -48,8 +45,7 @@ func (m *retentionMark) note(registered []pgstore.RegisteredScope, snapshots []r
 	}
 }
 
-// retentionPassed says whether a scope's retention has passed by the time of its
-// own node: the later one of its meta's and the registered one.
+// retentionPassed uses the node's clock, and the later of the retentions in Redis and in the registry.
 func retentionPassed(r pgstore.RegisteredScope, snapshot redisstore.Snapshot) bool {
 	if snapshot.Err != nil {
 		return false

@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// scopes is the registry in PostgreSQL, with what Redis has of it.
+// Scopes joins the registry in PostgreSQL with what Redis holds.
 type Scopes struct {
 	registry *pgstore.Store
 	redis    *redisstore.Store
@@ -26,13 +26,8 @@ func (s *Stores) ForWorkers() (*Scopes, Claims) {
 	return &Scopes{registry: s.Postgres, redis: s.Redis, identity: id}, Claims{Store: s.Postgres, identity: id}
 }
 
-// Workable is part of [pass.Scopes]. CLOSED versions are workable until their
-// retention (protocol §4), unless Redis has lost them: who closes what is lost
-// gives it up. A scope that was never confirmed, or whose retention has passed by
-// the clock of its own node, which alone counts, is not missing: it is left out.
-// One whose node does not answer is in the list, and among the unanswered. It
-// is the first call of every pass, and compares PostgreSQL's identity with the last
-// one's (protocol §1).
+// Workable sorts the registered scopes by their [Condition] and checks PostgreSQL's identity. CLOSED
+// versions stay workable until their retention ends.
 func (s *Scopes) Workable(ctx context.Context) (pass.Workable, error) {
 	registered, err := s.registry.Scopes(ctx, pgstore.ScopeFilter{RetainedAfter: s.mark.retainedAfter()})
 	if err != nil {
@@ -43,7 +38,7 @@ func (s *Scopes) Workable(ctx context.Context) (pass.Workable, error) {
 	if err := s.identity.begin(ctx, answering(names, snapshots)); err != nil {
 		return pass.Workable{}, err
 	}
-	s.mark.note(registered, snapshots)
+	s.mark.advance(registered, snapshots)
 	w := pass.Workable{Unanswered: map[reservation.Scope]error{}}
 	lists := map[Condition]*[]reservation.Scope{
 		ScopeWorkable: &w.Scopes, ScopeHeld: &w.Held, ScopeHeldMissing: &w.HeldMissing, ScopeGivenUp: &w.GivenUp, ScopeMissing: &w.Missing,
@@ -59,9 +54,10 @@ func (s *Scopes) Workable(ctx context.Context) (pass.Workable, error) {
 	return w, nil
 }
 
-// Condition is what a registered scope is to the workers.
+// Condition says whether the workers can work on a registered scope.
 type Condition int
 
+// The conditions.
 const (
 	ScopeOver        Condition = iota // its retention has passed
 	ScopeUnopened                     // it was never seen in Redis
@@ -72,14 +68,15 @@ const (
 	ScopeGivenUp                      // the same, and a person has closed it
 )
 
+// ConditionOf classifies a scope.
 func ConditionOf(r pgstore.RegisteredScope, snapshot redisstore.Snapshot) Condition {
-	there := snapshot.Err != nil || snapshot.Configured()
+	present := snapshot.Err != nil || snapshot.Configured()
 	switch {
 	case retentionPassed(r, snapshot):
 		return ScopeOver
-	case there && r.Hold == nil:
+	case present && r.Hold == nil:
 		return ScopeWorkable
-	case there:
+	case present:
 		return ScopeHeld
 	case r.ConfirmedAt.IsZero():
 		return ScopeUnopened
