@@ -80,12 +80,9 @@ func (p page) write(t *testing.T, file string) {
 
 const pageText = `# Gateway under load
 
-The loads of spec §8, each with %d users and %d requests at once, one call of ` + "`Gateway.Reserve`" + ` a request, with a budget of %d ms. Who is told
-SYSTEM_BUSY asks again %d ms later with the same ` + "`request_id`" + `, until there is an answer. While something goes wrong, more users come. The client, Redis
-and, for buckets, its six-node cluster share %d cores of one machine, whose load average was %s before: above 0 it had other work, and the figures are that
-much too low.
-
-` + "`make bench-gateway`" + ` measures again and writes this page.
+%d users, %d requests at once, one ` + "`Gateway.Reserve`" + ` each with a budget of %d ms. After SYSTEM_BUSY a user asks
+again %d ms later. During a fault more users come. Client, Redis and its six-node cluster share %d cores
+(load average before: %s). ` + "`make bench-gateway`" + ` writes this page.
 
 Answers per second:
 
@@ -105,13 +102,10 @@ What went wrong:
 - **pool exhausted**: %d requests at once for 4 connections.
 - **slow network**: each reply came %d ms late; two of them make an accepted request.
 
-Times are the caller's, of all calls, and include the read of what was accepted. Per call: "time-outs", attempts that used up their budget, of which a call has two;
-"unknown", nobody knew whether a unit was taken; "busy", no unit was taken, and no answer; "pool wait" and "Redis CPU", of all servers that lived through it.
-"replica behind": no replica ever lacked more of its master's stream, which a failover at that moment would lose. "invariant": in each bucket initial = available +
-reserved, as many reserved as there are reservations, each with its user's marker, and each told to its user. "duplicates": users with two reservations. "lost":
-accepted reservations that are not there any more; only a failover may lose any, each with its unit, so that the bucket's sums still hold. What was lost is what
-[reconciliation](protocol.md) finds and repairs once an order exists.
+The columns, per call:
 
-While a slot is on two nodes, its bucket sells nothing: reserve.lua names a key that is on neither node yet, the user's marker, and Redis answers such a script
-with TRYAGAIN until the slot has one owner. That is "busy", never "unknown". So move the slots of a sale before it begins.
+- **time-outs**: attempts over budget. **unknown**: a unit may be taken. **busy**: none was.
+- **replica behind**: the most that a failover would have lost.
+- **invariant**: stock, reservations, markers and answers agree. **duplicates**: users with two reservations.
+- **lost**: accepted reservations that a failover took. [A comparison](reconciliation.md) restores those with an order.
 `

@@ -52,13 +52,6 @@ func TestMetricsPage(t *testing.T) {
 			t.Errorf("spec §7 names %s, and nothing of that name is exported", name)
 		}
 	}
-	_, table, _ := strings.Cut(metricstest.Doc(t, "client.md"), "\n### Metrics\n")
-	table, _, _ = strings.Cut(table, "\n## ")
-	named := regexp.MustCompile(`seckill_[a-z0-9_]+`).FindAllString(table, -1)
-	slices.Sort(named)
-	if got, want := slices.Compact(named), page.Names(); !slices.Equal(got, want) {
-		t.Errorf("docs/client.md names %v\ndocs/metrics.md %v", got, want)
-	}
 }
 
 // everyOutcome has the gateway of a sale of two units in one bucket meet each

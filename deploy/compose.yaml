@@ -5,10 +5,10 @@
 #   docker compose -f deploy/compose.yaml up --build --wait
 #   docker compose -f deploy/compose.yaml run --rm reconciler status
 #
-# The console is at http://127.0.0.1:8642; one signs in with the token itself.
+# The console is at http://127.0.0.1:8642; sign in with the token itself.
 # Without a token everything runs, and nobody can sign in.
 #
-# Ports are published on loopback only. It is no example of a production: its
+# Ports are published on loopback only. Do not use it in production: its
 # passwords are known, each service runs once, and the daemon is the database's owner.
 name: seckill
 
@@ -46,7 +46,7 @@ services:
       migrate: {condition: service_completed_successfully}
       topics: {condition: service_completed_successfully}
 
-  # Takes what comes through the published port to the daemon's loopback address.
+  # Forwards the published port to the daemon's loopback address.
   console:
     image: alpine/socat:1.8.0.3
     command: ["TCP-LISTEN:8643,fork,reuseaddr", "TCP:127.0.0.1:8642"]

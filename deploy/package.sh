@@ -3,8 +3,8 @@
 #
 #   deploy/package.sh [VERSION [ARCH]]
 #
-# VERSION is by default that of the newest tag, and of the commit behind it; ARCH
-# that of this machine. Same commit, version and toolchain: same package.
+# VERSION defaults to the newest tag and the commits since, ARCH to this
+# machine's. Same commit, version and toolchain: same package.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -22,7 +22,7 @@ export VERSION ARCH SOURCE_DATE_EPOCH MAINTAINER
 rm -rf "$STAGE"
 mkdir -p "$STAGE/man" "$STAGE/completion"
 
-# The program of this machine writes the manual and the completions for each.
+# The program writes its manual pages and completions, so a cross build needs a native one too.
 build=(build -trimpath -ldflags "-s -w -X main.version=$VERSION")
 CGO_ENABLED=0 GOARCH=$ARCH "$GO" "${build[@]}" -o "$STAGE/reconciler" ./cmd/reconciler
 native=$STAGE/reconciler
@@ -36,7 +36,7 @@ gzip -9n "$STAGE"/man/*
 "$native" completion zsh >"$STAGE/completion/_reconciler"
 "$native" completion fish >"$STAGE/completion/reconciler.fish"
 
-# What the licenses of the libraries ask for: their text beside the program.
+# The libraries' licenses require their text to come with the program.
 # shellcheck disable=SC2016 # the template's variables are not the shell's
 GOARCH=$ARCH "$GO" list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/reconciler |
 	sort -u | while read -r path version dir; do

@@ -336,7 +336,7 @@ func stop(m *machine, s *site) {
 	if result, status := m.property("Result"), m.property("ExecMainStatus"); result != "success" || status != "0" {
 		m.t.Errorf("it ended with %s, status %s", result, status)
 	}
-	// A lease that was given back is to be had at once.
+	// A lease that was given back is free at once.
 	if err := takeLease(m, s).Release(m.t.Context()); err != nil {
 		m.t.Error(err)
 	}

@@ -1,8 +1,8 @@
 package docs
 
 import (
-	"io/fs"
 	"os"
+	"path"
 	"regexp"
 	"strings"
 	"testing"
@@ -17,9 +17,9 @@ func TestPromisesNameTestsThatExist(t *testing.T) {
 	if len(named) == 0 {
 		t.Fatal("promises.md names no test")
 	}
-	exists := testsOfTheModule(t)
+	tests := testsOfTheModule(t)
 	for _, match := range named {
-		if !exists[string(match[1])] {
+		if !tests[string(match[1])] {
 			t.Errorf("promises.md names %s, and there is no such test", match[1])
 		}
 	}
@@ -29,26 +29,14 @@ func TestPromisesNameTestsThatExist(t *testing.T) {
 func testsOfTheModule(t *testing.T) map[string]bool {
 	t.Helper()
 	declaration := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
-	module, tests := os.DirFS(".."), map[string]bool{}
-	err := fs.WalkDir(module, ".", func(path string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && path != "." && strings.HasPrefix(entry.Name(), "."):
-			return fs.SkipDir
-		case strings.HasSuffix(path, ".history"):
-			tests["TestRegressions/"+strings.TrimSuffix(entry.Name(), ".history")] = true
-		case strings.HasSuffix(path, "_test.go"):
-			source, err := fs.ReadFile(module, path)
-			for _, match := range declaration.FindAllSubmatch(source, -1) {
-				tests[string(match[1])] = true
-			}
-			return err
+	tests := map[string]bool{}
+	for name := range filesEndingIn(t, ".history") {
+		tests["TestRegressions/"+strings.TrimSuffix(path.Base(name), ".history")] = true
+	}
+	for _, source := range filesEndingIn(t, "_test.go") {
+		for _, match := range declaration.FindAllStringSubmatch(source, -1) {
+			tests[match[1]] = true
 		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 	return tests
 }

@@ -11,8 +11,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// guide:begin consumer
-
 // outcome is what became of an order message. Every one of them is
 // acknowledged; an error means that the message is to be delivered again.
 type outcome string
@@ -90,5 +88,3 @@ func insertOrder(ctx context.Context, tx pgx.Tx, m reservation.OrderMessage) err
 	}
 	return err
 }
-
-// guide:end consumer

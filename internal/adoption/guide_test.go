@@ -7,15 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/seckill/reconciler/internal/devstack"
 )
 
 // block is a fenced piece of the guide, under its heading.
 type block struct {
 	heading  string
-	language string // sql, sh, yaml or go
+	language string // sql, sh or yaml
 	label    string // of SQL, the first line: who runs it, or the file it is
 	text     string // without the label
 }
@@ -25,10 +23,10 @@ var (
 	titled = regexp.MustCompile(`(?m)^##+ (.*)$`)
 )
 
-// readGuide is the guide's blocks in order.
+// readGuide returns the blocks of the guide's three pages, in order.
 func readGuide(t *testing.T) []block {
 	t.Helper()
-	text := readFile(t, "docs", "adopting.md")
+	text := readFile(t, "docs", "adopting.md") + readFile(t, "docs", "schema-changes.md") + readFile(t, "docs", "postgres.md")
 	headings := titled.FindAllStringSubmatchIndex(text, -1)
 	var blocks []block
 	for _, m := range pieces.FindAllStringSubmatchIndex(text, -1) {
@@ -42,14 +40,14 @@ func readGuide(t *testing.T) []block {
 			first, rest, _ := strings.Cut(b.text, "\n")
 			label, found := strings.CutPrefix(first, "-- ")
 			if !found {
-				t.Fatalf("adopting.md: the SQL under %q does not begin with who runs it: %s", b.heading, first)
+				t.Fatalf("the SQL under %q does not begin with who runs it: %s", b.heading, first)
 			}
 			b.label, b.text = label, rest
 		}
 		blocks = append(blocks, b)
 	}
 	if len(blocks) < 10 {
-		t.Fatalf("adopting.md has %d blocks, which is not the guide", len(blocks))
+		t.Fatalf("the guide has only %d blocks", len(blocks))
 	}
 	return blocks
 }
@@ -65,21 +63,4 @@ func readFile(t *testing.T, path ...string) string {
 		t.Fatal(err)
 	}
 	return string(text)
-}
-
-// The guide's consumer is the one that the test runs.
-func TestGuideShowsTheConsumer(t *testing.T) {
-	t.Parallel()
-	_, code, _ := strings.Cut(readFile(t, "internal", "adoption", "consumer_test.go"), "// guide:begin consumer\n")
-	code, _, _ = strings.Cut(code, "// guide:end consumer")
-	for _, b := range readGuide(t) {
-		if b.language != "go" {
-			continue
-		}
-		if diff := cmp.Diff(strings.TrimSpace(code), strings.TrimSpace(b.text)); diff != "" {
-			t.Errorf("consumer_test.go and adopting.md (-test +guide):\n%s", diff)
-		}
-		return
-	}
-	t.Error("adopting.md shows no consumer")
 }

@@ -40,23 +40,17 @@ func Client(tb testing.TB) Page {
 	return rows(tb, client)
 }
 
-// Doc reads a page of docs.
-func Doc(tb testing.TB, name string) string {
+func parts(tb testing.TB) (daemon, client string) {
 	tb.Helper()
 	root, err := devstack.ModuleRoot()
 	if err != nil {
 		tb.Fatal(err)
 	}
-	text, err := os.ReadFile(filepath.Join(root, "docs", name))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "metrics.md"))
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return string(text)
-}
-
-func parts(tb testing.TB) (daemon, client string) {
-	tb.Helper()
-	daemon, client, found := strings.Cut(Doc(tb, "metrics.md"), "\n## The client library\n")
+	daemon, client, found := strings.Cut(string(text), "\n## The client library\n")
 	if !found {
 		tb.Fatal("docs/metrics.md has no part on the client library")
 	}
@@ -64,7 +58,7 @@ func parts(tb testing.TB) (daemon, client string) {
 	return daemon, client
 }
 
-var row = regexp.MustCompile("^\\| `(seckill_[a-z0-9_]+)`( ¹)? \\| (counter|gauge|histogram) \\| ([^|]*) \\| ([^|]*) \\| ([^|]+) \\|$")
+var row = regexp.MustCompile("^\\| `(seckill_[a-z0-9_]+)(?:\\{([a-z_,]+)\\})?`( ¹)? \\| (counter|gauge|histogram) \\| [^|]+ \\|$")
 
 func rows(tb testing.TB, part string) Page {
 	tb.Helper()
@@ -75,15 +69,10 @@ func rows(tb testing.TB, part string) Page {
 		}
 		m := row.FindStringSubmatch(strings.TrimSpace(line))
 		if m == nil {
-			tb.Errorf("not a row of five columns: %s", line)
+			tb.Errorf("not a row of name{labels}, type and meaning: %s", line)
 			continue
 		}
-		d := Documented{Kind: m[3], Rare: m[2] != ""}
-		for label := range strings.SplitSeq(m[5], ",") {
-			if label = strings.Trim(strings.TrimSpace(label), "`"); label != "–" {
-				d.Labels = append(d.Labels, label)
-			}
-		}
+		d := Documented{Kind: m[4], Rare: m[3] != "", Labels: strings.Fields(strings.ReplaceAll(m[2], ",", " "))}
 		slices.Sort(d.Labels)
 		page[m[1]] = d
 	}

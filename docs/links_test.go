@@ -1,0 +1,95 @@
+package docs
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	repository = os.DirFS("..")
+
+	code        = regexp.MustCompile("(?ms)^```.*?^```$|`[^`\n]*`")
+	link        = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	heading     = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
+	citation    = regexp.MustCompile(`\bdocs/[\w./-]+\.md(#[\w-]+)?`)
+)
+
+func TestLinksLeadSomewhere(t *testing.T) {
+	t.Parallel()
+	for name, text := range filesEndingIn(t, ".md") {
+		for _, match := range link.FindAllStringSubmatch(code.ReplaceAllString(text, ""), -1) {
+			target := match[1]
+			if strings.HasPrefix(target, "#") {
+				target = path.Base(name) + target
+			}
+			if !strings.Contains(target, "://") && !exists(path.Join(path.Dir(name), target)) {
+				t.Errorf("%s links to %s, which does not exist", name, match[1])
+			}
+		}
+	}
+}
+
+func TestCodeCitesPagesThatExist(t *testing.T) {
+	t.Parallel()
+	for name, text := range filesEndingIn(t, ".go", ".lua", ".sql", ".java", ".py", ".yaml", ".yml", ".json", ".html", ".sh", "Makefile") {
+		for _, target := range citation.FindAllString(text, -1) {
+			if !exists(target) {
+				t.Errorf("%s cites %s, which does not exist", name, target)
+			}
+		}
+	}
+}
+
+func TestBothReadmesLeadToEveryPage(t *testing.T) {
+	t.Parallel()
+	pages := filesEndingIn(t, ".md")
+	for name := range pages {
+		for _, readme := range []string{"README.md", "README.zh-CN.md"} {
+			if path.Dir(name) == "docs" && !strings.Contains(pages[readme], "]("+name) {
+				t.Errorf("%s has no link to %s", readme, name)
+			}
+		}
+	}
+}
+
+// exists reports whether the repository has the file, and the file the anchor after "#".
+func exists(target string) bool {
+	name, anchor, anchored := strings.Cut(target, "#")
+	if !anchored {
+		_, err := fs.Stat(repository, name)
+		return err == nil
+	}
+	text, err := fs.ReadFile(repository, name)
+	return err == nil && slices.ContainsFunc(heading.FindAllStringSubmatch(string(text), -1), func(match []string) bool {
+		return anchor == strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(match[1]), ""), " ", "-")
+	})
+}
+
+// filesEndingIn reads the repository's files with these endings, except what a build has made.
+func filesEndingIn(t *testing.T, endings ...string) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	err := fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil || name == ".":
+			return err
+		case entry.IsDir() && (strings.HasPrefix(name, ".") || name == "dist" || entry.Name() == "target"):
+			return fs.SkipDir
+		case slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(name, ending) }):
+			text, err := fs.ReadFile(repository, name)
+			files[name] = string(text)
+			return err
+		}
+		return nil
+	})
+	if err != nil || len(files) == 0 {
+		t.Fatalf("%d files end in %v: %v", len(files), endings, err)
+	}
+	return files
+}
