@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/connstring"
 )
 
-// evidenceColumns are the columns of order_evidence (protocol §2).
+// evidenceColumns are the columns of order_evidence.
 var evidenceColumns = []string{
 	"reservation_id", "order_id", "request_id", "activity_id", "sku_id", "activity_version", "bucket_id", "user_id", "active", "created_at",
 }
@@ -30,17 +30,9 @@ type EvidenceResult struct {
 	Problems []string `json:"problems"`
 }
 
-// InstallEvidence makes query, one SELECT with the view's columns, the view
-// seckill.order_evidence (protocol §2): it drops the view in force, creates the
-// new one with every column cast to its type and without rows that have no
-// reservation, gives it to the owner of schema seckill and grants SELECT to the
-// daemon, the operator and whoever could read it before, all in one
-// transaction. A [*EvidenceError] names what is wrong with the query: more
-// than one statement, a missing column, a view with security_invoker behind
-// it, a table that the owner may not read or that has row security. version and
-// bucket may be NULL.
-//
-// The role of url owns schema seckill, or is a superuser.
+// InstallEvidence replaces the view seckill.order_evidence by query, one SELECT, in one transaction. It casts the
+// columns, leaves out rows without a reservation and keeps the grants. Version and bucket may be NULL. A
+// [*EvidenceError] says what is wrong with the query. The role of url must own schema seckill or be a superuser.
 func InstallEvidence(ctx context.Context, url, query string) (EvidenceResult, error) {
 	return changeEvidence(ctx, url, func(tx pgx.Tx) error { return installEvidence(ctx, tx, query) })
 }
@@ -130,12 +122,9 @@ func canonicalQuery(ctx context.Context, tx pgx.Tx, query string) (string, error
 	if _, err := tx.Exec(ctx, "CREATE VIEW seckill.order_evidence_new AS\n"+query, pgx.QueryExecModeExec); err != nil {
 		return "", evidenceFailure("read the query as a view, which must be one SELECT", err)
 	}
-	rows, err := tx.Query(ctx, `SELECT attname FROM pg_attribute
-		WHERE attrelid = 'seckill.order_evidence_new'::regclass AND attnum > 0`)
-	if err != nil {
-		return "", fmt.Errorf("read the query's columns: %w", err)
-	}
-	have, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	var have []string
+	err := tx.QueryRow(ctx, `SELECT array_agg(attname::text) FROM pg_attribute
+		WHERE attrelid = 'seckill.order_evidence_new'::regclass AND attnum > 0`).Scan(&have)
 	if err != nil {
 		return "", fmt.Errorf("read the query's columns: %w", err)
 	}
@@ -159,8 +148,7 @@ func canonicalQuery(ctx context.Context, tx pgx.Tx, query string) (string, error
 	return strings.TrimSuffix(strings.TrimSpace(definition), ";"), nil
 }
 
-// checkEvidence refuses what can be put right only by another query, and
-// reports what can be put right later.
+// checkEvidence fails if the query itself must change. Other problems are only reported.
 func checkEvidence(ctx context.Context, tx pgx.Tx) (EvidenceResult, error) {
 	rows, err := tx.Query(ctx, `SELECT problem FROM seckill.fence_problems() AS problem`)
 	if err != nil {
@@ -178,8 +166,7 @@ func checkEvidence(ctx context.Context, tx pgx.Tx) (EvidenceResult, error) {
 	return EvidenceResult{Problems: problems}, nil
 }
 
-// evidenceFailure tells a query that PostgreSQL refuses from a server that
-// cannot be reached.
+// evidenceFailure turns a refusal by PostgreSQL into an [EvidenceError].
 func evidenceFailure(what string, err error) error {
 	if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
 		reason := what + ": " + refused.Message

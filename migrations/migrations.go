@@ -7,7 +7,7 @@
 // schema newer than it knows. Applying is serialised by an advisory lock per
 // database.
 //
-// The view order_evidence is special (protocol §2): ours is replaced only
+// The view order_evidence is special: ours is replaced only
 // while it is still exactly what was shipped, an adopter's never; see
 // [InstallEvidence].
 package migrations
@@ -194,8 +194,7 @@ func withDB(url string, do func(*sql.DB) error) (err error) {
 	return do(db)
 }
 
-// createSchema makes the schema that the version tables live in. Two callers
-// at once are one too many for IF NOT EXISTS.
+// createSchema makes the schema of the version tables. IF NOT EXISTS would fail when two callers race.
 func createSchema(ctx context.Context, db *sql.DB) error {
 	_, err := db.ExecContext(ctx, `DO $$ BEGIN
 		IF to_regnamespace('seckill') IS NULL THEN CREATE SCHEMA seckill; END IF;
@@ -207,7 +206,11 @@ func createSchema(ctx context.Context, db *sql.DB) error {
 	return nil
 }
 
-func (s set) provider(db *sql.DB, from fs.FS) (*goose.Provider, error) {
+func (s set) provider(db *sql.DB) (*goose.Provider, error) {
+	from, err := fs.Sub(files, s.dir)
+	if err != nil {
+		return nil, err
+	}
 	// goose asks once a second for the lock, for at most five minutes.
 	locker, err := lock.NewPostgresSessionLocker(lock.WithLockID(s.lockID), lock.WithLockTimeout(1, 300))
 	if err != nil {
@@ -221,24 +224,12 @@ func (s set) provider(db *sql.DB, from fs.FS) (*goose.Provider, error) {
 	return p, nil
 }
 
-func (s set) sources() (fs.FS, error) {
-	from, err := fs.Sub(files, s.dir)
-	if err != nil {
-		return nil, fmt.Errorf("read the embedded migrations %s: %w", s.dir, err)
-	}
-	return from, nil
-}
-
 // run applies one operation of goose to the set, unless the database is newer
 // than it.
 func (s set) run(ctx context.Context, db *sql.DB,
 	operation func(*goose.Provider, context.Context) ([]*goose.MigrationResult, error),
 ) ([]Migration, error) {
-	from, err := s.sources()
-	if err != nil {
-		return nil, err
-	}
-	p, err := s.provider(db, from)
+	p, err := s.provider(db)
 	if err != nil {
 		return nil, err
 	}
@@ -268,11 +259,7 @@ func (s set) run(ctx context.Context, db *sql.DB,
 }
 
 func (s set) status(ctx context.Context, db *sql.DB) ([]Migration, error) {
-	from, err := s.sources()
-	if err != nil {
-		return nil, err
-	}
-	p, err := s.provider(db, from)
+	p, err := s.provider(db)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Every statement that can create or change an order (protocol §1): what is
+// Every statement that can create or change an order: what is
 // claimed is exactly what was really inserted.
 func TestOrderFenceByStatement(t *testing.T) {
 	t.Parallel()

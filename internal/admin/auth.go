@@ -27,9 +27,7 @@ const (
 	RoleChange      // and change what an operator may change
 )
 
-// Token is a hashed secret that stands for a role: the SHA-256 of a token in
-// hexadecimal. A token has 128 bits or more of chance in it, so that a plain
-// hash is as good as a slow one.
+// Token is the SHA-256 of a secret. The secret has at least 128 random bits, so it needs no slow hash.
 type Token [sha256.Size]byte
 
 // ParseToken reads a hashed token, as `reconciler config token` prints it.
@@ -66,10 +64,10 @@ type AuthOptions struct {
 type Auth struct {
 	opts   AuthOptions
 	cross  *http.CrossOriginProtection
-	failed *rate.Limiter // of wrong tokens, from whomever
+	failed *rate.Limiter // counts the wrong tokens of all callers
 
 	mu       sync.Mutex
-	sessions map[[sha256.Size]byte]*Session // by the hash of the cookie's value
+	sessions map[[sha256.Size]byte]*session // by the hash of the cookie's value
 }
 
 // NewAuth makes an Auth without sessions.
@@ -77,7 +75,7 @@ func NewAuth(o AuthOptions) *Auth {
 	return &Auth{
 		opts: o, cross: http.NewCrossOriginProtection(),
 		failed:   rate.NewLimiter(wrongPerSecond, wrongBurst),
-		sessions: map[[sha256.Size]byte]*Session{},
+		sessions: map[[sha256.Size]byte]*session{},
 	}
 }
 
@@ -93,12 +91,9 @@ const (
 	maxActorBytes = 128
 )
 
-// Session is a browser that has signed in.
-type Session struct {
-	Role      Role
-	Actor     string // who signed in, by their own word
-	FormToken string // goes into every form, see [FormToken]
-	until     time.Time
+type session struct {
+	Caller
+	until time.Time
 }
 
 // Caller is who makes a request.
@@ -122,8 +117,8 @@ var (
 	ErrNoCredentials = errors.New("no token: send it as Authorization: Bearer …, or sign in")
 	ErrWrongToken    = errors.New("the token is wrong")
 	ErrTooMany       = errors.New("too many wrong tokens: wait a while")
-	ErrRole          = errors.New("this token may read and not change")
-	ErrForm          = errors.New("the form is not one of this session: load the page again")
+	ErrRole          = errors.New("this token is read-only: use the change token")
+	ErrForm          = errors.New("the form belongs to another session: load the page again")
 	ErrCrossOrigin   = errors.New("a request from another site is refused")
 	ErrNoActor       = fmt.Errorf("say who makes the change: header %s with a name of at most %d characters", ActorHeader, maxActorBytes)
 )
@@ -142,8 +137,7 @@ func (a *Auth) Require(role Role, next http.Handler, deny func(w http.ResponseWr
 	})
 }
 
-// SameOrigin refuses a request by which another site would change something. It is
-// for what needs no role.
+// SameOrigin refuses cross-site posts to pages that need no role.
 func (a *Auth) SameOrigin(next http.Handler, deny func(w http.ResponseWriter, r *http.Request, status int, err error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := a.cross.Check(r); err != nil {
@@ -183,7 +177,7 @@ func (a *Auth) admit(r *http.Request, role Role) (Caller, int, error) {
 	case changes && subtle.ConstantTimeCompare([]byte(r.PostFormValue(FormToken)), []byte(s.FormToken)) != 1:
 		return Caller{}, http.StatusForbidden, ErrForm
 	}
-	return Caller{Role: s.Role, Actor: s.Actor, FormToken: s.FormToken}, 0, nil
+	return s.Caller, 0, nil
 }
 
 func statusOf(err error) int {
@@ -193,8 +187,7 @@ func statusOf(err error) int {
 	return http.StatusUnauthorized
 }
 
-// roleOf is the role of a token. Answers to wrong ones are few in any time, so
-// that nobody learns anything by trying many.
+// roleOf returns the role of a token. Too many wrong tokens get [ErrTooMany].
 func (a *Auth) roleOf(token string) (Role, error) {
 	hashed := sha256.Sum256([]byte(token))
 	role := RoleNone
@@ -219,7 +212,7 @@ func validActor(name string) bool {
 }
 
 // session is the caller's session, nil if there is none.
-func (a *Auth) session(r *http.Request) *Session {
+func (a *Auth) session(r *http.Request) *session {
 	cookie, err := r.Cookie(a.CookieName(r, sessionCookie))
 	if err != nil {
 		return nil
@@ -235,9 +228,8 @@ func (a *Auth) session(r *http.Request) *Session {
 	return s
 }
 
-// SignIn opens a session for a browser that shows a token, in the name of
-// actor. The error is for the person; status is that of the answer. The request
-// has passed [Auth.SameOrigin].
+// SignIn opens a session in the name of actor, or returns an HTTP status and why not. The request must have passed
+// [Auth.SameOrigin].
 func (a *Auth) SignIn(w http.ResponseWriter, r *http.Request, token, actor string) (status int, err error) {
 	actor = strings.TrimSpace(actor)
 	if !validActor(actor) {
@@ -248,15 +240,13 @@ func (a *Auth) SignIn(w http.ResponseWriter, r *http.Request, token, actor strin
 		return statusOf(err), err
 	}
 	value := rand.Text()
-	a.keep(sha256.Sum256([]byte(value)), &Session{
-		Role: role, Actor: actor, FormToken: rand.Text(), until: time.Now().Add(a.opts.SessionTime),
-	})
+	a.keep(sha256.Sum256([]byte(value)), &session{Caller{role, actor, rand.Text()}, time.Now().Add(a.opts.SessionTime)})
 	a.SetCookie(w, r, sessionCookie, value, a.opts.SessionTime)
 	return 0, nil
 }
 
-// keep adds a session; the one that ends first makes room where there is none.
-func (a *Auth) keep(key [sha256.Size]byte, s *Session) {
+// keep adds a session, and drops the oldest if there are too many.
+func (a *Auth) keep(key [sha256.Size]byte, s *session) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for len(a.sessions) >= maxSessions {
@@ -282,10 +272,8 @@ func (a *Auth) SignOut(w http.ResponseWriter, r *http.Request) {
 	a.SetCookie(w, r, sessionCookie, "", -time.Second)
 }
 
-// CookieName is the name of a cookie of this console: browsers send a host's
-// cookies to all its ports, of which another may be another console, at the other
-// end of a tunnel. So the port is the one that the browser knows. Over TLS the
-// prefix keeps neighbours in the domain from setting it.
+// CookieName adds the port, because browsers send a host's cookies to all its ports and two tunnels may lead to two
+// consoles. Over TLS, the prefix keeps other hosts of the domain from setting the cookie.
 func (a *Auth) CookieName(r *http.Request, name string) string {
 	if _, port, err := net.SplitHostPort(r.Host); err == nil {
 		name += "_" + port
@@ -296,9 +284,7 @@ func (a *Auth) CookieName(r *http.Request, name string) string {
 	return name
 }
 
-// SetCookie sets a cookie of this console that no script reads, or removes it,
-// with a time below zero. A link on another site brings it along, so that one in
-// an alert or a chat opens its page; what another site posts does not.
+// SetCookie sets an HttpOnly cookie; a negative time removes it. SameSite=Lax lets a link in an alert open its page.
 func (a *Auth) SetCookie(w http.ResponseWriter, r *http.Request, name, value string, keep time.Duration) {
 	http.SetCookie(w, &http.Cookie{ //nolint:gosec // Secure where the server has TLS: without it, on a loopback address, no browser would keep the cookie
 		Name: a.CookieName(r, name), Value: value, Path: "/", MaxAge: int(keep.Seconds()),
@@ -306,7 +292,7 @@ func (a *Auth) SetCookie(w http.ResponseWriter, r *http.Request, name, value str
 	})
 }
 
-// Open says whether any token is configured; without one nobody can sign in.
+// Open reports whether any token is configured. Without one nobody can sign in.
 func (a *Auth) Open() bool {
 	return a.opts.Read != (Token{}) || a.opts.Change != (Token{})
 }

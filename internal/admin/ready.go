@@ -19,7 +19,7 @@ type Check struct {
 	Run func(ctx context.Context) error
 }
 
-// LeaseState is how the single instance's lease stands.
+// LeaseState tells whether this instance holds the lease.
 type LeaseState string
 
 // The states of the lease. An instance that waits is ready: a replacement could
@@ -41,7 +41,7 @@ type Lease struct {
 type readiness struct {
 	Ready  bool                  `json:"ready"`
 	Lease  *Lease                `json:"lease,omitempty"`
-	Mode   string                `json:"mode,omitempty"` // left out: it was not to be had in time
+	Mode   string                `json:"mode,omitempty"` // empty if it could not be read in time
 	Checks map[string]dependency `json:"checks"`
 }
 
@@ -59,8 +59,6 @@ type readinessHandler struct {
 	opts   Options
 	shared singleflight.Group
 }
-
-func newReadiness(opts Options) *readinessHandler { return &readinessHandler{opts: opts} }
 
 func (h *readinessHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	answer := h.ask(r.Context())
@@ -103,8 +101,7 @@ func (h *readinessHandler) ask(ctx context.Context) readiness {
 	return answer
 }
 
-// mode asks for the mode, or joins whoever asks; empty: it was not to be had
-// within the limit of a check.
+// mode returns "" if the mode cannot be read within the limit of a check.
 func (h *readinessHandler) mode(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.opts.CheckTimeout)
 	defer cancel()

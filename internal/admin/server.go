@@ -1,10 +1,7 @@
-// Package admin is the daemon's HTTP server: health, readiness and metrics
-// (interface §6).
+// Package admin is the daemon's HTTP server. Health, readiness and metrics need no token; what [Auth] guards does.
 //
-// It listens on a loopback address unless told otherwise, and answers only to
-// names that are its own: a web page in an operator's browser cannot read it
-// through a name that was rebound to 127.0.0.1. Health and metrics are for
-// everybody who reaches it; what [Auth] guards asks for a token.
+// It listens on a loopback address by default and refuses unknown host names. A web page therefore cannot read it
+// through a name that was rebound to 127.0.0.1.
 package admin
 
 import (
@@ -46,9 +43,9 @@ type Options struct {
 	Stalled func() error
 	// Checks are the dependencies that /readyz asks.
 	Checks []Check
-	// Lease says how the lease stands; nil: there is none.
+	// Lease returns the state of the lease; nil: there is none.
 	Lease func() Lease
-	// Mode is observe or act, as it is in force; nil: /readyz does not tell it.
+	// Mode returns observe or act; nil leaves it out of /readyz.
 	Mode func(ctx context.Context) string
 	// Metrics serves /metrics.
 	Metrics http.Handler
@@ -80,7 +77,7 @@ func New(opts Options) *Server {
 	}
 	s := &Server{opts: opts, mux: http.NewServeMux(), done: make(chan struct{})}
 	s.mux.HandleFunc("GET /healthz", s.health)
-	s.mux.Handle("GET /readyz", newReadiness(opts))
+	s.mux.Handle("GET /readyz", &readinessHandler{opts: opts})
 	if opts.Metrics != nil {
 		s.mux.Handle("GET /metrics", opts.Metrics)
 	}
@@ -111,8 +108,7 @@ func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
 // Handle adds a page, with a pattern of [http.ServeMux], before the start.
 func (s *Server) Handle(pattern string, h http.Handler) { s.mux.Handle(pattern, h) }
 
-// Start listens and returns; requests are served from then on. It refuses an
-// address that other machines reach unless that is allowed.
+// Start listens and serves in the background. Without AllowRemote it accepts only a loopback address.
 func (s *Server) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -154,8 +150,7 @@ func (s *Server) Addr() string {
 	return s.listener.Addr().String()
 }
 
-// Stop lets requests end until ctx ends, then cuts them off. It may be called
-// at any time and again.
+// Stop waits for running requests until ctx ends, then cuts them off. It is safe to call at any time.
 func (s *Server) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopped = true
@@ -173,8 +168,7 @@ func (s *Server) Stop(ctx context.Context) error {
 	return err
 }
 
-// guard refuses requests under foreign names and sets the headers that every
-// answer has.
+// guard refuses unknown host names and sets the common headers.
 func (s *Server) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
@@ -189,7 +183,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 	})
 }
 
-// isOwnName: an IP address cannot be rebound, a name can.
+// isOwnName accepts every IP address, because only names can be rebound.
 func (s *Server) isOwnName(hostport string) bool {
 	host := hostport
 	if h, _, err := net.SplitHostPort(hostport); err == nil {

@@ -213,7 +213,7 @@ func TestSlowChecks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		var starts atomic.Int32
-		h := newReadiness(Options{
+		h := &readinessHandler{opts: Options{
 			CheckTimeout: 2 * time.Second,
 			Checks: []Check{
 				{"hangs", func(context.Context) error { starts.Add(1); <-release; return nil }},
@@ -221,7 +221,7 @@ func TestSlowChecks(t *testing.T) {
 				{"obedient", func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }},
 				{"panics", func(context.Context) error { panic("x") }},
 			},
-		})
+		}}
 		begin := time.Now()
 		for range 3 {
 			r := h.ask(t.Context())

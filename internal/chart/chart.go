@@ -1,12 +1,8 @@
-// Package chart draws charts as SVG for pages without scripts: no colour and no
-// inline style is in them, only classes, so the same bytes serve light and
-// dark themes and fit a strict content security policy. The page brings the
-// colours, see [CSS].
+// Package chart draws SVG charts for pages without scripts. They carry classes instead of inline styles, so they
+// follow the page's theme and pass a strict content security policy.
 //
-// A chart is an image to assistive technology, with a title and a description;
-// whoever shows one shows its numbers in a table too. Text is measured with
-// the widths of CJK characters, and cut where it does not fit. Numbers that are
-// not known are said to be unknown, and never drawn as zero.
+// A screen reader gets only a title and a description: show the numbers in a table too. An unknown number is never
+// drawn as zero.
 package chart
 
 import (
@@ -19,9 +15,7 @@ import (
 	"github.com/mattn/go-runewidth"
 )
 
-// CSS are the rules that charts need, with a palette in custom properties that
-// a page may set otherwise: --chart-fg, --chart-muted, --chart-grid and
-// --chart-0 to --chart-3.
+// CSS styles the charts. Its colours come from [Palette].
 const CSS = `
 .chart{display:block;width:100%;height:auto;font-family:system-ui,"Noto Sans","Noto Sans CJK SC","PingFang SC","Microsoft YaHei",sans-serif}
 .chart .c-label{font-size:13px;fill:var(--chart-fg)}
@@ -79,16 +73,14 @@ const fileMargin = 12.0
 // fileScale makes the text of a file as large as that of the page around it.
 const fileScale = 1.2
 
-// fileCSS is a palette for light and dark on a ground of its own: the page around
-// the file may be either.
+// fileCSS gives a file its own background, because the page around it may be light or dark.
 const fileCSS = CSS + `
 .chart{--chart-ground:#ffffff;--chart-fg:#1c2330;--chart-muted:#5a6577;--chart-grid:#c9d0da;--chart-0:#2f74d0;--chart-1:#c77700;--chart-2:#2a8c6a;--chart-3:#cf3a3f}
 @media (prefers-color-scheme:dark){.chart{--chart-ground:#12161d;--chart-fg:#e4e8ee;--chart-muted:#9aa5b5;--chart-grid:#39424f;--chart-0:#5b9cf5;--chart-1:#e8a33d;--chart-2:#4fb894;--chart-3:#f0716f}}
 .chart{background:var(--chart-ground)}
 `
 
-// File draws the chart as a file of its own, for pages that show it as an image:
-// it brings its rules along, and is light or dark as the reader's system is.
+// File draws the chart as a self-contained image that follows the reader's light or dark setting.
 func (b Bars) File() string {
 	w, h := px(fileScale*(width+2*fileMargin)), px(fileScale*(b.height()+2*fileMargin))
 	size := fmt.Sprintf(".chart{width:%spx;height:%spx}", w, h)
@@ -96,7 +88,6 @@ func (b Bars) File() string {
 	return b.draw(fileMargin, fmt.Sprintf(` width="%s" height="%s"`, w, h), "<style>"+fileCSS+size+"</style>") + "\n"
 }
 
-// draw draws the chart inside a margin, with a size and a style sheet or none.
 func (b Bars) draw(margin float64, size, style string) string {
 	var s strings.Builder
 	top, height := b.top(), b.height()
@@ -213,8 +204,7 @@ func (b Bars) number(v float64) string {
 // px is a coordinate with at most one digit after the point.
 func px(v float64) string { return strings.TrimSuffix(fmt.Sprintf("%.1f", v), ".0") }
 
-// wide measures East Asian characters as twice as wide as others, whatever the
-// locale of the process is.
+// wide measures East Asian characters as double width in every locale.
 var wide = &runewidth.Condition{EastAsianWidth: false, StrictEmojiNeutral: true}
 
 // TextWidth is about how wide a text is, in the units of its font size: a
@@ -233,8 +223,7 @@ func TextWidth(text string, size float64) float64 {
 	return total
 }
 
-// Fit is the text, cut in its middle if it is wider than room: ids differ at
-// their ends.
+// Fit shortens a text to the room. It cuts in the middle, because ids differ at their ends.
 func Fit(text string, size, room float64) string {
 	if TextWidth(text, size) <= room {
 		return text

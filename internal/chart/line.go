@@ -29,7 +29,7 @@ const (
 	lineHeight = 120.0 // of the plot
 	lineTop    = 18.0
 	lineBottom = 20.0
-	// brokenAfter times the usual distance of two points nothing was measured.
+	// The line breaks at a gap of brokenAfter times the average distance.
 	brokenAfter = 3
 )
 

@@ -15,8 +15,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// registerAPI adds /api/v1: what the commands print with --output json, and
-// what they change.
+// registerAPI adds /api/v1, which answers what the commands print with --output json.
 func (c *Console) registerAPI(read, change func(string, handler)) {
 	read("GET /api/v1/status", c.apiStatus)
 	read("GET /api/v1/mode", c.apiMode)
@@ -48,8 +47,7 @@ func writeJSON(w http.ResponseWriter, status int, value any) {
 	_ = enc.Encode(value) //nolint:errchkjson // the values are our own; the client may be gone
 }
 
-// withJSON reads the body, an object of texts, as if it were a form: pages and
-// API are one code then.
+// withJSON turns a JSON object of strings into the request's form, so that pages and API share their handlers.
 func withJSON(h handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
@@ -61,7 +59,7 @@ func withJSON(h handler) handler {
 			if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
 				return err
 			}
-			return failedWith(http.StatusBadRequest, "the body is no JSON object of texts: %w", err)
+			return failedWith(http.StatusBadRequest, "the body must be a JSON object of strings: %w", err)
 		}
 		if _, err := d.Token(); !errors.Is(err, io.EOF) {
 			return failedWith(http.StatusBadRequest, "the body is more than one JSON object")

@@ -13,13 +13,12 @@ import (
 // auditPage is how many entries of the trail are shown at once.
 const auditPage = 100
 
-// auditOf reads the trail from where the address says, the newest entry first;
-// older is where the next page begins, 0 at the end.
+// auditOf reads one page of the trail, newest first. older is where the next page begins, or 0.
 func (c *Console) auditOf(r *http.Request) (entries []pgstore.AuditRecord, older int64, err error) {
 	before := int64(math.MaxInt64)
 	if text := r.URL.Query().Get("before"); text != "" {
 		if before, err = strconv.ParseInt(text, 10, 64); err != nil || before <= 0 {
-			return nil, 0, failedWith(http.StatusBadRequest, "before: %q is no entry's number", text)
+			return nil, 0, failedWith(http.StatusBadRequest, "before: %q is not the number of an entry", text)
 		}
 	}
 	entries, err = c.Daemon.Postgres.AuditTrail(r.Context(), before, auditPage)

@@ -1,15 +1,7 @@
-// Package console is what people see of the daemon in a browser, and the API
-// under /api/v1, which answers the JSON that the commands print.
+// Package console serves the daemon's web pages and its JSON API under /api/v1.
 //
-// Pages are made on the server and work without scripts; one small script
-// fetches a page's main part again while nobody is typing in it. Everything
-// needs a token (package admin): one to read, another to change. A change is
-// made in the name of the person who signed in, and goes into the audit trail
-// like that of a command: pages and API call the same functions.
-//
-// Nothing that is shown is trusted: ids and messages come from other programs,
-// and templates escape them. The pages load nothing from elsewhere, and their
-// policy says so to the browser.
+// Pages are rendered on the server and work without scripts. Pages, API and commands change things through the same
+// functions, so they leave the same audit trail. Ids and messages come from other programs: templates escape them.
 package console
 
 import (

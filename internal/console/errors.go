@@ -22,10 +22,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// errNoReason is a change without its reason.
 var errNoReason = errors.New("say why: the reason goes into the audit trail")
 
-// reasonOf is why a change is made.
 func reasonOf(r *http.Request) (string, error) {
 	reason := strings.TrimSpace(r.PostFormValue("reason"))
 	if reason == "" {
@@ -34,8 +32,7 @@ func reasonOf(r *http.Request) (string, error) {
 	return reason, nil
 }
 
-// refusal is a kind of error that says what stands in the way. Nothing is out of
-// order then, but for those of 500 and above.
+// refusal maps a kind of error to an HTTP status and a sentence.
 type refusal struct {
 	is     func(error) bool
 	status int
@@ -87,14 +84,13 @@ func typed[T error](err error) bool {
 	return is
 }
 
-// notText says that PostgreSQL was given what is no text: a NUL, or bytes that are
-// no UTF-8.
+// notText reports whether PostgreSQL refused a NUL or invalid UTF-8.
 func notText(err error) bool {
 	refused, is := errors.AsType[*pgconn.PgError](err)
 	return is && refused.Code == "22021"
 }
 
-// away says that something that is asked could not answer, or not in time.
+// away reports whether a service was unreachable or too slow.
 func away(err error) bool {
 	return typed[*net.OpError](err) || slices.ContainsFunc([]error{
 		context.DeadlineExceeded, pgstore.ErrUnavailable, pgstore.ErrInRecovery, pgstore.ErrReadOnly,
@@ -121,16 +117,15 @@ func statusOf(err error) int {
 	return http.StatusInternalServerError
 }
 
-// spoken is an error on a page: the sentence of its kind in the language of the
-// page, and what it says itself, in English.
-type spoken struct{ Word, Detail string }
+// pageError is the name of a translated sentence, and the error's own English text.
+type pageError struct{ Word, Detail string }
 
-func speak(err error) spoken {
+func describeError(err error) pageError {
 	r, _ := refusalOf(err)
 	if r.whole {
-		return spoken{Word: r.word}
+		return pageError{Word: r.word}
 	}
-	return spoken{Word: r.word, Detail: err.Error()}
+	return pageError{Word: r.word, Detail: err.Error()}
 }
 
 // problem is an error with the status of the answer.
@@ -150,17 +145,16 @@ func failedWith(status int, format string, args ...any) error {
 // fail answers with an error, as page or as JSON.
 func (c *Console) fail(w http.ResponseWriter, r *http.Request, status int, err error) {
 	if status >= http.StatusInternalServerError {
-		c.Log.Warn("a page could not be made", "path", r.URL.Path, "error", err)
+		c.Log.Warn("a console request failed", "path", r.URL.Path, "error", err)
 	}
 	if isAPI(r) {
 		writeJSON(w, status, map[string]any{"schema": 1, "error": err.Error()})
 		return
 	}
-	c.render(w, r, status, "error", map[string]any{"Status": status, "Error": speak(err)})
+	c.render(w, r, status, "error", map[string]any{"Status": status, "Error": describeError(err)})
 }
 
-// deny answers a caller without the right token. A person is led to the page
-// where one signs in.
+// deny refuses a caller without the right token. A browser is sent to the sign-in page.
 func (c *Console) deny(w http.ResponseWriter, r *http.Request, status int, err error) {
 	c.noteWrongToken(r, err)
 	if status == http.StatusUnauthorized && !isAPI(r) && r.Method == http.MethodGet {

@@ -12,10 +12,10 @@ import (
 )
 
 // functions are those that templates call.
-func functions(s speech) template.FuncMap {
+func functions(s translator) template.FuncMap {
 	return template.FuncMap{
 		"t":       s.word,
-		"state":   func(kind, name string) string { return s.orItself(kind+"_"+name, name) },
+		"state":   func(kind, name string) string { return s.wordOr(kind+"_"+name, name) },
 		"stamp":   stamp,
 		"when":    stampOf,
 		"ago":     duration,
@@ -32,7 +32,7 @@ func functions(s speech) template.FuncMap {
 	}
 }
 
-// prose is a text for people, in which what stands between backticks is code.
+// prose escapes a text and sets what is in backquotes as code.
 func prose(text string) template.HTML {
 	var s strings.Builder
 	for i, part := range strings.Split(text, "`") {
@@ -67,7 +67,7 @@ func stampOf(t *time.Time) string {
 	return stamp(*t)
 }
 
-// duration is so exact as a person needs it.
+// duration rounds to one unit.
 func duration(seconds float64) string {
 	d := time.Duration(seconds * float64(time.Second))
 	switch {

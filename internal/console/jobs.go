@@ -19,7 +19,7 @@ func (c *Console) jobs(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// changeJob pauses, resumes or runs a job. Who pauses one on a page says why.
+// changeJob pauses, resumes or runs a job. Unlike the API, the page requires a reason for a pause.
 func (c *Console) changeJob(w http.ResponseWriter, r *http.Request) error {
 	if _, err := reasonOf(r); err != nil && r.PostFormValue("action") == "pause" {
 		return err
@@ -48,7 +48,7 @@ func (c *Console) applyToJob(r *http.Request) error {
 		}
 		return store.RequestRun(r.Context(), name, actor)
 	default:
-		return failedWith(http.StatusBadRequest, "%q is no action on a job: pause, resume or run", action)
+		return failedWith(http.StatusBadRequest, "%q is not an action on a job: use pause, resume or run", action)
 	}
 }
 

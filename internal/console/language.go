@@ -9,7 +9,7 @@ import (
 	"golang.org/x/text/language"
 )
 
-// languages are those of the pages, the first one where nothing fits.
+// languages of the pages; the first is the fallback.
 var languages = []language.Tag{language.English, language.SimplifiedChinese}
 
 var matcher = language.NewMatcher(languages)
@@ -28,20 +28,20 @@ func loadWords() (words, error) {
 	return words{bundle}, nil
 }
 
-// speech is the words of one language.
-type speech struct {
+// translator is the words of one language.
+type translator struct {
 	lang string
 	say  *i18n.Localizer
 }
 
-// in is the words in the language that fits best to what is accepted.
-func (w words) in(accepted string) speech {
+// in picks the best language for an Accept-Language header.
+func (w words) in(accepted string) translator {
 	tag, _ := language.MatchStrings(matcher, accepted)
 	base, script := "en", ""
 	if b, _ := tag.Base(); b.String() == "zh" {
 		base, script = "zh", "-Hans"
 	}
-	return speech{lang: base + script, say: i18n.NewLocalizer(w.bundle, base+script)}
+	return translator{lang: base + script, say: i18n.NewLocalizer(w.bundle, base+script)}
 }
 
 // languageCookie holds the language that a person chose.
@@ -56,7 +56,7 @@ func chosenLanguage(r *http.Request) string {
 }
 
 // word is a sentence by its name; count chooses its plural.
-func (s speech) word(id string, count ...int) (string, error) {
+func (s translator) word(id string, count ...int) (string, error) {
 	c := &i18n.LocalizeConfig{MessageID: id}
 	if len(count) > 0 {
 		c.PluralCount = count[0]
@@ -65,9 +65,8 @@ func (s speech) word(id string, count ...int) (string, error) {
 	return s.say.Localize(c)
 }
 
-// orItself is the word of that name, or the text where there is none: names that
-// other programs give have no translation.
-func (s speech) orItself(id, text string) string {
+// wordOr returns the word, or text if there is no translation.
+func (s translator) wordOr(id, text string) string {
 	word, err := s.word(id)
 	if err != nil {
 		return text
@@ -75,5 +74,5 @@ func (s speech) orItself(id, text string) string {
 	return word
 }
 
-// must is a word that is there: a test makes sure that every language has all.
-func (s speech) must(id string) string { return s.orItself(id, id) }
+// must returns a word of the locales. A test checks that it exists.
+func (s translator) must(id string) string { return s.wordOr(id, id) }

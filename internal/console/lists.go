@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// shownRows bounds each list of a page. Beside it stands how many more there are,
-// and where.
+// shownRows bounds each list of a page.
 const shownRows = 50
 
 // first is the rows that a page shows, and how many more there are.
@@ -17,14 +16,13 @@ func first[T any](rows []T) (shown []T, more int) {
 	return rows[:n], len(rows) - n
 }
 
-// unread is what could not be read for one reason, of however many scopes.
+// unread is one reason why something could not be read.
 type unread struct {
 	Source, Scope, Reason string // Scope is one of them; empty: it is no scope's
 	Count                 int
 }
 
-// byReason joins what could not be read for the same reason, the most frequent
-// first: a server that is away is one line, and not one for each bucket.
+// byReason groups failed reads, most frequent first, so that a dead server is one line.
 func byReason(all []unread) []unread {
 	var joined []unread
 	at := map[[2]string]int{}

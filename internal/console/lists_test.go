@@ -43,7 +43,7 @@ func TestSpaced(t *testing.T) {
 		samples = append(samples, pgstore.VersionSample{At: at.Add(time.Duration(i) * time.Minute)})
 	}
 	var minutes []int
-	for _, v := range spaced(samples) {
+	for _, v := range everyQuarterHour(samples) {
 		minutes = append(minutes, v.At.Minute())
 	}
 	if diff := cmp.Diff([]int{30, 29, 14}, minutes); diff != "" {

@@ -21,7 +21,7 @@ func (c *Console) changeMode(w http.ResponseWriter, r *http.Request) error {
 func (c *Console) switchMode(r *http.Request) (mode.State, error) {
 	to := r.PostFormValue("mode")
 	if to != config.ModeObserve && to != config.ModeAct {
-		return mode.State{}, failedWith(http.StatusBadRequest, "%q is no mode: observe or act", to)
+		return mode.State{}, failedWith(http.StatusBadRequest, "%q is not a mode: use observe or act", to)
 	}
 	return c.Daemon.SwitchMode(r.Context(), to, actorOf(r), r.PostFormValue("reason"))
 }

@@ -68,18 +68,18 @@ func haltRows(halts []pgstore.Task) []haltRow {
 // shownWaiting bounds the undecided reservations that the first page looks at.
 const shownWaiting = 500
 
-// soon bounds one of the first page's questions: it is there whatever is away.
-func (c *Console) soon(ctx context.Context) (context.Context, context.CancelFunc) {
+// withPatience bounds a call to a service that may be down.
+func (c *Console) withPatience(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, c.Patience)
 }
 
-// overview is there whatever is away: it is where people look then.
+// overview answers even while services are down, since that is when people look.
 func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
-	answering, cancel := c.soon(ctx)
+	answering, cancel := c.withPatience(ctx)
 	defer cancel()
 	data := overviewData{Answers: c.Daemon.Answers(answering)}
-	listing, cancel := c.soon(ctx)
+	listing, cancel := c.withPatience(ctx)
 	defer cancel()
 	registered, at, err := c.Daemon.Monitor.LiveScopes(listing)
 	data.KnownAt = at
@@ -90,7 +90,7 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		data.Known, data.Away = nil, err.Error()
 	} else {
-		counting, cancel := c.soon(ctx)
+		counting, cancel := c.withPatience(ctx)
 		defer cancel()
 		data.Waiting = c.Daemon.Inspector().Waiting(counting, pgstore.ScopesOf(registered), shownWaiting)
 		for i := range data.Versions {

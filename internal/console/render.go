@@ -49,8 +49,8 @@ type page struct {
 	Data    any
 }
 
-// modeFor is the mode in force, for those who may see it. It is waited for a third as
-// long as other things: a page that says that PostgreSQL is away has waited already.
+// modeFor reads the mode for a signed-in caller. It waits only briefly: the page may have waited for PostgreSQL
+// already.
 func (c *Console) modeFor(r *http.Request, caller admin.Caller) mode.State {
 	if caller.Role == 0 {
 		return mode.State{}
@@ -60,16 +60,16 @@ func (c *Console) modeFor(r *http.Request, caller admin.Caller) mode.State {
 	return c.Daemon.Mode(ctx)
 }
 
-// render writes a page. It is made whole first, so that an error is a page too.
+// render buffers the page, so that a failing template sends no half page.
 func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, name string, data any) {
 	caller := admin.CallerOf(r.Context())
-	speech := c.words.in(chosenLanguage(r))
+	words := c.words.in(chosenLanguage(r))
 	t, err := c.pages[name].Clone()
 	var body bytes.Buffer
 	if err == nil {
-		err = t.Funcs(functions(speech)).Execute(&body, page{
-			Name: name, Lang: speech.lang, Path: pageOf(r), Caller: caller, Mode: c.modeFor(r, caller),
-			Now: time.Now().UTC(), Changes: caller.Role >= admin.RoleChange, Done: c.takeDone(w, r, speech), Data: data,
+		err = t.Funcs(functions(words)).Execute(&body, page{
+			Name: name, Lang: words.lang, Path: pageOf(r), Caller: caller, Mode: c.modeFor(r, caller),
+			Now: time.Now().UTC(), Changes: caller.Role >= admin.RoleChange, Done: c.takeDone(w, r, words), Data: data,
 		})
 	}
 	if err != nil {
@@ -79,14 +79,13 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, nam
 	}
 	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Content-Language", speech.lang)
+	h.Set("Content-Language", words.lang)
 	h.Add("Vary", "Accept-Language, Cookie")
 	w.WriteHeader(status)
 	_, _ = w.Write(body.Bytes()) // the client may be gone
 }
 
-// pageOf is the path of the page that a person sees: the answer to a form stands in
-// the place of the page that had the form.
+// pageOf returns the page to come back to: this one, or the one whose form was posted.
 func pageOf(r *http.Request) string {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
 		return r.URL.RequestURI()
@@ -98,22 +97,21 @@ func pageOf(r *http.Request) string {
 	return from.RequestURI()
 }
 
-// seeOther leads the browser from a change back to a page, with a word on what
-// was done.
+// seeOther redirects after a change. The next page shows the confirmation named by done.
 func (c *Console) seeOther(w http.ResponseWriter, r *http.Request, to, done string) error {
 	c.Auth.SetCookie(w, r, doneCookie, done, time.Minute)
 	http.Redirect(w, r, to, http.StatusSeeOther)
 	return nil
 }
 
-// takeDone is the word on what was done just before, for one page.
-func (c *Console) takeDone(w http.ResponseWriter, r *http.Request, s speech) string {
+// takeDone returns the confirmation of the last change, once.
+func (c *Console) takeDone(w http.ResponseWriter, r *http.Request, s translator) string {
 	cookie, err := r.Cookie(c.Auth.CookieName(r, doneCookie))
 	if err != nil {
 		return ""
 	}
 	c.Auth.SetCookie(w, r, doneCookie, "", -time.Second)
-	return s.orItself("done_"+cookie.Value, "")
+	return s.wordOr("done_"+cookie.Value, "")
 }
 
 const doneCookie = "reconciler_done"

@@ -54,9 +54,7 @@ func (c *Console) runRows(ctx context.Context, f pgstore.RunFilter) ([]runRow, e
 	return rows, nil
 }
 
-// compared is the newest comparison that looked at all of what a page shows, with
-// every check, and what it said of each scope. One of another selection says
-// nothing of the rest.
+// compared is the newest comparison that covers a selection with every check, and its verdict on each scope.
 type compared struct {
 	Run    *runRow // nil: there is none
 	scopes map[reservation.Scope]reconcile.Verdict
@@ -79,8 +77,7 @@ func (c *Console) comparedAll(ctx context.Context, selected pgstore.RunSelection
 	return of, nil
 }
 
-// verdicts are those of a report's scopes, the worst first: what was not read may
-// hide more than what contradicts.
+// verdicts are ordered worst first: an unread bucket may hide more than a known difference.
 var verdicts = []reconcile.Verdict{reconcile.VerdictIncomplete, reconcile.VerdictDrift, reconcile.VerdictConsistent}
 
 // verdict is the worst one over a version's buckets; empty: not all of them were
@@ -235,7 +232,7 @@ func groups(r *reconcile.Report) []checkGroup {
 // Count is how many findings there are, shown or not.
 func (g checkGroup) Count() int { return len(g.Findings) + g.More }
 
-func findingBars(s speech, checks []checkGroup) template.HTML {
+func findingBars(s translator, checks []checkGroup) template.HTML {
 	if len(checks) == 0 {
 		return ""
 	}
@@ -255,12 +252,11 @@ var contentTypes = map[string]string{
 
 var extensions = map[string]string{"markdown": "md", "table": "txt"}
 
-// download sends a report in one of its formats. It is always saved and never
-// shown: it is a page of its own, under another policy than ours.
+// download sends a report as an attachment: an HTML report must not run under the console's origin.
 func (c *Console) download(w http.ResponseWriter, r *http.Request) error {
 	format := r.URL.Query().Get("format")
 	if !slices.Contains(render.Formats(), format) {
-		return failedWith(http.StatusBadRequest, "%q is no format: there are %s", format, strings.Join(render.Formats(), ", "))
+		return failedWith(http.StatusBadRequest, "%q is not a format: use %s", format, strings.Join(render.Formats(), ", "))
 	}
 	report, err := c.Daemon.Postgres.Report(r.Context(), r.PathValue("id"))
 	if err != nil {

@@ -32,8 +32,7 @@ func (c *Console) reservations(w http.ResponseWriter, r *http.Request) error {
 	return c.showLookup(w, r, lookup{Kind: "reservation", ID: strings.TrimSpace(r.URL.Query().Get("id"))})
 }
 
-// search looks for what the form says. It is no GET, so that no user's id gets
-// into addresses, which browsers and proxies keep.
+// search is a POST, so that user ids stay out of the addresses that browsers and proxies keep.
 func (c *Console) search(w http.ResponseWriter, r *http.Request) error {
 	return c.showLookup(w, r, lookup{Kind: r.PostFormValue("kind"), ID: strings.TrimSpace(r.PostFormValue("id"))})
 }

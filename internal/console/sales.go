@@ -31,7 +31,7 @@ type versionRow struct {
 	EndsAt            time.Time
 }
 
-// AtLeast is a sum over the buckets as text: what could not be read is not zero.
+// AtLeast marks a sum that lacks unreadable buckets.
 func (v *versionRow) AtLeast(sum string) string {
 	switch {
 	case v.Unread == 0 || sum == "–":
@@ -43,21 +43,19 @@ func (v *versionRow) AtLeast(sum string) string {
 	}
 }
 
-// Any says whether a bucket is in that state: what sells can be paused, and what is
-// paused resumed, whatever the others do.
+// Any reports whether a bucket is in that state.
 func (v *versionRow) Any(state string) bool {
 	return slices.ContainsFunc(v.Buckets, func(b bucketRow) bool { return b.Redis != nil && b.Redis.State == state })
 }
 
-// longWaits is when a reservation waits for so long that somebody should look.
-const longWaits = 60 // seconds
+// longWait is the wait from which somebody should look.
+const longWait = 60 // seconds
 
-// urgency orders versions for somebody who looks for trouble, in few steps: rows
-// that change places each time cannot be read.
+// urgency sorts trouble first. It has few levels, so that rows keep their places between refreshes.
 func (v *versionRow) urgency() int {
 	return slices.Index([]bool{
 		v.Unread > 0, v.Verdict == string(reconcile.VerdictDrift), v.Verdict == string(reconcile.VerdictIncomplete),
-		max(v.PendingAge, v.DueAge) > longWaits, v.Held || v.State == stateMixed, true,
+		max(v.PendingAge, v.DueAge) > longWait, v.Held || v.State == stateMixed, true,
 	}, true)
 }
 
@@ -94,7 +92,7 @@ func (c *Console) live(ctx context.Context, registered []pgstore.RegisteredScope
 
 // urgency is that of [versionRow.urgency], among the buckets of a version.
 func (b *bucketRow) urgency() int {
-	return slices.Index([]bool{b.Redis == nil, max(b.PendingAge, b.DueAge) > longWaits, b.Hold != nil, true}, true)
+	return slices.Index([]bool{b.Redis == nil, max(b.PendingAge, b.DueAge) > longWait, b.Hold != nil, true}, true)
 }
 
 func (b *bucketRow) waits(backlog redisstore.Backlog) {

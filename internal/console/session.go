@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 )
 
-// NewAuth admits whom the settings say.
+// NewAuth builds the access rules from the settings.
 func NewAuth(c config.Admin) (*admin.Auth, error) {
 	read, errRead := parseToken("admin.read_token_sha256", c.ReadTokenSHA256)
 	change, errChange := parseToken("admin.change_token_sha256", c.ChangeTokenSHA256)
@@ -32,7 +32,6 @@ func parseToken(path, text string) (admin.Token, error) {
 	return token, nil
 }
 
-// loginPage is where a person signs in.
 func (c *Console) loginPage(w http.ResponseWriter, r *http.Request) {
 	c.render(w, r, http.StatusOK, "login", map[string]any{"Next": localPath(r.URL.Query().Get("next")), "Open": c.Auth.Open()})
 }
@@ -42,15 +41,14 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	status, err := c.Auth.SignIn(w, r, r.PostFormValue("token"), r.PostFormValue("actor"))
 	if err != nil {
 		c.noteWrongToken(r, err)
-		c.render(w, r, status, "login", map[string]any{"Next": next, "Open": c.Auth.Open(), "Error": speak(err), "Actor": r.PostFormValue("actor")})
+		c.render(w, r, status, "login", map[string]any{"Next": next, "Open": c.Auth.Open(), "Error": describeError(err), "Actor": r.PostFormValue("actor")})
 		return
 	}
 	c.Log.Info("somebody signed in to the console", "actor", strings.TrimSpace(r.PostFormValue("actor")), "from", r.RemoteAddr)
 	http.Redirect(w, r, next, http.StatusSeeOther) //nolint:gosec // localPath leads nowhere else
 }
 
-// noteWrongToken logs a wrong token, and never what it was. Those that are put off
-// are not logged: there may be any number.
+// noteWrongToken logs the attempt without the token. Rate-limited attempts would flood the log and are left out.
 func (c *Console) noteWrongToken(r *http.Request, err error) {
 	if errors.Is(err, admin.ErrWrongToken) {
 		c.Log.Warn("a wrong token was refused", "path", r.URL.Path, "from", r.RemoteAddr)
@@ -71,8 +69,7 @@ func (c *Console) language(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, localPath(r.PostFormValue("next")), http.StatusSeeOther) //nolint:gosec // localPath leads nowhere else
 }
 
-// localPath is a path on this server, or the first page: nobody is led
-// elsewhere by a link to the sign-in page.
+// localPath replaces a link to another site by "/".
 func localPath(next string) string {
 	if !strings.HasPrefix(next, "/") || strings.HasPrefix(next, "//") || strings.ContainsAny(next, "\\\r\n\t") {
 		return "/"

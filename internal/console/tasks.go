@@ -46,11 +46,10 @@ func pathOfTag(tag string) string {
 	return versionPath(scope.ActivityID, scope.SKUID, scope.Version)
 }
 
-// link is something that is named, with the page that shows it, if there is one.
+// link is an id and, if it has one, its page.
 type link struct{ Text, Path string }
 
-// named is what a task of a kind names: reservations mostly, or requests, scopes,
-// keys, or an identity of PostgreSQL.
+// named links a task's sample: usually a reservation, sometimes a request or a scope.
 func named(kind, subject string) link {
 	path := pathOfTag(subject)
 	switch {
@@ -152,7 +151,7 @@ func (d *taskData) take(plan approval.Plan) error {
 func (c *Console) findTask(r *http.Request) (pgstore.Task, error) {
 	id, err := strconv.ParseInt(r.PathValue("id"), 10, 64)
 	if err != nil {
-		return pgstore.Task{}, failedWith(http.StatusNotFound, "%q is no task's number", r.PathValue("id"))
+		return pgstore.Task{}, failedWith(http.StatusNotFound, "%q is not a task number", r.PathValue("id"))
 	}
 	return c.Daemon.Postgres.Task(r.Context(), id)
 }
@@ -168,14 +167,13 @@ func (c *Console) decideTask(w http.ResponseWriter, r *http.Request) error {
 	}
 	status, data := http.StatusOK, map[string]any{"Task": view.OfTask(t), "Report": view.OfApproval(*report, false)}
 	if err != nil {
-		status, data["Stopped"] = statusOf(err), speak(err)
+		status, data["Stopped"] = statusOf(err), describeError(err)
 	}
 	c.render(w, r, status, "approved", data)
 	return nil
 }
 
-// decide does what the form says. The report is of an approval: with an error it
-// says what was done before.
+// decide carries out the form. An approval returns its report even if it fails half-way.
 func (c *Console) decide(r *http.Request) (pgstore.Task, *approval.Report, error) {
 	t, err := c.findTask(r)
 	if err != nil {
@@ -195,19 +193,17 @@ func (c *Console) decide(r *http.Request) (pgstore.Task, *approval.Report, error
 	case "resolve":
 		return t, nil, c.Daemon.Postgres.ResolveTask(r.Context(), t.ID, actor, reason)
 	default:
-		return t, nil, failedWith(http.StatusBadRequest, "%q is no decision: approve, reject or resolve", action)
+		return t, nil, failedWith(http.StatusBadRequest, "%q is not a decision: use approve, reject or resolve", action)
 	}
 }
 
-// approve carries out what the person saw. Where another thing would be
-// proposed by now, nothing is done and they look again; whatever changes after
-// that is met by the approval's own checks.
+// approve applies exactly the plan that the person saw, or nothing if the plan has changed.
 func (c *Console) approve(ctx context.Context, t pgstore.Task, seen string, by approval.Act) (*approval.Report, error) {
 	approver := c.Daemon.Approver()
 	if err := c.Daemon.MayChange(ctx); err != nil {
 		return nil, err
 	}
-	// This very plan, and none that another person kept meanwhile.
+	// The fingerprint selects the plan: somebody else may have staged another one since.
 	plan, err := approver.Shown(ctx, t, seen)
 	if err != nil {
 		return nil, err

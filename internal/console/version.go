@@ -57,13 +57,13 @@ func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 	if len(data.Shown) > shownRows && r.URL.Query().Get("all") == "" {
 		data.Shown, data.More = first(slices.SortedStableFunc(slices.Values(data.Buckets), func(a, b bucketRow) int { return cmp.Compare(a.urgency(), b.urgency()) }))
 	}
-	speech := c.words.in(chosenLanguage(r))
-	data.Bars = bars(speech, data.Shown)
+	words := c.words.in(chosenLanguage(r))
+	data.Bars = bars(words, data.Shown)
 	samples, err := c.Daemon.Postgres.VersionSamples(ctx, data.ActivityID, data.SKUID, data.Version, trendTime)
 	if err != nil {
 		return err
 	}
-	data.Trends, data.Samples = trends(speech, samples), spaced(samples)
+	data.Trends, data.Samples = trends(words, samples), everyQuarterHour(samples)
 	if err = c.compare(ctx, &data); err != nil {
 		return err
 	}
@@ -80,13 +80,13 @@ func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 func versionOf(r *http.Request) (pgstore.ScopeFilter, error) {
 	number, err := strconv.ParseInt(r.PathValue("version"), 10, 64)
 	if err != nil || number < 0 {
-		return pgstore.ScopeFilter{}, failedWith(http.StatusNotFound, "%q is no version", r.PathValue("version"))
+		return pgstore.ScopeFilter{}, failedWith(http.StatusNotFound, "%q is not a version number", r.PathValue("version"))
 	}
 	return pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: r.PathValue("activity"), SKUID: r.PathValue("sku"), Version: &number}}, nil
 }
 
 // bars shows the buckets' units beside each other.
-func bars(s speech, buckets []bucketRow) template.HTML {
+func bars(s translator, buckets []bucketRow) template.HTML {
 	b := chart.Bars{
 		ID: "buckets", Title: s.must("units_by_bucket"), Description: s.must("units_by_bucket_description"),
 		Series: []string{s.must("available"), s.must("reserved")}, None: s.must("unknown"),
@@ -107,9 +107,8 @@ const trendTime = 6 * time.Hour
 // tableStep is between the rows of the table beside the trends.
 const tableStep = 15 * time.Minute
 
-// spaced is the newest sample of each quarter of an hour, the newest first: charts
-// are nothing to a screen reader, and hundreds of rows neither.
-func spaced(samples []pgstore.VersionSample) []pgstore.VersionSample {
+// everyQuarterHour thins the samples out for the table, newest first.
+func everyQuarterHour(samples []pgstore.VersionSample) []pgstore.VersionSample {
 	var some []pgstore.VersionSample
 	for _, v := range slices.Backward(samples) {
 		if n := len(some); n == 0 || !some[n-1].At.Truncate(tableStep).Equal(v.At.Truncate(tableStep)) {
@@ -119,7 +118,7 @@ func spaced(samples []pgstore.VersionSample) []pgstore.VersionSample {
 	return some
 }
 
-func trends(s speech, samples []pgstore.VersionSample) []trend {
+func trends(s translator, samples []pgstore.VersionSample) []trend {
 	one := func(id, word string, value func(pgstore.VersionSample) float64) trend {
 		line := chart.Line{ID: id, Title: s.must(word), Description: s.must("trend_description"), None: s.must("no_samples")}
 		for _, at := range samples {

@@ -34,7 +34,7 @@ func (c *Console) changeActivity(w http.ResponseWriter, r *http.Request) error {
 func (c *Console) holdActivity(r *http.Request) error {
 	action := r.PostFormValue("action")
 	if action != "hold" && action != "unhold" {
-		return failedWith(http.StatusBadRequest, "%q is no action on an activity: hold or unhold", action)
+		return failedWith(http.StatusBadRequest, "%q is not an action on an activity: hold or unhold", action)
 	}
 	return c.changeScopes(r, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: r.PathValue("activity")}, Live: true}, action)
 }
@@ -63,7 +63,7 @@ func (c *Console) changeScopes(r *http.Request, filter pgstore.ScopeFilter, acti
 	}
 	target, known := states[action]
 	if !known {
-		return failedWith(http.StatusBadRequest, "%q is no action on a scope: hold, unhold, pause, resume or close", action)
+		return failedWith(http.StatusBadRequest, "%q is not an action on a scope: hold, unhold, pause, resume or close", action)
 	}
 	manager := &lifecycle.Manager{Redis: c.Daemon.Redis, Registry: c.Daemon.Postgres}
 	if target == lua.StateClosed {
@@ -73,9 +73,8 @@ func (c *Console) changeScopes(r *http.Request, filter pgstore.ScopeFilter, acti
 	return manager.Change(ctx, c.changeable(ctx, scopes, target), target, actor, reason)
 }
 
-// changeable leaves out the buckets that sell nothing and cannot be paused or resumed:
-// one that is closed, not opened yet or lost by Redis must not keep the others from it. Where
-// there are no others all stay, and the change says why it cannot be made.
+// changeable leaves out buckets that are closed, not yet open or lost, so that they do not block the others. If none
+// is left it returns all, and the change then explains its refusal.
 func (c *Console) changeable(ctx context.Context, scopes []reservation.Scope, target lua.State) []reservation.Scope {
 	var some []reservation.Scope
 	for i, s := range c.Daemon.Redis.Snapshots(ctx, scopes) {

@@ -18,9 +18,8 @@ const (
 	borrowedFile = "borrowed"
 )
 
-// Borrow makes the caller a user of the detached stack in dir, which it may
-// then bring [Up]. release ends that; the last user takes the stack down, if it
-// was not up before the first one came.
+// Borrow registers the caller as a user of the detached stack in dir. The last user to call release takes the stack
+// down, unless it was up before the first one came.
 func Borrow(ctx context.Context, dir string, log io.Writer) (release func(context.Context) error, err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("create the stack's directory: %w", err)
@@ -53,7 +52,7 @@ func Borrow(ctx context.Context, dir string, log io.Writer) (release func(contex
 	}, nil
 }
 
-// Keep makes a stack that is up for borrowers stay when they have gone.
+// Keep leaves a borrowed stack running after its last user has gone.
 func Keep(dir string) error {
 	if err := os.Remove(filepath.Join(dir, borrowedFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("keep the stack: %w", err)

@@ -16,7 +16,7 @@ const (
 	ConfigFile = "config.yaml"
 )
 
-// Topic and consumer group of the environment file, interface §2's defaults.
+// Topic and consumer group of the environment file, the daemon's defaults.
 const (
 	Topic         = "seckill-order"
 	ConsumerGroup = "seckill-order-consumer"
@@ -24,8 +24,7 @@ const (
 	TopicQueues = 8
 )
 
-// setting is one setting of the daemon, as environment variable and as path of
-// the configuration file. An empty path is not a setting of the daemon.
+// setting is an environment variable and, if the daemon reads it, its path in config.yaml.
 type setting struct {
 	env, path string
 	values    []string
@@ -90,7 +89,7 @@ func (s *Stack) settings() []setting {
 	return out
 }
 
-// redisAddrs: a cluster, if there is one, is what the daemon shall use.
+// redisAddrs prefers the cluster.
 func (s *Stack) redisAddrs() []string {
 	if addrs := s.Cluster().Addrs(); len(addrs) > 0 {
 		return addrs

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
@@ -57,9 +56,8 @@ func NewInstaller(cache string, log io.Writer) (*Installer, error) {
 	return &Installer{cache: abs, log: log}, nil
 }
 
-// Ensure finds all programs for the parts of a stack, installing what is
-// missing. Two processes that install at once wait for each other. Who misses
-// nothing waits for nobody: a browser, say, takes minutes to install.
+// Ensure finds the programs of a stack and installs the missing ones. It takes the lock only if something is missing,
+// because another installation may hold it for minutes.
 func (in *Installer) Ensure(ctx context.Context, p parts) error {
 	if err := in.choose(p); err != nil {
 		return err
@@ -71,7 +69,7 @@ func (in *Installer) Ensure(ctx context.Context, p parts) error {
 	if !in.condaRedis.missing() && !in.condaPostgres.missing() && !in.missingJars(p) && len(in.missingPackages(p)) == 0 {
 		return in.find(ctx, p)
 	}
-	return in.alone(ctx, func() error {
+	return in.locked(ctx, func() error {
 		if err := in.ensurePackages(ctx, p); err != nil {
 			return err
 		}
@@ -81,8 +79,8 @@ func (in *Installer) Ensure(ctx context.Context, p parts) error {
 
 func (in *Installer) missingJars(p parts) bool { return p.Brokers > 0 && !exists(in.jarDir()) }
 
-// alone keeps other processes from installing at the same time.
-func (in *Installer) alone(ctx context.Context, install func() error) error {
+// locked keeps other processes from installing at the same time.
+func (in *Installer) locked(ctx context.Context, install func() error) error {
 	if err := os.MkdirAll(in.cache, 0o755); err != nil {
 		return fmt.Errorf("create the cache directory: %w", err)
 	}
@@ -116,7 +114,6 @@ func (in *Installer) find(ctx context.Context, p parts) error {
 	return nil
 }
 
-// missingPackages are the Debian packages of all programs that are missing.
 func (in *Installer) missingPackages(p parts) (missing []string) {
 	for _, need := range []struct {
 		wanted bool
@@ -136,7 +133,6 @@ func (in *Installer) missingPackages(p parts) (missing []string) {
 	return missing
 }
 
-// ensurePackages installs the Debian packages of all programs that are missing.
 func (in *Installer) ensurePackages(ctx context.Context, p parts) error {
 	missing := in.missingPackages(p)
 	if len(missing) == 0 {
@@ -184,8 +180,7 @@ func (in *Installer) aptInstall(ctx context.Context, packages []string) error {
 	return in.asRoot(ctx, "", install...)
 }
 
-// keepFromBoot disables the services of packages that we have just installed:
-// they would be started when the machine starts.
+// keepFromBoot disables the system services of the packages that were just installed.
 func (in *Installer) keepFromBoot(ctx context.Context, packages []string) error {
 	if !onPath("systemctl")() {
 		return nil // nothing starts them
@@ -328,10 +323,7 @@ func (in *Installer) ensureRocketMQ(ctx context.Context) error {
 	in.rocketmq = in.jarDir()
 	err = in.fetch(filepath.Dir(in.jarDir()), func(fresh string) error {
 		in.sayf("fetching RocketMQ %s", in.rocketmqVersion)
-		pom, err := rocketmqPom(in.rocketmqVersion)
-		if err != nil {
-			return err
-		}
+		pom := fmt.Appendf(nil, rocketmqPom, in.rocketmqVersion)
 		if err := os.WriteFile(filepath.Join(fresh, "pom.xml"), pom, 0o644); err != nil {
 			return err
 		}
@@ -344,29 +336,9 @@ func (in *Installer) ensureRocketMQ(ctx context.Context) error {
 	return nil
 }
 
-type pomDependency struct {
-	Group    string `xml:"groupId"`
-	Artifact string `xml:"artifactId"`
-	Version  string `xml:"version"`
-}
-
-func rocketmqPom(version string) ([]byte, error) {
-	const group = "org.apache.rocketmq"
-	pom := struct {
-		XMLName      xml.Name        `xml:"project"`
-		Model        string          `xml:"modelVersion"`
-		Group        string          `xml:"groupId"`
-		Artifact     string          `xml:"artifactId"`
-		Version      string          `xml:"version"`
-		Packaging    string          `xml:"packaging"`
-		Dependencies []pomDependency `xml:"dependencies>dependency"`
-	}{Model: "4.0.0", Group: "devstack", Artifact: "devstack", Version: "1", Packaging: "pom"}
-	for _, artifact := range []string{"rocketmq-namesrv", "rocketmq-broker", "rocketmq-tools"} {
-		pom.Dependencies = append(pom.Dependencies, pomDependency{group, artifact, version})
-	}
-	out, err := xml.MarshalIndent(pom, "", "  ")
-	if err != nil {
-		return nil, fmt.Errorf("write the Maven project: %w", err)
-	}
-	return out, nil
-}
+const rocketmqPom = `<project><modelVersion>4.0.0</modelVersion>
+<groupId>devstack</groupId><artifactId>devstack</artifactId><version>1</version><packaging>pom</packaging><dependencies>
+<dependency><groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-namesrv</artifactId><version>%[1]s</version></dependency>
+<dependency><groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-broker</artifactId><version>%[1]s</version></dependency>
+<dependency><groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-tools</artifactId><version>%[1]s</version></dependency>
+</dependencies></project>`

@@ -61,8 +61,8 @@ func (c condaPackage) chosen() bool { return c.name != "" }
 
 func (c condaPackage) bin() string { return filepath.Join(c.dir, "bin") }
 
-// mark is the file that says that the installation is whole. The programs have
-// their directory written into them, so it cannot be filled under another name.
+// mark names the file that marks a finished installation. Conda writes the directory into the programs, so it cannot
+// be filled under a temporary name.
 func (c condaPackage) mark() string { return filepath.Join(c.dir, "complete") }
 
 func (c condaPackage) missing() bool { return c.chosen() && !exists(c.mark()) }

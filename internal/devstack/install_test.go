@@ -24,7 +24,7 @@ func TestWhoMissesNothingWaitsForNoInstallation(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if err := in.alone(ctx, func() error { return in.Ensure(ctx, redis) }); err != nil {
+	if err := in.locked(ctx, func() error { return in.Ensure(ctx, redis) }); err != nil {
 		t.Error(err)
 	}
 }

@@ -9,8 +9,7 @@ import (
 	"path/filepath"
 )
 
-// axeVersion is that of axe-core, which finds mistakes in the accessibility of
-// pages.
+// axeVersion pins axe-core, the accessibility checker.
 const axeVersion = "4.14.1"
 
 // cjkFont is what Chinese pages are drawn with.
@@ -19,7 +18,7 @@ const cjkFont = "/usr/share/fonts/opentype/noto/NotoSansCJK-Regular.ttc"
 // EnsureBrowser finds Chromium, and installs it and a Chinese font if they are
 // missing.
 func (in *Installer) EnsureBrowser(ctx context.Context) (path string, err error) {
-	err = in.alone(ctx, func() error {
+	err = in.locked(ctx, func() error {
 		var missing []string
 		if !onPath("chromium")() {
 			missing = append(missing, "chromium")
@@ -42,7 +41,7 @@ func (in *Installer) EnsureBrowser(ctx context.Context) (path string, err error)
 func (in *Installer) EnsureAxe(ctx context.Context) (script []byte, err error) {
 	dir := filepath.Join(in.cache, "axe-core-"+axeVersion)
 	file := filepath.Join(dir, "node_modules", "axe-core", "axe.min.js")
-	err = in.alone(ctx, func() error {
+	err = in.locked(ctx, func() error {
 		if script, err = os.ReadFile(file); !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
@@ -72,7 +71,7 @@ func (in *Installer) EnsureCompiler(ctx context.Context) error {
 	if onPath("gcc")() && exists("/usr/include/stdlib.h") {
 		return nil
 	}
-	if err := in.alone(ctx, func() error { return in.aptInstall(ctx, []string{"gcc", "libc6-dev"}) }); err != nil {
+	if err := in.locked(ctx, func() error { return in.aptInstall(ctx, []string{"gcc", "libc6-dev"}) }); err != nil {
 		return fmt.Errorf("install a C compiler for the race detector: %w (to do it by hand: sudo apt-get install gcc libc6-dev)", err)
 	}
 	return nil

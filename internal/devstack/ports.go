@@ -124,9 +124,7 @@ func listen(port int) (net.Listener, error) {
 	return lc.Listen(context.Background(), "tcp4", address(port)) // binding does not wait
 }
 
-// FreeAddr is a loopback address for a program of the caller's own that belongs
-// to the stack. Nobody else gets it for as long as the stack lives, so that the
-// program can be restarted on it.
+// FreeAddr reserves a loopback address for as long as the stack lives, so that a program can be restarted on it.
 func (s *Stack) FreeAddr() (string, error) {
 	s.portsMu.Lock()
 	defer s.portsMu.Unlock()
@@ -137,5 +135,4 @@ func (s *Stack) FreeAddr() (string, error) {
 	return address(port), nil
 }
 
-// address is the loopback address of a port.
 func address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }

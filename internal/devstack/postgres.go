@@ -251,8 +251,7 @@ func EnsureRole(ctx context.Context, conn *pgx.Conn, name, attribute string) err
 
 func quote(name string) string { return pgx.Identifier{name}.Sanitize() }
 
-// PostgresPrograms is the directory with psql, pg_dump and the other programs of
-// the PostgreSQL that the stack runs.
+// PostgresPrograms is the directory of psql, pg_dump and the server's other programs.
 func (s *Stack) PostgresPrograms() string {
 	return filepath.Dir(s.Postgres().snapshot().Launch.Path)
 }

@@ -11,9 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// What is here puts an earlier state of PostgreSQL in the place of the newest,
-// on a new timeline, in the two ways that it happens: a base backup is
-// restored, or a standby that lacks the newest commits is promoted.
+// PostgreSQL loses commits in two ways: a base backup is restored, or a lagging standby is promoted.
 
 // PostgresBackup is a base backup of a stack's PostgreSQL.
 type PostgresBackup struct {

@@ -45,19 +45,11 @@ func readStat(pid int) (procStat, error) {
 	if !found || len(fields) < 20 {
 		return procStat{}, fmt.Errorf("process %d: unexpected /proc stat %q", pid, raw)
 	}
-	ppid, err := strconv.Atoi(fields[1])
-	if err != nil {
-		return procStat{}, fmt.Errorf("process %d: parent pid: %w", pid, err)
+	stat := procStat{state: fields[0][0]}
+	if _, err := fmt.Sscan(fields[1]+" "+fields[17]+" "+fields[19], &stat.ppid, &stat.threads, &stat.start); err != nil {
+		return procStat{}, fmt.Errorf("process %d: unexpected /proc stat %q: %w", pid, raw, err)
 	}
-	threads, err := strconv.Atoi(fields[17])
-	if err != nil {
-		return procStat{}, fmt.Errorf("process %d: number of threads: %w", pid, err)
-	}
-	start, err := strconv.ParseUint(fields[19], 10, 64)
-	if err != nil {
-		return procStat{}, fmt.Errorf("process %d: start time: %w", pid, err)
-	}
-	return procStat{state: fields[0][0], ppid: ppid, threads: threads, start: start}, nil
+	return stat, nil
 }
 
 func bootID() (string, error) {
@@ -80,9 +72,8 @@ func identify(pid int) (identity, error) {
 	return identity{PID: pid, Start: stat.start, Boot: boot}, nil
 }
 
-// alive reports whether this very process still runs. A zombie does not: it
-// only waits for its parent to collect it. But its first thread may be one while
-// others are still ending, and have its ports and files until then.
+// alive reports whether this very process still runs. A zombie counts as running until its last thread has ended,
+// since it holds its ports until then.
 func (id identity) alive() bool {
 	if id.PID <= 0 {
 		return false
@@ -131,13 +122,10 @@ func (id identity) signal(sig syscall.Signal) error {
 	return nil
 }
 
-// signalLimit bounds the wait for what a signal does. The kernel does it when
-// the process runs next, which may take its time on a busy machine.
+// signalLimit bounds the wait for a signal to take effect on a busy machine.
 const signalLimit = time.Minute
 
-// freeze suspends the process and returns it behind its children. It waits
-// until the process has stopped: before, it could make another child, and would
-// look as if it ran.
+// freeze suspends the process, so that it forks no more, and returns its children followed by itself.
 func (id identity) freeze() ([]identity, error) {
 	if err := id.signal(syscall.SIGSTOP); err != nil {
 		return nil, err

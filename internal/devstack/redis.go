@@ -17,9 +17,7 @@ const (
 
 const (
 	clusterNodes = 6
-	// clusterTimeout is cluster-node-timeout. A shorter one brings failovers that
-	// nobody asked for when two cores run a whole test suite, and so may this one: see
-	// [RedisCluster.BePatient].
+	// clusterTimeout is cluster-node-timeout. A busy machine may exceed it and cause a failover: see [RedisCluster.BePatient].
 	clusterTimeout = "5000"
 	// patientTimeout outlasts any pause of a busy machine. It also makes the nodes slow
 	// to tell each other of a change.

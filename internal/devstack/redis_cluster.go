@@ -135,8 +135,7 @@ func (s *Stack) bringUpCluster(ctx context.Context) error {
 	return nodes.WaitReady(ctx)
 }
 
-// form makes three masters and three replicas of six empty nodes. A file says
-// that it was done: nodes that belong to a cluster are never reset.
+// form joins six empty nodes into three masters and three replicas. A marker file keeps it from running twice.
 func (s *Stack) form(ctx context.Context, nodes RedisCluster) error {
 	mark := filepath.Join(nodes[0].Dir(), "formed")
 	if _, err := os.Stat(mark); !errors.Is(err, fs.ErrNotExist) {

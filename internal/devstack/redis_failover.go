@@ -11,17 +11,13 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// BePatient makes the nodes wait a minute for each other before they give one up for
-// dead: a busy machine may keep one from answering for seconds. Then no replica takes
-// over but by [RedisCluster.TakeOver].
+// BePatient raises the node time-out to a minute, so that only [RedisCluster.TakeOver] causes a failover.
 func (c RedisCluster) BePatient(ctx context.Context) error {
 	_, err := c.setTimeout(ctx, patientTimeout)
 	return err
 }
 
-// TakeOver puts a master's replica in its place, at once and without a vote, and
-// returns it. The master may be dead; the others learn of it a moment later. Writes
-// that the replica does not have yet are lost.
+// TakeOver promotes a master's replica without a vote and returns it. Writes that the replica lacks are lost.
 func (c RedisCluster) TakeOver(ctx context.Context, master *Service) (*Service, error) {
 	replica, err := askAny(c, func(node *redis.Client) (*Service, error) {
 		return c.shardMember(ctx, node, "replica", func(shard redis.ClusterShard) bool {

@@ -88,8 +88,7 @@ func (m *SlotMove) Rest(ctx context.Context) error {
 	}
 }
 
-// Finish moves what is left and gives the slot to its new owner: who asks the
-// old one is answered with MOVED from now on.
+// Finish moves the remaining keys and hands the slot over. The old owner answers MOVED from then on.
 func (m *SlotMove) Finish(ctx context.Context) error {
 	if err := m.Rest(ctx); err != nil {
 		return err

@@ -39,10 +39,8 @@ var jvmFlags = []string{
 	"--add-exports=java.base/sun.nio.ch=ALL-UNNAMED", "--add-opens=java.base/java.nio=ALL-UNNAMED", "--add-opens=java.base/jdk.internal.ref=ALL-UNNAMED",
 }
 
-// brokerDefaults: small files, no slow background services, no topics that
-// nobody created, and every retry delay 1 s (the first is 10 s by default). No
-// message is refused because the machine is slow: by default one is that waited
-// for 200 ms, and all are while the broker writes one for a second.
+// brokerDefaults give small files, no slow background services, no automatic topics and retry delays of 1 s. They also
+// turn off the time limits by which a broker on a slow machine refuses messages.
 var brokerDefaults = []string{
 	"brokerClusterName=" + clusterOfMQ, "brokerId=0", "brokerRole=ASYNC_MASTER", "flushDiskType=ASYNC_FLUSH",
 	"brokerIP1=127.0.0.1", "brokerIP2=127.0.0.1", "bindAddress=127.0.0.1",
@@ -90,8 +88,7 @@ func (s *Stack) bringUpRocketMQ(ctx context.Context) error {
 // BrokerReplica is the replica of the first broker; nil if the stack has none.
 func (s *Stack) BrokerReplica() *Service { return s.Service(brokerReplicaName) }
 
-// RocketMQ4 says whether the brokers are of 4.x, which has another ACL, no POP
-// and no replica that stands in for its master.
+// RocketMQ4 reports whether the brokers are 4.x: another ACL, no POP, and no replica that acts as master.
 func (s *Stack) RocketMQ4() bool { return strings.HasPrefix(s.NameServer().Version(), "4.") }
 
 func (s *Stack) defineNameServer(rec *record) error {
@@ -145,12 +142,6 @@ func (s *Stack) defineJava(rec *record, class, logConf string, conf []string, me
 	return nil
 }
 
-// nameServerReady: it answers a request, not only its port.
-func (s *Stack) nameServerReady(ctx context.Context) error {
-	_, err := s.registeredBrokers(ctx)
-	return err
-}
-
 // brokerReady makes the broker register at the name server and checks that it
 // did. Its own registration at boot is often lost and the next one comes 10 s
 // later; a change of its configuration registers it completely at once.
@@ -172,9 +163,8 @@ func (s *Stack) brokerReady(ctx context.Context, svc *Service) error {
 	return errors.New("the name server does not list it yet")
 }
 
-// brokerAnswers asks for what evidence is gathered with. In its first second a
-// broker fails at its own statistics, of which there are none yet. One that wants
-// to know who asks has answered.
+// brokerAnswers asks for the broker's statistics, which fail during its first second. A refusal by ACL counts as an
+// answer.
 func brokerAnswers(ctx context.Context, svc *Service) error {
 	peer := AdminPeer(svc)
 	defer peer.Close()
@@ -184,8 +174,7 @@ func brokerAnswers(ctx context.Context, svc *Service) error {
 	return nil
 }
 
-// registerBrokers makes every running broker register again, after the name
-// server lost what it knew.
+// registerBrokers registers the running brokers again after a restart of the name server.
 func (s *Stack) registerBrokers(ctx context.Context) error {
 	for _, svc := range s.Brokers() {
 		if !svc.Alive() || svc.snapshot().Process.stopped() {
@@ -215,8 +204,7 @@ func (s *Stack) registeredBrokers(ctx context.Context) (map[string]bool, error) 
 	return out, nil
 }
 
-// request asks a broker to do something, on a connection of its own: they are
-// few, and a broker that was restarted has closed the old ones.
+// request uses a new connection each time, because a restart of the broker closes the old ones.
 func request(ctx context.Context, broker *Service, code int, fields map[string]string, body []byte) error {
 	peer := AdminPeer(broker)
 	defer peer.Close()

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// kind says how a service is known to serve.
+// kind selects the readiness check of a service.
 type kind string
 
 const (
@@ -75,19 +75,11 @@ func (s *Service) snapshot() record {
 }
 
 // PID is the process id of the last start.
-func (s *Service) PID() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.rec.Process.PID
-}
+func (s *Service) PID() int { return s.snapshot().Process.PID }
 
 // Alive reports whether the process that was started last still runs, paused
 // or not.
-func (s *Service) Alive() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.rec.Process.alive()
-}
+func (s *Service) Alive() bool { return s.snapshot().Process.alive() }
 
 // Kill ends the process with SIGKILL, as a crash would, and returns when it is
 // gone. Its data stays. It is no error if it was already dead.
@@ -97,10 +89,6 @@ func (s *Service) Kill() error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.kill()
-}
-
-func (s *Service) kill() error {
 	if err := s.rec.Process.kill(); err != nil {
 		return fmt.Errorf("kill %s: %w", s.rec.Name, err)
 	}
@@ -226,7 +214,8 @@ func (s *Service) ready(ctx context.Context) error {
 	case kindPostgres:
 		return pingPostgres(ctx, postgresURL(s.Addr(), superuser, superuser))
 	case kindNameServer:
-		return s.stack.nameServerReady(ctx)
+		_, err := s.stack.registeredBrokers(ctx)
+		return err
 	case kindBroker:
 		return s.stack.brokerReady(ctx, s)
 	default:
@@ -241,8 +230,7 @@ func (e permanentError) Unwrap() error { return e.error }
 
 func permanent(err error) error { return permanentError{err} }
 
-// answerLimit bounds one request to a service that runs, outside of a poll, where nobody
-// asks again: a busy machine may leave a process waiting for seconds.
+// answerLimit bounds a request that is not repeated. A busy machine may delay it for seconds.
 const answerLimit = time.Minute
 
 // pollInterval is the pause between two questions, tryLimit bounds the first one.
@@ -251,9 +239,7 @@ const (
 	tryLimit     = 2 * time.Second
 )
 
-// poll repeats try until it returns nil or a permanent error, or until ctx
-// ends: then it returns the last error of try. After a try that ran out of time
-// the next one has twice as much: a busy machine may need it each time.
+// poll repeats try until it succeeds, fails permanently or ctx ends. Each time-out doubles the limit of the next try.
 func poll(ctx context.Context, try func(context.Context) error) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()

@@ -63,8 +63,7 @@ type Options struct {
 	BrokerSettings []string
 }
 
-// merge makes the options name all that either names. Extra settings belong to
-// the services that are started with them, so they are not merged.
+// merge adds the services of an earlier start to those of the options.
 func (o Options) merge(old parts) parts {
 	return parts{
 		Redis:    o.Redis || old.Redis,
@@ -447,8 +446,7 @@ func (s *Stack) removeData() error {
 // Dir is the stack's directory.
 func (s *Stack) Dir() string { return s.dir }
 
-// Shared says whether others use the stack too, so that none of its services can
-// be broken.
+// Shared reports whether others use the stack too. Its services cannot be broken then.
 func (s *Stack) Shared() bool { return s.shared }
 
 // Services are all services in the order in which they were first started.

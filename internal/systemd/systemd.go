@@ -1,18 +1,7 @@
-// Package systemd is the daemon's side of a service manager's protocol
-// (sd_notify(3)): systemd starts it with Type=notify and learns from it when it
-// is ready, what it is doing, that it reloads and that it stops.
+// Package systemd tells systemd when the daemon is ready, reloads and stops (sd_notify(3)), and feeds its watchdog.
 //
-// While it makes progress it feeds systemd's watchdog (WatchdogSec=). One that
-// does not is ended by systemd with SIGABRT, which leaves the stacks of all
-// goroutines in the log, and is started anew; a standby takes over meanwhile.
-//
-//	          READY            RELOADING … READY
-//	start ────────▶ ready ◀────────────────────▶ reloading
-//	                  │ WATCHDOG, STATUS
-//	                  ▼ STOPPING
-//	               stopping
-//
-// Without a service manager, that is without NOTIFY_SOCKET, nothing is sent.
+// systemd restarts a daemon that stops feeding it. Its SIGABRT leaves the stacks of all goroutines in the log.
+// Without NOTIFY_SOCKET nothing is sent.
 package systemd
 
 import (
@@ -26,9 +15,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 )
 
-// Notifier talks to the service manager that started the process. Its methods
-// return at once and may be called from any goroutine. A message that cannot be
-// sent is logged: the work goes on without it.
+// Notifier sends messages to systemd, and only logs a failure. It is safe for concurrent use.
 type Notifier struct {
 	log  *slog.Logger
 	send func(state string) error
@@ -47,7 +34,7 @@ func New(log *slog.Logger) *Notifier {
 	}}
 }
 
-// Ready says that the service works, or stands by to work, and what it does.
+// Ready reports that the service works or stands by. It stays ready: a lost lease shows only in the status line.
 func (n *Notifier) Ready(status string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -72,9 +59,8 @@ func (n *Notifier) Stopping(limit time.Duration) {
 	n.stopping = true
 }
 
-// Reload tells that the service reloads while do runs. It goes on as it was
-// then, also if do failed: what that was belongs into the log. A service that is
-// not ready yet reloads in silence, since its READY would come too early.
+// Reload announces a reload while do runs. Before [Notifier.Ready] it announces nothing, since a reload ends with
+// READY.
 func (n *Notifier) Reload(do func()) {
 	n.mu.Lock()
 	announced := n.ready
@@ -90,8 +76,7 @@ func (n *Notifier) Reload(do func()) {
 	}
 }
 
-// WatchdogInterval is how long the service manager waits for a sign of life,
-// 0 if it does not wait for any.
+// WatchdogInterval returns WatchdogSec=, or 0 if there is no watchdog.
 func WatchdogInterval() (time.Duration, error) {
 	interval, err := daemon.SdWatchdogEnabled(false)
 	if err != nil {
@@ -103,9 +88,8 @@ func WatchdogInterval() (time.Duration, error) {
 // feedsPerInterval leaves room for a feed that is late, and for one that is lost.
 const feedsPerInterval = 3
 
-// Watch feeds the watchdog until ctx ends, for as long as stalled reports
-// nothing. What it reports is logged once, when it begins. An interval of 0
-// feeds none: then what stalls is only logged.
+// Watch feeds the watchdog while stalled returns nil, until ctx ends. It logs each stall once. With an interval of 0
+// it only logs.
 func (n *Notifier) Watch(ctx context.Context, interval time.Duration, stalled func() error) {
 	pause := unwatchedPause
 	if interval > 0 {
@@ -120,9 +104,9 @@ func (n *Notifier) Watch(ctx context.Context, interval time.Duration, stalled fu
 		case err == nil && interval > 0:
 			n.feed()
 		case err != nil && !was && interval > 0:
-			n.log.Error("no progress: the service manager's watchdog is not fed and will restart this process", "error", err)
+			n.log.Error("jobs have stalled; systemd's watchdog will restart this process", "error", err)
 		case err != nil && !was:
-			n.log.Error("no progress: this process should be restarted, and nobody watches it", "error", err)
+			n.log.Error("jobs have stalled and there is no watchdog: restart this process", "error", err)
 		}
 		was = err != nil
 		select {
@@ -133,7 +117,7 @@ func (n *Notifier) Watch(ctx context.Context, interval time.Duration, stalled fu
 	}
 }
 
-// unwatchedPause is how often progress is looked at where nobody waits for it.
+// unwatchedPause is the time between two checks without a watchdog.
 const unwatchedPause = 15 * time.Second
 
 func (n *Notifier) feed() {
@@ -142,14 +126,14 @@ func (n *Notifier) feed() {
 	n.tell(daemon.SdNotifyWatchdog)
 }
 
-// tell sends one message, unless the service stops: the manager would take what
-// comes late for the state of a service that goes on. The caller holds mu.
+// tell sends one message. After STOPPING it sends nothing, or systemd would think the service goes on. The caller
+// holds mu.
 func (n *Notifier) tell(lines ...string) {
 	if n.stopping {
 		return
 	}
 	if err := n.send(strings.Join(lines, "\n")); err != nil {
-		n.log.Warn("the service manager could not be told", "message", lines[0], "error", err)
+		n.log.Warn("cannot notify systemd", "message", lines[0], "error", err)
 	}
 }
 

@@ -120,7 +120,7 @@ func TestWatchWithoutWatchdogLogs(t *testing.T) {
 		defer stop()
 		s.Watch(ctx, 0, func() error { return errors.New("job fencer: still running") })
 		s.want(t)
-		if n := strings.Count(s.log.String(), "nobody watches it"); n != 1 {
+		if n := strings.Count(s.log.String(), "there is no watchdog"); n != 1 {
 			t.Errorf("the stall is logged %d times:\n%s", n, s.log.String())
 		}
 	})
@@ -155,7 +155,7 @@ func TestSocket(t *testing.T) {
 	}
 	t.Setenv("NOTIFY_SOCKET", path+".gone")
 	n.Status("to nobody")
-	if !strings.Contains(log.String(), "could not be told") {
+	if !strings.Contains(log.String(), "cannot notify systemd") {
 		t.Errorf("a lost message is not logged: %s", log.String())
 	}
 }

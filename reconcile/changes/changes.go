@@ -5,6 +5,7 @@ package changes
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -21,10 +22,10 @@ type Diff struct {
 	Old    Run `json:"old"`
 	New    Run `json:"new"`
 
-	Appeared []reconcile.Finding `json:"new_findings"` // stand now and did not before
-	Gone     []reconcile.Finding `json:"gone"`         // do not stand any more: looked at again, or repaired
+	Appeared []reconcile.Finding `json:"new_findings"` // open now, and not before
+	Gone     []reconcile.Finding `json:"gone"`         // repaired, or checked again and not found
 	Persist  []reconcile.Finding `json:"persisting"`
-	// Unclear stood before, and the later run did not look: the check was not
+	// Unclear were open before, and the later run did not look: the check was not
 	// made there, or its scope could not be read.
 	Unclear []reconcile.Finding `json:"unclear"`
 	// Truncated names the checks of which one of the stored reports holds only a
@@ -40,7 +41,7 @@ type Run struct {
 	Mode       string            `json:"mode"`
 	FinishedAt time.Time         `json:"finished_at"`
 	Verdict    reconcile.Verdict `json:"verdict"`
-	Findings   int               `json:"findings"` // that stand
+	Findings   int               `json:"findings"` // not repaired
 }
 
 // The ways in which a scope differs.
@@ -77,31 +78,29 @@ func Between(before, after *reconcile.Report) Diff {
 		Schema: SchemaVersion, Old: runOf(before), New: runOf(after),
 		Appeared: []reconcile.Finding{}, Gone: []reconcile.Finding{}, Persist: []reconcile.Finding{}, Unclear: []reconcile.Finding{}, Truncated: []string{}, Scopes: []ScopeDiff{},
 	}
-	stood := standing(before)
-	stands := standing(after)
+	wasOpen := openFindings(before)
+	isOpen := openFindings(after)
 	for _, f := range after.Findings {
 		switch {
 		case !f.Stands():
-		case stood[keyOf(f)]:
+		case wasOpen[keyOf(f)]:
 			d.Persist = append(d.Persist, f)
 		default:
 			d.Appeared = append(d.Appeared, f)
 		}
 	}
-	saw := newSight(after)
+	later := coverageOf(after)
 	for _, f := range before.Findings {
 		switch {
-		case !f.Stands() || stands[keyOf(f)]:
-		case saw.again(f):
+		case !f.Stands() || isOpen[keyOf(f)]:
+		case later.rechecked(f):
 			d.Gone = append(d.Gone, f)
 		default:
 			d.Unclear = append(d.Unclear, f)
 		}
 	}
 	for _, omitted := range []map[string]int{before.Omitted, after.Omitted} {
-		for check := range omitted {
-			d.Truncated = append(d.Truncated, check)
-		}
+		d.Truncated = slices.AppendSeq(d.Truncated, maps.Keys(omitted))
 	}
 	slices.Sort(d.Truncated)
 	d.Truncated = slices.Compact(d.Truncated)
@@ -122,7 +121,7 @@ type key struct {
 
 func keyOf(f reconcile.Finding) key { return key{f.Check, f.Scope, f.Subject} }
 
-func standing(r *reconcile.Report) map[key]bool {
+func openFindings(r *reconcile.Report) map[key]bool {
 	keys := map[key]bool{}
 	for _, f := range r.Findings {
 		if f.Stands() {
@@ -132,24 +131,24 @@ func standing(r *reconcile.Report) map[key]bool {
 	return keys
 }
 
-// sight is what a run looked at.
-type sight struct {
+// coverage is what a run looked at.
+type coverage struct {
 	report     *reconcile.Report
 	scopes     map[reconcile.Scope]reconcile.Verdict
 	incomplete map[reconcile.Scope]bool
-	whole      bool // something that concerns every scope could not be read
+	allUnread  bool // something that concerns every scope could not be read
 	repaired   map[key]bool
 	members    map[string]bool // the checks that look at members
 }
 
-func newSight(r *reconcile.Report) sight {
-	s := sight{report: r, scopes: map[reconcile.Scope]reconcile.Verdict{}, incomplete: map[reconcile.Scope]bool{}, repaired: map[key]bool{}, members: map[string]bool{}}
+func coverageOf(r *reconcile.Report) coverage {
+	s := coverage{report: r, scopes: map[reconcile.Scope]reconcile.Verdict{}, incomplete: map[reconcile.Scope]bool{}, repaired: map[key]bool{}, members: map[string]bool{}}
 	for _, row := range r.Scopes {
 		s.scopes[row.Scope] = row.Verdict
 	}
 	for _, i := range r.Incomplete {
 		if i.Scope == nil {
-			s.whole = true
+			s.allUnread = true
 		} else {
 			s.incomplete[*i.Scope] = true
 		}
@@ -167,13 +166,12 @@ func newSight(r *reconcile.Report) sight {
 	return s
 }
 
-// again says whether the run would name the finding if it still stood. A quick
-// run looks at the members of scopes with drift alone.
-func (s sight) again(f reconcile.Finding) bool {
+// rechecked reports whether the run would have found f again. A quick run reads members only in scopes with drift.
+func (s coverage) rechecked(f reconcile.Finding) bool {
 	if s.repaired[keyOf(f)] {
 		return true
 	}
-	if _, made := s.report.Summary[f.Check]; !made || s.whole || s.incomplete[f.Scope] || s.report.Omitted[f.Check] > 0 {
+	if _, made := s.report.Summary[f.Check]; !made || s.allUnread || s.incomplete[f.Scope] || s.report.Omitted[f.Check] > 0 {
 		return false
 	}
 	verdict, there := s.scopes[f.Scope]
@@ -185,20 +183,12 @@ func (s sight) again(f reconcile.Finding) bool {
 
 func scopesBetween(before, after []reconcile.ScopeReport) []ScopeDiff {
 	was, is := byScope(before), byScope(after)
-	var all []reconcile.Scope
-	for s := range was {
-		all = append(all, s)
-	}
-	for s := range is {
-		if _, both := was[s]; !both {
-			all = append(all, s)
-		}
-	}
+	all := slices.AppendSeq(slices.Collect(maps.Keys(was)), maps.Keys(is))
 	slices.SortFunc(all, func(a, b reconcile.Scope) int {
 		return cmp.Or(cmp.Compare(a.ActivityID, b.ActivityID), cmp.Compare(a.SKUID, b.SKUID), cmp.Compare(a.Version, b.Version), cmp.Compare(a.Bucket, b.Bucket))
 	})
 	var diffs []ScopeDiff
-	for _, s := range all {
+	for _, s := range slices.Compact(all) {
 		old, had := was[s]
 		now, has := is[s]
 		d := ScopeDiff{Scope: s, Change: ScopeChanged, Verdict: Changed{old.Verdict, now.Verdict}, Numbers: []NumberDiff{}}

@@ -22,8 +22,8 @@ func writeJSON(w io.Writer, r *reconcile.Report, _ tally) error {
 // The kinds of rows in JSON Lines and CSV.
 const (
 	rowFinding    = "finding"
-	rowIncomplete = "incomplete" // what was not read is a row too: no rows must mean no contradiction
-	rowNotMade    = "not_made"   // and so is a check that had nothing to compare
+	rowIncomplete = "incomplete" // what could not be read: an empty file must mean that nothing is wrong
+	rowNotMade    = "not_made"   // a check that had nothing to compare
 	rowOmitted    = "omitted"    // findings that a stored report counts and does not contain
 )
 
@@ -35,37 +35,35 @@ type line struct {
 }
 
 func writeJSONL(w io.Writer, r *reconcile.Report, _ tally) error {
-	enc := encoder(w)
+	var lines []any
 	head := func(kind string) line { return line{r.Schema, r.RunID, kind} }
 	for _, f := range r.Findings {
-		if err := enc.Encode(struct {
+		lines = append(lines, struct {
 			line
 			reconcile.Finding
-		}{head(rowFinding), f}); err != nil {
-			return err
-		}
+		}{head(rowFinding), f})
 	}
 	for _, i := range r.Incomplete {
-		if err := enc.Encode(struct {
+		lines = append(lines, struct {
 			line
 			reconcile.Incomplete
-		}{head(rowIncomplete), i}); err != nil {
-			return err
-		}
+		}{head(rowIncomplete), i})
 	}
 	for _, n := range notMadeRows(r) {
-		if err := enc.Encode(struct {
+		lines = append(lines, struct {
 			line
 			notMadeRow
-		}{head(rowNotMade), n}); err != nil {
-			return err
-		}
+		}{head(rowNotMade), n})
 	}
 	for _, o := range omittedRows(r) {
-		if err := enc.Encode(struct {
+		lines = append(lines, struct {
 			line
 			omittedRow
-		}{head(rowOmitted), o}); err != nil {
+		}{head(rowOmitted), o})
+	}
+	enc := encoder(w)
+	for _, l := range lines {
+		if err := enc.Encode(l); err != nil {
 			return err
 		}
 	}
@@ -189,7 +187,7 @@ func (c csvRow) cells(runID string) ([]string, error) {
 		cells = append(cells, text)
 	}
 	for i := range cells {
-		cells[i] = inert(cells[i])
+		cells[i] = escapeFormula(cells[i])
 	}
 	return cells, nil
 }
@@ -206,16 +204,14 @@ func compact(values map[string]any) (string, error) {
 	return strings.TrimSuffix(b.String(), "\n"), nil
 }
 
-// inert keeps a spreadsheet from taking a cell for a formula: one that begins
-// like a formula, in full-width characters too, gets a quote before it.
-func inert(cell string) string {
+// escapeFormula puts a quote before a cell that a spreadsheet would run as a formula.
+func escapeFormula(cell string) string {
 	if cell != "" && strings.ContainsRune("=+-@\t\r\n\uFF1D\uFF0B\uFF0D\uFF20", []rune(cell)[0]) {
 		return "'" + cell
 	}
 	return cell
 }
 
-// pretty is evidence as a person reads it.
 func pretty(value any) (string, error) {
 	text, err := json.MarshalIndent(value, "", "  ")
 	return string(text), err

@@ -128,8 +128,8 @@ var numberHeads = []string{"Initial", "Available", "Reserved", "Released", "Pend
 
 func pageCheckOf(c checkTally) (pageCheck, error) {
 	shown := pageCheck{
-		ID: c.ID, Severity: string(c.Severity), Compares: c.Compares, Advice: spans(c.Advice), Standing: c.standing, Repaired: c.repaired,
-		More: max(c.standing+c.repaired-min(len(c.findings), pageFindings), 0),
+		ID: c.ID, Severity: string(c.Severity), Compares: c.Compares, Advice: spans(c.Advice), Standing: c.open, Repaired: c.repaired,
+		More: max(c.open+c.repaired-min(len(c.findings), pageFindings), 0),
 	}
 	for _, f := range c.findings[:min(len(c.findings), pageFindings)] {
 		row := pageFinding{
@@ -150,7 +150,6 @@ func pageCheckOf(c checkTally) (pageCheck, error) {
 	return shown, nil
 }
 
-// worstFirst orders scopes by what a person looks for; the rest as it is.
 func worstFirst(scopes []reconcile.ScopeReport) []reconcile.ScopeReport {
 	order := []reconcile.Verdict{reconcile.VerdictDrift, reconcile.VerdictIncomplete, reconcile.VerdictConsistent}
 	sorted := slices.Clone(scopes)
@@ -160,7 +159,7 @@ func worstFirst(scopes []reconcile.ScopeReport) []reconcile.ScopeReport {
 	return sorted
 }
 
-// charts are those that have something to show.
+// charts leaves out the empty ones.
 func charts(r *reconcile.Report, t tally) []pageChart {
 	var all []pageChart
 	add := func(heading, note string, b chart.Bars) {
@@ -189,9 +188,9 @@ var chartClass = map[reconcile.Severity]int{
 func findingsChart(t tally) chart.Bars {
 	b := chart.Bars{ID: "chart-findings", Description: t.findingsText(), Series: []string{"findings"}}
 	for _, c := range t.checks {
-		if c.standing > 0 {
+		if c.open > 0 {
 			b.Groups = append(b.Groups, chart.Group{
-				Label: fmt.Sprintf("%s (%s)", c.ID, c.Severity), Values: []float64{float64(c.standing)}, Class: chartClass[c.Severity],
+				Label: fmt.Sprintf("%s (%s)", c.ID, c.Severity), Values: []float64{float64(c.open)}, Class: chartClass[c.Severity],
 			})
 		}
 	}

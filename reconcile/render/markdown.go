@@ -3,14 +3,14 @@ package render
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// markdownRows bounds the findings of each check, and each other list: what
-// is pasted into a ticket is read there.
+// markdownRows keeps each list short enough for a ticket.
 const markdownRows = 20
 
 func writeMarkdown(w io.Writer, r *reconcile.Report, t tally) error {
@@ -44,7 +44,6 @@ func writeMarkdown(w io.Writer, r *reconcile.Report, t tally) error {
 	return err
 }
 
-// markdown is a document that is being written.
 type markdown struct{ strings.Builder }
 
 func (m *markdown) printf(format string, args ...any) { fmt.Fprintf(m, format, args...) }
@@ -71,12 +70,12 @@ func (m *markdown) findings(t tally) {
 	}
 	var rows [][]string
 	for _, c := range t.checks {
-		rows = append(rows, []string{code(c.ID), plain(string(c.Severity)), strconv.Itoa(c.standing), strconv.Itoa(c.repaired)})
+		rows = append(rows, []string{code(c.ID), plain(string(c.Severity)), strconv.Itoa(c.open), strconv.Itoa(c.repaired)})
 	}
 	m.printf("### Findings\n\n")
 	m.table([]string{"Check", "Severity", "Stand", "Repaired"}, rows)
 	for _, c := range t.checks {
-		m.printf("#### %s (%d)\n\n", code(c.ID), c.standing)
+		m.printf("#### %s (%d)\n\n", code(c.ID), c.open)
 		rows := make([][]string, 0, markdownRows)
 		for _, f := range c.findings[:min(len(c.findings), markdownRows)] {
 			rows = append(rows, []string{
@@ -84,11 +83,10 @@ func (m *markdown) findings(t tally) {
 			})
 		}
 		m.table([]string{"Scope", "Subject", "Finding", "Rounds", "Repair"}, rows)
-		m.rest(c.standing + c.repaired - len(rows))
+		m.rest(c.open + c.repaired - len(rows))
 	}
 }
 
-// repairCell is what became of a repair and what there is to say of it.
 func repairCell(r reconcile.Repair) string {
 	state := repairText(r)
 	switch {
@@ -138,15 +136,11 @@ func (m *markdown) scopes(r *reconcile.Report) {
 		rows = append(rows, append(row, plain(scopeVerdict(s))))
 	}
 	m.printf("### Scopes\n\n")
-	m.table([]string{
-		"Scope", "Initial", "Available", "Reserved", "Released", "Pending", "Expiry", "Active", "Cancelled", "Deviation", "Verdict",
-	}, rows)
+	m.table(slices.Concat([]string{"Scope"}, numberHeads, []string{"Verdict"}), rows)
 	m.rest(len(r.Scopes) - len(rows))
 }
 
-// special are the characters that mean something in Markdown, and the entities
-// that mean the same where no backslash helps: a value makes no HTML, no link,
-// no mention and no other cell.
+// special escapes a value, so that it makes no markup, link, mention or table cell.
 var special = strings.NewReplacer(
 	`\`, `\\`, "|", `\|`, "`", "\\`", "*", `\*`, "_", `\_`, "[", `\[`, "]", `\]`, "~", `\~`, "#", `\#`, "!", `\!`,
 	"&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "&#64;", "://", "&#58;//", "www.", "www&#46;",

@@ -1,12 +1,7 @@
-// Package render writes the report of a reconciliation: as a table for a
-// terminal, as the JSON of interface §5, as JSON Lines, CSV, Markdown or a
-// self-contained page. The formats are described in docs/reports.md.
+// Package render writes the report of a reconciliation in the formats of docs/reports.md.
 //
-// All formats show one [tally], which is derived from the report once: none of
-// them counts by itself, so they cannot disagree. What is shown to people is
-// bounded and says how much is left out; JSON, JSON Lines and CSV have every
-// row of the report. Values come from Redis and PostgreSQL, where anything may
-// stand: each format escapes them.
+// All formats take their counts from one tally, so they cannot disagree. Those for people are bounded and say what
+// they leave out; JSON, JSON Lines and CSV have every row. Every format escapes the values, which are untrusted.
 package render
 
 import (
@@ -47,9 +42,8 @@ func Formats() []string {
 	return []string{FormatTable, FormatJSON, FormatJSONL, FormatCSV, FormatMarkdown, FormatHTML}
 }
 
-// Write writes the report in one of the [Formats]. A report whose parts
-// contradict each other is written all the same, and is an error: nobody may
-// take it for consistent.
+// Write writes the report in one of the [Formats]. If the report contradicts itself, it is written and an error is
+// returned.
 func Write(w io.Writer, format string, r *reconcile.Report) error {
 	write, known := writers[format]
 	if !known {
@@ -102,9 +96,9 @@ func Verify(r *reconcile.Report) error {
 	return nil
 }
 
-// tally is what the formats for people say of a report in numbers.
+// tally counts a report.
 type tally struct {
-	standing   int
+	open       int
 	repaired   int
 	incomplete int
 	omitted    int // findings that the report does not contain
@@ -116,7 +110,7 @@ type tally struct {
 // checkTally is one check with its findings.
 type checkTally struct {
 	reconcile.Check
-	standing int
+	open     int
 	repaired int
 	findings []reconcile.Finding // those that stand first
 }
@@ -132,8 +126,8 @@ func tallyOf(r *reconcile.Report) tally {
 	}
 	for check, n := range r.Summary {
 		if n > 0 {
-			of(check).standing = n
-			t.standing += n
+			of(check).open = n
+			t.open += n
 		}
 	}
 	for _, n := range r.Omitted {
@@ -189,7 +183,7 @@ func severityOf(check string) reconcile.Severity { return checkOf(check).Severit
 
 // findingsText is how many findings there are, in words.
 func (t tally) findingsText() string {
-	text := count(t.standing, "finding")
+	text := count(t.open, "finding")
 	if t.repaired > 0 {
 		text += fmt.Sprintf(", %d repaired", t.repaired)
 	}
@@ -215,11 +209,9 @@ func (t tally) scopesText() string {
 	return fmt.Sprintf("%d: %s", total, strings.Join(parts, ", "))
 }
 
-// Steps are what a person does about the report, the most urgent first; code is
-// within backquotes.
+// Steps lists what to do about the report, the most urgent first. Commands are in backquotes.
 func Steps(r *reconcile.Report) []string { return nextSteps(r, tallyOf(r)) }
 
-// nextSteps are what a person does about the report, the most urgent first.
 func nextSteps(r *reconcile.Report, t tally) []string {
 	var steps []string
 	if t.incomplete > 0 {
@@ -247,8 +239,8 @@ func nextSteps(r *reconcile.Report, t tally) []string {
 		steps = append(steps, "Waiting for approval: "+count(pending, "repair")+": `reconciler task list`")
 	}
 	for _, c := range t.checks {
-		if c.standing > 0 && c.Advice != "" {
-			steps = append(steps, fmt.Sprintf("%s (%d): %s.", c.ID, c.standing, c.Advice))
+		if c.open > 0 && c.Advice != "" {
+			steps = append(steps, fmt.Sprintf("%s (%d): %s.", c.ID, c.open, c.Advice))
 		}
 	}
 	if t.repaired > 0 {
@@ -299,7 +291,7 @@ func count(n int, noun string) string {
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
-// ScopeText names a scope, or all of them where it is of none in particular.
+// ScopeText returns the scope's tag, or "all" for no scope.
 func ScopeText(s *reconcile.Scope) string {
 	if s == nil || *s == (reconcile.Scope{}) {
 		return "all"

@@ -229,7 +229,7 @@ func random(t *rapid.T) *reconcile.Report {
 
 // seen is what a format says of a report, counted in what it wrote.
 type seen struct {
-	standing   map[string]int // by check
+	open       map[string]int // by check
 	incomplete int
 	verdict    reconcile.Verdict // "" where the format has none
 }
@@ -244,7 +244,7 @@ var readers = map[string]func(t rapid.TB, written string, r *reconcile.Report) s
 		return countRows(&r)
 	},
 	render.FormatJSONL: func(t rapid.TB, written string, r *reconcile.Report) seen {
-		s := seen{standing: map[string]int{}}
+		s := seen{open: map[string]int{}}
 		dec := json.NewDecoder(strings.NewReader(written))
 		for {
 			var line struct {
@@ -271,7 +271,7 @@ var readers = map[string]func(t rapid.TB, written string, r *reconcile.Report) s
 		return s
 	},
 	render.FormatCSV: func(t rapid.TB, written string, _ *reconcile.Report) seen {
-		s := seen{standing: map[string]int{}}
+		s := seen{open: map[string]int{}}
 		rows, err := csv.NewReader(strings.NewReader(written)).ReadAll()
 		if err != nil {
 			t.Fatal(err)
@@ -291,10 +291,10 @@ var readers = map[string]func(t rapid.TB, written string, r *reconcile.Report) s
 		return s
 	},
 	render.FormatMarkdown: func(t rapid.TB, written string, r *reconcile.Report) seen {
-		s := seen{standing: map[string]int{}, verdict: reconcile.Verdict(match(t, written, `^## Reconciliation: (\w+)\n`))}
+		s := seen{open: map[string]int{}, verdict: reconcile.Verdict(match(t, written, `^## Reconciliation: (\w+)\n`))}
 		_, _ = fmt.Sscan(match(t, written, `(?m)^\| Incomplete \| (\d+) \|$`), &s.incomplete)
 		for _, m := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| [a-z]* \\| (\\d+) \\| \\d+ \\|$").FindAllStringSubmatch(written, -1) {
-			s.standing[m[1]], _ = strconv.Atoi(m[2])
+			s.open[m[1]], _ = strconv.Atoi(m[2])
 			section := match(t, written, "(?s)\n#### `"+m[1]+"` \\("+m[2]+"\\)\n\n(.*?)(?:\n\n|\n\\z)")
 			shown := 0
 			for _, f := range r.Findings {
@@ -309,10 +309,10 @@ var readers = map[string]func(t rapid.TB, written string, r *reconcile.Report) s
 		return s
 	},
 	render.FormatHTML: func(t rapid.TB, written string, _ *reconcile.Report) seen {
-		s := seen{standing: map[string]int{}, verdict: reconcile.Verdict(match(t, written, `<h1>Reconciliation: (\w+)</h1>`))}
+		s := seen{open: map[string]int{}, verdict: reconcile.Verdict(match(t, written, `<h1>Reconciliation: (\w+)</h1>`))}
 		_, _ = fmt.Sscan(match(t, written, `<dt>Incomplete</dt><dd>(\d+)</dd>`), &s.incomplete)
 		for _, m := range regexp.MustCompile(`<code>([a-z_]+)</code> <span class="count">(\d+) stand`).FindAllStringSubmatch(written, -1) {
-			s.standing[m[1]], _ = strconv.Atoi(m[2])
+			s.open[m[1]], _ = strconv.Atoi(m[2])
 		}
 		return s
 	},
@@ -323,7 +323,7 @@ var readers = map[string]func(t rapid.TB, written string, r *reconcile.Report) s
 		}
 		s := countRows(r) // the table has no counts by check: its total is compared
 		total := 0
-		for _, n := range s.standing {
+		for _, n := range s.open {
 			total += n
 		}
 		if m[2] != strconv.Itoa(len(r.Scopes)) || m[3] != strconv.Itoa(total) {
@@ -341,13 +341,13 @@ func (s *seen) add(kind, check string, repaired bool, n int) {
 		s.incomplete++
 	case kind == "not_made":
 	case !repaired:
-		s.standing[check] += n
+		s.open[check] += n
 	}
 }
 
 // countRows counts the rows, and not the summary.
 func countRows(r *reconcile.Report) seen {
-	s := seen{standing: map[string]int{}, incomplete: len(r.Incomplete), verdict: r.Verdict}
+	s := seen{open: map[string]int{}, incomplete: len(r.Incomplete), verdict: r.Verdict}
 	for _, f := range r.Findings {
 		s.add("finding", f.Check, !f.Stands(), 1)
 	}
@@ -375,14 +375,14 @@ func TestAllFormatsAgree(t *testing.T) {
 		r := random(t)
 		for format, read := range readers {
 			got := read(t, write(t, format, r), r)
-			for check, n := range got.standing {
+			for check, n := range got.open {
 				if n != r.Summary[check] {
 					t.Fatalf("%s shows %d of %s, the summary says %d", format, n, check, r.Summary[check])
 				}
 			}
 			for check, n := range r.Summary {
-				if n != got.standing[check] {
-					t.Fatalf("%s shows %d of %s, the summary says %d", format, got.standing[check], check, n)
+				if n != got.open[check] {
+					t.Fatalf("%s shows %d of %s, the summary says %d", format, got.open[check], check, n)
 				}
 			}
 			if got.incomplete != len(r.Incomplete) || (got.verdict != "" && got.verdict != r.Verdict) {

@@ -125,7 +125,6 @@ func (c *pair) reset() {
 	}
 }
 
-// current are the faults now in force.
 func (p *Proxy) current() (f Faults, epoch int, changed <-chan struct{}, closed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -258,7 +257,7 @@ func (f Faults) slow(n int) time.Duration {
 	return f.Delay + time.Duration(n)*time.Second/time.Duration(f.BytesPerSecond)
 }
 
-// lost is how long a chunk is late that may have been lost.
+// lost draws the delay of a chunk: Resend if it is lost, else 0.
 func (f Faults) lost() time.Duration {
 	if rand.Float64() >= f.Loss { //nolint:gosec // which one is lost is no secret
 		return 0

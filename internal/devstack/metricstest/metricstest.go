@@ -85,14 +85,12 @@ func rows(tb testing.TB, part string) Page {
 // Names are the page's metrics, sorted.
 func (p Page) Names() []string { return slices.Sorted(maps.Keys(p)) }
 
-// Missing are the page's metrics that are not exported, of those that are
-// wanted.
+// Missing lists the wanted metrics of the page that are not exported.
 func (p Page) Missing(exported map[string]*dto.MetricFamily, wanted func(Documented) bool) []string {
 	return slices.DeleteFunc(p.Names(), func(name string) bool { return exported[name] != nil || !wanted(p[name]) })
 }
 
-// Check wants each exported metric to be on the page with its type and labels,
-// and no label's value to contain one of the ids or to be a reservation's.
+// Check fails unless each exported metric is on the page with its type and labels, and no label holds an id.
 func (p Page) Check(tb testing.TB, exported map[string]*dto.MetricFamily, ids ...string) {
 	tb.Helper()
 	for name, family := range exported {

@@ -36,8 +36,7 @@ func Postgres(url string) config.Postgres {
 	return config.Postgres{URL: url, ConnectTimeout: stacktest.Patience, StatementTimeout: stacktest.Patience}
 }
 
-// Patient gives the daemon's services the time that they need on a busy machine: for a
-// test in which nothing is to fail by itself.
+// Patient raises the daemon's time limits, so that a busy machine fails nothing.
 func Patient(c *config.Config) {
 	const limit = stacktest.Patience
 	c.Redis.DialTimeout, c.Redis.CommandTimeout = limit, limit
@@ -50,7 +49,7 @@ func Patient(c *config.Config) {
 // begun is when each version was written first, keyed by the scope of its bucket 0.
 var begun sync.Map
 
-// times are those of one version, the same wherever and whenever it is written.
+// times returns the same times for every call with one version.
 func times(of reservation.Scope) (starts, ends, retention time.Time) {
 	of.Bucket = 0
 	first, _ := begun.LoadOrStore(of, time.Now().UTC().Truncate(time.Second))
@@ -58,8 +57,7 @@ func times(of reservation.Scope) (starts, ends, retention time.Time) {
 	return now.Add(-time.Minute), now.Add(time.Hour), now.Add(24 * time.Hour)
 }
 
-// Open registers the version of a scope, provisions it and puts it into the
-// shop. units are those of its buckets, from bucket 0 on, which of names.
+// Open registers, provisions and stocks a version. of is its bucket 0, and units has one entry for each bucket.
 func Open(tb testing.TB, databaseURL string, db Execer, scripts *lua.Runner, of reservation.Scope, units ...int64) {
 	tb.Helper()
 	Register(tb, databaseURL, of, units...)
@@ -67,7 +65,7 @@ func Open(tb testing.TB, databaseURL string, db Execer, scripts *lua.Runner, of 
 	Stock(tb, db, of, sum(units))
 }
 
-// Scripts are the scripts behind a client.
+// Scripts returns a script runner on the client.
 func Scripts(tb testing.TB, client redis.UniversalClient) *lua.Runner {
 	tb.Helper()
 	scripts, err := lua.NewRunner(client)

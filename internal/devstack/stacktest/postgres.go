@@ -50,9 +50,8 @@ func EmptyDatabase(tb testing.TB, stack *devstack.Stack) string {
 	})
 }
 
-// whenUnused runs a statement that refuses a database in which somebody is. The
-// server waits for 5 s until its own vacuum and what is ending have left, which
-// may be too short on a busy machine.
+// whenUnused repeats a statement while its database is in use. The server itself waits only 5 s for autovacuum and
+// closing connections, which is too short on a busy machine.
 func whenUnused(ctx context.Context, conn *pgx.Conn, statement string) error {
 	for {
 		_, err := conn.Exec(ctx, statement)
@@ -116,7 +115,7 @@ func ensureTemplate(ctx context.Context, conn *pgx.Conn, stack *devstack.Stack) 
 	})
 }
 
-// migrationsHash is over the sources, SQL and Go: both decide what is created.
+// migrationsHash covers both the SQL and the Go sources.
 var migrationsHash = sync.OnceValues(func() (string, error) {
 	root, err := devstack.ModuleRoot()
 	if err != nil {

@@ -28,8 +28,7 @@ import (
 // is; .run/test of the module if it is not set.
 const DirVariable = "DEVSTACK_TEST_DIR"
 
-// Patience is how long a client of a test waits for a healthy server: a busy machine
-// may let both of them wait for seconds, and most clients do not ask again.
+// Patience is how long a test's client waits for a healthy server on a busy machine.
 const Patience = time.Minute
 
 // setupLimit bounds what a helper here does before its test begins.
@@ -148,8 +147,7 @@ func Topic(tb testing.TB, stack *devstack.Stack, queues int) (topic, group strin
 	return topic, group
 }
 
-// RedisTarget is one of the servers on which everything that runs in Redis has
-// to work.
+// RedisTarget is a standalone server or a cluster. Everything must work on both.
 type RedisTarget struct {
 	Name    string // "standalone" or "cluster"
 	Version string

@@ -85,7 +85,7 @@ func (f *stackFlags) up(ctx context.Context, dir string, log io.Writer) (*devsta
 	if err != nil {
 		return nil, err
 	}
-	if f.forTests { // nobody may break this cluster: what looked like a failure would be a busy machine
+	if f.forTests { // a busy machine must not cause a failover of the shared cluster
 		if err := stack.Cluster().BePatient(ctx); err != nil {
 			return nil, err
 		}
