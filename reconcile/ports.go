@@ -201,3 +201,11 @@ type Order struct {
 	Status        OrderStatus
 	ClaimedAt     time.Time // zero: not known
 }
+
+// Authority knows whether the PostgreSQL at hand is the one that decides
+// (protocol §1). The orders of any other prove nothing, even where the numbers agree.
+type Authority interface {
+	// Decides fails if PostgreSQL is another one, may not show all orders, or cannot be
+	// asked. unknown has an entry for each scope: why Redis could not say, or nil.
+	Decides(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error)
+}

@@ -328,7 +328,3 @@ func (p *sets) suspectAgain(s Suspect) {
 	}
 	p.suspects[of.origin()] = &of
 }
-
-// Resumable says whether the run was told to stop and left what another run
-// continues from.
-func (r *Report) Resumable() bool { return r.resumable }

@@ -316,3 +316,36 @@ func (v Version) registered(bucket int64) bool {
 	}
 	return false
 }
+
+// readAuthority fails the scopes that cannot be compared with this PostgreSQL,
+// and says whether anything of the SKU can.
+func (r *reader) readAuthority(ctx context.Context, k *skuReading) bool {
+	if r.authority == nil || len(k.scopes) == 0 {
+		return true
+	}
+	unknown, err := r.authority.Decides(ctx, names(k.scopes))
+	if err != nil {
+		failAll(k.scopes, SourcePostgres, err)
+		k.failStrays(SourcePostgres, err)
+		return false
+	}
+	for i, err := range unknown {
+		if err != nil {
+			k.scopes[i].fail(SourceRedis, err.Error())
+		}
+	}
+	return true
+}
+
+// closed says whether the version is closed, by either side.
+func (s *scopeReading) closed() bool { return s.state == "CLOSED" || s.bucket.State == "CLOSED" }
+
+// differs says whether two readings show other numbers.
+func (s *scopeReading) differs(later *scopeReading) bool {
+	return (s.stock != nil && later.stock != nil && *s.stock != *later.stock) ||
+		(s.counted && later.counted && (s.active != later.active || s.canceled != later.canceled))
+}
+
+type skuName struct{ activityID, skuID string }
+
+func (k *skuReading) name() skuName { return skuName{k.sku.ActivityID, k.sku.SKUID} }

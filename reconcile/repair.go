@@ -3,104 +3,12 @@ package reconcile
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
-
-// Mender changes Redis, each time by a script that is keyed, idempotent and
-// checks its reason again. Each reply has its own error.
-type Mender interface {
-	// Apply runs the effects, each chain in its order.
-	Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied
-	// RestoreOrders rebuilds reservations from their orders.
-	RestoreOrders(ctx context.Context, requests []RestoreRequest) []RestoreReply
-	// MarkUsers points the users' markers at reservations, if they are still
-	// those that were seen.
-	MarkUsers(ctx context.Context, requests []MarkRequest) []MarkReply
-	// PublishAvailable tells gateways that units came free.
-	PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-}
-
-// RestoreRequest is a reservation as its order proves it.
-type RestoreRequest struct {
-	Ref
-	Order reservation.Order
-}
-
-// RestoreReply is what became of a restore.
-type RestoreReply struct {
-	Done      bool
-	Deficit   bool   // it takes a unit, and none is left
-	Code      string // the script's, by name
-	Available int64  // afterwards
-	Err       error
-}
-
-// MarkRequest is the marker of a reservation's user.
-type MarkRequest struct {
-	Ref
-	UserID string
-	Seen   string // "" for none
-}
-
-// MarkReply is what became of a marker.
-type MarkReply struct {
-	Done bool
-	Code string
-	Err  error
-}
-
-// Guard says what may be changed now.
-type Guard interface {
-	// MayMoveStock is an error while nothing may be released: the order trigger
-	// is not in place, or PostgreSQL is not the one it was (protocol §1).
-	MayMoveStock(ctx context.Context) error
-	// MayChange is an error while the mode is observe: it may be switched while a
-	// run goes on, and is asked before every page.
-	MayChange(ctx context.Context) error
-	// HeldScopes are those that a person holds: nothing changes them.
-	HeldScopes(ctx context.Context) ([]reservation.Scope, error)
-	// Refence claims RELEASED reservations as FENCED again.
-	Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	// AfterRelease says whether a task order_after_release stands, or may
-	// stand, for a reservation: then its request result proves nothing.
-	AfterRelease(ctx context.Context, ref Ref) (bool, error)
-}
-
-// Trail keeps what repairs did.
-type Trail interface {
-	// NoteRepairs adds an entry for each repair to the audit trail: all, or none.
-	NoteRepairs(ctx context.Context, notes []RepairNote) error
-}
-
-// RepairStage tells the two entries of a repair apart.
-type RepairStage string
-
-// Without the first entry nothing is changed; a first one without a second is a
-// repair that was cut off.
-const (
-	RepairStarted RepairStage = "repair_started"
-	RepairEnded   RepairStage = "repair_ended"
-)
-
-// RepairNote is one entry of the audit trail.
-type RepairNote struct {
-	Stage   RepairStage
-	Actor   string // RepairOptions.Actor
-	RunID   string
-	Check   string
-	Scope   reservation.Scope
-	Subject string
-	Why     string // the finding
-	Outcome string // of an ended one: done, failed or none, and what of it
-	Before  map[string]any
-	After   map[string]any // of an ended one
-}
 
 // RepairOptions say what a run may put right.
 type RepairOptions struct {
@@ -311,34 +219,6 @@ func (p *repairer) held(ctx context.Context) (map[reservation.Scope]bool, error)
 	return held, err
 }
 
-// page repairs some findings of one step. Everything is read again first: what
-// is not there any more, or is held by now, is left alone.
-func (p *repairer) page(ctx context.Context, items []*item) {
-	held, err := p.held(ctx)
-	items = slices.DeleteFunc(items, func(i *item) bool {
-		switch {
-		case err != nil:
-			i.finding.skip("which scopes are held is not known: " + oneLine(err.Error()))
-		case held[i.finding.Scope.Reservation()]:
-			i.finding.skip("a person holds the scope")
-		default:
-			return false
-		}
-		return true
-	})
-	items = p.readAgain(ctx, items)
-	if len(items) == 0 {
-		return
-	}
-	p.noted(ctx, items, func(ctx context.Context) {
-		for i, v := range p.sets.views(ctx, queriesOf(p.carry(ctx, items))) {
-			if v != nil {
-				items[i].finding.Repair.After = v.values()
-			}
-		}
-	})
-}
-
 // pageLimit bounds a page of repairs once it is begun: it is ended also when
 // the run is told to stop or its time is over.
 const pageLimit = 30 * time.Second
@@ -379,258 +259,8 @@ func (p *repairer) notes(stage RepairStage, items []*item) []RepairNote {
 	return notes
 }
 
-func queriesOf(items []*item) []MemberQuery {
-	queries := make([]MemberQuery, len(items))
-	for i, it := range items {
-		queries[i] = it.query
-	}
-	return queries
-}
-
-// readAgain keeps the items that still show their contradiction.
-func (p *repairer) readAgain(ctx context.Context, items []*item) []*item {
-	var standing []*item
-	for i, v := range p.sets.views(ctx, queriesOf(items)) {
-		f := items[i].finding
-		switch {
-		case v == nil:
-			f.skip("it could not be read again")
-		case !slices.ContainsFunc(judge(*v), func(c contradiction) bool { return c.check == f.Check && c.subject == f.Subject && !c.manual }):
-			f.skip("it is another contradiction by now, or none")
-		default:
-			items[i].before = v
-			f.Repair.Before = v.values()
-			standing = append(standing, items[i])
-		}
-	}
-	return standing
-}
-
-// carry runs the scripts of items of one step, and returns them all.
-func (p *repairer) carry(ctx context.Context, items []*item) []*item {
-	var released, effects, lost, marks, renumbered []*item
-	for _, i := range items {
-		switch i.finding.Check {
-		case CheckReleaseWithoutClaim:
-			released = append(released, i)
-		case CheckLostReservation:
-			lost = append(lost, i)
-		case CheckUserMarkerMismatch:
-			marks = append(marks, i)
-		case CheckOrderRenumbered:
-			renumbered = append(renumbered, i)
-		default:
-			effects = append(effects, i)
-		}
-	}
-	p.refence(ctx, released)
-	p.apply(ctx, effects)
-	p.restore(ctx, lost)
-	p.mark(ctx, marks)
-	p.renumber(ctx, renumbered)
-	return items
-}
-
-func (p *repairer) refence(ctx context.Context, items []*item) {
-	if len(items) == 0 {
-		return
-	}
-	requests := make([]reservation.FenceRequest, len(items))
-	for k, i := range items {
-		requests[k] = reservation.FenceRequest{ID: i.query.ID, Scope: i.query.Scope}
-	}
-	results, err := p.guard.Refence(ctx, requests)
-	byID := map[string]reservation.FenceResult{}
-	for _, r := range results {
-		byID[r.ID] = r
-	}
-	for _, i := range items {
-		switch r := byID[i.query.ID]; {
-		case r.Known && (r.Outcome == reservation.OutcomeFenced || r.Outcome == reservation.OutcomeRejected):
-			i.finding.done("fenced again")
-		case r.Known:
-			i.finding.failed("an order was faster: it is order_after_release now")
-		case err != nil:
-			i.finding.failed(err.Error())
-		default:
-			i.finding.failed("a transaction of the consumer holds it: try again")
-		}
-	}
-}
-
 func (f *Finding) done(what string) {
 	f.Repair.State, f.Repair.Detail = RepairStateDone, what
-}
-
-// apply runs what the decision table says: advance, confirm, finish a release,
-// drop and add index members.
-func (p *repairer) apply(ctx context.Context, items []*item) {
-	if len(items) == 0 {
-		return
-	}
-	var chosen []*item
-	var chains [][]reservation.Effect
-	ready := sync.OnceValue(func() error { return p.mayMoveStock(ctx, items) })
-	for _, i := range items {
-		chain := p.effects(i)
-		if len(chain) == 0 {
-			i.finding.skip("the policy leaves it to a person")
-			continue
-		}
-		if movesStock(chain) {
-			if err := ready(); err != nil {
-				i.finding.skip("no stock is moved: " + oneLine(err.Error()))
-				continue
-			}
-		}
-		chosen, chains = append(chosen, i), append(chains, chain)
-	}
-	if len(chains) == 0 {
-		return
-	}
-	freed := map[reservation.Scope]bool{}
-	for k, applied := range p.mender.Apply(ctx, chains) {
-		last := applied[len(applied)-1]
-		switch {
-		case last.Done():
-			chosen[k].finding.done(fmt.Sprintf("%s: %s", last.Effect.Op, last.Code))
-			freed[last.Effect.Scope] = freed[last.Effect.Scope] || last.Effect.Op == reservation.OpCompensate
-		case last.Err != nil:
-			chosen[k].finding.failed(last.Err.Error())
-		default:
-			chosen[k].finding.failed(fmt.Sprintf("%s was refused: %s", last.Effect.Op, last.Code))
-		}
-	}
-	maps.DeleteFunc(freed, func(_ reservation.Scope, freed bool) bool { return !freed })
-	if len(freed) > 0 {
-		_ = p.mender.PublishAvailable(ctx, slices.Collect(maps.Keys(freed))) // best effort, protocol §4
-	}
-}
-
-func movesStock(chain []reservation.Effect) bool {
-	return slices.ContainsFunc(chain, func(e reservation.Effect) bool { return e.Op == reservation.OpCompensate })
-}
-
-// effects are the script calls of a repair; none where the decision is to wait.
-func (p *repairer) effects(i *item) []reservation.Effect {
-	m := i.before.state.Member
-	if i.finding.Check == CheckUnindexedReservation {
-		return []reservation.Effect{{Op: reservation.OpReindex, Scope: m.Scope, ID: m.ID}}
-	}
-	a := reservation.Decide(reservation.Input{Member: m, Orders: i.before.evidence, Policy: p.options.Policy})
-	switch a.Verb {
-	case reservation.VerbAdvance, reservation.VerbConfirm, reservation.VerbCompensate, reservation.VerbUnindex:
-		return a.Effects(m, reservation.ReservationExpiry, i.before.evidence)
-	default:
-		return nil
-	}
-}
-
-// restore rebuilds reservations. One that a person is to decide upon, because
-// it was released once, is not (spec §4). With a PostgreSQL that changed nobody
-// knows yet which those are.
-func (p *repairer) restore(ctx context.Context, items []*item) {
-	if len(items) == 0 {
-		return
-	}
-	if err := p.mayMoveStock(ctx, items); err != nil {
-		for _, i := range items {
-			i.finding.skip("no stock is moved: " + oneLine(err.Error()))
-		}
-		return
-	}
-	var chosen []*item
-	var requests []RestoreRequest
-	for _, i := range items {
-		waits, err := p.guard.AfterRelease(ctx, i.query.Ref)
-		switch {
-		case err != nil:
-			i.finding.skip("whether it was released once is not known: " + oneLine(err.Error()))
-		case waits:
-			i.finding.skip("an order_after_release task stands for it")
-		default:
-			chosen, requests = append(chosen, i), append(requests, RestoreRequest{i.query.Ref, i.before.record.Orders[0]})
-		}
-	}
-	if len(requests) == 0 {
-		return
-	}
-	for k, reply := range p.restoreOrders(ctx, requests) {
-		f := chosen[k].finding
-		switch {
-		case reply.Err != nil:
-			f.failed(reply.Err.Error())
-		case reply.Deficit:
-			p.deficit[chosen[k].query.Ref] = true
-			f.failed("no unit is left for it: it is tried again in every pass")
-		case reply.Done:
-			f.done(fmt.Sprintf("restore: %s, %d available", reply.Code, reply.Available))
-		default:
-			f.failed("restore was refused: " + reply.Code)
-		}
-	}
-}
-
-// mark sets users' markers. One that names another reservation is changed only
-// for an order that counts, from one that has none (spec §4).
-func (p *repairer) mark(ctx context.Context, items []*item) {
-	var chosen []*item
-	var requests []MarkRequest
-	for _, i := range items {
-		s := i.before.state
-		if s.Marker != "" && !p.outranks(ctx, i) {
-			i.finding.skip("the marker names another reservation that may be the user's own: a person decides")
-			continue
-		}
-		chosen = append(chosen, i)
-		requests = append(requests, MarkRequest{i.query.Ref, s.Reservation.UserID, s.Marker})
-	}
-	if len(requests) == 0 {
-		return
-	}
-	for k, reply := range p.mender.MarkUsers(ctx, requests) {
-		f := chosen[k].finding
-		switch {
-		case reply.Err != nil:
-			f.failed(reply.Err.Error())
-		case reply.Done:
-			f.done("mark_user: " + reply.Code)
-		default:
-			f.failed("mark_user was refused: " + reply.Code)
-		}
-	}
-}
-
-// outranks says whether a reservation is an active order and the one that the
-// marker names is not.
-func (p *repairer) outranks(ctx context.Context, i *item) bool {
-	own := i.before
-	if own.state.Reservation.Status != reservation.StatusOrderCreated || own.evidence.State != reservation.OrderExists || !own.evidence.Active {
-		return false
-	}
-	marker := own.state.Marker
-	if reservation.ValidateID(marker) != nil {
-		return false
-	}
-	other := p.sets.views(ctx, []MemberQuery{{Ref: Ref{i.query.Scope, marker}, UserID: own.state.Reservation.UserID}})[0]
-	if other == nil {
-		return false
-	}
-	switch other.evidence.State {
-	case reservation.OrderExists:
-		return !other.evidence.Active
-	case reservation.OrderNone, reservation.OrderFenced, reservation.OrderRejected:
-		return true
-	default:
-		return false
-	}
-}
-
-// values are those that repairs change.
-func (v view) values() map[string]any {
-	out := v.redis()
-	out["claim"] = v.postgres()["claim"]
-	return out
 }
 
 // merge makes one report of what a run found, what it repaired, and what a run
@@ -704,4 +334,24 @@ func (p *repairer) cutOff() *Report {
 	p.report.stop("the run was told to stop while it repaired: what stands now was not read again")
 	p.report.finish(time.Now())
 	return p.report
+}
+
+// repairable finds what a repair of the finding needs; false where it has none.
+func (p *repairer) repairable(f Finding) (MemberQuery, bool) {
+	if f.Check == CheckStuckTransfer {
+		return MemberQuery{}, p.mover != nil
+	}
+	if p.sets == nil {
+		return MemberQuery{}, false
+	}
+	query, known := p.sets.queries[keyOf(f)]
+	return query, known
+}
+
+// incomplete says whether the evidence of the finding's scope is.
+func (p *repairer) incomplete(f Finding) bool {
+	if f.Check != CheckStuckTransfer {
+		return p.sets.targets[f.Scope.Reservation()].failed()
+	}
+	return slices.ContainsFunc(p.report.Incomplete, func(i Incomplete) bool { return i.Scope == nil || *i.Scope == f.Scope && !i.ofUnplaced })
 }

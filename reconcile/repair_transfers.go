@@ -2,41 +2,10 @@ package reconcile
 
 import (
 	"context"
-	"slices"
 
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
-
-// Mover moves units between the buckets of a version (protocol §4, transfer).
-type Mover interface {
-	// FinishTransfers drives the transfers of the scopes' versions; with fill also
-	// by units of buckets that have no part in them.
-	FinishTransfers(ctx context.Context, scopes []reservation.Scope, fill bool) error
-	// FillDeficit gives a scope so many units of other buckets, as far as they can
-	// spare them, and says how many came.
-	FillDeficit(ctx context.Context, scope reservation.Scope, units int64) (int64, error)
-}
-
-// repairable finds what a repair of the finding needs; false where it has none.
-func (p *repairer) repairable(f Finding) (MemberQuery, bool) {
-	if f.Check == CheckStuckTransfer {
-		return MemberQuery{}, p.mover != nil
-	}
-	if p.sets == nil {
-		return MemberQuery{}, false
-	}
-	query, known := p.sets.queries[keyOf(f)]
-	return query, known
-}
-
-// incomplete says whether the evidence of the finding's scope is.
-func (p *repairer) incomplete(f Finding) bool {
-	if f.Check != CheckStuckTransfer {
-		return p.sets.targets[f.Scope.Reservation()].failed()
-	}
-	return slices.ContainsFunc(p.report.Incomplete, func(i Incomplete) bool { return i.Scope == nil || *i.Scope == f.Scope && !i.ofUnplaced })
-}
 
 // finishTransfers makes the pairs of the findings equal, as far as it goes. The
 // run after the repairs says which of them still are not.

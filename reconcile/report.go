@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"cmp"
+	"crypto/rand"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -280,4 +281,69 @@ func compareOptionalScopes(a, b *Scope) int {
 	default:
 		return compareScopes(*a, *b)
 	}
+}
+
+// Standing is how many findings stand, those that are left out included.
+func (r *Report) Standing() int {
+	total := 0
+	for _, n := range r.Summary {
+		total += n
+	}
+	return total
+}
+
+// NamedNumber is a number of a scope by its name in JSON; nil is unknown.
+type NamedNumber struct {
+	Name  string
+	Value *int64
+}
+
+// Numbers are the scope's numbers, always the same ones in the same order.
+func (s ScopeReport) Numbers() []NamedNumber {
+	redis := cmp.Or(s.Redis, &RedisCount{})
+	var active, cancelled *int64
+	if s.Postgres != nil {
+		active, cancelled = &s.Postgres.Active, &s.Postgres.Cancelled
+	}
+	return []NamedNumber{
+		{"initial", redis.Initial},
+		{"available", redis.Available},
+		{"reserved", redis.Reserved},
+		{"released_total", redis.ReleasedTotal},
+		{"send_pending", redis.SendPending},
+		{"reservation_expiry", redis.ReservationExpiry},
+		{"active", active},
+		{"cancelled", cancelled},
+		{"deviation", s.Deviation},
+	}
+}
+
+// notMade says that a check was not made, and why.
+func (r *Report) notMade(check, why string) {
+	delete(r.Summary, check)
+	if r.NotMade == nil {
+		r.NotMade = map[string]string{}
+	}
+	r.NotMade[check] = why
+}
+
+// Resumable says whether the run was told to stop and left what another run
+// continues from.
+func (r *Report) Resumable() bool { return r.resumable }
+
+// Drift says whether a finding stands that is drift, also beside what could not
+// be read.
+func (r *Report) Drift() bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Severity.Drift() && f.Stands() })
+}
+
+// Complete says whether the run compared all scopes, in one go, and could read
+// everything.
+func (r *Report) Complete() bool {
+	return r.Verdict != VerdictIncomplete && r.unfiltered && !r.resumed
+}
+
+// NewRunID is unique and sorts by time.
+func NewRunID() string {
+	return time.Now().UTC().Format("20060102T150405Z-") + strings.ToLower(rand.Text()[:8])
 }

@@ -114,18 +114,6 @@ func (r *Report) Deficits() []string {
 	return ids
 }
 
-// Drift says whether a finding stands that is drift, also beside what could not
-// be read.
-func (r *Report) Drift() bool {
-	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Severity.Drift() && f.Stands() })
-}
-
-// Complete says whether the run compared all scopes, in one go, and could read
-// everything.
-func (r *Report) Complete() bool {
-	return r.Verdict != VerdictIncomplete && r.unfiltered && !r.resumed
-}
-
 // task is the kind and cause of the task that a finding makes.
 func (f *Finding) task() (kind, cause string, asks bool) {
 	manual := f.Repair.Kind == RepairManual && f.Severity.Drift() && !slices.Contains(onlyReported, f.Check)

@@ -8,22 +8,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// view is what both sides say of one reservation of a scope.
-type view struct {
-	state    MemberState
-	evidence reservation.OrderEvidence
-	record   reservation.Record
-	closed   bool // the version takes no reservations any more
-	leaks    bool // units of the scope are reserved by nobody, or may be
-}
-
-func newView(state MemberState, record reservation.Record, reading *scopeReading) view {
-	return view{
-		state: state, record: record, closed: reading.closed(), leaks: !reading.counted || reading.deviation() > 0,
-		evidence: reservation.ClassifyOrders(state.Scope, state.Reservation.UserID, record),
-	}
-}
-
 // causes are the contradictions within PostgreSQL, each a check of its own.
 var causes = map[string]string{
 	reservation.CauseDuplicateOrder:     CheckDuplicateOrder,
@@ -319,4 +303,54 @@ func (v view) postgres() map[string]any {
 		out["orders"], out["active"] = ids, v.evidence.Active
 	}
 	return out
+}
+
+// judgeNumber compares the number of a reservation's one order with those that
+// its hash and its claim have noted (protocol §2).
+func judgeNumber(v view) []contradiction {
+	var noted []string
+	if len(v.state.Renumber(v.evidence)) > 0 {
+		noted = append(noted, "Redis has "+v.state.Reservation.OrderID)
+	}
+	if v.claimHasOldNumber() {
+		noted = append(noted, "the claim has "+v.record.Claim.OrderID)
+	}
+	if len(noted) == 0 {
+		return nil
+	}
+	return []contradiction{v.found(CheckOrderRenumbered, "renumbered", "the order's number is "+v.evidence.OrderID+" now; "+strings.Join(noted, ", "))}
+}
+
+func (v view) claimHasOldNumber() bool {
+	return v.record.Claim != nil && v.evidence.Supersedes(v.record.Claim.OrderID)
+}
+
+// Contradiction is what PostgreSQL has against a reservation that Redis has as
+// decided.
+type Contradiction struct {
+	Check   Check
+	Message string
+}
+
+// ContradictsDecided looks for a contradiction with a final status; nil is none. No
+// worker looks at what is decided again, so that only a reconciliation finds it.
+// closed: its version takes no reservations any more.
+func ContradictsDecided(m reservation.Member, record reservation.Record, closed bool) *Contradiction {
+	if m.Missing || m.Malformed != nil || !m.Reservation.Status.Terminal() {
+		return nil
+	}
+	v := view{
+		state: MemberState{Member: m}, record: record, closed: closed,
+		evidence: reservation.ClassifyOrders(m.Scope, m.Reservation.UserID, record),
+	}
+	found, alone := judgeOrders(v)
+	if !alone {
+		found = judgeStatus(v)
+	}
+	for _, c := range found {
+		if check, _ := Kind(c.check); check.Severity.Drift() {
+			return &Contradiction{check, c.message}
+		}
+	}
+	return nil
 }

@@ -10,29 +10,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// contradiction is what one round saw of a possible finding.
-type contradiction struct {
-	check   string
-	scope   reservation.Scope
-	subject string // the reservation or request; empty: the scope
-	cause   string // contradictions of different causes are different ones
-	lo, hi  int64  // by how much the sides differ, where that is a number; both bounds included
-	message string
-	manual  bool // this one is not repaired automatically, whatever its check
-	redis   map[string]any
-	pg      map[string]any
-}
-
-// same says whether two rounds saw the same contradiction.
-func (c contradiction) same(other contradiction) bool {
-	return c.cause == other.cause && max(c.lo, other.lo) <= min(c.hi, other.hi)
-}
-
-// alike says whether two rounds saw contradictions of one cause and direction.
-func (c contradiction) alike(other contradiction) bool {
-	return c.cause == other.cause && (c.lo > 0) == (other.lo > 0) && (c.hi < 0) == (other.hi < 0)
-}
-
 // missingConfig: a scope that Redis was seen to hold lacks keys (protocol §4).
 func missingConfig(k *skuReading) []contradiction {
 	var out []contradiction

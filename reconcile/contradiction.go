@@ -1,0 +1,62 @@
+package reconcile
+
+import (
+	"cmp"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// contradiction is what one round saw of a possible finding.
+type contradiction struct {
+	check   string
+	scope   reservation.Scope
+	subject string // the reservation or request; empty: the scope
+	cause   string // contradictions of different causes are different ones
+	lo, hi  int64  // by how much the sides differ, where that is a number; both bounds included
+	message string
+	manual  bool // this one is not repaired automatically, whatever its check
+	redis   map[string]any
+	pg      map[string]any
+}
+
+// same says whether two rounds saw the same contradiction.
+func (c contradiction) same(other contradiction) bool {
+	return c.cause == other.cause && max(c.lo, other.lo) <= min(c.hi, other.hi)
+}
+
+// alike says whether two rounds saw contradictions of one cause and direction.
+func (c contradiction) alike(other contradiction) bool {
+	return c.cause == other.cause && (c.lo > 0) == (other.lo > 0) && (c.hi < 0) == (other.hi < 0)
+}
+
+// subject is what a contradiction is about.
+type subject struct {
+	check string
+	scope reservation.Scope
+}
+
+// standing is a contradiction over the rounds in which it stood, which follow
+// each other.
+type standing struct {
+	last   contradiction
+	rounds int
+	same   bool // the last two rounds saw the same
+	alike  bool // all rounds saw the same direction
+}
+
+// settled says whether the rounds make a finding of it.
+func (st *standing) settled() bool { return st.same || (st.alike && st.rounds >= persistent) }
+
+func (r *run) finding(key subject, st *standing) Finding {
+	check := r.check(key.check)
+	kind := check.Repair
+	if st.last.manual {
+		kind = RepairManual
+	}
+	return Finding{
+		Check: check.ID, Severity: check.Severity, Scope: jsonScope(key.scope), Subject: cmp.Or(st.last.subject, key.scope.Tag()),
+		Message: st.last.message, Evidence: Evidence{Redis: st.last.redis, Postgres: st.last.pg}, Rounds: st.rounds,
+		Repair: Repair{Kind: kind, State: RepairStateNone, Detail: check.Advice},
+		cause:  st.last.cause,
+	}
+}

@@ -1,0 +1,63 @@
+package reconcile
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// Deviations reads how many units each scope has reserved beyond what its
+// reservations and orders account for, as near to zero as is certain (protocol
+// §5, level 2). It makes one round: who moves units out of a bucket asks whether
+// to leave them, and asks again the next time.
+func (r *Reconciler) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
+	reader := &reader{
+		registry: r.Registry, stocks: r.Stocks, members: r.Members, orders: r.Orders, authority: r.Authority,
+		needs: needs{orders: true}, batch: defaultBatch, tries: defaultTries,
+	}
+	deviations := make([]transfer.Deviation, len(scopes))
+	for i, scope := range scopes {
+		s, err := reader.countScope(ctx, scope)
+		if err != nil {
+			deviations[i].Err = err
+			continue
+		}
+		// A unit that is reserved for nobody else covers one order of an unknown version.
+		surplus := max(s.deviation(), 0)
+		deviations[i] = transfer.Deviation{Units: s.deviation(), KeepBack: max(s.unplaced.orders-surplus, 0)}
+	}
+	return deviations
+}
+
+func (r *reader) countScope(ctx context.Context, scope reservation.Scope) (*scopeReading, error) {
+	skus, err := r.registry.SKUs(ctx, scope.ActivityID, scope.SKUID)
+	if err != nil {
+		return nil, err
+	}
+	for _, sku := range skus {
+		k := &skuReading{sku: sku, byName: map[reservation.Scope]*scopeReading{}}
+		for _, v := range sku.Versions {
+			for _, b := range v.Buckets {
+				if sku.scope(v, b) == scope {
+					s := &scopeReading{scope: scope, version: v, bucket: b, full: true}
+					k.scopes, k.byName[scope] = append(k.scopes, s), s
+				}
+			}
+		}
+		if len(k.scopes) == 0 {
+			continue
+		}
+		r.read(ctx, k, false)
+		switch s := k.scopes[0]; {
+		case s.failed():
+			return nil, fmt.Errorf("read %s: %s", s.failures[0].Source, s.failures[0].Reason)
+		case !s.counted:
+			return nil, fmt.Errorf("scope %s could not be counted", scope)
+		default:
+			return s, nil
+		}
+	}
+	return nil, fmt.Errorf("scope %s is not registered", scope)
+}

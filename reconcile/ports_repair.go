@@ -1,0 +1,121 @@
+package reconcile
+
+import (
+	"context"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Mender changes Redis, each time by a script that is keyed, idempotent and
+// checks its reason again. Each reply has its own error.
+type Mender interface {
+	// Apply runs the effects, each chain in its order.
+	Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied
+	// RestoreOrders rebuilds reservations from their orders.
+	RestoreOrders(ctx context.Context, requests []RestoreRequest) []RestoreReply
+	// MarkUsers points the users' markers at reservations, if they are still
+	// those that were seen.
+	MarkUsers(ctx context.Context, requests []MarkRequest) []MarkReply
+	// PublishAvailable tells gateways that units came free.
+	PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+}
+
+// RestoreRequest is a reservation as its order proves it.
+type RestoreRequest struct {
+	Ref
+	Order reservation.Order
+}
+
+// RestoreReply is what became of a restore.
+type RestoreReply struct {
+	Done      bool
+	Deficit   bool   // it takes a unit, and none is left
+	Code      string // the script's, by name
+	Available int64  // afterwards
+	Err       error
+}
+
+// MarkRequest is the marker of a reservation's user.
+type MarkRequest struct {
+	Ref
+	UserID string
+	Seen   string // "" for none
+}
+
+// MarkReply is what became of a marker.
+type MarkReply struct {
+	Done bool
+	Code string
+	Err  error
+}
+
+// Guard says what may be changed now.
+type Guard interface {
+	// MayMoveStock is an error while nothing may be released: the order trigger
+	// is not in place, or PostgreSQL is not the one it was (protocol §1).
+	MayMoveStock(ctx context.Context) error
+	// MayChange is an error while the mode is observe: it may be switched while a
+	// run goes on, and is asked before every page.
+	MayChange(ctx context.Context) error
+	// HeldScopes are those that a person holds: nothing changes them.
+	HeldScopes(ctx context.Context) ([]reservation.Scope, error)
+	// Refence claims RELEASED reservations as FENCED again.
+	Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+	// AfterRelease says whether a task order_after_release stands, or may
+	// stand, for a reservation: then its request result proves nothing.
+	AfterRelease(ctx context.Context, ref Ref) (bool, error)
+}
+
+// ScopedGuard is a [Guard] that can answer for some scopes alone, so that one
+// which cannot be reached holds up no other.
+type ScopedGuard interface {
+	MayMoveStockIn(ctx context.Context, scopes []reservation.Scope) error
+}
+
+// ClaimCorrector is a [Guard] that can correct the order numbers in claims.
+// With another Guard only the hashes are corrected.
+type ClaimCorrector interface {
+	// CorrectOrderNumbers gives each claim the one number that the view shows
+	// under its reservation. It returns the ids whose claims it changed.
+	CorrectOrderNumbers(ctx context.Context, reservationIDs []string) ([]string, error)
+}
+
+// Mover moves units between the buckets of a version (protocol §4, transfer).
+type Mover interface {
+	// FinishTransfers drives the transfers of the scopes' versions; with fill also
+	// by units of buckets that have no part in them.
+	FinishTransfers(ctx context.Context, scopes []reservation.Scope, fill bool) error
+	// FillDeficit gives a scope so many units of other buckets, as far as they can
+	// spare them, and says how many came.
+	FillDeficit(ctx context.Context, scope reservation.Scope, units int64) (int64, error)
+}
+
+// Trail keeps what repairs did.
+type Trail interface {
+	// NoteRepairs adds an entry for each repair to the audit trail: all, or none.
+	NoteRepairs(ctx context.Context, notes []RepairNote) error
+}
+
+// RepairStage tells the two entries of a repair apart.
+type RepairStage string
+
+// Without the first entry nothing is changed; a first one without a second is a
+// repair that was cut off.
+const (
+	RepairStarted RepairStage = "repair_started"
+	RepairEnded   RepairStage = "repair_ended"
+)
+
+// RepairNote is one entry of the audit trail.
+type RepairNote struct {
+	Stage   RepairStage
+	Actor   string // RepairOptions.Actor
+	RunID   string
+	Check   string
+	Scope   reservation.Scope
+	Subject string
+	Why     string // the finding
+	Outcome string // of an ended one: done, failed or none, and what of it
+	Before  map[string]any
+	After   map[string]any // of an ended one
+}

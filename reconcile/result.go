@@ -1,0 +1,119 @@
+package reconcile
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// result makes the report of what the rounds settled.
+func (r *run) result() *Report {
+	for s, reading := range r.latest {
+		r.report.Incomplete = append(r.report.Incomplete, reading.failures...)
+		r.addUnplaced(reading)
+		if reading.asked {
+			r.report.Scopes = append(r.report.Scopes, reading.row(r.moved[s]))
+		}
+	}
+	r.addUnread()
+	for key, st := range r.open {
+		switch {
+		case st.settled():
+			r.report.Findings = append(r.report.Findings, r.finding(key, st))
+		case r.broken, r.latest[key.scope] != nil && r.latest[key.scope].failed(): // says already why it is not settled
+		default:
+			name := jsonScope(key.scope)
+			r.report.Incomplete = append(r.report.Incomplete, Incomplete{
+				Source: SourceRounds, Scope: &name,
+				Reason: fmt.Sprintf("%s stood in %d of %d rounds and was not the same twice: %s", key.check, st.rounds, r.round, st.last.message),
+			})
+		}
+	}
+	if r.unasked != nil {
+		r.report.Incomplete = append(r.report.Incomplete, Incomplete{Source: SourceRedis, Reason: oneLine(r.unasked.Error())})
+	}
+	if r.stopped {
+		r.report.stop("the run was told to stop before it was through")
+	}
+	r.report.finish(time.Now())
+	return r.report
+}
+
+// addUnread makes a run incomplete that could not look for what is not registered
+// of a SKU, where no scope of it says the same already.
+func (r *run) addUnread() {
+	for name, unread := range r.unread {
+		said := slices.ContainsFunc(r.report.Incomplete, func(i Incomplete) bool {
+			return i.Source == unread.Source && i.Scope != nil && skuName{i.Scope.ActivityID, i.Scope.SKUID} == name
+		})
+		if !said {
+			r.report.Incomplete = append(r.report.Incomplete, unread)
+		}
+	}
+}
+
+// row is the scope's row; its verdict follows from the whole report.
+func (s *scopeReading) row(movedBetween bool) ScopeReport {
+	row := ScopeReport{Scope: jsonScope(s.scope), InMotion: movedBetween || s.moved}
+	if s.stock != nil {
+		row.Redis = &RedisCount{
+			Initial: present(s.stock.Initial), Available: present(s.stock.Available), Reserved: present(s.stock.Reserved),
+			ReleasedTotal: present(s.stock.ReleasedTotal),
+			SendPending:   present(s.stock.SendPending), ReservationExpiry: present(s.stock.Expiry),
+		}
+	}
+	if s.counted {
+		row.Postgres = &OrdersCount{Active: s.active, Cancelled: s.canceled}
+		deviation := s.deviation()
+		row.Deviation = &deviation
+	}
+	return row
+}
+
+// present is a number that may be missing.
+func present(n int64) *int64 {
+	if n == Missing {
+		return nil
+	}
+	return &n
+}
+
+// sayWhatWasNotMade takes checks out of the summary that had nothing to look
+// at: zero findings of a check that was not made would be a lie.
+func (r *run) sayWhatWasNotMade() {
+	if why := r.nothingToCompare(); why != "" {
+		for _, c := range r.checks {
+			if c.ID != CheckEnvironment {
+				r.report.notMade(c.ID, why)
+			}
+		}
+		return
+	}
+	if !slices.ContainsFunc(r.checks, func(c Check) bool { return c.ID == CheckSoldMismatch }) {
+		return
+	}
+	for _, s := range r.latest {
+		if s.soldCompared {
+			return
+		}
+	}
+	r.report.notMade(CheckSoldMismatch, notMadeSold)
+}
+
+// nothingToCompare is why no check of scopes was made, if none was: a run over
+// nothing says so.
+func (r *run) nothingToCompare() string {
+	for _, s := range r.latest {
+		if s.asked {
+			return ""
+		}
+	}
+	switch {
+	case r.unasked != nil, r.broken:
+		return ""
+	case len(r.over) > 0:
+		return "every scope that is registered and selected is past its retention, as Redis says too"
+	default:
+		return "no scope is registered: nothing was compared"
+	}
+}

@@ -1,0 +1,364 @@
+package reconcile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// run is the state of a run between its rounds.
+type run struct {
+	source  *Reconciler
+	reader  reader
+	checks  []Check
+	skus    []SKU // as the last round read them
+	sets    *sets // of the set pass
+	options Options
+	report  *Report
+	round   int
+	stopped bool // it was told to stop before it was through
+
+	latest   map[reservation.Scope]*scopeReading // the newest reading of each scope
+	moved    map[reservation.Scope]bool          // numbers that changed between rounds
+	open     map[subject]*standing
+	summed   map[reservation.Scope]bool // versions (as their bucket 0) whose buckets were all read
+	retry    map[reservation.Scope]bool // scopes that the next round reads again
+	retrySKU map[skuName]bool           // SKUs whose strays it looks for again
+	unread   map[skuName]Incomplete     // SKUs whose strays no round could look for, and why
+	broken   bool                       // the registry could not be read: there is no next round
+
+	over    map[reservation.Scope]bool // past their retention by the clocks of both sides
+	unasked error                      // why that is not known of some
+}
+
+func newRun(r *Reconciler, checks []Check, o Options) *run {
+	o.Batch, o.Rounds, o.Tries = orDefault(o.Batch, defaultBatch), orDefault(o.Rounds, defaultRounds), orDefault(o.Tries, defaultTries)
+	o.Patience = orDefault(o.Patience, defaultPatience)
+	started := &run{
+		source: r, reader: reader{
+			registry: r.Registry, stocks: r.Stocks, members: r.Members, orders: r.Orders, authority: r.Authority, needs: union(checks),
+			batch: o.Batch, tries: o.Tries, transfers: r.Transfers, stuckAfter: orDefault(o.StuckAfter, defaultStuckAfter),
+		},
+		checks: checks, options: o, report: newReport(checks, time.Now()),
+		latest: map[reservation.Scope]*scopeReading{}, moved: map[reservation.Scope]bool{},
+		summed: map[reservation.Scope]bool{}, over: map[reservation.Scope]bool{}, open: map[subject]*standing{}, retry: map[reservation.Scope]bool{}, retrySKU: map[skuName]bool{}, unread: map[skuName]Incomplete{},
+	}
+	started.report.RunID = cmp.Or(o.RunID, started.report.RunID)
+	if o.Deep {
+		started.report.Mode = ModeDeep
+	}
+	started.report.unfiltered = o.Filter.All()
+	if o.Resume != nil {
+		started.report.resumed = true
+		started.report.RunID, started.report.StartedAt = o.Resume.RunID, o.Resume.StartedAt.UTC()
+	}
+	return started
+}
+
+// rounds reads until nothing more can be settled.
+func (r *run) rounds(ctx context.Context) error {
+	for r.round = 1; ; r.round++ {
+		if err := r.oneRound(ctx); err != nil {
+			return err
+		}
+		if !r.again() {
+			return nil
+		}
+		if err := r.settle(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// oneRound reads what is to be read, the registry first, and weighs what
+// contradicts.
+func (r *run) oneRound(ctx context.Context) error {
+	skus, err := r.reader.registry.SKUs(ctx, r.options.Filter.ActivityID, r.options.Filter.SKUID)
+	if cancelled(ctx) {
+		return context.Cause(ctx)
+	}
+	if err != nil {
+		r.broken = true
+		r.report.Incomplete = append(r.report.Incomplete, Incomplete{Source: SourcePostgres, Reason: oneLine(err.Error())})
+		return nil
+	}
+	r.skus = skus
+	r.findOver(ctx)
+	r.readTransfers(ctx)
+	readings, asked := r.prepare(skus)
+	if r.round == 1 && asked == 0 && r.unasked == nil && !r.options.Filter.All() {
+		return ErrNoScope
+	}
+	var lost time.Duration
+	for _, k := range readings {
+		strays := r.wantsStrays(k)
+		if lost > r.options.Patience {
+			failAll(k.scopes, SourceTime, errNotTried)
+			k.failStrays(SourceTime, errNotTried)
+		} else {
+			lost += r.read(ctx, k, strays)
+		}
+		if cancelled(ctx) {
+			return context.Cause(ctx)
+		}
+		r.keep(k)
+		if strays {
+			r.keepStrays(k)
+		}
+		r.weigh(k)
+	}
+	return nil
+}
+
+// errNotTried is why a scope was not read at all.
+var errNotTried = errors.New("not tried: reading the scopes before it took too long and failed")
+
+// wantsStrays says whether the round looks for what is not registered of the SKU:
+// until it was once looked through, and while something stands.
+func (r *run) wantsStrays(k *skuReading) bool {
+	return r.reader.needs.allOrders && (r.round == 1 || r.retrySKU[k.name()] || !r.report.strays[k.name()])
+}
+
+// read reads a SKU and returns the time that was lost, if nothing of it could
+// be read.
+func (r *run) read(ctx context.Context, k *skuReading, strays bool) time.Duration {
+	begin := time.Now()
+	r.reader.read(ctx, k, strays)
+	if k.straysRead() || slices.ContainsFunc(k.scopes, func(s *scopeReading) bool { return s.full && !s.failed() }) {
+		return 0
+	}
+	return time.Since(begin)
+}
+
+// prepare makes the readings of a round: in the first all scopes, later those
+// that are to be read again.
+func (r *run) prepare(skus []SKU) (readings []*skuReading, asked int) {
+	live := map[reservation.Scope]bool{}
+	for _, sku := range skus {
+		k := &skuReading{sku: sku, byName: map[reservation.Scope]*scopeReading{}, sold: map[int64]soldReading{}}
+		work := r.retrySKU[skuName{sku.ActivityID, sku.SKUID}]
+		for _, v := range sku.Versions {
+			for _, s := range r.prepareVersion(sku, v) {
+				live[s.scope] = true
+				if s.asked {
+					asked++
+				}
+				if s.full || s.sibling {
+					work = true
+					k.scopes, k.byName[s.scope] = append(k.scopes, s), s
+				}
+			}
+		}
+		if work {
+			readings = append(readings, k)
+		}
+	}
+	for s := range r.latest { // its retention ended between the rounds
+		if !live[s] {
+			delete(r.latest, s)
+		}
+	}
+	return readings, asked
+}
+
+// prepareVersion makes readings of a version's live buckets, and marks which
+// are to be read: those that are asked for, and their siblings if a check sums
+// over all of them.
+func (r *run) prepareVersion(sku SKU, v Version) []*scopeReading {
+	var all []*scopeReading
+	work := false
+	for _, b := range v.Buckets {
+		if b.Expired { // by both sides' clocks: see findOver
+			continue
+		}
+		s := &scopeReading{scope: sku.scope(v, b), version: v, bucket: b}
+		s.asked = r.options.Filter.Matches(s.scope)
+		s.full = s.asked && (r.round == 1 || r.retry[s.scope])
+		work = work || s.full
+		all = append(all, s)
+	}
+	if !work || !r.sums(sku, v) {
+		return all
+	}
+	for _, s := range all {
+		s.sibling = !s.full
+		if s.full && int64(len(all)) != v.Count {
+			s.fail(SourcePostgres, fmt.Sprintf("%d of the version's %d buckets are registered: its allocation cannot be compared", len(all), v.Count))
+		}
+	}
+	return all
+}
+
+// sums says whether a round needs all buckets of a version: until their sum was
+// once taken, and while it is in question.
+func (r *run) sums(sku SKU, v Version) bool {
+	if !r.reader.needs.siblings {
+		return false
+	}
+	return !r.summed[sku.scope(v, Bucket{})] || slices.ContainsFunc(v.Buckets, func(b Bucket) bool {
+		return r.open[subject{CheckAllocationMismatch, sku.scope(v, b)}] != nil
+	})
+}
+
+// keep makes the readings the newest ones of their scopes. Of a sibling only
+// its failure counts: the check that sums over all could not be made.
+func (r *run) keep(k *skuReading) {
+	if k.versionless {
+		r.report.versionless[k.name()] = true
+	}
+	for _, s := range k.scopes {
+		before := r.latest[s.scope]
+		switch {
+		case s.full:
+			if before != nil && before.differs(s) {
+				r.moved[s.scope] = true
+			}
+			r.latest[s.scope] = s
+		case !s.failed():
+		case before == nil:
+			r.latest[s.scope] = s
+		default:
+			for _, f := range s.failures {
+				before.fail(f.Source, f.Reason)
+			}
+		}
+	}
+	for _, v := range k.sku.Versions {
+		if _, err := k.initialOfAll(v); err == nil {
+			r.summed[k.sku.scope(v, Bucket{})] = true
+		}
+	}
+}
+
+// keepStrays notes whether the strays of a SKU were seen, in this round or in one
+// before.
+func (r *run) keepStrays(k *skuReading) {
+	switch name := k.name(); {
+	case k.straysRead():
+		r.report.strays[name] = true
+		delete(r.unread, name)
+	case !r.report.strays[name]:
+		r.unread[name] = k.straysUnread
+	}
+}
+
+// weigh compares what a SKU's reading contradicts with what the rounds before
+// saw.
+func (r *run) weigh(k *skuReading) {
+	seen := map[subject]contradiction{}
+	for _, check := range r.checks {
+		if check.compare == nil {
+			continue
+		}
+		for _, c := range check.compare(k) {
+			if r.options.Filter.Matches(c.scope) {
+				seen[subject{c.check, c.scope}] = c
+			}
+		}
+	}
+	for key := range r.open {
+		if _, stands := seen[key]; !stands && k.shows(key) {
+			delete(r.open, key)
+			r.moved[key.scope] = true
+		}
+	}
+	for key, c := range seen {
+		st := r.open[key]
+		if st == nil {
+			r.open[key] = &standing{last: c, rounds: 1, alike: true}
+			continue
+		}
+		st.same, st.alike = st.last.same(c), st.alike && st.last.alike(c)
+		st.last = c
+		st.rounds++
+	}
+}
+
+// shows says whether the reading would show a contradiction if it still stood.
+func (k *skuReading) shows(key subject) bool {
+	if key.scope.ActivityID != k.sku.ActivityID || key.scope.SKUID != k.sku.SKUID {
+		return false
+	}
+	s := k.byName[key.scope]
+	switch key.check {
+	case CheckUnregisteredScope:
+		return k.straysRead()
+	case CheckAllocationMismatch:
+		return s != nil && s.full && k.allRead(key.scope.Version, false)
+	case CheckOversold:
+		return s != nil && k.allRead(key.scope.Version, true)
+	default:
+		return s != nil && s.full && !s.failed()
+	}
+}
+
+// allRead says whether every bucket of a version could be read, with full in
+// full.
+func (k *skuReading) allRead(version int64, full bool) bool {
+	return !slices.ContainsFunc(k.scopes, func(s *scopeReading) bool {
+		return s.scope.Version == version && (s.failed() || (full && !s.full))
+	})
+}
+
+// again decides whether there is another round, and what it reads: scopes with
+// something unsettled, and once more those that could not be read.
+func (r *run) again() bool {
+	clear(r.retry)
+	clear(r.retrySKU)
+	if r.broken || r.round >= r.options.Rounds {
+		return false
+	}
+	for key, st := range r.open {
+		if st.same {
+			continue
+		}
+		if key.check == CheckOversold { // over all buckets of the version
+			for s := range r.latest {
+				if s.ActivityID == key.scope.ActivityID && s.SKUID == key.scope.SKUID && s.Version == key.scope.Version {
+					r.retry[s] = true
+				}
+			}
+		}
+		if key.check == CheckUnregisteredScope {
+			r.retrySKU[skuName{key.scope.ActivityID, key.scope.SKUID}] = true
+		} else {
+			r.retry[key.scope] = true
+		}
+	}
+	if r.round == 1 {
+		r.againUnread()
+	}
+	return len(r.retry)+len(r.retrySKU) > 0
+}
+
+// againUnread has what could not be read be read once more.
+func (r *run) againUnread() {
+	for s, reading := range r.latest {
+		if reading.asked && (reading.failed() || reading.unplaced.orders > 0) {
+			r.retry[s] = true
+		}
+	}
+	for name := range r.unread {
+		r.retrySKU[name] = true
+	}
+}
+
+// settle waits until the next round. Time that runs out ends the waiting; what
+// is read then says so.
+func (r *run) settle(ctx context.Context) error {
+	timer := time.NewTimer(r.options.Settle)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	if cancelled(ctx) {
+		return context.Cause(ctx)
+	}
+	return nil
+}

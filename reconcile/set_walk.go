@@ -1,0 +1,356 @@
+package reconcile
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// walkShare is which part of the time that a run has left the walk may take. The
+// rest is for the rounds, the repairs, and reading everything again.
+const walkShare = 3
+
+// walk reads the SKUs one after the other. Where the run's time is limited, each gets
+// an equal share of it, so that one with much to look at keeps no other waiting. What
+// was found by then is settled and repaired, and the next run goes on from there.
+func (p *sets) walk(ctx context.Context) error {
+	chosen := map[skuName]bool{}
+	for s := range p.targets {
+		chosen[skuName{s.ActivityID, s.SKUID}] = true
+	}
+	skus := slices.DeleteFunc(slices.Clone(p.run.skus), func(k SKU) bool { return !chosen[skuName{k.ActivityID, k.SKUID}] })
+	deadline, _ := ctx.Deadline()
+	began := p.run.source.now()
+	end := began.Add(deadline.Sub(began) / walkShare)
+	for i, sku := range skus {
+		if p.run.options.limited(ctx) {
+			now := p.run.source.now()
+			p.until = now.Add(end.Sub(now) / time.Duration(len(skus)-i))
+		}
+		if err := p.walkSKU(ctx, sku); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// late says whether the walk over a SKU is to end, and notes it.
+func (p *sets) late(sku skuName) bool {
+	late := !p.until.IsZero() && p.run.source.now().After(p.until)
+	p.cut[sku] = p.cut[sku] || late
+	return late
+}
+
+// partly says whether this run walked only a part of a SKU: it began where the one
+// before ended, or ended early itself.
+func (p *sets) partly(sku skuName) bool {
+	_, continued := p.run.options.from[sku]
+	return continued || p.cut[sku]
+}
+
+// walkSKU reads a SKU's orders, and what Redis holds of its scopes.
+func (p *sets) walkSKU(ctx context.Context, sku SKU) error {
+	k := &skuReading{sku: sku, byName: p.targets}
+	var scopes []reservation.Scope
+	for _, v := range sku.Versions {
+		for _, b := range v.Buckets {
+			if s := sku.scope(v, b); p.targets[s] != nil {
+				scopes = append(scopes, s)
+			}
+		}
+	}
+	if len(scopes) == 0 {
+		return nil
+	}
+	orders := p.walked.orders(sku, scopes)
+	p.onSameServers(ctx, scopes, orders)
+	if err := p.walkOrders(ctx, k, orders); err != nil {
+		return err
+	}
+	for _, s := range scopes {
+		for _, walk := range []func(context.Context, reservation.Scope) error{p.walkResults, p.walkIndexes} {
+			if p.targets[s].failed() {
+				break
+			}
+			if err := walk(ctx, s); err != nil {
+				return err
+			}
+			if cancelled(ctx) { // what could not be read then is no failure of the scope
+				return context.Cause(ctx)
+			}
+			if p.late(k.name()) {
+				return nil
+			}
+		}
+	}
+	return nil
+}
+
+// onSameServers asks which processes hold the scopes now. What an interrupted
+// run compared on another one is compared anew: a failover since may have lost
+// what was in order then.
+func (p *sets) onSameServers(ctx context.Context, scopes []reservation.Scope, orders *SKUProgress) {
+	requests := make([]PageRequest, len(scopes))
+	for i, s := range scopes {
+		requests[i] = PageRequest{Scope: s, Limit: 1}
+	}
+	for i, reply := range p.members.IndexPages(ctx, reservation.ReservationExpiry, requests) {
+		s := scopes[i]
+		if reply.Err != nil {
+			p.targets[s].fail(SourceRedis, reply.Err.Error())
+			continue
+		}
+		if at := p.walked.scope(s); at.Server != reply.Cursor.Server {
+			*at = ScopeProgress{Scope: jsonScope(s), Server: reply.Cursor.Server}
+			orders.After, orders.Done = "", false
+			maps.DeleteFunc(p.beyond, func(in checkIn, _ int) bool { return in.scope == s }) // they are counted again
+		}
+	}
+}
+
+// walkOrders reads every order's reservation, from the position on.
+func (p *sets) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress) error {
+	for !at.Done {
+		ids, queries, err := p.orderPage(ctx, k, at.After)
+		if cancelled(ctx) {
+			return context.Cause(ctx)
+		}
+		if err != nil {
+			p.failSKU(k.sku, err)
+			return nil
+		}
+		if err := p.lookUnnamed(ctx, queries); err != nil {
+			return err
+		}
+		if p.anyFailed(at.Scopes) { // its members were not compared: a run that goes on begins here
+			at = &SKUProgress{After: at.After}
+		}
+		if at.Done = len(ids) < p.run.options.Batch; len(ids) > 0 {
+			at.After = ids[len(ids)-1]
+		}
+		p.checkpoint(ctx)
+		if !at.Done && p.late(k.name()) {
+			return nil
+		}
+	}
+	return nil
+}
+
+// anyFailed says whether one of the scopes could not be read. Orders of an unknown version
+// count as that where no count is made: a run that goes on would not meet them again.
+func (p *sets) anyFailed(scopes []Scope) bool {
+	return slices.ContainsFunc(scopes, func(s Scope) bool {
+		reading := p.targets[s.Reservation()]
+		return reading != nil && (reading.failed() || !reading.counted && reading.unplacedInWalk.orders > 0)
+	})
+}
+
+// orderPage reads a page of a SKU's orders: the ids, and the reservations to
+// look for in the scopes that the orders name.
+func (p *sets) orderPage(ctx context.Context, k *skuReading, after string) (ids []string, queries []MemberQuery, err error) {
+	ids, err = p.claims.OrderPage(ctx, k.sku.ActivityID, k.sku.SKUID, after, p.run.options.Batch)
+	if err != nil || len(ids) == 0 {
+		return nil, nil, err
+	}
+	records, err := p.claims.Records(ctx, ids)
+	if err != nil {
+		return nil, nil, err
+	}
+	var orders []Order
+	for _, id := range ids {
+		for _, o := range records[id].Orders {
+			if o.ActivityID == k.sku.ActivityID && o.SKUID == k.sku.SKUID {
+				order := Order{ReservationID: id, RequestID: o.RequestID, UserID: o.UserID, Bucket: o.Bucket, Version: o.Version}
+				if claim := records[id].Claim; claim != nil {
+					order.Version, order.ClaimedAt = versionBy(o, *claim), claim.ClaimedAt
+				}
+				orders = append(orders, order)
+			}
+		}
+	}
+	if err := p.run.reader.findVersions(ctx, k, orders); err != nil {
+		return nil, nil, err
+	}
+	for _, o := range orders {
+		owner, ok := k.ownerOf(o)
+		if !ok {
+			k.noteUnplaced(o, p.unplacedIn)
+		}
+		if owner != nil {
+			queries = append(queries, MemberQuery{Ref{owner.scope, o.ReservationID}, o.UserID, o.RequestID})
+		}
+	}
+	return ids, queries, nil
+}
+
+// unplacedIn is where the walk notes orders of an unknown version; nil for a scope that
+// is not walked.
+func (p *sets) unplacedIn(s reservation.Scope) *unplaced {
+	if reading := p.targets[s]; reading != nil {
+		return &reading.unplacedInWalk
+	}
+	return nil
+}
+
+// failSKU notes that a SKU's orders could not be read.
+func (p *sets) failSKU(sku SKU, err error) {
+	for s, reading := range p.targets {
+		if s.ActivityID == sku.ActivityID && s.SKUID == sku.SKUID {
+			reading.fail(sourceOf(err), err.Error())
+		}
+	}
+}
+
+// walkResults reads the 256 request shards of a scope, and every reservation
+// that they name.
+func (p *sets) walkResults(ctx context.Context, s reservation.Scope) error {
+	at := p.walked.scope(s)
+	for first := at.Shard; first < reservation.RequestShards; first += shardsAtOnce {
+		var requests []ShardRequest
+		for shard := first; shard < first+shardsAtOnce; shard++ {
+			requests = append(requests, ShardRequest{Scope: s, Shard: shard, Limit: max(p.run.options.Batch/shardsAtOnce, 1)})
+		}
+		for len(requests) > 0 {
+			queries, next := p.resultPages(ctx, s, requests)
+			if err := p.look(ctx, queries); err != nil {
+				return err
+			}
+			requests = next
+		}
+		if p.targets[s].failed() {
+			return nil
+		}
+		at.Shard = first + shardsAtOnce
+		p.checkpoint(ctx)
+		if p.late(skuName{s.ActivityID, s.SKUID}) {
+			return nil
+		}
+	}
+	return nil
+}
+
+// resultPages reads pages of request shards: the reservations that they accept,
+// and the pages that follow.
+func (p *sets) resultPages(ctx context.Context, s reservation.Scope, requests []ShardRequest) (queries []MemberQuery, next []ShardRequest) {
+	for i, reply := range p.members.ResultPages(ctx, requests) {
+		if reply.Err != nil {
+			p.targets[s].fail(SourceRedis, reply.Err.Error())
+			continue
+		}
+		for _, r := range reply.Results {
+			p.note(judgeResult(r), suspects{result: r})
+			// What is malformed is a finding of its own; a reservation that it names is looked at all the same.
+			if result, _ := reservation.ParseRequestResult(r.Value); result.Accepted() {
+				queries = append(queries, MemberQuery{Ref{s, result.ReservationID}, result.UserID, r.RequestID})
+			}
+		}
+		if !reply.Cursor.End {
+			again := requests[i]
+			again.Cursor = reply.Cursor
+			next = append(next, again)
+		}
+	}
+	return queries, next
+}
+
+// walkIndexes reads every member of both indexes: one whose request result is
+// gone is named by nothing else.
+func (p *sets) walkIndexes(ctx context.Context, s reservation.Scope) error {
+	at := p.walked.scope(s)
+	for _, index := range []reservation.Index{reservation.ReservationExpiry, reservation.SendPending} {
+		if slices.Contains(at.Indexes, index) {
+			continue
+		}
+		for cursor := (Cursor{}); !cursor.End; {
+			reply := p.members.IndexPages(ctx, index, []PageRequest{{Scope: s, Cursor: cursor, Limit: p.run.options.Batch}})[0]
+			if reply.Err != nil {
+				p.targets[s].fail(SourceRedis, reply.Err.Error())
+				return nil //nolint:nilerr // the report says it
+			}
+			queries := make([]MemberQuery, len(reply.IDs))
+			for i, id := range reply.IDs {
+				queries[i].Ref = Ref{s, id}
+			}
+			if err := p.lookUnnamed(ctx, queries); err != nil {
+				return err
+			}
+			cursor = reply.Cursor
+			if p.late(skuName{s.ActivityID, s.SKUID}) { // the rest is for the deep pass: a cursor is not kept
+				break
+			}
+		}
+		if p.targets[s].failed() {
+			return nil
+		}
+		at.Indexes = append(at.Indexes, index)
+		p.checkpoint(ctx)
+	}
+	return nil
+}
+
+// lookUnnamed looks at members that orders or indexes name, but for those that
+// the result of their own request names too: the walk through the request
+// shards looks at them, with everything that belongs to them. Most of a sale is
+// looked at once for that, and not once for every place that names it. What is
+// named by its result when it is asked and by none when the shard is read has
+// lost it in between: the next pass finds it.
+func (p *sets) lookUnnamed(ctx context.Context, queries []MemberQuery) error {
+	for page := range slices.Chunk(queries, p.run.options.Batch) {
+		var rest []MemberQuery
+		for i, value := range p.members.OwnResults(ctx, page) {
+			if !namesRequest(value, page[i].ID) {
+				rest = append(rest, page[i])
+			}
+		}
+		named := len(page) - len(rest)
+		if err := p.limiter.WaitN(ctx, min(named, p.limiter.Burst())); err != nil && cancelled(ctx) {
+			return context.Cause(ctx)
+		}
+		p.done += int64(named)
+		if p.run.options.Progress != nil {
+			p.run.options.Progress(p.done, p.expected())
+		}
+		if err := p.look(ctx, rest); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// look reads members on both sides and notes what contradicts.
+func (p *sets) look(ctx context.Context, queries []MemberQuery) error {
+	for page := range slices.Chunk(queries, p.run.options.Batch) {
+		if err := p.limiter.WaitN(ctx, min(len(page), p.limiter.Burst())); err != nil && cancelled(ctx) {
+			return context.Cause(ctx)
+		}
+		for i, v := range p.views(ctx, page) {
+			if v != nil {
+				p.note(judge(*v), suspects{query: page[i]})
+			}
+		}
+		if cancelled(ctx) {
+			return context.Cause(ctx)
+		}
+		p.done += int64(len(page))
+		if p.run.options.Progress != nil {
+			p.run.options.Progress(p.done, p.expected())
+		}
+	}
+	return nil
+}
+
+// expected is about how many members the walk looks at: each order and each
+// request result once, and what is in the indexes.
+func (p *sets) expected() int64 {
+	var n int64
+	for _, s := range p.targets {
+		n += s.active + s.canceled
+		if s.stock != nil {
+			n += s.stock.Reserved + s.stock.ReleasedTotal + s.stock.Expiry + s.stock.SendPending
+		}
+	}
+	return max(n, p.done)
+}
