@@ -274,3 +274,8 @@ func union(checks []Check) needs {
 	}
 	return n
 }
+
+// checkOf returns the check with an id that is known to exist.
+func checkOf(id string) Check {
+	return registry[slices.IndexFunc(registry, func(c Check) bool { return c.ID == id })]
+}

@@ -1,7 +1,6 @@
 package reconcile
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,7 +64,7 @@ func (r *reader) readBooks(ctx context.Context, k *skuReading) {
 	k.books, k.unread, k.stuckAfter = map[int64]transfer.Books{}, map[int64]bool{}, r.stuckAfter
 	if r.journalErr != nil {
 		for _, v := range k.sku.Versions {
-			k.cannotTell(v.Number, SourcePostgres, r.journalErr)
+			k.failTransfers(v.Number, SourcePostgres, r.journalErr)
 		}
 		return
 	}
@@ -80,15 +79,15 @@ func (r *reader) readBooks(ctx context.Context, k *skuReading) {
 	}
 	for _, b := range r.transfers.Books(ctx, versions) {
 		if err := b.Check(); err != nil && !errors.Is(err, transfer.ErrContradictory) {
-			k.cannotTell(b.Version.Key.Version, SourceRedis, err)
+			k.failTransfers(b.Version.Key.Version, SourceRedis, err)
 		} else {
 			k.books[b.Version.Key.Version] = b
 		}
 	}
 }
 
-// cannotTell notes that the transfers of a version are not known.
-func (k *skuReading) cannotTell(version int64, source string, err error) {
+// failTransfers notes that the transfers of a version are not known.
+func (k *skuReading) failTransfers(version int64, source string, err error) {
 	k.unread[version] = true
 	failAll(k.where(func(s *scopeReading) bool { return s.full && s.scope.Version == version }), source, err)
 }
@@ -111,7 +110,7 @@ func (k *skuReading) expected(v Version, b Bucket) int64 {
 // finding for each donor.
 func stuckTransfers(k *skuReading) []contradiction {
 	var out []contradiction
-	for _, books := range k.journals() {
+	for _, books := range k.books {
 		if books.Check() != nil || books.Difference() != 0 {
 			continue // transfer_conflict, or allocation_mismatch
 		}
@@ -209,14 +208,4 @@ func waiting(b transfer.Books) (n int) {
 		}
 	}
 	return n
-}
-
-// journals are the books that were read, by version.
-func (k *skuReading) journals() []transfer.Books {
-	var all []transfer.Books
-	for _, b := range k.books {
-		all = append(all, b)
-	}
-	slices.SortFunc(all, func(x, y transfer.Books) int { return cmp.Compare(x.Version.Key.Version, y.Version.Key.Version) })
-	return all
 }

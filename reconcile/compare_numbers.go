@@ -57,14 +57,10 @@ func invariant(scope reservation.Scope, stock Stock) (c contradiction, broken bo
 	c = contradiction{check: CheckInvariantBroken, scope: scope}
 	difference := stock.Initial - stock.Available - stock.Reserved
 	var negative []string
-	for _, f := range []struct {
-		name  string
-		value int64
-	}{
-		{"initial", stock.Initial}, {"available", stock.Available}, {"reserved", stock.Reserved}, {"released_total", stock.ReleasedTotal},
-	} {
-		if f.value < 0 {
-			negative = append(negative, f.name)
+	names := []string{"initial", "available", "reserved", "released_total"}
+	for i, n := range []int64{stock.Initial, stock.Available, stock.Reserved, stock.ReleasedTotal} {
+		if n < 0 {
+			negative = append(negative, names[i])
 		}
 	}
 	switch {
@@ -185,7 +181,7 @@ func countDrift(k *skuReading) []contradiction {
 				"deviation_min": s.lo, "deviation_max": s.hi,
 			},
 			pg: map[string]any{
-				"active": s.active, "cancelled": s.canceled, "cancelled_holding_a_unit": s.holding, "still_in_reservation_expiry": s.met,
+				"active": s.active, "cancelled": s.cancelled, "cancelled_holding_a_unit": s.holding, "still_in_reservation_expiry": s.met,
 			},
 		})
 	}

@@ -29,15 +29,15 @@ func (c contradiction) alike(other contradiction) bool {
 	return c.cause == other.cause && (c.lo > 0) == (other.lo > 0) && (c.hi < 0) == (other.hi < 0)
 }
 
-// subject is what a contradiction is about.
-type subject struct {
+// checkIn is a check in a scope.
+type checkIn struct {
 	check string
 	scope reservation.Scope
 }
 
-// standing is a contradiction over the rounds in which it stood, which follow
+// streak is a contradiction over the rounds in which it stood, which follow
 // each other.
-type standing struct {
+type streak struct {
 	last   contradiction
 	rounds int
 	same   bool // the last two rounds saw the same
@@ -45,18 +45,20 @@ type standing struct {
 }
 
 // settled says whether the rounds make a finding of it.
-func (st *standing) settled() bool { return st.same || (st.alike && st.rounds >= persistent) }
+func (st *streak) settled() bool { return st.same || (st.alike && st.rounds >= persistent) }
 
-func (r *run) finding(key subject, st *standing) Finding {
-	check := r.check(key.check)
-	kind := check.Repair
-	if st.last.manual {
-		kind = RepairManual
+func newStreak(c contradiction) *streak { return &streak{last: c, rounds: 1, alike: true} }
+
+func (st *streak) finding() Finding {
+	c := st.last
+	check := checkOf(c.check)
+	if c.manual {
+		check.Repair = RepairManual
 	}
 	return Finding{
-		Check: check.ID, Severity: check.Severity, Scope: jsonScope(key.scope), Subject: cmp.Or(st.last.subject, key.scope.Tag()),
-		Message: st.last.message, Evidence: Evidence{Redis: st.last.redis, Postgres: st.last.pg}, Rounds: st.rounds,
-		Repair: Repair{Kind: kind, State: RepairStateNone, Detail: check.Advice},
-		cause:  st.last.cause,
+		Check: check.ID, Severity: check.Severity, Scope: jsonScope(c.scope), Subject: cmp.Or(c.subject, c.scope.Tag()),
+		Message: c.message, Evidence: Evidence{Redis: c.redis, Postgres: c.pg}, Rounds: st.rounds,
+		Repair: Repair{Kind: check.Repair, State: RepairStateNone, Detail: check.Advice},
+		cause:  c.cause,
 	}
 }

@@ -344,12 +344,12 @@ func (t *tally) conclude() {
 	a, b := t.before.finished()-outside, s.stock.finished()-outside
 	lo, hi := min(a, b), max(a, b)
 	if s.counted {
-		s.moved = s.moved || s.active != t.active || s.canceled != t.cancelled
+		s.moved = s.moved || s.active != t.active || s.cancelled != t.cancelled
 		// Both ranges hold the deviation, if it did not change in between.
 		if l, h := max(lo, s.lo), min(hi, s.hi); l <= h {
 			lo, hi = l, h
 		}
 	}
 	s.counted, s.lo, s.hi, s.unplaced = true, lo, hi, t.unplaced
-	s.active, s.canceled, s.holding, s.met = t.active, t.cancelled, t.holding, met
+	s.active, s.cancelled, s.holding, s.met = t.active, t.cancelled, t.holding, met
 }

@@ -13,10 +13,7 @@ import (
 // §5, level 2). It makes one round: who moves units out of a bucket asks whether
 // to leave them, and asks again the next time.
 func (r *Reconciler) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
-	reader := &reader{
-		registry: r.Registry, stocks: r.Stocks, members: r.Members, orders: r.Orders, authority: r.Authority,
-		needs: needs{orders: true}, batch: defaultBatch, tries: defaultTries,
-	}
+	reader := r.reader(needs{orders: true}, Options{})
 	deviations := make([]transfer.Deviation, len(scopes))
 	for i, scope := range scopes {
 		s, err := reader.countScope(ctx, scope)

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/seckill/reconciler/reservation"
 )
 
 // Nodes is the Redis side of the check environment: what the servers are set
@@ -63,7 +61,7 @@ type EnvironmentIssue struct {
 
 // JudgeRedis says what of a Redis server's settings puts stock at risk.
 func JudgeRedis(n RedisNode) []EnvironmentIssue {
-	j := judging{source: SourceRedis, server: "redis " + n.Addr}
+	j := issueList{source: SourceRedis, server: "redis " + n.Addr}
 	for _, group := range slices.Sorted(maps.Keys(n.Unread)) {
 		j.unread(group, n.Unread[group])
 	}
@@ -77,7 +75,7 @@ func JudgeRedis(n RedisNode) []EnvironmentIssue {
 	return j.issues
 }
 
-func (j *judging) redisInfo(n RedisNode) {
+func (j *issueList) redisInfo(n RedisNode) {
 	if n.Role != "master" {
 		j.issue("role", n.Role, "it is a replica: what it shows may be old, and it takes no writes",
 			"name the master in redis.addrs, or the sentinels and redis.sentinel.master")
@@ -110,7 +108,7 @@ func (j *judging) redisInfo(n RedisNode) {
 
 // JudgePostgres says what of PostgreSQL's settings puts claims at risk.
 func JudgePostgres(p PostgresServer) []EnvironmentIssue {
-	j := judging{source: SourcePostgres, server: "postgres"}
+	j := issueList{source: SourcePostgres, server: "postgres"}
 	if p.InRecovery {
 		j.issue("recovery", true, "it is a standby: it takes no claims, and what it shows may be old", "name the primary in postgres.url")
 	}
@@ -127,20 +125,20 @@ func JudgePostgres(p PostgresServer) []EnvironmentIssue {
 	return j.issues
 }
 
-// judging gathers the issues of one server.
-type judging struct {
+// issueList gathers the issues of one server.
+type issueList struct {
 	source, server string
 	issues         []EnvironmentIssue
 }
 
-func (j *judging) issue(setting string, value any, message, remedy string) {
+func (j *issueList) issue(setting string, value any, message, remedy string) {
 	j.issues = append(j.issues, EnvironmentIssue{
 		Subject: j.server + " " + setting, Message: j.server + ": " + message, Remedy: remedy, Source: j.source, Value: value,
 	})
 }
 
 // unread: what may not be read is said, and never passed over in silence.
-func (j *judging) unread(group, why string) {
+func (j *issueList) unread(group, why string) {
 	j.issues = append(j.issues, EnvironmentIssue{
 		Subject: j.server + " " + group, Message: fmt.Sprintf("%s: %s could not be read, so that its settings are not known: %s", j.server, group, oneLine(why)),
 		Remedy: "give the daemon's login the right to run it, or see that the server answers", Unread: true, Source: j.source,
@@ -159,7 +157,7 @@ func Environment(ctx context.Context, nodes Nodes, server Server) []EnvironmentI
 	if server != nil {
 		p, err := server.Server(ctx)
 		if err != nil {
-			j := judging{source: SourcePostgres, server: "postgres"}
+			j := issueList{source: SourcePostgres, server: "postgres"}
 			j.unread("settings", err.Error())
 			return append(issues, j.issues...)
 		}
@@ -179,9 +177,7 @@ func (r *run) environment(ctx context.Context) {
 		return
 	}
 	for _, i := range Environment(ctx, r.source.Nodes, r.source.Server) {
-		f := r.finding(subject{CheckEnvironment, reservation.Scope{}}, &standing{rounds: 1, last: contradiction{
-			check: CheckEnvironment, subject: i.Subject, cause: i.Subject, message: i.Message,
-		}})
+		f := newStreak(contradiction{check: CheckEnvironment, subject: i.Subject, cause: i.Subject, message: i.Message}).finding()
 		side := map[string]any{"value": i.Value}
 		if i.Unread {
 			side = map[string]any{"unread": true}

@@ -11,48 +11,53 @@ type view struct {
 	state    MemberState
 	evidence reservation.OrderEvidence
 	record   reservation.Record
-	closed   bool // the version takes no reservations any more
-	leaks    bool // units of the scope are reserved by nobody, or may be
+	closed   bool  // the version takes no reservations any more
+	leaks    bool  // the scope may have reserved units that nobody holds
+	err      error // why it could not be read; all else is empty then
 }
 
-func newView(state MemberState, record reservation.Record, reading *scopeReading) view {
-	return view{
-		state: state, record: record, closed: reading.closed(), leaks: !reading.counted || reading.deviation() > 0,
-		evidence: reservation.ClassifyOrders(state.Scope, state.Reservation.UserID, record),
-	}
+// memberReader reads reservations from Redis and PostgreSQL. The set pass and the repairs both use it.
+// It changes nothing, so each caller decides what a failed read means.
+type memberReader struct {
+	redis  Members
+	claims Claims
+	scopes map[reservation.Scope]*scopeReading
 }
 
-// views reads both sides of members: Redis, then PostgreSQL. One that could
-// not be read is nil, and its scope incomplete.
-func (p *sets) views(ctx context.Context, queries []MemberQuery) []*view {
-	views := make([]*view, len(queries))
+// read returns one view for each query. Redis is read first: PostgreSQL decides, so its answer must be the newer one.
+func (r memberReader) read(ctx context.Context, queries []MemberQuery) []view {
+	states := r.redis.MemberStates(ctx, queries)
 	var ids []string
-	states := p.members.MemberStates(ctx, queries)
 	for _, q := range queries {
-		// PostgreSQL cannot be asked for others; such a member is malformed.
-		if reservation.ValidateID(q.ID) == nil {
+		if reservation.ValidateID(q.ID) == nil { // PostgreSQL cannot be asked for other ids
 			ids = append(ids, q.ID)
 		}
 	}
 	var records map[string]reservation.Record
 	var err error
 	if len(ids) > 0 {
-		records, err = p.claims.Records(ctx, ids)
+		records, err = r.claims.Records(ctx, ids)
 	}
-	for i, q := range queries {
-		state, reading := states[i], p.targets[q.Scope]
+	views := make([]view, len(queries))
+	for i, state := range states {
 		switch {
 		case state.Err != nil:
-			reading.fail(SourceRedis, state.Err.Error())
+			views[i].err = &redisError{state.Err}
 		case err != nil:
-			reading.fail(SourcePostgres, err.Error())
+			views[i].err = err
 		default:
-			if state.Missing && reservation.ValidateID(state.ID) != nil {
-				state.Malformed = &reservation.MalformedError{Cause: "invalid_id", Field: "reservation_id"}
-			}
-			v := newView(state, records[state.ID], reading)
-			views[i] = &v
+			views[i] = newView(state, records[state.ID], r.scopes[queries[i].Scope])
 		}
 	}
 	return views
+}
+
+func newView(state MemberState, record reservation.Record, scope *scopeReading) view {
+	if state.Missing && reservation.ValidateID(state.ID) != nil {
+		state.Malformed = &reservation.MalformedError{Cause: "invalid_id", Field: "reservation_id"}
+	}
+	return view{
+		state: state, record: record, closed: scope.closed(), leaks: !scope.counted || scope.deviation() > 0,
+		evidence: reservation.ClassifyOrders(state.Scope, state.Reservation.UserID, record),
+	}
 }

@@ -91,9 +91,9 @@ func TestMostRepairsAreShared(t *testing.T) {
 func TestCancelledOrdersBeyondTheBound(t *testing.T) {
 	t.Parallel()
 	r := newRun(&Reconciler{}, Checks(), Options{Deep: true})
-	p := r.newSets()
+	p := newSetPass(r.source, r.checks, r.options, nil)
 	p.beyond[checkIn{CheckCancelledHoldsStock, reservation.Scope{}}] = 7
-	p.conclude()
+	p.conclude(r.report)
 	r.report.finish(time.Now())
 	if r.report.Summary[CheckCancelledHoldsStock] != 7 || r.report.Omitted[CheckCancelledHoldsStock] != 7 || r.report.Verdict != VerdictConsistent {
 		t.Errorf("%+v", r.report)

@@ -43,8 +43,8 @@ func (v Version) over() bool {
 	return !slices.ContainsFunc(v.Buckets, func(b Bucket) bool { return !b.Expired })
 }
 
-// placing is an order whose version is looked for, and the versions that it may be of.
-type placing struct {
+// versionSearch is an order whose version is looked for, and the versions that it may be of.
+type versionSearch struct {
 	*Order
 	among []Version
 }
@@ -62,8 +62,8 @@ func (r *reader) findVersions(ctx context.Context, k *skuReading, orders []Order
 
 // versionsByTime sets the versions that the times of the claims tell, and returns the
 // orders to ask Redis for.
-func (k *skuReading) versionsByTime(orders []Order) []placing {
-	var open []placing
+func (k *skuReading) versionsByTime(orders []Order) []versionSearch {
+	var open []versionSearch
 	for i := range orders {
 		o := &orders[i]
 		if !k.unversioned(*o) {
@@ -75,14 +75,14 @@ func (k *skuReading) versionsByTime(orders []Order) []placing {
 		case len(begun) == 1, len(live) == 0: // of several that are over none is compared
 			o.Version = begun[len(begun)-1].Number
 		case reservation.ValidateID(o.ReservationID) == nil:
-			open = append(open, placing{o, live})
+			open = append(open, versionSearch{o, live})
 		}
 	}
 	return open
 }
 
 // versionsByRedis sets the versions of the orders whose reservations Redis shows.
-func (r *reader) versionsByRedis(ctx context.Context, k *skuReading, orders []placing) error {
+func (r *reader) versionsByRedis(ctx context.Context, k *skuReading, orders []versionSearch) error {
 	open, err := k.prove(ctx, orders, r.hashes)
 	if err != nil || len(open) == 0 || r.members == nil {
 		return err
@@ -112,8 +112,8 @@ func (r *reader) traces(ctx context.Context, queries []MemberQuery) []HeldReply 
 // prove asks the scopes of the versions for the orders' reservations, and sets the
 // versions of those that exactly one shows. It returns the others.
 func (k *skuReading) prove(
-	ctx context.Context, orders []placing, ask func(context.Context, []MemberQuery) []HeldReply,
-) (open []placing, err error) {
+	ctx context.Context, orders []versionSearch, ask func(context.Context, []MemberQuery) []HeldReply,
+) (open []versionSearch, err error) {
 	if len(orders) == 0 {
 		return nil, nil
 	}

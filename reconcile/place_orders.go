@@ -57,7 +57,7 @@ func (r *Reconciler) placeOrders(ctx context.Context, placer Placer, activityID,
 		return err
 	}
 	k := &skuReading{sku: SKU{ActivityID: activityID, SKUID: skuID, Versions: opened}}
-	redis := &reader{stocks: r.Stocks, members: r.Members}
+	redis := r.reader(needs{}, Options{})
 	walk := OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: []int64{}, Versionless: true, Limit: defaultBatch}
 	return orders.Walk(ctx, walk, func(page []Order) error {
 		proved, err := redis.provedVersions(ctx, k, page)

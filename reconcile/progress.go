@@ -207,35 +207,49 @@ func (p *positions) get(ctx context.Context, o Options) map[skuName]position {
 	return maps.Clone(p.at)
 }
 
-// keep notes the positions of the SKUs whose walk was cut.
-func (p *positions) keep(ctx context.Context, r *run) {
-	s := r.sets
-	if s == nil || !r.options.limited(ctx) {
-		return
+func (p *positions) keep(ctx context.Context, o Options, at map[skuName]position) {
+	if at != nil && o.limited(ctx) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.at = at
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.at = map[skuName]position{}
-	for sku, cut := range s.cut {
-		if !cut || s.walked.skus[sku] == nil {
+}
+
+// positions returns where the walks ended that ran out of time.
+func (p *setPass) positions() map[skuName]position {
+	all := map[skuName]position{}
+	for sku, cut := range p.cut {
+		if !cut || p.walked.skus[sku] == nil {
 			continue
 		}
-		at := position{orders: *s.walked.skus[sku]}
-		for scope, progress := range s.walked.scopes {
+		at := position{orders: *p.walked.skus[sku]}
+		for scope, progress := range p.walked.scopes {
 			if scope.ActivityID == sku.activityID && scope.SKUID == sku.skuID {
 				at.scopes = append(at.scopes, *progress)
 			}
 		}
-		p.at[sku] = at
+		all[sku] = at
 	}
+	return all
+}
+
+// lastCheckpoint saves the progress of a deep pass that was stopped, and reports whether it did.
+func (p *setPass) lastCheckpoint(ctx context.Context) bool {
+	if p.options.Checkpoint == nil || !p.options.Deep {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	defer cancel()
+	p.options.Checkpoint(ctx, p.progress())
+	return true
 }
 
 // checkpoint says how far the pass has got, if it is time to. Saying so takes
 // no more than a small part of the time.
-func (p *sets) checkpoint(ctx context.Context) {
+func (p *setPass) checkpoint(ctx context.Context) {
 	const share = 20
-	tell := p.run.options.Checkpoint
-	if tell == nil || !p.run.options.Deep || time.Now().Before(p.walked.next) {
+	tell := p.options.Checkpoint
+	if tell == nil || !p.options.Deep || time.Now().Before(p.walked.next) {
 		return
 	}
 	began := time.Now()
@@ -244,9 +258,9 @@ func (p *sets) checkpoint(ctx context.Context) {
 }
 
 // progress is the state of the walk, in a fixed order.
-func (p *sets) progress() Progress {
+func (p *setPass) progress() Progress {
 	out := Progress{
-		Schema: progressSchema, Selection: p.run.options.selection(p.run.checks), Looked: p.done,
+		Schema: progressSchema, Selection: p.selection, Looked: p.done,
 		SKUs: []SKUProgress{}, Scopes: []ScopeProgress{}, Suspects: make([]Suspect, 0, len(p.suspects)),
 	}
 	for _, at := range p.walked.skus {
@@ -290,7 +304,7 @@ func (s *suspects) suspect() Suspect {
 
 // resume takes up where an interrupted walk ended. Scopes that are no longer
 // compared are left out.
-func (p *sets) resume(from Progress) {
+func (p *setPass) resume(from Progress) {
 	p.done = from.Looked
 	for _, at := range from.SKUs {
 		p.walked.skus[skuName{at.ActivityID, at.SKUID}] = &at
@@ -312,16 +326,14 @@ func (p *sets) resume(from Progress) {
 
 // suspectAgain takes up a suspect of an interrupted run, as if it had been
 // found in the first round of this one.
-func (p *sets) suspectAgain(s Suspect) {
+func (p *setPass) suspectAgain(s Suspect) {
 	scope := s.Scope.Reservation()
-	of := suspects{query: MemberQuery{Ref{scope, s.ReservationID}, s.UserID, s.RequestID}, open: map[aspect]*standing{}}
+	of := suspects{query: MemberQuery{Ref{scope, s.ReservationID}, s.UserID, s.RequestID}, open: map[aspect]*streak{}}
 	if s.ReservationID == "" {
 		of.query, of.result = MemberQuery{}, RequestResult{Scope: scope, Shard: s.Shard, RequestID: s.RequestID}
 	}
 	for _, o := range s.Open {
-		of.open[aspect{o.Check, o.Subject}] = &standing{rounds: 1, alike: true, last: contradiction{
-			check: o.Check, scope: scope, subject: o.Subject, cause: o.Cause,
-		}}
+		of.open[aspect{o.Check, o.Subject}] = newStreak(contradiction{check: o.Check, scope: scope, subject: o.Subject, cause: o.Cause})
 		if in := (checkIn{o.Check, scope}); p.beyond[in] == 0 {
 			p.kept[in]++
 		}

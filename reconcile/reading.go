@@ -69,12 +69,12 @@ type scopeReading struct {
 	failures    []Incomplete
 	moved       bool // the numbers changed while they were read
 
-	counted  bool // the numbers below are there
-	active   int64
-	canceled int64
-	holding  int64 // cancelled orders, and such of unknown status, whose reservation holds a unit
-	met      int64 // orders of O that are met in E
-	lo, hi   int64 // the deviation lies between, both included
+	counted   bool // the numbers below are there
+	active    int64
+	cancelled int64
+	holding   int64 // cancelled orders, and such of unknown status, whose reservation holds a unit
+	met       int64 // orders of O that are met in E
+	lo, hi    int64 // the deviation lies between, both included
 
 	unplaced       unplaced // left out of these numbers
 	unplacedInWalk unplaced
@@ -120,6 +120,13 @@ type reader struct {
 	stuckAfter time.Duration
 	journalled []transfer.Version // the versions that have transfers, as the round began
 	journalErr error              // why they could not be listed
+}
+
+func (r *Reconciler) reader(n needs, o Options) *reader {
+	return &reader{
+		registry: r.Registry, stocks: r.Stocks, members: r.Members, orders: r.Orders, authority: r.Authority, transfers: r.Transfers, needs: n,
+		batch: orDefault(o.Batch, defaultBatch), tries: orDefault(o.Tries, defaultTries), stuckAfter: orDefault(o.StuckAfter, defaultStuckAfter),
+	}
 }
 
 // read fills the reading of one SKU. Its errors are in the scopes' failures:
@@ -173,13 +180,7 @@ func (r *reader) readUnregistered(ctx context.Context, k *skuReading) {
 func (s *scopeReading) inexact() bool { return s.counted && !s.failed() && s.lo < s.hi }
 
 func (k *skuReading) where(keep func(*scopeReading) bool) []*scopeReading {
-	var out []*scopeReading
-	for _, s := range k.scopes {
-		if keep(s) {
-			out = append(out, s)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(k.scopes), func(s *scopeReading) bool { return !keep(s) })
 }
 
 func names(scopes []*scopeReading) []reservation.Scope {
@@ -267,15 +268,8 @@ func failAll(scopes []*scopeReading, source string, err error) {
 	}
 }
 
-// readable drops the scopes that have failed.
 func readable(scopes []*scopeReading) []*scopeReading {
-	var out []*scopeReading
-	for _, s := range scopes {
-		if !s.failed() {
-			out = append(out, s)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(scopes), (*scopeReading).failed)
 }
 
 // ownerOf finds the scope that an order belongs to: the one that it names, a
@@ -307,14 +301,8 @@ func (k *skuReading) versionOf(number int64) (Version, bool) {
 	return Version{Number: number, Count: 1}, true
 }
 
-// registered says whether the registry has the bucket of the version.
 func (v Version) registered(bucket int64) bool {
-	for _, b := range v.Buckets {
-		if b.ID == bucket {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(v.Buckets, func(b Bucket) bool { return b.ID == bucket })
 }
 
 // readAuthority fails the scopes that cannot be compared with this PostgreSQL,
@@ -343,7 +331,7 @@ func (s *scopeReading) closed() bool { return s.state == "CLOSED" || s.bucket.St
 // differs says whether two readings show other numbers.
 func (s *scopeReading) differs(later *scopeReading) bool {
 	return (s.stock != nil && later.stock != nil && *s.stock != *later.stock) ||
-		(s.counted && later.counted && (s.active != later.active || s.canceled != later.canceled))
+		(s.counted && later.counted && (s.active != later.active || s.cancelled != later.cancelled))
 }
 
 type skuName struct{ activityID, skuID string }

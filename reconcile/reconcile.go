@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -127,36 +128,32 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 			return nil, err
 		}
 	}
+	o.Batch, o.Rounds, o.Patience = orDefault(o.Batch, defaultBatch), orDefault(o.Rounds, defaultRounds), orDefault(o.Patience, defaultPatience)
 	o.from = r.left.get(ctx, o)
-	run, err := r.read(ctx, checks, o)
+	found, err := r.compare(ctx, checks, o)
 	if err != nil {
 		return nil, err
 	}
-	r.left.keep(ctx, run)
-	report := run.result()
-	members := run.sets != nil && len(run.sets.queries) > 0
-	if o.Repair == nil || !r.repairs() || run.stopped || (!members && report.Summary[CheckStuckTransfer] == 0) {
-		return report, nil
+	r.left.keep(ctx, o, found.positions)
+	if o.Repair == nil || !r.repairs() || cancelled(ctx) || (len(found.queries) == 0 && found.report.Summary[CheckStuckTransfer] == 0) {
+		return found.report, nil
 	}
 	p := &repairer{
-		sets: run.sets, mender: r.Mender, mover: r.Mover, books: r.Transfers, batch: run.options.Batch, guard: r.Guard, trail: r.Trail,
-		options: *o.Repair, report: report, deficit: map[Ref]bool{},
+		members: found.members, queries: found.queries, report: found.report, options: *o.Repair, batch: o.Batch,
+		mender: r.Mender, mover: r.Mover, books: r.Transfers, guard: r.Guard, trail: r.Trail, deficit: map[Ref]bool{},
 	}
 	if p.repair(ctx); !p.tried {
-		return report, nil
+		return found.report, nil
 	}
 	if cancelled(ctx) {
 		return p.cutOff(), nil
 	}
-	o.Checkpoint, o.Resume = nil, nil
-	if run.sets != nil {
-		o.also = run.sets.targets
-	}
-	after, err := r.read(ctx, checks, o)
+	o.Checkpoint, o.Resume, o.also = nil, nil, found.members.scopes
+	after, err := r.compare(ctx, checks, o)
 	if err != nil {
 		return nil, err
 	}
-	return p.merge(after.result()), nil
+	return p.merge(after.report), nil
 }
 
 // possible are the checks for which there are sources.
@@ -177,37 +174,35 @@ func (r *Reconciler) possible(checks []Check) []Check {
 
 func (r *Reconciler) repairs() bool { return r.Mender != nil && r.Guard != nil && r.Trail != nil }
 
-// read makes the rounds and the set pass. A run that is told to stop ends early.
-func (r *Reconciler) read(ctx context.Context, checks []Check, o Options) (*run, error) {
-	run := newRun(r, checks, o)
-	err := run.rounds(ctx)
-	if err == nil {
-		err = run.setPass(ctx)
-	}
-	if err == nil {
-		run.environment(ctx)
-		run.sayWhatWasNotMade()
-	}
-	if err != nil && cancelled(ctx) {
-		run.stop(ctx)
-		return run, nil
-	}
-	return run, err
+// comparison is the result of reading both sides once.
+type comparison struct {
+	report    *Report
+	members   memberReader
+	queries   map[findingKey]MemberQuery // how to read the member of each finding again
+	positions map[skuName]position       // where walks ran out of time; nil if no set pass began
 }
 
-// stopLimit bounds what a run that is told to stop still does.
-const stopLimit = 10 * time.Second
-
-// stop ends a run early. How far a deep pass got is not lost.
-func (r *run) stop(ctx context.Context) {
-	r.stopped = true
-	if r.options.Checkpoint == nil || !r.options.Deep || r.sets == nil {
-		return
+// compare compares first the numbers and then the members. A run that is stopped reports what it has found so far.
+func (r *Reconciler) compare(ctx context.Context, checks []Check, o Options) (comparison, error) {
+	run := newRun(r, checks, o)
+	if err := run.rounds(ctx); err != nil {
+		if !cancelled(ctx) {
+			return comparison{}, err
+		}
+		return comparison{report: run.stoppedResult()}, nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopLimit)
-	defer cancel()
-	r.options.Checkpoint(ctx, r.sets.progress())
-	r.report.resumable = true
+	pass := newSetPass(r, checks, o, run.scopesToWalk())
+	stopped := pass.compare(ctx, run.skus) != nil
+	maps.Copy(run.latest, pass.targets)
+	if stopped {
+		run.report.resumable = pass.lastCheckpoint(ctx)
+		return comparison{report: run.stoppedResult(), positions: pass.positions()}, nil
+	}
+	queries := pass.conclude(run.report)
+	pass.noteCoverage(run.report)
+	run.environment(ctx)
+	run.noteChecksNotMade()
+	return comparison{run.result(), pass.members, queries, pass.positions()}, nil
 }
 
 // orDefault is n, or the fallback where n is not set.
@@ -224,7 +219,9 @@ func cancelled(ctx context.Context) bool {
 	return errors.Is(ctx.Err(), context.Canceled)
 }
 
-// check is the check of a name that is made.
-func (r *run) check(id string) Check {
-	return r.checks[slices.IndexFunc(r.checks, func(c Check) bool { return c.ID == id })]
+func stopCause(ctx context.Context) error {
+	if cancelled(ctx) {
+		return context.Cause(ctx)
+	}
+	return nil
 }

@@ -48,7 +48,8 @@ func keyOf(f Finding) findingKey { return findingKey{f.Check, f.Scope.Reservatio
 
 // repairer carries out the repairs of a run.
 type repairer struct {
-	sets    *sets
+	members memberReader
+	queries map[findingKey]MemberQuery
 	mender  Mender
 	mover   Mover
 	books   *transfer.Reader
@@ -88,9 +89,7 @@ func (p *repairer) repair(ctx context.Context) {
 				return
 			}
 			if err := p.guard.MayChange(ctx); err != nil {
-				for _, it := range page {
-					it.finding.skip(oneLine(err.Error()))
-				}
+				skipAll(page, "", err)
 				continue
 			}
 			p.tried = true
@@ -137,26 +136,20 @@ func (p *repairer) lock(ctx context.Context, planned [][]*item) (ours [][]*item,
 
 // plan finds what is to be repaired, in its order and up to the limit.
 func (p *repairer) plan(ctx context.Context) [][]*item {
-	held, err := p.held(ctx)
 	planned := make([][]*item, len(steps))
 	for i, checks := range steps {
 		for j := range p.report.Findings {
 			f := &p.report.Findings[j]
 			query, known := p.repairable(*f)
-			if !known || f.Repair.Kind != RepairAutomatic || !slices.Contains(checks, f.Check) {
-				continue
-			}
 			switch {
-			case err != nil:
-				f.skip("which scopes are held is not known: " + oneLine(err.Error()))
-			case held[f.Scope.Reservation()]:
-				f.skip("a person holds the scope")
+			case !known || f.Repair.Kind != RepairAutomatic || !slices.Contains(checks, f.Check):
 			case p.incomplete(*f):
 				f.skip("the evidence of the scope is incomplete")
 			default:
 				planned[i] = append(planned[i], &item{finding: f, query: query})
 			}
 		}
+		planned[i] = p.skipHeld(ctx, planned[i])
 	}
 	p.share(planned)
 	for i := range planned {
@@ -210,26 +203,40 @@ func (f *Finding) failed(why string) {
 	f.Repair.State, f.Repair.Detail = RepairStateFailed, oneLine(why)
 }
 
-func (p *repairer) held(ctx context.Context) (map[reservation.Scope]bool, error) {
-	scopes, err := p.guard.HeldScopes(ctx)
-	held := map[reservation.Scope]bool{}
-	for _, s := range scopes {
-		held[s] = true
+// skipHeld drops the items in scopes that a person holds, or all of them if that cannot be read.
+func (p *repairer) skipHeld(ctx context.Context, items []*item) []*item {
+	if len(items) == 0 {
+		return nil
 	}
-	return held, err
+	held, err := p.guard.HeldScopes(ctx)
+	if err != nil {
+		skipAll(items, "cannot read which scopes are held: ", err)
+		return nil
+	}
+	return slices.DeleteFunc(items, func(i *item) bool {
+		isHeld := slices.Contains(held, i.finding.Scope.Reservation())
+		if isHeld {
+			i.finding.skip("a person holds the scope")
+		}
+		return isHeld
+	})
+}
+
+func skipAll(items []*item, why string, err error) {
+	for _, i := range items {
+		i.finding.skip(why + oneLine(err.Error()))
+	}
 }
 
 // pageLimit bounds a page of repairs once it is begun: it is ended also when
 // the run is told to stop or its time is over.
 const pageLimit = 30 * time.Second
 
-// noted carries repairs out between their two entries in the audit trail.
+// audited carries repairs out between their two entries in the audit trail.
 // Without the first nothing is changed.
-func (p *repairer) noted(ctx context.Context, items []*item, carryOut func(context.Context)) {
+func (p *repairer) audited(ctx context.Context, items []*item, carryOut func(context.Context)) {
 	if err := p.trail.NoteRepairs(ctx, p.notes(RepairStarted, items)); err != nil {
-		for _, i := range items {
-			i.finding.skip("the audit trail takes no entry: " + oneLine(err.Error()))
-		}
+		skipAll(items, "the audit trail takes no entry: ", err)
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pageLimit)
@@ -341,17 +348,14 @@ func (p *repairer) repairable(f Finding) (MemberQuery, bool) {
 	if f.Check == CheckStuckTransfer {
 		return MemberQuery{}, p.mover != nil
 	}
-	if p.sets == nil {
-		return MemberQuery{}, false
-	}
-	query, known := p.sets.queries[keyOf(f)]
+	query, known := p.queries[keyOf(f)]
 	return query, known
 }
 
 // incomplete says whether the evidence of the finding's scope is.
 func (p *repairer) incomplete(f Finding) bool {
 	if f.Check != CheckStuckTransfer {
-		return p.sets.targets[f.Scope.Reservation()].failed()
+		return p.members.scopes[f.Scope.Reservation()].failed()
 	}
 	return slices.ContainsFunc(p.report.Incomplete, func(i Incomplete) bool { return i.Scope == nil || *i.Scope == f.Scope && !i.ofUnplaced })
 }

@@ -14,25 +14,14 @@ import (
 // page repairs some findings of one step. Everything is read again first: what
 // is not there any more, or is held by now, is left alone.
 func (p *repairer) page(ctx context.Context, items []*item) {
-	held, err := p.held(ctx)
-	items = slices.DeleteFunc(items, func(i *item) bool {
-		switch {
-		case err != nil:
-			i.finding.skip("which scopes are held is not known: " + oneLine(err.Error()))
-		case held[i.finding.Scope.Reservation()]:
-			i.finding.skip("a person holds the scope")
-		default:
-			return false
-		}
-		return true
-	})
-	items = p.readAgain(ctx, items)
+	items = p.readAgain(ctx, p.skipHeld(ctx, items))
 	if len(items) == 0 {
 		return
 	}
-	p.noted(ctx, items, func(ctx context.Context) {
-		for i, v := range p.sets.views(ctx, queriesOf(p.carry(ctx, items))) {
-			if v != nil {
+	p.audited(ctx, items, func(ctx context.Context) {
+		p.carryOut(ctx, items)
+		for i, v := range p.members.read(ctx, queriesOf(items)) {
+			if v.err == nil {
 				items[i].finding.Repair.After = v.values()
 			}
 		}
@@ -49,46 +38,35 @@ func queriesOf(items []*item) []MemberQuery {
 
 // readAgain keeps the items that still show their contradiction.
 func (p *repairer) readAgain(ctx context.Context, items []*item) []*item {
-	var standing []*item
-	for i, v := range p.sets.views(ctx, queriesOf(items)) {
+	var still []*item
+	for i, v := range p.members.read(ctx, queriesOf(items)) {
 		f := items[i].finding
 		switch {
-		case v == nil:
+		case v.err != nil:
 			f.skip("it could not be read again")
-		case !slices.ContainsFunc(judge(*v), func(c contradiction) bool { return c.check == f.Check && c.subject == f.Subject && !c.manual }):
+		case !slices.ContainsFunc(judge(v), func(c contradiction) bool { return c.check == f.Check && c.subject == f.Subject && !c.manual }):
 			f.skip("it is another contradiction by now, or none")
 		default:
-			items[i].before = v
+			items[i].before = &v
 			f.Repair.Before = v.values()
-			standing = append(standing, items[i])
+			still = append(still, items[i])
 		}
 	}
-	return standing
+	return still
 }
 
-// carry runs the scripts of items of one step, and returns them all.
-func (p *repairer) carry(ctx context.Context, items []*item) []*item {
-	var released, effects, lost, marks, renumbered []*item
-	for _, i := range items {
-		switch i.finding.Check {
-		case CheckReleaseWithoutClaim:
-			released = append(released, i)
-		case CheckLostReservation:
-			lost = append(lost, i)
-		case CheckUserMarkerMismatch:
-			marks = append(marks, i)
-		case CheckOrderRenumbered:
-			renumbered = append(renumbered, i)
-		default:
-			effects = append(effects, i)
+// carryOut runs the scripts for the items of one step.
+func (p *repairer) carryOut(ctx context.Context, items []*item) {
+	each := func(repair func(context.Context, []*item), checks ...string) {
+		if of := slices.DeleteFunc(slices.Clone(items), func(i *item) bool { return !slices.Contains(checks, i.finding.Check) }); len(of) > 0 {
+			repair(ctx, of)
 		}
 	}
-	p.refence(ctx, released)
-	p.apply(ctx, effects)
-	p.restore(ctx, lost)
-	p.mark(ctx, marks)
-	p.renumber(ctx, renumbered)
-	return items
+	each(p.refence, CheckReleaseWithoutClaim)
+	each(p.apply, CheckStatusBehind, CheckOrderAfterReleasePending, CheckUnindexedReservation, CheckLeftoverMember)
+	each(p.restore, CheckLostReservation)
+	each(p.mark, CheckUserMarkerMismatch)
+	each(p.renumber, CheckOrderRenumbered)
 }
 
 // mayMoveStock asks the guard about the scopes of the items.
@@ -108,9 +86,6 @@ func (p *repairer) mayMoveStock(ctx context.Context, items []*item) error {
 }
 
 func (p *repairer) refence(ctx context.Context, items []*item) {
-	if len(items) == 0 {
-		return
-	}
 	requests := make([]reservation.FenceRequest, len(items))
 	for k, i := range items {
 		requests[k] = reservation.FenceRequest{ID: i.query.ID, Scope: i.query.Scope}
@@ -137,9 +112,6 @@ func (p *repairer) refence(ctx context.Context, items []*item) {
 // apply runs what the decision table says: advance, confirm, finish a release,
 // drop and add index members.
 func (p *repairer) apply(ctx context.Context, items []*item) {
-	if len(items) == 0 {
-		return
-	}
 	var chosen []*item
 	var chains [][]reservation.Effect
 	ready := sync.OnceValue(func() error { return p.mayMoveStock(ctx, items) })
@@ -202,13 +174,8 @@ func (p *repairer) effects(i *item) []reservation.Effect {
 // it was released once, is not (spec §4). With a PostgreSQL that changed nobody
 // knows yet which those are.
 func (p *repairer) restore(ctx context.Context, items []*item) {
-	if len(items) == 0 {
-		return
-	}
 	if err := p.mayMoveStock(ctx, items); err != nil {
-		for _, i := range items {
-			i.finding.skip("no stock is moved: " + oneLine(err.Error()))
-		}
+		skipAll(items, "no stock is moved: ", err)
 		return
 	}
 	var chosen []*item
@@ -284,8 +251,8 @@ func (p *repairer) outranks(ctx context.Context, i *item) bool {
 	if reservation.ValidateID(marker) != nil {
 		return false
 	}
-	other := p.sets.views(ctx, []MemberQuery{{Ref: Ref{i.query.Scope, marker}, UserID: own.state.Reservation.UserID}})[0]
-	if other == nil {
+	other := p.members.read(ctx, []MemberQuery{{Ref: Ref{i.query.Scope, marker}, UserID: own.state.Reservation.UserID}})[0]
+	if other.err != nil {
 		return false
 	}
 	switch other.evidence.State {

@@ -14,7 +14,7 @@ func (p *repairer) finishTransfers(ctx context.Context, items []*item) {
 	for k, i := range items {
 		scopes[k], i.finding.Repair.Before = i.finding.Scope.Reservation(), i.finding.Evidence.Redis
 	}
-	p.noted(ctx, items, func(ctx context.Context) {
+	p.audited(ctx, items, func(ctx context.Context) {
 		err := p.mover.FinishTransfers(ctx, scopes, p.options.FillDeficit)
 		for _, i := range items {
 			i.finding.Repair.After = p.markers(ctx, i.finding.Scope.Reservation())

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -346,4 +347,9 @@ func (r *Report) Complete() bool {
 // NewRunID is unique and sorts by time.
 func NewRunID() string {
 	return time.Now().UTC().Format("20060102T150405Z-") + strings.ToLower(rand.Text()[:8])
+}
+
+// unsettled makes a scope incomplete because the rounds could not decide something.
+func (r *Report) unsettled(s reservation.Scope, format string, args ...any) {
+	r.Incomplete = append(r.Incomplete, Incomplete{Source: SourceRounds, Scope: new(jsonScope(s)), Reason: fmt.Sprintf(format, args...)})
 }

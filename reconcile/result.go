@@ -1,7 +1,6 @@
 package reconcile
 
 import (
-	"fmt"
 	"slices"
 	"time"
 )
@@ -19,24 +18,22 @@ func (r *run) result() *Report {
 	for key, st := range r.open {
 		switch {
 		case st.settled():
-			r.report.Findings = append(r.report.Findings, r.finding(key, st))
-		case r.broken, r.latest[key.scope] != nil && r.latest[key.scope].failed(): // says already why it is not settled
+			r.report.Findings = append(r.report.Findings, st.finding())
+		case r.noRegistry, r.latest[key.scope] != nil && r.latest[key.scope].failed(): // says already why it is not settled
 		default:
-			name := jsonScope(key.scope)
-			r.report.Incomplete = append(r.report.Incomplete, Incomplete{
-				Source: SourceRounds, Scope: &name,
-				Reason: fmt.Sprintf("%s stood in %d of %d rounds and was not the same twice: %s", key.check, st.rounds, r.round, st.last.message),
-			})
+			r.report.unsettled(key.scope, "%s stood in %d of %d rounds and was not the same twice: %s", key.check, st.rounds, r.round, st.last.message)
 		}
 	}
-	if r.unasked != nil {
-		r.report.Incomplete = append(r.report.Incomplete, Incomplete{Source: SourceRedis, Reason: oneLine(r.unasked.Error())})
-	}
-	if r.stopped {
-		r.report.stop("the run was told to stop before it was through")
+	if r.expiryErr != nil {
+		r.report.Incomplete = append(r.report.Incomplete, Incomplete{Source: SourceRedis, Reason: oneLine(r.expiryErr.Error())})
 	}
 	r.report.finish(time.Now())
 	return r.report
+}
+
+func (r *run) stoppedResult() *Report {
+	r.report.stop("the run was told to stop before it was through")
+	return r.result()
 }
 
 // addUnread makes a run incomplete that could not look for what is not registered
@@ -63,7 +60,7 @@ func (s *scopeReading) row(movedBetween bool) ScopeReport {
 		}
 	}
 	if s.counted {
-		row.Postgres = &OrdersCount{Active: s.active, Cancelled: s.canceled}
+		row.Postgres = &OrdersCount{Active: s.active, Cancelled: s.cancelled}
 		deviation := s.deviation()
 		row.Deviation = &deviation
 	}
@@ -78,9 +75,9 @@ func present(n int64) *int64 {
 	return &n
 }
 
-// sayWhatWasNotMade takes checks out of the summary that had nothing to look
+// noteChecksNotMade takes checks out of the summary that had nothing to look
 // at: zero findings of a check that was not made would be a lie.
-func (r *run) sayWhatWasNotMade() {
+func (r *run) noteChecksNotMade() {
 	if why := r.nothingToCompare(); why != "" {
 		for _, c := range r.checks {
 			if c.ID != CheckEnvironment {
@@ -109,7 +106,7 @@ func (r *run) nothingToCompare() string {
 		}
 	}
 	switch {
-	case r.unasked != nil, r.broken:
+	case r.expiryErr != nil, r.noRegistry:
 		return ""
 	case len(r.over) > 0:
 		return "every scope that is registered and selected is past its retention, as Redis says too"

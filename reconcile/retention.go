@@ -8,12 +8,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// findOver has the nodes of the scopes that are past their retention by
+// confirmExpired has the nodes of the scopes that are past their retention by
 // PostgreSQL's clock say whether they are. Redis keeps and sells by its own
 // clock: with PostgreSQL's far ahead nothing would be compared, and the run be
 // consistent. A scope that its node does not call over is compared like any
 // other; where a node cannot be asked the run is incomplete.
-func (r *run) findOver(ctx context.Context) {
+func (r *run) confirmExpired(ctx context.Context) {
 	var asked []*Bucket
 	var scopes []reservation.Scope
 	for _, sku := range r.skus {
@@ -26,15 +26,15 @@ func (r *run) findOver(ctx context.Context) {
 			}
 		}
 	}
-	r.unasked = nil
+	r.expiryErr = nil
 	unknown := 0
 	for page := range slices.Chunk(scopes, r.options.Batch) {
 		for i, reply := range r.reader.stocks.Stocks(ctx, page) {
 			b := asked[i]
 			switch {
 			case reply.Err != nil:
-				if unknown++; r.unasked == nil {
-					r.unasked = reply.Err
+				if unknown++; r.expiryErr == nil {
+					r.expiryErr = reply.Err
 				}
 			case reply.over(b.RetentionMS):
 				r.over[page[i]] = true
@@ -45,7 +45,7 @@ func (r *run) findOver(ctx context.Context) {
 		asked = asked[len(page):]
 	}
 	if unknown > 0 {
-		r.unasked = fmt.Errorf("%d scopes are past their retention by PostgreSQL's clock, and whether Redis agrees is not known: %w", unknown, r.unasked)
+		r.expiryErr = fmt.Errorf("%d scopes are past their retention by PostgreSQL's clock, and whether Redis agrees is not known: %w", unknown, r.expiryErr)
 	}
 }
 

@@ -14,39 +14,32 @@ import (
 // run is the state of a run between its rounds.
 type run struct {
 	source  *Reconciler
-	reader  reader
+	reader  *reader
 	checks  []Check
 	skus    []SKU // as the last round read them
-	sets    *sets // of the set pass
 	options Options
 	report  *Report
 	round   int
-	stopped bool // it was told to stop before it was through
 
-	latest   map[reservation.Scope]*scopeReading // the newest reading of each scope
-	moved    map[reservation.Scope]bool          // numbers that changed between rounds
-	open     map[subject]*standing
-	summed   map[reservation.Scope]bool // versions (as their bucket 0) whose buckets were all read
-	retry    map[reservation.Scope]bool // scopes that the next round reads again
-	retrySKU map[skuName]bool           // SKUs whose strays it looks for again
-	unread   map[skuName]Incomplete     // SKUs whose strays no round could look for, and why
-	broken   bool                       // the registry could not be read: there is no next round
+	latest     map[reservation.Scope]*scopeReading // the newest reading of each scope
+	moved      map[reservation.Scope]bool          // numbers that changed between rounds
+	open       map[checkIn]*streak
+	summed     map[reservation.Scope]bool // versions (as their bucket 0) whose buckets were all read
+	retry      map[reservation.Scope]bool // scopes that the next round reads again
+	retrySKU   map[skuName]bool           // SKUs whose strays it looks for again
+	unread     map[skuName]Incomplete     // SKUs whose strays no round could look for, and why
+	noRegistry bool                       // the registry could not be read: there is no next round
 
-	over    map[reservation.Scope]bool // past their retention by the clocks of both sides
-	unasked error                      // why that is not known of some
+	over      map[reservation.Scope]bool // past their retention by the clocks of both sides
+	expiryErr error                      // why that is not known of some
 }
 
 func newRun(r *Reconciler, checks []Check, o Options) *run {
-	o.Batch, o.Rounds, o.Tries = orDefault(o.Batch, defaultBatch), orDefault(o.Rounds, defaultRounds), orDefault(o.Tries, defaultTries)
-	o.Patience = orDefault(o.Patience, defaultPatience)
 	started := &run{
-		source: r, reader: reader{
-			registry: r.Registry, stocks: r.Stocks, members: r.Members, orders: r.Orders, authority: r.Authority, needs: union(checks),
-			batch: o.Batch, tries: o.Tries, transfers: r.Transfers, stuckAfter: orDefault(o.StuckAfter, defaultStuckAfter),
-		},
+		source: r, reader: r.reader(union(checks), o),
 		checks: checks, options: o, report: newReport(checks, time.Now()),
 		latest: map[reservation.Scope]*scopeReading{}, moved: map[reservation.Scope]bool{},
-		summed: map[reservation.Scope]bool{}, over: map[reservation.Scope]bool{}, open: map[subject]*standing{}, retry: map[reservation.Scope]bool{}, retrySKU: map[skuName]bool{}, unread: map[skuName]Incomplete{},
+		summed: map[reservation.Scope]bool{}, over: map[reservation.Scope]bool{}, open: map[checkIn]*streak{}, retry: map[reservation.Scope]bool{}, retrySKU: map[skuName]bool{}, unread: map[skuName]Incomplete{},
 	}
 	started.report.RunID = cmp.Or(o.RunID, started.report.RunID)
 	if o.Deep {
@@ -66,10 +59,10 @@ func (r *run) rounds(ctx context.Context) error {
 		if err := r.oneRound(ctx); err != nil {
 			return err
 		}
-		if !r.again() {
+		if !r.planNextRound() {
 			return nil
 		}
-		if err := r.settle(ctx); err != nil {
+		if err := pause(ctx, r.options.Settle); err != nil {
 			return err
 		}
 	}
@@ -83,15 +76,15 @@ func (r *run) oneRound(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	if err != nil {
-		r.broken = true
+		r.noRegistry = true
 		r.report.Incomplete = append(r.report.Incomplete, Incomplete{Source: SourcePostgres, Reason: oneLine(err.Error())})
 		return nil
 	}
 	r.skus = skus
-	r.findOver(ctx)
+	r.confirmExpired(ctx)
 	r.readTransfers(ctx)
 	readings, asked := r.prepare(skus)
-	if r.round == 1 && asked == 0 && r.unasked == nil && !r.options.Filter.All() {
+	if r.round == 1 && asked == 0 && r.expiryErr == nil && !r.options.Filter.All() {
 		return ErrNoScope
 	}
 	var lost time.Duration
@@ -110,7 +103,7 @@ func (r *run) oneRound(ctx context.Context) error {
 		if strays {
 			r.keepStrays(k)
 		}
-		r.weigh(k)
+		r.updateStreaks(k)
 	}
 	return nil
 }
@@ -182,7 +175,7 @@ func (r *run) prepareVersion(sku SKU, v Version) []*scopeReading {
 		work = work || s.full
 		all = append(all, s)
 	}
-	if !work || !r.sums(sku, v) {
+	if !work || !r.needsAllBuckets(sku, v) {
 		return all
 	}
 	for _, s := range all {
@@ -194,14 +187,14 @@ func (r *run) prepareVersion(sku SKU, v Version) []*scopeReading {
 	return all
 }
 
-// sums says whether a round needs all buckets of a version: until their sum was
+// needsAllBuckets says whether a round needs all buckets of a version: until their sum was
 // once taken, and while it is in question.
-func (r *run) sums(sku SKU, v Version) bool {
+func (r *run) needsAllBuckets(sku SKU, v Version) bool {
 	if !r.reader.needs.siblings {
 		return false
 	}
 	return !r.summed[sku.scope(v, Bucket{})] || slices.ContainsFunc(v.Buckets, func(b Bucket) bool {
-		return r.open[subject{CheckAllocationMismatch, sku.scope(v, b)}] != nil
+		return r.open[checkIn{CheckAllocationMismatch, sku.scope(v, b)}] != nil
 	})
 }
 
@@ -247,17 +240,17 @@ func (r *run) keepStrays(k *skuReading) {
 	}
 }
 
-// weigh compares what a SKU's reading contradicts with what the rounds before
+// updateStreaks compares what a SKU's reading contradicts with what the rounds before
 // saw.
-func (r *run) weigh(k *skuReading) {
-	seen := map[subject]contradiction{}
+func (r *run) updateStreaks(k *skuReading) {
+	seen := map[checkIn]contradiction{}
 	for _, check := range r.checks {
 		if check.compare == nil {
 			continue
 		}
 		for _, c := range check.compare(k) {
 			if r.options.Filter.Matches(c.scope) {
-				seen[subject{c.check, c.scope}] = c
+				seen[checkIn{c.check, c.scope}] = c
 			}
 		}
 	}
@@ -270,7 +263,7 @@ func (r *run) weigh(k *skuReading) {
 	for key, c := range seen {
 		st := r.open[key]
 		if st == nil {
-			r.open[key] = &standing{last: c, rounds: 1, alike: true}
+			r.open[key] = newStreak(c)
 			continue
 		}
 		st.same, st.alike = st.last.same(c), st.alike && st.last.alike(c)
@@ -280,7 +273,7 @@ func (r *run) weigh(k *skuReading) {
 }
 
 // shows says whether the reading would show a contradiction if it still stood.
-func (k *skuReading) shows(key subject) bool {
+func (k *skuReading) shows(key checkIn) bool {
 	if key.scope.ActivityID != k.sku.ActivityID || key.scope.SKUID != k.sku.SKUID {
 		return false
 	}
@@ -305,12 +298,12 @@ func (k *skuReading) allRead(version int64, full bool) bool {
 	})
 }
 
-// again decides whether there is another round, and what it reads: scopes with
+// planNextRound decides whether there is another round, and what it reads: scopes with
 // something unsettled, and once more those that could not be read.
-func (r *run) again() bool {
+func (r *run) planNextRound() bool {
 	clear(r.retry)
 	clear(r.retrySKU)
-	if r.broken || r.round >= r.options.Rounds {
+	if r.noRegistry || r.round >= r.options.Rounds {
 		return false
 	}
 	for key, st := range r.open {
@@ -331,13 +324,13 @@ func (r *run) again() bool {
 		}
 	}
 	if r.round == 1 {
-		r.againUnread()
+		r.retryUnread()
 	}
 	return len(r.retry)+len(r.retrySKU) > 0
 }
 
-// againUnread has what could not be read be read once more.
-func (r *run) againUnread() {
+// retryUnread has what could not be read be read once more.
+func (r *run) retryUnread() {
 	for s, reading := range r.latest {
 		if reading.asked && (reading.failed() || reading.unplaced.orders > 0) {
 			r.retry[s] = true
@@ -348,17 +341,32 @@ func (r *run) againUnread() {
 	}
 }
 
-// settle waits until the next round. Time that runs out ends the waiting; what
-// is read then says so.
-func (r *run) settle(ctx context.Context) error {
-	timer := time.NewTimer(r.options.Settle)
-	defer timer.Stop()
+// pause waits between two rounds. A deadline ends the wait without an error: the next read reports it.
+func pause(ctx context.Context, d time.Duration) error {
 	select {
-	case <-timer.C:
+	case <-time.After(d):
 	case <-ctx.Done():
 	}
-	if cancelled(ctx) {
-		return context.Cause(ctx)
+	return stopCause(ctx)
+}
+
+// scopesToWalk returns copies of the readings whose members are to be compared: those with drift, or all of them
+// in a deep run and when checks were named.
+func (r *run) scopesToWalk() []scopeReading {
+	if r.noRegistry {
+		return nil
 	}
-	return nil
+	drift := map[reservation.Scope]bool{}
+	for key, st := range r.open {
+		drift[key.scope] = drift[key.scope] || st.settled()
+	}
+	o := r.options
+	var scopes []scopeReading
+	for s, reading := range r.latest {
+		hidden := reading.unplaced.orders > 0 && reading.lo > 0 // orders without a version can hide a drift
+		if reading.asked && !reading.failed() && (o.Deep || len(o.Checks) > 0 || drift[s] || hidden || o.also[s] != nil) {
+			scopes = append(scopes, *reading)
+		}
+	}
+	return scopes
 }

@@ -36,7 +36,7 @@ type aspect struct{ check, subject string }
 type suspects struct {
 	query  MemberQuery
 	result RequestResult
-	open   map[aspect]*standing
+	open   map[aspect]*streak
 }
 
 func (s *suspects) origin() origin {
@@ -56,88 +56,104 @@ func (s *suspects) settled() bool {
 	return true
 }
 
-// checkIn is a check in a scope.
-type checkIn struct {
-	check string
-	scope reservation.Scope
-}
-
-// sets is one set pass: a walk over all members, which only notes what is
-// suspicious, and rounds that read exactly the suspicious ones again.
-type sets struct {
-	run     *run
-	members Members
-	claims  Claims
-	limiter *rate.Limiter
-	targets map[reservation.Scope]*scopeReading
-	only    map[string]bool // the checks that are made
+// setPass compares single reservations. It walks over all members and notes the suspects. Later rounds read only
+// the suspects again. It works on its own copies of the scopes' readings.
+type setPass struct {
+	source    *Reconciler
+	options   Options
+	selection Selection
+	checks    map[string]Check // the set checks to make
+	reader    *reader
+	members   memberReader
+	limiter   *rate.Limiter
+	targets   map[reservation.Scope]*scopeReading
 
 	suspects map[origin]*suspects
-	immortal map[reservation.Scope]*standing // keys of the scope itself that never expire
-	kept     map[checkIn]int                 // suspects in the first round
-	beyond   map[checkIn]int                 // those that are not kept
-	done     int64                           // members looked at
-	walked   *walked                         // how far the walk has got
-	until    time.Time                       // when the walk over a SKU is to end; zero: when it is through
-	cut      map[skuName]bool                // SKUs whose walk ended for that
-	queries  map[findingKey]MemberQuery      // how to read again what became findings
+	noTTL    []contradiction // keys of the scopes themselves that never expire
+	kept     map[checkIn]int // suspects of the first round
+	beyond   map[checkIn]int // suspects beyond maxSuspects
+	done     int64           // members looked at
+	walked   *walked
+	until    time.Time        // when the walk over the current SKU must end; zero: no limit
+	cut      map[skuName]bool // SKUs whose walk ran out of time
 }
 
-// setPass makes the set checks in the scopes that call for them.
-func (r *run) setPass(ctx context.Context) error {
-	p := r.newSets()
-	r.sets = p
-	if len(p.targets) == 0 {
-		for id := range p.only {
-			delete(r.report.Summary, id) // it was not made
+func newSetPass(source *Reconciler, checks []Check, o Options, scopes []scopeReading) *setPass {
+	p := &setPass{
+		source: source, options: o, selection: o.selection(checks), checks: map[string]Check{}, reader: source.reader(needs{}, o),
+		limiter: rate.NewLimiter(rate.Inf, 0), targets: map[reservation.Scope]*scopeReading{}, suspects: map[origin]*suspects{},
+		kept: map[checkIn]int{}, beyond: map[checkIn]int{}, walked: newWalked(o.CheckpointEvery), cut: map[skuName]bool{},
+	}
+	p.members = memberReader{source.Members, source.Claims, p.targets}
+	for _, c := range checks {
+		if c.Level == LevelSet {
+			p.checks[c.ID] = c
 		}
+	}
+	if len(p.checks) == 0 {
+		return p
+	}
+	for _, s := range scopes {
+		p.targets[s.scope] = &s
+	}
+	if o.Rate > 0 {
+		p.limiter = rate.NewLimiter(rate.Limit(o.Rate), max(o.Rate/10, o.Batch))
+	}
+	if o.Resume != nil {
+		p.resume(o.Resume.Progress)
+	}
+	for _, at := range o.from {
+		p.walked.begin(at)
+	}
+	return p
+}
+
+// compare makes the walk and the rounds. It fails only if the run is stopped.
+func (p *setPass) compare(ctx context.Context, skus []SKU) error {
+	if len(p.targets) == 0 {
 		return nil
 	}
-	if err := p.walk(ctx); err != nil {
+	if err := p.walk(ctx, skus); err != nil {
 		return err
 	}
-	if err := p.scopeKeys(ctx); err != nil {
+	if err := p.findKeysWithoutTTL(ctx); err != nil {
 		return err
 	}
-	for round := 2; round <= r.options.Rounds && p.unsettled(); round++ {
-		if err := r.settle(ctx); err != nil {
+	for round := 2; round <= p.options.Rounds && p.unsettled(); round++ {
+		if err := pause(ctx, p.options.Settle); err != nil {
 			return err
 		}
-		if err := p.again(ctx); err != nil {
+		if err := p.rereadSuspects(ctx); err != nil {
 			return err
 		}
-		r.round = max(r.round, round)
 	}
-	p.vanished(ctx)
-	if cancelled(ctx) {
-		return context.Cause(ctx)
-	}
-	p.conclude()
-	for s, reading := range p.targets {
-		r.report.closed[jsonScope(s)] = reading.closed()
-		if !p.partly(skuName{s.ActivityID, s.SKUID}) {
-			r.report.members[jsonScope(s)] = true
-			continue
-		}
-		name := jsonScope(s)
-		r.report.Incomplete = append(r.report.Incomplete, Incomplete{
-			Source: SourceTime, Scope: &name, ofMembers: true, Reason: "only a part of the SKU's members was compared in the time of this run: the next one goes on from there",
-		})
-	}
-	return nil
+	p.dropVanishedScopes(ctx)
+	return stopCause(ctx)
 }
 
-// vanished looks whether the scopes are still there. One whose keys expired, or
+// read calls found for each member that could be read. The others make their scopes incomplete.
+func (p *setPass) read(ctx context.Context, queries []MemberQuery, found func(MemberQuery, []contradiction)) error {
+	for i, v := range p.members.read(ctx, queries) {
+		if v.err != nil {
+			p.targets[queries[i].Scope].fail(sourceOf(v.err), v.err.Error())
+		} else {
+			found(queries[i], judge(v))
+		}
+	}
+	return stopCause(ctx)
+}
+
+// dropVanishedScopes looks whether the scopes are still there. One whose keys expired, or
 // whose server lost them, during the pass has no findings: everything in it
 // would be lost.
-func (p *sets) vanished(ctx context.Context) {
+func (p *setPass) dropVanishedScopes(ctx context.Context) {
 	var suspected []*scopeReading
 	for at := range p.suspects {
 		if s := p.targets[at.Scope]; !s.failed() && !slices.Contains(suspected, s) {
 			suspected = append(suspected, s)
 		}
 	}
-	p.run.reader.readFields(ctx, suspected)
+	p.reader.readFields(ctx, suspected)
 	for at := range p.suspects {
 		if len(p.targets[at.Scope].missing) > 0 {
 			delete(p.suspects, at)
@@ -145,58 +161,13 @@ func (p *sets) vanished(ctx context.Context) {
 	}
 }
 
-// newSets selects the scopes: all with Deep or when set checks were asked for
-// by name, else those with drift.
-func (r *run) newSets() *sets {
-	p := &sets{
-		run: r, members: r.source.Members, claims: r.source.Claims, limiter: rate.NewLimiter(rate.Inf, 0),
-		targets: map[reservation.Scope]*scopeReading{}, only: map[string]bool{},
-		suspects: map[origin]*suspects{}, immortal: map[reservation.Scope]*standing{}, beyond: map[checkIn]int{}, kept: map[checkIn]int{}, queries: map[findingKey]MemberQuery{},
-		walked: newWalked(r.options.CheckpointEvery), cut: map[skuName]bool{},
-	}
-	for _, c := range r.checks {
-		if c.Level == LevelSet {
-			p.only[c.ID] = true
-		}
-	}
-	if len(p.only) == 0 || r.broken {
-		return p
-	}
-	if n := r.options.Rate; n > 0 {
-		p.limiter = rate.NewLimiter(rate.Limit(n), max(n/10, r.options.Batch))
-	}
-	p.choose()
-	if from := r.options.Resume; from != nil {
-		p.resume(from.Progress)
-	}
-	for _, at := range r.options.from {
-		p.walked.begin(at)
-	}
-	return p
-}
-
-// choose selects the scopes that are walked.
-func (p *sets) choose() {
-	drift := map[reservation.Scope]bool{}
-	for key, st := range p.run.open {
-		drift[key.scope] = drift[key.scope] || st.settled()
-	}
-	o := p.run.options
-	for s, reading := range p.run.latest {
-		hidden := reading.unplaced.orders > 0 && reading.lo > 0 // such orders keep a drift from being a finding
-		if reading.asked && !reading.failed() && (o.Deep || len(o.Checks) > 0 || drift[s] || hidden || o.also[s] != nil) {
-			p.targets[s] = reading
-		}
-	}
-}
-
 // note notes contradictions of the first round. Their texts are made again
 // when they are read again: until then a suspect is small.
-func (p *sets) note(found []contradiction, of suspects) {
+func (p *setPass) note(found []contradiction, of suspects) {
 	for _, c := range found {
 		key := aspect{c.check, c.subject}
 		at := p.suspects[of.origin()]
-		if !p.only[c.check] || (at != nil && at.open[key] != nil) {
+		if !p.makes(c.check) || (at != nil && at.open[key] != nil) {
 			continue
 		}
 		in := checkIn{c.check, c.scope}
@@ -207,17 +178,17 @@ func (p *sets) note(found []contradiction, of suspects) {
 		p.kept[in]++
 		if at == nil {
 			at = &of
-			at.open = map[aspect]*standing{}
+			at.open = map[aspect]*streak{}
 			p.suspects[of.origin()] = at
 		}
 		c.redis, c.pg, c.message = nil, nil, ""
-		at.open[key] = &standing{last: c, rounds: 1, alike: true}
+		at.open[key] = newStreak(c)
 	}
 }
 
-// scopeKeys finds keys of the scopes themselves that never expire.
-func (p *sets) scopeKeys(ctx context.Context) error {
-	if !p.only[CheckMissingTTL] {
+// findKeysWithoutTTL finds keys of the scopes themselves that never expire.
+func (p *setPass) findKeysWithoutTTL(ctx context.Context) error {
+	if !p.makes(CheckMissingTTL) {
 		return nil
 	}
 	var scopes []reservation.Scope
@@ -227,17 +198,17 @@ func (p *sets) scopeKeys(ctx context.Context) error {
 		}
 	}
 	for page := range slices.Chunk(scopes, shardsAtOnce) {
-		for i, reply := range p.members.Immortal(ctx, page) {
+		for i, reply := range p.source.Members.Immortal(ctx, page) {
 			switch s := page[i]; {
 			case reply.Err != nil:
 				p.targets[s].fail(SourceRedis, reply.Err.Error())
 			case len(reply.Missing) > 0:
 				// A key without expiry does not get one by itself: one round does.
-				p.immortal[s] = &standing{rounds: 1, same: true, last: contradiction{
+				p.noTTL = append(p.noTTL, contradiction{
 					check: CheckMissingTTL, scope: s, cause: "keys",
-					message: fmt.Sprintf("%d keys never expire: %s", len(reply.Missing), join(reply.Missing)),
+					message: fmt.Sprintf("%d keys never expire: %s", len(reply.Missing), firstFew(reply.Missing)),
 					redis:   map[string]any{"keys": reply.Missing},
-				}}
+				})
 			}
 		}
 		if cancelled(ctx) {
@@ -247,8 +218,8 @@ func (p *sets) scopeKeys(ctx context.Context) error {
 	return nil
 }
 
-// join names a few of many.
-func join(names []string) string {
+// firstFew names a few of many.
+func firstFew(names []string) string {
 	const few = 5
 	text := strings.Join(names[:min(len(names), few)], ", ")
 	if len(names) > few {
@@ -258,7 +229,7 @@ func join(names []string) string {
 }
 
 // unsettled says whether another round could change anything.
-func (p *sets) unsettled() bool {
+func (p *setPass) unsettled() bool {
 	for at, s := range p.suspects {
 		if !s.settled() && !p.targets[at.Scope].failed() {
 			return true
@@ -267,8 +238,8 @@ func (p *sets) unsettled() bool {
 	return false
 }
 
-// again reads what is suspicious, and nothing else, from both sides again.
-func (p *sets) again(ctx context.Context) error {
+// rereadSuspects reads what is suspicious, and nothing else, from both sides again.
+func (p *setPass) rereadSuspects(ctx context.Context) error {
 	var queries []MemberQuery
 	var results []RequestResult
 	for at, s := range p.suspects {
@@ -280,30 +251,25 @@ func (p *sets) again(ctx context.Context) error {
 			results = append(results, s.result)
 		}
 	}
-	for page := range slices.Chunk(queries, p.run.options.Batch) {
-		for i, v := range p.views(ctx, page) {
-			if v != nil {
-				p.weigh(origin{Ref: page[i].Ref}, judge(*v))
-			}
-		}
-		if cancelled(ctx) {
-			return context.Cause(ctx)
+	for page := range slices.Chunk(queries, p.options.Batch) {
+		if err := p.read(ctx, page, func(q MemberQuery, found []contradiction) { p.updateStreaks(origin{Ref: q.Ref}, found) }); err != nil {
+			return err
 		}
 	}
-	return p.againResults(ctx, results)
+	return p.rereadResults(ctx, results)
 }
 
-func (p *sets) againResults(ctx context.Context, results []RequestResult) error {
-	for page := range slices.Chunk(results, p.run.options.Batch) {
-		for i, reply := range p.members.Results(ctx, page) {
+func (p *setPass) rereadResults(ctx context.Context, results []RequestResult) error {
+	for page := range slices.Chunk(results, p.options.Batch) {
+		for i, reply := range p.source.Members.Results(ctx, page) {
 			at := (&suspects{result: page[i]}).origin()
 			switch {
 			case reply.Err != nil:
 				p.targets[at.Scope].fail(SourceRedis, reply.Err.Error())
 			case reply.Value == "":
-				p.weigh(at, nil)
+				p.updateStreaks(at, nil)
 			default:
-				p.weigh(at, judgeResult(reply.RequestResult))
+				p.updateStreaks(at, judgeResult(reply.RequestResult))
 			}
 		}
 		if cancelled(ctx) {
@@ -313,26 +279,26 @@ func (p *sets) againResults(ctx context.Context, results []RequestResult) error 
 	return nil
 }
 
-// weigh compares what an origin contradicts now with the rounds before.
-func (p *sets) weigh(at origin, found []contradiction) {
+// updateStreaks compares what an origin contradicts now with the rounds before.
+func (p *setPass) updateStreaks(at origin, found []contradiction) {
 	open := p.suspects[at].open
 	now := map[aspect]contradiction{}
 	for _, c := range found {
-		if p.only[c.check] {
+		if p.makes(c.check) {
 			now[aspect{c.check, c.subject}] = c
 		}
 	}
 	for key := range open {
 		if _, stands := now[key]; !stands {
 			delete(open, key)
-			p.run.moved[at.Scope] = true
+			p.targets[at.Scope].moved = true
 		}
 	}
 	for key, c := range now {
 		st := open[key]
 		if st == nil { // it became another contradiction: that takes rounds of its own
-			open[key] = &standing{last: c, rounds: 1, alike: true}
-			p.run.moved[at.Scope] = true
+			open[key] = newStreak(c)
+			p.targets[at.Scope].moved = true
 			continue
 		}
 		st.same = st.last.cause == c.cause
@@ -344,38 +310,56 @@ func (p *sets) weigh(at origin, found []contradiction) {
 	}
 }
 
-// conclude makes findings of what stood, and says what could not be settled.
-func (p *sets) conclude() {
-	for s, st := range p.immortal {
-		p.run.report.Findings = append(p.run.report.Findings, p.run.finding(subject{CheckMissingTTL, s}, st))
+// conclude adds the findings, and what could not be settled, to the report. It returns how to read the member of
+// each finding again.
+func (p *setPass) conclude(report *Report) map[findingKey]MemberQuery {
+	queries := map[findingKey]MemberQuery{}
+	for _, c := range p.noTTL {
+		report.Findings = append(report.Findings, newStreak(c).finding())
 	}
 	for at, s := range p.suspects {
 		for key, st := range s.open {
 			switch {
 			case st.settled():
-				f := p.run.finding(subject{key.check, at.Scope}, st)
-				p.run.report.Findings = append(p.run.report.Findings, f)
+				f := st.finding()
+				report.Findings = append(report.Findings, f)
 				if at.ID != "" {
-					p.queries[keyOf(f)] = s.query
+					queries[keyOf(f)] = s.query
 				}
-			case !p.targets[at.Scope].failed() && p.run.check(key.check).Severity.Drift():
-				p.incomplete(at.Scope, fmt.Sprintf("%s of %s stood in %d rounds and was not the same twice", key.check, key.subject, st.rounds))
+			case !p.targets[at.Scope].failed() && p.checks[key.check].Severity.Drift():
+				report.unsettled(at.Scope, "%s of %s stood in %d rounds and was not the same twice", key.check, key.subject, st.rounds)
 			}
 		}
 	}
 	for in, n := range p.beyond {
-		if p.run.check(in.check).Severity.Drift() {
-			p.incomplete(in.scope, fmt.Sprintf("%d more members show %s beyond the %d that one run looks at again: repair these and run again", n, in.check, maxSuspects))
+		if p.checks[in.check].Severity.Drift() {
+			report.unsettled(in.scope, "%d more members show %s beyond the %d that one run looks at again: repair these and run again", n, in.check, maxSuspects)
 			continue
 		}
-		if p.run.report.Omitted == nil {
-			p.run.report.Omitted = map[string]int{}
+		if report.Omitted == nil {
+			report.Omitted = map[string]int{}
 		}
-		p.run.report.Omitted[in.check] += n
+		report.Omitted[in.check] += n
+	}
+	return queries
+}
+
+// noteCoverage records in which scopes all members were compared.
+func (p *setPass) noteCoverage(report *Report) {
+	if len(p.targets) == 0 {
+		for id := range p.checks {
+			delete(report.Summary, id)
+		}
+	}
+	for s, reading := range p.targets {
+		name := jsonScope(s)
+		report.closed[name], report.members[name] = reading.closed(), !p.partly(skuName{s.ActivityID, s.SKUID})
+		if !report.members[name] {
+			report.Incomplete = append(report.Incomplete, Incomplete{
+				Source: SourceTime, Scope: &name, ofMembers: true, Reason: "only a part of the SKU's members was compared in the time of this run: the next one goes on from there",
+			})
+		}
 	}
 }
 
-func (p *sets) incomplete(s reservation.Scope, reason string) {
-	name := jsonScope(s)
-	p.run.report.Incomplete = append(p.run.report.Incomplete, Incomplete{Source: SourceRounds, Scope: &name, Reason: reason})
-}
+func (p *setPass) makes(check string) bool { return p.checks[check].ID != "" }

@@ -16,18 +16,18 @@ const walkShare = 3
 // walk reads the SKUs one after the other. Where the run's time is limited, each gets
 // an equal share of it, so that one with much to look at keeps no other waiting. What
 // was found by then is settled and repaired, and the next run goes on from there.
-func (p *sets) walk(ctx context.Context) error {
+func (p *setPass) walk(ctx context.Context, all []SKU) error {
 	chosen := map[skuName]bool{}
 	for s := range p.targets {
 		chosen[skuName{s.ActivityID, s.SKUID}] = true
 	}
-	skus := slices.DeleteFunc(slices.Clone(p.run.skus), func(k SKU) bool { return !chosen[skuName{k.ActivityID, k.SKUID}] })
+	skus := slices.DeleteFunc(slices.Clone(all), func(k SKU) bool { return !chosen[skuName{k.ActivityID, k.SKUID}] })
 	deadline, _ := ctx.Deadline()
-	began := p.run.source.now()
+	began := p.source.now()
 	end := began.Add(deadline.Sub(began) / walkShare)
 	for i, sku := range skus {
-		if p.run.options.limited(ctx) {
-			now := p.run.source.now()
+		if p.options.limited(ctx) {
+			now := p.source.now()
 			p.until = now.Add(end.Sub(now) / time.Duration(len(skus)-i))
 		}
 		if err := p.walkSKU(ctx, sku); err != nil {
@@ -37,22 +37,22 @@ func (p *sets) walk(ctx context.Context) error {
 	return nil
 }
 
-// late says whether the walk over a SKU is to end, and notes it.
-func (p *sets) late(sku skuName) bool {
-	late := !p.until.IsZero() && p.run.source.now().After(p.until)
-	p.cut[sku] = p.cut[sku] || late
-	return late
+// outOfTime says whether the walk over a SKU is to end, and notes it.
+func (p *setPass) outOfTime(sku skuName) bool {
+	outOfTime := !p.until.IsZero() && p.source.now().After(p.until)
+	p.cut[sku] = p.cut[sku] || outOfTime
+	return outOfTime
 }
 
 // partly says whether this run walked only a part of a SKU: it began where the one
 // before ended, or ended early itself.
-func (p *sets) partly(sku skuName) bool {
-	_, continued := p.run.options.from[sku]
+func (p *setPass) partly(sku skuName) bool {
+	_, continued := p.options.from[sku]
 	return continued || p.cut[sku]
 }
 
 // walkSKU reads a SKU's orders, and what Redis holds of its scopes.
-func (p *sets) walkSKU(ctx context.Context, sku SKU) error {
+func (p *setPass) walkSKU(ctx context.Context, sku SKU) error {
 	k := &skuReading{sku: sku, byName: p.targets}
 	var scopes []reservation.Scope
 	for _, v := range sku.Versions {
@@ -66,7 +66,7 @@ func (p *sets) walkSKU(ctx context.Context, sku SKU) error {
 		return nil
 	}
 	orders := p.walked.orders(sku, scopes)
-	p.onSameServers(ctx, scopes, orders)
+	p.restartOnOtherServers(ctx, scopes, orders)
 	if err := p.walkOrders(ctx, k, orders); err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (p *sets) walkSKU(ctx context.Context, sku SKU) error {
 			if cancelled(ctx) { // what could not be read then is no failure of the scope
 				return context.Cause(ctx)
 			}
-			if p.late(k.name()) {
+			if p.outOfTime(k.name()) {
 				return nil
 			}
 		}
@@ -89,15 +89,15 @@ func (p *sets) walkSKU(ctx context.Context, sku SKU) error {
 	return nil
 }
 
-// onSameServers asks which processes hold the scopes now. What an interrupted
+// restartOnOtherServers asks which processes hold the scopes now. What an interrupted
 // run compared on another one is compared anew: a failover since may have lost
 // what was in order then.
-func (p *sets) onSameServers(ctx context.Context, scopes []reservation.Scope, orders *SKUProgress) {
+func (p *setPass) restartOnOtherServers(ctx context.Context, scopes []reservation.Scope, orders *SKUProgress) {
 	requests := make([]PageRequest, len(scopes))
 	for i, s := range scopes {
 		requests[i] = PageRequest{Scope: s, Limit: 1}
 	}
-	for i, reply := range p.members.IndexPages(ctx, reservation.ReservationExpiry, requests) {
+	for i, reply := range p.source.Members.IndexPages(ctx, reservation.ReservationExpiry, requests) {
 		s := scopes[i]
 		if reply.Err != nil {
 			p.targets[s].fail(SourceRedis, reply.Err.Error())
@@ -112,7 +112,7 @@ func (p *sets) onSameServers(ctx context.Context, scopes []reservation.Scope, or
 }
 
 // walkOrders reads every order's reservation, from the position on.
-func (p *sets) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress) error {
+func (p *setPass) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress) error {
 	for !at.Done {
 		ids, queries, err := p.orderPage(ctx, k, at.After)
 		if cancelled(ctx) {
@@ -128,11 +128,11 @@ func (p *sets) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress) e
 		if p.anyFailed(at.Scopes) { // its members were not compared: a run that goes on begins here
 			at = &SKUProgress{After: at.After}
 		}
-		if at.Done = len(ids) < p.run.options.Batch; len(ids) > 0 {
+		if at.Done = len(ids) < p.options.Batch; len(ids) > 0 {
 			at.After = ids[len(ids)-1]
 		}
 		p.checkpoint(ctx)
-		if !at.Done && p.late(k.name()) {
+		if !at.Done && p.outOfTime(k.name()) {
 			return nil
 		}
 	}
@@ -141,7 +141,7 @@ func (p *sets) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress) e
 
 // anyFailed says whether one of the scopes could not be read. Orders of an unknown version
 // count as that where no count is made: a run that goes on would not meet them again.
-func (p *sets) anyFailed(scopes []Scope) bool {
+func (p *setPass) anyFailed(scopes []Scope) bool {
 	return slices.ContainsFunc(scopes, func(s Scope) bool {
 		reading := p.targets[s.Reservation()]
 		return reading != nil && (reading.failed() || !reading.counted && reading.unplacedInWalk.orders > 0)
@@ -150,12 +150,12 @@ func (p *sets) anyFailed(scopes []Scope) bool {
 
 // orderPage reads a page of a SKU's orders: the ids, and the reservations to
 // look for in the scopes that the orders name.
-func (p *sets) orderPage(ctx context.Context, k *skuReading, after string) (ids []string, queries []MemberQuery, err error) {
-	ids, err = p.claims.OrderPage(ctx, k.sku.ActivityID, k.sku.SKUID, after, p.run.options.Batch)
+func (p *setPass) orderPage(ctx context.Context, k *skuReading, after string) (ids []string, queries []MemberQuery, err error) {
+	ids, err = p.source.Claims.OrderPage(ctx, k.sku.ActivityID, k.sku.SKUID, after, p.options.Batch)
 	if err != nil || len(ids) == 0 {
 		return nil, nil, err
 	}
-	records, err := p.claims.Records(ctx, ids)
+	records, err := p.source.Claims.Records(ctx, ids)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -171,7 +171,7 @@ func (p *sets) orderPage(ctx context.Context, k *skuReading, after string) (ids 
 			}
 		}
 	}
-	if err := p.run.reader.findVersions(ctx, k, orders); err != nil {
+	if err := p.reader.findVersions(ctx, k, orders); err != nil {
 		return nil, nil, err
 	}
 	for _, o := range orders {
@@ -188,7 +188,7 @@ func (p *sets) orderPage(ctx context.Context, k *skuReading, after string) (ids 
 
 // unplacedIn is where the walk notes orders of an unknown version; nil for a scope that
 // is not walked.
-func (p *sets) unplacedIn(s reservation.Scope) *unplaced {
+func (p *setPass) unplacedIn(s reservation.Scope) *unplaced {
 	if reading := p.targets[s]; reading != nil {
 		return &reading.unplacedInWalk
 	}
@@ -196,7 +196,7 @@ func (p *sets) unplacedIn(s reservation.Scope) *unplaced {
 }
 
 // failSKU notes that a SKU's orders could not be read.
-func (p *sets) failSKU(sku SKU, err error) {
+func (p *setPass) failSKU(sku SKU, err error) {
 	for s, reading := range p.targets {
 		if s.ActivityID == sku.ActivityID && s.SKUID == sku.SKUID {
 			reading.fail(sourceOf(err), err.Error())
@@ -206,12 +206,12 @@ func (p *sets) failSKU(sku SKU, err error) {
 
 // walkResults reads the 256 request shards of a scope, and every reservation
 // that they name.
-func (p *sets) walkResults(ctx context.Context, s reservation.Scope) error {
+func (p *setPass) walkResults(ctx context.Context, s reservation.Scope) error {
 	at := p.walked.scope(s)
 	for first := at.Shard; first < reservation.RequestShards; first += shardsAtOnce {
 		var requests []ShardRequest
 		for shard := first; shard < first+shardsAtOnce; shard++ {
-			requests = append(requests, ShardRequest{Scope: s, Shard: shard, Limit: max(p.run.options.Batch/shardsAtOnce, 1)})
+			requests = append(requests, ShardRequest{Scope: s, Shard: shard, Limit: max(p.options.Batch/shardsAtOnce, 1)})
 		}
 		for len(requests) > 0 {
 			queries, next := p.resultPages(ctx, s, requests)
@@ -225,7 +225,7 @@ func (p *sets) walkResults(ctx context.Context, s reservation.Scope) error {
 		}
 		at.Shard = first + shardsAtOnce
 		p.checkpoint(ctx)
-		if p.late(skuName{s.ActivityID, s.SKUID}) {
+		if p.outOfTime(skuName{s.ActivityID, s.SKUID}) {
 			return nil
 		}
 	}
@@ -234,8 +234,8 @@ func (p *sets) walkResults(ctx context.Context, s reservation.Scope) error {
 
 // resultPages reads pages of request shards: the reservations that they accept,
 // and the pages that follow.
-func (p *sets) resultPages(ctx context.Context, s reservation.Scope, requests []ShardRequest) (queries []MemberQuery, next []ShardRequest) {
-	for i, reply := range p.members.ResultPages(ctx, requests) {
+func (p *setPass) resultPages(ctx context.Context, s reservation.Scope, requests []ShardRequest) (queries []MemberQuery, next []ShardRequest) {
+	for i, reply := range p.source.Members.ResultPages(ctx, requests) {
 		if reply.Err != nil {
 			p.targets[s].fail(SourceRedis, reply.Err.Error())
 			continue
@@ -258,14 +258,14 @@ func (p *sets) resultPages(ctx context.Context, s reservation.Scope, requests []
 
 // walkIndexes reads every member of both indexes: one whose request result is
 // gone is named by nothing else.
-func (p *sets) walkIndexes(ctx context.Context, s reservation.Scope) error {
+func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
 	at := p.walked.scope(s)
 	for _, index := range []reservation.Index{reservation.ReservationExpiry, reservation.SendPending} {
 		if slices.Contains(at.Indexes, index) {
 			continue
 		}
 		for cursor := (Cursor{}); !cursor.End; {
-			reply := p.members.IndexPages(ctx, index, []PageRequest{{Scope: s, Cursor: cursor, Limit: p.run.options.Batch}})[0]
+			reply := p.source.Members.IndexPages(ctx, index, []PageRequest{{Scope: s, Cursor: cursor, Limit: p.options.Batch}})[0]
 			if reply.Err != nil {
 				p.targets[s].fail(SourceRedis, reply.Err.Error())
 				return nil //nolint:nilerr // the report says it
@@ -278,7 +278,7 @@ func (p *sets) walkIndexes(ctx context.Context, s reservation.Scope) error {
 				return err
 			}
 			cursor = reply.Cursor
-			if p.late(skuName{s.ActivityID, s.SKUID}) { // the rest is for the deep pass: a cursor is not kept
+			if p.outOfTime(skuName{s.ActivityID, s.SKUID}) { // the rest is for the deep pass: a cursor is not kept
 				break
 			}
 		}
@@ -297,10 +297,10 @@ func (p *sets) walkIndexes(ctx context.Context, s reservation.Scope) error {
 // looked at once for that, and not once for every place that names it. What is
 // named by its result when it is asked and by none when the shard is read has
 // lost it in between: the next pass finds it.
-func (p *sets) lookUnnamed(ctx context.Context, queries []MemberQuery) error {
-	for page := range slices.Chunk(queries, p.run.options.Batch) {
+func (p *setPass) lookUnnamed(ctx context.Context, queries []MemberQuery) error {
+	for page := range slices.Chunk(queries, p.options.Batch) {
 		var rest []MemberQuery
-		for i, value := range p.members.OwnResults(ctx, page) {
+		for i, value := range p.source.Members.OwnResults(ctx, page) {
 			if !namesRequest(value, page[i].ID) {
 				rest = append(rest, page[i])
 			}
@@ -310,8 +310,8 @@ func (p *sets) lookUnnamed(ctx context.Context, queries []MemberQuery) error {
 			return context.Cause(ctx)
 		}
 		p.done += int64(named)
-		if p.run.options.Progress != nil {
-			p.run.options.Progress(p.done, p.expected())
+		if p.options.Progress != nil {
+			p.options.Progress(p.done, p.expected())
 		}
 		if err := p.look(ctx, rest); err != nil {
 			return err
@@ -321,22 +321,17 @@ func (p *sets) lookUnnamed(ctx context.Context, queries []MemberQuery) error {
 }
 
 // look reads members on both sides and notes what contradicts.
-func (p *sets) look(ctx context.Context, queries []MemberQuery) error {
-	for page := range slices.Chunk(queries, p.run.options.Batch) {
+func (p *setPass) look(ctx context.Context, queries []MemberQuery) error {
+	for page := range slices.Chunk(queries, p.options.Batch) {
 		if err := p.limiter.WaitN(ctx, min(len(page), p.limiter.Burst())); err != nil && cancelled(ctx) {
 			return context.Cause(ctx)
 		}
-		for i, v := range p.views(ctx, page) {
-			if v != nil {
-				p.note(judge(*v), suspects{query: page[i]})
-			}
-		}
-		if cancelled(ctx) {
-			return context.Cause(ctx)
+		if err := p.read(ctx, page, func(q MemberQuery, found []contradiction) { p.note(found, suspects{query: q}) }); err != nil {
+			return err
 		}
 		p.done += int64(len(page))
-		if p.run.options.Progress != nil {
-			p.run.options.Progress(p.done, p.expected())
+		if p.options.Progress != nil {
+			p.options.Progress(p.done, p.expected())
 		}
 	}
 	return nil
@@ -344,10 +339,10 @@ func (p *sets) look(ctx context.Context, queries []MemberQuery) error {
 
 // expected is about how many members the walk looks at: each order and each
 // request result once, and what is in the indexes.
-func (p *sets) expected() int64 {
+func (p *setPass) expected() int64 {
 	var n int64
 	for _, s := range p.targets {
-		n += s.active + s.canceled
+		n += s.active + s.cancelled
 		if s.stock != nil {
 			n += s.stock.Reserved + s.stock.ReleasedTotal + s.stock.Expiry + s.stock.SendPending
 		}

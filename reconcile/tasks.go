@@ -149,7 +149,6 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 		return false
 	}
 	compared := slices.ContainsFunc(r.Scopes, func(row ScopeReport) bool { return row.Scope == at })
-	i := slices.IndexFunc(registry, func(c Check) bool { return c.ID == check })
 	switch {
 	case kind == CheckDeficit && r.found(CheckLostReservation, at): // nobody tried to restore it
 		return false
@@ -161,7 +160,7 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 		return r.strays[skuName{s.ActivityID, s.SKUID}]
 	case check == CheckOrderMissing && r.closed[at]: // not looked for: old orders may be archived
 		return false
-	case registry[i].Level == LevelSet:
+	case checkOf(check).Level == LevelSet:
 		return compared && r.members[at]
 	default:
 		return compared
