@@ -102,7 +102,7 @@ func (c *count) readExpiry(ctx context.Context, scopes []*scopeReading) error {
 				continue
 			}
 			for _, id := range reply.IDs {
-				held = append(held, Ref{requests[i].Scope, id})
+				held = append(held, Ref{Scope: requests[i].Scope, ID: id})
 			}
 			if !reply.Cursor.End {
 				next = append(next, PageRequest{Scope: requests[i].Scope, Cursor: reply.Cursor, Limit: c.batch})
@@ -155,7 +155,7 @@ func (c *count) meet(o Order, members map[Ref]struct{}) {
 		if owner == nil {
 			continue
 		}
-		if _, member := members[Ref{owner.scope, o.ReservationID}]; member {
+		if _, member := members[Ref{Scope: owner.scope, ID: o.ReservationID}]; member {
 			c.scopes[owner.scope].meet(o)
 		}
 	}
@@ -278,7 +278,7 @@ func (c *count) countPage(ctx context.Context, page []Order) error {
 				t.active++ // the others are counted already
 			}
 		default:
-			refs = append(refs, Ref{owner.scope, o.ReservationID})
+			refs = append(refs, Ref{Scope: owner.scope, ID: o.ReservationID})
 			orders = append(orders, o)
 		}
 	}

@@ -120,7 +120,7 @@ func (k *skuReading) prove(
 	var queries []MemberQuery
 	for _, o := range orders {
 		for _, v := range o.among {
-			queries = append(queries, MemberQuery{Ref{k.sku.scope(v, Bucket{ID: k.bucketOf(*o.Order, v)}), o.ReservationID}, o.UserID, o.RequestID})
+			queries = append(queries, MemberQuery{Ref{Scope: k.sku.scope(v, Bucket{ID: k.bucketOf(*o.Order, v)}), ID: o.ReservationID}, o.UserID, o.RequestID})
 		}
 	}
 	replies := ask(ctx, queries)

@@ -118,10 +118,7 @@ type PageReply struct {
 }
 
 // Ref names a reservation.
-type Ref struct {
-	Scope reservation.Scope
-	ID    string
-}
+type Ref = reservation.Ref
 
 // HeldReply says what a reservation's hash shows.
 type HeldReply struct {

@@ -20,34 +20,17 @@ type Mender interface {
 	PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
 }
 
-// RestoreRequest is a reservation as its order proves it.
-type RestoreRequest struct {
-	Ref
-	Order reservation.Order
-}
+// RestoreRequest is [reservation.RestoreRequest].
+type RestoreRequest = reservation.RestoreRequest
 
-// RestoreReply is what became of a restore.
-type RestoreReply struct {
-	Done      bool
-	Deficit   bool   // it takes a unit, and none is left
-	Code      string // the script's, by name
-	Available int64  // afterwards
-	Err       error
-}
+// RestoreReply is [reservation.RestoreReply].
+type RestoreReply = reservation.RestoreReply
 
-// MarkRequest is the marker of a reservation's user.
-type MarkRequest struct {
-	Ref
-	UserID string
-	Seen   string // "" for none
-}
+// MarkRequest is [reservation.MarkRequest].
+type MarkRequest = reservation.MarkRequest
 
-// MarkReply is what became of a marker.
-type MarkReply struct {
-	Done bool
-	Code string
-	Err  error
-}
+// MarkReply is [reservation.MarkReply].
+type MarkReply = reservation.MarkReply
 
 // Guard says what may be changed now.
 type Guard interface {

@@ -321,7 +321,7 @@ func (r *Report) unread(f Finding) bool {
 func (p *repairer) nameDeficits(r *Report) {
 	for i := range r.Findings {
 		f := &r.Findings[i]
-		if f.Check == CheckLostReservation && p.deficit[Ref{f.Scope.Reservation(), f.Subject}] {
+		if f.Check == CheckLostReservation && p.deficit[Ref{Scope: f.Scope.Reservation(), ID: f.Subject}] {
 			f.Check, f.cause = CheckDeficit, "no_unit"
 			f.Message += ", and no unit is left for it"
 		}

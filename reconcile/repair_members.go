@@ -188,7 +188,7 @@ func (p *repairer) restore(ctx context.Context, items []*item) {
 		case waits:
 			i.finding.skip("an order_after_release task stands for it")
 		default:
-			chosen, requests = append(chosen, i), append(requests, RestoreRequest{i.query.Ref, i.before.record.Orders[0]})
+			chosen, requests = append(chosen, i), append(requests, RestoreRequest{Ref: i.query.Ref, Order: i.before.record.Orders[0]})
 		}
 	}
 	if len(requests) == 0 {
@@ -222,7 +222,7 @@ func (p *repairer) mark(ctx context.Context, items []*item) {
 			continue
 		}
 		chosen = append(chosen, i)
-		requests = append(requests, MarkRequest{i.query.Ref, s.Reservation.UserID, s.Marker})
+		requests = append(requests, MarkRequest{Ref: i.query.Ref, UserID: s.Reservation.UserID, Seen: s.Marker})
 	}
 	if len(requests) == 0 {
 		return
@@ -251,7 +251,7 @@ func (p *repairer) outranks(ctx context.Context, i *item) bool {
 	if reservation.ValidateID(marker) != nil {
 		return false
 	}
-	other := p.members.read(ctx, []MemberQuery{{Ref: Ref{i.query.Scope, marker}, UserID: own.state.Reservation.UserID}})[0]
+	other := p.members.read(ctx, []MemberQuery{{Ref: Ref{Scope: i.query.Scope, ID: marker}, UserID: own.state.Reservation.UserID}})[0]
 	if other.err != nil {
 		return false
 	}

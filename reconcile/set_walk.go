@@ -180,7 +180,7 @@ func (p *setPass) orderPage(ctx context.Context, k *skuReading, after string) (i
 			k.noteUnplaced(o, p.unplacedIn)
 		}
 		if owner != nil {
-			queries = append(queries, MemberQuery{Ref{owner.scope, o.ReservationID}, o.UserID, o.RequestID})
+			queries = append(queries, MemberQuery{Ref{Scope: owner.scope, ID: o.ReservationID}, o.UserID, o.RequestID})
 		}
 	}
 	return ids, queries, nil
@@ -244,7 +244,7 @@ func (p *setPass) resultPages(ctx context.Context, s reservation.Scope, requests
 			p.note(judgeResult(r), suspects{result: r})
 			// What is malformed is a finding of its own; a reservation that it names is looked at all the same.
 			if result, _ := reservation.ParseRequestResult(r.Value); result.Accepted() {
-				queries = append(queries, MemberQuery{Ref{s, result.ReservationID}, result.UserID, r.RequestID})
+				queries = append(queries, MemberQuery{Ref{Scope: s, ID: result.ReservationID}, result.UserID, r.RequestID})
 			}
 		}
 		if !reply.Cursor.End {
@@ -272,7 +272,7 @@ func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
 			}
 			queries := make([]MemberQuery, len(reply.IDs))
 			for i, id := range reply.IDs {
-				queries[i].Ref = Ref{s, id}
+				queries[i].Ref = Ref{Scope: s, ID: id}
 			}
 			if err := p.lookUnnamed(ctx, queries); err != nil {
 				return err

@@ -8,12 +8,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/repair"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
-
-// schemaVersion is that of the hashes which are rebuilt.
-const schemaVersion = 1
 
 // is says what became of a result.
 func (r *Result) is(o Outcome, detail string) { r.Outcome, r.Detail = o, detail }
@@ -25,7 +23,7 @@ func (a *Approver) confirm(ctx context.Context, w *work, results []*Result) {
 	chains := make([][]reservation.Effect, len(results))
 	for i, r := range results {
 		is := w.is[r.ID]
-		chains[i] = append(is.Renumber(is.orders), reservation.Effect{Op: reservation.OpConfirm, Scope: r.Scope, ID: r.ID, OrderID: is.orders.OrderID})
+		chains[i] = repair.Confirm(is.Member, is.orders)
 	}
 	for i, applied := range a.Redis.Apply(ctx, chains) {
 		results[i].judge(applied)
@@ -59,12 +57,19 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 	if len(results) == 0 {
 		return
 	}
-	args := make([]lua.RestoreArgs, len(results))
+	mender := repair.Mender{Redis: a.Redis}
+	restore := mender.Restore
+	requests := make([]reservation.RestoreRequest, len(results))
 	for i, r := range results {
-		args[i] = w.is[r.ID].restoreArgs(r.Action)
+		s := w.is[r.ID]
+		order := s.record.Orders[0]
+		if r.Action == TakeUnit { // the script compares request and user with the hash, which exists
+			restore, order.RequestID, order.UserID = mender.TakeUnits, s.Reservation.RequestID, s.Reservation.UserID
+		}
+		requests[i] = reservation.RestoreRequest{Ref: reservation.Ref{Scope: r.Scope, ID: r.ID}, Order: order}
 	}
 	soldOut := false
-	for i, reply := range a.Redis.Restore(ctx, w.plan.Scope, args) {
+	for i, reply := range restore(ctx, requests) {
 		r := results[i]
 		switch {
 		case reply.Err != nil:
@@ -88,28 +93,6 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 	if soldOut {
 		_ = a.Redis.PublishSoldOut(ctx, w.plan.Scope) // best effort (spec §5)
 	}
-}
-
-// restoreArgs are what restore.lua needs; what the lost hash alone knew comes
-// from the order.
-func (s subject) restoreArgs(action Action) lua.RestoreArgs {
-	order := s.record.Orders[0]
-	at := s.nowMS
-	if !order.CreatedAt.IsZero() {
-		at = order.CreatedAt.UnixMilli()
-	}
-	args := lua.RestoreArgs{
-		ReservationID: s.ID, RequestID: order.RequestID, UserID: order.UserID, MessageID: reservation.MessageID(s.ID),
-		OrderID: order.OrderID, ReservedAtMS: at, ExpiresAtMS: at, SchemaVersion: schemaVersion, Mode: lua.RestoreCancelled,
-	}
-	if order.Active {
-		args.Mode = lua.RestoreActive
-	}
-	if action == TakeUnit {
-		// The script compares them with the hash, which is there.
-		args.RequestID, args.UserID, args.Mode = s.Reservation.RequestID, s.Reservation.UserID, lua.RestoreOperator
-	}
-	return args
 }
 
 // Reasons of fences and releases that a person approved.
@@ -175,7 +158,7 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 		request := requests[r.ID]
 		args[i] = lua.AdoptOrphanArgs{
 			ReservationID: r.ID, RequestID: request.RequestID, UserID: request.UserID,
-			MessageID: reservation.MessageID(r.ID), SchemaVersion: schemaVersion,
+			MessageID: reservation.MessageID(r.ID), SchemaVersion: repair.SchemaVersion,
 		}
 	}
 	var adopted []*Result

@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/repair"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -372,7 +373,7 @@ func TestRecountLeavesRoomForRestores(t *testing.T) {
 	s.wantStock(units-3, 3, 1)
 	d := s.daemon
 	r := reconcile.Reconciler{
-		Registry: d.Postgres, Stocks: d.Redis, Orders: d.Postgres, Members: d.Redis, Claims: d.Postgres, Mender: d.Redis,
+		Registry: d.Postgres, Stocks: d.Redis, Orders: d.Postgres, Members: d.Redis, Claims: d.Postgres, Mender: repair.Mender{Redis: d.Redis},
 		Guard: pgstore.RepairGuard{Store: d.Postgres, Witness: d.Redis}, Trail: d.Postgres,
 	}
 	o := reconcile.Options{

@@ -8,6 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/repair"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -71,7 +72,7 @@ func (e ChangeLog) logEffect(ctx context.Context, a reservation.Applied, took ti
 // RestoreOrders is part of [reconcile.Mender].
 func (e ChangeLog) RestoreOrders(ctx context.Context, requests []reconcile.RestoreRequest) []reconcile.RestoreReply {
 	began := time.Now()
-	replies := e.Store.RestoreOrders(ctx, requests)
+	replies := repair.Mender{Redis: e.Store}.RestoreOrders(ctx, requests)
 	took := time.Since(began)
 	for i, r := range replies {
 		if r.Done && r.Code != lua.RestoreExists.String() {
@@ -80,6 +81,11 @@ func (e ChangeLog) RestoreOrders(ctx context.Context, requests []reconcile.Resto
 		}
 	}
 	return replies
+}
+
+// MarkUsers is part of [reconcile.Mender]. It moves no stock, so it logs nothing.
+func (e ChangeLog) MarkUsers(ctx context.Context, requests []reconcile.MarkRequest) []reconcile.MarkReply {
+	return repair.Mender{Redis: e.Store}.MarkUsers(ctx, requests)
 }
 
 // MoveUnits is part of [transfer.Stocks].

@@ -15,7 +15,6 @@ import (
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -36,16 +35,11 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 		}
 		return all(errs)
 	},
-	"Restore": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
-		return s.Restore(ctx, scope, []lua.RestoreArgs{lost})[0].Err
-	},
-	"RestoreOrders": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
-		return s.RestoreOrders(ctx, []reconcile.RestoreRequest{{Ref: reconcile.Ref{Scope: scope, ID: lost.ReservationID}, Order: reservation.Order{
-			OrderID: "o", RequestID: "q", UserID: "lost", Active: true,
-		}}})[0].Err
-	},
-	"MarkUsers": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, id string) error {
-		return s.MarkUsers(ctx, []reconcile.MarkRequest{{Ref: reconcile.Ref{Scope: scope, ID: id}, UserID: "u0"}})[0].Err
+	"Change": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
+		var result *lua.Result[lua.RestoreReply]
+		s.Change(ctx, func(b *lua.Batch) { result = b.Restore(scope, lost) })
+		_, err := result.Get()
+		return err
 	},
 	"AdoptOrphans": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
 		return s.AdoptOrphans(ctx, scope, []lua.AdoptOrphanArgs{{

@@ -3,6 +3,7 @@ package runs
 import (
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/repair"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -18,7 +19,7 @@ func Counter(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconc
 func Reconciler(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconciler {
 	guard := pgstore.RepairGuard{Store: postgres, Witness: redis}
 	return addTransfers(&reconcile.Reconciler{
-		Registry: postgres, Stocks: redis, Orders: postgres, Members: redis, Claims: postgres, Mender: redis,
+		Registry: postgres, Stocks: redis, Orders: postgres, Members: redis, Claims: postgres, Mender: repair.Mender{Redis: redis},
 		Authority: guard, Guard: guard, Trail: postgres, Nodes: redis, Server: postgres,
 	}, redis, postgres)
 }

@@ -43,25 +43,11 @@ func (s *Store) FindRequests(ctx context.Context, scope reservation.Scope, ids [
 	return found, nil
 }
 
-// RestoreReply is the reply of restore.lua, or why there is none.
-type RestoreReply struct {
-	lua.RestoreReply
-	Err error
-}
-
-// Restore runs restore.lua for each reservation of the scope.
-func (s *Store) Restore(ctx context.Context, scope reservation.Scope, args []lua.RestoreArgs) []RestoreReply {
+// Change runs the scripts that fill adds to a batch, if changes are permitted. Each result has its own error.
+func (s *Store) Change(ctx context.Context, fill func(*lua.Batch)) {
 	batch := s.writer.Batch()
-	results := make([]*lua.Result[lua.RestoreReply], len(args))
-	for i, a := range args {
-		results[i] = batch.Restore(scope, a)
-	}
+	fill(batch)
 	s.change(ctx, batch)
-	replies := make([]RestoreReply, len(args))
-	for i, r := range results {
-		replies[i].RestoreReply, replies[i].Err = r.Get()
-	}
-	return replies
 }
 
 // AdoptReply is the reply of adopt_orphan.lua, or why there is none.

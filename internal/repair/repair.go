@@ -1,0 +1,128 @@
+// Package repair brings a reservation in Redis into line with its order: it restores the hash, confirms the order and
+// marks the user. Automatic repairs and approvals both use it. They decide whether to repair; this package knows how.
+package repair
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// SchemaVersion is the schema_version of rebuilt hashes.
+const SchemaVersion = 1
+
+// restoredTTL is a reservation's default time to live. An order does not say what the real one was.
+const restoredTTL = 15 * time.Minute
+
+// Redis is what repairs need of the Redis store.
+type Redis interface {
+	// Change runs the scripts that fill adds to a batch, if the mode allows changes.
+	Change(ctx context.Context, fill func(*lua.Batch))
+	Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied
+	// Now returns the time of the scope's node, in milliseconds.
+	Now(ctx context.Context, scope reservation.Scope) (int64, error)
+	PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+}
+
+// Mender makes repairs. Each call is one batch, and each reply has its own error.
+type Mender struct{ Redis }
+
+// Restored is the reply of restore.lua, or the reason why there is none.
+type Restored struct {
+	lua.RestoreReply
+	Err error
+}
+
+// Restore rebuilds lost reservations from their orders. Only an active order can take a unit.
+func (m Mender) Restore(ctx context.Context, requests []reservation.RestoreRequest) []Restored {
+	return m.restore(ctx, requests, lua.RestoreActive)
+}
+
+// TakeUnits turns RELEASED reservations with an active order into ORDER_CREATED, and takes a unit for each.
+// It needs a person's approval.
+func (m Mender) TakeUnits(ctx context.Context, requests []reservation.RestoreRequest) []Restored {
+	return m.restore(ctx, requests, lua.RestoreOperator)
+}
+
+func (m Mender) restore(ctx context.Context, requests []reservation.RestoreRequest, ifActive lua.RestoreMode) []Restored {
+	replies := make([]Restored, len(requests))
+	results := map[int]*lua.Result[lua.RestoreReply]{}
+	createdAt := m.creationTimes(ctx)
+	m.Change(ctx, func(batch *lua.Batch) {
+		for i, r := range requests {
+			at, err := createdAt(r)
+			if err != nil {
+				replies[i].Err = err
+				continue
+			}
+			mode := lua.RestoreCancelled
+			if r.Order.Active {
+				mode = ifActive
+			}
+			results[i] = batch.Restore(r.Scope, lua.RestoreArgs{
+				ReservationID: r.ID, RequestID: r.Order.RequestID, UserID: r.Order.UserID, OrderID: r.Order.OrderID, MessageID: reservation.MessageID(r.ID),
+				ReservedAtMS: at, ExpiresAtMS: at + restoredTTL.Milliseconds(), SchemaVersion: SchemaVersion, Mode: mode,
+			})
+		}
+	})
+	for i, result := range results {
+		replies[i].RestoreReply, replies[i].Err = result.Get()
+	}
+	return replies
+}
+
+// creationTimes returns a function that dates orders. If a shop's view has no created_at, the node's clock stands in.
+// Each node is asked at most once.
+func (m Mender) creationTimes(ctx context.Context) func(reservation.RestoreRequest) (int64, error) {
+	clocks := map[reservation.Scope]func() (int64, error){}
+	return func(r reservation.RestoreRequest) (int64, error) {
+		if !r.Order.CreatedAt.IsZero() {
+			return r.Order.CreatedAt.UnixMilli(), nil
+		}
+		if clocks[r.Scope] == nil {
+			clocks[r.Scope] = sync.OnceValues(func() (int64, error) { return m.Now(ctx, r.Scope) })
+		}
+		return clocks[r.Scope]()
+	}
+}
+
+// RestoreOrders is [Mender.Restore] with the replies that a comparison reports.
+func (m Mender) RestoreOrders(ctx context.Context, requests []reservation.RestoreRequest) []reservation.RestoreReply {
+	replies := make([]reservation.RestoreReply, len(requests))
+	for i, r := range m.Restore(ctx, requests) {
+		if replies[i].Err = r.Err; r.Err == nil {
+			replies[i] = reservation.RestoreReply{
+				Done:    r.Code == lua.RestoreWithUnit || r.Code == lua.RestoreHashOnly || r.Code == lua.RestoreExists,
+				Deficit: r.Code == lua.RestoreDeficit, Code: r.Code.String(), Available: r.Available,
+			}
+		}
+	}
+	return replies
+}
+
+// MarkUsers points users' markers at reservations, unless a marker has changed since it was read.
+func (m Mender) MarkUsers(ctx context.Context, requests []reservation.MarkRequest) []reservation.MarkReply {
+	results := make([]*lua.Result[lua.MarkUserReply], len(requests))
+	m.Change(ctx, func(batch *lua.Batch) {
+		for i, r := range requests {
+			results[i] = batch.MarkUser(r.Scope, lua.MarkUserArgs{ReservationID: r.ID, UserID: r.UserID, Seen: r.Seen})
+		}
+	})
+	replies := make([]reservation.MarkReply, len(requests))
+	for i, result := range results {
+		r, err := result.Get()
+		if replies[i].Err = err; err == nil {
+			replies[i] = reservation.MarkReply{Done: r.Code == lua.MarkUserMarked || r.Code == lua.MarkUserAlreadyMarked, Code: r.Code.String()}
+		}
+	}
+	return replies
+}
+
+// Confirm returns the scripts that make a reservation ORDER_CREATED although its release was planned. They are those
+// of the decision table, which workers and automatic repairs run too.
+func Confirm(m reservation.Member, order reservation.OrderEvidence) []reservation.Effect {
+	return reservation.Action{Verb: reservation.VerbConfirm}.Effects(m, reservation.ReservationExpiry, order)
+}
