@@ -66,6 +66,7 @@ const (
 )
 
 func TestCancelledOrders(t *testing.T) {
+	t.Parallel()
 	w := newWorld(1, 2, 100)
 	w.cancelled("holds", w.scope(0), true, OrderCancelled)
 	w.cancelled("released", w.scope(0), false, OrderCancelled)
@@ -85,6 +86,7 @@ func TestCancelledOrders(t *testing.T) {
 }
 
 func TestCancelledOrderStillInExpiry(t *testing.T) {
+	t.Parallel()
 	w := newWorld(1, 1, 100)
 	w.cancelled("behind", w.scope(0), true, OrderCancelled)
 	w.all["behind"].inE = true
@@ -95,6 +97,7 @@ func TestCancelledOrderStillInExpiry(t *testing.T) {
 // Orders without a bucket are counted once, in versions of one bucket and of
 // several alike.
 func TestBucketlessOrdersOfSeveralVersions(t *testing.T) {
+	t.Parallel()
 	w := newWorld(1, 4, 100)
 	second := w.second(50, time.Time{})
 	for _, user := range []string{"u1", "u2", "u3", "u4", "u5"} {
@@ -127,6 +130,7 @@ func (w *world) second(units int64, at time.Time) reservation.Scope {
 // An order that names no version is of the one whose scope holds its reservation;
 // without one, of the only one that had begun when it was claimed.
 func TestOrdersWithoutVersion(t *testing.T) {
+	t.Parallel()
 	const tag2 = "a:act:s:sku:v:2:b:0"
 	w, now := newWorld(1, 1, 100), time.Now()
 	order := func(id string, scope reservation.Scope, status OrderStatus) *booking {
@@ -162,6 +166,7 @@ func TestOrdersWithoutVersion(t *testing.T) {
 
 // A run over an empty registry says that it compared nothing.
 func TestEmptyRegistry(t *testing.T) {
+	t.Parallel()
 	w := newWorld(1, 1, 100)
 	w.sku.Versions = nil
 	r := w.run(t, Options{})
@@ -172,6 +177,7 @@ func TestEmptyRegistry(t *testing.T) {
 }
 
 func TestUnregisteredScope(t *testing.T) {
+	t.Parallel()
 	w := newWorld(1, 1, 100)
 	stray := w.scope(3)
 	w.stock[stray] = &Stock{}
@@ -214,6 +220,7 @@ func leak(w *world, bucket, units int64) {
 }
 
 func TestRounds(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		leaks []int64 // the deviation in each round
 		want  []string
@@ -247,6 +254,7 @@ func TestRounds(t *testing.T) {
 }
 
 func TestRoundsAreSettleApart(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, 1, 100)
 		leak(w, 0, 1)
@@ -266,6 +274,7 @@ func TestRoundsAreSettleApart(t *testing.T) {
 
 // A run that is told to stop says so, and finds nothing that was not settled.
 func TestStoppedRunIsIncomplete(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, 1, 100)
 		leak(w, 0, 1)
@@ -288,6 +297,7 @@ func TestStoppedRunIsIncomplete(t *testing.T) {
 
 // Time that runs out leaves what was not settled incomplete, never a finding.
 func TestTimeRunsOut(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1, 1, 100)
 		leak(w, 0, 1)
@@ -307,6 +317,7 @@ func TestTimeRunsOut(t *testing.T) {
 }
 
 func TestPostgresGone(t *testing.T) {
+	t.Parallel()
 	w := newWorld(1, 2, 100)
 	leak(w, 0, 1)
 	h := &hooked{world: w, atRound: func(round int) {
@@ -372,6 +383,7 @@ func (f failing) run(t *testing.T, o Options) *Report {
 }
 
 func TestWhatCannotBeReadIsIncomplete(t *testing.T) {
+	t.Parallel()
 	w := newWorld(1, 2, 100)
 	w.steps(50)
 	one, zero := w.scope(1), int64(0)
@@ -418,6 +430,7 @@ func TestWhatCannotBeReadIsIncomplete(t *testing.T) {
 // A scope that was never confirmed may lack its keys without fault; it is not
 // consistent either.
 func TestUnconfirmedScope(t *testing.T) {
+	t.Parallel()
 	w := newWorld(1, 1, 100)
 	w.sku.Versions[0].Buckets[0].Confirmed = false
 	f := failing{world: w, lacks: map[reservation.Scope][]string{w.scope(0): {"meta", "stock"}}}
@@ -425,6 +438,7 @@ func TestUnconfirmedScope(t *testing.T) {
 }
 
 func TestAllocation(t *testing.T) {
+	t.Parallel()
 	w := newWorld(1, 3, 100)
 	w.stock[w.scope(1)].Initial++
 	w.stock[w.scope(1)].Available++
@@ -440,6 +454,7 @@ func TestAllocation(t *testing.T) {
 }
 
 func TestInvariant(t *testing.T) {
+	t.Parallel()
 	w := newWorld(1, 1, 100)
 	w.stock[w.scope(0)].Available = 99
 	want(t, w.run(t, Options{}), "drift", "invariant_broken "+tag0)
@@ -448,6 +463,7 @@ func TestInvariant(t *testing.T) {
 }
 
 func TestMistakes(t *testing.T) {
+	t.Parallel()
 	w := newWorld(1, 1, 100)
 	nine := int64(9)
 	if _, err := w.reconciler().Run(t.Context(), Options{Filter: Filter{Version: &nine}}); !errors.Is(err, ErrNoScope) {
@@ -460,6 +476,7 @@ func TestMistakes(t *testing.T) {
 
 // The summary names the checks that were made, and no others.
 func TestSummaryNamesTheChecks(t *testing.T) {
+	t.Parallel()
 	w := newWorld(1, 1, 100)
 	r := w.run(t, Options{Checks: []string{CheckInvariantBroken, CheckCountDrift}})
 	got := slices.Sorted(maps.Keys(r.Summary))
@@ -487,6 +504,7 @@ func (s *staged) SKUs(ctx context.Context, activityID, skuID string) ([]SKU, err
 
 // What the second round could not read is neither confirmed nor refuted.
 func TestSecondRoundCannotBeRead(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		fault func(w *world)
 		fail  func(f *failing)
@@ -559,6 +577,7 @@ func (s *sluggish) Freeze(context.Context) (Frozen, error) {
 // A source that does not answer costs a bounded time, however many scopes
 // there are; all of them are incomplete.
 func TestSourceThatDoesNotAnswer(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &sluggish{world: newWorld(1, 1, 100), skus: 200}
 		begin := time.Now()

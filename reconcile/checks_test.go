@@ -121,6 +121,7 @@ func settingsOf(issues []reconcile.EnvironmentIssue) []string {
 }
 
 func TestJudgeEnvironment(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		but  func(*reconcile.RedisNode)
 		want []string
@@ -157,6 +158,7 @@ func (deaf) Server(context.Context) (reconcile.PostgresServer, error) {
 }
 
 func TestEnvironmentOfAServerThatDoesNotAnswer(t *testing.T) {
+	t.Parallel()
 	issues := reconcile.Environment(t.Context(), nil, deaf{})
 	if len(issues) != 1 || !issues[0].Unread || issues[0].Subject != "postgres settings" {
 		t.Errorf("%+v", issues)
@@ -165,6 +167,7 @@ func TestEnvironmentOfAServerThatDoesNotAnswer(t *testing.T) {
 
 // The settings of real servers, in order and out of it.
 func TestEnvironmentOfRealServers(t *testing.T) {
+	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true})
 	replica := stacktest.Own(t, devstack.Options{Redis: true})
 	s := newSale(t, stack, []string{stack.Redis().Addr()}, 1)
@@ -265,6 +268,7 @@ func eventually(tb testing.TB, what string, so func() bool) {
 
 // A key of any kind that never expires is found, by name.
 func TestMissingTTLOfEveryKind(t *testing.T) {
+	t.Parallel()
 	every(t, 1, func(t *testing.T, s *sale) {
 		t.Helper()
 		all := settled(t, s)

@@ -68,6 +68,7 @@ func (s *sale) startRedis(t *testing.T, server *devstack.Service) {
 // Whatever goes away, and whenever: the run is incomplete, and names no fault
 // that it could not confirm.
 func TestServicesGoAway(t *testing.T) {
+	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true})
 	s := newSale(t, stack, []string{stack.Redis().Addr()}, 2)
 	sold(t, s)
@@ -176,6 +177,7 @@ func (a *afterPages) OrderPage(ctx context.Context, activityID, skuID, after str
 // deep pass: no flood of what is lost, and nothing called done
 // that is not.
 func TestRedisGoesAwayInADeepPass(t *testing.T) {
+	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true})
 	s := newSale(t, stack, []string{stack.Redis().Addr()}, 2)
 	all := settled(t, s)

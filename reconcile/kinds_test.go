@@ -101,6 +101,7 @@ func literal(e ast.Expr) []string {
 // Every kind of task that the code raises is listed, with what a person does
 // about it; nothing is listed twice.
 func TestEveryKindIsListed(t *testing.T) {
+	t.Parallel()
 	listed := map[string]bool{}
 	for _, c := range reconcile.Kinds() {
 		if listed[c.ID] {
@@ -133,6 +134,7 @@ func TestEveryKindIsListed(t *testing.T) {
 }
 
 func TestWorkersKindsAreNoChecks(t *testing.T) {
+	t.Parallel()
 	for name, where := range map[string]string{"send_blocked": "workers raise it", "restore_impossible": "lost_reservation"} {
 		err := reconcile.Options{Checks: []string{reconcile.CheckCountDrift, name}}.Validate()
 		var not *reconcile.NotACheckError

@@ -10,6 +10,7 @@ import (
 
 // However the reads fall into a sale, the range holds the true deviation.
 func TestRangeHoldsTheDeviation(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(rapid.Uint64().Draw(t, "seed"), rapid.Int64Range(1, 4).Draw(t, "buckets"), 60)
 		w.steps(rapid.IntRange(0, 300).Draw(t, "sold before"))
@@ -42,6 +43,7 @@ func TestRangeHoldsTheDeviation(t *testing.T) {
 
 // A sale without faults is never drift, whatever the traffic.
 func TestTrafficIsNoDrift(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(rapid.Uint64().Draw(t, "seed"), rapid.Int64Range(1, 4).Draw(t, "buckets"), 200)
 		w.steps(rapid.IntRange(0, 200).Draw(t, "sold before"))
@@ -58,6 +60,7 @@ func TestTrafficIsNoDrift(t *testing.T) {
 
 // A fault is found with its exact size once the traffic pauses for a moment.
 func TestFaultIsFound(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(rapid.Uint64().Draw(t, "seed"), 2, 300)
 		w.steps(rapid.IntRange(100, 300).Draw(t, "sold before"))
@@ -81,6 +84,7 @@ func TestFaultIsFound(t *testing.T) {
 // The counter of a version is compared with its orders also where another version
 // moves, and is read again alone.
 func TestSoldCounterBesideTraffic(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(20) {
 		w := newWorld(seed, 2, 300)
 		w.counts = true

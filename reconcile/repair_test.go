@@ -44,6 +44,7 @@ func wantStates(t *testing.T, r *reconcile.Report, verdict reconcile.Verdict, wa
 // leaves reserved equal to the orders (L2): units are given back before others
 // are taken, so that there is one to take.
 func TestRepairsAfterAFailover(t *testing.T) {
+	t.Parallel()
 	every(t, 2, func(t *testing.T, s *sale) {
 		t.Helper()
 		all := settled(t, s)
@@ -84,6 +85,7 @@ func TestReleasesComeBeforeRestores(t *testing.T) {
 
 // A run of few checks repairs what they find, and nothing else.
 func TestRepairsOfChosenChecks(t *testing.T) {
+	t.Parallel()
 	for _, checks := range [][]string{{reconcile.CheckLostReservation}, {reconcile.CheckDeficit}} {
 		t.Run(checks[0], func(t *testing.T) {
 			s := one(t, 1)
@@ -174,6 +176,7 @@ func TestPassesShareTheirTime(t *testing.T) {
 
 // What a repair may not touch, it leaves alone, and says so.
 func TestRefusedRepairs(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		fault  func(s *sale, all []booking)
 		state  string

@@ -12,6 +12,7 @@ import (
 
 // A bounded report loses no count, starves no check and stays within its limit.
 func TestBounded(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		report := reconcile.Report{Summary: map[string]int{}}
 		repaired, sizes := map[string]int{}, map[string]int{}

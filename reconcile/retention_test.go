@@ -115,6 +115,7 @@ func TestScopesThatPostgresCallsOver(t *testing.T) {
 
 // A version past its retention has no keys by design; its orders stay.
 func TestVersionPastItsRetention(t *testing.T) {
+	t.Parallel()
 	w := &clocked{world: newWorld(1, 1, 100), nowMS: 2_000_000, retentionMS: 9_000_000}
 	w.sku.Versions[0].Buckets[0].State = "ACTIVE"
 	w.sku.Versions = append(w.sku.Versions, Version{

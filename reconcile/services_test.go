@@ -48,6 +48,7 @@ func one(t *testing.T, buckets int64) *sale {
 }
 
 func TestConsistentSale(t *testing.T) {
+	t.Parallel()
 	every(t, 2, func(t *testing.T, s *sale) {
 		t.Helper()
 		s.want(s.run(s.options()), "consistent", "b0 +0", "b1 +0")
@@ -70,6 +71,7 @@ func TestConsistentSale(t *testing.T) {
 }
 
 func TestFaults(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		fault func(s *sale, all []booking)
 		want  []string

@@ -458,6 +458,7 @@ func (s *sale) state(state string) {
 
 // Every check has a case, and every case's fault is that finding.
 func TestChecks(t *testing.T) {
+	t.Parallel()
 	for _, check := range reconcile.Checks() {
 		t.Run(check.ID, func(t *testing.T) {
 			c, there := faults[check.ID]

@@ -140,6 +140,7 @@ const quickRuns, deepRuns = 20, 3
 // few reservations of a sale that runs well in reservation_expiry, and with the
 // many pages of one whose messages do not get through.
 func TestSaleUnderTraffic(t *testing.T) {
+	t.Parallel()
 	for name, waiting := range map[string]int{"few wait": 0, "many wait": 5000} {
 		t.Run(name, func(t *testing.T) {
 			s := one(t, 1)

@@ -55,6 +55,7 @@ func (s *sale) aged(row transfer.Transfer) {
 // A transfer on its way is no difference, whether it has begun, is half done or
 // done, and the initial stocks that it leaves are those that are expected.
 func TestTransferOnItsWayIsNoFinding(t *testing.T) {
+	t.Parallel()
 	every(t, 3, func(t *testing.T, s *sale) {
 		t.Helper()
 		sold(t, s)
@@ -83,6 +84,7 @@ func TestTransferOnItsWayIsNoFinding(t *testing.T) {
 
 // A pair that nobody drives is found after a while, and a repair drives it.
 func TestStuckTransfer(t *testing.T) {
+	t.Parallel()
 	every(t, 2, func(t *testing.T, s *sale) {
 		t.Helper()
 		row := s.plan(0, 1, 300)
@@ -129,6 +131,7 @@ func TestStuckTransferOfAHeldBucket(t *testing.T) {
 }
 
 func TestTransferConflict(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		spoil func(s *sale, row transfer.Transfer)
 		want  []string
@@ -181,6 +184,7 @@ func TestTransferConflict(t *testing.T) {
 
 // An order for which its bucket has no unit left gets one of another bucket.
 func TestDeficitIsFilledByATransfer(t *testing.T) {
+	t.Parallel()
 	every(t, 2, func(t *testing.T, s *sale) {
 		t.Helper()
 		all := settled(t, s)
