@@ -9,8 +9,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Severity says what a finding means for a run's verdict: critical and error
-// findings are drift, warnings and infos are only reported (interface §7).
+// Severity decides how a finding affects the verdict. Critical and error findings are drift. The others are
+// only reported.
 type Severity string
 
 // The severities of findings.
@@ -21,7 +21,7 @@ const (
 	SeverityInfo     Severity = "info"
 )
 
-// Drift says whether a finding of this severity is drift.
+// Drift reports whether a finding of this severity is drift.
 func (s Severity) Drift() bool { return s == SeverityCritical || s == SeverityError }
 
 var gravest = []Severity{SeverityCritical, SeverityError, SeverityWarning, SeverityInfo}
@@ -56,7 +56,7 @@ const (
 	RepairStatePendingApproval RepairState = "pending_approval"
 )
 
-// The checks that exist. Their names are those of protocol §5.
+// The ids of the checks.
 const (
 	CheckConfigMissing      = reservation.TaskConfigMissing
 	CheckInvariantBroken    = "invariant_broken"
@@ -101,7 +101,7 @@ const (
 	LevelDeep  = "deep"  // a run with --deep, or one that names the check
 )
 
-// Who raises what [Kinds] lists.
+// The values of [Check].Source.
 const (
 	RaisedByReconcile = "reconcile" // a run looks for it
 	RaisedByWorkers   = "worker"    // a worker meets it at its work, and opens a task
@@ -113,7 +113,7 @@ type Check struct {
 	Severity Severity   `json:"severity"`
 	Source   string     `json:"source"`   // reconcile or worker: who raises it
 	Level    string     `json:"level"`    // quick, set or deep: the cheapest pass that includes it; "" where no run looks for it
-	Compares string     `json:"compares"` // what with what
+	Compares string     `json:"compares"` // what it compares
 	Cost     string     `json:"cost"`     // what it reads
 	Repair   RepairKind `json:"repair"`
 	Advice   string     `json:"advice"` // what a person does about a finding
@@ -122,8 +122,7 @@ type Check struct {
 	compare func(*skuReading) []contradiction // nil at LevelSet, where [judge] makes them, and at LevelDeep
 }
 
-// needs are the reads that a check rests on, so that a run makes only those
-// that its checks call for.
+// needs lists the reads that a check depends on. A run makes only the reads that its checks need.
 type needs struct {
 	config    bool // the fields of meta and stock, one by one
 	orders    bool // the orders of each scope, counted
@@ -133,8 +132,7 @@ type needs struct {
 	transfers bool // the journal of transfers, with the buckets' markers
 }
 
-// registry lists the checks, cheapest first. A check is an item of its own: it
-// sees a reading and says what contradicts.
+// registry lists the checks, cheapest first.
 var registry = raisedBy(RaisedByReconcile, slices.Concat(quickChecks, transferChecks, setChecks, deepChecks))
 
 func raisedBy(source string, checks []Check) []Check {
@@ -233,11 +231,11 @@ var deepChecks = []Check{
 // Checks lists the checks, in the order in which they run.
 func Checks() []Check { return slices.Clone(registry) }
 
-// ErrUnknownCheck says that a name is not a check's.
+// ErrUnknownCheck means that no check has the given name.
 var ErrUnknownCheck = errors.New("unknown check")
 
-// selectChecks finds checks by name; no names are all checks. A deficit is
-// found by way of a lost reservation.
+// selectChecks finds checks by name. No names means all. Deficits are found by restoring, so they bring
+// lost_reservation along.
 func selectChecks(names []string) ([]Check, error) {
 	if len(names) == 0 {
 		return Checks(), nil
@@ -261,7 +259,6 @@ func selectChecks(names []string) ([]Check, error) {
 	return slices.DeleteFunc(Checks(), func(c Check) bool { return !slices.Contains(names, c.ID) }), nil
 }
 
-// union is what the checks need together.
 func union(checks []Check) needs {
 	var n needs
 	for _, c := range checks {

@@ -6,9 +6,7 @@ const (
 	costScanned = "the same reads"
 )
 
-// setChecks look at each member: every order against its reservation, every
-// reservation that Redis names against its claim. All of them share one pass,
-// so that choosing fewer saves nothing.
+// setChecks compare single orders and reservations. They share one pass, so choosing fewer saves no reads.
 var setChecks = []Check{
 	{
 		ID: CheckMalformedReservation, Severity: SeverityError, Level: LevelSet,

@@ -6,27 +6,24 @@ import (
 	"slices"
 )
 
-// SoldCounter is PostgreSQL's own counter of a version's sold units: what the
-// order side deducts from, in the same transaction as it creates an order. Its
-// fields are the columns of the view seckill.stock_evidence.
+// SoldCounter is a row of seckill.stock_evidence: the shop's own counter, which it changes in the transaction
+// that creates an order.
 type SoldCounter struct {
 	Version int64
 	Total   int64
 	Sold    int64
 }
 
-// soldReading is the counter of a version beside its orders, of one snapshot.
+// soldReading is a version's counter and its orders, from one snapshot.
 type soldReading struct {
 	counter SoldCounter
 	orders  OrderCount
 }
 
-// notMadeSold is why sold_mismatch was not made.
 const notMadeSold = "not applicable: no row of the view seckill.stock_evidence says where the counter of sold units is"
 
-// readSold reads the counters in the snapshot in which the orders were counted, of
-// the versions that were (nil: all). Those of the others stay as they were read
-// beside their own orders.
+// readSold reads the counters of the counted versions (nil: all), in the snapshot of the count. Other versions
+// keep the counters that were read with their own orders.
 func (c *count) readSold(ctx context.Context, counted []int64) error {
 	counters, applies, err := c.orders.Sold(ctx, c.sku.sku.ActivityID, c.sku.sku.SKUID)
 	if err != nil || !applies {
@@ -40,10 +37,8 @@ func (c *count) readSold(ctx context.Context, counted []int64) error {
 	return nil
 }
 
-// mismatchedSold: the counter of sold units is the number of orders. An order
-// that is not active may have given its unit back or not: this design has no
-// way back from ORDER_CREATED, an adopter's may. So the counter lies between the
-// active orders and all of them.
+// mismatchedSold finds counters that disagree with the orders. A shop may or may not give a cancelled order's
+// stock back, so any value between the active orders and all orders is right.
 func mismatchedSold(k *skuReading) []contradiction {
 	var out []contradiction
 	for version, sold := range k.sold {
@@ -77,7 +72,7 @@ func mismatchedSold(k *skuReading) []contradiction {
 	return out
 }
 
-// first is the first bucket of a version that was asked for and read.
+// first returns the first bucket of a version that was counted in this round.
 func (k *skuReading) first(version int64) *scopeReading {
 	for _, s := range k.scopes {
 		if s.scope.Version == version && s.full && s.counted && !s.failed() {
@@ -87,7 +82,6 @@ func (k *skuReading) first(version int64) *scopeReading {
 	return nil
 }
 
-// soldCompared says whether the counter of a version was there to compare.
 func (k *skuReading) soldCompared() bool {
 	for version := range k.sold {
 		if k.first(version) != nil {

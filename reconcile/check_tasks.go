@@ -7,9 +7,8 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// taskKinds are the kinds of tasks that are no checks: a worker meets them at
-// its work, or they are a part of a check. Together with the checks they are
-// every kind that the program raises; a test holds the code to that.
+// taskKinds are the kinds of tasks that are not checks. A test makes sure that they and the checks cover every
+// kind that the program raises.
 var taskKinds = []Check{
 	{
 		ID: "send_blocked", Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairNone,
@@ -78,12 +77,12 @@ func Kind(id string) (Check, bool) {
 	return all[i], true
 }
 
-// NotACheckError says that a name is a kind of task, and not a check.
+// NotACheckError means that a name is a kind of task, but not a check.
 type NotACheckError struct{ Kind Check }
 
 func (e *NotACheckError) Error() string {
 	if e.Kind.Source == RaisedByWorkers {
-		return fmt.Sprintf("%s is no check of a run: the daemon's workers raise it at their work; see `reconciler task list --kind %s`", e.Kind.ID, e.Kind.ID)
+		return fmt.Sprintf("%s is not a check: the daemon's workers raise it; see `reconciler task list --kind %s`", e.Kind.ID, e.Kind.ID)
 	}
 	return fmt.Sprintf("%s is no check of its own: it is found as a part of another one (%s); see `reconciler task list --kind %s`", e.Kind.ID, e.Kind.Compares, e.Kind.ID)
 }

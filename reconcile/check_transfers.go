@@ -41,8 +41,7 @@ var transferChecks = []Check{
 	},
 }
 
-// readTransfers lists the versions that have transfers. It comes before any
-// bucket of the round is read.
+// readTransfers lists the versions that have transfers. It must run before the round reads any bucket.
 func (r *run) readTransfers(ctx context.Context) {
 	r.reader.journalled, r.reader.journalErr = nil, nil
 	if !r.reader.needs.transfers || r.source.Transfers == nil {
@@ -54,9 +53,8 @@ func (r *run) readTransfers(ctx context.Context) {
 	})
 }
 
-// readBooks reads the transfers of a SKU's versions with its buckets' stocks,
-// each bucket at one instant. What cannot be read fails the scopes of its
-// version: their sums cannot be judged.
+// readBooks reads the transfer markers and stocks of a SKU's buckets. A failure fails the whole version, since
+// its sum is unknown.
 func (r *reader) readBooks(ctx context.Context, k *skuReading) {
 	if !r.needs.transfers || r.transfers == nil {
 		return
@@ -86,19 +84,16 @@ func (r *reader) readBooks(ctx context.Context, k *skuReading) {
 	}
 }
 
-// failTransfers notes that the transfers of a version are not known.
 func (k *skuReading) failTransfers(version int64, source string, err error) {
 	k.unread[version] = true
 	failAll(k.where(func(s *scopeReading) bool { return s.full && s.scope.Version == version }), source, err)
 }
 
-// full says whether a bucket of the version is to be read.
 func (k *skuReading) full(version int64) bool {
 	return slices.ContainsFunc(k.scopes, func(s *scopeReading) bool { return s.full && s.scope.Version == version })
 }
 
-// expected is the initial stock that a bucket should have: as registered, and
-// what transfers brought and took.
+// expected returns the initial stock that a bucket should have after its transfers.
 func (k *skuReading) expected(v Version, b Bucket) int64 {
 	if books, journalled := k.books[v.Number]; journalled && books.Check() == nil {
 		return books.Expected(b.ID)
@@ -106,8 +101,8 @@ func (k *skuReading) expected(v Version, b Bucket) int64 {
 	return b.Initial
 }
 
-// stuckTransfers: pairs of markers that nobody makes equal. There is one
-// finding for each donor.
+// stuckTransfers finds transfers whose two markers have differed for too long. There is one finding for each
+// donor.
 func stuckTransfers(k *skuReading) []contradiction {
 	var out []contradiction
 	for _, books := range k.books {
@@ -148,7 +143,7 @@ func stuckIn(scope reservation.Scope, pairs []transfer.Pair) contradiction {
 	}
 }
 
-// conflictingTransfers: what the worker refuses to move because of it.
+// conflictingTransfers finds the contradictions that stop the transfer worker.
 func conflictingTransfers(k *skuReading) []contradiction {
 	var out []contradiction
 	for _, v := range k.sku.Versions {
@@ -177,8 +172,8 @@ func conflictingTransfers(k *skuReading) []contradiction {
 	return out
 }
 
-// firstFull is the first bucket of the version that is read: the one that the
-// worker names, too, so that both speak of one task.
+// firstFull returns the first bucket of the version that is read. The worker names the same one, so both
+// report one task.
 func (k *skuReading) firstFull(v Version) *scopeReading {
 	for _, b := range v.Buckets {
 		if s := k.byName[k.sku.scope(v, b)]; s != nil && s.full {
@@ -188,8 +183,7 @@ func (k *skuReading) firstFull(v Version) *scopeReading {
 	return nil
 }
 
-// unexpected are the initial stocks that are not what registration and transfers
-// say, by bucket.
+// unexpected returns the buckets whose initial stock differs from registration plus transfers.
 func unexpected(books transfer.Books) map[string]any {
 	out := map[string]any{}
 	for _, b := range books.Version.Buckets {
@@ -200,7 +194,6 @@ func unexpected(books transfer.Books) map[string]any {
 	return out
 }
 
-// waiting counts the transfers of which something is still to be done.
 func waiting(b transfer.Books) (n int) {
 	for _, p := range b.Pairs() {
 		if p.InTransit() != 0 || p.Transfer.Open() {

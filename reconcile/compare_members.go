@@ -8,7 +8,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// causes are the contradictions within PostgreSQL, each a check of its own.
+// causes maps contradictions within PostgreSQL to their checks.
 var causes = map[string]string{
 	reservation.CauseDuplicateOrder:     CheckDuplicateOrder,
 	reservation.CauseOrderScopeMismatch: CheckOrderScopeMismatch,
@@ -17,9 +17,8 @@ var causes = map[string]string{
 	reservation.CauseOrderMissing:       CheckOrderMissing,
 }
 
-// judge names what contradicts in a view. It reads nothing: the same view
-// always gets the same answer. What stands in the way of everything else comes
-// alone, so that one fault is one finding.
+// judge returns the contradictions in a view. It is a pure function. A fault that makes the other checks
+// meaningless is returned alone.
 func judge(v view) []contradiction {
 	m := v.state.Member
 	if m.Malformed != nil {
@@ -42,8 +41,7 @@ func judge(v view) []contradiction {
 	return append(found, judgeExpiry(v)...)
 }
 
-// judgeOrders: claim and orders contradict each other, and nothing else is to be
-// said of the reservation.
+// judgeOrders compares the claim with the orders. If alone is true, no other check applies.
 func judgeOrders(v view) (found []contradiction, alone bool) {
 	check, known := causes[v.evidence.Cause]
 	switch {
@@ -56,14 +54,14 @@ func judgeOrders(v view) (found []contradiction, alone bool) {
 	}
 }
 
-// judgeExpiry: each key of a reservation ends with its scope.
+// judgeExpiry finds keys of a reservation that never expire.
 func judgeExpiry(v view) []contradiction {
 	s := v.state
 	var keys []string
 	if s.NoExpiry {
 		keys = append(keys, s.Scope.ReservationKey(s.ID))
 	}
-	if s.MarkerNoExpiry && s.Marker == s.ID { // one that names another is that one's
+	if s.MarkerNoExpiry && s.Marker == s.ID { // otherwise it is checked with the other reservation
 		keys = append(keys, s.Scope.UserKey("")+"…") // a user id is not shown
 	}
 	if len(keys) == 0 {
@@ -86,7 +84,7 @@ func (v view) contradictory(check string) string {
 	return fmt.Sprintf("%s: %s and orders [%s]", check, claim, strings.Join(ids, " "))
 }
 
-// judgeMissing: the hash is gone.
+// judgeMissing handles a reservation whose hash is gone.
 func judgeMissing(v view) []contradiction {
 	s := v.state
 	indexed := s.InPending || s.InExpiry
@@ -109,8 +107,8 @@ func judgeMissing(v view) []contradiction {
 	}
 }
 
-// judgeLeaked: nothing but a request result is left. Once no order can come for
-// it, it matters only while units of its scope are held by nobody.
+// judgeLeaked handles a reservation of which only the request result is left. That result survives a release,
+// so it proves no deduction. Once fenced, it is a finding only while the scope has units that nobody holds.
 func judgeLeaked(v view) []contradiction {
 	const what = "its request was accepted, its hash is gone, no index holds it, and "
 	decided := v.evidence.State == reservation.OrderFenced || v.evidence.State == reservation.OrderRejected
@@ -124,8 +122,7 @@ func judgeLeaked(v view) []contradiction {
 	}
 }
 
-// lost is a lost reservation. Its order must say whose it is, or a person has
-// to (protocol §2).
+// lost reports a lost reservation. It can be restored automatically only if its order names user and request.
 func (v view) lost(cause, message string) contradiction {
 	c := v.found(CheckLostReservation, cause, message)
 	o := v.record.Orders[0]
@@ -173,8 +170,8 @@ func judgeOrdered(v view, cause, says string) []contradiction {
 	}
 }
 
-// judgeIndexes compares the status with the indexes. A hash that is not final belongs
-// into reservation_expiry whatever PostgreSQL has decided: only there is its unit counted.
+// judgeIndexes compares the status with the indexes. An undecided hash must be in reservation_expiry whatever
+// PostgreSQL says, because its unit is counted there.
 func judgeIndexes(v view) []contradiction {
 	m := v.state.Member
 	status := m.Reservation.Status
@@ -198,8 +195,8 @@ func judgeIndexes(v view) []contradiction {
 	return []contradiction{v.found(CheckUnindexedReservation, where, string(status)+", and not in "+where)}
 }
 
-// judgeMarker compares a reservation with its user's marker. Of cancelled
-// orders, and of reservations that are about to be released, it says nothing.
+// judgeMarker compares a reservation with its user's marker. It skips cancelled orders and reservations that
+// are about to be released.
 func judgeMarker(v view) []contradiction {
 	s := v.state
 	if s.Reservation.Status == reservation.StatusReleased {
@@ -259,14 +256,13 @@ func judgeResult(r RequestResult) []contradiction {
 	return []contradiction{c}
 }
 
-// namesRequest says whether a request result accepted the reservation, as
-// restore.lua reads it: also where the rest of the result is malformed.
+// namesRequest reports whether a request result accepted the reservation. Like restore.lua, it ignores damage
+// in the rest of the result, which must not hide a deducted unit.
 func namesRequest(value, id string) bool {
 	result, _ := reservation.ParseRequestResult(value)
 	return result.Accepts(id)
 }
 
-// found makes a contradiction of the view.
 func (v view) found(check, cause, message string) contradiction {
 	return contradiction{
 		check: check, scope: v.state.Scope, subject: v.state.ID, cause: cause, message: message,
@@ -274,7 +270,7 @@ func (v view) found(check, cause, message string) contradiction {
 	}
 }
 
-// redis is the Redis side as evidence; user ids are not shown.
+// redis returns the evidence from Redis. It contains no user id.
 func (v view) redis() map[string]any {
 	s := v.state
 	out := map[string]any{"hash": !s.Missing, "send_pending": s.InPending, "reservation_expiry": s.InExpiry}
@@ -288,7 +284,6 @@ func (v view) redis() map[string]any {
 	return out
 }
 
-// postgres is the PostgreSQL side as evidence.
 func (v view) postgres() map[string]any {
 	out := map[string]any{"state": v.evidence.State, "claim": nil}
 	if c := v.record.Claim; c != nil {
@@ -306,7 +301,7 @@ func (v view) postgres() map[string]any {
 }
 
 // judgeNumber compares the number of a reservation's one order with those that
-// its hash and its claim have noted (protocol §2).
+// its hash and its claim have noted.
 func judgeNumber(v view) []contradiction {
 	var noted []string
 	if len(v.state.Renumber(v.evidence)) > 0 {
@@ -325,16 +320,14 @@ func (v view) claimHasOldNumber() bool {
 	return v.record.Claim != nil && v.evidence.Supersedes(v.record.Claim.OrderID)
 }
 
-// Contradiction is what PostgreSQL has against a reservation that Redis has as
-// decided.
+// Contradiction is evidence in PostgreSQL against a reservation's final status in Redis.
 type Contradiction struct {
 	Check   Check
 	Message string
 }
 
-// ContradictsDecided looks for a contradiction with a final status; nil is none. No
-// worker looks at what is decided again, so that only a reconciliation finds it.
-// closed: its version takes no reservations any more.
+// ContradictsDecided returns the evidence against a final status, or nil. Workers never look at a decided
+// reservation again, so only a comparison finds this. Set closed if the version is CLOSED.
 func ContradictsDecided(m reservation.Member, record reservation.Record, closed bool) *Contradiction {
 	if m.Missing || m.Malformed != nil || !m.Reservation.Status.Terminal() {
 		return nil

@@ -10,7 +10,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// missingConfig: a scope that Redis was seen to hold lacks keys (protocol §4).
+// missingConfig finds confirmed scopes whose keys are missing in Redis.
 func missingConfig(k *skuReading) []contradiction {
 	var out []contradiction
 	for _, s := range k.scopes {
@@ -27,7 +27,7 @@ func missingConfig(k *skuReading) []contradiction {
 	return out
 }
 
-// brokenInvariant: initial = available + reserved, none negative.
+// brokenInvariant checks that initial = available + reserved, and that no number is negative.
 func brokenInvariant(k *skuReading) []contradiction {
 	var out []contradiction
 	for _, s := range k.scopes {
@@ -79,8 +79,8 @@ func invariant(scope reservation.Scope, stock Stock) (c contradiction, broken bo
 	return c, true
 }
 
-// mismatchedAllocation: Σ initial over the buckets of a version + in transit =
-// allocated. It is judged only when every bucket could be read.
+// mismatchedAllocation checks that the buckets' initial stocks and the units in transit add up to the
+// allocation. It needs every bucket.
 func mismatchedAllocation(k *skuReading) []contradiction {
 	var out []contradiction
 	for _, v := range k.sku.Versions {
@@ -91,10 +91,8 @@ func mismatchedAllocation(k *skuReading) []contradiction {
 	return out
 }
 
-// errNotAllRead says that a version's buckets cannot be summed up.
 var errNotAllRead = errors.New("not every bucket of the version was read")
 
-// initialOfAll sums up the initial stocks of a version's buckets.
 func (k *skuReading) initialOfAll(v Version) (int64, error) {
 	var sum int64
 	for _, b := range v.Buckets {
@@ -110,9 +108,8 @@ func (k *skuReading) initialOfAll(v Version) (int64, error) {
 	return sum, nil
 }
 
-// differing is the bucket that a finding about a version names: of those that
-// were asked for, the first whose initial stock is not the expected one, if there
-// is one.
+// differing picks the bucket to name in a finding about a version: the first with an unexpected initial stock,
+// or else the first.
 func (k *skuReading) differing(v Version) *scopeReading {
 	var first *scopeReading
 	for _, b := range v.Buckets {
@@ -139,7 +136,7 @@ func allocation(k *skuReading, v Version) (contradiction, bool) {
 	var err error
 	if books, journalled := k.books[v.Number]; journalled {
 		if books.Check() != nil || waiting(books) > 0 {
-			return contradiction{}, false // transfer_conflict says it, alone
+			return contradiction{}, false // reported as transfer_conflict
 		}
 		sum, inTransit = books.Initial(), books.InTransit()
 	} else {
@@ -161,7 +158,7 @@ func allocation(k *skuReading, v Version) (contradiction, bool) {
 	}, true
 }
 
-// countDrift: reserved = |E| + |O| − |E ∩ O|, as far as the range tells.
+// countDrift finds scopes whose range of deviation excludes zero.
 func countDrift(k *skuReading) []contradiction {
 	var out []contradiction
 	for _, s := range k.scopes {
@@ -188,13 +185,12 @@ func countDrift(k *skuReading) []contradiction {
 	return out
 }
 
-// deviation is the range's value nearest to zero: as much as is certain.
+// deviation returns the certain part of the deviation: the value of the range nearest to zero.
 func (s *scopeReading) deviation() int64 {
 	return max(s.lo, min(s.hi, 0))
 }
 
-// unregisteredScopes: orders that name a version or bucket that the registry
-// does not have, and versions that Redis sells without it.
+// unregisteredScopes finds versions and buckets that orders name, or Redis holds, but the registry lacks.
 func unregisteredScopes(k *skuReading) []contradiction {
 	out := make([]contradiction, 0, len(k.unregistered)+len(k.strays))
 	for _, s := range k.unregistered {
@@ -206,7 +202,7 @@ func unregisteredScopes(k *skuReading) []contradiction {
 	}
 	for _, n := range k.strays {
 		scope := k.sku.scope(Version{Number: n.Version}, Bucket{ID: n.Bucket})
-		if slices.Contains(k.unregistered, scope) { // said already, and its orders are no further fault
+		if slices.Contains(k.unregistered, scope) { // already reported above
 			continue
 		}
 		out = append(out, contradiction{
@@ -218,8 +214,7 @@ func unregisteredScopes(k *skuReading) []contradiction {
 	return out
 }
 
-// oversoldVersions: more active orders than units. It is judged only where every
-// bucket of the version was counted.
+// oversoldVersions finds versions with more active orders than units. It needs every bucket's count.
 func oversoldVersions(k *skuReading) []contradiction {
 	var out []contradiction
 	for _, v := range k.sku.Versions {
@@ -249,16 +244,15 @@ func oversoldVersions(k *skuReading) []contradiction {
 	return out
 }
 
-// statesAhead are the states in Redis that a registered state rules out: the
-// control plane writes both, and a failover may undo only the one in Redis.
+// statesAhead maps a registered state to the earlier states that a Redis failover can bring back.
 var statesAhead = map[string][]string{
 	"ACTIVE": {"PREPARED"},
 	"PAUSED": {"PREPARED", "ACTIVE"},
 	"CLOSED": {"PREPARED", "ACTIVE", "PAUSED"},
 }
 
-// regressedStates: a failover undid PAUSED or CLOSED (protocol §5), or a restore
-// of PostgreSQL undid what the registry had noted of a state that Redis still has.
+// regressedStates finds scopes whose state differs between Redis and the registry. A failover or a restore has
+// undone a change.
 func regressedStates(k *skuReading) []contradiction {
 	var out []contradiction
 	for _, s := range k.scopes {
@@ -279,11 +273,10 @@ func regressedStates(k *skuReading) []contradiction {
 	return out
 }
 
-// retentionRisk is how long before the end of its retention a scope should
-// have nothing undecided any more.
+// retentionRisk is how long before its keys expire a scope should be fully decided.
 const retentionRisk = 6 * time.Hour
 
-// retentionRisks: undecided reservations whose keys expire soon.
+// retentionRisks finds undecided reservations whose keys expire soon.
 func retentionRisks(k *skuReading) []contradiction {
 	var out []contradiction
 	for _, s := range k.scopes {

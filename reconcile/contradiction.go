@@ -6,12 +6,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// contradiction is what one round saw of a possible finding.
+// contradiction is a possible finding, as one round saw it.
 type contradiction struct {
 	check   string
 	scope   reservation.Scope
 	subject string // the reservation or request; empty: the scope
-	cause   string // contradictions of different causes are different ones
+	cause   string // tells contradictions of one check apart
 	lo, hi  int64  // by how much the sides differ, where that is a number; both bounds included
 	message string
 	manual  bool // this one is not repaired automatically, whatever its check
@@ -19,12 +19,11 @@ type contradiction struct {
 	pg      map[string]any
 }
 
-// same says whether two rounds saw the same contradiction.
 func (c contradiction) same(other contradiction) bool {
 	return c.cause == other.cause && max(c.lo, other.lo) <= min(c.hi, other.hi)
 }
 
-// alike says whether two rounds saw contradictions of one cause and direction.
+// alike reports whether both have the same cause and direction.
 func (c contradiction) alike(other contradiction) bool {
 	return c.cause == other.cause && (c.lo > 0) == (other.lo > 0) && (c.hi < 0) == (other.hi < 0)
 }
@@ -35,8 +34,7 @@ type checkIn struct {
 	scope reservation.Scope
 }
 
-// streak is a contradiction over the rounds in which it stood, which follow
-// each other.
+// streak follows one contradiction through consecutive rounds.
 type streak struct {
 	last   contradiction
 	rounds int
@@ -44,7 +42,7 @@ type streak struct {
 	alike  bool // all rounds saw the same direction
 }
 
-// settled says whether the rounds make a finding of it.
+// settled reports whether the contradiction has become a finding.
 func (st *streak) settled() bool { return st.same || (st.alike && st.rounds >= persistent) }
 
 func newStreak(c contradiction) *streak { return &streak{last: c, rounds: 1, alike: true} }

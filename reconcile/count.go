@@ -8,14 +8,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// buffered is how many pages of E are held back while they are read, so that
-// PostgreSQL is asked only after the reading of a usual scope has ended: the
-// shorter that takes, the narrower the range of the deviation.
+// buffered is how many pages of reservation_expiry are read before PostgreSQL is asked about them. The faster
+// the index is read, the narrower the range of the deviation.
 const buffered = 32
 
-// count is one comparison of a SKU's scopes: a frozen view of the orders and
-// the walk over the pages of E that falls into it. See the package comment for
-// the order of the reads, which the ranges rest on.
+// count compares the numbers of a SKU's scopes with one snapshot of the orders. The order of its reads
+// matters: see "Data in motion" in the package comment, which also defines E, O and F.
 type count struct {
 	*reader
 	sku    *skuReading
@@ -25,7 +23,7 @@ type count struct {
 	byVersion map[int64]OrderCount // what was counted of each version
 }
 
-// tally is a scope in a count.
+// tally is one scope's part of a count.
 type tally struct {
 	reading *scopeReading
 	before  Stock
@@ -36,8 +34,8 @@ type tally struct {
 	unplaced                   unplaced
 }
 
-// compare reads both sides of the scopes once and narrows their ranges. With
-// strays it also finds orders of scopes that are not registered.
+// compare reads both sides once and narrows the scopes' ranges. With strays it also looks for orders of
+// unregistered scopes.
 func (r *reader) compare(ctx context.Context, k *skuReading, scopes []*scopeReading, strays bool) {
 	scopes = readable(scopes)
 	frozen, err := r.orders.Freeze(ctx)
@@ -74,8 +72,7 @@ func (r *reader) compare(ctx context.Context, k *skuReading, scopes []*scopeRead
 	}
 }
 
-// failOrders notes that the orders could not be read: of the scopes, and of what
-// is not registered where that was looked for.
+// failOrders records that the orders could not be read.
 func (r *reader) failOrders(k *skuReading, scopes []*scopeReading, strays bool, err error) {
 	failAll(scopes, sourceOf(err), err)
 	if strays && !k.ordersRead {
@@ -83,13 +80,12 @@ func (r *reader) failOrders(k *skuReading, scopes []*scopeReading, strays bool, 
 	}
 }
 
-// readExpiry walks the E of the scopes page by page, and takes their stocks
-// again once all pages are read. A member that is read twice is matched twice,
-// and counted once.
+// readExpiry reads reservation_expiry page by page, and then the stocks again. A member that appears twice
+// counts once.
 func (c *count) readExpiry(ctx context.Context, scopes []*scopeReading) error {
 	requests := make([]PageRequest, 0, len(scopes))
 	for _, s := range scopes {
-		// Also where E was empty at A: what was reserved and ordered since is in T.
+		// Even if E was empty at A: the snapshot may hold orders that were reserved since.
 		requests = append(requests, PageRequest{Scope: s.scope, Limit: c.batch})
 	}
 	var held []Ref
@@ -120,13 +116,13 @@ func (c *count) readExpiry(ctx context.Context, scopes []*scopeReading) error {
 	return c.match(ctx, held)
 }
 
-// match finds the members that have orders in the scope that they are in.
+// match looks up the orders of index members.
 func (c *count) match(ctx context.Context, members []Ref) error {
 	for page := range slices.Chunk(members, c.batch) {
 		ids := make([]string, 0, len(page))
 		here := make(map[Ref]struct{}, len(page))
 		for _, m := range page {
-			if reservation.ValidateID(m.ID) == nil { // PostgreSQL cannot be asked for others, and has no order of theirs
+			if reservation.ValidateID(m.ID) == nil { // other ids cannot have an order
 				ids, here[m] = append(ids, m.ID), struct{}{}
 			}
 		}
@@ -143,8 +139,8 @@ func (c *count) match(ctx context.Context, members []Ref) error {
 	return nil
 }
 
-// meet notes an order where the members have its reservation. Which of several versions
-// one is of that names none is plain here: its reservation is in the index of that one.
+// meet notes that an order's reservation is in the index. An order without a version belongs to the version
+// whose index holds it.
 func (c *count) meet(o Order, members map[Ref]struct{}) {
 	versions := []int64{o.Version}
 	if c.sku.unversioned(o) {
@@ -161,7 +157,6 @@ func (c *count) meet(o Order, members map[Ref]struct{}) {
 	}
 }
 
-// meet notes that a member of E has an order.
 func (t *tally) meet(o Order) {
 	if o.Status == OrderActive {
 		t.met[o.ReservationID] = struct{}{}
@@ -178,7 +173,7 @@ func (c *count) countOrders(ctx context.Context, strays bool) error {
 		return err
 	}
 	walk := OrderWalk{ActivityID: c.sku.sku.ActivityID, SKUID: c.sku.sku.SKUID, Versions: versions, Limit: c.batch}
-	rest := false // orders that a count of rows cannot settle
+	rest := false // some orders must be looked at one by one
 	for _, n := range counts {
 		version, ok := c.sku.versionOf(n.Version)
 		if !ok {
@@ -210,8 +205,7 @@ func (c *count) countOrders(ctx context.Context, strays bool) error {
 	return c.countRest(ctx, walk, rest)
 }
 
-// countRest counts the orders that are to be looked at one by one, if there are any.
-// Then all are counted that the counter of sold units is compared with.
+// countRest counts the orders that must be looked at one by one, and then reads the shop's counter.
 func (c *count) countRest(ctx context.Context, walk OrderWalk, rest bool) error {
 	if rest {
 		if err := c.orders.Walk(ctx, walk, func(page []Order) error { return c.countPage(ctx, page) }); err != nil {
@@ -224,7 +218,6 @@ func (c *count) countRest(ctx context.Context, walk OrderWalk, rest bool) error 
 	return nil
 }
 
-// add adds orders to those of a version.
 func (c *count) add(version int64, n OrderCount) {
 	sum := c.byVersion[version]
 	sum.Active, sum.Cancelled, sum.Unknown = sum.Active+n.Active, sum.Cancelled+n.Cancelled, sum.Unknown+n.Unknown
@@ -245,9 +238,8 @@ func (c *count) versions(all bool) []int64 {
 	return versions
 }
 
-// countPage counts orders one by one: those without a version or bucket, whose
-// place only their reservation or their user's hash tells, and those that are not
-// active, which hold a unit as long as their reservation does.
+// countPage counts orders that SQL cannot count alone: those without a version or bucket, and inactive ones,
+// which hold a unit only while their reservation does.
 func (c *count) countPage(ctx context.Context, page []Order) error {
 	versionless := make([]bool, len(page))
 	for i, o := range page {
@@ -304,7 +296,6 @@ func (c *count) countUnplaced(o Order) {
 	})
 }
 
-// one is the count of one order.
 func one(status OrderStatus) OrderCount {
 	switch status {
 	case OrderActive:
@@ -316,8 +307,7 @@ func one(status OrderStatus) OrderCount {
 	}
 }
 
-// add counts an order that is not active. An unknown status makes no
-// difference while the reservation holds its unit; otherwise it would.
+// add counts an inactive order. An unknown status only matters if the reservation holds no unit.
 func (t *tally) add(o Order, reply HeldReply) {
 	if o.Status == OrderCancelled {
 		t.cancelled++

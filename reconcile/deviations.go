@@ -8,10 +8,9 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// Deviations reads how many units each scope has reserved beyond what its
-// reservations and orders account for, as near to zero as is certain (protocol
-// §5, level 2). It makes one round: who moves units out of a bucket asks whether
-// to leave them, and asks again the next time.
+// Deviations returns how many more units each scope has reserved than its reservations and orders hold. Of a
+// range it returns the value nearest to zero. It makes only one round: the transfer planner asks again in its
+// next pass.
 func (r *Reconciler) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
 	reader := r.reader(needs{orders: true}, Options{})
 	deviations := make([]transfer.Deviation, len(scopes))
@@ -21,7 +20,7 @@ func (r *Reconciler) Deviations(ctx context.Context, scopes []reservation.Scope)
 			deviations[i].Err = err
 			continue
 		}
-		// A unit that is reserved for nobody else covers one order of an unknown version.
+		// Each surplus unit covers one order of an unknown version.
 		surplus := max(s.deviation(), 0)
 		deviations[i] = transfer.Deviation{Units: s.deviation(), KeepBack: max(s.unplaced.orders-surplus, 0)}
 	}

@@ -1,5 +1,5 @@
 // Package reconcile compares what Redis says of a flash sale's stock with what
-// PostgreSQL says of its orders (protocol §5). It changes nothing, unless repairs
+// PostgreSQL says of its orders. It changes nothing, unless repairs
 // are approved.
 //
 // # What is compared
@@ -16,16 +16,15 @@
 // reservations are lost (overselling).
 //
 // Level 3, the sets: every order against its reservation, and every reservation
-// that the request shards or the indexes name against its claim. All of it is
-// one kind of read: a reservation's hash, its places in the indexes, its user's
-// marker and its request's result, then its claim and orders in one statement.
-// A pure function names what contradicts in that. The walk keeps nothing but
-// what is suspicious, so its memory does not grow with the sale.
+// that the request shards or the indexes name against its claim. The member reader
+// reads a reservation's hash, index entries, user marker and request result, and
+// then its claim and orders. The pure function judge finds the contradictions.
+// Only suspects are kept, so memory does not grow with the sale.
 //
 // # Data in motion
 //
-// The two sides cannot be read at one instant, and E is read in pages. What
-// makes the comparison exact all the same: let F = reserved − |E|. Both are
+// The two sides cannot be read at one instant, and E is read in pages. Still,
+// the comparison is exact. Let F = reserved − |E|. Both are
 // read in one script call, and neither a reservation nor a release changes F,
 // since each moves both by one; only a reservation that leaves E as
 // ORDER_CREATED does. And deviation = F − |O outside E|.
@@ -46,10 +45,9 @@
 //
 // # Rounds
 //
-// A contradiction becomes a finding only if it stands again in a later round,
-// settle apart, read from both sides and from the registry anew. What differs
-// in every round and never goes away is neither: the scope is incomplete.
-// What could not be read is incomplete, never zero and never an empty scope.
+// A contradiction becomes a finding only if a later round, settle apart, sees it
+// again. If every round sees a different one, the scope is incomplete. So is a
+// scope that could not be read: it never counts as zero or empty.
 //
 // In a set pass a contradiction belongs to a member and has a cause, such as the
 // pair of statuses. The rounds after the walk read exactly the suspicious
@@ -62,5 +60,5 @@
 // A repair reads its member again, makes sure that it is the same finding, and
 // runs one script that checks its reason again. Releases are finished before
 // reservations are restored, so that there are units to take. Afterwards
-// everything is read again, and the report is of the state then.
+// everything is read again, and the report shows that state.
 package reconcile

@@ -7,18 +7,17 @@ import (
 	"slices"
 )
 
-// Nodes is the Redis side of the check environment: what the servers are set
-// to, each read once.
+// Nodes reads the settings of the Redis servers for the check environment.
 type Nodes interface {
 	Nodes(ctx context.Context) []RedisNode
 }
 
-// Server is the PostgreSQL side of the check environment.
+// Server reads the settings of PostgreSQL for the check environment.
 type Server interface {
 	Server(ctx context.Context) (PostgresServer, error)
 }
 
-// RedisNode is how one Redis server that takes writes is set up (spec §6).
+// RedisNode is how one Redis server that takes writes is set up.
 type RedisNode struct {
 	Addr string
 	// Unread says why a group of settings could not be read, by name: "INFO",
@@ -48,8 +47,7 @@ type PostgresServer struct {
 	FullPageWrites    string
 }
 
-// EnvironmentIssue is a setting that a promise rests on and that is not what
-// it has to be, or that could not be read.
+// EnvironmentIssue is a setting that puts a promise at risk, or that could not be read.
 type EnvironmentIssue struct {
 	Subject string // the server and the setting, such as "redis 127.0.0.1:6379 maxmemory-policy"
 	Message string
@@ -59,7 +57,7 @@ type EnvironmentIssue struct {
 	Value   any
 }
 
-// JudgeRedis says what of a Redis server's settings puts stock at risk.
+// JudgeRedis returns the settings of a Redis server that put stock at risk.
 func JudgeRedis(n RedisNode) []EnvironmentIssue {
 	j := issueList{source: SourceRedis, server: "redis " + n.Addr}
 	for _, group := range slices.Sorted(maps.Keys(n.Unread)) {
@@ -70,7 +68,7 @@ func JudgeRedis(n RedisNode) []EnvironmentIssue {
 	}
 	if n.User == "default" && n.AllRights {
 		j.issue("acl-user", n.User, "the daemon logs in as the user default, which may run every command on every key",
-			"make a user of its own with the rights that docs/operations.md lists, and set redis.username")
+			"make a user of its own with the rights that deploy/redis/README.md lists, and set redis.username")
 	}
 	return j.issues
 }
@@ -106,7 +104,7 @@ func (j *issueList) redisInfo(n RedisNode) {
 	}
 }
 
-// JudgePostgres says what of PostgreSQL's settings puts claims at risk.
+// JudgePostgres returns the settings of PostgreSQL that put claims at risk.
 func JudgePostgres(p PostgresServer) []EnvironmentIssue {
 	j := issueList{source: SourcePostgres, server: "postgres"}
 	if p.InRecovery {
@@ -125,7 +123,6 @@ func JudgePostgres(p PostgresServer) []EnvironmentIssue {
 	return j.issues
 }
 
-// issueList gathers the issues of one server.
 type issueList struct {
 	source, server string
 	issues         []EnvironmentIssue
@@ -137,7 +134,7 @@ func (j *issueList) issue(setting string, value any, message, remedy string) {
 	})
 }
 
-// unread: what may not be read is said, and never passed over in silence.
+// unread reports settings that could not be read, so that they are not taken to be right.
 func (j *issueList) unread(group, why string) {
 	j.issues = append(j.issues, EnvironmentIssue{
 		Subject: j.server + " " + group, Message: fmt.Sprintf("%s: %s could not be read, so that its settings are not known: %s", j.server, group, oneLine(why)),
@@ -166,7 +163,8 @@ func Environment(ctx context.Context, nodes Nodes, server Server) []EnvironmentI
 	return issues
 }
 
-// environment makes the check of that name: once a run, and one round does.
+// environment checks the servers' settings. They rarely change, so a quick run skips them and one round is
+// enough.
 func (r *run) environment(ctx context.Context) {
 	at := slices.IndexFunc(r.checks, func(c Check) bool { return c.ID == CheckEnvironment })
 	if at < 0 {

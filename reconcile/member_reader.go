@@ -6,7 +6,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// view is what both sides say of one reservation of a scope.
+// view is one reservation as Redis and PostgreSQL show it.
 type view struct {
 	state    MemberState
 	evidence reservation.OrderEvidence

@@ -9,8 +9,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// unversioned says that an order names no version, also by its claim, and that
-// several are registered: only its reservation tells which one it is of.
+// unversioned reports whether only the reservation can tell the order's version.
 func (k *skuReading) unversioned(o Order) bool { return o.Version < 0 && len(k.sku.Versions) != 1 }
 
 // versionBy is the version that an order names, or else its claim.
@@ -22,12 +21,11 @@ func versionBy(o reservation.Order, claim reservation.Claim) int64 {
 	return claim.Version
 }
 
-// beforeVersion is how much older than a version a claim is to be for its order to be
-// none of that version's: far more than clocks may differ.
+// beforeVersion is the margin by which a claim must predate a version to rule it out. It far exceeds any clock
+// skew.
 const beforeVersion = 10 * time.Minute
 
-// begun are the versions that had begun when the order was claimed: no other can have
-// taken its reservation.
+// begun returns the versions that had started when the order was claimed.
 func (k *skuReading) begun(o Order) []Version {
 	begun := slices.DeleteFunc(slices.Clone(k.sku.Versions), func(v Version) bool {
 		return !o.ClaimedAt.IsZero() && o.ClaimedAt.Add(beforeVersion).Before(v.StartsAt)
@@ -38,22 +36,19 @@ func (k *skuReading) begun(o Order) []Version {
 	return begun
 }
 
-// over says whether the keys of all buckets of the version are gone by design.
+// over reports whether all buckets are past their retention.
 func (v Version) over() bool {
 	return !slices.ContainsFunc(v.Buckets, func(b Bucket) bool { return !b.Expired })
 }
 
-// versionSearch is an order whose version is looked for, and the versions that it may be of.
+// versionSearch is an order without a version, and its candidates.
 type versionSearch struct {
 	*Order
 	among []Version
 }
 
-// findVersions sets the versions of orders that name none. What the time of the claim
-// leaves open, the scope says that holds the reservation: mostly by its hash; without
-// one by an index, the user's marker or the result of the request. An order without
-// any proof keeps no version: it is never guessed. Its error is a [*redisError]: what
-// could not be read is no proof against a version.
+// findVersions fills in missing versions: by the claim's time, then by the hash, then by other traces in
+// Redis. Without proof an order keeps none. A failed read proves nothing and gives a [*redisError].
 func (r *reader) findVersions(ctx context.Context, k *skuReading, orders []Order) error {
 	open := k.versionsByTime(orders)
 	k.versionless = k.versionless || len(open) > 0
@@ -72,7 +67,7 @@ func (k *skuReading) versionsByTime(orders []Order) []versionSearch {
 		begun := k.begun(*o)
 		live := slices.DeleteFunc(slices.Clone(begun), Version.over)
 		switch {
-		case len(begun) == 1, len(live) == 0: // of several that are over none is compared
+		case len(begun) == 1, len(live) == 0: // if all have expired, the choice does not matter
 			o.Version = begun[len(begun)-1].Number
 		case reservation.ValidateID(o.ReservationID) == nil:
 			open = append(open, versionSearch{o, live})
@@ -91,7 +86,6 @@ func (r *reader) versionsByRedis(ctx context.Context, k *skuReading, orders []ve
 	return err
 }
 
-// hashes says which reservations have a hash.
 func (r *reader) hashes(ctx context.Context, queries []MemberQuery) []HeldReply {
 	refs := make([]Ref, len(queries))
 	for i, q := range queries {
@@ -100,7 +94,7 @@ func (r *reader) hashes(ctx context.Context, queries []MemberQuery) []HeldReply 
 	return r.stocks.Held(ctx, refs)
 }
 
-// traces says of which reservations anything else is left.
+// traces looks for index members, markers and request results.
 func (r *reader) traces(ctx context.Context, queries []MemberQuery) []HeldReply {
 	replies := make([]HeldReply, len(queries))
 	for i, s := range r.members.MemberStates(ctx, queries) {
@@ -157,12 +151,12 @@ func (k *skuReading) bucketOf(o Order, v Version) int64 {
 	return reservation.BucketOf(k.sku.ActivityID, k.sku.SKUID, o.UserID, v.Count)
 }
 
-// redisError is a failure of Redis where orders are read.
+// redisError marks an error as Redis's, where it would otherwise be taken for PostgreSQL's.
 type redisError struct{ error }
 
 func (e *redisError) Unwrap() error { return e.error }
 
-// sourceOf is the source that failed while orders were read.
+// sourceOf returns the source that an error came from.
 func sourceOf(err error) string {
 	if _, ok := errors.AsType[*redisError](err); ok {
 		return SourceRedis

@@ -11,20 +11,18 @@ import (
 
 // Placer keeps the versions of orders in their claims.
 type Placer interface {
-	// HasVersionlessClaims says whether a SKU has an order of which neither the view nor
-	// its claim names the version.
+	// HasVersionlessClaims reports whether a SKU has an order whose version is in neither the view nor the claim.
 	HasVersionlessClaims(ctx context.Context, activityID, skuID string) (bool, error)
 	// PlaceClaims writes a version into those of the claims that have none.
 	PlaceClaims(ctx context.Context, reservationIDs []string, activityID, skuID string, version int64) error
 }
 
-// PlaceOrders writes the version into the claims of a SKU's orders that name none, so
-// that it is still known when Redis loses their reservations. While only one version
-// was ever open, all orders are of that one. Otherwise Redis has to show the reservation.
-// A claim is final, so nothing is guessed.
+// PlaceOrders writes the version into the claims of orders that name none, so that it survives the loss of
+// their reservations. If only one version was ever open, it is that one. Otherwise Redis must show the
+// reservation: a claim is final, so nothing is guessed.
 func (r *Reconciler) PlaceOrders(ctx context.Context, placer Placer, activityID, skuID string) error {
 	if err := r.placeOrders(ctx, placer, activityID, skuID); err != nil {
-		return fmt.Errorf("note which version the orders of a:%s:s:%s are of: %w", activityID, skuID, err)
+		return fmt.Errorf("record the versions of the orders of a:%s:s:%s: %w", activityID, skuID, err)
 	}
 	return nil
 }
@@ -73,8 +71,8 @@ func (r *Reconciler) placeOrders(ctx context.Context, placer Placer, activityID,
 	})
 }
 
-// openedVersions are the versions of a SKU that may have sold something. It returns none
-// while Redis holds a version that the registry lacks: any order could be of that one.
+// openedVersions returns the versions that may have sold something. It returns none while Redis holds an
+// unregistered version, since any order could belong to that one.
 func (r *Reconciler) openedVersions(ctx context.Context, activityID, skuID string) ([]Version, error) {
 	skus, err := r.Registry.SKUs(ctx, activityID, skuID)
 	if err != nil || len(skus) != 1 {
@@ -97,8 +95,8 @@ func (r *Reconciler) openedVersions(ctx context.Context, activityID, skuID strin
 	}), nil
 }
 
-// provedVersions groups the reservations of orders that name no version by the version
-// that they are proved to be of. What the time of a claim tells is left out: it is not lost.
+// provedVersions groups orders without a version by the version that they provably belong to. It leaves out
+// those placed by their claim's time, which cannot get lost.
 func (r *reader) provedVersions(ctx context.Context, k *skuReading, orders []Order) (map[int64][]string, error) {
 	proved := map[int64][]string{}
 	if len(k.sku.Versions) == 1 {

@@ -35,26 +35,23 @@ type Version struct {
 // Bucket is a registered bucket.
 type Bucket = reservation.Bucket
 
-// RetentionMargin is how long before its retention ends a scope is no longer
-// compared: its keys go one after the other.
+// RetentionMargin is how long before the end of its retention a scope is no longer compared. Its keys do not
+// all expire at once.
 const RetentionMargin = time.Minute
 
 func (k SKU) scope(v Version, b Bucket) reservation.Scope {
 	return reservation.Scope{ActivityID: k.ActivityID, SKUID: k.SKUID, Version: v.Number, Bucket: b.ID}
 }
 
-// Stocks is the Redis side. Each reply has its own error; one that failed says
-// nothing about its scope.
+// Stocks is the Redis side of the quick checks. Each reply has its own error.
 type Stocks interface {
 	// Stocks reads the numbers of each scope at one instant of its own.
 	Stocks(ctx context.Context, scopes []reservation.Scope) []StockReply
 	// MissingFields names what each scope lacks of meta and stock: a key
 	// ("stock"), or a field of one ("meta.state").
 	MissingFields(ctx context.Context, scopes []reservation.Scope) []FieldsReply
-	// ExpiryPages reads one page of reservation_expiry for each request. Over a
-	// walk from the zero cursor to one at the end, every member that is there
-	// from the start to the end is read at least once; some may be read twice,
-	// and all of them where the walk had to begin anew on another server.
+	// ExpiryPages reads one page of reservation_expiry for each request. A full scan returns every member that
+	// was there throughout at least once. Members may repeat.
 	ExpiryPages(ctx context.Context, requests []PageRequest) []PageReply
 	// Unregistered finds the versions of each SKU that Redis holds and that are
 	// not among its registered ones, older ones too, up to the one that is on sale.
@@ -80,8 +77,7 @@ const Missing int64 = -1 << 62
 // StockReply is a scope's stock, or why it could not be read.
 type StockReply struct {
 	Stock
-	// Malformed says what of the stock is not the contract's: a key of another
-	// type, a field that is no number. Its numbers mean nothing then.
+	// Malformed describes a key of the wrong type or a field that is not a number. Stock is invalid then.
 	Malformed string
 	Err       error
 
@@ -129,28 +125,24 @@ type HeldReply struct {
 
 // Orders is the PostgreSQL side.
 type Orders interface {
-	// Freeze prepares a view of the orders at one instant, which its Fix
-	// chooses. Close it.
+	// Freeze prepares a snapshot of the orders, which Fix takes. The caller closes it.
 	Freeze(ctx context.Context) (Frozen, error)
 }
 
-// Frozen is the orders at one instant. Its calls come one after another.
-// Several rows of one reservation count once, active if any of them is.
+// Frozen is a snapshot of the orders. It is not safe for concurrent use. Several rows of one reservation count
+// once, as active if any of them is.
 type Frozen interface {
 	// Fix chooses the instant, and reads nothing else.
 	Fix(ctx context.Context) error
-	// Count counts a SKU's orders by the version and bucket that they name, -1
-	// for none. An order without a version is of that which its claim names, here
-	// and below. versions restricts the count to these and to orders that name
-	// none; nil is all.
+	// Count groups a SKU's orders by version and bucket, -1 for none. In all methods the claim's version stands
+	// in for a missing one. A non-nil versions limits the count to these and to orders without a version.
 	Count(ctx context.Context, activityID, skuID string, versions []int64) ([]OrderCount, error)
 	// Match finds the orders of reservations, of whatever scope.
 	Match(ctx context.Context, reservationIDs []string) ([]Order, error)
 	// Walk gives pages of a SKU's orders that are not active and, if asked, of
 	// those that name no bucket or no version too.
 	Walk(ctx context.Context, w OrderWalk, page func([]Order) error) error
-	// Sold reads the counters of the SKU's sold units; applies is false where
-	// nothing says where they are.
+	// Sold reads the counters of the SKU's sold units; applies is false without stock_evidence.
 	Sold(ctx context.Context, activityID, skuID string) (counters []SoldCounter, applies bool, err error)
 	// Close ends the view.
 	Close()
@@ -199,8 +191,8 @@ type Order struct {
 	ClaimedAt     time.Time // zero: not known
 }
 
-// Authority knows whether the PostgreSQL at hand is the one that decides
-// (protocol §1). The orders of any other prove nothing, even where the numbers agree.
+// Authority knows whether this PostgreSQL is the one that decides (docs/postgres.md). The orders of another
+// server prove nothing, even if the numbers agree.
 type Authority interface {
 	// Decides fails if PostgreSQL is another one, may not show all orders, or cannot be
 	// asked. unknown has an entry for each scope: why Redis could not say, or nil.

@@ -6,8 +6,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Members is the Redis side of the set checks. Each reply has its own error;
-// one that failed says nothing.
+// Members is the Redis side of the set checks. Each reply has its own error.
 type Members interface {
 	// MemberStates reads reservations with all that belongs to them.
 	MemberStates(ctx context.Context, queries []MemberQuery) []MemberState
@@ -15,8 +14,7 @@ type Members interface {
 	// promise of ExpiryPages.
 	ResultPages(ctx context.Context, requests []ShardRequest) []ShardReply
 	// OwnResults reads the result of each reservation's own request: the one
-	// that the query names, or else its hash. It is "" where there is none, and
-	// where it could not be read: whoever looks closer learns why.
+	// that the query names, or else its hash. It is "" if there is none or the read failed.
 	OwnResults(ctx context.Context, queries []MemberQuery) []string
 	// Results reads single request results again; one that is gone has no value.
 	Results(ctx context.Context, results []RequestResult) []ResultReply
@@ -28,9 +26,8 @@ type Members interface {
 	Immortal(ctx context.Context, scopes []reservation.Scope) []FieldsReply
 }
 
-// MemberQuery names a reservation. User and request are those of its order or
-// of the request result that names it: with the hash gone, nothing else says
-// where marker and result are.
+// MemberQuery names a reservation. UserID and RequestID locate its marker and request result if the hash is
+// gone.
 type MemberQuery struct {
 	Ref
 	UserID    string

@@ -6,8 +6,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Mender changes Redis, each time by a script that is keyed, idempotent and
-// checks its reason again. Each reply has its own error.
+// Mender changes Redis. Each script is idempotent and checks its precondition itself. Each reply has its own
+// error.
 type Mender interface {
 	// Apply runs the effects, each chain in its order.
 	Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied
@@ -35,7 +35,7 @@ type MarkReply = reservation.MarkReply
 // Guard says what may be changed now.
 type Guard interface {
 	// MayMoveStock is an error while nothing may be released: the order trigger
-	// is not in place, or PostgreSQL is not the one it was (protocol §1).
+	// is not in place, or PostgreSQL is not the one it was.
 	MayMoveStock(ctx context.Context) error
 	// MayChange is an error while the mode is observe: it may be switched while a
 	// run goes on, and is asked before every page.
@@ -44,13 +44,13 @@ type Guard interface {
 	HeldScopes(ctx context.Context) ([]reservation.Scope, error)
 	// Refence claims RELEASED reservations as FENCED again.
 	Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	// AfterRelease says whether a task order_after_release stands, or may
-	// stand, for a reservation: then its request result proves nothing.
+	// AfterRelease reports whether a task order_after_release may cover the reservation.
+	// Its request result proves no deduction then.
 	AfterRelease(ctx context.Context, ref Ref) (bool, error)
 }
 
-// ScopedGuard is a [Guard] that can answer for some scopes alone, so that one
-// which cannot be reached holds up no other.
+// ScopedGuard is a [Guard] that can answer for some scopes only, so that an unreachable scope holds up no
+// other.
 type ScopedGuard interface {
 	MayMoveStockIn(ctx context.Context, scopes []reservation.Scope) error
 }
@@ -63,17 +63,15 @@ type ClaimCorrector interface {
 	CorrectOrderNumbers(ctx context.Context, reservationIDs []string) ([]string, error)
 }
 
-// Mover moves units between the buckets of a version (protocol §4, transfer).
+// Mover moves units between the buckets of a version.
 type Mover interface {
-	// FinishTransfers drives the transfers of the scopes' versions; with fill also
-	// by units of buckets that have no part in them.
+	// FinishTransfers drives the transfers of the scopes' versions. With fill it may use units of other buckets.
 	FinishTransfers(ctx context.Context, scopes []reservation.Scope, fill bool) error
-	// FillDeficit gives a scope so many units of other buckets, as far as they can
-	// spare them, and says how many came.
+	// FillDeficit moves up to units from other buckets into the scope, and returns how many it moved.
 	FillDeficit(ctx context.Context, scope reservation.Scope, units int64) (int64, error)
 }
 
-// Trail keeps what repairs did.
+// Trail is the audit trail of repairs.
 type Trail interface {
 	// NoteRepairs adds an entry for each repair to the audit trail: all, or none.
 	NoteRepairs(ctx context.Context, notes []RepairNote) error
@@ -82,8 +80,8 @@ type Trail interface {
 // RepairStage tells the two entries of a repair apart.
 type RepairStage string
 
-// Without the first entry nothing is changed; a first one without a second is a
-// repair that was cut off.
+// Nothing is changed before the first entry is stored. A first entry without a second marks an interrupted
+// repair.
 const (
 	RepairStarted RepairStage = "repair_started"
 	RepairEnded   RepairStage = "repair_ended"
@@ -98,7 +96,7 @@ type RepairNote struct {
 	Scope   reservation.Scope
 	Subject string
 	Why     string // the finding
-	Outcome string // of an ended one: done, failed or none, and what of it
+	Outcome string // RepairEnded only: state and detail
 	Before  map[string]any
-	After   map[string]any // of an ended one
+	After   map[string]any // RepairEnded only
 }

@@ -15,18 +15,14 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// progressSchema is the schema number of [Progress] as JSON.
 const progressSchema = 1
 
-// defaultCheckpoint is how often a deep pass says how far it got.
 const defaultCheckpoint = 5 * time.Second
 
-// Progress is how far a deep pass has got, for a run that is to continue it.
-// The orders of a SKU are walked by their reservation ids, a scope's request
-// results shard by shard; a key is walked as a whole, since a cursor of Redis
-// does not outlive its server. Nor does anything else of a scope: on another
-// server it is compared from its beginning, with the SKU's orders. What was
-// suspicious by then is kept, and takes its rounds when the walk is through.
+// Progress is a checkpoint of a deep pass, from which another run can continue.
+//
+// It holds the last order id of each SKU, the next request shard of each scope, and the suspects so far. It
+// holds no Redis cursor. A scope that has changed servers since is compared from the start.
 type Progress struct {
 	Schema    int             `json:"schema"`
 	Selection Selection       `json:"selection"`
@@ -64,7 +60,7 @@ type ScopeProgress struct {
 	Indexes []reservation.Index `json:"indexes"` // those that are through
 }
 
-// Suspect is a member, or a request result, that contradicted when it was read.
+// Suspect is a member or request result that showed a contradiction in the first round.
 type Suspect struct {
 	Scope         Scope       `json:"scope"`
 	ReservationID string      `json:"reservation_id,omitempty"`
@@ -95,12 +91,10 @@ type Resume struct {
 	Progress  Progress
 }
 
-// ErrOtherSelection says that a run compared other scopes or made other checks
-// than the one that is to continue it.
+// ErrOtherSelection means that the run to resume had other scopes or checks.
 var ErrOtherSelection = errors.New("the interrupted run compared something else")
 
-// check says in what an interrupted run's selection differs from that of the
-// run which is to continue it.
+// check fails if the interrupted run's selection differs from the new one.
 func (s Selection) check(now Selection) error {
 	for _, d := range []struct{ what, was, is string }{
 		{"--activity", s.ActivityID, now.ActivityID},
@@ -117,7 +111,6 @@ func (s Selection) check(now Selection) error {
 	return nil
 }
 
-// without lists what is in all and not in others.
 func without(all, others []string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(all), func(id string) bool { return slices.Contains(others, id) }), ",")
 }
@@ -129,7 +122,6 @@ func number(n *int64) string {
 	return strconv.FormatInt(*n, 10)
 }
 
-// selection is what the options select.
 func (o Options) selection(checks []Check) Selection {
 	s := Selection{ActivityID: o.Filter.ActivityID, SKUID: o.Filter.SKUID, Version: o.Filter.Version, Bucket: o.Filter.Bucket, Deep: o.Deep}
 	for _, c := range checks {
@@ -153,8 +145,7 @@ func newWalked(every time.Duration) *walked {
 	return &walked{skus: map[skuName]*SKUProgress{}, scopes: map[reservation.Scope]*ScopeProgress{}, every: every, next: time.Now().Add(every)}
 }
 
-// orders is the position in a SKU's orders. It begins again where the orders
-// are to be looked for in a scope that is new since.
+// orders returns the position in a SKU's orders. A new scope resets it.
 func (w *walked) orders(k SKU, scopes []reservation.Scope) *SKUProgress {
 	name := skuName{k.ActivityID, k.SKUID}
 	var names []Scope
@@ -169,7 +160,6 @@ func (w *walked) orders(k SKU, scopes []reservation.Scope) *SKUProgress {
 	return at
 }
 
-// scope is the position in a scope.
 func (w *walked) scope(s reservation.Scope) *ScopeProgress {
 	if w.scopes[s] == nil {
 		w.scopes[s] = &ScopeProgress{Scope: jsonScope(s)}
@@ -183,7 +173,6 @@ type position struct {
 	scopes []ScopeProgress
 }
 
-// begin goes on from a position.
 func (w *walked) begin(at position) {
 	w.skus[skuName{at.orders.ActivityID, at.orders.SKUID}] = &at.orders
 	for _, s := range at.scopes {
@@ -192,7 +181,7 @@ func (w *walked) begin(at position) {
 	}
 }
 
-// positions are those in which the last run ended, for the next one.
+// positions carries the ends of unfinished walks from one run to the next.
 type positions struct {
 	mu sync.Mutex
 	at map[skuName]position
@@ -244,8 +233,7 @@ func (p *setPass) lastCheckpoint(ctx context.Context) bool {
 	return true
 }
 
-// checkpoint says how far the pass has got, if it is time to. Saying so takes
-// no more than a small part of the time.
+// checkpoint saves the progress when that is due. Saving takes at most a twentieth of the time.
 func (p *setPass) checkpoint(ctx context.Context) {
 	const share = 20
 	tell := p.options.Checkpoint
@@ -302,8 +290,7 @@ func (s *suspects) suspect() Suspect {
 	return out
 }
 
-// resume takes up where an interrupted walk ended. Scopes that are no longer
-// compared are left out.
+// resume continues an interrupted walk, without the scopes that are no longer compared.
 func (p *setPass) resume(from Progress) {
 	p.done = from.Looked
 	for _, at := range from.SKUs {

@@ -18,26 +18,26 @@ type skuReading struct {
 	byName map[reservation.Scope]*scopeReading
 
 	ordersRead   bool                // all orders of the SKU were counted
-	versionsRead bool                // what Redis holds of it was looked for
+	versionsRead bool                // Redis was searched for unregistered versions
 	strays       []OrderCount        // orders of versions and buckets that are not registered
 	unregistered []reservation.Scope // versions that Redis holds and that are not registered
-	straysUnread Incomplete          // why not both were read, if they were looked for
+	straysUnread Incomplete          // why the search for strays failed
 
 	versionless bool // Redis had to be asked for the versions of orders
 
-	sold map[int64]soldReading // by version; those of which something says where the counter is
+	sold map[int64]soldReading // by version, where stock_evidence has a row
 
 	books      map[int64]transfer.Books // of the versions that have transfers, by number
 	unread     map[int64]bool           // versions whose transfers could not be read
 	stuckAfter time.Duration            // for how long a pair of transfers may be unequal
 }
 
-// straysRead says that whatever the registry lacks of the SKU was seen, on both
-// sides.
+// straysRead reports whether both sides were searched for strays: versions and buckets that the registry
+// lacks.
 func (k *skuReading) straysRead() bool { return k.ordersRead && k.versionsRead }
 
-// failStrays notes why the strays of the SKU are not known. The first reason is
-// enough. No scope has failed: each is compared all the same.
+// failStrays records the first reason why the search for strays failed. The registered scopes are still
+// compared.
 func (k *skuReading) failStrays(source string, err error) {
 	if k.straysUnread.Source == "" {
 		name := Scope{ActivityID: k.sku.ActivityID, SKUID: k.sku.SKUID}
@@ -46,7 +46,7 @@ func (k *skuReading) failStrays(source string, err error) {
 		}
 		k.straysUnread = Incomplete{
 			Source: source, Scope: &name, ofSKU: true,
-			Reason: oneLine(fmt.Sprintf("what is not registered of a:%s:s:%s was not looked for: %v", k.sku.ActivityID, k.sku.SKUID, err)),
+			Reason: oneLine(fmt.Sprintf("cannot search a:%s:s:%s for unregistered scopes: %v", k.sku.ActivityID, k.sku.SKUID, err)),
 		}
 	}
 }
@@ -58,13 +58,13 @@ type scopeReading struct {
 	bucket  Bucket
 	asked   bool // has a row in the report
 	full    bool // to be read in this round
-	sibling bool // only its stock is to be read, for what the version's buckets share
+	sibling bool // only its stock is read, for the version's sum
 
 	stock       *Stock // the newest, nil when it was not read
 	state       string // of meta
 	retentionMS int64
 	nowMS       int64
-	malformed   string // why the stock means nothing
+	malformed   string // why the stock cannot be used
 	missing     []string
 	failures    []Incomplete
 	moved       bool // the numbers changed while they were read
@@ -72,8 +72,8 @@ type scopeReading struct {
 	counted   bool // the numbers below are there
 	active    int64
 	cancelled int64
-	holding   int64 // cancelled orders, and such of unknown status, whose reservation holds a unit
-	met       int64 // orders of O that are met in E
+	holding   int64 // inactive orders whose reservation holds a unit
+	met       int64 // orders that are still in reservation_expiry
 	lo, hi    int64 // the deviation lies between, both included
 
 	unplaced       unplaced // left out of these numbers
@@ -82,8 +82,7 @@ type scopeReading struct {
 	soldCompared bool // the counter of the version's sold units was there
 }
 
-// fail notes that something of the scope could not be read or compared. One
-// reason for each source is enough.
+// fail makes the scope incomplete. It keeps the first reason of each source.
 func (s *scopeReading) fail(source, reason string) {
 	for _, f := range s.failures {
 		if f.Source == source {
@@ -104,7 +103,7 @@ func (s *scopeReading) take(stock Stock) {
 	s.stock = &stock
 }
 
-// reader makes the reads of one round.
+// reader reads the numbers of scopes.
 type reader struct {
 	registry Registry
 	stocks   Stocks
@@ -129,8 +128,7 @@ func (r *Reconciler) reader(n needs, o Options) *reader {
 	}
 }
 
-// read fills the reading of one SKU. Its errors are in the scopes' failures:
-// one that cannot be read never stops the others.
+// read fills the reading of one SKU. Errors go into the scopes' failures, so one scope never stops the others.
 func (r *reader) read(ctx context.Context, k *skuReading, strays bool) {
 	if !r.readAuthority(ctx, k) {
 		return
@@ -140,8 +138,7 @@ func (r *reader) read(ctx context.Context, k *skuReading, strays bool) {
 		r.readFields(ctx, full)
 	}
 	r.readBooks(ctx, k)
-	// Siblings, and scopes that lack something and so are not compared: what is
-	// there of their stock is shown all the same.
+	// Scopes with missing fields are not compared, but the report shows what is left of their stock.
 	r.readStocks(ctx, k.where(func(s *scopeReading) bool { return s.sibling || len(s.missing) > 0 }))
 	if !r.needs.orders {
 		r.readStocks(ctx, readable(full))
@@ -166,8 +163,7 @@ func (r *reader) read(ctx context.Context, k *skuReading, strays bool) {
 	}
 }
 
-// readUnregistered finds what Redis holds of the SKU under a version that the
-// registry lacks: PostgreSQL was restored to a moment before it.
+// readUnregistered finds versions that Redis holds and the registry lacks, as after a restore of PostgreSQL.
 func (r *reader) readUnregistered(ctx context.Context, k *skuReading) {
 	reply := r.stocks.Unregistered(ctx, []SKU{k.sku})[0]
 	k.unregistered, k.versionsRead = reply.Scopes, reply.Err == nil
@@ -176,7 +172,7 @@ func (r *reader) readUnregistered(ctx context.Context, k *skuReading) {
 	}
 }
 
-// inexact says that the scope's deviation is a range: it was in motion.
+// inexact reports whether the deviation is only known as a range.
 func (s *scopeReading) inexact() bool { return s.counted && !s.failed() && s.lo < s.hi }
 
 func (k *skuReading) where(keep func(*scopeReading) bool) []*scopeReading {
@@ -191,7 +187,6 @@ func names(scopes []*scopeReading) []reservation.Scope {
 	return out
 }
 
-// readFields finds what the keys meta and stock lack.
 func (r *reader) readFields(ctx context.Context, scopes []*scopeReading) {
 	if len(scopes) == 0 {
 		return
@@ -208,7 +203,7 @@ func (r *reader) readFields(ctx context.Context, scopes []*scopeReading) {
 	}
 }
 
-// lacks says what it means that keys or fields are not there.
+// lacks describes missing keys or fields.
 func (s *scopeReading) lacks(missing []string) string {
 	text := strings.Join(missing, ", ") + " missing"
 	if !s.bucket.Confirmed {
@@ -240,7 +235,6 @@ func (r *reader) readStocks(ctx context.Context, scopes []*scopeReading) {
 	}
 }
 
-// missing names the stock's fields that are not there.
 func (s Stock) missing() []string {
 	var missing []string
 	for _, f := range []struct {
@@ -261,7 +255,6 @@ func (s Stock) missing() []string {
 // reservation_expiry.
 func (s Stock) finished() int64 { return s.Reserved - s.Expiry }
 
-// failAll notes one reason for many scopes.
 func failAll(scopes []*scopeReading, source string, err error) {
 	for _, s := range scopes {
 		s.fail(source, err.Error())
@@ -272,10 +265,8 @@ func readable(scopes []*scopeReading) []*scopeReading {
 	return slices.DeleteFunc(slices.Clone(scopes), (*scopeReading).failed)
 }
 
-// ownerOf finds the scope that an order belongs to: the one that it names, a
-// missing bucket by the hash rule and a missing version by there being only
-// one. It is nil when that scope is not read; ok is false when the order could
-// belong to several, see [reader.findVersions].
+// ownerOf returns the scope of an order, or nil if that scope is not read. ok is false if the version is
+// unknown: see [reader.findVersions].
 func (k *skuReading) ownerOf(o Order) (owner *scopeReading, ok bool) {
 	version, ok := k.versionOf(o.Version)
 	if !ok {
@@ -305,8 +296,8 @@ func (v Version) registered(bucket int64) bool {
 	return slices.ContainsFunc(v.Buckets, func(b Bucket) bool { return b.ID == bucket })
 }
 
-// readAuthority fails the scopes that cannot be compared with this PostgreSQL,
-// and says whether anything of the SKU can.
+// readAuthority fails the scopes that must not be compared with this PostgreSQL. It returns false if that is
+// the whole SKU.
 func (r *reader) readAuthority(ctx context.Context, k *skuReading) bool {
 	if r.authority == nil || len(k.scopes) == 0 {
 		return true
@@ -325,10 +316,9 @@ func (r *reader) readAuthority(ctx context.Context, k *skuReading) bool {
 	return true
 }
 
-// closed says whether the version is closed, by either side.
+// closed reports whether the version is closed, by either side.
 func (s *scopeReading) closed() bool { return s.state == "CLOSED" || s.bucket.State == "CLOSED" }
 
-// differs says whether two readings show other numbers.
 func (s *scopeReading) differs(later *scopeReading) bool {
 	return (s.stock != nil && later.stock != nil && *s.stock != *later.stock) ||
 		(s.counted && later.counted && (s.active != later.active || s.cancelled != later.cancelled))

@@ -16,7 +16,7 @@ type Reconciler struct {
 	Registry Registry
 	Stocks   Stocks
 	Orders   Orders
-	// Authority says whether Orders are those that count; without it they are taken to be.
+	// Authority checks that Orders come from the PostgreSQL that decides. It is optional.
 	Authority Authority
 	// Members and Claims are for the set checks; without them none is made.
 	Members Members
@@ -33,8 +33,8 @@ type Reconciler struct {
 	Transfers *transfer.Reader
 	Mover     Mover
 
-	left  positions        // of runs whose time was limited
-	clock func() time.Time // by which they share it out; nil: [time.Now]
+	left  positions        // where the last run with a deadline ended
+	clock func() time.Time // for sharing out the time; nil: [time.Now]
 }
 
 func (r *Reconciler) now() time.Time {
@@ -53,8 +53,7 @@ type Options struct {
 	Batch  int           // members or orders in one page; 0 means 1000
 	Rounds int           // at most; 0 means 4. A finding takes two
 	Tries  int           // readings of a scope in motion in one round; 0 means 4
-	// Patience is the time that reads may lose to sources that do not answer,
-	// in one round; 0 means 30 s. Then the rest of the round is not tried.
+	// Patience is how much time one round may lose to failed reads before it gives up; 0 means 30 s.
 	Patience time.Duration
 	// StuckAfter is how long the two legs of a transfer may be unequal; 0 means a
 	// minute.
@@ -67,8 +66,7 @@ type Options struct {
 	Progress func(done, expected int64)
 	Repair   *RepairOptions // nil: nothing is planned and nothing changed
 
-	// Checkpoint is given how far a deep pass has got, now and then; Resume is
-	// what it was given last, of a run that was cut off.
+	// Checkpoint receives the progress of a deep pass. Resume is the last one of an interrupted run.
 	Checkpoint      func(context.Context, Progress)
 	CheckpointEvery time.Duration // 0 means 5 s
 	Resume          *Resume
@@ -77,14 +75,14 @@ type Options struct {
 	from map[skuName]position                // where the walks over SKUs go on
 }
 
-// Validate finds mistakes that need no source to be seen: unknown checks.
+// Validate rejects unknown checks. It needs no connection.
 func (o Options) Validate() error {
 	_, err := selectChecks(o.Checks)
 	return err
 }
 
-// limited says whether the run shares out its time, and leaves the rest to the next
-// one. A deep one is continued in another way.
+// limited reports whether the run shares its time among SKUs and leaves the rest to the next run. Deep runs
+// use checkpoints instead.
 func (o Options) limited(ctx context.Context) bool {
 	_, limited := ctx.Deadline()
 	return limited && !o.Deep
@@ -93,8 +91,7 @@ func (o Options) limited(ctx context.Context) bool {
 // Filter selects scopes; what is not set selects all.
 type Filter = reservation.Selection
 
-// ErrNoScope says that a filter selects nothing: that is a mistake, and never
-// "consistent".
+// ErrNoScope means that the filter selects nothing. That is a mistake, and never "consistent".
 var ErrNoScope = errors.New("no registered scope within its retention matches the filter")
 
 const (
@@ -102,21 +99,18 @@ const (
 	defaultRounds   = 4
 	defaultTries    = 4
 	defaultPatience = 30 * time.Second
-	// persistent is how many rounds make a finding of a contradiction whose
-	// numbers differ each time while its direction stays.
+	// persistent is the number of rounds after which a contradiction is a finding even if its size varies.
 	persistent = 3
 )
 
-// Run compares the scopes that the options select, in as many rounds as it
-// takes to settle what contradicts. Sources that cannot be read are in the
-// report, which is incomplete then, as is that of a run that was told to stop:
-// it says what was found and repaired by then. The error is for what makes a
-// report impossible: unknown checks ([ErrUnknownCheck]), a filter that selects
-// nothing ([ErrNoScope]), and a run to resume that selects something else
-// ([ErrOtherSelection]). After repairs everything is read again, and the report is
-// of the state then. In a context with a deadline a run that is not deep compares the
-// members of a SKU only as far as its share of the time goes, and the next run of the
-// same Reconciler goes on from there.
+// Run compares the selected scopes, in as many rounds as it takes. After repairs it compares again and reports
+// that state.
+//
+// An unreadable source or a cancelled context gives an incomplete report, not an error. The errors are
+// [ErrUnknownCheck], [ErrNoScope] and [ErrOtherSelection].
+//
+// If ctx has a deadline, a quick run gives each SKU a share of the time for its members. The next run of the
+// same Reconciler continues from there.
 func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 	checks, err := selectChecks(o.Checks)
 	if err != nil {
@@ -156,7 +150,7 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 	return p.merge(after.report), nil
 }
 
-// possible are the checks for which there are sources.
+// possible drops the checks whose sources are not set.
 func (r *Reconciler) possible(checks []Check) []Check {
 	return slices.DeleteFunc(checks, func(c Check) bool {
 		switch {
@@ -205,7 +199,6 @@ func (r *Reconciler) compare(ctx context.Context, checks []Check, o Options) (co
 	return comparison{run.result(), pass.members, queries, pass.positions()}, nil
 }
 
-// orDefault is n, or the fallback where n is not set.
 func orDefault[N int | time.Duration](n, fallback N) N {
 	if n <= 0 {
 		return fallback
@@ -213,8 +206,8 @@ func orDefault[N int | time.Duration](n, fallback N) N {
 	return n
 }
 
-// cancelled tells a run that was told to stop from one that ran out of time:
-// the latter still has a report to give, of what it could not read.
+// cancelled reports whether the run was stopped. A deadline does not count: such a run goes on and reports
+// what it could not read.
 func cancelled(ctx context.Context) bool {
 	return errors.Is(ctx.Err(), context.Canceled)
 }

@@ -13,11 +13,9 @@ import (
 // RepairOptions say what a run may put right.
 type RepairOptions struct {
 	Actor string // who repairs, for the audit trail
-	// Lock takes the repairs of an activity, and an error says who has them:
-	// nothing is repaired in it then. nil: the caller has taken them.
+	// Lock locks an activity for repairs; after an error the activity is skipped. nil: the caller holds the locks.
 	Lock func(ctx context.Context, activityID string) (unlock func(), err error)
-	// Approve is asked once how many repairs are planned. nil, or false, plans
-	// and changes nothing.
+	// Approve receives the number of planned repairs. If it is nil or returns false, nothing is changed.
 	Approve func(planned int) bool
 	Max     int // repairs of one run; 0: no limit
 	Policy  reservation.Policy
@@ -26,8 +24,7 @@ type RepairOptions struct {
 	FillDeficit bool
 }
 
-// steps are the automatic repairs in the order of protocol §5: finish what is
-// decided and give units back first, so that a restore finds them.
+// steps orders the automatic repairs. Units are given back first, so that restores can take them.
 var steps = [][]string{
 	{CheckReleaseWithoutClaim},
 	{CheckStatusBehind, CheckOrderAfterReleasePending},
@@ -37,7 +34,6 @@ var steps = [][]string{
 	{CheckOrderRenumbered},
 }
 
-// findingKey tells findings of a report apart.
 type findingKey struct {
 	check   string
 	scope   reservation.Scope
@@ -70,8 +66,7 @@ type item struct {
 	before  *view
 }
 
-// repair plans, asks, and repairs. It notes whether anything was tried. A run
-// that is told to stop ends after the page that is under way.
+// repair plans the repairs, asks for approval and carries them out. A stopped run finishes its current page.
 func (p *repairer) repair(ctx context.Context) {
 	planned := p.plan(ctx)
 	n := 0
@@ -102,8 +97,7 @@ func (p *repairer) repair(ctx context.Context) {
 	}
 }
 
-// lock takes the activities in which something is to be repaired. Where another
-// run repairs already this one steps aside.
+// lock locks the activities to repair, and skips those that another run has locked.
 func (p *repairer) lock(ctx context.Context, planned [][]*item) (ours [][]*item, unlock func()) {
 	var held []func()
 	unlock = func() {
@@ -158,8 +152,8 @@ func (p *repairer) plan(ctx context.Context) [][]*item {
 	return planned
 }
 
-// share plans as many repairs as one run may make: steps and SKUs take turns, so that
-// many findings of one kind or one SKU never keep the others waiting.
+// share applies the limit of repairs. Steps and SKUs take turns, so that a flood in one does not starve the
+// others.
 func (p *repairer) share(planned [][]*item) {
 	var groups [][]*item
 	total := 0
@@ -189,7 +183,7 @@ func (p *repairer) share(planned [][]*item) {
 				left--
 				f.Repair.State = RepairStatePlanned
 			} else {
-				f.skip("beyond the most repairs of one run")
+				f.skip("the run has reached its limit of repairs")
 			}
 		}
 	}
@@ -228,15 +222,13 @@ func skipAll(items []*item, why string, err error) {
 	}
 }
 
-// pageLimit bounds a page of repairs once it is begun: it is ended also when
-// the run is told to stop or its time is over.
+// pageLimit is the time that a page of repairs gets to finish, even if the run is stopped.
 const pageLimit = 30 * time.Second
 
-// audited carries repairs out between their two entries in the audit trail.
-// Without the first nothing is changed.
+// audited runs carryOut between two entries in the audit trail. If the first entry fails, nothing is changed.
 func (p *repairer) audited(ctx context.Context, items []*item, carryOut func(context.Context)) {
 	if err := p.trail.NoteRepairs(ctx, p.notes(RepairStarted, items)); err != nil {
-		skipAll(items, "the audit trail takes no entry: ", err)
+		skipAll(items, "cannot write the audit trail: ", err)
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pageLimit)
@@ -244,12 +236,11 @@ func (p *repairer) audited(ctx context.Context, items []*item, carryOut func(con
 	carryOut(ctx)
 	if err := p.trail.NoteRepairs(ctx, p.notes(RepairEnded, items)); err != nil {
 		p.gaps = append(p.gaps, Incomplete{
-			Source: SourcePostgres, Reason: fmt.Sprintf("how %d repairs ended is not in the audit trail: %s", len(items), oneLine(err.Error())),
+			Source: SourcePostgres, Reason: fmt.Sprintf("the outcome of %d repairs is missing from the audit trail: %s", len(items), oneLine(err.Error())),
 		})
 	}
 }
 
-// notes are the entries of the items.
 func (p *repairer) notes(stage RepairStage, items []*item) []RepairNote {
 	notes := make([]RepairNote, len(items))
 	for k, i := range items {
@@ -270,22 +261,20 @@ func (f *Finding) done(what string) {
 	f.Repair.State, f.Repair.Detail = RepairStateDone, what
 }
 
-// merge makes one report of what a run found, what it repaired, and what a run
-// after it found: its verdict is that of the state afterwards. A finding that
-// was repaired stays in it as done; it counts in no sum. One that the run
-// afterwards could not look for stays as it was.
+// merge adds the repairs to the report made after them. A repaired finding stays as done and does not count. A
+// finding that could not be checked again stays unchanged.
 func (p *repairer) merge(after *Report) *Report {
 	stands := map[findingKey]*Finding{}
 	for i := range after.Findings {
 		stands[keyOf(after.Findings[i])] = &after.Findings[i]
 	}
-	var kept []Finding // not added before the end: that may move the others
+	var kept []Finding // appended last, since appending invalidates the pointers above
 	for _, f := range p.report.Findings {
 		now, still := stands[keyOf(f)]
 		switch {
 		case still && f.Repair.State == RepairStateDone:
 			now.Repair = f.Repair
-			now.failed(f.Repair.Detail + ", and it stands again")
+			now.failed(f.Repair.Detail + ", but the finding is back")
 		case still && f.Repair.Kind == RepairAutomatic:
 			now.Repair = f.Repair
 		case !still && (f.Repair.State == RepairStateDone || after.unread(f)):
@@ -300,7 +289,7 @@ func (p *repairer) merge(after *Report) *Report {
 	return after
 }
 
-// unread says whether the run could not look again for a finding of another one.
+// unread reports whether this run was unable to check an earlier finding.
 func (r *Report) unread(f Finding) bool {
 	check, _ := Kind(f.Check)
 	return slices.ContainsFunc(r.Incomplete, func(i Incomplete) bool {
@@ -317,7 +306,7 @@ func (r *Report) unread(f Finding) bool {
 	})
 }
 
-// nameDeficits calls the lost reservations for which no unit was left deficits.
+// nameDeficits turns lost reservations into deficits if no unit was left for them.
 func (p *repairer) nameDeficits(r *Report) {
 	for i := range r.Findings {
 		f := &r.Findings[i]
@@ -328,22 +317,21 @@ func (p *repairer) nameDeficits(r *Report) {
 	}
 }
 
-// cutOff is the report of a run that was told to stop while it repaired: it says
-// what was done by then.
+// cutOff returns the report of a run that was stopped during its repairs.
 func (p *repairer) cutOff() *Report {
 	for i := range p.report.Findings {
 		if f := &p.report.Findings[i]; f.Repair.State == RepairStatePlanned {
-			f.skip("the run was told to stop before")
+			f.skip("the run was told to stop first")
 		}
 	}
 	p.nameDeficits(p.report)
 	p.report.Incomplete = append(p.report.Incomplete, p.gaps...)
-	p.report.stop("the run was told to stop while it repaired: what stands now was not read again")
+	p.report.stop("the run was told to stop while it repaired: the result was not compared again")
 	p.report.finish(time.Now())
 	return p.report
 }
 
-// repairable finds what a repair of the finding needs; false where it has none.
+// repairable returns the member of a finding, and whether this run can repair it.
 func (p *repairer) repairable(f Finding) (MemberQuery, bool) {
 	if f.Check == CheckStuckTransfer {
 		return MemberQuery{}, p.mover != nil
@@ -352,7 +340,6 @@ func (p *repairer) repairable(f Finding) (MemberQuery, bool) {
 	return query, known
 }
 
-// incomplete says whether the evidence of the finding's scope is.
 func (p *repairer) incomplete(f Finding) bool {
 	if f.Check != CheckStuckTransfer {
 		return p.members.scopes[f.Scope.Reservation()].failed()

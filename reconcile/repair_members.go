@@ -11,8 +11,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// page repairs some findings of one step. Everything is read again first: what
-// is not there any more, or is held by now, is left alone.
+// page repairs some findings of one step. It reads them again first, and skips those that are gone or held.
 func (p *repairer) page(ctx context.Context, items []*item) {
 	items = p.readAgain(ctx, p.skipHeld(ctx, items))
 	if len(items) == 0 {
@@ -45,7 +44,7 @@ func (p *repairer) readAgain(ctx context.Context, items []*item) []*item {
 		case v.err != nil:
 			f.skip("it could not be read again")
 		case !slices.ContainsFunc(judge(v), func(c contradiction) bool { return c.check == f.Check && c.subject == f.Subject && !c.manual }):
-			f.skip("it is another contradiction by now, or none")
+			f.skip("the finding has changed or is gone")
 		default:
 			items[i].before = &v
 			f.Repair.Before = v.values()
@@ -69,7 +68,6 @@ func (p *repairer) carryOut(ctx context.Context, items []*item) {
 	each(p.renumber, CheckOrderRenumbered)
 }
 
-// mayMoveStock asks the guard about the scopes of the items.
 func (p *repairer) mayMoveStock(ctx context.Context, items []*item) error {
 	scoped, ok := p.guard.(ScopedGuard)
 	if !ok {
@@ -147,7 +145,7 @@ func (p *repairer) apply(ctx context.Context, items []*item) {
 	}
 	maps.DeleteFunc(freed, func(_ reservation.Scope, freed bool) bool { return !freed })
 	if len(freed) > 0 {
-		_ = p.mender.PublishAvailable(ctx, slices.Collect(maps.Keys(freed))) // best effort, protocol §4
+		_ = p.mender.PublishAvailable(ctx, slices.Collect(maps.Keys(freed))) // best effort
 	}
 }
 
@@ -170,9 +168,8 @@ func (p *repairer) effects(i *item) []reservation.Effect {
 	}
 }
 
-// restore rebuilds reservations. One that a person is to decide upon, because
-// it was released once, is not (spec §4). With a PostgreSQL that changed nobody
-// knows yet which those are.
+// restore rebuilds lost reservations. One that was once released is left to a person. While PostgreSQL has
+// changed, it is unknown which those are, so nothing is restored.
 func (p *repairer) restore(ctx context.Context, items []*item) {
 	if err := p.mayMoveStock(ctx, items); err != nil {
 		skipAll(items, "no stock is moved: ", err)
@@ -184,7 +181,7 @@ func (p *repairer) restore(ctx context.Context, items []*item) {
 		waits, err := p.guard.AfterRelease(ctx, i.query.Ref)
 		switch {
 		case err != nil:
-			i.finding.skip("whether it was released once is not known: " + oneLine(err.Error()))
+			i.finding.skip("cannot tell whether it was released before: " + oneLine(err.Error()))
 		case waits:
 			i.finding.skip("an order_after_release task stands for it")
 		default:
@@ -210,8 +207,7 @@ func (p *repairer) restore(ctx context.Context, items []*item) {
 	}
 }
 
-// mark sets users' markers. One that names another reservation is changed only
-// for an order that counts, from one that has none (spec §4).
+// mark sets users' markers. A marker of another reservation is replaced only if this one outranks it.
 func (p *repairer) mark(ctx context.Context, items []*item) {
 	var chosen []*item
 	var requests []MarkRequest
@@ -240,8 +236,7 @@ func (p *repairer) mark(ctx context.Context, items []*item) {
 	}
 }
 
-// outranks says whether a reservation is an active order and the one that the
-// marker names is not.
+// outranks reports whether the reservation has an active order, and the one in the user's marker has none.
 func (p *repairer) outranks(ctx context.Context, i *item) bool {
 	own := i.before
 	if own.state.Reservation.Status != reservation.StatusOrderCreated || own.evidence.State != reservation.OrderExists || !own.evidence.Active {
@@ -313,7 +308,7 @@ func (p *repairer) correctClaims(ctx context.Context, items []*item) (corrected 
 	return corrector.CorrectOrderNumbers(ctx, ids)
 }
 
-// values are those that repairs change.
+// values returns the fields that repairs change.
 func (v view) values() map[string]any {
 	out := v.redis()
 	out["claim"] = v.postgres()["claim"]

@@ -7,8 +7,8 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// finishTransfers makes the pairs of the findings equal, as far as it goes. The
-// run after the repairs says which of them still are not.
+// finishTransfers drives stuck transfers as far as it can. The comparison after the repairs shows what is
+// left.
 func (p *repairer) finishTransfers(ctx context.Context, items []*item) {
 	scopes := make([]reservation.Scope, len(items))
 	for k, i := range items {
@@ -21,7 +21,7 @@ func (p *repairer) finishTransfers(ctx context.Context, items []*item) {
 			if err != nil {
 				i.finding.failed(err.Error())
 			} else {
-				i.finding.done("driven to its end")
+				i.finding.done("the transfer was finished")
 			}
 		}
 	})
@@ -44,8 +44,8 @@ func (p *repairer) markers(ctx context.Context, donor reservation.Scope) map[str
 	return map[string]any{"transfers": markers}
 }
 
-// restoreOrders restores and, where a bucket has no unit left for its orders,
-// takes units of other buckets and tries those again (protocol §4).
+// restoreOrders restores reservations. If a bucket has no unit left, it fetches units from other buckets and
+// tries again.
 func (p *repairer) restoreOrders(ctx context.Context, requests []RestoreRequest) []RestoreReply {
 	replies := p.mender.RestoreOrders(ctx, requests)
 	if p.mover == nil || !p.options.FillDeficit {

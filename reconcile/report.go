@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// SchemaVersion is the schema number of [Report] as JSON (interface §5).
+// SchemaVersion is the schema number of [Report] as JSON.
 const SchemaVersion = 1
 
 // The modes of a run.
@@ -31,7 +31,7 @@ const (
 	VerdictIncomplete Verdict = "incomplete"
 )
 
-// Report is the result of a run. As JSON it is the contract of interface §5.
+// Report is the result of a run. Its JSON form is a stable contract (docs/reports.md).
 type Report struct {
 	Schema     int            `json:"schema"`
 	RunID      string         `json:"run_id"`
@@ -43,25 +43,23 @@ type Report struct {
 	Findings   []Finding      `json:"findings"`
 	Incomplete []Incomplete   `json:"incomplete"`
 	Summary    map[string]int `json:"summary"` // findings that stand, of each check that was made
-	// NotMade says of checks that had nothing to compare why they were not made:
-	// they are not in the summary.
+	// NotMade gives the reason for each check that was not made. These are not in Summary.
 	NotMade map[string]string `json:"not_made,omitempty"`
-	// Omitted counts, by check, the findings that stand and are in the summary
-	// but not in Findings, because what a run and a stored report keep is bounded;
-	// OmittedRepaired those that were repaired.
+	// Omitted counts, by check, the findings that are in Summary but did not fit into Findings.
+	// OmittedRepaired does the same for repaired ones.
 	Omitted         map[string]int `json:"omitted,omitempty"`
 	OmittedRepaired map[string]int `json:"omitted_repaired,omitempty"`
 
-	resumable  bool           // it was told to stop, and said how far it had got
+	resumable  bool           // it was stopped and left a checkpoint
 	resumed    bool           // it continued another one
-	unfiltered bool           // it was of all scopes
+	unfiltered bool           // it covered all scopes
 	members    map[Scope]bool // scopes whose members were compared
 	closed     map[Scope]bool // those of them whose version takes no reservations any more
 
-	strays map[skuName]bool // SKUs of which all was looked for that the registry lacks, on both sides
+	strays map[skuName]bool // SKUs that were fully searched for unregistered scopes
 
 	versionless map[skuName]bool         // SKUs with orders whose version Redis was asked for
-	unplaced    []reservation.TaskReport // about those for which it had no answer
+	unplaced    []reservation.TaskReport // for orders whose version stayed unknown
 }
 
 // ScopeReport is one scope's row. What could not be read, or was not asked
@@ -92,8 +90,7 @@ type OrdersCount struct {
 	Cancelled int64 `json:"cancelled"`
 }
 
-// Scope names a scope in JSON. What concerns a version as a whole names one of
-// its buckets.
+// Scope names a scope in JSON. A finding about a whole version names one of its buckets.
 type Scope struct {
 	ActivityID string `json:"activity_id"`
 	SKUID      string `json:"sku_id"`
@@ -110,7 +107,7 @@ func (s Scope) Reservation() reservation.Scope {
 	return reservation.Scope{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version, Bucket: s.Bucket}
 }
 
-// Finding is one contradiction that stood in two rounds.
+// Finding is a contradiction that was seen in at least two rounds.
 type Finding struct {
 	Check    string   `json:"check"`
 	Severity Severity `json:"severity"`
@@ -124,8 +121,7 @@ type Finding struct {
 	cause string // tells findings of one check apart, for [Report.Tasks]
 }
 
-// Stands says whether the finding still stands, and so counts in the summary
-// and for the verdict: one that was repaired does not.
+// Stands reports whether the finding is unrepaired. Only such findings count in the summary and the verdict.
 func (f *Finding) Stands() bool { return f.Repair.State != RepairStateDone }
 
 // Evidence is what each side said when the finding was last seen.
@@ -162,8 +158,8 @@ type Repair struct {
 const (
 	SourceRedis    = "redis"
 	SourcePostgres = "postgres"
-	SourceRounds   = "rounds" // both sides were read, and contradicted each other in another way each time
-	SourceTime     = "time"   // the run was told to stop, or other scopes, which could not be read, took the time
+	SourceRounds   = "rounds" // each round showed a different contradiction
+	SourceTime     = "time"   // the run was stopped or ran out of time
 )
 
 // Incomplete is something that could not be compared. Scope is null when it is
@@ -173,7 +169,7 @@ type Incomplete struct {
 	Scope  *Scope `json:"scope"`
 	Reason string `json:"reason"`
 
-	ofSKU      bool // concerns no row: the scope, bucket 0 of the newest version, only names the SKU
+	ofSKU      bool // it concerns the SKU; Scope is bucket 0 of its newest version
 	ofMembers  bool // the numbers of the scope were compared
 	ofUnplaced bool // all was compared but orders of an unknown version
 }
@@ -188,12 +184,11 @@ func Unreachable(source string, err error) *Report {
 	return r
 }
 
-// stop marks the report of a run that did not get through.
 func (r *Report) stop(why string) {
 	r.Incomplete = append(r.Incomplete, Incomplete{Source: SourceTime, Reason: why})
 }
 
-// oneLine makes a reason fit into a row: causes of several lines are joined.
+// oneLine joins the lines of a text, so that it fits into a table row.
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 func newReport(checks []Check, startedAt time.Time) *Report {
@@ -284,7 +279,7 @@ func compareOptionalScopes(a, b *Scope) int {
 	}
 }
 
-// Standing is how many findings stand, those that are left out included.
+// Standing returns the number of unrepaired findings, including omitted ones.
 func (r *Report) Standing() int {
 	total := 0
 	for _, n := range r.Summary {
@@ -293,7 +288,7 @@ func (r *Report) Standing() int {
 	return total
 }
 
-// NamedNumber is a number of a scope by its name in JSON; nil is unknown.
+// NamedNumber is one of a scope's numbers with its JSON name. A nil value is unknown.
 type NamedNumber struct {
 	Name  string
 	Value *int64
@@ -319,7 +314,6 @@ func (s ScopeReport) Numbers() []NamedNumber {
 	}
 }
 
-// notMade says that a check was not made, and why.
 func (r *Report) notMade(check, why string) {
 	delete(r.Summary, check)
 	if r.NotMade == nil {
@@ -328,17 +322,15 @@ func (r *Report) notMade(check, why string) {
 	r.NotMade[check] = why
 }
 
-// Resumable says whether the run was told to stop and left what another run
-// continues from.
+// Resumable reports whether the run was stopped and left a checkpoint.
 func (r *Report) Resumable() bool { return r.resumable }
 
-// Drift says whether a finding stands that is drift, also beside what could not
-// be read.
+// Drift reports whether there is unrepaired drift, even if the verdict is incomplete.
 func (r *Report) Drift() bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Severity.Drift() && f.Stands() })
 }
 
-// Complete says whether the run compared all scopes, in one go, and could read
+// Complete reports whether the run compared all scopes, in one go, and could read
 // everything.
 func (r *Report) Complete() bool {
 	return r.Verdict != VerdictIncomplete && r.unfiltered && !r.resumed

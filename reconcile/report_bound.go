@@ -5,10 +5,8 @@ import (
 	"slices"
 )
 
-// Bounded is the report with at most limit findings: as many of each check as
-// fit beside those of the others, the first ones first. What is left out is
-// counted in Omitted and OmittedRepaired; summary and verdict stay. A report that fits
-// is returned as it is.
+// Bounded returns the report with at most limit findings, shared fairly among the checks. The rest is counted
+// in Omitted and OmittedRepaired. Summary and verdict do not change.
 func (r *Report) Bounded(limit int) *Report {
 	if len(r.Findings) <= limit {
 		return r
@@ -41,7 +39,7 @@ func (r *Report) Bounded(limit int) *Report {
 	return &bounded
 }
 
-// findingGroup is what shares the room of a bounded report.
+// findingGroup is a group that gets one share of a bounded report.
 type findingGroup struct {
 	check    string
 	repaired bool
@@ -51,8 +49,7 @@ func groupOf(f Finding) findingGroup {
 	return findingGroup{f.Check, !f.Stands()}
 }
 
-// fairShare is the largest share that each of the sizes may have while all
-// together stay within limit.
+// fairShare returns the largest cap on the sizes that keeps their sum within limit.
 func fairShare(sizes []int, limit int) int {
 	slices.Sort(sizes)
 	for i, size := range sizes {

@@ -19,9 +19,9 @@ func (r *run) result() *Report {
 		switch {
 		case st.settled():
 			r.report.Findings = append(r.report.Findings, st.finding())
-		case r.noRegistry, r.latest[key.scope] != nil && r.latest[key.scope].failed(): // says already why it is not settled
+		case r.noRegistry, r.latest[key.scope] != nil && r.latest[key.scope].failed(): // already reported as incomplete
 		default:
-			r.report.unsettled(key.scope, "%s stood in %d of %d rounds and was not the same twice: %s", key.check, st.rounds, r.round, st.last.message)
+			r.report.unsettled(key.scope, "%s was seen in %d of %d rounds, differently each time: %s", key.check, st.rounds, r.round, st.last.message)
 		}
 	}
 	if r.expiryErr != nil {
@@ -32,12 +32,11 @@ func (r *run) result() *Report {
 }
 
 func (r *run) stoppedResult() *Report {
-	r.report.stop("the run was told to stop before it was through")
+	r.report.stop("the run was told to stop before it finished")
 	return r.result()
 }
 
-// addUnread makes a run incomplete that could not look for what is not registered
-// of a SKU, where no scope of it says the same already.
+// addUnread reports failed searches for strays, unless a scope of the SKU already reports that source.
 func (r *run) addUnread() {
 	for name, unread := range r.unread {
 		said := slices.ContainsFunc(r.report.Incomplete, func(i Incomplete) bool {
@@ -67,7 +66,6 @@ func (s *scopeReading) row(movedBetween bool) ScopeReport {
 	return row
 }
 
-// present is a number that may be missing.
 func present(n int64) *int64 {
 	if n == Missing {
 		return nil
@@ -75,8 +73,8 @@ func present(n int64) *int64 {
 	return &n
 }
 
-// noteChecksNotMade takes checks out of the summary that had nothing to look
-// at: zero findings of a check that was not made would be a lie.
+// noteChecksNotMade removes checks that had nothing to compare from the summary. "Zero findings" would mislead
+// there.
 func (r *run) noteChecksNotMade() {
 	if why := r.nothingToCompare(); why != "" {
 		for _, c := range r.checks {
@@ -97,8 +95,7 @@ func (r *run) noteChecksNotMade() {
 	r.report.notMade(CheckSoldMismatch, notMadeSold)
 }
 
-// nothingToCompare is why no check of scopes was made, if none was: a run over
-// nothing says so.
+// nothingToCompare explains why the run compared no scope. It returns "" if it compared some, or failed to.
 func (r *run) nothingToCompare() string {
 	for _, s := range r.latest {
 		if s.asked {

@@ -8,11 +8,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// confirmExpired has the nodes of the scopes that are past their retention by
-// PostgreSQL's clock say whether they are. Redis keeps and sells by its own
-// clock: with PostgreSQL's far ahead nothing would be compared, and the run be
-// consistent. A scope that its node does not call over is compared like any
-// other; where a node cannot be asked the run is incomplete.
+// confirmExpired asks Redis about scopes whose retention has ended by PostgreSQL's clock. If that clock were
+// far ahead, a run would compare nothing and call it consistent. So a scope is skipped only if its own node
+// agrees.
 func (r *run) confirmExpired(ctx context.Context) {
 	var asked []*Bucket
 	var scopes []reservation.Scope
@@ -45,12 +43,11 @@ func (r *run) confirmExpired(ctx context.Context) {
 		asked = asked[len(page):]
 	}
 	if unknown > 0 {
-		r.expiryErr = fmt.Errorf("%d scopes are past their retention by PostgreSQL's clock, and whether Redis agrees is not known: %w", unknown, r.expiryErr)
+		r.expiryErr = fmt.Errorf("%d scopes are past their retention by PostgreSQL's clock, and Redis cannot confirm it: %w", unknown, r.expiryErr)
 	}
 }
 
-// over says whether the scope's retention has passed by the time of its own
-// node: that of its meta, or the registered one where meta is gone.
+// over reports whether the retention has ended by the node's clock. registeredMS stands in if meta is gone.
 func (s StockReply) over(registeredMS int64) bool {
 	retentionMS := s.RetentionMS
 	if retentionMS == 0 {

@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// run is the state of a run between its rounds.
+// run compares the numbers of the scopes, round by round.
 type run struct {
 	source  *Reconciler
 	reader  *reader
@@ -31,7 +31,7 @@ type run struct {
 	noRegistry bool                       // the registry could not be read: there is no next round
 
 	over      map[reservation.Scope]bool // past their retention by the clocks of both sides
-	expiryErr error                      // why that is not known of some
+	expiryErr error                      // why Redis could not confirm that
 }
 
 func newRun(r *Reconciler, checks []Check, o Options) *run {
@@ -68,8 +68,7 @@ func (r *run) rounds(ctx context.Context) error {
 	}
 }
 
-// oneRound reads what is to be read, the registry first, and weighs what
-// contradicts.
+// oneRound reads the registry and the scopes that are due, and updates the streaks.
 func (r *run) oneRound(ctx context.Context) error {
 	skus, err := r.reader.registry.SKUs(ctx, r.options.Filter.ActivityID, r.options.Filter.SKUID)
 	if cancelled(ctx) {
@@ -108,17 +107,15 @@ func (r *run) oneRound(ctx context.Context) error {
 	return nil
 }
 
-// errNotTried is why a scope was not read at all.
 var errNotTried = errors.New("not tried: reading the scopes before it took too long and failed")
 
-// wantsStrays says whether the round looks for what is not registered of the SKU:
-// until it was once looked through, and while something stands.
+// wantsStrays reports whether this round searches the SKU for strays. It does until a search succeeds, and
+// while a contradiction is unsettled.
 func (r *run) wantsStrays(k *skuReading) bool {
 	return r.reader.needs.allOrders && (r.round == 1 || r.retrySKU[k.name()] || !r.report.strays[k.name()])
 }
 
-// read reads a SKU and returns the time that was lost, if nothing of it could
-// be read.
+// read reads a SKU. If all of it failed, it returns the time that this wasted.
 func (r *run) read(ctx context.Context, k *skuReading, strays bool) time.Duration {
 	begin := time.Now()
 	r.reader.read(ctx, k, strays)
@@ -159,14 +156,12 @@ func (r *run) prepare(skus []SKU) (readings []*skuReading, asked int) {
 	return readings, asked
 }
 
-// prepareVersion makes readings of a version's live buckets, and marks which
-// are to be read: those that are asked for, and their siblings if a check sums
-// over all of them.
+// prepareVersion makes readings for a version's live buckets, and marks those that this round reads.
 func (r *run) prepareVersion(sku SKU, v Version) []*scopeReading {
 	var all []*scopeReading
 	work := false
 	for _, b := range v.Buckets {
-		if b.Expired { // by both sides' clocks: see findOver
+		if b.Expired { // by both sides' clocks: see confirmExpired
 			continue
 		}
 		s := &scopeReading{scope: sku.scope(v, b), version: v, bucket: b}
@@ -187,8 +182,7 @@ func (r *run) prepareVersion(sku SKU, v Version) []*scopeReading {
 	return all
 }
 
-// needsAllBuckets says whether a round needs all buckets of a version: until their sum was
-// once taken, and while it is in question.
+// needsAllBuckets reports whether the version's allocation is still unchecked or in doubt.
 func (r *run) needsAllBuckets(sku SKU, v Version) bool {
 	if !r.reader.needs.siblings {
 		return false
@@ -198,8 +192,8 @@ func (r *run) needsAllBuckets(sku SKU, v Version) bool {
 	})
 }
 
-// keep makes the readings the newest ones of their scopes. Of a sibling only
-// its failure counts: the check that sums over all could not be made.
+// keep stores the newest reading of each scope. Of a sibling it keeps only the failures, which prevent the
+// check of the sum.
 func (r *run) keep(k *skuReading) {
 	if k.versionless {
 		r.report.versionless[k.name()] = true
@@ -240,8 +234,7 @@ func (r *run) keepStrays(k *skuReading) {
 	}
 }
 
-// updateStreaks compares what a SKU's reading contradicts with what the rounds before
-// saw.
+// updateStreaks runs the checks on a reading, and compares their results with those of earlier rounds.
 func (r *run) updateStreaks(k *skuReading) {
 	seen := map[checkIn]contradiction{}
 	for _, check := range r.checks {
@@ -272,7 +265,7 @@ func (r *run) updateStreaks(k *skuReading) {
 	}
 }
 
-// shows says whether the reading would show a contradiction if it still stood.
+// shows reports whether the reading is complete enough to show the contradiction.
 func (k *skuReading) shows(key checkIn) bool {
 	if key.scope.ActivityID != k.sku.ActivityID || key.scope.SKUID != k.sku.SKUID {
 		return false
@@ -290,16 +283,15 @@ func (k *skuReading) shows(key checkIn) bool {
 	}
 }
 
-// allRead says whether every bucket of a version could be read, with full in
-// full.
+// allRead reports whether every bucket of a version was read. With full, the stock alone is not enough.
 func (k *skuReading) allRead(version int64, full bool) bool {
 	return !slices.ContainsFunc(k.scopes, func(s *scopeReading) bool {
 		return s.scope.Version == version && (s.failed() || (full && !s.full))
 	})
 }
 
-// planNextRound decides whether there is another round, and what it reads: scopes with
-// something unsettled, and once more those that could not be read.
+// planNextRound picks the scopes to read again, and reports whether there are any. An unreadable scope gets
+// one more try.
 func (r *run) planNextRound() bool {
 	clear(r.retry)
 	clear(r.retrySKU)
@@ -329,7 +321,6 @@ func (r *run) planNextRound() bool {
 	return len(r.retry)+len(r.retrySKU) > 0
 }
 
-// retryUnread has what could not be read be read once more.
 func (r *run) retryUnread() {
 	for s, reading := range r.latest {
 		if reading.asked && (reading.failed() || reading.unplaced.orders > 0) {

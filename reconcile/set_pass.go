@@ -21,18 +21,16 @@ const (
 	shardsAtOnce = 8
 )
 
-// origin is what is read again as one: a reservation, or a request result
-// (then without a reservation id).
+// origin identifies what is read again: a reservation or, without a reservation id, a request result.
 type origin struct {
 	Ref
 	shard     int
 	requestID string
 }
 
-// aspect is what of an origin contradicts.
 type aspect struct{ check, subject string }
 
-// suspects are an origin's contradictions over the rounds in which they stood.
+// suspects are the open contradictions of one origin.
 type suspects struct {
 	query  MemberQuery
 	result RequestResult
@@ -46,7 +44,7 @@ func (s *suspects) origin() origin {
 	return origin{Ref: Ref{Scope: s.result.Scope}, shard: s.result.Shard, requestID: s.result.RequestID}
 }
 
-// settled says whether another round could change nothing.
+// settled reports whether another round could change nothing.
 func (s *suspects) settled() bool {
 	for _, st := range s.open {
 		if !st.same {
@@ -143,9 +141,8 @@ func (p *setPass) read(ctx context.Context, queries []MemberQuery, found func(Me
 	return stopCause(ctx)
 }
 
-// dropVanishedScopes looks whether the scopes are still there. One whose keys expired, or
-// whose server lost them, during the pass has no findings: everything in it
-// would be lost.
+// dropVanishedScopes drops the suspects of scopes whose keys disappeared during the pass. All their members
+// would look lost.
 func (p *setPass) dropVanishedScopes(ctx context.Context) {
 	var suspected []*scopeReading
 	for at := range p.suspects {
@@ -161,8 +158,8 @@ func (p *setPass) dropVanishedScopes(ctx context.Context) {
 	}
 }
 
-// note notes contradictions of the first round. Their texts are made again
-// when they are read again: until then a suspect is small.
+// note records contradictions of the first round. It drops their texts to save memory; the next round makes
+// them again.
 func (p *setPass) note(found []contradiction, of suspects) {
 	for _, c := range found {
 		key := aspect{c.check, c.subject}
@@ -203,7 +200,7 @@ func (p *setPass) findKeysWithoutTTL(ctx context.Context) error {
 			case reply.Err != nil:
 				p.targets[s].fail(SourceRedis, reply.Err.Error())
 			case len(reply.Missing) > 0:
-				// A key without expiry does not get one by itself: one round does.
+				// This does not heal by itself, so one round is enough.
 				p.noTTL = append(p.noTTL, contradiction{
 					check: CheckMissingTTL, scope: s, cause: "keys",
 					message: fmt.Sprintf("%d keys never expire: %s", len(reply.Missing), firstFew(reply.Missing)),
@@ -218,7 +215,6 @@ func (p *setPass) findKeysWithoutTTL(ctx context.Context) error {
 	return nil
 }
 
-// firstFew names a few of many.
 func firstFew(names []string) string {
 	const few = 5
 	text := strings.Join(names[:min(len(names), few)], ", ")
@@ -228,7 +224,6 @@ func firstFew(names []string) string {
 	return text
 }
 
-// unsettled says whether another round could change anything.
 func (p *setPass) unsettled() bool {
 	for at, s := range p.suspects {
 		if !s.settled() && !p.targets[at.Scope].failed() {
@@ -279,7 +274,7 @@ func (p *setPass) rereadResults(ctx context.Context, results []RequestResult) er
 	return nil
 }
 
-// updateStreaks compares what an origin contradicts now with the rounds before.
+// updateStreaks compares an origin's contradictions with those of earlier rounds.
 func (p *setPass) updateStreaks(at origin, found []contradiction) {
 	open := p.suspects[at].open
 	now := map[aspect]contradiction{}
@@ -296,7 +291,7 @@ func (p *setPass) updateStreaks(at origin, found []contradiction) {
 	}
 	for key, c := range now {
 		st := open[key]
-		if st == nil { // it became another contradiction: that takes rounds of its own
+		if st == nil { // a new contradiction needs its own rounds
 			open[key] = newStreak(c)
 			p.targets[at.Scope].moved = true
 			continue
@@ -327,7 +322,7 @@ func (p *setPass) conclude(report *Report) map[findingKey]MemberQuery {
 					queries[keyOf(f)] = s.query
 				}
 			case !p.targets[at.Scope].failed() && p.checks[key.check].Severity.Drift():
-				report.unsettled(at.Scope, "%s of %s stood in %d rounds and was not the same twice", key.check, key.subject, st.rounds)
+				report.unsettled(at.Scope, "%s of %s was seen in %d rounds, differently each time", key.check, key.subject, st.rounds)
 			}
 		}
 	}

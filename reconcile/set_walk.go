@@ -9,13 +9,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// walkShare is which part of the time that a run has left the walk may take. The
-// rest is for the rounds, the repairs, and reading everything again.
+// The walk may take 1/walkShare of the time left. The rest is for rounds, repairs and the comparison after
+// them.
 const walkShare = 3
 
-// walk reads the SKUs one after the other. Where the run's time is limited, each gets
-// an equal share of it, so that one with much to look at keeps no other waiting. What
-// was found by then is settled and repaired, and the next run goes on from there.
+// walk reads the SKUs one after another. If time is limited, each gets an equal share, and the next run
+// continues where it ended.
 func (p *setPass) walk(ctx context.Context, all []SKU) error {
 	chosen := map[skuName]bool{}
 	for s := range p.targets {
@@ -37,15 +36,14 @@ func (p *setPass) walk(ctx context.Context, all []SKU) error {
 	return nil
 }
 
-// outOfTime says whether the walk over a SKU is to end, and notes it.
+// outOfTime reports whether the SKU's share of the time is used up, and remembers that.
 func (p *setPass) outOfTime(sku skuName) bool {
 	outOfTime := !p.until.IsZero() && p.source.now().After(p.until)
 	p.cut[sku] = p.cut[sku] || outOfTime
 	return outOfTime
 }
 
-// partly says whether this run walked only a part of a SKU: it began where the one
-// before ended, or ended early itself.
+// partly reports whether this run began late or ended early in the SKU.
 func (p *setPass) partly(sku skuName) bool {
 	_, continued := p.options.from[sku]
 	return continued || p.cut[sku]
@@ -78,7 +76,7 @@ func (p *setPass) walkSKU(ctx context.Context, sku SKU) error {
 			if err := walk(ctx, s); err != nil {
 				return err
 			}
-			if cancelled(ctx) { // what could not be read then is no failure of the scope
+			if cancelled(ctx) { // reads that a stop cut off are no failure of the scope
 				return context.Cause(ctx)
 			}
 			if p.outOfTime(k.name()) {
@@ -89,9 +87,8 @@ func (p *setPass) walkSKU(ctx context.Context, sku SKU) error {
 	return nil
 }
 
-// restartOnOtherServers asks which processes hold the scopes now. What an interrupted
-// run compared on another one is compared anew: a failover since may have lost
-// what was in order then.
+// restartOnOtherServers resets the progress of scopes that have changed servers. A failover may have lost data
+// that was already compared.
 func (p *setPass) restartOnOtherServers(ctx context.Context, scopes []reservation.Scope, orders *SKUProgress) {
 	requests := make([]PageRequest, len(scopes))
 	for i, s := range scopes {
@@ -139,8 +136,8 @@ func (p *setPass) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress
 	return nil
 }
 
-// anyFailed says whether one of the scopes could not be read. Orders of an unknown version
-// count as that where no count is made: a run that goes on would not meet them again.
+// anyFailed reports whether a scope could not be read. Without a count, orders of an unknown version are a
+// failure too, since a resumed run would miss them.
 func (p *setPass) anyFailed(scopes []Scope) bool {
 	return slices.ContainsFunc(scopes, func(s Scope) bool {
 		reading := p.targets[s.Reservation()]
@@ -195,7 +192,6 @@ func (p *setPass) unplacedIn(s reservation.Scope) *unplaced {
 	return nil
 }
 
-// failSKU notes that a SKU's orders could not be read.
 func (p *setPass) failSKU(sku SKU, err error) {
 	for s, reading := range p.targets {
 		if s.ActivityID == sku.ActivityID && s.SKUID == sku.SKUID {
@@ -242,7 +238,7 @@ func (p *setPass) resultPages(ctx context.Context, s reservation.Scope, requests
 		}
 		for _, r := range reply.Results {
 			p.note(judgeResult(r), suspects{result: r})
-			// What is malformed is a finding of its own; a reservation that it names is looked at all the same.
+			// A malformed result may still name a reservation to compare.
 			if result, _ := reservation.ParseRequestResult(r.Value); result.Accepted() {
 				queries = append(queries, MemberQuery{Ref{Scope: s, ID: result.ReservationID}, result.UserID, r.RequestID})
 			}
@@ -256,8 +252,7 @@ func (p *setPass) resultPages(ctx context.Context, s reservation.Scope, requests
 	return queries, next
 }
 
-// walkIndexes reads every member of both indexes: one whose request result is
-// gone is named by nothing else.
+// walkIndexes reads both indexes. Nothing else names a member that has lost its request result.
 func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
 	at := p.walked.scope(s)
 	for _, index := range []reservation.Index{reservation.ReservationExpiry, reservation.SendPending} {
@@ -291,12 +286,9 @@ func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
 	return nil
 }
 
-// lookUnnamed looks at members that orders or indexes name, but for those that
-// the result of their own request names too: the walk through the request
-// shards looks at them, with everything that belongs to them. Most of a sale is
-// looked at once for that, and not once for every place that names it. What is
-// named by its result when it is asked and by none when the shard is read has
-// lost it in between: the next pass finds it.
+// lookUnnamed compares members found in orders or indexes. It skips those that their request result names,
+// since the walk over the request shards compares them. If a result disappears in between, the next pass finds
+// that.
 func (p *setPass) lookUnnamed(ctx context.Context, queries []MemberQuery) error {
 	for page := range slices.Chunk(queries, p.options.Batch) {
 		var rest []MemberQuery

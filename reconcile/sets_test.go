@@ -494,7 +494,7 @@ func clean(t *testing.T, s *sale, when string) {
 	}
 }
 
-// oneRound are the checks of which one round is enough (interface §7).
+// oneRound are the checks of which one round is enough.
 var oneRound = []string{reconcile.CheckMissingTTL, reconcile.CheckEnvironment}
 
 // wantFindings wants the one finding of the check, and besides it only those

@@ -8,21 +8,17 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// taskRestoreImpossible is the kind of task of a lost reservation that nothing
-// can rebuild: its order does not say whose it is (protocol §2).
+// taskRestoreImpossible is the task for a lost reservation whose order names no user or request.
 const taskRestoreImpossible = reservation.TaskRestoreImpossible
 
-// taskSample bounds the subjects named in one task.
 const taskSample = 20
 
-// onlyReported are the checks whose findings no person is asked about, although
-// no script puts them right (protocol §5: also reported).
+// onlyReported are checks that open no task.
 var onlyReported = []string{CheckMissingTTL, CheckRetentionRisk, CheckCancelledHoldsStock}
 
-// Tasks asks a person about each finding that only a person can put right, and
-// about those deficits that are overdue, by their reservation's id; nil: none is.
-// There is one task for each kind, scope and cause (protocol §5); kinds and causes
-// are those under which workers report the same.
+// Tasks returns the tasks for findings that need a person, one for each kind, scope and cause. Workers use the
+// same kinds and causes, so both report one task. A deficit is included only if overdue says so; overdue may
+// be nil.
 func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 	type key struct{ kind, scope, cause string }
 	tasks := map[key]*reservation.TaskReport{}
@@ -54,8 +50,7 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 	return out
 }
 
-// approvable are the checks of whose findings an approval of the task puts something
-// right; beside them a count drift that nothing explains.
+// approvable are the checks whose tasks can be approved. An unexplained count drift can be too.
 var approvable = []string{CheckOrphanMember, CheckOrderAfterRelease, CheckInvariantBroken, CheckLeakedReservation}
 
 // AwaitApproval marks the findings that wait for a person to approve their task: call it
@@ -73,9 +68,8 @@ func (r *Report) AwaitApproval() {
 // explainNoDrift are the checks whose findings do not say where a unit went.
 var explainNoDrift = []string{CheckCountDrift, CheckMissingTTL, CheckRequestResultMismatch, CheckUserMarkerMismatch}
 
-// unexplained is the cause of the task for a count drift, in either direction, that none
-// of its scope's members explains; "" for any other finding. A recount is all that is
-// left then, which a person approves.
+// unexplained returns the task's cause for a count drift that no member explains, or "". Only an approved
+// recount repairs such a drift.
 func (r *Report) unexplained(drift Finding) string {
 	if drift.Check != CheckCountDrift || !r.members[drift.Scope] {
 		return ""
@@ -135,12 +129,11 @@ func (f *Finding) task() (kind, cause string, asks bool) {
 	}
 }
 
-// foundBy names the check that meets a kind of task which is no check itself.
+// foundBy maps kinds of tasks that are not checks to the check that finds them.
 var foundBy = map[string]string{taskRestoreImpossible: CheckLostReservation, TaskOrderWithoutVersion: CheckCountDrift}
 
-// Disproves says whether the run looked for what a task of the kind is about,
-// in the whole of its scope, and could read everything. A task that the run
-// does not name again is over then. An incomplete run disproves nothing.
+// Disproves reports whether the run checked the whole scope for this kind of task. If so, a task that the run
+// does not report again can be resolved. An incomplete run disproves nothing.
 func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 	at := jsonScope(s)
 	check := cmp.Or(foundBy[kind], kind)
@@ -154,9 +147,9 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 		return false
 	case kind == CheckOrderAfterRelease && r.found(CheckLostReservation, at):
 		// Its hash may be the one that was lost. The task stays, and with it the
-		// rule that nothing is restored from a request's result (spec §4).
+		// rule that nothing is restored from a request's result.
 		return false
-	case kind == CheckUnregisteredScope: // it is no row: all orders of its SKU were looked through
+	case kind == CheckUnregisteredScope: // such a scope has no row in the report
 		return r.strays[skuName{s.ActivityID, s.SKUID}]
 	case check == CheckOrderMissing && r.closed[at]: // not looked for: old orders may be archived
 		return false
@@ -167,7 +160,6 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 	}
 }
 
-// found says whether the check stands in a scope.
 func (r *Report) found(check string, at Scope) bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Check == check && f.Scope == at && f.Stands() })
 }

@@ -7,22 +7,22 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// TaskOrderWithoutVersion asks a person which version orders are of: they name none,
-// nor do their claims, and Redis has lost their reservations.
+// TaskOrderWithoutVersion asks a person for the version of orders. Neither they nor their claims name it, and
+// Redis has lost their reservations.
 const TaskOrderWithoutVersion = reservation.TaskOrderWithoutVersion
 
-// unplaced are orders of an unknown version that may be a scope's. They keep its verdict
-// incomplete. Its other members are compared and repaired all the same.
+// unplaced counts orders of an unknown version that may belong to a scope. They make it incomplete, but its
+// other members are still compared and repaired.
 type unplaced struct {
 	orders  int64
 	example string
-	// An order is in one task only, that of the newest scope that it may be of.
+	// An order is in one task only, that of its newest possible scope.
 	inTask int
 	sample []string
 }
 
-// noteUnplaced adds an order to each scope that it may be of. in gives the list of a
-// scope, or nil for one that is not compared.
+// noteUnplaced adds an order to each scope that it may belong to. in returns nil for a scope that is not
+// compared.
 func (k *skuReading) noteUnplaced(o Order, in func(reservation.Scope) *unplaced) {
 	var newest *unplaced
 	for _, v := range k.begun(o) {
@@ -42,8 +42,7 @@ func (k *skuReading) noteUnplaced(o Order, in func(reservation.Scope) *unplaced)
 	}
 }
 
-// addUnplaced makes a scope incomplete that orders of an unknown version may be of. Both
-// the count and the walk over the members may have met them.
+// addUnplaced reports the orders of an unknown version that the count or the walk has found.
 func (r *run) addUnplaced(s *scopeReading) {
 	u := s.unplaced
 	if s.unplacedInWalk.orders > u.orders {

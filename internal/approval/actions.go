@@ -13,16 +13,15 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// is says what became of a result.
-func (r *Result) is(o Outcome, detail string) { r.Outcome, r.Detail = o, detail }
+func (r *Result) set(o Outcome, detail string) { r.Outcome, r.Detail = o, detail }
 
-func (r *Result) failed(err error) { r.is(Failed, err.Error()) }
+func (r *Result) failed(err error) { r.set(Failed, err.Error()) }
 
-// confirm makes reservations ORDER_CREATED whose order exists.
+// confirm sets reservations with an order to ORDER_CREATED.
 func (a *Approver) confirm(ctx context.Context, w *work, results []*Result) {
 	chains := make([][]reservation.Effect, len(results))
 	for i, r := range results {
-		is := w.is[r.ID]
+		is := w.subjects[r.ID]
 		chains[i] = repair.Confirm(is.Member, is.orders)
 	}
 	for i, applied := range a.Redis.Apply(ctx, chains) {
@@ -30,8 +29,8 @@ func (a *Approver) confirm(ctx context.Context, w *work, results []*Result) {
 	}
 }
 
-// judge reads the outcome from the last effect of a chain: a step before it
-// that was refused because the reservation is further already does no harm.
+// judge takes the outcome from the last effect. An earlier step may be refused because the reservation is
+// already past it.
 func (r *Result) judge(applied []reservation.Applied) {
 	for _, one := range applied {
 		if one.Result == reservation.Failed {
@@ -41,18 +40,17 @@ func (r *Result) judge(applied []reservation.Applied) {
 	}
 	switch last := applied[len(applied)-1]; {
 	case last.Result == reservation.Changed:
-		r.is(Applied, "")
+		r.set(Applied, "")
 	case last.Result == reservation.Already:
-		r.is(Already, fmt.Sprintf("it was %s before", last.Status))
+		r.set(Already, fmt.Sprintf("it was %s before", last.Status))
 	case last.Err != nil:
-		r.is(Refused, last.Err.Error())
+		r.set(Refused, last.Err.Error())
 	default:
-		r.is(Refused, fmt.Sprintf("%s.lua refused: %s, it is %s", last.Effect.Op, last.Code, orNone(last.Status)))
+		r.set(Refused, fmt.Sprintf("%s.lua refused: %s, it is %s", last.Effect.Op, last.Code, orNone(last.Status)))
 	}
 }
 
-// restore runs restore.lua: for a lost hash as the order says, for a RELEASED
-// one in operator mode.
+// restore carries out results that are all [Restore] or all [TakeUnit].
 func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 	if len(results) == 0 {
 		return
@@ -61,7 +59,7 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 	restore := mender.Restore
 	requests := make([]reservation.RestoreRequest, len(results))
 	for i, r := range results {
-		s := w.is[r.ID]
+		s := w.subjects[r.ID]
 		order := s.record.Orders[0]
 		if r.Action == TakeUnit { // the script compares request and user with the hash, which exists
 			restore, order.RequestID, order.UserID = mender.TakeUnits, s.Reservation.RequestID, s.Reservation.UserID
@@ -75,23 +73,23 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 		case reply.Err != nil:
 			r.failed(reply.Err)
 		case reply.Code == lua.RestoreWithUnit:
-			r.is(Applied, "a unit was taken")
+			r.set(Applied, "a unit was taken")
 			if marker := reply.PreviousMarker; marker != "" && marker != r.ID {
 				r.Detail = joinText(r.Detail, "its user's marker named "+marker+" before, which has to end by itself")
 			}
 			soldOut = soldOut || reply.Available == 0
 		case reply.Code == lua.RestoreHashOnly:
-			r.is(Applied, "its unit was still deducted: no stock moved")
+			r.set(Applied, "its unit was still deducted: no stock moved")
 		case reply.Code == lua.RestoreExists:
-			r.is(Moved, fmt.Sprintf("its hash is there, as %s", reply.Status))
+			r.set(Moved, fmt.Sprintf("its hash is there, as %s", reply.Status))
 		case reply.Code == lua.RestoreDeficit:
-			r.is(Refused, "DEFICIT: no unit is available, so none can be taken for its order; approve it again when one comes free, or cancel an order")
+			r.set(Refused, "DEFICIT: no unit is available, so none can be taken for its order; approve it again when one comes free, or cancel an order")
 		default:
-			r.is(Refused, fmt.Sprintf("restore.lua refused: %s", reply.Code))
+			r.set(Refused, fmt.Sprintf("restore.lua refused: %s", reply.Code))
 		}
 	}
 	if soldOut {
-		_ = a.Redis.PublishSoldOut(ctx, w.plan.Scope) // best effort (spec §5)
+		_ = a.Redis.PublishSoldOut(ctx, w.plan.Scope) // best effort
 	}
 }
 
@@ -103,8 +101,7 @@ const (
 	reasonLeaked     = "leaked_approved"
 )
 
-// release fences reservations, walks those whose fence stands to
-// RELEASE_PENDING and gives their units back.
+// release fences reservations and gives their units back. It counts towards max_release, and a halt stops it.
 func (a *Approver) release(ctx context.Context, w *work, results []*Result) {
 	reason := reasonForced
 	if w.plan.Task.Kind == reservation.TaskDeadLetter {
@@ -113,15 +110,14 @@ func (a *Approver) release(ctx context.Context, w *work, results []*Result) {
 	fenced := a.fence(ctx, w, results, reason)
 	chains := make([][]reservation.Effect, len(fenced))
 	for i, r := range fenced {
-		m := w.is[r.ID].Member
-		chains[i] = releaseCase(w.is[r.ID], reservation.Path(m.Reservation.Status, reservation.StatusReleasePending), reason).Effects()
+		m := w.subjects[r.ID].Member
+		chains[i] = releaseCase(w.subjects[r.ID], reservation.Path(m.Reservation.Status, reservation.StatusReleasePending), reason).Effects()
 	}
 	a.giveBack(ctx, w, fenced, chains)
 }
 
-// adopt gives reservations whose hash is lost one again, and their units back.
-// The request is looked for before the fence: where it is not found nothing is
-// changed, and the reservation stays with the person.
+// adopt rebuilds lost hashes and gives their units back. It looks for the request before fencing, so that
+// nothing changes if none is found.
 func (a *Approver) adopt(ctx context.Context, w *work, results []*Result) {
 	if len(results) == 0 {
 		return
@@ -138,15 +134,14 @@ func (a *Approver) adopt(ctx context.Context, w *work, results []*Result) {
 		case err != nil:
 			r.failed(err)
 		case !found:
-			r.is(Refused, "no request of the scope names it: whose it was is not known, and it stays with you")
-		case w.is[r.ID].orders.State == reservation.OrderNone:
+			r.set(Refused, "no request of the scope names it: whose it was is not known, and it stays with you")
+		case w.subjects[r.ID].orders.State == reservation.OrderNone:
 			unclaimed = append(unclaimed, r)
 		default: // FENCED or REJECTED: decided already
 			claimed = append(claimed, r)
 		}
 	}
-	// First what was claimed before: the fence takes time, in which PostgreSQL could
-	// change, and what was asked of it counts no more.
+	// Claimed ones first: fencing takes time, and PostgreSQL could change meanwhile.
 	a.adoptClaimed(ctx, w, claimed, requests)
 	a.adoptClaimed(ctx, w, a.fence(ctx, w, unclaimed, reasonOrphan), requests)
 }
@@ -169,16 +164,16 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 		case reply.Err != nil:
 			r.failed(reply.Err)
 		case reply.Code == lua.AdoptOrphanAdopted:
-			s := w.is[r.ID]
+			s := w.subjects[r.ID]
 			s.Reservation.UserID = requests[r.ID].UserID
 			adopted = append(adopted, r)
 			chains = append(chains, releaseCase(s, nil, cmp.Or(s.orders.Reason, reasonOrphan)).Effects())
 		case reply.Code == lua.AdoptOrphanHashExists:
-			r.is(Moved, "its hash is there again, as "+orNone(reply.Status))
+			r.set(Moved, "its hash is there again, as "+orNone(reply.Status))
 		case reply.Code == lua.AdoptOrphanNoMember:
-			r.is(Moved, "no index names it any more")
+			r.set(Moved, "no index names it any more")
 		default:
-			r.is(Refused, fmt.Sprintf("adopt_orphan.lua refused: %s", reply.Code))
+			r.set(Refused, fmt.Sprintf("adopt_orphan.lua refused: %s", reply.Code))
 		}
 	}
 	a.giveBack(ctx, w, adopted, chains)
@@ -205,8 +200,8 @@ func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason
 	cases := make([]pass.Case, len(results))
 	for i, r := range results {
 		byID[r.ID] = r
-		cases[i] = releaseCase(w.is[r.ID], nil, reason)
-		r.is(Refused, "Redis takes no writes in its scope now")
+		cases[i] = releaseCase(w.subjects[r.ID], nil, reason)
+		r.set(Refused, "Redis takes no writes in its scope now")
 	}
 	tally := pass.NewTally()
 	actor := pass.Actor{Effects: a.Redis}
@@ -218,13 +213,13 @@ func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason
 			won = append(won, byID[c.Member().ID])
 		}
 		for _, c := range fenced.Lost {
-			byID[c.Member().ID].is(Moved, "it has another claim now: the fence was lost")
+			byID[c.Member().ID].set(Moved, "it has another claim now: the fence was lost")
 		}
 		for _, c := range fenced.Halted {
-			byID[c.Member().ID].is(Refused, "release_storm: the scope's releases are halted; resolve that task first")
+			byID[c.Member().ID].set(Refused, "release_storm: the scope's releases are halted; resolve that task first")
 		}
 		for _, c := range fenced.Unknown {
-			byID[c.Member().ID].is(Refused, "whether it is fenced is not known: a consumer may hold it; approve it again")
+			byID[c.Member().ID].set(Refused, "whether it is fenced is not known: a consumer may hold it; approve it again")
 		}
 	}
 	if err := tally.Err(); err != nil {
@@ -245,6 +240,6 @@ func (a *Approver) giveBack(ctx context.Context, w *work, results []*Result, cha
 		given = given || results[i].Outcome == Applied
 	}
 	if given {
-		_ = a.Redis.PublishAvailable(ctx, []reservation.Scope{w.plan.Scope}) // best effort (spec §5)
+		_ = a.Redis.PublishAvailable(ctx, []reservation.Scope{w.plan.Scope}) // best effort
 	}
 }

@@ -9,22 +9,18 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ErrHeld says that a person holds the scope: nothing in it is changed.
+// ErrHeld means that a person holds the scope, so nothing in it may change.
 var ErrHeld = errors.New("the scope is held: see `reconciler scope list`")
 
-// applyPage is how many reservations are read again and carried out at once:
-// little time passes between the two.
+// applyPage is kept small, so that little time passes between checking a reservation and changing it.
 const applyPage = 50
 
-// Apply carries out the plan's proposals as far as the world is still what
-// they rest on, and resolves the task if nothing is left behind it. The error
-// says why nothing, or nothing more, was carried out; the report holds what was.
-// Running it again does no harm.
+// Apply carries out the proposals whose evidence has not changed. It resolves the task if nothing is left.
+// After an error the report holds what was done. Running it again is harmless.
 func (a *Approver) Apply(ctx context.Context, plan Plan, by Act) (Report, error) {
 	report := Report{Plan: plan}
 	if err := a.Postgres.MayChange(ctx); err != nil {
@@ -40,8 +36,7 @@ func (a *Approver) Apply(ctx context.Context, plan Plan, by Act) (Report, error)
 	return report, err
 }
 
-// applyAll carries out the proposals page by page, and those about the scope
-// as a whole one by one.
+// applyAll carries out recounts one by one, and the other proposals page by page.
 func (a *Approver) applyAll(ctx context.Context, report *Report, by Act) error {
 	isRecount := func(p Proposal) bool { return p.Expected.Recount != nil }
 	for _, p := range report.Plan.Proposals {
@@ -69,16 +64,15 @@ func (a *Approver) applyAll(ctx context.Context, report *Report, by Act) error {
 	return nil
 }
 
-// work is the results of a page, with what was read for them.
+// work is one page of proposals with their current evidence.
 type work struct {
-	plan    Plan
-	by      Act
-	results []Result
-	is      map[string]subject
+	plan     Plan
+	by       Act
+	results  []Result
+	subjects map[string]subject
 }
 
-// applyPage checks a page's proposals against the world and carries out what
-// still holds.
+// applyPage checks a page of proposals again, and carries out those that still hold.
 func (a *Approver) applyPage(ctx context.Context, plan Plan, proposals []Proposal, by Act) ([]Result, error) {
 	w := &work{plan: plan, by: by}
 	for _, p := range proposals {
@@ -86,7 +80,7 @@ func (a *Approver) applyPage(ctx context.Context, plan Plan, proposals []Proposa
 	}
 	// Asked right before every page: an approval may take long, and the task may
 	// be decided or the scope held meanwhile.
-	if err := a.admitted(ctx, plan, proposals); err != nil {
+	if err := a.mayApply(ctx, plan, proposals); err != nil {
 		return nil, err
 	}
 	if err := a.compare(ctx, w); err != nil {
@@ -96,26 +90,26 @@ func (a *Approver) applyPage(ctx context.Context, plan Plan, proposals []Proposa
 	if len(due) == 0 {
 		return w.results, a.finish(ctx, w)
 	}
-	// Nothing is changed that nobody could find in the audit trail.
+	// The audit entry comes before the change.
 	if err := a.Postgres.AuditEach(ctx, w.entries(due, "repair_started")); err != nil {
-		return nil, fmt.Errorf("nothing is done without its entry in the audit trail: %w", err)
+		return nil, fmt.Errorf("cannot write the audit trail, so nothing was changed: %w", err)
 	}
 	a.carryOut(ctx, w, due)
-	// What was done is said even if there is no time left to do more.
+	// Record the outcome even if the caller has given up.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterLimit)
 	defer cancel()
 	a.readAfter(ctx, w, due)
 	err := a.Postgres.AuditEach(ctx, w.entries(due, "repair_ended"))
 	if err != nil {
-		err = fmt.Errorf("what was done is not in the audit trail, only that it was begun: %w", err)
+		err = fmt.Errorf("the repair ran, but its outcome is missing from the audit trail: %w", err)
 	}
 	return w.results, errors.Join(err, a.finish(ctx, w))
 }
 
 const afterLimit = 15 * time.Second
 
-// admitted says whether anything may be done for the task now.
-func (a *Approver) admitted(ctx context.Context, plan Plan, proposals []Proposal) error {
+// mayApply fails if the mode, the task's state, a hold or a halt forbids the proposals now.
+func (a *Approver) mayApply(ctx context.Context, plan Plan, proposals []Proposal) error {
 	if err := a.Postgres.MayChange(ctx); err != nil {
 		return err
 	}
@@ -128,7 +122,7 @@ func (a *Approver) admitted(ctx context.Context, plan Plan, proposals []Proposal
 	}
 	held, err := a.Postgres.HeldScopes(ctx)
 	if err != nil {
-		return fmt.Errorf("which scopes are held: %w", err)
+		return fmt.Errorf("read the held scopes: %w", err)
 	}
 	if slices.Contains(held, plan.Scope) {
 		return fmt.Errorf("%s: %w", plan.Scope, ErrHeld)
@@ -136,13 +130,13 @@ func (a *Approver) admitted(ctx context.Context, plan Plan, proposals []Proposal
 	if !slices.ContainsFunc(proposals, func(p Proposal) bool { return p.Action.movesStock() }) {
 		return a.Postgres.MustDecide(ctx, a.Redis)
 	}
-	if err := pass.ReadyIn(ctx, a.Gate, plan.Scope); err != nil {
+	if err := a.Gate.ReadyIn(ctx, []reservation.Scope{plan.Scope}); err != nil {
 		return fmt.Errorf("no unit may be moved now: %w", err)
 	}
 	return nil
 }
 
-// compare reads the world again and sorts out what is no longer as proposed.
+// compare reads the evidence again, and gives an outcome to each proposal that no longer holds.
 func (a *Approver) compare(ctx context.Context, w *work) error {
 	ids := make([]string, len(w.results))
 	for i, r := range w.results {
@@ -153,13 +147,13 @@ func (a *Approver) compare(ctx context.Context, w *work) error {
 		return err
 	}
 	before := a.stock(ctx, w.plan.Scope)
-	w.is = map[string]subject{}
+	w.subjects = map[string]subject{}
 	for _, s := range subjects {
-		w.is[s.ID] = s
+		w.subjects[s.ID] = s
 	}
 	for i := range w.results {
 		r := &w.results[i]
-		s := w.is[r.ID]
+		s := w.subjects[r.ID]
 		r.Before = Values{World: s.world(), Stock: before}
 		r.After = r.Before
 		if r.Action == None {
@@ -180,7 +174,7 @@ func (a *Approver) compare(ctx context.Context, w *work) error {
 	return nil
 }
 
-// due are the results that nothing speaks against so far.
+// due returns the results that have no outcome yet.
 func (w *work) due() []*Result {
 	var due []*Result
 	for i := range w.results {
@@ -203,12 +197,12 @@ func (a *Approver) carryOut(ctx context.Context, w *work, due []*Result) {
 	a.release(ctx, w, byAction[Release])
 	a.adopt(ctx, w, byAction[Adopt])
 	for _, r := range a.fence(ctx, w, byAction[Fence], reasonLeaked) {
-		r.is(Applied, "no order can come for it any more; no stock moved")
+		r.set(Applied, "no order can come for it any more; no stock moved")
 	}
 }
 
-// readAfter reads the world as it is behind the actions. What another approver
-// or the daemon did meanwhile is done, and no move against the proposal.
+// readAfter records the state after the actions. If someone else has reached the same end meanwhile, the
+// outcome is [Already].
 func (a *Approver) readAfter(ctx context.Context, w *work, due []*Result) {
 	ids := make([]string, len(due))
 	for i, r := range due {
@@ -229,8 +223,7 @@ func (a *Approver) readAfter(ctx context.Context, w *work, due []*Result) {
 	}
 }
 
-// finish forgets the proposals that are carried out, and keeps in the place of
-// those from which the world moved what would be proposed now.
+// finish deletes finished proposals, and replaces outdated ones with new ones.
 func (a *Approver) finish(ctx context.Context, w *work) error {
 	var done, moved []string
 	for _, r := range w.results {
@@ -243,27 +236,26 @@ func (a *Approver) finish(ctx context.Context, w *work) error {
 		}
 	}
 	if err := a.Postgres.DropProposals(ctx, w.plan.Task.ID, append(done, moved...)); err != nil {
-		return fmt.Errorf("what is carried out is still proposed: %w", err)
+		return fmt.Errorf("delete the finished proposals: %w", err)
 	}
 	if len(moved) == 0 {
 		return nil
 	}
 	proposals, err := a.proposeFor(ctx, w.plan.Task, w.plan.Scope, moved)
 	if err != nil {
-		return fmt.Errorf("propose anew what moved: %w", err)
+		return fmt.Errorf("renew the outdated proposals: %w", err)
 	}
 	return a.Keep(ctx, Plan{Task: w.plan.Task, Proposals: proposals})
 }
 
-// resolve ends the task if all that was selected is done and a new search finds
-// nothing behind it any more.
+// resolve resolves the task if everything selected is done and a new search finds nothing more.
 func (a *Approver) resolve(ctx context.Context, report Report, by Act) (bool, error) {
 	counts := report.Counts()
 	done := counts[Applied] + counts[Already]
 	if done == 0 || done < len(report.Results) || report.Plan.Truncated {
 		return false, nil
 	}
-	if report.Plan.Task.Kind == reservation.TaskEvidenceStuck { // what else stands behind it is not known
+	if report.Plan.Task.Kind == reservation.TaskEvidenceStuck { // its other reservations cannot be searched for
 		return false, nil
 	}
 	left, err := a.Propose(ctx, report.Plan.Task, Selection{Max: 1})
@@ -272,13 +264,12 @@ func (a *Approver) resolve(ctx context.Context, report Report, by Act) (bool, er
 	}
 	err = a.Postgres.ResolveTask(ctx, report.Plan.Task.ID, by.Actor, by.Reason)
 	if _, decided := errors.AsType[*pgstore.TaskDecidedError](err); decided {
-		return false, nil // by another one, for whom nothing was left either
+		return false, nil // someone else was faster
 	}
 	return err == nil, err
 }
 
-// stock reads the scope's numbers for the audit trail; nil if they are not to
-// be had. No decision rests on them.
+// stock reads the scope's numbers for the audit trail, or returns nil. No decision depends on them.
 func (a *Approver) stock(ctx context.Context, scope reservation.Scope) *Stock {
 	snapshot := a.Redis.Snapshots(ctx, []reservation.Scope{scope})[0]
 	if snapshot.Err != nil || !snapshot.Configured() {

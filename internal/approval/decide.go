@@ -11,7 +11,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// proposeFor proposes for reservations by name.
 func (a *Approver) proposeFor(ctx context.Context, t pgstore.Task, scope reservation.Scope, ids []string) ([]Proposal, error) {
 	subjects, err := a.look(ctx, t, scope, ids)
 	if err != nil {
@@ -24,9 +23,8 @@ func (a *Approver) proposeFor(ctx context.Context, t pgstore.Task, scope reserva
 	return proposals, nil
 }
 
-// propose chooses the action for the subject. What it may not be is as
-// important: nothing is proposed against an order, and nothing where the two
-// sides contradict each other.
+// propose chooses the action for a subject. It proposes nothing against an order, and nothing on contradictory
+// evidence.
 func (a *Approver) propose(t pgstore.Task, s subject) Proposal {
 	p := Proposal{Scope: s.Scope, ID: s.ID, Expected: s.world()}
 	switch {
@@ -47,9 +45,8 @@ func (a *Approver) propose(t pgstore.Task, s subject) Proposal {
 	return p
 }
 
-// leaked: nothing but a request result is left. Whether its unit is still
-// reserved cannot be told of one reservation, only of the scope; that no order
-// comes can be made sure of.
+// leaked handles a reservation of which only the request result is left. It can be fenced, but only a recount
+// of the scope can tell whether its unit is still reserved.
 func (s subject) leaked() (Action, string) {
 	switch {
 	case !s.Missing:
@@ -115,8 +112,8 @@ func (s subject) afterRelease() (Action, string) {
 	}
 }
 
-// decide asks the decision table, with the person's word in the place of the
-// policy that made the task, or of the evidence that is not to be had.
+// decide asks the decision table. The approval replaces the policy that opened the task, or the missing
+// message evidence.
 func (a *Approver) decide(kind string, s subject) (Action, string) {
 	action := reservation.Decide(a.input(kind, s))
 	switch {
@@ -147,9 +144,8 @@ func (a *Approver) input(kind string, s subject) reservation.Input {
 	return in
 }
 
-// behind says whether the subject stands behind a task of the kind; known is
-// false if that cannot be told.
-func (s subject) behind(kind string, p Proposal) (behind, known bool) {
+// belongs reports whether the subject belongs to a task of this kind, and whether that is known.
+func (s subject) belongs(kind string, p Proposal) (belongs, known bool) {
 	switch kind {
 	case reservation.TaskOrphanMember:
 		return true, true

@@ -12,15 +12,14 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// subject is one reservation with what both sides show of it.
+// subject is one reservation with its evidence.
 type subject struct {
 	reservation.Member
 	record   reservation.Record
 	orders   reservation.OrderEvidence
 	messages reservation.MessageEvidence
 	nowMS    int64
-	// undecided: a task order_after_release stands in its scope, so that its
-	// request field proves nothing (spec §4, restore).
+	// undecided: the scope has an open task order_after_release, so a request result proves no deduction.
 	undecided bool
 	newer     string // see World
 }
@@ -46,8 +45,7 @@ func (a *Approver) read(ctx context.Context, scope reservation.Scope, ids []stri
 	return page, nil
 }
 
-// gather reads the evidence for the members of a page: M where the kind of the
-// task rests on it, and P behind it.
+// gather reads the evidence for a page: first the messages, if the task needs them, and then the orders.
 func (a *Approver) gather(ctx context.Context, t pgstore.Task, page reservation.Page) ([]subject, error) {
 	if len(page.Members) == 0 {
 		return nil, nil
@@ -95,8 +93,8 @@ func (a *Approver) gather(ctx context.Context, t pgstore.Task, page reservation.
 	return subjects, nil
 }
 
-// findNewer finds the reservations that the users' markers name instead: to
-// take a unit for an old order would take the marker from one that counts.
+// findNewer finds users who have reserved again. Taking a unit for the old order would take the marker from
+// the new reservation.
 func (a *Approver) findNewer(ctx context.Context, scope reservation.Scope, subjects []subject) error {
 	queries := make([]reconcile.MemberQuery, len(subjects))
 	for i, s := range subjects {
@@ -127,8 +125,7 @@ func (a *Approver) findNewer(ctx context.Context, scope reservation.Scope, subje
 	return nil
 }
 
-// over says which reservations count no more, and never will: released, and no
-// order of theirs is active or can come.
+// over reports which reservations are finished: released, with no active order and none possible.
 func (a *Approver) over(ctx context.Context, scope reservation.Scope, ids []string) (map[string]bool, error) {
 	valid := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return reservation.ValidateID(id) != nil })
 	page, err := a.read(ctx, scope, valid)
@@ -149,7 +146,6 @@ func (a *Approver) over(ctx context.Context, scope reservation.Scope, ids []stri
 	return over, nil
 }
 
-// look reads both sides of reservations by name.
 func (a *Approver) look(ctx context.Context, t pgstore.Task, scope reservation.Scope, ids []string) ([]subject, error) {
 	page, err := a.read(ctx, scope, ids)
 	if err != nil {
@@ -158,7 +154,6 @@ func (a *Approver) look(ctx context.Context, t pgstore.Task, scope reservation.S
 	return a.gather(ctx, t, page)
 }
 
-// world is what a proposal for the subject rests on.
 func (s subject) world() World {
 	w := World{
 		Status: s.Reservation.Status, Indexed: s.Missing && (s.InPending || s.InExpiry),

@@ -17,20 +17,19 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// Messages finds messages in RocketMQ (M of protocol §2).
+// Messages finds messages in RocketMQ.
 type Messages interface {
 	Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
 }
 
 // Gate is the way to a fence (package fencer).
 type Gate interface {
-	Ready(ctx context.Context) error
+	ReadyIn(ctx context.Context, scopes []reservation.Scope) error
 	Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) fencer.Fenced
 }
 
-// Approver proposes and applies. It is safe beside the daemon and beside other
-// approvers: every effect is keyed and checked again where it happens. With
-// guarded stores it proposes and changes nothing while the mode is observe.
+// Approver proposes and applies repairs. It is safe beside the daemon and other approvers, because every
+// script checks its precondition. With guarded stores it changes nothing in mode observe.
 type Approver struct {
 	Redis    *redisstore.Store
 	Postgres *pgstore.Store
@@ -41,17 +40,17 @@ type Approver struct {
 	Settle time.Duration
 }
 
-// NoActionError says that tasks of a kind are not approved.
+// NoActionError means that this kind of task has nothing to approve.
 type NoActionError struct{ Kind, Advice string }
 
 func (e *NoActionError) Error() string {
 	return fmt.Sprintf("there is nothing to approve in a task %s: %s", e.Kind, e.Advice)
 }
 
-// ErrNoReservation says that a task can only be approved for one reservation.
+// ErrNoReservation means that the task must be approved for one reservation at a time.
 var ErrNoReservation = errors.New("name one reservation, by --reservation ID or ?reservation=ID: the evidence of each has to be judged by itself")
 
-// Check says whether a task can be approved: nil, a [*NoActionError],
+// Check reports whether a task can be approved: nil, a [*NoActionError],
 // [ErrNoReservation], or a [*pgstore.TaskDecidedError].
 func Check(t pgstore.Task, sel Selection) error {
 	if !slices.Contains(pgstore.Unresolved, t.State) {
@@ -96,8 +95,7 @@ func advice(t pgstore.Task) string {
 	return "put its cause right and resolve it"
 }
 
-// Propose finds the reservations behind the task and proposes an action for
-// each. It changes nothing. An error says nothing about any of them.
+// Propose finds the task's reservations and proposes an action for each. It changes nothing.
 func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (Plan, error) {
 	if sel.Max <= 0 {
 		sel.Max = DefaultMax
@@ -120,7 +118,7 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 		plan.Proposals, err = a.proposeFor(ctx, t, plan.Scope, ids)
 		return plan, err
 	}
-	f := finding{approver: a, plan: &plan, seen: map[string]bool{}}
+	f := search{approver: a, plan: &plan, seen: map[string]bool{}}
 	switch {
 	case slices.Contains(recounted, t.Kind):
 		err = a.proposeRecountFor(ctx, &plan)
@@ -157,10 +155,8 @@ func (a *Approver) Keep(ctx context.Context, plan Plan) error {
 	return a.Postgres.SaveProposals(ctx, plan.Task.ID, kept)
 }
 
-// Recall puts what was proposed to a person before in the place of what would
-// be proposed now: it is what the person approves, and [Approver.Apply] finds
-// out what moved since. Reservations that were proposed and no longer stand
-// behind the task are in the plan again.
+// Recall replaces fresh proposals with the stored ones, because those are what the person saw and approves. It
+// also adds stored ones that the search no longer finds. [Approver.Apply] then detects what has changed.
 func (a *Approver) Recall(ctx context.Context, plan Plan) (Plan, error) {
 	ids := plan.Selection.Reservations
 	if len(ids) == 0 {
@@ -193,23 +189,20 @@ func (a *Approver) Recall(ctx context.Context, plan Plan) (Plan, error) {
 	return plan, nil
 }
 
-// errEnough ends a search: the selection is full.
 var errEnough = errors.New("more reservations than were asked for")
 
-// finding is one search for the reservations behind a task.
-type finding struct {
+// search is one search for the reservations behind a task.
+type search struct {
 	approver *Approver
 	plan     *Plan
 	seen     map[string]bool // the daemon moves scores meanwhile: a member may come twice
 }
 
-// findPage is how many index members are read at once.
 const findPage = 500
 
-// walk goes through the indexes in which the task's reservations are: both for
-// those whose hash is gone, reservation_expiry for the others, since every
-// undecided one is in it.
-func (f *finding) walk(ctx context.Context) error {
+// walk searches reservation_expiry, which holds every undecided reservation. Orphans can also be in
+// send_pending alone.
+func (f *search) walk(ctx context.Context) error {
 	indexes := []reservation.Index{reservation.ReservationExpiry}
 	if f.plan.Task.Kind == reservation.TaskOrphanMember {
 		indexes = append(indexes, reservation.SendPending)
@@ -233,8 +226,7 @@ func (f *finding) walk(ctx context.Context) error {
 	return nil
 }
 
-// released takes a page of RELEASED reservations.
-func (f *finding) released(ctx context.Context, ids []string) error {
+func (f *search) released(ctx context.Context, ids []string) error {
 	page, err := f.approver.read(ctx, f.plan.Scope, ids)
 	if err != nil {
 		return err
@@ -242,8 +234,8 @@ func (f *finding) released(ctx context.Context, ids []string) error {
 	return f.take(ctx, page)
 }
 
-// take adds the page's reservations that stand behind the task.
-func (f *finding) take(ctx context.Context, page reservation.Page) error {
+// take adds the page's reservations that belong to the task.
+func (f *search) take(ctx context.Context, page reservation.Page) error {
 	page.Members = slices.DeleteFunc(page.Members, func(m reservation.Member) bool {
 		before := f.seen[m.ID]
 		f.seen[m.ID] = true
@@ -255,10 +247,10 @@ func (f *finding) take(ctx context.Context, page reservation.Page) error {
 	}
 	for _, s := range subjects {
 		p := f.approver.propose(f.plan.Task, s)
-		switch behind, known := s.behind(f.plan.Task.Kind, p); {
+		switch belongs, known := s.belongs(f.plan.Task.Kind, p); {
 		case !known:
 			f.plan.Unclear++
-		case !behind:
+		case !belongs:
 		case len(f.plan.Proposals) == f.plan.Selection.Max:
 			f.plan.Truncated = true
 			return errEnough
@@ -269,8 +261,7 @@ func (f *finding) take(ctx context.Context, page reservation.Page) error {
 	return nil
 }
 
-// concerns says whether a member may stand behind a task of the kind, by what
-// Redis alone shows.
+// concerns reports whether a member can belong to this kind of task, judging by Redis alone.
 func concerns(kind string, m reservation.Member, nowMS int64) bool {
 	switch kind {
 	case reservation.TaskOrphanMember:

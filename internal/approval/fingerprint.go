@@ -14,13 +14,11 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ErrChanged says that something else would be done by now than a person was
-// shown.
-var ErrChanged = errors.New("what would be done is no longer what you were shown: load the task again and look at it")
+// ErrChanged means that the plan has changed since the person saw it.
+var ErrChanged = errors.New("the proposal is no longer what you were shown: reload the task and check it")
 
-// Fingerprint stands for what the plan would do and rests on, for a person who
-// approves it in a later request: see [Approver.Shown]. It is a hash, followed by
-// the reservations that were shown; empty: there is nothing to approve.
+// Fingerprint identifies the plan's actions and evidence for [Approver.Shown]. It is a hash followed by the
+// reservation ids, or "" if there is nothing to approve.
 func (p Plan) Fingerprint() (string, error) {
 	due := slices.DeleteFunc(slices.Clone(p.Proposals), func(p Proposal) bool { return p.Action == None })
 	if len(due) == 0 {
@@ -41,9 +39,8 @@ func (p Plan) Fingerprint() (string, error) {
 	return strings.Join(shown, ","), nil
 }
 
-// Shown is the plan of which a person has seen the fingerprint, or [ErrChanged].
-// It is made anew for the very reservations that were shown: the daemon defers
-// them while the person reads, so that a search would find others first.
+// Shown rebuilds the plan with this fingerprint, or returns [ErrChanged]. It looks up the same reservations,
+// since a new search might find others first.
 func (a *Approver) Shown(ctx context.Context, t pgstore.Task, fingerprint string) (Plan, error) {
 	sel := Selection{Reservations: strings.Split(fingerprint, ",")[1:]}
 	if slices.ContainsFunc(sel.Reservations, isScope) {

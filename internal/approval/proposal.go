@@ -1,18 +1,11 @@
-// Package approval carries out what a person approves: the manual repairs of
-// protocol §5.
+// Package approval carries out the repairs that need a person's approval (docs/tasks.md).
 //
-// A repair is staged. [Approver.Propose] finds the reservations behind a task
-// anew, from Redis and PostgreSQL by the task's kind and scope, and proposes
-// one action for each, with the state of the world that it rests on; the
-// proposals are kept. [Approver.Apply] reads both sides again, leaves alone
-// what is no longer what was proposed and says what moved, and carries out the
-// rest: through the fence wherever a unit could be given back, and with scripts
-// that check their reason once more. Every application leaves two rows in the
-// audit trail, one before anything is changed and one behind it.
+// [Approver.Propose] finds a task's reservations and proposes an action for each, together with its evidence.
+// [Approver.Apply] reads the evidence again and acts only where it is unchanged. A unit is given back only after
+// a fence. Each action leaves two audit entries, one before and one after.
 //
-// It decides with [reservation.Decide] wherever the table has an answer: a
-// person's word only takes the place of a policy or of the evidence of a
-// message, never that of a claim or an order.
+// An approval can replace a policy or missing message evidence in [reservation.Decide]. It never overrides a claim
+// or an order.
 package approval
 
 import (
@@ -61,7 +54,6 @@ var actionText = map[Action]string{
 	Fence:    "fence it, so that no order can come any more; no stock moves: its unit comes back with the recount of the scope",
 }
 
-// text says what the proposed action does.
 func (p Proposal) text() string {
 	if p.Action == Recount && p.Expected.Recount != nil {
 		return p.Expected.Recount.does()
@@ -78,34 +70,32 @@ var ends = map[Action]reservation.Status{
 	TakeUnit: reservation.StatusOrderCreated,
 }
 
-// endsAs says whether the action leaves the reservation in the status.
 func (a Action) endsAs(status reservation.Status) bool {
 	end, ends := ends[a]
 	return ends && end == status
 }
 
-// movesStock says whether the action may change how many units are available.
+// movesStock reports whether the action may change how many units are available.
 func (a Action) movesStock() bool { return a != Confirm && a != None }
 
-// World is what a proposal rests on. It names no user.
+// World is the evidence that a proposal depends on. It names no user.
 type World struct {
 	Status  reservation.Status       `json:"status"`           // empty: the hash is gone
 	Indexed bool                     `json:"indexed"`          // the hash is gone, and an index names it
-	Orders  reservation.OrderState   `json:"orders"`           // P of protocol §2
+	Orders  reservation.OrderState   `json:"orders"`           // what PostgreSQL says
 	Cause   string                   `json:"cause,omitempty"`  // of a contradiction
 	Claim   reservation.Outcome      `json:"claim"`            // empty: none
 	OrderID string                   `json:"order_id"`         // empty: none
 	Active  bool                     `json:"order_active"`     // false for a cancelled order
-	Message reservation.MessageState `json:"message"`          // M, where the action rests on it
-	Detail  string                   `json:"detail,omitempty"` // why M is not known
+	Message reservation.MessageState `json:"message"`          // only if the action depends on it
+	Detail  string                   `json:"detail,omitempty"` // why Message is unknown
 	// Newer is the reservation that the user's marker names instead, where that
 	// one counts or may count.
 	Newer   string      `json:"newer,omitempty"`
 	Recount *Recounting `json:"recount,omitempty"` // of a scope
 }
 
-// moved says what differs between the world that was proposed on and the one
-// that is; empty for no difference.
+// moved describes how the evidence has changed, or returns "".
 func (w World) moved(is World) string {
 	var moved []string
 	add := func(what string, was, is any) {
@@ -156,9 +146,8 @@ type Plan struct {
 	Scope     reservation.Scope
 	Selection Selection
 	Proposals []Proposal
-	Truncated bool // more reservations stand behind the task
-	// Unclear counts those that could not be told to stand behind it, since
-	// evidence is missing.
+	Truncated bool // the task has more reservations
+	// Unclear counts reservations whose evidence is missing.
 	Unclear int
 }
 
@@ -172,13 +161,13 @@ type Outcome string
 const (
 	Applied Outcome = "applied" // carried out now
 	Already Outcome = "already" // it was carried out before, by whomever
-	Moved   Outcome = "moved"   // the world is no longer what was proposed: nothing done
+	Moved   Outcome = "moved"   // the evidence has changed: nothing done
 	Refused Outcome = "refused" // it cannot be done now: nothing done, Detail says why
 	Failed  Outcome = "failed"  // a dependency failed; whether it was done may be unknown
 	Nothing Outcome = "nothing" // no action was proposed
 )
 
-// Values are the world and its stock at one moment.
+// Values are the evidence and the stock at one moment.
 type Values struct {
 	World
 	Stock *Stock `json:"stock"` // null: not read

@@ -16,8 +16,7 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// Recounting is what a recount rests on: the stock that was seen, the evidence
-// that was counted, and the numbers that follow from it.
+// Recounting is the basis of a recount: the stock seen, the units counted, and the resulting numbers.
 type Recounting struct {
 	State string        `json:"state"` // of meta
 	Seen  lua.StockText `json:"seen"`  // the stock as it stands
@@ -55,7 +54,6 @@ func (s Stock) text() lua.StockText {
 	return lua.StockText{Initial: n(s.Initial), Available: n(s.Available), Reserved: n(s.Reserved), ReleasedTotal: n(s.ReleasedTotal)}
 }
 
-// does says exactly what the recount does.
 func (r *Recounting) does() string {
 	text := fmt.Sprintf("replace [%s] by [%s]: %d units are held by reservations and orders", textOf(r.Seen), textOf(r.Becomes.text()), r.Held)
 	if r.ToBeTaken > 0 {
@@ -64,16 +62,14 @@ func (r *Recounting) does() string {
 	return text + "; refused unless the scope is still stopped and the stock still this one"
 }
 
-// sums are the kinds of tasks about a version whose buckets' initial stocks are not
-// what was allocated: units were lost on their way, or somebody changed a stock.
+// sums are the kinds of tasks about a version whose buckets do not add up to its allocation.
 var sums = []string{reconcile.CheckAllocationMismatch, reconcile.CheckTransferConflict}
 
 // recounted are the kinds whose remedy is a recount of one bucket.
 var recounted = append([]string{reconcile.CheckInvariantBroken, reconcile.CheckCountDrift}, sums...)
 
-// harmless are the findings beside which a scope may be recounted: they do not
-// bear on how many units are held, or are counted for what they are. Every other
-// one has to be put right before, most of them by --repair.
+// harmless are the findings that do not falsify the number of held units. Any other must be repaired before a
+// recount.
 var harmless = []string{
 	reconcile.CheckCountDrift, reconcile.CheckLostReservation, reconcile.CheckOrderAfterRelease, reconcile.CheckStatusBehind,
 	reconcile.CheckOrderAfterReleasePending, reconcile.CheckOrphanMember, reconcile.CheckLeakedReservation,
@@ -81,8 +77,7 @@ var harmless = []string{
 	reconcile.CheckMissingTTL, reconcile.CheckCancelledHoldsStock, reconcile.CheckOrderRenumbered,
 }
 
-// anyStock lets a scope be compared whose stock holds no numbers: nothing but
-// reserved itself rests on them.
+// anyStock lets a scope be compared even if its stock fields are not numbers.
 type anyStock struct{ *redisstore.Store }
 
 func (s anyStock) Stocks(ctx context.Context, scopes []reservation.Scope) []reconcile.StockReply {
@@ -95,7 +90,7 @@ func (s anyStock) Stocks(ctx context.Context, scopes []reservation.Scope) []reco
 	return replies
 }
 
-// ErrIncomplete says that a source did not say all that a proposal rests on.
+// ErrIncomplete means that some evidence for a proposal could not be read.
 var ErrIncomplete = errors.New("could not be read completely, so nothing is proposed")
 
 // evidence compares every member of the scope on both sides, as reconcile
@@ -125,7 +120,6 @@ func (a *Approver) evidence(ctx context.Context, scope reservation.Scope) (*reco
 	return report, nil
 }
 
-// notRecountableError says why a scope cannot be recounted now.
 type notRecountableError struct{ why string }
 
 func (e *notRecountableError) Error() string { return e.why }
@@ -134,8 +128,8 @@ func notNow(format string, args ...any) error {
 	return &notRecountableError{fmt.Sprintf(format, args...)}
 }
 
-// proposeRecount proposes new numbers for the scope, or says why there are none;
-// nil where its stock is as the evidence says. It changes nothing.
+// proposeRecount proposes new numbers, or explains why it cannot. It returns nil if the stock is right. A
+// recount does not count towards max_release: it frees no unit that an order could still claim.
 func (a *Approver) proposeRecount(ctx context.Context, scope reservation.Scope) (*Proposal, error) {
 	p := &Proposal{Scope: scope, ID: scope.Tag(), Action: None}
 	counted, err := a.count(ctx, scope)
@@ -169,9 +163,8 @@ func (a *Approver) proposeRecountFor(ctx context.Context, plan *Plan) (err error
 	return err
 }
 
-// differing is the first bucket of the version whose initial stock is not what its
-// registration and its transfers make it; the scope itself if it is one, or if
-// none is, or if that cannot be told.
+// differing returns a bucket of the version whose initial stock is wrong. It prefers the given scope, and
+// falls back on it.
 func (a *Approver) differing(ctx context.Context, scope reservation.Scope) (reservation.Scope, error) {
 	versions, err := a.Postgres.Versions(ctx, transfer.FilterOf(transfer.KeyOf(scope)))
 	if err != nil || len(versions) != 1 {
@@ -188,7 +181,7 @@ func (a *Approver) differing(ctx context.Context, scope reservation.Scope) (rese
 	return scope, nil
 }
 
-// count finds the numbers that the evidence calls for.
+// count computes the right stock from a complete comparison.
 func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounting, error) {
 	var r Recounting
 	var err error
@@ -225,14 +218,14 @@ func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounti
 	if r.Becomes.Available < 0 {
 		return r, notNow("%d units are held, and the bucket was given %d: more was sold than there is, cancel orders first", r.Becomes.Reserved, initial)
 	}
-	// It is for audit only; what is no number cannot be kept.
+	// released_total is kept, unless it is not a number.
 	if n, err := reservation.ParseNumber(r.Seen.ReleasedTotal); err == nil {
 		r.Becomes.ReleasedTotal = n
 	}
 	return r, nil
 }
 
-// stopped says why a scope may not be recounted, whatever the evidence is.
+// stopped fails unless the scope is PAUSED and has its stock.
 func (r *Recounting) stopped(scope reservation.Scope) error {
 	switch {
 	case r.Seen.Initial == "" || r.Seen.Available == "" || r.Seen.Reserved == "":
@@ -246,8 +239,8 @@ func (r *Recounting) stopped(scope reservation.Scope) error {
 	}
 }
 
-// books are those of the scope's version, of which its own bucket has the markers
-// alone: its stock may hold no numbers.
+// books reads the transfers of the scope's version. Of the scope itself it reads only the markers, since its
+// stock may be damaged.
 func (a *Approver) books(ctx context.Context, scope reservation.Scope) (transfer.Books, error) {
 	versions, err := a.Postgres.Versions(ctx, transfer.FilterOf(transfer.KeyOf(scope)))
 	if err != nil {
@@ -274,9 +267,8 @@ func (a *Approver) books(ctx context.Context, scope reservation.Scope) (transfer
 	return books, nil
 }
 
-// fits makes sure that the bucket's initial stock, those of its siblings and what
-// is in transit are no more than was allocated. They are when the journal lost a
-// transfer, whose units are in another bucket.
+// fits refuses a recount that would exceed the allocation. That happens if the journal has lost a transfer
+// whose units are in another bucket.
 func fits(books transfer.Books, scope reservation.Scope, initial int64) error {
 	own := books.Buckets[scope.Bucket]
 	own.Initial = initial
@@ -288,7 +280,7 @@ func fits(books transfer.Books, scope reservation.Scope, initial int64) error {
 	return nil
 }
 
-// take counts what the report says is held. The report is complete.
+// take counts the held units from a complete report.
 func (r *Recounting) take(report *reconcile.Report) error {
 	if len(report.Scopes) != 1 || report.Scopes[0].Deviation == nil || report.Scopes[0].Redis == nil {
 		return notNow("its numbers could not be compared: look again")
@@ -300,7 +292,7 @@ func (r *Recounting) take(report *reconcile.Report) error {
 	r.Undecided = *row.Redis.ReservationExpiry
 	r.Held = *row.Redis.Reserved - *row.Deviation
 	for _, f := range report.Findings {
-		if err := inTheWay(f); err != nil {
+		if err := blocksRecount(f); err != nil {
 			return err
 		}
 		if f.Check == reconcile.CheckOrderAfterRelease || f.Check == reconcile.CheckLostReservation && f.Evidence.Redis["unit_deducted"] == false {
@@ -310,8 +302,8 @@ func (r *Recounting) take(report *reconcile.Report) error {
 	return nil
 }
 
-// inTheWay says why a scope may not be recounted beside a finding; nil if it may.
-func inTheWay(f reconcile.Finding) error {
+// blocksRecount fails if the finding forbids a recount.
+func blocksRecount(f reconcile.Finding) error {
 	switch {
 	case !slices.Contains(harmless, f.Check):
 		return notNow("%s of %s stands in the way: %s", f.Check, f.Subject, f.Repair.Detail)
@@ -326,8 +318,7 @@ func inTheWay(f reconcile.Finding) error {
 	}
 }
 
-// proposeLeaked proposes for a scope from which reservations leaked: first the
-// fence of each for which an order could still come, then the recount.
+// proposeLeaked first proposes to fence each leaked reservation. Once all are fenced, it proposes the recount.
 func (a *Approver) proposeLeaked(ctx context.Context, t pgstore.Task, scope reservation.Scope, sel Selection) ([]Proposal, bool, error) {
 	report, err := a.evidence(ctx, scope)
 	if err != nil {
@@ -356,7 +347,7 @@ func (a *Approver) proposeLeaked(ctx context.Context, t pgstore.Task, scope rese
 
 // recount carries out a recount, if it is still what was proposed.
 func (a *Approver) recount(ctx context.Context, plan Plan, p Proposal, by Act) ([]Result, error) {
-	if err := a.admitted(ctx, plan, []Proposal{p}); err != nil {
+	if err := a.mayApply(ctx, plan, []Proposal{p}); err != nil {
 		return nil, err
 	}
 	w := &work{plan: plan, by: by, results: []Result{{Proposal: p}}}
@@ -368,20 +359,20 @@ func (a *Approver) recount(ctx context.Context, plan Plan, p Proposal, by Act) (
 	r.Before = Values{World: World{Recount: p.Expected.Recount}}
 	switch {
 	case now == nil:
-		r.is(Already, "its stock is as the evidence says")
+		r.set(Already, "its stock is as the evidence says")
 	case now.Action == None:
-		r.is(Moved, now.Why)
+		r.set(Moved, now.Why)
 	default:
 		r.Before.Recount = now.Expected.Recount
 		if moved := p.Expected.Recount.moved(now.Expected.Recount); moved != "" {
-			r.is(Moved, moved)
+			r.set(Moved, moved)
 		}
 	}
 	if r.Outcome != "" {
 		return w.results, a.finishRecount(ctx, plan, r, now)
 	}
 	if err := a.Postgres.AuditEach(ctx, w.entries([]*Result{r}, "repair_started")); err != nil {
-		return nil, fmt.Errorf("nothing is done without its entry in the audit trail: %w", err)
+		return nil, fmt.Errorf("cannot write the audit trail, so nothing was changed: %w", err)
 	}
 	a.runRecount(ctx, r)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterLimit)
@@ -389,12 +380,11 @@ func (a *Approver) recount(ctx context.Context, plan Plan, p Proposal, by Act) (
 	r.After = a.readRecounted(ctx, plan.Scope)
 	err = a.Postgres.AuditEach(ctx, w.entries([]*Result{r}, "repair_ended"))
 	if err != nil {
-		err = fmt.Errorf("what was done is not in the audit trail, only that it was begun: %w", err)
+		err = fmt.Errorf("the repair ran, but its outcome is missing from the audit trail: %w", err)
 	}
 	return w.results, errors.Join(err, a.finishRecount(ctx, plan, r, nil))
 }
 
-// runRecount runs the script, and tells the gateways.
 func (a *Approver) runRecount(ctx context.Context, r *Result) {
 	e := r.Expected.Recount
 	reply, err := a.Redis.Recount(ctx, r.Scope, lua.RecountArgs{
@@ -404,19 +394,19 @@ func (a *Approver) runRecount(ctx context.Context, r *Result) {
 	case err != nil:
 		r.failed(err)
 	case reply.Code == lua.RecountDone:
-		r.is(Applied, "")
+		r.set(Applied, "")
 	case reply.Code == lua.RecountAlready:
-		r.is(Already, "somebody else was faster")
+		r.set(Already, "somebody else was faster")
 	case reply.Code == lua.RecountChanged, reply.Code == lua.RecountNotStopped:
-		r.is(Moved, "recount.lua refused: "+reply.Code.String())
+		r.set(Moved, "recount.lua refused: "+reply.Code.String())
 	default:
-		r.is(Refused, "recount.lua refused: "+reply.Code.String())
+		r.set(Refused, "recount.lua refused: "+reply.Code.String())
 	}
 	if r.Outcome != Applied {
 		return
 	}
 	if e.Becomes.Available == 0 {
-		_ = a.Redis.PublishSoldOut(ctx, r.Scope) // best effort (spec §5)
+		_ = a.Redis.PublishSoldOut(ctx, r.Scope) // best effort
 	} else {
 		_ = a.Redis.PublishAvailable(ctx, []reservation.Scope{r.Scope})
 	}
@@ -431,14 +421,13 @@ func (a *Approver) readRecounted(ctx context.Context, scope reservation.Scope) V
 	return Values{World: World{Recount: &Recounting{State: state, Seen: seen}}, Stock: a.stock(ctx, scope)}
 }
 
-// finishRecount forgets a proposal that is carried out, and keeps in the place
-// of one from which the world moved what would be proposed now.
+// finishRecount deletes a finished proposal, or replaces an outdated one.
 func (a *Approver) finishRecount(ctx context.Context, plan Plan, r *Result, now *Proposal) error {
 	if r.Outcome == Refused || r.Outcome == Failed { // still proposed
 		return nil
 	}
 	if err := a.Postgres.DropProposals(ctx, plan.Task.ID, []string{r.ID}); err != nil {
-		return fmt.Errorf("what is carried out is still proposed: %w", err)
+		return fmt.Errorf("delete the finished proposals: %w", err)
 	}
 	if now == nil {
 		return nil

@@ -17,20 +17,18 @@ import (
 	"github.com/seckill/reconciler/reconcile/render"
 )
 
-// formats are what is written of each report, by the files' endings.
 var formats = map[string]string{".json": render.FormatJSON, ".html": render.FormatHTML}
 
-// ours is the name of a file that [Write] makes, or was making when it was cut
-// off. The run's id begins with its time.
-var ours = regexp.MustCompile(`^(?:reconcile-(\d{8}T\d{6}Z)-[a-z0-9]+\.(?:json|html)|\.reconcile-(\d{8}T\d{6}Z)-.*\.tmp)$`)
+// reportName matches the files that [Write] makes, including temporary ones. A run's id starts with its time.
+var reportName = regexp.MustCompile(`^(?:reconcile-(\d{8}T\d{6}Z)-[a-z0-9]+\.(?:json|html)|\.reconcile-(\d{8}T\d{6}Z)-.*\.tmp)$`)
 
 // Write writes a report into a directory that exists, and returns the files.
 func Write(dir string, r *reconcile.Report) ([]string, error) {
 	var files []string
 	for _, ending := range []string{".json", ".html"} {
 		name := "reconcile-" + r.RunID + ending
-		if !ours.MatchString(name) {
-			return files, fmt.Errorf("write the report into %s: %q is no run's id", dir, r.RunID)
+		if !reportName.MatchString(name) {
+			return files, fmt.Errorf("write the report into %s: %q is not a run id", dir, r.RunID)
 		}
 		file := filepath.Join(dir, name)
 		err := Atomically(file, func(w io.Writer) error { return render.Write(w, formats[ending], r) })
@@ -42,9 +40,8 @@ func Write(dir string, r *reconcile.Report) ([]string, error) {
 	return files, nil
 }
 
-// Atomically writes a file by way of another one in the same directory, which
-// takes its name when it is on the disk: whoever reads sees the old content or
-// the new one. The file is its owner's alone.
+// Atomically writes a temporary file and renames it, so that readers see either the old or the new content.
+// Only the owner can read the file.
 func Atomically(file string, write func(io.Writer) error) error {
 	dir, name := filepath.Split(file)
 	dir = cmp.Or(dir, ".")
@@ -69,7 +66,7 @@ func Atomically(file string, write func(io.Writer) error) error {
 	return nil
 }
 
-// syncDir makes the new name last.
+// syncDir makes a rename durable.
 func syncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
@@ -78,14 +75,13 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// File is a report that lies in a directory.
+// File is a report file.
 type File struct {
 	Path string
 	At   time.Time // of its run
 }
 
-// Older lists the files of reports whose runs began before a time, the oldest
-// first. What [Write] did not make is not among them.
+// Older lists the report files of runs that began before a time, oldest first. It ignores other files.
 func Older(dir string, before time.Time) ([]File, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -93,7 +89,7 @@ func Older(dir string, before time.Time) ([]File, error) {
 	}
 	var files []File
 	for _, e := range entries {
-		m := ours.FindStringSubmatch(e.Name())
+		m := reportName.FindStringSubmatch(e.Name())
 		if m == nil || !e.Type().IsRegular() {
 			continue
 		}
@@ -114,8 +110,7 @@ func (f File) Remove() error {
 	return nil
 }
 
-// Archive is [Write] into dir, as what keeps each report; nil without a
-// directory.
+// Archive returns a function that writes each report into dir, or nil if dir is empty.
 func Archive(dir string) func(*reconcile.Report) error {
 	if dir == "" {
 		return nil

@@ -9,8 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 )
 
-// lock takes the locks of the run's modes, one for each activity (protocol §5).
-// Other runs take none.
+// lock takes the deep and repair locks of each activity. A quick run without repairs needs none.
 func (r *Runner) lock(ctx context.Context, q Request) (*pgstore.RunLocks, error) {
 	repairs := q.Options.Repair != nil && q.LockRepairs
 	if !q.Options.Deep && !repairs {
@@ -32,7 +31,6 @@ func (r *Runner) lock(ctx context.Context, q Request) (*pgstore.RunLocks, error)
 	return r.take(ctx, slices.Collect(maps.Keys(names)), q.Wait)
 }
 
-// lockRepairs takes the repairs of one activity.
 func (r *Runner) lockRepairs(ctx context.Context, activityID string) (func(), error) {
 	locks, err := r.take(ctx, []string{"repair:" + activityID}, 0)
 	if err != nil {

@@ -1,13 +1,9 @@
-// Package runs carries out reconciliations, for the daemon's jobs and
-// for the command alike: it takes the locks, stores each run with its report,
-// continues one that was cut off, and asks a person about what only a person can
-// put right (protocol §5).
+// Package runs wraps a comparison for the daemon and the command line. It takes the locks, stores the run and its
+// report, resumes an interrupted run, and opens tasks.
 //
 //	locks → begin or continue → rounds, set pass, repairs → report → tasks
 //
-// What a run leaves behind in PostgreSQL is enough for the next one: locks end
-// with the session that holds them, and a run without a report is one that was
-// cut off.
+// A crash needs no cleanup: locks end with their session, and a run without a report counts as interrupted.
 package runs
 
 import (
@@ -61,9 +57,8 @@ type Request struct {
 	EscalateAfter time.Duration
 }
 
-// Outcome is what a run came to. NotStored is why its report is not in
-// PostgreSQL, or its tasks are not up to date; what the report says stands all
-// the same.
+// Outcome is the result of a run. NotStored says why the report or its tasks could not be saved. The report is
+// valid even then.
 type Outcome struct {
 	Report    *reconcile.Report
 	Opened    int // tasks that were reported, new or not
@@ -71,26 +66,23 @@ type Outcome struct {
 	NotStored error
 }
 
-// ErrNothingToResume says that no deep run of the selection was cut off.
+// ErrNothingToResume means that no deep run of this selection was interrupted.
 var ErrNothingToResume = errors.New("there is nothing to resume: no deep run of this selection was cut off in the last day, with none finished since. Run without --resume")
 
 const (
-	// resumeWithin is how long after its last sign of life an interrupted run may be
-	// continued: by the next night's pass too, or a sale that takes longer than
-	// reconcile.deep_limit would never be compared to its end.
+	// resumeWithin is how long an interrupted run can be continued. It reaches the next night's pass, so that a
+	// sale too large for reconcile.deep_limit is still compared to its end.
 	resumeWithin = 24 * time.Hour
 	// longestRun is how much earlier than its findings a run may have begun.
 	longestRun = 2 * time.Hour
-	// storeLimit bounds what is stored after a run, also after one that was told
-	// to stop.
+	// storeLimit is the time for storing a run, even a stopped one.
 	storeLimit = 30 * time.Second
-	// lifeSign is how often a run under way says so.
-	lifeSign = 20 * time.Second
+	// heartbeat is how often a run records that it is alive.
+	heartbeat = 20 * time.Second
 )
 
-// Run makes a run. Errors are those of [reconcile.Reconciler.Run],
-// [*pgstore.RunLockedError], [ErrNothingToResume], and what kept it from being
-// begun: then there is no report.
+// Run makes a run. It fails, without a report, with the errors of [reconcile.Reconciler.Run], with
+// [*pgstore.RunLockedError], with [ErrNothingToResume], or if the run could not start.
 func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 	o := q.Options
 	locks, err := r.lock(ctx, q)
@@ -109,7 +101,7 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	// What cannot be stored is compared all the same.
+	// A run that cannot be stored still compares.
 	var out Outcome
 	if !q.NoStore {
 		out.NotStored = r.begin(ctx, q, &o)
@@ -122,7 +114,7 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeLimit)
 	defer cancel()
 	if err != nil && stored {
-		err = errors.Join(err, r.fail(ctx, o.RunID, err.Error()))
+		err = errors.Join(err, r.Store.FailRun(ctx, o.RunID, err.Error()))
 	}
 	if err != nil {
 		return Outcome{}, err
@@ -133,13 +125,13 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 	case !stored:
 		out.NotStored = errors.Join(out.NotStored, r.archive(report))
 	default:
-		r.after(ctx, q, began, &out)
+		r.save(ctx, q, began, &out)
 	}
 	return out, nil
 }
 
-// continueOrBegin makes the run. Where it was to continue one of a build with other
-// checks, and nobody insists, another one begins.
+// continueOrBegin makes the run. If the interrupted run had other checks, it starts a new one, unless resuming
+// was demanded.
 func (r *Runner) continueOrBegin(ctx context.Context, q Request, o *reconcile.Options, out *Outcome) (*reconcile.Report, error) {
 	stored := !q.NoStore && out.NotStored == nil
 	report, err := r.reconcile(ctx, *o, stored)
@@ -154,13 +146,11 @@ func (r *Runner) continueOrBegin(ctx context.Context, q Request, o *reconcile.Op
 	return r.reconcile(ctx, *o, stored && out.NotStored == nil)
 }
 
-// after stores the report, brings the tasks up to date and archives the report: a
-// directory that takes no file keeps no task from a person. Of a deep pass that was
-// told to stop it keeps how far it got instead of the report, for the run that
-// continues it, unless it changed something.
-func (r *Runner) after(ctx context.Context, q Request, began time.Time, out *Outcome) {
+// save stores the report, updates the tasks and writes the files. Files come last, so that a full disk hides
+// no task. A stopped deep pass keeps its checkpoint instead of a report.
+func (r *Runner) save(ctx context.Context, q Request, began time.Time, out *Outcome) {
 	if out.Report.Resumable() {
-		out.NotStored = r.fail(ctx, out.Report.RunID, "it was told to stop; continue it with --resume")
+		out.NotStored = r.Store.FailRun(ctx, out.Report.RunID, "it was told to stop; continue it with --resume")
 	} else {
 		if q.Tasks {
 			out.Report.AwaitApproval()
@@ -229,34 +219,34 @@ func (r *Runner) Unreachable(ctx context.Context, q Request, source string, caus
 	return out
 }
 
-// reconcile makes the run, and gives signs of life meanwhile if it is stored.
+// reconcile makes the run. A stored run records heartbeats and checkpoints.
 func (r *Runner) reconcile(ctx context.Context, o reconcile.Options, stored bool) (*reconcile.Report, error) {
 	if !stored {
 		return r.Reconciler.Run(ctx, o)
 	}
 	note := func(ctx context.Context, progress any) {
 		if err := r.Store.RecordRunProgress(ctx, o.RunID, progress); err != nil && ctx.Err() == nil {
-			r.Log.Debug("how far a reconciliation got was not noted", "run_id", o.RunID, "error", err)
+			r.Log.Debug("cannot save the progress of a reconciliation", "run_id", o.RunID, "error", err)
 		}
 	}
 	if o.Deep {
 		o.Checkpoint = func(ctx context.Context, p reconcile.Progress) { note(ctx, p) }
 	}
-	living, stop := context.WithCancel(ctx)
-	var life sync.WaitGroup
-	life.Go(func() {
-		ticker := time.NewTicker(lifeSign)
+	running, stop := context.WithCancel(ctx)
+	var beating sync.WaitGroup
+	beating.Go(func() {
+		ticker := time.NewTicker(heartbeat)
 		defer ticker.Stop()
 		for {
 			select {
-			case <-living.Done():
+			case <-running.Done():
 				return
 			case <-ticker.C:
-				note(living, nil)
+				note(running, nil)
 			}
 		}
 	})
-	defer life.Wait()
+	defer beating.Wait()
 	defer stop()
 	return r.Reconciler.Run(ctx, o)
 }
@@ -266,8 +256,4 @@ func (r *Runner) archive(report *reconcile.Report) error {
 		return nil
 	}
 	return r.Archive(report)
-}
-
-func (r *Runner) fail(ctx context.Context, id, reason string) error {
-	return r.Store.FailRun(ctx, id, reason)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// tasks opens what the report asks a person about, and resolves what it shows
-// to be over. began is the server's time before the run.
+// tasks opens the report's tasks, and resolves those that it disproves. began is PostgreSQL's time before the
+// run.
 func (r *Runner) tasks(ctx context.Context, q Request, began time.Time, out *Outcome) error {
 	reports, err := r.escalated(ctx, q, out.Report)
 	if err != nil {
@@ -39,24 +39,23 @@ func (r *Runner) tasks(ctx context.Context, q Request, began time.Time, out *Out
 			over = append(over, t.ID)
 		}
 	}
-	out.Resolved, err = r.Store.ResolveOver(ctx, over, began, q.Actor, fmt.Sprintf("reconciliation %s looked for it and found it no more", out.Report.RunID))
+	out.Resolved, err = r.Store.ResolveOver(ctx, over, began, q.Actor, fmt.Sprintf("reconciliation %s no longer finds it", out.Report.RunID))
 	return err
 }
 
-// workersOnly says whether a task rests on what only a worker meets: a script
-// that refused a reservation whose hash looks as it should.
+// workersOnly reports whether only a worker can see the task's cause: a script refused a hash that looks
+// right.
 func workersOnly(t pgstore.Task) bool {
 	return t.Kind == reservation.TaskMalformed && (t.Cause == "wrong_data" || t.Cause == "id_conflict")
 }
 
-// escalated are the tasks of the report, of deficits only those that were tried
-// for long.
+// escalated returns the report's tasks. A deficit becomes one only after it was retried for EscalateAfter.
 func (r *Runner) escalated(ctx context.Context, q Request, report *reconcile.Report) ([]reservation.TaskReport, error) {
 	deficits := report.Deficits()
 	if len(deficits) == 0 {
 		return report.Tasks(nil), nil
 	}
-	// Of what healed and came again long afterwards the earlier time does not count.
+	// A deficit that healed long ago and came back starts afresh.
 	first, err := r.Store.FirstFound(ctx, reconcile.CheckDeficit, deficits, time.Now().Add(-2*q.EscalateAfter-longestRun))
 	if err != nil {
 		return nil, err

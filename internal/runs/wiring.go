@@ -18,31 +18,25 @@ func Counter(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconc
 // Reconciler compares and repairs over the given connections.
 func Reconciler(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconciler {
 	guard := pgstore.RepairGuard{Store: postgres, Witness: redis}
-	return addTransfers(&reconcile.Reconciler{
+	r := &reconcile.Reconciler{
 		Registry: postgres, Stocks: redis, Orders: postgres, Members: redis, Claims: postgres, Mender: repair.Mender{Redis: redis},
 		Authority: guard, Guard: guard, Trail: postgres, Nodes: redis, Server: postgres,
-	}, redis, postgres)
+		Transfers: &transfer.Reader{Journal: postgres, Stocks: redis},
+	}
+	r.Mover = NewTransfers(redis, postgres, r, "reconciler").Filler
+	return r
 }
 
-// Transfers is what moves units between buckets over the given connections.
+// Transfers moves units between buckets.
 type Transfers struct {
 	Planner *transfer.Planner
 	Worker  *transfer.Worker
 	Filler  *transfer.Filler
 }
 
-// NewTransfers puts the worker and the planner together. What says whether a
-// donor can spare its units is the comparison of level 2.
+// NewTransfers wires worker and planner. drift tells them whether a donor can spare its units.
 func NewTransfers(redis *redisstore.Store, postgres *pgstore.Store, drift transfer.Drift, actor string) Transfers {
 	planner := &transfer.Planner{Journal: postgres, Stocks: redis, Drift: drift}
 	worker := &transfer.Worker{Journal: postgres, Stocks: redis, Drift: drift, Tasks: postgres}
 	return Transfers{planner, worker, &transfer.Filler{Planner: planner, Worker: worker, Actor: actor}}
-}
-
-// addTransfers lets a reconciler see transfers, and its repairs finish and plan
-// them.
-func addTransfers(r *reconcile.Reconciler, redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconciler {
-	r.Transfers = &transfer.Reader{Journal: postgres, Stocks: redis}
-	r.Mover = NewTransfers(redis, postgres, r, "reconciler").Filler
-	return r
 }
