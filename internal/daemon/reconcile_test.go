@@ -254,7 +254,7 @@ func TestDeficitHealsWhenAUnitComesFree(t *testing.T) {
 	if err := s.db.QueryRow(t.Context(), `SELECT decided_by, decision FROM seckill.manual_task WHERE kind = 'deficit' AND state = 'resolved'`).Scan(&by, &why); err != nil {
 		t.Fatal(err)
 	}
-	if by != "reconciler" || !strings.Contains(why, "found it no more") {
+	if by != "reconciler" || !strings.Contains(why, "no longer finds it") {
 		t.Errorf("resolved by %s: %s", by, why)
 	}
 }
