@@ -1,6 +1,7 @@
 package reservation
 
 import (
+	"cmp"
 	"strings"
 	"time"
 	"unicode"
@@ -81,7 +82,7 @@ func Decide(in Input) Action {
 	case in.Orders.State == OrderContradictory:
 		return in.wait(2, in.Orders.Cause, &Task{in.Orders.Cause, in.Orders.Cause})
 	case !in.Orders.State.read():
-		return in.wait(2, orElse(in.Orders.Cause, "orders_not_read"), in.stuckTask("orders_unknown"))
+		return in.wait(2, cmp.Or(in.Orders.Cause, "orders_not_read"), in.stuckTask("orders_unknown"))
 	case r.Status.Releasing():
 		return in.decideReleasing()
 	case in.Orders.State != OrderNone:
@@ -102,9 +103,9 @@ func (in Input) decideReleasing() Action {
 		}
 		return in.act(3, VerbConfirm, nil, "order_exists")
 	case OrderNone:
-		return in.act(4, VerbRelease, nil, orElse(plainReason(in.Member.Reservation.ReleaseReason), "release_pending"))
+		return in.act(4, VerbRelease, nil, cmp.Or(plainReason(in.Member.Reservation.ReleaseReason), "release_pending"))
 	default:
-		return in.act(5, VerbCompensate, nil, orElse(in.Orders.Reason, "claim_final"))
+		return in.act(5, VerbCompensate, nil, cmp.Or(in.Orders.Reason, "claim_final"))
 	}
 }
 
@@ -115,7 +116,7 @@ func (in Input) decideClaimed() Action {
 	case OrderRejected:
 		return in.act(7, VerbCompensate, Path(status, StatusRejected), "rejected")
 	case OrderFenced:
-		return in.act(8, VerbCompensate, Path(status, StatusReleasePending), orElse(in.Orders.Reason, "fenced"))
+		return in.act(8, VerbCompensate, Path(status, StatusReleasePending), cmp.Or(in.Orders.Reason, "fenced"))
 	default:
 		a := in.act(6, VerbAdvance, Path(status, StatusOrderCreated), "order_exists")
 		if in.Orders.Cause == CauseOrderWithoutClaim {
@@ -189,7 +190,7 @@ func (in Input) decideByState(unsent bool) Action {
 	case MessageRetrying:
 		return waits("message_retrying")
 	case MessageUnknown:
-		return waits(orElse(m.Cause, "messages_not_read"))
+		return waits(cmp.Or(m.Cause, "messages_not_read"))
 	default: // never gathered
 		return waits("messages_not_read")
 	}
@@ -277,11 +278,4 @@ func plainReason(text string) string {
 		plain.WriteRune(c)
 	}
 	return plain.String()
-}
-
-func orElse(s, fallback string) string {
-	if s == "" {
-		return fallback
-	}
-	return s
 }

@@ -34,12 +34,7 @@ var transitions = map[Status][]Status{
 
 // Known says whether s is one of the contract's statuses.
 func (s Status) Known() bool {
-	switch s {
-	case StatusReserved, StatusSendUnknown, StatusEnqueued, StatusRejected,
-		StatusReleasePending, StatusOrderCreated, StatusReleased:
-		return true
-	}
-	return false
+	return s.Unsent() || s == StatusEnqueued || s.Releasing() || s.Terminal()
 }
 
 // Terminal says whether no daemon or consumer leaves s again.

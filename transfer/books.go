@@ -42,15 +42,12 @@ func (v Version) Keep(readings []Reading) Books {
 		b.Buckets[v.Buckets[i].ID] = r
 	}
 	for _, bucket := range v.Buckets {
-		if r := b.Buckets[bucket.ID]; bucket.State == closed && r.Err == nil && r.WrongData == "" && !r.complete() {
+		if r := b.Buckets[bucket.ID]; bucket.State == reservation.ScopeClosed && r.Err == nil && r.WrongData == "" && !r.complete() {
 			b.giveUp(bucket.ID)
 		}
 	}
 	return b
 }
-
-// closed is a bucket's state once nothing is sold from it any more.
-const closed = "CLOSED"
 
 // giveUp reads a lost bucket as its registration and the journal have it, so that
 // the other buckets' sums can still be judged. Its side of what is finished was as
@@ -92,7 +89,7 @@ type Reader struct {
 }
 
 // readings is how often a version is read whose journal changes meanwhile.
-const readings = 3
+const maxRereads = 3
 
 // Books reads versions from the journal as it was listed. A transfer that was
 // journalled since may be in the stocks and not among the markers: where the sums
@@ -102,7 +99,7 @@ func (r Reader) Books(ctx context.Context, versions []Version) []Books {
 	all := r.read(ctx, versions)
 	for i, b := range all {
 		if b.Check() == nil && b.Difference() != 0 {
-			all[i] = r.settle(ctx, b)
+			all[i] = r.reread(ctx, b)
 		}
 	}
 	return all
@@ -123,9 +120,9 @@ func (r Reader) read(ctx context.Context, versions []Version) []Books {
 }
 
 // settle reads a version whose sums do not hold until its journal stands still.
-func (r Reader) settle(ctx context.Context, b Books) Books {
+func (r Reader) reread(ctx context.Context, b Books) Books {
 	sameID := func(x, y Transfer) bool { return x.ID == y.ID }
-	for range readings {
+	for range maxRereads {
 		now, err := r.Journal.Versions(ctx, FilterOf(b.Version.Key))
 		if err != nil {
 			b.problem = fmt.Errorf("%w: %w", ErrUnreadable, err)
@@ -223,12 +220,8 @@ func (b Books) Difference() int64 { return b.Initial() + b.InTransit() - b.Versi
 // Expected is the initial stock that a bucket should have: what was registered,
 // and what transfers brought and took by its own markers.
 func (b Books) Expected(bucket int64) int64 {
-	var initial int64
-	for _, registered := range b.Version.Buckets {
-		if registered.ID == bucket {
-			initial = registered.Initial
-		}
-	}
+	registered, _ := b.bucket(bucket)
+	initial := registered.Initial
 	for _, t := range b.Version.Transfers {
 		amount := b.Buckets[bucket].Markers[t.ID].Amount
 		switch bucket {

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,7 +89,7 @@ func (f *Filler) FillDeficit(ctx context.Context, scope reservation.Scope, units
 	if _, err := f.Worker.Drive(ctx, FilterOf(key)); err != nil {
 		errs = append(errs, err)
 	}
-	came, err := f.came(ctx, probe, planned)
+	came, err := f.unitsReceived(ctx, probe, planned)
 	return came, errors.Join(append(errs, err)...)
 }
 
@@ -101,16 +102,13 @@ func donors(b Books, receiver int64) []int64 {
 		}
 	}
 	slices.SortFunc(ids, func(x, y int64) int {
-		if d := b.Buckets[y].Available - b.Buckets[x].Available; d != 0 {
-			return int(max(min(d, 1), -1))
-		}
-		return int(x - y)
+		return cmp.Or(cmp.Compare(b.Buckets[y].Available, b.Buckets[x].Available), cmp.Compare(x, y))
 	})
 	return ids
 }
 
 // came is how many units the transfers brought.
-func (f *Filler) came(ctx context.Context, r Request, planned []string) (int64, error) {
+func (f *Filler) unitsReceived(ctx context.Context, r Request, planned []string) (int64, error) {
 	books, err := f.Planner.open(ctx, r)
 	if err != nil {
 		return 0, fmt.Errorf("see what came in: %w", err)

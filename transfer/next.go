@@ -1,6 +1,10 @@
 package transfer
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/seckill/reconciler/reservation"
+)
 
 // Verb is what is to be done for a pair.
 type Verb string
@@ -132,5 +136,5 @@ func unmoved(p Pair) Step {
 // takesPart says whether a transfer may begin with a bucket in this state. Units that
 // fill a deficit go to orders that exist. Nothing is sold by that, so CLOSED allows it.
 func takesPart(state string, fillsDeficit bool) bool {
-	return state == "ACTIVE" || state == "PAUSED" || state == closed && fillsDeficit
+	return state == reservation.ScopeActive || state == reservation.ScopePaused || state == reservation.ScopeClosed && fillsDeficit
 }

@@ -37,8 +37,7 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string {
 	r := e.Request
-	return fmt.Sprintf("%d units are not moved from bucket %d to bucket %d of a:%s:s:%s:v:%d: %s",
-		r.Amount, r.Donor, r.Receiver, r.Key.ActivityID, r.Key.SKUID, r.Key.Version, e.Why)
+	return fmt.Sprintf("%d units are not moved from bucket %d to bucket %d of %s: %s", r.Amount, r.Donor, r.Receiver, r.Key, e.Why)
 }
 
 // Planner puts transfers into the journal. It moves nothing.
@@ -78,7 +77,7 @@ func (p *Planner) propose(ctx context.Context, r Request, knownDeficit bool) (Tr
 		return Transfer{}, nil, err
 	}
 	fillsDeficit := knownDeficit
-	if !fillsDeficit && (books.Buckets[r.Donor].State == closed || books.Buckets[r.Receiver].State == closed) {
+	if !fillsDeficit && (books.Buckets[r.Donor].State == reservation.ScopeClosed || books.Buckets[r.Receiver].State == reservation.ScopeClosed) {
 		if fillsDeficit, err = p.receiverLacks(ctx, r, books); err != nil {
 			return Transfer{}, nil, err
 		}

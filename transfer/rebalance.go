@@ -86,7 +86,7 @@ func role(before, now Look, b Bucket, limits Limits, at time.Time) Role {
 	switch keep := max(limits.Keep, r.Asked); {
 	case b.Held:
 		r.Why = "a person holds it"
-	case reading.State != "ACTIVE":
+	case reading.State != reservation.ScopeActive:
 		r.Why = "it is " + reading.State
 	case transfers >= MostPerBucket:
 		r.Why = fmt.Sprintf("it has %d transfers already", transfers)
@@ -132,8 +132,9 @@ func (p *Plan) share(limits Limits) {
 	given = min(given, limits.MaxUnits)
 	least := max(limits.MinUnits, 1)
 	takers = takers[:min(int64(len(takers)), given/least)]
-	for i, units := range allocate(given, int64(len(takers))) {
-		takers[i].Gets = units
+	shares := reservation.Allocation(given, int64(len(takers)))
+	for i, taker := range takers {
+		taker.Gets = shares[i]
 	}
 	offers := make([]int64, len(givers))
 	for i, g := range givers {
@@ -142,14 +143,6 @@ func (p *Plan) share(limits Limits) {
 	for _, taker := range takers {
 		p.serve(taker, givers, offers)
 	}
-}
-
-// allocate deals units out evenly.
-func allocate(units, parts int64) []int64 {
-	if parts == 0 {
-		return nil
-	}
-	return reservation.Allocation(units, parts)
 }
 
 // serve takes a receiver's share from the offers.

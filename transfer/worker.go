@@ -103,7 +103,7 @@ func (r *round) run(ctx context.Context, f Filter) error {
 		r.judge(books)
 	}
 	r.holdBack(ctx)
-	r.tell(ctx)
+	r.reportStranded(ctx)
 	if r.worker.Observe.Now(ctx) {
 		return nil
 	}
@@ -192,7 +192,7 @@ func (r *round) decide(p Pair, s Step) {
 
 // tell asks a person about units that stay on their way. Only who was told of them
 // may find their rows closed: those of which nobody was told stay as they are.
-func (r *round) tell(ctx context.Context) {
+func (r *round) reportStranded(ctx context.Context) {
 	if len(r.stranded) == 0 {
 		return
 	}

@@ -80,7 +80,10 @@ func (m *Manager) createActivity(ctx context.Context, specs []Spec, actor string
 		if err := m.Registry.CreateReferenceStock(ctx, version); err != nil {
 			return err
 		}
-		if err := m.open(ctx, version, actor); err != nil {
+		if err := m.provision(ctx, spec.ID()); err != nil {
+			return err
+		}
+		if err := m.activate(ctx, spec.ID(), actor); err != nil {
 			return err
 		}
 		if done != nil {
@@ -96,7 +99,7 @@ func (m *Manager) createActivity(ctx context.Context, specs []Spec, actor string
 // describe is the version as the registry takes it.
 func (m *Manager) describe(ctx context.Context, spec Spec) (reservation.Version, []reservation.Bucket, error) {
 	if spec.StartsRelative || spec.EndsRelative {
-		begun, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: spec.ActivityID, SKUID: spec.SKUID, Version: &spec.Version}})
+		begun, err := m.registered(ctx, spec.ID())
 		if err != nil {
 			return reservation.Version{}, nil, err
 		}
@@ -114,7 +117,7 @@ func (m *Manager) describe(ctx context.Context, spec Spec) (reservation.Version,
 // registration is what is registered of the description.
 func (s Spec) registration() (reservation.Version, []reservation.Bucket) {
 	version := reservation.Version{
-		VersionID: reservation.VersionID{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version}, Total: s.Total, Buckets: s.Buckets,
+		VersionID: s.ID(), Total: s.Total, Buckets: s.Buckets,
 		StartsAt: s.StartsAt.Truncate(time.Millisecond), EndsAt: s.EndsAt.Truncate(time.Millisecond),
 		RetentionUntil: s.EndsAt.Add(s.Retention).Truncate(time.Millisecond),
 	}
@@ -123,14 +126,6 @@ func (s Spec) registration() (reservation.Version, []reservation.Bucket) {
 		buckets = append(buckets, reservation.Bucket{ID: int64(i), Initial: units, State: reservation.ScopePrepared})
 	}
 	return version, buckets
-}
-
-// open writes a registered version to Redis and lets gateways sell it.
-func (m *Manager) open(ctx context.Context, version reservation.Version, actor string) error {
-	if err := m.provision(ctx, version); err != nil {
-		return err
-	}
-	return m.activate(ctx, version, actor)
 }
 
 // ConfigMissingError says that Redis lost what it once held of scopes.
@@ -142,7 +137,7 @@ func (e *ConfigMissingError) Error() string {
 
 // provision writes meta and stock of the buckets that were never confirmed,
 // and confirms them.
-func (m *Manager) provision(ctx context.Context, version reservation.Version) error {
+func (m *Manager) provision(ctx context.Context, version reservation.VersionID) error {
 	registered, err := m.registered(ctx, version)
 	if err != nil {
 		return err
@@ -181,8 +176,8 @@ func (m *Manager) provision(ctx context.Context, version reservation.Version) er
 	return m.Registry.ConfirmScopes(ctx, fresh)
 }
 
-func (m *Manager) registered(ctx context.Context, v reservation.Version) ([]pgstore.RegisteredScope, error) {
-	return m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: &v.Version}})
+func (m *Manager) registered(ctx context.Context, v reservation.VersionID) ([]pgstore.RegisteredScope, error) {
+	return m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: v.Selection()})
 }
 
 // stillThere checks that Redis holds scopes that were confirmed.
@@ -206,15 +201,13 @@ func (m *Manager) stillThere(ctx context.Context, scopes []reservation.Scope) er
 // running a creation again must not resume it. The registry notes only what it has as
 // PREPARED: another difference means that Redis went back, and stays to be seen
 // (state_regressed).
-func (m *Manager) activate(ctx context.Context, version reservation.Version, actor string) error {
+func (m *Manager) activate(ctx context.Context, version reservation.VersionID, actor string) error {
 	registered, err := m.registered(ctx, version)
 	if err != nil {
 		return err
 	}
-	var scopes, prepared []reservation.Scope
-	for _, r := range registered {
-		scopes = append(scopes, r.Scope)
-	}
+	scopes := pgstore.ScopesOf(registered)
+	var prepared []reservation.Scope
 	states := map[lua.State][]reservation.Scope{} // to be noted
 	for i, s := range m.Redis.Snapshots(ctx, scopes) {
 		if s.Err != nil {
@@ -247,7 +240,7 @@ func (m *Manager) activate(ctx context.Context, version reservation.Version, act
 
 // placeOrders writes their version into the claims of a SKU's orders, before the next
 // version opens. From then on nothing but Redis tells which one an order is of.
-func (m *Manager) placeOrders(ctx context.Context, next reservation.Version) error {
+func (m *Manager) placeOrders(ctx context.Context, next reservation.VersionID) error {
 	all, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: next.ActivityID, SKUID: next.SKUID}})
 	if err != nil || !slices.ContainsFunc(all, func(s pgstore.RegisteredScope) bool { return s.Scope.Version != next.Version }) {
 		return err

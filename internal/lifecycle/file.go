@@ -53,7 +53,7 @@ func ReadFile(r io.Reader) ([]Spec, error) {
 	var errs []error
 	for i, e := range file.Versions {
 		var err error
-		if specs[i], err = e.over(file.Defaults).spec(); err != nil {
+		if specs[i], err = e.withDefaults(file.Defaults).spec(); err != nil {
 			errs = append(errs, fmt.Errorf("versions[%d]: %w", i, err))
 		}
 	}
@@ -61,7 +61,7 @@ func ReadFile(r io.Reader) ([]Spec, error) {
 }
 
 // over is the entry, with what it does not say taken from the defaults.
-func (e entry) over(d entry) entry {
+func (e entry) withDefaults(d entry) entry {
 	return entry{
 		Activity: cmp.Or(e.Activity, d.Activity), SKU: cmp.Or(e.SKU, d.SKU), Version: cmp.Or(e.Version, d.Version), Total: cmp.Or(e.Total, d.Total),
 		Buckets: cmp.Or(e.Buckets, d.Buckets), Starts: cmp.Or(e.Starts, d.Starts), Ends: cmp.Or(e.Ends, d.Ends),

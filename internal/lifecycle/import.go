@@ -38,7 +38,7 @@ func (m *Manager) Import(ctx context.Context, activityID, skuID string, number, 
 	if beyond := keys[buckets]; len(beyond.Meta)+len(beyond.Stock) > 0 {
 		return fmt.Errorf("import: there is a bucket %d too: say by --buckets how many there are", buckets)
 	}
-	version := reservation.Version{VersionID: reservation.VersionID{ActivityID: activityID, SKUID: skuID, Version: number}, Buckets: buckets}
+	version := reservation.Version{VersionID: spec.ID(), Buckets: buckets}
 	var found []reservation.Bucket
 	var errs []error
 	for i, scope := range scopes[:buckets] {

@@ -97,11 +97,11 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 			return nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 		// Most of this work is done here, while the old version still sells.
-		if err := m.placeOrders(ctx, reservation.Version{VersionID: reservation.VersionID{ActivityID: r.ActivityID, SKUID: v.last.SKUID, Version: r.To}}); err != nil {
+		if err := m.placeOrders(ctx, r.after(v)); err != nil {
 			return nil, err
 		}
 		steps[i] = pgstore.RollStep{
-			ActivityID: v.last.ActivityID, SKUID: v.last.SKUID, From: v.last.Version, To: r.To,
+			VersionID: v.last.VersionID, To: r.To,
 			Registration: func(left int64) (reservation.Version, []reservation.Bucket) {
 				return r.successor(v.last, left).registration()
 			},
@@ -118,6 +118,11 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 		return nil, err
 	}
 	return m.begin(ctx, r, old, rolled, actor)
+}
+
+// after names the version that follows v.
+func (r Roll) after(v ending) reservation.VersionID {
+	return reservation.VersionID{ActivityID: r.ActivityID, SKUID: v.last.SKUID, Version: r.To}
 }
 
 func (r Roll) notef(format string, args ...any) {
@@ -139,7 +144,7 @@ func (m *Manager) mustPrepare(ctx context.Context, r Roll, before []pgstore.Regi
 		return true, nil
 	}
 	for _, v := range old {
-		capped, known, err := m.Registry.StockCapped(ctx, v.last.ActivityID, v.last.SKUID, v.last.Version)
+		capped, known, err := m.Registry.StockCapped(ctx, v.last.VersionID)
 		switch {
 		case err != nil:
 			return true, err
@@ -205,13 +210,7 @@ func lastVersions(registered []pgstore.RegisteredScope, to int64) map[string]*en
 		}
 		v := last[s.Scope.SKUID]
 		if v == nil || v.last.Version != s.Scope.Version {
-			v = &ending{
-				last: reservation.Version{
-					VersionID: reservation.VersionID{ActivityID: s.Scope.ActivityID, SKUID: s.Scope.SKUID, Version: s.Scope.Version}, Total: s.Total, Buckets: s.Buckets,
-					StartsAt: s.StartsAt, EndsAt: s.EndsAt, RetentionUntil: s.RetentionUntil,
-				},
-				begun: s.Successor != 0, moved: s.Successor == to && s.Moved,
-			}
+			v = &ending{last: s.Version(), begun: s.Successor != 0, moved: s.Successor == to && s.Moved}
 			last[s.Scope.SKUID] = v
 		}
 		v.buckets = append(v.buckets, s)
@@ -238,12 +237,12 @@ func (r Roll) ending(registered []pgstore.RegisteredScope) ([]ending, error) {
 			return nil, fmt.Errorf("version %d of SKU %s is %s beside version %d: close it first, its units are not moved", v, s.Scope.SKUID, s.State, of.last.Version)
 		}
 	}
-	return r.goingOn(last)
+	return r.continuing(last)
 }
 
-// goingOn are those whose sale goes on. What a person stopped is not sold again by
+// continuing are those whose sale goes on. What a person stopped is not sold again by
 // a roll that was meant for other SKUs.
-func (r Roll) goingOn(last map[string]*ending) ([]ending, error) {
+func (r Roll) continuing(last map[string]*ending) ([]ending, error) {
 	for _, sku := range r.Reopen {
 		if last[sku] == nil {
 			return nil, fmt.Errorf("reopen: activity %s has no SKU %q before version %d", r.ActivityID, sku, r.To)
@@ -280,7 +279,7 @@ func (r Roll) goingOn(last map[string]*ending) ([]ending, error) {
 // mayEnd checks, while the old version still sells, what would stop the roll once
 // it is stopped.
 func (m *Manager) mayEnd(ctx context.Context, r Roll, v ending) error {
-	_, left, err := m.standing(ctx, r, v)
+	_, left, err := m.presentBuckets(ctx, r, v)
 	if err != nil || v.moved {
 		if v.moved && (r.Starts != nil || r.Ends != nil || r.Retention > 0 || r.Buckets > 0) {
 			r.notef("SKU %s: version %d was begun before and keeps its times and buckets; roll again for others", v.last.SKUID, r.To)
@@ -294,16 +293,16 @@ func (m *Manager) mayEnd(ctx context.Context, r Roll, v ending) error {
 	if next.Buckets < r.Buckets {
 		r.notef("%s: %d buckets, not %d: %d units are left, and each gets %d at least", next, next.Buckets, r.Buckets, left, MinPerBucket)
 	}
-	for _, doubt := range next.doubts(time.Now()) {
+	for _, doubt := range next.warnings(time.Now()) {
 		r.notef("%s: %s", next, doubt)
 	}
 	return nil
 }
 
-// standing are the buckets that Redis has of a version, and the units that are left
+// present are the buckets that Redis has of a version, and the units that are left
 // in them. One that it has lost stops the roll until a person closes it, and so gives
 // it up. Once the roll itself has closed them that says nothing: then LeaveLost does.
-func (m *Manager) standing(ctx context.Context, r Roll, v ending) (scopes []reservation.Scope, left int64, err error) {
+func (m *Manager) presentBuckets(ctx context.Context, r Roll, v ending) (scopes []reservation.Scope, left int64, err error) {
 	closedByRoll := v.begun && !v.moved && !notAllClosed(v.buckets)
 	all := pgstore.ScopesOf(v.buckets)
 	var lost []reservation.Scope
@@ -377,7 +376,7 @@ func (m *Manager) moveStock(ctx context.Context, r Roll, old []ending, steps []p
 		}
 		if now := proved.available(step.SKUID); now < left {
 			r.notef("SKU %s: version %d was given %d units, and version %d shows only %d as left by now. Give the new row of your stock table no more than the old one had left",
-				step.SKUID, step.To, left, step.From, now)
+				step.SKUID, step.To, left, step.Version, now)
 		}
 		rolled[i] = pgstore.Rolled{Sold: old[i].last.Total - left, Left: left}
 	}
@@ -389,17 +388,15 @@ func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgst
 	out := make([]RolledSKU, len(old))
 	var last reservation.Version
 	for i, v := range old {
-		found, err := m.registered(ctx, reservation.Version{VersionID: reservation.VersionID{ActivityID: v.last.ActivityID, SKUID: v.last.SKUID, Version: r.To}})
+		found, err := m.registered(ctx, r.after(v))
 		if err != nil {
 			return nil, err
 		}
 		if len(found) == 0 {
 			return nil, fmt.Errorf("version %d of SKU %s is not registered", r.To, v.last.SKUID)
 		}
-		next := reservation.Version{
-			VersionID: reservation.VersionID{ActivityID: v.last.ActivityID, SKUID: v.last.SKUID, Version: r.To}, Buckets: found[0].Buckets, EndsAt: found[0].EndsAt,
-		}
-		if err := m.provision(ctx, next); err != nil {
+		next := found[0].Version()
+		if err := m.provision(ctx, next.VersionID); err != nil {
 			return nil, err
 		}
 		if last.SKUID == "" || next.EndsAt.After(last.EndsAt) {
@@ -409,7 +406,7 @@ func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgst
 		if r.Prepare {
 			continue
 		}
-		if err := m.activate(ctx, next, actor); err != nil {
+		if err := m.activate(ctx, next.VersionID, actor); err != nil {
 			return nil, err
 		}
 	}

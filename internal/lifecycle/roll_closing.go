@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// lookAgain is the pause between two looks at what is undecided.
-	lookAgain = 500 * time.Millisecond
-	// mostProofs is how often one roll proves versions whose numbers keep changing.
-	mostProofs = 5
+	// pollInterval is the pause between two looks at what is undecided.
+	pollInterval = 500 * time.Millisecond
+	// maxProofs is how often one roll proves versions whose numbers keep changing.
+	maxProofs = 5
 )
 
 // closing is the part of a roll that ends the old versions.
@@ -68,7 +68,7 @@ func (c closing) proveAndClose(ctx context.Context, versions []ending) (numbers,
 	if c.roll.Wait > 0 {
 		timeUp = time.After(c.roll.Wait)
 	}
-	for range mostProofs {
+	for range maxProofs {
 		before, err := c.awaitDecided(ctx, versions, timeUp)
 		if err != nil {
 			return nil, err
@@ -91,7 +91,7 @@ func (c closing) proveAndClose(ctx context.Context, versions []ending) (numbers,
 		}
 	}
 	return nil, fmt.Errorf("%w: its stock changed during each of %d comparisons; let the daemon finish its repairs and transfers, then roll again. %s",
-		ErrUndecided, mostProofs, c.meanwhile(ctx, versions[0]))
+		ErrUndecided, maxProofs, c.wayOut(ctx, versions[0]))
 }
 
 // awaitDecided keeps the versions stopped until none of their reservations is undecided.
@@ -109,8 +109,8 @@ func (c closing) awaitDecided(ctx context.Context, versions []ending, timeUp <-c
 			return nil, ctx.Err()
 		case <-timeUp:
 			return nil, fmt.Errorf("%w: the indexes hold %d; let the daemon settle them, then roll again. %s",
-				ErrUndecided, now.undecided(), c.meanwhile(ctx, versions[0]))
-		case <-time.After(lookAgain):
+				ErrUndecided, now.undecided(), c.wayOut(ctx, versions[0]))
+		case <-time.After(pollInterval):
 		}
 	}
 }
@@ -120,25 +120,25 @@ func (c closing) awaitDecided(ctx context.Context, versions []ending, timeUp <-c
 func (c closing) stop(ctx context.Context, versions []ending) (numbers, error) {
 	all := numbers{}
 	for _, v := range versions {
-		standing, _, err := c.standing(ctx, c.roll, v)
+		present, _, err := c.presentBuckets(ctx, c.roll, v)
 		if err == nil {
-			err = c.stopBuckets(ctx, v.last, standing)
+			err = c.stopBuckets(ctx, v.last.VersionID, present)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
-		for i, s := range c.Redis.Snapshots(ctx, standing) {
+		for i, s := range c.Redis.Snapshots(ctx, present) {
 			if s.Err != nil {
 				return nil, s.Err
 			}
-			all[standing[i]] = bucketNumbers{s.Initial, s.Available, s.Reserved, s.ReleasedTotal, s.Pending + s.Expiry}
+			all[present[i]] = bucketNumbers{s.Initial, s.Available, s.Reserved, s.ReleasedTotal, s.Pending + s.Expiry}
 		}
 	}
 	return all, nil
 }
 
 // stopBuckets pauses the buckets that sell, and closes those that only one side has as closed.
-func (c closing) stopBuckets(ctx context.Context, version reservation.Version, scopes []reservation.Scope) error {
+func (c closing) stopBuckets(ctx context.Context, version reservation.VersionID, scopes []reservation.Scope) error {
 	// Redis is read first. Whoever resumes calls off the roll before Redis shows it.
 	snapshots := c.Redis.Snapshots(ctx, scopes)
 	buckets, err := c.registered(ctx, version)
@@ -186,14 +186,14 @@ func stoppedState(inRedis, registered lua.State) (target lua.State, due bool) {
 // prove proves every version, so that none is closed while another one is in doubt. One
 // whose successor has its units was proved before. Drift in it since then cannot be
 // recounted, and must not keep the successor shut.
-func (c closing) prove(ctx context.Context, versions []ending, standing numbers) error {
+func (c closing) prove(ctx context.Context, versions []ending, present numbers) error {
 	for _, v := range versions {
 		if v.moved {
 			continue
 		}
-		if err := c.proveVersion(ctx, v, standing); err != nil {
+		if err := c.proveVersion(ctx, v, present); err != nil {
 			return fmt.Errorf("what is left of version %d of SKU %s cannot be said: %w. Put it right, then roll again. %s",
-				v.last.Version, v.last.SKUID, err, c.meanwhile(ctx, v))
+				v.last.Version, v.last.SKUID, err, c.wayOut(ctx, v))
 		}
 	}
 	return nil
@@ -201,9 +201,9 @@ func (c closing) prove(ctx context.Context, versions []ending, standing numbers)
 
 // proveVersion asks for the proof of a version as a whole, or of the buckets that are not
 // lost. What the others had left stays behind: nobody can say how much it was.
-func (c closing) proveVersion(ctx context.Context, v ending, standing numbers) error {
+func (c closing) proveVersion(ctx context.Context, v ending, present numbers) error {
 	scopes := slices.DeleteFunc(pgstore.ScopesOf(v.buckets), func(s reservation.Scope) bool {
-		_, there := standing[s]
+		_, there := present[s]
 		return !there
 	})
 	if len(scopes) == len(v.buckets) {
@@ -220,8 +220,8 @@ func (c closing) proveVersion(ctx context.Context, v ending, standing numbers) e
 }
 
 // meanwhile tells a person how a roll that gives up leaves the sale, and the way out.
-func (c closing) meanwhile(ctx context.Context, v ending) string {
-	if buckets, err := c.registered(ctx, v.last); err == nil && !notAllClosed(buckets) {
+func (c closing) wayOut(ctx context.Context, v ending) string {
+	if buckets, err := c.registered(ctx, v.last.VersionID); err == nil && !notAllClosed(buckets) {
 		return "Until then nothing is sold: the version is CLOSED. If it cannot be put right, `reconciler scope create` a newer one with the units that your stock table has left"
 	}
 	return fmt.Sprintf("Until then the activity stays PAUSED. To sell on without the roll, resume each SKU: `reconciler scope resume --activity %s --sku %s --version %d`",

@@ -303,7 +303,7 @@ func TestOneSuccessor(t *testing.T) {
 		t.Fatal(err)
 	}
 	late := pgstore.RollStep{
-		ActivityID: b.spec.ActivityID, SKUID: b.spec.SKUID, From: 7, To: 9,
+		VersionID: b.spec.ID(), To: 9,
 		Registration: func(left int64) (reservation.Version, []reservation.Bucket) {
 			return reservation.Version{
 				VersionID: reservation.VersionID{ActivityID: b.spec.ActivityID, SKUID: b.spec.SKUID, Version: 9}, Total: left, Buckets: 1,

@@ -26,16 +26,18 @@ type Spec struct {
 	EndsRelative   bool
 }
 
-// String names the version.
-func (s Spec) String() string {
-	return fmt.Sprintf("a:%s:s:%s:v:%d", s.ActivityID, s.SKUID, s.Version)
+// ID names the version.
+func (s Spec) ID() reservation.VersionID {
+	return reservation.VersionID{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version}
 }
+
+func (s Spec) String() string { return s.ID().String() }
 
 // Scopes are the version's buckets.
 func (s Spec) Scopes() []reservation.Scope {
 	scopes := make([]reservation.Scope, s.Buckets)
 	for i := range scopes {
-		scopes[i] = reservation.Scope{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version, Bucket: int64(i)}
+		scopes[i] = s.ID().Scope(int64(i))
 	}
 	return scopes
 }
@@ -44,7 +46,7 @@ func (s Spec) Scopes() []reservation.Scope {
 func (s Spec) Validate() error {
 	var errs []error
 	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	if err := (reservation.Scope{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version}).Validate(); err != nil {
+	if err := s.ID().Scope(0).Validate(); err != nil {
 		errs = append(errs, err)
 	}
 	if s.Total < 0 || s.Total >= reservation.MaxNumber {

@@ -119,9 +119,9 @@ func (m *Manager) setState(ctx context.Context, scopes []reservation.Scope, expe
 // versionsOf reads all registered buckets of each version that one of the scopes is of.
 func (m *Manager) versionsOf(ctx context.Context, scopes []reservation.Scope) ([][]pgstore.RegisteredScope, error) {
 	var versions [][]pgstore.RegisteredScope
-	seen := map[reservation.Version]bool{}
+	seen := map[reservation.VersionID]bool{}
 	for _, s := range scopes {
-		v := reservation.Version{VersionID: reservation.VersionID{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version}}
+		v := s.VersionID()
 		if seen[v] {
 			continue
 		}
@@ -152,7 +152,7 @@ func notAllClosed(buckets []pgstore.RegisteredScope) bool {
 func (m *Manager) callOffRolls(ctx context.Context, versions [][]pgstore.RegisteredScope) error {
 	for _, buckets := range versions {
 		if b := buckets[0]; b.Successor != 0 && !b.Moved {
-			if err := m.Registry.CallOffRoll(ctx, b.Scope.ActivityID, b.Scope.SKUID, b.Scope.Version); err != nil {
+			if err := m.Registry.CallOffRoll(ctx, b.Scope.VersionID()); err != nil {
 				return err
 			}
 		}

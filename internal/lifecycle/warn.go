@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
@@ -26,7 +25,7 @@ const (
 func (m *Manager) Warnings(ctx context.Context, specs []Spec) ([]string, error) {
 	var warnings []string
 	for _, s := range specs {
-		for _, w := range s.doubts(time.Now()) {
+		for _, w := range s.warnings(time.Now()) {
 			warnings = append(warnings, fmt.Sprintf("%s: %s", s, w))
 		}
 	}
@@ -41,26 +40,26 @@ func (m *Manager) Warnings(ctx context.Context, specs []Spec) ([]string, error) 
 }
 
 // doubts are those about one description.
-func (s Spec) doubts(now time.Time) []string {
+func (s Spec) warnings(now time.Time) []string {
 	var out []string
-	doubt := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	warn := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	switch {
 	case s.Retention <= reservationTTL:
-		doubt("keys are kept for %s after the end, no longer than a reservation lasts (%s): the last reservations of the sale are refused", s.Retention, reservationTTL)
+		warn("keys are kept for %s after the end, no longer than a reservation lasts (%s): the last reservations of the sale are refused", s.Retention, reservationTTL)
 	case s.Retention < shortRetention:
-		doubt("keys are kept for %s after the end: what an outage or a backlog leaves undecided for longer is lost to repair", s.Retention)
+		warn("keys are kept for %s after the end: what an outage or a backlog leaves undecided for longer is lost to repair", s.Retention)
 	}
 	if !s.EndsAt.After(now) {
-		doubt("it ended already, at %s: nothing will be sold", s.EndsAt.UTC().Format(time.RFC3339))
+		warn("it ended already, at %s: nothing will be sold", s.EndsAt.UTC().Format(time.RFC3339))
 	}
 	if s.Total == 0 {
-		doubt("it has no units")
+		warn("it has no units")
 	}
 	if s.Buckets > 1 && s.Total/s.Buckets < fewPerBucket {
-		doubt("%d units in %d buckets: some buckets sell out long before others, and their users are turned away; one bucket is right until a slot is measured to be the limit", s.Total, s.Buckets)
+		warn("%d units in %d buckets: some buckets sell out long before others, and their users are turned away; one bucket is right until a slot is measured to be the limit", s.Total, s.Buckets)
 	}
 	if s.Buckets > manyBuckets {
-		doubt("%d buckets: each is read in every pass; few sales need more than 32", s.Buckets)
+		warn("%d buckets: each is read in every pass; few sales need more than 32", s.Buckets)
 	}
 	return out
 }
@@ -96,6 +95,6 @@ func (m *Manager) leftBehind(ctx context.Context, specs []Spec) ([]string, error
 				activity, version, sku, newest))
 		}
 	}
-	slices.SortFunc(out, strings.Compare)
+	slices.Sort(out)
 	return out, nil
 }

@@ -35,15 +35,15 @@ type Standing struct {
 	Readings []authority.Reading // one for each scope
 
 	claimsFile uint32
-	// deposed: a task says that a note named another server. It holds even if
+	// excluded: a task says that a note named another server. It holds even if
 	// Redis loses that note.
-	deposed bool
+	excluded bool
 	// subscribed: the claims arrive by logical replication.
 	subscribed bool
 }
 
 // describeServer reads PostgreSQL's half of a standing.
-func describeServer(ctx context.Context, db rowQuerier) (st Standing, err error) {
+func describeServer(ctx context.Context, db querier) (st Standing, err error) {
 	err = db.QueryRow(ctx, `
 		SELECT `+serverNameSQL+`, (SELECT system_identifier FROM pg_control_system()),
 		       (SELECT oid FROM pg_database WHERE datname = current_database()), timeline,
@@ -51,7 +51,7 @@ func describeServer(ctx context.Context, db rowQuerier) (st Standing, err error)
 		       pg_relation_filenode('seckill.reservation_claim'), `+subscribedSQL+`,
 		       EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND cause = $2 AND state IN ('open', 'approved'))
 		FROM seckill.wal_state()`, reservation.TaskPostgresChanged, authority.CauseOtherServer).
-		Scan(&st.Name, &st.Server.System, &st.Server.Database, &st.Server.Timeline, &st.Server.Designation, &st.claimsFile, &st.subscribed, &st.deposed)
+		Scan(&st.Name, &st.Server.System, &st.Server.Database, &st.Server.Timeline, &st.Server.Designation, &st.claimsFile, &st.subscribed, &st.excluded)
 	return st, err
 }
 
@@ -95,7 +95,7 @@ func (st Standing) Objection() string {
 			return fmt.Sprintf("Redis names %s for scope %s, and this is %s", r.Names(), st.Scopes[i], st.Server)
 		}
 	}
-	if st.deposed {
+	if st.excluded {
 		return "Redis has named another server, and nobody has designated this one since"
 	}
 	return ""
@@ -154,7 +154,7 @@ func (s *Store) CheckScopes(ctx context.Context, w ScopeWitness, c ScopeCheck) (
 	}
 	if err := st.Err(); err != nil {
 		defer s.pool.Reset() // the address may lead to the right server by now
-		return IdentityCheck{}, errors.Join(err, s.depose(ctx, st))
+		return IdentityCheck{}, errors.Join(err, s.reportOtherServer(ctx, st))
 	}
 	var due renewal
 	if c.Keep && c.Refence {
@@ -167,7 +167,7 @@ func (s *Store) CheckScopes(ctx context.Context, w ScopeWitness, c ScopeCheck) (
 			return IdentityCheck{}, err
 		}
 	}
-	check, err := s.checkBeside(ctx, w, cmp.Or(c.Name, st.Name), c.Keep, func(tx pgx.Tx) error {
+	check, err := s.checkWithWitness(ctx, w, cmp.Or(c.Name, st.Name), c.Keep, func(tx pgx.Tx) error {
 		if err := stillServer(ctx, tx, st.Server); err != nil {
 			return err
 		}
@@ -206,10 +206,10 @@ func stillServer(ctx context.Context, tx pgx.Tx, server authority.Server) error 
 	return err
 }
 
-// depose opens the task that only a designation ends. A subscriber gets none: the
+// reportOtherServer opens the task that only a designation ends. A subscriber gets none: the
 // row would collide with a replicated one and stop the subscription.
-func (s *Store) depose(ctx context.Context, st Standing) error {
-	if st.deposed || st.subscribed {
+func (s *Store) reportOtherServer(ctx context.Context, st Standing) error {
+	if st.excluded || st.subscribed {
 		return nil
 	}
 	return s.write(ctx, "open the task for it", func(tx pgx.Tx) error {

@@ -52,6 +52,7 @@ const (
 	stateFenceNotReady = "SK010"
 	stateInRecovery    = "SK011"
 	stateNoEvidence    = "SK013"
+	stateLockTimeout   = "55P03"
 )
 
 func sqlState(err error) string {

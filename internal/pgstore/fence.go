@@ -56,7 +56,7 @@ func (s *Store) Fence(ctx context.Context, reason string, requests []reservation
 	}
 	reason = storable(reason) // that of a hash in Redis may be
 	known, err := s.fencePage(ctx, reason, requests)
-	if sqlState(err) == "55P03" && len(requests) > 1 { // lock_not_available
+	if sqlState(err) == stateLockTimeout && len(requests) > 1 {
 		known, err = s.fenceOneByOne(ctx, reason, requests)
 	}
 	for i, r := range requests {
@@ -64,7 +64,7 @@ func (s *Store) Fence(ctx context.Context, reason string, requests []reservation
 			results[i] = result
 		}
 	}
-	if sqlState(err) == "55P03" {
+	if sqlState(err) == stateLockTimeout {
 		err = nil // the one id is held: not known, and no fault
 	}
 	return results, fenceError(err)
@@ -80,7 +80,7 @@ func (s *Store) fenceOneByOne(ctx context.Context, reason string, requests []res
 	held := 0
 	for _, r := range requests {
 		one, err := s.fencePage(ctx, reason, []reservation.FenceRequest{r})
-		if sqlState(err) == "55P03" {
+		if sqlState(err) == stateLockTimeout {
 			if held++; held == maxHeld {
 				return known, nil
 			}
@@ -161,12 +161,8 @@ func fenceError(err error) error {
 // [*FenceNotReadyError] with every problem, or [ErrInRecovery].
 func (s *Store) FenceReady(ctx context.Context) error {
 	const action = "check the order fence"
-	var recovering bool
-	if err := s.pool.QueryRow(ctx, `SELECT pg_is_in_recovery()`).Scan(&recovering); err != nil {
+	if err := mustBePrimary(ctx, s.pool); err != nil {
 		return failed(action, err)
-	}
-	if recovering {
-		return failed(action, ErrInRecovery)
 	}
 	problems, err := collect(ctx, s, action, pgx.RowTo[string], `SELECT problem FROM seckill.fence_problems() AS problem`)
 	if err != nil {

@@ -50,8 +50,8 @@ func ParseIdentity(text string) (Identity, error) {
 
 const serverNameSQL = `(SELECT system_identifier || '/' || current_database() FROM pg_control_system())`
 
-// succeeds says why i is not the same server later on than before; "" if it is.
-func (i Identity) succeeds(before Identity) string {
+// differsFrom says why i is not the same server later on than before; "" if it is.
+func (i Identity) differsFrom(before Identity) string {
 	switch {
 	case i.SystemIdentifier != before.SystemIdentifier:
 		return "system_identifier_changed"
@@ -69,11 +69,11 @@ func (i Identity) succeeds(before Identity) string {
 // their sightings says so; "" if it is. stored is the row, zero without one.
 func (i Identity) changedSince(stored Identity, seen []Identity) (why string, before Identity) {
 	there := stored != Identity{}
-	if why = i.succeeds(stored); there && why != "" {
+	if why = i.differsFrom(stored); there && why != "" {
 		return why, stored
 	}
 	for _, before := range seen {
-		if why = i.succeeds(before); why != "" {
+		if why = i.differsFrom(before); why != "" {
 			return why, before
 		}
 		if !there || stored.WALPosition < before.WALPosition {
@@ -112,9 +112,6 @@ type IdentityCheck struct {
 	Halted   bool   // a postgres_changed task is open: nothing may be released
 }
 
-// alongside is done in the transaction of a check, before it looks for a halt.
-type alongside func(pgx.Tx) error
-
 // compareIdentity compares the server with what the last pass met: the row of
 // server_identity, what this process saw last, and further sightings that the
 // caller kept elsewhere. Another system, database or timeline, or a smaller WAL
@@ -130,7 +127,7 @@ type alongside func(pgx.Tx) error
 // behind a sighting, went back. A sighting that is older than the row is none.
 //
 // On a standby it returns [ErrInRecovery] and changes nothing.
-func (s *Store) compareIdentity(ctx context.Context, seenElsewhere []Identity, also alongside) (IdentityCheck, error) {
+func (s *Store) compareIdentity(ctx context.Context, seenElsewhere []Identity, also func(pgx.Tx) error) (IdentityCheck, error) {
 	const action = "check PostgreSQL's identity"
 	s.server.mu.Lock()
 	defer s.server.mu.Unlock()
@@ -139,12 +136,8 @@ func (s *Store) compareIdentity(ctx context.Context, seenElsewhere []Identity, a
 	}
 	var check IdentityCheck
 	err := s.write(ctx, action, func(tx pgx.Tx) error {
-		var recovering bool
-		if err := tx.QueryRow(ctx, `SELECT pg_is_in_recovery()`).Scan(&recovering); err != nil {
+		if err := mustBePrimary(ctx, tx); err != nil {
 			return err
-		}
-		if recovering {
-			return ErrInRecovery
 		}
 		var err error
 		check, err = checkIdentity(ctx, tx, seenElsewhere, also)
@@ -179,7 +172,7 @@ func nextSighting(stored Identity, seen []Identity) uint64 {
 	return highest + 1
 }
 
-func checkIdentity(ctx context.Context, tx pgx.Tx, seen []Identity, also alongside) (IdentityCheck, error) {
+func checkIdentity(ctx context.Context, tx pgx.Tx, seen []Identity, also func(pgx.Tx) error) (IdentityCheck, error) {
 	if err := lockIdentity(ctx, tx); err != nil {
 		return IdentityCheck{}, err
 	}
@@ -228,11 +221,4 @@ func (s *Store) ServerTime(ctx context.Context) (time.Time, error) {
 	var now time.Time
 	err := s.pool.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now)
 	return now.UTC(), failed("read PostgreSQL's clock", err)
-}
-
-// Now is the server's time, which the times of tasks are of.
-func (s *Store) Now(ctx context.Context) (time.Time, error) {
-	var now time.Time
-	err := s.pool.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now)
-	return now, failed("ask for the time", err)
 }

@@ -1,6 +1,7 @@
 package pgstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ const leaseClass = 0x5ec_c111
 
 // DefaultLeaseTTL is how long a holder that is not heard of keeps its lease.
 const DefaultLeaseTTL = 5 * time.Second
+
+const defaultConnectTimeout = 3 * time.Second
 
 // ErrLeaseHeld says that another session holds the lease. The error is a
 // [*LeaseHeldError].
@@ -55,18 +58,9 @@ type LeaseOptions struct {
 }
 
 func (o LeaseOptions) withDefaults() LeaseOptions {
-	if o.Name == "" {
-		o.Name = LeaseDaemon
-	}
-	if o.Holder == "" {
-		o.Holder = "reconciler"
-	}
-	if o.TTL <= 0 {
-		o.TTL = DefaultLeaseTTL
-	}
-	if o.ConnectTimeout <= 0 {
-		o.ConnectTimeout = 3 * time.Second
-	}
+	o.Name, o.Holder = cmp.Or(o.Name, LeaseDaemon), cmp.Or(o.Holder, "reconciler")
+	o.TTL = cmp.Or(max(o.TTL, 0), DefaultLeaseTTL)
+	o.ConnectTimeout = cmp.Or(max(o.ConnectTimeout, 0), defaultConnectTimeout)
 	if o.TakeOver == nil {
 		o.TakeOver = func(LeaseHolder, error) {}
 	}
@@ -76,18 +70,19 @@ func (o LeaseOptions) withDefaults() LeaseOptions {
 // interval is the time between heartbeats.
 func (o LeaseOptions) interval() time.Duration { return max(o.TTL/5, 10*time.Millisecond) }
 
-// patience is how long any reply may take. The server answers a wait for the lock
+// replyTimeout is how long any reply may take. The server answers a wait for the lock
 // after half of the TTL at the latest; one that is frozen, or was replaced without
 // a word, never does, and its successor may be at the same address.
-func (o LeaseOptions) patience() time.Duration { return o.TTL + o.ConnectTimeout }
+func (o LeaseOptions) replyTimeout() time.Duration { return o.TTL + o.ConnectTimeout }
 
 // grace is how long the holder believes in a lease after its last heartbeat: a
 // third of the TTL less than a successor waits.
 func (o LeaseOptions) grace() time.Duration { return o.TTL * 2 / 3 }
 
-func (o LeaseOptions) key() int32 {
+// lockKey is the second half of an advisory lock's key.
+func lockKey(name string) int32 {
 	h := fnv.New32a()
-	_, _ = h.Write([]byte(o.Name))         // hash.Hash never returns an error
+	_, _ = h.Write([]byte(name))           // hash.Hash never returns an error
 	return int32(h.Sum32() &^ 0x8000_0000) //nolint:gosec // the top bit is off
 }
 
@@ -135,7 +130,7 @@ func AcquireLease(ctx context.Context, o LeaseOptions) (*Lease, error) {
 		return nil, fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}
 	config.ConnectTimeout = o.ConnectTimeout
-	config.DialFunc = impatient(config.DialFunc, o.patience())
+	config.DialFunc = withReadTimeout(config.DialFunc, o.replyTimeout())
 	config.RuntimeParams["application_name"] = "reconciler-lease " + o.Holder
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
@@ -164,7 +159,7 @@ func (l *Lease) acquire(ctx context.Context, config *pgx.ConnConfig) error {
 		return err
 	}
 	var got bool
-	if err := l.conn.QueryRow(ctx, `SELECT pg_try_advisory_lock($1, $2)`, leaseClass, l.options.key()).Scan(&got); err != nil {
+	if err := l.conn.QueryRow(ctx, `SELECT pg_try_advisory_lock($1, $2)`, leaseClass, lockKey(l.options.Name)).Scan(&got); err != nil {
 		return err
 	}
 	if !got {
@@ -182,7 +177,7 @@ func (l *Lease) acquire(ctx context.Context, config *pgx.ConnConfig) error {
 			return err
 		}
 	}
-	if err := l.outwait(ctx); err != nil {
+	if err := l.awaitPredecessor(ctx); err != nil {
 		return err
 	}
 	sent := l.now()
@@ -208,11 +203,11 @@ func (l *Lease) await(ctx context.Context) error {
 	}
 	var told, ended int // the session that could not be ended, and the one that is ending
 	for {
-		_, err := l.conn.Exec(ctx, `SELECT pg_advisory_lock($1, $2)`, leaseClass, l.options.key())
+		_, err := l.conn.Exec(ctx, `SELECT pg_advisory_lock($1, $2)`, leaseClass, lockKey(l.options.Name))
 		if err == nil {
 			_, err = l.conn.Exec(ctx, `SET lock_timeout = 0`)
 		}
-		if sqlState(err) != "55P03" { // lock_not_available
+		if sqlState(err) != stateLockTimeout {
 			return err
 		}
 		holder, err := leaseHolder(ctx, l.conn, l.options.Name)
@@ -248,14 +243,14 @@ func (l *Lease) endIfSilent(ctx context.Context, pid int) (ended bool, err error
 		  AND k.classid = $2::bigint::oid AND k.objid = $3::bigint::oid
 		  AND clock_timestamp() > CASE WHEN l.backend_pid = k.pid THEN l.heartbeat_at + l.ttl
 			ELSE a.state_change + 2 * greatest(l.ttl, $5 * interval '1 microsecond') END`,
-		l.options.Name, int64(leaseClass), int64(l.options.key()), pid, l.options.TTL.Microseconds()).Scan(&ended)
+		l.options.Name, int64(leaseClass), int64(lockKey(l.options.Name)), pid, l.options.TTL.Microseconds()).Scan(&ended)
 	return ended, err
 }
 
-// outwait waits until a predecessor that did not give the lease back has
+// awaitPredecessor waits until a predecessor that did not give the lease back has
 // noticed that it lost it. That takes the TTL from when its lock was free at the
 // latest, whatever the server's clock says of its last heartbeat.
-func (l *Lease) outwait(ctx context.Context) error {
+func (l *Lease) awaitPredecessor(ctx context.Context) error {
 	for free := time.Now(); ; {
 		var byServer, ttl float64
 		err := l.conn.QueryRow(ctx, `
@@ -349,7 +344,7 @@ func (l *Lease) heartbeat(ctx context.Context) bool {
 		WHERE name = $1 AND backend_pid = pg_backend_pid()
 		  AND EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid() AND granted
 		              AND classid = $2::bigint::oid AND objid = $3::bigint::oid AND objsubid = 2)`,
-		l.options.Name, int64(leaseClass), int64(l.options.key()))
+		l.options.Name, int64(leaseClass), int64(lockKey(l.options.Name)))
 	if err != nil || tag.RowsAffected() != 1 {
 		return false
 	}
@@ -403,7 +398,7 @@ func (l *Lease) Release(ctx context.Context) error {
 		// it need not wait.
 		_, noted := l.conn.Exec(ctx, `UPDATE seckill.lease SET released_at = clock_timestamp() WHERE name = $1 AND backend_pid = pg_backend_pid()`,
 			l.options.Name)
-		_, unlocked := l.conn.Exec(ctx, `SELECT pg_advisory_unlock($1, $2)`, leaseClass, l.options.key())
+		_, unlocked := l.conn.Exec(ctx, `SELECT pg_advisory_unlock($1, $2)`, leaseClass, lockKey(l.options.Name))
 		l.err = failed("release lease "+l.options.Name, errors.Join(noted, unlocked, l.conn.Close(ctx)))
 	})
 	return l.err
@@ -427,10 +422,7 @@ func (s *Store) LeaseHolder(ctx context.Context, name string) (LeaseHolder, erro
 	return holder, failed("read the holder of lease "+name, err)
 }
 
-func leaseHolder(ctx context.Context, db interface {
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-}, name string,
-) (LeaseHolder, error) {
+func leaseHolder(ctx context.Context, db querier, name string) (LeaseHolder, error) {
 	h := LeaseHolder{Name: name}
 	var holder *string
 	var acquired, heartbeat, released *time.Time
@@ -441,7 +433,7 @@ func leaseHolder(ctx context.Context, db interface {
 		        AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
 		        AND classid = $2::bigint::oid AND objid = $3::bigint::oid) AS k
 		LEFT JOIN seckill.lease AS l ON l.name = $1`,
-		name, int64(leaseClass), int64(LeaseOptions{Name: name}.key())).Scan(&h.BackendPID, &holder, &acquired, &heartbeat, &released)
+		name, int64(leaseClass), int64(lockKey(name))).Scan(&h.BackendPID, &holder, &acquired, &heartbeat, &released)
 	h.Held, h.Holder = h.BackendPID != 0, text(holder)
 	h.AcquiredAt, h.HeartbeatAt, h.ReleasedAt = moment(acquired), moment(heartbeat), moment(released)
 	return h, err

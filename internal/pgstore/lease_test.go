@@ -107,10 +107,10 @@ func TestLeaseIsHeldByOne(t *testing.T) {
 	super := connect(t, db.url)
 	waiting, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	impatient := askBeside(waiting, options)
-	waitForWaiter(t, super, 1, impatient)
+	withReadTimeout := askBeside(waiting, options)
+	waitForWaiter(t, super, 1, withReadTimeout)
 	giveUp()
-	if answer := <-impatient; !errors.Is(answer.err, context.Canceled) {
+	if answer := <-withReadTimeout; !errors.Is(answer.err, context.Canceled) {
 		t.Errorf("a wait that is given up: %v", answer.err)
 	}
 

@@ -42,17 +42,9 @@ func (f *frozenOrders) Close() {
 	_ = f.tx.Rollback(ctx) // nothing was written, and a connection that is broken is dropped
 }
 
-// Fix takes the snapshot. A standby may show an old state, so it is refused.
+// Fix takes the snapshot.
 func (f *frozenOrders) Fix(ctx context.Context) error {
-	const action = "take a snapshot of the orders"
-	var standby bool
-	if err := f.tx.QueryRow(ctx, `SELECT pg_is_in_recovery()`).Scan(&standby); err != nil {
-		return failed(action, err)
-	}
-	if standby {
-		return failed(action, ErrInRecovery)
-	}
-	return nil
+	return failed("take a snapshot of the orders", mustBePrimary(ctx, f.tx))
 }
 
 // orderStatus is the status of an order over all its rows: active if any is,
@@ -109,12 +101,8 @@ const (
 // Match finds the orders of the reservations.
 func (f *frozenOrders) Match(ctx context.Context, reservationIDs []string) ([]reconcile.Order, error) {
 	const action = "find the orders of reservations"
-	rows, err := f.tx.Query(ctx, `SELECT `+oneOrder+` FROM seckill.order_evidence AS o
+	orders, err := query(ctx, f.tx, scanOrder, `SELECT `+oneOrder+` FROM seckill.order_evidence AS o
 		WHERE reservation_id = ANY ($1::text[]) GROUP BY `+orderKey, reservationIDs)
-	if err != nil {
-		return nil, failed(action, err)
-	}
-	orders, err := pgx.CollectRows(rows, scanOrder)
 	return orders, failed(action, err)
 }
 
@@ -131,11 +119,7 @@ func (f *frozenOrders) Walk(ctx context.Context, w reconcile.OrderWalk, page fun
 		return failed(action, err)
 	}
 	for {
-		rows, err := f.tx.Query(ctx, `FETCH `+strconv.Itoa(w.Limit)+` FROM orders`)
-		if err != nil {
-			return failed(action, err)
-		}
-		orders, err := pgx.CollectRows(rows, scanOrder)
+		orders, err := query(ctx, f.tx, scanOrder, `FETCH `+strconv.Itoa(w.Limit)+` FROM orders`)
 		if err != nil {
 			return failed(action, err)
 		}
@@ -178,12 +162,8 @@ func (f *frozenOrders) Sold(ctx context.Context, activityID, skuID string) (coun
 	if err := f.tx.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&applies); err != nil || !applies {
 		return nil, false, failed(action, err)
 	}
-	rows, err := f.tx.Query(ctx, `
+	counters, err = query(ctx, f.tx, pgx.RowToStructByPos[reconcile.SoldCounter], `
 		SELECT activity_version, sum(total)::bigint, sum(sold)::bigint FROM seckill.stock_evidence
 		WHERE activity_id = $1 AND sku_id = $2 GROUP BY activity_version ORDER BY activity_version`, activityID, skuID)
-	if err != nil {
-		return nil, false, failed(action, err)
-	}
-	counters, err = pgx.CollectRows(rows, pgx.RowToStructByPos[reconcile.SoldCounter])
 	return counters, err == nil, failed(action, err)
 }

@@ -63,12 +63,8 @@ const orderPageSQL = `
 // may show an old state, so it is refused.
 func (s *Store) OrderPage(ctx context.Context, activityID, skuID, after string, limit int) ([]string, error) {
 	const action = "read a page of the orders"
-	var standby bool
-	if err := s.pool.QueryRow(ctx, `SELECT pg_is_in_recovery()`).Scan(&standby); err != nil {
+	if err := mustBePrimary(ctx, s.pool); err != nil {
 		return nil, failed(action, err)
-	}
-	if standby {
-		return nil, failed(action, ErrInRecovery)
 	}
 	return collect(ctx, s, action, pgx.RowTo[string], orderPageSQL, activityID, skuID, after, limit)
 }

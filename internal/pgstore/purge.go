@@ -2,6 +2,7 @@ package pgstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -51,6 +52,8 @@ type purgeRule struct {
 	share      int // the part of a batch that one statement deletes: rows may have many others behind them
 }
 
+var errUnknownKind = errors.New("no such kind")
+
 var purgeRules = map[PurgeKind]purgeRule{
 	// Their proposals go with them.
 	PurgeTasks: {"seckill.manual_task", "id", "decided_at", `
@@ -96,25 +99,16 @@ func (s *Store) PlanPurge(ctx context.Context, kind PurgeKind, keep time.Duratio
 		}
 		return p, nil
 	}
-	rule, err := ruleOf(kind)
-	if err != nil {
-		return p, err
+	rule, known := purgeRules[kind]
+	if !known {
+		return p, failed(action, errUnknownKind)
 	}
 	var count int64
 	var oldest, newest *time.Time
-	err = s.pool.QueryRow(ctx, fmt.Sprintf(`SELECT count(*), min(t.%[1]s), max(t.%[1]s) FROM %[2]s AS t WHERE %[3]s`, rule.at, rule.table, rule.where), keep).
+	err := s.pool.QueryRow(ctx, fmt.Sprintf(`SELECT count(*), min(t.%[1]s), max(t.%[1]s) FROM %[2]s AS t WHERE %[3]s`, rule.at, rule.table, rule.where), keep).
 		Scan(&count, &oldest, &newest)
 	p.add(count, oldest, newest)
 	return p, failed(action, err)
-}
-
-// ruleOf finds the rule of a kind.
-func ruleOf(kind PurgeKind) (purgeRule, error) {
-	rule, known := purgeRules[kind]
-	if !known {
-		return rule, fmt.Errorf("there is nothing of kind %q to purge", kind)
-	}
-	return rule, nil
 }
 
 // PurgePage deletes one batch of a kind, in one transaction: position is "" at
@@ -130,9 +124,9 @@ func (s *Store) PurgePage(ctx context.Context, kind PurgeKind, keep time.Duratio
 		})
 		return deleted, text(end), err
 	}
-	rule, err := ruleOf(kind)
-	if err != nil {
-		return 0, "", err
+	rule, known := purgeRules[kind]
+	if !known {
+		return 0, "", failed(action, errUnknownKind)
 	}
 	write := s.write
 	if kind == PurgeTransfers {

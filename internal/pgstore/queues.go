@@ -58,11 +58,7 @@ func (s *Store) ForgottenBrokers(ctx context.Context) ([]string, error) {
 // looked. [ErrNotFound]: it is forgotten already. Needs seckill_operator.
 func (s *Store) ForgetBroker(ctx context.Context, broker, actor, reason string) error {
 	return s.write(ctx, "forget broker "+broker, func(tx pgx.Tx) error {
-		rows, err := tx.Query(ctx, `DELETE FROM seckill.expected_queue WHERE broker = $1 RETURNING topic`, broker)
-		if err != nil {
-			return err
-		}
-		topics, err := pgx.CollectRows(rows, pgx.RowTo[string])
+		topics, err := query(ctx, tx, pgx.RowTo[string], `DELETE FROM seckill.expected_queue WHERE broker = $1 RETURNING topic`, broker)
 		if err != nil {
 			return err
 		}

@@ -15,22 +15,22 @@ func replyLimit(statementTimeout time.Duration) time.Duration {
 	return 2*statementTimeout + 2*time.Second
 }
 
-// impatient makes connections that give up a read after a limit, whatever the
+// withReadTimeout makes connections that give up a read after a limit, whatever the
 // context allows: a server that hangs, and a connection that leads nowhere,
 // keep nobody waiting for ever.
-func impatient(dial pgconn.DialFunc, limit time.Duration) pgconn.DialFunc {
+func withReadTimeout(dial pgconn.DialFunc, limit time.Duration) pgconn.DialFunc {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, network, addr)
 		if err != nil {
 			return nil, err
 		}
-		return &impatientConn{Conn: conn, limit: limit}, nil
+		return &readTimeoutConn{Conn: conn, limit: limit}, nil
 	}
 }
 
-// impatientConn bounds each read, unless somebody has set a deadline: that is
+// readTimeoutConn bounds each read, unless somebody has set a deadline: that is
 // how a context's end reaches a connection.
-type impatientConn struct {
+type readTimeoutConn struct {
 	net.Conn
 
 	limit time.Duration
@@ -40,14 +40,14 @@ type impatientConn struct {
 }
 
 // Read is part of [net.Conn].
-func (c *impatientConn) Read(p []byte) (int, error) {
+func (c *readTimeoutConn) Read(p []byte) (int, error) {
 	if err := c.bound(); err != nil {
 		return 0, err
 	}
 	return c.Conn.Read(p)
 }
 
-func (c *impatientConn) bound() error {
+func (c *readTimeoutConn) bound() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.deadline.IsZero() {
@@ -57,7 +57,7 @@ func (c *impatientConn) bound() error {
 }
 
 // SetDeadline is part of [net.Conn].
-func (c *impatientConn) SetDeadline(t time.Time) error {
+func (c *readTimeoutConn) SetDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.deadline = t
@@ -65,7 +65,7 @@ func (c *impatientConn) SetDeadline(t time.Time) error {
 }
 
 // SetReadDeadline is part of [net.Conn].
-func (c *impatientConn) SetReadDeadline(t time.Time) error {
+func (c *readTimeoutConn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.deadline = t

@@ -31,6 +31,13 @@ type RegisteredScope struct {
 	UpdatedAt      time.Time
 }
 
+// Version returns the version that the scope is a bucket of.
+func (r RegisteredScope) Version() reservation.Version {
+	return reservation.Version{
+		VersionID: r.Scope.VersionID(), Total: r.Total, Buckets: r.Buckets, StartsAt: r.StartsAt, EndsAt: r.EndsAt, RetentionUntil: r.RetentionUntil,
+	}
+}
+
 // Hold keeps every worker from changing a scope.
 type Hold struct {
 	By     string
@@ -46,13 +53,10 @@ type VersionDiffersError struct {
 }
 
 func (e *VersionDiffersError) Error() string {
-	v := e.Version
 	if e.Bucket < 0 {
-		return fmt.Sprintf("version a:%s:s:%s:v:%d is registered with another total or number of buckets: use a new version",
-			v.ActivityID, v.SKUID, v.Version)
+		return fmt.Sprintf("version %s is registered with another total or number of buckets: use a new version", e.Version)
 	}
-	return fmt.Sprintf("scope %s is registered with another initial stock or other times: use a new version",
-		reservation.Scope{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: v.Version, Bucket: e.Bucket})
+	return fmt.Sprintf("scope %s is registered with another initial stock or other times: use a new version", e.Version.Scope(e.Bucket))
 }
 
 // RegisterVersion creates a version with the given buckets, all or nothing, and
@@ -94,7 +98,7 @@ func registerVersion(ctx context.Context, tx pgx.Tx, v reservation.Version, buck
 		return nil
 	}
 	return addAudit(ctx, tx, AuditEntry{
-		Actor: actor, Action: "version_registered", Subject: fmt.Sprintf("a:%s:s:%s:v:%d", v.ActivityID, v.SKUID, v.Version),
+		Actor: actor, Action: "version_registered", Subject: v.String(),
 		Detail: map[string]any{"total": v.Total, "buckets": v.Buckets},
 	})
 }
@@ -165,25 +169,14 @@ func ScopesOf(registered []RegisteredScope) []reservation.Scope {
 
 // HeldScopes lists the scopes that a person holds.
 func (s *Store) HeldScopes(ctx context.Context) ([]reservation.Scope, error) {
-	return collect(ctx, s, "list the held scopes", func(row pgx.CollectableRow) (reservation.Scope, error) {
-		var scope reservation.Scope
-		err := row.Scan(&scope.ActivityID, &scope.SKUID, &scope.Version, &scope.Bucket)
-		return scope, err
-	}, `SELECT activity_id, sku_id, activity_version, bucket_id FROM seckill.scope WHERE held_at IS NOT NULL`)
+	return collect(ctx, s, "list the held scopes", pgx.RowToStructByPos[reservation.Scope],
+		`SELECT activity_id, sku_id, activity_version, bucket_id FROM seckill.scope WHERE held_at IS NOT NULL`)
 }
 
 // Scope is one registered scope, or [ErrNotFound].
 func (s *Store) Scope(ctx context.Context, scope reservation.Scope) (RegisteredScope, error) {
-	found, err := s.Scopes(ctx, ScopeFilter{
-		Selection: scope.Selection(),
-	})
-	if err != nil {
-		return RegisteredScope{}, err
-	}
-	if len(found) == 0 {
-		return RegisteredScope{}, fmt.Errorf("scope %s: %w", scope, ErrNotFound)
-	}
-	return found[0], nil
+	found, err := s.Scopes(ctx, ScopeFilter{Selection: scope.Selection()})
+	return first(found, err, "scope "+scope.Tag())
 }
 
 func scanScope(row pgx.CollectableRow) (RegisteredScope, error) {
@@ -299,7 +292,7 @@ func (s *Store) UnholdScopes(ctx context.Context, scopes []reservation.Scope, ac
 // assignments may use parameters from $6 on.
 func updateScopes(ctx context.Context, tx pgx.Tx, scopes []reservation.Scope, assignments string, args ...any) error {
 	parts := splitScopes(scopes)
-	rows, err := tx.Query(ctx, `
+	missing, err := query(ctx, tx, pgx.RowTo[string], `
 		WITH changed AS (
 			UPDATE seckill.scope AS s SET `+assignments+`, updated_at = clock_timestamp()
 			FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) AS w (activity_id, sku_id, activity_version, bucket_id)
@@ -309,10 +302,6 @@ func updateScopes(ctx context.Context, tx pgx.Tx, scopes []reservation.Scope, as
 		)
 		SELECT tag FROM unnest($5::text[]) AS t (tag) WHERE tag NOT IN (SELECT tag FROM changed) ORDER BY tag`,
 		append([]any{parts.activities, parts.skus, parts.versions, parts.buckets, parts.tags}, args...)...)
-	if err != nil {
-		return err
-	}
-	missing, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return err
 	}
@@ -343,14 +332,16 @@ func (s *Store) LiveScopes(ctx context.Context) ([]reservation.Scope, error) {
 	return ScopesOf(registered), err
 }
 
+// bucketColumns are the fields of a [reservation.Bucket]. $3 is [reconcile.RetentionMargin].
+const bucketColumns = `s.bucket_id, s.initial, s.confirmed_at IS NOT NULL, s.retention_until <= clock_timestamp() + $3,
+	(extract(epoch FROM s.retention_until) * 1000)::bigint, s.state, s.held_at IS NOT NULL`
+
 // SKUs lists the registered SKUs for reconciliation, with every version and
 // bucket of each; ” selects all.
 func (s *Store) SKUs(ctx context.Context, activityID, skuID string) ([]reconcile.SKU, error) {
 	const action = "read the scope registry"
 	rows, err := s.pool.Query(ctx, `
-		SELECT a.activity_id, a.sku_id, a.activity_version, a.total, a.buckets, s.starts_at,
-		       s.bucket_id, s.initial, s.confirmed_at IS NOT NULL, s.retention_until <= clock_timestamp() + $3,
-		       (extract(epoch FROM s.retention_until) * 1000)::bigint, s.state, s.held_at IS NOT NULL,
+		SELECT a.activity_id, a.sku_id, a.activity_version, a.total, a.buckets, s.starts_at, `+bucketColumns+`,
 		       (SELECT max(activity_version) FROM seckill.scope_allocation WHERE activity_id = a.activity_id)
 		FROM seckill.scope_allocation AS a JOIN seckill.scope AS s USING (activity_id, sku_id, activity_version)
 		WHERE ($1 = '' OR a.activity_id = $1) AND ($2 = '' OR a.sku_id = $2)

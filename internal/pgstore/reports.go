@@ -39,9 +39,9 @@ func (s *Store) FinishRun(ctx context.Context, report *reconcile.Report) error {
 	if err != nil {
 		return fmt.Errorf("encode the report of run %s: %w", report.RunID, err)
 	}
-	standing := 0
+	unrepaired := 0
 	for _, n := range report.Summary {
-		standing += n
+		unrepaired += n
 	}
 	rows, digest, err := findingRows(report)
 	if err != nil {
@@ -57,14 +57,19 @@ func (s *Store) FinishRun(ctx context.Context, report *reconcile.Report) error {
 			                      WHERE p.verdict IS NOT NULL AND p.mode = r.mode AND p.selection = r.selection
 			                      ORDER BY p.started_at DESC, p.run_id DESC LIMIT 1)
 			WHERE r.run_id = $1 AND r.verdict IS NULL RETURNING r.findings_of IS NOT NULL`,
-			report.RunID, report.FinishedAt, report.Verdict, encoded, len(report.Scopes), standing, len(report.Incomplete), digest).Scan(&repeated)
+			report.RunID, report.FinishedAt, report.Verdict, encoded, len(report.Scopes), unrepaired, len(report.Incomplete), digest).Scan(&repeated)
 		switch {
 		case errors.Is(err, pgx.ErrNoRows):
 			return alreadyFinished(ctx, tx, report.RunID, encoded)
 		case err != nil, repeated:
 			return err
 		}
-		return insertFindings(ctx, tx, rows)
+		for batch := range slices.Chunk(rows, findingBatch) {
+			if _, err := tx.CopyFrom(ctx, pgx.Identifier{"seckill", "finding"}, findingColumns, pgx.CopyFromRows(batch)); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 
@@ -106,15 +111,6 @@ func findingRows(report *reconcile.Report) (rows [][]any, digest []byte, err err
 		}
 	}
 	return rows, sum.Sum(nil), nil
-}
-
-func insertFindings(ctx context.Context, tx pgx.Tx, rows [][]any) error {
-	for batch := range slices.Chunk(rows, findingBatch) {
-		if _, err := tx.CopyFrom(ctx, pgx.Identifier{"seckill", "finding"}, findingColumns, pgx.CopyFromRows(batch)); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func findingRow(id string, number int, f reconcile.Finding) ([]any, error) {
@@ -175,15 +171,11 @@ func (s *Store) Report(ctx context.Context, id string) (*reconcile.Report, error
 		if err := decodeJSON(encoded, &report); err != nil {
 			return err
 		}
-		rows, err := tx.Query(ctx, `
+		report.Findings, err = query(ctx, tx, scanFinding, `
 			SELECT check_id, severity, coalesce(activity_id, ''), coalesce(sku_id, ''), coalesce(activity_version, 0), coalesce(bucket_id, 0),
 			       subject, message, evidence, rounds, repair_kind, repair_state, repair_detail, repair_before, repair_after
 			FROM seckill.finding WHERE run_id = (SELECT coalesce(findings_of, run_id) FROM seckill.reconcile_run WHERE run_id = $1)
 			ORDER BY number`, id)
-		if err != nil {
-			return err
-		}
-		report.Findings, err = pgx.CollectRows(rows, scanFinding)
 		return err
 	})
 	if err != nil {

@@ -224,11 +224,11 @@ func TestRunStates(t *testing.T) {
 	}
 	resumable := func() string {
 		t.Helper()
-		run, err := db.store.ResumableRun(ctx, reconcile.ModeDeep, pgstore.RunSelection{SKUID: "s"})
+		run, err := db.store.Interrupted(ctx, pgstore.RunSelection{SKUID: "s"}, time.Time{})
 		if err != nil && !errors.Is(err, pgstore.ErrNotFound) {
 			t.Fatal(err)
 		}
-		return run.ID
+		return run.RunID
 	}
 	silence := func() { exec(t, super, `UPDATE seckill.reconcile_run SET seen_at = seen_at - interval '3 minutes'`) }
 
@@ -242,9 +242,6 @@ func TestRunStates(t *testing.T) {
 		t.Fatal(err)
 	}
 	check(pgstore.RunRunning, `{"done": 1}`, "")
-	if got := resumable(); got != "" {
-		t.Errorf("%s is to be resumed, and is under way", got)
-	}
 	if err := db.store.FailRun(ctx, id, "no space\x00 left"); err != nil {
 		t.Fatal(err)
 	}

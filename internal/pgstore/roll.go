@@ -12,10 +12,8 @@ import (
 
 // RollStep is one SKU's part in rolling an activity to a new version.
 type RollStep struct {
-	ActivityID string
-	SKUID      string
-	From       int64 // the version that ends
-	To         int64 // the one that begins
+	reservation.VersionID       // the version that ends
+	To                    int64 // the one that begins
 	// Registration describes the new version when so many units are left.
 	Registration func(left int64) (reservation.Version, []reservation.Bucket)
 }
@@ -62,11 +60,11 @@ func (s *Store) BeginRoll(ctx context.Context, steps []RollStep) error {
 		for _, step := range steps {
 			_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET successor = $4
 				WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 AND moved_at IS NULL`,
-				step.ActivityID, step.SKUID, step.From, step.To)
+				step.ActivityID, step.SKUID, step.Version, step.To)
 			if err == nil && ours {
 				err = tryStock(ctx, tx, step)
 			} else if err == nil {
-				_, err = mayFollow(ctx, tx, step)
+				_, err = lockForRoll(ctx, tx, step)
 			}
 			if err != nil {
 				return step.failed(err)
@@ -82,10 +80,10 @@ var ErrRollCalledOff = errors.New("somebody resumed or closed the old version, w
 
 // CallOffRoll forgets the successor that was noted for a version, unless that has its
 // units already.
-func (s *Store) CallOffRoll(ctx context.Context, activityID, skuID string, version int64) error {
+func (s *Store) CallOffRoll(ctx context.Context, v reservation.VersionID) error {
 	return s.write(ctx, "call off the roll", func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET successor = NULL
-			WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 AND moved_at IS NULL`, activityID, skuID, version)
+			WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 AND moved_at IS NULL`, v.ActivityID, v.SKUID, v.Version)
 		return err
 	})
 }
@@ -102,17 +100,17 @@ func tryStock(ctx context.Context, tx pgx.Tx, step RollStep) error {
 }
 
 func (step RollStep) failed(err error) error {
-	return fmt.Errorf("SKU %s from version %d to %d: %w", step.SKUID, step.From, step.To, err)
+	return fmt.Errorf("SKU %s from version %d to %d: %w", step.SKUID, step.Version, step.To, err)
 }
 
-// mayFollow refuses a successor that [Store.BeginRoll] has not noted, and says
+// lockForRoll refuses a successor that [Store.BeginRoll] has not noted, and says
 // whether it has its units. The lock of rolls is a session's, which a roll may lose
 // under way; the row that is locked here is the transaction's own.
-func mayFollow(ctx context.Context, tx pgx.Tx, step RollStep) (moved bool, err error) {
+func lockForRoll(ctx context.Context, tx pgx.Tx, step RollStep) (moved bool, err error) {
 	var successor *int64
 	err = tx.QueryRow(ctx, `SELECT successor, moved_at IS NOT NULL FROM seckill.scope_allocation
 		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 FOR UPDATE`,
-		step.ActivityID, step.SKUID, step.From).Scan(&successor, &moved)
+		step.ActivityID, step.SKUID, step.Version).Scan(&successor, &moved)
 	if err != nil {
 		return false, err
 	}
@@ -122,7 +120,7 @@ func mayFollow(ctx context.Context, tx pgx.Tx, step RollStep) (moved bool, err e
 	var other bool
 	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.scope_allocation
 		WHERE activity_id = $1 AND sku_id = $2 AND activity_version > $3 AND (activity_version <> $4 OR NOT $5))`,
-		step.ActivityID, step.SKUID, step.From, step.To, moved).Scan(&other)
+		step.ActivityID, step.SKUID, step.Version, step.To, moved).Scan(&other)
 	if err == nil && (other || *successor != step.To) {
 		err = ErrRolledMeanwhile
 	}
@@ -136,7 +134,7 @@ func (step RollStep) begin(ctx context.Context, tx pgx.Tx, left int64, actor str
 		return err
 	}
 	_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET moved_at = clock_timestamp()
-		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`, step.ActivityID, step.SKUID, step.From)
+		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`, step.ActivityID, step.SKUID, step.Version)
 	return err
 }
 
@@ -153,7 +151,7 @@ func (step RollStep) units(ctx context.Context, tx pgx.Tx) (total int64, err err
 // has another successor.
 func (s *Store) RegisterSuccessor(ctx context.Context, step RollStep, left int64, actor string) (units int64, err error) {
 	err = s.write(ctx, "register the new version", func(tx pgx.Tx) error {
-		moved, err := mayFollow(ctx, tx, step)
+		moved, err := lockForRoll(ctx, tx, step)
 		if err == nil && !moved {
 			err = step.begin(ctx, tx, left, actor)
 		}
@@ -196,7 +194,7 @@ func coversOrders(ctx context.Context, tx pgx.Tx, step RollStep, sold int64) err
 	var active int64
 	err := tx.QueryRow(ctx, `SELECT count(*) FROM seckill.order_evidence
 		WHERE activity_id = $1 AND sku_id = $2 AND coalesce(activity_version, $3) = $3 AND active IS NOT FALSE`,
-		step.ActivityID, step.SKUID, step.From).Scan(&active)
+		step.ActivityID, step.SKUID, step.Version).Scan(&active)
 	if err != nil {
 		return err
 	}
@@ -207,14 +205,14 @@ func coversOrders(ctx context.Context, tx pgx.Tx, step RollStep, sold int64) err
 }
 
 func rollStock(ctx context.Context, tx pgx.Tx, step RollStep, actor, reason string) (Rolled, error) {
-	moved, err := mayFollow(ctx, tx, step)
+	moved, err := lockForRoll(ctx, tx, step)
 	if err != nil {
 		return Rolled{}, err
 	}
 	var total, sold int64
 	err = tx.QueryRow(ctx, `SELECT total, sold FROM shop.stock
 		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 FOR UPDATE`,
-		step.ActivityID, step.SKUID, step.From).Scan(&total, &sold)
+		step.ActivityID, step.SKUID, step.Version).Scan(&total, &sold)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return Rolled{}, ErrNoStockRow
 	}
@@ -231,7 +229,7 @@ func rollStock(ctx context.Context, tx pgx.Tx, step RollStep, actor, reason stri
 	left := total - sold
 	if _, err := tx.Exec(ctx, `UPDATE shop.stock SET total = sold
 		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`,
-		step.ActivityID, step.SKUID, step.From); err != nil {
+		step.ActivityID, step.SKUID, step.Version); err != nil {
 		return Rolled{}, err
 	}
 	if _, err := tx.Exec(ctx, `INSERT INTO shop.stock (activity_id, sku_id, activity_version, total) VALUES ($1, $2, $3, $4)`,
@@ -242,7 +240,7 @@ func rollStock(ctx context.Context, tx pgx.Tx, step RollStep, actor, reason stri
 		return Rolled{}, err
 	}
 	return Rolled{Sold: sold, Left: left}, addAudit(ctx, tx, AuditEntry{
-		Actor: actor, Action: "version_rolled", Reason: reason, Subject: fmt.Sprintf("a:%s:s:%s:v:%d", step.ActivityID, step.SKUID, step.From),
+		Actor: actor, Action: "version_rolled", Reason: reason, Subject: step.String(),
 		Detail: map[string]any{"to": step.To, "total_before": total, "sold": sold, "left": left},
 	})
 }

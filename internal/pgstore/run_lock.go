@@ -1,10 +1,10 @@
 package pgstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"slices"
 	"strconv"
 	"time"
@@ -50,11 +50,8 @@ func LockRuns(ctx context.Context, o RunLockOptions) (*RunLocks, error) {
 	if err != nil {
 		return nil, fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}
-	config.ConnectTimeout = max(o.ConnectTimeout, 0)
-	if config.ConnectTimeout == 0 {
-		config.ConnectTimeout = LeaseOptions{}.withDefaults().ConnectTimeout
-	}
-	config.DialFunc = impatient(config.DialFunc, max(o.Wait, 0)+config.ConnectTimeout) // the server answers after the wait at the latest
+	config.ConnectTimeout = cmp.Or(max(o.ConnectTimeout, 0), defaultConnectTimeout)
+	config.DialFunc = withReadTimeout(config.DialFunc, max(o.Wait, 0)+config.ConnectTimeout) // the server answers after the wait at the latest
 	config.RuntimeParams["application_name"] = "reconciler-lock " + o.Holder
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
@@ -84,9 +81,7 @@ func (l *RunLocks) take(ctx context.Context, config *pgx.ConnConfig, o RunLockOp
 }
 
 func (l *RunLocks) takeOne(ctx context.Context, name string, wait time.Duration) error {
-	h := fnv.New32a()
-	_, _ = h.Write([]byte(name))           // hash.Hash never returns an error
-	key := int32(h.Sum32() &^ 0x8000_0000) //nolint:gosec // the top bit is off
+	key := lockKey(name)
 	var got bool
 	if err := l.conn.QueryRow(ctx, `SELECT pg_try_advisory_lock($1, $2)`, runLockClass, key).Scan(&got); err != nil || got {
 		return err
@@ -96,7 +91,7 @@ func (l *RunLocks) takeOne(ctx context.Context, name string, wait time.Duration)
 			return err
 		}
 		_, err := l.conn.Exec(ctx, `SELECT pg_advisory_lock($1, $2)`, runLockClass, key)
-		if sqlState(err) != "55P03" { // lock_not_available
+		if sqlState(err) != stateLockTimeout {
 			return err
 		}
 	}

@@ -165,11 +165,11 @@ func (s *Store) updateRun(ctx context.Context, action, id, set string, args ...a
 		if err != nil || tag.RowsAffected() == 1 {
 			return err
 		}
-		return notUnderWay(ctx, tx, id)
+		return whyNotRunning(ctx, tx, id)
 	})
 }
 
-func notUnderWay(ctx context.Context, tx pgx.Tx, id string) error {
+func whyNotRunning(ctx context.Context, tx pgx.Tx, id string) error {
 	var there bool
 	if err := tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.reconcile_run WHERE run_id = $1)`, id).Scan(&there); err != nil {
 		return err
@@ -233,7 +233,7 @@ func (s *Store) Runs(ctx context.Context, f RunFilter) ([]StoredRun, error) {
 // Run is one run, or [ErrNotFound].
 func (s *Store) Run(ctx context.Context, id string) (StoredRun, error) {
 	runs, err := collect(ctx, s, "read a run", scanRun, `SELECT `+runColumns+` FROM `+runsSQL+` WHERE run_id = $2`, silentAfter, id)
-	return one(runs, err, "run "+id)
+	return first(runs, err, "run "+id)
 }
 
 // PreviousRun is the newest finished run before the given one with the same
@@ -242,21 +242,7 @@ func (s *Store) PreviousRun(ctx context.Context, run StoredRun) (StoredRun, erro
 	runs, err := s.Runs(ctx, RunFilter{
 		Mode: run.Mode, Selection: &run.Selection, States: []RunState{RunFinished}, Before: &run, Limit: 1,
 	})
-	return one(runs, err, "a run of the same mode and selection before "+run.ID)
-}
-
-// ResumableRun is the newest run of the mode and selection that ended without a
-// report, or is not heard of, and recorded how far it came; or [ErrNotFound].
-func (s *Store) ResumableRun(ctx context.Context, mode string, selection RunSelection) (StoredRun, error) {
-	encoded, err := selection.encode()
-	if err != nil {
-		return StoredRun{}, err
-	}
-	runs, err := collect(ctx, s, "look for a run to resume", scanRun, `
-		SELECT `+runColumns+` FROM `+runsSQL+`
-		WHERE mode = $2 AND selection = $3 AND state IN ('failed', 'interrupted') AND progress IS NOT NULL
-		ORDER BY started_at DESC, run_id DESC LIMIT 1`, silentAfter, mode, encoded)
-	return one(runs, err, "an interrupted run of that mode and selection")
+	return first(runs, err, "a run of the same mode and selection before "+run.ID)
 }
 
 func scanRun(row pgx.CollectableRow) (StoredRun, error) {
@@ -266,14 +252,6 @@ func scanRun(row pgx.CollectableRow) (StoredRun, error) {
 		&r.Verdict, &r.Scopes, &r.Findings, &r.Incomplete)
 	r.StartedAt, r.SeenAt, r.FinishedAt = r.StartedAt.UTC(), r.SeenAt.UTC(), moment(finished)
 	return r, err
-}
-
-// decodeProgress reads what a run recorded of its progress.
-func decodeProgress(encoded json.RawMessage) (p reconcile.Progress, err error) {
-	if err := json.Unmarshal(encoded, &p); err != nil {
-		return p, fmt.Errorf("read the progress of the interrupted run: %w", err)
-	}
-	return p, nil
 }
 
 // Interrupted is the newest deep run of the selection that did not finish, recorded
@@ -293,8 +271,9 @@ func (s *Store) Interrupted(ctx context.Context, selection RunSelection, since t
 		if run.Progress == nil || run.SeenAt.Before(since) {
 			continue
 		}
-		progress, err := decodeProgress(run.Progress)
-		return reconcile.Resume{RunID: run.ID, StartedAt: run.StartedAt, Progress: progress}, err
+		resume := reconcile.Resume{RunID: run.ID, StartedAt: run.StartedAt}
+		err := json.Unmarshal(run.Progress, &resume.Progress)
+		return resume, failed("read the progress of the interrupted run", err)
 	}
 	return reconcile.Resume{}, fmt.Errorf("an interrupted deep run of this selection: %w", ErrNotFound)
 }

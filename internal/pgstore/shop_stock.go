@@ -44,13 +44,13 @@ func (s *Store) HasReferenceStock(ctx context.Context) (bool, error) {
 // StockCapped says whether a version of an adopter's stock table can sell nothing
 // more: its total is what was sold. known is false where no row of
 // seckill.stock_evidence tells.
-func (s *Store) StockCapped(ctx context.Context, activityID, skuID string, version int64) (capped, known bool, err error) {
+func (s *Store) StockCapped(ctx context.Context, v reservation.VersionID) (capped, known bool, err error) {
 	const action = "read the stock of the old version"
 	if err := s.pool.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&known); err != nil || !known {
 		return false, false, failed(action, err)
 	}
 	err = s.pool.QueryRow(ctx, `SELECT total <= sold FROM seckill.stock_evidence
-		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`, activityID, skuID, version).Scan(&capped)
+		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`, v.ActivityID, v.SKUID, v.Version).Scan(&capped)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return false, false, nil
 	}

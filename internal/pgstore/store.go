@@ -14,6 +14,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/pgstore/claims"
 )
 
 // Option adjusts the connections of a pool.
@@ -76,7 +77,7 @@ func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, er
 	// stay there, where nothing has changed and no consumer writes.
 	config.MaxConnLifetime, config.MaxConnLifetimeJitter = time.Minute, 10*time.Second
 	config.ConnConfig.ConnectTimeout = c.ConnectTimeout
-	config.ConnConfig.DialFunc = impatient(config.ConnConfig.DialFunc, replyLimit(c.StatementTimeout))
+	config.ConnConfig.DialFunc = withReadTimeout(config.ConnConfig.DialFunc, replyLimit(c.StatementTimeout))
 	config.ConnConfig.RuntimeParams["application_name"] = "reconciler"
 	for _, option := range options {
 		option(config.ConnConfig)
@@ -141,25 +142,38 @@ func (s *Store) change(ctx context.Context, action string, do func(pgx.Tx) error
 
 // collect runs a query and reads each row with scan.
 func collect[T any](ctx context.Context, s *Store, action string, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
-	rows, err := s.pool.Query(ctx, sql, args...)
-	if err != nil {
-		return nil, failed(action, err)
-	}
-	all, err := pgx.CollectRows(rows, scan)
+	all, err := query(ctx, s.pool, scan, sql, args...)
 	return all, failed(action, err)
 }
 
-func one(runs []StoredRun, err error, what string) (StoredRun, error) {
-	if err == nil && len(runs) == 0 {
-		err = fmt.Errorf("%s: %w", what, ErrNotFound)
+// first returns the first row that a query found, or [ErrNotFound].
+func first[T any](rows []T, err error, what string) (row T, _ error) {
+	switch {
+	case err != nil:
+		return row, err
+	case len(rows) == 0:
+		return row, fmt.Errorf("%s: %w", what, ErrNotFound)
 	}
-	if err != nil {
-		return StoredRun{}, err
-	}
-	return runs[0], nil
+	return rows[0], nil
 }
 
-// rowQuerier is a pool or a transaction.
-type rowQuerier interface {
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+// mustBePrimary returns [ErrInRecovery] on a standby, which may show an old state.
+func mustBePrimary(ctx context.Context, db querier) error {
+	var standby bool
+	if err := db.QueryRow(ctx, `SELECT pg_is_in_recovery()`).Scan(&standby); err != nil || !standby {
+		return err
+	}
+	return ErrInRecovery
 }
+
+// query runs a query and reads each row with scan.
+func query[T any](ctx context.Context, db querier, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
+	rows, err := db.Query(ctx, sql, args...)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, scan)
+}
+
+// querier is a pool, a connection or a transaction.
+type querier = claims.Querier

@@ -156,13 +156,7 @@ func (s *Store) Tasks(ctx context.Context, f TaskFilter) ([]Task, error) {
 // Task is one task, or [ErrNotFound].
 func (s *Store) Task(ctx context.Context, id int64) (Task, error) {
 	tasks, err := collect(ctx, s, "read a task", scanTask, `SELECT `+taskColumns+` FROM seckill.manual_task WHERE id = $1`, id)
-	if err != nil {
-		return Task{}, err
-	}
-	if len(tasks) == 0 {
-		return Task{}, fmt.Errorf("task %d: %w", id, ErrNotFound)
-	}
-	return tasks[0], nil
+	return first(tasks, err, fmt.Sprint("task ", id))
 }
 
 func scanTask(row pgx.CollectableRow) (Task, error) {
@@ -191,15 +185,11 @@ func (s *Store) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refe
 		for i, id := range ids {
 			reported[i] = tasks[id]
 		}
-		rows, err := tx.Query(ctx, `
+		lifted, err := query(ctx, tx, pgx.RowTo[int64], `
 			UPDATE seckill.manual_task AS t SET state = 'resolved', decided_at = clock_timestamp(), decided_by = $3, decision = $4
 			FROM unnest($1::bigint[], $2::timestamptz[]) AS done (id, last_seen_at)
 			WHERE (t.id, t.last_seen_at) = (done.id, done.last_seen_at) AND t.kind = $5 AND t.cause <> $6 AND t.state IN ('open', 'approved')
 			RETURNING t.id`, ids, reported, actor, decision, reservation.TaskPostgresChanged, authority.CauseOtherServer)
-		if err != nil {
-			return err
-		}
-		lifted, err := pgx.CollectRows(rows, pgx.RowTo[int64])
 		if err != nil || len(lifted) == 0 {
 			return err
 		}
@@ -246,7 +236,7 @@ func (s *Store) decideTask(ctx context.Context, id int64, as TaskState, actor, r
 			id, actor, reason, as).Scan(&t.Kind, &t.Scope, &t.Cause)
 		switch {
 		case errors.Is(err, pgx.ErrNoRows):
-			return notDecided(ctx, tx, id)
+			return whyNotDecided(ctx, tx, id)
 		case err != nil:
 			return err
 		case t.Kind == reservation.TaskPostgresChanged:
@@ -261,7 +251,7 @@ func (s *Store) decideTask(ctx context.Context, id int64, as TaskState, actor, r
 	})
 }
 
-func notDecided(ctx context.Context, tx pgx.Tx, id int64) error {
+func whyNotDecided(ctx context.Context, tx pgx.Tx, id int64) error {
 	decided := TaskDecidedError{ID: id}
 	err := tx.QueryRow(ctx, `SELECT state, coalesce(decided_by, '') FROM seckill.manual_task WHERE id = $1`, id).
 		Scan(&decided.State, &decided.By)
@@ -276,19 +266,12 @@ func notDecided(ctx context.Context, tx pgx.Tx, id int64) error {
 
 // OpenTasks counts the unresolved tasks by kind.
 func (s *Store) OpenTasks(ctx context.Context) (map[string]int64, error) {
-	const action = "count open tasks"
-	rows, err := s.pool.Query(ctx, `SELECT kind, count(*) FROM seckill.manual_task WHERE state IN ('open', 'approved') GROUP BY kind`)
-	if err != nil {
-		return nil, failed(action, err)
-	}
+	ages, err := s.TaskAges(ctx)
 	counts := map[string]int64{}
-	var kind string
-	var n int64
-	_, err = pgx.ForEachRow(rows, []any{&kind, &n}, func() error {
-		counts[kind] = n
-		return nil
-	})
-	return counts, failed(action, err)
+	for _, a := range ages {
+		counts[a.Kind] = int64(a.Count)
+	}
+	return counts, err
 }
 
 // Halts lists the open tasks that stop releases: release_storm for a scope,

@@ -22,14 +22,14 @@ func (s *Store) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Ver
 	const action = "list the versions for transfers"
 	rows, err := s.pool.Query(ctx, `
 		SELECT a.activity_id, a.sku_id, a.activity_version, a.total, a.buckets, s.starts_at, s.ends_at, s.retention_until, clock_timestamp(),
-		       s.bucket_id, s.initial, s.state, s.held_at IS NOT NULL
+		       `+bucketColumns+`
 		FROM seckill.scope_allocation AS a JOIN seckill.scope AS s USING (activity_id, sku_id, activity_version)
-		WHERE ($1 = '' OR a.activity_id = $1) AND ($2 = '' OR a.sku_id = $2) AND ($3::bigint IS NULL OR a.activity_version = $3)
-		  AND s.retention_until > least(clock_timestamp(), $7) + $4 AND (NOT $5 OR a.buckets > 1)
+		WHERE ($1 = '' OR a.activity_id = $1) AND ($2 = '' OR a.sku_id = $2) AND ($4::bigint IS NULL OR a.activity_version = $4)
+		  AND s.retention_until > least(clock_timestamp(), $7) + $3 AND (NOT $5 OR a.buckets > 1)
 		  AND (NOT $6 OR EXISTS (SELECT FROM seckill.bucket_transfer AS t
 		       WHERE (t.activity_id, t.sku_id, t.activity_version) = (a.activity_id, a.sku_id, a.activity_version)))
 		ORDER BY a.activity_id, a.sku_id, a.activity_version, s.bucket_id`,
-		f.ActivityID, f.SKUID, f.Version, reconcile.RetentionMargin, f.Several, f.Journalled, time.Now())
+		f.ActivityID, f.SKUID, reconcile.RetentionMargin, f.Version, f.Several, f.Journalled, time.Now())
 	if err != nil {
 		return nil, failed(action, err)
 	}
@@ -39,7 +39,7 @@ func (s *Store) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Ver
 	var b transfer.Bucket
 	_, err = pgx.ForEachRow(rows, []any{
 		&v.Key.ActivityID, &v.Key.SKUID, &v.Key.Version, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt, &v.RetentionUntil, &v.ReadAt,
-		&b.ID, &b.Initial, &b.State, &b.Held,
+		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held,
 	}, func() error {
 		i, known := at[v.Key]
 		if !known {
@@ -99,14 +99,8 @@ func (s *Store) Transfers(ctx context.Context, f TransferFilter) ([]transfer.Tra
 
 // Transfer is one row of the journal, or [ErrNotFound].
 func (s *Store) Transfer(ctx context.Context, id string) (transfer.Transfer, error) {
-	found, err := s.Transfers(ctx, TransferFilter{ID: id})
-	if err == nil && (id == "" || len(found) != 1) {
-		err = fmt.Errorf("transfer %s: %w", id, ErrNotFound)
-	}
-	if err != nil {
-		return transfer.Transfer{}, err
-	}
-	return found[0], nil
+	found, err := collect(ctx, s, "read a transfer", scanTransfer, `SELECT `+transferColumns+` FROM seckill.bucket_transfer WHERE transfer_id = $1`, id)
+	return first(found, err, "transfer "+id)
 }
 
 func scanTransfer(row pgx.CollectableRow) (transfer.Transfer, error) {
@@ -173,7 +167,7 @@ func (s *Store) CancelTransfer(ctx context.Context, id, actor, reason string) er
 			RETURNING activity_id, sku_id, activity_version, donor_bucket`, id).
 			Scan(&donor.ActivityID, &donor.SKUID, &donor.Version, &donor.Bucket)
 		if errors.Is(err, pgx.ErrNoRows) {
-			return notCancelled(ctx, tx, id)
+			return whyNotCancelled(ctx, tx, id)
 		}
 		if err != nil {
 			return err
@@ -182,7 +176,7 @@ func (s *Store) CancelTransfer(ctx context.Context, id, actor, reason string) er
 	})
 }
 
-func notCancelled(ctx context.Context, tx pgx.Tx, id string) error {
+func whyNotCancelled(ctx context.Context, tx pgx.Tx, id string) error {
 	var state transfer.State
 	err := tx.QueryRow(ctx, `SELECT state FROM seckill.bucket_transfer WHERE transfer_id = $1`, id).Scan(&state)
 	switch {

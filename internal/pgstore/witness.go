@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // ErrNoWitness says that the sighting of PostgreSQL outside of it cannot be read
@@ -20,13 +22,13 @@ type Witness interface {
 	SetSighting(ctx context.Context, server, before, sighting string) error
 }
 
-// checkBeside is compareIdentity with the sighting that a witness has of
+// checkWithWitness is compareIdentity with the sighting that a witness has of
 // the server of that name, which is renewed with keep: where another server has
 // come in its place, under that one's name too, since whoever starts from now on
 // knows no other. A sighting that cannot be read leaves everything as it is: the
 // row that is renewed without it could be the one that would have told.
 // [ErrNoWitness].
-func (s *Store) checkBeside(ctx context.Context, w Witness, name string, keep bool, also alongside) (IdentityCheck, error) {
+func (s *Store) checkWithWitness(ctx context.Context, w Witness, name string, keep bool, also func(pgx.Tx) error) (IdentityCheck, error) {
 	var seen []Identity
 	kept, err := w.Sighting(ctx, name)
 	if err == nil && kept != "" {

@@ -59,33 +59,26 @@ type Amount struct {
 	Note    string // why Keep is longer than the policy says, or empty
 }
 
-// kept is one kind with its policy.
-type kept struct {
-	kind    pgstore.PurgeKind
-	keep    time.Duration
-	skipped string
-}
-
 // kinds lists the kinds in the order in which they are purged.
-func (p Policy) kinds() []kept {
+func (p Policy) kinds() []Amount {
 	observed := ""
 	if !p.Act {
 		observed = "mode is observe"
 	}
-	all := []kept{
-		{pgstore.PurgeClaims, p.Claims, observed},
-		{pgstore.PurgeTransfers, p.Transfers, observed},
-		{pgstore.PurgeTasks, p.Tasks, ""},
-		{pgstore.PurgeReports, p.Reports, ""},
-		{pgstore.PurgeJobs, p.Jobs, ""},
-		{pgstore.PurgeSamples, p.Samples, ""},
+	all := []Amount{
+		{Kind: pgstore.PurgeClaims, Keep: p.Claims, Skipped: observed},
+		{Kind: pgstore.PurgeTransfers, Keep: p.Transfers, Skipped: observed},
+		{Kind: pgstore.PurgeTasks, Keep: p.Tasks},
+		{Kind: pgstore.PurgeReports, Keep: p.Reports},
+		{Kind: pgstore.PurgeJobs, Keep: p.Jobs},
+		{Kind: pgstore.PurgeSamples, Keep: p.Samples},
 	}
 	if p.ReportDir != "" {
-		all = append(all, kept{KindReportFiles, p.Reports, ""})
+		all = append(all, Amount{Kind: KindReportFiles, Keep: p.Reports})
 	}
 	for i := range all {
-		if all[i].keep <= 0 {
-			all[i].skipped = "kept for ever"
+		if all[i].Keep <= 0 {
+			all[i].Skipped = "kept for ever"
 		}
 	}
 	return all
@@ -97,9 +90,8 @@ func (p Policy) kinds() []kept {
 func Plan(ctx context.Context, store *pgstore.Store, brokers Brokers, p Policy) ([]Amount, error) {
 	var plan []Amount
 	var failures []error
-	for _, k := range p.kinds() {
-		a := Amount{Kind: k.kind, Keep: k.keep, Skipped: k.skipped}
-		if k.keep > 0 {
+	for _, a := range p.kinds() {
+		if a.Keep > 0 {
 			var err error
 			if a, err = count(ctx, store, brokers, p, a); err != nil {
 				failures = append(failures, err)
@@ -144,8 +136,8 @@ func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, brokers Brok
 		return nil, err
 	}
 	policy := map[string]any{}
-	for _, k := range p.kinds() {
-		policy[string(k.kind)] = cmp.Or(k.skipped, k.keep.String())
+	for _, a := range p.kinds() {
+		policy[string(a.Kind)] = cmp.Or(a.Skipped, a.Keep.String())
 	}
 	if err := store.Audit(ctx, pgstore.AuditEntry{Actor: by.Actor, Action: "purge_started", Reason: by.Reason, Detail: policy}); err != nil {
 		return nil, err
@@ -153,14 +145,13 @@ func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, brokers Brok
 	var done []Amount
 	var failures []error
 	deleted := map[string]any{}
-	for _, k := range p.kinds() {
-		a := Amount{Kind: k.kind, Keep: k.keep, Skipped: k.skipped}
-		if k.skipped == "" {
+	for _, a := range p.kinds() {
+		if a.Skipped == "" {
 			var err error
 			if a, err = purge(ctx, store, brokers, p, a); err != nil {
 				failures = append(failures, err)
 			}
-			deleted[string(k.kind)] = a.Count
+			deleted[string(a.Kind)] = a.Count
 		}
 		done = append(done, a)
 	}

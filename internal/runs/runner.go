@@ -97,7 +97,7 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 		repair.Lock = r.lockRepairs
 		o.Repair = &repair
 	}
-	began, err := r.Store.Now(ctx)
+	began, err := r.Store.ServerTime(ctx)
 	if err != nil {
 		return Outcome{}, err
 	}
