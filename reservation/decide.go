@@ -22,35 +22,32 @@ const (
 	VerbResend     Verb = "resend"     // send a lost message again, same message_id
 )
 
-// RowOrphan is the row shown for a member whose hash is gone: protocol §3
-// handles it beside the table.
+// RowOrphan is the row shown for a member whose hash is gone. The decision table has none for it.
 const RowOrphan = -1
 
 // Input is everything that a decision rests on.
 type Input struct {
 	Member   Member
-	Orders   OrderEvidence   // P, read after Messages
-	Messages MessageEvidence // M; only looked at where [NeedsMessages] says so
+	Orders   OrderEvidence   // read after Messages
+	Messages MessageEvidence // used only if [NeedsMessages]
 	NowMS    int64           // Redis TIME of the scope's node, read before the evidence
 	Refusals int64           // how often the broker refused the message itself
 	Policy   Policy
 }
 
-// Action is the decision: one row of the table of protocol §3.
+// Action is a decision: one row of the decision table in docs/protocol.md.
 type Action struct {
 	Row   int // the row's number, or RowOrphan
 	Verb  Verb
 	Path  []Status // transition.lua targets to walk first
 	Cause string   // why, a stable name: counted, shown, and the release_reason
-	// DeferMS is the absolute time to which the member's score moves. For
-	// VerbRelease, VerbCompensate and the like it is where the member goes if
-	// the effect cannot be had; it is never in the past.
+	// DeferMS is when the member is due again, if it waits or its effect fails.
 	DeferMS int64
 	Task    *Task // nil: nobody needs to be asked
 }
 
-// NeedsMessages says whether the decision depends on M: the reservation could
-// be released for want of an order, so PostgreSQL alone does not settle it.
+// NeedsMessages reports whether RocketMQ must be asked: the reservation has expired without a
+// claim, and could be released.
 func NeedsMessages(in Input) bool {
 	m := in.Member
 	if m.Missing || m.Malformed != nil || in.Orders.State != OrderNone {
@@ -67,9 +64,8 @@ func NeedsMessages(in Input) bool {
 	}
 }
 
-// Decide is the table of protocol §3: the first matching row wins. It does no
-// I/O and reads no clock. Nothing else in this module decides what happens to
-// a reservation.
+// Decide is the decision table of docs/protocol.md, in which the first matching row wins. It does
+// no I/O and reads no clock. Nothing else decides what happens to a reservation.
 func Decide(in Input) Action {
 	m, r := in.Member, in.Member.Reservation
 	switch {
@@ -156,9 +152,8 @@ func (in Input) decideEnqueued() Action {
 	return in.decideByMessage(false)
 }
 
-// decideByMessage is rows 11 to 14: expired, and no claim. unsent is the
-// policy `unsent: release`, which is row 9 and where an absent message is
-// released without a resend.
+// decideByMessage is rows 11 to 14: expired, and no claim. With the policy `unsent: release` the
+// row shown is 9, and an absent message is released without a resend.
 func (in Input) decideByMessage(unsent bool) Action {
 	a := in.decideByState(unsent)
 	if unsent {
@@ -223,8 +218,7 @@ func (in Input) decideDead() Action {
 
 func releasePath() []Status { return []Status{StatusReleasePending} }
 
-// Stuck says whether what the reservation waits for is overdue for a person: it has
-// outlasted the reservation's expiry by Policy.EscalateAfter.
+// Stuck reports whether the reservation expired more than Policy.EscalateAfter ago.
 func (in Input) Stuck() bool {
 	return in.NowMS >= in.Member.Reservation.ExpiresAtMS+in.Policy.EscalateAfter.Milliseconds()
 }
@@ -244,8 +238,7 @@ func (in Input) wait(row int, cause string, task *Task) Action {
 	return Action{Row: row, Verb: VerbWait, Cause: cause, Task: task, DeferMS: in.backoff()}
 }
 
-// waitLong is a wait without a count in the hash to grow by: nothing but a
-// person changes what it waits for.
+// waitLong waits as long as the policy allows, for something that only a person can change.
 func (in Input) waitLong(row int, cause string, task *Task) Action {
 	a := in.wait(row, cause, task)
 	a.DeferMS = in.after(in.Policy.BackoffMax)
@@ -262,13 +255,12 @@ func (in Input) after(d time.Duration) int64 { return in.NowMS + max(d.Milliseco
 // maxReason bounds a reason that comes from a hash, in characters.
 const maxReason = 128
 
-// plainReason is a reason from a hash, where anything may stand, as a claim, a
-// log and a count can hold it: valid, printable and short. PostgreSQL stores no
-// other text, and a fence that fails for its reason would fail in every pass.
+// plainReason makes a reason from a hash valid, printable and short. PostgreSQL cannot store
+// arbitrary bytes, and a fence that failed on its reason would fail in every pass.
 func plainReason(text string) string {
 	var plain strings.Builder
 	length := 0
-	for _, c := range text { // what is no UTF-8 is U+FFFD here
+	for _, c := range text { // invalid UTF-8 becomes U+FFFD
 		if length++; length > maxReason {
 			break
 		}

@@ -1,6 +1,6 @@
 package reservation
 
-// Op is one of the scripts that change a reservation (spec §4).
+// Op is one of the scripts that change a reservation.
 type Op string
 
 // The operations of [Effect], each one script.
@@ -25,9 +25,8 @@ const (
 	RecordStored SendRecord = "stored" // the position that the broker acknowledged
 )
 
-// Effect is one script call on a reservation. Only the fields that its Op
-// reads are set. Every effect is idempotent, and its script checks again what
-// the decision rested on, so that a stale or a second actor does no harm.
+// Effect is one script call on a reservation. Effects are idempotent, and each script checks again
+// what the decision relied on. A late or second caller therefore does no harm.
 type Effect struct {
 	Op    Op
 	Scope Scope
@@ -73,7 +72,7 @@ type Applied struct {
 	Err    error  // with Failed, and with Refused for wrong data
 }
 
-// Done says whether the effect is in force.
+// Done reports whether the effect is in force.
 func (o Applied) Done() bool { return o.Result == Changed || o.Result == Already }
 
 // Defer is the effect of waiting: the member's score in index moves to atMS,
@@ -89,8 +88,8 @@ func (m Member) Defer(index Index, atMS int64) Effect {
 	return Effect{Op: OpDefer, Scope: m.Scope, ID: m.ID, Index: index, Expected: expected, AtMS: atMS}
 }
 
-// Renumber is the effect that gives the hash its order's number, if it has noted
-// another. Until then the scripts that take an order_id refuse the new one.
+// Renumber updates the order number in the hash if the order has a new one. Until then, scripts
+// that take an order_id refuse the new number.
 func (m Member) Renumber(orders OrderEvidence) []Effect {
 	if !orders.Supersedes(m.Reservation.OrderID) {
 		return nil
@@ -98,9 +97,8 @@ func (m Member) Renumber(orders OrderEvidence) []Effect {
 	return []Effect{{Op: OpRenumber, Scope: m.Scope, ID: m.ID, Expected: m.Reservation.OrderID, OrderID: orders.OrderID}}
 }
 
-// Effects are the script calls that carry the action out on m, in their order;
-// index is the one through which m was found. [VerbSend] and [VerbResend] have
-// none of their own, and those of [VerbRelease] hold only once the fence is won.
+// Effects returns the script calls that carry out the action on m, which was found through index.
+// Sends have none. Those of [VerbRelease] may run only after the fence is won.
 func (a Action) Effects(m Member, index Index, orders OrderEvidence) []Effect {
 	on := func(op Op) Effect { return Effect{Op: op, Scope: m.Scope, ID: m.ID} }
 	walk := func() []Effect {
@@ -135,9 +133,8 @@ func (a Action) Effects(m Member, index Index, orders OrderEvidence) []Effect {
 	}
 }
 
-// Page is a stretch of a scope's index: members that are due, with what their
-// hashes showed, and the time of the scope's own Redis node before they were
-// read.
+// Page is a batch of due members of one index. NowMS is the time of the scope's Redis node before
+// they were read.
 type Page struct {
 	Scope   Scope
 	Index   Index
@@ -145,8 +142,7 @@ type Page struct {
 	Members []Member
 }
 
-// NeedOrders are the ids of the page whose decision depends on P: those of rows
-// 0 and 1 of [Decide] and of orphans do not.
+// NeedOrders returns the ids that cannot be decided without asking PostgreSQL.
 func (p Page) NeedOrders() []string {
 	var ids []string
 	for _, m := range p.Members {

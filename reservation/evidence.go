@@ -2,7 +2,7 @@ package reservation
 
 import "time"
 
-// OrderState is P of protocol §2: what PostgreSQL knows of a reservation.
+// OrderState is what PostgreSQL knows of a reservation.
 type OrderState string
 
 // The states of the order side. The zero value counts as [OrderUnknown].
@@ -61,12 +61,12 @@ type Record struct {
 	Orders []Order // one per order_id
 }
 
-// read says whether s is a finding rather than the want of one.
+// read reports whether PostgreSQL gave a usable answer.
 func (s OrderState) read() bool {
 	return s == OrderExists || s == OrderRejected || s == OrderFenced || s == OrderNone
 }
 
-// OrderEvidence is P, with what a task or an explanation needs.
+// OrderEvidence is an [OrderState] with the details that tasks and explanations show.
 type OrderEvidence struct {
 	State   OrderState
 	OrderID string // of the order, or of the claim for it
@@ -75,8 +75,8 @@ type OrderEvidence struct {
 	Reason  string // the claim's reason, for FENCED and REJECTED
 }
 
-// Supersedes says whether the order has another number than one that a claim or
-// a hash noted earlier. The order's own number counts (protocol §2).
+// Supersedes reports whether the order's number differs from one that a claim or a hash noted
+// earlier. The order's own number wins.
 func (e OrderEvidence) Supersedes(noted string) bool {
 	return e.State == OrderExists && e.OrderID != "" && noted != "" && noted != e.OrderID
 }
@@ -96,10 +96,9 @@ func UnknownOrders(cause string) OrderEvidence {
 	return OrderEvidence{State: OrderUnknown, Cause: cause}
 }
 
-// ClassifyOrders turns what PostgreSQL holds for a reservation into P
-// (protocol §2). FENCED and REJECTED count whatever scope they name, since no
-// order can be created under that id. userID may be empty when the
-// reservation's hash is gone: then only the scope is compared.
+// ClassifyOrders turns a reservation's claim and orders into evidence. FENCED and REJECTED count
+// whatever scope they name, since no order can be created under that id. If the hash is gone,
+// userID is empty and only the scope is compared.
 func ClassifyOrders(s Scope, userID string, record Record) OrderEvidence {
 	if cause := record.contradiction(s, userID); cause != "" {
 		e := OrderEvidence{State: OrderContradictory, Cause: cause}
@@ -126,7 +125,7 @@ func ClassifyOrders(s Scope, userID string, record Record) OrderEvidence {
 	}
 }
 
-// contradiction names what excludes each other in the record, or is empty.
+// contradiction returns the cause if claim and orders do not fit together, or "".
 func (record Record) contradiction(s Scope, userID string) string {
 	claim, orders := record.Claim, record.Orders
 	ordered := claim != nil && claim.Outcome == OutcomeOrder
@@ -170,7 +169,7 @@ func (c Claim) belongs(s Scope, userID string) bool {
 	return sameScope(s, c.ActivityID, c.SKUID, c.Version, c.Bucket) && (userID == "" || c.UserID == "" || c.UserID == userID)
 }
 
-// sameScope compares what a row names with s; what it leaves out is no difference.
+// sameScope reports whether a row belongs to s. Columns that the row lacks match anything.
 func sameScope(s Scope, activityID, skuID string, version, bucket int64) bool {
 	return (activityID == "" || activityID == s.ActivityID) &&
 		(skuID == "" || skuID == s.SKUID) &&
@@ -178,7 +177,7 @@ func sameScope(s Scope, activityID, skuID string, version, bucket int64) bool {
 		(bucket < 0 || bucket == s.Bucket)
 }
 
-// MessageState is M of protocol §2: what RocketMQ knows of a message.
+// MessageState is what RocketMQ knows of a message.
 type MessageState string
 
 // The states of the message side. The zero value counts as [MessageUnknown].
@@ -197,7 +196,7 @@ var messageRank = map[MessageState]int{
 	MessageDead: 3, MessageConsumed: 4, MessageAbsent: 5,
 }
 
-// MessageEvidence is M.
+// MessageEvidence is a [MessageState] with its details.
 type MessageEvidence struct {
 	State   MessageState
 	SinceMS int64  // DEAD: the store time of the dead-letter record, on the broker's clock
@@ -205,9 +204,8 @@ type MessageEvidence struct {
 	Detail  string // for people: broker, queue, offset
 }
 
-// Stronger is the one of two copies' evidence that counts (protocol §2): the
-// first of UNKNOWN, PENDING, RETRYING, DEAD, CONSUMED, ABSENT. Of two dead
-// copies the younger counts.
+// Stronger picks between the evidence of two copies of a message. The order is UNKNOWN, PENDING,
+// RETRYING, DEAD, CONSUMED, ABSENT. Of two dead copies the younger wins.
 func (e MessageEvidence) Stronger(other MessageEvidence) MessageEvidence {
 	a, b := messageRank[e.State], messageRank[other.State]
 	if b < a || (a == b && other.SinceMS > e.SinceMS) {

@@ -1,7 +1,6 @@
 package reservation
 
-// FenceRequest asks for a reservation to be fenced: no order can be created
-// under its id afterwards (protocol §1).
+// FenceRequest asks that no order can be created for a reservation any more.
 type FenceRequest struct {
 	ID    string
 	Scope Scope

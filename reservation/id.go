@@ -18,11 +18,11 @@ var (
 	messageIDPattern = regexp.MustCompile(`^[A-Za-z0-9_:-]{1,128}$`)
 )
 
-// ErrInvalidID says that a string is not an identifier of the contract.
+// ErrInvalidID means that a string is not an identifier of the contract.
 var ErrInvalidID = errors.New("identifiers are 1 to 128 of A-Z a-z 0-9 _ -")
 
 // ValidateID checks an identifier: it becomes part of Redis keys and of
-// |-separated values, so nothing else may pass (spec §2).
+// |-separated values, so nothing else may pass.
 func ValidateID(id string) error {
 	if !idPattern.MatchString(id) {
 		return fmt.Errorf("%.140q: %w", id, ErrInvalidID)

@@ -5,13 +5,13 @@ import (
 	"hash/fnv"
 )
 
-// RequestShards is the number of request-result hashes of a scope (spec §2).
+// RequestShards is the number of request-result hashes of a scope.
 const RequestShards = 256
 
 // Index names one of the two ZSets through which the daemon finds reservations.
 type Index string
 
-// The two indexes of a scope (spec §2).
+// The two indexes of a scope.
 const (
 	// SendPending holds reservations whose message is still to be sent, or
 	// whose send has an unknown outcome, by next_retry_at_ms.
@@ -58,19 +58,18 @@ func (s Scope) RequestKey(requestID string) string {
 // EventsChannel is the Pub/Sub channel of sell-out and restock notices.
 func (s Scope) EventsChannel() string { return s.key("events") }
 
-// Payloads on a scope's events channel (spec §5).
+// Payloads on a scope's events channel.
 const (
 	NoticeSoldOut   = "soldout"   // from the gateway that took the last unit
 	NoticeAvailable = "available" // from the daemon, when units came free
 )
 
-// CurrentVersionKey names the activity version in force. Only the control
-// plane touches it.
+// CurrentVersionKey holds the version of the activity that is on sale.
 func CurrentVersionKey(activityID string) string {
 	return "seckill:activity:" + activityID + ":current_version"
 }
 
-// RequestShard is FNV-1a-32(request_id) mod 256 (spec §2).
+// RequestShard is FNV-1a-32(request_id) mod 256.
 func RequestShard(requestID string) int {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(requestID)) // hash.Hash never returns an error

@@ -1,16 +1,15 @@
 package reservation
 
-// MessageQuery asks RocketMQ for the message of one reservation (protocol §2).
+// MessageQuery asks RocketMQ for the message of one reservation.
 type MessageQuery struct {
 	MessageID    string
 	ReservedAtMS int64  // no copy was stored before it
-	Sends        int64  // copies that there may be: a position counts only if it is one
+	Sends        int64  // how many copies may exist; Position is trusted only if this is 1
 	Position     string // mq_position of the acknowledged send, or empty
 }
 
-// MessageQuery is the query for the reservation's message. The gateway records no
-// send of its own, so one is counted for it: with a send of the daemon's there may
-// be two copies, and the position is that of the last.
+// MessageQuery returns the query for the reservation's message. The gateway does not record its
+// own send, so one is added for it.
 func (r Reservation) MessageQuery() MessageQuery {
 	return MessageQuery{
 		MessageID: r.MessageID, ReservedAtMS: r.ReservedAtMS,

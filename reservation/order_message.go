@@ -8,9 +8,7 @@ import (
 // orderSchemaVersion is the body's schema_version.
 const orderSchemaVersion = 1
 
-// OrderMessage is the body of an order message (interface §3): ids are strings,
-// versions, buckets and times numbers. Gateway and daemon send the same body
-// for the same reservation.
+// OrderMessage is the body of an order message. Gateway and daemon send the same one.
 type OrderMessage struct {
 	SchemaVersion   int    `json:"schema_version"`
 	MessageID       string `json:"message_id"`

@@ -21,7 +21,7 @@ const (
 	UnsentRelease      = "release" // once expired, treat as ENQUEUED
 )
 
-// Policy holds the choices that protocol §3 leaves to an operator.
+// Policy holds the choices that the decision table leaves to an operator.
 type Policy struct {
 	SendGrace       time.Duration // a RESERVED younger than this belongs to its gateway
 	Settle          time.Duration // an absence counts this long after the last send attempt
@@ -38,7 +38,7 @@ type Policy struct {
 	BackoffMax      time.Duration // longest wait
 }
 
-// DefaultPolicy is the policy of interface §2 and protocol §3.
+// DefaultPolicy is the policy of the default settings.
 func DefaultPolicy() Policy {
 	return Policy{
 		SendGrace:       3 * time.Second,
@@ -94,10 +94,8 @@ func (p Policy) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Backoff is the wait before the attempt'th look at a member: doubling from
-// BackoffMin to BackoffMax, spread over its upper half. The spread is derived
-// from the member, not drawn, so that a decision stays a function of its input
-// while members that became due together still drift apart.
+// Backoff is how long a member waits after so many attempts. It doubles from BackoffMin to
+// BackoffMax, with jitter. The jitter is a hash of the id, so that decisions stay repeatable.
 func (p Policy) Backoff(id string, attempt int64) time.Duration {
 	wait := p.BackoffMin
 	for i := int64(0); i < attempt && wait < p.BackoffMax; i++ {

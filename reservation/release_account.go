@@ -1,10 +1,10 @@
 package reservation
 
-// ReleaseAccount sets what a scope has released against what Redis can still name.
+// ReleaseAccount compares a scope's count of releases with the released reservations found.
 type ReleaseAccount struct {
 	Total    int64 // released_total
 	Found    int64 // reservations that are RELEASED
-	Restored int64 // those that were, until an operator restored them for their order
+	Restored int64 // released ones that an operator restored for their order
 	// Vanished were accepted and have neither a hash nor an index member. They are
 	// listed only if releases are missing.
 	Vanished []Vanished

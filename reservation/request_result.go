@@ -7,10 +7,9 @@ import (
 	"strings"
 )
 
-// RequestResult is a field of a request shard: what a request was answered
-// (spec §2). It is kept for as long as the scope is.
+// RequestResult is the answer that a request was given. It is kept as long as the scope.
 type RequestResult struct {
-	Code          int64  // 0 or 10 to 15 (spec §4)
+	Code          int64  // 0 or 10 to 15
 	ReservationID string // for codes 0 and 10
 	Remaining     int64  // −1: not known
 	Status        string // the code's name, QUEUED, or the status that a rebuilt result had
@@ -26,18 +25,15 @@ const (
 	requestResultParts = 5
 )
 
-// ParseRequestResult reads `code|reservation_id|remaining|status|user_id`. An
-// error says that reserve.lua does not replay the value, but calls it
-// CORRUPTED_REQUEST_RESULT, or never finds its owner; it does not show the user.
+// ParseRequestResult reads `code|reservation_id|remaining|status|user_id`. An error means that
+// reserve.lua would not replay the value. It never contains the user id.
 //
-// restore.lua and adopt_orphan.lua look at code, reservation and user alone.
-// Where the rest is wrong, these three are there beside the error, so that a
-// reservation is not overlooked for the sake of a number that nobody needs. Where
-// they cannot be told, nothing is.
+// Code, reservation and user are returned even with an error, if they can be read. restore.lua and
+// adopt_orphan.lua read only those, so a wrong number must not hide a reservation.
 func ParseRequestResult(value string) (RequestResult, error) {
 	parts := strings.Split(value, "|")
 	if len(parts) != requestResultParts {
-		return RequestResult{}, noResult(value, fmt.Errorf("it has not %d parts", requestResultParts))
+		return RequestResult{}, noResult(value, fmt.Errorf("want %d parts", requestResultParts))
 	}
 	code, err := ParseNumber(parts[0])
 	if err != nil {
@@ -70,22 +66,20 @@ func checkNamed(code int64, reservationID string) error {
 	}
 }
 
-// checkWords: a status that reserve.lua replays, and somebody to replay it to.
 func checkWords(status, userID string) error {
 	if status == "" || strings.Trim(status, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_") != "" {
-		return errors.New("status: not of capitals")
+		return errors.New("status: want capital letters")
 	}
-	if ValidateID(userID) != nil { // whose text would show it
+	if ValidateID(userID) != nil { // its error would show the user id
 		return fmt.Errorf("user_id: %w", ErrInvalidID)
 	}
 	return nil
 }
 
-// Accepted says whether the request made ReservationID, also where the rest of
-// its result is wrong.
+// Accepted reports whether the request created ReservationID.
 func (r RequestResult) Accepted() bool { return r.Code == resultAccepted && r.ReservationID != "" }
 
-// Accepts says whether the request made the reservation.
+// Accepts reports whether the request made the reservation.
 func (r RequestResult) Accepts(reservationID string) bool {
 	return r.Accepted() && r.ReservationID == reservationID
 }
@@ -106,8 +100,7 @@ func noResult(value string, why error) error {
 	return fmt.Errorf("%.80q is no request result: %w", RequestResultWithoutUser(value), why)
 }
 
-// RequestResultWithoutUser is a value as it may be shown: without what stands in
-// the place of the user id and behind it.
+// RequestResultWithoutUser masks the user id in a value, so that it can be shown.
 func RequestResultWithoutUser(value string) string {
 	parts := strings.SplitN(value, "|", requestResultParts)
 	if len(parts) == requestResultParts {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// Reservation is a reservation's hash in Redis (spec §2). A field that is not
+// Reservation is a reservation's hash in Redis. A field that is not
 // set is the zero value. Times are milliseconds since 1970 on the clock of the
 // scope's own Redis node.
 type Reservation struct {
@@ -62,11 +62,9 @@ func (e *MalformedError) Error() string {
 	return e.Cause + ": " + e.Field
 }
 
-// Parse reads the hash of the member id of scope s. What could be read is
-// returned beside a [*MalformedError]. A field is absent until it is set; an
-// empty text is absent, an empty number is malformed. A hash that names
-// another scope than its key does is malformed too: nothing may be counted
-// against either.
+// Parse reads the hash of reservation id in scope s. With a [*MalformedError] it still returns
+// what it could read. A hash that names another scope than its key is malformed, so that it counts
+// against neither.
 func Parse(s Scope, id string, fields map[string]string) (Reservation, error) {
 	r := Reservation{
 		ID: fields["reservation_id"], RequestID: fields["request_id"], MessageID: fields["message_id"],
@@ -81,7 +79,7 @@ func Parse(s Scope, id string, fields map[string]string) (Reservation, error) {
 	return r, nil
 }
 
-// readNumbers fills in the numbers and reports the first that is none.
+// readNumbers fills in the numbers and reports the first field that is not a number.
 func readNumbers(r *Reservation, fields map[string]string) (malformed *MalformedError) {
 	for _, n := range []struct {
 		field string
@@ -120,8 +118,7 @@ func (r Reservation) checkTexts(id string) *MalformedError {
 	if r.ID != id {
 		return &MalformedError{"id_mismatch", "reservation_id"}
 	}
-	// An id of other characters cannot be asked for in PostgreSQL, and would
-	// take the evidence of its whole page with it.
+	// PostgreSQL may refuse other characters, which would fail the query for the whole page.
 	if ValidateID(id) != nil {
 		return &MalformedError{"invalid_id", "reservation_id"}
 	}
@@ -176,8 +173,8 @@ func ParseNumber(text string) (int64, error) {
 	return n, nil
 }
 
-// LastAttemptMS is the latest time at which a send of the message may have
-// begun (protocol §2): an absence counts only once settle has passed since.
+// LastAttemptMS is the latest time at which a send may have begun. A message counts as absent only
+// once Policy.Settle has passed since then.
 func (r Reservation) LastAttemptMS() int64 {
 	last := max(r.LastSentAtMS, r.ReservedAtMS)
 	if r.Status == StatusSendUnknown || r.Status == StatusEnqueued {
@@ -186,8 +183,7 @@ func (r Reservation) LastAttemptMS() int64 {
 	return last
 }
 
-// Member is one reservation as a worker met it: what its scope's indexes and
-// its hash showed in one round trip.
+// Member is a reservation's hash and index entries, read in one round trip.
 type Member struct {
 	Scope       Scope
 	ID          string // the member of the index, the reservation_id it stands for

@@ -6,12 +6,11 @@ import (
 	"strconv"
 )
 
-// MaxNumber is the first integer that a version, a bucket or any number in
-// Redis may not reach: Lua's numbers are doubles, exact below 2^53.
+// MaxNumber is the exclusive limit of every number in Redis: Lua's doubles are exact below 2^53.
 const MaxNumber = int64(1) << 53
 
-// Scope is one stock bucket: the unit that owns a stock counter, a hash tag
-// and therefore one Redis slot (spec §2).
+// Scope is one stock bucket. It has its own stock counter and hash tag, and so lives in one Redis
+// slot.
 type Scope struct {
 	ActivityID string
 	SKUID      string

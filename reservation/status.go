@@ -2,7 +2,7 @@ package reservation
 
 import "slices"
 
-// Status is a reservation's place in the state machine (spec §3).
+// Status is a reservation's place in the state machine.
 type Status string
 
 // The statuses of a reservation.
@@ -22,9 +22,8 @@ var Statuses = []Status{
 	StatusReleasePending, StatusOrderCreated, StatusReleased,
 }
 
-// transitions are those that transition.lua makes. Two more edges exist for
-// the scripts named in spec §3 alone: compensate.lua to RELEASED and
-// confirm.lua to ORDER_CREATED, both from REJECTED and RELEASE_PENDING.
+// transitions are those of transition.lua. REJECTED and RELEASE_PENDING also lead to RELEASED by
+// compensate.lua, and to ORDER_CREATED by confirm.lua.
 var transitions = map[Status][]Status{
 	StatusReserved:    {StatusSendUnknown, StatusEnqueued, StatusReleasePending},
 	StatusSendUnknown: {StatusEnqueued, StatusReleasePending},
@@ -32,21 +31,21 @@ var transitions = map[Status][]Status{
 	StatusRejected:    {StatusReleasePending},
 }
 
-// Known says whether s is one of the contract's statuses.
+// Known reports whether s is one of the contract's statuses.
 func (s Status) Known() bool {
 	return s.Unsent() || s == StatusEnqueued || s.Releasing() || s.Terminal()
 }
 
-// Terminal says whether no daemon or consumer leaves s again.
+// Terminal reports whether s is final.
 func (s Status) Terminal() bool { return s == StatusOrderCreated || s == StatusReleased }
 
-// Releasing says whether s is compensated once the claim in PostgreSQL allows it.
+// Releasing reports whether s is compensated once the claim in PostgreSQL allows it.
 func (s Status) Releasing() bool { return s == StatusRejected || s == StatusReleasePending }
 
-// Unsent says whether nothing yet shows that the order message was stored.
+// Unsent reports whether nothing yet shows that the order message was stored.
 func (s Status) Unsent() bool { return s == StatusReserved || s == StatusSendUnknown }
 
-// CanTransition says whether transition.lua moves a reservation from one
+// CanTransition reports whether transition.lua moves a reservation from one
 // status to another. The same status is not a transition.
 func CanTransition(from, to Status) bool {
 	return slices.Contains(transitions[from], to)

@@ -67,7 +67,7 @@ func BucketOf(activityID, skuID, userID string, buckets int64) int64 {
 }
 
 // Allocation is the initial stock of each bucket: total/buckets, the first
-// total mod buckets get one more (spec §2).
+// total mod buckets get one more.
 func Allocation(total, buckets int64) []int64 {
 	if buckets < 1 {
 		buckets = 1

@@ -10,14 +10,13 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Books are a version's buckets and pairs as one round read them. Each bucket
-// is of one instant of its own, which is enough for the sums: every script keeps
-// stock and markers of its own slot in step.
+// Books are a version's stocks and markers. Each bucket is read at its own instant. That is enough
+// for the sums, because a script changes a bucket's stock and marker together.
 type Books struct {
 	Version Version
 	Buckets map[int64]Reading
 
-	problem error // why they are not to be judged, beyond what the readings say
+	problem error // the journal could not be read, or kept changing
 }
 
 // Queries ask for every bucket of the version, with the markers of its side of
@@ -35,7 +34,7 @@ func (v Version) Queries() []Query {
 	return queries
 }
 
-// Keep makes books of the replies to the version's queries.
+// Keep turns the replies to [Version.Queries] into books.
 func (v Version) Keep(readings []Reading) Books {
 	b := Books{Version: v, Buckets: make(map[int64]Reading, len(v.Buckets))}
 	for i, r := range readings {
@@ -49,9 +48,8 @@ func (v Version) Keep(readings []Reading) Books {
 	return b
 }
 
-// giveUp reads a lost bucket as its registration and the journal have it, so that
-// the other buckets' sums can still be judged. Its side of what is finished was as
-// large as the other one; of its side of what is not, nothing is known.
+// giveUp fills in a lost bucket from registry and journal, so that the sums of the others can
+// still be checked. For a finished transfer, its marker is assumed to equal the other side's.
 func (b Books) giveUp(bucket int64) {
 	r := b.Buckets[bucket]
 	r.State, r.Markers = StateGivenUp, map[string]Marker{}
@@ -70,16 +68,13 @@ func (b Books) giveUp(bucket int64) {
 	b.Buckets[bucket] = r
 }
 
-// ErrUnreadable says that not all of a version could be read: nothing is
-// concluded of it.
+// ErrUnreadable means that part of a version could not be read, so nothing is concluded.
 var ErrUnreadable = errors.New("not every bucket of the version could be read")
 
-// ErrContradictory says that what a bucket holds of a transfer cannot be what a
-// script wrote.
+// ErrContradictory means that a bucket holds a marker that no script would have written.
 var ErrContradictory = errors.New("a transfer's marker contradicts its journal row")
 
-// ErrMoving says that transfers were journalled while a version was read, each
-// time anew: the next read sees it whole.
+// ErrMoving means that the journal changed during every attempt to read a version.
 var ErrMoving = errors.New("transfers were journalled while their version was read")
 
 // Reader reads versions with the markers of their transfers.
@@ -88,13 +83,11 @@ type Reader struct {
 	Stocks  Stocks
 }
 
-// readings is how often a version is read whose journal changes meanwhile.
 const maxRereads = 3
 
-// Books reads versions from the journal as it was listed. A transfer that was
-// journalled since may be in the stocks and not among the markers: where the sums
-// do not hold, the journal is read again, and the version too if it has changed. A
-// row is committed before its first leg, so a difference that is left is one.
+// Books reads stocks and markers of the versions. A transfer that began after they were listed
+// shows in the stocks but not in the markers. So a version whose sums do not hold is listed and
+// read again. Rows are committed before units move, so a difference that remains is real.
 func (r Reader) Books(ctx context.Context, versions []Version) []Books {
 	all := r.read(ctx, versions)
 	for i, b := range all {
@@ -119,7 +112,7 @@ func (r Reader) read(ctx context.Context, versions []Version) []Books {
 	return all
 }
 
-// settle reads a version whose sums do not hold until its journal stands still.
+// reread reads a version again until its sums hold or its journal has stopped changing.
 func (r Reader) reread(ctx context.Context, b Books) Books {
 	sameID := func(x, y Transfer) bool { return x.ID == y.ID }
 	for range maxRereads {
@@ -139,8 +132,8 @@ func (r Reader) reread(ctx context.Context, b Books) Books {
 	return b
 }
 
-// Check says whether the books can be judged at all: errors are
-// [ErrUnreadable] and [ErrMoving], or [ErrContradictory] where no retry helps.
+// Check returns why the books cannot be used: [ErrUnreadable], [ErrMoving] or, where no retry
+// helps, [ErrContradictory].
 func (b Books) Check() error {
 	if b.problem != nil {
 		return b.problem
@@ -171,7 +164,7 @@ func (b Books) Check() error {
 	return nil
 }
 
-// Over says whether the version's retention has passed by the clock of one of its
+// Over reports whether the version's retention has passed by the clock of one of its
 // nodes: its keys are gone by design.
 func (b Books) Over() bool {
 	for _, r := range b.Buckets {
@@ -234,8 +227,7 @@ func (b Books) Expected(bucket int64) int64 {
 	return initial
 }
 
-// Idle is for how long a pair has not changed, by the clocks of its nodes and of
-// PostgreSQL.
+// Idle is how long a pair has been unchanged, by the clocks of its nodes and of PostgreSQL.
 func (b Books) Idle(p Pair) time.Duration {
 	idle := b.Version.ReadAt.Sub(p.Transfer.UpdatedAt)
 	for _, side := range []struct {
@@ -254,12 +246,12 @@ func (b Books) Unequal() []Pair {
 	return slices.DeleteFunc(b.Pairs(), func(p Pair) bool { return p.InTransit() == 0 })
 }
 
-// settled says whether every pair is equal and none is still to be begun.
+// settled reports whether every pair is equal and none is still to be begun.
 func (b Books) settled() bool {
 	return !slices.ContainsFunc(b.Pairs(), func(p Pair) bool { return p.InTransit() != 0 || p.Transfer.Open() })
 }
 
-// first is the scope that tasks about the version as a whole are named by.
+// first is the scope under which tasks about the whole version are filed.
 func (v Version) first() reservation.Scope {
 	if len(v.Buckets) == 0 {
 		return v.Key.Scope(0)

@@ -11,19 +11,16 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Filler gives a bucket the units that its own orders lack and other buckets of
-// the version have (protocol §4: a DEFICIT may be filled by a planned transfer).
+// Filler moves units to a bucket that has more orders than units.
 type Filler struct {
 	Planner *Planner
 	Worker  *Worker
 	Actor   string
 }
 
-// FinishTransfers drives the transfers of the versions that the scopes are
-// buckets of. With fill it also helps pairs whose units are in both buckets while
-// both are sold out: the unit too many has been sold there, and the one that is
-// left over for it is in a third bucket. It is moved to the donor, which then
-// makes up for its leg.
+// FinishTransfers drives the transfers of the scopes' versions. With fill, it also helps a pair
+// whose units are in both buckets while both are sold out. The spare unit is then in a third
+// bucket, and is moved to the donor.
 func (f *Filler) FinishTransfers(ctx context.Context, scopes []reservation.Scope, fill bool) error {
 	var errs []error
 	done := map[Key]bool{}
@@ -55,9 +52,8 @@ func (f *Filler) finish(ctx context.Context, key Key, fill bool) error {
 	return nil
 }
 
-// FillDeficit plans transfers of so many units to a bucket, from those that have
-// most available, and drives them. It returns how many units came in, which may
-// be fewer: other buckets may have none, need theirs, or be held.
+// FillDeficit moves up to so many units to a bucket, from those that have the most. It returns how
+// many arrived.
 func (f *Filler) FillDeficit(ctx context.Context, scope reservation.Scope, units int64) (int64, error) {
 	key := KeyOf(scope)
 	probe := Request{Key: key, Receiver: scope.Bucket, Reason: ReasonDeficit, Actor: f.Actor}
@@ -107,7 +103,6 @@ func donors(b Books, receiver int64) []int64 {
 	return ids
 }
 
-// came is how many units the transfers brought.
 func (f *Filler) unitsReceived(ctx context.Context, r Request, planned []string) (int64, error) {
 	books, err := f.Planner.open(ctx, r)
 	if err != nil {
@@ -120,15 +115,15 @@ func (f *Filler) unitsReceived(ctx context.Context, r Request, planned []string)
 	return units, nil
 }
 
-// deficitByHand stands before the reason of a person whose transfer fills a deficit.
+// deficitByHand is put before the reason when a person's transfer fills a deficit.
 const deficitByHand = ReasonDeficit + ": "
 
-// fillsDeficit says whether the units are for orders that exist, and not for sale.
+// fillsDeficit reports whether the units are for orders that exist, and not for sale.
 func (t Transfer) fillsDeficit() bool {
 	return t.Reason == ReasonDeficit || strings.HasPrefix(t.Reason, deficitByHand)
 }
 
-// receiverLacks says whether the receiver's orders need all the units of a request,
+// receiverLacks reports whether the receiver's orders need all the units of a request,
 // beyond those that it has.
 func (p *Planner) receiverLacks(ctx context.Context, r Request, b Books) (bool, error) {
 	receiver := b.Buckets[r.Receiver]
@@ -137,7 +132,7 @@ func (p *Planner) receiverLacks(ctx context.Context, r Request, b Books) (bool, 
 	}
 	d := p.Drift.Deviations(ctx, []reservation.Scope{r.Key.Scope(r.Receiver)})[0]
 	if d.Err != nil {
-		return false, fmt.Errorf("whether the receiver's orders lack units is not known: %w", d.Err)
+		return false, fmt.Errorf("cannot tell whether the receiver's orders lack units: %w", d.Err)
 	}
 	return -d.Units-receiver.Available >= r.Amount, nil
 }

@@ -1,19 +1,15 @@
-// Package transfer moves units of stock between the buckets of one version,
-// and drives every such move to its end (protocol §4, transfer).
+// Package transfer moves units between the buckets of one version. See docs/transfers.md.
 //
-// # Why it takes more than two idempotent calls
+// # Markers
 //
-// The buckets are in two slots, and no script covers both. Either slot may be
-// rolled back by a failover to any earlier write, a stale instance may run a leg
-// at any later time, and both legs may be run again. A transfer that remembers
-// "OUT done, IN done" and closes its row then loses units or has them twice: what
-// it noted is not what the slots hold.
+// Two buckets live in two Redis slots, and no script covers both. A failover may undo either
+// leg, and a stale instance may run one at any later time. A journal that only noted "OUT done,
+// IN done" would then lose units or count them twice.
 //
-// Here each slot remembers how many units it moved, in the marker transfer:<id>,
-// changed together with the stock by one script. Targets are absolute, so that a
-// leg that is run again, or late, moves nothing twice. And no row is closed for
-// good: whatever a failover took back shows as a pair of markers that are not
-// equal, and is made equal again.
+// So each bucket records how many units it has moved, in the marker transfer:<id>. One script
+// changes marker and stock together. Targets are absolute, so a repeated leg moves nothing.
+// No row is closed for good: whatever a failover undid shows as two unequal markers, and [Next]
+// makes them equal again.
 //
 //	           journal row committed first, then OUT whole
 //	PLANNED ─────────────────────────────────────────────▶ OUT
@@ -26,26 +22,14 @@
 //	out > in:  IN raise to out                               ▲
 //	in > out:  OUT partial towards in, then IN lower to out ─┘
 //
-// A row says what was seen last; the markers say what is. [Next] decides from
-// the markers alone what is to be done, and every round reads them anew.
+// # The sum
 //
-// # What holds
+// Σ initial + Σ (out − in) = allocated. This holds whenever each bucket is read, as long as its
+// stock and markers are read together. If it does not, something else changed the stock. Then
+// nothing is moved, and the task transfer_conflict asks a person.
 //
-// Σ initial over the buckets − allocated = Σ (in − out) over the pairs, read from
-// the markers. Each script keeps the two sides of its own slot equal, so the sum
-// holds whatever the moment at which each slot is read, as long as stock and
-// markers of one slot are read together. While it does not hold somebody else
-// changed the stock: nothing is moved and a person is asked (transfer_conflict).
+// # Who plans transfers
 //
-// Units between the legs are sellable nowhere. Units that are in both buckets, in
-// after the donor's slot was rolled back, are taken back from the donor first and
-// from the receiver if it has none; what was sold by then is waited for.
-//
-// # Who plans
-//
-// A person (`reconciler transfer create`), a reconciliation that finds an order
-// for which its bucket has no unit left (FillDeficit), and the rebalancer, which
-// gives sold-out buckets that are still asked for a share of what others have
-// left. No OUT is planned from a bucket whose reservations are fewer than the
-// orders and reservations that need them: its units are needed there.
+// A person ([Planner]), a repair that finds an order without a unit ([Filler]), and the
+// [Rebalancer]. None of them takes units that the donor's own orders need.
 package transfer

@@ -26,7 +26,7 @@ type mortal struct {
 	dead   bool
 }
 
-// call says whether the call is made, and whether its answer arrives.
+// call reports whether the call is made, and whether its answer arrives.
 func (m *mortal) call() (made, answered bool) {
 	if m.dead {
 		return false, false

@@ -16,7 +16,7 @@ const (
 	TopUp  Verb = "top_up" // OUT partial towards in: the donor's leg was undone
 	Raise  Verb = "raise"  // IN raise to out: the receiver's leg is due, or was undone
 	Lower  Verb = "lower"  // IN lower to out: the donor has no unit left to take
-	Cancel Verb = "cancel" // nothing moved, and it is not to be begun
+	Cancel Verb = "cancel" // nothing has moved, and nothing will
 	Wait   Verb = "wait"   // nothing can be done now
 	Strand Verb = "strand" // a bucket was given up with units on their way: a person is told, and it ends
 )
@@ -62,9 +62,8 @@ func (s Step) Move(t Transfer) (Move, bool) {
 	}
 }
 
-// Next decides what is to be done for a pair (protocol §4, transfer). It reads
-// nothing: the same pair always gets the same answer. The caller has made sure
-// that the sums of the version hold.
+// Next decides the next step for a pair from its markers alone. The caller has checked that the
+// sums of the version hold.
 func Next(p Pair) Step {
 	out, in := p.Out().Amount, p.In().Amount
 	var s Step
@@ -99,8 +98,8 @@ func takeBack(p Pair, out, in int64) Step {
 	}
 }
 
-// givenUp: of one side nothing is known any more. The other one is left as it is:
-// to raise or lower it by a guess could make units, or take some that are sold.
+// givenUp: one side's marker is lost. The other side is left alone, because a guess could create
+// units or take sold ones.
 func givenUp(p Pair, out, in int64) Step {
 	t, units := p.Transfer, out
 	if p.Donor.State == StateGivenUp {
@@ -133,7 +132,7 @@ func unmoved(p Pair) Step {
 	}
 }
 
-// takesPart says whether a transfer may begin with a bucket in this state. Units that
+// takesPart reports whether a transfer may begin with a bucket in this state. Units that
 // fill a deficit go to orders that exist. Nothing is sold by that, so CLOSED allows it.
 func takesPart(state string, fillsDeficit bool) bool {
 	return state == reservation.ScopeActive || state == reservation.ScopePaused || state == reservation.ScopeClosed && fillsDeficit

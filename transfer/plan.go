@@ -47,14 +47,12 @@ type Planner struct {
 	Drift   Drift
 }
 
-// Plan journals the transfer that is asked for. What it returns besides are
-// warnings. A [*RefusedError] says that nothing was journalled, and why.
+// Plan puts a transfer into the journal and returns warnings, or a [*RefusedError].
 func (p *Planner) Plan(ctx context.Context, r Request) (Transfer, []string, error) {
 	return p.plan(ctx, r, false)
 }
 
-// plan is Plan. A caller that has met the receiver's deficit itself says so by knownDeficit.
-// It is then given fewer units if the donor cannot spare all.
+// plan is Plan. With knownDeficit it settles for fewer units if the donor cannot spare all.
 func (p *Planner) plan(ctx context.Context, r Request, knownDeficit bool) (Transfer, []string, error) {
 	t, warnings, err := p.propose(ctx, r, knownDeficit)
 	if err != nil {
@@ -98,7 +96,6 @@ func (p *Planner) propose(ctx context.Context, r Request, knownDeficit bool) (Tr
 	return r.transfer(), warnings, nil
 }
 
-// transfer is the row of the request.
 func (r Request) transfer() Transfer {
 	now := time.Now().UTC()
 	return Transfer{
@@ -123,7 +120,7 @@ func (p *Planner) open(ctx context.Context, r Request) (Books, error) {
 	return Reader{p.Journal, p.Stocks}.Books(ctx, versions)[0], nil
 }
 
-// check says whether the transfer may be planned, as far as the books tell.
+// check reports whether the transfer may be planned, as far as the books tell.
 func (r Request) check(b Books, fillsDeficit bool) error {
 	switch {
 	case b.Version.Count < 2:
@@ -175,13 +172,13 @@ func (b Books) bucket(id int64) (registered Bucket, transfers int) {
 	return registered, transfers
 }
 
-// spares is how many of the request's units the donor's own orders do not need. Fewer
-// than all are a refusal, unless a part will do.
+// spares returns how many of the requested units the donor can spare. It refuses if that is not
+// all of them, unless partWillDo.
 func (p *Planner) spares(ctx context.Context, r Request, b Books, partWillDo bool) (int64, error) {
 	d := p.Drift.Deviations(ctx, []reservation.Scope{r.Key.Scope(r.Donor)})[0]
 	switch spare := d.spare(r.Amount, b.Buckets[r.Donor].Available); {
 	case d.Err != nil:
-		return 0, fmt.Errorf("whether the donor's own orders need its units is not known: %w", d.Err)
+		return 0, fmt.Errorf("cannot tell whether the donor's own orders need its units: %w", d.Err)
 	case d.Units < 0:
 		return 0, r.refuse("the donor has lost %d reservations, whose units it needs: run `reconciler reconcile --repair` first", -d.Units)
 	case spare == 0, spare < r.Amount && !partWillDo:
@@ -192,11 +189,10 @@ func (p *Planner) spares(ctx context.Context, r Request, b Books, partWillDo boo
 	}
 }
 
-// ErrMoved says that a transfer cannot be cancelled any more.
+// ErrMoved means that a transfer cannot be cancelled any more.
 var ErrMoved = errors.New("units have left the donor's bucket: a transfer is stopped only before that; move them back by another one")
 
-// Cancellable says whether a transfer may be cancelled: no OUT was seen, by the
-// journal and by the markers as they are now.
+// Cancellable returns [ErrMoved] if the journal or a marker shows that units have moved.
 func Cancellable(p Pair) error {
 	switch {
 	case p.Transfer.State == Cancelled:

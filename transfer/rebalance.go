@@ -15,13 +15,13 @@ import (
 // Limits say how a version is rebalanced.
 type Limits struct {
 	Keep     int64         // units that a donor keeps at least
-	Share    int64         // percent of what is above that which it gives in one run, 1 to 100
-	MinUnits int64         // least units of one receiver's share: fewer are not worth a transfer
+	Share    int64         // percent of the rest that it gives in one run, 1 to 100
+	MinUnits int64         // the smallest share that is worth a transfer
 	MaxUnits int64         // most units of one version in one run
 	CoolDown time.Duration // a bucket that took part in a transfer is left alone for so long
 }
 
-// Look is a version at one time, with what its buckets were asked for.
+// Look is a version's books and request counts at one time.
 type Look struct {
 	Books    Books
 	Requests map[int64]int64 // requests that each bucket has answered so far, whatever the answer
@@ -45,14 +45,12 @@ type Plan struct {
 	Moves []Request
 }
 
-// Rebalance plans what to move between two looks at a version. It is pure.
+// Rebalance plans transfers from two looks at a version. It is pure.
 //
-// A bucket gets units if it has none and was asked since the look before: users
-// keep their bucket, so that is the demand which nobody else can serve. A bucket
-// gives of what it has above its own needs: as many units as it was asked for in
-// that time, and Keep at least. It gives Share percent of that, so that a guess
-// that was wrong is made again with what is left; the last unit is given, too.
-// What is given goes to the receivers in equal parts, to those asked most first.
+// A sold-out bucket gets units if it had requests between the looks, since its users cannot buy
+// elsewhere. A donor keeps as many units as it had requests, and at least Keep. It gives Share
+// percent of the rest, rounded up, so that a wrong guess can be corrected next time. Receivers get
+// equal parts, the busiest first.
 func Rebalance(before, now Look, limits Limits, at time.Time) Plan {
 	plan := Plan{Key: now.Books.Version.Key}
 	idle := ""
@@ -106,14 +104,14 @@ func role(before, now Look, b Bucket, limits Limits, at time.Time) Role {
 	return r
 }
 
-// cooling says whether the bucket took part in a transfer a moment ago.
+// cooling reports whether the bucket took part in a transfer a moment ago.
 func (l Look) cooling(bucket int64, pause time.Duration, at time.Time) bool {
 	return slices.ContainsFunc(l.Books.Version.Transfers, func(t Transfer) bool {
 		return (t.Donor == bucket || t.Receiver == bucket) && at.Sub(t.CreatedAt) < pause
 	})
 }
 
-// share deals what is given out to those that want it.
+// share divides the donors' offers among the receivers.
 func (p *Plan) share(limits Limits) {
 	var givers, takers []*Role
 	var given int64
@@ -185,9 +183,8 @@ const (
 	DoneKept    = "kept"    // moves that were not planned after all: the donor needs its units
 )
 
-// Looks reads the running versions that the filter selects and in which there is
-// something to rebalance: a bucket without units beside one that has some, or one that
-// cannot be read.
+// Looks reads the selected versions that are on sale. It returns those with a sold-out bucket
+// beside one that has units, and those that could not be read.
 func (r *Rebalancer) Looks(ctx context.Context, f Filter) ([]Look, error) {
 	f.Several = true
 	versions, err := r.Planner.Journal.Versions(ctx, f)
@@ -205,7 +202,7 @@ func (r *Rebalancer) Looks(ctx context.Context, f Filter) ([]Look, error) {
 	return looks, nil
 }
 
-// look asks what the buckets of a version were asked for, if it matters.
+// look counts the requests of each bucket, if the version is uneven.
 func (r *Rebalancer) look(ctx context.Context, books Books) Look {
 	v, look := books.Version, Look{Books: books, Requests: map[int64]int64{}}
 	err := books.Check()
@@ -226,7 +223,7 @@ func (r *Rebalancer) look(ctx context.Context, books Books) Look {
 	return look
 }
 
-// uneven says whether one bucket has no unit and another has some.
+// uneven reports whether one bucket has no unit and another has some.
 func uneven(b Books) bool {
 	some, none := false, false
 	for _, r := range b.Buckets {

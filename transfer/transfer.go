@@ -9,8 +9,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// State is what a journal row says of a transfer: what was seen last, and not
-// what holds. That say the markers.
+// State is what was last seen of a transfer. Only the markers say what is true now.
 type State string
 
 // The states of a journal row.
@@ -33,7 +32,7 @@ type Transfer struct {
 	Key       Key
 	Donor     int64 // bucket
 	Receiver  int64 // bucket
-	Amount    int64 // units; of which fewer may be left after a failover
+	Amount    int64 // units; fewer may end up moved after a failover
 	State     State
 	Reason    string
 	CreatedBy string
@@ -47,7 +46,7 @@ func (t Transfer) DonorScope() reservation.Scope { return t.Key.Scope(t.Donor) }
 // ReceiverScope is the bucket that gets.
 func (t Transfer) ReceiverScope() reservation.Scope { return t.Key.Scope(t.Receiver) }
 
-// Open says whether the row promises that something is still to be done.
+// Open reports whether the row says that work is left.
 func (t Transfer) Open() bool { return t.State == Planned || t.State == Out }
 
 // NewID is unique, sorts by time and is an identifier of the contract.
@@ -72,8 +71,8 @@ type Version struct {
 // Bucket is a registered bucket.
 type Bucket = reservation.Bucket
 
-// Filter selects versions; what is not set selects all. Versions past their
-// retention are never among them: their markers expire with everything else.
+// Filter selects versions; a field that is not set matches all. Versions past their retention are
+// never selected, since their markers have expired.
 type Filter struct {
 	ActivityID string
 	SKUID      string
@@ -87,8 +86,7 @@ func FilterOf(k Key) Filter {
 	return Filter{ActivityID: k.ActivityID, SKUID: k.SKUID, Version: &k.Version}
 }
 
-// Change is what a journal row is to say from now on. It is made only while the
-// row still says From.
+// Change moves a journal row to a new state, provided that it is still in state From.
 type Change struct {
 	ID       string
 	From, To State
@@ -105,7 +103,7 @@ type Journal interface {
 	NoteTransfers(ctx context.Context, changes []Change) error
 }
 
-// Marker is what a bucket has of a transfer.
+// Marker is a bucket's record of how many units a transfer has moved there.
 type Marker struct {
 	Leg         Leg   // "" when there is none
 	Amount      int64 // units moved so far
@@ -139,17 +137,16 @@ type Reading struct {
 	Available        int64
 	Reserved         int64
 	Markers          map[string]Marker // by transfer, every one that was asked for
-	// WrongData says what of the bucket is not the contract's: no retry helps.
+	// WrongData says which of the bucket's data breaks the contract. No retry helps.
 	WrongData string
 	Err       error // why it could not be read
 }
 
-// StateGivenUp is the State of a bucket that Redis has lost and that a person has
-// closed since. It is read as registration and journal have it: all that it was
-// given is in it, and none of that is available.
+// StateGivenUp is the state of a bucket that Redis lost and a person then closed. Its stock is
+// taken from registry and journal, and none of it is available.
 const StateGivenUp = "GIVEN_UP"
 
-// complete says whether meta and stock are there.
+// complete reports whether meta and stock are there.
 func (r Reading) complete() bool {
 	return r.Err == nil && r.State != "" && min(r.Initial, r.Available, r.Reserved) >= 0
 }
@@ -183,15 +180,15 @@ type Stocks interface {
 	ReadTransfers(ctx context.Context, queries []Query) []Reading
 	MoveUnits(ctx context.Context, moves []Move) []Outcome
 	// PublishAvailable tells gateways that units came into the buckets; best
-	// effort (spec §5).
+	// effort.
 	PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
 }
 
-// Deviation is how many units a bucket has reserved beyond what reservations
-// and orders account for; below zero they are lost, and its units are needed.
+// Deviation is a bucket's reserved units minus those that reservations and orders account for.
+// Below zero, reservations were lost and the bucket needs its units.
 type Deviation struct {
 	Units int64
-	Err   error // it could not be told
+	Err   error // it is unknown
 	// KeepBack is how many available units may be needed by orders of an unknown version.
 	KeepBack int64
 }
@@ -205,7 +202,7 @@ func (d Deviation) spare(wanted, available int64) int64 {
 	return min(wanted, max(available-d.KeepBack, 0))
 }
 
-// Drift compares buckets with their orders (protocol §5, level 2).
+// Drift compares buckets with their orders.
 type Drift interface {
 	Deviations(ctx context.Context, scopes []reservation.Scope) []Deviation
 }

@@ -17,15 +17,14 @@ const (
 	DoneToppedUp     = "topped_up"       // donors' legs that were made up for
 	DoneLowered      = "lowered"         // receivers that gave units back
 	DoneFinished     = "finished"        // pairs noted as equal
-	DoneCancelled    = "cancelled"       // rows noted as not to be begun
-	DoneStranded     = "stranded"        // transfers that ended with units on their way, which a person was told
+	DoneCancelled    = "cancelled"       // rows that were cancelled
+	DoneStranded     = "stranded"        // transfers that ended with the task transfer_stranded
 	DoneInsufficient = "insufficient"    // planned legs that found too few units
 	DoneWaiting      = pass.DoneDeferred // pairs for which nothing could be done
 	DoneConflict     = pass.DoneHalted   // versions in which nothing is moved
 )
 
-// TaskConflict asks a person about a version whose stock somebody else changed
-// while units are to be moved (protocol §4).
+// TaskConflict means that something else changed a version's stock, so its transfers wait.
 const TaskConflict = reservation.TaskTransferConflict
 
 // Causes of [TaskConflict].
@@ -34,17 +33,17 @@ const (
 	CauseMarker = "marker" // a marker is not what a script would have written
 )
 
-// TaskStranded tells a person of units that were on their way from or to a bucket
-// that was given up. They are in no bucket, and nobody brings them back.
+// TaskStranded means that units were on their way from or to a bucket that was given up. No bucket
+// of the version can sell them.
 const TaskStranded = reservation.TaskTransferStranded
 
-// Tasks takes what a person is asked for.
+// Tasks stores tasks for a person.
 type Tasks interface {
 	ReportTasks(ctx context.Context, reports []reservation.TaskReport) error
 }
 
-// Worker drives the pairs of all live versions to equality. Any number of
-// workers may run beside each other: what each does rests on absolute targets.
+// Worker makes the two markers of every transfer equal. Targets are absolute, so any number of
+// workers may run at once.
 type Worker struct {
 	Journal Journal
 	Stocks  Stocks
@@ -53,8 +52,7 @@ type Worker struct {
 	Observe pass.Observing
 }
 
-// maxRounds bounds one pass. A transfer takes three rounds: out, in, and seeing
-// that it is so.
+// maxRounds bounds one pass. A transfer takes three rounds: out, in, and a last read.
 const maxRounds = 6
 
 // Pass looks at every pair of every version within its retention.
@@ -62,8 +60,7 @@ func (w *Worker) Pass(ctx context.Context) (*pass.Tally, error) {
 	return w.Drive(ctx, Filter{Journalled: true})
 }
 
-// Drive is a pass over the versions that the filter selects. Its error joins
-// what could not be read or run; the others were driven all the same.
+// Drive is a pass over the selected versions. One that fails does not hold up the others.
 func (w *Worker) Drive(ctx context.Context, f Filter) (*pass.Tally, error) {
 	f.Journalled = true
 	tally := pass.NewTally()
@@ -111,7 +108,6 @@ func (r *round) run(ctx context.Context, f Filter) error {
 	return r.note(ctx)
 }
 
-// errSum says that the sums of a version do not hold.
 var errSum = errors.New("the initial stocks and what is in transit are not what was allocated")
 
 // judge decides for the pairs of one version, if its sums hold.
@@ -140,12 +136,12 @@ func (r *round) judge(b Books) {
 	}
 }
 
-// answered says whether every server answered: what is missing then is lost.
+// answered reports whether every server answered, in which case missing keys are really lost.
 func (b Books) answered() bool {
 	return b.problem == nil && !slices.ContainsFunc(b.Version.Buckets, func(bucket Bucket) bool { return b.Buckets[bucket.ID].Err != nil })
 }
 
-// conflict asks a person, if there is anything that is not done for it.
+// conflict opens a task if a transfer is held up by the conflict.
 func (r *round) conflict(b Books, cause string, err error) {
 	var waiting []string
 	for _, p := range b.Pairs() {
@@ -190,8 +186,8 @@ func (r *round) decide(p Pair, s Step) {
 	}
 }
 
-// tell asks a person about units that stay on their way. Only who was told of them
-// may find their rows closed: those of which nobody was told stay as they are.
+// reportStranded opens the task for stranded units. If that fails, their rows stay open, so that
+// the units are not forgotten.
 func (r *round) reportStranded(ctx context.Context) {
 	if len(r.stranded) == 0 {
 		return
@@ -201,7 +197,7 @@ func (r *round) reportStranded(ctx context.Context) {
 		told.Task(t.DonorScope(), TaskStranded, "given_up", t.ID)
 	}
 	if err := r.worker.Tasks.ReportTasks(ctx, told.Tasks()); err != nil {
-		r.tally.Failed(fmt.Errorf("tell of %d transfers with units on their way: %w", len(r.stranded), err))
+		r.tally.Failed(fmt.Errorf("report %d stranded transfers: %w", len(r.stranded), err))
 		r.changes = slices.DeleteFunc(r.changes, func(c Change) bool {
 			return slices.ContainsFunc(r.stranded, func(t Transfer) bool { return t.ID == c.ID })
 		})
@@ -210,8 +206,7 @@ func (r *round) reportStranded(ctx context.Context) {
 	r.tally.Did(DoneStranded, len(r.stranded))
 }
 
-// holdBack drops planned legs out of buckets whose units are needed there: no
-// OUT is begun from a negative deviation, or takes units that are kept back (protocol §4).
+// holdBack drops planned legs whose donor needs the units for its own orders.
 func (r *round) holdBack(ctx context.Context) {
 	var donors []reservation.Scope
 	for i, s := range r.steps {
@@ -229,7 +224,7 @@ func (r *round) holdBack(ctx context.Context) {
 		switch {
 		case d.Err != nil:
 			needed[donors[i]] = true
-			r.tally.Failed(fmt.Errorf("no unit leaves %s: whether its own orders need them is not known: %w", donors[i], d.Err))
+			r.tally.Failed(fmt.Errorf("no unit leaves %s: cannot tell whether its own orders need them: %w", donors[i], d.Err))
 		case d.Units < 0:
 			needed[donors[i]] = true
 			r.tally.Did(DoneWaiting, 1)
@@ -306,8 +301,7 @@ func (r *round) moved(p Pair, s Step, o Outcome) {
 	}
 }
 
-// note writes what was seen into the journal. The markers hold all that the
-// pairs need, so a note that is lost is made in the next pass.
+// note writes the new states into the journal. If that fails, the next pass does it.
 func (r *round) note(ctx context.Context) error {
 	if len(r.changes) == 0 {
 		return nil

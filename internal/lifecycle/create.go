@@ -20,11 +20,9 @@ func (m *Manager) Create(ctx context.Context, spec Spec, actor string) error {
 	return m.CreateAll(ctx, []Spec{spec}, actor, nil)
 }
 
-// CreateAll makes several versions, or completes those that were begun.
-// Everything is validated before anything is made. The versions of one activity
-// belong together, since it has one current version: that is raised only once
-// all of them are open. An activity that fails holds up no other; the error
-// names each. done is told each version that is open, and may be nil.
+// CreateAll creates several versions, or completes them. It validates all before it creates any.
+// An activity's current version is raised only once all its SKUs are open. One activity that fails
+// does not hold up the others. done, if not nil, is called for each open version.
 func (m *Manager) CreateAll(ctx context.Context, specs []Spec, actor string, done func(Spec)) error {
 	if err := validateAll(specs); err != nil {
 		return err
@@ -96,7 +94,7 @@ func (m *Manager) createActivity(ctx context.Context, specs []Spec, actor string
 	return m.setCurrent(ctx, current)
 }
 
-// describe is the version as the registry takes it.
+// describe returns what to register. Relative times of a version that was begun stay as they are.
 func (m *Manager) describe(ctx context.Context, spec Spec) (reservation.Version, []reservation.Bucket, error) {
 	if spec.StartsRelative || spec.EndsRelative {
 		begun, err := m.registered(ctx, spec.ID())
@@ -114,7 +112,6 @@ func (m *Manager) describe(ctx context.Context, spec Spec) (reservation.Version,
 	return version, buckets, nil
 }
 
-// registration is what is registered of the description.
 func (s Spec) registration() (reservation.Version, []reservation.Bucket) {
 	version := reservation.Version{
 		VersionID: s.ID(), Total: s.Total, Buckets: s.Buckets,
@@ -128,7 +125,7 @@ func (s Spec) registration() (reservation.Version, []reservation.Bucket) {
 	return version, buckets
 }
 
-// ConfigMissingError says that Redis lost what it once held of scopes.
+// ConfigMissingError means that Redis has lost meta or stock of confirmed scopes.
 type ConfigMissingError struct{ Scopes []reservation.Scope }
 
 func (e *ConfigMissingError) Error() string {
@@ -166,7 +163,7 @@ func (m *Manager) provision(ctx context.Context, version reservation.VersionID) 
 	for _, scope := range fresh {
 		reply, err := results[scope].Get()
 		if err == nil && reply.Code != lua.ProvisionCreated && reply.Code != lua.ProvisionSame {
-			err = fmt.Errorf("provision %s: Redis says %s: keys of this scope that somebody else made; use a new version, or `reconciler scope import`", scope, reply.Code)
+			err = fmt.Errorf("provision %s: Redis says %s: something else created keys of this scope; use a new version, or `reconciler scope import`", scope, reply.Code)
 		}
 		errs = append(errs, err)
 	}
@@ -197,10 +194,9 @@ func (m *Manager) stillThere(ctx context.Context, scopes []reservation.Scope) er
 	return nil
 }
 
-// activate opens the buckets that are PREPARED, unless a person stopped their sale:
-// running a creation again must not resume it. The registry notes only what it has as
-// PREPARED: another difference means that Redis went back, and stays to be seen
-// (state_regressed).
+// activate opens the PREPARED buckets, unless a person has stopped their sale. It updates the
+// registry only where that says PREPARED. Any other difference means that Redis went back, and
+// must stay visible as state_regressed.
 func (m *Manager) activate(ctx context.Context, version reservation.VersionID, actor string) error {
 	registered, err := m.registered(ctx, version)
 	if err != nil {
@@ -238,8 +234,8 @@ func (m *Manager) activate(ctx context.Context, version reservation.VersionID, a
 	return nil
 }
 
-// placeOrders writes their version into the claims of a SKU's orders, before the next
-// version opens. From then on nothing but Redis tells which one an order is of.
+// placeOrders writes the version into the claims of a SKU's orders before the next version opens.
+// Afterwards only Redis could tell which version an order belongs to.
 func (m *Manager) placeOrders(ctx context.Context, next reservation.VersionID) error {
 	all, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: next.ActivityID, SKUID: next.SKUID}})
 	if err != nil || !slices.ContainsFunc(all, func(s pgstore.RegisteredScope) bool { return s.Scope.Version != next.Version }) {

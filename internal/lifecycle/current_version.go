@@ -18,10 +18,9 @@ func (m *Manager) setCurrent(ctx context.Context, v reservation.Version) error {
 	return m.Registry.NoteCurrent(ctx, v.ActivityID, v.Version)
 }
 
-// KeepCurrent makes those versions current again that a failover of Redis took back:
-// gateways would look for the sale in a version that is closed. The registry notes a
-// version after Redis has it, so that one that is ahead means just that. Without change it
-// only looks. It returns what was behind, also beside an error.
+// KeepCurrent restores current_version where a failover took it back, or gateways would look for
+// the sale in a closed version. The registry is written after Redis, so it is ahead only then. It
+// returns the versions that were behind, and changes them only with change.
 func (m *Manager) KeepCurrent(ctx context.Context, change bool) (behind []reservation.Version, err error) {
 	noted, err := m.Registry.CurrentVersions(ctx, currentVersionKept)
 	if err != nil {

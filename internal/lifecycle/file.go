@@ -10,8 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// sale is a file of versions. What defaults say holds for every version that
-// does not say otherwise.
+// sale is a file of versions.
 type sale struct {
 	Defaults entry   `yaml:"defaults"`
 	Versions []entry `yaml:"versions"`
@@ -60,7 +59,6 @@ func ReadFile(r io.Reader) ([]Spec, error) {
 	return specs, errors.Join(errs...)
 }
 
-// over is the entry, with what it does not say taken from the defaults.
 func (e entry) withDefaults(d entry) entry {
 	return entry{
 		Activity: cmp.Or(e.Activity, d.Activity), SKU: cmp.Or(e.SKU, d.SKU), Version: cmp.Or(e.Version, d.Version), Total: cmp.Or(e.Total, d.Total),

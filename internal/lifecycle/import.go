@@ -14,14 +14,11 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ErrNotThere says that Redis holds nothing of a scope that is to be imported.
+// ErrNotThere means that Redis holds nothing of a scope that is to be imported.
 var ErrNotThere = errors.New("there is no meta and no stock of this scope in Redis")
 
-// Import registers a version that the shop's own tool made: its times, state
-// and stock are read from Redis, and every bucket counts as confirmed. Keys
-// that break the contract (spec §2) are refused, with everything that is wrong
-// with them: once registered, the daemon and the scripts rely on them. Nothing
-// in Redis is changed.
+// Import registers a version that the shop's own tool created in Redis, and changes nothing there.
+// It refuses keys that break docs/contract.md, because the scripts rely on it.
 func (m *Manager) Import(ctx context.Context, activityID, skuID string, number, buckets int64, actor string) error {
 	if err := (reservation.Scope{ActivityID: activityID, SKUID: skuID, Version: number}).Validate(); err != nil {
 		return err
@@ -127,7 +124,7 @@ func (r *bucketReader) meta(scope reservation.Scope, fields map[string]string) b
 	return bucket{times: t, state: state}
 }
 
-// stock leaves released_total out: the first release begins it (spec §2).
+// stock does not ask for released_total, which the first release creates.
 func (r *bucketReader) stock(fields map[string]string) (initial int64) {
 	initial, hasInitial := r.number("stock", fields, "initial")
 	available, hasAvailable := r.number("stock", fields, "available")
@@ -151,8 +148,7 @@ func (r *bucketReader) number(key string, fields map[string]string, name string)
 	return n, err == nil
 }
 
-// expiry: all keys of a scope vanish at one time (spec §2). One that goes
-// earlier would look like a lost write in the middle of a recovery.
+// expiry checks that a key expires with its scope. An earlier end would look like a lost write.
 func (r *bucketReader) expiry(key string, expiresAtMS int64, retention time.Time) {
 	switch {
 	case retention.UnixMilli() == 0: // said already

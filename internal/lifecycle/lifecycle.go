@@ -1,11 +1,8 @@
-// Package lifecycle creates the scopes of an activity version and moves them
-// between their states (protocol §4, "Scope lifecycle").
+// Package lifecycle creates versions, changes their state and rolls them. See docs/scopes.md.
 //
-// Order makes it safe to run again after a crash: the registry first, then
-// every bucket in Redis as PREPARED, then the registry's confirmation, then
-// every bucket ACTIVE, and at last current_version. A bucket is provisioned
-// only while the registry has never confirmed it: once confirmed, missing keys
-// are a loss to be looked at, and never filled again.
+// A creation can be repeated after a crash because of its order: the registry, every bucket in
+// Redis as PREPARED, the registry's confirmation, every bucket ACTIVE, and last current_version.
+// A confirmed bucket is never provisioned again: its missing keys are a loss.
 package lifecycle
 
 import (
@@ -17,12 +14,11 @@ import (
 
 const (
 	schemaVersion = 1
-	// DefaultRetention is how long keys outlive the activity's end (spec §2).
+	// DefaultRetention is how long keys outlive the activity's end.
 	DefaultRetention = 7 * 24 * time.Hour
 	// currentVersionKept is how long current_version outlives it.
 	currentVersionKept = 30 * 24 * time.Hour
-	// MinPerBucket is how few units a bucket of several may begin with: below,
-	// buckets sell out one by one while others still have units.
+	// MinPerBucket is the least stock of one of several buckets. Smaller ones sell out unevenly.
 	MinPerBucket = 10
 )
 

@@ -12,8 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Roll describes how an activity goes on under a new version (protocol §4).
-// What is not set is as in the version before.
+// Roll describes an activity's next version. Fields that are not set keep their old values.
 type Roll struct {
 	ActivityID string
 	To         int64    // the new version; 0: the one after the newest, or the one that was begun
@@ -25,22 +24,19 @@ type Roll struct {
 	// Reopen names SKUs that go on although a person paused or closed their sale, or
 	// although it has ended.
 	Reopen []string
-	// LeaveLost is a person's word that the units of buckets stay behind which Redis
-	// has lost since this roll began.
+	// LeaveLost gives up the units of buckets that Redis has lost since the roll began.
 	LeaveLost bool
-	// OldCapped is a person's word that an adopter's stock table sells nothing of
-	// the old version any more, where seckill.stock_evidence does not tell.
+	// OldCapped asserts that the adopter's old stock row is capped, where no view shows it.
 	OldCapped bool
 
-	// Wait bounds the wait for the reservations of the old version to be
-	// decided, where the stock table is the adopter's; 0 is no bound.
+	// Wait bounds the wait for undecided reservations, with an adopter's stock table; 0: no bound.
 	Wait time.Duration
 	// Consistent proves that nothing of a version, or of one of its buckets, is lost
 	// or leaked, or says what is.
 	Consistent func(ctx context.Context, v reservation.Version, bucket *int64) error
 	// Undecided is told how many reservations are waited for; it may be nil.
 	Undecided func(left int64)
-	// Note is told what is allowed and a person ought to know; it may be nil.
+	// Note receives warnings; it may be nil.
 	Note func(text string)
 }
 
@@ -55,26 +51,23 @@ type RolledSKU struct {
 	Open    bool  // false: it is prepared, and opened by another call
 }
 
-// ErrUndecided says that reservations of the old version were not decided in
+// ErrUndecided means that reservations of the old version were not decided in
 // time. Nothing is undone: the old version stays paused, and rolling again goes
 // on from there.
 var ErrUndecided = errors.New("reservations of the old version are still undecided")
 
-// Roll ends the version in force of every SKU of an activity and begins a new
-// one with the units that are left, without selling one twice. Running it again
-// after a crash goes on where it stopped.
+// Roll ends the current version of every SKU of an activity, and begins a new one with the units
+// that are left. After a crash, running it again continues it.
 //
-// Everything that can be known before is checked first, and the successors are
-// noted in the registry: a roll that is refused leaves the sale as it was, and only
-// a version that was noted counts as begun. Where the stock table is ours, Redis is
-// closed and one transaction caps the old row at what was sold: late orders of the old
-// version find no stock. An adopter's table cannot be capped, so there the old version
-// is paused, and closed only once it is proved what is left of it.
+// All checks come first, so a refused roll leaves the sale as it was. With the reference stock
+// table, Redis is closed and one transaction caps the old row at what was sold. We cannot cap an
+// adopter's table. There the old version is paused, and closed once its remaining units are
+// proved.
 func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]RolledSKU, error) {
 	if err := reservation.ValidateID(r.ActivityID); err != nil { // to the registry an empty one is every activity
 		return nil, fmt.Errorf("activity: %w", err)
 	}
-	// Before the registry is read: what another roll does in between must be seen.
+	// Lock first, so that another roll cannot change what is read next.
 	unlock, err := m.Registry.LockRoll(ctx, r.ActivityID)
 	if err != nil {
 		return nil, err
@@ -131,10 +124,9 @@ func (r Roll) notef(format string, args ...any) {
 	}
 }
 
-// mustPrepare says whether the new version is to stay closed. Where the stock
-// table is the adopter's, a message that is late enough could still make an order
-// of the old version, and the new one has no row yet: it is opened only by a second
-// call, and only once the old version's row sells nothing more.
+// mustPrepare reports whether the new version must stay closed. With an adopter's stock table, a
+// late message could still make an order of the old version. So only a second call opens the new
+// one, and only once the old row is capped.
 func (m *Manager) mustPrepare(ctx context.Context, r Roll, before []pgstore.RegisteredScope, old []ending) (bool, error) {
 	ours, err := m.Registry.HasReferenceStock(ctx)
 	if err != nil || ours || r.Prepare {
@@ -155,7 +147,7 @@ func (m *Manager) mustPrepare(ctx context.Context, r Roll, before []pgstore.Regi
 	return false, nil
 }
 
-// ErrNotCapped says that an adopter's stock table could still sell units of the
+// ErrNotCapped means that an adopter's stock table could still sell units of the
 // old version, which the new one has now.
 var ErrNotCapped = errors.New("the old version's row in your stock table may still sell: set its total to what is sold, in the transaction that gives the new version its row; " +
 	"then open it, with --old-stock-capped where no view seckill.stock_evidence tells")
@@ -198,10 +190,10 @@ type ending struct {
 	last    reservation.Version
 	buckets []pgstore.RegisteredScope
 	begun   bool // a roll has noted it, and may have paused or closed it
-	moved   bool // its units are there
+	moved   bool // its successor has the units
 }
 
-// lastVersions are the last version of each SKU before the new one.
+// lastVersions returns each SKU's last version before the new one.
 func lastVersions(registered []pgstore.RegisteredScope, to int64) map[string]*ending {
 	last := map[string]*ending{}
 	for _, s := range registered { // older versions first
@@ -218,8 +210,8 @@ func lastVersions(registered []pgstore.RegisteredScope, to int64) map[string]*en
 	return last
 }
 
-// ending are the versions that end: the last one of each SKU, unless a person
-// stopped its sale. Older ones must have ended, and no other one may have followed.
+// ending returns the versions that the roll ends. It refuses if an older version is still open, or
+// if another one has followed.
 func (r Roll) ending(registered []pgstore.RegisteredScope) ([]ending, error) {
 	last := lastVersions(registered, r.To)
 	if len(last) == 0 {
@@ -240,8 +232,8 @@ func (r Roll) ending(registered []pgstore.RegisteredScope) ([]ending, error) {
 	return r.continuing(last)
 }
 
-// continuing are those whose sale goes on. What a person stopped is not sold again by
-// a roll that was meant for other SKUs.
+// continuing leaves out SKUs whose sale a person stopped, so that a roll meant for other SKUs does
+// not reopen them.
 func (r Roll) continuing(last map[string]*ending) ([]ending, error) {
 	for _, sku := range r.Reopen {
 		if last[sku] == nil {
@@ -276,8 +268,7 @@ func (r Roll) continuing(last map[string]*ending) ([]ending, error) {
 	return versions, nil
 }
 
-// mayEnd checks, while the old version still sells, what would stop the roll once
-// it is stopped.
+// mayEnd looks for obstacles while the old version still sells.
 func (m *Manager) mayEnd(ctx context.Context, r Roll, v ending) error {
 	_, left, err := m.presentBuckets(ctx, r, v)
 	if err != nil || v.moved {
@@ -299,9 +290,9 @@ func (m *Manager) mayEnd(ctx context.Context, r Roll, v ending) error {
 	return nil
 }
 
-// present are the buckets that Redis has of a version, and the units that are left
-// in them. One that it has lost stops the roll until a person closes it, and so gives
-// it up. Once the roll itself has closed them that says nothing: then LeaveLost does.
+// presentBuckets returns the buckets that Redis still has, and their available units. A lost
+// bucket stops the roll until a person gives it up by closing it. If the roll has closed it
+// already, that takes LeaveLost.
 func (m *Manager) presentBuckets(ctx context.Context, r Roll, v ending) (scopes []reservation.Scope, left int64, err error) {
 	closedByRoll := v.begun && !v.moved && !notAllClosed(v.buckets)
 	all := pgstore.ScopesOf(v.buckets)

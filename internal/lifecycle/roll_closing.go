@@ -115,8 +115,8 @@ func (c closing) awaitDecided(ctx context.Context, versions []ending, timeUp <-c
 	}
 }
 
-// stop sees to it that the versions sell nothing, and reads their numbers then. It is
-// called at every step, because a failover may take back a pause or a close.
+// stop makes sure that the versions sell nothing, and then reads their numbers. Every step calls
+// it, because a failover may undo a pause or a close.
 func (c closing) stop(ctx context.Context, versions []ending) (numbers, error) {
 	all := numbers{}
 	for _, v := range versions {
@@ -169,8 +169,8 @@ func (c closing) stopBuckets(ctx context.Context, version reservation.VersionID,
 	return nil
 }
 
-// stoppedState is the state in which a bucket waits for the proof, and whether a side
-// still has to be moved there.
+// stoppedState returns the state in which a bucket waits for the proof, and whether Redis or the
+// registry is not in it yet.
 func stoppedState(inRedis, registered lua.State) (target lua.State, due bool) {
 	switch {
 	case inRedis == lua.StateClosed, registered == lua.StateClosed:
@@ -183,9 +183,8 @@ func stoppedState(inRedis, registered lua.State) (target lua.State, due bool) {
 	return target, inRedis != target || registered != target
 }
 
-// prove proves every version, so that none is closed while another one is in doubt. One
-// whose successor has its units was proved before. Drift in it since then cannot be
-// recounted, and must not keep the successor shut.
+// prove checks every version before any is closed. A version whose units have moved was proved
+// before. It cannot be recounted any more, so later drift must not keep its successor closed.
 func (c closing) prove(ctx context.Context, versions []ending, present numbers) error {
 	for _, v := range versions {
 		if v.moved {
@@ -199,8 +198,8 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 	return nil
 }
 
-// proveVersion asks for the proof of a version as a whole, or of the buckets that are not
-// lost. What the others had left stays behind: nobody can say how much it was.
+// proveVersion proves the whole version, or each bucket that is not lost. The units of lost
+// buckets are unknown and stay behind.
 func (c closing) proveVersion(ctx context.Context, v ending, present numbers) error {
 	scopes := slices.DeleteFunc(pgstore.ScopesOf(v.buckets), func(s reservation.Scope) bool {
 		_, there := present[s]
@@ -219,7 +218,7 @@ func (c closing) proveVersion(ctx context.Context, v ending, present numbers) er
 	return nil
 }
 
-// meanwhile tells a person how a roll that gives up leaves the sale, and the way out.
+// wayOut tells a person in what state a failed roll leaves the sale, and what to do.
 func (c closing) wayOut(ctx context.Context, v ending) string {
 	if buckets, err := c.registered(ctx, v.last.VersionID); err == nil && !notAllClosed(buckets) {
 		return "Until then nothing is sold: the version is CLOSED. If it cannot be put right, `reconciler scope create` a newer one with the units that your stock table has left"

@@ -568,7 +568,7 @@ func TestWarnings(t *testing.T) {
 	}
 	for want, change := range map[string]func(*lifecycle.Spec){
 		"the last reservations of the sale are refused": func(s *lifecycle.Spec) { s.Retention = 5 * time.Minute },
-		"is lost to repair":                             func(s *lifecycle.Spec) { s.Retention = time.Hour },
+		"can no longer be repaired":                     func(s *lifecycle.Spec) { s.Retention = time.Hour },
 		"it ended already":                              func(s *lifecycle.Spec) { s.EndsAt = time.Now().Add(-time.Minute) },
 		"10 units in 2 buckets":                         func(s *lifecycle.Spec) { s.Total, s.Buckets = 10, 2 },
 		"128 buckets":                                   func(s *lifecycle.Spec) { s.Total, s.Buckets = 1_000_000, 128 },

@@ -20,8 +20,7 @@ type Spec struct {
 	Retention  time.Duration // after EndsAt
 	AllowSmall bool          // permit fewer than MinPerBucket units in a bucket
 
-	// The times were given relative to now: a version that was begun keeps its
-	// own, so that the same words complete it.
+	// Times relative to now are ignored for a version that exists, so a command can be repeated.
 	StartsRelative bool
 	EndsRelative   bool
 }
@@ -67,5 +66,5 @@ func (s Spec) Validate() error {
 	return errors.Join(errs...)
 }
 
-// maxBuckets is far beyond what a measured slot limit ever asks for.
+// maxBuckets is far more than any measured sale needed.
 const maxBuckets = 1024

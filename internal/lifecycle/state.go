@@ -12,15 +12,14 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// allowed are the states from which a person may move scopes to another
-// (spec §2).
+// allowed lists, for each target state, the states that lead to it.
 var allowed = map[lua.State][]lua.State{
 	lua.StateActive: {lua.StatePaused, lua.StatePrepared},
 	lua.StatePaused: {lua.StateActive},
 	lua.StateClosed: {lua.StatePrepared, lua.StateActive, lua.StatePaused},
 }
 
-// StateError says that the state of a scope does not allow what was asked for.
+// StateError means that the state of a scope does not allow what was asked for.
 type StateError struct {
 	Scope reservation.Scope
 	Why   string
@@ -28,12 +27,9 @@ type StateError struct {
 
 func (e *StateError) Error() string { return fmt.Sprintf("scope %s %s", e.Scope, e.Why) }
 
-// Change moves the scopes to a state: in Redis first, then in the registry, so
-// that a registry that is ahead always means that Redis went back
-// (state_regressed). Scopes that are there already are left alone; when one
-// may not go there, or Redis has lost it, none is moved. What the registry has as
-// CLOSED can only be closed again, whatever Redis says. Resuming a version that a roll
-// has paused calls off that roll.
+// Change moves all of the scopes to a state, or none. Redis changes first, so a registry that is
+// ahead always means that Redis went back (state_regressed). A scope that is CLOSED in the
+// registry stays closed. Resuming a version that a roll has paused calls off that roll.
 func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target lua.State, actor, reason string) error {
 	// Stopping a sale is always safe. An outdated registry may not know that it was closed.
 	if target == lua.StateActive {
@@ -116,7 +112,7 @@ func (m *Manager) setState(ctx context.Context, scopes []reservation.Scope, expe
 	return errors.Join(errs...)
 }
 
-// versionsOf reads all registered buckets of each version that one of the scopes is of.
+// versionsOf reads all buckets of the scopes' versions.
 func (m *Manager) versionsOf(ctx context.Context, scopes []reservation.Scope) ([][]pgstore.RegisteredScope, error) {
 	var versions [][]pgstore.RegisteredScope
 	seen := map[reservation.VersionID]bool{}
@@ -142,13 +138,12 @@ func inState(state string) func(pgstore.RegisteredScope) bool {
 	return func(b pgstore.RegisteredScope) bool { return b.State == state }
 }
 
-// notAllClosed says whether the registry has one of the buckets in another state than CLOSED.
 func notAllClosed(buckets []pgstore.RegisteredScope) bool {
 	return slices.ContainsFunc(buckets, func(b pgstore.RegisteredScope) bool { return b.State != reservation.ScopeClosed })
 }
 
-// callOffRolls ends the unfinished rolls of versions about which a person has decided.
-// Otherwise the next roll would take that person's pause or close for its own.
+// callOffRolls ends unfinished rolls after a person resumed or closed the version. Otherwise the
+// next roll would mistake that person's pause or close for its own.
 func (m *Manager) callOffRolls(ctx context.Context, versions [][]pgstore.RegisteredScope) error {
 	for _, buckets := range versions {
 		if b := buckets[0]; b.Successor != 0 && !b.Moved {
@@ -160,11 +155,9 @@ func (m *Manager) callOffRolls(ctx context.Context, versions [][]pgstore.Registe
 	return nil
 }
 
-// Close ends the sale in the scopes for good, those of which Redis has lost meta
-// or stock included: what is lost is given up then, and no worker asks a person
-// about it any more. Without meta only the registry can say that it is closed.
-// The scopes that were lost are returned; whoever closes them ought to know.
-// Closing the whole of a version calls off its unfinished roll.
+// Close ends the sale in the scopes for good. Scopes that Redis has lost are given up: workers
+// stop reporting them, and they are returned so that the person can be told. Closing a whole
+// version calls off its unfinished roll.
 func (m *Manager) Close(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
 	if lost, err = m.closeScopes(ctx, scopes, actor, reason); err != nil {
 		return nil, err

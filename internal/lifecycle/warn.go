@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// reservationTTL is a reservation's usual time until expiry (spec §2).
+	// reservationTTL is a reservation's usual time until expiry.
 	reservationTTL = 15 * time.Minute
 	// shortRetention leaves little time for an outage, a backlog and a repair.
 	shortRetention = 24 * time.Hour
@@ -20,8 +20,7 @@ const (
 	manyBuckets  = 64
 )
 
-// Warnings says what is allowed and still likely a mistake. It reads the
-// registry alone.
+// Warnings lists what is allowed but probably a mistake. It reads only the registry.
 func (m *Manager) Warnings(ctx context.Context, specs []Spec) ([]string, error) {
 	var warnings []string
 	for _, s := range specs {
@@ -39,7 +38,6 @@ func (m *Manager) Warnings(ctx context.Context, specs []Spec) ([]string, error) 
 	return warnings, nil
 }
 
-// doubts are those about one description.
 func (s Spec) warnings(now time.Time) []string {
 	var out []string
 	warn := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
@@ -47,7 +45,7 @@ func (s Spec) warnings(now time.Time) []string {
 	case s.Retention <= reservationTTL:
 		warn("keys are kept for %s after the end, no longer than a reservation lasts (%s): the last reservations of the sale are refused", s.Retention, reservationTTL)
 	case s.Retention < shortRetention:
-		warn("keys are kept for %s after the end: what an outage or a backlog leaves undecided for longer is lost to repair", s.Retention)
+		warn("keys are kept for %s after the end: after a longer outage or backlog, reservations can no longer be repaired", s.Retention)
 	}
 	if !s.EndsAt.After(now) {
 		warn("it ended already, at %s: nothing will be sold", s.EndsAt.UTC().Format(time.RFC3339))
@@ -64,8 +62,8 @@ func (s Spec) warnings(now time.Time) []string {
 	return out
 }
 
-// leftBehind warns of SKUs of an activity that have no part in its new current
-// version: gateways look for them under a version that they do not have.
+// leftBehind warns of SKUs that lack the activity's new version, where gateways will look for
+// them.
 func (m *Manager) leftBehind(ctx context.Context, specs []Spec) ([]string, error) {
 	activity := specs[0].ActivityID
 	registered, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activity}, Live: true})
@@ -91,7 +89,7 @@ func (m *Manager) leftBehind(ctx context.Context, specs []Spec) ([]string, error
 			out = append(out, fmt.Sprintf("activity %s: SKU %s is open in version %d and has none in %d, where gateways look from now on: `reconciler scope roll` takes all SKUs to one version",
 				activity, sku, version, newest))
 		case version < newest:
-			out = append(out, fmt.Sprintf("activity %s: version %d of SKU %s is still open beside %d, whose units are not taken from it: close it; to move what is left, use `reconciler scope roll` in the place of `scope create`",
+			out = append(out, fmt.Sprintf("activity %s: version %d of SKU %s is still open beside %d, whose units are not taken from it: close it; to move what is left, use `reconciler scope roll` instead of `scope create`",
 				activity, version, sku, newest))
 		}
 	}

@@ -12,9 +12,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// AuditEntry is one act of a person, or of the daemon in a person's stead. The
-// database role and the time are added by the server; nobody can change or
-// delete an entry. It holds no raw user id.
+// AuditEntry records one action of a person or of the daemon. The server adds role and time.
+// Entries cannot be changed or deleted, and never hold a raw user id.
 type AuditEntry struct {
 	Actor   string         `json:"actor"`   // the person, as the command was told
 	Action  string         `json:"action"`  // a stable name
@@ -24,8 +23,7 @@ type AuditEntry struct {
 	Detail  map[string]any `json:"detail"`
 }
 
-// Audit adds an entry to the audit trail. What this package changes for a
-// person it notes itself, in the same transaction.
+// Audit adds an entry. Methods that take an actor add their own, in the same transaction.
 func (s *Store) Audit(ctx context.Context, e AuditEntry) error {
 	return s.write(ctx, "write the audit trail", func(tx pgx.Tx) error { return addAudit(ctx, tx, e) })
 }
@@ -40,7 +38,7 @@ type AuditRecord struct {
 	Actor, Action, Scope, Subject, Reason string // as in [AuditEntry]
 }
 
-// AuditTrail lists the newest entries of the trail before the one of that number.
+// AuditTrail lists the newest entries whose id is below before.
 func (s *Store) AuditTrail(ctx context.Context, before int64, limit int) ([]AuditRecord, error) {
 	return collect(ctx, s, "read the audit trail", func(row pgx.CollectableRow) (AuditRecord, error) {
 		var r AuditRecord

@@ -13,21 +13,21 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ErrOtherServer says that Redis names another PostgreSQL for a scope, or that
+// ErrOtherServer means that Redis names another PostgreSQL for a scope, or that
 // this one subscribes to another. Orders that are made there cannot be seen here.
 var ErrOtherServer = errors.New("this PostgreSQL is not the one that decides")
 
 // errServerSwapped says that two statements of one check met different servers.
-var errServerSwapped = fmt.Errorf("%w: another server answered in the middle of a check; the next one looks at it", ErrUnavailable)
+var errServerSwapped = fmt.Errorf("%w: another server answered in the middle of a check; the check will be repeated", ErrUnavailable)
 
-// ScopeWitness is Redis: it keeps the sighting of the server and the notes of the scopes.
+// ScopeWitness is Redis, which remembers PostgreSQL's identity and each scope's note.
 type ScopeWitness interface {
 	Witness
 	authority.Keeper
 	fencer.Released
 }
 
-// Standing is this server beside the notes of some scopes.
+// Standing is this server and the notes in which scopes name the server that decides them.
 type Standing struct {
 	Name     string // the system identifier and the name of the database
 	Server   authority.Server
@@ -42,7 +42,7 @@ type Standing struct {
 	subscribed bool
 }
 
-// describeServer reads PostgreSQL's half of a standing.
+// describeServer fills in what PostgreSQL says about itself.
 func describeServer(ctx context.Context, db querier) (st Standing, err error) {
 	err = db.QueryRow(ctx, `
 		SELECT `+serverNameSQL+`, (SELECT system_identifier FROM pg_control_system()),
@@ -75,8 +75,8 @@ func (s *Store) LiveStanding(ctx context.Context, notes authority.Keeper) (Stand
 	return s.Standing(ctx, notes, scopes)
 }
 
-// MustDecide is [ErrOtherServer] if a live scope is known to belong to another
-// server. It is for work that gives no unit back, and changes nothing.
+// MustDecide returns [ErrOtherServer] if a live scope is known to belong to another server. It
+// guards work that releases no unit, and changes nothing.
 func (s *Store) MustDecide(ctx context.Context, notes authority.Keeper) error {
 	st, err := s.LiveStanding(ctx, notes)
 	if err != nil {
@@ -85,7 +85,7 @@ func (s *Store) MustDecide(ctx context.Context, notes authority.Keeper) error {
 	return st.Err()
 }
 
-// Objection says why this server may not decide; "" if nothing speaks against it.
+// Objection says why this server may not decide, or is empty.
 func (st Standing) Objection() string {
 	if st.subscribed {
 		return "its claims arrive by logical replication, and a fence made here stops no order on the publisher"
@@ -104,7 +104,7 @@ func (st Standing) Objection() string {
 // Remedy says what a person does about an objection.
 func (st Standing) Remedy() string {
 	if st.subscribed {
-		return "name the publisher in postgres.url, or finish the switch and drop the subscription (docs/adopting.md)"
+		return "name the publisher in postgres.url, or finish the switch and drop the subscription (docs/postgres.md)"
 	}
 	return fmt.Sprintf("correct postgres.url; only if the shop writes its orders here now, run `reconciler postgres designate %s`", st.Name)
 }
@@ -131,22 +131,20 @@ func (st Standing) Unread() error {
 // ScopeCheck says what [Store.CheckScopes] is to do.
 type ScopeCheck struct {
 	Scopes []reservation.Scope
-	Name   string // that the sighting is kept under; empty: that of the server at hand
+	Name   string // under which the sighting is kept; empty: this server's name
 	Keep   bool   // renew the sighting and the notes
 	// Refence fences a scope without a note again on the spot, instead of leaving it
 	// to the job refence: a command has to work where no daemon has run yet.
 	Refence bool
 }
 
-// CheckScopes is what precedes every release (protocol §1): it compares the server
-// with the notes of the scopes, and then with its earlier sightings.
+// CheckScopes comes before every release. It compares the server with the scopes' notes, and then
+// with its earlier identities. See docs/postgres.md.
 //
-// A logical subscriber, or a server that a note excludes, is [ErrOtherServer] and
-// leaves no trace in Redis.
-// Otherwise, with Keep, the notes are renewed. Where claims may be missing, the
-// task postgres_changed is committed and sighted first, so the new note never
-// hides that fencing again is due. With [ErrNoWitness] everything was done for the
-// scopes that could be reached.
+// A logical subscriber, or a server that a note excludes, is [ErrOtherServer] and leaves no trace
+// in Redis. If claims may be missing, the task postgres_changed is committed before the notes are
+// renewed, so that a new note never hides it. [ErrNoWitness] means that only the reachable scopes
+// were done.
 func (s *Store) CheckScopes(ctx context.Context, w ScopeWitness, c ScopeCheck) (IdentityCheck, error) {
 	st, err := s.Standing(ctx, w, c.Scopes)
 	if err != nil {
@@ -182,8 +180,7 @@ func (s *Store) CheckScopes(ctx context.Context, w ScopeWitness, c ScopeCheck) (
 	return check, nil
 }
 
-// refenceUnnoted fences again what the scopes without a note have released. They
-// then stand like scopes that have released nothing.
+// refenceUnnoted fences the releases of scopes without a note again, so that they need no halt.
 func (s *Store) refenceUnnoted(ctx context.Context, released fencer.Released, st *Standing) error {
 	refencer := &fencer.Refencer{Claims: RepairGuard{Store: s}, Released: released, Tasks: s}
 	for i, r := range st.Readings {
@@ -226,13 +223,13 @@ func (s *Store) reportOtherServer(ctx context.Context, st Standing) error {
 	})
 }
 
-// renewal is the notes that are out of date, and the reasons among them to fence again.
+// renewal holds the outdated notes, and the tasks for those that suggest lost claims.
 type renewal struct {
 	changes []authority.Change
 	doubts  []reservation.TaskReport
 }
 
-// scopeFences is what the claims of one scope say to its note.
+// scopeFences is a scope's newest fence, and whether the one in its note still exists.
 type scopeFences struct {
 	Newest    string
 	NotedKept bool
@@ -274,8 +271,8 @@ func (s *Store) planRenewal(ctx context.Context, st Standing) (renewal, error) {
 	return due, nil
 }
 
-// report halts releases if there are doubts. A halt that stands already is marked
-// as reported again, which makes the job refence begin anew.
+// report halts releases if claims may be lost. An open halt is reported again, which restarts the
+// job refence.
 func (r renewal) report(ctx context.Context, tx pgx.Tx) error {
 	if len(r.doubts) == 0 {
 		return nil
@@ -288,10 +285,9 @@ func (r renewal) report(ctx context.Context, tx pgx.Tx) error {
 	return reportTasks(ctx, tx, r.doubts)
 }
 
-// write renews the notes, and fails if one does not name this server yet. One
-// that is merely behind is left to the next check: a node that refuses writes
-// must not hold up the scopes of the others. With doubts all are halted anyway, and
-// stay so until the note is written, so then every refusal is an error.
+// write renews the notes. It tolerates a failure for a note that already names this server, so
+// that one node that refuses writes does not hold up the others. If claims may be lost, everything
+// is halted anyway and every failure counts.
 func (r renewal) write(ctx context.Context, notes authority.Keeper) error {
 	if len(r.changes) == 0 {
 		return nil

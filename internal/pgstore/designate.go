@@ -19,11 +19,10 @@ import (
 var ErrStillSubscribed = errors.New("this database still receives its claims from another server, where orders may be made: " +
 	"finish the switch, drop or disable the subscription, and run the command again")
 
-// Designate makes this server, whose name the person has to give, the one that
-// decides all live scopes of its registry. Every other server and every earlier
-// copy of this one is [ErrOtherServer] from then on. Releases go on once everything
-// is fenced again. If it fails half way no server decides, until it is repeated.
-// It needs seckill_operator.
+// Designate makes this server the one that decides all live scopes. The caller must give its name.
+// Every other server, and every earlier copy of this one, is [ErrOtherServer] from then on.
+// Releases resume once everything is fenced again. If it fails half way, no server decides until
+// it is repeated. It needs seckill_operator.
 func (s *Store) Designate(ctx context.Context, notes authority.Keeper, name, actor, reason string) error {
 	before, err := s.LiveStanding(ctx, notes)
 	if err != nil {
@@ -81,7 +80,7 @@ const subscribedSQL = `EXISTS (
 	SELECT FROM pg_subscription_rel AS r JOIN pg_subscription AS s ON s.oid = r.srsubid
 	WHERE r.srrelid = 'seckill.reservation_claim'::regclass AND s.subenabled)`
 
-// recordDesignation exchanges the halt that waits for a person for one that fencing again ends.
+// recordDesignation replaces the halt that waits for a person by one that the job refence ends.
 func recordDesignation(ctx context.Context, tx pgx.Tx, server authority.Server, entry AuditEntry) error {
 	if _, err := tx.Exec(ctx, `
 		INSERT INTO seckill.server_designation (designation) VALUES ($1)

@@ -27,7 +27,7 @@ var (
 	ErrNotFound = errors.New("not found")
 )
 
-// failed wraps an error with the action and with what callers ask of it.
+// failed adds the action to an error, and the sentinel that callers test for.
 func failed(action string, err error) error {
 	switch {
 	case err == nil:
@@ -47,7 +47,7 @@ func failed(action string, err error) error {
 	}
 }
 
-// SQLSTATEs of the functions in package migrations.
+// SQLSTATEs. Those with SK are raised by the functions in package migrations.
 const (
 	stateFenceNotReady = "SK010"
 	stateInRecovery    = "SK011"
@@ -62,7 +62,7 @@ func sqlState(err error) string {
 	return ""
 }
 
-// sequenceBehind says that a number drawn for a task or an audit entry is taken.
+// sequenceBehind reports whether a new task or audit entry was given an id that is taken.
 func sequenceBehind(err error) bool {
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && refused.Code == "23505" && slices.Contains([]string{"manual_task_pkey", "audit_log_pkey"}, refused.ConstraintName)

@@ -19,9 +19,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Examine asks how PostgreSQL is set up: what the promises rest on (protocol
-// §1 and §2). It changes nothing. url is that of the lease, whose session must
-// be one of its own; topic is the order topic.
+// Examine reads how PostgreSQL is set up, for doctor. url is the lease's, and topic the order
+// topic.
 func (s *Store) Examine(ctx context.Context, url, topic string, connectTimeout time.Duration) probe.Postgres {
 	var p probe.Postgres
 	if p.Err = s.pool.QueryRow(ctx, `SHOW server_version`).Scan(&p.Version); p.Err != nil {
@@ -81,8 +80,7 @@ func checkPooler(ctx context.Context, url string, connectTimeout time.Duration) 
 	return failed(action, refuseTransactionPooler(ctx, conn, config))
 }
 
-// examined are the evidence queries whose plans are looked at, by what they
-// are for.
+// examined are the queries whose plans doctor checks.
 var examined = []struct {
 	name, sql string
 	args      []any
@@ -130,8 +128,8 @@ func (s *Store) tableScans(ctx context.Context) ([]probe.TableScan, error) {
 	return found, nil
 }
 
-// readsWhole says whether a node reads its table from one end to the other:
-// without an index, or through one whose first column is not asked for.
+// readsWhole reports whether a plan node reads its whole table: without an index, or without a
+// condition on the index's first column.
 func (s *Store) readsWhole(ctx context.Context, n planNode) (table string, whole bool, err error) {
 	if n.Index == "" {
 		return n.Relation, true, nil
@@ -166,8 +164,8 @@ func (n planNode) reads() []planNode {
 	return found
 }
 
-// Server says what of the server's settings the promises rest on. Our own
-// sessions set synchronous_commit themselves: what others begin with counts.
+// Server reads the settings that durability depends on. Our sessions set synchronous_commit
+// themselves, so it reports the value that other sessions start with.
 func (s *Store) Server(ctx context.Context) (reconcile.PostgresServer, error) {
 	var p reconcile.PostgresServer
 	err := s.pool.QueryRow(ctx, `

@@ -15,13 +15,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ReasonRefence is the reason of a fence that only repeats what a lost claim
-// said: the reservation is RELEASED already. It is not a release, so it is not
-// counted against max_release.
+// ReasonRefence marks a fence that replaces a lost claim of a RELEASED reservation. It does not
+// count against max_release.
 const ReasonRefence = "release_without_claim"
 
 // FenceNotReadyError says why nothing may be released: the order trigger is not
-// in place, or order_evidence cannot be trusted (protocol §1).
+// in place, or order_evidence cannot be trusted.
 type FenceNotReadyError struct{ Problems []string }
 
 func (e *FenceNotReadyError) Error() string {
@@ -32,17 +31,13 @@ func (e *FenceNotReadyError) Error() string {
 // serialization failure.
 const fenceRetries = 5
 
-// Fence claims the reservations as FENCED and returns, for each request in its
-// order, the claim in force: whoever claimed first wins (protocol §1). Known is
-// false for one that could not be decided now: a consumer's open transaction
-// holds it, or its orders contradict its claim. Ids that order_evidence knows
-// already are not fenced and come back as ORDER.
+// Fence claims the reservations as FENCED and returns the claim in force for each: the first claim
+// wins. An id that has an order comes back as ORDER. Known is false if a consumer's open
+// transaction holds the id, or if its orders contradict its claim.
 //
-// After a lock time-out every id gets a transaction of its own, so that one
-// hung consumer holds up no other; deadlocks and serialization failures are
-// tried again, at most five times. With an error the results still hold what
-// is known to be committed. Errors: [*FenceNotReadyError], [ErrInRecovery],
-// [ErrUnavailable].
+// After a lock time-out each id gets its own transaction, so that one hung consumer holds up no
+// other. With an error, the results still show what was committed. Errors: [*FenceNotReadyError],
+// [ErrInRecovery], [ErrUnavailable].
 func (s *Store) Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
 	results := make([]reservation.FenceResult, len(requests))
 	for i, r := range requests {
@@ -54,7 +49,7 @@ func (s *Store) Fence(ctx context.Context, reason string, requests []reservation
 	if err := s.MayChange(ctx); err != nil {
 		return results, fmt.Errorf("fence reservations: %w", err)
 	}
-	reason = storable(reason) // that of a hash in Redis may be
+	reason = storable(reason) // it may come from a hash in Redis
 	known, err := s.fencePage(ctx, reason, requests)
 	if sqlState(err) == stateLockTimeout && len(requests) > 1 {
 		known, err = s.fenceOneByOne(ctx, reason, requests)
@@ -70,9 +65,8 @@ func (s *Store) Fence(ctx context.Context, reason string, requests []reservation
 	return results, fenceError(err)
 }
 
-// maxHeld bounds how many held ids a page waits for, half a deadlock_timeout
-// each. A batch consumer that hangs holds all of its ids; those behind them are
-// not known either then, and asked for again later.
+// maxHeld is how many locked ids a page waits for, half a deadlock_timeout each. A hung batch
+// consumer locks many. The rest of the page is then left for later.
 const maxHeld = 8
 
 func (s *Store) fenceOneByOne(ctx context.Context, reason string, requests []reservation.FenceRequest) (map[string]reservation.FenceResult, error) {
@@ -94,8 +88,7 @@ func (s *Store) fenceOneByOne(ctx context.Context, reason string, requests []res
 	return known, nil
 }
 
-// fencePage is one call, a transaction of its own, tried again while it is the
-// victim of a deadlock or a serialization failure.
+// fencePage fences in one transaction, and retries after a deadlock or a serialization failure.
 func (s *Store) fencePage(ctx context.Context, reason string, requests []reservation.FenceRequest) (map[string]reservation.FenceResult, error) {
 	ids, tags := make([]string, len(requests)), make([]string, len(requests))
 	for i, r := range requests {
@@ -155,10 +148,8 @@ func fenceError(err error) error {
 	return failed("fence reservations", err)
 }
 
-// FenceReady checks what Fence checks again for itself: that the order trigger
-// is in place and enabled on every order table, that their back-fill is done
-// and that order_evidence reads nothing else. It returns a
-// [*FenceNotReadyError] with every problem, or [ErrInRecovery].
+// FenceReady checks that every order table has the trigger and its back-fill, and that
+// order_evidence reads no other table. It returns a [*FenceNotReadyError] or [ErrInRecovery].
 func (s *Store) FenceReady(ctx context.Context) error {
 	const action = "check the order fence"
 	if err := mustBePrimary(ctx, s.pool); err != nil {
@@ -174,12 +165,9 @@ func (s *Store) FenceReady(ctx context.Context) error {
 	return nil
 }
 
-// DaemonFences counts, for each scope, the claims that were fenced in the last
-// window by the server's clock, and since the scope's last release_storm task of
-// cause [CauseMaxRelease] was decided: the use of max_release (protocol §3). A
-// decision that is still to come by a clock that was put back gives no budget:
-// nothing would count until then. Fences with [ReasonRefence] are no releases and
-// do not count.
+// DaemonFences counts what each scope has used of max_release: its fences within the window, but
+// not those before its last decided release_storm of that cause. A decision in the future, after
+// the clock was put back, is ignored. Otherwise nothing would count until then.
 func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]int64, error) {
 	const action = "count the fences of the window"
 	parts := splitScopes(scopes)

@@ -33,8 +33,7 @@ func (i Identity) String() string {
 	return fmt.Sprintf("system %d, timeline %d, WAL %X/%X", i.SystemIdentifier, i.Timeline, i.WALPosition>>32, uint32(i.WALPosition)) //nolint:gosec // the low half
 }
 
-// Encode is the identity as [ParseIdentity] reads it, without the database: a
-// sighting is kept under its name, and the row beside it has its OID.
+// Encode is the form that Redis stores. It leaves out the database, whose name is in the key.
 func (i Identity) Encode() string {
 	return fmt.Sprintf("%d,%d,%d", i.SystemIdentifier, i.Timeline, i.WALPosition)
 }
@@ -50,7 +49,7 @@ func ParseIdentity(text string) (Identity, error) {
 
 const serverNameSQL = `(SELECT system_identifier || '/' || current_database() FROM pg_control_system())`
 
-// differsFrom says why i is not the same server later on than before; "" if it is.
+// differsFrom returns why i cannot be a later state of before, or "".
 func (i Identity) differsFrom(before Identity) string {
 	switch {
 	case i.SystemIdentifier != before.SystemIdentifier:
@@ -65,8 +64,8 @@ func (i Identity) differsFrom(before Identity) string {
 	return ""
 }
 
-// changedSince says why this is not the server of the passes before, and which of
-// their sightings says so; "" if it is. stored is the row, zero without one.
+// changedSince returns why this is not the server seen earlier, and the identity that shows it.
+// stored is the row of server_identity, or zero.
 func (i Identity) changedSince(stored Identity, seen []Identity) (why string, before Identity) {
 	there := stored != Identity{}
 	if why = i.differsFrom(stored); there && why != "" {
@@ -83,8 +82,7 @@ func (i Identity) changedSince(stored Identity, seen []Identity) (why string, be
 	return "", Identity{}
 }
 
-// The position is the flushed one: what a crash of the host takes back was
-// never acknowledged. Everything comes in one row.
+// The flushed position is used, because a crash can only lose what was never acknowledged.
 const (
 	identitySQL = `
 SELECT (SELECT system_identifier FROM pg_control_system()),
@@ -112,21 +110,13 @@ type IdentityCheck struct {
 	Halted   bool   // a postgres_changed task is open: nothing may be released
 }
 
-// compareIdentity compares the server with what the last pass met: the row of
-// server_identity, what this process saw last, and further sightings that the
-// caller kept elsewhere. Another system, database or timeline, or a smaller WAL
-// position, opens the task postgres_changed, in the transaction that stores the
-// new identity; it halts all releases until everything that was released is
-// fenced again (protocol §1).
+// compareIdentity compares the server with the row of server_identity, with what this process saw
+// last, and with seenElsewhere. Another system, database or timeline, or a smaller WAL position,
+// opens the task postgres_changed in the transaction that stores the new identity.
 //
-// The row goes back in time with what is restored, while the server's WAL may be
-// further on: after a restore into a server that lives, or once more was written
-// than before. So the row is compared with the sightings too. Each was committed
-// into it before anybody kept it elsewhere, and it only ever grows: each check's
-// own commit takes the next one's position further. A row that is missing, or
-// behind a sighting, went back. A sighting that is older than the row is none.
-//
-// On a standby it returns [ErrInRecovery] and changes nothing.
+// A restore takes the row back in time even if the server's WAL is further on. So the row is
+// compared with the other identities too. Each of them was committed to the row first, and the row
+// only grows. A row that is missing or behind one of them was therefore restored.
 func (s *Store) compareIdentity(ctx context.Context, seenElsewhere []Identity, also func(pgx.Tx) error) (IdentityCheck, error) {
 	const action = "check PostgreSQL's identity"
 	s.server.mu.Lock()
@@ -153,15 +143,15 @@ func (s *Store) compareIdentity(ctx context.Context, seenElsewhere []Identity, a
 	return check, nil
 }
 
-// lockIdentity admits one checker at a time, also before there is a row to lock:
-// a position read before another's must not be compared with it.
+// lockIdentity admits one checker at a time, even before there is a row to lock. Otherwise a
+// position that was read earlier would look like a step back.
 func lockIdentity(ctx context.Context, tx pgx.Tx) error {
 	_, err := tx.Exec(ctx, `LOCK TABLE seckill.server_identity IN SHARE ROW EXCLUSIVE MODE`)
 	return err
 }
 
-// nextSighting is the counter that stands in for the WAL position. It passes all
-// that were seen, so that one restore is reported once.
+// nextSighting is the counter that replaces an unreadable WAL position. It exceeds all earlier
+// values, so that one restore is reported once.
 func nextSighting(stored Identity, seen []Identity) uint64 {
 	var highest uint64
 	for _, before := range append([]Identity{stored}, seen...) {

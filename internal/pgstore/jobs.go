@@ -9,8 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Job is what is known of one of the daemon's jobs. Times are zero until it
-// happened.
+// Job is the stored state of one of the daemon's jobs. Times that never happened are zero.
 type Job struct {
 	Name           string
 	Paused         bool
@@ -78,7 +77,7 @@ func (s *Store) PauseJob(ctx context.Context, name, actor, reason string) error 
 	return s.setPaused(ctx, name, true, actor, reason)
 }
 
-// ResumeJob is the end of [Store.PauseJob].
+// ResumeJob undoes [Store.PauseJob].
 func (s *Store) ResumeJob(ctx context.Context, name, actor, reason string) error {
 	return s.setPaused(ctx, name, false, actor, reason)
 }
@@ -98,8 +97,7 @@ func (s *Store) setPaused(ctx context.Context, name string, paused bool, actor, 
 	})
 }
 
-// RequestRun asks the daemon that holds the lease to run a job now. Several
-// requests before it looks are one.
+// RequestRun asks the lease holder to run a job now. Requests that wait together count as one.
 func (s *Store) RequestRun(ctx context.Context, name, actor string) error {
 	return s.write(ctx, "request a run of "+name, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, `

@@ -22,12 +22,12 @@ const LeaseDaemon = "daemon"
 // hash of the lease's name.
 const leaseClass = 0x5ec_c111
 
-// DefaultLeaseTTL is how long a holder that is not heard of keeps its lease.
+// DefaultLeaseTTL is how long a silent holder keeps its lease.
 const DefaultLeaseTTL = 5 * time.Second
 
 const defaultConnectTimeout = 3 * time.Second
 
-// ErrLeaseHeld says that another session holds the lease. The error is a
+// ErrLeaseHeld means that another session holds the lease. The error is a
 // [*LeaseHeldError].
 var ErrLeaseHeld = errors.New("the lease is held")
 
@@ -41,7 +41,7 @@ func (e *LeaseHeldError) Error() string {
 // Is makes errors.Is(err, [ErrLeaseHeld]) true.
 func (e *LeaseHeldError) Is(target error) bool { return target == ErrLeaseHeld }
 
-// ErrTransactionPooler says that the URL leads to a pooler that gives each
+// ErrTransactionPooler means that the URL leads to a pooler that gives each
 // transaction another server session: an advisory lock would not stay ours.
 var ErrTransactionPooler = errors.New("the URL leads to a transaction-mode pooler: a lease needs a server session of its own. Use the server's address, or a pooler in session mode")
 
@@ -51,8 +51,8 @@ type LeaseOptions struct {
 	Name           string                   // empty means [LeaseDaemon]
 	Holder         string                   // shown to others: host and process id, say
 	Wait           bool                     // for as long as it takes; else [ErrLeaseHeld]
-	Standby        func(LeaseHolder)        // told once, before the wait for another holder; nil: nobody
-	TakeOver       func(LeaseHolder, error) // told of a silent holder whose session was ended, or why it could not be; nil: nobody
+	Standby        func(LeaseHolder)        // called once before waiting; may be nil
+	TakeOver       func(LeaseHolder, error) // called after trying to end a silent holder's session; may be nil
 	TTL            time.Duration            // 0 means [DefaultLeaseTTL]
 	ConnectTimeout time.Duration            // 0 means 3 s
 }
@@ -70,13 +70,11 @@ func (o LeaseOptions) withDefaults() LeaseOptions {
 // interval is the time between heartbeats.
 func (o LeaseOptions) interval() time.Duration { return max(o.TTL/5, 10*time.Millisecond) }
 
-// replyTimeout is how long any reply may take. The server answers a wait for the lock
-// after half of the TTL at the latest; one that is frozen, or was replaced without
-// a word, never does, and its successor may be at the same address.
+// replyTimeout bounds every reply. A working server answers within half the TTL. A frozen one
+// never does, and its successor may be at the same address.
 func (o LeaseOptions) replyTimeout() time.Duration { return o.TTL + o.ConnectTimeout }
 
-// grace is how long the holder believes in a lease after its last heartbeat: a
-// third of the TTL less than a successor waits.
+// grace is how long a holder trusts its lease after a heartbeat: less than a successor waits.
 func (o LeaseOptions) grace() time.Duration { return o.TTL * 2 / 3 }
 
 // lockKey is the second half of an advisory lock's key.
@@ -92,18 +90,12 @@ type instant struct {
 	wall    time.Time     // goes on meanwhile, and may be set
 }
 
-// Lease is an advisory lock on a connection of its own, with a heartbeat. It
-// only prevents double work: effects are idempotent and keyed (protocol §4).
+// Lease is an advisory lock on its own connection, with a heartbeat. It only prevents double work.
+// Safety does not depend on it, since all effects are idempotent.
 //
-// A holder that loses its connection learns it at once, and one that hears
-// nothing from the server after two thirds of the TTL; [Lease.Lost] fires
-// then. A successor that gets the lock waits until the TTL after the last
-// heartbeat, by the server's clock, unless the lease was given back: the one
-// before has stopped by then. By its own clock it waits no longer than the TTL:
-// the server's may have been put back since.
-//
-// A holder whose last heartbeat is older than its TTL while its session lives on,
-// because it is suspended or cut off, is ended by whoever waits for the lease.
+// [Lease.Lost] fires when the connection ends, or after two thirds of the TTL without a reply.
+// Unless the lease was given back, a successor waits a full TTL after the last heartbeat. A
+// waiting instance ends the session of a holder that has been silent for longer than that.
 type Lease struct {
 	options LeaseOptions
 	conn    *pgx.Conn
@@ -116,12 +108,9 @@ type Lease struct {
 	err     error // of the release
 }
 
-// AcquireLease gets the lease. Without Wait another holder is a
-// [*LeaseHeldError]. In both cases it waits, for at most the TTL, when a
-// predecessor ended without giving it back. [ErrTransactionPooler]: the URL
-// cannot hold a lease. A server that stops to answer ends the wait with
-// [ErrUnavailable]: ask again, for another one may stand in for it. The login is a
-// member of seckill_daemon or seckill_operator.
+// AcquireLease gets the lease. Without Wait, another holder is a [*LeaseHeldError]. It always
+// waits up to the TTL for a predecessor that did not give the lease back. After [ErrUnavailable],
+// try again: another server may have taken over.
 func AcquireLease(ctx context.Context, o LeaseOptions) (*Lease, error) {
 	o = o.withDefaults()
 	action := "acquire lease " + o.Name
@@ -193,9 +182,8 @@ func (l *Lease) acquire(ctx context.Context, config *pgx.ConnConfig) error {
 	return nil
 }
 
-// await waits for the lock. A holder that sends no heartbeats any more, because
-// it is suspended or cut off, can keep its session for hours: it is ended, and
-// with it the lock comes free.
+// await waits for the lock. A suspended or cut-off holder could keep its session for hours, so
+// that session is ended.
 func (l *Lease) await(ctx context.Context) error {
 	between := fmt.Sprintf("SET lock_timeout = %d", max(l.options.TTL/2, time.Millisecond).Milliseconds())
 	if _, err := l.conn.Exec(ctx, between); err != nil {
@@ -247,9 +235,8 @@ func (l *Lease) endIfSilent(ctx context.Context, pid int) (ended bool, err error
 	return ended, err
 }
 
-// awaitPredecessor waits until a predecessor that did not give the lease back has
-// noticed that it lost it. That takes the TTL from when its lock was free at the
-// latest, whatever the server's clock says of its last heartbeat.
+// awaitPredecessor waits until a predecessor has noticed that it lost the lease. It waits at most
+// one TTL by our own clock, because the server's may have been put back.
 func (l *Lease) awaitPredecessor(ctx context.Context) error {
 	for free := time.Now(); ; {
 		var byServer, ttl float64
@@ -273,9 +260,8 @@ func (l *Lease) awaitPredecessor(ctx context.Context) error {
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// refuseTransactionPooler occupies another session by an open transaction in
-// between: a transaction-mode pooler either gives it ours, or gives us another
-// one afterwards.
+// refuseTransactionPooler opens a transaction on a second connection. A transaction-mode pooler
+// then gives that one our session, or gives us a different one afterwards.
 func refuseTransactionPooler(ctx context.Context, conn *pgx.Conn, config *pgx.ConnConfig) error {
 	const pidSQL = `SELECT pg_backend_pid()`
 	simple := pgx.QueryExecModeSimpleProtocol // a pooler may not know prepared statements
@@ -362,9 +348,8 @@ func (l *Lease) left(at instant) time.Duration {
 	return l.confirm.Load().running + l.options.grace() - at.running
 }
 
-// validAt says whether the lease is believed in then, by both clocks. Of a machine
-// that was suspended only the time of day tells. Where that was put forward, the
-// lease is not believed in until the next heartbeat, which does no harm.
+// validAt checks the lease by both clocks, because only the wall clock shows that the machine was
+// suspended. If it was merely put forward, work pauses until the next heartbeat.
 func (l *Lease) validAt(at instant) bool {
 	return l.left(at) > 0 && at.wall.Sub(l.confirm.Load().wall) < l.options.grace()
 }
@@ -373,9 +358,8 @@ func (l *Lease) validAt(at instant) bool {
 // works under it stops then.
 func (l *Lease) Lost() <-chan struct{} { return l.lost }
 
-// Valid says whether the lease is still ours by the time of its last
-// heartbeat. A process that was suspended, alone or with its machine, asks it
-// before it goes on.
+// Valid reports whether the last heartbeat is recent enough. It keeps a process that was suspended
+// from going on.
 func (l *Lease) Valid() bool {
 	select {
 	case <-l.lost:

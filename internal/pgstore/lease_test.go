@@ -404,7 +404,7 @@ func TestLeaseWhileTheClockCatchesUp(t *testing.T) {
 	began := time.Now()
 	lease, err := ask(ctx, pgstore.LeaseOptions{URL: db.as(t, "seckill_daemon"), TTL: time.Minute})
 	if err != nil {
-		t.Fatalf("the lease is not to be had: %v", err)
+		t.Fatalf("cannot get the lease: %v", err)
 	}
 	t.Cleanup(func() { _ = lease.Release(context.WithoutCancel(t.Context())) })
 	if waited := time.Since(began); waited < 500*time.Millisecond {

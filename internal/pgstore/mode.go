@@ -11,8 +11,8 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 )
 
-// ModeSwitch is what a person chose for every instance: the settings say how
-// far it can go. The zero value was never used, and narrows nothing.
+// ModeSwitch is the mode that a person chose for every instance. It can restrict the setting
+// `mode`, but never widen it.
 type ModeSwitch struct {
 	Mode   string // [config.ModeObserve] or [config.ModeAct]; empty: never switched
 	By     string
@@ -20,10 +20,10 @@ type ModeSwitch struct {
 	At     time.Time
 }
 
-// Observes says whether the switch keeps mode act from changing anything.
+// Observes reports whether the switch keeps mode act from changing anything.
 func (m ModeSwitch) Observes() bool { return m.Mode == config.ModeObserve }
 
-// ErrNoModeSwitch says that the schema is older than the switch.
+// ErrNoModeSwitch means that the schema is older than the switch.
 var ErrNoModeSwitch = errors.New("the schema does not know the mode's switch: run \"reconciler migrate up\"")
 
 // ModeSwitch reads the switch. Errors: [ErrNoModeSwitch].
@@ -40,8 +40,7 @@ func (s *Store) ModeSwitch(ctx context.Context) (ModeSwitch, error) {
 	return m, failed("read the mode's switch", err)
 }
 
-// SwitchMode turns the switch, with actor and reason in the audit trail, and
-// returns it as it stands then. Every instance sees it before its next batch.
+// SwitchMode sets the switch and returns it. Every instance sees it before its next batch.
 func (s *Store) SwitchMode(ctx context.Context, mode, actor, reason string) (ModeSwitch, error) {
 	turned := ModeSwitch{Mode: mode, By: actor, Reason: reason}
 	err := s.write(ctx, "switch the mode to "+mode, func(tx pgx.Tx) error {

@@ -46,8 +46,7 @@ func TestModeSwitch(t *testing.T) {
 	}
 }
 
-// held back: each way in which the store changes what mode observe leaves alone
-// (interface §7).
+// held back: each way in which the store changes what mode observe leaves alone.
 var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scope) error{
 	"Fence": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		_, err := s.Fence(ctx, "test", []reservation.FenceRequest{{ID: "r1", Scope: scope}})

@@ -153,10 +153,8 @@ func scanOrder(row pgx.CollectableRow) (reconcile.Order, error) {
 	return o, err
 }
 
-// Sold reads the counters of a SKU's sold units from the view
-// seckill.stock_evidence, by version, in the snapshot of the orders. There is
-// such a view only where the reference schema is installed or an adopter made
-// one: otherwise applies is false. Several rows of a version are added up.
+// Sold reads a SKU's total and sold units by version from seckill.stock_evidence, in the snapshot
+// of the orders. applies is false without that view.
 func (f *frozenOrders) Sold(ctx context.Context, activityID, skuID string) (counters []reconcile.SoldCounter, applies bool, err error) {
 	const action = "read the counters of sold units in seckill.stock_evidence"
 	if err := f.tx.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&applies); err != nil || !applies {

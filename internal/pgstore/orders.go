@@ -10,8 +10,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// FoundOrder is a line of order_evidence that was looked for by its request or
-// user.
+// FoundOrder is a line of order_evidence.
 type FoundOrder struct {
 	ReservationID string
 	OrderID       string
@@ -21,8 +20,8 @@ type FoundOrder struct {
 
 // OrderQuery names the orders of a request or of a user.
 type OrderQuery struct {
-	RequestID  string   // or
-	UserID     string   //
+	RequestID  string
+	UserID     string   // if set, RequestID is ignored
 	Activities []string // nil: of all activities
 	Limit      int
 }
@@ -58,9 +57,7 @@ const orderPageSQL = `
 	WHERE activity_id = $1 AND sku_id = $2 AND reservation_id > $3
 	ORDER BY reservation_id LIMIT $4`
 
-// OrderPage gives the reservation ids of a SKU's orders that follow after, each
-// once, in the database's order of the column, at most limit of them. A standby
-// may show an old state, so it is refused.
+// OrderPage returns up to limit distinct reservation ids of a SKU's orders, following after.
 func (s *Store) OrderPage(ctx context.Context, activityID, skuID, after string, limit int) ([]string, error) {
 	const action = "read a page of the orders"
 	if err := mustBePrimary(ctx, s.pool); err != nil {
@@ -69,8 +66,8 @@ func (s *Store) OrderPage(ctx context.Context, activityID, skuID, after string, 
 	return collect(ctx, s, action, pgx.RowTo[string], orderPageSQL, activityID, skuID, after, limit)
 }
 
-// HasVersionlessClaims says whether a SKU has an order of which neither the view nor its
-// claim names the version. Without a view, or while it is suspended, no order is known.
+// HasVersionlessClaims reports whether a SKU has an order whose version neither the view nor the
+// claim names. It is false while there is no usable view.
 func (s *Store) HasVersionlessClaims(ctx context.Context, activityID, skuID string) (bool, error) {
 	const action = "look for orders without a version"
 	var found bool

@@ -9,8 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Proposal is what a person was shown for one reservation behind a task: the
-// action, and the state of the world that it rests on.
+// Proposal is an action that a person was shown for one reservation, and the state it relies on.
 type Proposal struct {
 	ReservationID string          `json:"reservation_id"`
 	Action        string          `json:"action"`
@@ -18,8 +17,7 @@ type Proposal struct {
 	ProposedAt    time.Time       `json:"-"`
 }
 
-// SaveProposals keeps the proposals of a task; a newer one for a reservation
-// takes the place of the older.
+// SaveProposals stores a task's proposals, replacing older ones for the same reservations.
 func (s *Store) SaveProposals(ctx context.Context, task int64, proposals []Proposal) error {
 	if len(proposals) == 0 {
 		return nil
@@ -50,8 +48,7 @@ func (s *Store) Proposals(ctx context.Context, task int64, reservationIDs []stri
 	    WHERE task_id = $1 AND reservation_id = ANY ($2) ORDER BY reservation_id`, task, reservationIDs)
 }
 
-// ProposedIDs are the reservations for which a task has proposals, at most so
-// many.
+// ProposedIDs lists the reservations for which a task has proposals.
 func (s *Store) ProposedIDs(ctx context.Context, task int64, most int) ([]string, error) {
 	return collect(ctx, s, "read proposals", pgx.RowTo[string],
 		`SELECT reservation_id FROM seckill.task_proposal WHERE task_id = $1 ORDER BY reservation_id LIMIT $2`, task, most)

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// PurgeKind is one kind of what is deleted in time (protocol §4).
+// PurgeKind is a kind of rows that are deleted when they are old.
 type PurgeKind string
 
 // The kinds, and the age that counts: of a claim since it was made, of a task
@@ -25,14 +25,13 @@ const (
 	PurgeSamples   PurgeKind = "samples"
 )
 
-// Purgeable is what of a kind may be deleted.
+// Purgeable counts the rows that may be deleted.
 type Purgeable struct {
 	Count  int64
 	Oldest time.Time // zero without any
 	Newest time.Time
 }
 
-// add counts what another page has.
 func (p *Purgeable) add(count int64, oldest, newest *time.Time) {
 	p.Count += count
 	if oldest != nil && (p.Oldest.IsZero() || oldest.Before(p.Oldest)) {
@@ -49,7 +48,7 @@ type purgeRule struct {
 	table, key string
 	at         string // the time that is shown
 	where      string
-	share      int // the part of a batch that one statement deletes: rows may have many others behind them
+	share      int // divides the batch, where each row takes many others with it
 }
 
 var errUnknownKind = errors.New("no such kind")
@@ -68,7 +67,7 @@ var purgeRules = map[PurgeKind]purgeRule{
 			             WHERE n.verdict IS NOT NULL AND n.mode = t.mode AND n.selection = t.selection
 			               AND (n.started_at, n.run_id) > (t.started_at, t.run_id)) END`, 100},
 	// Until the version's retention has passed its markers in Redis are there,
-	// and a failover may open a pair again (protocol §4). Afterwards no state of a
+	// and a failover may open a pair again. Afterwards no state of a
 	// row means anything any more.
 	PurgeTransfers: {"seckill.bucket_transfer", "transfer_id", "updated_at", `
 		NOT EXISTS (SELECT FROM seckill.scope AS s
@@ -79,8 +78,7 @@ var purgeRules = map[PurgeKind]purgeRule{
 		NOT t.paused AND t.run_requested_at IS NULL AND t.last_finished_at < clock_timestamp() - $1::interval`, 1},
 }
 
-// PlanPurge counts what of a kind is older than keep and may be deleted.
-// Nothing is changed. Claims are looked at in pages of batch.
+// PlanPurge counts the rows that are older than keep and may be deleted.
 func (s *Store) PlanPurge(ctx context.Context, kind PurgeKind, keep time.Duration, batch int) (Purgeable, error) {
 	action := "plan to purge " + string(kind)
 	var p Purgeable

@@ -7,8 +7,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// ExpectedQueue is a topic's queues on one broker, as they were ever seen. A
-// sweep that lacks one is UNKNOWN until the broker is forgotten (services §3).
+// ExpectedQueue records a topic's queues on one broker. A dead broker vanishes from the route, so
+// this is how a sweep knows that it is incomplete.
 type ExpectedQueue struct {
 	Broker string
 	Topic  string

@@ -9,15 +9,13 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// replyLimit is how long a reply may take where the server ends a statement
-// after statementTimeout: the replies of a batch come together.
+// replyLimit is how long a reply may take. It allows for a batch, whose replies come together.
 func replyLimit(statementTimeout time.Duration) time.Duration {
 	return 2*statementTimeout + 2*time.Second
 }
 
-// withReadTimeout makes connections that give up a read after a limit, whatever the
-// context allows: a server that hangs, and a connection that leads nowhere,
-// keep nobody waiting for ever.
+// withReadTimeout bounds every read, whatever the context allows, so that a hung server blocks
+// nobody for ever.
 func withReadTimeout(dial pgconn.DialFunc, limit time.Duration) pgconn.DialFunc {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, network, addr)
@@ -28,8 +26,7 @@ func withReadTimeout(dial pgconn.DialFunc, limit time.Duration) pgconn.DialFunc 
 	}
 }
 
-// readTimeoutConn bounds each read, unless somebody has set a deadline: that is
-// how a context's end reaches a connection.
+// readTimeoutConn leaves a deadline from outside alone: that is how pgx applies a context.
 type readTimeoutConn struct {
 	net.Conn
 

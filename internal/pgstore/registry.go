@@ -45,8 +45,8 @@ type Hold struct {
 	At     time.Time
 }
 
-// VersionDiffersError says that a version is registered with other values: a
-// version is never changed in place (spec §2).
+// VersionDiffersError means that a version is registered with other values: a
+// version is never changed in place.
 type VersionDiffersError struct {
 	Version reservation.Version
 	Bucket  int64 // −1: the version as a whole
@@ -59,10 +59,8 @@ func (e *VersionDiffersError) Error() string {
 	return fmt.Sprintf("scope %s is registered with another initial stock or other times: use a new version", e.Version.Scope(e.Bucket))
 }
 
-// RegisterVersion creates a version with the given buckets, all or nothing, and
-// notes it in the audit trail. Repeating it is no error; a bucket that is
-// confirmed now stays confirmed. Values that differ from the registered ones
-// are a [*VersionDiffersError]; the state of a registered bucket is left alone.
+// RegisterVersion registers a version and its buckets, all or nothing. It can be repeated, and
+// never changes a bucket's state. Other values than before are a [*VersionDiffersError].
 func (s *Store) RegisterVersion(ctx context.Context, v reservation.Version, buckets []reservation.Bucket, actor string) error {
 	return s.write(ctx, "register the version", func(tx pgx.Tx) error {
 		return registerVersion(ctx, tx, v, buckets, actor)
@@ -195,7 +193,7 @@ func scanScope(row pgx.CollectableRow) (RegisteredScope, error) {
 }
 
 // ConfirmScopes notes that Redis holds the buckets: from now on missing keys
-// are config_missing and are never filled again (protocol §4). A scope that is
+// are config_missing and are never filled again. A scope that is
 // not registered is [ErrNotFound], and none is confirmed.
 func (s *Store) ConfirmScopes(ctx context.Context, scopes []reservation.Scope) error {
 	return s.write(ctx, "confirm scopes", func(tx pgx.Tx) error {
@@ -222,7 +220,7 @@ func (s *Store) SetScopeState(ctx context.Context, scopes []reservation.Scope, s
 	})
 }
 
-// ErrClosed says that a scope is closed, which is final.
+// ErrClosed means that a scope is closed, which is final.
 var ErrClosed = errors.New("it is closed for good")
 
 // lockUnclosed locks the rows of the scopes, and refuses if one is CLOSED. A slow pause
@@ -251,9 +249,8 @@ func (s *Store) NoteCurrent(ctx context.Context, activityID string, version int6
 	})
 }
 
-// CurrentVersions are the newest versions that were noted as current, of every
-// activity whose current_version Redis keeps still, for so long after the end of the
-// activity, with that end.
+// CurrentVersions returns each activity's newest version that was noted as current, while its key
+// current_version should exist: until kept after the activity's end.
 func (s *Store) CurrentVersions(ctx context.Context, kept time.Duration) ([]reservation.Version, error) {
 	return collect(ctx, s, "list the current versions", func(row pgx.CollectableRow) (reservation.Version, error) {
 		var v reservation.Version
@@ -278,7 +275,7 @@ func (s *Store) HoldScopes(ctx context.Context, scopes []reservation.Scope, acto
 	})
 }
 
-// UnholdScopes is the end of [Store.HoldScopes].
+// UnholdScopes undoes [Store.HoldScopes].
 func (s *Store) UnholdScopes(ctx context.Context, scopes []reservation.Scope, actor, reason string) error {
 	return s.write(ctx, "let go of scopes", func(tx pgx.Tx) error {
 		if err := updateScopes(ctx, tx, scopes, `held_at = NULL, held_by = NULL, held_reason = NULL`); err != nil {

@@ -12,21 +12,18 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ErrPostgresChanged says that claims may be lost of which Redis shows the
-// effects: nothing moves stock until they were made again (protocol §1).
-var ErrPostgresChanged = errors.New("PostgreSQL is another one, or went back in time, and what was lost with it has not been fenced again: the daemon does that, or `reconciler run --once`")
+// ErrPostgresChanged means that claims may be lost. No stock moves until they are made again.
+var ErrPostgresChanged = errors.New("PostgreSQL was replaced or went back in time, and its lost claims have not been fenced again: wait for the daemon, or run `reconciler run --once`")
 
-// RepairGuard says what repairs of a reconciliation may change.
+// RepairGuard tells repairs whether they may move stock.
 type RepairGuard struct {
 	*Store
-	// Witness remembers PostgreSQL outside of it. A restored one has forgotten.
 	Witness ScopeWitness
 }
 
-// MayMoveStock checks that the order fence is in place and that this is the
-// PostgreSQL of the passes before, and has it seen outside of it: ask once the
-// claims are read that the move rests on. Errors: [*FenceNotReadyError],
-// [ErrOtherServer], [ErrPostgresChanged], [ErrNoWitness], and those of a read.
+// MayMoveStock checks the order fence and PostgreSQL's identity, and saves that identity in Redis.
+// Call it after reading the claims that the move relies on. Errors: [*FenceNotReadyError],
+// [ErrOtherServer], [ErrPostgresChanged], [ErrNoWitness].
 func (g RepairGuard) MayMoveStock(ctx context.Context) error {
 	scopes, err := g.LiveScopes(ctx)
 	if err != nil {
@@ -79,7 +76,7 @@ func (g RepairGuard) Refence(ctx context.Context, requests []reservation.FenceRe
 	return g.Fence(ctx, ReasonRefence, requests)
 }
 
-// AfterRelease says whether an unresolved task order_after_release names the
+// AfterRelease reports whether an unresolved task order_after_release names the
 // reservation, or names more than its sample shows.
 func (g RepairGuard) AfterRelease(ctx context.Context, ref reconcile.Ref) (bool, error) {
 	tag := ref.Scope.Tag()

@@ -15,22 +15,18 @@ import (
 )
 
 const (
-	// maxStoredFindings bounds the findings kept with one run; what is beyond
-	// is counted, see [reconcile.Report.Bounded].
+	// maxStoredFindings keeps a flood of findings, seen every minute, from filling the disk.
 	maxStoredFindings = 20_000
 	// findingBatch bounds the rows of one COPY, so that each ends within the
 	// statement time-out.
 	findingBatch = 2_000
-	// silentAfter is how long a run that gives no sign of life counts as under
-	// way; then it was interrupted.
+	// silentAfter is when a silent run counts as interrupted.
 	silentAfter = 2 * time.Minute
 )
 
-// FinishRun stores the report of the run of its RunID, all of it or nothing. It
-// keeps at most 20,000 findings and counts the others; where they are those of the
-// finished run before it, of the same mode and selection, it refers to that one's. The same report may be
-// stored again, which changes nothing. [ErrRunEnded]: the run has another
-// report; [ErrNotFound]: it was not begun.
+// FinishRun stores a run's report. Findings that equal those of the previous comparable run are
+// not stored twice. Storing the same report again does nothing. Errors: [ErrRunEnded],
+// [ErrNotFound].
 func (s *Store) FinishRun(ctx context.Context, report *reconcile.Report) error {
 	report = report.Bounded(maxStoredFindings)
 	plain := *report
@@ -94,8 +90,8 @@ var findingColumns = []string{
 	"evidence", "rounds", "repair_kind", "repair_state", "repair_detail", "repair_before", "repair_after",
 }
 
-// findingRows are the rows of a report's findings, and what tells them from those of
-// another report; without findings it is NULL.
+// findingRows returns the rows of a report's findings and their digest, which is nil without
+// findings.
 func findingRows(report *reconcile.Report) (rows [][]any, digest []byte, err error) {
 	if len(report.Findings) == 0 {
 		return nil, nil, nil
@@ -194,8 +190,7 @@ func scanFinding(row pgx.CollectableRow) (reconcile.Finding, error) {
 	return f, errors.Join(decodeJSON(evidence, &f.Evidence), decodeJSON(before, &f.Repair.Before), decodeJSON(after, &f.Repair.After))
 }
 
-// FirstFound says since when stored runs have found the check in each subject.
-// Runs that started before since do not count; what none found is absent.
+// FirstFound returns when each subject was first found by the check, in runs started since then.
 func (s *Store) FirstFound(ctx context.Context, check string, subjects []string, since time.Time) (map[string]time.Time, error) {
 	const action = "look for earlier findings"
 	rows, err := s.pool.Query(ctx, `

@@ -24,11 +24,10 @@ type Rolled struct {
 	Left int64 // units of the new version
 }
 
-// ErrRolling says that somebody else rolls the activity now.
+// ErrRolling means that somebody else rolls the activity now.
 var ErrRolling = errors.New("the activity is being rolled by somebody else")
 
-// LockRoll lets one roll of an activity work at a time, by a lock as runs have it
-// ([LockRuns]). unlock ends it; so does the loss of its connection.
+// LockRoll admits one roll of an activity at a time. The lock also ends with its connection.
 func (s *Store) LockRoll(ctx context.Context, activityID string) (unlock func(), err error) {
 	config := s.pool.Config()
 	locks, err := LockRuns(ctx, RunLockOptions{
@@ -43,14 +42,13 @@ func (s *Store) LockRoll(ctx context.Context, activityID string) (unlock func(),
 	return func() { _ = locks.Release() }, nil // the server lets go of it with the connection
 }
 
-// ErrRolledMeanwhile says that the version that was to end has another successor,
+// ErrRolledMeanwhile means that the version that was to end has another successor,
 // or that the successor is there and has units of its own.
 var ErrRolledMeanwhile = errors.New("another version has followed it meanwhile: see `reconciler scope list`, and roll that one")
 
-// BeginRoll notes the successor of each old version, all or none, before anything
-// of them is closed. Where the stock is in shop.stock it also tries the move, and
-// takes it back: what would stop it later stops the roll here, while the old
-// versions still sell. A successor that has no units yet may be replaced.
+// BeginRoll notes the successor of each old version, all or none. With shop.stock it also tries
+// the move and rolls it back, so that an obstacle shows while the old versions still sell. A
+// successor without units may be replaced.
 func (s *Store) BeginRoll(ctx context.Context, steps []RollStep) error {
 	return s.write(ctx, "begin the roll", func(tx pgx.Tx) error {
 		var ours bool
@@ -74,7 +72,7 @@ func (s *Store) BeginRoll(ctx context.Context, steps []RollStep) error {
 	})
 }
 
-// ErrRollCalledOff says that a person resumed or closed a version while it was rolled.
+// ErrRollCalledOff means that a person resumed or closed a version while it was rolled.
 var ErrRollCalledOff = errors.New("somebody resumed or closed the old version, which calls off its roll: " +
 	"see `reconciler scope list`, and roll again if it is to go on (with --reopen if it is closed)")
 
@@ -88,8 +86,7 @@ func (s *Store) CallOffRoll(ctx context.Context, v reservation.VersionID) error 
 	})
 }
 
-// tryStock is rollStock without an effect. The orders of one SKU wait for it, not
-// those of all.
+// tryStock tries rollStock in a savepoint, so that it locks one SKU's stock at a time.
 func tryStock(ctx context.Context, tx pgx.Tx, step RollStep) error {
 	trial, err := tx.Begin(ctx)
 	if err != nil {
@@ -103,9 +100,8 @@ func (step RollStep) failed(err error) error {
 	return fmt.Errorf("SKU %s from version %d to %d: %w", step.SKUID, step.Version, step.To, err)
 }
 
-// lockForRoll refuses a successor that [Store.BeginRoll] has not noted, and says
-// whether it has its units. The lock of rolls is a session's, which a roll may lose
-// under way; the row that is locked here is the transaction's own.
+// lockForRoll locks the old version's row, since the lock of [Store.LockRoll] can be lost. It
+// refuses a successor that was not noted, and reports whether the units have moved.
 func lockForRoll(ctx context.Context, tx pgx.Tx, step RollStep) (moved bool, err error) {
 	var successor *int64
 	err = tx.QueryRow(ctx, `SELECT successor, moved_at IS NOT NULL FROM seckill.scope_allocation
@@ -145,10 +141,8 @@ func (step RollStep) units(ctx context.Context, tx pgx.Tx) (total int64, err err
 	return total, err
 }
 
-// RegisterSuccessor registers the new version of a step with the units that are
-// left, where the stock table is the adopter's, and returns how many it has: one
-// that was registered before keeps its own. [ErrRolledMeanwhile] if the old version
-// has another successor.
+// RegisterSuccessor registers the new version where the stock table is an adopter's, and returns
+// its units. One that is registered already keeps its own. Errors: [ErrRolledMeanwhile].
 func (s *Store) RegisterSuccessor(ctx context.Context, step RollStep, left int64, actor string) (units int64, err error) {
 	err = s.write(ctx, "register the new version", func(tx pgx.Tx) error {
 		moved, err := lockForRoll(ctx, tx, step)
@@ -166,11 +160,9 @@ func (s *Store) RegisterSuccessor(ctx context.Context, step RollStep, left int64
 	return units, err
 }
 
-// RollReferenceStock ends the old versions in shop.stock and begins the new
-// ones, in one transaction (protocol §4): each old row is locked and its total
-// becomes what was sold, so that late orders of the old version find no stock;
-// the new version gets the difference, here and in the registry. A step whose
-// new version has its units already is left as it is.
+// RollReferenceStock moves the unsold units to the new versions, in shop.stock and the registry,
+// in one transaction. The old total becomes what was sold, so late orders find no stock. It can be
+// repeated.
 func (s *Store) RollReferenceStock(ctx context.Context, steps []RollStep, actor, reason string) ([]Rolled, error) {
 	var all []Rolled
 	err := s.write(ctx, "roll the stock", func(tx pgx.Tx) error {

@@ -37,8 +37,8 @@ func (e *RunLockedError) Error() string {
 // Is makes errors.Is(err, [ErrLeaseHeld]) true.
 func (e *RunLockedError) Is(target error) bool { return target == ErrLeaseHeld }
 
-// RunLocks are locks of one run, held by a session of their own: whatever ends
-// the run ends them. They only prevent double work, as a lease does.
+// RunLocks are held by a session of their own, so they end with the run. They only prevent double
+// work.
 type RunLocks struct{ conn *pgx.Conn }
 
 // LockRuns takes all the locks or none. Another run that holds one for longer
@@ -107,13 +107,11 @@ func (l *RunLocks) takeOne(ctx context.Context, name string, wait time.Duration)
 	return &RunLockedError{name, holder}
 }
 
-// releaseLimit bounds the release of a run's locks: a server that hangs keeps no run
-// from ending.
+// releaseLimit keeps a hung server from blocking the end of a run.
 const releaseLimit = 5 * time.Second
 
-// Release gives the locks back and ends the session. A session that is only closed keeps
-// its locks until the server notices, and the next run, which does not wait, would be
-// refused.
+// Release unlocks before it closes the session. The server notices a close only later, and would
+// refuse the next run until then.
 func (l *RunLocks) Release() error {
 	if l.conn.IsClosed() {
 		return nil

@@ -40,7 +40,7 @@ var (
 	ErrNoReport = errors.New("the run has no report")
 )
 
-// RunSelection is what a run looked at. Two runs can be compared if mode and
+// RunSelection is the stored form of what a run compared. Two runs are comparable if mode and
 // selection are equal.
 type RunSelection struct {
 	ActivityID string   `json:"activity_id,omitempty"`
@@ -114,7 +114,7 @@ type StoredRun struct {
 	Progress   json.RawMessage // of the last [Store.RecordRunProgress]; nil once it is finished
 	Verdict    reconcile.Verdict
 	Scopes     int
-	Findings   int // that stand
+	Findings   int // that were not repaired
 	Incomplete int
 }
 
@@ -136,10 +136,8 @@ func (s *Store) BeginRun(ctx context.Context, r NewRun) error {
 	})
 }
 
-// RecordRunProgress is a sign of life of a run under way: call it at least once
-// a minute. progress is encoded as JSON and read back by a run that resumes;
-// nil leaves what was recorded before. A run that had failed is under way again.
-// [ErrRunEnded], [ErrNotFound].
+// RecordRunProgress shows that a run is alive; call it at least once a minute. A resumed run reads
+// progress back, and nil keeps the last value. Errors: [ErrRunEnded], [ErrNotFound].
 func (s *Store) RecordRunProgress(ctx context.Context, id string, progress any) error {
 	var encoded []byte
 	if progress != nil {
@@ -254,10 +252,9 @@ func scanRun(row pgx.CollectableRow) (StoredRun, error) {
 	return r, err
 }
 
-// Interrupted is the newest deep run of the selection that did not finish, recorded
-// how far it got and gave a sign of life since a time; or [ErrNotFound], also where one
-// has finished since. Call it while holding the run's locks: then nobody else is at
-// work on it, however recent its last sign of life.
+// Interrupted finds the newest unfinished deep run of the selection that saved progress since the
+// given time. It returns [ErrNotFound] if a later run has finished. The caller holds the run's
+// locks, so nobody else can be working on it.
 func (s *Store) Interrupted(ctx context.Context, selection RunSelection, since time.Time) (reconcile.Resume, error) {
 	const few = 20
 	runs, err := s.Runs(ctx, RunFilter{Mode: reconcile.ModeDeep, Selection: &selection, Limit: few})

@@ -40,9 +40,8 @@ func (s *Store) RecordSamples(ctx context.Context, samples []VersionSample) erro
 // maxSamplePoints is the most samples that one chart can show.
 const maxSamplePoints = 500
 
-// VersionSamples are a version's samples of the last time, the oldest first. Of
-// many it takes the newest of each equal part of that time. Samples of only
-// some buckets are left out: beside whole ones they would look like a change.
+// VersionSamples returns a version's recent samples, thinned out evenly, the oldest first. Samples
+// that miss a bucket are left out, because they would look like a change.
 func (s *Store) VersionSamples(ctx context.Context, activityID, skuID string, version int64, last time.Duration) ([]VersionSample, error) {
 	return collect(ctx, s, "read samples", func(row pgx.CollectableRow) (VersionSample, error) {
 		v := VersionSample{ActivityID: activityID, SKUID: skuID, Version: version}

@@ -9,10 +9,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// CreateReferenceStock gives a version its row in shop.stock, where the
-// reference schema is installed. An adopter's own stock table is the adopter's
-// business: then it does nothing. A row that is there is left alone. The login
-// is a member of seckill_operator.
+// CreateReferenceStock gives a version its row in shop.stock, unless it has one or the stock table
+// is an adopter's. It needs seckill_operator.
 func (s *Store) CreateReferenceStock(ctx context.Context, v reservation.Version) error {
 	return s.write(ctx, "create the version's stock in shop.stock", func(tx pgx.Tx) error {
 		var installed bool
@@ -26,14 +24,13 @@ func (s *Store) CreateReferenceStock(ctx context.Context, v reservation.Version)
 	})
 }
 
-// ErrNoStockRow says that the reference schema has no stock of a version.
+// ErrNoStockRow means that the reference schema has no stock of a version.
 var ErrNoStockRow = errors.New("shop.stock has no row of this version")
 
-// referenceStock says that shop.stock is what orders deduct from: it is there,
-// and the orders that count are those of the same schema.
+// referenceStock asks whether orders deduct from shop.stock.
 const referenceStock = `SELECT seckill.reference_stock_counts()`
 
-// HasReferenceStock says whether the stock table is that of the reference schema.
+// HasReferenceStock reports whether the stock table is that of the reference schema.
 // Otherwise it is the adopter's.
 func (s *Store) HasReferenceStock(ctx context.Context) (bool, error) {
 	var ours bool
@@ -41,9 +38,8 @@ func (s *Store) HasReferenceStock(ctx context.Context) (bool, error) {
 	return ours, failed("look for the reference schema", err)
 }
 
-// StockCapped says whether a version of an adopter's stock table can sell nothing
-// more: its total is what was sold. known is false where no row of
-// seckill.stock_evidence tells.
+// StockCapped reports whether an adopter's stock row has nothing left to sell. known is false
+// without a row in seckill.stock_evidence.
 func (s *Store) StockCapped(ctx context.Context, v reservation.VersionID) (capped, known bool, err error) {
 	const action = "read the stock of the old version"
 	if err := s.pool.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&known); err != nil || !known {

@@ -43,15 +43,13 @@ type lastSeen struct {
 	identity *Identity // nil: not yet
 }
 
-// Guarded is the same store, which asks permit before it changes what mode
-// observe leaves alone (interface §7): claims, and the journal of transfers. An
-// error of permit is that of the call.
+// Guarded returns a store that asks permit before it changes claims or the journal. That is how
+// mode observe is enforced.
 func (s *Store) Guarded(permit func(context.Context) error) *Store {
 	return &Store{pool: s.pool, server: s.server, permit: permit}
 }
 
-// MayChange says why claims and the journal of transfers may not be changed now;
-// nil if they may.
+// MayChange returns why claims and the journal may not be changed now, or nil.
 func (s *Store) MayChange(ctx context.Context) error {
 	if s.permit == nil {
 		return nil
@@ -59,8 +57,7 @@ func (s *Store) MayChange(ctx context.Context) error {
 	return s.permit(ctx)
 }
 
-// Open prepares a pool; the first connection is made by the first call, so
-// that a server that is down is an error of that call.
+// Open prepares a pool. The first call makes the first connection.
 func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, error) {
 	defaults := config.Default().Postgres
 	c.MaxConns = cmp.Or(c.MaxConns, defaults.MaxConns)
@@ -92,13 +89,10 @@ func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, er
 	return &Store{pool: pool, server: &lastSeen{}}, nil
 }
 
-// prepareSession settles what a role's or a database's defaults could change:
-// row_security off makes a policy an error instead of an empty answer, and
-// enable_seqscan off keeps a plan that was made while the tables were small
-// from reading them whole until the next ANALYZE; jit off, since what has to be
-// scanned all the same then looks dear enough to be compiled. A transaction whose
-// process is silent ends as a long statement does: its locks would stop those who
-// took over.
+// prepareSession overrides defaults of the role and the database. Without row_security, a policy
+// gives an error instead of an empty answer. Without enable_seqscan, a plan made for small tables
+// does not read them whole later. That inflates costs, so jit is off too. An idle transaction is
+// ended, because its locks would block the instance that takes over.
 func prepareSession(ctx context.Context, conn *pgx.Conn, statementTimeout time.Duration) error {
 	_, err := conn.Exec(ctx, `SELECT set_config('row_security', 'off', false),
 		set_config('enable_seqscan', 'off', false), set_config('jit', 'off', false),
@@ -118,8 +112,7 @@ func prepareSession(ctx context.Context, conn *pgx.Conn, statementTimeout time.D
 // Close ends the pool; it waits for calls in flight.
 func (s *Store) Close() { s.pool.Close() }
 
-// Pool gives what reads beside this package need: the schema check and the
-// health check.
+// Pool is for the schema check and the health check.
 func (s *Store) Pool() *pgxpool.Pool { return s.pool }
 
 // Ping makes one round trip.
@@ -132,7 +125,7 @@ func (s *Store) write(ctx context.Context, action string, do func(pgx.Tx) error)
 	return failed(action, pgx.BeginFunc(ctx, s.pool, do))
 }
 
-// change is write for what mode observe leaves alone.
+// change is write, but refused in mode observe.
 func (s *Store) change(ctx context.Context, action string, do func(pgx.Tx) error) error {
 	if err := s.MayChange(ctx); err != nil {
 		return fmt.Errorf("%s: %w", action, err)
@@ -140,7 +133,7 @@ func (s *Store) change(ctx context.Context, action string, do func(pgx.Tx) error
 	return s.write(ctx, action, do)
 }
 
-// collect runs a query and reads each row with scan.
+// collect is query on the pool, with the action in its error.
 func collect[T any](ctx context.Context, s *Store, action string, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
 	all, err := query(ctx, s.pool, scan, sql, args...)
 	return all, failed(action, err)

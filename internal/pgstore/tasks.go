@@ -16,8 +16,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// CauseMaxRelease is the cause of a [reservation.TaskReleaseStorm] whose end gives the scope
-// another budget of max_release. Those of other causes have to do with no budget.
+// CauseMaxRelease is the only cause of a release_storm whose end gives the scope a new budget.
 const CauseMaxRelease = "max_release"
 
 // TaskState is how far a person has got with a task.
@@ -31,7 +30,7 @@ const (
 	TaskResolved TaskState = "resolved"
 )
 
-// Unresolved are the states of a task that still stands.
+// Unresolved are the states of a task that is not over.
 var Unresolved = []TaskState{TaskOpen, TaskApproved}
 
 // maxSample bounds the subjects kept with a task.
@@ -54,7 +53,7 @@ type Task struct {
 	Decision    string
 }
 
-// TaskDecidedError says that somebody was faster.
+// TaskDecidedError means that somebody else has decided the task already.
 type TaskDecidedError struct {
 	ID    int64
 	State TaskState
@@ -65,10 +64,8 @@ func (e *TaskDecidedError) Error() string {
 	return fmt.Sprintf("task %d was %s by %s already", e.ID, e.State, e.By)
 }
 
-// ReportTasks opens a task for each report or adds the report to the one that
-// is unresolved: the count is the largest reported at once, and the newest
-// subjects come first in a bounded sample. A task that was resolved is opened
-// anew, as another task. All reports are written, or none.
+// ReportTasks opens a task for each report, or updates the unresolved one, all or none. A task
+// keeps the largest count reported and the newest subjects.
 func (s *Store) ReportTasks(ctx context.Context, reports []reservation.TaskReport) error {
 	if len(reports) == 0 {
 		return nil
@@ -106,10 +103,8 @@ func reportTasks(ctx context.Context, tx pgx.Tx, reports []reservation.TaskRepor
 	return err
 }
 
-// mergeReports makes one row of the reports of one kind, scope and cause, in a
-// fixed order: two workers that report at once do not deadlock. What they name
-// comes from Redis, so it is made storable first: afterwards, two causes could
-// have become one.
+// mergeReports merges reports of the same kind, scope and cause, and sorts them so that two
+// workers cannot deadlock. Text is made storable first, because that can make two causes equal.
 func mergeReports(reports []reservation.TaskReport) []taskRow {
 	var rows []taskRow
 	for _, r := range reports {
@@ -170,12 +165,9 @@ func scanTask(row pgx.CollectableRow) (Task, error) {
 	return t, err
 }
 
-// LiftChanged ends the given postgres_changed tasks, once every RELEASED
-// reservation of the live versions has been fenced again (protocol §1). Each comes
-// with when it was last reported, as it was read before the first of those fences:
-// one that was reported since stays open, since what changed may have taken them
-// back. It is noted in the audit trail with how many fences had been lost. A task
-// that names another server stays: only [Store.Designate] ends it.
+// LiftChanged resolves postgres_changed tasks after all releases were fenced again. tasks holds
+// each one's last report from before the first new fence. A task reported since then stays open,
+// because the new fences may be lost too. Only [Store.Designate] ends cause other_server.
 func (s *Store) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error {
 	const actor = "reconciler"
 	return s.write(ctx, "lift the halt of the changed PostgreSQL", func(tx pgx.Tx) error {
@@ -199,23 +191,16 @@ func (s *Store) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refe
 	})
 }
 
-// ErrNotLiftedByHand says that a postgres_changed task does not end by a
-// person's word: claims were lost, and with them the reason why units of
-// RELEASED reservations may be sold again. Releases go on once those have been
-// fenced again (protocol §1).
+// ErrNotLiftedByHand refuses to resolve postgres_changed: released units could still get an order
+// until they are fenced again.
 var ErrNotLiftedByHand = errors.New("a changed PostgreSQL is not lifted by hand: the daemon lifts it once every RELEASED reservation of the live versions is fenced again; see the errors of its job refence. " +
 	"With cause other_server, see `reconciler postgres show` first")
 
-// ErrHaltNotRejected says that a release_storm task cannot be rejected: the
-// open task is the halt, and no other end of it means that releases stay
-// halted.
-var ErrHaltNotRejected = errors.New("rejecting the task would lift the halt that it is: resolve it to let releases go on, or leave it open")
+// ErrHaltNotRejected refuses to reject a halt: ending the task in any way would lift it.
+var ErrHaltNotRejected = errors.New("rejecting the task would lift the halt: resolve it to let releases go on, or leave it open")
 
-// ResolveTask ends a task, with actor and reason in it and in the audit trail.
-// It lifts the halt that the task is, but for [ErrNotLiftedByHand].
-// [ErrNotFound]: no such task; a
-// [*TaskDecidedError]: it is rejected or resolved already. Needs
-// seckill_operator by custom; the daemon's rights suffice.
+// ResolveTask ends a task, which lifts its halt. Errors: [ErrNotFound], [*TaskDecidedError],
+// [ErrNotLiftedByHand].
 func (s *Store) ResolveTask(ctx context.Context, id int64, actor, reason string) error {
 	return s.decideTask(ctx, id, TaskResolved, actor, reason)
 }
@@ -300,13 +285,13 @@ func (s *Store) TaskAges(ctx context.Context) ([]TaskAge, error) {
 		FROM seckill.manual_task WHERE state IN ('open', 'approved') GROUP BY kind ORDER BY kind`)
 }
 
-// UnresolvedIDs are the tasks that still stand, the oldest first, at most limit.
+// UnresolvedIDs lists unresolved tasks, the oldest first.
 func (s *Store) UnresolvedIDs(ctx context.Context, limit int) ([]int64, error) {
 	return collect(ctx, s, "list unresolved tasks", pgx.RowTo[int64],
 		`SELECT id FROM seckill.manual_task WHERE state IN ('open', 'approved') ORDER BY id LIMIT $1`, limit)
 }
 
-// TasksOf are the tasks of those ids that still stand, in their order.
+// TasksOf returns those of the tasks that are unresolved, by id.
 func (s *Store) TasksOf(ctx context.Context, ids []int64) ([]Task, error) {
 	if len(ids) == 0 {
 		return nil, nil
@@ -315,9 +300,8 @@ func (s *Store) TasksOf(ctx context.Context, ids []int64) ([]Task, error) {
 		`SELECT `+taskColumns+` FROM seckill.manual_task WHERE id = ANY ($1) AND state IN ('open', 'approved') ORDER BY id`, ids)
 }
 
-// ResolveOver resolves those of the tasks that are open and were not seen at or
-// after notSince, the server's time, with one entry each in the audit trail. It
-// returns how many.
+// ResolveOver resolves those of the open tasks that were last seen before notSince, by the
+// server's clock. It returns how many.
 func (s *Store) ResolveOver(ctx context.Context, ids []int64, notSince time.Time, actor, reason string) (resolved int, err error) {
 	if len(ids) == 0 {
 		return 0, nil

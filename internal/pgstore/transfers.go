@@ -13,11 +13,8 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// Versions lists the registered versions within their retention, each with its
-// buckets and all of its transfers. Whether a retention has passed is for the
-// buckets' nodes to say (docs/decisions.md, Clocks): here the earlier of the
-// server's clock and this process's counts, so that one that is far ahead hides
-// no version that sells.
+// Versions lists live versions with their buckets and transfers. It goes by the earlier of
+// PostgreSQL's clock and ours, so that a clock that is ahead hides no version on sale.
 func (s *Store) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error) {
 	const action = "list the versions for transfers"
 	rows, err := s.pool.Query(ctx, `
@@ -61,8 +58,7 @@ func (s *Store) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Ver
 	return versions, err
 }
 
-// transfersOf reads the journal of the versions alone, the oldest rows first:
-// those of past sales may be many.
+// transfersOf reads the journal of these versions, the oldest rows first.
 func (s *Store) transfersOf(ctx context.Context, versions []transfer.Version) ([]transfer.Transfer, error) {
 	var activities, skus []string
 	var numbers []int64
@@ -113,7 +109,7 @@ func scanTransfer(row pgx.CollectableRow) (transfer.Transfer, error) {
 
 // CreateTransfers puts transfers into the journal, all or none, each with an
 // entry in the audit trail. Once it returns they are durable, and their first
-// leg may be run (protocol §4).
+// leg may be run.
 func (s *Store) CreateTransfers(ctx context.Context, transfers []transfer.Transfer) error {
 	return s.change(ctx, "journal transfers", func(tx pgx.Tx) error {
 		for _, t := range transfers {
@@ -137,8 +133,7 @@ func (s *Store) CreateTransfers(ctx context.Context, transfers []transfer.Transf
 	})
 }
 
-// NoteTransfers makes the changes whose rows still are in the state that they
-// come from; the others are another instance's by now.
+// NoteTransfers makes the changes, but skips rows that another instance has changed meanwhile.
 func (s *Store) NoteTransfers(ctx context.Context, changes []transfer.Change) error {
 	var ids, from, to, notes []string
 	for _, c := range changes {
@@ -156,9 +151,8 @@ func (s *Store) NoteTransfers(ctx context.Context, changes []transfer.Change) er
 	})
 }
 
-// CancelTransfer notes that a transfer is not to be begun, with actor and reason
-// in the audit trail. [transfer.ErrMoved]: its OUT was seen already.
-// [ErrNotFound]: no such transfer. One that is cancelled already is no error.
+// CancelTransfer cancels a transfer that has not begun. It can be repeated. Errors:
+// [transfer.ErrMoved], [ErrNotFound].
 func (s *Store) CancelTransfer(ctx context.Context, id, actor, reason string) error {
 	return s.write(ctx, "cancel a transfer", func(tx pgx.Tx) error {
 		var donor reservation.Scope
@@ -191,9 +185,7 @@ func whyNotCancelled(ctx context.Context, tx pgx.Tx, id string) error {
 	}
 }
 
-// OpenTransfers is how many transfers the journal has that are not finished,
-// and how long ago the oldest was planned. Past the retention of its version
-// nothing can finish one: its buckets' keys are gone.
+// OpenTransfers counts unfinished transfers of live versions, and returns the age of the oldest.
 func (s *Store) OpenTransfers(ctx context.Context) (pending int, oldest time.Duration, err error) {
 	var seconds float64
 	err = s.pool.QueryRow(ctx, `

@@ -205,7 +205,7 @@ func TestTransferVersions(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := found[0]
-	want := []transfer.Bucket{{ID: 0, Initial: 10, State: "ACTIVE"}, {ID: 1, Initial: 10, State: "ACTIVE", Held: true}}
+	want := []transfer.Bucket{{ID: 0, Initial: 10, Confirmed: true, RetentionMS: v.RetentionUntil.UnixMilli(), State: "ACTIVE"}, {ID: 1, Initial: 10, Confirmed: true, RetentionMS: v.RetentionUntil.UnixMilli(), State: "ACTIVE", Held: true}}
 	if diff := cmp.Diff(want, v.Buckets); diff != "" || v.Allocated != 20 || v.Count != 2 || v.ReadAt.IsZero() {
 		t.Errorf("version %+v\n%s", v, diff)
 	}

@@ -12,17 +12,15 @@ import (
 )
 
 const (
-	// unreservedMost is how many of them are counted in one table: that there are
-	// any is the news.
+	// unreservedMost caps the count in one table.
 	unreservedMost = 1000
 	// unreservedLimit bounds the search in all tables: without an index for it
 	// PostgreSQL reads them whole.
 	unreservedLimit = 3 * time.Second
 )
 
-// OrdersWithoutReservation counts, for each order table, the orders of live
-// activities that name no reservation: no fence guards them and no check sees
-// them (protocol §1). It takes a few seconds at most, and is an error beyond.
+// OrdersWithoutReservation counts, in each order table, the orders of live activities that name no
+// reservation. No fence guards them and no check sees them.
 func (s *Store) OrdersWithoutReservation(ctx context.Context) ([]probe.UnreservedOrders, error) {
 	const action = "count the orders without a reservation"
 	var found []probe.UnreservedOrders

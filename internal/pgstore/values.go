@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// text reads a column that may be NULL; ” stands for NULL.
+// text reads a nullable column, with an empty string for NULL.
 func text(p *string) string {
 	if p == nil {
 		return ""
@@ -31,8 +31,8 @@ func moment(p *time.Time) time.Time {
 	return p.UTC()
 }
 
-// storable is text without what PostgreSQL cannot store: NUL and invalid UTF-8.
-// Values come from Redis, where anything may stand.
+// storable replaces what PostgreSQL cannot store: NUL and invalid UTF-8. Text from Redis may hold
+// both.
 func storable(text string) string {
 	return strings.ReplaceAll(strings.ToValidUTF8(text, "\uFFFD"), "\x00", "\uFFFD")
 }

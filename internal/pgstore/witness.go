@@ -8,26 +8,20 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// ErrNoWitness says that the sighting of PostgreSQL outside of it cannot be read
-// or kept. What PostgreSQL remembers of itself goes back with a restore, so
-// nothing moves stock without one.
-var ErrNoWitness = errors.New("the sighting of PostgreSQL outside of it is not to be had, and without it a restore goes unnoticed")
+// ErrNoWitness means that PostgreSQL's identity cannot be read from Redis or saved there. A
+// restored PostgreSQL cannot tell by itself that it went back, so no stock moves.
+var ErrNoWitness = errors.New("cannot keep PostgreSQL's identity in Redis; releases wait, since a restored database would go undetected")
 
-// Witness keeps, outside of PostgreSQL, what was last seen of a server under its
-// name; "" stands for nothing.
+// Witness stores a sighting, the last identity seen of a server, outside PostgreSQL.
 type Witness interface {
 	Sighting(ctx context.Context, server string) (string, error)
-	// SetSighting keeps a sighting in the place of the one that was read, before.
-	// Where another one is kept by now, the further one of one history stays.
+	// SetSighting replaces before. If that has changed meanwhile, the later of the two stays.
 	SetSighting(ctx context.Context, server, before, sighting string) error
 }
 
-// checkWithWitness is compareIdentity with the sighting that a witness has of
-// the server of that name, which is renewed with keep: where another server has
-// come in its place, under that one's name too, since whoever starts from now on
-// knows no other. A sighting that cannot be read leaves everything as it is: the
-// row that is renewed without it could be the one that would have told.
-// [ErrNoWitness].
+// checkWithWitness is compareIdentity with the witness's sighting, which it renews with keep. If
+// the server was replaced, it is saved under both names. If the sighting cannot be read, nothing
+// is changed: updating the row could erase the only sign of a restore.
 func (s *Store) checkWithWitness(ctx context.Context, w Witness, name string, keep bool, also func(pgx.Tx) error) (IdentityCheck, error) {
 	var seen []Identity
 	kept, err := w.Sighting(ctx, name)
@@ -49,7 +43,7 @@ func (s *Store) checkWithWitness(ctx context.Context, w Witness, name string, ke
 		err = errors.Join(err, w.SetSighting(ctx, check.Server, "", sighting))
 	}
 	if err != nil {
-		return check, fmt.Errorf("%w: keep it: %w", ErrNoWitness, err)
+		return check, fmt.Errorf("%w: save it: %w", ErrNoWitness, err)
 	}
 	return check, nil
 }

@@ -16,7 +16,7 @@ type Brokers interface {
 	OldestMessage(ctx context.Context) (time.Duration, error)
 }
 
-// ErrBrokersUnasked says that all claims stay, because a broker did not tell what it holds.
+// ErrBrokersUnasked means that no claim is purged, because a broker did not answer.
 var ErrBrokersUnasked = errors.New("no claim is purged unless every broker says how old its messages are: without its claim, a replayed message makes an order of a unit that was given back. See `reconciler doctor`")
 
 // copyMargin is how much older than every message a claim must be. A message

@@ -11,20 +11,18 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 )
 
-// maxApart is how far the clocks may be apart. Ages are of days and weeks: what
-// matters is a clock that jumped.
+// maxApart is how far the clocks may differ. Ages are days and weeks, so only a jump matters.
 const maxApart = 2 * time.Minute
 
-// ErrClocksApart says that nothing is purged, because a clock is wrong.
-var ErrClocksApart = errors.New("nothing is purged while the clocks are apart: what is old enough is told by PostgreSQL's, and a claim that goes too early is gone for good. Synchronise the clocks of the machines (NTP), see `reconciler doctor`")
+// ErrClocksApart means that nothing is purged, because a clock is wrong.
+var ErrClocksApart = errors.New("nothing is purged while the clocks are apart: a claim could be deleted too early, and for good. Synchronise the clocks of the machines (NTP), see `reconciler doctor`")
 
 // Clocks are the Redis servers' clocks: how far each is ahead of this process's.
 type Clocks interface {
 	Clocks(ctx context.Context) (map[string]time.Duration, error)
 }
 
-// clocksAgree compares the clocks of PostgreSQL, Redis and this machine. One that
-// cannot be read speaks for nobody.
+// clocksAgree fails unless the clocks of PostgreSQL, Redis and this machine can be read and agree.
 func clocksAgree(ctx context.Context, store *pgstore.Store, redis Clocks) error {
 	began := time.Now()
 	at, err := store.ServerTime(ctx)

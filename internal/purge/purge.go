@@ -1,13 +1,8 @@
-// Package purge deletes what has been kept for long enough (protocol §4,
-// purge): claims, decided tasks, reports, the journal of transfers and forgotten
-// jobs, each by its own policy. A plan says beforehand what would go.
+// Package purge deletes old claims, tasks, reports, transfers, jobs and samples.
 //
-// Each kind goes by rules that the policy cannot loosen: a claim stays while
-// its order exists, while a broker may hold its message,
-// and until its version is CLOSED and past its retention, the
-// journal until its version's retention has passed, and what is undecided or
-// under way always. The audit trail is never deleted. While the clocks of
-// PostgreSQL, Redis and this machine are apart nothing goes at all.
+// No policy can loosen these rules. A claim stays while its order exists, while a broker may
+// hold its message, and until its version is CLOSED and past its retention. The journal stays
+// until the retention is over. Whatever is undecided stays, and so does the audit trail.
 package purge
 
 import (
@@ -37,7 +32,7 @@ type Policy struct {
 	ReportDir string // "" for none
 	Batch     int    // rows in one statement
 	// Act is false in mode observe: then claims and the journal of transfers
-	// stay (interface §7).
+	// stay.
 	Act bool
 }
 
@@ -50,7 +45,7 @@ func PolicyOf(c config.Config) Policy {
 	}
 }
 
-// Amount is what of one kind may be deleted, or was.
+// Amount is how much of one kind may be deleted, or was.
 type Amount struct {
 	Kind pgstore.PurgeKind
 	Keep time.Duration // 0: for ever
@@ -84,9 +79,7 @@ func (p Policy) kinds() []Amount {
 	return all
 }
 
-// Plan counts what may be deleted of each kind, and changes nothing. A kind
-// that cannot be counted is in the error, and the others are counted all the
-// same.
+// Plan counts what may be deleted. If one kind cannot be counted, the others still are.
 func Plan(ctx context.Context, store *pgstore.Store, brokers Brokers, p Policy) ([]Amount, error) {
 	var plan []Amount
 	var failures []error
@@ -126,11 +119,8 @@ func countFiles(dir string, keep time.Duration) (pgstore.Purgeable, error) {
 // By is who purges and why, for the audit trail.
 type By struct{ Actor, Reason string }
 
-// Apply deletes what may be deleted now, in bounded batches, and returns how
-// much it was of each kind (without times). What was deleted before an error
-// stays deleted and is counted. Two entries in the audit trail say that it began,
-// without which nothing is deleted, and what it deleted. [ErrClocksApart]: a clock
-// is wrong, and nothing is deleted.
+// Apply deletes in batches and returns the counts, also with an error. It deletes nothing unless
+// the clocks agree ([ErrClocksApart]) and the start is in the audit trail.
 func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, brokers Brokers, p Policy, by By) ([]Amount, error) {
 	if err := clocksAgree(ctx, store, redis); err != nil {
 		return nil, err
@@ -155,7 +145,7 @@ func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, brokers Brok
 		}
 		done = append(done, a)
 	}
-	// What is gone is noted also if this process is told to stop.
+	// Record what was deleted even if the process is stopping.
 	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditLimit)
 	defer cancel()
 	failures = append(failures, store.Audit(end, pgstore.AuditEntry{

@@ -1,6 +1,4 @@
-// Package claims holds the statements that the order side and readers share with
-// the daemon: the claim of a reservation, its refusal, and the evidence of both
-// (protocol §1 and §2). It decides nothing, and knows no pool of its own.
+// Package claims holds the SQL on claims that order consumers share with the daemon.
 package claims
 
 import (
@@ -26,7 +24,7 @@ type InForce struct {
 }
 
 // Claim claims the reservation of the message for an order, in the
-// consumer's own transaction (protocol §1). A claim that was first stays.
+// consumer's own transaction. A claim that was first stays.
 func Claim(ctx context.Context, tx Querier, m reservation.OrderMessage, orderID string) (InForce, error) {
 	var c InForce
 	var outcome string
@@ -40,8 +38,7 @@ func Claim(ctx context.Context, tx Querier, m reservation.OrderMessage, orderID 
 	return c, nil
 }
 
-// Reject claims that no order will be created for the reservation of
-// the message, and returns the outcome in force (protocol §1).
+// Reject claims that the message's reservation gets no order, and returns the outcome in force.
 func Reject(ctx context.Context, tx Querier, m reservation.OrderMessage, reason string) (reservation.Outcome, error) {
 	var outcome string
 	err := tx.QueryRow(ctx, `SELECT seckill.reject_reservation($1, $2, $3)`, m.ReservationID, reason, m.Scope().Tag()).Scan(&outcome)

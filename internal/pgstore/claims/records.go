@@ -10,9 +10,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// RecordsSQL is one statement, so that a claim and its order are seen together; the filter
-// stands inside each side, else a grouped view would be read whole. The
-// explicit collation lets a view's column have any.
+// RecordsSQL is one statement, so that a claim and its order are seen together. Each side has its
+// own filter, or a grouped view would be read whole. COLLATE allows any collation in the view.
 const RecordsSQL = `
 SELECT coalesce(c.reservation_id, o.reservation_id),
        c.outcome, c.activity_id, c.sku_id, c.activity_version, c.bucket_id, c.user_id, c.order_id, c.reason, c.claimed_by, c.claimed_at,
@@ -24,7 +23,7 @@ FULL JOIN (SELECT reservation_id, order_id, request_id, activity_id, sku_id, act
            FROM seckill.order_evidence WHERE reservation_id = ANY ($1::text[])) AS o
        ON o.reservation_id COLLATE "C" = c.reservation_id`
 
-// Read reads claim and orders of each reservation (P of protocol §2) in one
+// Read reads claim and orders of each reservation in one
 // statement. Ids with neither are absent from the map: their zero Record means
 // NONE. An error says nothing about any id of the page.
 //
@@ -131,7 +130,7 @@ func mergeText(a, b string) string {
 	}
 }
 
-// mergeNumber makes two different values one that is no version and no bucket.
+// mergeNumber turns two different values into one that matches no version or bucket.
 func mergeNumber(a, b int64) int64 {
 	switch {
 	case a == b, b < 0:
