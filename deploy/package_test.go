@@ -149,7 +149,7 @@ func newSite(t *testing.T) *site {
 		// so short that a busy machine could break it.
 		config: fmt.Sprintf(`mode: observe
 redis: {addrs: [%q], dial_timeout: 30s, command_timeout: 30s}
-postgres: {url: "postgres://127.0.0.1:1/nowhere", connect_timeout: 30s, statement_timeout: 30s}
+postgres: {url: "postgres://`+stacktest.DeadAddr(t)+`/nowhere", connect_timeout: 30s, statement_timeout: 30s}
 rocketmq: {name_servers: [%q], topic: %q, consumer_group: %q, dial_timeout: 30s, request_timeout: 30s}
 admin: {listen: "127.0.0.1:0"}
 lease: {ttl: 20s}

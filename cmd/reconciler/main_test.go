@@ -36,7 +36,13 @@ func TestMain(m *testing.M) {
 
 // TestScripts runs the command lines of testdata/script that need no service.
 func TestScripts(t *testing.T) {
-	testscript.Run(t, testscript.Params{Dir: "testdata/script", RequireExplicitExec: true, Cmds: scriptCommands})
+	testscript.Run(t, testscript.Params{
+		Dir: "testdata/script", RequireExplicitExec: true, Cmds: scriptCommands,
+		Setup: func(env *testscript.Env) error {
+			setDeadServices(t, env)
+			return nil
+		},
+	})
 }
 
 // TestServiceScripts runs those that need PostgreSQL. Each script has a
@@ -65,13 +71,24 @@ func TestServiceScripts(t *testing.T) {
 				env.Setenv("DAEMON_URL", stacktest.LoginURL(t, stack, url, "seckill_daemon"))
 			}
 			setPatience(env)
+			setDeadServices(t, env)
 			env.Setenv("RECONCILER_POSTGRES_URL", url)
 			env.Setenv("REDIS_ADDRS", stack.Redis().Addr())
-			env.Setenv("DEAD_ADDR", stacktest.DeadAddr(t))
 			env.Setenv("ACTIVITY", stacktest.Scope(t).ActivityID)
 			return nil
 		},
 	})
+}
+
+// setDeadServices points every service at $DEAD_ADDR, so that no script reaches what
+// happens to listen on a default port of this machine.
+func setDeadServices(t *testing.T, env *testscript.Env) {
+	t.Helper()
+	dead := stacktest.DeadAddr(t)
+	env.Setenv("DEAD_ADDR", dead)
+	env.Setenv("RECONCILER_REDIS_ADDRS", dead)
+	env.Setenv("RECONCILER_POSTGRES_URL", "postgres://x@"+dead+"/x")
+	env.Setenv("RECONCILER_ROCKETMQ_NAME_SERVERS", dead)
 }
 
 // patientSettings let no busy machine make a service count as away.

@@ -48,7 +48,8 @@ func newReconciled(t *testing.T, stack *devstack.Stack) *reconciled {
 	t.Cleanup(db.Close)
 	r.db = db
 	r.env = append(append(os.Environ(), patientSettings...),
-		"RECONCILER_REDIS_ADDRS="+stack.Redis().Addr(), "RECONCILER_POSTGRES_URL="+url, "RECONCILER_RECONCILE_SETTLE=20ms")
+		"RECONCILER_REDIS_ADDRS="+stack.Redis().Addr(), "RECONCILER_POSTGRES_URL="+url, "RECONCILER_RECONCILE_SETTLE=20ms",
+		"RECONCILER_ROCKETMQ_NAME_SERVERS="+stacktest.DeadAddr(t))
 
 	saletest.Register(t, url, r.scope, 100)
 	saletest.Provision(t, saletest.Scripts(t, r.redis), r.scope, 100)
@@ -161,7 +162,7 @@ func TestReconcileMistakes(t *testing.T) {
 
 // The list needs no service and no settings.
 func TestReconcileListChecks(t *testing.T) {
-	t.Setenv("RECONCILER_POSTGRES_URL", "postgres://127.0.0.1:1/none")
+	t.Setenv("RECONCILER_POSTGRES_URL", "postgres://"+stacktest.DeadAddr(t)+"/none")
 	status, stdout, stderr := run(t, "reconcile", "--list-checks")
 	if status != exitDone || stderr != "" {
 		t.Fatalf("status %d: %s", status, stderr)

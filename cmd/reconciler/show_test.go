@@ -91,8 +91,8 @@ func TestShow(t *testing.T) {
 
 	env := r.env
 	for setting, source := range map[string]string{
-		"RECONCILER_REDIS_ADDRS=127.0.0.1:1": "redis", "RECONCILER_POSTGRES_URL=postgres://x@127.0.0.1:1/x": "postgres",
-		"RECONCILER_ROCKETMQ_NAME_SERVERS=127.0.0.1:1": "rocketmq",
+		"RECONCILER_REDIS_ADDRS=" + stacktest.DeadAddr(t): "redis", "RECONCILER_POSTGRES_URL=postgres://x@" + stacktest.DeadAddr(t) + "/x": "postgres",
+		"RECONCILER_ROCKETMQ_NAME_SERVERS=" + stacktest.DeadAddr(t): "rocketmq",
 	} {
 		r.env = append(slices.Clip(env), setting)
 		text := run(3, "show", "reservation", id, "--scope", r.scope.Tag())

@@ -33,6 +33,7 @@ func TestTransferScripts(t *testing.T) {
 			scope := stacktest.Scope(t)
 			url := stacktest.Database(t, stack)
 			setPatience(env)
+			setDeadServices(t, env)
 			env.Setenv("RECONCILER_POSTGRES_URL", stacktest.LoginURL(t, stack, url, "seckill_operator"))
 			env.Setenv("RECONCILER_REDIS_ADDRS", stack.Redis().Addr())
 			env.Setenv("RECONCILER_MODE", "act")

@@ -213,7 +213,7 @@ func TestInspectWithoutASource(t *testing.T) {
 	id := s.reserve(time.Hour)
 	s.mustOrder(id)
 	ctx := t.Context()
-	const dead = "127.0.0.1:1"
+	dead := stacktest.DeadAddr(t)
 	noRedis := func(c *config.Config) { c.Redis.Addrs = []string{dead} }
 	noPostgres := func(c *config.Config) { c.Postgres.URL = "postgres://x@" + dead + "/x" }
 	noRocketMQ := func(c *config.Config) { c.RocketMQ.NameServers = []string{dead} }

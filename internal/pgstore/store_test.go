@@ -168,7 +168,7 @@ func serverTime(t *testing.T, store *pgstore.Store) time.Time {
 
 func TestPostgresThatCannotBeReachedIsUnavailable(t *testing.T) {
 	t.Parallel()
-	store := open(t, config.Postgres{URL: "postgres://nobody@127.0.0.1:1/none?sslmode=disable"})
+	store := open(t, config.Postgres{URL: "postgres://nobody@" + stacktest.DeadAddr(t) + "/none?sslmode=disable"})
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	if _, err := store.Records(ctx, []string{"r"}); !errors.Is(err, pgstore.ErrUnavailable) {

@@ -248,7 +248,7 @@ func TestLossIsLateEitherWay(t *testing.T) {
 }
 
 func TestDeadTargetResets(t *testing.T) {
-	p, err := faultproxy.Start("127.0.0.1:1") // where nobody listens
+	p, err := faultproxy.Start(stacktest.DeadAddr(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -289,7 +289,7 @@ func TestHostileContentsAreRefused(t *testing.T) {
 }
 
 func TestRequestsAreSigned(t *testing.T) {
-	p := newPeer(t, "127.0.0.1:1", remoting.Options{AccessKey: "ak", SecretKey: "sk"})
+	p := newPeer(t, stacktest.DeadAddr(t), remoting.Options{AccessKey: "ak", SecretKey: "sk"})
 	ext := map[string]string{"topic": "T", "queueId": "3"}
 	signed := p.Sign(ext, []byte("body"))
 	mac := hmac.New(sha1.New, []byte("sk"))
@@ -300,7 +300,7 @@ func TestRequestsAreSigned(t *testing.T) {
 	if len(ext) != 2 {
 		t.Errorf("the caller's fields were changed: %v", ext)
 	}
-	if open := newPeer(t, "127.0.0.1:1", remoting.Options{}).Sign(ext, nil); len(open) != 2 {
+	if open := newPeer(t, stacktest.DeadAddr(t), remoting.Options{}).Sign(ext, nil); len(open) != 2 {
 		t.Errorf("without keys: %v", open)
 	}
 }
