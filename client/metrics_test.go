@@ -16,7 +16,7 @@ import (
 	"github.com/seckill/reconciler/lua"
 )
 
-// hotPath are the metrics of spec §7 that a gateway exports.
+// hotPath are the metrics that a gateway exports.
 // bucket_remaining_variance is the daemon's, which sees all buckets of a version.
 var hotPath = []string{
 	"reserve_lua_duration", "reserve_lua_rc", "reserve_lua_error_total", "redis_timeout_total", "redis_outcome_unknown_total",
@@ -49,7 +49,7 @@ func TestMetricsPage(t *testing.T) {
 			rest, named := strings.CutPrefix(exported, "seckill_"+name)
 			return named && units.MatchString(rest)
 		}) {
-			t.Errorf("spec §7 names %s, and nothing of that name is exported", name)
+			t.Errorf("%s is not exported", name)
 		}
 	}
 }

@@ -168,3 +168,10 @@
   replace: if s.Outcome == reservation.SendRefused {
   package: scanner
   test: TestResendCountsWhatTheBrokerMayHave
+
+- name: send users to other buckets than other gateways do
+  file: reservation/version.go
+  find: fnv.New64a()
+  replace: fnv.New64()
+  package: reservation
+  test: TestShardAndBucketKnownAnswers

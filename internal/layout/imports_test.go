@@ -1,0 +1,100 @@
+package layout
+
+import (
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Patterns match whole import paths. Our own packages are written "./path".
+const (
+	ours       = `\./.*`
+	drivers    = `github.com/(jackc/pgx|redis/go-redis|apache/rocketmq-client-go)/.*|database/sql`
+	testTools  = `\./internal/(devstack|demo)(/.*)?`
+	workers    = `\./(scanner|fencer|compensator|transfer|reconcile|internal/pass)`
+	adapters   = `\./internal/(redisstore|pgstore|rocketmq)(/.*)?`
+	everything = `.*`
+)
+
+// A rule forbids the packages in from to import those in to, with exceptions on either side.
+type rule struct {
+	why              string
+	from, exceptFrom string
+	to, exceptTo     string
+}
+
+var rules = []rule{
+	{why: "the decisions are pure", from: `\./reservation`, to: `.*\..*|net(/.*)?|os`},
+	{why: "the scripts know only the model", from: `\./lua`, to: ours, exceptTo: `\./reservation`},
+	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/pgstore/claims)`},
+	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./reservation`},
+	{why: "repairs take the stores as small interfaces", from: `\./internal/repair`, to: ours + "|" + drivers, exceptTo: `\./(lua|reservation)`},
+	{why: "adapters know nothing of their users", from: adapters, to: `\./internal/(stores|runs|approval|lifecycle|inspect|monitor|view)`},
+	{why: "only the program and its console know the daemon", from: everything, exceptFrom: `\./(cmd/reconciler|internal/console)`, to: `\./internal/daemon`},
+	{why: "commands and pages open no connection", from: `\./(cmd/reconciler|internal/(console|view))`, to: drivers, exceptTo: `.*/pgconn`},
+	{why: "the product does not need the development tools", from: everything, exceptFrom: testTools, to: `\./internal/devstack(/.*)?|testing`},
+	{why: "examples use only what others can import", from: `\./examples/.*`, to: `\./internal/.*`},
+}
+
+func TestImportRules(t *testing.T) {
+	t.Parallel()
+	imports := importsByFile(t, "../..")
+	for _, r := range rules {
+		from, to := matcher(r.from, r.exceptFrom), matcher(r.to, r.exceptTo)
+		applied := false
+		for file, imported := range imports {
+			if !from("./" + path.Dir(file)) {
+				continue
+			}
+			applied = true
+			for _, name := range imported {
+				if to(name) {
+					t.Errorf("%s must not import %s: %s", file, name, r.why)
+				}
+			}
+		}
+		if !applied {
+			t.Errorf("the rule %q applies to no package", r.why)
+		}
+	}
+}
+
+func matcher(pattern, exception string) func(string) bool {
+	whole := func(pattern string) *regexp.Regexp { return regexp.MustCompile("^(" + pattern + ")$") }
+	is, isExcepted := whole(pattern), whole(exception)
+	return func(name string) bool { return is.MatchString(name) && !isExcepted.MatchString(name) }
+}
+
+// importsByFile reads the module's Go files, whatever their build tags, but not its tests.
+func importsByFile(t *testing.T, root string) map[string][]string {
+	t.Helper()
+	imports := map[string][]string{}
+	err := fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil || name == ".":
+			return err
+		case entry.IsDir() && (name[0] == '.' || name == "bench" || entry.Name() == "testdata"):
+			return fs.SkipDir
+		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
+			return nil
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, name), nil, parser.ImportsOnly)
+		if err != nil {
+			return err
+		}
+		for _, spec := range file.Imports {
+			imports[name] = append(imports[name], strings.Replace(strings.Trim(spec.Path.Value, `"`), "github.com/seckill/reconciler/", "./", 1))
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return imports
+}
