@@ -11,6 +11,11 @@
 # One of: observe, act.
 mode: observe
 
+# Language of the commands' explanations and of the webhook. LANG has no effect, since
+# scripts read the output.
+# One of: en, zh-Hans.
+language: en
+
 # The servers that hold the reservations.
 redis:
   # Servers, each host:port: the one server, the sentinels, or some nodes of

@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/typed"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/migrations"
 )
@@ -202,17 +203,14 @@ func printEvidence(out *result, state string, problems []string) error {
 // readArgument reads the named file, "-" being standard input.
 func readArgument(stdin io.Reader, name string) (string, error) {
 	if name == "-" {
-		text, err := io.ReadAll(stdin)
-		if err != nil {
-			return "", fmt.Errorf("read standard input: %w", err)
-		}
-		return string(text), nil
+		return typed.File(stdin)
 	}
-	text, err := os.ReadFile(name)
+	file, err := os.Open(name)
 	if err != nil {
 		return "", err
 	}
-	return string(text), nil
+	defer file.Close()
+	return typed.File(file)
 }
 
 func (a *app) migrateURL(cmd *cobra.Command) (string, error) {

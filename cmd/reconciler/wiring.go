@@ -44,10 +44,10 @@ func (a *app) setLevel(c config.Config) error {
 
 // load reads the settings: the file, the environment and the command's flags.
 func (a *app) load(cmd *cobra.Command) (config.Loaded, error) {
-	given := map[string]string{}
+	var given []config.Flag
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if path := f.Annotations[settingAnnotation]; len(path) == 1 {
-			given[path[0]] = f.Value.String()
+			given = append(given, config.Flag{Name: f.Name, Path: path[0], Value: f.Value.String()})
 		}
 	})
 	loaded, err := config.Load(config.Options{File: a.configFile, Flags: given})

@@ -61,6 +61,10 @@ type Config struct {
 	// orders. act: drive every stuck reservation to ORDER_CREATED or RELEASED.
 	Mode string `koanf:"mode" oneof:"observe act"`
 
+	// Language of the commands' explanations and of the webhook. LANG has no effect, since
+	// scripts read the output.
+	Language string `koanf:"language" oneof:"en zh-Hans"`
+
 	// The servers that hold the reservations.
 	Redis Redis `koanf:"redis"`
 

@@ -10,7 +10,8 @@ import (
 func Default() Config {
 	p := reservation.DefaultPolicy()
 	return Config{
-		Mode: ModeObserve,
+		Mode:     ModeObserve,
+		Language: "en",
 		Redis: Redis{
 			Addrs:          []string{"127.0.0.1:6379"},
 			Mode:           RedisAuto,

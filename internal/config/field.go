@@ -1,10 +1,16 @@
 package config
 
 import (
+	"errors"
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/seckill/reconciler/internal/typed"
 )
 
 // envPrefix begins the name of every environment variable that is a setting.
@@ -81,37 +87,56 @@ func names() map[string]string {
 	return m
 }
 
-// nearest is the known name that was most likely meant by an unknown one, or
-// "" if none is near: at most two letters or a third of them differ.
-func nearest(unknown string, known []string) string {
-	best, least := "", max(2, len(unknown)/3)+1
-	for _, k := range known {
-		if d := distance(unknown, k); d < least {
-			best, least = k, d
+// sections lists the paths that have settings below them.
+var sections = sync.OnceValue(func() []string {
+	var paths []string
+	for _, f := range fields {
+		for i, c := range f.path {
+			if c == '.' && !slices.Contains(paths, f.path[:i]) {
+				paths = append(paths, f.path[:i])
+			}
 		}
 	}
-	return best
+	return paths
+})
+
+// parse reads a value of the setting's type.
+func (f field) parse(node *yaml.Node) (any, error) {
+	if f.typ.Kind() == reflect.Slice {
+		return parseList(node)
+	}
+	text, err := typed.Scalar(node)
+	if err != nil {
+		return nil, err
+	}
+	switch reflect.Zero(f.typ).Interface().(type) {
+	case time.Duration:
+		return typed.Duration(text)
+	case bool:
+		return typed.Bool(text)
+	case int, int64:
+		return typed.Int(text)
+	case float64:
+		return typed.Float(text)
+	default:
+		return text, nil
+	}
 }
 
-// distance is the number of letters to insert, delete or replace (Levenshtein).
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
+func parseList(node *yaml.Node) ([]string, error) {
+	items := []*yaml.Node{node}
+	if node.Kind == yaml.SequenceNode {
+		items = node.Content
 	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(cost, row[j]+1, row[j+1]+1)
+	var list []string
+	for _, item := range items {
+		text, err := typed.Scalar(item)
+		if err != nil {
+			return nil, errors.New("want a list such as [a:1, b:2], with no space after a colon")
 		}
+		list = append(list, typed.List(text)...)
 	}
-	return row[len(b)]
+	return list, nil
 }
 
 // FormatDuration writes a duration as config.yaml does, 24h rather than 24h0m0s.

@@ -93,7 +93,7 @@ func TestPrecedence(t *testing.T) {
 	l, err := Load(Options{
 		File:    file,
 		Environ: []string{"RECONCILER_SCANNER_BATCH=20", "RECONCILER_LOG_LEVEL=error", "RECONCILER_FENCER_BATCH="},
-		Flags:   map[string]string{"log.level": "debug"},
+		Flags:   []Flag{{"log-level", "log.level", "debug"}},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -141,12 +141,12 @@ func TestRefused(t *testing.T) {
 			yaml: "scanner:\n  send_grce: 3s\n",
 			want: []string{"config.yaml: scanner.send_grce: unknown setting", "did you mean scanner.send_grace?"},
 		},
-		"unknown section":     {yaml: "wholly:\n  new: 1\n", want: []string{"wholly.new: unknown setting", "config show"}},
+		"unknown section":     {yaml: "wholly:\n  new: 1\n", want: []string{"wholly: unknown setting", "config show"}},
 		"unknown top":         {yaml: "moed: act\n", want: []string{"moed: unknown setting", "did you mean mode?"}},
 		"other case":          {yaml: "Mode: act\n", want: []string{"Mode: unknown setting", "did you mean mode?"}},
 		"dotted key":          {yaml: "scanner.send_grce: 3s\n", want: []string{"scanner.send_grce: unknown setting"}},
-		"below a setting":     {yaml: "mode:\n  a: 1\n", want: []string{"mode.a: unknown setting"}},
-		"section as setting":  {yaml: "scanner: 5\n", want: []string{"scanner: is a section"}},
+		"below a setting":     {yaml: "mode:\n  a: 1\n", want: []string{"mode: want a single value"}},
+		"section as setting":  {yaml: "scanner: 5\n", want: []string{"section scanner: line 1: want lines of the form name: value"}},
 		"unknown key is null": {yaml: "scanner:\n  nothing:\n", want: []string{"scanner.nothing: unknown setting"}},
 		"key twice":           {yaml: "mode: act\nmode: observe\n", want: []string{"already defined"}},
 		"not yaml":            {yaml: "mode: [", want: []string{"config.yaml"}},
@@ -172,8 +172,7 @@ func TestRefused(t *testing.T) {
 		"fraction":             {yaml: "scanner: {batch: 2.7}", want: []string{"scanner.batch: want a whole number"}},
 		"bool as number":       {yaml: "scanner: {max_refusals: true}", want: []string{"scanner.max_refusals: want a whole number"}},
 		"not a bool":           {environ: []string{"RECONCILER_REDIS_TLS_ENABLED=sure"}, want: []string{"redis.tls.enabled: want true or false"}},
-		"number as text":       {yaml: "redis: {password: 12345}", want: []string{"redis.password: want a text"}},
-		"text as list of maps": {yaml: "redis: {addrs: [{a: 1}]}", want: []string{"redis.addrs[0]"}},
+		"text as list of maps": {yaml: "redis: {addrs: [{a: 1}]}", want: []string{"redis.addrs: want a list"}},
 		"too often":            {yaml: "scanner: {every: 1ms}", want: []string{"scanner.every: 1ms is below 10ms"}},
 		"min above max":        {yaml: "fencer: {backoff_min: 10m}", want: []string{"fencer.backoff_max: 5m0s is below fencer.backoff_min"}},
 		"items below batch":    {yaml: "fencer: {pass_items: 5}", want: []string{"fencer.pass_items: 5 is below fencer.batch 256"}},

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/schedule"
@@ -227,7 +228,7 @@ func (k *checker) schedule(path, spec string) {
 		return
 	}
 	if _, err := schedule.ParseSchedule(spec); err != nil {
-		k.failf(path, "%w", err)
+		k.failf(path, `%w; write six fields, the second first ("0 30 3 * * *" is 03:30 UTC), or "@every 1h", or "" for never`, err)
 	}
 }
 
@@ -328,6 +329,10 @@ func (k *checker) hostPorts(path string, addrs []string) {
 	if len(addrs) == 0 {
 		k.failf(path, "is empty: name at least one host:port")
 	}
+	if strings.ContainsAny(strings.Join(addrs, ""), "/@=") { // not quoted: it may hold a password
+		k.failf(path, "want host:port, not a URL: user, password and TLS have settings of their own")
+		return
+	}
 	for _, addr := range addrs {
 		host, port, err := splitHostPort(addr)
 		if err == nil && host == "" {
@@ -343,6 +348,14 @@ func (k *checker) hostPorts(path string, addrs []string) {
 }
 
 func splitHostPort(addr string) (string, uint16, error) {
+	for _, c := range addr {
+		if c == ' ' {
+			return "", 0, errors.New("it has a space: remove it, or put a comma between two addresses")
+		}
+		if c > unicode.MaxASCII {
+			return "", 0, fmt.Errorf("%q is a full-width or other special character: type it in ASCII", c)
+		}
+	}
 	host, text, err := net.SplitHostPort(addr)
 	if ae, ok := errors.AsType[*net.AddrError](err); ok {
 		return "", 0, errors.New(ae.Err)

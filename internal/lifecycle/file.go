@@ -1,102 +1,126 @@
 package lifecycle
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"time"
+	"maps"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/seckill/reconciler/internal/typed"
 )
 
-// sale is a file of versions.
-type sale struct {
-	Defaults entry   `yaml:"defaults"`
-	Versions []entry `yaml:"versions"`
-}
+// The keys of a version in a file are the flags of `scope create`.
+var (
+	requiredKeys = []string{"activity", "sku", "version", "total", "starts", "ends"}
+	optionalKeys = []string{"buckets", "retention", "allow_small"}
+)
 
-// entry is one version in a file.
-type entry struct {
-	Activity   string   `yaml:"activity"`
-	SKU        string   `yaml:"sku"`
-	Version    *int64   `yaml:"version"`
-	Total      *int64   `yaml:"total"`
-	Buckets    *int64   `yaml:"buckets"`
-	Starts     *Instant `yaml:"starts"`
-	Ends       *Instant `yaml:"ends"`
-	Retention  *string  `yaml:"retention"`
-	AllowSmall *bool    `yaml:"allow_small"`
-}
-
-// ReadFile reads the descriptions of versions from YAML:
+// ReadFile reads versions from YAML. The defaults hold where a version says nothing:
 //
 //	defaults: {activity: "10001", version: 7, starts: 2026-11-11T00:00:00Z, ends: 2026-11-11T02:00:00Z}
 //	versions:
 //	  - {sku: "88001", total: 10000, buckets: 4}
 //	  - {sku: "88002", total: 500}
-//
-// The keys are those of the flags of `scope create`. A key that is not known
-// and one that is missing are errors that name the version.
 func ReadFile(r io.Reader) ([]Spec, error) {
-	decoder := yaml.NewDecoder(r)
-	decoder.KnownFields(true)
-	var file sale
-	if err := decoder.Decode(&file); err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("read the versions: %w", err)
+	top, err := typed.YAML(r)
+	if err != nil {
+		return nil, err
 	}
-	if len(file.Versions) == 0 {
-		return nil, errors.New("read the versions: the list `versions` is empty or missing")
+	defaults := entry{spec: Spec{Buckets: 1, Retention: DefaultRetention}}
+	for _, key := range slices.Sorted(maps.Keys(top)) {
+		if key == "defaults" {
+			defaults, err = defaults.with(top[key])
+		} else if key != "versions" {
+			err = fmt.Errorf("unknown key %q: a file has `defaults` and `versions`, and all else is indented below them", key)
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
-	specs := make([]Spec, len(file.Versions))
+	versions := top["versions"]
+	if versions == nil || versions.Kind != yaml.SequenceNode || len(versions.Content) == 0 {
+		return nil, errors.New("the list `versions` is empty or missing: begin each version with \"- \"")
+	}
+	var specs []Spec
 	var errs []error
-	for i, e := range file.Versions {
-		var err error
-		if specs[i], err = e.withDefaults(file.Defaults).spec(); err != nil {
+	for i, node := range versions.Content {
+		e, err := defaults.with(node)
+		if err == nil {
+			err = e.checkComplete()
+		}
+		if err != nil {
 			errs = append(errs, fmt.Errorf("versions[%d]: %w", i, err))
 		}
+		specs = append(specs, e.spec)
 	}
 	return specs, errors.Join(errs...)
 }
 
-func (e entry) withDefaults(d entry) entry {
-	return entry{
-		Activity: cmp.Or(e.Activity, d.Activity), SKU: cmp.Or(e.SKU, d.SKU), Version: cmp.Or(e.Version, d.Version), Total: cmp.Or(e.Total, d.Total),
-		Buckets: cmp.Or(e.Buckets, d.Buckets), Starts: cmp.Or(e.Starts, d.Starts), Ends: cmp.Or(e.Ends, d.Ends),
-		Retention: cmp.Or(e.Retention, d.Retention), AllowSmall: cmp.Or(e.AllowSmall, d.AllowSmall),
-	}
+// entry is a version as far as the file has described it.
+type entry struct {
+	spec  Spec
+	given []string // keys
 }
 
-func (e entry) spec() (Spec, error) {
+// with returns a copy of the entry with the node's values laid over it.
+func (e entry) with(node *yaml.Node) (entry, error) {
+	values, err := typed.Mapping(node)
+	errs := []error{err}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		value := values[key]
+		if typed.IsEmpty(value) && slices.Contains(slices.Concat(requiredKeys, optionalKeys), key) {
+			continue
+		}
+		text, err := typed.Scalar(value)
+		if err == nil {
+			err = e.spec.set(key, text)
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("line %d: %s %.60q: %w", value.Line, key, text, err))
+		}
+		e.given = append(slices.Clip(e.given), key)
+	}
+	return e, errors.Join(errs...)
+}
+
+func (e entry) checkComplete() error {
 	var errs []error
-	for _, required := range []struct {
-		key   string
-		given bool
-	}{
-		{"activity", e.Activity != ""},
-		{"sku", e.SKU != ""},
-		{"version", e.Version != nil},
-		{"total", e.Total != nil},
-		{"starts", e.Starts != nil},
-		{"ends", e.Ends != nil},
-	} {
-		if !required.given {
-			errs = append(errs, fmt.Errorf("%s is missing", required.key))
+	for _, key := range requiredKeys {
+		if !slices.Contains(e.given, key) {
+			errs = append(errs, fmt.Errorf("%s is missing", key))
 		}
 	}
-	retention := DefaultRetention
-	if e.Retention != nil {
-		var err error
-		if retention, err = time.ParseDuration(*e.Retention); err != nil {
-			errs = append(errs, fmt.Errorf("retention: want 168h: %w", err))
-		}
+	return errors.Join(errs...)
+}
+
+func (s *Spec) set(key, text string) (err error) {
+	var instant Instant
+	switch key {
+	case "activity":
+		s.ActivityID = text
+	case "sku":
+		s.SKUID = text
+	case "version":
+		s.Version, err = typed.Int(text)
+	case "total":
+		s.Total, err = typed.Int(text)
+	case "buckets":
+		s.Buckets, err = typed.Int(text)
+	case "starts":
+		err = instant.Set(text)
+		s.StartsAt, s.StartsRelative = instant.At, instant.Relative
+	case "ends":
+		err = instant.Set(text)
+		s.EndsAt, s.EndsRelative = instant.At, instant.Relative
+	case "retention":
+		s.Retention, err = typed.Duration(text)
+	case "allow_small", "allow-small":
+		s.AllowSmall, err = typed.Bool(text)
+	default:
+		err = errors.New("unknown key; " + typed.Suggest(key, slices.Concat(requiredKeys, optionalKeys)))
 	}
-	if err := errors.Join(errs...); err != nil {
-		return Spec{}, err
-	}
-	return Spec{
-		ActivityID: e.Activity, SKUID: e.SKU, Version: *e.Version, Total: *e.Total, Buckets: *cmp.Or(e.Buckets, new(int64(1))),
-		StartsAt: e.Starts.At, EndsAt: e.Ends.At, StartsRelative: e.Starts.Relative, EndsRelative: e.Ends.Relative,
-		Retention: retention, AllowSmall: *cmp.Or(e.AllowSmall, new(bool)),
-	}, nil
+	return err
 }

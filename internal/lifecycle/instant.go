@@ -1,9 +1,10 @@
 package lifecycle
 
 import (
-	"fmt"
 	"strings"
 	"time"
+
+	"github.com/seckill/reconciler/internal/typed"
 )
 
 // Instant is a point in time as people write it: RFC 3339, `now`, or `+10m`
@@ -22,22 +23,20 @@ func (i *Instant) Type() string { return "time" }
 
 // Set reads what was written.
 func (i *Instant) Set(text string) error {
+	text = strings.TrimSpace(text)
 	at, relative := time.Now(), true
 	var err error
 	if after, ok := strings.CutPrefix(text, "+"); ok {
 		var d time.Duration
-		d, err = time.ParseDuration(after)
+		d, err = typed.Duration(after)
 		at = at.Add(d)
-	} else if text != "now" {
-		at, err = time.Parse(time.RFC3339, text)
+	} else if !strings.EqualFold(text, "now") {
+		at, err = typed.Time(text)
 		relative = false
 	}
 	if err != nil {
-		return fmt.Errorf("want now, +10m or 2026-11-11T00:00:00Z: %w", err)
+		return err
 	}
 	*i = Instant{At: at, Relative: relative, text: text}
 	return nil
 }
-
-// UnmarshalText is [Instant.Set].
-func (i *Instant) UnmarshalText(text []byte) error { return i.Set(string(text)) }
