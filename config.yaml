@@ -392,8 +392,8 @@ log:
 
 # How user ids appear in logs, commands and the console.
 observe:
-  # Key of the hash that stands for a user id in logs and reports. Empty: one
-  # drawn at start, so hashes of two processes cannot be compared.
+  # Key of the hash that stands for a user id in the log, the commands and the console.
+  # Empty: one is drawn once and kept in seckill.user_hash_key.
   # Instead of it, user_hash_key_file may name a file that holds it.
   user_hash_key: ""
 

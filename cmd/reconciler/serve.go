@@ -14,7 +14,6 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/console"
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/systemd"
 )
 
@@ -63,7 +62,7 @@ func addConsole(c config.Config, d *daemon.Daemon, server *admin.Server) error {
 	if err != nil {
 		return err
 	}
-	pages, err := console.New(console.Options{Daemon: d, Auth: auth, Hasher: observe.NewUserHasher(c.Observe.UserHashKey)})
+	pages, err := console.New(console.Options{Daemon: d, Auth: auth, Hasher: d.Users})
 	if err != nil {
 		return err
 	}

@@ -141,7 +141,7 @@ func (a *app) inspecting(cmd *cobra.Command, what string,
 			opened.Close(closing)
 		}()
 		i := &inspect.Inspector{Stores: opened, Config: loaded.Config}
-		unread, err := look(ctx, i, args[0], in, observe.NewUserHasher(loaded.Config.Observe.UserHashKey), out)
+		unread, err := look(ctx, i, args[0], in, i.Stores.Users, out)
 		if err == nil && len(unread) > 0 {
 			err = &verdict{exitIncomplete, nil} // the page names them
 		}

@@ -469,8 +469,8 @@ type Log struct {
 
 // Observe is how user ids are shown.
 type Observe struct {
-	// Key of the hash that stands for a user id in logs and reports. Empty: one
-	// drawn at start, so hashes of two processes cannot be compared.
+	// Key of the hash that stands for a user id in the log, the commands and the console.
+	// Empty: one is drawn once and kept in seckill.user_hash_key.
 	UserHashKey string `koanf:"user_hash_key" secret:"text"`
 }
 

@@ -25,7 +25,7 @@ type ChangeLog struct {
 
 // LogChanges wraps a store in a [ChangeLog].
 func (m *Monitor) LogChanges(store *redisstore.Store) ChangeLog {
-	return ChangeLog{store, m.log, observe.NewUserHasher(m.cfg.Observe.UserHashKey)}
+	return ChangeLog{store, m.log, m.stores.Users}
 }
 
 // Apply is part of [pass.Effects].

@@ -2,14 +2,9 @@
 package observe
 
 import (
-	"crypto/hmac"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"io"
 	"log/slog"
-	"sync"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -89,36 +84,4 @@ func Slot(s reservation.Scope) int {
 		}
 	}
 	return int(crc % 16384)
-}
-
-// UserHasher makes the hash that stands for a user in logs and reports: the
-// same user has the same hash under one key, and without the key nobody can
-// tell the user, not even by trying all ids.
-type UserHasher struct{ key []byte }
-
-// NewUserHasher hashes under key (observe.user_hash_key), or under one that is
-// drawn once for the process if key is empty: its log and its console agree then.
-func NewUserHasher(key string) UserHasher {
-	if key != "" {
-		return UserHasher{key: []byte(key)}
-	}
-	return UserHasher{key: drawnKey()}
-}
-
-var drawnKey = sync.OnceValue(func() []byte {
-	drawn := make([]byte, sha256.Size)
-	_, _ = rand.Read(drawn) // never fails (it ends the process instead)
-	return drawn
-})
-
-// Hash is HMAC-SHA256(key, userID), shortened to 128 bits, as 32 hex digits.
-func (h UserHasher) Hash(userID string) string {
-	mac := hmac.New(sha256.New, h.key)
-	_, _ = mac.Write([]byte(userID)) // hash.Hash never returns an error
-	return hex.EncodeToString(mac.Sum(nil)[:16])
-}
-
-// User is the field that names a user in the log.
-func (h UserHasher) User(userID string) slog.Attr {
-	return slog.String(FieldUserIDHash, h.Hash(userID))
 }

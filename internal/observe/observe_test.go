@@ -67,15 +67,15 @@ func TestLogger(t *testing.T) {
 }
 
 func TestUserHasher(t *testing.T) {
-	a, b, drawn := NewUserHasher("a"), NewUserHasher("b"), NewUserHasher("")
+	a, b, keyless := NewUserHasher("a"), NewUserHasher("b"), NewUserHasher("")
 	if a.Hash("u") != NewUserHasher("a").Hash("u") {
 		t.Error("one key, one user, two hashes")
 	}
 	if a.Hash("u") == b.Hash("u") || a.Hash("u") == a.Hash("v") {
 		t.Error("two keys or two users have one hash")
 	}
-	if first, again := drawn.Hash("u"), drawn.Hash("u"); first != again || first != NewUserHasher("").Hash("u") || first == a.Hash("u") {
-		t.Error("a drawn key is not one for the process")
+	if keyless.Hash("u") != "" || !keyless.User("u").Equal(slog.Attr{}) {
+		t.Error("a hash without a key")
 	}
 }
 

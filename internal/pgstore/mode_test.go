@@ -80,7 +80,7 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 // claims or the journal of transfers belongs to heldBack, and asks MayChange.
 var free = []string{
 	// The connection and the server.
-	"Close", "Guarded", "MayChange", "Now", "Ping", "Pool", "Server", "ServerTime",
+	"Close", "Guarded", "MayChange", "Now", "Ping", "Pool", "Server", "ServerTime", "UserHashKey",
 
 	// What is examined: fence, clocks, orders.
 	"AfterRelease", "DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze",

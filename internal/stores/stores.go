@@ -14,6 +14,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/mode"
+	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/rocketmq"
@@ -32,6 +33,7 @@ type Stores struct {
 	Sender   *rocketmq.Sender
 	Evidence *rocketmq.Evidence
 	Mode     *mode.Switch
+	Users    observe.UserHasher
 
 	// RedisErr and PostgresErr say why [OpenAvailable] could not reach a service.
 	RedisErr, PostgresErr error
@@ -40,6 +42,8 @@ type Stores struct {
 	log      *slog.Logger
 	lease    *atomic.Pointer[pgstore.Lease] // shared with separate stores
 	redis    *Redis
+
+	stopFetching context.CancelFunc // nil unless the key of Users is still missing
 }
 
 // Open connects to Redis and PostgreSQL, which must both answer, and checks the
@@ -91,6 +95,7 @@ func open(ctx context.Context, c config.Config, o Options, connect func(context.
 		s.Close(context.WithoutCancel(ctx))
 		return nil, err
 	}
+	s.openUsers(ctx)
 	return s, nil
 }
 
@@ -98,7 +103,7 @@ func open(ctx context.Context, c config.Config, o Options, connect func(context.
 // must not keep the workers waiting for a connection. It has no RocketMQ and makes
 // no spans. name shows in pg_stat_activity.
 func (s *Stores) Separate(ctx context.Context, name string, postgresConns int) (*Stores, error) {
-	separate := &Stores{Mode: s.Mode, settings: s.settings, log: s.log, lease: s.lease}
+	separate := &Stores{Mode: s.Mode, Users: s.Users, settings: s.settings, log: s.log, lease: s.lease}
 	separate.settings.Postgres.MaxConns = postgresConns
 	separate.settings.Tracing.Endpoint = ""
 	if err := separate.openPostgres(ctx, name); err != nil {
@@ -125,6 +130,9 @@ func (s *Stores) Permit(ctx context.Context) error {
 
 // Close ends every connection. Their users must have stopped.
 func (s *Stores) Close(ctx context.Context) {
+	if s.stopFetching != nil {
+		s.stopFetching()
+	}
 	if s.Sender != nil {
 		if err := s.Sender.Close(ctx); err != nil {
 			s.log.Warn("connections were not closed cleanly", "error", err)
