@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores"
 )
 
 func newBroker(a *app) *cobra.Command {
@@ -67,15 +68,21 @@ func newBrokerForget(a *app) *cobra.Command {
 		Short: "Give up a broker that will not come back",
 		Long: `Takes a broker off the list of those that must be read. Messages that only it
 holds count as lost from then on. A broker that is seen again is expected again.
-Shows the brokers that are left.`,
+Shows the brokers that are left.
+
+Exit status: 0 forgotten, 1 the broker answers or was never seen, 3 no name server answers.`,
 		Example: `  reconciler broker forget broker-b --reason "disk destroyed"`,
 		Args:    args("NAME"),
 	}
+	var f stores.Forgetting
+	cmd.Flags().BoolVar(&f.Force, "force", false, "also if the broker is not in the list, or no name server answers")
+	cmd.Flags().BoolVar(&f.LostQueues, "lost-queues", false, "the broker answers: give up only the queues that it no longer has")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
-			if err := store.ForgetBroker(ctx, args[0], by.actor, by.reason); err != nil {
+			f.Broker, f.Actor, f.Reason = args[0], by.actor, by.reason
+			if err := (stores.Brokers{Settings: a.current.Config.RocketMQ, Store: store}).Forget(ctx, f); err != nil {
 				return err
 			}
 			left, err := store.ExpectedQueues(ctx)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/stores"
 )
 
 // Exit statuses.
@@ -66,7 +67,7 @@ func errorMessage(err error) string {
 // from one that answered with a refusal: wrong password, no such database and
 // missing rights are mistakes of the configuration.
 func isUnreachable(err error) bool {
-	for _, known := range []error{pgstore.ErrUnavailable, pgstore.ErrInRecovery, pgstore.ErrOtherServer, redisstore.ErrUnreachable} {
+	for _, known := range []error{pgstore.ErrUnavailable, pgstore.ErrInRecovery, pgstore.ErrOtherServer, redisstore.ErrUnreachable, stores.ErrNoNameServer} {
 		if errors.Is(err, known) {
 			return true
 		}

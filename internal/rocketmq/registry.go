@@ -62,7 +62,7 @@ func (p *pass) checkExpected(ctx context.Context) {
 		for _, want := range queues {
 			known[queueKey{broker: want.Broker, topic: topic}] = want.Queues
 			if b := p.broker(want.Broker); b != nil && b.problem == nil && b.queues(topic) < want.Queues {
-				p.failSweep(problem{UnknownQueueMissing, fmt.Sprintf("broker %s has %d queues of %s, %d were seen; `broker forget %s` if that is intended", want.Broker, b.queues(topic), topic, want.Queues, want.Broker)})
+				p.failSweep(problem{UnknownQueueMissing, fmt.Sprintf("broker %s has %d queues of %s, %d were seen; `broker forget %s --lost-queues` if that is intended", want.Broker, b.queues(topic), topic, want.Queues, want.Broker)})
 			}
 		}
 	}
