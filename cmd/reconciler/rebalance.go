@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -54,10 +53,11 @@ Exit status: 0, or 3 if not everything could be read or moved.`,
 			return usageError(cmd, errors.New("say --plan or --apply"))
 		case flags.Changed("bucket"):
 			return usageError(cmd, errors.New("--bucket: a version is balanced as a whole"))
-		case given.watch < 0:
-			return usageError(cmd, fmt.Errorf("--watch %s is negative", given.watch))
 		}
 		return a.withTransfers(cmd, func(ctx context.Context, s mover) error {
+			if err := checkRegistered(ctx, s.postgres, selected.filter().Selection); err != nil {
+				return err
+			}
 			if err := s.mode.Refusal(ctx); err != nil && given.apply {
 				return err
 			}

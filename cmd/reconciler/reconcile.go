@@ -109,10 +109,6 @@ func (f reconcileFlags) validate() error {
 	switch {
 	case !f.repair && (f.yes || f.maxRepairs != 0):
 		return errors.New("--yes and --max-repairs are for --repair")
-	case f.maxRepairs < 0:
-		return fmt.Errorf("--max-repairs %d is negative", f.maxRepairs)
-	case f.rate < 0:
-		return fmt.Errorf("--rate %d is negative", f.rate)
 	case f.resume && !f.deep:
 		return errors.New("--resume is for --deep: a quick run simply starts again")
 	case f.resume && f.noStore:

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func newReport(a *app) *cobra.Command {
@@ -60,9 +60,6 @@ func listFlags(cmd *cobra.Command) *runFilterFlags {
 
 func (f *runFilterFlags) filter() (pgstore.RunFilter, error) {
 	out := pgstore.RunFilter{Mode: f.mode.value, ActivityID: f.activity, Limit: f.limit}
-	if f.since < 0 || f.limit < 0 {
-		return out, errors.New("--since and --limit cannot be negative")
-	}
 	if f.since > 0 {
 		out.Since = time.Now().Add(-f.since)
 	}
@@ -110,6 +107,9 @@ func newReportList(a *app) *cobra.Command {
 			runs, err := store.Runs(ctx, filter)
 			if err != nil {
 				return err
+			}
+			if len(runs) == 0 {
+				a.explainEmpty(ctx, store, reservation.Selection{ActivityID: filter.ActivityID})
 			}
 			return printRuns(out, runs)
 		})

@@ -32,7 +32,7 @@ is incomplete or one of the two has no report.`,
   reconciler report diff 20260101T030405Z-abcdefgh latest --output json`,
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) > 2 {
-				return usageError(cmd, fmt.Errorf("%q is one argument too many", given[2]))
+				return usageError(cmd, extraArgument(given[2]))
 			}
 			return nil
 		},

@@ -33,7 +33,7 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SilenceErrors = true
 	root.SilenceUsage = true
-	root.SetFlagErrorFunc(usageError)
+	root.SetFlagErrorFunc(flagError)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return refuseEmpty(cmd) }
 
 	flags := root.PersistentFlags()
@@ -63,6 +63,7 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 		newDemo(a),
 		newMan(),
 	)
+	guardFlags(root)
 	return root
 }
 
@@ -101,7 +102,7 @@ func args(names ...string) cobra.PositionalArgs {
 			return usageError(cmd, fmt.Errorf("%s is missing", names[len(got)]))
 		}
 		if len(got) > len(names) {
-			return usageError(cmd, fmt.Errorf("%q is one argument too many", got[len(names)]))
+			return usageError(cmd, extraArgument(got[len(names)]))
 		}
 		return nil
 	}

@@ -1,14 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"strconv"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/seckill/reconciler/internal/lifecycle"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
@@ -58,15 +58,6 @@ func (s *selector) filter() pgstore.ScopeFilter {
 	return f
 }
 
-// String names the selection in messages.
-func (s *selector) String() string {
-	text := "activity " + s.activity + ", SKU " + s.sku + ", version " + strconv.FormatInt(s.version, 10)
-	if s.flags.Changed("bucket") {
-		text += ", bucket " + strconv.FormatInt(s.bucket, 10)
-	}
-	return text
-}
-
 // find returns the selected scopes, of which there must be at least one.
 func (s *selector) find(ctx context.Context, store *pgstore.Store) ([]reservation.Scope, error) {
 	registered, err := store.Scopes(ctx, s.filter())
@@ -74,7 +65,7 @@ func (s *selector) find(ctx context.Context, store *pgstore.Store) ([]reservatio
 		return nil, err
 	}
 	if len(registered) == 0 {
-		return nil, fmt.Errorf("no scope is registered for %s: see `reconciler scope list`", s)
+		return nil, cmp.Or(checkRegistered(ctx, store, s.filter().Selection), pgstore.ErrNotFound)
 	}
 	return pgstore.ScopesOf(registered), nil
 }
@@ -82,7 +73,7 @@ func (s *selector) find(ctx context.Context, store *pgstore.Store) ([]reservatio
 func newScopeList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the registered scopes",
+		Short: "List the registered scopes, and which of them are on sale",
 		Example: `  reconciler scope list
   reconciler scope list --activity 10001 --output json`,
 		Args: args(),
@@ -101,27 +92,36 @@ func newScopeList(a *app) *cobra.Command {
 	return cmd
 }
 
+type listedScope struct {
+	view.Scope
+	Sale lifecycle.Availability `json:"sale"`
+}
+
 func printScopes(ctx context.Context, store *pgstore.Store, out *result, filter pgstore.ScopeFilter) error {
 	scopes, err := store.Scopes(ctx, filter)
 	if err != nil {
 		return err
 	}
-	views := make([]view.Scope, 0, len(scopes))
+	if len(scopes) == 0 {
+		out.a.explainEmpty(ctx, store, filter.Selection)
+	}
+	sale := out.a.availabilities(ctx, scopes)
+	views := make([]listedScope, 0, len(scopes))
 	rows := make([]table.Row, 0, len(scopes))
-	for _, r := range scopes {
-		views = append(views, view.OfScope(r))
+	for i, r := range scopes {
+		views = append(views, listedScope{view.OfScope(r), sale[i]})
 		held := "-"
 		if r.Hold != nil {
 			held = "by " + r.Hold.By
 		}
 		s := r.Scope
-		rows = append(rows, table.Row{s.ActivityID, s.SKUID, s.Version, s.Bucket, r.State, r.Initial, stamp(r.StartsAt), stamp(r.EndsAt), stamp(r.RetentionUntil), held})
+		rows = append(rows, table.Row{s.ActivityID, s.SKUID, s.Version, s.Bucket, r.State, r.Initial, stamp(r.StartsAt), stamp(r.EndsAt), stamp(r.RetentionUntil), sale[i].Words(), held})
 	}
 	return out.print(struct {
-		Schema int          `json:"schema"`
-		Scopes []view.Scope `json:"scopes"`
+		Schema int           `json:"schema"`
+		Scopes []listedScope `json:"scopes"`
 	}{1, views}, func() error {
-		return out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "INITIAL", "STARTS", "ENDS", "RETAINED UNTIL", "HELD"}, rows)
+		return out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "INITIAL", "STARTS", "ENDS", "RETAINED UNTIL", "SALE", "HELD"}, rows)
 	})
 }
 

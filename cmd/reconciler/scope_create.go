@@ -22,6 +22,9 @@ func newScopeCreate(a *app) *cobra.Command {
 it the activity's current version. Running it again with the same values completes what
 was begun; it never refills a bucket that was there before.
 
+The new version replaces the current one at once. Likely typing errors are refused: an end
+in the past, a skipped or lower version number, a running sale that would stop.
+
 With --file it creates all versions of a YAML file, whose keys are the names of the flags:
 
   defaults: {activity: "10001", version: 7, starts: 2026-11-11T00:00:00Z, ends: 2026-11-11T02:00:00Z}
@@ -33,12 +36,13 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 		Example: `  reconciler scope create --activity 10001 --sku 88001 --version 7 --total 10000 --starts now --ends +1h
   reconciler scope create --activity 10001 --sku 88001 --version 8 --total 10000 --buckets 4 \
       --starts 2026-11-11T00:00:00Z --ends 2026-11-11T02:00:00Z --retention 168h
-  reconciler scope create --file sale.yaml`,
+  reconciler scope create --file sale.yaml --dry-run`,
 		Args: args(),
 	}
 	var spec lifecycle.Spec
 	var starts, ends lifecycle.Instant
 	var file string
+	var dryRun, force bool
 	f := cmd.Flags()
 	f.StringVar(&file, "file", "", "YAML `file` of versions (- for standard input)")
 	f.StringVar(&spec.ActivityID, "activity", "", "activity `id`")
@@ -50,6 +54,8 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 	f.Var(&ends, "ends", "end of the sale: +1h or RFC 3339")
 	f.DurationVar(&spec.Retention, "retention", lifecycle.DefaultRetention, "how long keys are kept after the end; never extended later")
 	f.BoolVar(&spec.AllowSmall, "allow-small", false, fmt.Sprintf("permit fewer than %d units in a bucket", lifecycle.MinPerBucket))
+	f.BoolVar(&dryRun, "dry-run", false, "show what buyers would see, and create nothing")
+	f.BoolVar(&force, "force", false, forceUsage)
 	described := []string{"activity", "sku", "version", "total", "starts", "ends"}
 	cmd.MarkFlagsRequiredTogether(described...)
 	cmd.MarkFlagsOneRequired("file", "activity")
@@ -69,6 +75,9 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 		}
 		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, c config.Config) error {
 			if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+				return err
+			}
+			if err := a.checkCreation(ctx, m, out, specs, dryRun, force); err != nil || dryRun {
 				return err
 			}
 			if err := a.createScopes(ctx, m, c.Redis, specs, by.actor); err != nil {
@@ -97,13 +106,8 @@ func (a *app) readVersions(name string) ([]lifecycle.Spec, error) {
 	return specs, nil
 }
 
-// createScopes creates the versions. Warnings and progress go to standard error.
+// createScopes creates the versions. Progress goes to standard error.
 func (a *app) createScopes(ctx context.Context, m *lifecycle.Manager, c config.Redis, specs []lifecycle.Spec, actor string) error {
-	warnings, err := m.Warnings(ctx, specs)
-	if err != nil {
-		return err
-	}
-	a.warn(warnings...)
 	var done func(lifecycle.Spec)
 	if len(specs) > 1 && isTerminal(a.stderr) {
 		bar := progressbar.NewOptions(len(specs), progressbar.OptionSetWriter(a.stderr), progressbar.OptionSetDescription("creating"),

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,6 +58,7 @@ first, so a refused roll leaves the sale as it was. An interrupted roll can be r
 	f.BoolVar(&r.Prepare, "prepare", false, "stop before the new version is opened")
 	f.BoolVar(&r.OldCapped, "old-stock-capped", false, "your stock table sells nothing of the old version any more: its total is what was sold")
 	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (0: until they are decided)")
+	force := f.Bool("force", false, forceUsage)
 	require(cmd, "activity")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
@@ -69,6 +71,10 @@ first, so a refused roll leaves the sale as it was. An interrupted roll can be r
 		}
 		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, c config.Config) error {
 			if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+				return err
+			}
+			mistakes, err := m.RollMistakes(ctx, r)
+			if err := cmp.Or(err, a.refuseMistakes(mistakes, *force)); err != nil {
 				return err
 			}
 			r.Consistent = proveConsistent(m, c.Reconcile)

@@ -45,6 +45,9 @@ func newTaskList(a *app) *cobra.Command {
 	cmd.Flags().IntVar(&filter.Limit, "limit", 0, "most rows to list (0: no limit)")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := checkKinds(cmd, filter.Kinds...); err != nil {
+			return err
+		}
 		if !all {
 			filter.States = pgstore.Unresolved
 		}

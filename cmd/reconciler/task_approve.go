@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // selectionFlags adds --reservation and --max.
@@ -83,11 +85,11 @@ func (f approveFlags) check(cmd *cobra.Command, args []string) (id int64, err er
 		return 0, usageError(cmd, errors.New("--max must be above 0"))
 	}
 	if len(args) == 1 {
-		if id, err = taskID(cmd, args[0]); err != nil {
-			return 0, err
-		}
+		id, err = taskID(cmd, args[0])
+	} else {
+		err = checkKinds(cmd, f.kind)
 	}
-	return id, f.by.checkReason(cmd)
+	return id, cmp.Or(err, f.by.checkReason(cmd))
 }
 
 // approveTasks plans, asks, and carries out.
@@ -136,25 +138,33 @@ func onlyPlanned(observes error, agreed bool) string {
 	}
 }
 
+// tasks returns the task with the id, or else those that --kind and --scope select.
+func (f approveFlags) tasks(ctx context.Context, store *pgstore.Store, id int64) ([]pgstore.Task, error) {
+	if f.kind == "" {
+		t, err := store.Task(ctx, id)
+		return []pgstore.Task{t}, err
+	}
+	filter := pgstore.TaskFilter{Kinds: []string{f.kind}, States: pgstore.Unresolved}
+	if f.scope != "" {
+		filter.Scope = &f.scope
+	}
+	tasks, err := store.Tasks(ctx, filter)
+	if err != nil || len(tasks) > 0 || f.scope == "" {
+		return tasks, err
+	}
+	scope, err := reservation.ParseTag(f.scope)
+	if err != nil {
+		return nil, fmt.Errorf("--scope: %w", err)
+	}
+	return nil, checkRegistered(ctx, store, scope.Selection())
+}
+
 // plansFor plans the named tasks, with the proposals that were shown before. It returns
 // the plans that succeeded together with the errors of the others.
 func plansFor(ctx context.Context, store *pgstore.Store, approver *approval.Approver, f approveFlags, id int64) ([]approval.Plan, error) {
-	var tasks []pgstore.Task
-	if f.kind == "" {
-		t, err := store.Task(ctx, id)
-		if err != nil {
-			return nil, err
-		}
-		tasks = []pgstore.Task{t}
-	} else {
-		filter := pgstore.TaskFilter{Kinds: []string{f.kind}, States: pgstore.Unresolved}
-		if f.scope != "" {
-			filter.Scope = &f.scope
-		}
-		var err error
-		if tasks, err = store.Tasks(ctx, filter); err != nil {
-			return nil, err
-		}
+	tasks, err := f.tasks(ctx, store, id)
+	if err != nil {
+		return nil, err
 	}
 	var plans []approval.Plan
 	var errs []error

@@ -205,6 +205,9 @@ say now.`,
 			if err != nil {
 				return err
 			}
+			if len(transfers) == 0 {
+				a.explainEmpty(ctx, store, f.Selection)
+			}
 			return printTransfers(out, transfers)
 		})
 	}

@@ -15,6 +15,8 @@ const (
 	reservationTTL = 15 * time.Minute
 	// shortRetention leaves little time for an outage, a backlog and a repair.
 	shortRetention = 24 * time.Hour
+	// longSale is longer than a flash sale lasts, or is usually planned ahead.
+	longSale = 90 * 24 * time.Hour
 	// fewPerBucket and manyBuckets are choices to think about twice.
 	fewPerBucket = 100
 	manyBuckets  = 64
@@ -49,6 +51,9 @@ func (s Spec) warnings(now time.Time) []string {
 	}
 	if !s.EndsAt.After(now) {
 		warn("it ended already, at %s: nothing will be sold", s.EndsAt.UTC().Format(time.RFC3339))
+	}
+	if s.EndsAt.Sub(now) > longSale {
+		warn("it ends in %.0f days: check the year", s.EndsAt.Sub(now).Hours()/24)
 	}
 	if s.Total == 0 {
 		warn("it has no units")

@@ -1,0 +1,121 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/lifecycle"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/view"
+)
+
+const forceUsage = "go ahead although the dates or the version number look mistyped"
+
+// checkCreation makes every check that comes before a creation. A dry run also prints the preview.
+func (a *app) checkCreation(ctx context.Context, m *lifecycle.Manager, out *result, specs []lifecycle.Spec, dryRun, force bool) error {
+	preview, err := m.Preview(ctx, specs)
+	if err == nil && dryRun {
+		err = printPreview(out, preview)
+	}
+	if err != nil {
+		return err
+	}
+	if err := a.refuseMistakes(preview.Mistakes, force); err != nil {
+		return err
+	}
+	warnings, err := m.Warnings(ctx, specs)
+	a.warn(warnings...)
+	return err
+}
+
+// refuseMistakes fails on likely typing errors. With force they are warnings.
+func (a *app) refuseMistakes(mistakes []string, force bool) error {
+	if force || len(mistakes) == 0 {
+		a.warn(mistakes...)
+		return nil
+	}
+	return errors.New(strings.Join(mistakes, "\n") + "\nNothing was changed. If you do mean it, add --force")
+}
+
+// offerView is a row of `scope create --dry-run` in JSON.
+type offerView struct {
+	ActivityID      string                 `json:"activity_id"`
+	SKUID           string                 `json:"sku_id"`
+	ActivityVersion int64                  `json:"activity_version"`
+	Total           int64                  `json:"total"`
+	Buckets         int64                  `json:"buckets"`
+	StartsAt        time.Time              `json:"starts_at"`
+	EndsAt          time.Time              `json:"ends_at"`
+	Before          lifecycle.Availability `json:"before"`
+	After           lifecycle.Availability `json:"after"`
+}
+
+func printPreview(out *result, p lifecycle.Preview) error {
+	var views []offerView
+	var rows []table.Row
+	for _, o := range p.Offers {
+		v := o.Version
+		views = append(views, offerView{v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, v.StartsAt.UTC(), v.EndsAt.UTC(), o.Before, o.After})
+		rows = append(rows, table.Row{v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, stamp(v.StartsAt), stamp(v.EndsAt), orDash(o.Before.Words()), buyersWouldSee(o)})
+	}
+	return out.print(struct {
+		Schema   int         `json:"schema"`
+		DryRun   bool        `json:"dry_run"`
+		Versions []offerView `json:"versions"`
+		Mistakes []string    `json:"mistakes"`
+	}{1, true, views, view.NonNil(p.Mistakes)}, func() error {
+		header := table.Row{"ACTIVITY", "SKU", "VERSION", "UNITS", "BUCKETS", "STARTS", "ENDS", "NOW", "BUYERS WOULD SEE"}
+		return errors.Join(out.table("", header, rows), out.line("\ndry run: nothing was created"))
+	})
+}
+
+// buyersWouldSee counts from now, which shows a wrong zone or year better than a date does.
+func buyersWouldSee(o lifecycle.Offer) string {
+	switch o.After {
+	case lifecycle.OnSale:
+		return "on sale at once, for " + roughly(time.Until(o.EndsAt))
+	case lifecycle.NotStarted:
+		return "on sale in " + roughly(time.Until(o.StartsAt)) + ", for " + roughly(o.EndsAt.Sub(o.StartsAt))
+	case lifecycle.NotCurrent:
+		return "nothing: a higher version replaces it"
+	default:
+		return o.After.Words()
+	}
+}
+
+func roughly(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= 3*day:
+		return fmt.Sprintf("%d days", d.Round(day)/day)
+	case d >= time.Minute:
+		return config.FormatDuration(d.Round(time.Minute))
+	default:
+		return d.Round(time.Second).String()
+	}
+}
+
+// availabilities asks Redis what buyers meet. Without Redis the registry is still worth listing.
+func (a *app) availabilities(ctx context.Context, scopes []pgstore.RegisteredScope) []lifecycle.Availability {
+	if len(scopes) == 0 {
+		return nil
+	}
+	all := slices.Repeat([]lifecycle.Availability{lifecycle.Unknown}, len(scopes))
+	redis, err := stores.OpenRedis(ctx, a.current.Config.Redis)
+	if err == nil {
+		defer redis.Close()
+		all, err = (&lifecycle.Manager{Redis: redis.Store}).Availabilities(ctx, scopes)
+	}
+	if err != nil {
+		a.warn("cannot tell what is on sale: " + err.Error())
+	}
+	return all
+}

@@ -1,0 +1,185 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/typed"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// guardFlags makes every flag of cmd and its children catch typing errors, so that
+// no command has to think of it.
+func guardFlags(cmd *cobra.Command) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !slices.Contains([]string{"int", "int64", "uint64", "float64", "duration", "string"}, f.Value.Type()) {
+			return
+		}
+		f.Value = &guardedValue{Value: f.Value, flag: f, cmd: cmd}
+		if f.DefValue == "0s" {
+			f.DefValue = "0" // which the help leaves out
+		}
+	})
+	for _, child := range cmd.Commands() {
+		guardFlags(child)
+	}
+}
+
+// selectingFlags say what a command works on. Whoever gives one twice expects both to count.
+var selectingFlags = []string{"activity", "sku", "version", "bucket", "kind", "scope", "file", "from", "to"}
+
+type guardedValue struct {
+	pflag.Value
+	flag *pflag.Flag
+	cmd  *cobra.Command
+}
+
+// Set checks the text before pflag reads it.
+func (g *guardedValue) Set(text string) error {
+	if name, ok := strings.CutPrefix(text, "--"); ok {
+		if name, _, _ = strings.Cut(name, "="); g.cmd.Flags().Lookup(name) != nil { // --reason --dry-run would be no dry run
+			return errors.New("its value is missing: that is the next flag")
+		}
+	}
+	text, err := g.spell(text)
+	switch {
+	case err != nil:
+		return err
+	case g.Type() != "string" && strings.HasPrefix(text, "-"):
+		return fmt.Errorf("--%s %s is negative", g.flag.Name, text)
+	case g.flag.Changed && text != g.String() && slices.Contains(selectingFlags, g.flag.Name):
+		return errors.New("the flag is given twice: run the command once for each")
+	}
+	return g.Value.Set(text)
+}
+
+// spell returns the text in a form that pflag cannot misread. It would take 010 for 8.
+func (g *guardedValue) spell(text string) (string, error) {
+	switch g.Type() {
+	case "string":
+		if text != "" && (g.flag.Name == "activity" || g.flag.Name == "sku") {
+			return text, reservation.ValidateID(text)
+		}
+		return text, nil
+	case "duration":
+		d, err := typed.Duration(text)
+		return d.String(), err
+	case "float64":
+		x, err := typed.Float(text)
+		return fmt.Sprint(x), err
+	default:
+		if n, err := strconv.ParseUint(text, 10, 64); err == nil && g.Type() == "uint64" {
+			return strconv.FormatUint(n, 10), nil
+		}
+		n, err := typed.Int(text)
+		return strconv.FormatInt(n, 10), err
+	}
+}
+
+// flagError adds the flag that an unknown one may have meant.
+func flagError(cmd *cobra.Command, err error) error {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		var names []string
+		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
+		name, _, _ := strings.Cut(cmp.Or(unknown.GetSpecifiedShortnames(), unknown.GetSpecifiedName()), "=")
+		if near := typed.Nearest(name, names); near != "" {
+			err = fmt.Errorf("%w; did you mean --%s?", err, near)
+		}
+	}
+	return usageError(cmd, err)
+}
+
+// extraArgument explains how an argument came to be left over.
+func extraArgument(text string) error {
+	hint := "put a text with spaces in quotes, and write numbers and lists without spaces"
+	if strings.IndexAny(text, "–—－−") == 0 {
+		hint = "it begins with a typographic dash: type -- instead"
+	} else if text == "true" || text == "false" {
+		hint = "write --flag=" + text
+	}
+	return fmt.Errorf("%q is one argument too many; %s", text, hint)
+}
+
+// checkKinds refuses an unknown kind of task, which would look like an all-clear.
+func checkKinds(cmd *cobra.Command, kinds ...string) error {
+	var known []string
+	for _, kind := range reconcile.Kinds() {
+		known = append(known, kind.ID)
+	}
+	for _, kind := range kinds {
+		if !slices.Contains(known, kind) {
+			return usageError(cmd, fmt.Errorf("there is no kind of task %q; %s", kind, typed.Suggest(kind, known)))
+		}
+	}
+	return nil
+}
+
+// checkRegistered refuses a selection that matches no scope, and says which part of it is wrong.
+func checkRegistered(ctx context.Context, store *pgstore.Store, s reservation.Selection) error {
+	if s.All() {
+		return nil
+	}
+	registered, err := store.Scopes(ctx, pgstore.ScopeFilter{})
+	if err != nil {
+		return err
+	}
+	scopes := pgstore.ScopesOf(registered)
+	var named []string
+	for i, wanted := range selectionParts(s) {
+		if wanted == "" {
+			continue
+		}
+		named = append(named, wanted)
+		others := map[string]bool{}
+		scopes = slices.DeleteFunc(scopes, func(scope reservation.Scope) bool {
+			has := selectionParts(scope.Selection())[i]
+			others[has] = true
+			return has != wanted
+		})
+		if len(scopes) > 0 {
+			continue
+		}
+		hint := "see `reconciler scope list`"
+		if n := len(others); n > 0 && n <= 8 {
+			hint = "there is " + strings.Join(slices.Sorted(maps.Keys(others)), ", ")
+		}
+		return fmt.Errorf("no scope is registered for %s: %s", strings.Join(named, ", "), hint)
+	}
+	return nil
+}
+
+// explainEmpty warns if a list is empty because of an unknown id. That is no error:
+// scripts use lists to ask whether something exists.
+func (a *app) explainEmpty(ctx context.Context, store *pgstore.Store, s reservation.Selection) {
+	if err := checkRegistered(ctx, store, s); err != nil {
+		a.warn(err.Error())
+	}
+}
+
+// selectionParts names activity, SKU, version and bucket; "" where the selection takes all.
+func selectionParts(s reservation.Selection) (parts [4]string) {
+	if s.ActivityID != "" {
+		parts[0] = "activity " + s.ActivityID
+	}
+	if s.SKUID != "" {
+		parts[1] = "SKU " + s.SKUID
+	}
+	if s.Version != nil {
+		parts[2] = fmt.Sprint("version ", *s.Version)
+	}
+	if s.Bucket != nil {
+		parts[3] = fmt.Sprint("bucket ", *s.Bucket)
+	}
+	return parts
+}

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestEveryNumberFlagIsDecimal(t *testing.T) {
+	t.Parallel()
+	checked := 0
+	for _, cmd := range ours(newRoot(&app{})) {
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if !regexp.MustCompile(`^(u?int|float)`).MatchString(f.Value.Type()) {
+				return
+			}
+			checked++
+			if err := f.Value.Set("010"); err != nil || f.Value.String() != "10" {
+				t.Errorf("%s --%s 010 is %s, %v", cmd.CommandPath(), f.Name, f.Value, err)
+			}
+			for text, want := range map[string]string{"0x10": "write 16", "1_000": "write 1000", "10,000": "write 10000", "-1": "negative"} {
+				if err := f.Value.Set(text); err == nil || !strings.HasSuffix(err.Error(), want) {
+					t.Errorf("%s --%s %s: %v, want %q", cmd.CommandPath(), f.Name, text, err, want)
+				}
+			}
+		})
+	}
+	if checked == 0 {
+		t.Error("no flag was checked")
+	}
+}
+
+func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
+	t.Parallel()
+	s := newOwnShop(t, 1)
+	const create, soon = "scope create $SKU --total 10 ", " --starts now --ends +1h"
+	const past = " --starts 2020-11-11T00:00:00Z --ends 2020-11-11T02:00:00Z"
+	lastYear := time.Now().AddDate(-1, 0, 3).Format(time.RFC3339)
+	for _, c := range [][2]string{
+		{create + "--version 2" + past, "is in the past"},
+		{create + "--version 2 --dry-run" + past, "nothing: a higher version replaces it"},
+		{create + "--version 2 --ends +120h --starts " + lastYear, "a year before the end"},
+		{create + "--version 2 --starts +8h --ends +9h", "is on sale and would stop at once"},
+		{create + "--version 2 --total 0" + soon, "the new version is sold out"},
+		{create + "--version 20" + soon, "did you mean 2?"},
+		{create + "--version 0" + soon, "gateways sell only the highest, 1"},
+		{create + "--version 1 --total 11 --dry-run" + soon, "the next is 2"},
+		{create + "--version 2 --starts 2030-11-11T20:00:00", "the time has no zone"},
+		{create + "--version 2 --ends +1d", "write 24h"},
+		{create + "--retention 7d", "write 168h"},
+		{create + "000", "write numbers and lists without spaces"},
+		{create + "—version 2", "typographic dash"},
+		{create + "-version 2", "did you mean --version?"},
+		{create + "--dryrun", "did you mean --dry-run?"},
+		{create + "--force false", "write --flag=false"},
+		{create + "--version 2 --reason --dry-run" + soon, "its value is missing"},
+		{"scope roll $ACTIVITY --version 20", "did you mean 2?"},
+		{"scope roll $ACTIVITY" + past, "is in the past"},
+		{"scope pause $SKU --version 11", "there is version 1"},
+		{"scope pause $SKU --version 1 --bucket 1", "there is bucket 0"},
+		{"scope pause --sku other $SKU --version 1", "given twice"},
+		{"scope list --sku 1,2", `invalid argument "1,2" for "--sku"`},
+		{"task list --kind release_strom", "did you mean release_storm?"},
+		{"task approve --kind Orphan-Member --reason x", "did you mean orphan_member?"},
+		{"task approve --kind orphan_member --scope 10001 --reason x", "is not a scope"},
+		{"task approve --kind orphan_member --scope a:x:s:y:v:1:b:0 --reason x", "no scope is registered for activity x"},
+		{"rebalance --apply --activity x", "there is activity " + s.scope.ActivityID},
+		{"rebalance --plan --max-units 1,000", "--max-units: rebalance.max_units: want a whole number in plain digits: write 1000"},
+		{"broker forget borker-a", `no broker "borker-a" was ever seen`},
+	} {
+		s.run(exitFailed, c[0], c[1])
+	}
+	for _, list := range []string{"scope", "transfer", "report"} {
+		s.run(exitDone, list+" list --activity x", "warning: no scope is registered for activity x")
+	}
+	s.run(exitDone, create+"--version 2 --dry-run --force --starts +8h --ends +10h", "on sale in ", ", for 2h")
+	s.wantSale("on_sale")
+
+	s.run(exitDone, "scope create $SKU --version 02 --total 010000"+soon)
+	s.wantStock(s.at(2, 0), "ACTIVE", 10000, 0)
+	s.run(exitDone, "scope pause $SKU --version 1", "the current version is 2, not 1")
+	s.wantSale("not_current", "on_sale")
+	s.run(exitDone, create+"--version 20 --force --starts +8h --ends +9h", "warning: activity")
+	s.wantSale("not_current", "not_current", "not_started")
+}
+
+func TestScopeListTellsWhatIsOnSale(t *testing.T) {
+	t.Parallel()
+	s := newOwnShop(t, 6)
+	s.shift(s.at(1, 1), -10, 10)
+	s.shift(s.at(1, 2), 1, 0)
+	s.inRedis("del", s.at(1, 3).StockKey())
+	s.run(exitDone, "scope pause $SKU --version 1 --bucket 4")
+	s.run(exitDone, "scope close $SKU --version 1 --bucket 5")
+	s.wantSale("on_sale", "sold_out", "damaged", "damaged", "paused", "closed")
+	s.inRedis("del", reservation.CurrentVersionKey(s.scope.ActivityID))
+	s.run(exitDone, "scope list --bucket 0", "no current version")
+	s.inRedis("set", reservation.CurrentVersionKey(s.scope.ActivityID), "v1")
+	s.run(exitDone, "scope list --bucket 0", "unknown", "read the current version")
+}
+
+// wantSale checks what `scope list` says of every scope.
+func (s *ownShop) wantSale(want ...string) {
+	s.t.Helper()
+	var list struct{ Scopes []struct{ Sale string } }
+	wantJSON(s.t, s.run(exitDone, "scope list --all --output json"), &list)
+	var got []string
+	for _, scope := range list.Scopes {
+		got = append(got, scope.Sale)
+	}
+	if !slices.Equal(got, want) {
+		s.t.Fatalf("scope list says %v, want %v", got, want)
+	}
+}
+
+func TestBrokerThatAnswersIsNotForgotten(t *testing.T) {
+	t.Parallel()
+	s, stack := newOwnShop(t, 1), stacktest.Shared(t)
+	topic, _ := stacktest.Topic(t, stack, 1)
+	name := stack.Brokers()[0].Name()
+	s.sql(`INSERT INTO seckill.expected_queue (broker, topic, queues) VALUES ($1, $2, 2)`, name, topic)
+	for _, configured := range []string{topic, "mistyped"} {
+		s.env = append(s.env, "RECONCILER_ROCKETMQ_TOPIC="+configured)
+		s.run(exitFailed, "broker forget --force "+name, "answers at")
+	}
+	s.run(exitDone, "broker forget --force named-by-a-position", name)
+	s.run(exitDone, "broker forget --lost-queues "+name, "no brokers are left")
+}
