@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -58,50 +57,15 @@ func alerts(t *testing.T) []rule {
 	return all
 }
 
-// TestRunbooks: every alert has its page and every page its alert, and the page
-// quotes the rule that is in force.
+// Every alert links its runbook. The tests of internal/texts/runbooks check the pages.
 func TestRunbooks(t *testing.T) {
-	entries, err := os.ReadDir(filepath.Join(docs, "runbooks"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	pages := map[string]bool{}
-	for _, e := range entries {
-		if name := strings.TrimSuffix(e.Name(), ".md"); name != "README" {
-			pages[name] = true
-		}
-	}
-	index, err := os.ReadFile(filepath.Join(docs, "runbooks", "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, r := range alerts(t) {
-		if !pages[r.Alert] {
-			t.Errorf("%s has no page in docs/runbooks", r.Alert)
-			continue
-		}
-		delete(pages, r.Alert)
 		if want := runbookPrefix + r.Alert + ".md"; r.Annotations["runbook_url"] != want {
 			t.Errorf("%s links %q, want %q", r.Alert, r.Annotations["runbook_url"], want)
-		}
-		page, err := os.ReadFile(filepath.Join(docs, "runbooks", r.Alert+".md"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, part := range []string{"`" + r.Expr + "`", "## Meaning\n", "## First look\n", "## What to do\n", "## Escalate\n"} {
-			if !strings.Contains(string(page), part) {
-				t.Errorf("the page of %s lacks %q", r.Alert, part)
-			}
-		}
-		if !strings.Contains(string(index), "("+r.Alert+".md)") {
-			t.Errorf("docs/runbooks/README.md does not list %s", r.Alert)
 		}
 		if !slices.Contains([]string{"critical", "warning", "info"}, r.Labels["severity"]) || r.Annotations["summary"] == "" {
 			t.Errorf("%s has no severity or no summary", r.Alert)
 		}
-	}
-	if len(pages) > 0 {
-		t.Errorf("pages without an alert: %v", slices.Sorted(maps.Keys(pages)))
 	}
 }
 

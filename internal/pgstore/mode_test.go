@@ -108,7 +108,7 @@ var free = []string{
 	"TasksOf", "UnresolvedIDs",
 
 	// Runs of comparisons, reports and proposals.
-	"BeginRun", "DropProposals", "FailRun", "FinishRun", "FirstFound", "Interrupted", "NoteRepairs", "PreviousRun",
+	"BeginRun", "DropProposals", "FailRun", "FinishRun", "FindingCounts", "FirstFound", "TaskFindings", "Interrupted", "NoteRepairs", "PreviousRun",
 	"ProposedIDs", "Proposals", "RecordRunProgress", "Report", "ResumableRun", "Run", "Runs", "SaveProposals", "ScopeReports",
 
 	// Transfers, read or given up.

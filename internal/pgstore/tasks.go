@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -51,6 +52,11 @@ type Task struct {
 	DecidedAt   time.Time
 	DecidedBy   string
 	Decision    string
+}
+
+// About names the task for the catalogue of texts.
+func (t Task) About() texts.About {
+	return texts.About{Cause: t.Cause, Scope: t.Scope, Task: strconv.FormatInt(t.ID, 10)}
 }
 
 // TaskDecidedError means that somebody else has decided the task already.

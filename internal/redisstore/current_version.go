@@ -71,3 +71,14 @@ func (s *Store) RaiseVersion(ctx context.Context, key string, version int64, unt
 	defer cancel()
 	return raiseVersion.Run(bound, s.reading, []string{key}, strconv.FormatInt(version, 10), until.UnixMilli()).Err()
 }
+
+// KnownCurrentVersions returns the current version of each activity whose key exists and can be read.
+func (s *Store) KnownCurrentVersions(ctx context.Context, activityIDs []string) map[string]int64 {
+	known := map[string]int64{}
+	for i, current := range s.currentVersions(ctx, activityIDs) {
+		if current.err == nil && !current.none {
+			known[activityIDs[i]] = current.number
+		}
+	}
+	return known
+}

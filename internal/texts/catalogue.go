@@ -1,0 +1,72 @@
+package texts
+
+import (
+	"bytes"
+	"embed"
+	"fmt"
+	"sync"
+
+	"go.yaml.in/yaml/v3"
+)
+
+//go:embed catalogue/*.yaml
+var files embed.FS
+
+// Each file is parsed on first use, so a command pays only for what it prints.
+var (
+	kinds   = load[Entry]("kinds")
+	alerts  = load[Entry]("alerts")
+	causes  = load[phrase]("causes")
+	names   = load[phrase]("names")
+	phrases = load[phrase]("phrases")
+)
+
+// phrase is an item of causes.yaml, names.yaml or phrases.yaml.
+type phrase struct {
+	EN    string `yaml:"en"`
+	One   string `yaml:"one"` // replaces EN if {n} is 1
+	ZH    string `yaml:"zh"`
+	Steps []Text `yaml:"steps"` // of a cause
+}
+
+func (p phrase) text() Text { return Text{p.EN, p.ZH} }
+
+func load[T any](name string) func() map[string]T {
+	return sync.OnceValue(func() (items map[string]T) {
+		content, err := files.ReadFile("catalogue/" + name + ".yaml")
+		if err == nil {
+			decoder := yaml.NewDecoder(bytes.NewReader(content))
+			decoder.KnownFields(true)
+			err = decoder.Decode(&items)
+		}
+		if err != nil {
+			panic(fmt.Sprintf("catalogue/%s.yaml: %v", name, err)) // embedded, and parsed by the tests
+		}
+		return items
+	})
+}
+
+// Say returns a text of phrases.yaml. args are pairs of a placeholder's name and its value, which may be a [Text].
+// A first pair named "n" chooses between singular and plural.
+func Say(id string, args ...any) Text {
+	p, known := phrases()[id]
+	if !known {
+		return Verbatim(id)
+	}
+	if p.One != "" && len(args) > 1 && args[0] == "n" && fmt.Sprint(args[1]) == "1" {
+		p.EN = p.One
+	}
+	return p.text().fill(args...)
+}
+
+// Action labels a verb of the decision table or an action of an approval. It is zero for an unknown name.
+func Action(name string) Text { return names()["action."+name].text() }
+
+// Effect says what an action of an approval does to the reservation and the stock.
+func Effect(action string) Text { return names()["effect."+action].text() }
+
+// Outcome labels the outcome of an approval.
+func Outcome(name string) Text { return names()["outcome."+name].text() }
+
+// Field labels a key in the evidence of a finding. It is zero for a key without a label.
+func Field(name string) Text { return names()["field."+name].text() }

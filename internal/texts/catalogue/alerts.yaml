@@ -1,0 +1,654 @@
+# Every alert of deploy/prometheus/alerts.yaml, with the fields of kinds.yaml. In the runbooks, the name of an alert
+# or of a kind in backticks becomes a link. After a change, run `go generate ./internal/texts`.
+
+SeckillReconcilerDown:
+  title:
+    en: No reconciler is running
+    zh: 对账服务未运行
+  means:
+    en: Sales go on, but stuck reservations are not sent, confirmed or released. Nothing is lost.
+    zh: 销售照常，但卡住的预占无人补发、确认或释放。数据不会丢。
+  steps:
+    - en: Look at `systemctl status reconciler` and `journalctl -u reconciler -n 100`.
+      zh: 查看 `systemctl status reconciler` 和 `journalctl -u reconciler -n 100`。
+    - en: If it runs, check that Prometheus scrapes `admin.listen`. If not, start it; a second instance does no harm.
+      zh: 进程还在，就检查 Prometheus 抓取的地址是否为 `admin.listen`；不在就启动它，多起一个实例也无妨。
+    - en: If it exits with 3, run `reconciler doctor`. If it exits with 1, run `reconciler config check`.
+      zh: 退出码为 3 时执行 `reconciler doctor`，为 1 时执行 `reconciler config check`。
+  wait:
+    en: Safe between sales. During a sale, escalate after ten minutes.
+    zh: 没有活动时可以等。活动期间十分钟未恢复请升级处理。
+
+SeckillNobodyWorks:
+  title:
+    en: Every reconciler is on standby
+    zh: 所有实例都处于待命状态
+  means:
+    en: No instance holds the lease, so stuck reservations wait. Sales go on.
+    zh: 没有实例持有租约，卡住的预占无人处理。销售照常。
+  steps:
+    - en: 'Check PostgreSQL and the lease: `reconciler status`.'
+      zh: 检查 PostgreSQL 和租约：`reconciler status`。
+    - en: >-
+        A standby replaces a dead holder after `lease.ttl`. If its log says that it may not, end the named backend with
+        `pg_terminate_backend`.
+      zh: 持有者失联超过 `lease.ttl` 后，备用实例会接管。如果日志提示无权接管，用 `pg_terminate_backend` 结束日志中指出的连接。
+    - en: If the log names a transaction-mode pooler, put the server's own address into `postgres.url`.
+      zh: 如果日志提示连到了事务模式的连接池，把 `postgres.url` 改为直连地址。
+  wait:
+    en: Escalate if nobody works ten minutes after PostgreSQL is back.
+    zh: PostgreSQL 恢复十分钟后仍无实例工作，请升级处理。
+
+SeckillLeaseLost:
+  title:
+    en: A reconciler lost its lease
+    zh: 实例丢失租约
+  means:
+    en: The connection to PostgreSQL broke. Repairs paused and resume by themselves; nothing is done twice.
+    zh: 与 PostgreSQL 的连接中断过。修复会自动恢复，不会重复执行。
+  steps:
+    - en: Check whether PostgreSQL restarted or failed over.
+      zh: 确认 PostgreSQL 是否重启或切换过。
+    - en: >-
+        If it repeats, look for a firewall or pooler that closes idle connections, or a suspended host. Raise
+        `lease.ttl` only as a last resort.
+      zh: 反复出现时，排查是否有防火墙或连接池断开空闲连接，或主机被挂起。实在不行再调大 `lease.ttl`。
+  wait:
+    en: Once is harmless. Escalate if it repeats for half an hour.
+    zh: 偶发一次无需处理。持续半小时请升级处理。
+
+SeckillJobNotSucceeding:
+  title:
+    en: A job keeps failing
+    zh: 作业持续未成功
+  means:
+    en: A job fails, hangs or is paused. The buyers or units that depend on it wait.
+    zh: 某个作业失败、卡住或被暂停，相关的用户和库存都在等待。
+  steps:
+    - en: 'See its error, or who paused it: `reconciler job list`.'
+      zh: 查看报错或暂停人：`reconciler job list`。
+    - en: If it is paused, ask that person before you run `reconciler job resume NAME`.
+      zh: 如果是被暂停的，先与暂停人确认，再执行 `reconciler job resume NAME`。
+    - en: >-
+        If the error names a service, see `SeckillDependencyDown`. After a panic, keep the log, restart the daemon and
+        report it.
+      zh: 报错指向依赖服务时，参见 `SeckillDependencyDown`。出现 `panic` 则保留日志、重启守护进程并反馈问题。
+  wait:
+    en: During a sale, escalate if `scanner`, `fencer` or `compensator` fails for 15 minutes.
+    zh: 活动期间 `scanner`、`fencer` 或 `compensator` 连续失败 15 分钟，请升级处理。
+
+SeckillScopesSkipped:
+  title:
+    en: Jobs skip damaged buckets
+    zh: 作业跳过了数据损坏的库存桶
+  means:
+    en: Reservations and transfers in these buckets wait for a person. Other buckets are not affected.
+    zh: 这些桶里的预占和调拨需要人工介入，其他桶不受影响。
+  steps:
+    - en: 'Find the buckets: `reconciler status`. The daemon''s log gives the reason for each.'
+      zh: 用 `reconciler status` 找出这些桶，具体原因见守护进程日志。
+    - en: Follow their tasks, usually `config_missing` or `transfer_conflict`.
+      zh: 按对应任务处理，通常是 `config_missing` 或 `transfer_conflict`。
+    - en: '`WRONGTYPE` or `WRONGDATA` means that another program wrote to a key. Stop it and restore the key.'
+      zh: '`WRONGTYPE` 或 `WRONGDATA` 说明有其他程序写了这些键，请停掉它并还原数据。'
+  wait:
+    en: Do not wait if one of the buckets is on sale.
+    zh: 涉及在售的桶时不能等。
+
+SeckillJobHalted:
+  title:
+    en: Releases are halted
+    zh: 释放已熔断
+  means:
+    en: Sales and orders go on, but the units of expired reservations do not come back.
+    zh: 销售和出单照常，但过期预占的库存不再回补。
+  steps:
+    - en: 'See which halt it is: `reconciler status`.'
+      zh: 查看熔断原因：`reconciler status`。
+    - en: Follow `release_storm`, `postgres_changed` or `fence_not_ready`.
+      zh: 按 `release_storm`、`postgres_changed` 或 `fence_not_ready` 的步骤处理。
+  wait:
+    en: Staying halted is safe. If you cannot explain the halt, leave it and call the order team.
+    zh: 保持熔断是安全的。查不清原因就不要解除，请联系订单团队。
+
+SeckillDependencyDown:
+  title:
+    en: Redis, PostgreSQL or RocketMQ is unreachable
+    zh: Redis、PostgreSQL 或 RocketMQ 不可用
+  means:
+    en: >-
+      If the shop cannot reach it either, buyers cannot buy or get no order. The daemon releases nothing on missing
+      evidence.
+    zh: 如果商城也连不上，用户将无法抢购或无法出单。证据不全时守护进程不会释放库存。
+  steps:
+    - en: 'See which server, and why: `reconciler doctor`.'
+      zh: 查看是哪台服务器、什么原因：`reconciler doctor`。
+    - en: Bring the service back. The daemon continues without a restart.
+      zh: 恢复该服务即可，守护进程无需重启。
+  wait:
+    en: During a sale, call the service's owner at once.
+    zh: 活动期间请立即联系该服务的负责人。
+
+SeckillBrokerDown:
+  title:
+    en: A broker is down
+    zh: Broker 宕机
+  means:
+    en: Buyers whose messages may be on it wait for their orders. Their units stay reserved.
+    zh: 消息可能在该 Broker 上的用户暂时出不了单，库存保持占用。
+  steps:
+    - en: Find it with `reconciler doctor`. Check its process and disk, and start it.
+      zh: 用 `reconciler doctor` 找到它，检查进程和磁盘后重新启动。
+    - en: >-
+        Only if its data is gone for good, and the order team agrees: `reconciler broker forget NAME`. Its messages then
+        count as lost.
+      zh: 仅当数据确已无法找回且订单团队同意时，才执行 `reconciler broker forget NAME`，其上的消息将按丢失处理。
+  wait:
+    en: No money is at risk, but those buyers wait.
+    zh: 没有资损风险，但这些用户会一直等。
+
+SeckillConsumerGroupUnknown:
+  title:
+    en: RocketMQ does not know the consumer group
+    zh: RocketMQ 中查不到消费组
+  means:
+    en: >-
+      Either no consumer has ever run, so buyers get no orders, or the name is wrong, so expired reservations keep their
+      units.
+    zh: 要么消费者从未启动，用户出不了单；要么组名配错，过期预占无法释放。
+  steps:
+    - en: Compare `rocketmq.consumer_group` with the consumer's own setting.
+      zh: 核对 `rocketmq.consumer_group` 与消费者实际使用的组名。
+    - en: Correct it or start the consumer, then run `reconciler doctor`.
+      zh: 修正配置或启动消费者，再执行 `reconciler doctor`。
+  wait:
+    en: Safe only until a sale starts.
+    zh: 须在活动开始前解决。
+
+SeckillEvidenceFailing:
+  title:
+    en: Most look-ups of orders or messages fail
+    zh: 订单或消息查询大量失败
+  means:
+    en: The daemon cannot tell what became of expired reservations. Their buyers and units wait.
+    zh: 守护进程无法判断过期预占的结果，用户和库存都在等待。
+  steps:
+    - en: Find the cause in `reconciler status`, or in the label `cause` of `seckill_evidence_failures_total`.
+      zh: 从 `reconciler status` 或 `seckill_evidence_failures_total` 的 `cause` 标签查看原因。
+    - en: Follow `evidence_stuck` for that cause. For the cause `error`, read the daemon's log.
+      zh: 按 `evidence_stuck` 中对应原因的步骤处理。原因为 `error` 时请查看守护进程日志。
+  wait:
+    en: Nothing is sold twice. Escalate after an hour.
+    zh: 不会超卖。持续一小时请升级处理。
+
+SeckillSendPendingOld:
+  title:
+    en: Order messages are not being sent
+    zh: 下单消息积压未发
+  means:
+    en: Buyers have a unit reserved and are waiting for their order.
+    zh: 用户已抢到库存，正在等待出单。
+  steps:
+    - en: Run `reconciler status`. In mode `observe` the daemon sends nothing.
+      zh: 执行 `reconciler status`。`observe` 模式下守护进程不会发送消息。
+    - en: Follow any task `send_blocked` or `send_refused`.
+      zh: 如有 `send_blocked` 或 `send_refused` 任务，按其步骤处理。
+    - en: If the backlog only shrinks slowly, raise `rocketmq.send_rate` and `scanner.batch`.
+      zh: 如果只是消化得慢，调大 `rocketmq.send_rate` 和 `scanner.batch`。
+  wait:
+    en: Escalate if it grows for ten minutes while RocketMQ is up.
+    zh: RocketMQ 正常而积压持续增长十分钟，请升级处理。
+
+SeckillReservationsOverdue:
+  title:
+    en: Expired reservations are piling up
+    zh: 过期预占积压
+  means:
+    en: Their units come back late, so the sale may look sold out too early.
+    zh: 库存回补变慢，活动可能提前显示售罄。
+  steps:
+    - en: 'See what they wait for: `reconciler status`. If look-ups fail, see `SeckillEvidenceFailing`.'
+      zh: 查看卡点：`reconciler status`。如果是查询失败，参见 `SeckillEvidenceFailing`。
+    - en: If there are simply too many, raise `fencer.batch` and `fencer.pass_items`.
+      zh: 如果只是量大，调大 `fencer.batch` 和 `fencer.pass_items`。
+  wait:
+    en: Nothing is sold twice. Escalate if it grows for an hour.
+    zh: 不会超卖。持续增长一小时请升级处理。
+
+SeckillScopesUnreadable:
+  title:
+    en: Some buckets cannot be read
+    zh: 部分库存桶无法读取
+  means:
+    en: These buckets may not be selling. The backlog metrics and their alerts leave them out.
+    zh: 这些桶可能已无法下单，积压指标及相关告警也统计不到它们。
+  steps:
+    - en: Find the buckets with `reconciler status` and the server with `reconciler doctor`.
+      zh: 用 `reconciler status` 查是哪些桶，用 `reconciler doctor` 查是哪台服务器。
+    - en: >-
+        If a server is down, see `SeckillRedisNodeDown`. Otherwise compare the daemon's rights with
+        `deploy/redis/users.acl`, and look for a damaged key.
+      zh: 服务器宕机时参见 `SeckillRedisNodeDown`。否则对照 `deploy/redis/users.acl` 检查权限，并排查键是否损坏。
+  wait:
+    en: Do not wait if one of the buckets is on sale.
+    zh: 涉及在售的桶时不能等。
+
+SeckillLostMessages:
+  title:
+    en: Many messages are lost or make no order
+    zh: 大量消息丢失或消费后未成单
+  means:
+    en: >-
+      Buyers who won a unit are losing it. A wrong topic, group or tag looks the same. `fencer.max_release` limits the
+      harm.
+    zh: 抢购成功的用户正在丢单。Topic、消费组或 Tag 配错也会有同样的现象。`fencer.max_release` 会限制影响范围。
+  steps:
+    - en: 'Check topic, group and subscription: `reconciler doctor`.'
+      zh: 检查 Topic、消费组和订阅关系：`reconciler doctor`。
+    - en: If the consumer acknowledges messages on errors, stop it and fix it.
+      zh: 如果消费者出错时仍确认消息，请先停掉再修复。
+    - en: 'To stop all releases meanwhile: `reconciler mode observe --reason "why"`.'
+      zh: 排查期间可停止一切释放：`reconciler mode observe --reason "理由"`。
+  wait:
+    en: 'Do not wait: a release cannot be undone.'
+    zh: 不能等，释放不可撤销。
+
+SeckillTasksWaiting:
+  title:
+    en: A task has waited for over an hour
+    zh: 任务超过一小时无人处理
+  means:
+    en: The daemon found something that only a person may decide. The harm depends on the kind.
+    zh: 有事项需要人工决定，影响大小取决于任务类型。
+  steps:
+    - en: 'See the most urgent one: `reconciler status`.'
+      zh: 查看最紧急的一项：`reconciler status`。
+    - en: Follow the steps in `reconciler task show ID`.
+      zh: 按 `reconciler task show ID` 给出的步骤处理。
+  wait:
+    en: Each task says whether it can wait.
+    zh: 能否暂缓，以各任务的说明为准。
+
+SeckillTransferStuck:
+  title:
+    en: A transfer has not finished in an hour
+    zh: 调拨超过一小时未完成
+  means:
+    en: Units are between two buckets, and neither can sell them.
+    zh: 库存停在两个桶之间，两边都卖不了。
+  steps:
+    - en: >-
+        Find it with `reconciler transfer list`. Unhold its buckets or repair their server, and it finishes by itself.
+      zh: 用 `reconciler transfer list` 找到它。解除相关桶的冻结或恢复其服务器后，调拨会自动完成。
+    - en: Follow any task `config_missing` or `transfer_conflict`.
+      zh: 如有 `config_missing` 或 `transfer_conflict` 任务，按其步骤处理。
+    - en: 'If nothing has moved yet, you can cancel it: `reconciler transfer cancel TRANSFER`.'
+      zh: 尚未调出的可以取消：`reconciler transfer cancel TRANSFER`。
+  wait:
+    en: Safe unless one of those tasks is open.
+    zh: 没有上述任务时可以等。
+
+SeckillStockDeviation:
+  title:
+    en: Stock in Redis does not add up
+    zh: Redis 库存账目不平
+  means:
+    en: The bucket refuses every buyer. Something other than the scripts has changed its stock.
+    zh: 该桶拒绝所有下单。有脚本之外的操作改动了库存。
+  steps:
+    - en: Find the bucket with `reconciler status`, and follow `invariant_broken`.
+      zh: 用 `reconciler status` 找到该桶，按 `invariant_broken` 的步骤处理。
+    - en: 'Find out who can write to these keys: `ACL LIST`.'
+      zh: 排查谁有这些键的写权限：`ACL LIST`。
+  wait:
+    en: Do not wait. Tell the sale's owner.
+    zh: 不能等，请通知活动负责人。
+
+SeckillCountDrift:
+  title:
+    en: Reserved stock differs from reservations and orders
+    zh: 已占库存存在偏差
+  means:
+    en: Units are blocked for nobody, or sold units are on sale again. A Redis failover is the usual cause.
+    zh: 有库存被白白占用，或已售库存又变成了可售。多由 Redis 主从切换引起。
+  steps:
+    - en: Find the buckets with `reconciler reconcile`, and follow `count_drift`.
+      zh: 用 `reconciler reconcile` 找到相关的桶，按 `count_drift` 的步骤处理。
+  wait:
+    en: Do not wait if a bucket on sale has a negative deviation.
+    zh: 在售的桶出现负偏差时不能等。
+
+SeckillScopeMissing:
+  title:
+    en: Redis has lost a sale's keys
+    zh: Redis 丢失了活动的键
+  means:
+    en: Nobody can buy from these buckets.
+    zh: 这些库存桶无法下单。
+  steps:
+    - en: Find them with `reconciler status`, and follow `config_missing`.
+      zh: 用 `reconciler status` 找到它们，按 `config_missing` 的步骤处理。
+  wait:
+    en: Do not wait. Tell the sale's owner.
+    zh: 不能等，请通知活动负责人。
+
+SeckillReconcileDrift:
+  title:
+    en: Redis and PostgreSQL disagree
+    zh: 对账发现差异
+  means:
+    en: The same difference showed in two readings. It may mean oversold or unsold units.
+    zh: 连续两轮读到同样的差异，可能导致超卖或少卖。
+  steps:
+    - en: 'Read the findings and their steps: `reconciler report show latest`.'
+      zh: 查看差异及处理步骤：`reconciler report show latest`。
+    - en: 'Repair what is safe, and open tasks for the rest: `reconciler reconcile --repair`.'
+      zh: 自动修复能安全处理的部分，其余生成任务：`reconciler reconcile --repair`。
+  wait:
+    en: Do not wait if a finding is critical.
+    zh: 有“严重”级别的差异时不能等。
+
+SeckillReconcileIncomplete:
+  title:
+    en: The comparison could not read everything
+    zh: 对账数据不完整
+  means:
+    en: Overselling could go unnoticed in the unread part.
+    zh: 没读到的部分即使超卖也发现不了。
+  steps:
+    - en: 'See what is missing: `reconciler report show latest`. Then run `reconciler doctor`.'
+      zh: 查看缺了什么：`reconciler report show latest`，再执行 `reconciler doctor`。
+    - en: If it names only lost buckets that you have closed, silence the alert until their retention ends.
+      zh: 如果只涉及丢失后已关闭的桶，可屏蔽告警直到其保留期结束。
+  wait:
+    en: Escalate after two hours.
+    zh: 持续两小时请升级处理。
+
+SeckillReconcileStale:
+  title:
+    en: A comparison is overdue
+    zh: 对账未按时完成
+  means:
+    en: Differences between Redis and PostgreSQL are neither found nor repaired.
+    zh: Redis 与 PostgreSQL 之间的差异无人发现，也无人修复。
+  steps:
+    - en: 'See whether the job is paused or fails: `reconciler job list` and `reconciler report list`.'
+      zh: 查看作业是否被暂停或失败：`reconciler job list`、`reconciler report list`。
+    - en: If it is too slow, raise `reconcile.rate` or its time limit. Meanwhile run `reconciler reconcile` by hand.
+      zh: 如果是太慢，调大 `reconcile.rate` 或时限。期间可手动执行 `reconciler reconcile`。
+  wait:
+    en: Escalate if it does not finish by hand either.
+    zh: 手动执行也跑不完，请升级处理。
+
+SeckillReportsPilingUp:
+  title:
+    en: Old reports are not being deleted
+    zh: 过期报告未清理
+  means:
+    en: The database or `reconcile.report_dir` is filling up. Buyers are not affected yet.
+    zh: 数据库或 `reconcile.report_dir` 的占用持续增长，暂不影响用户。
+  steps:
+    - en: 'See what would go: `reconciler purge --plan`. To keep reports, copy them or raise `reconcile.retention`.'
+      zh: 预览待清理的内容：`reconciler purge --plan`。需要保留的报告请先备份，或调大 `reconcile.retention`。
+    - en: Run `reconciler purge --yes`, and set `purge.schedule`.
+      zh: 执行 `reconciler purge --yes`，并配置 `purge.schedule`。
+  wait:
+    en: Safe while there is disk space.
+    zh: 磁盘空间充足就可以等。
+
+SeckillBucketsUneven:
+  title:
+    en: One bucket is sold out while others have units
+    zh: 各桶余量不均
+  means:
+    en: Some buyers are told "sold out" although units are left.
+    zh: 明明还有库存，部分用户却看到“已售罄”。
+  steps:
+    - en: Check `reconciler rebalance --plan`, then run `reconciler rebalance --apply`.
+      zh: 先用 `reconciler rebalance --plan` 预览，再执行 `reconciler rebalance --apply`。
+  wait:
+    en: Waiting is safe. Wake nobody for this.
+    zh: 可以等，不必夜间处理。
+
+SeckillRedisNodeDown:
+  title:
+    en: A Redis server is down
+    zh: Redis 节点宕机
+  means:
+    en: If it is a master, its buckets sell nothing until a replica takes over.
+    zh: 如果是主节点，从节点接管之前，其上的桶都无法下单。
+  steps:
+    - en: 'See whether a replica has taken over: `reconciler doctor`.'
+      zh: 确认是否已完成主从切换：`reconciler doctor`。
+    - en: 'After a failover, bring the server back as a replica, and look for lost writes: `reconciler reconcile`.'
+      zh: 切换后把原节点作为从节点加回，并检查是否丢了写入：`reconciler reconcile`。
+  wait:
+    en: During a sale, escalate if a master is not replaced in two minutes.
+    zh: 活动期间主节点两分钟内未被接管，请升级处理。
+
+SeckillRedisClusterDown:
+  title:
+    en: The Redis cluster has failed
+    zh: Redis 集群不可用
+  means:
+    en: Some slots have no master. Their buckets, or all buckets, sell nothing.
+    zh: 部分槽位没有主节点，相关的桶甚至所有桶都无法下单。
+  steps:
+    - en: 'Find the missing master: `redis-cli --cluster check HOST:PORT`.'
+      zh: 找出缺失的主节点：`redis-cli --cluster check HOST:PORT`。
+    - en: Start it, or run `CLUSTER FAILOVER FORCE` on its replica.
+      zh: 启动它，或在其从节点上执行 `CLUSTER FAILOVER FORCE`。
+  wait:
+    en: Do not wait.
+    zh: 不能等。
+
+SeckillRedisEvicts:
+  title:
+    en: Redis has evicted keys
+    zh: Redis 发生键淘汰
+  means:
+    en: Reservations or stock may be lost without any error.
+    zh: 预占或库存可能已悄悄丢失。
+  steps:
+    - en: Run `CONFIG SET maxmemory-policy noeviction`, put it into `redis.conf` too, and raise `maxmemory`.
+      zh: 执行 `CONFIG SET maxmemory-policy noeviction` 并写入 `redis.conf`，同时调大 `maxmemory`。
+    - en: 'Repair the losses: `reconciler reconcile --deep --repair`.'
+      zh: 修复丢失的数据：`reconciler reconcile --deep --repair`。
+    - en: The alert stays until the server restarts. Silence it once the comparison is clean.
+      zh: 告警会持续到该节点重启，对账一致后可以屏蔽。
+  wait:
+    en: Do not wait. Tell the sale's owner.
+    zh: 不能等，请通知活动负责人。
+
+SeckillRedisMemoryHigh:
+  title:
+    en: Redis memory is above 70 %
+    zh: Redis 内存使用率超过 70%
+  means:
+    en: When it is full, nobody can buy. Releases still work.
+    zh: 内存写满后将无法下单，释放不受影响。
+  steps:
+    - en: 'See what uses it: `reconciler doctor` and `INFO memory`.'
+      zh: 查看内存用在哪里：`reconciler doctor`、`INFO memory`。
+    - en: Raise `maxmemory` or add masters. Closing a version frees nothing; give future ones a shorter `--retention`.
+      zh: 调大 `maxmemory` 或增加主节点。关闭版本不会释放内存，后续活动可缩短 `--retention`。
+  wait:
+    en: Safe unless it grows by more than 5 % an hour.
+    zh: 每小时增长不超过 5% 就可以等。
+
+SeckillRedisMemoryFull:
+  title:
+    en: Redis memory is nearly full
+    zh: Redis 内存即将写满
+  means:
+    en: Soon nobody can buy. No data is lost by that.
+    zh: 很快将无法下单，但不会因此丢数据。
+  steps:
+    - en: 'Raise the limit as far as the machine allows: `CONFIG SET maxmemory SIZE`.'
+      zh: 在机器允许的范围内调大上限：`CONFIG SET maxmemory SIZE`。
+    - en: Take sales that can wait off the gateways. Then see `SeckillRedisMemoryHigh`.
+      zh: 在网关下线不紧急的活动，再参见 `SeckillRedisMemoryHigh`。
+  wait:
+    en: Do not wait. Escalate above 95 %.
+    zh: 不能等。超过 95% 请升级处理。
+
+SeckillRedisReplicasMissing:
+  title:
+    en: A Redis master has no replica
+    zh: Redis 主节点没有可用的从节点
+  means:
+    en: With `min-replicas-to-write`, nobody can buy. Without it, losing this server loses its reservations.
+    zh: 配置了 `min-replicas-to-write` 时无法下单；未配置时，该节点一旦损坏，预占就会丢失。
+  steps:
+    - en: Run `reconciler doctor` and read the replica's log.
+      zh: 执行 `reconciler doctor`，并查看从节点日志。
+    - en: Start the replica, or fix its network, disk or output buffer limit.
+      zh: 启动从节点，或排查其网络、磁盘和输出缓冲区限制。
+  wait:
+    en: Escalate if writes are refused for two minutes.
+    zh: 写入被拒超过两分钟，请升级处理。
+
+SeckillRedisReplicationLag:
+  title:
+    en: A Redis replica lags
+    zh: Redis 主从延迟
+  means:
+    en: A failover now would lose the newest reservations.
+    zh: 此时发生切换会丢失最新的预占。
+  steps:
+    - en: Find the replica with `reconciler doctor`, and check its CPU, disk and network.
+      zh: 用 `reconciler doctor` 找到该从节点，检查其 CPU、磁盘和网络。
+    - en: Let a running AOF rewrite finish, or move load off its machine.
+      zh: 等待进行中的 AOF 重写结束，或迁走该机器上的其他负载。
+  wait:
+    en: Escalate if it grows for ten minutes.
+    zh: 持续增长十分钟请升级处理。
+
+SeckillRedisAofFailing:
+  title:
+    en: Redis cannot write its append-only file
+    zh: Redis AOF 写入失败
+  means:
+    en: Redis refuses writes, so nobody can buy. A restart would lose what is not in the file.
+    zh: Redis 拒绝写入，用户无法下单。此时重启会丢失尚未落盘的数据。
+  steps:
+    - en: Do not restart Redis. Check its log and `df -h`.
+      zh: 不要重启 Redis。先查看其日志和 `df -h`。
+    - en: Free disk space, and Redis continues by itself. If the disk is broken, fail over.
+      zh: 清理出磁盘空间后 Redis 会自行恢复。磁盘损坏则切换到从节点。
+  wait:
+    en: Do not wait.
+    zh: 不能等。
+
+SeckillRedisClockSkew:
+  title:
+    en: A Redis server's clock is off
+    zh: Redis 节点时钟偏差
+  means:
+    en: Sales start and end early or late. The daemon's decisions stay correct.
+    zh: 活动的开始和结束时间会有偏差，守护进程的判定不受影响。
+  steps:
+    - en: Run `chronyc tracking` on the Redis and PostgreSQL machines.
+      zh: 在 Redis 和 PostgreSQL 所在机器上执行 `chronyc tracking`。
+    - en: Repair time synchronisation. During a sale, let the clock slew instead of stepping it.
+      zh: 修复时间同步。活动期间只做平滑校时，不要跳变。
+  wait:
+    en: Safe unless it is over a minute off when a sale starts.
+    zh: 活动开始时偏差不超过一分钟就可以等。
+
+SeckillRedisSlowCommands:
+  title:
+    en: Redis runs many slow commands
+    zh: Redis 慢查询过多
+  means:
+    en: Every buyer on that server waits while one runs.
+    zh: 慢查询执行期间，该节点上的所有用户都要等待。
+  steps:
+    - en: 'See whose they are: `SLOWLOG GET 20`.'
+      zh: 查看来源：`SLOWLOG GET 20`。
+    - en: Stop whoever runs `KEYS` or large reads. If the sale's own scripts are slow, the machine is overloaded.
+      zh: 停掉执行 `KEYS` 或大批量读取的程序。如果慢的是秒杀脚本本身，说明机器已过载。
+  wait:
+    en: Safe unless `SeckillReserveSlow` fires too.
+    zh: 没有同时触发 `SeckillReserveSlow` 就可以等。
+
+SeckillReserveSlow:
+  title:
+    en: Reserving is slow
+    zh: 预占耗时偏高
+  means:
+    en: The gateways report that some buyers wait long or time out.
+    zh: 网关指标显示部分用户等待过久或超时。
+  steps:
+    - en: >-
+        Check `rate(seckill_redis_server_cpu_seconds_total[1m])`. If one server is near 1, give the hot SKU's next
+        version more buckets.
+      zh: 查看 `rate(seckill_redis_server_cpu_seconds_total[1m])`。某个节点接近 1 时，给热点 SKU 的下个版本多分几个桶。
+    - en: If all are slow, check the network, the gateways' connection pools and `SeckillRedisSlowCommands`.
+      zh: 如果普遍变慢，排查网络、网关连接池，并参见 `SeckillRedisSlowCommands`。
+  wait:
+    en: During a sale, escalate above 50 ms.
+    zh: 活动期间超过 50 毫秒请升级处理。
+
+SeckillSKUStopped:
+  title:
+    en: A gateway has stopped selling a SKU
+    zh: 网关已停售某个 SKU
+  means:
+    en: Every buyer gets `SYSTEM_BUSY`. No unit is lost, and the gateway resumes by itself once the fault is gone.
+    zh: 所有用户都收到 `SYSTEM_BUSY`。库存不会丢，故障消除后网关自动恢复。
+  steps:
+    - en: Find `SKU stopped` in the gateway's log, and read its `kind`.
+      zh: 在网关日志中搜索 `SKU stopped`，查看 `kind` 字段。
+    - en: >-
+        For `no_permission` or `script_failed`, load `deploy/redis/users.acl` on every server. Then run `reconciler
+        reconcile --deep`.
+      zh: '`no_permission` 或 `script_failed`：在每个节点重新加载 `deploy/redis/users.acl`，再执行 `reconciler reconcile --deep`。'
+    - en: For `invariant`, see `SeckillStockDeviation`. For `out_of_memory`, see `SeckillRedisMemoryFull`.
+      zh: '`invariant`：参见 `SeckillStockDeviation`。`out_of_memory`：参见 `SeckillRedisMemoryFull`。'
+    - en: >-
+        For `not_enough_replicas`, see `SeckillRedisReplicasMissing`. For `persistence`, see `SeckillRedisAofFailing`.
+      zh: '`not_enough_replicas`：参见 `SeckillRedisReplicasMissing`。`persistence`：参见 `SeckillRedisAofFailing`。'
+    - en: >-
+        For `cross_slot`, correct the gateway's Redis client or proxy. If `loading`, `busy` or `read_only` lasts, see
+        `SeckillRedisNodeDown`.
+      zh: '`cross_slot`：修正网关的 Redis 客户端或代理配置。`loading`、`busy`、`read_only` 持续不退：参见 `SeckillRedisNodeDown`。'
+  wait:
+    en: 'Do not wait: nobody can buy.'
+    zh: 不能等，用户无法下单。
+
+SeckillBigKeys:
+  title:
+    en: A key has grown large
+    zh: 出现大 Key
+  means:
+    en: Deleting or moving it stalls its server, and all buyers on it, for a moment.
+    zh: 删除或迁移它会让所在节点短暂卡顿，影响该节点上的所有用户。
+  steps:
+    - en: 'Find the bucket: `reconciler doctor`.'
+      zh: 定位库存桶：`reconciler doctor`。
+    - en: >-
+        For a request shard, limit requests per user at the gateway. For an index, see what it waits for: `reconciler
+        status`.
+      zh: 如果是请求分片，在网关按用户限流；如果是索引，查看积压原因：`reconciler status`。
+  wait:
+    en: Safe until that server is resharded or failed over.
+    zh: 在该节点迁槽或切换之前处理即可。
+
+SeckillRequestShardSkew:
+  title:
+    en: Requests are spread unevenly over the shards
+    zh: 请求分片倾斜
+  means:
+    en: >-
+      A gateway may compute shards wrongly, so repeated requests go unrecognised. Each buyer is still limited to one
+      unit.
+    zh: 可能有网关算错了分片，导致重复请求识别不出来。每人限购一件仍然有效。
+  steps:
+    - en: Find the bucket with `reconciler doctor`, and check which gateway version is new.
+      zh: 用 `reconciler doctor` 定位库存桶，并确认最近发布了哪个网关版本。
+    - en: Correct its hash to `FNV-1a-32(request_id) mod 256`.
+      zh: 把分片算法改正为 `FNV-1a-32(request_id) mod 256`。
+  wait:
+    en: Escalate if two gateway versions disagree during a sale.
+    zh: 活动期间两个网关版本算法不一致，请升级处理。

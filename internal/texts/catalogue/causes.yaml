@@ -1,0 +1,424 @@
+# Why a reservation waits or a task was opened. The steps of a cause lead those of a kind with by_cause.
+
+# Decisions
+hash_missing:
+  en: Redis still lists the reservation, but its record is gone
+  zh: Redis 索引中还有该预占，记录却已丢失
+decided:
+  en: the reservation is finished
+  zh: 预占已了结
+orders_not_read:
+  en: PostgreSQL did not answer, and nothing is decided without it
+  zh: PostgreSQL 无响应，查不到订单就不做任何判定
+orders_unreadable:
+  en: the orders cannot be read
+  zh: 无法读取订单
+orders_unknown:
+  en: the orders have been unreadable for a long time
+  zh: 订单长时间无法读取
+  steps:
+    - en: 'Check PostgreSQL and the view `seckill.order_evidence`: `reconciler doctor`.'
+      zh: 检查 PostgreSQL 和 `seckill.order_evidence` 视图：`reconciler doctor`。
+confirm_manual:
+  en: an order arrived before the release, and `fencer.confirm` is `manual`
+  zh: 释放前订单已到达，而 `fencer.confirm` 配置为 `manual`
+order_exists:
+  en: PostgreSQL has its order
+  zh: PostgreSQL 中已有订单
+release_pending:
+  en: its release has begun, and it has no order
+  zh: 已进入释放流程，且没有订单
+rejected:
+  en: the consumer refused the order
+  zh: 消费者已拒绝下单
+fenced:
+  en: it is fenced, so no order can come
+  zh: 已设围栏，不会再成单
+claim_final:
+  en: PostgreSQL has ruled out an order
+  zh: PostgreSQL 已裁决不成单
+message_refused:
+  en: the broker keeps rejecting the message
+  zh: Broker 多次拒收该消息
+send_grace:
+  en: it is new, and the gateway is about to send its message
+  zh: 预占刚创建，网关即将发送消息
+unsent:
+  en: its order message is not known to have been sent
+  zh: 下单消息尚未确认发出
+not_expired:
+  en: its message was sent, and the consumer still has time
+  zh: 消息已发出，预占未到期，等待消费
+not_settled:
+  en: the last message may still be on its way
+  zh: 上一条消息可能还在途中
+  steps:
+    - en: Wait for `fencer.settle` to pass. If sends keep timing out, check the brokers.
+      zh: 等过 `fencer.settle` 即可。如果发送一直超时，请检查 Broker。
+message_pending:
+  en: the consumer has not read its message yet
+  zh: 消息堆积，尚未被消费
+  steps:
+    - en: Start the order consumer, or add more of them. The messages are safe, so do not release these units.
+      zh: 启动或扩容订单消费者。消息没有丢，不要释放这些库存。
+message_retrying:
+  en: the consumer failed on its message, which will be retried
+  zh: 消费失败，消息等待重试
+  steps:
+    - en: Fix the error in the consumer's log. The next retry then creates the order.
+      zh: 根据消费者日志修复问题，下次重试即可成单。
+messages_not_read:
+  en: RocketMQ has not been searched yet
+  zh: 尚未查询 RocketMQ
+  steps:
+    - en: 'See whether the job `fencer` fails or runs out of time: `reconciler job list`.'
+      zh: 查看 `fencer` 作业是否失败或超时：`reconciler job list`。
+message_lost:
+  en: its message is nowhere in RocketMQ, and there is no order
+  zh: RocketMQ 中找不到消息，也没有订单
+unsent_absent:
+  en: it expired without a message, and `scanner.unsent` is `release`
+  zh: 到期时消息仍未发出，且 `scanner.unsent` 配置为 `release`
+consumed_without_claim:
+  en: the consumer took its message and made no order
+  zh: 消息已被消费，却没有生成订单
+dead_letter_held:
+  en: its message is a dead letter and can still be replayed
+  zh: 消息已进死信队列，仍可重投
+
+# Why a message cannot be located
+invalid_query:
+  en: the reservation has no usable message id or time
+  zh: 预占缺少有效的消息 ID 或时间
+  steps:
+    - en: Fix the gateway that writes `message_id` and `reserved_at_ms`.
+      zh: 检查网关写入的 `message_id` 和 `reserved_at_ms`。
+name_servers_down:
+  en: no RocketMQ name server answers
+  zh: NameServer 全部无响应
+  steps:
+    - en: Start a name server, or correct `rocketmq.name_servers`.
+      zh: 启动 NameServer，或修正 `rocketmq.name_servers`。
+route_absent:
+  en: RocketMQ does not know the order topic
+  zh: RocketMQ 中查不到下单 Topic
+  steps:
+    - en: Start the topic's brokers, or correct `rocketmq.topic`.
+      zh: 启动该 Topic 所在的 Broker，或修正 `rocketmq.topic`。
+group_absent:
+  en: RocketMQ does not know the consumer group
+  zh: RocketMQ 中查不到该消费组
+  steps:
+    - en: Correct `rocketmq.consumer_group`, or start the order consumer.
+      zh: 修正 `rocketmq.consumer_group`，或启动订单消费者。
+broker_unreachable:
+  en: a broker that may hold its message does not answer
+  zh: 可能存有该消息的 Broker 无响应
+  steps:
+    - en: Bring the broker back; `reconciler doctor` names it. Its messages are still on its disk.
+      zh: 恢复该 Broker（用 `reconciler doctor` 查是哪台），消息仍在它的磁盘上。
+broker_missing:
+  en: a broker that may hold its message has left the cluster
+  zh: 可能存有该消息的 Broker 已下线
+  steps:
+    - en: Bring the broker back; `reconciler broker list` names it.
+      zh: 恢复该 Broker（用 `reconciler broker list` 查是哪台）。
+    - en: Only if its data is gone for good, run `reconciler broker forget NAME`. Its messages then count as lost.
+      zh: 仅当其数据确已无法找回时，才执行 `reconciler broker forget NAME`，其上的消息将按丢失处理。
+queue_missing:
+  en: a broker has fewer queues than before
+  zh: Broker 的队列数变少了
+  steps:
+    - en: Restore the topic's number of read queues. Unread messages may be in the removed ones.
+      zh: 把 Topic 的读队列数改回去，被缩掉的队列里可能还有未消费的消息。
+master_missing:
+  en: a broker has no master, and its replica may lack messages
+  zh: Broker 主节点不在，从节点的消息可能不全
+  steps:
+    - en: Bring the master back, or promote the replica.
+      zh: 恢复主节点，或将从节点提升为主。
+registry_unreadable:
+  en: the list of known brokers cannot be read or saved
+  zh: 无法读写已知 Broker 列表
+  steps:
+    - en: 'Check PostgreSQL and the daemon''s role: `reconciler doctor`.'
+      zh: 检查 PostgreSQL 及守护进程的数据库权限：`reconciler doctor`。
+broker_refused:
+  en: a broker refuses a read
+  zh: Broker 拒绝读取
+  steps:
+    - en: Grant the permission that `reconciler doctor` names.
+      zh: 按 `reconciler doctor` 的提示补齐权限。
+broker_protocol:
+  en: a broker sent an invalid reply
+  zh: Broker 的响应不符合协议
+  steps:
+    - en: Check the TLS settings, any proxy in between, and the broker's version (`docs/compatibility.md`).
+      zh: 检查 TLS 配置、中间的代理以及 Broker 版本（见 `docs/compatibility.md`）。
+queue_changed:
+  en: a queue lost messages while it was read
+  zh: 读取期间队列内容发生变化
+  steps:
+    - en: The next pass reads it again. If this repeats, look for broker crashes or failovers.
+      zh: 下一轮会重新读取。如果反复出现，请排查 Broker 是否宕机或切换。
+batch_queue:
+  en: the topic stores messages in batches, which cannot be searched
+  zh: Topic 按批存储消息，无法逐条查找
+  steps:
+    - en: Use a topic without `queue.type=BatchCQ` for orders.
+      zh: 下单消息请改用未设置 `queue.type=BatchCQ` 的 Topic。
+retention_passed:
+  en: the brokers have already deleted messages of that age
+  zh: 该时段的消息已被 Broker 清理
+  steps:
+    - en: 'These messages will not come back: settle each reservation by hand. Raise `fileReservedTime` for the future.'
+      zh: 这些消息无法找回，只能逐条人工处理。请调大 `fileReservedTime` 以免再次发生。
+window_too_large:
+  en: there are too many messages to search
+  zh: 待查找的消息过多
+  steps:
+    - en: Raise `rocketmq.max_sweep_messages` and restart the daemon.
+      zh: 调大 `rocketmq.max_sweep_messages` 并重启守护进程。
+sweep_interrupted:
+  en: the search for its message is not finished
+  zh: 消息查找尚未完成
+  steps:
+    - en: The next pass continues it. If it never ends, check the brokers' load.
+      zh: 下一轮会接着查。如果一直查不完，请检查 Broker 负载。
+clock_skew:
+  en: a broker's clock differs too much from that of Redis
+  zh: Broker 与 Redis 的时钟偏差过大
+  steps:
+    - en: Synchronise the clocks; `reconciler doctor` names the machine.
+      zh: 校准时钟（用 `reconciler doctor` 查是哪台机器）。
+dispatch_behind:
+  en: a broker is slow to queue what it has stored
+  zh: Broker 的消息分发滞后
+  steps:
+    - en: Reduce the broker's load, and check its disk.
+      zh: 降低 Broker 负载，并检查其磁盘。
+timer_wheel_retries:
+  en: retries wait in the timer wheel, which cannot be read
+  zh: 重试消息存放在时间轮中，无法读取
+  steps:
+    - en: Set `timerInterceptDelayLevel=false` on the brokers.
+      zh: 在 Broker 上设置 `timerInterceptDelayLevel=false`。
+pop_consumer:
+  en: with POP consumers, offsets do not prove that a message was handled
+  zh: POP 消费模式下，位点不能证明消息已处理
+  steps:
+    - en: Check in the consumer's log that it is done with each message, then settle the reservation by hand.
+      zh: 先在消费者日志中确认消息已处理完，再逐条人工处理。
+offset_beyond_end:
+  en: the group's offset lies beyond the end of a queue
+  zh: 消费位点超出了队列末尾
+  steps:
+    - en: 'Reset the offsets to before the sale now, or the consumer skips orders: `mqadmin resetOffsetByTime`.'
+      zh: 立即把位点重置到活动开始之前，否则会漏单：`mqadmin resetOffsetByTime`。
+delay_level_unread:
+  en: a message waits in a delay level above 18, which cannot be read
+  zh: 有消息位于 18 级以上的延迟队列，无法读取
+  steps:
+    - en: Wait until it is delivered, and keep `messageDelayLevel` to 18 values.
+      zh: 等待该消息投递，并把 `messageDelayLevel` 控制在 18 级以内。
+
+# Why a message cannot be sent
+message_illegal:
+  en: the message is too large or invalid
+  zh: 消息过大或不合法
+invalid_parameter:
+  en: the broker rejects a name in the message
+  zh: 消息中的名称不被 Broker 接受
+no_route:
+  en: no broker serves the order topic
+  zh: 下单 Topic 没有可用路由
+  steps:
+    - en: Start the topic's brokers, or correct `rocketmq.topic`.
+      zh: 启动该 Topic 所在的 Broker，或修正 `rocketmq.topic`。
+dial_failed:
+  en: a broker cannot be reached
+  zh: 连不上 Broker
+  steps:
+    - en: Start the broker, or repair the network to it.
+      zh: 启动 Broker，或排查网络。
+broker_busy:
+  en: the broker is overloaded or cannot store messages
+  zh: Broker 繁忙或无法写入
+  steps:
+    - en: Check the broker's disk, load and replicas.
+      zh: 检查 Broker 的磁盘、负载和副本。
+no_permission:
+  en: the account may not send to the topic
+  zh: 账号无权向该 Topic 发送消息
+  steps:
+    - en: Grant `rocketmq.access_key` the right to publish, and make the topic writable.
+      zh: 给 `rocketmq.access_key` 授予发送权限，并确认 Topic 可写。
+topic_missing:
+  en: the broker does not have the topic
+  zh: Broker 上没有该 Topic
+  steps:
+    - en: Create the topic on that broker.
+      zh: 在该 Broker 上创建 Topic。
+sender_closed:
+  en: the daemon was shutting down
+  zh: 守护进程正在退出
+not_sent:
+  en: the pass ended before the message's turn
+  zh: 本轮结束时还没轮到该消息
+not_permitted:
+  en: the daemon was not allowed to act
+  zh: 守护进程当时不允许执行变更
+send_timeout:
+  en: the broker did not answer in time
+  zh: 发送超时
+  steps:
+    - en: Check the broker's load and the network to it.
+      zh: 检查 Broker 负载和网络。
+connection_lost:
+  en: the connection broke during the send
+  zh: 发送过程中连接断开
+  steps:
+    - en: Check whether the broker restarts, and the network to it.
+      zh: 检查 Broker 是否重启过，以及网络状况。
+broker_error:
+  en: the broker reported an error
+  zh: Broker 返回错误
+  steps:
+    - en: Look for the error in the broker's log.
+      zh: 查看 Broker 日志中的报错。
+stored_not_replicated:
+  en: the message was stored, but not flushed or replicated
+  zh: 消息已写入，但未刷盘或未同步到副本
+  steps:
+    - en: Check the broker's disk and replicas.
+      zh: 检查 Broker 的磁盘和副本。
+
+# Damaged data
+not_a_hash:
+  en: its key has the wrong type
+  zh: 键的类型不对
+missing_field:
+  en: a required field is missing
+  zh: 缺少必填字段
+not_a_number:
+  en: a field that must be a number is not
+  zh: 数字字段的值不是数字
+id_mismatch:
+  en: the record names another reservation
+  zh: 记录中的预占 ID 与键不符
+scope_mismatch:
+  en: the record names another sale or bucket
+  zh: 记录中的活动或库存桶与键不符
+unknown_status:
+  en: its status is not a known one
+  zh: 状态值无法识别
+invalid_id:
+  en: its id is not valid
+  zh: ID 不合法
+wrong_data:
+  en: a script found invalid data
+  zh: 脚本读到了非法数据
+id_conflict:
+  en: the record's ids contradict each other
+  zh: 记录中的 ID 互相矛盾
+redis_lost_it:
+  en: the bucket's keys are missing in Redis
+  zh: Redis 中缺少该桶的键
+stock_unreadable:
+  en: the stock is not a set of valid numbers
+  zh: 库存字段不是有效数字
+compensate:
+  en: a release found that the stock does not add up
+  zh: 释放时发现库存账目不平
+sum:
+  en: the totals differ
+  zh: 合计数对不上
+negative:
+  en: a stock number is negative
+  zh: 库存出现负数
+marker:
+  en: a transfer's marker is invalid
+  zh: 调拨标记不合法
+given_up:
+  en: the bucket was lost and then closed
+  zh: 库存桶丢失后已被关闭
+on_sale:
+  en: Redis holds this version
+  zh: Redis 中存在该版本
+orders:
+  en: orders name this version
+  zh: 有订单属于该版本
+active:
+  en: the orders concerned are active
+  zh: 涉及的订单仍然有效
+of_released:
+  en: the marker names a released reservation
+  zh: 标记指向已释放的预占
+none:
+  en: the entry is missing
+  zh: 记录缺失
+other:
+  en: the entry belongs to another reservation
+  zh: 记录属于另一条预占
+malformed:
+  en: the entry cannot be parsed
+  zh: 记录无法解析
+shard:
+  en: the entry is in the wrong shard
+  zh: 记录写错了分片
+order_names_nobody:
+  en: the order names no user or no request
+  zh: 订单缺少用户 ID 或请求 ID
+reservation_lost:
+  en: Redis has lost the reservation
+  zh: Redis 丢失了预占
+units_held_by_nobody:
+  en: too many units count as reserved
+  zh: 已占库存偏多
+held_units_for_sale:
+  en: too few units count as reserved
+  zh: 已占库存偏少
+above:
+  en: the counter is above the orders
+  zh: 计数多于订单数
+below:
+  en: the counter is below the orders
+  zh: 计数少于订单数
+beyond_total:
+  en: the counter is above the total
+  zh: 计数超过总量
+
+# Halts
+max_release:
+  en: the limit `fencer.max_release` was reached
+  zh: 达到 `fencer.max_release` 上限
+not_refenced:
+  en: some released reservations could not be fenced again
+  zh: 部分已释放预占未能补设围栏
+other_server:
+  en: Redis names another PostgreSQL
+  zh: Redis 中记录的是另一台 PostgreSQL
+designated:
+  en: an operator designated this server
+  zh: 运维人员指定了这台服务器
+timeline_changed:
+  en: PostgreSQL failed over or was restored to an earlier time
+  zh: PostgreSQL 发生主从切换或按时间点恢复
+not_noted:
+  en: it is not recorded which PostgreSQL fenced the earlier releases
+  zh: 此前的释放没有记录以哪台 PostgreSQL 为准
+claims_lost:
+  en: a fence is gone, or the claims table was rewritten
+  zh: 围栏丢失，或裁决表被重写
+system_identifier_changed:
+  en: this is another PostgreSQL cluster
+  zh: PostgreSQL 实例已更换
+database_changed:
+  en: this is another database
+  zh: 数据库已更换
+wal_position_went_back:
+  en: PostgreSQL has lost recent writes
+  zh: PostgreSQL 丢失了最近的写入
+row_went_back:
+  en: PostgreSQL was restored from an older state
+  zh: PostgreSQL 被恢复到了较早的状态

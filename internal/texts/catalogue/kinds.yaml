@@ -1,0 +1,987 @@
+# Every kind of task and finding. After a change, run `go generate ./internal/texts`.
+#
+#   risk      double_sale, oversell, order_in_doubt, buyers_wait, stock_held or none
+#   means     what it means for buyers and money
+#   steps     what to do; `status` shows the first step alone
+#   wait      whether it is safe to wait
+#   ask       a question that must be answered to resolve the task
+#   by_cause  the steps of the cause (causes.yaml) come first
+#
+# KIND/CAUSE replaces parts of KIND for one cause. {task}, {activity} and {sku} are ids. {version} and {bucket} are
+# the flags that select the version or the bucket.
+
+release_storm:
+  risk: stock_held
+  title:
+    en: 'Too many releases: releasing is halted'
+    zh: 释放量异常，已熔断
+  means:
+    en: >-
+      More reservations ended without an order than `fencer.max_release` allows. A wrong topic, a wrong group or a
+      broken consumer looks exactly like this. Then every further release cancels a real buyer's purchase.
+    zh: 未成单的预占数量超过了 `fencer.max_release`。Topic 或消费组配错、消费者故障都会导致这种现象；此时每多释放一条，就有一位抢购成功的用户丢单。
+  steps:
+    - en: 'Check topic, consumer group and consumer first: `reconciler doctor`.'
+      zh: 先排查 Topic、消费组和消费者：`reconciler doctor`。
+    - en: Check that new orders arrive in the shop, and that the consumer does not acknowledge messages on errors.
+      zh: 确认商城仍有新订单落库，且消费者没有在出错时照样确认消息。
+    - en: >-
+        Only when you know why the orders are missing, allow another batch of releases: `reconciler task resolve {task}
+        --reason "what you found"`.
+      zh: 查明未成单的原因后，再解除熔断、放行下一批：`reconciler task resolve {task} --reason "排查结论"`。
+  wait:
+    en: Staying halted is safe. The sale goes on; only the units of expired reservations stay off sale.
+    zh: 保持熔断是安全的。销售照常进行，只是过期预占的库存暂不回补。
+  ask:
+    en: What did you find when you checked topic, consumer group and consumer?
+    zh: Topic、消费组和消费者的排查结论是什么？
+
+release_storm/not_refenced:
+  risk: oversell
+  title:
+    en: 'Old releases could not be secured: releasing is halted'
+    zh: 历史释放未能补设围栏，已熔断
+  means:
+    en: >-
+      PostgreSQL changed, and Redis has lost some of this bucket's released reservations. They cannot be fenced again,
+      so a late message could still become an order for a unit that was sold to someone else.
+    zh: PostgreSQL 发生过切换或恢复，而 Redis 丢失了该桶的部分已释放预占，无法为其补设围栏。迟到的消息仍可能成单，而对应库存已经卖给了别人。
+  steps:
+    - en: Repair the key that the task names, restore Redis, or close the bucket.
+      zh: 修复任务中列出的键，或恢复 Redis 数据，或关闭该桶。
+    - en: 'Fence what can be found: `reconciler reconcile {bucket} --deep --repair`.'
+      zh: 为还能找到的预占补设围栏：`reconciler reconcile {bucket} --deep --repair`。
+    - en: >-
+        Wait until no old message can be delivered any more. Then run `reconciler task resolve {task} --reason "what you
+        found"`.
+      zh: 确认不会再有旧消息投递后，执行 `reconciler task resolve {task} --reason "排查结论"`。
+  wait:
+    en: Staying halted is safe. Do not replay old messages meanwhile.
+    zh: 保持熔断是安全的。期间不要重放旧消息。
+  ask:
+    en: How did you make sure that no old message can still become an order?
+    zh: 如何确认旧消息不会再成单？
+
+postgres_changed:
+  risk: oversell
+  title:
+    en: 'PostgreSQL failed over or was restored: releasing is halted'
+    zh: PostgreSQL 发生切换或恢复，释放已熔断
+  means:
+    en: >-
+      The newest fences may be lost. Until the daemon has set them again, a late message could become an order for a
+      unit that was already released.
+    zh: 最近写入的围栏可能已丢失。在守护进程补设完成之前，已释放的预占仍可能因迟到的消息而成单。
+  steps:
+    - en: 'Let the job `refence` finish; it lifts the halt by itself. See what holds it up: `reconciler job list`.'
+      zh: 等待 `refence` 作业跑完，熔断会自动解除。查看进度或卡点：`reconciler job list`。
+    - en: 'Afterwards look for lost or double orders: `reconciler reconcile --deep`.'
+      zh: 完成后检查是否丢单或一货两卖：`reconciler reconcile --deep`。
+  wait:
+    en: Safe while a daemon runs in mode `act`. This task cannot be resolved by hand.
+    zh: 只要守护进程以 `act` 模式运行，就可以等。此任务不能手动关闭。
+
+postgres_changed/other_server:
+  risk: buyers_wait
+  title:
+    en: 'Connected to the wrong PostgreSQL: all repairs are halted'
+    zh: 连接的 PostgreSQL 与记录不符，修复已全部停止
+  means:
+    en: >-
+      Redis names another server as the one with the orders. Orders may be missing here, so nothing is sent, released or
+      compared.
+    zh: Redis 中记录的订单库不是当前连接的这一台。当前库可能缺少订单，因此补发、释放和对账都已停止。
+  steps:
+    - en: 'Compare the two servers: `reconciler postgres show`.'
+      zh: 对比两台服务器：`reconciler postgres show`。
+    - en: If the shop writes its orders elsewhere, correct `postgres.url`.
+      zh: 如果商城的订单写在另一台上，请修正 `postgres.url`。
+    - en: 'Only if the shop has moved to this server: `reconciler postgres designate NAME`.'
+      zh: 仅当商城确已迁到当前这台时，才执行 `reconciler postgres designate NAME`。
+  wait:
+    en: Staying halted is safe. Designating the wrong server can sell units twice.
+    zh: 保持现状是安全的。指定错了服务器会导致一货两卖。
+
+fence_not_ready:
+  risk: oversell
+  title:
+    en: 'The order trigger is not in place: releasing is halted'
+    zh: 订单围栏未就绪，释放已熔断
+  means:
+    en: >-
+      Without the trigger, nothing stops an order for a released unit. So no further unit is released, and expired
+      reservations keep their stock.
+    zh: 订单表上的触发器不生效，就拦不住已释放预占的订单。因此暂停一切释放，过期预占继续占用库存。
+  steps:
+    - en: 'Find the table and the SQL that repairs it: `reconciler doctor`.'
+      zh: 查出是哪张表以及修复用的 SQL：`reconciler doctor`。
+    - en: Run that SQL as the table's owner. Releases then continue by themselves.
+      zh: 以表属主身份执行该 SQL，释放会自动恢复。
+    - en: 'Look for orders that slipped through: `reconciler reconcile --deep`.'
+      zh: 检查期间是否有漏网订单：`reconciler reconcile --deep`。
+  wait:
+    en: Safe if nothing was ever released. Otherwise repair it now, and replay no messages until then.
+    zh: 如果从未释放过库存，可以等。否则请立即修复，修好之前不要重放消息。
+
+send_blocked:
+  risk: buyers_wait
+  by_cause: true
+  title:
+    en: RocketMQ accepts no order messages
+    zh: 下单消息发不进 RocketMQ
+  means:
+    en: 'Buyers have a unit reserved and are waiting for their order. Nothing is lost: the daemon keeps retrying.'
+    zh: 用户已抢到库存，正在等待出单。数据不会丢，守护进程会持续重试。
+  steps:
+    - en: 'Confirm that RocketMQ works again: `reconciler doctor`. The task ends by itself once everything is sent.'
+      zh: 确认 RocketMQ 已恢复：`reconciler doctor`。积压发完后任务自动关闭。
+  wait:
+    en: No money is at risk, but buyers wait for as long as you do.
+    zh: 没有资损风险，但故障持续多久，用户就要等多久。
+
+send_refused:
+  risk: buyers_wait
+  title:
+    en: RocketMQ rejects an order message
+    zh: 下单消息被 RocketMQ 拒收
+  means:
+    en: The broker finds the message too large or invalid. Its buyer keeps the unit and gets no order.
+    zh: Broker 认为消息过大或不合法。用户占着库存，却一直出不了单。
+  steps:
+    - en: Compare the broker's `maxMessageSize` and the topic's settings with the message, and correct them.
+      zh: 对照消息检查 Broker 的 `maxMessageSize` 和 Topic 配置，并加以修正。
+    - en: Restart the daemon so that it tries again. Then run `reconciler task resolve {task}`.
+      zh: 重启守护进程以重新发送，然后执行 `reconciler task resolve {task}`。
+  wait:
+    en: No money is at risk, but these buyers wait until you act.
+    zh: 没有资损风险，但不处理的话这些用户会一直等。
+
+evidence_stuck:
+  risk: buyers_wait
+  by_cause: true
+  title:
+    en: Expired reservations cannot be settled
+    zh: 过期预占迟迟无法了结
+  means:
+    en: >-
+      The daemon cannot tell whether an order is still coming. The buyers have no answer, and their units stay off sale.
+    zh: 守护进程无法确定这些预占是否还会成单。用户等不到结果，库存也一直被占用。
+  steps:
+    - en: Watch `reconciler status`. The task ends by itself once the cause is gone.
+      zh: 通过 `reconciler status` 观察。原因消除后任务自动关闭。
+    - en: >-
+        As a last resort, release one reservation; its buyer loses the purchase: `reconciler task approve {task}
+        --reservation RESERVATION --reason "why"`.
+      zh: 万不得已时可逐条强制释放，该用户将失去购买资格：`reconciler task approve {task} --reservation RESERVATION --reason "理由"`。
+  wait:
+    en: 'Waiting is safe: nothing is released or sold twice.'
+    zh: 可以等：不会误释放，也不会超卖。
+
+dead_letter:
+  risk: buyers_wait
+  title:
+    en: Order messages are in the dead-letter queue
+    zh: 下单消息进入死信队列
+  means:
+    en: The consumer failed on these messages until RocketMQ gave up. The buyers won a unit and have no order.
+    zh: 消费者反复处理失败，RocketMQ 已停止重试。用户抢到了库存，却没有订单。
+  steps:
+    - en: Find the error in the consumer's log, fix it, and replay the dead letters.
+      zh: 根据消费者日志定位并修复问题，然后重投死信。
+    - en: >-
+        If these buyers are not to get an order, release their units now: `reconciler task approve {task} --reason
+        "why"`.
+      zh: 如果决定不再给这些用户出单，可立即释放库存：`reconciler task approve {task} --reason "理由"`。
+  wait:
+    en: >-
+      Safe until `fencer.dead_letter_after` has passed. Then the units are released and the buyers lose their purchase.
+    zh: 在 `fencer.dead_letter_after` 到期前可以等。到期后库存自动释放，用户失去购买资格。
+
+config_missing:
+  risk: stock_held
+  title:
+    en: Redis has lost the sale's stock
+    zh: Redis 中的库存数据丢失
+  means:
+    en: >-
+      Nobody can buy from this bucket. Its keys are never refilled automatically, because that could sell every unit
+      again.
+    zh: 该库存桶无法下单。系统不会自动重建这些键，否则已售库存可能被再卖一遍。
+  steps:
+    - en: >-
+        Find out whether Redis restarted empty or evicted keys: `reconciler doctor`. Do not recreate the keys by hand.
+      zh: 排查 Redis 是否重启丢数据或淘汰了键：`reconciler doctor`。不要手工重建这些键。
+    - en: If you can restore Redis, do so and run `reconciler reconcile {version} --deep --repair`.
+      zh: 能恢复 Redis 数据就先恢复，再执行 `reconciler reconcile {version} --deep --repair`。
+    - en: >-
+        Otherwise run `reconciler scope close {version} --reason "why"`. Cap the version's total in the shop at what was
+        sold, and sell the rest as a new version.
+      zh: 无法恢复则执行 `reconciler scope close {version} --reason "理由"`，把商城中该版本的总量调成已售数量，剩余库存另建新版本销售。
+  wait:
+    en: Nothing is oversold, but the bucket sells nothing until you act.
+    zh: 不会超卖，但处理之前该桶一件也卖不出去。
+
+invariant_broken:
+  risk: stock_held
+  title:
+    en: The stock numbers do not add up
+    zh: 库存账目不平
+  means:
+    en: >-
+      In Redis, `initial` is not `available` plus `reserved`. Every purchase and release in this bucket is refused.
+      Usually someone edited the stock by hand.
+    zh: Redis 中 `initial` 不等于 `available` 与 `reserved` 之和，该桶的下单和释放全部被拒绝。常见原因是有人手工改了库存。
+  steps:
+    - en: 'Pause the bucket so that it can be recounted: `reconciler scope pause {bucket}`.'
+      zh: 先暂停该桶，以便重新盘点：`reconciler scope pause {bucket}`。
+    - en: >-
+        Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
+      zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
+    - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
+      zh: 恢复销售：`reconciler scope resume {bucket}`。
+  wait:
+    en: Nothing is oversold, but the bucket sells nothing until you act.
+    zh: 不会超卖，但处理之前该桶一件也卖不出去。
+
+allocation_mismatch:
+  risk: oversell
+  title:
+    en: The buckets do not add up to the sale's total
+    zh: 各桶库存之和与总量不符
+  means:
+    en: The buckets hold more or fewer units than the version was given. More can oversell; fewer leaves units unsold.
+    zh: 各桶初始库存之和与该版本分配的总量不一致。多了可能超卖，少了则会少卖。
+  steps:
+    - en: 'Pause the sale: `reconciler scope pause {version}`.'
+      zh: 暂停销售：`reconciler scope pause {version}`。
+    - en: >-
+        Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
+      zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
+    - en: 'Resume the sale: `reconciler scope resume {version}`.'
+      zh: 恢复销售：`reconciler scope resume {version}`。
+  wait:
+    en: Safe only while the sale is paused, or if the buckets hold too few.
+    zh: 只有销售已暂停，或各桶之和偏少时才可以等。
+
+count_drift:
+  risk: oversell
+  title:
+    en: Reserved stock does not match reservations and orders
+    zh: 已占库存与预占、订单对不上
+  means:
+    en: With a positive deviation, units are blocked for nobody. With a negative one, sold units are on sale again.
+    zh: 偏差为正，说明有库存被白白占用；偏差为负，说明已售库存又回到了可售状态。
+  steps:
+    - en: 'Repair what single reservations explain: `reconciler reconcile {bucket} --deep --repair`.'
+      zh: 先修复能定位到具体预占的差异：`reconciler reconcile {bucket} --deep --repair`。
+    - en: >-
+        If a difference remains, run `reconciler scope pause {bucket}` and approve the recount: `reconciler task approve
+        {task} --reason "why"`.
+      zh: 仍有差异则执行 `reconciler scope pause {bucket}`，再批准重新盘点：`reconciler task approve {task} --reason "理由"`。
+    - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
+      zh: 恢复销售：`reconciler scope resume {bucket}`。
+  wait:
+    en: Safe if the deviation is positive. If it is negative, pause the bucket now.
+    zh: 偏差为正可以等；偏差为负请立即暂停该桶。
+
+count_drift/units_held_by_nobody:
+  risk: stock_held
+  title:
+    en: Units are reserved for nobody
+    zh: 有库存被白白占用
+  means:
+    en: Redis counts more units as reserved than reservations and orders hold. Nobody can buy them.
+    zh: Redis 的已占库存多于预占和订单实际占用的数量，多出的部分卖不出去。
+  wait:
+    en: Waiting is safe. These units stay unsold.
+    zh: 可以等，只是这部分库存会少卖。
+
+count_drift/held_units_for_sale:
+  title:
+    en: Sold units are on sale again
+    zh: 已售库存又变成了可售
+  means:
+    en: >-
+      Redis counts fewer units as reserved than reservations and orders hold. Buyers can win units that do not exist.
+    zh: Redis 的已占库存少于预占和订单实际占用的数量，用户可能抢到并不存在的库存。
+  steps:
+    - en: 'Pause the bucket now: `reconciler scope pause {bucket}`.'
+      zh: 立即暂停该桶：`reconciler scope pause {bucket}`。
+    - en: >-
+        Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
+      zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
+    - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
+      zh: 恢复销售：`reconciler scope resume {bucket}`。
+  wait:
+    en: Safe only while the bucket is paused.
+    zh: 暂停该桶之后才可以等。
+
+unregistered_scope:
+  risk: stock_held
+  title:
+    en: A sale is not registered
+    zh: 存在未登记的活动版本
+  means:
+    en: >-
+      Orders or Redis name a version or bucket that the reconciler does not know. Nobody repairs its stuck reservations.
+    zh: 订单或 Redis 中出现了未登记的版本或库存桶，其中卡住的预占无人处理。
+  steps:
+    - en: 'If the sale is yours, register it; add `--buckets` if it has several: `reconciler scope import {version}`.'
+      zh: 如果是正常活动，请登记（有多个桶时加上 `--buckets`）：`reconciler scope import {version}`。
+    - en: Otherwise find the gateway that sells under this version.
+      zh: 否则请查出是哪个网关在用该版本售卖。
+  wait:
+    en: Safe if that sale is over. After a restore of PostgreSQL, all releases wait for the import.
+    zh: 活动已结束则可以等。如果 PostgreSQL 刚做过恢复，登记之前所有释放都会停着。
+
+oversold:
+  risk: oversell
+  title:
+    en: More orders than units
+    zh: 已超卖
+  means:
+    en: The version has more active orders than units. Some buyers cannot be supplied.
+    zh: 该版本的有效订单数超过了库存总量，部分订单将无货可发。
+  steps:
+    - en: 'Stop selling: `reconciler scope pause {version}`.'
+      zh: 先停售：`reconciler scope pause {version}`。
+    - en: Ask the sale's owner to find more stock or to cancel the surplus orders in the shop.
+      zh: 请活动负责人决定：补货，或在商城取消多出的订单。
+    - en: 'Check the result: `reconciler reconcile {version}`.'
+      zh: 复核结果：`reconciler reconcile {version}`。
+  wait:
+    en: Do not wait. Decide before the orders ship.
+    zh: 不能等，须在发货前处理。
+
+state_regressed:
+  risk: oversell
+  title:
+    en: A pause, resume or close was lost
+    zh: 暂停、恢复或关闭操作丢失
+  means:
+    en: >-
+      Redis and the registry disagree on the sale's state, usually after a failover. Buyers get what Redis says, so a
+      stopped sale may be selling.
+    zh: Redis 与登记表中的销售状态不一致，多由主从切换引起。下单以 Redis 为准，已停售的活动可能仍在售卖。
+  steps:
+    - en: 'See both states: `reconciler scope show {bucket}`.'
+      zh: 查看两边的状态：`reconciler scope show {bucket}`。
+    - en: 'If either is `CLOSED`, close it again: `reconciler scope close {bucket}`.'
+      zh: 只要有一边是 `CLOSED`，就再关闭一次：`reconciler scope close {bucket}`。
+    - en: 'Otherwise repeat what was intended: `reconciler scope pause {bucket}` or `reconciler scope resume {bucket}`.'
+      zh: 否则按原意重做一次：`reconciler scope pause {bucket}` 或 `reconciler scope resume {bucket}`。
+  wait:
+    en: Do not wait if Redis says `ACTIVE`.
+    zh: Redis 中为 `ACTIVE` 时不能等。
+
+retention_risk:
+  risk: buyers_wait
+  title:
+    en: Open reservations are about to be deleted
+    zh: 未决预占即将过保留期
+  means:
+    en: The sale's keys expire within six hours. Reservations that are still open then can no longer be repaired.
+    zh: 该活动的键将在六小时内过期，届时仍未了结的预占将无法再修复。
+  steps:
+    - en: 'See what they wait for, and remove that cause: `reconciler status`.'
+      zh: 查看它们卡在哪里并消除原因：`reconciler status`。
+  wait:
+    en: Safe only until the retention ends.
+    zh: 须在保留期结束前处理。
+
+sold_mismatch:
+  risk: oversell
+  title:
+    en: The shop's sold counter and its orders disagree
+    zh: 商城已售计数与订单数不符
+  means:
+    en: >-
+      Either the counter is wrong, or the reconciler does not see the orders as they are. A counter that is too low lets
+      the shop oversell.
+    zh: 可能是计数有误，也可能是对账看到的订单不全。计数偏低会导致超卖。
+  steps:
+    - en: 'See both numbers: `reconciler reconcile {version} --checks sold_mismatch`.'
+      zh: 查看两边的数字：`reconciler reconcile {version} --checks sold_mismatch`。
+    - en: >-
+        Find out which is right before you change anything. Never lower the counter just to match: orders may be
+        archived or hidden from `seckill.order_evidence`.
+      zh: 先查清哪边正确再动手。切勿为了对平而调低计数：订单可能已归档，或被 `seckill.order_evidence` 视图过滤掉了。
+  wait:
+    en: Safe if the counter is above the orders and within the total. Otherwise pause the sale.
+    zh: 计数高于订单数且未超过总量时可以等，否则请暂停销售。
+
+sold_mismatch/above:
+  risk: stock_held
+  title:
+    en: The shop counts more sold units than orders
+    zh: 商城已售计数多于订单数
+  means:
+    en: >-
+      The counter may well be right: orders may be archived, deleted, hidden from the view or sold through another
+      channel. Lowering it would then sell their units twice.
+    zh: 计数很可能是对的：订单可能已归档、被误删、被视图过滤，或来自其他渠道。这时调低计数会导致一货两卖。
+  steps:
+    - en: 'Leave the counter alone, and look for missing orders: `reconciler reconcile {version} --deep`.'
+      zh: 先不要动计数，查找缺失的订单：`reconciler reconcile {version} --deep`。
+    - en: Restore those orders, or make `seckill.order_evidence` show them.
+      zh: 恢复这些订单，或调整 `seckill.order_evidence` 视图使其可见。
+    - en: If none is missing, hand both numbers to the team that owns the counter.
+      zh: 如果订单没有缺失，把两边的数字交给库存负责团队核查。
+  wait:
+    en: Waiting is safe. At worst a few units stay unsold.
+    zh: 可以等，最坏只是少卖几件。
+
+sold_mismatch/below:
+  title:
+    en: The shop counts fewer sold units than orders
+    zh: 商城已售计数少于订单数
+  means:
+    en: Some orders did not deduct stock, so the shop's own check would allow too many.
+    zh: 有订单没有扣减库存，商城自身的防超卖校验会多放行。
+  steps:
+    - en: >-
+        Check when the shop deducts. If it does so at payment, the counter is right: add unpaid orders to `sold` in
+        `seckill.stock_evidence`.
+      zh: 先确认商城何时扣库存。如果是支付后扣减，计数没有错，应在 `seckill.stock_evidence` 视图的 `sold` 中计入未支付订单。
+    - en: Otherwise raise the counter to the number of active orders, in one transaction that locks its row.
+      zh: 否则在一个事务中锁住该行，把计数调高到有效订单数。
+    - en: 'Check the result: `reconciler reconcile {version} --checks sold_mismatch`.'
+      zh: 复核结果：`reconciler reconcile {version} --checks sold_mismatch`。
+  wait:
+    en: Redis still limits the sale. Correct this before you roll the version.
+    zh: Redis 仍在限量，短时间可以等；但切换版本之前必须修正。
+
+sold_mismatch/beyond_total:
+  title:
+    en: The shop has sold more than its total
+    zh: 商城已售计数超过总量
+  means:
+    en: The counter agrees with the orders, so it is right. Either the total was lowered or the sale is oversold.
+    zh: 计数与订单一致，本身没有错。要么总量被调低过，要么确实超卖了。
+  steps:
+    - en: 'Leave the counter alone, and stop selling: `reconciler scope pause {version}`.'
+      zh: 不要动计数，先停售：`reconciler scope pause {version}`。
+    - en: Ask the sale's owner to correct the total or to cancel the surplus orders.
+      zh: 请活动负责人修正总量，或取消多出的订单。
+  wait:
+    en: Do not wait. Decide before the orders ship.
+    zh: 不能等，须在发货前处理。
+
+environment:
+  risk: none
+  title:
+    en: A server setting puts data at risk
+    zh: 服务端配置存在隐患
+  means:
+    en: With this setting, a crash or full memory could lose reservations or orders.
+    zh: 按当前配置，一旦宕机或内存写满，可能丢失预占或订单。
+  steps:
+    - en: 'See the setting and its remedy: `reconciler doctor`.'
+      zh: 查看具体配置项和修改建议：`reconciler doctor`。
+  wait:
+    en: Correct it before the next sale.
+    zh: 请在下一场活动前改好。
+
+stuck_transfer:
+  risk: stock_held
+  title:
+    en: A transfer between buckets is stuck
+    zh: 桶间调拨卡住
+  means:
+    en: The two buckets disagree on how many units moved. Units in transit cannot be sold.
+    zh: 调出桶和调入桶记录的数量不一致，在途库存无法售卖。
+  steps:
+    - en: 'Finish it: `reconciler reconcile {version} --repair`.'
+      zh: 完成调拨：`reconciler reconcile {version} --repair`。
+    - en: 'If it stays, see what it waits for: `reconciler transfer show TRANSFER`.'
+      zh: 仍未完成则查看卡点：`reconciler transfer show TRANSFER`。
+  wait:
+    en: Safe unless more units arrived than left. Then both buckets can sell them.
+    zh: 一般可以等；但调入多于调出时，同一批库存会在两个桶里同时售卖。
+
+transfer_conflict:
+  risk: oversell
+  title:
+    en: Transfers contradict the stock
+    zh: 调拨记录与库存矛盾
+  means:
+    en: >-
+      Someone changed a bucket's stock or a transfer's marker. Units may be counted twice or not at all, so the
+      version's transfers have stopped.
+    zh: 某个桶的库存或调拨标记被改动过，库存可能多算或漏算，该版本的调拨已全部停止。
+  steps:
+    - en: 'Pause the sale: `reconciler scope pause {version}`.'
+      zh: 暂停销售：`reconciler scope pause {version}`。
+    - en: >-
+        Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
+      zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
+    - en: 'Resume the sale: `reconciler scope resume {version}`.'
+      zh: 恢复销售：`reconciler scope resume {version}`。
+  wait:
+    en: Safe while the sale is paused.
+    zh: 暂停销售后可以等。
+
+transfer_conflict/marker:
+  title:
+    en: A transfer's marker is damaged
+    zh: 调拨标记损坏
+  steps:
+    - en: 'See which marker is wrong: `reconciler reconcile {version} --checks transfer_conflict`.'
+      zh: 查看是哪个标记有问题：`reconciler reconcile {version} --checks transfer_conflict`。
+    - en: >-
+        Stop the program that wrote it, and restore the marker. `docs/transfers.md` explains how transfers are recorded.
+      zh: 停掉写坏它的程序并还原标记。调拨的记账方式见 `docs/transfers.md`。
+
+transfer_stranded:
+  risk: stock_held
+  title:
+    en: Units were in transit when a bucket was given up
+    zh: 库存桶废弃时仍有在途库存
+  means:
+    en: No bucket of this version can sell these units.
+    zh: 这些库存在当前版本的任何桶里都卖不出去。
+  steps:
+    - en: 'See how many: `reconciler transfer show TRANSFER`.'
+      zh: 查看数量：`reconciler transfer show TRANSFER`。
+    - en: Sell them under a new version with `reconciler scope roll`. Then run `reconciler task resolve {task}`.
+      zh: 用 `reconciler scope roll` 切到新版本继续销售，然后执行 `reconciler task resolve {task}`。
+  wait:
+    en: Waiting is safe. These units stay unsold.
+    zh: 可以等，只是这部分库存会少卖。
+
+malformed_reservation:
+  risk: buyers_wait
+  title:
+    en: A reservation's record is damaged
+    zh: 预占记录损坏
+  means:
+    en: >-
+      The record in Redis breaks the data contract, so the daemon leaves it alone. Its buyer may be waiting, and its
+      unit stays reserved.
+    zh: Redis 中的记录不符合数据约定，守护进程不会碰它。用户可能还在等待，库存也一直被占用。
+  steps:
+    - en: 'See which field is wrong: `reconciler show reservation RESERVATION`.'
+      zh: 查看是哪个字段有误：`reconciler show reservation RESERVATION`。
+    - en: >-
+        Fix the program that wrote it. Correct the field, or delete the record and handle the `orphan_member` task that
+        follows.
+      zh: 修复写入它的程序。然后改正该字段，或删除这条记录并处理随后出现的 `orphan_member` 任务。
+  wait:
+    en: Safe, unless their number grows.
+    zh: 数量不再增长就可以等。
+
+lost_reservation:
+  risk: oversell
+  title:
+    en: Redis has lost the reservation of an order
+    zh: 订单对应的预占在 Redis 中丢失
+  means:
+    en: The order is safe, but its unit may be on sale again. This usually follows a Redis failover.
+    zh: 订单本身没有问题，但它的库存可能又变成了可售。多见于 Redis 主从切换之后。
+  steps:
+    - en: 'Restore it from the order: `reconciler reconcile --deep --repair`.'
+      zh: 根据订单恢复预占：`reconciler reconcile --deep --repair`。
+  wait:
+    en: 'Safe with `reconcile.repair: auto` in mode `act`. Otherwise repair it now.'
+    zh: '`act` 模式下开启了 `reconcile.repair: auto` 就可以等，否则请立即修复。'
+
+deficit:
+  risk: double_sale
+  title:
+    en: No unit is left for an existing order
+    zh: 已有订单无库存可扣
+  means:
+    en: Redis lost this order's reservation and has since given the unit to another buyer.
+    zh: Redis 丢失了该订单的预占，之后又把这件库存给了别的用户。
+  steps:
+    - en: 'Try again; a unit may have come free: `reconciler reconcile {bucket} --repair`.'
+      zh: 可能已有库存回补，先重试：`reconciler reconcile {bucket} --repair`。
+    - en: If none comes free, ask the sale's owner to add stock or to cancel the order.
+      zh: 一直没有库存的话，请活动负责人补货或取消该订单。
+  wait:
+    en: Safe while open reservations may still free a unit. Decide before the order ships.
+    zh: 还有未决预占可能释放库存时可以等，但须在发货前处理。
+
+restore_impossible:
+  risk: oversell
+  title:
+    en: A lost reservation cannot be rebuilt
+    zh: 丢失的预占无法重建
+  means:
+    en: Its order names no user or no request. Until it is rebuilt, its unit may be on sale again.
+    zh: 订单缺少用户 ID 或请求 ID。重建之前，这件库存可能被再次卖出。
+  steps:
+    - en: Make `seckill.order_evidence` show the order's `user_id` and `request_id`.
+      zh: 补全 `seckill.order_evidence` 中该订单的 `user_id` 和 `request_id`。
+    - en: 'Restore it: `reconciler reconcile {bucket} --repair`.'
+      zh: 恢复预占：`reconciler reconcile {bucket} --repair`。
+  wait:
+    en: Safe only while the bucket is not selling.
+    zh: 该桶不在售卖时才可以等。
+
+order_without_version:
+  risk: oversell
+  title:
+    en: An order belongs to no known version
+    zh: 订单无法确定所属版本
+  means:
+    en: The order names no version, and Redis has lost its reservation. Its unit may be sold twice.
+    zh: 订单没有记录版本，Redis 又丢失了它的预占，这件库存可能被重复卖出。
+  steps:
+    - en: Find the version in the order message or in the gateway's log.
+      zh: 从下单消息或网关日志中查出版本号。
+    - en: >-
+        Record it; this cannot be undone: `SELECT seckill.place_claims(ARRAY['RESERVATION'], '{activity}', '{sku}',
+        VERSION)`.
+      zh: 写入版本号（不可撤销）：`SELECT seckill.place_claims(ARRAY['RESERVATION'], '{activity}', '{sku}', VERSION)`。
+    - en: 'Restore the reservation: `reconciler reconcile --deep --repair`.'
+      zh: 恢复预占：`reconciler reconcile --deep --repair`。
+  wait:
+    en: Safe only while the SKU is not selling.
+    zh: 该 SKU 不在售卖时才可以等。
+
+status_behind:
+  risk: none
+  title:
+    en: Redis lags behind PostgreSQL
+    zh: Redis 状态落后于 PostgreSQL
+  means:
+    en: The outcome is final in PostgreSQL, but the buyer may still see "queued".
+    zh: PostgreSQL 中已有最终结果，但用户可能仍看到“排队中”。
+  steps:
+    - en: To catch up now, run `reconciler reconcile --deep --repair`.
+      zh: 如需立即同步，执行 `reconciler reconcile --deep --repair`。
+  wait:
+    en: Waiting is safe. The daemon catches up when the reservation expires.
+    zh: 可以等，预占到期后守护进程会自动同步。
+
+order_after_release_pending:
+  risk: none
+  title:
+    en: An order arrived just before its release
+    zh: 预占即将释放时订单到达
+  means:
+    en: The order is valid and still has its unit. Only the status in Redis is wrong.
+    zh: 订单有效，库存也还在，只是 Redis 中的状态不对。
+  steps:
+    - en: 'Confirm the order: `reconciler reconcile --deep --repair`.'
+      zh: 确认成单：`reconciler reconcile --deep --repair`。
+  wait:
+    en: Waiting is safe. The unit is not released.
+    zh: 可以等，这件库存不会被释放。
+
+order_after_release_pending/confirm_manual:
+  title:
+    en: A late order waits for your confirmation
+    zh: 迟到的订单等待人工确认
+  steps:
+    - en: 'Confirm the order; no stock moves: `reconciler task approve {task} --reason "why"`.'
+      zh: 确认成单（不改动库存）：`reconciler task approve {task} --reason "理由"`。
+
+order_after_release:
+  risk: double_sale
+  title:
+    en: An order exists for a released unit
+    zh: 库存已释放，订单却存在
+  means:
+    en: The unit went back on sale, and its first buyer got an order anyway. Two buyers may pay for one unit.
+    zh: 库存已经回补，原用户却仍然成了单，可能出现一货两卖。
+  steps:
+    - en: 'To keep the order, take another unit for it: `reconciler task approve {task} --reason "why"`.'
+      zh: 要保留订单，就为它重新扣一件库存：`reconciler task approve {task} --reason "理由"`。
+    - en: If no unit is left, cancel the order in the shop and tell the buyer.
+      zh: 如果已无库存，请在商城取消订单并通知用户。
+  wait:
+    en: 'Do not wait: the last units may sell meanwhile.'
+    zh: 不能等，剩余库存随时可能售罄。
+
+release_without_claim:
+  risk: oversell
+  title:
+    en: A released reservation is not fenced
+    zh: 已释放的预占缺少围栏
+  means:
+    en: The unit is on sale again, but a late message could still create its order.
+    zh: 库存已经回补，但迟到的消息仍可能成单。
+  steps:
+    - en: 'Fence it again: `reconciler reconcile --deep --repair`.'
+      zh: 补设围栏：`reconciler reconcile --deep --repair`。
+  wait:
+    en: Repair it now. The repair moves no stock.
+    zh: 请立即修复，此操作不改动库存。
+
+order_created_without_order:
+  risk: order_in_doubt
+  title:
+    en: A confirmed order is not in PostgreSQL
+    zh: 已告知成单，订单却不存在
+  means:
+    en: >-
+      Redis told the buyer that the order exists, and the buyer may have paid. A PostgreSQL failover or restore may have
+      lost it.
+    zh: Redis 已告知用户下单成功，用户可能已经付款。订单可能在 PostgreSQL 切换或恢复时丢失了。
+  steps:
+    - en: Check the payment records, and restore the order from a backup or the consumer's log.
+      zh: 核对支付流水，并从备份或消费者日志中恢复订单。
+    - en: >-
+        If there never was an order, leave the unit reserved: `reconciler task resolve {task} --reason "what you
+        found"`.
+      zh: 如果确实从未成单，保持库存占用即可：`reconciler task resolve {task} --reason "排查结论"`。
+  wait:
+    en: The unit is not sold again, but tell the order team today.
+    zh: 这件库存不会被再次卖出，但请当天通知订单团队。
+
+order_after_fence:
+  risk: double_sale
+  title:
+    en: An order got past the fence
+    zh: 订单绕过了围栏
+  means:
+    en: The order was created although its reservation had been given up. Its unit may belong to another buyer by now.
+    zh: 预占已经作废，订单却仍被创建，这件库存可能已卖给了别人。
+  steps:
+    - en: 'Check the order trigger, which should have refused it: `reconciler doctor`.'
+      zh: 检查本应拦下它的订单触发器：`reconciler doctor`。
+    - en: Cancel the order in the shop, or supply it from other stock. Never edit the claim.
+      zh: 在商城取消该订单，或另行调货履约。切勿修改裁决记录。
+    - en: It is reported for as long as `seckill.order_evidence` shows the order, even a cancelled one.
+      zh: 只要 `seckill.order_evidence` 中还能查到该订单（即使已取消），就会继续上报。
+  wait:
+    en: Do not wait. Decide before the order ships.
+    zh: 不能等，须在发货前处理。
+
+order_missing:
+  risk: order_in_doubt
+  title:
+    en: An order has disappeared
+    zh: 订单记录消失
+  means:
+    en: The order was created, but its row is gone or hidden. The buyer may have paid.
+    zh: 订单确实创建过，现在却查不到，用户可能已经付款。
+  steps:
+    - en: If it was archived, make `seckill.order_evidence` include the archive.
+      zh: 如果订单已归档，让 `seckill.order_evidence` 视图包含归档表。
+    - en: If it was deleted, restore its row. Cancel orders by their status instead of deleting them.
+      zh: 如果被删除了，请恢复该行。取消订单应改状态，不要删行。
+  wait:
+    en: The unit is not sold again, but tell the order team today.
+    zh: 这件库存不会被再次卖出，但请当天通知订单团队。
+
+order_without_claim:
+  risk: none
+  title:
+    en: An order bypassed the order trigger
+    zh: 订单未经过触发器
+  means:
+    en: The order is valid and keeps its unit. But the trigger was off when it was written.
+    zh: 订单有效，库存也保留着，但写入时触发器没有生效。
+  steps:
+    - en: 'Check the trigger: `reconciler doctor`.'
+      zh: 检查触发器：`reconciler doctor`。
+    - en: >-
+        Run `SELECT seckill.restart_backfill('TABLE')` and `CALL seckill.backfill_order_fence('TABLE')` for the order
+        table.
+      zh: 对订单表依次执行 `SELECT seckill.restart_backfill('TABLE')` 和 `CALL seckill.backfill_order_fence('TABLE')`。
+  wait:
+    en: Safe once the trigger is back.
+    zh: 触发器恢复后就可以等。
+
+duplicate_order:
+  risk: double_sale
+  title:
+    en: One reservation has several orders
+    zh: 同一预占重复下单
+  means:
+    en: One unit was deducted, but the buyer may pay and be supplied twice.
+    zh: 库存只扣了一件，用户却可能重复付款、重复收货。
+  steps:
+    - en: Keep one order. Cancel the others in the shop, and refund them if paid.
+      zh: 保留一笔订单，其余在商城取消，已付款的要退款。
+    - en: 'Remove the cancelled ones from `seckill.order_evidence`, and check the trigger: `reconciler doctor`.'
+      zh: 从 `seckill.order_evidence` 中排除已取消的重复单，并检查触发器：`reconciler doctor`。
+  wait:
+    en: Do not wait. Decide before the orders ship.
+    zh: 不能等，须在发货前处理。
+
+order_scope_mismatch:
+  risk: order_in_doubt
+  title:
+    en: An order does not match its reservation
+    zh: 订单与预占信息不符
+  means:
+    en: >-
+      They name a different activity, SKU, version, bucket or user. The wrong item may ship, or go to the wrong buyer.
+    zh: 两者的活动、SKU、版本、库存桶或用户不一致，可能发错货或发错人。
+  steps:
+    - en: 'See both values: `reconciler task show {task}`.'
+      zh: 查看两边的值：`reconciler task show {task}`。
+    - en: >-
+        Find out from the order message which is right. Correct the order, or the columns of `seckill.order_evidence`.
+      zh: 对照下单消息确认哪边正确，再修正订单或 `seckill.order_evidence` 的字段映射。
+  wait:
+    en: The unit stays reserved. Decide before the order ships.
+    zh: 库存会保持占用，但须在发货前处理。
+
+unknown_order_status:
+  risk: none
+  title:
+    en: An order has an unknown status
+    zh: 订单状态无法识别
+  means:
+    en: The view does not say whether this status means active or cancelled. The unit stays reserved.
+    zh: 视图没有说明该状态算有效还是已取消，库存保持占用。
+  steps:
+    - en: 'Add the status to your view and install it: `reconciler migrate evidence FILE`.'
+      zh: 在视图中补上该状态并重新安装：`reconciler migrate evidence FILE`。
+  wait:
+    en: Waiting is safe.
+    zh: 可以等。
+
+orphan_member:
+  risk: stock_held
+  title:
+    en: A reservation's record is gone, but its unit is still held
+    zh: 预占记录丢失，库存仍被占用
+  means:
+    en: Redis still lists the reservation but has lost its details. Nobody else can buy the unit.
+    zh: Redis 索引里还有这条预占，记录本身却丢了，这件库存别人也买不到。
+  steps:
+    - en: >-
+        Approve the repair. It keeps any order and releases the other units: `reconciler task approve {task} --reason
+        "why"`.
+      zh: 批准修复，有订单的恢复记录，没有订单的释放库存：`reconciler task approve {task} --reason "理由"`。
+    - en: 'Check whether Redis evicts keys: `reconciler doctor`. Never add stock by hand.'
+      zh: 检查 Redis 是否在淘汰键：`reconciler doctor`。切勿手工加库存。
+  wait:
+    en: Waiting is safe. These units stay unsold.
+    zh: 可以等，只是这部分库存会少卖。
+
+leaked_reservation:
+  risk: stock_held
+  title:
+    en: An accepted request has neither reservation nor order
+    zh: 请求已受理，预占和订单却都不存在
+  means:
+    en: The buyer was told "queued", and Redis then lost the reservation. Its unit may still be deducted.
+    zh: 用户收到了“排队中”，随后 Redis 丢失了预占，库存可能仍处于已扣状态。
+  steps:
+    - en: 'Block late orders for it: `reconciler task approve {task} --reason "why"`.'
+      zh: 先设围栏，防止迟到的消息成单：`reconciler task approve {task} --reason "理由"`。
+    - en: Run `reconciler scope pause {bucket}` and approve once more. The recount gives the unit back.
+      zh: 执行 `reconciler scope pause {bucket}` 后再批准一次，通过重新盘点回补库存。
+    - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
+      zh: 恢复销售：`reconciler scope resume {bucket}`。
+  wait:
+    en: Waiting is safe. These units stay unsold.
+    zh: 可以等，只是这部分库存会少卖。
+
+unindexed_reservation:
+  risk: buyers_wait
+  title:
+    en: A reservation is missing from the work lists
+    zh: 预占不在待处理索引中
+  means:
+    en: No job will find it, so it is neither sent nor released.
+    zh: 各作业都扫不到它，既不会补发，也不会释放。
+  steps:
+    - en: 'Put it back: `reconciler reconcile --deep --repair`.'
+      zh: 补回索引：`reconciler reconcile --deep --repair`。
+  wait:
+    en: No money is at risk, but its buyer waits until it is repaired.
+    zh: 没有资损风险，但修复之前用户会一直等。
+
+leftover_member:
+  risk: none
+  title:
+    en: A finished reservation is still on a work list
+    zh: 已了结的预占仍留在索引中
+  means:
+    en: Neither buyers nor stock are affected.
+    zh: 对用户和库存都没有影响。
+  steps:
+    - en: To remove it now, run `reconciler reconcile --deep --repair`.
+      zh: 如需立即清理，执行 `reconciler reconcile --deep --repair`。
+  wait:
+    en: Waiting is safe. The daemon removes it when it is due.
+    zh: 可以等，到期后守护进程会自动清理。
+
+user_marker_mismatch:
+  risk: none
+  title:
+    en: A buyer's one-per-person marker is wrong
+    zh: 用户限购标记有误
+  means:
+    en: This buyer may be able to reserve twice, or may be refused without cause. The stock is right.
+    zh: 该用户可能重复抢购，也可能被误拦。库存数量不受影响。
+  steps:
+    - en: 'Repair the clear cases: `reconciler reconcile --deep --repair`.'
+      zh: 先自动修复能确定的部分：`reconciler reconcile --deep --repair`。
+    - en: >-
+        For the rest, see which reservation counts before you edit the marker: `reconciler show reservation
+        RESERVATION`.
+      zh: 其余的先确认哪条预占有效，再改标记：`reconciler show reservation RESERVATION`。
+  wait:
+    en: Waiting is safe. Only these buyers are affected.
+    zh: 可以等，只影响这几位用户。
+
+request_result_mismatch:
+  risk: none
+  title:
+    en: A request's saved answer is wrong or missing
+    zh: 请求的幂等结果缺失或有误
+  means:
+    en: A buyer who repeats the request may get a wrong answer. The stock is right.
+    zh: 用户重试该请求时可能得到错误的结果。库存数量不受影响。
+  steps:
+    - en: >-
+        Look at it with `reconciler show request REQUEST`, and check the gateway that wrote it against
+        `docs/contract.md`.
+      zh: 用 `reconciler show request REQUEST` 查看，并对照 `docs/contract.md` 检查写入它的网关。
+  wait:
+    en: Waiting is safe.
+    zh: 可以等。
+
+missing_ttl:
+  risk: none
+  title:
+    en: A key never expires
+    zh: 键未设置过期时间
+  means:
+    en: It will use Redis memory for ever. Buyers are not affected.
+    zh: 会一直占用 Redis 内存，对用户没有影响。
+  steps:
+    - en: 'Give it the sale''s retention: `PEXPIREAT KEY RETENTION_UNTIL_MS`.'
+      zh: 按活动的保留期补设过期时间：`PEXPIREAT KEY RETENTION_UNTIL_MS`。
+  wait:
+    en: Waiting is safe.
+    zh: 可以等。
+
+order_renumbered:
+  risk: none
+  title:
+    en: An order's number has changed
+    zh: 订单号已变更
+  means:
+    en: A buyer who asks may be told the old number. The stock is right.
+    zh: 用户查询时可能看到旧订单号。库存数量不受影响。
+  steps:
+    - en: 'Update the number: `reconciler reconcile --deep --repair`.'
+      zh: 同步订单号：`reconciler reconcile --deep --repair`。
+  wait:
+    en: Waiting is safe.
+    zh: 可以等。
+
+cancelled_order_holds_stock:
+  risk: stock_held
+  title:
+    en: A cancelled order still holds its unit
+    zh: 已取消的订单仍占用库存
+  means:
+    en: Nobody can buy this unit.
+    zh: 这件库存目前无法售卖。
+  steps:
+    - en: 'Sell such units under a new version: `reconciler scope roll`.'
+      zh: 可切到新版本继续销售这些库存：`reconciler scope roll`。
+  wait:
+    en: Waiting is safe. These units stay unsold.
+    zh: 可以等，只是这部分库存会少卖。

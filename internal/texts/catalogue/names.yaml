@@ -1,0 +1,179 @@
+# Words for machine names. The part after the dot is the name as JSON and logs have it.
+
+# Verbs of the decision table, and actions of an approval
+action.unindex:
+  en: tidy up
+  zh: 清理索引
+action.wait:
+  en: wait
+  zh: 等待
+action.confirm:
+  en: confirm the order
+  zh: 确认成单
+action.advance:
+  en: mark as ordered
+  zh: 标记为已成单
+action.compensate:
+  en: give the unit back
+  zh: 回补库存
+action.release:
+  en: release the unit
+  zh: 释放库存
+action.send:
+  en: send the message
+  zh: 补发消息
+action.resend:
+  en: send the message again
+  zh: 重发消息
+action.none:
+  en: nothing
+  zh: 无操作
+action.restore:
+  en: restore the record
+  zh: 恢复记录
+action.adopt:
+  en: rebuild and release
+  zh: 重建并释放
+action.take_unit:
+  en: take a unit
+  zh: 补扣库存
+action.fence:
+  en: block late orders
+  zh: 设置围栏
+action.recount:
+  en: recount the stock
+  zh: 重新盘点
+
+# What an approved action does
+effect.restore:
+  en: >-
+    rebuild the record from its order; if Redis has lost the deduction too, take the unit again: available -1, reserved
+    +1
+  zh: 按订单重建记录；如果扣减也丢了，就补扣一件：可用 -1，已占 +1
+effect.adopt:
+  en: 'block any order for it, rebuild the record and give its unit back: available +1, reserved -1'
+  zh: 设围栏禁止成单，重建记录后回补库存：可用 +1，已占 -1
+effect.confirm:
+  en: mark it as ordered; no stock moves
+  zh: 标记为已成单，库存不变
+effect.release:
+  en: 'block any order for it and give its unit back: available +1, reserved -1'
+  zh: 设围栏禁止成单，并回补库存：可用 +1，已占 -1
+effect.take_unit:
+  en: 'keep the order and take a unit for it: available -1, reserved +1'
+  zh: 保留订单并补扣一件库存：可用 -1，已占 +1
+effect.fence:
+  en: block any order for it; its unit comes back with the recount
+  zh: 设围栏禁止成单，库存待重新盘点时回补
+
+# Outcomes of an approval
+outcome.applied:
+  en: applied
+  zh: 已执行
+outcome.already:
+  en: already done
+  zh: 此前已完成
+outcome.moved:
+  en: 'not done: the data has moved on'
+  zh: 数据已变化，未执行
+outcome.refused:
+  en: refused
+  zh: 被拒绝
+outcome.failed:
+  en: failed
+  zh: 失败
+outcome.nothing:
+  en: nothing to do
+  zh: 无需操作
+
+# Evidence of findings
+field.activity_id:
+  en: activity
+  zh: 活动
+field.sku_id:
+  en: SKU
+  zh: 商品
+field.activity_version:
+  en: version
+  zh: 版本
+field.bucket_id:
+  en: bucket
+  zh: 库存桶
+field.initial:
+  en: initial
+  zh: 初始库存
+field.available:
+  en: available
+  zh: 可用
+field.reserved:
+  en: reserved
+  zh: 已占
+field.released_total:
+  en: released
+  zh: 累计释放
+field.allocated:
+  en: allocated
+  zh: 分配总量
+field.in_transit:
+  en: in transit
+  zh: 在途
+field.initial_of_all_buckets:
+  en: all buckets
+  zh: 各桶合计
+field.total:
+  en: total
+  zh: 总量
+field.sold:
+  en: sold counter
+  zh: 已售计数
+field.active:
+  en: active orders
+  zh: 有效订单
+field.cancelled:
+  en: cancelled orders
+  zh: 已取消订单
+field.unknown_status:
+  en: orders of unknown status
+  zh: 状态不明的订单
+field.state:
+  en: state
+  zh: 状态
+field.status:
+  en: status
+  zh: 预占状态
+field.hash:
+  en: record exists
+  zh: 记录存在
+field.send_pending:
+  en: to send
+  zh: 待发送
+field.reservation_expiry:
+  en: undecided
+  zh: 未决
+field.order_id:
+  en: order
+  zh: 订单号
+field.orders:
+  en: orders
+  zh: 订单
+field.request_id:
+  en: request
+  zh: 请求
+field.user_marker:
+  en: buyer's marker
+  zh: 限购标记
+field.unit_deducted:
+  en: unit deducted
+  zh: 已扣库存
+field.claim:
+  en: claim
+  zh: 裁决
+field.keys:
+  en: keys
+  zh: 键
+field.shard:
+  en: shard
+  zh: 分片
+field.transfers:
+  en: transfers
+  zh: 调拨

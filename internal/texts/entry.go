@@ -1,0 +1,145 @@
+package texts
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Risk is the harm that a task or finding can do.
+type Risk string
+
+// The risks.
+const (
+	DoubleSale   Risk = "double_sale"    // an existing order may have no unit of its own
+	Oversell     Risk = "oversell"       // more may be sold than there is
+	OrderInDoubt Risk = "order_in_doubt" // a buyer may have paid for an order that is missing or wrong
+	BuyersWait   Risk = "buyers_wait"
+	StockHeld    Risk = "stock_held" // units stay unsold
+	NoRisk       Risk = "none"
+)
+
+// Rank orders risks, the worst first.
+func (r Risk) Rank() int {
+	return slices.Index([]Risk{DoubleSale, Oversell, OrderInDoubt, BuyersWait, StockHeld, NoRisk}, r)
+}
+
+// Money reports whether the shop may take money for something that it cannot deliver.
+func (r Risk) Money() bool { return r.Rank() <= OrderInDoubt.Rank() }
+
+// Entry explains a kind of task or finding, or an alert. kinds.yaml describes the fields.
+type Entry struct {
+	Name    string `yaml:"-"`
+	Risk    Risk   `yaml:"risk"`
+	Title   Text   `yaml:"title"`
+	Means   Text   `yaml:"means"`
+	Steps   []Text `yaml:"steps"`
+	Wait    Text   `yaml:"wait"`
+	Ask     Text   `yaml:"ask"`
+	ByCause bool   `yaml:"by_cause"`
+}
+
+// About is the case at hand. For whatever is left empty, commands show a placeholder in capitals.
+type About struct {
+	Cause string
+	Scope string // a tag
+	Task  string // an id
+}
+
+// Kind explains a kind of task or finding. A kind from a newer release gets a cautious general entry.
+func Kind(kind string, about About) Entry {
+	e, known := kinds()[kind]
+	if !known {
+		return Entry{
+			Name: kind, Risk: Oversell, Title: Say("unknown.title", "kind", kind), Means: Say("unknown.means"),
+			Steps: []Text{Say("unknown.step")}, Wait: Say("unknown.wait"),
+		}
+	}
+	special := kinds()[kind+"/"+about.Cause]
+	e.Name, e.Risk, e.Title = kind, cmp.Or(special.Risk, e.Risk), cmp.Or(special.Title, e.Title)
+	e.Means, e.Wait, e.Ask = cmp.Or(special.Means, e.Means), cmp.Or(special.Wait, e.Wait), cmp.Or(special.Ask, e.Ask)
+	if special.Steps != nil {
+		e.Steps = special.Steps
+	}
+	var first []Text
+	if e.ByCause {
+		first = Remedy(about.Cause)
+	}
+	e.Steps = slices.Concat(first, e.Steps)
+	args := about.args()
+	for i, step := range e.Steps {
+		e.Steps[i] = step.fill(args...)
+	}
+	return e
+}
+
+func (a About) args() []any {
+	activity, sku := "ACTIVITY", "SKU"
+	version := "--activity ACTIVITY --sku SKU --version VERSION"
+	bucket := version + " --bucket BUCKET"
+	if s, err := reservation.ParseTag(a.Scope); err == nil {
+		activity, sku, version, bucket = s.ActivityID, s.SKUID, VersionFlags(s.VersionID()), BucketFlags(s)
+	}
+	return []any{"task", cmp.Or(a.Task, "TASK"), "activity", activity, "sku", sku, "version", version, "bucket", bucket}
+}
+
+// VersionFlags select a version on the command line.
+func VersionFlags(v reservation.VersionID) string {
+	return fmt.Sprintf("--activity %s --sku %s --version %d", v.ActivityID, v.SKUID, v.Version)
+}
+
+// BucketFlags select a bucket on the command line.
+func BucketFlags(s reservation.Scope) string {
+	return fmt.Sprintf("%s --bucket %d", VersionFlags(s.VersionID()), s.Bucket)
+}
+
+// Some causes are two values that disagree, such as PAUSED>ACTIVE or RELEASED/ORDER.
+var twoValues = regexp.MustCompile(`^([A-Z_]+)([<>/])([A-Z_]+)$`)
+
+// Cause puts the cause of a wait or a task into words. It is zero for an unknown name.
+func Cause(name string) Text {
+	if m := twoValues.FindStringSubmatch(name); m != nil {
+		if m[2] == "/" {
+			return Say("cause.two_values", "redis", m[1], "postgres", m[3])
+		}
+		return Say("cause.two_values", "redis", m[3], "postgres", m[1])
+	}
+	name, field, _ := strings.Cut(name, ": ")
+	text := cmp.Or(causes()[name].text(), kinds()[name].Title)
+	if field == "" || text.IsZero() {
+		return text
+	}
+	return Named(text, field)
+}
+
+// Named adds a machine's name to a text, in brackets. Without a text, it is the name alone.
+func Named(text Text, name string) Text {
+	if text.IsZero() {
+		return Verbatim(name)
+	}
+	return Say("named", "text", text, "name", name)
+}
+
+// Remedy returns the steps that remove a cause, if there are any.
+func Remedy(cause string) []Text { return slices.Clone(causes()[cause].Steps) }
+
+// Alert explains an alert rule.
+func Alert(name string) (Entry, bool) {
+	e, known := alerts()[name]
+	e.Name = name
+	return e, known
+}
+
+// Kinds lists the entries of kinds.yaml, as KIND or KIND/CAUSE.
+func Kinds() []string { return slices.Sorted(maps.Keys(kinds())) }
+
+// Causes lists the entries of causes.yaml.
+func Causes() []string { return slices.Sorted(maps.Keys(causes())) }
+
+// Alerts lists the entries of alerts.yaml.
+func Alerts() []string { return slices.Sorted(maps.Keys(alerts())) }

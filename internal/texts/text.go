@@ -1,0 +1,85 @@
+// Package texts is the catalogue of what operators read, in English and Chinese.
+//
+// The YAML files in catalogue/ are the only place for advice. The console, the commands, the webhook and the
+// runbooks all take it from here. In every text, code stands between backticks.
+package texts
+
+//go:generate go run ./runbooks ../..
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Language is a value of the setting `language`.
+type Language string
+
+// The languages. Any other value counts as English.
+const (
+	English Language = "en"
+	Chinese Language = "zh-Hans"
+)
+
+// Text is a text in both languages. Logs, errors and JSON get the English one.
+type Text struct { //nolint:recvcheck // only decoding needs a pointer
+	EN string `yaml:"en"`
+	ZH string `yaml:"zh"`
+}
+
+// Verbatim is a text that is not translated, such as an id or a server's error.
+func Verbatim(s string) Text { return Text{s, s} }
+
+// In returns the text in one language.
+func (t Text) In(lang Language) string {
+	if lang == Chinese {
+		return t.ZH
+	}
+	return t.EN
+}
+
+// IsZero reports whether the text is empty.
+func (t Text) IsZero() bool { return t == Text{} }
+
+func (t Text) String() string { return t.EN }
+
+// MarshalText returns the English text.
+func (t Text) MarshalText() ([]byte, error) { return []byte(t.EN), nil }
+
+// UnmarshalText takes the text verbatim.
+func (t *Text) UnmarshalText(text []byte) error {
+	*t = Verbatim(string(text))
+	return nil
+}
+
+// fill replaces each {name}. args are pairs of a name and a value. Braces within a value stay as they are.
+func (t Text) fill(args ...any) Text {
+	if !strings.Contains(t.EN+t.ZH, "{") {
+		return t
+	}
+	var en, zh []string
+	for i := 0; i+1 < len(args); i += 2 {
+		name := fmt.Sprintf("{%s}", args[i])
+		value, translated := args[i+1].(Text)
+		if !translated {
+			value = Verbatim(fmt.Sprint(args[i+1]))
+		}
+		en, zh = append(en, name, value.EN), append(zh, name, value.ZH)
+	}
+	return Text{strings.NewReplacer(en...).Replace(t.EN), strings.NewReplacer(zh...).Replace(t.ZH)}
+}
+
+// Sentences joins whole sentences and skips empty ones.
+func Sentences(parts ...Text) Text { return join(Text{" ", ""}, parts) }
+
+// Clauses joins the parts with semicolons and skips empty ones.
+func Clauses(parts ...Text) Text { return join(Text{"; ", "；"}, parts) }
+
+func join(separator Text, parts []Text) Text {
+	var en, zh []string
+	for _, part := range parts {
+		if !part.IsZero() {
+			en, zh = append(en, part.EN), append(zh, part.ZH)
+		}
+	}
+	return Text{strings.Join(en, separator.EN), strings.Join(zh, separator.ZH)}
+}
