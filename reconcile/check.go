@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -148,7 +150,6 @@ var quickChecks = []Check{
 		Compares: "the registry with the keys meta and stock of each confirmed scope",
 		Cost:     "two HMGET a scope",
 		Repair:   RepairManual,
-		Advice:   "the keys are never filled again: find out what removed them, and restore Redis or close the version",
 		needs:    needs{config: true}, compare: missingConfig,
 	},
 	{
@@ -156,7 +157,6 @@ var quickChecks = []Check{
 		Compares: "initial with available + reserved of each scope, none of them negative",
 		Cost:     "one script call a scope",
 		Repair:   RepairManual,
-		Advice:   "pause the scope and recount it: every script refuses its stock until then",
 		needs:    needs{}, compare: brokenInvariant,
 	},
 	{
@@ -164,7 +164,6 @@ var quickChecks = []Check{
 		Compares: "the units allocated to a version with the initial stocks of its buckets and what is in transit",
 		Cost:     "one script call a bucket",
 		Repair:   RepairManual,
-		Advice:   "compare the bucket's initial stock with its registration before anything is sold on",
 		needs:    needs{siblings: true, transfers: true}, compare: mismatchedAllocation,
 	},
 	{
@@ -172,7 +171,6 @@ var quickChecks = []Check{
 		Compares: "reserved with the undecided reservations in Redis and the orders in PostgreSQL",
 		Cost:     "two script calls a scope, the pages of reservation_expiry, a count of the SKU's orders, its cancelled orders",
 		Repair:   RepairNone,
-		Advice:   "above zero units are reserved by nobody, below zero reservations are lost: the set checks name them",
 		needs:    needs{orders: true}, compare: countDrift,
 	},
 	{
@@ -180,7 +178,6 @@ var quickChecks = []Check{
 		Compares: "the registry with the versions and buckets that orders of a registered SKU name, and with those that Redis holds up to current_version",
 		Cost:     "a count of the SKU's orders, and one key",
 		Repair:   RepairManual,
-		Advice:   "register it with `reconciler scope import`, or find out who sells under a version that was never created",
 		needs:    needs{allOrders: true}, compare: unregisteredScopes,
 	},
 	{
@@ -188,7 +185,6 @@ var quickChecks = []Check{
 		Compares: "the active orders of a version with the units allocated to it, where all its buckets are selected",
 		Cost:     "the counts of count_drift",
 		Repair:   RepairManual,
-		Advice:   "more was sold than there is: cancel orders, or allocate more in a new version",
 		needs:    needs{orders: true}, compare: oversoldVersions,
 	},
 	{
@@ -196,7 +192,6 @@ var quickChecks = []Check{
 		Compares: "the state of each scope in the registry with that in Redis",
 		Cost:     "one script call a scope",
 		Repair:   RepairManual,
-		Advice:   "a failover undid the change, or a restore what the registry noted of it: pause, resume or close the scope again",
 		needs:    needs{}, compare: regressedStates,
 	},
 	{
@@ -204,7 +199,6 @@ var quickChecks = []Check{
 		Compares: "the end of each scope's retention with what is undecided in it",
 		Cost:     "one script call a scope",
 		Repair:   RepairManual,
-		Advice:   "decide what is left before the keys expire: see `reconciler status` for what it waits for",
 		needs:    needs{}, compare: retentionRisks,
 	},
 	{
@@ -212,7 +206,6 @@ var quickChecks = []Check{
 		Compares: "PostgreSQL's counter of a version's sold units with its orders, where the view seckill.stock_evidence says where the counter is",
 		Cost:     "the counts of count_drift, and the version's row of the counter, in one snapshot",
 		Repair:   RepairManual,
-		Advice:   "the order side created or removed orders without its counter: put the counter right in one transaction that locks its row",
 		needs:    needs{orders: true, sold: true}, compare: mismatchedSold,
 	},
 }
@@ -224,12 +217,20 @@ var deepChecks = []Check{
 		Compares: "the settings of each Redis server that takes writes, and of PostgreSQL, with what the promises rest on",
 		Cost:     "INFO, ACL WHOAMI and ACL GETUSER on each server, one row of PostgreSQL",
 		Repair:   RepairManual,
-		Advice:   "see the finding: it names the setting and the remedy",
 	},
 }
 
 // Checks lists the checks, in the order in which they run.
-func Checks() []Check { return slices.Clone(registry) }
+func Checks() []Check { return slices.Clone(advised()[:len(registry)]) }
+
+// advised is the registry and then the other kinds, each with its advice from the catalogue of texts.
+var advised = sync.OnceValue(func() []Check {
+	all := slices.Concat(registry, taskKinds)
+	for i, c := range all {
+		all[i].Advice = texts.Sentences(texts.Kind(c.ID, texts.About{}).Steps...).EN
+	}
+	return all
+})
 
 // ErrUnknownCheck means that no check has the given name.
 var ErrUnknownCheck = errors.New("unknown check")
@@ -274,5 +275,5 @@ func union(checks []Check) needs {
 
 // checkOf returns the check with an id that is known to exist.
 func checkOf(id string) Check {
-	return registry[slices.IndexFunc(registry, func(c Check) bool { return c.ID == id })]
+	return advised()[slices.IndexFunc(registry, func(c Check) bool { return c.ID == id })]
 }

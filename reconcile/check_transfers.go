@@ -28,7 +28,6 @@ var transferChecks = []Check{
 		Compares: "the units that each transfer took out of a bucket with those that came into the other",
 		Cost:     "the journal of transfers, and one script call a bucket of the versions that have any",
 		Repair:   RepairAutomatic,
-		Advice:   "finish it: --repair, or the daemon's job transfer; see `reconciler transfer show` for what it waits for",
 		needs:    needs{transfers: true}, compare: stuckTransfers,
 	},
 	{
@@ -36,7 +35,6 @@ var transferChecks = []Check{
 		Compares: "the markers of transfers with the journal and, where units are still to be moved, the sums of the version",
 		Cost:     "the same reads",
 		Repair:   RepairManual,
-		Advice:   "nothing is moved in the version: find out who changed its initial stock or its markers, and put it right by `reconciler task show`",
 		needs:    needs{transfers: true}, compare: conflictingTransfers,
 	},
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -50,7 +51,13 @@ func judgeOrders(v view) (found []contradiction, alone bool) {
 	case check == CheckOrderMissing && v.closed: // old orders may be archived
 		return nil, true
 	default:
-		return []contradiction{v.found(check, check, v.contradictory(check))}, true
+		c := v.found(check, check, texts.Clauses(texts.Verbatim(v.contradictory(check)), texts.Mismatches(v.state.Member, v.record)).EN)
+		for _, m := range v.record.Mismatches(v.state.Scope, v.state.Reservation.UserID) {
+			if m.Found != "" {
+				c.redis[m.Field], c.pg[m.Field] = m.Reserved, m.Found
+			}
+		}
+		return []contradiction{c}, true
 	}
 }
 

@@ -227,15 +227,15 @@ func printExplanation(out *result, v view.Explanation) error {
 	p.add("rocketmq", "because", v.MQ.Cause)
 	p.add("rocketmq", "detail", v.MQ.Detail)
 	p.unread(v.Unread)
-	p.add("next", "the daemon", v.Next.Does)
-	p.add("next", "why", v.Next.Why)
-	p.add("next", "when", v.Next.When)
+	p.add("next", "the daemon", v.Next.Does.EN)
+	p.add("next", "why", v.Next.Why.EN)
+	p.add("next", "when", v.Next.When.EN)
 	p.addTime("next", "not before", v.Next.At)
 	if d := v.Decision; d != nil {
 		p.add("next", "asks a person", d.Task)
 	}
 	for _, what := range v.Next.HeldBack {
-		p.add("next", "HELD BACK", what)
+		p.add("next", "HELD BACK", what.EN)
 	}
 	return p.print(out)
 }

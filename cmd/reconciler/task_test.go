@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -220,7 +221,7 @@ func TestTaskApproveInBulk(t *testing.T) {
 func TestTaskApproveAsks(t *testing.T) {
 	plans := []approval.Plan{{
 		Task:      pgstore.Task{ID: 7, Kind: reservation.TaskOrphanMember, Scope: "a:1:s:1:v:1:b:0"},
-		Proposals: []approval.Proposal{{ID: "rid1", Action: approval.Adopt, Does: "fence it"}},
+		Proposals: []approval.Proposal{{ID: "rid1", Action: approval.Adopt, Does: texts.Verbatim("fence it")}},
 	}}
 	for answer, want := range map[string]bool{"y\n": true, "YES\n": true, "yes": true, "\n": false, "": false, "n\n": false, "yesterday\n": false} {
 		var asked strings.Builder

@@ -41,7 +41,7 @@ func printApproval(out *result, r approval.Report, dryRun bool) error {
 	}
 	rows := make([]table.Row, len(r.Results))
 	for i, one := range r.Results {
-		rows[i] = table.Row{one.ID, one.Action, one.Outcome, statusOf(one.Before.World), statusOf(one.After.World), orDash(one.Detail)}
+		rows[i] = table.Row{one.ID, one.Action, one.Outcome, statusOf(one.Before.World), statusOf(one.After.World), orDash(one.Detail.EN)}
 	}
 	if err := out.table("no reservation stands behind it", table.Row{"RESERVATION", "ACTION", "OUTCOME", "BEFORE", "AFTER", "DETAIL"}, rows); err != nil {
 		return err

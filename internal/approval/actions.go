@@ -3,19 +3,19 @@ package approval
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/repair"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
-func (r *Result) set(o Outcome, detail string) { r.Outcome, r.Detail = o, detail }
+func (r *Result) set(o Outcome, detail texts.Text) { r.Outcome, r.Detail = o, detail }
 
-func (r *Result) failed(err error) { r.set(Failed, err.Error()) }
+func (r *Result) failed(err error) { r.set(Failed, texts.Say("approval.error", "error", err)) }
 
 // confirm sets reservations with an order to ORDER_CREATED.
 func (a *Approver) confirm(ctx context.Context, w *work, results []*Result) {
@@ -40,13 +40,13 @@ func (r *Result) judge(applied []reservation.Applied) {
 	}
 	switch last := applied[len(applied)-1]; {
 	case last.Result == reservation.Changed:
-		r.set(Applied, "")
+		r.set(Applied, texts.Text{})
 	case last.Result == reservation.Already:
-		r.set(Already, fmt.Sprintf("it was %s before", last.Status))
+		r.set(Already, texts.Say("approval.already", "status", last.Status))
 	case last.Err != nil:
-		r.set(Refused, last.Err.Error())
+		r.set(Refused, texts.Say("approval.error", "error", last.Err))
 	default:
-		r.set(Refused, fmt.Sprintf("%s.lua refused: %s, it is %s", last.Effect.Op, last.Code, orNone(last.Status)))
+		r.set(Refused, texts.Named(refusal(string(last.Effect.Op), last.Code), orNone(last.Status)))
 	}
 }
 
@@ -73,19 +73,19 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 		case reply.Err != nil:
 			r.failed(reply.Err)
 		case reply.Code == lua.RestoreWithUnit:
-			r.set(Applied, "a unit was taken")
+			r.set(Applied, texts.Say("approval.unit_taken"))
 			if marker := reply.PreviousMarker; marker != "" && marker != r.ID {
-				r.Detail = joinText(r.Detail, "its user's marker named "+marker+" before, which has to end by itself")
+				r.Detail = texts.Clauses(r.Detail, texts.Say("approval.other_marker", "id", marker))
 			}
 			soldOut = soldOut || reply.Available == 0
 		case reply.Code == lua.RestoreHashOnly:
-			r.set(Applied, "its unit was still deducted: no stock moved")
+			r.set(Applied, texts.Say("approval.still_deducted"))
 		case reply.Code == lua.RestoreExists:
-			r.set(Moved, fmt.Sprintf("its hash is there, as %s", reply.Status))
+			r.set(Moved, texts.Say("approval.exists", "status", reply.Status))
 		case reply.Code == lua.RestoreDeficit:
-			r.set(Refused, "DEFICIT: no unit is available, so none can be taken for its order; approve it again when one comes free, or cancel an order")
+			r.set(Refused, texts.Say("approval.deficit"))
 		default:
-			r.set(Refused, fmt.Sprintf("restore.lua refused: %s", reply.Code))
+			r.set(Refused, refusal("restore", reply.Code))
 		}
 	}
 	if soldOut {
@@ -134,7 +134,7 @@ func (a *Approver) adopt(ctx context.Context, w *work, results []*Result) {
 		case err != nil:
 			r.failed(err)
 		case !found:
-			r.set(Refused, "no request of the scope names it: whose it was is not known, and it stays with you")
+			r.set(Refused, texts.Say("approval.no_request"))
 		case w.subjects[r.ID].orders.State == reservation.OrderNone:
 			unclaimed = append(unclaimed, r)
 		default: // FENCED or REJECTED: decided already
@@ -169,11 +169,11 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 			adopted = append(adopted, r)
 			chains = append(chains, releaseCase(s, nil, cmp.Or(s.orders.Reason, reasonOrphan)).Effects())
 		case reply.Code == lua.AdoptOrphanHashExists:
-			r.set(Moved, "its hash is there again, as "+orNone(reply.Status))
+			r.set(Moved, texts.Say("approval.exists", "status", orNone(reply.Status)))
 		case reply.Code == lua.AdoptOrphanNoMember:
-			r.set(Moved, "no index names it any more")
+			r.set(Moved, texts.Say("approval.unlisted"))
 		default:
-			r.set(Refused, fmt.Sprintf("adopt_orphan.lua refused: %s", reply.Code))
+			r.set(Refused, refusal("adopt_orphan", reply.Code))
 		}
 	}
 	a.giveBack(ctx, w, adopted, chains)
@@ -201,7 +201,7 @@ func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason
 	for i, r := range results {
 		byID[r.ID] = r
 		cases[i] = releaseCase(w.subjects[r.ID], nil, reason)
-		r.set(Refused, "Redis takes no writes in its scope now")
+		r.set(Refused, texts.Say("approval.no_writes"))
 	}
 	tally := pass.NewTally()
 	actor := pass.Actor{Effects: a.Redis}
@@ -213,19 +213,19 @@ func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason
 			won = append(won, byID[c.Member().ID])
 		}
 		for _, c := range fenced.Lost {
-			byID[c.Member().ID].set(Moved, "it has another claim now: the fence was lost")
+			byID[c.Member().ID].set(Moved, texts.Say("approval.fence_lost"))
 		}
 		for _, c := range fenced.Halted {
-			byID[c.Member().ID].set(Refused, "release_storm: the scope's releases are halted; resolve that task first")
+			byID[c.Member().ID].set(Refused, texts.Say("approval.halted"))
 		}
 		for _, c := range fenced.Unknown {
-			byID[c.Member().ID].set(Refused, "whether it is fenced is not known: a consumer may hold it; approve it again")
+			byID[c.Member().ID].set(Refused, texts.Say("approval.fence_unknown"))
 		}
 	}
 	if err := tally.Err(); err != nil {
 		for _, r := range results {
 			if r.Outcome == Refused {
-				r.failed(errors.Join(errors.New(r.Detail), err))
+				r.set(Failed, texts.Clauses(r.Detail, texts.Say("approval.error", "error", err)))
 			}
 		}
 	}
@@ -242,4 +242,8 @@ func (a *Approver) giveBack(ctx context.Context, w *work, results []*Result, cha
 	if given {
 		_ = a.Redis.PublishAvailable(ctx, []reservation.Scope{w.plan.Scope}) // best effort
 	}
+}
+
+func refusal(script string, code any) texts.Text {
+	return texts.Say("approval.script", "script", script, "code", code)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -162,11 +163,11 @@ func (a *Approver) compare(ctx context.Context, w *work) error {
 		now := a.propose(w.plan.Task, s)
 		switch moved := r.Expected.moved(r.Before.World); {
 		case r.Action.endsAs(r.Before.Status), r.Action == Fence && r.Before.Claim == reservation.OutcomeFenced:
-			r.Outcome, r.Detail = Already, "it is "+cmp.Or(string(r.Before.Status), string(r.Before.Claim))
-		case moved != "":
+			r.Outcome, r.Detail = Already, texts.Say("approval.already", "status", cmp.Or(string(r.Before.Status), string(r.Before.Claim)))
+		case !moved.IsZero():
 			r.Outcome, r.Detail = Moved, moved
 		case now.Action != r.Action:
-			r.Outcome, r.Detail = Moved, fmt.Sprintf("%s was proposed, and now it is %s: %s", r.Action, now.Action, now.Why)
+			r.Outcome, r.Detail = Moved, texts.Clauses(changed("action", r.Action, now.Action), now.Why)
 		default:
 			r.Outcome = ""
 		}
@@ -197,7 +198,7 @@ func (a *Approver) carryOut(ctx context.Context, w *work, due []*Result) {
 	a.release(ctx, w, byAction[Release])
 	a.adopt(ctx, w, byAction[Adopt])
 	for _, r := range a.fence(ctx, w, byAction[Fence], reasonLeaked) {
-		r.set(Applied, "no order can come for it any more; no stock moved")
+		r.set(Applied, texts.Say("approval.fenced"))
 	}
 }
 
@@ -213,12 +214,12 @@ func (a *Approver) readAfter(ctx context.Context, w *work, due []*Result) {
 	for i, r := range due {
 		r.After = Values{Stock: stock}
 		if err != nil {
-			r.Detail = joinText(r.Detail, "what it is afterwards could not be read: "+err.Error())
+			r.Detail = texts.Clauses(r.Detail, texts.Say("approval.after_unread", "error", err))
 			continue
 		}
 		r.After.World = subjects[i].world()
 		if r.Outcome != Applied && r.Outcome != Failed && r.Action.endsAs(r.After.Status) {
-			r.Outcome, r.Detail = Already, fmt.Sprintf("somebody else was faster: it is %s", r.After.Status)
+			r.Outcome, r.Detail = Already, texts.Named(texts.Say("approval.faster"), string(r.After.Status))
 		}
 	}
 }
@@ -293,11 +294,4 @@ func (w *work) entries(results []*Result, action string) []pgstore.AuditEntry {
 		}
 	}
 	return entries
-}
-
-func joinText(a, b string) string {
-	if a == "" {
-		return b
-	}
-	return a + "; " + b
 }

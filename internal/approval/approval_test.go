@@ -162,7 +162,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 		s.mustOrder(id)
 		report := s.mustApprove(task, all)
 		wantOutcomes(t, report, map[approval.Outcome]int{approval.Moved: 1})
-		if detail := report.Results[0].Detail; !strings.Contains(detail, "evidence of orders was NONE, is ORDER") {
+		if detail := report.Results[0].Detail.EN; !strings.Contains(detail, "`orders` was `NONE`, is `ORDER`") {
 			t.Errorf("it says %q", detail)
 		}
 		if len(s.hash(id)) != 0 || len(s.audited(id)) != 0 {
@@ -222,7 +222,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 		}
 		report := s.mustApprove(task, all)
 		wantOutcomes(t, report, map[approval.Outcome]int{approval.Refused: 1})
-		if detail := report.Results[0].Detail; !strings.HasPrefix(detail, "DEFICIT") {
+		if detail := report.Results[0].Detail.EN; !strings.HasPrefix(detail, "DEFICIT") {
 			t.Errorf("it says %q", detail)
 		}
 		s.wantStatus(id, reservation.StatusReleased)
@@ -528,7 +528,7 @@ func TestWhatHoldsAnApprovalBack(t *testing.T) {
 			func(t *testing.T, report approval.Report, err error) {
 				t.Helper()
 				if err != nil || !slices.ContainsFunc(report.Results, func(r approval.Result) bool {
-					return r.Outcome == approval.Refused && strings.HasPrefix(r.Detail, "release_storm")
+					return r.Outcome == approval.Refused && strings.HasPrefix(r.Detail.EN, "release_storm")
 				}) {
 					t.Errorf("%+v, %v; want refused for release_storm", report.Results, err)
 				}

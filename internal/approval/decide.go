@@ -2,11 +2,11 @@ package approval
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -29,7 +29,7 @@ func (a *Approver) propose(t pgstore.Task, s subject) Proposal {
 	p := Proposal{Scope: s.Scope, ID: s.ID, Expected: s.world()}
 	switch {
 	case reservation.ValidateID(s.ID) != nil:
-		p.Action, p.Why = None, "no reservation of the contract is called so: who wrote it? Remove it by hand"
+		p.Action, p.Why = None, texts.Say("approval.invalid_id")
 	case t.Kind == reservation.TaskOrphanMember:
 		p.Action, p.Why = s.orphan()
 	case t.Kind == fencer.TaskOrderAfterRelease:
@@ -37,7 +37,7 @@ func (a *Approver) propose(t pgstore.Task, s subject) Proposal {
 	case t.Kind == reconcile.CheckLeakedReservation:
 		p.Action, p.Why = s.leaked()
 	case slices.Contains(explained, t.Kind):
-		p.Action, p.Why = None, s.steps(t.Kind)
+		p.Action, p.Why = None, s.bothSides()
 	default:
 		p.Action, p.Why = a.decide(t.Kind, s)
 	}
@@ -47,85 +47,84 @@ func (a *Approver) propose(t pgstore.Task, s subject) Proposal {
 
 // leaked handles a reservation of which only the request result is left. It can be fenced, but only a recount
 // of the scope can tell whether its unit is still reserved.
-func (s subject) leaked() (Action, string) {
+func (s subject) leaked() (Action, texts.Text) {
 	switch {
 	case !s.Missing:
-		return None, fmt.Sprintf("its hash is there, as %s", s.Reservation.Status)
+		return None, texts.Say("approval.exists", "status", s.Reservation.Status)
 	case s.InPending || s.InExpiry:
-		return None, "an index names it: see the task orphan_member"
+		return None, texts.Say("approval.orphan")
 	}
 	switch s.orders.State {
 	case reservation.OrderNone:
-		return Fence, ""
+		return Fence, texts.Text{}
 	case reservation.OrderFenced, reservation.OrderRejected:
-		return None, "no order can come for it any more: its unit comes back with the recount of the scope"
+		return None, texts.Say("approval.fenced")
 	case reservation.OrderExists:
-		return None, fmt.Sprintf("its order is there: `reconciler reconcile %s --repair` restores it", scopeFlags(s.Scope))
+		return None, texts.Say("approval.has_order", "flags", texts.BucketFlags(s.Scope))
 	default:
-		return None, "its claim and its order contradict each other: " + s.orders.Cause
+		return None, texts.Clauses(texts.Cause(s.orders.Cause), s.bothSides())
 	}
 }
 
-func (s subject) orphan() (Action, string) {
+func (s subject) orphan() (Action, texts.Text) {
 	switch {
 	case !s.Missing:
-		return None, fmt.Sprintf("its hash is there, as %s", s.Reservation.Status)
+		return None, texts.Say("approval.exists", "status", s.Reservation.Status)
 	case !s.InPending && !s.InExpiry:
-		return None, "no index names it any more"
+		return None, texts.Say("approval.unlisted")
 	}
 	switch s.orders.State {
 	case reservation.OrderExists:
 		order := s.record.Orders[0]
 		switch {
 		case s.undecided:
-			return None, "a task order_after_release is open in its scope: decide that one first"
+			return None, texts.Say("approval.decide_first")
 		case order.RequestID == "" || order.UserID == "":
-			return None, "restore_impossible: its order names no request or no user"
+			return None, texts.Named(texts.Cause("order_names_nobody"), reservation.TaskRestoreImpossible)
 		}
-		return Restore, ""
+		return Restore, texts.Text{}
 	case reservation.OrderFenced, reservation.OrderRejected, reservation.OrderNone:
-		return Adopt, ""
+		return Adopt, texts.Text{}
 	default:
-		return None, "its claim and its order contradict each other: " + s.orders.Cause
+		return None, texts.Clauses(texts.Cause(s.orders.Cause), s.bothSides())
 	}
 }
 
-func (s subject) afterRelease() (Action, string) {
+func (s subject) afterRelease() (Action, texts.Text) {
 	switch {
 	case s.Missing:
-		return None, "its hash is gone"
+		return None, texts.Cause("reservation_lost")
 	case s.Malformed != nil:
-		return None, "its hash is malformed: " + s.Malformed.Error()
+		return None, s.bothSides()
 	case s.Reservation.Status != reservation.StatusReleased:
-		return None, fmt.Sprintf("it is %s, not RELEASED", s.Reservation.Status)
+		return None, texts.Say("approval.already", "status", s.Reservation.Status)
 	case s.orders.State == reservation.OrderContradictory:
-		return None, "its claim and its order contradict each other: " + s.orders.Cause
+		return None, texts.Clauses(texts.Cause(s.orders.Cause), s.bothSides())
 	case s.orders.State != reservation.OrderExists:
-		return None, "it has no order"
+		return None, texts.Say("approval.no_order")
 	case !s.orders.Active:
-		return None, "its order is cancelled: it needs no unit"
+		return None, texts.Say("approval.cancelled")
 	case s.newer != "":
-		return None, fmt.Sprintf("its user has reserved again: the marker names reservation %s, which counts or may count. "+
-			"Cancel order %s in the shop, or approve this once %s is decided and released", s.newer, s.orders.OrderID, s.newer)
+		return None, texts.Say("approval.newer", "newer", s.newer, "order", s.orders.OrderID)
 	default:
-		return TakeUnit, ""
+		return TakeUnit, texts.Text{}
 	}
 }
 
 // decide asks the decision table. The approval replaces the policy that opened the task, or the missing
 // message evidence.
-func (a *Approver) decide(kind string, s subject) (Action, string) {
+func (a *Approver) decide(kind string, s subject) (Action, texts.Text) {
 	action := reservation.Decide(a.input(kind, s))
 	switch {
 	case kind == reservation.TaskConfirmPending && action.Verb == reservation.VerbConfirm:
-		return Confirm, ""
+		return Confirm, texts.Text{}
 	case kind == reservation.TaskDeadLetter && action.Verb == reservation.VerbRelease && action.Row == 13,
 		kind == reservation.TaskEvidenceStuck && action.Verb == reservation.VerbRelease && action.Row == 14:
-		return Release, ""
+		return Release, texts.Text{}
 	case s.Missing:
-		return None, "its hash is gone: see the task orphan_member"
+		return None, texts.Say("approval.orphan")
 	default:
-		return None, fmt.Sprintf("it is %s; what the daemon does with it needs no approval: %s, %s", s.Reservation.Status, action.Verb, action.Cause)
+		return None, texts.Say("approval.not_needed", "action", texts.Action(string(action.Verb)), "cause", texts.Named(texts.Cause(action.Cause), action.Cause))
 	}
 }
 

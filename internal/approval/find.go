@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -70,10 +71,6 @@ func Check(t pgstore.Task, sel Selection) error {
 			return ErrNoReservation
 		}
 		return nil
-	case reservation.TaskReleaseStorm:
-		return &NoActionError{t.Kind, "resolve it, and the scope's releases go on with another budget"}
-	case reservation.TaskPostgresChanged:
-		return &NoActionError{t.Kind, "the daemon ends it once every released reservation is fenced again; with cause other_server, see `reconciler postgres show` first"}
 	default:
 		if slices.Contains(explained, t.Kind) {
 			return nil
@@ -83,17 +80,7 @@ func Check(t pgstore.Task, sel Selection) error {
 }
 
 // advice says what a person does about a task without an action.
-func advice(t pgstore.Task) string {
-	if scope, err := reservation.ParseTag(t.Scope); err == nil {
-		if steps := scopeSteps(t.Kind, t.Cause, scope); steps != "" {
-			return steps
-		}
-	}
-	if kind, known := reconcile.Kind(t.Kind); known {
-		return kind.Advice
-	}
-	return "put its cause right and resolve it"
-}
+func advice(t pgstore.Task) string { return texts.Sentences(texts.Kind(t.Kind, t.About()).Steps...).EN }
 
 // Propose finds the task's reservations and proposes an action for each. It changes nothing.
 func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (Plan, error) {

@@ -10,9 +10,10 @@ package approval
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -44,21 +45,11 @@ const (
 	Recount Action = "recount"
 )
 
-// actionText says what an action does, for people.
-var actionText = map[Action]string{
-	Restore:  "rebuild its hash as ORDER_CREATED; if no other trace of it is left in Redis, its unit is taken again: available -1, reserved +1",
-	Adopt:    "fence it, so that no order can come any more, rebuild its hash from its request and give its unit back: available +1, reserved -1",
-	Confirm:  "ORDER_CREATED; no stock moves",
-	Release:  "fence it, so that no order can come any more, and give its unit back: available +1, reserved -1",
-	TakeUnit: "ORDER_CREATED, taking a unit for its order: available -1, reserved +1",
-	Fence:    "fence it, so that no order can come any more; no stock moves: its unit comes back with the recount of the scope",
-}
-
-func (p Proposal) text() string {
+func (p Proposal) text() texts.Text {
 	if p.Action == Recount && p.Expected.Recount != nil {
 		return p.Expected.Recount.does()
 	}
-	return actionText[p.Action]
+	return texts.Effect(string(p.Action))
 }
 
 // ends is the status in which the action leaves the reservation.
@@ -96,29 +87,26 @@ type World struct {
 }
 
 // moved describes how the evidence has changed, or returns "".
-func (w World) moved(is World) string {
-	var moved []string
-	add := func(what string, was, is any) {
-		if was != is {
-			moved = append(moved, fmt.Sprintf("%s was %s, is %s", what, orNone(was), orNone(is)))
-		}
+func (w World) moved(is World) texts.Text {
+	return texts.Clauses(
+		changed("status", w.Status, is.Status), changed("orders", w.Orders, is.Orders), changed("claim", w.Claim, is.Claim),
+		changed("order_id", w.OrderID, is.OrderID), changed("order_active", w.Active, is.Active), changed("message", w.Message, is.Message),
+		changed("indexed", w.Indexed, is.Indexed), changed("newer", w.Newer, is.Newer),
+	)
+}
+
+func changed[T comparable](what string, was, now T) texts.Text {
+	if was == now {
+		return texts.Text{}
 	}
-	add("status", w.Status, is.Status)
-	add("evidence of orders", w.Orders, is.Orders)
-	add("claim", w.Claim, is.Claim)
-	add("order", w.OrderID, is.OrderID)
-	add("order active", w.Active, is.Active)
-	add("message", w.Message, is.Message)
-	add("named by an index", w.Indexed, is.Indexed)
-	add("the user's newer reservation", w.Newer, is.Newer)
-	return strings.Join(moved, "; ")
+	return texts.Say("approval.changed", "what", what, "was", orNone(was), "now", orNone(now))
 }
 
 func orNone(value any) string {
 	if text := fmt.Sprint(value); text != "" {
 		return text
 	}
-	return "none"
+	return "-"
 }
 
 // Proposal is an action for one reservation behind a task.
@@ -126,8 +114,8 @@ type Proposal struct {
 	Scope    reservation.Scope
 	ID       string
 	Action   Action
-	Does     string // what the action does
-	Why      string // why there is none
+	Does     texts.Text // what the action does
+	Why      texts.Text // why there is none
 	Expected World
 }
 
@@ -185,7 +173,7 @@ type Stock struct {
 type Result struct {
 	Proposal
 	Outcome Outcome
-	Detail  string
+	Detail  texts.Text
 	Before  Values
 	After   Values
 }
@@ -204,4 +192,11 @@ func (r Report) Counts() map[Outcome]int {
 		counts[one.Outcome]++
 	}
 	return counts
+}
+
+// StillPaused reports whether a recount was done. It needs a paused bucket and does not resume it.
+func (r Report) StillPaused() bool {
+	return slices.ContainsFunc(r.Results, func(one Result) bool {
+		return one.Action == Recount && (one.Outcome == Applied || one.Outcome == Already)
+	})
 }

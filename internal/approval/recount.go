@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -29,24 +30,24 @@ type Recounting struct {
 }
 
 // moved says what differs; empty for nothing.
-func (r *Recounting) moved(is *Recounting) string {
+func (r *Recounting) moved(is *Recounting) texts.Text {
 	switch {
 	case (r == nil) != (is == nil):
-		return "what the recount rests on is there in one of the two only"
+		return texts.Say("recount.moving")
 	case r == nil || *r == *is:
-		return ""
+		return texts.Text{}
 	case r.State != is.State:
-		return fmt.Sprintf("the state was %s, is %s", orNone(r.State), orNone(is.State))
+		return changed("state", r.State, is.State)
 	case r.Seen != is.Seen:
-		return fmt.Sprintf("the stock was %s, is %s", textOf(r.Seen), textOf(is.Seen))
+		return texts.Say("recount.stock_changed", "was", textOf(r.Seen), "now", textOf(is.Seen))
 	default:
-		return fmt.Sprintf("the evidence called for %s, calls for %s", textOf(r.Becomes.text()), textOf(is.Becomes.text()))
+		return texts.Say("recount.result_changed", "was", textOf(r.Becomes.text()), "now", textOf(is.Becomes.text()))
 	}
 }
 
-func textOf(s lua.StockText) string {
-	return fmt.Sprintf("initial %s, available %s, reserved %s, released_total %s",
-		orNone(s.Initial), orNone(s.Available), orNone(s.Reserved), orNone(s.ReleasedTotal))
+func textOf(s lua.StockText) texts.Text {
+	return texts.Say("recount.stock",
+		"initial", orNone(s.Initial), "available", orNone(s.Available), "reserved", orNone(s.Reserved), "released", orNone(s.ReleasedTotal))
 }
 
 func (s Stock) text() lua.StockText {
@@ -54,12 +55,12 @@ func (s Stock) text() lua.StockText {
 	return lua.StockText{Initial: n(s.Initial), Available: n(s.Available), Reserved: n(s.Reserved), ReleasedTotal: n(s.ReleasedTotal)}
 }
 
-func (r *Recounting) does() string {
-	text := fmt.Sprintf("replace [%s] by [%s]: %d units are held by reservations and orders", textOf(r.Seen), textOf(r.Becomes.text()), r.Held)
+func (r *Recounting) does() texts.Text {
+	text := texts.Say("recount.does", "n", r.Held, "seen", textOf(r.Seen), "becomes", textOf(r.Becomes.text()))
 	if r.ToBeTaken > 0 {
-		text += fmt.Sprintf(", of which %d are taken afterwards, by the repair or the approval of their findings", r.ToBeTaken)
+		return texts.Clauses(text, texts.Say("recount.later", "n", r.ToBeTaken))
 	}
-	return text + "; refused unless the scope is still stopped and the stock still this one"
+	return text
 }
 
 // sums are the kinds of tasks about a version whose buckets do not add up to its allocation.
@@ -120,13 +121,11 @@ func (a *Approver) evidence(ctx context.Context, scope reservation.Scope) (*reco
 	return report, nil
 }
 
-type notRecountableError struct{ why string }
+type notRecountableError struct{ why texts.Text }
 
-func (e *notRecountableError) Error() string { return e.why }
+func (e *notRecountableError) Error() string { return e.why.EN }
 
-func notNow(format string, args ...any) error {
-	return &notRecountableError{fmt.Sprintf(format, args...)}
-}
+func notNow(why texts.Text) error { return &notRecountableError{why} }
 
 // proposeRecount proposes new numbers, or explains why it cannot. It returns nil if the stock is right. A
 // recount does not count towards max_release: it frees no unit that an order could still claim.
@@ -208,7 +207,7 @@ func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounti
 		return r, err
 	}
 	if state != r.State || stock != r.Seen {
-		return r, notNow("its stock moves while it is read: look again")
+		return r, notNow(texts.Say("recount.moving"))
 	}
 	r.Becomes = Stock{Initial: initial, Reserved: r.Held - r.ToBeTaken}
 	r.Becomes.Available = initial - r.Becomes.Reserved
@@ -216,7 +215,7 @@ func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounti
 		return r, err
 	}
 	if r.Becomes.Available < 0 {
-		return r, notNow("%d units are held, and the bucket was given %d: more was sold than there is, cancel orders first", r.Becomes.Reserved, initial)
+		return r, notNow(texts.Say("recount.oversold", "n", r.Becomes.Reserved, "initial", initial))
 	}
 	// released_total is kept, unless it is not a number.
 	if n, err := reservation.ParseNumber(r.Seen.ReleasedTotal); err == nil {
@@ -229,11 +228,11 @@ func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounti
 func (r *Recounting) stopped(scope reservation.Scope) error {
 	switch {
 	case r.Seen.Initial == "" || r.Seen.Available == "" || r.Seen.Reserved == "":
-		return notNow("config_missing: the stock is not there, or incomplete, and is never filled again")
+		return notNow(texts.Named(texts.Cause(reservation.CauseRedisLostIt), reservation.TaskConfigMissing))
 	case r.State == "CLOSED":
-		return notNow("the scope is CLOSED: orders of a closed version may be archived, so that what it holds cannot be counted any more, and nothing is sold from it")
+		return notNow(texts.Say("recount.closed"))
 	case r.State != "PAUSED":
-		return notNow("the scope is %s: pause it first with `reconciler scope pause %s`, then look again", orNone(r.State), scopeFlags(scope))
+		return notNow(texts.Say("recount.pause", "state", orNone(r.State), "flags", texts.BucketFlags(scope)))
 	default:
 		return nil
 	}
@@ -247,7 +246,7 @@ func (a *Approver) books(ctx context.Context, scope reservation.Scope) (transfer
 		return transfer.Books{}, err
 	}
 	if len(versions) != 1 || !slices.ContainsFunc(versions[0].Buckets, func(b transfer.Bucket) bool { return b.ID == scope.Bucket }) {
-		return transfer.Books{}, notNow("the scope is not registered, or past its retention")
+		return transfer.Books{}, notNow(texts.Say("recount.unregistered"))
 	}
 	queries := versions[0].Queries()
 	books := versions[0].Keep(a.Redis.ReadTransfers(ctx, queries))
@@ -255,13 +254,13 @@ func (a *Approver) books(ctx context.Context, scope reservation.Scope) (transfer
 		r := books.Buckets[q.Scope.Bucket]
 		if q.Scope == scope {
 			if r.Markers, err = a.Redis.TransferMarkers(ctx, scope, q.Transfers); err != nil {
-				return books, notNow("%v", err)
+				return books, notNow(texts.Say("approval.error", "error", err))
 			}
 			books.Buckets[scope.Bucket] = transfer.Reading{Markers: r.Markers}
 			continue
 		}
 		if r.Err != nil || r.WrongData != "" || r.Initial == lua.Missing {
-			return books, notNow("the stock of its sibling %s could not be read: look again", q.Scope)
+			return books, notNow(texts.Say("recount.sibling", "scope", q.Scope))
 		}
 	}
 	return books, nil
@@ -274,8 +273,7 @@ func fits(books transfer.Books, scope reservation.Scope, initial int64) error {
 	own.Initial = initial
 	books.Buckets[scope.Bucket] = own
 	if over := books.Difference(); over > 0 {
-		return notNow("with %d units in it the buckets would have %d of the %d that were allocated: a transfer may have lost its row in the journal, see docs/transfers.md",
-			initial, books.Version.Allocated+over, books.Version.Allocated)
+		return notNow(texts.Say("recount.too_many", "n", initial, "sum", books.Version.Allocated+over, "allocated", books.Version.Allocated))
 	}
 	return nil
 }
@@ -283,11 +281,11 @@ func fits(books transfer.Books, scope reservation.Scope, initial int64) error {
 // take counts the held units from a complete report.
 func (r *Recounting) take(report *reconcile.Report) error {
 	if len(report.Scopes) != 1 || report.Scopes[0].Deviation == nil || report.Scopes[0].Redis == nil {
-		return notNow("its numbers could not be compared: look again")
+		return notNow(texts.Say("recount.moving"))
 	}
 	row := report.Scopes[0]
 	if row.InMotion {
-		return notNow("it moves while it is read: look again")
+		return notNow(texts.Say("recount.moving"))
 	}
 	r.Undecided = *row.Redis.ReservationExpiry
 	r.Held = *row.Redis.Reserved - *row.Deviation
@@ -306,13 +304,14 @@ func (r *Recounting) take(report *reconcile.Report) error {
 func blocksRecount(f reconcile.Finding) error {
 	switch {
 	case !slices.Contains(harmless, f.Check):
-		return notNow("%s of %s stands in the way: %s", f.Check, f.Subject, f.Repair.Detail)
+		steps := texts.Kind(f.Check, texts.About{Scope: f.Scope.Reservation().Tag()}).Steps
+		return notNow(texts.Say("recount.blocked", "check", f.Check, "id", f.Subject, "step", steps[0]))
 	case f.Check == reconcile.CheckOrphanMember && f.Evidence.Redis[string(reservation.ReservationExpiry)] == false:
-		return notNow("reservation %s is not counted, so that its unit would be given back twice: approve its task %s first", f.Subject, f.Check)
+		return notNow(texts.Say("recount.orphan", "id", f.Subject))
 	case f.Check == reconcile.CheckLeakedReservation && f.Evidence.Postgres["claim"] == nil:
-		return notNow("an order could still come for reservation %s, which leaked: approve its fence in the task %s first", f.Subject, f.Check)
+		return notNow(texts.Say("recount.leaked", "id", f.Subject))
 	case f.Check == reconcile.CheckLostReservation && f.Evidence.Redis["unit_deducted"] == nil:
-		return notNow("reservation %s of a cancelled order was lost, and its unit is still deducted: run `reconciler reconcile --repair` first", f.Subject)
+		return notNow(texts.Say("recount.lost", "id", f.Subject))
 	default:
 		return nil
 	}
@@ -359,12 +358,12 @@ func (a *Approver) recount(ctx context.Context, plan Plan, p Proposal, by Act) (
 	r.Before = Values{World: World{Recount: p.Expected.Recount}}
 	switch {
 	case now == nil:
-		r.set(Already, "its stock is as the evidence says")
+		r.set(Already, texts.Say("recount.right"))
 	case now.Action == None:
 		r.set(Moved, now.Why)
 	default:
 		r.Before.Recount = now.Expected.Recount
-		if moved := p.Expected.Recount.moved(now.Expected.Recount); moved != "" {
+		if moved := p.Expected.Recount.moved(now.Expected.Recount); !moved.IsZero() {
 			r.set(Moved, moved)
 		}
 	}
@@ -394,13 +393,13 @@ func (a *Approver) runRecount(ctx context.Context, r *Result) {
 	case err != nil:
 		r.failed(err)
 	case reply.Code == lua.RecountDone:
-		r.set(Applied, "")
+		r.set(Applied, texts.Text{})
 	case reply.Code == lua.RecountAlready:
-		r.set(Already, "somebody else was faster")
+		r.set(Already, texts.Say("approval.faster"))
 	case reply.Code == lua.RecountChanged, reply.Code == lua.RecountNotStopped:
-		r.set(Moved, "recount.lua refused: "+reply.Code.String())
+		r.set(Moved, refusal("recount", reply.Code))
 	default:
-		r.set(Refused, "recount.lua refused: "+reply.Code.String())
+		r.set(Refused, refusal("recount", reply.Code))
 	}
 	if r.Outcome != Applied {
 		return

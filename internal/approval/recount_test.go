@@ -144,13 +144,13 @@ func TestRecountOfABrokenInvariant(t *testing.T) {
 			task := s.opened(reconcile.CheckInvariantBroken)
 
 			plan := s.show(task, all)
-			if len(plan.Proposals) != 1 || plan.Proposals[0].Action != approval.None || !strings.Contains(plan.Proposals[0].Why, "scope pause --activity "+s.scope.ActivityID) {
+			if len(plan.Proposals) != 1 || plan.Proposals[0].Action != approval.None || !strings.Contains(plan.Proposals[0].Why.EN, "scope pause --activity "+s.scope.ActivityID) {
 				t.Fatalf("while it sells: %+v", plan.Proposals)
 			}
 			wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Nothing: 1})
 			s.pause()
 			plan = s.show(task, all)
-			if p := plan.Proposals[0]; p.Action != approval.Recount || !strings.Contains(p.Does, "by [initial 20, available 16, reserved 4, released_total 1]") {
+			if p := plan.Proposals[0]; p.Action != approval.Recount || !strings.Contains(p.Does.EN, "by [initial 20, available 16, reserved 4, released_total 1]") {
 				t.Fatalf("proposed: %+v", p)
 			}
 			if got := s.rawStock(); got != broken {
@@ -242,7 +242,7 @@ func TestRecountOfALostTransfer(t *testing.T) {
 	task := s.task(reconcile.CheckInvariantBroken)
 	s.pause()
 	plan := s.show(task, all)
-	if p := plan.Proposals[0]; p.Action != approval.None || !strings.Contains(p.Why, "the buckets would have 45 of the 40") {
+	if p := plan.Proposals[0]; p.Action != approval.None || !strings.Contains(p.Why.EN, "the buckets would have 45 of the 40") {
 		t.Errorf("proposed %s: %s %s", p.Action, p.Does, p.Why)
 	}
 }
@@ -270,7 +270,7 @@ func TestRecountBringsBackWhatWasOnItsWay(t *testing.T) {
 			if err != nil || len(tasks) != 1 {
 				t.Fatalf("tasks %v, %v", tasks, err)
 			}
-			if p := s.show(tasks[0], all).Proposals; len(p) != 1 || p[0].Scope != s.scope || p[0].Action != approval.None || !strings.Contains(p[0].Why, "pause it first") {
+			if p := s.show(tasks[0], all).Proposals; len(p) != 1 || p[0].Scope != s.scope || p[0].Action != approval.None || !strings.Contains(p[0].Why.EN, "pause it first") {
 				t.Fatalf("before it is paused: %+v", p)
 			}
 			s.pause()
@@ -302,7 +302,7 @@ func TestRecountCountsWhatIsOnItsWay(t *testing.T) {
 	s.setStock("initial", units-5-6)
 	task := s.task(reconcile.CheckInvariantBroken)
 	s.pause()
-	if p := s.show(task, all).Proposals[0]; p.Action != approval.None || !strings.Contains(p.Why, "the buckets would have 45 of the 40") {
+	if p := s.show(task, all).Proposals[0]; p.Action != approval.None || !strings.Contains(p.Why.EN, "the buckets would have 45 of the 40") {
 		t.Errorf("proposed %s: %s %s", p.Action, p.Does, p.Why)
 	}
 }
@@ -402,7 +402,7 @@ func TestLeakedReservations(t *testing.T) {
 	task := s.opened(reconcile.CheckLeakedReservation)
 	drift := s.task(reconcile.CheckCountDrift)
 	s.pause()
-	if p := s.show(drift, all).Proposals; len(p) != 1 || p[0].Action != approval.None || !strings.Contains(p[0].Why, "approve its fence") {
+	if p := s.show(drift, all).Proposals; len(p) != 1 || p[0].Action != approval.None || !strings.Contains(p[0].Why.EN, "approve its fence") {
 		t.Fatalf("a recount before the fences: %+v", p)
 	}
 	s.wantStock(units-6, 6, 1)
@@ -438,8 +438,8 @@ func TestLeakedReservations(t *testing.T) {
 	}
 }
 
-// Kinds without a safe action show the evidence of each reservation and the
-// step that a person takes; approving them does nothing, and says so.
+// Kinds without a safe action show the evidence of each reservation.
+// Approving them does nothing, and says so.
 func TestKindsThatAreExplained(t *testing.T) {
 	t.Parallel()
 	for kind, c := range map[string]struct {
@@ -452,7 +452,7 @@ func TestKindsThatAreExplained(t *testing.T) {
 			b.Transition(s.scope, lua.TransitionArgs{ReservationID: id, Target: reservation.StatusOrderCreated, OrderID: "o-lost"})
 			s.run(b)
 			return id
-		}, []string{"Redis has order o-lost", "restore the row"}},
+		}, []string{"order `o-lost`", "orders `-`"}},
 		reconcile.CheckOrderAfterFence: {func(s *shop) string {
 			id := s.reserve("ENQUEUED")
 			s.exec(`SELECT outcome FROM seckill.fence_reservations(ARRAY[$1], 'test', ARRAY[$2])`, id, s.scope.Tag())
@@ -460,12 +460,18 @@ func TestKindsThatAreExplained(t *testing.T) {
 			s.exec(`INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
 				VALUES ('late', $1, 'q0', $2, $3, $4, 0, 'u0')`, id, s.scope.ActivityID, s.scope.SKUID, s.scope.Version)
 			return id
-		}, []string{"order late", "cancel or delete it"}},
+		}, []string{"orders `late`", "claim `FENCED`"}},
 		reconcile.CheckMalformedReservation: {func(s *shop) string {
 			id := s.reserve()
 			s.redis.HSet(s.t.Context(), s.scope.ReservationKey(id), "status", "ODD")
 			return id
-		}, []string{"reconciler show reservation ", "status"}},
+		}, []string{"its status is not a known one"}},
+		reconcile.CheckOrderScopeMismatch: {func(s *shop) string {
+			id := s.reserve("ENQUEUED")
+			s.exec(`INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
+				VALUES ('astray', $1, 'q0', $2, $3, $4, 5, 'stranger')`, id, s.scope.ActivityID, s.scope.SKUID, s.scope.Version)
+			return id
+		}, []string{"`bucket_id` is `0` in the reservation, but `5` in the order", "the order names another user"}},
 	} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
@@ -479,8 +485,8 @@ func TestKindsThatAreExplained(t *testing.T) {
 				t.Fatalf("%+v", plan.Proposals)
 			}
 			for _, text := range c.says {
-				if !strings.Contains(plan.Proposals[0].Why, text) {
-					t.Errorf("%q does not say %q", plan.Proposals[0].Why, text)
+				if !strings.Contains(plan.Proposals[0].Why.EN, text) {
+					t.Errorf("%q does not say %q", plan.Proposals[0].Why.EN, text)
 				}
 			}
 			wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Nothing: 1})
@@ -508,7 +514,7 @@ func TestOrderAfterReleaseBesideANewerReservation(t *testing.T) {
 	s.redis.HSet(t.Context(), s.scope.ReservationKey(newer), "user_id", s.hash(id)["user_id"])
 	task := s.task(fencer.TaskOrderAfterRelease)
 	plan := s.show(task, all)
-	if p := plan.Proposals[0]; p.Action != approval.None || p.Expected.Newer != newer || !strings.Contains(p.Why, "names reservation "+newer) {
+	if p := plan.Proposals[0]; p.Action != approval.None || p.Expected.Newer != newer || !strings.Contains(p.Why.EN, "newer reservation, `"+newer) {
 		t.Fatalf("%+v", p)
 	}
 	wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Nothing: 1})

@@ -122,7 +122,7 @@
 
 - name: approve something else than was shown
   file: internal/approval/apply.go
-  find: 'case moved != "":'
+  find: 'case !moved.IsZero():'
   replace: "case false:"
   package: internal/approval
   test: TestTheWorldMovesBetweenShowAndApprove

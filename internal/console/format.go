@@ -22,7 +22,7 @@ func functions(s translator) template.FuncMap {
 		"num":     number,
 		"maybe":   maybe,
 		"text":    func(v any) string { return fmt.Sprint(v) },
-		"prose":   prose,
+		"prose":   func(text any) template.HTML { return prose(fmt.Sprint(text)) },
 		"rowName": pass.RowName,
 		"isID":    func(text string) bool { return reservation.ValidateID(text) == nil },
 		"named":   named,

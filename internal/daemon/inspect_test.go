@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -68,11 +69,11 @@ func TestInspect(t *testing.T) {
 	}{
 		{young, "waits and looks again", "row 9", 9},
 		{sent, "waits and looks again", "row 10", 10},
-		{lost, "sends its lost order message again, the same message_id, as resend 1 of at most 3", "row 12", 12},
-		{behind, "makes it ORDER_CREATED", "row 6", 6},
-		{done, "it is decided (ORDER_CREATED)", "row 1", 1},
-		{storm, "puts a fence into PostgreSQL", "row 4", 4},
-		{orphan, "asks a person (task orphan_member)", "row orphan", reservation.RowOrphan},
+		{lost, "sends its lost order message again (resend 1 of 3)", "row 12", 12},
+		{behind, "marks it as ordered", "row 6", 6},
+		{done, "it is finished (`ORDER_CREATED`)", "row 1", 1},
+		{storm, "blocks any order", "row 4", 4},
+		{orphan, "(`orphan_member`)", "row orphan", reservation.RowOrphan},
 	} {
 		var e inspect.Explanation
 		s.eventually(90*time.Second, func() (err error) { // a busy broker may not answer in time
@@ -82,10 +83,10 @@ func TestInspect(t *testing.T) {
 			return err
 		})
 		n := e.Next
-		if e.Action.Row != test.row || !strings.Contains(n.Does, test.does) || !strings.Contains(n.Why, test.why) || n.When == "" {
+		if e.Action.Row != test.row || !strings.Contains(n.Does.EN, test.does) || !strings.Contains(n.Why.EN, test.why) || n.When.EN == "" {
 			t.Errorf("want %s by %s; got row %d: %+v", test.does, test.why, e.Action.Row, n)
 		}
-		if !slices.ContainsFunc(n.HeldBack, func(what string) bool { return strings.Contains(what, "no daemon holds the lease") }) {
+		if !slices.ContainsFunc(n.HeldBack, func(what texts.Text) bool { return strings.Contains(what.EN, "no daemon holds the lease") }) {
 			t.Errorf("no daemon runs, and it is not said: %v", n.HeldBack)
 		}
 		if e.Scope != s.scope {
@@ -128,13 +129,13 @@ func TestInspectWhatOnlyPostgresHas(t *testing.T) {
 		when  string
 	}{
 		{lost, s.scope, "restores it", "reconcile --deep --repair"},
-		{released, s.scope, "CONTRADICTION (order_after_release): RELEASED, and active order o-" + released, "task list --kind order_after_release"},
-		{unclaimed, s.scope, "CONTRADICTION (release_without_claim)", "reconcile --deep --repair"},
-		{ofGone, gone.scope, "Redis has lost the scope", "scope show"},
+		{released, s.scope, "CONTRADICTION: An order exists for a released unit", "task list --kind order_after_release"},
+		{unclaimed, s.scope, "CONTRADICTION: A released reservation is not fenced", "reconcile --deep --repair"},
+		{ofGone, gone.scope, "Redis has lost the bucket", "--kind config_missing"},
 		{ofPast, reservation.Scope{}, "PostgreSQL alone knows it", "-"},
 	} {
 		e, err := i.Reservation(ctx, test.id, inspect.In{})
-		if err != nil || e.Scope != test.scope || !strings.Contains(e.Next.Does, test.does) || !strings.Contains(e.Next.When, test.when) {
+		if err != nil || e.Scope != test.scope || !strings.Contains(e.Next.Does.EN, test.does) || !strings.Contains(e.Next.When.EN, test.when) {
 			t.Errorf("want %q: %+v of %s, %v", test.does, e.Next, e.Scope, err)
 		}
 		if slices.Contains(unreadOf(e.Unread), inspect.SourceRedis) || (test.id != unclaimed && len(e.Record.Orders) != 1) {
@@ -223,7 +224,7 @@ func TestInspectWithoutASource(t *testing.T) {
 	if err != nil || e.Decided || !slices.Equal(unreadOf(e.Unread), []string{"redis"}) || e.Record.Claim == nil || e.Scope != s.scope {
 		t.Errorf("without Redis: %+v, %v", e, err)
 	}
-	if !strings.Contains(e.Next.Does, "cannot be read") {
+	if !strings.Contains(e.Next.Does.EN, "cannot be read") {
 		t.Errorf("without Redis: %+v", e.Next)
 	}
 

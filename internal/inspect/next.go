@@ -3,27 +3,25 @@ package inspect
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/rocketmq"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Next is what the daemon does next with a reservation, in words for people.
 type Next struct {
-	Does     string    // what
-	Why      string    // the evidence that it rests on, and the row of the decision table
-	When     string    // in words
-	At       time.Time // the earliest time, on the clock of the scope's node; zero: no time is set
-	HeldBack []string  // what keeps it from happening
+	Does     texts.Text   // what
+	Why      texts.Text   // the evidence that it rests on, and the row of the decision table
+	When     texts.Text   // in words
+	At       time.Time    // the earliest time, on the clock of the scope's node; zero: no time is set
+	HeldBack []texts.Text // what keeps it from happening
 }
 
 // situation is what holds everything up, or one scope's releases.
@@ -80,166 +78,78 @@ func (now situation) next(e Explanation, c config.Config) Next {
 	return n
 }
 
-// undecided: no worker would decide about it.
+// never stands for a time when nothing will happen.
+var never = texts.Verbatim("-")
+
+// undecided explains a reservation that no worker would look at.
 func undecided(e Explanation) Next {
-	active := slices.ContainsFunc(e.Record.Orders, func(o reservation.Order) bool { return o.Active })
 	switch {
 	case hasUnread(e, SourceRedis):
-		return Next{
-			Does: "nothing: the reservation cannot be read, and what cannot be read is left alone",
-			Why:  "Redis holds its state; no evidence of the other side can stand for it",
-			When: "the pass after Redis answers again",
-		}
+		return Next{Does: texts.Say("next.unread"), Why: texts.Say("problem.away", "service", "Redis"), When: texts.Say("next.unread_when")}
 	case e.ScopeLost:
-		return Next{
-			Does: "nothing: Redis has lost the scope, and no worker touches what is left of it",
-			Why:  "the scope's meta or stock is not in Redis (" + reservation.TaskConfigMissing + "): what else Redis shows of it proves nothing",
-			When: "once a person has decided about the scope: see `reconciler scope show` and `reconciler task list`",
-		}
+		const kind = reservation.TaskConfigMissing
+		return Next{Does: texts.Say("next.scope_lost"), Why: titled(kind), When: texts.Say("next.by_person", "kind", kind)}
 	case e.Scope == (reservation.Scope{}) && inPostgres(e.Record):
-		return Next{
-			Does: "nothing: PostgreSQL alone knows it, and what PostgreSQL has decided is final",
-			Why: "Redis has nothing of it where it was looked for: the retention of its scope is over, " +
-				"the scope is not registered, or it is not among those that were named",
-			When: "-",
-		}
+		return Next{Does: texts.Say("next.postgres_only"), Why: texts.Say("next.postgres_only_why"), When: never}
 	case e.Scope == (reservation.Scope{}):
-		return Next{Does: "nothing is known of it in what could be asked", Why: "see what did not answer", When: "-"}
-	case active:
-		return Next{
-			Does: "restores it: its order stands, and Redis has lost the reservation",
-			Why:  "PostgreSQL has its order; Redis has neither its hash nor an index member (" + reconcile.CheckLostReservation + ")",
-			When: "the next deep reconciliation that repairs: `reconciler reconcile --deep --repair`, or the daemon's with reconcile.repair: auto",
-		}
+		return Next{Does: texts.Say("next.unknown"), Why: texts.Say("next.unknown_why"), When: never}
+	case slices.ContainsFunc(e.Record.Orders, func(o reservation.Order) bool { return o.Active }):
+		return Next{Does: texts.Say("next.restore"), Why: titled(reconcile.CheckLostReservation), When: texts.Say("next.by_repair")}
 	default:
-		return Next{
-			Does: "nothing: Redis has lost the reservation, and no order needs it",
-			Why:  "Redis has neither its hash nor an index member, and PostgreSQL has no order of it that is known to be active",
-			When: "`reconciler reconcile --deep` tells whether a unit is still held for it",
-		}
+		return Next{Does: texts.Say("next.gone"), Why: texts.Say("next.gone_why"), When: texts.Say("next.gone_when")}
 	}
 }
 
-// contradicted: it is decided in Redis, and PostgreSQL says otherwise.
+func titled(kind string) texts.Text { return texts.Named(texts.Kind(kind, texts.About{}).Title, kind) }
+
+// contradicted explains a final status that PostgreSQL contradicts.
 func contradicted(e Explanation) Next {
 	check := e.Against.Check
+	entry := texts.Kind(check.ID, texts.About{Scope: e.Scope.Tag()})
 	n := Next{
-		Does: "nothing by itself. CONTRADICTION (" + check.ID + "): " + e.Against.Message,
-		Why:  "no worker looks again at what is decided in Redis. What to do: " + check.Advice,
-		When: "once a person has decided: `reconciler task list --kind " + check.ID + "`; if there is no task yet, `reconciler reconcile --deep --repair` makes it",
+		Does: texts.Say("next.contradiction", "what", texts.Clauses(titled(check.ID), texts.Mismatches(e.Input.Member, e.Record))),
+		Why:  texts.Sentences(entry.Means, entry.Wait),
+		When: texts.Say("next.by_person", "kind", check.ID),
 	}
 	if check.Repair == reconcile.RepairAutomatic {
-		n.When = "the next deep reconciliation that repairs: `reconciler reconcile --deep --repair`"
+		n.When = texts.Say("next.by_repair")
 	}
 	return n
 }
 
-// does says what the verb means for this reservation.
-func does(e Explanation) string {
-	a, r := e.Action, e.Input.Member.Reservation
+func does(e Explanation) texts.Text {
+	a, m := e.Action, e.Input.Member
 	switch a.Verb {
 	case reservation.VerbUnindex:
-		if !e.Input.Member.InPending && !e.Input.Member.InExpiry {
-			return "nothing: it is decided (" + string(r.Status) + ") and out of the indexes"
+		if !m.InPending && !m.InExpiry {
+			return texts.Say("next.finished", "status", m.Reservation.Status)
 		}
-		return "drops what is left of it in the indexes: it is decided (" + string(r.Status) + ")"
-	case reservation.VerbConfirm:
-		return "makes it ORDER_CREATED: the order stands, no stock moves"
-	case reservation.VerbAdvance:
-		return "makes it " + walk(a.Path) + ": no stock moves"
+		return texts.Say("next.unindex", "status", m.Reservation.Status)
+	case reservation.VerbConfirm, reservation.VerbAdvance:
+		return texts.Say("next.ordered")
 	case reservation.VerbCompensate:
-		return strings.TrimSpace("gives its unit back, once"+via(a.Path)) + "; no order can come any more"
+		return texts.Say("next.compensate")
 	case reservation.VerbRelease:
-		return "puts a fence into PostgreSQL so that no order can come any more; if no order is faster, it gives the unit back, once"
+		return texts.Say("next.release")
 	case reservation.VerbSend:
-		return "sends its order message, with the same message_id as ever"
+		return texts.Say("next.send")
 	case reservation.VerbResend:
-		return fmt.Sprintf("sends its lost order message again, the same message_id, as resend %d of at most %d",
-			r.ResendCount+1, e.Input.Policy.MaxResends)
+		return texts.Say("next.resend", "n", m.Reservation.ResendCount+1, "most", e.Input.Policy.MaxResends)
 	default:
 		if a.Task != nil {
-			return "nothing by itself: it waits, and asks a person (task " + a.Task.Kind + ")"
+			return texts.Say("next.asks", "what", titled(a.Task.Kind))
 		}
-		return "nothing yet: it waits and looks again"
+		return texts.Say("next.waits")
 	}
 }
 
-func walk(path []reservation.Status) string {
-	names := make([]string, len(path))
-	for i, status := range path {
-		names[i] = string(status)
+func why(e Explanation) texts.Text {
+	name := e.Action.Cause
+	if malformed := e.Input.Member.Malformed; malformed != nil {
+		name = malformed.Error()
 	}
-	return strings.Join(names, ", then ")
-}
-
-func via(path []reservation.Status) string {
-	if len(path) == 0 {
-		return ""
-	}
-	return " (" + walk(path) + ", then RELEASED)"
-}
-
-// causes are the stable names of [reservation.Action].Cause in words.
-var causes = map[string]string{
-	"hash_missing":                "an index names it, and its hash is gone; stock is never moved on such ground",
-	"decided":                     "Redis shows its final status",
-	"orders_not_read":             "PostgreSQL did not answer, and nothing is decided without it",
-	"confirm_manual":              "its order exists although it was to be released, anreader.confirm is manual",
-	"order_exists":                "PostgreSQL has its order, and that is final",
-	"release_pending":             "it is to be released, and PostgreSQL has neither an order nor a fence yet",
-	"rejected":                    "the consumer has rejected it for good",
-	"fenced":                      "it is fenced in PostgreSQL",
-	"claim_final":                 "its claim in PostgreSQL excludes an order",
-	"send_refused":                "the broker refuses the message itself, again and again",
-	"send_grace":                  "it is so young that its gateway is about to send the message (scanner.send_grace)",
-	"unsent":                      "nothing shows that its message was ever stored, and there is no order",
-	"not_expired":                 "its message was sent, there is no order yet, and it has not expired",
-	"not_settled":                 "the last send was so short a time ago that it may still arrive (fencer.settle)",
-	"message_pending":             "its message waits in the topic: the consumer has not come to it yet",
-	"message_retrying":            "the consumer failed with its message, which waits for another delivery",
-	"messages_not_read":           "RocketMQ was not asked",
-	"message_lost":                "a complete search found its message nowhere in RocketMQ, and there is no order",
-	"unsent_absent":               "it expired without a message, and scanner.unsent is release",
-	"consumed_without_claim":      "the consumer has passed its message and made no order of it",
-	"dead_letter_held":            "its message is in the dead-letter topic, and is held there for fencer.dead_letter_after",
-	"dead_letter":                 "its message is in the dead-letter topic, and the time to replay it has passed",
-	rocketmq.UnknownNameServers:   "no RocketMQ name server answers",
-	rocketmq.UnknownNoRoute:       "RocketMQ does not say where the topic is",
-	rocketmq.UnknownGroup:         "RocketMQ does not know the consumer group: is it the right one?",
-	rocketmq.UnknownBroker:        "a broker that may hold its message does not answer",
-	rocketmq.UnknownBrokerMissing: "a broker that may hold its message is gone; `reconciler broker forget` gives it up",
-	rocketmq.UnknownRetention:     "the brokers no longer keep everything since it was made",
-	rocketmq.UnknownClockSkew:     "a broker's clock is too far off",
-	rocketmq.UnknownInterrupted:   "the search for its message is not at its end yet",
-	rocketmq.UnknownOffsetBeyond:  "the consumer group's offset lies beyond the end of its queue, so its message may be unread; `reconciler doctor` names the queue",
-	rocketmq.UnknownDelayLevel:    "a message waits in a delay level above 18, which cannot be read; it may be this one",
-	rocketmq.UnknownMasterMissing: "a broker's master is away, and its replica may lack the message",
-	rocketmq.UnknownRefused:       "a broker refuses a read; `reconciler doctor` names the missing right",
-	rocketmq.UnknownPOP:           "a POP consumer's offsets do not prove that its message was handled",
-	"order_missing":               "its claim names an order that is not there",
-	"order_after_fence":           "there is an order beside a claim that excludes one",
-	"duplicate_order":             "there are two orders for it",
-	"order_scope_mismatch":        "order and reservation name different scopes or users",
-	"unknown_order_status":        "the order's status is one that order_evidence does not map",
-	"not_a_hash":                  "its key holds another type",
-	"missing_field":               "a field that every reservation has is missing",
-	"not_a_number":                "a number of it is none",
-	"id_mismatch":                 "its hash names another reservation",
-	"scope_mismatch":              "its hash names another scope",
-	"unknown_status":              "its status is none of the contract's",
-	"message_mismatch":            "its message_id is not its own",
-	"invalid_id":                  "its id is not one of the contract's",
-}
-
-func why(e Explanation) string {
-	text := causes[e.Action.Cause]
-	if text == "" {
-		text = "because of " + strings.ReplaceAll(e.Action.Cause, "_", " ")
-		if e.Input.Messages.State == reservation.MessageUnknown {
-			text = "RocketMQ cannot tell where its message is (" + strings.ReplaceAll(e.Action.Cause, "_", " ") + ")"
-		}
-	}
-	return fmt.Sprintf("row %s of the decision table: %s", pass.RowName(e.Action.Row), text)
+	cause := cmp.Or(texts.Cause(name), texts.Say("next.other_cause", "cause", name))
+	return texts.Say("next.why", "row", pass.RowName(e.Action.Row), "cause", texts.Clauses(cause, texts.Mismatches(e.Input.Member, e.Record)))
 }
 
 // firstWorker is the job that comes to the reservation first.
@@ -256,28 +166,26 @@ func firstWorker(e Explanation, c config.Config) (name string, every time.Durati
 	}
 }
 
-// when says when the worker comes.
-func when(e Explanation, worker string, every time.Duration) (string, time.Time) {
-	m := e.Input.Member
-	due, in := m.ExpiryScoreMS, reservation.ReservationExpiry
+func when(e Explanation, worker string, every time.Duration) (texts.Text, time.Time) {
+	m, now := e.Input.Member, e.Input.NowMS
+	due, listed := m.ExpiryScoreMS, m.InExpiry
 	if worker == pass.JobScanner {
-		due, in = m.PendingScoreMS, reservation.SendPending
+		due, listed = m.PendingScoreMS, m.InPending
 	}
-	if in == reservation.ReservationExpiry && !m.InExpiry || in == reservation.SendPending && !m.InPending {
+	if !listed {
 		if e.Action.Verb == reservation.VerbUnindex {
-			return "-", time.Time{}
+			return never, time.Time{}
 		}
-		return "no worker comes to it: it is in neither index. `reconciler reconcile --deep --repair` puts it back", time.Time{}
+		return texts.Say("next.unindexed"), time.Time{}
 	}
-	now := e.Input.NowMS
-	text := fmt.Sprintf("the next pass of the %s, within %s", worker, every)
+	text, at := texts.Say("next.soon", "job", worker, "every", every), max(due, now)
 	if due > now {
-		text = fmt.Sprintf("when it is due in %s, in %s: the %s passes every %s", in, duration(due-now), worker, every)
+		text = texts.Say("next.later", "due", duration(due-now), "job", worker, "every", every)
 	}
-	if e.Action.Verb == reservation.VerbWait && e.Action.DeferMS > max(due, now) {
-		text += fmt.Sprintf("; if nothing has changed then, again %s later", duration(e.Action.DeferMS-max(due, now)))
+	if e.Action.Verb == reservation.VerbWait && e.Action.DeferMS > at {
+		text = texts.Clauses(text, texts.Say("next.again", "after", duration(e.Action.DeferMS-at)))
 	}
-	return text, time.UnixMilli(max(due, now)).UTC()
+	return text, time.UnixMilli(at).UTC()
 }
 
 func duration(ms int64) time.Duration {
@@ -285,33 +193,44 @@ func duration(ms int64) time.Duration {
 	return d.Round(max(time.Millisecond, d/1000))
 }
 
-// because adds a reason, if one was given.
-func because(reason string) string {
-	if reason == "" {
-		return ""
-	}
-	return " (" + reason + ")"
-}
-
-// heldBack lists what keeps it from happening.
-func (now situation) heldBack(e Explanation, worker string) []string {
-	var back []string
-	add := func(applies bool, format string, args ...any) {
+// heldBack lists what keeps the worker from acting.
+func (now situation) heldBack(e Explanation, worker string) (back []texts.Text) {
+	add := func(applies bool, text texts.Text) {
 		if applies {
-			back = append(back, fmt.Sprintf(format, args...))
+			back = append(back, text)
 		}
 	}
-	add(e.Held, "the scope is held: no worker touches it until `reconciler scope unhold`")
-	add(now.mode.Why() != "", "%s: it is decided and counted, and nothing is changed", now.mode.Why())
-	add(!now.known, "PostgreSQL does not answer: until it does, nothing is sent, marked or released")
-	add(now.known && !now.running, "no daemon holds the lease: nothing happens until one runs")
+	add(e.Held, texts.Say("held.scope"))
+	add(now.mode.Mode() != config.ModeAct, texts.Say("held.mode", "mode", ModeText(now.mode)))
+	add(!now.known, texts.Say("held.postgres"))
+	add(now.known && !now.running, texts.Say("held.no_daemon"))
 	for _, j := range now.paused {
-		add(j.Name == worker, "job %s is paused by %s%s: `reconciler job resume %[1]s`", worker, j.PausedBy, because(j.PausedReason))
+		by := j.PausedBy
+		if j.PausedReason != "" {
+			by += " (" + j.PausedReason + ")"
+		}
+		add(j.Name == worker, texts.Say("held.job", "job", worker, "by", by))
 	}
 	releases := e.Action.Verb == reservation.VerbRelease || e.Action.Verb == reservation.VerbCompensate
 	for _, t := range now.halts {
-		add(releases && cmp.Or(t.Scope, e.Scope.Tag()) == e.Scope.Tag(), "releases are halted by task %d (%s): `reconciler task show %[1]d`", t.ID, t.Kind)
+		add(releases && cmp.Or(t.Scope, e.Scope.Tag()) == e.Scope.Tag(), texts.Say("held.halt", "task", t.ID))
 	}
-	add(releases && now.notReady, "releases wait for the order fence: see task fence_not_ready")
+	add(releases && now.notReady, texts.Say("held.fence"))
 	return back
+}
+
+// ModeText says which mode is in force, and why.
+func ModeText(s mode.State) texts.Text {
+	switch {
+	case s.DryRun:
+		return texts.Verbatim("`--dry-run`")
+	case s.Configured != config.ModeAct:
+		return texts.Say("mode.observe")
+	case s.Unread != nil:
+		return texts.Say("mode.unread")
+	case s.Switched():
+		return texts.Say("mode.switched", "by", s.Switch.By, "at", s.Switch.At.Format(time.RFC3339), "reason", s.Switch.Reason)
+	default:
+		return texts.Say("mode.act")
+	}
 }

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -79,17 +81,13 @@ func TestEveryDecisionHasWords(t *testing.T) {
 	everyDecision(func(in reservation.Input, a reservation.Action) {
 		rows[a.Row] = true
 		n := now.next(Explanation{ID: "r", Scope: in.Member.Scope, Input: in, Action: a, Decided: true}, config.Default())
-		if n.Does == "" || n.When == "" || len(n.HeldBack) != 0 {
+		if n.Does.EN == "" || n.When.EN == "" || len(n.HeldBack) != 0 {
 			t.Fatalf("row %d, %s, %s: %+v", a.Row, a.Verb, a.Cause, n)
 		}
-		_, known := causes[a.Cause]
-		if !known && in.Messages.State != reservation.MessageUnknown {
+		if texts.Cause(a.Cause).IsZero() != strings.Contains(n.Why.EN, "`something_new`") {
 			t.Errorf("cause %s of row %d has no words: %s", a.Cause, a.Row, n.Why)
 		}
-		if strings.Contains(n.Why, "something_new") || strings.Contains(n.Does, "  ") {
-			t.Errorf("%+v", n)
-		}
-		if a.Verb == reservation.VerbWait && !strings.Contains(n.Does, "waits") {
+		if a.Verb == reservation.VerbWait && !strings.Contains(n.Does.EN, "waits") {
 			t.Errorf("row %d waits, and says: %s", a.Row, n.Does)
 		}
 	})
@@ -111,23 +109,23 @@ func TestHeldBack(t *testing.T) {
 		known: true, paused: []pgstore.Job{{Name: pass.JobFencer, PausedBy: "dora", PausedReason: "new consumer"}, {Name: pass.JobScanner}}, notReady: true,
 		halts: []pgstore.Task{{ID: 7, Kind: "release_storm", Scope: scope.Tag()}, {ID: 8, Kind: "postgres_changed"}, {ID: 9, Kind: "release_storm", Scope: "other"}},
 	}
-	got := strings.Join(now.next(e, config.Default()).HeldBack, "\n")
-	for _, want := range []string{"scope is held", "switched to observe by carol", "(odd numbers)", "no daemon", "job fencer is paused by dora (new consumer)", "task 7", "task 8", "order fence"} {
+	got := fmt.Sprint(now.next(e, config.Default()).HeldBack)
+	for _, want := range []string{"scope is held", "switched to observe by carol", "(odd numbers)", "no daemon", "job `fencer` is paused by dora (new consumer)", "task 7", "task 8", "order fence"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not said:\n%s", want, got)
 		}
 	}
-	if strings.Contains(got, "job scanner") {
+	if strings.Contains(got, "job `scanner`") {
 		t.Errorf("the pause of another job is said:\n%s", got)
 	}
 	if strings.Contains(got, "task 9") {
 		t.Errorf("another scope's halt is said:\n%s", got)
 	}
 	e.Action = reservation.Action{Row: 10, Verb: reservation.VerbWait, Cause: "not_expired"}
-	if got := strings.Join(now.next(e, config.Default()).HeldBack, "\n"); strings.Contains(got, "halted") || strings.Contains(got, "order fence") {
+	if got := fmt.Sprint(now.next(e, config.Default()).HeldBack); strings.Contains(got, "halted") || strings.Contains(got, "order fence") {
 		t.Errorf("a halt of releases holds nothing else back:\n%s", got)
 	}
-	if got := (situation{mode: mode.State{Configured: config.ModeAct}}).next(e, config.Default()).HeldBack; !strings.Contains(strings.Join(got, "\n"), "PostgreSQL does not answer") {
+	if got := (situation{mode: mode.State{Configured: config.ModeAct}}).next(e, config.Default()).HeldBack; !strings.Contains(fmt.Sprint(got), "PostgreSQL does not answer") {
 		t.Errorf("without PostgreSQL: %q", got)
 	}
 }

@@ -31,9 +31,9 @@ type rule struct {
 
 var rules = []rule{
 	{why: "the decisions are pure", from: `\./reservation`, to: `.*\..*|net(/.*)?|os`},
-	{why: "the scripts know only the model", from: `\./lua`, to: ours, exceptTo: `\./reservation`},
+	{why: "scripts and texts know only the model", from: `\./(lua|internal/texts)`, to: ours, exceptTo: `\./reservation`},
 	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/pgstore/claims)`},
-	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./reservation`},
+	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/texts)`},
 	{why: "repairs take the stores as small interfaces", from: `\./internal/repair`, to: ours + "|" + drivers, exceptTo: `\./(lua|reservation)`},
 	{why: "adapters know nothing of their users", from: adapters, to: `\./internal/(stores|runs|approval|lifecycle|inspect|monitor|view)`},
 	{why: "only the program and its console know the daemon", from: everything, exceptFrom: `\./(cmd/reconciler|internal/console)`, to: `\./internal/daemon`},

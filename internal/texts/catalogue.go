@@ -2,6 +2,7 @@ package texts
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"fmt"
 	"sync"
@@ -18,6 +19,7 @@ var (
 	alerts  = load[Entry]("alerts")
 	causes  = load[phrase]("causes")
 	names   = load[phrase]("names")
+	labels  = load[string]("labels")
 	phrases = load[phrase]("phrases")
 )
 
@@ -70,3 +72,6 @@ func Outcome(name string) Text { return names()["outcome."+name].text() }
 
 // Field labels a key in the evidence of a finding. It is zero for a key without a label.
 func Field(name string) Text { return names()["field."+name].text() }
+
+// Label translates a table's header or label. One that labels.yaml lacks stays English.
+func Label(english string) Text { return Text{english, cmp.Or(labels()[english], english)} }

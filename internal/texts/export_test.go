@@ -17,5 +17,9 @@ func All() map[string]map[string][]Text {
 			all[file][id] = append([]Text{p.text()}, p.Steps...)
 		}
 	}
+	all["labels"] = map[string][]Text{}
+	for id := range labels() {
+		all["labels"][id] = []Text{Label(id)}
+	}
 	return all
 }

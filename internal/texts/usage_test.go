@@ -108,7 +108,7 @@ func TestCatalogueAndCodeAgree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range []string{"causes", "names", "phrases"} {
+	for _, file := range []string{"causes", "labels", "names", "phrases"} {
 		for id := range all[file] {
 			if file == "names" {
 				_, id, _ = strings.Cut(id, ".")

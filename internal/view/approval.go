@@ -3,17 +3,18 @@ package view
 import (
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 )
 
 // Proposal is a proposed action and, once approved, its outcome.
 type Proposal struct {
 	ReservationID string           `json:"reservation_id"`
 	Action        string           `json:"action"`
-	Does          string           `json:"does"`
-	Why           string           `json:"why,omitempty"` // why there is no action
+	Does          texts.Text       `json:"does"`
+	Why           texts.Text       `json:"why,omitzero"` // why there is no action
 	Expected      approval.World   `json:"expected"`
 	Outcome       string           `json:"outcome,omitempty"`
-	Detail        string           `json:"detail,omitempty"`
+	Detail        texts.Text       `json:"detail,omitzero"`
 	Before        *approval.Values `json:"before,omitempty"`
 	After         *approval.Values `json:"after,omitempty"`
 }
@@ -39,6 +40,8 @@ type Approval struct {
 	Truncated bool       `json:"truncated"` // more reservations stand behind the task
 	Unclear   int        `json:"unclear"`   // evidence is missing
 	Resolved  bool       `json:"resolved"`  // nothing is left behind the task
+	// StillPaused is the scope that was recounted. It sells nothing until a person resumes it.
+	StillPaused string `json:"still_paused,omitempty"`
 }
 
 // OfApproval converts an approval's report. With dryRun it leaves the outcomes out.
@@ -46,6 +49,9 @@ func OfApproval(r approval.Report, dryRun bool) Approval {
 	v := Approval{
 		Task: OfTask(r.Plan.Task), Proposals: []Proposal{},
 		Truncated: r.Plan.Truncated, Unclear: r.Plan.Unclear, Resolved: r.Resolved,
+	}
+	if r.StillPaused() {
+		v.StillPaused = r.Plan.Scope.Tag()
 	}
 	for _, one := range r.Results {
 		p := OfProposal(one.Proposal)

@@ -7,6 +7,7 @@ import (
 	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -86,11 +87,11 @@ type Decision struct {
 
 // Next is what the daemon does next, in words.
 type Next struct {
-	Does     string     `json:"does"`
-	Why      string     `json:"why"`
-	When     string     `json:"when"`
-	At       *time.Time `json:"at"`
-	HeldBack []string   `json:"held_back"`
+	Does     texts.Text   `json:"does"`
+	Why      texts.Text   `json:"why"`
+	When     texts.Text   `json:"when"`
+	At       *time.Time   `json:"at"`
+	HeldBack []texts.Text `json:"held_back"`
 }
 
 // Indexed is a place in one of the indexes.

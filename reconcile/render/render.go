@@ -240,7 +240,7 @@ func nextSteps(r *reconcile.Report, t tally) []string {
 	}
 	for _, c := range t.checks {
 		if c.open > 0 && c.Advice != "" {
-			steps = append(steps, fmt.Sprintf("%s (%d): %s.", c.ID, c.open, c.Advice))
+			steps = append(steps, fmt.Sprintf("%s (%d): %s", c.ID, c.open, c.Advice))
 		}
 	}
 	if t.repaired > 0 {

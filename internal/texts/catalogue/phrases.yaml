@@ -215,3 +215,271 @@ problem.overdue:
 problem.overdue_step:
   en: 'Check that the mode is `act`, that the sale is not held, and that the jobs succeed: `reconciler job list`.'
   zh: 确认当前为 `act` 模式、活动未被冻结，且各作业运行正常：`reconciler job list`。
+
+# What the daemon does next with a reservation
+next.unread:
+  en: 'nothing: the reservation cannot be read'
+  zh: 不处理：无法读取该预占
+next.unread_when:
+  en: once Redis answers again
+  zh: Redis 恢复后
+next.scope_lost:
+  en: 'nothing: Redis has lost the bucket'
+  zh: 不处理：Redis 已丢失该库存桶
+next.postgres_only:
+  en: 'nothing: PostgreSQL alone knows it, and its outcome is final'
+  zh: 不处理：仅 PostgreSQL 中有记录，结果已确定
+next.postgres_only_why:
+  en: its sale is past its retention, is not registered, or was not searched
+  zh: 所属活动已过保留期、未登记，或不在本次查询范围内
+next.unknown:
+  en: nothing is known of it
+  zh: 未查到任何记录
+next.unknown_why:
+  en: not every service answered
+  zh: 部分服务无响应
+next.restore:
+  en: restores it from its order
+  zh: 根据订单恢复预占
+next.gone:
+  en: 'nothing: Redis has lost the reservation, and no order needs it'
+  zh: 不处理：Redis 中已无该预占，也没有订单需要它
+next.gone_why:
+  en: Redis has no record of it, and PostgreSQL has no active order
+  zh: Redis 中没有记录，PostgreSQL 中也没有有效订单
+next.gone_when:
+  en: '`reconciler reconcile --deep` tells whether a unit is still held for it'
+  zh: 可用 `reconciler reconcile --deep` 确认它是否仍占用库存
+next.contradiction:
+  en: 'nothing by itself. CONTRADICTION: {what}'
+  zh: 不会自动处理。两边数据矛盾：{what}
+next.by_repair:
+  en: 'with the next repair: `reconciler reconcile --deep --repair`'
+  zh: 下次对账修复时：`reconciler reconcile --deep --repair`
+next.by_person:
+  en: >-
+    once a person has decided: `reconciler task list --kind {kind}`; if there is no task yet, `reconciler reconcile
+    --deep --repair` opens it
+  zh: 等待人工决定：`reconciler task list --kind {kind}`；还没有任务时，用 `reconciler reconcile --deep --repair` 生成
+next.finished:
+  en: 'nothing: it is finished (`{status}`)'
+  zh: 无需处理：已了结（`{status}`）
+next.unindex:
+  en: 'takes it off the work lists: it is finished (`{status}`)'
+  zh: 从索引中清除：已了结（`{status}`）
+next.ordered:
+  en: marks it as ordered; no stock moves
+  zh: 标记为已成单，库存不变
+next.compensate:
+  en: gives its unit back; no order can come any more
+  zh: 回补库存，该预占不会再成单
+next.release:
+  en: blocks any order for it, then gives its unit back; an order that is faster wins
+  zh: 先设围栏禁止成单，再回补库存；若订单抢先落库则以订单为准
+next.send:
+  en: sends its order message
+  zh: 补发下单消息
+next.resend:
+  en: sends its lost order message again (resend {n} of {most})
+  zh: 重发丢失的下单消息（第 {n} 次，最多 {most} 次）
+next.asks:
+  en: 'waits for a person: {what}'
+  zh: 等待人工处理：{what}
+next.waits:
+  en: waits and looks again
+  zh: 暂不处理，稍后再检查
+next.why:
+  en: '{cause} (row {row} of the decision table)'
+  zh: '{cause}（决策表第 `{row}` 行）'
+next.other_cause:
+  en: the recorded reason is `{cause}`
+  zh: 记录的原因为 `{cause}`
+next.unindexed:
+  en: never, since it is on no work list; `reconciler reconcile --deep --repair` puts it back
+  zh: 不在任何索引中，不会被处理；可用 `reconciler reconcile --deep --repair` 补回
+next.soon:
+  en: in the next pass of `{job}`, within {every}
+  zh: '`{job}` 作业的下一轮，{every} 之内'
+next.later:
+  en: when it is due, in {due}; `{job}` runs every {every}
+  zh: '{due} 后到期；`{job}` 作业每 {every} 运行一次'
+next.again:
+  en: if nothing has changed by then, again {after} later
+  zh: 届时仍无变化，则再过 {after} 重新检查
+held.scope:
+  en: 'the scope is held: no job touches it until `reconciler scope unhold`'
+  zh: 库存桶已冻结：执行 `reconciler scope unhold` 之前不会处理
+held.mode:
+  en: '{mode}: nothing is changed'
+  zh: '{mode}：不会改动任何数据'
+held.postgres:
+  en: 'PostgreSQL does not answer: nothing is sent, marked or released'
+  zh: PostgreSQL 无响应：补发、标记和释放都已停止
+held.no_daemon:
+  en: 'no daemon holds the lease: nothing happens until one runs'
+  zh: 没有守护进程持有租约：启动之前不会处理
+held.job:
+  en: 'job `{job}` is paused by {by}: `reconciler job resume {job}`'
+  zh: 作业 `{job}` 已被 {by} 暂停：`reconciler job resume {job}`
+held.halt:
+  en: 'releases are halted by task {task}: `reconciler task show {task}`'
+  zh: 释放已因任务 {task} 熔断：`reconciler task show {task}`
+held.fence:
+  en: 'releases wait for the order fence: `reconciler doctor`'
+  zh: 订单围栏未就绪，释放暂停：`reconciler doctor`
+mode.act:
+  en: mode is act
+  zh: 当前为执行模式
+mode.observe:
+  en: mode is observe in the settings
+  zh: 配置为只观察模式
+mode.unread:
+  en: mode counts as observe, since its switch cannot be read
+  zh: 读不到模式开关，按只观察处理
+mode.switched:
+  en: mode was switched to observe by {by} at {at} ({reason})
+  zh: '{by} 已于 {at} 切换为只观察（{reason}）'
+mismatch.value:
+  en: '`{field}` is `{reserved}` in the reservation, but `{found}` in the {row}'
+  zh: 预占的 `{field}` 为 `{reserved}`，{row}中却是 `{found}`
+mismatch.user:
+  en: the {row} names another user than the reservation
+  zh: '{row}与预占的用户不是同一人'
+
+# Approvals: why nothing is proposed, and what came of a proposal
+approval.both_sides:
+  en: Redis has status `{status}` and order `{order}`; PostgreSQL has claim `{claim}` and orders `{orders}`
+  zh: Redis：状态 `{status}`，订单 `{order}`；PostgreSQL：裁决 `{claim}`，订单 `{orders}`
+approval.invalid_id:
+  en: 'this is not a valid reservation id: find out who wrote it, and remove it by hand'
+  zh: 预占 ID 不合法：请查明写入方并手工删除
+approval.exists:
+  en: its record exists, with status `{status}`
+  zh: 记录存在，状态为 `{status}`
+approval.orphan:
+  en: 'its record is gone: see the task `orphan_member`'
+  zh: 记录已丢失：参见 `orphan_member` 任务
+approval.unlisted:
+  en: it is on no work list any more
+  zh: 已不在任何索引中
+approval.fenced:
+  en: no order can come any more; its unit comes back with the recount
+  zh: 已不会再成单，库存待重新盘点时回补
+approval.has_order:
+  en: 'it has an order: `reconciler reconcile {flags} --repair` restores it'
+  zh: 已有订单：可用 `reconciler reconcile {flags} --repair` 恢复
+approval.decide_first:
+  en: decide the bucket's task `order_after_release` first
+  zh: 请先处理该桶的 `order_after_release` 任务
+approval.no_order:
+  en: it has no order
+  zh: 没有订单
+approval.cancelled:
+  en: its order is cancelled and needs no unit
+  zh: 订单已取消，无需占用库存
+approval.newer:
+  en: >-
+    the buyer has a newer reservation, `{newer}`: cancel order `{order}` in the shop, or approve once the newer one is
+    released
+  zh: 该用户又有了新的预占 `{newer}`：请在商城取消订单 `{order}`，或等新预占释放后再批准
+approval.not_needed:
+  en: 'no approval applies; the daemon will {action}: {cause}'
+  zh: 无需批准，守护进程将{action}：{cause}
+approval.already:
+  en: it is `{status}` already
+  zh: 已经是 `{status}`
+approval.faster:
+  en: somebody else was faster
+  zh: 已由其他人或守护进程处理
+approval.changed:
+  en: '`{what}` was `{was}`, is `{now}`'
+  zh: '`{what}` 由 `{was}` 变为 `{now}`'
+approval.script:
+  en: '`{script}.lua` refused: `{code}`'
+  zh: '`{script}.lua` 拒绝执行：`{code}`'
+approval.error:
+  en: 'a service failed: `{error}`'
+  zh: 依赖服务出错：`{error}`
+approval.after_unread:
+  en: 'the result could not be read: `{error}`'
+  zh: 无法读取执行后的状态：`{error}`
+approval.unit_taken:
+  en: a unit was taken
+  zh: 已补扣一件库存
+approval.other_marker:
+  en: the buyer's other reservation `{id}` is settled separately
+  zh: 该用户的另一条预占 `{id}` 会单独处理
+approval.still_deducted:
+  en: 'its unit was still deducted: no stock moved'
+  zh: 库存仍处于已扣状态，未作改动
+approval.deficit:
+  en: 'DEFICIT: no unit is left for its order; approve again when one comes free, or cancel an order'
+  zh: 库存不足，无法补扣：请等有库存回补后再批准，或取消订单
+approval.no_request:
+  en: its request is lost too, so its buyer is unknown and it cannot be rebuilt
+  zh: 请求记录也已丢失，查不到用户，无法重建
+approval.no_writes:
+  en: Redis accepts no writes in this bucket now
+  zh: 该桶所在的 Redis 当前不可写
+approval.fence_lost:
+  en: the consumer decided it first
+  zh: 消费者已抢先处理
+approval.halted:
+  en: 'release_storm: the bucket''s releases are halted; see that task first'
+  zh: 该桶的释放已熔断：请先处理 `release_storm` 任务
+approval.fence_unknown:
+  en: 'a consumer may be working on it: approve again'
+  zh: 消费者可能正在处理：请再批准一次
+recount.stock:
+  en: initial {initial}, available {available}, reserved {reserved}, released_total {released}
+  zh: 初始 {initial}，可用 {available}，已占 {reserved}，累计释放 {released}
+recount.does:
+  en: 'replace [{seen}] by [{becomes}]: reservations and orders hold {n} units'
+  zh: 将［{seen}］改为［{becomes}］：预占和订单共占用 {n} 件
+recount.later:
+  en: '{n} of them are deducted later, when their findings are repaired'
+  zh: 其中 {n} 件待相应差异修复时再扣减
+recount.stock_changed:
+  en: the stock was {was}, is {now}
+  zh: 库存由［{was}］变为［{now}］
+recount.result_changed:
+  en: the recount gave {was}, and now gives {now}
+  zh: 盘点结果由［{was}］变为［{now}］
+recount.moving:
+  en: 'the numbers changed or could not be compared: look again'
+  zh: 数据仍在变动或未能比对：请重新查看
+recount.oversold:
+  en: '{n} units are held, but the bucket has only {initial}: cancel orders first'
+  zh: 已占用 {n} 件，而该桶只有 {initial} 件：请先取消超卖的订单
+recount.closed:
+  en: a `CLOSED` bucket cannot be recounted, since its orders may be archived
+  zh: 已关闭的桶不能盘点，其订单可能已归档
+recount.pause:
+  en: 'the bucket is `{state}`: pause it first with `reconciler scope pause {flags}`, then look again'
+  zh: 该桶状态为 `{state}`：请先执行 `reconciler scope pause {flags}`，再重新查看
+recount.unregistered:
+  en: the bucket is not registered, or is past its retention
+  zh: 该桶未登记或已过保留期
+recount.sibling:
+  en: 'bucket `{scope}` of the same version cannot be read: look again'
+  zh: 同版本的桶 `{scope}` 无法读取：请稍后重新查看
+recount.too_many:
+  en: >-
+    with {n} units here, the buckets would have {sum} of the {allocated} that were allocated: a transfer's row may be
+    lost, see `docs/transfers.md`
+  zh: 该桶按 {n} 件计，各桶合计将达 {sum} 件，超过分配的 {allocated} 件：可能丢失了调拨记录，参见 `docs/transfers.md`
+recount.blocked:
+  en: '`{check}` of `{id}` must be repaired first. {step}'
+  zh: 须先处理 `{id}` 的 `{check}`。{step}
+recount.orphan:
+  en: 'the unit of `{id}` would be given back twice: approve its task `orphan_member` first'
+  zh: '`{id}` 的库存会被回补两次：请先批准其 `orphan_member` 任务'
+recount.leaked:
+  en: 'an order could still come for `{id}`: approve its fence in the task `leaked_reservation` first'
+  zh: '`{id}` 仍可能成单：请先在 `leaked_reservation` 任务中批准设置围栏'
+recount.lost:
+  en: 'the lost reservation `{id}` of a cancelled order still holds a unit: run `reconciler reconcile --repair` first'
+  zh: 已取消订单的预占 `{id}` 丢失但仍占用库存：请先执行 `reconciler reconcile --repair`
+recount.right:
+  en: the stock is already right
+  zh: 库存已经是正确的
