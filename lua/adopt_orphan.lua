@@ -16,9 +16,13 @@
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
 -- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
-local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+local function num(s)
+  if s == '0' then return 0 elseif s == '1' then return 1 end
+  local n = s and s:find('^[0-9]+$') and s + 0
+  return n and n < 2^53 and n
+end
 local function text(n) return string.format('%.0f', n) end
-local function id(s, more) return #s <= 128 and s:find('^[a-z0-9A-Z_%-' .. (more or '') .. ']+$') end
+local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
 local function mistyped(types)
   for i = 1, #types do
@@ -33,7 +37,7 @@ if #KEYS ~= 5 or #ARGV ~= 10 then return wrong('ARGV') end
 for i = 1, 5 do
   if not id(ARGV[i]) then return wrong('ARGV[' .. i .. ']') end
 end
-if not id(ARGV[8], ':') then return wrong('ARGV[8]') end
+if not id(ARGV[8]:gsub(':', '-')) then return wrong('ARGV[8]') end
 for _, i in ipairs({6, 7, 9, 10}) do
   if not num(ARGV[i]) then return wrong('ARGV[' .. i .. ']') end
 end

@@ -15,51 +15,57 @@
 --     reservation's own user
 
 -- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
-local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
-local function text(n) return string.format('%.0f', n) end
-local function mistyped(types)
-  for i = 1, #types do
-    local t = redis.call('TYPE', KEYS[i]).ok
-    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
-  end
+local function num(s)
+  if s == '0' then return 0 elseif s == '1' then return 1 end
+  local n = s and s:find('^[0-9]+$') and s + 0
+  return n and n < 2^53 and n
 end
+local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function wrongtype(failure) return failure:find('WRONGTYPE') or error(failure) end
+local function optional(name, value, ...)
+  if value == '' then return ... end
+  return name, value, ...
+end
+local function marker_of(key, user) return user and user ~= '' and key:sub(-#user - 5) == 'user:' .. user end
 -- END helpers
 
+local call = redis.call
+
 if #KEYS ~= 6 or #ARGV ~= 3 then return {4, '', 0, ''} end
+local stockKey, markerKey, hash, pending, expiry, soldoutKey = unpack(KEYS)
 local rid, reason, now = ARGV[1], ARGV[2], num(ARGV[3])
 if rid == '' or not now then return {4, '', 0, ''} end
-if mistyped{'hash', 'string', 'hash', 'zset', 'zset', 'string'} then return {4, '', 0, ''} end
 
-local stock = redis.call('HMGET', KEYS[1], 'initial', 'available', 'reserved', 'released_total')
+-- Reading a key checks its type, at half the cost of TYPE.
+local ok, stock, marker, stored, inPending, inExpiry, soldout = pcall(function()
+  return call('HMGET', KEYS[1], 'initial', 'available', 'reserved', 'released_total'),
+    call('GET', KEYS[2]),
+    call('HMGET', KEYS[3], 'reservation_id', 'status', 'user_id'),
+    call('ZCARD', KEYS[4]),
+    call('ZCARD', KEYS[5]),
+    call('GET', KEYS[6])
+end)
+if not ok and wrongtype(stock) then return {4, '', 0, ''} end
+
 local initial, available, reserved = num(stock[1]), num(stock[2]), num(stock[3])
-local shown = available or ''
-
-if redis.call('EXISTS', KEYS[3]) == 0 then return {2, shown, 0, ''} end
-local r = redis.call('HMGET', KEYS[3], 'reservation_id', 'status', 'user_id')
-local status = r[2] or ''
-if r[1] ~= rid or not r[3] or r[3] == '' then return {5, shown, 0, status} end
-local suffix = 'user:' .. r[3]
-if string.sub(KEYS[2], -#suffix) ~= suffix then return {5, shown, 0, status} end
+local released = num(stock[4] or '0') -- the first release creates the field
+local shown, status = available or '', stored[2] or ''
+if stored[1] ~= rid then return {call('EXISTS', hash) == 0 and 2 or 5, shown, 0, status} end
+if not marker_of(markerKey, stored[3]) then return {5, shown, 0, status} end
 if status == 'RELEASED' then return {1, shown, 0, status} end
 if status ~= 'REJECTED' and status ~= 'RELEASE_PENDING' then return {3, shown, 0, status} end
-
--- released_total is only for audit and starts with the first release
-local released = 0
-if stock[4] then released = num(stock[4]) end
 if not (initial and available and reserved and released) or initial ~= available + reserved
-    or reserved < 1 or released >= 2^53 - 1 then
+    or reserved < 1 or released + 1 >= 2^53 then
   return {4, shown, 0, status}
 end
 
-if now == 0 then now = millis(redis.call('TIME')) end
-redis.call('HSET', KEYS[3], 'status', 'RELEASED', 'released_at_ms', text(now), 'updated_at_ms', text(now))
-if reason ~= '' then redis.call('HSET', KEYS[3], 'release_reason', reason) end
-redis.call('HSET', KEYS[1], 'available', text(available + 1), 'reserved', text(reserved - 1),
-  'released_total', text(released + 1))
-local deleted = 0
-if redis.call('GET', KEYS[2]) == rid then deleted = redis.call('DEL', KEYS[2]) end
-redis.call('ZREM', KEYS[4], rid)
-redis.call('ZREM', KEYS[5], rid)
-redis.call('DEL', KEYS[6])
+now = exact(now == 0 and millis(call('TIME')) or now)
+call('HSET', hash, 'status', 'RELEASED', 'released_at_ms', now, 'updated_at_ms', now, optional('release_reason', reason))
+call('HSET', stockKey, 'available', exact(available + 1), 'reserved', exact(reserved - 1),
+  'released_total', exact(released + 1))
+local deleted = marker == rid and call('DEL', markerKey) or 0
+if inPending > 0 then call('ZREM', pending, rid) end
+if inExpiry > 0 then call('ZREM', expiry, rid) end
+if soldout then call('DEL', soldoutKey) end
 return {0, available + 1, deleted, 'RELEASED'}

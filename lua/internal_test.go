@@ -151,7 +151,7 @@ func TestScriptFlags(t *testing.T) {
 		t.Fatal(err)
 	}
 	flags := map[string]string{
-		"compensate": " flags=allow-oom", "transition": " flags=allow-oom", "confirm": " flags=allow-oom",
+		"finish": " flags=allow-oom", "compensate": " flags=allow-oom", "transition": " flags=allow-oom", "confirm": " flags=allow-oom",
 		"defer": " flags=allow-oom", "record_send": " flags=allow-oom", "unindex": " flags=allow-oom", "renumber": " flags=allow-oom",
 		"scan_page": " flags=no-writes", "snapshot": " flags=no-writes", "transfer_read": " flags=no-writes",
 	}

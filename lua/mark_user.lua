@@ -14,7 +14,7 @@
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
 -- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
-local function text(n) return string.format('%.0f', n) end
+local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
 local function mistyped(types)
   for i = 1, #types do
@@ -23,6 +23,12 @@ local function mistyped(types)
   end
 end
 local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function inherit_expiry(key, hash)
+  if redis.call('PEXPIRETIME', key) ~= -1 then return end
+  local at = redis.call('PEXPIRETIME', hash)
+  if at > millis(redis.call('TIME')) then redis.call('PEXPIREAT', key, exact(at)) end
+end
+local function marker_of(key, user) return user and user ~= '' and key:sub(-#user - 5) == 'user:' .. user end
 -- END helpers
 
 if #KEYS ~= 2 or #ARGV ~= 2 then return wrong('ARGV') end
@@ -34,9 +40,7 @@ if bad then return wrong(bad) end
 local marker = redis.call('GET', KEYS[2]) or ''
 if redis.call('EXISTS', KEYS[1]) == 0 then return {2, marker} end
 local r = redis.call('HMGET', KEYS[1], 'reservation_id', 'status', 'user_id')
-if r[1] ~= rid or not r[3] or r[3] == '' then return {4, marker} end
-local suffix = 'user:' .. r[3]
-if string.sub(KEYS[2], -#suffix) ~= suffix then return {4, marker} end
+if r[1] ~= rid or not marker_of(KEYS[2], r[3]) then return {4, marker} end
 local live = {RESERVED = true, SEND_UNKNOWN = true, ENQUEUED = true, REJECTED = true,
   RELEASE_PENDING = true, ORDER_CREATED = true}
 if not live[r[2] or ''] then return {3, marker} end
@@ -46,10 +50,5 @@ if seen ~= '' and r[2] ~= 'ORDER_CREATED' then return {3, marker} end
 
 -- A marker that has an expiry keeps it; a new one gets the hash's own.
 redis.call('SET', KEYS[2], rid, 'KEEPTTL')
-if redis.call('PEXPIRETIME', KEYS[2]) == -1 then
-  local at = redis.call('PEXPIRETIME', KEYS[1])
-  if at > millis(redis.call('TIME')) then
-    redis.call('PEXPIREAT', KEYS[2], text(at))
-  end
-end
+inherit_expiry(KEYS[2], KEYS[1])
 return {0, rid}

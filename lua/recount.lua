@@ -18,7 +18,11 @@
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
 -- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
-local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+local function num(s)
+  if s == '0' then return 0 elseif s == '1' then return 1 end
+  local n = s and s:find('^[0-9]+$') and s + 0
+  return n and n < 2^53 and n
+end
 local function text(n) return string.format('%.0f', n) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
 local function mistyped(types)

@@ -13,8 +13,12 @@
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
 -- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
-local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
-local function text(n) return string.format('%.0f', n) end
+local function num(s)
+  if s == '0' then return 0 elseif s == '1' then return 1 end
+  local n = s and s:find('^[0-9]+$') and s + 0
+  return n and n < 2^53 and n
+end
+local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
 local function mistyped(types)
   for i = 1, #types do
@@ -23,6 +27,11 @@ local function mistyped(types)
   end
 end
 local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function inherit_expiry(key, hash)
+  if redis.call('PEXPIRETIME', key) ~= -1 then return end
+  local at = redis.call('PEXPIRETIME', hash)
+  if at > millis(redis.call('TIME')) then redis.call('PEXPIREAT', key, exact(at)) end
+end
 -- END helpers
 
 if #KEYS ~= 3 or #ARGV ~= 2 then return wrong('ARGV') end
@@ -38,8 +47,7 @@ local status = r[2] or ''
 if r[1] ~= rid then return {4, status, 0} end
 if status == 'ORDER_CREATED' or status == 'RELEASED' then return {3, status, 0} end
 
-local clock = millis(redis.call('TIME'))
-if now == 0 then now = clock end
+if now == 0 then now = millis(redis.call('TIME')) end
 local due
 local unsent = status == 'RESERVED' or status == 'SEND_UNKNOWN'
 if unsent or status == 'ENQUEUED' then
@@ -49,14 +57,9 @@ elseif status == 'REJECTED' or status == 'RELEASE_PENDING' then
 end
 if not due then return wrong(KEYS[1]) end
 
--- An index that the ZADD created would never expire: it gets the hash's own
--- expiry. One that has an expiry keeps it.
 local function add(key, score)
-  local added = redis.call('ZADD', key, 'NX', text(score), rid)
-  if added == 1 and redis.call('PEXPIRETIME', key) == -1 then
-    local at = redis.call('PEXPIRETIME', KEYS[1])
-    if at > clock then redis.call('PEXPIREAT', key, text(at)) end
-  end
+  local added = redis.call('ZADD', key, 'NX', exact(score), rid)
+  if added == 1 then inherit_expiry(key, KEYS[1]) end
   return added
 end
 

@@ -16,10 +16,13 @@ type values struct {
 	err error
 }
 
+// anyLength leaves it to the parser to check the length of a reply.
+const anyLength = -1
+
 func newValues(reply any, n int) *values {
 	v := &values{}
 	all, ok := reply.([]any)
-	if !ok || len(all) != n {
+	if !ok || len(all) != n && n != anyLength {
 		v.err = fmt.Errorf("want an array of %d, got %T of %d", n, reply, len(all))
 		return v
 	}

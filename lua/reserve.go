@@ -59,23 +59,49 @@ type ReserveReply struct {
 
 // Reserve takes one unit of the scope's stock for a user.
 func (b *Batch) Reserve(scope reservation.Scope, a ReserveArgs) *Result[ReserveReply] {
-	keys := []string{
+	keys, argv := a.call(scope)
+	return enqueue(b, reserve, scope, keys, argv, 5, reserveReply)
+}
+
+// TimedReserveReply is the reply of [Batch.ReserveTimed]. The times are 0 unless the call made the reservation.
+type TimedReserveReply struct {
+	ReserveReply
+	ReservedAtMS int64
+	ExpiresAtMS  int64
+}
+
+// ReserveTimed is [Batch.Reserve], and also returns the times of a new reservation, which its message needs.
+func (b *Batch) ReserveTimed(scope reservation.Scope, a ReserveArgs) *Result[TimedReserveReply] {
+	keys, argv := a.call(scope)
+	return enqueue(b, reserve, scope, keys, append(argv, "times"), anyLength, func(v *values) TimedReserveReply {
+		if len(v.all) == 7 {
+			return TimedReserveReply{reserveReply(v), v.number(5), v.number(6)}
+		}
+		*v = *newValues(v.all, 5)
+		return TimedReserveReply{ReserveReply: reserveReply(v)}
+	})
+}
+
+func (a ReserveArgs) call(scope reservation.Scope) (keys []string, argv []any) {
+	keys = []string{
 		scope.MetaKey(), scope.StockKey(), scope.RequestKey(a.RequestID), scope.UserKey(a.UserID),
 		scope.ReservationKey(a.ReservationID), scope.IndexKey(reservation.SendPending),
 		scope.IndexKey(reservation.ReservationExpiry), scope.SoldOutKey(),
 	}
-	argv := []any{
+	argv = []any{
 		a.RequestID, a.ReservationID, scope.ActivityID, scope.SKUID, a.UserID, decimal(scope.Version),
 		decimal(a.TTLMS), decimal(a.SchemaVersion), decimal(scope.Bucket), a.MessageID, decimal(a.NowMS),
 	}
-	return enqueue(b, reserve, scope, keys, argv, 5, func(v *values) ReserveReply {
-		r := ReserveReply{
-			Code: code(v, reserveCodes), ReservationID: v.text(1), Remaining: v.integer(2),
-			Status: v.text(3), Replay: v.flag(4),
-		}
-		if v.err == nil && r.Remaining < Missing {
-			v.fail(2, "a number or -1")
-		}
-		return r
-	})
+	return keys, argv
+}
+
+func reserveReply(v *values) ReserveReply {
+	r := ReserveReply{
+		Code: code(v, reserveCodes), ReservationID: v.text(1), Remaining: v.integer(2),
+		Status: v.text(3), Replay: v.flag(4),
+	}
+	if v.err == nil && r.Remaining < Missing {
+		v.fail(2, "a number or -1")
+	}
+	return r
 }

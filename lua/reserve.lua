@@ -6,6 +6,7 @@
 -- ARGV  1 request_id  2 reservation_id  3 activity_id  4 sku_id  5 user_id
 --       6 activity_version  7 reservation_ttl_ms  8 schema_version
 --       9 bucket_id  10 message_id  11 now_ms (0: Redis TIME)
+--       12 the word 'times' (optional)
 -- reply {code, reservation_id, remaining, status, replay}
 --    0 ACCEPTED (status QUEUED)
 --   10 USER_ALREADY_RESERVED, with the existing reservation_id
@@ -18,144 +19,141 @@
 --   20 BAD_ARGUMENT, RESERVATION_TTL_TOO_LONG
 -- Codes 0 and 10 to 15 are final for their request_id: they are kept in the
 -- request shard and replayed with replay = 1. Codes 16 to 20 are never kept.
+-- With 'times', the call that makes the reservation (code 0, replay 0) also
+-- replies reserved_at_ms and expires_at_ms.
 --
 -- Everything is checked before the first write, since Redis does not roll back.
 
 -- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
-local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
-local function text(n) return string.format('%.0f', n) end
-local function id(s, more) return #s <= 128 and s:find('^[a-z0-9A-Z_%-' .. (more or '') .. ']+$') end
-local function decimal(s) return num(s) and (s == '0' or s:sub(1, 1) ~= '0') end
-local function mistyped(types)
-  for i = 1, #types do
-    local t = redis.call('TYPE', KEYS[i]).ok
-    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
-  end
+local function num(s)
+  if s == '0' then return 0 elseif s == '1' then return 1 end
+  local n = s and s:find('^[0-9]+$') and s + 0
+  return n and n < 2^53 and n
 end
+local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
+local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
+local function decimal(s) return s == '0' or s:find('^[1-9]%d*$') and (#s < 16 or s + 0 < 2^53) end
 local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function wrongtype(failure) return failure:find('WRONGTYPE') or error(failure) end
 -- END helpers
 
-local function refuse(code, status, remaining)
-  return {code, '', remaining or -1, status, 0}
-end
+local call = redis.call
 
--- 1. arguments
-if #KEYS ~= 8 or #ARGV ~= 11 then return refuse(20, 'BAD_ARGUMENT') end
-local request, rid, activity, sku, user = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5]
-local version, schema, bucket, message = ARGV[6], ARGV[8], ARGV[9], ARGV[10]
-local ttl, now = num(ARGV[7]), num(ARGV[11])
-if not (id(request) and id(rid) and id(activity) and id(sku) and id(user) and id(message, ':')
+-- 1. Arguments. A message_id is an id that may contain colons; the usual one needs no scan.
+local metaKey, stockKey, shard, markerKey, hash, pending, expiry, soldoutKey = unpack(KEYS)
+local request, rid, activity, sku, user, version, ttl, schema, bucket, message, now, times = unpack(ARGV)
+if #KEYS ~= 8 or #ARGV ~= (times == 'times' and 12 or 11) then return {20, '', -1, 'BAD_ARGUMENT', 0} end
+ttl, now = num(ttl), num(now)
+if not (id(request) and id(rid) and id(activity) and id(sku) and id(user)
+    and (message == 'reserve-order:' .. rid .. ':v1' and #message <= 128 or id(message:gsub(':', '-')))
     and decimal(version) and decimal(bucket) and num(schema) and ttl and ttl > 0 and now) then
-  return refuse(20, 'BAD_ARGUMENT')
+  return {20, '', -1, 'BAD_ARGUMENT', 0}
 end
 
--- 2. types
-if mistyped{'hash', 'hash', 'hash', 'string', 'hash', 'zset', 'zset', 'string'} then return refuse(19, 'WRONG_TYPE') end
+-- 2. All eight keys. Reading a key checks its type, at half the cost of TYPE.
+local ok, meta, stock, kept, marker, stored, soldout = pcall(function()
+  call('ZSCORE', KEYS[6], '')
+  call('ZSCORE', KEYS[7], '')
+  local known = call('EXISTS', KEYS[4], KEYS[5]) > 0 -- false for most buyers
+  return call('HMGET', KEYS[1], 'activity_id', 'sku_id', 'bucket_id', 'version', 'state',
+      'starts_at_ms', 'ends_at_ms', 'retention_until_ms', 'schema_version'),
+    call('HMGET', KEYS[2], 'initial', 'available', 'reserved', 'released_total'),
+    call('HGET', KEYS[3], ARGV[1]),
+    known and call('GET', KEYS[4]),
+    known and call('EXISTS', KEYS[5]) == 1 and call('HMGET', KEYS[5], 'reservation_id', 'request_id', 'user_id', 'status'),
+    call('GET', KEYS[8])
+end)
+if not ok and wrongtype(meta) then return {19, '', -1, 'WRONG_TYPE', 0} end
 
--- 3. the result of an earlier run: the owner first, so that nothing leaks
-local kept = redis.call('HGET', KEYS[3], request)
+-- 3. The result of an earlier call. Its owner is checked first, so that nothing leaks.
 if kept then
-  local owner = string.match(kept, '^[^|]*|[^|]*|[^|]*|[^|]*|([^|]*)$')
-  if not owner then return refuse(19, 'CORRUPTED_REQUEST_RESULT') end
+  local owner = kept:match('^[^|]*|[^|]*|[^|]*|[^|]*|([^|]*)$')
+  if not owner then return {19, '', -1, 'CORRUPTED_REQUEST_RESULT', 0} end
   if owner ~= user then return {16, '', -1, 'REQUEST_ID_CONFLICT', 1} end
-  local code, keptRid, remaining, status =
-    string.match(kept, '^(%d+)|([A-Za-z0-9_%-]*)|(%-?%d+)|([A-Z_]+)|')
+  local code, keptRid, remaining, status = kept:match('^(%d+)|([A-Za-z0-9_%-]*)|(%-?%d+)|([A-Z_]+)|')
   code = num(code)
   local named = code == 0 or code == 10
   if not (named or (code and code >= 11 and code <= 15)) or named ~= (keptRid ~= '')
       or not (remaining == '-1' or num(remaining)) then
-    return refuse(19, 'CORRUPTED_REQUEST_RESULT')
+    return {19, '', -1, 'CORRUPTED_REQUEST_RESULT', 0}
   end
   return {code, keptRid, tonumber(remaining), status, 1}
 end
 
--- 4. meta. PEXPIREAT into the past would delete a key, so a retention that has
--- passed on the server's own clock is refused even when now_ms is given.
-local clock = millis(redis.call('TIME'))
-if now == 0 then now = clock end
-local meta = redis.call('HMGET', KEYS[1], 'activity_id', 'sku_id', 'bucket_id', 'version', 'state',
-  'starts_at_ms', 'ends_at_ms', 'retention_until_ms', 'schema_version')
+-- 4. Meta. An expiry in the past would delete keys, so the retention is compared
+-- with the server's clock even when now_ms is given.
 for i = 1, 9 do
-  if not meta[i] or meta[i] == '' then return refuse(17, 'CONFIG_MISSING') end
+  if (meta[i] or '') == '' then return {17, '', -1, 'CONFIG_MISSING', 0} end
 end
-if meta[1] ~= activity or meta[2] ~= sku or meta[3] ~= bucket then
-  return refuse(19, 'META_SCOPE_MISMATCH')
-end
+if meta[1] ~= activity or meta[2] ~= sku or meta[3] ~= bucket then return {19, '', -1, 'META_SCOPE_MISMATCH', 0} end
+local clock = millis(call('TIME'))
+if now == 0 then now = clock end
 local starts, ends, retention = num(meta[6]), num(meta[7]), num(meta[8])
 if not (starts and ends and retention) or starts >= ends or ends > retention
-    or retention <= math.max(now, clock) then
-  return refuse(19, 'INVALID_META_TIME')
+    or retention <= now or retention <= clock then
+  return {19, '', -1, 'INVALID_META_TIME', 0}
 end
 
-local function keep(code, keptRid, remaining, status)
-  redis.call('HSET', KEYS[3], request,
-    code .. '|' .. keptRid .. '|' .. text(remaining) .. '|' .. status .. '|' .. user)
-  redis.call('PEXPIREAT', KEYS[3], text(retention))
+-- Keeps a final answer in the request shard, and returns it. Formatting is slow,
+-- so the most frequent answers come as finished text.
+local function final(reply, formatted)
+  formatted = formatted or ('%d|%s|%.0f|%s|'):format(unpack(reply))
+  call('HSET', KEYS[3], ARGV[1], formatted .. ARGV[5])
+  if call('PEXPIRETIME', KEYS[3]) ~= retention then call('PEXPIREAT', KEYS[3], exact(retention)) end
+  return reply
 end
 
--- 5. the reservation is there already: the kept result was lost
-if redis.call('EXISTS', KEYS[5]) == 1 then
-  local r = redis.call('HMGET', KEYS[5], 'reservation_id', 'request_id', 'user_id', 'status')
-  if r[1] ~= rid or r[2] ~= request or r[3] ~= user then
-    return refuse(18, 'RESERVATION_ID_CONFLICT')
-  end
-  if not r[4] or not string.find(r[4], '^[A-Z_]+$') then return refuse(19, 'WRONG_TYPE') end
-  keep(0, rid, -1, r[4])
-  return {0, rid, -1, r[4], 1}
+-- 5. The reservation exists, but its request result was lost.
+if stored then
+  if stored[1] ~= rid or stored[2] ~= request or stored[3] ~= user then return {18, '', -1, 'RESERVATION_ID_CONFLICT', 0} end
+  if not stored[4] or not stored[4]:find('^[A-Z_]+$') then return {19, '', -1, 'WRONG_TYPE', 0} end
+  return final{0, rid, -1, stored[4], 1}
 end
 
-local stock = redis.call('HMGET', KEYS[2], 'initial', 'available', 'reserved', 'released_total')
+-- 6. One live reservation for each user.
 local initial, available, reserved = num(stock[1]), num(stock[2]), num(stock[3])
-
-local function final(code, status, keptRid)
-  local remaining = available or -1
-  keep(code, keptRid or '', remaining, status)
-  return {code, keptRid or '', remaining, status, 0}
-end
-
--- 6. one live reservation per user and scope
-local marker = redis.call('GET', KEYS[4])
 if marker then
-  if not id(marker) then return refuse(19, 'WRONG_TYPE') end
-  return final(10, 'USER_ALREADY_RESERVED', marker)
+  if not id(marker) then return {19, '', -1, 'WRONG_TYPE', 0} end
+  return final{10, marker, available or -1, 'USER_ALREADY_RESERVED', 0}
 end
 
--- 7. version, time, state
-if meta[4] ~= version then return final(14, 'VERSION_MISMATCH') end
-if now < starts then return final(11, 'ACTIVITY_NOT_STARTED') end
-if now >= ends then return final(12, 'ACTIVITY_ENDED') end
-if meta[5] ~= 'ACTIVE' then return final(13, 'ACTIVITY_NOT_ACTIVE') end
+-- 7. Version, time and state.
+if meta[4] ~= version then return final{14, '', available or -1, 'VERSION_MISMATCH', 0} end
+if now < starts then return final{11, '', available or -1, 'ACTIVITY_NOT_STARTED', 0} end
+if now >= ends then return final{12, '', available or -1, 'ACTIVITY_ENDED', 0} end
+if meta[5] ~= 'ACTIVE' then return final{13, '', available or -1, 'ACTIVITY_NOT_ACTIVE', 0} end
 
--- 8. stock. released_total is only for audit and starts with the first release.
-for i = 1, 3 do
-  if not stock[i] or stock[i] == '' then return refuse(17, 'STOCK_CONFIG_MISSING') end
+-- 8. Stock. The first release creates released_total.
+if not (initial and available and reserved and num(stock[4] or '0')) then
+  for i = 1, 3 do
+    if (stock[i] or '') == '' then return {17, '', -1, 'STOCK_CONFIG_MISSING', 0} end
+  end
+  return {19, '', -1, 'WRONG_TYPE', 0}
 end
-if not (initial and available and reserved) or (stock[4] and not num(stock[4])) then
-  return refuse(19, 'WRONG_TYPE')
-end
-if initial ~= available + reserved then return refuse(19, 'STOCK_INVARIANT_VIOLATION', available) end
+if initial ~= available + reserved then return {19, '', available, 'STOCK_INVARIANT_VIOLATION', 0} end
 if available <= 0 then
-  redis.call('SET', KEYS[8], '1', 'PXAT', text(retention))
-  return final(15, 'SOLD_OUT')
+  if soldout ~= '1' or call('PEXPIRETIME', soldoutKey) ~= retention then
+    call('SET', soldoutKey, '1', 'PXAT', exact(retention))
+  end
+  return final({15, '', 0, 'SOLD_OUT', 0}, '15||0|SOLD_OUT|')
 end
 
--- 9. it must be decided before its keys expire
-local expires = now + ttl
-if expires >= retention then return refuse(20, 'RESERVATION_TTL_TOO_LONG', available) end
+-- 9. The reservation must come due before its keys expire.
+if now + ttl >= retention then return {20, '', available, 'RESERVATION_TTL_TOO_LONG', 0} end
 
-local remaining = available - 1
-local at = text(retention)
-redis.call('SET', KEYS[4], rid, 'PXAT', at)
-redis.call('HSET', KEYS[5], 'reservation_id', rid, 'request_id', request, 'message_id', message,
+local reservedAt, expiresAt, keepUntil = exact(now), exact(now + ttl), exact(retention)
+call('SET', markerKey, rid, 'PXAT', keepUntil)
+call('HSET', hash, 'reservation_id', rid, 'request_id', request, 'message_id', message,
   'activity_id', activity, 'sku_id', sku, 'user_id', user, 'activity_version', version,
-  'bucket_id', bucket, 'status', 'RESERVED', 'reserved_at_ms', text(now),
-  'expires_at_ms', text(expires), 'updated_at_ms', text(now), 'schema_version', schema)
-redis.call('PEXPIREAT', KEYS[5], at)
-redis.call('ZADD', KEYS[6], text(now), rid)
-redis.call('PEXPIREAT', KEYS[6], at)
-redis.call('ZADD', KEYS[7], text(expires), rid)
-redis.call('PEXPIREAT', KEYS[7], at)
-redis.call('HSET', KEYS[2], 'available', text(remaining), 'reserved', text(reserved + 1))
-keep(0, rid, remaining, 'QUEUED')
-if remaining == 0 then redis.call('SET', KEYS[8], '1', 'PXAT', at) end
-return {0, rid, remaining, 'QUEUED', 0}
+  'bucket_id', bucket, 'status', 'RESERVED', 'reserved_at_ms', reservedAt,
+  'expires_at_ms', expiresAt, 'updated_at_ms', reservedAt, 'schema_version', schema)
+call('PEXPIREAT', hash, keepUntil)
+call('ZADD', pending, reservedAt, rid)
+call('PEXPIREAT', pending, keepUntil)
+call('ZADD', expiry, expiresAt, rid)
+call('PEXPIREAT', expiry, keepUntil)
+call('HSET', stockKey, 'available', exact(available - 1), 'reserved', exact(reserved + 1))
+local reply = final({0, rid, available - 1, 'QUEUED', 0}, ('0|%s|%.0f|QUEUED|'):format(rid, available - 1))
+if available == 1 then call('SET', soldoutKey, '1', 'PXAT', keepUntil) end
+if times then reply[6], reply[7] = now, now + ttl end
+return reply

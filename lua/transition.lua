@@ -13,8 +13,12 @@
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
 -- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
-local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
-local function text(n) return string.format('%.0f', n) end
+local function num(s)
+  if s == '0' then return 0 elseif s == '1' then return 1 end
+  local n = s and s:find('^[0-9]+$') and s + 0
+  return n and n < 2^53 and n
+end
+local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
 local function mistyped(types)
   for i = 1, #types do
@@ -23,78 +27,73 @@ local function mistyped(types)
   end
 end
 local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function wrongtype(failure) return failure:find('WRONGTYPE') or error(failure) end
+local function legal(from, to)
+  local unsent = from == 'RESERVED' or from == 'SEND_UNKNOWN'
+  return to == 'SEND_UNKNOWN' and from == 'RESERVED'
+    or to == 'ENQUEUED' and unsent
+    or (to == 'ORDER_CREATED' or to == 'REJECTED') and from == 'ENQUEUED'
+    or to == 'RELEASE_PENDING' and (unsent or from == 'ENQUEUED' or from == 'REJECTED')
+end
+local function differs(given, stored) return given ~= '' and stored and stored ~= '' and stored ~= given end
+local function optional(name, value, ...)
+  if value == '' then return ... end
+  return name, value, ...
+end
+local function inherit_expiry(key, hash)
+  if redis.call('PEXPIRETIME', key) ~= -1 then return end
+  local at = redis.call('PEXPIRETIME', hash)
+  if at > millis(redis.call('TIME')) then redis.call('PEXPIREAT', key, exact(at)) end
+end
 -- END helpers
 
+local call = redis.call
+
 if #KEYS ~= 3 or (#ARGV ~= 7 and #ARGV ~= 8) then return wrong('ARGV') end
-local rid, target = ARGV[1], ARGV[2]
-local now, retry = num(ARGV[3]), num(ARGV[4])
+local hash, pending, expiry = unpack(KEYS)
+local rid, target, nowArg, retryArg, message, order, errorCode, position = unpack(ARGV)
+local now, retry = num(nowArg), num(retryArg)
 if rid == '' then return wrong('ARGV[1]') end
 if not now then return wrong('ARGV[3]') end
-if not retry and (target == 'SEND_UNKNOWN' or ARGV[4] ~= '') then return wrong('ARGV[4]') end
-local bad = mistyped{'hash', 'zset', 'zset'}
-if bad then return wrong(bad) end
+if not retry and (target == 'SEND_UNKNOWN' or retryArg ~= '') then return wrong('ARGV[4]') end
 
-local clock = millis(redis.call('TIME'))
-if now == 0 then now = clock end
+-- Reading a key checks its type, at half the cost of TYPE.
+local ok, stored = pcall(function()
+  call('ZSCORE', KEYS[2], '')
+  call('ZSCORE', KEYS[3], '')
+  return call('HMGET', KEYS[1], 'reservation_id', 'status', 'message_id', 'order_id')
+end)
+if not ok and wrongtype(stored) then return wrong(mistyped{'hash', 'zset', 'zset'}) end
 
--- An index that the ZADD created would never expire: it gets the hash's own
--- expiry. One that has an expiry keeps it.
-local function inherit(key)
-  if redis.call('PEXPIRETIME', key) ~= -1 then return end
-  local at = redis.call('PEXPIRETIME', KEYS[1])
-  if at > clock then redis.call('PEXPIREAT', key, text(at)) end
-end
-
-if redis.call('EXISTS', KEYS[1]) == 0 then return {2, '', target} end
-local r = redis.call('HMGET', KEYS[1], 'reservation_id', 'status', 'message_id', 'order_id')
-local current = r[2] or ''
-if r[1] ~= rid then return {4, current, target} end
-
+local current = stored[2] or ''
+if stored[1] ~= rid then return {call('EXISTS', hash) == 0 and 2 or 4, current, target} end
 if current == target then
   if target == 'SEND_UNKNOWN' then
     -- Otherwise a message that keeps failing stays due and is retried in a hot loop.
-    redis.call('ZADD', KEYS[2], 'GT', text(retry), rid)
-    inherit(KEYS[2])
+    call('ZADD', pending, 'GT', exact(retry), rid)
+    inherit_expiry(pending, hash)
   end
   return {1, current, target}
 end
+if not legal(current, target) then return {3, current, target} end
+if differs(message, stored[3]) or differs(order, stored[4]) then return {4, current, target} end
 
-local legal = {
-  RESERVED = {SEND_UNKNOWN = true, ENQUEUED = true, RELEASE_PENDING = true},
-  SEND_UNKNOWN = {ENQUEUED = true, RELEASE_PENDING = true},
-  ENQUEUED = {ORDER_CREATED = true, REJECTED = true, RELEASE_PENDING = true},
-  REJECTED = {RELEASE_PENDING = true},
-}
-if not (legal[current] and legal[current][target]) then return {3, current, target} end
-
-local message, order, errorCode, position = ARGV[5], ARGV[6], ARGV[7], ARGV[8] or ''
-local function differs(given, stored) return given ~= '' and stored and stored ~= '' and stored ~= given end
-if differs(message, r[3]) or differs(order, r[4]) then return {4, current, target} end
-
-local set = {'status', target, 'updated_at_ms', text(now)}
-local function put(field, value)
-  if value ~= '' then
-    set[#set + 1] = field
-    set[#set + 1] = value
-  end
-end
-put('message_id', message)
-put('order_id', order)
-put('error_code', errorCode)
-put('mq_position', position)
-redis.call('HSET', KEYS[1], unpack(set))
+now = exact(now == 0 and millis(call('TIME')) or now)
+if message == stored[3] then message = '' end
+call('HSET', hash, 'status', target, 'updated_at_ms', now, optional('message_id', message,
+  optional('order_id', order, optional('error_code', errorCode, optional('mq_position', position or '')))))
 
 if target == 'SEND_UNKNOWN' then
-  redis.call('ZADD', KEYS[2], text(retry), rid)
-  inherit(KEYS[2])
+  call('ZADD', pending, exact(retry), rid)
+  inherit_expiry(pending, hash)
 else
-  redis.call('ZREM', KEYS[2], rid)
+  call('ZREM', pending, rid)
 end
 if target == 'ORDER_CREATED' then
-  redis.call('ZREM', KEYS[3], rid)
+  call('ZREM', expiry, rid)
 elseif target == 'REJECTED' or target == 'RELEASE_PENDING' then
-  -- due at once for the compensator, not at the old expiry
-  redis.call('ZADD', KEYS[3], text(now), rid)
-  inherit(KEYS[3])
+  -- Due at once, so that the compensator need not wait for the old expiry.
+  call('ZADD', expiry, now, rid)
+  inherit_expiry(expiry, hash)
 end
 return {0, current, target}

@@ -3,6 +3,7 @@ package redisstore
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -11,25 +12,42 @@ import (
 // codeWrongData is the code of a script that refused damaged data.
 const codeWrongData = "WRONGDATA"
 
-// Apply runs the effects, every chain in its order and all of them in one
-// batch. Each effect is executed at most once; one that failed, or whose
-// outcome is unknown, carries its error, and the others are not held up.
+// Apply runs chains of effects. The effects of a chain run in their order, and the chains in any. Each effect is
+// executed at most once and has its own result or error.
+//
+// Chains that finish a reservation go in groups, which costs Redis a fraction. Whatever a group does not finish
+// goes through the single scripts, so that every refusal comes from them.
 func (s *Store) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
+	groups, single := groupChains(chains)
+	batch := s.writer.Batch()
+	for _, g := range groups {
+		g.result = batch.Finish(g.scope, lua.FinishArgs{Path: g.path[:g.steps], Members: g.members})
+	}
+	s.change(ctx, batch)
+	applied := make([][]reservation.Applied, len(chains))
+	for _, g := range groups {
+		single = append(single, g.collect(chains, applied)...)
+	}
+	slices.Sort(single)
+	s.applyEach(ctx, chains, single, applied)
+	return applied
+}
+
+// applyEach runs the chosen chains with one script call for each effect, and writes the results into applied.
+func (s *Store) applyEach(ctx context.Context, chains [][]reservation.Effect, chosen []int, applied [][]reservation.Applied) {
 	batch := s.writer.Batch()
 	collect := make([][]func() reservation.Applied, len(chains))
-	for i, chain := range chains {
-		for _, e := range chain {
+	for _, i := range chosen {
+		for _, e := range chains[i] {
 			collect[i] = append(collect[i], enqueue(batch, e))
 		}
 	}
 	s.change(ctx, batch)
-	applied := make([][]reservation.Applied, len(chains))
-	for i := range chains {
+	for _, i := range chosen {
 		for _, get := range collect[i] {
 			applied[i] = append(applied[i], get())
 		}
 	}
-	return applied
 }
 
 // enqueue adds the effect's script call to the batch; the function returned

@@ -3,16 +3,25 @@
 -- One helper is one paragraph, and may call only those above it.
 
 -- The value of a string of digits below 2^53, where Lua still counts exactly.
-local function num(s) return s and s:find('^%d+$') and s + 0 < 2^53 and s + 0 end
+-- Matching and converting are slow, so the two most frequent values skip them.
+local function num(s)
+  if s == '0' then return 0 elseif s == '1' then return 1 end
+  local n = s and s:find('^[0-9]+$') and s + 0
+  return n and n < 2^53 and n
+end
 
 -- A number in full. Lua's own conversion rounds to 14 digits.
 local function text(n) return string.format('%.0f', n) end
 
--- Whether s is an identifier. `more` lists further characters to allow.
-local function id(s, more) return #s <= 128 and s:find('^[a-z0-9A-Z_%-' .. (more or '') .. ']+$') end
+-- A number as an argument of redis.call. Redis converts it far faster than text() does,
+-- but the first releases of 7.2 write a very round one as 1e+8.
+local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
+
+-- Whether s is an identifier. The most frequent characters come first, which is faster.
+local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
 
 -- Whether s is a version or a bucket: a number without a leading zero.
-local function decimal(s) return num(s) and (s == '0' or s:sub(1, 1) ~= '0') end
+local function decimal(s) return s == '0' or s:find('^[1-9]%d*$') and (#s < 16 or s + 0 < 2^53) end
 
 -- The reply to a key or an argument that breaks the contract.
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
@@ -27,3 +36,34 @@ end
 
 -- The reply of TIME in milliseconds.
 local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+
+-- Whether pcall caught the read of a key of another type. Any other failure is raised again.
+local function wrongtype(failure) return failure:find('WRONGTYPE') or error(failure) end
+
+-- Whether transition may take this step. Tables would have to be built in every call.
+local function legal(from, to)
+  local unsent = from == 'RESERVED' or from == 'SEND_UNKNOWN'
+  return to == 'SEND_UNKNOWN' and from == 'RESERVED'
+    or to == 'ENQUEUED' and unsent
+    or (to == 'ORDER_CREATED' or to == 'REJECTED') and from == 'ENQUEUED'
+    or to == 'RELEASE_PENDING' and (unsent or from == 'ENQUEUED' or from == 'REJECTED')
+end
+
+-- Whether a given id contradicts the stored one. An empty one contradicts nothing.
+local function differs(given, stored) return given ~= '' and stored and stored ~= '' and stored ~= given end
+
+-- A field for an HSET, or nothing if its value is empty, followed by any further arguments.
+local function optional(name, value, ...)
+  if value == '' then return ... end
+  return name, value, ...
+end
+
+-- Gives a key without an expiry that of the hash. An index that ZADD has just created has none.
+local function inherit_expiry(key, hash)
+  if redis.call('PEXPIRETIME', key) ~= -1 then return end
+  local at = redis.call('PEXPIRETIME', hash)
+  if at > millis(redis.call('TIME')) then redis.call('PEXPIREAT', key, exact(at)) end
+end
+
+-- Whether key is the marker of this user.
+local function marker_of(key, user) return user and user ~= '' and key:sub(-#user - 5) == 'user:' .. user end

@@ -25,9 +25,9 @@ func TestScriptsHaveTheCurrentHelpers(t *testing.T) {
 }
 
 func TestOnlyCalledHelpersAreCopied(t *testing.T) {
-	script := withHelpers("-- wrong(x)\n-- BEGIN helpers\nlocal function text(n) end\n-- END helpers\nreturn decimal(ARGV[1])\n")
+	script := withHelpers("-- wrong(x)\n-- BEGIN helpers\nlocal function text(n) end\n-- END helpers\nreturn inherit_expiry(KEYS[1], KEYS[2])\n")
 	got := strings.Join(regexp.MustCompile(`function \w+`).FindAllString(script, -1), ", ")
-	if want := "function num, function decimal"; got != want {
+	if want := "function exact, function millis, function inherit_expiry"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

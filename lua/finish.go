@@ -1,0 +1,59 @@
+package lua
+
+import (
+	"strings"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+var finish = load("finish")
+
+// MaxFinish is the largest group that finish.lua takes. It keeps a call, and so a buyer's wait behind it, under 300 µs.
+const MaxFinish = 16
+
+// FinishArgs are the arguments of finish.lua.
+type FinishArgs struct {
+	Path    []reservation.Status // the steps, the last being ORDER_CREATED or RELEASED
+	Members []FinishMember       // 1 to [MaxFinish]
+	NowMS   int64
+}
+
+// FinishMember is one reservation of a group.
+type FinishMember struct {
+	ReservationID string
+	OrderID       string // for ORDER_CREATED
+	UserID        string // for RELEASED
+	Reason        string // for RELEASED
+}
+
+// Finish does the work of [Batch.Transition] and [Batch.Compensate] for a group in one call. For a release the
+// caller holds a claim FENCED or REJECTED for each member.
+//
+// The reply says which members were finished. The others were not touched, and after an error of [ClassData] none
+// was: take their steps one by one.
+func (b *Batch) Finish(scope reservation.Scope, a FinishArgs) *Result[[]bool] {
+	path, releasing := make([]string, len(a.Path)), false
+	for i, status := range a.Path {
+		path[i], releasing = string(status), status == reservation.StatusReleased
+	}
+	keys := []string{scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry)}
+	if releasing {
+		keys = append(keys, scope.StockKey(), scope.SoldOutKey())
+	}
+	argv := []any{strings.Join(path, " "), decimal(a.NowMS)}
+	for _, m := range a.Members {
+		keys = append(keys, scope.ReservationKey(m.ReservationID))
+		if releasing {
+			keys, argv = append(keys, scope.UserKey(m.UserID)), append(argv, m.ReservationID, m.Reason)
+		} else {
+			argv = append(argv, m.ReservationID, m.OrderID)
+		}
+	}
+	return enqueue(b, finish, scope, keys, argv, len(a.Members), func(v *values) []bool {
+		finished := make([]bool, len(a.Members))
+		for i := range finished {
+			finished[i] = v.flag(i)
+		}
+		return finished
+	})
+}
