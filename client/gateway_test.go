@@ -171,6 +171,26 @@ func TestOtherAnswers(t *testing.T) {
 	}
 }
 
+// A new reservation is not read back, and is still exactly what Redis holds.
+func TestAcceptedIsOneRoundTrip(t *testing.T) {
+	t.Parallel()
+	s := on(t, "standalone", 4, 100)
+	rdb, counter := s.connect(), &lossOnce{}
+	rdb.AddHook(counter)
+	g := s.gateway(rdb, client.Options{SoldOutTTL: -1})
+	s.accept(g, "bob") // opens the connection
+	counter.pipes.Store(0)
+	r := s.accept(g, "alice")
+	if trips := counter.pipes.Load(); trips != 1 {
+		t.Errorf("%d round trips", trips)
+	}
+	stored, err := reservation.Parse(r.Scope, r.ReservationID, s.rdb.HGetAll(t.Context(), r.Scope.ReservationKey(r.ReservationID)).Val())
+	s.must(err)
+	if diff := cmp.Diff(stored, r.Reservation); diff != "" {
+		t.Errorf("-stored +returned:\n%s", diff)
+	}
+}
+
 // TestMessage: the body is the contract's, and the same as the daemon's.
 func TestMessage(t *testing.T) {
 	t.Parallel()

@@ -87,8 +87,9 @@ const reserveAttempts = 2
 // Reserve takes one unit for a user. Codes 0 and 10 to 15 are results; all else is a [*BusyError] or a
 // [*RefusedError].
 //
-// It takes at most three times [Options].Budget: two attempts and one read. It does not start if ctx has ended.
-// Once started it ignores ctx, because a unit may be taken and its message must still be sent.
+// A new request is one round trip. The worst case is three times [Options].Budget: two attempts, and reading the
+// reservation of a replay. It does not start if ctx has ended. Once started it ignores ctx, because a unit may be
+// taken and its message must still be sent.
 func (g *Gateway) Reserve(ctx context.Context, r Request) (Result, error) {
 	answer := g.ReserveAll(ctx, []Request{r})[0]
 	return answer.Result, answer.Err
@@ -141,6 +142,21 @@ func (t *try) busy(kind string, err error) *BusyError {
 	return &BusyError{
 		RequestID: t.answer.Request.RequestID, Scope: t.answer.Scope, ReservationID: t.id,
 		OutcomeUnknown: t.unknown != nil, Kind: kind, Attempts: t.attempts, Took: t.took, Err: err,
+	}
+}
+
+// take stores an attempt's outcome. A new reservation follows from the request and its times, and need not be read.
+func (t *try) take(reply lua.TimedReserveReply, err error) {
+	t.answer.ReserveReply, t.err = reply.ReserveReply, err
+	if reply.ReservedAtMS == 0 {
+		return
+	}
+	request, scope := t.answer.Request, t.answer.Scope
+	t.answer.Reservation = reservation.Reservation{
+		ID: t.id, RequestID: request.RequestID, MessageID: reservation.MessageID(t.id), UserID: request.UserID,
+		ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: scope.Version, Bucket: scope.Bucket,
+		Status: reservation.StatusReserved, SchemaVersion: schemaVersion,
+		ReservedAtMS: reply.ReservedAtMS, ExpiresAtMS: reply.ExpiresAtMS, UpdatedAtMS: reply.ReservedAtMS,
 	}
 }
 
@@ -210,9 +226,9 @@ func (g *Gateway) attempt(ctx context.Context, tries []*try) []*try {
 	ctx, cancel := context.WithTimeout(ctx, g.o.Budget)
 	defer cancel()
 	batch := g.scripts.Batch()
-	results := make([]*lua.Result[lua.ReserveReply], len(tries))
+	results := make([]*lua.Result[lua.TimedReserveReply], len(tries))
 	for i, t := range tries {
-		results[i] = batch.Reserve(t.answer.Scope, lua.ReserveArgs{
+		results[i] = batch.ReserveTimed(t.answer.Scope, lua.ReserveArgs{
 			RequestID: t.answer.Request.RequestID, ReservationID: t.id, UserID: t.answer.Request.UserID,
 			MessageID: reservation.MessageID(t.id), TTLMS: g.o.ReservationTTL.Milliseconds(), SchemaVersion: schemaVersion,
 		})
@@ -222,7 +238,7 @@ func (g *Gateway) attempt(ctx context.Context, tries []*try) []*try {
 	took := time.Since(began)
 	var again []*try
 	for i, t := range tries {
-		t.answer.ReserveReply, t.err = results[i].Get()
+		t.take(results[i].Get())
 		t.attempts++
 		t.took += took
 		t.scope.took(took)
@@ -309,12 +325,11 @@ func (g *Gateway) failed(ctx context.Context, t *try, err *BusyError, trip bool)
 	return err
 }
 
-// readBack reads the accepted reservations, within one budget. When one was made
-// is part of its message, and only Redis knows it.
+// readBack reads the reservations of replayed requests, within one budget. Their status may have changed since.
 func (g *Gateway) readBack(ctx context.Context, tries []*try) {
 	open := make([]*try, 0, len(tries))
 	for _, t := range tries {
-		if t.answer.Err == nil && t.answer.Accepted() {
+		if t.answer.Err == nil && t.answer.Accepted() && t.answer.Reservation.ID == "" {
 			open = append(open, t)
 		}
 	}

@@ -6,17 +6,22 @@ import (
 	"encoding/base32"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 )
 
 // IDLength is the length of a reservation_id.
 const IDLength = 26
 
-var (
-	idPattern        = regexp.MustCompile(`^[A-Za-z0-9_-]{1,128}$`)
-	messageIDPattern = regexp.MustCompile(`^[A-Za-z0-9_:-]{1,128}$`)
-)
+// isID reports whether text is 1 to 128 characters of an identifier. It runs for every id of every page, where a
+// regular expression costs many times as much.
+func isID(text string) bool {
+	for _, c := range []byte(text) {
+		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && (c < 'A' || c > 'Z') && c != '_' && c != '-' {
+			return false
+		}
+	}
+	return text != "" && len(text) <= 128
+}
 
 // ErrInvalidID means that a string is not an identifier of the contract.
 var ErrInvalidID = errors.New("identifiers are 1 to 128 of A-Z a-z 0-9 _ -")
@@ -24,7 +29,7 @@ var ErrInvalidID = errors.New("identifiers are 1 to 128 of A-Z a-z 0-9 _ -")
 // ValidateID checks an identifier: it becomes part of Redis keys and of
 // |-separated values, so nothing else may pass.
 func ValidateID(id string) error {
-	if !idPattern.MatchString(id) {
+	if !isID(id) {
 		return fmt.Errorf("%.140q: %w", id, ErrInvalidID)
 	}
 	return nil
@@ -32,7 +37,7 @@ func ValidateID(id string) error {
 
 // ValidateMessageID is [ValidateID] for message ids, which also contain ':'.
 func ValidateMessageID(id string) error {
-	if !messageIDPattern.MatchString(id) {
+	if !isID(strings.ReplaceAll(id, ":", "-")) {
 		return fmt.Errorf("%.140q: %w (message ids also :)", id, ErrInvalidID)
 	}
 	return nil
