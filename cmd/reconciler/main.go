@@ -30,7 +30,7 @@ func execute(ctx context.Context, args []string, stdin io.Reader, stdout, stderr
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	err := root.ExecuteContext(ctx)
+	err := withList(root.ExecuteContextC(ctx))
 	if message := errorMessage(err); message != "" {
 		fmt.Fprintf(stderr, "reconciler: %s\n", message)
 	}

@@ -211,7 +211,7 @@ func exportFormat(cmd *cobra.Command, file, output string) (string, error) {
 		return output, nil
 	}
 	for ending, format := range endings {
-		if strings.HasSuffix(file, ending) {
+		if strings.HasSuffix(strings.ToLower(file), ending) {
 			return format, nil
 		}
 	}

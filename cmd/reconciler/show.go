@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
@@ -142,6 +144,9 @@ func (a *app) inspecting(cmd *cobra.Command, what string,
 		}()
 		i := &inspect.Inspector{Stores: opened, Config: loaded.Config}
 		unread, err := look(ctx, i, args[0], in, i.Stores.Users, out)
+		if errors.Is(err, pgstore.ErrNotFound) {
+			a.explainEmpty(ctx, opened.Postgres, reservation.Selection{ActivityID: in.ActivityID, SKUID: in.SKUID})
+		}
 		if err == nil && len(unread) > 0 {
 			err = &verdict{exitIncomplete, nil} // the page names them
 		}

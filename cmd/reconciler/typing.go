@@ -89,6 +89,9 @@ func (g *guardedValue) spell(text string) (string, error) {
 
 // flagError adds the flag that an unknown one may have meant.
 func flagError(cmd *cobra.Command, err error) error {
+	if given := cmd.Flags().Args(); cmd.HasSubCommands() && cmd.RunE != nil && len(given) > 0 {
+		return cmd.RunE(cmd, given) // the flag is unknown because the command is
+	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		var names []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
@@ -109,6 +112,21 @@ func extraArgument(text string) error {
 		hint = "write --flag=" + text
 	}
 	return fmt.Errorf("%q is one argument too many; %s", text, hint)
+}
+
+// withList points from an id that was not found to the command that lists such ids.
+func withList(cmd *cobra.Command, err error) error {
+	if errors.Is(err, reconcile.ErrNoScope) {
+		return fmt.Errorf("%w\nsee reconciler scope list", err)
+	}
+	if errors.Is(err, pgstore.ErrNotFound) && cmd.HasParent() {
+		for _, sibling := range cmd.Parent().Commands() {
+			if sibling.Name() == "list" {
+				return fmt.Errorf("%w\nsee %s", err, sibling.CommandPath())
+			}
+		}
+	}
+	return err
 }
 
 // checkKinds refuses an unknown kind of task, which would look like an all-clear.

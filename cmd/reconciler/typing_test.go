@@ -48,7 +48,7 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 		{create + "--version 2 --dry-run" + past, "nothing: a higher version replaces it"},
 		{create + "--version 2 --ends +120h --starts " + lastYear, "a year before the end"},
 		{create + "--version 2 --starts +8h --ends +9h", "is on sale and would stop at once"},
-		{create + "--version 2 --total 0" + soon, "the new version is sold out"},
+		{create + "--version 2 --total 0" + soon, "would not sell (sold out)"},
 		{create + "--version 20" + soon, "did you mean 2?"},
 		{create + "--version 0" + soon, "gateways sell only the highest, 1"},
 		{create + "--version 1 --total 11 --dry-run" + soon, "the next is 2"},
@@ -73,6 +73,11 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 		{"task approve --kind orphan_member --scope a:x:s:y:v:1:b:0 --reason x", "no scope is registered for activity x"},
 		{"rebalance --apply --activity x", "there is activity " + s.scope.ActivityID},
 		{"rebalance --plan --max-units 1,000", "--max-units: rebalance.max_units: want a whole number in plain digits: write 1000"},
+		{"scope craete $SKU", "did you mean create?"},
+		{"task show 99", "see reconciler task list"},
+		{"reconcile --activity x", "see reconciler scope list"},
+		{"show user ann --activity x", "no scope is registered for activity x"},
+		{create + "--version 2 --starts +2h --ends +1h", "counts from now"},
 		{"broker forget borker-a", `no broker "borker-a" was ever seen`},
 	} {
 		s.run(exitFailed, c[0], c[1])

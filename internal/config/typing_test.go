@@ -79,6 +79,7 @@ func TestMistakesNameCauseAndRemedy(t *testing.T) {
 		{"redis:\n  password：hunter2", "line 2: there is a full-width colon"},
 		{"redis:\n\u3000password: hunter2", "line 2: there is a full-width, non-breaking"},
 		{"redis: {password:hunter2}", "a colon has no space after it"},
+		{"```yaml\nmode: act\n```", "line 1: this is a Markdown fence"},
 		{"mode = act", "write name: value"},
 		{"redis:\n  password: “hunter2”", "line 2: the value is in curly quotes"},
 		{"redis:\n  password: !hunter2", "in 'quotes'"},

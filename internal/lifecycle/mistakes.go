@@ -46,7 +46,7 @@ func interruption(old Offer, created []Offer) string {
 	if old.Before != OnSale || slices.ContainsFunc(created, func(o Offer) bool { return o.After == OnSale }) {
 		return ""
 	}
-	return fmt.Sprintf("%s is on sale and would stop at once, while the new version is %s: correct the new one, create it after %s, or close the old one first",
+	return fmt.Sprintf("%s is on sale and would stop at once, and the new version would not sell (%s): correct the new one, create it after %s, or close the old one first",
 		old.VersionID, created[0].After.Words(), old.EndsAt.Format(time.RFC3339))
 }
 

@@ -58,7 +58,7 @@ func (s Spec) Validate() error {
 			s.Total, s.Buckets, MinPerBucket)
 	}
 	if !s.EndsAt.After(s.StartsAt) {
-		wrong("ends: %s is not after the start %s", s.EndsAt.Format(time.RFC3339), s.StartsAt.Format(time.RFC3339))
+		wrong("ends: %s is not after the start %s: check the zones; +1h counts from now, not from the start", s.EndsAt.Format(time.RFC3339), s.StartsAt.Format(time.RFC3339))
 	}
 	if s.Retention <= 0 {
 		wrong("retention: %s is not positive", s.Retention)

@@ -88,6 +88,7 @@ var slips = []struct {
 	pattern *regexp.Regexp
 	cause   string
 }{
+	{regexp.MustCompile("^ *```"), "this is a Markdown fence: remove the lines with ```"},
 	{regexp.MustCompile(`^[ -]*\t`), "the line is indented with a tab: use spaces"},
 	{regexp.MustCompile(`[\x{a0}\x{3000}\x{200b}\x{feff}]`), "there is a full-width, non-breaking or invisible space: use ordinary spaces"},
 	{regexp.MustCompile(`：`), `there is a full-width colon (：): write ":" and a space`},
