@@ -240,7 +240,7 @@ compensator:
   # Most reservations in one pass, over all scopes.
   pass_items: 50000
 
-# Carries out transfers of units between the buckets of a version.
+# Carries out transfers of units between the buckets of a version, and finishes supplies.
 transfer:
   # Pause between the starts of two passes. A pass looks at every transfer of
   # the versions that are within their retention.
@@ -334,7 +334,7 @@ purge:
   claims_after: 720h
   # How long decided tasks are kept. Open ones stay.
   tasks_after: 2160h
-  # How long transfers are kept after the retention of their version.
+  # How long transfers and supplies are kept after the retention of their version.
   transfers_after: 720h
   # Time since its last run after which a job is forgotten, such as one that
   # this version does not have any more. Paused ones stay.

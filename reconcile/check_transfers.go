@@ -96,7 +96,7 @@ func (k *skuReading) expected(v Version, b Bucket) int64 {
 	if books, journalled := k.books[v.Number]; journalled && books.Check() == nil {
 		return books.Expected(b.ID)
 	}
-	return b.Initial
+	return b.Initial + b.Supplied
 }
 
 // stuckTransfers finds transfers whose two markers have differed for too long. There is one finding for each
@@ -110,7 +110,7 @@ func stuckTransfers(k *skuReading) []contradiction {
 		stuck := map[reservation.Scope][]transfer.Pair{}
 		for _, p := range books.Unequal() {
 			if books.Idle(p) > k.stuckAfter {
-				scope := p.Transfer.DonorScope()
+				scope := p.Transfer.Scope()
 				stuck[scope] = append(stuck[scope], p)
 			}
 		}
@@ -131,7 +131,11 @@ func stuckIn(scope reservation.Scope, pairs []transfer.Pair) contradiction {
 	for _, p := range pairs {
 		t, out, in := p.Transfer, p.Out().Amount, p.In().Amount
 		causes = append(causes, fmt.Sprint(t.ID, "=", out, "/", in))
-		texts = append(texts, fmt.Sprintf("transfer %s to bucket %d: %s", t.ID, t.Receiver, transfer.Next(p).Why))
+		name := fmt.Sprintf("transfer %s to bucket %d", t.ID, t.Receiver)
+		if t.IsSupply() {
+			name = "supply " + t.ID
+		}
+		texts = append(texts, name+": "+p.Step().Why)
 		markers[t.ID] = map[string]any{"out": out, "in": in}
 		rows[t.ID] = map[string]any{"receiver": t.Receiver, "amount": t.Amount, "state": t.State}
 	}
@@ -157,11 +161,11 @@ func conflictingTransfers(k *skuReading) []contradiction {
 		case books.Difference() != 0 && waiting(books) > 0:
 			c.cause, c.lo, c.hi = transfer.CauseSum, books.Difference(), books.Difference()
 			c.message = fmt.Sprintf("%d transfers wait: the initial stocks of %d buckets are %d units and %d are in transit, but %d were allocated",
-				waiting(books), v.Count, books.Initial(), books.InTransit(), v.Allocated)
+				waiting(books), v.Count, books.Initial(), books.InTransit(), books.Version.Total())
 			c.redis = map[string]any{
 				"initial_of_all_buckets": books.Initial(), "in_transit": books.InTransit(), "unexpected_initial": unexpected(books),
 			}
-			c.pg = map[string]any{"allocated": v.Allocated, "waiting": waiting(books)}
+			c.pg = map[string]any{"allocated": books.Version.Total(), "waiting": waiting(books)}
 		default:
 			continue
 		}
@@ -194,7 +198,7 @@ func unexpected(books transfer.Books) map[string]any {
 
 func waiting(b transfer.Books) (n int) {
 	for _, p := range b.Pairs() {
-		if p.InTransit() != 0 || p.Transfer.Open() {
+		if p.Unfinished() {
 			n++
 		}
 	}

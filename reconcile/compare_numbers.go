@@ -127,6 +127,19 @@ func (k *skuReading) differing(v Version) *scopeReading {
 	return first
 }
 
+// total is the version's units, with all supplies. The books are newer than the registry,
+// and fit the markers.
+func (k *skuReading) total(v Version) int64 {
+	if books, journalled := k.books[v.Number]; journalled {
+		return books.Version.Total()
+	}
+	total := v.Allocated
+	for _, b := range v.Buckets {
+		total += b.Supplied
+	}
+	return total
+}
+
 func allocation(k *skuReading, v Version) (contradiction, bool) {
 	at := k.differing(v)
 	if at == nil || k.unread[v.Number] {
@@ -145,16 +158,17 @@ func allocation(k *skuReading, v Version) (contradiction, bool) {
 	if err != nil {
 		return contradiction{}, false
 	}
-	difference := sum + inTransit - v.Allocated
+	total := k.total(v)
+	difference := sum + inTransit - total
 	if difference == 0 {
 		return contradiction{}, false
 	}
 	return contradiction{
 		check: CheckAllocationMismatch, scope: at.scope, cause: "sum", lo: difference, hi: difference,
 		message: fmt.Sprintf("the initial stocks of %d buckets are %d units and %d are in transit, but %d were allocated to version %d",
-			v.Count, sum, inTransit, v.Allocated, v.Number),
+			v.Count, sum, inTransit, total, v.Number),
 		redis: map[string]any{"initial_of_all_buckets": sum, "in_transit": inTransit, "initial": at.stock.Initial},
-		pg:    map[string]any{"allocated": v.Allocated, "buckets": v.Count, "initial": k.expected(v, at.bucket)},
+		pg:    map[string]any{"allocated": total, "buckets": v.Count, "initial": k.expected(v, at.bucket)},
 	}, true
 }
 
@@ -232,13 +246,14 @@ func oversoldVersions(k *skuReading) []contradiction {
 				at = s
 			}
 		}
-		if counted != v.Count || active <= v.Allocated {
+		total := k.total(v)
+		if counted != v.Count || active <= total {
 			continue
 		}
 		out = append(out, contradiction{
-			check: CheckOversold, scope: at.scope, cause: "active", lo: active - v.Allocated, hi: active - v.Allocated,
-			message: fmt.Sprintf("%d active orders of version %d, which has %d units", active, v.Number, v.Allocated),
-			pg:      map[string]any{"active": active, "allocated": v.Allocated},
+			check: CheckOversold, scope: at.scope, cause: "active", lo: active - total, hi: active - total,
+			message: fmt.Sprintf("%d active orders of version %d, which has %d units", active, v.Number, total),
+			pg:      map[string]any{"active": active, "allocated": total},
 		})
 	}
 	return out

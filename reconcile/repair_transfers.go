@@ -36,7 +36,7 @@ func (p *repairer) markers(ctx context.Context, donor reservation.Scope) map[str
 	markers := map[string]any{}
 	for _, b := range p.books.Books(ctx, versions) {
 		for _, pair := range b.Pairs() {
-			if pair.Transfer.DonorScope() == donor {
+			if pair.Transfer.Scope() == donor {
 				markers[pair.Transfer.ID] = map[string]any{"out": pair.Out().Amount, "in": pair.In().Amount}
 			}
 		}

@@ -71,6 +71,7 @@ type ScopeReport struct {
 	Redis     *RedisCount  `json:"redis"`
 	Postgres  *OrdersCount `json:"postgres"`
 	Deviation *int64       `json:"deviation"`
+	Supplied  int64        `json:"supplied,omitempty"` // units added minus units withdrawn
 }
 
 // RedisCount is what Redis says of a scope. A number that is missing is null.

@@ -50,7 +50,7 @@ func (r *run) addUnread() {
 
 // row is the scope's row; its verdict follows from the whole report.
 func (s *scopeReading) row(movedBetween bool) ScopeReport {
-	row := ScopeReport{Scope: jsonScope(s.scope), InMotion: movedBetween || s.moved}
+	row := ScopeReport{Scope: jsonScope(s.scope), InMotion: movedBetween || s.moved, Supplied: s.bucket.Supplied}
 	if s.stock != nil {
 		row.Redis = &RedisCount{
 			Initial: present(s.stock.Initial), Available: present(s.stock.Available), Reserved: present(s.stock.Reserved),

@@ -45,6 +45,7 @@ type Bucket struct {
 	RetentionMS int64  // when its retention ends
 	State       string // ScopePrepared, ScopeActive, ScopePaused or ScopeClosed
 	Held        bool   // a person holds it, so no worker changes it
+	Supplied    int64  // units added minus units withdrawn
 }
 
 // The states of a scope, in Redis and in the registry.

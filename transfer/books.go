@@ -57,9 +57,9 @@ func (b Books) giveUp(bucket int64) {
 		switch {
 		case t.Open():
 		case t.Donor == bucket:
-			r.Markers[t.ID] = Marker{Leg: LegOut, Amount: b.Buckets[t.Receiver].Markers[t.ID].Amount}
+			r.Markers[t.ID] = Marker{Leg: LegOut, Amount: b.side(t, t.Receiver).Markers[t.ID].Amount}
 		case t.Receiver == bucket:
-			r.Markers[t.ID] = Marker{Leg: LegIn, Amount: b.Buckets[t.Donor].Markers[t.ID].Amount}
+			r.Markers[t.ID] = Marker{Leg: LegIn, Amount: b.side(t, t.Donor).Markers[t.ID].Amount}
 		}
 	}
 	b.Buckets[bucket] = r
@@ -183,7 +183,7 @@ func (b Books) Pairs() []Pair {
 	}
 	pairs := make([]Pair, len(b.Version.Transfers))
 	for i, t := range b.Version.Transfers {
-		pairs[i] = Pair{t, b.Buckets[t.Donor], b.Buckets[t.Receiver], held[t.Donor] || held[t.Receiver]}
+		pairs[i] = Pair{t, b.side(t, t.Donor), b.side(t, t.Receiver), held[t.Donor] || held[t.Receiver]}
 	}
 	return pairs
 }
@@ -206,9 +206,9 @@ func (b Books) Initial() int64 {
 	return sum
 }
 
-// Difference is Σ initial + in transit − allocated: zero while nobody but the
+// Difference is Σ initial + in transit − the version's total: zero while nobody but the
 // two scripts changed the buckets' initial stocks.
-func (b Books) Difference() int64 { return b.Initial() + b.InTransit() - b.Version.Allocated }
+func (b Books) Difference() int64 { return b.Initial() + b.InTransit() - b.Version.Total() }
 
 // Expected is the initial stock that a bucket should have: what was registered,
 // and what transfers brought and took by its own markers.
@@ -248,7 +248,7 @@ func (b Books) Unequal() []Pair {
 
 // settled reports whether every pair is equal and none is still to be begun.
 func (b Books) settled() bool {
-	return !slices.ContainsFunc(b.Pairs(), func(p Pair) bool { return p.InTransit() != 0 || p.Transfer.Open() })
+	return !slices.ContainsFunc(b.Pairs(), Pair.Unfinished)
 }
 
 // first is the scope under which tasks about the whole version are filed.

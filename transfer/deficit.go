@@ -120,7 +120,7 @@ const deficitByHand = ReasonDeficit + ": "
 
 // fillsDeficit reports whether the units are for orders that exist, and not for sale.
 func (t Transfer) fillsDeficit() bool {
-	return t.Reason == ReasonDeficit || strings.HasPrefix(t.Reason, deficitByHand)
+	return !t.IsSupply() && (t.Reason == ReasonDeficit || strings.HasPrefix(t.Reason, deficitByHand))
 }
 
 // receiverLacks reports whether the receiver's orders need all the units of a request,

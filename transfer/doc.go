@@ -22,9 +22,15 @@
 //	out > in:  IN raise to out                               ▲
 //	in > out:  OUT partial towards in, then IN lower to out ─┘
 //
+// # Supplies
+//
+// A supply adds stock to a version or withdraws some. It is a transfer whose other side is the
+// [Shop], and its journal row serves as that side's marker. Units always leave one side before
+// they reach the other, so Redis never offers more than the shop has. See docs/supplies.md.
+//
 // # The sum
 //
-// Σ initial + Σ (out − in) = allocated. This holds whenever each bucket is read, as long as its
+// Σ initial + Σ (out − in) = total. This holds whenever each bucket is read, as long as its
 // stock and markers are read together. If it does not, something else changed the stock. Then
 // nothing is moved, and the task transfer_conflict asks a person.
 //

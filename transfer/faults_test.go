@@ -183,13 +183,17 @@ func (l *lagging) MoveUnits(ctx context.Context, moves []transfer.Move) []transf
 	return outcomes
 }
 
+// maxRows keeps a history's journal short, so that many faults meet in one row.
+const maxRows = 6
+
 // history is one random run.
 type history struct {
 	*world
-	rng     *rand.Rand
-	pending []transfer.Move // legs of stale instances
-	images  []image         // what replicas have
-	log     []string
+	rng      *rand.Rand
+	pending  []transfer.Move // legs of stale instances
+	bookings []func()        // of stale instances
+	images   []image         // what replicas have
+	log      []string
 }
 
 func (h *history) bucket() int64 { return h.rng.Int64N(h.version.Count) }
@@ -198,15 +202,17 @@ func (h *history) bucket() int64 { return h.rng.Int64N(h.version.Count) }
 func (h *history) step() {
 	b := h.bucket()
 	what := ""
-	switch n := h.rng.IntN(12); n {
+	switch n := h.rng.IntN(16); n {
+	case 12, 13, 14, 15:
+		what = h.shopStep(b)
 	case 0, 1:
 		to := h.bucket()
-		if to != b && len(h.version.Transfers) < 4 {
+		if to != b && len(h.version.Transfers) < maxRows {
 			t := h.plan(b, to, 1+h.rng.Int64N(3))
 			what = fmt.Sprintf("plan %d from %d to %d", t.Amount, b, to)
 		}
 	case 2, 3, 4:
-		worker := &transfer.Worker{Journal: h, Stocks: &lagging{h.world, h.rng, &h.pending}, Drift: h, Tasks: h}
+		worker := &transfer.Worker{Journal: laggingJournal{h}, Stocks: &lagging{h.world, h.rng, &h.pending}, Drift: h, Tasks: h}
 		_, _ = worker.Pass(h.Context())
 		what = "pass"
 	case 5, 6:
@@ -224,7 +230,7 @@ func (h *history) step() {
 			what = fmt.Sprint("reserve in ", b)
 		}
 	case 8:
-		if r := h.stock(b); r.Reserved > h.orders[b] && h.sold() < h.version.Allocated {
+		if r := h.stock(b); r.Reserved > h.orders[b] && h.sold() < h.total {
 			h.orders[b]++
 			what = fmt.Sprint("order in ", b)
 		}
@@ -261,6 +267,9 @@ func play(t *testing.T, store *redisstore.Store, h *history, steps int) {
 	// Whoever was suspended wakes up before the end, in any order.
 	h.rng.Shuffle(len(h.pending), func(i, j int) { h.pending[i], h.pending[j] = h.pending[j], h.pending[i] })
 	store.MoveUnits(t.Context(), h.pending)
+	for _, book := range h.bookings {
+		book()
+	}
 	h.drain()
 	h.atRest(fmt.Sprintf("history %q", h.log))
 	for _, b := range h.version.Buckets {
@@ -268,19 +277,19 @@ func play(t *testing.T, store *redisstore.Store, h *history, steps int) {
 			t.Fatalf("bucket %d: %d reserved for %d orders; history %q", b.ID, r.Reserved, h.orders[b.ID], h.log)
 		}
 	}
-	if h.sold() > h.version.Allocated {
-		t.Fatalf("%d orders of %d units", h.sold(), h.version.Allocated)
+	if h.sold() > h.total {
+		t.Fatalf("%d orders of %d units", h.sold(), h.total)
 	}
 }
 
 // random plays many seeds: interleavings of planning, driving, stale legs,
-// lost answers, sales and failovers of either slot to any earlier write.
+// lost answers, sales, cancellations, supplies and failovers of either slot to any earlier write.
 func random(t *testing.T, seeds uint64, steps int) {
 	t.Helper()
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())
 	for seed := range seeds {
 		rng := rand.New(rand.NewPCG(seed, 5))
-		units := make([]int64, 2+rng.IntN(2))
+		units := make([]int64, 1+rng.IntN(3))
 		for i := range units {
 			units[i] = rng.Int64N(5)
 		}

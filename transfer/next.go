@@ -38,6 +38,9 @@ func (p Pair) In() Marker { return p.Receiver.Markers[p.Transfer.ID] }
 // buckets.
 func (p Pair) InTransit() int64 { return p.Out().Amount - p.In().Amount }
 
+// Unfinished reports whether the markers differ or the row is open.
+func (p Pair) Unfinished() bool { return p.InTransit() != 0 || p.Transfer.Open() }
+
 // Step is a decision, and why.
 type Step struct {
 	Verb   Verb
@@ -54,7 +57,7 @@ func (s Step) Move(t Transfer) (Move, bool) {
 	case TopUp:
 		return Move{t.DonorScope(), t.ID, LegOut, s.Target, true}, true
 	case Raise:
-		return Move{t.ReceiverScope(), t.ID, LegIn, s.Target, false}, true
+		return Move{t.ReceiverScope(), t.ID, LegIn, s.Target, false}, t.Receiver != Shop
 	case Lower:
 		return Move{t.ReceiverScope(), t.ID, LegIn, s.Target, true}, true
 	default:

@@ -152,7 +152,7 @@ func (r Request) check(b Books, fillsDeficit bool) error {
 	}
 	if b.Difference() != 0 {
 		return r.refuse("%v: %d units, %+d in transit, %d allocated; run `reconciler reconcile` first",
-			errSum, b.Initial(), b.InTransit(), b.Version.Allocated)
+			errSum, b.Initial(), b.InTransit(), b.Version.Total())
 	}
 	return nil
 }

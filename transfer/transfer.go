@@ -30,14 +30,19 @@ func KeyOf(s reservation.Scope) Key { return s.VersionID() }
 type Transfer struct {
 	ID        string
 	Key       Key
-	Donor     int64 // bucket
-	Receiver  int64 // bucket
+	Donor     int64 // a bucket, or [Shop]
+	Receiver  int64 // a bucket, or [Shop]
 	Amount    int64 // units; fewer may end up moved after a failover
 	State     State
 	Reason    string
 	CreatedBy string
 	CreatedAt time.Time
 	UpdatedAt time.Time
+
+	// Only a supply has these.
+	Booked    int64  // units that PostgreSQL has accounted for
+	RequestID string // shared by the rows of one request
+	RefundOf  string // the withdrawal whose units this row puts back
 }
 
 // DonorScope is the bucket that gives.
@@ -57,7 +62,7 @@ func NewID() string {
 // Version is an activity version as registry and journal have it.
 type Version struct {
 	Key       Key
-	Allocated int64 // units over all buckets
+	Allocated int64 // units over all buckets, before any supply: see [Version.Total]
 	Count     int64 // buckets that it has; some may not be registered
 	StartsAt  time.Time
 	EndsAt    time.Time
@@ -65,7 +70,7 @@ type Version struct {
 	RetentionUntil time.Time
 	ReadAt         time.Time  // when it was read, by the journal's clock
 	Buckets        []Bucket   // by number
-	Transfers      []Transfer // all of them, the oldest first
+	Transfers      []Transfer // all of them and all supplies, the oldest first
 }
 
 // Bucket is a registered bucket.
@@ -77,7 +82,7 @@ type Filter struct {
 	ActivityID string
 	SKUID      string
 	Version    *int64
-	Journalled bool // only versions that have transfers
+	Journalled bool // only versions that have transfers or supplies
 	Several    bool // only versions of several buckets
 }
 

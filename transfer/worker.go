@@ -16,6 +16,7 @@ const (
 	DoneRaised       = "raised"          // receivers that got units
 	DoneToppedUp     = "topped_up"       // donors' legs that were made up for
 	DoneLowered      = "lowered"         // receivers that gave units back
+	DoneBooked       = "booked"          // withdrawals that PostgreSQL accounted for
 	DoneFinished     = "finished"        // pairs noted as equal
 	DoneCancelled    = "cancelled"       // rows that were cancelled
 	DoneStranded     = "stranded"        // transfers that ended with the task transfer_stranded
@@ -86,6 +87,7 @@ type round struct {
 
 	pairs    []Pair
 	steps    []Step
+	unbooked []Pair
 	stranded []Transfer
 	changes  []Change
 }
@@ -105,6 +107,7 @@ func (r *round) run(ctx context.Context, f Filter) error {
 		return nil
 	}
 	r.move(ctx)
+	r.book(ctx)
 	return r.note(ctx)
 }
 
@@ -114,7 +117,7 @@ var errSum = errors.New("the initial stocks and what is in transit are not what 
 func (r *round) judge(b Books) {
 	err := b.Check()
 	if err == nil && b.Difference() != 0 {
-		err = fmt.Errorf("%w: %d units, %+d in transit, %d allocated", errSum, b.Initial(), b.InTransit(), b.Version.Allocated)
+		err = fmt.Errorf("%w: %d units, %+d in transit, %d allocated", errSum, b.Initial(), b.InTransit(), b.Version.Total())
 	}
 	switch {
 	case b.Over():
@@ -131,7 +134,7 @@ func (r *round) judge(b Books) {
 		r.tally.Unread(b.Version.first(), fmt.Errorf("transfers of %s: %w", b.Version.first(), err), b.answered())
 	default:
 		for _, p := range b.Pairs() {
-			r.decide(p, Next(p))
+			r.decide(p, p.Step())
 		}
 	}
 }
@@ -145,7 +148,7 @@ func (b Books) answered() bool {
 func (r *round) conflict(b Books, cause string, err error) {
 	var waiting []string
 	for _, p := range b.Pairs() {
-		if p.InTransit() != 0 || p.Transfer.Open() || cause == CauseMarker {
+		if p.Unfinished() || cause == CauseMarker {
 			waiting = append(waiting, p.Transfer.ID)
 		}
 	}
@@ -181,6 +184,9 @@ func (r *round) decide(p Pair, s Step) {
 	if s.Verb == Strand {
 		r.stranded = append(r.stranded, p.Transfer)
 	}
+	if s.Verb == Raise && p.Transfer.Receiver == Shop {
+		r.unbooked = append(r.unbooked, p)
+	}
 	if _, moves := s.Move(p.Transfer); moves {
 		r.pairs, r.steps = append(r.pairs, p), append(r.steps, s)
 	}
@@ -194,7 +200,7 @@ func (r *round) reportStranded(ctx context.Context) {
 	}
 	told := pass.NewTally()
 	for _, t := range r.stranded {
-		told.Task(t.DonorScope(), TaskStranded, "given_up", t.ID)
+		told.Task(t.Scope(), TaskStranded, "given_up", t.ID)
 	}
 	if err := r.worker.Tasks.ReportTasks(ctx, told.Tasks()); err != nil {
 		r.tally.Failed(fmt.Errorf("report %d stranded transfers: %w", len(r.stranded), err))

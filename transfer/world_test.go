@@ -30,6 +30,7 @@ type world struct {
 	client redis.UniversalClient
 	key    transfer.Key
 	orders map[int64]int64 // of each bucket, in PostgreSQL
+	total  int64           // the shop's, in PostgreSQL
 	tasks  []reservation.TaskReport
 
 	mu      sync.Mutex
@@ -51,6 +52,7 @@ func newWorld(tb testing.TB, store *redisstore.Store, client redis.UniversalClie
 	w.version = transfer.Version{Key: w.key, Count: int64(len(units)), StartsAt: now.Add(-time.Minute), EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(time.Hour)}
 	for i, n := range units {
 		w.version.Allocated += n
+		w.total += n
 		w.version.Buckets = append(w.version.Buckets, transfer.Bucket{ID: int64(i), Initial: n, State: "ACTIVE"})
 	}
 	saletest.Provision(tb, store.Writer(), w.key.Scope(0), units...)
@@ -227,7 +229,7 @@ func (w *world) whole(what string) {
 	w.Helper()
 	b := w.books()
 	if d := b.Difference(); d != 0 {
-		w.Fatalf("%s: Σ initial %d + in transit %d is %+d against %d allocated", what, b.Initial(), b.InTransit(), d, b.Version.Allocated)
+		w.Fatalf("%s: Σ initial %d + in transit %d is %+d against %d allocated", what, b.Initial(), b.InTransit(), d, w.total)
 	}
 	for id, r := range b.Buckets {
 		if r.Initial != r.Available+r.Reserved || r.Initial != b.Expected(id) {
@@ -240,8 +242,8 @@ func (w *world) whole(what string) {
 func (w *world) atRest(what string) {
 	w.Helper()
 	w.whole(what)
-	if b := w.books(); b.Initial() != b.Version.Allocated || len(b.Unequal()) > 0 {
-		w.Fatalf("%s: Σ initial %d of %d allocated, unequal %+v", what, b.Initial(), b.Version.Allocated, b.Unequal())
+	if b := w.books(); b.Initial() != w.total || len(b.Unequal()) > 0 {
+		w.Fatalf("%s: Σ initial %d of %d allocated, unequal %+v", what, b.Initial(), w.total, b.Unequal())
 	}
 }
 
@@ -309,7 +311,7 @@ func (w *world) drain() {
 	w.Helper()
 	for _, b := range w.version.Buckets {
 		for reserved := w.stock(b.ID).Reserved; reserved > w.orders[b.ID]; {
-			if w.sold() < w.version.Allocated {
+			if w.sold() < w.total {
 				w.orders[b.ID]++
 			} else {
 				w.trade(b.ID, -1)

@@ -164,7 +164,7 @@ func showScopes(ctx context.Context, m *lifecycle.Manager, out *result, filters 
 		Schema int              `json:"schema"`
 		Scopes []view.LiveScope `json:"scopes"`
 	}{1, view.NonNil(live)}, func() error {
-		return out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "INITIAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows)
+		return errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "INITIAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows), printSupplySums(out, registered))
 	})
 	if err == nil && incomplete {
 		return &verdict{exitIncomplete, errors.New("not every scope could be read")}

@@ -184,7 +184,7 @@ func newTransferList(a *app) *cobra.Command {
 		Use:   "list",
 		Short: "List the transfers in the journal, the newest first",
 		Long: `Lists the journal. A row says what was seen last; transfer show reads what the buckets
-say now.`,
+say now. Supplies appear as transfers from or to the shop, which is bucket -1 in JSON.`,
 		Example: "  reconciler transfer list --open\n  reconciler transfer list --activity 10001 --limit 20 --output json",
 		Args:    args(),
 	}
@@ -220,7 +220,7 @@ func printTransfers(out *result, transfers []transfer.Transfer) error {
 	for _, t := range transfers {
 		views = append(views, view.OfTransfer(t))
 		rows = append(rows, table.Row{
-			t.ID, t.Key.ActivityID, t.Key.SKUID, t.Key.Version, t.Donor, t.Receiver, t.Amount, t.State, stamp(t.CreatedAt), t.CreatedBy, orDash(t.Reason),
+			t.ID, t.Key.ActivityID, t.Key.SKUID, t.Key.Version, bucketOrShop(t.Donor), bucketOrShop(t.Receiver), t.Amount, t.State, stamp(t.CreatedAt), t.CreatedBy, orDash(t.Reason),
 		})
 	}
 	return out.print(struct {
@@ -303,7 +303,7 @@ func printTransfer(out *result, v view.LiveTransfer) error {
 		rows := []table.Row{
 			{"TRANSFER", v.TransferID},
 			{"VERSION", fmt.Sprintf("a:%s:s:%s:v:%d", v.ActivityID, v.SKUID, v.ActivityVersion)},
-			{"UNITS", fmt.Sprintf("%d from bucket %d to bucket %d", v.Amount, v.DonorBucket, v.ReceiverBucket)},
+			{"UNITS", fmt.Sprintf("%d from %s to %s", v.Amount, sideName(v.DonorBucket), sideName(v.ReceiverBucket))},
 			{"JOURNAL", v.State + " since " + stamp(v.UpdatedAt)},
 			{"CREATED", stamp(v.CreatedAt) + " by " + v.CreatedBy},
 			{"REASON", orDash(v.Reason)},
@@ -315,9 +315,26 @@ func printTransfer(out *result, v view.LiveTransfer) error {
 	})
 }
 
+func bucketOrShop(side int64) any {
+	if side == transfer.Shop {
+		return "shop"
+	}
+	return side
+}
+
+func sideName(side int64) string {
+	if side == transfer.Shop {
+		return "the shop"
+	}
+	return fmt.Sprint("bucket ", side)
+}
+
 func sideText(s *view.TransferSide) string {
 	if s == nil {
 		return "not read"
+	}
+	if s.State == view.StateShop {
+		return fmt.Sprintf("%d, booked in PostgreSQL", s.Moved)
 	}
 	when := ""
 	if s.MovedAt != nil {

@@ -273,7 +273,7 @@ func fits(books transfer.Books, scope reservation.Scope, initial int64) error {
 	own.Initial = initial
 	books.Buckets[scope.Bucket] = own
 	if over := books.Difference(); over > 0 {
-		return notNow(texts.Say("recount.too_many", "n", initial, "sum", books.Version.Allocated+over, "allocated", books.Version.Allocated))
+		return notNow(texts.Say("recount.too_many", "n", initial, "sum", books.Version.Total()+over, "allocated", books.Version.Total()))
 	}
 	return nil
 }

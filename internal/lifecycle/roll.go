@@ -100,7 +100,7 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 			},
 		}
 	}
-	if err := m.Registry.BeginRoll(ctx, steps); err != nil {
+	if err := m.noteSuccessors(ctx, r, old, steps, actor); err != nil {
 		return nil, err
 	}
 	rolled, err := m.moveStock(ctx, r, old, steps, actor, reason)
@@ -111,6 +111,16 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 		return nil, err
 	}
 	return m.begin(ctx, r, old, rolled, actor)
+}
+
+// noteSuccessors ends the supplies of the old versions, and keeps new ones from beginning.
+func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, steps []pgstore.RollStep, actor string) error {
+	for _, v := range old {
+		if err := m.endSupplies(ctx, r, v, actor); err != nil {
+			return fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
+		}
+	}
+	return m.Registry.BeginRoll(ctx, steps)
 }
 
 // after names the version that follows v.
@@ -369,7 +379,11 @@ func (m *Manager) moveStock(ctx context.Context, r Roll, old []ending, steps []p
 			r.notef("SKU %s: version %d was given %d units, and version %d shows only %d as left by now. Give the new row of your stock table no more than the old one had left",
 				step.SKUID, step.To, left, step.Version, now)
 		}
-		rolled[i] = pgstore.Rolled{Sold: old[i].last.Total - left, Left: left}
+		stock, err := m.Registry.ShopStock(ctx, step.VersionID)
+		if err != nil {
+			return nil, err
+		}
+		rolled[i] = pgstore.Rolled{Sold: stock.Registered - left, Left: left}
 	}
 	return rolled, nil
 }

@@ -201,6 +201,9 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 // proveVersion proves the whole version, or each bucket that is not lost. The units of lost
 // buckets are unknown and stay behind.
 func (c closing) proveVersion(ctx context.Context, v ending, present numbers) error {
+	if err := c.proveSupplies(ctx, v, present); err != nil {
+		return err
+	}
 	scopes := slices.DeleteFunc(pgstore.ScopesOf(v.buckets), func(s reservation.Scope) bool {
 		_, there := present[s]
 		return !there

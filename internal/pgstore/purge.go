@@ -13,7 +13,7 @@ import (
 type PurgeKind string
 
 // The kinds, and the age that counts: of a claim since it was made, of a task
-// since it was decided, of a report since its run began, of a transfer since
+// since it was decided, of a report since its run began, of a transfer or supply since
 // its version's retention ended, of a job since its last run, of a sample since
 // it was taken.
 const (
@@ -21,6 +21,7 @@ const (
 	PurgeTasks     PurgeKind = "tasks"
 	PurgeReports   PurgeKind = "reports"
 	PurgeTransfers PurgeKind = "transfers"
+	PurgeSupplies  PurgeKind = "supplies"
 	PurgeJobs      PurgeKind = "jobs"
 	PurgeSamples   PurgeKind = "samples"
 )
@@ -53,6 +54,12 @@ type purgeRule struct {
 
 var errUnknownKind = errors.New("no such kind")
 
+// pastRetention keeps the journal as long as its markers are in Redis, where a failover may undo them.
+const pastRetention = `
+	NOT EXISTS (SELECT FROM seckill.scope AS s
+		WHERE (s.activity_id, s.sku_id, s.activity_version) = (t.activity_id, t.sku_id, t.activity_version)
+		  AND s.retention_until >= clock_timestamp() - $1::interval)`
+
 var purgeRules = map[PurgeKind]purgeRule{
 	// Their proposals go with them.
 	PurgeTasks: {"seckill.manual_task", "id", "decided_at", `
@@ -66,14 +73,9 @@ var purgeRules = map[PurgeKind]purgeRule{
 			ELSE EXISTS (SELECT FROM seckill.reconcile_run AS n
 			             WHERE n.verdict IS NOT NULL AND n.mode = t.mode AND n.selection = t.selection
 			               AND (n.started_at, n.run_id) > (t.started_at, t.run_id)) END`, 100},
-	// Until the version's retention has passed its markers in Redis are there,
-	// and a failover may open a pair again. Afterwards no state of a
-	// row means anything any more.
-	PurgeTransfers: {"seckill.bucket_transfer", "transfer_id", "updated_at", `
-		NOT EXISTS (SELECT FROM seckill.scope AS s
-			WHERE (s.activity_id, s.sku_id, s.activity_version) = (t.activity_id, t.sku_id, t.activity_version)
-			  AND s.retention_until >= clock_timestamp() - $1::interval)`, 1},
-	PurgeSamples: {"seckill.version_sample", "id", "at", `t.at < clock_timestamp() - $1::interval`, 1},
+	PurgeTransfers: {"seckill.bucket_transfer", "transfer_id", "updated_at", pastRetention, 1},
+	PurgeSupplies:  {"seckill.stock_supply", "supply_id", "updated_at", pastRetention, 1},
+	PurgeSamples:   {"seckill.version_sample", "id", "at", `t.at < clock_timestamp() - $1::interval`, 1},
 	PurgeJobs: {"seckill.job", "name", "last_finished_at", `
 		NOT t.paused AND t.run_requested_at IS NULL AND t.last_finished_at < clock_timestamp() - $1::interval`, 1},
 }
@@ -127,7 +129,7 @@ func (s *Store) PurgePage(ctx context.Context, kind PurgeKind, keep time.Duratio
 		return 0, "", failed(action, errUnknownKind)
 	}
 	write := s.write
-	if kind == PurgeTransfers {
+	if kind == PurgeTransfers || kind == PurgeSupplies {
 		write = s.change
 	}
 	batch = max(batch/rule.share, 1)

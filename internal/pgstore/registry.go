@@ -16,13 +16,15 @@ import (
 type RegisteredScope struct {
 	Scope          reservation.Scope
 	Initial        int64
+	Added          int64 // by supplies
+	Withdrawn      int64
 	State          string
 	StartsAt       time.Time
 	EndsAt         time.Time
 	RetentionUntil time.Time
 	ConfirmedAt    time.Time // zero: never seen in Redis
 	Hold           *Hold     // nil: workers may change it
-	Total          int64     // of the whole version
+	Total          int64     // of the whole version, before any supply
 	Buckets        int64     // of the whole version
 	Successor      int64     // the version that a roll has begun after it; 0: none
 	Moved          bool      // the successor has the units that were left
@@ -78,7 +80,7 @@ func registerVersion(ctx context.Context, tx pgx.Tx, v reservation.Version, buck
 	created := tag.RowsAffected() == 1
 	var same bool
 	err = tx.QueryRow(ctx, `
-			SELECT total = $4 AND buckets = $5 FROM seckill.scope_allocation
+			SELECT coalesce(allocated, total) = $4 AND buckets = $5 FROM seckill.scope_allocation
 			WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`,
 		v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets).Scan(&same)
 	if err != nil {
@@ -141,7 +143,8 @@ type ScopeFilter struct {
 
 const scopeColumns = `s.activity_id, s.sku_id, s.activity_version, s.bucket_id, s.initial, s.state,
 	s.starts_at, s.ends_at, s.retention_until, s.confirmed_at, s.held_by, s.held_reason, s.held_at,
-	a.total, a.buckets, coalesce(a.successor, 0), a.moved_at IS NOT NULL, a.current_since, s.created_at, s.updated_at`
+	coalesce(a.allocated, a.total), a.buckets, coalesce(a.successor, 0), a.moved_at IS NOT NULL, a.current_since, s.created_at, s.updated_at,
+	s.added, s.withdrawn`
 
 // Scopes lists the registered scopes in the order of their names.
 func (s *Store) Scopes(ctx context.Context, f ScopeFilter) ([]RegisteredScope, error) {
@@ -183,7 +186,7 @@ func scanScope(row pgx.CollectableRow) (RegisteredScope, error) {
 	var heldBy, heldReason *string
 	err := row.Scan(&r.Scope.ActivityID, &r.Scope.SKUID, &r.Scope.Version, &r.Scope.Bucket, &r.Initial, &r.State,
 		&r.StartsAt, &r.EndsAt, &r.RetentionUntil, &confirmedAt, &heldBy, &heldReason, &heldAt,
-		&r.Total, &r.Buckets, &r.Successor, &r.Moved, &currentSince, &r.CreatedAt, &r.UpdatedAt)
+		&r.Total, &r.Buckets, &r.Successor, &r.Moved, &currentSince, &r.CreatedAt, &r.UpdatedAt, &r.Added, &r.Withdrawn)
 	r.StartsAt, r.EndsAt, r.RetentionUntil = r.StartsAt.UTC(), r.EndsAt.UTC(), r.RetentionUntil.UTC()
 	r.CreatedAt, r.UpdatedAt, r.ConfirmedAt, r.CurrentSince = r.CreatedAt.UTC(), r.UpdatedAt.UTC(), moment(confirmedAt), moment(currentSince)
 	if heldAt != nil {
@@ -331,14 +334,14 @@ func (s *Store) LiveScopes(ctx context.Context) ([]reservation.Scope, error) {
 
 // bucketColumns are the fields of a [reservation.Bucket]. $3 is [reconcile.RetentionMargin].
 const bucketColumns = `s.bucket_id, s.initial, s.confirmed_at IS NOT NULL, s.retention_until <= clock_timestamp() + $3,
-	(extract(epoch FROM s.retention_until) * 1000)::bigint, s.state, s.held_at IS NOT NULL`
+	(extract(epoch FROM s.retention_until) * 1000)::bigint, s.state, s.held_at IS NOT NULL, s.added - s.withdrawn`
 
 // SKUs lists the registered SKUs for reconciliation, with every version and
 // bucket of each; ” selects all.
 func (s *Store) SKUs(ctx context.Context, activityID, skuID string) ([]reconcile.SKU, error) {
 	const action = "read the scope registry"
 	rows, err := s.pool.Query(ctx, `
-		SELECT a.activity_id, a.sku_id, a.activity_version, a.total, a.buckets, s.starts_at, `+bucketColumns+`,
+		SELECT a.activity_id, a.sku_id, a.activity_version, coalesce(a.allocated, a.total), a.buckets, s.starts_at, `+bucketColumns+`,
 		       (SELECT max(activity_version) FROM seckill.scope_allocation WHERE activity_id = a.activity_id)
 		FROM seckill.scope_allocation AS a JOIN seckill.scope AS s USING (activity_id, sku_id, activity_version)
 		WHERE ($1 = '' OR a.activity_id = $1) AND ($2 = '' OR a.sku_id = $2)
@@ -353,7 +356,7 @@ func (s *Store) SKUs(ctx context.Context, activityID, skuID string) ([]reconcile
 	var v reconcile.Version
 	var b reconcile.Bucket
 	_, err = pgx.ForEachRow(rows, []any{
-		&activity, &sku, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &newest,
+		&activity, &sku, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied, &newest,
 	}, func() error {
 		if n := len(skus); n == 0 || skus[n-1].ActivityID != activity || skus[n-1].SKUID != sku {
 			skus = append(skus, reconcile.SKU{ActivityID: activity, SKUID: sku, Newest: newest})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -24,14 +25,23 @@ type Rolled struct {
 	Left int64 // units of the new version
 }
 
-// ErrRolling means that somebody else rolls the activity now.
-var ErrRolling = errors.New("the activity is being rolled by somebody else")
+// ErrRolling means that a roll or a supply of the activity is under way.
+var ErrRolling = errors.New("the activity is being rolled by somebody else, or its stock is being changed: try again when that is over")
 
 // LockRoll admits one roll of an activity at a time. The lock also ends with its connection.
 func (s *Store) LockRoll(ctx context.Context, activityID string) (unlock func(), err error) {
+	return s.lockActivity(ctx, activityID, "scope roll", 0)
+}
+
+// LockSupply takes the same lock. It waits a moment, because another supply is soon over.
+func (s *Store) LockSupply(ctx context.Context, activityID string) (unlock func(), err error) {
+	return s.lockActivity(ctx, activityID, "scope supply", 2*time.Second)
+}
+
+func (s *Store) lockActivity(ctx context.Context, activityID, holder string, wait time.Duration) (unlock func(), err error) {
 	config := s.pool.Config()
 	locks, err := LockRuns(ctx, RunLockOptions{
-		URL: config.ConnString(), Names: []string{"roll:" + activityID}, Holder: "scope roll", ConnectTimeout: config.ConnConfig.ConnectTimeout,
+		URL: config.ConnString(), Names: []string{"roll:" + activityID}, Holder: holder, Wait: wait, ConnectTimeout: config.ConnConfig.ConnectTimeout,
 	})
 	if _, locked := errors.AsType[*RunLockedError](err); locked {
 		return nil, fmt.Errorf("activity %s: %w", activityID, ErrRolling)
@@ -120,6 +130,9 @@ func lockForRoll(ctx context.Context, tx pgx.Tx, step RollStep) (moved bool, err
 	if err == nil && (other || *successor != step.To) {
 		err = ErrRolledMeanwhile
 	}
+	if err == nil && !moved {
+		err = refuseOpenSupplies(ctx, tx, step.VersionID)
+	}
 	return moved, err
 }
 
@@ -136,7 +149,7 @@ func (step RollStep) begin(ctx context.Context, tx pgx.Tx, left int64, actor str
 
 // units are those that the new version has.
 func (step RollStep) units(ctx context.Context, tx pgx.Tx) (total int64, err error) {
-	err = tx.QueryRow(ctx, `SELECT total FROM seckill.scope_allocation
+	err = tx.QueryRow(ctx, `SELECT coalesce(allocated, total) FROM seckill.scope_allocation
 		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`, step.ActivityID, step.SKUID, step.To).Scan(&total)
 	return total, err
 }

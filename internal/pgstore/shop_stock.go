@@ -3,10 +3,12 @@ package pgstore
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
 )
 
 // CreateReferenceStock gives a version its row in shop.stock, unless it has one or the stock table
@@ -38,6 +40,31 @@ func (s *Store) HasReferenceStock(ctx context.Context) (bool, error) {
 	return ours, failed("look for the reference schema", err)
 }
 
+// ShopStock is a version's stock in the shop's table.
+type ShopStock struct {
+	Reference   bool  // the table is shop.stock, which we keep up to date
+	Visible     bool  // seckill.stock_evidence shows the version
+	Total, Sold int64 // if Visible
+	Registered  int64 // what Total should be: the registry's total, with all supplies
+}
+
+// ShopStock reads a registered version's stock.
+func (s *Store) ShopStock(ctx context.Context, v reservation.VersionID) (ShopStock, error) {
+	stock, err := readShopStock(ctx, s.pool, v)
+	return stock, failed("read the shop's stock of "+v.String(), err)
+}
+
+func readShopStock(ctx context.Context, db querier, v reservation.VersionID) (s ShopStock, err error) {
+	err = db.QueryRow(ctx, referenceStock+`, to_regclass('seckill.stock_evidence') IS NOT NULL,
+		       coalesce(allocated, total) + (SELECT sum(added - withdrawn)::bigint FROM seckill.scope WHERE `+ofVersion+`)
+		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(v)...).Scan(&s.Reference, &s.Visible, &s.Registered)
+	if err == nil && s.Visible {
+		err = db.QueryRow(ctx, `SELECT count(*) > 0, coalesce(sum(total), 0)::bigint, coalesce(sum(sold), 0)::bigint
+			FROM seckill.stock_evidence WHERE `+ofVersion, versionArgs(v)...).Scan(&s.Visible, &s.Total, &s.Sold)
+	}
+	return s, err
+}
+
 // StockCapped reports whether an adopter's stock row has nothing left to sell. known is false
 // without a row in seckill.stock_evidence.
 func (s *Store) StockCapped(ctx context.Context, v reservation.VersionID) (capped, known bool, err error) {
@@ -51,4 +78,23 @@ func (s *Store) StockCapped(ctx context.Context, v reservation.VersionID) (cappe
 		return false, false, nil
 	}
 	return capped, true, failed(action, err)
+}
+
+func raiseReferenceStock(ctx context.Context, tx pgx.Tx, v reservation.VersionID, units int64) error {
+	tag, err := tx.Exec(ctx, `UPDATE shop.stock SET total = total + $4 WHERE `+ofVersion, versionArgs(v, units)...)
+	if err == nil && tag.RowsAffected() == 0 {
+		return fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, ErrNoStockRow)
+	}
+	return err
+}
+
+// mayRaiseReferenceStock refuses a login without the right. The daemon's role lacks it on purpose,
+// because that total is the last guard against overselling.
+func mayRaiseReferenceStock(ctx context.Context, db querier) error {
+	var allowed bool
+	err := db.QueryRow(ctx, `SELECT has_table_privilege(oid, 'UPDATE') FROM pg_class WHERE relname = 'stock' AND relnamespace = 'shop'::regnamespace`).Scan(&allowed)
+	if err != nil || allowed {
+		return err
+	}
+	return fmt.Errorf("%w: adding to shop.stock needs a login that is a member of seckill_operator", transfer.ErrSupplyRefused)
 }

@@ -18,12 +18,12 @@ import (
 func (s *Store) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error) {
 	const action = "list the versions for transfers"
 	rows, err := s.pool.Query(ctx, `
-		SELECT a.activity_id, a.sku_id, a.activity_version, a.total, a.buckets, s.starts_at, s.ends_at, s.retention_until, clock_timestamp(),
+		SELECT a.activity_id, a.sku_id, a.activity_version, coalesce(a.allocated, a.total), a.buckets, s.starts_at, s.ends_at, s.retention_until, clock_timestamp(),
 		       `+bucketColumns+`
 		FROM seckill.scope_allocation AS a JOIN seckill.scope AS s USING (activity_id, sku_id, activity_version)
 		WHERE ($1 = '' OR a.activity_id = $1) AND ($2 = '' OR a.sku_id = $2) AND ($4::bigint IS NULL OR a.activity_version = $4)
 		  AND s.retention_until > least(clock_timestamp(), $7) + $3 AND (NOT $5 OR a.buckets > 1)
-		  AND (NOT $6 OR EXISTS (SELECT FROM seckill.bucket_transfer AS t
+		  AND (NOT $6 OR EXISTS (SELECT FROM `+journal+`
 		       WHERE (t.activity_id, t.sku_id, t.activity_version) = (a.activity_id, a.sku_id, a.activity_version)))
 		ORDER BY a.activity_id, a.sku_id, a.activity_version, s.bucket_id`,
 		f.ActivityID, f.SKUID, reconcile.RetentionMargin, f.Version, f.Several, f.Journalled, time.Now())
@@ -36,7 +36,7 @@ func (s *Store) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Ver
 	var b transfer.Bucket
 	_, err = pgx.ForEachRow(rows, []any{
 		&v.Key.ActivityID, &v.Key.SKUID, &v.Key.Version, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt, &v.RetentionUntil, &v.ReadAt,
-		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held,
+		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied,
 	}, func() error {
 		i, known := at[v.Key]
 		if !known {
@@ -66,43 +66,52 @@ func (s *Store) transfersOf(ctx context.Context, versions []transfer.Version) ([
 		activities, skus, numbers = append(activities, v.Key.ActivityID), append(skus, v.Key.SKUID), append(numbers, v.Key.Version)
 	}
 	return collect(ctx, s, "read the journal of transfers", scanTransfer, `
-		SELECT `+transferColumns+` FROM seckill.bucket_transfer
+		SELECT * FROM `+journal+`
 		WHERE (activity_id, sku_id, activity_version) IN
 			(SELECT a, s, v FROM unnest($1::text[], $2::text[], $3::bigint[]) AS of_version (a, s, v))
 		ORDER BY created_at, transfer_id`, activities, skus, numbers)
 }
 
-const transferColumns = `transfer_id, activity_id, sku_id, activity_version, donor_bucket, receiver_bucket, amount, state, reason,
-	created_by, created_at, updated_at`
+// journal is transfers and supplies as one table. The bucket −1 is [transfer.Shop].
+const journal = `(
+	SELECT transfer_id, activity_id, sku_id, activity_version, donor_bucket, receiver_bucket, amount, state, reason,
+	       created_by, created_at, updated_at, 0::bigint AS booked, '' AS request_id, '' AS refund_of
+	FROM seckill.bucket_transfer
+	UNION ALL
+	SELECT supply_id, activity_id, sku_id, activity_version, CASE WHEN amount < 0 THEN bucket_id ELSE -1 END,
+	       CASE WHEN amount > 0 THEN bucket_id ELSE -1 END, abs(amount), state, reason,
+	       created_by, created_at, updated_at, booked, request_id, coalesce(refund_of, '')
+	FROM seckill.stock_supply) AS t`
 
 // TransferFilter selects rows of the journal; what is not set selects all.
 type TransferFilter struct {
 	reservation.Selection // its bucket is ignored
 	ID                    string
 	Open                  bool // only those of which something is still to be done, as far as the journal knows
+	Supplies              bool // only supplies
 	Limit                 int  // 0: no limit
 }
 
 // Transfers lists rows of the journal, the newest first.
 func (s *Store) Transfers(ctx context.Context, f TransferFilter) ([]transfer.Transfer, error) {
 	return collect(ctx, s, "read the journal of transfers", scanTransfer, `
-		SELECT `+transferColumns+` FROM seckill.bucket_transfer
+		SELECT * FROM `+journal+`
 		WHERE ($1 = '' OR transfer_id = $1) AND ($2 = '' OR activity_id = $2) AND ($3 = '' OR sku_id = $3)
-		  AND ($4::bigint IS NULL OR activity_version = $4) AND (NOT $5 OR state IN ('PLANNED', 'OUT'))
+		  AND ($4::bigint IS NULL OR activity_version = $4) AND (NOT $5 OR state IN ('PLANNED', 'OUT')) AND (NOT $7 OR request_id <> '')
 		ORDER BY created_at DESC, transfer_id DESC LIMIT nullif($6, 0)`,
-		f.ID, f.ActivityID, f.SKUID, f.Version, f.Open, f.Limit)
+		f.ID, f.ActivityID, f.SKUID, f.Version, f.Open, f.Limit, f.Supplies)
 }
 
 // Transfer is one row of the journal, or [ErrNotFound].
 func (s *Store) Transfer(ctx context.Context, id string) (transfer.Transfer, error) {
-	found, err := collect(ctx, s, "read a transfer", scanTransfer, `SELECT `+transferColumns+` FROM seckill.bucket_transfer WHERE transfer_id = $1`, id)
+	found, err := collect(ctx, s, "read a transfer", scanTransfer, `SELECT * FROM `+journal+` WHERE transfer_id = $1`, id)
 	return first(found, err, "transfer "+id)
 }
 
 func scanTransfer(row pgx.CollectableRow) (transfer.Transfer, error) {
 	var t transfer.Transfer
 	err := row.Scan(&t.ID, &t.Key.ActivityID, &t.Key.SKUID, &t.Key.Version, &t.Donor, &t.Receiver, &t.Amount, &t.State,
-		&t.Reason, &t.CreatedBy, &t.CreatedAt, &t.UpdatedAt)
+		&t.Reason, &t.CreatedBy, &t.CreatedAt, &t.UpdatedAt, &t.Booked, &t.RequestID, &t.RefundOf)
 	t.CreatedAt, t.UpdatedAt = t.CreatedAt.UTC(), t.UpdatedAt.UTC()
 	return t, err
 }
@@ -140,13 +149,14 @@ func (s *Store) NoteTransfers(ctx context.Context, changes []transfer.Change) er
 		ids, from, to, notes = append(ids, c.ID), append(from, string(c.From)), append(to, string(c.To)), append(notes, storable(c.Note))
 	}
 	return s.change(ctx, "note the state of transfers", func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, `
-			UPDATE seckill.bucket_transfer AS t
+		const change = ` AS t
 			SET state = c.next, updated_at = clock_timestamp(),
 			    reason = CASE WHEN c.note = '' OR right(t.reason, length(c.note)) = c.note THEN t.reason
 			                  WHEN t.reason = '' THEN c.note ELSE t.reason || '; ' || c.note END
-			FROM unnest($1::text[], $2::text[], $3::text[], $4::text[]) AS c (id, before, next, note)
-			WHERE t.transfer_id = c.id AND t.state = c.before`, ids, from, to, notes)
+			FROM unnest($1::text[], $2::text[], $3::text[], $4::text[]) AS c (id, before, next, note) WHERE t.state = c.before`
+		_, err := tx.Exec(ctx, `
+			WITH supplies AS (UPDATE seckill.stock_supply`+change+` AND t.supply_id = c.id)
+			UPDATE seckill.bucket_transfer`+change+` AND t.transfer_id = c.id`, ids, from, to, notes)
 		return err
 	})
 }
@@ -156,9 +166,11 @@ func (s *Store) NoteTransfers(ctx context.Context, changes []transfer.Change) er
 func (s *Store) CancelTransfer(ctx context.Context, id, actor, reason string) error {
 	return s.write(ctx, "cancel a transfer", func(tx pgx.Tx) error {
 		var donor reservation.Scope
+		const cancel = ` SET state = 'CANCELLED', updated_at = clock_timestamp() WHERE state = 'PLANNED'`
 		err := tx.QueryRow(ctx, `
-			UPDATE seckill.bucket_transfer SET state = 'CANCELLED', updated_at = clock_timestamp() WHERE transfer_id = $1 AND state = 'PLANNED'
-			RETURNING activity_id, sku_id, activity_version, donor_bucket`, id).
+			WITH transfer AS (UPDATE seckill.bucket_transfer`+cancel+` AND transfer_id = $1 RETURNING activity_id, sku_id, activity_version, donor_bucket),
+			     supply AS (UPDATE seckill.stock_supply`+cancel+` AND supply_id = $1 RETURNING activity_id, sku_id, activity_version, bucket_id)
+			TABLE transfer UNION ALL TABLE supply`, id).
 			Scan(&donor.ActivityID, &donor.SKUID, &donor.Version, &donor.Bucket)
 		if errors.Is(err, pgx.ErrNoRows) {
 			return whyNotCancelled(ctx, tx, id)
@@ -172,7 +184,7 @@ func (s *Store) CancelTransfer(ctx context.Context, id, actor, reason string) er
 
 func whyNotCancelled(ctx context.Context, tx pgx.Tx, id string) error {
 	var state transfer.State
-	err := tx.QueryRow(ctx, `SELECT state FROM seckill.bucket_transfer WHERE transfer_id = $1`, id).Scan(&state)
+	err := tx.QueryRow(ctx, `SELECT state FROM `+journal+` WHERE transfer_id = $1`, id).Scan(&state)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return fmt.Errorf("transfer %s: %w", id, ErrNotFound)
@@ -190,7 +202,7 @@ func (s *Store) OpenTransfers(ctx context.Context) (pending int, oldest time.Dur
 	var seconds float64
 	err = s.pool.QueryRow(ctx, `
 		SELECT count(*), coalesce(extract(epoch FROM clock_timestamp() - min(t.created_at)), 0)::float8
-		FROM seckill.bucket_transfer AS t JOIN seckill.scope AS s ON s.bucket_id = t.donor_bucket
+		FROM `+journal+` JOIN seckill.scope AS s ON s.bucket_id = greatest(t.donor_bucket, t.receiver_bucket)
 		     AND (s.activity_id, s.sku_id, s.activity_version) = (t.activity_id, t.sku_id, t.activity_version)
 		WHERE t.state IN ('PLANNED', 'OUT') AND s.retention_until > least(clock_timestamp(), $1)`, time.Now()).Scan(&pending, &seconds)
 	return pending, time.Duration(seconds * float64(time.Second)), failed("count open transfers", err)

@@ -26,7 +26,7 @@ type Policy struct {
 	Claims    time.Duration
 	Tasks     time.Duration
 	Reports   time.Duration // and files
-	Transfers time.Duration
+	Transfers time.Duration // and supplies
 	Jobs      time.Duration
 	Samples   time.Duration
 	ReportDir string // "" for none
@@ -63,6 +63,7 @@ func (p Policy) kinds() []Amount {
 	all := []Amount{
 		{Kind: pgstore.PurgeClaims, Keep: p.Claims, Skipped: observed},
 		{Kind: pgstore.PurgeTransfers, Keep: p.Transfers, Skipped: observed},
+		{Kind: pgstore.PurgeSupplies, Keep: p.Transfers, Skipped: observed},
 		{Kind: pgstore.PurgeTasks, Keep: p.Tasks},
 		{Kind: pgstore.PurgeReports, Keep: p.Reports},
 		{Kind: pgstore.PurgeJobs, Keep: p.Jobs},

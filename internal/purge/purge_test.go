@@ -52,6 +52,8 @@ func filled(t *testing.T) (store *pgstore.Store, super *pgx.Conn, policy purge.P
 		VALUES ('r', 'FENCED', 'a', 's', 1, 0, now() - interval '199 days');
 		INSERT INTO seckill.bucket_transfer (transfer_id, activity_id, sku_id, activity_version, donor_bucket, receiver_bucket, amount, state, created_by)
 		VALUES ('t', 'a', 's', 1, 0, 1, 1, 'DONE', 'test');
+		INSERT INTO seckill.stock_supply (supply_id, activity_id, sku_id, activity_version, bucket_id, amount, booked, state, request_id, reason, created_by)
+		VALUES ('u', 'a', 's', 1, 0, 1, 1, 'DONE', 'q', 'delivery', 'test');
 		INSERT INTO seckill.manual_task (kind, cause, count, state, decided_at) VALUES ('k', 'c', 1, 'resolved', now() - interval '199 days');
 		INSERT INTO seckill.reconcile_run (run_id, mode, started_at, started_by, failure, seen_at)
 		VALUES ('old', 'quick', now() - interval '199 days', 'x', 'broken', now() - interval '199 days');
@@ -91,13 +93,13 @@ func TestPlanAndApply(t *testing.T) {
 	t.Parallel()
 	store, super, policy := filled(t)
 	ctx := t.Context()
-	everything := []string{"claims=1", "transfers=1", "tasks=1", "reports=1", "jobs=1", "samples=1", "report_files=1"}
+	everything := []string{"claims=1", "transfers=1", "supplies=1", "tasks=1", "reports=1", "jobs=1", "samples=1", "report_files=1"}
 	for range 2 { // a plan changes nothing
 		plan, err := purge.Plan(ctx, store, threeDays, policy)
 		if diff := cmp.Diff(everything, counts(plan)); err != nil || diff != "" {
 			t.Errorf("plan (-want +got): %v\n%s", err, diff)
 		}
-		if plan[0].Oldest.IsZero() || plan[6].Newest != time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC) {
+		if plan[0].Oldest.IsZero() || plan[7].Newest != time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC) {
 			t.Errorf("times in the plan: %+v", plan)
 		}
 	}
@@ -106,14 +108,14 @@ func TestPlanAndApply(t *testing.T) {
 	observed := policy
 	observed.Act, observed.Jobs = false, 0
 	done, err := purge.Apply(ctx, store, inStep, threeDays, observed, purge.By{Actor: "ann", Reason: "test"})
-	want := []string{"claims=0: mode is observe", "transfers=0: mode is observe", "tasks=1", "reports=1", "jobs=0: kept for ever", "samples=1", "report_files=1"}
+	want := []string{"claims=0: mode is observe", "transfers=0: mode is observe", "supplies=0: mode is observe", "tasks=1", "reports=1", "jobs=0: kept for ever", "samples=1", "report_files=1"}
 	if diff := cmp.Diff(want, counts(done)); err != nil || diff != "" {
 		t.Errorf("in observe (-want +got): %v\n%s", err, diff)
 	}
 	if done, err = purge.Apply(ctx, store, inStep, threeDays, policy, purge.By{Actor: "ann"}); err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff([]string{"claims=1", "transfers=1", "tasks=0", "reports=0", "jobs=1", "samples=0", "report_files=0"}, counts(done)); diff != "" {
+	if diff := cmp.Diff([]string{"claims=1", "transfers=1", "supplies=1", "tasks=0", "reports=0", "jobs=1", "samples=0", "report_files=0"}, counts(done)); diff != "" {
 		t.Errorf("in act (-want +got):\n%s", diff)
 	}
 	var trail []string
@@ -191,7 +193,7 @@ func TestOneKindFails(t *testing.T) {
 		t.Errorf("plan %v, %v", counts(plan), err)
 	}
 	done, err := purge.Apply(ctx, store, inStep, threeDays, policy, purge.By{Actor: "ann"})
-	if diff := cmp.Diff([]string{"claims=0", "transfers=0", "tasks=1", "reports=1", "jobs=1", "samples=1", "report_files=0"}, counts(done)); err == nil || diff != "" {
+	if diff := cmp.Diff([]string{"claims=0", "transfers=0", "supplies=1", "tasks=1", "reports=1", "jobs=1", "samples=1", "report_files=0"}, counts(done)); err == nil || diff != "" {
 		t.Errorf("(-want +got): %v\n%s", err, diff)
 	}
 	for _, says := range []string{"purge claims", "purge transfers", "list the reports"} {

@@ -15,6 +15,8 @@ type Scope struct {
 	BucketID        int64      `json:"bucket_id"`
 	State           string     `json:"state"` // as the registry has it
 	Initial         int64      `json:"initial"`
+	Added           int64      `json:"added"` // by supplies; not part of initial and total
+	Withdrawn       int64      `json:"withdrawn"`
 	Total           int64      `json:"total"`   // of the whole version
 	Buckets         int64      `json:"buckets"` // of the whole version
 	StartsAt        time.Time  `json:"starts_at"`
@@ -35,7 +37,7 @@ type Hold struct {
 func OfScope(r pgstore.RegisteredScope) Scope {
 	v := Scope{
 		ActivityID: r.Scope.ActivityID, SKUID: r.Scope.SKUID, ActivityVersion: r.Scope.Version, BucketID: r.Scope.Bucket,
-		State: string(r.State), Initial: r.Initial, Total: r.Total, Buckets: r.Buckets,
+		State: r.State, Initial: r.Initial, Added: r.Added, Withdrawn: r.Withdrawn, Total: r.Total, Buckets: r.Buckets,
 		StartsAt: r.StartsAt, EndsAt: r.EndsAt, RetentionUntil: r.RetentionUntil, ConfirmedAt: OrNull(r.ConfirmedAt),
 	}
 	if r.Hold != nil {

@@ -12,8 +12,8 @@ type Transfer struct {
 	ActivityID      string    `json:"activity_id"`
 	SKUID           string    `json:"sku_id"`
 	ActivityVersion int64     `json:"activity_version"`
-	DonorBucket     int64     `json:"donor_bucket"`
-	ReceiverBucket  int64     `json:"receiver_bucket"`
+	DonorBucket     int64     `json:"donor_bucket"`    // −1: the shop adds stock
+	ReceiverBucket  int64     `json:"receiver_bucket"` // −1: the shop withdraws stock
 	Amount          int64     `json:"amount"`
 	State           string    `json:"state"` // what was seen last
 	Reason          string    `json:"reason"`
@@ -42,6 +42,9 @@ type LiveTransfer struct {
 	Error     string        `json:"error,omitempty"`
 }
 
+// StateShop marks the shop's side of a supply, which has only Moved.
+const StateShop = "SHOP"
+
 // TransferSide is a bucket's side of a transfer.
 type TransferSide struct {
 	Moved     int64      `json:"moved"` // by the bucket's marker
@@ -60,7 +63,7 @@ func OfLiveTransfer(b transfer.Books, p transfer.Pair) LiveTransfer {
 		v.Next, v.Why, v.Error = string(transfer.Wait), "nothing is moved in the version while this stands", err.Error()
 		return v
 	}
-	step, transit := transfer.Next(p), p.InTransit()
+	step, transit := p.Step(), p.InTransit()
 	v.Next, v.Why, v.InTransit = string(step.Verb), step.Why, &transit
 	if b.Difference() != 0 && step.Verb != transfer.Rest {
 		v.Next, v.Why = string(transfer.Wait), "the sums of the version do not hold, see `reconciler reconcile`; then: "+step.Why
@@ -70,6 +73,9 @@ func OfLiveTransfer(b transfer.Books, p transfer.Pair) LiveTransfer {
 }
 
 func side(b transfer.Books, bucket int64, m transfer.Marker) *TransferSide {
+	if bucket == transfer.Shop {
+		return &TransferSide{Moved: m.Amount, State: StateShop}
+	}
 	r := b.Buckets[bucket]
 	return &TransferSide{
 		Moved: m.Amount, MovedAt: AtMS(max(m.UpdatedAtMS, 0)), State: r.State, Initial: r.Initial, Expected: b.Expected(bucket), Available: r.Available, Reserved: r.Reserved,

@@ -1,0 +1,136 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/cobra"
+
+	"github.com/seckill/reconciler/internal/lifecycle"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/view"
+)
+
+func newScopeSupply(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "supply",
+		Short: "Add stock to a running version, or withdraw some",
+		Long: `Changes the stock of a version while it sells. Added units are divided evenly among the
+buckets that are ACTIVE or PAUSED and not held. Withdrawn units come from the fullest ones.
+Only available units can be withdrawn. It needs mode act.
+
+With the reference schema, shop.stock changes too. With a stock table of your own, raise
+its total before you add, and lower it after you withdraw.
+
+Running the same command again is safe: it finishes the supply and never counts it twice.
+For a second supply of the same size, give another --reason or --id.
+
+Exit status: 0 done; 1 refused, or fewer units were withdrawn than asked for; 3 a dependency
+cannot be reached, or it is not finished yet.`,
+		Example: `  reconciler scope supply --activity 10001 --sku 88001 --version 7 --add 500 --reason "delivery 4711"
+  reconciler scope supply --activity 10001 --sku 88001 --version 7 --withdraw 200 --reason "water damage" --dry-run`,
+		Args: args(),
+	}
+	var s lifecycle.Supply
+	var add, withdraw int64
+	chosen := selectorFlags(cmd, true)
+	f := cmd.Flags()
+	f.Int64Var(&add, "add", 0, "`units` to add")
+	f.Int64Var(&withdraw, "withdraw", 0, "`units` to withdraw")
+	f.StringVar(&s.ID, "id", "", "`name` by which a repetition is recognised (default: by units, bucket and reason)")
+	f.BoolVar(&s.TotalRaised, "total-raised", false, "your stock table has the added units; needed without the view seckill.stock_evidence")
+	f.BoolVar(&s.DryRun, "dry-run", false, "check and show the plan, and change nothing")
+	by := actFlags(cmd)
+	out := outputFlag(a, cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if f.Changed("add") == f.Changed("withdraw") || add+withdraw < 1 {
+			return usageError(cmd, errors.New("give either --add or --withdraw, with at least 1 unit"))
+		}
+		if err := by.checkReason(cmd); err != nil && !s.DryRun {
+			return err
+		}
+		s.Key.ActivityID, s.Key.SKUID, s.Key.Version, s.Bucket = chosen.activity, chosen.sku, chosen.version, chosen.filter().Bucket
+		s.Units, s.Actor, s.Reason = add-withdraw, by.actor, by.reason
+		return a.withTransfers(cmd, func(ctx context.Context, m mover) error {
+			return a.supply(ctx, &lifecycle.Manager{Redis: m.redis, Registry: m.postgres}, s, out)
+		})
+	}
+	return cmd
+}
+
+func (a *app) supply(ctx context.Context, m *lifecycle.Manager, s lifecycle.Supply, out *result) error {
+	done, err := m.Supply(ctx, s)
+	unfinished := errors.Is(err, lifecycle.ErrSupplyUnfinished)
+	if err != nil && !unfinished && !errors.Is(err, lifecycle.ErrSupplyShort) {
+		return refusal(err)
+	}
+	if done.Repeated {
+		a.warn(fmt.Sprintf("%s began this supply at %s, and it counts once. For another one, give a different --reason or --id",
+			done.Rows[0].CreatedBy, stamp(done.Rows[0].CreatedAt)))
+	}
+	if err := printSupplied(out, s, done, unfinished); err != nil {
+		return err
+	}
+	if unfinished {
+		return &verdict{exitIncomplete, err}
+	}
+	return err
+}
+
+func printSupplied(out *result, s lifecycle.Supply, done lifecycle.Supplied, unfinished bool) error {
+	planned := s.DryRun && !done.Repeated
+	views := make([]view.Transfer, len(done.Rows))
+	rows := make([]table.Row, len(done.Rows))
+	for i, t := range done.Rows {
+		if planned {
+			t.ID, t.State = "", ""
+		}
+		views[i] = view.OfTransfer(t)
+		rows[i] = table.Row{t.Scope().Bucket, fmt.Sprintf("%+d", t.Units()), orDash(string(t.State)), orDash(t.ID), orDash(t.Reason)}
+	}
+	return out.print(struct {
+		Schema    int             `json:"schema"`
+		ID        string          `json:"id"`
+		DryRun    bool            `json:"dry_run"`
+		Repeated  bool            `json:"repeated"`
+		Units     int64           `json:"units"`
+		Total     int64           `json:"total"`
+		Available int64           `json:"available"`
+		OwnStock  bool            `json:"own_stock_table"`
+		Transfers []view.Transfer `json:"transfers"`
+	}{1, done.ID, s.DryRun, done.Repeated, done.Units, done.Total, done.Available, done.OwnStock, views}, func() error {
+		if err := out.table("", table.Row{"BUCKET", "UNITS", "STATE", "TRANSFER", "REASON"}, rows); err != nil || unfinished {
+			return err
+		}
+		return out.line("\n" + supplySummary(done, planned))
+	})
+}
+
+func supplySummary(done lifecycle.Supplied, planned bool) string {
+	numbers := fmt.Sprintf("%d units, of which %d are available.", done.Total, done.Available)
+	switch {
+	case planned:
+		return "Dry run: nothing was changed. The version would have " + numbers
+	case done.OwnStock && done.Units < 0:
+		return fmt.Sprintf("The version now has %s\nNext, lower its total in your stock table to %d.", numbers, done.Total)
+	default:
+		return "The version now has " + numbers
+	}
+}
+
+// printSupplySums explains why buckets have another stock than they were created with.
+func printSupplySums(out *result, scopes []pgstore.RegisteredScope) error {
+	lines := []string{""}
+	for _, s := range scopes {
+		if s.Added > 0 || s.Withdrawn > 0 {
+			lines = append(lines, fmt.Sprintf("%s: began with %d units, %d added, %d withdrawn", s.Scope, s.Initial, s.Added, s.Withdrawn))
+		}
+	}
+	if len(lines) == 1 {
+		return nil
+	}
+	return out.line(strings.Join(lines, "\n"))
+}

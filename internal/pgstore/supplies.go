@@ -1,0 +1,199 @@
+package pgstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+var _ transfer.SupplyJournal = (*Store)(nil)
+
+// ErrTotalNotRaised refuses to add units that an adopter's stock table may not have yet.
+var ErrTotalNotRaised = fmt.Errorf("%w: raise the total in your stock table first, or buyers would be queued and then refused", transfer.ErrSupplyRefused)
+
+// ofVersion selects the rows of the version in $1 to $3.
+const ofVersion = `activity_id = $1 AND sku_id = $2 AND activity_version = $3`
+
+func versionArgs(v reservation.VersionID, more ...any) []any {
+	return append([]any{v.ActivityID, v.SKUID, v.Version}, more...)
+}
+
+// lockVersion makes the supplies and the roll of a version wait for each other.
+func lockVersion(ctx context.Context, tx pgx.Tx, v reservation.VersionID) error {
+	_, err := tx.Exec(ctx, `SELECT FROM seckill.scope_allocation WHERE `+ofVersion+` FOR NO KEY UPDATE`, versionArgs(v)...)
+	return err
+}
+
+// CheckSupply makes the checks of [Store.BeginSupply], and changes nothing.
+func (s *Store) CheckSupply(ctx context.Context, r transfer.SupplyRequest, totalRaised bool) error {
+	_, err := checkSupply(ctx, s.pool, r, totalRaised)
+	return failed("check the supply", err)
+}
+
+func checkSupply(ctx context.Context, db querier, r transfer.SupplyRequest, totalRaised bool) (ShopStock, error) {
+	var successor int64
+	var repeated bool
+	err := db.QueryRow(ctx, `
+		SELECT coalesce(successor, 0), EXISTS (SELECT FROM seckill.stock_supply WHERE `+ofVersion+` AND request_id = $4)
+		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(r.Key, r.ID)...).Scan(&successor, &repeated)
+	if err != nil {
+		return ShopStock{}, err
+	}
+	stock, err := readShopStock(ctx, db, r.Key)
+	switch {
+	case err != nil:
+	case successor != 0:
+		err = fmt.Errorf("%w: a roll to version %d has begun: finish it, and change the stock of that version", transfer.ErrSupplyRefused, successor)
+	case repeated:
+		err = fmt.Errorf("%w: somebody else has just begun the same supply", transfer.ErrSupplyRefused)
+	case r.Units < 0:
+	case stock.Reference:
+		err = mayRaiseReferenceStock(ctx, db)
+	case stock.Visible && stock.Total < stock.Registered+r.Units:
+		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d", ErrTotalNotRaised, stock.Total, stock.Registered+r.Units)
+	case !stock.Visible && !totalRaised:
+		err = fmt.Errorf("%w: seckill.stock_evidence does not show this version, so confirm with --total-raised that it is %d", ErrTotalNotRaised, stock.Registered+r.Units)
+	}
+	return stock, err
+}
+
+// BeginSupply puts the rows of a supply into the journal. For an addition, the same
+// transaction raises the total in shop.stock, which needs seckill_operator. An adopter's total
+// must have been raised before; where no view shows it, totalRaised says so.
+func (s *Store) BeginSupply(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer, totalRaised bool) error {
+	return s.change(ctx, "begin the supply", func(tx pgx.Tx) error {
+		// This locks the version. The 0 keeps an older daemon from recounting it.
+		if _, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET allocated = coalesce(allocated, total), total = 0 WHERE `+ofVersion, versionArgs(r.Key)...); err != nil {
+			return err
+		}
+		stock, err := checkSupply(ctx, tx, r, totalRaised)
+		if err != nil {
+			return err
+		}
+		for _, row := range rows {
+			if err := beginRow(ctx, tx, row); err != nil {
+				return err
+			}
+		}
+		if !stock.Reference || r.Units < 0 {
+			return nil
+		}
+		return raiseReferenceStock(ctx, tx, r.Key, r.Units) // last, because orders wait for this row
+	})
+}
+
+func beginRow(ctx context.Context, tx pgx.Tx, t transfer.Transfer) error {
+	tag, err := tx.Exec(ctx, `UPDATE seckill.scope SET added = added + $5
+		WHERE `+ofVersion+` AND bucket_id = $4 AND state IN ('ACTIVE', 'PAUSED') AND held_at IS NULL`, versionArgs(t.Key, t.Scope().Bucket, t.Booked)...)
+	if err != nil {
+		return err
+	}
+	if tag.RowsAffected() == 0 {
+		return fmt.Errorf("%w: bucket %d has just been closed or held", transfer.ErrSupplyRefused, t.Scope().Bucket)
+	}
+	if err := insertSupply(ctx, tx, t); err != nil {
+		return err
+	}
+	return addAudit(ctx, tx, AuditEntry{
+		Actor: t.CreatedBy, Action: "supply_begun", Scope: t.Scope().Tag(), Subject: t.ID, Reason: t.Reason,
+		Detail: map[string]any{"units": t.Units(), "request_id": t.RequestID},
+	})
+}
+
+func insertSupply(ctx context.Context, tx pgx.Tx, t transfer.Transfer) error {
+	_, err := tx.Exec(ctx, `
+		INSERT INTO seckill.stock_supply (activity_id, sku_id, activity_version, bucket_id, supply_id, amount, booked, state,
+		                                  request_id, refund_of, reason, created_by)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, nullif($10, ''), $11, $12)`,
+		versionArgs(t.Key, t.Scope().Bucket, t.ID, t.Units(), t.Booked, t.State, t.RequestID, t.RefundOf, storable(t.Reason), storable(t.CreatedBy))...)
+	return err
+}
+
+// BookWithdrawal is part of [transfer.SupplyJournal].
+func (s *Store) BookWithdrawal(ctx context.Context, w transfer.Transfer, out int64) error {
+	return s.change(ctx, "book the withdrawal", func(tx pgx.Tx) error {
+		if err := lockVersion(ctx, tx, w.Key); err != nil {
+			return err
+		}
+		err := tx.QueryRow(ctx, `SELECT booked, state FROM seckill.stock_supply WHERE supply_id = $1 FOR UPDATE`, w.ID).Scan(&w.Booked, &w.State)
+		if err != nil || out <= w.Booked {
+			return err
+		}
+		var withdrawn int64
+		if w.State != transfer.Cancelled {
+			w.State = transfer.Done
+			if withdrawn, err = lowerTotal(ctx, tx, w, out-w.Booked); err != nil {
+				return err
+			}
+		}
+		if _, err := tx.Exec(ctx, `
+			WITH bucket AS (UPDATE seckill.scope SET withdrawn = withdrawn + $5 WHERE `+ofVersion+` AND bucket_id = $4)
+			UPDATE seckill.stock_supply SET booked = $7, state = $8, updated_at = clock_timestamp() WHERE supply_id = $6`,
+			versionArgs(w.Key, w.Donor, withdrawn, w.ID, out, w.State)...); err != nil {
+			return err
+		}
+		refund := out - w.Booked - withdrawn
+		if refund > 0 {
+			if err := insertSupply(ctx, tx, refundOf(w, refund)); err != nil {
+				return err
+			}
+		}
+		return addAudit(ctx, tx, AuditEntry{
+			Actor: w.CreatedBy, Action: "withdrawal_booked", Scope: w.Scope().Tag(), Subject: w.ID, Reason: w.Reason,
+			Detail: map[string]any{"withdrawn": withdrawn, "put_back": refund},
+		})
+	})
+}
+
+// lowerTotal returns how many of the units are unsold in PostgreSQL, and takes those out of
+// shop.stock. An adopter lowers the total afterwards.
+func lowerTotal(ctx context.Context, tx pgx.Tx, w transfer.Transfer, units int64) (lowered int64, err error) {
+	stock, err := readShopStock(ctx, tx, w.Key)
+	switch {
+	case err != nil:
+		return 0, err
+	case stock.Reference:
+		err = tx.QueryRow(ctx, `SELECT seckill.lower_reference_stock($1, $2)`, w.ID, units).Scan(&lowered)
+		return lowered, err
+	case !stock.Visible:
+		err = tx.QueryRow(ctx, `SELECT count(DISTINCT reservation_id) FROM seckill.order_evidence AS o
+			WHERE activity_id = $1 AND sku_id = $2 AND active IS NOT FALSE AND `+orderVersion+` = $3`, versionArgs(w.Key)...).Scan(&stock.Sold)
+	}
+	return min(units, max(stock.Registered-stock.Sold, 0)), err
+}
+
+func refundOf(w transfer.Transfer, units int64) transfer.Transfer {
+	reason := "put back: the shop had sold these units"
+	if w.State == transfer.Cancelled {
+		reason = "put back: the withdrawal was cancelled"
+	}
+	return transfer.Transfer{
+		ID: transfer.NewID(), Key: w.Key, Donor: transfer.Shop, Receiver: w.Donor, Amount: units, Booked: units, State: transfer.Out,
+		RequestID: w.RequestID, RefundOf: w.ID, Reason: reason, CreatedBy: w.CreatedBy,
+	}
+}
+
+// ErrSupplyOpen stops a roll. Units that have left Redis and are not booked yet would be on
+// sale again in the new version.
+var ErrSupplyOpen = errors.New("a supply of the old version is not finished")
+
+// refuseOpenSupplies ignores refunds, which do not change the shop's total.
+func refuseOpenSupplies(ctx context.Context, tx pgx.Tx, v reservation.VersionID) error {
+	open, err := query(ctx, tx, pgx.RowTo[string], `SELECT supply_id FROM seckill.stock_supply
+		WHERE `+ofVersion+` AND state IN ('PLANNED', 'OUT') AND refund_of IS NULL LIMIT 1`, versionArgs(v)...)
+	if len(open) > 0 {
+		return fmt.Errorf("%w: see `reconciler transfer show %s`, then roll again", ErrSupplyOpen, open[0])
+	}
+	return err
+}
+
+// SuppliedUnits sums up all supplies that were ever booked.
+func (s *Store) SuppliedUnits(ctx context.Context) (added, withdrawn float64, err error) {
+	err = s.pool.QueryRow(ctx, `SELECT coalesce(sum(added), 0)::float8, coalesce(sum(withdrawn), 0)::float8 FROM seckill.scope`).Scan(&added, &withdrawn)
+	return added, withdrawn, failed("sum up the supplies", err)
+}
