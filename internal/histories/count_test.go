@@ -139,7 +139,7 @@ func (c *census) holdsUnit(r *purchase, sums *books) bool {
 	v := c.verdicts[r.id]
 	status := c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "status").Val()
 	marked := c.redis.Get(c.ctx, r.scope.UserKey(r.user)).Val() == r.id
-	if r.nameless && status == "" && c.indexed(r) && c.asks(r.scope, "orphan_member") {
+	if c.indexed(r) && c.waitsForAPerson(r, status) {
 		sums.idle++
 		return true
 	}
@@ -166,6 +166,13 @@ func (c *census) holdsUnit(r *purchase, sums *books) bool {
 		c.expectf(false, "L1: a reservation stays undecided: %s is %s, %+v", r.name, status, v)
 		return true
 	}
+}
+
+// waitsForAPerson reports whether a task rightly keeps the reservation from being released.
+func (c *census) waitsForAPerson(r *purchase, status string) bool {
+	ownerUnknown := r.nameless && status == "" && c.asks(r.scope, "orphan_member")
+	halted := c.restored && c.damaged[slotOf(r.scope)] && c.asks(r.scope, "not_refenced")
+	return ownerUnknown || halted && !c.verdicts[r.id].ordered() && !reservation.Status(status).Terminal()
 }
 
 // holdsUnprovedUnit reports whether the reservation still has its unit, although every key that
