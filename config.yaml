@@ -272,6 +272,28 @@ rebalance:
   # A bucket that took part in a transfer is left alone for so long.
   cool_down: 20s
 
+# Puts the units of cancelled orders on sale again. See docs/returns.md.
+returns:
+  # Switch this on only if your shop gives its own stock back in the transaction that
+  # cancels an order. It needs reconcile.quick and reconcile.repair: auto.
+  enabled: false
+  # Pause between the starts of two passes.
+  every: 5s
+  # How long an order must stay cancelled first. A payment in this time keeps its unit.
+  grace: 10s
+  # Limit on returns. Beyond it a scope's returns halt until a person resolves the task
+  # return_storm. The unpaid orders of one rush are all cancelled at about the same time.
+  max_return:
+    # Percent of the units that the scope had reserved at the window's start.
+    # Taken over by a reload.
+    percent: 50
+    # Returns that are always allowed, however few units are reserved.
+    # Taken over by a reload.
+    min: 20
+    # The window's length.
+    # Taken over by a reload.
+    window: 10m
+
 # Compares the stock in Redis with the orders in PostgreSQL.
 reconcile:
   # Pause between two rounds. A finding counts only if it is the same in a

@@ -20,6 +20,8 @@ type SnapshotReply struct {
 	PendingOldestMS int64 // the lowest score, Missing when there is none
 	Expiry          int64 // members of reservation_expiry
 	ExpiryOldestMS  int64
+
+	ReturnedTotal int64 // units that cancelled orders gave back; not part of ReleasedTotal
 }
 
 // Snapshot reads a scope's numbers at one instant. It never writes.
@@ -28,11 +30,12 @@ func (b *Batch) Snapshot(scope reservation.Scope) *Result[SnapshotReply] {
 		scope.MetaKey(), scope.StockKey(),
 		scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry),
 	}
-	return enqueue(b, snapshot, scope, keys, nil, 11, func(v *values) SnapshotReply {
+	return enqueue(b, snapshot, scope, keys, nil, 12, func(v *values) SnapshotReply {
 		return SnapshotReply{
 			TimeMS: v.integer(0), State: State(v.text(1)), RetentionUntilMS: v.number(2),
 			Initial: v.number(3), Available: v.number(4), Reserved: v.number(5), ReleasedTotal: v.number(6),
 			Pending: v.integer(7), PendingOldestMS: v.number(8), Expiry: v.integer(9), ExpiryOldestMS: v.number(10),
+			ReturnedTotal: v.integer(11),
 		}
 	})
 }

@@ -5,7 +5,8 @@
 -- KEYS  1 meta  2 stock  3 send_pending  4 reservation_expiry
 -- ARGV  –
 -- reply {time_ms, state, retention_until_ms, initial, available, reserved,
---        released_total, pending_n, pending_oldest, expiry_n, expiry_oldest};
+--        released_total, pending_n, pending_oldest, expiry_n, expiry_oldest,
+--        returned_total};
 --       '' for what is missing; oldest is the lowest score, in ms
 -- error WRONGDATA <key>
 
@@ -37,7 +38,7 @@ if meta[2] then
   reply[3] = num(meta[2])
   if not reply[3] then return wrong(KEYS[1]) end
 end
-local stock = redis.call('HMGET', KEYS[2], 'initial', 'available', 'reserved', 'released_total')
+local stock = redis.call('HMGET', KEYS[2], 'initial', 'available', 'reserved', 'released_total', 'returned_total')
 for i = 1, 4 do
   reply[3 + i] = ''
   if stock[i] then
@@ -55,4 +56,5 @@ for i = 3, 4 do
     reply[at + 1] = math.floor(math.max(0, math.min(score, 2^53 - 1)))
   end
 end
+reply[12] = num(stock[5]) or 0
 return reply

@@ -129,6 +129,12 @@ func subjects() []subject {
 			try((*lua.Batch).Renumber, renumberArgs), nil,
 		},
 		{
+			"return", then(returnable, soldOut),
+			[]key{stockKey, shardKey, markerKey, hashKey, pendingKey, expiryKey, soldOutKey},
+			nil,
+			try((*lua.Batch).Return, returnArgs), nil,
+		},
+		{
 			"mark_user", then(in(reservation.StatusEnqueued), noKey(markerKey)),
 			[]key{hashKey, markerKey},
 			nil,

@@ -121,6 +121,6 @@ var setChecks = []Check{
 	{
 		ID: CheckCancelledHoldsStock, Severity: SeverityInfo, Level: LevelSet,
 		Compares: "each cancelled order with its reservation, which holds a unit",
-		Cost:     costScanned, Repair: RepairNone,
+		Cost:     costScanned, Repair: RepairAutomatic,
 	},
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -29,6 +30,14 @@ var taskKinds = []Check{
 	{
 		ID: "release_storm", Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairManual,
 		Compares: "gate: the releases of a scope with fencer.max_release; refence (not_refenced): a scope that could not be gone through",
+	},
+	{
+		ID: reservation.TaskReturnStorm, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
+		Compares: "returns: the returned units of a scope with returns.max_return",
+	},
+	{
+		ID: reservation.TaskReturnsWaiting, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
+		Compares: "returns: the shop's counter of sold units with the version's active orders",
 	},
 	{
 		ID: "postgres_changed", Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairNone,

@@ -26,9 +26,11 @@ type count struct {
 // tally is one scope's part of a count.
 type tally struct {
 	reading *scopeReading
-	before  Stock
+	before  Stock // at instant A
+	after   Stock // at instant B
 
 	active, cancelled, holding int64
+	gaveBack                   bool                // a cancelled order holds no unit
 	met                        map[string]struct{} // members of E with an active order
 	uncertain                  map[string]struct{} // members of E whose order is not active
 	unplaced                   unplaced
@@ -67,6 +69,20 @@ func (r *reader) compare(ctx context.Context, k *skuReading, scopes []*scopeRead
 		r.failOrders(k, scopes, strays, err)
 		return
 	}
+	c.conclude(ctx, readable(scopes))
+}
+
+// conclude reads the stocks a last time where a cancelled order was found without its unit: it may have been
+// returned after instant B.
+func (c *count) conclude(ctx context.Context, scopes []*scopeReading) {
+	var again []*scopeReading
+	for _, s := range scopes {
+		t := c.scopes[s.scope]
+		if t.after = *s.stock; t.gaveBack {
+			again = append(again, s)
+		}
+	}
+	c.readStocks(ctx, again) // instant C
 	for _, s := range readable(scopes) {
 		c.scopes[s.scope].conclude()
 	}
@@ -323,6 +339,8 @@ func (t *tally) add(o Order, reply HeldReply) {
 	case o.Status == OrderUnknown:
 		t.reading.fail(SourcePostgres, fmt.Sprintf(
 			"the order of reservation %s has a status that order_evidence does not map: it may or may not hold a unit", o.ReservationID))
+	default:
+		t.gaveBack = true
 	}
 }
 
@@ -331,8 +349,15 @@ func (t *tally) conclude() {
 	s := t.reading
 	met := int64(len(t.met))
 	outside := t.active + t.holding - met // |O outside E|
-	a, b := t.before.finished()-outside, s.stock.finished()-outside
-	lo, hi := min(a, b), max(a, b)
+	lo, hi := t.before.finished()-outside, t.after.finished()-outside
+	returned := s.stock.ReturnedTotal - t.before.ReturnedTotal
+	if returned > 0 {
+		lo, hi = lo-returned, s.stock.finished()+returned-outside
+	}
+	if s.wentBack = returned < 0 || lo > hi; s.wentBack {
+		s.counted = false // earlier ranges describe a history that is gone
+		return
+	}
 	if s.counted {
 		s.moved = s.moved || s.active != t.active || s.cancelled != t.cancelled
 		// Both ranges hold the deviation, if it did not change in between.

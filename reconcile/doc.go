@@ -43,6 +43,14 @@
 // again, and the ranges are intersected. A scope whose numbers changed is
 // in_motion; it contradicts only if its range excludes zero.
 //
+// A return lowers F. So the stock is read once more, at C, after the hashes of the
+// cancelled orders. If returned_total has grown by R > 0 since A, the range is
+//
+//	[ F(A) − R − |O outside E|, F(C) + R − |O outside E| ]
+//
+// If R is negative, or the ends of a range are swapped, Redis has failed over, and
+// the scope is read again.
+//
 // # Rounds
 //
 // A contradiction becomes a finding only if a later round, settle apart, sees it

@@ -69,6 +69,7 @@ type Stock struct {
 	ReleasedTotal int64 // 0 while the field does not exist: nothing was released
 	SendPending   int64 // members of send_pending
 	Expiry        int64 // members of reservation_expiry
+	ReturnedTotal int64 // units that cancelled orders gave back
 }
 
 // Missing stands for a number that is not there.

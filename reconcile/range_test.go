@@ -1,11 +1,14 @@
 package reconcile
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 // However the reads fall into a sale, the range holds the true deviation.
@@ -13,6 +16,7 @@ func TestRangeHoldsTheDeviation(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(rapid.Uint64().Draw(t, "seed"), rapid.Int64Range(1, 4).Draw(t, "buckets"), 60)
+		w.returns = rapid.Bool().Draw(t, "returns")
 		w.steps(rapid.IntRange(0, 300).Draw(t, "sold before"))
 		w.busy = rapid.IntRange(0, 12).Draw(t, "busy")
 		fault := rapid.Int64Range(-5, 5).Draw(t, "fault")
@@ -46,6 +50,7 @@ func TestTrafficIsNoDrift(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(rapid.Uint64().Draw(t, "seed"), rapid.Int64Range(1, 4).Draw(t, "buckets"), 200)
+		w.returns = rapid.Bool().Draw(t, "returns")
 		w.steps(rapid.IntRange(0, 200).Draw(t, "sold before"))
 		w.busy = rapid.IntRange(1, 20).Draw(t, "busy")
 		report, err := w.reconciler().Run(t.Context(), Options{Batch: rapid.IntRange(1, 50).Draw(t, "batch")})
@@ -96,6 +101,46 @@ func TestSoldCounterBesideTraffic(t *testing.T) {
 		w.busy = 12
 		if found := mismatchedSold(w.reading(t.Context(), 5, 4)); len(found) != 0 {
 			t.Fatalf("seed %d: %+v", seed, found)
+		}
+	}
+}
+
+// scripted gives prepared stocks first, and then those of its world.
+type scripted struct {
+	*world
+	first []Stock
+}
+
+func (s *scripted) Stocks(ctx context.Context, scopes []reservation.Scope) []StockReply {
+	if len(s.first) == 0 {
+		return s.world.Stocks(ctx, scopes)
+	}
+	reply := StockReply{Stock: s.first[0]}
+	s.first = s.first[1:]
+	return []StockReply{reply}
+}
+
+func TestACountAcrossAFailoverIsMadeAgain(t *testing.T) {
+	t.Parallel()
+	for name, stocks := range map[string][]Stock{
+		"returns were lost": {{Initial: 9, Available: 7, Reserved: 2, ReturnedTotal: 1}, {Initial: 9, Available: 7, Reserved: 2}},
+		"orders were lost":  {{Initial: 9, Available: 6, Reserved: 3}, {Initial: 9, Available: 7, Reserved: 2}},
+	} {
+		for tries, want := range map[int]string{1: "incomplete redis", 2: "consistent"} {
+			w := newWorld(1, 1, 9)
+			r := w.reconciler()
+			r.Stocks = &scripted{w, stocks}
+			report, err := r.Run(t.Context(), Options{Tries: tries, Rounds: 1})
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := string(report.Verdict)
+			for _, i := range report.Incomplete {
+				got += " " + i.Source
+			}
+			if got != want {
+				t.Errorf("%s, %d tries: %s, want %s", name, tries, got, want)
+			}
 		}
 	}
 }

@@ -68,6 +68,7 @@ type scopeReading struct {
 	missing     []string
 	failures    []Incomplete
 	moved       bool // the numbers changed while they were read
+	wentBack    bool // they changed as only a failover changes them, so the count is void
 
 	counted   bool // the numbers below are there
 	active    int64
@@ -153,13 +154,22 @@ func (r *reader) read(ctx context.Context, k *skuReading, strays bool) {
 	if r.needs.orders {
 		open = full
 	}
+	r.countUntilExact(ctx, k, open, strays)
+	compared := k.soldCompared()
+	for _, s := range full {
+		s.soldCompared = compared
+	}
+}
+
+func (r *reader) countUntilExact(ctx context.Context, k *skuReading, open []*scopeReading, strays bool) {
 	for try := 0; try < r.tries && (try == 0 || len(open) > 0); try++ {
 		r.compare(ctx, k, open, strays && try == 0)
 		open = slices.DeleteFunc(slices.Clone(open), func(s *scopeReading) bool { return !s.inexact() })
 	}
-	compared := k.soldCompared()
-	for _, s := range full {
-		s.soldCompared = compared
+	for _, s := range open {
+		if s.wentBack {
+			s.fail(SourceRedis, "the stock went back in time while it was read, as in a failover")
+		}
 	}
 }
 
@@ -172,8 +182,8 @@ func (r *reader) readUnregistered(ctx context.Context, k *skuReading) {
 	}
 }
 
-// inexact reports whether the deviation is only known as a range.
-func (s *scopeReading) inexact() bool { return s.counted && !s.failed() && s.lo < s.hi }
+// inexact reports whether another count could tell the deviation better.
+func (s *scopeReading) inexact() bool { return !s.failed() && (s.wentBack || s.counted && s.lo < s.hi) }
 
 func (k *skuReading) where(keep func(*scopeReading) bool) []*scopeReading {
 	return slices.DeleteFunc(slices.Clone(k.scopes), func(s *scopeReading) bool { return !keep(s) })

@@ -58,6 +58,8 @@ type Options struct {
 	// StuckAfter is how long the two legs of a transfer may be unequal; 0 means a
 	// minute.
 	StuckAfter time.Duration
+	// Returns says that the units of cancelled orders are sold again. Otherwise such an order has no repair.
+	Returns bool
 
 	Deep bool // all members of all scopes, instead of those with drift alone
 	Rate int  // members a second that a set pass reads at most; 0: no limit

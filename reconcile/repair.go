@@ -22,12 +22,15 @@ type RepairOptions struct {
 	// FillDeficit gives a bucket that has no unit left for its orders the units of
 	// other buckets, by a transfer.
 	FillDeficit bool
+	// Returner repairs cancelled_order_holds_stock. nil leaves that to the daemon's job.
+	Returner Returner
 }
 
 // steps orders the automatic repairs. Units are given back first, so that restores can take them.
 var steps = [][]string{
 	{CheckReleaseWithoutClaim},
 	{CheckStatusBehind, CheckOrderAfterReleasePending},
+	{CheckCancelledHoldsStock},
 	{CheckLostReservation, CheckDeficit},
 	{CheckStuckTransfer},
 	{CheckUserMarkerMismatch, CheckUnindexedReservation, CheckLeftoverMember},
@@ -79,6 +82,10 @@ func (p *repairer) repair(ctx context.Context) {
 	planned, unlock := p.lock(ctx, planned)
 	defer unlock()
 	for i, step := range planned {
+		if slices.Contains(steps[i], CheckCancelledHoldsStock) {
+			p.returnUnits(ctx, step)
+			continue
+		}
 		for page := range slices.Chunk(step, p.batch) {
 			if ctx.Err() != nil {
 				return
@@ -337,7 +344,7 @@ func (p *repairer) repairable(f Finding) (MemberQuery, bool) {
 		return MemberQuery{}, p.mover != nil
 	}
 	query, known := p.queries[keyOf(f)]
-	return query, known
+	return query, known && (f.Check != CheckCancelledHoldsStock || p.options.Returner != nil)
 }
 
 func (p *repairer) incomplete(f Finding) bool {

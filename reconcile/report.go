@@ -82,6 +82,8 @@ type RedisCount struct {
 	ReleasedTotal     *int64 `json:"released_total"`
 	SendPending       *int64 `json:"send_pending"`
 	ReservationExpiry *int64 `json:"reservation_expiry"`
+	// ReturnedTotal counts the units that cancelled orders gave back. It is left out while it is 0.
+	ReturnedTotal int64 `json:"returned_total,omitempty"`
 }
 
 // OrdersCount is what PostgreSQL says of a scope: orders in all, whether or not

@@ -54,8 +54,8 @@ func (s *scopeReading) row(movedBetween bool) ScopeReport {
 	if s.stock != nil {
 		row.Redis = &RedisCount{
 			Initial: present(s.stock.Initial), Available: present(s.stock.Available), Reserved: present(s.stock.Reserved),
-			ReleasedTotal: present(s.stock.ReleasedTotal),
-			SendPending:   present(s.stock.SendPending), ReservationExpiry: present(s.stock.Expiry),
+			ReleasedTotal: present(s.stock.ReleasedTotal), ReturnedTotal: s.stock.ReturnedTotal,
+			SendPending: present(s.stock.SendPending), ReservationExpiry: present(s.stock.Expiry),
 		}
 	}
 	if s.counted {

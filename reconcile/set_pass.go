@@ -317,6 +317,9 @@ func (p *setPass) conclude(report *Report) map[findingKey]MemberQuery {
 			switch {
 			case st.settled():
 				f := st.finding()
+				if f.Check == CheckCancelledHoldsStock && !p.options.Returns {
+					f.Repair.Kind = RepairNone
+				}
 				report.Findings = append(report.Findings, f)
 				if at.ID != "" {
 					queries[keyOf(f)] = s.query

@@ -470,6 +470,7 @@ func TestChecks(t *testing.T) {
 			clean(t, s, "before the fault")
 			subject := c.fault(s, all)
 			o := s.deep()
+			o.Returns = true
 			if c.byRepair {
 				o.Repair = approved()
 			}

@@ -15,15 +15,16 @@ import (
 // world is a SKU that is sold while it is read: every call of a port lets some
 // steps of the sale happen before and after it.
 type world struct {
-	rng    *rand.Rand
-	busy   int // at most so many steps around each call
-	sku    SKU
-	stock  map[reservation.Scope]*Stock
-	ids    []string
-	all    map[string]*booking
-	server int   // the process that answers
-	gone   error // of the PostgreSQL side, once set
-	counts bool  // it has a counter of sold units
+	rng     *rand.Rand
+	busy    int // at most so many steps around each call
+	sku     SKU
+	stock   map[reservation.Scope]*Stock
+	ids     []string
+	all     map[string]*booking
+	server  int   // the process that answers
+	gone    error // of the PostgreSQL side, once set
+	returns bool  // units of cancelled orders come back
+	counts  bool  // it has a counter of sold units
 
 	looks   []UnregisteredReply // of the first looks for versions; later ones find none
 	freezes []error             // of the first frozen views
@@ -82,6 +83,11 @@ func (w *world) step() {
 		stock.Expiry--
 	case b.finished && b.order.Status == OrderActive && w.rng.IntN(4) == 0:
 		b.order.Status = OrderCancelled
+	case w.returns && b.finished && b.held:
+		b.order.Status, b.held, b.lost = OrderCancelled, false, true
+		stock.Reserved--
+		stock.Available++
+		stock.ReturnedTotal++
 	case b.inE && w.rng.IntN(5) == 0: // fenced, released
 		b.inE, b.held = false, false
 		stock.Expiry--

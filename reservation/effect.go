@@ -13,6 +13,7 @@ const (
 	OpDefer      Op = "defer"
 	OpRecordSend Op = "record_send"
 	OpRenumber   Op = "renumber"
+	OpReturn     Op = "return"
 )
 
 // SendRecord is what record_send.lua is to note.
@@ -37,12 +38,13 @@ type Effect struct {
 	OrderID   string     // OpTransition, OpConfirm, OpRenumber
 	ErrorCode string     // OpTransition
 	Position  string     // OpTransition, OpRecordSend
-	UserID    string     // OpCompensate
+	UserID    string     // OpCompensate, OpReturn
 	Reason    string     // OpCompensate: the release_reason
 	Index     Index      // OpDefer
 	Expected  string     // OpDefer, OpRecordSend: the status that was read; see Expect…; OpRenumber: the order_id that was read
-	AtMS      int64      // OpDefer: the new score; OpTransition to SEND_UNKNOWN: the next retry
+	AtMS      int64      // OpDefer: the new score; OpTransition to SEND_UNKNOWN: the next retry; OpReturn: the updated_at_ms that was read
 	Record    SendRecord // OpRecordSend
+	RequestID string     // OpReturn
 }
 
 // What [Effect].Expected holds when it is not a status.

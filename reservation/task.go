@@ -31,6 +31,12 @@ const (
 	TaskTransferStranded  = "transfer_stranded"  // units were on their way from or to a bucket that was given up
 )
 
+// Kinds of tasks about the units of cancelled orders.
+const (
+	TaskReturnStorm    = "return_storm"    // a scope went past max_return; its returns halt while this is open
+	TaskReturnsWaiting = "returns_waiting" // the shop's counter of sold units differs from the active orders
+)
+
 // Causes that both workers and comparisons report, so that they open the same task.
 const (
 	CauseRedisLostIt = "redis_lost_it" // of TaskConfigMissing

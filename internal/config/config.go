@@ -89,6 +89,9 @@ type Config struct {
 	// Gives sold-out buckets what others have left.
 	Rebalance Rebalance `koanf:"rebalance"`
 
+	// Puts the units of cancelled orders on sale again. See docs/returns.md.
+	Returns Returns `koanf:"returns"`
+
 	// Compares the stock in Redis with the orders in PostgreSQL.
 	Reconcile Reconcile `koanf:"reconcile"`
 
@@ -323,6 +326,30 @@ type Transfer struct {
 	// What to do when a bucket lacks a unit for an order or a transfer, and other buckets have
 	// some. auto: a repair moves one. off: wait until one comes free.
 	FillDeficit string `koanf:"fill_deficit" oneof:"off auto"`
+}
+
+// Returns is how the units of cancelled orders come back.
+type Returns struct {
+	// Switch this on only if your shop gives its own stock back in the transaction that
+	// cancels an order. It needs reconcile.quick and reconcile.repair: auto.
+	Enabled bool `koanf:"enabled"`
+	// Pause between the starts of two passes.
+	Every time.Duration `koanf:"every"`
+	// How long an order must stay cancelled first. A payment in this time keeps its unit.
+	Grace time.Duration `koanf:"grace"`
+	// Limit on returns. Beyond it a scope's returns halt until a person resolves the task
+	// return_storm. The unpaid orders of one rush are all cancelled at about the same time.
+	MaxReturn MaxReturn `koanf:"max_return"`
+}
+
+// MaxReturn bounds the returns of one scope in a window.
+type MaxReturn struct {
+	// Percent of the units that the scope had reserved at the window's start.
+	Percent float64 `koanf:"percent" reload:"yes"`
+	// Returns that are always allowed, however few units are reserved.
+	Min int64 `koanf:"min" reload:"yes"`
+	// The window's length.
+	Window time.Duration `koanf:"window" reload:"yes"`
 }
 
 // Rebalance is how sold-out buckets that are still asked for get units.

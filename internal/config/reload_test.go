@@ -50,6 +50,7 @@ func TestReloadable(t *testing.T) {
 		"fencer.settle", "fencer.recheck", "fencer.lost_message", "fencer.max_resends", "fencer.dead_letter",
 		"fencer.dead_letter_after", "fencer.confirm", "fencer.escalate_after", "fencer.backoff_min", "fencer.backoff_max",
 		"fencer.max_release.percent", "fencer.max_release.min", "fencer.max_release.window",
+		"returns.max_return.percent", "returns.max_return.min", "returns.max_return.window",
 		"log.level",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -47,6 +47,7 @@ func (c Config) Validate() error {
 	k.purge(c)
 	k.transfer(c.Transfer)
 	k.rebalance(c.Rebalance)
+	k.returns(c)
 	k.reconcile(c.Reconcile)
 	k.webhook(c.Notify.Webhook)
 	k.admin(c.Admin)
@@ -185,12 +186,24 @@ func (k *checker) workers(c Config) {
 	k.pass("scanner", c.Scanner.Pass)
 	k.pass("fencer", c.Fencer.Pass)
 	k.pass("compensator", c.Compensator.Pass)
-	m := c.Fencer.MaxRelease
+	k.budget("fencer.max_release", c.Fencer.MaxRelease)
+}
+
+func (k *checker) budget(path string, m MaxRelease) {
 	if !(m.Percent >= 0 && m.Percent <= 100) {
-		k.failf("fencer.max_release.percent", "%v is not between 0 and 100", m.Percent)
+		k.failf(path+".percent", "%v is not between 0 and 100", m.Percent)
 	}
-	k.atLeast("fencer.max_release.min", int(m.Min), 0)
-	k.positive("fencer.max_release.window", m.Window)
+	k.atLeast(path+".min", int(m.Min), 0)
+	k.positive(path+".window", m.Window)
+}
+
+func (k *checker) returns(c Config) {
+	k.interval("returns.every", c.Returns.Every)
+	k.positive("returns.grace", c.Returns.Grace)
+	k.budget("returns.max_return", MaxRelease(c.Returns.MaxReturn))
+	if c.Returns.Enabled && (c.Reconcile.Repair != RepairAuto || c.Reconcile.Quick == "") {
+		k.failf("returns.enabled", "needs reconcile.repair: auto and a schedule in reconcile.quick: they give a unit to an order that is paid after its return")
+	}
 }
 
 func (k *checker) transfer(t Transfer) {

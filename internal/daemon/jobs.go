@@ -22,6 +22,7 @@ const (
 	JobCompensator    = pass.JobCompensator
 	JobTransfer       = "transfer"        // finishes transfers between buckets
 	JobRebalance      = "rebalance"       // plans transfers to sold-out buckets
+	JobReturns        = "returns"         // puts the units of cancelled orders on sale again
 	JobReconcileQuick = "reconcile-quick" // compares numbers, and members where the numbers differ
 	JobReconcileDeep  = "reconcile-deep"  // compares all members
 	JobBacklog        = "backlog"         // measures how much waits
@@ -32,7 +33,7 @@ const (
 
 // JobNames lists every job that a running daemon has.
 func JobNames() []string {
-	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobTransfer, JobRebalance, JobReconcileQuick, JobReconcileDeep, JobBacklog, JobSamples, JobProbe, JobPurge}
+	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobTransfer, JobRebalance, JobReturns, JobReconcileQuick, JobReconcileDeep, JobBacklog, JobSamples, JobProbe, JobPurge}
 }
 
 // OffBy names the setting that switches a job off, or returns "".
@@ -40,6 +41,8 @@ func OffBy(c config.Config, job string) string {
 	switch {
 	case job == JobRebalance && !c.Rebalance.Enabled:
 		return "rebalance.enabled is false"
+	case job == JobReturns && !c.Returns.Enabled:
+		return "returns.enabled is false"
 	case job == JobReconcileQuick && c.Reconcile.Quick == "":
 		return "reconcile.quick is empty"
 	case job == JobReconcileDeep && c.Reconcile.Deep == "":
@@ -97,6 +100,7 @@ func (d *Daemon) jobs() []schedule.Job {
 		d.comparisonJob(&comparison{name: JobReconcileQuick, schedule: c.Reconcile.Quick, limit: c.Reconcile.QuickLimit}),
 		d.comparisonJob(&comparison{name: JobReconcileDeep, schedule: c.Reconcile.Deep, limit: c.Reconcile.DeepLimit, deep: true}),
 		d.workerJob(worker{JobRebalance, c.Rebalance.Every, hardLimit(c.Transfer.PassLimit), d.transfers.rebalancer.Pass}),
+		d.returnsJob(),
 		schedule.Job{Name: JobPurge, Schedule: c.Purge.Schedule, Limit: time.Hour, Run: d.purge},
 		schedule.Job{Name: JobBacklog, Schedule: "@every 5s", Limit: 5 * time.Second, Run: backlog},
 		schedule.Job{Name: JobSamples, Schedule: "@every 1m", Limit: time.Minute, Quiet: []string{"kept"}, Run: d.Monitor.Samples},

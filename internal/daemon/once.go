@@ -42,6 +42,10 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 		v.Jobs = append(v.Jobs, job)
 		v.Incomplete = v.Incomplete || err != nil || tally.Unknown > 0
 	}
+	if d.cfg.Returns.Enabled {
+		job := d.returnOnce(ctx)
+		v.Jobs, v.Incomplete = append(v.Jobs, job), v.Incomplete || job.Error != ""
+	}
 	return v.with(d.compareOnce(ctx))
 }
 

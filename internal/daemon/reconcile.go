@@ -102,7 +102,7 @@ func limit(ctx context.Context, c *comparison) (context.Context, context.CancelF
 func (d *Daemon) request(ctx context.Context, deep bool) runs.Request {
 	r := d.cfg.Reconcile
 	q := runs.Request{
-		Options:     reconcile.Options{Settle: r.Settle, Batch: r.Batch, Rate: r.Rate, Deep: deep, StuckAfter: d.cfg.Transfer.StuckAfter},
+		Options:     reconcile.Options{Settle: r.Settle, Batch: r.Batch, Rate: r.Rate, Deep: deep, StuckAfter: d.cfg.Transfer.StuckAfter, Returns: d.cfg.Returns.Enabled},
 		ResumeIfAny: true, Tasks: true, Actor: actor, EscalateAfter: d.policy().EscalateAfter,
 	}
 	if r.Repair == config.RepairAuto && !d.Stores.Mode.Observes(ctx) {

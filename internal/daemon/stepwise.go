@@ -32,6 +32,9 @@ func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
 // Step runs a job once, without the schedule and the lease.
 func (d *Daemon) Step(ctx context.Context, job string) (schedule.Result, error) {
 	for _, c := range d.jobs() {
+		if c.Name == job && c.RunByHand != nil {
+			return c.RunByHand(ctx)
+		}
 		if c.Name == job {
 			return c.Run(ctx)
 		}

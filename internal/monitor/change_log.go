@@ -52,6 +52,8 @@ func (e ChangeLog) logEffect(ctx context.Context, a reservation.Applied, took ti
 		return
 	case a.Effect.Op == reservation.OpCompensate:
 		level, message = slog.LevelInfo, "unit given back"
+	case a.Effect.Op == reservation.OpReturn:
+		level, message = slog.LevelInfo, "unit of a cancelled order returned"
 	case a.Effect.Op == reservation.OpConfirm:
 		level, message = slog.LevelInfo, "order confirmed against a planned release"
 	case a.Effect.Op == reservation.OpTransition:

@@ -13,6 +13,14 @@ import (
 // Freeze prepares a view of the orders at one instant: a transaction whose
 // snapshot the first statement takes. It holds a connection until it is closed.
 func (s *Store) Freeze(ctx context.Context) (reconcile.Frozen, error) {
+	f, err := s.freeze(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+func (s *Store) freeze(ctx context.Context) (*frozenOrders, error) {
 	const action = "begin to read the orders"
 	tx, err := s.pool.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
 	if err != nil {

@@ -203,7 +203,7 @@ var ErrNotLiftedByHand = errors.New("a changed PostgreSQL is not lifted by hand:
 	"With cause other_server, see `reconciler postgres show` first")
 
 // ErrHaltNotRejected refuses to reject a halt: ending the task in any way would lift it.
-var ErrHaltNotRejected = errors.New("rejecting the task would lift the halt: resolve it to let releases go on, or leave it open")
+var ErrHaltNotRejected = errors.New("rejecting the task would lift the halt: resolve it to let the work go on, or leave it open")
 
 // ResolveTask ends a task, which lifts its halt. Errors: [ErrNotFound], [*TaskDecidedError],
 // [ErrNotLiftedByHand].
@@ -232,7 +232,7 @@ func (s *Store) decideTask(ctx context.Context, id int64, as TaskState, actor, r
 			return err
 		case t.Kind == reservation.TaskPostgresChanged:
 			return ErrNotLiftedByHand // and the transaction takes the change back
-		case t.Kind == reservation.TaskReleaseStorm && as == TaskRejected:
+		case (t.Kind == reservation.TaskReleaseStorm || t.Kind == reservation.TaskReturnStorm) && as == TaskRejected:
 			return ErrHaltNotRejected
 		}
 		return addAudit(ctx, tx, AuditEntry{

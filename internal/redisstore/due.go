@@ -40,7 +40,7 @@ func (s *Store) Pages(ctx context.Context, requests []pass.PageRequest) []pass.P
 	for _, reply := range replies {
 		if reply.Err == nil {
 			for _, m := range reply.Members {
-				refs = append(refs, Ref{reply.Scope, m.ID})
+				refs = append(refs, Ref{Scope: reply.Scope, ID: m.ID})
 			}
 		}
 	}

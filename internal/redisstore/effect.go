@@ -75,6 +75,11 @@ func enqueue(b *lua.Batch, e reservation.Effect) func() reservation.Applied {
 		return result(e, r, func(reply lua.ConfirmReply) (lua.ConfirmCode, reservation.Status) {
 			return reply.Code, reply.Status
 		})
+	case reservation.OpReturn:
+		r := b.Return(e.Scope, lua.ReturnArgs{ReservationID: e.ID, RequestID: e.RequestID, UserID: e.UserID, UpdatedAtMS: e.AtMS})
+		return result(e, r, func(reply lua.ReturnReply) (lua.ReturnCode, reservation.Status) {
+			return reply.Code, reply.Status
+		})
 	case reservation.OpRenumber:
 		r := b.Renumber(e.Scope, lua.RenumberArgs{ReservationID: e.ID, Seen: e.Expected, OrderID: e.OrderID})
 		return result(e, r, func(reply lua.RenumberReply) (lua.RenumberCode, reservation.Status) {

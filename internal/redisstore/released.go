@@ -83,17 +83,21 @@ func (s *Store) released(ctx context.Context, scope reservation.Scope, ids []str
 // AccountForReleases is [Store.EachReleased], and also compares the count with released_total. A lost shard or
 // hash hides a release from the walk, but not from that counter.
 func (s *Store) AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error) {
-	before, totalErr := s.releasedTotal(ctx, scope)
+	before, totalErr := s.stockCounter(ctx, scope, "released_total")
 	if totalErr != nil && !isUnreadable(totalErr) {
 		return reservation.ReleaseAccount{}, totalErr
 	}
+	// A return deletes the hash of a restored reservation. Read before the walk, none counts twice.
+	returned, err := s.stockCounter(ctx, scope, "returned_after_release")
+	if err != nil && !isUnreadable(err) {
+		return reservation.ReleaseAccount{}, err
+	}
 	walk, walkErr := s.walkReleased(ctx, scope, do)
-	account := reservation.ReleaseAccount{Found: walk.found, Restored: walk.restored}
+	account := reservation.ReleaseAccount{Found: walk.found, Restored: walk.restored + returned}
 	if walkErr != nil && !isUnreadable(walkErr) {
 		return account, walkErr
 	}
-	var err error
-	if account.Total, err = s.releasedTotal(ctx, scope); err != nil {
+	if account.Total, err = s.stockCounter(ctx, scope, "released_total"); err != nil {
 		return account, err
 	}
 	if account.Missing() <= 0 {
@@ -117,12 +121,12 @@ func isUnreadable(err error) bool {
 	return is
 }
 
-func (s *Store) releasedTotal(ctx context.Context, scope reservation.Scope) (int64, error) {
+func (s *Store) stockCounter(ctx context.Context, scope reservation.Scope, field string) (int64, error) {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
-	reply := s.reading.HGet(bound, scope.StockKey(), "released_total")
+	reply := s.reading.HGet(bound, scope.StockKey(), field)
 	if err := unanswered(reply); err != nil {
-		return 0, fmt.Errorf("read released_total of %s: %w", scope, err)
+		return 0, fmt.Errorf("read %s of %s: %w", field, scope, err)
 	}
 	if errors.Is(reply.Err(), redis.Nil) {
 		return 0, nil

@@ -50,7 +50,7 @@ func stockOf(r lua.SnapshotReply) reconcile.Stock {
 	}
 	return withReleased(reconcile.Stock{
 		Initial: orMissing(r.Initial), Available: orMissing(r.Available), Reserved: orMissing(r.Reserved),
-		ReleasedTotal: orMissing(r.ReleasedTotal), SendPending: r.Pending, Expiry: r.Expiry,
+		ReleasedTotal: orMissing(r.ReleasedTotal), SendPending: r.Pending, Expiry: r.Expiry, ReturnedTotal: r.ReturnedTotal,
 	})
 }
 

@@ -239,7 +239,11 @@ func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error)
 	}
 	ctx, span := otel.Tracer(tracerName).Start(ctx, "job "+e.job.Name, trace.WithNewRoot())
 	run.TraceID = traceID(span)
-	run.Items, run.Err = recovering(ctx, e.job.Run)
+	work := e.job.Run
+	if manual && e.job.RunByHand != nil {
+		work = e.job.RunByHand
+	}
+	run.Items, run.Err = recovering(ctx, work)
 	run.Finished = time.Now()
 	run.Outcome, run.Changed = outcome(ctx, run.Err), run.Items.changed(e.job.Quiet)
 	run.markPartial()

@@ -60,6 +60,7 @@ type ScopeNumbers struct {
 	Available         int64  `json:"available"`
 	Reserved          int64  `json:"reserved"`
 	ReleasedTotal     int64  `json:"released_total"`
+	ReturnedTotal     int64  `json:"returned_total"`
 	SendPending       int64  `json:"send_pending"`
 	ReservationExpiry int64  `json:"reservation_expiry"`
 }
@@ -76,7 +77,7 @@ func OfLiveScope(r pgstore.RegisteredScope, s redisstore.Snapshot) LiveScope {
 	default:
 		v.Redis = &ScopeNumbers{
 			State: string(s.State), Initial: s.Initial, Available: s.Available, Reserved: s.Reserved,
-			ReleasedTotal: max(s.ReleasedTotal, 0), SendPending: s.Pending, ReservationExpiry: s.Expiry,
+			ReleasedTotal: max(s.ReleasedTotal, 0), ReturnedTotal: s.ReturnedTotal, SendPending: s.Pending, ReservationExpiry: s.Expiry,
 		}
 	}
 	return v

@@ -422,3 +422,52 @@ wal_position_went_back:
 row_went_back:
   en: PostgreSQL was restored from an older state
   zh: PostgreSQL 被恢复到了较早的状态
+
+# Why a cancelled order still holds its unit
+due:
+  en: it is returned after `returns.grace`, in mode `act`
+  zh: '`act` 模式下，等满 `returns.grace` 后即退回'
+grace:
+  en: the order has not been cancelled for `returns.grace` yet
+  zh: 订单取消尚未满 `returns.grace`
+status_lags:
+  en: Redis does not show the order yet
+  zh: Redis 中尚未标记为已成单
+unclear_order:
+  en: order, claim and reservation do not fit together; run `reconciler reconcile --deep`
+  zh: 订单、裁决记录与预占互相矛盾，请运行 `reconciler reconcile --deep`
+no_version:
+  en: PostgreSQL does not name the order's version yet
+  zh: PostgreSQL 中还没有该订单的版本号
+sold_below_orders:
+  en: the shop's sold counter is below its active orders
+  zh: 商城已售计数低于有效订单数
+  steps:
+    - en: Look for an order that took no stock. A shop that deducts only at payment cannot use returns.
+      zh: 排查是否有订单未扣库存。支付时才扣库存的商城不能使用库存退回。
+sold_above_orders:
+  en: the shop's sold counter is above its active orders
+  zh: 商城已售计数高于有效订单数
+  steps:
+    - en: >-
+        Look for a cancellation that did not give its stock back. Before you lower the counter, make sure that
+        `seckill.order_evidence` shows every active order.
+      zh: 排查是否有订单取消后未归还库存。调低计数之前，请先确认 `seckill.order_evidence` 没有漏掉有效订单。
+no_stock_row:
+  en: '`seckill.stock_evidence` has no row for the version'
+  zh: '`seckill.stock_evidence` 中没有该版本的记录'
+  steps:
+    - en: Make `seckill.stock_evidence` show the stock of this version.
+      zh: 修改 `seckill.stock_evidence`，使其包含该版本的库存。
+scope_held:
+  en: a person holds the bucket
+  zh: 该库存桶已被人工冻结
+halted:
+  en: no stock may move now
+  zh: 当前禁止变动库存
+max_return:
+  en: the limit `returns.max_return` was reached
+  zh: 达到 `returns.max_return` 上限
+redis_refused:
+  en: the data in Redis is damaged; run `reconciler reconcile --deep`
+  zh: Redis 中的数据已损坏，请运行 `reconciler reconcile --deep`

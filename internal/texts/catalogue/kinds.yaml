@@ -971,6 +971,48 @@ order_renumbered:
     en: Waiting is safe.
     zh: 可以等。
 
+return_storm:
+  risk: stock_held
+  title:
+    en: 'Too many cancelled orders: returns are halted'
+    zh: 取消订单过多，库存退回已熔断
+  means:
+    en: >-
+      More orders are cancelled than `returns.max_return` allows. A view that shows paid orders as cancelled looks
+      exactly like this. Then their units would be offered a second time.
+    zh: 取消的订单数超过了 `returns.max_return`。如果视图把已支付的订单显示为已取消，也会出现这种现象，此时这些库存会被再次售卖。
+  steps:
+    - en: 'Check in the shop that these orders are really cancelled: `reconciler task show {task}`.'
+      zh: 到商城核实这些订单确已取消：`reconciler task show {task}`。
+    - en: 'If they are, allow another batch of returns: `reconciler task resolve {task} --reason "what you found"`.'
+      zh: 核实无误后解除熔断、放行下一批：`reconciler task resolve {task} --reason "排查结论"`。
+    - en: If so many cancellations are normal for you, raise `returns.max_return.percent`.
+      zh: 如果这样的取消比例属于常态，请调高 `returns.max_return.percent`。
+  wait:
+    en: Staying halted is safe. The sale goes on; only the units of cancelled orders stay off sale.
+    zh: 保持熔断是安全的。销售照常进行，只是已取消订单的库存暂不退回。
+  ask:
+    en: How did you check that these orders are really cancelled?
+    zh: 你是如何核实这些订单确已取消的？
+
+returns_waiting:
+  risk: stock_held
+  by_cause: true
+  title:
+    en: Units of cancelled orders wait for the shop's stock
+    zh: 已取消订单的库存在等待商城库存对平
+  means:
+    en: >-
+      The shop's sold counter does not equal its active orders, so it might refuse whoever buys a returned unit. No
+      unit of this version is returned until the two agree.
+    zh: 商城的已售计数与有效订单数不一致，退回的库存即使被抢到也可能无法成单。两者对平之前，该版本不退回任何库存。
+  steps:
+    - en: '`reconciler status` shows both numbers. Correct the one that is wrong, and the task ends by itself.'
+      zh: 用 `reconciler status` 查看两边的数字。修正错误的一方后，任务会自动结束。
+  wait:
+    en: These units stay unsold. If the counter is below the orders, the shop can also oversell.
+    zh: 这部分库存会少卖；若计数低于订单数，商城还可能超卖。
+
 cancelled_order_holds_stock:
   risk: stock_held
   title:
@@ -980,8 +1022,10 @@ cancelled_order_holds_stock:
     en: Nobody can buy this unit.
     zh: 这件库存目前无法售卖。
   steps:
-    - en: 'Sell such units under a new version: `reconciler scope roll`.'
-      zh: 可切到新版本继续销售这些库存：`reconciler scope roll`。
+    - en: With `returns.enabled`, the daemon puts it on sale again. `reconciler status` shows what it waits for.
+      zh: 开启 `returns.enabled` 后，守护进程会将其退回可售；用 `reconciler status` 查看它在等什么。
+    - en: 'Otherwise sell such units under a new version: `reconciler scope roll`.'
+      zh: 未开启时，可切到新版本继续销售这些库存：`reconciler scope roll`。
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。

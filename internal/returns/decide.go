@@ -1,0 +1,137 @@
+package returns
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// decide reads PostgreSQL and returns, by scope, the holders whose units are due.
+func (s *sweep) decide(ctx context.Context, v *version, holders []reservation.Member) (map[reservation.Scope][]reservation.Member, error) {
+	if len(holders) == 0 {
+		return nil, nil
+	}
+	asked := time.Now()
+	evidence, err := s.readEvidence(ctx, v, holders)
+	if err != nil {
+		return nil, err
+	}
+	answered := time.Now()
+	cancelled := s.provenCancelled(holders, evidence.Records)
+	if len(cancelled) == 0 {
+		return nil, nil
+	}
+	mismatch, numbers, err := s.compareStock(ctx, v, evidence)
+	if err != nil {
+		return nil, err
+	}
+	due := map[reservation.Scope][]reservation.Member{}
+	for _, m := range cancelled {
+		since := cmp.Or(s.cancelledSince[hashVersionOf(m)], answered)
+		s.stillCancelled[hashVersionOf(m)] = since
+		switch {
+		case mismatch != "":
+			s.wait(mismatch, numbers, m)
+		case max(asked.Sub(since), 0) < s.policy.Grace:
+			s.wait(ReasonGrace, "", m)
+		default:
+			due[m.Scope] = append(due[m.Scope], m)
+		}
+	}
+	return due, nil
+}
+
+// readEvidence takes the snapshot. If orders name no version, their claims first learn it from the hashes.
+func (s *sweep) readEvidence(ctx context.Context, v *version, holders []reservation.Member) (pgstore.ReturnEvidence, error) {
+	ids := idsOf(holders)
+	evidence, err := s.Postgres.ReturnEvidence(ctx, v.VersionID, ids)
+	if err != nil || !s.act || !slices.ContainsFunc(ids, func(id string) bool { return lacksVersion(evidence.Records[id]) }) {
+		return evidence, err
+	}
+	placer := reconcile.Reconciler{Registry: s.Postgres, Orders: s.Postgres, Stocks: s.Redis, Members: s.Redis}
+	s.fail(placer.PlaceOrders(ctx, s.Postgres, v.ActivityID, v.SKUID))
+	return s.Postgres.ReturnEvidence(ctx, v.VersionID, ids)
+}
+
+func lacksVersion(r reservation.Record) bool {
+	return r.Claim != nil && r.Claim.Version < 0 && len(r.Orders) > 0 && r.Orders[0].Version < 0
+}
+
+// provenCancelled keeps the holders whose own evidence allows a return.
+func (s *sweep) provenCancelled(holders []reservation.Member, records map[string]reservation.Record) (cancelled []reservation.Member) {
+	for _, m := range holders {
+		switch order := reservation.ClassifyOrders(m.Scope, m.Reservation.UserID, records[m.ID]); {
+		case order.State == reservation.OrderExists && order.Active: // paid after all, or only one line is cancelled
+		case order.State != reservation.OrderExists, order.Cause != "":
+			s.wait(ReasonUnclear, order.Cause, m)
+		case m.Malformed != nil:
+			s.wait(ReasonUnclear, reservation.TaskMalformed, m)
+		case m.Reservation.Status != reservation.StatusOrderCreated:
+			s.wait(ReasonUndecided, "", m)
+		case lacksVersion(records[m.ID]): // the hash is the last proof of its version
+			s.wait(ReasonNoVersion, "", m)
+		default:
+			cancelled = append(cancelled, m)
+		}
+	}
+	return cancelled
+}
+
+// compareStock returns no reason if the shop has the stock of all cancelled orders back. Returning only as many as
+// it has back would not do: two passes at once could each spend the same unit.
+func (s *sweep) compareStock(ctx context.Context, v *version, e pgstore.ReturnEvidence) (_ Reason, numbers string, _ error) {
+	if !e.StockView { // then returns.enabled is the shop's word for it
+		return "", "", nil
+	}
+	if e.Sold == nil {
+		return ReasonNoStockRow, "", nil
+	}
+	unnamed, err := s.countHashes(ctx, v, e.Versionless)
+	sold, active := *e.Sold, e.Active+unnamed
+	numbers = fmt.Sprintf("sold %d, active orders %d, difference %+d", sold, active, sold-active)
+	switch {
+	case err != nil:
+		return "", "", err
+	case sold < active:
+		return ReasonSoldBelow, numbers, nil
+	case sold > active:
+		return ReasonSoldAbove, numbers, nil
+	default:
+		return "", "", nil
+	}
+}
+
+// countHashes counts the orders whose reservations are in this version.
+func (s *sweep) countHashes(ctx context.Context, v *version, orders []pgstore.OrderRef) (n int64, _ error) {
+	for _, refs := range v.locate(orders) {
+		for page := range slices.Chunk(refs, pageSize) {
+			for _, hash := range s.Redis.Held(ctx, page) {
+				if hash.Err != nil {
+					return 0, hash.Err
+				}
+				if hash.There {
+					n++
+				}
+			}
+		}
+	}
+	return n, nil
+}
+
+func hashVersionOf(m reservation.Member) hashVersion {
+	return hashVersion{reservation.Ref{Scope: m.Scope, ID: m.ID}, m.Reservation.UpdatedAtMS}
+}
+
+func idsOf(members []reservation.Member) []string {
+	ids := make([]string, len(members))
+	for i, m := range members {
+		ids[i] = m.ID
+	}
+	return ids
+}

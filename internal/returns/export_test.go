@@ -1,0 +1,25 @@
+package returns
+
+import (
+	"context"
+	"time"
+)
+
+// Sweep is one pass that neither rests nor waits.
+func (r *Returner) Sweep(ctx context.Context) Outcome { return r.sweep(ctx, nil).out }
+
+// Age makes everything that the returner remembers older.
+func (r *Returner) Age(by time.Duration) {
+	age(r.cancelledSince, by)
+	age(r.mismatchSince, by)
+	for _, s := range r.settled {
+		age(s.readAt, by)
+	}
+	r.restUntil = r.restUntil.Add(-by)
+}
+
+func age[K comparable](times map[K]time.Time, by time.Duration) {
+	for k, t := range times {
+		times[k] = t.Add(-by)
+	}
+}

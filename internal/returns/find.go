@@ -1,0 +1,116 @@
+package returns
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// pageSize is how many reservations go into one round trip to Redis, and into one audit entry.
+const pageSize = 500
+
+// onSale are the states in which somebody can still buy a returned unit.
+var onSale = []string{reservation.ScopeActive, reservation.ScopePaused}
+
+// version is a version that is on sale.
+type version struct {
+	reservation.VersionID
+	buckets   int64
+	scopes    []reservation.Scope // those on sale that have cancelled orders
+	cancelled map[reservation.Scope][]reservation.Ref
+}
+
+// locate groups the reservations of orders by their scopes, each once.
+func (v *version) locate(orders []pgstore.OrderRef) map[reservation.Scope][]reservation.Ref {
+	refs, seen := map[reservation.Scope][]reservation.Ref{}, map[string]bool{}
+	for _, o := range orders {
+		if o.Bucket < 0 {
+			o.Bucket = reservation.BucketOf(v.ActivityID, v.SKUID, o.UserID, v.buckets)
+		}
+		if scope := v.Scope(o.Bucket); !seen[o.ReservationID] && reservation.ValidateID(o.ReservationID) == nil {
+			seen[o.ReservationID], refs[scope] = true, append(refs[scope], reservation.Ref{Scope: scope, ID: o.ReservationID})
+		}
+	}
+	return refs
+}
+
+// versionsWithCancellations asks only PostgreSQL, so the other versions cost Redis nothing.
+func (s *sweep) versionsWithCancellations(ctx context.Context) (versions []*version, err error) {
+	if s.began, err = s.Postgres.ServerTime(ctx); err != nil {
+		return nil, err
+	}
+	registered, err := s.Postgres.Scopes(ctx, pgstore.ScopeFilter{States: onSale, Live: true})
+	registered = slices.DeleteFunc(registered, func(r pgstore.RegisteredScope) bool { return !r.EndsAt.After(s.began) })
+	if err != nil || len(registered) == 0 {
+		return nil, err
+	}
+	var ids []reservation.VersionID
+	for _, r := range registered { // sorted by version
+		if id := r.Scope.VersionID(); len(ids) == 0 || ids[len(ids)-1] != id {
+			ids, versions = append(ids, id), append(versions, &version{VersionID: id, buckets: r.Buckets})
+		}
+		v := versions[len(versions)-1]
+		v.scopes = append(v.scopes, r.Scope)
+	}
+	lines, err := s.Postgres.CancelledLines(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range versions {
+		v.cancelled = v.locate(lines[v.VersionID])
+		v.scopes = slices.DeleteFunc(v.scopes, func(scope reservation.Scope) bool { return len(v.cancelled[scope]) == 0 })
+	}
+	return slices.DeleteFunc(versions, func(v *version) bool { return len(v.scopes) == 0 }), nil
+}
+
+// settledOrders are a scope's cancelled orders that hold no unit. They soon make up most cancelled orders, so they
+// are not read in every pass.
+type settledOrders struct {
+	readAt        map[string]time.Time
+	returnedTotal int64
+}
+
+// rereadAfter is how long an order counts as settled. A repair or a repeated request can give it a hash again.
+const rereadAfter = time.Minute
+
+// readHolders returns the reservations of the version's cancelled orders that still hold a unit.
+func (s *sweep) readHolders(ctx context.Context, v *version) (holders []reservation.Member) {
+	for i, stock := range s.Redis.Snapshots(ctx, v.scopes) {
+		scope := v.scopes[i]
+		if s.fail(stock.Err); stock.Err != nil || !slices.Contains(onSale, string(stock.State)) {
+			continue
+		}
+		for page := range slices.Chunk(s.unsettled(scope, stock.ReturnedTotal, v.cancelled[scope]), pageSize) {
+			for _, m := range s.Redis.Members(ctx, page) {
+				switch {
+				case m.Err != nil:
+					s.fail(m.Err)
+				case m.Missing, m.Reservation.Status == reservation.StatusReleased:
+					s.stillSettled[scope].readAt[m.ID] = time.Now()
+				default:
+					holders = append(holders, m.Member)
+				}
+			}
+		}
+	}
+	return holders
+}
+
+// unsettled picks the reservations to read, and keeps the others settled.
+func (s *sweep) unsettled(scope reservation.Scope, returnedTotal int64, refs []reservation.Ref) (open []redisstore.Ref) {
+	before, now := s.settled[scope], settledOrders{map[string]time.Time{}, returnedTotal}
+	failedOver := returnedTotal < before.returnedTotal
+	for _, ref := range refs {
+		if at := before.readAt[ref.ID]; !failedOver && time.Since(at) < rereadAfter {
+			now.readAt[ref.ID] = at
+		} else if s.only == nil || s.only[ref] {
+			open = append(open, redisstore.Ref(ref))
+		}
+	}
+	s.stillSettled[scope] = now
+	return open
+}

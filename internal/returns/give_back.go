@@ -1,0 +1,143 @@
+package returns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// giveBack returns the due units of one scope, as far as halts and max_return allow.
+func (s *sweep) giveBack(ctx context.Context, scope reservation.Scope, due []reservation.Member) error {
+	size := pageSize
+	if !s.act {
+		size = len(due) // looking uses no budget, so all must be weighed against it at once
+	}
+	for len(due) > 0 {
+		reason, detail, err := s.halt(ctx, scope)
+		if err != nil {
+			return err
+		}
+		if reason != "" {
+			s.wait(reason, detail, due...)
+			return nil
+		}
+		page := due[:min(size, len(due))]
+		due = due[len(page):]
+		if page, err = s.withinBudget(ctx, scope, page); err != nil {
+			return err
+		}
+		if !s.act {
+			s.wait(ReasonDue, "", page...)
+		} else if err := s.runScripts(ctx, scope, page); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// halt returns what forbids returns in the scope now. It runs after the snapshot, so that it notices a PostgreSQL
+// that was replaced before then.
+func (s *sweep) halt(ctx context.Context, scope reservation.Scope) (_ Reason, detail string, _ error) {
+	held, err := s.Postgres.HeldScopes(ctx)
+	if slices.Contains(held, scope) {
+		return ReasonHeld, "", nil
+	}
+	if err == nil {
+		err = s.mayMoveStock(ctx, scope)
+	}
+	if _, is := errors.AsType[*pgstore.FenceNotReadyError](err); is {
+		return ReasonHalted, reservation.TaskFenceNotReady, nil
+	}
+	if errors.Is(err, pgstore.ErrPostgresChanged) || errors.Is(err, pgstore.ErrOtherServer) {
+		return ReasonHalted, reservation.TaskPostgresChanged, nil
+	}
+	return "", "", err
+}
+
+func (s *sweep) mayMoveStock(ctx context.Context, scope reservation.Scope) error {
+	if s.act {
+		return pgstore.RepairGuard{Store: s.Postgres, Witness: s.Redis}.MayMoveStockIn(ctx, []reservation.Scope{scope})
+	}
+	// The guard records PostgreSQL's identity, and a look must write nothing.
+	changed, err := s.Postgres.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskPostgresChanged}})
+	if len(changed) > 0 {
+		return pgstore.ErrPostgresChanged
+	}
+	return cmp.Or(err, s.Postgres.FenceReady(ctx))
+}
+
+// withinBudget returns the members that max_return allows. If there are more, it opens the task that halts the scope.
+func (s *sweep) withinBudget(ctx context.Context, scope reservation.Scope, members []reservation.Member) ([]reservation.Member, error) {
+	limit := s.policy.MaxReturn
+	use, err := s.Postgres.ReturnUse(ctx, scope, limit.Window, idsOf(members))
+	stock := s.Redis.Snapshots(ctx, []reservation.Scope{scope})[0]
+	switch err = cmp.Or(err, stock.Err); {
+	case err != nil:
+		return nil, err
+	case use.Halted:
+		s.wait(ReasonMaxReturn, "", members...)
+		return nil, nil
+	case !stock.Configured() || stock.Initial != stock.Available+stock.Reserved: // spares the audit trail an entry in every pass
+		s.wait(ReasonRefused, lua.ReturnInvariant.String(), members...)
+		return nil, nil
+	}
+	// What was reserved when the window began is reserved or returned now.
+	left := max(limit.Min, int64(float64(stock.Reserved+use.Noted-int64(len(use.Again)))*limit.Percent/100)) - use.Noted
+	var allowed, beyond []reservation.Member
+	for _, m := range members {
+		switch {
+		case slices.Contains(use.Again, m.ID): // counted already, before a crash or a failover
+			allowed = append(allowed, m)
+		case left > 0:
+			left, allowed = left-1, append(allowed, m)
+		default:
+			beyond = append(beyond, m)
+		}
+	}
+	s.wait(ReasonMaxReturn, "", beyond...)
+	if len(beyond) == 0 || !s.act {
+		return allowed, nil
+	}
+	return allowed, s.Postgres.ReportTasks(ctx, []reservation.TaskReport{{
+		Kind: reservation.TaskReturnStorm, Scope: scope.Tag(), Cause: string(ReasonMaxReturn), Count: len(beyond), Sample: idsOf(beyond),
+	}})
+}
+
+// runScripts writes the audit entry, runs return.lua and tells the gateways.
+func (s *sweep) runScripts(ctx context.Context, scope reservation.Scope, members []reservation.Member) error {
+	if len(members) == 0 {
+		return nil
+	}
+	if err := s.Postgres.NoteReturns(ctx, scope, idsOf(members), s.Actor); err != nil {
+		return err
+	}
+	chains := make([][]reservation.Effect, len(members))
+	for i, m := range members {
+		r := m.Reservation
+		chains[i] = []reservation.Effect{{Op: reservation.OpReturn, Scope: scope, ID: m.ID, UserID: r.UserID, RequestID: r.RequestID, AtMS: r.UpdatedAtMS}}
+	}
+	var failure error
+	for i, chain := range s.Effects.Apply(ctx, chains) {
+		switch m, applied := members[i], chain[0]; {
+		case applied.Result == reservation.Changed:
+			s.out.Returned = append(s.out.Returned, reservation.Ref{Scope: scope, ID: m.ID})
+		case applied.Result == reservation.Failed:
+			failure = fmt.Errorf("return the unit of reservation %s: %w", m.ID, applied.Err)
+		case applied.Code == lua.ReturnNotFound.String(): // somebody else was faster
+		case applied.Code == lua.ReturnChanged.String():
+			s.wait(ReasonGrace, "", m)
+		default:
+			s.wait(ReasonRefused, applied.Code, m)
+			s.fail(fmt.Errorf("return.lua refused reservation %s of %s with %s, so its unit stays unsold: run `reconciler reconcile --deep`", m.ID, scope, applied.Code))
+		}
+	}
+	// Also after a lost reply. A gateway that misses the notice asks Redis again by itself.
+	_ = s.Redis.PublishAvailable(ctx, []reservation.Scope{scope})
+	return failure
+}

@@ -1,0 +1,172 @@
+// Package returns puts the units of cancelled orders on sale again (docs/returns.md).
+//
+//	cancelled orders → their hashes → one snapshot of PostgreSQL → grace → halts → max_return → audit entry → return.lua
+//
+// PostgreSQL says what should be, and the hash says what is. Nothing records that a unit was returned, because a
+// failover of Redis would make that record wrong. Every pass compares the two again.
+package returns
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Returner makes passes, one at a time. Its memory only delays returns, so a new one is always safe.
+type Returner struct {
+	Redis    *redisstore.Store
+	Postgres *pgstore.Store
+	Effects  pass.Effects // runs the scripts
+	Settings func() config.Config
+	Observe  pass.Observing
+	Actor    string // for the audit trail
+
+	cancelledSince map[hashVersion]time.Time
+	mismatchSince  map[reservation.VersionID]time.Time
+	settled        map[reservation.Scope]settledOrders
+
+	restUntil time.Time
+	last      Outcome // repeated while resting
+}
+
+// hashVersion is a hash as it was written at one time. One that is written again gets a new grace.
+type hashVersion struct {
+	reservation.Ref
+	updatedAtMS int64
+}
+
+// Look finds the cancelled orders that hold a unit, and what each waits for. It changes nothing and ignores the grace.
+func Look(ctx context.Context, redis *redisstore.Store, postgres *pgstore.Store, c config.Config) Outcome {
+	c.Returns.Grace = 0
+	s := &sweep{Returner: &Returner{Redis: redis, Postgres: postgres}, policy: c.Returns}
+	s.run(ctx)
+	return s.out
+}
+
+// Pass is a scheduled pass. Searching takes at most a tenth of the time: after a long search, the next calls only
+// repeat what waits.
+func (r *Returner) Pass(ctx context.Context) Outcome {
+	if time.Now().Before(r.restUntil) {
+		return r.last
+	}
+	// If the grace is a multiple of the interval, a pass starts just before it ends. A short wait saves a whole interval.
+	r.awaitGrace(ctx, r.Settings().Returns.Every/5)
+	began := time.Now()
+	s := r.sweep(ctx, nil)
+	rest := 9 * (time.Since(began) - s.writing)
+	if s.out.Err != nil {
+		rest = min(rest, restAfterFailure)
+	}
+	r.restUntil, r.last = time.Now().Add(rest), Outcome{Waiting: s.out.Waiting, Err: s.out.Err}
+	return s.out
+}
+
+// restAfterFailure keeps a time-out from delaying returns long after the outage.
+const restAfterFailure = 10 * time.Second
+
+// Twice is the pass that a person asks for. It reads every hash, waits for the grace and looks again.
+func (r *Returner) Twice(ctx context.Context) Outcome { return r.twice(ctx, nil) }
+
+func (r *Returner) twice(ctx context.Context, only map[reservation.Ref]bool) Outcome {
+	r.settled, r.restUntil = nil, time.Time{}
+	first := r.sweep(ctx, only).out
+	if first.Count(ReasonGrace) == 0 {
+		return first
+	}
+	r.awaitGrace(ctx, r.Settings().Returns.Grace)
+	second := r.sweep(ctx, only).out
+	second.Returned = append(first.Returned, second.Returned...)
+	return second
+}
+
+// ReturnUnits is [Returner.Twice] for the findings of a comparison. It is part of [reconcile.Returner].
+func (r *Returner) ReturnUnits(ctx context.Context, refs []reservation.Ref) (kept map[reservation.Ref]string) {
+	only := map[reservation.Ref]bool{}
+	for _, ref := range refs {
+		only[ref] = true
+	}
+	out := r.twice(ctx, only)
+	otherwise := "its version is not on sale, or the order or the reservation has changed"
+	if out.Err != nil {
+		otherwise = out.Err.Error()
+	}
+	kept = map[reservation.Ref]string{}
+	for _, ref := range refs {
+		kept[ref] = otherwise
+	}
+	for _, w := range out.Waiting {
+		for _, id := range w.IDs {
+			kept[reservation.Ref{Scope: w.Scope, ID: id}] = w.Why().EN
+		}
+	}
+	for _, ref := range out.Returned {
+		delete(kept, ref)
+	}
+	return kept
+}
+
+// awaitGrace waits for the graces that end within limit.
+func (r *Returner) awaitGrace(ctx context.Context, limit time.Duration) {
+	grace := r.Settings().Returns.Grace
+	var wait time.Duration
+	for _, since := range r.cancelledSince {
+		if left := grace - time.Since(since); left <= limit {
+			wait = max(wait, left)
+		}
+	}
+	select {
+	case <-time.After(wait):
+	case <-ctx.Done():
+	}
+}
+
+func (r *Returner) sweep(ctx context.Context, only map[reservation.Ref]bool) *sweep {
+	s := &sweep{Returner: r, policy: r.Settings().Returns, act: !r.Observe.Now(ctx), only: only}
+	s.run(ctx)
+	// An order that this sweep did not see cancelled, for whatever reason, starts its grace again.
+	r.cancelledSince, r.settled = s.stillCancelled, s.stillSettled
+	if only == nil {
+		s.fail(s.updateTasks(ctx))
+	}
+	return s
+}
+
+// sweep is one look at all versions that are on sale.
+type sweep struct {
+	*Returner
+	policy config.Returns
+	act    bool
+	only   map[reservation.Ref]bool // nil: all reservations
+
+	began          time.Time // by PostgreSQL's clock
+	writing        time.Duration
+	stillCancelled map[hashVersion]time.Time
+	stillSettled   map[reservation.Scope]settledOrders
+	out            Outcome
+}
+
+func (s *sweep) run(ctx context.Context) {
+	s.stillCancelled, s.stillSettled = map[hashVersion]time.Time{}, map[reservation.Scope]settledOrders{}
+	versions, err := s.versionsWithCancellations(ctx)
+	s.fail(err)
+	for _, v := range versions {
+		// The hashes come first. A hash read after the snapshot could hold a unit that the order has taken since.
+		holders := s.readHolders(ctx, v)
+		due, err := s.decide(ctx, v, holders)
+		s.fail(err)
+		began := time.Now()
+		for _, scope := range v.scopes {
+			s.fail(s.giveBack(ctx, scope, due[scope]))
+		}
+		s.writing += time.Since(began)
+	}
+}
+
+// fail keeps the first error. The sweep goes on, so that one scope never holds up the others.
+func (s *sweep) fail(err error) { s.out.Err = cmp.Or(s.out.Err, err) }
