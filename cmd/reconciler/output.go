@@ -3,12 +3,14 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/tabular"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile/render"
 )
 
@@ -46,17 +48,28 @@ func (r *result) print(value any, human func() error) error {
 	return nil
 }
 
-// table writes rows below a header, or the text none if there are no rows.
-func (r *result) table(none string, header table.Row, rows []table.Row) error {
-	return tableTo(r.line, none, header, rows)
+// printSheet writes value as JSON, or else what fill puts on a sheet.
+func (r *result) printSheet(value any, fill func(*tabular.Sheet)) error {
+	return r.print(value, func() error {
+		sheet := r.a.sheet()
+		fill(sheet)
+		return r.line("%s", sheet)
+	})
 }
 
-// tableTo is [result.table] for another stream.
-func tableTo(line func(format string, args ...any) error, none string, header table.Row, rows []table.Row) error {
+func (a *app) language() texts.Language { return texts.Language(a.current.Config.Language) }
+
+func (a *app) sheet() *tabular.Sheet { return &tabular.Sheet{Language: a.language()} }
+
+// oneLine joins the lines of an error or a reason.
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// table writes rows below a header, or the text none if there are no rows.
+func (r *result) table(none string, header table.Row, rows []table.Row) error {
 	if len(rows) == 0 {
-		return line("%s", none)
+		return r.line("%s", none)
 	}
-	return line("%s", tabular.Render(header, rows))
+	return r.line("%s", tabular.Render(header, rows))
 }
 
 func (r *result) line(format string, args ...any) error {

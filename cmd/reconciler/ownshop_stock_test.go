@@ -87,7 +87,7 @@ func TestRecountWaitsForWhatIsNotIndexed(t *testing.T) {
 	expiry := s.scope.IndexKey(reservation.ReservationExpiry)
 
 	s.inRedis("zrem", expiry, "rejected")
-	s.run(exitFailed, approveKind+"invariant_broken", "unindexed_reservation of rejected")
+	s.run(exitFailed, approveKind+"invariant_broken", "`unindexed_reservation` of `rejected`")
 
 	s.inRedis("zrem", expiry, "orphan")
 	s.inRedis("del", s.scope.ReservationKey("orphan"))

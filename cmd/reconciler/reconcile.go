@@ -97,7 +97,7 @@ whether or not there is drift too, 4 another run of --deep or --repair is at wor
 		if err != nil {
 			return err
 		}
-		if err := render.Write(a.stdout, out.format.value, report); err != nil {
+		if err := render.WriteIn(a.stdout, out.format.value, a.current.Config.Language, report); err != nil {
 			return err
 		}
 		return reportVerdict(report)

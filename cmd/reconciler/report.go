@@ -165,7 +165,7 @@ Exit status: 0 whatever the verdict of the report is, 3 if the run has no report
 	out := reportFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.withReport(cmd, args[0], func(r *reconcile.Report) error {
-			return render.Write(a.stdout, out.format.value, r)
+			return render.WriteIn(a.stdout, out.format.value, a.current.Config.Language, r)
 		})
 	}
 	return cmd

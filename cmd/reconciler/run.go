@@ -144,7 +144,7 @@ func printVerdict(out *result, v daemon.Verdict) error {
 			}
 		}
 		if r := v.Reconciliation; r != nil {
-			return errors.Join(out.line(""), render.Write(out.a.stdout, render.FormatTable, r))
+			return errors.Join(out.line(""), render.WriteIn(out.a.stdout, render.FormatTable, out.a.current.Config.Language, r))
 		}
 		return nil
 	})

@@ -13,6 +13,8 @@ import (
 	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/tabular"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -42,7 +44,7 @@ daemon would, and decides as it would.`,
 			return nil, err
 		}
 		v := view.OfExplanation(e, hasher)
-		return e.Unread, out.print(v, func() error { return printExplanation(out, v) })
+		return e.Unread, out.printSheet(v, explain(v).addTo)
 	})
 }
 
@@ -61,18 +63,19 @@ every reservation that either names.`,
 			return nil, err
 		}
 		v := view.OfRequest(f, hasher)
-		return f.Unread, out.print(v, func() error {
+		return f.Unread, out.printSheet(v, func(sheet *tabular.Sheet) {
 			p := newPage(v.RequestID)
 			for _, r := range v.Results {
-				p.add("redis", "result in "+r.Scope, r.Malformed)
-				if r.Malformed == "" {
-					p.add("redis", "result in "+r.Scope, fmt.Sprintf("%s (code %d), user %s", r.Status, r.Code, r.UserIDHash))
+				result := texts.Say("show.result", "scope", r.Scope, "status", r.Status, "code", r.Code, "user", r.UserIDHash)
+				if r.Malformed != "" {
+					result = texts.Say("labelled", "label", r.Scope, "text", r.Malformed)
 				}
+				p.say("redis", "result", result)
 				p.add("redis", "reservation", r.ReservationID)
 			}
 			p.orders(v.Orders)
 			p.unread(v.Unread)
-			return printFound(out, p, v.Reservations)
+			addFound(sheet, p, v.Reservations)
 		})
 	})
 }
@@ -92,14 +95,14 @@ reservation that either names. The id itself is not printed.`,
 			return nil, err
 		}
 		v := view.OfUser(id, f, hasher)
-		return f.Unread, out.print(v, func() error {
-			p := newPage("user " + v.UserIDHash)
+		return f.Unread, out.printSheet(v, func(sheet *tabular.Sheet) {
+			p := newPage(texts.Label("user").In(sheet.Language) + " " + v.UserIDHash)
 			for _, m := range v.Markers {
-				p.add("redis", "live in "+m.Scope, m.ReservationID)
+				p.add("redis", "live reservation", m.Scope+": "+m.ReservationID)
 			}
 			p.orders(v.Orders)
 			p.unread(v.Unread)
-			return printFound(out, p, v.Reservations)
+			addFound(sheet, p, v.Reservations)
 		})
 	})
 }
@@ -119,40 +122,53 @@ func (a *app) inspecting(cmd *cobra.Command, what string,
 	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "look in this `scope` only (a:…:s:…:v:…:b:…); needs no registry")
 	cmd.Flags().StringVar(&in.ActivityID, "activity", "", "look in the scopes of this activity only")
 	cmd.Flags().StringVar(&in.SKUID, "sku", "", "look in the scopes of this SKU only")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		for _, tag := range scopes {
-			scope, err := reservation.ParseTag(tag)
-			if err != nil {
-				return usageError(cmd, fmt.Errorf("--scope: %w", err))
-			}
-			in.Scopes = append(in.Scopes, scope)
-		}
-		loaded, err := a.settings(cmd)
-		if err != nil {
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if in.Scopes, err = parseScopes(cmd, scopes); err != nil {
 			return err
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), showLimit)
 		defer cancel()
-		opened, err := stores.OpenAvailable(ctx, loaded.Config, stores.Options{})
-		if err != nil {
+		return a.withInspector(ctx, cmd, func(i *inspect.Inspector) error {
+			unread, err := look(ctx, i, args[0], in, i.Stores.Users, out)
+			if errors.Is(err, pgstore.ErrNotFound) {
+				a.explainEmpty(ctx, i.Stores.Postgres, reservation.Selection{ActivityID: in.ActivityID, SKUID: in.SKUID})
+			}
+			if err == nil && len(unread) > 0 {
+				err = &verdict{exitIncomplete, nil} // the page names them
+			}
 			return err
-		}
-		defer func() {
-			closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeLimit)
-			defer cancel()
-			opened.Close(closing)
-		}()
-		i := &inspect.Inspector{Stores: opened, Config: loaded.Config}
-		unread, err := look(ctx, i, args[0], in, i.Stores.Users, out)
-		if errors.Is(err, pgstore.ErrNotFound) {
-			a.explainEmpty(ctx, opened.Postgres, reservation.Selection{ActivityID: in.ActivityID, SKUID: in.SKUID})
-		}
-		if err == nil && len(unread) > 0 {
-			err = &verdict{exitIncomplete, nil} // the page names them
-		}
-		return err
+		})
 	}
 	return cmd
+}
+
+func parseScopes(cmd *cobra.Command, tags []string) (scopes []reservation.Scope, err error) {
+	for _, tag := range tags {
+		scope, err := reservation.ParseTag(tag)
+		if err != nil {
+			return nil, usageError(cmd, fmt.Errorf("--scope: %w", err))
+		}
+		scopes = append(scopes, scope)
+	}
+	return scopes, nil
+}
+
+// withInspector runs do with whichever services answer.
+func (a *app) withInspector(ctx context.Context, cmd *cobra.Command, do func(*inspect.Inspector) error) error {
+	loaded, err := a.settings(cmd)
+	if err != nil {
+		return err
+	}
+	opened, err := stores.OpenAvailable(ctx, loaded.Config, stores.Options{})
+	if err != nil {
+		return err
+	}
+	defer func() {
+		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeLimit)
+		defer cancel()
+		opened.Close(closing)
+	}()
+	return do(&inspect.Inspector{Stores: opened, Config: loaded.Config})
 }
 
 // page is a table of what each source says.
@@ -163,11 +179,13 @@ type page struct {
 
 func newPage(title string) *page { return &page{title: title} }
 
-func (p *page) add(source, what, value string) {
-	if value != "" {
-		p.rows = append(p.rows, table.Row{source, what, value})
+func (p *page) say(source, what string, text texts.Text) {
+	if !text.IsZero() {
+		p.rows = append(p.rows, table.Row{texts.Label(source), texts.Label(what), text})
 	}
 }
+
+func (p *page) add(source, what, value string) { p.say(source, what, texts.Verbatim(oneLine(value))) }
 
 func (p *page) addTime(source, what string, at *time.Time) {
 	if at != nil {
@@ -177,14 +195,14 @@ func (p *page) addTime(source, what string, at *time.Time) {
 
 func (p *page) orders(orders []view.Order) {
 	for _, o := range orders {
-		text := o.OrderID
+		text := texts.Verbatim(o.OrderID)
 		if !o.Active {
-			text += " (not active)"
+			text = texts.Say("show.inactive", "order", text)
 		}
 		if o.ReservationID != "" {
-			text += " of reservation " + o.ReservationID
+			text = texts.Say("show.order_of", "order", text, "id", o.ReservationID)
 		}
-		p.add("postgres", "order", text)
+		p.say("postgres", "order", text)
 	}
 }
 
@@ -194,55 +212,49 @@ func (p *page) unread(unread []view.Unread) {
 	}
 }
 
-func (p *page) print(out *result) error {
-	return out.table("nothing was found", table.Row{"FROM", "WHAT", p.title}, p.rows)
+func (p *page) addTo(sheet *tabular.Sheet) {
+	sheet.Gap()
+	if len(p.rows) == 0 {
+		sheet.Line(texts.Say("show.nothing"))
+	}
+	sheet.Table(table.Row{"FROM", "WHAT", texts.Verbatim(p.title)}, p.rows)
 }
 
-func printFound(out *result, p *page, reservations []view.Explanation) error {
-	if err := p.print(out); err != nil {
-		return err
-	}
+func addFound(sheet *tabular.Sheet, p *page, reservations []view.Explanation) {
+	p.addTo(sheet)
 	for _, v := range reservations {
-		if err := out.line(""); err != nil {
-			return err
-		}
-		if err := printExplanation(out, v); err != nil {
-			return err
-		}
+		explain(v).addTo(sheet)
 	}
-	return nil
 }
 
-func printExplanation(out *result, v view.Explanation) error {
+// explain puts the answer first and the evidence below it.
+func explain(v view.Explanation) *page {
 	p := newPage(v.ReservationID)
+	p.say("next", "the daemon", v.Next.Does)
+	p.say("next", "why", v.Next.Why)
+	p.say("next", "when", v.Next.When)
+	p.addTime("next", "not before", v.Next.At)
+	for _, what := range v.Next.HeldBack {
+		p.say("next", "HELD BACK", what)
+	}
 	p.add("", "scope", v.Scope)
 	p.addTime("", "now", v.Now)
 	p.hash(v)
 	for _, i := range v.Indexes {
-		p.addTime("redis", "due in "+i.Index, &i.Due)
+		p.add("redis", "due", i.Due.Format(time.RFC3339Nano)+" ("+i.Index+")")
 	}
 	p.add("postgres", "evidence", v.Postgres.State)
-	p.add("postgres", "because", v.Postgres.Cause)
+	p.say("postgres", "because", causeText(v.Postgres.Cause))
 	p.add("postgres", "claim", v.Postgres.Claim)
 	p.add("postgres", "claimed by", v.Postgres.ClaimedBy)
 	p.addTime("postgres", "claimed", v.Postgres.ClaimedAt)
 	p.add("postgres", "reason", v.Postgres.Reason)
 	p.orders(v.Postgres.Orders)
 	p.add("rocketmq", "message", v.MQ.State)
-	p.add("rocketmq", "because", v.MQ.Cause)
+	p.say("rocketmq", "because", causeText(v.MQ.Cause))
 	p.add("rocketmq", "detail", v.MQ.Detail)
 	p.unread(v.Unread)
-	p.add("next", "the daemon", v.Next.Does.EN)
-	p.add("next", "why", v.Next.Why.EN)
-	p.add("next", "when", v.Next.When.EN)
-	p.addTime("next", "not before", v.Next.At)
-	if d := v.Decision; d != nil {
-		p.add("next", "asks a person", d.Task)
-	}
-	for _, what := range v.Next.HeldBack {
-		p.add("next", "HELD BACK", what.EN)
-	}
-	return p.print(out)
+	return p
 }
 
 // hash shows what Redis holds.
@@ -250,7 +262,7 @@ func (p *page) hash(v view.Explanation) {
 	r := v.Redis
 	if r == nil {
 		if v.Decision != nil {
-			p.add("redis", "hash", "gone")
+			p.say("redis", "hash", texts.Label("gone"))
 		}
 		return
 	}

@@ -4,24 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/view"
+	"github.com/seckill/reconciler/internal/texts"
 )
 
 func newTask(a *app) *cobra.Command {
 	cmd := group("task", "See, approve and end the tasks that wait for a person",
-		`A task asks for a person: one per kind, scope and cause, however many
-reservations stand behind it. show proposes what could be done for each of
-them, approve does it. An open release_storm task is itself the halt
-of its scope's releases: resolving it lets them go on.`,
+		`There is one task for each kind, scope and cause, however many reservations it concerns.
+show explains it and proposes repairs; approve carries them out.`,
 		newTaskList(a), newTaskShow(a), newTaskApprove(a), newTaskReject(a), newTaskResolve(a))
 	cmd.Example = "  reconciler task list"
 	return cmd
@@ -30,7 +28,7 @@ of its scope's releases: resolving it lets them go on.`,
 func newTaskList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the tasks that still stand, the one seen last first",
+		Short: "List the open tasks, most recently seen first",
 		Example: `  reconciler task list
   reconciler task list --kind release_storm --output json
   reconciler task list --all`,
@@ -62,29 +60,13 @@ func newTaskList(a *app) *cobra.Command {
 	return cmd
 }
 
-func printTasks(out *result, tasks []pgstore.Task) error {
-	views := make([]view.Task, 0, len(tasks))
-	rows := make([]table.Row, 0, len(tasks))
-	for _, t := range tasks {
-		views = append(views, view.OfTask(t))
-		rows = append(rows, table.Row{t.ID, t.Kind, orAll(t.Scope), t.Cause, t.Count, t.State, stamp(t.FirstSeenAt), stamp(t.LastSeenAt)})
-	}
-	return out.print(struct {
-		Schema int         `json:"schema"`
-		Tasks  []view.Task `json:"tasks"`
-	}{1, views}, func() error {
-		return out.table("no tasks", table.Row{"ID", "KIND", "SCOPE", "CAUSE", "COUNT", "STATE", "FIRST SEEN", "LAST SEEN"}, rows)
-	})
-}
-
 func newTaskShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show ID",
 		Short: "Show one task and what could be approved for its reservations",
-		Long: `Shows a task. For the kinds that can be approved it looks for the reservations behind
-the task in Redis and PostgreSQL, and proposes an action for each with the state that
-it rests on. The proposals are kept: approve carries out what was shown, and leaves
-alone what has moved since. Nothing else is changed.`,
+		Long: `Shows what a task means for buyers and money, what to do, and whether it can wait. For kinds
+that can be approved, it also proposes an action for each reservation. The proposals are
+saved, so that approve does exactly what you saw. Nothing else is changed.`,
 		Example: `  reconciler task show 12
   reconciler task show 12 --reservation uekb4ncu7j4dst4xyjqugyamc3 --output json`,
 		Args: args("ID"),
@@ -101,11 +83,15 @@ alone what has moved since. Nothing else is changed.`,
 			if err != nil {
 				return err
 			}
+			findings, err := store.TaskFindings(ctx, t)
+			if err != nil {
+				return err
+			}
 			if err := approval.Check(t, *sel); err != nil {
-				return printTask(out, t, approval.Plan{}, err)
+				return printTask(out, t, findings, approval.Plan{}, err)
 			}
 			plan, err := a.propose(cmd, t, *sel)
-			return errors.Join(printTask(out, t, plan, err), err)
+			return errors.Join(printTask(out, t, findings, plan, err), err)
 		})
 	}
 	return cmd
@@ -127,41 +113,6 @@ func (a *app) propose(cmd *cobra.Command, t pgstore.Task, sel approval.Selection
 	return plan, err
 }
 
-// printTask prints the task with its proposals; why says why there are none.
-func printTask(out *result, t pgstore.Task, plan approval.Plan, why error) error {
-	return out.print(view.OfProposed(t, plan, why), func() error {
-		rows := []table.Row{
-			{"ID", t.ID},
-			{"KIND", t.Kind},
-			{"SCOPE", orAll(t.Scope)},
-			{"CAUSE", t.Cause},
-			{"STATE", t.State},
-			{"COUNT", fmt.Sprintf("%d, reported %d times", t.Count, t.Occurrences)},
-			{"FIRST SEEN", stamp(t.FirstSeenAt)},
-			{"LAST SEEN", stamp(t.LastSeenAt)},
-		}
-		if t.DecidedBy != "" {
-			rows = append(rows, table.Row{"DECIDED", stamp(t.DecidedAt) + " by " + t.DecidedBy}, table.Row{"DECISION", orDash(t.Decision)})
-		}
-		rows = append(rows, table.Row{"SAMPLE", orDash(strings.Join(t.Sample, "\n"))})
-		if why != nil && !isDecided(why) {
-			rows = append(rows, table.Row{"PROPOSED", "nothing: " + why.Error()})
-		}
-		if err := out.table("", nil, rows); err != nil || why != nil {
-			return err
-		}
-		if err := out.line(""); err != nil {
-			return err
-		}
-		return printPlan(out.line, plan)
-	})
-}
-
-func isDecided(err error) bool {
-	_, decided := errors.AsType[*pgstore.TaskDecidedError](err)
-	return decided
-}
-
 func newTaskReject(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reject ID",
@@ -179,10 +130,10 @@ func newTaskResolve(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "resolve ID",
 		Short: "End a task: what it asked for is done",
-		Long: `Ends a task. If it is release_storm, the scope's releases go on, after max_release with
-another budget. If the cause is still there, a later pass opens another task.
-postgres_changed does not end by hand: the daemon's job refence ends it once the claims
-that were lost are set again.`,
+		Long: `Ends a task. If its cause remains, a new one is opened.
+
+Resolving release_storm lets releases go on, so it asks what you found; without a terminal,
+answer with --reason. Staying halted is safe. Only the daemon can end postgres_changed.`,
 		Example: `  reconciler task resolve 12 --reason "consumer group corrected"`,
 		Args:    args("ID"),
 	}
@@ -205,6 +156,11 @@ func endTask(a *app, cmd *cobra.Command, needsReason bool, end func(*pgstore.Sto
 			}
 		}
 		return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
+			if strings.TrimSpace(by.reason) == "" {
+				if by.reason, err = a.askWhatWasFound(ctx, store, id); err != nil {
+					return err
+				}
+			}
 			if err := end(store, ctx, id, by.actor, by.reason); err != nil {
 				return err
 			}
@@ -212,9 +168,27 @@ func endTask(a *app, cmd *cobra.Command, needsReason bool, end func(*pgstore.Sto
 			if err != nil {
 				return err
 			}
-			return printTask(out, t, approval.Plan{}, approval.Check(t, approval.Selection{}))
+			return printTask(out, t, nil, approval.Plan{}, approval.Check(t, approval.Selection{}))
 		})
 	}
+}
+
+// askWhatWasFound gets the answer that some kinds need before they are resolved. For other kinds it returns "".
+func (a *app) askWhatWasFound(ctx context.Context, store *pgstore.Store, id int64) (string, error) {
+	t, err := store.Task(ctx, id)
+	if err != nil {
+		return "", err
+	}
+	e := texts.Kind(t.Kind, t.About())
+	if e.Ask.IsZero() || !slices.Contains(pgstore.Unresolved, t.State) {
+		return "", nil
+	}
+	if isTerminal(a.stdin) {
+		if answer := a.ask(ctx, texts.Sentences(e.Wait, e.Ask).In(a.language())); answer != "" {
+			return answer, nil
+		}
+	}
+	return "", errors.New(texts.Say("task.needs_answer", "question", e.Ask, "wait", e.Wait).In(a.language()))
 }
 
 func taskID(cmd *cobra.Command, text string) (int64, error) {
@@ -223,12 +197,4 @@ func taskID(cmd *cobra.Command, text string) (int64, error) {
 		return 0, usageError(cmd, fmt.Errorf("%q is not the number of a task", text))
 	}
 	return id, nil
-}
-
-// orAll names the scope of what concerns the whole installation.
-func orAll(scope string) string {
-	if scope == "" {
-		return "(all)"
-	}
-	return scope
 }

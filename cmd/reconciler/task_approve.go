@@ -11,6 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -189,16 +190,15 @@ func plansFor(ctx context.Context, store *pgstore.Store, approver *approval.Appr
 
 // confirmed shows the plans and asks.
 func (a *app) confirmed(ctx context.Context, plans []approval.Plan, actions int) bool {
-	line := func(format string, args ...any) error {
-		_, err := fmt.Fprintf(a.stderr, format+"\n", args...)
-		return err
-	}
+	sheet := a.sheet()
 	for _, plan := range plans {
-		if err := errors.Join(line("task %d, %s of %s", plan.Task.ID, plan.Task.Kind, plan.Task.Scope), printPlan(line, plan)); err != nil {
-			return false // who cannot read it cannot approve it
-		}
+		addHeading(sheet, plan.Task)
+		addPlan(sheet, plan)
 	}
-	return a.agreed(ctx, fmt.Sprintf("Carry out these %d?", actions))
+	if _, err := fmt.Fprintln(a.stderr, sheet); err != nil {
+		return false // nobody can approve what they have not seen
+	}
+	return a.agreed(ctx, texts.Say("task.confirm", "n", actions).In(sheet.Language))
 }
 
 // carryOut applies the plans, one after another, and prints what became of them.

@@ -132,7 +132,7 @@ func TestTaskApprove(t *testing.T) {
 	id := a.orphan(1)
 	task := a.task()
 
-	a.run(0, []string{"show", task}, "orphan_member", id, "adopt", "(hash gone)", "NONE", "fence it")
+	a.run(0, []string{"show", task}, "orphan_member", id, "adopt", "(hash gone)", "NONE", "block any order")
 	var shown struct {
 		Proposals []view.Proposal `json:"proposals"`
 	}
@@ -187,7 +187,7 @@ func TestTaskApproveAfterTheWorldMoved(t *testing.T) {
 	if _, err := a.store.Fence(t.Context(), "test", []reservation.FenceRequest{{ID: id, Scope: a.scope}}); err != nil {
 		t.Fatal(err)
 	}
-	_, stderr := a.run(1, []string{"approve", task, "--reason", "r", "--yes"}, "moved", "claim was none, is FENCED")
+	_, stderr := a.run(1, []string{"approve", task, "--reason", "r", "--yes"}, "moved", "`claim` was `-`, is `FENCED`")
 	if !strings.Contains(stderr, "1 of 1 were not carried out") || a.reserved() != "1" {
 		t.Errorf("%s; reserved %s", stderr, a.reserved())
 	}
@@ -209,7 +209,7 @@ func TestTaskApproveInBulk(t *testing.T) {
 	}
 	a.run(0, bulk, "applied", "it is resolved")
 	a.run(0, bulk, "no tasks")
-	a.run(0, []string{"approve", "--kind", "orphan_member", "--scope", "a:1:s:1:v:1:b:0", "--reason", "r", "--yes"}, "no tasks")
+	a.run(1, []string{"approve", "--kind", "orphan_member", "--scope", "a:1:s:1:v:1:b:0", "--reason", "r", "--yes"}) // not registered
 	a.run(0, []string{"show", task}, "resolved")
 	var rows int
 	if err := a.db.QueryRow(t.Context(), `SELECT count(*) FROM seckill.audit_log WHERE action = 'repair_ended' AND detail->>'outcome' = 'applied'`).Scan(&rows); err != nil || rows != 3 {
@@ -229,7 +229,7 @@ func TestTaskApproveAsks(t *testing.T) {
 		if got := a.confirmed(t.Context(), plans, 1); got != want {
 			t.Errorf("%q is taken as %t", answer, got)
 		}
-		for _, text := range []string{"task 7, orphan_member of a:1:s:1:v:1:b:0", "rid1", "fence it", "Carry out these 1? [y/N]"} {
+		for _, text := range []string{"task 7: ", "(`orphan_member`), a:1:s:1:v:1:b:0", "rid1", "fence it", "Carry out these 1? [y/N]"} {
 			if !strings.Contains(asked.String(), text) {
 				t.Errorf("it does not show %q:\n%s", text, asked.String())
 			}

@@ -1,13 +1,84 @@
 package main
 
 import (
-	"strconv"
+	"cmp"
+	"errors"
+	"slices"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 
 	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/tabular"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
+	"github.com/seckill/reconciler/reconcile"
 )
+
+func printTasks(out *result, tasks []pgstore.Task) error {
+	views := make([]view.Task, len(tasks))
+	rows := make([]table.Row, len(tasks))
+	for i, t := range tasks {
+		views[i] = view.OfTask(t)
+		rows[i] = table.Row{
+			t.ID, t.Kind, orAll(t.Scope), t.Cause, t.Count, texts.Label(string(t.State)), stamp(t.FirstSeenAt), stamp(t.LastSeenAt),
+			texts.Kind(t.Kind, t.About()).Title,
+		}
+	}
+	return out.printSheet(struct {
+		Schema int         `json:"schema"`
+		Tasks  []view.Task `json:"tasks"`
+	}{1, views}, func(sheet *tabular.Sheet) {
+		if len(tasks) == 0 {
+			sheet.Line(texts.Say("task.none"))
+		}
+		sheet.Table(table.Row{"ID", "KIND", "SCOPE", "CAUSE", "COUNT", "STATE", "FIRST SEEN", "LAST SEEN", "WHAT"}, rows)
+	})
+}
+
+// printTask prints a task with its advice, its findings and its plan. noPlan is why there is no plan.
+func printTask(out *result, t pgstore.Task, findings []reconcile.Finding, plan approval.Plan, noPlan error) error {
+	return out.printSheet(view.OfProposed(t, plan, noPlan), func(sheet *tabular.Sheet) {
+		open := slices.Contains(pgstore.Unresolved, t.State)
+		if open {
+			sheet.Entry(texts.Kind(t.Kind, t.About()))
+		}
+		sheet.Table(nil, taskFacts(t, findings))
+		sheet.Gap()
+		_, noAction := errors.AsType[*approval.NoActionError](noPlan)
+		switch {
+		case noPlan == nil:
+			addPlan(sheet, plan)
+		case open && !noAction && !errors.Is(noPlan, approval.ErrNoReservation): // the steps cover these
+			sheet.Line(texts.Say("task.no_proposal", "error", oneLine(noPlan.Error())))
+		}
+	})
+}
+
+func taskFacts(t pgstore.Task, findings []reconcile.Finding) (rows []table.Row) {
+	add := func(label string, value any) { rows = append(rows, table.Row{texts.Label(label), value}) }
+	add("ID", t.ID)
+	add("KIND", t.Kind)
+	add("SCOPE", orAll(t.Scope))
+	add("CAUSE", causeText(t.Cause))
+	add("STATE", texts.Label(string(t.State)))
+	add("COUNT", texts.Say("task.count", "n", t.Occurrences, "count", t.Count))
+	add("FIRST SEEN", stamp(t.FirstSeenAt))
+	add("LAST SEEN", stamp(t.LastSeenAt))
+	if t.DecidedBy != "" {
+		add("DECIDED", texts.Say("task.decided", "at", stamp(t.DecidedAt), "by", t.DecidedBy))
+		add("DECISION", orDash(oneLine(t.Decision)))
+	}
+	for _, f := range findings {
+		add("FOUND", texts.Finding(f.Message, f.Evidence.Redis, f.Evidence.Postgres))
+	}
+	label := "SAMPLE"
+	for _, subject := range t.Sample {
+		add(label, subject)
+		label = ""
+	}
+	return rows
+}
 
 // printReports prints what was done, or with dryRun what would be.
 func printReports(out *result, reports []approval.Report, dryRun bool) error {
@@ -15,74 +86,80 @@ func printReports(out *result, reports []approval.Report, dryRun bool) error {
 	for i, r := range reports {
 		views[i] = view.OfApproval(r, dryRun)
 	}
-	return out.print(struct {
+	return out.printSheet(struct {
 		Schema int             `json:"schema"`
 		DryRun bool            `json:"dry_run"`
 		Tasks  []view.Approval `json:"tasks"`
-	}{1, dryRun, views}, func() error {
+	}{1, dryRun, views}, func(sheet *tabular.Sheet) {
 		if len(reports) == 0 {
-			return out.line("no tasks")
+			sheet.Line(texts.Say("task.none"))
 		}
 		for _, r := range reports {
-			if err := out.line("task %d, %s of %s", r.Plan.Task.ID, r.Plan.Task.Kind, orAll(r.Plan.Task.Scope)); err != nil {
-				return err
-			}
-			if err := printApproval(out, r, dryRun); err != nil {
-				return err
+			addHeading(sheet, r.Plan.Task)
+			if dryRun {
+				addPlan(sheet, r.Plan)
+			} else {
+				addResults(sheet, r)
 			}
 		}
-		return nil
 	})
 }
 
-func printApproval(out *result, r approval.Report, dryRun bool) error {
-	if dryRun {
-		return printPlan(out.line, r.Plan)
-	}
+func addHeading(sheet *tabular.Sheet, t pgstore.Task) {
+	sheet.Gap()
+	sheet.Line(texts.Say("task.heading", "task", t.ID, "title", texts.Named(texts.Kind(t.Kind, t.About()).Title, t.Kind), "scope", orAll(t.Scope)))
+}
+
+func addResults(sheet *tabular.Sheet, r approval.Report) {
 	rows := make([]table.Row, len(r.Results))
 	for i, one := range r.Results {
-		rows[i] = table.Row{one.ID, one.Action, one.Outcome, statusOf(one.Before.World), statusOf(one.After.World), orDash(one.Detail.EN)}
+		if one.Expected.Recount != nil && one.After.Recount == nil { // not recounted, so not read again
+			one.Before.World, one.After.World = one.Expected, one.Expected
+		}
+		rows[i] = table.Row{
+			one.ID, actionText(one.Action), texts.Outcome(string(one.Outcome)), statusOf(one.Before.World), statusOf(one.After.World),
+			oneLine(one.Detail.In(sheet.Language)),
+		}
 	}
-	if err := out.table("no reservation stands behind it", table.Row{"RESERVATION", "ACTION", "OUTCOME", "BEFORE", "AFTER", "DETAIL"}, rows); err != nil {
-		return err
+	sheet.Table(table.Row{"RESERVATION", "ACTION", "OUTCOME", "BEFORE", "AFTER", "DETAIL"}, rows)
+	if len(r.Plan.Proposals) == 0 {
+		sheet.Line(texts.Say("task.no_reservations"))
 	}
 	if r.Resolved {
-		return out.line("nothing is left behind the task: it is resolved")
+		sheet.Line(texts.Say("task.resolved"))
 	}
-	return nil
+	if r.StillPaused() {
+		sheet.Line(texts.Say("task.still_paused", "flags", texts.BucketFlags(r.Plan.Scope)))
+	}
 }
 
-// printPlan prints the proposals, and how many reservations it says nothing of.
-func printPlan(line func(format string, args ...any) error, plan approval.Plan) error {
+func addPlan(sheet *tabular.Sheet, plan approval.Plan) {
 	rows := make([]table.Row, len(plan.Proposals))
 	for i, p := range plan.Proposals {
-		what := p.Does
-		if p.Action == approval.None {
-			what = p.Why
-		}
-		rows[i] = table.Row{p.ID, p.Action, statusOf(p.Expected), p.Expected.Orders, orDash(p.Expected.OrderID), what}
+		rows[i] = table.Row{p.ID, actionText(p.Action), statusOf(p.Expected), orDash(string(p.Expected.Orders)), orDash(p.Expected.OrderID), cmp.Or(p.Why, p.Does)}
 	}
-	if err := tableTo(line, "no reservation stands behind it", table.Row{"RESERVATION", "PROPOSED", "STATUS", "ORDERS", "ORDER", "WHAT IT DOES"}, rows); err != nil {
-		return err
+	sheet.Table(table.Row{"RESERVATION", "PROPOSED", "STATUS", "ORDERS", "ORDER", "WHAT IT DOES"}, rows)
+	if len(rows) == 0 {
+		sheet.Line(texts.Say("task.no_reservations"))
 	}
 	if plan.Truncated {
-		if err := line("more reservations stand behind it: --max is %d", plan.Selection.Max); err != nil {
-			return err
-		}
+		sheet.Line(texts.Say("task.truncated", "max", plan.Selection.Max))
 	}
 	if plan.Unclear > 0 {
-		return line("%s more may stand behind it: evidence is missing", strconv.Itoa(plan.Unclear))
+		sheet.Line(texts.Say("task.unclear", "n", plan.Unclear))
 	}
-	return nil
 }
 
-// statusOf is the status as people read it.
-func statusOf(w approval.World) string {
-	if w.Recount != nil { // of a scope
-		return w.Recount.State
+func actionText(a approval.Action) texts.Text { return texts.Named(texts.Action(string(a)), string(a)) }
+
+func causeText(name string) texts.Text { return texts.Named(texts.Cause(name), name) }
+
+// statusOf is the status of a reservation, or the state of a recounted bucket.
+func statusOf(w approval.World) texts.Text {
+	if w.Recount != nil {
+		return texts.Verbatim(w.Recount.State)
 	}
-	if w.Status == "" {
-		return "(hash gone)"
-	}
-	return string(w.Status)
+	return cmp.Or(texts.Verbatim(string(w.Status)), texts.Label("(hash gone)"))
 }
+
+func orAll(scope string) texts.Text { return cmp.Or(texts.Verbatim(scope), texts.Label("(all)")) }

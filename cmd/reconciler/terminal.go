@@ -31,18 +31,24 @@ func (a *app) warn(warnings ...string) {
 
 // agreed asks a person. No answer is a no, and so is a signal.
 func (a *app) agreed(ctx context.Context, question string) bool {
-	fmt.Fprintf(a.stderr, "%s [y/N] ", question)
+	answer := strings.ToLower(a.ask(ctx, question+" [y/N]"))
+	return answer == "y" || answer == "yes"
+}
+
+// ask returns the line that the person types, or "" if ctx ends first.
+func (a *app) ask(ctx context.Context, question string) string {
+	fmt.Fprintf(a.stderr, "%s ", question)
 	answers := make(chan string, 1)
 	go func() { // it ends with the process, if nobody answers
-		answer, _ := bufio.NewReader(a.stdin).ReadString('\n') // no answer is a no
-		answers <- strings.ToLower(strings.TrimSpace(answer))
+		answer, _ := bufio.NewReader(a.stdin).ReadString('\n')
+		answers <- strings.TrimSpace(answer)
 	}()
 	select {
 	case answer := <-answers:
-		return answer == "y" || answer == "yes"
+		return answer
 	case <-ctx.Done():
 		fmt.Fprintln(a.stderr)
-		return false
+		return ""
 	}
 }
 

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"github.com/seckill/reconciler/internal/notify"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -14,6 +15,6 @@ func (d *Daemon) newNotifier() *notify.Notifier {
 	return notify.New(notify.Options{
 		URL: w.URL, Secret: w.Secret, Timeout: w.Timeout, Every: w.Every, Tasks: d.comparing.Postgres,
 		Halts: []string{reservation.TaskReleaseStorm, reservation.TaskPostgresChanged, reservation.TaskFenceNotReady},
-		Log:   d.log, Delivered: d.metrics.WebhookAnswered,
+		Log:   d.log, Delivered: d.metrics.WebhookAnswered, Language: texts.Language(d.cfg.Language),
 	})
 }

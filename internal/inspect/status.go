@@ -3,11 +3,13 @@ package inspect
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/scanner"
 
+	"github.com/seckill/reconciler/internal/headline"
 	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
@@ -17,55 +19,100 @@ import (
 
 // Status is the live state of the installation. What could not be read is listed in Incomplete.
 type Status struct {
+	Headline headline.Headline
+	// PostgresErr and RedisErr are set if the service is away. What only it knows is empty then.
+	PostgresErr, RedisErr error
+
 	Lease      pgstore.LeaseHolder
 	Mode       mode.State
 	Jobs       []pgstore.Job
 	Halts      []pgstore.Task // open tasks that hold back releases
 	NotReady   string         // why nothing may be released, if so
 	Tasks      []pgstore.Task // all open tasks
-	Backlogs   []redisstore.Backlog
-	Waiting    []pass.Counted // undecided reservations by row, verb and cause
-	Looked     int            // reservations that Waiting counts
-	Truncated  bool           // there are more than it looked at
+	Scopes     []reservation.Scope
+	Backlogs   []redisstore.Backlog  // of Scopes
+	Stocks     []redisstore.Snapshot // of Scopes
+	Waiting    []pass.Counted        // undecided reservations by row, verb and cause
+	Looked     int                   // reservations that Waiting counts
+	Truncated  bool                  // there are more than it looked at
 	Incomplete []string
 }
 
 // Status reads the state. most bounds how many undecided reservations it looks at.
-func (i *Inspector) Status(ctx context.Context, most int) (Status, error) {
-	var s Status
-	var err error
-	if s.Lease, err = i.Stores.Postgres.LeaseHolder(ctx, pgstore.LeaseDaemon); err != nil {
-		return s, err
+// While PostgreSQL cannot list the scopes, it reads the fallback ones from Redis.
+func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservation.Scope) (Status, error) {
+	s := Status{PostgresErr: i.Stores.PostgresErr, RedisErr: i.Stores.RedisErr, Scopes: fallback}
+	var from headline.Sources
+	if s.PostgresErr == nil {
+		from.Scopes, s.PostgresErr = i.readPostgres(ctx, &s)
+	}
+	switch {
+	case s.PostgresErr == nil:
+		s.Scopes, from.Postgres = pgstore.ScopesOf(from.Scopes), i.Stores.Postgres
+		health, _ := i.Stores.Evidence.Probe(ctx) // its error is about PostgreSQL
+		from.RocketMQErr = health.Err()
+	case errors.Is(s.PostgresErr, pgstore.ErrUnavailable):
+		s.Mode = mode.State{Configured: i.Config.Mode, Unread: s.PostgresErr}
+		s.Incomplete = append(s.Incomplete, s.PostgresErr.Error())
+	default:
+		return s, s.PostgresErr
+	}
+	i.readRedis(ctx, &s)
+	if s.RedisErr == nil {
+		from.Redis = i.Stores.Redis
+	}
+	if s.RedisErr == nil && s.PostgresErr == nil {
+		if err := i.Stores.Postgres.MustDecide(ctx, i.Stores.Redis); err != nil {
+			s.NotReady = err.Error()
+		}
+		i.countWaiting(ctx, s.Scopes, most, &s)
+		from.Snapshots = s.Stocks
+	}
+	from.Mode = s.Mode
+	s.Headline = headline.Read(ctx, from)
+	return s, nil
+}
+
+func (i *Inspector) readPostgres(ctx context.Context, s *Status) (live []pgstore.RegisteredScope, err error) {
+	store := i.Stores.Postgres
+	if s.Lease, err = store.LeaseHolder(ctx, pgstore.LeaseDaemon); err != nil {
+		return nil, err
 	}
 	s.Mode = i.Stores.Mode.Now(ctx)
-	if s.Jobs, err = i.Stores.Postgres.Jobs(ctx); err != nil {
-		return s, err
+	if s.Jobs, err = store.Jobs(ctx); err != nil {
+		return nil, err
 	}
-	if s.Tasks, err = i.Stores.Postgres.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {
-		return s, err
+	if s.Tasks, err = store.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {
+		return nil, err
 	}
-	if s.Halts, err = i.Stores.Postgres.Halts(ctx); err != nil {
-		return s, err
+	if s.Halts, err = store.Halts(ctx); err != nil {
+		return nil, err
 	}
-	if err = i.Stores.Postgres.FenceReady(ctx); err != nil {
+	if err = store.FenceReady(ctx); err != nil {
 		s.NotReady = err.Error()
 	}
-	if err = i.Stores.Postgres.MustDecide(ctx, i.Stores.Redis); err != nil {
-		s.NotReady = err.Error()
+	return store.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+}
+
+func (i *Inspector) readRedis(ctx context.Context, s *Status) {
+	// With scopes, each one has its own error, so one dead node does not hide the others.
+	if s.RedisErr == nil && len(s.Scopes) == 0 {
+		s.RedisErr = i.Stores.PingRedis(ctx)
 	}
-	registered, err := i.Stores.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})
-	if err != nil {
-		return s, err
+	if s.RedisErr != nil {
+		s.Incomplete = append(s.Incomplete, s.RedisErr.Error())
+		for _, scope := range s.Scopes {
+			s.Backlogs = append(s.Backlogs, redisstore.Backlog{Scope: scope, Err: s.RedisErr})
+			s.Stocks = append(s.Stocks, redisstore.Snapshot{Err: s.RedisErr})
+		}
+		return
 	}
-	scopes := pgstore.ScopesOf(registered)
-	s.Backlogs = i.Stores.Redis.Backlogs(ctx, scopes)
+	s.Backlogs, s.Stocks = i.Stores.Redis.Backlogs(ctx, s.Scopes), i.Stores.Redis.Snapshots(ctx, s.Scopes)
 	for _, b := range s.Backlogs {
 		if b.Err != nil {
 			s.Incomplete = append(s.Incomplete, b.Err.Error())
 		}
 	}
-	i.countWaiting(ctx, scopes, most, &s)
-	return s, nil
 }
 
 // countWaiting decides all members of reservation_expiry, which holds every undecided reservation.

@@ -35,6 +35,8 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/view"
 )
 
 // Schema is the schema number of [Event] as JSON.
@@ -56,11 +58,12 @@ const (
 
 // Event is the body of a request. It holds no user id.
 type Event struct {
-	Schema int       `json:"schema"`
-	Event  string    `json:"event"`
-	ID     string    `json:"id"` // Seckill-Delivery
-	SentAt time.Time `json:"sent_at"`
-	Task   Task      `json:"task"`
+	Schema int         `json:"schema"`
+	Event  string      `json:"event"`
+	ID     string      `json:"id"` // Seckill-Delivery
+	SentAt time.Time   `json:"sent_at"`
+	Task   Task        `json:"task"`
+	Advice view.Advice `json:"advice"`
 }
 
 // Task is the task that an event announces.
@@ -83,11 +86,12 @@ type Tasks interface {
 
 // Options configure a [Notifier].
 type Options struct {
-	URL     string
-	Secret  string
-	Timeout time.Duration // of one request
-	Every   time.Duration // between two looks
-	Tasks   Tasks
+	Language texts.Language
+	URL      string
+	Secret   string
+	Timeout  time.Duration // of one request
+	Every    time.Duration // between two looks
+	Tasks    Tasks
 	// Halts are the kinds of task that hold back releases.
 	Halts []string
 	Log   *slog.Logger
@@ -291,7 +295,7 @@ func (n *Notifier) post(ctx context.Context, t pgstore.Task) error {
 
 func (n *Notifier) event(t pgstore.Task, now time.Time) Event {
 	e := Event{
-		Schema: Schema, Event: EventTask, ID: fmt.Sprintf("task-%d", t.ID), SentAt: now.UTC(),
+		Schema: Schema, Event: EventTask, ID: fmt.Sprintf("task-%d", t.ID), SentAt: now.UTC(), Advice: view.OfAdvice(t, n.o.Language),
 		Task: Task{
 			ID: t.ID, Kind: t.Kind, Scope: t.Scope, Cause: t.Cause, Count: t.Count,
 			Sample: append([]string{}, t.Sample[:min(len(t.Sample), maxSample)]...), FirstSeenAt: t.FirstSeenAt, LastSeenAt: t.LastSeenAt,

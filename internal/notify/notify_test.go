@@ -22,6 +22,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/notify"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -315,5 +316,20 @@ func TestNobodyThere(t *testing.T) {
 	stop()
 	if log := o.log.String(); strings.Count(log, "level=WARN") != 1 || strings.Contains(log, "t0ken") || strings.Contains(log, "http://") {
 		t.Errorf("log:\n%s", log)
+	}
+}
+
+func TestEventsCarryAdvice(t *testing.T) {
+	t.Parallel()
+	o := newOffice(t)
+	o.report("invariant_broken")
+	for lang, title := range map[texts.Language]string{"": "The stock numbers do not add up", texts.Chinese: "库存账目不平"} { //nolint:gosmopolitan // the subject of the test
+		r := newReceiver(t, nil)
+		stop := o.run(r.server.URL, o.store, func(o *notify.Options) { o.Language = lang })
+		eventually(t, r.takes("task_opened invariant_broken"))
+		stop()
+		if a := r.taken[0].Advice; a.Title != title || !strings.Contains(a.Steps[0], "scope pause --activity 1 --sku 2 --version 3 --bucket 0") {
+			t.Errorf("in %q: %+v", lang, a)
+		}
 	}
 }

@@ -55,7 +55,7 @@ func (u *usage) visit(n ast.Node) bool {
 		switch {
 		case ok && f.Sel.Name == "Task" && len(n.Args) == 4:
 			u.needs("cause", texts.Cause, n.Args[2])
-		case ok && (types.ExprString(f) == "texts.Say" || types.ExprString(f) == "out.say") && literal(n.Args[0]) != "":
+		case ok && types.ExprString(f) == "texts.Say" && literal(n.Args[0]) != "":
 			u.say(literal(n.Args[0]), n.Args[1:])
 		}
 	}

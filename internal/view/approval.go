@@ -67,6 +67,7 @@ func OfApproval(r approval.Report, dryRun bool) Approval {
 type Proposed struct {
 	Schema      int        `json:"schema"`
 	Task        Task       `json:"task"`
+	Advice      Advice     `json:"advice"`
 	Proposals   []Proposal `json:"proposals"`
 	Truncated   bool       `json:"truncated"` // more reservations stand behind it
 	Unclear     int        `json:"unclear"`   // evidence is missing
@@ -76,7 +77,7 @@ type Proposed struct {
 
 // OfProposed is a task with its plan, or why there is none.
 func OfProposed(t pgstore.Task, plan approval.Plan, why error) Proposed {
-	v := Proposed{Schema: 1, Task: OfTask(t), Proposals: OfProposals(plan.Proposals), Truncated: plan.Truncated, Unclear: plan.Unclear}
+	v := Proposed{Schema: 1, Task: OfTask(t), Advice: OfAdvice(t, texts.English), Proposals: OfProposals(plan.Proposals), Truncated: plan.Truncated, Unclear: plan.Unclear}
 	if why != nil {
 		v.NotProposed = why.Error()
 	}

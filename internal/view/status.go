@@ -3,24 +3,26 @@ package view
 import (
 	"time"
 
+	"github.com/seckill/reconciler/internal/headline"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pass"
 )
 
 // Status is a status in JSON.
 type Status struct {
-	Schema     int            `json:"schema"`
-	Lease      Lease          `json:"lease"`
-	Mode       Mode           `json:"mode"`
-	Scopes     []Backlog      `json:"scopes"`
-	Waiting    []pass.Counted `json:"waiting"`
-	Looked     int            `json:"looked_at"`
-	Truncated  bool           `json:"truncated"`
-	Halts      []Task         `json:"halts"`
-	NotReady   string         `json:"fence_not_ready"` // why the order fence holds releases back, or empty
-	OpenTasks  int            `json:"open_tasks"`
-	Jobs       []Job          `json:"jobs"`
-	Incomplete []string       `json:"incomplete"`
+	Schema     int               `json:"schema"`
+	Headline   headline.Headline `json:"headline"`
+	Lease      Lease             `json:"lease"`
+	Mode       Mode              `json:"mode"`
+	Scopes     []Backlog         `json:"scopes"`
+	Waiting    []pass.Counted    `json:"waiting"`
+	Looked     int               `json:"looked_at"`
+	Truncated  bool              `json:"truncated"`
+	Halts      []Task            `json:"halts"`
+	NotReady   string            `json:"fence_not_ready"` // why the order fence holds releases back, or empty
+	OpenTasks  *int              `json:"open_tasks"`      // null while PostgreSQL is away; lease, halts and jobs are unknown too
+	Jobs       []Job             `json:"jobs"`
+	Incomplete []string          `json:"incomplete"`
 }
 
 // Lease is who works.
@@ -49,9 +51,12 @@ type Waits struct {
 // OfStatus converts a status.
 func OfStatus(s inspect.Status) Status {
 	v := Status{
-		Schema: 1, Mode: OfMode(s.Mode), Waiting: NonNil(s.Waiting), Looked: s.Looked, Truncated: s.Truncated, OpenTasks: len(s.Tasks), NotReady: s.NotReady,
+		Schema: 1, Mode: OfMode(s.Mode), Waiting: NonNil(s.Waiting), Looked: s.Looked, Truncated: s.Truncated, Headline: s.Headline, NotReady: s.NotReady,
 		Incomplete: NonNil(s.Incomplete), Scopes: []Backlog{}, Halts: []Task{}, Jobs: []Job{},
 		Lease: Lease{s.Lease.Held, s.Lease.Holder, OrNull(s.Lease.AcquiredAt), OrNull(s.Lease.HeartbeatAt)},
+	}
+	if s.PostgresErr == nil {
+		v.OpenTasks = new(len(s.Tasks))
 	}
 	for _, b := range s.Backlogs {
 		row := Backlog{Scope: b.Scope.Tag()}

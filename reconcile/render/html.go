@@ -111,7 +111,7 @@ func writeHTML(w io.Writer, r *reconcile.Report, t tally) error {
 		data.Checks = append(data.Checks, shown)
 	}
 	for _, s := range worstFirst(r.Scopes)[:min(len(r.Scopes), pageRows)] {
-		row := pageScope{Tag: s.Reservation().Tag(), Verdict: string(s.Verdict), Label: scopeVerdict(s)}
+		row := pageScope{Tag: s.Reservation().Tag(), Verdict: string(s.Verdict), Label: scopeVerdict(s).EN}
 		for _, n := range s.Numbers() {
 			row.Numbers = append(row.Numbers, numberText(n))
 		}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/tabular"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -133,7 +134,7 @@ func (m *markdown) scopes(r *reconcile.Report) {
 		for _, n := range s.Numbers() {
 			row = append(row, numberText(n))
 		}
-		rows = append(rows, append(row, plain(scopeVerdict(s))))
+		rows = append(rows, append(row, plain(scopeVerdict(s).EN)))
 	}
 	m.printf("### Scopes\n\n")
 	m.table(slices.Concat([]string{"Scope"}, numberHeads, []string{"Verdict"}), rows)
@@ -147,12 +148,12 @@ var special = strings.NewReplacer(
 )
 
 // plain is a value as text.
-func plain(text string) string { return special.Replace(printable(text)) }
+func plain(text string) string { return special.Replace(tabular.Printable(text)) }
 
 // code is a value in a code span, whose fence is longer than any within it.
 // There a pipe alone has to be escaped.
 func code(text string) string {
-	text = strings.ReplaceAll(printable(text), "|", `\|`)
+	text = strings.ReplaceAll(tabular.Printable(text), "|", `\|`)
 	if text == "" {
 		return ""
 	}

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -45,12 +46,21 @@ func Formats() []string {
 // Write writes the report in one of the [Formats]. If the report contradicts itself, it is written and an error is
 // returned.
 func Write(w io.Writer, format string, r *reconcile.Report) error {
+	return WriteIn(w, format, string(texts.English), r)
+}
+
+// WriteIn is [Write] with the table in a language, "en" or "zh-Hans". The other formats are always English.
+func WriteIn(w io.Writer, format, language string, r *reconcile.Report) error {
 	write, known := writers[format]
 	if !known {
 		return fmt.Errorf("there is no report format %q", format)
 	}
 	buffered := bufio.NewWriter(w)
-	if err := write(buffered, r, tallyOf(r)); err != nil {
+	t := tallyOf(r)
+	if format == FormatTable {
+		t.language = texts.Language(language)
+	}
+	if err := write(buffered, r, t); err != nil {
 		return fmt.Errorf("write the report as %s: %w", format, err)
 	}
 	if err := buffered.Flush(); err != nil {
@@ -98,6 +108,7 @@ func Verify(r *reconcile.Report) error {
 
 // tally counts a report.
 type tally struct {
+	language   texts.Language
 	open       int
 	repaired   int
 	incomplete int
@@ -183,11 +194,11 @@ func severityOf(check string) reconcile.Severity { return checkOf(check).Severit
 
 // findingsText is how many findings there are, in words.
 func (t tally) findingsText() string {
-	text := count(t.open, "finding")
+	text := texts.Say("report.findings", "n", t.open)
 	if t.repaired > 0 {
-		text += fmt.Sprintf(", %d repaired", t.repaired)
+		text = texts.Say("report.repaired", "n", t.repaired, "findings", text)
 	}
-	return text
+	return text.In(t.language)
 }
 
 // scopesText is how many scopes have which verdict, in words.
@@ -273,7 +284,7 @@ func spans(text string) []span {
 func verdictText(r *reconcile.Report) string {
 	switch {
 	case r.Verdict == reconcile.VerdictConsistent && len(r.Scopes) == 0:
-		return "No scope was compared: there is none within its retention."
+		return texts.Say("report.no_scopes").EN
 	case r.Verdict == reconcile.VerdictConsistent:
 		return "Redis and PostgreSQL agree in everything that was compared."
 	case r.Verdict == reconcile.VerdictDrift:
@@ -311,11 +322,12 @@ func numberText(n reconcile.NamedNumber) string {
 	}
 }
 
-func scopeVerdict(s reconcile.ScopeReport) string {
+func scopeVerdict(s reconcile.ScopeReport) texts.Text {
+	verdict := texts.Label(string(s.Verdict))
 	if s.InMotion {
-		return string(s.Verdict) + ", in motion"
+		return texts.Say("report.in_motion", "verdict", verdict)
 	}
-	return string(s.Verdict)
+	return verdict
 }
 
 // repairText is what became of a repair, or "-" where none was asked for.

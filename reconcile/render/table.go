@@ -3,12 +3,13 @@ package render
 import (
 	"fmt"
 	"io"
-	"strings"
-	"unicode"
+	"maps"
+	"slices"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 
 	"github.com/seckill/reconciler/internal/tabular"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -16,41 +17,43 @@ import (
 const tableRows = 50
 
 func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
-	var parts []string
-	if rows := scopeRows(r); len(rows) > 0 {
-		parts = append(parts, tabular.Render(table.Row{
+	sheet := &tabular.Sheet{Language: t.language}
+	switch {
+	case len(r.Scopes) > 0:
+		sheet.Table(table.Row{
 			"SCOPE", "INITIAL", "AVAILABLE", "RESERVED", "RELEASED", "PENDING", "EXPIRY", "ACTIVE", "CANCELLED", "DEVIATION", "VERDICT",
-		}, rows))
-	} else if r.Verdict == reconcile.VerdictConsistent {
-		parts = append(parts, verdictText(r))
-	} else {
-		parts = append(parts, "no scope could be read")
+		}, scopeRows(r))
+	case r.Verdict == reconcile.VerdictConsistent:
+		sheet.Line(texts.Say("report.no_scopes"))
+	default:
+		sheet.Line(texts.Say("report.unread"))
 	}
-	if len(r.Findings) > 0 {
-		parts = append(parts, findingTable(r))
-	}
-	if len(r.Incomplete) > 0 {
-		parts = append(parts, incompleteTable(r))
-	}
-	if rows := notMadeRows(r); len(rows) > 0 {
-		var lines []table.Row
-		for _, n := range rows {
-			lines = append(lines, table.Row{n.Check, printable(n.Reason)})
-		}
-		parts = append(parts, tabular.Render(table.Row{"NOT MADE", "WHY"}, lines))
-	}
+	addList(sheet, table.Row{"SEVERITY", "CHECK", "SUBJECT", "ROUNDS", "FINDING", "REPAIR"}, r.Findings, findingRow)
+	addList(sheet, table.Row{"INCOMPLETE", "SCOPE", "WHY"}, r.Incomplete, func(i reconcile.Incomplete) table.Row {
+		return table.Row{i.Source, ScopeText(i.Scope), i.Reason}
+	})
+	addList(sheet, table.Row{"NOT MADE", "WHY"}, slices.Sorted(maps.Keys(r.NotMade)), func(check string) table.Row {
+		return table.Row{check, r.NotMade[check]}
+	})
 	if t.omitted > 0 {
-		parts = append(parts, fmt.Sprintf("The report does not contain %s more.", count(t.omitted, "finding")))
+		sheet.Line(texts.Say("report.omitted", "n", t.omitted))
 	}
-	parts = append(parts, fmt.Sprintf("%s: %s, %s, %d incomplete (%s)", r.Verdict, count(len(r.Scopes), "scope"), t.findingsText(), t.incomplete, duration(r)))
-	_, err := io.WriteString(w, strings.Join(parts, "\n\n")+"\n")
+	for _, c := range t.checks {
+		if c.open > 0 {
+			sheet.Entry(texts.Kind(c.ID, texts.About{Scope: onlyScope(c.findings)}))
+		}
+	}
+	sheet.Gap()
+	sheet.Line(texts.Say("report.summary", "verdict", texts.Label(string(r.Verdict)), "scopes", texts.Say("report.scopes", "n", len(r.Scopes)),
+		"findings", t.findingsText(), "incomplete", t.incomplete, "took", duration(r)))
+	_, err := fmt.Fprintln(w, sheet)
 	return err
 }
 
 func scopeRows(r *reconcile.Report) []table.Row {
 	rows := make([]table.Row, 0, len(r.Scopes))
 	for _, s := range r.Scopes {
-		row := table.Row{printable(s.Reservation().Tag())}
+		row := table.Row{s.Reservation().Tag()}
 		for _, n := range s.Numbers() {
 			row = append(row, numberText(n))
 		}
@@ -59,37 +62,31 @@ func scopeRows(r *reconcile.Report) []table.Row {
 	return rows
 }
 
-func findingTable(r *reconcile.Report) string {
+func addList[T any](sheet *tabular.Sheet, header table.Row, items []T, row func(T) table.Row) {
 	var rows []table.Row
-	for _, f := range r.Findings[:min(len(r.Findings), tableRows)] {
-		rows = append(rows, table.Row{
-			f.Severity, f.Check, printable(f.Subject), f.Rounds, printable(f.Message + "; " + f.Repair.Detail), repairText(f.Repair),
-		})
+	for _, item := range items[:min(len(items), tableRows)] {
+		rows = append(rows, row(item))
 	}
-	return tabular.Render(table.Row{"SEVERITY", "CHECK", "SUBJECT", "ROUNDS", "FINDING", "REPAIR"}, rows) + more(len(r.Findings))
+	sheet.Gap()
+	sheet.Table(header, rows)
+	if more := len(items) - tableRows; more > 0 {
+		sheet.Line(texts.Say("report.more", "n", more))
+	}
+	sheet.Gap()
 }
 
-func incompleteTable(r *reconcile.Report) string {
-	var rows []table.Row
-	for _, i := range r.Incomplete[:min(len(r.Incomplete), tableRows)] {
-		rows = append(rows, table.Row{printable(i.Source), printable(ScopeText(i.Scope)), printable(i.Reason)})
+func findingRow(f reconcile.Finding) table.Row {
+	text := texts.Finding(f.Message, f.Evidence.Redis, f.Evidence.Postgres)
+	if f.Repair.Detail != checkOf(f.Check).Advice { // the advice is printed once, below the table
+		text = texts.Clauses(text, texts.Verbatim(f.Repair.Detail))
 	}
-	return tabular.Render(table.Row{"INCOMPLETE", "SCOPE", "WHY"}, rows) + more(len(r.Incomplete))
+	return table.Row{texts.Label(string(f.Severity)), f.Check, f.Subject, f.Rounds, text, texts.Label(repairText(f.Repair))}
 }
 
-func more(n int) string {
-	if n <= tableRows {
+// onlyScope returns the tag that all findings share, or "".
+func onlyScope(findings []reconcile.Finding) string {
+	if len(findings) == 0 || slices.ContainsFunc(findings, func(f reconcile.Finding) bool { return f.Scope != findings[0].Scope }) {
 		return ""
 	}
-	return fmt.Sprintf("\nand %d more: see --output json", n-tableRows)
-}
-
-// printable keeps a value from moving the terminal's cursor or ending its row.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsGraphic(r) && r != '\u2028' && r != '\u2029' {
-			return r
-		}
-		return '\uFFFD'
-	}, text)
+	return findings[0].Scope.Reservation().Tag()
 }

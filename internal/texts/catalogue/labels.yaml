@@ -3,3 +3,113 @@
 "no": 否
 order: 订单
 claim: 裁决
+
+# status
+NEEDS YOU: 待处理
+SEE: 查看
+SCOPE: 库存桶
+TO SEND: 待发送
+OLDEST: 最久
+DUE: 已到期
+STATE: 状态
+AVAILABLE: 可用
+RESERVED: 已占
+COUNT: 数量
+NEXT: 下一步
+WHY: 原因
+unreadable: 无法读取
+
+# task
+KIND: 类型
+CAUSE: 原因
+FIRST SEEN: 首次出现
+LAST SEEN: 最近出现
+WHAT: 内容
+DECIDED: 处理时间
+DECISION: 处理理由
+SAMPLE: 样本
+FOUND: 对账所见
+RESERVATION: 预占
+PROPOSED: 建议
+STATUS: 状态
+ORDERS: 订单证据
+ORDER: 订单号
+WHAT IT DOES: 说明
+ACTION: 操作
+OUTCOME: 结果
+BEFORE: 之前
+AFTER: 之后
+DETAIL: 详情
+(hash gone): （记录丢失）
+(all): （全局）
+open: 未决
+approved: 已批准
+rejected: 已拒绝
+resolved: 已解决
+
+# show
+FROM: 来源
+next: 下一步
+the daemon: 守护进程
+why: 原因
+when: 时间
+not before: 最早
+HELD BACK: 受阻
+DID NOT ANSWER: 无响应
+scope: 库存桶
+now: 当前时间
+result: 请求结果
+reservation: 预占
+live reservation: 有效预占
+due: 下次处理
+evidence: 证据
+because: 原因
+claimed by: 裁决方
+claimed: 裁决时间
+reason: 理由
+message: 消息
+detail: 详情
+hash: 记录
+gone: 已丢失
+status: 状态
+malformed: 损坏
+request: 请求
+user: 用户
+reserved: 预占时间
+expires: 到期时间
+updated: 更新时间
+last sent: 最近发送
+sends / resends / waits: 发送 / 重发 / 等待次数
+position: 消息位置
+error code: 错误码
+release reason: 释放原因
+released: 释放时间
+
+# reconcile
+INITIAL: 初始
+RELEASED: 已释放
+PENDING: 待发送
+EXPIRY: 未决
+ACTIVE: 有效订单
+CANCELLED: 已取消
+DEVIATION: 偏差
+VERDICT: 结论
+SEVERITY: 级别
+CHECK: 检查项
+SUBJECT: 对象
+ROUNDS: 轮次
+FINDING: 差异
+REPAIR: 修复
+INCOMPLETE: 未读全
+NOT MADE: 未执行
+consistent: 一致
+drift: 有差异
+incomplete: 不完整
+critical: 严重
+error: 错误
+warning: 警告
+info: 提示
+planned: 已计划
+done: 已完成
+failed: 失败
+pending_approval: 待批准

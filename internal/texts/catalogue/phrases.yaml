@@ -483,3 +483,118 @@ recount.lost:
 recount.right:
   en: the stock is already right
   zh: 库存已经是正确的
+
+# The commands
+status.details:
+  en: 'Details: `{command}`'
+  zh: 详情：`{command}`
+status.more:
+  en: 'and {n} more: `reconciler task list`'
+  zh: 另有 {n} 项：`reconciler task list`
+status.lease:
+  en: lease held by {holder} since {since}
+  zh: 租约持有者 {holder}，自 {since} 起
+status.no_lease:
+  en: 'nobody holds the lease: no daemon is working'
+  zh: 无实例持有租约：没有守护进程在工作
+status.halted:
+  en: 'HALTED: {why}'
+  zh: 已熔断：{why}
+status.halts:
+  en: 'HALTED: {n} tasks hold back releases'
+  one: 'HALTED: 1 task holds back releases'
+  zh: 已熔断：{n} 个任务阻止了释放
+status.idle:
+  en: '{n} buckets have no backlog (`--all` lists them)'
+  one: 1 bucket has no backlog (`--all` lists it)
+  zh: '{n} 个库存桶没有积压（用 `--all` 列出）'
+status.no_registry:
+  en: >-
+    Redis answers, but only PostgreSQL lists the sales. To see a bucket, add `--scope
+    a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`.
+  zh: Redis 正常，但活动列表保存在 PostgreSQL 中。要查看某个桶，请加上 `--scope a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`。
+status.nothing_waits:
+  en: no reservation is undecided
+  zh: 没有未决的预占
+status.truncated:
+  en: 'only the first {n} were looked at: see `--most`'
+  zh: 只统计了前 {n} 条：参见 `--most`
+task.none:
+  en: no tasks
+  zh: 没有任务
+task.heading:
+  en: 'task {task}: {title}, {scope}'
+  zh: 任务 {task}：{title}，{scope}
+task.count:
+  en: '{count}, reported {n} times'
+  one: '{count}, reported once'
+  zh: '{count}（上报 {n} 次）'
+task.decided:
+  en: '{at} by {by}'
+  zh: '{at}，操作人 {by}'
+task.no_proposal:
+  en: 'nothing can be proposed now: {error}'
+  zh: 暂时无法给出处理方案：{error}
+task.no_reservations:
+  en: no reservation is left in this task
+  zh: 该任务下已没有预占
+task.resolved:
+  en: 'nothing is left in the task: it is resolved'
+  zh: 已全部处理完，任务关闭
+task.truncated:
+  en: 'the task has more reservations: `--max` is {max}'
+  zh: 该任务下还有更多预占：当前 `--max` 为 {max}
+task.unclear:
+  en: '{n} more may belong to it: evidence is missing'
+  zh: 另有 {n} 条因证据不足无法判断
+task.confirm:
+  en: Carry out these {n}?
+  zh: 确认执行以上 {n} 项？
+task.still_paused:
+  en: 'The sale is still paused. To sell again: `reconciler scope resume {flags}`'
+  zh: 销售仍处于暂停状态。恢复销售：`reconciler scope resume {flags}`
+task.needs_answer:
+  en: '{question} Give the answer with `--reason`. {wait}'
+  zh: '{question}请用 `--reason` 填写。{wait}'
+show.nothing:
+  en: nothing was found
+  zh: 未查到记录
+show.result:
+  en: '{scope}: {status} (code {code}), user {user}'
+  zh: '{scope}：{status}（结果码 {code}），用户 {user}'
+show.inactive:
+  en: '{order} (not active)'
+  zh: '{order}（已失效）'
+show.order_of:
+  en: '{order} of reservation {id}'
+  zh: '{order}，对应预占 {id}'
+report.no_scopes:
+  en: 'No scope was compared: there is none within its retention.'
+  zh: 保留期内没有库存桶，未作比对。
+report.unread:
+  en: no scope could be read
+  zh: 所有库存桶都无法读取
+report.omitted:
+  en: The report does not contain {n} findings more.
+  one: The report does not contain 1 finding more.
+  zh: 另有 {n} 条差异未收入报告。
+report.more:
+  en: 'and {n} more: see --output json'
+  zh: 另有 {n} 条：参见 `--output json`
+report.summary:
+  en: '{verdict}: {scopes}, {findings}, {incomplete} incomplete ({took})'
+  zh: '{verdict}：{scopes}，{findings}，{incomplete} 处未读全（耗时 {took}）'
+report.scopes:
+  en: '{n} scopes'
+  one: 1 scope
+  zh: '{n} 个库存桶'
+report.findings:
+  en: '{n} findings'
+  one: 1 finding
+  zh: '{n} 条差异'
+report.repaired:
+  en: '{findings}, {n} repaired'
+  zh: '{findings}，已修复 {n} 条'
+report.in_motion:
+  en: '{verdict}, in motion'
+  zh: '{verdict}（变动中）'
