@@ -43,6 +43,9 @@ const (
 	StateOrderCreated State = "ORDER_CREATED"
 	StateReleasing    State = "RELEASING" // there will be no order, the unit is about to be given back
 	StateReleased     State = "RELEASED"
+	// StateOrderCancelled means that the shop has cancelled the order. Redis says so once the unit is returned.
+	// The user may then buy again, with a new request id.
+	StateOrderCancelled State = "ORDER_CANCELLED"
 )
 
 // Found is what is known of a request or a reservation.
@@ -65,6 +68,12 @@ func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 		return Found{}, err
 	}
 	found, err := g.lookupRedis(ctx, places, q)
+	if err == nil && found.State == StateOrderCancelled && g.o.Orders != nil {
+		// Redis learns of a late payment only with the next comparison.
+		if current, err := g.lookupPostgres(ctx, places, q); err == nil {
+			return current, nil
+		}
+	}
 	if err == nil {
 		return found, nil
 	}
@@ -279,6 +288,9 @@ func foundRecord(places []place, id string, record reservation.Record, userID st
 	switch orders := reservation.ClassifyOrders(found.Scope, userID, record); orders.State {
 	case reservation.OrderExists:
 		found.State, found.OrderID = StateOrderCreated, orders.OrderID
+		if !orders.Active {
+			found.State = StateOrderCancelled
+		}
 		return found, nil
 	case reservation.OrderFenced, reservation.OrderRejected:
 		found.State = StateReleasing

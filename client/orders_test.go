@@ -13,6 +13,7 @@ import (
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -253,6 +254,24 @@ func TestLookup(t *testing.T) {
 			released := s.accept(s.g, "dave")
 			s.release(released)
 			want(query("dave"), client.FromRedis, client.StateReleased)
+
+			returned, m := s.sent("erin")
+			_, err := s.order(m, "o-2")
+			s.must(err)
+			s.must(s.c.MarkOrderCreated(ctx, m, "o-2"))
+			hash := want(query("erin"), client.FromRedis, client.StateOrderCreated).Reservation
+			batch := saletest.Scripts(t, s.rdb).Batch()
+			batch.Return(returned.Scope, lua.ReturnArgs{ReservationID: hash.ID, RequestID: hash.RequestID, UserID: "erin", UpdatedAtMS: hash.UpdatedAtMS})
+			s.must(batch.Run(ctx))
+			want(query("erin"), client.FromPostgres, client.StateOrderCreated) // as after a late payment
+			_, err = s.owner.Exec(ctx, `UPDATE shop.orders SET status = 'CANCELLED' WHERE order_id = 'o-2'`)
+			s.must(err)
+			byID.ReservationID = hash.ID
+			want(byID, client.FromPostgres, client.StateOrderCancelled)
+			want(query("erin"), client.FromPostgres, client.StateOrderCancelled)
+			if again, err := s.g.Reserve(ctx, s.click("erin")); err != nil || again.Accepted() || again.State() != client.StateOrderCancelled {
+				t.Errorf("the same click again: %+v, %v", again, err)
+			}
 
 			for _, bad := range []client.Query{
 				{ActivityID: s.ActivityID, SKUID: s.SKUID},

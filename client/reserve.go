@@ -56,6 +56,9 @@ func (r Result) State() State {
 	if r.Code == lua.ReserveAccepted {
 		return stateOf(r.Reservation.Status)
 	}
+	if State(r.Status) == StateOrderCancelled {
+		return StateOrderCancelled
+	}
 	return State(r.Code.String())
 }
 
