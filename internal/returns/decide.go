@@ -23,7 +23,8 @@ func (s *sweep) decide(ctx context.Context, v *version, holders []reservation.Me
 		return nil, err
 	}
 	answered := time.Now()
-	cancelled := s.provenCancelled(holders, evidence.Records)
+	cancelled, lagging := s.provenCancelled(holders, evidence.Records)
+	s.fail(s.advance(ctx, lagging))
 	if len(cancelled) == 0 {
 		return nil, nil
 	}
@@ -63,8 +64,10 @@ func lacksVersion(r reservation.Record) bool {
 	return r.Claim != nil && r.Claim.Version < 0 && len(r.Orders) > 0 && r.Orders[0].Version < 0
 }
 
-// provenCancelled keeps the holders whose own evidence allows a return.
-func (s *sweep) provenCancelled(holders []reservation.Member, records map[string]reservation.Record) (cancelled []reservation.Member) {
+// provenCancelled keeps the holders whose own evidence allows a return. It also returns the scripts for those
+// whose status lags behind their order.
+func (s *sweep) provenCancelled(holders []reservation.Member, records map[string]reservation.Record) (cancelled []reservation.Member, lagging chainsByScope) {
+	lagging = chainsByScope{}
 	for _, m := range holders {
 		switch order := reservation.ClassifyOrders(m.Scope, m.Reservation.UserID, records[m.ID]); {
 		case order.State == reservation.OrderExists && order.Active: // paid after all, or only one line is cancelled
@@ -73,14 +76,36 @@ func (s *sweep) provenCancelled(holders []reservation.Member, records map[string
 		case m.Malformed != nil:
 			s.wait(ReasonUnclear, reservation.TaskMalformed, m)
 		case m.Reservation.Status != reservation.StatusOrderCreated:
-			s.wait(ReasonUndecided, "", m)
+			s.wait(ReasonStatusLags, "", m)
+			if a := reservation.Decide(reservation.Input{Member: m, Orders: order}); s.act && a.Verb == reservation.VerbAdvance {
+				lagging[m.Scope] = append(lagging[m.Scope], a.Effects(m, reservation.ReservationExpiry, order))
+			}
 		case lacksVersion(records[m.ID]): // the hash is the last proof of its version
 			s.wait(ReasonNoVersion, "", m)
 		default:
 			cancelled = append(cancelled, m)
 		}
 	}
-	return cancelled
+	return cancelled, lagging
+}
+
+type chainsByScope map[reservation.Scope][][]reservation.Effect
+
+// advance marks reservations as ORDER_CREATED whose consumer failed to. The fencer would wait until they expire.
+// A later pass reads the new hash and returns the unit.
+func (s *sweep) advance(ctx context.Context, lagging chainsByScope) error {
+	for scope, chains := range lagging {
+		reason, _, err := s.halt(ctx, scope)
+		if err != nil {
+			return err
+		}
+		if reason == "" {
+			for page := range slices.Chunk(chains, pageSize) {
+				s.Effects.Apply(ctx, page) // what fails still lags in the next pass
+			}
+		}
+	}
+	return nil
 }
 
 // compareStock returns no reason if the shop has the stock of all cancelled orders back. Returning only as many as

@@ -14,7 +14,7 @@ type Reason string
 const (
 	ReasonDue        Reason = "due" // nothing forbids the return, but this pass only looks
 	ReasonGrace      Reason = "grace"
-	ReasonUndecided  Reason = "status_lags"
+	ReasonStatusLags Reason = "status_lags"
 	ReasonUnclear    Reason = "unclear_order"
 	ReasonNoVersion  Reason = "no_version"
 	ReasonSoldBelow  Reason = "sold_below_orders"

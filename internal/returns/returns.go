@@ -75,14 +75,20 @@ func (r *Returner) Twice(ctx context.Context) Outcome { return r.twice(ctx, nil)
 
 func (r *Returner) twice(ctx context.Context, only map[reservation.Ref]bool) Outcome {
 	r.settled, r.restUntil = nil, time.Time{}
-	first := r.sweep(ctx, only).out
-	if first.Count(ReasonGrace) == 0 {
-		return first
+	out := r.sweep(ctx, only).out
+	// Each of these ends by itself, in this order.
+	for _, reason := range []Reason{ReasonStatusLags, ReasonGrace} {
+		if out.Count(reason) == 0 {
+			continue
+		}
+		if reason == ReasonGrace {
+			r.awaitGrace(ctx, r.Settings().Returns.Grace)
+		}
+		earlier := out.Returned
+		out = r.sweep(ctx, only).out
+		out.Returned = append(out.Returned, earlier...)
 	}
-	r.awaitGrace(ctx, r.Settings().Returns.Grace)
-	second := r.sweep(ctx, only).out
-	second.Returned = append(first.Returned, second.Returned...)
-	return second
+	return out
 }
 
 // ReturnUnits is [Returner.Twice] for the findings of a comparison. It is part of [reconcile.Returner].

@@ -108,7 +108,7 @@ func TestWhatKeepsAUnit(t *testing.T) {
 			"no claim", "unclear_order=1", func() { s.unguarded(`UPDATE seckill.reservation_claim SET reservation_id = 'x'`) },
 			func() { s.unguarded(`UPDATE seckill.reservation_claim SET reservation_id = 'ann'`) },
 		},
-		{"undecided", "status_lags=1", set(hash, "status", "ENQUEUED"), set(hash, "status", "ORDER_CREATED")},
+		{"undecided", "status_lags=1", set(hash, "status", "RELEASE_PENDING"), set(hash, "status", "ORDER_CREATED")},
 		{"broken stock", "redis_refused=1", set(stock, "initial", 9), set(stock, "initial", 1)},
 		{"no counter", "no_stock_row=1", sql(`UPDATE shop.stock SET sku_id = sku_id || '~'`), sql(`UPDATE shop.stock SET sku_id = rtrim(sku_id, '~')`)},
 		{"closed in Redis", "", set(meta, "state", "CLOSED"), set(meta, "state", "PAUSED")},
@@ -290,4 +290,13 @@ func TestAComparisonReturnsOnlyWhatWasApproved(t *testing.T) {
 	s.sql(`UPDATE shop.stock SET sold = 0`)
 	s.equal("the repairs", repairs(true), []reconcile.RepairState{"done", "none"})
 	s.want(s.look(), "due=1", 1)
+}
+
+func TestACrashedConsumerDoesNotDelayAReturn(t *testing.T) {
+	s := newSale(t, "ann")
+	s.do("hset", s.scope.ReservationKey("ann"), "status", "ENQUEUED")
+	s.cancel("ann")
+	s.want(s.look(), "status_lags=1", 0)
+	s.want(s.twice(), "returned=1", 1)
+	s.wantClean()
 }
