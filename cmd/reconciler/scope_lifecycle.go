@@ -164,10 +164,19 @@ func showScopes(ctx context.Context, m *lifecycle.Manager, out *result, filters 
 		Schema int              `json:"schema"`
 		Scopes []view.LiveScope `json:"scopes"`
 	}{1, view.NonNil(live)}, func() error {
-		return errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "INITIAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows), printSupplySums(out, registered))
+		return errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "INITIAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows), printSupplySums(out, registered), printReturned(out, scopes, live))
 	})
 	if err == nil && incomplete {
 		return &verdict{exitIncomplete, errors.New("not every scope could be read")}
+	}
+	return err
+}
+
+func printReturned(out *result, scopes []reservation.Scope, live []view.LiveScope) (err error) {
+	for i, v := range live {
+		if v.Redis != nil && v.Redis.ReturnedTotal > 0 {
+			err = errors.Join(err, out.line("%s: cancelled orders gave %d back", scopes[i], v.Redis.ReturnedTotal))
+		}
 	}
 	return err
 }

@@ -175,3 +175,73 @@
   replace: fnv.New64()
   package: reservation
   test: TestShardAndBucketKnownAnswers
+
+- name: keep the request result of a returned order
+  file: lua/return.lua
+  find: "'10|' .. rid"
+  replace: "'0|' .. rid"
+  package: internal/returns
+  test: TestALatePaymentTakesAUnitAgain
+
+- name: keep the marker of a returned order
+  file: lua/return.lua
+  find: "deleted = redis.call('DEL', KEYS[3])"
+  replace: "deleted = 1"
+  package: internal/returns
+  test: TestALatePaymentTakesAUnitAgain
+
+- name: return the unit of a newer hash
+  file: lua/return.lua
+  find: "(num(r[5]) or 0) ~= seen"
+  replace: "false"
+  package: internal/returns
+  test: TestALateCallReturnsNothing
+
+- name: return before the shop has its stock back
+  file: internal/returns/decide.go
+  find: "case sold > active:"
+  replace: "case false:"
+  package: internal/returns
+  test: TestTheShopMustHaveAllItsStockBack
+
+- name: return an order without a version
+  file: internal/returns/decide.go
+  find: "case lacksVersion(records[m.ID]):"
+  replace: "case false:"
+  package: internal/returns
+  test: TestPostgreSQLMustNameTheVersion
+
+- name: trust the list of cancelled orders that was read before the hashes
+  file: internal/returns/decide.go
+  find: "case order.State == reservation.OrderExists && order.Active:"
+  replace: "case false:"
+  package: internal/returns
+  test: TestTheHashIsReadBeforePostgreSQL
+
+- name: remember a return across a failover
+  file: internal/returns/find.go
+  find: "returnedTotal < before.returnedTotal"
+  replace: "false"
+  package: internal/returns
+  test: TestAFailoverUndoesAReturn
+
+- name: ignore max_return
+  file: internal/returns/give_back.go
+  find: "case left > 0:"
+  replace: "case true:"
+  package: internal/returns
+  test: TestMaxReturnHaltsUntilAPersonResolves
+
+- name: count as if nothing were returned meanwhile
+  file: reconcile/count.go
+  find: "if returned > 0 {"
+  replace: "if false {"
+  package: reconcile
+  test: TestRangeHoldsTheDeviation
+
+- name: keep a count across a failover
+  file: reconcile/count.go
+  find: "returned < 0 || lo > hi"
+  replace: "lo > hi"
+  package: reconcile
+  test: TestACountAcrossAFailoverIsMadeAgain

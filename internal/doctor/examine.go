@@ -27,6 +27,9 @@ func Examine(ctx context.Context, c config.Config) Report {
 	asking.Go(func() {
 		postgres = stores.ExaminePostgres(ctx, c, func(store *pgstore.Store, found probe.Postgres) {
 			keys = examineKeys(ctx, c.Redis, store)
+			if c.Returns.Enabled {
+				keys = append(keys, examineReturns(ctx, store)...)
+			}
 			if !found.Settings.InRecovery {
 				keys = append(keys, Authority(examineAuthority(ctx, c.Redis, store))...)
 			}
