@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/returns"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reconcile"
@@ -149,10 +150,13 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 	stocks, orders := redis.Guarded(switched.Permit), orders.Guarded(switched.Permit)
 	progress := a.newProgress()
 	defer progress.end()
-	o.Progress = progress.report()
+	o.Progress, o.Returns = progress.report(), c.Returns.Enabled
 	if given.repair {
 		o.Repair = &reconcile.RepairOptions{
 			Actor: given.actor, Max: given.maxRepairs, Policy: c.Policy(), FillDeficit: c.Transfer.FillDeficit == config.FillAuto,
+			Returner: &returns.Returner{
+				Redis: stocks, Postgres: orders, Effects: stocks, Settings: func() config.Config { return c }, Observe: switched.Observes, Actor: given.actor,
+			},
 			Approve: func(planned int) bool {
 				progress.end()
 				return a.approveRepairs(ctx, planned, given.yes, c.Mode)

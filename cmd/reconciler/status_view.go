@@ -29,6 +29,7 @@ func printStatus(out *result, s inspect.Status, all bool) error {
 		addDaemon(sheet, s)
 		addBacklog(sheet, s, all)
 		addWaiting(sheet, s)
+		addReturns(sheet, s)
 		first := s.Headline.Summary().In(sheet.Language)
 		if isTerminal(out.a.stdout) && os.Getenv("NO_COLOR") == "" {
 			first = text.Colors{text.Bold, levelColours[s.Headline.Level]}.Sprint(first)
@@ -111,6 +112,19 @@ func addWaiting(sheet *tabular.Sheet, s inspect.Status) {
 	case len(rows) == 0 && len(s.Incomplete) == 0:
 		sheet.Line(texts.Say("status.nothing_waits"))
 	}
+}
+
+func addReturns(sheet *tabular.Sheet, s inspect.Status) {
+	if len(s.Returns) == 0 {
+		return
+	}
+	var rows []table.Row
+	for _, w := range s.Returns {
+		rows = append(rows, table.Row{w.Scope.Tag(), len(w.IDs), w.Why()})
+	}
+	sheet.Gap()
+	sheet.Line(texts.Say("status.returns"))
+	sheet.Table(table.Row{"SCOPE", "COUNT", "WHY"}, rows)
 }
 
 // age is how long something has been due; "-" when nothing is.

@@ -89,6 +89,8 @@ func undecided(e Explanation) Next {
 	case e.ScopeLost:
 		const kind = reservation.TaskConfigMissing
 		return Next{Does: texts.Say("next.scope_lost"), Why: titled(kind), When: texts.Say("next.by_person", "kind", kind)}
+	case len(e.Record.Orders) == 1 && e.Record.Orders[0].StatusKnown && !e.Record.Orders[0].Active:
+		return Next{Does: texts.Say("next.cancelled"), Why: texts.Say("next.cancelled_why"), When: texts.Say("next.gone_when")}
 	case e.Scope == (reservation.Scope{}) && inPostgres(e.Record):
 		return Next{Does: texts.Say("next.postgres_only"), Why: texts.Say("next.postgres_only_why"), When: never}
 	case e.Scope == (reservation.Scope{}):

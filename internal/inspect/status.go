@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/returns"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -35,6 +36,7 @@ type Status struct {
 	Waiting    []pass.Counted        // undecided reservations by row, verb and cause
 	Looked     int                   // reservations that Waiting counts
 	Truncated  bool                  // there are more than it looked at
+	Returns    []returns.Wait        // cancelled orders that hold a unit; only with returns.enabled
 	Incomplete []string
 }
 
@@ -66,6 +68,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 			s.NotReady = err.Error()
 		}
 		i.countWaiting(ctx, s.Scopes, most, &s)
+		i.readReturns(ctx, &s)
 		from.Snapshots = s.Stocks
 	}
 	from.Mode = s.Mode
@@ -112,6 +115,18 @@ func (i *Inspector) readRedis(ctx context.Context, s *Status) {
 		if b.Err != nil {
 			s.Incomplete = append(s.Incomplete, b.Err.Error())
 		}
+	}
+}
+
+func (i *Inspector) readReturns(ctx context.Context, s *Status) {
+	if !i.Config.Returns.Enabled {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusLimit)
+	defer cancel()
+	out := returns.Look(ctx, i.Stores.Redis, i.Stores.Postgres, i.Config)
+	if s.Returns = out.Waiting; out.Err != nil {
+		s.Incomplete = append(s.Incomplete, out.Err.Error())
 	}
 }
 

@@ -23,6 +23,16 @@ type Status struct {
 	OpenTasks  *int              `json:"open_tasks"`      // null while PostgreSQL is away; lease, halts and jobs are unknown too
 	Jobs       []Job             `json:"jobs"`
 	Incomplete []string          `json:"incomplete"`
+	Returns    []ReturnWait      `json:"returns,omitempty"`
+}
+
+// ReturnWait is the cancelled orders of a scope that still hold a unit for one reason.
+type ReturnWait struct {
+	Scope  string   `json:"scope"`
+	Reason string   `json:"reason"`
+	Detail string   `json:"detail"`
+	Count  int      `json:"count"`
+	Sample []string `json:"sample"` // at most ten reservations
 }
 
 // Lease is who works.
@@ -66,6 +76,9 @@ func OfStatus(s inspect.Status) Status {
 			row.Waits = &Waits{b.Pending, b.PendingAge.Seconds(), b.ExpiryDue, b.ExpiryAge.Seconds()}
 		}
 		v.Scopes = append(v.Scopes, row)
+	}
+	for _, w := range s.Returns {
+		v.Returns = append(v.Returns, ReturnWait{w.Scope.Tag(), string(w.Reason), w.Detail, len(w.IDs), w.IDs[:min(len(w.IDs), 10)]})
 	}
 	for _, t := range s.Halts {
 		v.Halts = append(v.Halts, OfTask(t))

@@ -241,6 +241,12 @@ next.unknown_why:
 next.restore:
   en: restores it from its order
   zh: 根据订单恢复预占
+next.cancelled:
+  en: 'nothing: its order is cancelled'
+  zh: 不处理：订单已取消
+next.cancelled_why:
+  en: Redis has no record of it, which is normal once its unit was returned
+  zh: Redis 中已无记录；库存退回后本就如此
 next.gone:
   en: 'nothing: Redis has lost the reservation, and no order needs it'
   zh: 不处理：Redis 中已无该预占，也没有订单需要它
@@ -513,6 +519,9 @@ status.no_registry:
     Redis answers, but only PostgreSQL lists the sales. To see a bucket, add `--scope
     a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`.
   zh: Redis 正常，但活动列表保存在 PostgreSQL 中。要查看某个桶，请加上 `--scope a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`。
+status.returns:
+  en: 'Cancelled orders that still hold a unit:'
+  zh: 仍占用库存的已取消订单：
 status.nothing_waits:
   en: no reservation is undecided
   zh: 没有未决的预占
