@@ -282,8 +282,8 @@ SeckillTransferStuck:
       zh: 用 `reconciler transfer list` 找到它。解除相关桶的冻结或恢复其服务器后，调拨会自动完成。
     - en: Follow any task `config_missing` or `transfer_conflict`.
       zh: 如有 `config_missing` 或 `transfer_conflict` 任务，按其步骤处理。
-    - en: 'If nothing has moved yet, you can cancel it: `reconciler transfer cancel TRANSFER`.'
-      zh: 尚未调出的可以取消：`reconciler transfer cancel TRANSFER`。
+    - en: 'If nothing has moved yet, you can cancel it: `reconciler transfer cancel TRANSFER --reason "why"`.'
+      zh: 尚未调出的可以取消：`reconciler transfer cancel TRANSFER --reason "理由"`。
   wait:
     en: Safe unless one of those tasks is open.
     zh: 没有上述任务时可以等。

@@ -125,12 +125,18 @@ broker_missing:
       zh: 恢复该 Broker（用 `reconciler broker list` 查是哪台）。
     - en: Only if its data is gone for good, run `reconciler broker forget NAME`. Its messages then count as lost.
       zh: 仅当其数据确已无法找回时，才执行 `reconciler broker forget NAME`，其上的消息将按丢失处理。
+    - en: If only `reconciler show reservation RESERVATION` names that broker, and the list does not, add `--force`.
+      zh: 若该 Broker 不在列表中，只出现在 `reconciler show reservation RESERVATION` 的输出里，需加 `--force`。
 queue_missing:
   en: a broker has fewer queues than before
   zh: Broker 的队列数变少了
   steps:
     - en: Restore the topic's number of read queues. Unread messages may be in the removed ones.
       zh: 把 Topic 的读队列数改回去，被缩掉的队列里可能还有未消费的消息。
+    - en: >-
+        Only if those queues are gone for good, run `reconciler broker forget NAME --lost-queues`. Their messages then
+        count as lost.
+      zh: 仅当这些队列确已无法恢复时，才执行 `reconciler broker forget NAME --lost-queues`，其中的消息将按丢失处理。
 master_missing:
   en: a broker has no master, and its replica may lack messages
   zh: Broker 主节点不在，从节点的消息可能不全
