@@ -15,17 +15,17 @@ var setChecks = []Check{
 	},
 	{
 		ID: CheckLostReservation, Severity: SeverityCritical, Level: LevelSet,
-		Compares: "each order with the hash of its reservation, which is gone",
+		Compares: "each order with the hash of its reservation",
 		Cost:     costScanned, Repair: RepairAutomatic,
 	},
 	{
 		ID: CheckDeficit, Severity: SeverityCritical, Level: LevelSet,
-		Compares: "a lost reservation that takes a unit with the units that are left: none",
+		Compares: "a lost reservation that takes a unit with the units that are left",
 		Cost:     "found by the restore of a lost reservation", Repair: RepairAutomatic,
 	},
 	{
 		ID: CheckStatusBehind, Severity: SeverityError, Level: LevelSet,
-		Compares: "the status of each undecided reservation with its claim and order, which are final",
+		Compares: "the status of each undecided reservation with its claim and order",
 		Cost:     costScanned, Repair: RepairAutomatic,
 	},
 	{
@@ -40,7 +40,7 @@ var setChecks = []Check{
 	},
 	{
 		ID: CheckReleaseWithoutClaim, Severity: SeverityError, Level: LevelSet,
-		Compares: "each RELEASED reservation with its claim, which is gone",
+		Compares: "each RELEASED reservation with its claim",
 		Cost:     costScanned, Repair: RepairAutomatic,
 	},
 	{
@@ -65,7 +65,7 @@ var setChecks = []Check{
 	},
 	{
 		ID: CheckDuplicateOrder, Severity: SeverityCritical, Level: LevelSet,
-		Compares: "the orders of each reservation with each other: there are two at once",
+		Compares: "the orders of each reservation with each other",
 		Cost:     costScanned, Repair: RepairManual,
 	},
 	{
@@ -80,12 +80,12 @@ var setChecks = []Check{
 	},
 	{
 		ID: CheckOrphanMember, Severity: SeverityError, Level: LevelSet,
-		Compares: "each index member with its hash, which is gone, and with orders: it has none",
+		Compares: "each index member with its hash and its orders",
 		Cost:     costScanned, Repair: RepairManual,
 	},
 	{
 		ID: CheckLeakedReservation, Severity: SeverityError, Level: LevelSet,
-		Compares: "each accepted request with its reservation's hash, indexes and orders: all are gone",
+		Compares: "each accepted request with its reservation's hash, indexes and orders",
 		Cost:     costScanned, Repair: RepairManual,
 	},
 	{
@@ -95,7 +95,7 @@ var setChecks = []Check{
 	},
 	{
 		ID: CheckLeftoverMember, Severity: SeverityError, Level: LevelSet,
-		Compares: "each decided reservation with the indexes, which still hold it",
+		Compares: "each decided reservation with the indexes",
 		Cost:     costScanned, Repair: RepairAutomatic,
 	},
 	{
@@ -120,7 +120,7 @@ var setChecks = []Check{
 	},
 	{
 		ID: CheckCancelledHoldsStock, Severity: SeverityInfo, Level: LevelSet,
-		Compares: "each cancelled order with its reservation, which holds a unit",
+		Compares: "each cancelled order with its reservation",
 		Cost:     costScanned, Repair: RepairAutomatic,
 	},
 }

@@ -60,7 +60,7 @@ func mismatchedSold(k *skuReading) []contradiction {
 			c.message = fmt.Sprintf("%s: %d orders were not deducted, and their units can be sold again", says, least-counter.Sold)
 		case counter.Sold > most:
 			c.cause, c.lo, c.hi = "above", counter.Sold-most, counter.Sold-most
-			c.message = fmt.Sprintf("%s: %d units were deducted for no order, and cannot be sold", says, counter.Sold-most)
+			c.message = fmt.Sprintf("%s: %d sold units have no visible order", says, counter.Sold-most)
 		case counter.Sold > counter.Total:
 			c.cause, c.lo, c.hi = "beyond_total", counter.Sold-counter.Total, counter.Sold-counter.Total
 			c.message = says + ": more than there are"

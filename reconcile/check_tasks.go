@@ -21,7 +21,7 @@ var taskKinds = []Check{
 	},
 	{
 		ID: "evidence_stuck", Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
-		Compares: "fencer: an expired reservation whose message cannot be found out about for fencer.escalate_after",
+		Compares: "fencer: an expired reservation whose message cannot be located for fencer.escalate_after",
 	},
 	{
 		ID: "dead_letter", Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
@@ -29,7 +29,7 @@ var taskKinds = []Check{
 	},
 	{
 		ID: "release_storm", Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairManual,
-		Compares: "gate: the releases of a scope with fencer.max_release; refence (not_refenced): a scope that could not be gone through",
+		Compares: "gate: the releases of a scope with fencer.max_release; refence (not_refenced): a scope that could not be fenced again",
 	},
 	{
 		ID: reservation.TaskReturnStorm, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,

@@ -49,7 +49,7 @@ func TestSoldCounter(t *testing.T) {
 		{28, "", 0},
 		{29, "", 0},
 		{30, "", 0},
-		{33, "3 units were deducted for no order", 3},
+		{33, "3 sold units have no visible order", 3},
 	} {
 		s.counter(c.sold)
 		r := s.run(o)

@@ -36,13 +36,20 @@ func TestRecountFromFindingToExitZero(t *testing.T) {
 	if out := run(exitDone, "task", "show", "1"); !strings.Contains(out, "scope pause") {
 		t.Fatalf("show says\n%s", out)
 	}
+	//nolint:gosmopolitan // the Chinese shows the values, where the English shows the stored message
+	for status, args := range map[int][]string{exitDone: {"task", "show", "1"}, exitDrift: {"reconcile"}} {
+		if out := run(status, append(args, "--lang", "zh-Hans")...); !strings.Contains(out, "库存账目不平") || !strings.Contains(out, "可用 3，初始库存 100") {
+			t.Errorf("%v says\n%s", args, out)
+		}
+	}
 	approve := []string{"task", "approve", "--kind", "invariant_broken", "--scope", a.scope.Tag(), "--actor", "alice", "--reason", "hand edit", "--yes"}
 	if out := run(exitFailed, approve...); !strings.Contains(out, "scope pause") {
 		t.Fatalf("while it sells:\n%s", out)
 	}
 	flags := []string{"--activity", a.scope.ActivityID, "--sku", a.scope.SKUID, "--version", "1"}
 	run(exitDone, append([]string{"scope", "pause"}, flags...)...)
-	if out := run(exitDone, approve...); !strings.Contains(out, "applied") || !strings.Contains(out, "it is resolved") {
+	if out := run(exitDone, approve...); !strings.Contains(out, "applied") || !strings.Contains(out, "it is resolved") ||
+		!strings.Contains(out, "still paused. To sell again: `reconciler scope resume --activity "+a.scope.ActivityID) {
 		t.Fatalf("approve says\n%s", out)
 	}
 	run(exitDone, append([]string{"scope", "resume"}, flags...)...)

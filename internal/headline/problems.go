@@ -67,12 +67,21 @@ func outage(service string) Problem {
 	}
 }
 
+func refusesWrites(code string) Problem {
+	p := outage("Redis")
+	p.Title, p.Step, p.stops = texts.Say("problem.no_writes", "code", code), texts.Say("problem.no_writes_step"), true
+	return p
+}
+
 func (f *facts) outages() (all []Problem) {
 	if f.postgresAway {
 		all = append(all, outage("PostgreSQL"))
 	}
 	if f.redisAway {
 		all = append(all, outage("Redis"))
+	}
+	for _, code := range slices.Compact(slices.Sorted(maps.Values(f.refused))) {
+		all = append(all, refusesWrites(code))
 	}
 	if f.RocketMQErr != nil {
 		all = append(all, outage("RocketMQ"))

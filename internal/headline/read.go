@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Sources are where a headline is read from.
@@ -31,7 +32,8 @@ type facts struct {
 	now time.Time
 
 	redisAway bool
-	current   map[string]int64 // the version that gateways use, by activity
+	refused   map[reservation.Scope]string // Redis's error code for writes
+	current   map[string]int64             // the version that gateways use, by activity
 
 	postgresAway  bool
 	tasks         []pgstore.Task
@@ -67,13 +69,15 @@ func (f *facts) readRedis(ctx context.Context) {
 		f.Snapshots = f.Redis.Snapshots(ctx, pgstore.ScopesOf(f.Scopes))
 	}
 	var activities []string
+	var running []reservation.Scope
 	for i, s := range f.Scopes {
 		if unreachable(f.Snapshots[i]) {
 			f.redisAway = true
-		} else {
-			activities = append(activities, s.Scope.ActivityID)
+		} else if f.now.Before(s.EndsAt) {
+			activities, running = append(activities, s.Scope.ActivityID), append(running, s.Scope)
 		}
 	}
+	f.refused = f.Redis.RefusedWrites(ctx, running)
 	f.current = f.Redis.KnownCurrentVersions(ctx, slices.Compact(activities))
 }
 

@@ -23,7 +23,8 @@ type sales struct {
 // bucket is a scope as the registry and Redis have it.
 type bucket struct {
 	pgstore.RegisteredScope
-	redis redisstore.Snapshot
+	redis   redisstore.Snapshot
+	refused string
 }
 
 func (f *facts) sales() sales {
@@ -37,7 +38,7 @@ func (f *facts) sales() sales {
 		if versions[id] == nil {
 			order = append(order, id)
 		}
-		versions[id] = append(versions[id], bucket{s, f.Snapshots[i]})
+		versions[id] = append(versions[id], bucket{s, f.Snapshots[i], f.refused[s.Scope]})
 	}
 	started := func(id reservation.VersionID) bool {
 		return versions[id] != nil && !f.now.Before(versions[id][0].StartsAt)
@@ -90,7 +91,9 @@ func (s *sales) stop(id reservation.VersionID, p Problem) {
 	p.Command = cmp.Or(p.Command, "reconciler scope show "+texts.VersionFlags(id))
 	s.stopped = append(s.stopped, Stopped{id, p.Title, p.Path, p.Command})
 	if p.outage { // one problem, however many sales it stops
-		s.unread++
+		if !p.stops {
+			s.unread++
+		}
 		return
 	}
 	p.Title, p.version, p.stops, p.risk = in(p.Title, id), id, true, texts.StockHeld
@@ -103,6 +106,8 @@ func (b bucket) fault() Problem {
 	switch state := string(r.State); {
 	case unreachable(r):
 		return outage("Redis")
+	case b.refused != "":
+		return refusesWrites(b.refused)
 	case r.Err != nil:
 		return Problem{Title: texts.Say("problem.damaged"), Step: texts.Say("problem.found_step"), kind: reservation.TaskInvariantBroken}
 	case b.State == reservation.ScopePrepared && state != reservation.ScopeActive:

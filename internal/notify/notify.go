@@ -36,7 +36,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/internal/view"
 )
 
 // Schema is the schema number of [Event] as JSON.
@@ -58,12 +57,12 @@ const (
 
 // Event is the body of a request. It holds no user id.
 type Event struct {
-	Schema int         `json:"schema"`
-	Event  string      `json:"event"`
-	ID     string      `json:"id"` // Seckill-Delivery
-	SentAt time.Time   `json:"sent_at"`
-	Task   Task        `json:"task"`
-	Advice view.Advice `json:"advice"`
+	Schema int          `json:"schema"`
+	Event  string       `json:"event"`
+	ID     string       `json:"id"` // Seckill-Delivery
+	SentAt time.Time    `json:"sent_at"`
+	Task   Task         `json:"task"`
+	Advice texts.Advice `json:"advice"`
 }
 
 // Task is the task that an event announces.
@@ -295,7 +294,7 @@ func (n *Notifier) post(ctx context.Context, t pgstore.Task) error {
 
 func (n *Notifier) event(t pgstore.Task, now time.Time) Event {
 	e := Event{
-		Schema: Schema, Event: EventTask, ID: fmt.Sprintf("task-%d", t.ID), SentAt: now.UTC(), Advice: view.OfAdvice(t, n.o.Language),
+		Schema: Schema, Event: EventTask, ID: fmt.Sprintf("task-%d", t.ID), SentAt: now.UTC(), Advice: texts.Kind(t.Kind, t.About()).In(n.o.Language),
 		Task: Task{
 			ID: t.ID, Kind: t.Kind, Scope: t.Scope, Cause: t.Cause, Count: t.Count,
 			Sample: append([]string{}, t.Sample[:min(len(t.Sample), maxSample)]...), FirstSeenAt: t.FirstSeenAt, LastSeenAt: t.LastSeenAt,

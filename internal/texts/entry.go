@@ -44,6 +44,25 @@ type Entry struct {
 	ByCause bool   `yaml:"by_cause"`
 }
 
+// Advice is an entry in one language, as JSON and the webhook carry it.
+type Advice struct {
+	Language Language `json:"language"`
+	Risk     Risk     `json:"risk"`
+	Title    string   `json:"title"`
+	Means    string   `json:"means"`
+	Steps    []string `json:"steps"`
+	Wait     string   `json:"wait"`
+}
+
+// In returns the entry in one language.
+func (e Entry) In(lang Language) Advice {
+	a := Advice{Language: cmp.Or(lang, English), Risk: e.Risk, Title: e.Title.In(lang), Means: e.Means.In(lang), Wait: e.Wait.In(lang)}
+	for _, step := range e.Steps {
+		a.Steps = append(a.Steps, step.In(lang))
+	}
+	return a
+}
+
 // About is the case at hand. For whatever is left empty, commands show a placeholder in capitals.
 type About struct {
 	Cause string

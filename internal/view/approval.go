@@ -65,19 +65,19 @@ func OfApproval(r approval.Report, dryRun bool) Approval {
 
 // Proposed is a task in JSON, with what is proposed for it.
 type Proposed struct {
-	Schema      int        `json:"schema"`
-	Task        Task       `json:"task"`
-	Advice      Advice     `json:"advice"`
-	Proposals   []Proposal `json:"proposals"`
-	Truncated   bool       `json:"truncated"` // more reservations stand behind it
-	Unclear     int        `json:"unclear"`   // evidence is missing
-	NotProposed string     `json:"not_proposed,omitempty"`
-	Fingerprint string     `json:"fingerprint,omitempty"` // goes into an approval over HTTP
+	Schema      int          `json:"schema"`
+	Task        Task         `json:"task"`
+	Advice      texts.Advice `json:"advice"`
+	Proposals   []Proposal   `json:"proposals"`
+	Truncated   bool         `json:"truncated"` // more reservations stand behind it
+	Unclear     int          `json:"unclear"`   // evidence is missing
+	NotProposed string       `json:"not_proposed,omitempty"`
+	Fingerprint string       `json:"fingerprint,omitempty"` // goes into an approval over HTTP
 }
 
 // OfProposed is a task with its plan, or why there is none.
 func OfProposed(t pgstore.Task, plan approval.Plan, why error) Proposed {
-	v := Proposed{Schema: 1, Task: OfTask(t), Advice: OfAdvice(t, texts.English), Proposals: OfProposals(plan.Proposals), Truncated: plan.Truncated, Unclear: plan.Unclear}
+	v := Proposed{Schema: 1, Task: OfTask(t), Advice: texts.Kind(t.Kind, t.About()).In(texts.English), Proposals: OfProposals(plan.Proposals), Truncated: plan.Truncated, Unclear: plan.Unclear}
 	if why != nil {
 		v.NotProposed = why.Error()
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/seckill/reconciler/internal/chart"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -62,8 +63,8 @@ type pageChart struct {
 }
 
 type pageCheck struct {
-	ID, Severity, Compares   string
-	Advice                   []span
+	ID, Severity, Title      string
+	Means, Advice, Wait      []span
 	Standing, Repaired, More int
 	Findings                 []pageFinding
 }
@@ -127,8 +128,10 @@ func writeHTML(w io.Writer, r *reconcile.Report, t tally) error {
 var numberHeads = []string{"Initial", "Available", "Reserved", "Released", "Pending", "Expiry", "Active", "Cancelled", "Deviation"}
 
 func pageCheckOf(c checkTally) (pageCheck, error) {
+	e := texts.Kind(c.ID, texts.About{Scope: onlyScope(c.findings)})
 	shown := pageCheck{
-		ID: c.ID, Severity: string(c.Severity), Compares: c.Compares, Advice: spans(c.Advice), Standing: c.open, Repaired: c.repaired,
+		ID: c.ID, Severity: string(c.Severity), Standing: c.open, Repaired: c.repaired,
+		Title: e.Title.EN, Means: spans(e.Means.EN), Advice: spans(texts.Sentences(e.Steps...).EN), Wait: spans(e.Wait.EN),
 		More: max(c.open+c.repaired-min(len(c.findings), pageFindings), 0),
 	}
 	for _, f := range c.findings[:min(len(c.findings), pageFindings)] {

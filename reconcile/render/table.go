@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 
@@ -33,7 +34,7 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 		return table.Row{i.Source, ScopeText(i.Scope), i.Reason}
 	})
 	addList(sheet, table.Row{"NOT MADE", "WHY"}, slices.Sorted(maps.Keys(r.NotMade)), func(check string) table.Row {
-		return table.Row{check, r.NotMade[check]}
+		return table.Row{check, texts.Label(r.NotMade[check])}
 	})
 	if t.omitted > 0 {
 		sheet.Line(texts.Say("report.omitted", "n", t.omitted))
@@ -42,6 +43,9 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 		if c.open > 0 {
 			sheet.Entry(texts.Kind(c.ID, texts.About{Scope: onlyScope(c.findings)}))
 		}
+	}
+	if slices.ContainsFunc(t.checks, func(c checkTally) bool { return c.open > 0 && strings.Contains(c.Advice, " TASK") }) {
+		sheet.Line(texts.Say("report.tasks"))
 	}
 	sheet.Gap()
 	sheet.Line(texts.Say("report.summary", "verdict", texts.Label(string(r.Verdict)), "scopes", texts.Say("report.scopes", "n", len(r.Scopes)),

@@ -400,8 +400,8 @@ sold_mismatch:
       the shop oversell.
     zh: 可能是计数有误，也可能是对账看到的订单不全。计数偏低会导致超卖。
   steps:
-    - en: 'See both numbers: `reconciler reconcile {version} --checks sold_mismatch`.'
-      zh: 查看两边的数字：`reconciler reconcile {version} --checks sold_mismatch`。
+    - en: 'See both numbers, and the steps for this case: `reconciler task show {task}`.'
+      zh: 查看两边的数字及对应的处理步骤：`reconciler task show {task}`。
     - en: >-
         Find out which is right before you change anything. Never lower the counter just to match: orders may be
         archived or hidden from `seckill.order_evidence`.

@@ -40,7 +40,7 @@ runbook.languages:
   zh: '[English](../{page}) | 简体中文'
 runbook.title:
   en: Runbooks
-  zh: 值班手册
+  zh: 处理手册
 runbook.intro:
   en: >-
     Start with `reconciler status`. Then look up the [task or finding](tasks.md), its [cause](causes.md), or the alert
@@ -158,6 +158,12 @@ problem.away:
 problem.away_step:
   en: 'Find out what is wrong with {service}, and bring it back: `reconciler doctor`.'
   zh: 排查并恢复 {service}：`reconciler doctor`。
+problem.no_writes:
+  en: Redis refuses writes with `{code}`
+  zh: Redis 拒绝写入，报错 `{code}`
+problem.no_writes_step:
+  en: 'Do not restart Redis. Check its memory, disk, replicas and role: `reconciler doctor`.'
+  zh: 不要重启 Redis。检查其内存、磁盘、从节点和主从角色：`reconciler doctor`。
 problem.damaged:
   en: The sale's data in Redis is damaged
   zh: Redis 中的活动数据损坏
@@ -590,6 +596,9 @@ report.omitted:
 report.more:
   en: 'and {n} more: see --output json'
   zh: 另有 {n} 条：参见 `--output json`
+report.tasks:
+  en: '`reconciler task list` shows the number for `TASK`. The daemon opens these tasks, and so does `--repair`.'
+  zh: '`TASK` 是任务号，可用 `reconciler task list` 查看。任务由守护进程或 `--repair` 生成。'
 report.summary:
   en: '{verdict}: {scopes}, {findings}, {incomplete} incomplete ({took})'
   zh: '{verdict}：{scopes}，{findings}，{incomplete} 处未读全（耗时 {took}）'
