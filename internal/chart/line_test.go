@@ -3,6 +3,7 @@ package chart_test
 import (
 	"encoding/xml"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -22,6 +23,13 @@ func points(values ...float64) []chart.Point {
 	return all
 }
 
+func line(points []chart.Point) string {
+	return chart.Line{
+		ID: "a", Title: "<available>", From: noon, To: noon.Add(4 * time.Minute), Gap: time.Minute, Points: points,
+		Format: func(v float64) string { return fmt.Sprint(v) },
+	}.SVG()
+}
+
 func wellFormed(t *testing.T, svg string) {
 	t.Helper()
 	for d := xml.NewDecoder(strings.NewReader(svg)); ; {
@@ -35,11 +43,11 @@ func wellFormed(t *testing.T, svg string) {
 
 func TestLine(t *testing.T) {
 	t.Parallel()
-	svg := chart.Line{ID: "a", Title: "<available>", Points: points(100, 50, 0)}.SVG()
+	svg := line(points(100, 50, 0))
 	wellFormed(t, svg)
 	for _, want := range []string{
-		`d="M0 18L180 78L360 138"`, // from the top to the base, evenly
-		`>100</text>`, `text-anchor="end">0</text>`, `>12:00</text>`, `>12:02</text>`, `&lt;available&gt;`,
+		`d="M0 18L90 58L180 98h0"`, // it ends where the samples end
+		`>100</text>`, `data-clock="2026-11-11T12:00:00Z">12:00<`, `>12:04<`, `&lt;available&gt;`,
 	} {
 		if !strings.Contains(svg, want) {
 			t.Errorf("%s\nhas no %s", svg, want)
@@ -56,9 +64,8 @@ func TestLineIsBrokenWhereNothingWasMeasured(t *testing.T) {
 	for i := range all[3:] {
 		all[3+i].At = all[3+i].At.Add(time.Hour)
 	}
-	svg := chart.Line{ID: "a", Points: all}.SVG()
-	_, line, _ := strings.Cut(svg, "c-line")
-	if n := strings.Count(line, "M"); n != 2 {
+	svg := line(all)
+	if n := strings.Count(svg, "c-line "); n != 2 {
 		t.Errorf("%d parts, want 2: %s", n, svg)
 	}
 }
@@ -68,7 +75,7 @@ func TestLineOfFewPoints(t *testing.T) {
 	if svg := (chart.Line{ID: "a", None: "no samples & none"}).SVG(); !strings.Contains(svg, "no samples &amp; none") || strings.Contains(svg, "NaN") {
 		t.Error(svg)
 	}
-	for _, svg := range []string{chart.Line{ID: "a", Points: points(7)}.SVG(), chart.Line{ID: "a", Points: points(0, 0)}.SVG()} {
+	for _, svg := range []string{line(points(7)), line(points(0, 0))} {
 		wellFormed(t, svg)
 		if strings.Contains(svg, "NaN") || strings.Contains(svg, "Inf") {
 			t.Error(svg)

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile/render"
@@ -141,7 +142,7 @@ func (c *Console) apiTasks(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (c *Console) apiTask(w http.ResponseWriter, r *http.Request) error {
-	t, err := c.findTask(r)
+	t, err := c.readTask(r.Context(), r.PathValue("id"))
 	if err != nil {
 		return err
 	}
@@ -198,11 +199,7 @@ func (c *Console) apiChangeActivity(w http.ResponseWriter, r *http.Request) erro
 }
 
 func (c *Console) apiChangeScopes(w http.ResponseWriter, r *http.Request) error {
-	filter, err := versionOf(r)
-	if err != nil {
-		return err
-	}
-	if err := c.changeScopes(r, filter, r.PostFormValue("action")); err != nil {
+	if _, err := c.applyToVersion(r); err != nil {
 		return err
 	}
 	return c.apiScopes(w, r)
@@ -215,4 +212,22 @@ func (c *Console) apiReport(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	return render.Write(w, "json", report)
+}
+
+func (c *Console) apiReservation(w http.ResponseWriter, r *http.Request) error {
+	e, err := c.Daemon.Inspector().Reservation(r.Context(), r.PathValue("id"), inspect.In{})
+	if err != nil {
+		return err
+	}
+	writeJSON(w, http.StatusOK, view.OfExplanation(e, c.Hasher))
+	return nil
+}
+
+func (c *Console) apiRequest(w http.ResponseWriter, r *http.Request) error {
+	f, err := c.Daemon.Inspector().Request(r.Context(), r.PathValue("id"), inspect.In{})
+	if err != nil {
+		return err
+	}
+	writeJSON(w, http.StatusOK, view.OfRequest(f, c.Hasher))
+	return nil
 }

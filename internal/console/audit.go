@@ -32,7 +32,7 @@ func (c *Console) auditOf(r *http.Request) (entries []pgstore.AuditRecord, older
 type auditRow struct {
 	pgstore.AuditRecord
 
-	InScope, About link
+	About link
 }
 
 func (c *Console) audit(w http.ResponseWriter, r *http.Request) error {
@@ -42,10 +42,10 @@ func (c *Console) audit(w http.ResponseWriter, r *http.Request) error {
 	}
 	rows := make([]auditRow, len(entries))
 	for i, e := range entries {
-		rows[i] = auditRow{AuditRecord: e, InScope: link{e.Scope, pathOfTag(e.Scope)}, About: link{Text: e.Subject}}
+		rows[i] = auditRow{AuditRecord: e, About: link{Text: e.Subject}}
 		switch {
 		case strings.HasPrefix(e.Action, "task_"):
-			rows[i].About.Path = "/tasks/" + e.Subject
+			rows[i].About = link{"#" + e.Subject, "/tasks/" + e.Subject}
 		case strings.HasPrefix(e.Action, "repair_"):
 			rows[i].About = named("", e.Subject)
 		}

@@ -229,11 +229,15 @@ func newStage(t *testing.T) *staged {
 	// A Redis of its own, so that activities may have the ids that a person reads in
 	// the guides.
 	own := stacktest.Own(t, devstack.Options{Redis: true})
-	s := &staged{shop: newShop(t, func(c *config.Config) { c.Redis.Addrs = []string{own.Redis().Addr()} }), axe: axe}
+	s := &staged{shop: newShop(t, asOperator(t), func(c *config.Config) { c.Redis.Addrs = []string{own.Redis().Addr()} }), axe: axe}
 	s.forget(t)
 	s.spec = s.sell(reservation.Scope{ActivityID: "10001", SKUID: "88001"}, 7, 200, 2)
-	s.sell(reservation.Scope{ActivityID: "10002", SKUID: "88014"}, 1, 12_000, 4)
+	broken := s.sell(reservation.Scope{ActivityID: "10002", SKUID: "88014"}, 1, 12_000, 4).Scopes()[2]
+	for i := range 6 {
+		s.sell(reservation.Scope{ActivityID: "10003", SKUID: fmt.Sprint(88020 + i)}, 1, 500, 1)
+	}
 	s.trade(t)
+	s.redis.HIncrBy(t.Context(), broken.StockKey(), "available", 3)
 	s.orphan, s.task = s.shop.orphan()
 	s.work(t)
 	runs, err := s.daemon.Postgres.Runs(t.Context(), pgstore.RunFilter{Limit: 2})
@@ -248,8 +252,9 @@ func newStage(t *testing.T) *staged {
 	}
 	t.Cleanup(func() { lease.Release(context.WithoutCancel(t.Context())) })
 	s.pages = []string{
-		"/", s.versionPath(), "/tasks", "/tasks?all=1", fmt.Sprintf("/tasks/%d", s.task), "/reports", "/reports/" + s.run,
+		"/", s.versionPath(), "/tasks", fmt.Sprintf("/tasks/%d", s.task), "/reports", "/reports/" + s.run,
 		"/reservations", "/reservations?id=" + s.orphan, "/reservations?id=" + s.ids[0], "/jobs", "/audit",
+		versionPath(broken), s.taskPage("invariant_broken"), s.versionPath() + "/supply?action=add&units=500",
 	}
 	s.browser = startBrowser(t, chromium)
 	return s
@@ -320,27 +325,16 @@ func (s *staged) trade(t *testing.T) {
 	expiry(time.Now().Add(12 * time.Minute).UnixMilli())
 }
 
-// buy creates the order of a reservation, as the consumer does.
-func (s *staged) buy(t *testing.T, user, id string) {
-	t.Helper()
-	if _, err := s.db.Exec(t.Context(), `
-		WITH created AS (
-			INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
-			VALUES ('o-' || $1, $1, 'q-' || $2, $3, $4, $5, $6, $2) RETURNING 1)
-		UPDATE shop.stock SET sold = sold + 1 FROM created WHERE activity_id = $3 AND sku_id = $4 AND activity_version = $5`,
-		id, user, s.spec.ActivityID, s.spec.SKUID, s.spec.Version, s.scopeOf(user).Bucket); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// drawTrends stores samples of the last hours, as the daemon does each minute: the
+// drawTrends stores samples of the last hour, as the daemon does each minute: the
 // way to what the sale's buckets hold now.
 func (s *staged) drawTrends(t *testing.T) {
 	t.Helper()
+	s.exec(`UPDATE seckill.scope SET starts_at = starts_at - interval '1 hour'`)
 	if _, err := s.db.Exec(t.Context(), `
-		INSERT INTO seckill.version_sample (activity_id, sku_id, activity_version, at, buckets_read, available, reserved, released_total, send_pending, undecided)
-		SELECT $1, $2, $3, clock_timestamp() - make_interval(mins => 300 - 5 * n), 2, 200 - taken, taken, round($5 * n / 60.0),
-		       round(14 * exp(-power((n - 22) / 9.0, 2))), round($6 * n / 60.0 + 34 * exp(-power((n - 24) / 12.0, 2)))
+		INSERT INTO seckill.version_sample (activity_id, sku_id, activity_version, at, buckets_read, available, reserved, released_total, send_pending, undecided, oldest_wait_ms)
+		SELECT $1, $2, $3, clock_timestamp() - make_interval(mins => 60 - n), 2, 200 - taken, taken, round($5 * n / 60.0),
+		       round(14 * exp(-power((n - 22) / 9.0, 2))), round($6 * n / 60.0 + 34 * exp(-power((n - 24) / 12.0, 2))),
+		       round(300 + 8000 * exp(-power((n - 27) / 6.0, 2)))
 		FROM generate_series(0, 60) AS n, LATERAL (SELECT round($4 * (1 - exp(-n / 18.0)) / (1 - exp(-60 / 18.0)))) AS t (taken)`,
 		s.spec.ActivityID, s.spec.SKUID, s.spec.Version, ordered+waiting+1, returned, waiting+1); err != nil {
 		t.Fatal(err)
@@ -358,6 +352,9 @@ func TestMatrixConsole(t *testing.T) {
 		{"the watch sees a violation", (*staged).watchSees},
 		{"every page", (*staged).everyPage},
 		{"screenshots", (*staged).screenshots},
+		{"phone", (*staged).phone},
+		{"time zone", (*staged).timeZone},
+		{"search and filter", (*staged).searchAndFilter},
 		{"keyboard", (*staged).keyboard},
 		{"refresh", (*staged).refresh},
 		{"language", (*staged).chooseLanguage},
@@ -366,6 +363,7 @@ func TestMatrixConsole(t *testing.T) {
 		{"mode", (*staged).switchMode},
 		{"without scripts", (*staged).withoutScripts},
 		{"approve", (*staged).approveTask},
+		{"add stock", (*staged).addStock},
 	} {
 		t.Run(step.name, func(t *testing.T) { step.run(s, s.open(t)) })
 	}
@@ -456,11 +454,18 @@ func (s *staged) screenshots(b *tab) {
 	}
 	b.speak("en")
 	b.signIn(changeToken, "/")
-	for _, shot := range []struct{ file, path, language, scheme string }{
-		{"overview", "/", "en", "light"},
-		{"version", s.versionPath(), "en", "dark"},
-		{"task-zh", fmt.Sprintf("/tasks/%d", s.task), "zh-CN", "light"},
+	for _, shot := range []struct {
+		file, path, language, scheme string
+		width                        int64
+	}{
+		{"overview", "/", "en", "light", wide},
+		{"overview-zh", "/", "zh-CN", "light", wide},
+		{"phone", "/", "en", "light", narrow},
+		{"phone-zh", "/", "zh-CN", "dark", narrow},
+		{"version", s.versionPath(), "en", "dark", wide},
+		{"task-zh", fmt.Sprintf("/tasks/%d", s.task), "zh-CN", "light", wide},
 	} {
+		b.do(chromedp.EmulateViewport(shot.width, 900))
 		b.speak(shot.language)
 		b.scheme(shot.scheme)
 		b.visit(shot.path)
@@ -617,7 +622,7 @@ func (s *staged) downloadReport(b *tab) {
 	b.speak("en")
 	b.signIn(readToken, "/reports")
 	b.do(chromedp.Click(chromedp.CSS(`a[href="/reports/` + s.run + `"]`)))
-	b.until(`document.querySelector("h1").innerText === "drift" && document.querySelector("main").innerText.includes("orphan_member")`)
+	b.until(`document.querySelector("h1").innerText === "Redis and PostgreSQL differ" && document.querySelector("main").innerText.includes("orphan_member")`)
 	dir := b.t.TempDir()
 	id := chromedp.FromContext(b.ctx).BrowserContextID
 	if _, err := chromedp.CallBrowser(b.ctx, browser.SetDownloadBehavior, browser.SetDownloadBehaviorParams{
@@ -646,7 +651,7 @@ func (s *staged) downloadReport(b *tab) {
 
 // rowOf is the line of a job.
 func rowOf(job string) string {
-	return `[...document.querySelectorAll("tbody tr")].find(r => r.querySelector("th").innerText === "` + job + `").innerText`
+	return `document.querySelector("#job-` + job + `").innerText`
 }
 
 func (s *staged) pauseJob(b *tab) {
@@ -749,7 +754,7 @@ func (s *staged) approveTask(b *tab) {
 	b.do(chromedp.Click(chromedp.CSS(fmt.Sprintf(`main a[href="/tasks/%d"]`, s.task))))
 	b.until(`document.querySelector("#proposals") && document.querySelector("main").innerText.includes("` + s.orphan + `")`)
 	b.do(chromedp.SendKeys(chromedp.CSS("#reason"), "lost in a failover"), chromedp.Click(chromedp.CSS(`button[value="approve"]`)))
-	b.until(`document.querySelector(".banner.good") && document.querySelector("main").innerText.includes("carried out")`)
+	b.until(`document.querySelector(".banner.good") && document.querySelector("main").innerText.includes("the task is resolved")`)
 	for _, violation := range s.afterApproval(b) {
 		b.t.Error(violation)
 	}
@@ -768,4 +773,57 @@ func (s *staged) afterApproval(b *tab) []string {
 	found := b.overflow(narrow)
 	b.do(chromedp.Evaluate[chromedp.Void](s.axe))
 	return append(found, b.violations()...)
+}
+
+// A phone shows the three answers without scrolling, and each sale's status without scrolling sideways.
+func (s *staged) phone(b *tab) {
+	b.signIn(readToken, "/")
+	b.do(chromedp.EmulateViewport(narrow, 664))
+	for _, language := range []string{"en", "zh-CN"} {
+		b.speak(language)
+		b.visit("/")
+		if !evaluate[bool](b, `document.querySelector("#headline > :first-child").matches(".bad")
+			&& document.querySelector("#headline").getBoundingClientRect().bottom <= innerHeight
+			&& document.querySelector("tr.stopped").getBoundingClientRect().right <= innerWidth`) {
+			b.t.Errorf("in %s, the verdict is not in sight", language)
+		}
+	}
+}
+
+func (s *staged) timeZone(b *tab) {
+	if _, err := chromedp.Call(b.ctx, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Shanghai"}); err != nil {
+		b.t.Fatal(err)
+	}
+	b.signIn(readToken, s.versionPath())
+	ends := s.spec.EndsAt.UTC()
+	want := []string{ends.Add(8 * time.Hour).Format(time.DateTime), ends.Format(time.DateTime) + " UTC", "Asia/Shanghai"}
+	for _, first := range []string{"Promise.resolve()", "window.tick()"} {
+		got := evaluate[[]string](b, first+`.then(() => document.querySelectorAll("time")[1]).then(t => [t.innerText, t.title, zone.innerText])`)
+		if !slices.Equal(got, want) {
+			b.t.Errorf("after %s: %q, want %q", first, got, want)
+		}
+	}
+}
+
+func (s *staged) searchAndFilter(b *tab) {
+	b.signIn(readToken, "/")
+	b.do(chromedp.SendKeys(chromedp.CSS(`input[name="q"]`), "10003"+kb.Enter))
+	b.until(`document.querySelectorAll("table[aria-labelledby=sales] tbody tr").length === 6 && document.readyState === "complete"`)
+	b.do(chromedp.KeyEvent("/"))
+	b.until(`document.activeElement.id === "search"`)
+	evaluate[string](b, `document.activeElement.value = "buyer-0"`)
+	b.do(chromedp.KeyEvent(kb.Enter))
+	b.until(`document.querySelector("main").innerText.includes("` + s.ids[0] + `") && !location.href.includes("buyer")`)
+}
+
+func (s *staged) addStock(b *tab) {
+	b.speak("en")
+	b.signIn(changeToken, s.versionPath())
+	b.do(chromedp.SendKeys(chromedp.CSS("#units"), "500"+kb.Enter))
+	b.until(`location.pathname.endsWith("/supply") && document.readyState === "complete"`)
+	b.do(chromedp.SendKeys(chromedp.CSS("#reason"), "a second delivery"+kb.Enter))
+	b.until(`document.querySelector(".banner.good")`)
+	b.visit(s.versionPath())
+	b.until(`document.querySelector("main").innerText.includes("Total: 700")`)
+	s.examine(b, "en", "/supplied")
 }

@@ -37,7 +37,7 @@ type Options struct {
 type Console struct {
 	Options
 
-	pages  map[string]*template.Template
+	pages  map[pageKey]*template.Template
 	words  words
 	assets http.Handler
 }
@@ -83,8 +83,8 @@ func (c *Console) Register(s *admin.Server) {
 
 	read("GET /{$}", c.overview)
 	read("GET /scopes/{activity}/{sku}/{version}", c.version)
-	read("GET /reservations", c.reservations)
-	read("POST /reservations", c.search)
+	read("GET /reservations", c.searchByLink)
+	read("POST /reservations", c.searchByForm)
 	read("GET /tasks", c.tasks)
 	read("GET /tasks/{id}", c.task)
 	read("GET /reports", c.reports)
@@ -92,7 +92,10 @@ func (c *Console) Register(s *admin.Server) {
 	read("GET /reports/{id}/download", c.download)
 	read("GET /jobs", c.jobs)
 	read("GET /audit", c.audit)
+	read("GET /", func(http.ResponseWriter, *http.Request) error { return errNoPage })
 	change("POST /scopes/{activity}/{sku}/{version}", c.changeVersion)
+	change("GET /scopes/{activity}/{sku}/{version}/supply", c.supply)
+	change("POST /scopes/{activity}/{sku}/{version}/supply", c.supply)
 	change("POST /activities/{activity}", c.changeActivity)
 	change("POST /tasks/{id}", c.decideTask)
 	change("POST /jobs/{name}", c.changeJob)

@@ -49,6 +49,14 @@ const (
 	changeToken = "a-token-that-changes"
 )
 
+// asOperator gives the daemon's login both roles, as the package does. Only an operator may raise the shop's stock.
+func asOperator(t *testing.T) func(*config.Config) {
+	t.Helper()
+	return func(c *config.Config) {
+		c.Postgres.URL = stacktest.LoginURL(t, stacktest.Shared(t), c.Postgres.URL, "seckill_daemon", "seckill_operator")
+	}
+}
+
 // patient lets no limit of the settings end early, and no lease: the tests look at what
 // is shown, however long it takes.
 func patient(c *config.Config) {
@@ -141,7 +149,8 @@ func (s *shop) serve(c config.Config) {
 		s.t.Fatal(err)
 	}
 	pages, err := console.New(console.Options{
-		Daemon: s.daemon, Auth: auth, Hasher: observe.NewUserHasher("key"), Log: slog.New(slog.DiscardHandler), Patience: stacktest.Patience,
+		Daemon: s.daemon, Auth: auth, Hasher: observe.NewUserHasher("key"), Patience: stacktest.Patience,
+		Log: slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelError})),
 	})
 	if err != nil {
 		s.t.Fatal(err)
@@ -350,4 +359,17 @@ func (s *shop) audited(action, actor string) bool {
 		s.t.Fatal(err)
 	}
 	return n > 0
+}
+
+// buy creates the order of a reservation, as the consumer does.
+func (s *shop) buy(t *testing.T, user, id string) {
+	t.Helper()
+	if _, err := s.db.Exec(t.Context(), `
+		WITH created AS (
+			INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
+			VALUES ('o-' || $1, $1, 'q-' || $2, $3, $4, $5, $6, $2) RETURNING 1)
+		UPDATE shop.stock SET sold = sold + 1 FROM created WHERE activity_id = $3 AND sku_id = $4 AND activity_version = $5`,
+		id, user, s.spec.ActivityID, s.spec.SKUID, s.spec.Version, s.scopeOf(user).Bucket); err != nil {
+		t.Fatal(err)
+	}
 }

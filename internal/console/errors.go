@@ -1,12 +1,14 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"html/template"
 	"net"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 
@@ -20,7 +22,10 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
 )
+
+var errNoPage = errors.New("there is no such page")
 
 var errNoReason = errors.New("say why: the reason goes into the audit trail")
 
@@ -50,28 +55,36 @@ var refusals = []refusal{
 	{one(admin.ErrCrossOrigin), http.StatusForbidden, "origin", true},
 	{one(admin.ErrNoActor), http.StatusBadRequest, "name", true},
 
+	{one(lifecycle.ErrSupplyUnfinished), http.StatusAccepted, "unfinished", false},
+	{one(lifecycle.ErrSupplyShort), http.StatusConflict, "short", true},
+	{one(pgstore.ErrTotalNotRaised), http.StatusConflict, "total", false},
+	{one(pgstore.ErrRolling), http.StatusConflict, "rolling", true},
+	{one(transfer.ErrSupplyRefused), http.StatusConflict, "supply", false},
+	{one(errUnits), http.StatusBadRequest, "units", true},
+
 	{one(errNoReason), http.StatusBadRequest, "reason", true},
 	{one(mode.ErrNoReason), http.StatusBadRequest, "reason", true},
 	{one(reservation.ErrInvalidID), http.StatusBadRequest, "id", false},
 	{one(approval.ErrNoReservation), http.StatusBadRequest, "single", true},
 	{notText, http.StatusBadRequest, "text", true},
+	{one(errNoPage), http.StatusNotFound, "missing", true},
 	{one(pgstore.ErrNotFound), http.StatusNotFound, "missing", false},
 	{one(pgstore.ErrNoReport), http.StatusNotFound, "missing", false},
 
 	{one(approval.ErrChanged), http.StatusConflict, "shown", true},
-	{typed[*approval.NoActionError], http.StatusConflict, "action", false},
+	{isA[*approval.NoActionError], http.StatusConflict, "action", false},
 	{one(approval.ErrHeld), http.StatusConflict, "held", false},
 	{one(mode.ErrObserve), http.StatusConflict, "observe", false},
 	{one(mode.ErrCeiling), http.StatusConflict, "ceiling", false},
-	{typed[*pgstore.TaskDecidedError], http.StatusConflict, "decided", false},
-	{typed[*pgstore.FenceNotReadyError], http.StatusConflict, "fence", false},
-	{typed[*fencer.NotReadyError], http.StatusConflict, "fence", false},
+	{isA[*pgstore.TaskDecidedError], http.StatusConflict, "decided", false},
+	{isA[*pgstore.FenceNotReadyError], http.StatusConflict, "fence", false},
+	{isA[*fencer.NotReadyError], http.StatusConflict, "fence", false},
 	{one(pgstore.ErrNotLiftedByHand), http.StatusConflict, "lifted", false},
 	{one(pgstore.ErrHaltNotRejected), http.StatusConflict, "halt", false},
-	{typed[*lifecycle.StateError], http.StatusConflict, "state", false},
-	{typed[*lifecycle.ConfigMissingError], http.StatusConflict, "lost", false},
+	{isA[*lifecycle.StateError], http.StatusConflict, "state", false},
+	{isA[*lifecycle.ConfigMissingError], http.StatusConflict, "lost", false},
 
-	{typed[*http.MaxBytesError], http.StatusRequestEntityTooLarge, "large", true},
+	{isA[*http.MaxBytesError], http.StatusRequestEntityTooLarge, "large", true},
 	{away, http.StatusServiceUnavailable, "away", false},
 }
 
@@ -79,7 +92,7 @@ func one(target error) func(error) bool {
 	return func(err error) bool { return errors.Is(err, target) }
 }
 
-func typed[T error](err error) bool {
+func isA[T error](err error) bool {
 	_, is := errors.AsType[T](err)
 	return is
 }
@@ -92,7 +105,7 @@ func notText(err error) bool {
 
 // away reports whether a service was unreachable or too slow.
 func away(err error) bool {
-	return typed[*net.OpError](err) || slices.ContainsFunc([]error{
+	return isA[*net.OpError](err) || slices.ContainsFunc([]error{
 		context.DeadlineExceeded, pgstore.ErrUnavailable, pgstore.ErrInRecovery, pgstore.ErrReadOnly,
 		pgstore.ErrOtherServer, pgstore.ErrNoWitness, approval.ErrIncomplete,
 		lua.ErrUnreachable, lua.ErrOutcomeUnknown, lua.ErrLoading, lua.ErrMasterDown, lua.ErrClusterDown,
@@ -125,7 +138,8 @@ func describeError(err error) pageError {
 	if r.whole {
 		return pageError{Word: r.word}
 	}
-	return pageError{Word: r.word, Detail: err.Error()}
+	general := map[int]string{http.StatusNotFound: "missing", http.StatusBadRequest: "request", http.StatusConflict: "state"}
+	return pageError{Word: cmp.Or(r.word, general[statusOf(err)], "error"), Detail: err.Error()}
 }
 
 // problem is an error with the status of the answer.
@@ -151,7 +165,7 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, status int, err e
 		writeJSON(w, status, map[string]any{"schema": 1, "error": err.Error()})
 		return
 	}
-	c.render(w, r, status, "error", map[string]any{"Status": status, "Error": describeError(err)})
+	c.render(w, r, status, "error", map[string]any{"Status": status, "Error": describeError(err), "Ways": waysOn(r, err)})
 }
 
 // deny refuses a caller without the right token. A browser is sent to the sign-in page.
@@ -166,4 +180,20 @@ func (c *Console) deny(w http.ResponseWriter, r *http.Request, status int, err e
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	}
 	c.fail(w, r, status, err)
+}
+
+// waysOn are the links of an error page, the most likely first. Their texts name the words to_….
+func waysOn(r *http.Request, err error) []link {
+	var ways []link
+	switch section, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/"); {
+	case r.Method == http.MethodPost:
+		ways = []link{{"form", localPath(pageOf(r))}}
+	case errors.Is(err, errUnits):
+		ways = []link{{"sale", path.Dir(r.URL.EscapedPath()) + "#supply"}}
+	case section == "tasks" || section == "reports":
+		ways = []link{{section, "/" + section}}
+	case section == "scopes":
+		ways = []link{{"sales", salesList{}.With("q", r.PathValue("activity"))}}
+	}
+	return append(ways, link{"overview", "/"}, link{"search", "/reservations"})
 }

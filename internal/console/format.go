@@ -1,43 +1,105 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"html/template"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/internal/texts"
 )
+
+// dash stands for a value that is unknown or does not apply.
+const dash = "–"
 
 // functions are those that templates call.
 func functions(s translator) template.FuncMap {
+	catalogue := func(lookUp func(string) texts.Text) func(any) texts.Text {
+		return func(name any) texts.Text { return lookUp(fmt.Sprint(name)) }
+	}
 	return template.FuncMap{
-		"t":       s.word,
-		"state":   func(kind, name string) string { return s.wordOr(kind+"_"+name, name) },
-		"stamp":   stamp,
-		"when":    stampOf,
-		"ago":     duration,
-		"num":     number,
-		"maybe":   maybe,
-		"text":    func(v any) string { return fmt.Sprint(v) },
-		"prose":   func(text any) template.HTML { return prose(fmt.Sprint(text)) },
-		"rowName": pass.RowName,
-		"isID":    func(text string) bool { return reservation.ValidateID(text) == nil },
-		"named":   named,
-		"jobs": func(rows []jobRow, changes bool, token string) map[string]any {
-			return map[string]any{"Jobs": rows, "Changes": changes, "FormToken": token}
-		},
+		"t":            s.word,
+		"state":        s.state,
+		"say":          s.say,
+		"prose":        func(text any) template.HTML { return prose(s.say(text)) },
+		"english":      func() bool { return s.lang == texts.English },
+		"foreign":      s.foreign,
+		"cause":        catalogue(texts.Cause),
+		"action":       catalogue(texts.Action),
+		"outcome":      catalogue(texts.Outcome),
+		"field":        catalogue(texts.Field),
+		"values":       s.values,
+		"repairDetail": repairDetail,
+		"stamp":        stamp,
+		"when":         func(t *time.Time) template.HTML { return stamp(*cmp.Or(t, &time.Time{})) },
+		"lasted":       s.duration,
+		"num":          number,
+		"maybe":        maybe,
+		"tone":         tone,
+		"named":        named,
+		"path":         versionPath,
+		"scopeOf":      scopeOf,
 	}
 }
+
+// tone is the CSS class of a verdict, a severity or a state.
+func tone(name any) string {
+	switch fmt.Sprint(name) {
+	case "drift", "critical", "failed", saleStopped, saleUnknown:
+		return "bad"
+	case "incomplete", "error", "paused", "pending_approval":
+		return "warn"
+	case "consistent", "done", "scheduled", saleSelling:
+		return "good"
+	case "warning", "requested", saleSoldOut, saleUpcoming:
+		return "info"
+	default:
+		return "plain"
+	}
+}
+
+// stamp writes a time in UTC. The page's script puts it into the reader's zone.
+func stamp(t time.Time) template.HTML {
+	if t.IsZero() {
+		return dash
+	}
+	const element = `<time datetime="%s" title="%[2]s UTC">%[2]s</time>`
+	return template.HTML(fmt.Sprintf(element, t.UTC().Format(time.RFC3339), t.UTC().Format(time.DateTime))) //nolint:gosec // only digits
+}
+
+// duration rounds down to one unit.
+func (s translator) duration(d time.Duration) string {
+	in := func(unit time.Duration, name string) string {
+		return fmt.Sprintf("%d %s", d/unit, s.state("unit", name))
+	}
+	switch {
+	case d <= 0:
+		return dash
+	case d < time.Second:
+		return "< 1 " + s.state("unit", "s")
+	case d < 2*time.Minute:
+		return in(time.Second, "s")
+	case d < 2*time.Hour:
+		return in(time.Minute, "min")
+	case d < 48*time.Hour:
+		return in(time.Hour, "h")
+	default:
+		return in(24*time.Hour, "d")
+	}
+}
+
+// flagName finds what a browser would break after its hyphens.
+var flagName = regexp.MustCompile(`--[a-z-]+`)
 
 // prose escapes a text and sets what is in backquotes as code.
 func prose(text string) template.HTML {
 	var s strings.Builder
 	for i, part := range strings.Split(text, "`") {
 		if i%2 == 1 {
-			fmt.Fprintf(&s, "<code>%s</code>", template.HTMLEscapeString(part))
+			fmt.Fprintf(&s, `<code class="command">%s</code>`, flagName.ReplaceAllString(template.HTMLEscapeString(part), "<span>$0</span>"))
 		} else {
 			s.WriteString(template.HTMLEscapeString(part))
 		}
@@ -48,42 +110,9 @@ func prose(text string) template.HTML {
 // maybe is a number that may not have been read.
 func maybe(n *int64) string {
 	if n == nil {
-		return "–"
+		return dash
 	}
 	return number(*n)
-}
-
-func stamp(t time.Time) string {
-	if t.IsZero() {
-		return "–"
-	}
-	return t.UTC().Format("2006-01-02 15:04:05")
-}
-
-func stampOf(t *time.Time) string {
-	if t == nil {
-		return "–"
-	}
-	return stamp(*t)
-}
-
-// duration rounds to one unit.
-func duration(seconds float64) string {
-	d := time.Duration(seconds * float64(time.Second))
-	switch {
-	case d <= 0:
-		return "–"
-	case d < 10*time.Second:
-		return strconv.FormatFloat(d.Seconds(), 'f', 1, 64) + " s"
-	case d < 2*time.Minute:
-		return strconv.Itoa(int(d.Seconds())) + " s"
-	case d < 2*time.Hour:
-		return strconv.Itoa(int(d.Minutes())) + " min"
-	case d < 48*time.Hour:
-		return strconv.Itoa(int(d.Hours())) + " h"
-	default:
-		return strconv.Itoa(int(d.Hours()/24)) + " d"
-	}
 }
 
 // number groups the digits of large numbers.

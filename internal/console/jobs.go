@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
@@ -59,7 +60,6 @@ type jobRow struct {
 	State  string // scheduled, paused, requested or off
 	Off    string // the setting that keeps it off
 	Result string
-	Late   bool       // the last run that ended failed
 	Next   *time.Time // nil: paused, or another instance works
 }
 
@@ -71,11 +71,11 @@ func (c *Console) jobRows(ctx context.Context) ([]jobRow, error) {
 	next, settings := c.Daemon.NextRuns(), c.Daemon.Config()
 	rows := make([]jobRow, len(jobs))
 	for i, j := range jobs {
-		rows[i] = jobRow{Job: view.OfJob(j), State: "scheduled", Result: view.Counts(j.LastResult), Late: j.LastError != ""}
+		rows[i] = jobRow{Job: view.OfJob(j), State: "scheduled", Result: view.Counts(j.LastResult)}
 		if at := next[j.Name]; !j.Paused {
 			rows[i].Next = view.OrNull(at)
 		}
-		switch rows[i].Off = daemon.OffBy(settings, j.Name); {
+		switch rows[i].Off, _, _ = strings.Cut(daemon.OffBy(settings, j.Name), " "); {
 		case rows[i].Off != "":
 			rows[i].State = "off"
 		case j.Paused:

@@ -4,9 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
+	"unicode"
 
 	"github.com/nicksnyder/go-i18n/v2/i18n"
 	"golang.org/x/text/language"
+
+	"github.com/seckill/reconciler/internal/texts"
 )
 
 // languages of the pages; the first is the fallback.
@@ -30,18 +34,18 @@ func loadWords() (words, error) {
 
 // translator is the words of one language.
 type translator struct {
-	lang string
-	say  *i18n.Localizer
+	lang      texts.Language
+	localizer *i18n.Localizer
 }
 
 // in picks the best language for an Accept-Language header.
 func (w words) in(accepted string) translator {
 	tag, _ := language.MatchStrings(matcher, accepted)
-	base, script := "en", ""
-	if b, _ := tag.Base(); b.String() == "zh" {
-		base, script = "zh", "-Hans"
+	lang := texts.English
+	if base, _ := tag.Base(); base.String() == "zh" {
+		lang = texts.Chinese
 	}
-	return translator{lang: base + script, say: i18n.NewLocalizer(w.bundle, base+script)}
+	return translator{lang, i18n.NewLocalizer(w.bundle, string(lang))}
 }
 
 // languageCookie holds the language that a person chose.
@@ -62,7 +66,7 @@ func (s translator) word(id string, count ...int) (string, error) {
 		c.PluralCount = count[0]
 		c.TemplateData = map[string]int{"Count": count[0]}
 	}
-	return s.say.Localize(c)
+	return s.localizer.Localize(c)
 }
 
 // wordOr returns the word, or text if there is no translation.
@@ -76,3 +80,23 @@ func (s translator) wordOr(id, text string) string {
 
 // must returns a word of the locales. A test checks that it exists.
 func (s translator) must(id string) string { return s.wordOr(id, id) }
+
+func (c *Console) translatorOf(r *http.Request) translator { return c.words.in(chosenLanguage(r)) }
+
+// state translates a machine's name by the word KIND_NAME. A name from a newer release stays as it is.
+func (s translator) state(kind string, name any) string {
+	return s.wordOr(fmt.Sprint(kind, "_", name), fmt.Sprint(name))
+}
+
+// say picks the language of a text from the catalogue, and prints anything else.
+func (s translator) say(text any) string {
+	if t, ok := text.(texts.Text); ok {
+		return t.In(s.lang)
+	}
+	return fmt.Sprint(text)
+}
+
+// foreign reports whether a text would be an English sentence on a Chinese page.
+func (s translator) foreign(text string) bool {
+	return s.lang == texts.Chinese && len(strings.Fields(text)) > 2 && !strings.ContainsFunc(text, func(r rune) bool { return unicode.Is(unicode.Han, r) })
+}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -35,8 +36,8 @@ func TestEveryLanguageHasEveryWord(t *testing.T) {
 		t.Error(diff)
 	}
 	asked := map[string]bool{}
-	named := regexp.MustCompile(`\{\{-? ?t "(\w+)"|\(t "(\w+)"|\bmust\("(\w+)"|one\("[\w-]+", "(\w+)"`)
-	states := regexp.MustCompile(`state "(\w+)"|wordOr\("([a-z]+)_"`)
+	named := regexp.MustCompile(`\{\{-? ?t "(\w+)"|\(t "(\w+)"|\bmust\("(\w+)"`)
+	states := regexp.MustCompile(`state[ (]"(\w+)"|wordOr\("([a-z]+)_"`)
 	prefixes := map[string]bool{}
 	for _, pattern := range []string{"templates", "."} {
 		read(t, pattern, func(text string) {
@@ -102,9 +103,9 @@ func TestNumber(t *testing.T) {
 func TestProse(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                             "",
-		"see `job <x>` & wait":         "see <code>job &lt;x&gt;</code> &amp; wait",
-		"<script>`</code><img src=x>`": "&lt;script&gt;<code>&lt;/code&gt;&lt;img src=x&gt;</code>",
-		"one ` alone":                  "one <code> alone</code>",
+		"see `job <x>` & wait":         "see <code class=\"command\">job &lt;x&gt;</code> &amp; wait",
+		"<script>`</code><img src=x>`": "&lt;script&gt;<code class=\"command\">&lt;/code&gt;&lt;img src=x&gt;</code>",
+		"one ` alone":                  "one <code class=\"command\"> alone</code>",
 	} {
 		if got := string(prose(text)); got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)
@@ -114,8 +115,12 @@ func TestProse(t *testing.T) {
 
 func TestDuration(t *testing.T) {
 	t.Parallel()
-	for seconds, want := range map[float64]string{0: "–", -1: "–", 0.25: "0.2 s", 59: "59 s", 150: "2 min", 7300: "2 h", 1e6: "11 d"} {
-		if got := duration(seconds); got != want {
+	words, err := loadWords()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for seconds, want := range map[float64]string{0: "–", -1: "–", 0.25: "< 1 s", 59: "59 s", 150: "2 min", 7300: "2 h", 1e6: "11 d"} {
+		if got := words.in("en").duration(time.Duration(seconds * float64(time.Second))); got != want {
 			t.Errorf("%g s is %q, want %q", seconds, got, want)
 		}
 	}

@@ -11,9 +11,16 @@ import (
 const shownRows = 50
 
 // first is the rows that a page shows, and how many more there are.
-func first[T any](rows []T) (shown []T, more int) {
-	n := min(len(rows), shownRows)
+func first[T any](rows []T) (shown []T, more int) { return firstN(rows, shownRows) }
+
+func firstN[T any](rows []T, n int) (shown []T, more int) {
+	n = min(len(rows), n)
 	return rows[:n], len(rows) - n
+}
+
+// only returns the wanted rows in a new slice.
+func only[T any](rows []T, wanted func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(rows), func(row T) bool { return !wanted(row) })
 }
 
 // unread is one reason why something could not be read.

@@ -4,11 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
-
-	"github.com/seckill/reconciler/internal/pgstore"
 )
 
 // A server that is away is one line, however many buckets it holds.
@@ -32,21 +29,5 @@ func TestByReason(t *testing.T) {
 	}
 	if got := byReason(all); len(got) != shownRows+1 || got[shownRows].Reason != "and for 7 reasons more" {
 		t.Errorf("%d lines, the last one %+v", len(got), got[len(got)-1])
-	}
-}
-
-func TestSpaced(t *testing.T) {
-	t.Parallel()
-	at := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
-	var samples []pgstore.VersionSample
-	for i := range 31 {
-		samples = append(samples, pgstore.VersionSample{At: at.Add(time.Duration(i) * time.Minute)})
-	}
-	var minutes []int
-	for _, v := range everyQuarterHour(samples) {
-		minutes = append(minutes, v.At.Minute())
-	}
-	if diff := cmp.Diff([]int{30, 29, 14}, minutes); diff != "" {
-		t.Error(diff)
 	}
 }

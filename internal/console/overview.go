@@ -1,72 +1,59 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"net/http"
-	"slices"
+	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/stores"
+
+	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/headline"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/stores"
-	"github.com/seckill/reconciler/internal/view"
+	"github.com/seckill/reconciler/reservation"
 )
 
-// overviewData is the first page: whether everything is well, and if not, where
-// to look.
 type overviewData struct {
+	postgresOutage
+
+	Headline headline.Headline
 	Answers  []stores.Answer
-	Versions []versionRow // the worst first
-	More     int          // versions that are not shown
+	Sales    salesList
 	Problems []unread
-	Known    *knownData // nil: PostgreSQL cannot be read
-	Away     string     // why not
-	KnownAt  time.Time  // when it was last said what is on sale; zero: it never was
-	Waiting  inspect.Status
+	Known    *knownData // nil if PostgreSQL cannot be read
 }
 
-// knownData is what PostgreSQL alone knows.
+// Todo returns the most urgent things that need a person.
+func (d overviewData) Todo() []headline.Problem {
+	shown, _ := first(d.Headline.Todo)
+	return shown
+}
+
+// postgresOutage is why a page shows only what Redis knows.
+type postgresOutage struct {
+	Away    error
+	KnownAt time.Time // when the list of sales was last read
+}
+
+// knownData is the part of the overview that needs PostgreSQL.
 type knownData struct {
-	Lease    pgstore.LeaseHolder
-	Halts    []haltRow
-	Halted   int    // tasks behind them
-	NotReady string // why the order fence holds releases back
-	Tasks    int64
-	Jobs     []jobRow
-	Runs     []runRow
-	Compared compared // the last comparison of everything
+	Lease     pgstore.LeaseHolder
+	NotReady  error // why the order fence holds releases back
+	Tasks     []taskRow
+	MoreTasks int
+	Jobs      []jobRow // paused or failing
+	Compared  compared
+	Trends    trends
+	Waiting   inspect.Status
 }
 
-// haltRow is a kind of halt with its tasks.
-type haltRow struct {
-	Kind  string
-	Tasks []view.Task
-	More  int // that are not shown
-}
-
-// shownHalts bounds the tasks that the first page names of each kind of halt.
-const shownHalts = 5
-
-func haltRows(halts []pgstore.Task) []haltRow {
-	var rows []haltRow
-	for _, t := range halts {
-		i := slices.IndexFunc(rows, func(r haltRow) bool { return r.Kind == t.Kind })
-		if i < 0 {
-			i = len(rows)
-			rows = append(rows, haltRow{Kind: t.Kind})
-		}
-		if len(rows[i].Tasks) < shownHalts {
-			rows[i].Tasks = append(rows[i].Tasks, view.OfTask(t))
-		} else {
-			rows[i].More++
-		}
-	}
-	return rows
-}
-
-// shownWaiting bounds the undecided reservations that the first page looks at.
-const shownWaiting = 500
+const (
+	overviewTasks   = 5
+	overviewWaiting = 500 // undecided reservations that are looked at
+	overviewTrend   = time.Hour
+)
 
 // withPatience bounds a call to a service that may be down.
 func (c *Console) withPatience(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -75,65 +62,59 @@ func (c *Console) withPatience(ctx context.Context) (context.Context, context.Ca
 
 // overview answers even while services are down, since that is when people look.
 func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
-	ctx := r.Context()
-	answering, cancel := c.withPatience(ctx)
+	var data overviewData
+	var from headline.Sources
+	asking, cancel := c.withPatience(r.Context())
 	defer cancel()
-	data := overviewData{Answers: c.Daemon.Answers(answering)}
-	listing, cancel := c.withPatience(ctx)
-	defer cancel()
-	registered, at, err := c.Daemon.Monitor.LiveScopes(listing)
-	data.KnownAt = at
-	data.Versions, data.Problems = c.live(ctx, registered)
-	if err == nil {
-		data.Known, err = c.known(ctx)
+	var asked sync.WaitGroup
+	asked.Go(func() { data.Answers = c.Daemon.Answers(asking) })
+	asked.Go(func() { from.Scopes, data.KnownAt, data.Away = c.Daemon.Monitor.LiveScopes(asking) })
+	asked.Go(func() { from.Mode = c.modeFor(r, admin.CallerOf(r.Context())) })
+	asked.Wait()
+	if data.Away == nil {
+		from.Postgres = c.Daemon.Postgres
+		data.Known, data.Away = c.known(r.Context(), c.translatorOf(r), pgstore.ScopesOf(from.Scopes))
 	}
-	if err != nil {
-		data.Known, data.Away = nil, err.Error()
-	} else {
-		counting, cancel := c.withPatience(ctx)
-		defer cancel()
-		data.Waiting = c.Daemon.Inspector().Waiting(counting, pgstore.ScopesOf(registered), shownWaiting)
-		for i := range data.Versions {
-			data.Versions[i].Verdict = data.Known.Compared.verdict(data.Versions[i])
+	var last compared
+	if data.Away == nil {
+		last = data.Known.Compared
+	}
+	for _, a := range data.Answers {
+		if a.Service == "RocketMQ" {
+			from.RocketMQErr = a.Err
 		}
 	}
-	slices.SortStableFunc(data.Versions, func(a, b versionRow) int { return cmp.Compare(a.urgency(), b.urgency()) })
-	if r.URL.Query().Get("all") == "" {
-		data.Versions, data.More = first(data.Versions)
+	rows, h := c.readSales(r.Context(), from)
+	for _, v := range rows {
+		v.Verdict = last.verdict(v)
 	}
+	data.Headline, data.Sales, data.Problems = h, listSales(rows, r.URL.Query()), unreadBuckets(rows)
 	c.render(w, r, http.StatusOK, "overview", data)
 	return nil
 }
 
-func (c *Console) known(ctx context.Context) (*knownData, error) {
-	var known knownData
-	var err error
-	if known.Lease, err = c.Daemon.Postgres.LeaseHolder(ctx, pgstore.LeaseDaemon); err != nil {
-		return nil, err
-	}
-	open, err := c.Daemon.Postgres.OpenTasks(ctx)
+func (c *Console) known(ctx context.Context, words translator, scopes []reservation.Scope) (*knownData, error) {
+	store := c.Daemon.Postgres
+	known := knownData{NotReady: store.FenceReady(ctx)}
+	tasks, err := c.taskRows(ctx, pgstore.TaskFilter{States: pgstore.Unresolved})
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range open {
-		known.Tasks += n
+	known.Tasks, known.MoreTasks = firstN(tasks, overviewTasks)
+	if known.Lease, err = store.LeaseHolder(ctx, pgstore.LeaseDaemon); err != nil {
+		return nil, err
 	}
-	halts, err := c.Daemon.Postgres.Halts(ctx)
+	jobs, err := c.jobRows(ctx)
 	if err != nil {
 		return nil, err
 	}
-	known.Halts, known.Halted = haltRows(halts), len(halts)
-	if err := c.Daemon.Postgres.FenceReady(ctx); err != nil {
-		known.NotReady = err.Error()
-	}
-	if known.Jobs, err = c.jobRows(ctx); err != nil {
+	known.Jobs = only(jobs, func(j jobRow) bool { return j.Off == "" && (j.Paused || j.LastError != "") })
+	if known.Compared, err = c.comparedAll(ctx, pgstore.RunSelection{}); err != nil {
 		return nil, err
 	}
-	if known.Runs, err = c.runRows(ctx, pgstore.RunFilter{Limit: shownRuns}); err != nil {
-		return nil, err
-	}
-	known.Compared, err = c.comparedAll(ctx, pgstore.RunSelection{})
-	return &known, err
+	known.Trends = c.trends(ctx, words, reservation.Selection{}, overviewTrend, soldSeries, backlogSeries, waitSeries)
+	counting, cancel := c.withPatience(ctx)
+	defer cancel()
+	known.Waiting = c.Daemon.Inspector().Waiting(counting, scopes, overviewWaiting)
+	return &known, nil
 }
-
-const shownRuns = 5

@@ -12,9 +12,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -37,7 +37,7 @@ func TestPages(t *testing.T) {
 		"/":                            {"Overview", "总览"},
 		s.versionPath():                {"Buckets", "库存桶"},
 		"/tasks":                       {"orphan_member", "orphan_member"},
-		"/tasks?all=1":                 {"Only open tasks", "只看未决任务"},
+		"/tasks?all=1":                 {"Open for", "已持续"},
 		fmt.Sprintf("/tasks/%d", task): {"What is proposed", "建议的处理"},
 		"/reports":                     {"Comparison", "对账"},
 		"/reports/" + runs[0].ID:       {"Download", "下载"},
@@ -121,7 +121,7 @@ func TestTaskThatHalts(t *testing.T) {
 	s := newShop(t)
 	_, body, _ := s.browser(changeToken).get(fmt.Sprintf("/tasks/%d", s.ask(s.spec.Scopes()[0], "release_storm", "max_release")))
 	for text, want := range map[string]bool{
-		"Resolving it lets releases go on": true, "the releases of a scope with fencer.max_release": true, "What to do": true,
+		"Resolving this task lifts the halt": true, "Staying halted is safe": true, "What did you find": true, "What to do": true,
 		`value="resolve"`: true, `value="reject"`: false, `value="approve"`: false,
 	} {
 		if strings.Contains(body, text) != want {
@@ -173,21 +173,12 @@ func TestVerdicts(t *testing.T) {
 	later := s.sell(stacktest.Scope(t), 1, 20, 1)
 	v := s.browser(readToken)
 	v.header.Set("Accept-Language", "en")
-	_, overview, _ := v.get("/")
-	for _, want := range []string{
-		`<dt>Last comparison</dt><dd><a href="/reports/[^"]+"><span class="badge bad">drift`,
-		`>` + s.spec.ActivityID + `</a></th>[^\n]*\n.*\n<td><span class="badge bad">drift`,
-		`>` + later.ActivityID + `</a></th>[^\n]*\n.*\n<td><span class="muted">not compared`,
-		`<code>checks=oversold</code></td><td><span class="badge good">consistent`,
-	} {
-		if !regexp.MustCompile(want).MatchString(overview) {
-			t.Errorf("the overview has no %s\n%s", want, overview)
-		}
-	}
+	reads(t, v.page("/"), s.spec.ActivityID+" / sku · v7 selling books differ", later.ActivityID+" / sku · v1 selling not compared", "Last comparison books differ")
+	reads(t, v.page("/reports"), "checks=oversold books agree")
 	if _, page, _ := v.get(s.versionPath()); !strings.Contains(page, "<code>orphan_member</code>") {
 		t.Errorf("the findings of the version are not those of the comparison that looked at it:\n%s", page)
 	}
-	if _, page, _ := v.get(versionPath(later.Scopes()[0])); !strings.Contains(page, "not compared") || strings.Contains(page, "found nothing") {
+	if _, page, _ := v.get(versionPath(later.Scopes()[0])); !strings.Contains(page, "not compared") || strings.Contains(page, "books agree") {
 		t.Errorf("a version that nobody compared:\n%s", page)
 	}
 	_, runs := s.program(readToken).call(http.MethodGet, "/api/v1/reports", nil)
@@ -202,10 +193,7 @@ func TestUnreadIsNotZero(t *testing.T) {
 	s := newShop(t)
 	v, api := s.browser(readToken), s.program(readToken)
 	v.header.Set("Accept-Language", "en")
-	for i, want := range []string{
-		`active <span class="badge warn">unreadable: 1/2</span></td>\n.*\n<td class="n">≥ 100</td><td class="n">≥ 0</td>`,
-		`<td> <span class="badge warn">unreadable: 2/2</span></td>\n.*\n<td class="n">–</td><td class="n">–</td>`,
-	} {
+	for i, want := range [][]string{{"unreadable: 1/2", "≥ 100 ≥ 0"}, {"unreadable: 2/2", "– – –"}} {
 		scope := s.spec.Scopes()[i]
 		for _, key := range []string{scope.StockKey(), scope.IndexKey(reservation.ReservationExpiry)} {
 			if err := s.redis.Del(t.Context(), key).Err(); err != nil {
@@ -215,9 +203,7 @@ func TestUnreadIsNotZero(t *testing.T) {
 		if err := s.redis.Set(t.Context(), scope.IndexKey(reservation.ReservationExpiry), "no index", time.Hour).Err(); err != nil {
 			t.Fatal(err)
 		}
-		if _, body, _ := v.get("/"); !regexp.MustCompile(want).MatchString(body) {
-			t.Errorf("%d unreadable buckets: no %s\n%s", i+1, want, body)
-		}
+		reads(t, v.page("/"), want...)
 	}
 	_, status := api.call(http.MethodGet, "/api/v1/status", nil)
 	for _, scope := range status["scopes"].([]any) {
@@ -225,41 +211,6 @@ func TestUnreadIsNotZero(t *testing.T) {
 			t.Errorf("the API makes a number of what it could not read: %v", row)
 		}
 	}
-}
-
-// The first page says what waits, and what is away. Without PostgreSQL it still shows
-// the sales that were known, with their numbers in Redis.
-func TestOverviewWithoutPostgres(t *testing.T) {
-	t.Parallel()
-	var proxy *faultproxy.Proxy
-	s := newShop(t, func(c *config.Config) {
-		u, err := url.Parse(c.Postgres.URL)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if proxy, err = faultproxy.Start(u.Host); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(proxy.Close)
-		u.Host = proxy.Addr()
-		c.Postgres.URL = u.String()
-	})
-	s.reserveFor("u1", time.Hour)
-	v := s.browser(readToken)
-	v.header.Set("Accept-Language", "en")
-	has := func(wanted ...string) {
-		t.Helper()
-		status, body, _ := v.get("/")
-		for _, want := range wanted {
-			if status != http.StatusOK || !regexp.MustCompile("(?s)"+want).MatchString(body) {
-				t.Errorf("%d, without %s\n%s", status, want, body)
-			}
-		}
-	}
-	numbers := `<td class="n">199</td><td class="n">1</td>`
-	has(numbers, `<span class="badge good">PostgreSQL</span>`, `<table aria-labelledby="waiting">.*<tbody><tr><td class="n">1</td>`)
-	proxy.Close()
-	has(numbers, `<span class="badge bad">PostgreSQL: no answer</span>`, `<span class="badge good">Redis</span>`, "PostgreSQL cannot be read")
 }
 
 // A task is approved from what a person saw, and leaves their name.
@@ -276,7 +227,7 @@ func TestApprove(t *testing.T) {
 		t.Errorf("without the form's token: %d", status)
 	}
 	status, body := v.submit(page, page, url.Values{"action": {"approve"}, "reason": {"lost in a failover"}})
-	if status != http.StatusOK || !strings.Contains(body, "Nothing is left behind the task") {
+	if status != http.StatusOK || !strings.Contains(body, "the task is resolved") {
 		t.Fatalf("approved: %d\n%s", status, body)
 	}
 	if !s.audited("repair_ended", "alice") {
@@ -351,7 +302,7 @@ func TestApproveOneReservation(t *testing.T) {
 		t.Errorf("the task: %d\n%s", status, body)
 	}
 	status, body := v.submit(page+"?reservation="+id, page, url.Values{"action": {"approve"}, "reason": {"the consumer is gone"}})
-	if status != http.StatusOK || !strings.Contains(body, "carried out") || !strings.Contains(body, "The task stays open") {
+	if status != http.StatusOK || !strings.Contains(body, texts.Outcome("applied").EN) || !strings.Contains(body, "The task stays open") {
 		t.Errorf("approved: %d\n%s", status, body)
 	}
 	if got := s.redis.HGet(t.Context(), s.scopeOf("stuck-user").ReservationKey(id), "status").Val(); got != "RELEASED" {
@@ -371,7 +322,7 @@ func TestApprovalThatStops(t *testing.T) {
 	}
 	page := fmt.Sprintf("/tasks/%d", task)
 	status, body := s.browser(changeToken).submit(page, page, url.Values{"action": {"approve"}, "reason": {"lost in a failover"}})
-	for _, want := range []string{id, "carried out", "It stopped before its end", "the disk is full"} {
+	for _, want := range []string{id, texts.Outcome("applied").EN, "It stopped before its end", "the disk is full"} {
 		if status != http.StatusInternalServerError || !strings.Contains(body, want) || strings.Contains(body, "Not done") {
 			t.Errorf("%d, want %q in\n%s", status, want, body)
 		}
@@ -618,7 +569,7 @@ func TestLookUpOfAUser(t *testing.T) {
 	if status, body := v.submit("/reservations", "/reservations", url.Values{"kind": {"request"}, "id": {"q-user-0815"}}); status != http.StatusOK || !strings.Contains(body, id) {
 		t.Errorf("looking for a request: %d", status)
 	}
-	if status, body, _ := v.get("/reservations?id=nothing"); status != http.StatusOK || !strings.Contains(body, "no such reservation") {
+	if status, body, _ := v.get("/reservations?id=nothing"); status != http.StatusOK || !strings.Contains(body, "Nothing has this id") {
 		t.Errorf("looking for nothing: %d", status)
 	}
 }

@@ -3,35 +3,40 @@ package console
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"html/template"
 	"io/fs"
 	"net/http"
 	"net/url"
+	"path"
 	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/mode"
+	"github.com/seckill/reconciler/internal/texts"
 )
 
-// parse reads the templates: each page with the layout.
-func (c *Console) parse() (map[string]*template.Template, error) {
+type pageKey struct {
+	name string
+	lang texts.Language
+}
+
+// parse reads every page in every language, each with the layout and the shared parts.
+func (c *Console) parse() (map[pageKey]*template.Template, error) {
 	names, err := fs.Glob(files, "templates/*.tmpl")
 	if err != nil {
 		return nil, err
 	}
-	pages := map[string]*template.Template{}
-	for _, name := range names {
-		page := strings.TrimSuffix(strings.TrimPrefix(name, "templates/"), ".tmpl")
-		if page == "layout" {
-			continue
+	const layout, parts = "templates/layout.tmpl", "templates/parts.tmpl"
+	pages := map[pageKey]*template.Template{}
+	for _, tag := range languages {
+		words := c.words.in(tag.String())
+		for _, name := range only(names, func(name string) bool { return name != layout && name != parts }) {
+			key := pageKey{strings.TrimSuffix(path.Base(name), ".tmpl"), words.lang}
+			if pages[key], err = template.New("layout.tmpl").Funcs(functions(words)).ParseFS(files, layout, parts, name); err != nil {
+				return nil, err
+			}
 		}
-		t, err := template.New("layout.tmpl").Funcs(functions(c.words.in(""))).ParseFS(files, "templates/layout.tmpl", name)
-		if err != nil {
-			return nil, fmt.Errorf("template of page %s: %w", page, err)
-		}
-		pages[page] = t
 	}
 	return pages, nil
 }
@@ -39,7 +44,7 @@ func (c *Console) parse() (map[string]*template.Template, error) {
 // page is what every template is given.
 type page struct {
 	Name    string // of the template
-	Lang    string
+	Lang    texts.Language
 	Path    string // of this page, with its query
 	Caller  admin.Caller
 	Mode    mode.State
@@ -63,15 +68,12 @@ func (c *Console) modeFor(r *http.Request, caller admin.Caller) mode.State {
 // render buffers the page, so that a failing template sends no half page.
 func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, name string, data any) {
 	caller := admin.CallerOf(r.Context())
-	words := c.words.in(chosenLanguage(r))
-	t, err := c.pages[name].Clone()
+	words := c.translatorOf(r)
 	var body bytes.Buffer
-	if err == nil {
-		err = t.Funcs(functions(words)).Execute(&body, page{
-			Name: name, Lang: words.lang, Path: pageOf(r), Caller: caller, Mode: c.modeFor(r, caller),
-			Now: time.Now().UTC(), Changes: caller.Role >= admin.RoleChange, Done: c.takeDone(w, r, words), Data: data,
-		})
-	}
+	err := c.pages[pageKey{name, words.lang}].Execute(&body, page{
+		Name: name, Lang: words.lang, Path: pageOf(r), Caller: caller, Mode: c.modeFor(r, caller),
+		Now: time.Now().UTC(), Changes: caller.Role >= admin.RoleChange, Done: c.takeDone(w, r, words), Data: data,
+	})
 	if err != nil {
 		c.Log.Error("a page could not be written", "page", name, "error", err)
 		http.Error(w, "the page could not be written; the log says why", http.StatusInternalServerError)
@@ -79,7 +81,7 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, nam
 	}
 	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Content-Language", words.lang)
+	h.Set("Content-Language", string(words.lang))
 	h.Add("Vary", "Accept-Language, Cookie")
 	w.WriteHeader(status)
 	_, _ = w.Write(body.Bytes()) // the client may be gone

@@ -4,13 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"html/template"
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/seckill/reconciler/internal/chart"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
@@ -19,50 +16,15 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// runRow is a comparison in a list.
-type runRow struct {
-	ID         string
-	Mode       string
-	Selection  string // empty: everything
-	State      string // running, finished, failed or interrupted
-	Verdict    string // of one that finished
-	StartedBy  string
-	StartedAt  time.Time
-	FinishedAt time.Time
-	Scopes     int
-	Findings   int
-	Incomplete int
-	Failure    string
-}
-
-func rowOfRun(r pgstore.StoredRun) runRow {
-	return runRow{
-		ID: r.ID, Mode: r.Mode, Selection: r.Selection.String(), State: string(r.State), Verdict: string(r.Verdict), StartedBy: r.StartedBy, StartedAt: r.StartedAt,
-		FinishedAt: r.FinishedAt, Scopes: r.Scopes, Findings: r.Findings, Incomplete: r.Incomplete, Failure: r.Failure,
-	}
-}
-
-func (c *Console) runRows(ctx context.Context, f pgstore.RunFilter) ([]runRow, error) {
-	runs, err := c.Daemon.Postgres.Runs(ctx, f)
-	if err != nil {
-		return nil, err
-	}
-	rows := make([]runRow, len(runs))
-	for i, r := range runs {
-		rows[i] = rowOfRun(r)
-	}
-	return rows, nil
-}
-
 // compared is the newest comparison that covers a selection with every check, and its verdict on each scope.
 type compared struct {
-	Run    *runRow // nil: there is none
+	Run    *pgstore.StoredRun // nil: there is none
 	scopes map[reservation.Scope]reconcile.Verdict
 }
 
 // comparedAll is the newest comparison of all that is selected.
 func (c *Console) comparedAll(ctx context.Context, selected pgstore.RunSelection) (compared, error) {
-	runs, err := c.runRows(ctx, pgstore.RunFilter{States: []pgstore.RunState{pgstore.RunFinished}, Covers: &selected, Limit: 1})
+	runs, err := c.Daemon.Postgres.Runs(ctx, pgstore.RunFilter{States: []pgstore.RunState{pgstore.RunFinished}, Covers: &selected, Limit: 1})
 	if err != nil || len(runs) == 0 {
 		return compared{}, err
 	}
@@ -82,22 +44,22 @@ var verdicts = []reconcile.Verdict{reconcile.VerdictIncomplete, reconcile.Verdic
 
 // verdict is the worst one over a version's buckets; empty: not all of them were
 // compared.
-func (c compared) verdict(v versionRow) string {
+func (c compared) verdict(v *versionRow) reconcile.Verdict {
 	worst := len(verdicts) - 1
 	for _, b := range v.Buckets {
-		i := slices.Index(verdicts, c.scopes[reservation.Scope{ActivityID: b.ActivityID, SKUID: b.SKUID, Version: b.ActivityVersion, Bucket: b.BucketID}])
+		i := slices.Index(verdicts, c.scopes[v.Scope(b.BucketID)])
 		if i < 0 {
 			return ""
 		}
 		worst = min(worst, i)
 	}
-	return string(verdicts[worst])
+	return verdicts[worst]
 }
 
 const listedRuns = 100
 
 func (c *Console) reports(w http.ResponseWriter, r *http.Request) error {
-	rows, err := c.runRows(r.Context(), pgstore.RunFilter{Limit: listedRuns})
+	rows, err := c.Daemon.Postgres.Runs(r.Context(), pgstore.RunFilter{Limit: listedRuns})
 	if err != nil {
 		return err
 	}
@@ -124,7 +86,7 @@ func (c *Console) apiReports(w http.ResponseWriter, r *http.Request) error {
 // reportData is one comparison with its findings, and what changed since the
 // one before.
 type reportData struct {
-	runRow
+	pgstore.StoredRun
 
 	Report  *reconcile.Report // nil unless it finished
 	Steps   []string          // what to do next
@@ -132,17 +94,8 @@ type reportData struct {
 	Checks  []checkGroup            // the worst first
 	Shown   []reconcile.ScopeReport // the worst first
 	More    int                     // scopes that are not shown
-	Bars    template.HTML
-	Since   *changes.Diff // nil: there is none before
+	Since   *changes.Diff           // nil: there is none before
 	Formats []string
-}
-
-// checkGroup is the findings of one check.
-type checkGroup struct {
-	ID, Advice string
-	Severity   reconcile.Severity
-	Findings   []reconcile.Finding
-	More       int // that are not shown
 }
 
 func (c *Console) report(w http.ResponseWriter, r *http.Request) error {
@@ -151,22 +104,44 @@ func (c *Console) report(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	data := reportData{runRow: rowOfRun(run), Formats: render.Formats()}
+	data := reportData{StoredRun: run, Formats: render.Formats()}
 	if run.State == pgstore.RunFinished {
 		if data.Report, err = c.Daemon.Postgres.Report(ctx, run.ID); err != nil {
 			return err
 		}
-		data.Checks = groups(data.Report)
-		data.Steps = render.Steps(data.Report)
+		open, err := c.taskRows(ctx, pgstore.TaskFilter{States: pgstore.Unresolved})
+		if err != nil {
+			return err
+		}
+		data.Checks = byCheck(data.Report.Findings, open)
+		for i, g := range data.Checks {
+			data.Checks[i].More += data.Report.Omitted[g.ID] + data.Report.OmittedRepaired[g.ID]
+		}
+		data.Steps = stepsOf(data.Report)
 		data.Unread = unreadOf(data.Report)
 		data.Shown, data.More = first(worstFirst(data.Report.Scopes))
-		data.Bars = findingBars(c.words.in(chosenLanguage(r)), data.Checks)
 		if data.Since, err = c.sinceLast(ctx, run, data.Report); err != nil {
 			return err
 		}
 	}
 	c.render(w, r, http.StatusOK, "report", data)
 	return nil
+}
+
+// stepsOf names the words step_… that apply to the report as a whole.
+func stepsOf(r *reconcile.Report) []string {
+	due := map[string]bool{"unread": len(r.Incomplete) > 0}
+	for _, f := range r.Findings {
+		switch {
+		case f.Repair.State == reconcile.RepairStateFailed:
+			due["failed"] = true
+		case f.Repair.State == reconcile.RepairStatePendingApproval:
+			due["approve"] = true
+		case f.Stands() && f.Repair.Kind == reconcile.RepairAutomatic:
+			due["repair"] = true
+		}
+	}
+	return only([]string{"unread", "failed", "repair", "approve"}, func(step string) bool { return due[step] })
 }
 
 func unreadOf(r *reconcile.Report) []unread {
@@ -201,47 +176,6 @@ func (c *Console) sinceLast(ctx context.Context, run pgstore.StoredRun, report *
 	}
 	diff := changes.Between(old, report)
 	return &diff, nil
-}
-
-// groups sorts the findings by check, the worst first.
-func groups(r *reconcile.Report) []checkGroup {
-	advice := map[string]string{}
-	for _, c := range reconcile.Checks() {
-		advice[c.ID] = c.Advice
-	}
-	var all []checkGroup
-	for _, f := range r.Findings {
-		i := slices.IndexFunc(all, func(g checkGroup) bool { return g.ID == f.Check })
-		if i < 0 {
-			all = append(all, checkGroup{ID: f.Check, Severity: f.Severity, Advice: advice[f.Check]})
-			i = len(all) - 1
-		}
-		if len(all[i].Findings) < shownRows {
-			all[i].Findings = append(all[i].Findings, f)
-		} else {
-			all[i].More++
-		}
-	}
-	for i := range all {
-		all[i].More += r.Omitted[all[i].ID] + r.OmittedRepaired[all[i].ID]
-	}
-	slices.SortStableFunc(all, func(a, b checkGroup) int { return cmp.Compare(a.Severity.Gravity(), b.Severity.Gravity()) })
-	return all
-}
-
-// Count is how many findings there are, shown or not.
-func (g checkGroup) Count() int { return len(g.Findings) + g.More }
-
-func findingBars(s translator, checks []checkGroup) template.HTML {
-	if len(checks) == 0 {
-		return ""
-	}
-	class := map[reconcile.Severity]int{reconcile.SeverityCritical: 3, reconcile.SeverityError: 2}
-	b := chart.Bars{ID: "findings", Title: s.must("findings_by_check"), Description: s.must("findings_by_check_description"), Series: []string{s.must("findings")}}
-	for _, g := range checks {
-		b.Groups = append(b.Groups, chart.Group{Label: g.ID, Values: []float64{float64(g.Count())}, Class: class[g.Severity]})
-	}
-	return template.HTML(b.SVG()) //nolint:gosec // the chart escapes its texts
 }
 
 // contentTypes are those of the formats of a report.

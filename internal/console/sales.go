@@ -2,42 +2,126 @@ package console
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/headline"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/view"
+	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// versionRow is one version of one SKU, over its buckets.
+// versionRow is one version of one SKU, summed over its buckets.
 type versionRow struct {
-	ActivityID, SKUID string
-	Version           int64
-	Verdict           string // of the last comparison that covers it; empty: it was not compared
-	State             string // of all buckets, or "mixed"
-	Held              bool
-	Buckets           []bucketRow
-	Available         int64
-	Reserved          int64
-	Initial           int64
-	Pending           int64
-	PendingAge        float64 // seconds; of the oldest that is due
-	Due               int64
-	DueAge            float64
-	Unread            int // buckets that are in none of the sums
-	EndsAt            time.Time
+	reservation.VersionID
+
+	Status           string
+	Stopped          *headline.Stopped // why it cannot sell
+	Verdict          reconcile.Verdict // empty if it was not compared
+	Held             bool
+	StartsAt, EndsAt time.Time
+	Buckets          []bucketRow
+	Unread           int // buckets that are in none of the sums
+
+	Initial, Available, Reserved, Released, Returned, Undecided int64
+	OldestWait                                                  time.Duration
+}
+
+// What a buyer finds at a sale.
+const (
+	saleStopped  = "stopped"
+	saleUnknown  = "unknown"
+	saleSelling  = "selling"
+	saleSoldOut  = "sold_out"
+	saleUpcoming = "upcoming"
+	saleStandby  = "standby" // gateways use another version
+	saleEnded    = "ended"
+)
+
+type bucketRow struct {
+	view.LiveScope
+
+	OldestWait  time.Duration
+	unreachable bool
+}
+
+// readSales reads the versions of from.Scopes, and the headline that rests on the same numbers.
+func (c *Console) readSales(ctx context.Context, from headline.Sources) ([]*versionRow, headline.Headline) {
+	reading, cancel := c.withPatience(ctx)
+	defer cancel()
+	from.Redis, from.Snapshots = c.Daemon.Redis, c.Daemon.Redis.Snapshots(reading, pgstore.ScopesOf(from.Scopes))
+	var rows []*versionRow
+	var activities []string
+	byID := map[reservation.VersionID]*versionRow{}
+	for i, s := range from.Scopes {
+		id := s.Scope.VersionID()
+		if byID[id] == nil {
+			byID[id] = &versionRow{VersionID: id, StartsAt: s.StartsAt, EndsAt: s.EndsAt}
+			rows, activities = append(rows, byID[id]), append(activities, id.ActivityID)
+		}
+		live := from.Snapshots[i]
+		byID[id].add(bucketRow{view.OfLiveScope(s, live), live.OldestWait(), live.Err != nil && !errors.Is(live.Err, lua.ErrWrongData)})
+	}
+	current := c.Daemon.Redis.KnownCurrentVersions(reading, slices.Compact(activities))
+
+	judging, cancel := c.withPatience(ctx)
+	defer cancel()
+	h := headline.Read(judging, from)
+	for _, stopped := range h.Stopped {
+		byID[stopped.Version].Stopped = &stopped
+	}
+	for _, v := range rows {
+		inUse, known := current[v.ActivityID]
+		v.Status = v.status(time.Now(), known && inUse != v.Version)
+	}
+	return rows, h
+}
+
+func (v *versionRow) add(b bucketRow) {
+	v.Buckets = append(v.Buckets, b)
+	v.Held = v.Held || b.Hold != nil
+	if b.Redis == nil {
+		v.Unread++
+		return
+	}
+	v.Initial += b.Redis.Initial
+	v.Available += b.Redis.Available
+	v.Reserved += b.Redis.Reserved
+	v.Released += b.Redis.ReleasedTotal
+	v.Returned += b.Redis.ReturnedTotal
+	v.Undecided += b.Redis.ReservationExpiry
+	v.OldestWait = max(v.OldestWait, b.OldestWait)
+}
+
+func (v *versionRow) status(now time.Time, standby bool) string {
+	switch {
+	case !now.Before(v.EndsAt) || !slices.ContainsFunc(v.Buckets, func(b bucketRow) bool { return b.State != reservation.ScopeClosed }):
+		return saleEnded
+	case now.Before(v.StartsAt):
+		return saleUpcoming
+	case slices.ContainsFunc(v.Buckets, func(b bucketRow) bool { return b.unreachable }):
+		return saleUnknown
+	case v.Stopped != nil:
+		return saleStopped
+	case standby:
+		return saleStandby
+	case v.Available == 0:
+		return saleSoldOut
+	default:
+		return saleSelling
+	}
 }
 
 // AtLeast marks a sum that lacks unreadable buckets.
 func (v *versionRow) AtLeast(sum string) string {
 	switch {
-	case v.Unread == 0 || sum == "–":
+	case v.Unread == 0 || sum == dash:
 		return sum
 	case v.Unread == len(v.Buckets):
-		return "–"
+		return dash
 	default:
 		return "≥ " + sum
 	}
@@ -49,80 +133,46 @@ func (v *versionRow) Any(state string) bool {
 }
 
 // longWait is the wait from which somebody should look.
-const longWait = 60 // seconds
+const longWait = time.Minute
+
+// troubles are the reasons to look at a sale, the worst first.
+func (v *versionRow) troubles() []bool {
+	return []bool{
+		v.Stopped != nil, v.Unread > 0, v.Verdict == reconcile.VerdictDrift, v.Verdict == reconcile.VerdictIncomplete,
+		v.OldestWait > longWait, v.Held,
+	}
+}
+
+func (v *versionRow) troubled() bool { return slices.Contains(v.troubles(), true) }
+
+// idle reports whether the sale has neither trouble nor buyers.
+func (v *versionRow) idle() bool {
+	return !v.troubled() && v.Undecided == 0 && (v.Status != saleSelling || v.Reserved == 0)
+}
 
 // urgency sorts trouble first. It has few levels, so that rows keep their places between refreshes.
 func (v *versionRow) urgency() int {
-	return slices.Index([]bool{
-		v.Unread > 0, v.Verdict == string(reconcile.VerdictDrift), v.Verdict == string(reconcile.VerdictIncomplete),
-		max(v.PendingAge, v.DueAge) > longWait, v.Held || v.State == stateMixed, true,
-	}, true)
+	return slices.Index(append(v.troubles(), !v.idle(), v.Status == saleSelling, v.Status != saleEnded, true), true)
 }
 
-// stateMixed is the state of a version whose buckets have different ones.
-const stateMixed = "mixed"
-
-// bucketRow is one bucket with its live numbers.
-type bucketRow struct {
-	view.LiveScope
-
-	PendingAge float64
-	Due        int64
-	DueAge     float64
+// AddsUp reports whether the numbers were read and fit each other.
+func (b bucketRow) AddsUp() bool {
+	return b.Redis != nil && b.Redis.Initial == b.Redis.Available+b.Redis.Reserved
 }
 
-// live reads the live numbers of scopes, by version, and what of them could not be
-// read.
-func (c *Console) live(ctx context.Context, registered []pgstore.RegisteredScope) (rows []versionRow, problems []unread) {
-	scopes := pgstore.ScopesOf(registered)
-	snapshots, backlogs := c.Daemon.Redis.Snapshots(ctx, scopes), c.Daemon.Redis.Backlogs(ctx, scopes)
-	for i, s := range registered {
-		bucket := bucketRow{LiveScope: view.OfLiveScope(s, snapshots[i])}
-		bucket.waits(backlogs[i])
-		if bucket.Error != "" {
-			problems = append(problems, unread{Source: reconcile.SourceRedis, Scope: s.Scope.Tag(), Reason: bucket.Error})
+func (b bucketRow) urgency() int {
+	selling := b.AddsUp() && b.Redis.State == reservation.ScopeActive
+	return slices.Index([]bool{!selling, b.OldestWait > longWait, b.Hold != nil, true}, true)
+}
+
+func unreadBuckets(rows []*versionRow) []unread {
+	var all []unread
+	for _, v := range rows {
+		for _, b := range v.Buckets {
+			if b.Error != "" {
+				all = append(all, unread{Source: reconcile.SourceRedis, Scope: v.Scope(b.BucketID).Tag(), Reason: b.Error})
+			}
 		}
-		if n := len(rows); n == 0 || !rows[n-1].is(s.Scope) {
-			rows = append(rows, versionRow{ActivityID: s.Scope.ActivityID, SKUID: s.Scope.SKUID, Version: s.Scope.Version, EndsAt: s.EndsAt})
-		}
-		rows[len(rows)-1].add(bucket)
 	}
-	return rows, byReason(problems)
-}
-
-// urgency is that of [versionRow.urgency], among the buckets of a version.
-func (b *bucketRow) urgency() int {
-	return slices.Index([]bool{b.Redis == nil, max(b.PendingAge, b.DueAge) > longWait, b.Hold != nil, true}, true)
-}
-
-func (b *bucketRow) waits(backlog redisstore.Backlog) {
-	if backlog.Err != nil {
-		b.Redis, b.Error = nil, "unreadable: "+backlog.Err.Error()
-		return
-	}
-	b.PendingAge, b.Due, b.DueAge = backlog.PendingAge.Seconds(), backlog.ExpiryDue, backlog.ExpiryAge.Seconds()
-}
-
-func (v *versionRow) is(s reservation.Scope) bool {
-	return v.ActivityID == s.ActivityID && v.SKUID == s.SKUID && v.Version == s.Version
-}
-
-func (v *versionRow) add(b bucketRow) {
-	v.Buckets = append(v.Buckets, b)
-	v.Held = v.Held || b.Hold != nil
-	if b.Redis == nil {
-		v.Unread++
-		return
-	}
-	if v.State == "" {
-		v.State = b.Redis.State
-	} else if v.State != b.Redis.State {
-		v.State = stateMixed
-	}
-	v.Initial += b.Redis.Initial
-	v.Available += b.Redis.Available
-	v.Reserved += b.Redis.Reserved
-	v.Pending += b.Redis.SendPending
-	v.Due += b.Due
-	v.PendingAge, v.DueAge = max(v.PendingAge, b.PendingAge), max(v.DueAge, b.DueAge)
+	return byReason(all)
 }

@@ -1,16 +1,19 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
-	"net/url"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -19,47 +22,51 @@ import (
 // actorOf is the person behind a change, as the audit trail names them.
 func actorOf(r *http.Request) string { return admin.CallerOf(r.Context()).Actor }
 
-// taskRow is a task with the page of its version, if it has one.
+// taskRow is a task with its entry of the catalogue.
 type taskRow struct {
 	view.Task
 
-	ScopePath string
+	Entry    texts.Entry
+	Severity reconcile.Severity
+	Open     bool
+	OpenFor  time.Duration // until now, or until it was decided
 }
 
+func rowOfTask(t pgstore.Task) taskRow {
+	kind, _ := reconcile.Kind(t.Kind)
+	row := taskRow{
+		Task: view.OfTask(t), Entry: texts.Kind(t.Kind, t.About()), Severity: cmp.Or(kind.Severity, reconcile.SeverityError),
+		Open: slices.Contains(pgstore.Unresolved, t.State), OpenFor: time.Since(t.FirstSeenAt),
+	}
+	if !row.Open {
+		row.OpenFor = t.DecidedAt.Sub(t.FirstSeenAt)
+	}
+	return row
+}
+
+func (t taskRow) covers(f reconcile.Finding) bool {
+	return t.Kind == f.Check && t.Scope == f.Scope.Reservation().Tag()
+}
+
+// taskRows lists the open tasks by severity, risk and age, and then the decided ones.
 func (c *Console) taskRows(ctx context.Context, filter pgstore.TaskFilter) ([]taskRow, error) {
 	tasks, err := c.Daemon.Postgres.Tasks(ctx, filter)
 	if err != nil {
 		return nil, err
 	}
-	rows := make([]taskRow, len(tasks))
-	for i, t := range tasks {
-		rows[i] = taskRow{Task: view.OfTask(t), ScopePath: pathOfTag(t.Scope)}
+	var open, decided []taskRow
+	for _, t := range tasks {
+		if row := rowOfTask(t); row.Open {
+			open = append(open, row)
+		} else {
+			decided = append(decided, row)
+		}
 	}
-	return rows, nil
-}
-
-func pathOfTag(tag string) string {
-	scope, err := reservation.ParseTag(tag)
-	if err != nil {
-		return ""
-	}
-	return versionPath(scope.ActivityID, scope.SKUID, scope.Version)
-}
-
-// link is an id and, if it has one, its page.
-type link struct{ Text, Path string }
-
-// named links a task's sample: usually a reservation, sometimes a request or a scope.
-func named(kind, subject string) link {
-	path := pathOfTag(subject)
-	switch {
-	case path != "" || reservation.ValidateID(subject) != nil:
-	case kind == reconcile.CheckRequestResultMismatch:
-		path = "/reservations?request=" + url.QueryEscape(subject)
-	default:
-		path = "/reservations?id=" + url.QueryEscape(subject)
-	}
-	return link{subject, path}
+	slices.SortFunc(open, func(a, b taskRow) int {
+		return cmp.Or(cmp.Compare(a.Severity.Gravity(), b.Severity.Gravity()), cmp.Compare(a.Entry.Risk.Rank(), b.Entry.Risk.Rank()),
+			a.FirstSeenAt.Compare(b.FirstSeenAt), cmp.Compare(a.ID, b.ID))
+	})
+	return append(open, decided...), nil
 }
 
 func (c *Console) tasks(w http.ResponseWriter, r *http.Request) error {
@@ -72,7 +79,9 @@ func (c *Console) tasks(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	c.render(w, r, http.StatusOK, "tasks", map[string]any{"Tasks": rows, "All": all})
+	const listed = 500
+	rows, more := firstN(rows, listed)
+	c.render(w, r, http.StatusOK, "tasks", map[string]any{"More": more, "Tasks": rows, "All": all})
 	return nil
 }
 
@@ -80,20 +89,19 @@ func (c *Console) tasks(w http.ResponseWriter, r *http.Request) error {
 type taskData struct {
 	taskRow
 
-	Compares    string // what the task's kind looks at
-	Advice      string // what a person does about it
-	Halts       bool   // releases of its scope wait for the person
-	EndsItself  bool   // and not by a person's word
-	Open        bool
-	NoAction    bool   // there is nothing to approve in tasks of its kind
-	Single      bool   // one reservation at a time is approved
-	Selected    string // the reservation that is looked at, empty: all
+	Findings    []reconcile.Finding // of the last comparison: they have the values of both sides
+	Halts       bool                // resolving it lifts a halt
+	EndsItself  bool                // only the daemon can resolve it
+	NeedsPause  bool                // a recount is proposed only for a paused bucket
+	NoAction    bool                // there is nothing to approve in tasks of its kind
+	Single      bool                // one reservation at a time is approved
+	Selected    string              // the reservation that is looked at, empty: all
 	Proposals   []view.Proposal
 	Actions     int // proposals that do something
 	Truncated   bool
 	Unclear     int
-	NotProposed string // why nothing is
-	Fingerprint string // of what is shown, see [Console.approve]
+	NotProposed *pageError // why nothing is
+	Fingerprint string     // of what is shown, see [Console.approve]
 }
 
 // selectionOf is the reservation that the address names, or all behind the task.
@@ -105,27 +113,28 @@ func selectionOf(r *http.Request) (sel approval.Selection) {
 }
 
 func (c *Console) task(w http.ResponseWriter, r *http.Request) error {
-	t, err := c.findTask(r)
+	t, err := c.readTask(r.Context(), r.PathValue("id"))
 	if err != nil {
 		return err
 	}
-	data := taskData{taskRow: taskRow{Task: view.OfTask(t), ScopePath: pathOfTag(t.Scope)}}
-	kind, _ := reconcile.Kind(t.Kind)
-	data.Compares, data.Advice, data.Halts = kind.Compares, kind.Advice, t.Kind == reservation.TaskReleaseStorm
-	data.EndsItself = t.Kind == reservation.TaskPostgresChanged
-	data.Open = t.State == pgstore.TaskOpen || t.State == pgstore.TaskApproved
+	data := taskData{
+		taskRow: rowOfTask(t), EndsItself: t.Kind == reservation.TaskPostgresChanged,
+		Halts: t.Kind == reservation.TaskReleaseStorm || t.Kind == reservation.TaskReturnStorm,
+	}
 	if data.Open {
+		if data.Findings, err = c.Daemon.Postgres.TaskFindings(r.Context(), t); err != nil {
+			return err
+		}
 		sel := selectionOf(r)
 		data.Selected = strings.Join(sel.Reservations, "")
 		data.Single = errors.Is(approval.Check(t, approval.Selection{}), approval.ErrNoReservation)
 		plan, err := c.Daemon.Approver().Propose(r.Context(), t, sel)
-		none, noAction := errors.AsType[*approval.NoActionError](err)
 		switch {
 		case errors.Is(err, approval.ErrNoReservation): // the page asks for one
-		case noAction:
-			data.NoAction, data.Advice = true, none.Advice // it knows the scope
+		case isA[*approval.NoActionError](err):
+			data.NoAction = true
 		case err != nil:
-			data.NotProposed = err.Error()
+			data.NotProposed = new(describeError(err))
 		default:
 			if err := data.take(plan); err != nil {
 				return err
@@ -139,6 +148,7 @@ func (c *Console) task(w http.ResponseWriter, r *http.Request) error {
 func (d *taskData) take(plan approval.Plan) error {
 	d.Proposals, d.Truncated, d.Unclear = view.OfProposals(plan.Proposals), plan.Truncated, plan.Unclear
 	for _, p := range plan.Proposals {
+		d.NeedsPause = d.NeedsPause || p.ID == d.Scope && strings.Contains(p.Why.EN, "`reconciler scope pause ")
 		if p.Action != approval.None {
 			d.Actions++
 		}
@@ -148,69 +158,10 @@ func (d *taskData) take(plan approval.Plan) error {
 	return err
 }
 
-func (c *Console) findTask(r *http.Request) (pgstore.Task, error) {
-	id, err := strconv.ParseInt(r.PathValue("id"), 10, 64)
+func (c *Console) readTask(ctx context.Context, number string) (pgstore.Task, error) {
+	id, err := strconv.ParseInt(number, 10, 64)
 	if err != nil {
-		return pgstore.Task{}, failedWith(http.StatusNotFound, "%q is not a task number", r.PathValue("id"))
+		return pgstore.Task{}, failedWith(http.StatusNotFound, "%q is not a task number", number)
 	}
-	return c.Daemon.Postgres.Task(r.Context(), id)
-}
-
-// decideTask approves, rejects or resolves a task and shows what came of it.
-func (c *Console) decideTask(w http.ResponseWriter, r *http.Request) error {
-	t, report, err := c.decide(r)
-	switch {
-	case report == nil && err != nil:
-		return err
-	case report == nil:
-		return c.seeOther(w, r, "/tasks", r.PostFormValue("action"))
-	}
-	status, data := http.StatusOK, map[string]any{"Task": view.OfTask(t), "Report": view.OfApproval(*report, false)}
-	if err != nil {
-		status, data["Stopped"] = statusOf(err), describeError(err)
-	}
-	c.render(w, r, status, "approved", data)
-	return nil
-}
-
-// decide carries out the form. An approval returns its report even if it fails half-way.
-func (c *Console) decide(r *http.Request) (pgstore.Task, *approval.Report, error) {
-	t, err := c.findTask(r)
-	if err != nil {
-		return t, nil, err
-	}
-	actor := actorOf(r)
-	reason, err := reasonOf(r)
-	if err != nil {
-		return t, nil, err
-	}
-	switch action := r.PostFormValue("action"); action {
-	case "approve":
-		report, err := c.approve(r.Context(), t, r.PostFormValue("fingerprint"), approval.Act{Actor: actor, Reason: reason})
-		return t, report, err
-	case "reject":
-		return t, nil, c.Daemon.Postgres.RejectTask(r.Context(), t.ID, actor, reason)
-	case "resolve":
-		return t, nil, c.Daemon.Postgres.ResolveTask(r.Context(), t.ID, actor, reason)
-	default:
-		return t, nil, failedWith(http.StatusBadRequest, "%q is not a decision: use approve, reject or resolve", action)
-	}
-}
-
-// approve applies exactly the plan that the person saw, or nothing if the plan has changed.
-func (c *Console) approve(ctx context.Context, t pgstore.Task, seen string, by approval.Act) (*approval.Report, error) {
-	approver := c.Daemon.Approver()
-	if err := c.Daemon.MayChange(ctx); err != nil {
-		return nil, err
-	}
-	// The fingerprint selects the plan: somebody else may have staged another one since.
-	plan, err := approver.Shown(ctx, t, seen)
-	if err != nil {
-		return nil, err
-	}
-	report, err := approver.Apply(ctx, plan, by)
-	if err != nil && len(report.Results) == 0 {
-		return nil, err
-	}
-	return &report, err
+	return c.Daemon.Postgres.Task(ctx, id)
 }

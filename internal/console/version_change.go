@@ -1,26 +1,41 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
 	"github.com/seckill/reconciler/internal/lifecycle"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/typed"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // changeVersion holds, pauses, resumes or closes a version's buckets.
 func (c *Console) changeVersion(w http.ResponseWriter, r *http.Request) error {
-	filter, err := versionOf(r)
+	id, err := c.applyToVersion(r)
 	if err != nil {
 		return err
 	}
-	action := r.PostFormValue("action")
-	if err := c.changeScopes(r, filter, action); err != nil {
-		return err
+	return c.seeOther(w, r, localPath(cmp.Or(r.PostFormValue("next"), versionPath(id))), r.PostFormValue("action"))
+}
+
+// applyToVersion changes all buckets of the version, or the one that the form names.
+func (c *Console) applyToVersion(r *http.Request) (reservation.VersionID, error) {
+	id, err := versionOf(r)
+	if err != nil {
+		return id, err
 	}
-	return c.seeOther(w, r, versionPath(filter.ActivityID, filter.SKUID, *filter.Version), action)
+	selected := id.Selection()
+	if text := r.PostFormValue("bucket"); text != "" {
+		bucket, err := typed.Int(text)
+		if err != nil {
+			return id, failedWith(http.StatusBadRequest, "bucket: %w", err)
+		}
+		selected.Bucket = &bucket
+	}
+	return id, c.changeScopes(r, pgstore.ScopeFilter{Selection: selected}, r.PostFormValue("action"))
 }
 
 // changeActivity holds all scopes of an activity, or lets go of them.

@@ -28,9 +28,9 @@ func TestSamplesAndNextRuns(t *testing.T) {
 		t.Error(err)
 	}
 	s.eventually(patience, func() error {
-		samples, err := d.Postgres.VersionSamples(t.Context(), s.scope.ActivityID, s.scope.SKUID, s.scope.Version, time.Hour)
-		if err == nil && (len(samples) == 0 || samples[0].Available != 999 || samples[0].Reserved != 1 || samples[0].Undecided != 1) {
-			err = errors.New("no sample with 999 available units, 1 reserved and 1 undecided")
+		samples, err := d.Postgres.Trend(t.Context(), s.scope.Selection(), time.Hour)
+		if err == nil && (len(samples) == 0 || *samples[0].Available != 999 || *samples[0].Undecided != 1) {
+			err = errors.New("no sample with 999 available units and 1 undecided")
 		}
 		return err
 	})

@@ -36,6 +36,8 @@ func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 		v.ReleasedTotal += max(s.ReleasedTotal, 0)
 		v.SendPending += s.Pending
 		v.Undecided += s.Expiry
+		v.ReturnedTotal += max(s.ReturnedTotal, 0)
+		v.OldestWaitMS = max(v.OldestWaitMS, s.OldestWait().Milliseconds())
 	}
 	if len(samples) > 0 {
 		tally.Failed(m.stores.Postgres.RecordSamples(ctx, samples))

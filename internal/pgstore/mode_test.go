@@ -115,7 +115,7 @@ var free = []string{
 	"CancelTransfer", "OpenTransfers", "Transfer", "Transfers",
 
 	// What is kept for people.
-	"Audit", "AuditEach", "AuditTrail", "PlanPurge", "RecordSamples", "VersionSamples",
+	"Audit", "AuditEach", "AuditTrail", "PlanPurge", "RecordSamples", "Trend",
 }
 
 func TestNothingIsChangedWithoutPermission(t *testing.T) {

@@ -20,10 +20,9 @@ type FoundOrder struct {
 
 // OrderQuery names the orders of a request or of a user.
 type OrderQuery struct {
-	RequestID  string
-	UserID     string   // if set, RequestID is ignored
-	Activities []string // nil: of all activities
-	Limit      int
+	RequestID, UserID, OrderID string   // set one of them
+	Activities                 []string // nil: of all activities
+	Limit                      int
 }
 
 // FindOrders lists the orders of a request or a user, the latest first. An
@@ -32,6 +31,8 @@ func (s *Store) FindOrders(ctx context.Context, q OrderQuery) ([]FoundOrder, err
 	column, value := "request_id", q.RequestID
 	if q.UserID != "" {
 		column, value = "user_id", q.UserID
+	} else if q.OrderID != "" {
+		column, value = "order_id", q.OrderID
 	}
 	return collect(ctx, s, "look for orders by "+column, func(row pgx.CollectableRow) (FoundOrder, error) {
 		var o FoundOrder

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 // VersionSample is a version's numbers at one moment, summed over its buckets.
@@ -20,6 +22,8 @@ type VersionSample struct {
 	ReleasedTotal int64     `json:"released_total"`
 	SendPending   int64     `json:"send_pending"`
 	Undecided     int64     `json:"undecided"` // members of reservation_expiry
+	ReturnedTotal int64     `json:"returned_total"`
+	OldestWaitMS  int64     `json:"oldest_wait_ms"` // how long the oldest member of an index has been due
 }
 
 // RecordSamples keeps samples, at the server's time.
@@ -30,30 +34,48 @@ func (s *Store) RecordSamples(ctx context.Context, samples []VersionSample) erro
 	}
 	_, err = s.pool.Exec(ctx, `
 		INSERT INTO seckill.version_sample (activity_id, sku_id, activity_version, buckets_read,
-		                                    available, reserved, released_total, send_pending, undecided)
-		SELECT activity_id, sku_id, activity_version, buckets_read, available, reserved, released_total, send_pending, undecided
+		                                    available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms, at)
+		SELECT activity_id, sku_id, activity_version, buckets_read, available, reserved, released_total, send_pending, undecided,
+		       returned_total, oldest_wait_ms, statement_timestamp()
 		FROM jsonb_to_recordset($1::jsonb) AS s (activity_id text, sku_id text, activity_version bigint, buckets_read integer,
-			available bigint, reserved bigint, released_total bigint, send_pending bigint, undecided bigint)`, encoded)
+			available bigint, reserved bigint, released_total bigint, send_pending bigint, undecided bigint,
+			returned_total bigint, oldest_wait_ms bigint)`, encoded)
 	return failed("keep samples", err)
 }
 
-// maxSamplePoints is the most samples that one chart can show.
-const maxSamplePoints = 500
+// TrendPoint sums the samples of one minute. Nil is unknown.
+type TrendPoint struct {
+	At         time.Time
+	Sold       *float64 // units a minute that got their order
+	Available  *float64
+	Undecided  *float64
+	OldestWait *float64 // seconds
+}
 
-// VersionSamples returns a version's recent samples, thinned out evenly, the oldest first. Samples
-// that miss a bucket are left out, because they would look like a change.
-func (s *Store) VersionSamples(ctx context.Context, activityID, skuID string, version int64, last time.Duration) ([]VersionSample, error) {
-	return collect(ctx, s, "read samples", func(row pgx.CollectableRow) (VersionSample, error) {
-		v := VersionSample{ActivityID: activityID, SKUID: skuID, Version: version}
-		err := row.Scan(&v.At, &v.BucketsRead, &v.Available, &v.Reserved, &v.ReleasedTotal, &v.SendPending, &v.Undecided)
-		v.At = v.At.UTC()
-		return v, err
-	}, `SELECT at, buckets_read, available, reserved, released_total, send_pending, undecided FROM (
-			SELECT DISTINCT ON (floor(extract(epoch FROM v.at) / $5)) v.*
+// Trend sums the recent samples of the selected versions by the minute, oldest first. It leaves out samples
+// that lack a bucket, since they would look like a change.
+//
+// Sales are counted for each version first, so a version that appears or goes makes no jump. A version that has
+// just started counts from zero: it may sell out before its first sample.
+func (s *Store) Trend(ctx context.Context, of reservation.Selection, last time.Duration) ([]TrendPoint, error) {
+	return collect(ctx, s, "read samples", pgx.RowToStructByPos[TrendPoint], `
+		WITH minutes AS (
+			SELECT DISTINCT ON (activity_id, sku_id, activity_version, minute)
+			       activity_id, sku_id, activity_version, date_trunc('minute', v.at) AS minute, v.at, s.starts_at,
+			       v.reserved - v.undecided + v.returned_total AS sold, v.available, v.undecided, v.oldest_wait_ms
 			FROM seckill.version_sample AS v
 			JOIN seckill.scope_allocation AS a USING (activity_id, sku_id, activity_version)
-			WHERE v.activity_id = $1 AND v.sku_id = $2 AND v.activity_version = $3 AND v.buckets_read = a.buckets
-			  AND v.at > clock_timestamp() - $4::interval
-			ORDER BY floor(extract(epoch FROM v.at) / $5), v.at DESC) AS thinned
-		ORDER BY at`, activityID, skuID, version, last, last.Seconds()/maxSamplePoints)
+			JOIN (SELECT activity_id, sku_id, activity_version, min(starts_at) AS starts_at FROM seckill.scope GROUP BY 1, 2, 3) AS s
+			     USING (activity_id, sku_id, activity_version)
+			WHERE ($1 = '' OR activity_id = $1) AND ($2 = '' OR sku_id = $2) AND ($3::bigint IS NULL OR activity_version = $3)
+			  AND v.buckets_read = a.buckets AND v.at > now() - $4::interval
+			ORDER BY activity_id, sku_id, activity_version, minute, v.at DESC
+		), rates AS (
+			SELECT *, (sold - coalesce(lag(sold) OVER version, CASE WHEN starts_at > at - interval '90 seconds' THEN 0 END))
+			          / greatest(date_part('epoch', at - lag(at) OVER version) / 60, 1) AS rate
+			FROM minutes WINDOW version AS (PARTITION BY activity_id, sku_id, activity_version ORDER BY minute)
+		)
+		SELECT max(at), sum(CASE WHEN rate < 0 THEN 0 ELSE rate END), sum(available)::float8, sum(undecided)::float8,
+		       max(oldest_wait_ms) / 1000::float8
+		FROM rates GROUP BY minute ORDER BY minute`, of.ActivityID, of.SKUID, of.Version, last)
 }

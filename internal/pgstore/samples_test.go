@@ -1,7 +1,6 @@
 package pgstore_test
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -26,7 +25,7 @@ func TestSamples(t *testing.T) {
 	conn := connect(t, db.url)
 	s := pgstore.VersionSample{
 		ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: db.scope.Version, BucketsRead: 1,
-		Available: 7, Reserved: 3, ReleasedTotal: 2, SendPending: 1, Undecided: 4,
+		Available: 3, Reserved: 7, ReleasedTotal: 2, SendPending: 1, Undecided: 2, ReturnedTotal: 1, OldestWaitMS: 1500,
 	}
 	other := s
 	other.SKUID = "another"
@@ -39,35 +38,42 @@ func TestSamples(t *testing.T) {
 	if err := db.store.RecordSamples(t.Context(), []pgstore.VersionSample{partial}); err != nil {
 		t.Fatal(err)
 	}
-	got, err := db.store.VersionSamples(t.Context(), s.ActivityID, s.SKUID, s.Version, time.Hour)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff([]pgstore.VersionSample{s}, got, cmpopts.IgnoreFields(pgstore.VersionSample{}, "At")); diff != "" {
-		t.Error(diff)
-	}
-	// Many are thinned out, evenly, and old ones purged. None is about an hour old: it
-	// would become older while it is counted.
-	_, err = conn.Exec(t.Context(), fmt.Sprintf(`INSERT INTO seckill.version_sample
-		(at, activity_id, sku_id, activity_version, buckets_read, available, reserved, released_total, send_pending, undecided)
-		SELECT clock_timestamp() - n * interval '2 seconds', '%s', '%s', %d, 1, n, 0, 0, 0, 0 FROM generate_series(1, 5000) AS n
-		WHERE n NOT BETWEEN 1701 AND 1900`,
-		s.ActivityID, s.SKUID, s.Version))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, err = db.store.VersionSamples(t.Context(), s.ActivityID, s.SKUID, s.Version, time.Hour); err != nil || len(got) < 400 || len(got) > 501 {
-		t.Errorf("%d samples of an hour that has 1,700, %v; want about 500", len(got), err)
-	}
-	for i := 1; i < len(got); i++ {
-		if !got[i].At.After(got[i-1].At) {
-			t.Fatalf("sample %d is of %s, the one before of %s", i, got[i].At, got[i-1].At)
+	trend := func(want ...pgstore.TrendPoint) {
+		t.Helper()
+		for _, of := range []reservation.Selection{{}, db.scope.VersionID().Selection()} {
+			got, err := db.store.Trend(t.Context(), of, time.Hour)
+			if diff := cmp.Diff(want, got, cmpopts.IgnoreFields(pgstore.TrendPoint{}, "At")); diff != "" || err != nil {
+				t.Error(err, diff)
+			}
 		}
 	}
-	if plan := purged(t, db, pgstore.PurgeSamples, time.Hour, 1000); plan.Count != 3100 {
-		t.Errorf("%d samples older than an hour, want 3,100", plan.Count)
+	trend(pgstore.TrendPoint{Sold: new(6.0), Available: new(3.0), Undecided: new(2.0), OldestWait: new(1.5)})
+	if got, err := db.store.Trend(t.Context(), reservation.Selection{SKUID: "another"}, time.Hour); len(got) != 0 || err != nil {
+		t.Errorf("the trend of another SKU: %v, %v", got, err)
 	}
-	if got, err = db.store.VersionSamples(t.Context(), s.ActivityID, s.SKUID, s.Version, 24*time.Hour); err != nil || len(got) > 1900 || len(got) == 0 {
-		t.Errorf("%d samples are left, %v", len(got), err)
+
+	_, err = conn.Exec(t.Context(), `
+		DELETE FROM seckill.version_sample;
+		UPDATE seckill.scope SET starts_at = now() - interval '1 day';
+		INSERT INTO seckill.version_sample
+			(at, activity_id, sku_id, activity_version, buckets_read, available, reserved, released_total, send_pending, undecided, returned_total)
+		SELECT now() - ago * interval '1 minute', activity_id, sku_id, activity_version, 1, 0, reserved, 0, 0, 0, returned
+		FROM seckill.scope_allocation,
+		     (VALUES (90, 1, 0), (9, 100, 0), (8, 130, 0), (8, 130, 0), (6, 150, 0), (5, 115, 40), (4, 90, 40)) AS s (ago, reserved, returned)`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sold := func(n *float64) pgstore.TrendPoint {
+		return pgstore.TrendPoint{Sold: n, Available: new(0.0), Undecided: new(0.0)}
+	}
+	trend(
+		sold(nil),       // nothing to compare with
+		sold(new(30.0)), // two samples in a minute count once
+		sold(new(10.0)), // 20 in two minutes
+		sold(new(5.0)),  // returns hide no sale
+		sold(new(0.0)),  // a failover sells no negative amount
+	)
+	if plan := purged(t, db, pgstore.PurgeSamples, time.Hour, 1000); plan.Count != 1 {
+		t.Errorf("%d samples older than an hour, want 1", plan.Count)
 	}
 }

@@ -1,8 +1,27 @@
-// Fetches the page's main part again now and then, unless somebody types in it,
-// has moved the focus into it, has selected or opened something in it, or looks
-// elsewhere. A page that is older than it should be says so.
+// Pages work without this script. It adds local times, the "/" key and the refresh.
 (() => {
   "use strict";
+  const two = (n) => String(n).padStart(2, "0");
+  const day = (at) => `${at.getFullYear()}-${two(at.getMonth() + 1)}-${two(at.getDate())}`;
+  const clock = (at) => `${two(at.getHours())}:${two(at.getMinutes())}`;
+  const showLocalTimes = () => {
+    for (const time of document.querySelectorAll("time")) {
+      const at = new Date(time.dateTime);
+      time.textContent = `${day(at)} ${clock(at)}:${two(at.getSeconds())}`;
+    }
+    for (const tick of document.querySelectorAll("[data-clock]")) tick.textContent = clock(new Date(tick.dataset.clock));
+    document.querySelector("#zone")?.replaceChildren(Intl.DateTimeFormat().resolvedOptions().timeZone);
+  };
+  showLocalTimes();
+
+  document.addEventListener("keydown", (event) => {
+    const search = document.querySelector("#search");
+    if (!search || event.key !== "/" || event.ctrlKey || event.metaKey || event.target.matches("input,textarea")) return;
+    event.preventDefault();
+    search.focus();
+  });
+
+  // The page refreshes itself unless somebody is using it. An old page shows its age.
   const every = 10000, old = 30000, limit = 45000; // milliseconds
   const main = () => document.querySelector("main[data-refresh]");
   if (!main()) return;
@@ -10,12 +29,11 @@
     const part = main();
     if (document.hidden) return true;
     const selection = getSelection();
-    return part.querySelector(":focus-visible,button:focus,select:focus,details[open]") !== null ||
+    return part.querySelector(":focus-visible,button:focus,select:focus,details[open]:not([data-unfolded])") !== null ||
       !selection.isCollapsed && part.contains(selection.anchorNode) ||
       [...part.querySelectorAll("input:not([type=hidden]),textarea")].some((field) => field.value !== field.defaultValue);
   };
-  // A screen reader reads an alert that is put into the page. What it has read
-  // already is no alert any more; numbers that changed are no news.
+  // A screen reader announces each alert once. A changed number does not make it new.
   const alerts = (part) => [...part.querySelectorAll("[role=alert],[role=status]")];
   const news = (alert) => alert.textContent.replace(/\d+/g, "");
   let read = new Set(alerts(main()).map(news));
@@ -25,18 +43,24 @@
     read = now;
   };
   // Tables stay scrolled to where they are.
-  const show = (fresh, foot) => {
+  const show = (page) => {
+    const fresh = page.querySelector("main");
     quieten(fresh);
     const scrolled = [...main().querySelectorAll(".scroll")].map((table) => table.scrollLeft);
     main().replaceChildren(...fresh.childNodes);
     main().querySelectorAll(".scroll").forEach((table, i) => { table.scrollLeft = scrolled[i] ?? 0; });
-    document.querySelector("footer.foot").replaceWith(foot);
+    for (const part of ["title", "#mode-badge", "footer"]) {
+      const was = document.querySelector(part), is = page.querySelector(part);
+      if (!was.isEqualNode(is)) was.replaceWith(is);
+    }
+    showLocalTimes();
   };
   let shown = Date.now();
   const tellAge = () => {
     const line = document.querySelector("#age"), seconds = Math.round((Date.now() - shown) / 1000);
     line.hidden = seconds * 1000 < old;
-    line.querySelector("b").textContent = seconds < 120 ? seconds + " s" : Math.floor(seconds / 60) + " min";
+    const [count, unit] = seconds < 120 ? [seconds, "second"] : [Math.floor(seconds / 60), "minute"];
+    line.querySelector("b").textContent = new Intl.NumberFormat(document.documentElement.lang, { style: "unit", unit }).format(count);
   };
   let underWay = false;
   const refresh = async () => {
@@ -45,14 +69,14 @@
     underWay = true;
     try {
       const answer = await fetch(location.href, { redirect: "manual", signal: AbortSignal.timeout(limit) });
-      if (answer.type === "opaqueredirect") { // the session has ended: to where one signs in
+      if (answer.type === "opaqueredirect") { // the session has ended
         location.reload();
         return;
       }
       if (!answer.ok) throw new Error(answer.statusText);
       const page = new DOMParser().parseFromString(await answer.text(), "text/html");
       if (busy()) return; // somebody began while the page was on its way
-      show(page.querySelector("main"), page.querySelector("footer.foot"));
+      show(page);
       shown = Date.now();
       document.documentElement.classList.remove("stale");
     } catch {

@@ -1,0 +1,133 @@
+package console_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// From the first line to the repaired sale, by links and buttons alone.
+func TestBrokenSaleIsRecountedAndResumed(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	broken := s.sell(reservation.Scope{ActivityID: s.spec.ActivityID, SKUID: "z"}, 7, 200, 2).Scopes()
+	s.redis.HIncrBy(t.Context(), broken[1].StockKey(), "available", 3)
+	s.daemon.Once(t.Context())
+	v := s.browser(changeToken)
+	reads(t, v.page("/"), "Overview 1 sale cannot sell.", "/ z · v7 cannot sell", "/ sku · v7 selling")
+	reads(t, v.page(versionPath(broken[1])), "Buyers are being turned away", "What to do", "1 active cannot sell")
+	task := v.press(v.page(s.taskPage("invariant_broken")), "pause", "")
+	reads(t, v.page(versionPath(broken[1])), "0 active", "1 paused")
+	v.press(v.page(versionPath(broken[1])), "pause", "wrong price")
+	approved := v.press(task, "approve", "counted")
+	reads(t, approved, "The sale is still paused", "Available 103", "Available 100")
+	// The other bucket was paused for a reason of its own.
+	resumed := v.press(approved, "resume", "")
+	reads(t, resumed, "Buyers are being turned away", "0 paused", "1 active")
+	reads(t, v.press(resumed, "resume", "repaired"), "selling", "!turned away")
+}
+
+func TestMismatchShowsBothValues(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.buy(t, "buyer", s.reserveFor("buyer", time.Hour))
+	s.exec(`UPDATE shop.stock SET sold = 37`)
+	s.daemon.Once(t.Context())
+	v := s.browser(readToken)
+	v.header.Set("Accept-Language", "zh")
+	reads(t, v.page(s.taskPage("sold_mismatch")), texts.Field("active").ZH+" 1", texts.Field("sold").ZH+" 37")
+}
+
+func TestTasksBySeverityAndAge(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	for i, kind := range []string{"order_after_release", "dead_letter", "dead_letter"} {
+		s.exec(`UPDATE seckill.manual_task SET first_seen_at = now() - $2::interval WHERE id = $1`,
+			s.ask(s.spec.Scopes()[i%2], kind, kind), time.Duration(3+i)*time.Hour)
+	}
+	reads(t, s.browser(readToken).page("/tasks"), "Open for", "#1", "critical", "3 h", "#3", "5 h", "#2", "4 h")
+}
+
+func TestSearchFindsAnyID(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	id := s.reserveFor("1", time.Hour) // a user whose id is also a task's number
+	s.buy(t, "1", id)
+	other := s.reserveFor("u-2", time.Hour)
+	s.orphan()
+	runs, err := s.daemon.Postgres.Runs(t.Context(), pgstore.RunFilter{Limit: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := s.browser(readToken)
+	for typed, want := range map[string]string{
+		id: id, ` "` + id + `",`: id, "o-" + id: id, "q-1": id, reservation.MessageID(id): id, "u-2": other,
+		s.spec.ActivityID: "/ sku · v7", "sku": "/ sku · v7", "{" + s.scopeOf("1").Tag() + "}": "/ sku · v7",
+		"#1": "orphan_member", "\uff11": "orphan_member", runs[0].ID: "books differ",
+		"nobody": "Nothing has this id", "<b> \x00": "Nothing has this id", strings.Repeat("x", 401): "not a valid id",
+	} {
+		reads(t, v.search(typed), want)
+	}
+	reads(t, v.press(v.search("1"), "buyer", ""), id)
+	if strings.Contains(v.search("u-2"), `"u-2"`) {
+		t.Error("the page repeats the user's id")
+	}
+}
+
+func TestNotFoundLeadsOn(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	v := s.browser(readToken)
+	for path, want := range map[string]string{
+		"/nowhere": "/", "/tasks/9": "/tasks", "/reports/x": "/reports", s.versionPath() + "0": "/?q=" + s.spec.ActivityID + "#sales",
+	} {
+		if status, page, _ := v.get(path); status != http.StatusNotFound || !strings.Contains(page, `class="button" href="`+want+`"`) {
+			t.Errorf("%s: %d, and no way to %s", path, status, want)
+		}
+	}
+}
+
+func TestWhatTheOtherServiceKnowsIsShown(t *testing.T) {
+	t.Parallel()
+	var wires breakable
+	s := newShop(t, wires.settings(t))
+	s.reserveFor("u1", time.Hour)
+	s.ask(s.spec.Scopes()[0], "dead_letter", "dead_letter")
+	v := s.browser(readToken)
+	reads(t, v.page("/"), "selling not compared 199 1 1", "What reservations wait for", "!no answer")
+	cut(wires.postgres)
+	reads(t, v.page("/"), "PostgreSQL cannot be read", "199 1 1", "PostgreSQL: no answer", "!Redis: no answer")
+	reads(t, v.page(s.versionPath()), "PostgreSQL cannot be read", "Available 199")
+	reads(t, v.search("nobody"), "the search is incomplete", "!Nothing has this id")
+	wires.postgres.Set(faultproxy.Faults{})
+	cut(wires.redis)
+	reads(t, v.page("/"), "Redis: no answer", "/ sku · v7 unknown", "dead_letter", "!sold out")
+}
+
+func TestChartsShowWhatTheDaemonSampled(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	v := s.browser(readToken)
+	reads(t, v.page("/"), "Sold per minute –", "No data yet")
+	id, scope := s.reserveFor("u1", time.Hour), s.scopeOf("u1")
+	s.redis.ZAdd(t.Context(), scope.IndexKey(reservation.ReservationExpiry), redis.Z{Score: float64(time.Now().Add(-190 * time.Minute).UnixMilli()), Member: id})
+	s.redis.HSet(t.Context(), scope.StockKey(), "available", 90, "reserved", 10, "returned_total", 4)
+	s.exec(`UPDATE seckill.scope SET starts_at = now()`)
+	if _, err := s.daemon.Monitor.Samples(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	reads(t, v.page("/"), "Sold per minute 13", "Backlog 1", "Oldest wait 3 h")
+	reads(t, v.page(s.versionPath()), "Available 190", "Came back 4")
+	s.exec(`UPDATE seckill.version_sample SET at = at - interval '10 minutes'`)
+	reads(t, v.page("/"), "Backlog –") // an old number is not the present one
+	s.exec(`REVOKE SELECT ON seckill.version_sample FROM seckill_daemon`)
+	reads(t, v.page("/"), "The charts could not be read", "!PostgreSQL cannot be read")
+}

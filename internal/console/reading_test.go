@@ -1,0 +1,148 @@
+package console_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+
+	"golang.org/x/net/html"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/pgstore"
+)
+
+// elements lists the elements of a page that have the id, or the tag's name.
+func elements(page, name string) (found []*html.Node) {
+	root, _ := html.Parse(strings.NewReader(page)) // fails only if the reader does
+	for n := range root.Descendants() {
+		if n.Type == html.ElementNode && (n.Data == name || attribute(n, "id") == name) {
+			found = append(found, n)
+		}
+	}
+	return found
+}
+
+func attribute(n *html.Node, name string) string {
+	for _, a := range n.Attr {
+		if a.Key == name {
+			return a.Val
+		}
+	}
+	return ""
+}
+
+// textOf is what a person reads, with one space between words.
+func textOf(nodes ...*html.Node) string {
+	var words []string
+	for _, node := range nodes {
+		for n := range node.Descendants() {
+			if n.Type == html.TextNode {
+				words = append(words, strings.Fields(n.Data)...)
+			}
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+func (v *visitor) page(path string) string {
+	v.s.t.Helper()
+	status, body, _ := v.get(path)
+	if status != http.StatusOK {
+		v.s.t.Fatalf("%s: %d %s", path, status, textOf(elements(body, "main")...))
+	}
+	return body
+}
+
+// reads fails unless the page's text has the parts in this order. A part after "!" must be absent.
+func reads(t *testing.T, page string, parts ...string) {
+	t.Helper()
+	whole := textOf(elements(page, "main")...)
+	rest := whole
+	for _, part := range parts {
+		found := false
+		if absent, is := strings.CutPrefix(part, "!"); is {
+			found = !strings.Contains(whole, absent)
+		} else {
+			_, rest, found = strings.Cut(rest, part)
+		}
+		if !found {
+			t.Errorf("want %q in: %s", part, whole)
+			return
+		}
+	}
+}
+
+// press sends the page's form that has a button of that value, with its hidden fields.
+func (v *visitor) press(page, button, reason string) string {
+	v.s.t.Helper()
+	for _, form := range elements(page, "form") {
+		fields, pressed := url.Values{"reason": {reason}}, false
+		for n := range form.Descendants() {
+			chosen := n.Data == "button" && attribute(n, "value") == button
+			if pressed = pressed || chosen; chosen || attribute(n, "type") == "hidden" {
+				fields.Set(attribute(n, "name"), attribute(n, "value"))
+			}
+		}
+		if pressed {
+			_, body, _ := v.post(attribute(form, "action"), fields)
+			return body
+		}
+	}
+	v.s.t.Fatalf("no button %q in: %s", button, textOf(elements(page, "main")...))
+	return ""
+}
+
+func (v *visitor) search(id string) string {
+	v.s.t.Helper()
+	_, body := v.submit("/reservations", "/reservations", url.Values{"id": {id}})
+	return body
+}
+
+func (s *shop) exec(sql string, args ...any) {
+	s.t.Helper()
+	if _, err := s.db.Exec(s.t.Context(), sql, args...); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// taskPage is the address of the open task of a kind.
+func (s *shop) taskPage(kind string) string {
+	s.t.Helper()
+	tasks, err := s.daemon.Postgres.Tasks(s.t.Context(), pgstore.TaskFilter{Kinds: []string{kind}, States: pgstore.Unresolved})
+	if err != nil || len(tasks) == 0 {
+		s.t.Fatalf("no task %s: %v", kind, err)
+	}
+	return fmt.Sprint("/tasks/", tasks[0].ID)
+}
+
+// breakable puts proxies before Redis and PostgreSQL.
+type breakable struct{ redis, postgres *faultproxy.Proxy }
+
+func (b *breakable) settings(t *testing.T) func(*config.Config) {
+	t.Helper()
+	before := func(addr *string) *faultproxy.Proxy {
+		proxy, err := faultproxy.Start(*addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(proxy.Close)
+		*addr = proxy.Addr()
+		return proxy
+	}
+	return func(c *config.Config) {
+		u, err := url.Parse(c.Postgres.URL)
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.redis, b.postgres = before(&c.Redis.Addrs[0]), before(&u.Host)
+		c.Postgres.URL = u.String()
+	}
+}
+
+func cut(proxy *faultproxy.Proxy) {
+	proxy.Set(faultproxy.Faults{Refuse: true})
+	proxy.Reset()
+}

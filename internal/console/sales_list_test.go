@@ -1,0 +1,45 @@
+package console
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/headline"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestManySales(t *testing.T) {
+	t.Parallel()
+	var all []*versionRow
+	for i := range int64(1000) {
+		all = append(all, &versionRow{VersionID: reservation.VersionID{ActivityID: "Autumn", SKUID: fmt.Sprintf("%03d", i)}, Status: saleSelling, Available: 1000 - i})
+	}
+	all[100].Undecided, all[200].Verdict = 5, reconcile.VerdictDrift
+	all[900].Status, all[900].Stopped = saleStopped, &headline.Stopped{}
+	for query, want := range map[string]string{
+		"":                   "900 200 100 of 3, 0 more, 997 idle",
+		"show=trouble":       "900 200 of 2, 0 more, 0 idle",
+		"show=idle":          "000 001 002 of 50, 947 more, 0 idle",
+		"show=all&all=1":     "900 200 100 of 1000, 0 more, 0 idle",
+		"sort=left":          "999 998 997 of 50, 950 more, 0 idle",
+		"sort=-backlog&q=00": "100 900 800 of 19, 0 more, 0 idle",
+		"q=autumn+123":       "123 of 1, 0 more, 0 idle",
+		"sort=-x&show=x":     "900 200 100 of 50, 950 more, 0 idle",
+	} {
+		values, _ := url.ParseQuery(query)
+		l := listSales(all, values)
+		var top []string
+		for _, v := range l.Rows[:min(3, len(l.Rows))] {
+			top = append(top, v.SKUID)
+		}
+		if got := fmt.Sprintf("%s of %d, %d more, %d idle", strings.Join(top, " "), len(l.Rows), l.More, l.Idle); got != want {
+			t.Errorf("%q: %s, want %s", query, got, want)
+		}
+	}
+	if got := (salesList{Text: "a&b", Sort: "left"}).Column("left", "").Path; got != "/?q=a%26b&sort=-left#sales" {
+		t.Errorf("a second click on a column leads to %s", got)
+	}
+}

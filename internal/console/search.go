@@ -1,0 +1,192 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/width"
+
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/view"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// search is one id and everything that has it.
+type search struct {
+	ID string // emptied if it is a user's
+
+	Sales         []reservation.VersionID
+	MoreSales     int
+	Tasks         []taskRow
+	Run           *pgstore.StoredRun
+	Results       []view.Result // of a request
+	Found         []view.Explanation
+	Unread        []unread
+	BuyersSkipped bool
+}
+
+// Empty reports whether nothing was found.
+func (s *search) Empty() bool {
+	return len(s.Sales)+len(s.Tasks)+len(s.Results)+len(s.Found) == 0 && s.Run == nil
+}
+
+// finder looks for one kind of id.
+type finder func(*Console, context.Context, *search) error
+
+// finders are chosen by the form's field "kind". Those of a buyer may read the shop's whole order table, so a
+// search for any id runs them only if nothing else matches.
+var finders = map[string][]finder{
+	"":            {(*Console).findSales, (*Console).findTaskByNumber, (*Console).findRun, (*Console).findTransfer, (*Console).findReservation},
+	"buyer":       {(*Console).findRequest, (*Console).findOrder, (*Console).findUser},
+	"reservation": {(*Console).findReservation},
+	"request":     {(*Console).findRequest},
+	"user":        {(*Console).findUser},
+}
+
+// maxSearchBytes leaves room for a scope's tag.
+const maxSearchBytes = 400
+
+// searchByLink shows the reservation or request that the address names.
+func (c *Console) searchByLink(w http.ResponseWriter, r *http.Request) error {
+	if id := r.URL.Query().Get("request"); id != "" {
+		return c.search(w, r, "request", id)
+	}
+	return c.search(w, r, "reservation", r.URL.Query().Get("id"))
+}
+
+// searchByForm is a POST, so that user ids stay out of the addresses that browsers and proxies keep.
+func (c *Console) searchByForm(w http.ResponseWriter, r *http.Request) error {
+	return c.search(w, r, r.PostFormValue("kind"), r.PostFormValue("id"))
+}
+
+func (c *Console) search(w http.ResponseWriter, r *http.Request, kind, id string) error {
+	if finders[kind] == nil {
+		return failedWith(http.StatusBadRequest, "cannot search for %q: use reservation, request or user", kind)
+	}
+	if len(id) > maxSearchBytes {
+		return fmt.Errorf("more than %d bytes: %w", maxSearchBytes, reservation.ErrInvalidID)
+	}
+	// Ids are pasted from logs, or typed with a Chinese keyboard.
+	s := &search{ID: strings.Trim(width.Fold.String(id), " \t\r\n\"'`{},#")}
+	if s.ID != "" {
+		c.runFinders(r.Context(), s, kind)
+		if s.BuyersSkipped = kind == "" && !s.Empty() && len(s.Found) == 0; kind == "" && s.Empty() {
+			c.runFinders(r.Context(), s, "buyer")
+		}
+	}
+	c.render(w, r, http.StatusOK, "search", s)
+	return nil
+}
+
+func (c *Console) runFinders(ctx context.Context, s *search, kind string) {
+	for _, find := range finders[kind] {
+		if err := find(c, ctx, s); err != nil && statusOf(err) != http.StatusNotFound && statusOf(err) != http.StatusBadRequest {
+			s.add(nil, view.Unread{Source: inspect.SourcePostgres, Reason: err.Error()})
+		}
+	}
+}
+
+// add keeps each reservation once, and one failure of each source.
+func (s *search) add(found []view.Explanation, failures ...view.Unread) {
+	for _, e := range found {
+		if !slices.ContainsFunc(s.Found, func(known view.Explanation) bool { return known.ReservationID == e.ReservationID }) {
+			s.Found = append(s.Found, e)
+		}
+	}
+	for _, u := range failures {
+		if !slices.ContainsFunc(s.Unread, func(known unread) bool { return known.Source == u.Source }) {
+			s.Unread = append(s.Unread, unread{Source: u.Source, Reason: u.Reason})
+		}
+	}
+}
+
+func (c *Console) findSales(ctx context.Context, s *search) error {
+	scopes, _, err := c.Daemon.Monitor.LiveScopes(ctx)
+	var found []reservation.VersionID
+	for _, r := range scopes {
+		if id := r.Scope.VersionID(); slices.Contains([]string{id.ActivityID, id.SKUID, id.String(), r.Scope.Tag()}, s.ID) {
+			found = append(found, id)
+		}
+	}
+	s.Sales, s.MoreSales = first(slices.Compact(found))
+	return err
+}
+
+func (c *Console) findTaskByNumber(ctx context.Context, s *search) error {
+	t, err := c.readTask(ctx, s.ID)
+	if err == nil {
+		s.Tasks = []taskRow{rowOfTask(t)}
+	}
+	return err
+}
+
+func (c *Console) findRun(ctx context.Context, s *search) error {
+	run, err := c.Daemon.Postgres.Run(ctx, s.ID)
+	if err == nil {
+		s.Run = &run
+	}
+	return err
+}
+
+func (c *Console) findTransfer(ctx context.Context, s *search) error {
+	t, err := c.Daemon.Postgres.Transfer(ctx, s.ID)
+	if err == nil {
+		s.Sales = append(s.Sales, t.Key)
+	}
+	return err
+}
+
+// findReservation also takes the id of a reservation's message.
+func (c *Console) findReservation(ctx context.Context, s *search) error {
+	id := s.ID
+	if parts := strings.Split(id, ":"); len(parts) > 1 && reservation.MessageID(parts[1]) == id {
+		id = parts[1]
+	}
+	return c.explain(ctx, s, id)
+}
+
+func (c *Console) explain(ctx context.Context, s *search, id string) error {
+	e, err := c.Daemon.Inspector().Reservation(ctx, id, inspect.In{})
+	if err != nil {
+		return err
+	}
+	v := view.OfExplanation(e, c.Hasher)
+	s.add(nil, v.Unread...)
+	if v.Scope != "" || v.Postgres.Claim != "" || len(v.Postgres.Orders) > 0 {
+		s.add([]view.Explanation{v})
+	}
+	return nil
+}
+
+func (c *Console) findRequest(ctx context.Context, s *search) error {
+	f, err := c.Daemon.Inspector().Request(ctx, s.ID, inspect.In{})
+	v := view.OfRequest(f, c.Hasher)
+	s.Results = v.Results
+	s.add(v.Reservations, v.Unread...)
+	return err
+}
+
+func (c *Console) findOrder(ctx context.Context, s *search) error {
+	const lines = 20 // an order may hold several reservations
+	orders, err := c.Daemon.Postgres.FindOrders(ctx, pgstore.OrderQuery{OrderID: s.ID, Limit: lines})
+	for _, o := range orders {
+		err = cmp.Or(err, c.explain(ctx, s, o.ReservationID))
+	}
+	return err
+}
+
+// findUser must run last, because it takes the id off the page.
+func (c *Console) findUser(ctx context.Context, s *search) error {
+	f, err := c.Daemon.Inspector().User(ctx, s.ID, inspect.In{})
+	v := view.OfUser(s.ID, f, c.Hasher)
+	s.add(v.Reservations, v.Unread...)
+	if len(v.Reservations) > 0 {
+		s.ID = ""
+	}
+	return err
+}
