@@ -53,132 +53,132 @@ const (
 	RepairAuto = "auto"
 )
 
-// Config holds every setting. Field tags: koanf is the name, oneof lists the accepted
+// Config holds every setting. Field tags: yaml is the name, oneof lists the accepted
 // values, and reload marks what a running daemon can take over. secret marks what is never
 // shown and may be given as <name>_file.
 type Config struct {
 	// observe: decide, count and report, but change nothing in Redis, claims or
 	// orders. act: drive every stuck reservation to ORDER_CREATED or RELEASED.
-	Mode string `koanf:"mode" oneof:"observe act"`
+	Mode string `yaml:"mode" oneof:"observe act"`
 
 	// Language of the commands' explanations and of the webhook. LANG has no effect, since
 	// scripts read the output.
-	Language string `koanf:"language" oneof:"en zh-Hans"`
+	Language string `yaml:"language" oneof:"en zh-Hans"`
 
 	// The servers that hold the reservations.
-	Redis Redis `koanf:"redis"`
+	Redis Redis `yaml:"redis"`
 
 	// The database of the orders, which also holds the claims (schema seckill).
-	Postgres Postgres `koanf:"postgres"`
+	Postgres Postgres `yaml:"postgres"`
 
 	// The brokers between the gateway and the order consumer.
-	RocketMQ RocketMQ `koanf:"rocketmq"`
+	RocketMQ RocketMQ `yaml:"rocketmq"`
 
 	// Sends the order messages that gateways left unsent.
-	Scanner Scanner `koanf:"scanner"`
+	Scanner Scanner `yaml:"scanner"`
 
 	// Decides expired reservations: order, another send, or release.
-	Fencer Fencer `koanf:"fencer"`
+	Fencer Fencer `yaml:"fencer"`
 
 	// Puts released units back into stock.
-	Compensator Compensator `koanf:"compensator"`
+	Compensator Compensator `yaml:"compensator"`
 
-	// Carries out transfers of units between the buckets of a version.
-	Transfer Transfer `koanf:"transfer"`
+	// Carries out transfers of units between the buckets of a version, and finishes supplies.
+	Transfer Transfer `yaml:"transfer"`
 
 	// Gives sold-out buckets what others have left.
-	Rebalance Rebalance `koanf:"rebalance"`
+	Rebalance Rebalance `yaml:"rebalance"`
 
 	// Puts the units of cancelled orders on sale again. See docs/returns.md.
-	Returns Returns `koanf:"returns"`
+	Returns Returns `yaml:"returns"`
 
 	// Compares the stock in Redis with the orders in PostgreSQL.
-	Reconcile Reconcile `koanf:"reconcile"`
+	Reconcile Reconcile `yaml:"reconcile"`
 
 	// Announces new tasks.
-	Notify Notify `koanf:"notify"`
+	Notify Notify `yaml:"notify"`
 
 	// Deletes old records. An age of 0 keeps them for ever. In mode observe, claims and
 	// transfers stay.
-	Purge Purge `koanf:"purge"`
+	Purge Purge `yaml:"purge"`
 
 	// The lease lets one instance work at a time.
-	Lease Lease `koanf:"lease"`
+	Lease Lease `yaml:"lease"`
 
 	// The daemon as a process.
-	Run Run `koanf:"run"`
+	Run Run `yaml:"run"`
 
 	// The HTTP server of health, readiness and metrics.
-	Admin Admin `koanf:"admin"`
+	Admin Admin `yaml:"admin"`
 
 	// What is written to standard error.
-	Log Log `koanf:"log"`
+	Log Log `yaml:"log"`
 
 	// How user ids appear in logs, commands and the console.
-	Observe Observe `koanf:"observe"`
+	Observe Observe `yaml:"observe"`
 
 	// Spans of every job's run and of its calls, for an OpenTelemetry collector.
-	Tracing Tracing `koanf:"tracing"`
+	Tracing Tracing `yaml:"tracing"`
 }
 
 // Redis is how the reservations' servers are reached.
 type Redis struct {
 	// Servers, each host:port: the one server, the sentinels, or some nodes of
 	// the cluster.
-	Addrs []string `koanf:"addrs"`
+	Addrs []string `yaml:"addrs"`
 	// How the servers are arranged. auto: sentinel if sentinel.master is set,
 	// else what the first server that answers says.
-	Mode string `koanf:"mode" oneof:"auto standalone sentinel cluster"`
+	Mode string `yaml:"mode" oneof:"auto standalone sentinel cluster"`
 	// ACL user; empty for the default user.
-	Username string `koanf:"username"`
+	Username string `yaml:"username"`
 	// Password of that user.
-	Password string `koanf:"password" secret:"text"`
+	Password string `yaml:"password" secret:"text"`
 	// Settings of the sentinels, for mode sentinel.
-	Sentinel Sentinel `koanf:"sentinel"`
+	Sentinel Sentinel `yaml:"sentinel"`
 	// TLS to the servers and sentinels.
-	TLS TLS `koanf:"tls"`
+	TLS TLS `yaml:"tls"`
 	// Time to wait for a connection.
-	DialTimeout time.Duration `koanf:"dial_timeout"`
+	DialTimeout time.Duration `yaml:"dial_timeout"`
 	// Time to wait for one reply, or for all replies of a pipeline. After it the outcome is
 	// unknown, and the call is repeated later with the same ids.
-	CommandTimeout time.Duration `koanf:"command_timeout"`
+	CommandTimeout time.Duration `yaml:"command_timeout"`
 	// Connections to each server, for each of the separate pools of scanning,
 	// changing and reconciling.
-	PoolSize int `koanf:"pool_size"`
+	PoolSize int `yaml:"pool_size"`
 	// `scope create` and `scope roll` wait until this many replicas have the new scopes
 	// (WAIT). If fewer do, they print a warning.
-	WaitReplicas int `koanf:"wait_replicas"`
+	WaitReplicas int `yaml:"wait_replicas"`
 	// Also wait until the new scopes are on disk (WAITAOF; Redis 7.2 or later with
 	// appendonly).
-	WaitAOF bool `koanf:"wait_aof"`
+	WaitAOF bool `yaml:"wait_aof"`
 	// Longest such wait at each master.
-	WaitTimeout time.Duration `koanf:"wait_timeout"`
+	WaitTimeout time.Duration `yaml:"wait_timeout"`
 }
 
 // Sentinel is how a master is found through sentinels.
 type Sentinel struct {
 	// Name of the master set, as the sentinels know it.
-	Master string `koanf:"master"`
+	Master string `yaml:"master"`
 	// ACL user at the sentinels; empty for the default user.
-	Username string `koanf:"username"`
+	Username string `yaml:"username"`
 	// Password at the sentinels.
-	Password string `koanf:"password" secret:"text"`
+	Password string `yaml:"password" secret:"text"`
 }
 
 // TLS is an encrypted and verified connection.
 type TLS struct {
 	// Whether to use TLS.
-	Enabled bool `koanf:"enabled"`
+	Enabled bool `yaml:"enabled"`
 	// PEM file of the authorities that the server's certificate is checked
 	// against; empty for those of the system.
-	CAFile string `koanf:"ca_file"`
+	CAFile string `yaml:"ca_file"`
 	// PEM file of the client's certificate; empty for none.
-	CertFile string `koanf:"cert_file"`
+	CertFile string `yaml:"cert_file"`
 	// PEM file of the client certificate's key.
-	KeyFile string `koanf:"key_file"`
+	KeyFile string `yaml:"key_file"`
 	// Name that the server's certificate must carry; empty for the host that
 	// was dialled.
-	ServerName string `koanf:"server_name"`
+	ServerName string `yaml:"server_name"`
 }
 
 // Postgres is how orders and claims are reached.
@@ -186,264 +186,264 @@ type Postgres struct {
 	// Connection string, as a URL or as keyword=value pairs; TLS by its sslmode.
 	// The role needs the rights of seckill_daemon, for commands that decide
 	// tasks those of seckill_operator.
-	URL string `koanf:"url" secret:"connection"`
+	URL string `yaml:"url" secret:"connection"`
 	// Connection string of the owner of schema seckill, for `migrate`; empty:
 	// the same as url.
-	MigrateURL string `koanf:"migrate_url" secret:"connection"`
+	MigrateURL string `yaml:"migrate_url" secret:"connection"`
 	// Connections in the pool; the lease has one more of its own.
-	MaxConns int `koanf:"max_conns"`
+	MaxConns int `yaml:"max_conns"`
 	// Time to wait for a connection.
-	ConnectTimeout time.Duration `koanf:"connect_timeout"`
+	ConnectTimeout time.Duration `yaml:"connect_timeout"`
 	// Longest time of one statement.
-	StatementTimeout time.Duration `koanf:"statement_timeout"`
+	StatementTimeout time.Duration `yaml:"statement_timeout"`
 }
 
 // RocketMQ is how messages are sent and found.
 type RocketMQ struct {
 	// Name servers, each host:port.
-	NameServers []string `koanf:"name_servers"`
+	NameServers []string `yaml:"name_servers"`
 	// Topic of the order messages, as the gateway has it.
-	Topic string `koanf:"topic"`
+	Topic string `yaml:"topic"`
 	// Consumer group of the order consumer. A wrong one makes every message
 	// look unread or lost; fencer.max_release bounds the harm.
-	ConsumerGroup string `koanf:"consumer_group"`
+	ConsumerGroup string `yaml:"consumer_group"`
 	// Tag of the order messages, the same as the gateway's; empty for none.
-	Tag string `koanf:"tag"`
+	Tag string `yaml:"tag"`
 	// How the order consumer reads. With pop its offsets prove nothing, so
 	// neither "consumed" nor "absent" is ever concluded.
-	ConsumerProtocol string `koanf:"consumer_protocol" oneof:"remoting pop"`
+	ConsumerProtocol string `yaml:"consumer_protocol" oneof:"remoting pop"`
 	// Access key of the brokers' access control; empty for none.
-	AccessKey string `koanf:"access_key"`
+	AccessKey string `yaml:"access_key"`
 	// Secret key that belongs to it.
-	SecretKey string `koanf:"secret_key" secret:"text"`
+	SecretKey string `yaml:"secret_key" secret:"text"`
 	// TLS to name servers and brokers. Certificates are verified when evidence is read. For
 	// sending, the client library encrypts but does not verify them.
-	TLS TLS `koanf:"tls"`
+	TLS TLS `yaml:"tls"`
 	// Time to wait for a connection.
-	DialTimeout time.Duration `koanf:"dial_timeout"`
+	DialTimeout time.Duration `yaml:"dial_timeout"`
 	// Time to wait for the answer to one request.
-	RequestTimeout time.Duration `koanf:"request_timeout"`
+	RequestTimeout time.Duration `yaml:"request_timeout"`
 	// Time to wait for the answer to one send. After it the outcome is unknown
 	// (SEND_UNKNOWN): the message can still be stored later.
-	SendTimeout time.Duration `koanf:"send_timeout"`
+	SendTimeout time.Duration `yaml:"send_timeout"`
 	// Messages sent per second at most, over all scopes.
-	SendRate float64 `koanf:"send_rate" reload:"yes"`
+	SendRate float64 `yaml:"send_rate" reload:"yes"`
 	// Sends under way at once at most.
-	SendConcurrency int `koanf:"send_concurrency"`
+	SendConcurrency int `yaml:"send_concurrency"`
 	// The search for a message (the sweep) starts this long before its reservation, since the
 	// clocks of Redis and brokers differ. If they differ by more than half of it, the evidence
 	// is unknown.
-	SweepMargin time.Duration `koanf:"sweep_margin"`
+	SweepMargin time.Duration `yaml:"sweep_margin"`
 	// Most messages that the sweep remembers, at 8 bytes each. If there are more, the evidence
 	// is unknown.
-	MaxSweepMessages int64 `koanf:"max_sweep_messages"`
+	MaxSweepMessages int64 `yaml:"max_sweep_messages"`
 }
 
 // Pass bounds one pass of a worker.
 type Pass struct {
 	// Time between the starts of two passes. Passes never overlap.
-	Every time.Duration `koanf:"every"`
+	Every time.Duration `yaml:"every"`
 	// Reservations in one page: one round trip to Redis and one to PostgreSQL.
-	Batch int `koanf:"batch"`
+	Batch int `yaml:"batch"`
 	// Longest time of one pass; what is left is taken up by the next one.
-	PassLimit time.Duration `koanf:"pass_limit"`
+	PassLimit time.Duration `yaml:"pass_limit"`
 	// Most reservations in one pass, over all scopes.
-	PassItems int `koanf:"pass_items"`
+	PassItems int `yaml:"pass_items"`
 }
 
 // Scanner is how unsent reservations are treated.
 type Scanner struct {
-	Pass `koanf:",squash"`
+	Pass `yaml:",inline"`
 	// How long a gateway has to send the message itself.
-	SendGrace time.Duration `koanf:"send_grace" reload:"yes"`
+	SendGrace time.Duration `yaml:"send_grace" reload:"yes"`
 	// What becomes of a reservation that expired unsent. resend: it is sent for
 	// as long as it takes. release: it is released once its message is proven
 	// absent.
-	Unsent string `koanf:"unsent" oneof:"resend release" reload:"yes"`
+	Unsent string `yaml:"unsent" oneof:"resend release" reload:"yes"`
 	// How often a broker may refuse a message (too large, illegal) before a task is opened. An
 	// unreachable broker does not count.
-	MaxRefusals int64 `koanf:"max_refusals" reload:"yes"`
+	MaxRefusals int64 `yaml:"max_refusals" reload:"yes"`
 }
 
 // Fencer is how expired reservations are settled.
 type Fencer struct {
-	Pass `koanf:",squash"`
+	Pass `yaml:",inline"`
 	// A message counts as absent only this long after the last attempt to send
 	// it.
-	Settle time.Duration `koanf:"settle" reload:"yes"`
+	Settle time.Duration `yaml:"settle" reload:"yes"`
 	// Pause before looking again at a reservation that the scanner has yet to send.
-	Recheck time.Duration `koanf:"recheck" reload:"yes"`
+	Recheck time.Duration `yaml:"recheck" reload:"yes"`
 	// What becomes of a reservation whose message is proven absent. resend: send
 	// it again, at most max_resends times, then release. release: at once.
-	LostMessage string `koanf:"lost_message" oneof:"resend release" reload:"yes"`
+	LostMessage string `yaml:"lost_message" oneof:"resend release" reload:"yes"`
 	// Times that a lost message is sent again before the release.
-	MaxResends int64 `koanf:"max_resends" reload:"yes"`
+	MaxResends int64 `yaml:"max_resends" reload:"yes"`
 	// What becomes of a reservation whose message is in the dead-letter topic.
 	// hold: a task for a person, and release after dead_letter_after. release:
 	// at once.
-	DeadLetter string `koanf:"dead_letter" oneof:"hold release" reload:"yes"`
+	DeadLetter string `yaml:"dead_letter" oneof:"hold release" reload:"yes"`
 	// How long a dead letter is held, counted from when the broker stored it.
-	DeadLetterAfter time.Duration `koanf:"dead_letter_after" reload:"yes"`
+	DeadLetterAfter time.Duration `yaml:"dead_letter_after" reload:"yes"`
 	// What becomes of a reservation that was to be released but has an order.
 	// auto: it becomes ORDER_CREATED. manual: a person confirms it.
-	Confirm string `koanf:"confirm" oneof:"auto manual" reload:"yes"`
+	Confirm string `yaml:"confirm" oneof:"auto manual" reload:"yes"`
 	// A task is opened if evidence is still missing this long after the expiry.
-	EscalateAfter time.Duration `koanf:"escalate_after" reload:"yes"`
+	EscalateAfter time.Duration `yaml:"escalate_after" reload:"yes"`
 	// First wait before looking again at what cannot be decided; it doubles each
 	// time, with jitter.
-	BackoffMin time.Duration `koanf:"backoff_min" reload:"yes"`
+	BackoffMin time.Duration `yaml:"backoff_min" reload:"yes"`
 	// Longest such wait.
-	BackoffMax time.Duration `koanf:"backoff_max" reload:"yes"`
+	BackoffMax time.Duration `yaml:"backoff_max" reload:"yes"`
 	// Limit on releases. Beyond it a scope's releases halt, and a task release_storm is
 	// opened.
-	MaxRelease MaxRelease `koanf:"max_release"`
+	MaxRelease MaxRelease `yaml:"max_release"`
 }
 
 // MaxRelease bounds the releases of one scope in a window.
 type MaxRelease struct {
 	// Percent of the units that the scope had reserved at the window's start.
-	Percent float64 `koanf:"percent" reload:"yes"`
+	Percent float64 `yaml:"percent" reload:"yes"`
 	// Releases that are always allowed, however few units are reserved.
-	Min int64 `koanf:"min" reload:"yes"`
+	Min int64 `yaml:"min" reload:"yes"`
 	// The window's length.
-	Window time.Duration `koanf:"window" reload:"yes"`
+	Window time.Duration `yaml:"window" reload:"yes"`
 }
 
 // Compensator is how stock is given back.
 type Compensator struct {
-	Pass `koanf:",squash"`
+	Pass `yaml:",inline"`
 }
 
 // Transfer is how transfers are driven.
 type Transfer struct {
 	// Pause between the starts of two passes. A pass looks at every transfer of
 	// the versions that are within their retention.
-	Every time.Duration `koanf:"every"`
+	Every time.Duration `yaml:"every"`
 	// Longest time of one pass.
-	PassLimit time.Duration `koanf:"pass_limit"`
+	PassLimit time.Duration `yaml:"pass_limit"`
 	// How long units may be between two buckets before reconciliation reports stuck_transfer.
-	StuckAfter time.Duration `koanf:"stuck_after"`
+	StuckAfter time.Duration `yaml:"stuck_after"`
 	// What to do when a bucket lacks a unit for an order or a transfer, and other buckets have
 	// some. auto: a repair moves one. off: wait until one comes free.
-	FillDeficit string `koanf:"fill_deficit" oneof:"off auto"`
+	FillDeficit string `yaml:"fill_deficit" oneof:"off auto"`
 }
 
 // Returns is how the units of cancelled orders come back.
 type Returns struct {
 	// Switch this on only if your shop gives its own stock back in the transaction that
 	// cancels an order. It needs reconcile.quick and reconcile.repair: auto.
-	Enabled bool `koanf:"enabled"`
+	Enabled bool `yaml:"enabled"`
 	// Pause between the starts of two passes.
-	Every time.Duration `koanf:"every"`
+	Every time.Duration `yaml:"every"`
 	// How long an order must stay cancelled first. A payment in this time keeps its unit.
-	Grace time.Duration `koanf:"grace"`
+	Grace time.Duration `yaml:"grace"`
 	// Limit on returns. Beyond it a scope's returns halt until a person resolves the task
 	// return_storm. The unpaid orders of one rush are all cancelled at about the same time.
-	MaxReturn MaxReturn `koanf:"max_return"`
+	MaxReturn MaxReturn `yaml:"max_return"`
 }
 
 // MaxReturn bounds the returns of one scope in a window.
 type MaxReturn struct {
 	// Percent of the units that the scope had reserved at the window's start.
-	Percent float64 `koanf:"percent" reload:"yes"`
+	Percent float64 `yaml:"percent" reload:"yes"`
 	// Returns that are always allowed, however few units are reserved.
-	Min int64 `koanf:"min" reload:"yes"`
+	Min int64 `yaml:"min" reload:"yes"`
 	// The window's length.
-	Window time.Duration `koanf:"window" reload:"yes"`
+	Window time.Duration `yaml:"window" reload:"yes"`
 }
 
 // Rebalance is how sold-out buckets that are still asked for get units.
 type Rebalance struct {
 	// Whether the daemon does it. `reconciler rebalance --plan` shows what it would
 	// do, --apply does it once.
-	Enabled bool `koanf:"enabled"`
+	Enabled bool `yaml:"enabled"`
 	// Time between two checks. A bucket's requests in that time are its demand.
-	Every time.Duration `koanf:"every"`
+	Every time.Duration `yaml:"every"`
 	// Units that a bucket keeps at least. It always keeps enough for its demand.
-	Keep int64 `koanf:"keep"`
+	Keep int64 `yaml:"keep"`
 	// Percent of its spare units that a bucket gives at a time.
-	SharePercent int64 `koanf:"share_percent"`
+	SharePercent int64 `yaml:"share_percent"`
 	// Least units that a bucket gets at a time.
-	MinUnits int64 `koanf:"min_units"`
+	MinUnits int64 `yaml:"min_units"`
 	// Most units that are moved in one version at a time.
-	MaxUnits int64 `koanf:"max_units"`
+	MaxUnits int64 `yaml:"max_units"`
 	// A bucket that took part in a transfer is left alone for so long.
-	CoolDown time.Duration `koanf:"cool_down"`
+	CoolDown time.Duration `yaml:"cool_down"`
 }
 
 // Reconcile is how both sides are compared.
 type Reconcile struct {
 	// Pause between two rounds. A finding counts only if it is the same in a
 	// later round.
-	Settle time.Duration `koanf:"settle"`
+	Settle time.Duration `yaml:"settle"`
 	// Reservations in one page: one round trip to Redis and one to PostgreSQL.
-	Batch int `koanf:"batch"`
+	Batch int `yaml:"batch"`
 	// Most reservations a second that are read one by one; 0: no limit.
-	Rate int `koanf:"rate"`
+	Rate int `yaml:"rate"`
 	// When the daemon compares the numbers of all scopes, and the members of
 	// those with drift: six cron fields beginning with the second, in UTC, or
 	// @every and a duration; empty: never.
-	Quick string `koanf:"quick"`
+	Quick string `yaml:"quick"`
 	// Longest time of such a pass; what was not read by then is incomplete.
-	QuickLimit time.Duration `koanf:"quick_limit"`
+	QuickLimit time.Duration `yaml:"quick_limit"`
 	// When the daemon compares every reservation and order; written like quick.
-	Deep string `koanf:"deep"`
+	Deep string `yaml:"deep"`
 	// Longest time of such a pass; the next one goes on where it ended.
-	DeepLimit time.Duration `koanf:"deep_limit"`
+	DeepLimit time.Duration `yaml:"deep_limit"`
 	// What the daemon does about findings that are provably safe to repair. auto: repair them,
 	// in mode act. off: only report them.
-	Repair string `koanf:"repair" oneof:"off auto"`
+	Repair string `yaml:"repair" oneof:"off auto"`
 	// Most repairs of one pass; what is beyond waits for the next one.
-	MaxRepairs int `koanf:"max_repairs"`
+	MaxRepairs int `yaml:"max_repairs"`
 	// How long reports are kept in PostgreSQL and in report_dir. The newest
 	// finished one of each mode and selection is kept for comparison. 0: for
 	// ever.
-	Retention time.Duration `koanf:"retention"`
+	Retention time.Duration `yaml:"retention"`
 	// Directory where each report is also written, as JSON and as a page to
 	// look at; empty for none. It must exist.
-	ReportDir string `koanf:"report_dir"`
+	ReportDir string `yaml:"report_dir"`
 }
 
 // Purge is when old records are deleted.
 type Purge struct {
 	// When the daemon purges: six cron fields beginning with the second, in UTC;
 	// empty: never. Look at `reconciler purge --plan` before you set it.
-	Schedule string `koanf:"schedule"`
+	Schedule string `yaml:"schedule"`
 	// Age at which a claim may be deleted. It must exceed the time for which brokers keep
 	// messages, retries and dead letters, and for which anybody may replay them: a message
 	// that outlives its claim could still make an order. A claim always stays while its order
 	// exists, and until its version is CLOSED and past its retention.
-	ClaimsAfter time.Duration `koanf:"claims_after"`
+	ClaimsAfter time.Duration `yaml:"claims_after"`
 	// How long decided tasks are kept. Open ones stay.
-	TasksAfter time.Duration `koanf:"tasks_after"`
-	// How long transfers are kept after the retention of their version.
-	TransfersAfter time.Duration `koanf:"transfers_after"`
+	TasksAfter time.Duration `yaml:"tasks_after"`
+	// How long transfers and supplies are kept after the retention of their version.
+	TransfersAfter time.Duration `yaml:"transfers_after"`
 	// Time since its last run after which a job is forgotten, such as one that
 	// this version does not have any more. Paused ones stay.
-	JobsAfter time.Duration `koanf:"jobs_after"`
+	JobsAfter time.Duration `yaml:"jobs_after"`
 	// How long the numbers behind the console's charts are kept.
-	SamplesAfter time.Duration `koanf:"samples_after"`
+	SamplesAfter time.Duration `yaml:"samples_after"`
 	// Rows that are looked at or deleted in one statement.
-	Batch int `koanf:"batch"`
+	Batch int `yaml:"batch"`
 }
 
 // Notify is where new tasks are announced.
 type Notify struct {
 	// New tasks and halts are posted to it; see docs/operations.md.
-	Webhook Webhook `koanf:"webhook"`
+	Webhook Webhook `yaml:"webhook"`
 }
 
 // Webhook is an HTTP endpoint that is told of new tasks.
 type Webhook struct {
 	// Where to post to, http or https; empty: nowhere. Redirects are refused, and
 	// no proxy is used.
-	URL string `koanf:"url" secret:"text"`
+	URL string `yaml:"url" secret:"text"`
 	// Key of the signature, of at least 16 characters.
-	Secret string `koanf:"secret" secret:"text"`
+	Secret string `yaml:"secret" secret:"text"`
 	// Time that one request may take.
-	Timeout time.Duration `koanf:"timeout"`
+	Timeout time.Duration `yaml:"timeout"`
 	// Pause between two looks for new tasks.
-	Every time.Duration `koanf:"every"`
+	Every time.Duration `yaml:"every"`
 }
 
 // Lease is the single instance's lock, a PostgreSQL advisory lock on its own
@@ -451,67 +451,67 @@ type Webhook struct {
 type Lease struct {
 	// How long a silent instance keeps the lease. An instance that is cut off stops after two
 	// thirds of it, so two never work at once.
-	TTL time.Duration `koanf:"ttl"`
+	TTL time.Duration `yaml:"ttl"`
 }
 
 // Run is the daemon as a process.
 type Run struct {
 	// Time that a stop may take: running passes are told to end and waited for.
-	StopTimeout time.Duration `koanf:"stop_timeout"`
+	StopTimeout time.Duration `yaml:"stop_timeout"`
 }
 
 // Admin is the HTTP server.
 type Admin struct {
 	// Address to listen on, host:port; empty for no server, port 0 for a free
 	// one.
-	Listen string `koanf:"listen"`
+	Listen string `yaml:"listen"`
 	// Whether listen may be an address that other machines reach. Health and
 	// metrics need no token there, and tokens need tls_cert_file.
-	AllowRemote bool `koanf:"allow_remote"`
+	AllowRemote bool `yaml:"allow_remote"`
 	// Host names that requests may use, beside localhost and the listen address. Others are
 	// refused, which prevents DNS rebinding.
-	AllowedHosts []string `koanf:"allowed_hosts"`
+	AllowedHosts []string `yaml:"allowed_hosts"`
 	// Time that one readiness check may take.
-	CheckTimeout time.Duration `koanf:"check_timeout"`
+	CheckTimeout time.Duration `yaml:"check_timeout"`
 	// SHA-256 of the token that may read the console and the API, as
 	// `reconciler config token` prints it; empty: nobody may.
-	ReadTokenSHA256 string `koanf:"read_token_sha256"`
+	ReadTokenSHA256 string `yaml:"read_token_sha256"`
 	// SHA-256 of the token that may change things there too; empty: nobody may.
-	ChangeTokenSHA256 string `koanf:"change_token_sha256"`
+	ChangeTokenSHA256 string `yaml:"change_token_sha256"`
 	// How long a browser stays signed in; a restart of the daemon signs it out.
-	SessionTime time.Duration `koanf:"session_time"`
+	SessionTime time.Duration `yaml:"session_time"`
 	// PEM file of the server's certificate; empty for plain HTTP.
-	TLSCertFile string `koanf:"tls_cert_file"`
+	TLSCertFile string `yaml:"tls_cert_file"`
 	// PEM file of the certificate's key.
-	TLSKeyFile string `koanf:"tls_key_file"`
+	TLSKeyFile string `yaml:"tls_key_file"`
 }
 
 // Log is the process's own log, on standard error.
 type Log struct {
 	// Lowest level that is logged.
-	Level string `koanf:"level" oneof:"debug info warn error" reload:"yes"`
+	Level string `yaml:"level" oneof:"debug info warn error" reload:"yes"`
 	// Lines as text or as JSON objects.
-	Format string `koanf:"format" oneof:"text json"`
+	Format string `yaml:"format" oneof:"text json"`
 }
 
 // Observe is how user ids are shown.
 type Observe struct {
 	// Key of the hash that stands for a user id in the log, the commands and the console.
 	// Empty: one is drawn once and kept in seckill.user_hash_key.
-	UserHashKey string `koanf:"user_hash_key" secret:"text"`
+	UserHashKey string `yaml:"user_hash_key" secret:"text"`
 }
 
 // Tracing is where spans go.
 type Tracing struct {
 	// Address of an OTLP/HTTP collector, such as http://127.0.0.1:4318; empty
 	// for no traces. Without a path, /v1/traces is added.
-	Endpoint string `koanf:"endpoint"`
+	Endpoint string `yaml:"endpoint"`
 	// Value of the Authorization header at the collector; empty for none.
-	Authorization string `koanf:"authorization" secret:"text"`
+	Authorization string `yaml:"authorization" secret:"text"`
 	// Part of the runs that are traced, from 0 to 1.
-	Sample float64 `koanf:"sample"`
+	Sample float64 `yaml:"sample"`
 	// Longest time of one export.
-	Timeout time.Duration `koanf:"timeout"`
+	Timeout time.Duration `yaml:"timeout"`
 }
 
 // Policy returns the settings that [reservation.Decide] needs.

@@ -54,9 +54,9 @@ func walk(t reflect.Type, prefix string, index []int) []field {
 	for i := range t.NumField() {
 		sf := t.Field(i)
 		at := append(slices.Clone(index), i)
-		name, squash := strings.CutSuffix(sf.Tag.Get("koanf"), ",squash")
+		name, inline := strings.CutSuffix(sf.Tag.Get("yaml"), ",inline")
 		switch {
-		case squash:
+		case inline:
 			out = append(out, walk(sf.Type, prefix, at)...)
 		case sf.Type.Kind() == reflect.Struct:
 			out = append(out, walk(sf.Type, prefix+name+".", at)...)

@@ -87,8 +87,8 @@ func writeStruct(t *testing.T, b *bytes.Buffer, docs map[string]string, v reflec
 	indent := strings.Repeat("  ", depth)
 	for i := range v.NumField() {
 		sf := v.Type().Field(i)
-		name, squash := strings.CutSuffix(sf.Tag.Get("koanf"), ",squash")
-		if squash {
+		name, inline := strings.CutSuffix(sf.Tag.Get("yaml"), ",inline")
+		if inline {
 			writeStruct(t, b, docs, v.Field(i), prefix, depth)
 			continue
 		}
