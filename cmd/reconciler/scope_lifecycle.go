@@ -108,10 +108,7 @@ func scopeMove(a *app, target lua.State, cmd *cobra.Command) *cobra.Command {
 			if err := moveScopes(ctx, cmd.ErrOrStderr(), m, scopes, target, by); err != nil {
 				return err
 			}
-			// Whoever stops the wrong version must not believe that the sale has stopped.
-			if current, known, _ := m.Redis.CurrentVersion(ctx, chosen.activity); known && current != chosen.version {
-				a.warn(fmt.Sprintf("the current version is %d, not %d: its sale is unchanged", current, chosen.version))
-			}
+			a.warnIfNotCurrent(ctx, m, chosen.activity, chosen.version)
 			return showScopes(ctx, m, out, chosen.filter())
 		})
 	}

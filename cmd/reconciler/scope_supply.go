@@ -67,6 +67,7 @@ func (a *app) supply(ctx context.Context, m *lifecycle.Manager, s lifecycle.Supp
 	if err != nil && !unfinished && !errors.Is(err, lifecycle.ErrSupplyShort) {
 		return refusal(err)
 	}
+	a.warnIfNotCurrent(ctx, m, s.Key.ActivityID, s.Key.Version)
 	if done.Repeated {
 		a.warn(fmt.Sprintf("%s began this supply at %s, and it counts once. For another one, give a different --reason or --id",
 			done.Rows[0].CreatedBy, stamp(done.Rows[0].CreatedAt)))

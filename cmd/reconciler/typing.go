@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/seckill/reconciler/internal/lifecycle"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/typed"
 	"github.com/seckill/reconciler/reconcile"
@@ -175,6 +176,13 @@ func checkRegistered(ctx context.Context, store *pgstore.Store, s reservation.Se
 		return fmt.Errorf("no scope is registered for %s: %s", strings.Join(named, ", "), hint)
 	}
 	return nil
+}
+
+// warnIfNotCurrent keeps whoever changed the wrong version from believing that buyers notice it.
+func (a *app) warnIfNotCurrent(ctx context.Context, m *lifecycle.Manager, activityID string, version int64) {
+	if current, known, _ := m.Redis.CurrentVersion(ctx, activityID); known && current != version {
+		a.warn(fmt.Sprintf("the current version is %d, not %d: its sale is unchanged", current, version))
+	}
 }
 
 // explainEmpty warns if a list is empty because of an unknown id. That is no error:

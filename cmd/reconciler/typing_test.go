@@ -90,6 +90,7 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 
 	s.run(exitDone, "scope create $SKU --version 02 --total 010000"+soon)
 	s.wantStock(s.at(2, 0), "ACTIVE", 10000, 0)
+	s.run(exitDone, "scope supply $SKU --version 1 --withdraw 1 --dry-run", "the current version is 2, not 1")
 	s.run(exitDone, "scope pause $SKU --version 1", "the current version is 2, not 1")
 	s.wantSale("not_current", "on_sale")
 	s.run(exitDone, create+"--version 20 --force --starts +8h --ends +9h", "warning: activity")
