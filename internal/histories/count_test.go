@@ -65,7 +65,7 @@ func (w *world) count(comparison string) []string {
 		c.countVersion(version, sums)
 	}
 	units := column[int64](w, `SELECT sum(total)::bigint FROM shop.stock`)[0]
-	c.expectf(units == w.played[0].number("units"), "L2: a roll changed the number of units: the shop has %d", units)
+	c.expectf(units == w.played[0].number("units")+c.supplied(1, newest), "L2: a roll changed the number of units: the shop has %d", units)
 	if !w.restored && len(w.damaged) == 0 && !c.deficit {
 		alarmed := strings.Contains(comparison, "drift=") || strings.Contains(comparison, "incomplete=")
 		c.expectf(!alarmed, "L2: the comparison does not end as consistent: %s", comparison)
@@ -192,9 +192,11 @@ func (c *census) countVersion(version int64, sums books) {
 	if sums.beyondRepair {
 		return
 	}
+	undone := c.countSupplies(version, sums)
+	sums.allocated += c.supplied(version, version) + undone
 	c.expectf(sums.initial == sums.allocated, "L2: transfers changed the number of units: v%d has %d of %d", version, sums.initial, sums.allocated)
 	// PostgreSQL may have sold the unit of a cancelled order again, while Redis still holds it.
-	soldAgain := sums.available == 0 && int64(len(sums.deficits)) <= sums.idle
+	soldAgain := sums.available == 0 && int64(len(sums.deficits))+undone <= sums.idle
 	for _, r := range sums.deficits {
 		c.deficit = true
 		c.expectf(soldAgain && c.asks(r.scope, "deficit", "order_after_release"),

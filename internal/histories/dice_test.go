@@ -43,6 +43,7 @@ var repertoire = []struct {
 	{(*dice).repeatRequest, 3, true},
 	{(*dice).cancel, 3, true},
 	{(*dice).transfer, 4, true},
+	{(*dice).supply, 5, true},
 	{(*dice).roll, 2, true},
 	{(*dice).intervene, 4, true},
 	{(*dice).turnClockBack, 2, true},

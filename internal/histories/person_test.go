@@ -33,6 +33,7 @@ func (w *world) createSale(s step) string {
 		}, person))
 		if s.option("orders") == "versionless" {
 			w.adoptOrders()
+			w.followSupplies()
 		}
 		return "done", nil
 	})
