@@ -22,6 +22,7 @@ func Postgres(p probe.Postgres) []Row {
 		r.fence(p)
 		r.unreserved(p)
 		r.plans(p)
+		r.supplies(p)
 	}
 	switch {
 	case p.TransactionPooler:

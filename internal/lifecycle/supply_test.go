@@ -13,6 +13,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/doctor"
 	"github.com/seckill/reconciler/internal/lifecycle"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/runs"
@@ -138,6 +139,14 @@ func (b bench) wantSumFindings(want ...string) {
 	}
 	if !slices.Equal(got, want) || len(report.Incomplete) > 0 {
 		b.t.Errorf("want %v, got %+v %+v", want, report.Findings, report.Incomplete)
+	}
+}
+
+func (b bench) wantDoctor(state doctor.State, says string) {
+	b.t.Helper()
+	rows := doctor.Postgres(b.Registry.Examine(b.t.Context(), b.owner.Config().ConnString(), "", stacktest.Patience))
+	if !slices.ContainsFunc(rows, func(r doctor.Row) bool { return r.State == state && strings.Contains(fmt.Sprint(r), says) }) {
+		b.t.Errorf("want %v with %q, got %+v", state, says, rows)
 	}
 }
 
@@ -314,11 +323,22 @@ func TestSupplyWithAnOwnStockTable(t *testing.T) {
 		t.Errorf("%+v", done)
 	}
 	b.wantUnits(15, 12)
+	b.wantDoctor(doctor.Warning, "lower the total in your stock table to 12")
+	b.exec(`UPDATE shop.stock SET total = 11`)
+	b.wantDoctor(doctor.Warning, "queued and then refused")
+	b.exec(`UPDATE shop.stock SET total = 12`)
+	b.wantDoctor(doctor.OK, "12 units (5 added, 3 withdrawn)")
 	b.exec(`DROP VIEW seckill.stock_evidence`)
 	b.wantRefusal(b.request(5), "--total-raised that it is 17")
 	_, err := b.Supply(t.Context(), s)
 	b.succeeds(err)
-	b.wantUnits(15, 17)
+	b.wantUnits(12, 17)
+	b.wantDoctor(doctor.OK, "cannot be compared")
+	b.interrupted(b.request(-1), recorded)
+	b.wantDoctor(doctor.Warning, "not finished")
+	if open, _, err := b.Registry.OpenTransfers(t.Context()); open != 1 {
+		t.Errorf("the metric counts %d open rows, %v", open, err)
+	}
 }
 
 func TestSupplyRefusals(t *testing.T) {

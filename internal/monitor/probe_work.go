@@ -28,6 +28,11 @@ func (m *Monitor) sampleWork(ctx context.Context) error {
 		return err
 	}
 	m.metrics.SetTransfers(pending, oldest)
+	added, withdrawn, err := m.stores.Postgres.SuppliedUnits(ctx)
+	if err != nil {
+		return err
+	}
+	m.metrics.SetSupplied(added, withdrawn)
 	last, err := m.stores.Postgres.LastRuns(ctx)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ const (
 	groupStock     = "stock"
 	groupKeys      = "keys"
 	groupTransfers = "transfers"
+	groupSupplies  = "supplies"
 	groupTasks     = "tasks"
 	groupReconcile = "reconcile"
 	groupServices  = "services"
@@ -83,8 +84,9 @@ func (m *Metrics) SetKeys(k Keys) {
 }
 
 var workMetrics = []metric{
-	{name: "bucket_transfer_pending", help: "Cross-bucket transfers that are not finished, as the journal has them."},
+	{name: "bucket_transfer_pending", help: "Transfers and supplies that are not finished, as the journal has them."},
 	{name: "bucket_transfer_oldest_age_seconds", help: "Age of the oldest unfinished transfer."},
+	{name: "supplied_units_total", help: "Units that were added to running versions, or withdrawn from them. Every instance reports the same sum.", labels: []string{"direction"}, counter: true},
 	{name: "tasks_open", help: "Open tasks by kind: they wait for a person.", labels: []string{"kind"}},
 	{name: "tasks_oldest_age_seconds", help: "Age of the oldest open task of that kind.", labels: []string{"kind"}},
 }
@@ -95,6 +97,14 @@ func (m *Metrics) SetTransfers(pending int, oldest time.Duration) {
 	s.set("bucket_transfer_pending", float64(pending))
 	s.set("bucket_transfer_oldest_age_seconds", oldest.Seconds())
 	m.board.show(groupTransfers, s)
+}
+
+// SetSupplied shows how many units were ever added and withdrawn.
+func (m *Metrics) SetSupplied(added, withdrawn float64) {
+	s := m.board.sample()
+	s.set("supplied_units_total", added, "added")
+	s.set("supplied_units_total", withdrawn, "withdrawn")
+	m.board.show(groupSupplies, s)
 }
 
 // OpenTasks are the open tasks of one kind.

@@ -45,6 +45,7 @@ func sampled() *Metrics {
 	}, 400*time.Millisecond, true)
 	m.SetStock(Stock{States: map[string]int{"ACTIVE": 2, "missing": 1}, SoldOut: 1, Deviating: 1, MostVariance: 2.5, MostSpread: 4, SoldOutUneven: time.Minute})
 	m.SetKeys(Keys{MaxFields: 10, Skew: 1.5, Pending: 1, Expiry: 2, ShardBytes: 3, PendingBytes: 4, ExpiryBytes: 5, HottestRate: 6})
+	m.SetSupplied(5, 3)
 	m.SetTransfers(2, time.Hour)
 	m.SetTasks([]OpenTasks{{"dead_letter", 3, time.Minute}})
 	m.SetReconciliations([]Reconciliation{{Mode: "quick", Verdict: "drift", FinishedAt: time.Unix(1000, 0), Incomplete: 1}}, map[string]time.Duration{"deep": time.Hour})

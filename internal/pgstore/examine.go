@@ -39,6 +39,7 @@ func (s *Store) Examine(ctx context.Context, url, topic string, connectTimeout t
 	p.FenceErr = err
 	p.FenceWarnings, p.FenceWarningsErr = collect(ctx, s, "examine the order tables", pgx.RowTo[string], `SELECT seckill.fence_warnings()`)
 	p.Scans, p.ScansErr = s.tableScans(ctx)
+	p.Supplies, p.SuppliesErr = s.shopTotals(ctx)
 	p.Unreserved, p.UnreservedErr = s.OrdersWithoutReservation(ctx)
 	err = checkPooler(ctx, url, connectTimeout)
 	p.TransactionPooler = errors.Is(err, ErrTransactionPooler)
@@ -61,6 +62,19 @@ func (s *Store) knownBrokers(ctx context.Context, topic string) ([]string, error
 		}
 	}
 	return names, nil
+}
+
+func (s *Store) shopTotals(ctx context.Context) ([]probe.ShopTotal, error) {
+	versions, err := s.SuppliedVersions(ctx)
+	totals := make([]probe.ShopTotal, len(versions))
+	for i, v := range versions {
+		stock, err := s.ShopStock(ctx, v.VersionID)
+		if err != nil {
+			return nil, err
+		}
+		totals[i] = probe.ShopTotal{SuppliedVersion: v, Visible: stock.Visible, InShop: stock.Total}
+	}
+	return totals, err
 }
 
 // checkPooler finds out whether the URL leads to a session of its own.

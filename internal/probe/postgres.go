@@ -31,6 +31,8 @@ type Postgres struct {
 	ScansErr      error
 	Unreserved    []UnreservedOrders
 	UnreservedErr error
+	Supplies      []ShopTotal
+	SuppliesErr   error
 	// PoolerErr says why a lease cannot be held over this URL, or why that could
 	// not be found out.
 	PoolerErr         error

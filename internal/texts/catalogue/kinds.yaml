@@ -257,6 +257,8 @@ allocation_mismatch:
     - en: >-
         Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
+    - en: If PostgreSQL was restored, repeat the supplies that `reconciler transfer list {version}` no longer shows.
+      zh: 如果 PostgreSQL 做过恢复，请重做 `reconciler transfer list {version}` 中已丢失的库存增减。
     - en: 'Resume the sale: `reconciler scope resume {version}`.'
       zh: 恢复销售：`reconciler scope resume {version}`。
   wait:
@@ -347,6 +349,8 @@ oversold:
       zh: 先停售：`reconciler scope pause {version}`。
     - en: Ask the sale's owner to find more stock or to cancel the surplus orders in the shop.
       zh: 请活动负责人决定：补货，或在商城取消多出的订单。
+    - en: 'If the goods exist, add them: `reconciler scope supply {version} --add N --reason "why"`.'
+      zh: 确有货源则追加库存：`reconciler scope supply {version} --add N --reason "理由"`。
     - en: 'Check the result: `reconciler reconcile {version}`.'
       zh: 复核结果：`reconciler reconcile {version}`。
   wait:
@@ -485,19 +489,19 @@ environment:
 stuck_transfer:
   risk: stock_held
   title:
-    en: A transfer between buckets is stuck
-    zh: 桶间调拨卡住
+    en: A transfer or supply is stuck
+    zh: 调拨或库存增减卡住
   means:
-    en: The two buckets disagree on how many units moved. Units in transit cannot be sold.
-    zh: 调出桶和调入桶记录的数量不一致，在途库存无法售卖。
+    en: Two buckets, or a bucket and the shop, disagree on how many units moved. Units in transit cannot be sold.
+    zh: 调出方和调入方（库存桶或商城）记录的数量不一致，在途库存无法售卖。
   steps:
     - en: 'Finish it: `reconciler reconcile {version} --repair`.'
       zh: 完成调拨：`reconciler reconcile {version} --repair`。
     - en: 'If it stays, see what it waits for: `reconciler transfer show TRANSFER`.'
       zh: 仍未完成则查看卡点：`reconciler transfer show TRANSFER`。
   wait:
-    en: Safe unless more units arrived than left. Then both buckets can sell them.
-    zh: 一般可以等；但调入多于调出时，同一批库存会在两个桶里同时售卖。
+    en: Safe unless more units arrived than left. Then Redis offers units that it should not have.
+    zh: 一般可以等；但调入多于调出时，Redis 会多卖出这部分库存。
 
 transfer_conflict:
   risk: oversell
@@ -598,6 +602,8 @@ deficit:
       zh: 可能已有库存回补，先重试：`reconciler reconcile {bucket} --repair`。
     - en: If none comes free, ask the sale's owner to add stock or to cancel the order.
       zh: 一直没有库存的话，请活动负责人补货或取消该订单。
+    - en: 'If the goods exist, add them: `reconciler scope supply {bucket} --add N --reason "why"`.'
+      zh: 确有货源则追加库存：`reconciler scope supply {bucket} --add N --reason "理由"`。
   wait:
     en: Safe while open reservations may still free a unit. Decide before the order ships.
     zh: 还有未决预占可能释放库存时可以等，但须在发货前处理。
