@@ -77,12 +77,12 @@ func ModuleRoot() (string, error) {
 		return "", fmt.Errorf("find the module: %w", err)
 	}
 	for {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+		if _, err := os.Stat(filepath.Join(dir, "cmd", "reconciler")); err == nil { // bench has a go.mod too
 			return dir, nil
 		}
 		parent := filepath.Dir(dir)
 		if parent == dir {
-			return "", errors.New("find the module: no go.mod above the working directory")
+			return "", errors.New("find the module: no checkout above the working directory")
 		}
 		dir = parent
 	}

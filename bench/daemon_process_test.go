@@ -1,0 +1,177 @@
+package bench
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// launch runs the real program with the default settings and these.
+func (s *shop) launch(settings ...string) (pid int) {
+	c, cmd := s.config, exec.CommandContext(s.ctx, stacktest.Program(s.t), "run")
+	for _, setting := range append(settings, "MODE=act", "ADMIN_LISTEN=127.0.0.1:0", "POSTGRES_URL="+c.Postgres.URL,
+		"REDIS_ADDRS="+strings.Join(c.Redis.Addrs, ","), "ROCKETMQ_NAME_SERVERS="+c.RocketMQ.NameServers[0],
+		"ROCKETMQ_TOPIC="+c.RocketMQ.Topic, "ROCKETMQ_CONSUMER_GROUP="+c.RocketMQ.ConsumerGroup) {
+		cmd.Env = append(cmd.Env, "RECONCILER_"+setting)
+	}
+	log := s.logFile()
+	cmd.Dir, cmd.Stderr, cmd.SysProcAttr = s.t.TempDir(), log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	check(cmd.Start())
+	s.t.Cleanup(func() {
+		_ = cmd.Wait() // the test's context has killed it
+		if problem := regexp.MustCompile(`.*(level=ERROR|rror:).*`).Find(must(os.ReadFile(log.Name()))); problem != nil {
+			s.t.Errorf("the daemon logged: %s", problem)
+		}
+	})
+	return cmd.Process.Pid
+}
+
+// start launches the program and waits until it works.
+func (s *shop) start(settings ...string) (pid int) {
+	pid = s.launch(settings...)
+	s.await("the workers' first passes", func() bool {
+		return must(s.db.Exec(s.ctx, `SELECT FROM seckill.job WHERE name IN ('scanner', 'fencer', 'compensator') AND last_success_at IS NOT NULL`)).RowsAffected() == 3
+	})
+	return pid
+}
+
+func (s *shop) await(what string, done func() bool) {
+	for end := time.Now().Add(stacktest.Patience); !done(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(end) {
+			s.t.Fatal("timed out waiting for " + what)
+		}
+	}
+}
+
+// cpuSeconds is the processor time that a process has used.
+func cpuSeconds(pid int) float64 {
+	_, stat, _ := strings.Cut(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)))), ") ")
+	fields := strings.Fields(stat)
+	return float64(must(strconv.Atoi(fields[11]))+must(strconv.Atoi(fields[12]))) / 100 // user and system ticks
+}
+
+// peakMiB is the most memory that a process has held.
+func peakMiB(pid int) float64 {
+	kB := regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(must(os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))))[1]
+	return must(strconv.ParseFloat(string(kB), 64)) / 1024
+}
+
+func TestIdle(t *testing.T) {
+	long(t)
+	single, clustered := newShop(t), newShop(t)
+	clustered.useRedis(stacktest.Own(t, devstack.Options{Cluster: true}).Cluster().Addrs()...)
+	var pids [2]int
+	for i, s := range []*shop{single, clustered} {
+		for range 50 {
+			s.sale(20, 100)
+		}
+		pids[i] = s.start()
+	}
+	before := []float64{cpuSeconds(pids[0]), cpuSeconds(pids[1])}
+	time.Sleep(time.Minute) // every job but the nightly ones runs at least once
+	for i, on := range []struct{ name, limit string }{
+		{"one Redis", "Waking up. Each pass asks PostgreSQL for pauses, the mode and changed scopes, and Redis for empty indexes."},
+		{"a cluster", "A cluster needs one command for each scope in each pass."},
+	} {
+		record(t, result{
+			work: "Idle with 1,000 scopes on " + on.name, unit: "% of a core", value: 100 * (cpuSeconds(pids[i]) - before[i]) / 60,
+			want: bound{atMost: 1}, does: "The daemon's process over one minute, with its quick comparison.", limit: on.limit,
+		})
+	}
+	record(t, result{work: "Memory while idle", unit: "MiB", value: max(peakMiB(pids[0]), peakMiB(pids[1])), want: bound{atMost: 60}, does: "The higher peak of the two."})
+}
+
+func TestInTime(t *testing.T) {
+	s := newShop(t)
+	unsent, lost := s.sale(1, 100), s.sale(1, 100)
+	s.start("FENCER_LOST_MESSAGE=release", "FENCER_MAX_RELEASE_PERCENT=100")
+	ids := map[reservation.Scope][]string{}
+	for range 60 { // at every point between two passes
+		a, _ := s.reserve(unsent, 1, time.Hour)
+		b, _ := s.reserve(lost, 1, 5*time.Second, reservation.StatusEnqueued)
+		ids[unsent], ids[lost] = append(ids[unsent], a...), append(ids[lost], b...)
+		time.Sleep(30 * time.Millisecond)
+	}
+	s.await("the releases", func() bool { return s.members(lost, reservation.ReservationExpiry) == 0 })
+	s.wantStatus(unsent, ids[unsent], reservation.StatusEnqueued)
+	s.wantStatus(lost, ids[lost], reservation.StatusReleased)
+	latest := func(scope reservation.Scope, grace time.Duration) (ms float64) {
+		for _, id := range ids[scope] {
+			field := func(name string) float64 { return must(s.redis.HGet(s.ctx, scope.ReservationKey(id), name).Float64()) }
+			ms = max(ms, field("updated_at_ms")-field("reserved_at_ms")-float64(grace.Milliseconds()))
+		}
+		return ms
+	}
+	record(t, result{
+		work: "From due to re-sent", unit: "ms", value: latest(unsent, s.config.Scanner.SendGrace), want: bound{atMost: 1000},
+		does: "The slowest of 60, after scanner.send_grace.", limit: "`scanner.every`.",
+	})
+	record(t, result{
+		work: "From expired to on sale", unit: "ms", value: latest(lost, s.config.Fencer.Settle), want: bound{atMost: 2000},
+		does: "The slowest of 60, after fencer.settle, with the search of RocketMQ.", limit: "`fencer.every`.",
+	})
+}
+
+// buy reserves a thousand times a second for as long as goOn says, and returns each call's time in microseconds.
+// A slow call does not delay the next one.
+func (s *shop) buy(scope reservation.Scope, goOn func() bool) (took []float64) {
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for n, began := 0, time.Now(); n%100 != 0 || goOn(); n++ {
+		time.Sleep(time.Until(began.Add(time.Duration(n) * time.Millisecond)))
+		batch, request := s.scripts.Batch(), s.request(scope, time.Hour)
+		reply := batch.Reserve(scope, request)
+		calls.Go(func() {
+			asked := time.Now()
+			check(batch.Run(s.ctx))
+			latency := time.Since(asked)
+			if code := must(reply.Get()).Code; code != lua.ReserveAccepted {
+				s.t.Errorf("reserve replied %s", code)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			took = append(took, float64(latency.Microseconds()))
+		})
+	}
+	calls.Wait()
+	return took
+}
+
+func TestReserveBesideADrain(t *testing.T) {
+	const backlog, span = 150_000, 5 * time.Second
+	s := newShop(t)
+	selling, draining := stacktest.Scope(t), s.sale(1, backlog)
+	saletest.Provision(t, s.scripts, selling, backlog) // not registered: the daemon is not to send these buyers' messages
+	s.givingBack().fill(draining, backlog)
+	left := func() int { return s.members(draining, reservation.ReservationExpiry) }
+	buy := func() []float64 {
+		end := time.Now().Add(span)
+		return s.buy(selling, func() bool { return time.Now().Before(end) && left() > 0 })
+	}
+	alone := buy()
+	s.launch("FENCER_MAX_RELEASE_PERCENT=100")
+	s.await("the first release", func() bool { return left() < backlog })
+	before, began := left(), time.Now()
+	beside := buy()
+	rate := float64(before-left()) / time.Since(began).Seconds()
+	t.Logf("median: %v alone, %v beside", quantile(alone, 0.5), quantile(beside, 0.5))
+	record(t, result{
+		work: "P99 of reserve beside a drain", unit: "µs", value: quantile(beside, 0.99),
+		does:   "1,000 purchases a second, while the daemon gives back " + figure(rate, "/s") + " on the same Redis.",
+		limit:  "Redis has one thread, so a purchase waits for the daemon's commands ahead of it. Here all also share the cores.",
+		beside: []reference{{"without the daemon", quantile(alone, 0.99), bound{atMost: 1.5}, ""}},
+	})
+}

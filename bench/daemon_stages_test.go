@@ -1,0 +1,152 @@
+package bench
+
+import (
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// How many reservations fast and slow contenders get, so that each works for about a second.
+const many, few = 20_000, 3_000
+
+// A stage is a kind of work, of which each contender gets a fresh scope full.
+type stage struct {
+	*shop
+	fill func(scope reservation.Scope, n int) (ids []string)
+	ends reservation.Status
+}
+
+// A contender does the work of a stage and returns its rate.
+type contender func(scope reservation.Scope, ids []string) float64
+
+func (st stage) with(n int, c contender) func() float64 {
+	return func() float64 {
+		scope := st.sale(1, n)
+		ids := st.fill(scope, n)
+		time.Sleep(2 * time.Millisecond) // the last one expires
+		rate := c(scope, ids)
+		st.wantStatus(scope, ids, st.ends)
+		return rate
+	}
+}
+
+func loop(run func(reservation.Scope)) contender {
+	return func(scope reservation.Scope, ids []string) float64 { return perSecond(len(ids), func() { run(scope) }) }
+}
+
+// passes runs passes of a job, with no pause between them, until the index is empty.
+func (s *shop) passes(d *daemon.Daemon, job string, index reservation.Index) contender {
+	return loop(func(scope reservation.Scope) {
+		for s.members(scope, index) > 0 {
+			must(d.Step(s.ctx, job))
+		}
+	})
+}
+
+func (s *shop) members(scope reservation.Scope, index reservation.Index) int {
+	return int(must(s.redis.ZCard(s.ctx, scope.IndexKey(index)).Result()))
+}
+
+func (s *shop) givingBack() stage {
+	return stage{s, func(scope reservation.Scope, n int) []string {
+		ids, _ := s.reserve(scope, n, time.Millisecond, reservation.StatusReleasePending)
+		return ids
+	}, reservation.StatusReleased}
+}
+
+func TestGiveBack(t *testing.T) {
+	s := newShop(t)
+	st := s.givingBack()
+	rates := medians(st.with(many, s.passes(s.daemon(), daemon.JobCompensator, reservation.ReservationExpiry)),
+		st.with(few, loop(s.oneByOne)), st.with(many, loop(s.batched)), st.with(few, s.withAsynq), st.with(few, s.withRiver))
+	record(t, result{
+		work: "Give a unit back", unit: "/s", value: rates[0],
+		does:  "Fences first, checks the trigger and PostgreSQL's identity, keeps max_release, logs each unit.",
+		limit: "Processor time in Redis, PostgreSQL and the daemon. Three pages are under way at once, and one is fenced at a time.",
+		beside: []reference{
+			{"one by one, one worker", rates[1], bound{atLeast: 3}, "No fence: a late order oversells."},
+			{"batched loop", rates[2], bound{atLeast: 1}, "Fences. Misses a restored PostgreSQL and damaged data, has no limit and no log."},
+			{"asynq, 100 workers", rates[3], bound{}, "A job for each reservation, at least once. No fence. A Redis failover can lose jobs."},
+			{"River, 100 workers", rates[4], bound{}, "A durable job for each reservation, at least once. No fence. Each purchase must write to PostgreSQL."},
+		},
+	})
+}
+
+func TestSettleToAnOrder(t *testing.T) {
+	s := newShop(t)
+	st := stage{s, func(scope reservation.Scope, n int) []string {
+		ids, users := s.reserve(scope, n, time.Millisecond, reservation.StatusEnqueued)
+		s.order(scope, ids, users)
+		return ids
+	}, reservation.StatusOrderCreated}
+	rates := medians(st.with(many, s.passes(s.daemon(), daemon.JobFencer, reservation.ReservationExpiry)),
+		st.with(few, loop(s.oneByOne)), st.with(many, loop(s.batched)))
+	record(t, result{
+		work: "Settle to an order", unit: "/s", value: rates[0],
+		does:  "Validates the reservation, and compares its scope and user with claim and order.",
+		limit: "Processor time for reading and checking whole reservations, claims and orders.",
+		beside: []reference{
+			{"one by one, one worker", rates[1], bound{atLeast: 3}, "Believes any order with that id."},
+			{"batched loop", rates[2], bound{atLeast: 1}, "The same, a thousand at a time."},
+		},
+	})
+}
+
+func TestResend(t *testing.T) {
+	s := newShop(t)
+	s.config.RocketMQ.SendRate, s.config.Scanner.SendGrace = 1e6, time.Millisecond
+	st := stage{s, func(scope reservation.Scope, n int) []string {
+		ids, _ := s.reserve(scope, n, time.Hour)
+		return ids
+	}, reservation.StatusEnqueued}
+	d := s.daemon()
+	bare := loop(func(scope reservation.Scope) { s.bareSends(scope, stores.OrderSender{Sender: d.Sender}) })
+	st.with(2*many, bare)() // the broker's JVM compiles its hot path
+	rates := medians(st.with(many/2, s.passes(d, daemon.JobScanner, reservation.SendPending)), st.with(many/2, bare))
+	record(t, result{
+		work: "Re-send", unit: "/s", value: rates[0],
+		does:   "Looks for an order first. Each message has its own acknowledgement. rocketmq.send_rate is lifted.",
+		limit:  "One request to the broker for each message. In production, `rocketmq.send_rate` (5,000 a second by default).",
+		beside: []reference{{"bare loop", rates[1], bound{atLeast: 0.9}, "Records, sends and marks. Never asks PostgreSQL."}},
+	})
+}
+
+func TestCostOfABacklog(t *testing.T) {
+	long(t)
+	const backlog, drained = 1_000_000, 200_000
+	s := newShop(t)
+	st, d := s.givingBack(), s.daemon()
+	small := medians(st.with(1000, s.passes(d, daemon.JobCompensator, reservation.ReservationExpiry)))[0]
+	scope := s.sale(1, backlog)
+	ids := st.fill(scope, drained)
+	s.copyDue(scope, ids[0], backlog-drained)
+	large := perSecond(drained, func() {
+		for s.members(scope, reservation.ReservationExpiry) > backlog-drained {
+			must(d.Step(s.ctx, daemon.JobCompensator))
+		}
+	})
+	s.wantStatus(scope, ids, reservation.StatusReleased)
+	record(t, result{
+		work: "A unit given back, with 1,000,000 due", unit: "µs", value: 1e6 / large, does: "The first 200,000 are timed.",
+		limit:  "The depth of the indexes. A cursor finds each page, and max_release is not counted anew for each.",
+		beside: []reference{{"with 1,000 due", 1e6 / small, bound{atMost: 1.25}, "One page, so nothing overlaps."}},
+	})
+}
+
+// copyDue lengthens a backlog with n copies of a reservation, much faster than selling could.
+// They are due last, and only take up room: a worker would find them malformed.
+func (s *shop) copyDue(scope reservation.Scope, id string, n int) {
+	keys := []string{scope.ReservationKey(id), scope.IndexKey(reservation.ReservationExpiry)}
+	time.Sleep(2 * time.Millisecond)
+	for first := 0; first < n; first += 1000 {
+		must(s.redis.Eval(s.ctx, `
+			for i = tonumber(ARGV[1]), tonumber(ARGV[2]) do
+			  redis.call('COPY', KEYS[1], KEYS[1] .. i)
+			  redis.call('ZADD', KEYS[2], ARGV[3], ARGV[4] .. i)
+			end
+			return 0`, keys, first, min(first+1000, n)-1, time.Now().UnixMilli(), id).Result())
+	}
+}

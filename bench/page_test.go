@@ -1,0 +1,111 @@
+package bench
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
+)
+
+var publish = flag.Bool("publish", false, "write docs/performance.md and the figures in the READMEs")
+
+// services names the servers that were measured, with their versions.
+var services string
+
+func TestMain(m *testing.M) {
+	began := time.Now()
+	m.Run()
+	terminal := resultTable()
+	terminal.SetColumnConfigs([]table.ColumnConfig{
+		{Number: 1, WidthMax: 36, WidthMaxEnforcer: text.WrapSoft}, {Number: 5, WidthMax: 60, WidthMaxEnforcer: text.WrapSoft},
+	})
+	fmt.Println(terminal.Render())
+	if *publish {
+		check(os.WriteFile("../docs/performance.md", []byte(page(began)), 0o644))
+		updateReadme("../README.md")
+		updateReadme("../README.zh-CN.md")
+	}
+}
+
+func resultTable() table.Writer {
+	w := table.NewWriter()
+	w.AppendHeader(table.Row{"Work", "Measured", "Ratio", "Required", "What it does and does not do"})
+	for _, r := range results {
+		w.AppendRow(table.Row{r.work, figure(r.value, r.unit), "", r.want.verdict(r.value), r.does})
+		for _, ref := range r.beside {
+			ratio := r.value / ref.value
+			w.AppendRow(table.Row{"↳ " + ref.name, figure(ref.value, r.unit), fmt.Sprintf("%.2f", ratio), ref.want.verdict(ratio), ref.does})
+		}
+		w.AppendSeparator()
+	}
+	return w
+}
+
+// figure shows three significant digits. A second run would not repeat more.
+func figure(v float64, unit string) string {
+	rounded := must(strconv.ParseFloat(fmt.Sprintf("%.3g", v), 64))
+	digits := strconv.FormatFloat(rounded, 'f', -1, 64)
+	for i := len(digits) - 3; rounded >= 1000 && i > 0; i -= 3 {
+		digits = digits[:i] + "," + digits[i:]
+	}
+	if unit == "" || unit[0] == '/' {
+		return digits + unit
+	}
+	return digits + " " + unit
+}
+
+const pageText = `# Performance
+
+%s
+
+- Machine: %d cores of %s, shared by the daemon, the services and the load.
+- Software: %s, %s.
+- PostgreSQL syncs its commits to disk. Redis keeps no file. All connections are local.
+
+A row that begins with ↳ was measured in the same run as the work above it. Its ratio is the reconciler's figure divided
+by its own. Ratios carry over to other machines better than rates do.
+
+%s
+
+## What limits each
+
+%s`
+
+func page(began time.Time) string {
+	intro := fmt.Sprintf("`make bench` wrote this page on %s, in %.0f minutes. It fails if a row misses what is required.\n"+
+		"`make bench-quick` prints the shorter rows. For a gateway under load, see [its own page](bench-gateway.md).",
+		began.UTC().Format(time.DateOnly), time.Since(began).Minutes())
+	var limits strings.Builder
+	for _, r := range results {
+		if r.limit != "" {
+			wrapped := text.WrapSoft(fmt.Sprintf("- **%s.** %s", r.work, r.limit), 116)
+			fmt.Fprintln(&limits, regexp.MustCompile(` *\n`).ReplaceAllString(wrapped, "\n  "))
+		}
+	}
+	return fmt.Sprintf(pageText, intro, runtime.NumCPU(), processor(), services, runtime.Version(), resultTable().RenderMarkdown(), &limits)
+}
+
+func processor() string {
+	if m := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(must(os.ReadFile("/proc/cpuinfo"))); m != nil {
+		return string(m[1])
+	}
+	return runtime.GOARCH
+}
+
+// updateReadme renews each number that is followed by a comment with the name of its work.
+func updateReadme(path string) {
+	readme := string(must(os.ReadFile(path)))
+	for _, r := range results {
+		mark := "<!-- " + r.work + " -->"
+		readme = regexp.MustCompile(`[\d,.]+`+regexp.QuoteMeta(mark)).ReplaceAllLiteralString(readme, figure(r.value, "")+mark)
+	}
+	check(os.WriteFile(path, []byte(readme), 0o644))
+}

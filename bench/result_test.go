@@ -1,0 +1,106 @@
+package bench
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"testing"
+)
+
+var quick = flag.Bool("quick", false, "leave out the rows that need a million reservations or a minute")
+
+// A result is one measured piece of work.
+type result struct {
+	work   string
+	unit   string // of value and of the references' values, such as "/s" or "MiB"
+	value  float64
+	want   bound  // for the value itself
+	does   string // what it guarantees, or how it was measured
+	limit  string // what keeps it from being better
+	beside []reference
+}
+
+// A reference is something else that was measured in the same run.
+type reference struct {
+	name  string
+	value float64
+	want  bound // for the result's value divided by this one
+	does  string
+}
+
+// A bound is a requirement. The zero bound requires nothing.
+type bound struct{ atLeast, atMost float64 }
+
+func (b bound) met(v float64) bool { return v >= b.atLeast && (b.atMost == 0 || v <= b.atMost) }
+
+// verdict is the requirement as the table shows it.
+func (b bound) verdict(v float64) string {
+	var text string
+	switch {
+	case b.atLeast > 0:
+		text = fmt.Sprintf("≥ %g", b.atLeast)
+	case b.atMost > 0:
+		text = fmt.Sprintf("≤ %g", b.atMost)
+	}
+	if !b.met(v) {
+		text += " MISSED"
+	}
+	return text
+}
+
+var results []result
+
+// record adds a result to the table, and fails the test if it misses a requirement.
+func record(t *testing.T, r result) {
+	t.Helper()
+	results = append(results, r)
+	if !r.want.met(r.value) {
+		t.Errorf("%s: %s, required %s", r.work, figure(r.value, r.unit), r.want.verdict(r.value))
+	}
+	for _, ref := range r.beside {
+		if ratio := r.value / ref.value; !ref.want.met(ratio) {
+			t.Errorf("%s, against %s: ratio %.2f, required %s", r.work, ref.name, ratio, ref.want.verdict(ratio))
+		}
+	}
+}
+
+// long marks a test that the quick run leaves out.
+func long(t *testing.T) {
+	t.Helper()
+	if *quick {
+		t.Skip("not part of the quick run")
+	}
+}
+
+// medians takes each measurement three times and returns its median. They take turns, so that a busy
+// moment of the machine does not fall on one of them alone.
+func medians(measurements ...func() float64) []float64 {
+	const turns = 3
+	values := make([][]float64, len(measurements))
+	for range turns {
+		for i, measure := range measurements {
+			values[i] = append(values[i], measure())
+		}
+	}
+	middle := make([]float64, len(values))
+	for i := range values {
+		middle[i] = quantile(values[i], 0.5)
+	}
+	return middle
+}
+
+func quantile(values []float64, q float64) float64 {
+	return slices.Sorted(slices.Values(values))[int(q*float64(len(values)-1))]
+}
+
+// check and must end the run if the benchmark itself fails, in whichever goroutine.
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func must[T any](v T, err error) T {
+	check(err)
+	return v
+}
