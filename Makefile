@@ -119,9 +119,15 @@ test-up: $(DEVSTACK) ## start the shared test stack and leave it running, for `g
 test-down: $(DEVSTACK) ## end the shared test stack
 	@$(DEVSTACK) down --dir .run/test
 
+BENCH := $(WITH_TEST_STACK) $(GO) -C bench test -timeout 30m -count 1 -v
+
 .PHONY: bench
-bench: $(DEVSTACK) ## each stage of the daemon and each level of a reconciliation beside bare loops of the same round trips, as ratios; the gateway under load
-	@$(WITH_TEST_STACK) $(GO) test -timeout 30m -count 1 -p 1 -tags bench -run '^TestBench' -v $(TESTFLAGS) ./internal/daemon ./reconcile ./client
+bench: $(DEVSTACK) ## measure beside reference loops, asynq and River; fails below what is required; writes docs/performance.md
+	@$(BENCH) -publish
+
+.PHONY: bench-quick
+bench-quick: $(DEVSTACK) ## the shorter rows of bench; writes nothing (TESTFLAGS='-run GiveBack')
+	@$(BENCH) $(TESTFLAGS) -quick
 
 # make bench-gateway BENCHFLAGS='-requests 5000'
 BENCHFLAGS ?=
@@ -133,6 +139,7 @@ bench-gateway: $(DEVSTACK) ## a gateway under the loads of spec §8; writes docs
 lint: $(GOLANGCI_LINT) ## run the linters (make lint FIX=1 corrects what it can)
 	$(GOLANGCI_LINT) config verify
 	$(ROOMY) $(GOLANGCI_LINT) run $(if $(FIX),--fix) ./...
+	cd bench && $(ROOMY) $(abspath $(GOLANGCI_LINT)) run $(if $(FIX),--fix) ./...
 
 .PHONY: vuln
 vuln: $(GOVULNCHECK) ## look for known vulnerabilities in what the daemon calls

@@ -146,7 +146,7 @@ rocketmq:
 # Sends the order messages that gateways left unsent.
 scanner:
   # Time between the starts of two passes. Passes never overlap.
-  every: 1s
+  every: 750ms
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
   batch: 256
   # Longest time of one pass; what is left is taken up by the next one.
@@ -170,9 +170,9 @@ scanner:
 # Decides expired reservations: order, another send, or release.
 fencer:
   # Time between the starts of two passes. Passes never overlap.
-  every: 5s
+  every: 1500ms
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
-  batch: 256
+  batch: 1000
   # Longest time of one pass; what is left is taken up by the next one.
   pass_limit: 30s
   # Most reservations in one pass, over all scopes.
@@ -232,9 +232,9 @@ fencer:
 # Puts released units back into stock.
 compensator:
   # Time between the starts of two passes. Passes never overlap.
-  every: 1s
+  every: 2s
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
-  batch: 256
+  batch: 1000
   # Longest time of one pass; what is left is taken up by the next one.
   pass_limit: 10s
   # Most reservations in one pass, over all scopes.

@@ -60,7 +60,8 @@ type Gate struct {
 
 	// mu makes counting and fencing one step, so the budget is exact within a process. The lease keeps other
 	// processes from using the same budget.
-	mu sync.Mutex
+	mu      sync.Mutex
+	credits map[reservation.Scope]credit
 }
 
 // Ready returns nil if units may be released now. After that, the loss of any earlier claim is detected.
@@ -85,6 +86,12 @@ type Fenced struct {
 // Fence fences the cases within each scope's budget. The budget is counted from the claims in PostgreSQL,
 // so a restart does not renew it.
 func (g *Gate) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) Fenced {
+	fenced := g.fenceWithinBudget(ctx, cases, tally)
+	g.recheckIdentity(ctx, &fenced, tally)
+	return fenced
+}
+
+func (g *Gate) fenceWithinBudget(ctx context.Context, cases []pass.Case, tally *pass.Tally) Fenced {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var fenced Fenced
@@ -105,7 +112,6 @@ func (g *Gate) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) 
 	tally.Did(pass.DoneFenced, len(fenced.Won))
 	tally.Did(pass.DoneFenceLost, len(fenced.Lost))
 	tally.Did(pass.DoneHalted, len(fenced.Halted))
-	g.recheckIdentity(ctx, &fenced, tally)
 	return fenced
 }
 

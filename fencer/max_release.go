@@ -3,6 +3,7 @@ package fencer
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -45,12 +46,15 @@ type Reserved struct {
 func (g *Gate) SetMax(m MaxRelease) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.Max = m
+	g.Max, g.credits = m, nil
 }
 
 // admit returns the cases within the budget. If any exceed it, it opens the task that halts the scope.
 func (g *Gate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tally *pass.Tally) ([]pass.Case, error) {
 	scopes := pass.ScopesOf(cases)
+	if g.spendCredit(ctx, scopes, cases) {
+		return cases, nil
+	}
 	use, err := g.Claims.ReleaseUse(ctx, scopes, g.Max.Window)
 	if err != nil {
 		return nil, fmt.Errorf("read how much was released lately: %w", err)
@@ -73,6 +77,7 @@ func (g *Gate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tal
 			}
 		}
 	}
+	g.grantCredit(use, left)
 	// Store the halt now. At the end of the pass it could reopen one that a person has just lifted.
 	pass.Finish(ctx, g.Tasks, storm)
 	tally.Failed(storm.Err())
@@ -136,4 +141,50 @@ func (g *Gate) budgets(ctx context.Context, scopes []reservation.Scope, use map[
 		}
 	}
 	return left
+}
+
+// A credit is a number of fences that a scope may have without a new count. Counting before every batch
+// would make a mass release slower with each one. Only a scope that is far from its limit gets credit.
+type credit struct {
+	fences  int64
+	expires time.Time
+}
+
+const (
+	cheapCount = 2000 // up to so many fences are always counted
+	creditTime = 5 * time.Second
+)
+
+// grantCredit grants at most half of the budget that is left. The rest allows for approvals in other processes.
+func (g *Gate) grantCredit(use map[reservation.Scope]ReleaseUse, left map[reservation.Scope]int64) {
+	if g.credits == nil {
+		g.credits = map[reservation.Scope]credit{}
+	}
+	var counted int64
+	for scope, u := range use {
+		counted += u.Fenced
+		delete(g.credits, scope)
+	}
+	if counted <= cheapCount {
+		return
+	}
+	for scope, budget := range left {
+		g.credits[scope] = credit{min(budget/2, counted), time.Now().Add(creditTime)}
+	}
+}
+
+// spendCredit reports whether credit covers all the cases. Halts and damaged stock are still looked for.
+func (g *Gate) spendCredit(ctx context.Context, scopes []reservation.Scope, cases []pass.Case) bool {
+	maps.DeleteFunc(g.credits, func(_ reservation.Scope, c credit) bool { return time.Now().After(c.expires) })
+	for _, k := range cases {
+		c := g.credits[k.Member().Scope]
+		if c.fences <= 0 {
+			return false
+		}
+		c.fences--
+		g.credits[k.Member().Scope] = c
+	}
+	use, err := g.Claims.ReleaseUse(ctx, scopes, 0) // an empty window has nothing to count
+	return err == nil && !slices.ContainsFunc(scopes, func(s reservation.Scope) bool { return use[s].Halted }) &&
+		!slices.ContainsFunc(g.Stock.Reserved(ctx, scopes), func(r Reserved) bool { return r.Err != nil })
 }

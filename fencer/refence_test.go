@@ -32,6 +32,10 @@ type changed struct {
 	lifted  bool
 }
 
+func (c *changed) Due(ctx context.Context, _ reservation.Index) (pass.Workable, error) {
+	return c.Workable(ctx)
+}
+
 func (c *changed) Workable(context.Context) (pass.Workable, error)          { return c.workable, nil }
 func (c *changed) Held(context.Context) (map[reservation.Scope]bool, error) { return nil, nil }
 func (c *changed) ChangedTasks(context.Context) (map[int64]time.Time, error) {

@@ -7,6 +7,7 @@ package scanner
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
@@ -21,9 +22,11 @@ type Scanner struct {
 
 // Pass sends the messages of the due members of send_pending.
 func (s *Scanner) Pass(ctx context.Context) (*pass.Tally, error) {
-	blocked := false // once RocketMQ has failed a whole round, the pass sends no more
+	var blocked atomic.Bool // once RocketMQ has failed a whole round, the pass sends no more
 	return s.Through(ctx, reservation.SendPending, func(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
-		blocked = !s.scan(ctx, pages, blocked, tally)
+		if !s.scan(ctx, pages, blocked.Load(), tally) {
+			blocked.Store(true)
+		}
 	})
 }
 

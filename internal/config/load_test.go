@@ -175,7 +175,7 @@ func TestRefused(t *testing.T) {
 		"text as list of maps": {yaml: "redis: {addrs: [{a: 1}]}", want: []string{"redis.addrs: want a list"}},
 		"too often":            {yaml: "scanner: {every: 1ms}", want: []string{"scanner.every: 1ms is below 10ms"}},
 		"min above max":        {yaml: "fencer: {backoff_min: 10m}", want: []string{"fencer.backoff_max: 5m0s is below fencer.backoff_min"}},
-		"items below batch":    {yaml: "fencer: {pass_items: 5}", want: []string{"fencer.pass_items: 5 is below fencer.batch 256"}},
+		"no items":             {yaml: "fencer: {pass_items: 0}", want: []string{"fencer.pass_items: 0 is below 1"}},
 		"percent":              {yaml: "fencer: {max_release: {percent: 101}}", want: []string{"fencer.max_release.percent: 101"}},
 		"returns, no repairs":  {yaml: "{returns: {enabled: true}, reconcile: {repair: 'off'}}", want: []string{"returns.enabled: needs reconcile.repair"}},
 		"returns, no count":    {yaml: "{returns: {enabled: true}, reconcile: {quick: ''}}", want: []string{"returns.enabled: needs"}},

@@ -283,9 +283,7 @@ func (k *checker) pass(worker string, p Pass) {
 	k.interval(worker+".every", p.Every)
 	k.atLeast(worker+".batch", p.Batch, 1)
 	k.positive(worker+".pass_limit", p.PassLimit)
-	if p.PassItems < p.Batch {
-		k.failf(worker+".pass_items", "%d is below %s.batch %d", p.PassItems, worker, p.Batch)
-	}
+	k.atLeast(worker+".pass_items", p.PassItems, 1)
 }
 
 func (k *checker) admin(a Admin) {

@@ -56,6 +56,7 @@ type Daemon struct {
 	working    atomic.Pointer[schedule.Scheduler] // while the lease is held
 	firstLease sync.Once
 
+	scopes      *stores.Scopes
 	gate        *fencer.Gate
 	dispatch    *scanner.Dispatcher
 	scanner     *scanner.Scanner
@@ -95,12 +96,14 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 
 func (d *Daemon) wireWorkers() {
 	registry, uncounted := d.ForWorkers()
+	d.scopes = registry
 	scopes, claims := monitor.Scopes{Scopes: registry, Metrics: d.metrics}, monitor.Claims{Claims: uncounted, Metrics: d.metrics}
 	actor := &pass.Actor{Effects: d.Monitor.LogChanges(d.Redis), Observe: d.Stores.Mode.Observes}
 	worker := func(p config.Pass) pass.Worker {
 		return pass.Worker{
 			Actor: actor, Claims: claims, Pager: monitor.Pager{Store: d.Redis, Metrics: d.metrics}, Scopes: scopes,
 			Tasks: d.Postgres, Policy: d.policy, Limits: pass.Limits{Batch: p.Batch, Items: p.PassItems, Time: p.PassLimit},
+			Start: pass.Concurrently,
 		}
 	}
 	d.gate = &fencer.Gate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: maxRelease(d.cfg)}

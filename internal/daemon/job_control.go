@@ -22,18 +22,14 @@ func (g jobGate) Enter(ctx context.Context, job string, manual bool) error {
 	if !g.lease.Valid() {
 		return fmt.Errorf("the lease is not valid: %w", schedule.ErrStopped)
 	}
-	if !manual {
-		jobs, err := g.store.Jobs(ctx)
-		if err != nil {
-			return fmt.Errorf("cannot read whether the job is paused: %w", err)
-		}
-		for _, j := range jobs {
-			if j.Name == job && j.Paused {
-				return schedule.ErrPaused
-			}
-		}
+	if manual {
+		return nil
 	}
-	return nil
+	paused, err := g.store.JobPaused(ctx, job)
+	if paused {
+		return schedule.ErrPaused
+	}
+	return err
 }
 
 // runRequested runs the jobs that people asked for by `job run`.

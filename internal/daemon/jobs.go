@@ -95,7 +95,9 @@ func (d *Daemon) jobs() []schedule.Job {
 	for _, w := range d.workers() {
 		jobs = append(jobs, d.workerJob(w))
 	}
-	backlog := func(ctx context.Context) (schedule.Result, error) { return d.Monitor.Backlog(ctx, d.policy()) }
+	backlog := func(ctx context.Context) (schedule.Result, error) {
+		return d.Monitor.Backlog(ctx, d.scopes, d.policy())
+	}
 	jobs = append(jobs,
 		d.comparisonJob(&comparison{name: JobReconcileQuick, schedule: c.Reconcile.Quick, limit: c.Reconcile.QuickLimit}),
 		d.comparisonJob(&comparison{name: JobReconcileDeep, schedule: c.Reconcile.Deep, limit: c.Reconcile.DeepLimit, deep: true}),
@@ -110,8 +112,9 @@ func (d *Daemon) jobs() []schedule.Job {
 
 func (d *Daemon) workerJob(w worker) schedule.Job {
 	run := func(ctx context.Context) (schedule.Result, error) {
-		began, acting := time.Now(), !d.Stores.Mode.Observes(ctx)
+		began := time.Now()
 		tally, err := w.pass(ctx)
+		acting := tally.Seen == 0 || !d.Stores.Mode.Observes(ctx) // an idle pass need not read the mode
 		d.Monitor.Progress.Passed(w.name, began, acting, tally, err)
 		d.Monitor.Decided(tally)
 		return tally.Counts(), err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -27,8 +28,27 @@ func (d *Daemon) newTransfers() transfers {
 
 // transferPass does nothing if another PostgreSQL decides, since this one's journal may be stale.
 func (d *Daemon) transferPass(ctx context.Context) (*pass.Tally, error) {
-	if err := d.Postgres.MustDecide(ctx, d.Redis); err != nil {
+	if err := d.decidesTransfers(ctx); err != nil {
 		return pass.NewTally(), err
 	}
 	return d.transfers.worker.Pass(ctx)
+}
+
+// decidesTransfers reads the notes of the versions that have transfers.
+func (d *Daemon) decidesTransfers(ctx context.Context) error {
+	versions, err := d.transfers.worker.Journal.Versions(ctx, transfer.Filter{Journalled: true})
+	if err != nil {
+		return err
+	}
+	var scopes []reservation.Scope
+	for _, v := range versions {
+		for _, b := range v.Buckets {
+			scopes = append(scopes, v.Key.Scope(b.ID))
+		}
+	}
+	standing, err := d.Postgres.Standing(ctx, d.Redis, scopes)
+	if err != nil {
+		return err
+	}
+	return standing.Err()
 }

@@ -6,7 +6,7 @@
 //	sale buckets=1 units=2
 //	reserve r1 user=1 version=1 send=forgotten
 //	clock 1h
-//	pass fencer by=A stalls=compensate
+//	pass fencer by=A stalls=finish
 //	failover v1b0 before=reserve:r1
 //	resume A
 //

@@ -13,7 +13,7 @@ import (
 )
 
 // The mishaps of a call. As an option of a step, each names the call that it hits:
-// dies=compensate, or stalls=snapshot/2 for the second call of that name.
+// dies=finish, or stalls=snapshot/2 for the second call of that name.
 const (
 	stalls     = "stalls"       // the process stands still before the call, until it is resumed
 	lateReply  = "late-reply"   // the call is executed; its reply comes when the process is resumed

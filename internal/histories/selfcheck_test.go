@@ -30,7 +30,7 @@ func TestCountNoticesBrokenPromises(t *testing.T) {
 		deliver r2 to=claiming fault=reject_with_claim
 		pass compensator by=A
 		deliver r3 to=claiming fault=reject_with_claim
-		pass compensator by=A stalls=compensate
+		pass compensator by=A stalls=finish
 		restore`)
 
 	w.purchase("r3").fenceLostAt = 0 // as if there had never been a fence

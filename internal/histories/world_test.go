@@ -138,7 +138,11 @@ func (w *world) redisClient(hooks ...redis.Hook) *redis.Client {
 func (w *world) inDaemon(name string, s step, run func(context.Context, *daemon.Daemon) (any, error)) string {
 	p := w.processes[name]
 	if p.daemon == nil {
-		d, err := daemon.Open(w.ctx, daemon.Options{Config: w.settings, Logger: slog.New(slog.DiscardHandler), Metrics: observe.NewMetrics("histories")})
+		c := w.settings
+		if name == "B" { // A finishes reservations in groups, B in rounds that overlap
+			c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 1, 1, 1
+		}
+		d, err := daemon.Open(w.ctx, daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: observe.NewMetrics("histories")})
 		if err != nil {
 			w.t.Fatal(err)
 		}

@@ -139,7 +139,7 @@ func (i *Inspector) countWaiting(ctx context.Context, scopes []reservation.Scope
 	walk := pass.Walk{Index: reservation.ReservationExpiry, All: true}
 	tally := pass.NewTally()
 	limits := pass.Limits{Batch: i.Config.Fencer.Batch, Items: most, Time: statusLimit}
-	walk.Each(ctx, i.Stores.Redis, scopes, limits, tally, func(ctx context.Context, pages []reservation.Page) {
+	walk.Each(ctx, i.Stores.Redis, scopes, limits, tally, func(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
 		for _, in := range reader.Inputs(ctx, pages, tally) {
 			pass.Decide(in, reservation.ReservationExpiry, tally)
 		}

@@ -15,30 +15,27 @@ import (
 
 // Backlog exports how much waits in the workable scopes. It also resolves the tasks of past outages, and
 // drops cached messages that are older than every live version.
-func (m *Monitor) Backlog(ctx context.Context, policy reservation.Policy) (schedule.Result, error) {
-	m.metrics.SetActing(!m.stores.Mode.Observes(ctx)) // first, so that it is also set while PostgreSQL is away
-	registered, err := m.stores.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+func (m *Monitor) Backlog(ctx context.Context, scopes *stores.Scopes, policy reservation.Policy) (schedule.Result, error) {
+	observing := m.stores.Mode.Observes(ctx)
+	m.metrics.SetActing(!observing) // first, so that it is also set while PostgreSQL is away
+	if observing {
+		m.Progress.Reset()
+	}
+	registered, backlogs, err := scopes.Backlogs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	names := pgstore.ScopesOf(registered)
 	var oldestStart time.Time
 	for _, r := range registered {
 		if oldestStart.IsZero() || r.StartsAt.Before(oldestStart) {
 			oldestStart = r.StartsAt
 		}
 	}
-	var scopes []reservation.Scope
-	for i, snapshot := range m.stores.Redis.Snapshots(ctx, names) {
-		if stores.ConditionOf(registered[i], snapshot) == stores.ScopeWorkable {
-			scopes = append(scopes, names[i])
-		}
-	}
 	tally := pass.NewTally()
-	var read []reservation.Scope
+	read := make([]reservation.Scope, 0, len(backlogs))
 	var pending, pendingDue, due int64
 	var pendingAge, dueAge time.Duration
-	for _, b := range m.stores.Redis.Backlogs(ctx, scopes) {
+	for _, b := range backlogs {
 		if b.Err != nil {
 			tally.Unread(b.Scope, b.Err, redisstore.Damaged(b.Err))
 			continue
@@ -49,7 +46,7 @@ func (m *Monitor) Backlog(ctx context.Context, policy reservation.Policy) (sched
 		due += b.ExpiryDue
 		pendingAge, dueAge = max(pendingAge, b.PendingAge), max(dueAge, b.ExpiryAge)
 	}
-	if len(read) > 0 || len(scopes) == 0 {
+	if len(read) > 0 || len(backlogs) == 0 {
 		m.metrics.SetSendPending(pending, pendingAge)
 		m.metrics.SetReservationExpired(due, dueAge)
 		m.metrics.SetBacklog(pass.JobScanner, int(pendingDue), pendingAge)

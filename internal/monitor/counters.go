@@ -45,9 +45,9 @@ type Scopes struct {
 	Metrics *observe.Metrics
 }
 
-// Workable is part of [pass.Scopes].
-func (s Scopes) Workable(ctx context.Context) (pass.Workable, error) {
-	w, err := s.Scopes.Workable(ctx)
+// Due is part of [pass.Scopes].
+func (s Scopes) Due(ctx context.Context, index reservation.Index) (pass.Workable, error) {
+	w, err := s.Scopes.Due(ctx, index)
 	s.Metrics.Asked(observe.SourceRedis, len(w.Unanswered), failures(len(w.Unanswered)))
 	return w, err
 }

@@ -1,10 +1,10 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -22,7 +22,7 @@ type Progress struct {
 	scopes map[reservation.Scope]time.Time
 }
 
-// Reset starts over. Call it when the lease is acquired.
+// Reset starts over. Call it when the workers may not have been acting.
 func (s *Progress) Reset() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -57,27 +57,23 @@ func (s *Progress) JobSkipped(job string, reason error) {
 	}
 }
 
-// steady returns the tags of the scopes in which all the jobs have kept up for at least d.
-func (s *Progress) steady(d time.Duration, worked []reservation.Scope, jobs ...string) map[string]bool {
+// track records which scopes are worked on now.
+func (s *Progress) track(worked []reservation.Scope) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.scopes, func(scope reservation.Scope, _ time.Time) bool { return !slices.Contains(worked, scope) })
-	steady := map[string]bool{}
+	scopes, now := make(map[reservation.Scope]time.Time, len(worked)), time.Now()
 	for _, scope := range worked {
-		since, known := s.scopes[scope]
-		if !known && s.scopes != nil {
-			s.scopes[scope] = time.Now()
-		}
-		if known && time.Since(since) >= d {
-			steady[scope.Tag()] = true
-		}
+		scopes[scope] = cmp.Or(s.scopes[scope], now)
 	}
-	for _, job := range jobs {
-		if since, known := s.since[job]; !known || time.Since(since) < d {
-			return nil
-		}
-	}
-	return steady
+	s.scopes = scopes
+}
+
+// keptUp reports whether scanner and fencer have handled all that was due in a scope for at least d.
+func (s *Progress) keptUp(scope reservation.Scope, d time.Duration) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !slices.ContainsFunc([]time.Time{s.scopes[scope], s.since[pass.JobScanner], s.since[pass.JobFencer]},
+		func(since time.Time) bool { return since.IsZero() || time.Since(since) < d })
 }
 
 // resolveOutages resolves the tasks of outages that are over. A task names only a sample, so this goes by
@@ -85,10 +81,7 @@ func (s *Progress) steady(d time.Duration, worked []reservation.Scope, jobs ...s
 // workers kept up for twice that long without a report, nothing waits.
 func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy, worked []reservation.Scope) error {
 	quiet := 2 * max(policy.BackoffMax, policy.Recheck)
-	steady := m.Progress.steady(quiet, worked, pass.JobScanner, pass.JobFencer)
-	if len(steady) == 0 {
-		return nil
-	}
+	m.Progress.track(worked)
 	tasks, err := m.stores.Postgres.Tasks(ctx, pgstore.TaskFilter{
 		States: []pgstore.TaskState{pgstore.TaskOpen}, Kinds: []string{reservation.TaskSendBlocked, reservation.TaskEvidenceStuck},
 	})
@@ -98,7 +91,7 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 	reason := fmt.Sprintf("over: no reservation has waited for this in the last %s", quiet)
 	var errs []error
 	for _, t := range tasks {
-		if time.Since(t.LastSeenAt) < quiet || !steady[t.Scope] {
+		if scope, err := reservation.ParseTag(t.Scope); err != nil || time.Since(t.LastSeenAt) < quiet || !m.Progress.keptUp(scope, quiet) {
 			continue
 		}
 		err := m.stores.Postgres.ResolveTask(ctx, t.ID, "reconciler", reason)

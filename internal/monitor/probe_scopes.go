@@ -81,7 +81,11 @@ func (m *Monitor) stock(registered []pgstore.RegisteredScope, snapshots []rediss
 
 // measure sizes the keys of the next few scopes, and exports the largest known sizes.
 func (m *Monitor) measure(ctx context.Context, scopes []reservation.Scope) error {
-	maps.DeleteFunc(m.sizes, func(scope reservation.Scope, _ probe.KeySizes) bool { return !slices.Contains(scopes, scope) })
+	live := make(map[reservation.Scope]bool, len(scopes))
+	for _, scope := range scopes {
+		live[scope] = true
+	}
+	maps.DeleteFunc(m.sizes, func(scope reservation.Scope, _ probe.KeySizes) bool { return !live[scope] })
 	var errs []error
 	for _, k := range m.redis.KeySizes(ctx, m.turn(scopes)) {
 		if k.Err != nil {
@@ -93,7 +97,7 @@ func (m *Monitor) measure(ctx context.Context, scopes []reservation.Scope) error
 		m.rates[k.Scope] = k.RequestRate(m.sizes[k.Scope])
 		m.sizes[k.Scope] = k
 	}
-	maps.DeleteFunc(m.rates, func(scope reservation.Scope, _ float64) bool { _, live := m.sizes[scope]; return !live })
+	maps.DeleteFunc(m.rates, func(scope reservation.Scope, _ float64) bool { return !live[scope] })
 	keys := observe.Keys{Skew: 1}
 	for scope, k := range m.sizes {
 		keys.MaxFields, keys.Skew = max(keys.MaxFields, k.MaxFields()), max(keys.Skew, k.Skew())

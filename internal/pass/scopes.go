@@ -11,6 +11,8 @@ import (
 // Scopes lists the scopes that workers may touch.
 type Scopes interface {
 	Workable(ctx context.Context) (Workable, error)
+	// Due is Workable without the sound scopes that have nothing due in the index.
+	Due(ctx context.Context, index reservation.Index) (Workable, error)
 	// Held are the scopes that a person holds now: no worker changes them.
 	Held(ctx context.Context) (map[reservation.Scope]bool, error)
 }
@@ -28,8 +30,8 @@ type Workable struct {
 }
 
 // ListScopes returns the scopes to work on. Lost scopes count as skipped, unanswered ones as failures.
-func ListScopes(ctx context.Context, scopes Scopes, tally *Tally) ([]reservation.Scope, error) {
-	workable, err := scopes.Workable(ctx)
+func ListScopes(ctx context.Context, scopes Scopes, index reservation.Index, tally *Tally) ([]reservation.Scope, error) {
+	workable, err := scopes.Due(ctx, index)
 	if err != nil {
 		return nil, fmt.Errorf("list scopes: %w", err)
 	}

@@ -16,6 +16,10 @@ type listed struct {
 	workable pass.Workable
 }
 
+func (l listed) Due(ctx context.Context, _ reservation.Index) (pass.Workable, error) {
+	return l.Workable(ctx)
+}
+
 func (l listed) Workable(context.Context) (pass.Workable, error) { return l.workable, nil }
 
 func TestARunIsDonePartialOrFailed(t *testing.T) {
@@ -36,7 +40,7 @@ func TestARunIsDonePartialOrFailed(t *testing.T) {
 		s := schedule.New(schedule.Options{})
 		err := s.Add(schedule.Job{Name: "job", Schedule: "@daily", Limit: time.Hour, Run: func(ctx context.Context) (schedule.Result, error) {
 			tally := pass.NewTally()
-			if worked, err := pass.ListScopes(ctx, listed{workable: tt.workable}, tally); err != nil || !slices.Equal(worked, sound) {
+			if worked, err := pass.ListScopes(ctx, listed{workable: tt.workable}, reservation.SendPending, tally); err != nil || !slices.Equal(worked, sound) {
 				t.Errorf("%s: works on %v, %v; want the sound scope alone", name, worked, err)
 			}
 			return nil, tally.Err()

@@ -117,6 +117,34 @@ func (t *Tally) Tasks() []reservation.TaskReport {
 	return reports
 }
 
+// add adds the tally of a round.
+func (t *Tally) add(round *Tally) {
+	t.Seen += round.Seen
+	t.Unknown += round.Unknown
+	for decision, n := range round.Decisions {
+		t.Decisions[decision] += n
+	}
+	for name, n := range round.Done {
+		t.Did(name, n)
+	}
+	for key, report := range round.tasks {
+		if before := t.tasks[key]; before != nil {
+			sample := slices.Concat(before.Sample, report.Sample)
+			report.Count, report.Sample = before.Count+report.Count, sample[:min(len(sample), sampleSize)]
+		}
+		t.tasks[key] = report
+	}
+	for _, err := range round.errs {
+		t.Failed(err)
+	}
+	t.moreErrs += round.moreErrs
+	if round.skipped != nil {
+		for scope, reason := range round.skipped.reasons {
+			t.Skipped(scope, reason)
+		}
+	}
+}
+
 // Counted is a decision with how often it was made.
 type Counted struct {
 	Decision

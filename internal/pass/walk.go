@@ -57,17 +57,24 @@ type Walk struct {
 	All   bool // walk every member, due or not
 	// Held, if set, is asked before every round, so that a hold also stops a long pass.
 	Held func(ctx context.Context) (map[reservation.Scope]bool, error)
+	// Start, if set, lets rounds overlap.
+	Start Starter
 
 	cursors map[reservation.Scope]Cursor
 	turn    int // which scope comes first, when not all fit into a round
 }
 
+// Handler handles one round of pages, and counts in the tally of that round.
+type Handler func(ctx context.Context, pages []reservation.Page, tally *Tally)
+
 // Each reads rounds of pages and gives them to handle, until all ranges end or a limit is reached. A
 // scope's range is what was due at its first page. An unreadable scope is left to the next pass.
 func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope, limits Limits, tally *Tally,
-	handle func(ctx context.Context, pages []reservation.Page),
+	handle Handler,
 ) {
 	w.forget(scopes)
+	running := &rounds{start: w.Start, tally: tally}
+	defer running.finish()
 	deadline := time.Now().Add(limits.Time)
 	open := w.inTurn(scopes)
 	left := limits.Items
@@ -84,10 +91,9 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 			break
 		}
 		requests := w.requests(open, min(limits.Batch, left), until)
+		open = open[len(requests):]
 		var pages []reservation.Page
-		rest := open[len(requests):]
-		var more []reservation.Scope
-		tally.roundBegan = time.Now()
+		own := NewTally()
 		for _, reply := range pager.Pages(ctx, requests) {
 			if reply.Err != nil {
 				tally.Unread(reply.Scope, reply.Err, reply.Damaged)
@@ -99,17 +105,17 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 			if reply.End {
 				delete(w.cursors, reply.Scope)
 			} else {
-				more = append(more, reply.Scope)
+				open = append(open, reply.Scope)
 			}
 			if len(reply.Members) > 0 {
 				pages = append(pages, reply.Page)
 			}
 		}
 		if len(pages) > 0 {
-			handle(ctx, pages)
+			running.run(own, func() { handle(ctx, pages, own) })
 		}
-		open = append(append([]reservation.Scope(nil), rest...), more...)
 	}
+	running.finish()
 	tally.Complete = !tally.HasFailed()
 }
 
@@ -153,12 +159,6 @@ func (w *Walk) inTurn(scopes []reservation.Scope) []reservation.Scope {
 
 // forget drops the cursors of scopes that are no longer walked.
 func (w *Walk) forget(scopes []reservation.Scope) {
-	if w.cursors == nil {
-		w.cursors = map[reservation.Scope]Cursor{}
-	}
-	if len(w.cursors) <= len(scopes) {
-		return
-	}
 	keep := make(map[reservation.Scope]Cursor, len(scopes))
 	for _, s := range scopes {
 		if c, ok := w.cursors[s]; ok {

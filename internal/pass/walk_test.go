@@ -96,7 +96,7 @@ func TestWalkMeetsEachMemberOnce(t *testing.T) {
 			}
 			before := seen
 			tally := pass.NewTally()
-			walk.Each(t.Context(), s, all, limits, tally, func(_ context.Context, pages []reservation.Page) {
+			walk.Each(t.Context(), s, all, limits, tally, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) {
 				for _, p := range pages {
 					for _, m := range p.Members {
 						if met[p.Scope] == nil {
@@ -126,7 +126,7 @@ func TestWalkIsFair(t *testing.T) {
 	walk := pass.Walk{Index: reservation.SendPending}
 	met := map[reservation.Scope]int{}
 	tally := pass.NewTally()
-	walk.Each(t.Context(), s, all, pass.Limits{Batch: 300, Items: 600, Time: time.Minute}, tally, func(_ context.Context, pages []reservation.Page) {
+	walk.Each(t.Context(), s, all, pass.Limits{Batch: 300, Items: 600, Time: time.Minute}, tally, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) {
 		for _, p := range pages {
 			met[p.Scope] += len(p.Members)
 		}
@@ -145,7 +145,7 @@ func TestWalkLeavesABrokenScopeForLater(t *testing.T) {
 	walk := pass.Walk{Index: reservation.SendPending}
 	count := func() (n int, tally *pass.Tally) {
 		tally = pass.NewTally()
-		walk.Each(t.Context(), s, all, pass.Limits{Batch: 100, Items: 1000, Time: time.Minute}, tally, func(_ context.Context, pages []reservation.Page) {
+		walk.Each(t.Context(), s, all, pass.Limits{Batch: 100, Items: 1000, Time: time.Minute}, tally, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) {
 			for _, p := range pages {
 				n += len(p.Members)
 			}
@@ -167,7 +167,7 @@ func TestWalkEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	tally := pass.NewTally()
 	rounds := 0
-	walk.Each(ctx, s, all, pass.Limits{Batch: 100, Items: 1000, Time: time.Minute}, tally, func(context.Context, []reservation.Page) {
+	walk.Each(ctx, s, all, pass.Limits{Batch: 100, Items: 1000, Time: time.Minute}, tally, func(context.Context, []reservation.Page, *pass.Tally) {
 		rounds++
 		cancel()
 	})
@@ -181,7 +181,7 @@ func TestWalkEndsWithItsContext(t *testing.T) {
 func TestAPassDoesNotMeetItsOwnDeferrals(t *testing.T) {
 	s, all := fill(100)
 	w := pass.Walk{}
-	w.Each(t.Context(), s, all, pass.Limits{Batch: 32, Items: 1000, Time: time.Hour}, pass.NewTally(), func(context.Context, []reservation.Page) {})
+	w.Each(t.Context(), s, all, pass.Limits{Batch: 32, Items: 1000, Time: time.Hour}, pass.NewTally(), func(context.Context, []reservation.Page, *pass.Tally) {})
 	if want := []int64{0, 1, 1, 1}; !slices.Equal(s.until, want) { // the first page's time is 1
 		t.Errorf("the requests end at %v, want %v", s.until, want)
 	}

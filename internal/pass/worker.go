@@ -17,24 +17,21 @@ type Worker struct {
 	Tasks  Tasks
 	Policy func() reservation.Policy
 	Limits Limits
+	Start  Starter // nil: one round after the other
 
 	walk Walk
 }
 
 // Through makes one pass over the due members of the index and reports its tasks. The tally is valid even
 // if there is an error.
-func (w *Worker) Through(ctx context.Context, index reservation.Index,
-	handle func(ctx context.Context, pages []reservation.Page, tally *Tally),
-) (*Tally, error) {
+func (w *Worker) Through(ctx context.Context, index reservation.Index, handle Handler) (*Tally, error) {
 	tally := NewTally()
-	scopes, err := ListScopes(ctx, w.Scopes, tally)
+	scopes, err := ListScopes(ctx, w.Scopes, index, tally)
 	if err != nil {
 		return tally, err
 	}
-	w.walk.Index, w.walk.Held = index, w.Scopes.Held
-	w.walk.Each(ctx, w.Pager, scopes, w.Limits, tally, func(ctx context.Context, pages []reservation.Page) {
-		handle(ctx, pages, tally)
-	})
+	w.walk.Index, w.walk.Held, w.walk.Start = index, w.Scopes.Held, w.Start
+	w.walk.Each(ctx, w.Pager, scopes, w.Limits, tally, handle)
 	Finish(ctx, w.Tasks, tally)
 	return tally, tally.Err()
 }

@@ -100,7 +100,7 @@ var free = []string{
 	"CreateReferenceStock", "HasReferenceStock", "RollReferenceStock", "StockCapped",
 
 	// Jobs, the lease and the mode.
-	"Jobs", "LastRuns", "LeaseHolder", "ModeSwitch", "PauseJob", "RecordJob", "RequestRun", "ResumeJob", "SwitchMode",
+	"JobPaused", "ScopesRevision", "Jobs", "LastRuns", "LeaseHolder", "ModeSwitch", "PauseJob", "RecordJob", "RequestRun", "ResumeJob", "SwitchMode",
 	"TakeRunRequests",
 
 	// Tasks.

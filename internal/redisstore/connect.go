@@ -74,6 +74,8 @@ func universalOptions(c config.Redis) (*redis.UniversalOptions, error) {
 		MasterName: c.Sentinel.Master, SentinelUsername: c.Sentinel.Username, SentinelPassword: c.Sentinel.Password,
 		DialTimeout: c.DialTimeout, ReadTimeout: c.CommandTimeout, WriteTimeout: c.CommandTimeout,
 		PoolSize: c.PoolSize,
+		// A second pool for pipelines would double the connections, with 256 KiB of buffers for each.
+		PipelinePoolSize: -1,
 	})
 	var err error
 	if o.TLSConfig, err = c.TLS.Client("redis.tls"); err != nil {

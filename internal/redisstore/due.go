@@ -84,10 +84,11 @@ func (s *Store) readIDs(ctx context.Context, requests []pass.PageRequest, replie
 			if requests[i].All {
 				upTo = "+inf"
 			}
+			back := min(offsets[i], 1) // one member is read again, to see whether the index has shifted
 			cmds[k] = pipe.ZRangeArgsWithScores(ctx, redis.ZRangeArgs{
 				Key: requests[i].Scope.IndexKey(requests[i].Index), ByScore: true,
 				Start: start(requests[i].After), Stop: upTo,
-				Offset: offsets[i], Count: int64(requests[i].Limit),
+				Offset: offsets[i] - back, Count: int64(requests[i].Limit) + back,
 			})
 		}
 		s.exec(ctx, pipe)
@@ -99,13 +100,26 @@ func (s *Store) readIDs(ctx context.Context, requests []pass.PageRequest, replie
 				replies[i].Damaged = Damaged(err)
 				continue
 			}
-			if !take(&replies[i], requests[i], read) {
-				offsets[i] += int64(len(read))
+			if !takeAt(&offsets[i], &replies[i], requests[i], read) {
 				again = append(again, i)
 			}
 		}
 		open = again
 	}
+}
+
+// takeAt is take for a read at an offset, which it moves on. If members ahead of the offset were removed
+// meanwhile, others have slipped past it, and reading starts over.
+func takeAt(offset *int64, p *pass.PageReply, request pass.PageRequest, read []redis.Z) bool {
+	if *offset > 0 {
+		if len(read) == 0 || !passed(request.After, read[0], fmt.Sprint(read[0].Member)) {
+			*offset = 0
+			return false
+		}
+		read = read[1:]
+	}
+	*offset += int64(len(read))
+	return take(p, request, read)
 }
 
 // take adds the members beyond the cursor to the reply. It returns false if there were none and more may follow.

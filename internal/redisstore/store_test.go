@@ -88,7 +88,7 @@ func (s sale) walk(index reservation.Index, limit int) map[reservation.Scope][]s
 	walk := pass.Walk{Index: index}
 	tally := pass.NewTally()
 	walk.Each(s.t.Context(), s.store, s.scopes, pass.Limits{Batch: limit, Items: 1_000_000, Time: time.Hour}, tally,
-		func(_ context.Context, pages []reservation.Page) {
+		func(_ context.Context, pages []reservation.Page, _ *pass.Tally) {
 			for _, p := range pages {
 				for _, m := range p.Members {
 					met[p.Scope] = append(met[p.Scope], m.ID)

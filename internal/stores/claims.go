@@ -14,6 +14,7 @@ import (
 type Claims struct {
 	*pgstore.Store
 	identity *identity
+	scopes   *Scopes
 }
 
 // ReadyToRelease is part of [fencer.ClaimStore].
@@ -58,13 +59,20 @@ func (c Claims) Refence(ctx context.Context, requests []reservation.FenceRequest
 // ChangedTasks is part of [fencer.ChangedPostgres]. It checks the identity first, so that one pass both
 // finds a change and repairs it.
 func (c Claims) ChangedTasks(ctx context.Context) (map[int64]time.Time, error) {
-	scopes, err := c.identity.reachable(ctx)
-	if err != nil {
+	if err := c.scopes.patrol(ctx); err != nil {
 		return nil, err
 	}
-	if err := c.identity.begin(ctx, scopes); err != nil {
+	if tasks, err := c.openChanges(ctx); err != nil || len(tasks) == 0 {
 		return nil, err
 	}
+	// Every scope's note reports the change now. A later report would restart the work.
+	if _, err := c.scopes.Workable(ctx); err != nil {
+		return nil, err
+	}
+	return c.openChanges(ctx)
+}
+
+func (c Claims) openChanges(ctx context.Context) (map[int64]time.Time, error) {
 	tasks, err := c.Tasks(ctx, pgstore.TaskFilter{Kinds: []string{reservation.TaskPostgresChanged}, States: pgstore.Unresolved})
 	reported := make(map[int64]time.Time, len(tasks))
 	for _, task := range tasks {

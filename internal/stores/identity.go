@@ -2,7 +2,6 @@ package stores
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync"
 
@@ -60,15 +59,4 @@ func (i *identity) reachable(ctx context.Context) ([]reservation.Scope, error) {
 		return nil, err
 	}
 	return answering(scopes, i.redis.Snapshots(ctx, scopes)), nil
-}
-
-// begin is the check at the start of a pass. The pass goes on even if Redis cannot save the identity:
-// whatever moves stock checks again.
-func (i *identity) begin(ctx context.Context, scopes []reservation.Scope) error {
-	_, err := i.compare(ctx, pgstore.ScopeCheck{Scopes: scopes})
-	if errors.Is(err, pgstore.ErrNoWitness) {
-		i.log.Debug("cannot compare PostgreSQL's identity with the one saved in Redis", "error", err)
-		return nil
-	}
-	return err
 }

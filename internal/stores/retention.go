@@ -22,12 +22,12 @@ func (m *retentionMark) retainedAfter() time.Time {
 }
 
 // advance moves the mark, given all scopes whose retention ends after it.
-func (m *retentionMark) advance(registered []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) {
+func (m *retentionMark) advance(v *survey) {
 	until := m.retainedAfter()
 	var first time.Time // the earliest retention that is not known to have passed
-	for i, r := range registered {
+	for i, r := range v.registered {
 		switch {
-		case !retentionPassed(r, snapshots[i]):
+		case v.condition(i) != ScopeOver:
 			if first.IsZero() || r.RetentionUntil.Before(first) {
 				first = r.RetentionUntil
 			}

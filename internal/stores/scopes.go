@@ -3,9 +3,9 @@ package stores
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/lua"
@@ -18,54 +18,29 @@ type Scopes struct {
 	redis    *redisstore.Store
 	identity *identity
 	mark     retentionMark
+	last     atomic.Pointer[survey]
+	patrols  atomic.Int64
 }
 
 // ForWorkers returns the scopes and the claims as the workers use them. Both check PostgreSQL's identity.
 func (s *Stores) ForWorkers() (*Scopes, Claims) {
 	id := &identity{postgres: s.Postgres, redis: s.Redis, observes: s.Mode.Observes, log: s.log}
-	return &Scopes{registry: s.Postgres, redis: s.Redis, identity: id}, Claims{Store: s.Postgres, identity: id}
-}
-
-// Workable sorts the registered scopes by their [Condition] and checks PostgreSQL's identity. CLOSED
-// versions stay workable until their retention ends.
-func (s *Scopes) Workable(ctx context.Context) (pass.Workable, error) {
-	registered, err := s.registry.Scopes(ctx, pgstore.ScopeFilter{RetainedAfter: s.mark.retainedAfter()})
-	if err != nil {
-		return pass.Workable{}, err
-	}
-	names := pgstore.ScopesOf(registered)
-	snapshots := s.redis.Snapshots(ctx, names)
-	if err := s.identity.begin(ctx, answering(names, snapshots)); err != nil {
-		return pass.Workable{}, err
-	}
-	s.mark.advance(registered, snapshots)
-	w := pass.Workable{Unanswered: map[reservation.Scope]error{}}
-	lists := map[Condition]*[]reservation.Scope{
-		ScopeWorkable: &w.Scopes, ScopeHeld: &w.Held, ScopeHeldMissing: &w.HeldMissing, ScopeGivenUp: &w.GivenUp, ScopeMissing: &w.Missing,
-	}
-	for i, snapshot := range snapshots {
-		if list := lists[ConditionOf(registered[i], snapshot)]; list != nil {
-			*list = append(*list, names[i])
-		}
-		if snapshot.Err != nil && !redisstore.Damaged(snapshot.Err) {
-			w.Unanswered[names[i]] = snapshot.Err
-		}
-	}
-	return w, nil
+	scopes := &Scopes{registry: s.Postgres, redis: s.Redis, identity: id}
+	return scopes, Claims{Store: s.Postgres, identity: id, scopes: scopes}
 }
 
 // Condition says whether the workers can work on a registered scope.
-type Condition int
+type Condition int32
 
 // The conditions.
 const (
-	ScopeOver        Condition = iota // its retention has passed
-	ScopeUnopened                     // it was never seen in Redis
-	ScopeWorkable                     // also where its node does not answer
-	ScopeHeld                         // a person holds it
-	ScopeMissing                      // Redis has lost it
-	ScopeHeldMissing                  // the same, and a person holds it
-	ScopeGivenUp                      // the same, and a person has closed it
+	ScopeOver        Condition = iota + 1 // its retention has passed
+	ScopeUnopened                         // it was never seen in Redis
+	ScopeWorkable                         // also where its node does not answer
+	ScopeHeld                             // a person holds it
+	ScopeMissing                          // Redis has lost it
+	ScopeHeldMissing                      // the same, and a person holds it
+	ScopeGivenUp                          // the same, and a person has closed it
 )
 
 // ConditionOf classifies a scope.

@@ -1,0 +1,79 @@
+package fencer
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// massRelease is a scope of a million reservations, of which max_release allows 50,000.
+type massRelease struct {
+	ledger
+	gate   *Gate
+	counts int // how often the fences were counted
+}
+
+func newMassRelease() *massRelease {
+	m := &massRelease{ledger: ledger{
+		use: map[reservation.Scope]ReleaseUse{scopeA: {}}, reserved: map[reservation.Scope]int64{scopeA: 1_000_000}, asked: map[string][]string{},
+	}}
+	m.gate = &Gate{Claims: m, Stock: m, Tasks: m, Max: MaxRelease{Percent: 5, Window: time.Hour}}
+	return m
+}
+
+func (m *massRelease) ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]ReleaseUse, error) {
+	if window > 0 {
+		m.counts++
+	}
+	return m.ledger.ReleaseUse(ctx, scopes, window)
+}
+
+func (m *massRelease) released(n int64) {
+	m.use[scopeA] = ReleaseUse{Fenced: m.use[scopeA].Fenced + n}
+	m.reserved[scopeA] -= n
+}
+
+func (m *massRelease) page(ctx context.Context) int64 {
+	page := cases(scopeA, "lost", 300)
+	m.results = won(page...)
+	n := int64(len(m.gate.Fence(ctx, page, pass.NewTally()).Won))
+	m.released(n)
+	return n
+}
+
+func TestAMassReleaseIsCountedRarelyAndStopsAtTheLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMassRelease()
+		for range 170 {
+			m.page(t.Context())
+		}
+		if fenced := m.use[scopeA].Fenced; fenced != 50_000 || m.counts > 25 || len(m.reports) == 0 {
+			t.Errorf("%d fenced, %d counts, %d halts; want 50000, few counts and a halt", fenced, m.counts, len(m.reports))
+		}
+	})
+}
+
+func TestCreditEnds(t *testing.T) {
+	for name, change := range map[string]func(*massRelease){
+		"a halt":                 func(m *massRelease) { m.use[scopeA] = ReleaseUse{Halted: true} },
+		"damaged stock":          func(m *massRelease) { delete(m.reserved, scopeA) },
+		"a lower limit":          func(m *massRelease) { m.gate.SetMax(MaxRelease{Percent: 1, Window: time.Hour}) },
+		"others used the budget": func(m *massRelease) { m.released(40_000); time.Sleep(creditTime + 1) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMassRelease()
+			m.released(10_000)
+			if n := m.page(t.Context()) + m.page(t.Context()); n != 600 || m.counts != 1 {
+				t.Fatalf("%d fenced after %d counts, want the second page on credit", n, m.counts)
+			}
+			change(m)
+			if n := m.page(t.Context()); n != 0 {
+				t.Errorf("%s: %d were fenced", name, n)
+			}
+		})
+	}
+}

@@ -1,0 +1,70 @@
+package daemon_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestIdleScopesAreSkippedButNotForgotten(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	idle := stacktest.Scope(t)
+	saletest.Open(t, s.db.Config().ConnString(), s.db, s.runner, idle, slices.Repeat([]int64{10}, 150)...)
+	d := s.open()
+	step := func(jobs ...string) (checked time.Time) {
+		t.Helper()
+		for _, job := range jobs {
+			if _, err := d.Step(t.Context(), job); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := s.db.QueryRow(t.Context(), `SELECT checked_at FROM seckill.server_identity`).Scan(&checked); err != nil {
+			t.Fatal(err)
+		}
+		return checked
+	}
+	if first := step(daemon.JobFencer); !step(daemon.JobScanner, daemon.JobFencer, daemon.JobCompensator).Equal(first) {
+		t.Error("passes without work wrote to PostgreSQL")
+	}
+
+	releases := func(in *sale) {
+		t.Helper()
+		id := in.expired(reservation.StatusReleasePending)
+		due()
+		step(daemon.JobCompensator)
+		if err := in.is(reservation.StatusReleased, id); err != nil {
+			t.Error(err)
+		}
+	}
+	releases(s)
+	releases(s.beside(10)) // registered just now
+
+	idle.Bucket = 149
+	s.redis.Del(t.Context(), idle.StockKey())
+	step(daemon.JobRefence, daemon.JobRefence) // a hundred scopes each
+	if _, err := d.Step(t.Context(), daemon.JobFencer); err == nil || len(s.tasksOf(reservation.TaskConfigMissing)) != 1 {
+		t.Errorf("an idle scope was lost: the pass says %v, tasks %v", err, s.tasks())
+	}
+}
+
+func TestOverlappingRoundsKeepTheReleaseLimit(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Compensator.Batch, c.Fencer.MaxRelease.Min = 4, 25 })
+	ids := make([]string, 40)
+	for i := range ids {
+		ids[i] = s.expired(reservation.StatusReleasePending)
+	}
+	due()
+	done, err := s.open().Step(t.Context(), daemon.JobCompensator)
+	if err != nil || done["released"] != 25 || done["halted"] != 15 || s.fences() != 25 {
+		t.Errorf("%v, %v, %d fences; want 25 released and 15 halted", done, err, s.fences())
+	}
+	s.holdsPromises(ids)
+}

@@ -1,0 +1,77 @@
+package redisstore_test
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestWatchFindsDueAndDamagedIndexes(t *testing.T) {
+	const index = reservation.ReservationExpiry
+	onEveryRedis(t, 70, func(s sale) {
+		watch := s.store.Watch(index, s.scopes)
+		s.do("zadd", s.scopes[2].IndexKey(index), "+inf", "later")
+		if due := watch.Due(s.t.Context()); len(due) != 0 {
+			s.t.Errorf("due: %v, want none", due)
+		}
+		s.reserve(s.scopes[69], 1)
+		s.do("set", s.scopes[5].IndexKey(index), "damaged")
+		ended, cancel := context.WithCancel(s.t.Context())
+		cancel()
+		watch.Due(ended) // its errors must not stay
+		if due, want := watch.Due(s.t.Context()), (map[reservation.Scope]error{s.scopes[5]: nil, s.scopes[69]: nil}); !maps.Equal(due, want) {
+			s.t.Errorf("due: %v, want %v", due, want)
+		}
+	})
+}
+
+func TestWatchDoesNotTakeSilenceForIdleness(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{config.RedisStandalone, config.RedisCluster} {
+		settings, scope := saletest.Redis(stacktest.DeadAddr(t)), stacktest.Scope(t)
+		settings.Mode = mode
+		store, _ := saletest.Store(t, settings, stacktest.Patience)
+		if store.Watch(reservation.SendPending, []reservation.Scope{scope}).Due(t.Context())[scope] == nil {
+			t.Errorf("%s: no error from a server that is down", mode)
+		}
+	}
+}
+
+// afterRange calls itself after each pipeline that reads a range.
+type afterRange func()
+
+func (afterRange) DialHook(next redis.DialHook) redis.DialHook          { return next }
+func (afterRange) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
+func (f afterRange) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		if cmds[0].Name() == "zrange" {
+			defer f()
+		}
+		return next(ctx, cmds)
+	}
+}
+
+// An earlier round removes its members while the next page is looked for among those of the same score.
+func TestAPageMissesNothingWhileTheIndexShrinks(t *testing.T) {
+	t.Parallel()
+	store, clients := saletest.Store(t, saletest.Redis(stacktest.Shared(t).Redis().Addr()), stacktest.Patience)
+	scope := stacktest.Scope(t)
+	s, key := sale{t: t, client: clients.Mutating}, scope.IndexKey(reservation.SendPending)
+	s.do("zadd", key, 1, "a", 1, "b", 1, "c", 1, "d", 1, "e")
+	clients.Reading.AddHook(afterRange(func() { s.do("zrem", key, "a", "b") }))
+	page := store.Pages(t.Context(), []pass.PageRequest{{
+		Scope: scope, Index: reservation.SendPending, Limit: 2, After: pass.Cursor{Score: 1, Member: "b", Started: true},
+	}})[0]
+	if !slices.EqualFunc(page.Members, []string{"c", "d"}, func(m reservation.Member, id string) bool { return m.ID == id }) {
+		t.Errorf("got %+v, want c and d", page)
+	}
+}

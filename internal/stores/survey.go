@@ -1,0 +1,192 @@
+package stores
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// A survey is the registry at one revision, with what is known of each scope. It lets passes skip scopes
+// that were sound at their last check and have nothing due. It never stands in for a check:
+// a scope with work is checked in the pass that works on it.
+type survey struct {
+	revision   string
+	registered []pgstore.RegisteredScope
+	conditions []atomic.Int32 // a Condition for each scope, or unchecked
+	watches    map[reservation.Index]*redisstore.IndexWatch
+}
+
+// unchecked is a scope that the next pass must check: it is new, or its last check found a problem.
+const unchecked Condition = 0
+
+func (v *survey) condition(i int) Condition { return Condition(v.conditions[i].Load()) }
+
+// survey returns the current survey. Any change of the registry starts a new one.
+func (s *Scopes) survey(ctx context.Context) (*survey, error) {
+	after := s.mark.retainedAfter()
+	revision, err := s.registry.ScopesRevision(ctx, after) // first, so that it is never newer than the rows
+	if err != nil {
+		return nil, err
+	}
+	if last := s.last.Load(); last != nil && last.revision == revision {
+		return last, nil
+	}
+	registered, err := s.registry.Scopes(ctx, pgstore.ScopeFilter{RetainedAfter: after})
+	if err != nil {
+		return nil, err
+	}
+	v := &survey{
+		revision: revision, registered: registered, conditions: make([]atomic.Int32, len(registered)),
+		watches: map[reservation.Index]*redisstore.IndexWatch{},
+	}
+	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
+		v.watches[index] = s.redis.Watch(index, pgstore.ScopesOf(registered))
+	}
+	s.last.Store(v)
+	return v, nil
+}
+
+// pick returns the positions of the scopes that are wanted.
+func (v *survey) pick(wanted func(i int) bool) (positions []int) {
+	for i := range v.registered {
+		if wanted(i) {
+			positions = append(positions, i)
+		}
+	}
+	return positions
+}
+
+// snapshots reads some scopes. It does not wait again for those that have just failed to answer.
+func (s *Scopes) snapshots(ctx context.Context, v *survey, positions []int, failed map[reservation.Scope]error) ([]reservation.Scope, []redisstore.Snapshot) {
+	names, snapshots := make([]reservation.Scope, len(positions)), make([]redisstore.Snapshot, len(positions))
+	for k, i := range positions {
+		names[k] = v.registered[i].Scope
+		snapshots[k].Err = failed[names[k]]
+	}
+	read := s.redis.Snapshots(ctx, slices.DeleteFunc(slices.Clone(names), func(n reservation.Scope) bool { return failed[n] != nil }))
+	for k := range snapshots {
+		if snapshots[k].Err == nil {
+			snapshots[k], read = read[0], read[1:]
+		}
+	}
+	return names, snapshots
+}
+
+// check reads some scopes, checks PostgreSQL's identity against their notes, and sorts them by condition.
+// It succeeds even if Redis cannot save the identity: whatever moves stock checks again.
+func (s *Scopes) check(ctx context.Context, v *survey, positions []int, failed map[reservation.Scope]error) (pass.Workable, error) {
+	names, snapshots := s.snapshots(ctx, v, positions, failed)
+	_, err := s.identity.compare(ctx, pgstore.ScopeCheck{Scopes: answering(names, snapshots)})
+	if errors.Is(err, pgstore.ErrNoWitness) {
+		s.identity.log.Debug("cannot compare PostgreSQL's identity with the one saved in Redis", "error", err)
+	} else if err != nil {
+		s.last.Store(nil) // idle passes must fail too
+		return pass.Workable{}, err
+	}
+	w := pass.Workable{Unanswered: map[reservation.Scope]error{}}
+	lists := map[Condition]*[]reservation.Scope{
+		ScopeWorkable: &w.Scopes, ScopeHeld: &w.Held, ScopeHeldMissing: &w.HeldMissing, ScopeGivenUp: &w.GivenUp, ScopeMissing: &w.Missing,
+	}
+	for k, snapshot := range snapshots {
+		condition := ConditionOf(v.registered[positions[k]], snapshot)
+		if list := lists[condition]; list != nil {
+			*list = append(*list, names[k])
+		}
+		if snapshot.Err != nil && !redisstore.Damaged(snapshot.Err) {
+			w.Unanswered[names[k]] = snapshot.Err
+		}
+		if err != nil || snapshot.Err != nil || condition == ScopeMissing {
+			condition = unchecked
+		}
+		v.conditions[positions[k]].Store(int32(condition))
+	}
+	s.mark.advance(v)
+	return w, nil
+}
+
+// Workable checks every scope. CLOSED versions stay workable until their retention ends.
+func (s *Scopes) Workable(ctx context.Context) (pass.Workable, error) {
+	v, err := s.survey(ctx)
+	if err != nil {
+		return pass.Workable{}, err
+	}
+	return s.check(ctx, v, v.pick(func(int) bool { return true }), nil)
+}
+
+// Due is part of [pass.Scopes].
+func (s *Scopes) Due(ctx context.Context, index reservation.Index) (pass.Workable, error) {
+	v, err := s.survey(ctx)
+	if err != nil {
+		return pass.Workable{}, err
+	}
+	due := v.watches[index].Due(ctx)
+	positions := v.pick(func(i int) bool {
+		_, isDue := due[v.registered[i].Scope]
+		return isDue || v.condition(i) == unchecked
+	})
+	if len(positions) == 0 {
+		return pass.Workable{}, nil
+	}
+	return s.check(ctx, v, positions, due)
+}
+
+// patrolSize is how many idle scopes one patrol checks.
+const patrolSize = 100
+
+// patrol checks PostgreSQL's identity, the unchecked scopes, and the next few of the others. This is how the
+// loss of an idle scope is noticed: its indexes look as empty as before.
+func (s *Scopes) patrol(ctx context.Context) error {
+	v, err := s.survey(ctx)
+	if err != nil {
+		return err
+	}
+	turns := max(1, (len(v.registered)+patrolSize-1)/patrolSize)
+	turn := int(s.patrols.Add(1)) % turns
+	w, err := s.check(ctx, v, v.pick(func(i int) bool { return i%turns == turn || v.condition(i) == unchecked }), nil)
+	if err == nil && len(w.Missing) > 0 && turns > 1 { // a Redis rarely loses just one
+		_, err = s.Workable(ctx)
+	}
+	return err
+}
+
+// Backlogs returns the registered scopes that are not over, and the backlog of each workable one.
+func (s *Scopes) Backlogs(ctx context.Context) ([]pgstore.RegisteredScope, []redisstore.Backlog, error) {
+	v, err := s.survey(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	occupied := map[reservation.Scope]error{}
+	for _, watch := range v.watches {
+		maps.Copy(occupied, watch.Occupied(ctx))
+	}
+	backlogs := make([]redisstore.Backlog, 0, len(v.registered))
+	var positions []int
+	for i := range v.registered {
+		scope := v.registered[i].Scope
+		if _, has := occupied[scope]; has || v.condition(i) == unchecked {
+			positions = append(positions, i)
+		} else if v.condition(i) == ScopeWorkable {
+			backlogs = append(backlogs, redisstore.Backlog{Scope: scope})
+		}
+	}
+	var busy []reservation.Scope
+	names, snapshots := s.snapshots(ctx, v, positions, occupied)
+	for k, scope := range names {
+		switch {
+		case ConditionOf(v.registered[positions[k]], snapshots[k]) != ScopeWorkable:
+		case occupied[scope] != nil:
+			backlogs = append(backlogs, redisstore.Backlog{Scope: scope, Err: fmt.Errorf("measure the backlog of %s: %w", scope, occupied[scope])})
+		default:
+			busy = append(busy, scope)
+		}
+	}
+	return v.registered, append(backlogs, s.redis.Backlogs(ctx, busy)...), nil
+}
