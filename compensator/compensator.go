@@ -1,4 +1,4 @@
-// Package compensator is the only place that gives a reserved unit back.
+// Package compensator releases reservations, for the workers and for approvals.
 //
 // A release has three steps: fence the reservation in PostgreSQL, set it to RELEASE_PENDING or REJECTED,
 // and compensate, which is idempotent. A crash between them loses nothing: the claim shows the fence, and
@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/seckill/reconciler/fencer"
@@ -61,20 +62,40 @@ func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass
 			}
 		}
 		// These go first. Fencing may take long, and PostgreSQL could change after the check above.
-		c.publish(ctx, c.Actor.Carry(ctx, settled, tally), tally)
-		var lost []pass.Case
-		if releases = c.Actor.Writable(ctx, releases, tally); len(releases) > 0 {
-			fenced := c.Gate.Fence(ctx, releases, tally)
-			c.Actor.Defer(ctx, append(fenced.Unknown, fenced.Halted...), tally)
-			c.publish(ctx, c.Actor.Carry(ctx, fenced.Won, tally), tally)
-			lost = fenced.Lost
-		}
+		c.Actor.Record(ctx, settled, c.GiveBack(ctx, settled, tally), tally)
+		fenced := c.Fence(ctx, releases, tally)
+		c.Actor.Defer(ctx, append(fenced.Unknown, fenced.Halted...), tally)
+		c.Actor.Record(ctx, fenced.Won, c.GiveBack(ctx, fenced.Won, tally), tally)
 		if decisions == maxDecisions {
-			c.Actor.Defer(ctx, lost, tally)
+			c.Actor.Defer(ctx, fenced.Lost, tally)
 			return
 		}
-		cases = c.decideAgain(ctx, lost, tally)
+		cases = c.decideAgain(ctx, fenced.Lost, tally)
 	}
+}
+
+// Fence is the first step of a release. It leaves out the scopes in which Redis takes no writes.
+func (c *Compensator) Fence(ctx context.Context, releases []pass.Case, tally *pass.Tally) fencer.Fenced {
+	if releases = c.Actor.Writable(ctx, releases, tally); len(releases) == 0 {
+		return fencer.Fenced{}
+	}
+	return c.Gate.Fence(ctx, releases, tally)
+}
+
+// GiveBack carries out cases whose claim is decided, and tells gateways of the units that came back.
+// The gate must have been ready after those claims were read or made.
+func (c *Compensator) GiveBack(ctx context.Context, cases []pass.Case, tally *pass.Tally) [][]reservation.Applied {
+	results := c.Actor.Apply(ctx, cases)
+	restocked := map[reservation.Scope]bool{}
+	for i, chain := range results {
+		if movesStock(cases[i]) && chain[len(chain)-1].Done() {
+			restocked[cases[i].Member().Scope] = true
+		}
+	}
+	if len(restocked) > 0 && c.Events.PublishAvailable(ctx, slices.Collect(maps.Keys(restocked))) != nil {
+		tally.Did(pass.DoneNoticeLost, len(restocked)) // a gateway's sold-out marker ends by itself a moment later
+	}
+	return results
 }
 
 // hold defers the cases that move stock and returns the others. Reservations that are already fenced wait
@@ -125,18 +146,6 @@ func (c *Compensator) decideAgain(ctx context.Context, lost []pass.Case, tally *
 	}
 	tally.Seen -= len(lost) // the same members, seen before
 	return again
-}
-
-// publish announces the scopes in which units became available.
-func (c *Compensator) publish(ctx context.Context, done []pass.Case, tally *pass.Tally) {
-	scopes := pass.ScopesOf(slices.DeleteFunc(done, func(k pass.Case) bool { return !movesStock(k) }))
-	if len(scopes) == 0 {
-		return
-	}
-	if err := c.Events.PublishAvailable(ctx, scopes); err != nil {
-		// Best effort: a gateway's marker ends by itself a moment later.
-		tally.Did(pass.DoneNoticeLost, len(scopes))
-	}
 }
 
 // Pass settles the due reservations in RELEASE_PENDING and REJECTED. It leaves the others to the fencer.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -312,7 +313,7 @@ func TestDeviationsAreUnknownOnAnotherPostgres(t *testing.T) {
 	s := one(t, 2)
 	s.do("set", s.scopes[0].PostgresKey(), "another server", "ex", 3600)
 	r := s.reconciler()
-	r.Authority = pgstore.RepairGuard{Store: s.orders, Witness: s.stocks}
+	r.Authority = stores.RepairGuard{Store: s.orders, Witness: s.stocks}
 	if d := r.Deviations(t.Context(), s.scopes)[0]; d.Err == nil || !strings.Contains(d.Err.Error(), pgstore.ErrOtherServer.Error()) {
 		t.Errorf("%+v", d)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -98,7 +98,7 @@ first, so a refused roll leaves the sale as it was. An interrupted roll can be r
 func proveConsistent(m *lifecycle.Manager, c config.Reconcile) func(ctx context.Context, v reservation.Version, bucket *int64) error {
 	return func(ctx context.Context, v reservation.Version, bucket *int64) error {
 		report, err := (&reconcile.Reconciler{
-			Authority: pgstore.RepairGuard{Store: m.Registry, Witness: m.Redis},
+			Authority: stores.RepairGuard{Store: m.Registry, Witness: m.Redis},
 			Registry:  m.Registry, Stocks: m.Redis, Orders: m.Registry, Members: m.Redis, Claims: m.Registry,
 		}).Run(ctx, reconcile.Options{
 			Filter: reconcile.Filter{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: &v.Version, Bucket: bucket},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/repair"
@@ -108,12 +109,12 @@ func (a *Approver) release(ctx context.Context, w *work, results []*Result) {
 		reason = reasonDeadLetter
 	}
 	fenced := a.fence(ctx, w, results, reason)
-	chains := make([][]reservation.Effect, len(fenced))
+	cases := make([]pass.Case, len(fenced))
 	for i, r := range fenced {
 		m := w.subjects[r.ID].Member
-		chains[i] = releaseCase(w.subjects[r.ID], reservation.Path(m.Reservation.Status, reservation.StatusReleasePending), reason).Effects()
+		cases[i] = releaseCase(w.subjects[r.ID], reservation.Path(m.Reservation.Status, reservation.StatusReleasePending), reason)
 	}
-	a.giveBack(ctx, w, fenced, chains)
+	a.giveBack(ctx, fenced, cases)
 }
 
 // adopt rebuilds lost hashes and gives their units back. It looks for the request before fencing, so that
@@ -157,7 +158,7 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 		}
 	}
 	var adopted []*Result
-	var chains [][]reservation.Effect
+	var cases []pass.Case
 	for i, reply := range a.Redis.AdoptOrphans(ctx, w.plan.Scope, args) {
 		r := results[i]
 		switch {
@@ -167,7 +168,7 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 			s := w.subjects[r.ID]
 			s.Reservation.UserID = requests[r.ID].UserID
 			adopted = append(adopted, r)
-			chains = append(chains, releaseCase(s, nil, cmp.Or(s.orders.Reason, reasonOrphan)).Effects())
+			cases = append(cases, releaseCase(s, nil, cmp.Or(s.orders.Reason, reasonOrphan)))
 		case reply.Code == lua.AdoptOrphanHashExists:
 			r.set(Moved, texts.Say("approval.exists", "status", orNone(reply.Status)))
 		case reply.Code == lua.AdoptOrphanNoMember:
@@ -176,7 +177,7 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 			r.set(Refused, refusal("adopt_orphan", reply.Code))
 		}
 	}
-	a.giveBack(ctx, w, adopted, chains)
+	a.giveBack(ctx, adopted, cases)
 }
 
 // releaseCase is a release as the gate and the scripts take it.
@@ -204,23 +205,19 @@ func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason
 		r.set(Refused, texts.Say("approval.no_writes"))
 	}
 	tally := pass.NewTally()
-	actor := pass.Actor{Effects: a.Redis}
-	writable := actor.Writable(ctx, cases, tally)
+	fenced := a.compensator().Fence(ctx, cases, tally)
 	var won []*Result
-	if len(writable) > 0 {
-		fenced := a.Gate.Fence(ctx, writable, tally)
-		for _, c := range fenced.Won {
-			won = append(won, byID[c.Member().ID])
-		}
-		for _, c := range fenced.Lost {
-			byID[c.Member().ID].set(Moved, texts.Say("approval.fence_lost"))
-		}
-		for _, c := range fenced.Halted {
-			byID[c.Member().ID].set(Refused, texts.Say("approval.halted"))
-		}
-		for _, c := range fenced.Unknown {
-			byID[c.Member().ID].set(Refused, texts.Say("approval.fence_unknown"))
-		}
+	for _, c := range fenced.Won {
+		won = append(won, byID[c.Member().ID])
+	}
+	for _, c := range fenced.Lost {
+		byID[c.Member().ID].set(Moved, texts.Say("approval.fence_lost"))
+	}
+	for _, c := range fenced.Halted {
+		byID[c.Member().ID].set(Refused, texts.Say("approval.halted"))
+	}
+	for _, c := range fenced.Unknown {
+		byID[c.Member().ID].set(Refused, texts.Say("approval.fence_unknown"))
 	}
 	if err := tally.Err(); err != nil {
 		for _, r := range results {
@@ -232,16 +229,14 @@ func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason
 	return won
 }
 
-// giveBack runs the chains that end in compensate.lua, and announces the units.
-func (a *Approver) giveBack(ctx context.Context, w *work, results []*Result, chains [][]reservation.Effect) {
-	given := false
-	for i, applied := range a.Redis.Apply(ctx, chains) {
+func (a *Approver) giveBack(ctx context.Context, results []*Result, cases []pass.Case) {
+	for i, applied := range a.compensator().GiveBack(ctx, cases, pass.NewTally()) {
 		results[i].judge(applied)
-		given = given || results[i].Outcome == Applied
 	}
-	if given {
-		_ = a.Redis.PublishAvailable(ctx, []reservation.Scope{w.plan.Scope}) // best effort
-	}
+}
+
+func (a *Approver) compensator() *compensator.Compensator {
+	return &compensator.Compensator{Worker: pass.Worker{Actor: &pass.Actor{Effects: a.Redis}}, Gate: a.Gate, Events: a.Redis}
 }
 
 func refusal(script string, code any) texts.Text {

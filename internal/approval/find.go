@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
@@ -26,7 +27,7 @@ type Messages interface {
 // Gate is the way to a fence (package fencer).
 type Gate interface {
 	ReadyIn(ctx context.Context, scopes []reservation.Scope) error
-	Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) fencer.Fenced
+	compensator.Gate
 }
 
 // Approver proposes and applies repairs. It is safe beside the daemon and other approvers, because every

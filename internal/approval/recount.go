@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -105,7 +106,7 @@ func (a *Approver) evidence(ctx context.Context, scope reservation.Scope) (*reco
 	}
 	r := reconcile.Reconciler{
 		Registry: a.Postgres, Stocks: anyStock{a.Redis}, Orders: a.Postgres, Members: a.Redis, Claims: a.Postgres,
-		Authority: pgstore.RepairGuard{Store: a.Postgres, Witness: a.Redis},
+		Authority: stores.RepairGuard{Store: a.Postgres, Witness: a.Redis},
 	}
 	report, err := r.Run(ctx, reconcile.Options{
 		Filter: reconcile.Filter{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: &scope.Version, Bucket: &scope.Bucket},

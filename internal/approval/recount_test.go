@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/repair"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -374,7 +375,7 @@ func TestRecountLeavesRoomForRestores(t *testing.T) {
 	d := s.daemon
 	r := reconcile.Reconciler{
 		Registry: d.Postgres, Stocks: d.Redis, Orders: d.Postgres, Members: d.Redis, Claims: d.Postgres, Mender: repair.Mender{Redis: d.Redis},
-		Guard: pgstore.RepairGuard{Store: d.Postgres, Witness: d.Redis}, Trail: d.Postgres,
+		Guard: stores.RepairGuard{Store: d.Postgres, Witness: d.Redis}, Trail: d.Postgres,
 	}
 	o := reconcile.Options{
 		Settle: time.Millisecond, Checks: []string{reconcile.CheckLostReservation},

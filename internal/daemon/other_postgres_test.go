@@ -17,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/doctor"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -120,7 +121,7 @@ func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
 
 	sold := moved.expired("RELEASE_PENDING")
 	moved.mustOrder(sold)
-	if err := (pgstore.RepairGuard{Store: old.operator(), Witness: oldPod.Redis}).MayMoveStock(t.Context()); !errors.Is(err, pgstore.ErrOtherServer) {
+	if err := (stores.RepairGuard{Store: old.operator(), Witness: oldPod.Redis}).MayMoveStock(t.Context()); !errors.Is(err, pgstore.ErrOtherServer) {
 		t.Errorf("a repair from a shell with the old URL: %v", err)
 	}
 	old.decidesNothing(oldPod, sold)
@@ -187,7 +188,7 @@ func TestAScopeWithoutANoteIsFencedAgainIfItHasReleased(t *testing.T) {
 	s.redis.Del(t.Context(), s.scope.PostgresKey())
 	byHand := s.inNewDatabase()
 	d := byHand.open()
-	if err := (pgstore.RepairGuard{Store: d.Postgres, Witness: d.Redis}).MayMoveStock(t.Context()); err != nil {
+	if err := (stores.RepairGuard{Store: d.Postgres, Witness: d.Redis}).MayMoveStock(t.Context()); err != nil {
 		t.Error(err)
 	}
 	if err := byHand.order(released); !fencedOff(err) {

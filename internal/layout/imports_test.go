@@ -36,6 +36,7 @@ var rules = []rule{
 	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/texts)`},
 	{why: "repairs take the stores as small interfaces", from: `\./internal/repair`, to: ours + "|" + drivers, exceptTo: `\./(lua|reservation)`},
 	{why: "adapters know nothing of their users", from: adapters, to: `\./internal/(stores|runs|approval|lifecycle|inspect|monitor|view)`},
+	{why: "adapters never call a worker", from: adapters, to: `\./(scanner|fencer|compensator)`},
 	{why: "only the program and its console know the daemon", from: everything, exceptFrom: `\./(cmd/reconciler|internal/console)`, to: `\./internal/daemon`},
 	{why: "commands and pages open no connection", from: `\./(cmd/reconciler|internal/(console|view))`, to: drivers, exceptTo: `.*/pgconn`},
 	{why: "the product does not need the development tools", from: everything, exceptFrom: testTools, to: `\./internal/devstack(/.*)?|testing`},

@@ -27,8 +27,13 @@ type Actor struct {
 	Observe Observing
 }
 
-// Carry runs the effects of the cases and returns those that succeeded. The others are deferred.
-func (a *Actor) Carry(ctx context.Context, cases []Case, tally *Tally) []Case {
+// Carry runs the effects of the cases, and counts them as [Actor.Record] does.
+func (a *Actor) Carry(ctx context.Context, cases []Case, tally *Tally) {
+	a.Record(ctx, cases, a.Apply(ctx, cases), tally)
+}
+
+// Apply runs the effects of the cases and returns their results, or nil while the mode is observe.
+func (a *Actor) Apply(ctx context.Context, cases []Case) [][]reservation.Applied {
 	if len(cases) == 0 || a.Observe.Now(ctx) {
 		return nil
 	}
@@ -36,16 +41,18 @@ func (a *Actor) Carry(ctx context.Context, cases []Case, tally *Tally) []Case {
 	for i, c := range cases {
 		chains[i] = c.Effects()
 	}
-	var done, failed []Case
-	for i, applied := range a.Effects.Apply(ctx, chains) {
-		if countResult(cases[i], applied, tally) {
-			done = append(done, cases[i])
-		} else if cases[i].Action.Verb != reservation.VerbWait {
+	return a.Effects.Apply(ctx, chains)
+}
+
+// Record counts the results of [Actor.Apply], and defers the cases that did not succeed.
+func (a *Actor) Record(ctx context.Context, cases []Case, results [][]reservation.Applied, tally *Tally) {
+	var failed []Case
+	for i, applied := range results {
+		if !countResult(cases[i], applied, tally) && cases[i].Action.Verb != reservation.VerbWait {
 			failed = append(failed, cases[i])
 		}
 	}
 	a.Defer(ctx, failed, tally)
-	return done
 }
 
 // Defer moves the cases' scores forward, so that a stuck member never blocks those behind it. A member
@@ -92,6 +99,9 @@ func (a *Actor) Writable(ctx context.Context, cases []Case, tally *Tally) []Case
 			refuses[probe.Effect.Scope] = true
 			tally.Failed(fmt.Errorf("nothing is fenced in %s: %w", probe.Effect.Scope, probe.Err))
 		}
+	}
+	if len(refuses) == 0 {
+		return cases
 	}
 	return slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return refuses[c.Member().Scope] })
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -24,7 +23,6 @@ var errServerSwapped = fmt.Errorf("%w: another server answered in the middle of 
 type ScopeWitness interface {
 	Witness
 	authority.Keeper
-	fencer.Released
 }
 
 // Standing is this server and the notes in which scopes name the server that decides them.
@@ -133,9 +131,6 @@ type ScopeCheck struct {
 	Scopes []reservation.Scope
 	Name   string // under which the sighting is kept; empty: this server's name
 	Keep   bool   // renew the sighting and the notes
-	// Refence fences a scope without a note again on the spot, instead of leaving it
-	// to the job refence: a command has to work where no daemon has run yet.
-	Refence bool
 }
 
 // CheckScopes comes before every release. It compares the server with the scopes' notes, and then
@@ -150,16 +145,16 @@ func (s *Store) CheckScopes(ctx context.Context, w ScopeWitness, c ScopeCheck) (
 	if err != nil {
 		return IdentityCheck{}, err
 	}
+	return s.CheckStanding(ctx, w, st, c)
+}
+
+// CheckStanding is [Store.CheckScopes] for notes that were just read.
+func (s *Store) CheckStanding(ctx context.Context, w ScopeWitness, st Standing, c ScopeCheck) (_ IdentityCheck, err error) {
 	if err := st.Err(); err != nil {
 		defer s.pool.Reset() // the address may lead to the right server by now
 		return IdentityCheck{}, errors.Join(err, s.reportOtherServer(ctx, st))
 	}
 	var due renewal
-	if c.Keep && c.Refence {
-		if err := s.refenceUnnoted(ctx, w, &st); err != nil {
-			return IdentityCheck{}, err
-		}
-	}
 	if c.Keep {
 		if due, err = s.planRenewal(ctx, st); err != nil {
 			return IdentityCheck{}, err
@@ -178,21 +173,6 @@ func (s *Store) CheckScopes(ctx context.Context, w ScopeWitness, c ScopeCheck) (
 		return check, fmt.Errorf("%w: %w", ErrNoWitness, err)
 	}
 	return check, nil
-}
-
-// refenceUnnoted fences the releases of scopes without a note again, so that they need no halt.
-func (s *Store) refenceUnnoted(ctx context.Context, released fencer.Released, st *Standing) error {
-	refencer := &fencer.Refencer{Claims: RepairGuard{Store: s}, Released: released, Tasks: s}
-	for i, r := range st.Readings {
-		if r.Text != "" || !r.Released {
-			continue
-		}
-		if err := refencer.FenceAgain(ctx, st.Scopes[i]); err != nil {
-			return err
-		}
-		st.Readings[i].Released = false
-	}
-	return nil
 }
 
 func stillServer(ctx context.Context, tx pgx.Tx, server authority.Server) error {

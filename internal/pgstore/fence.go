@@ -197,3 +197,8 @@ func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, wi
 	})
 	return counts, failed(action, err)
 }
+
+// ReplacedOrderTables describes the tables in which the shop may make orders that the view does not show.
+func (s *Store) ReplacedOrderTables(ctx context.Context) ([]string, error) {
+	return collect(ctx, s, "look for replaced order tables", pgx.RowTo[string], `SELECT seckill.replaced_order_tables()`)
+}

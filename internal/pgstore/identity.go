@@ -212,3 +212,6 @@ func (s *Store) ServerTime(ctx context.Context) (time.Time, error) {
 	err := s.pool.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now)
 	return now.UTC(), failed("read PostgreSQL's clock", err)
 }
+
+// ErrPostgresChanged means that claims may be lost. No stock moves until they are made again.
+var ErrPostgresChanged = errors.New("PostgreSQL was replaced or went back in time, and its lost claims have not been fenced again: wait for the daemon, or run `reconciler run --once`")

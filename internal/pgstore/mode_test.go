@@ -52,6 +52,10 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 		_, err := s.Fence(ctx, "test", []reservation.FenceRequest{{ID: "r1", Scope: scope}})
 		return err
 	},
+	"CorrectOrderNumbers": func(ctx context.Context, s *pgstore.Store, _ reservation.Scope) error {
+		_, err := s.CorrectOrderNumbers(ctx, []string{"r1"})
+		return err
+	},
 	"PlaceClaims": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.PlaceClaims(ctx, []string{"r1"}, scope.ActivityID, scope.SKUID, scope.Version)
 	},
@@ -83,7 +87,7 @@ var free = []string{
 	"Close", "Guarded", "MayChange", "Now", "Ping", "Pool", "Server", "ServerTime", "UserHashKey",
 
 	// What is examined: fence, clocks, orders.
-	"AfterRelease", "DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze",
+	"AfterRelease", "DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
 	"LiftChanged", "HasVersionlessClaims", "OrderPage", "OrdersWithoutReservation", "Records",
 
 	// The registry of activities and scopes, which a person changes.
@@ -94,7 +98,7 @@ var free = []string{
 	"ExpectedQueues", "ForgetBroker", "ForgottenBrokers", "RecordQueues",
 
 	// Which server decides. What a check fences again goes through Fence.
-	"CheckScopes", "Designate", "ExamineAuthority", "LiveScopes", "LiveStanding", "MustDecide", "Standing",
+	"CheckScopes", "CheckStanding", "Designate", "ExamineAuthority", "LiveScopes", "LiveStanding", "MustDecide", "Standing",
 
 	// The reference stock.
 	"CreateReferenceStock", "HasReferenceStock", "RollReferenceStock", "StockCapped",

@@ -2,6 +2,7 @@ package pgstore
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -91,4 +92,13 @@ func (s *Store) PlaceClaims(ctx context.Context, reservationIDs []string, activi
 		_, err := tx.Exec(ctx, `SELECT seckill.place_claims($1, $2, $3, $4)`, reservationIDs, activityID, skuID, version)
 		return err
 	})
+}
+
+// CorrectOrderNumbers is part of [reconcile.ClaimCorrector].
+func (s *Store) CorrectOrderNumbers(ctx context.Context, reservationIDs []string) ([]string, error) {
+	const action = "correct the order numbers in claims"
+	if err := s.MayChange(ctx); err != nil {
+		return nil, fmt.Errorf("%s: %w", action, err)
+	}
+	return collect(ctx, s, action, pgx.RowTo[string], `SELECT seckill.correct_order_numbers($1)`, reservationIDs)
 }

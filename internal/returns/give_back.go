@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -62,7 +63,7 @@ func (s *sweep) halt(ctx context.Context, scope reservation.Scope) (_ Reason, de
 
 func (s *sweep) mayMoveStock(ctx context.Context, scope reservation.Scope) error {
 	if s.act {
-		return pgstore.RepairGuard{Store: s.Postgres, Witness: s.Redis}.MayMoveStockIn(ctx, []reservation.Scope{scope})
+		return stores.RepairGuard{Store: s.Postgres, Witness: s.Redis}.MayMoveStockIn(ctx, []reservation.Scope{scope})
 	}
 	// The guard records PostgreSQL's identity, and a look must write nothing.
 	changed, err := s.Postgres.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskPostgresChanged}})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -262,7 +263,7 @@ func TestNothingIsReturnedWithoutAnAuditEntry(t *testing.T) {
 // Otherwise the next failover of PostgreSQL would halt the scope for a release that nothing accounts for.
 func TestAReturnKeepsTheAccountOfReleases(t *testing.T) {
 	s := newSale(t, "ann")
-	s.must(pgstore.RepairGuard{Store: s.postgres, Witness: s.redis}.MayMoveStock(t.Context()))
+	s.must(stores.RepairGuard{Store: s.postgres, Witness: s.redis}.MayMoveStock(t.Context()))
 	s.do("hset", s.scope.ReservationKey("ann"), "released_at_ms", 1) // released, and then restored by an operator
 	s.do("hset", s.scope.StockKey(), "released_total", 1)
 	s.cancel("ann")

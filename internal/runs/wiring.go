@@ -4,6 +4,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/repair"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -11,13 +12,13 @@ import (
 // Counter compares the numbers alone, and repairs nothing.
 func Counter(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconciler {
 	return &reconcile.Reconciler{
-		Registry: postgres, Stocks: redis, Orders: postgres, Members: redis, Authority: pgstore.RepairGuard{Store: postgres, Witness: redis},
+		Registry: postgres, Stocks: redis, Orders: postgres, Members: redis, Authority: stores.RepairGuard{Store: postgres, Witness: redis},
 	}
 }
 
 // Reconciler compares and repairs over the given connections.
 func Reconciler(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconciler {
-	guard := pgstore.RepairGuard{Store: postgres, Witness: redis}
+	guard := stores.RepairGuard{Store: postgres, Witness: redis}
 	r := &reconcile.Reconciler{
 		Registry: postgres, Stocks: redis, Orders: postgres, Members: redis, Claims: postgres, Mender: repair.Mender{Redis: redis},
 		Authority: guard, Guard: guard, Trail: postgres, Nodes: redis, Server: postgres,

@@ -27,14 +27,23 @@ type identity struct {
 // check reports whether releases are halted because PostgreSQL has changed. Once it has succeeded, the
 // loss of any earlier claim is detected.
 func (i *identity) check(ctx context.Context, scopes ...reservation.Scope) (halted bool, err error) {
-	return i.compare(ctx, pgstore.ScopeCheck{Scopes: scopes, Refence: true})
+	return i.run(ctx, scopes, RepairGuard{Store: i.postgres, Witness: i.redis}.checkIdentity)
 }
 
-func (i *identity) compare(ctx context.Context, c pgstore.ScopeCheck) (halted bool, err error) {
+// compare is the check at the start of a pass. It leaves fencing again to the job refence.
+func (i *identity) compare(ctx context.Context, scopes []reservation.Scope) error {
+	_, err := i.run(ctx, scopes, func(ctx context.Context, c pgstore.ScopeCheck) (pgstore.IdentityCheck, error) {
+		return i.postgres.CheckScopes(ctx, i.redis, c)
+	})
+	return err
+}
+
+func (i *identity) run(ctx context.Context, scopes []reservation.Scope,
+	checker func(context.Context, pgstore.ScopeCheck) (pgstore.IdentityCheck, error),
+) (halted bool, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	c.Name, c.Keep = i.name, !i.observes.Now(ctx)
-	check, err := i.postgres.CheckScopes(ctx, i.redis, c)
+	check, err := checker(ctx, pgstore.ScopeCheck{Scopes: scopes, Name: i.name, Keep: !i.observes.Now(ctx)})
 	if check.Server != "" {
 		i.name = check.Server
 	}

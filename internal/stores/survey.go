@@ -84,7 +84,7 @@ func (s *Scopes) snapshots(ctx context.Context, v *survey, positions []int, fail
 // It succeeds even if Redis cannot save the identity: whatever moves stock checks again.
 func (s *Scopes) check(ctx context.Context, v *survey, positions []int, failed map[reservation.Scope]error) (pass.Workable, error) {
 	names, snapshots := s.snapshots(ctx, v, positions, failed)
-	_, err := s.identity.compare(ctx, pgstore.ScopeCheck{Scopes: answering(names, snapshots)})
+	err := s.identity.compare(ctx, answering(names, snapshots))
 	if errors.Is(err, pgstore.ErrNoWitness) {
 		s.identity.log.Debug("cannot compare PostgreSQL's identity with the one saved in Redis", "error", err)
 	} else if err != nil {
