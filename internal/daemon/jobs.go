@@ -84,7 +84,7 @@ func (d *Daemon) workers() []worker {
 		{JobScanner, c.Scanner.Every, hardLimit(c.Scanner.PassLimit), d.scanner.Pass},
 		{JobFencer, c.Fencer.Every, hardLimit(c.Fencer.PassLimit), d.fencer.Pass},
 		{JobCompensator, c.Compensator.Every, hardLimit(c.Compensator.PassLimit), d.compensator.Pass},
-		{JobTransfer, c.Transfer.Every, hardLimit(c.Transfer.PassLimit), d.transferPass},
+		{JobTransfer, c.Transfer.Every, hardLimit(c.Transfer.PassLimit), d.transfers.worker.Pass},
 	}
 }
 

@@ -13,8 +13,10 @@ func TestTheTransferJobNoticesAnotherPostgresByItself(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
 	d := s.open()
-	s.redis.Set(t.Context(), s.scope.PostgresKey(), "another server", patience)
-	if _, err := d.Step(t.Context(), daemon.JobTransfer); !errors.Is(err, pgstore.ErrOtherServer) {
+	done, donor := s.planned(), s.scope
+	donor.Version = 2
+	s.redis.Set(t.Context(), donor.PostgresKey(), "another server", patience)
+	if _, err := d.Step(t.Context(), daemon.JobTransfer); !errors.Is(err, pgstore.ErrOtherServer) || done() == nil {
 		t.Errorf("a pass before any other job has opened the task: %v", err)
 	}
 }

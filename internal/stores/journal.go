@@ -1,0 +1,37 @@
+package stores
+
+import (
+	"context"
+	"errors"
+
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// CheckedJournal is the journal of transfers. It cannot be read if another PostgreSQL decides the
+// versions in it, since it may then be stale.
+type CheckedJournal struct {
+	*pgstore.Store
+	Redis *redisstore.Store
+}
+
+// Versions is part of [transfer.Journal].
+func (j CheckedJournal) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error) {
+	versions, err := j.Store.Versions(ctx, f)
+	if err != nil || len(versions) == 0 {
+		return nil, err
+	}
+	var scopes []reservation.Scope
+	for _, v := range versions {
+		for _, b := range v.Buckets {
+			scopes = append(scopes, v.Key.Scope(b.ID))
+		}
+	}
+	standing, err := j.Standing(ctx, j.Redis, scopes)
+	if err = errors.Join(err, standing.Err()); err != nil {
+		return nil, err
+	}
+	return versions, nil
+}
