@@ -119,18 +119,27 @@ func (c *checker) rest() {
 			s.Reserved, s.Orders(), s.count((*Reservation).Orphan), d)
 	}
 	for id, r := range s.Reservations {
-		switch {
-		case r.Status == reservation.StatusOrderCreated && len(r.Orders) == 0:
-			c.brokenf("L2", id, "ORDER_CREATED, but there is no order")
-		case r.Status != reservation.StatusOrderCreated && len(r.Orders) > 0:
-			c.brokenf("L2", id, "has an order, but its status is %s", orNone(string(r.Status)))
-		case r.Status.Terminal() && r.Indexed:
-			c.brokenf("L2", id, "decided, but still in an index")
-		case len(r.Orders) > 0 && r.Claim != reservation.OutcomeOrder:
-			c.brokenf("L2", id, "has an order, but its claim is %s", orNone(string(r.Claim)))
-		case r.Claim == reservation.OutcomeOrder && len(r.Orders) == 0:
-			c.brokenf("L2", id, "claimed for an order that does not exist")
+		c.ended(id, r)
+	}
+}
+
+// ended checks that both sides agree on how a reservation ended.
+func (c *checker) ended(id string, r *Reservation) {
+	switch {
+	case r.Cancelled():
+		if r.Status != "" || r.Indexed {
+			c.brokenf("L2", id, "its order is cancelled, but it still holds its unit")
 		}
+	case r.Status == reservation.StatusOrderCreated && len(r.Orders) == 0:
+		c.brokenf("L2", id, "ORDER_CREATED, but there is no order")
+	case r.Status != reservation.StatusOrderCreated && len(r.Orders) > 0:
+		c.brokenf("L2", id, "has an order, but its status is %s", orNone(string(r.Status)))
+	case r.Status.Terminal() && r.Indexed:
+		c.brokenf("L2", id, "decided, but still in an index")
+	case len(r.Orders) > 0 && r.Claim != reservation.OutcomeOrder:
+		c.brokenf("L2", id, "has an order, but its claim is %s", orNone(string(r.Claim)))
+	case r.Claim == reservation.OutcomeOrder && len(r.Orders) == 0:
+		c.brokenf("L2", id, "claimed for an order that does not exist")
 	}
 }
 
@@ -175,7 +184,10 @@ func (s *State) checkOrders() []Violation {
 	for i := range s.Scopes {
 		for _, r := range s.Scopes[i].Reservations {
 			for _, o := range r.Orders {
-				if other, has := users[o.UserID]; has && o.Active {
+				if !o.Active {
+					continue
+				}
+				if other, has := users[o.UserID]; has {
 					brokenf(o.ID, "user %s has another order, %s", o.UserID, other)
 				}
 				users[o.UserID] = o.ID

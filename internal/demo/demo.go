@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"slices"
 	"strconv"
 	"time"
 
@@ -26,6 +25,7 @@ type Options struct {
 	Rate    float64 // requests per second
 	Seed    uint64  // of the faults
 	Share   float64 // of the reservations that each fault hits
+	Unpaid  float64 // share of the users who do not pay in time
 
 	// Limit is how long the recovery may take once the last request was made.
 	Limit time.Duration
@@ -38,13 +38,16 @@ type Options struct {
 // Default is the demo at full size.
 func Default() Options {
 	return Options{
-		Dir: ".run/demo", Users: 30_000, Units: 10_000, Buckets: 4, Rate: 1500, Seed: 1, Share: 0.02, Limit: 2 * time.Minute,
+		Dir: ".run/demo", Users: 30_000, Units: 10_000, Buckets: 4, Rate: 1500, Seed: 1, Share: 0.02, Unpaid: 0.25, Limit: 2 * time.Minute,
 	}
 }
 
 // MaxShare is the largest share that every fault can have. It is rounded down, so that
 // a person who types it is not refused.
 func MaxShare() float64 { return float64(1000/(len(shop.AllFaults)-1)) / 1000 }
+
+// MaxUnpaid bounds the share of users who do not pay: beyond it, selling every unit takes too many rounds.
+const MaxUnpaid = 0.5
 
 // Validate refuses options that cannot be played.
 func (o Options) Validate() error {
@@ -54,6 +57,9 @@ func (o Options) Validate() error {
 	}
 	if o.Share < 0 || o.Share > 1/float64(len(shop.AllFaults)-1) {
 		errs = append(errs, fmt.Errorf("share: %g is not in [0, %g], the most that each of %d faults can have", o.Share, MaxShare(), len(shop.AllFaults)-1))
+	}
+	if !(o.Unpaid >= 0 && o.Unpaid <= MaxUnpaid) {
+		errs = append(errs, fmt.Errorf("unpaid: %g is not in [0, %g]; write 0.25 for a quarter", o.Unpaid, MaxUnpaid))
 	}
 	return errors.Join(errs...)
 }
@@ -78,7 +84,6 @@ const (
 
 	lookEvery          = 2 * time.Second
 	steadyLooks        = 3 // equal looks in a row that mean rest
-	brokenLooks        = 8 // equal looks in a row after which a broken promise counts as final
 	repairPasses       = 5 // at most, after the approval
 	consumerGoroutines = 16
 )
@@ -97,6 +102,7 @@ type play struct {
 	lateErr error
 
 	approved bool // a person was asked, and said yes
+	paying   bool // the payments have begun
 }
 
 // Run plays the demo. It always returns a report, whose verdict tells if every promise was kept.
@@ -130,6 +136,7 @@ func (p *play) run(ctx context.Context) error {
 		{"Repair what the failover took", p.repair},
 		{"Approve what waits for a person", p.approve},
 		{"Sell the last units", p.sellLast},
+		{"Cancel unpaid orders and sell their units again", p.takePayments},
 		{"Stop the daemon and count", p.count},
 	} {
 		p.screen.phase(phase.title)
@@ -156,7 +163,7 @@ func (p *play) createActivity(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("find a port for the daemon: %w", err)
 	}
-	if err := p.stage.writeConfig(addr); err != nil {
+	if err := p.stage.writeConfig(addr, p.o.Users); err != nil {
 		return err
 	}
 	p.stage.daemon = newDaemon(p.o.Binary, p.stage.dir, addr)
@@ -169,6 +176,7 @@ func (p *play) createActivity(ctx context.Context) error {
 			"--starts", "now", "--ends", "+30m", "--retention", "1h", "--allow-small",
 		},
 		{"job", "pause", rebalancing, "--actor", jobActor, "--reason", "until the rush is over"},
+		{"job", "pause", quickCount, "--actor", jobActor, "--reason", "the first repair is shown by hand"},
 	} {
 		if err := p.command(ctx, command...); err != nil {
 			return err
@@ -279,25 +287,7 @@ func (p *play) kill(ctx context.Context, dead func(context.Context) error) error
 // recover waits until everything is at rest. The rolled-back bucket is repaired later.
 func (p *play) recover(ctx context.Context) error {
 	return p.limited(ctx, func(ctx context.Context) error {
-		return p.settle(ctx, steadyLooks, p.saleEnd, p.ofTheRollback)
-	})
-}
-
-// settle waits until the sale is over, every reservation is decided, and several looks in a row are equal.
-// It waits longer while a promise that is not excused is broken.
-func (p *play) settle(ctx context.Context, looks int, saleEnd <-chan struct{}, excused func(Violation) bool) error {
-	steady, last := 0, ""
-	return p.watch(ctx, func(ctx context.Context, s *State) (bool, error) {
-		if err := p.killOnce(ctx, s); err != nil || !over(saleEnd) {
-			return false, err
-		}
-		if now := fmt.Sprint(s.summary(), s.Transfers, p.events()); now != last || s.Open() > 0 {
-			steady, last = 0, now
-			return false, nil
-		}
-		steady++
-		kept := !slices.ContainsFunc(s.Check(true, p.waiting(s)), func(v Violation) bool { return !excused(v) })
-		return steady >= brokenLooks || (steady >= looks && kept), nil
+		return p.settle(ctx, steadyLooks, p.ofTheRollback)
 	})
 }
 
@@ -403,61 +393,15 @@ func (p *play) count(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.report.after(after, p.sale.Ledger(), p.waiting(after))
-	p.report.Rollback.After = after.scopeCounts(p.sale.Rollback.Scope)
-	p.report.Last.finish(after, p.late)
+	if p.paying {
+		p.report.violated(p.report.Payments.finish(after)...)
+	}
+	p.report.after(after, p.waiting(after))
 	p.report.counters(s.daemon.counters())
 	if err := errors.Join(p.saleErr, p.lateErr); err != nil {
 		p.report.Notes = append(p.report.Notes, "failed calls of the gateway on the way: "+err.Error())
 	}
 	return nil
-}
-
-// watch looks again and again until done says so, and shows what it sees.
-func (p *play) watch(ctx context.Context, done func(context.Context, *State) (bool, error)) error {
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
-	for {
-		s, err := p.look(ctx)
-		if err != nil {
-			return err
-		}
-		p.stage.daemon.read(ctx)
-		p.screen.draw(p.picture(s))
-		if end, err := done(ctx, s); end || err != nil {
-			return err
-		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-}
-
-// look reads the state and checks what holds at every moment.
-func (p *play) look(ctx context.Context) (*State, error) {
-	var s *State
-	err := p.withoutFailover(func() (err error) {
-		s, err = Look(ctx, p.stage.client, p.stage.owner, p.stage.activity)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	p.report.Looks++
-	for _, v := range s.Check(false, nil) {
-		p.report.violated(v)
-	}
-	return s, nil
-}
-
-// withoutFailover holds the rollback off while do runs.
-func (p *play) withoutFailover(do func() error) error {
-	if p.sale == nil {
-		return do()
-	}
-	return p.sale.Rollback.During(do)
 }
 
 func (p *play) events() map[shop.Event]int {
@@ -485,15 +429,4 @@ func (p *play) expectedOrphans(s *State) []string {
 		}
 	}
 	return ids
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

@@ -57,7 +57,7 @@ func (p *play) sellLast(ctx context.Context) error {
 		if err := p.rebalance(ctx, fullest, users); err != nil {
 			return err
 		}
-		return p.settle(ctx, 1, p.saleEnd, func(Violation) bool { return false })
+		return p.settle(ctx, 1, nothingExcused)
 	})
 }
 
@@ -75,14 +75,8 @@ func (p *play) rebalance(ctx context.Context, donor reservation.Scope, users []s
 	if err != nil {
 		return err
 	}
-	p.screen.sayf("%d users who were told SOLD_OUT ask again, each time with a new request", len(users))
-	asking, end := context.WithCancel(ctx)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		p.lateErr = p.late.AskAgain(asking, users)
-	}()
-	defer func() { end(); <-ended }()
+	ended, stop := p.askAgain(ctx, users)
+	defer stop()
 	wanted := p.buckets(users)
 	soldOut := func(s *State) bool {
 		return !slices.ContainsFunc(s.Scopes, func(one ScopeState) bool { return wanted[one.Scope] && one.Available > 0 })
@@ -100,14 +94,23 @@ func (p *play) rebalance(ctx context.Context, donor reservation.Scope, users []s
 	if err := p.breakTransfers(ctx, dump, ended); err != nil {
 		return err
 	}
-	steady, last := 0, ""
+	var still stillness
 	return p.watch(ctx, func(_ context.Context, s *State) (bool, error) {
-		steady++
-		if now := fmt.Sprint(s.summary(), s.Transfers); now != last {
-			steady, last = 0, now
-		}
-		return (s.Available() == 0 && s.Unfinished() == 0) || over(ended) || steady >= brokenLooks, nil
+		steady := still.see(s.summary(), s.Transfers)
+		return (s.Available() == 0 && s.Unfinished() == 0) || over(ended) || steady >= p.patience(), nil
 	})
+}
+
+// askAgain lets users ask in the background, until all have a reservation or stop is called.
+func (p *play) askAgain(ctx context.Context, users []string) (ended <-chan struct{}, stop func()) {
+	p.screen.sayf("%d users who were told SOLD_OUT ask again, each time with a new request", len(users))
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		p.lateErr = errors.Join(p.lateErr, p.late.AskAgain(ctx, users))
+	}()
+	return done, func() { cancel(); <-done }
 }
 
 func (p *play) buckets(users []string) map[reservation.Scope]bool {
@@ -191,36 +194,6 @@ func (p *play) killedMeanwhile(ctx context.Context) error {
 	p.report.Last.Interrupted = s.Unfinished()
 	p.screen.sayf("kill -9 of the daemon, with %d transfers journalled and not finished", s.Unfinished())
 	return nil
-}
-
-// poll reads the buckets until they are as they should be, or nobody asks any more.
-func (p *play) poll(ctx context.Context, ended <-chan struct{}, done func(*State) bool) error {
-	ticker := time.NewTicker(pollEvery)
-	defer ticker.Stop()
-	for !over(ended) {
-		s, err := lookBuckets(ctx, p.stage.client, p.stage.owner, p.stage.activity)
-		if err != nil {
-			return err
-		}
-		if done(s) {
-			return nil
-		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-	return nil
-}
-
-func over(done <-chan struct{}) bool {
-	select {
-	case <-done:
-		return true
-	default:
-		return false
-	}
 }
 
 // lastPicture is the picture of the last units.
@@ -325,17 +298,4 @@ func (l *LastUnits) finish(s *State, late *shop.Sale) {
 		l.Moved += max(b.Got-b.Gave, 0)
 		l.Sold += max(b.Got-b.Gave-b.Unsold, 0)
 	}
-}
-
-// limited runs a phase under the time limit. After a time-out, the final check says what is wrong.
-func (p *play) limited(ctx context.Context, part func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, p.o.Limit)
-	defer cancel()
-	err := part(ctx)
-	if errors.Is(err, context.DeadlineExceeded) {
-		p.screen.sayf("not at rest after %s", p.o.Limit)
-		p.report.TimedOut = true
-		return nil
-	}
-	return err
 }

@@ -43,7 +43,8 @@ type section struct {
 
 func (r *Report) sections() []section {
 	return []section{
-		r.scopeSection(), r.rollbackSection(), r.planSection(), r.lastSection(), r.faultSection(), r.rowSection(), r.doneSection(), r.deliverySection(), r.phaseSection(),
+		r.scopeSection(), r.rollbackSection(), r.planSection(), r.lastSection(), r.paymentsSection(),
+		r.faultSection(), r.rowSection(), r.doneSection(), r.deliverySection(), r.phaseSection(),
 	}
 }
 
@@ -100,7 +101,7 @@ func (r *Report) rollbackSection() section {
 	for i, pass := range b.Passes {
 		s.rows = append(s.rows, table.Row{fmt.Sprintf("reconcile --repair, pass %d", i+1), "", "", "", counted(pass.Repaired), counted(pass.Standing)})
 	}
-	s.rows = append(s.rows, table.Row{"at the end", b.After.Reserved, b.After.Orders, b.After.Deviation, "", ""})
+	s.rows = append(s.rows, table.Row{"when all was sold", b.After.Reserved, b.After.Orders, b.After.Deviation, "", ""})
 	return s
 }
 
@@ -303,8 +304,10 @@ func (r *Report) story() string {
 	}
 	return fmt.Sprintf("%d users, %d units; %d requests accepted, %d with an unknown outcome; %d deliveries made an order; "+
 		"%sthe broker was stopped for a while, the daemon killed (kills: %d); %d reservations whose hash was deleted were given back "+
-		"when a person approved it; %d units that nobody wanted where they were went to other buckets, and %d of them were sold; %d looks at both sides on the way. Seed %d.",
-		r.Users, r.Units, r.Sale.Accepted, r.Sale.Unknown, r.Consumers[shop.EventOrdered], failover, r.DaemonKills, r.Approved, r.Last.Moved, r.Last.Sold, r.Looks, r.Seed)
+		"when a person approved it; %d units that nobody wanted where they were went to other buckets, and %d of them were sold; "+
+		"%d unpaid orders were cancelled, and in the end %d units are paid for and %d on sale; %d looks at both sides on the way. Seed %d.",
+		r.Users, r.Units, r.Sale.Accepted, r.Sale.Unknown, r.Consumers[shop.EventOrdered], failover, r.DaemonKills, r.Approved, r.Last.Moved, r.Last.Sold,
+		r.Payments.Cancelled, r.Payments.Paid, r.Payments.OnSale, r.Looks, r.Seed)
 }
 
 // VerdictLine is the verdict in one line.

@@ -44,6 +44,7 @@ type Report struct {
 	Scopes      []ScopeReport      `json:"scopes"`
 	Rollback    RollbackReport     `json:"rollback"`
 	Last        LastUnits          `json:"last_units"`
+	Payments    Payments           `json:"payments"`
 	Faults      []FaultReport      `json:"faults"`
 	Rows        []RowCount         `json:"decisions"`
 	Done        []DoneCount        `json:"done"`
@@ -161,10 +162,11 @@ func (r *Report) before(s *State, ledger *shop.Ledger) {
 	}
 }
 
-func (r *Report) after(s *State, ledger *shop.Ledger, orphans []string) {
-	for i := range s.Scopes {
-		r.Scopes[i].After = s.Scopes[i].counts()
-	}
+// ordersMade notes how the reservations ended, before any order is cancelled.
+func (r *Report) ordersMade(s *State, rush, late *shop.Sale) {
+	r.Rollback.After = s.scopeCounts(rush.Rollback.Scope)
+	r.Last.finish(s, late)
+	ledger := rush.Ledger()
 	for fault, ends := range s.ends(ledger) {
 		r.faultReport(fault).After = ends
 	}
@@ -174,13 +176,15 @@ func (r *Report) after(s *State, ledger *shop.Ledger, orphans []string) {
 	slices.SortFunc(r.Faults, func(a, b FaultReport) int {
 		return slices.Index(shop.AllFaults, a.Fault) - slices.Index(shop.AllFaults, b.Fault)
 	})
-	for _, v := range s.Check(true, orphans) {
-		r.violated(v)
+}
+
+// after makes the final check. A violation changes the verdict in finish.
+func (r *Report) after(s *State, orphans []string) {
+	for i := range s.Scopes {
+		r.Scopes[i].After = s.Scopes[i].counts()
 	}
+	r.violated(s.Check(true, orphans)...)
 	r.Verdict = Kept
-	if len(r.Violations) > 0 {
-		r.Verdict = Broken
-	}
 }
 
 // rolledBack notes what the failover took, once everything else is at rest.
@@ -212,9 +216,11 @@ func (r *Report) faultReport(fault shop.Fault) *FaultReport {
 }
 
 // violated notes a broken promise once, however often it was seen.
-func (r *Report) violated(v Violation) {
-	if !slices.Contains(r.Violations, v) {
-		r.Violations = append(r.Violations, v)
+func (r *Report) violated(found ...Violation) {
+	for _, v := range found {
+		if !slices.Contains(r.Violations, v) {
+			r.Violations = append(r.Violations, v)
+		}
 	}
 }
 

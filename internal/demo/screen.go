@@ -123,6 +123,9 @@ func (s *screen) printf(format string, args ...any) {
 
 // picture puts together what the demo knows at this moment.
 func (p *play) picture(s *State) picture {
+	if p.paying {
+		return p.paymentsPicture(s)
+	}
 	if p.report.Last.Buckets != nil {
 		return p.lastPicture(s)
 	}

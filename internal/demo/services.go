@@ -182,12 +182,17 @@ fencer:
   max_release: {percent: 100, min: {{ .Units }}, window: 10m}
 compensator:
   every: 500ms
-# The demo itself runs "reconciler reconcile --repair" when the sale is over, to show what it
-# does.
+# The demo pauses the quick count until the payments begin, to show a repair by hand first.
 reconcile:
   settle: 500ms
-  quick: ""
+  quick: "*/3 * * * * *"
   deep: ""
+  repair: auto
+returns:
+  enabled: true
+  every: 500ms
+  grace: 500ms
+  max_return: {percent: 100, min: {{ .Users }}, window: 10m}
 # The demo pauses the job until the rush is over.
 transfer:
   every: 1s
@@ -204,12 +209,12 @@ admin:
 `))
 
 // writeConfig writes the daemon's settings.
-func (s *stage) writeConfig(admin string) error {
+func (s *stage) writeConfig(admin string, users int) error {
 	var text strings.Builder
 	err := configTemplate.Execute(&text, map[string]any{
 		"Redis": s.stack.Redis().Addr(), "NameServer": s.stack.NameServer().Addr(), "Admin": admin,
 		"Postgres": s.stack.PostgresURL(devstack.Database, daemonLogin), "Owner": s.stack.PostgresURL(devstack.Database, ownerLogin),
-		"Topic": devstack.Topic, "Group": devstack.ConsumerGroup, "Units": s.activity.Total,
+		"Topic": devstack.Topic, "Group": devstack.ConsumerGroup, "Units": s.activity.Total, "Users": users,
 	})
 	if err != nil {
 		return fmt.Errorf("make the daemon's settings: %w", err)

@@ -22,7 +22,7 @@ func small(t *testing.T) demo.Options {
 	o := demo.Default()
 	o.Dir = t.TempDir()
 	o.Binary = stacktest.Program(t)
-	o.Users, o.Units, o.Rate, o.Share = 1500, 600, 300, 0.05
+	o.Users, o.Units, o.Rate, o.Share = 2000, 600, 400, 0.05
 	o.Limit = 10 * time.Minute // no test depends on a quick machine
 	return o
 }
@@ -37,7 +37,7 @@ func TestSlowDemo(t *testing.T) {
 	if err != nil || report.Verdict != demo.Kept {
 		t.Fatalf("verdict %s, %v\n%s\n%s", report.Verdict, err, progress.String(), report.Text(false))
 	}
-	if report.DaemonKills != 2 || report.TimedOut || report.Sale.Requests != o.Users || len(report.Scopes) != int(o.Buckets) {
+	if report.DaemonKills != 3 || report.TimedOut || report.Sale.Requests != o.Users || len(report.Scopes) != int(o.Buckets) {
 		t.Errorf("kills %d, timed out %t, sale %+v, %d scopes", report.DaemonKills, report.TimedOut, report.Sale, len(report.Scopes))
 	}
 	befell := map[shop.Fault]demo.FaultReport{}
@@ -68,6 +68,7 @@ func TestSlowDemo(t *testing.T) {
 		t.Errorf("%d reservations restored, %d orders were lost: %+v", restored, b.Orders, b)
 	}
 	checkLastUnits(t, o, report)
+	checkPayments(t, o, report.Payments)
 	if err := report.Save(o.Dir); err != nil {
 		t.Fatal(err)
 	}
@@ -106,5 +107,15 @@ func checkLastUnits(t *testing.T, o demo.Options, report demo.Report) {
 	}
 	if !slices.ContainsFunc(report.Done, func(d demo.DoneCount) bool { return d.Worker == "transfer" && d.Result == "topped_up" }) {
 		t.Errorf("the daemon made up for no failover: %+v", report.Done)
+	}
+}
+
+func checkPayments(t *testing.T, o demo.Options, p demo.Payments) {
+	t.Helper()
+	if p.Paid != o.Units || p.OnSale != 0 {
+		t.Errorf("not every unit ends in a paid order: %+v", p)
+	}
+	if float64(p.Cancelled) < o.Unpaid*float64(o.Units) || p.PaidLate == 0 || p.Refunded == 0 || p.Undone == 0 {
+		t.Errorf("a fault of the payments did not happen: %+v", p)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,6 +28,8 @@ type State struct {
 	Sold, Total int64
 	// Active are all orders that are not cancelled, whatever bucket they name.
 	Active int64
+	// Paid are those of them that are paid.
+	Paid int64
 	// Strays are orders and claims that name no bucket of the activity.
 	Strays []string
 }
@@ -35,6 +38,7 @@ type State struct {
 type ScopeState struct {
 	Scope                                       reservation.Scope
 	Initial, Available, Reserved, ReleasedTotal int64
+	ReturnedTotal                               int64
 	In, Out                                     int64 // units that transfers brought and took, by the bucket's own markers
 	Reservations                                map[string]*Reservation
 	OrphanTasks                                 int64 // subjects of open orphan_member tasks
@@ -61,11 +65,12 @@ func (t Transfer) Finished() bool {
 // Reservation is one reservation on both sides. A field is empty where that
 // side knows nothing.
 type Reservation struct {
-	Status  reservation.Status // empty: no hash
-	UserID  string             // of the hash, or of the request's kept result
-	Indexed bool               // in one of the two indexes
-	Claim   reservation.Outcome
-	Orders  []Order
+	Status   reservation.Status // empty: no hash
+	UserID   string             // of the hash, or of the request's kept result
+	Indexed  bool               // in one of the two indexes
+	Returned bool               // its request's result says that the order was cancelled
+	Claim    reservation.Outcome
+	Orders   []Order
 }
 
 // Order is one row of shop.orders.
@@ -82,6 +87,9 @@ func (r *Reservation) Orphan() bool { return r.Status == "" && r.Indexed && len(
 // Gone reports whether nothing is left of it in Redis but perhaps a receipt, and no
 // order was made of it: it holds no unit.
 func (r *Reservation) Gone() bool { return r.Status == "" && !r.Indexed && len(r.Orders) == 0 }
+
+// Cancelled reports whether its order is cancelled.
+func (r *Reservation) Cancelled() bool { return len(r.Orders) == 1 && !r.Orders[0].Active }
 
 // Open reports whether the daemon still has to decide it.
 func (r *Reservation) Open() bool { return r.Status != "" && !r.Status.Terminal() }
@@ -208,9 +216,10 @@ func (s *ScopeState) readNumbers(ctx context.Context, client redis.UniversalClie
 	if err != nil {
 		return nil, err
 	}
-	fields := stock.Val()
+	fields := map[string]string{"returned_total": "0"} // the first return writes it
+	maps.Copy(fields, stock.Val())
 	for name, into := range map[string]*int64{
-		"initial": &s.Initial, "available": &s.Available, "reserved": &s.Reserved, "released_total": &s.ReleasedTotal,
+		"initial": &s.Initial, "available": &s.Available, "reserved": &s.Reserved, "released_total": &s.ReleasedTotal, "returned_total": &s.ReturnedTotal,
 	} {
 		// Signed on purpose: a negative number is a finding, not an error.
 		if *into, err = strconv.ParseInt(fields[name], 10, 64); err != nil {
@@ -233,7 +242,7 @@ func (s *ScopeState) readNumbers(ctx context.Context, client redis.UniversalClie
 	return moved, nil
 }
 
-// readRequests reads the kept results: 0|reservation_id|remaining|status|user_id.
+// readRequests reads the kept results: code|reservation_id|remaining|status|user_id.
 func (s *ScopeState) readRequests(ctx context.Context, client redis.UniversalClient) error {
 	pipe := client.Pipeline()
 	shards := make([]*redis.StringSliceCmd, reservation.RequestShards)
@@ -245,8 +254,9 @@ func (s *ScopeState) readRequests(ctx context.Context, client redis.UniversalCli
 	}
 	for _, shard := range shards {
 		for _, kept := range shard.Val() {
-			if part := strings.Split(kept, "|"); len(part) == 5 && part[0] == "0" {
-				s.at(part[1]).UserID = part[4]
+			if part := strings.Split(kept, "|"); len(part) == 5 && (part[0] == "0" || part[3] == "ORDER_CANCELLED") {
+				r := s.at(part[1])
+				r.UserID, r.Returned = part[4], part[0] != "0"
 			}
 		}
 	}
@@ -296,7 +306,7 @@ func (s *State) readSold(ctx context.Context, tx pgx.Tx) error {
 }
 
 func (s *State) readOrders(ctx context.Context, tx pgx.Tx) error {
-	rows, err := tx.Query(ctx, `SELECT coalesce(reservation_id, ''), order_id, user_id, status <> 'CANCELLED', bucket_id
+	rows, err := tx.Query(ctx, `SELECT coalesce(reservation_id, ''), order_id, user_id, status <> 'CANCELLED', status = 'PAID', bucket_id
 		FROM shop.orders WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`,
 		s.Activity.ActivityID, s.Activity.SKUID, s.Activity.Version)
 	if err != nil {
@@ -304,8 +314,12 @@ func (s *State) readOrders(ctx context.Context, tx pgx.Tx) error {
 	}
 	var id string
 	var order Order
+	var paid bool
 	var bucket int64
-	_, err = pgx.ForEachRow(rows, []any{&id, &order.ID, &order.UserID, &order.Active, &bucket}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&id, &order.ID, &order.UserID, &order.Active, &paid, &bucket}, func() error {
+		if paid {
+			s.Paid++
+		}
 		if order.Active {
 			s.Active++
 		}
@@ -410,6 +424,14 @@ func (s *State) Available() int64 {
 	var n int64
 	for _, scope := range s.Scopes {
 		n += scope.Available
+	}
+	return n
+}
+
+// Returned is how many units of cancelled orders were put on sale again, over all buckets.
+func (s *State) Returned() (n int64) {
+	for _, scope := range s.Scopes {
+		n += scope.ReturnedTotal
 	}
 	return n
 }

@@ -152,7 +152,7 @@ func (s *Sale) AskAgain(ctx context.Context, users []string) error {
 	var background sync.WaitGroup
 	limiter := s.limiter()
 	s.Recall = true
-	queue, asked, turned := slices.Clone(users), 0, 0
+	queue, asked, turned := slices.Clone(users), s.Tally().Requests, len(s.TurnedAway())
 	for len(queue) > 0 {
 		page := queue[:min(len(queue), s.page())]
 		if err := limiter.WaitN(ctx, len(page)); err != nil {

@@ -1,0 +1,146 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// watch looks again and again until done says so, and shows what it sees.
+func (p *play) watch(ctx context.Context, done func(context.Context, *State) (bool, error)) error {
+	ticker := time.NewTicker(lookEvery)
+	defer ticker.Stop()
+	for {
+		s, err := p.look(ctx)
+		if err != nil {
+			return err
+		}
+		p.stage.daemon.read(ctx)
+		p.screen.draw(p.picture(s))
+		if end, err := done(ctx, s); end || err != nil {
+			return err
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// look reads the state and checks what holds at every moment.
+func (p *play) look(ctx context.Context) (*State, error) {
+	var s *State
+	err := p.withoutFailover(func() (err error) {
+		s, err = Look(ctx, p.stage.client, p.stage.owner, p.stage.activity)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	p.report.Looks++
+	p.report.violated(s.Check(false, nil)...)
+	p.report.violated(s.wrongReturns(p.cashier().PaysInTime)...)
+	return s, nil
+}
+
+// withoutFailover holds the rollback off while do runs.
+func (p *play) withoutFailover(do func() error) error {
+	if p.sale == nil {
+		return do()
+	}
+	return p.sale.Rollback.During(do)
+}
+
+// settle waits until the sale is over, every reservation is decided, and several looks in a row are equal.
+// It waits longer while a promise that is not excused is broken.
+func (p *play) settle(ctx context.Context, looks int, excused func(Violation) bool) error {
+	var still stillness
+	return p.watch(ctx, func(ctx context.Context, s *State) (bool, error) {
+		if err := p.killOnce(ctx, s); err != nil || !over(p.saleEnd) {
+			return false, err
+		}
+		steady := still.see(s.summary(), s.Transfers, p.events())
+		if s.Open() > 0 {
+			return false, nil
+		}
+		kept := !slices.ContainsFunc(s.Check(true, p.waiting(s)), func(v Violation) bool { return !excused(v) })
+		return steady >= p.patience() || (steady >= looks && kept), nil
+	})
+}
+
+func nothingExcused(Violation) bool { return false }
+
+// stillness counts the looks in a row that saw no change.
+type stillness struct {
+	last  string
+	looks int
+}
+
+func (s *stillness) see(things ...any) int {
+	s.looks++
+	if now := fmt.Sprint(things...); now != s.last {
+		s.last, s.looks = now, 0
+	}
+	return s.looks
+}
+
+// patience is the number of equal looks after which nothing more is expected to happen.
+// It grows with the time limit, which is raised on a slow machine.
+func (p *play) patience() int { return max(steadyLooks, int(p.o.Limit/6/lookEvery)) }
+
+// poll reads the buckets until they are as they should be, or nobody asks any more.
+func (p *play) poll(ctx context.Context, ended <-chan struct{}, done func(*State) bool) error {
+	ticker := time.NewTicker(pollEvery)
+	defer ticker.Stop()
+	for !over(ended) {
+		s, err := lookBuckets(ctx, p.stage.client, p.stage.owner, p.stage.activity)
+		if err != nil {
+			return err
+		}
+		if done(s) {
+			return nil
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// limited runs a phase under the time limit. After a time-out, the final check says what is wrong.
+func (p *play) limited(ctx context.Context, part func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, p.o.Limit)
+	defer cancel()
+	err := part(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		p.screen.sayf("not at rest after %s", p.o.Limit)
+		p.report.TimedOut = true
+		return nil
+	}
+	return err
+}
+
+func over(done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	default:
+		return false
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
