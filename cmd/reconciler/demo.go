@@ -16,13 +16,11 @@ func newDemo(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Break a whole flash sale on real services and watch the daemon repair it",
-		Long: `Starts Redis, PostgreSQL and RocketMQ of its own, installing what is missing, sells an
-activity to a crowd while everything goes wrong that can, and lets the daemon, a process
-of its own that is killed in the middle, bring every reservation to an order or back into
-stock. Half of the buckets have fewer users than units: what is left there is moved to the
-sold-out buckets, and sold to those who ask again. What came of it is counted
-independently of the daemon, in Redis and in PostgreSQL, and left in report.md and
-report.json. The services end with the demo.
+		Long: `Starts its own Redis, PostgreSQL and RocketMQ, and installs what is missing. Then it sells
+to a crowd while processes die, messages get lost and Redis fails over. The daemon brings
+every reservation to an end, moves leftover units to sold-out buckets, and puts the units
+of unpaid orders on sale again. The result is counted independently of the daemon and
+written to report.md and report.json. The services end with the demo.
 
 Exit status: 0 every promise was kept, 2 one was broken, 1 the demo itself failed.`,
 		Example: "  reconciler demo\n  reconciler demo --users 3000 --units 1000 --seed 7",

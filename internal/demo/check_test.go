@@ -349,6 +349,10 @@ func TestTampering(t *testing.T) {
 			func(b *books) { b.journal("t-2", "PLANNED") },
 			[]string{"transfer: 0 units were moved, and the journal says PLANNED: it is not finished (t-2)"},
 		},
+		"a cancelled order keeps its unit": {
+			func(b *books) { b.sql(`SELECT shop.cancel_order(min(order_id)) FROM shop.orders`) },
+			[]string{"L2: reserved is", "L2: its order is cancelled, but it still holds its unit"},
+		},
 		"a cancelled transfer moved units": {
 			func(b *books) {
 				b.sql(`UPDATE seckill.bucket_transfer SET state = 'CANCELLED' WHERE transfer_id = $1`, moved)
