@@ -124,6 +124,7 @@ func (c *census) countBucket(b bucket, sums *books) {
 		sums.beyondRepair = true
 		return
 	}
+	c.countReturns(b)
 	var held int64
 	for _, r := range c.purchases {
 		if r.scope == b.Scope && c.holdsUnit(r, sums) {

@@ -60,8 +60,13 @@ func (w *world) playRandom(seed uint64, steps int) {
 			d.moves = append(d.moves, slices.Repeat([]move{r.move}, r.weight)...)
 		}
 	}
+	returns := ""
+	if seed%2 == 0 {
+		returns, d.moves = "on", append(d.moves, returnMoves...)
+	}
 	w.play(stepf("sale units=%d buckets=%d", pick(d, 2, 3, 5, 8, 30), pick(d, 1, 2, 2, 3)).
 		with("orders", pick(d, "", "", "versionless")).
+		with("returns", returns).
 		with("unsent", pick(d, "", "release")).
 		with("lost_message", pick(d, "", "release")))
 	w.dice = d

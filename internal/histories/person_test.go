@@ -24,6 +24,7 @@ func manager(d *daemon.Daemon) *lifecycle.Manager {
 }
 
 func (w *world) createSale(s step) string {
+	w.settings.Returns.Enabled = s.option("returns") == "on"
 	w.settings.Scanner.Unsent = cmp.Or(s.option("unsent"), w.settings.Scanner.Unsent)
 	w.settings.Fencer.LostMessage = cmp.Or(s.option("lost_message"), w.settings.Fencer.LostMessage)
 	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {

@@ -68,6 +68,9 @@ func (w *world) restore(step) string {
 			r.fenceLostAt = len(w.played)
 			lost = append(lost, "the fence of "+r.name)
 		}
+		if was.cancelled() && !is.cancelled() {
+			w.uncancel(r)
+		}
 		if was.ordered() && !is.ordered() {
 			r.orderLost = true
 			lost = append(lost, "the order of "+r.name)

@@ -31,6 +31,7 @@ type write struct {
 	name  string // of the script or command
 	args  []any
 	at    time.Time
+	step  int
 	of    *purchase // nil if it is not about one reservation
 	taken int64     // by how much it raised the scope's reserved units
 }
@@ -105,7 +106,11 @@ func (m *master) execute(ctx context.Context, cmds []redis.Cmder, since int) {
 		case cmd.Name() == "multi", cmd.Name() == "exec": // nobody else runs meanwhile
 		case writes(cmd):
 			reads.Exec(ctx)
-			if e := m.write(cmd); e.of != nil && e.taken < 0 {
+			switch e := m.write(cmd); {
+			case e.of == nil || e.taken >= 0:
+			case e.name == "return":
+				m.w.checkReturn(e.of, since)
+			default:
 				m.w.checkRelease(e.of, since)
 			}
 		default:
@@ -119,7 +124,7 @@ var scopedKey = regexp.MustCompile(`^seckill:\{(.+)\}:(?:resv:(.+))?`)
 
 // write runs a command and logs it. What it did to the stock is measured, not taken from its reply.
 func (m *master) write(cmd redis.Cmder) write {
-	e := write{name: m.nameOf(cmd), args: slices.Clone(cmd.Args()), at: m.now}
+	e := write{name: m.nameOf(cmd), args: slices.Clone(cmd.Args()), at: m.now, step: len(m.w.played)}
 	slot, scope := controlSlot, reservation.Scope{}
 	for _, arg := range e.args {
 		if match := scopedKey.FindStringSubmatch(fmt.Sprint(arg)); match != nil {
@@ -142,9 +147,14 @@ func (m *master) write(cmd redis.Cmder) write {
 }
 
 // moves are the changes of reserved that a reservation has made, in the writes in force.
+// A return takes back the move that took its unit. One that finds no such move stays in the list.
 func (m *master) moves(r *purchase) (moves []int64) {
 	for _, e := range m.log[slotOf(r.scope)] {
-		if e.of == r && e.taken != 0 {
+		switch last := len(moves) - 1; {
+		case e.of != r || e.taken == 0:
+		case e.name == "return" && last >= 0 && moves[last] == -e.taken:
+			moves = moves[:last]
+		default:
 			moves = append(moves, e.taken)
 		}
 	}

@@ -23,6 +23,9 @@ func (w *world) comeToRest() {
 			w.play(step{"pass", job, "by=A"})
 			w.play(w.deliveries()...)
 		}
+		if w.settings.Returns.Enabled {
+			w.play(step{"pass", daemon.JobReturns, "by=A"})
+		}
 		w.play(step{"pass", daemon.JobReconcileDeep, "by=A"})
 		comparison := w.outcomes[len(w.outcomes)-1]
 		chores := w.chores()

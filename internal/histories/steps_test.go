@@ -24,12 +24,13 @@ var verbs = map[string]func(*world, step) string{
 	"deliver":   ofPurchase(deliver),     // r1 to=claiming|unmodified [fault=FAULT]
 	"redeliver": ofPurchase(redeliver),   // r1: a delayed, dead or consumed message is due
 	"cancel":    ofPurchase(cancelOrder), // r1 restock=0|1
+	"pay":       ofPurchase(payLate),     // r1, after its cancellation
 
 	// The daemons.
 	"pass": (*world).pass, // JOB by=A|B [send=FATE]
 
 	// A person.
-	"sale":     (*world).createSale,    // units=5 buckets=2 [orders=versionless] [unsent=release] [lost_message=release]
+	"sale":     (*world).createSale,    // units=5 buckets=2 [orders=versionless] [unsent=release] [lost_message=release] [returns=on]
 	"approve":  (*world).approve,       // KIND in=v1b0; also the way to a recount
 	"state":    ofScopes(changeState),  // v1b0 to=PAUSED
 	"hold":     ofScopes(hold),         // v1b0

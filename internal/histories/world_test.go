@@ -69,9 +69,10 @@ type purchase struct {
 	scope      reservation.Scope
 	messages   []*message
 
-	fenceLostAt int // the step at which PostgreSQL last lost its claim FENCED or REJECTED
-	orderLost   bool
-	nameless    bool // Redis has lost both its hash and its request, and with them whose it was
+	fenceLostAt   int // the step at which PostgreSQL last lost its claim FENCED or REJECTED
+	uncancelledAt int // the step at which a payment or a restore last undid its cancellation
+	orderLost     bool
+	nameless      bool // Redis has lost both its hash and its request, and with them whose it was
 }
 
 // newWorld takes a Redis that nobody else uses, and empties it.
@@ -110,6 +111,7 @@ func settings() config.Config {
 	c.Reconcile.Rate = 0
 	c.Fencer.DeadLetterAfter = 30 * time.Minute
 	c.Fencer.MaxRelease.Min = 1_000_000
+	c.Returns.Grace, c.Returns.MaxReturn.Min = time.Nanosecond, 1_000_000
 	return c
 }
 
