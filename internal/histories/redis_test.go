@@ -32,8 +32,8 @@ type write struct {
 	args  []any
 	at    time.Time
 	step  int
-	of    *purchase // nil if it is not about one reservation
-	taken int64     // by how much it raised the scope's reserved units
+	of    *purchase           // the first reservation that it is about, if any
+	taken map[*purchase]int64 // by how much it raised the scope's reserved units, and for whom
 }
 
 func (e write) String() string {
@@ -64,7 +64,7 @@ func (m *master) learn(source string) {
 	if _, known := m.scripts[sha]; known {
 		return
 	}
-	twin := strings.ReplaceAll(source, "redis.call('TIME')", "redis.call('HMGET', '"+clockKey+"', 's', 'us')")
+	twin := strings.ReplaceAll(source, "'TIME'", "'HMGET', '"+clockKey+"', 's', 'us'")
 	s := script{sha: m.ScriptLoad(m.w.ctx, twin).Val()}
 	if match := scriptName.FindStringSubmatch(source); match != nil {
 		s.name = match[1]
@@ -106,12 +106,15 @@ func (m *master) execute(ctx context.Context, cmds []redis.Cmder, since int) {
 		case cmd.Name() == "multi", cmd.Name() == "exec": // nobody else runs meanwhile
 		case writes(cmd):
 			reads.Exec(ctx)
-			switch e := m.write(cmd); {
-			case e.of == nil || e.taken >= 0:
-			case e.name == "return":
-				m.w.checkReturn(e.of, since)
-			default:
-				m.w.checkRelease(e.of, since)
+			e := m.write(cmd)
+			for _, r := range m.w.purchases {
+				switch {
+				case e.taken[r] >= 0:
+				case e.name == "return":
+					m.w.checkReturn(r, since)
+				default:
+					m.w.checkRelease(r, since)
+				}
 			}
 		default:
 			reads.Process(ctx, cmd)
@@ -126,10 +129,15 @@ var scopedKey = regexp.MustCompile(`^seckill:\{(.+)\}:(?:resv:(.+))?`)
 func (m *master) write(cmd redis.Cmder) write {
 	e := write{name: m.nameOf(cmd), args: slices.Clone(cmd.Args()), at: m.now, step: len(m.w.played)}
 	slot, scope := controlSlot, reservation.Scope{}
+	var others []*purchase // of a group, and not released yet
 	for _, arg := range e.args {
 		if match := scopedKey.FindStringSubmatch(fmt.Sprint(arg)); match != nil {
 			scope, _ = reservation.ParseTag(match[1])
-			slot, e.of = slotOf(scope), cmp.Or(e.of, m.w.purchaseWithID(match[2]))
+			r := m.w.purchaseWithID(match[2])
+			slot, e.of = slotOf(scope), cmp.Or(e.of, r)
+			if r != nil && r != e.of && !m.released(r) {
+				others = append(others, r)
+			}
 		}
 	}
 	pipe := m.Pipeline()
@@ -140,10 +148,20 @@ func (m *master) write(cmd redis.Cmder) write {
 	if cmd.Err() == nil {
 		was, _ := before.Int64()
 		is, _ := after.Int64()
-		e.taken = is - was
+		e.taken = map[*purchase]int64{e.of: is - was}
+		for _, r := range others { // whatever their releases do not explain stays with the first
+			if m.released(r) {
+				e.taken[r]--
+				e.taken[e.of]++
+			}
+		}
 		m.log[slot] = append(m.log[slot], e)
 	}
 	return e
+}
+
+func (m *master) released(r *purchase) bool {
+	return m.HGet(m.w.ctx, r.scope.ReservationKey(r.id), "status").Val() == "RELEASED"
 }
 
 // moves are the changes of reserved that a reservation has made, in the writes in force.
@@ -151,11 +169,11 @@ func (m *master) write(cmd redis.Cmder) write {
 func (m *master) moves(r *purchase) (moves []int64) {
 	for _, e := range m.log[slotOf(r.scope)] {
 		switch last := len(moves) - 1; {
-		case e.of != r || e.taken == 0:
-		case e.name == "return" && last >= 0 && moves[last] == -e.taken:
+		case e.taken[r] == 0:
+		case e.name == "return" && last >= 0 && moves[last] == -e.taken[r]:
 			moves = moves[:last]
 		default:
-			moves = append(moves, e.taken)
+			moves = append(moves, e.taken[r])
 		}
 	}
 	return moves

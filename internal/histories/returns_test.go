@@ -59,7 +59,7 @@ func (w *world) uncancel(r *purchase) {
 // checkReturn checks S1 at the moment at which a unit is returned, by a process that has been at work since the
 // given step. A payment may overtake the decision, but a unit that was taken after the payment must stay.
 func (w *world) checkReturn(r *purchase, since int) {
-	retaken := slices.ContainsFunc(w.redis.log[slotOf(r.scope)], func(e write) bool { return e.of == r && e.taken > 0 && e.step > r.uncancelledAt })
+	retaken := slices.ContainsFunc(w.redis.log[slotOf(r.scope)], func(e write) bool { return e.taken[r] > 0 && e.step > r.uncancelledAt })
 	if v := w.verdicts()[r.id]; !v.cancelled() && (r.uncancelledAt < since || retaken) {
 		w.breaks = append(w.breaks, fmt.Sprintf("S1: a unit is returned without a cancellation: %s at step %d, %+v", r.name, len(w.played), v))
 	}
