@@ -155,7 +155,7 @@ func jsonFields(of types.Type) (fields []string) {
 		case tag == "" && object.Field(i).Embedded():
 			fields = append(fields, jsonFields(object.Field(i).Type())...)
 		case tag != "" && tag != "-":
-			fields = append(fields, tag)
+			fields = append(fields, strings.Replace(tag, "omitzero", "omitempty", 1)) // a reader sees an optional field either way
 		}
 	}
 	slices.Sort(fields)
