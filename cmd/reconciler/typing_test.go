@@ -75,7 +75,7 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 		{"rebalance --plan --max-units 1,000", "--max-units: rebalance.max_units: want a whole number in plain digits: write 1000"},
 		{"scope craete $SKU", "did you mean create?"},
 		{"task show 99", "see reconciler task list"},
-		{"reconcile --activity x", "see reconciler scope list"},
+		{"reconcile --activity y", "see reconciler scope list"},
 		{"show user ann --activity x", "no scope is registered for activity x"},
 		{create + "--version 2 --starts +2h --ends +1h", "counts from now"},
 		{"broker forget borker-a", `no broker "borker-a" was ever seen`},

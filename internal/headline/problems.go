@@ -53,7 +53,7 @@ func (f *facts) problems(s sales) []Problem {
 			all = append(all, p)
 		}
 	}
-	all = append(all, f.idleWork()...)
+	all = append(all, f.idleWork(all)...)
 	slices.SortStableFunc(all, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(a.urgency(), b.urgency()), cmp.Compare(a.risk.Rank(), b.risk.Rank()))
 	})
@@ -149,7 +149,7 @@ func (f *facts) withoutTask() (all []Problem) {
 }
 
 // idleWork returns the signs that the daemon is not doing its work.
-func (f *facts) idleWork() (all []Problem) {
+func (f *facts) idleWork(known []Problem) (all []Problem) {
 	add := func(applies bool, risk texts.Risk, path string, title, step texts.Text) {
 		if applies && !f.postgresAway {
 			all = append(all, Problem{Title: title, Step: step, Path: path, risk: risk})
@@ -168,7 +168,9 @@ func (f *facts) idleWork() (all []Problem) {
 			all[i].risk = texts.BuyersWait
 		}
 	}
-	add(f.compared.Verdict == reconcile.VerdictIncomplete, texts.NoRisk, "/reports/"+f.compared.ID,
+	// Comparing again is of no use while Redis is away or has lost a sale.
+	explained := f.redisAway || slices.ContainsFunc(known, func(p Problem) bool { return p.kind == reservation.TaskConfigMissing })
+	add(f.compared.Verdict == reconcile.VerdictIncomplete && !explained, texts.NoRisk, "/reports/"+f.compared.ID,
 		texts.Say("problem.incomplete"), texts.Say("problem.incomplete_step"))
 	return all
 }

@@ -1,0 +1,242 @@
+//go:build slow
+
+package main
+
+import (
+	"html"
+	"io"
+	"net/http"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// stagedFault is something that goes wrong in a sale, and what a person must learn of it at first sight.
+type stagedFault struct {
+	name  string
+	stage func(*ownShop) // before the daemon starts
+	away  string         // the variable of a service that fails afterwards
+
+	selling, risk, cause string
+	next                 string // the same in both languages
+	alone                bool   // its consequences must not count as more things to do
+}
+
+const (
+	stopped    = "1 sale cannot sell."
+	stillOpen  = "1 sale is open."
+	noOrders   = "Buyers may be getting no orders."
+	unsold     = "units stay unsold."
+	buyersWait = "buyers may be waiting."
+	unchecked  = "The risk to money cannot be checked."
+)
+
+var stagedFaults = []stagedFault{
+	{
+		name: "none", stage: func(s *ownShop) { s.buy(s.at(1, 0), "ann") },
+		selling: stillOpen, risk: "No risk to money is known.", cause: "Nothing needs you.",
+	},
+	{
+		name: "paused", stage: func(s *ownShop) { s.run(exitDone, "scope pause $SKU --version 1") },
+		selling: stopped, risk: unsold, cause: "paused", next: "reconciler scope resume $SKU --version 1",
+	},
+	{
+		name: "stock edited by hand", stage: func(s *ownShop) { s.shift(s.at(1, 0), 5, 0) },
+		selling: stopped, risk: unsold, cause: "add up", next: "reconciler scope pause $SKU --version 1",
+	},
+	{
+		name: "keys lost", stage: func(s *ownShop) { s.inRedis("del", s.at(1, 0).StockKey(), s.at(1, 0).MetaKey()) },
+		selling: stopped, risk: unchecked, cause: "lost", alone: true, next: "reconciler doctor",
+	},
+	{
+		name: "replaced too early", stage: func(s *ownShop) {
+			s.run(exitDone, "scope create $SKU --version 2 --total 10 --starts +8h --ends +9h --force")
+		},
+		selling: stopped, risk: unsold, cause: "version 2", next: "reconciler scope list",
+	},
+	{
+		name: "sold unit released", stage: func(s *ownShop) {
+			scope := s.at(1, 0)
+			s.buy(scope, "ann")
+			s.inRedis("hset", scope.ReservationKey("ann"), "status", "RELEASED")
+			s.inRedis("hset", scope.StockKey(), "available", 10, "reserved", 0, "released_total", 1)
+		},
+		selling: stillOpen, risk: "1 order may be a double sale.", cause: "released", next: "reconciler task approve",
+	},
+	{
+		name: "release storm", stage: func(s *ownShop) {
+			s.env = append(s.env, "RECONCILER_FENCER_MAX_RELEASE_MIN=1", "RECONCILER_FENCER_LOST_MESSAGE=release")
+			s.loseMessages("ann", "bob", "cai")
+		},
+		selling: stillOpen, risk: unsold, cause: "Too many releases", next: "reconciler doctor",
+	},
+	{
+		name: "broker gone", stage: func(s *ownShop) {
+			s.env = append(s.env, "RECONCILER_FENCER_ESCALATE_AFTER=1ms")
+			s.sql(`INSERT INTO seckill.expected_queue (broker, topic, queues) VALUES ('gone', $1, 1)`, s.getenv("RECONCILER_ROCKETMQ_TOPIC"))
+			s.loseMessages("ann")
+		},
+		selling: stillOpen, risk: buyersWait, cause: "broker", next: "reconciler broker list",
+	},
+	{
+		name: "trigger disabled", stage: func(s *ownShop) { s.sql(`ALTER TABLE public.sales DISABLE TRIGGER USER`) },
+		selling: stillOpen, risk: "Stock may be oversold.", cause: "order trigger", next: "reconciler doctor",
+	},
+	{
+		name: "left in observe", stage: func(s *ownShop) {
+			s.run(exitDone, "mode observe --actor dana --reason unsure")
+			s.loseMessages("ann")
+		},
+		selling: stillOpen, risk: buyersWait, cause: "dana", next: "reconciler mode act",
+	},
+	{
+		name: "Redis away", away: "RECONCILER_REDIS_ADDRS",
+		selling: "1 sale may be unable to sell.", risk: unchecked, cause: "Redis cannot be read", alone: true, next: "reconciler doctor",
+	},
+	{
+		name: "PostgreSQL away", away: "RECONCILER_POSTGRES_URL",
+		selling: noOrders, risk: unchecked, cause: "PostgreSQL cannot be read", next: "reconciler doctor",
+	},
+	{
+		name: "RocketMQ away", away: "RECONCILER_ROCKETMQ_NAME_SERVERS",
+		selling: noOrders, risk: buyersWait, cause: "RocketMQ cannot be read", next: "reconciler doctor",
+	},
+}
+
+// TestSlowStagedFaults reads the first three lines of `status` and the top of the overview, beside a running daemon.
+func TestSlowStagedFaults(t *testing.T) {
+	t.Parallel()
+	topic, group := stacktest.Topic(t, stacktest.Shared(t), 1)
+	for _, f := range stagedFaults {
+		t.Run(f.name, func(t *testing.T) {
+			t.Parallel()
+			s := newOwnShop(t, 1)
+			s.env = append(s.env, "RECONCILER_ROCKETMQ_TOPIC="+topic, "RECONCILER_ROCKETMQ_CONSUMER_GROUP="+group)
+			fail := func() {}
+			if f.away != "" {
+				fail = s.behindProxy(f.away)
+			} else {
+				f.stage(s)
+			}
+			overview := s.startDaemon()
+			fail()
+
+			both := []string{strings.Replace(f.next, "$SKU", "--activity "+s.scope.ActivityID+" --sku "+s.scope.SKUID, 1)}
+			if f.selling == stopped {
+				both = append(both, s.scope.ActivityID)
+			}
+			english := append([]string{f.selling, f.risk, f.cause}, both...)
+			if f.alone {
+				english = append(english, "1 thing needs you.")
+			}
+			for _, read := range []func(language string) string{overview, s.topOfStatus} {
+				t.Log(awaitText(t, func() string { return read("en") }, english...))
+				chinese := awaitText(t, func() string { return read("zh-Hans") }, append(both, "。")...)
+				if strings.Contains(chinese, f.selling) || strings.Contains(chinese, f.risk) {
+					t.Errorf("not translated: %s", chinese)
+				}
+			}
+		})
+	}
+}
+
+func awaitText(t *testing.T, read func() string, wanted ...string) string {
+	t.Helper()
+	for deadline := time.Now().Add(stacktest.Patience); ; time.Sleep(200 * time.Millisecond) {
+		text := read()
+		if !slices.ContainsFunc(wanted, func(want string) bool { return !strings.Contains(text, want) }) {
+			return text
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("want %q in:\n%s", wanted, text)
+		}
+	}
+}
+
+func (s *ownShop) topOfStatus(language string) string {
+	_, stdout, _ := s.program("status", "--lang", language)
+	lines := strings.Split(stdout, "\n")
+	return strings.Join(lines[:min(3, len(lines))], "\n")
+}
+
+// loseMessages leaves reservations that expired ten minutes ago, and whose messages no broker has.
+func (s *ownShop) loseMessages(users ...string) {
+	scope, expired := s.at(1, 0), time.Now().Add(-10*time.Minute).UnixMilli()
+	for _, user := range users {
+		s.reserve(scope, user, reservation.StatusEnqueued)
+		s.inRedis("hset", scope.ReservationKey(user), "reserved_at_ms", expired-1000, "expires_at_ms", expired)
+		s.inRedis("zadd", scope.IndexKey(reservation.ReservationExpiry), expired, user)
+	}
+}
+
+func (s *ownShop) getenv(name string) (value string) {
+	for _, variable := range s.env {
+		if after, ok := strings.CutPrefix(variable, name+"="); ok {
+			value = after
+		}
+	}
+	return value
+}
+
+var localAddress = regexp.MustCompile(`127\.0\.0\.1:\d+`)
+
+// behindProxy lets the service that a variable names fail for this shop alone.
+func (s *ownShop) behindProxy(variable string) (fail func()) {
+	s.t.Helper()
+	value := s.getenv(variable)
+	proxy, err := faultproxy.Start(localAddress.FindString(value))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(proxy.Close)
+	s.env = append(s.env, variable+"="+localAddress.ReplaceAllString(value, proxy.Addr()))
+	return func() {
+		proxy.Set(faultproxy.Faults{Refuse: true})
+		proxy.Reset()
+	}
+}
+
+// startDaemon returns once the daemon has compared both sides. overview reads the text at the top of its console.
+func (s *ownShop) startDaemon() (overview func(language string) string) {
+	t := s.t
+	t.Helper()
+	token, hash := admin.NewToken()
+	var log output
+	cmd := exec.CommandContext(t.Context(), "reconciler", "run")
+	cmd.Dir, cmd.Stderr = t.TempDir(), &log
+	cmd.Env = append(slices.Clone(s.env), "RECONCILER_ADMIN_LISTEN=127.0.0.1:0", "RECONCILER_ADMIN_READ_TOKEN_SHA256="+hash.String(),
+		"RECONCILER_LEASE_TTL=10m", "RECONCILER_FENCER_EVERY=300ms", "RECONCILER_FENCER_SETTLE=1ms", "RECONCILER_RECONCILE_QUICK=@every 500ms")
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if _ = cmd.Wait(); t.Failed() {
+			t.Log(log.String())
+		}
+	})
+	_, listening, _ := strings.Cut(awaitText(t, log.String, "msg=listening"), "msg=listening")
+	awaitText(t, func() (jobs string) {
+		_ = s.db.QueryRow(t.Context(), `SELECT string_agg(name, ' ') FROM seckill.job WHERE last_finished_at IS NOT NULL`).Scan(&jobs)
+		return jobs
+	}, "reconcile-quick")
+	return func(language string) string {
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+localAddress.FindString(listening), nil)
+		request.Header = http.Header{"Authorization": {"Bearer " + token}, "Accept-Language": {language}}
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		page, _ := io.ReadAll(response.Body)
+		top := regexp.MustCompile(`(?s)<div[^>]* id="headline".*?</div>`).FindString(string(page))
+		return strings.Join(strings.Fields(html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(top, ""))), " ")
+	}
+}
