@@ -120,6 +120,7 @@ func (w *world) verdicts() map[string]verdict {
 // daemon leaves its stock table alone.
 func (w *world) adoptOrders() {
 	w.exec(`
+		DELETE FROM seckill.reference_version;
 		SELECT seckill.install_order_fence('shop.orders', 'reservation_id', 'order_id',
 			'{"activity_id": "activity_id", "sku_id": "sku_id", "user_id": "user_id"}');
 		DROP VIEW seckill.order_evidence;
