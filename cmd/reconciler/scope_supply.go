@@ -106,7 +106,7 @@ func printSupplied(out *result, s lifecycle.Supply, done lifecycle.Supplied, unf
 		if err := out.table("", table.Row{"BUCKET", "UNITS", "STATE", "TRANSFER", "REASON"}, rows); err != nil || unfinished {
 			return err
 		}
-		return out.line("\n" + supplySummary(done, planned))
+		return out.line("\n%s", supplySummary(done, planned))
 	})
 }
 
@@ -133,5 +133,5 @@ func printSupplySums(out *result, scopes []pgstore.RegisteredScope) error {
 	if len(lines) == 1 {
 		return nil
 	}
-	return out.line(strings.Join(lines, "\n"))
+	return out.line("%s", strings.Join(lines, "\n"))
 }

@@ -30,6 +30,7 @@ func printStatus(out *result, s inspect.Status, all bool) error {
 		addBacklog(sheet, s, all)
 		addWaiting(sheet, s)
 		addReturns(sheet, s)
+		addSupplies(sheet, s)
 		first := s.Headline.Summary().In(sheet.Language)
 		if isTerminal(out.a.stdout) && os.Getenv("NO_COLOR") == "" {
 			first = text.Colors{text.Bold, levelColours[s.Headline.Level]}.Sprint(first)
@@ -125,6 +126,19 @@ func addReturns(sheet *tabular.Sheet, s inspect.Status) {
 	sheet.Gap()
 	sheet.Line(texts.Say("status.returns"))
 	sheet.Table(table.Row{"SCOPE", "COUNT", "WHY"}, rows)
+}
+
+func addSupplies(sheet *tabular.Sheet, s inspect.Status) {
+	if len(s.Supplies) > 0 {
+		sheet.Gap()
+	}
+	for _, v := range s.Supplies {
+		line := texts.Say("status.supplied", "name", v.String(), "added", v.Added, "withdrawn", v.Withdrawn, "total", v.Total)
+		if v.Unfinished > 0 {
+			line = texts.Sentences(line, texts.Say("status.supply_open"))
+		}
+		sheet.Line(line)
+	}
 }
 
 // age is how long something has been due; "-" when nothing is.

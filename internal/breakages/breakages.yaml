@@ -113,6 +113,48 @@
   package: transfer
   test: TestRandomHistories
 
+- name: add units to Redis that the shop does not have
+  file: internal/pgstore/supplies.go
+  find: "if !stock.Reference || r.Units < 0 {"
+  replace: "if !stock.Reference || r.Units != 0 {"
+  package: internal/lifecycle
+  test: TestSupplyKilledAtEveryStep
+
+- name: revive a cancelled withdrawal
+  file: internal/pgstore/supplies.go
+  find: "if w.State != transfer.Cancelled {"
+  replace: "if true {"
+  package: internal/lifecycle
+  test: TestCancelledWithdrawalPutsBackALateLeg
+
+- name: keep sold units withdrawn
+  file: internal/pgstore/supplies.go
+  find: "if refund > 0 {"
+  replace: "if false {"
+  package: internal/lifecycle
+  test: TestWithdrawalPutsBackWhatIsSold
+
+- name: let an older daemon recount a version with supplies
+  file: internal/pgstore/supplies.go
+  find: "coalesce(allocated, total), total = 0"
+  replace: "coalesce(allocated, total)"
+  package: internal/lifecycle
+  test: TestFirstSupplyLocksOlderReleasesOut
+
+- name: roll beside an open supply
+  file: internal/pgstore/supplies.go
+  find: "if len(open) > 0 {"
+  replace: "if false {"
+  package: internal/lifecycle
+  test: TestRollIsRefusedBesideUnbookedUnits
+
+- name: roll units that a failover put back on sale
+  file: internal/lifecycle/roll_supplies.go
+  find: "case p.InTransit() != 0:"
+  replace: "case false:"
+  package: internal/lifecycle
+  test: TestRollOfAnOwnTableWaitsForAnUndoneWithdrawal
+
 - name: refill a bucket that Redis has lost
   file: internal/lifecycle/create.go
   find: if !r.ConfirmedAt.IsZero() {

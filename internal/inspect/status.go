@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/probe"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/returns"
 	"github.com/seckill/reconciler/reservation"
@@ -37,6 +38,7 @@ type Status struct {
 	Looked     int                   // reservations that Waiting counts
 	Truncated  bool                  // there are more than it looked at
 	Returns    []returns.Wait        // cancelled orders that hold a unit; only with returns.enabled
+	Supplies   []probe.SuppliedVersion
 	Incomplete []string
 }
 
@@ -89,6 +91,9 @@ func (i *Inspector) readPostgres(ctx context.Context, s *Status) (live []pgstore
 		return nil, err
 	}
 	if s.Halts, err = store.Halts(ctx); err != nil {
+		return nil, err
+	}
+	if s.Supplies, err = store.SuppliedVersions(ctx); err != nil {
 		return nil, err
 	}
 	if err = store.FenceReady(ctx); err != nil {

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/seckill/reconciler/transfer"
 )
 
 // Errors that callers act on.
@@ -32,6 +34,8 @@ func failed(action string, err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, transfer.ErrSupplyRefused): // it is a whole sentence
+		return err
 	case errors.Is(err, ErrUnavailable), errors.Is(err, ErrInRecovery):
 		return fmt.Errorf("%s: %w", action, err)
 	case sqlState(err) == stateInRecovery:

@@ -24,6 +24,16 @@ type Status struct {
 	Jobs       []Job             `json:"jobs"`
 	Incomplete []string          `json:"incomplete"`
 	Returns    []ReturnWait      `json:"returns,omitempty"`
+	Supplies   []Supplies        `json:"supplies,omitempty"`
+}
+
+// Supplies sums up how a version's stock was changed.
+type Supplies struct {
+	Version    string `json:"version"`
+	Added      int64  `json:"added"`
+	Withdrawn  int64  `json:"withdrawn"`
+	Total      int64  `json:"total"`
+	Unfinished int64  `json:"unfinished"`
 }
 
 // ReturnWait is the cancelled orders of a scope that still hold a unit for one reason.
@@ -79,6 +89,9 @@ func OfStatus(s inspect.Status) Status {
 	}
 	for _, w := range s.Returns {
 		v.Returns = append(v.Returns, ReturnWait{w.Scope.Tag(), string(w.Reason), w.Detail, len(w.IDs), w.IDs[:min(len(w.IDs), 10)]})
+	}
+	for _, u := range s.Supplies {
+		v.Supplies = append(v.Supplies, Supplies{u.String(), u.Added, u.Withdrawn, u.Total, u.Unfinished})
 	}
 	for _, t := range s.Halts {
 		v.Halts = append(v.Halts, OfTask(t))

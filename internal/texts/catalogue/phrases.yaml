@@ -528,6 +528,12 @@ status.no_registry:
 status.returns:
   en: 'Cancelled orders that still hold a unit:'
   zh: 仍占用库存的已取消订单：
+status.supplied:
+  en: 'Stock of {name}: {added} added, {withdrawn} withdrawn, now {total} in all.'
+  zh: '{name} 的库存：已追加 {added} 件，已撤回 {withdrawn} 件，现共 {total} 件。'
+status.supply_open:
+  en: 'A supply is not finished: see `reconciler transfer list --open`.'
+  zh: 有库存增减尚未完成，见 `reconciler transfer list --open`。
 status.nothing_waits:
   en: no reservation is undecided
   zh: 没有未决的预占
