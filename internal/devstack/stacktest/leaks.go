@@ -16,6 +16,7 @@ const leakLimit = time.Minute
 // goleak by itself looks for less than half a second: a client's goroutine may sleep
 // for longer before it sees that its client is closed, or wait for the processor.
 func RunWithoutLeaks(m *testing.M, ignored ...goleak.Option) {
+	ignored = append(ignored, goleak.IgnoreCurrent()) // libraries start some when they are imported
 	status := m.Run()
 	if status == 0 {
 		err := goleak.Find(ignored...)
