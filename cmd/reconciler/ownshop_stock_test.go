@@ -92,7 +92,7 @@ func TestRecountWaitsForWhatIsNotIndexed(t *testing.T) {
 	s.inRedis("zrem", expiry, "orphan")
 	s.inRedis("del", s.scope.ReservationKey("orphan"))
 	s.run(exitDrift, repairAll)
-	s.run(exitFailed, approveKind+"invariant_broken", "orphan_member first")
+	s.run(exitFailed, approveKind+"invariant_broken", "`orphan_member` first")
 	s.run(exitFailed, approveKind+"orphan_member", "INVARIANT") // adopted, and released once the sum is right
 
 	s.run(exitDone, approveKind+"invariant_broken", "applied")
