@@ -177,3 +177,6 @@ field.shard:
 field.transfers:
   en: transfers
   zh: 调拨
+field.retention_until_ms:
+  en: kept until (ms)
+  zh: 保留至（毫秒）

@@ -473,8 +473,8 @@ recount.unregistered:
   en: the bucket is not registered, or is past its retention
   zh: 该桶未登记或已过保留期
 recount.sibling:
-  en: 'bucket `{scope}` of the same version cannot be read: look again'
-  zh: 同版本的桶 `{scope}` 无法读取：请稍后重新查看
+  en: a recount needs every bucket of the version, and `{scope}` is unreachable, lost or damaged; see `reconciler status`
+  zh: 盘点需要读取该版本的所有桶，而 `{scope}` 无法访问、已丢失或已损坏；参见 `reconciler status`
 recount.too_many:
   en: >-
     with {n} units here, the buckets would have {sum} of the {allocated} that were allocated: a transfer's row may be
