@@ -88,7 +88,10 @@ func (r *service) address() string {
 // in both directions: name, type and labels. No label's value is an id.
 func TestMetricsPage(t *testing.T) {
 	page := metricstest.Daemon(t)
-	s, address := observedSale(t, stacktest.Shared(t), func(c *config.Config) { c.Purge.Schedule = "0 0 0 1 1 *" }) // each year
+	s, address := observedSale(t, stacktest.Shared(t), func(c *config.Config) {
+		c.Purge.Schedule = "0 0 0 1 1 *" // each year
+		c.Returns.Enabled = true
+	})
 	families := s.awaitExported(address, page, func(d metricstest.Documented) bool { return !d.Rare })
 	page.Check(t, families, s.scope.ActivityID)
 	// A job that has never succeeded is missed all the same.

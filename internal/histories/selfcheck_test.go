@@ -18,8 +18,18 @@ func TestCountNoticesBrokenPromises(t *testing.T) {
 		}
 	}
 	expect("L1: a reservation stays undecided", `
-		sale units=5 buckets=1
+		sale units=5 buckets=1 returns=on
 		reserve r1 user=1 version=1`)
+	expect("L2: a cancelled order keeps its unit", `
+		reserve r4 user=4 version=1
+		deliver r4 to=claiming
+		cancel r4 restock=1
+		pass returns by=B stalls=return`)
+	w.play(step{"pay", "r4"})
+	w.purchase("r4").uncancelledAt = 0 // as if it had never been cancelled
+	expect("S1: a unit is returned without a cancellation", `
+		resume B
+		cancel r4 restock=1`)
 	expect("L2: an order holds no unit", `
 		deliver r1 to=claiming
 		failover v1b0 before=reserve:r1`)
