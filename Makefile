@@ -56,6 +56,10 @@ demo: build ## break a whole flash sale and watch the daemon repair it; leaves .
 build: ## build the daemon, .bin/reconciler
 	@$(GO) build -ldflags "-X main.version=$$(deploy/version.sh)" -o $(RECONCILER) ./cmd/reconciler
 
+.PHONY: vectors
+vectors: ## write contract/vectors.json anew, from the Go code and a real Redis
+	@$(GO) test -count 1 -run '^TestVectors' ./contract -update
+
 # make package VERSION=1.2.0 ARCH=arm64
 VERSION ?=
 ARCH    ?=
@@ -153,7 +157,7 @@ cover: $(DEVSTACK) ## test with coverage of all packages, written to coverage.ou
 
 .PHONY: clean
 clean: down test-down ## end all stacks and remove what was built and fetched
-	rm -rf .bin .run dist coverage.out
+	rm -rf .bin .run dist coverage.out examples/java/*/target
 
 # Compiling them again is a cache hit if nothing changed.
 .PHONY: $(DEVSTACK)
