@@ -112,6 +112,7 @@ func (s *Stack) tools(binary string) []setting {
 	if s.Postgres() != nil {
 		add("PSQL", fmt.Sprintf("%s postgres://%s@%s/%s", s.install.psql, superuser, s.Postgres().Addr(), Database))
 		add("SHOP_POSTGRES_URL", s.PostgresURL(Database, consumerLogin))
+		add("SHOP_JDBC_URL", s.JDBCURL(Database, consumerLogin))
 	}
 	if binary != "" {
 		add("RECONCILER", binary)

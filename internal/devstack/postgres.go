@@ -35,6 +35,11 @@ func (s *Stack) PostgresURL(database, role string) string {
 	return postgresURL(s.Postgres().Addr(), database, role)
 }
 
+// JDBCURL is [Stack.PostgresURL] as Java's driver wants it.
+func (s *Stack) JDBCURL(database, role string) string {
+	return "jdbc:postgresql://" + s.Postgres().Addr() + "/" + url.PathEscape(database) + "?user=" + url.QueryEscape(role)
+}
+
 func postgresURL(host, database, role string) string {
 	u := url.URL{Scheme: "postgres", User: url.User(role), Host: host, Path: "/" + database, RawQuery: "sslmode=disable"}
 	return u.String()

@@ -1,0 +1,115 @@
+// Command consumer turns order messages into orders of the reference shop.
+// It runs on what `make up` started: see the README.
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"log"
+	"os"
+	"strings"
+
+	"github.com/apache/rocketmq-client-go/v2"
+	"github.com/apache/rocketmq-client-go/v2/consumer"
+	"github.com/apache/rocketmq-client-go/v2/primitive"
+	"github.com/apache/rocketmq-client-go/v2/rlog"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/client"
+)
+
+const uniqueViolation = "23505"
+
+var errOutOfStock = errors.New("out of stock")
+
+type shop struct {
+	db       *pgxpool.Pool
+	contract *client.Consumer
+}
+
+func main() {
+	rlog.SetLogLevel("error")
+	rdb := redis.NewUniversalClient(client.RedisOptions(&redis.UniversalOptions{Addrs: strings.Split(os.Getenv("RECONCILER_REDIS_ADDRS"), ",")}))
+	s := shop{
+		db:       must(pgxpool.New(context.Background(), os.Getenv("SHOP_POSTGRES_URL"))),
+		contract: must(client.NewConsumer(rdb, client.ConsumerOptions{})),
+	}
+	mq := must(rocketmq.NewPushConsumer(
+		consumer.WithNameServer(strings.Split(os.Getenv("RECONCILER_ROCKETMQ_NAME_SERVERS"), ",")),
+		consumer.WithGroupName(os.Getenv("RECONCILER_ROCKETMQ_CONSUMER_GROUP")),
+		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset), // a new group must not skip what is sold already
+	))
+	tag := consumer.MessageSelector{Type: consumer.TAG, Expression: cmp.Or(os.Getenv("RECONCILER_ROCKETMQ_TAG"), "*")}
+	must(0, mq.Subscribe(os.Getenv("RECONCILER_ROCKETMQ_TOPIC"), tag, s.consume))
+	must(0, mq.Start())
+	log.Print("waiting for order messages")
+	select {} // it may be killed at any moment
+}
+
+func (s shop) consume(ctx context.Context, deliveries ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
+	for _, d := range deliveries {
+		if err := s.handle(ctx, d.Body); err != nil {
+			log.Printf("%s is delivered again: %v", d.GetKeys(), err)
+			return consumer.ConsumeRetryLater, nil
+		}
+	}
+	return consumer.ConsumeSuccess, nil
+}
+
+// handle lets PostgreSQL decide, and then tells Redis. It is safe to repeat.
+func (s shop) handle(ctx context.Context, body []byte) error {
+	m, err := client.ParseMessage(body)
+	if err != nil {
+		return err
+	}
+	claim, err := s.order(ctx, m)
+	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && refused.Code == uniqueViolation {
+		claim, err = s.contract.Reject(ctx, s.db, m, "user_has_order")
+	} else if errors.Is(err, errOutOfStock) {
+		claim, err = s.contract.Reject(ctx, s.db, m, "out_of_stock")
+	}
+	if err != nil {
+		return err
+	}
+	log.Printf("reservation %s: %s %s", m.ReservationID, claim.Outcome, claim.OrderID)
+	if claim.Excluded() {
+		return s.contract.MarkRejected(ctx, m, "no_order")
+	}
+	return s.contract.MarkOrderCreated(ctx, m, claim.OrderID)
+}
+
+// order commits claim, order and stock together, or none of them.
+func (s shop) order(ctx context.Context, m client.Message) (claim client.Claim, err error) {
+	err = pgx.BeginFunc(ctx, s.db, func(tx pgx.Tx) error {
+		if claim, err = s.contract.Claim(ctx, tx, m, rand.Text()); err != nil || !claim.Won {
+			return err
+		}
+		if _, err := tx.Exec(ctx, `
+			INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
+			VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`,
+			claim.OrderID, m.ReservationID, m.RequestID, m.ActivityID, m.SKUID, m.ActivityVersion, m.BucketID, m.UserID); err != nil {
+			return err
+		}
+		deducted, err := tx.Exec(ctx, `
+			UPDATE shop.stock SET sold = sold + 1
+			WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 AND sold < total`,
+			m.ActivityID, m.SKUID, m.ActivityVersion)
+		if err == nil && deducted.RowsAffected() == 0 {
+			return errOutOfStock
+		}
+		return err
+	})
+	return claim, err
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}

@@ -1,0 +1,39 @@
+//go:build slow
+
+package examples
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+// The README's sale by hand.
+func TestSlowAPurchaseEndsInAnOrder(t *testing.T) {
+	t.Parallel()
+	stack := stacktest.Shared(t)
+	s := openSale(t, stack, []string{stack.Redis().Addr()}, 1000, 1)
+	s.start(stacktest.Program(t), "run")
+	s.start(s.build("consumer"))
+	s.start(s.build("gateway"), "-activity", s.ActivityID, "-listen", s.gateway)
+
+	s.buy("alice")
+	s.awaitStatus("alice", "ORDER_CREATED")
+	if code := s.buy("alice"); code != "ORDER_CREATED" {
+		t.Errorf("the repeated request is answered %s", code)
+	}
+
+	s.giveEarlierOrder("bob")
+	s.buy("bob")
+	s.awaitStatus("bob", "RELEASED")
+	s.refuseForWantOfStock("carol")
+	s.awaitPromises()
+}
+
+func (s *sale) build(example string) (program string) {
+	s.t.Helper()
+	program = filepath.Join(s.t.TempDir(), example)
+	s.run("go", "build", "-ldflags", "-w", "-o", program, "./"+example)
+	return program
+}

@@ -1,0 +1,286 @@
+//go:build slow
+
+package examples
+
+import (
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/demo"
+	"github.com/seckill/reconciler/internal/demo/shop"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/rocketmq"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Every example sells with these.
+const (
+	sku    = "88001"
+	secret = "change me"
+	tag    = "flash"
+)
+
+// sale is an activity on sale, with a database and a topic of its own.
+type sale struct {
+	client.Sale
+	t         *testing.T
+	stack     *devstack.Stack
+	units     int64
+	topic     string
+	gateway   string // where a gateway is to listen
+	redis     redis.UniversalClient
+	db        *pgxpool.Pool
+	env       []string // as `make up` writes it
+	processes []*process
+}
+
+func openSale(t *testing.T, stack *devstack.Stack, redisAddrs []string, units, buckets int64) *sale {
+	t.Helper()
+	database := stacktest.Database(t, stack)
+	consumerURL := stacktest.LoginURL(t, stack, database, "seckill_consumer")
+	login := must(pgx.ParseConfig(consumerURL))
+	topic, group := stacktest.Topic(t, stack, 2)
+	s := &sale{
+		Sale: client.Sale{ActivityID: stacktest.Scope(t).ActivityID, SKUID: sku, Version: 1, Buckets: buckets, Secret: []byte(secret)},
+		t:    t, stack: stack, units: units, topic: topic, gateway: must(stack.FreeAddr()),
+		redis: stacktest.RedisTarget{Addrs: redisAddrs, Cluster: len(redisAddrs) > 1}.Client(t),
+		db:    must(pgxpool.New(t.Context(), database)),
+	}
+	t.Cleanup(s.db.Close)
+	s.env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RECONCILER_") }),
+		"RECONCILER_MODE=act", "RECONCILER_ADMIN_LISTEN=127.0.0.1:0",
+		"RECONCILER_REDIS_ADDRS="+strings.Join(redisAddrs, ","), "RECONCILER_POSTGRES_URL="+database,
+		"RECONCILER_ROCKETMQ_NAME_SERVERS="+stack.NameServer().Addr(), "RECONCILER_ROCKETMQ_TOPIC="+topic,
+		"RECONCILER_ROCKETMQ_CONSUMER_GROUP="+group, "RECONCILER_ROCKETMQ_TAG="+tag,
+		"RECONCILER_FENCER_EVERY=500ms", "RECONCILER_FENCER_BACKOFF_MAX=2s", "RECONCILER_FENCER_RECHECK=2s", "RECONCILER_RECONCILE_SETTLE=200ms",
+		"SHOP_POSTGRES_URL="+consumerURL, "SHOP_JDBC_URL="+stack.JDBCURL(login.Database, login.User),
+	)
+	for _, setting := range []string{"REDIS_DIAL_TIMEOUT", "REDIS_COMMAND_TIMEOUT", "POSTGRES_CONNECT_TIMEOUT", "POSTGRES_STATEMENT_TIMEOUT", "LEASE_TTL"} {
+		s.env = append(s.env, "RECONCILER_"+setting+"="+stacktest.Patience.String())
+	}
+	s.run(stacktest.Program(t), "scope", "create", "--activity", s.ActivityID, "--sku", sku, "--version", "1",
+		"--total", strconv.FormatInt(units, 10), "--buckets", strconv.FormatInt(buckets, 10), "--starts", "now", "--ends", "+2h")
+	return s
+}
+
+// must is for set-up that fails only if the test's own services are broken.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func installLanguages(t *testing.T) {
+	t.Helper()
+	if err := must(devstack.NewInstaller("", t.Output())).EnsureLanguages(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// run returns the standard output of a command that must succeed.
+func (s *sale) run(program string, args ...string) []byte {
+	s.t.Helper()
+	cmd := exec.CommandContext(s.t.Context(), program, args...)
+	cmd.Env, cmd.Stderr = s.env, s.t.Output()
+	out, err := cmd.Output()
+	if err != nil {
+		s.t.Fatalf("%s: %v\n%s", cmd, err, out)
+	}
+	return out
+}
+
+type process struct {
+	cmd     *exec.Cmd
+	logFile string
+	ended   chan struct{}
+	killed  bool
+}
+
+// start runs a program until it is killed or the test ends.
+func (s *sale) start(program string, args ...string) *process {
+	s.t.Helper()
+	p := &process{cmd: exec.Command(program, args...), logFile: filepath.Join(s.t.TempDir(), "log"), ended: make(chan struct{})}
+	log := must(os.Create(p.logFile))
+	defer log.Close()
+	p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = s.env, log, log
+	if err := p.cmd.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	go func() {
+		_ = p.cmd.Wait()
+		close(p.ended)
+	}()
+	s.t.Cleanup(func() {
+		p.kill()
+		if text := p.log(); s.t.Failed() {
+			s.t.Logf("%s:\n%s", p.cmd, text[max(0, len(text)-4000):])
+		}
+	})
+	s.processes = append(s.processes, p)
+	return p
+}
+
+func (p *process) kill() {
+	p.killed = true
+	_ = p.cmd.Process.Kill()
+	<-p.ended
+}
+
+func (p *process) log() string { return string(must(os.ReadFile(p.logFile))) }
+
+const waitLimit = 4 * stacktest.Patience
+
+// await waits for a condition. A process that ends by itself fails the test at once.
+func (s *sale) await(what string, holds func() bool) {
+	s.t.Helper()
+	for deadline := time.Now().Add(waitLimit); !holds(); time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			s.t.Fatal("waited in vain for ", what)
+		}
+		for _, p := range s.processes {
+			select {
+			case <-p.ended:
+				if !p.killed {
+					s.t.Fatalf("%s has ended", p.cmd)
+				}
+			default:
+			}
+		}
+	}
+}
+
+func (s *sale) awaitLog(p *process, text string) {
+	s.t.Helper()
+	s.await("a log line with "+text, func() bool { return strings.Contains(p.log(), text) })
+}
+
+func requestOf(user string) string { return "q-" + user }
+
+func (s *sale) idOf(user string) string { return s.ReservationID(user, requestOf(user)) }
+
+// field reads the user's reservation where Go's formulas expect it.
+func (s *sale) field(user, name string) string {
+	return s.redis.HGet(s.t.Context(), s.ScopeOf(user).ReservationKey(s.idOf(user)), name).Val()
+}
+
+func (s *sale) awaitStatus(user, status string) {
+	s.t.Helper()
+	s.await(user+" to be "+status, func() bool { return s.field(user, "status") == status })
+}
+
+// ask posts once. A gateway that is away counts as busy.
+func (s *sale) ask(path, user, request string) (code string) {
+	response, err := http.PostForm("http://"+s.gateway+path, url.Values{"user": {user}, "request_id": {request}, "retry": {"1"}})
+	if err != nil {
+		return client.CodeSystemBusy
+	}
+	defer response.Body.Close()
+	var answer struct {
+		Code string `json:"code"`
+	}
+	if json.NewDecoder(response.Body).Decode(&answer) != nil {
+		return client.CodeSystemBusy
+	}
+	return answer.Code
+}
+
+// insist repeats a request until it is answered, as a buyer's app does.
+func (s *sale) insist(path, user, request string) (code string) {
+	for deadline := time.Now().Add(waitLimit); ; time.Sleep(200 * time.Millisecond) {
+		if code = s.ask(path, user, request); code != client.CodeSystemBusy || time.Now().After(deadline) || s.t.Context().Err() != nil {
+			return code
+		}
+	}
+}
+
+func (s *sale) buy(user string) (code string) { return s.insist("/buy", user, requestOf(user)) }
+
+func (s *sale) count(query string, args ...any) (n int64) {
+	s.t.Helper()
+	if err := s.db.QueryRow(s.t.Context(), "SELECT count(*) FROM "+query, args...).Scan(&n); err != nil {
+		s.t.Fatal(err)
+	}
+	return n
+}
+
+// giveEarlierOrder makes the shop refuse the user's next order.
+func (s *sale) giveEarlierOrder(user string) {
+	must(s.db.Exec(s.t.Context(), `
+		INSERT INTO shop.orders (order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
+		VALUES ($1, 'earlier', $2, $3, 0, 0, $1)`, user, s.ActivityID, sku))
+}
+
+// awaitPromises waits until every reservation has ended. It counts the promises
+// without the daemon's code, and then asks the daemon too.
+func (s *sale) awaitPromises() {
+	s.t.Helper()
+	activity := shop.Activity{ActivityID: s.ActivityID, SKUID: sku, Version: s.Version, Buckets: s.Buckets, Total: s.units}
+	for _, scope := range activity.Scopes() {
+		s.await("the reservations of "+scope.Tag()+" to end", func() bool {
+			open, err := s.redis.ZCard(s.t.Context(), scope.IndexKey(reservation.ReservationExpiry)).Result()
+			return err == nil && open == 0
+		})
+	}
+	if broken := must(demo.Look(s.t.Context(), s.redis, s.db, activity)).Check(true, nil); len(broken) > 0 {
+		s.t.Errorf("broken promises: %v", broken)
+	}
+	var report struct {
+		Verdict string `json:"verdict"`
+		Scopes  []any  `json:"scopes"`
+	}
+	out := s.run(stacktest.Program(s.t), "reconcile", "--deep", "--wait", "1m", "--output", "json")
+	if err := json.Unmarshal(out, &report); err != nil || report.Verdict != "consistent" || len(report.Scopes) != len(activity.Scopes()) {
+		s.t.Errorf("reconcile --deep: %v\n%s", err, out)
+	}
+}
+
+// refuseForWantOfStock lets the user buy while only Redis has units. The unit must come back.
+func (s *sale) refuseForWantOfStock(user string) {
+	s.t.Helper()
+	must(s.db.Exec(s.t.Context(), `UPDATE shop.stock SET total = sold`))
+	s.buy(user)
+	s.awaitStatus(user, "RELEASED")
+	must(s.db.Exec(s.t.Context(), `UPDATE shop.stock SET total = $1`, s.units))
+}
+
+// messageOf is what the daemon would send for the user's reservation.
+func (s *sale) messageOf(user string) rocketmq.Outgoing {
+	s.t.Helper()
+	scope, id := s.ScopeOf(user), s.idOf(user)
+	m := reservation.NewMember(scope, id, s.redis.HGetAll(s.t.Context(), scope.ReservationKey(id)).Val())
+	if m.Missing || m.Malformed != nil {
+		s.t.Fatalf("the reservation of %s: %+v", user, m)
+	}
+	return rocketmq.Outgoing{MessageID: reservation.MessageID(id), Tag: tag, Body: must(reservation.NewOrderMessage(m.Reservation).Marshal())}
+}
+
+func (s *sale) send(messages ...rocketmq.Outgoing) {
+	s.t.Helper()
+	settings := config.Default().RocketMQ
+	settings.NameServers, settings.Topic, settings.SendTimeout = []string{s.stack.NameServer().Addr()}, s.topic, stacktest.Patience
+	sender := must(rocketmq.NewSender(settings, slog.New(slog.DiscardHandler)))
+	defer sender.Close(s.t.Context())
+	for _, result := range sender.Send(s.t.Context(), messages) {
+		if result.Err != nil {
+			s.t.Fatal(result.Err)
+		}
+	}
+}
