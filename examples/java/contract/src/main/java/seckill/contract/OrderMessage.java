@@ -1,0 +1,51 @@
+package seckill.contract;
+
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.PropertyNamingStrategies;
+import java.io.IOException;
+
+/** The body of an order message. Its key is {@link #messageId}. */
+public record OrderMessage(
+        int schemaVersion, String messageId, String reservationId, String requestId, String activityId,
+        String skuId, String userId, long activityVersion, long bucketId, long reservedAtMs) {
+
+    static final int SCHEMA_VERSION = 1;
+
+    // Not the application's mapper, whose settings could rename fields or write longs as strings.
+    private static final ObjectMapper JSON = new ObjectMapper()
+            .setPropertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
+            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+            .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
+
+    static OrderMessage of(Scope scope, String reservationId, String user, String request, long reservedAtMs) {
+        return new OrderMessage(SCHEMA_VERSION, Ids.messageId(reservationId), reservationId, request,
+                scope.activity(), scope.sku(), user, scope.version(), scope.bucket(), reservedAtMs);
+    }
+
+    /** Reads a body. Do not acknowledge one that fails here: as a dead letter it reaches a person. */
+    public static OrderMessage parse(byte[] body) throws IOException {
+        OrderMessage message = JSON.readValue(body, OrderMessage.class);
+        if (message == null || message.schemaVersion != SCHEMA_VERSION) {
+            throw new IOException("not an order message of schema_version " + SCHEMA_VERSION);
+        }
+        if (!Ids.isValid(message.reservationId) || !Ids.messageId(message.reservationId).equals(message.messageId)) {
+            throw new IOException("reservation_id is invalid or does not match message_id");
+        }
+        return message;
+    }
+
+    public byte[] body() throws IOException {
+        return JSON.writeValueAsBytes(this);
+    }
+
+    public Scope scope() {
+        return new Scope(activityId, skuId, activityVersion, bucketId);
+    }
+
+    /** Leaves the user out. */
+    @Override
+    public String toString() {
+        return messageId;
+    }
+}

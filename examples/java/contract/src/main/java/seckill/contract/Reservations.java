@@ -1,0 +1,107 @@
+package seckill.contract;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/** Takes units of one sale. It never gives one back: only the daemon may. Safe for concurrent use. */
+public final class Reservations {
+    private static final long CONFIG_MISSING = 17;
+    private static final long INVARIANT_VIOLATION = 19;
+
+    /**
+     * What to tell the buyer.
+     *
+     * @param code QUEUED, ORDER_CREATED, RELEASING, RELEASED, or a refusal such as SOLD_OUT or ORDER_CANCELLED
+     * @param unsent the message to send now; only the call that took the unit has one
+     */
+    public record Answer(String code, String reservationId, Optional<OrderMessage> unsent) {
+        Answer(String code, String reservationId) {
+            this(code, reservationId, Optional.empty());
+        }
+    }
+
+    private final Redis redis;
+    private final Sale sale;
+    private final Duration ttl;
+
+    /** After ttl, the daemon looks for a reservation's order. */
+    public Reservations(Redis redis, Sale sale, Duration ttl) {
+        this.redis = redis;
+        this.sale = sale;
+        this.ttl = ttl;
+    }
+
+    /** Takes a unit for the user. Repeating the request takes no second one. */
+    public Answer reserve(String user, String request) throws Redis.Failure {
+        if (!Ids.isValid(user) || !Ids.isValid(request)) {
+            return new Answer("INVALID_REQUEST", "");
+        }
+        try {
+            return attempt(user, request, false);
+        } catch (Redis.NoReply e) {
+            return attempt(user, request, true); // The same ids find the unit if it was taken.
+        }
+    }
+
+    /** Tells what became of a request, as far as Redis knows, and changes nothing. */
+    public Answer lookUp(String user, String request) throws Redis.Failure {
+        if (!Ids.isValid(user) || !Ids.isValid(request)) {
+            return new Answer("INVALID_REQUEST", "");
+        }
+        String packed = redis.fields(sale.scopeOf(user).requestKey(request), request).get(0);
+        RequestResult result = packed == null ? null : RequestResult.unpack(packed);
+        if (result == null || !result.user().equals(user)) {
+            return new Answer("NOT_FOUND", "");
+        }
+        return presentState(result, request, false);
+    }
+
+    private Answer attempt(String user, String request, boolean replyWasLost) throws Redis.Failure {
+        Scope scope = sale.scopeOf(user);
+        String id = sale.reservationId(user, request);
+        List<?> reply = redis.run(Script.RESERVE,
+                List.of(scope.key("meta"), scope.key("stock"), scope.requestKey(request), scope.userKey(user),
+                        scope.reservationKey(id), scope.key("send_pending"), scope.key("reservation_expiry"),
+                        scope.key("soldout")),
+                List.of(request, id, scope.activity(), scope.sku(), user, String.valueOf(scope.version()),
+                        String.valueOf(ttl.toMillis()), String.valueOf(OrderMessage.SCHEMA_VERSION),
+                        String.valueOf(scope.bucket()), Ids.messageId(id), Script.SERVER_TIME, "times"));
+        var result = new RequestResult(
+                (Long) reply.get(0), (String) reply.get(1), (Long) reply.get(2), (String) reply.get(3), user);
+        boolean replay = (Long) reply.get(4) == 1;
+        if (result.code() == CONFIG_MISSING || result.code() == INVARIANT_VIOLATION) {
+            throw new Redis.Failure(scope.tag() + " cannot sell (" + result.status() + "): run reconciler status");
+        }
+        if (result.code() == RequestResult.ACCEPTED && !replay) {
+            long reservedAtMs = (Long) reply.get(5);
+            return new Answer("QUEUED", id, Optional.of(OrderMessage.of(scope, id, user, request, reservedAtMs)));
+        }
+        return presentState(result, request, replyWasLost);
+    }
+
+    /** A stored QUEUED is only a receipt: the reservation may have moved on. */
+    private Answer presentState(RequestResult result, String request, boolean maySend) throws Redis.Failure {
+        String id = result.reservationId();
+        if (result.code() != RequestResult.ACCEPTED) {
+            return new Answer(result.status(), id);
+        }
+        Scope scope = sale.scopeOf(result.user());
+        List<String> fields = redis.fields(scope.reservationKey(id), "status", "reserved_at_ms");
+        String status = fields.get(0);
+        // A script that failed half way leaves a reservation, but no count of the remaining units.
+        if (status == null || fields.get(1) == null || (status.equals("RESERVED") && result.remaining() < 0)) {
+            throw new Redis.Failure("nothing proves that reservation " + id + " holds a unit");
+        }
+        if (maySend && status.equals("RESERVED")) {
+            var message = OrderMessage.of(scope, id, result.user(), request, Long.parseLong(fields.get(1)));
+            return new Answer("QUEUED", id, Optional.of(message));
+        }
+        return switch (status) {
+            case "RESERVED", "SEND_UNKNOWN", "ENQUEUED" -> new Answer("QUEUED", id);
+            case "REJECTED", "RELEASE_PENDING" -> new Answer("RELEASING", id);
+            case "ORDER_CREATED", "RELEASED" -> new Answer(status, id);
+            default -> throw new Redis.Failure("reservation " + id + " has an unknown status");
+        };
+    }
+}

@@ -1,0 +1,114 @@
+package seckill.contract;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static seckill.contract.Vectors.number;
+import static seckill.contract.Vectors.section;
+import static seckill.contract.Vectors.text;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.util.Locale;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+
+class FormulasTest {
+    private static final Locale USUAL = Locale.getDefault();
+
+    /** Turkish lowers I to a dotless letter, and the extension selects Arabic digits. */
+    @BeforeAll
+    static void useAnAwkwardLocale() {
+        Locale.setDefault(Locale.forLanguageTag("tr-u-nu-arab"));
+    }
+
+    @AfterAll
+    static void restoreTheLocale() {
+        Locale.setDefault(USUAL);
+    }
+
+    @Test
+    void identifiers() {
+        for (JsonNode row : section("identifiers")) {
+            assertEquals(row.required("valid").booleanValue(), Ids.isValid(text(row, "id")), row::toString);
+        }
+    }
+
+    @Test
+    void reservations() {
+        for (JsonNode row : section("reservations")) {
+            var sale = new Sale(text(row, "activity_id"), text(row, "sku_id"), 1, 1, text(row, "secret"));
+            String id = sale.reservationId(text(row, "user_id"), text(row, "request_id"));
+            assertEquals(text(row, "reservation_id"), id);
+            assertEquals(text(row, "message_id"), Ids.messageId(id));
+        }
+    }
+
+    @Test
+    void shards() {
+        for (JsonNode row : section("shards")) {
+            assertEquals(number(row, "shard"), Ids.shard(text(row, "request_id")), row::toString);
+        }
+    }
+
+    @Test
+    void buckets() {
+        for (JsonNode row : section("buckets")) {
+            var sale = new Sale(text(row, "activity_id"), text(row, "sku_id"), 1, number(row, "buckets"), "any");
+            assertEquals(number(row, "bucket_id"), sale.scopeOf(text(row, "user_id")).bucket(), row::toString);
+        }
+    }
+
+    @Test
+    void scopes() {
+        for (JsonNode row : section("scopes")) {
+            Scope scope = scope(row);
+            assertEquals(text(row, "tag"), scope.tag());
+            row.required("keys").forEachEntry((name, key) -> assertEquals(key.textValue(), switch (name) {
+                case "req" -> scope.requestKey(text(row, "request_id"));
+                case "user" -> scope.userKey(text(row, "user_id"));
+                case "resv" -> scope.reservationKey(text(row, "reservation_id"));
+                default -> scope.key(name);
+            }));
+        }
+    }
+
+    @Test
+    void requestResults() throws Redis.Failure {
+        for (JsonNode row : section("request_results")) {
+            String packed = text(row, "packed");
+            if (row.required("valid").booleanValue()) {
+                var expected = new RequestResult(number(row, "code"), text(row, "reservation_id"),
+                        number(row, "remaining"), text(row, "status"), text(row, "user_id"));
+                assertEquals(expected, RequestResult.unpack(packed));
+            } else {
+                assertThrows(Redis.Failure.class, () -> RequestResult.unpack(packed), packed);
+            }
+        }
+    }
+
+    @Test
+    void messages() throws IOException {
+        for (JsonNode row : section("messages")) {
+            JsonNode fields = row.required("fields");
+            var message = OrderMessage.of(scope(fields), text(fields, "reservation_id"), text(fields, "user_id"),
+                    text(fields, "request_id"), number(fields, "reserved_at_ms"));
+            assertEquals(text(row, "key"), message.messageId());
+            assertEquals(text(row, "body"), new String(message.body(), UTF_8));
+            assertEquals(message, OrderMessage.parse(text(row, "body").replace("{", "{\"new\":1,").getBytes(UTF_8)));
+        }
+    }
+
+    @Test
+    void refusedMessages() {
+        for (JsonNode row : section("refused_messages")) {
+            assertThrows(IOException.class, () -> OrderMessage.parse(text(row, "body").getBytes(UTF_8)), row::toString);
+        }
+    }
+
+    private static Scope scope(JsonNode row) {
+        return new Scope(text(row, "activity_id"), text(row, "sku_id"),
+                number(row, "activity_version"), number(row, "bucket_id"));
+    }
+}

@@ -1,0 +1,91 @@
+package seckill.shop;
+
+import java.util.Map;
+import org.apache.rocketmq.client.producer.DefaultMQProducer;
+import org.apache.rocketmq.client.producer.SendResult;
+import org.apache.rocketmq.client.producer.SendStatus;
+import org.apache.rocketmq.common.message.Message;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.context.annotation.Profile;
+import org.springframework.http.HttpStatus;
+import org.springframework.web.bind.annotation.ExceptionHandler;
+import org.springframework.web.bind.annotation.PostMapping;
+import org.springframework.web.bind.annotation.RequestParam;
+import org.springframework.web.bind.annotation.ResponseStatus;
+import org.springframework.web.bind.annotation.RestController;
+import seckill.contract.Marks;
+import seckill.contract.OrderMessage;
+import seckill.contract.Redis;
+import seckill.contract.Reservations;
+
+/** Reserves, sends and marks. It may die between any two steps: the daemon does the rest. */
+@RestController
+@Profile("gateway")
+class Gateway {
+    private static final Logger log = LoggerFactory.getLogger(Gateway.class);
+
+    private final Reservations reservations;
+    private final Marks marks;
+    private final DefaultMQProducer producer;
+    private final Shop.Settings settings;
+
+    Gateway(Redis redis, DefaultMQProducer producer, Shop.Settings settings) {
+        this.reservations = new Reservations(redis, settings.sale(), settings.reservationTtl());
+        this.marks = new Marks(redis);
+        this.producer = producer;
+        this.settings = settings;
+    }
+
+    /** A real shop takes the user from the session. */
+    @PostMapping("/buy")
+    Map<String, ?> buy(@RequestParam String user, @RequestParam("request_id") String request) throws Redis.Failure {
+        Reservations.Answer answer = reservations.reserve(user, request);
+        answer.unsent().ifPresent(this::sendAndMark);
+        return response(answer);
+    }
+
+    /** A POST, which keeps the user out of access logs. */
+    @PostMapping("/result")
+    Map<String, ?> result(@RequestParam String user, @RequestParam("request_id") String request) throws Redis.Failure {
+        return response(reservations.lookUp(user, request));
+    }
+
+    @ExceptionHandler
+    @ResponseStatus(HttpStatus.SERVICE_UNAVAILABLE)
+    Map<String, ?> busy(Redis.Failure failure) {
+        log.warn("answered SYSTEM_BUSY: {}", failure.getMessage());
+        return Map.of("code", "SYSTEM_BUSY", "retryable", true);
+    }
+
+    private static Map<String, ?> response(Reservations.Answer answer) {
+        return Map.of("code", answer.code(), "reservation_id", answer.reservationId());
+    }
+
+    private void sendAndMark(OrderMessage message) {
+        SendResult sent = send(message);
+        try {
+            if (sent != null && sent.getSendStatus() == SendStatus.SEND_OK) {
+                var queue = sent.getMessageQueue();
+                marks.enqueued(message,
+                        queue.getBrokerName(), queue.getQueueId(), sent.getQueueOffset(), sent.getOffsetMsgId());
+            } else {
+                marks.sendUnknown(message, "send_failed");
+            }
+        } catch (Redis.Failure e) {
+            log.warn("cannot mark {}; the daemon catches up: {}", message, e.getMessage());
+        }
+    }
+
+    /** Returns null if the broker did not acknowledge. The message may still be stored, even later. */
+    private SendResult send(OrderMessage message) {
+        try {
+            return producer.send(new Message(settings.topic(), settings.tag(), message.messageId(), message.body()));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (Exception e) {
+            log.warn("cannot send {}; the daemon sends it again: {}", message, e.toString());
+        }
+        return null;
+    }
+}

@@ -1,0 +1,195 @@
+//go:build slow
+
+package examples
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/rocketmq"
+)
+
+const redisPassword = "example"
+
+// 2,000 users want 1,500 units. Three buckets expose a signed remainder.
+func TestSlowJavaSaleWithFaults(t *testing.T) {
+	t.Parallel()
+	const users, units = 2000, 1500
+	buildJava(t)
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, RedisArgs: shippedUsers(t)})
+	s := openSale(t, stack, []string{stack.Redis().Addr()}, units, 3)
+	wire := must(faultproxy.Start(stack.Redis().Addr()))
+	t.Cleanup(wire.Close)
+	start := func(role, redis string, args ...string) *process {
+		return s.startJava(role, append(args, "--spring.data.redis.timeout=1m", "--spring.data.redis.url=redis://seckill-"+role+":"+redisPassword+"@"+redis)...)
+	}
+
+	gateway := start("gateway", wire.Addr())
+	s.awaitLog(gateway, "Started Shop")
+	s.loseReplies(wire)
+
+	consumer := start("consumer", stack.Redis().Addr(), "--shop.claim-first=false")
+	s.start(stacktest.Program(t), "run")
+	s.giveEarlierOrder("second-order")
+	s.buy("second-order")
+	s.awaitStatus("second-order", "RELEASED")
+	s.deliverAfterFence("too-late-for-the-trigger")
+	s.awaitLog(consumer, "SK001, claim FENCED")
+	s.refuseForWantOfStock("no-stock")
+
+	var crowd sync.WaitGroup
+	t.Cleanup(crowd.Wait)
+	told := make([]string, users)
+	s.rush(&crowd, told, 0, users/4)
+	crowd.Wait()
+
+	// The consumer dies inside its transactions, and the gateway between reserving and sending.
+	lock := must(s.db.Begin(t.Context()))
+	defer lock.Rollback(t.Context())
+	must(lock.Exec(t.Context(), `SELECT FROM shop.stock FOR UPDATE`))
+	s.rush(&crowd, told, users/4, users/2)
+	s.await("a consumer that waits for the stock", func() bool {
+		return s.count(`pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`) > 0
+	})
+	consumer.kill()
+	lock.Rollback(t.Context())
+	wire.Set(faultproxy.Faults{DropReplies: true})
+	crowd.Go(func() { s.ask("/buy", "gives-up", requestOf("gives-up")) })
+	s.await("the reservation whose reply is lost", func() bool { return s.field("gives-up", "status") != "" })
+	gateway.kill()
+	wire.Set(faultproxy.Faults{})
+
+	gateway = start("gateway", wire.Addr())
+	consumer = start("consumer", stack.Redis().Addr())
+	s.deliverAfterFence("too-late-for-the-claim")
+	s.rush(&crowd, told, users/2, users)
+	crowd.Wait()
+	s.awaitPromises()
+
+	if sold := s.count("seckill.order_evidence"); sold != units {
+		t.Errorf("%d of %d units are sold", sold, units)
+	}
+	s.checkAnswers(told)
+	for _, c := range []struct{ user, request, want string }{
+		{"gives-up", requestOf("gives-up"), "ORDER_CREATED"}, // only the daemon can have sent it
+		{"no-stock", requestOf("no-stock"), "RELEASED"},
+		{"gives-up", "never-sent", "NOT_FOUND"},
+		{"müller", "q-1", "INVALID_REQUEST"},
+	} {
+		if got := s.insist("/result", c.user, c.request); got != c.want {
+			t.Errorf("the result of %s, %s is %s, want %s", c.user, c.request, got, c.want)
+		}
+	}
+	if log := gateway.log() + consumer.log(); strings.Contains(log, "NOPERM") || strings.Contains(log, "SK001") {
+		t.Error("a right is missing in Redis, or a late message got past the early claim")
+	}
+}
+
+// loseReplies cuts the connection under two calls of reserve.lua: Lettuce fails the first, and by default
+// repeats the second unseen. No daemon runs yet, so a message is sent only if the gateway notices the loss.
+func (s *sale) loseReplies(wire *faultproxy.Proxy) {
+	s.t.Helper()
+	sent := func(user string) bool {
+		_, err := rocketmq.ParsePosition(s.field(user, "mq_position"))
+		return err == nil
+	}
+	for i := range 10 { // on a busy machine the send may time out
+		s.buy(fmt.Sprint("connects-", i))
+		first, second := fmt.Sprint("first-", i), fmt.Sprint("second-", i)
+		var calls sync.WaitGroup
+		wire.Set(faultproxy.Faults{DropReplies: true})
+		for _, user := range []string{first, second} {
+			calls.Go(func() { s.ask("/buy", user, requestOf(user)) })
+			s.awaitStatus(user, "RESERVED")
+		}
+		wire.Set(faultproxy.Faults{})
+		wire.Reset()
+		calls.Wait()
+		if sent(first) && sent(second) {
+			return
+		}
+	}
+	s.t.Fatal("after a lost reply the gateway never sends its message")
+}
+
+// deliverAfterFence lets the user's message arrive when its reservation is fenced.
+func (s *sale) deliverAfterFence(user string) {
+	s.t.Helper()
+	s.count(`seckill.fence_reservations(ARRAY[$1], 'test', ARRAY[$2])`, s.idOf(user), s.ScopeOf(user).Tag())
+	s.buy(user)
+	s.send(s.messageOf(user)) // the daemon would not, if the gateway's send has failed
+	s.awaitStatus(user, "RELEASED")
+}
+
+func buyer(i int) string { return fmt.Sprint("user-", i) }
+
+// rush lets the buyers of a range buy in the background, and notes what they are told.
+func (s *sale) rush(crowd *sync.WaitGroup, told []string, from, to int) {
+	const atOnce = 8
+	for first := range atOnce {
+		crowd.Go(func() {
+			for i := from + first; i < to; i += atOnce {
+				told[i] = s.buy(buyer(i))
+			}
+		})
+	}
+}
+
+// checkAnswers wants an order for everybody who was queued, and nothing for the others.
+func (s *sale) checkAnswers(told []string) {
+	s.t.Helper()
+	ends := map[string]string{"QUEUED": "ORDER_CREATED", "ORDER_CREATED": "ORDER_CREATED", "SOLD_OUT": ""}
+	for i, code := range told {
+		want, known := ends[code]
+		if got := s.field(buyer(i), "status"); !known || got != want {
+			s.t.Errorf("%s was told %q, and the reservation is %q", buyer(i), code, got)
+		}
+	}
+}
+
+// maven also runs the library's tests against the vectors.
+var maven = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("mvn", "-q", "-B", "-f", "java", "package").CombinedOutput()
+})
+
+func buildJava(t *testing.T) {
+	t.Helper()
+	installLanguages(t)
+	if out, err := maven(); err != nil {
+		t.Fatalf("mvn package: %v\n%s", err, out)
+	}
+}
+
+func (s *sale) startJava(profiles string, args ...string) *process {
+	s.t.Helper()
+	_, port, _ := net.SplitHostPort(s.gateway)
+	scratch := s.t.TempDir()
+	return s.start("java", append([]string{
+		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx256m", "-Duser.home=" + scratch, "-Djava.io.tmpdir=" + scratch,
+		"-jar", "java/shop/target/shop.jar", "--spring.profiles.active=" + profiles, "--server.port=" + port,
+		"--shop.sale.activity=" + s.ActivityID, fmt.Sprint("--shop.sale.buckets=", s.Buckets),
+		"--shop.reservation-ttl=10s",
+	}, args...)...)
+}
+
+// shippedUsers returns the arguments that give a Redis server the users of deploy/redis.
+func shippedUsers(t *testing.T) []string {
+	t.Helper()
+	users := strings.ReplaceAll(string(must(os.ReadFile("../deploy/redis/users.acl"))),
+		strings.Repeat("0", 64), fmt.Sprintf("%x", sha256.Sum256([]byte(redisPassword))))
+	file := filepath.Join(t.TempDir(), "users.acl")
+	if err := os.WriteFile(file, []byte(users+"user default on nopass ~* &* +@all\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return []string{"--aclfile", file}
+}
