@@ -38,7 +38,7 @@ contents:
   - {src: deploy/debian/copyright, dst: /usr/share/doc/reconciler/copyright, file_info: {mode: 0644}}
   - {src: "dist/stage/changelog.gz", dst: /usr/share/doc/reconciler/changelog.gz, file_info: {mode: 0644}}
   - {src: "dist/stage/licenses.gz", dst: /usr/share/doc/reconciler/licenses.gz, file_info: {mode: 0644}}
-  - {src: docs/installation.md, dst: /usr/share/doc/reconciler/installation.md, file_info: {mode: 0644}}
+  - {src: dist/stage/manual, dst: /usr/share/doc/reconciler, type: tree}
   - {src: deploy/systemd/credentials.conf, dst: /usr/share/doc/reconciler/examples/credentials.conf, file_info: {mode: 0644}}
   - {src: deploy/debian/lintian-overrides, dst: /usr/share/lintian/overrides/reconciler, file_info: {mode: 0644}}
 

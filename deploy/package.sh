@@ -36,6 +36,8 @@ gzip -9n "$STAGE"/man/*
 "$native" completion zsh >"$STAGE/completion/_reconciler"
 "$native" completion fish >"$STAGE/completion/reconciler.fish"
 
+deploy/manual.sh "$STAGE/manual"
+
 # The libraries' licenses require their text to come with the program.
 # shellcheck disable=SC2016 # the template's variables are not the shell's
 GOARCH=$ARCH "$GO" list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/reconciler |

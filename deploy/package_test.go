@@ -227,6 +227,7 @@ func install(m *machine, _ *site) {
 		m.t.Errorf("the service is %s after the installation", got)
 	}
 	m.run("runuser", "-u", "reconciler", "--", "reconciler", "--config", "/etc/reconciler/config.yaml", "config", "check")
+	m.run("runuser", "-u", "reconciler", "--", "test", "-r", "/usr/share/doc/reconciler/docs/runbooks/README.md")
 	m.run("bash", "-n", "/usr/share/bash-completion/completions/reconciler")
 	for _, page := range []string{"reconciler", "reconciler-run", "reconciler-reconcile", "reconciler-task-approve"} {
 		m.run("gzip", "--test", "/usr/share/man/man8/"+page+".8.gz")

@@ -22,13 +22,18 @@ var (
 
 func TestLinksLeadSomewhere(t *testing.T) {
 	t.Parallel()
-	for name, text := range filesEndingIn(t, ".md") {
+	checkLinks(t, repository)
+}
+
+func checkLinks(t *testing.T, tree fs.FS) {
+	t.Helper()
+	for name, text := range filesEndingIn(t, tree, ".md") {
 		for _, match := range link.FindAllStringSubmatch(code.ReplaceAllString(text, ""), -1) {
 			target := match[1]
 			if strings.HasPrefix(target, "#") {
 				target = path.Base(name) + target
 			}
-			if !strings.Contains(target, "://") && !exists(path.Join(path.Dir(name), target)) {
+			if !strings.Contains(target, "://") && !exists(tree, path.Join(path.Dir(name), target)) {
 				t.Errorf("%s links to %s, which does not exist", name, match[1])
 			}
 		}
@@ -37,9 +42,9 @@ func TestLinksLeadSomewhere(t *testing.T) {
 
 func TestCodeCitesPagesThatExist(t *testing.T) {
 	t.Parallel()
-	for name, text := range filesEndingIn(t, ".go", ".lua", ".sql", ".java", ".py", ".yaml", ".yml", ".json", ".html", ".sh", "Makefile") {
+	for name, text := range filesEndingIn(t, repository, ".go", ".lua", ".sql", ".java", ".py", ".yaml", ".yml", ".json", ".html", ".sh", "Makefile") {
 		for _, target := range citation.FindAllString(text, -1) {
-			if !exists(target) {
+			if !exists(repository, target) {
 				t.Errorf("%s cites %s, which does not exist", name, target)
 			}
 		}
@@ -48,7 +53,7 @@ func TestCodeCitesPagesThatExist(t *testing.T) {
 
 func TestBothReadmesLeadToEveryPage(t *testing.T) {
 	t.Parallel()
-	pages := filesEndingIn(t, ".md")
+	pages := filesEndingIn(t, repository, ".md")
 	for name := range pages {
 		for _, readme := range []string{"README.md", "README.zh-CN.md"} {
 			if path.Dir(name) == "docs" && !strings.Contains(pages[readme], "]("+name) {
@@ -58,31 +63,31 @@ func TestBothReadmesLeadToEveryPage(t *testing.T) {
 	}
 }
 
-// exists reports whether the repository has the file, and the file the anchor after "#".
-func exists(target string) bool {
+// exists reports whether the tree has the file, and the file the anchor after "#".
+func exists(tree fs.FS, target string) bool {
 	name, anchor, anchored := strings.Cut(target, "#")
 	if !anchored {
-		_, err := fs.Stat(repository, name)
+		_, err := fs.Stat(tree, name)
 		return err == nil
 	}
-	text, err := fs.ReadFile(repository, name)
+	text, err := fs.ReadFile(tree, name)
 	return err == nil && slices.ContainsFunc(heading.FindAllStringSubmatch(string(text), -1), func(match []string) bool {
 		return anchor == strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(match[1]), ""), " ", "-")
 	})
 }
 
-// filesEndingIn reads the repository's files with these endings, except what a build has made.
-func filesEndingIn(t *testing.T, endings ...string) map[string]string {
+// filesEndingIn reads the files with these endings, except what a build has made.
+func filesEndingIn(t *testing.T, tree fs.FS, endings ...string) map[string]string {
 	t.Helper()
 	files := map[string]string{}
-	err := fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
+	err := fs.WalkDir(tree, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
 			return err
 		case entry.IsDir() && (strings.HasPrefix(name, ".") || name == "dist" || entry.Name() == "target"):
 			return fs.SkipDir
 		case slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(name, ending) }):
-			text, err := fs.ReadFile(repository, name)
+			text, err := fs.ReadFile(tree, name)
 			files[name] = string(text)
 			return err
 		}

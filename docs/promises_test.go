@@ -30,10 +30,10 @@ func testsOfTheModule(t *testing.T) map[string]bool {
 	t.Helper()
 	declaration := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
 	tests := map[string]bool{}
-	for name := range filesEndingIn(t, ".history") {
+	for name := range filesEndingIn(t, repository, ".history") {
 		tests["TestRegressions/"+strings.TrimSuffix(path.Base(name), ".history")] = true
 	}
-	for _, source := range filesEndingIn(t, "_test.go") {
+	for _, source := range filesEndingIn(t, repository, "_test.go") {
 		for _, match := range declaration.FindAllStringSubmatch(source, -1) {
 			tests[match[1]] = true
 		}

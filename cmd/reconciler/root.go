@@ -26,6 +26,9 @@ func newRoot(a *app) *cobra.Command {
 		`Drives stuck Redis reservations of a flash sale to an order or to a release,
 exactly once, and compares Redis with PostgreSQL.
 
+Messages name pages such as docs/tasks.md. The Debian package has them in
+/usr/share/doc/reconciler.
+
 Exit status: 0 done or consistent, 1 error, 2 drift confirmed, 3 incomplete
 evidence or an unreachable dependency, 4 another run holds the lock.`)
 	root.Example = "  reconciler config check\n  reconciler --config /etc/reconciler/config.yaml migrate status"

@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# Copies the manual, and the files that it or the program points to, into a directory:
+#
+#   deploy/manual.sh DIR
+#
+# Paths stay those of the repository, so that docs/tasks.md in a message is found there.
+set -euo pipefail
+shopt -s globstar
+install -d "${1:?name the directory}"
+target=$(realpath "$1")
+cd "$(dirname "$0")/.."
+
+for file in docs/**/*.md docs/*.json docs/images/* config.yaml contract/vectors.json lua/*.lua \
+	deploy/redis/{README.md,users.acl} deploy/prometheus/alerts.yaml deploy/grafana/*.json; do
+	install -D -m 644 "$file" "$target/$file"
+done
+
+# Source code is not in the package, so links to it lead to the repository.
+sed -Ei 's#\]\(\.\./(bench|examples|internal|migrations|deploy/compose)#](https://github.com/seckill/reconciler/tree/main/\1#g' "$target"/docs/*.md
