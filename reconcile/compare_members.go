@@ -248,10 +248,7 @@ func judgeRequest(v view) []contradiction {
 
 // judgeResult compares one request result with the contract.
 func judgeResult(r RequestResult) []contradiction {
-	c := contradiction{
-		check: CheckRequestResultMismatch, scope: r.Scope, subject: r.RequestID,
-		redis: map[string]any{"shard": r.Shard, "value": reservation.RequestResultWithoutUser(r.Value)},
-	}
+	c := contradiction{check: CheckRequestResultMismatch, scope: r.Scope, subject: r.RequestID}
 	switch _, err := reservation.ParseRequestResult(r.Value); {
 	case reservation.RequestShard(r.RequestID) != r.Shard:
 		c.cause, c.message = fmt.Sprint("shard:", r.Shard), fmt.Sprintf("the request result is in shard %03d and belongs into %03d", r.Shard, reservation.RequestShard(r.RequestID))
@@ -260,6 +257,7 @@ func judgeResult(r RequestResult) []contradiction {
 	default:
 		return nil
 	}
+	c.redis = map[string]any{"shard": r.Shard, "value": reservation.RequestResultWithoutUser(r.Value)}
 	return []contradiction{c}
 }
 

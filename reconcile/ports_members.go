@@ -83,3 +83,10 @@ type Claims interface {
 	// with neither are absent from the map.
 	Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
 }
+
+// OrderRows is an optional part of [Claims]. It saves a deep pass from reading each record twice.
+type OrderRows interface {
+	// OrderRows is OrderPage with each row's request, user, version and bucket. The limit counts rows, and an
+	// order may have several.
+	OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]Order, error)
+}

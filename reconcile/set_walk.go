@@ -111,7 +111,11 @@ func (p *setPass) restartOnOtherServers(ctx context.Context, scopes []reservatio
 // walkOrders reads every order's reservation, from the position on.
 func (p *setPass) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress) error {
 	for !at.Done {
-		ids, queries, err := p.orderPage(ctx, k, at.After)
+		var queries []MemberQuery
+		ids, rows, err := p.orderPage(ctx, k, at.After)
+		if err == nil {
+			queries, err = p.orderQueries(ctx, k, ids)
+		}
 		if cancelled(ctx) {
 			return context.Cause(ctx)
 		}
@@ -119,13 +123,13 @@ func (p *setPass) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress
 			p.failSKU(k.sku, err)
 			return nil
 		}
-		if err := p.lookUnnamed(ctx, queries); err != nil {
+		if err := p.look(ctx, p.unnamed(ctx, queries)); err != nil {
 			return err
 		}
 		if p.anyFailed(at.Scopes) { // its members were not compared: a run that goes on begins here
 			at = &SKUProgress{After: at.After}
 		}
-		if at.Done = len(ids) < p.options.Batch; len(ids) > 0 {
+		if at.Done = rows < p.options.Batch; len(ids) > 0 {
 			at.After = ids[len(ids)-1]
 		}
 		p.checkpoint(ctx)
@@ -145,16 +149,44 @@ func (p *setPass) anyFailed(scopes []Scope) bool {
 	})
 }
 
-// orderPage reads a page of a SKU's orders: the ids, and the reservations to
-// look for in the scopes that the orders name.
-func (p *setPass) orderPage(ctx context.Context, k *skuReading, after string) (ids []string, queries []MemberQuery, err error) {
-	ids, err = p.source.Claims.OrderPage(ctx, k.sku.ActivityID, k.sku.SKUID, after, p.options.Batch)
-	if err != nil || len(ids) == 0 {
-		return nil, nil, err
+// orderPage reads a page of a SKU's orders. It returns the reservations that need a closer look, which always include
+// the last one. It leaves out those that the walk over the request shards will meet.
+func (p *setPass) orderPage(ctx context.Context, k *skuReading, after string) (ids []string, rows int, err error) {
+	source, ok := p.source.Claims.(OrderRows)
+	if !ok {
+		ids, err = p.source.Claims.OrderPage(ctx, k.sku.ActivityID, k.sku.SKUID, after, p.options.Batch)
+		return ids, len(ids), err
+	}
+	orders, err := source.OrderRows(ctx, k.sku.ActivityID, k.sku.SKUID, after, p.options.Batch)
+	if err != nil || len(orders) == 0 {
+		return nil, 0, err
+	}
+	last := orders[len(orders)-1].ReservationID // the page may end among its rows
+	queries := make([]MemberQuery, 0, len(orders))
+	for _, o := range orders {
+		switch owner, _ := k.ownerOf(o); {
+		case o.ReservationID == last:
+		case owner == nil:
+			ids = append(ids, o.ReservationID)
+		default:
+			queries = append(queries, MemberQuery{Ref{Scope: owner.scope, ID: o.ReservationID}, o.UserID, o.RequestID})
+		}
+	}
+	for _, q := range p.unnamed(ctx, slices.Compact(queries)) {
+		ids = append(ids, q.ID)
+	}
+	slices.Sort(ids)
+	return append(slices.Compact(ids), last), len(orders), nil
+}
+
+// orderQueries reads the orders of reservations, and says in which scopes to look for them.
+func (p *setPass) orderQueries(ctx context.Context, k *skuReading, ids []string) (queries []MemberQuery, err error) {
+	if len(ids) == 0 {
+		return nil, nil
 	}
 	records, err := p.source.Claims.Records(ctx, ids)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	var orders []Order
 	for _, id := range ids {
@@ -169,7 +201,7 @@ func (p *setPass) orderPage(ctx context.Context, k *skuReading, after string) (i
 		}
 	}
 	if err := p.reader.findVersions(ctx, k, orders); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	for _, o := range orders {
 		owner, ok := k.ownerOf(o)
@@ -180,7 +212,7 @@ func (p *setPass) orderPage(ctx context.Context, k *skuReading, after string) (i
 			queries = append(queries, MemberQuery{Ref{Scope: owner.scope, ID: o.ReservationID}, o.UserID, o.RequestID})
 		}
 	}
-	return ids, queries, nil
+	return queries, nil
 }
 
 // unplacedIn is where the walk notes orders of an unknown version; nil for a scope that
@@ -269,7 +301,7 @@ func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
 			for i, id := range reply.IDs {
 				queries[i].Ref = Ref{Scope: s, ID: id}
 			}
-			if err := p.lookUnnamed(ctx, queries); err != nil {
+			if err := p.look(ctx, p.unnamed(ctx, queries)); err != nil {
 				return err
 			}
 			cursor = reply.Cursor
@@ -286,47 +318,46 @@ func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
 	return nil
 }
 
-// lookUnnamed compares members found in orders or indexes. It skips those that their request result names,
-// since the walk over the request shards compares them. If a result disappears in between, the next pass finds
-// that.
-func (p *setPass) lookUnnamed(ctx context.Context, queries []MemberQuery) error {
+// unnamed drops the members that their own request result names, since the walk over the request shards compares
+// them. If a result disappears in between, the next pass finds that.
+func (p *setPass) unnamed(ctx context.Context, queries []MemberQuery) (rest []MemberQuery) {
 	for page := range slices.Chunk(queries, p.options.Batch) {
-		var rest []MemberQuery
+		named := len(page)
 		for i, value := range p.source.Members.OwnResults(ctx, page) {
 			if !namesRequest(value, page[i].ID) {
-				rest = append(rest, page[i])
+				rest, named = append(rest, page[i]), named-1
 			}
 		}
-		named := len(page) - len(rest)
-		if err := p.limiter.WaitN(ctx, min(named, p.limiter.Burst())); err != nil && cancelled(ctx) {
-			return context.Cause(ctx)
-		}
-		p.done += int64(named)
-		if p.options.Progress != nil {
-			p.options.Progress(p.done, p.expected())
-		}
-		if err := p.look(ctx, rest); err != nil {
-			return err
-		}
+		p.throttle(ctx, named)
+		p.advance(named)
 	}
-	return nil
+	return rest
 }
 
 // look reads members on both sides and notes what contradicts.
 func (p *setPass) look(ctx context.Context, queries []MemberQuery) error {
 	for page := range slices.Chunk(queries, p.options.Batch) {
-		if err := p.limiter.WaitN(ctx, min(len(page), p.limiter.Burst())); err != nil && cancelled(ctx) {
-			return context.Cause(ctx)
+		if p.throttle(ctx, len(page)); cancelled(ctx) {
+			break
 		}
 		if err := p.read(ctx, page, func(q MemberQuery, found []contradiction) { p.note(found, suspects{query: q}) }); err != nil {
 			return err
 		}
-		p.done += int64(len(page))
-		if p.options.Progress != nil {
-			p.options.Progress(p.done, p.expected())
-		}
+		p.advance(len(page))
 	}
-	return nil
+	return stopCause(ctx)
+}
+
+// throttle waits until the rate allows n more members. The next read notices if ctx has ended.
+func (p *setPass) throttle(ctx context.Context, n int) {
+	_ = p.limiter.WaitN(ctx, min(n, p.limiter.Burst()))
+}
+
+func (p *setPass) advance(members int) {
+	p.done += int64(members)
+	if p.options.Progress != nil {
+		p.options.Progress(p.done, p.expected())
+	}
 }
 
 // expected is about how many members the walk looks at: each order and each

@@ -3,6 +3,7 @@ package reservation
 import (
 	"fmt"
 	"hash/fnv"
+	"strconv"
 )
 
 // RequestShards is the number of request-result hashes of a scope.
@@ -21,7 +22,11 @@ const (
 	ReservationExpiry Index = "reservation_expiry"
 )
 
-func (s Scope) key(suffix string) string { return "seckill:{" + s.Tag() + "}:" + suffix }
+func (s Scope) key(suffix string) string {
+	// The tag is spelt out so that a key costs one allocation: a comparison builds millions.
+	return "seckill:{a:" + s.ActivityID + ":s:" + s.SKUID +
+		":v:" + strconv.FormatInt(s.Version, 10) + ":b:" + strconv.FormatInt(s.Bucket, 10) + "}:" + suffix
+}
 
 // MetaKey is the hash of the scope's state, times and retention.
 func (s Scope) MetaKey() string { return s.key("meta") }

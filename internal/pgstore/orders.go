@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/pgstore/claims"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -66,6 +67,22 @@ func (s *Store) OrderPage(ctx context.Context, activityID, skuID, after string, 
 		return nil, failed(action, err)
 	}
 	return collect(ctx, s, action, pgx.RowTo[string], orderPageSQL, activityID, skuID, after, limit)
+}
+
+// OrderRows implements [reconcile.OrderRows].
+func (s *Store) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]reconcile.Order, error) {
+	const action = "read a page of the orders"
+	if err := mustBePrimary(ctx, s.pool); err != nil {
+		return nil, failed(action, err)
+	}
+	var o reconcile.Order
+	into := []any{&o.ReservationID, &o.RequestID, &o.UserID, &o.Version, &o.Bucket}
+	return collect(ctx, s, action, func(row pgx.CollectableRow) (reconcile.Order, error) {
+		err := row.Scan(into...)
+		return o, err
+	}, `SELECT reservation_id, coalesce(request_id, ''), coalesce(user_id, ''), coalesce(activity_version, -1), coalesce(bucket_id, -1)
+		FROM seckill.order_evidence WHERE activity_id = $1 AND sku_id = $2 AND reservation_id > $3
+		ORDER BY reservation_id LIMIT $4`, activityID, skuID, after, limit)
 }
 
 // HasVersionlessClaims reports whether a SKU has an order whose version neither the view nor the

@@ -13,7 +13,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
-	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/lua"
@@ -100,7 +99,6 @@ func drawPage(t *rapid.T, scope reservation.Scope) (chains [][]reservation.Effec
 // finish.lua is only a short cut: results and data must be those of transition.lua and compensate.lua, refusals included.
 func TestGroupsActAsSingleCalls(t *testing.T) {
 	t.Parallel()
-	seeded.Property(t)
 	written := regexp.MustCompile(`=\d{13}\b`)
 	onEveryRedis(t, 1, func(s sale) {
 		ctx := s.t.Context()

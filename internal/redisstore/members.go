@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/redis/go-redis/v9"
 
@@ -88,14 +89,14 @@ type MemberReply struct {
 func (s *Store) Members(ctx context.Context, refs []Ref) []MemberReply {
 	replies := make([]MemberReply, len(refs))
 	type commands struct {
-		hash            *redis.SliceCmd
+		hash            *redis.MapStringStringCmd
 		pending, expiry *redis.FloatCmd
 	}
 	pipe := s.reading.Pipeline()
 	cmds := make([]commands, len(refs))
 	for i, r := range refs {
 		cmds[i] = commands{
-			hash:    pipe.HMGet(ctx, r.Scope.ReservationKey(r.ID), reservation.Fields...),
+			hash:    pipe.HGetAll(ctx, r.Scope.ReservationKey(r.ID)),
 			pending: pipe.ZScore(ctx, r.Scope.IndexKey(reservation.SendPending), r.ID),
 			expiry:  pipe.ZScore(ctx, r.Scope.IndexKey(reservation.ReservationExpiry), r.ID),
 		}
@@ -116,8 +117,8 @@ func (s *Store) Members(ctx context.Context, refs []Ref) []MemberReply {
 	return replies
 }
 
-func member(r Ref, cmd *redis.SliceCmd) (reservation.Member, error) {
-	values, err := cmd.Result()
+func member(r Ref, cmd *redis.MapStringStringCmd) (reservation.Member, error) {
+	fields, err := cmd.Result()
 	if isWrongType(err) {
 		// One key of another type must not hide its neighbours.
 		return reservation.Member{
@@ -128,11 +129,8 @@ func member(r Ref, cmd *redis.SliceCmd) (reservation.Member, error) {
 	if err != nil {
 		return reservation.Member{}, err
 	}
-	fields := make(map[string]string, len(values))
-	for i, v := range values {
-		if text, ok := v.(string); ok {
-			fields[reservation.Fields[i]] = text
-		}
+	if !slices.ContainsFunc(reservation.Fields, func(name string) bool { _, there := fields[name]; return there }) {
+		fields = nil // a hash with none of a reservation's fields counts as missing
 	}
 	return reservation.NewMember(r.Scope, r.ID, fields), nil
 }

@@ -194,3 +194,37 @@ func acceptedResult(value string) (id, user string) {
 	}
 	return result.ReservationID, result.UserID
 }
+
+// Request is the request that made a reservation, as its result names it.
+type Request struct{ RequestID, UserID string }
+
+// FindRequests searches all request shards for the requests that made the reservations. A reservation with no
+// request, or with several, is left out of the map.
+func (s *Store) FindRequests(ctx context.Context, scope reservation.Scope, ids []string) (map[string]Request, error) {
+	wanted := make(map[string]bool, len(ids))
+	for _, id := range ids {
+		wanted[id] = true
+	}
+	found, ambiguous := map[string]Request{}, map[string]bool{}
+	err := s.eachShard(ctx, scope, func(shard int, fields []string) error {
+		for i := 0; i+1 < len(fields); i += 2 {
+			id, user := acceptedResult(fields[i+1])
+			if !wanted[id] || reservation.RequestShard(fields[i]) != shard {
+				continue
+			}
+			request := Request{RequestID: fields[i], UserID: user}
+			if before, seen := found[id]; seen && before != request {
+				ambiguous[id] = true
+			}
+			found[id] = request
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for id := range ambiguous {
+		delete(found, id)
+	}
+	return found, nil
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -28,13 +29,13 @@ type InForce struct {
 func Claim(ctx context.Context, tx Querier, m reservation.OrderMessage, orderID string) (InForce, error) {
 	var c InForce
 	var outcome string
-	var order *string
+	var order pgtype.Text
 	err := tx.QueryRow(ctx, `SELECT outcome, order_id, won FROM seckill.claim_reservation($1, nullif($2, ''), $3, $4)`,
 		m.ReservationID, orderID, m.Scope().Tag(), m.UserID).Scan(&outcome, &order, &c.Won)
 	if err != nil {
 		return InForce{}, fmt.Errorf("claim reservation %s: %w", m.ReservationID, err)
 	}
-	c.Outcome, c.OrderID = reservation.Outcome(outcome), or(order, "")
+	c.Outcome, c.OrderID = reservation.Outcome(outcome), order.String
 	return c, nil
 }
 

@@ -3,9 +3,9 @@ package claims
 import (
 	"context"
 	"math"
-	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -38,60 +38,56 @@ func Read(ctx context.Context, db Querier, ids []string) (map[string]reservation
 	if err != nil {
 		return nil, err
 	}
-	defer rows.Close()
 	records := make(map[string]reservation.Record, len(ids))
-	for rows.Next() {
-		if err := addLine(rows, records); err != nil {
-			return nil, err
-		}
+	var l recordLine
+	_, err = pgx.ForEachRow(rows, []any{
+		&l.id, &l.outcome, &l.claimActivity, &l.claimSKU, &l.claimVersion, &l.claimBucket, &l.claimUser, &l.claimOrder,
+		&l.reason, &l.claimedBy, &l.claimedAt,
+		&l.orderID, &l.requestID, &l.activity, &l.sku, &l.version, &l.bucket, &l.user, &l.active, &l.createdAt, &l.hasOrder,
+	}, func() error {
+		records[l.id] = l.addTo(records[l.id])
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
-	return records, rows.Err()
+	return records, nil
 }
 
-// recordLine is one row of recordsSQL, NULLs as nil.
+// recordLine is one row of RecordsSQL.
 type recordLine struct {
 	id string
 
-	outcome, claimActivity, claimSKU *string
-	claimVersion, claimBucket        *int64
-	claimUser, claimOrder, reason    *string
-	claimedBy                        *string
-	claimedAt                        *time.Time
+	outcome, claimActivity, claimSKU pgtype.Text
+	claimVersion, claimBucket        pgtype.Int8
+	claimUser, claimOrder, reason    pgtype.Text
+	claimedBy                        pgtype.Text
+	claimedAt                        pgtype.Timestamptz
 
-	orderID, requestID, activity, sku *string
-	version, bucket                   *int64
-	user                              *string
-	active                            *bool
-	createdAt                         *time.Time
+	orderID, requestID, activity, sku pgtype.Text
+	version, bucket                   pgtype.Int8
+	user                              pgtype.Text
+	active                            pgtype.Bool
+	createdAt                         pgtype.Timestamptz
 	hasOrder                          bool
 }
 
-func addLine(rows pgx.Rows, records map[string]reservation.Record) error {
-	var l recordLine
-	if err := rows.Scan(&l.id,
-		&l.outcome, &l.claimActivity, &l.claimSKU, &l.claimVersion, &l.claimBucket, &l.claimUser, &l.claimOrder,
-		&l.reason, &l.claimedBy, &l.claimedAt,
-		&l.orderID, &l.requestID, &l.activity, &l.sku, &l.version, &l.bucket, &l.user, &l.active, &l.createdAt,
-		&l.hasOrder); err != nil {
-		return err
-	}
-	record := records[l.id]
-	if l.outcome != nil && record.Claim == nil {
+func (l *recordLine) addTo(record reservation.Record) reservation.Record {
+	if l.outcome.Valid && record.Claim == nil {
 		record.Claim = &reservation.Claim{
-			Outcome: reservation.Outcome(*l.outcome), ActivityID: or(l.claimActivity, ""), SKUID: or(l.claimSKU, ""),
-			Version: or(l.claimVersion, -1), Bucket: or(l.claimBucket, -1), UserID: or(l.claimUser, ""),
-			OrderID: or(l.claimOrder, ""), Reason: or(l.reason, ""), ClaimedBy: or(l.claimedBy, ""), ClaimedAt: or(l.claimedAt, time.Time{}).UTC(),
+			Outcome: reservation.Outcome(l.outcome.String), ActivityID: l.claimActivity.String, SKUID: l.claimSKU.String,
+			Version: number(l.claimVersion), Bucket: number(l.claimBucket), UserID: l.claimUser.String,
+			OrderID: l.claimOrder.String, Reason: l.reason.String, ClaimedBy: l.claimedBy.String, ClaimedAt: l.claimedAt.Time.UTC(),
 		}
 	}
 	if l.hasOrder {
 		record.Orders = mergeLine(record.Orders, reservation.Order{
-			OrderID: or(l.orderID, ""), RequestID: or(l.requestID, ""), ActivityID: or(l.activity, ""), SKUID: or(l.sku, ""),
-			Version: or(l.version, -1), Bucket: or(l.bucket, -1), UserID: or(l.user, ""),
-			Active: l.active != nil && *l.active, StatusKnown: l.active != nil, CreatedAt: or(l.createdAt, time.Time{}).UTC(),
+			OrderID: l.orderID.String, RequestID: l.requestID.String, ActivityID: l.activity.String, SKUID: l.sku.String,
+			Version: number(l.version), Bucket: number(l.bucket), UserID: l.user.String,
+			Active: l.active.Bool, StatusKnown: l.active.Valid, CreatedAt: l.createdAt.Time.UTC(),
 		})
 	}
-	records[l.id] = record
-	return nil
+	return record
 }
 
 // mergeLine adds one line to the orders of a reservation. An order is active
@@ -142,10 +138,10 @@ func mergeNumber(a, b int64) int64 {
 	}
 }
 
-// or reads a column that may be NULL.
-func or[T any](p *T, null T) T {
-	if p == nil {
-		return null
+// number reads a version or a bucket; NULL is -1.
+func number(n pgtype.Int8) int64 {
+	if !n.Valid {
+		return -1
 	}
-	return *p
+	return n.Int64
 }
