@@ -22,7 +22,6 @@ local function num(s)
 end
 local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
-local function wrongtype(failure) return failure:find('WRONGTYPE') or error(failure) end
 local function optional(name, value, ...)
   if value == '' then return ... end
   return name, value, ...
@@ -46,7 +45,10 @@ local ok, stock, marker, stored, inPending, inExpiry, soldout = pcall(function()
     call('ZCARD', KEYS[5]),
     call('GET', KEYS[6])
 end)
-if not ok and wrongtype(stock) then return {4, '', 0, ''} end
+if not ok then
+  local failure = stock
+  return failure:find('WRONGTYPE') and {4, '', 0, ''} or error(failure)
+end
 
 local initial, available, reserved = num(stock[1]), num(stock[2]), num(stock[3])
 local released = num(stock[4] or '0') -- the first release creates the field

@@ -23,6 +23,7 @@
 -- replies reserved_at_ms and expires_at_ms.
 --
 -- Everything is checked before the first write, since Redis does not roll back.
+-- A write that would change nothing is left out, which also spares replicas and AOF.
 
 -- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
 local function num(s)
@@ -34,7 +35,6 @@ local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
 local function decimal(s) return s == '0' or s:find('^[1-9]%d*$') and (#s < 16 or s + 0 < 2^53) end
 local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
-local function wrongtype(failure) return failure:find('WRONGTYPE') or error(failure) end
 -- END helpers
 
 local call = redis.call
@@ -63,7 +63,10 @@ local ok, meta, stock, kept, marker, stored, soldout = pcall(function()
     known and call('EXISTS', KEYS[5]) == 1 and call('HMGET', KEYS[5], 'reservation_id', 'request_id', 'user_id', 'status'),
     call('GET', KEYS[8])
 end)
-if not ok and wrongtype(meta) then return {19, '', -1, 'WRONG_TYPE', 0} end
+if not ok then
+  local failure = meta
+  return failure:find('WRONGTYPE') and {19, '', -1, 'WRONG_TYPE', 0} or error(failure)
+end
 
 -- 3. The result of an earlier call. Its owner is checked first, so that nothing leaks.
 if kept then
@@ -149,11 +152,11 @@ call('HSET', hash, 'reservation_id', rid, 'request_id', request, 'message_id', m
   'expires_at_ms', expiresAt, 'updated_at_ms', reservedAt, 'schema_version', schema)
 call('PEXPIREAT', hash, keepUntil)
 call('ZADD', pending, reservedAt, rid)
-call('PEXPIREAT', pending, keepUntil)
+if call('PEXPIRETIME', pending) ~= retention then call('PEXPIREAT', pending, keepUntil) end
 call('ZADD', expiry, expiresAt, rid)
-call('PEXPIREAT', expiry, keepUntil)
+if call('PEXPIRETIME', expiry) ~= retention then call('PEXPIREAT', expiry, keepUntil) end
 call('HSET', stockKey, 'available', exact(available - 1), 'reserved', exact(reserved + 1))
-local reply = final({0, rid, available - 1, 'QUEUED', 0}, ('0|%s|%.0f|QUEUED|'):format(rid, available - 1))
+local reply = final({0, rid, available - 1, 'QUEUED', 0}, '0|' .. rid .. ('|%.0f|QUEUED|'):format(available - 1))
 if available == 1 then call('SET', soldoutKey, '1', 'PXAT', keepUntil) end
 if times then reply[6], reply[7] = now, now + ttl end
 return reply

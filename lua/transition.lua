@@ -20,14 +20,7 @@ local function num(s)
 end
 local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
-local function mistyped(types)
-  for i = 1, #types do
-    local t = redis.call('TYPE', KEYS[i]).ok
-    if t ~= 'none' and t ~= types[i] then return KEYS[i] end
-  end
-end
 local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
-local function wrongtype(failure) return failure:find('WRONGTYPE') or error(failure) end
 local function legal(from, to)
   local unsent = from == 'RESERVED' or from == 'SEND_UNKNOWN'
   return to == 'SEND_UNKNOWN' and from == 'RESERVED'
@@ -47,10 +40,10 @@ local function inherit_expiry(key, hash)
 end
 -- END helpers
 
-local call = redis.call
+local call, try = redis.call, redis.pcall
 
 if #KEYS ~= 3 or (#ARGV ~= 7 and #ARGV ~= 8) then return wrong('ARGV') end
-local hash, pending, expiry = unpack(KEYS)
+local hash, pending, expiry = KEYS[1], KEYS[2], KEYS[3]
 local rid, target, nowArg, retryArg, message, order, errorCode, position = unpack(ARGV)
 local now, retry = num(nowArg), num(retryArg)
 if rid == '' then return wrong('ARGV[1]') end
@@ -58,13 +51,17 @@ if not now then return wrong('ARGV[3]') end
 if not retry and (target == 'SEND_UNKNOWN' or retryArg ~= '') then return wrong('ARGV[4]') end
 
 -- Reading a key checks its type, at half the cost of TYPE.
-local ok, stored = pcall(function()
-  call('ZSCORE', KEYS[2], '')
-  call('ZSCORE', KEYS[3], '')
-  return call('HMGET', KEYS[1], 'reservation_id', 'status', 'message_id', 'order_id')
-end)
-if not ok and wrongtype(stored) then return wrong(mistyped{'hash', 'zset', 'zset'}) end
+local read = {
+  try('HMGET', hash, 'reservation_id', 'status', 'message_id', 'order_id'),
+  try('ZSCORE', pending, ''),
+  try('ZSCORE', expiry, ''),
+}
+for i = 1, 3 do
+  local failure = read[i] and read[i].err
+  if failure then return failure:find('WRONGTYPE') and wrong(KEYS[i]) or error(failure) end
+end
 
+local stored = read[1]
 local current = stored[2] or ''
 if stored[1] ~= rid then return {call('EXISTS', hash) == 0 and 2 or 4, current, target} end
 if current == target then

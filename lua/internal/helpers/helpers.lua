@@ -37,9 +37,6 @@ end
 -- The reply of TIME in milliseconds.
 local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
 
--- Whether pcall caught the read of a key of another type. Any other failure is raised again.
-local function wrongtype(failure) return failure:find('WRONGTYPE') or error(failure) end
-
 -- Whether transition may take this step. Tables would have to be built in every call.
 local function legal(from, to)
   local unsent = from == 'RESERVED' or from == 'SEND_UNKNOWN'
