@@ -143,7 +143,7 @@ func (v view) lost(cause, message string) contradiction {
 func judgeStatus(v view) []contradiction {
 	status := v.state.Reservation.Status
 	cause := string(status) + "/" + string(v.evidence.State)
-	says := fmt.Sprintf("Redis says %s, PostgreSQL %s", status, v.evidence.State)
+	says := "Redis says " + string(status) + ", PostgreSQL " + string(v.evidence.State)
 	decided := v.evidence.State == reservation.OrderFenced || v.evidence.State == reservation.OrderRejected
 	switch {
 	case v.evidence.State == reservation.OrderExists:
@@ -231,18 +231,18 @@ func judgeRequest(v view) []contradiction {
 	if s.Reservation.Status == reservation.StatusReleased {
 		return nil
 	}
-	c := v.found(CheckRequestResultMismatch, "", "")
-	c.subject = s.Reservation.RequestID
+	var c contradiction
 	switch result, err := reservation.ParseRequestResult(s.Request); {
 	case s.Request == "":
-		c.cause, c.message = "none", "reservation "+s.ID+" has no request result"
+		c = v.found(CheckRequestResultMismatch, "none", "reservation "+s.ID+" has no request result")
 	case err != nil: // another finding
 		return nil
 	case !result.Accepts(s.ID) || result.UserID != s.Reservation.UserID:
-		c.cause, c.message = "other", "the request result is not that of reservation "+s.ID
+		c = v.found(CheckRequestResultMismatch, "other", "the request result is not that of reservation "+s.ID)
 	default:
 		return nil
 	}
+	c.subject = s.Reservation.RequestID
 	return []contradiction{c}
 }
 

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -54,4 +55,21 @@ func TestMatrixDeepMemory(t *testing.T) {
 	if peaks[1] > peaks[0]+within {
 		t.Errorf("peaks %v: it grew by %.1f MiB", peaks, float64(peaks[1]-peaks[0])/(1<<20))
 	}
+}
+
+func watch(size func() uint64) (peak *atomic.Uint64, stop func()) {
+	peak = &atomic.Uint64{}
+	done, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		for tick := time.NewTicker(5 * time.Millisecond); ; {
+			select {
+			case <-done:
+				return
+			case <-tick.C:
+				peak.Store(max(peak.Load(), size()))
+			}
+		}
+	}()
+	return peak, func() { close(done); <-ended }
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -66,6 +67,7 @@ type setPass struct {
 	limiter   *rate.Limiter
 	targets   map[reservation.Scope]*scopeReading
 
+	mu       sync.Mutex // lanes hold it to change the targets and what follows
 	suspects map[origin]*suspects
 	noTTL    []contradiction // keys of the scopes themselves that never expire
 	kept     map[checkIn]int // suspects of the first round
@@ -131,7 +133,10 @@ func (p *setPass) compare(ctx context.Context, skus []SKU) error {
 
 // read calls found for each member that could be read. The others make their scopes incomplete.
 func (p *setPass) read(ctx context.Context, queries []MemberQuery, found func(MemberQuery, []contradiction)) error {
-	for i, v := range p.members.read(ctx, queries) {
+	views := p.members.read(ctx, queries)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i, v := range views {
 		if v.err != nil {
 			p.targets[queries[i].Scope].fail(sourceOf(v.err), v.err.Error())
 		} else {

@@ -1,9 +1,11 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/seckill/reconciler/reservation"
@@ -241,12 +243,8 @@ func (p *setPass) walkResults(ctx context.Context, s reservation.Scope) error {
 		for shard := first; shard < first+shardsAtOnce; shard++ {
 			requests = append(requests, ShardRequest{Scope: s, Shard: shard, Limit: max(p.options.Batch/shardsAtOnce, 1)})
 		}
-		for len(requests) > 0 {
-			queries, next := p.resultPages(ctx, s, requests)
-			if err := p.look(ctx, queries); err != nil {
-				return err
-			}
-			requests = next
+		if p.walkInLanes(ctx, s, requests); cancelled(ctx) {
+			return context.Cause(ctx)
 		}
 		if p.targets[s].failed() {
 			return nil
@@ -260,10 +258,50 @@ func (p *setPass) walkResults(ctx context.Context, s reservation.Scope) error {
 	return nil
 }
 
+// A large scope is read in lanes, so that Redis, PostgreSQL and the comparison work at the same time. Together
+// the lanes hold one page. In a small scope they would only add round trips.
+const (
+	lanes      = 4
+	largeScope = 10_000 // reservations
+)
+
+func (p *setPass) walkInLanes(ctx context.Context, s reservation.Scope, requests []ShardRequest) {
+	if stock := p.targets[s].stock; stock == nil || stock.Reserved+stock.ReleasedTotal < largeScope {
+		p.walkShards(ctx, s, requests)
+		return
+	}
+	var running sync.WaitGroup
+	var panics [lanes]any
+	for lane := range lanes {
+		running.Go(func() {
+			defer func() { panics[lane] = recover() }()
+			p.walkShards(ctx, s, requests[lane*len(requests)/lanes:(lane+1)*len(requests)/lanes])
+		})
+	}
+	running.Wait()
+	if value := cmp.Or(panics[:]...); value != nil {
+		panic(value) // on the caller's goroutine, where the daemon's job recovers from it
+	}
+}
+
+// walkShards reads the shards to their ends, or until the run is stopped.
+func (p *setPass) walkShards(ctx context.Context, s reservation.Scope, requests []ShardRequest) {
+	for len(requests) > 0 {
+		queries, next := p.resultPages(ctx, s, requests)
+		if p.look(ctx, queries) != nil {
+			return
+		}
+		requests = next
+	}
+}
+
 // resultPages reads pages of request shards: the reservations that they accept,
 // and the pages that follow.
 func (p *setPass) resultPages(ctx context.Context, s reservation.Scope, requests []ShardRequest) (queries []MemberQuery, next []ShardRequest) {
-	for i, reply := range p.source.Members.ResultPages(ctx, requests) {
+	replies := p.source.Members.ResultPages(ctx, requests)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i, reply := range replies {
 		if reply.Err != nil {
 			p.targets[s].fail(SourceRedis, reply.Err.Error())
 			continue
@@ -354,6 +392,8 @@ func (p *setPass) throttle(ctx context.Context, n int) {
 }
 
 func (p *setPass) advance(members int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.done += int64(members)
 	if p.options.Progress != nil {
 		p.options.Progress(p.done, p.expected())

@@ -12,11 +12,18 @@ import (
 // IDLength is the length of a reservation_id.
 const IDLength = 26
 
+var idByte = func() (allowed [256]bool) {
+	for _, c := range "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-" {
+		allowed[c] = true
+	}
+	return allowed
+}()
+
 // isID reports whether text is 1 to 128 characters of an identifier. It runs for every id of every page, where a
 // regular expression costs many times as much.
 func isID(text string) bool {
 	for _, c := range []byte(text) {
-		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && (c < 'A' || c > 'Z') && c != '_' && c != '-' {
+		if !idByte[c] {
 			return false
 		}
 	}

@@ -1,7 +1,6 @@
 package reservation
 
 import (
-	"fmt"
 	"hash/fnv"
 	"strconv"
 )
@@ -53,7 +52,9 @@ func (s Scope) IndexKey(index Index) string { return s.key(string(index)) }
 func (s Scope) TransferKey(transferID string) string { return s.key("transfer:" + transferID) }
 
 // RequestShardKey is the shard'th request-result hash, 0 ≤ shard < [RequestShards].
-func (s Scope) RequestShardKey(shard int) string { return s.key(fmt.Sprintf("req:%03d", shard)) }
+func (s Scope) RequestShardKey(shard int) string {
+	return s.key("req:" + strconv.Itoa(shard/100) + strconv.Itoa(shard/10%10) + strconv.Itoa(shard%10))
+}
 
 // RequestKey is the request-result hash that holds requestID.
 func (s Scope) RequestKey(requestID string) string {

@@ -23,7 +23,7 @@ func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuer
 	for i, q := range queries {
 		refs[i] = Ref{q.Scope, q.ID}
 	}
-	for i, m := range s.Members(ctx, refs) {
+	for i, m := range s.members(ctx, refs, s.drained(ctx, refs)) {
 		states[i].Member, states[i].Err = m.Member, m.Err
 	}
 	type commands struct {
@@ -87,6 +87,35 @@ type MemberReply struct {
 
 // Members reads reservations by name, with their places in both indexes.
 func (s *Store) Members(ctx context.Context, refs []Ref) []MemberReply {
+	return s.members(ctx, refs, nil)
+}
+
+// drained finds the scopes whose indexes are both empty, as after a sale. That saves two commands for each
+// reservation. For a few reservations it is not worth the round trip.
+func (s *Store) drained(ctx context.Context, refs []Ref) map[reservation.Scope]bool {
+	const few = 32
+	if len(refs) <= few {
+		return nil
+	}
+	pipe, indexes := s.reading.Pipeline(), map[reservation.Scope]*redis.IntCmd{}
+	for _, r := range refs {
+		if indexes[r.Scope] == nil {
+			indexes[r.Scope] = pipe.Exists(ctx, r.Scope.IndexKey(reservation.SendPending), r.Scope.IndexKey(reservation.ReservationExpiry))
+		}
+	}
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	if _, err := pipe.Exec(bound); err != nil {
+		return nil
+	}
+	drained := map[reservation.Scope]bool{}
+	for scope, existing := range indexes {
+		drained[scope] = existing.Val() == 0
+	}
+	return drained
+}
+
+func (s *Store) members(ctx context.Context, refs []Ref, drained map[reservation.Scope]bool) []MemberReply {
 	replies := make([]MemberReply, len(refs))
 	type commands struct {
 		hash            *redis.MapStringStringCmd
@@ -95,10 +124,10 @@ func (s *Store) Members(ctx context.Context, refs []Ref) []MemberReply {
 	pipe := s.reading.Pipeline()
 	cmds := make([]commands, len(refs))
 	for i, r := range refs {
-		cmds[i] = commands{
-			hash:    pipe.HGetAll(ctx, r.Scope.ReservationKey(r.ID)),
-			pending: pipe.ZScore(ctx, r.Scope.IndexKey(reservation.SendPending), r.ID),
-			expiry:  pipe.ZScore(ctx, r.Scope.IndexKey(reservation.ReservationExpiry), r.ID),
+		cmds[i].hash = pipe.HGetAll(ctx, r.Scope.ReservationKey(r.ID))
+		if !drained[r.Scope] {
+			cmds[i].pending = pipe.ZScore(ctx, r.Scope.IndexKey(reservation.SendPending), r.ID)
+			cmds[i].expiry = pipe.ZScore(ctx, r.Scope.IndexKey(reservation.ReservationExpiry), r.ID)
 		}
 	}
 	s.exec(ctx, pipe)
@@ -136,6 +165,9 @@ func member(r Ref, cmd *redis.MapStringStringCmd) (reservation.Member, error) {
 }
 
 func score(cmd *redis.FloatCmd) (bool, int64, error) {
+	if cmd == nil {
+		return false, 0, nil
+	}
 	value, err := cmd.Result()
 	if errors.Is(err, redis.Nil) {
 		return false, 0, nil

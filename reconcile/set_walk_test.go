@@ -1,0 +1,69 @@
+package reconcile_test
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// sell makes reservations of which every second has an order.
+func (s *sale) sell(n int) {
+	s.t.Helper()
+	for n > 0 {
+		page := s.reserve(min(n, 2000))
+		n -= len(page)
+		ordered := page[:len(page)/2]
+		ids, users, buckets := make([]string, len(ordered)), make([]string, len(ordered)), make([]int64, len(ordered))
+		for i, b := range ordered {
+			ids[i], users[i], buckets[i] = b.id, b.user, b.scope.Bucket
+		}
+		s.exec(`INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
+			SELECT 'o-' || id, id, u, $4, $5, $6, b, u FROM unnest($1::text[], $2::text[], $3::bigint[]) AS t (id, u, b)`,
+			ids, users, buckets, s.scopes[0].ActivityID, s.scopes[0].SKUID, s.scopes[0].Version)
+		s.finish(ordered...)
+	}
+	s.exec(`ANALYZE`)
+}
+
+// A large scope is read in lanes, and its orders by rows. Neither may lose a finding.
+func TestLargeScope(t *testing.T) {
+	const units, sound, damaged = 20_000, 10_000, 120
+	s := one(t, 1)
+	s.shrink(units, units, 0)
+	s.sell(sound)
+	bookings := s.reserve(damaged)
+	s.order(bookings...)
+	s.finish(bookings...)
+	for _, b := range bookings[:damaged/2] {
+		s.lose(b, true) // only its order leads to it
+	}
+	for _, b := range bookings[damaged/2:] {
+		s.do("del", b.scope.UserKey(b.user)) // only its request result does
+	}
+	o := s.deep()
+	o.Batch = 500
+	r := s.run(o)
+	if r.Summary[reconcile.CheckLostReservation] != damaged/2 || r.Summary[reconcile.CheckUserMarkerMismatch] != damaged/2 || len(r.Incomplete) > 0 {
+		t.Errorf("found %v, incomplete %+v", r.Summary, r.Incomplete)
+	}
+}
+
+// Indexes are skipped only when both are empty.
+func TestLeftoverInOneIndexOfAFinishedSale(t *testing.T) {
+	s := one(t, 1)
+	bookings := s.reserve(40)
+	s.order(bookings...)
+	s.finish(bookings...)
+	var queries []reconcile.MemberQuery
+	for _, b := range bookings {
+		queries = append(queries, reconcile.MemberQuery{Ref: reconcile.Ref{Scope: b.scope, ID: b.id}})
+	}
+	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
+		s.do("zadd", s.scopes[0].IndexKey(index), 1, bookings[0].id)
+		if got := s.stocks.MemberStates(t.Context(), queries)[0]; got.InPending == got.InExpiry {
+			t.Errorf("left in %s: %+v", index, got)
+		}
+		s.do("del", s.scopes[0].IndexKey(index))
+	}
+}
