@@ -349,9 +349,9 @@ func TestMatrixConsole(t *testing.T) {
 		name string
 		run  func(*staged, *tab)
 	}{
+		{"screenshots", (*staged).screenshots}, // first, while the samples are fresh
 		{"the watch sees a violation", (*staged).watchSees},
 		{"every page", (*staged).everyPage},
-		{"screenshots", (*staged).screenshots},
 		{"phone", (*staged).phone},
 		{"time zone", (*staged).timeZone},
 		{"search and filter", (*staged).searchAndFilter},

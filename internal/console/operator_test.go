@@ -23,7 +23,7 @@ func TestBrokenSaleIsRecountedAndResumed(t *testing.T) {
 	s.daemon.Once(t.Context())
 	v := s.browser(changeToken)
 	reads(t, v.page("/"), "Overview 1 sale cannot sell.", "/ z · v7 cannot sell", "/ sku · v7 selling")
-	reads(t, v.page(versionPath(broken[1])), "Buyers are being turned away", "What to do", "1 active cannot sell")
+	reads(t, v.page(versionPath(broken[1])), "Buyers are being turned away", "What to do", "1 active cannot sell", "!Add stock")
 	task := v.press(v.page(s.taskPage("invariant_broken")), "pause", "")
 	reads(t, v.page(versionPath(broken[1])), "0 active", "1 paused")
 	v.press(v.page(versionPath(broken[1])), "pause", "wrong price")

@@ -40,3 +40,14 @@ func TestStockIsAddedAndWithdrawn(t *testing.T) {
 	reads(t, v.press(preview, "add", "x"), "mode is observe")
 	reads(t, v.page(s.versionPath()), "Available 230")
 }
+
+func TestShopWithItsOwnStockTableIsToldWhatToDo(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.exec(`DROP TABLE shop.stock CASCADE`)
+	v, form := s.browser(changeToken), s.versionPath()+"/supply?action="
+	_, refused, _ := v.get(form + "add&units=10")
+	reads(t, refused, "First raise the total", "I have raised")
+	reads(t, v.press(v.page(form+"add&units=10&total_raised=1"), "add", "x"), "The stock is changed", "210")
+	reads(t, v.press(v.page(form+"withdraw&units=4"), "withdraw", "x"), "206", "lower the total")
+}

@@ -34,7 +34,8 @@ type versionData struct {
 
 // Suppliable reports whether it makes sense to add or withdraw stock.
 func (d *versionData) Suppliable() bool {
-	return d.Away == nil && d.Status != saleEnded && (d.Any(reservation.ScopeActive) || d.Any(reservation.ScopePaused))
+	damaged := slices.ContainsFunc(d.Buckets, func(b bucketRow) bool { return !b.AddsUp() })
+	return d.Away == nil && !damaged && d.Status != saleEnded && (d.Any(reservation.ScopeActive) || d.Any(reservation.ScopePaused))
 }
 
 // version shows what Redis knows even while PostgreSQL is away: the overview leads here.
