@@ -90,6 +90,8 @@ func (w *world) runbook(t task) history {
 	switch {
 	case t.Kind == reconcile.CheckStateRegressed && strings.Contains(t.Cause, "CLOSED"): // on either side
 		return history{setState.with("to", "CLOSED")}
+	case t.Kind == reconcile.CheckStateRegressed && t.Cause == "PAUSED>PREPARED":
+		return history{setState.with("to", "ACTIVE"), setState}
 	case t.Kind == reconcile.CheckStateRegressed:
 		return history{setState}
 	case t.Kind == orderWithoutVersion:

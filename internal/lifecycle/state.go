@@ -80,6 +80,9 @@ func (m *Manager) movable(ctx context.Context, scopes []reservation.Scope, targe
 		case s.State == "":
 			errs = append(errs, &ConfigMissingError{[]reservation.Scope{scopes[i]}})
 		case s.State == target:
+		case s.State == lua.StatePrepared && target == lua.StatePaused:
+			errs = append(errs, &StateError{scopes[i], "is PREPARED and cannot become PAUSED. It sells nothing. If a failover took it back there, " +
+				"run `reconciler scope resume` and pause it at once; it sells in between"})
 		case !slices.Contains(allowed[target], s.State):
 			errs = append(errs, &StateError{scopes[i], fmt.Sprintf("is %s and cannot become %s", s.State, target)})
 		default:
