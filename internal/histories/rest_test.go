@@ -6,6 +6,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // maxRounds bounds the way to rest. Rounds are counted, not seconds, so a slow machine changes nothing.
@@ -94,6 +95,8 @@ func (w *world) runbook(t task) history {
 		return history{setState.with("to", "ACTIVE"), setState}
 	case t.Kind == reconcile.CheckStateRegressed:
 		return history{setState}
+	case t.Kind == reservation.TaskOrderAfterRelease:
+		return append(history{approve}, w.cancelOvertakenOrders(t.Slot)...)
 	case t.Kind == orderWithoutVersion:
 		return history{{"place", t.Slot}}
 	case slices.Contains(recounted, t.Kind) && registered == "ACTIVE":
@@ -101,6 +104,19 @@ func (w *world) runbook(t task) history {
 	default:
 		return history{approve}
 	}
+}
+
+// cancelOvertakenOrders follows the advice for an order of a released reservation whose buyer has a newer one.
+func (w *world) cancelOvertakenOrders(slot string) (steps history) {
+	verdicts := w.verdicts()
+	for _, r := range w.purchases {
+		released := w.redis.HGet(w.ctx, r.scope.ReservationKey(r.id), "status").Val() == "RELEASED"
+		newer := w.redis.Get(w.ctx, r.scope.UserKey(r.user)).Val()
+		if slotOf(r.scope) == slot && released && verdicts[r.id].active() && newer != "" && newer != r.id {
+			steps = append(steps, step{"cancel", r.name})
+		}
+	}
+	return steps
 }
 
 // rolling reports whether a roll has ended a version and not yet opened the next one.
