@@ -22,17 +22,6 @@ const (
 	TaskOrderAfterRelease = reservation.TaskOrderAfterRelease
 )
 
-// NotReadyError means that nothing may be released now, in any scope.
-type NotReadyError struct {
-	Kind string // of the task that says so
-	Err  error
-}
-
-func (e *NotReadyError) Error() string { return e.Kind + ": " + e.Err.Error() }
-
-// Unwrap is the reason.
-func (e *NotReadyError) Unwrap() error { return e.Err }
-
 // ClaimStore is what the gate asks PostgreSQL.
 type ClaimStore interface {
 	pass.Claims
@@ -62,17 +51,6 @@ type Gate struct {
 	// processes from using the same budget.
 	mu      sync.Mutex
 	credits map[reservation.Scope]credit
-}
-
-// Ready returns nil if units may be released now. After that, the loss of any earlier claim is detected.
-func (g *Gate) Ready(ctx context.Context) error { return g.Claims.ReadyToRelease(ctx) }
-
-// ReadyIn is [Gate.Ready] for releases in these scopes.
-func (g *Gate) ReadyIn(ctx context.Context, scopes []reservation.Scope) error {
-	if scoped, ok := g.Claims.(ScopedClaimStore); ok {
-		return scoped.ReadyToReleaseIn(ctx, scopes)
-	}
-	return g.Ready(ctx)
 }
 
 // Fenced sorts the cases of one Fence call by what became of them.
@@ -113,19 +91,6 @@ func (g *Gate) fenceWithinBudget(ctx context.Context, cases []pass.Case, tally *
 	tally.Did(pass.DoneFenceLost, len(fenced.Lost))
 	tally.Did(pass.DoneHalted, len(fenced.Halted))
 	return fenced
-}
-
-// recheckIdentity checks PostgreSQL's identity after the fence and before Redis acts on it. A restore that
-// loses the fence then also loses this check, which gives it away.
-func (g *Gate) recheckIdentity(ctx context.Context, fenced *Fenced, tally *pass.Tally) {
-	if len(fenced.Won)+len(fenced.Lost) == 0 {
-		return
-	}
-	if err := g.ReadyIn(ctx, pass.ScopesOf(slices.Concat(fenced.Won, fenced.Lost))); err != nil {
-		tally.Failed(fmt.Errorf("nothing that was fenced is released: %w", err))
-		fenced.Unknown = slices.Concat(fenced.Unknown, fenced.Won, fenced.Lost)
-		fenced.Won, fenced.Lost = nil, nil
-	}
 }
 
 func (g *Gate) fence(ctx context.Context, reason string, cases []pass.Case, fenced *Fenced, tally *pass.Tally) {

@@ -23,7 +23,7 @@
   test: TestGateHoldsBackWhatExceedsTheBudget
 
 - name: read the orders before the messages
-  file: fencer/fencer.go
+  file: fencer/evidence.go
   find: "messages := f.Messages.Gather(ctx, nowMS, queries)\n\torders := pass.ReadOrders(ctx, f.Claims, ids, tally)"
   replace: "orders := pass.ReadOrders(ctx, f.Claims, ids, tally)\n\tmessages := f.Messages.Gather(ctx, nowMS, queries)"
   package: fencer
@@ -72,14 +72,14 @@
   test: TestDecide
 
 - name: overlook a second order
-  file: reservation/evidence.go
+  file: reservation/order_evidence.go
   find: "case len(orders) > 1:"
   replace: "case len(orders) > 2:"
   package: reservation
   test: TestClassifyOrders
 
 - name: send without a record
-  file: scanner/dispatch.go
+  file: scanner/send.go
   find: if applied[0].Result != reservation.Changed {
   replace: if false {
   package: scanner
@@ -205,14 +205,14 @@
   test: TestEveryRowIsDrivenToItsEnd
 
 - name: count a resend that the broker did not take
-  file: scanner/dispatch.go
+  file: scanner/send.go
   find: if s.Outcome == reservation.SendUnavailable || s.Outcome == reservation.SendRefused {
   replace: if s.Outcome == reservation.SendRefused {
   package: scanner
   test: TestResendCountsWhatTheBrokerMayHave
 
 - name: send users to other buckets than other gateways do
-  file: reservation/version.go
+  file: reservation/bucket.go
   find: fnv.New64a()
   replace: fnv.New64()
   package: reservation

@@ -1,22 +1,5 @@
 package reservation
 
-// MessageQuery asks RocketMQ for the message of one reservation.
-type MessageQuery struct {
-	MessageID    string
-	ReservedAtMS int64  // no copy was stored before it
-	Sends        int64  // how many copies may exist; Position is trusted only if this is 1
-	Position     string // mq_position of the acknowledged send, or empty
-}
-
-// MessageQuery returns the query for the reservation's message. The gateway does not record its
-// own send, so one is added for it.
-func (r Reservation) MessageQuery() MessageQuery {
-	return MessageQuery{
-		MessageID: r.MessageID, ReservedAtMS: r.ReservedAtMS,
-		Sends: 1 + r.SendCount + r.ResendCount, Position: r.Position,
-	}
-}
-
 // SendOutcome is what is known of a send when it returns.
 type SendOutcome string
 

@@ -1,0 +1,60 @@
+package reservation
+
+// MessageState is what RocketMQ knows of a message.
+type MessageState string
+
+// The states of the message side. The zero value counts as [MessageUnknown].
+const (
+	MessageUnknown  MessageState = "UNKNOWN"  // a broker, queue or page is missing
+	MessagePending  MessageState = "PENDING"  // stored, not yet passed by the group
+	MessageRetrying MessageState = "RETRYING" // waits for another delivery
+	MessageDead     MessageState = "DEAD"     // in the dead-letter topic
+	MessageConsumed MessageState = "CONSUMED" // passed by the group, in neither
+	MessageAbsent   MessageState = "ABSENT"   // a complete sweep did not find it
+)
+
+// messageRank orders the states of several copies: the lowest wins.
+var messageRank = map[MessageState]int{
+	MessageUnknown: 0, "": 0, MessagePending: 1, MessageRetrying: 2,
+	MessageDead: 3, MessageConsumed: 4, MessageAbsent: 5,
+}
+
+// MessageEvidence is a [MessageState] with its details.
+type MessageEvidence struct {
+	State   MessageState
+	SinceMS int64  // DEAD: the store time of the dead-letter record, on the broker's clock
+	Cause   string // UNKNOWN: why, a stable name
+	Detail  string // for people: broker, queue, offset
+}
+
+// Stronger picks between the evidence of two copies of a message. The order is UNKNOWN, PENDING,
+// RETRYING, DEAD, CONSUMED, ABSENT. Of two dead copies the younger wins.
+func (e MessageEvidence) Stronger(other MessageEvidence) MessageEvidence {
+	a, b := messageRank[e.State], messageRank[other.State]
+	if b < a || (a == b && other.SinceMS > e.SinceMS) {
+		return other
+	}
+	return e
+}
+
+// UnknownMessages is the evidence of a sweep that could not be completed.
+func UnknownMessages(cause string) MessageEvidence {
+	return MessageEvidence{State: MessageUnknown, Cause: cause}
+}
+
+// MessageQuery asks RocketMQ for the message of one reservation.
+type MessageQuery struct {
+	MessageID    string
+	ReservedAtMS int64  // no copy was stored before it
+	Sends        int64  // how many copies may exist; Position is trusted only if this is 1
+	Position     string // mq_position of the acknowledged send, or empty
+}
+
+// MessageQuery returns the query for the reservation's message. The gateway does not record its
+// own send, so one is added for it.
+func (r Reservation) MessageQuery() MessageQuery {
+	return MessageQuery{
+		MessageID: r.MessageID, ReservedAtMS: r.ReservedAtMS,
+		Sends: 1 + r.SendCount + r.ResendCount, Position: r.Position,
+	}
+}
