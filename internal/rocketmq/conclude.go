@@ -37,13 +37,7 @@ func (p *pass) concludeOne(i int) reservation.MessageEvidence {
 	if !m.any {
 		e = reservation.MessageEvidence{State: reservation.MessageAbsent}
 	}
-	if e.State != reservation.MessageConsumed && e.State != reservation.MessageAbsent {
-		return e
-	}
-	if reason := p.popReason(); reason != "" {
-		return problem{UnknownPOP, "a POP consumer's offsets do not say what was acknowledged: " + reason}.evidence()
-	}
-	return e
+	return p.distrustPOP(e)
 }
 
 // incomplete returns why the sweeps cannot answer the query, or nil.

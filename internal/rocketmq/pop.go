@@ -5,6 +5,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // popSign describes any sign that the group consumes by POP, or returns "". No single sign covers every client:
@@ -68,4 +69,15 @@ func (p *pass) popReason() string {
 		}
 	}
 	return ""
+}
+
+// distrustPOP turns CONSUMED and ABSENT into UNKNOWN for a group of POP consumers.
+func (p *pass) distrustPOP(e reservation.MessageEvidence) reservation.MessageEvidence {
+	if e.State != reservation.MessageConsumed && e.State != reservation.MessageAbsent {
+		return e
+	}
+	if reason := p.popReason(); reason != "" {
+		return problem{UnknownPOP, "a POP consumer's offsets do not say what was acknowledged: " + reason}.evidence()
+	}
+	return e
 }
