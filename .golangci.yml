@@ -17,6 +17,7 @@ linters:
     - exhaustruct_v5   # zero values are meant; a missing field of an options struct is its default
     - gochecknoglobals # compiled patterns, sentinel errors, embedded files and cobra flags are globals by nature
     - gochecknoinits   # none so far; a needed one would say why
+    - gosmopolitan     # the product reads and speaks Chinese
     # Taste that differs from Go's own style guide
     - wsl_v5           # blank lines by rule do not make code clearer
     - nlreturn         # the same for the line before a return
@@ -103,6 +104,8 @@ linters:
         - name: waitgroup-by-value
     staticcheck:
       checks: [all, -ST1000] # revive's package-comments
+    tagalign:
+      order: [json, yaml] # a field's name comes first
     usestdlibvars:
       http-method: true
   exclusions:

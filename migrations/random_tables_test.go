@@ -107,12 +107,12 @@ var payloads = [][]string{
 	{`timestamptz`, `'infinity'`, `'4000-01-01 BC'`},
 	{`bytea`, `'\x00ff'`, `NULL`},
 	{`point`, `'(1,2)'`, `NULL`},
-	{`text`, `repeat('长', 4000)`, `''`}, //nolint:gosmopolitan // as shops have it
+	{`text`, `repeat('长', 4000)`, `''`},
 }
 
 func drawTable(t *rapid.T, virtual bool) randomTable {
 	r := randomTable{
-		reservation: oneOf(t, "rid", "Reservation ID", "order_id", `预约 "号" (%s)`, "user"), //nolint:gosmopolitan // as shops have it
+		reservation: oneOf(t, "rid", "Reservation ID", "order_id", `预约 "号" (%s)`, "user"),
 		columns:     map[string]string{"user_id": "buyer", "bucket_id": oneOf(t, "region", "buyer")},
 	}
 	w := statementWriter{reservation: pgx.Identifier{r.reservation}.Sanitize(), none: []string{`DEFAULT`, `''`}, id: `DEFAULT`}

@@ -39,14 +39,14 @@ func (r memberReader) read(ctx context.Context, queries []MemberQuery) []view {
 		records, err = r.claims.Records(ctx, ids)
 	}
 	views := make([]view, len(queries))
-	for i, state := range states {
-		switch {
+	for i, query := range queries {
+		switch state := states[i]; {
 		case state.Err != nil:
 			views[i].err = &redisError{state.Err}
 		case err != nil:
 			views[i].err = err
 		default:
-			views[i] = newView(state, records[state.ID], r.scopes[queries[i].Scope])
+			views[i] = newView(state, records[state.ID], r.scopes[query.Scope])
 		}
 	}
 	return views

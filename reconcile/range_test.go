@@ -136,7 +136,7 @@ func TestACountAcrossAFailoverIsMadeAgain(t *testing.T) {
 			}
 			got := string(report.Verdict)
 			for _, i := range report.Incomplete {
-				got += " " + i.Source
+				got = fmt.Sprint(got, " ", i.Source)
 			}
 			if got != want {
 				t.Errorf("%s, %d tries: %s, want %s", name, tries, got, want)

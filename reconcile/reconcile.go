@@ -192,7 +192,7 @@ func (r *Reconciler) compare(ctx context.Context, checks []Check, o Options) (co
 	maps.Copy(run.latest, pass.targets)
 	if stopped {
 		run.report.resumable = pass.lastCheckpoint(ctx)
-		return comparison{report: run.stoppedResult(), positions: pass.positions()}, nil
+		return comparison{report: run.stoppedResult(), positions: pass.positions()}, nil //nolint:nilerr // the report says that the run was stopped
 	}
 	queries := pass.conclude(run.report)
 	pass.noteCoverage(run.report)

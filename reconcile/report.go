@@ -344,7 +344,7 @@ func NewRunID() string {
 	return time.Now().UTC().Format("20060102T150405Z-") + strings.ToLower(rand.Text()[:8])
 }
 
-// unsettled makes a scope incomplete because the rounds could not decide something.
-func (r *Report) unsettled(s reservation.Scope, format string, args ...any) {
+// unsettledf makes a scope incomplete because the rounds could not decide something.
+func (r *Report) unsettledf(s reservation.Scope, format string, args ...any) {
 	r.Incomplete = append(r.Incomplete, Incomplete{Source: SourceRounds, Scope: new(jsonScope(s)), Reason: fmt.Sprintf(format, args...)})
 }

@@ -21,7 +21,7 @@ func (r *run) result() *Report {
 			r.report.Findings = append(r.report.Findings, st.finding())
 		case r.noRegistry, r.latest[key.scope] != nil && r.latest[key.scope].failed(): // already reported as incomplete
 		default:
-			r.report.unsettled(key.scope, "%s was seen in %d of %d rounds, differently each time: %s", key.check, st.rounds, r.round, st.last.message)
+			r.report.unsettledf(key.scope, "%s was seen in %d of %d rounds, differently each time: %s", key.check, st.rounds, r.round, st.last.message)
 		}
 	}
 	if r.expiryErr != nil {

@@ -330,13 +330,13 @@ func (p *setPass) conclude(report *Report) map[findingKey]MemberQuery {
 					queries[keyOf(f)] = s.query
 				}
 			case !p.targets[at.Scope].failed() && p.checks[key.check].Severity.Drift():
-				report.unsettled(at.Scope, "%s of %s was seen in %d rounds, differently each time", key.check, key.subject, st.rounds)
+				report.unsettledf(at.Scope, "%s of %s was seen in %d rounds, differently each time", key.check, key.subject, st.rounds)
 			}
 		}
 	}
 	for in, n := range p.beyond {
 		if p.checks[in.check].Severity.Drift() {
-			report.unsettled(in.scope, "%d more members show %s beyond the %d that one run looks at again: repair these and run again", n, in.check, maxSuspects)
+			report.unsettledf(in.scope, "%d more members show %s beyond the %d that one run looks at again: repair these and run again", n, in.check, maxSuspects)
 			continue
 		}
 		if report.Omitted == nil {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 
@@ -101,9 +100,4 @@ func printMode(out *result, now mode.State) error {
 		}
 		return out.table("", nil, append(rows, table.Row{"SWITCH", switched}))
 	})
-}
-
-// modeText is the mode in one line.
-func modeText(v view.Mode) string {
-	return cmp.Or(v.Why, "mode is "+v.Mode)
 }

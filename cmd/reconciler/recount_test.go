@@ -36,7 +36,6 @@ func TestRecountFromFindingToExitZero(t *testing.T) {
 	if out := run(exitDone, "task", "show", "1"); !strings.Contains(out, "scope pause") {
 		t.Fatalf("show says\n%s", out)
 	}
-	//nolint:gosmopolitan // the Chinese shows the values, where the English shows the stored message
 	for status, args := range map[int][]string{exitDone: {"task", "show", "1"}, exitDrift: {"reconcile"}} {
 		if out := run(status, append(args, "--lang", "zh-Hans")...); !strings.Contains(out, "库存账目不平") || !strings.Contains(out, "可用 3，初始库存 100") {
 			t.Errorf("%v says\n%s", args, out)

@@ -57,7 +57,7 @@ func (f *statusFlags) print(ctx context.Context, i *inspect.Inspector, out *resu
 	for {
 		s, err := i.Status(ctx, f.most, f.scopes...)
 		if f.watch && ctx.Err() != nil {
-			return nil
+			return nil //nolint:nilerr // Ctrl-C is how --watch ends
 		}
 		if err != nil {
 			return err

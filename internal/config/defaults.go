@@ -7,7 +7,7 @@ import (
 )
 
 // Default returns the default of every setting.
-func Default() Config {
+func Default() Config { //nolint:funlen // one table
 	p := reservation.DefaultPolicy()
 	return Config{
 		Mode:     ModeObserve,

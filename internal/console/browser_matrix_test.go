@@ -234,7 +234,7 @@ func newStage(t *testing.T) *staged {
 	s.spec = s.sell(reservation.Scope{ActivityID: "10001", SKUID: "88001"}, 7, 200, 2)
 	broken := s.sell(reservation.Scope{ActivityID: "10002", SKUID: "88014"}, 1, 12_000, 4).Scopes()[2]
 	for i := range 6 {
-		s.sell(reservation.Scope{ActivityID: "10003", SKUID: fmt.Sprint(88020 + i)}, 1, 500, 1)
+		s.sell(reservation.Scope{ActivityID: "10003", SKUID: strconv.Itoa(88020 + i)}, 1, 500, 1)
 	}
 	s.trade(t)
 	s.redis.HIncrBy(t.Context(), broken.StockKey(), "available", 3)
@@ -605,7 +605,6 @@ func (s *staged) alertOnce(b *tab) {
 	b.until(`location.pathname === "/login"`)
 }
 
-//nolint:gosmopolitan // the pages are in Chinese too
 func (s *staged) chooseLanguage(b *tab) {
 	b.speak("en")
 	b.signIn(readToken, "/jobs")

@@ -55,8 +55,6 @@ func TestEnglishIsNoticed(t *testing.T) {
 }
 
 // The walk follows every link of a shop that has every kind of task, then sends the forms, then loses its services.
-//
-//nolint:gosmopolitan // the reasons are Chinese too
 func TestChinesePagesHaveNoEnglish(t *testing.T) {
 	t.Parallel()
 	var wires breakable

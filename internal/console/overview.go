@@ -25,8 +25,8 @@ type overviewData struct {
 	Known    *knownData // nil if PostgreSQL cannot be read
 }
 
-// Todo returns the most urgent things that need a person.
-func (d overviewData) Todo() []headline.Problem {
+// Urgent returns the most urgent things that need a person.
+func (d overviewData) Urgent() []headline.Problem {
 	shown, _ := first(d.Headline.Todo)
 	return shown
 }

@@ -22,8 +22,6 @@ import (
 
 // Every page is there, in both languages, and nothing on it comes from
 // elsewhere or could be a script.
-//
-//nolint:gosmopolitan // the pages are in Chinese too
 func TestPages(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -71,7 +69,6 @@ func TestPages(t *testing.T) {
 	}
 }
 
-//nolint:gosmopolitan // the pages are in Chinese too
 func TestAChosenLanguageStays(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

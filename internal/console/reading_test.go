@@ -62,7 +62,7 @@ func reads(t *testing.T, page string, parts ...string) {
 	whole := textOf(elements(page, "main")...)
 	rest := whole
 	for _, part := range parts {
-		found := false
+		var found bool
 		if absent, is := strings.CutPrefix(part, "!"); is {
 			found = !strings.Contains(whole, absent)
 		} else {

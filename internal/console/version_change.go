@@ -18,7 +18,7 @@ func (c *Console) changeVersion(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return c.seeOther(w, r, localPath(cmp.Or(r.PostFormValue("next"), versionPath(id))), r.PostFormValue("action"))
+	return c.seeOther(w, r, cmp.Or(r.PostFormValue("next"), versionPath(id)), r.PostFormValue("action"))
 }
 
 // applyToVersion changes all buckets of the version, or the one that the form names.

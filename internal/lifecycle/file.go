@@ -76,7 +76,7 @@ func (e entry) with(node *yaml.Node) (entry, error) {
 		}
 		text, err := typed.Scalar(value)
 		if err == nil {
-			err = e.spec.set(key, text)
+			err = setField(&e.spec, key, text)
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("line %d: %s %.60q: %w", value.Line, key, text, err))
@@ -96,7 +96,7 @@ func (e entry) checkComplete() error {
 	return errors.Join(errs...)
 }
 
-func (s *Spec) set(key, text string) (err error) {
+func setField(s *Spec, key, text string) (err error) {
 	var instant Instant
 	switch key {
 	case "activity":

@@ -323,7 +323,7 @@ func TestEventsCarryAdvice(t *testing.T) {
 	t.Parallel()
 	o := newOffice(t)
 	o.report("invariant_broken")
-	for lang, title := range map[texts.Language]string{"": "The stock numbers do not add up", texts.Chinese: "库存账目不平"} { //nolint:gosmopolitan // the subject of the test
+	for lang, title := range map[texts.Language]string{"": "The stock numbers do not add up", texts.Chinese: "库存账目不平"} {
 		r := newReceiver(t, nil)
 		stop := o.run(r.server.URL, o.store, func(o *notify.Options) { o.Language = lang })
 		eventually(t, r.takes("task_opened invariant_broken"))

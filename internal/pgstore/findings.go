@@ -21,6 +21,7 @@ func (s *Store) TaskFindings(ctx context.Context, t Task) ([]reconcile.Finding, 
 		return nil, nil //nolint:nilerr // a task about the whole installation has no findings
 	}
 	// A run is stored shortly before or after it reports its tasks.
+	//nolint:unqueryvet // the outer query names the columns
 	return collect(ctx, s, "read the findings of a task", scanFinding, `
 		WITH matching AS NOT MATERIALIZED (
 			SELECT * FROM seckill.finding

@@ -58,6 +58,7 @@ type TrendPoint struct {
 // Sales are counted for each version first, so a version that appears or goes makes no jump. A version that has
 // just started counts from zero: it may sell out before its first sample.
 func (s *Store) Trend(ctx context.Context, of reservation.Selection, last time.Duration) ([]TrendPoint, error) {
+	//nolint:unqueryvet // the outer query names the columns
 	return collect(ctx, s, "read samples", pgx.RowToStructByPos[TrendPoint], `
 		WITH minutes AS (
 			SELECT DISTINCT ON (activity_id, sku_id, activity_version, minute)

@@ -65,6 +65,7 @@ func (s *Store) transfersOf(ctx context.Context, versions []transfer.Version) ([
 	for _, v := range versions {
 		activities, skus, numbers = append(activities, v.Key.ActivityID), append(skus, v.Key.SKUID), append(numbers, v.Key.Version)
 	}
+	//nolint:unqueryvet // the subquery names the columns
 	return collect(ctx, s, "read the journal of transfers", scanTransfer, `
 		SELECT * FROM `+journal+`
 		WHERE (activity_id, sku_id, activity_version) IN
@@ -94,6 +95,7 @@ type TransferFilter struct {
 
 // Transfers lists rows of the journal, the newest first.
 func (s *Store) Transfers(ctx context.Context, f TransferFilter) ([]transfer.Transfer, error) {
+	//nolint:unqueryvet // the subquery names the columns
 	return collect(ctx, s, "read the journal of transfers", scanTransfer, `
 		SELECT * FROM `+journal+`
 		WHERE ($1 = '' OR transfer_id = $1) AND ($2 = '' OR activity_id = $2) AND ($3 = '' OR sku_id = $3)
@@ -104,6 +106,7 @@ func (s *Store) Transfers(ctx context.Context, f TransferFilter) ([]transfer.Tra
 
 // Transfer is one row of the journal, or [ErrNotFound].
 func (s *Store) Transfer(ctx context.Context, id string) (transfer.Transfer, error) {
+	//nolint:unqueryvet // the subquery names the columns
 	found, err := collect(ctx, s, "read a transfer", scanTransfer, `SELECT * FROM `+journal+` WHERE transfer_id = $1`, id)
 	return first(found, err, "transfer "+id)
 }

@@ -21,7 +21,7 @@ const (
 )
 
 // Text is a text in both languages. Logs, errors and JSON get the English one.
-type Text struct { //nolint:recvcheck // only decoding needs a pointer
+type Text struct {
 	EN string `yaml:"en"`
 	ZH string `yaml:"zh"`
 }
