@@ -69,7 +69,7 @@ func (s *shop) batched(scope reservation.Scope) {
 	s.eachPage(scope, reservation.ReservationExpiry, 1000, func(ids []string) {
 		users, orders := s.usersOf(scope, ids), s.ordersOf(ids)
 		if unordered := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return orders[id] != "" }); len(unordered) > 0 {
-			must(s.db.Exec(s.ctx, `SELECT * FROM seckill.fence_reservations($1, 'expired', $2)`, unordered, slices.Repeat([]string{scope.Tag()}, len(unordered))))
+			must(s.db.Exec(s.ctx, `SELECT reservation_id, won FROM seckill.fence_reservations($1, 'expired', $2)`, unordered, slices.Repeat([]string{scope.Tag()}, len(unordered))))
 		}
 		pipe := s.redis.Pipeline()
 		for i, id := range ids {

@@ -121,7 +121,7 @@ func (s *shop) wantStatus(scope reservation.Scope, ids []string, want reservatio
 
 // daemon opens a daemon in this process. It writes its log to a file, at the default level.
 func (s *shop) daemon() *daemon.Daemon {
-	log := slog.New(slog.NewTextHandler(s.logFile(), nil))
+	log := must(observe.NewLogger(s.logFile(), s.config.Log.Format, slog.LevelInfo))
 	d := must(daemon.Open(s.ctx, daemon.Options{Config: s.config, Logger: log, Metrics: observe.NewMetrics("bench")}))
 	s.t.Cleanup(func() { d.Close(context.WithoutCancel(s.ctx)) })
 	return d

@@ -53,14 +53,7 @@ func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass
 				cases = c.hold(ctx, cases, err, tally)
 			}
 		}
-		var settled, releases []pass.Case
-		for _, k := range cases {
-			if k.Action.Verb == reservation.VerbRelease {
-				releases = append(releases, k)
-			} else {
-				settled = append(settled, k)
-			}
-		}
+		releases, settled := pass.WithVerb(cases, reservation.VerbRelease)
 		// These go first. Fencing may take long, and PostgreSQL could change after the check above.
 		c.Actor.Record(ctx, settled, c.GiveBack(ctx, settled, tally), tally)
 		fenced := c.Fence(ctx, releases, tally)
@@ -106,14 +99,7 @@ func (c *Compensator) hold(ctx context.Context, cases []pass.Case, err error, ta
 	if notReady, ok := errors.AsType[*fencer.NotReadyError](err); ok && notReady.Kind == fencer.TaskFenceNotReady {
 		tally.Task(reservation.Scope{}, notReady.Kind, notReady.Kind, "")
 	}
-	var held, others []pass.Case
-	for _, k := range cases {
-		if movesStock(k) {
-			held = append(held, k)
-		} else {
-			others = append(others, k)
-		}
-	}
+	held, others := pass.Split(cases, func(k *pass.Case) bool { return movesStock(*k) })
 	tally.Did(pass.DoneHalted, len(held))
 	c.Actor.Defer(ctx, held, tally)
 	return others
@@ -154,28 +140,22 @@ func (c *Compensator) Pass(ctx context.Context) (*pass.Tally, error) {
 }
 
 func (c *Compensator) settlePages(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
-	var inputs []reservation.Input
 	var ids []string
-	policy := c.Policy()
+	for i := range pages {
+		pages[i].Members = slices.DeleteFunc(pages[i].Members, func(m reservation.Member) bool {
+			return m.Missing || m.Malformed != nil || !m.Reservation.Status.Releasing()
+		})
+		ids = append(ids, pages[i].NeedOrders()...)
+	}
+	orders, policy := pass.ReadOrders(ctx, c.Claims, ids, tally), c.Policy()
+	cases := make([]pass.Case, 0, len(ids))
 	for _, page := range pages {
 		for _, m := range page.Members {
-			if !m.Missing && m.Malformed == nil && m.Reservation.Status.Releasing() {
-				inputs = append(inputs, reservation.Input{Member: m, NowMS: page.NowMS, Policy: policy})
-				ids = append(ids, m.ID)
-			}
+			in := reservation.Input{Member: m, Orders: orders.Of(m), NowMS: page.NowMS, Policy: policy}
+			cases = append(cases, pass.Decide(in, reservation.ReservationExpiry, tally))
 		}
 	}
-	orders := pass.ReadOrders(ctx, c.Claims, ids, tally)
-	var waits, cases []pass.Case
-	for _, in := range inputs {
-		in.Orders = orders.Of(in.Member)
-		k := pass.Decide(in, reservation.ReservationExpiry, tally)
-		if k.Action.Verb == reservation.VerbWait {
-			waits = append(waits, k)
-		} else {
-			cases = append(cases, k)
-		}
-	}
+	waits, cases := pass.WithVerb(cases, reservation.VerbWait)
 	c.Actor.Carry(ctx, waits, tally)
 	c.Settle(ctx, cases, tally)
 }

@@ -20,7 +20,7 @@ func (f *Fencer) Inputs(ctx context.Context, pages []reservation.Page, tally *pa
 	}
 	orders := pass.ReadOrders(ctx, f.Claims, ids, tally)
 	policy := f.Policy()
-	var inputs []reservation.Input
+	inputs := make([]reservation.Input, 0, len(ids))
 	for _, page := range pages {
 		for _, m := range page.Members {
 			inputs = append(inputs, reservation.Input{

@@ -40,20 +40,13 @@ func (f *Fencer) Pass(ctx context.Context) (*pass.Tally, error) {
 }
 
 func (f *Fencer) settle(ctx context.Context, inputs []reservation.Input, tally *pass.Tally) {
-	var simple, unsent, resends, settles []pass.Case
-	for _, in := range inputs {
-		c := pass.Decide(in, reservation.ReservationExpiry, tally)
-		switch c.Action.Verb {
-		case reservation.VerbRelease, reservation.VerbCompensate, reservation.VerbConfirm:
-			settles = append(settles, c)
-		case reservation.VerbSend:
-			unsent = append(unsent, c)
-		case reservation.VerbResend:
-			resends = append(resends, c)
-		default:
-			simple = append(simple, c)
-		}
+	cases := make([]pass.Case, len(inputs))
+	for i := range inputs {
+		cases[i] = pass.Decide(inputs[i], reservation.ReservationExpiry, tally)
 	}
+	settles, cases := pass.WithVerb(cases, reservation.VerbRelease, reservation.VerbCompensate, reservation.VerbConfirm)
+	unsent, cases := pass.WithVerb(cases, reservation.VerbSend)
+	resends, simple := pass.WithVerb(cases, reservation.VerbResend)
 	f.Actor.Carry(ctx, simple, tally)
 	f.leaveToScanner(ctx, unsent, tally)
 	if !f.Actor.Observe.Now(ctx) {
@@ -64,12 +57,7 @@ func (f *Fencer) settle(ctx context.Context, inputs []reservation.Input, tally *
 
 // leaveToScanner puts unsent members back into send_pending if they are missing there.
 func (f *Fencer) leaveToScanner(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
-	var missing []pass.Case
-	for _, c := range cases {
-		if !c.Member().InPending {
-			missing = append(missing, c)
-		}
-	}
+	_, missing := pass.Split(cases, func(c *pass.Case) bool { return c.Member().InPending })
 	f.Actor.Reindex(ctx, missing, tally)
 	f.Actor.Defer(ctx, cases, tally)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -80,12 +79,11 @@ func (g *Gate) fenceWithinBudget(ctx context.Context, cases []pass.Case, tally *
 		return fenced
 	}
 	// One call for each reason: it is written into the claim.
-	byReason := map[string][]pass.Case{}
-	for _, c := range admitted {
-		byReason[c.Action.Cause] = append(byReason[c.Action.Cause], c)
-	}
-	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
-		g.fence(ctx, reason, byReason[reason], &fenced, tally)
+	for len(admitted) > 0 {
+		reason := admitted[0].Action.Cause
+		var alike []pass.Case
+		alike, admitted = pass.Split(admitted, func(c *pass.Case) bool { return c.Action.Cause == reason })
+		g.fence(ctx, reason, alike, &fenced, tally)
 	}
 	tally.Did(pass.DoneFenced, len(fenced.Won))
 	tally.Did(pass.DoneFenceLost, len(fenced.Lost))
@@ -105,6 +103,7 @@ func (g *Gate) fence(ctx context.Context, reason string, cases []pass.Case, fenc
 			tally.Task(reservation.Scope{}, notReady.Kind, notReady.Kind, "")
 		}
 	}
+	fenced.Won = slices.Grow(fenced.Won, len(cases))
 	byID := make(map[string]reservation.FenceResult, len(results))
 	for _, r := range results {
 		byID[r.ID] = r

@@ -37,7 +37,7 @@ func (g *Gate) recheckIdentity(ctx context.Context, fenced *Fenced, tally *pass.
 	if len(fenced.Won)+len(fenced.Lost) == 0 {
 		return
 	}
-	if err := g.ReadyIn(ctx, pass.ScopesOf(slices.Concat(fenced.Won, fenced.Lost))); err != nil {
+	if err := g.ReadyIn(ctx, pass.ScopesOf(append(slices.Clip(fenced.Won), fenced.Lost...))); err != nil {
 		tally.Failed(fmt.Errorf("nothing that was fenced is released: %w", err))
 		fenced.Unknown = slices.Concat(fenced.Unknown, fenced.Won, fenced.Lost)
 		fenced.Won, fenced.Lost = nil, nil

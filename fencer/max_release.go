@@ -60,7 +60,7 @@ func (g *Gate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tal
 		return nil, fmt.Errorf("read how much was released lately: %w", err)
 	}
 	left := g.budgets(ctx, scopes, use, tally)
-	var admitted []pass.Case
+	admitted := make([]pass.Case, 0, len(cases))
 	storm := pass.NewTally()
 	for _, c := range g.undecided(ctx, cases, left, fenced, tally) {
 		s := c.Member().Scope

@@ -3,7 +3,6 @@ package monitor
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/observe"
@@ -32,17 +31,16 @@ func (m *Monitor) LogChanges(store *redisstore.Store) ChangeLog {
 func (e ChangeLog) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
 	began := time.Now()
 	applied := e.Store.Apply(ctx, chains)
-	took := time.Since(began)
+	lines := e.batch(time.Since(began))
 	for _, chain := range applied {
 		for _, one := range chain {
-			e.logEffect(ctx, one, took)
+			e.logEffect(ctx, one, lines)
 		}
 	}
 	return applied
 }
 
-// logEffect logs a change. took is the duration of its whole batch.
-func (e ChangeLog) logEffect(ctx context.Context, a reservation.Applied, took time.Duration) {
+func (e ChangeLog) logEffect(ctx context.Context, a reservation.Applied, lines batchLog) {
 	var message string
 	level := slog.LevelDebug
 	switch {
@@ -68,18 +66,18 @@ func (e ChangeLog) logEffect(ctx context.Context, a reservation.Applied, took ti
 	if a.Effect.Reason != "" {
 		attrs = append(attrs, slog.String("reason", a.Effect.Reason))
 	}
-	e.line(ctx, level, message, a.Effect.Scope, a.Code, took, attrs...)
+	lines.write(ctx, level, message, a.Effect.Scope, a.Code, attrs...)
 }
 
 // RestoreOrders is part of [reconcile.Mender].
 func (e ChangeLog) RestoreOrders(ctx context.Context, requests []reconcile.RestoreRequest) []reconcile.RestoreReply {
 	began := time.Now()
 	replies := repair.Mender{Redis: e.Store}.RestoreOrders(ctx, requests)
-	took := time.Since(began)
+	lines := e.batch(time.Since(began))
 	for i, r := range replies {
 		if r.Done && r.Code != lua.RestoreExists.String() {
 			attrs := e.reservationFields(requests[i].ID, requests[i].Order.UserID, reservation.StatusOrderCreated)
-			e.line(ctx, slog.LevelInfo, "reservation restored", requests[i].Scope, r.Code, took, attrs...)
+			lines.write(ctx, slog.LevelInfo, "reservation restored", requests[i].Scope, r.Code, attrs...)
 		}
 	}
 	return replies
@@ -94,10 +92,10 @@ func (e ChangeLog) MarkUsers(ctx context.Context, requests []reconcile.MarkReque
 func (e ChangeLog) MoveUnits(ctx context.Context, moves []transfer.Move) []transfer.Outcome {
 	began := time.Now()
 	outcomes := e.Store.MoveUnits(ctx, moves)
-	took := time.Since(began)
+	lines := e.batch(time.Since(began))
 	for i, o := range outcomes {
 		if m := moves[i]; o.Changed {
-			e.line(ctx, slog.LevelInfo, "units moved between buckets", m.Scope, o.Code, took,
+			lines.write(ctx, slog.LevelInfo, "units moved between buckets", m.Scope, o.Code,
 				slog.String("transfer_id", m.TransferID), slog.String("leg", string(m.Leg)), slog.Int64("target", m.Target))
 		}
 	}
@@ -105,22 +103,43 @@ func (e ChangeLog) MoveUnits(ctx context.Context, moves []transfer.Move) []trans
 }
 
 func (e ChangeLog) reservationFields(id, userID string, status reservation.Status) []slog.Attr {
-	attrs := []slog.Attr{
+	attrs := append(make([]slog.Attr, 0, 5),
 		slog.String(observe.FieldReservationID, id), slog.String(observe.FieldMessageID, reservation.MessageID(id)),
-		slog.String(observe.FieldReservationStatus, string(status)),
-	}
+		slog.String(observe.FieldReservationStatus, string(status)))
 	if userID != "" {
 		attrs = append(attrs, e.users.User(userID))
 	}
 	return attrs
 }
 
-func (e ChangeLog) line(ctx context.Context, level slog.Level, message string, s reservation.Scope, code string, took time.Duration, more ...slog.Attr) {
-	attrs := append(slices.Clone(more),
-		observe.Scope(s), slog.Int(observe.FieldRedisSlot, observe.Slot(s)), slog.String(observe.FieldRedisNode, e.NodeOf(ctx, s)),
-		slog.String(observe.FieldLuaCode, code), slog.Float64(observe.FieldLatencyMS, float64(took.Microseconds())/1000))
-	if id := observe.TraceID(ctx); id != "" {
-		attrs = append(attrs, slog.String(observe.FieldTraceID, id))
+// batchLog writes the lines of one batch. The fields that they share are formatted once.
+type batchLog struct {
+	changes ChangeLog
+	took    time.Duration
+	shared  map[scopeAndCode]*slog.Logger
+}
+
+type scopeAndCode struct {
+	scope reservation.Scope
+	code  string
+}
+
+func (e ChangeLog) batch(took time.Duration) batchLog {
+	return batchLog{e, took, map[scopeAndCode]*slog.Logger{}}
+}
+
+func (b batchLog) write(ctx context.Context, level slog.Level, message string, s reservation.Scope, code string, own ...slog.Attr) {
+	log := b.shared[scopeAndCode{s, code}]
+	if log == nil {
+		attrs := []slog.Attr{
+			observe.Scope(s), slog.Int(observe.FieldRedisSlot, observe.Slot(s)), slog.String(observe.FieldRedisNode, b.changes.NodeOf(ctx, s)),
+			slog.String(observe.FieldLuaCode, code), slog.Float64(observe.FieldLatencyMS, float64(b.took.Microseconds())/1000),
+		}
+		if id := observe.TraceID(ctx); id != "" {
+			attrs = append(attrs, slog.String(observe.FieldTraceID, id))
+		}
+		log = slog.New(b.changes.log.Handler().WithAttrs(attrs))
+		b.shared[scopeAndCode{s, code}] = log
 	}
-	e.log.LogAttrs(ctx, level, message, attrs...)
+	log.LogAttrs(ctx, level, message, own...)
 }

@@ -3,7 +3,6 @@ package pass
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -100,10 +99,8 @@ func (a *Actor) Writable(ctx context.Context, cases []Case, tally *Tally) []Case
 			tally.Failed(fmt.Errorf("nothing is fenced in %s: %w", probe.Effect.Scope, probe.Err))
 		}
 	}
-	if len(refuses) == 0 {
-		return cases
-	}
-	return slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return refuses[c.Member().Scope] })
+	_, writable := Split(cases, func(c *Case) bool { return refuses[c.Input.Member.Scope] })
+	return writable
 }
 
 // Reindex puts members back into the indexes that their status calls for.

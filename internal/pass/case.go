@@ -31,8 +31,8 @@ func Decide(in reservation.Input, index reservation.Index, tally *Tally) Case {
 // ScopesOf are the scopes of the cases, each once.
 func ScopesOf(cases []Case) []reservation.Scope {
 	var scopes []reservation.Scope
-	for _, c := range cases {
-		if s := c.Member().Scope; !slices.Contains(scopes, s) {
+	for i := range cases {
+		if s := cases[i].Input.Member.Scope; !slices.Contains(scopes, s) {
 			scopes = append(scopes, s)
 		}
 	}
@@ -52,4 +52,35 @@ func RestsOnUnknown(in reservation.Input, a reservation.Action) bool {
 	}
 	known := []reservation.MessageState{reservation.MessagePending, reservation.MessageRetrying, reservation.MessageDead}
 	return !slices.Contains(known, in.Messages.State) && a.Cause != "send_refused"
+}
+
+// Split separates the cases that match from the others. Cases are large and usually all alike,
+// and then nothing is copied.
+func Split(cases []Case, matches func(*Case) bool) (matching, others []Case) {
+	n := 0
+	for i := range cases {
+		if matches(&cases[i]) {
+			n++
+		}
+	}
+	switch n {
+	case 0:
+		return nil, slices.Clip(cases)
+	case len(cases):
+		return slices.Clip(cases), nil
+	}
+	matching, others = make([]Case, 0, n), make([]Case, 0, len(cases)-n)
+	for i := range cases {
+		if matches(&cases[i]) {
+			matching = append(matching, cases[i])
+		} else {
+			others = append(others, cases[i])
+		}
+	}
+	return matching, others
+}
+
+// WithVerb separates the cases that have one of the verbs from the others.
+func WithVerb(cases []Case, verbs ...reservation.Verb) (matching, others []Case) {
+	return Split(cases, func(c *Case) bool { return slices.Contains(verbs, c.Action.Verb) })
 }

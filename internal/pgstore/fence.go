@@ -171,18 +171,22 @@ func (s *Store) FenceReady(ctx context.Context) error {
 func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]int64, error) {
 	const action = "count the fences of the window"
 	parts := splitScopes(scopes)
+	// The start of the window is computed first. An index cannot be searched for a volatile expression.
 	rows, err := s.pool.Query(ctx, `
+		WITH s AS MATERIALIZED (
+		    SELECT u.activity_id, u.sku_id, u.activity_version, u.bucket_id,
+		           greatest(clock_timestamp() - $5 * interval '1 microsecond',
+		              (SELECT max(t.decided_at) FROM seckill.manual_task AS t
+		               WHERE t.kind = $6 AND t.cause = $9 AND t.scope = u.tag AND t.state IN ('rejected', 'resolved')
+		                 AND t.decided_at <= clock_timestamp())) AS since
+		    FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $8::text[])
+		         AS u (activity_id, sku_id, activity_version, bucket_id, tag))
 		SELECT s.activity_id, s.sku_id, s.activity_version, s.bucket_id,
 		       (SELECT count(*) FROM seckill.reservation_claim AS c
 		        WHERE c.outcome = 'FENCED' AND c.activity_id = s.activity_id AND c.sku_id = s.sku_id
 		          AND c.activity_version = s.activity_version AND c.bucket_id = s.bucket_id
-		          AND c.claimed_at > greatest(clock_timestamp() - $5 * interval '1 microsecond',
-		              (SELECT max(t.decided_at) FROM seckill.manual_task AS t
-		               WHERE t.kind = $6 AND t.cause = $9 AND t.scope = s.tag AND t.state IN ('rejected', 'resolved')
-		                 AND t.decided_at <= clock_timestamp()))
-		          AND c.reason IS DISTINCT FROM $7)
-		FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $8::text[])
-		     AS s (activity_id, sku_id, activity_version, bucket_id, tag)`,
+		          AND c.claimed_at > s.since AND c.reason IS DISTINCT FROM $7)
+		FROM s`,
 		parts.activities, parts.skus, parts.versions, parts.buckets, window.Microseconds(), reservation.TaskReleaseStorm, ReasonRefence, parts.tags,
 		CauseMaxRelease)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/redis/go-redis/v9"
@@ -26,8 +27,8 @@ func passed(c pass.Cursor, z redis.Z, id string) bool {
 }
 
 // Pages reads one page for each request, all of them in a few round trips.
-// Members come with their hashes and with their places in both indexes, all
-// read after the page's NowMS.
+// Members come with their hashes, read after the page's NowMS, and with their place in the page's index.
+// Their place in the other index is read only if they are unsent or have no hash: no other decision needs it.
 func (s *Store) Pages(ctx context.Context, requests []pass.PageRequest) []pass.PageReply {
 	replies := make([]pass.PageReply, len(requests))
 	for i, r := range requests {
@@ -36,34 +37,77 @@ func (s *Store) Pages(ctx context.Context, requests []pass.PageRequest) []pass.P
 	}
 	s.readTimes(ctx, replies)
 	s.readIDs(ctx, requests, replies)
-	var refs []Ref
-	for _, reply := range replies {
-		if reply.Err == nil {
-			for _, m := range reply.Members {
-				refs = append(refs, Ref{Scope: reply.Scope, ID: m.ID})
-			}
-		}
-	}
-	members := s.Members(ctx, refs)
+	s.readHashes(ctx, replies)
+	s.readOtherIndex(ctx, replies)
 	for i := range replies {
 		if replies[i].Err != nil {
-			continue
-		}
-		n := len(replies[i].Members)
-		for j, m := range members[:n] {
-			if m.Err != nil {
-				replies[i].Err = m.Err
-				break
-			}
-			replies[i].Members[j] = m.Member
-		}
-		members = members[n:]
-		if replies[i].Err != nil {
-			replies[i].Members = nil
-			replies[i].Next = requests[i].After
+			replies[i].Members, replies[i].Next = nil, requests[i].After
 		}
 	}
 	return replies
+}
+
+// eachMember visits the members of the pages. An error fails the member's page.
+func eachMember(replies []pass.PageReply, visit func(index reservation.Index, m *reservation.Member) error) {
+	for i := range replies {
+		page := &replies[i]
+		for j := range page.Members {
+			if err := visit(page.Index, &page.Members[j]); err != nil && page.Err == nil {
+				page.Err = fmt.Errorf("read reservation %s of %s: %w", page.Members[j].ID, page.Scope, err)
+			}
+		}
+	}
+}
+
+func (s *Store) readHashes(ctx context.Context, replies []pass.PageReply) {
+	pipe := s.reading.Pipeline()
+	var cmds []*redis.MapStringStringCmd
+	eachMember(replies, func(_ reservation.Index, m *reservation.Member) error {
+		cmds = append(cmds, pipe.HGetAll(ctx, m.Scope.ReservationKey(m.ID)))
+		return nil
+	})
+	s.exec(ctx, pipe)
+	eachMember(replies, func(_ reservation.Index, m *reservation.Member) error {
+		read, err := member(Ref{Scope: m.Scope, ID: m.ID}, cmds[0])
+		m.Reservation, m.Missing, m.Malformed, cmds = read.Reservation, read.Missing, read.Malformed, cmds[1:]
+		return err
+	})
+}
+
+func (s *Store) readOtherIndex(ctx context.Context, replies []pass.PageReply) {
+	pipe, cmds := s.reading.Pipeline(), map[*reservation.Member]*redis.FloatCmd{}
+	var last reservation.Scope
+	eachMember(replies, func(index reservation.Index, m *reservation.Member) error {
+		// The first one always: a damaged index must fail the page before anything is fenced.
+		if m.Missing || m.Reservation.Status.Unsent() || m.Scope != last {
+			last = m.Scope
+			cmds[m] = pipe.ZScore(ctx, m.Scope.IndexKey(otherIndex(index)), m.ID)
+		}
+		return nil
+	})
+	s.exec(ctx, pipe)
+	eachMember(replies, func(index reservation.Index, m *reservation.Member) error {
+		found, scoreMS, err := score(cmds[m])
+		if found {
+			place(m, otherIndex(index), scoreMS)
+		}
+		return err
+	})
+}
+
+func otherIndex(index reservation.Index) reservation.Index {
+	if index == reservation.SendPending {
+		return reservation.ReservationExpiry
+	}
+	return reservation.SendPending
+}
+
+func place(m *reservation.Member, index reservation.Index, scoreMS int64) {
+	if index == reservation.SendPending {
+		m.InPending, m.PendingScoreMS = true, scoreMS
+	} else {
+		m.InExpiry, m.ExpiryScoreMS = true, scoreMS
+	}
 }
 
 // readIDs fills in the members' ids, ordered by score and name. Redis cannot start a range at a name, so members
@@ -124,12 +168,14 @@ func takeAt(offset *int64, p *pass.PageReply, request pass.PageRequest, read []r
 
 // take adds the members beyond the cursor to the reply. It returns false if there were none and more may follow.
 func take(p *pass.PageReply, request pass.PageRequest, read []redis.Z) bool {
+	p.Members = slices.Grow(p.Members, len(read))
 	for _, z := range read {
 		id, _ := z.Member.(string)
 		if passed(request.After, z, id) {
 			continue
 		}
 		p.Members = append(p.Members, reservation.Member{Scope: request.Scope, ID: id})
+		place(&p.Members[len(p.Members)-1], request.Index, int64(z.Score))
 		p.Next = pass.Cursor{Score: z.Score, Member: id, Started: true}
 	}
 	p.End = len(read) < request.Limit
