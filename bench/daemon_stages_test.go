@@ -58,9 +58,9 @@ func (s *shop) givingBack() stage {
 }
 
 func TestGiveBack(t *testing.T) {
-	s := newShop(t)
+own, s := newShop(t), newShop(t) // the others release behind its back, which would halt the daemon
 	st := s.givingBack()
-	rates := medians(st.with(many, s.passes(s.daemon(), daemon.JobCompensator, reservation.ReservationExpiry)),
+	rates := medians(own.givingBack().with(many, own.passes(own.daemon(), daemon.JobCompensator, reservation.ReservationExpiry)),
 		st.with(few, loop(s.oneByOne)), st.with(many, loop(s.batched)), st.with(few, s.withAsynq), st.with(few, s.withRiver))
 	record(t, result{
 		work: "Give a unit back", unit: "/s", value: rates[0],
