@@ -28,6 +28,9 @@ func TestSlowALogicalSubscriberDecidesNothing(t *testing.T) {
 	if note, halts := s.redis.Get(t.Context(), s.scope.PostgresKey()).Val(), s.changesOfPostgres(); note != "" || len(halts) != 0 {
 		t.Errorf("the subscriber wrote the note %q and the halts %v", note, halts)
 	}
+	if _, err := d.Postgres.UserHashKey(t.Context()); err == nil {
+		t.Error("the subscriber drew a key for user hashes, which would collide with the publisher's")
+	}
 
 	s.exec(`DROP SUBSCRIPTION s`)
 	s.passesUntil(d, func(daemon.Verdict) error { return s.is(reservation.StatusReleased, waiting) })
