@@ -36,24 +36,35 @@ func (i *Inspector) Request(ctx context.Context, requestID string, in In) (Reque
 	if err := reservation.ValidateID(requestID); err != nil {
 		return f, err
 	}
-	where, err := i.candidates(ctx, in)
-	addUnread(&f.Unread, SourceRedis, err)
-	homes := map[string][]candidate{} // where each reservation is
-	if i.Stores.RedisErr != nil {
-		addUnread(&f.Unread, SourceRedis, i.Stores.RedisErr)
-	} else {
+	f.Orders, f.Reservations = i.lookUp(ctx, in, pgstore.OrderQuery{RequestID: requestID}, &f.Unread, func(where []candidate, homes map[string][]candidate) {
 		i.results(ctx, &f, where, homes)
-	}
-	f.Orders, err = i.orders(ctx, pgstore.OrderQuery{RequestID: requestID, Activities: in.activities(), Limit: maxExplained})
-	addUnread(&f.Unread, SourcePostgres, err)
-	f.Reservations = i.explainAll(ctx, homes, f.Orders, where)
-	for _, e := range f.Reservations {
-		f.Unread = joinUnread(f.Unread, e.Unread)
-	}
+	})
 	if len(f.Results)+len(f.Orders) == 0 && len(f.Unread) == 0 {
 		return f, fmt.Errorf("no such request in any registered scope: %w", pgstore.ErrNotFound)
 	}
 	return f, nil
+}
+
+// lookUp explains the reservations that either side knows. inRedis notes in homes where it finds each one.
+func (i *Inspector) lookUp(
+	ctx context.Context, in In, query pgstore.OrderQuery, unread *[]Unread, inRedis func(where []candidate, homes map[string][]candidate),
+) ([]pgstore.FoundOrder, []Explanation) {
+	where, err := i.candidates(ctx, in)
+	addUnread(unread, SourceRedis, err)
+	homes := map[string][]candidate{}
+	if i.Stores.RedisErr != nil {
+		addUnread(unread, SourceRedis, i.Stores.RedisErr)
+	} else {
+		inRedis(where, homes)
+	}
+	query.Activities, query.Limit = in.activities(), maxExplained
+	orders, err := i.orders(ctx, query)
+	addUnread(unread, SourcePostgres, err)
+	explained := i.explainAll(ctx, homes, orders, where)
+	for _, e := range explained {
+		*unread = joinUnread(*unread, e.Unread)
+	}
+	return orders, explained
 }
 
 // results reads the request's field in the one shard of each scope.

@@ -28,20 +28,9 @@ func (i *Inspector) User(ctx context.Context, userID string, in In) (UserFinding
 	if reservation.ValidateID(userID) != nil { // that error would show the id
 		return f, fmt.Errorf("the user id: %w", reservation.ErrInvalidID)
 	}
-	where, err := i.candidates(ctx, in)
-	addUnread(&f.Unread, SourceRedis, err)
-	homes := map[string][]candidate{}
-	if i.Stores.RedisErr != nil {
-		addUnread(&f.Unread, SourceRedis, i.Stores.RedisErr)
-	} else {
+	f.Orders, f.Reservations = i.lookUp(ctx, in, pgstore.OrderQuery{UserID: userID}, &f.Unread, func(where []candidate, homes map[string][]candidate) {
 		i.markers(ctx, &f, userID, where, homes)
-	}
-	f.Orders, err = i.orders(ctx, pgstore.OrderQuery{UserID: userID, Activities: in.activities(), Limit: maxExplained})
-	addUnread(&f.Unread, SourcePostgres, err)
-	f.Reservations = i.explainAll(ctx, homes, f.Orders, where)
-	for _, e := range f.Reservations {
-		f.Unread = joinUnread(f.Unread, e.Unread)
-	}
+	})
 	if len(f.Markers)+len(f.Orders) == 0 && len(f.Unread) == 0 {
 		return f, fmt.Errorf("the user has no live reservation in any registered scope, and no order: %w", pgstore.ErrNotFound)
 	}
