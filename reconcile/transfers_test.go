@@ -221,6 +221,25 @@ func TestDeficitIsFilledByATransfer(t *testing.T) {
 	})
 }
 
+// The run selects only the bucket with the deficit, so only the mover's own count can protect the donor.
+func TestRepairTakesNothingFromADonorThatIsShort(t *testing.T) {
+	t.Parallel()
+	s := one(t, 2)
+	ordered := settled(t, s)[:30]
+	for _, scope := range s.scopes {
+		s.lose(ordered[slices.IndexFunc(ordered, func(b booking) bool { return b.scope == scope })], true)
+	}
+	s.leaveNothing(0, s.available(0))
+	before := s.available(1)
+	o := s.deep()
+	o.Filter.Bucket, o.Repair = new(int64(0)), approved()
+	o.Repair.FillDeficit = true
+	r := s.run(o)
+	if after := s.available(1); before == 0 || after != before || r.Summary[reconcile.CheckDeficit] != 1 {
+		t.Errorf("the donor had %d units and has %d: %+v", before, after, r.Findings)
+	}
+}
+
 func (s *sale) available(bucket int) int64 {
 	s.t.Helper()
 	n, err := s.redis.HGet(s.t.Context(), s.scopes[bucket].StockKey(), "available").Int64()

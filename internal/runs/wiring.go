@@ -24,6 +24,10 @@ func Reconciler(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Rec
 		Authority: guard, Guard: guard, Trail: postgres, Nodes: redis, Server: postgres,
 		Transfers: &transfer.Reader{Journal: postgres, Stocks: redis},
 	}
+	// The mover calls back into r.Deviations on purpose. No unit may leave a bucket with a negative deviation, and
+	// the comparison cannot hand that number down: the mover picks the donors, which the run may not have selected,
+	// and earlier repairs or a failover change it. So each donor is counted right before its units leave.
+	// Deviations only reads, with a reader of its own, so it never starts a repair.
 	r.Mover = NewTransfers(redis, postgres, r, "reconciler").Filler
 	return r
 }
