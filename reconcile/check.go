@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -227,7 +226,7 @@ func Checks() []Check { return slices.Clone(advised()[:len(registry)]) }
 var advised = sync.OnceValue(func() []Check {
 	all := slices.Concat(registry, taskKinds)
 	for i, c := range all {
-		all[i].Advice = texts.Sentences(texts.Kind(c.ID, texts.About{}).Steps...).EN
+		all[i].Advice = advice(c.ID, "")
 	}
 	return all
 })

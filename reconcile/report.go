@@ -210,6 +210,7 @@ func newReport(checks []Check, startedAt time.Time) *Report {
 // they cannot disagree.
 func (r *Report) finish(at time.Time) {
 	r.FinishedAt = at.UTC()
+	r.fillAdvice()
 	slices.SortFunc(r.Scopes, func(a, b ScopeReport) int { return compareScopes(a.Scope, b.Scope) })
 	slices.SortFunc(r.Findings, func(a, b Finding) int {
 		return cmp.Or(compareScopes(a.Scope, b.Scope), cmp.Compare(a.Check, b.Check), cmp.Compare(a.Subject, b.Subject))

@@ -55,7 +55,7 @@ func adviceFor(alike []reconcile.Finding, open []taskRow) texts.Entry {
 
 // repairDetail is empty where the report only repeats the advice, which the page shows already.
 func repairDetail(f reconcile.Finding) string {
-	if kind, _ := reconcile.Kind(f.Check); f.Repair.Detail == kind.Advice {
+	if f.DetailIsAdvice() {
 		return ""
 	}
 	return f.Repair.Detail

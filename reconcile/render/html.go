@@ -84,6 +84,7 @@ type pageUnread struct{ Source, Scope, Reason string }
 
 func writeHTML(w io.Writer, r *reconcile.Report, t tally) error {
 	hash := sha256.Sum256([]byte(style))
+	numbers := columnsOf(r)
 	data := pageData{
 		Report: r,
 		Policy: fmt.Sprintf("default-src 'none'; style-src 'sha256-%s'; base-uri 'none'; form-action 'none'",
@@ -98,7 +99,7 @@ func writeHTML(w io.Writer, r *reconcile.Report, t tally) error {
 			{"Findings", t.findingsText()},
 			{"Incomplete", strconv.Itoa(t.incomplete)},
 		},
-		Charts: charts(r, t), Columns: numberHeads, Omitted: t.omitted, NotMade: notMadeRows(r),
+		Charts: charts(r, t), Columns: numbers.titles(), Omitted: t.omitted, NotMade: notMadeRows(r),
 		MoreRows: max(len(r.Scopes)-pageRows, 0), MoreRead: max(len(r.Incomplete)-pageRows, 0),
 	}
 	for _, step := range nextSteps(r, t) {
@@ -112,10 +113,7 @@ func writeHTML(w io.Writer, r *reconcile.Report, t tally) error {
 		data.Checks = append(data.Checks, shown)
 	}
 	for _, s := range worstFirst(r.Scopes)[:min(len(r.Scopes), pageRows)] {
-		row := pageScope{Tag: s.Reservation().Tag(), Verdict: string(s.Verdict), Label: scopeVerdict(s).EN}
-		for _, n := range s.Numbers() {
-			row.Numbers = append(row.Numbers, numberText(n))
-		}
+		row := pageScope{Tag: s.Reservation().Tag(), Verdict: string(s.Verdict), Label: scopeVerdict(s).EN, Numbers: numbers.cells(s)}
 		data.Scopes = append(data.Scopes, row)
 	}
 	for _, i := range r.Incomplete[:min(len(r.Incomplete), pageRows)] {
@@ -124,11 +122,8 @@ func writeHTML(w io.Writer, r *reconcile.Report, t tally) error {
 	return page.Execute(w, data)
 }
 
-// numberHeads are the headers of [reconcile.ScopeReport.Numbers].
-var numberHeads = []string{"Initial", "Available", "Reserved", "Released", "Pending", "Expiry", "Active", "Cancelled", "Deviation"}
-
 func pageCheckOf(c checkTally) (pageCheck, error) {
-	e := texts.Kind(c.ID, texts.About{Scope: onlyScope(c.findings)})
+	e := c.entry()
 	shown := pageCheck{
 		ID: c.ID, Severity: string(c.Severity), Standing: c.open, Repaired: c.repaired,
 		Title: e.Title.EN, Means: spans(e.Means.EN), Advice: spans(texts.Sentences(e.Steps...).EN), Wait: spans(e.Wait.EN),

@@ -129,15 +129,13 @@ func (m *markdown) scopes(r *reconcile.Report) {
 		return
 	}
 	var rows [][]string
+	numbers := columnsOf(r)
 	for _, s := range worstFirst(r.Scopes)[:min(len(r.Scopes), markdownRows)] {
-		row := []string{code(s.Reservation().Tag())}
-		for _, n := range s.Numbers() {
-			row = append(row, numberText(n))
-		}
+		row := append([]string{code(s.Reservation().Tag())}, numbers.cells(s)...)
 		rows = append(rows, append(row, plain(scopeVerdict(s).EN)))
 	}
 	m.printf("### Scopes\n\n")
-	m.table(slices.Concat([]string{"Scope"}, numberHeads, []string{"Verdict"}), rows)
+	m.table(slices.Concat([]string{"Scope"}, numbers.titles(), []string{"Verdict"}), rows)
 	m.rest(len(r.Scopes) - len(rows))
 }
 

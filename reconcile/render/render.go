@@ -126,6 +126,11 @@ type checkTally struct {
 	findings []reconcile.Finding // those that stand first
 }
 
+// entry explains the check. Its commands name the scope if all findings share one.
+func (c checkTally) entry() texts.Entry {
+	return texts.Kind(c.ID, texts.About{Scope: onlyScope(c.findings)})
+}
+
 func tallyOf(r *reconcile.Report) tally {
 	t := tally{incomplete: len(r.Incomplete), scopes: map[reconcile.Verdict]int{}}
 	byCheck := map[string]*checkTally{}
@@ -251,7 +256,8 @@ func nextSteps(r *reconcile.Report, t tally) []string {
 	}
 	for _, c := range t.checks {
 		if c.open > 0 && c.Advice != "" {
-			steps = append(steps, fmt.Sprintf("%s (%d): %s", c.ID, c.open, c.Advice))
+			advice := texts.Sentences(c.entry().Steps...)
+			steps = append(steps, fmt.Sprintf("%s (%d): %s", c.ID, c.open, advice))
 		}
 	}
 	if t.repaired > 0 {

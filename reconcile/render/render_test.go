@@ -562,3 +562,24 @@ func TestPageIsBounded(t *testing.T) {
 		t.Errorf("JSON Lines has %d lines", lines)
 	}
 }
+
+func TestReturnedAndSuppliedUnits(t *testing.T) {
+	markup := regexp.MustCompile(`(<[^>]*>|[|│\s])+`)
+	for _, format := range []string{render.FormatTable, render.FormatMarkdown, render.FormatHTML} {
+		r := drifted()
+		shows := func(wants ...string) {
+			t.Helper()
+			text := strings.ToLower(html.UnescapeString(markup.ReplaceAllString(write(t, format, r), " ")))
+			for _, want := range wants {
+				if !strings.Contains(text, want) {
+					t.Errorf("%s lacks %q:\n%s", format, want, text)
+				}
+			}
+		}
+		shows("deviation verdict")
+		r.Scopes[0].Redis.ReturnedTotal = 17
+		shows("deviation returned verdict", "+0 17 consistent")
+		r.Scopes[0].Supplied, r.Scopes[2].Supplied, r.Scopes[2].Redis = 50, -5, nil
+		shows("deviation returned supplied verdict", "17 +50 consistent", "-2 - -5 drift")
+	}
+}

@@ -21,9 +21,7 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	sheet := &tabular.Sheet{Language: t.language}
 	switch {
 	case len(r.Scopes) > 0:
-		sheet.Table(table.Row{
-			"SCOPE", "INITIAL", "AVAILABLE", "RESERVED", "RELEASED", "PENDING", "EXPIRY", "ACTIVE", "CANCELLED", "DEVIATION", "VERDICT",
-		}, scopeRows(r))
+		addScopes(sheet, r)
 	case r.Verdict == reconcile.VerdictConsistent:
 		sheet.Line(texts.Say("report.no_scopes"))
 	default:
@@ -41,7 +39,7 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	}
 	for _, c := range t.checks {
 		if c.open > 0 {
-			sheet.Entry(texts.Kind(c.ID, texts.About{Scope: onlyScope(c.findings)}))
+			sheet.Entry(c.entry())
 		}
 	}
 	if slices.ContainsFunc(t.checks, func(c checkTally) bool { return c.open > 0 && strings.Contains(c.Advice, " TASK") }) {
@@ -54,16 +52,20 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	return err
 }
 
-func scopeRows(r *reconcile.Report) []table.Row {
+func addScopes(sheet *tabular.Sheet, r *reconcile.Report) {
+	numbers, header := columnsOf(r), table.Row{"SCOPE"}
+	for _, head := range numbers.heads() {
+		header = append(header, head)
+	}
 	rows := make([]table.Row, 0, len(r.Scopes))
 	for _, s := range r.Scopes {
 		row := table.Row{s.Reservation().Tag()}
-		for _, n := range s.Numbers() {
-			row = append(row, numberText(n))
+		for _, cell := range numbers.cells(s) {
+			row = append(row, cell)
 		}
 		rows = append(rows, append(row, scopeVerdict(s)))
 	}
-	return rows
+	sheet.Table(append(header, "VERDICT"), rows)
 }
 
 func addList[T any](sheet *tabular.Sheet, header table.Row, items []T, row func(T) table.Row) {
@@ -81,7 +83,7 @@ func addList[T any](sheet *tabular.Sheet, header table.Row, items []T, row func(
 
 func findingRow(f reconcile.Finding) table.Row {
 	text := texts.Finding(f.Message, f.Evidence.Redis, f.Evidence.Postgres)
-	if f.Repair.Detail != checkOf(f.Check).Advice { // the advice is printed once, below the table
+	if !f.DetailIsAdvice() { // the advice is printed once, below the table
 		text = texts.Clauses(text, texts.Verbatim(f.Repair.Detail))
 	}
 	return table.Row{texts.Label(string(f.Severity)), f.Check, f.Subject, f.Rounds, text, texts.Label(repairText(f.Repair))}

@@ -88,6 +88,8 @@ released: 释放时间
 # reconcile
 INITIAL: 初始
 RELEASED: 已释放
+RETURNED: 取消退回
+SUPPLIED: 库存增减
 PENDING: 待发送
 EXPIRY: 未决
 ACTIVE: 有效订单
