@@ -28,7 +28,7 @@ type broker struct {
 func (b *broker) Send(ctx context.Context, rs []reservation.Reservation) []reservation.SendResult {
 	results := make([]reservation.SendResult, len(rs))
 	for i, r := range rs {
-		m := b.store.Members(ctx, []redisstore.Ref{{Scope: b.scope, ID: r.ID}})[0]
+		m := b.store.Members(ctx, []reservation.Ref{{Scope: b.scope, ID: r.ID}})[0]
 		b.seen[r.ID] = m.Reservation
 		results[i] = b.answer
 	}
@@ -79,7 +79,7 @@ func (h *hall) unsent(walk ...reservation.Status) pass.Case {
 
 func (h *hall) member(id string) reservation.Member {
 	h.t.Helper()
-	m := h.store.Members(h.t.Context(), []redisstore.Ref{{Scope: h.scope, ID: id}})[0]
+	m := h.store.Members(h.t.Context(), []reservation.Ref{{Scope: h.scope, ID: id}})[0]
 	if m.Err != nil {
 		h.t.Fatal(m.Err)
 	}

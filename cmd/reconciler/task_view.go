@@ -74,7 +74,7 @@ func taskFacts(t pgstore.Task, findings []reconcile.Finding) (rows []table.Row) 
 	}
 	label := "SAMPLE"
 	for _, subject := range t.Sample {
-		add(label, subject)
+		add(label, texts.Sample(subject))
 		label = ""
 	}
 	return rows

@@ -7,7 +7,6 @@ import (
 
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -32,9 +31,9 @@ func (a *Approver) read(ctx context.Context, scope reservation.Scope, ids []stri
 		return page, err
 	}
 	page.NowMS = now
-	refs := make([]redisstore.Ref, len(ids))
+	refs := make([]reservation.Ref, len(ids))
 	for i, id := range ids {
-		refs[i] = redisstore.Ref{Scope: scope, ID: id}
+		refs[i] = reservation.Ref{Scope: scope, ID: id}
 	}
 	for _, reply := range a.Redis.Members(ctx, refs) {
 		if reply.Err != nil {

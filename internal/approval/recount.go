@@ -260,11 +260,26 @@ func (a *Approver) books(ctx context.Context, scope reservation.Scope) (transfer
 			books.Buckets[scope.Bucket] = transfer.Reading{Markers: r.Markers}
 			continue
 		}
-		if r.Err != nil || r.WrongData != "" || r.Initial == lua.Missing {
-			return books, notNow(texts.Say("recount.sibling", "scope", q.Scope))
+		if err := siblingReadable(q.Scope, r); err != nil {
+			return books, err
 		}
 	}
 	return books, nil
+}
+
+// siblingReadable fails, with the remedy, unless another bucket of the version shows its initial stock.
+func siblingReadable(scope reservation.Scope, r transfer.Reading) error {
+	switch {
+	case r.WrongData != "", r.Err != nil && redisstore.Damaged(r.Err):
+		return notNow(texts.Say("recount.sibling_damaged", "scope", scope, "flags", texts.BucketFlags(scope)))
+	case r.Err != nil:
+		return notNow(texts.Say("recount.sibling_away", "scope", scope))
+	case r.Initial == lua.Missing:
+		steps := texts.Kind(reservation.TaskConfigMissing, texts.About{Scope: scope.Tag()}).Steps
+		return notNow(texts.Say("recount.sibling_lost", "scope", scope, "steps", texts.Sentences(steps...)))
+	default:
+		return nil
+	}
 }
 
 // fits refuses a recount that would exceed the allocation. That happens if the journal has lost a transfer

@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/repair"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -279,6 +280,26 @@ func TestRecountBringsBackWhatWasOnItsWay(t *testing.T) {
 			s.wantStock(units-4, 4, 1)
 		})
 	}
+}
+
+func TestRecountBesideABrokenSibling(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.sibling(units)
+	s.setStock("available", 5)
+	task := s.task(reconcile.CheckInvariantBroken)
+	s.pause()
+	advises := func(want string) {
+		t.Helper()
+		if p := s.show(task, all).Proposals[0]; p.Action != approval.None || !strings.Contains(p.Why.EN, want) || !strings.Contains(p.Why.ZH, want) {
+			t.Errorf("proposed %s: %s; want the advice %q", p.Action, p.Why, want)
+		}
+	}
+	sibling := s.scope.VersionID().Scope(1)
+	s.redis.HSet(t.Context(), sibling.StockKey(), "initial", "many")
+	advises("reconciler reconcile " + texts.BucketFlags(sibling))
+	s.redis.Del(t.Context(), sibling.StockKey(), sibling.MetaKey())
+	advises("reconciler scope close " + texts.VersionFlags(sibling.VersionID()))
 }
 
 // Marks that a script would not have written are no reason to change a stock.

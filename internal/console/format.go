@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/headline"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -31,6 +32,7 @@ func functions(s translator) template.FuncMap {
 		"action":       catalogue(texts.Action),
 		"outcome":      catalogue(texts.Outcome),
 		"field":        catalogue(texts.Field),
+		"sample":       texts.Sample,
 		"values":       s.values,
 		"repairDetail": repairDetail,
 		"stamp":        stamp,
@@ -48,13 +50,13 @@ func functions(s translator) template.FuncMap {
 // tone is the CSS class of a verdict, a severity or a state.
 func tone(name any) string {
 	switch fmt.Sprint(name) {
-	case "drift", "critical", "failed", saleStopped, saleUnknown:
+	case "drift", "critical", "failed", headline.SaleStopped, headline.SaleUnknown:
 		return "bad"
 	case "incomplete", "error", "paused", "pending_approval":
 		return "warn"
-	case "consistent", "done", "scheduled", saleSelling:
+	case "consistent", "done", "scheduled", headline.SaleSelling:
 		return "good"
-	case "warning", "requested", saleSoldOut, saleUpcoming:
+	case "warning", "requested", headline.SaleSoldOut, headline.SaleUpcoming:
 		return "info"
 	default:
 		return "plain"

@@ -2,14 +2,12 @@ package console
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/headline"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/view"
-	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -30,22 +28,10 @@ type versionRow struct {
 	OldestWait                                                  time.Duration
 }
 
-// What a buyer finds at a sale.
-const (
-	saleStopped  = "stopped"
-	saleUnknown  = "unknown"
-	saleSelling  = "selling"
-	saleSoldOut  = "sold_out"
-	saleUpcoming = "upcoming"
-	saleStandby  = "standby" // gateways use another version
-	saleEnded    = "ended"
-)
-
 type bucketRow struct {
 	view.LiveScope
 
-	OldestWait  time.Duration
-	unreachable bool
+	OldestWait time.Duration
 }
 
 // readSales reads the versions of from.Scopes, and the headline that rests on the same numbers.
@@ -54,18 +40,16 @@ func (c *Console) readSales(ctx context.Context, from headline.Sources) ([]*vers
 	defer cancel()
 	from.Redis, from.Snapshots = c.Daemon.Redis, c.Daemon.Redis.Snapshots(reading, pgstore.ScopesOf(from.Scopes))
 	var rows []*versionRow
-	var activities []string
 	byID := map[reservation.VersionID]*versionRow{}
 	for i, s := range from.Scopes {
 		id := s.Scope.VersionID()
 		if byID[id] == nil {
 			byID[id] = &versionRow{VersionID: id, StartsAt: s.StartsAt, EndsAt: s.EndsAt}
-			rows, activities = append(rows, byID[id]), append(activities, id.ActivityID)
+			rows = append(rows, byID[id])
 		}
 		live := from.Snapshots[i]
-		byID[id].add(bucketRow{view.OfLiveScope(s, live), live.OldestWait(), live.Err != nil && !errors.Is(live.Err, lua.ErrWrongData)})
+		byID[id].add(bucketRow{view.OfLiveScope(s, live), live.OldestWait()})
 	}
-	current := c.Daemon.Redis.KnownCurrentVersions(reading, slices.Compact(activities))
 
 	judging, cancel := c.withPatience(ctx)
 	defer cancel()
@@ -74,8 +58,7 @@ func (c *Console) readSales(ctx context.Context, from headline.Sources) ([]*vers
 		byID[stopped.Version].Stopped = &stopped
 	}
 	for _, v := range rows {
-		inUse, known := current[v.ActivityID]
-		v.Status = v.status(time.Now(), known && inUse != v.Version)
+		v.Status = h.Sales[v.VersionID]
 	}
 	return rows, h
 }
@@ -94,25 +77,6 @@ func (v *versionRow) add(b bucketRow) {
 	v.Returned += b.Redis.ReturnedTotal
 	v.Undecided += b.Redis.ReservationExpiry
 	v.OldestWait = max(v.OldestWait, b.OldestWait)
-}
-
-func (v *versionRow) status(now time.Time, standby bool) string {
-	switch {
-	case !now.Before(v.EndsAt) || !slices.ContainsFunc(v.Buckets, func(b bucketRow) bool { return b.State != reservation.ScopeClosed }):
-		return saleEnded
-	case now.Before(v.StartsAt):
-		return saleUpcoming
-	case slices.ContainsFunc(v.Buckets, func(b bucketRow) bool { return b.unreachable }):
-		return saleUnknown
-	case v.Stopped != nil:
-		return saleStopped
-	case standby:
-		return saleStandby
-	case v.Available == 0:
-		return saleSoldOut
-	default:
-		return saleSelling
-	}
 }
 
 // AtLeast marks a sum that lacks unreadable buckets.
@@ -147,12 +111,12 @@ func (v *versionRow) troubled() bool { return slices.Contains(v.troubles(), true
 
 // idle reports whether the sale has neither trouble nor buyers.
 func (v *versionRow) idle() bool {
-	return !v.troubled() && v.Undecided == 0 && (v.Status != saleSelling || v.Reserved == 0)
+	return !v.troubled() && v.Undecided == 0 && (v.Status != headline.SaleSelling || v.Reserved == 0)
 }
 
 // urgency sorts trouble first. It has few levels, so that rows keep their places between refreshes.
 func (v *versionRow) urgency() int {
-	return slices.Index(append(v.troubles(), !v.idle(), v.Status == saleSelling, v.Status != saleEnded, true), true)
+	return slices.Index(append(v.troubles(), !v.idle(), v.Status == headline.SaleSelling, v.Status != headline.SaleEnded, true), true)
 }
 
 // AddsUp reports whether the numbers were read and fit each other.

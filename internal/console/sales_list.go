@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/seckill/reconciler/internal/headline"
 )
 
 // salesList is the table of sales. Filter and order are in the address, so they survive a refresh and can be shared.
@@ -31,7 +33,7 @@ var salesTabs = []struct {
 }{
 	{"all", func(*versionRow) bool { return true }},
 	{"trouble", (*versionRow).troubled},
-	{"selling", func(v *versionRow) bool { return v.Status == saleSelling }},
+	{"selling", func(v *versionRow) bool { return v.Status == headline.SaleSelling }},
 	{"idle", (*versionRow).idle},
 }
 

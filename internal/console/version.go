@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/headline"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/returns"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -23,7 +24,8 @@ type versionData struct {
 
 	Shown     []bucketRow // the worst first, if some are cut off
 	More      int
-	Returns   bool // returns.enabled
+	Returns   bool            // returns.enabled
+	Cancelled returns.Outcome // the cancelled orders that still hold a unit
 	Trends    trends
 	Tasks     []taskRow
 	MoreTasks int
@@ -35,7 +37,7 @@ type versionData struct {
 // Suppliable reports whether it makes sense to add or withdraw stock.
 func (d *versionData) Suppliable() bool {
 	damaged := slices.ContainsFunc(d.Buckets, func(b bucketRow) bool { return !b.AddsUp() })
-	return d.Away == nil && !damaged && d.Status != saleEnded && (d.Any(reservation.ScopeActive) || d.Any(reservation.ScopePaused))
+	return d.Away == nil && !damaged && d.Status != headline.SaleEnded && (d.Any(reservation.ScopeActive) || d.Any(reservation.ScopePaused))
 }
 
 // version shows what Redis knows even while PostgreSQL is away: the overview leads here.
@@ -63,12 +65,23 @@ func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 		data.Shown, data.More = first(slices.SortedStableFunc(slices.Values(data.Buckets), func(a, b bucketRow) int { return cmp.Compare(a.urgency(), b.urgency()) }))
 	}
 	if data.Away == nil {
+		c.addReturns(r.Context(), &data)
 		if err := c.addHistory(r.Context(), c.translatorOf(r), &data); err != nil {
 			return err
 		}
 	}
 	c.render(w, r, http.StatusOK, "version", &data)
 	return nil
+}
+
+// addReturns adds what the units of cancelled orders wait for.
+func (c *Console) addReturns(ctx context.Context, d *versionData) {
+	if !d.Returns {
+		return
+	}
+	ctx, cancel := c.withPatience(ctx)
+	defer cancel()
+	d.Cancelled = returns.Look(ctx, c.Daemon.Redis, c.Daemon.Postgres, c.Daemon.Config(), d.Selection())
 }
 
 // addHistory adds what PostgreSQL knows of the version.

@@ -25,6 +25,8 @@ type Headline struct {
 	Next    Line      `json:"next"`
 	Stopped []Stopped `json:"-"`
 	Todo    []Problem `json:"-"` // the most urgent first
+
+	Sales map[reservation.VersionID]string `json:"-"` // the status of each version, such as SaleSelling
 }
 
 // Line is one answer.
@@ -54,7 +56,7 @@ func (h Headline) Summary() texts.Text {
 func (f *facts) headline() Headline {
 	sales := f.sales()
 	todo := f.problems(sales)
-	h := Headline{Level: Good, Selling: f.selling(sales), Money: f.money(todo), Next: next(todo), Stopped: sales.stopped, Todo: todo}
+	h := Headline{Level: Good, Selling: f.selling(sales), Money: f.money(todo), Next: next(todo), Stopped: sales.stopped, Todo: todo, Sales: sales.status}
 	for _, line := range h.Lines() {
 		if h.Level != Bad && line.Level != Good {
 			h.Level = line.Level

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/lifecycle"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -47,7 +48,7 @@ func TestHeadline(t *testing.T) {
 			}
 		}},
 		{"an ended sale may stay paused", Good, "Nothing is on sale.", "", func(f *facts) {
-			f.Snapshots[0].State, f.now = lua.StatePaused, f.now.Add(time.Hour)
+			f.Snapshots[0].State, f.Scopes[0].EndsAt, f.Scopes[1].EndsAt = lua.StatePaused, f.now, f.now
 		}},
 		{"a replaced version may stay paused", Good, "1 sale is open.", "", func(f *facts) {
 			f.addBucket("s", 2, 0)
@@ -99,6 +100,38 @@ func TestHeadline(t *testing.T) {
 		says := texts.Sentences(h.Summary(), h.Selling.Detail).EN
 		if h.Level != c.level || !strings.Contains(says, c.says) || !strings.Contains(h.Next.Detail.EN, c.next) {
 			t.Errorf("%s: %s: %s %s", c.name, h.Level, says, h.Next.Detail)
+		}
+	}
+}
+
+// scope list shows the availability, the console the status, and the first line counts the stopped sales.
+func TestSaleFollowsAvailability(t *testing.T) {
+	for name, c := range map[string]struct {
+		bucket lifecycle.Availability
+		sale   string
+		change func(*facts)
+	}{
+		"healthy":            {lifecycle.OnSale, SaleSelling, func(*facts) {}},
+		"our clock is ahead": {lifecycle.OnSale, SaleSelling, func(f *facts) { f.now = f.now.Add(2 * time.Hour) }},
+		"ended by Redis":     {lifecycle.Ended, SaleEnded, func(f *facts) { f.Snapshots[0].TimeMS = f.Scopes[0].EndsAt.UnixMilli() }},
+		"not started":        {lifecycle.NotStarted, SaleUpcoming, func(f *facts) { f.Scopes[0].StartsAt = f.now.Add(time.Second) }},
+		"sold out":           {lifecycle.SoldOut, SaleSoldOut, func(f *facts) { f.Snapshots[0].Available, f.Snapshots[0].Reserved = 0, 10 }},
+		"older current":      {lifecycle.NotCurrent, SaleStopped, func(f *facts) { f.current["a"] = 0 }},
+		"replaced":           {lifecycle.NotCurrent, SaleStandby, func(f *facts) { f.addBucket("s", 2, 0); f.current["a"] = 2 }},
+		"no current":         {lifecycle.NoCurrentVersion, SaleSelling, func(f *facts) { f.current = nil }},
+		"all keys lost":      {lifecycle.Damaged, SaleStopped, func(f *facts) { f.current, f.Snapshots[0].State = nil, "" }},
+		"unknown state":      {lifecycle.Damaged, SaleStopped, func(f *facts) { f.Snapshots[0].State = "active" }},
+		"closed in Redis":    {lifecycle.Closed, SaleStopped, func(f *facts) { f.Snapshots[0].State = lua.StateClosed }},
+		"out of memory":      {lifecycle.WritesRefused, SaleStopped, func(f *facts) { f.refused = map[reservation.Scope]string{f.Scopes[0].Scope: "OOM"} }},
+		"Redis is away":      {lifecycle.Unknown, SaleUnknown, func(f *facts) { f.Snapshots[0] = redisstore.Snapshot{Err: lua.ErrUnreachable} }},
+	} {
+		f := healthy()
+		f.Scopes, f.Snapshots = f.Scopes[:1], f.Snapshots[:1]
+		c.change(f)
+		h := f.headline()
+		bucket, sale := f.bucket(0).Availability(), h.Sales[f.Scopes[0].Scope.VersionID()]
+		if bucket != c.bucket || sale != c.sale || (len(h.Stopped) > 0) != (sale == SaleStopped || sale == SaleUnknown) {
+			t.Errorf("%s: bucket %s, sale %s, first line %s", name, bucket, sale, h.Selling.Short)
 		}
 	}
 }

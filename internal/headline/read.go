@@ -10,7 +10,6 @@ import (
 	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -71,18 +70,14 @@ func (f *facts) readRedis(ctx context.Context) {
 	var activities []string
 	var running []reservation.Scope
 	for i, s := range f.Scopes {
-		if unreachable(f.Snapshots[i]) {
+		if f.Snapshots[i].Unreachable() {
 			f.redisAway = true
-		} else if f.now.Before(s.EndsAt) {
+		} else if !f.bucket(i).Ended() {
 			activities, running = append(activities, s.Scope.ActivityID), append(running, s.Scope)
 		}
 	}
 	f.refused = f.Redis.RefusedWrites(ctx, running)
 	f.current = f.Redis.KnownCurrentVersions(ctx, slices.Compact(activities))
-}
-
-func unreachable(s redisstore.Snapshot) bool {
-	return s.Err != nil && !errors.Is(s.Err, lua.ErrWrongData)
 }
 
 func (f *facts) readPostgres(ctx context.Context) (err error) {

@@ -5,69 +5,81 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/lifecycle"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// sales sums up the versions that have not ended.
+// The status of a sale sums up the [lifecycle.Availability] of its buckets.
+const (
+	SaleStopped  = "stopped"
+	SaleUnknown  = "unknown"
+	SaleSelling  = "selling"
+	SaleSoldOut  = "sold_out"
+	SaleUpcoming = "upcoming"
+	SaleStandby  = "standby" // gateways sell the SKU in another version
+	SaleEnded    = "ended"
+)
+
+// sales sums up the versions.
 type sales struct {
+	status        map[reservation.VersionID]string
 	open, soldOut int
 	stopped       []Stopped
 	unread        int       // of the stopped ones
 	problems      []Problem // what stops them
 }
 
-// bucket is a scope as the registry and Redis have it.
-type bucket struct {
-	pgstore.RegisteredScope
-	redis   redisstore.Snapshot
-	refused string
+func (f *facts) bucket(i int) lifecycle.LiveBucket {
+	s := f.Scopes[i]
+	current, known := f.current[s.Scope.ActivityID]
+	if !known {
+		current = lifecycle.NoVersion
+	}
+	return lifecycle.LiveBucket{RegisteredScope: s, Redis: f.Snapshots[i], Current: current, Refused: f.refused[s.Scope], ReadAt: f.now}
 }
 
+// sales looks for faults only in the versions that are meant to be selling now.
 func (f *facts) sales() sales {
+	all := sales{status: map[reservation.VersionID]string{}}
 	var order []reservation.VersionID
-	versions := map[reservation.VersionID][]bucket{}
+	versions := map[reservation.VersionID][]lifecycle.LiveBucket{}
 	for i, s := range f.Scopes {
-		if s.State == reservation.ScopeClosed || !f.now.Before(s.EndsAt) {
+		id, b := s.Scope.VersionID(), f.bucket(i)
+		if s.State == reservation.ScopeClosed || b.Ended() {
+			all.status[id] = SaleEnded // unless another bucket is left
 			continue
 		}
-		id := s.Scope.VersionID()
 		if versions[id] == nil {
 			order = append(order, id)
 		}
-		versions[id] = append(versions[id], bucket{s, f.Snapshots[i], f.refused[s.Scope]})
+		versions[id] = append(versions[id], b)
 	}
 	started := func(id reservation.VersionID) bool {
-		return versions[id] != nil && !f.now.Before(versions[id][0].StartsAt)
+		return slices.ContainsFunc(versions[id], lifecycle.LiveBucket.Started)
 	}
-	var all sales
 	for _, id := range order {
 		inUse := id
-		if current, known := f.current[id.ActivityID]; known {
-			inUse.Version = current
-		}
+		inUse.Version = versions[id][0].Current
 		switch {
-		case !started(id), inUse != id && started(inUse): // no buyer is sent here
-		case inUse.Version > id.Version:
-			all.stop(id, Problem{
-				Title: texts.Say("problem.replaced", "current", inUse.Version), Step: texts.Say("problem.replaced_step", "activity", id.ActivityID),
-			})
+		case !started(id):
+			all.status[id] = SaleUpcoming
+		case inUse != id && started(inUse):
+			all.status[id] = SaleStandby
 		default:
-			all.add(id, versions[id])
+			all.status[id] = all.add(id, versions[id])
 		}
 	}
 	return all
 }
 
-func (s *sales) add(id reservation.VersionID, buckets []bucket) {
+func (s *sales) add(id reservation.VersionID, buckets []lifecycle.LiveBucket) (status string) {
 	var faults []Problem
-	var available int64
+	count := map[lifecycle.Availability]int{}
 	for _, b := range buckets {
-		available += b.redis.Available
-		if fault := b.fault(); !fault.Title.IsZero() {
+		count[b.Availability()]++
+		if fault := faultOf(b); !fault.Title.IsZero() {
 			faults = append(faults, fault)
 		}
 	}
@@ -79,10 +91,16 @@ func (s *sales) add(id reservation.VersionID, buckets []bucket) {
 			worst.Title = texts.Say("selling.some_buckets", "n", len(alike), "all", len(buckets), "why", worst.Title)
 		}
 		s.stop(id, worst)
-	case available == 0:
+		if count[lifecycle.Unknown] > 0 {
+			return SaleUnknown
+		}
+		return SaleStopped
+	case count[lifecycle.SoldOut] == len(buckets):
 		s.soldOut++
+		return SaleSoldOut
 	default:
 		s.open++
+		return SaleSelling
 	}
 }
 
@@ -100,14 +118,32 @@ func (s *sales) stop(id reservation.VersionID, p Problem) {
 	s.problems = append(s.problems, p)
 }
 
-// fault returns why reserve.lua refuses the bucket's buyers, or zero. It needs no daemon to have noticed.
-func (b bucket) fault() Problem {
-	r, about := b.redis, texts.About{Scope: b.Scope.Tag()}
-	switch state := string(r.State); {
-	case unreachable(r):
+// faultOf explains the availability of a bucket that is meant to be selling. It is zero if nothing is wrong.
+func faultOf(b lifecycle.LiveBucket) Problem {
+	switch b.Availability() {
+	case lifecycle.Unknown:
 		return outage("Redis")
-	case b.refused != "":
-		return refusesWrites(b.refused)
+	case lifecycle.WritesRefused:
+		return refusesWrites(b.Refused)
+	case lifecycle.NotCurrent:
+		return Problem{
+			Title: texts.Say("problem.replaced", "current", b.Current), Step: texts.Say("problem.replaced_step", "activity", b.Scope.ActivityID),
+		}
+	case lifecycle.Paused:
+		return Problem{
+			Title: texts.Say("problem.paused"), Step: texts.Say("problem.paused_step", "flags", texts.VersionFlags(b.Scope.VersionID())), paused: true,
+		}
+	case lifecycle.Damaged, lifecycle.NotOpened, lifecycle.Closed:
+		return faultInKeys(b)
+	case lifecycle.OnSale, lifecycle.NoCurrentVersion, lifecycle.SoldOut, lifecycle.NotStarted, lifecycle.Ended:
+	}
+	return Problem{}
+}
+
+// faultInKeys picks the advice for a bucket whose keys are not those of an open sale.
+func faultInKeys(b lifecycle.LiveBucket) Problem {
+	r, about := b.Redis, texts.About{Scope: b.Scope.Tag()}
+	switch state := string(r.State); {
 	case r.Err != nil:
 		return Problem{Title: texts.Say("problem.damaged"), Step: texts.Say("problem.found_step"), kind: reservation.TaskInvariantBroken}
 	case b.State == reservation.ScopePrepared && state != reservation.ScopeActive:
@@ -116,13 +152,7 @@ func (b bucket) fault() Problem {
 		return ofKind(reservation.TaskConfigMissing, about, false)
 	case r.Initial != r.Available+r.Reserved:
 		return ofKind(reservation.TaskInvariantBroken, about, state == reservation.ScopePaused)
-	case state == reservation.ScopePaused:
-		return Problem{
-			Title: texts.Say("problem.paused"), Step: texts.Say("problem.paused_step", "flags", texts.VersionFlags(b.Scope.VersionID())), paused: true,
-		}
-	case state != reservation.ScopeActive:
-		return ofKind(reconcile.CheckStateRegressed, about, false)
 	default:
-		return Problem{}
+		return ofKind(reconcile.CheckStateRegressed, about, false)
 	}
 }

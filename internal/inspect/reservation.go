@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -87,9 +86,9 @@ func (i *Inspector) find(ctx context.Context, e *Explanation, where []candidate)
 		addUnread(&e.Unread, SourceRedis, i.Stores.RedisErr)
 		return e.lost(where)
 	}
-	refs := make([]redisstore.Ref, len(where))
+	refs := make([]reservation.Ref, len(where))
 	for k, c := range where {
-		refs[k] = redisstore.Ref{Scope: c.scope, ID: e.ID}
+		refs[k] = reservation.Ref{Scope: c.scope, ID: e.ID}
 	}
 	var failures []error
 	for k, reply := range i.Stores.Redis.Members(ctx, refs) {

@@ -129,7 +129,7 @@ func (i *Inspector) readReturns(ctx context.Context, s *Status) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusLimit)
 	defer cancel()
-	out := returns.Look(ctx, i.Stores.Redis, i.Stores.Postgres, i.Config)
+	out := returns.Look(ctx, i.Stores.Redis, i.Stores.Postgres, i.Config, reservation.Selection{})
 	if s.Returns = out.Waiting; out.Err != nil {
 		s.Incomplete = append(s.Incomplete, out.Err.Error())
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
@@ -23,7 +24,8 @@ const (
 	Closed           Availability = "closed"
 	NotOpened        Availability = "not_opened"         // its creation or roll is unfinished
 	NotCurrent       Availability = "not_current"        // gateways sell another version
-	NoCurrentVersion Availability = "no_current_version" // Redis does not tell gateways which version to sell
+	NoCurrentVersion Availability = "no_current_version" // only gateways that remember the version sell it
+	WritesRefused    Availability = "writes_refused"     // Redis answers, but takes no reservation
 	Damaged          Availability = "damaged"            // its keys are lost, or its numbers do not add up
 	Unknown          Availability = "unknown"            // Redis did not answer
 )
@@ -31,61 +33,100 @@ const (
 // Words returns the availability for a table.
 func (a Availability) Words() string { return strings.ReplaceAll(string(a), "_", " ") }
 
-// noVersion stands for a current version that Redis does not have.
-const noVersion = -1
+// NoVersion stands for a current version that Redis does not have.
+const NoVersion = -1
 
 func (m *Manager) currentVersion(ctx context.Context, activityID string) (int64, error) {
 	current, known, err := m.Redis.CurrentVersion(ctx, activityID)
 	if !known {
-		return noVersion, err
+		return NoVersion, err
 	}
 	return current, nil
 }
 
 // Availabilities returns one result for each scope. The error explains the first that is [Unknown].
 func (m *Manager) Availabilities(ctx context.Context, scopes []pgstore.RegisteredScope) ([]Availability, error) {
-	all := make([]Availability, len(scopes))
+	buckets := make([]LiveBucket, len(scopes))
 	current, unread := map[string]int64{}, map[string]error{}
-	var first error
+	var running []reservation.Scope
 	for i, snapshot := range m.Redis.Snapshots(ctx, pgstore.ScopesOf(scopes)) {
 		id := scopes[i].Scope.ActivityID
 		if _, asked := current[id]; !asked && snapshot.Err == nil {
 			current[id], unread[id] = m.currentVersion(ctx, id)
 		}
 		snapshot.Err = cmp.Or(snapshot.Err, unread[id])
-		if all[i] = availability(scopes[i], snapshot, current[id]); all[i] == Unknown {
-			first = cmp.Or(first, snapshot.Err)
+		buckets[i] = LiveBucket{RegisteredScope: scopes[i], Redis: snapshot, Current: current[id], ReadAt: time.Now()}
+		if snapshot.Err == nil && !buckets[i].Ended() {
+			running = append(running, scopes[i].Scope)
+		}
+	}
+	refused := m.Redis.RefusedWrites(ctx, running)
+	all := make([]Availability, len(scopes))
+	var first error
+	for i, b := range buckets {
+		b.Refused = refused[b.Scope]
+		if all[i] = b.Availability(); all[i] == Unknown {
+			first = cmp.Or(first, b.Redis.Err)
 		}
 	}
 	return all, first
 }
 
-// availability goes by Redis and its clock, as gateways do.
-func availability(r pgstore.RegisteredScope, s redisstore.Snapshot, current int64) Availability {
-	state := cmp.Or(string(s.State), r.State)
-	switch {
-	case s.Err != nil && redisstore.Damaged(s.Err):
-		return Damaged
-	case s.Err != nil:
+// LiveBucket is a bucket as the registry and Redis have it.
+type LiveBucket struct {
+	pgstore.RegisteredScope
+
+	Redis   redisstore.Snapshot
+	Current int64     // the version that gateways use, or NoVersion
+	Refused string    // Redis's error code for writes
+	ReadAt  time.Time // stands in for Redis's clock if the snapshot failed
+}
+
+// Started reports whether the sale's start has come.
+func (b LiveBucket) Started() bool { return b.nowMS() >= b.StartsAt.UnixMilli() }
+
+// Ended reports whether the sale's end has come.
+func (b LiveBucket) Ended() bool { return b.nowMS() >= b.EndsAt.UnixMilli() }
+
+func (b LiveBucket) nowMS() int64 { return cmp.Or(b.Redis.TimeMS, b.ReadAt.UnixMilli()) }
+
+// Availability is the one rule for whether a bucket can sell. It goes by Redis and its clock, as gateways do.
+func (b LiveBucket) Availability() Availability {
+	switch state := cmp.Or(string(b.Redis.State), b.State); {
+	case b.Redis.Unreachable():
 		return Unknown
+	case b.Redis.Err != nil:
+		return Damaged
 	case state == reservation.ScopeClosed:
 		return Closed
-	case s.TimeMS >= r.EndsAt.UnixMilli():
+	case b.Ended():
 		return Ended
 	case state == reservation.ScopePrepared:
 		return NotOpened
-	case current == noVersion:
-		return NoCurrentVersion
-	case current != r.Scope.Version:
+	case b.Current != NoVersion && b.Current != b.Scope.Version:
 		return NotCurrent
+	default:
+		return b.availabilityInUse()
+	}
+}
+
+// availabilityInUse judges a bucket that gateways send buyers to.
+func (b LiveBucket) availabilityInUse() Availability {
+	switch s := b.Redis; {
+	case b.Refused != "":
+		return WritesRefused
 	case !s.Configured(), s.Initial != s.Available+s.Reserved:
 		return Damaged
-	case state == reservation.ScopePaused:
+	case string(s.State) == reservation.ScopePaused:
 		return Paused
-	case s.TimeMS < r.StartsAt.UnixMilli():
+	case string(s.State) != reservation.ScopeActive:
+		return Damaged
+	case !b.Started():
 		return NotStarted
-	case s.Available <= 0:
+	case s.Available == 0:
 		return SoldOut
+	case b.Current == NoVersion:
+		return NoCurrentVersion
 	default:
 		return OnSale
 	}

@@ -13,7 +13,7 @@ import (
 // Each check in this file returns a likely typing error with its remedy, or "".
 
 func (a activity) skippedNumbers(next int64) string {
-	if a.newest == noVersion || next <= a.newest+1 {
+	if a.newest == NoVersion || next <= a.newest+1 {
 		return ""
 	}
 	return fmt.Sprintf("activity %s would jump from version %d to %d, and no lower number could be sold afterwards: did you mean %d?",
@@ -43,7 +43,8 @@ func wrongDates(starts, ends time.Time) string {
 
 // interruption finds a running sale that gives way to versions of which none sells.
 func interruption(old Offer, created []Offer) string {
-	if old.Before != OnSale || slices.ContainsFunc(created, func(o Offer) bool { return o.After == OnSale }) {
+	selling := old.Before == OnSale || old.Before == WritesRefused // it sells again once Redis recovers
+	if !selling || slices.ContainsFunc(created, func(o Offer) bool { return o.After == OnSale }) {
 		return ""
 	}
 	return fmt.Sprintf("%s is on sale and would stop at once, and the new version would not sell (%s): correct the new one, create it after %s, or close the old one first",

@@ -68,7 +68,7 @@ func (s *Store) readHashes(ctx context.Context, replies []pass.PageReply) {
 	})
 	s.exec(ctx, pipe)
 	eachMember(replies, func(_ reservation.Index, m *reservation.Member) error {
-		read, err := member(Ref{Scope: m.Scope, ID: m.ID}, cmds[0])
+		read, err := member(reservation.Ref{Scope: m.Scope, ID: m.ID}, cmds[0])
 		m.Reservation, m.Missing, m.Malformed, cmds = read.Reservation, read.Missing, read.Malformed, cmds[1:]
 		return err
 	})

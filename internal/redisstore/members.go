@@ -19,9 +19,9 @@ const neverExpires = -1
 // come from the hash, or from the query if the hash is missing or malformed.
 func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuery) []reconcile.MemberState {
 	states := make([]reconcile.MemberState, len(queries))
-	refs := make([]Ref, len(queries))
+	refs := make([]reservation.Ref, len(queries))
 	for i, q := range queries {
-		refs[i] = Ref{q.Scope, q.ID}
+		refs[i] = reservation.Ref{Scope: q.Scope, ID: q.ID}
 	}
 	for i, m := range s.members(ctx, refs, s.drained(ctx, refs)) {
 		states[i].Member, states[i].Err = m.Member, m.Err
@@ -73,12 +73,6 @@ func pttl(ctx context.Context, pipe redis.Pipeliner, key string) *redis.IntCmd {
 	return cmd
 }
 
-// Ref names a reservation.
-type Ref struct {
-	Scope reservation.Scope
-	ID    string
-}
-
 // MemberReply is a member, or why it could not be read.
 type MemberReply struct {
 	reservation.Member
@@ -86,13 +80,13 @@ type MemberReply struct {
 }
 
 // Members reads reservations by name, with their places in both indexes.
-func (s *Store) Members(ctx context.Context, refs []Ref) []MemberReply {
+func (s *Store) Members(ctx context.Context, refs []reservation.Ref) []MemberReply {
 	return s.members(ctx, refs, nil)
 }
 
 // drained finds the scopes whose indexes are both empty, as after a sale. That saves two commands for each
 // reservation. For a few reservations it is not worth the round trip.
-func (s *Store) drained(ctx context.Context, refs []Ref) map[reservation.Scope]bool {
+func (s *Store) drained(ctx context.Context, refs []reservation.Ref) map[reservation.Scope]bool {
 	const few = 32
 	if len(refs) <= few {
 		return nil
@@ -115,7 +109,7 @@ func (s *Store) drained(ctx context.Context, refs []Ref) map[reservation.Scope]b
 	return drained
 }
 
-func (s *Store) members(ctx context.Context, refs []Ref, drained map[reservation.Scope]bool) []MemberReply {
+func (s *Store) members(ctx context.Context, refs []reservation.Ref, drained map[reservation.Scope]bool) []MemberReply {
 	replies := make([]MemberReply, len(refs))
 	type commands struct {
 		hash            *redis.MapStringStringCmd
@@ -146,7 +140,7 @@ func (s *Store) members(ctx context.Context, refs []Ref, drained map[reservation
 	return replies
 }
 
-func member(r Ref, cmd *redis.MapStringStringCmd) (reservation.Member, error) {
+func member(r reservation.Ref, cmd *redis.MapStringStringCmd) (reservation.Member, error) {
 	fields, err := cmd.Result()
 	if isWrongType(err) {
 		// One key of another type must not hide its neighbours.
@@ -180,7 +174,7 @@ var heldFields = []string{"status", "reservation_id", "request_id"}
 
 // Held says which reservations' hashes exist, and which of them are not RELEASED.
 // A key of another type is a malformed reservation, whose unit is not given back.
-func (s *Store) Held(ctx context.Context, refs []reconcile.Ref) []reconcile.HeldReply {
+func (s *Store) Held(ctx context.Context, refs []reservation.Ref) []reconcile.HeldReply {
 	replies := make([]reconcile.HeldReply, len(refs))
 	pipe := s.reading.Pipeline()
 	cmds := make([]*redis.SliceCmd, len(refs))

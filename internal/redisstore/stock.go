@@ -164,6 +164,9 @@ func (s Snapshot) Configured() bool {
 	return s.State != "" && min(s.Initial, s.Available, s.Reserved) >= 0
 }
 
+// Unreachable reports whether the snapshot failed for another reason than damaged data.
+func (s Snapshot) Unreachable() bool { return s.Err != nil && !Damaged(s.Err) }
+
 // ErrNoStock means that Redis holds no complete stock for a scope.
 var ErrNoStock = errors.New("stock is missing or incomplete")
 

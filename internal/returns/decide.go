@@ -3,11 +3,11 @@ package returns
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -119,7 +119,7 @@ func (s *sweep) compareStock(ctx context.Context, v *version, e pgstore.ReturnEv
 	}
 	unnamed, err := s.countHashes(ctx, v, e.Versionless)
 	sold, active := *e.Sold, e.Active+unnamed
-	numbers = fmt.Sprintf("sold %d, active orders %d, difference %+d", sold, active, sold-active)
+	numbers = texts.SoldCounter(sold, active)
 	switch {
 	case err != nil:
 		return "", "", err

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -43,7 +42,7 @@ func (s *sweep) versionsWithCancellations(ctx context.Context) (versions []*vers
 	if s.began, err = s.Postgres.ServerTime(ctx); err != nil {
 		return nil, err
 	}
-	registered, err := s.Postgres.Scopes(ctx, pgstore.ScopeFilter{States: onSale, Live: true})
+	registered, err := s.Postgres.Scopes(ctx, pgstore.ScopeFilter{Selection: s.in, States: onSale, Live: true})
 	registered = slices.DeleteFunc(registered, func(r pgstore.RegisteredScope) bool { return !r.EndsAt.After(s.began) })
 	if err != nil || len(registered) == 0 {
 		return nil, err
@@ -101,14 +100,14 @@ func (s *sweep) readHolders(ctx context.Context, v *version) (holders []reservat
 }
 
 // unsettled picks the reservations to read, and keeps the others settled.
-func (s *sweep) unsettled(scope reservation.Scope, returnedTotal int64, refs []reservation.Ref) (open []redisstore.Ref) {
+func (s *sweep) unsettled(scope reservation.Scope, returnedTotal int64, refs []reservation.Ref) (open []reservation.Ref) {
 	before, now := s.settled[scope], settledOrders{map[string]time.Time{}, returnedTotal}
 	failedOver := returnedTotal < before.returnedTotal
 	for _, ref := range refs {
 		if at := before.readAt[ref.ID]; !failedOver && time.Since(at) < rereadAfter {
 			now.readAt[ref.ID] = at
 		} else if s.only == nil || s.only[ref] {
-			open = append(open, redisstore.Ref(ref))
+			open = append(open, ref)
 		}
 	}
 	s.stillSettled[scope] = now

@@ -36,7 +36,7 @@ type Wait struct {
 
 // Why puts the reason into words.
 func (w Wait) Why() texts.Text {
-	return texts.Clauses(texts.Named(texts.Cause(string(w.Reason)), string(w.Reason)), texts.Verbatim(w.Detail))
+	return texts.Clauses(texts.Named(texts.Cause(string(w.Reason)), string(w.Reason)), texts.Sample(w.Detail))
 }
 
 // Outcome is the result of a pass. After an error it covers only what could be read.

@@ -42,9 +42,9 @@ type hashVersion struct {
 }
 
 // Look finds the cancelled orders that hold a unit, and what each waits for. It changes nothing and ignores the grace.
-func Look(ctx context.Context, redis *redisstore.Store, postgres *pgstore.Store, c config.Config) Outcome {
+func Look(ctx context.Context, redis *redisstore.Store, postgres *pgstore.Store, c config.Config, in reservation.Selection) Outcome {
 	c.Returns.Grace = 0
-	s := &sweep{Returner: &Returner{Redis: redis, Postgres: postgres}, policy: c.Returns}
+	s := &sweep{Returner: &Returner{Redis: redis, Postgres: postgres}, policy: c.Returns, in: in}
 	s.run(ctx)
 	return s.out
 }
@@ -148,6 +148,7 @@ type sweep struct {
 	*Returner
 	policy config.Returns
 	act    bool
+	in     reservation.Selection
 	only   map[reservation.Ref]bool // nil: all reservations
 
 	began          time.Time // by PostgreSQL's clock

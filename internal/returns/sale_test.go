@@ -187,7 +187,7 @@ func (s *sale) twice() returns.Outcome { return s.job.Twice(s.t.Context()) }
 func (s *sale) sweep() returns.Outcome { return s.job.Sweep(s.t.Context()) }
 
 func (s *sale) look() returns.Outcome {
-	return returns.Look(s.t.Context(), s.redis, s.postgres, s.settings)
+	return returns.Look(s.t.Context(), s.redis, s.postgres, s.settings, reservation.Selection{})
 }
 
 func (s *sale) compare(o reconcile.Options) *reconcile.Report {

@@ -22,6 +22,24 @@ func Mismatches(m reservation.Member, record reservation.Record) Text {
 	return Clauses(parts...)
 }
 
+// soldCounter is stored as the sample of a task, so its wording must stay.
+const soldCounter = "sold %d, active orders %d, difference %s"
+
+// SoldCounter compares the shop's counter with its active orders. [Sample] translates the result.
+func SoldCounter(sold, active int64) string {
+	return fmt.Sprintf(soldCounter, sold, active, fmt.Sprintf("%+d", sold-active))
+}
+
+// Sample translates a task's sample if it holds numbers. Any other, such as an id, stays as it is.
+func Sample(stored string) Text {
+	var sold, active int64
+	var difference string
+	if _, err := fmt.Sscanf(stored, soldCounter, &sold, &active, &difference); err != nil {
+		return Verbatim(stored)
+	}
+	return Say("returns.counter", "sold", sold, "active", active, "difference", difference)
+}
+
 // Finding describes a finding. Its stored message is English, so the Chinese lists the values of both sides.
 func Finding(message string, redis, postgres map[string]any) Text {
 	return Text{message, cmp.Or(Clauses(values("Redis", redis), values("PostgreSQL", postgres)).ZH, message)}

@@ -183,8 +183,8 @@ problem.replaced:
   en: Gateways use version {current}, which does not sell this SKU now
   zh: 网关当前使用版本 {current}，而该版本此刻不售卖这个 SKU
 problem.replaced_step:
-  en: 'Check the versions: `reconciler scope list --activity {activity}`. Close the old one if this is intended.'
-  zh: 核对各版本：`reconciler scope list --activity {activity}`。如果符合预期，请关闭旧版本。
+  en: 'Check the versions: `reconciler scope list --activity {activity}`. Close this one only if it is not meant to sell.'
+  zh: 核对各版本：`reconciler scope list --activity {activity}`。确认本版本不应售卖后，再将其关闭。
 problem.found:
   en: 'The last comparison found: {title}'
   zh: 最近一次对账发现：{title}
@@ -472,9 +472,17 @@ recount.pause:
 recount.unregistered:
   en: the bucket is not registered, or is past its retention
   zh: 该桶未登记或已过保留期
-recount.sibling:
-  en: a recount needs every bucket of the version, and `{scope}` is unreachable, lost or damaged; see `reconciler status`
-  zh: 盘点需要读取该版本的所有桶，而 `{scope}` 无法访问、已丢失或已损坏；参见 `reconciler status`
+recount.sibling_away:
+  en: a recount needs every bucket of the version, and Redis does not answer for `{scope}`; run `reconciler doctor`
+  zh: 盘点需要读取该版本的所有桶，而 `{scope}` 所在的 Redis 没有响应；请运行 `reconciler doctor`
+recount.sibling_damaged:
+  en: >-
+    a recount needs every bucket of the version, and `{scope}` is damaged. Repair it first:
+    `reconciler reconcile {flags}` shows how
+  zh: 盘点需要读取该版本的所有桶，而 `{scope}` 的数据已损坏。请先修复它，方法见 `reconciler reconcile {flags}`
+recount.sibling_lost:
+  en: a recount needs every bucket of the version, and Redis has lost `{scope}`. Waiting does not help. {steps}
+  zh: 盘点需要读取该版本的所有桶，而 `{scope}` 在 Redis 中已丢失，等待无济于事。{steps}
 recount.too_many:
   en: >-
     with {n} units here, the buckets would have {sum} of the {allocated} that were allocated: a transfer's row may be
@@ -525,6 +533,9 @@ status.no_registry:
     Redis answers, but only PostgreSQL lists the sales. To see a bucket, add `--scope
     a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`.
   zh: Redis 正常，但活动列表保存在 PostgreSQL 中。要查看某个桶，请加上 `--scope a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`。
+returns.counter:
+  en: sold {sold}, active orders {active}, difference {difference}
+  zh: 已售计数 {sold}，有效订单 {active}，相差 {difference}
 status.returns:
   en: 'Cancelled orders that still hold a unit:'
   zh: 仍占用库存的已取消订单：
