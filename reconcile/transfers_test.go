@@ -223,7 +223,6 @@ func TestDeficitIsFilledByATransfer(t *testing.T) {
 
 // The run selects only the bucket with the deficit, so only the mover's own count can protect the donor.
 func TestRepairTakesNothingFromADonorThatIsShort(t *testing.T) {
-	t.Parallel()
 	s := one(t, 2)
 	ordered := settled(t, s)[:30]
 	for _, scope := range s.scopes {
