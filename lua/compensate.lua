@@ -21,7 +21,10 @@ local function num(s)
   return n and n < 2^53 and n
 end
 local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
-local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function millis(time)
+  local ms = time[2] / 1000
+  return time[1] * 1000 + (ms - ms % 1)
+end
 local function optional(name, value, ...)
   if value == '' then return ... end
   return name, value, ...

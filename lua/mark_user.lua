@@ -14,7 +14,6 @@
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
 -- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
-local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
 local function mistyped(types)
   for i = 1, #types do
@@ -22,11 +21,10 @@ local function mistyped(types)
     if t ~= 'none' and t ~= types[i] then return KEYS[i] end
   end
 end
-local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
 local function inherit_expiry(key, hash)
   if redis.call('PEXPIRETIME', key) ~= -1 then return end
-  local at = redis.call('PEXPIRETIME', hash)
-  if at > millis(redis.call('TIME')) then redis.call('PEXPIREAT', key, exact(at)) end
+  local at, time = redis.call('PEXPIRETIME', hash), redis.call('TIME')
+  if at > time[1] * 1000 + time[2] / 1000 then redis.call('PEXPIREAT', key, ('%.0f'):format(at)) end
 end
 local function marker_of(key, user) return user and user ~= '' and key:sub(-#user - 5) == 'user:' .. user end
 -- END helpers

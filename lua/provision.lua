@@ -21,7 +21,10 @@ local function text(n) return string.format('%.0f', n) end
 local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
 local function decimal(s) return s == '0' or s:find('^[1-9]%d*$') and (#s < 16 or s + 0 < 2^53) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
-local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function millis(time)
+  local ms = time[2] / 1000
+  return time[1] * 1000 + (ms - ms % 1)
+end
 -- END helpers
 
 if #KEYS ~= 2 or #ARGV ~= 11 then return wrong('ARGV') end

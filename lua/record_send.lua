@@ -18,7 +18,10 @@ local function num(s)
 end
 local function text(n) return string.format('%.0f', n) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
-local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function millis(time)
+  local ms = time[2] / 1000
+  return time[1] * 1000 + (ms - ms % 1)
+end
 -- END helpers
 
 if #KEYS ~= 1 or #ARGV ~= 5 then return wrong('ARGV') end

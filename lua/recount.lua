@@ -31,7 +31,10 @@ local function mistyped(types)
     if t ~= 'none' and t ~= types[i] then return KEYS[i] end
   end
 end
-local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function millis(time)
+  local ms = time[2] / 1000
+  return time[1] * 1000 + (ms - ms % 1)
+end
 -- END helpers
 
 if #KEYS ~= 3 or #ARGV ~= 9 then return wrong('ARGV') end

@@ -26,11 +26,14 @@ local function mistyped(types)
     if t ~= 'none' and t ~= types[i] then return KEYS[i] end
   end
 end
-local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function millis(time)
+  local ms = time[2] / 1000
+  return time[1] * 1000 + (ms - ms % 1)
+end
 local function inherit_expiry(key, hash)
   if redis.call('PEXPIRETIME', key) ~= -1 then return end
-  local at = redis.call('PEXPIRETIME', hash)
-  if at > millis(redis.call('TIME')) then redis.call('PEXPIREAT', key, exact(at)) end
+  local at, time = redis.call('PEXPIRETIME', hash), redis.call('TIME')
+  if at > time[1] * 1000 + time[2] / 1000 then redis.call('PEXPIREAT', key, ('%.0f'):format(at)) end
 end
 -- END helpers
 

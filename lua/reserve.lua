@@ -34,13 +34,16 @@ end
 local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
 local function decimal(s) return s == '0' or s:find('^[1-9]%d*$') and (#s < 16 or s + 0 < 2^53) end
-local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function millis(time)
+  local ms = time[2] / 1000
+  return time[1] * 1000 + (ms - ms % 1)
+end
 -- END helpers
 
 local call = redis.call
 
 -- 1. Arguments. A message_id is an id that may contain colons; the usual one needs no scan.
-local metaKey, stockKey, shard, markerKey, hash, pending, expiry, soldoutKey = unpack(KEYS)
+local _, stockKey, _, markerKey, hash, pending, expiry, soldoutKey = unpack(KEYS)
 local request, rid, activity, sku, user, version, ttl, schema, bucket, message, now, times = unpack(ARGV)
 if #KEYS ~= 8 or #ARGV ~= (times == 'times' and 12 or 11) then return {20, '', -1, 'BAD_ARGUMENT', 0} end
 ttl, now = num(ttl), num(now)

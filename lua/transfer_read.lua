@@ -15,7 +15,10 @@ local function num(s)
   return n and n < 2^53 and n
 end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
-local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function millis(time)
+  local ms = time[2] / 1000
+  return time[1] * 1000 + (ms - ms % 1)
+end
 -- END helpers
 
 if #KEYS < 2 or #ARGV ~= 0 then return wrong('ARGV') end

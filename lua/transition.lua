@@ -20,7 +20,10 @@ local function num(s)
 end
 local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
-local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function millis(time)
+  local ms = time[2] / 1000
+  return time[1] * 1000 + (ms - ms % 1)
+end
 local function legal(from, to)
   local unsent = from == 'RESERVED' or from == 'SEND_UNKNOWN'
   return to == 'SEND_UNKNOWN' and from == 'RESERVED'
@@ -35,8 +38,8 @@ local function optional(name, value, ...)
 end
 local function inherit_expiry(key, hash)
   if redis.call('PEXPIRETIME', key) ~= -1 then return end
-  local at = redis.call('PEXPIRETIME', hash)
-  if at > millis(redis.call('TIME')) then redis.call('PEXPIREAT', key, exact(at)) end
+  local at, time = redis.call('PEXPIRETIME', hash), redis.call('TIME')
+  if at > time[1] * 1000 + time[2] / 1000 then redis.call('PEXPIREAT', key, ('%.0f'):format(at)) end
 end
 -- END helpers
 

@@ -136,15 +136,21 @@ func (c *count) readExpiry(ctx context.Context, scopes []*scopeReading) error {
 func (c *count) match(ctx context.Context, members []Ref) error {
 	for page := range slices.Chunk(members, c.batch) {
 		ids := make([]string, 0, len(page))
-		here := make(map[Ref]struct{}, len(page))
 		for _, m := range page {
 			if reservation.ValidateID(m.ID) == nil { // other ids cannot have an order
-				ids, here[m] = append(ids, m.ID), struct{}{}
+				ids = append(ids, m.ID)
 			}
 		}
 		orders, err := c.orders.Match(ctx, ids)
 		if err != nil {
 			return err
+		}
+		if len(orders) == 0 { // the usual case: a member leaves the index when its order is made
+			continue
+		}
+		here := make(map[Ref]struct{}, len(page))
+		for _, m := range page {
+			here[m] = struct{}{}
 		}
 		for _, o := range orders {
 			if o.ActivityID == c.sku.sku.ActivityID && o.SKUID == c.sku.sku.SKUID {

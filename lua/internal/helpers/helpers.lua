@@ -1,6 +1,6 @@
 -- The helpers that the scripts share. Redis has no `require`, so `go generate ./lua`
 -- copies into each script those that it calls, without these comments.
--- One helper is one paragraph, and may call only those above it.
+-- One helper is one paragraph. None calls another: each such link costs time in every run of a script.
 
 -- The value of a string of digits below 2^53, where Lua still counts exactly.
 -- Matching and converting are slow, so the two most frequent values skip them.
@@ -35,7 +35,10 @@ local function mistyped(types)
 end
 
 -- The reply of TIME in milliseconds.
-local function millis(time) return time[1] * 1000 + math.floor(time[2] / 1000) end
+local function millis(time)
+  local ms = time[2] / 1000
+  return time[1] * 1000 + (ms - ms % 1)
+end
 
 -- Whether transition may take this step. Tables would have to be built in every call.
 local function legal(from, to)
@@ -58,8 +61,8 @@ end
 -- Gives a key without an expiry that of the hash. An index that ZADD has just created has none.
 local function inherit_expiry(key, hash)
   if redis.call('PEXPIRETIME', key) ~= -1 then return end
-  local at = redis.call('PEXPIRETIME', hash)
-  if at > millis(redis.call('TIME')) then redis.call('PEXPIREAT', key, exact(at)) end
+  local at, time = redis.call('PEXPIRETIME', hash), redis.call('TIME')
+  if at > time[1] * 1000 + time[2] / 1000 then redis.call('PEXPIREAT', key, ('%.0f'):format(at)) end
 end
 
 -- Whether key is the marker of this user.

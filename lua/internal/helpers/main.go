@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -33,15 +32,15 @@ func main() {
 	}
 }
 
-// withHelpers fills the script's generated block with the helpers that it calls, directly or through another helper.
+// withHelpers fills the script's generated block with the helpers that it calls.
 func withHelpers(script string) string {
 	code := comment.ReplaceAllString(generated.ReplaceAllString(script, ""), "")
 	var used []string
-	for _, helper := range slices.Backward(strings.Split(helpers, "\n\n")) {
+	for helper := range strings.SplitSeq(helpers, "\n\n") {
 		helper = strings.TrimSpace(comment.ReplaceAllString(helper, "")) + "\n"
 		name := definition.FindStringSubmatch(helper)
-		if name != nil && regexp.MustCompile(`\b`+name[1]+`[({]`).MatchString(code+strings.Join(used, "")) {
-			used = slices.Insert(used, 0, helper)
+		if name != nil && regexp.MustCompile(`\b`+name[1]+`[({]`).MatchString(code) {
+			used = append(used, helper)
 		}
 	}
 	return generated.ReplaceAllLiteralString(script,

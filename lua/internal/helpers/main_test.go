@@ -25,9 +25,9 @@ func TestScriptsHaveTheCurrentHelpers(t *testing.T) {
 }
 
 func TestOnlyCalledHelpersAreCopied(t *testing.T) {
-	script := withHelpers("-- wrong(x)\n-- BEGIN helpers\nlocal function text(n) end\n-- END helpers\nreturn inherit_expiry(KEYS[1], KEYS[2])\n")
+	script := withHelpers("-- wrong(x)\n-- BEGIN helpers\nlocal function text(n) end\n-- END helpers\nreturn mistyped{} or num(ARGV[1])\n")
 	got := strings.Join(regexp.MustCompile(`function \w+`).FindAllString(script, -1), ", ")
-	if want := "function exact, function millis, function inherit_expiry"; got != want {
+	if want := "function num, function mistyped"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
