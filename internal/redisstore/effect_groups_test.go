@@ -63,6 +63,7 @@ func drawPage(t *rapid.T, scope reservation.Scope) (chains [][]reservation.Effec
 	}
 	maybe(3, keys, []any{"hset", stock, "initial", 5}, []any{"hset", stock, "available", 99, "reserved", 0},
 		[]any{"hset", stock, "released_total", "x"}, []any{"hset", stock, "released_total", 7}, []any{"hset", stock, "released_total", reservation.MaxNumber - 1})
+	maybe(8, nil, []any{"persist", expiry})
 	mix := rapid.SliceOfN(rapid.SampledFrom(journeys), 1, 3).Draw(t, "journeys")
 	for i := range rapid.IntRange(1, 2*lua.MaxFinish+1).Draw(t, "reservations") {
 		id, user, journey := fmt.Sprint("r", i), fmt.Sprint("u", i), mix[i%len(mix)]
