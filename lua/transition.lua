@@ -54,17 +54,12 @@ if not now then return wrong('ARGV[3]') end
 if not retry and (target == 'SEND_UNKNOWN' or retryArg ~= '') then return wrong('ARGV[4]') end
 
 -- Reading a key checks its type, at half the cost of TYPE.
-local read = {
-  try('HMGET', hash, 'reservation_id', 'status', 'message_id', 'order_id'),
-  try('ZSCORE', pending, ''),
-  try('ZSCORE', expiry, ''),
-}
+local stored = try('HMGET', hash, 'reservation_id', 'status', 'message_id', 'order_id')
 for i = 1, 3 do
-  local failure = read[i] and read[i].err
-  if failure then return failure:find('WRONGTYPE') and wrong(KEYS[i]) or error(failure) end
+  local read = i == 1 and stored or try('ZSCORE', KEYS[i], '')
+  if read and read.err then return read.err:find('WRONGTYPE') and wrong(KEYS[i]) or error(read.err) end
 end
 
-local stored = read[1]
 local current = stored[2] or ''
 if stored[1] ~= rid then return {call('EXISTS', hash) == 0 and 2 or 4, current, target} end
 if current == target then

@@ -50,6 +50,20 @@
   package: lua
   test: TestCompensate
 
+- name: release in a group whatever the status
+  file: lua/finish.lua
+  find: not may_step(stored[2], first) or not marker_of
+  replace: not marker_of
+  package: internal/redisstore
+  test: TestGroupsActAsSingleCalls
+
+- name: reserve without checking the type of an index
+  file: lua/reserve.lua
+  find: call('ZSCORE', KEYS[7], '')
+  replace: "-- unchecked"
+  package: lua
+  test: TestHotScriptsActAsReleased
+
 - name: give a unit back twice
   file: lua/compensate.lua
   find: "'status', 'RELEASED', 'released_at_ms'"
