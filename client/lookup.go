@@ -68,26 +68,14 @@ func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 		return Found{}, err
 	}
 	found, err := g.lookupRedis(ctx, places, q)
-	if err == nil && found.State == StateOrderCancelled && g.o.Orders != nil {
-		// Redis learns of a late payment only with the next comparison.
-		if current, err := g.lookupPostgres(ctx, places, q); err == nil {
-			return current, nil
+	// A cancelled order may have been paid late. Redis learns that only with the next comparison.
+	if g.o.Orders != nil && (err != nil || found.State == StateOrderCancelled) {
+		if current, fromPostgres := g.lookupPostgres(ctx, places, q); !errors.Is(fromPostgres, ErrNotFound) {
+			found, err = current, fromPostgres
 		}
 	}
-	if err == nil {
-		return found, nil
-	}
-	if g.o.Orders != nil {
-		found, fromPostgres := g.lookupPostgres(ctx, places, q)
-		switch {
-		case fromPostgres == nil:
-			return found, nil
-		case errors.Is(err, ErrNotFound), !errors.Is(fromPostgres, ErrNotFound):
-			err = fromPostgres
-		}
-	}
-	if errors.Is(err, ErrNotFound) {
-		return Found{}, err
+	if err == nil || errors.Is(err, ErrNotFound) {
+		return found, err
 	}
 	return Found{}, &BusyError{RequestID: q.RequestID, Scope: places[0].scope, ReservationID: places[0].id, Kind: KindNotRead, Err: err}
 }

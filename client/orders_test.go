@@ -264,6 +264,11 @@ func TestLookup(t *testing.T) {
 			batch.Return(returned.Scope, lua.ReturnArgs{ReservationID: hash.ID, RequestID: hash.RequestID, UserID: "erin", UpdatedAtMS: hash.UpdatedAtMS})
 			s.must(batch.Run(ctx))
 			want(query("erin"), client.FromPostgres, client.StateOrderCreated) // as after a late payment
+			away, err := pgxpool.New(ctx, "postgres://nobody@"+stacktest.DeadAddr(t))
+			s.must(err)
+			defer away.Close()
+			_, err = s.gateway(s.connect(), client.Options{Orders: away}).Lookup(ctx, query("erin"))
+			busy(t, err, client.KindNotRead) // Redis alone would tell a paying buyer "cancelled"
 			_, err = s.owner.Exec(ctx, `UPDATE shop.orders SET status = 'CANCELLED' WHERE order_id = 'o-2'`)
 			s.must(err)
 			byID.ReservationID = hash.ID
