@@ -1,6 +1,7 @@
 -- Stock that is added to a running version, or withdrawn from it (docs/supplies.md).
 
 -- +goose Up
+SELECT seckill.lock_for_migration('ACCESS EXCLUSIVE', 'seckill.scope', 'seckill.scope_allocation');
 
 -- A version's first supply moves total here and leaves 0 behind. An older daemon that is
 -- still running knows no supplies. It reads the 0, and refuses to recount or transfer.
@@ -59,7 +60,8 @@ REVOKE EXECUTE ON FUNCTION seckill.lower_reference_stock FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION seckill.lower_reference_stock TO seckill_daemon, seckill_operator;
 
 -- +goose Down
-LOCK TABLE seckill.scope_allocation; -- no supply begins after the check
+-- The locks also keep a supply from beginning after the check.
+SELECT seckill.lock_for_migration('ACCESS EXCLUSIVE', 'seckill.scope', 'seckill.scope_allocation', 'seckill.stock_supply');
 -- +goose StatementBegin
 DO $$
 DECLARE

@@ -26,4 +26,5 @@ REVOKE ALL ON seckill.user_hash_key FROM PUBLIC;
 GRANT SELECT, INSERT ON seckill.user_hash_key TO seckill_daemon, seckill_operator;
 
 -- +goose Down
+SELECT seckill.lock_for_migration('ACCESS EXCLUSIVE', 'seckill.user_hash_key');
 DROP TABLE seckill.user_hash_key;

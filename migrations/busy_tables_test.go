@@ -1,0 +1,39 @@
+package migrations_test
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/migrations"
+)
+
+func TestAStepThatWaitsLetsTheDaemonWork(t *testing.T) {
+	t.Parallel()
+	for _, busy := range []string{"audit_log", "scope", "scope_allocation", "version_sample"} {
+		t.Run(busy, func(t *testing.T) {
+			t.Parallel()
+			url := stacktest.Database(t, stacktest.Shared(t))
+			long, daemon := connect(t, url), connect(t, url)
+			for get[int64](t, daemon, `SELECT max(version_id) FROM seckill.schema_version`) > 40 {
+				if _, err := migrations.Down(t.Context(), url, migrations.Options{}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			exec(t, long, `BEGIN; LOCK seckill.`+busy+` IN ROW EXCLUSIVE MODE`)
+			done := make(chan error, 1)
+			go func() {
+				_, err := migrations.Up(t.Context(), url, migrations.Options{})
+				done <- err
+			}()
+			waitFor(t, daemon, `SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event IN ('relation', 'PgSleep')`)
+
+			const work = `SET LOCAL lock_timeout = '1min';
+				LOCK seckill.scope, seckill.scope_allocation, seckill.audit_log, seckill.version_sample IN ROW EXCLUSIVE MODE; COMMIT`
+			exec(t, daemon, `BEGIN; `+work) // does not stall
+			exec(t, long, work)             // does not deadlock
+			if err := <-done; err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
