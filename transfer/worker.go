@@ -51,6 +51,7 @@ type Worker struct {
 	Drift   Drift
 	Tasks   Tasks
 	Observe pass.Observing
+	Only    func(Pair) bool // the pairs to drive; nil: all
 }
 
 // maxRounds bounds one pass. A transfer takes three rounds: out, in, and a last read.
@@ -134,7 +135,9 @@ func (r *round) judge(b Books) {
 		r.tally.Unread(b.Version.first(), fmt.Errorf("transfers of %s: %w", b.Version.first(), err), b.answered())
 	default:
 		for _, p := range b.Pairs() {
-			r.decide(p, p.Step())
+			if r.worker.Only == nil || r.worker.Only(p) {
+				r.decide(p, p.Step())
+			}
 		}
 	}
 }

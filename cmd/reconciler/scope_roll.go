@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/lifecycle"
+	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -78,6 +80,7 @@ first, so a refused roll leaves the sale as it was. An interrupted roll can be r
 				return err
 			}
 			r.Consistent = proveConsistent(m, c.Reconcile)
+			r.Permit = mode.New(m.Registry, c, false, slog.Default()).Permit
 			r.Undecided = a.tellUndecided()
 			r.Note = func(text string) { a.warn(text) }
 			rolled, err := m.Roll(ctx, r, by.actor, by.reason)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
 )
 
 // Roll describes an activity's next version. Fields that are not set keep their old values.
@@ -34,6 +35,8 @@ type Roll struct {
 	// Consistent proves that nothing of a version, or of one of its buckets, is lost
 	// or leaked, or says what is.
 	Consistent func(ctx context.Context, v reservation.Version, bucket *int64) error
+	// Permit says why no supply may be finished now, as in mode observe; it may be nil.
+	Permit func(context.Context) error
 	// Undecided is told how many reservations are waited for; it may be nil.
 	Undecided func(left int64)
 	// Note receives warnings; it may be nil.
@@ -115,8 +118,15 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 
 // noteSuccessors ends the supplies of the old versions, and keeps new ones from beginning.
 func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, steps []pgstore.RollStep, actor string) error {
-	for _, v := range old {
-		if err := m.endSupplies(ctx, r, v, actor); err != nil {
+	books := make([]transfer.Books, len(old))
+	for i, v := range old { // all of them first, so that a refusal here cancels nothing
+		var err error
+		if books[i], err = m.driveSupplies(ctx, r, v.last.VersionID); err != nil {
+			return fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
+		}
+	}
+	for i, v := range old {
+		if err := m.cancelSupplies(ctx, r, books[i], actor); err != nil {
 			return fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 	}

@@ -1,10 +1,14 @@
 package lifecycle_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/lifecycle"
+	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/transfer"
 )
 
 func proved(int) error { return nil }
@@ -22,6 +26,7 @@ func TestRollEndsOpenSupplies(t *testing.T) {
 	}{
 		"an addition is finished":  {func(b bench) { b.interrupted(b.request(4), recorded) }, 24},
 		"what is out is booked":    {func(b bench) { b.interrupted(b.request(-4), movedInRedis) }, 16},
+		"nothing out is cancelled": {func(b bench) { b.interrupted(b.request(-4), recorded) }, 20},
 		"what waits is cancelled":  {func(b bench) { b.interrupted(b.request(-4), recorded); b.hold() }, 20},
 		"own table and a failover": {func(b bench) { b.adoptStock(); b.failOver(b.supply(-4).Rows[0]) }, 16},
 		"a lost bucket's is cancelled": {func(b bench) {
@@ -77,4 +82,37 @@ func TestNoSupplyBeginsDuringARoll(t *testing.T) {
 		t.Errorf("while the roll has its lock: %v", err)
 	}
 	b.wantRefusal(b.request(-1), "a roll to version 8 has begun")
+}
+
+func TestRollLeavesTransfersAlone(t *testing.T) {
+	t.Parallel()
+	b := newSupplyBench(t, 2)
+	b.interrupted(b.request(4), recorded)
+	planned := transfer.Transfer{ID: transfer.NewID(), Key: b.spec.ID(), Receiver: 1, Amount: 3, State: transfer.Planned, CreatedBy: "ann", Reason: "test"}
+	b.succeeds(b.Registry.CreateTransfers(t.Context(), []transfer.Transfer{planned}))
+	_, err := b.rollProving(proved)
+	b.succeeds(err)
+	if donor := b.Redis.Snapshots(t.Context(), b.spec.Scopes())[0]; donor.Initial != 12 {
+		t.Errorf("the donor has %d units, want its 10 and 2 added ones", donor.Initial)
+	}
+}
+
+func TestRollMovesNoSupplyInModeObserve(t *testing.T) {
+	t.Parallel()
+	b := newSupplyBench(t, 1)
+	r := lifecycle.Roll{ActivityID: b.spec.ActivityID, Permit: func(context.Context) error { return mode.ErrObserve }}
+	b.interrupted(b.request(4), recorded)
+	if _, err := b.Roll(t.Context(), r, "ann", ""); !errors.Is(err, pgstore.ErrSupplyOpen) || !errors.Is(err, mode.ErrObserve) {
+		t.Fatalf("got %v", err)
+	}
+	b.wantStates("ACTIVE")
+	if stock := b.Redis.Snapshots(t.Context(), b.spec.Scopes())[0]; stock.Available != 10 {
+		t.Errorf("%d are available, want 10", stock.Available)
+	}
+
+	b.transferJob()
+	b.interrupted(b.request(-3), recorded) // cancelling it moves nothing
+	if rolled, err := b.Roll(t.Context(), r, "ann", ""); err != nil || rolled[0].Left != 14 {
+		t.Errorf("%+v, %v; want 14 left", rolled, err)
+	}
 }
