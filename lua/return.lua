@@ -57,12 +57,13 @@ if not ends(KEYS[2], string.format('}:req:%03d', shard)) or not ends(KEYS[3], '}
   return {5, shown, 0, status}
 end
 if status ~= 'ORDER_CREATED' then return {3, shown, 0, status} end
-if (num(r[5]) or 0) ~= seen then return {6, shown, 0, status} end
 local returned, afterRelease = num(stock[4] or '0'), num(stock[5] or '0')
 if not (initial and available and reserved and returned and afterRelease)
     or initial ~= available + reserved or reserved < 1 then
   return {4, shown, 0, status}
 end
+-- This check is the last, so that a call with a wrong time tries all the others.
+if (num(r[5]) or 0) ~= seen then return {6, shown, 0, status} end
 
 -- Another user may have taken over a lost request id. That result stays.
 local kept = redis.call('HGET', KEYS[2], request)

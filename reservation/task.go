@@ -34,7 +34,7 @@ const (
 // Kinds of tasks about the units of cancelled orders.
 const (
 	TaskReturnStorm    = "return_storm"    // a scope went past max_return; its returns halt while this is open
-	TaskReturnsWaiting = "returns_waiting" // the shop's counter of sold units differs from the active orders
+	TaskReturnsWaiting = "returns_waiting" // the shop's counter of sold units differs from the active orders, or Redis refuses a return
 )
 
 // Causes that both workers and comparisons report, so that they open the same task.

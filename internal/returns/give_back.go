@@ -30,7 +30,7 @@ func (s *sweep) giveBack(ctx context.Context, scope reservation.Scope, due []res
 		}
 		page := due[:min(size, len(due))]
 		due = due[len(page):]
-		if page, err = s.withinBudget(ctx, scope, page); err != nil {
+		if page, err = s.withinBudget(ctx, scope, s.withoutRefused(ctx, page)); err != nil {
 			return err
 		}
 		if !s.act {
@@ -71,6 +71,32 @@ func (s *sweep) mayMoveStock(ctx context.Context, scope reservation.Scope) error
 		return pgstore.ErrPostgresChanged
 	}
 	return cmp.Or(err, s.Postgres.FenceReady(ctx))
+}
+
+// neverMS is an updated_at_ms that no hash has. With it, return.lua makes its checks and writes nothing.
+const neverMS = 1<<53 - 1
+
+// withoutRefused leaves out the members that return.lua would refuse. They would get an audit entry in every
+// pass, and use up max_return.
+func (s *sweep) withoutRefused(ctx context.Context, members []reservation.Member) (fit []reservation.Member) {
+	if !s.act {
+		return members
+	}
+	trials := returnsOf(members)
+	for _, chain := range trials {
+		chain[0].AtMS = neverMS
+	}
+	for i, chain := range s.Redis.Apply(ctx, trials) {
+		switch m, tried := members[i], chain[0]; {
+		case tried.Result == reservation.Failed:
+			s.fail(fmt.Errorf("check the return of reservation %s: %w", m.ID, tried.Err))
+		case tried.Code == lua.ReturnChanged.String():
+			fit = append(fit, m)
+		case tried.Code != lua.ReturnNotFound.String():
+			s.wait(ReasonRefused, tried.Code, m)
+		}
+	}
+	return fit
 }
 
 // withinBudget returns the members that max_return allows. If there are more, it opens the task that halts the scope.
@@ -118,13 +144,8 @@ func (s *sweep) runScripts(ctx context.Context, scope reservation.Scope, members
 	if err := s.Postgres.NoteReturns(ctx, scope, idsOf(members), s.Actor); err != nil {
 		return err
 	}
-	chains := make([][]reservation.Effect, len(members))
-	for i, m := range members {
-		r := m.Reservation
-		chains[i] = []reservation.Effect{{Op: reservation.OpReturn, Scope: scope, ID: m.ID, UserID: r.UserID, RequestID: r.RequestID, AtMS: r.UpdatedAtMS}}
-	}
 	var failure error
-	for i, chain := range s.Effects.Apply(ctx, chains) {
+	for i, chain := range s.Effects.Apply(ctx, returnsOf(members)) {
 		switch m, applied := members[i], chain[0]; {
 		case applied.Result == reservation.Changed:
 			s.out.Returned = append(s.out.Returned, reservation.Ref{Scope: scope, ID: m.ID})
@@ -135,10 +156,18 @@ func (s *sweep) runScripts(ctx context.Context, scope reservation.Scope, members
 			s.wait(ReasonGrace, "", m)
 		default:
 			s.wait(ReasonRefused, applied.Code, m)
-			s.fail(fmt.Errorf("return.lua refused reservation %s of %s with %s, so its unit stays unsold: run `reconciler reconcile --deep`", m.ID, scope, applied.Code))
 		}
 	}
 	// Also after a lost reply. A gateway that misses the notice asks Redis again by itself.
 	_ = s.Redis.PublishAvailable(ctx, []reservation.Scope{scope})
 	return failure
+}
+
+func returnsOf(members []reservation.Member) [][]reservation.Effect {
+	chains := make([][]reservation.Effect, len(members))
+	for i, m := range members {
+		r := m.Reservation
+		chains[i] = []reservation.Effect{{Op: reservation.OpReturn, Scope: m.Scope, ID: m.ID, UserID: r.UserID, RequestID: r.RequestID, AtMS: r.UpdatedAtMS}}
+	}
+	return chains
 }

@@ -1005,16 +1005,19 @@ returns_waiting:
   risk: stock_held
   by_cause: true
   title:
-    en: Units of cancelled orders wait for the shop's stock
-    zh: 已取消订单的库存在等待商城库存对平
+    en: Units of cancelled orders cannot be returned
+    zh: 已取消订单的库存无法退回
   means:
     en: >-
       The shop's sold counter does not equal its active orders, so it might refuse whoever buys a returned unit. No
-      unit of this version is returned until the two agree.
-    zh: 商城的已售计数与有效订单数不一致，退回的库存即使被抢到也可能无法成单。两者对平之前，该版本不退回任何库存。
+      unit of this version is returned until the two agree. With the cause `redis_refused`, data in Redis is damaged
+      instead, and only the affected reservations keep their units.
+    zh: 商城的已售计数与有效订单数不一致，退回的库存即使被抢到也可能无法成单。两者对平之前，该版本不退回任何库存。若原因是 `redis_refused`，则是 Redis 数据损坏，只有受影响的库存无法退回。
   steps:
     - en: '`reconciler status` shows both numbers. Correct the one that is wrong, and the task ends by itself.'
       zh: 用 `reconciler status` 查看两边的数字。修正错误的一方后，任务会自动结束。
+    - en: For `redis_refused`, run `reconciler reconcile --deep` and repair the damaged key. The task then ends by itself.
+      zh: 若原因是 `redis_refused`，请运行 `reconciler reconcile --deep` 并修复损坏的键，之后任务会自动结束。
   wait:
     en: These units stay unsold. If the counter is below the orders, the shop can also oversell.
     zh: 这部分库存会少卖；若计数低于订单数，商城还可能超卖。
