@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"github.com/seckill/reconciler/internal/lifecycle"
-
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/typed"
 	"github.com/seckill/reconciler/transfer"
@@ -21,6 +20,7 @@ type supplyData struct {
 	Action    string // add or withdraw
 	Asked     int64
 	NotRaised bool // the shop's own total must be raised first
+	Retry     bool // the form is offered again, with the same id
 	Problem   *pageError
 }
 
@@ -36,6 +36,11 @@ func (c *Console) supply(w http.ResponseWriter, r *http.Request) error {
 	status := http.StatusOK
 	if err != nil {
 		status, data.Problem, data.NotRaised = statusOf(err), new(describeError(err)), errors.Is(err, pgstore.ErrTotalNotRaised)
+		// This attempt or an earlier one may have been committed. A new id would then change the stock twice.
+		data.Retry = !data.Request.DryRun && len(data.Rows) == 0
+		if data.Retry && (status >= http.StatusInternalServerError || away(err)) {
+			data.Problem.Word = "supply_unknown"
+		}
 	}
 	c.render(w, r, status, "supply", data)
 	return nil

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 )
 
 func TestStockIsAddedAndWithdrawn(t *testing.T) {
@@ -50,4 +52,42 @@ func TestShopWithItsOwnStockTableIsToldWhatToDo(t *testing.T) {
 	reads(t, refused, "First raise the total", "I have raised")
 	reads(t, v.press(v.page(form+"add&units=10&total_raised=1"), "add", "x"), "The stock is changed", "210")
 	reads(t, v.press(v.page(form+"withdraw&units=4"), "withdraw", "x"), "206", "lower the total")
+}
+
+func TestASupplyWhoseReplyIsLostIsMadeOnce(t *testing.T) {
+	t.Parallel()
+	var b breakable
+	s := newShop(t, asOperator(t), b.settings(t))
+	// The commit waits at a gate, so that its reply is the first to be lost.
+	s.exec(`CREATE TABLE public.gate ();
+		CREATE FUNCTION public.wait() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN
+			WHILE NOT EXISTS (TABLE public.gate) LOOP PERFORM pg_sleep(0.01); END LOOP; RETURN NULL; END $$;
+		CREATE CONSTRAINT TRIGGER wait AFTER INSERT ON seckill.stock_supply INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION public.wait()`)
+	v := s.browser(changeToken)
+	page := v.page(s.versionPath() + "/supply?action=add&units=50")
+	go func() {
+		_, _ = s.db.Exec(t.Context(), untilFound(`pg_stat_activity WHERE datname = current_database() AND query ILIKE 'commit' AND wait_event = 'PgSleep'`))
+		cut(b.postgres)
+	}()
+	for range 2 { // the second time, PostgreSQL is still away
+		page = v.press(page, "add", "a delivery")
+		reads(t, page, "It is not known whether the stock was changed")
+	}
+	s.exec(`INSERT INTO public.gate DEFAULT VALUES`)
+	s.exec(untilFound(`shop.stock WHERE total = 250`))
+
+	b.postgres.Set(faultproxy.Faults{})
+	for strings.Contains(page, `value="add"`) { // until the console has noticed
+		page = v.press(page, "add", "a delivery")
+	}
+	reads(t, page, "Total afterwards 250")
+	var total int
+	if err := s.db.QueryRow(t.Context(), `SELECT total FROM shop.stock`).Scan(&total); total != 250 {
+		t.Errorf("the shop has %d units, %v", total, err)
+	}
+}
+
+// untilFound is a statement that ends once there are such rows.
+func untilFound(rows string) string {
+	return `DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM ` + rows + `) LOOP PERFORM pg_sleep(0.01), pg_stat_clear_snapshot(); END LOOP; END $$`
 }
