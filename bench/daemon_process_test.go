@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/devstack"
-	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -141,6 +140,9 @@ func (s *shop) buy(scope reservation.Scope, goOn func() bool) (took []float64) {
 			if code := must(reply.Get()).Code; code != lua.ReserveAccepted {
 				s.t.Errorf("reserve replied %s", code)
 			}
+			sent := s.scripts.Batch()
+			sent.Transition(scope, lua.TransitionArgs{ReservationID: request.ReservationID, Target: reservation.StatusEnqueued})
+			check(sent.Run(s.ctx))
 			mu.Lock()
 			defer mu.Unlock()
 			took = append(took, float64(latency.Microseconds()))
@@ -151,27 +153,32 @@ func (s *shop) buy(scope reservation.Scope, goOn func() bool) (took []float64) {
 }
 
 func TestReserveBesideADrain(t *testing.T) {
-	const backlog, span = 150_000, 5 * time.Second
+	const backlog, span = 40_000, 5 * time.Second
 	s := newShop(t)
-	selling, draining := stacktest.Scope(t), s.sale(1, backlog)
-	saletest.Provision(t, s.scripts, selling, backlog) // not registered: the daemon is not to send these buyers' messages
+	selling, draining := s.sale(1, backlog), s.sale(1, backlog)
 	s.givingBack().fill(draining, backlog)
 	left := func() int { return s.members(draining, reservation.ReservationExpiry) }
 	buy := func() []float64 {
 		end := time.Now().Add(span)
 		return s.buy(selling, func() bool { return time.Now().Before(end) && left() > 0 })
 	}
+	stacktest.Program(t) // compiled before anything is timed
 	alone := buy()
 	s.launch("FENCER_MAX_RELEASE_PERCENT=100")
-	s.await("the first release", func() bool { return left() < backlog })
+	launched := time.Now()
+	s.buy(selling, func() bool { return left() == backlog && time.Since(launched) < stacktest.Patience }) // the sale goes on while it starts
 	before, began := left(), time.Now()
 	beside := buy()
 	rate := float64(before-left()) / time.Since(began).Seconds()
-	t.Logf("median: %v alone, %v beside", quantile(alone, 0.5), quantile(beside, 0.5))
+	if rate == 0 {
+		t.Fatal("the daemon gave nothing back")
+	}
+	t.Logf("median: %v alone, %v beside a drain of %.0f/s", quantile(alone, 0.5), quantile(beside, 0.5), rate)
 	record(t, result{
 		work: "P99 of reserve beside a drain", unit: "µs", value: quantile(beside, 0.99),
-		does:   "1,000 purchases a second, while the daemon gives back " + figure(rate, "/s") + " on the same Redis.",
-		limit:  "Redis has one thread, so a purchase waits for the daemon's commands ahead of it. Here all also share the cores.",
+		does: "1,000 purchases a second, while the daemon gives back " + figure(rate, "/s") + " on the same Redis.",
+		limit: "Redis has one thread, so a purchase waits for the daemon's commands ahead of it. " +
+			"Above 100 purchases a second the workers therefore take small pages and pause. The other rows are measured without buyers.",
 		beside: []reference{{"without the daemon", quantile(alone, 0.99), bound{atMost: 1.5}, ""}},
 	})
 }

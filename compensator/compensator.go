@@ -56,9 +56,7 @@ func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass
 		releases, settled := pass.WithVerb(cases, reservation.VerbRelease)
 		// These go first. Fencing may take long, and PostgreSQL could change after the check above.
 		c.Actor.Record(ctx, settled, c.GiveBack(ctx, settled, tally), tally)
-		fenced := c.Fence(ctx, releases, tally)
-		c.Actor.Defer(ctx, append(fenced.Unknown, fenced.Halted...), tally)
-		c.Actor.Record(ctx, fenced.Won, c.GiveBack(ctx, fenced.Won, tally), tally)
+		fenced := c.release(ctx, releases, tally)
 		if decisions == maxDecisions {
 			c.Actor.Defer(ctx, fenced.Lost, tally)
 			return
@@ -67,10 +65,27 @@ func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass
 	}
 }
 
+// release fences the cases and gives back the units of those that won.
+func (c *Compensator) release(ctx context.Context, releases []pass.Case, tally *pass.Tally) fencer.Fenced {
+	givenBack := make(chan struct{})
+	defer close(givenBack)
+	fenced := c.fence(ctx, releases, tally, givenBack)
+	c.Actor.Defer(ctx, append(fenced.Unknown, fenced.Halted...), tally)
+	c.Actor.Record(ctx, fenced.Won, c.GiveBack(ctx, fenced.Won, tally), tally)
+	return fenced
+}
+
 // Fence is the first step of a release. It leaves out the scopes in which Redis takes no writes.
 func (c *Compensator) Fence(ctx context.Context, releases []pass.Case, tally *pass.Tally) fencer.Fenced {
+	return c.fence(ctx, releases, tally, nil)
+}
+
+func (c *Compensator) fence(ctx context.Context, releases []pass.Case, tally *pass.Tally, givenBack <-chan struct{}) fencer.Fenced {
 	if releases = c.Actor.Writable(ctx, releases, tally); len(releases) == 0 {
 		return fencer.Fenced{}
+	}
+	if gate, ok := c.Gate.(*fencer.Gate); ok {
+		return gate.FenceFor(ctx, releases, tally, givenBack)
 	}
 	return c.Gate.Fence(ctx, releases, tally)
 }

@@ -7,6 +7,7 @@ package fencer
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
@@ -44,6 +45,13 @@ func (f *Fencer) settle(ctx context.Context, inputs []reservation.Input, tally *
 	for i := range inputs {
 		cases[i] = pass.Decide(inputs[i], reservation.ReservationExpiry, tally)
 	}
+	// A hold may have begun while the evidence was gathered.
+	held, err := f.Scopes.Held(ctx)
+	if err != nil {
+		tally.Failed(fmt.Errorf("read which scopes are held: %w", err))
+		return
+	}
+	_, cases = pass.Split(cases, func(c *pass.Case) bool { return held[c.Input.Member.Scope] })
 	settles, cases := pass.WithVerb(cases, reservation.VerbRelease, reservation.VerbCompensate, reservation.VerbConfirm)
 	unsent, cases := pass.WithVerb(cases, reservation.VerbSend)
 	resends, simple := pass.WithVerb(cases, reservation.VerbResend)

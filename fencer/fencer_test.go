@@ -53,3 +53,29 @@ func TestUnreadableOrdersAreUnknown(t *testing.T) {
 		t.Errorf("the orders are %v, want %v", got, reservation.OrderUnknown)
 	}
 }
+
+// holdOnA holds scope A, and collects what reaches the compensator.
+type holdOnA struct {
+	pass.Scopes
+	settled []reservation.Scope
+}
+
+func (*holdOnA) Held(context.Context) (map[reservation.Scope]bool, error) {
+	return map[reservation.Scope]bool{scopeA: true}, nil
+}
+
+func (h *holdOnA) Settle(_ context.Context, cases []pass.Case, _ *pass.Tally) {
+	h.settled = pass.ScopesOf(cases)
+}
+
+func TestAHoldStopsARoundThatHasItsEvidence(t *testing.T) {
+	h, inputs := &holdOnA{}, make([]reservation.Input, 2)
+	for i, scope := range []reservation.Scope{scopeA, scopeB} {
+		inputs[i].Member = reservation.Member{Scope: scope, Reservation: reservation.Reservation{Status: reservation.StatusReleasePending}}
+		inputs[i].Orders.State = reservation.OrderNone
+	}
+	f := &Fencer{Worker: pass.Worker{Actor: &pass.Actor{}, Scopes: h}, Settler: h, Resender: &sources{}}
+	if f.settle(t.Context(), inputs, pass.NewTally()); len(h.settled) != 1 || h.settled[0] != scopeB {
+		t.Errorf("released in %v, want only the scope that is not held", h.settled)
+	}
+}

@@ -48,8 +48,9 @@ type Gate struct {
 
 	// mu makes counting and fencing one step, so the budget is exact within a process. The lease keeps other
 	// processes from using the same budget.
-	mu      sync.Mutex
-	credits map[reservation.Scope]credit
+	mu       sync.Mutex
+	credits  map[reservation.Scope]credit
+	underWay []release
 }
 
 // Fenced sorts the cases of one Fence call by what became of them.
@@ -63,12 +64,18 @@ type Fenced struct {
 // Fence fences the cases within each scope's budget. The budget is counted from the claims in PostgreSQL,
 // so a restart does not renew it.
 func (g *Gate) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) Fenced {
-	fenced := g.fenceWithinBudget(ctx, cases, tally)
+	return g.FenceFor(ctx, cases, tally, nil)
+}
+
+// FenceFor is [Gate.Fence] for a caller that closes givenBack when it has given the units back, and before it
+// fences again. Until then those units are both reserved and fenced, which would inflate the budget.
+func (g *Gate) FenceFor(ctx context.Context, cases []pass.Case, tally *pass.Tally, givenBack <-chan struct{}) Fenced {
+	fenced := g.fenceWithinBudget(ctx, cases, tally, givenBack)
 	g.recheckIdentity(ctx, &fenced, tally)
 	return fenced
 }
 
-func (g *Gate) fenceWithinBudget(ctx context.Context, cases []pass.Case, tally *pass.Tally) Fenced {
+func (g *Gate) fenceWithinBudget(ctx context.Context, cases []pass.Case, tally *pass.Tally, givenBack <-chan struct{}) Fenced {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var fenced Fenced
@@ -84,6 +91,9 @@ func (g *Gate) fenceWithinBudget(ctx context.Context, cases []pass.Case, tally *
 		var alike []pass.Case
 		alike, admitted = pass.Split(admitted, func(c *pass.Case) bool { return c.Action.Cause == reason })
 		g.fence(ctx, reason, alike, &fenced, tally)
+	}
+	if givenBack != nil {
+		g.underWay = append(g.underWay, release{pass.ScopesOf(fenced.Won), len(fenced.Won), givenBack})
 	}
 	tally.Did(pass.DoneFenced, len(fenced.Won))
 	tally.Did(pass.DoneFenceLost, len(fenced.Lost))

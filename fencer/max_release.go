@@ -55,11 +55,15 @@ func (g *Gate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tal
 	if g.spendCredit(ctx, scopes, cases) {
 		return cases, nil
 	}
+	g.underWay = slices.DeleteFunc(g.underWay, release.ended)
 	use, err := g.Claims.ReleaseUse(ctx, scopes, g.Max.Window)
 	if err != nil {
 		return nil, fmt.Errorf("read how much was released lately: %w", err)
 	}
 	left := g.budgets(ctx, scopes, use, tally)
+	if g.awaitReleases(left, len(cases)) {
+		left = g.budgets(ctx, slices.Collect(maps.Keys(left)), use, tally)
+	}
 	admitted := make([]pass.Case, 0, len(cases))
 	storm := pass.NewTally()
 	for _, c := range g.undecided(ctx, cases, left, fenced, tally) {
@@ -141,6 +145,38 @@ func (g *Gate) budgets(ctx context.Context, scopes []reservation.Scope, use map[
 		}
 	}
 	return left
+}
+
+// A release is a batch that was fenced, and whose units may still count as reserved.
+type release struct {
+	scopes    []reservation.Scope
+	units     int
+	givenBack <-chan struct{}
+}
+
+func (r release) ended() bool {
+	select {
+	case <-r.givenBack:
+		return true
+	default:
+		return false
+	}
+}
+
+// awaitReleases waits for the releases under way in scopes so near their limit that it could matter.
+// It reports whether there were any.
+func (g *Gate) awaitReleases(left map[reservation.Scope]int64, wanted int) (waited bool) {
+	margin := int64(wanted)
+	for _, r := range g.underWay {
+		margin += 2 * int64(r.units) // half of what is left may become credit
+	}
+	for _, r := range g.underWay {
+		if slices.ContainsFunc(r.scopes, func(s reservation.Scope) bool { return left[s] > 0 && left[s] < margin }) {
+			<-r.givenBack
+			waited = true
+		}
+	}
+	return waited
 }
 
 // A credit is a number of fences that a scope may have without a new count. Counting before every batch

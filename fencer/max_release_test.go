@@ -77,3 +77,20 @@ func TestCreditEnds(t *testing.T) {
 		})
 	}
 }
+
+func TestUnitsOnTheirWayBackDoNotRaiseTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, page, givenBack := newMassRelease(), cases(scopeA, "lost", 300), make(chan struct{})
+		m.reserved[scopeA], m.results = 6000, won(page...)
+		m.gate.FenceFor(t.Context(), page, pass.NewTally(), givenBack) // the whole budget
+		m.use[scopeA] = ReleaseUse{Fenced: 300}
+		next := make(chan int64)
+		go func() { next <- m.page(t.Context()) }()
+		synctest.Wait()
+		m.reserved[scopeA] -= 300
+		close(givenBack)
+		if n := <-next; n != 0 {
+			t.Errorf("%d were fenced beyond the limit", n)
+		}
+	})
+}

@@ -198,6 +198,11 @@ func (d *Dispatcher) count(s sent, stored string, tally *pass.Tally) {
 
 // apply records the outcomes. If that fails, the member stays due and is sent again.
 func (d *Dispatcher) apply(ctx context.Context, chains [][]reservation.Effect, tally *pass.Tally) {
+	if ctx.Err() != nil { // the messages are out, although the pass has ended
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+		defer cancel()
+	}
 	for _, applied := range d.Effects.Apply(ctx, chains) {
 		for _, a := range applied {
 			tally.Failed(a.Err)

@@ -3,7 +3,7 @@
 
 - name: skip the fence
   file: compensator/compensator.go
-  find: c.Gate.Fence(ctx, releases, tally)
+  find: c.fence(ctx, releases, tally, givenBack)
   replace: "fencer.Fenced{Won: releases}"
   package: internal/daemon
   test: TestEveryRowIsDrivenToItsEnd

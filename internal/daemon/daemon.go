@@ -103,7 +103,7 @@ func (d *Daemon) wireWorkers() {
 		return pass.Worker{
 			Actor: actor, Claims: claims, Pager: monitor.Pager{Store: d.Redis, Metrics: d.metrics}, Scopes: scopes,
 			Tasks: d.Postgres, Policy: d.policy, Limits: pass.Limits{Batch: p.Batch, Items: p.PassItems, Time: p.PassLimit},
-			Start: pass.Concurrently,
+			Start: pass.Concurrently, Rush: registry.Rush,
 		}
 	}
 	d.gate = &fencer.Gate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: maxRelease(d.cfg)}

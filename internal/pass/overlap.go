@@ -1,8 +1,10 @@
 package pass
 
 import (
+	"context"
 	"fmt"
 	"runtime/debug"
+	"time"
 )
 
 // overlap is how many rounds of a pass are under way at once. So Redis reads one round and writes another
@@ -36,22 +38,28 @@ func Concurrently(round func()) (wait func()) {
 type rounds struct {
 	start   Starter
 	tally   *Tally
-	begun   int
-	running []func() // each waits for a round; the oldest comes first
+	slow    time.Duration // a round that takes longer is slow
+	fast    bool          // the last round that ended was not slow
+	running []func()      // each waits for a round; the oldest comes first
 }
 
-// run starts a round, and returns when there is room for the next one. The first round runs alone,
-// so that a service that is down is not met by several.
-func (r *rounds) run(own *Tally, round func()) {
-	if r.begun++; r.begun == 1 || r.start == nil {
-		round()
-		r.tally.add(own)
-		return
+// run starts a round, and returns when there is room for the next one. Rounds overlap only after a fast one.
+// At a service that is slow or down they would only queue up, with evidence that gets older.
+func (r *rounds) run(own *Tally, alone bool, round func()) {
+	wait := round
+	if alone = alone || !r.fast || r.start == nil; !alone {
+		wait = r.start(round)
 	}
-	wait := r.start(round)
-	r.running = append(r.running, func() { wait(); r.tally.add(own) })
+	r.running = append(r.running, func() {
+		wait()
+		r.fast = own.RoundAge() <= r.slow
+		r.tally.add(own)
+	})
 	if len(r.running) == overlap {
 		r.awaitOldest()
+	}
+	if alone || !r.fast {
+		r.finish()
 	}
 }
 
@@ -67,4 +75,19 @@ func (r *rounds) finish() {
 		defer r.finish()
 		r.awaitOldest()
 	}
+}
+
+// Redis has one thread, so a purchase waits for every command ahead of it. During a rush of buyers, rounds are
+// small, do not overlap, and are followed by a pause.
+const (
+	rushBatch = 48
+	rushPause = 400 * time.Microsecond // for each member of the round
+)
+
+// pace returns the size of the next round and the pause for each of its members.
+func (w *Walk) pace(ctx context.Context, batch int) (size int, pause time.Duration) {
+	if w.Rush != nil && w.Rush(ctx) {
+		return min(batch, rushBatch), rushPause
+	}
+	return batch, 0
 }

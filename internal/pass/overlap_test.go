@@ -73,3 +73,32 @@ func TestAPanicInARoundEndsThePassAfterTheOtherRounds(t *testing.T) {
 		})
 	})
 }
+
+func TestSlowRoundsDoNotOverlap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var running atomic.Int32
+		walkRounds(t.Context(), pass.Concurrently, func(context.Context, []reservation.Page, *pass.Tally) {
+			if running.Add(1) > 1 {
+				t.Error("two rounds wait for a slow service")
+			}
+			time.Sleep(7 * time.Minute)
+			running.Add(-1)
+		})
+	})
+}
+
+func TestAWalkYieldsToBuyers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		shelf, all := fill(1000)
+		walk := pass.Walk{Start: pass.Concurrently, Rush: func(context.Context) bool { return true }}
+		tally, began := pass.NewTally(), time.Now()
+		var busy atomic.Int64
+		walk.Each(t.Context(), shelf, all, pass.Limits{Batch: 1000, Items: 2000, Time: time.Hour}, tally, func(context.Context, []reservation.Page, *pass.Tally) {
+			time.Sleep(time.Second)
+			busy.Add(int64(time.Second))
+		})
+		if paused := time.Since(began) - time.Duration(busy.Load()); !tally.Complete || shelf.largest > 50 || paused <= 0 {
+			t.Errorf("complete %t, largest round %d, paused for %s", tally.Complete, shelf.largest, paused)
+		}
+	})
+}

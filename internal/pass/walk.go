@@ -59,6 +59,8 @@ type Walk struct {
 	Held func(ctx context.Context) (map[reservation.Scope]bool, error)
 	// Start, if set, lets rounds overlap.
 	Start Starter
+	// Rush, if set, reports whether buyers are busy. The walk then yields to them.
+	Rush func(ctx context.Context) bool
 
 	cursors map[reservation.Scope]Cursor
 	turn    int // which scope comes first, when not all fit into a round
@@ -73,7 +75,7 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 	handle Handler,
 ) {
 	w.forget(scopes)
-	running := &rounds{start: w.Start, tally: tally}
+	running := &rounds{start: w.Start, tally: tally, slow: limits.Time / 10}
 	defer running.finish()
 	deadline := time.Now().Add(limits.Time)
 	open := w.inTurn(scopes)
@@ -90,7 +92,8 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 		if open = w.notHeld(ctx, open, tally); len(open) == 0 {
 			break
 		}
-		requests := w.requests(open, min(limits.Batch, left), until)
+		size, pause := w.pace(ctx, min(limits.Batch, left))
+		requests, before := w.requests(open, size, until), left
 		open = open[len(requests):]
 		var pages []reservation.Page
 		own := NewTally()
@@ -112,7 +115,8 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 			}
 		}
 		if len(pages) > 0 {
-			running.run(own, func() { handle(ctx, pages, own) })
+			running.run(own, pause > 0, func() { handle(ctx, pages, own) })
+			time.Sleep(pause * time.Duration(before-left))
 		}
 	}
 	running.finish()
@@ -134,7 +138,7 @@ func (w *Walk) notHeld(ctx context.Context, open []reservation.Scope, tally *Tal
 
 // requests divides a round evenly among the scopes. Those that do not fit wait for the next round.
 func (w *Walk) requests(open []reservation.Scope, batch int, until map[reservation.Scope]int64) []PageRequest {
-	share := max(batch/len(open), min(minShare, batch))
+	share := max(batch/len(open), min(minShare, batch/8), 1)
 	requests := make([]PageRequest, 0, len(open))
 	for left := batch; len(requests) < len(open) && left > 0; left -= share {
 		s := open[len(requests)]

@@ -17,7 +17,8 @@ type Worker struct {
 	Tasks  Tasks
 	Policy func() reservation.Policy
 	Limits Limits
-	Start  Starter // nil: one round after the other
+	Start  Starter                        // nil: one round after the other
+	Rush   func(ctx context.Context) bool // see [Walk]
 
 	walk Walk
 }
@@ -30,7 +31,7 @@ func (w *Worker) Through(ctx context.Context, index reservation.Index, handle Ha
 	if err != nil {
 		return tally, err
 	}
-	w.walk.Index, w.walk.Held, w.walk.Start = index, w.Scopes.Held, w.Start
+	w.walk.Index, w.walk.Held, w.walk.Start, w.walk.Rush = index, w.Scopes.Held, w.Start, w.Rush
 	w.walk.Each(ctx, w.Pager, scopes, w.Limits, tally, handle)
 	Finish(ctx, w.Tasks, tally)
 	return tally, tally.Err()

@@ -20,6 +20,7 @@ type Scopes struct {
 	mark     retentionMark
 	last     atomic.Pointer[survey]
 	patrols  atomic.Int64
+	buyers   buyers
 }
 
 // ForWorkers returns the scopes and the claims as the workers use them. Both check PostgreSQL's identity.

@@ -1,0 +1,65 @@
+package stores
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// A rush is at least rushRate purchases a second. It counts as going on for rushLasts after it was last seen.
+const (
+	rushRate      = 100
+	rushPurchases = 5 // fewer between two readings say nothing about the rate
+	rushLasts     = 2 * time.Second
+	readingPause  = 20 * time.Millisecond
+)
+
+// buyers is what the last reading of the stocks showed.
+type buyers struct {
+	rush atomic.Bool
+
+	mu               sync.Mutex
+	purchases        map[reservation.Scope]int64
+	read, next, seen time.Time
+}
+
+// Rush reports whether buyers are busy in any scope, judging by how fast units are reserved.
+// It only sets the workers' pace, so a scope that cannot be read is left out.
+func (s *Scopes) Rush(ctx context.Context) bool {
+	b, v := &s.buyers, s.last.Load()
+	if v == nil || !b.mu.TryLock() {
+		return b.rush.Load()
+	}
+	defer b.mu.Unlock()
+	if now := time.Now(); now.After(b.next) {
+		purchases := map[reservation.Scope]int64{}
+		names, snapshots := s.snapshots(ctx, v, v.pick(func(i int) bool {
+			return v.condition(i) != unchecked && v.registered[i].State == reservation.ScopeActive
+		}), nil)
+		for i, snapshot := range snapshots {
+			if snapshot.Err == nil {
+				purchases[names[i]] = snapshot.Reserved + max(snapshot.ReleasedTotal, 0) // a release leaves the sum alone
+			}
+		}
+		b.record(now, purchases)
+		b.next = now.Add(max(readingPause, 20*time.Since(now))) // many scopes, or a slow node, are read less often
+	}
+	return b.rush.Load()
+}
+
+func (b *buyers) record(now time.Time, purchases map[reservation.Scope]int64) {
+	var bought int64
+	for scope, before := range b.purchases {
+		bought += max(purchases[scope]-before, 0)
+	}
+	elapsed := now.Sub(b.read)
+	if bought >= rushPurchases && float64(bought) >= rushRate*elapsed.Seconds() {
+		b.seen = now
+	}
+	// After a long gap, the purchases may all be recent. The next reading tells.
+	b.rush.Store(now.Sub(b.seen) < rushLasts || elapsed > rushLasts && bought >= rushPurchases)
+	b.purchases, b.read = purchases, now
+}
