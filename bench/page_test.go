@@ -20,6 +20,8 @@ var publish = flag.Bool("publish", false, "write docs/performance.md and the fig
 // services names the servers that were measured, with their versions.
 var services string
 
+var loadBefore = strings.Fields(string(must(os.ReadFile("/proc/loadavg"))))[0]
+
 func TestMain(m *testing.M) {
 	began := time.Now()
 	m.Run()
@@ -66,7 +68,8 @@ const pageText = `# Performance
 
 %s
 
-- Machine: %d cores of %s, shared by the daemon, the services and the load.
+- Machine: %d cores of %s, shared by the daemon, the services and the buyers.
+- Load average before the run: %s.
 - Software: %s, %s.
 - PostgreSQL syncs its commits to disk. Redis keeps no file. All connections are local.
 
@@ -83,14 +86,17 @@ func page(began time.Time) string {
 	intro := fmt.Sprintf("`make bench` wrote this page on %s, in %.0f minutes. It fails if a row misses what is required.\n"+
 		"`make bench-quick` prints the shorter rows. For a gateway under load, see [its own page](bench-gateway.md).",
 		began.UTC().Format(time.DateOnly), time.Since(began).Minutes())
+	if only := flag.Lookup("test.run").Value.String(); only != "" || *quick {
+		intro += "\n\n**This was a partial run: some rows are missing.**"
+	}
 	var limits strings.Builder
 	for _, r := range results {
 		if r.limit != "" {
 			wrapped := text.WrapSoft(fmt.Sprintf("- **%s.** %s", r.work, r.limit), 116)
-			fmt.Fprintln(&limits, regexp.MustCompile(` *\n`).ReplaceAllString(wrapped, "\n  "))
+			fmt.Fprintln(&limits, regexp.MustCompile(` *\n`).ReplaceAllString(strings.TrimSpace(wrapped), "\n  "))
 		}
 	}
-	return fmt.Sprintf(pageText, intro, runtime.NumCPU(), processor(), services, runtime.Version(), resultTable().RenderMarkdown(), &limits)
+	return fmt.Sprintf(pageText, intro, runtime.NumCPU(), processor(), loadBefore, services, runtime.Version(), resultTable().RenderMarkdown(), &limits)
 }
 
 func processor() string {
