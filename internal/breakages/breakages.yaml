@@ -30,7 +30,7 @@
   test: TestAnOrderMadeWhileMessagesAreReadIsSeen
 
 - name: take unreadable orders for no orders
-  file: internal/pass/orders.go
+  file: internal/pass/read_orders.go
   find: 'return Evidence{cause: "orders_unreadable"}'
   replace: return Evidence{}
   package: fencer
