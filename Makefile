@@ -109,7 +109,7 @@ breakages: $(DEVSTACK) ## break the code on purpose, in a copy: the named test m
 # make soak SOAK=30m
 SOAK ?= 10m
 .PHONY: soak
-soak: $(DEVSTACK) ## restart every service again and again under load, then reconcile a hot scope under full load: ten minutes each (SOAK=30m)
+soak: $(DEVSTACK) ## restarts and a hot scope under load, ten minutes each, and 50 kills (SOAK=30m)
 	@$(WITH_TEST_STACK) $(GO) test -timeout 3h -count 1 -parallel 1 -tags slow,matrix -run 'RestartsUnderLoad|HotScope|KilledAgain' -v ./internal/daemon -restarts $(SOAK) -soak $(SOAK) -soak-rate 1000 -kills 50
 
 .PHONY: test-all
@@ -136,7 +136,7 @@ bench-quick: $(DEVSTACK) ## the shorter rows of bench; writes nothing (TESTFLAGS
 # make bench-gateway BENCHFLAGS='-requests 5000'
 BENCHFLAGS ?=
 .PHONY: bench-gateway
-bench-gateway: $(DEVSTACK) ## a gateway under the loads of spec §8; writes docs/bench-gateway.md and its charts (BENCHFLAGS='-requests 5000')
+bench-gateway: $(DEVSTACK) ## a gateway under load; writes docs/bench-gateway.md and its charts (BENCHFLAGS='-requests 5000')
 	@$(GO) test -timeout 30m -count 1 -tags bench -run '^TestBenchGateway$$' -v ./client -args -table ../docs/bench-gateway.md $(BENCHFLAGS)
 
 .PHONY: lint
