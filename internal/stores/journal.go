@@ -20,7 +20,7 @@ type CheckedJournal struct {
 // Versions is part of [transfer.Journal].
 func (j CheckedJournal) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error) {
 	versions, err := j.Store.Versions(ctx, f)
-	if err != nil || len(versions) == 0 {
+	if err != nil {
 		return nil, err
 	}
 	var scopes []reservation.Scope
