@@ -170,7 +170,7 @@ scanner:
 # Decides expired reservations: order, another send, or release.
 fencer:
   # Time between the starts of two passes. Passes never overlap.
-  every: 1500ms
+  every: 1.5s
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
   batch: 1000
   # Longest time of one pass; what is left is taken up by the next one.

@@ -103,7 +103,7 @@ func TestPrecedence(t *testing.T) {
 		"scanner.batch": {Value: "20", Origin: "RECONCILER_SCANNER_BATCH"},
 		"log.level":     {Value: "debug", Origin: "--log-level"},
 		"redis.addrs":   {Value: "a:1,b:2", Origin: file},
-		"fencer.batch":  {Value: "256"},
+		"fencer.batch":  {Value: "1000"},
 	}
 	for _, s := range l.Settings() {
 		if w, ok := want[s.Key]; ok {

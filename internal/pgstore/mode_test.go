@@ -65,6 +65,15 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	"NoteTransfers": func(ctx context.Context, s *pgstore.Store, _ reservation.Scope) error {
 		return s.NoteTransfers(ctx, []transfer.Change{{ID: "t1", From: transfer.Planned, To: transfer.Done}})
 	},
+	"BeginSupply": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.BeginSupply(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil, true)
+	},
+	"BookWithdrawal": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.BookWithdrawal(ctx, transfer.Transfer{ID: "w1", Key: scope.VersionID()}, 1)
+	},
+	"NoteReturns": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.NoteReturns(ctx, scope, []string{"r1"}, "test")
+	},
 	"PurgePage": func(ctx context.Context, s *pgstore.Store, _ reservation.Scope) error {
 		_, _, claims := s.PurgePage(ctx, pgstore.PurgeClaims, time.Nanosecond, 10, "")
 		_, _, journal := s.PurgePage(ctx, pgstore.PurgeTransfers, time.Nanosecond, 10, "")
@@ -88,7 +97,7 @@ var free = []string{
 
 	// What is examined: fence, clocks, orders.
 	"AfterRelease", "DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
-	"LiftChanged", "HasVersionlessClaims", "OrderPage", "OrdersWithoutReservation", "Records",
+	"LiftChanged", "HasVersionlessClaims", "OrderPage", "OrderRows", "OrdersWithoutReservation", "Records",
 
 	// The registry of activities and scopes, which a person changes.
 	"BeginRoll", "CallOffRoll", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "RegisterVersion", "SKUs",
@@ -117,6 +126,9 @@ var free = []string{
 
 	// Transfers, read or given up.
 	"CancelTransfer", "OpenTransfers", "Transfer", "Transfers",
+
+	// What returns and supplies read.
+	"CancelledLines", "CheckSupply", "HasStockView", "LockSupply", "ReturnEvidence", "ReturnUse", "ShopStock", "SuppliedUnits", "SuppliedVersions",
 
 	// What is kept for people.
 	"Audit", "AuditEach", "AuditTrail", "PlanPurge", "RecordSamples", "Trend",
