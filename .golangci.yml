@@ -104,6 +104,9 @@ linters:
         - name: waitgroup-by-value
     staticcheck:
       checks: [all, -ST1000] # revive's package-comments
+    gomoddirectives:
+      replace-allow-list: [github.com/seckill/reconciler] # the benchmarks measure this checkout
+      replace-local: true
     tagalign:
       order: [json, yaml] # a field's name comes first
     usestdlibvars:

@@ -58,7 +58,7 @@ func (s *shop) givingBack() stage {
 }
 
 func TestGiveBack(t *testing.T) {
-own, s := newShop(t), newShop(t) // the others release behind its back, which would halt the daemon
+	own, s := newShop(t), newShop(t) // the others release behind its back, which would halt the daemon
 	st := s.givingBack()
 	rates := medians(own.givingBack().with(many, own.passes(own.daemon(), daemon.JobCompensator, reservation.ReservationExpiry)),
 		st.with(few, loop(s.oneByOne)), st.with(many, loop(s.batched)), st.with(few, s.withAsynq), st.with(few, s.withRiver))
