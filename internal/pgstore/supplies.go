@@ -39,10 +39,11 @@ func (s *Store) CheckSupply(ctx context.Context, r transfer.SupplyRequest, total
 
 func checkSupply(ctx context.Context, db querier, r transfer.SupplyRequest, totalRaised bool) (ShopStock, error) {
 	var successor int64
-	var repeated bool
+	var repeated, unopened bool
 	err := db.QueryRow(ctx, `
-		SELECT coalesce(successor, 0), EXISTS (SELECT FROM seckill.stock_supply WHERE `+ofVersion+` AND request_id = $4)
-		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(r.Key, r.ID)...).Scan(&successor, &repeated)
+		SELECT coalesce(successor, 0), EXISTS (SELECT FROM seckill.stock_supply WHERE `+ofVersion+` AND request_id = $4),
+		       current_since IS NULL AND EXISTS (SELECT FROM seckill.scope_allocation WHERE activity_id = $1 AND sku_id = $2 AND successor = $3)
+		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(r.Key, r.ID)...).Scan(&successor, &repeated, &unopened)
 	if err != nil {
 		return ShopStock{}, err
 	}
@@ -51,6 +52,8 @@ func checkSupply(ctx context.Context, db querier, r transfer.SupplyRequest, tota
 	case err != nil:
 	case successor != 0:
 		err = fmt.Errorf("%w: a roll to version %d has begun: finish it, and change the stock of that version", transfer.ErrSupplyRefused, successor)
+	case unopened: // resumed by hand; the shop may have no total for it yet
+		err = fmt.Errorf("%w: the roll to this version is not finished: run `scope roll` again first", transfer.ErrSupplyRefused)
 	case repeated:
 		err = fmt.Errorf("%w: somebody else has just begun the same supply", transfer.ErrSupplyRefused)
 	case r.Units < 0:
