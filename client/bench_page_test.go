@@ -100,7 +100,7 @@ What went wrong:
 
 %s
 - **pool exhausted**: %d requests at once for 4 connections.
-- **slow network**: each reply came %d ms late; two of them make an accepted request.
+- **slow network**: each reply came %d ms late.
 
 The columns, per call:
 
