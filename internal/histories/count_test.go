@@ -151,6 +151,9 @@ func (c *census) holdsUnit(r *purchase, sums *books) bool {
 	}
 	switch status {
 	case "ORDER_CREATED":
+		if c.namedByNothing(r) {
+			return false
+		}
 		known := r.orderLost && c.asks(r.scope, "order_created_without_order")
 		c.expectf(v.ordered() || known, "L2: a unit is held for no order: %s, %+v", r.name, v)
 		if !v.active() {
@@ -174,6 +177,12 @@ func (c *census) waitsForAPerson(r *purchase, status string) bool {
 	ownerUnknown := r.nameless && status == "" && c.asks(r.scope, "orphan_member")
 	halted := c.restored && c.damaged[slotOf(r.scope)] && c.asks(r.scope, "not_refenced")
 	return ownerUnknown || halted && !c.verdicts[r.id].ordered() && !reservation.Status(status).Terminal()
+}
+
+// namedByNothing reports whether both the order and the request are lost, so that nobody can find
+// the hash. A recount has to give its unit back.
+func (c *census) namedByNothing(r *purchase) bool {
+	return r.orderLost && !c.verdicts[r.id].ordered() && !c.redis.HExists(c.ctx, r.scope.RequestKey(r.name), r.name).Val()
 }
 
 // holdsUnprovedUnit reports whether the reservation still has its unit, although every key that
