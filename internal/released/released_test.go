@@ -1,7 +1,10 @@
 package released
 
 import (
+	"crypto/sha256"
 	"flag"
+	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,6 +35,30 @@ func TestNothingIsLost(t *testing.T) {
 	}
 }
 
+// A database never runs a step twice, so an edit would reach only new installations.
+func TestReleasedMigrationsAreUnchanged(t *testing.T) {
+	t.Parallel()
+	present := migrationChecksums(t, "../..")
+	for _, released := range readList(t, "migrations") {
+		if !slices.Contains(present, released) {
+			t.Errorf("migrations/%s was released and has changed or is gone. Restore it, and write a new step", strings.Fields(released)[0])
+		}
+	}
+}
+
+func migrationChecksums(t *testing.T, root string) (lines []string) {
+	t.Helper()
+	dir := filepath.Join(root, "migrations")
+	steps, err := fs.Glob(os.DirFS(dir), "*/*.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range steps {
+		lines = append(lines, fmt.Sprintf("%s %x", step, sha256.Sum256([]byte(read(t, filepath.Join(dir, step))))))
+	}
+	return lines
+}
+
 func (s surface) lists(t *testing.T) map[string][]string {
 	t.Helper()
 	return map[string][]string{
@@ -52,7 +79,9 @@ func recordRelease(t *testing.T, root string) {
 		t.Fatalf("build the release: %v\n%s", err, out)
 	}
 	release := readSurface(t, root, program)
-	for name, items := range release.lists(t) {
+	lists := release.lists(t)
+	lists["migrations"] = migrationChecksums(t, root)
+	for name, items := range lists {
 		items = append(items, readList(t, name)...)
 		slices.Sort(items)
 		write(t, "testdata/"+name+".txt", strings.TrimSpace(strings.Join(slices.Compact(items), "\n"))+"\n")

@@ -42,6 +42,15 @@ func _() {
 	var _ error = new(reservation.Applied).Err
 	var _ reservation.Applied
 	var _ func() bool = new(reservation.Applied).Done
+	var _ int64 = new(reservation.Bucket).ID
+	var _ int64 = new(reservation.Bucket).Initial
+	var _ bool = new(reservation.Bucket).Confirmed
+	var _ bool = new(reservation.Bucket).Expired
+	var _ int64 = new(reservation.Bucket).RetentionMS
+	var _ string = new(reservation.Bucket).State
+	var _ bool = new(reservation.Bucket).Held
+	var _ int64 = new(reservation.Bucket).Supplied
+	var _ reservation.Bucket
 	var _ func(activityID string, skuID string, userID string, buckets int64) int64 = reservation.BucketOf
 	var _ func(from reservation.Status, to reservation.Status) bool = reservation.CanTransition
 	_ = reservation.CauseDuplicateOrder
@@ -86,6 +95,7 @@ func _() {
 	var _ string = new(reservation.Effect).Expected
 	var _ int64 = new(reservation.Effect).AtMS
 	var _ reservation.SendRecord = new(reservation.Effect).Record
+	var _ string = new(reservation.Effect).RequestID
 	var _ reservation.Effect
 	var _ error = reservation.ErrInvalidID
 	_ = reservation.ExpectAny
@@ -117,6 +127,14 @@ func _() {
 	var _ string = new(reservation.MalformedError).Field
 	var _ reservation.MalformedError
 	var _ func() string = new(reservation.MalformedError).Error
+	var _ bool = new(reservation.MarkReply).Done
+	var _ string = new(reservation.MarkReply).Code
+	var _ error = new(reservation.MarkReply).Err
+	var _ reservation.MarkReply
+	var _ reservation.Ref = new(reservation.MarkRequest).Ref
+	var _ string = new(reservation.MarkRequest).UserID
+	var _ string = new(reservation.MarkRequest).Seen
+	var _ reservation.MarkRequest
 	var _ int64 = reservation.MaxNumber
 	var _ reservation.Scope = new(reservation.Member).Scope
 	var _ string = new(reservation.Member).ID
@@ -149,6 +167,11 @@ func _() {
 	var _ reservation.MessageState = reservation.MessageRetrying
 	var _ reservation.MessageState
 	var _ reservation.MessageState = reservation.MessageUnknown
+	var _ string = new(reservation.Mismatch).Row
+	var _ string = new(reservation.Mismatch).Field
+	var _ string = new(reservation.Mismatch).Reserved
+	var _ string = new(reservation.Mismatch).Found
+	var _ reservation.Mismatch
 	var _ func(in reservation.Input) bool = reservation.NeedsMessages
 	var _ func(secret []byte, activityID string, skuID string, userID string, requestID string) string = reservation.NewID
 	var _ func(s reservation.Scope, id string, fields map[string]string) reservation.Member = reservation.NewMember
@@ -162,6 +185,7 @@ func _() {
 	var _ reservation.Op = reservation.OpRecordSend
 	var _ reservation.Op = reservation.OpReindex
 	var _ reservation.Op = reservation.OpRenumber
+	var _ reservation.Op = reservation.OpReturn
 	var _ reservation.Op = reservation.OpTransition
 	var _ reservation.Op = reservation.OpUnindex
 	var _ string = new(reservation.Order).OrderID
@@ -237,9 +261,13 @@ func _() {
 	var _ *reservation.Claim = new(reservation.Record).Claim
 	var _ []reservation.Order = new(reservation.Record).Orders
 	var _ reservation.Record
+	var _ func(s reservation.Scope, userID string) (all []reservation.Mismatch) = new(reservation.Record).Mismatches
 	var _ reservation.SendRecord = reservation.RecordResend
 	var _ reservation.SendRecord = reservation.RecordSend
 	var _ reservation.SendRecord = reservation.RecordStored
+	var _ reservation.Scope = new(reservation.Ref).Scope
+	var _ string = new(reservation.Ref).ID
+	var _ reservation.Ref
 	var _ reservation.Result = reservation.Refused
 	var _ int64 = new(reservation.ReleaseAccount).Total
 	var _ int64 = new(reservation.ReleaseAccount).Found
@@ -285,6 +313,15 @@ func _() {
 	var _ func() reservation.MessageQuery = new(reservation.Reservation).MessageQuery
 	var _ func() reservation.Scope = new(reservation.Reservation).Scope
 	var _ reservation.Index = reservation.ReservationExpiry
+	var _ bool = new(reservation.RestoreReply).Done
+	var _ bool = new(reservation.RestoreReply).Deficit
+	var _ string = new(reservation.RestoreReply).Code
+	var _ int64 = new(reservation.RestoreReply).Available
+	var _ error = new(reservation.RestoreReply).Err
+	var _ reservation.RestoreReply
+	var _ reservation.Ref = new(reservation.RestoreRequest).Ref
+	var _ reservation.Order = new(reservation.RestoreRequest).Order
+	var _ reservation.RestoreRequest
 	var _ reservation.Result
 	_ = reservation.RowOrphan
 	var _ string = new(reservation.Scope).ActivityID
@@ -299,6 +336,7 @@ func _() {
 	var _ func(requestID string) string = new(reservation.Scope).RequestKey
 	var _ func(shard int) string = new(reservation.Scope).RequestShardKey
 	var _ func(reservationID string) string = new(reservation.Scope).ReservationKey
+	var _ func() reservation.Selection = new(reservation.Scope).Selection
 	var _ func() string = new(reservation.Scope).SoldOutKey
 	var _ func() string = new(reservation.Scope).StockKey
 	var _ func() string = new(reservation.Scope).String
@@ -306,6 +344,18 @@ func _() {
 	var _ func(transferID string) string = new(reservation.Scope).TransferKey
 	var _ func(userID string) string = new(reservation.Scope).UserKey
 	var _ func() error = new(reservation.Scope).Validate
+	var _ func() reservation.VersionID = new(reservation.Scope).VersionID
+	_ = reservation.ScopeActive
+	_ = reservation.ScopeClosed
+	_ = reservation.ScopePaused
+	_ = reservation.ScopePrepared
+	var _ string = new(reservation.Selection).ActivityID
+	var _ string = new(reservation.Selection).SKUID
+	var _ *int64 = new(reservation.Selection).Version
+	var _ *int64 = new(reservation.Selection).Bucket
+	var _ reservation.Selection
+	var _ func() bool = new(reservation.Selection).All
+	var _ func(s reservation.Scope) bool = new(reservation.Selection).Matches
 	var _ reservation.SendOutcome
 	var _ reservation.Index = reservation.SendPending
 	var _ reservation.SendRecord
@@ -339,15 +389,27 @@ func _() {
 	_ = reservation.TaskConfirmPending
 	_ = reservation.TaskDeadLetter
 	_ = reservation.TaskEvidenceStuck
+	_ = reservation.TaskFenceNotReady
+	_ = reservation.TaskInvariantBroken
 	_ = reservation.TaskMalformed
+	_ = reservation.TaskOrderAfterRelease
+	_ = reservation.TaskOrderWithoutVersion
 	_ = reservation.TaskOrphanMember
+	_ = reservation.TaskPostgresChanged
+	_ = reservation.TaskReleaseStorm
 	var _ string = new(reservation.TaskReport).Kind
 	var _ string = new(reservation.TaskReport).Scope
 	var _ string = new(reservation.TaskReport).Cause
 	var _ int = new(reservation.TaskReport).Count
 	var _ []string = new(reservation.TaskReport).Sample
 	var _ reservation.TaskReport
+	_ = reservation.TaskRestoreImpossible
+	_ = reservation.TaskReturnStorm
+	_ = reservation.TaskReturnsWaiting
+	_ = reservation.TaskSendBlocked
 	_ = reservation.TaskSendRefused
+	_ = reservation.TaskTransferConflict
+	_ = reservation.TaskTransferStranded
 	_ = reservation.TaskUnregisteredScope
 	var _ func(cause string) reservation.MessageEvidence = reservation.UnknownMessages
 	var _ func(cause string) reservation.OrderEvidence = reservation.UnknownOrders
@@ -367,6 +429,23 @@ func _() {
 	var _ reservation.Verb = reservation.VerbSend
 	var _ reservation.Verb = reservation.VerbUnindex
 	var _ reservation.Verb = reservation.VerbWait
+	var _ reservation.VersionID = new(reservation.Version).VersionID
+	var _ int64 = new(reservation.Version).Total
+	var _ int64 = new(reservation.Version).Buckets
+	var _ time.Time = new(reservation.Version).StartsAt
+	var _ time.Time = new(reservation.Version).EndsAt
+	var _ time.Time = new(reservation.Version).RetentionUntil
+	var _ reservation.Version
+	var _ func(bucket int64) reservation.Scope = new(reservation.Version).Scope
+	var _ func() reservation.Selection = new(reservation.Version).Selection
+	var _ func() string = new(reservation.Version).String
+	var _ string = new(reservation.VersionID).ActivityID
+	var _ string = new(reservation.VersionID).SKUID
+	var _ int64 = new(reservation.VersionID).Version
+	var _ reservation.VersionID
+	var _ func(bucket int64) reservation.Scope = new(reservation.VersionID).Scope
+	var _ func() reservation.Selection = new(reservation.VersionID).Selection
+	var _ func() string = new(reservation.VersionID).String
 	var _ lua.AdoptOrphanCode = lua.AdoptOrphanAdopted
 	var _ string = new(lua.AdoptOrphanArgs).ReservationID
 	var _ string = new(lua.AdoptOrphanArgs).RequestID
@@ -389,6 +468,7 @@ func _() {
 	var _ func(scope reservation.Scope, a lua.CompensateArgs) *lua.Result[lua.CompensateReply] = new(lua.Batch).Compensate
 	var _ func(scope reservation.Scope, a lua.ConfirmArgs) *lua.Result[lua.ConfirmReply] = new(lua.Batch).Confirm
 	var _ func(scope reservation.Scope, a lua.DeferArgs) *lua.Result[lua.DeferReply] = new(lua.Batch).Defer
+	var _ func(scope reservation.Scope, a lua.FinishArgs) *lua.Result[[]bool] = new(lua.Batch).Finish
 	var _ func() int = new(lua.Batch).Len
 	var _ func(scope reservation.Scope, a lua.MarkUserArgs) *lua.Result[lua.MarkUserReply] = new(lua.Batch).MarkUser
 	var _ func(scope reservation.Scope, a lua.ProvisionArgs) *lua.Result[lua.ProvisionReply] = new(lua.Batch).Provision
@@ -398,7 +478,9 @@ func _() {
 	var _ func(scope reservation.Scope, a lua.ReindexArgs) *lua.Result[lua.ReindexReply] = new(lua.Batch).Reindex
 	var _ func(scope reservation.Scope, a lua.RenumberArgs) *lua.Result[lua.RenumberReply] = new(lua.Batch).Renumber
 	var _ func(scope reservation.Scope, a lua.ReserveArgs) *lua.Result[lua.ReserveReply] = new(lua.Batch).Reserve
+	var _ func(scope reservation.Scope, a lua.ReserveArgs) *lua.Result[lua.TimedReserveReply] = new(lua.Batch).ReserveTimed
 	var _ func(scope reservation.Scope, a lua.RestoreArgs) *lua.Result[lua.RestoreReply] = new(lua.Batch).Restore
+	var _ func(scope reservation.Scope, a lua.ReturnArgs) *lua.Result[lua.ReturnReply] = new(lua.Batch).Return
 	var _ func(ctx context.Context) error = new(lua.Batch).Run
 	var _ func(scope reservation.Scope, a lua.ScanPageArgs) *lua.Result[lua.ScanPageReply] = new(lua.Batch).ScanPage
 	var _ func(scope reservation.Scope, a lua.SetStateArgs) *lua.Result[lua.SetStateReply] = new(lua.Batch).SetState
@@ -497,6 +579,15 @@ func _() {
 	_ = lua.ErrUnreachable
 	var _ error = lua.ErrUnsafeClient
 	_ = lua.ErrWrongData
+	var _ []reservation.Status = new(lua.FinishArgs).Path
+	var _ []lua.FinishMember = new(lua.FinishArgs).Members
+	var _ int64 = new(lua.FinishArgs).NowMS
+	var _ lua.FinishArgs
+	var _ string = new(lua.FinishMember).ReservationID
+	var _ string = new(lua.FinishMember).OrderID
+	var _ string = new(lua.FinishMember).UserID
+	var _ string = new(lua.FinishMember).Reason
+	var _ lua.FinishMember
 	var _ lua.InMode = lua.InLower
 	var _ lua.InMode
 	var _ lua.InMode = lua.InRaise
@@ -516,6 +607,7 @@ func _() {
 	var _ lua.MarkUserCode = new(lua.MarkUserReply).Code
 	var _ string = new(lua.MarkUserReply).Marker
 	var _ lua.MarkUserReply
+	_ = lua.MaxFinish
 	var _ int64 = lua.Missing
 	var _ func(client redis.UniversalClient, options ...lua.Option) (*lua.Runner, error) = lua.NewRunner
 	var _ lua.Option
@@ -663,6 +755,24 @@ func _() {
 	var _ lua.RestoreCode = lua.RestoreWithUnit
 	var _ lua.Result[int64]
 	var _ func() (int64, error) = new(lua.Result[int64]).Get
+	var _ string = new(lua.ReturnArgs).ReservationID
+	var _ string = new(lua.ReturnArgs).RequestID
+	var _ string = new(lua.ReturnArgs).UserID
+	var _ int64 = new(lua.ReturnArgs).UpdatedAtMS
+	var _ lua.ReturnArgs
+	var _ lua.ReturnCode = lua.ReturnChanged
+	var _ lua.ReturnCode
+	var _ func() string = new(lua.ReturnCode).String
+	var _ lua.ReturnCode = lua.ReturnIDConflict
+	var _ lua.ReturnCode = lua.ReturnInvariant
+	var _ lua.ReturnCode = lua.ReturnNotFound
+	var _ lua.ReturnCode = lua.ReturnNotReturnable
+	var _ lua.ReturnCode = new(lua.ReturnReply).Code
+	var _ int64 = new(lua.ReturnReply).Available
+	var _ bool = new(lua.ReturnReply).MarkerDeleted
+	var _ reservation.Status = new(lua.ReturnReply).Status
+	var _ lua.ReturnReply
+	var _ lua.ReturnCode = lua.ReturnReturned
 	var _ lua.Runner
 	var _ func() *lua.Batch = new(lua.Runner).Batch
 	var _ lua.ScanKind = lua.ScanHash
@@ -705,6 +815,7 @@ func _() {
 	var _ int64 = new(lua.SnapshotReply).PendingOldestMS
 	var _ int64 = new(lua.SnapshotReply).Expiry
 	var _ int64 = new(lua.SnapshotReply).ExpiryOldestMS
+	var _ int64 = new(lua.SnapshotReply).ReturnedTotal
 	var _ lua.SnapshotReply
 	var _ lua.State
 	var _ lua.State = lua.StateActive
@@ -716,6 +827,10 @@ func _() {
 	var _ string = new(lua.StockText).Reserved
 	var _ string = new(lua.StockText).ReleasedTotal
 	var _ lua.StockText
+	var _ lua.ReserveReply = new(lua.TimedReserveReply).ReserveReply
+	var _ int64 = new(lua.TimedReserveReply).ReservedAtMS
+	var _ int64 = new(lua.TimedReserveReply).ExpiresAtMS
+	var _ lua.TimedReserveReply
 	var _ lua.TransferInCode = lua.TransferInAlready
 	var _ string = new(lua.TransferInArgs).TransferID
 	var _ int64 = new(lua.TransferInArgs).Target
@@ -978,6 +1093,7 @@ func _() {
 	var _ client.Sent
 	var _ client.Source
 	var _ client.State
+	var _ client.State = client.StateOrderCancelled
 	var _ client.State = client.StateOrderCreated
 	var _ client.State = client.StateQueued
 	var _ client.State = client.StateReleased
@@ -1035,6 +1151,7 @@ func _() {
 	var _ fencer.MaxRelease = new(fencer.Gate).Max
 	var _ fencer.Gate
 	_ = new(fencer.Gate).Fence
+	_ = new(fencer.Gate).FenceFor
 	var _ func(ctx context.Context) error = new(fencer.Gate).Ready
 	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(fencer.Gate).ReadyIn
 	var _ func(m fencer.MaxRelease) = new(fencer.Gate).SetMax
@@ -1116,6 +1233,22 @@ func _() {
 	_ = fencer.TaskOrderAfterRelease
 	_ = fencer.TaskPostgresChanged
 	_ = fencer.TaskReleaseStorm
+	_ = new(compensator.Compensator).Worker
+	var _ compensator.Gate = new(compensator.Compensator).Gate
+	var _ compensator.Events = new(compensator.Compensator).Events
+	var _ compensator.Compensator
+	_ = new(compensator.Compensator).Fence
+	_ = new(compensator.Compensator).GiveBack
+	_ = new(compensator.Compensator).Pass
+	_ = new(compensator.Compensator).Settle
+	_ = new(compensator.Compensator).Through
+	var _ interface {
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(compensator.Events)
+	var _ compensator.Events = interface {
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	_ = *new(compensator.Gate)
 	var _ transfer.Verb = transfer.Begin
 	var _ transfer.Version = new(transfer.Books).Version
 	var _ map[int64]transfer.Reading = new(transfer.Books).Buckets
@@ -1131,8 +1264,12 @@ func _() {
 	var _ func() []transfer.Pair = new(transfer.Books).Unequal
 	var _ int64 = new(transfer.Bucket).ID
 	var _ int64 = new(transfer.Bucket).Initial
+	var _ bool = new(transfer.Bucket).Confirmed
+	var _ bool = new(transfer.Bucket).Expired
+	var _ int64 = new(transfer.Bucket).RetentionMS
 	var _ string = new(transfer.Bucket).State
 	var _ bool = new(transfer.Bucket).Held
+	var _ int64 = new(transfer.Bucket).Supplied
 	var _ transfer.Bucket
 	var _ transfer.Verb = transfer.Cancel
 	var _ func(p transfer.Pair) error = transfer.Cancellable
@@ -1156,6 +1293,7 @@ func _() {
 	var _ transfer.Deviation
 	var _ transfer.State = transfer.Done
 	_ = transfer.DoneBegun
+	_ = transfer.DoneBooked
 	_ = transfer.DoneCancelled
 	_ = transfer.DoneConflict
 	_ = transfer.DoneFinished
@@ -1176,6 +1314,7 @@ func _() {
 	var _ error = transfer.ErrContradictory
 	var _ error = transfer.ErrMoved
 	var _ error = transfer.ErrMoving
+	var _ error = transfer.ErrSupplyRefused
 	var _ error = transfer.ErrUnreadable
 	var _ *transfer.Planner = new(transfer.Filler).Planner
 	var _ *transfer.Worker = new(transfer.Filler).Worker
@@ -1205,6 +1344,7 @@ func _() {
 	var _ int64 = new(transfer.Key).Version
 	var _ transfer.Key
 	var _ func(bucket int64) reservation.Scope = new(transfer.Key).Scope
+	var _ func() reservation.Selection = new(transfer.Key).Selection
 	var _ func() string = new(transfer.Key).String
 	var _ func(s reservation.Scope) transfer.Key = transfer.KeyOf
 	var _ transfer.Leg
@@ -1250,6 +1390,8 @@ func _() {
 	var _ func() transfer.Marker = new(transfer.Pair).In
 	var _ func() int64 = new(transfer.Pair).InTransit
 	var _ func() transfer.Marker = new(transfer.Pair).Out
+	var _ func() transfer.Step = new(transfer.Pair).Step
+	var _ func() bool = new(transfer.Pair).Unfinished
 	var _ transfer.Key = new(transfer.Plan).Key
 	var _ []transfer.Role = new(transfer.Plan).Roles
 	var _ []transfer.Request = new(transfer.Plan).Moves
@@ -1261,6 +1403,7 @@ func _() {
 	var _ transfer.Planner
 	var _ func(ctx context.Context, r transfer.Request) (transfer.Transfer, []string, error) = new(transfer.Planner).Plan
 	var _ func(ctx context.Context, r transfer.Request) (transfer.Transfer, []string, error) = new(transfer.Planner).Propose
+	var _ func(ctx context.Context, b transfer.Books, r transfer.SupplyRequest) ([]transfer.Transfer, error) = new(transfer.Planner).ProposeSupply
 	var _ reservation.Scope = new(transfer.Query).Scope
 	var _ []string = new(transfer.Query).Transfers
 	var _ transfer.Query
@@ -1310,6 +1453,7 @@ func _() {
 	var _ int64 = new(transfer.Role).Gets
 	var _ string = new(transfer.Role).Why
 	var _ transfer.Role
+	var _ int64 = transfer.Shop
 	var _ transfer.State
 	_ = transfer.StateGivenUp
 	var _ transfer.Verb = new(transfer.Step).Verb
@@ -1329,6 +1473,20 @@ func _() {
 		ReadTransfers(ctx context.Context, queries []transfer.Query) []transfer.Reading
 	}(nil)
 	var _ transfer.Verb = transfer.Strand
+	var _ func(rows []transfer.Transfer) (units int64) = transfer.Supplied
+	var _ interface {
+		BookWithdrawal(ctx context.Context, withdrawal transfer.Transfer, out int64) error
+	} = *new(transfer.SupplyJournal)
+	var _ transfer.SupplyJournal = interface {
+		BookWithdrawal(ctx context.Context, withdrawal transfer.Transfer, out int64) error
+	}(nil)
+	var _ transfer.Key = new(transfer.SupplyRequest).Key
+	var _ int64 = new(transfer.SupplyRequest).Units
+	var _ *int64 = new(transfer.SupplyRequest).Bucket
+	var _ string = new(transfer.SupplyRequest).ID
+	var _ string = new(transfer.SupplyRequest).Actor
+	var _ string = new(transfer.SupplyRequest).Reason
+	var _ transfer.SupplyRequest
 	_ = transfer.TaskConflict
 	_ = transfer.TaskStranded
 	var _ interface {
@@ -1348,10 +1506,16 @@ func _() {
 	var _ string = new(transfer.Transfer).CreatedBy
 	var _ time.Time = new(transfer.Transfer).CreatedAt
 	var _ time.Time = new(transfer.Transfer).UpdatedAt
+	var _ int64 = new(transfer.Transfer).Booked
+	var _ string = new(transfer.Transfer).RequestID
+	var _ string = new(transfer.Transfer).RefundOf
 	var _ transfer.Transfer
 	var _ func() reservation.Scope = new(transfer.Transfer).DonorScope
+	var _ func() bool = new(transfer.Transfer).IsSupply
 	var _ func() bool = new(transfer.Transfer).Open
 	var _ func() reservation.Scope = new(transfer.Transfer).ReceiverScope
+	var _ func() reservation.Scope = new(transfer.Transfer).Scope
+	var _ func() int64 = new(transfer.Transfer).Units
 	var _ transfer.Verb
 	var _ transfer.Key = new(transfer.Version).Key
 	var _ int64 = new(transfer.Version).Allocated
@@ -1365,12 +1529,14 @@ func _() {
 	var _ transfer.Version
 	var _ func(readings []transfer.Reading) transfer.Books = new(transfer.Version).Keep
 	var _ func() []transfer.Query = new(transfer.Version).Queries
+	var _ func() int64 = new(transfer.Version).Total
 	var _ transfer.Verb = transfer.Wait
 	var _ transfer.Journal = new(transfer.Worker).Journal
 	var _ transfer.Stocks = new(transfer.Worker).Stocks
 	var _ transfer.Drift = new(transfer.Worker).Drift
 	var _ transfer.Tasks = new(transfer.Worker).Tasks
 	_ = new(transfer.Worker).Observe
+	var _ func(transfer.Pair) bool = new(transfer.Worker).Only
 	var _ transfer.Worker
 	_ = new(transfer.Worker).Drive
 	_ = new(transfer.Worker).Pass
@@ -1391,6 +1557,7 @@ func _() {
 	var _ int64 = new(reconcile.Bucket).RetentionMS
 	var _ string = new(reconcile.Bucket).State
 	var _ bool = new(reconcile.Bucket).Held
+	var _ int64 = new(reconcile.Bucket).Supplied
 	var _ reconcile.Bucket
 	var _ string = new(reconcile.Check).ID
 	var _ reconcile.Severity = new(reconcile.Check).Severity
@@ -1485,6 +1652,8 @@ func _() {
 	var _ *int64 = new(reconcile.Filter).Version
 	var _ *int64 = new(reconcile.Filter).Bucket
 	var _ reconcile.Filter
+	var _ func() bool = new(reconcile.Filter).All
+	var _ func(s reservation.Scope) bool = new(reconcile.Filter).Matches
 	var _ string = new(reconcile.Finding).Check
 	var _ reconcile.Severity = new(reconcile.Finding).Severity
 	var _ reconcile.Scope = new(reconcile.Finding).Scope
@@ -1494,6 +1663,7 @@ func _() {
 	var _ int = new(reconcile.Finding).Rounds
 	var _ reconcile.Repair = new(reconcile.Finding).Repair
 	var _ reconcile.Finding
+	var _ func() bool = new(reconcile.Finding).DetailIsAdvice
 	var _ func() bool = new(reconcile.Finding).Stands
 	var _ interface {
 		Close()
@@ -1544,7 +1714,7 @@ func _() {
 	var _ string = new(reconcile.MarkReply).Code
 	var _ error = new(reconcile.MarkReply).Err
 	var _ reconcile.MarkReply
-	var _ reconcile.Ref = new(reconcile.MarkRequest).Ref
+	var _ reservation.Ref = new(reconcile.MarkRequest).Ref
 	var _ string = new(reconcile.MarkRequest).UserID
 	var _ string = new(reconcile.MarkRequest).Seen
 	var _ reconcile.MarkRequest
@@ -1622,6 +1792,7 @@ func _() {
 	var _ int = new(reconcile.Options).Tries
 	var _ time.Duration = new(reconcile.Options).Patience
 	var _ time.Duration = new(reconcile.Options).StuckAfter
+	var _ bool = new(reconcile.Options).Returns
 	var _ bool = new(reconcile.Options).Deep
 	var _ int = new(reconcile.Options).Rate
 	var _ func(done int64, expected int64) = new(reconcile.Options).Progress
@@ -1649,6 +1820,12 @@ func _() {
 	var _ int64 = new(reconcile.OrderCount).Cancelled
 	var _ int64 = new(reconcile.OrderCount).Unknown
 	var _ reconcile.OrderCount
+	var _ interface {
+		OrderRows(ctx context.Context, activityID string, skuID string, after string, limit int) ([]reconcile.Order, error)
+	} = *new(reconcile.OrderRows)
+	var _ reconcile.OrderRows = interface {
+		OrderRows(ctx context.Context, activityID string, skuID string, after string, limit int) ([]reconcile.Order, error)
+	}(nil)
 	var _ reconcile.OrderStatus
 	var _ reconcile.OrderStatus = reconcile.OrderUnknown
 	var _ string = new(reconcile.OrderWalk).ActivityID
@@ -1722,6 +1899,7 @@ func _() {
 	var _ *int64 = new(reconcile.RedisCount).ReleasedTotal
 	var _ *int64 = new(reconcile.RedisCount).SendPending
 	var _ *int64 = new(reconcile.RedisCount).ReservationExpiry
+	var _ int64 = new(reconcile.RedisCount).ReturnedTotal
 	var _ reconcile.RedisCount
 	var _ string = new(reconcile.RedisNode).Addr
 	var _ map[string]string = new(reconcile.RedisNode).Unread
@@ -1773,6 +1951,7 @@ func _() {
 	var _ int = new(reconcile.RepairOptions).Max
 	var _ reservation.Policy = new(reconcile.RepairOptions).Policy
 	var _ bool = new(reconcile.RepairOptions).FillDeficit
+	var _ reconcile.Returner = new(reconcile.RepairOptions).Returner
 	var _ reconcile.RepairOptions
 	var _ reconcile.RepairStage
 	var _ reconcile.RepairStage = reconcile.RepairStarted
@@ -1817,7 +1996,7 @@ func _() {
 	var _ int64 = new(reconcile.RestoreReply).Available
 	var _ error = new(reconcile.RestoreReply).Err
 	var _ reconcile.RestoreReply
-	var _ reconcile.Ref = new(reconcile.RestoreRequest).Ref
+	var _ reservation.Ref = new(reconcile.RestoreRequest).Ref
 	var _ reservation.Order = new(reconcile.RestoreRequest).Order
 	var _ reconcile.RestoreRequest
 	var _ reconcile.RequestResult = new(reconcile.ResultReply).RequestResult
@@ -1828,6 +2007,12 @@ func _() {
 	var _ reconcile.Progress = new(reconcile.Resume).Progress
 	var _ reconcile.Resume
 	var _ time.Duration = reconcile.RetentionMargin
+	var _ interface {
+		ReturnUnits(ctx context.Context, refs []reconcile.Ref) (kept map[reconcile.Ref]string)
+	} = *new(reconcile.Returner)
+	var _ reconcile.Returner = interface {
+		ReturnUnits(ctx context.Context, refs []reconcile.Ref) (kept map[reconcile.Ref]string)
+	}(nil)
 	var _ string = new(reconcile.SKU).ActivityID
 	var _ string = new(reconcile.SKU).SKUID
 	var _ []reconcile.Version = new(reconcile.SKU).Versions
@@ -1857,6 +2042,7 @@ func _() {
 	var _ *reconcile.RedisCount = new(reconcile.ScopeReport).Redis
 	var _ *reconcile.OrdersCount = new(reconcile.ScopeReport).Postgres
 	var _ *int64 = new(reconcile.ScopeReport).Deviation
+	var _ int64 = new(reconcile.ScopeReport).Supplied
 	var _ reconcile.ScopeReport
 	var _ func() []reconcile.NamedNumber = new(reconcile.ScopeReport).Numbers
 	var _ func() reservation.Scope = new(reconcile.ScopeReport).Reservation
@@ -1913,6 +2099,7 @@ func _() {
 	var _ int64 = new(reconcile.Stock).ReleasedTotal
 	var _ int64 = new(reconcile.Stock).SendPending
 	var _ int64 = new(reconcile.Stock).Expiry
+	var _ int64 = new(reconcile.Stock).ReturnedTotal
 	var _ reconcile.Stock
 	var _ reconcile.Stock = new(reconcile.StockReply).Stock
 	var _ string = new(reconcile.StockReply).Malformed
@@ -1967,31 +2154,6 @@ func _() {
 	var _ time.Time = new(reconcile.Version).StartsAt
 	var _ []reconcile.Bucket = new(reconcile.Version).Buckets
 	var _ reconcile.Version
-	_ = new(compensator.Compensator).Worker
-	var _ compensator.Gate = new(compensator.Compensator).Gate
-	var _ compensator.Events = new(compensator.Compensator).Events
-	var _ compensator.Compensator
-	_ = new(compensator.Compensator).Pass
-	_ = new(compensator.Compensator).Settle
-	_ = new(compensator.Compensator).Through
-	var _ interface {
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(compensator.Events)
-	var _ compensator.Events = interface {
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	_ = *new(compensator.Gate)
-	_ = render.FormatCSV
-	_ = render.FormatHTML
-	_ = render.FormatJSON
-	_ = render.FormatJSONL
-	_ = render.FormatMarkdown
-	_ = render.FormatTable
-	var _ func() []string = render.Formats
-	var _ func(s *reconcile.Scope) string = render.ScopeText
-	var _ func(r *reconcile.Report) []string = render.Steps
-	var _ func(r *reconcile.Report) error = render.Verify
-	var _ func(w io.Writer, format string, r *reconcile.Report) error = render.Write
 	var _ func(ctx context.Context, db migrations.Querier) error = migrations.Check
 	var _ func(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) = migrations.Down
 	var _ string = new(migrations.EvidenceError).Reason
@@ -2027,6 +2189,18 @@ func _() {
 	var _ func(ctx context.Context, url string) ([]migrations.Migration, error) = migrations.Status
 	var _ func(ctx context.Context, url string) (migrations.EvidenceResult, error) = migrations.SuspendEvidence
 	var _ func(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) = migrations.Up
+	_ = render.FormatCSV
+	_ = render.FormatHTML
+	_ = render.FormatJSON
+	_ = render.FormatJSONL
+	_ = render.FormatMarkdown
+	_ = render.FormatTable
+	var _ func() []string = render.Formats
+	var _ func(s *reconcile.Scope) string = render.ScopeText
+	var _ func(r *reconcile.Report) []string = render.Steps
+	var _ func(r *reconcile.Report) error = render.Verify
+	var _ func(w io.Writer, format string, r *reconcile.Report) error = render.Write
+	var _ func(w io.Writer, format string, language string, r *reconcile.Report) error = render.WriteIn
 	_ = new(scanner.Dispatcher).Effects
 	var _ scanner.Sender = new(scanner.Dispatcher).Sender
 	_ = new(scanner.Dispatcher).Actor
