@@ -101,8 +101,6 @@ const (
 	defaultRounds   = 4
 	defaultTries    = 4
 	defaultPatience = 30 * time.Second
-	// persistent is the number of rounds after which a contradiction is a finding even if its size varies.
-	persistent = 3
 )
 
 // Run compares the selected scopes, in as many rounds as it takes. After repairs it compares again and reports

@@ -234,6 +234,42 @@ func (r *run) keepStrays(k *skuReading) {
 	}
 }
 
+// checkIn is a check in a scope.
+type checkIn struct {
+	check string
+	scope reservation.Scope
+}
+
+// streak follows one contradiction through consecutive rounds.
+type streak struct {
+	last   contradiction
+	rounds int
+	same   bool // the last two rounds saw the same
+	alike  bool // all rounds saw the same direction
+}
+
+// persistent is the number of rounds after which a contradiction is a finding even if its size varies.
+const persistent = 3
+
+// settled reports whether the contradiction has become a finding.
+func (st *streak) settled() bool { return st.same || (st.alike && st.rounds >= persistent) }
+
+func newStreak(c contradiction) *streak { return &streak{last: c, rounds: 1, alike: true} }
+
+func (st *streak) finding() Finding {
+	c := st.last
+	check := checkOf(c.check)
+	if c.manual {
+		check.Repair = RepairManual
+	}
+	return Finding{
+		Check: check.ID, Severity: check.Severity, Scope: jsonScope(c.scope), Subject: cmp.Or(c.subject, c.scope.Tag()),
+		Message: c.message, Evidence: Evidence{Redis: c.redis, Postgres: c.pg}, Rounds: st.rounds,
+		Repair: Repair{Kind: check.Repair, State: RepairStateNone, Detail: check.Advice},
+		cause:  c.cause,
+	}
+}
+
 // updateStreaks runs the checks on a reading, and compares their results with those of earlier rounds.
 func (r *run) updateStreaks(k *skuReading) {
 	seen := map[checkIn]contradiction{}

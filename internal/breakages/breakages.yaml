@@ -23,7 +23,7 @@
   test: TestGateHoldsBackWhatExceedsTheBudget
 
 - name: read the orders before the messages
-  file: fencer/evidence.go
+  file: fencer/read_orders_and_messages.go
   find: "messages := f.Messages.Gather(ctx, nowMS, queries)\n\torders := pass.ReadOrders(ctx, f.Claims, ids, tally)"
   replace: "orders := pass.ReadOrders(ctx, f.Claims, ids, tally)\n\tmessages := f.Messages.Gather(ctx, nowMS, queries)"
   package: fencer
@@ -289,14 +289,14 @@
   test: TestMaxReturnHaltsUntilAPersonResolves
 
 - name: count as if nothing were returned meanwhile
-  file: reconcile/count.go
+  file: reconcile/deviation.go
   find: "if returned > 0 {"
   replace: "if false {"
   package: reconcile
   test: TestRangeHoldsTheDeviation
 
 - name: keep a count across a failover
-  file: reconcile/count.go
+  file: reconcile/deviation.go
   find: "returned < 0 || lo > hi"
   replace: "lo > hi"
   package: reconcile

@@ -4,9 +4,14 @@ package api
 
 import (
 	"context"
+	"io"
+	"log/slog"
+	"time"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/redis/go-redis/v9"
+
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/docs"
@@ -19,9 +24,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/scanner"
 	"github.com/seckill/reconciler/transfer"
-	"io"
-	"log/slog"
-	"time"
 )
 
 func _() {
