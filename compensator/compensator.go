@@ -1,4 +1,4 @@
-// Package compensator releases reservations, for the workers and for approvals.
+// Package compensator is the only place that releases reservations: for workers, repairs and approvals.
 //
 // A release has three steps: fence the reservation in PostgreSQL, set it to RELEASE_PENDING or REJECTED,
 // and compensate, which is idempotent. A crash between them loses nothing: the claim shows the fence, and
@@ -48,7 +48,7 @@ func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass
 		return
 	}
 	for decisions := 1; len(cases) > 0; decisions++ {
-		if slices.ContainsFunc(cases, movesStock) {
+		if slices.ContainsFunc(cases, pass.Case.Releases) {
 			if err := c.ready(ctx, cases); err != nil {
 				cases = c.hold(ctx, cases, err, tally)
 			}
@@ -96,7 +96,7 @@ func (c *Compensator) GiveBack(ctx context.Context, cases []pass.Case, tally *pa
 	results := c.Actor.Apply(ctx, cases)
 	restocked := map[reservation.Scope]bool{}
 	for i, chain := range results {
-		if movesStock(cases[i]) && chain[len(chain)-1].Done() {
+		if cases[i].Releases() && chain[len(chain)-1].Done() {
 			restocked[cases[i].Member().Scope] = true
 		}
 	}
@@ -114,14 +114,10 @@ func (c *Compensator) hold(ctx context.Context, cases []pass.Case, err error, ta
 	if notReady, ok := errors.AsType[*fencer.NotReadyError](err); ok && notReady.Kind == fencer.TaskFenceNotReady {
 		tally.Task(reservation.Scope{}, notReady.Kind, notReady.Kind, "")
 	}
-	held, others := pass.Split(cases, func(k *pass.Case) bool { return movesStock(*k) })
+	held, others := pass.Split(cases, (*pass.Case).Releases)
 	tally.Did(pass.DoneHalted, len(held))
 	c.Actor.Defer(ctx, held, tally)
 	return others
-}
-
-func movesStock(k pass.Case) bool {
-	return k.Action.Verb == reservation.VerbRelease || k.Action.Verb == reservation.VerbCompensate
 }
 
 // ready asks the gate about the cases' scopes, or about all scopes if it has no method for that.

@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 
+	"github.com/seckill/reconciler/compensator"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -62,7 +63,8 @@ func (p *repairer) carryOut(ctx context.Context, items []*item) {
 		}
 	}
 	each(p.refence, CheckReleaseWithoutClaim)
-	each(p.apply, CheckStatusBehind, CheckOrderAfterReleasePending, CheckUnindexedReservation, CheckLeftoverMember)
+	each(p.settle, CheckStatusBehind, CheckOrderAfterReleasePending, CheckLeftoverMember)
+	each(p.reindex, CheckUnindexedReservation)
 	each(p.restore, CheckLostReservation)
 	each(p.mark, CheckUserMarkerMismatch)
 	each(p.renumber, CheckOrderRenumbered)
@@ -107,64 +109,48 @@ func (p *repairer) refence(ctx context.Context, items []*item) {
 	}
 }
 
-// apply runs what the decision table says: advance, confirm, finish a release,
-// drop and add index members.
-func (p *repairer) apply(ctx context.Context, items []*item) {
+// decidedVerbs need no new claim. A repair never begins a release.
+var decidedVerbs = []reservation.Verb{reservation.VerbAdvance, reservation.VerbConfirm, reservation.VerbCompensate, reservation.VerbUnindex}
+
+// settle asks the decision table, and hands what is decided to the compensator.
+func (p *repairer) settle(ctx context.Context, items []*item) {
 	var chosen []*item
-	var chains [][]reservation.Effect
+	var cases []pass.Case
 	ready := sync.OnceValue(func() error { return p.mayMoveStock(ctx, items) })
 	for _, i := range items {
-		chain := p.effects(i)
-		if len(chain) == 0 {
+		in := reservation.Input{Member: i.before.state.Member, Orders: i.before.evidence, Policy: p.options.Policy}
+		switch c := (pass.Case{Input: in, Action: reservation.Decide(in), Index: reservation.ReservationExpiry}); {
+		case !slices.Contains(decidedVerbs, c.Action.Verb):
 			i.finding.skip("the policy leaves it to a person")
-			continue
-		}
-		if movesStock(chain) {
-			if err := ready(); err != nil {
-				i.finding.skip("no stock is moved: " + oneLine(err.Error()))
-				continue
-			}
-		}
-		chosen, chains = append(chosen, i), append(chains, chain)
-	}
-	if len(chains) == 0 {
-		return
-	}
-	freed := map[reservation.Scope]bool{}
-	for k, applied := range p.mender.Apply(ctx, chains) {
-		last := applied[len(applied)-1]
-		switch {
-		case last.Done():
-			chosen[k].finding.done(fmt.Sprintf("%s: %s", last.Effect.Op, last.Code))
-			freed[last.Effect.Scope] = freed[last.Effect.Scope] || last.Effect.Op == reservation.OpCompensate
-		case last.Err != nil:
-			chosen[k].finding.failed(last.Err.Error())
+		case c.Releases() && ready() != nil:
+			i.finding.skip("no stock is moved: " + oneLine(ready().Error()))
 		default:
-			chosen[k].finding.failed(fmt.Sprintf("%s was refused: %s", last.Effect.Op, last.Code))
+			chosen, cases = append(chosen, i), append(cases, c)
 		}
 	}
-	maps.DeleteFunc(freed, func(_ reservation.Scope, freed bool) bool { return !freed })
-	if len(freed) > 0 {
-		_ = p.mender.PublishAvailable(ctx, slices.Collect(maps.Keys(freed))) // best effort
-	}
+	c := &compensator.Compensator{Worker: pass.Worker{Actor: &pass.Actor{Effects: p.mender}}, Events: p.mender}
+	noteResults(chosen, c.GiveBack(ctx, cases, pass.NewTally()))
 }
 
-func movesStock(chain []reservation.Effect) bool {
-	return slices.ContainsFunc(chain, func(e reservation.Effect) bool { return e.Op == reservation.OpCompensate })
+func (p *repairer) reindex(ctx context.Context, items []*item) {
+	chains := make([][]reservation.Effect, len(items))
+	for k, i := range items {
+		chains[k] = []reservation.Effect{{Op: reservation.OpReindex, Scope: i.query.Scope, ID: i.query.ID}}
+	}
+	noteResults(items, p.mender.Apply(ctx, chains))
 }
 
-// effects are the script calls of a repair; none where the decision is to wait.
-func (p *repairer) effects(i *item) []reservation.Effect {
-	m := i.before.state.Member
-	if i.finding.Check == CheckUnindexedReservation {
-		return []reservation.Effect{{Op: reservation.OpReindex, Scope: m.Scope, ID: m.ID}}
-	}
-	a := reservation.Decide(reservation.Input{Member: m, Orders: i.before.evidence, Policy: p.options.Policy})
-	switch a.Verb {
-	case reservation.VerbAdvance, reservation.VerbConfirm, reservation.VerbCompensate, reservation.VerbUnindex:
-		return a.Effects(m, reservation.ReservationExpiry, i.before.evidence)
-	default:
-		return nil
+// noteResults takes each repair's outcome from its last script.
+func noteResults(items []*item, results [][]reservation.Applied) {
+	for k, applied := range results {
+		switch f, last := items[k].finding, applied[len(applied)-1]; {
+		case last.Done():
+			f.done(fmt.Sprintf("%s: %s", last.Effect.Op, last.Code))
+		case last.Err != nil:
+			f.failed(last.Err.Error())
+		default:
+			f.failed(fmt.Sprintf("%s was refused: %s", last.Effect.Op, last.Code))
+		}
 	}
 }
 

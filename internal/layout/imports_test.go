@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"go/ast"
 	"go/parser"
 	"go/token"
 	"io/fs"
@@ -45,16 +46,17 @@ var rules = []rule{
 
 func TestImportRules(t *testing.T) {
 	t.Parallel()
-	imports := importsByFile(t, "../..")
+	files := productFiles(t, parser.ImportsOnly)
 	for _, r := range rules {
 		from, to := matcher(r.from, r.exceptFrom), matcher(r.to, r.exceptTo)
 		applied := false
-		for file, imported := range imports {
+		for file, syntax := range files {
 			if !from("./" + path.Dir(file)) {
 				continue
 			}
 			applied = true
-			for _, name := range imported {
+			for _, spec := range syntax.Imports {
+				name := strings.Replace(strings.Trim(spec.Path.Value, `"`), "github.com/seckill/reconciler/", "./", 1)
 				if to(name) {
 					t.Errorf("%s must not import %s: %s", file, name, r.why)
 				}
@@ -72,10 +74,11 @@ func matcher(pattern, exception string) func(string) bool {
 	return func(name string) bool { return is.MatchString(name) && !isExcepted.MatchString(name) }
 }
 
-// importsByFile reads the module's Go files, whatever their build tags, but not its tests.
-func importsByFile(t *testing.T, root string) map[string][]string {
+// productFiles parses the module's Go files, whatever their build tags, but not its tests.
+func productFiles(t *testing.T, mode parser.Mode) map[string]*ast.File {
 	t.Helper()
-	imports := map[string][]string{}
+	const root = "../.."
+	files := map[string]*ast.File{}
 	err := fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
@@ -85,17 +88,11 @@ func importsByFile(t *testing.T, root string) map[string][]string {
 		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
 			return nil
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, name), nil, parser.ImportsOnly)
-		if err != nil {
-			return err
-		}
-		for _, spec := range file.Imports {
-			imports[name] = append(imports[name], strings.Replace(strings.Trim(spec.Path.Value, `"`), "github.com/seckill/reconciler/", "./", 1))
-		}
-		return nil
+		files[name], err = parser.ParseFile(token.NewFileSet(), filepath.Join(root, name), nil, mode)
+		return err
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return imports
+	return files
 }

@@ -26,12 +26,18 @@ type Actor struct {
 	Observe Observing
 }
 
-// Carry runs the effects of the cases, and counts them as [Actor.Record] does.
+// Carry runs the effects of the cases, and counts them as [Actor.Record] does. It refuses releases:
+// they have not passed the gate.
 func (a *Actor) Carry(ctx context.Context, cases []Case, tally *Tally) {
+	releases, cases := Split(cases, (*Case).Releases)
+	if len(releases) > 0 {
+		tally.Failed(fmt.Errorf("%d releases bypassed the compensator and were not made; please report this bug", len(releases)))
+	}
 	a.Record(ctx, cases, a.Apply(ctx, cases), tally)
 }
 
 // Apply runs the effects of the cases and returns their results, or nil while the mode is observe.
+// It runs releases too, so it is for the compensator alone.
 func (a *Actor) Apply(ctx context.Context, cases []Case) [][]reservation.Applied {
 	if len(cases) == 0 || a.Observe.Now(ctx) {
 		return nil

@@ -16,6 +16,11 @@ type Case struct {
 // Member is the case's reservation.
 func (c Case) Member() reservation.Member { return c.Input.Member }
 
+// Releases reports whether the decision gives the unit back.
+func (c Case) Releases() bool {
+	return c.Action.Verb == reservation.VerbRelease || c.Action.Verb == reservation.VerbCompensate
+}
+
 // Effects are the script calls of the decision.
 func (c Case) Effects() []reservation.Effect {
 	return c.Action.Effects(c.Input.Member, c.Index, c.Input.Orders)

@@ -1,0 +1,62 @@
+package layout
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/types"
+	"testing"
+)
+
+// Each way from a decision to a released unit is open to a few files only.
+func TestOnlyTheCompensatorReleases(t *testing.T) {
+	t.Parallel()
+	code := readUses(t)
+	code.only(t, `.*[aA]ctor\.Apply\(\)`, `compensator/.*`)
+	// The last two fix the verb beforehand: confirm and advance.
+	code.only(t, `.*\.Effects\(\)`, `internal/(pass/(case|actor)|repair/repair|returns/decide)\.go`)
+	// These run the effect, count it and log it.
+	code.only(t, `reservation\.OpCompensate`, `internal/(redisstore/effect.*|pass/actor|monitor/change_log)\.go`)
+	code.only(t, `lua\.(Compensate|Finish)Args`, `internal/redisstore/effect\.go`)
+}
+
+// uses lists the files in which each selector "a.B" and each call "a.B()" is written.
+type uses map[string][]string
+
+func readUses(t *testing.T) uses {
+	t.Helper()
+	found := uses{}
+	for file, syntax := range productFiles(t, parser.SkipObjectResolution) {
+		for node := range ast.Preorder(syntax) {
+			var use string
+			switch n := node.(type) {
+			case *ast.SelectorExpr:
+				use = types.ExprString(n)
+			case *ast.CallExpr:
+				use = types.ExprString(n.Fun) + "()"
+			default:
+				continue
+			}
+			found[use] = append(found[use], file)
+		}
+	}
+	return found
+}
+
+func (u uses) only(t *testing.T, what, where string) {
+	t.Helper()
+	restricted, allowed, seen := matcher(what, ""), matcher(where, ""), false
+	for use, files := range u {
+		if !restricted(use) {
+			continue
+		}
+		seen = true
+		for _, file := range files {
+			if !allowed(file) {
+				t.Errorf("%s must not use %s: that is for %s", file, use, where)
+			}
+		}
+	}
+	if !seen {
+		t.Errorf("nothing uses %s: update this rule", what)
+	}
+}
