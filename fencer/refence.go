@@ -2,31 +2,25 @@ package fencer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/refence"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // NotRefenced is the cause of a [TaskReleaseStorm] for a scope whose released reservations could not all
 // be found. Its releases stay halted until a person resolves the task.
-const NotRefenced = "not_refenced"
+const NotRefenced = refence.NotRefenced
 
-// Released finds a scope's RELEASED reservations. If it skips damaged keys, it returns a
-// *[pass.UnreadableError].
-type Released interface {
-	EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
-}
+// Released finds a scope's RELEASED reservations.
+type Released = refence.Released
 
-// ReleaseAccounts is a [Released] that can tell whether it found them all. With a *[pass.UnreadableError],
-// the account covers the readable keys.
-type ReleaseAccounts interface {
-	AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
-}
+// ReleaseAccounts is a [Released] that can tell whether it found them all.
+type ReleaseAccounts = refence.ReleaseAccounts
 
 // Registered compares the registry with what Redis sells.
 type Registered interface {
@@ -34,11 +28,8 @@ type Registered interface {
 	Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
 }
 
-// Refencing restores fences. They release nothing, so max_release does not apply.
-type Refencing interface {
-	pass.Claims
-	Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-}
+// Refencing restores fences.
+type Refencing = refence.Claims
 
 // ChangedPostgres is the halt that a changed PostgreSQL sets.
 type ChangedPostgres interface {
@@ -69,7 +60,7 @@ type Refencer struct {
 }
 
 // DoneRefenced counts reservations whose fence is in force again.
-const DoneRefenced = "refenced"
+const DoneRefenced = refence.Done
 
 // Pass does nothing unless a postgres_changed task is open. It resolves the task once all scopes are done
 // and PostgreSQL has not changed again. Calls must not overlap.
@@ -91,7 +82,7 @@ func (r *Refencer) Pass(ctx context.Context) (*pass.Tally, error) {
 		if r.done[scope] {
 			continue
 		}
-		err := r.refenceOrHalt(ctx, scope, tally)
+		err := r.fences().Restore(ctx, scope, tally)
 		tally.Failed(err)
 		if err == nil {
 			done = append(done, scope)
@@ -114,20 +105,11 @@ func (r *Refencer) Pass(ctx context.Context) (*pass.Tally, error) {
 
 // FenceAgain restores the fences of one scope, halted or not. It needs only Claims, Released and Tasks.
 func (r *Refencer) FenceAgain(ctx context.Context, scope reservation.Scope) error {
-	tally := pass.NewTally()
-	tally.Failed(r.refenceOrHalt(ctx, scope, tally))
-	pass.Finish(ctx, r.Tasks, tally)
-	return tally.Err()
+	return r.fences().RestoreAndReport(ctx, scope, r.Tasks)
 }
 
-// refenceOrHalt halts a scope with damaged keys instead of failing.
-func (r *Refencer) refenceOrHalt(ctx context.Context, scope reservation.Scope, tally *pass.Tally) error {
-	err := r.refence(ctx, scope, tally)
-	if unreadable, ok := errors.AsType[*pass.UnreadableError](err); ok {
-		tally.Task(scope, TaskReleaseStorm, NotRefenced, unreadable.Key)
-		return nil
-	}
-	return err
+func (r *Refencer) fences() refence.Fences {
+	return refence.Fences{Claims: r.Claims, Released: r.Released}
 }
 
 // scopes lists the scopes to fence again. A restore may have lost versions from the registry. Then the
@@ -161,97 +143,4 @@ func (r *Refencer) scopes(ctx context.Context, tally *pass.Tally) ([]reservation
 		}
 		return err != nil
 	}), nil
-}
-
-func (r *Refencer) refence(ctx context.Context, scope reservation.Scope, tally *pass.Tally) error {
-	fenceReleased := func(ctx context.Context, ids []string) error {
-		outcomes, err := r.fence(ctx, scope, ids, tally)
-		for _, id := range ids {
-			if outcomes[id] == reservation.OutcomeOrder {
-				tally.Task(scope, TaskOrderAfterRelease, TaskPostgresChanged, id)
-			}
-		}
-		return err
-	}
-	accounts, ok := r.Released.(ReleaseAccounts)
-	if !ok {
-		return r.Released.EachReleased(ctx, scope, fenceReleased)
-	}
-	account, readErr := accounts.AccountForReleases(ctx, scope, fenceReleased)
-	if _, partly := errors.AsType[*pass.UnreadableError](readErr); readErr != nil && !partly {
-		return readErr
-	}
-	missing, err := r.fenceVanished(ctx, scope, account, tally)
-	if err != nil {
-		return err
-	}
-	if missing > 0 && readErr == nil {
-		tally.Task(scope, TaskReleaseStorm, NotRefenced, fmt.Sprintf("%d of %d released reservations were not found", missing, account.Total))
-	}
-	return readErr
-}
-
-// vanishedPage is how many vanished reservations are fenced in one call.
-const vanishedPage = 500
-
-// fenceVanished fences the reservations that may be the missing releases, and returns how many are still
-// missing. One with an order does not count: nobody can tell whether it was released.
-func (r *Refencer) fenceVanished(ctx context.Context, scope reservation.Scope, account reservation.ReleaseAccount, tally *pass.Tally) (int64, error) {
-	missing := account.Missing()
-	for page := range slices.Chunk(account.Vanished, vanishedPage) {
-		ids := make([]string, len(page))
-		for i, v := range page {
-			ids[i] = v.ID
-		}
-		outcomes, err := r.fence(ctx, scope, ids, tally)
-		if err != nil {
-			return 0, err
-		}
-		for _, v := range page {
-			if outcome, known := outcomes[v.ID]; known && outcome != reservation.OutcomeOrder && !v.Marked {
-				missing--
-			}
-		}
-	}
-	return missing, nil
-}
-
-// fence fences one page again, and returns the claims in force as far as they are known.
-func (r *Refencer) fence(ctx context.Context, scope reservation.Scope, ids []string, tally *pass.Tally) (map[string]reservation.Outcome, error) {
-	requests := make([]reservation.FenceRequest, len(ids))
-	for i, id := range ids {
-		requests[i] = reservation.FenceRequest{ID: id, Scope: scope}
-	}
-	results, err := r.Claims.Refence(ctx, requests)
-	if err != nil {
-		return nil, fmt.Errorf("fence the released reservations of %s again: %w", scope, err)
-	}
-	outcomes := make(map[string]reservation.Outcome, len(results))
-	var unknown []string
-	for _, result := range results {
-		tally.Seen++
-		if !result.Known {
-			unknown = append(unknown, result.ID)
-			continue
-		}
-		outcomes[result.ID] = result.Outcome
-		if result.Won {
-			tally.Did(DoneRefenced, 1)
-		}
-	}
-	return outcomes, r.reportUnfenced(ctx, scope, unknown, tally)
-}
-
-// reportUnfenced opens tasks for reservations whose order contradicts their claim. Any other unfenced one
-// is locked by an open transaction, so the halt stays for another pass.
-func (r *Refencer) reportUnfenced(ctx context.Context, scope reservation.Scope, unknown []string, tally *pass.Tally) error {
-	orders := pass.ReadOrders(ctx, r.Claims, unknown, tally)
-	for _, id := range unknown {
-		p := orders.Of(reservation.Member{Scope: scope, ID: id})
-		if p.State != reservation.OrderContradictory {
-			return fmt.Errorf("cannot tell yet whether %s of %s is fenced", id, scope)
-		}
-		tally.Task(scope, p.Cause, p.Cause, id)
-	}
-	return nil
 }

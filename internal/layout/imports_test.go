@@ -18,7 +18,7 @@ const (
 	ours       = `\./.*`
 	drivers    = `github.com/(jackc/pgx|redis/go-redis|apache/rocketmq-client-go)/.*|database/sql`
 	testTools  = `\./internal/(devstack|demo)(/.*)?`
-	workers    = `\./(scanner|fencer|compensator|transfer|reconcile|internal/pass)`
+	workers    = `\./(scanner|fencer|compensator|transfer|reconcile|internal/(pass|refence))`
 	adapters   = `\./internal/(redisstore|pgstore|rocketmq)(/.*)?`
 	everything = `.*`
 )
@@ -35,6 +35,7 @@ var rules = []rule{
 	{why: "scripts and texts know only the model", from: `\./(lua|internal/texts)`, to: ours, exceptTo: `\./reservation`},
 	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/pgstore/claims)`},
 	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/texts)`},
+	{why: "what workers and stores share lies below both", from: `\./internal/(pass|refence)`, to: ours, exceptTo: `\./(reservation|internal/pass)`},
 	{why: "repairs take the stores as small interfaces", from: `\./internal/repair`, to: ours + "|" + drivers, exceptTo: `\./(lua|reservation)`},
 	{why: "adapters know nothing of their users", from: adapters, to: `\./internal/(stores|runs|approval|lifecycle|inspect|monitor|view)`},
 	{why: "adapters never call a worker", from: adapters, to: `\./(scanner|fencer|compensator)`},

@@ -19,6 +19,14 @@ func TestOnlyTheCompensatorReleases(t *testing.T) {
 	code.only(t, `lua\.(Compensate|Finish)Args`, `internal/redisstore/effect\.go`)
 }
 
+// The stores import the workers' packages for the types of their interfaces, so an import rule cannot say this.
+func TestStoresRunNoWorker(t *testing.T) {
+	t.Parallel()
+	const aWorker = `scanner\.(Scanner|Dispatcher)|fencer\.(Fencer|Refencer|Gate)|compensator\.Compensator|` +
+		`reconcile\.(Reconciler|Counter)|transfer\.(Worker|Planner|Filler|Rebalancer)`
+	readUses(t).only(t, aWorker, `(cmd|compensator|reconcile|internal/(daemon|runs|approval|lifecycle|inspect|demo))/.*`)
+}
+
 // uses lists the files in which each selector "a.B" and each call "a.B()" is written.
 type uses map[string][]string
 

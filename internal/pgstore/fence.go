@@ -65,6 +65,11 @@ func (s *Store) Fence(ctx context.Context, reason string, requests []reservation
 	return results, fenceError(err)
 }
 
+// Refence claims RELEASED reservations as FENCED again. That counts as no release.
+func (s *Store) Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
+	return s.Fence(ctx, ReasonRefence, requests)
+}
+
 // maxHeld is how many locked ids a page waits for, half a deadlock_timeout each. A hung batch
 // consumer locks many. The rest of the page is then left for later.
 const maxHeld = 8

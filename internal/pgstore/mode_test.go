@@ -48,6 +48,10 @@ func TestModeSwitch(t *testing.T) {
 
 // held back: each way in which the store changes what mode observe leaves alone.
 var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scope) error{
+	"Refence": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		_, err := s.Refence(ctx, []reservation.FenceRequest{{ID: "r2", Scope: scope}})
+		return err
+	},
 	"Fence": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		_, err := s.Fence(ctx, "test", []reservation.FenceRequest{{ID: "r1", Scope: scope}})
 		return err

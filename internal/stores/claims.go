@@ -52,7 +52,7 @@ func (c Claims) Fence(ctx context.Context, reason string, requests []reservation
 
 // Refence is part of [fencer.Refencing].
 func (c Claims) Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
-	results, err := c.Store.Fence(ctx, pgstore.ReasonRefence, requests)
+	results, err := c.Store.Refence(ctx, requests)
 	return results, notReady(err)
 }
 

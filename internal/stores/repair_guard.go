@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/refence"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -81,12 +81,6 @@ func (g RepairGuard) AfterRelease(ctx context.Context, ref reconcile.Ref) (bool,
 
 var _ reconcile.ClaimCorrector = RepairGuard{}
 
-// Refence claims RELEASED reservations as FENCED again, which counts as no
-// release.
-func (g RepairGuard) Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
-	return g.Fence(ctx, pgstore.ReasonRefence, requests)
-}
-
 // checkIdentity is the check before stock moves. It first fences the releases of scopes without a note again,
 // so that they need no halt: a command has to work where no daemon has run yet.
 func (g RepairGuard) checkIdentity(ctx context.Context, c pgstore.ScopeCheck) (pgstore.IdentityCheck, error) {
@@ -94,10 +88,10 @@ func (g RepairGuard) checkIdentity(ctx context.Context, c pgstore.ScopeCheck) (p
 	if err != nil {
 		return pgstore.IdentityCheck{}, err
 	}
-	refencer := &fencer.Refencer{Claims: g, Released: g.Witness, Tasks: g}
+	fences := refence.Fences{Claims: g.Store, Released: g.Witness}
 	for i, note := range standing.Readings {
 		if c.Keep && note.Text == "" && note.Released && standing.Err() == nil {
-			if err := refencer.FenceAgain(ctx, c.Scopes[i]); err != nil {
+			if err := fences.RestoreAndReport(ctx, c.Scopes[i], g.Store); err != nil {
 				return pgstore.IdentityCheck{}, err
 			}
 			standing.Readings[i].Released = false
