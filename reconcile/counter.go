@@ -8,11 +8,31 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
+// Counter counts single scopes for transfers. No unit may leave a bucket whose orders need it, so each donor is
+// counted right before. A comparison's number will not do: a repair or a failover may have changed it since.
+//
+// A Counter only reads, and remembers nothing. Its fields are those of [Reconciler].
+type Counter struct {
+	Registry  Registry
+	Stocks    Stocks
+	Orders    Orders
+	Members   Members
+	Authority Authority
+}
+
+// Deviations is [Counter.Deviations] over the Reconciler's sources.
+func (r *Reconciler) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
+	return Counter{r.Registry, r.Stocks, r.Orders, r.Members, r.Authority}.Deviations(ctx, scopes)
+}
+
 // Deviations returns how many more units each scope has reserved than its reservations and orders hold. Of a
 // range it returns the value nearest to zero. It makes only one round: the transfer planner asks again in its
 // next pass.
-func (r *Reconciler) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
-	reader := r.reader(needs{orders: true}, Options{})
+func (c Counter) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
+	reader := &reader{
+		registry: c.Registry, stocks: c.Stocks, orders: c.Orders, members: c.Members, authority: c.Authority,
+		needs: needs{orders: true}, batch: defaultBatch, tries: defaultTries,
+	}
 	deviations := make([]transfer.Deviation, len(scopes))
 	for i, scope := range scopes {
 		s, err := reader.countScope(ctx, scope)

@@ -44,8 +44,7 @@ func (a *app) withTransfers(cmd *cobra.Command, do func(context.Context, mover) 
 	return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, c config.Config) error {
 		s := mover{cfg: c, mode: a.mode(m.Registry)}
 		s.postgres, s.redis = m.Registry.Guarded(s.mode.Permit), m.Redis.Guarded(s.mode.Permit)
-		drift := runs.Counter(s.redis, s.postgres)
-		s.transfers = runs.NewTransfers(s.redis, s.postgres, drift, loginName())
+		s.transfers = runs.NewTransfers(s.redis, s.postgres, loginName())
 		return do(ctx, s)
 	})
 }

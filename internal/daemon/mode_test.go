@@ -20,7 +20,6 @@ import (
 	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/runs"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -118,8 +117,7 @@ func (s *sale) gone(index reservation.Index, id string) func() error {
 func (s *sale) planned() func() error {
 	s.t.Helper()
 	b := s.buckets(2, 200)
-	drift := &reconcile.Reconciler{Registry: b.postgres, Stocks: b.redis, Orders: b.postgres}
-	row, _, err := runs.NewTransfers(b.redis, b.postgres, drift, "test").Planner.Plan(s.t.Context(), transfer.Request{
+	row, _, err := runs.NewTransfers(b.redis, b.postgres, "test").Planner.Plan(s.t.Context(), transfer.Request{
 		Key:   transfer.Key{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2},
 		Donor: 0, Receiver: 1, Amount: 7, Reason: "test", Actor: "test",
 	})

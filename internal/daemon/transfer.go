@@ -13,8 +13,7 @@ type transfers struct {
 }
 
 func (d *Daemon) newTransfers() transfers {
-	drift := runs.Counter(d.Redis, d.Postgres)
-	parts := runs.NewTransfers(d.Redis, d.Postgres, drift, actor)
+	parts := runs.NewTransfers(d.Redis, d.Postgres, actor)
 	parts.Worker.Observe, parts.Worker.Stocks = d.Stores.Mode.Observes, d.Monitor.LogChanges(d.Redis)
 	parts.Worker.Journal = stores.CheckedJournal{Store: d.Postgres, Redis: d.Redis}
 	r := d.cfg.Rebalance

@@ -191,8 +191,7 @@ func TestTwoWorkersDriveOneTransfer(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy)
 	b := s.buckets(2, 200)
-	drift := &reconcile.Reconciler{Registry: b.postgres, Stocks: b.redis, Orders: b.postgres}
-	parts := runs.NewTransfers(b.redis, b.postgres, drift, "test")
+	parts := runs.NewTransfers(b.redis, b.postgres, "test")
 	key := transfer.Key{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2}
 	for n := range int64(20) {
 		row, _, err := parts.Planner.Plan(t.Context(), transfer.Request{

@@ -166,7 +166,7 @@ func waitsFor(p transfer.Pair) error {
 }
 
 func (m *Manager) transfers() runs.Transfers {
-	return runs.NewTransfers(m.Redis, m.Registry, runs.Counter(m.Redis, m.Registry), "")
+	return runs.NewTransfers(m.Redis, m.Registry, "")
 }
 
 var errNotLive = errors.New("is not registered, or its retention is over: see `reconciler scope list`")

@@ -99,7 +99,7 @@ func (b bench) asDaemon() bench {
 // transferJob is one pass of the daemon's job.
 func (b bench) transferJob() {
 	b.t.Helper()
-	_, err := runs.NewTransfers(b.Redis, b.Registry, runs.Counter(b.Redis, b.Registry), "test").Worker.Pass(b.t.Context())
+	_, err := runs.NewTransfers(b.Redis, b.Registry, "test").Worker.Pass(b.t.Context())
 	b.succeeds(err)
 }
 
