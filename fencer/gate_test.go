@@ -23,7 +23,7 @@ func TestMaxReleaseAllows(t *testing.T) {
 		{10_000, 0, 500},
 		{0, 10_000, 500},
 	} {
-		if got := m.allows(c.reserved, c.fenced); got != c.want {
+		if got := m.Allows(c.reserved, c.fenced); got != c.want {
 			t.Errorf("%d reserved, %d fenced: %d, want %d", c.reserved, c.fenced, got, c.want)
 		}
 	}

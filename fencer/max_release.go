@@ -18,9 +18,10 @@ type MaxRelease struct {
 	Window  time.Duration // its length, on PostgreSQL's clock
 }
 
-// allows is the budget of one window. What was reserved at its start is reserved or fenced now.
-func (m MaxRelease) allows(reserved, fenced int64) int64 {
-	return max(m.Min, int64(float64(reserved+fenced)*m.Percent/100))
+// Allows returns the whole budget of a window in which so many units were given back. At its start, those were
+// still reserved.
+func (m MaxRelease) Allows(reserved, givenBack int64) int64 {
+	return max(m.Min, int64(float64(reserved+givenBack)*m.Percent/100))
 }
 
 // ReleaseUse is how much of its budget a scope has used.
@@ -141,7 +142,7 @@ func (g *Gate) budgets(ctx context.Context, scopes []reservation.Scope, use map[
 				tally.Task(s, TaskInvariantBroken, "stock_unreadable", "")
 			}
 		default:
-			left[s] = g.Max.allows(reserved.Units, use[s].Fenced) - use[s].Fenced
+			left[s] = g.Max.Allows(reserved.Units, use[s].Fenced) - use[s].Fenced
 		}
 	}
 	return left

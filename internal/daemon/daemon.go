@@ -106,7 +106,7 @@ func (d *Daemon) wireWorkers() {
 			Start: pass.Concurrently, Rush: registry.Rush,
 		}
 	}
-	d.gate = &fencer.Gate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: maxRelease(d.cfg)}
+	d.gate = &fencer.Gate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: fencer.MaxRelease(d.cfg.Fencer.MaxRelease)}
 	d.dispatch = &scanner.Dispatcher{
 		Effects: actor.Effects, Sender: stores.OrderSender{Sender: d.Sender}, Actor: actor, RefusalsKept: d.policy().EscalateAfter,
 	}

@@ -12,7 +12,7 @@ func (d *Daemon) Reload(c config.Config) (taken, restart []string) {
 	d.reloading.Lock()
 	defer d.reloading.Unlock()
 	d.live, taken, restart = d.live.Reload(c)
-	d.gate.SetMax(maxRelease(d.live))
+	d.gate.SetMax(fencer.MaxRelease(d.live.Fencer.MaxRelease))
 	d.Sender.SetRate(d.live.RocketMQ.SendRate)
 	return taken, restart
 }
@@ -22,11 +22,6 @@ func (d *Daemon) Config() config.Config {
 	d.reloading.Lock()
 	defer d.reloading.Unlock()
 	return d.live
-}
-
-func maxRelease(c config.Config) fencer.MaxRelease {
-	m := c.Fencer.MaxRelease
-	return fencer.MaxRelease{Percent: m.Percent, Min: m.Min, Window: m.Window}
 }
 
 func (d *Daemon) policy() reservation.Policy { return d.Config().Policy() }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/lua"
@@ -101,7 +102,7 @@ func (s *sweep) withoutRefused(ctx context.Context, members []reservation.Member
 
 // withinBudget returns the members that max_return allows. If there are more, it opens the task that halts the scope.
 func (s *sweep) withinBudget(ctx context.Context, scope reservation.Scope, members []reservation.Member) ([]reservation.Member, error) {
-	limit := s.policy.MaxReturn
+	limit := fencer.MaxRelease(s.policy.MaxReturn)
 	use, err := s.Postgres.ReturnUse(ctx, scope, limit.Window, idsOf(members))
 	stock := s.Redis.Snapshots(ctx, []reservation.Scope{scope})[0]
 	switch err = cmp.Or(err, stock.Err); {
@@ -114,8 +115,8 @@ func (s *sweep) withinBudget(ctx context.Context, scope reservation.Scope, membe
 		s.wait(ReasonRefused, lua.ReturnInvariant.String(), members...)
 		return nil, nil
 	}
-	// What was reserved when the window began is reserved or returned now.
-	left := max(limit.Min, int64(float64(stock.Reserved+use.Noted-int64(len(use.Again)))*limit.Percent/100)) - use.Noted
+	// A unit that was noted and is due again is still reserved.
+	left := limit.Allows(stock.Reserved, use.Noted-int64(len(use.Again))) - use.Noted
 	var allowed, beyond []reservation.Member
 	for _, m := range members {
 		switch {
