@@ -62,7 +62,11 @@ func (g *Gate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tal
 		return nil, fmt.Errorf("read how much was released lately: %w", err)
 	}
 	left := g.budgets(ctx, scopes, use, tally)
-	if g.awaitReleases(left, len(cases)) {
+	waited, err := g.awaitReleases(ctx, left, len(cases))
+	if err != nil {
+		return nil, fmt.Errorf("wait for the releases under way: %w", err)
+	}
+	if waited {
 		left = g.budgets(ctx, slices.Collect(maps.Keys(left)), use, tally)
 	}
 	admitted := make([]pass.Case, 0, len(cases))
@@ -166,18 +170,22 @@ func (r release) ended() bool {
 
 // awaitReleases waits for the releases under way in scopes so near their limit that it could matter.
 // It reports whether there were any.
-func (g *Gate) awaitReleases(left map[reservation.Scope]int64, wanted int) (waited bool) {
+func (g *Gate) awaitReleases(ctx context.Context, left map[reservation.Scope]int64, wanted int) (waited bool, _ error) {
 	margin := int64(wanted)
 	for _, r := range g.underWay {
 		margin += 2 * int64(r.units) // half of what is left may become credit
 	}
 	for _, r := range g.underWay {
 		if slices.ContainsFunc(r.scopes, func(s reservation.Scope) bool { return left[s] > 0 && left[s] < margin }) {
-			<-r.givenBack
-			waited = true
+			select {
+			case <-r.givenBack:
+				waited = true
+			case <-ctx.Done():
+				return false, ctx.Err()
+			}
 		}
 	}
-	return waited
+	return waited, nil
 }
 
 // A credit is a number of fences that a scope may have without a new count. Counting before every batch

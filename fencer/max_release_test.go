@@ -2,6 +2,7 @@ package fencer
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -91,6 +92,24 @@ func TestUnitsOnTheirWayBackDoNotRaiseTheBudget(t *testing.T) {
 		close(givenBack)
 		if n := <-next; n != 0 {
 			t.Errorf("%d were fenced beyond the limit", n)
+		}
+	})
+}
+
+func TestWaitForUnitsOnTheirWayBackEndsWithTheContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, page, tally := newMassRelease(), cases(scopeA, "lost", 300), pass.NewTally()
+		m.reserved[scopeA], m.results = 6000, won(page...)
+		m.gate.FenceFor(t.Context(), page, pass.NewTally(), make(chan struct{})) // never given back
+		m.use[scopeA] = ReleaseUse{Fenced: 300}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		got := m.gate.Fence(ctx, cases(scopeA, "next", 300), tally)
+		if len(got.Unknown) != 300 || !errors.Is(tally.Err(), context.DeadlineExceeded) {
+			t.Errorf("%d are left for later with the error %v, want all and the deadline", len(got.Unknown), tally.Err())
+		}
+		if len(m.asked["next"])+len(m.reports) != 0 {
+			t.Errorf("fenced %v and opened %v without knowing the budget", m.asked["next"], m.reports)
 		}
 	})
 }
