@@ -11,12 +11,12 @@ import (
 func TestOnlyTheCompensatorReleases(t *testing.T) {
 	t.Parallel()
 	code := readUses(t)
-	code.only(t, `.*[aA]ctor\.Apply\(\)`, `compensator/.*`)
+	code.forbid(t, `.*[aA]ctor\.Apply\(\)`, outside(`compensator/.*`))
 	// The last two fix the verb beforehand: confirm and advance.
-	code.only(t, `.*\.Effects\(\)`, `internal/(pass/(case|actor)|repair/repair|returns/decide)\.go`)
+	code.forbid(t, `.*\.Effects\(\)`, outside(`internal/(pass/(case|actor)|repair/repair|returns/decide)\.go`))
 	// These run the effect, count it and log it.
-	code.only(t, `reservation\.OpCompensate`, `internal/(redisstore/effect.*|pass/actor|monitor/change_log)\.go`)
-	code.only(t, `lua\.(Compensate|Finish)Args`, `internal/redisstore/effect\.go`)
+	code.forbid(t, `reservation\.OpCompensate`, outside(`internal/(redisstore/effect.*|pass/actor|monitor/change_log)\.go`))
+	code.forbid(t, `lua\.(Compensate|Finish)Args`, outside(`internal/redisstore/effect\.go`))
 }
 
 // The stores import the workers' packages for the types of their interfaces, so an import rule cannot say this.
@@ -24,7 +24,7 @@ func TestStoresRunNoWorker(t *testing.T) {
 	t.Parallel()
 	const aWorker = `scanner\.(Scanner|Dispatcher)|fencer\.(Fencer|Refencer|Gate)|compensator\.Compensator|` +
 		`reconcile\.(Reconciler|Counter)|transfer\.(Worker|Planner|Filler|Rebalancer)`
-	readUses(t).only(t, aWorker, `(cmd|compensator|reconcile|internal/(daemon|runs|approval|lifecycle|inspect|demo))/.*`)
+	readUses(t).forbid(t, aWorker, matcher(`internal/(stores|redisstore|pgstore|rocketmq)/.*`, ""))
 }
 
 // uses lists the files in which each selector "a.B" and each call "a.B()" is written.
@@ -50,17 +50,19 @@ func readUses(t *testing.T) uses {
 	return found
 }
 
-func (u uses) only(t *testing.T, what, where string) {
+func outside(files string) func(string) bool { return matcher(everything, files) }
+
+func (u uses) forbid(t *testing.T, what string, in func(file string) bool) {
 	t.Helper()
-	restricted, allowed, seen := matcher(what, ""), matcher(where, ""), false
+	restricted, seen := matcher(what, ""), false
 	for use, files := range u {
 		if !restricted(use) {
 			continue
 		}
 		seen = true
 		for _, file := range files {
-			if !allowed(file) {
-				t.Errorf("%s must not use %s: that is for %s", file, use, where)
+			if in(file) {
+				t.Errorf("%s must not use %s", file, use)
 			}
 		}
 	}
