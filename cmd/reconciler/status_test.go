@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
@@ -22,5 +23,27 @@ func TestStatusWhenRedisRefusesWrites(t *testing.T) {
 				t.Errorf("with %s %s:\n%s", setting, value, out)
 			}
 		}
+	}
+}
+
+func TestStatusShowsAReturnStormAsAHalt(t *testing.T) {
+	t.Parallel()
+	r := newReconciled(t, stacktest.Shared(t))
+	const storm = `INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('return_storm', $1, 'max_return', 1)`
+	if _, err := r.db.Exec(t.Context(), storm, r.scope.Tag()); err != nil {
+		t.Fatal(err)
+	}
+	_, out, _ := r.program("status")
+	if !strings.Contains(out, "HALTED: 1 task holds back the units of cancelled orders") || strings.Contains(out, "back releases") {
+		t.Errorf("want returns halted, and releases not:\n%s", out)
+	}
+	_, out, _ = r.program("status", "--output", "json")
+	var status struct {
+		Halts []struct {
+			Kind string `json:"kind"`
+		} `json:"halts"`
+	}
+	if err := json.Unmarshal([]byte(out), &status); err != nil || len(status.Halts) != 1 || status.Halts[0].Kind != "return_storm" {
+		t.Errorf("halts %v, %v", status.Halts, err)
 	}
 }

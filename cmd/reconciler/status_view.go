@@ -80,6 +80,9 @@ func addDaemon(sheet *tabular.Sheet, s inspect.Status) {
 	if len(s.Halts) > 0 {
 		sheet.Line(texts.Say("status.halts", "n", len(s.Halts)))
 	}
+	if len(s.ReturnHalts) > 0 {
+		sheet.Line(texts.Say("status.return_halts", "n", len(s.ReturnHalts)))
+	}
 	sheet.Gap()
 }
 

@@ -84,6 +84,20 @@ tests:
             exp_annotations:
               summary: 'Releases are halted in 2 scopes'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillJobHalted.md
+  - name: SeckillReturnsHalted
+    interval: 1m
+    input_series:
+      - {series: 'seckill_tasks_open{kind="return_storm"}', values: '_ 2 stale'}
+      - {series: 'seckill_tasks_open{kind="returns_waiting"}', values: '1x2'}
+    alert_rule_test:
+      - alertname: SeckillReturnsHalted
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: return_storm}
+            exp_annotations:
+              summary: 'Returns are halted in 2 scopes'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReturnsHalted.md
+      - {alertname: SeckillReturnsHalted, eval_time: 2m, exp_alerts: []}
   - name: SeckillDependencyDown
     interval: 1m
     input_series:
@@ -582,6 +596,7 @@ tests:
       - {alertname: SeckillLeaseLost, eval_time: 50m, exp_alerts: []}
       - {alertname: SeckillJobNotSucceeding, eval_time: 50m, exp_alerts: []}
       - {alertname: SeckillJobHalted, eval_time: 50m, exp_alerts: []}
+      - {alertname: SeckillReturnsHalted, eval_time: 50m, exp_alerts: []}
       - {alertname: SeckillDependencyDown, eval_time: 50m, exp_alerts: []}
       - {alertname: SeckillBrokerDown, eval_time: 50m, exp_alerts: []}
       - {alertname: SeckillConsumerGroupUnknown, eval_time: 50m, exp_alerts: []}

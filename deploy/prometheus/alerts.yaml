@@ -51,6 +51,13 @@ groups:
         annotations:
           summary: 'Releases are halted in {{ $value }} scopes'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillJobHalted.md
+      - alert: SeckillReturnsHalted
+        expr: 'seckill_tasks_open{kind="return_storm"} > 0'
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Returns are halted in {{ $value }} scopes'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReturnsHalted.md
   - name: seckill-services
     rules:
       - alert: SeckillDependencyDown

@@ -14,7 +14,7 @@ func (d *Daemon) newNotifier() *notify.Notifier {
 	}
 	return notify.New(notify.Options{
 		URL: w.URL, Secret: w.Secret, Timeout: w.Timeout, Every: w.Every, Tasks: d.comparing.Postgres,
-		Halts: []string{reservation.TaskReleaseStorm, reservation.TaskPostgresChanged, reservation.TaskFenceNotReady},
+		Halts: []string{reservation.TaskReleaseStorm, reservation.TaskReturnStorm, reservation.TaskPostgresChanged, reservation.TaskFenceNotReady},
 		Log:   d.log, Delivered: d.metrics.WebhookAnswered, Language: texts.Language(d.cfg.Language),
 	})
 }

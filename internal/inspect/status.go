@@ -25,21 +25,22 @@ type Status struct {
 	// PostgresErr and RedisErr are set if the service is away. What only it knows is empty then.
 	PostgresErr, RedisErr error
 
-	Lease      pgstore.LeaseHolder
-	Mode       mode.State
-	Jobs       []pgstore.Job
-	Halts      []pgstore.Task // open tasks that hold back releases
-	NotReady   string         // why nothing may be released, if so
-	Tasks      []pgstore.Task // all open tasks
-	Scopes     []reservation.Scope
-	Backlogs   []redisstore.Backlog  // of Scopes
-	Stocks     []redisstore.Snapshot // of Scopes
-	Waiting    []pass.Counted        // undecided reservations by row, verb and cause
-	Looked     int                   // reservations that Waiting counts
-	Truncated  bool                  // there are more than it looked at
-	Returns    []returns.Wait        // cancelled orders that hold a unit; only with returns.enabled
-	Supplies   []probe.SuppliedVersion
-	Incomplete []string
+	Lease       pgstore.LeaseHolder
+	Mode        mode.State
+	Jobs        []pgstore.Job
+	Halts       []pgstore.Task // open tasks that hold back releases
+	ReturnHalts []pgstore.Task // those that hold back returns
+	NotReady    string         // why nothing may be released, if so
+	Tasks       []pgstore.Task // all open tasks
+	Scopes      []reservation.Scope
+	Backlogs    []redisstore.Backlog  // of Scopes
+	Stocks      []redisstore.Snapshot // of Scopes
+	Waiting     []pass.Counted        // undecided reservations by row, verb and cause
+	Looked      int                   // reservations that Waiting counts
+	Truncated   bool                  // there are more than it looked at
+	Returns     []returns.Wait        // cancelled orders that hold a unit; only with returns.enabled
+	Supplies    []probe.SuppliedVersion
+	Incomplete  []string
 }
 
 // Status reads the state. most bounds how many undecided reservations it looks at.
@@ -91,6 +92,10 @@ func (i *Inspector) readPostgres(ctx context.Context, s *Status) (live []pgstore
 		return nil, err
 	}
 	if s.Halts, err = store.Halts(ctx); err != nil {
+		return nil, err
+	}
+	returnStorms := pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskReturnStorm}}
+	if s.ReturnHalts, err = store.Tasks(ctx, returnStorms); err != nil {
 		return nil, err
 	}
 	if s.Supplies, err = store.SuppliedVersions(ctx); err != nil {

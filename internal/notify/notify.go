@@ -44,7 +44,7 @@ const Schema = 1
 // The events.
 const (
 	EventTask = "task_opened"
-	EventHalt = "halt_opened" // the task holds back releases
+	EventHalt = "halt_opened" // the task holds back releases or returns
 )
 
 // The headers of a request.
@@ -91,7 +91,7 @@ type Options struct {
 	Timeout  time.Duration // of one request
 	Every    time.Duration // between two looks
 	Tasks    Tasks
-	// Halts are the kinds of task that hold back releases.
+	// Halts are the kinds of task that hold back releases or returns.
 	Halts []string
 	Log   *slog.Logger
 	// Delivered counts the attempts: "delivered", "refused" or "failed".

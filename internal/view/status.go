@@ -1,6 +1,7 @@
 package view
 
 import (
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/headline"
@@ -93,7 +94,7 @@ func OfStatus(s inspect.Status) Status {
 	for _, u := range s.Supplies {
 		v.Supplies = append(v.Supplies, Supplies{u.String(), u.Added, u.Withdrawn, u.Total, u.Unfinished})
 	}
-	for _, t := range s.Halts {
+	for _, t := range slices.Concat(s.Halts, s.ReturnHalts) {
 		v.Halts = append(v.Halts, OfTask(t))
 	}
 	for _, j := range s.Jobs {

@@ -111,6 +111,22 @@ SeckillJobHalted:
     en: Staying halted is safe. If you cannot explain the halt, leave it and call the order team.
     zh: 保持熔断是安全的。查不清原因就不要解除，请联系订单团队。
 
+SeckillReturnsHalted:
+  title:
+    en: Returns are halted
+    zh: 库存退回已熔断
+  means:
+    en: More orders are cancelled than `returns.max_return` allows. Sales and releases go on, but those units stay off sale.
+    zh: 取消的订单数超过了 `returns.max_return`。销售和释放照常，但这些订单的库存暂不退回。
+  steps:
+    - en: 'See which buckets are halted: `reconciler task list --kind return_storm`.'
+      zh: 查看哪些桶已熔断：`reconciler task list --kind return_storm`。
+    - en: Follow `return_storm`.
+      zh: 按 `return_storm` 的步骤处理。
+  wait:
+    en: Staying halted is safe. Decide before the sale ends, or it will not sell those units.
+    zh: 保持熔断是安全的。请在活动结束前处理，否则这些库存无法在本场售出。
+
 SeckillDependencyDown:
   title:
     en: Redis, PostgreSQL or RocketMQ is unreachable

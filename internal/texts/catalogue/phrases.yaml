@@ -524,6 +524,10 @@ status.halts:
   en: 'HALTED: {n} tasks hold back releases'
   one: 'HALTED: 1 task holds back releases'
   zh: 已熔断：{n} 个任务阻止了释放
+status.return_halts:
+  en: 'HALTED: {n} tasks hold back the units of cancelled orders'
+  one: 'HALTED: 1 task holds back the units of cancelled orders'
+  zh: 已熔断：{n} 个任务阻止了已取消订单的库存退回
 status.idle:
   en: '{n} buckets have no backlog (`--all` lists them)'
   one: 1 bucket has no backlog (`--all` lists it)
