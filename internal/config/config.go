@@ -41,11 +41,8 @@ const (
 	ProtocolPop      = "pop"
 )
 
-// The values of transfer.fill_deficit.
-const (
-	FillOff  = "off"
-	FillAuto = "auto"
-)
+// FillAuto turns transfer.fill_deficit on.
+const FillAuto = "auto"
 
 // The values of reconcile.repair.
 const (

@@ -44,9 +44,9 @@ func (b *lockedBuffer) String() string {
 // those of jobs and services.
 var logFields = []string{
 	slog.TimeKey, slog.LevelKey, slog.MessageKey,
-	observe.FieldRequestID, observe.FieldReservationID, observe.FieldMessageID, observe.FieldActivityID, observe.FieldSKUID,
+	observe.FieldReservationID, observe.FieldMessageID, observe.FieldActivityID, observe.FieldSKUID,
 	observe.FieldUserIDHash, observe.FieldActivityVersion, observe.FieldBucketID, observe.FieldRedisSlot, observe.FieldLuaCode,
-	observe.FieldReservationStatus, observe.FieldRedisNode, observe.FieldLatencyMS, observe.FieldRetryCount, observe.FieldTraceID,
+	observe.FieldReservationStatus, observe.FieldRedisNode, observe.FieldLatencyMS, observe.FieldTraceID,
 	"job", "items", "outcome", "error", "stack", "reason", "mode", "address", "holder", "since", "component",
 	"transfer_id", "leg", "target", "role", "count", "slowest", "messages", "brokers", "swept", "verdict", "findings", "run", "scopes", "check", "run_id",
 }

@@ -11,7 +11,6 @@ import (
 
 // Names of log fields. Never log a raw user id, a password or a token.
 const (
-	FieldRequestID         = "request_id"
 	FieldReservationID     = "reservation_id"
 	FieldMessageID         = "message_id"
 	FieldActivityID        = "activity_id"
@@ -24,7 +23,6 @@ const (
 	FieldReservationStatus = "reservation_status"
 	FieldRedisNode         = "redis_node"
 	FieldLatencyMS         = "latency_ms"
-	FieldRetryCount        = "retry_count"
 	FieldTraceID           = "trace_id"
 )
 
