@@ -31,7 +31,10 @@ const (
 // Code, reservation and user are returned even with an error, if they can be read. restore.lua and
 // adopt_orphan.lua read only those, so a wrong number must not hide a reservation.
 func ParseRequestResult(value string) (RequestResult, error) {
-	parts := strings.Split(value, "|")
+	parts := make([]string, 0, requestResultParts) // stays on the stack, unlike the result of Split
+	for part := range strings.SplitSeq(value, "|") {
+		parts = append(parts, part)
+	}
 	if len(parts) != requestResultParts {
 		return RequestResult{}, noResult(value, fmt.Errorf("want %d parts", requestResultParts))
 	}
@@ -67,7 +70,7 @@ func checkNamed(code int64, reservationID string) error {
 }
 
 func checkWords(status, userID string) error {
-	if status == "" || strings.Trim(status, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_") != "" {
+	if status == "" || strings.ContainsFunc(status, func(c rune) bool { return (c < 'A' || c > 'Z') && c != '_' }) {
 		return errors.New("status: want capital letters")
 	}
 	if ValidateID(userID) != nil { // its error would show the user id

@@ -81,32 +81,28 @@ func Parse(s Scope, id string, fields map[string]string) (Reservation, error) {
 
 // readNumbers fills in the numbers and reports the first field that is not a number.
 func readNumbers(r *Reservation, fields map[string]string) (malformed *MalformedError) {
-	for _, n := range []struct {
-		field string
-		into  *int64
-	}{
-		{"activity_version", &r.Version},
-		{"bucket_id", &r.Bucket},
-		{"reserved_at_ms", &r.ReservedAtMS},
-		{"expires_at_ms", &r.ExpiresAtMS},
-		{"updated_at_ms", &r.UpdatedAtMS},
-		{"released_at_ms", &r.ReleasedAtMS},
-		{"schema_version", &r.SchemaVersion},
-		{"retry_count", &r.RetryCount},
-		{"send_count", &r.SendCount},
-		{"resend_count", &r.ResendCount},
-		{"last_sent_at_ms", &r.LastSentAtMS},
-	} {
-		text, present := fields[n.field]
+	number := func(field string) int64 {
+		text, present := fields[field]
 		if !present {
-			continue
+			return 0
 		}
 		value, err := ParseNumber(text)
 		if err != nil && malformed == nil {
-			malformed = &MalformedError{"not_a_number", n.field}
+			malformed = &MalformedError{"not_a_number", field}
 		}
-		*n.into = value
+		return value
 	}
+	r.Version = number("activity_version")
+	r.Bucket = number("bucket_id")
+	r.ReservedAtMS = number("reserved_at_ms")
+	r.ExpiresAtMS = number("expires_at_ms")
+	r.UpdatedAtMS = number("updated_at_ms")
+	r.ReleasedAtMS = number("released_at_ms")
+	r.SchemaVersion = number("schema_version")
+	r.RetryCount = number("retry_count")
+	r.SendCount = number("send_count")
+	r.ResendCount = number("resend_count")
+	r.LastSentAtMS = number("last_sent_at_ms")
 	return malformed
 }
 
