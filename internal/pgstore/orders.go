@@ -75,14 +75,20 @@ func (s *Store) OrderRows(ctx context.Context, activityID, skuID, after string, 
 	if err := mustBePrimary(ctx, s.pool); err != nil {
 		return nil, failed(action, err)
 	}
-	var o reconcile.Order
-	into := []any{&o.ReservationID, &o.RequestID, &o.UserID, &o.Version, &o.Bucket}
-	return collect(ctx, s, action, func(row pgx.CollectableRow) (reconcile.Order, error) {
-		err := row.Scan(into...)
-		return o, err
-	}, `SELECT reservation_id, coalesce(request_id, ''), coalesce(user_id, ''), coalesce(activity_version, -1), coalesce(bucket_id, -1)
+	rows, err := s.pool.Query(ctx, `SELECT reservation_id, coalesce(request_id, ''), coalesce(user_id, ''), coalesce(activity_version, -1), coalesce(bucket_id, -1)
 		FROM seckill.order_evidence WHERE activity_id = $1 AND sku_id = $2 AND reservation_id > $3
 		ORDER BY reservation_id LIMIT $4`, activityID, skuID, after, limit)
+	if err != nil {
+		return nil, failed(action, err)
+	}
+	var o reconcile.Order
+	const usualPage = 1000
+	orders := make([]reconcile.Order, 0, min(limit, usualPage))
+	_, err = pgx.ForEachRow(rows, []any{&o.ReservationID, &o.RequestID, &o.UserID, &o.Version, &o.Bucket}, func() error {
+		orders = append(orders, o)
+		return nil
+	})
+	return orders, failed(action, err)
 }
 
 // HasVersionlessClaims reports whether a SKU has an order whose version neither the view nor the

@@ -18,34 +18,26 @@ const neverExpires = -1
 // MemberStates reads reservations with their index entries, user markers and request results. User and request
 // come from the hash, or from the query if the hash is missing or malformed.
 func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuery) []reconcile.MemberState {
-	states := make([]reconcile.MemberState, len(queries))
-	refs := make([]reservation.Ref, len(queries))
-	for i, q := range queries {
-		refs[i] = reservation.Ref{Scope: q.Scope, ID: q.ID}
-	}
-	for i, m := range s.members(ctx, refs, s.drained(ctx, refs)) {
-		states[i].Member, states[i].Err = m.Member, m.Err
-	}
+	states := s.hashStates(ctx, queries)
 	type commands struct {
-		expiry, markerExpiry *redis.IntCmd
-		marker, request      *redis.StringCmd
+		markerExpiry *redis.IntCmd
+		marker       *redis.StringCmd
 	}
 	pipe := s.reading.Pipeline()
 	cmds := make([]commands, len(queries))
+	requests := make([]string, len(queries))
 	for i, q := range queries {
 		user, request := q.UserID, q.RequestID
-		if r := states[i].Reservation; !states[i].Missing && states[i].Malformed == nil {
+		if r := &states[i].Reservation; !states[i].Missing && states[i].Malformed == nil {
 			user, request = r.UserID, r.RequestID
 		}
-		cmds[i].expiry = pttl(ctx, pipe, q.Scope.ReservationKey(q.ID))
 		if user != "" {
-			cmds[i].marker = pipe.Get(ctx, q.Scope.UserKey(user))
-			cmds[i].markerExpiry = pttl(ctx, pipe, q.Scope.UserKey(user))
+			key := q.Scope.UserKey(user)
+			cmds[i].marker, cmds[i].markerExpiry = pipe.Get(ctx, key), pttl(ctx, pipe, key)
 		}
-		if request != "" {
-			cmds[i].request = pipe.HGet(ctx, q.Scope.RequestKey(request), request)
-		}
+		requests[i] = request
 	}
+	results := queueResults(ctx, pipe, queries, requests)
 	s.exec(ctx, pipe)
 	for i, q := range queries {
 		state := &states[i]
@@ -53,14 +45,35 @@ func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuer
 			continue
 		}
 		var errs [3]error
-		state.NoExpiry = cmds[i].expiry.Val() == neverExpires
 		if cmd := cmds[i].markerExpiry; cmd != nil {
 			state.MarkerNoExpiry, errs[2] = cmd.Val() == neverExpires, cmd.Err()
 		}
 		state.Marker, errs[0] = stringOf(cmds[i].marker)
-		state.Request, errs[1] = stringOf(cmds[i].request)
-		if err := errors.Join(append(errs[:], cmds[i].expiry.Err())...); err != nil {
+		state.Request, errs[1] = results[i].value()
+		if err := errors.Join(errs[:]...); err != nil {
 			state.Err = fmt.Errorf("read what belongs to reservation %s of %s: %w", q.ID, q.Scope, err)
+		}
+	}
+	return states
+}
+
+// hashStates is the first half of MemberStates: the hashes with their expiries and index entries.
+func (s *Store) hashStates(ctx context.Context, queries []reconcile.MemberQuery) []reconcile.MemberState {
+	drained := s.drained(ctx, queries)
+	pipe := s.reading.Pipeline()
+	members, expiries := make([]queuedMember, len(queries)), make([]*redis.IntCmd, len(queries))
+	for i, q := range queries {
+		members[i] = queueMember(ctx, pipe, q.Ref, !drained[q.Scope])
+		expiries[i] = pttl(ctx, pipe, members[i].key)
+	}
+	s.exec(ctx, pipe)
+	states := make([]reconcile.MemberState, len(queries))
+	for i, q := range queries {
+		state := &states[i]
+		state.Member, state.Err = members[i].value(q.Ref)
+		state.NoExpiry = expiries[i].Val() == neverExpires
+		if err := expiries[i].Err(); err != nil && state.Err == nil {
+			state.Err = fmt.Errorf("read the expiry of reservation %s of %s: %w", q.ID, q.Scope, err)
 		}
 	}
 	return states
@@ -81,20 +94,30 @@ type MemberReply struct {
 
 // Members reads reservations by name, with their places in both indexes.
 func (s *Store) Members(ctx context.Context, refs []reservation.Ref) []MemberReply {
-	return s.members(ctx, refs, nil)
+	pipe := s.reading.Pipeline()
+	members := make([]queuedMember, len(refs))
+	for i, r := range refs {
+		members[i] = queueMember(ctx, pipe, r, true)
+	}
+	s.exec(ctx, pipe)
+	replies := make([]MemberReply, len(refs))
+	for i, r := range refs {
+		replies[i].Member, replies[i].Err = members[i].value(r)
+	}
+	return replies
 }
 
 // drained finds the scopes whose indexes are both empty, as after a sale. That saves two commands for each
 // reservation. For a few reservations it is not worth the round trip.
-func (s *Store) drained(ctx context.Context, refs []reservation.Ref) map[reservation.Scope]bool {
+func (s *Store) drained(ctx context.Context, queries []reconcile.MemberQuery) map[reservation.Scope]bool {
 	const few = 32
-	if len(refs) <= few {
+	if len(queries) <= few {
 		return nil
 	}
 	pipe, indexes := s.reading.Pipeline(), map[reservation.Scope]*redis.IntCmd{}
-	for _, r := range refs {
-		if indexes[r.Scope] == nil {
-			indexes[r.Scope] = pipe.Exists(ctx, r.Scope.IndexKey(reservation.SendPending), r.Scope.IndexKey(reservation.ReservationExpiry))
+	for _, q := range queries {
+		if indexes[q.Scope] == nil {
+			indexes[q.Scope] = pipe.Exists(ctx, q.Scope.IndexKey(reservation.SendPending), q.Scope.IndexKey(reservation.ReservationExpiry))
 		}
 	}
 	bound, cancel := s.bound(ctx)
@@ -109,35 +132,36 @@ func (s *Store) drained(ctx context.Context, refs []reservation.Ref) map[reserva
 	return drained
 }
 
-func (s *Store) members(ctx context.Context, refs []reservation.Ref, drained map[reservation.Scope]bool) []MemberReply {
-	replies := make([]MemberReply, len(refs))
-	type commands struct {
-		hash            *redis.MapStringStringCmd
-		pending, expiry *redis.FloatCmd
+// queuedMember is the read of a reservation in a pipeline.
+type queuedMember struct {
+	key             string
+	hash            *redis.MapStringStringCmd
+	pending, expiry *redis.FloatCmd // nil: the indexes are not read
+}
+
+func queueMember(ctx context.Context, pipe redis.Pipeliner, r reservation.Ref, withIndexes bool) queuedMember {
+	q := queuedMember{key: r.Scope.ReservationKey(r.ID)}
+	q.hash = pipe.HGetAll(ctx, q.key)
+	if withIndexes {
+		q.pending = pipe.ZScore(ctx, r.Scope.IndexKey(reservation.SendPending), r.ID)
+		q.expiry = pipe.ZScore(ctx, r.Scope.IndexKey(reservation.ReservationExpiry), r.ID)
 	}
-	pipe := s.reading.Pipeline()
-	cmds := make([]commands, len(refs))
-	for i, r := range refs {
-		cmds[i].hash = pipe.HGetAll(ctx, r.Scope.ReservationKey(r.ID))
-		if !drained[r.Scope] {
-			cmds[i].pending = pipe.ZScore(ctx, r.Scope.IndexKey(reservation.SendPending), r.ID)
-			cmds[i].expiry = pipe.ZScore(ctx, r.Scope.IndexKey(reservation.ReservationExpiry), r.ID)
-		}
+	return q
+}
+
+// value is the member once the pipeline has run.
+func (q queuedMember) value(r reservation.Ref) (reservation.Member, error) {
+	m, err := member(r, q.hash)
+	if err == nil {
+		m.InPending, m.PendingScoreMS, err = score(q.pending)
 	}
-	s.exec(ctx, pipe)
-	for i, r := range refs {
-		replies[i].Member, replies[i].Err = member(r, cmds[i].hash)
-		if replies[i].Err == nil {
-			replies[i].InPending, replies[i].PendingScoreMS, replies[i].Err = score(cmds[i].pending)
-		}
-		if replies[i].Err == nil {
-			replies[i].InExpiry, replies[i].ExpiryScoreMS, replies[i].Err = score(cmds[i].expiry)
-		}
-		if replies[i].Err != nil {
-			replies[i].Err = fmt.Errorf("read reservation %s of %s: %w", r.ID, r.Scope, replies[i].Err)
-		}
+	if err == nil {
+		m.InExpiry, m.ExpiryScoreMS, err = score(q.expiry)
 	}
-	return replies
+	if err != nil {
+		err = fmt.Errorf("read reservation %s of %s: %w", r.ID, r.Scope, err)
+	}
+	return m, err
 }
 
 func member(r reservation.Ref, cmd *redis.MapStringStringCmd) (reservation.Member, error) {

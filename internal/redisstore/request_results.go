@@ -28,6 +28,7 @@ func (s *Store) ResultPages(ctx context.Context, requests []reconcile.ShardReque
 			continue
 		}
 		replies[i].Cursor = reply.cursor
+		replies[i].Results = make([]reconcile.RequestResult, 0, len(reply.items)/2)
 		for j := 0; j+1 < len(reply.items); j += 2 { // field, value
 			replies[i].Results = append(replies[i].Results, reconcile.RequestResult{
 				Scope: r.Scope, Shard: r.Shard, RequestID: reply.items[j], Value: reply.items[j+1],
@@ -66,22 +67,74 @@ func (s *Store) OwnResults(ctx context.Context, queries []reconcile.MemberQuery)
 		}
 	}
 	s.exec(ctx, pipe)
-	results := make([]*redis.StringCmd, len(queries))
-	pipe = s.reading.Pipeline()
-	for i, q := range queries {
-		if hashes[i] != nil {
-			requests[i], _ = stringOf(hashes[i])
-		}
-		if requests[i] != "" {
-			results[i] = pipe.HGet(ctx, q.Scope.RequestKey(requests[i]), requests[i])
+	for i, hash := range hashes {
+		if hash != nil {
+			requests[i], _ = stringOf(hash)
 		}
 	}
+	pipe = s.reading.Pipeline()
+	results := queueResults(ctx, pipe, queries, requests)
 	s.exec(ctx, pipe)
 	values := make([]string, len(queries))
-	for i, cmd := range results {
-		values[i], _ = stringOf(cmd)
+	for i, result := range results {
+		values[i], _ = result.value()
 	}
 	return values
+}
+
+// shardRead reads several results of one request shard.
+type shardRead struct {
+	requests []string
+	cmd      *redis.SliceCmd
+}
+
+// queuedResult is one result of a shardRead. The zero value is no result.
+type queuedResult struct {
+	read  *shardRead
+	index int
+}
+
+// queueResults queues the reads of the queries' requests, with one command for each shard. It skips empty requests.
+func queueResults(ctx context.Context, pipe redis.Pipeliner, queries []reconcile.MemberQuery, requests []string) []queuedResult {
+	type shard struct {
+		scope  reservation.Scope
+		number int
+	}
+	reads := map[shard]*shardRead{}
+	results := make([]queuedResult, len(requests))
+	for i, request := range requests {
+		if request == "" {
+			continue
+		}
+		in := shard{queries[i].Scope, reservation.RequestShard(request)}
+		read := reads[in]
+		if read == nil {
+			read = &shardRead{}
+			reads[in] = read
+		}
+		results[i] = queuedResult{read, len(read.requests)}
+		read.requests = append(read.requests, request)
+	}
+	for in, read := range reads {
+		read.cmd = pipe.HMGet(ctx, in.scope.RequestShardKey(in.number), read.requests...)
+	}
+	return results
+}
+
+// value is the result once the pipeline has run. It is "" if there is none, or the shard is no hash.
+func (r queuedResult) value() (string, error) {
+	if r.read == nil {
+		return "", nil
+	}
+	values, err := r.read.cmd.Result()
+	if isWrongType(err) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	value, _ := values[r.index].(string)
+	return value, nil
 }
 
 // requestPage is how many scopes' shards are counted in one pipeline.

@@ -3,6 +3,7 @@ package claims
 import (
 	"context"
 	"math"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -34,6 +35,9 @@ func Read(ctx context.Context, db Querier, ids []string) (map[string]reservation
 	if len(ids) == 0 {
 		return map[string]reservation.Record{}, nil
 	}
+	// PostgreSQL sorts the ids once for each index, which is much cheaper if they are in order already.
+	ids = slices.Clone(ids)
+	slices.Sort(ids)
 	rows, err := db.Query(ctx, RecordsSQL, ids)
 	if err != nil {
 		return nil, err
