@@ -55,7 +55,7 @@ func TestQuickComparison(t *testing.T) {
 	record(t, result{
 		work: "Quick comparison", unit: "/s", value: m[0],
 		does:  "Every check of the numbers, for 60,000 reservations of which half have orders.",
-		limit: "PostgreSQL counts each order once however many rows it has, and looks up every undecided reservation.",
+		limit: "PostgreSQL. It looks up every undecided reservation while Redis is scanned, and then counts each order once however many rows it has.",
 		beside: []reference{{
 			name: "bare snapshots", value: m[1], want: bound{atLeast: 0.85},
 			does: "Reads the stock and the index, and counts rows of orders. Compares nothing.",
@@ -89,7 +89,8 @@ func TestDeepComparison(t *testing.T) {
 	record(t, result{
 		work: "Deep comparison", unit: "/s", value: m[0],
 		does: "Every check, from both sides: order, claim, hash, indexes, marker, request result, expiries. Without `reconcile.rate`.",
-		limit: "Processor time. The checks need several Redis commands and two rows for each reservation, " +
+		limit: "Processor time, in about equal parts in Redis, PostgreSQL and the daemon. " +
+			"The checks need several Redis commands and two rows for each reservation, " +
 			"and a second walk for the orders that Redis does not know.",
 		beside: []reference{{
 			name: "reference by key", value: m[1], want: bound{atLeast: 0.2},

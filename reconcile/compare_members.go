@@ -142,39 +142,46 @@ func (v view) lost(cause, message string) contradiction {
 // judgeStatus compares the status with what PostgreSQL has decided.
 func judgeStatus(v view) []contradiction {
 	status := v.state.Reservation.Status
-	cause := string(status) + "/" + string(v.evidence.State)
-	says := "Redis says " + string(status) + ", PostgreSQL " + string(v.evidence.State)
 	decided := v.evidence.State == reservation.OrderFenced || v.evidence.State == reservation.OrderRejected
 	switch {
 	case v.evidence.State == reservation.OrderExists:
-		return judgeOrdered(v, cause, says)
+		return judgeOrdered(v)
 	case status == reservation.StatusOrderCreated:
-		return []contradiction{v.found(CheckOrderCreatedWithoutOrder, cause, says)}
+		return []contradiction{v.disagreement(CheckOrderCreatedWithoutOrder)}
 	case decided && status != reservation.StatusReleased:
-		return []contradiction{v.found(CheckStatusBehind, cause, says)}
+		return []contradiction{v.disagreement(CheckStatusBehind)}
 	case !decided && status == reservation.StatusReleased:
-		return []contradiction{v.found(CheckReleaseWithoutClaim, cause, "RELEASED without a claim: an order could still be created")}
+		return []contradiction{v.found(CheckReleaseWithoutClaim, v.statuses(), "RELEASED without a claim: an order could still be created")}
 	default:
 		return nil
 	}
 }
 
 // judgeOrdered compares the status with an order.
-func judgeOrdered(v view, cause, says string) []contradiction {
+func judgeOrdered(v view) []contradiction {
 	switch r, order := v.state.Reservation, v.evidence; {
 	case r.Status == reservation.StatusReleased && order.Active:
-		return []contradiction{v.found(CheckOrderAfterRelease, cause, "RELEASED, and active order "+order.OrderID)}
+		return []contradiction{v.found(CheckOrderAfterRelease, v.statuses(), "RELEASED, and active order "+order.OrderID)}
 	case r.Status == reservation.StatusReleased:
 		return nil // cancelled: neither side holds a unit
 	case r.Status.Releasing():
-		return []contradiction{v.found(CheckOrderAfterReleasePending, cause, says)}
+		return []contradiction{v.disagreement(CheckOrderAfterReleasePending)}
 	case r.Status != reservation.StatusOrderCreated:
-		return []contradiction{v.found(CheckStatusBehind, cause, says)}
+		return []contradiction{v.disagreement(CheckStatusBehind)}
 	case !order.Active:
 		return []contradiction{v.found(CheckCancelledHoldsStock, "cancelled", "cancelled order "+order.OrderID+" holds a unit")}
 	default:
 		return nil
 	}
+}
+
+// statuses names what both sides say, as the cause of a contradiction.
+func (v view) statuses() string {
+	return string(v.state.Reservation.Status) + "/" + string(v.evidence.State)
+}
+
+func (v view) disagreement(check string) contradiction {
+	return v.found(check, v.statuses(), "Redis says "+string(v.state.Reservation.Status)+", PostgreSQL "+string(v.evidence.State))
 }
 
 // judgeIndexes compares the status with the indexes. An undecided hash must be in reservation_expiry whatever

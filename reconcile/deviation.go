@@ -3,14 +3,18 @@ package reconcile
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/seckill/reconciler/reservation"
 )
 
-// buffered is how many pages of reservation_expiry are read before PostgreSQL is asked about them. The faster
-// the index is read, the narrower the range of the deviation.
-const buffered = 32
+// The faster reservation_expiry is read, the narrower the range of the deviation. So its scan does not wait for
+// PostgreSQL. A short index is read whole before its orders are looked up, and a long one meanwhile.
+const (
+	longIndex  = 2000 // members, over all scopes of a count
+	pagesAhead = 32   // bounds the memory for a long one
+)
 
 // count compares the numbers of a SKU's scopes with one snapshot of the orders. The order of its reads
 // matters: see "Data in motion" in the package comment, which also defines E, O and F.
@@ -96,66 +100,94 @@ func (r *reader) failOrders(k *skuReading, scopes []*scopeReading, strays bool, 
 	}
 }
 
-// readExpiry reads reservation_expiry page by page, and then the stocks again. A member that appears twice
-// counts once.
+// readExpiry reads reservation_expiry and looks up the orders of its members. The orders come from the snapshot,
+// so it does not matter when they are read. A member that appears twice counts once.
 func (c *count) readExpiry(ctx context.Context, scopes []*scopeReading) error {
-	requests := make([]PageRequest, 0, len(scopes))
+	var members int64
 	for _, s := range scopes {
-		// Even if E was empty at A: the snapshot may hold orders that were reserved since.
-		requests = append(requests, PageRequest{Scope: s.scope, Limit: c.batch})
+		members += s.stock.Expiry
 	}
-	var held []Ref
-	for len(requests) > 0 {
-		var next []PageRequest
-		for i, reply := range c.stocks.ExpiryPages(ctx, requests) {
-			t := c.scopes[requests[i].Scope]
-			if reply.Err != nil {
-				t.reading.fail(SourceRedis, reply.Err.Error())
-				continue
-			}
-			for _, id := range reply.IDs {
-				held = append(held, Ref{Scope: requests[i].Scope, ID: id})
-			}
-			if !reply.Cursor.End {
-				next = append(next, PageRequest{Scope: requests[i].Scope, Cursor: reply.Cursor, Limit: c.batch})
-			}
-		}
-		requests = next
-		if len(requests) > 0 && len(held) >= buffered*c.batch {
-			if err := c.match(ctx, held); err != nil {
-				return err
-			}
-			held = held[:0]
+	pages := c.expiryPages(ctx, scopes)
+	if members < longIndex {
+		pages = slices.Values(slices.Collect(pages))
+	} else {
+		pages = readAhead(pages, pagesAhead)
+	}
+	for page := range pages {
+		if err := c.match(ctx, page); err != nil {
+			return err
 		}
 	}
-	c.readStocks(ctx, readable(scopes))
-	return c.match(ctx, held)
+	return nil
+}
+
+// expiryPages scans reservation_expiry, and then reads the stocks again. It changes only the scopes' stocks and
+// failures, which match does not use.
+func (c *count) expiryPages(ctx context.Context, scopes []*scopeReading) iter.Seq[[]Ref] {
+	return func(yield func([]Ref) bool) {
+		requests := make([]PageRequest, 0, len(scopes))
+		for _, s := range scopes {
+			// Even if E was empty at A: the snapshot may hold orders that were reserved since.
+			requests = append(requests, PageRequest{Scope: s.scope, Limit: c.batch})
+		}
+		var held []Ref
+		for len(requests) > 0 {
+			var members []Ref
+			members, requests = c.nextMembers(ctx, requests)
+			for held = append(held, members...); len(held) >= c.batch; held = held[c.batch:] {
+				if !yield(held[:c.batch]) {
+					return
+				}
+			}
+		}
+		c.readStocks(ctx, readable(scopes)) // instant B
+		if len(held) > 0 {
+			yield(held)
+		}
+	}
+}
+
+// nextMembers reads one page for each request, and returns the requests for the pages that follow.
+func (c *count) nextMembers(ctx context.Context, requests []PageRequest) (members []Ref, next []PageRequest) {
+	for i, reply := range c.stocks.ExpiryPages(ctx, requests) {
+		scope := requests[i].Scope
+		if reply.Err != nil {
+			c.scopes[scope].reading.fail(SourceRedis, reply.Err.Error())
+			continue
+		}
+		members = slices.Grow(members, len(reply.IDs))
+		for _, id := range reply.IDs {
+			members = append(members, Ref{Scope: scope, ID: id})
+		}
+		if !reply.Cursor.End {
+			next = append(next, PageRequest{Scope: scope, Cursor: reply.Cursor, Limit: c.batch})
+		}
+	}
+	return members, next
 }
 
 // match looks up the orders of index members.
-func (c *count) match(ctx context.Context, members []Ref) error {
-	for page := range slices.Chunk(members, c.batch) {
-		ids := make([]string, 0, len(page))
-		for _, m := range page {
-			if reservation.ValidateID(m.ID) == nil { // other ids cannot have an order
-				ids = append(ids, m.ID)
-			}
+func (c *count) match(ctx context.Context, page []Ref) error {
+	ids := make([]string, 0, len(page))
+	for _, m := range page {
+		if reservation.ValidateID(m.ID) == nil { // other ids cannot have an order
+			ids = append(ids, m.ID)
 		}
-		orders, err := c.orders.Match(ctx, ids)
-		if err != nil {
-			return err
-		}
-		if len(orders) == 0 { // the usual case: a member leaves the index when its order is made
-			continue
-		}
-		here := make(map[Ref]struct{}, len(page))
-		for _, m := range page {
-			here[m] = struct{}{}
-		}
-		for _, o := range orders {
-			if o.ActivityID == c.sku.sku.ActivityID && o.SKUID == c.sku.sku.SKUID {
-				c.meet(o, here)
-			}
+	}
+	orders, err := c.orders.Match(ctx, ids)
+	if err != nil {
+		return err
+	}
+	if len(orders) == 0 { // the usual case: a member leaves the index when its order is made
+		return nil
+	}
+	here := make(map[Ref]struct{}, len(page))
+	for _, m := range page {
+		here[m] = struct{}{}
+	}
+	for _, o := range orders {
+		if o.ActivityID == c.sku.sku.ActivityID && o.SKUID == c.sku.sku.SKUID {
+			c.meet(o, here)
 		}
 	}
 	return nil

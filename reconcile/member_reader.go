@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"iter"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -24,10 +25,20 @@ type memberReader struct {
 	scopes map[reservation.Scope]*scopeReading
 }
 
-// read returns one view for each query. Redis is read first: PostgreSQL decides, so its answer must be the newer one.
+// read returns one view for each query.
 func (r memberReader) read(ctx context.Context, queries []MemberQuery) []view {
+	views := make([]view, len(queries))
+	for i, v := range r.views(ctx, queries) {
+		views[i] = v
+	}
+	return views
+}
+
+// views has read both sides when it returns, and then makes one view at a time. Redis is read first: PostgreSQL
+// decides, so its answer must be the newer one.
+func (r memberReader) views(ctx context.Context, queries []MemberQuery) iter.Seq2[int, view] {
 	states := r.redis.MemberStates(ctx, queries)
-	var ids []string
+	ids := make([]string, 0, len(queries))
 	for _, q := range queries {
 		if reservation.ValidateID(q.ID) == nil { // PostgreSQL cannot be asked for other ids
 			ids = append(ids, q.ID)
@@ -38,18 +49,22 @@ func (r memberReader) read(ctx context.Context, queries []MemberQuery) []view {
 	if len(ids) > 0 {
 		records, err = r.claims.Records(ctx, ids)
 	}
-	views := make([]view, len(queries))
-	for i, query := range queries {
-		switch state := states[i]; {
-		case state.Err != nil:
-			views[i].err = &redisError{state.Err}
-		case err != nil:
-			views[i].err = err
-		default:
-			views[i] = newView(state, records[state.ID], r.scopes[query.Scope])
+	return func(yield func(int, view) bool) {
+		for i, query := range queries {
+			var v view
+			switch state := &states[i]; {
+			case state.Err != nil:
+				v.err = &redisError{state.Err}
+			case err != nil:
+				v.err = err
+			default:
+				v = newView(*state, records[state.ID], r.scopes[query.Scope])
+			}
+			if !yield(i, v) {
+				return
+			}
 		}
 	}
-	return views
 }
 
 func newView(state MemberState, record reservation.Record, scope *scopeReading) view {

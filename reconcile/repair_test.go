@@ -3,6 +3,7 @@ package reconcile_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -335,11 +336,14 @@ func TestClaimsGoAway(t *testing.T) {
 	s.order(all[30:35]...)
 	s.lose(all[0], true)
 	before := s.dump()
-	for answers := range 12 {
+	o := s.deep()
+	o.Batch = 20
+	counting := &lapsing{s.orders, math.MaxInt}
+	s.runWith(o, func(r *reconcile.Reconciler) { r.Claims = counting })
+	o.Repair = approved()
+	for answers := range math.MaxInt - counting.answers { // each read of the comparison fails once
 		r := s.reconciler()
 		r.Claims = &lapsing{s.orders, answers}
-		o := s.repairing(0)
-		o.Batch = 20
 		report, err := r.Run(t.Context(), o)
 		if err != nil {
 			t.Fatal(err)

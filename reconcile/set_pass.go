@@ -133,7 +133,7 @@ func (p *setPass) compare(ctx context.Context, skus []SKU) error {
 
 // read calls found for each member that could be read. The others make their scopes incomplete.
 func (p *setPass) read(ctx context.Context, queries []MemberQuery, found func(MemberQuery, []contradiction)) error {
-	views := p.members.read(ctx, queries)
+	views := p.members.views(ctx, queries)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i, v := range views {
@@ -179,8 +179,7 @@ func (p *setPass) note(found []contradiction, of suspects) {
 		}
 		p.kept[in]++
 		if at == nil {
-			at = &of
-			at.open = map[aspect]*streak{}
+			at = &suspects{query: of.query, result: of.result, open: map[aspect]*streak{}}
 			p.suspects[of.origin()] = at
 		}
 		c.redis, c.pg, c.message = nil, nil, ""

@@ -1,11 +1,10 @@
 package reconcile
 
 import (
-	"cmp"
 	"context"
+	"iter"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/seckill/reconciler/reservation"
@@ -112,11 +111,18 @@ func (p *setPass) restartOnOtherServers(ctx context.Context, scopes []reservatio
 
 // walkOrders reads every order's reservation, from the position on.
 func (p *setPass) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress) error {
-	for !at.Done {
+	if at.Done {
+		return nil
+	}
+	pages := p.orderPages(ctx, k.sku, at.After)
+	if slices.ContainsFunc(at.Scopes, func(s Scope) bool { return p.large(s.Reservation()) }) {
+		pages = readAhead(pages, 1)
+	}
+	for page := range pages {
 		var queries []MemberQuery
-		ids, rows, err := p.orderPage(ctx, k, at.After)
+		err := page.err
 		if err == nil {
-			queries, err = p.orderQueries(ctx, k, ids)
+			queries, err = p.orderQueries(ctx, k, p.needCloserLook(ctx, k, page))
 		}
 		if cancelled(ctx) {
 			return context.Cause(ctx)
@@ -131,9 +137,7 @@ func (p *setPass) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress
 		if p.anyFailed(at.Scopes) { // its members were not compared: a run that goes on begins here
 			at = &SKUProgress{After: at.After}
 		}
-		if at.Done = rows < p.options.Batch; len(ids) > 0 {
-			at.After = ids[len(ids)-1]
-		}
+		at.After, at.Done = page.last, page.end
 		p.checkpoint(ctx)
 		if !at.Done && p.outOfTime(k.name()) {
 			return nil
@@ -151,26 +155,53 @@ func (p *setPass) anyFailed(scopes []Scope) bool {
 	})
 }
 
-// orderPage reads a page of a SKU's orders. It returns the reservations that need a closer look, which always include
-// the last one. It leaves out those that the walk over the request shards will meet.
-func (p *setPass) orderPage(ctx context.Context, k *skuReading, after string) (ids []string, rows int, err error) {
-	source, ok := p.source.Claims.(OrderRows)
-	if !ok {
-		ids, err = p.source.Claims.OrderPage(ctx, k.sku.ActivityID, k.sku.SKUID, after, p.options.Batch)
-		return ids, len(ids), err
+// orderPage is a page of a SKU's orders, or why it could not be read.
+type orderPage struct {
+	rows []Order  // if the source has [OrderRows]
+	ids  []string // otherwise
+	last string   // the next page begins after this reservation
+	end  bool
+	err  error
+}
+
+// orderPages reads a SKU's orders after a reservation. A page only says where to look, so it may be read early.
+func (p *setPass) orderPages(ctx context.Context, sku SKU, after string) iter.Seq[orderPage] {
+	return func(yield func(orderPage) bool) {
+		page := p.orderPage(ctx, sku, after)
+		for yield(page) && page.err == nil && !page.end {
+			page = p.orderPage(ctx, sku, page.last)
+		}
 	}
-	orders, err := source.OrderRows(ctx, k.sku.ActivityID, k.sku.SKUID, after, p.options.Batch)
-	if err != nil || len(orders) == 0 {
-		return nil, 0, err
+}
+
+func (p *setPass) orderPage(ctx context.Context, sku SKU, after string) orderPage {
+	page, limit := orderPage{last: after}, p.options.Batch
+	if source, ok := p.source.Claims.(OrderRows); ok {
+		page.rows, page.err = source.OrderRows(ctx, sku.ActivityID, sku.SKUID, after, limit)
+	} else {
+		page.ids, page.err = p.source.Claims.OrderPage(ctx, sku.ActivityID, sku.SKUID, after, limit)
 	}
-	last := orders[len(orders)-1].ReservationID // the page may end among its rows
-	queries := make([]MemberQuery, 0, len(orders))
-	for _, o := range orders {
-		switch owner, _ := k.ownerOf(o); {
-		case o.ReservationID == last:
-		case owner == nil:
+	switch {
+	case len(page.rows) > 0:
+		page.last = page.rows[len(page.rows)-1].ReservationID
+	case len(page.ids) > 0:
+		page.last = page.ids[len(page.ids)-1]
+	}
+	page.end = len(page.rows)+len(page.ids) < limit
+	return page
+}
+
+// needCloserLook returns a page's reservations without those that the walk over the request shards will meet.
+// The last one always stays, because the page may end among its rows.
+func (p *setPass) needCloserLook(ctx context.Context, k *skuReading, page orderPage) (ids []string) {
+	if len(page.rows) == 0 {
+		return page.ids
+	}
+	queries := make([]MemberQuery, 0, len(page.rows))
+	for _, o := range page.rows {
+		if owner, _ := k.ownerOf(o); owner == nil || o.ReservationID == page.last {
 			ids = append(ids, o.ReservationID)
-		default:
+		} else {
 			queries = append(queries, MemberQuery{Ref{Scope: owner.scope, ID: o.ReservationID}, o.UserID, o.RequestID})
 		}
 	}
@@ -178,7 +209,7 @@ func (p *setPass) orderPage(ctx context.Context, k *skuReading, after string) (i
 		ids = append(ids, q.ID)
 	}
 	slices.Sort(ids)
-	return append(slices.Compact(ids), last), len(orders), nil
+	return slices.Compact(ids)
 }
 
 // orderQueries reads the orders of reservations, and says in which scopes to look for them.
@@ -232,94 +263,6 @@ func (p *setPass) failSKU(sku SKU, err error) {
 			reading.fail(sourceOf(err), err.Error())
 		}
 	}
-}
-
-// walkResults reads the 256 request shards of a scope, and every reservation
-// that they name.
-func (p *setPass) walkResults(ctx context.Context, s reservation.Scope) error {
-	at := p.walked.scope(s)
-	for first := at.Shard; first < reservation.RequestShards; first += shardsAtOnce {
-		var requests []ShardRequest
-		for shard := first; shard < first+shardsAtOnce; shard++ {
-			requests = append(requests, ShardRequest{Scope: s, Shard: shard, Limit: max(p.options.Batch/shardsAtOnce, 1)})
-		}
-		if p.walkInLanes(ctx, s, requests); cancelled(ctx) {
-			return context.Cause(ctx)
-		}
-		if p.targets[s].failed() {
-			return nil
-		}
-		at.Shard = first + shardsAtOnce
-		p.checkpoint(ctx)
-		if p.outOfTime(skuName{s.ActivityID, s.SKUID}) {
-			return nil
-		}
-	}
-	return nil
-}
-
-// A large scope is read in lanes, so that Redis, PostgreSQL and the comparison work at the same time. Together
-// the lanes hold one page. In a small scope they would only add round trips.
-const (
-	lanes      = 4
-	largeScope = 10_000 // reservations
-)
-
-func (p *setPass) walkInLanes(ctx context.Context, s reservation.Scope, requests []ShardRequest) {
-	if stock := p.targets[s].stock; stock == nil || stock.Reserved+stock.ReleasedTotal < largeScope {
-		p.walkShards(ctx, s, requests)
-		return
-	}
-	var running sync.WaitGroup
-	var panics [lanes]any
-	for lane := range lanes {
-		running.Go(func() {
-			defer func() { panics[lane] = recover() }()
-			p.walkShards(ctx, s, requests[lane*len(requests)/lanes:(lane+1)*len(requests)/lanes])
-		})
-	}
-	running.Wait()
-	if value := cmp.Or(panics[:]...); value != nil {
-		panic(value) // on the caller's goroutine, where the daemon's job recovers from it
-	}
-}
-
-// walkShards reads the shards to their ends, or until the run is stopped.
-func (p *setPass) walkShards(ctx context.Context, s reservation.Scope, requests []ShardRequest) {
-	for len(requests) > 0 {
-		queries, next := p.resultPages(ctx, s, requests)
-		if p.look(ctx, queries) != nil {
-			return
-		}
-		requests = next
-	}
-}
-
-// resultPages reads pages of request shards: the reservations that they accept,
-// and the pages that follow.
-func (p *setPass) resultPages(ctx context.Context, s reservation.Scope, requests []ShardRequest) (queries []MemberQuery, next []ShardRequest) {
-	replies := p.source.Members.ResultPages(ctx, requests)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for i, reply := range replies {
-		if reply.Err != nil {
-			p.targets[s].fail(SourceRedis, reply.Err.Error())
-			continue
-		}
-		for _, r := range reply.Results {
-			p.note(judgeResult(r), suspects{result: r})
-			// A malformed result may still name a reservation to compare.
-			if result, _ := reservation.ParseRequestResult(r.Value); result.Accepted() {
-				queries = append(queries, MemberQuery{Ref{Scope: s, ID: result.ReservationID}, result.UserID, r.RequestID})
-			}
-		}
-		if !reply.Cursor.End {
-			again := requests[i]
-			again.Cursor = reply.Cursor
-			next = append(next, again)
-		}
-	}
-	return queries, next
 }
 
 // walkIndexes reads both indexes. Nothing else names a member that has lost its request result.

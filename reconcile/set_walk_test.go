@@ -1,7 +1,9 @@
 package reconcile_test
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -47,6 +49,32 @@ func TestLargeScope(t *testing.T) {
 	if r.Summary[reconcile.CheckLostReservation] != damaged/2 || r.Summary[reconcile.CheckUserMarkerMismatch] != damaged/2 || len(r.Incomplete) > 0 {
 		t.Errorf("found %v, incomplete %+v", r.Summary, r.Incomplete)
 	}
+
+	// Where a lane fails, the position must stay before its shards, however far the other lanes have got.
+	const broken = 50
+	reached := 0
+	o.CheckpointEvery = time.Nanosecond
+	o.Resume = &reconcile.Resume{Progress: s.through([]string{reconcile.CheckUserMarkerMismatch}, r.Scopes[0].Scope)}
+	o.Checks, o.Resume.Progress.Scopes[0].Shard = o.Resume.Progress.Selection.Checks, broken-10
+	o.Checkpoint = func(_ context.Context, p reconcile.Progress) { reached = p.Scopes[0].Shard }
+	s.do("set", s.scopes[0].RequestShardKey(broken), "no hash")
+	if r := s.run(o); r.Verdict != reconcile.VerdictIncomplete || reached > broken {
+		t.Errorf("with a broken shard: %s, position %d", r.Verdict, reached)
+	}
+}
+
+// A long index is scanned while its orders are looked up. It has more pages than are read ahead.
+func TestLongIndex(t *testing.T) {
+	s := one(t, 1)
+	s.shrink(reconcile.LongIndex+1, reconcile.LongIndex+1, 0)
+	s.order(s.reserve(reconcile.LongIndex)[:200]...)
+	o := s.options()
+	o.Batch = 30
+	s.want(s.run(o), "consistent", "b0 +0")
+	s.leak(s.scopes[0], 1)
+	s.want(s.run(o), "drift", "count_drift 0", "b0 +1")
+	s.exec(`DROP VIEW seckill.order_evidence`)
+	s.want(s.run(o), "incomplete", "postgres 0", "b0 ?")
 }
 
 // Indexes are skipped only when both are empty.

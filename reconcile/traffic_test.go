@@ -141,7 +141,7 @@ const quickRuns, deepRuns = 20, 3
 // many pages of one whose messages do not get through.
 func TestSaleUnderTraffic(t *testing.T) {
 	t.Parallel()
-	for name, waiting := range map[string]int{"few wait": 0, "many wait": 5000} {
+	for name, waiting := range map[string]int{"few wait": 0, "many wait": reconcile.LongIndex} {
 		t.Run(name, func(t *testing.T) {
 			s := one(t, 1)
 			s.do("hset", s.scopes[0].StockKey(), "initial", 1_000_000, "available", 1_000_000)
@@ -158,9 +158,11 @@ func (s *sale) underTraffic() {
 	t := s.t
 	tr := s.startTraffic(4, false)
 	defer tr.stop()
+	o := s.options()
+	o.Batch = 200 // with more pages, more is sold during a count, and its wider range would hide an error
 	runs, moving := 0, 0
 	for ; moving < quickRuns; runs++ {
-		r := s.run(s.options())
+		r := s.run(o)
 		if r.Verdict != reconcile.VerdictConsistent {
 			t.Fatalf("run %d: %v\n%+v\n%+v", runs, short(r), r.Findings, r.Incomplete)
 		}
@@ -176,7 +178,7 @@ func (s *sale) underTraffic() {
 	var r *reconcile.Report
 	for r == nil || r.Verdict == reconcile.VerdictConsistent { // the range still held zero
 		tries++
-		r = s.runWith(s.options(), func(r *reconcile.Reconciler) {
+		r = s.runWith(o, func(r *reconcile.Reconciler) {
 			// Something is sold between two rounds, so that the scope is in motion.
 			sell := func() { tr.turn(); tr.turn() }
 			r.Registry = &between{Registry: s.orders, atRound: map[int]func(){2: sell, 3: sell, 4: sell}}

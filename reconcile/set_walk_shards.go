@@ -1,0 +1,142 @@
+package reconcile
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// walkResults reads the 256 request shards of a scope, and every reservation
+// that they name.
+func (p *setPass) walkResults(ctx context.Context, s reservation.Scope) error {
+	at := p.walked.scope(s)
+	walk := p.walkInOneLane
+	if p.large(s) {
+		walk = p.walkInLanes
+	}
+	for at.Shard < reservation.RequestShards {
+		next := walk(ctx, s, at.Shard)
+		if cancelled(ctx) {
+			return context.Cause(ctx)
+		}
+		if p.targets[s].failed() {
+			return nil
+		}
+		at.Shard = next
+		p.checkpoint(ctx)
+		if p.outOfTime(skuName{s.ActivityID, s.SKUID}) {
+			return nil
+		}
+	}
+	return nil
+}
+
+// walkInOneLane reads shards from first on, and returns the first that is left. Nearly empty shards are gathered
+// to half a page, so that their reservations share the round trips.
+func (p *setPass) walkInOneLane(ctx context.Context, s reservation.Scope, first int) int {
+	var held []MemberQuery
+	next := first
+	for results := 0; results <= p.options.Batch/2 && next < reservation.RequestShards && !p.targets[s].failed(); next += shardsAtOnce {
+		for page := range p.shardPages(ctx, s, next, shardsAtOnce) {
+			held, results = append(held, page.accepted...), results+page.results
+			if len(held) > p.options.Batch/2 {
+				_ = p.look(ctx, held) // the caller notices a stop
+				held = nil
+			}
+		}
+	}
+	_ = p.look(ctx, held)
+	return next
+}
+
+// A large scope is read in lanes, so that Redis, PostgreSQL and the comparison work at the same time. Together
+// the lanes hold one page. In a small scope they would only add round trips.
+const (
+	lanes      = 4
+	laneShards = shardsAtOnce / lanes
+	largeScope = 10_000 // reservations
+	// stretch is how long the lanes run before they wait for each other, so that the position can be kept.
+	stretch = 250 * time.Millisecond
+)
+
+func (p *setPass) large(s reservation.Scope) bool {
+	reading := p.targets[s]
+	return reading != nil && reading.stock != nil && reading.stock.Reserved+reading.stock.ReleasedTotal >= largeScope
+}
+
+// walkInLanes reads shards from first on for one stretch, and returns the first that is left. That is a multiple of
+// shardsAtOnce, since walkInOneLane may continue there.
+func (p *setPass) walkInLanes(ctx context.Context, s reservation.Scope, first int) int {
+	next, until := first, p.source.now().Add(stretch)
+	take := func() (shard int, ok bool) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		over := next > first && next%shardsAtOnce == 0 && p.source.now().After(until)
+		if over || next >= reservation.RequestShards || p.targets[s].failed() || cancelled(ctx) {
+			return 0, false
+		}
+		next += laneShards
+		return next - laneShards, true
+	}
+	sideBySide(lanes, func() {
+		for shard, ok := take(); ok; shard, ok = take() {
+			for page := range p.shardPages(ctx, s, shard, laneShards) {
+				_ = p.look(ctx, page.accepted) // the caller notices a stop
+			}
+		}
+	})
+	return next
+}
+
+// shardPage is what one round trip read of some request shards.
+type shardPage struct {
+	results  int
+	accepted []MemberQuery // the reservations that they name
+}
+
+// shardPages reads n shards from first on to their ends, or until the run is stopped.
+func (p *setPass) shardPages(ctx context.Context, s reservation.Scope, first, n int) iter.Seq[shardPage] {
+	return func(yield func(shardPage) bool) {
+		requests := make([]ShardRequest, n)
+		for i := range requests {
+			requests[i] = ShardRequest{Scope: s, Shard: first + i, Limit: max(p.options.Batch/shardsAtOnce, 1)}
+		}
+		for len(requests) > 0 && !cancelled(ctx) {
+			var page shardPage
+			if page, requests = p.shardPage(ctx, s, requests); !yield(page) {
+				return
+			}
+		}
+	}
+}
+
+// shardPage reads a page of each shard, notes the malformed results, and returns the requests that follow.
+func (p *setPass) shardPage(ctx context.Context, s reservation.Scope, requests []ShardRequest) (page shardPage, next []ShardRequest) {
+	replies := p.source.Members.ResultPages(ctx, requests)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i, reply := range replies {
+		if reply.Err != nil {
+			p.targets[s].fail(SourceRedis, reply.Err.Error())
+			continue
+		}
+		page.results += len(reply.Results)
+		page.accepted = slices.Grow(page.accepted, len(reply.Results))
+		for _, r := range reply.Results {
+			p.note(judgeResult(r), suspects{result: r})
+			// A malformed result may still name a reservation to compare.
+			if result, _ := reservation.ParseRequestResult(r.Value); result.Accepted() {
+				page.accepted = append(page.accepted, MemberQuery{Ref{Scope: s, ID: result.ReservationID}, result.UserID, r.RequestID})
+			}
+		}
+		if !reply.Cursor.End {
+			again := requests[i]
+			again.Cursor = reply.Cursor
+			next = append(next, again)
+		}
+	}
+	return page, next
+}
