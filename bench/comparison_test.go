@@ -21,6 +21,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
+// A comparison needs no new data for each turn, so it can afford many.
+const comparisonTurns = 9
+
 // sell makes n reservations that have their orders, on both sides.
 func (s *shop) sell(scope reservation.Scope, n int) {
 	ids, users := s.reserve(scope, n, time.Hour/4, reservation.StatusEnqueued, reservation.StatusOrderCreated)
@@ -35,7 +38,7 @@ func (s *shop) compare(d *daemon.Daemon, o reconcile.Options) {
 }
 
 func TestQuickComparison(t *testing.T) {
-	const n, runs = 60_000, 5
+	const n, runs = 60_000, 3
 	s := newShop(t)
 	scope := s.sale(1, n)
 	s.sell(scope, n/2)
@@ -51,7 +54,7 @@ func TestQuickComparison(t *testing.T) {
 			})
 		}
 	}
-	m := medians(rate(func() { s.compare(d, reconcile.Options{}) }), rate(func() { s.bareSnapshots(d, scope) }))
+	m := mediansOf(comparisonTurns, rate(func() { s.compare(d, reconcile.Options{}) }), rate(func() { s.bareSnapshots(d, scope) }))
 	record(t, result{
 		work: "Quick comparison", unit: "/s", value: m[0],
 		does:  "Every check of the numbers, for 60,000 reservations of which half have orders.",
@@ -82,7 +85,7 @@ func TestDeepComparison(t *testing.T) {
 	s.sell(scope, n)
 	must(s.db.Exec(s.ctx, `VACUUM ANALYZE`))
 	d := s.daemon()
-	m := medians(
+	m := mediansOf(comparisonTurns,
 		func() float64 { return perSecond(n, func() { s.compare(d, reconcile.Options{Deep: true}) }) },
 		func() float64 { return perSecond(n, func() { s.compareByKey(scope, n) }) },
 	)

@@ -74,8 +74,9 @@ func long(t *testing.T) {
 
 // medians takes each measurement three times and returns its median. They take turns, so that a busy
 // moment of the machine does not fall on one of them alone.
-func medians(measurements ...func() float64) []float64 {
-	const turns = 3
+func medians(measurements ...func() float64) []float64 { return mediansOf(3, measurements...) }
+
+func mediansOf(turns int, measurements ...func() float64) []float64 {
 	values := make([][]float64, len(measurements))
 	for range turns {
 		for i, measure := range measurements {

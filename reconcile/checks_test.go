@@ -174,6 +174,7 @@ func TestEnvironmentOfRealServers(t *testing.T) {
 	for setting, value := range map[string]string{
 		"maxmemory": "1gb", "maxmemory-policy": "noeviction", "appendonly": "yes",
 		"min-replicas-to-write": "1", "min-replicas-max-lag": "10",
+		"repl-diskless-sync-delay": "0", // or the replica waits five seconds
 	} {
 		s.do("config", "set", setting, value)
 	}
