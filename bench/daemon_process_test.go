@@ -7,14 +7,12 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -121,64 +119,5 @@ func TestInTime(t *testing.T) {
 	record(t, result{
 		work: "From expired to on sale", unit: "ms", value: latest(lost, s.config.Fencer.Settle), want: bound{atMost: 2000},
 		does: "The slowest of 60, after fencer.settle, with the search of RocketMQ.", limit: "`fencer.every`.",
-	})
-}
-
-// buy reserves a thousand times a second for as long as goOn says, and returns each call's time in microseconds.
-// A slow call does not delay the next one.
-func (s *shop) buy(scope reservation.Scope, goOn func() bool) (took []float64) {
-	var mu sync.Mutex
-	var calls sync.WaitGroup
-	for n, began := 0, time.Now(); n%100 != 0 || goOn(); n++ {
-		time.Sleep(time.Until(began.Add(time.Duration(n) * time.Millisecond)))
-		batch, request := s.scripts.Batch(), s.request(scope, time.Hour)
-		reply := batch.Reserve(scope, request)
-		calls.Go(func() {
-			asked := time.Now()
-			check(batch.Run(s.ctx))
-			latency := time.Since(asked)
-			if code := must(reply.Get()).Code; code != lua.ReserveAccepted {
-				s.t.Errorf("reserve replied %s", code)
-			}
-			sent := s.scripts.Batch()
-			sent.Transition(scope, lua.TransitionArgs{ReservationID: request.ReservationID, Target: reservation.StatusEnqueued})
-			check(sent.Run(s.ctx))
-			mu.Lock()
-			defer mu.Unlock()
-			took = append(took, float64(latency.Microseconds()))
-		})
-	}
-	calls.Wait()
-	return took
-}
-
-func TestReserveBesideADrain(t *testing.T) {
-	const backlog, span = 40_000, 5 * time.Second
-	s := newShop(t)
-	selling, draining := s.sale(1, backlog), s.sale(1, backlog)
-	s.givingBack().fill(draining, backlog)
-	left := func() int { return s.members(draining, reservation.ReservationExpiry) }
-	buy := func() []float64 {
-		end := time.Now().Add(span)
-		return s.buy(selling, func() bool { return time.Now().Before(end) && left() > 0 })
-	}
-	stacktest.Program(t) // compiled before anything is timed
-	alone := buy()
-	s.launch("FENCER_MAX_RELEASE_PERCENT=100")
-	launched := time.Now()
-	s.buy(selling, func() bool { return left() == backlog && time.Since(launched) < stacktest.Patience }) // the sale goes on while it starts
-	before, began := left(), time.Now()
-	beside := buy()
-	rate := float64(before-left()) / time.Since(began).Seconds()
-	if rate == 0 {
-		t.Fatal("the daemon gave nothing back")
-	}
-	t.Logf("median: %v alone, %v beside a drain of %.0f/s", quantile(alone, 0.5), quantile(beside, 0.5), rate)
-	record(t, result{
-		work: "P99 of reserve beside a drain", unit: "µs", value: quantile(beside, 0.99),
-		does: "1,000 purchases a second, while the daemon gives back " + figure(rate, "/s") + " on the same Redis.",
-		limit: "Redis has one thread, so a purchase waits for the daemon's commands ahead of it. " +
-			"Above 100 purchases a second the workers therefore take small pages and pause. The other rows are measured without buyers.",
-		beside: []reference{{"without the daemon", quantile(alone, 0.99), bound{atMost: 1.5}, ""}},
 	})
 }

@@ -80,8 +80,8 @@ func (r *rounds) finish() {
 // Redis has one thread, so a purchase waits for every command ahead of it. During a rush of buyers, rounds are
 // small, do not overlap, and are followed by a pause.
 const (
-	rushBatch = 48
-	rushPause = 400 * time.Microsecond // for each member of the round
+	rushBatch = 64
+	rushPause = 700 * time.Microsecond // for each member of the round
 )
 
 // pace returns the size of the next round and the pause for each of its members.

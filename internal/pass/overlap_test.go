@@ -97,7 +97,7 @@ func TestAWalkYieldsToBuyers(t *testing.T) {
 			time.Sleep(time.Second)
 			busy.Add(int64(time.Second))
 		})
-		if paused := time.Since(began) - time.Duration(busy.Load()); !tally.Complete || shelf.largest > 50 || paused <= 0 {
+		if paused := time.Since(began) - time.Duration(busy.Load()); !tally.Complete || shelf.largest > 64 || paused <= 0 {
 			t.Errorf("complete %t, largest round %d, paused for %s", tally.Complete, shelf.largest, paused)
 		}
 	})

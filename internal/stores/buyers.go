@@ -41,7 +41,7 @@ func (s *Scopes) Rush(ctx context.Context) bool {
 		}), nil)
 		for i, snapshot := range snapshots {
 			if snapshot.Err == nil {
-				purchases[names[i]] = snapshot.Reserved + max(snapshot.ReleasedTotal, 0) // a release leaves the sum alone
+				purchases[names[i]] = snapshot.Reserved + max(snapshot.ReleasedTotal, 0) + max(snapshot.ReturnedTotal, 0) // only purchases change the sum
 			}
 		}
 		b.record(now, purchases)

@@ -1,0 +1,50 @@
+package redisstore
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// Redis has one thread, so a purchase waits for every command ahead of it. During a rush of buyers, one round trip
+// carries about as much work as one or two purchases.
+const (
+	rushChains = 2  // chains of effects
+	rushReads  = 8  // commands that read a reservation
+	rushScan   = 64 // members of a scanned key
+)
+
+// portionsFor bounds the delay: what is left after it goes at once. Otherwise a node that hangs would cost one
+// time-out for each portion.
+const portionsFor = 100 * time.Millisecond
+
+// YieldTo makes the store work in small portions while rush reports that buyers are busy. Call it before the
+// store is in use.
+func (s *Store) YieldTo(rush func(context.Context) bool) { s.rush = rush }
+
+func (s *Store) yields(ctx context.Context) bool { return s.rush != nil && s.rush(ctx) }
+
+// portions divides the work during a rush, and leaves it whole otherwise.
+func portions[T any](ctx context.Context, s *Store, work []T, size int) iter.Seq[[]T] {
+	return func(yield func([]T) bool) {
+		if len(work) > size && s.yields(ctx) {
+			for began := time.Now(); len(work) > size && time.Since(began) < portionsFor; work = work[size:] {
+				if !yield(work[:size]) {
+					return
+				}
+			}
+		}
+		yield(work)
+	}
+}
+
+// execInPortions is exec for a pipeline that grows with the number of reservations.
+func (s *Store) execInPortions(ctx context.Context, pipe redis.Pipeliner) {
+	for cmds := range portions(ctx, s, pipe.Cmds(), rushReads) {
+		part := s.reading.Pipeline()
+		_ = part.BatchProcess(ctx, cmds...) // only queues them
+		s.exec(ctx, part)
+	}
+}
