@@ -5,30 +5,29 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // taskKinds are the kinds of tasks that are not checks. A test makes sure that they and the checks cover every
 // kind that the program raises.
 var taskKinds = []Check{
 	{
-		ID: "send_blocked", Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairNone,
+		ID: reservation.TaskSendBlocked, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairNone,
 		Compares: "scanner: RocketMQ takes no message (no route, busy, flow control, connection refused)",
 	},
 	{
-		ID: "send_refused", Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
+		ID: reservation.TaskSendRefused, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
 		Compares: "scanner: RocketMQ refuses the message itself (too large, illegal)",
 	},
 	{
-		ID: "evidence_stuck", Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
+		ID: reservation.TaskEvidenceStuck, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
 		Compares: "fencer: an expired reservation whose message cannot be located for fencer.escalate_after",
 	},
 	{
-		ID: "dead_letter", Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
+		ID: reservation.TaskDeadLetter, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
 		Compares: "fencer: an expired reservation whose message is in the dead-letter queue",
 	},
 	{
-		ID: "release_storm", Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairManual,
+		ID: reservation.TaskReleaseStorm, Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairManual,
 		Compares: "gate: the releases of a scope with fencer.max_release; refence (not_refenced): a scope that could not be fenced again",
 	},
 	{
@@ -40,15 +39,15 @@ var taskKinds = []Check{
 		Compares: "returns: the shop's counter of sold units with the version's active orders",
 	},
 	{
-		ID: "postgres_changed", Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairNone,
+		ID: reservation.TaskPostgresChanged, Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairNone,
 		Compares: "every pass: identity, timeline and WAL position of PostgreSQL with those of the passes before, and with the scopes' notes in Redis",
 	},
 	{
-		ID: "fence_not_ready", Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairManual,
+		ID: reservation.TaskFenceNotReady, Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairManual,
 		Compares: "gate: every order table with the order trigger that it needs",
 	},
 	{
-		ID: transfer.TaskStranded, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
+		ID: reservation.TaskTransferStranded, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
 		Compares: "transfer: units on their way from or to a bucket that Redis has lost and a person has closed",
 	},
 	{
