@@ -7,7 +7,6 @@ package console
 import (
 	"context"
 	"embed"
-	"html/template"
 	"io/fs"
 	"log/slog"
 	"net/http"
@@ -37,8 +36,7 @@ type Options struct {
 type Console struct {
 	Options
 
-	pages  map[pageKey]*template.Template
-	words  words
+	pages  map[pageKey]lazyPage
 	assets http.Handler
 }
 
@@ -52,10 +50,7 @@ func New(o Options) (*Console, error) {
 	}
 	c := &Console{Options: o}
 	var err error
-	if c.words, err = loadWords(); err != nil {
-		return nil, err
-	}
-	if c.pages, err = c.parse(); err != nil {
+	if c.pages, err = listPages(); err != nil {
 		return nil, err
 	}
 	assets, err := fs.Sub(files, "assets")

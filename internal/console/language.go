@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"unicode"
 
 	"github.com/nicksnyder/go-i18n/v2/i18n"
@@ -18,19 +19,17 @@ var languages = []language.Tag{language.English, language.SimplifiedChinese}
 
 var matcher = language.NewMatcher(languages)
 
-// words is every sentence of the pages in every language.
-type words struct{ bundle *i18n.Bundle }
-
-func loadWords() (words, error) {
+// locales is every sentence of the pages in every language. It is read on first use.
+var locales = sync.OnceValue(func() *i18n.Bundle {
 	bundle := i18n.NewBundle(language.English)
 	bundle.RegisterUnmarshalFunc("json", json.Unmarshal)
 	for _, name := range []string{"locales/en.json", "locales/zh-Hans.json"} {
 		if _, err := bundle.LoadMessageFileFS(files, name); err != nil {
-			return words{}, fmt.Errorf("read %s: %w", name, err)
+			panic(fmt.Sprintf("%s: %v", name, err)) // embedded, and parsed by the tests
 		}
 	}
-	return words{bundle}, nil
-}
+	return bundle
+})
 
 // translator is the words of one language.
 type translator struct {
@@ -38,14 +37,17 @@ type translator struct {
 	localizer *i18n.Localizer
 }
 
-// in picks the best language for an Accept-Language header.
-func (w words) in(accepted string) translator {
+func translatorFor(lang texts.Language) translator {
+	return translator{lang, i18n.NewLocalizer(locales(), string(lang))}
+}
+
+// bestLanguage picks the language for an Accept-Language header.
+func bestLanguage(accepted string) texts.Language {
 	tag, _ := language.MatchStrings(matcher, accepted)
-	lang := texts.English
 	if base, _ := tag.Base(); base.String() == "zh" {
-		lang = texts.Chinese
+		return texts.Chinese
 	}
-	return translator{lang, i18n.NewLocalizer(w.bundle, string(lang))}
+	return texts.English
 }
 
 // languageCookie holds the language that a person chose.
@@ -81,7 +83,9 @@ func (s translator) wordOr(id, text string) string {
 // must returns a word of the locales. A test checks that it exists.
 func (s translator) must(id string) string { return s.wordOr(id, id) }
 
-func (c *Console) translatorOf(r *http.Request) translator { return c.words.in(chosenLanguage(r)) }
+func (c *Console) translatorOf(r *http.Request) translator {
+	return translatorFor(bestLanguage(chosenLanguage(r)))
+}
 
 // state translates a machine's name by the word KIND_NAME. A name from a newer release stays as it is.
 func (s translator) state(kind string, name any) string {

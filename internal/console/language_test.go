@@ -115,12 +115,8 @@ func TestProse(t *testing.T) {
 
 func TestDuration(t *testing.T) {
 	t.Parallel()
-	words, err := loadWords()
-	if err != nil {
-		t.Fatal(err)
-	}
 	for seconds, want := range map[float64]string{0: "–", -1: "–", 0.25: "< 1 s", 59: "59 s", 150: "2 min", 7300: "2 h", 1e6: "11 d"} {
-		if got := words.in("en").duration(time.Duration(seconds * float64(time.Second))); got != want {
+		if got := translatorFor(bestLanguage("en")).duration(time.Duration(seconds * float64(time.Second))); got != want {
 			t.Errorf("%g s is %q, want %q", seconds, got, want)
 		}
 	}
@@ -143,5 +139,19 @@ func read(t *testing.T, dir string, each func(string)) {
 			t.Fatal(err)
 		}
 		each(string(raw))
+	}
+}
+
+// The daemon parses a page only when somebody opens it.
+func TestEveryPageParses(t *testing.T) {
+	t.Parallel()
+	pages, err := listPages()
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("%d pages, %v", len(pages), err)
+	}
+	for key, parse := range pages {
+		if _, err := parse(); err != nil {
+			t.Errorf("%v: %v", key, err)
+		}
 	}
 }

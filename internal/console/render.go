@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"html/template"
+	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
 	"path"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/seckill/reconciler/internal/admin"
@@ -21,21 +23,32 @@ type pageKey struct {
 	lang texts.Language
 }
 
-// parse reads every page in every language, each with the layout and the shared parts.
-func (c *Console) parse() (map[pageKey]*template.Template, error) {
+// lazyPage parses a page on first use. All pages together would be almost half of an idle daemon's heap.
+type lazyPage func() (*template.Template, error)
+
+func (p lazyPage) execute(w io.Writer, data page) error {
+	parsed, err := p()
+	if err != nil {
+		return err
+	}
+	return parsed.Execute(w, data)
+}
+
+// listPages returns every page in every language, each with the layout and the shared parts.
+func listPages() (map[pageKey]lazyPage, error) {
 	names, err := fs.Glob(files, "templates/*.tmpl")
 	if err != nil {
 		return nil, err
 	}
 	const layout, parts = "templates/layout.tmpl", "templates/parts.tmpl"
-	pages := map[pageKey]*template.Template{}
+	pages := map[pageKey]lazyPage{}
 	for _, tag := range languages {
-		words := c.words.in(tag.String())
+		lang := bestLanguage(tag.String())
 		for _, name := range only(names, func(name string) bool { return name != layout && name != parts }) {
-			key := pageKey{strings.TrimSuffix(path.Base(name), ".tmpl"), words.lang}
-			if pages[key], err = template.New("layout.tmpl").Funcs(functions(words)).ParseFS(files, layout, parts, name); err != nil {
-				return nil, err
-			}
+			key := pageKey{strings.TrimSuffix(path.Base(name), ".tmpl"), lang}
+			pages[key] = sync.OnceValues(func() (*template.Template, error) {
+				return template.New("layout.tmpl").Funcs(functions(translatorFor(lang))).ParseFS(files, layout, parts, name)
+			})
 		}
 	}
 	return pages, nil
@@ -70,7 +83,7 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, nam
 	caller := admin.CallerOf(r.Context())
 	words := c.translatorOf(r)
 	var body bytes.Buffer
-	err := c.pages[pageKey{name, words.lang}].Execute(&body, page{
+	err := c.pages[pageKey{name, words.lang}].execute(&body, page{
 		Name: name, Lang: words.lang, Path: pageOf(r), Caller: caller, Mode: c.modeFor(r, caller),
 		Now: time.Now().UTC(), Changes: caller.Role >= admin.RoleChange, Done: c.takeDone(w, r, words), Data: data,
 	})
