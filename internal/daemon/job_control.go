@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/seckill/reconciler/internal/beat"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/schedule"
 )
@@ -36,7 +37,7 @@ func (g jobGate) Enter(ctx context.Context, job string, manual bool) error {
 func (d *Daemon) runRequested(ctx context.Context, s *schedule.Scheduler) {
 	var runs sync.WaitGroup
 	defer runs.Wait()
-	for ; ctx.Err() == nil; pause(ctx, requestInterval) {
+	for ; ctx.Err() == nil; pause(ctx, beat.Until(requestInterval)) {
 		names, err := d.Postgres.TakeRunRequests(ctx)
 		if err != nil {
 			d.log.Debug("requests to run jobs cannot be read", "error", err)

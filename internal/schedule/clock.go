@@ -1,6 +1,10 @@
 package schedule
 
-import "time"
+import (
+	"time"
+
+	"github.com/seckill/reconciler/internal/beat"
+)
 
 // Cron's own runner compares readings of the wall clock, so it starts nothing
 // after that clock was put back. Here cron only says when a schedule is due.
@@ -20,17 +24,23 @@ func (s *Scheduler) startTimer(e *entry, place int) {
 	s.ticks.Go(func() { s.byCalendar(e, next, wait) })
 }
 
-// byPause goes by the monotonic clock alone.
+// frequent is the longest pause of the jobs that run on a common beat. Rarer jobs do more, and stay staggered.
+const frequent = 5 * time.Second
+
+// byPause never waits longer than the pause, whatever the wall clock does.
 func (s *Scheduler) byPause(e *entry, first, pause time.Duration) {
-	for wait := first; s.sleep(wait); wait = pause {
-		e.expect(pause)
+	for wait := first; s.sleep(wait); {
+		if wait = pause; pause <= frequent {
+			wait = beat.Until(pause)
+		}
+		e.expect(wait)
 		s.ticks.Go(func() { s.tick(e) })
 	}
 }
 
 // byCalendar follows the wall clock. If the clock jumps over several due times, the job runs once.
 func (s *Scheduler) byCalendar(e *entry, next time.Time, wait time.Duration) {
-	for !next.IsZero() && s.sleep(min(wait, clockCheckInterval)) {
+	for !next.IsZero() && s.sleep(min(wait, beat.Until(clockCheckInterval))) {
 		now := s.wall()
 		if !now.Before(next) {
 			s.ticks.Go(func() { s.tick(e) })
