@@ -72,6 +72,7 @@ func (l *loadedScripts) forget() {
 // run sends one pipeline and repeats the calls that were answered NOSCRIPT.
 func (n *node) run(ctx context.Context, to route, calls []outcome) (settled, redirected []outcome) {
 	var loadErr error
+	settled = make([]outcome, 0, len(calls))
 	for load := 1; ; load++ {
 		var unloaded []outcome
 		commands, err := n.send(ctx, to, calls, &loadErr)

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 )
 
 // Server is one database on one history of a PostgreSQL server.
@@ -57,21 +58,26 @@ func (n Note) Encode() string {
 	return fmt.Sprintf("%d/%d/%d/%s %d %s", s.System, s.Database, s.Timeline, s.Designation, n.ClaimsFile, n.LastFence)
 }
 
-var notePattern = regexp.MustCompile(`(?s)^(-?\d+)/(\d+)/(\d+)/(\w*) (\d+) (.*)$`)
+var word = regexp.MustCompile(`^\w*$`)
 
 // parseNote is the inverse of [Note.Encode].
 func parseNote(text string) (Note, bool) {
-	part := notePattern.FindStringSubmatch(text)
-	if part == nil {
+	rest := text
+	upTo := func(separator string) (part string) {
+		part, rest, _ = strings.Cut(rest, separator)
+		return part
+	}
+	// A missing part or a bad number fails the comparison below.
+	system, _ := strconv.ParseInt(upTo("/"), 10, 64)
+	database, _ := strconv.ParseUint(upTo("/"), 10, 32)
+	timeline, _ := strconv.ParseInt(upTo("/"), 10, 64)
+	designation := upTo(" ")
+	file, _ := strconv.ParseUint(upTo(" "), 10, 32)
+	n := Note{Server{system, uint32(database), timeline, designation}, uint32(file), rest}
+	if timeline < 0 || !word.MatchString(designation) || n.Encode() != text {
 		return Note{}, false
 	}
-	// A number out of range fails the comparison below.
-	system, _ := strconv.ParseInt(part[1], 10, 64)
-	database, _ := strconv.ParseUint(part[2], 10, 32)
-	timeline, _ := strconv.ParseInt(part[3], 10, 64)
-	file, _ := strconv.ParseUint(part[5], 10, 32)
-	n := Note{Server{system, uint32(database), timeline, part[4]}, uint32(file), part[6]}
-	return n, n.Encode() == text
+	return n, true
 }
 
 // Reading is what Redis has of one scope.

@@ -61,6 +61,9 @@ func (s *Progress) JobSkipped(job string, reason error) {
 func (s *Progress) track(worked []reservation.Scope) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(worked) == len(s.scopes) && !slices.ContainsFunc(worked, func(scope reservation.Scope) bool { return s.scopes[scope].IsZero() }) {
+		return
+	}
 	scopes, now := make(map[reservation.Scope]time.Time, len(worked)), time.Now()
 	for _, scope := range worked {
 		scopes[scope] = cmp.Or(s.scopes[scope], now)

@@ -76,6 +76,9 @@ func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, er
 	config.ConnConfig.ConnectTimeout = c.ConnectTimeout
 	config.ConnConfig.DialFunc = withReadTimeout(config.ConnConfig.DialFunc, replyLimit(c.StatementTimeout))
 	config.ConnConfig.RuntimeParams["application_name"] = "reconciler"
+	if config.ConnConfig.DefaultQueryExecMode != pgx.QueryExecModeCacheDescribe {
+		config.ConnConfig.DescriptionCacheCapacity = 0 // unused, yet allocated in full for each connection
+	}
 	for _, option := range options {
 		option(config.ConnConfig)
 	}

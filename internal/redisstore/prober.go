@@ -70,6 +70,7 @@ func (p *Prober) client(addr string) *redis.Client {
 	if client == nil {
 		o := p.options
 		o.Addrs, o.PoolSize, o.MaxRetries = []string{addr}, 1, -1
+		o.ReadBufferSize, o.WriteBufferSize = 4<<10, 1<<10 // a few short commands, but to every server
 		client = redis.NewClient(o.Simple())
 		p.clients[addr] = client
 	}
