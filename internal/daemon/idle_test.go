@@ -18,6 +18,10 @@ func TestIdleScopesAreSkippedButNotForgotten(t *testing.T) {
 	idle := stacktest.Scope(t)
 	saletest.Open(t, s.db.Config().ConnString(), s.db, s.runner, idle, slices.Repeat([]int64{10}, 150)...)
 	d := s.open()
+	scopes, _ := d.ForWorkers()
+	if w, err := scopes.Due(t.Context(), reservation.SendPending); err != nil || len(w.Scopes) > 0 {
+		t.Errorf("the first pass walks %d empty scopes, %v", len(w.Scopes), err)
+	}
 	step := func(jobs ...string) (checked time.Time) {
 		t.Helper()
 		for _, job := range jobs {

@@ -98,6 +98,7 @@ func (d *Daemon) jobs() []schedule.Job {
 	backlog := func(ctx context.Context) (schedule.Result, error) {
 		return d.Monitor.Backlog(ctx, d.scopes, d.policy())
 	}
+	probe := func(ctx context.Context) (schedule.Result, error) { return d.Monitor.Probe(ctx, d.scopes) }
 	jobs = append(jobs,
 		d.comparisonJob(&comparison{name: JobReconcileQuick, schedule: c.Reconcile.Quick, limit: c.Reconcile.QuickLimit}),
 		d.comparisonJob(&comparison{name: JobReconcileDeep, schedule: c.Reconcile.Deep, limit: c.Reconcile.DeepLimit, deep: true}),
@@ -106,7 +107,7 @@ func (d *Daemon) jobs() []schedule.Job {
 		schedule.Job{Name: JobPurge, Schedule: c.Purge.Schedule, Limit: time.Hour, Run: d.purge},
 		schedule.Job{Name: JobBacklog, Schedule: "@every 5s", Limit: 5 * time.Second, Run: backlog},
 		schedule.Job{Name: JobSamples, Schedule: "@every 1m", Limit: time.Minute, Quiet: []string{"kept"}, Run: d.Monitor.Samples},
-		schedule.Job{Name: JobProbe, Schedule: "@every 30s", Limit: 30 * time.Second, Run: d.Monitor.Probe})
+		schedule.Job{Name: JobProbe, Schedule: "@every 30s", Limit: 30 * time.Second, Run: probe})
 	return slices.DeleteFunc(jobs, func(j schedule.Job) bool { return OffBy(c, j.Name) != "" })
 }
 

@@ -12,10 +12,11 @@ import (
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/rocketmq"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores"
 )
 
 // Probe exports the health of each service. One that is down does not hide the others.
-func (m *Monitor) Probe(ctx context.Context) (schedule.Result, error) {
+func (m *Monitor) Probe(ctx context.Context, scopes *stores.Scopes) (schedule.Result, error) {
 	var services observe.Services
 	services.Up = map[string]bool{}
 
@@ -36,7 +37,7 @@ func (m *Monitor) Probe(ctx context.Context) (schedule.Result, error) {
 	if postgresErr != nil {
 		return nil, errors.Join(postgresErr, brokersErr) // what follows would fail the same way
 	}
-	return nil, errors.Join(brokersErr, m.sampleScopes(ctx), m.sampleWork(ctx))
+	return nil, errors.Join(brokersErr, m.sampleScopes(ctx, scopes), m.sampleWork(ctx))
 }
 
 func mastersAnswer(nodes []probe.RedisNode) bool {

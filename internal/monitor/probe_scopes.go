@@ -20,15 +20,20 @@ import (
 const sizedAtOnce = 8
 
 // sampleScopes exports what the live scopes hold and how big their keys are.
-func (m *Monitor) sampleScopes(ctx context.Context) error {
-	registered, err := m.stores.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+func (m *Monitor) sampleScopes(ctx context.Context, scopes *stores.Scopes) error {
+	registered, err := scopes.Registered(ctx)
 	if err != nil {
 		return err
 	}
-	scopes := pgstore.ScopesOf(registered)
-	snapshots := m.redis.Snapshots(ctx, scopes)
+	snapshots := m.redis.Snapshots(ctx, pgstore.ScopesOf(registered))
 	m.metrics.SetStock(m.stock(registered, snapshots, time.Now()))
-	return m.measure(ctx, scopes)
+	live := make([]reservation.Scope, 0, len(registered))
+	for i, r := range registered {
+		if stores.ConditionOf(r, snapshots[i]) != stores.ScopeOver {
+			live = append(live, r.Scope)
+		}
+	}
+	return m.measure(ctx, live)
 }
 
 // stock adds up the scopes, and remembers since when versions have been uneven.
@@ -38,11 +43,13 @@ func (m *Monitor) stock(registered []pgstore.RegisteredScope, snapshots []rediss
 	}}
 	available := map[reservation.Scope][]int64{} // of the buckets on sale, by the version's bucket 0
 	for i, snapshot := range snapshots {
-		switch {
+		switch condition := stores.ConditionOf(registered[i], snapshot); {
+		case condition == stores.ScopeOver:
+			continue
 		case snapshot.Err != nil:
 			s.States["unreadable"]++
 			continue
-		case !snapshot.Configured() && stores.ConditionOf(registered[i], snapshot) == stores.ScopeMissing:
+		case condition == stores.ScopeMissing:
 			s.States["missing"]++
 			continue
 		case !snapshot.Configured():

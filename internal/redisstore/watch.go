@@ -2,11 +2,15 @@ package redisstore
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
@@ -20,58 +24,131 @@ type IndexWatch struct {
 	store  *Store
 	index  reservation.Index
 	groups [][]reservation.Scope
-	// spare holds an EXISTS for each group, while no call uses them. An idle daemon does little else,
-	// so building them anew would be most of its garbage.
-	spare atomic.Pointer[[]redis.Cmder]
+
+	flight singleflight.Group
+	// polls are kept from one reading to the next. An idle daemon does little else, so building and routing
+	// them anew would be much of its work.
+	polls []*poll
+	last  atomic.Pointer[occupancy]
+}
+
+// An occupancy is one reading: the scopes whose index may have members. One that did not answer maps to its error.
+type occupancy struct {
+	scopes map[reservation.Scope]error
+	began  time.Time
+}
+
+// A poll is an EXISTS for each group of scopes on one node.
+type poll struct {
+	groups [][]reservation.Scope
+	cmds   []redis.Cmder
+	stale  bool // the scopes may no longer share a node
 }
 
 // Watch prepares an [IndexWatch].
 func (s *Store) Watch(index reservation.Index, scopes []reservation.Scope) *IndexWatch {
 	size := keysAtOnce
-	if _, cluster := s.reading.(*redis.ClusterClient); cluster {
+	if s.clustered() {
 		size = 1
 	}
 	return &IndexWatch{store: s, index: index, groups: slices.Collect(slices.Chunk(scopes, size))}
 }
 
-func (w *IndexWatch) commands(ctx context.Context) []redis.Cmder {
-	if spare := w.spare.Swap(nil); spare != nil {
-		return *spare
-	}
-	cmds := make([]redis.Cmder, len(w.groups))
-	for i, group := range w.groups {
+func (s *Store) clustered() bool {
+	_, is := s.reading.(*redis.ClusterClient)
+	return is
+}
+
+func (w *IndexWatch) plan(ctx context.Context) []*poll {
+	polls := map[*redis.Client]*poll{}
+	var node *redis.Client
+	var err error
+	for _, group := range w.groups {
+		if err == nil { // without the topology, every further look-up would wait for it again
+			node, err = w.store.node(ctx, group[0])
+		}
+		if polls[node] == nil {
+			polls[node] = &poll{stale: err != nil}
+		}
 		args := []any{"exists"}
 		for _, scope := range group {
 			args = append(args, scope.IndexKey(w.index))
 		}
-		cmds[i] = redis.NewIntCmd(ctx, args...)
-		cmds[i].SetFirstKeyPos(1)
+		p, cmd := polls[node], redis.NewIntCmd(ctx, args...)
+		cmd.SetFirstKeyPos(1)
+		p.groups, p.cmds = append(p.groups, group), append(p.cmds, cmd)
 	}
-	return cmds
+	return slices.Collect(maps.Values(polls))
+}
+
+// run asks a cluster's node directly. If anything fails, it asks again through the client that follows redirections.
+func (p *poll) run(ctx context.Context, s *Store) {
+	if s.clustered() && !p.stale {
+		if node, err := s.node(ctx, p.groups[0][0]); err == nil && p.send(ctx, node.Pipeline()) == nil {
+			return
+		}
+		p.stale = true
+	}
+	_ = p.send(ctx, s.reading.Pipeline()) // each command has its own error
+}
+
+func (p *poll) send(ctx context.Context, pipe redis.Pipeliner) error {
+	for _, cmd := range p.cmds {
+		cmd.SetErr(nil)
+	}
+	_ = pipe.BatchProcess(ctx, p.cmds...) // it only queues
+	_, err := pipe.Exec(ctx)
+	return err
 }
 
 // Occupied returns the scopes whose index may have members. A scope that did not answer maps to its error.
-func (w *IndexWatch) Occupied(ctx context.Context) map[reservation.Scope]error {
-	cmds, pipe := w.commands(ctx), w.store.reading.Pipeline()
-	_ = pipe.BatchProcess(ctx, cmds...) // it only queues
-	w.store.exec(ctx, pipe)
+// It takes the last reading if that is younger than maxAge, or else joins one that is under way.
+func (w *IndexWatch) Occupied(ctx context.Context, maxAge time.Duration) map[reservation.Scope]error {
+	if last := w.last.Load(); last == nil || time.Since(last.began) >= maxAge {
+		_, _, _ = w.flight.Do("", func() (any, error) {
+			began := time.Now()
+			w.last.Store(&occupancy{w.read(ctx), began})
+			return struct{}{}, nil
+		})
+	}
+	return maps.Clone(w.last.Load().scopes)
+}
+
+func (w *IndexWatch) read(ctx context.Context) map[reservation.Scope]error {
+	ctx, cancel := w.store.bound(ctx)
+	defer cancel()
+	if w.polls == nil || slices.ContainsFunc(w.polls, func(p *poll) bool { return p.stale }) {
+		w.polls = w.plan(ctx)
+	}
+	var others sync.WaitGroup
+	for i, p := range w.polls {
+		if i < len(w.polls)-1 {
+			others.Go(func() { p.run(ctx, w.store) })
+		} else {
+			p.run(ctx, w.store)
+		}
+	}
+	others.Wait()
 	occupied := map[reservation.Scope]error{}
-	for i, cmd := range cmds {
-		if count, ok := cmd.(*redis.IntCmd); !ok || count.Val() > 0 || cmd.Err() != nil {
-			for _, scope := range w.groups[i] {
-				occupied[scope] = cmd.Err()
+	for _, p := range w.polls {
+		for i, cmd := range p.cmds {
+			if count, ok := cmd.(*redis.IntCmd); !ok || count.Val() > 0 || cmd.Err() != nil {
+				for _, scope := range p.groups[i] {
+					occupied[scope] = cmd.Err()
+				}
 			}
 		}
-		cmd.SetErr(nil)
 	}
-	w.spare.Store(&cmds)
 	return occupied
 }
 
 // Due is [IndexWatch.Occupied] without the scopes in which no member is due. A damaged index counts as due,
 // so that the worker reports it.
 func (w *IndexWatch) Due(ctx context.Context) map[reservation.Scope]error {
-	due := w.Occupied(ctx)
+	due := w.Occupied(ctx, 0)
+	if len(due) == 0 {
+		return due
+	}
 	var times []pass.PageReply
 	for scope, err := range due {
 		if err == nil {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -30,6 +31,21 @@ func TestWatchFindsDueAndDamagedIndexes(t *testing.T) {
 		watch.Due(ended) // its errors must not stay
 		if due, want := watch.Due(s.t.Context()), (map[reservation.Scope]error{s.scopes[5]: nil, s.scopes[69]: nil}); !maps.Equal(due, want) {
 			s.t.Errorf("due: %v, want %v", due, want)
+		}
+	})
+}
+
+func TestWatchReusesAReadingOnlyIfAskedTo(t *testing.T) {
+	onEveryRedis(t, 1, func(s sale) {
+		ctx, watch := s.t.Context(), s.store.Watch(reservation.SendPending, s.scopes)
+		watch.Due(ctx)
+		s.do("zadd", s.scopes[0].IndexKey(reservation.SendPending), "+inf", "later")
+		if got := watch.Occupied(ctx, time.Hour); len(got) != 0 {
+			s.t.Errorf("%v, want the empty reading from before", got)
+		}
+		watch.Due(ctx)
+		if got := watch.Occupied(ctx, time.Hour); len(got) != 1 {
+			s.t.Errorf("%v, want the scope, although nothing is due in it", got)
 		}
 	})
 }

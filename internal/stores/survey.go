@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
@@ -135,7 +136,12 @@ func (s *Scopes) Due(ctx context.Context, index reservation.Index) (pass.Workabl
 	if len(positions) == 0 {
 		return pass.Workable{}, nil
 	}
-	return s.check(ctx, v, positions, due)
+	w, err := s.check(ctx, v, positions, due)
+	w.Scopes = slices.DeleteFunc(w.Scopes, func(scope reservation.Scope) bool { // those that only needed the check
+		_, isDue := due[scope]
+		return !isDue && w.Unanswered[scope] == nil
+	})
+	return w, err
 }
 
 // patrolSize is how many idle scopes one patrol checks.
@@ -157,6 +163,19 @@ func (s *Scopes) patrol(ctx context.Context) error {
 	return err
 }
 
+// Registered returns the registered scopes, without reading them again if none has changed. Some may be over.
+// The caller must not change the slice.
+func (s *Scopes) Registered(ctx context.Context) ([]pgstore.RegisteredScope, error) {
+	v, err := s.survey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return v.registered, nil
+}
+
+// backlogLag is for how long an index that a worker found empty counts as empty in the metrics.
+const backlogLag = 2 * time.Second
+
 // Backlogs returns the registered scopes that are not over, and the backlog of each workable one.
 func (s *Scopes) Backlogs(ctx context.Context) ([]pgstore.RegisteredScope, []redisstore.Backlog, error) {
 	v, err := s.survey(ctx)
@@ -165,7 +184,7 @@ func (s *Scopes) Backlogs(ctx context.Context) ([]pgstore.RegisteredScope, []red
 	}
 	occupied := map[reservation.Scope]error{}
 	for _, watch := range v.watches {
-		maps.Copy(occupied, watch.Occupied(ctx))
+		maps.Copy(occupied, watch.Occupied(ctx, backlogLag))
 	}
 	backlogs := make([]redisstore.Backlog, 0, len(v.registered))
 	var positions []int
