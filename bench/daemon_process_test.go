@@ -80,15 +80,18 @@ func TestIdle(t *testing.T) {
 	before := []float64{cpuSeconds(pids[0]), cpuSeconds(pids[1])}
 	time.Sleep(time.Minute) // every job but the nightly ones runs at least once
 	for i, on := range []struct{ name, limit string }{
-		{"one Redis", "Waking up. Each pass asks PostgreSQL for pauses, the mode and changed scopes, and Redis for empty indexes."},
-		{"a cluster", "A cluster needs one command for each scope in each pass."},
+		{"one Redis", "The quick comparison is a third of it, with some 15 round trips for each SKU. Each pass asks PostgreSQL for pauses and changed scopes, and Redis for empty indexes."},
+		{"a cluster", "The same, but a cluster needs one command for each scope in each pass."},
 	} {
 		record(t, result{
 			work: "Idle with 1,000 scopes on " + on.name, unit: "% of a core", value: 100 * (cpuSeconds(pids[i]) - before[i]) / 60,
 			want: bound{atMost: 1}, does: "The daemon's process over one minute, with its quick comparison.", limit: on.limit,
 		})
 	}
-	record(t, result{work: "Memory while idle", unit: "MiB", value: max(peakMiB(pids[0]), peakMiB(pids[1])), want: bound{atMost: 60}, does: "The higher peak of the two."})
+	record(t, result{
+		work: "Memory while idle", unit: "MiB", value: max(peakMiB(pids[0]), peakMiB(pids[1])), want: bound{atMost: 60}, does: "The higher peak of the two.",
+		limit: "About 35 MiB are pages of the program file, which the kernel can drop. The heap peaks when the quick comparison stores its report.",
+	})
 }
 
 func TestInTime(t *testing.T) {
