@@ -26,14 +26,23 @@ func (m *Monitor) sampleScopes(ctx context.Context, scopes *stores.Scopes) error
 		return err
 	}
 	snapshots := m.redis.Snapshots(ctx, pgstore.ScopesOf(registered))
-	m.metrics.SetStock(m.stock(registered, snapshots, time.Now()))
+	now := time.Now()
+	m.metrics.SetStock(m.stock(registered, snapshots, now))
 	live := make([]reservation.Scope, 0, len(registered))
 	for i, r := range registered {
-		if stores.ConditionOf(r, snapshots[i]) != stores.ScopeOver {
+		if !over(r, snapshots[i], now) {
 			live = append(live, r.Scope)
 		}
 	}
 	return m.measure(ctx, live)
+}
+
+// over reports whether a scope's retention has passed. If its node does not tell the time, ours counts.
+func over(r pgstore.RegisteredScope, snapshot redisstore.Snapshot, now time.Time) bool {
+	if snapshot.Err != nil {
+		return !r.RetentionUntil.After(now)
+	}
+	return stores.ConditionOf(r, snapshot) == stores.ScopeOver
 }
 
 // stock adds up the scopes, and remembers since when versions have been uneven.
@@ -43,13 +52,13 @@ func (m *Monitor) stock(registered []pgstore.RegisteredScope, snapshots []rediss
 	}}
 	available := map[reservation.Scope][]int64{} // of the buckets on sale, by the version's bucket 0
 	for i, snapshot := range snapshots {
-		switch condition := stores.ConditionOf(registered[i], snapshot); {
-		case condition == stores.ScopeOver:
+		switch {
+		case over(registered[i], snapshot, now):
 			continue
 		case snapshot.Err != nil:
 			s.States["unreadable"]++
 			continue
-		case condition == stores.ScopeMissing:
+		case stores.ConditionOf(registered[i], snapshot) == stores.ScopeMissing:
 			s.States["missing"]++
 			continue
 		case !snapshot.Configured():
