@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/seckill/reconciler/internal/beat"
@@ -13,12 +14,13 @@ import (
 
 // jobGate lets a job run while the lease is valid and nobody has paused it.
 type jobGate struct {
-	store *pgstore.Store
-	lease *pgstore.Lease
+	store  *pgstore.Store
+	lease  *pgstore.Lease
+	paused beat.Shared[[]string]
 }
 
 // Enter returns why the job may not run, or nil.
-func (g jobGate) Enter(ctx context.Context, job string, manual bool) error {
+func (g *jobGate) Enter(ctx context.Context, job string, manual bool) error {
 	// The lease may have passed on while this process was suspended.
 	if !g.lease.Valid() {
 		return fmt.Errorf("the lease is not valid: %w", schedule.ErrStopped)
@@ -26,8 +28,8 @@ func (g jobGate) Enter(ctx context.Context, job string, manual bool) error {
 	if manual {
 		return nil
 	}
-	paused, err := g.store.JobPaused(ctx, job)
-	if paused {
+	paused, err := g.paused.Get(ctx, 0, g.store.PausedJobs)
+	if slices.Contains(paused, job) {
 		return schedule.ErrPaused
 	}
 	return err

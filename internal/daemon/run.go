@@ -92,7 +92,8 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, lost func(
 	}()
 	journal := newJournal(d.Postgres, d.log)
 	d.Monitor.Progress.Reset()
-	scheduler := schedule.New(schedule.Options{Logger: d.log, Recorder: recorders{d.metrics, journal, &d.Monitor.Progress}, Gate: jobGate{d.Postgres, lease}.Enter})
+	gate := &jobGate{store: d.Postgres, lease: lease}
+	scheduler := schedule.New(schedule.Options{Logger: d.log, Recorder: recorders{d.metrics, journal, &d.Monitor.Progress}, Gate: gate.Enter})
 	for _, job := range d.jobs() {
 		if err := scheduler.Add(job); err != nil {
 			return err

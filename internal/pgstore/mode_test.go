@@ -117,7 +117,7 @@ var free = []string{
 	"CreateReferenceStock", "HasReferenceStock", "RollReferenceStock", "StockCapped",
 
 	// Jobs, the lease and the mode.
-	"JobPaused", "ScopesRevision", "Jobs", "LastRuns", "LeaseHolder", "ModeSwitch", "PauseJob", "RecordJob", "RequestRun", "ResumeJob", "SwitchMode",
+	"PausedJobs", "ScopesRevision", "Jobs", "LastRuns", "LeaseHolder", "ModeSwitch", "PauseJob", "RecordJob", "RequestRun", "ResumeJob", "SwitchMode",
 	"TakeRunRequests",
 
 	// Tasks.

@@ -3,6 +3,8 @@ package pgstore
 import (
 	"context"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // ScopesRevision changes whenever a scope whose retention ends after the given time is added, changed or
@@ -15,8 +17,7 @@ func (s *Store) ScopesRevision(ctx context.Context, retainedAfter time.Time) (re
 	return revision, failed("list the registered scopes", err)
 }
 
-// JobPaused reports whether a person has paused the job.
-func (s *Store) JobPaused(ctx context.Context, name string) (paused bool, err error) {
-	err = s.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.job WHERE name = $1 AND paused)`, name).Scan(&paused)
-	return paused, failed("read whether the job is paused", err)
+// PausedJobs names the jobs that a person has paused.
+func (s *Store) PausedJobs(ctx context.Context) ([]string, error) {
+	return collect(ctx, s, "read whether the job is paused", pgx.RowTo[string], `SELECT name FROM seckill.job WHERE paused`)
 }

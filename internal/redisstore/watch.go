@@ -6,12 +6,11 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"golang.org/x/sync/singleflight"
 
+	"github.com/seckill/reconciler/internal/beat"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -25,17 +24,10 @@ type IndexWatch struct {
 	index  reservation.Index
 	groups [][]reservation.Scope
 
-	flight singleflight.Group
+	reading beat.Shared[map[reservation.Scope]error]
 	// polls are kept from one reading to the next. An idle daemon does little else, so building and routing
 	// them anew would be much of its work.
 	polls []*poll
-	last  atomic.Pointer[occupancy]
-}
-
-// An occupancy is one reading: the scopes whose index may have members. One that did not answer maps to its error.
-type occupancy struct {
-	scopes map[reservation.Scope]error
-	began  time.Time
 }
 
 // A poll is an EXISTS for each group of scopes on one node.
@@ -104,14 +96,15 @@ func (p *poll) send(ctx context.Context, pipe redis.Pipeliner) error {
 // Occupied returns the scopes whose index may have members. A scope that did not answer maps to its error.
 // It takes the last reading if that is younger than maxAge, or else joins one that is under way.
 func (w *IndexWatch) Occupied(ctx context.Context, maxAge time.Duration) map[reservation.Scope]error {
-	if last := w.last.Load(); last == nil || time.Since(last.began) >= maxAge {
-		_, _, _ = w.flight.Do("", func() (any, error) {
-			began := time.Now()
-			w.last.Store(&occupancy{w.read(ctx), began})
-			return struct{}{}, nil
-		})
+	occupied, err := w.reading.Get(ctx, maxAge, func(ctx context.Context) (map[reservation.Scope]error, error) { return w.read(ctx), nil })
+	if err == nil {
+		return maps.Clone(occupied)
 	}
-	return maps.Clone(w.last.Load().scopes)
+	unanswered := map[reservation.Scope]error{}
+	for _, scope := range slices.Concat(w.groups...) {
+		unanswered[scope] = err
+	}
+	return unanswered
 }
 
 func (w *IndexWatch) read(ctx context.Context) map[reservation.Scope]error {

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/beat"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/lua"
@@ -14,13 +15,14 @@ import (
 
 // Scopes joins the registry in PostgreSQL with what Redis holds.
 type Scopes struct {
-	registry *pgstore.Store
-	redis    *redisstore.Store
-	identity *identity
-	mark     retentionMark
-	last     atomic.Pointer[survey]
-	patrols  atomic.Int64
-	buyers   buyers
+	registry  *pgstore.Store
+	redis     *redisstore.Store
+	identity  *identity
+	mark      retentionMark
+	last      atomic.Pointer[survey]
+	surveying beat.Shared[*survey]
+	patrols   atomic.Int64
+	buyers    buyers
 }
 
 // ForWorkers returns the scopes and the claims as the workers use them. Both check PostgreSQL's identity.

@@ -124,7 +124,7 @@ func (s *Scopes) Workable(ctx context.Context) (pass.Workable, error) {
 
 // Due is part of [pass.Scopes].
 func (s *Scopes) Due(ctx context.Context, index reservation.Index) (pass.Workable, error) {
-	v, err := s.survey(ctx)
+	v, err := s.surveying.Get(ctx, 0, s.survey)
 	if err != nil {
 		return pass.Workable{}, err
 	}
@@ -150,7 +150,7 @@ const patrolSize = 100
 // patrol checks PostgreSQL's identity, the unchecked scopes, and the next few of the others. This is how the
 // loss of an idle scope is noticed: its indexes look as empty as before.
 func (s *Scopes) patrol(ctx context.Context) error {
-	v, err := s.survey(ctx)
+	v, err := s.surveying.Get(ctx, 0, s.survey)
 	if err != nil {
 		return err
 	}
@@ -178,7 +178,7 @@ const backlogLag = 2 * time.Second
 
 // Backlogs returns the registered scopes that are not over, and the backlog of each workable one.
 func (s *Scopes) Backlogs(ctx context.Context) ([]pgstore.RegisteredScope, []redisstore.Backlog, error) {
-	v, err := s.survey(ctx)
+	v, err := s.surveying.Get(ctx, 0, s.survey)
 	if err != nil {
 		return nil, nil, err
 	}
