@@ -107,6 +107,11 @@ func (c *count) readExpiry(ctx context.Context, scopes []*scopeReading) error {
 	for _, s := range scopes {
 		members += s.stock.Expiry
 	}
+	if members == 0 {
+		// An index that is also empty after T needs no scan: this read is then its only page, and instant B.
+		c.readStocks(ctx, scopes)
+		scopes = slices.DeleteFunc(readable(scopes), func(s *scopeReading) bool { return s.stock.Expiry == 0 })
+	}
 	pages := c.expiryPages(ctx, scopes)
 	if members < longIndex {
 		pages = slices.Values(slices.Collect(pages))

@@ -22,19 +22,15 @@ func (s *Store) Freeze(ctx context.Context) (reconcile.Frozen, error) {
 
 func (s *Store) freeze(ctx context.Context) (*frozenOrders, error) {
 	const action = "begin to read the orders"
-	tx, err := s.pool.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
-	if err != nil {
-		return nil, failed(action, err)
-	}
-	f := &frozenOrders{tx: tx}
 	// SET takes no snapshot. Counting groups by reservation: with the usual
 	// 4 MB the server would do that on disk from 20,000 orders on.
 	// It is idle while Redis is read, and holds no lock that anybody waits for.
-	if _, err := tx.Exec(ctx, `SET LOCAL work_mem = '64MB'; SET LOCAL idle_in_transaction_session_timeout = 0`); err != nil {
-		f.Close()
+	tx, err := s.pool.BeginTx(ctx, pgx.TxOptions{BeginQuery: `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
+		SET LOCAL work_mem = '64MB'; SET LOCAL idle_in_transaction_session_timeout = 0`})
+	if err != nil {
 		return nil, failed(action, err)
 	}
-	return f, nil
+	return &frozenOrders{tx: tx}, nil
 }
 
 // closeTimeout bounds the end of a view whose context has ended already.
