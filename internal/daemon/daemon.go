@@ -97,8 +97,8 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 func (d *Daemon) wireWorkers() {
 	registry, uncounted := d.ForWorkers()
 	d.scopes = registry
-	d.Redis.YieldTo(registry.Rush)
-	d.comparing.Redis.YieldTo(registry.Rush)
+	d.Redis.YieldTo(registry)
+	d.comparing.Redis.YieldTo(registry)
 	scopes, claims := monitor.Scopes{Scopes: registry, Metrics: d.metrics}, monitor.Claims{Claims: uncounted, Metrics: d.metrics}
 	actor := &pass.Actor{Effects: d.Monitor.LogChanges(d.Redis), Observe: d.Stores.Mode.Observes}
 	worker := func(p config.Pass) pass.Worker {

@@ -15,3 +15,9 @@ func ApplyUngrouped(ctx context.Context, s *Store, chains [][]reservation.Effect
 	s.applyEach(ctx, chains, all, applied)
 	return applied
 }
+
+// Busy is buyers that are always busy, or never.
+type Busy bool
+
+func (b Busy) Rush(context.Context) bool { return bool(b) }
+func (b Busy) RushSeen() bool            { return bool(b) }

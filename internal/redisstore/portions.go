@@ -20,16 +20,20 @@ const (
 // time-out for each portion.
 const portionsFor = 100 * time.Millisecond
 
-// YieldTo makes the store work in small portions while rush reports that buyers are busy. Call it before the
-// store is in use.
-func (s *Store) YieldTo(rush func(context.Context) bool) { s.rush = rush }
+// Buyers tells whether buyers are busy.
+type Buyers interface {
+	Rush(ctx context.Context) bool // may ask every node
+	RushSeen() bool                // asks nobody
+}
 
-func (s *Store) yields(ctx context.Context) bool { return s.rush != nil && s.rush(ctx) }
+// YieldTo makes the store work in small portions during a rush. Call it before the store is in use.
+func (s *Store) YieldTo(buyers Buyers) { s.buyers = buyers }
 
-// portions divides the work during a rush, and leaves it whole otherwise.
-func portions[T any](ctx context.Context, s *Store, work []T, size int) iter.Seq[[]T] {
+// portions divides the work during a rush, and leaves it whole otherwise. It does not look for a rush itself:
+// a release must follow its checks without waiting for other nodes.
+func portions[T any](buyers Buyers, work []T, size int) iter.Seq[[]T] {
 	return func(yield func([]T) bool) {
-		if len(work) > size && s.yields(ctx) {
+		if buyers != nil && buyers.RushSeen() {
 			for began := time.Now(); len(work) > size && time.Since(began) < portionsFor; work = work[size:] {
 				if !yield(work[:size]) {
 					return
@@ -42,7 +46,7 @@ func portions[T any](ctx context.Context, s *Store, work []T, size int) iter.Seq
 
 // execInPortions is exec for a pipeline that grows with the number of reservations.
 func (s *Store) execInPortions(ctx context.Context, pipe redis.Pipeliner) {
-	for cmds := range portions(ctx, s, pipe.Cmds(), rushReads) {
+	for cmds := range portions(s.buyers, pipe.Cmds(), rushReads) {
 		part := s.reading.Pipeline()
 		_ = part.BatchProcess(ctx, cmds...) // only queues them
 		s.exec(ctx, part)

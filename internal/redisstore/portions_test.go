@@ -1,7 +1,6 @@
 package redisstore
 
 import (
-	"context"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -20,7 +19,7 @@ func TestPortions(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var got []string
-			for portion := range portions(t.Context(), &Store{rush: func(context.Context) bool { return c.rush }}, []byte("abcdefg"), 2) {
+			for portion := range portions(Busy(c.rush), []byte("abcdefg"), 2) {
 				got = append(got, string(portion))
 				time.Sleep(c.roundTrip)
 			}

@@ -1,7 +1,6 @@
 package redisstore_test
 
 import (
-	"context"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -9,6 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -21,7 +21,7 @@ func TestARushReadsTheSameInSmallerPages(t *testing.T) {
 	saletest.Provision(t, store.Writer(), scope, n)
 	sale{t: t, store: store}.reserve(scope, n)
 	read := func(rush bool) (members []reservation.Member, pages int) {
-		store.YieldTo(func(context.Context) bool { return rush })
+		store.YieldTo(redisstore.Busy(rush))
 		scanned := map[string]bool{}
 		for cursor := (reconcile.Cursor{}); !cursor.End; pages++ {
 			page := store.ExpiryPages(t.Context(), []reconcile.PageRequest{{Scope: scope, Cursor: cursor, Limit: n / 2}})[0]

@@ -32,7 +32,7 @@ func (s *Store) scan(ctx context.Context, pages []page) []scanned {
 	batch := s.reader.Batch()
 	results := make([]*lua.Result[lua.ScanPageReply], len(pages))
 	for i, p := range pages {
-		if p.cursor.Position != 0 && s.yields(ctx) { // most keys end with their first page
+		if p.cursor.Position != 0 && s.buyers != nil && s.buyers.Rush(ctx) { // most keys end with their first page
 			p.limit = min(p.limit, rushScan)
 		}
 		results[i] = batch.ScanPage(p.scope, lua.ScanPageArgs{Key: p.key, Kind: p.kind, Cursor: p.cursor.Position, Count: p.limit})

@@ -50,6 +50,9 @@ func (s *Scopes) Rush(ctx context.Context) bool {
 	return b.rush.Load()
 }
 
+// RushSeen is what [Scopes.Rush] found last. The workers ask that before each round.
+func (s *Scopes) RushSeen() bool { return s.buyers.rush.Load() }
+
 func (b *buyers) record(now time.Time, purchases map[reservation.Scope]int64) {
 	var bought int64
 	for scope, before := range b.purchases {
