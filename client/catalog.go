@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/pipeline"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -186,7 +187,7 @@ func (c *Catalog) Refresh(ctx context.Context, rdb redis.UniversalClient) error 
 	for i, activity := range activities {
 		reads[i] = pipe.Get(ctx, reservation.CurrentVersionKey(activity))
 	}
-	_, _ = pipe.Exec(ctx) // each command has its own error
+	pipeline.Run(ctx, pipe)
 	var errs []error
 	for i, read := range reads {
 		text, err := read.Result()

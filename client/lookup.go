@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/pgstore/claims"
+	"github.com/seckill/reconciler/internal/pipeline"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -163,7 +164,7 @@ func (g *Gateway) lookupRedis(ctx context.Context, places []place, q Query) (Fou
 			kept[i] = pipe.HGet(ctx, p.scope.RequestKey(q.RequestID), q.RequestID)
 		}
 	}
-	_, _ = pipe.Exec(ctx) // each command has its own error
+	pipeline.Run(ctx, pipe)
 	var errs []error
 	for i, hash := range hashes {
 		found, err := foundReservation(hash, kept[i], places[i], q)

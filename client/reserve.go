@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/pipeline"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -362,7 +363,7 @@ func (g *Gateway) readOnce(ctx context.Context, tries []*try) (failed []*try) {
 	for i, t := range tries {
 		reads[i] = pipe.HMGet(ctx, t.answer.Scope.ReservationKey(t.answer.ReservationID), reservation.Fields...)
 	}
-	_, _ = pipe.Exec(ctx) // each command has its own error
+	pipeline.Run(ctx, pipe)
 	for i, t := range tries {
 		values, err := reads[i].Result()
 		if err != nil {

@@ -70,7 +70,7 @@ var (
 		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "ResultPages",
 		"Results", "ScopeKeys", "Sighting", "Snapshots", "StockText", "Stocks", "TransferMarkers", "Unregistered", "Notes", "AccountForReleases",
 	}
-	control = []string{"AwaitDurability", "ForceNotes", "Guarded", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "Writer"}
+	control = []string{"AwaitDurability", "ForceNotes", "Guarded", "YieldTo", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "Writer"}
 )
 
 var lost = lua.RestoreArgs{

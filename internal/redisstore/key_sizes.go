@@ -6,6 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/pipeline"
 	"github.com/seckill/reconciler/internal/probe"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -28,7 +29,7 @@ func (s *Store) KeySizes(ctx context.Context, scopes []reservation.Scope) []prob
 			counts[i] = append(counts[i], pipe.HLen(bound, scope.RequestShardKey(shard)))
 		}
 	}
-	_, _ = pipe.Exec(bound) // each command has its own error
+	pipeline.Run(bound, pipe)
 	for i, scope := range scopes {
 		k := probe.KeySizes{
 			Scope: scope, Err: snapshots[i].Err, AtMS: snapshots[i].TimeMS,
@@ -66,7 +67,7 @@ func (s *Store) measureMemory(ctx context.Context, sizes []probe.KeySizes) {
 			cmds[i][j] = pipe.MemoryUsage(ctx, key, memorySamples)
 		}
 	}
-	_, _ = pipe.Exec(ctx) // each command has its own error
+	pipeline.Run(ctx, pipe)
 	for i := range sizes {
 		for j, into := range []*int64{&sizes[i].ShardBytes, &sizes[i].PendingBytes, &sizes[i].ExpiryBytes} {
 			err := cmds[i][j].Err()

@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pipeline"
 	"github.com/seckill/reconciler/internal/probe"
 )
 
@@ -263,7 +264,7 @@ func (p *Prober) node(ctx context.Context, listed probe.ClusterNode, depth Depth
 	info := pipe.Info(bound, "server", "clients", "memory", "persistence", "stats", "replication", "cpu", "cluster")
 	slow := pipe.SlowLogGet(bound, slowEntries)
 	latency := pipe.Latency(bound)
-	_, _ = pipe.Exec(bound) // each command has its own error
+	pipeline.Run(bound, pipe)
 	text, err := info.Result()
 	if err != nil {
 		n.Err = err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/pipeline"
 	"github.com/seckill/reconciler/lua"
 )
 
@@ -56,7 +57,7 @@ func (s *Store) run(ctx context.Context, batch *lua.Batch) {
 func (s *Store) exec(ctx context.Context, pipe redis.Pipeliner) {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
-	_, _ = pipe.Exec(bound)
+	pipeline.Run(bound, pipe)
 }
 
 func (s *Store) permitted(ctx context.Context) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/beat"
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/pipeline"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -76,21 +77,20 @@ func (w *IndexWatch) plan(ctx context.Context) []*poll {
 // run asks a cluster's node directly. If anything fails, it asks again through the client that follows redirections.
 func (p *poll) run(ctx context.Context, s *Store) {
 	if s.clustered() && !p.stale {
-		if node, err := s.node(ctx, p.groups[0][0]); err == nil && p.send(ctx, node.Pipeline()) == nil {
+		if node, err := s.node(ctx, p.groups[0][0]); err == nil && p.send(ctx, node.Pipeline()) {
 			return
 		}
 		p.stale = true
 	}
-	_ = p.send(ctx, s.reading.Pipeline()) // each command has its own error
+	p.send(ctx, s.reading.Pipeline())
 }
 
-func (p *poll) send(ctx context.Context, pipe redis.Pipeliner) error {
+func (p *poll) send(ctx context.Context, pipe redis.Pipeliner) (ok bool) {
 	for _, cmd := range p.cmds {
 		cmd.SetErr(nil)
 	}
 	_ = pipe.BatchProcess(ctx, p.cmds...) // it only queues
-	_, err := pipe.Exec(ctx)
-	return err
+	return pipeline.Run(ctx, pipe)
 }
 
 // Occupied returns the scopes whose index may have members. A scope that did not answer maps to its error.
