@@ -129,7 +129,7 @@ func (e *notRecountableError) Error() string { return e.why.EN }
 func notNow(why texts.Text) error { return &notRecountableError{why} }
 
 // proposeRecount proposes new numbers, or explains why it cannot. It returns nil if the stock is right. A
-// recount does not count towards max_release: it frees no unit that an order could still claim.
+// recount does not count towards max_release: it frees no unit that a known reservation could still claim.
 func (a *Approver) proposeRecount(ctx context.Context, scope reservation.Scope) (*Proposal, error) {
 	p := &Proposal{Scope: scope, ID: scope.Tag(), Action: None}
 	counted, err := a.count(ctx, scope)
