@@ -4,14 +4,9 @@ package api
 
 import (
 	"context"
-	"io"
-	"log/slog"
-	"time"
-
 	"github.com/jackc/pgx/v5"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/redis/go-redis/v9"
-
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/docs"
@@ -24,6 +19,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/scanner"
 	"github.com/seckill/reconciler/transfer"
+	"io"
+	"log/slog"
+	"time"
 )
 
 func _() {
@@ -1161,6 +1159,7 @@ func _() {
 	var _ int64 = new(fencer.MaxRelease).Min
 	var _ time.Duration = new(fencer.MaxRelease).Window
 	var _ fencer.MaxRelease
+	var _ func(reserved int64, givenBack int64) int64 = new(fencer.MaxRelease).Allows
 	var _ interface {
 		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
 	} = *new(fencer.Messages)
@@ -1624,6 +1623,13 @@ func _() {
 	var _ string = new(reconcile.Contradiction).Message
 	var _ reconcile.Contradiction
 	var _ func(m reservation.Member, record reservation.Record, closed bool) *reconcile.Contradiction = reconcile.ContradictsDecided
+	var _ reconcile.Registry = new(reconcile.Counter).Registry
+	var _ reconcile.Stocks = new(reconcile.Counter).Stocks
+	var _ reconcile.Orders = new(reconcile.Counter).Orders
+	var _ reconcile.Members = new(reconcile.Counter).Members
+	var _ reconcile.Authority = new(reconcile.Counter).Authority
+	var _ reconcile.Counter
+	var _ func(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation = new(reconcile.Counter).Deviations
 	var _ string = new(reconcile.Cursor).Server
 	var _ uint64 = new(reconcile.Cursor).Position
 	var _ int = new(reconcile.Cursor).Anew
