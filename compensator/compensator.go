@@ -2,7 +2,7 @@
 //
 // A release has three steps: fence the reservation in PostgreSQL, set it to RELEASE_PENDING or REJECTED,
 // and compensate, which is idempotent. A crash between them loses nothing: the claim shows the fence, and
-// the reservation stays in reservation_expiry.
+// the reservation stays in reservation_expiry. The [FenceGate] is the only way to a fence.
 //
 // The fencer calls [Compensator.Settle] for its releases. [Compensator.Pass] picks up what a crash, a halt
 // or a rejecting consumer left behind.
@@ -15,15 +15,14 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Gate is the way to a fence.
+// Gate is what the compensator needs of a [FenceGate].
 type Gate interface {
 	Ready(ctx context.Context) error
-	Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) fencer.Fenced
+	Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) Fenced
 }
 
 // Events tells gateways that units are available again.
@@ -66,7 +65,7 @@ func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass
 }
 
 // release fences the cases and gives back the units of those that won.
-func (c *Compensator) release(ctx context.Context, releases []pass.Case, tally *pass.Tally) fencer.Fenced {
+func (c *Compensator) release(ctx context.Context, releases []pass.Case, tally *pass.Tally) Fenced {
 	givenBack := make(chan struct{})
 	defer close(givenBack)
 	fenced := c.fence(ctx, releases, tally, givenBack)
@@ -76,15 +75,15 @@ func (c *Compensator) release(ctx context.Context, releases []pass.Case, tally *
 }
 
 // Fence is the first step of a release. It leaves out the scopes in which Redis takes no writes.
-func (c *Compensator) Fence(ctx context.Context, releases []pass.Case, tally *pass.Tally) fencer.Fenced {
+func (c *Compensator) Fence(ctx context.Context, releases []pass.Case, tally *pass.Tally) Fenced {
 	return c.fence(ctx, releases, tally, nil)
 }
 
-func (c *Compensator) fence(ctx context.Context, releases []pass.Case, tally *pass.Tally, givenBack <-chan struct{}) fencer.Fenced {
+func (c *Compensator) fence(ctx context.Context, releases []pass.Case, tally *pass.Tally, givenBack <-chan struct{}) Fenced {
 	if releases = c.Actor.Writable(ctx, releases, tally); len(releases) == 0 {
-		return fencer.Fenced{}
+		return Fenced{}
 	}
-	if gate, ok := c.Gate.(*fencer.Gate); ok {
+	if gate, ok := c.Gate.(*FenceGate); ok {
 		return gate.FenceFor(ctx, releases, tally, givenBack)
 	}
 	return c.Gate.Fence(ctx, releases, tally)
@@ -111,7 +110,7 @@ func (c *Compensator) GiveBack(ctx context.Context, cases []pass.Case, tally *pa
 func (c *Compensator) hold(ctx context.Context, cases []pass.Case, err error, tally *pass.Tally) []pass.Case {
 	tally.Failed(fmt.Errorf("nothing is released: %w", err))
 	// The identity check opens postgres_changed itself. Reporting it here could reopen a lifted halt.
-	if notReady, ok := errors.AsType[*fencer.NotReadyError](err); ok && notReady.Kind == fencer.TaskFenceNotReady {
+	if notReady, ok := errors.AsType[*NotReadyError](err); ok && notReady.Kind == reservation.TaskFenceNotReady {
 		tally.Task(reservation.Scope{}, notReady.Kind, notReady.Kind, "")
 	}
 	held, others := pass.Split(cases, (*pass.Case).Releases)

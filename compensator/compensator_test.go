@@ -7,7 +7,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -22,10 +21,10 @@ type shop struct {
 
 func (s *shop) Ready(context.Context) error { return s.changed }
 
-func (s *shop) Fence(_ context.Context, cases []pass.Case, _ *pass.Tally) fencer.Fenced {
+func (s *shop) Fence(_ context.Context, cases []pass.Case, _ *pass.Tally) Fenced {
 	s.did = append(s.did, "fence")
-	s.changed = &fencer.NotReadyError{Kind: fencer.TaskPostgresChanged, Err: errors.New("another timeline")}
-	return fencer.Fenced{Lost: cases}
+	s.changed = &NotReadyError{Kind: reservation.TaskPostgresChanged, Err: errors.New("another timeline")}
+	return Fenced{Lost: cases}
 }
 
 func (s *shop) PublishAvailable(context.Context, []reservation.Scope) error { return nil }

@@ -9,6 +9,11 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
+var (
+	scopeA = reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1}
+	scopeB = reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1, Bucket: 1}
+)
+
 // sources are PostgreSQL and RocketMQ for one expired reservation whose message was consumed.
 type sources struct {
 	record         reservation.Record

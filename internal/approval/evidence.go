@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -71,7 +70,7 @@ func (a *Approver) gather(ctx context.Context, t pgstore.Task, page reservation.
 	if t.Kind == reservation.TaskOrphanMember {
 		tag := page.Scope.Tag()
 		open, err := a.Postgres.Tasks(ctx, pgstore.TaskFilter{
-			States: pgstore.Unresolved, Kinds: []string{fencer.TaskOrderAfterRelease}, Scope: &tag, Limit: 1,
+			States: pgstore.Unresolved, Kinds: []string{reservation.TaskOrderAfterRelease}, Scope: &tag, Limit: 1,
 		})
 		if err != nil {
 			return nil, err
@@ -86,7 +85,7 @@ func (a *Approver) gather(ctx context.Context, t pgstore.Task, page reservation.
 			messages: messages[m.Reservation.MessageID],
 		}
 	}
-	if t.Kind == fencer.TaskOrderAfterRelease {
+	if t.Kind == reservation.TaskOrderAfterRelease {
 		return subjects, a.findNewer(ctx, page.Scope, subjects)
 	}
 	return subjects, nil

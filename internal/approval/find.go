@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
@@ -59,7 +58,7 @@ func Check(t pgstore.Task, sel Selection) error {
 		return &pgstore.TaskDecidedError{ID: t.ID, State: t.State, By: t.DecidedBy}
 	}
 	switch t.Kind {
-	case reservation.TaskOrphanMember, reservation.TaskConfirmPending, reservation.TaskDeadLetter, fencer.TaskOrderAfterRelease,
+	case reservation.TaskOrphanMember, reservation.TaskConfirmPending, reservation.TaskDeadLetter, reservation.TaskOrderAfterRelease,
 		reconcile.CheckInvariantBroken, reconcile.CheckCountDrift, reconcile.CheckLeakedReservation, reconcile.CheckAllocationMismatch:
 		return nil
 	case reconcile.CheckTransferConflict:
@@ -116,7 +115,7 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 		ids := slices.DeleteFunc(slices.Clone(t.Sample), func(id string) bool { return reservation.ValidateID(id) != nil })
 		plan.Truncated = int(t.Count) > min(len(ids), sel.Max)
 		plan.Proposals, err = a.proposeFor(ctx, t, plan.Scope, ids[:min(len(ids), sel.Max)])
-	case t.Kind == fencer.TaskOrderAfterRelease:
+	case t.Kind == reservation.TaskOrderAfterRelease:
 		err = a.Redis.EachReleased(ctx, plan.Scope, f.released)
 	default:
 		err = f.walk(ctx)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
@@ -32,7 +31,7 @@ func (a *Approver) propose(t pgstore.Task, s subject) Proposal {
 		p.Action, p.Why = None, texts.Say("approval.invalid_id")
 	case t.Kind == reservation.TaskOrphanMember:
 		p.Action, p.Why = s.orphan()
-	case t.Kind == fencer.TaskOrderAfterRelease:
+	case t.Kind == reservation.TaskOrderAfterRelease:
 		p.Action, p.Why = s.afterRelease()
 	case t.Kind == reconcile.CheckLeakedReservation:
 		p.Action, p.Why = s.leaked()
@@ -148,7 +147,7 @@ func (s subject) belongs(kind string, p Proposal) (belongs, known bool) {
 	switch kind {
 	case reservation.TaskOrphanMember:
 		return true, true
-	case fencer.TaskOrderAfterRelease:
+	case reservation.TaskOrderAfterRelease:
 		// The fence of the others holds, or the daemon sets it again.
 		return s.orders.State == reservation.OrderExists, true
 	case reservation.TaskDeadLetter:

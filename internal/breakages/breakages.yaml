@@ -4,22 +4,22 @@
 - name: skip the fence
   file: compensator/compensator.go
   find: c.fence(ctx, releases, tally, givenBack)
-  replace: "fencer.Fenced{Won: releases}"
+  replace: "Fenced{Won: releases}"
   package: internal/daemon
   test: TestEveryRowIsDrivenToItsEnd
 
 - name: take a lost fence for a won one
-  file: fencer/gate.go
+  file: compensator/gate.go
   find: "case r.Outcome == reservation.OutcomeFenced:"
   replace: "case r.Known:"
-  package: fencer
+  package: compensator
   test: TestGateSortsByOutcome
 
 - name: ignore max_release
-  file: fencer/max_release.go
+  file: compensator/max_release.go
   find: left[s]--
   replace: ""
-  package: fencer
+  package: compensator
   test: TestGateHoldsBackWhatExceedsTheBudget
 
 - name: read the orders before the messages

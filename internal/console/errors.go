@@ -14,7 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/lifecycle"
@@ -78,7 +78,7 @@ var refusals = []refusal{
 	{one(mode.ErrCeiling), http.StatusConflict, "ceiling", false},
 	{isA[*pgstore.TaskDecidedError], http.StatusConflict, "decided", false},
 	{isA[*pgstore.FenceNotReadyError], http.StatusConflict, "fence", false},
-	{isA[*fencer.NotReadyError], http.StatusConflict, "fence", false},
+	{isA[*compensator.NotReadyError], http.StatusConflict, "fence", false},
 	{one(pgstore.ErrNotLiftedByHand), http.StatusConflict, "lifted", false},
 	{one(pgstore.ErrHaltNotRejected), http.StatusConflict, "halt", false},
 	{isA[*lifecycle.StateError], http.StatusConflict, "state", false},

@@ -57,7 +57,7 @@ type Daemon struct {
 	firstLease sync.Once
 
 	scopes      *stores.Scopes
-	gate        *fencer.Gate
+	gate        *compensator.FenceGate
 	dispatch    *scanner.Dispatcher
 	scanner     *scanner.Scanner
 	fencer      *fencer.Fencer
@@ -108,7 +108,7 @@ func (d *Daemon) wireWorkers() {
 			Start: pass.Concurrently, Rush: registry.Rush,
 		}
 	}
-	d.gate = &fencer.Gate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: fencer.MaxRelease(d.cfg.Fencer.MaxRelease)}
+	d.gate = &compensator.FenceGate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: compensator.MaxRelease(d.cfg.Fencer.MaxRelease)}
 	d.dispatch = &scanner.Dispatcher{
 		Effects: actor.Effects, Sender: stores.OrderSender{Sender: d.Sender}, Actor: actor, RefusalsKept: d.policy().EscalateAfter,
 	}

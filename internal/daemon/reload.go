@@ -1,7 +1,7 @@
 package daemon
 
 import (
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -12,7 +12,7 @@ func (d *Daemon) Reload(c config.Config) (taken, restart []string) {
 	d.reloading.Lock()
 	defer d.reloading.Unlock()
 	d.live, taken, restart = d.live.Reload(c)
-	d.gate.SetMax(fencer.MaxRelease(d.live.Fencer.MaxRelease))
+	d.gate.SetMax(compensator.MaxRelease(d.live.Fencer.MaxRelease))
 	d.Sender.SetRate(d.live.RocketMQ.SendRate)
 	return taken, restart
 }

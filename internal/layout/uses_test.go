@@ -22,7 +22,7 @@ func TestOnlyTheCompensatorReleases(t *testing.T) {
 // The stores import the workers' packages for the types of their interfaces, so an import rule cannot say this.
 func TestStoresRunNoWorker(t *testing.T) {
 	t.Parallel()
-	const aWorker = `scanner\.(Scanner|Dispatcher)|fencer\.(Fencer|Refencer|Gate)|compensator\.Compensator|` +
+	const aWorker = `scanner\.(Scanner|Dispatcher)|fencer\.(Fencer|Refencer|Gate)|compensator\.(Compensator|FenceGate)|` +
 		`reconcile\.(Reconciler|Counter)|transfer\.(Worker|Planner|Filler|Rebalancer)`
 	readUses(t).forbid(t, aWorker, matcher(`internal/(stores|redisstore|pgstore|rocketmq)/.*`, ""))
 }

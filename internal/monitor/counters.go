@@ -58,7 +58,7 @@ type Claims struct {
 	Metrics *observe.Metrics
 }
 
-// Records is part of [fencer.ClaimStore]; it counts what the workers ask PostgreSQL.
+// Records is part of [compensator.ClaimStore]; it counts what the workers ask PostgreSQL.
 func (c Claims) Records(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
 	records, err := c.Store.Records(ctx, ids)
 	failed := 0

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/lua"
@@ -102,7 +102,7 @@ func (s *sweep) withoutRefused(ctx context.Context, members []reservation.Member
 
 // withinBudget returns the members that max_return allows. If there are more, it opens the task that halts the scope.
 func (s *sweep) withinBudget(ctx context.Context, scope reservation.Scope, members []reservation.Member) ([]reservation.Member, error) {
-	limit := fencer.MaxRelease(s.policy.MaxReturn)
+	limit := compensator.MaxRelease(s.policy.MaxReturn)
 	use, err := s.Postgres.ReturnUse(ctx, scope, limit.Window, idsOf(members))
 	stock := s.Redis.Snapshots(ctx, []reservation.Scope{scope})[0]
 	switch err = cmp.Or(err, stock.Err); {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -17,7 +17,7 @@ type Claims struct {
 	scopes   *Scopes
 }
 
-// ReadyToRelease is part of [fencer.ClaimStore].
+// ReadyToRelease is part of [compensator.ClaimStore].
 func (c Claims) ReadyToRelease(ctx context.Context) error {
 	scopes, err := c.LiveScopes(ctx)
 	if err != nil {
@@ -26,7 +26,7 @@ func (c Claims) ReadyToRelease(ctx context.Context) error {
 	return c.ReadyToReleaseIn(ctx, scopes)
 }
 
-// ReadyToReleaseIn is part of [fencer.ScopedClaimStore].
+// ReadyToReleaseIn is part of [compensator.ScopedClaimStore].
 func (c Claims) ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error {
 	if err := c.FenceReady(ctx); err != nil {
 		return notReady(err)
@@ -36,7 +36,7 @@ func (c Claims) ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope
 		return err
 	}
 	if halted {
-		return &fencer.NotReadyError{
+		return &compensator.NotReadyError{
 			Kind: reservation.TaskPostgresChanged,
 			Err:  errors.New("PostgreSQL was replaced or restored, and may have lost the claims of released units"),
 		}
@@ -44,7 +44,7 @@ func (c Claims) ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope
 	return nil
 }
 
-// Fence is part of [fencer.ClaimStore].
+// Fence is part of [compensator.ClaimStore].
 func (c Claims) Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
 	results, err := c.Store.Fence(ctx, reason, requests)
 	return results, notReady(err)
@@ -93,8 +93,8 @@ func (c Claims) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refe
 	return c.Store.LiftChanged(ctx, tasks, refenced)
 }
 
-// ReleaseUse is part of [fencer.ClaimStore].
-func (c Claims) ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]fencer.ReleaseUse, error) {
+// ReleaseUse is part of [compensator.ClaimStore].
+func (c Claims) ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error) {
 	fenced, err := c.DaemonFences(ctx, scopes, window)
 	if err != nil {
 		return nil, err
@@ -107,17 +107,17 @@ func (c Claims) ReleaseUse(ctx context.Context, scopes []reservation.Scope, wind
 	for _, task := range halts {
 		halted[task.Scope] = true
 	}
-	use := make(map[reservation.Scope]fencer.ReleaseUse, len(scopes))
+	use := make(map[reservation.Scope]compensator.ReleaseUse, len(scopes))
 	for _, s := range scopes {
-		use[s] = fencer.ReleaseUse{Fenced: fenced[s], Halted: halted[s.Tag()]}
+		use[s] = compensator.ReleaseUse{Fenced: fenced[s], Halted: halted[s.Tag()]}
 	}
 	return use, nil
 }
 
-// notReady turns a missing order trigger into a [fencer.NotReadyError].
+// notReady turns a missing order trigger into a [compensator.NotReadyError].
 func notReady(err error) error {
 	if _, ok := errors.AsType[*pgstore.FenceNotReadyError](err); ok {
-		return &fencer.NotReadyError{Kind: reservation.TaskFenceNotReady, Err: err}
+		return &compensator.NotReadyError{Kind: reservation.TaskFenceNotReady, Err: err}
 	}
 	return err
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/beat"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
@@ -80,11 +80,11 @@ func (s *Scopes) Held(ctx context.Context) (map[reservation.Scope]bool, error) {
 	return names, nil
 }
 
-// Reserved is part of [fencer.Stock].
-func (s *Scopes) Reserved(ctx context.Context, scopes []reservation.Scope) []fencer.Reserved {
-	reserved := make([]fencer.Reserved, len(scopes))
+// Reserved is part of [compensator.Stock].
+func (s *Scopes) Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved {
+	reserved := make([]compensator.Reserved, len(scopes))
 	for i, snapshot := range s.redis.Snapshots(ctx, scopes) {
-		r := fencer.Reserved{Units: snapshot.Reserved, Err: snapshot.Err}
+		r := compensator.Reserved{Units: snapshot.Reserved, Err: snapshot.Err}
 		if r.Err == nil && !snapshot.Configured() {
 			r.Err = redisstore.ErrNoStock
 		}

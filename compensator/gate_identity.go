@@ -1,4 +1,4 @@
-package fencer
+package compensator
 
 import (
 	"context"
@@ -21,10 +21,10 @@ func (e *NotReadyError) Error() string { return e.Kind + ": " + e.Err.Error() }
 func (e *NotReadyError) Unwrap() error { return e.Err }
 
 // Ready returns nil if units may be released now. After that, the loss of any earlier claim is detected.
-func (g *Gate) Ready(ctx context.Context) error { return g.Claims.ReadyToRelease(ctx) }
+func (g *FenceGate) Ready(ctx context.Context) error { return g.Claims.ReadyToRelease(ctx) }
 
-// ReadyIn is [Gate.Ready] for releases in these scopes.
-func (g *Gate) ReadyIn(ctx context.Context, scopes []reservation.Scope) error {
+// ReadyIn is [FenceGate.Ready] for releases in these scopes.
+func (g *FenceGate) ReadyIn(ctx context.Context, scopes []reservation.Scope) error {
 	if scoped, ok := g.Claims.(ScopedClaimStore); ok {
 		return scoped.ReadyToReleaseIn(ctx, scopes)
 	}
@@ -33,7 +33,7 @@ func (g *Gate) ReadyIn(ctx context.Context, scopes []reservation.Scope) error {
 
 // recheckIdentity checks PostgreSQL's identity after the fence and before Redis acts on it. A restore that
 // loses the fence then also loses this check, which gives it away.
-func (g *Gate) recheckIdentity(ctx context.Context, fenced *Fenced, tally *pass.Tally) {
+func (g *FenceGate) recheckIdentity(ctx context.Context, fenced *Fenced, tally *pass.Tally) {
 	if len(fenced.Won)+len(fenced.Lost) == 0 {
 		return
 	}

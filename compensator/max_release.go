@@ -1,4 +1,4 @@
-package fencer
+package compensator
 
 import (
 	"context"
@@ -44,14 +44,14 @@ type Reserved struct {
 }
 
 // SetMax changes the bound from the next call of Fence on.
-func (g *Gate) SetMax(m MaxRelease) {
+func (g *FenceGate) SetMax(m MaxRelease) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.Max, g.credits = m, nil
 }
 
 // admit returns the cases within the budget. If any exceed it, it opens the task that halts the scope.
-func (g *Gate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tally *pass.Tally) ([]pass.Case, error) {
+func (g *FenceGate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tally *pass.Tally) ([]pass.Case, error) {
 	scopes := pass.ScopesOf(cases)
 	if g.spendCredit(ctx, scopes, cases) {
 		return cases, nil
@@ -82,7 +82,7 @@ func (g *Gate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tal
 		default:
 			fenced.Halted = append(fenced.Halted, c)
 			if !use[s].Halted {
-				storm.Task(s, TaskReleaseStorm, "max_release", c.Member().ID)
+				storm.Task(s, reservation.TaskReleaseStorm, "max_release", c.Member().ID)
 			}
 		}
 	}
@@ -95,7 +95,7 @@ func (g *Gate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tal
 
 // undecided returns the cases that still need a fence. Where the budget is short, it reads the claims
 // again: what another worker has decided meanwhile needs no budget.
-func (g *Gate) undecided(ctx context.Context, cases []pass.Case, left map[reservation.Scope]int64, fenced *Fenced, tally *pass.Tally) []pass.Case {
+func (g *FenceGate) undecided(ctx context.Context, cases []pass.Case, left map[reservation.Scope]int64, fenced *Fenced, tally *pass.Tally) []pass.Case {
 	wanted := map[reservation.Scope]int64{}
 	for _, c := range cases {
 		wanted[c.Member().Scope]++
@@ -133,7 +133,7 @@ func (g *Gate) undecided(ctx context.Context, cases []pass.Case, left map[reserv
 }
 
 // budgets is how many fences each scope has left. Scopes with unreadable stock are absent.
-func (g *Gate) budgets(ctx context.Context, scopes []reservation.Scope, use map[reservation.Scope]ReleaseUse, tally *pass.Tally) map[reservation.Scope]int64 {
+func (g *FenceGate) budgets(ctx context.Context, scopes []reservation.Scope, use map[reservation.Scope]ReleaseUse, tally *pass.Tally) map[reservation.Scope]int64 {
 	left := map[reservation.Scope]int64{}
 	for i, reserved := range g.Stock.Reserved(ctx, scopes) {
 		s := scopes[i]
@@ -143,7 +143,7 @@ func (g *Gate) budgets(ctx context.Context, scopes []reservation.Scope, use map[
 		case reserved.Err != nil:
 			tally.Unread(s, fmt.Errorf("how much %s has reserved: %w", s, reserved.Err), reserved.Broken)
 			if reserved.Broken {
-				tally.Task(s, TaskInvariantBroken, "stock_unreadable", "")
+				tally.Task(s, reservation.TaskInvariantBroken, "stock_unreadable", "")
 			}
 		default:
 			left[s] = g.Max.Allows(reserved.Units, use[s].Fenced) - use[s].Fenced
@@ -170,7 +170,7 @@ func (r release) ended() bool {
 
 // awaitReleases waits for the releases under way in scopes so near their limit that it could matter.
 // It reports whether there were any.
-func (g *Gate) awaitReleases(ctx context.Context, left map[reservation.Scope]int64, wanted int) (waited bool, _ error) {
+func (g *FenceGate) awaitReleases(ctx context.Context, left map[reservation.Scope]int64, wanted int) (waited bool, _ error) {
 	margin := int64(wanted)
 	for _, r := range g.underWay {
 		margin += 2 * int64(r.units) // half of what is left may become credit
@@ -201,7 +201,7 @@ const (
 )
 
 // grantCredit grants at most half of the budget that is left. The rest allows for approvals in other processes.
-func (g *Gate) grantCredit(use map[reservation.Scope]ReleaseUse, left map[reservation.Scope]int64) {
+func (g *FenceGate) grantCredit(use map[reservation.Scope]ReleaseUse, left map[reservation.Scope]int64) {
 	if g.credits == nil {
 		g.credits = map[reservation.Scope]credit{}
 	}
@@ -219,7 +219,7 @@ func (g *Gate) grantCredit(use map[reservation.Scope]ReleaseUse, left map[reserv
 }
 
 // spendCredit reports whether credit covers all the cases. Halts and damaged stock are still looked for.
-func (g *Gate) spendCredit(ctx context.Context, scopes []reservation.Scope, cases []pass.Case) bool {
+func (g *FenceGate) spendCredit(ctx context.Context, scopes []reservation.Scope, cases []pass.Case) bool {
 	maps.DeleteFunc(g.credits, func(_ reservation.Scope, c credit) bool { return time.Now().After(c.expires) })
 	for _, k := range cases {
 		c := g.credits[k.Member().Scope]

@@ -1,4 +1,4 @@
-package fencer
+package compensator
 
 import (
 	"context"
@@ -83,8 +83,8 @@ func (l *ledger) ReportTasks(_ context.Context, reports []reservation.TaskReport
 	return nil
 }
 
-func (l *ledger) gate() *Gate {
-	return &Gate{Claims: l, Stock: l, Tasks: l, Max: MaxRelease{Percent: 5, Min: 20}}
+func (l *ledger) gate() *FenceGate {
+	return &FenceGate{Claims: l, Stock: l, Tasks: l, Max: MaxRelease{Percent: 5, Min: 20}}
 }
 
 var (
@@ -124,7 +124,7 @@ func TestGateHoldsBackWhatExceedsTheBudget(t *testing.T) {
 		t.Errorf("won %d, halted %d, unknown %d, lost %d; want 3 of 20 left and 5 of the other scope, 2 halted",
 			len(got.Won), len(got.Halted), len(got.Unknown), len(got.Lost))
 	}
-	want := []reservation.TaskReport{{Kind: TaskReleaseStorm, Scope: scopeA.Tag(), Cause: "max_release", Count: 2, Sample: []string{a[3].Member().ID, a[4].Member().ID}}}
+	want := []reservation.TaskReport{{Kind: reservation.TaskReleaseStorm, Scope: scopeA.Tag(), Cause: "max_release", Count: 2, Sample: []string{a[3].Member().ID, a[4].Member().ID}}}
 	if diff := cmp.Diff(want, l.reports); diff != "" {
 		t.Error(diff)
 	}
@@ -184,7 +184,7 @@ func TestGateIsolatesABrokenStock(t *testing.T) {
 	if len(got.Won) != 2 || len(got.Unknown) != 2 || got.Won[0].Member().Scope != scopeB {
 		t.Errorf("won %d, unknown %d; want the 2 of the good scope and the 2 of the broken one", len(got.Won), len(got.Unknown))
 	}
-	want := []reservation.TaskReport{{Kind: TaskInvariantBroken, Scope: scopeA.Tag(), Cause: "stock_unreadable", Count: 1}}
+	want := []reservation.TaskReport{{Kind: reservation.TaskInvariantBroken, Scope: scopeA.Tag(), Cause: "stock_unreadable", Count: 1}}
 	if diff := cmp.Diff(want, tally.Tasks()); diff != "" {
 		t.Error(diff)
 	}

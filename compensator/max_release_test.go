@@ -1,4 +1,4 @@
-package fencer
+package compensator
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 // massRelease is a scope of a million reservations, of which max_release allows 50,000.
 type massRelease struct {
 	ledger
-	gate   *Gate
+	gate   *FenceGate
 	counts int // how often the fences were counted
 }
 
@@ -22,7 +22,7 @@ func newMassRelease() *massRelease {
 	m := &massRelease{ledger: ledger{
 		use: map[reservation.Scope]ReleaseUse{scopeA: {}}, reserved: map[reservation.Scope]int64{scopeA: 1_000_000}, asked: map[string][]string{},
 	}}
-	m.gate = &Gate{Claims: m, Stock: m, Tasks: m, Max: MaxRelease{Percent: 5, Window: time.Hour}}
+	m.gate = &FenceGate{Claims: m, Stock: m, Tasks: m, Max: MaxRelease{Percent: 5, Window: time.Hour}}
 	return m
 }
 

@@ -1,4 +1,4 @@
-package fencer
+package compensator
 
 import (
 	"context"
@@ -10,15 +10,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
-)
-
-// The kinds of tasks that this package opens. Package reservation describes them.
-const (
-	TaskReleaseStorm      = reservation.TaskReleaseStorm
-	TaskPostgresChanged   = reservation.TaskPostgresChanged
-	TaskFenceNotReady     = reservation.TaskFenceNotReady
-	TaskInvariantBroken   = reservation.TaskInvariantBroken
-	TaskOrderAfterRelease = reservation.TaskOrderAfterRelease
 )
 
 // ClaimStore is what the gate asks PostgreSQL.
@@ -39,12 +30,12 @@ type ScopedClaimStore interface {
 	ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
 }
 
-// Gate is the only way to a fence. It holds back what max_release or a halt forbids.
-type Gate struct {
+// FenceGate is the only way to a fence. It holds back what max_release or a halt forbids.
+type FenceGate struct {
 	Claims ClaimStore
 	Stock  Stock
 	Tasks  pass.Tasks
-	Max    MaxRelease // once it is in use, changed by [Gate.SetMax]
+	Max    MaxRelease // once it is in use, changed by [FenceGate.SetMax]
 
 	// mu makes counting and fencing one step, so the budget is exact within a process. The lease keeps other
 	// processes from using the same budget.
@@ -63,19 +54,19 @@ type Fenced struct {
 
 // Fence fences the cases within each scope's budget. The budget is counted from the claims in PostgreSQL,
 // so a restart does not renew it.
-func (g *Gate) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) Fenced {
+func (g *FenceGate) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) Fenced {
 	return g.FenceFor(ctx, cases, tally, nil)
 }
 
-// FenceFor is [Gate.Fence] for a caller that closes givenBack when it has given the units back, and before it
+// FenceFor is [FenceGate.Fence] for a caller that closes givenBack when it has given the units back, and before it
 // fences again. Until then those units are both reserved and fenced, which would inflate the budget.
-func (g *Gate) FenceFor(ctx context.Context, cases []pass.Case, tally *pass.Tally, givenBack <-chan struct{}) Fenced {
+func (g *FenceGate) FenceFor(ctx context.Context, cases []pass.Case, tally *pass.Tally, givenBack <-chan struct{}) Fenced {
 	fenced := g.fenceWithinBudget(ctx, cases, tally, givenBack)
 	g.recheckIdentity(ctx, &fenced, tally)
 	return fenced
 }
 
-func (g *Gate) fenceWithinBudget(ctx context.Context, cases []pass.Case, tally *pass.Tally, givenBack <-chan struct{}) Fenced {
+func (g *FenceGate) fenceWithinBudget(ctx context.Context, cases []pass.Case, tally *pass.Tally, givenBack <-chan struct{}) Fenced {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var fenced Fenced
@@ -101,7 +92,7 @@ func (g *Gate) fenceWithinBudget(ctx context.Context, cases []pass.Case, tally *
 	return fenced
 }
 
-func (g *Gate) fence(ctx context.Context, reason string, cases []pass.Case, fenced *Fenced, tally *pass.Tally) {
+func (g *FenceGate) fence(ctx context.Context, reason string, cases []pass.Case, fenced *Fenced, tally *pass.Tally) {
 	requests := make([]reservation.FenceRequest, len(cases))
 	for i, c := range cases {
 		requests[i] = reservation.FenceRequest{ID: c.Member().ID, Scope: c.Member().Scope}
