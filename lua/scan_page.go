@@ -15,11 +15,12 @@ type ScanKind string
 const (
 	ScanHash      ScanKind = "HSCAN"
 	ScanSortedSet ScanKind = "ZSCAN"
+	ScanKeys      ScanKind = "SCAN" // the names that match a pattern
 )
 
 // ScanPageArgs asks for a page of a key. Cursor is 0, or comes from the previous page of the same server process.
 type ScanPageArgs struct {
-	Key    string // one of the scope's
+	Key    string // one of the scope's, or a pattern with its hash tag
 	Kind   ScanKind
 	Cursor uint64
 	Count  int // a hint; at least 1
@@ -29,13 +30,17 @@ type ScanPageArgs struct {
 type ScanPageReply struct {
 	Server string   // run_id of the answering process, the only one in which Cursor is valid
 	Cursor uint64   // of the next page; 0: this was the last
-	Items  []string // field, value, … of a hash; member, score, … of a sorted set
+	Items  []string // field, value, … of a hash; member, score, … of a sorted set; or names of keys
 }
 
-// ScanPage reads a page of a hash or a sorted set. It never writes.
+// ScanPage reads a page of a hash, a sorted set or the scope's key names. It never writes.
 func (b *Batch) ScanPage(scope reservation.Scope, a ScanPageArgs) *Result[ScanPageReply] {
 	argv := []any{string(a.Kind), strconv.FormatUint(a.Cursor, 10), strconv.Itoa(max(a.Count, 1))}
-	return enqueue(b, scanPage, scope, []string{a.Key}, argv, 3, func(v *values) ScanPageReply {
+	keys := []string{a.Key}
+	if a.Kind == ScanKeys {
+		keys = append(keys, scope.StockKey())
+	}
+	return enqueue(b, scanPage, scope, keys, argv, 3, func(v *values) ScanPageReply {
 		return ScanPageReply{Server: v.text(0), Cursor: v.cursor(1), Items: v.texts(2)}
 	})
 }

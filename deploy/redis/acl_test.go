@@ -178,7 +178,6 @@ var forbidden = [][]any{
 	{"flushall"},
 	{"flushdb"},
 	{"keys", "*"},
-	{"scan", "0"},
 	{"monitor"},
 	{"config", "get", "*"},
 	{"config", "set", "maxmemory", "0"},
@@ -200,6 +199,9 @@ var forbidden = [][]any{
 func (s *shop) mayNot(role string, more ...[]any) {
 	s.t.Helper()
 	c := s.as(role)
+	if role != "seckill-daemon" {
+		more = append(more, []any{"scan", "0"})
+	}
 	for _, args := range append(append([][]any{}, forbidden...), more...) {
 		if err := c.Do(s.t.Context(), args...).Err(); !redis.HasErrorPrefix(err, "NOPERM") {
 			s.t.Errorf("%s: %v: %v, want NOPERM", role, args, err)
@@ -350,6 +352,9 @@ func TestDaemonRole(t *testing.T) {
 			}
 		}
 		if err := store.RaiseVersion(t.Context(), reservation.CurrentVersionKey(s.scope.ActivityID), 1, time.Now().Add(time.Hour)); err != nil {
+			t.Error(err)
+		}
+		if err := store.EachHash(t.Context(), s.scope, func([]string) error { return nil }); err != nil {
 			t.Error(err)
 		}
 		if err := store.SetSighting(t.Context(), "test"+s.suffix, "", "x"); err != nil {

@@ -301,3 +301,10 @@
   replace: "lo > hi"
   package: reconcile
   test: TestACountAcrossAFailoverIsMadeAgain
+
+- name: recount beside an undecided hash that nothing names
+  file: internal/approval/recount_apply.go
+  find: "if len(found.undecided) > 0 {"
+  replace: "if false {"
+  package: internal/approval
+  test: TestRecountCountsAStray

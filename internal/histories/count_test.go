@@ -119,7 +119,8 @@ func (c *census) countBucket(b bucket, sums *books) {
 	sums.available += s.Available
 
 	// Damage stays with a person where the recount is refused: in a closed bucket, and beside a lost order.
-	refused := b.State == "CLOSED" || c.restored && c.asks(b.Scope, "order_created_without_order")
+	unnamed := slices.ContainsFunc(c.purchases, func(r *purchase) bool { return r.scope == b.Scope && c.namedByNothing(r) })
+	refused := b.State == "CLOSED" || unnamed || c.restored && c.asks(b.Scope, "order_created_without_order")
 	if refused && c.damaged[slot] && c.asks(b.Scope, recounted...) {
 		sums.beyondRepair = true
 		return
@@ -151,9 +152,6 @@ func (c *census) holdsUnit(r *purchase, sums *books) bool {
 	}
 	switch status {
 	case "ORDER_CREATED":
-		if c.namedByNothing(r) {
-			return false
-		}
 		known := r.orderLost && c.asks(r.scope, "order_created_without_order")
 		c.expectf(v.ordered() || known, "L2: a unit is held for no order: %s, %+v", r.name, v)
 		if !v.active() {
@@ -179,10 +177,11 @@ func (c *census) waitsForAPerson(r *purchase, status string) bool {
 	return ownerUnknown || halted && !c.verdicts[r.id].ordered() && !reservation.Status(status).Terminal()
 }
 
-// namedByNothing reports whether both the order and the request are lost, so that nobody can find
-// the hash. A recount has to give its unit back.
+// namedByNothing reports whether a confirmed reservation has lost both its order and its request.
+// A comparison sees only its unit, and a recount is refused.
 func (c *census) namedByNothing(r *purchase) bool {
-	return r.orderLost && !c.verdicts[r.id].ordered() && !c.redis.HExists(c.ctx, r.scope.RequestKey(r.name), r.name).Val()
+	confirmed := c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "status").Val() == "ORDER_CREATED"
+	return confirmed && r.orderLost && !c.verdicts[r.id].ordered() && !c.redis.HExists(c.ctx, r.scope.RequestKey(r.name), r.name).Val()
 }
 
 // holdsUnprovedUnit reports whether the reservation still has its unit, although every key that

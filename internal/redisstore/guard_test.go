@@ -66,7 +66,7 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 // belongs to changes, and runs its batch by Store.change.
 var (
 	reads = []string{
-		"Backlogs", "Watch", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "Markers",
+		"Backlogs", "Watch", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "Markers",
 		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "ResultPages",
 		"Results", "ScopeKeys", "Sighting", "Snapshots", "StockText", "Stocks", "TransferMarkers", "Unregistered", "Notes", "AccountForReleases",
 	}

@@ -20,7 +20,7 @@ type page struct {
 
 // scanned is a page of a key, or why it could not be read.
 type scanned struct {
-	items  []string // field, value, … or member, score, …
+	items  []string // field, value, … or member, score, … or key, …
 	cursor reconcile.Cursor
 	err    error
 }

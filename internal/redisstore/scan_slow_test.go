@@ -4,6 +4,8 @@ package redisstore_test
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -11,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -32,6 +35,42 @@ func TestSlowWalksOverAFailoverOfTheCluster(t *testing.T) {
 	met, err := walks(store, scope, ids)["EachReleased"](t.Context())
 	if err != nil || len(met) != len(ids) || trips.n != 0 {
 		t.Errorf("%d of %d, %v", len(met), len(ids), err)
+	}
+}
+
+func TestSlowHashesOfAMovingSlotAreNotListed(t *testing.T) {
+	t.Parallel()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, scope := t.Context(), stacktest.Scope(t)
+	nodes := stacktest.Own(t, devstack.Options{Cluster: true}).Cluster()
+	must(nodes.BePatient(ctx))
+	store, _ := saletest.Store(t, saletest.Redis(nodes.Addrs()...), stacktest.Patience)
+	client := stacktest.RedisTarget{Cluster: true, Addrs: nodes.Addrs()}.Client(t)
+	ids := fill(t, client, scope, inShard0(10))
+	must(client.HSet(ctx, scope.StockKey(), "initial", 10).Err())
+	list := walks(store, scope, ids)["EachHash"]
+
+	masters, err := nodes.Masters(ctx)
+	must(err)
+	owner, err := nodes.Owner(ctx, scope.StockKey())
+	must(err)
+	move, err := nodes.MoveSlot(ctx, scope.StockKey(), masters[(slices.Index(masters, owner)+1)%len(masters)])
+	must(err)
+	for _, key := range []string{scope.ReservationKey(ids[0]), scope.StockKey()} {
+		must(move.Keys(ctx, key))
+		if met, err := list(ctx); !errors.Is(err, lua.ErrTryAgain) {
+			t.Errorf("after the move of %s: %d of %d, %v", key, len(met), len(ids), err)
+		}
+	}
+	must(move.Rest(ctx))
+	must(move.Finish(ctx))
+	if met, err := list(ctx); err != nil || len(met) != len(ids) {
+		t.Errorf("after the whole move: %d of %d, %v", len(met), len(ids), err)
 	}
 }
 

@@ -127,6 +127,16 @@ func walks(store *redisstore.Store, scope reservation.Scope, ids []string) map[s
 			})
 			return met, err
 		},
+		"EachHash": func(ctx context.Context) (map[string]bool, error) {
+			met := map[string]bool{}
+			err := store.EachHash(ctx, scope, func(page []string) error {
+				for _, id := range page {
+					met[id] = true
+				}
+				return nil
+			})
+			return met, err
+		},
 		"FindRequests": func(ctx context.Context) (map[string]bool, error) {
 			met := map[string]bool{}
 			found, err := store.FindRequests(ctx, scope, ids)

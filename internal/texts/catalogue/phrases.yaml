@@ -500,6 +500,16 @@ recount.leaked:
 recount.lost:
   en: 'the lost reservation `{id}` of a cancelled order still holds a unit: run `reconciler reconcile --repair` first'
   zh: 已取消订单的预占 `{id}` 丢失但仍占用库存：请先执行 `reconciler reconcile --repair`
+recount.reindexed:
+  en: >-
+    undecided reservations that no index knew hold {n} of these units, such as `{id}`. They are indexed again, and the
+    stock is unchanged. Look at the task again: approve what is left, or resume the sale
+  zh: 其中 {n} 件被不在索引中的未决预占占用，例如 `{id}`。已重建索引，库存未改动。请重新查看任务：批准剩余的修复，或恢复销售
+recount.no_scan:
+  en: >-
+    Redis refuses SCAN, so a reservation that still holds one of these units could be overlooked. They stay off sale.
+    Add `+scan` to the reconciler's Redis user, and approve again
+  zh: Redis 拒绝 SCAN，可能漏掉仍占用这些库存的预占，因此暂不放回销售。请为对账程序的 Redis 用户添加 `+scan`，再重新批准
 recount.right:
   en: the stock is already right
   zh: 库存已经是正确的

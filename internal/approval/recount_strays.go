@@ -1,0 +1,90 @@
+package approval
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// strays are reservations that hold a unit, but have neither an order nor a member in reservation_expiry. If the
+// request result is lost too, no comparison finds them, and a recount would put their units on sale.
+type strays struct {
+	undecided map[string]bool
+	refusal   texts.Text // why no recount may run until a person has acted
+}
+
+// findStrays lists the scope's hashes. That walks all keys of its node, so it is done for an approval and not for
+// each proposal.
+func (a *Approver) findStrays(ctx context.Context, p Proposal) (strays, error) {
+	found := strays{undecided: map[string]bool{}}
+	err := a.Redis.EachHash(ctx, p.Scope, func(ids []string) error { return a.noteStrays(ctx, p.Scope, ids, &found) })
+	switch {
+	case errors.Is(err, redisstore.ErrNoScan):
+		if p.Expected.Recount.addsAvailable() {
+			found.refusal = texts.Say("recount.no_scan")
+		}
+	case err != nil:
+		return found, fmt.Errorf("nothing was changed, approve again: %w", err)
+	}
+	return found, nil
+}
+
+// addsAvailable reports whether the recount may put more units on sale than there are now.
+func (r *Recounting) addsAvailable() bool {
+	available, err := reservation.ParseNumber(r.Seen.Available)
+	return err != nil || r.Becomes.Available > available
+}
+
+func (a *Approver) noteStrays(ctx context.Context, scope reservation.Scope, ids []string, found *strays) error {
+	page, err := a.read(ctx, scope, ids)
+	if err != nil {
+		return err
+	}
+	var confirmed []string
+	for _, m := range page.Members {
+		switch status := m.Reservation.Status; {
+		case m.Missing: // it has expired, or was returned, since it was listed
+		case m.Malformed != nil:
+			found.refusal = blockedBy(reconcile.CheckMalformedReservation, scope, m.ID)
+		case status == reservation.StatusOrderCreated:
+			confirmed = append(confirmed, m.ID)
+		case !status.Terminal() && !m.InExpiry:
+			found.undecided[m.ID] = true
+		}
+	}
+	records, err := a.Postgres.Records(ctx, confirmed)
+	if err != nil {
+		return err
+	}
+	for _, id := range confirmed {
+		if len(records[id].Orders) == 0 {
+			found.refusal = blockedBy(reconcile.CheckOrderCreatedWithoutOrder, scope, id)
+		}
+	}
+	return nil
+}
+
+// reindex hands the undecided strays back to the workers. Their units count again, so the proposal is outdated.
+func (a *Approver) reindex(ctx context.Context, r *Result, found strays) {
+	ids := slices.Sorted(maps.Keys(found.undecided))
+	for page := range slices.Chunk(ids, applyPage) {
+		chains := make([][]reservation.Effect, len(page))
+		for i, id := range page {
+			chains[i] = []reservation.Effect{{Op: reservation.OpReindex, Scope: r.Scope, ID: id}}
+		}
+		for _, applied := range a.Redis.Apply(ctx, chains) {
+			if err := applied[0].Err; err != nil {
+				r.failed(err)
+				return
+			}
+		}
+	}
+	r.set(Moved, texts.Say("recount.reindexed", "n", len(ids), "id", ids[0]))
+}
