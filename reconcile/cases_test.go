@@ -563,7 +563,7 @@ func (s *sluggish) SKUs(context.Context, string, string) ([]SKU, error) {
 	for i := range skus {
 		skus[i] = s.sku
 		skus[i].SKUID = fmt.Sprintf("sku%03d", i)
-		s.stock[skus[i].scope(s.sku.Versions[0], Bucket{})] = &Stock{Initial: 100, Available: 100}
+		s.stock[skus[i].Scope(s.sku.Versions[0], Bucket{})] = &Stock{Initial: 100, Available: 100}
 	}
 	return skus, nil
 }

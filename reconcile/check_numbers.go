@@ -13,14 +13,14 @@ import (
 // missingConfig finds confirmed scopes whose keys are missing in Redis.
 func missingConfig(k *skuReading) []contradiction {
 	var out []contradiction
-	for _, s := range k.scopes {
-		if len(s.missing) == 0 || !s.bucket.Confirmed {
+	for _, s := range k.Scopes {
+		if len(s.Missing) == 0 || !s.Bucket.Confirmed {
 			continue
 		}
 		out = append(out, contradiction{
-			check: CheckConfigMissing, scope: s.scope, cause: strings.Join(s.missing, ","),
-			message: "the scope is registered and was confirmed, but Redis has no " + strings.Join(s.missing, ", "),
-			redis:   map[string]any{"missing": s.missing},
+			check: CheckConfigMissing, scope: s.Scope, cause: strings.Join(s.Missing, ","),
+			message: "the scope is registered and was confirmed, but Redis has no " + strings.Join(s.Missing, ", "),
+			redis:   map[string]any{"missing": s.Missing},
 			pg:      map[string]any{"confirmed": true},
 		})
 	}
@@ -30,20 +30,20 @@ func missingConfig(k *skuReading) []contradiction {
 // brokenInvariant checks that initial = available + reserved, and that no number is negative.
 func brokenInvariant(k *skuReading) []contradiction {
 	var out []contradiction
-	for _, s := range k.scopes {
-		if !s.full {
+	for _, s := range k.Scopes {
+		if !s.Full {
 			continue
 		}
-		c := contradiction{check: CheckInvariantBroken, scope: s.scope}
+		c := contradiction{check: CheckInvariantBroken, scope: s.Scope}
 		switch {
-		case s.malformed != "":
-			c.cause, c.message = s.malformed, s.malformed
-			c.redis = map[string]any{"malformed": s.malformed}
-		case s.stock == nil || len(s.stock.missing()) > 0:
+		case s.Malformed != "":
+			c.cause, c.message = s.Malformed, s.Malformed
+			c.redis = map[string]any{"malformed": s.Malformed}
+		case s.Stock == nil || len(s.Stock.missing()) > 0:
 			continue
 		default:
 			var broken bool
-			if c, broken = invariant(s.scope, *s.stock); !broken {
+			if c, broken = invariant(s.Scope, *s.Stock); !broken {
 				continue
 			}
 		}
@@ -83,7 +83,7 @@ func invariant(scope reservation.Scope, stock Stock) (c contradiction, broken bo
 // allocation. It needs every bucket.
 func mismatchedAllocation(k *skuReading) []contradiction {
 	var out []contradiction
-	for _, v := range k.sku.Versions {
+	for _, v := range k.SKU.Versions {
 		if c, found := allocation(k, v); found {
 			out = append(out, c)
 		}
@@ -96,11 +96,11 @@ var errNotAllRead = errors.New("not every bucket of the version was read")
 func (k *skuReading) initialOfAll(v Version) (int64, error) {
 	var sum int64
 	for _, b := range v.Buckets {
-		s := k.byName[k.sku.scope(v, b)]
-		if s == nil || s.stock == nil || s.stock.Initial == Missing {
+		s := k.ByName[k.SKU.Scope(v, b)]
+		if s == nil || s.Stock == nil || s.Stock.Initial == Missing {
 			return 0, errNotAllRead
 		}
-		sum += s.stock.Initial
+		sum += s.Stock.Initial
 	}
 	if int64(len(v.Buckets)) != v.Count {
 		return 0, errNotAllRead
@@ -113,11 +113,11 @@ func (k *skuReading) initialOfAll(v Version) (int64, error) {
 func (k *skuReading) differing(v Version) *scopeReading {
 	var first *scopeReading
 	for _, b := range v.Buckets {
-		s := k.byName[k.sku.scope(v, b)]
-		if s == nil || !s.full || s.stock == nil {
+		s := k.ByName[k.SKU.Scope(v, b)]
+		if s == nil || !s.Full || s.Stock == nil {
 			continue
 		}
-		if s.stock.Initial != k.expected(v, b) {
+		if s.Stock.Initial != k.expected(v, b) {
 			return s
 		}
 		if first == nil {
@@ -164,49 +164,49 @@ func allocation(k *skuReading, v Version) (contradiction, bool) {
 		return contradiction{}, false
 	}
 	return contradiction{
-		check: CheckAllocationMismatch, scope: at.scope, cause: "sum", lo: difference, hi: difference,
+		check: CheckAllocationMismatch, scope: at.Scope, cause: "sum", lo: difference, hi: difference,
 		message: fmt.Sprintf("the initial stocks of %d buckets are %d units and %d are in transit, but %d were allocated to version %d",
 			v.Count, sum, inTransit, total, v.Number),
-		redis: map[string]any{"initial_of_all_buckets": sum, "in_transit": inTransit, "initial": at.stock.Initial},
-		pg:    map[string]any{"allocated": total, "buckets": v.Count, "initial": k.expected(v, at.bucket)},
+		redis: map[string]any{"initial_of_all_buckets": sum, "in_transit": inTransit, "initial": at.Stock.Initial},
+		pg:    map[string]any{"allocated": total, "buckets": v.Count, "initial": k.expected(v, at.Bucket)},
 	}, true
 }
 
 // countDrift finds scopes whose range of deviation excludes zero.
 func countDrift(k *skuReading) []contradiction {
 	var out []contradiction
-	for _, s := range k.scopes {
+	for _, s := range k.Scopes {
 		// Each order of an unknown version may account for one reserved unit.
-		if !s.counted || s.failed() || (s.lo <= s.unplaced.orders && s.hi >= 0) {
+		if !s.Counted || s.Failed() || (s.Lo <= s.Unplaced.Orders && s.Hi >= 0) {
 			continue
 		}
 		what := "units are reserved by no reservation and no order"
-		if s.hi < 0 {
+		if s.Hi < 0 {
 			what = "units have a reservation or an order and are not reserved"
 		}
 		out = append(out, contradiction{
-			check: CheckCountDrift, scope: s.scope, cause: "deviation", lo: s.lo, hi: s.hi,
-			message: fmt.Sprintf("deviation %+d: %s", s.deviation(), what),
+			check: CheckCountDrift, scope: s.Scope, cause: "deviation", lo: s.Lo, hi: s.Hi,
+			message: fmt.Sprintf("deviation %+d: %s", s.Deviation(), what),
 			redis: map[string]any{
-				"reserved": s.stock.Reserved, "reservation_expiry": s.stock.Expiry,
-				"deviation_min": s.lo, "deviation_max": s.hi,
+				"reserved": s.Stock.Reserved, "reservation_expiry": s.Stock.Expiry,
+				"deviation_min": s.Lo, "deviation_max": s.Hi,
 			},
 			pg: map[string]any{
-				"active": s.active, "cancelled": s.cancelled, "cancelled_holding_a_unit": s.holding, "still_in_reservation_expiry": s.met,
+				"active": s.Active, "cancelled": s.Cancelled, "cancelled_holding_a_unit": s.Holding, "still_in_reservation_expiry": s.Met,
 			},
 		})
 	}
 	return out
 }
 
-// deviation returns the certain part of the deviation: the value of the range nearest to zero.
-func (s *scopeReading) deviation() int64 {
-	return max(s.lo, min(s.hi, 0))
+// Deviation returns the certain part of the deviation: the value of the range nearest to zero.
+func (s *scopeReading) Deviation() int64 {
+	return max(s.Lo, min(s.Hi, 0))
 }
 
 // unregisteredScopes finds versions and buckets that orders name, or Redis holds, but the registry lacks.
 func unregisteredScopes(k *skuReading) []contradiction {
-	out := make([]contradiction, 0, len(k.unregistered)+len(k.strays))
+	out := make([]contradiction, 0, len(k.unregistered)+len(k.Strays))
 	for _, s := range k.unregistered {
 		out = append(out, contradiction{
 			check: CheckUnregisteredScope, scope: s, cause: reservation.CauseOnSale,
@@ -214,8 +214,8 @@ func unregisteredScopes(k *skuReading) []contradiction {
 			redis:   map[string]any{"activity_version": s.Version},
 		})
 	}
-	for _, n := range k.strays {
-		scope := k.sku.scope(Version{Number: n.Version}, Bucket{ID: n.Bucket})
+	for _, n := range k.Strays {
+		scope := k.SKU.Scope(Version{Number: n.Version}, Bucket{ID: n.Bucket})
 		if slices.Contains(k.unregistered, scope) { // already reported above
 			continue
 		}
@@ -231,18 +231,18 @@ func unregisteredScopes(k *skuReading) []contradiction {
 // oversoldVersions finds versions with more active orders than units. It needs every bucket's count.
 func oversoldVersions(k *skuReading) []contradiction {
 	var out []contradiction
-	for _, v := range k.sku.Versions {
+	for _, v := range k.SKU.Versions {
 		var active int64
 		counted := int64(0)
 		var at *scopeReading // the bucket that sold most beyond its part
 		for _, b := range v.Buckets {
-			s := k.byName[k.sku.scope(v, b)]
-			if s == nil || !s.full || !s.counted || s.failed() {
+			s := k.ByName[k.SKU.Scope(v, b)]
+			if s == nil || !s.Full || !s.Counted || s.Failed() {
 				continue
 			}
 			counted++
-			active += s.active
-			if at == nil || s.active-k.expected(v, b) > at.active-k.expected(v, at.bucket) {
+			active += s.Active
+			if at == nil || s.Active-k.expected(v, b) > at.Active-k.expected(v, at.Bucket) {
 				at = s
 			}
 		}
@@ -251,7 +251,7 @@ func oversoldVersions(k *skuReading) []contradiction {
 			continue
 		}
 		out = append(out, contradiction{
-			check: CheckOversold, scope: at.scope, cause: "active", lo: active - total, hi: active - total,
+			check: CheckOversold, scope: at.Scope, cause: "active", lo: active - total, hi: active - total,
 			message: fmt.Sprintf("%d active orders of version %d, which has %d units", active, v.Number, total),
 			pg:      map[string]any{"active": active, "allocated": total},
 		})
@@ -270,17 +270,17 @@ var statesAhead = map[string][]string{
 // undone a change.
 func regressedStates(k *skuReading) []contradiction {
 	var out []contradiction
-	for _, s := range k.scopes {
-		if !s.full || s.state == "" || s.state == s.bucket.State {
+	for _, s := range k.Scopes {
+		if !s.Full || s.State == "" || s.State == s.Bucket.State {
 			continue
 		}
 		c := contradiction{
-			check: CheckStateRegressed, scope: s.scope, cause: s.bucket.State + ">" + s.state,
-			message: fmt.Sprintf("the scope is %s in the registry and %s in Redis", s.bucket.State, s.state),
-			redis:   map[string]any{"state": s.state}, pg: map[string]any{"state": s.bucket.State},
+			check: CheckStateRegressed, scope: s.Scope, cause: s.Bucket.State + ">" + s.State,
+			message: fmt.Sprintf("the scope is %s in the registry and %s in Redis", s.Bucket.State, s.State),
+			redis:   map[string]any{"state": s.State}, pg: map[string]any{"state": s.Bucket.State},
 		}
-		if !slices.Contains(statesAhead[s.bucket.State], s.state) {
-			c.cause = s.bucket.State + "<" + s.state
+		if !slices.Contains(statesAhead[s.Bucket.State], s.State) {
+			c.cause = s.Bucket.State + "<" + s.State
 			c.message += ": Redis is ahead, and the registry has lost the change or never noted it"
 		}
 		out = append(out, c)
@@ -294,18 +294,18 @@ const retentionRisk = 6 * time.Hour
 // retentionRisks finds undecided reservations whose keys expire soon.
 func retentionRisks(k *skuReading) []contradiction {
 	var out []contradiction
-	for _, s := range k.scopes {
-		if !s.full || s.stock == nil || s.stock.Expiry == 0 || s.retentionMS <= 0 || s.nowMS <= 0 {
+	for _, s := range k.Scopes {
+		if !s.Full || s.Stock == nil || s.Stock.Expiry == 0 || s.RetentionMS <= 0 || s.NowMS <= 0 {
 			continue
 		}
-		left := time.Duration(s.retentionMS-s.nowMS) * time.Millisecond
+		left := time.Duration(s.RetentionMS-s.NowMS) * time.Millisecond
 		if left > retentionRisk {
 			continue
 		}
 		out = append(out, contradiction{
-			check: CheckRetentionRisk, scope: s.scope, cause: "undecided",
-			message: fmt.Sprintf("%d reservations are undecided, and their keys expire in %s", s.stock.Expiry, left.Round(time.Minute)),
-			redis:   map[string]any{"reservation_expiry": s.stock.Expiry, "retention_until_ms": s.retentionMS},
+			check: CheckRetentionRisk, scope: s.Scope, cause: "undecided",
+			message: fmt.Sprintf("%d reservations are undecided, and their keys expire in %s", s.Stock.Expiry, left.Round(time.Minute)),
+			redis:   map[string]any{"reservation_expiry": s.Stock.Expiry, "retention_until_ms": s.RetentionMS},
 		})
 	}
 	return out

@@ -16,8 +16,8 @@ type SoldCounter struct {
 
 // soldReading is a version's counter and its orders, from one snapshot.
 type soldReading struct {
-	counter SoldCounter
-	orders  OrderCount
+	Counter SoldCounter
+	Orders  OrderCount
 }
 
 const notMadeSold = "not applicable: no row of the view seckill.stock_evidence says where the counter of sold units is"
@@ -25,13 +25,13 @@ const notMadeSold = "not applicable: no row of the view seckill.stock_evidence s
 // readSold reads the counters of the counted versions (nil: all), in the snapshot of the count. Other versions
 // keep the counters that were read with their own orders.
 func (c *count) readSold(ctx context.Context, counted []int64) error {
-	counters, applies, err := c.orders.Sold(ctx, c.sku.sku.ActivityID, c.sku.sku.SKUID)
+	counters, applies, err := c.orders.Sold(ctx, c.sku.SKU.ActivityID, c.sku.SKU.SKUID)
 	if err != nil || !applies {
 		return err
 	}
 	for _, counter := range counters {
 		if counted == nil || slices.Contains(counted, counter.Version) {
-			c.sku.sold[counter.Version] = soldReading{counter, c.byVersion[counter.Version]}
+			c.sku.Sold[counter.Version] = soldReading{counter, c.byVersion[counter.Version]}
 		}
 	}
 	return nil
@@ -41,15 +41,15 @@ func (c *count) readSold(ctx context.Context, counted []int64) error {
 // stock back, so any value between the active orders and all orders is right.
 func mismatchedSold(k *skuReading) []contradiction {
 	var out []contradiction
-	for version, sold := range k.sold {
+	for version, sold := range k.Sold {
 		at := k.first(version)
 		if at == nil {
 			continue
 		}
-		counter, n := sold.counter, sold.orders
+		counter, n := sold.Counter, sold.Orders
 		least, most := n.Active, n.Active+n.Cancelled+n.Unknown
 		c := contradiction{
-			check: CheckSoldMismatch, scope: at.scope,
+			check: CheckSoldMismatch, scope: at.Scope,
 			pg: map[string]any{"total": counter.Total, "sold": counter.Sold, "active": n.Active, "cancelled": n.Cancelled, "unknown_status": n.Unknown},
 		}
 		says := fmt.Sprintf("the counter says %d of %d units sold, and version %d has %d active and %d other orders", counter.Sold, counter.Total,
@@ -74,8 +74,8 @@ func mismatchedSold(k *skuReading) []contradiction {
 
 // first returns the first bucket of a version that was counted in this round.
 func (k *skuReading) first(version int64) *scopeReading {
-	for _, s := range k.scopes {
-		if s.scope.Version == version && s.full && s.counted && !s.failed() {
+	for _, s := range k.Scopes {
+		if s.Scope.Version == version && s.Full && s.Counted && !s.Failed() {
 			return s
 		}
 	}
@@ -83,7 +83,7 @@ func (k *skuReading) first(version int64) *scopeReading {
 }
 
 func (k *skuReading) soldCompared() bool {
-	for version := range k.sold {
+	for version := range k.Sold {
 		if k.first(version) != nil {
 			return true
 		}

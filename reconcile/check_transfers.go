@@ -59,14 +59,14 @@ func (r *reader) readBooks(ctx context.Context, k *skuReading) {
 	}
 	k.books, k.unread, k.stuckAfter = map[int64]transfer.Books{}, map[int64]bool{}, r.stuckAfter
 	if r.journalErr != nil {
-		for _, v := range k.sku.Versions {
+		for _, v := range k.SKU.Versions {
 			k.failTransfers(v.Number, SourcePostgres, r.journalErr)
 		}
 		return
 	}
 	var versions []transfer.Version
 	for _, v := range r.journalled {
-		if v.Key.ActivityID == k.sku.ActivityID && v.Key.SKUID == k.sku.SKUID && k.full(v.Key.Version) {
+		if v.Key.ActivityID == k.SKU.ActivityID && v.Key.SKUID == k.SKU.SKUID && k.full(v.Key.Version) {
 			versions = append(versions, v)
 		}
 	}
@@ -84,11 +84,11 @@ func (r *reader) readBooks(ctx context.Context, k *skuReading) {
 
 func (k *skuReading) failTransfers(version int64, source string, err error) {
 	k.unread[version] = true
-	failAll(k.where(func(s *scopeReading) bool { return s.full && s.scope.Version == version }), source, err)
+	failAll(k.where(func(s *scopeReading) bool { return s.Full && s.Scope.Version == version }), source, err)
 }
 
 func (k *skuReading) full(version int64) bool {
-	return slices.ContainsFunc(k.scopes, func(s *scopeReading) bool { return s.full && s.scope.Version == version })
+	return slices.ContainsFunc(k.Scopes, func(s *scopeReading) bool { return s.Full && s.Scope.Version == version })
 }
 
 // expected returns the initial stock that a bucket should have after its transfers.
@@ -116,7 +116,7 @@ func stuckTransfers(k *skuReading) []contradiction {
 		}
 		for _, b := range books.Version.Buckets {
 			scope := books.Version.Key.Scope(b.ID)
-			if pairs := stuck[scope]; len(pairs) > 0 && k.byName[scope] != nil && k.byName[scope].full {
+			if pairs := stuck[scope]; len(pairs) > 0 && k.ByName[scope] != nil && k.ByName[scope].Full {
 				out = append(out, stuckIn(scope, pairs))
 			}
 		}
@@ -148,13 +148,13 @@ func stuckIn(scope reservation.Scope, pairs []transfer.Pair) contradiction {
 // conflictingTransfers finds the contradictions that stop the transfer worker.
 func conflictingTransfers(k *skuReading) []contradiction {
 	var out []contradiction
-	for _, v := range k.sku.Versions {
+	for _, v := range k.SKU.Versions {
 		books, journalled := k.books[v.Number]
 		at := k.firstFull(v)
 		if !journalled || at == nil {
 			continue
 		}
-		c := contradiction{check: CheckTransferConflict, scope: at.scope}
+		c := contradiction{check: CheckTransferConflict, scope: at.Scope}
 		switch err := books.Check(); {
 		case err != nil:
 			c.cause, c.message = transfer.CauseMarker, err.Error()
@@ -178,7 +178,7 @@ func conflictingTransfers(k *skuReading) []contradiction {
 // report one task.
 func (k *skuReading) firstFull(v Version) *scopeReading {
 	for _, b := range v.Buckets {
-		if s := k.byName[k.sku.scope(v, b)]; s != nil && s.full {
+		if s := k.ByName[k.SKU.Scope(v, b)]; s != nil && s.Full {
 			return s
 		}
 	}

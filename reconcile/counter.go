@@ -30,7 +30,7 @@ func (r *Reconciler) Deviations(ctx context.Context, scopes []reservation.Scope)
 // next pass.
 func (c Counter) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
 	reader := &reader{
-		registry: c.Registry, stocks: c.Stocks, orders: c.Orders, members: c.Members, authority: c.Authority,
+		Registry: c.Registry, Stocks: c.Stocks, Orders: c.Orders, Members: c.Members, Authority: c.Authority,
 		needs: needs{orders: true}, batch: defaultBatch, tries: defaultTries,
 	}
 	deviations := make([]transfer.Deviation, len(scopes))
@@ -41,35 +41,35 @@ func (c Counter) Deviations(ctx context.Context, scopes []reservation.Scope) []t
 			continue
 		}
 		// Each surplus unit covers one order of an unknown version.
-		surplus := max(s.deviation(), 0)
-		deviations[i] = transfer.Deviation{Units: s.deviation(), KeepBack: max(s.unplaced.orders-surplus, 0)}
+		surplus := max(s.Deviation(), 0)
+		deviations[i] = transfer.Deviation{Units: s.Deviation(), KeepBack: max(s.Unplaced.Orders-surplus, 0)}
 	}
 	return deviations
 }
 
 func (r *reader) countScope(ctx context.Context, scope reservation.Scope) (*scopeReading, error) {
-	skus, err := r.registry.SKUs(ctx, scope.ActivityID, scope.SKUID)
+	skus, err := r.Registry.SKUs(ctx, scope.ActivityID, scope.SKUID)
 	if err != nil {
 		return nil, err
 	}
 	for _, sku := range skus {
-		k := &skuReading{sku: sku, byName: map[reservation.Scope]*scopeReading{}}
+		k := &skuReading{SKU: sku, ByName: map[reservation.Scope]*scopeReading{}}
 		for _, v := range sku.Versions {
 			for _, b := range v.Buckets {
-				if sku.scope(v, b) == scope {
-					s := &scopeReading{scope: scope, version: v, bucket: b, full: true}
-					k.scopes, k.byName[scope] = append(k.scopes, s), s
+				if sku.Scope(v, b) == scope {
+					s := &scopeReading{Scope: scope, Version: v, Bucket: b, Full: true}
+					k.Scopes, k.ByName[scope] = append(k.Scopes, s), s
 				}
 			}
 		}
-		if len(k.scopes) == 0 {
+		if len(k.Scopes) == 0 {
 			continue
 		}
 		r.read(ctx, k, false)
-		switch s := k.scopes[0]; {
-		case s.failed():
-			return nil, fmt.Errorf("read %s: %s", s.failures[0].Source, s.failures[0].Reason)
-		case !s.counted:
+		switch s := k.Scopes[0]; {
+		case s.Failed():
+			return nil, fmt.Errorf("read %s: %s", s.Failures[0].Source, s.Failures[0].Reason)
+		case !s.Counted:
 			return nil, fmt.Errorf("scope %s could not be counted", scope)
 		default:
 			return s, nil

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/overlap"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -44,13 +45,13 @@ type tally struct {
 // unregistered scopes.
 func (r *reader) compare(ctx context.Context, k *skuReading, scopes []*scopeReading, strays bool) {
 	scopes = readable(scopes)
-	frozen, err := r.orders.Freeze(ctx)
+	frozen, err := r.Orders.Freeze(ctx)
 	if err != nil {
 		r.failOrders(k, scopes, strays, err)
 		return
 	}
 	defer frozen.Close()
-	r.readStocks(ctx, scopes) // instant A
+	r.ReadStocks(ctx, scopes) // instant A
 	scopes = readable(scopes)
 	if len(scopes) == 0 && !strays {
 		return
@@ -61,8 +62,8 @@ func (r *reader) compare(ctx context.Context, k *skuReading, scopes []*scopeRead
 	}
 	c := &count{reader: r, sku: k, orders: frozen, scopes: map[reservation.Scope]*tally{}, byVersion: map[int64]OrderCount{}}
 	for _, s := range scopes {
-		c.scopes[s.scope] = &tally{
-			reading: s, before: *s.stock, met: map[string]struct{}{}, uncertain: map[string]struct{}{},
+		c.scopes[s.Scope] = &tally{
+			reading: s, before: *s.Stock, met: map[string]struct{}{}, uncertain: map[string]struct{}{},
 		}
 	}
 	if err := c.readExpiry(ctx, scopes); err != nil { // and instant B
@@ -81,22 +82,22 @@ func (r *reader) compare(ctx context.Context, k *skuReading, scopes []*scopeRead
 func (c *count) conclude(ctx context.Context, scopes []*scopeReading) {
 	var again []*scopeReading
 	for _, s := range scopes {
-		t := c.scopes[s.scope]
-		if t.after = *s.stock; t.gaveBack {
+		t := c.scopes[s.Scope]
+		if t.after = *s.Stock; t.gaveBack {
 			again = append(again, s)
 		}
 	}
-	c.readStocks(ctx, again) // instant C
+	c.ReadStocks(ctx, again) // instant C
 	for _, s := range readable(scopes) {
-		c.scopes[s.scope].conclude()
+		c.scopes[s.Scope].conclude()
 	}
 }
 
 // failOrders records that the orders could not be read.
 func (r *reader) failOrders(k *skuReading, scopes []*scopeReading, strays bool, err error) {
 	failAll(scopes, sourceOf(err), err)
-	if strays && !k.ordersRead {
-		k.failStrays(sourceOf(err), err)
+	if strays && !k.OrdersRead {
+		k.FailStrays(sourceOf(err), err)
 	}
 }
 
@@ -105,18 +106,18 @@ func (r *reader) failOrders(k *skuReading, scopes []*scopeReading, strays bool, 
 func (c *count) readExpiry(ctx context.Context, scopes []*scopeReading) error {
 	var members int64
 	for _, s := range scopes {
-		members += s.stock.Expiry
+		members += s.Stock.Expiry
 	}
 	if members == 0 {
 		// An index that is also empty after T needs no scan: this read is then its only page, and instant B.
-		c.readStocks(ctx, scopes)
-		scopes = slices.DeleteFunc(readable(scopes), func(s *scopeReading) bool { return s.stock.Expiry == 0 })
+		c.ReadStocks(ctx, scopes)
+		scopes = slices.DeleteFunc(readable(scopes), func(s *scopeReading) bool { return s.Stock.Expiry == 0 })
 	}
 	pages := c.expiryPages(ctx, scopes)
 	if members < longIndex {
 		pages = slices.Values(slices.Collect(pages))
 	} else {
-		pages = readAhead(pages, pagesAhead)
+		pages = overlap.ReadAhead(pages, pagesAhead)
 	}
 	for page := range pages {
 		if err := c.match(ctx, page); err != nil {
@@ -133,7 +134,7 @@ func (c *count) expiryPages(ctx context.Context, scopes []*scopeReading) iter.Se
 		requests := make([]PageRequest, 0, len(scopes))
 		for _, s := range scopes {
 			// Even if E was empty at A: the snapshot may hold orders that were reserved since.
-			requests = append(requests, PageRequest{Scope: s.scope, Limit: c.batch})
+			requests = append(requests, PageRequest{Scope: s.Scope, Limit: c.batch})
 		}
 		var held []Ref
 		for len(requests) > 0 {
@@ -145,7 +146,7 @@ func (c *count) expiryPages(ctx context.Context, scopes []*scopeReading) iter.Se
 				}
 			}
 		}
-		c.readStocks(ctx, readable(scopes)) // instant B
+		c.ReadStocks(ctx, readable(scopes)) // instant B
 		if len(held) > 0 {
 			yield(held)
 		}
@@ -154,10 +155,10 @@ func (c *count) expiryPages(ctx context.Context, scopes []*scopeReading) iter.Se
 
 // nextMembers reads one page for each request, and returns the requests for the pages that follow.
 func (c *count) nextMembers(ctx context.Context, requests []PageRequest) (members []Ref, next []PageRequest) {
-	for i, reply := range c.stocks.ExpiryPages(ctx, requests) {
+	for i, reply := range c.Stocks.ExpiryPages(ctx, requests) {
 		scope := requests[i].Scope
 		if reply.Err != nil {
-			c.scopes[scope].reading.fail(SourceRedis, reply.Err.Error())
+			c.scopes[scope].reading.Fail(SourceRedis, reply.Err.Error())
 			continue
 		}
 		members = slices.Grow(members, len(reply.IDs))
@@ -191,7 +192,7 @@ func (c *count) match(ctx context.Context, page []Ref) error {
 		here[m] = struct{}{}
 	}
 	for _, o := range orders {
-		if o.ActivityID == c.sku.sku.ActivityID && o.SKUID == c.sku.sku.SKUID {
+		if o.ActivityID == c.sku.SKU.ActivityID && o.SKUID == c.sku.SKU.SKUID {
 			c.meet(o, here)
 		}
 	}
@@ -206,12 +207,12 @@ func (c *count) meet(o Order, members map[Ref]struct{}) {
 		versions = c.versions(false)
 	}
 	for _, o.Version = range versions {
-		owner, _ := c.sku.ownerOf(o)
+		owner, _ := c.sku.OwnerOf(o)
 		if owner == nil {
 			continue
 		}
-		if _, member := members[Ref{Scope: owner.scope, ID: o.ReservationID}]; member {
-			c.scopes[owner.scope].meet(o)
+		if _, member := members[Ref{Scope: owner.Scope, ID: o.ReservationID}]; member {
+			c.scopes[owner.Scope].meet(o)
 		}
 	}
 }
@@ -227,11 +228,11 @@ func (t *tally) meet(o Order) {
 // countOrders counts O of every scope.
 func (c *count) countOrders(ctx context.Context, strays bool) error {
 	versions := c.versions(strays)
-	counts, err := c.orders.Count(ctx, c.sku.sku.ActivityID, c.sku.sku.SKUID, versions)
+	counts, err := c.orders.Count(ctx, c.sku.SKU.ActivityID, c.sku.SKU.SKUID, versions)
 	if err != nil {
 		return err
 	}
-	walk := OrderWalk{ActivityID: c.sku.sku.ActivityID, SKUID: c.sku.sku.SKUID, Versions: versions, Limit: c.batch}
+	walk := OrderWalk{ActivityID: c.sku.SKU.ActivityID, SKUID: c.sku.SKU.SKUID, Versions: versions, Limit: c.batch}
 	rest := false // some orders must be looked at one by one
 	for _, n := range counts {
 		version, ok := c.sku.versionOf(n.Version)
@@ -249,15 +250,15 @@ func (c *count) countOrders(ctx context.Context, strays bool) error {
 			}
 			bucket = 0
 		}
-		if t := c.scopes[c.sku.sku.scope(version, Bucket{ID: bucket})]; t != nil {
+		if t := c.scopes[c.sku.SKU.Scope(version, Bucket{ID: bucket})]; t != nil {
 			t.active += n.Active
 		}
 		if strays && !version.registered(bucket) {
 			n.Version, n.Bucket = version.Number, bucket
-			c.sku.strays = append(c.sku.strays, n)
+			c.sku.Strays = append(c.sku.Strays, n)
 		}
 	}
-	c.sku.ordersRead = c.sku.ordersRead || strays
+	c.sku.OrdersRead = c.sku.OrdersRead || strays
 	if len(c.scopes) == 0 {
 		return nil
 	}
@@ -290,7 +291,7 @@ func (c *count) versions(all bool) []int64 {
 	}
 	versions := []int64{}
 	for _, t := range c.scopes {
-		if v := t.reading.scope.Version; !slices.Contains(versions, v) {
+		if v := t.reading.Scope.Version; !slices.Contains(versions, v) {
 			versions = append(versions, v)
 		}
 	}
@@ -304,13 +305,13 @@ func (c *count) countPage(ctx context.Context, page []Order) error {
 	for i, o := range page {
 		versionless[i] = c.sku.unversioned(o)
 	}
-	if err := c.findVersions(ctx, c.sku, page); err != nil {
+	if err := c.FindVersions(ctx, c.sku, page); err != nil {
 		return err
 	}
 	var refs []Ref
 	var orders []Order
 	for i, o := range page {
-		owner, ok := c.sku.ownerOf(o)
+		owner, ok := c.sku.OwnerOf(o)
 		if !ok {
 			c.countUnplaced(o)
 			continue
@@ -321,22 +322,22 @@ func (c *count) countPage(ctx context.Context, page []Order) error {
 		if owner == nil {
 			continue
 		}
-		t := c.scopes[owner.scope]
+		t := c.scopes[owner.Scope]
 		switch {
 		case t == nil:
 		case o.Status == OrderActive:
-			if versionless[i] || (o.Bucket < 0 && owner.version.Count > 1) {
+			if versionless[i] || (o.Bucket < 0 && owner.Version.Count > 1) {
 				t.active++ // the others are counted already
 			}
 		default:
-			refs = append(refs, Ref{Scope: owner.scope, ID: o.ReservationID})
+			refs = append(refs, Ref{Scope: owner.Scope, ID: o.ReservationID})
 			orders = append(orders, o)
 		}
 	}
 	if len(refs) == 0 {
 		return nil
 	}
-	for i, reply := range c.stocks.Held(ctx, refs) {
+	for i, reply := range c.Stocks.Held(ctx, refs) {
 		c.scopes[refs[i].Scope].add(orders[i], reply)
 	}
 	return nil
@@ -347,7 +348,7 @@ func (c *count) countUnplaced(o Order) {
 	for _, v := range c.sku.begun(o) {
 		c.add(v.Number, one(OrderUnknown)) // the version's counter of sold units may include it
 	}
-	c.sku.noteUnplaced(o, func(s reservation.Scope) *unplaced {
+	c.sku.NoteUnplaced(o, func(s reservation.Scope) *unplaced {
 		if t := c.scopes[s]; t != nil {
 			return &t.unplaced
 		}
@@ -373,14 +374,14 @@ func (t *tally) add(o Order, reply HeldReply) {
 	}
 	switch {
 	case reply.Err != nil:
-		t.reading.fail(SourceRedis, reply.Err.Error())
+		t.reading.Fail(SourceRedis, reply.Err.Error())
 	case reply.Held:
 		t.holding++
 		if _, met := t.uncertain[o.ReservationID]; met {
 			t.met[o.ReservationID] = struct{}{}
 		}
 	case o.Status == OrderUnknown:
-		t.reading.fail(SourcePostgres, fmt.Sprintf(
+		t.reading.Fail(SourcePostgres, fmt.Sprintf(
 			"the order of reservation %s has a status that order_evidence does not map: it may or may not hold a unit", o.ReservationID))
 	default:
 		t.gaveBack = true
@@ -393,21 +394,21 @@ func (t *tally) conclude() {
 	met := int64(len(t.met))
 	outside := t.active + t.holding - met // |O outside E|
 	lo, hi := t.before.finished()-outside, t.after.finished()-outside
-	returned := s.stock.ReturnedTotal - t.before.ReturnedTotal
+	returned := s.Stock.ReturnedTotal - t.before.ReturnedTotal
 	if returned > 0 {
-		lo, hi = lo-returned, s.stock.finished()+returned-outside
+		lo, hi = lo-returned, s.Stock.finished()+returned-outside
 	}
 	if s.wentBack = returned < 0 || lo > hi; s.wentBack {
-		s.counted = false // earlier ranges describe a history that is gone
+		s.Counted = false // earlier ranges describe a history that is gone
 		return
 	}
-	if s.counted {
-		s.moved = s.moved || s.active != t.active || s.cancelled != t.cancelled
+	if s.Counted {
+		s.Moved = s.Moved || s.Active != t.active || s.Cancelled != t.cancelled
 		// Both ranges hold the deviation, if it did not change in between.
-		if l, h := max(lo, s.lo), min(hi, s.hi); l <= h {
+		if l, h := max(lo, s.Lo), min(hi, s.Hi); l <= h {
 			lo, hi = l, h
 		}
 	}
-	s.counted, s.lo, s.hi, s.unplaced = true, lo, hi, t.unplaced
-	s.active, s.cancelled, s.holding, s.met = t.active, t.cancelled, t.holding, met
+	s.Counted, s.Lo, s.Hi, s.Unplaced = true, lo, hi, t.unplaced
+	s.Active, s.Cancelled, s.Holding, s.Met = t.active, t.cancelled, t.holding, met
 }

@@ -72,7 +72,7 @@ func newView(state MemberState, record reservation.Record, scope *scopeReading) 
 		state.Malformed = &reservation.MalformedError{Cause: "invalid_id", Field: "reservation_id"}
 	}
 	return view{
-		state: state, record: record, closed: scope.closed(), leaks: !scope.counted || scope.deviation() > 0,
+		state: state, record: record, closed: scope.Closed(), leaks: !scope.Counted || scope.Deviation() > 0,
 		evidence: reservation.ClassifyOrders(state.Scope, state.Reservation.UserID, record),
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // unversioned reports whether only the reservation can tell the order's version.
-func (k *skuReading) unversioned(o Order) bool { return o.Version < 0 && len(k.sku.Versions) != 1 }
+func (k *skuReading) unversioned(o Order) bool { return o.Version < 0 && len(k.SKU.Versions) != 1 }
 
 // versionBy is the version that an order names, or else its claim.
 func versionBy(o reservation.Order, claim reservation.Claim) int64 {
@@ -27,11 +27,11 @@ const beforeVersion = 10 * time.Minute
 
 // begun returns the versions that had started when the order was claimed.
 func (k *skuReading) begun(o Order) []Version {
-	begun := slices.DeleteFunc(slices.Clone(k.sku.Versions), func(v Version) bool {
+	begun := slices.DeleteFunc(slices.Clone(k.SKU.Versions), func(v Version) bool {
 		return !o.ClaimedAt.IsZero() && o.ClaimedAt.Add(beforeVersion).Before(v.StartsAt)
 	})
 	if len(begun) == 0 { // then the times say nothing
-		return k.sku.Versions
+		return k.SKU.Versions
 	}
 	return begun
 }
@@ -47,11 +47,11 @@ type versionSearch struct {
 	among []Version
 }
 
-// findVersions fills in missing versions: by the claim's time, then by the hash, then by other traces in
+// FindVersions fills in missing versions: by the claim's time, then by the hash, then by other traces in
 // Redis. Without proof an order keeps none. A failed read proves nothing and gives a [*redisError].
-func (r *reader) findVersions(ctx context.Context, k *skuReading, orders []Order) error {
+func (r *reader) FindVersions(ctx context.Context, k *skuReading, orders []Order) error {
 	open := k.versionsByTime(orders)
-	k.versionless = k.versionless || len(open) > 0
+	k.Versionless = k.Versionless || len(open) > 0
 	return r.versionsByRedis(ctx, k, open)
 }
 
@@ -79,7 +79,7 @@ func (k *skuReading) versionsByTime(orders []Order) []versionSearch {
 // versionsByRedis sets the versions of the orders whose reservations Redis shows.
 func (r *reader) versionsByRedis(ctx context.Context, k *skuReading, orders []versionSearch) error {
 	open, err := k.prove(ctx, orders, r.hashes)
-	if err != nil || len(open) == 0 || r.members == nil {
+	if err != nil || len(open) == 0 || r.Members == nil {
 		return err
 	}
 	_, err = k.prove(ctx, open, r.traces)
@@ -91,13 +91,13 @@ func (r *reader) hashes(ctx context.Context, queries []MemberQuery) []HeldReply 
 	for i, q := range queries {
 		refs[i] = q.Ref
 	}
-	return r.stocks.Held(ctx, refs)
+	return r.Stocks.Held(ctx, refs)
 }
 
 // traces looks for index members, markers and request results.
 func (r *reader) traces(ctx context.Context, queries []MemberQuery) []HeldReply {
 	replies := make([]HeldReply, len(queries))
-	for i, s := range r.members.MemberStates(ctx, queries) {
+	for i, s := range r.Members.MemberStates(ctx, queries) {
 		replies[i] = HeldReply{There: s.InExpiry || s.InPending || s.Marker == s.ID || namesRequest(s.Request, s.ID), Err: s.Err}
 	}
 	return replies
@@ -114,7 +114,7 @@ func (k *skuReading) prove(
 	var queries []MemberQuery
 	for _, o := range orders {
 		for _, v := range o.among {
-			queries = append(queries, MemberQuery{Ref{Scope: k.sku.scope(v, Bucket{ID: k.bucketOf(*o.Order, v)}), ID: o.ReservationID}, o.UserID, o.RequestID})
+			queries = append(queries, MemberQuery{Ref{Scope: k.SKU.Scope(v, Bucket{ID: k.bucketOf(*o.Order, v)}), ID: o.ReservationID}, o.UserID, o.RequestID})
 		}
 	}
 	replies := ask(ctx, queries)
@@ -148,7 +148,7 @@ func (k *skuReading) bucketOf(o Order, v Version) int64 {
 	if o.Bucket >= 0 {
 		return o.Bucket
 	}
-	return reservation.BucketOf(k.sku.ActivityID, k.sku.SKUID, o.UserID, v.Count)
+	return reservation.BucketOf(k.SKU.ActivityID, k.SKU.SKUID, o.UserID, v.Count)
 }
 
 // redisError marks an error as Redis's, where it would otherwise be taken for PostgreSQL's.

@@ -54,7 +54,7 @@ func (r *Reconciler) placeOrders(ctx context.Context, placer Placer, activityID,
 	if err != nil || len(opened) == 0 {
 		return err
 	}
-	k := &skuReading{sku: SKU{ActivityID: activityID, SKUID: skuID, Versions: opened}}
+	k := &skuReading{SKU: SKU{ActivityID: activityID, SKUID: skuID, Versions: opened}}
 	redis := r.reader(needs{}, Options{})
 	walk := OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: []int64{}, Versionless: true, Limit: defaultBatch}
 	return orders.Walk(ctx, walk, func(page []Order) error {
@@ -88,7 +88,7 @@ func (r *Reconciler) openedVersions(ctx context.Context, activityID, skuID strin
 			if b.State != prepared {
 				return false
 			}
-			scopes[i] = skus[0].scope(v, b)
+			scopes[i] = skus[0].Scope(v, b)
 		}
 		// Redis opens a version before the registry notes it.
 		return !slices.ContainsFunc(r.Stocks.Stocks(ctx, scopes), func(s StockReply) bool { return s.State != prepared })
@@ -99,8 +99,8 @@ func (r *Reconciler) openedVersions(ctx context.Context, activityID, skuID strin
 // those placed by their claim's time, which cannot get lost.
 func (r *reader) provedVersions(ctx context.Context, k *skuReading, orders []Order) (map[int64][]string, error) {
 	proved := map[int64][]string{}
-	if len(k.sku.Versions) == 1 {
-		only := k.sku.Versions[0].Number
+	if len(k.SKU.Versions) == 1 {
+		only := k.SKU.Versions[0].Number
 		for _, o := range orders {
 			if o.Version < 0 {
 				proved[only] = append(proved[only], o.ReservationID)

@@ -39,7 +39,7 @@ type Bucket = reservation.Bucket
 // all expire at once.
 const RetentionMargin = time.Minute
 
-func (k SKU) scope(v Version, b Bucket) reservation.Scope {
+func (k SKU) Scope(v Version, b Bucket) reservation.Scope {
 	return reservation.Scope{ActivityID: k.ActivityID, SKUID: k.SKUID, Version: v.Number, Bucket: b.ID}
 }
 

@@ -27,19 +27,19 @@ func TestRangeHoldsTheDeviation(t *testing.T) {
 			w.bucketless()
 			w.busy = 0 // new orders name a bucket
 		}
-		for _, s := range w.reading(t.Context(), rapid.IntRange(1, 7).Draw(t, "batch"), rapid.IntRange(1, 3).Draw(t, "tries")).scopes {
+		for _, s := range w.reading(t.Context(), rapid.IntRange(1, 7).Draw(t, "batch"), rapid.IntRange(1, 3).Draw(t, "tries")).Scopes {
 			want := int64(0)
-			if s.scope == scope {
+			if s.Scope == scope {
 				want = fault
 			}
-			if s.failed() || !s.counted {
-				t.Fatalf("%s: %v", s.scope, s.failures)
+			if s.Failed() || !s.Counted {
+				t.Fatalf("%s: %v", s.Scope, s.Failures)
 			}
-			if want < s.lo || want > s.hi {
-				t.Fatalf("%s: range [%d, %d] does not hold %d", s.scope, s.lo, s.hi, want)
+			if want < s.Lo || want > s.Hi {
+				t.Fatalf("%s: range [%d, %d] does not hold %d", s.Scope, s.Lo, s.Hi, want)
 			}
-			if !s.moved && s.lo != s.hi {
-				t.Fatalf("%s: range [%d, %d] of numbers that did not move", s.scope, s.lo, s.hi)
+			if !s.Moved && s.Lo != s.Hi {
+				t.Fatalf("%s: range [%d, %d] of numbers that did not move", s.Scope, s.Lo, s.Hi)
 			}
 		}
 	})

@@ -349,7 +349,7 @@ func (p *repairer) repairable(f Finding) (MemberQuery, bool) {
 
 func (p *repairer) incomplete(f Finding) bool {
 	if f.Check != CheckStuckTransfer {
-		return p.members.scopes[f.Scope.Reservation()].failed()
+		return p.members.scopes[f.Scope.Reservation()].Failed()
 	}
 	return slices.ContainsFunc(p.report.Incomplete, func(i Incomplete) bool { return i.Scope == nil || *i.Scope == f.Scope && !i.ofUnplaced })
 }

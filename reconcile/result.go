@@ -8,9 +8,9 @@ import (
 // result makes the report of what the rounds settled.
 func (r *run) result() *Report {
 	for s, reading := range r.latest {
-		r.report.Incomplete = append(r.report.Incomplete, reading.failures...)
+		r.report.Incomplete = append(r.report.Incomplete, reading.Failures...)
 		r.addUnplaced(reading)
-		if reading.asked {
+		if reading.Asked {
 			r.report.Scopes = append(r.report.Scopes, reading.row(r.moved[s]))
 		}
 	}
@@ -19,7 +19,7 @@ func (r *run) result() *Report {
 		switch {
 		case st.settled():
 			r.report.Findings = append(r.report.Findings, st.finding())
-		case r.noRegistry, r.latest[key.scope] != nil && r.latest[key.scope].failed(): // already reported as incomplete
+		case r.noRegistry, r.latest[key.scope] != nil && r.latest[key.scope].Failed(): // already reported as incomplete
 		default:
 			r.report.unsettledf(key.scope, "%s was seen in %d of %d rounds, differently each time: %s", key.check, st.rounds, r.round, st.last.message)
 		}
@@ -50,17 +50,17 @@ func (r *run) addUnread() {
 
 // row is the scope's row; its verdict follows from the whole report.
 func (s *scopeReading) row(movedBetween bool) ScopeReport {
-	row := ScopeReport{Scope: jsonScope(s.scope), InMotion: movedBetween || s.moved, Supplied: s.bucket.Supplied}
-	if s.stock != nil {
+	row := ScopeReport{Scope: jsonScope(s.Scope), InMotion: movedBetween || s.Moved, Supplied: s.Bucket.Supplied}
+	if s.Stock != nil {
 		row.Redis = &RedisCount{
-			Initial: present(s.stock.Initial), Available: present(s.stock.Available), Reserved: present(s.stock.Reserved),
-			ReleasedTotal: present(s.stock.ReleasedTotal), ReturnedTotal: s.stock.ReturnedTotal,
-			SendPending: present(s.stock.SendPending), ReservationExpiry: present(s.stock.Expiry),
+			Initial: present(s.Stock.Initial), Available: present(s.Stock.Available), Reserved: present(s.Stock.Reserved),
+			ReleasedTotal: present(s.Stock.ReleasedTotal), ReturnedTotal: s.Stock.ReturnedTotal,
+			SendPending: present(s.Stock.SendPending), ReservationExpiry: present(s.Stock.Expiry),
 		}
 	}
-	if s.counted {
-		row.Postgres = &OrdersCount{Active: s.active, Cancelled: s.cancelled}
-		deviation := s.deviation()
+	if s.Counted {
+		row.Postgres = &OrdersCount{Active: s.Active, Cancelled: s.Cancelled}
+		deviation := s.Deviation()
 		row.Deviation = &deviation
 	}
 	return row
@@ -88,7 +88,7 @@ func (r *run) noteChecksNotMade() {
 		return
 	}
 	for _, s := range r.latest {
-		if s.soldCompared {
+		if s.SoldCompared {
 			return
 		}
 	}
@@ -98,7 +98,7 @@ func (r *run) noteChecksNotMade() {
 // nothingToCompare explains why the run compared no scope. It returns "" if it compared some, or failed to.
 func (r *run) nothingToCompare() string {
 	for _, s := range r.latest {
-		if s.asked {
+		if s.Asked {
 			return ""
 		}
 	}

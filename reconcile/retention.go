@@ -18,7 +18,7 @@ func (r *run) confirmExpired(ctx context.Context) {
 		for _, v := range sku.Versions {
 			for i := range v.Buckets {
 				b := &v.Buckets[i]
-				if scope := sku.scope(v, *b); b.Expired && !r.over[scope] && r.options.Filter.Matches(scope) {
+				if scope := sku.Scope(v, *b); b.Expired && !r.over[scope] && r.options.Filter.Matches(scope) {
 					asked, scopes = append(asked, b), append(scopes, scope)
 				}
 			}
@@ -27,7 +27,7 @@ func (r *run) confirmExpired(ctx context.Context) {
 	r.expiryErr = nil
 	unknown := 0
 	for page := range slices.Chunk(scopes, r.options.Batch) {
-		for i, reply := range r.reader.stocks.Stocks(ctx, page) {
+		for i, reply := range r.reader.Stocks.Stocks(ctx, page) {
 			b := asked[i]
 			switch {
 			case reply.Err != nil:

@@ -70,7 +70,7 @@ func (r *run) rounds(ctx context.Context) error {
 
 // oneRound reads the registry and the scopes that are due, and updates the streaks.
 func (r *run) oneRound(ctx context.Context) error {
-	skus, err := r.reader.registry.SKUs(ctx, r.options.Filter.ActivityID, r.options.Filter.SKUID)
+	skus, err := r.reader.Registry.SKUs(ctx, r.options.Filter.ActivityID, r.options.Filter.SKUID)
 	if cancelled(ctx) {
 		return context.Cause(ctx)
 	}
@@ -90,8 +90,8 @@ func (r *run) oneRound(ctx context.Context) error {
 	for _, k := range readings {
 		strays := r.wantsStrays(k)
 		if lost > r.options.Patience {
-			failAll(k.scopes, SourceTime, errNotTried)
-			k.failStrays(SourceTime, errNotTried)
+			failAll(k.Scopes, SourceTime, errNotTried)
+			k.FailStrays(SourceTime, errNotTried)
 		} else {
 			lost += r.read(ctx, k, strays)
 		}
@@ -119,7 +119,7 @@ func (r *run) wantsStrays(k *skuReading) bool {
 func (r *run) read(ctx context.Context, k *skuReading, strays bool) time.Duration {
 	begin := time.Now()
 	r.reader.read(ctx, k, strays)
-	if k.straysRead() || slices.ContainsFunc(k.scopes, func(s *scopeReading) bool { return s.full && !s.failed() }) {
+	if k.straysRead() || slices.ContainsFunc(k.Scopes, func(s *scopeReading) bool { return s.Full && !s.Failed() }) {
 		return 0
 	}
 	return time.Since(begin)
@@ -130,17 +130,17 @@ func (r *run) read(ctx context.Context, k *skuReading, strays bool) time.Duratio
 func (r *run) prepare(skus []SKU) (readings []*skuReading, asked int) {
 	live := map[reservation.Scope]bool{}
 	for _, sku := range skus {
-		k := &skuReading{sku: sku, byName: map[reservation.Scope]*scopeReading{}, sold: map[int64]soldReading{}}
+		k := &skuReading{SKU: sku, ByName: map[reservation.Scope]*scopeReading{}, Sold: map[int64]soldReading{}}
 		work := r.retrySKU[skuName{sku.ActivityID, sku.SKUID}]
 		for _, v := range sku.Versions {
 			for _, s := range r.prepareVersion(sku, v) {
-				live[s.scope] = true
-				if s.asked {
+				live[s.Scope] = true
+				if s.Asked {
 					asked++
 				}
-				if s.full || s.sibling {
+				if s.Full || s.Sibling {
 					work = true
-					k.scopes, k.byName[s.scope] = append(k.scopes, s), s
+					k.Scopes, k.ByName[s.Scope] = append(k.Scopes, s), s
 				}
 			}
 		}
@@ -164,19 +164,19 @@ func (r *run) prepareVersion(sku SKU, v Version) []*scopeReading {
 		if b.Expired { // by both sides' clocks: see confirmExpired
 			continue
 		}
-		s := &scopeReading{scope: sku.scope(v, b), version: v, bucket: b}
-		s.asked = r.options.Filter.Matches(s.scope)
-		s.full = s.asked && (r.round == 1 || r.retry[s.scope])
-		work = work || s.full
+		s := &scopeReading{Scope: sku.Scope(v, b), Version: v, Bucket: b}
+		s.Asked = r.options.Filter.Matches(s.Scope)
+		s.Full = s.Asked && (r.round == 1 || r.retry[s.Scope])
+		work = work || s.Full
 		all = append(all, s)
 	}
 	if !work || !r.needsAllBuckets(sku, v) {
 		return all
 	}
 	for _, s := range all {
-		s.sibling = !s.full
-		if s.full && int64(len(all)) != v.Count {
-			s.fail(SourcePostgres, fmt.Sprintf("%d of the version's %d buckets are registered: its allocation cannot be compared", len(all), v.Count))
+		s.Sibling = !s.Full
+		if s.Full && int64(len(all)) != v.Count {
+			s.Fail(SourcePostgres, fmt.Sprintf("%d of the version's %d buckets are registered: its allocation cannot be compared", len(all), v.Count))
 		}
 	}
 	return all
@@ -187,37 +187,37 @@ func (r *run) needsAllBuckets(sku SKU, v Version) bool {
 	if !r.reader.needs.siblings {
 		return false
 	}
-	return !r.summed[sku.scope(v, Bucket{})] || slices.ContainsFunc(v.Buckets, func(b Bucket) bool {
-		return r.open[checkIn{CheckAllocationMismatch, sku.scope(v, b)}] != nil
+	return !r.summed[sku.Scope(v, Bucket{})] || slices.ContainsFunc(v.Buckets, func(b Bucket) bool {
+		return r.open[checkIn{CheckAllocationMismatch, sku.Scope(v, b)}] != nil
 	})
 }
 
 // keep stores the newest reading of each scope. Of a sibling it keeps only the failures, which prevent the
 // check of the sum.
 func (r *run) keep(k *skuReading) {
-	if k.versionless {
+	if k.Versionless {
 		r.report.versionless[k.name()] = true
 	}
-	for _, s := range k.scopes {
-		before := r.latest[s.scope]
+	for _, s := range k.Scopes {
+		before := r.latest[s.Scope]
 		switch {
-		case s.full:
-			if before != nil && before.differs(s) {
-				r.moved[s.scope] = true
+		case s.Full:
+			if before != nil && before.Differs(s) {
+				r.moved[s.Scope] = true
 			}
-			r.latest[s.scope] = s
-		case !s.failed():
+			r.latest[s.Scope] = s
+		case !s.Failed():
 		case before == nil:
-			r.latest[s.scope] = s
+			r.latest[s.Scope] = s
 		default:
-			for _, f := range s.failures {
-				before.fail(f.Source, f.Reason)
+			for _, f := range s.Failures {
+				before.Fail(f.Source, f.Reason)
 			}
 		}
 	}
-	for _, v := range k.sku.Versions {
+	for _, v := range k.SKU.Versions {
 		if _, err := k.initialOfAll(v); err == nil {
-			r.summed[k.sku.scope(v, Bucket{})] = true
+			r.summed[k.SKU.Scope(v, Bucket{})] = true
 		}
 	}
 }
@@ -230,7 +230,7 @@ func (r *run) keepStrays(k *skuReading) {
 		r.report.strays[name] = true
 		delete(r.unread, name)
 	case !r.report.strays[name]:
-		r.unread[name] = k.straysUnread
+		r.unread[name] = k.StraysUnread
 	}
 }
 
@@ -303,26 +303,26 @@ func (r *run) updateStreaks(k *skuReading) {
 
 // shows reports whether the reading is complete enough to show the contradiction.
 func (k *skuReading) shows(key checkIn) bool {
-	if key.scope.ActivityID != k.sku.ActivityID || key.scope.SKUID != k.sku.SKUID {
+	if key.scope.ActivityID != k.SKU.ActivityID || key.scope.SKUID != k.SKU.SKUID {
 		return false
 	}
-	s := k.byName[key.scope]
+	s := k.ByName[key.scope]
 	switch key.check {
 	case CheckUnregisteredScope:
 		return k.straysRead()
 	case CheckAllocationMismatch:
-		return s != nil && s.full && k.allRead(key.scope.Version, false)
+		return s != nil && s.Full && k.allRead(key.scope.Version, false)
 	case CheckOversold:
 		return s != nil && k.allRead(key.scope.Version, true)
 	default:
-		return s != nil && s.full && !s.failed()
+		return s != nil && s.Full && !s.Failed()
 	}
 }
 
 // allRead reports whether every bucket of a version was read. With full, the stock alone is not enough.
 func (k *skuReading) allRead(version int64, full bool) bool {
-	return !slices.ContainsFunc(k.scopes, func(s *scopeReading) bool {
-		return s.scope.Version == version && (s.failed() || (full && !s.full))
+	return !slices.ContainsFunc(k.Scopes, func(s *scopeReading) bool {
+		return s.Scope.Version == version && (s.Failed() || (full && !s.Full))
 	})
 }
 
@@ -359,7 +359,7 @@ func (r *run) planNextRound() bool {
 
 func (r *run) retryUnread() {
 	for s, reading := range r.latest {
-		if reading.asked && (reading.failed() || reading.unplaced.orders > 0) {
+		if reading.Asked && (reading.Failed() || reading.Unplaced.Orders > 0) {
 			r.retry[s] = true
 		}
 	}
@@ -390,8 +390,8 @@ func (r *run) scopesToWalk() []scopeReading {
 	o := r.options
 	var scopes []scopeReading
 	for s, reading := range r.latest {
-		hidden := reading.unplaced.orders > 0 && reading.lo > 0 // orders without a version can hide a drift
-		if reading.asked && !reading.failed() && (o.Deep || len(o.Checks) > 0 || drift[s] || hidden || o.also[s] != nil) {
+		hidden := reading.Unplaced.Orders > 0 && reading.Lo > 0 // orders without a version can hide a drift
+		if reading.Asked && !reading.Failed() && (o.Deep || len(o.Checks) > 0 || drift[s] || hidden || o.also[s] != nil) {
 			scopes = append(scopes, *reading)
 		}
 	}

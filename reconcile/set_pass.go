@@ -94,7 +94,7 @@ func newSetPass(source *Reconciler, checks []Check, o Options, scopes []scopeRea
 		return p
 	}
 	for _, s := range scopes {
-		p.targets[s.scope] = &s
+		p.targets[s.Scope] = &s
 	}
 	if o.Rate > 0 {
 		p.limiter = rate.NewLimiter(rate.Limit(o.Rate), max(o.Rate/10, o.Batch))
@@ -138,7 +138,7 @@ func (p *setPass) read(ctx context.Context, queries []MemberQuery, found func(Me
 	defer p.mu.Unlock()
 	for i, v := range views {
 		if v.err != nil {
-			p.targets[queries[i].Scope].fail(sourceOf(v.err), v.err.Error())
+			p.targets[queries[i].Scope].Fail(sourceOf(v.err), v.err.Error())
 		} else {
 			found(queries[i], judge(v))
 		}
@@ -151,13 +151,13 @@ func (p *setPass) read(ctx context.Context, queries []MemberQuery, found func(Me
 func (p *setPass) dropVanishedScopes(ctx context.Context) {
 	var suspected []*scopeReading
 	for at := range p.suspects {
-		if s := p.targets[at.Scope]; !s.failed() && !slices.Contains(suspected, s) {
+		if s := p.targets[at.Scope]; !s.Failed() && !slices.Contains(suspected, s) {
 			suspected = append(suspected, s)
 		}
 	}
-	p.reader.readFields(ctx, suspected)
+	p.reader.ReadFields(ctx, suspected)
 	for at := range p.suspects {
-		if len(p.targets[at.Scope].missing) > 0 {
+		if len(p.targets[at.Scope].Missing) > 0 {
 			delete(p.suspects, at)
 		}
 	}
@@ -194,7 +194,7 @@ func (p *setPass) findKeysWithoutTTL(ctx context.Context) error {
 	}
 	var scopes []reservation.Scope
 	for s, reading := range p.targets {
-		if !reading.failed() {
+		if !reading.Failed() {
 			scopes = append(scopes, s)
 		}
 	}
@@ -202,7 +202,7 @@ func (p *setPass) findKeysWithoutTTL(ctx context.Context) error {
 		for i, reply := range p.source.Members.Immortal(ctx, page) {
 			switch s := page[i]; {
 			case reply.Err != nil:
-				p.targets[s].fail(SourceRedis, reply.Err.Error())
+				p.targets[s].Fail(SourceRedis, reply.Err.Error())
 			case len(reply.Missing) > 0:
 				// This does not heal by itself, so one round is enough.
 				p.noTTL = append(p.noTTL, contradiction{
@@ -230,7 +230,7 @@ func firstFew(names []string) string {
 
 func (p *setPass) unsettled() bool {
 	for at, s := range p.suspects {
-		if !s.settled() && !p.targets[at.Scope].failed() {
+		if !s.settled() && !p.targets[at.Scope].Failed() {
 			return true
 		}
 	}
@@ -243,7 +243,7 @@ func (p *setPass) rereadSuspects(ctx context.Context) error {
 	var results []RequestResult
 	for at, s := range p.suspects {
 		switch {
-		case s.settled() || p.targets[at.Scope].failed():
+		case s.settled() || p.targets[at.Scope].Failed():
 		case at.ID != "":
 			queries = append(queries, s.query)
 		default:
@@ -264,7 +264,7 @@ func (p *setPass) rereadResults(ctx context.Context, results []RequestResult) er
 			at := (&suspects{result: page[i]}).origin()
 			switch {
 			case reply.Err != nil:
-				p.targets[at.Scope].fail(SourceRedis, reply.Err.Error())
+				p.targets[at.Scope].Fail(SourceRedis, reply.Err.Error())
 			case reply.Value == "":
 				p.updateStreaks(at, nil)
 			default:
@@ -290,14 +290,14 @@ func (p *setPass) updateStreaks(at origin, found []contradiction) {
 	for key := range open {
 		if _, stands := now[key]; !stands {
 			delete(open, key)
-			p.targets[at.Scope].moved = true
+			p.targets[at.Scope].Moved = true
 		}
 	}
 	for key, c := range now {
 		st := open[key]
 		if st == nil { // a new contradiction needs its own rounds
 			open[key] = newStreak(c)
-			p.targets[at.Scope].moved = true
+			p.targets[at.Scope].Moved = true
 			continue
 		}
 		st.same = st.last.cause == c.cause
@@ -328,7 +328,7 @@ func (p *setPass) conclude(report *Report) map[findingKey]MemberQuery {
 				if at.ID != "" {
 					queries[keyOf(f)] = s.query
 				}
-			case !p.targets[at.Scope].failed() && p.checks[key.check].Severity.Drift():
+			case !p.targets[at.Scope].Failed() && p.checks[key.check].Severity.Drift():
 				report.unsettledf(at.Scope, "%s of %s was seen in %d rounds, differently each time", key.check, key.subject, st.rounds)
 			}
 		}
@@ -355,7 +355,7 @@ func (p *setPass) noteCoverage(report *Report) {
 	}
 	for s, reading := range p.targets {
 		name := jsonScope(s)
-		report.closed[name], report.members[name] = reading.closed(), !p.partly(skuName{s.ActivityID, s.SKUID})
+		report.closed[name], report.members[name] = reading.Closed(), !p.partly(skuName{s.ActivityID, s.SKUID})
 		if !report.members[name] {
 			report.Incomplete = append(report.Incomplete, Incomplete{
 				Source: SourceTime, Scope: &name, ofMembers: true, Reason: "only a part of the SKU's members was compared in the time of this run: the next one goes on from there",

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/overlap"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -52,11 +53,11 @@ func (p *setPass) partly(sku skuName) bool {
 
 // walkSKU reads a SKU's orders, and what Redis holds of its scopes.
 func (p *setPass) walkSKU(ctx context.Context, sku SKU) error {
-	k := &skuReading{sku: sku, byName: p.targets}
+	k := &skuReading{SKU: sku, ByName: p.targets}
 	var scopes []reservation.Scope
 	for _, v := range sku.Versions {
 		for _, b := range v.Buckets {
-			if s := sku.scope(v, b); p.targets[s] != nil {
+			if s := sku.Scope(v, b); p.targets[s] != nil {
 				scopes = append(scopes, s)
 			}
 		}
@@ -71,7 +72,7 @@ func (p *setPass) walkSKU(ctx context.Context, sku SKU) error {
 	}
 	for _, s := range scopes {
 		for _, walk := range []func(context.Context, reservation.Scope) error{p.walkResults, p.walkIndexes} {
-			if p.targets[s].failed() {
+			if p.targets[s].Failed() {
 				break
 			}
 			if err := walk(ctx, s); err != nil {
@@ -98,7 +99,7 @@ func (p *setPass) restartOnOtherServers(ctx context.Context, scopes []reservatio
 	for i, reply := range p.source.Members.IndexPages(ctx, reservation.ReservationExpiry, requests) {
 		s := scopes[i]
 		if reply.Err != nil {
-			p.targets[s].fail(SourceRedis, reply.Err.Error())
+			p.targets[s].Fail(SourceRedis, reply.Err.Error())
 			continue
 		}
 		if at := p.walked.scope(s); at.Server != reply.Cursor.Server {
@@ -114,9 +115,9 @@ func (p *setPass) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress
 	if at.Done {
 		return nil
 	}
-	pages := p.orderPages(ctx, k.sku, at.After)
+	pages := p.orderPages(ctx, k.SKU, at.After)
 	if slices.ContainsFunc(at.Scopes, func(s Scope) bool { return p.large(s.Reservation()) }) {
-		pages = readAhead(pages, 1)
+		pages = overlap.ReadAhead(pages, 1)
 	}
 	for page := range pages {
 		var queries []MemberQuery
@@ -128,7 +129,7 @@ func (p *setPass) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress
 			return context.Cause(ctx)
 		}
 		if err != nil {
-			p.failSKU(k.sku, err)
+			p.failSKU(k.SKU, err)
 			return nil
 		}
 		if err := p.look(ctx, p.unnamed(ctx, queries)); err != nil {
@@ -151,7 +152,7 @@ func (p *setPass) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress
 func (p *setPass) anyFailed(scopes []Scope) bool {
 	return slices.ContainsFunc(scopes, func(s Scope) bool {
 		reading := p.targets[s.Reservation()]
-		return reading != nil && (reading.failed() || !reading.counted && reading.unplacedInWalk.orders > 0)
+		return reading != nil && (reading.Failed() || !reading.Counted && reading.UnplacedInWalk.Orders > 0)
 	})
 }
 
@@ -199,10 +200,10 @@ func (p *setPass) needCloserLook(ctx context.Context, k *skuReading, page orderP
 	}
 	queries := make([]MemberQuery, 0, len(page.rows))
 	for _, o := range page.rows {
-		if owner, _ := k.ownerOf(o); owner == nil || o.ReservationID == page.last {
+		if owner, _ := k.OwnerOf(o); owner == nil || o.ReservationID == page.last {
 			ids = append(ids, o.ReservationID)
 		} else {
-			queries = append(queries, MemberQuery{Ref{Scope: owner.scope, ID: o.ReservationID}, o.UserID, o.RequestID})
+			queries = append(queries, MemberQuery{Ref{Scope: owner.Scope, ID: o.ReservationID}, o.UserID, o.RequestID})
 		}
 	}
 	for _, q := range p.unnamed(ctx, slices.Compact(queries)) {
@@ -224,7 +225,7 @@ func (p *setPass) orderQueries(ctx context.Context, k *skuReading, ids []string)
 	var orders []Order
 	for _, id := range ids {
 		for _, o := range records[id].Orders {
-			if o.ActivityID == k.sku.ActivityID && o.SKUID == k.sku.SKUID {
+			if o.ActivityID == k.SKU.ActivityID && o.SKUID == k.SKU.SKUID {
 				order := Order{ReservationID: id, RequestID: o.RequestID, UserID: o.UserID, Bucket: o.Bucket, Version: o.Version}
 				if claim := records[id].Claim; claim != nil {
 					order.Version, order.ClaimedAt = versionBy(o, *claim), claim.ClaimedAt
@@ -233,16 +234,16 @@ func (p *setPass) orderQueries(ctx context.Context, k *skuReading, ids []string)
 			}
 		}
 	}
-	if err := p.reader.findVersions(ctx, k, orders); err != nil {
+	if err := p.reader.FindVersions(ctx, k, orders); err != nil {
 		return nil, err
 	}
 	for _, o := range orders {
-		owner, ok := k.ownerOf(o)
+		owner, ok := k.OwnerOf(o)
 		if !ok {
-			k.noteUnplaced(o, p.unplacedIn)
+			k.NoteUnplaced(o, p.unplacedIn)
 		}
 		if owner != nil {
-			queries = append(queries, MemberQuery{Ref{Scope: owner.scope, ID: o.ReservationID}, o.UserID, o.RequestID})
+			queries = append(queries, MemberQuery{Ref{Scope: owner.Scope, ID: o.ReservationID}, o.UserID, o.RequestID})
 		}
 	}
 	return queries, nil
@@ -252,7 +253,7 @@ func (p *setPass) orderQueries(ctx context.Context, k *skuReading, ids []string)
 // is not walked.
 func (p *setPass) unplacedIn(s reservation.Scope) *unplaced {
 	if reading := p.targets[s]; reading != nil {
-		return &reading.unplacedInWalk
+		return &reading.UnplacedInWalk
 	}
 	return nil
 }
@@ -260,7 +261,7 @@ func (p *setPass) unplacedIn(s reservation.Scope) *unplaced {
 func (p *setPass) failSKU(sku SKU, err error) {
 	for s, reading := range p.targets {
 		if s.ActivityID == sku.ActivityID && s.SKUID == sku.SKUID {
-			reading.fail(sourceOf(err), err.Error())
+			reading.Fail(sourceOf(err), err.Error())
 		}
 	}
 }
@@ -275,7 +276,7 @@ func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
 		for cursor := (Cursor{}); !cursor.End; {
 			reply := p.source.Members.IndexPages(ctx, index, []PageRequest{{Scope: s, Cursor: cursor, Limit: p.options.Batch}})[0]
 			if reply.Err != nil {
-				p.targets[s].fail(SourceRedis, reply.Err.Error())
+				p.targets[s].Fail(SourceRedis, reply.Err.Error())
 				return nil //nolint:nilerr // the report says it
 			}
 			queries := make([]MemberQuery, len(reply.IDs))
@@ -290,7 +291,7 @@ func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
 				break
 			}
 		}
-		if p.targets[s].failed() {
+		if p.targets[s].Failed() {
 			return nil
 		}
 		at.Indexes = append(at.Indexes, index)
@@ -348,9 +349,9 @@ func (p *setPass) advance(members int) {
 func (p *setPass) expected() int64 {
 	var n int64
 	for _, s := range p.targets {
-		n += s.active + s.cancelled
-		if s.stock != nil {
-			n += s.stock.Reserved + s.stock.ReleasedTotal + s.stock.Expiry + s.stock.SendPending
+		n += s.Active + s.Cancelled
+		if s.Stock != nil {
+			n += s.Stock.Reserved + s.Stock.ReleasedTotal + s.Stock.Expiry + s.Stock.SendPending
 		}
 	}
 	return max(n, p.done)

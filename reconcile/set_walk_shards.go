@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/overlap"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -22,7 +23,7 @@ func (p *setPass) walkResults(ctx context.Context, s reservation.Scope) error {
 		if cancelled(ctx) {
 			return context.Cause(ctx)
 		}
-		if p.targets[s].failed() {
+		if p.targets[s].Failed() {
 			return nil
 		}
 		at.Shard = next
@@ -39,7 +40,7 @@ func (p *setPass) walkResults(ctx context.Context, s reservation.Scope) error {
 func (p *setPass) walkInOneLane(ctx context.Context, s reservation.Scope, first int) int {
 	var held []MemberQuery
 	next := first
-	for results := 0; results <= p.options.Batch/2 && next < reservation.RequestShards && !p.targets[s].failed(); next += shardsAtOnce {
+	for results := 0; results <= p.options.Batch/2 && next < reservation.RequestShards && !p.targets[s].Failed(); next += shardsAtOnce {
 		for page := range p.shardPages(ctx, s, next, shardsAtOnce) {
 			held, results = append(held, page.accepted...), results+page.results
 			if len(held) > p.options.Batch/2 {
@@ -64,7 +65,7 @@ const (
 
 func (p *setPass) large(s reservation.Scope) bool {
 	reading := p.targets[s]
-	return reading != nil && reading.stock != nil && reading.stock.Reserved+reading.stock.ReleasedTotal >= largeScope
+	return reading != nil && reading.Stock != nil && reading.Stock.Reserved+reading.Stock.ReleasedTotal >= largeScope
 }
 
 // walkInLanes reads shards from first on for one stretch, and returns the first that is left. That is a multiple of
@@ -75,13 +76,13 @@ func (p *setPass) walkInLanes(ctx context.Context, s reservation.Scope, first in
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		over := next > first && next%shardsAtOnce == 0 && p.source.now().After(until)
-		if over || next >= reservation.RequestShards || p.targets[s].failed() || cancelled(ctx) {
+		if over || next >= reservation.RequestShards || p.targets[s].Failed() || cancelled(ctx) {
 			return 0, false
 		}
 		next += laneShards
 		return next - laneShards, true
 	}
-	sideBySide(lanes, func() {
+	overlap.SideBySide(lanes, func() {
 		for shard, ok := take(); ok; shard, ok = take() {
 			for page := range p.shardPages(ctx, s, shard, laneShards) {
 				_ = p.look(ctx, page.accepted) // the caller notices a stop
@@ -120,7 +121,7 @@ func (p *setPass) shardPage(ctx context.Context, s reservation.Scope, requests [
 	defer p.mu.Unlock()
 	for i, reply := range replies {
 		if reply.Err != nil {
-			p.targets[s].fail(SourceRedis, reply.Err.Error())
+			p.targets[s].Fail(SourceRedis, reply.Err.Error())
 			continue
 		}
 		page.results += len(reply.Results)

@@ -14,52 +14,52 @@ const TaskOrderWithoutVersion = reservation.TaskOrderWithoutVersion
 // unplaced counts orders of an unknown version that may belong to a scope. They make it incomplete, but its
 // other members are still compared and repaired.
 type unplaced struct {
-	orders  int64
-	example string
+	Orders  int64
+	Example string
 	// An order is in one task only, that of its newest possible scope.
-	inTask int
-	sample []string
+	InTask int
+	Sample []string
 }
 
-// noteUnplaced adds an order to each scope that it may belong to. in returns nil for a scope that is not
+// NoteUnplaced adds an order to each scope that it may belong to. in returns nil for a scope that is not
 // compared.
-func (k *skuReading) noteUnplaced(o Order, in func(reservation.Scope) *unplaced) {
+func (k *skuReading) NoteUnplaced(o Order, in func(reservation.Scope) *unplaced) {
 	var newest *unplaced
 	for _, v := range k.begun(o) {
 		bucket := k.bucketOf(o, v)
 		for _, b := range v.Buckets {
-			if u := in(k.sku.scope(v, b)); u != nil && (b.ID == bucket || !v.registered(bucket)) {
-				u.orders++
-				u.example, newest = o.ReservationID, u
+			if u := in(k.SKU.Scope(v, b)); u != nil && (b.ID == bucket || !v.registered(bucket)) {
+				u.Orders++
+				u.Example, newest = o.ReservationID, u
 			}
 		}
 	}
 	if newest == nil {
 		return
 	}
-	if newest.inTask++; len(newest.sample) < taskSample {
-		newest.sample = append(newest.sample, o.ReservationID)
+	if newest.InTask++; len(newest.Sample) < taskSample {
+		newest.Sample = append(newest.Sample, o.ReservationID)
 	}
 }
 
 // addUnplaced reports the orders of an unknown version that the count or the walk has found.
 func (r *run) addUnplaced(s *scopeReading) {
-	u := s.unplaced
-	if s.unplacedInWalk.orders > u.orders {
-		u = s.unplacedInWalk
+	u := s.Unplaced
+	if s.UnplacedInWalk.Orders > u.Orders {
+		u = s.UnplacedInWalk
 	}
-	if u.orders == 0 {
+	if u.Orders == 0 {
 		return
 	}
-	name := jsonScope(s.scope)
+	name := jsonScope(s.Scope)
 	r.report.Incomplete = append(r.report.Incomplete, Incomplete{
 		Source: SourcePostgres, Scope: &name, ofUnplaced: true,
 		Reason: fmt.Sprintf("%d orders name no activity_version, such as that of reservation %s, and Redis does not show of which version they are. "+
-			"If they are of this one, their units may be sold twice: name their version by seckill.place_claims (task %s)", u.orders, u.example, TaskOrderWithoutVersion),
+			"If they are of this one, their units may be sold twice: name their version by seckill.place_claims (task %s)", u.Orders, u.Example, TaskOrderWithoutVersion),
 	})
-	if u.inTask > 0 {
+	if u.InTask > 0 {
 		r.report.unplaced = append(r.report.unplaced, reservation.TaskReport{
-			Kind: TaskOrderWithoutVersion, Scope: s.scope.Tag(), Cause: "reservation_lost", Count: u.inTask, Sample: slices.Clone(u.sample),
+			Kind: TaskOrderWithoutVersion, Scope: s.Scope.Tag(), Cause: "reservation_lost", Count: u.InTask, Sample: slices.Clone(u.Sample),
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/monitor"
+	"github.com/seckill/reconciler/internal/overlap"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/stores"
 
@@ -105,7 +106,7 @@ func (d *Daemon) wireWorkers() {
 		return pass.Worker{
 			Actor: actor, Claims: claims, Pager: monitor.Pager{Store: d.Redis, Metrics: d.metrics}, Scopes: scopes,
 			Tasks: d.Postgres, Policy: d.policy, Limits: pass.Limits{Batch: p.Batch, Items: p.PassItems, Time: p.PassLimit},
-			Start: pass.Concurrently, Rush: registry.Rush,
+			Start: overlap.Start, Rush: registry.Rush,
 		}
 	}
 	d.gate = &compensator.FenceGate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: compensator.MaxRelease(d.cfg.Fencer.MaxRelease)}

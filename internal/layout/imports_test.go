@@ -34,7 +34,7 @@ var rules = []rule{
 	{why: "the decisions are pure", from: `\./reservation`, to: `.*\..*|net(/.*)?|os`},
 	{why: "scripts and texts know only the model", from: `\./(lua|internal/texts)`, to: ours, exceptTo: `\./reservation`},
 	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/(pgstore/claims|pipeline))`},
-	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/texts)`},
+	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/(texts|overlap))`},
 	{why: "what workers and stores share lies below both", from: `\./internal/(pass|refence)`, to: ours, exceptTo: `\./(reservation|internal/pass)`},
 	{why: "repairs take the stores as small interfaces", from: `\./internal/repair`, to: ours + "|" + drivers, exceptTo: `\./(lua|reservation)`},
 	{why: "adapters know nothing of their users", from: adapters, to: `\./internal/(stores|runs|approval|lifecycle|inspect|monitor|view)`},

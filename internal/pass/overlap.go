@@ -2,8 +2,6 @@ package pass
 
 import (
 	"context"
-	"fmt"
-	"runtime/debug"
 	"time"
 )
 
@@ -13,26 +11,6 @@ const overlap = 3
 
 // Starter starts a round, and returns a function that waits for its end.
 type Starter func(round func()) (wait func())
-
-// Concurrently is the [Starter] that runs each round in a goroutine. A panic is raised again by wait,
-// where the scheduler recovers from it.
-func Concurrently(round func()) (wait func()) {
-	panicked := make(chan string, 1)
-	go func() {
-		defer close(panicked)
-		defer func() {
-			if v := recover(); v != nil {
-				panicked <- fmt.Sprintf("%v\n%s", v, debug.Stack())
-			}
-		}()
-		round()
-	}()
-	return func() {
-		if text, ok := <-panicked; ok {
-			panic(text)
-		}
-	}
-}
 
 // rounds are the rounds of one pass. Each has its own tally, which joins that of the pass at its end.
 type rounds struct {

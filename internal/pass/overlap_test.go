@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/seckill/reconciler/internal/overlap"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -38,7 +39,7 @@ func TestRoundsOverlapAndLoseNoCount(t *testing.T) {
 		walkRounds(t.Context(), nil, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) { count(pages[0], want) })
 
 		began := time.Now()
-		got := walkRounds(t.Context(), pass.Concurrently, func(_ context.Context, pages []reservation.Page, tally *pass.Tally) {
+		got := walkRounds(t.Context(), overlap.Start, func(_ context.Context, pages []reservation.Page, tally *pass.Tally) {
 			time.Sleep(time.Second)
 			count(pages[0], tally)
 		})
@@ -62,7 +63,7 @@ func TestAPanicInARoundEndsThePassAfterTheOtherRounds(t *testing.T) {
 				t.Errorf("recovered %q with %d rounds still running", v, running.Load())
 			}
 		}()
-		walkRounds(t.Context(), pass.Concurrently, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) {
+		walkRounds(t.Context(), overlap.Start, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) {
 			running.Add(1)
 			defer running.Add(-1)
 			time.Sleep(time.Second)
@@ -77,7 +78,7 @@ func TestAPanicInARoundEndsThePassAfterTheOtherRounds(t *testing.T) {
 func TestSlowRoundsDoNotOverlap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var running atomic.Int32
-		walkRounds(t.Context(), pass.Concurrently, func(context.Context, []reservation.Page, *pass.Tally) {
+		walkRounds(t.Context(), overlap.Start, func(context.Context, []reservation.Page, *pass.Tally) {
 			if running.Add(1) > 1 {
 				t.Error("two rounds wait for a slow service")
 			}
@@ -90,7 +91,7 @@ func TestSlowRoundsDoNotOverlap(t *testing.T) {
 func TestAWalkYieldsToBuyers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shelf, all := fill(1000)
-		walk := pass.Walk{Start: pass.Concurrently, Rush: func(context.Context) bool { return true }}
+		walk := pass.Walk{Start: overlap.Start, Rush: func(context.Context) bool { return true }}
 		tally, began := pass.NewTally(), time.Now()
 		var busy atomic.Int64
 		walk.Each(t.Context(), shelf, all, pass.Limits{Batch: 1000, Items: 2000, Time: time.Hour}, tally, func(context.Context, []reservation.Page, *pass.Tally) {

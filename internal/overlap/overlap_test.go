@@ -1,4 +1,4 @@
-package reconcile
+package overlap
 
 import (
 	"slices"
@@ -20,7 +20,7 @@ func TestReadAheadIsBoundedAndEndsWithItsLoop(t *testing.T) {
 			ended = true
 		}
 		var got []int
-		for page := range readAhead(endless, depth) {
+		for page := range ReadAhead(endless, depth) {
 			synctest.Wait()
 			if got = append(got, page); len(got) == 2 {
 				break
@@ -32,6 +32,8 @@ func TestReadAheadIsBoundedAndEndsWithItsLoop(t *testing.T) {
 	})
 }
 
+const lanes = 3
+
 func panics(work func()) (did bool) {
 	defer func() { did = recover() != nil }()
 	work()
@@ -42,7 +44,7 @@ func panics(work func()) (did bool) {
 func TestReadAheadHandsOnAPanic(t *testing.T) {
 	t.Parallel()
 	broken := func(func(int) bool) { panic("broken") }
-	if !panics(func() { _ = slices.Collect(readAhead(broken, 1)) }) {
+	if !panics(func() { _ = slices.Collect(ReadAhead(broken, 1)) }) {
 		t.Error("the panic was lost")
 	}
 }
@@ -59,7 +61,7 @@ func TestSideBySideWaitsForAllAfterAPanic(t *testing.T) {
 				time.Sleep(time.Second)
 				ended.Add(1)
 			}
-			if did := panics(func() { sideBySide(lanes, work) }); !did || ended.Load() != lanes-1 {
+			if did := panics(func() { SideBySide(lanes, work) }); !did || ended.Load() != lanes-1 {
 				t.Errorf("lane %d: panicked: %v, %d others ended", broken, did, ended.Load())
 			}
 		}
