@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -39,7 +40,7 @@ func brokenInvariant(k *skuReading) []contradiction {
 		case s.Malformed != "":
 			c.cause, c.message = s.Malformed, s.Malformed
 			c.redis = map[string]any{"malformed": s.Malformed}
-		case s.Stock == nil || len(s.Stock.missing()) > 0:
+		case s.Stock == nil || len(counting.MissingNumbers(*s.Stock)) > 0:
 			continue
 		default:
 			var broken bool
@@ -197,11 +198,6 @@ func countDrift(k *skuReading) []contradiction {
 		})
 	}
 	return out
-}
-
-// Deviation returns the certain part of the deviation: the value of the range nearest to zero.
-func (s *scopeReading) Deviation() int64 {
-	return max(s.Lo, min(s.Hi, 0))
 }
 
 // unregisteredScopes finds versions and buckets that orders name, or Redis holds, but the registry lacks.

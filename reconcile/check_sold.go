@@ -1,41 +1,10 @@
 package reconcile
 
 import (
-	"context"
 	"fmt"
-	"slices"
 )
 
-// SoldCounter is a row of seckill.stock_evidence: the shop's own counter, which it changes in the transaction
-// that creates an order.
-type SoldCounter struct {
-	Version int64
-	Total   int64
-	Sold    int64
-}
-
-// soldReading is a version's counter and its orders, from one snapshot.
-type soldReading struct {
-	Counter SoldCounter
-	Orders  OrderCount
-}
-
 const notMadeSold = "not applicable: no row of the view seckill.stock_evidence says where the counter of sold units is"
-
-// readSold reads the counters of the counted versions (nil: all), in the snapshot of the count. Other versions
-// keep the counters that were read with their own orders.
-func (c *count) readSold(ctx context.Context, counted []int64) error {
-	counters, applies, err := c.orders.Sold(ctx, c.sku.SKU.ActivityID, c.sku.SKU.SKUID)
-	if err != nil || !applies {
-		return err
-	}
-	for _, counter := range counters {
-		if counted == nil || slices.Contains(counted, counter.Version) {
-			c.sku.Sold[counter.Version] = soldReading{counter, c.byVersion[counter.Version]}
-		}
-	}
-	return nil
-}
 
 // mismatchedSold finds counters that disagree with the orders. A shop may or may not give a cancelled order's
 // stock back, so any value between the active orders and all orders is right.

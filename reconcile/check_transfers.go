@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -84,7 +85,7 @@ func (r *reader) readBooks(ctx context.Context, k *skuReading) {
 
 func (k *skuReading) failTransfers(version int64, source string, err error) {
 	k.unread[version] = true
-	failAll(k.where(func(s *scopeReading) bool { return s.Full && s.Scope.Version == version }), source, err)
+	counting.FailAll(k.where(func(s *scopeReading) bool { return s.Full && s.Scope.Version == version }), source, err)
 }
 
 func (k *skuReading) full(version int64) bool {

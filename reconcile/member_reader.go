@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -54,7 +55,7 @@ func (r memberReader) views(ctx context.Context, queries []MemberQuery) iter.Seq
 			var v view
 			switch state := &states[i]; {
 			case state.Err != nil:
-				v.err = &redisError{state.Err}
+				v.err = counting.FromRedis(state.Err)
 			case err != nil:
 				v.err = err
 			default:

@@ -26,25 +26,6 @@ type Members interface {
 	Immortal(ctx context.Context, scopes []reservation.Scope) []FieldsReply
 }
 
-// MemberQuery names a reservation. UserID and RequestID locate its marker and request result if the hash is
-// gone.
-type MemberQuery struct {
-	Ref
-	UserID    string
-	RequestID string
-}
-
-// MemberState is what Redis holds of a reservation.
-type MemberState struct {
-	reservation.Member
-	NoExpiry bool   // the hash exists and never expires
-	Marker   string // its user's marker; "" for none
-	// MarkerNoExpiry: the marker exists and never expires.
-	MarkerNoExpiry bool
-	Request        string // the result of its request; "" for none
-	Err            error
-}
-
 // ShardRequest asks for a page of a request shard.
 type ShardRequest struct {
 	Scope  reservation.Scope

@@ -315,7 +315,7 @@ func (p *setPass) resume(from Progress) {
 // found in the first round of this one.
 func (p *setPass) suspectAgain(s Suspect) {
 	scope := s.Scope.Reservation()
-	of := suspects{query: MemberQuery{Ref{Scope: scope, ID: s.ReservationID}, s.UserID, s.RequestID}, open: map[aspect]*streak{}}
+	of := suspects{query: MemberQuery{Ref: Ref{Scope: scope, ID: s.ReservationID}, UserID: s.UserID, RequestID: s.RequestID}, open: map[aspect]*streak{}}
 	if s.ReservationID == "" {
 		of.query, of.result = MemberQuery{}, RequestResult{Scope: scope, Shard: s.Shard, RequestID: s.RequestID}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -97,9 +98,7 @@ type Filter = reservation.Selection
 var ErrNoScope = errors.New("no registered scope within its retention matches the filter")
 
 const (
-	defaultBatch    = 1000
 	defaultRounds   = 4
-	defaultTries    = 4
 	defaultPatience = 30 * time.Second
 )
 
@@ -122,7 +121,7 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 			return nil, err
 		}
 	}
-	o.Batch, o.Rounds, o.Patience = orDefault(o.Batch, defaultBatch), orDefault(o.Rounds, defaultRounds), orDefault(o.Patience, defaultPatience)
+	o.Batch, o.Rounds, o.Patience = orDefault(o.Batch, counting.DefaultBatch), orDefault(o.Rounds, defaultRounds), orDefault(o.Patience, defaultPatience)
 	o.from = r.left.get(ctx, o)
 	found, err := r.compare(ctx, checks, o)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -159,8 +160,8 @@ type Repair struct {
 
 // The sources of [Incomplete].
 const (
-	SourceRedis    = "redis"
-	SourcePostgres = "postgres"
+	SourceRedis    = counting.SourceRedis
+	SourcePostgres = counting.SourcePostgres
 	SourceRounds   = "rounds" // each round showed a different contradiction
 	SourceTime     = "time"   // the run was stopped or ran out of time
 )

@@ -8,10 +8,12 @@ import (
 // result makes the report of what the rounds settled.
 func (r *run) result() *Report {
 	for s, reading := range r.latest {
-		r.report.Incomplete = append(r.report.Incomplete, reading.Failures...)
+		for _, f := range reading.Failures {
+			r.report.Incomplete = append(r.report.Incomplete, Incomplete{Source: f.Source, Scope: new(jsonScope(s)), Reason: f.Reason})
+		}
 		r.addUnplaced(reading)
 		if reading.Asked {
-			r.report.Scopes = append(r.report.Scopes, reading.row(r.moved[s]))
+			r.report.Scopes = append(r.report.Scopes, rowOf(reading, r.moved[s]))
 		}
 	}
 	r.addUnread()
@@ -48,8 +50,8 @@ func (r *run) addUnread() {
 	}
 }
 
-// row is the scope's row; its verdict follows from the whole report.
-func (s *scopeReading) row(movedBetween bool) ScopeReport {
+// rowOf is the scope's row; its verdict follows from the whole report.
+func rowOf(s *scopeReading, movedBetween bool) ScopeReport {
 	row := ScopeReport{Scope: jsonScope(s.Scope), InMotion: movedBetween || s.Moved, Supplied: s.Bucket.Supplied}
 	if s.Stock != nil {
 		row.Redis = &RedisCount{

@@ -4,9 +4,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/reservation"
 )
+
+// RetentionMargin is how long before the end of its retention a scope is no longer compared. Its keys do not
+// all expire at once.
+const RetentionMargin = time.Minute
 
 // confirmExpired asks Redis about scopes whose retention has ended by PostgreSQL's clock. If that clock were
 // far ahead, a run would compare nothing and call it consistent. So a scope is skipped only if its own node
@@ -34,7 +39,7 @@ func (r *run) confirmExpired(ctx context.Context) {
 				if unknown++; r.expiryErr == nil {
 					r.expiryErr = reply.Err
 				}
-			case reply.over(b.RetentionMS):
+			case retentionOver(reply, b.RetentionMS):
 				r.over[page[i]] = true
 			default:
 				b.Expired = false
@@ -47,8 +52,8 @@ func (r *run) confirmExpired(ctx context.Context) {
 	}
 }
 
-// over reports whether the retention has ended by the node's clock. registeredMS stands in if meta is gone.
-func (s StockReply) over(registeredMS int64) bool {
+// retentionOver reports whether the retention has ended by the node's clock. registeredMS stands in if meta is gone.
+func retentionOver(s StockReply, registeredMS int64) bool {
 	retentionMS := s.RetentionMS
 	if retentionMS == 0 {
 		retentionMS = registeredMS

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -90,7 +91,7 @@ func (r *run) oneRound(ctx context.Context) error {
 	for _, k := range readings {
 		strays := r.wantsStrays(k)
 		if lost > r.options.Patience {
-			failAll(k.Scopes, SourceTime, errNotTried)
+			counting.FailAll(k.Scopes, SourceTime, errNotTried)
 			k.FailStrays(SourceTime, errNotTried)
 		} else {
 			lost += r.read(ctx, k, strays)
@@ -112,7 +113,7 @@ var errNotTried = errors.New("not tried: reading the scopes before it took too l
 // wantsStrays reports whether this round searches the SKU for strays. It does until a search succeeds, and
 // while a contradiction is unsettled.
 func (r *run) wantsStrays(k *skuReading) bool {
-	return r.reader.needs.allOrders && (r.round == 1 || r.retrySKU[k.name()] || !r.report.strays[k.name()])
+	return r.reader.needs.allOrders && (r.round == 1 || r.retrySKU[nameOf(k.SKU)] || !r.report.strays[nameOf(k.SKU)])
 }
 
 // read reads a SKU. If all of it failed, it returns the time that this wasted.
@@ -130,8 +131,8 @@ func (r *run) read(ctx context.Context, k *skuReading, strays bool) time.Duratio
 func (r *run) prepare(skus []SKU) (readings []*skuReading, asked int) {
 	live := map[reservation.Scope]bool{}
 	for _, sku := range skus {
-		k := &skuReading{SKU: sku, ByName: map[reservation.Scope]*scopeReading{}, Sold: map[int64]soldReading{}}
-		work := r.retrySKU[skuName{sku.ActivityID, sku.SKUID}]
+		k := &skuReading{SKUReading: counting.NewReading(sku)}
+		work := r.retrySKU[nameOf(sku)]
 		for _, v := range sku.Versions {
 			for _, s := range r.prepareVersion(sku, v) {
 				live[s.Scope] = true
@@ -140,7 +141,7 @@ func (r *run) prepare(skus []SKU) (readings []*skuReading, asked int) {
 				}
 				if s.Full || s.Sibling {
 					work = true
-					k.Scopes, k.ByName[s.Scope] = append(k.Scopes, s), s
+					k.Add(s)
 				}
 			}
 		}
@@ -196,7 +197,7 @@ func (r *run) needsAllBuckets(sku SKU, v Version) bool {
 // check of the sum.
 func (r *run) keep(k *skuReading) {
 	if k.Versionless {
-		r.report.versionless[k.name()] = true
+		r.report.versionless[nameOf(k.SKU)] = true
 	}
 	for _, s := range k.Scopes {
 		before := r.latest[s.Scope]
@@ -225,12 +226,12 @@ func (r *run) keep(k *skuReading) {
 // keepStrays notes whether the strays of a SKU were seen, in this round or in one
 // before.
 func (r *run) keepStrays(k *skuReading) {
-	switch name := k.name(); {
+	switch name := nameOf(k.SKU); {
 	case k.straysRead():
 		r.report.strays[name] = true
 		delete(r.unread, name)
 	case !r.report.strays[name]:
-		r.unread[name] = k.StraysUnread
+		r.unread[name] = k.straysIncomplete()
 	}
 }
 

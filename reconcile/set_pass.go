@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -62,7 +63,7 @@ type setPass struct {
 	options   Options
 	selection Selection
 	checks    map[string]Check // the set checks to make
-	reader    *reader
+	counter   *counting.Counter
 	members   memberReader
 	limiter   *rate.Limiter
 	targets   map[reservation.Scope]*scopeReading
@@ -80,7 +81,7 @@ type setPass struct {
 
 func newSetPass(source *Reconciler, checks []Check, o Options, scopes []scopeReading) *setPass {
 	p := &setPass{
-		source: source, options: o, selection: o.selection(checks), checks: map[string]Check{}, reader: source.reader(needs{}, o),
+		source: source, options: o, selection: o.selection(checks), checks: map[string]Check{}, counter: source.counter(),
 		limiter: rate.NewLimiter(rate.Inf, 0), targets: map[reservation.Scope]*scopeReading{}, suspects: map[origin]*suspects{},
 		kept: map[checkIn]int{}, beyond: map[checkIn]int{}, walked: newWalked(o.CheckpointEvery), cut: map[skuName]bool{},
 	}
@@ -138,7 +139,7 @@ func (p *setPass) read(ctx context.Context, queries []MemberQuery, found func(Me
 	defer p.mu.Unlock()
 	for i, v := range views {
 		if v.err != nil {
-			p.targets[queries[i].Scope].Fail(sourceOf(v.err), v.err.Error())
+			p.targets[queries[i].Scope].Fail(counting.SourceOf(v.err), v.err.Error())
 		} else {
 			found(queries[i], judge(v))
 		}
@@ -155,7 +156,7 @@ func (p *setPass) dropVanishedScopes(ctx context.Context) {
 			suspected = append(suspected, s)
 		}
 	}
-	p.reader.ReadFields(ctx, suspected)
+	p.counter.ReadFields(ctx, suspected)
 	for at := range p.suspects {
 		if len(p.targets[at.Scope].Missing) > 0 {
 			delete(p.suspects, at)

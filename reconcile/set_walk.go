@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/internal/overlap"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -53,7 +54,7 @@ func (p *setPass) partly(sku skuName) bool {
 
 // walkSKU reads a SKU's orders, and what Redis holds of its scopes.
 func (p *setPass) walkSKU(ctx context.Context, sku SKU) error {
-	k := &skuReading{SKU: sku, ByName: p.targets}
+	k := &counting.SKUReading{SKU: sku, ByName: p.targets}
 	var scopes []reservation.Scope
 	for _, v := range sku.Versions {
 		for _, b := range v.Buckets {
@@ -81,7 +82,7 @@ func (p *setPass) walkSKU(ctx context.Context, sku SKU) error {
 			if cancelled(ctx) { // reads that a stop cut off are no failure of the scope
 				return context.Cause(ctx)
 			}
-			if p.outOfTime(k.name()) {
+			if p.outOfTime(nameOf(k.SKU)) {
 				return nil
 			}
 		}
@@ -111,7 +112,7 @@ func (p *setPass) restartOnOtherServers(ctx context.Context, scopes []reservatio
 }
 
 // walkOrders reads every order's reservation, from the position on.
-func (p *setPass) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress) error {
+func (p *setPass) walkOrders(ctx context.Context, k *counting.SKUReading, at *SKUProgress) error {
 	if at.Done {
 		return nil
 	}
@@ -140,7 +141,7 @@ func (p *setPass) walkOrders(ctx context.Context, k *skuReading, at *SKUProgress
 		}
 		at.After, at.Done = page.last, page.end
 		p.checkpoint(ctx)
-		if !at.Done && p.outOfTime(k.name()) {
+		if !at.Done && p.outOfTime(nameOf(k.SKU)) {
 			return nil
 		}
 	}
@@ -194,7 +195,7 @@ func (p *setPass) orderPage(ctx context.Context, sku SKU, after string) orderPag
 
 // needCloserLook returns a page's reservations without those that the walk over the request shards will meet.
 // The last one always stays, because the page may end among its rows.
-func (p *setPass) needCloserLook(ctx context.Context, k *skuReading, page orderPage) (ids []string) {
+func (p *setPass) needCloserLook(ctx context.Context, k *counting.SKUReading, page orderPage) (ids []string) {
 	if len(page.rows) == 0 {
 		return page.ids
 	}
@@ -203,7 +204,7 @@ func (p *setPass) needCloserLook(ctx context.Context, k *skuReading, page orderP
 		if owner, _ := k.OwnerOf(o); owner == nil || o.ReservationID == page.last {
 			ids = append(ids, o.ReservationID)
 		} else {
-			queries = append(queries, MemberQuery{Ref{Scope: owner.Scope, ID: o.ReservationID}, o.UserID, o.RequestID})
+			queries = append(queries, MemberQuery{Ref: Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
 		}
 	}
 	for _, q := range p.unnamed(ctx, slices.Compact(queries)) {
@@ -214,7 +215,7 @@ func (p *setPass) needCloserLook(ctx context.Context, k *skuReading, page orderP
 }
 
 // orderQueries reads the orders of reservations, and says in which scopes to look for them.
-func (p *setPass) orderQueries(ctx context.Context, k *skuReading, ids []string) (queries []MemberQuery, err error) {
+func (p *setPass) orderQueries(ctx context.Context, k *counting.SKUReading, ids []string) (queries []MemberQuery, err error) {
 	if len(ids) == 0 {
 		return nil, nil
 	}
@@ -234,7 +235,7 @@ func (p *setPass) orderQueries(ctx context.Context, k *skuReading, ids []string)
 			}
 		}
 	}
-	if err := p.reader.FindVersions(ctx, k, orders); err != nil {
+	if err := p.counter.FindVersions(ctx, k, orders); err != nil {
 		return nil, err
 	}
 	for _, o := range orders {
@@ -243,15 +244,24 @@ func (p *setPass) orderQueries(ctx context.Context, k *skuReading, ids []string)
 			k.NoteUnplaced(o, p.unplacedIn)
 		}
 		if owner != nil {
-			queries = append(queries, MemberQuery{Ref{Scope: owner.Scope, ID: o.ReservationID}, o.UserID, o.RequestID})
+			queries = append(queries, MemberQuery{Ref: Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
 		}
 	}
 	return queries, nil
 }
 
+// versionBy is the version that an order names, or else its claim.
+func versionBy(o reservation.Order, claim reservation.Claim) int64 {
+	ofSKU := (claim.ActivityID == "" || claim.ActivityID == o.ActivityID) && (claim.SKUID == "" || claim.SKUID == o.SKUID)
+	if o.Version >= 0 || !ofSKU {
+		return o.Version
+	}
+	return claim.Version
+}
+
 // unplacedIn is where the walk notes orders of an unknown version; nil for a scope that
 // is not walked.
-func (p *setPass) unplacedIn(s reservation.Scope) *unplaced {
+func (p *setPass) unplacedIn(s reservation.Scope) *counting.Unplaced {
 	if reading := p.targets[s]; reading != nil {
 		return &reading.UnplacedInWalk
 	}
@@ -261,7 +271,7 @@ func (p *setPass) unplacedIn(s reservation.Scope) *unplaced {
 func (p *setPass) failSKU(sku SKU, err error) {
 	for s, reading := range p.targets {
 		if s.ActivityID == sku.ActivityID && s.SKUID == sku.SKUID {
-			reading.Fail(sourceOf(err), err.Error())
+			reading.Fail(counting.SourceOf(err), err.Error())
 		}
 	}
 }

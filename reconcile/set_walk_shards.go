@@ -130,7 +130,7 @@ func (p *setPass) shardPage(ctx context.Context, s reservation.Scope, requests [
 			p.note(judgeResult(r), suspects{result: r})
 			// A malformed result may still name a reservation to compare.
 			if result, _ := reservation.ParseRequestResult(r.Value); result.Accepted() {
-				page.accepted = append(page.accepted, MemberQuery{Ref{Scope: s, ID: result.ReservationID}, result.UserID, r.RequestID})
+				page.accepted = append(page.accepted, MemberQuery{Ref: Ref{Scope: s, ID: result.ReservationID}, UserID: result.UserID, RequestID: r.RequestID})
 			}
 		}
 		if !reply.Cursor.End {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -66,8 +67,8 @@ func TestLargeScope(t *testing.T) {
 // A long index is scanned while its orders are looked up. It has more pages than are read ahead.
 func TestLongIndex(t *testing.T) {
 	s := one(t, 1)
-	s.shrink(reconcile.LongIndex+1, reconcile.LongIndex+1, 0)
-	s.order(s.reserve(reconcile.LongIndex)[:200]...)
+	s.shrink(counting.LongIndex+1, counting.LongIndex+1, 0)
+	s.order(s.reserve(counting.LongIndex)[:200]...)
 	o := s.options()
 	o.Batch = 30
 	s.want(s.run(o), "consistent", "b0 +0")

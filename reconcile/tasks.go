@@ -5,13 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // taskRestoreImpossible is the task for a lost reservation whose order names no user or request.
 const taskRestoreImpossible = reservation.TaskRestoreImpossible
-
-const taskSample = 20
 
 // onlyReported are checks that open no task.
 var onlyReported = []string{CheckMissingTTL, CheckRetentionRisk, CheckCancelledHoldsStock}
@@ -35,7 +34,7 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 			tasks[at] = &reservation.TaskReport{Kind: at.kind, Scope: at.scope, Cause: at.cause}
 		}
 		t := tasks[at]
-		if t.Count++; len(t.Sample) < taskSample && f.Subject != at.scope {
+		if t.Count++; len(t.Sample) < counting.TaskSample && f.Subject != at.scope {
 			t.Sample = append(t.Sample, f.Subject)
 		}
 	}

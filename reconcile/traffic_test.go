@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -141,7 +142,7 @@ const quickRuns, deepRuns = 20, 3
 // many pages of one whose messages do not get through.
 func TestSaleUnderTraffic(t *testing.T) {
 	t.Parallel()
-	for name, waiting := range map[string]int{"few wait": 0, "many wait": reconcile.LongIndex} {
+	for name, waiting := range map[string]int{"few wait": 0, "many wait": counting.LongIndex} {
 		t.Run(name, func(t *testing.T) {
 			s := one(t, 1)
 			s.do("hset", s.scopes[0].StockKey(), "initial", 1_000_000, "available", 1_000_000)

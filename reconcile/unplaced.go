@@ -11,37 +11,6 @@ import (
 // Redis has lost their reservations.
 const TaskOrderWithoutVersion = reservation.TaskOrderWithoutVersion
 
-// unplaced counts orders of an unknown version that may belong to a scope. They make it incomplete, but its
-// other members are still compared and repaired.
-type unplaced struct {
-	Orders  int64
-	Example string
-	// An order is in one task only, that of its newest possible scope.
-	InTask int
-	Sample []string
-}
-
-// NoteUnplaced adds an order to each scope that it may belong to. in returns nil for a scope that is not
-// compared.
-func (k *skuReading) NoteUnplaced(o Order, in func(reservation.Scope) *unplaced) {
-	var newest *unplaced
-	for _, v := range k.begun(o) {
-		bucket := k.bucketOf(o, v)
-		for _, b := range v.Buckets {
-			if u := in(k.SKU.Scope(v, b)); u != nil && (b.ID == bucket || !v.registered(bucket)) {
-				u.Orders++
-				u.Example, newest = o.ReservationID, u
-			}
-		}
-	}
-	if newest == nil {
-		return
-	}
-	if newest.InTask++; len(newest.Sample) < taskSample {
-		newest.Sample = append(newest.Sample, o.ReservationID)
-	}
-}
-
 // addUnplaced reports the orders of an unknown version that the count or the walk has found.
 func (r *run) addUnplaced(s *scopeReading) {
 	u := s.Unplaced

@@ -289,14 +289,14 @@
   test: TestMaxReturnHaltsUntilAPersonResolves
 
 - name: count as if nothing were returned meanwhile
-  file: reconcile/deviation.go
+  file: internal/counting/deviation.go
   find: "if returned > 0 {"
   replace: "if false {"
   package: reconcile
   test: TestRangeHoldsTheDeviation
 
 - name: keep a count across a failover
-  file: reconcile/deviation.go
+  file: internal/counting/deviation.go
   find: "returned < 0 || lo > hi"
   replace: "lo > hi"
   package: reconcile

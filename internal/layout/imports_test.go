@@ -18,7 +18,7 @@ const (
 	ours       = `\./.*`
 	drivers    = `github.com/(jackc/pgx|redis/go-redis|apache/rocketmq-client-go)/.*|database/sql`
 	testTools  = `\./internal/(devstack|demo)(/.*)?`
-	workers    = `\./(scanner|fencer|compensator|transfer|reconcile|internal/(pass|refence))`
+	workers    = `\./(scanner|fencer|compensator|transfer|reconcile|internal/(pass|refence|counting))`
 	adapters   = `\./internal/(redisstore|pgstore|rocketmq)(/.*)?`
 	everything = `.*`
 )

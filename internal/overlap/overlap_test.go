@@ -32,8 +32,6 @@ func TestReadAheadIsBoundedAndEndsWithItsLoop(t *testing.T) {
 	})
 }
 
-const lanes = 3
-
 func panics(work func()) (did bool) {
 	defer func() { did = recover() != nil }()
 	work()
@@ -52,6 +50,7 @@ func TestReadAheadHandsOnAPanic(t *testing.T) {
 func TestSideBySideWaitsForAllAfterAPanic(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
+		const lanes = 4
 		for broken := range int32(lanes) {
 			var begun, ended atomic.Int32
 			work := func() {

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -55,8 +55,8 @@ func (s *sweep) readEvidence(ctx context.Context, v *version, holders []reservat
 	if err != nil || !s.act || !slices.ContainsFunc(ids, func(id string) bool { return lacksVersion(evidence.Records[id]) }) {
 		return evidence, err
 	}
-	placer := reconcile.Reconciler{Registry: s.Postgres, Orders: s.Postgres, Stocks: s.Redis, Members: s.Redis}
-	s.fail(placer.PlaceOrders(ctx, s.Postgres, v.ActivityID, v.SKUID))
+	counter := counting.Counter{Registry: s.Postgres, Orders: s.Postgres, Stocks: s.Redis, Members: s.Redis}
+	s.fail(counter.PlaceOrders(ctx, s.Postgres, v.ActivityID, v.SKUID))
 	return s.Postgres.ReturnEvidence(ctx, v.VersionID, ids)
 }
 

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/repair"
@@ -29,7 +30,7 @@ type Transfers struct {
 
 // NewTransfers wires worker and planner. A counter of their own tells them whether a donor can spare its units.
 func NewTransfers(redis *redisstore.Store, postgres *pgstore.Store, actor string) Transfers {
-	drift := reconcile.Counter{
+	drift := &counting.Counter{
 		Registry: postgres, Stocks: redis, Orders: postgres, Members: redis, Authority: stores.RepairGuard{Store: postgres, Witness: redis},
 	}
 	planner := &transfer.Planner{Journal: postgres, Stocks: redis, Drift: drift}

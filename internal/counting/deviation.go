@@ -1,4 +1,4 @@
-package reconcile
+package counting
 
 import (
 	"context"
@@ -13,15 +13,15 @@ import (
 // The faster reservation_expiry is read, the narrower the range of the deviation. So its scan does not wait for
 // PostgreSQL. A short index is read whole before its orders are looked up, and a long one meanwhile.
 const (
-	longIndex  = 2000 // members, over all scopes of a count
+	LongIndex  = 2000 // members, over all scopes of a count
 	pagesAhead = 32   // bounds the memory for a long one
 )
 
 // count compares the numbers of a SKU's scopes with one snapshot of the orders. The order of its reads
 // matters: see "Data in motion" in the package comment, which also defines E, O and F.
 type count struct {
-	*reader
-	sku    *skuReading
+	*Counter
+	sku    *SKUReading
 	orders Frozen
 	scopes map[reservation.Scope]*tally
 
@@ -30,7 +30,7 @@ type count struct {
 
 // tally is one scope's part of a count.
 type tally struct {
-	reading *scopeReading
+	reading *ScopeReading
 	before  Stock // at instant A
 	after   Stock // at instant B
 
@@ -38,49 +38,62 @@ type tally struct {
 	gaveBack                   bool                // a cancelled order holds no unit
 	met                        map[string]struct{} // members of E with an active order
 	uncertain                  map[string]struct{} // members of E whose order is not active
-	unplaced                   unplaced
+	unplaced                   Unplaced
 }
 
-// compare reads both sides once and narrows the scopes' ranges. With strays it also looks for orders of
-// unregistered scopes.
-func (r *reader) compare(ctx context.Context, k *skuReading, scopes []*scopeReading, strays bool) {
-	scopes = readable(scopes)
-	frozen, err := r.Orders.Freeze(ctx)
+// Count counts the scopes until their deviations are exact, or the tries are used up. With strays it also looks for
+// orders of unregistered scopes.
+func (c *Counter) Count(ctx context.Context, k *SKUReading, open []*ScopeReading, strays bool) {
+	for try := 0; try < c.tries() && (try == 0 || len(open) > 0); try++ {
+		c.compare(ctx, k, open, strays && try == 0)
+		open = slices.DeleteFunc(slices.Clone(open), func(s *ScopeReading) bool { return !s.inexact() })
+	}
+	for _, s := range open {
+		if s.wentBack {
+			s.Fail(SourceRedis, "the stock went back in time while it was read, as in a failover")
+		}
+	}
+}
+
+// compare reads both sides once and narrows the scopes' ranges.
+func (c *Counter) compare(ctx context.Context, k *SKUReading, scopes []*ScopeReading, strays bool) {
+	scopes = Readable(scopes)
+	frozen, err := c.Orders.Freeze(ctx)
 	if err != nil {
-		r.failOrders(k, scopes, strays, err)
+		c.failOrders(k, scopes, strays, err)
 		return
 	}
 	defer frozen.Close()
-	r.ReadStocks(ctx, scopes) // instant A
-	scopes = readable(scopes)
+	c.ReadStocks(ctx, scopes) // instant A
+	scopes = Readable(scopes)
 	if len(scopes) == 0 && !strays {
 		return
 	}
 	if err := frozen.Fix(ctx); err != nil { // instant T
-		r.failOrders(k, scopes, strays, err)
+		c.failOrders(k, scopes, strays, err)
 		return
 	}
-	c := &count{reader: r, sku: k, orders: frozen, scopes: map[reservation.Scope]*tally{}, byVersion: map[int64]OrderCount{}}
+	once := &count{Counter: c, sku: k, orders: frozen, scopes: map[reservation.Scope]*tally{}, byVersion: map[int64]OrderCount{}}
 	for _, s := range scopes {
-		c.scopes[s.Scope] = &tally{
+		once.scopes[s.Scope] = &tally{
 			reading: s, before: *s.Stock, met: map[string]struct{}{}, uncertain: map[string]struct{}{},
 		}
 	}
-	if err := c.readExpiry(ctx, scopes); err != nil { // and instant B
-		r.failOrders(k, scopes, strays, err)
+	if err := once.readExpiry(ctx, scopes); err != nil { // and instant B
+		c.failOrders(k, scopes, strays, err)
 		return
 	}
-	if err := c.countOrders(ctx, strays); err != nil {
-		r.failOrders(k, scopes, strays, err)
+	if err := once.countOrders(ctx, strays); err != nil {
+		c.failOrders(k, scopes, strays, err)
 		return
 	}
-	c.conclude(ctx, readable(scopes))
+	once.conclude(ctx, Readable(scopes))
 }
 
 // conclude reads the stocks a last time where a cancelled order was found without its unit: it may have been
 // returned after instant B.
-func (c *count) conclude(ctx context.Context, scopes []*scopeReading) {
-	var again []*scopeReading
+func (c *count) conclude(ctx context.Context, scopes []*ScopeReading) {
+	var again []*ScopeReading
 	for _, s := range scopes {
 		t := c.scopes[s.Scope]
 		if t.after = *s.Stock; t.gaveBack {
@@ -88,22 +101,22 @@ func (c *count) conclude(ctx context.Context, scopes []*scopeReading) {
 		}
 	}
 	c.ReadStocks(ctx, again) // instant C
-	for _, s := range readable(scopes) {
+	for _, s := range Readable(scopes) {
 		c.scopes[s.Scope].conclude()
 	}
 }
 
 // failOrders records that the orders could not be read.
-func (r *reader) failOrders(k *skuReading, scopes []*scopeReading, strays bool, err error) {
-	failAll(scopes, sourceOf(err), err)
+func (c *Counter) failOrders(k *SKUReading, scopes []*ScopeReading, strays bool, err error) {
+	FailAll(scopes, SourceOf(err), err)
 	if strays && !k.OrdersRead {
-		k.FailStrays(sourceOf(err), err)
+		k.FailStrays(SourceOf(err), err)
 	}
 }
 
 // readExpiry reads reservation_expiry and looks up the orders of its members. The orders come from the snapshot,
 // so it does not matter when they are read. A member that appears twice counts once.
-func (c *count) readExpiry(ctx context.Context, scopes []*scopeReading) error {
+func (c *count) readExpiry(ctx context.Context, scopes []*ScopeReading) error {
 	var members int64
 	for _, s := range scopes {
 		members += s.Stock.Expiry
@@ -111,10 +124,10 @@ func (c *count) readExpiry(ctx context.Context, scopes []*scopeReading) error {
 	if members == 0 {
 		// An index that is also empty after T needs no scan: this read is then its only page, and instant B.
 		c.ReadStocks(ctx, scopes)
-		scopes = slices.DeleteFunc(readable(scopes), func(s *scopeReading) bool { return s.Stock.Expiry == 0 })
+		scopes = slices.DeleteFunc(Readable(scopes), func(s *ScopeReading) bool { return s.Stock.Expiry == 0 })
 	}
 	pages := c.expiryPages(ctx, scopes)
-	if members < longIndex {
+	if members < LongIndex {
 		pages = slices.Values(slices.Collect(pages))
 	} else {
 		pages = overlap.ReadAhead(pages, pagesAhead)
@@ -129,24 +142,24 @@ func (c *count) readExpiry(ctx context.Context, scopes []*scopeReading) error {
 
 // expiryPages scans reservation_expiry, and then reads the stocks again. It changes only the scopes' stocks and
 // failures, which match does not use.
-func (c *count) expiryPages(ctx context.Context, scopes []*scopeReading) iter.Seq[[]Ref] {
+func (c *count) expiryPages(ctx context.Context, scopes []*ScopeReading) iter.Seq[[]Ref] {
 	return func(yield func([]Ref) bool) {
 		requests := make([]PageRequest, 0, len(scopes))
 		for _, s := range scopes {
 			// Even if E was empty at A: the snapshot may hold orders that were reserved since.
-			requests = append(requests, PageRequest{Scope: s.Scope, Limit: c.batch})
+			requests = append(requests, PageRequest{Scope: s.Scope, Limit: c.batch()})
 		}
 		var held []Ref
 		for len(requests) > 0 {
 			var members []Ref
 			members, requests = c.nextMembers(ctx, requests)
-			for held = append(held, members...); len(held) >= c.batch; held = held[c.batch:] {
-				if !yield(held[:c.batch]) {
+			for held = append(held, members...); len(held) >= c.batch(); held = held[c.batch():] {
+				if !yield(held[:c.batch()]) {
 					return
 				}
 			}
 		}
-		c.ReadStocks(ctx, readable(scopes)) // instant B
+		c.ReadStocks(ctx, Readable(scopes)) // instant B
 		if len(held) > 0 {
 			yield(held)
 		}
@@ -166,7 +179,7 @@ func (c *count) nextMembers(ctx context.Context, requests []PageRequest) (member
 			members = append(members, Ref{Scope: scope, ID: id})
 		}
 		if !reply.Cursor.End {
-			next = append(next, PageRequest{Scope: scope, Cursor: reply.Cursor, Limit: c.batch})
+			next = append(next, PageRequest{Scope: scope, Cursor: reply.Cursor, Limit: c.batch()})
 		}
 	}
 	return members, next
@@ -232,7 +245,7 @@ func (c *count) countOrders(ctx context.Context, strays bool) error {
 	if err != nil {
 		return err
 	}
-	walk := OrderWalk{ActivityID: c.sku.SKU.ActivityID, SKUID: c.sku.SKU.SKUID, Versions: versions, Limit: c.batch}
+	walk := OrderWalk{ActivityID: c.sku.SKU.ActivityID, SKUID: c.sku.SKU.SKUID, Versions: versions, Limit: c.batch()}
 	rest := false // some orders must be looked at one by one
 	for _, n := range counts {
 		version, ok := c.sku.versionOf(n.Version)
@@ -272,8 +285,23 @@ func (c *count) countRest(ctx context.Context, walk OrderWalk, rest bool) error 
 			return err
 		}
 	}
-	if c.needs.sold {
+	if c.Sold {
 		return c.readSold(ctx, walk.Versions)
+	}
+	return nil
+}
+
+// readSold reads the counters of the counted versions (nil: all), in the snapshot of the count. Other versions
+// keep the counters that were read with their own orders.
+func (c *count) readSold(ctx context.Context, counted []int64) error {
+	counters, applies, err := c.orders.Sold(ctx, c.sku.SKU.ActivityID, c.sku.SKU.SKUID)
+	if err != nil || !applies {
+		return err
+	}
+	for _, counter := range counters {
+		if counted == nil || slices.Contains(counted, counter.Version) {
+			c.sku.Sold[counter.Version] = SoldReading{counter, c.byVersion[counter.Version]}
+		}
 	}
 	return nil
 }
@@ -286,7 +314,7 @@ func (c *count) add(version int64, n OrderCount) {
 
 // versions are those to count; nil is all.
 func (c *count) versions(all bool) []int64 {
-	if all && c.needs.allOrders {
+	if all {
 		return nil
 	}
 	versions := []int64{}
@@ -348,7 +376,7 @@ func (c *count) countUnplaced(o Order) {
 	for _, v := range c.sku.begun(o) {
 		c.add(v.Number, one(OrderUnknown)) // the version's counter of sold units may include it
 	}
-	c.sku.NoteUnplaced(o, func(s reservation.Scope) *unplaced {
+	c.sku.NoteUnplaced(o, func(s reservation.Scope) *Unplaced {
 		if t := c.scopes[s]; t != nil {
 			return &t.unplaced
 		}

@@ -1,8 +1,7 @@
-package reconcile
+package counting
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -20,28 +19,18 @@ type Placer interface {
 // PlaceOrders writes the version into the claims of orders that name none, so that it survives the loss of
 // their reservations. If only one version was ever open, it is that one. Otherwise Redis must show the
 // reservation: a claim is final, so nothing is guessed.
-func (r *Reconciler) PlaceOrders(ctx context.Context, placer Placer, activityID, skuID string) error {
-	if err := r.placeOrders(ctx, placer, activityID, skuID); err != nil {
+func (c *Counter) PlaceOrders(ctx context.Context, placer Placer, activityID, skuID string) error {
+	if err := c.placeOrders(ctx, placer, activityID, skuID); err != nil {
 		return fmt.Errorf("record the versions of the orders of a:%s:s:%s: %w", activityID, skuID, err)
 	}
 	return nil
 }
 
-// PlaceOrdersOf is [Reconciler.PlaceOrders] for the SKUs in which a run had to ask Redis
-// for the versions of orders.
-func (r *Reconciler) PlaceOrdersOf(ctx context.Context, placer Placer, report *Report) error {
-	var errs []error
-	for sku := range report.versionless {
-		errs = append(errs, r.PlaceOrders(ctx, placer, sku.activityID, sku.skuID))
-	}
-	return errors.Join(errs...)
-}
-
-func (r *Reconciler) placeOrders(ctx context.Context, placer Placer, activityID, skuID string) error {
+func (c *Counter) placeOrders(ctx context.Context, placer Placer, activityID, skuID string) error {
 	if some, err := placer.HasVersionlessClaims(ctx, activityID, skuID); err != nil || !some {
 		return err
 	}
-	orders, err := r.Orders.Freeze(ctx)
+	orders, err := c.Orders.Freeze(ctx)
 	if err != nil {
 		return err
 	}
@@ -50,15 +39,14 @@ func (r *Reconciler) placeOrders(ctx context.Context, placer Placer, activityID,
 	if err := orders.Fix(ctx); err != nil {
 		return err
 	}
-	opened, err := r.openedVersions(ctx, activityID, skuID)
+	opened, err := c.openedVersions(ctx, activityID, skuID)
 	if err != nil || len(opened) == 0 {
 		return err
 	}
-	k := &skuReading{SKU: SKU{ActivityID: activityID, SKUID: skuID, Versions: opened}}
-	redis := r.reader(needs{}, Options{})
-	walk := OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: []int64{}, Versionless: true, Limit: defaultBatch}
+	k := &SKUReading{SKU: SKU{ActivityID: activityID, SKUID: skuID, Versions: opened}}
+	walk := OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: []int64{}, Versionless: true, Limit: c.batch()}
 	return orders.Walk(ctx, walk, func(page []Order) error {
-		proved, err := redis.provedVersions(ctx, k, page)
+		proved, err := c.provedVersions(ctx, k, page)
 		if err != nil {
 			return err
 		}
@@ -73,12 +61,12 @@ func (r *Reconciler) placeOrders(ctx context.Context, placer Placer, activityID,
 
 // openedVersions returns the versions that may have sold something. It returns none while Redis holds an
 // unregistered version, since any order could belong to that one.
-func (r *Reconciler) openedVersions(ctx context.Context, activityID, skuID string) ([]Version, error) {
-	skus, err := r.Registry.SKUs(ctx, activityID, skuID)
+func (c *Counter) openedVersions(ctx context.Context, activityID, skuID string) ([]Version, error) {
+	skus, err := c.Registry.SKUs(ctx, activityID, skuID)
 	if err != nil || len(skus) != 1 {
 		return nil, err
 	}
-	if strays := r.Stocks.Unregistered(ctx, skus)[0]; strays.Err != nil || len(strays.Scopes) > 0 {
+	if strays := c.Stocks.Unregistered(ctx, skus)[0]; strays.Err != nil || len(strays.Scopes) > 0 {
 		return nil, strays.Err
 	}
 	const prepared = "PREPARED"
@@ -91,13 +79,13 @@ func (r *Reconciler) openedVersions(ctx context.Context, activityID, skuID strin
 			scopes[i] = skus[0].Scope(v, b)
 		}
 		// Redis opens a version before the registry notes it.
-		return !slices.ContainsFunc(r.Stocks.Stocks(ctx, scopes), func(s StockReply) bool { return s.State != prepared })
+		return !slices.ContainsFunc(c.Stocks.Stocks(ctx, scopes), func(s StockReply) bool { return s.State != prepared })
 	}), nil
 }
 
 // provedVersions groups orders without a version by the version that they provably belong to. It leaves out
 // those placed by their claim's time, which cannot get lost.
-func (r *reader) provedVersions(ctx context.Context, k *skuReading, orders []Order) (map[int64][]string, error) {
+func (c *Counter) provedVersions(ctx context.Context, k *SKUReading, orders []Order) (map[int64][]string, error) {
 	proved := map[int64][]string{}
 	if len(k.SKU.Versions) == 1 {
 		only := k.SKU.Versions[0].Number
@@ -109,7 +97,7 @@ func (r *reader) provedVersions(ctx context.Context, k *skuReading, orders []Ord
 		return proved, nil
 	}
 	open := k.versionsByTime(orders)
-	if err := r.versionsByRedis(ctx, k, open); err != nil {
+	if err := c.versionsByRedis(ctx, k, open); err != nil {
 		return nil, err
 	}
 	for _, o := range open {

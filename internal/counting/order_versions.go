@@ -1,4 +1,4 @@
-package reconcile
+package counting
 
 import (
 	"context"
@@ -9,24 +9,46 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// unversioned reports whether only the reservation can tell the order's version.
-func (k *skuReading) unversioned(o Order) bool { return o.Version < 0 && len(k.SKU.Versions) != 1 }
-
-// versionBy is the version that an order names, or else its claim.
-func versionBy(o reservation.Order, claim reservation.Claim) int64 {
-	ofSKU := (claim.ActivityID == "" || claim.ActivityID == o.ActivityID) && (claim.SKUID == "" || claim.SKUID == o.SKUID)
-	if o.Version >= 0 || !ofSKU {
-		return o.Version
+// OwnerOf returns the scope of an order, or nil if that scope is not read. ok is false if the version is
+// unknown: see [Counter.FindVersions].
+func (k *SKUReading) OwnerOf(o Order) (owner *ScopeReading, ok bool) {
+	version, ok := k.versionOf(o.Version)
+	if !ok {
+		return nil, false
 	}
-	return claim.Version
+	return k.ByName[k.SKU.Scope(version, Bucket{ID: k.bucketOf(o, version)})], true
 }
+
+// versionOf resolves an order's version; false when it names none and there
+// are several.
+func (k *SKUReading) versionOf(number int64) (Version, bool) {
+	if number < 0 {
+		if len(k.SKU.Versions) != 1 {
+			return Version{}, false
+		}
+		return k.SKU.Versions[0], true
+	}
+	for _, v := range k.SKU.Versions {
+		if v.Number == number {
+			return v, true
+		}
+	}
+	return Version{Number: number, Count: 1}, true
+}
+
+func (v Version) registered(bucket int64) bool {
+	return slices.ContainsFunc(v.Buckets, func(b Bucket) bool { return b.ID == bucket })
+}
+
+// unversioned reports whether only the reservation can tell the order's version.
+func (k *SKUReading) unversioned(o Order) bool { return o.Version < 0 && len(k.SKU.Versions) != 1 }
 
 // beforeVersion is the margin by which a claim must predate a version to rule it out. It far exceeds any clock
 // skew.
 const beforeVersion = 10 * time.Minute
 
 // begun returns the versions that had started when the order was claimed.
-func (k *skuReading) begun(o Order) []Version {
+func (k *SKUReading) begun(o Order) []Version {
 	begun := slices.DeleteFunc(slices.Clone(k.SKU.Versions), func(v Version) bool {
 		return !o.ClaimedAt.IsZero() && o.ClaimedAt.Add(beforeVersion).Before(v.StartsAt)
 	})
@@ -49,15 +71,15 @@ type versionSearch struct {
 
 // FindVersions fills in missing versions: by the claim's time, then by the hash, then by other traces in
 // Redis. Without proof an order keeps none. A failed read proves nothing and gives a [*redisError].
-func (r *reader) FindVersions(ctx context.Context, k *skuReading, orders []Order) error {
+func (c *Counter) FindVersions(ctx context.Context, k *SKUReading, orders []Order) error {
 	open := k.versionsByTime(orders)
 	k.Versionless = k.Versionless || len(open) > 0
-	return r.versionsByRedis(ctx, k, open)
+	return c.versionsByRedis(ctx, k, open)
 }
 
 // versionsByTime sets the versions that the times of the claims tell, and returns the
 // orders to ask Redis for.
-func (k *skuReading) versionsByTime(orders []Order) []versionSearch {
+func (k *SKUReading) versionsByTime(orders []Order) []versionSearch {
 	var open []versionSearch
 	for i := range orders {
 		o := &orders[i]
@@ -77,35 +99,36 @@ func (k *skuReading) versionsByTime(orders []Order) []versionSearch {
 }
 
 // versionsByRedis sets the versions of the orders whose reservations Redis shows.
-func (r *reader) versionsByRedis(ctx context.Context, k *skuReading, orders []versionSearch) error {
-	open, err := k.prove(ctx, orders, r.hashes)
-	if err != nil || len(open) == 0 || r.Members == nil {
+func (c *Counter) versionsByRedis(ctx context.Context, k *SKUReading, orders []versionSearch) error {
+	open, err := k.prove(ctx, orders, c.hashes)
+	if err != nil || len(open) == 0 || c.Members == nil {
 		return err
 	}
-	_, err = k.prove(ctx, open, r.traces)
+	_, err = k.prove(ctx, open, c.traces)
 	return err
 }
 
-func (r *reader) hashes(ctx context.Context, queries []MemberQuery) []HeldReply {
+func (c *Counter) hashes(ctx context.Context, queries []MemberQuery) []HeldReply {
 	refs := make([]Ref, len(queries))
 	for i, q := range queries {
 		refs[i] = q.Ref
 	}
-	return r.Stocks.Held(ctx, refs)
+	return c.Stocks.Held(ctx, refs)
 }
 
 // traces looks for index members, markers and request results.
-func (r *reader) traces(ctx context.Context, queries []MemberQuery) []HeldReply {
+func (c *Counter) traces(ctx context.Context, queries []MemberQuery) []HeldReply {
 	replies := make([]HeldReply, len(queries))
-	for i, s := range r.Members.MemberStates(ctx, queries) {
-		replies[i] = HeldReply{There: s.InExpiry || s.InPending || s.Marker == s.ID || namesRequest(s.Request, s.ID), Err: s.Err}
+	for i, s := range c.Members.MemberStates(ctx, queries) {
+		request, _ := reservation.ParseRequestResult(s.Request)
+		replies[i] = HeldReply{There: s.InExpiry || s.InPending || s.Marker == s.ID || request.Accepts(s.ID), Err: s.Err}
 	}
 	return replies
 }
 
 // prove asks the scopes of the versions for the orders' reservations, and sets the
 // versions of those that exactly one shows. It returns the others.
-func (k *skuReading) prove(
+func (k *SKUReading) prove(
 	ctx context.Context, orders []versionSearch, ask func(context.Context, []MemberQuery) []HeldReply,
 ) (open []versionSearch, err error) {
 	if len(orders) == 0 {
@@ -144,7 +167,7 @@ func (k *skuReading) prove(
 
 // bucketOf is the bucket of an order in a version: the one that it names, else by
 // the hash rule.
-func (k *skuReading) bucketOf(o Order, v Version) int64 {
+func (k *SKUReading) bucketOf(o Order, v Version) int64 {
 	if o.Bucket >= 0 {
 		return o.Bucket
 	}
@@ -156,8 +179,11 @@ type redisError struct{ error }
 
 func (e *redisError) Unwrap() error { return e.error }
 
-// sourceOf returns the source that an error came from.
-func sourceOf(err error) string {
+// FromRedis marks an error for [SourceOf].
+func FromRedis(err error) error { return &redisError{err} }
+
+// SourceOf returns the source that an error came from.
+func SourceOf(err error) string {
 	if _, ok := errors.AsType[*redisError](err); ok {
 		return SourceRedis
 	}
