@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
@@ -94,10 +95,7 @@ func (i *Inspector) readPostgres(ctx context.Context, s *Status) (live []pgstore
 	if s.Halts, err = store.Halts(ctx); err != nil {
 		return nil, err
 	}
-	returnStorms := pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskReturnStorm}}
-	if s.ReturnHalts, err = store.Tasks(ctx, returnStorms); err != nil {
-		return nil, err
-	}
+	s.ReturnHalts = slices.DeleteFunc(slices.Clone(s.Tasks), func(t pgstore.Task) bool { return t.Kind != reservation.TaskReturnStorm })
 	if s.Supplies, err = store.SuppliedVersions(ctx); err != nil {
 		return nil, err
 	}
