@@ -45,7 +45,13 @@ func _() {
 	return string(source)
 }
 
+// Programs know the types of this package by their aliases in reconcile.
+const aliased = module + "internal/counting"
+
 func (w *apiWriter) qualify(p *types.Package) string {
+	if p.Path() == aliased {
+		return "reconcile"
+	}
 	w.imports[p.Path()] = true
 	return p.Name()
 }
@@ -95,4 +101,6 @@ func (w *apiWriter) use(expression string, of types.Type) {
 var hiddenType = regexp.MustCompile(`^untyped|` + module + `(internal/|[\w/]+\.[a-z])`)
 
 // spellable reports whether a program outside this module could write the type down.
-func spellable(of types.Type) bool { return !hiddenType.MatchString(of.String()) }
+func spellable(of types.Type) bool {
+	return !hiddenType.MatchString(strings.ReplaceAll(of.String(), aliased, module+"reconcile"))
+}
