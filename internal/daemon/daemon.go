@@ -69,6 +69,7 @@ type Daemon struct {
 	// Comparisons have their own connections, so that the workers never wait for them.
 	comparing *stores.Stores
 	runner    *runs.Runner
+	gauges    *runs.Gauges
 }
 
 // Open connects as [stores.Open] does, and wires the jobs.

@@ -32,6 +32,7 @@ func (d *Daemon) openComparison(ctx context.Context) (err error) {
 	transfers := runs.NewTransfers(redis, postgres, actor)
 	transfers.Worker.Stocks = repairing
 	reconciler.Mender, reconciler.Mover = repairing, transfers.Filler
+	d.gauges = &runs.Gauges{Metrics: d.metrics}
 	d.runner = &runs.Runner{
 		Reconciler: reconciler, Store: postgres,
 		Locks:  runs.LockOptions{URL: p.URL, ConnectTimeout: p.ConnectTimeout},
@@ -71,7 +72,7 @@ func (d *Daemon) compare(ctx context.Context, c *comparison) (schedule.Result, e
 	if err != nil {
 		return nil, err
 	}
-	d.Monitor.Compared(out.Report)
+	d.gauges.Set(out.Report)
 	d.logFindings(c, out.Report)
 	d.placeOrders(limited, out.Report)
 	return counted(out), errors.Join(context.Cause(ctx), verdictError(out.Report), out.NotStored, d.keepCurrent(ctx))

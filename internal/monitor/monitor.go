@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/seckill/reconciler/internal/probe"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/stores"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -28,9 +26,6 @@ type Monitor struct {
 	log     *slog.Logger
 	metrics *observe.Metrics
 	known   atomic.Pointer[knownScopes]
-
-	mu       sync.Mutex                    // guards deviates
-	deviates map[reconcile.Scope]deviation // as last compared
 
 	// Only the probe uses the rest. It has its own connections, so that no worker waits for it.
 	prober *redisstore.Prober

@@ -1,38 +1,49 @@
-package monitor
+package runs
 
 import (
+	"sync"
+
+	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/reconcile"
 )
+
+// Gauges shows the latest reports as metrics.
+type Gauges struct {
+	Metrics *observe.Metrics
+
+	mu       sync.Mutex
+	deviates map[reconcile.Scope]deviation // as last compared
+}
 
 // deviation is by how many units the numbers of a scope differ, in either direction.
 type deviation struct{ invariant, count int64 }
 
-// Compared exports what a comparison found.
-func (m *Monitor) Compared(r *reconcile.Report) {
+// Set exports what a comparison found.
+func (g *Gauges) Set(r *reconcile.Report) {
 	scopes := map[string]int{
 		string(reconcile.VerdictConsistent): 0, string(reconcile.VerdictDrift): 0, string(reconcile.VerdictIncomplete): 0,
 	}
 	for _, s := range r.Scopes {
 		scopes[string(s.Verdict)]++
 	}
-	m.metrics.SetReconciled(r.Mode, scopes, r.Summary)
-	if sum, known := m.deviation(r); known {
-		m.metrics.SetDeviation(sum.invariant, sum.count)
+	g.Metrics.SetReconciled(r.Mode, scopes, r.Summary)
+	if sum, known := g.deviation(r); known {
+		g.Metrics.SetDeviation(sum.invariant, sum.count)
 	}
 }
 
 // deviation sums the scopes' deviations. An unreadable scope keeps its last value, so that its alert
 // stays. A lost scope is dropped. The sum is unknown until a scope has been compared.
-func (m *Monitor) deviation(r *reconcile.Report) (sum deviation, known bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (g *Gauges) deviation(r *reconcile.Report) (sum deviation, known bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	lost := map[reconcile.Scope]bool{}
 	for _, f := range r.Findings {
 		lost[f.Scope] = lost[f.Scope] || f.Check == reconcile.CheckConfigMissing
 	}
 	now := map[reconcile.Scope]deviation{}
 	for _, s := range r.Scopes {
-		was, compared := m.deviates[s.Scope]
+		was, compared := g.deviates[s.Scope]
 		if n := s.Redis; n != nil && n.Initial != nil && n.Available != nil && n.Reserved != nil {
 			was.invariant, compared = abs(*n.Initial-*n.Available-*n.Reserved), true
 		}
@@ -45,7 +56,7 @@ func (m *Monitor) deviation(r *reconcile.Report) (sum deviation, known bool) {
 			sum.count += was.count
 		}
 	}
-	m.deviates = now
+	g.deviates = now
 	return sum, len(now) > 0 || r.Verdict != reconcile.VerdictIncomplete
 }
 
