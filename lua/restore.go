@@ -35,6 +35,7 @@ const (
 	RestoreActive    RestoreMode = "active"    // the order counts
 	RestoreCancelled RestoreMode = "cancelled" // hash only, and only with a sibling
 	RestoreOperator  RestoreMode = "operator"  // approved: RELEASED → ORDER_CREATED, taking a unit
+	RestoreReleased  RestoreMode = "released"  // approved: hash only, as RELEASED unless something proves a deducted unit
 )
 
 // RestoreArgs are the arguments of restore.lua.
@@ -59,8 +60,8 @@ type RestoreReply struct {
 	Status         reservation.Status // after the call; "" when there is none
 }
 
-// Restore rebuilds a reservation that has an order and that Redis has lost. Do not restore one with an open
-// order_after_release finding: its request result outlived the release and would pass as proof of a deducted unit.
+// Restore rebuilds a reservation that has an order and that Redis has lost. One with an open order_after_release
+// finding needs [RestoreReleased]: its request result outlived the release and would pass as proof of a deducted unit.
 func (b *Batch) Restore(scope reservation.Scope, a RestoreArgs) *Result[RestoreReply] {
 	keys := []string{
 		scope.MetaKey(), scope.StockKey(), scope.RequestKey(a.RequestID), scope.UserKey(a.UserID),

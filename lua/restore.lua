@@ -14,16 +14,19 @@
 -- after a release, so siblings prove nothing there and are not asked; with the
 -- hash gone it is REFUSED.
 --
+-- Released mode rebuilds that lost hash, and never takes a unit. The hash becomes
+-- RELEASED if its only sibling is a request field that no restore has written.
+--
 -- KEYS  1 meta  2 stock  3 request shard  4 user marker  5 reservation
 --       6 send_pending  7 reservation_expiry  8 soldout
 -- ARGV  1 reservation_id  2 request_id  3 user_id  4 activity_id  5 sku_id
 --       6 activity_version  7 bucket_id  8 message_id  9 order_id
 --       10 reserved_at_ms  11 expires_at_ms  12 schema_version
---       13 active, cancelled or operator  14 now_ms (0: Redis TIME)
+--       13 active, cancelled, operator or released  14 now_ms (0: Redis TIME)
 -- reply {code, previous_marker, available, status}; available and status are
 --       those after the call, '' where there are none
 --   0 RESTORED_WITH_UNIT  1 EXISTS  2 RESTORED_HASH_ONLY  3 DEFICIT
---   4 NO_SIBLING (cancelled)  5 INVARIANT
+--   4 NO_SIBLING (cancelled, released)  5 INVARIANT
 --   6 ID_CONFLICT: the hash or the scope's meta names something else
 --   7 REFUSED: meta or stock missing, retention passed, operator without hash
 -- error WRONGDATA <key or ARGV[n]>, before any write
@@ -59,7 +62,7 @@ for _, i in ipairs({6, 7, 10, 11, 12, 14}) do
   if not num(ARGV[i]) then return wrong('ARGV[' .. i .. ']') end
 end
 local rid, request, user, mode, now = ARGV[1], ARGV[2], ARGV[3], ARGV[13], num(ARGV[14])
-if mode ~= 'active' and mode ~= 'cancelled' and mode ~= 'operator' then return wrong('ARGV[13]') end
+if mode ~= 'active' and mode ~= 'cancelled' and mode ~= 'operator' and mode ~= 'released' then return wrong('ARGV[13]') end
 local bad = mistyped{'hash', 'hash', 'hash', 'string', 'hash', 'zset', 'zset', 'string'}
 if bad then return wrong(bad) end
 
@@ -97,9 +100,9 @@ if kept then
   ours = owner == user
   named = num(keptCode) == 0 and keptRid == rid
 end
-local sibling = not operator and (marker == rid or named
-  or redis.call('ZSCORE', KEYS[6], rid) or redis.call('ZSCORE', KEYS[7], rid))
-if mode == 'cancelled' and not sibling then return {4, marker, available, status} end
+local deducted = marker == rid or redis.call('ZSCORE', KEYS[6], rid) or redis.call('ZSCORE', KEYS[7], rid)
+local sibling = not operator and (deducted or named)
+if (mode == 'cancelled' or mode == 'released') and not sibling then return {4, marker, available, status} end
 if not sibling then
   if initial ~= available + reserved then return {5, marker, available, status} end
   if available < 1 then return {3, marker, available, status} end
@@ -125,6 +128,10 @@ else
     'schema_version', ARGV[12])
 end
 redis.call('PEXPIREAT', KEYS[5], at)
+if mode == 'released' and not deducted and not kept:find('|ORDER_CREATED|', 1, true) then
+  redis.call('HSET', KEYS[5], 'status', 'RELEASED', 'order_id', '', 'released_at_ms', text(now))
+  return {2, marker, available, 'RELEASED'}
+end
 if ours then
   redis.call('HSET', KEYS[3], request, '0|' .. rid .. '|-1|ORDER_CREATED|' .. user)
   redis.call('PEXPIREAT', KEYS[3], at)

@@ -51,13 +51,16 @@ func (r *Result) judge(applied []reservation.Applied) {
 	}
 }
 
-// restore carries out results that are all [Restore] or all [TakeUnit].
+// restore carries out results that all have the same action: [Restore], [RestoreReleased] or [TakeUnit].
 func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 	if len(results) == 0 {
 		return
 	}
 	mender := repair.Mender{Redis: a.Redis}
 	restore := mender.Restore
+	if results[0].Action == RestoreReleased {
+		restore = mender.RestoreReleased
+	}
 	requests := make([]reservation.RestoreRequest, len(results))
 	for i, r := range results {
 		s := w.subjects[r.ID]
@@ -69,28 +72,33 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 	}
 	soldOut := false
 	for i, reply := range restore(ctx, requests) {
-		r := results[i]
-		switch {
-		case reply.Err != nil:
-			r.failed(reply.Err)
-		case reply.Code == lua.RestoreWithUnit:
-			r.set(Applied, texts.Say("approval.unit_taken"))
-			if marker := reply.PreviousMarker; marker != "" && marker != r.ID {
-				r.Detail = texts.Clauses(r.Detail, texts.Say("approval.other_marker", "id", marker))
-			}
-			soldOut = soldOut || reply.Available == 0
-		case reply.Code == lua.RestoreHashOnly:
-			r.set(Applied, texts.Say("approval.still_deducted"))
-		case reply.Code == lua.RestoreExists:
-			r.set(Moved, texts.Say("approval.exists", "status", reply.Status))
-		case reply.Code == lua.RestoreDeficit:
-			r.set(Refused, texts.Say("approval.deficit"))
-		default:
-			r.set(Refused, refusal("restore", reply.Code))
-		}
+		results[i].restored(reply)
+		soldOut = soldOut || reply.Err == nil && reply.Code == lua.RestoreWithUnit && reply.Available == 0
 	}
 	if soldOut {
 		_ = a.Redis.PublishSoldOut(ctx, w.plan.Scope) // best effort
+	}
+}
+
+func (r *Result) restored(reply repair.Restored) {
+	switch {
+	case reply.Err != nil:
+		r.failed(reply.Err)
+	case reply.Code == lua.RestoreWithUnit:
+		r.set(Applied, texts.Say("approval.unit_taken"))
+		if marker := reply.PreviousMarker; marker != "" && marker != r.ID {
+			r.Detail = texts.Clauses(r.Detail, texts.Say("approval.other_marker", "id", marker))
+		}
+	case reply.Code == lua.RestoreHashOnly && reply.Status == reservation.StatusReleased:
+		r.set(Applied, texts.Say("approval.released_again"))
+	case reply.Code == lua.RestoreHashOnly:
+		r.set(Applied, texts.Say("approval.still_deducted"))
+	case reply.Code == lua.RestoreExists:
+		r.set(Moved, texts.Say("approval.exists", "status", reply.Status))
+	case reply.Code == lua.RestoreDeficit:
+		r.set(Refused, texts.Say("approval.deficit"))
+	default:
+		r.set(Refused, refusal("restore", reply.Code))
 	}
 }
 

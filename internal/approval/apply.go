@@ -194,6 +194,7 @@ func (a *Approver) carryOut(ctx context.Context, w *work, due []*Result) {
 	}
 	a.confirm(ctx, w, byAction[Confirm])
 	a.restore(ctx, w, byAction[Restore])
+	a.restore(ctx, w, byAction[RestoreReleased])
 	a.restore(ctx, w, byAction[TakeUnit])
 	a.release(ctx, w, byAction[Release])
 	a.adopt(ctx, w, byAction[Adopt])

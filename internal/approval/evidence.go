@@ -2,6 +2,7 @@ package approval
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -18,8 +19,9 @@ type subject struct {
 	messages reservation.MessageEvidence
 	nowMS    int64
 	// undecided: the scope has an open task order_after_release, so a request result proves no deduction.
-	undecided bool
-	newer     string // see World
+	undecided   bool
+	newer       string // see World
+	wasReleased bool   // its lost hash was RELEASED
 }
 
 // read reads reservations by name, after the time of their node.
@@ -86,7 +88,7 @@ func (a *Approver) gather(ctx context.Context, t pgstore.Task, page reservation.
 		}
 	}
 	if t.Kind == reservation.TaskOrderAfterRelease {
-		return subjects, a.findNewer(ctx, page.Scope, subjects)
+		return subjects, errors.Join(a.findNewer(ctx, page.Scope, subjects), a.findLostReleases(ctx, t, page.Scope, subjects))
 	}
 	return subjects, nil
 }

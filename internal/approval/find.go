@@ -112,11 +112,11 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 	case t.Kind == reconcile.CheckLeakedReservation:
 		plan.Proposals, plan.Truncated, err = a.proposeLeaked(ctx, t, plan.Scope, sel)
 	case slices.Contains(explained, t.Kind):
-		ids := slices.DeleteFunc(slices.Clone(t.Sample), func(id string) bool { return reservation.ValidateID(id) != nil })
+		ids := sampledIDs(t)
 		plan.Truncated = int(t.Count) > min(len(ids), sel.Max)
 		plan.Proposals, err = a.proposeFor(ctx, t, plan.Scope, ids[:min(len(ids), sel.Max)])
 	case t.Kind == reservation.TaskOrderAfterRelease:
-		err = a.Redis.EachReleased(ctx, plan.Scope, f.released)
+		err = f.walkReleased(ctx)
 	default:
 		err = f.walk(ctx)
 	}
@@ -124,6 +124,10 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 		return plan, fmt.Errorf("find the reservations behind task %d: %w", t.ID, err)
 	}
 	return plan, nil
+}
+
+func sampledIDs(t pgstore.Task) []string {
+	return slices.DeleteFunc(slices.Clone(t.Sample), func(id string) bool { return reservation.ValidateID(id) != nil })
 }
 
 // Keep stores the plan's proposals: [Approver.Recall] gives them back.
@@ -213,12 +217,17 @@ func (f *search) walk(ctx context.Context) error {
 	return nil
 }
 
-func (f *search) released(ctx context.Context, ids []string) error {
-	page, err := f.approver.read(ctx, f.plan.Scope, ids)
-	if err != nil {
+func (f *search) walkReleased(ctx context.Context) error {
+	if err := f.lostFromSample(ctx); err != nil {
 		return err
 	}
-	return f.take(ctx, page)
+	return f.approver.Redis.EachReleased(ctx, f.plan.Scope, func(ctx context.Context, ids []string) error {
+		page, err := f.approver.read(ctx, f.plan.Scope, ids)
+		if err != nil {
+			return err
+		}
+		return f.take(ctx, page)
+	})
 }
 
 // take adds the page's reservations that belong to the task.

@@ -26,6 +26,8 @@ const (
 	None Action = "none"
 	// Restore rebuilds the lost hash of a reservation whose order exists.
 	Restore Action = "restore"
+	// RestoreReleased rebuilds it as RELEASED, so that [TakeUnit] can follow.
+	RestoreReleased Action = "restore_released"
 	// Adopt fences a reservation whose hash is lost, gives it a hash again and
 	// gives its unit back.
 	Adopt Action = "adopt"
@@ -54,11 +56,12 @@ func (p Proposal) text() texts.Text {
 
 // ends is the status in which the action leaves the reservation.
 var ends = map[Action]reservation.Status{
-	Restore:  reservation.StatusOrderCreated,
-	Adopt:    reservation.StatusReleased,
-	Confirm:  reservation.StatusOrderCreated,
-	Release:  reservation.StatusReleased,
-	TakeUnit: reservation.StatusOrderCreated,
+	Restore:         reservation.StatusOrderCreated,
+	RestoreReleased: reservation.StatusReleased,
+	Adopt:           reservation.StatusReleased,
+	Confirm:         reservation.StatusOrderCreated,
+	Release:         reservation.StatusReleased,
+	TakeUnit:        reservation.StatusOrderCreated,
 }
 
 func (a Action) endsAs(status reservation.Status) bool {

@@ -74,14 +74,10 @@ func (s subject) orphan() (Action, texts.Text) {
 	}
 	switch s.orders.State {
 	case reservation.OrderExists:
-		order := s.record.Orders[0]
-		switch {
-		case s.undecided:
+		if s.undecided {
 			return None, texts.Say("approval.decide_first")
-		case order.RequestID == "" || order.UserID == "":
-			return None, texts.Named(texts.Cause("order_names_nobody"), reservation.TaskRestoreImpossible)
 		}
-		return Restore, texts.Text{}
+		return s.restorable()
 	case reservation.OrderFenced, reservation.OrderRejected, reservation.OrderNone:
 		return Adopt, texts.Text{}
 	default:
@@ -89,8 +85,21 @@ func (s subject) orphan() (Action, texts.Text) {
 	}
 }
 
+// restorable proposes to rebuild the lost hash of a reservation that has an order.
+func (s subject) restorable() (Action, texts.Text) {
+	if order := s.record.Orders[0]; order.RequestID == "" || order.UserID == "" {
+		return None, texts.Named(texts.Cause("order_names_nobody"), reservation.TaskRestoreImpossible)
+	}
+	if s.wasReleased {
+		return RestoreReleased, texts.Text{}
+	}
+	return Restore, texts.Text{}
+}
+
 func (s subject) afterRelease() (Action, texts.Text) {
 	switch {
+	case s.Missing && s.orders.State == reservation.OrderExists:
+		return s.restorable()
 	case s.Missing:
 		return None, texts.Cause("reservation_lost")
 	case s.Malformed != nil:

@@ -203,6 +203,9 @@ func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounti
 	if err := r.take(report); err != nil {
 		return r, err
 	}
+	if err := a.refuseLostReleases(ctx, scope, report); err != nil {
+		return r, err
+	}
 	state, stock, err := a.Redis.StockText(ctx, scope)
 	if err != nil {
 		return r, err

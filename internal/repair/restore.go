@@ -23,16 +23,21 @@ type Restored struct {
 
 // Restore rebuilds lost reservations from their orders. Only an active order can take a unit.
 func (m Mender) Restore(ctx context.Context, requests []reservation.RestoreRequest) []Restored {
-	return m.restore(ctx, requests, lua.RestoreActive)
+	return m.restore(ctx, requests, lua.RestoreActive, lua.RestoreCancelled)
 }
 
 // TakeUnits turns RELEASED reservations with an active order into ORDER_CREATED, and takes a unit for each.
 // It needs a person's approval.
 func (m Mender) TakeUnits(ctx context.Context, requests []reservation.RestoreRequest) []Restored {
-	return m.restore(ctx, requests, lua.RestoreOperator)
+	return m.restore(ctx, requests, lua.RestoreOperator, lua.RestoreCancelled)
 }
 
-func (m Mender) restore(ctx context.Context, requests []reservation.RestoreRequest, ifActive lua.RestoreMode) []Restored {
+// RestoreReleased rebuilds lost reservations that were RELEASED although they have an order. No stock moves.
+func (m Mender) RestoreReleased(ctx context.Context, requests []reservation.RestoreRequest) []Restored {
+	return m.restore(ctx, requests, lua.RestoreReleased, lua.RestoreReleased)
+}
+
+func (m Mender) restore(ctx context.Context, requests []reservation.RestoreRequest, ifActive, ifCancelled lua.RestoreMode) []Restored {
 	replies := make([]Restored, len(requests))
 	results := map[int]*lua.Result[lua.RestoreReply]{}
 	createdAt := m.creationTimes(ctx)
@@ -43,7 +48,7 @@ func (m Mender) restore(ctx context.Context, requests []reservation.RestoreReque
 				replies[i].Err = err
 				continue
 			}
-			mode := lua.RestoreCancelled
+			mode := ifCancelled
 			if r.Order.Active {
 				mode = ifActive
 			}

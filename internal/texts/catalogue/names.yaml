@@ -34,6 +34,9 @@ action.restore:
 action.adopt:
   en: rebuild and release
   zh: 重建并释放
+action.restore_released:
+  en: restore as released
+  zh: 恢复为已释放
 action.take_unit:
   en: take a unit
   zh: 补扣库存
@@ -59,6 +62,9 @@ effect.confirm:
 effect.release:
   en: 'block any order for it and give its unit back: available +1, reserved -1'
   zh: 设围栏禁止成单，并回补库存：可用 +1，已占 -1
+effect.restore_released:
+  en: 'rebuild its lost record as released: no stock moves yet'
+  zh: 将丢失的记录重建为已释放：暂不改动库存
 effect.take_unit:
   en: 'keep the order and take a unit for it: available -1, reserved +1'
   zh: 保留订单并补扣一件库存：可用 -1，已占 +1

@@ -421,6 +421,9 @@ approval.unit_taken:
 approval.other_marker:
   en: the buyer's other reservation `{id}` is settled separately
   zh: 该用户的另一条预占 `{id}` 会单独处理
+approval.released_again:
+  en: 'its record is back, and it holds no unit: to keep an active order, approve again'
+  zh: 记录已恢复，但未占用库存：要保留有效订单，请再次批准
 approval.still_deducted:
   en: 'its unit was still deducted: no stock moved'
   zh: 库存仍处于已扣状态，未作改动

@@ -1,0 +1,40 @@
+package approval_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestOrderAfterReleaseWithoutItsHash(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	id, other := s.reserve("ENQUEUED", "RELEASE_PENDING"), s.reserve("ENQUEUED", "RELEASE_PENDING")
+	for _, one := range []string{id, other} {
+		s.release(one)
+		s.mustOrder(one)
+	}
+	s.compare()
+	task, marker := s.opened(reservation.TaskOrderAfterRelease), s.scope.UserKey(s.hash(id)["user_id"])
+	approve := func(status reservation.Status, reserved int64) {
+		t.Helper()
+		wantOutcomes(t, s.mustApprove(task, only(id)), map[approval.Outcome]int{approval.Applied: 1})
+		s.wantStatus(id, status)
+		s.wantStock(units-reserved, reserved, 2)
+	}
+
+	s.redis.Del(t.Context(), s.scope.ReservationKey(id))
+	s.pause()
+	if p := s.show(s.task(reconcile.CheckCountDrift), all).Proposals[0]; p.Action != approval.None || !strings.Contains(p.Why.EN, task.Kind) {
+		t.Errorf("a recount must wait for the task: %+v", p)
+	}
+	approve(reservation.StatusReleased, 0)
+	approve(reservation.StatusOrderCreated, 1)
+
+	// The task is still open for the other one. A second loss must not cost a second unit.
+	s.redis.Del(t.Context(), s.scope.ReservationKey(id), marker)
+	approve(reservation.StatusOrderCreated, 1)
+}
