@@ -101,11 +101,11 @@ func (d *Daemon) wireWorkers() {
 	d.scopes = registry
 	d.Redis.YieldTo(registry)
 	d.comparing.Redis.YieldTo(registry)
-	scopes, claims := monitor.Scopes{Scopes: registry, Metrics: d.metrics}, monitor.Claims{Claims: uncounted, Metrics: d.metrics}
-	actor := &pass.Actor{Effects: d.Monitor.LogChanges(d.Redis), Observe: d.Stores.Mode.Observes}
+	scopes, claims := stores.MeteredScopes{Scopes: registry, Metrics: d.metrics}, stores.MeteredClaims{Claims: uncounted, Metrics: d.metrics}
+	actor := &pass.Actor{Effects: d.LogChanges(d.Redis), Observe: d.Stores.Mode.Observes}
 	worker := func(p config.Pass) pass.Worker {
 		return pass.Worker{
-			Actor: actor, Claims: claims, Pager: monitor.Pager{Store: d.Redis, Metrics: d.metrics}, Scopes: scopes,
+			Actor: actor, Claims: claims, Pager: stores.MeteredPager{Store: d.Redis, Metrics: d.metrics}, Scopes: scopes,
 			Tasks: d.Postgres, Policy: d.policy, Limits: pass.Limits{Batch: p.Batch, Items: p.PassItems, Time: p.PassLimit},
 			Start: overlap.Start, Rush: registry.Rush,
 		}
@@ -117,7 +117,7 @@ func (d *Daemon) wireWorkers() {
 	d.scanner = &scanner.Scanner{Worker: worker(d.cfg.Scanner.Pass), Dispatch: d.dispatch}
 	d.compensator = &compensator.Compensator{Worker: worker(d.cfg.Compensator.Pass), Gate: d.gate, Events: d.Redis}
 	d.fencer = &fencer.Fencer{
-		Worker: worker(d.cfg.Fencer.Pass), Messages: monitor.Messages{Evidence: d.Evidence, Metrics: d.metrics},
+		Worker: worker(d.cfg.Fencer.Pass), Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics},
 		Settler: d.compensator, Resender: d.dispatch,
 	}
 	d.refencer = &fencer.Refencer{

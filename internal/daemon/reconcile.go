@@ -28,7 +28,7 @@ func (d *Daemon) openComparison(ctx context.Context) (err error) {
 		return err
 	}
 	redis, postgres, p := d.comparing.Redis, d.comparing.Postgres, d.cfg.Postgres
-	reconciler, repairing := runs.Reconciler(redis, postgres), d.Monitor.LogChanges(redis)
+	reconciler, repairing := runs.Reconciler(redis, postgres), d.LogChanges(redis)
 	transfers := runs.NewTransfers(redis, postgres, actor)
 	transfers.Worker.Stocks = repairing
 	reconciler.Mender, reconciler.Mover = repairing, transfers.Filler

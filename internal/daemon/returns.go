@@ -15,7 +15,7 @@ const returnsLimit = 2 * time.Minute
 // returnsJob uses the connections of the comparisons, since it also counts orders.
 func (d *Daemon) returnsJob() schedule.Job {
 	r := &returns.Returner{
-		Redis: d.comparing.Redis, Postgres: d.comparing.Postgres, Effects: d.Monitor.LogChanges(d.comparing.Redis),
+		Redis: d.comparing.Redis, Postgres: d.comparing.Postgres, Effects: d.LogChanges(d.comparing.Redis),
 		Settings: d.Config, Observe: d.Stores.Mode.Observes, Actor: actor,
 	}
 	result := func(out returns.Outcome) (schedule.Result, error) {

@@ -14,7 +14,7 @@ type transfers struct {
 
 func (d *Daemon) newTransfers() transfers {
 	parts := runs.NewTransfers(d.Redis, d.Postgres, actor)
-	parts.Worker.Observe, parts.Worker.Stocks = d.Stores.Mode.Observes, d.Monitor.LogChanges(d.Redis)
+	parts.Worker.Observe, parts.Worker.Stocks = d.Stores.Mode.Observes, d.LogChanges(d.Redis)
 	parts.Worker.Journal = stores.CheckedJournal{Store: d.Postgres, Redis: d.Redis}
 	r := d.cfg.Rebalance
 	return transfers{parts.Worker, &transfer.Rebalancer{

@@ -1,4 +1,4 @@
-package monitor
+package stores
 
 import (
 	"context"
@@ -23,8 +23,8 @@ type ChangeLog struct {
 }
 
 // LogChanges wraps a store in a [ChangeLog].
-func (m *Monitor) LogChanges(store *redisstore.Store) ChangeLog {
-	return ChangeLog{store, m.log, m.stores.Users}
+func (s *Stores) LogChanges(store *redisstore.Store) ChangeLog {
+	return ChangeLog{store, s.log, s.Users}
 }
 
 // Apply is part of [pass.Effects].

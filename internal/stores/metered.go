@@ -1,0 +1,89 @@
+package stores
+
+import (
+	"context"
+
+	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/rocketmq"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// MeteredPager counts what the workers ask Redis.
+type MeteredPager struct {
+	*redisstore.Store
+	Metrics *observe.Metrics
+}
+
+// Pages is part of [pass.Pager].
+func (p MeteredPager) Pages(ctx context.Context, requests []pass.PageRequest) []pass.PageReply {
+	replies := p.Store.Pages(ctx, requests)
+	failed := 0
+	for _, r := range replies {
+		if r.Err != nil {
+			failed++
+		}
+	}
+	p.Metrics.Asked(observe.SourceRedis, len(replies), failures(failed))
+	return replies
+}
+
+// CauseError labels a failed read of Redis or PostgreSQL in the metrics.
+const CauseError = "error"
+
+func failures(n int) map[string]int {
+	if n == 0 {
+		return nil
+	}
+	return map[string]int{CauseError: n}
+}
+
+// MeteredScopes counts the scopes whose Redis node does not answer. No page of theirs is requested.
+type MeteredScopes struct {
+	*Scopes
+	Metrics *observe.Metrics
+}
+
+// Due is part of [pass.Scopes].
+func (s MeteredScopes) Due(ctx context.Context, index reservation.Index) (pass.Workable, error) {
+	w, err := s.Scopes.Due(ctx, index)
+	s.Metrics.Asked(observe.SourceRedis, len(w.Unanswered), failures(len(w.Unanswered)))
+	return w, err
+}
+
+// MeteredClaims counts what the workers ask PostgreSQL.
+type MeteredClaims struct {
+	Claims
+	Metrics *observe.Metrics
+}
+
+// Records is part of [compensator.ClaimStore]; it counts what the workers ask PostgreSQL.
+func (c MeteredClaims) Records(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
+	records, err := c.Store.Records(ctx, ids)
+	failed := 0
+	if err != nil {
+		failed = len(ids)
+	}
+	c.Metrics.Asked(observe.SourcePostgres, len(ids), failures(failed))
+	return records, err
+}
+
+// MeteredMessages counts what the fencer asks RocketMQ.
+type MeteredMessages struct {
+	*rocketmq.Evidence
+	Metrics *observe.Metrics
+}
+
+// Gather is part of [fencer.Messages].
+func (m MeteredMessages) Gather(ctx context.Context, nowMS int64, queries []rocketmq.Query) map[string]reservation.MessageEvidence {
+	gathered := m.Evidence.Gather(ctx, nowMS, queries)
+	unknown := map[string]int{}
+	for _, e := range gathered {
+		if e.State == reservation.MessageUnknown {
+			unknown[e.Cause]++
+		}
+	}
+	m.Metrics.Asked(observe.SourceRocketMQ, len(gathered), unknown)
+	return gathered
+}
