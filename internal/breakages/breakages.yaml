@@ -308,3 +308,10 @@
   replace: "if false {"
   package: internal/approval
   test: TestRecountCountsAStray
+
+- name: count donors through the comparison that asked for the transfer
+  file: internal/runs/wiring.go
+  find: "Drift: drift}"
+  replace: "Drift: &reconcile.Reconciler{Registry: postgres, Stocks: redis, Orders: postgres}}"
+  package: internal/daemon
+  test: TestNoWalkCallsBackUp

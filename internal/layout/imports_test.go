@@ -36,6 +36,7 @@ var rules = []rule{
 	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/(pgstore/claims|pipeline))`},
 	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/(texts|overlap))`},
 	{why: "what workers and stores share lies below both", from: `\./internal/(pass|refence)`, to: ours, exceptTo: `\./(reservation|internal/pass)`},
+	{why: "what a comparison calls does not call it back", from: `\./(transfer|compensator|internal/(counting|returns))`, to: `\./(reconcile|internal/runs)`},
 	{why: "repairs take the stores as small interfaces", from: `\./internal/repair`, to: ours + "|" + drivers, exceptTo: `\./(lua|reservation)`},
 	{why: "adapters know nothing of their users", from: adapters, to: `\./internal/(stores|runs|approval|lifecycle|inspect|monitor|view)`},
 	{why: "adapters never call a worker", from: adapters, to: `\./(scanner|fencer|compensator)`},

@@ -23,7 +23,7 @@ func TestOnlyTheCompensatorReleases(t *testing.T) {
 func TestStoresRunNoWorker(t *testing.T) {
 	t.Parallel()
 	const aWorker = `scanner\.(Scanner|Dispatcher)|fencer\.(Fencer|Refencer|Gate)|compensator\.(Compensator|FenceGate)|` +
-		`reconcile\.(Reconciler|Counter)|transfer\.(Worker|Planner|Filler|Rebalancer)`
+		`reconcile\.(Reconciler|Counter)|counting\.Counter|transfer\.(Worker|Planner|Filler|Rebalancer)`
 	readUses(t).forbid(t, aWorker, matcher(`internal/(stores|redisstore|pgstore|rocketmq)/.*`, ""))
 }
 
