@@ -22,6 +22,7 @@ type subject struct {
 	undecided   bool
 	newer       string // see World
 	wasReleased bool   // its lost hash was RELEASED
+	traceless   bool   // Redis has nothing of it: it was returned, or lost as a whole
 }
 
 // read reads reservations by name, after the time of their node.
@@ -88,23 +89,27 @@ func (a *Approver) gather(ctx context.Context, t pgstore.Task, page reservation.
 		}
 	}
 	if t.Kind == reservation.TaskOrderAfterRelease {
-		return subjects, errors.Join(a.findNewer(ctx, page.Scope, subjects), a.findLostReleases(ctx, t, page.Scope, subjects))
+		return subjects, errors.Join(a.readSiblings(ctx, page.Scope, subjects), a.findLostReleases(ctx, t, page.Scope, subjects))
 	}
 	return subjects, nil
 }
 
-// findNewer finds users who have reserved again. Taking a unit for the old order would take the marker from
-// the new reservation.
-func (a *Approver) findNewer(ctx context.Context, scope reservation.Scope, subjects []subject) error {
+// readSiblings reads markers and request results, and finds users who have reserved again. Taking a unit for the old
+// order would take the marker from the new reservation.
+func (a *Approver) readSiblings(ctx context.Context, scope reservation.Scope, subjects []subject) error {
 	queries := make([]reconcile.MemberQuery, len(subjects))
 	for i, s := range subjects {
 		queries[i] = reconcile.MemberQuery{Ref: reconcile.Ref{Scope: scope, ID: s.ID}, UserID: s.Reservation.UserID}
+		if s.Missing && len(s.record.Orders) > 0 {
+			queries[i].UserID, queries[i].RequestID = s.record.Orders[0].UserID, s.record.Orders[0].RequestID
+		}
 	}
 	others := map[string]bool{}
 	for i, state := range a.Redis.MemberStates(ctx, queries) {
 		if state.Err != nil {
 			return state.Err
 		}
+		subjects[i].traceless = traceless(state)
 		if state.Marker != "" && state.Marker != subjects[i].ID {
 			subjects[i].newer = state.Marker
 			others[state.Marker] = true
@@ -123,6 +128,11 @@ func (a *Approver) findNewer(ctx context.Context, scope reservation.Scope, subje
 		}
 	}
 	return nil
+}
+
+func traceless(s reconcile.MemberState) bool {
+	result, _ := reservation.ParseRequestResult(s.Request)
+	return s.Missing && !s.InPending && !s.InExpiry && s.Marker != s.ID && !result.Accepts(s.ID)
 }
 
 // over reports which reservations are finished: released, with no active order and none possible.

@@ -218,7 +218,7 @@ func (f *search) walk(ctx context.Context) error {
 }
 
 func (f *search) walkReleased(ctx context.Context) error {
-	if err := f.lostFromSample(ctx); err != nil {
+	if err := f.takeLost(ctx); err != nil {
 		return err
 	}
 	return f.approver.Redis.EachReleased(ctx, f.plan.Scope, func(ctx context.Context, ids []string) error {

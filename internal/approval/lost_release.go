@@ -2,6 +2,7 @@ package approval
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/seckill/reconciler/internal/pgstore"
@@ -14,30 +15,69 @@ import (
 // A reservation in a task order_after_release can lose its hash. Its request result then looks like proof that it
 // holds a unit, so no comparison restores it. An approval of the task does.
 
-// lostFromSample adds the task's reservations that have no hash. The walk over released hashes misses them.
-func (f *search) lostFromSample(ctx context.Context) error {
-	page, err := f.approver.read(ctx, f.plan.Scope, sampledIDs(f.plan.Task))
-	if err != nil {
-		return err
+// takeLost adds the task's reservations that have no hash. The walk over released hashes misses them.
+func (f *search) takeLost(ctx context.Context) error {
+	ids := sampledIDs(f.plan.Task)
+	if f.plan.Task.BeyondSample() {
+		more, err := f.approver.lostReleases(ctx, f.plan.Scope)
+		if err != nil {
+			return err
+		}
+		ids = slices.AppendSeq(ids, maps.Keys(more))
+		slices.Sort(ids)
 	}
-	page.Members = slices.DeleteFunc(page.Members, func(m reservation.Member) bool { return !m.Missing })
-	return f.take(ctx, page)
+	for some := range slices.Chunk(ids, findPage) {
+		page, err := f.approver.read(ctx, f.plan.Scope, some)
+		if err != nil {
+			return err
+		}
+		page.Members = slices.DeleteFunc(page.Members, func(m reservation.Member) bool { return !m.Missing })
+		if err := f.take(ctx, page); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lostReleases are the reservations of which only the request result is left, if released_total misses any.
+func (a *Approver) lostReleases(ctx context.Context, scope reservation.Scope) (map[string]bool, error) {
+	account, err := a.Redis.AccountForReleases(ctx, scope, func(context.Context, []string) error { return nil })
+	lost := map[string]bool{}
+	for _, v := range account.Vanished {
+		if !v.Marked {
+			lost[v.ID] = true
+		}
+	}
+	return lost, err
 }
 
 // findLostReleases marks the subjects that were RELEASED when they lost their hash. The task alone does not prove
 // that, since a failover may have undone the release. So released_total must also miss one.
 func (a *Approver) findLostReleases(ctx context.Context, t pgstore.Task, scope reservation.Scope, subjects []subject) error {
-	if !slices.ContainsFunc(subjects, func(s subject) bool { return s.Missing }) {
+	if !slices.ContainsFunc(subjects, func(s subject) bool { return s.Missing && s.orders.State == reservation.OrderExists }) {
 		return nil
 	}
-	account, err := a.Redis.AccountForReleases(ctx, scope, func(context.Context, []string) error { return nil })
+	lost, err := a.lostReleases(ctx, scope)
 	if err != nil {
 		return err
 	}
 	for i, s := range subjects {
-		subjects[i].wasReleased = slices.Contains(t.Sample, s.ID) && slices.Contains(account.Vanished, reservation.Vanished{ID: s.ID})
+		subjects[i].wasReleased = t.MayConcern(s.ID) && lost[s.ID]
 	}
 	return nil
+}
+
+func (s subject) lostAfterRelease() (Action, texts.Text) {
+	switch {
+	case s.orders.State != reservation.OrderExists:
+		return None, texts.Cause("reservation_lost")
+	case s.traceless && !s.orders.Active:
+		return None, texts.Say("approval.cancelled")
+	case s.traceless && s.newer != "": // its restore would take a unit and the marker
+		return None, texts.Say("approval.newer", "newer", s.newer, "order", s.orders.OrderID)
+	default:
+		return s.restorable()
+	}
 }
 
 // refuseLostReleases keeps a recount from counting a unit that the task will take once more.

@@ -98,10 +98,8 @@ func (s subject) restorable() (Action, texts.Text) {
 
 func (s subject) afterRelease() (Action, texts.Text) {
 	switch {
-	case s.Missing && s.orders.State == reservation.OrderExists:
-		return s.restorable()
 	case s.Missing:
-		return None, texts.Cause("reservation_lost")
+		return s.lostAfterRelease()
 	case s.Malformed != nil:
 		return None, s.bothSides()
 	case s.Reservation.Status != reservation.StatusReleased:
@@ -157,8 +155,8 @@ func (s subject) belongs(kind string, p Proposal) (belongs, known bool) {
 	case reservation.TaskOrphanMember:
 		return true, true
 	case reservation.TaskOrderAfterRelease:
-		// The fence of the others holds, or the daemon sets it again.
-		return s.orders.State == reservation.OrderExists, true
+		// The fence of the others holds, or the daemon sets it again. A returned one is finished.
+		return s.orders.State == reservation.OrderExists && (s.orders.Active || !s.traceless), true
 	case reservation.TaskDeadLetter:
 		unknown := s.messages.State == reservation.MessageUnknown || s.messages.State == ""
 		return p.Action != None, !unknown || s.orders.State != reservation.OrderNone

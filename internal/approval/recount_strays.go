@@ -52,7 +52,7 @@ func (a *Approver) noteStrays(ctx context.Context, scope reservation.Scope, ids 
 		switch status := m.Reservation.Status; {
 		case m.Missing: // it has expired, or was returned, since it was listed
 		case m.Malformed != nil:
-			found.refusal = blockedBy(reconcile.CheckMalformedReservation, scope, m.ID)
+			found.refusal = texts.Say("recount.malformed", "id", m.ID, "error", m.Malformed)
 		case status == reservation.StatusOrderCreated:
 			confirmed = append(confirmed, m.ID)
 		case !status.Terminal() && !m.InExpiry:
@@ -86,5 +86,5 @@ func (a *Approver) reindex(ctx context.Context, r *Result, found strays) {
 			}
 		}
 	}
-	r.set(Moved, texts.Say("recount.reindexed", "n", len(ids), "id", ids[0]))
+	r.set(Moved, texts.Say("recount.reindexed", "n", len(ids), "id", ids[0], "flags", texts.BucketFlags(r.Scope)))
 }

@@ -59,6 +59,12 @@ func (t Task) About() texts.About {
 	return texts.About{Cause: t.Cause, Scope: t.Scope, Task: strconv.FormatInt(t.ID, 10)}
 }
 
+// MayConcern reports whether the task's sample has the id, or is incomplete.
+func (t Task) MayConcern(id string) bool { return slices.Contains(t.Sample, id) || t.BeyondSample() }
+
+// BeyondSample reports whether the task is about more than its sample shows.
+func (t Task) BeyondSample() bool { return t.Count > int64(len(t.Sample)) }
+
 // TaskDecidedError means that somebody else has decided the task already.
 type TaskDecidedError struct {
 	ID    int64

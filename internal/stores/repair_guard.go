@@ -74,9 +74,7 @@ func (g RepairGuard) AfterRelease(ctx context.Context, ref reconcile.Ref) (bool,
 	if err != nil {
 		return false, err
 	}
-	return slices.ContainsFunc(tasks, func(t pgstore.Task) bool {
-		return slices.Contains(t.Sample, ref.ID) || t.Count > int64(len(t.Sample))
-	}), nil
+	return slices.ContainsFunc(tasks, func(t pgstore.Task) bool { return t.MayConcern(ref.ID) }), nil
 }
 
 var _ reconcile.ClaimCorrector = RepairGuard{}

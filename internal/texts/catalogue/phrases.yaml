@@ -506,8 +506,13 @@ recount.lost:
 recount.reindexed:
   en: >-
     undecided reservations that no index knew hold {n} of these units, such as `{id}`. They are indexed again, and the
-    stock is unchanged. Look at the task again: approve what is left, or resume the sale
-  zh: 其中 {n} 件被不在索引中的未决预占占用，例如 `{id}`。已重建索引，库存未改动。请重新查看任务：批准剩余的修复，或恢复销售
+    stock is unchanged. Approve what is left of the task, then run `reconciler scope resume {flags}`
+  zh: 其中 {n} 件被不在索引中的未决预占占用，例如 `{id}`。已重建索引，库存未改动。请批准任务中剩余的修复，再执行 `reconciler scope resume {flags}`
+recount.malformed:
+  en: >-
+    `malformed_reservation` of `{id}` must be repaired first ({error}). Correct its record, and do not delete it: nothing
+    else shows that it holds a unit
+  zh: 须先处理 `{id}` 的 `malformed_reservation`（{error}）。请修正该记录，不要删除：只有它能证明这件库存仍被占用
 recount.no_scan:
   en: >-
     Redis refuses SCAN, so a reservation that still holds one of these units could be overlooked. They stay off sale.
