@@ -33,7 +33,7 @@ func (r *Reconciler) counter() *counting.Counter {
 
 // Deviations is [Counter.Deviations] over the Reconciler's sources.
 func (r *Reconciler) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
-	return r.counter().Deviations(ctx, scopes)
+	return Counter{r.Registry, r.Stocks, r.Orders, r.Members, r.Authority}.Deviations(ctx, scopes)
 }
 
 // PlaceOrders writes the version into the claims of orders that name none, where it can be proved. It then

@@ -52,6 +52,7 @@ func (c *Counter) ReadAuthority(ctx context.Context, k *SKUReading) bool {
 
 // Deviations is part of [transfer.Drift]. No unit may leave a bucket whose orders need it, so each donor is
 // counted right before. A comparison's number will not do: a repair or a failover may have changed it since.
+// It makes one round, and of a range it returns the value nearest to zero.
 func (c *Counter) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
 	deviations := make([]transfer.Deviation, len(scopes))
 	for i, scope := range scopes {

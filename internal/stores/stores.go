@@ -1,4 +1,4 @@
-// Package stores opens Redis, PostgreSQL and RocketMQ, and guards them.
+// Package stores opens Redis, PostgreSQL and RocketMQ, guards and meters them, and logs changes of stock.
 //
 // A guarded store asks [Stores.Permit] before it changes reservations, stock, claims
 // or transfers, and before it sends a message. So no caller can forget the mode.
