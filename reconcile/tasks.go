@@ -73,18 +73,34 @@ func (r *Report) unexplained(drift Finding) string {
 	if drift.Check != CheckCountDrift || !r.members[drift.Scope] {
 		return ""
 	}
-	explained := slices.ContainsFunc(r.Findings, func(f Finding) bool {
-		return f.Scope == drift.Scope && f.Severity.Drift() && f.Stands() && !slices.Contains(explainNoDrift, f.Check)
-	})
 	i := slices.IndexFunc(r.Scopes, func(s ScopeReport) bool { return s.Scope == drift.Scope && s.Deviation != nil && *s.Deviation != 0 })
-	switch {
-	case explained || i < 0:
+	if i < 0 {
 		return ""
-	case *r.Scopes[i].Deviation > 0:
+	}
+	explained, known := r.explainedUnits(drift.Scope)
+	switch deviation := *r.Scopes[i].Deviation; {
+	case !known || deviation == explained:
+		return ""
+	case deviation > explained:
 		return "units_held_by_nobody"
 	default:
 		return "held_units_for_sale"
 	}
+}
+
+// explainedUnits is the deviation that the scope's findings account for. Lost orders and orphans may stand for
+// good, so they must not hide more than their own units. Beside any other finding the number is not known.
+func (r *Report) explainedUnits(scope Scope) (units int64, known bool) {
+	for _, f := range r.Findings {
+		switch {
+		case f.Scope != scope || !f.Severity.Drift() || !f.Stands() || slices.Contains(explainNoDrift, f.Check):
+		case f.Check != CheckOrderCreatedWithoutOrder && f.Check != CheckOrphanMember:
+			return 0, false
+		case f.Evidence.Redis[string(reservation.ReservationExpiry)] != true: // a member is counted as held
+			units++
+		}
+	}
+	return units, true
 }
 
 // ReportKinds are the kinds of task that a report may name or disprove.
