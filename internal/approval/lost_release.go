@@ -15,7 +15,7 @@ import (
 // A reservation in a task order_after_release can lose its hash. Its request result then looks like proof that it
 // holds a unit, so no comparison restores it. An approval of the task does.
 
-// takeLost adds the task's reservations that have no hash. The walk over released hashes misses them.
+// takeLost adds the task's reservations that the walk over released ones may miss: it needs both hash and request.
 func (f *search) takeLost(ctx context.Context) error {
 	ids := sampledIDs(f.plan.Task)
 	if f.plan.Task.BeyondSample() {
@@ -31,7 +31,9 @@ func (f *search) takeLost(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		page.Members = slices.DeleteFunc(page.Members, func(m reservation.Member) bool { return !m.Missing })
+		page.Members = slices.DeleteFunc(page.Members, func(m reservation.Member) bool {
+			return !m.Missing && m.Reservation.Status != reservation.StatusReleased
+		})
 		if err := f.take(ctx, page); err != nil {
 			return err
 		}
