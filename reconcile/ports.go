@@ -2,7 +2,7 @@ package reconcile
 
 import "github.com/seckill/reconciler/internal/counting"
 
-// The registry. Package [counting] describes all types of this file.
+// Registry lists the sales. Package [counting] describes all types of this file.
 type (
 	Registry = counting.Registry
 	SKU      = counting.SKU
@@ -10,7 +10,7 @@ type (
 	Bucket   = counting.Bucket
 )
 
-// The Redis side of the quick checks.
+// Stocks is the Redis side of the quick checks.
 type (
 	Stocks             = counting.Stocks
 	Stock              = counting.Stock
@@ -27,7 +27,7 @@ type (
 	MemberState        = counting.MemberState
 )
 
-// The PostgreSQL side.
+// Orders is the PostgreSQL side.
 type (
 	Orders      = counting.Orders
 	Frozen      = counting.Frozen
