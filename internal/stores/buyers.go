@@ -19,7 +19,7 @@ const (
 
 // buyers is what the last reading of the stocks showed.
 type buyers struct {
-	rush atomic.Bool
+	rushEnds atomic.Pointer[time.Time]
 
 	mu               sync.Mutex
 	purchases        map[reservation.Scope]int64
@@ -31,7 +31,7 @@ type buyers struct {
 func (s *Scopes) Rush(ctx context.Context) bool {
 	b, v := &s.buyers, s.last.Load()
 	if v == nil || !b.mu.TryLock() {
-		return b.rush.Load()
+		return s.RushSeen()
 	}
 	defer b.mu.Unlock()
 	if now := time.Now(); now.After(b.next) {
@@ -44,14 +44,19 @@ func (s *Scopes) Rush(ctx context.Context) bool {
 				purchases[names[i]] = snapshot.Reserved + max(snapshot.ReleasedTotal, 0) + max(snapshot.ReturnedTotal, 0) // only purchases change the sum
 			}
 		}
-		b.record(now, purchases)
 		b.next = now.Add(max(readingPause, 20*time.Since(now))) // many scopes, or a slow node, are read less often
+		b.record(now, purchases)
 	}
-	return b.rush.Load()
+	return s.RushSeen()
 }
 
-// RushSeen is what [Scopes.Rush] found last. The workers ask that before each round.
-func (s *Scopes) RushSeen() bool { return s.buyers.rush.Load() }
+// RushSeen is what [Scopes.Rush] found last, unless that is long ago. The workers ask that before each round.
+func (s *Scopes) RushSeen() bool { return s.buyers.rushAt(time.Now()) }
+
+func (b *buyers) rushAt(now time.Time) bool {
+	ends := b.rushEnds.Load()
+	return ends != nil && now.Before(*ends)
+}
 
 func (b *buyers) record(now time.Time, purchases map[reservation.Scope]int64) {
 	var bought int64
@@ -62,7 +67,11 @@ func (b *buyers) record(now time.Time, purchases map[reservation.Scope]int64) {
 	if bought >= rushPurchases && float64(bought) >= rushRate*elapsed.Seconds() {
 		b.seen = now
 	}
+	var ends *time.Time
 	// After a long gap, the purchases may all be recent. The next reading tells.
-	b.rush.Store(now.Sub(b.seen) < rushLasts || elapsed > rushLasts && bought >= rushPurchases)
+	if now.Sub(b.seen) < rushLasts || elapsed > rushLasts && bought >= rushPurchases {
+		ends = new(now.Add(max(rushLasts, b.next.Sub(now)))) // not before another reading may be made
+	}
+	b.rushEnds.Store(ends)
 	b.purchases, b.read = purchases, now
 }

@@ -26,8 +26,11 @@ func TestARushIsToldFromATrickle(t *testing.T) {
 		{"not now", readingPause, 0, false},
 	} {
 		now, total = now.Add(step.after), total+step.bought
-		if b.record(now, map[reservation.Scope]int64{{}: total}); b.rush.Load() != step.rush {
+		if b.record(now, map[reservation.Scope]int64{{}: total}); b.rushAt(now) != step.rush {
 			t.Errorf("%s: want rush %t", step.name, step.rush)
+		}
+		if b.rushAt(now.Add(rushLasts)) {
+			t.Errorf("%s: the rush does not end without another reading", step.name)
 		}
 	}
 }
