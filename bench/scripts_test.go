@@ -15,6 +15,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -128,7 +129,7 @@ func numberAfter(pattern, text string) float64 {
 
 // Redis serves nobody while a script runs, so the largest group must be short.
 func TestGroupTime(t *testing.T) {
-	const n = 500 * lua.MaxFinish
+	const n = 500 * redisstore.ReleasesAtOnce
 	s := newShop(t)
 	scope := s.sale(1, n)
 	ids, users := s.reserve(scope, n, time.Hour/4, reservation.StatusEnqueued)
@@ -137,7 +138,7 @@ func TestGroupTime(t *testing.T) {
 		members[i] = lua.FinishMember{ReservationID: ids[i], UserID: users[i], Reason: "message_lost"}
 	}
 	batch := s.scripts.Batch()
-	for group := range slices.Chunk(members, lua.MaxFinish) {
+	for group := range slices.Chunk(members, redisstore.ReleasesAtOnce) {
 		batch.Finish(scope, lua.FinishArgs{Path: []reservation.Status{reservation.StatusReleasePending, reservation.StatusReleased}, Members: group})
 	}
 	check(s.redis.ConfigResetStat(s.ctx).Err())
@@ -145,6 +146,6 @@ func TestGroupTime(t *testing.T) {
 	s.wantStatus(scope, ids, reservation.StatusReleased)
 	record(t, result{
 		work: "finish.lua", unit: "µs", value: numberAfter(`evalsha:p50=`, s.redis.Info(s.ctx, "latencystats").Val()), want: bound{atMost: 300},
-		does: fmt.Sprintf("Median time in the server to release a full group of %d.", lua.MaxFinish),
+		does: fmt.Sprintf("Median time in the server to release a full group of %d, the most that the daemon sends.", redisstore.ReleasesAtOnce),
 	})
 }

@@ -8,7 +8,7 @@ import (
 
 var finish = load("finish")
 
-// MaxFinish is the largest group that finish.lua takes. It keeps a call, and so a buyer's wait behind it, under 300 µs.
+// MaxFinish is the largest group that finish.lua takes. It bounds a buyer's wait behind one call.
 const MaxFinish = 16
 
 // FinishArgs are the arguments of finish.lua.

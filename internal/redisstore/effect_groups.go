@@ -12,6 +12,17 @@ type route struct {
 	steps int
 }
 
+// ReleasesAtOnce is the size of a group of releases. A release takes more commands than an order, and
+// [lua.MaxFinish] of them come close to the 300 µs that a buyer may wait behind one call.
+const ReleasesAtOnce = 10
+
+func (r route) groupSize() int {
+	if r.path[r.steps-1] == reservation.StatusReleased {
+		return ReleasesAtOnce
+	}
+	return lua.MaxFinish
+}
+
 // group is one call of finish.lua, in place of a call for each effect of its chains.
 type group struct {
 	route
@@ -30,7 +41,7 @@ func groupChains(chains [][]reservation.Effect) (groups []*group, single []int) 
 			continue
 		}
 		g := open[r]
-		if g == nil || len(g.chains) == lua.MaxFinish {
+		if g == nil || len(g.chains) == r.groupSize() {
 			g = &group{route: r}
 			open[r], groups = g, append(groups, g)
 		}

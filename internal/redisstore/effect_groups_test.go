@@ -162,7 +162,7 @@ func TestAGroupIsOneCall(t *testing.T) {
 	clients.Mutating.AddHook(&calls)
 	store.Apply(t.Context(), chains)
 	after := store.Snapshots(t.Context(), []reservation.Scope{scope})[0]
-	if calls.Load() != 4 || after.ReleasedTotal != 2*lua.MaxFinish || after.Expiry != 0 {
-		t.Errorf("%d calls, want 4; they left %+v", calls.Load(), after)
+	if calls.Load() != 6 || after.ReleasedTotal != 2*lua.MaxFinish || after.Expiry != 0 {
+		t.Errorf("%d calls, want 4 of releases and 2 of orders; they left %+v", calls.Load(), after)
 	}
 }
