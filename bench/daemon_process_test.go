@@ -80,7 +80,7 @@ func TestIdle(t *testing.T) {
 	before := []float64{cpuSeconds(pids[0]), cpuSeconds(pids[1])}
 	time.Sleep(time.Minute) // every job but the nightly ones runs at least once
 	for i, on := range []struct{ name, limit string }{
-		{"one Redis", "The quick comparison is a third of it, with some 15 round trips for each SKU. Each pass asks PostgreSQL for pauses and changed scopes, and Redis for empty indexes."},
+		{"one Redis", "The quick comparison and the probe read every scope. Each pass asks PostgreSQL for pauses and changed scopes, and Redis for empty indexes."},
 		{"a cluster", "The same, but a cluster needs one command for each scope in each pass."},
 	} {
 		record(t, result{

@@ -74,7 +74,7 @@ func (r *reader) read(ctx context.Context, k *skuReading, strays bool) {
 		r.ReadStocks(ctx, counting.Readable(full))
 	}
 	if strays {
-		r.readUnregistered(ctx, k)
+		k.takeUnregistered(r.Stocks.Unregistered(ctx, []SKU{k.SKU})[0])
 	}
 	if !r.needs.orders && !strays {
 		return
@@ -84,15 +84,18 @@ func (r *reader) read(ctx context.Context, k *skuReading, strays bool) {
 		open = full
 	}
 	r.Count(ctx, k.SKUReading, open, strays)
+	k.noteSoldCompared(full)
+}
+
+func (k *skuReading) noteSoldCompared(full []*scopeReading) {
 	compared := k.soldCompared()
 	for _, s := range full {
 		s.SoldCompared = compared
 	}
 }
 
-// readUnregistered finds versions that Redis holds and the registry lacks, as after a restore of PostgreSQL.
-func (r *reader) readUnregistered(ctx context.Context, k *skuReading) {
-	reply := r.Stocks.Unregistered(ctx, []SKU{k.SKU})[0]
+// takeUnregistered notes the versions that Redis holds and the registry lacks, as after a restore of PostgreSQL.
+func (k *skuReading) takeUnregistered(reply UnregisteredReply) {
 	k.unregistered, k.versionsRead = reply.Scopes, reply.Err == nil
 	if reply.Err != nil {
 		k.FailStrays(SourceRedis, reply.Err)

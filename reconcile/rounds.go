@@ -22,14 +22,15 @@ type run struct {
 	report  *Report
 	round   int
 
-	latest     map[reservation.Scope]*scopeReading // the newest reading of each scope
-	moved      map[reservation.Scope]bool          // numbers that changed between rounds
-	open       map[checkIn]*streak
-	summed     map[reservation.Scope]bool // versions (as their bucket 0) whose buckets were all read
-	retry      map[reservation.Scope]bool // scopes that the next round reads again
-	retrySKU   map[skuName]bool           // SKUs whose strays it looks for again
-	unread     map[skuName]Incomplete     // SKUs whose strays no round could look for, and why
-	noRegistry bool                       // the registry could not be read: there is no next round
+	latest      map[reservation.Scope]*scopeReading // the newest reading of each scope
+	moved       map[reservation.Scope]bool          // numbers that changed between rounds
+	open        map[checkIn]*streak
+	summed      map[reservation.Scope]bool // versions (as their bucket 0) whose buckets were all read
+	retry       map[reservation.Scope]bool // scopes that the next round reads again
+	retrySKU    map[skuName]bool           // SKUs whose strays it looks for again
+	unread      map[skuName]Incomplete     // SKUs whose strays no round could look for, and why
+	noRegistry  bool                       // the registry could not be read: there is no next round
+	groupFailed bool                       // no more SKUs are read together: each group could wait for the same time-out
 
 	over      map[reservation.Scope]bool // past their retention by the clocks of both sides
 	expiryErr error                      // why Redis could not confirm that
@@ -87,13 +88,23 @@ func (r *run) oneRound(ctx context.Context) error {
 	if r.round == 1 && asked == 0 && r.expiryErr == nil && !r.options.Filter.All() {
 		return ErrNoScope
 	}
+	return r.readAll(ctx, readings)
+}
+
+func (r *run) readAll(ctx context.Context, readings []*skuReading) error {
 	var lost time.Duration
-	for _, k := range readings {
+	var read []*skuReading
+	for i, k := range readings {
+		if i%skusAtOnce == 0 && lost == 0 {
+			read, lost = r.readTogether(ctx, readings[i:min(i+skusAtOnce, len(readings))])
+		}
 		strays := r.wantsStrays(k)
-		if lost > r.options.Patience {
+		switch {
+		case slices.Contains(read, k):
+		case lost > r.options.Patience:
 			counting.FailAll(k.Scopes, SourceTime, errNotTried)
 			k.FailStrays(SourceTime, errNotTried)
-		} else {
+		default:
 			lost += r.read(ctx, k, strays)
 		}
 		if cancelled(ctx) {

@@ -73,12 +73,7 @@ func (c *Counter) compare(ctx context.Context, k *SKUReading, scopes []*ScopeRea
 		c.failOrders(k, scopes, strays, err)
 		return
 	}
-	once := &count{Counter: c, sku: k, orders: frozen, scopes: map[reservation.Scope]*tally{}, byVersion: map[int64]OrderCount{}}
-	for _, s := range scopes {
-		once.scopes[s.Scope] = &tally{
-			reading: s, before: *s.Stock, met: map[string]struct{}{}, uncertain: map[string]struct{}{},
-		}
-	}
+	once := c.newCount(k, scopes, frozen)
 	if err := once.readExpiry(ctx, scopes); err != nil { // and instant B
 		c.failOrders(k, scopes, strays, err)
 		return
@@ -88,6 +83,17 @@ func (c *Counter) compare(ctx context.Context, k *SKUReading, scopes []*ScopeRea
 		return
 	}
 	once.conclude(ctx, Readable(scopes))
+}
+
+// newCount takes the scopes' stocks as those of instant A.
+func (c *Counter) newCount(k *SKUReading, scopes []*ScopeReading, frozen Frozen) *count {
+	once := &count{Counter: c, sku: k, orders: frozen, scopes: map[reservation.Scope]*tally{}, byVersion: map[int64]OrderCount{}}
+	for _, s := range scopes {
+		once.scopes[s.Scope] = &tally{
+			reading: s, before: *s.Stock, met: map[string]struct{}{}, uncertain: map[string]struct{}{},
+		}
+	}
+	return once
 }
 
 // conclude reads the stocks a last time where a cancelled order was found without its unit: it may have been

@@ -37,7 +37,10 @@ func (s *Store) freeze(ctx context.Context) (*frozenOrders, error) {
 const closeTimeout = time.Second
 
 // frozenOrders reads order_evidence in one snapshot.
-type frozenOrders struct{ tx pgx.Tx }
+type frozenOrders struct {
+	tx          pgx.Tx
+	hasCounters *bool // whether stock_evidence exists; nil: not asked yet
+}
 
 // Close gives the connection back.
 func (f *frozenOrders) Close() {
@@ -161,7 +164,10 @@ func scanOrder(row pgx.CollectableRow) (reconcile.Order, error) {
 // of the orders. applies is false without that view.
 func (f *frozenOrders) Sold(ctx context.Context, activityID, skuID string) (counters []reconcile.SoldCounter, applies bool, err error) {
 	const action = "read the counters of sold units in seckill.stock_evidence"
-	if err := f.tx.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&applies); err != nil || !applies {
+	if f.hasCounters == nil {
+		err = f.tx.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&f.hasCounters)
+	}
+	if err != nil || !*f.hasCounters {
 		return nil, false, failed(action, err)
 	}
 	counters, err = query(ctx, f.tx, pgx.RowToStructByPos[reconcile.SoldCounter], `
