@@ -94,7 +94,7 @@ func TestDeepComparison(t *testing.T) {
 		does: "Every check, from both sides: order, claim, hash, indexes, marker, request result, expiries. Without `reconcile.rate`.",
 		limit: "Processor time, in about equal parts in Redis, PostgreSQL and the daemon. " +
 			"The checks need several Redis commands and two rows for each reservation, " +
-			"and a second walk for the orders that Redis does not know.",
+			"and a walk over the orders for those that Redis does not know.",
 		beside: []reference{{
 			name: "reference by key", value: m[1], want: bound{atLeast: 0.2},
 			does: "Pages of orders against four fields of their hashes. Misses whatever has no order.",

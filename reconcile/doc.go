@@ -13,7 +13,7 @@
 // that the request shards or the indexes name against its claim. The member reader
 // reads a reservation's hash, index entries, user marker and request result, and
 // then its claim and orders. The pure function judge finds the contradictions.
-// Only suspects are kept, so memory does not grow with the sale.
+// Only suspects and 2 MiB of hashed names are kept, so memory does not grow with the sale.
 //
 // # Rounds
 //

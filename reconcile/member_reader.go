@@ -29,16 +29,21 @@ type memberReader struct {
 // read returns one view for each query.
 func (r memberReader) read(ctx context.Context, queries []MemberQuery) []view {
 	views := make([]view, len(queries))
-	for i, v := range r.views(ctx, queries) {
+	for i, v := range r.views(ctx, queries, nil) {
 		views[i] = v
 	}
 	return views
 }
 
 // views has read both sides when it returns, and then makes one view at a time. Redis is read first: PostgreSQL
-// decides, so its answer must be the newer one.
-func (r memberReader) views(ctx context.Context, queries []MemberQuery) iter.Seq2[int, view] {
-	states := r.redis.MemberStates(ctx, queries)
+// decides, so its answer must be the newer one. results are nil, or those of [ScannedMembers].
+func (r memberReader) views(ctx context.Context, queries []MemberQuery, results []string) iter.Seq2[int, view] {
+	var states []MemberState
+	if source, ok := r.redis.(ScannedMembers); ok && results != nil {
+		states = source.ScannedStates(ctx, queries, results)
+	} else {
+		states = r.redis.MemberStates(ctx, queries)
+	}
 	ids := make([]string, 0, len(queries))
 	for _, q := range queries {
 		if reservation.ValidateID(q.ID) == nil { // PostgreSQL cannot be asked for other ids

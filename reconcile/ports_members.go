@@ -71,3 +71,10 @@ type OrderRows interface {
 	// order may have several.
 	OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]Order, error)
 }
+
+// ScannedMembers is an optional part of [Members]. It saves a deep pass from reading each request result twice.
+type ScannedMembers interface {
+	// ScannedStates is MemberStates for a caller that has just read the results of the queries' requests.
+	// A result is read again if it is "", or if the hash names another request.
+	ScannedStates(ctx context.Context, queries []MemberQuery, results []string) []MemberState
+}

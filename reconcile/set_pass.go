@@ -75,6 +75,7 @@ type setPass struct {
 	beyond   map[checkIn]int // suspects beyond maxSuspects
 	done     int64           // members looked at
 	walked   *walked
+	met      *metMembers      // of the current SKU, until its orders are read
 	until    time.Time        // when the walk over the current SKU must end; zero: no limit
 	cut      map[skuName]bool // SKUs whose walk ran out of time
 }
@@ -133,8 +134,8 @@ func (p *setPass) compare(ctx context.Context, skus []SKU) error {
 }
 
 // read calls found for each member that could be read. The others make their scopes incomplete.
-func (p *setPass) read(ctx context.Context, queries []MemberQuery, found func(MemberQuery, []contradiction)) error {
-	views := p.members.views(ctx, queries)
+func (p *setPass) read(ctx context.Context, queries []MemberQuery, results []string, found func(MemberQuery, []contradiction)) error {
+	views := p.members.views(ctx, queries, results)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i, v := range views {
@@ -252,7 +253,7 @@ func (p *setPass) rereadSuspects(ctx context.Context) error {
 		}
 	}
 	for page := range slices.Chunk(queries, p.options.Batch) {
-		if err := p.read(ctx, page, func(q MemberQuery, found []contradiction) { p.updateStreaks(origin{Ref: q.Ref}, found) }); err != nil {
+		if err := p.read(ctx, page, nil, func(q MemberQuery, found []contradiction) { p.updateStreaks(origin{Ref: q.Ref}, found) }); err != nil {
 			return err
 		}
 	}

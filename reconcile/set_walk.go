@@ -68,9 +68,18 @@ func (p *setPass) walkSKU(ctx context.Context, sku SKU) error {
 	}
 	orders := p.walked.orders(sku, scopes)
 	p.restartOnOtherServers(ctx, scopes, orders)
+	if err := p.walkLargeScopes(ctx, scopes); err != nil {
+		return err
+	}
 	if err := p.walkOrders(ctx, k, orders); err != nil {
 		return err
 	}
+	p.met = nil
+	return p.walkScopes(ctx, sku, scopes)
+}
+
+// walkScopes reads what is left of the request shards, and the indexes.
+func (p *setPass) walkScopes(ctx context.Context, sku SKU, scopes []reservation.Scope) error {
 	for _, s := range scopes {
 		for _, walk := range []func(context.Context, reservation.Scope) error{p.walkResults, p.walkIndexes} {
 			if p.targets[s].Failed() {
@@ -82,7 +91,7 @@ func (p *setPass) walkSKU(ctx context.Context, sku SKU) error {
 			if cancelled(ctx) { // reads that a stop cut off are no failure of the scope
 				return context.Cause(ctx)
 			}
-			if p.outOfTime(nameOf(k.SKU)) {
+			if p.outOfTime(nameOf(sku)) {
 				return nil
 			}
 		}
@@ -133,7 +142,7 @@ func (p *setPass) walkOrders(ctx context.Context, k *counting.SKUReading, at *SK
 			p.failSKU(k.SKU, err)
 			return nil
 		}
-		if err := p.look(ctx, p.unnamed(ctx, queries)); err != nil {
+		if err := p.look(ctx, p.unnamed(ctx, queries), nil); err != nil {
 			return err
 		}
 		if p.anyFailed(at.Scopes) { // its members were not compared: a run that goes on begins here
@@ -193,7 +202,7 @@ func (p *setPass) orderPage(ctx context.Context, sku SKU, after string) orderPag
 	return page
 }
 
-// needCloserLook returns a page's reservations without those that the walk over the request shards will meet.
+// needCloserLook returns a page's reservations without those that the walk over the request shards compares.
 // The last one always stays, because the page may end among its rows.
 func (p *setPass) needCloserLook(ctx context.Context, k *counting.SKUReading, page orderPage) (ids []string) {
 	if len(page.rows) == 0 {
@@ -293,7 +302,7 @@ func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
 			for i, id := range reply.IDs {
 				queries[i].Ref = Ref{Scope: s, ID: id}
 			}
-			if err := p.look(ctx, p.unnamed(ctx, queries)); err != nil {
+			if err := p.look(ctx, p.unnamed(ctx, queries), nil); err != nil {
 				return err
 			}
 			cursor = reply.Cursor
@@ -315,6 +324,7 @@ func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
 func (p *setPass) unnamed(ctx context.Context, queries []MemberQuery) (rest []MemberQuery) {
 	for page := range slices.Chunk(queries, p.options.Batch) {
 		named := len(page)
+		page = slices.DeleteFunc(slices.Clone(page), p.met.has)
 		for i, value := range p.source.Members.OwnResults(ctx, page) {
 			if !namesRequest(value, page[i].ID) {
 				rest, named = append(rest, page[i]), named-1
@@ -326,15 +336,17 @@ func (p *setPass) unnamed(ctx context.Context, queries []MemberQuery) (rest []Me
 	return rest
 }
 
-// look reads members on both sides and notes what contradicts.
-func (p *setPass) look(ctx context.Context, queries []MemberQuery) error {
+// look reads members on both sides and notes what contradicts. results are nil, or those of [ScannedMembers].
+func (p *setPass) look(ctx context.Context, queries []MemberQuery, results []string) error {
 	for page := range slices.Chunk(queries, p.options.Batch) {
 		if p.throttle(ctx, len(page)); cancelled(ctx) {
 			break
 		}
-		if err := p.read(ctx, page, func(q MemberQuery, found []contradiction) { p.note(found, suspects{query: q}) }); err != nil {
+		n := min(len(page), len(results))
+		if err := p.read(ctx, page, results[:n], func(q MemberQuery, found []contradiction) { p.note(found, suspects{query: q}) }); err != nil {
 			return err
 		}
+		results = results[n:]
 		p.advance(len(page))
 	}
 	return stopCause(ctx)

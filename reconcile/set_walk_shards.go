@@ -44,23 +44,23 @@ func (p *setPass) walkInOneLane(ctx context.Context, s reservation.Scope, first 
 		for page := range p.shardPages(ctx, s, next, shardsAtOnce) {
 			held, results = append(held, page.accepted...), results+page.results
 			if len(held) > p.options.Batch/2 {
-				_ = p.look(ctx, held) // the caller notices a stop
+				_ = p.look(ctx, held, nil) // the caller notices a stop
 				held = nil
 			}
 		}
 	}
-	_ = p.look(ctx, held)
+	_ = p.look(ctx, held, nil)
 	return next
 }
 
 // A large scope is read in lanes, so that Redis, PostgreSQL and the comparison work at the same time. Together
-// the lanes hold one page. In a small scope they would only add round trips.
+// the lanes hold two pages. In a small scope they would only add round trips.
 const (
 	lanes      = 4
-	laneShards = shardsAtOnce / lanes
+	laneShards = shardsAtOnce / 2
 	largeScope = 10_000 // reservations
 	// stretch is how long the lanes run before they wait for each other, so that the position can be kept.
-	stretch = 250 * time.Millisecond
+	stretch = time.Second
 )
 
 func (p *setPass) large(s reservation.Scope) bool {
@@ -85,7 +85,7 @@ func (p *setPass) walkInLanes(ctx context.Context, s reservation.Scope, first in
 	overlap.SideBySide(lanes, func() {
 		for shard, ok := take(); ok; shard, ok = take() {
 			for page := range p.shardPages(ctx, s, shard, laneShards) {
-				_ = p.look(ctx, page.accepted) // the caller notices a stop
+				_ = p.look(ctx, page.accepted, page.values) // the caller notices a stop
 			}
 		}
 	})
@@ -96,6 +96,7 @@ func (p *setPass) walkInLanes(ctx context.Context, s reservation.Scope, first in
 type shardPage struct {
 	results  int
 	accepted []MemberQuery // the reservations that they name
+	values   []string      // the result of each; "" if it is in the wrong shard
 }
 
 // shardPages reads n shards from first on to their ends, or until the run is stopped.
@@ -130,7 +131,13 @@ func (p *setPass) shardPage(ctx context.Context, s reservation.Scope, requests [
 			p.note(judgeResult(r), suspects{result: r})
 			// A malformed result may still name a reservation to compare.
 			if result, _ := reservation.ParseRequestResult(r.Value); result.Accepted() {
-				page.accepted = append(page.accepted, MemberQuery{Ref: Ref{Scope: s, ID: result.ReservationID}, UserID: result.UserID, RequestID: r.RequestID})
+				q := MemberQuery{Ref: Ref{Scope: s, ID: result.ReservationID}, UserID: result.UserID, RequestID: r.RequestID}
+				value := ""
+				if reservation.RequestShard(r.RequestID) == r.Shard {
+					value = r.Value
+					p.met.add(q)
+				}
+				page.accepted, page.values = append(page.accepted, q), append(page.values, value)
 			}
 		}
 		if !reply.Cursor.End {

@@ -44,9 +44,21 @@ func TestLargeScope(t *testing.T) {
 	for _, b := range bookings[damaged/2:] {
 		s.do("del", b.scope.UserKey(b.user)) // only its request result does
 	}
+	// A scanned result stands in for a reservation's own only if its shard and its request are the right ones.
+	odd := s.reserve(2)
+	moved, renamed := odd[0], odd[1]
+	result := s.redis.HGet(t.Context(), moved.scope.RequestKey(moved.user), moved.user).Val()
+	s.do("hset", moved.scope.RequestShardKey(reservation.RequestShard(moved.user)^1), moved.user, result)
+	s.do("hdel", moved.scope.RequestKey(moved.user), moved.user)
+	s.order(odd...)
+	s.finish(odd...)
+	s.do("hset", renamed.scope.ReservationKey(renamed.id), "request_id", "another")
 	o := s.deep()
 	o.Batch = 500
 	r := s.run(o)
+	if got := r.Summary[reconcile.CheckRequestResultMismatch]; got != 3 {
+		t.Errorf("%d findings about request results, want one in the wrong shard and two missing", got)
+	}
 	if r.Summary[reconcile.CheckLostReservation] != damaged/2 || r.Summary[reconcile.CheckUserMarkerMismatch] != damaged/2 || len(r.Incomplete) > 0 {
 		t.Errorf("found %v, incomplete %+v", r.Summary, r.Incomplete)
 	}

@@ -68,7 +68,7 @@ var (
 	reads = []string{
 		"Backlogs", "Watch", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "Markers",
 		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "ResultPages",
-		"Results", "ScopeKeys", "Sighting", "Snapshots", "StockText", "Stocks", "TransferMarkers", "Unregistered", "Notes", "AccountForReleases",
+		"Results", "ScannedStates", "ScopeKeys", "Sighting", "Snapshots", "StockText", "Stocks", "TransferMarkers", "Unregistered", "Notes", "AccountForReleases",
 	}
 	control = []string{"AwaitDurability", "ForceNotes", "Guarded", "YieldTo", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "Writer"}
 )

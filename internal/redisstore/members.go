@@ -18,6 +18,11 @@ const neverExpires = -1
 // MemberStates reads reservations with their index entries, user markers and request results. User and request
 // come from the hash, or from the query if the hash is missing or malformed.
 func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuery) []reconcile.MemberState {
+	return s.ScannedStates(ctx, queries, make([]string, len(queries)))
+}
+
+// ScannedStates implements [reconcile.ScannedMembers].
+func (s *Store) ScannedStates(ctx context.Context, queries []reconcile.MemberQuery, scanned []string) []reconcile.MemberState {
 	states := s.hashStates(ctx, queries)
 	type commands struct {
 		markerExpiry *redis.IntCmd
@@ -35,7 +40,11 @@ func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuer
 			key := q.Scope.UserKey(user)
 			cmds[i].marker, cmds[i].markerExpiry = pipe.Get(ctx, key), pttl(ctx, pipe, key)
 		}
-		requests[i] = request
+		if scanned[i] != "" && request == q.RequestID {
+			states[i].Request = scanned[i]
+		} else {
+			requests[i] = request
+		}
 	}
 	results := queueResults(ctx, pipe, queries, requests)
 	s.exec(ctx, pipe)
@@ -49,7 +58,9 @@ func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuer
 			state.MarkerNoExpiry, errs[2] = cmd.Val() == neverExpires, cmd.Err()
 		}
 		state.Marker, errs[0] = stringOf(cmds[i].marker)
-		state.Request, errs[1] = results[i].value()
+		if requests[i] != "" {
+			state.Request, errs[1] = results[i].value()
+		}
 		if err := errors.Join(errs[:]...); err != nil {
 			state.Err = fmt.Errorf("read what belongs to reservation %s of %s: %w", q.ID, q.Scope, err)
 		}
