@@ -1,0 +1,6 @@
+//go:build !linux
+
+package main
+
+// relaxTimers has work only on Linux.
+func relaxTimers() {}
