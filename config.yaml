@@ -232,7 +232,7 @@ fencer:
 # Puts released units back into stock.
 compensator:
   # Time between the starts of two passes. Passes never overlap.
-  every: 2s
+  every: 1.5s
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
   batch: 1000
   # Longest time of one pass; what is left is taken up by the next one.

@@ -60,7 +60,7 @@ func Default() Config { //nolint:funlen // one table
 			MaxRelease:      MaxRelease{Percent: 5, Min: 20, Window: 10 * time.Minute},
 		},
 		Compensator: Compensator{
-			Pass: Pass{Every: 2 * time.Second, Batch: 1000, PassLimit: 10 * time.Second, PassItems: 50_000},
+			Pass: Pass{Every: 1500 * time.Millisecond, Batch: 1000, PassLimit: 10 * time.Second, PassItems: 50_000},
 		},
 		Transfer: Transfer{
 			Every: 2 * time.Second, PassLimit: 10 * time.Second, StuckAfter: time.Minute, FillDeficit: FillAuto,

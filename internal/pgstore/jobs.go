@@ -40,17 +40,15 @@ func (s *Store) RecordJob(ctx context.Context, run JobRun) error {
 	if err != nil {
 		return fmt.Errorf("encode the result of job %s: %w", run.Name, err)
 	}
-	return s.write(ctx, "record job "+run.Name, func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, `
-			INSERT INTO seckill.job AS j (name, last_started_at, last_finished_at, last_success_at, last_result, last_error)
-			VALUES ($1, $2, $3, CASE WHEN $5 = '' THEN $3::timestamptz END, $4, nullif($5, ''))
-			ON CONFLICT (name) DO UPDATE SET
-				last_started_at = excluded.last_started_at, last_finished_at = excluded.last_finished_at,
-				last_success_at = coalesce(excluded.last_success_at, j.last_success_at),
-				last_result = excluded.last_result, last_error = excluded.last_error`,
-			run.Name, run.StartedAt, run.FinishedAt, result, storable(run.Error))
-		return err
-	})
+	_, err = s.pool.Exec(ctx, `
+		INSERT INTO seckill.job AS j (name, last_started_at, last_finished_at, last_success_at, last_result, last_error)
+		VALUES ($1, $2, $3, CASE WHEN $5 = '' THEN $3::timestamptz END, $4, nullif($5, ''))
+		ON CONFLICT (name) DO UPDATE SET
+			last_started_at = excluded.last_started_at, last_finished_at = excluded.last_finished_at,
+			last_success_at = coalesce(excluded.last_success_at, j.last_success_at),
+			last_result = excluded.last_result, last_error = excluded.last_error`,
+		run.Name, run.StartedAt, run.FinishedAt, result, storable(run.Error))
+	return failed("record job "+run.Name, err)
 }
 
 // Jobs lists the jobs that ran, were paused or were asked for.

@@ -76,6 +76,8 @@ func universalOptions(c config.Redis) (*redis.UniversalOptions, error) {
 		PoolSize: c.PoolSize,
 		// A second pool for pipelines would double the connections, with 256 KiB of buffers for each.
 		PipelinePoolSize: -1,
+		// With RESP3, go-redis looks for a pushed message before every reply. The daemon uses none.
+		Protocol: 2,
 	})
 	var err error
 	if o.TLSConfig, err = c.TLS.Client("redis.tls"); err != nil {

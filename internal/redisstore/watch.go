@@ -116,7 +116,10 @@ func (w *IndexWatch) read(ctx context.Context) map[reservation.Scope]error {
 	var others sync.WaitGroup
 	for i, p := range w.polls {
 		if i < len(w.polls)-1 {
-			others.Go(func() { p.run(ctx, w.store) })
+			others.Go(func() {
+				beat.GrowStack()
+				p.run(ctx, w.store)
+			})
 		} else {
 			p.run(ctx, w.store)
 		}

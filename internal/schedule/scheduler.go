@@ -15,6 +15,8 @@ import (
 	"github.com/robfig/cron/v3"
 	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/trace"
+
+	"github.com/seckill/reconciler/internal/beat"
 )
 
 // Recorder observes runs. Its methods must not block.
@@ -197,6 +199,7 @@ func (s *Scheduler) Jobs() []Status {
 
 // tick is a scheduled run. Nobody waits for its error, so it is logged.
 func (s *Scheduler) tick(e *entry) {
+	beat.GrowStack()
 	run, err := s.try(s.base, e, false)
 	log := s.opts.Logger.With("job", e.job.Name)
 	switch {
