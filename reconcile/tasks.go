@@ -43,6 +43,7 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 		out = append(out, *t)
 	}
 	out = append(out, r.unplaced...)
+	out = append(out, r.driftsBesideDeficits()...)
 	slices.SortFunc(out, func(a, b reservation.TaskReport) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Cause, b.Cause))
 	})
@@ -62,45 +63,6 @@ func (r *Report) AwaitApproval() {
 			f.Repair.State = RepairStatePendingApproval
 		}
 	}
-}
-
-// explainNoDrift are the checks whose findings do not say where a unit went.
-var explainNoDrift = []string{CheckCountDrift, CheckMissingTTL, CheckRequestResultMismatch, CheckUserMarkerMismatch}
-
-// unexplained returns the task's cause for a count drift that no member explains, or "". Only an approved
-// recount repairs such a drift.
-func (r *Report) unexplained(drift Finding) string {
-	if drift.Check != CheckCountDrift || !r.members[drift.Scope] {
-		return ""
-	}
-	i := slices.IndexFunc(r.Scopes, func(s ScopeReport) bool { return s.Scope == drift.Scope && s.Deviation != nil && *s.Deviation != 0 })
-	if i < 0 {
-		return ""
-	}
-	explained, known := r.explainedUnits(drift.Scope)
-	switch deviation := *r.Scopes[i].Deviation; {
-	case !known || deviation == explained:
-		return ""
-	case deviation > explained:
-		return "units_held_by_nobody"
-	default:
-		return "held_units_for_sale"
-	}
-}
-
-// explainedUnits is the deviation that the scope's findings account for. Lost orders and orphans may stand for
-// good, so they must not hide more than their own units. Beside any other finding the number is not known.
-func (r *Report) explainedUnits(scope Scope) (units int64, known bool) {
-	for _, f := range r.Findings {
-		switch {
-		case f.Scope != scope || !f.Severity.Drift() || !f.Stands() || slices.Contains(explainNoDrift, f.Check):
-		case f.Check != CheckOrderCreatedWithoutOrder && f.Check != CheckOrphanMember:
-			return 0, false
-		case f.Evidence.Redis[string(reservation.ReservationExpiry)] != true: // a member is counted as held
-			units++
-		}
-	}
-	return units, true
 }
 
 // ReportKinds are the kinds of task that a report may name or disprove.

@@ -378,6 +378,9 @@ order_names_nobody:
 reservation_lost:
   en: Redis has lost the reservation
   zh: Redis 丢失了预占
+beside_deficit:
+  en: orders wait for units that are reserved for nobody
+  zh: 有订单在等库存，同时又有库存被白白占用
 units_held_by_nobody:
   en: too many units count as reserved
   zh: 已占库存偏多

@@ -298,6 +298,27 @@ count_drift/units_held_by_nobody:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。
 
+count_drift/beside_deficit:
+  risk: stock_held
+  title:
+    en: Orders wait for units that nobody holds
+    zh: 订单缺库存，却有库存被白白占用
+  means:
+    en: Some orders have no unit, and some units are reserved for nobody. The two cancel out in the deviation.
+    zh: 有订单没有库存，又有库存被白白占用，两者在偏差中相互抵消。
+  steps:
+    - en: 'Run `reconciler scope pause {bucket}` and approve the recount: `reconciler task approve {task} --reason "why"`.'
+      zh: 执行 `reconciler scope pause {bucket}`，再批准重新盘点：`reconciler task approve {task} --reason "理由"`。
+    - en: >-
+        Give the freed units to the orders: run `reconciler reconcile {bucket} --deep --repair`, and approve any task
+        `order_after_release`.
+      zh: 把腾出的库存分给这些订单：执行 `reconciler reconcile {bucket} --deep --repair`，并批准 `order_after_release` 任务（如有）。
+    - en: 'Only then resume the sale: `reconciler scope resume {bucket}`.'
+      zh: 之后再恢复销售：`reconciler scope resume {bucket}`。
+  wait:
+    en: Waiting is safe. Do this before you cancel an order for lack of stock.
+    zh: 可以等，但请先处理本任务，再因缺货取消订单。
+
 count_drift/held_units_for_sale:
   title:
     en: Sold units are on sale again
