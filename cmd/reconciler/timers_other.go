@@ -1,6 +1,0 @@
-//go:build !linux
-
-package main
-
-// relaxTimers has work only on Linux.
-func relaxTimers() {}
