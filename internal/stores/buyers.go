@@ -20,6 +20,7 @@ const (
 // buyers is what the last reading of the stocks showed.
 type buyers struct {
 	rushEnds atomic.Pointer[time.Time]
+	reading  atomic.Bool // the last verdict holds meanwhile
 
 	mu               sync.Mutex
 	purchases        map[reservation.Scope]int64
@@ -35,6 +36,8 @@ func (s *Scopes) Rush(ctx context.Context) bool {
 	}
 	defer b.mu.Unlock()
 	if now := time.Now(); now.After(b.next) {
+		b.reading.Store(true)
+		defer b.reading.Store(false)
 		purchases := map[reservation.Scope]int64{}
 		names, snapshots := s.snapshots(ctx, v, v.pick(func(i int) bool {
 			return v.condition(i) != unchecked && v.registered[i].State == reservation.ScopeActive
@@ -55,7 +58,7 @@ func (s *Scopes) RushSeen() bool { return s.buyers.rushAt(time.Now()) }
 
 func (b *buyers) rushAt(now time.Time) bool {
 	ends := b.rushEnds.Load()
-	return ends != nil && now.Before(*ends)
+	return ends != nil && (now.Before(*ends) || b.reading.Load())
 }
 
 func (b *buyers) record(now time.Time, purchases map[reservation.Scope]int64) {

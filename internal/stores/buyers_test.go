@@ -29,6 +29,11 @@ func TestARushIsToldFromATrickle(t *testing.T) {
 		if b.record(now, map[reservation.Scope]int64{{}: total}); b.rushAt(now) != step.rush {
 			t.Errorf("%s: want rush %t", step.name, step.rush)
 		}
+		b.reading.Store(true)
+		if b.rushAt(now.Add(rushLasts)) != step.rush {
+			t.Errorf("%s: the verdict changes during a slow reading", step.name)
+		}
+		b.reading.Store(false)
 		if b.rushAt(now.Add(rushLasts)) {
 			t.Errorf("%s: the rush does not end without another reading", step.name)
 		}
