@@ -3,7 +3,6 @@ package reconcile
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/seckill/reconciler/internal/counting"
 )
@@ -12,17 +11,15 @@ import (
 const skusAtOnce = 10
 
 // readTogether reads those SKUs of a group that are at rest, as most of a registry are. One that moves or has a
-// problem is left untouched, to be read alone. If all failed, it returns the time that this wasted.
-func (r *run) readTogether(ctx context.Context, group []*skuReading) (read []*skuReading, lost time.Duration) {
+// problem is left untouched, to be read alone.
+// A failed group does not count against [Options.Patience], since the read that follows it does.
+func (r *run) readTogether(ctx context.Context, group []*skuReading) []*skuReading {
 	if needs := r.reader.needs; r.groupFailed || r.round > 1 || len(group) == 1 || !needs.config || !needs.orders || !needs.allOrders {
-		return nil, 0
+		return nil
 	}
-	begin := time.Now()
 	read, ok := r.reader.readAtRest(ctx, group)
-	if r.groupFailed = !ok; !ok && len(read) == 0 {
-		return nil, time.Since(begin)
-	}
-	return read, 0
+	r.groupFailed = !ok
+	return read
 }
 
 // readAtRest does what [reader.read] does, for those SKUs that are at rest. ok is false if something failed.

@@ -588,7 +588,8 @@ func TestSourceThatDoesNotAnswer(t *testing.T) {
 		if r.Verdict != VerdictIncomplete || len(r.Incomplete) != 200 || len(r.Scopes) != 200 {
 			t.Errorf("%s, %d scopes, %d of them incomplete", r.Verdict, len(r.Scopes), len(r.Incomplete))
 		}
-		if passed := time.Since(begin); passed > 2*(30+8)*time.Second+time.Second || s.frozen != 8 {
+		// One group, which takes none of the four tries of either round.
+		if passed := time.Since(begin); passed > 2*(30+8)*time.Second+time.Second || s.frozen != 9 {
 			t.Errorf("%d tries, %v", s.frozen, passed)
 		}
 	})

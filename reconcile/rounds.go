@@ -96,7 +96,7 @@ func (r *run) readAll(ctx context.Context, readings []*skuReading) error {
 	var read []*skuReading
 	for i, k := range readings {
 		if i%skusAtOnce == 0 && lost == 0 {
-			read, lost = r.readTogether(ctx, readings[i:min(i+skusAtOnce, len(readings))])
+			read = r.readTogether(ctx, readings[i:min(i+skusAtOnce, len(readings))])
 		}
 		strays := r.wantsStrays(k)
 		switch {
