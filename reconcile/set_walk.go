@@ -320,13 +320,14 @@ func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
 }
 
 // unnamed drops the members that their own request result names, since the walk over the request shards compares
-// them. If a result disappears in between, the next pass finds that.
+// them. If a result disappears in between, the next pass finds that. Where that walk went ahead of the orders,
+// only the members that it has met are dropped.
 func (p *setPass) unnamed(ctx context.Context, queries []MemberQuery) (rest []MemberQuery) {
 	for page := range slices.Chunk(queries, p.options.Batch) {
 		named := len(page)
 		page = slices.DeleteFunc(slices.Clone(page), p.met.has)
 		for i, value := range p.source.Members.OwnResults(ctx, page) {
-			if !namesRequest(value, page[i].ID) {
+			if !namesRequest(value, page[i].ID) || p.walkedAhead(page[i].Scope) {
 				rest, named = append(rest, page[i]), named-1
 			}
 		}

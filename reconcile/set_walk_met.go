@@ -8,7 +8,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// maxMet bounds [metMembers] to 2 MiB. Redis is asked for the members beyond it.
+// maxMet bounds [metMembers] to 2 MiB. Scopes that do not fit are walked after the orders.
 const maxMet = 1 << 18
 
 // metMembers are the members that the walk over the request shards has met under their own request. It keeps 64 bits
@@ -21,13 +21,13 @@ type metMembers struct {
 
 func (m *metMembers) add(q MemberQuery) {
 	if m != nil && len(m.hashes) < maxMet {
-		m.hashes = append(m.hashes, maphash.Comparable(m.seed, q))
+		m.hashes = append(m.hashes, maphash.Comparable(m.seed, q.Ref))
 	}
 }
 
 func (m *metMembers) has(q MemberQuery) (found bool) {
 	if m != nil {
-		_, found = slices.BinarySearch(m.hashes, maphash.Comparable(m.seed, q))
+		_, found = slices.BinarySearch(m.hashes, maphash.Comparable(m.seed, q.Ref))
 	}
 	return found
 }
@@ -40,8 +40,10 @@ func (p *setPass) walkLargeScopes(ctx context.Context, scopes []reservation.Scop
 		return nil
 	}
 	p.met = &metMembers{seed: maphash.MakeSeed()}
+	room := int64(maxMet)
 	for _, s := range scopes {
-		if p.large(s) && !p.targets[s].Failed() {
+		if p.large(s) && p.size(s) <= room && !p.targets[s].Failed() {
+			room -= p.size(s)
 			if err := p.walkResults(ctx, s); err != nil {
 				return err
 			}
@@ -49,4 +51,9 @@ func (p *setPass) walkLargeScopes(ctx context.Context, scopes []reservation.Scop
 	}
 	slices.Sort(p.met.hashes)
 	return nil
+}
+
+// walkedAhead reports whether the orders are being read, and the scope's request shards were read before them.
+func (p *setPass) walkedAhead(s reservation.Scope) bool {
+	return p.met != nil && p.walked.scope(s).Shard >= reservation.RequestShards
 }

@@ -63,15 +63,23 @@ const (
 	stretch = time.Second
 )
 
-func (p *setPass) large(s reservation.Scope) bool {
-	reading := p.targets[s]
-	return reading != nil && reading.Stock != nil && reading.Stock.Reserved+reading.Stock.ReleasedTotal >= largeScope
+func (p *setPass) large(s reservation.Scope) bool { return p.size(s) >= largeScope }
+
+// size is about how many reservations a scope has.
+func (p *setPass) size(s reservation.Scope) int64 {
+	if reading := p.targets[s]; reading != nil && reading.Stock != nil {
+		return reading.Stock.Reserved + reading.Stock.ReleasedTotal
+	}
+	return 0
 }
 
 // walkInLanes reads shards from first on for one stretch, and returns the first that is left. That is a multiple of
 // shardsAtOnce, since walkInOneLane may continue there.
 func (p *setPass) walkInLanes(ctx context.Context, s reservation.Scope, first int) int {
 	next, until := first, p.source.now().Add(stretch)
+	if !p.until.IsZero() && p.until.Before(until) {
+		until = p.until
+	}
 	take := func() (shard int, ok bool) {
 		p.mu.Lock()
 		defer p.mu.Unlock()

@@ -2,6 +2,7 @@ package reconcile_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -61,6 +62,25 @@ func TestLargeScope(t *testing.T) {
 	}
 	if r.Summary[reconcile.CheckLostReservation] != damaged/2 || r.Summary[reconcile.CheckUserMarkerMismatch] != damaged/2 || len(r.Incomplete) > 0 {
 		t.Errorf("found %v, incomplete %+v", r.Summary, r.Incomplete)
+	}
+
+	// The shards of a resumed run were read before the damage, so they vouch for no order.
+	late := s.deep()
+	late.Checks = []string{reconcile.CheckUserMarkerMismatch}
+	late.Resume = &reconcile.Resume{Progress: s.through(late.Checks, r.Scopes[0].Scope)}
+	late.Resume.Progress.SKUs = nil
+	if got := s.run(late).Summary[reconcile.CheckUserMarkerMismatch]; got != damaged/2 {
+		t.Errorf("resumed after the shards: found %d, want %d", got, damaged/2)
+	}
+
+	// Lanes end with the SKU's share of the time. This clock stands still once that is over, so no stretch ends by itself.
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Hour)
+	defer cancel()
+	var looked atomic.Int64
+	hurried, began := s.reconciler(), time.Now()
+	hurried.SetClock(func() time.Time { return began.Add(time.Duration(min(looked.Load(), 1)) * 2 * time.Hour) })
+	if _, err := hurried.Run(ctx, reconcile.Options{Checks: late.Checks, Progress: func(done, _ int64) { looked.Store(done) }}); err != nil || looked.Load() >= sound {
+		t.Errorf("out of time: looked at %d members, error %v", looked.Load(), err)
 	}
 
 	// Where a lane fails, the position must stay before its shards, however far the other lanes have got.
