@@ -18,8 +18,8 @@ func (m *Monitor) StartCounters() {
 			m.metrics.Decided(pass.RowName(row), string(verb), 0)
 		}
 	}
-	m.metrics.ExpectEvidence(observe.SourceRedis, stores.CauseError)
-	m.metrics.ExpectEvidence(observe.SourcePostgres, stores.CauseError)
+	m.metrics.ExpectEvidence(observe.SourceRedis, stores.FailedRead)
+	m.metrics.ExpectEvidence(observe.SourcePostgres, stores.FailedRead)
 	m.metrics.ExpectEvidence(observe.SourceRocketMQ, rocketmq.UnknownCauses()...)
 }
 

@@ -29,14 +29,14 @@ func (p MeteredPager) Pages(ctx context.Context, requests []pass.PageRequest) []
 	return replies
 }
 
-// CauseError labels a failed read of Redis or PostgreSQL in the metrics.
-const CauseError = "error"
+// FailedRead labels a failed read of Redis or PostgreSQL in the metrics.
+const FailedRead = "error"
 
 func failures(n int) map[string]int {
 	if n == 0 {
 		return nil
 	}
-	return map[string]int{CauseError: n}
+	return map[string]int{FailedRead: n}
 }
 
 // MeteredScopes counts the scopes whose Redis node does not answer. No page of theirs is requested.
