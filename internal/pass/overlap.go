@@ -3,6 +3,8 @@ package pass
 import (
 	"context"
 	"time"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 // overlap is how many rounds of a pass are under way at once. So Redis reads one round and writes another
@@ -60,12 +62,18 @@ func (r *rounds) finish() {
 const (
 	rushBatch = 64
 	rushPause = 700 * time.Microsecond // for each member of the round
+	// Two workers walk reservation_expiry at once, and no buyer waits for them as for a message.
+	rushExpiryPause = 4 * rushPause
 )
 
 // pace returns the size of the next round and the pause for each of its members.
 func (w *Walk) pace(ctx context.Context, batch int) (size int, pause time.Duration) {
-	if w.Rush != nil && w.Rush(ctx) {
+	switch {
+	case w.Rush == nil || !w.Rush(ctx):
+		return batch, 0
+	case w.Index == reservation.ReservationExpiry:
+		return min(batch, rushBatch), rushExpiryPause
+	default:
 		return min(batch, rushBatch), rushPause
 	}
-	return batch, 0
 }
