@@ -59,20 +59,14 @@ func open(t *testing.T, target stacktest.RedisTarget) *shop {
 	return s
 }
 
-// everywhere runs a command on every server.
+// everywhere runs a command on every server. A cluster client may not know all replicas of a new cluster yet.
 func (s *shop) everywhere(args ...any) {
 	s.t.Helper()
 	ctx := context.WithoutCancel(s.t.Context())
-	run := func(ctx context.Context, c *redis.Client) error { return c.Do(ctx, args...).Err() }
-	var err error
-	switch c := s.admin.(type) {
-	case *redis.ClusterClient:
-		err = c.ForEachShard(ctx, run)
-	case *redis.Client:
-		err = run(ctx, c)
-	}
-	if err != nil {
-		s.t.Fatalf("%v: %v", args, err)
+	for _, addr := range s.target.Addrs {
+		if err := (stacktest.RedisTarget{Addrs: []string{addr}}).Client(s.t).Do(ctx, args...).Err(); err != nil {
+			s.t.Fatalf("%s: %v: %v", addr, args, err)
+		}
 	}
 }
 
