@@ -33,7 +33,7 @@ func limitRights(t *testing.T, c *config.Config) {
 				t.Error(err)
 			}
 			for _, e := range refusals {
-				// The check environment asks for the login's own rights, and takes no for an answer.
+				// The check "environment" asks for the login's own rights, and accepts a refusal.
 				if e.Username == user && e.Object != "acl|getuser" {
 					t.Errorf("users.acl lacks a right of the daemon: %s refused %s %s (%s)", addr, e.Reason, e.Object, e.Context)
 				}
@@ -44,7 +44,7 @@ func limitRights(t *testing.T, c *config.Config) {
 	c.Redis.Username, c.Redis.Password = user, password
 }
 
-// daemonRules are those of seckill-daemon in users.acl, with the password filled in.
+// daemonRules returns the rules of seckill-daemon in users.acl, with the password filled in.
 func daemonRules(t *testing.T, password string) []string {
 	t.Helper()
 	text, err := os.ReadFile("../../deploy/redis/users.acl")

@@ -10,8 +10,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// A dead letter that is held is released when a person says so, on the word of
-// the real dead-letter topic; a message that is only pending is not.
+// A person can approve the release of a held dead letter. The evidence comes from the real dead-letter topic, so a
+// message that is not there is not proposed.
 func TestHeldDeadLetterIsReleasedByAPerson(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -22,7 +22,7 @@ func TestHeldDeadLetterIsReleasedByAPerson(t *testing.T) {
 	s.subscribe(shop.Subscription{MaxAttempts: 1}, consumer.fail)
 	s.passesUntil(d, func(v daemon.Verdict) error { return wantDecided(v, 13, "dead_letter_held", 1) })
 	task := s.tasksOf(reservation.TaskDeadLetter)[0]
-	pending := s.expired("ENQUEUED") // its message was never sent: it is lost, and no dead letter
+	pending := s.expired("ENQUEUED") // its message was never sent, so it is no dead letter
 
 	plan, err := d.Approver().Propose(t.Context(), task, approval.Selection{})
 	if err != nil || len(plan.Proposals) != 1 || plan.Proposals[0].ID != id || plan.Proposals[0].Action != approval.Release {
@@ -44,8 +44,7 @@ func TestHeldDeadLetterIsReleasedByAPerson(t *testing.T) {
 	s.keepsPromises()
 }
 
-// A sale's orphans are approved beside a daemon that goes on working: every
-// reservation comes to its end, and the books agree.
+// Orphans are approved while a daemon keeps working. Every reservation is settled, and Redis agrees with PostgreSQL.
 func TestOrphansAreApprovedBesideTheDaemon(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -77,7 +76,7 @@ func TestOrphansAreApprovedBesideTheDaemon(t *testing.T) {
 	report, err := d.Approver().Apply(t.Context(), plan, approval.Act{Actor: "alice", Reason: "lost in a failover"})
 	<-working
 	counts := report.Counts()
-	// A unit is given back by whoever is faster, once the reservation has its hash again.
+	// Once a reservation has its hash again, the daemon may release it before the approval does.
 	if err != nil || counts[approval.Applied]+counts[approval.Already] != 10 || !report.Resolved {
 		t.Fatalf("%+v, %v", counts, err)
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// What waits in a held scope is no backlog, and a task of an outage that is over
-// ends by itself, unless nobody looks at its scope. Where Redis cannot be read
-// nobody knows the backlog, and no gauge says 0.
+// Reservations in a held scope do not count as backlog. A task about a past outage resolves itself,
+// except in a held scope, which no worker checks. While Redis is unreadable the backlog is unknown, so
+// the gauge is absent rather than 0.
 func TestBacklogIsWhatIsWorkedOn(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy)

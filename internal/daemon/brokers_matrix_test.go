@@ -15,8 +15,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// A short sale on each set-up of RocketMQ, with no more rights than the docs
-// name. All reservations have expired, so evidence alone keeps them from release.
+// A short sale runs on each set-up of RocketMQ, with only the documented rights. All reservations have expired, so only
+// the evidence keeps them from being released.
 func TestMatrixSaleOnBrokers(t *testing.T) {
 	for _, setup := range stacktest.BrokerSetups(1) {
 		t.Run(setup.Name, func(t *testing.T) {

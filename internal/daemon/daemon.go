@@ -53,7 +53,7 @@ type Daemon struct {
 	notifier   *notify.Notifier // nil without a webhook
 
 	reloading  sync.Mutex                         // guards live
-	live       config.Config                      // cfg with what reloads took over
+	live       config.Config                      // cfg with the reloaded settings
 	working    atomic.Pointer[schedule.Scheduler] // while the lease is held
 	firstLease sync.Once
 

@@ -17,7 +17,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// deepRun is the deep pass that is under way; "": none is.
+// deepRun returns the deep pass that is under way, or "" if there is none.
 func (s *sale) deepRun() (id string, looked int64, err error) {
 	err = s.db.QueryRow(s.t.Context(), `SELECT run_id, coalesce((progress ->> 'looked')::bigint, 0)
 		FROM seckill.reconcile_run WHERE mode = 'deep' AND verdict IS NULL`).Scan(&id, &looked)
@@ -27,14 +27,14 @@ func (s *sale) deepRun() (id string, looked int64, err error) {
 	return id, looked, err
 }
 
-// deepVerdict is the verdict of a pass, "" while there is none, and how far it is.
+// deepVerdict returns a pass's progress and its verdict, which is "" until the pass ends.
 func (s *sale) deepVerdict(id string) (verdict string, looked int64, err error) {
 	err = s.db.QueryRow(s.t.Context(), `SELECT coalesce(verdict, ''), coalesce((progress ->> 'looked')::bigint, 0)
 		FROM seckill.reconcile_run WHERE run_id = $1`, id).Scan(&verdict, &looked)
 	return verdict, looked, err
 }
 
-// lostOf are the reservations that a pass found lost.
+// lostOf returns the reservations that a pass reported as lost.
 func (s *sale) lostOf(id string) []string {
 	s.t.Helper()
 	rows, err := s.db.Query(s.t.Context(), `SELECT subject FROM seckill.finding WHERE run_id = $1 AND check_id = $2`, id, reconcile.CheckLostReservation)
@@ -49,14 +49,13 @@ func (s *sale) lostOf(id string) []string {
 	return subjects
 }
 
-// A deep pass that a daemon was in the middle of is finished by the next one, or
-// by the same one once PostgreSQL is back: under its name, from where it was, and
-// with all that there is to find and nothing else. Without PostgreSQL it says
-// nothing.
+// An interrupted deep pass is finished by the next daemon, or by the same one once PostgreSQL is back.
+// It keeps its run id and resumes where it stopped. It finds exactly the lost reservations, and gives
+// no verdict while PostgreSQL is down.
 func TestSlowDeepPassGoesOn(t *testing.T) {
 	t.Parallel()
-	// How far it is is noted every five seconds. The second note comes before the
-	// end, and is beyond what a pass that began anew would note first.
+	// Progress is saved every five seconds. The second save comes before the pass ends. It is also beyond the first
+	// save of a pass that started over, so the test can tell the two apart.
 	const orders, rate, midway = 1200, 90, 700
 	program := stacktest.Program(t)
 	for name, cut := range map[string]func(s *sale, p *process){

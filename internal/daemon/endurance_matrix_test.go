@@ -31,7 +31,7 @@ import (
 	"github.com/seckill/reconciler/internal/redisstore"
 )
 
-// Each service is restarted once; make soak goes on for longer.
+// By default each outage happens once. make soak repeats them for longer.
 var restartsFor = flag.Duration("restarts", 0, "how long services are restarted under load at least")
 
 const (
@@ -39,19 +39,18 @@ const (
 	enduring   = 1_000_000       // units
 )
 
-// outage is one way in which a service goes away. What ends it starts the
-// service again.
+// outage is one way in which a service goes down. Its end function starts the service again.
 type outage struct {
 	name  string
 	begin func() error
 	end   func(context.Context) error
 }
 
-// hangsFor is longer than the lease lasts, by default.
+// hangsFor is longer than the lease's default TTL.
 const hangsFor = 8 * time.Second
 
-// outages are those of each service in turn. None of them loses what the
-// service has acknowledged: Redis appends every write to its file.
+// outages lists the outages of each service in turn. None loses an acknowledged write, because Redis
+// appends every write to its file.
 func (s *sale) outages() []outage {
 	crash := func(svc *devstack.Service) outage { return outage{svc.Name() + " crashes", svc.Kill, svc.Start} }
 	hang := func(svc *devstack.Service) outage {
@@ -84,7 +83,7 @@ func (s *sale) outages() []outage {
 	return append(all, s.everything())
 }
 
-// everything crashes and comes back in no order.
+// everything is an outage in which all services crash at once, and come back in any order.
 func (s *sale) everything() outage {
 	services := s.stack.Services()
 	return outage{
@@ -116,14 +115,14 @@ func (s *sale) ended(svc *devstack.Service) error {
 	return nil
 }
 
-// inhabited is what a process holds of what it could leak.
+// inhabited is a process's use of the resources that it could leak.
 type inhabited map[string]float64
 
-// Kinds of what a process holds, beside one for the connections to each service.
+// The keys of an inhabited. There is also one for the connections to each service.
 const (
 	goroutines = "goroutines"
 	files      = "open files"
-	heap       = "heap that the last collection left, bytes" // half of where the next one begins
+	heap       = "heap that the last collection left, bytes" // half of the next GC's target
 	resident   = "resident, bytes"
 	toRedis    = connectionsTo + "redis"
 	toPostgres = connectionsTo + "postgres"
@@ -131,7 +130,7 @@ const (
 	connectionsTo = "connections to "
 )
 
-// holds reads what the daemon holds now.
+// holds reads the daemon's current use of resources.
 func (s *sale) holds(p *process, address string) inhabited {
 	s.t.Helper()
 	families := exported(s.t, address)
@@ -156,8 +155,7 @@ func (s *sale) holds(p *process, address string) inhabited {
 	return h
 }
 
-// connectionsOf counts the TCP connections of a process by the port of the
-// other end, those included that are only half closed.
+// connectionsOf counts a process's TCP connections by remote port, including half-closed ones.
 func connectionsOf(pid int) (map[int]int, error) {
 	own := map[string]bool{}
 	descriptors, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
@@ -203,7 +201,7 @@ func countSockets(table string, own map[string]bool, counts map[int]int) error {
 	return lines.Err()
 }
 
-// quiet is the median of what the daemon holds while nothing is sold.
+// quiet returns the daemon's median use of resources while nothing is being sold.
 func (s *sale) quiet(p *process, address string) inhabited {
 	s.t.Helper()
 	const samples = 15
@@ -230,19 +228,18 @@ func (h inhabited) String() string {
 	return text.String()
 }
 
-// The sizes of the pools are small here, so that they are soon full: what is not
-// in a pool shows then.
+// The pools are small here, so that they fill up soon. Any further connection is then a leak.
 const (
 	redisPool, postgresPool = 2, 4
-	redisPools              = 6 // two each of workers, reconciliation and job probe
-	// A pool may keep one more, which was dialled for a caller that gave up, until
-	// its next use. The job probe has one beside them.
+	redisPools              = 6 // two each for the workers, reconciliation and the job probe
+	// A pool may keep one extra connection until its next use, if it was dialled for a caller that gave up. The job
+	// probe has one more outside the pools.
 	redisMost    = redisPools*(redisPool+1) + 1
 	postgresMost = 2*postgresPool + 3 // workers, reconciliation; the lease and the locks of two passes
 )
 
-// leaked says what the daemon holds more of than before, beyond what pools that
-// fill and passes that happen to run make of a difference.
+// leaked reports the resources whose use has grown. It allows for pools that fill up, and for passes
+// that happen to be running.
 func leaked(before, after inhabited) error {
 	const megabyte = 1 << 20
 	var errs []error
@@ -267,13 +264,12 @@ func leaked(before, after inhabited) error {
 	return errors.Join(errs...)
 }
 
-// promptJobs are jobs that run every few seconds here: after an outage each of
-// them is to succeed again.
+// promptJobs run every few seconds here. Each must succeed again after an outage.
 var promptJobs = []string{
 	daemon.JobRefence, daemon.JobScanner, daemon.JobFencer, daemon.JobCompensator, daemon.JobTransfer, daemon.JobReconcileQuick, daemon.JobBacklog,
 }
 
-// back says what the daemon has not taken up again since a moment.
+// back returns an error until the daemon is ready and all promptJobs have succeeded since the given time.
 func (s *sale) back(address string, since time.Time) error {
 	if err := ready(address); err != nil {
 		return err
@@ -319,11 +315,11 @@ func (p *process) address() string {
 	return ""
 }
 
-// enduringFaults are all that the daemon brings to an end by itself.
+// enduringFaults returns all the faults that the daemon resolves without a person.
 func enduringFaults() shop.Faults {
 	f := shop.Evenly(3, 0.025, shop.AllFaults...)
 	delete(f.Share, shop.None)
-	delete(f.Share, shop.DeletedHash) // a person's
+	delete(f.Share, shop.DeletedHash) // needs a person
 	return f
 }
 
@@ -335,10 +331,10 @@ func crowd() *shop.Sale {
 	}
 }
 
-// reservationTTL is short, so that what fails is released while services restart.
+// reservationTTL is short, so that failed reservations are released while services restart.
 const reservationTTL = 8 * time.Second
 
-// watchdog is a service manager that would end a daemon that feeds it too late.
+// watchdog plays a service manager, which would kill a daemon that feeds it too late.
 type watchdog struct {
 	socket *net.UnixConn
 	late   chan time.Duration // the longest wait for a feed
@@ -383,14 +379,14 @@ func (w *watchdog) read() {
 	}
 }
 
-// longest is how long the daemon has let it wait at most.
+// longest returns the longest time that the watchdog waited for a feed.
 func (w *watchdog) longest() time.Duration {
 	_ = w.socket.Close() // ends the reading
 	return <-w.late
 }
 
-// accounts checks the whole sale from outside: what the gateway was told of is
-// there, and every order stands for a reservation and a unit.
+// accounts checks the whole sale from outside. Every reservation that the gateway was told of must exist, and every
+// order must have a reservation and a unit.
 func (s *sale) accounts(sold *shop.Sale) {
 	s.t.Helper()
 	all, err := s.census()
@@ -423,17 +419,16 @@ func (s *sale) accounts(sold *shop.Sale) {
 		tally.Requests, tally.Unknown+tally.Failed, len(all), ordered, stock[3], sold.Ledger().ByFault())
 }
 
-// Each service is restarted in turn, and all of them at once, again and again,
-// while the daemon works under load. Each time it is ready again and all its
-// jobs succeed again by themselves. In the end every reservation is decided, no
-// unit is lost or sold twice, and the daemon holds no more than before.
+// While the daemon works under load, each service is restarted in turn, and then all at once. Each time the daemon
+// becomes ready and its jobs succeed again without help. In the end every reservation is decided, no unit is lost or
+// sold twice, and the daemon has leaked nothing.
 func TestMatrixRestartsUnderLoad(t *testing.T) {
 	t.Parallel()
 	program := stacktest.Program(t)
 	stack := stacktest.Own(t, devstack.Options{
 		Redis: true, RedisArgs: []string{"--appendonly", "yes", "--appendfsync", "always"}, Postgres: true, Brokers: 2,
 	})
-	redisstore.RouteLibraryLog(slog.New(slog.DiscardHandler)) // of the gateway and the consumer here
+	redisstore.RouteLibraryLog(slog.New(slog.DiscardHandler)) // for this process's gateway and consumer
 	first := newSale(t, stack, func(c *config.Config) {
 		c.Redis.PoolSize, c.Postgres.MaxConns = redisPool, postgresPool
 		c.Scanner.Every, c.Fencer.Every, c.Compensator.Every = 500*time.Millisecond, 500*time.Millisecond, 500*time.Millisecond
@@ -453,7 +448,7 @@ func TestMatrixRestartsUnderLoad(t *testing.T) {
 	warm := crowd()
 	stop := first.sellTo(warm, reservationTTL)
 	first.awaitSales(warm, 200)
-	_ = stop() // what a crowd leaves undone is what the daemon is for
+	_ = stop() // the daemon finishes whatever the crowd leaves undone
 	first.settles(5 * time.Minute)
 	before := s.quiet(p, address)
 	t.Logf("after %v under load, nothing restarted:%v", time.Since(began).Round(time.Second), before)
@@ -479,16 +474,16 @@ func TestMatrixRestartsUnderLoad(t *testing.T) {
 	if err := leaked(before, after); err != nil {
 		t.Errorf("the daemon holds more than before:\n%v", err)
 	}
-	s.eventually(patience, func() error { // the next deep pass may have to end one
+	s.eventually(patience, func() error { // a task may stay open until the next deep pass
 		open := s.tasks()
-		delete(open, "send_blocked") // RocketMQ was away, which somebody is to know
+		delete(open, "send_blocked") // expected: a person should know that RocketMQ was down
 		if len(open) > 0 {
 			return fmt.Errorf("tasks are open: %v", open)
 		}
 		return nil
 	})
 	s.provenBy(program, p)
-	// It is fed three times an interval; a busy machine may be late.
+	// The daemon feeds the watchdog three times per interval, but may be late on a busy machine.
 	if longest := manager.longest(); longest == 0 || longest > 2*watchdogInterval {
 		t.Errorf("the service manager waited %v for a sign of life", longest)
 	}
@@ -506,7 +501,7 @@ func (s *sale) awaitSales(crowd *shop.Sale, n int) {
 	})
 }
 
-// restart lets one outage come and go, and waits until the daemon is back.
+// restart begins and ends one outage, and waits until the daemon has recovered.
 func (s *sale) restart(p *process, address string, o outage) {
 	s.t.Helper()
 	if err := o.begin(); err != nil {
@@ -522,10 +517,10 @@ func (s *sale) restart(p *process, address string, o outage) {
 		o.name, time.Since(up).Round(100*time.Millisecond), h[goroutines], h[files], h[toRedis], h[toPostgres], h[heap]/(1<<20))
 }
 
-// provenBy lets the program compare both sides once more, and ends the daemon.
+// provenBy runs a final deep comparison with the program, and stops the daemon.
 func (s *sale) provenBy(program string, p *process) {
 	s.t.Helper()
-	unhurried(&s.config) // nothing is away now
+	unhurried(&s.config) // all services are up
 	if status := s.start(program, "reconcile", "--deep", "--wait", patience.String()).wait(2 * patience); status != 0 {
 		s.t.Errorf("reconcile --deep: exit status %d, want 0", status)
 	}

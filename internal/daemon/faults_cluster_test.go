@@ -17,9 +17,8 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// The master that holds the scope is killed while the daemon works on it, and
-// its replica takes over, perhaps without the newest writes: what went back is
-// driven forward again, and nothing is given back twice.
+// The scope's master is killed while the daemon works on it. Its replica takes over, perhaps without the newest writes.
+// The daemon repeats the lost steps, and gives no unit back twice.
 func TestSlowMasterOfTheClusterIsKilled(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Cluster: true})
@@ -33,7 +32,7 @@ func TestSlowMasterOfTheClusterIsKilled(t *testing.T) {
 			s.stuckOne(k, time.Millisecond)
 		}
 	}
-	// What was reserved is on the replica; only what the daemon does may be lost.
+	// The reservations must reach the replica, so that only the daemon's writes can be lost.
 	if err := stack.Cluster().AwaitReplicas(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -60,8 +59,8 @@ func TestSlowMasterOfTheClusterIsKilled(t *testing.T) {
 	running.end()
 }
 
-// Settings of a cluster's nodes. No replica is too old to take over, however long
-// a test took to get there.
+// Settings of a cluster's nodes. With a validity factor of 0, no replica is too stale to take over,
+// however slow the test is.
 var (
 	// A busy machine may leave a node without an answer for seconds.
 	failsOverNever = map[string]string{"cluster-node-timeout": "600000", "cluster-replica-validity-factor": "0"}

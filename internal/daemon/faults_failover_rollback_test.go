@@ -23,8 +23,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// leftToHand: the daemon does not reconcile by itself, so that one run by hand
-// is one run. What it compares settles soon.
+// leftToHand turns scheduled comparisons off, so that a run by hand is the only one. It also shortens the time that a
+// comparison waits for the data to settle.
 func leftToHand(c *config.Config) {
 	c.Reconcile.Quick, c.Reconcile.Deep = "", ""
 	c.Reconcile.Settle = 200 * time.Millisecond
@@ -47,7 +47,7 @@ func (s *sale) market(units int64) *market {
 // take makes an ENQUEUED reservation that expires after ttl; "" if none is left.
 func (m *market) take(ttl time.Duration) string {
 	m.t.Helper()
-	if m.stock()[1] == 0 { // and nobody else takes any
+	if m.stock()[1] == 0 { // safe, since only the test takes units
 		return ""
 	}
 	id := m.reserveAnd(ttl, m.walking([]reservation.Status{reservation.StatusEnqueued})...)
@@ -55,7 +55,7 @@ func (m *market) take(ttl time.Duration) string {
 	return id
 }
 
-// takeOrdered is a reservation with its order, which Redis does not show yet.
+// takeOrdered makes a reservation and its order. Redis does not show the order yet.
 func (m *market) takeOrdered() string {
 	m.t.Helper()
 	id := m.take(time.Millisecond)
@@ -72,7 +72,7 @@ func (m *market) buy(id string) {
 	m.mustOrder(id)
 }
 
-// drop makes it certain that the reservation's message is lost, and due.
+// drop makes the reservation due, with its resends used up.
 func (m *market) drop(id string) {
 	m.t.Helper()
 	ctx, past := m.t.Context(), time.Now().Add(-time.Second).UnixMilli()
@@ -96,7 +96,7 @@ func (m *market) rollBack(d *shop.Dump) {
 	}
 }
 
-// decided reports whether every reservation that Redis knows has come to its end.
+// decided returns an error unless every reservation that Redis knows has a final status.
 func (m *market) decided() error {
 	for _, one := range m.sold {
 		if status := m.status(one.Reservation.ID); status != "" && !status.Terminal() {
@@ -106,7 +106,7 @@ func (m *market) decided() error {
 	return nil
 }
 
-// books are both sides of the market, by the test's own count.
+// books holds the test's own counts from Redis and PostgreSQL.
 type books struct {
 	available, reserved, orders int64
 	unshown                     []string // ordered reservations that Redis does not show as such
@@ -140,7 +140,7 @@ func (m *market) books() books {
 	return b
 }
 
-// finding is what is read of one in the report of a run by hand.
+// finding holds the fields that the tests read from a finding in a report.
 type finding struct {
 	Check    string `json:"check"`
 	Severity string `json:"severity"`
@@ -151,7 +151,7 @@ type finding struct {
 	} `json:"repair"`
 }
 
-// repair is one `reconcile --deep --repair`, and what it leaves standing beyond
+// repair runs `reconcile --deep --repair` once. It returns the unrepaired findings that are worse than
 // warnings, by check.
 func (m *market) repair() (exit int, standing map[string][]finding) {
 	m.t.Helper()
@@ -184,7 +184,7 @@ func (m *market) repair() (exit int, standing map[string][]finding) {
 	return cmd.ProcessState.ExitCode(), standing
 }
 
-// balanced wants L2 after one run with repairs.
+// balanced checks that one repair run makes reserved equal the orders (L2 in docs/protocol.md).
 func (m *market) balanced() {
 	m.t.Helper()
 	before := m.books()
@@ -201,8 +201,8 @@ func (m *market) balanced() {
 	}
 }
 
-// A slot loses its last writes, several times, while the daemon releases units
-// and users take them again: after one run with repairs L2 holds.
+// A slot loses its last writes several times, while the daemon releases units and users take them again. After one
+// repair run, reserved equals the orders.
 func TestSlowFailoverUndoesReleasesAndReservations(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
@@ -222,13 +222,13 @@ func TestSlowFailoverUndoesReleasesAndReservations(t *testing.T) {
 			m.rollBack(dump)
 		}
 		var id string
-		m.eventually(patience, func() error { // a unit that was released
+		m.eventually(patience, func() error { // waits for a released unit
 			if id = m.take(time.Hour); id == "" {
 				return errors.New("sold out, and nothing is released")
 			}
 			return nil
 		})
-		// The last orders come late in the sale, so that each window has some.
+		// Orders are spread over the whole sale, so that each lost window has some.
 		if ordered < orders*(i+users/8)/users && random.IntN(2) == 0 {
 			m.buy(id)
 			m.drop(id) // it is due, and its order is found
@@ -243,9 +243,8 @@ func TestSlowFailoverUndoesReleasesAndReservations(t *testing.T) {
 	m.balanced()
 }
 
-// The units that a failover gave back were taken by others before the orders
-// could have them again: a deficit says by how much, and as units come free it
-// heals, with nobody doing anything but what cron does.
+// A failover frees ordered units, and other users take them before the repair can. The comparison reports the size of
+// the deficit. As units come free, routine repair runs heal it without a person.
 func TestSlowDeficitHealsWhenUnitsComeFree(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
@@ -295,7 +294,7 @@ func TestSlowDeficitHealsWhenUnitsComeFree(t *testing.T) {
 				t.Errorf("%+v, want a deficit of one of the lost, and why", f)
 			}
 		}
-		drift := standing["count_drift"] // says by how much
+		drift := standing["count_drift"] // gives the size of the deficit
 		if want > 0 && (len(drift) != 1 || !strings.Contains(drift[0].Message, fmt.Sprintf("deviation -%d", want))) {
 			t.Errorf("%+v, want a deviation of -%d", drift, want)
 		}
@@ -315,8 +314,8 @@ func TestSlowDeficitHealsWhenUnitsComeFree(t *testing.T) {
 	}
 }
 
-// A real failover of a cluster: the replica has not had the newest writes when
-// its master dies, and is promoted without them.
+// This is a real failover of a cluster. The master dies before its replica has the newest writes, and
+// the replica is promoted without them.
 func TestSlowPromotedReplicaLacksTheNewestWrites(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Cluster: true})
@@ -371,7 +370,7 @@ func (m *market) cutReplication() {
 		m.t.Fatal(err)
 	}
 	replica := m.replicaOf(master)
-	// A master that asks for no password refuses one that is given.
+	// Replication then fails, because a master without a password refuses any.
 	if err := replica.ConfigSet(ctx, "masterauth", "wrong").Err(); err != nil {
 		m.t.Fatal(err)
 	}
@@ -387,8 +386,8 @@ func (m *market) cutReplication() {
 	})
 }
 
-// replicaOf is the one replica of a master, as the master knows it: the cluster's
-// own list leaves a young one out.
+// replicaOf connects to a master's only replica. It asks the master, because the cluster's own list
+// leaves out a new replica.
 func (m *market) replicaOf(master *redis.Client) *redis.Client {
 	m.t.Helper()
 	info, err := master.InfoMap(m.t.Context(), "replication").Result()

@@ -23,13 +23,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// busy makes a daemon that works often.
+// busy makes the workers run every 100 ms.
 func busy(c *config.Config) {
 	c.Scanner.Every, c.Fencer.Every, c.Compensator.Every = 100*time.Millisecond, 100*time.Millisecond, 100*time.Millisecond
 }
 
-// hurried makes a daemon that works often and whose lease passes on soon, also by
-// itself: on a busy machine a heartbeat may come too late.
+// hurried is busy with a short lease. On a loaded machine a late heartbeat may lose that lease without any fault.
 func hurried(c *config.Config) {
 	busy(c)
 	c.Lease.TTL = time.Second
@@ -68,7 +67,7 @@ func (b *logbook) WithAttrs([]slog.Attr) slog.Handler { return b }
 // WithGroup is part of [slog.Handler].
 func (b *logbook) WithGroup(string) slog.Handler { return b }
 
-// when lists the times of the lines that begin so.
+// when returns the times of the lines that begin with prefix.
 func (b *logbook) when(prefix string) []time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -140,7 +139,7 @@ func (s *sale) serve() *service {
 	return r
 }
 
-// end stops the daemon as SIGTERM does, and tells how long it took.
+// end stops the daemon as SIGTERM does, and returns how long that took.
 func (r *service) end() time.Duration {
 	r.s.t.Helper()
 	began := time.Now()
@@ -152,7 +151,7 @@ func (r *service) end() time.Duration {
 	return time.Since(began)
 }
 
-// awaitLog waits until the daemon has logged n lines that begin so.
+// awaitLog waits until the daemon has logged n lines that begin with prefix.
 func (r *service) awaitLog(n int, prefix string) {
 	r.s.t.Helper()
 	r.s.eventually(patience, func() error {
@@ -199,9 +198,8 @@ type entry struct {
 	resends string
 }
 
-// census is every reservation that was ever accepted in the scope, by the
-// gateway's receipts in its request shards, as both sides have it. It is the
-// tests' own count and uses nothing of the daemon's.
+// census reads every reservation that the scope ever accepted, from Redis and PostgreSQL. It finds them by the receipts
+// in the request shards. It uses none of the daemon's code, so that it is an independent count.
 func (s *sale) census() (map[string]*entry, error) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), stacktest.Patience)
 	defer cancel()
@@ -268,9 +266,8 @@ func (s *sale) readClaims(ctx context.Context, all map[string]*entry) error {
 	return nil
 }
 
-// promised checks S1 and S2 of protocol.md over the whole scope, at rest or in
-// motion: nothing here may fail at any time that no pass is half way through a
-// script.
+// promised checks S1 and S2 of docs/protocol.md over the whole scope. They must hold during a sale too, whenever no
+// pass is in the middle of a script.
 func (s *sale) promised(all map[string]*entry) error {
 	var errs []error
 	var held, released int64
@@ -300,14 +297,13 @@ func (s *sale) promised(all map[string]*entry) error {
 	return errors.Join(errs...)
 }
 
-// units is what [newSale] puts on sale.
+// units is the stock that [newSale] puts on sale.
 const units = 1000
 
-// settled says what is still missing of L1 and L2: every reservation decided,
-// each order shown, as many units reserved as there are orders, no index
-// member left over.
+// settled returns an error until L1 and L2 of docs/protocol.md hold. Then every reservation is decided, Redis shows
+// each order, reserved equals the orders, and the indexes are empty.
 func (s *sale) settled() error {
-	// The indexes come first: tests ask again and again, and the census is costly.
+	// The indexes come first, because tests poll this and the census is costly.
 	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
 		if n, err := s.redis.ZCard(s.t.Context(), s.scope.IndexKey(index)).Result(); err != nil || n != 0 {
 			return errors.Join(err, fmt.Errorf("L1: %d members are left in %s", n, index))
@@ -349,14 +345,14 @@ func (s *sale) keepsPromises() {
 	}
 }
 
-// settles waits for L1 and L2, and checks S1 and S2 then.
+// settles waits for [sale.settled], and then checks [sale.keepsPromises].
 func (s *sale) settles(within time.Duration) {
 	s.t.Helper()
 	s.eventually(within, s.settled)
 	s.keepsPromises()
 }
 
-// is checks the status of each reservation by name.
+// is returns an error unless all the reservations have the wanted status.
 func (s *sale) is(want reservation.Status, ids ...string) error {
 	got := map[reservation.Status]int{}
 	for _, id := range ids {
@@ -398,7 +394,7 @@ func (s *sale) unsubscribe(sub *shop.Subscriber) {
 	}
 }
 
-// taskCauses are the open tasks of a kind, by cause.
+// taskCauses returns the counts of the open tasks of a kind, by cause.
 func (s *sale) taskCauses(kind string) map[string]int64 {
 	s.t.Helper()
 	rows, err := s.db.Query(s.t.Context(),
@@ -415,7 +411,7 @@ func (s *sale) taskCauses(kind string) map[string]int64 {
 	return causes
 }
 
-// fences counts the claims FENCED.
+// fences counts the FENCED claims.
 func (s *sale) fences() (n int) {
 	s.t.Helper()
 	if err := s.db.QueryRow(s.t.Context(), `SELECT count(*) FROM seckill.reservation_claim WHERE outcome = 'FENCED'`).Scan(&n); err != nil {
@@ -424,7 +420,7 @@ func (s *sale) fences() (n int) {
 	return n
 }
 
-// decided reads how often the job's last pass decided so.
+// decided returns how often the job's last pass decided by this row and cause.
 func decided(v daemon.Verdict, job string, row int, cause string) (n int) {
 	for _, j := range v.Jobs {
 		for _, d := range j.Decisions {
@@ -444,20 +440,20 @@ func decidedBy(v daemon.Verdict, row int, cause string) (n int) {
 	return n
 }
 
-// operator is PostgreSQL with the rights of a person.
+// operator returns a store that logs in as seckill_operator.
 func (s *sale) operator() *pgstore.Store {
 	s.t.Helper()
 	if s.person != nil {
 		return s.person
 	}
 	store := s.store(stacktest.LoginURL(s.t, s.stack, s.db.Config().ConnString(), "seckill_operator"))
-	if s.stack.Shared() { // else its server may be another one by the next call
+	if s.stack.Shared() { // on other stacks the server may change before the next call
 		s.person = store
 	}
 	return store
 }
 
-// store is PostgreSQL for the test's own questions.
+// store opens a store for the test's own queries.
 func (s *sale) store(url string) *pgstore.Store {
 	s.t.Helper()
 	store, err := pgstore.Open(s.t.Context(), saletest.Postgres(url))

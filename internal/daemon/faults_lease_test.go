@@ -36,7 +36,7 @@ func (s *sale) serveThrough(change func(*config.Config)) *service {
 	return s.serve()
 }
 
-// withHost is the same database at another address.
+// withHost returns the database's URL with another address.
 func withHost(t *testing.T, databaseURL, addr string) string {
 	t.Helper()
 	u, err := url.Parse(databaseURL)
@@ -50,9 +50,9 @@ func withHost(t *testing.T, databaseURL, addr string) string {
 // shift is a time in which a daemon worked under the lease.
 type shift struct{ began, ended time.Time } // ended is zero while it goes on
 
-// shiftsOf are the shifts of the services by now, in the order of their beginnings.
+// shiftsOf returns the services' shifts so far, sorted by their start.
 func shiftsOf(services ...*service) (all []shift) {
-	for _, r := range services { // all at one moment: the lease may pass on meanwhile
+	for _, r := range services { // lock all logs first: the lease may change hands meanwhile
 		r.log.mu.Lock()
 	}
 	defer func() {
@@ -74,10 +74,9 @@ func shiftsOf(services ...*service) (all []shift) {
 	return all
 }
 
-// standstills measures from now on for how long this process stands still, and tells
-// the longest time of it within a shift. The lease passes on by time, so that a process
-// which stands still for as long as it lasts may go on for a moment beside its
-// successor: each batch asks first then ([TestNothingChangesUnderALostLease]).
+// standstills starts to record the pauses of this process. The returned function gives the longest pause that overlaps
+// a shift. A lease expires by time, so a process that pauses for a whole TTL may briefly work beside its successor.
+// That is why each batch checks the lease first ([TestNothingChangesUnderALostLease]).
 func standstills(t *testing.T) (within func(shift) time.Duration) {
 	t.Helper()
 	const beat = 10 * time.Millisecond
@@ -106,8 +105,8 @@ func standstills(t *testing.T) (within func(shift) time.Duration) {
 	}
 }
 
-// takesTurns checks that each shift ended before the next one began, unless the process
-// stood still meanwhile for so long that the lease could not promise it.
+// takesTurns checks that each shift ended before the next one began. It excuses an overlap if the process paused for
+// longer than the lease allows for.
 func takesTurns(t *testing.T, ttl, promised time.Duration, stood func(shift) time.Duration, shifts []shift) {
 	t.Helper()
 	for i := range shifts[1:] {
@@ -169,9 +168,8 @@ func TestWorkEndsBeforeTheLeasePassesOn(t *testing.T) {
 	s.settles(patience)
 }
 
-// PostgreSQL does not answer the holder any more, and no connection breaks: it
-// stops by itself before its lease runs out. Then the standby ends its session
-// and takes over.
+// PostgreSQL stops answering the holder, but no connection breaks. The holder stops by itself before its lease runs
+// out. Then the standby ends the holder's session and takes over.
 func TestHolderThatHearsNothingStops(t *testing.T) {
 	t.Parallel()
 	const ttl = 5 * time.Second
@@ -183,7 +181,7 @@ func TestHolderThatHearsNothingStops(t *testing.T) {
 	}
 	cutOff := s.serveThrough(func(c *config.Config) {
 		c.Postgres.URL = withHost(t, c.Postgres.URL, wire.Addr())
-		c.Postgres.StatementTimeout = ttl // as long its transactions hold their locks
+		c.Postgres.StatementTimeout = ttl // its idle transactions keep their locks this long
 		c.Fencer.Batch = 4
 	})
 	cutOff.awaitLog(1, logHolding)
@@ -204,8 +202,8 @@ func TestHolderThatHearsNothingStops(t *testing.T) {
 	successor.end()
 }
 
-// The PostgreSQL on which an instance stands by freezes, and another address of its
-// URL answers: the instance finds its way there, and takes over.
+// A standby waits for the lease on a PostgreSQL that freezes. Another address in its URL still answers, so the standby
+// connects there and takes over.
 func TestStandbyLeavesAFrozenPostgres(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) { c.Lease.TTL = 2 * time.Second })
@@ -223,8 +221,8 @@ func TestStandbyLeavesAFrozenPostgres(t *testing.T) {
 	second.end()
 }
 
-// A pass that goes on although its lease is lost, as one of a process that was
-// suspended does, changes nothing: each batch asks first.
+// A suspended process may resume a pass after its lease is lost. That pass changes nothing, because
+// each batch checks the lease first.
 func TestNothingChangesUnderALostLease(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), hurried)

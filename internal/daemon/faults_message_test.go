@@ -14,7 +14,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// deliveries counts what reached a consumer, and stops it at the nth delivery.
+// deliveries counts the deliveries to a consumer, and can block one of them.
 type deliveries struct {
 	mu    sync.Mutex
 	count map[string]int
@@ -42,7 +42,7 @@ func (d *deliveries) of(id string) int {
 	return d.count[id]
 }
 
-// wantDecided is nil if the fencer's last pass decided so n times.
+// wantDecided returns nil if the fencer's last pass decided n times by this row and cause.
 func wantDecided(v daemon.Verdict, row int, cause string, n int) error {
 	if got := decided(v, daemon.JobFencer, row, cause); got != n {
 		return fmt.Errorf("row %d, %s %d times, want %d: %+v", row, cause, got, n, v.Jobs)
@@ -50,10 +50,9 @@ func wantDecided(v daemon.Verdict, row int, cause string, n int) error {
 	return nil
 }
 
-// A message that failed twice waits for its second retry: that is row 11,
-// however long the reservation has been expired, and the reservation stays. At
-// last it is a dead letter: row 13, which holds it and asks a person, and
-// releases it only once dead_letter_after has passed.
+// A message that failed twice waits for its second retry. Its reservation stays, however long ago it expired (row 11 of
+// the decision table). In the end the message is a dead letter (row 13). The daemon then asks a person, and releases
+// the unit only after dead_letter_after.
 func TestMessageInItsSecondRetryThenDeadLetter(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -105,9 +104,9 @@ func TestMessageInItsSecondRetryThenDeadLetter(t *testing.T) {
 	s.keepsPromises()
 }
 
-// The broker acknowledged two messages and lost them: others are at their
-// positions. They are absent, are resent to new offsets, wait there for the
-// consumer, and end as it decides: by an order, or, dropped, by row 14.
+// The broker acknowledged two messages and lost them, so their positions hold another message. The
+// daemon finds them absent and resends them. The consumer then orders one and drops the other, which
+// row 14 of the decision table releases.
 func TestLostMessageIsResentAndConsumed(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -154,8 +153,8 @@ func TestLostMessageIsResentAndConsumed(t *testing.T) {
 	}
 }
 
-// A message that is too large for every broker is refused, and no outage: it is
-// counted, capped, shown to a person, and its reservation is not released.
+// Every broker refuses a message that is too large. That is not an outage: the refusals are counted and capped, a task
+// is opened, and the reservation is not released.
 func TestRefusedMessageIsForAPerson(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.RocketMQ.Tag = strings.Repeat("x", 40_000) })

@@ -18,9 +18,8 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// PostgreSQL crashes, or hangs, with every kind of reservation stuck: nothing is
-// released and no status moves in Redis, all work stops. When it is back the running daemon
-// gets its lease again and finishes.
+// PostgreSQL crashes or hangs while reservations are stuck in every way. All work stops: nothing is released, and no
+// status changes in Redis. When PostgreSQL is back, the running daemon regains its lease and finishes.
 func TestSlowPostgresAway(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true})
@@ -118,13 +117,13 @@ func TestSlowPostgresCrashesDuringReleases(t *testing.T) {
 	random := seeded.Rand(t)
 	running := s.serve()
 	var midway, due, released int64
-	// On a quick machine a life may be through before its crash comes.
+	// On a fast machine all releases may be done before a crash, so crash more often until one interrupts them.
 	for i := 0; i < crashes || midway == 0 && i < 4*crashes; i++ {
 		for ; due < released+perLife; due++ {
 			s.lost()
 		}
 		running.awaitLog(i+1, logHolding)
-		s.eventually(patience, func() error { // however slow the machine is, each life gets somewhere
+		s.eventually(patience, func() error { // wait for progress between crashes, however slow the machine is
 			if now := s.stock()[3]; now == released && now < due {
 				return fmt.Errorf("no more than %d are released", now)
 			}

@@ -31,7 +31,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// environment are the sale's settings as a process gets them.
+// environment returns the sale's settings as environment variables.
 func (s *sale) environment() []string {
 	env := []string{}
 	for _, kv := range os.Environ() {
@@ -44,11 +44,11 @@ func (s *sale) environment() []string {
 			env = append(env, "RECONCILER_"+strings.ToUpper(strings.ReplaceAll(setting.Key, ".", "_"))+"="+setting.Value)
 		}
 	}
-	env = append(env, "RECONCILER_REDIS_PASSWORD="+s.config.Redis.Password) // the settings hide it
+	env = append(env, "RECONCILER_REDIS_PASSWORD="+s.config.Redis.Password) // Settings hides it
 	return append(env, s.env...)
 }
 
-// process is the daemon's program.
+// process is a running copy of the daemon's program.
 type process struct {
 	t   *testing.T
 	cmd *exec.Cmd
@@ -59,7 +59,7 @@ type process struct {
 	err    error
 }
 
-// run starts the program. It is killed with the test, if it has not ended.
+// start runs the program. It is killed at the end of the test if it still runs.
 func (s *sale) start(path string, args ...string) *process {
 	s.t.Helper()
 	p := &process{t: s.t, ended: make(chan struct{})}
@@ -89,7 +89,7 @@ func (s *sale) start(path string, args ...string) *process {
 
 func (p *process) read(out io.Reader) {
 	lines := bufio.NewScanner(out)
-	lines.Buffer(nil, 16<<20) // one that is longer would end the reading, and block the process
+	lines.Buffer(nil, 16<<20) // a longer line would end the reading, and block the process
 	for lines.Scan() {
 		p.mu.Lock()
 		p.stderr = append(p.stderr, fmt.Sprintf("%.400s", lines.Text()))
@@ -161,9 +161,8 @@ func (s *sale) wave(byKind map[string][]string, each int) {
 
 var killCount = flag.Int("kills", 12, "how often the daemon is killed; make soak asks for more")
 
-// The daemon's program is killed again and again at random moments while it recovers
-// reservations that are stuck in every way: they end as they do in
-// a run that nobody disturbs.
+// The program is killed repeatedly, at random moments, while it recovers reservations that are stuck in every way. They
+// must end as they do in an undisturbed run.
 func TestSlowKilledAgainAndAgain(t *testing.T) {
 	t.Parallel()
 	kills := *killCount
@@ -205,13 +204,13 @@ func TestSlowKilledAgainAndAgain(t *testing.T) {
 		}
 		p := s.start(program, "run", "--mode", "act")
 		p.awaitLog(1, logHolding)
-		if i%2 == 0 { // the first of some batches: in the middle of work, however slow the machine is
+		if i%2 == 0 { // kill after the first batch, which is mid-work however slow the machine is
 			s.eventually(patience, moved)
 		} else {
 			time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
 		}
 		p.kill()
-		s.exec(`UPDATE seckill.lease SET released_at = now()`) // or the next one would wait for it to run out
+		s.exec(`UPDATE seckill.lease SET released_at = now()`) // or the next daemon would wait for the lease
 	}
 	last := s.start(program, "run", "--mode", "act")
 	s.settles(patience)
@@ -225,14 +224,14 @@ func TestSlowKilledAgainAndAgain(t *testing.T) {
 	last.ends()
 }
 
-// SIGTERM in the middle of passes: the daemon ends with 0 within seconds, gives
-// its lease back, and leaves nothing half done that the next one does not finish.
+// SIGTERM arrives in the middle of passes. The daemon exits with 0 within seconds and gives its lease back. The next
+// daemon finishes whatever it left half done.
 func TestSlowStoppedInTheMiddle(t *testing.T) {
 	t.Parallel()
 	const stops = 7
 	program := stacktest.Program(t)
 	random := seeded.Rand(t)
-	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) { // whose lease nobody can wait for to run out
+	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) { // its lease is too long to wait out
 		c.Run.StopTimeout = 20 * time.Second
 		c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 8, 8, 8
 	})
@@ -254,7 +253,7 @@ func TestSlowStoppedInTheMiddle(t *testing.T) {
 	}
 	slices.Sort(took)
 	t.Logf("the stops took %s", took)
-	if median := took[stops/2]; median > 10*time.Second { // a single one may have waited for the machine
+	if median := took[stops/2]; median > 10*time.Second { // a busy machine may delay a single stop
 		t.Errorf("most stops took %s and more", median)
 	}
 	if slowest, limit := took[stops-1], daemon.StopLimit(s.config); slowest > limit {
@@ -266,17 +265,16 @@ func TestSlowStoppedInTheMiddle(t *testing.T) {
 	s.wantEnds(byKind)
 }
 
-// A daemon is suspended in the middle of its work for longer than its lease lasts,
-// or killed: the standby takes over and finishes. The session of a suspended one
-// still has the lock, as it keeps its connection: the standby ends that. When it
-// goes on, with what it read before, nothing happens twice.
+// A working daemon is killed, or suspended for longer than its lease lasts. The standby takes over and finishes. A
+// suspended daemon keeps its connection and with it the lock, so the standby must end that session. When the daemon
+// resumes with stale data, nothing happens twice.
 func TestSlowStandbyTakesOver(t *testing.T) {
 	t.Parallel()
 	const rounds = 3
 	program := stacktest.Program(t)
 	random := seeded.Rand(t)
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) {
-		c.Lease.TTL = 10 * time.Second // the standby waits for it, and a busy machine must not end it
+		c.Lease.TTL = 10 * time.Second // short enough to wait out, long enough for a busy machine
 		c.Scanner.Batch, c.Fencer.Batch, c.Compensator.Batch = 8, 8, 8
 	})
 	s.subscribe(shop.Subscription{}, nil)
@@ -328,13 +326,12 @@ func (p *process) ends() {
 	}
 }
 
-// A second signal ends a daemon at once that still waits for what it began, here
-// for a PostgreSQL that does not answer. Nothing is half done that the next one
-// does not finish.
+// A stopping daemon waits for a PostgreSQL that does not answer. A second signal ends it at once. The next daemon
+// finishes whatever it left half done.
 func TestSlowSecondSignal(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) {
-		c.Lease.TTL = 5 * time.Second // the next one waits for it
+		c.Lease.TTL = 5 * time.Second // the next daemon waits this long
 		c.Fencer.Batch = 4
 	})
 	wire := s.proxy(s.stack.Postgres().Addr())
@@ -353,7 +350,7 @@ func TestSlowSecondSignal(t *testing.T) {
 		select {
 		case <-p.ended:
 			ended = true
-		case <-time.After(100 * time.Millisecond): // the first may not be heeded yet
+		case <-time.After(100 * time.Millisecond): // the first signal may not have been handled yet
 			p.signal(syscall.SIGTERM)
 		}
 	}
@@ -370,8 +367,7 @@ func TestSlowSecondSignal(t *testing.T) {
 	next.ends()
 }
 
-// `run --once` ends with 4 while another instance works, and with 0 when it has
-// the lease and all evidence.
+// `run --once` exits with 4 while another instance works, and with 0 when it has the lease and all evidence.
 func TestSlowOnceBesideADaemon(t *testing.T) {
 	t.Parallel()
 	program := stacktest.Program(t)
@@ -393,7 +389,7 @@ func TestSlowOnceBesideADaemon(t *testing.T) {
 	if err := lease.Release(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	due() // what was sent a moment ago is not settled: that would be 3
+	due() // a message that was just sent is not settled yet, which would give exit status 3
 	if status := s.start(program, "run", "--once", "--mode", "act").wait(patience); status != 0 {
 		t.Errorf("exit status %d with the lease, want 0", status)
 	}

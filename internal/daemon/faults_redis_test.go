@@ -19,9 +19,8 @@ import (
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
-// Redis is restarted and has lost everything. Missing is not zero: the verdict
-// is incomplete, nobody is flooded with tasks, and nothing is fenced for
-// reservations of which nothing is known.
+// Redis restarts and has lost everything. Missing data must not count as zero. So the verdict is incomplete, there is
+// no flood of tasks, and the lost reservations are not fenced.
 func TestSlowRedisRestartedEmpty(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
@@ -29,7 +28,7 @@ func TestSlowRedisRestartedEmpty(t *testing.T) {
 	for _, k := range everyKind {
 		s.stuckOne(k, time.Hour)
 	}
-	fenced := s.fences() // the test's own: nothing expires before Redis is empty
+	fenced := s.fences() // made by the test: nothing expires before Redis is empty
 	running := s.serve()
 	running.awaitLog(1, logHolding)
 	if err := stack.Redis().Restart(t.Context()); err != nil {
@@ -69,9 +68,8 @@ func TestSlowRedisRestartedEmpty(t *testing.T) {
 	}
 }
 
-// Redis refuses writes while it answers reads: everything stays as it is, and
-// the verdict is incomplete. Nothing is sent that could not be put on record,
-// and nothing fenced that could not be shown. It goes on by itself afterwards.
+// Redis answers reads but refuses writes. Nothing changes, and the verdict is incomplete. The daemon neither sends nor
+// fences, because it could not record that in Redis. Afterwards it resumes by itself.
 func TestSlowRedisReadOnly(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
@@ -125,7 +123,7 @@ func TestSlowRedisHangs(t *testing.T) {
 		byKind[k.kind] = []string{s.stuckOne(k, time.Millisecond)}
 	}
 	fenced := s.fences()
-	// The one that runs begins once Redis hangs: until then the lease is somebody else's.
+	// The test holds the lease, so that the running daemon starts work only once Redis hangs.
 	lease, err := pgstore.AcquireLease(t.Context(), pgstore.LeaseOptions{
 		URL: s.config.Postgres.URL, TTL: time.Minute, ConnectTimeout: stacktest.Patience,
 	})
@@ -164,8 +162,8 @@ func TestSlowRedisHangs(t *testing.T) {
 	s.wantEnds(byKind)
 }
 
-// Redis is full: what frees stock and what only moves statuses runs all the same
-// (docs/contract.md), so units come back while no new reservation can be made.
+// Redis is full. The scripts that free stock or only change a status still run (docs/contract.md). So units come back
+// although no new reservation can be made.
 func TestSlowRedisOutOfMemory(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
@@ -199,7 +197,7 @@ func TestSlowRedisOutOfMemory(t *testing.T) {
 	running.end()
 }
 
-// admin is what an operator types into redis-cli.
+// admin runs a Redis command, as an operator would with redis-cli.
 func (s *sale) admin(words ...string) {
 	s.t.Helper()
 	command := make([]any, len(words))
@@ -220,7 +218,7 @@ func (s *sale) dumpAll(byKind map[string][]string) map[string]any {
 	return s.dump(ids)
 }
 
-// messages counts what the sale's topic holds.
+// messages counts the messages in the sale's topic.
 func (s *sale) messages() (n int64) {
 	s.t.Helper()
 	for _, broker := range s.stack.Brokers() {
@@ -238,8 +236,7 @@ func (s *sale) messages() (n int64) {
 	return n
 }
 
-// awaitQueues waits until the broker's queues have what is in its log now: they
-// follow it a moment later.
+// awaitQueues waits until the broker's queues have caught up with its log. They lag a moment behind it.
 func (s *sale) awaitQueues(broker *remoting.Peer) {
 	s.t.Helper()
 	stored := int64(-1)

@@ -14,8 +14,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// lost makes a reservation whose message is lost for good, after every resend that it
-// may have: it is due for its release.
+// lost makes a reservation that is due for release: its message is lost, and its resends are used up.
 func (s *sale) lost() string {
 	s.t.Helper()
 	resent := func(b *lua.Batch, id string) func() error {
@@ -37,9 +36,8 @@ func (s *sale) claimed(id, outcome string) {
 	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, claimed_by) VALUES ($1, $2, 'test')`, id, outcome)
 }
 
-// Without the trigger on the order table a fence stops no order. So nothing is
-// released, not even what is fenced already, until it is back; what moves no
-// stock goes on, and a person is told.
+// Without the trigger on the order table, a fence stops no order. So nothing is released until the trigger is back, not
+// even fenced reservations. Work that moves no stock goes on, and a task is opened.
 func TestNothingIsReleasedWithoutTheOrderTrigger(t *testing.T) {
 	t.Parallel()
 	const trigger = "TRIGGER zzz_seckill_order_insert"
@@ -109,10 +107,9 @@ func TestNothingIsReleasedWithoutTheOrderTrigger(t *testing.T) {
 	}
 }
 
-// The daemon is told a group that reads the same topic for another purpose and
-// is far ahead of the order consumer: every message looks consumed and without
-// an order. max_release bounds the harm, a task tells of it, and only a person
-// lets another budget through.
+// The daemon is configured with the wrong consumer group. That group reads the same topic and is far ahead of the order
+// consumer, so every message looks consumed without an order. max_release limits the harm and opens a task. Only a
+// person can grant another budget.
 func TestWrongConsumerGroupIsStoppedByMaxRelease(t *testing.T) {
 	t.Parallel()
 	const sold, budget = 20, 5
@@ -125,7 +122,7 @@ func TestWrongConsumerGroupIsStoppedByMaxRelease(t *testing.T) {
 	consumed := s.subscribe(shop.Subscription{Group: wrong}, func(string) shop.Fault { return shop.Dropped })
 	s.config.RocketMQ.ConsumerGroup = wrong
 	d := s.open()
-	// Until the group has consumed everything, and its offsets are stored.
+	// Wait until the group has consumed everything and its offsets are stored.
 	s.passesUntil(d, func(v daemon.Verdict) error {
 		if n := decided(v, daemon.JobFencer, 14, "consumed_without_claim"); n != sold-budget {
 			return fmt.Errorf("%d are to be released: %+v", n, v.Jobs)
@@ -149,7 +146,7 @@ func TestWrongConsumerGroupIsStoppedByMaxRelease(t *testing.T) {
 	s.passes(d, 2)
 	s.wantReleased(ids, 2*budget)
 
-	// With the group put right, the rest waits for the consumer and is ordered.
+	// With the right group, the remaining reservations wait for the consumer and get their orders.
 	s.config.RocketMQ.ConsumerGroup = right
 	d = s.open()
 	s.passes(d, 2)
@@ -169,7 +166,7 @@ func TestWrongTopicIsStoppedByMaxRelease(t *testing.T) {
 		c.Fencer.LostMessage = reservation.LostMessageRelease
 	})
 	ids := s.sendAll(sold)
-	for _, id := range ids { // their positions would tell at once
+	for _, id := range ids { // their positions would give the mistake away at once
 		s.redis.HDel(t.Context(), s.scope.ReservationKey(id), "mq_position")
 	}
 	right := s.config.RocketMQ.Topic
@@ -186,8 +183,7 @@ func TestWrongTopicIsStoppedByMaxRelease(t *testing.T) {
 	s.keepsPromises()
 }
 
-// sendAll makes reservations whose messages are with the broker, and which are
-// expired.
+// sendAll makes n expired reservations whose messages the broker has stored.
 func (s *sale) sendAll(n int) []string {
 	s.t.Helper()
 	ids := make([]string, n)
@@ -195,13 +191,13 @@ func (s *sale) sendAll(n int) []string {
 		ids[i] = s.expired()
 	}
 	s.passesUntil(s.sender(), func(daemon.Verdict) error { return s.is(reservation.StatusEnqueued, ids...) })
-	for _, id := range ids { // the sender put off for an hour what it could not send at once
+	for _, id := range ids { // the sender may have deferred some of them for an hour
 		s.redis.ZAddXX(s.t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), z(id, 1))
 	}
 	return ids
 }
 
-// sender is a daemon that sends and releases nothing.
+// sender returns a daemon that sends messages but never releases.
 func (s *sale) sender() *daemon.Daemon {
 	s.t.Helper()
 	if s.sending == nil {
@@ -224,7 +220,7 @@ func (s *sale) wantReleased(ids []string, want int) {
 	}
 }
 
-// isHalted is nil while the scope's releases are halted for a person: one task says so.
+// isHalted returns nil if exactly one release_storm task is open.
 func (s *sale) isHalted() error {
 	s.t.Helper()
 	if tasks := s.tasksOf("release_storm"); len(tasks) != 1 {

@@ -24,15 +24,14 @@ import (
 
 // history is a way in which PostgreSQL loses its newest commits.
 type history struct {
-	keep func()        // what is committed until now is kept
-	lose func()        // and becomes the server, without what came since
-	host func() string // where that server is
+	keep func()        // saves everything committed so far
+	lose func()        // switches to a server that has only the saved state
+	host func() string // that server's address
 }
 
-// A base backup is restored, and a standby that lacks the newest commits is
-// promoted, with the daemon running. Releases stop at once; every reservation
-// that was released is fenced again; the one whose late message was faster is
-// named; what contradicts is found; and then releases go on.
+// While the daemon runs, a base backup is restored or a lagging standby is promoted. Releases stop at once, and every
+// released reservation is fenced again. A task names the one whose late order beat the new fence. A comparison finds
+// the contradictions, and releases resume.
 func TestSlowPostgresLosesItsNewestCommits(t *testing.T) {
 	t.Parallel()
 	for name, prepare := range map[string]func(*testing.T, *devstack.Stack) history{
@@ -67,8 +66,8 @@ func restored(t *testing.T, stack *devstack.Stack) history {
 	}
 }
 
-// promoted: the standby is away while the newest commits are made, as one is
-// that lags. Clients know both addresses and take the one that takes writes.
+// promoted simulates a lagging standby by stopping it while the newest commits are made. Clients know both addresses,
+// and use the one that accepts writes.
 func promoted(t *testing.T, stack *devstack.Stack) history {
 	t.Helper()
 	standby, err := stack.StartStandby(t.Context())
@@ -137,22 +136,21 @@ func loseNewestCommits(t *testing.T, stack *devstack.Stack, h history) {
 		c.Postgres.URL = u.String() + "&target_session_attrs=read-write"
 	})
 	kept := []string{s.lost(), s.lost(), s.lost()}
-	// A version on sale that the registry lacks keeps the halt in force for as long as
-	// we look.
+	// A version that is on sale but not in the registry keeps the halt in force while the test inspects it.
 	unknown := s.beside(1000).scope
 	unknown.Version++
 	running := s.serve()
 	s.eventually(patience, func() error { return s.is(reservation.StatusReleased, kept...) })
 	s.redis.HSet(t.Context(), unknown.MetaKey(), "state", "ACTIVE")
 	s.redis.Set(t.Context(), reservation.CurrentVersionKey(unknown.ActivityID), unknown.Version, 0)
-	// Of the older state, the daemon cannot connect to it: what is to be there
-	// first can be made in peace.
+	// The saved state locks the daemon out. After the restore, the test can then prepare its data before
+	// the daemon connects.
 	const login = `test_seckill_daemon`
 	s.exec(`ALTER ROLE ` + login + ` CONNECTION LIMIT 0`)
 	h.keep()
 	s.exec(`ALTER ROLE ` + login + ` CONNECTION LIMIT -1`)
 
-	var gone []string // released since
+	var gone []string // released after the state was saved
 	for range 10 {
 		gone = append(gone, s.lost())
 	}
@@ -172,7 +170,7 @@ func loseNewestCommits(t *testing.T, stack *devstack.Stack, h history) {
 		}
 	}
 	loser := gone[0]
-	s.mustOrder(loser) // its message was on its way all the time
+	s.mustOrder(loser) // its message was under way all along
 	late := []string{s.lost(), s.expired("RELEASE_PENDING")}
 	s.exec(`ALTER ROLE ` + login + ` CONNECTION LIMIT -1`)
 
@@ -213,7 +211,7 @@ func loseNewestCommits(t *testing.T, stack *devstack.Stack, h history) {
 	running.end()
 }
 
-// follow makes the test's own connections go to the server that is in force.
+// follow reconnects the test's own pool to the given server.
 func (s *sale) follow(host string) {
 	s.t.Helper()
 	u, err := url.Parse(s.db.Config().ConnString())
@@ -229,7 +227,7 @@ func (s *sale) follow(host string) {
 	s.person = s.store(u.String())
 }
 
-// named reports whether an open task has the reservation among its subjects.
+// named returns nil if exactly one open task of the kind names the reservation.
 func (s *sale) named(kind, id string) error {
 	var n int
 	err := s.db.QueryRow(s.t.Context(), `SELECT count(*) FROM seckill.manual_task WHERE state = 'open' AND kind = $1 AND $2 = ANY (sample)`, kind, id).Scan(&n)
@@ -239,8 +237,8 @@ func (s *sale) named(kind, id string) error {
 	return err
 }
 
-// foundAfterTheLoss: a deep reconciliation by hand names what the daemon does
-// not touch, and nothing else that is wrong.
+// foundAfterTheLoss checks that a deep comparison reports the contradictions that the daemon leaves
+// alone, and no other errors.
 func (s *sale) foundAfterTheLoss(loser string, ordered []string) {
 	s.t.Helper()
 	program := stacktest.Program(s.t)

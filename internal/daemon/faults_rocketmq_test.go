@@ -40,9 +40,8 @@ func (s *sale) awaitExpiry(id string) {
 	})
 }
 
-// RocketMQ is away for longer than the reservations live: nothing is released
-// and every status stays; a person gets one task for each cause. Afterwards all
-// that was unsent is sent, and what is sent becomes an order.
+// RocketMQ is down for longer than the reservations live. Nothing is released, no status changes, and each cause gets
+// one task. Afterwards the unsent messages are sent, and every message becomes an order.
 func TestSlowRocketMQDownBeyondTheExpiry(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 1})
@@ -102,9 +101,9 @@ func TestSlowRocketMQDownBeyondTheExpiry(t *testing.T) {
 	running.end()
 }
 
-// One of two brokers is gone for good, with messages that nobody has read. Their
-// reservations, and all that only a complete sweep could decide, wait until an
-// operator says that it will not come back; those of the other broker go on.
+// One of two brokers is gone for good, with unread messages. Their reservations wait until an operator
+// says that the broker will not come back. So do all reservations that need a search of every broker.
+// Those on the other broker go on.
 func TestSlowOneOfTwoBrokersGoneForGood(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 2})
@@ -127,11 +126,11 @@ func TestSlowOneOfTwoBrokersGoneForGood(t *testing.T) {
 			}
 		}
 	}
-	s.passesUntil(s.open(), func(v daemon.Verdict) error { return v.Err() }) // it knows both brokers
+	s.passesUntil(s.open(), func(v daemon.Verdict) error { return v.Err() }) // so that the daemon knows both brokers
 	if err := gone.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	nowhere := s.lost() // it might be on the one that is gone
+	nowhere := s.lost() // its message might be on the dead broker
 	waiting := append(append([]string{nowhere}, atLimit...), belowLimit...)
 	running := s.serve()
 	s.subscribe(shop.Subscription{}, nil)
@@ -143,7 +142,7 @@ func TestSlowOneOfTwoBrokersGoneForGood(t *testing.T) {
 		}
 		return s.nothingReleased()
 	})
-	s.passesUntil(s.open(), func(v daemon.Verdict) error { // whose turn it is: the running one has deferred them
+	s.passesUntil(s.open(), func(v daemon.Verdict) error { // retry, since the running daemon defers them too
 		if n := decidedBy(v, 11, "broker_missing"); n == 0 || !v.Incomplete {
 			return fmt.Errorf("decisions %+v, want row 11, broker_missing, and an incomplete verdict", v.Jobs)
 		}
@@ -164,8 +163,7 @@ func TestSlowOneOfTwoBrokersGoneForGood(t *testing.T) {
 	running.end()
 }
 
-// The broker refuses every send for the whole test while it answers every
-// question: nothing is capped and nothing is released for it.
+// The broker answers queries but refuses every send. The refused sends count towards no limit, and cause no release.
 func TestSlowFlowControl(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 1})
@@ -191,7 +189,7 @@ func TestSlowFlowControl(t *testing.T) {
 				}
 				return nil
 			})
-			s.eventually(patience, func() error { // more often than would be allowed, if the tries counted
+			s.eventually(patience, func() error { // wait for more tries than max_resends would allow
 				if tries, _ := reservation.ParseNumber(s.hash(lost[0])["retry_count"]); tries <= 2*s.config.Fencer.MaxResends {
 					return fmt.Errorf("%d tries, status %s", tries, s.status(lost[0]))
 				}

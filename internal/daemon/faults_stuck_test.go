@@ -16,8 +16,8 @@ import (
 // stuck is one way in which a reservation gets stuck.
 type stuck struct {
 	kind string
-	want reservation.Status // its end, with a consumer at work
-	// prepare leaves the evidence in PostgreSQL, walk the statuses in Redis.
+	want reservation.Status // its final status, if a consumer is running
+	// prepare sets up the evidence in PostgreSQL. walk lists the statuses to go through in Redis.
 	prepare func(s *sale, id string)
 	walk    []reservation.Status
 }
@@ -46,8 +46,8 @@ var everyKind = []stuck{
 	{"release pending, has an order", "ORDER_CREATED", (*sale).mustOrder, []reservation.Status{"RELEASE_PENDING"}},
 }
 
-// stuckOne makes one reservation that is stuck in the given way, and expires after
-// ttl. A daemon that works looks at it only once it is as it is to be.
+// stuckOne makes one reservation that is stuck in the given way and expires after ttl. A running daemon does not see it
+// until it is fully prepared.
 func (s *sale) stuckOne(k stuck, ttl time.Duration) string {
 	s.t.Helper()
 	id := s.unseen()
@@ -60,8 +60,7 @@ func (s *sale) stuckOne(k stuck, ttl time.Duration) string {
 	return id
 }
 
-// unseen makes a reservation that no daemon looks at, for an hour or until it is
-// given its dates.
+// unseen makes a reservation that daemons ignore for an hour, or until [sale.date] is called.
 func (s *sale) unseen() string {
 	s.t.Helper()
 	later := time.Now().Add(time.Hour)
@@ -76,7 +75,7 @@ func (s *sale) unseen() string {
 	})
 }
 
-// date says when a reservation was made and when it expires, wherever that stands.
+// date sets when a reservation was made and when it expires, in its hash and in both indexes.
 func (s *sale) date(id string, reserved, expires time.Time) {
 	s.t.Helper()
 	ctx := s.t.Context()
@@ -89,8 +88,7 @@ func (s *sale) date(id string, reserved, expires time.Time) {
 	}
 }
 
-// ends is how many reservations of each kind ended how, with the outcome of
-// their claims: what two runs of the same sale must agree in.
+// ends counts the reservations by kind, final status and claim. Two runs of the same sale must give the same counts.
 func (s *sale) ends(byKind map[string][]string) map[string]int {
 	s.t.Helper()
 	all, err := s.census()

@@ -20,9 +20,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The wire to Redis fails in every way, again and again, in the middle of sends
-// and releases: scripts run whose replies nobody gets. Each unit still comes
-// back once, and everything ends as it should.
+// The connection to Redis keeps failing, in every way, during sends and releases. So scripts run but their replies are
+// lost. Each unit still comes back only once, and every reservation ends as it should.
 func TestRepliesOfRedisAreLost(t *testing.T) {
 	t.Parallel()
 	random := seeded.Rand(t)
@@ -54,7 +53,7 @@ func TestRepliesOfRedisAreLost(t *testing.T) {
 		time.Sleep(time.Duration(random.IntN(150)) * time.Millisecond)
 	}
 	running.end()
-	s.serve() // with time-outs that a busy machine keeps
+	s.serve() // with time-outs that are long enough for a busy machine
 	s.settles(patience)
 	if err := s.is("RELEASED", released...); err != nil {
 		t.Error(err)
@@ -64,7 +63,7 @@ func TestRepliesOfRedisAreLost(t *testing.T) {
 	}
 }
 
-// loseTheReplyOfARelease makes sure of the fault that matters most, which chance may miss.
+// loseTheReplyOfARelease forces the most important fault, which the random ones may miss.
 func (s *sale) loseTheReplyOfARelease(wire *faultproxy.Proxy) {
 	s.t.Helper()
 	d := s.open(func(o *daemon.Options) { o.Config.Redis.Addrs = []string{wire.Addr()} })

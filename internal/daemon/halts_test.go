@@ -19,8 +19,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// A scope whose stock is corrupt is in front of a person, and the scopes beside
-// it go on.
+// A scope with a corrupt stock gets a task, and the other scopes go on.
 func TestOneCorruptStockHoldsUpNoOtherScope(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -43,8 +42,8 @@ func TestOneCorruptStockHoldsUpNoOtherScope(t *testing.T) {
 	}
 }
 
-// A release storm halts the scope with one task, whose end allows another
-// budget; what waits meanwhile waits longer each time.
+// A release storm halts the scope with one task. Resolving the task grants another budget. Meanwhile the halted
+// reservations are deferred for longer each time.
 func TestReleaseStormIsLiftedByAPerson(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
@@ -97,8 +96,8 @@ func TestReleaseStormIsLiftedByAPerson(t *testing.T) {
 	s.holdsPromises(ids)
 }
 
-// forgetPosition makes PostgreSQL look as if its volume had been restored: its
-// own row went back with it, every process is new, and only Redis remembers.
+// forgetPosition makes PostgreSQL look as if its volume had been restored. Its identity row is deleted, and only Redis
+// remembers a later WAL position.
 func (s *sale) forgetPosition(d *daemon.Daemon) {
 	s.t.Helper()
 	s.exec(`DELETE FROM seckill.server_identity`)
@@ -121,9 +120,8 @@ func (s *sale) forgetPosition(d *daemon.Daemon) {
 	}
 }
 
-// PostgreSQL went back, also while nothing was due: releases stop, no person's
-// word lifts that, and once every released reservation is fenced again they go
-// on. One whose order was faster than its new fence is named.
+// PostgreSQL went back in time while nothing was due. Releases halt, and no person can lift the halt. They resume once
+// every released reservation is fenced again. A task names the one whose order beat its new fence.
 func TestChangedPostgresHaltsUntilEverythingIsFencedAgain(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -148,7 +146,7 @@ func TestChangedPostgresHaltsUntilEverythingIsFencedAgain(t *testing.T) {
 	if err := d.Postgres.HoldScopes(t.Context(), []reservation.Scope{s.beside(1000).scope}, "test", "keeps nothing halted"); err != nil {
 		t.Fatal(err)
 	}
-	unknown := s.scope // a version that is on sale, and that the restore has taken from the registry
+	unknown := s.scope // a version on sale that the restore has removed from the registry
 	unknown.Version++
 	s.redis.HSet(t.Context(), unknown.MetaKey(), "state", "ACTIVE")
 	s.redis.Set(t.Context(), reservation.CurrentVersionKey(unknown.ActivityID), unknown.Version, time.Hour)
@@ -186,9 +184,8 @@ func TestChangedPostgresHaltsUntilEverythingIsFencedAgain(t *testing.T) {
 	}
 }
 
-// Redis has lost two scopes when PostgreSQL changes: one that a person holds, and
-// one that was given up. Both can come back with what was released in them, so
-// the releases of both stay halted, and those of no other.
+// When PostgreSQL changes, Redis has lost two scopes: a held one and a closed one. Either may come back with its
+// released reservations. So releases stay halted in these two scopes, and only there.
 func TestChangedPostgresHaltsEveryLostScope(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -221,8 +218,8 @@ func TestChangedPostgresHaltsEveryLostScope(t *testing.T) {
 	}
 }
 
-// lacking is a version of the same SKU that Redis holds and the registry lacks,
-// with a released reservation whose fence is lost.
+// lacking makes a version of the same SKU that is in Redis but not in the registry. It has a released
+// reservation whose fence is lost.
 func (s *sale) lacking(version int64) (of *sale, released string) {
 	s.t.Helper()
 	of = new(*s)
@@ -235,13 +232,13 @@ func (s *sale) lacking(version int64) (of *sale, released string) {
 	if reply, err := r.Get(); err != nil || reply.Code != lua.CompensateReleased {
 		s.t.Fatalf("compensate: %+v, %v", reply, err)
 	}
-	s.users = of.users // no two versions have the same reservations
+	s.users = of.users // so that the versions' reservation ids differ
 	return of, released
 }
 
-// PostgreSQL was restored to before two versions. Whichever is imported first, the
-// halt stays until the released reservations of both are fenced again, and those
-// of what is registered are fenced at once, also while nobody can say what is not.
+// PostgreSQL was restored to a time before two versions were registered. Whichever is imported first, the halt stays
+// until the released reservations of both are fenced again. Those of registered versions are fenced at once, even while
+// the daemon cannot find out which versions are missing.
 func TestTheHaltOutlastsEveryVersionThatTheRegistryLacks(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -281,9 +278,9 @@ func TestTheHaltOutlastsEveryVersionThatTheRegistryLacks(t *testing.T) {
 	}
 }
 
-// A restore into the server that lives, while Redis cannot give what it saw: the
-// pass does what moves no stock, releases nothing, and leaves the row alone that
-// tells of the restore once Redis answers.
+// The running server is restored while its identity in Redis is unreadable. The pass releases nothing,
+// and does only work that moves no stock. It leaves the identity row alone, so that the row reveals
+// the restore once the identity in Redis is readable again.
 func TestWithoutItsSightingNothingIsReleased(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -322,11 +319,11 @@ func TestWithoutItsSightingNothingIsReleased(t *testing.T) {
 	if err := s.db.QueryRow(t.Context(), `SELECT cause FROM seckill.manual_task WHERE kind = 'postgres_changed'`).Scan(&cause); err != nil || cause != "row_went_back" {
 		t.Errorf("once it is there: postgres_changed for %q, %v; want row_went_back", cause, err)
 	}
-	// Its releases are fenced again by then, and the halt is over.
+	// The released reservations are fenced again, which ends the halt.
 	s.passesUntil(d, func(daemon.Verdict) error { return s.is(reservation.StatusReleased, waiting) })
 }
 
-// A member whose id no PostgreSQL can encode takes the evidence of nobody else.
+// An id that PostgreSQL cannot encode must not spoil the evidence of the other reservations in its page.
 func TestAnIDOfOtherCharactersHidesNobody(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -349,8 +346,7 @@ func TestAnIDOfOtherCharactersHidesNobody(t *testing.T) {
 	}
 }
 
-// A reason that PostgreSQL cannot store keeps neither its own reservation nor the
-// ones beside it from being given back.
+// A release reason that PostgreSQL cannot store blocks no release: neither its own nor its neighbours'.
 func TestAReasonOfOtherCharactersIsFenced(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -366,7 +362,7 @@ func TestAReasonOfOtherCharactersIsFenced(t *testing.T) {
 	}
 }
 
-// A hold takes effect within a round of a pass under way, and ends the same way.
+// A daemon that is already open leaves a held scope alone, and works on it again once the hold ends.
 func TestHeldScopeIsNotTouched(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))

@@ -31,8 +31,8 @@ var (
 	soakRate = flag.Float64("soak-rate", 100, "requests per second")
 )
 
-// hot is one scope under the full load of a gateway and an order consumer, with
-// the daemon at work and both kinds of passes beside it.
+// hot is one scope under full load from a gateway and an order consumer. The daemon works on it, while
+// quick and deep comparisons run.
 type hot struct {
 	*sale
 	reconciler *reconcile.Reconciler
@@ -61,12 +61,11 @@ func newHot(t *testing.T) *hot {
 	}
 	t.Cleanup(postgres.Close)
 	h.reconciler = runs.Reconciler(redis, postgres)
-	h.reconciler.Nodes, h.reconciler.Server = nil, nil // the test's servers are as they are
+	h.reconciler.Nodes, h.reconciler.Server = nil, nil // skip the checks of the servers' settings
 	return h
 }
 
-// sell lets everybody in; a few of their requests are refused by the shop or sent
-// twice.
+// sell starts the sale. A few requests are rejected by the shop, or sent twice.
 func (h *hot) sell() (stop func() error) {
 	faults := shop.Evenly(1, 0.05, shop.RejectClaimed, shop.Duplicate)
 	h.subscribe(shop.Subscription{}, faults.Of)
@@ -74,8 +73,8 @@ func (h *hot) sell() (stop func() error) {
 	return h.sellTo(h.selling, 15*time.Minute)
 }
 
-// sellTo lets a crowd in, through a gateway of its own whose reservations expire
-// after ttl, until stop is called, which returns the sale's errors.
+// sellTo runs the crowd's sale through a new gateway, whose reservations expire after ttl. stop ends
+// the sale and returns its errors.
 func (s *sale) sellTo(crowd *shop.Sale, ttl time.Duration) (stop func() error) {
 	s.t.Helper()
 	c := s.config.RocketMQ
@@ -108,8 +107,8 @@ func (s *sale) sellTo(crowd *shop.Sale, ttl time.Duration) (stop func() error) {
 	}
 }
 
-// watch runs one kind of pass every second, or one after the other, until ctx
-// ends. judge is told of each report and of when its pass began.
+// watch runs one kind of pass every second, or back to back if they take longer, until ctx ends. It calls judge with
+// each report and the start time of its pass.
 func (h *hot) watch(ctx context.Context, deep bool, judge func(began time.Time, r *reconcile.Report)) (runs int) {
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -128,9 +127,8 @@ func (h *hot) watch(ctx context.Context, deep bool, judge func(began time.Time, 
 	return runs
 }
 
-// A hot scope under full load is reconciled all the while: nothing is ever
-// found that is only in motion, and a real fault in the midst of it is found by
-// the first deep pass that begins after it, in two rounds.
+// A scope under full load is compared continuously. Changes in flight never become findings. A real fault is found, in
+// two rounds, by the first deep pass that begins after it.
 func TestSlowHotScope(t *testing.T) {
 	t.Parallel()
 	h := newHot(t)
@@ -142,7 +140,7 @@ func TestSlowHotScope(t *testing.T) {
 		}
 		return nil
 	})
-	var fault, made atomic.Int64 // when it was begun and done, in nanoseconds; 0: not yet
+	var fault, made atomic.Int64 // when planting the fault began and ended, in nanoseconds; 0: not yet
 	var lost atomic.Value        // the reservation
 	var found, moving atomic.Int64
 	judge := func(deep bool) func(time.Time, *reconcile.Report) {
@@ -157,7 +155,7 @@ func TestSlowHotScope(t *testing.T) {
 				if f.Severity.Drift() && !own {
 					t.Errorf("a finding that is none: %+v", f)
 				}
-				if deep && after && own && f.Check == reconcile.CheckLostReservation { // a pass from before may meet it in the making
+				if deep && after && own && f.Check == reconcile.CheckLostReservation { // earlier passes may race it
 					found.Add(1)
 					if f.Rounds != 2 {
 						t.Errorf("it took %d rounds", f.Rounds)
@@ -177,7 +175,7 @@ func TestSlowHotScope(t *testing.T) {
 	var quick, deep int
 	watching.Go(func() { quick = h.watch(ctx, false, judge(false)) })
 	watching.Go(func() { deep = h.watch(ctx, true, judge(true)) })
-	defer watching.Wait() // they report to this test, however it ends
+	defer watching.Wait() // they report to t, so they must end before the test does
 	defer cancel()
 
 	time.Sleep(*soak)

@@ -20,7 +20,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// inspector opens one on the sale's configuration, changed.
+// inspector opens an inspector on the sale's configuration, after applying change.
 func (s *sale) inspector(change func(*config.Config)) *inspect.Inspector {
 	s.t.Helper()
 	c := s.config
@@ -44,7 +44,7 @@ func unreadOf(unread []inspect.Unread) []string {
 	return sources
 }
 
-// TestInspect: what is said of a reservation is what the daemon then does.
+// TestInspect checks that the explanation of a reservation matches what the daemon would do next.
 func TestInspect(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Scanner.SendGrace = time.Hour })
@@ -61,7 +61,7 @@ func TestInspect(t *testing.T) {
 	storm := s.expired(enqueued, reservation.StatusReleasePending)
 	orphan := s.expired(enqueued)
 	s.redis.Del(t.Context(), s.scope.ReservationKey(orphan))
-	time.Sleep(2 * s.config.Fencer.Settle) // an absence counts only later; it may be later still
+	time.Sleep(2 * s.config.Fencer.Settle) // a message counts as absent only after Settle
 	i := s.inspector(nil)
 	for _, test := range []struct {
 		id, does, why string
@@ -98,8 +98,8 @@ func TestInspect(t *testing.T) {
 	}
 }
 
-// TestInspectWhatOnlyPostgresHas: an order is never called unknown, and what
-// Redis has lost or contradicts is no decided or orphaned reservation.
+// TestInspectWhatOnlyPostgresHas checks that an order is never called unknown. A reservation that Redis has lost or
+// contradicts is not shown as decided or orphaned.
 func TestInspectWhatOnlyPostgresHas(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -144,18 +144,18 @@ func TestInspectWhatOnlyPostgresHas(t *testing.T) {
 	}
 }
 
-// TestInspectRequestAndUser: both lead to the reservations that Redis or
-// PostgreSQL knows of.
+// TestInspectRequestAndUser checks that a request id or a user id leads to the reservations that Redis
+// or PostgreSQL knows.
 func TestInspectRequestAndUser(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
-	id := s.reserve(time.Hour) // of u1, by q1
+	id := s.reserve(time.Hour) // user u1, request q1
 	b := s.runner.Batch()
 	b.Reserve(s.scope, lua.ReserveArgs{
 		RequestID: "q1-again", ReservationID: "other", UserID: "u1", TTLMS: 1000, SchemaVersion: 1, MessageID: reservation.MessageID("other"),
 	})
 	s.run(b)
-	onlyOrder := s.reserve(time.Hour) // of u2, by q2
+	onlyOrder := s.reserve(time.Hour) // user u2, request q2
 	s.mustOrder(onlyOrder)
 	i := s.inspector(nil)
 	ctx := t.Context()
@@ -206,8 +206,8 @@ func TestInspectRequestAndUser(t *testing.T) {
 	}
 }
 
-// TestInspectWithoutASource: what does not answer is named, nothing is
-// concluded from its silence, and the others are shown all the same.
+// TestInspectWithoutASource checks that a service that does not answer is named, and that nothing is concluded from its
+// silence. The other services' answers are still shown.
 func TestInspectWithoutASource(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))

@@ -76,7 +76,7 @@ type worker struct {
 	pass         func(context.Context) (*pass.Tally, error)
 }
 
-// workers are in the order of `run --once`, so that each finishes what the one before leaves to it.
+// workers lists the workers in the order of `run --once`, so that each finishes the work left by the one before.
 func (d *Daemon) workers() []worker {
 	c := d.cfg
 	return []worker{

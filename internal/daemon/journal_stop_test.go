@@ -11,8 +11,8 @@ import (
 	"github.com/seckill/reconciler/internal/schedule"
 )
 
-// PostgreSQL hangs when the daemon is to stop: the notes that are left do not hold
-// it up one by one.
+// PostgreSQL hangs when the daemon stops. The unwritten job runs share one time limit, so that they do
+// not each delay the stop.
 func TestNotesAreGivenUpTogether(t *testing.T) {
 	t.Parallel()
 	hanging, err := net.Listen("tcp", "127.0.0.1:0") // nobody answers there

@@ -15,11 +15,11 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 )
 
-// The daemon is stopped while passes wait for PostgreSQL: how they ended is noted.
+// The daemon is stopped while passes wait for PostgreSQL. Their outcomes must still be recorded.
 func TestTheLastRunsAreNoted(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
-	s.eventually(patience, func() error { // it may also be stopped between two passes
+	s.eventually(patience, func() error { // retry, since the stop may fall between two passes
 		service := s.serve()
 		service.awaitLog(1, logHolding)
 		tx := s.holdUp()
@@ -47,7 +47,7 @@ func TestTheLastRunsAreNoted(t *testing.T) {
 	})
 }
 
-// holdUp lets every pass wait for the registry until the transaction ends.
+// holdUp locks the registry, which blocks every pass until the transaction ends.
 func (s *sale) holdUp() pgx.Tx {
 	s.t.Helper()
 	tx, err := s.db.Begin(s.t.Context())
@@ -61,8 +61,8 @@ func (s *sale) holdUp() pgx.Tx {
 	return tx
 }
 
-// A job is asked for while it runs: it runs once more, since what the person wants to
-// have looked at may be newer than the run under way.
+// A job that is requested while it runs must run once more. The person may want it to see a change
+// that is newer than the current run.
 func TestARunIsAskedForDuringAnother(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), compares)

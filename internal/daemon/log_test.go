@@ -51,9 +51,8 @@ var logFields = []string{
 	"transfer_id", "leg", "target", "role", "count", "slowest", "messages", "brokers", "swept", "verdict", "findings", "run", "scopes", "check", "run_id",
 }
 
-// TestLog runs a daemon that logs JSON at its most talkative over releases,
-// orders, a restore, a transfer and failures: no user's id, no secret, no name that
-// is not agreed, and one line for each change.
+// TestLog runs a daemon with a JSON log at debug level through releases, orders, a restore, a transfer and failures.
+// The log must have one line for each change. It must have no user id, no secret and no field outside logFields.
 func TestLog(t *testing.T) {
 	const secret = "hunter2"
 	out := &lockedBuffer{}
@@ -90,7 +89,7 @@ func TestLog(t *testing.T) {
 
 	lost := reserve(7, reservation.StatusEnqueued)
 	s.mustOrder(lost)
-	s.forget(lost) // and all that a failover takes with it, so that a quick comparison finds it
+	s.forget(lost) // with all else that a failover would lose, so that a quick comparison finds it
 	s.redis.Del(t.Context(), s.scope.UserKey("customer-of-the-sale-7"))
 	s.redis.HDel(t.Context(), s.scope.RequestKey("q7"), "q7")
 	s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "available", 1)
@@ -118,7 +117,7 @@ func TestLog(t *testing.T) {
 		}
 		return moved()
 	})
-	time.Sleep(time.Second) // what repeats itself has time to
+	time.Sleep(time.Second) // gives repeated lines time to appear
 	stop()
 	if err := <-ended; err != nil {
 		t.Error(err)
@@ -130,7 +129,7 @@ func TestLog(t *testing.T) {
 		if err := json.Unmarshal([]byte(line), &fields); err != nil {
 			t.Fatalf("%v in %s", err, line)
 		}
-		fromLibrary := fields["component"] != nil // its fields are its own, at level debug
+		fromLibrary := fields["component"] != nil // a library has its own fields, at level debug
 		for name := range fields {
 			if !slices.Contains(logFields, name) && !fromLibrary {
 				t.Errorf("the field %s is not agreed: %s", name, line)
@@ -170,7 +169,7 @@ func TestLog(t *testing.T) {
 	}
 }
 
-// TestSlot compares with what a cluster says.
+// TestSlot compares observe.Slot with the slot that a cluster computes.
 func TestSlot(t *testing.T) {
 	for _, target := range stacktest.RedisTargets(t) {
 		if !target.Cluster {

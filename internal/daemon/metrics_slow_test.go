@@ -18,9 +18,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// TestSlowEveryMetric: on servers that are set up as a production has them, and
-// with a broker that has gone, each documented metric is exported, those that
-// are rare included.
+// TestSlowEveryMetric checks that every documented metric is exported, even the rare ones. That takes servers that are
+// set up as in production, and a dead broker.
 func TestSlowEveryMetric(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.PartlyOwn(t, devstack.Options{
@@ -56,7 +55,7 @@ func TestSlowEveryMetric(t *testing.T) {
 	s.awaitExported(address, metricstest.Daemon(t), func(metricstest.Documented) bool { return true })
 }
 
-// ready says why the daemon is not.
+// ready returns an error unless /readyz answers 200.
 func ready(address string) error {
 	reply, err := http.Get("http://" + address + "/readyz")
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// scraped is what a daemon exports of its own work, as Prometheus reads it.
+// scraped returns the daemon's seckill_ metrics, as Prometheus reads them.
 func scraped(t *testing.T, address string) map[string]*dto.MetricFamily {
 	t.Helper()
 	families := exported(t, address)
@@ -30,7 +30,7 @@ func scraped(t *testing.T, address string) map[string]*dto.MetricFamily {
 	return families
 }
 
-// exported is [scraped] with what is exported of the process.
+// exported is [scraped] plus the metrics of the process.
 func exported(t *testing.T, address string) map[string]*dto.MetricFamily {
 	t.Helper()
 	reply, err := http.Get("http://" + address + "/metrics")
@@ -50,14 +50,14 @@ func exported(t *testing.T, address string) map[string]*dto.MetricFamily {
 	return families
 }
 
-// observedSale is a sale whose daemon has had something of everything to count.
+// observedSale starts a daemon on a sale that gives it some work of every kind to count.
 func observedSale(t *testing.T, stack *devstack.Stack, change ...func(*config.Config)) (s *sale, address string) {
 	t.Helper()
 	s = newSale(t, stack, append(change, func(c *config.Config) {
 		busy(c)
 		c.Reconcile.Settle = 100 * time.Millisecond
 		c.Reconcile.Quick, c.Reconcile.Deep = "* * * * * *", "* * * * * *"
-		// A cluster has what a single server has not: replicas and slots.
+		// Only a cluster has replicas and slots to report.
 		c.Redis.Addrs = stack.Cluster().Addrs()
 	})...)
 	order := s.expired(reservation.StatusSendUnknown)
@@ -94,7 +94,7 @@ func TestMetricsPage(t *testing.T) {
 	})
 	families := s.awaitExported(address, page, func(d metricstest.Documented) bool { return !d.Rare })
 	page.Check(t, families, s.scope.ActivityID)
-	// A job that has never succeeded is missed all the same.
+	// A job that has never succeeded needs a series too, or its absence would go unnoticed.
 	const lastSuccess = "seckill_job_last_success_timestamp_seconds"
 	if !slices.ContainsFunc(families[lastSuccess].GetMetric(), func(m *dto.Metric) bool { return m.GetLabel()[0].GetValue() == daemon.JobPurge }) {
 		t.Errorf("%s lacks a job that has not run yet", lastSuccess)

@@ -14,8 +14,8 @@ import (
 	"github.com/seckill/reconciler/scanner"
 )
 
-// A batch of messages waits for the send rate when the switch is turned: those
-// that are not on the wire yet are not sent, and are sent once it is back.
+// The mode is switched to observe while a batch of messages waits for the rate limit. The messages that are not in
+// flight yet stay unsent until the mode is switched back.
 func TestSlowModeIsSwitchedWhileMessagesWaitToBeSent(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) { c.RocketMQ.SendRate, c.RocketMQ.SendConcurrency = 4, 1 })
@@ -35,7 +35,7 @@ func TestSlowModeIsSwitchedWhileMessagesWaitToBeSent(t *testing.T) {
 		t.Fatal(err)
 	}
 	working.awaitLog(1, "mode is observe: nothing is changed until it is switched back")
-	s.passesEnd() // with what was on the wire
+	s.passesEnd() // lets the sends in flight finish
 	sent := s.messages()
 	if sent >= int64(len(ids)) {
 		t.Fatalf("%d of %d messages were sent", sent, len(ids))

@@ -54,8 +54,8 @@ func (s *sale) world() map[string]string {
 	return world
 }
 
-// undone is one piece of work for each kind of effect that passes have, with a
-// look at whether it was done.
+// undone creates one piece of work for each kind of effect that a pass can have. It returns a check for each, which
+// passes once the work is done.
 func (s *sale) undone() map[string]func() error {
 	ctx, done := s.t.Context(), map[string]func() error{}
 	is := func(want reservation.Status, id string) func() error { return func() error { return s.is(want, id) } }
@@ -113,7 +113,7 @@ func (s *sale) gone(index reservation.Index, id string) func() error {
 	}
 }
 
-// planned is a journalled transfer of which nothing was moved yet.
+// planned journals a transfer without moving any units. It returns a check that passes once the transfer is done.
 func (s *sale) planned() func() error {
 	s.t.Helper()
 	b := s.buckets(2, 200)
@@ -133,14 +133,14 @@ func (s *sale) planned() func() error {
 	}
 }
 
-// Switched to observe, two daemons decide as ever and change nothing whatever the
-// effect; switched back, everything that was left is done.
+// In mode observe, two daemons still make decisions but carry out no effect of any kind. Back in mode
+// act, they do all the work that was left.
 func TestModeIsSwitchedForEveryInstance(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Reconcile.Repair = config.RepairAuto })
 	one, two := s.open(), s.open()
 	undone := s.undone()
-	time.Sleep(s.config.Fencer.Settle + s.config.Scanner.SendGrace) // young ones are left alone in either mode
+	time.Sleep(s.config.Fencer.Settle + s.config.Scanner.SendGrace) // either mode ignores young reservations
 	if _, err := s.operator().SwitchMode(t.Context(), config.ModeObserve, "carol", "odd numbers"); err != nil {
 		t.Fatal(err)
 	}
@@ -182,8 +182,8 @@ func TestModeIsSwitchedForEveryInstance(t *testing.T) {
 	})
 }
 
-// refusesByHand: what a person does to a daemon that is switched off is refused,
-// and says who switched it and why.
+// refusesByHand checks that a person's changes are refused in mode observe. The error must say who
+// switched the mode, and why.
 func (s *sale) refusesByHand(d *daemon.Daemon) {
 	s.t.Helper()
 	ctx := s.t.Context()
@@ -205,9 +205,8 @@ func (s *sale) refusesByHand(d *daemon.Daemon) {
 	}
 }
 
-// The switch is turned while two services are at work on a sale that goes on. Of
-// what is under way only calls on the wire are still made; what came after is
-// left alone, and finished once it is switched back.
+// The mode is switched to observe while two daemons run and the sale goes on. Only the calls in flight still complete.
+// All other work waits until the mode is switched back.
 func TestModeIsSwitchedInTheMiddleOfWork(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) { c.Fencer.Batch, c.Compensator.Batch, c.Scanner.Batch = 4, 4, 4 })
@@ -221,7 +220,7 @@ func TestModeIsSwitchedInTheMiddleOfWork(t *testing.T) {
 	}
 	var switched atomic.Bool
 	operator := s.operator()
-	go func() { // while reservations go on coming
+	go func() { // switch while reservations keep coming
 		if _, err := operator.SwitchMode(t.Context(), config.ModeObserve, "carol", "odd numbers"); err != nil {
 			t.Error(err)
 		}
@@ -231,10 +230,10 @@ func TestModeIsSwitchedInTheMiddleOfWork(t *testing.T) {
 		ids = append(ids, s.expired("RELEASE_PENDING"))
 	}
 	working.awaitLog(1, "mode is observe: nothing is changed until it is switched back")
-	for range 20 { // and after it, so that there is work left in any case
+	for range 20 { // add more after the switch, so that some work is certainly left
 		ids = append(ids, s.expired("RELEASE_PENDING"))
 	}
-	s.passesEnd() // those that began before the switch, whatever they had on the wire
+	s.passesEnd() // waits out the passes that began before the switch, and their calls in flight
 	before := s.world()
 	s.passesEnd()
 	if diff := cmp.Diff(before, s.world()); diff != "" {
@@ -245,7 +244,7 @@ func TestModeIsSwitchedInTheMiddleOfWork(t *testing.T) {
 	}
 	s.keepsPromises()
 
-	// The one that stands by takes over, and has heard of it too.
+	// The standby takes over, and obeys the switch too.
 	working.end()
 	standby.awaitLog(1, logHolding)
 	standby.awaitLog(1, "mode is observe: nothing is changed until it is switched back")

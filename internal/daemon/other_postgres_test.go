@@ -21,7 +21,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// inNewDatabase is the same sale in a database that has its registry and no claim.
+// inNewDatabase returns the same sale in a new database, which has the registry but no claims.
 func (s *sale) inNewDatabase() *sale {
 	s.t.Helper()
 	moved, url := *s, stacktest.Database(s.t, s.stack)
@@ -48,7 +48,7 @@ func (s *sale) designate(d *daemon.Daemon) {
 	}
 }
 
-// decidesNothing makes passes, none of which may touch the reservation or call anything consistent.
+// decidesNothing runs passes, and checks that none touches the reservation or calls anything consistent.
 func (s *sale) decidesNothing(d *daemon.Daemon, waiting string) {
 	s.t.Helper()
 	before := fmt.Sprint(s.hash(waiting), s.stock())
@@ -66,7 +66,7 @@ func (s *sale) decidesNothing(d *daemon.Daemon, waiting string) {
 	}
 }
 
-// changesOfPostgres are the causes of all tasks postgres_changed, ended ones too.
+// changesOfPostgres returns the causes of all postgres_changed tasks, including resolved ones.
 func (s *sale) changesOfPostgres() []string {
 	s.t.Helper()
 	rows, _ := s.db.Query(s.t.Context(), `SELECT cause FROM seckill.manual_task WHERE kind = 'postgres_changed' ORDER BY id`)
@@ -77,7 +77,7 @@ func (s *sale) changesOfPostgres() []string {
 	return causes
 }
 
-// doctorFinds wants one row on the deciding server that is not ok.
+// doctorFinds checks that exactly one of doctor's rows about the deciding server is not OK.
 func (s *sale) doctorFinds(d *daemon.Daemon, check string, state doctor.State, why string) {
 	s.t.Helper()
 	var found []doctor.Row
@@ -107,7 +107,7 @@ func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
 	if err := moved.operator().ResolveTask(t.Context(), halts[0].ID, "test", ""); !errors.Is(err, pgstore.ErrNotLiftedByHand) {
 		t.Errorf("resolving the halt: %v", err)
 	}
-	// The first release ends every such task once it has fenced again.
+	// The daemon's first version resolves every such task once it has fenced again. The database must refuse that.
 	_, err = newPod.Postgres.Pool().Exec(t.Context(), `UPDATE seckill.manual_task SET state = 'resolved' WHERE kind = 'postgres_changed'`)
 	if err == nil || !strings.Contains(err.Error(), "postgres designate") {
 		t.Errorf("an older daemon lifts the halt: %v, want a refusal", err)
@@ -184,7 +184,7 @@ func TestAScopeWithoutANoteIsFencedAgainIfItHasReleased(t *testing.T) {
 		t.Errorf("halts: %v", causes)
 	}
 
-	// A repair by hand needs no daemon for it.
+	// A repair by hand restores the fences too, without a running daemon.
 	s.redis.Del(t.Context(), s.scope.PostgresKey())
 	byHand := s.inNewDatabase()
 	d := byHand.open()
@@ -196,7 +196,7 @@ func TestAScopeWithoutANoteIsFencedAgainIfItHasReleased(t *testing.T) {
 	}
 }
 
-// The identity row is as everybody saw it last, and no claim was FENCED.
+// This loss is hard to see: the identity row is unchanged, and none of the lost claims was FENCED.
 func TestAnEmptiedTableOfClaimsIsNoticed(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))

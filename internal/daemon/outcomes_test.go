@@ -90,8 +90,8 @@ func TestCountersOfAlertsStartAtZero(t *testing.T) {
 	}
 }
 
-// Redis does not show meta and stock, and then shows empty indexes, as after a
-// short hang. The scope may be lost: the pass has not done its work.
+// Redis fails to read meta and stock, and then shows empty indexes, as after a short hang. The scope
+// may be lost, so the pass must fail.
 func TestAScopeWithoutAnAnswerFailsThePass(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true}), unhurried)
@@ -111,7 +111,7 @@ func TestAScopeWithoutAnAnswerFailsThePass(t *testing.T) {
 	}
 }
 
-// A timer starts a new process for each pass, which knows of no earlier refusal.
+// A timer starts a new process for each pass. That process knows of no earlier refusal, so it must report the first.
 func TestASinglePassTellsOfTheFirstRefusal(t *testing.T) {
 	t.Parallel()
 	for name, walk := range map[string][]reservation.Status{"send": nil, "resend": {reservation.StatusEnqueued}} {

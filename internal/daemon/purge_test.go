@@ -11,8 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// The daemon purges by itself only when it was told to, and says so in the audit
-// trail.
+// The daemon purges only if a schedule is set, and records the purge in the audit trail.
 func TestPurgeBySchedule(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy, func(c *config.Config) { c.Purge.Schedule, c.Purge.TasksAfter = "@every 100ms", time.Hour })

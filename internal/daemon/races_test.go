@@ -20,7 +20,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// errFenced is what either kind of consumer learns when it is too late.
+// errFenced is the error of either kind of consumer when its order comes too late.
 var errFenced = errors.New("fenced or rejected")
 
 func (s *sale) consumer() *pgxpool.Pool {
@@ -63,9 +63,8 @@ func (s *sale) claiming(ctx context.Context, pool *pgxpool.Pool, id, request, us
 	})
 }
 
-// An order that commits at any moment around the fencer's check and its fence
-// stands, and a fence that is first keeps every order out: 1,000 races, half of
-// them with each kind of consumer, against two daemons at once.
+// 1,000 orders race the fences of two daemons, half of them from each kind of consumer. An order that commits first
+// stands, however close it comes to the fencer's check or fence. A fence that commits first keeps the order out.
 func TestOrdersRaceTheFence(t *testing.T) {
 	t.Parallel()
 	const races = 1000
@@ -81,8 +80,8 @@ func TestOrdersRaceTheFence(t *testing.T) {
 	}
 	due()
 	pool := s.consumer()
-	// Neither side may be through before the other one has begun, however slow it is: the
-	// daemons begin at the first order, and half of the orders wait for the first fence.
+	// Neither side may finish before the other has begun, however slow the machine is. So the daemons start at the
+	// first order, and half of the orders wait for the first fence.
 	began, ended := make(chan struct{}), make(chan struct{})
 	begin := sync.OnceFunc(func() { close(began) })
 	var wg sync.WaitGroup
@@ -169,13 +168,12 @@ func (s *sale) work(d *daemon.Daemon) {
 	}
 }
 
-// Two daemons work on the same members at the same time, again and again: each
-// unit comes back once, each message is resent within its limit.
+// Four daemons repeatedly work on the same members at the same time. Each unit comes back only once.
 func TestTwoDaemonsHaveOneEffect(t *testing.T) {
 	t.Parallel()
 	const members = 300
-	// Room for all, and for a page of them that another daemon fenced just before:
-	// near the end of a budget those count too, and releases halt for a person.
+	// The budget covers all members, plus a page that another daemon has just fenced. Near the end of a budget that
+	// page counts twice, and releases would halt.
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Fencer.MaxRelease.Min = 2 * members })
 	var ids []string
 	for i := range members {
@@ -197,7 +195,7 @@ func TestTwoDaemonsHaveOneEffect(t *testing.T) {
 	}
 	wg.Wait()
 	last := s.open()
-	s.eventually(patience, func() error { // what the four held up for each other
+	s.eventually(patience, func() error { // finish the work in which the daemons blocked each other
 		s.passes(last, 1)
 		return s.is("RELEASED", ids...)
 	})
@@ -207,8 +205,8 @@ func TestTwoDaemonsHaveOneEffect(t *testing.T) {
 	}
 }
 
-// More members that cannot be helped than a page holds stand at the head of
-// both indexes; the good one behind them is handled in the same pass.
+// Both indexes begin with more than a page of members that cannot be settled. The good member behind them is still
+// handled in the same pass.
 func TestPoisonAtTheHeadStarvesNobody(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {

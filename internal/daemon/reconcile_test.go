@@ -36,8 +36,8 @@ func (s *sale) ordered() string {
 	return id
 }
 
-// undo loses a reservation as a failover does that lost its reserve: nothing is
-// left of it, and its unit is available again.
+// undo removes a reservation as a failover would that lost the reserve call. No trace of it is left,
+// and its unit is available again.
 func (s *sale) undo(id string) {
 	s.t.Helper()
 	h := s.hash(id)
@@ -85,7 +85,7 @@ func (s *sale) trail(subject string) map[string]int {
 	return entries
 }
 
-// job is what is known of a job.
+// job returns the stored state of a job.
 func (s *sale) job(name string) pgstore.Job {
 	s.t.Helper()
 	jobs, err := s.operator().Jobs(s.t.Context())
@@ -108,7 +108,7 @@ func (s *sale) compareDeep() pgstore.Job {
 	var asked time.Time
 	var j pgstore.Job
 	s.eventually(patience, func() error {
-		if time.Since(asked) > 20*time.Second { // again: the note of a run may be lost
+		if time.Since(asked) > 20*time.Second { // ask again: the record of a run may be lost
 			asked = time.Now()
 			if err := s.operator().RequestRun(s.t.Context(), daemon.JobReconcileDeep, "alice"); err != nil {
 				return err
@@ -122,8 +122,8 @@ func (s *sale) compareDeep() pgstore.Job {
 	return j
 }
 
-// onSale notes the version as the activity's current one, which Redis has lost, and
-// returns what Redis says.
+// onSale registers the version as the activity's current one, but not in Redis, as if Redis had lost the key. The
+// returned function reads that key.
 func (s *sale) onSale() func() string {
 	s.t.Helper()
 	if err := s.operator().NoteCurrent(s.t.Context(), s.scope.ActivityID, s.scope.Version); err != nil {
@@ -134,9 +134,8 @@ func (s *sale) onSale() func() string {
 	}
 }
 
-// The daemon finds by itself that a failover undid a reservation whose order
-// stands, takes its unit again, and leaves run, findings and audit trail. It sets the
-// current version again.
+// A failover undid a reservation whose order exists. The daemon notices by itself and takes the unit again. It stores
+// the run, the findings and an audit entry, and restores the current version.
 func TestDaemonRestoresWhatAFailoverUndid(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), compares)
@@ -187,7 +186,7 @@ func TestDaemonRestoresWhatAFailoverUndid(t *testing.T) {
 	})
 }
 
-// In mode observe, and with repair off, it finds and tells, and changes nothing.
+// In mode observe, or with repair off, the daemon reports its findings and changes nothing.
 func TestDaemonOnlyTellsWhereItMayNotRepair(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*config.Config){
@@ -217,8 +216,8 @@ func TestDaemonOnlyTellsWhereItMayNotRepair(t *testing.T) {
 	}
 }
 
-// A deficit is tried again in every pass, is a task only once that went on for
-// long, and both end by themselves when a unit comes free.
+// Every pass retries a deficit, and opens a task only once it has lasted long. Deficit and task both
+// end by themselves when a unit comes free.
 func TestDeficitHealsWhenAUnitComesFree(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), compares, func(c *config.Config) { c.Fencer.EscalateAfter = 2 * time.Second })
@@ -259,9 +258,8 @@ func TestDeficitHealsWhenAUnitComesFree(t *testing.T) {
 	}
 }
 
-// What only a person can put right is one task for its kind, scope and cause,
-// and over once a complete pass that looks for it finds it no more: a pass that
-// does not compare members is none, nor is one that could not read everything.
+// Findings that need a person become one task per kind, scope and cause. The task is resolved once a complete pass
+// looks for them and finds none. A pass does not count if it compares no members, or could not read everything.
 func TestFindingsAreTasksUntilTheyAreGone(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), compares)
@@ -279,7 +277,7 @@ func TestFindingsAreTasksUntilTheyAreGone(t *testing.T) {
 		}
 		return nil
 	})
-	service.end() // a pass under way that compares the members already would find them in order
+	service.end() // or a pass that is already comparing members would find the fault gone
 	for _, id := range ids {
 		s.mustOrder(id)
 	}
@@ -317,8 +315,8 @@ func TestFindingsAreTasksUntilTheyAreGone(t *testing.T) {
 	})
 }
 
-// While a person's run holds a lock, the job that needs it steps aside and says
-// so; the other goes on, and repairs nothing in that activity.
+// While a run by hand holds a lock, the job that needs the lock steps aside and says so. The other job goes on, but
+// repairs nothing in that activity.
 func TestDaemonStepsAsideForAManualRun(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), compares)
@@ -354,7 +352,7 @@ func TestDaemonStepsAsideForAManualRun(t *testing.T) {
 	s.eventually(patience, func() error { return s.is(reservation.StatusOrderCreated, id) })
 }
 
-// A single pass says whether both sides agree after it.
+// A single pass reports whether Redis and PostgreSQL agree after it.
 func TestOnceComparesBothSides(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))

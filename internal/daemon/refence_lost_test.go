@@ -20,20 +20,20 @@ func (s *sale) releasedBy(d *daemon.Daemon, n int) []string {
 	return ids
 }
 
-// loseFences takes the claims FENCED away, and nothing else.
+// loseFences deletes the FENCED claims, and nothing else.
 func (s *sale) loseFences() {
 	s.t.Helper()
 	s.exec(`BEGIN; SET LOCAL seckill.purging = on; DELETE FROM seckill.reservation_claim WHERE outcome = 'FENCED'; COMMIT`)
 }
 
-// PostgreSQL has lost the fences, and Redis something of a released reservation.
-// The scope goes on only if every release is accounted for.
+// PostgreSQL has lost the fences, and Redis has lost some data of a released reservation. The scope resumes only if
+// every release is accounted for.
 func TestRefenceAccountsForEveryRelease(t *testing.T) {
 	t.Parallel()
 	loseShard := func(s *sale, id string) { s.redis.Del(s.t.Context(), s.scope.RequestKey(s.hash(id)["request_id"])) }
 	for name, c := range map[string]struct {
 		damage func(s *sale, released string) (unfenced string)
-		claim  reservation.Outcome // of the damaged one afterwards
+		claim  reservation.Outcome // of the damaged reservation, at the end
 		halted bool
 	}{
 		"hash lost": {claim: reservation.OutcomeFenced, damage: func(s *sale, id string) string {

@@ -10,8 +10,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// PostgreSQL's clock is beyond the scope's retention, which here its row's times
-// stand for, while the scope lives in Redis: it is worked on and compared.
+// By PostgreSQL's clock the scope is past its retention, which the test simulates by backdating its row. The scope
+// still exists in Redis, so the daemon must work on it and compare it.
 func TestAScopeIsOverByTheClockOfItsNode(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
@@ -26,7 +26,7 @@ func TestAScopeIsOverByTheClockOfItsNode(t *testing.T) {
 	if v.Reconciliation == nil || len(v.Reconciliation.Scopes) == 0 {
 		t.Errorf("no scope was compared: %+v", v.Reconciliation)
 	}
-	// Once its keys are gone the node, too, calls it over.
+	// Once its keys are gone, the scope is over for Redis too.
 	keys, err := s.redis.Keys(t.Context(), "seckill:{"+s.scope.Tag()+"}:*").Result()
 	if err != nil || len(keys) == 0 {
 		t.Fatalf("keys %v, %v", keys, err)

@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// passes runs n single passes, each after what the last one deferred is due.
+// passes runs n single passes. Before each, it waits until deferred members are due again.
 func (s *sale) passes(d *daemon.Daemon, n int) daemon.Verdict {
 	s.t.Helper()
 	var v daemon.Verdict
@@ -27,15 +27,15 @@ func (s *sale) passes(d *daemon.Daemon, n int) daemon.Verdict {
 	return v
 }
 
-// passesUntil runs single passes until holds returns nil. One of them may leave
-// something to the next: a busy broker does not always answer in time.
+// passesUntil runs single passes until holds returns nil. One pass may not be enough, because a busy
+// broker does not always answer in time.
 func (s *sale) passesUntil(d *daemon.Daemon, holds func(daemon.Verdict) error) {
 	s.t.Helper()
 	s.eventually(patience, func() error { return holds(s.passes(d, 1)) })
 }
 
-// Each reservation is stuck in its own way; the daemon drives every one of
-// them to where its row of the table says.
+// Each reservation is stuck in a different way. The daemon takes each to the end that its row of the
+// decision table prescribes.
 func TestEveryRowIsDrivenToItsEnd(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Shared(t)
@@ -171,7 +171,7 @@ func TestObserveChangesNothing(t *testing.T) {
 		}
 	}
 	for _, job := range v.Jobs {
-		// Of what the others do, nothing here asks for any.
+		// The other jobs have no work in this test.
 		works := slices.Contains([]string{daemon.JobScanner, daemon.JobFencer, daemon.JobCompensator}, job.Job)
 		if works && job.Counts["seen"] == 0 {
 			t.Errorf("%s saw nothing: observe must decide and count all the same", job.Job)

@@ -26,12 +26,11 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// patience is how long a test waits for what comes in the end: a machine that runs
-// the whole suite holds any process up, now and then for many seconds.
+// patience is how long a test waits for something that must happen. A machine that runs the whole suite can stall any
+// process for many seconds.
 const patience = 3 * time.Minute
 
-// sale is one scope with its own database and topic on real services, and the
-// hands of the test in each of them.
+// sale is one scope with its own database and topic on real services, and the test's clients for those services.
 type sale struct {
 	t      *testing.T
 	stack  *devstack.Stack
@@ -42,10 +41,10 @@ type sale struct {
 	runner *lua.Runner
 	db     *pgxpool.Pool // as the superuser
 	users  int
-	env    []string // for its processes, beside the settings
+	env    []string // extra environment for its processes
 
-	sending *daemon.Daemon // of [sale.sender]
-	person  *pgstore.Store // of [sale.operator]
+	sending *daemon.Daemon // cached by [sale.sender]
+	person  *pgstore.Store // cached by [sale.operator]
 }
 
 // newSale prepares a sale of 1,000 units on the stack.
@@ -66,10 +65,10 @@ func newSale(t *testing.T, stack *devstack.Stack, change ...func(*config.Config)
 	c.Fencer.BackoffMin, c.Fencer.BackoffMax = 50*time.Millisecond, 200*time.Millisecond
 	c.Fencer.MaxRelease.Min = 1000
 	c.Admin.Listen = "127.0.0.1:0"
-	// What the workers do is looked at without what reconciliation repairs.
+	// Reconciliation is off, so that its repairs do not hide what the workers do.
 	c.Reconcile.Quick, c.Reconcile.Deep, c.Reconcile.Repair = "", "", config.RepairOff
 	c.Reconcile.Settle = 50 * time.Millisecond
-	c.RocketMQ.DialTimeout = stacktest.Patience // on every stack: all senders of a process have one
+	c.RocketMQ.DialTimeout = stacktest.Patience // on every stack: all senders of a process must agree on it
 	redisLimit := 5 * time.Second
 	if stack.Shared() {
 		unhurried(&c)
@@ -95,15 +94,14 @@ func newSale(t *testing.T, stack *devstack.Stack, change ...func(*config.Config)
 	return s
 }
 
-// unhurried gives the services the time that they need, and the daemon its lease for
-// as long as it lives. On the shared stack nothing fails by itself; a test that
-// breaks the wire sets the limit that it is about.
+// unhurried sets long time-outs, and a lease that does not run out. Nothing fails by itself on the shared stack. A test
+// that breaks a connection sets the limit that it tests.
 func unhurried(c *config.Config) {
 	saletest.Patient(c)
 	c.Lease.TTL, c.Run.StopTimeout = stacktest.Patience, stacktest.Patience
 }
 
-// beside is another scope of the same installation.
+// beside opens another scope in the same installation.
 func (s *sale) beside(units int64) *sale {
 	s.t.Helper()
 	other := *s
@@ -112,8 +110,7 @@ func (s *sale) beside(units int64) *sale {
 	return &other
 }
 
-// open puts a daemon together. Where a service does not answer in the time that a
-// start has, it is started again, as by a service manager.
+// open opens a daemon. Like a service manager, it tries again if a service does not answer within the start-up time.
 func (s *sale) open(change ...func(*daemon.Options)) *daemon.Daemon {
 	s.t.Helper()
 	var d *daemon.Daemon
@@ -153,7 +150,7 @@ func (s *sale) reserve(ttl time.Duration) string {
 	return s.reserveAnd(ttl)
 }
 
-// expired makes a reservation that is due, walked along the statuses.
+// expired makes a reservation that is due, and takes it through the given statuses.
 func (s *sale) expired(walk ...reservation.Status) string {
 	s.t.Helper()
 	return s.reserveAnd(time.Millisecond, s.walking(walk)...)
@@ -164,13 +161,11 @@ func (s *sale) walk(id string, statuses ...reservation.Status) {
 	s.take(id, s.walking(statuses))
 }
 
-// step adds a script call for a reservation to a batch, and returns what checks its
-// result.
+// step adds a script call for a reservation to a batch, and returns a check of its result.
 type step func(b *lua.Batch, id string) (check func() error)
 
-// reserveAnd reserves and takes the steps in one pipeline, which Redis runs without a
-// break. So a daemon that is at work meets the reservation as it is in the end, however
-// long this process is held up.
+// reserveAnd reserves and runs the steps in one pipeline, which Redis executes without a break. So a running daemon
+// sees only the final state, however long this process stalls.
 func (s *sale) reserveAnd(ttl time.Duration, steps ...step) string {
 	s.t.Helper()
 	s.users++
@@ -190,7 +185,7 @@ func (s *sale) reserveAnd(ttl time.Duration, steps ...step) string {
 	return id
 }
 
-// take takes the steps in one pipeline.
+// take runs the steps in one pipeline.
 func (s *sale) take(id string, steps []step) {
 	s.t.Helper()
 	b, checks := s.runner.Batch(), make([]func() error, len(steps))
@@ -205,7 +200,7 @@ func (s *sale) take(id string, steps []step) {
 	}
 }
 
-// replied is nil if a script did what it was to do.
+// replied returns nil if a script succeeded with the expected reply.
 func replied(reply any, err error, done bool) error {
 	if err == nil && !done {
 		err = fmt.Errorf("%+v", reply)
@@ -227,7 +222,6 @@ func (s *sale) walking(statuses []reservation.Status) []step {
 	return steps
 }
 
-// hash is the reservation's hash.
 func (s *sale) hash(id string) map[string]string {
 	s.t.Helper()
 	h, err := s.redis.HGetAll(s.t.Context(), s.scope.ReservationKey(id)).Result()
@@ -237,7 +231,7 @@ func (s *sale) hash(id string) map[string]string {
 	return h
 }
 
-// forget takes a reservation from Redis, with its places in the indexes.
+// forget deletes a reservation's hash and its index members.
 func (s *sale) forget(id string) {
 	s.t.Helper()
 	ctx := s.t.Context()
@@ -323,8 +317,8 @@ func (s *sale) tasks() map[string]int64 {
 	return tasks
 }
 
-// holdsPromises checks S1 and S2 of protocol.md for the whole scope, straight
-// from Redis and PostgreSQL: the ids are all that were ever reserved.
+// holdsPromises checks S1 and S2 of docs/protocol.md for the whole scope, straight from Redis and PostgreSQL. ids must
+// list every reservation that was ever made.
 func (s *sale) holdsPromises(ids []string) {
 	s.t.Helper()
 	stock := s.stock()
@@ -355,7 +349,7 @@ func (s *sale) brokenf(format string, args ...any) {
 	s.t.Errorf(format, args...)
 }
 
-// due waits until what was deferred a moment ago is due again.
+// due waits until recently deferred members are due again.
 func due() { time.Sleep(250 * time.Millisecond) }
 
 func z(member string, score float64) redis.Z { return redis.Z{Member: member, Score: score} }

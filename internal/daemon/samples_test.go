@@ -11,8 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// The daemon keeps a version's numbers for the charts, and says when each of its
-// jobs runs next, as long as it works.
+// While the daemon works, it records a version's numbers for the charts, and reports when each job runs next.
 func TestSamplesAndNextRuns(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))

@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The scope has no note yet, so only the subscription speaks against the server.
+// The scope has no note yet, so only the subscription shows that this server must not decide.
 func TestSlowALogicalSubscriberDecidesNothing(t *testing.T) {
 	t.Parallel()
 	publisher := newSale(t, stacktest.PartlyOwn(t, devstack.Options{Postgres: true, PostgresSettings: []string{"wal_level=logical"}}))

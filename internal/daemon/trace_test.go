@@ -25,7 +25,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// spans collects what is exported to it, by trace.
+// spans is a trace collector that groups the exported spans by trace.
 type spans struct {
 	mu      sync.Mutex
 	byTrace map[string][]*tracev1.Span
@@ -60,9 +60,9 @@ func (c *spans) trace(id string) []*tracev1.Span {
 	return slices.Clone(c.byTrace[id])
 }
 
-// A message that was sent again leads to the run of the job that sent it, and to
-// all that this run asked of Redis, PostgreSQL and RocketMQ.
-func TestTraceOfAResend(t *testing.T) { // not in parallel: the provider is the process's
+// A resent message names the trace of the job run that sent it. That trace holds all of the run's
+// calls to Redis, PostgreSQL and RocketMQ.
+func TestTraceOfAResend(t *testing.T) { // not parallel: the trace provider is global
 	collected := &spans{byTrace: map[string][]*tracev1.Span{}}
 	server := httptest.NewServer(collected)
 	t.Cleanup(server.Close)

@@ -24,8 +24,7 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// bucketed is a second version of the sale's SKU, of several buckets, with a
-// gateway before it.
+// bucketed is a second version of the sale's SKU, with several buckets and its own gateway.
 type bucketed struct {
 	*sale
 	activity shop.Activity
@@ -49,7 +48,7 @@ func (s *sale) buckets(buckets, total int64) *bucketed {
 	return b
 }
 
-// open puts the gateway before the version.
+// open creates the version's gateway.
 func (b *bucketed) open() {
 	b.t.Helper()
 	sender, err := rocketmq.NewSender(config.RocketMQ{
@@ -85,8 +84,7 @@ func (b *bucketed) fans(bucket int64, n int) []string {
 	return users
 }
 
-// click lets the users ask, each by a request of its own, and returns those who
-// got nothing.
+// click sends a new request for each user, and returns the users who got no unit.
 func (b *bucketed) click(users []string, turn int) (left []string) {
 	b.t.Helper()
 	requests := make([]shop.Request, len(users))
@@ -110,10 +108,10 @@ func (b *bucketed) click(users []string, turn int) (left []string) {
 	return left
 }
 
-// consistent compares everything of the version.
+// consistent returns nil if a deep comparison finds the version consistent.
 func (b *bucketed) consistent() error {
 	r := runs.Reconciler(b.redis, b.postgres)
-	r.Nodes, r.Server = nil, nil // the test's servers are as they are
+	r.Nodes, r.Server = nil, nil // skip the checks of the servers' settings
 	version := int64(2)
 	report, err := r.Run(b.t.Context(), reconcile.Options{
 		Filter: reconcile.Filter{ActivityID: b.activity.ActivityID, Version: &version}, Deep: true, Settle: 50 * time.Millisecond,
@@ -132,9 +130,8 @@ func (b *bucketed) orders() (n int64) {
 	return n
 }
 
-// Everybody who wants a unit belongs to one of four buckets. Without rebalancing
-// three quarters of the units would stay where nobody asks for them; with it the
-// sale ends with an order for each unit, and none for more.
+// All buyers belong to one of four buckets. Without rebalancing, three quarters of the units would stay in buckets
+// without buyers. With it, the sale ends with exactly one order for each unit.
 func TestLastUnitsOfASkewedSaleAreSold(t *testing.T) {
 	t.Parallel()
 	const total = 120
@@ -185,8 +182,8 @@ func TestLastUnitsOfASkewedSaleAreSold(t *testing.T) {
 	t.Logf("%d transfers in %d turns", len(rows), turn)
 }
 
-// Units that a person's transfer has on its way are no difference for anybody,
-// whatever instance drives them: two daemons and a command at once.
+// Three goroutines drive each transfer at once, as two daemons and a command might. The units move only once, and a
+// comparison finds no difference afterwards.
 func TestTwoWorkersDriveOneTransfer(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy)

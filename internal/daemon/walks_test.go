@@ -22,7 +22,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The walks of CONTRIBUTING.md: no call returns to a package that is already on the stack.
+// On the three walks that CONTRIBUTING.md describes, no call goes back into a package that is already on the stack.
 func TestNoWalkCallsBackUp(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
@@ -109,7 +109,7 @@ func (r *stackRecorder) record() {
 	r.ways[strings.Replace(strings.Join(slices.Compact(way), " "), "fencer pass fencer", "fencer", 1)] = true
 }
 
-// check judges the ways since the last check. One of them must begin with want, or the walk has not been made.
+// check verifies the call paths since the last check. One must begin with want, or the walk did not happen.
 func (r *stackRecorder) check(t *testing.T, want string) {
 	t.Helper()
 	r.mu.Lock()
