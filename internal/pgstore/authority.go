@@ -237,7 +237,7 @@ func (s *Store) planRenewal(ctx context.Context, st Standing) (renewal, error) {
 	var due renewal
 	for i, r := range st.Readings {
 		now := authority.Note{Server: st.Server, ClaimsFile: st.claimsFile, LastFence: fences[i].Newest}
-		// A scope without stock keeps its old note, which tells if it ever comes back.
+		// A scope without stock keeps its old note, which is needed if the stock ever comes back.
 		if !r.HasStock || r.Text == now.Encode() {
 			continue
 		}

@@ -72,7 +72,7 @@ func sequenceBehind(err error) bool {
 	return ok && refused.Code == "23505" && slices.Contains([]string{"manual_task_pkey", "audit_log_pkey"}, refused.ConstraintName)
 }
 
-// unreachable tells a server that did not answer from one that said no.
+// unreachable reports whether the server failed to answer, as opposed to refusing a statement.
 func unreachable(err error) bool {
 	if code := sqlState(err); code != "" {
 		class := code[:2]

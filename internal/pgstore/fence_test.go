@@ -44,7 +44,7 @@ func TestFenceThenOrderAndOrderThenFence(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("first fence (-want +got):\n%s", diff)
 	}
-	want[1].Won = false // the second time it is there already
+	want[1].Won = false // the second call finds the fence in place
 	if got, err = db.store.Fence(t.Context(), "message_lost", requests(db.scope, ids...)); err != nil {
 		t.Fatal(err)
 	}
@@ -56,8 +56,8 @@ func TestFenceThenOrderAndOrderThenFence(t *testing.T) {
 	}
 }
 
-// An order that was there before the trigger has no claim: the evidence view
-// keeps it from being fenced. Beside a claim that excludes it nothing is known.
+// An order from before the trigger has no claim, but the evidence view keeps it from being fenced. If an order
+// contradicts its claim, the result is unknown.
 func TestFenceSparesWhatTheEvidenceKnows(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -97,20 +97,19 @@ func TestFenceSparesWhatTheEvidenceKnows(t *testing.T) {
 	}
 }
 
-// waitLong lets the fences of the test's database wait for half a minute for a
-// consumer, from the next connection on: beyond, their ids are not known.
+// waitLong makes fences wait up to half a minute for a consumer, before they give its ids up as unknown. It applies to
+// new connections to the test's database.
 func waitLong(t *testing.T, super *pgx.Conn) {
 	t.Helper()
 	exec(t, super, `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET deadlock_timeout = %L', current_database(), '60s'); END $$`)
 }
 
-// Order and fence at the same moment, with both kinds of consumer, savepoints,
-// roll-backs and commits in either order: exactly one wins, and both sides know
-// which.
+// Orders race fences, with both kinds of consumer, savepoints, rollbacks, and commits in either order. Exactly one side
+// wins, and both know which.
 func TestRacesOfOrderAndFence(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
-	waitLong(t, connect(t, db.url)) // consumers that stand still in their transactions are no subject here
+	waitLong(t, connect(t, db.url)) // this test is not about consumers that stall in a transaction
 	const races, seed = 300, 20260
 	t.Logf("seed %d", seed)
 	config, err := pgxpool.ParseConfig(db.as(t, "seckill_consumer"))
@@ -278,9 +277,8 @@ func TestAHungConsumerHoldsUpNoPage(t *testing.T) {
 	}
 }
 
-// A consumer that inserts a batch in another order than the fence's: the fence
-// yields, and no consumer is ever the victim, however late it closes the cycle
-// (after its own deadlock check, PostgreSQL would make the consumer the victim).
+// A consumer inserts a batch in a different order than the fence does. The fence must yield, however late the consumer
+// closes the cycle. Once the fence's own deadlock check has passed, PostgreSQL would make the consumer the victim.
 func TestTheFenceYieldsInADeadlock(t *testing.T) {
 	t.Parallel()
 	for name, pause := range map[string]time.Duration{"at once": 0, "after the fence's deadlock check": 1200 * time.Millisecond} {
@@ -289,9 +287,8 @@ func TestTheFenceYieldsInADeadlock(t *testing.T) {
 			db := newDatabase(t)
 			super := connect(t, db.url)
 			if pause == 0 {
-				// The fence yields after half a second, and the consumer looks for a
-				// deadlock after one. A server that stands still in between would do both
-				// at the same moment.
+				// The fence yields after half a second, and the consumer checks for a deadlock after one. A server that
+				// stalls in between would do both at once, so the consumer's check is put off.
 				exec(t, super, `DO $$ BEGIN EXECUTE format('ALTER ROLE test_seckill_consumer IN DATABASE %I SET deadlock_timeout = %L',
 					current_database(), '60s'); END $$`)
 			}
@@ -311,7 +308,7 @@ func TestTheFenceYieldsInADeadlock(t *testing.T) {
 				}
 				fenced <- results
 			}()
-			waitForFence(t, super, fenced) // it has a, and waits for b
+			waitForFence(t, super, fenced) // the fence holds "a" and waits for "b"
 			time.Sleep(pause)
 			err = order(t.Context(), tx, db.scope, "a")
 			if err == nil {
@@ -331,7 +328,7 @@ func TestTheFenceYieldsInADeadlock(t *testing.T) {
 	}
 }
 
-// waitForFence waits until a fence of the database waits for somebody, or is through.
+// waitForFence waits until a fence in the database is blocked by a lock, or has finished.
 func waitForFence(t *testing.T, super *pgx.Conn, fenced <-chan []reservation.FenceResult) {
 	t.Helper()
 	for waiting := false; !waiting && len(fenced) == 0; {
@@ -349,7 +346,7 @@ func TestFenceIsTriedAgain(t *testing.T) {
 			t.Parallel()
 			db := newDatabase(t)
 			super := connect(t, db.url)
-			// Fails as often as the sequence is below the number.
+			// install makes the next inserts of claims fail, the given number of times.
 			install := func(failures int) {
 				exec(t, super, `DROP TRIGGER IF EXISTS fail ON seckill.reservation_claim; DROP SEQUENCE IF EXISTS failures; CREATE SEQUENCE failures;
 					GRANT USAGE ON SEQUENCE failures TO PUBLIC`)
@@ -557,7 +554,7 @@ func TestDaemonFences(t *testing.T) {
 	if diff := cmp.Diff(map[reservation.Scope]int64{db.scope: 4, other: 1}, count(2*time.Hour)); diff != "" {
 		t.Errorf("in two hours (-want +got):\n%s", diff)
 	}
-	// A person lifts a halt of the scope: its budget begins anew only if it was used up.
+	// lift opens a halt and resolves it. That renews the scope's budget only if the cause is max_release.
 	lift := func(cause string) {
 		t.Helper()
 		report := reservation.TaskReport{Kind: reservation.TaskReleaseStorm, Scope: db.scope.Tag(), Cause: cause, Count: 1}
@@ -583,8 +580,8 @@ func TestDaemonFences(t *testing.T) {
 	}
 }
 
-// The server's clock is put back after a person lifted a scope's halt: what is
-// fenced until it has caught up counts all the same.
+// The server's clock is put back after a person lifted a scope's halt. Fences made before the clock
+// has caught up must still count.
 func TestDaemonFencesWhileTheClockCatchesUp(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)

@@ -139,8 +139,8 @@ func AcquireLease(ctx context.Context, o LeaseOptions) (*Lease, error) {
 }
 
 func (l *Lease) acquire(ctx context.Context, config *pgx.ConnConfig) error {
-	// No limit of a role may end a session that waits or is idle. A heartbeat
-	// need not survive a crash of the server, since its lock does not.
+	// The role's time-outs must not end a session that waits or is idle. A heartbeat need not survive a crash of the
+	// server, since its lock does not.
 	if _, err := l.conn.Exec(ctx, `SELECT set_config('statement_timeout', '0', false), set_config('lock_timeout', '0', false),
 		set_config('idle_session_timeout', '0', false), set_config('synchronous_commit', 'off', false)`); err != nil {
 		return err
@@ -218,9 +218,8 @@ func (l *Lease) await(ctx context.Context) error {
 	}
 }
 
-// endIfSilent ends the session that has the lock if its last heartbeat is older
-// than its TTL. One that has sent none yet counts from its last statement, for
-// twice the TTL: it may be waiting for its predecessor's end.
+// endIfSilent ends the session that has the lock if its last heartbeat is older than its TTL. A session without a
+// heartbeat gets twice the TTL from its last statement, because it may be waiting for its predecessor.
 func (l *Lease) endIfSilent(ctx context.Context, pid int) (ended bool, err error) {
 	err = l.conn.QueryRow(ctx, `
 		SELECT coalesce(bool_or(pg_terminate_backend(k.pid)), false)
@@ -344,7 +343,7 @@ func (l *Lease) now() instant {
 	return instant{running: now.Sub(l.started), wall: now.Round(0)}
 }
 
-// left is how long a heartbeat that begins then may take.
+// left returns how long a heartbeat that begins at the given instant may take.
 func (l *Lease) left(at instant) time.Duration {
 	return l.confirm.Load().running + l.options.grace() - at.running
 }
@@ -389,7 +388,7 @@ func (l *Lease) Release(ctx context.Context) error {
 	return l.err
 }
 
-// LeaseHolder is who holds, or held last, a lease.
+// LeaseHolder describes the current or last holder of a lease.
 type LeaseHolder struct {
 	Name        string
 	Holder      string

@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// A suspended machine's monotonic clock stands still, and its wall clock does not;
-// of a process that is stopped alone, both go on.
+// When a machine is suspended, its monotonic clock stops but its wall clock goes on. When only the
+// process is stopped, both go on.
 func TestLeaseIsValidByBothClocks(t *testing.T) {
 	t.Parallel()
 	l := &Lease{options: LeaseOptions{TTL: 6 * time.Minute}, started: time.Now(), lost: make(chan struct{})}
@@ -38,7 +38,7 @@ func TestLeaseIsValidByBothClocks(t *testing.T) {
 			t.Errorf("%s: valid %v, want %v", name, got, c.want)
 		}
 	}
-	// What Valid asks is both clocks, too: here the wall clock alone went on.
+	// Valid uses both clocks too. Here only the wall clock has advanced.
 	before := instant{running: l.now().running, wall: confirmed.wall.Add(-time.Hour)}
 	l.confirm.Store(&before)
 	if l.Valid() {
@@ -46,8 +46,8 @@ func TestLeaseIsValidByBothClocks(t *testing.T) {
 	}
 }
 
-// A holder stops at once when its connection ends, and two thirds of the TTL after
-// its last heartbeat when it hears nothing more: a successor waits for all of it.
+// A holder stops at once when its connection ends. If the server falls silent, it stops two thirds of the TTL after its
+// last heartbeat. A successor waits for the full TTL.
 func TestLeaseIsLostInTime(t *testing.T) {
 	t.Parallel()
 	const ttl = 6 * time.Second
@@ -93,7 +93,7 @@ func TestLeaseIsLostInTime(t *testing.T) {
 // obliging is a server for one connection that says yes to every statement.
 type obliging struct {
 	conn   net.Conn
-	silent atomic.Bool // it says nothing more
+	silent atomic.Bool // set to stop answering
 }
 
 func newObliging(t *testing.T) (*obliging, *pgx.Conn) {

@@ -18,8 +18,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 )
 
-// ask asks for a lease, and gives up a server that does not answer only where o
-// says when.
+// ask is AcquireLease with a long connect time-out, unless o sets one.
 func ask(ctx context.Context, o pgstore.LeaseOptions) (*pgstore.Lease, error) {
 	if o.ConnectTimeout == 0 {
 		o.ConnectTimeout = stacktest.Patience
@@ -38,7 +37,7 @@ func acquire(t *testing.T, o pgstore.LeaseOptions) *pgstore.Lease {
 	return lease
 }
 
-// asked is somebody who asked for a lease in the background.
+// asked is the result of asking for a lease in the background.
 type asked struct {
 	lease *pgstore.Lease
 	err   error
@@ -53,8 +52,8 @@ func askBeside(ctx context.Context, o pgstore.LeaseOptions) <-chan asked {
 	return answer
 }
 
-// waitForWaiter waits until somebody waits for an advisory lock of the database, so
-// many times one after the other; or until the one who asked for it has an answer.
+// waitForWaiter returns once it has seen the given number of separate waits for an advisory lock in the database. It
+// returns early if the answer arrives.
 func waitForWaiter(t *testing.T, super *pgx.Conn, times int, answer <-chan asked) {
 	t.Helper()
 	seen := map[time.Time]bool{}
@@ -83,7 +82,7 @@ func TestLeaseIsHeldByOne(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
 	ctx := t.Context()
-	// A minute's TTL: nothing here may depend on its end.
+	// The TTL is long, because nothing here may depend on its expiry.
 	options := pgstore.LeaseOptions{URL: db.as(t, "seckill_daemon"), Holder: "first", TTL: time.Minute}
 	if holder, err := db.store.LeaseHolder(ctx, pgstore.LeaseDaemon); err != nil || holder.Held || holder.Holder != "" {
 		t.Errorf("before: %+v, %v", holder, err)
@@ -138,8 +137,8 @@ func TestLeaseIsHeldByOne(t *testing.T) {
 	}
 }
 
-// The holder learns of the end of its connection at once, while a successor that has
-// the lock already waits until the TTL has passed.
+// The holder notices at once that its connection has ended. A successor gets the lock, but still waits
+// until the TTL has passed.
 func TestLeaseIsLostBeforeAnotherHasIt(t *testing.T) {
 	t.Parallel()
 	tests := map[string]func(t *testing.T, proxy *faultproxy.Proxy, super *pgx.Conn, pid int){
@@ -159,7 +158,7 @@ func TestLeaseIsLostBeforeAnotherHasIt(t *testing.T) {
 			super := connect(t, db.url)
 			direct := db.as(t, "seckill_daemon")
 			proxy, proxied := startProxy(t, direct)
-			// So long that no pause of a busy machine counts, and that nobody waits for its end.
+			// The TTL is too long for a stall of the machine to matter, and too long to wait out.
 			const ttl = time.Minute
 			first := acquire(t, pgstore.LeaseOptions{URL: proxied, Holder: "first", TTL: ttl})
 			before, err := db.store.LeaseHolder(t.Context(), pgstore.LeaseDaemon)
@@ -184,7 +183,7 @@ func TestLeaseIsLostBeforeAnotherHasIt(t *testing.T) {
 			select {
 			case answer := <-second:
 				t.Fatalf("the second did not wait for the TTL: %+v, %v", now, answer.err)
-			case <-time.After(200 * time.Millisecond): // ample for one that does not wait
+			case <-time.After(200 * time.Millisecond): // ample for a successor that does not wait
 			}
 			if now.Holder != "first" {
 				t.Errorf("another one has the lease: %+v", now)
@@ -197,8 +196,7 @@ func TestLeaseIsLostBeforeAnotherHasIt(t *testing.T) {
 	}
 }
 
-// A holder that hears nothing more has stopped when another one begins, also where
-// the server ended its session at once.
+// A holder that gets no more replies stops before its successor begins, even if the server ends its session at once.
 func TestStalledHolderStopsBeforeAnotherBegins(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -215,8 +213,7 @@ func TestStalledHolderStopsBeforeAnotherBegins(t *testing.T) {
 	proxy.Set(faultproxy.Faults{})
 }
 
-// While the server still believes in a stalled holder, the holder itself does
-// not, and nobody else gets the lease.
+// A stalled holder gives up its lease while the server still keeps its session. Nobody else gets the lease meanwhile.
 func TestStalledLease(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -233,9 +230,9 @@ func TestStalledLease(t *testing.T) {
 	proxy.Set(faultproxy.Faults{})
 }
 
-// A holder that is cut off keeps its session, and with it the lock. Whoever waits
-// ends that session once the last heartbeat is older than the TTL; the holder has
-// stopped by then. It needs the holder's login for it, and says so.
+// A holder that is cut off keeps its session, and with it the lock. A waiter ends that session once
+// the last heartbeat is older than the TTL. The holder has stopped by then. A waiter with another
+// login cannot end the session, and reports that.
 func TestSilentHolderIsEnded(t *testing.T) {
 	t.Parallel()
 	const ttl = 900 * time.Millisecond
@@ -245,7 +242,7 @@ func TestSilentHolderIsEnded(t *testing.T) {
 	first := acquire(t, pgstore.LeaseOptions{URL: proxied, Holder: "first", TTL: ttl})
 	proxy.Set(faultproxy.Faults{Stall: true})
 
-	<-first.Lost() // nobody tells it
+	<-first.Lost() // it finds out by itself
 
 	type told struct {
 		holder string
@@ -292,8 +289,8 @@ func TestSilentHolderIsEnded(t *testing.T) {
 	proxy.Set(faultproxy.Faults{})
 }
 
-// A server that freezes says nothing to those who wait for its lock. They give
-// it up, and can ask for the lease where another one answers.
+// A frozen server never answers the sessions that wait for its lock. They must give up, so that they
+// can ask another server for the lease.
 func TestWaiterLeavesAFrozenServer(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -302,7 +299,7 @@ func TestWaiterLeavesAFrozenServer(t *testing.T) {
 	first := acquire(t, pgstore.LeaseOptions{URL: direct, TTL: time.Minute})
 	options := pgstore.LeaseOptions{URL: proxied, Wait: true, TTL: 500 * time.Millisecond, ConnectTimeout: time.Second}
 	waited := askBeside(t.Context(), options)
-	waitForWaiter(t, connect(t, db.url), 1, waited) // if a busy machine is not taken for a frozen server already
+	waitForWaiter(t, connect(t, db.url), 1, waited) // returns early if a busy machine already looks frozen
 	proxy.Set(faultproxy.Faults{Stall: true})
 	select {
 	case answer := <-waited:
@@ -318,7 +315,7 @@ func TestWaiterLeavesAFrozenServer(t *testing.T) {
 	acquire(t, pgstore.LeaseOptions{URL: direct, Wait: true, TTL: options.TTL})
 }
 
-// A holder that is heard of is not ended, however long others wait.
+// A holder that sends heartbeats keeps its session, however long others wait.
 func TestHolderThatIsHeardOfStays(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -360,8 +357,7 @@ func TestHolderWithoutAHeartbeatIsEnded(t *testing.T) {
 	}
 }
 
-// A session that lost only its lock, or whose lease another one took over, is
-// no holder.
+// A session stops being the holder if it loses the lock, or if another session takes over the lease.
 func TestLeaseWithoutItsLock(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -373,12 +369,12 @@ func TestLeaseWithoutItsLock(t *testing.T) {
 	}
 }
 
-// A predecessor that ended without giving the lease back: even without Wait
-// its last heartbeat is outwaited, since it might still be at work.
+// The predecessor ended without giving the lease back, and might still be working. So the successor waits until the
+// last heartbeat has expired, even without Wait.
 func TestLeaseAfterACrash(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
-	var end time.Time // by the server's clock, as all that follows
+	var end time.Time // by the server's clock, like all times below
 	if err := connect(t, db.url).QueryRow(t.Context(), `INSERT INTO seckill.lease (name, holder, backend_pid, acquired_at, heartbeat_at, ttl)
 		VALUES ('daemon', 'crashed', 1, now(), clock_timestamp(), interval '700 ms') RETURNING heartbeat_at + ttl`).Scan(&end); err != nil {
 		t.Fatal(err)
@@ -392,8 +388,8 @@ func TestLeaseAfterACrash(t *testing.T) {
 	}
 }
 
-// The holder died with its server, and the clock of the one that took over is
-// behind: its last heartbeat lies in the future. The successor waits for the TTL.
+// The holder died with its server. The new server's clock is behind, so the last heartbeat lies in the future. The
+// successor waits for one TTL only.
 func TestLeaseWhileTheClockCatchesUp(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -441,8 +437,8 @@ func startProxy(t *testing.T, raw string) (*faultproxy.Proxy, string) {
 	return proxy, u.String()
 }
 
-// transactionPooler gives each transaction of its clients a server session
-// that is free, the one used last first, as poolers in transaction mode do.
+// transactionPooler imitates a pooler in transaction mode. Each transaction gets the free server
+// session that was used last.
 type transactionPooler struct {
 	mu       sync.Mutex
 	sessions []*pgconn.HijackedConn
@@ -519,7 +515,7 @@ func (p *transactionPooler) serve(client net.Conn) {
 	}
 }
 
-// transaction forwards messages, the first among them, until the session is idle.
+// transaction forwards the given message and those after it, until the session is idle.
 func (p *transactionPooler) transaction(backend *pgproto3.Backend, message pgproto3.FrontendMessage) bool {
 	p.mu.Lock()
 	session := p.sessions[len(p.sessions)-1]
@@ -548,7 +544,7 @@ func (p *transactionPooler) transaction(backend *pgproto3.Backend, message pgpro
 				if status, ok := reply.(*pgproto3.ReadyForQuery); ok {
 					over := status.TxStatus == 'I'
 					if over {
-						giveBack() // before any client can know: the next statement of any of them finds it
+						giveBack() // before the reply, so that any client's next statement finds it free
 					}
 					if backend.Flush() != nil {
 						return false

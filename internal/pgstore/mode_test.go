@@ -46,7 +46,7 @@ func TestModeSwitch(t *testing.T) {
 	}
 }
 
-// held back: each way in which the store changes what mode observe leaves alone.
+// heldBack has a call of each method that mode observe must refuse.
 var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scope) error{
 	"Refence": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		_, err := s.Refence(ctx, []reservation.FenceRequest{{ID: "r2", Scope: scope}})
@@ -92,14 +92,13 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	},
 }
 
-// free are all the others: what reads, what the daemon notes of itself (tasks,
-// reports, registries), and what a person decides. A new method that changes
-// claims or the journal of transfers belongs to heldBack, and asks MayChange.
+// free lists all other methods: reads, the daemon's own records (tasks, reports, registries), and a person's decisions.
+// A new method that changes claims or the journal of transfers belongs in heldBack, and must call MayChange.
 var free = []string{
 	// The connection and the server.
 	"Close", "Guarded", "MayChange", "Now", "Ping", "Pool", "Server", "ServerTime", "UserHashKey",
 
-	// What is examined: fence, clocks, orders.
+	// Checks of the fence, clocks and orders.
 	"AfterRelease", "DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
 	"LiftChanged", "HasVersionlessClaims", "OrderPage", "OrderRows", "OrdersWithoutReservation", "Records",
 
@@ -110,7 +109,7 @@ var free = []string{
 	// Queues of RocketMQ.
 	"ExpectedQueues", "ForgetBroker", "ForgottenBrokers", "RecordQueues",
 
-	// Which server decides. What a check fences again goes through Fence.
+	// Which server decides. When a check restores fences, it goes through Fence.
 	"CheckScopes", "CheckStanding", "Designate", "ExamineAuthority", "LiveScopes", "LiveStanding", "MustDecide", "Standing",
 
 	// The reference stock.
@@ -131,10 +130,10 @@ var free = []string{
 	// Transfers, read or given up.
 	"CancelTransfer", "OpenTransfers", "Transfer", "Transfers",
 
-	// What returns and supplies read.
+	// Reads for returns and supplies.
 	"CancelledLines", "CheckSupply", "HasStockView", "LockSupply", "ReturnEvidence", "ReturnUse", "ShopStock", "SuppliedUnits", "SuppliedVersions",
 
-	// What is kept for people.
+	// Records kept for people.
 	"Audit", "AuditEach", "AuditTrail", "PlanPurge", "RecordSamples", "Trend",
 }
 
@@ -192,7 +191,7 @@ func TestOrdersWithoutReservation(t *testing.T) {
 	if n := count(); n != 1 {
 		t.Errorf("%d, want the one of the live activity", n)
 	}
-	// Somebody keeps the table: the count gives up, and says so.
+	// While another session locks the table, the count gives up with an error.
 	tx, err := super.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -113,9 +113,8 @@ func (f *frozenOrders) Match(ctx context.Context, reservationIDs []string) ([]re
 	return orders, failed(action, err)
 }
 
-// Walk gives pages of orders that are not active and, if asked, of those
-// without a bucket or a version. A cursor of the server holds the rest, so that
-// memory does not grow with their number.
+// Walk calls page with the inactive orders and, if asked, with those that lack a bucket or a version. It uses a
+// server-side cursor, so that memory does not grow with their number.
 func (f *frozenOrders) Walk(ctx context.Context, w reconcile.OrderWalk, page func([]reconcile.Order) error) error {
 	const action = "read the orders one by one"
 	_, err := f.tx.Exec(ctx, `DECLARE orders NO SCROLL CURSOR FOR

@@ -54,7 +54,7 @@ func (s *Store) ProposedIDs(ctx context.Context, task int64, most int) ([]string
 		`SELECT reservation_id FROM seckill.task_proposal WHERE task_id = $1 ORDER BY reservation_id LIMIT $2`, task, most)
 }
 
-// DropProposals forgets what was carried out.
+// DropProposals deletes proposals that were carried out.
 func (s *Store) DropProposals(ctx context.Context, task int64, reservationIDs []string) error {
 	return s.write(ctx, "drop proposals", func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, `DELETE FROM seckill.task_proposal WHERE task_id = $1 AND reservation_id = ANY ($2)`, task, reservationIDs)

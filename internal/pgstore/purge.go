@@ -12,10 +12,9 @@ import (
 // PurgeKind is a kind of rows that are deleted when they are old.
 type PurgeKind string
 
-// The kinds, and the age that counts: of a claim since it was made, of a task
-// since it was decided, of a report since its run began, of a transfer or supply since
-// its version's retention ended, of a job since its last run, of a sample since
-// it was taken.
+// The kinds. A claim's age counts from when it was made, a task's from its decision, and a report's from the start of
+// its run. A transfer's or supply's counts from the end of its version's retention, a job's from its last run, and a
+// sample's from when it was taken.
 const (
 	PurgeClaims    PurgeKind = "claims"
 	PurgeTasks     PurgeKind = "tasks"
@@ -111,8 +110,8 @@ func (s *Store) PlanPurge(ctx context.Context, kind PurgeKind, keep time.Duratio
 	return p, failed(action, err)
 }
 
-// PurgePage deletes one batch of a kind, in one transaction: position is "" at
-// first, then what the call before returned, until next is "".
+// PurgePage deletes one batch of a kind, in one transaction. Pass "" as the first position, and then
+// each call's next, until next is "".
 func (s *Store) PurgePage(ctx context.Context, kind PurgeKind, keep time.Duration, batch int, position string) (deleted int64, next string, err error) {
 	action := "purge " + string(kind)
 	if kind == PurgeClaims {

@@ -29,8 +29,8 @@ func rows(t *testing.T, url, sql string) []string {
 	return values
 }
 
-// purged makes a plan, deletes in batches of the given size, and requires that
-// the plan said what went.
+// purged makes a plan and deletes in batches of the given size. It checks that the plan counted
+// exactly the deleted rows.
 func purged(t *testing.T, db database, kind pgstore.PurgeKind, keep time.Duration, batch int) pgstore.Purgeable {
 	t.Helper()
 	plan, err := db.store.PlanPurge(t.Context(), kind, keep, batch)
@@ -151,9 +151,8 @@ func TestPurgeTasks(t *testing.T) {
 	}
 }
 
-// Old reports go with their findings, but for the newest finished one of each
-// mode and selection, and for one whose findings a later run refers to; a run that is
-// still under way stays.
+// Old reports are deleted with their findings. Three kinds stay: the newest finished run of each mode and selection, a
+// run whose findings a later one refers to, and a run that is still under way.
 func TestPurgeReports(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)

@@ -46,16 +46,14 @@ func (s *Store) ExpectedQueues(ctx context.Context) ([]ExpectedQueue, error) {
 		`SELECT broker, topic, queues FROM seckill.expected_queue ORDER BY broker, topic`)
 }
 
-// ForgottenBrokers are those that a person said will not come back, and that
-// were not seen since.
+// ForgottenBrokers lists the brokers that a person has given up, and that have not been seen since.
 func (s *Store) ForgottenBrokers(ctx context.Context) ([]string, error) {
 	return collect(ctx, s, "list the forgotten brokers", pgx.RowTo[string], `SELECT broker FROM seckill.forgotten_broker ORDER BY broker`)
 }
 
-// ForgetBroker drops a broker that will not come back: messages that only it
-// holds count as lost from now on. With actor and reason in the audit trail. It
-// may be one that only positions name: it was gone before the daemon first
-// looked. [ErrNotFound]: it is forgotten already. Needs seckill_operator.
+// ForgetBroker drops a broker that will not come back, so messages that only it holds count as lost. Actor and reason
+// go into the audit trail. The broker may be known only from message positions, if it was gone before the daemon first
+// looked. It returns [ErrNotFound] if the broker is forgotten already, and needs seckill_operator.
 func (s *Store) ForgetBroker(ctx context.Context, broker, actor, reason string) error {
 	return s.write(ctx, "forget broker "+broker, func(tx pgx.Tx) error {
 		topics, err := query(ctx, tx, pgx.RowTo[string], `DELETE FROM seckill.expected_queue WHERE broker = $1 RETURNING topic`, broker)

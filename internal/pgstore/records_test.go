@@ -16,8 +16,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// adopterView is a view over order lines: grouped, without a version, and with
-// statuses of which some mean nothing to us.
+// adopterView is a grouped view over order lines. It has no version, and some of its statuses are unknown.
 const adopterView = `SELECT o.reservation AS reservation_id, o.number AS order_id, max(o.request) AS request_id, o.activity AS activity_id,
 		l.sku AS sku_id, NULL AS activity_version, NULL AS bucket_id, max(o.customer) AS user_id,
 		CASE l.state WHEN 'OPEN' THEN true WHEN 'SHIPPED' THEN true WHEN 'VOID' THEN false END AS active, min(o.at) AS created_at
@@ -109,8 +108,8 @@ func TestRecordsOfAnAdoptersView(t *testing.T) {
 	}
 }
 
-// Two orders under one reservation, and lines of one order that disagree about
-// numbers, which only a view without a fence could show.
+// One reservation has two orders, and the lines of another order disagree about its version. Only a view over an
+// unfenced table could show that.
 func TestRecordsOfOrdersThatContradictEachOther(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -138,7 +137,7 @@ func TestRecordsOfOrdersThatContradictEachOther(t *testing.T) {
 	}
 }
 
-// The order table is never read whole, with a plan for the values or without.
+// The order table is never scanned whole, with a custom plan or a generic one.
 func TestRecordsUseTheIndexOfAGroupedView(t *testing.T) {
 	t.Parallel()
 	db, super := newAdopterView(t)
@@ -180,7 +179,7 @@ func TestRecordsUseTheIndexOfAGroupedView(t *testing.T) {
 	}
 }
 
-// Columns of an adopter's may have any collation.
+// An adopter's columns may have any collation.
 func TestRecordsOfAnotherCollation(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -218,9 +217,8 @@ func TestRowSecurityIsNoEmptyAnswer(t *testing.T) {
 	}
 }
 
-// A session plans while the tables are small, and the sale fills them before
-// any ANALYZE: the plans must not read them whole, neither the daemon's nor the
-// consumer's.
+// A session makes its plans while the tables are small, and the sale fills them before any ANALYZE. Neither the
+// daemon's plans nor the consumer's may scan the tables whole.
 func TestPlansHoldWhileTablesGrow(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -253,7 +251,7 @@ func TestPlansHoldWhileTablesGrow(t *testing.T) {
 	exec(t, super, `INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
 		SELECT 'b' || n, 'b' || n, 'q', 'bulk', 's', 1, 0, n FROM generate_series(1, $1::int) n`, rows)
 	work("large")
-	// The end of a session hands in what it counted.
+	// A session flushes its statistics when it ends.
 	store.Close()
 	_ = consumer.Close(t.Context())
 	for counted := false; !counted; {

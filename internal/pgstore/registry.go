@@ -132,7 +132,7 @@ func registerBucket(ctx context.Context, tx pgx.Tx, v reservation.Version, b res
 	return nil
 }
 
-// ScopeFilter selects scopes; what is not set selects all.
+// ScopeFilter selects scopes. An unset field matches all.
 type ScopeFilter struct {
 	reservation.Selection
 	States []string
@@ -336,8 +336,7 @@ func (s *Store) LiveScopes(ctx context.Context) ([]reservation.Scope, error) {
 const bucketColumns = `s.bucket_id, s.initial, s.confirmed_at IS NOT NULL, s.retention_until <= clock_timestamp() + $3,
 	(extract(epoch FROM s.retention_until) * 1000)::bigint, s.state, s.held_at IS NOT NULL, s.added - s.withdrawn`
 
-// SKUs lists the registered SKUs for reconciliation, with every version and
-// bucket of each; ” selects all.
+// SKUs lists the registered SKUs for reconciliation, with all their versions and buckets. An empty id matches all.
 func (s *Store) SKUs(ctx context.Context, activityID, skuID string) ([]reconcile.SKU, error) {
 	const action = "read the scope registry"
 	rows, err := s.pool.Query(ctx, `

@@ -234,8 +234,8 @@ func TestTasksAreOnePerCause(t *testing.T) {
 	}
 }
 
-// A change that is reported while the released reservations are being fenced again
-// may have taken back what was fenced before it: the halt stays.
+// PostgreSQL changes again while the released reservations are being fenced. The new fences may be
+// lost too, so the halt stays.
 func TestLiftChangedLeavesAnotherChange(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -272,8 +272,8 @@ func TestLiftChangedLeavesAnotherChange(t *testing.T) {
 	}
 }
 
-// Redis may hold anything: what its members and causes are called keeps no other
-// task from a person, and two that look the same once they are stored are one.
+// Names from Redis may hold any bytes. They must not keep other tasks from being stored. Two names
+// that are equal once stored make one task.
 func TestTasksOfHostileNames(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -338,7 +338,7 @@ func TestExpectedQueues(t *testing.T) {
 	ctx := t.Context()
 	for _, seen := range [][]pgstore.ExpectedQueue{
 		{{Broker: "b0", Topic: "t", Queues: 8}, {Broker: "b1", Topic: "t", Queues: 4}},
-		{{Broker: "b0", Topic: "t", Queues: 4}, {Broker: "b0", Topic: "t", Queues: 2}}, // shrunk: what is missing may hold messages
+		{{Broker: "b0", Topic: "t", Queues: 4}, {Broker: "b0", Topic: "t", Queues: 2}}, // lost queues may hold data
 		{{Broker: "b0", Topic: "u", Queues: 16}},
 		nil,
 	} {
@@ -434,7 +434,7 @@ func TestJobs(t *testing.T) {
 	}
 }
 
-// What else is written with text from Redis in it.
+// The other writes that take text from Redis must store any bytes too.
 func TestHostileTextIsStored(t *testing.T) {
 	t.Parallel()
 	const hostile, stored = "a\x00b\xff", "a\uFFFDb\uFFFD"

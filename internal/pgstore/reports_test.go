@@ -69,7 +69,7 @@ func asJSON(t *testing.T, value any) string {
 	return string(encoded)
 }
 
-// What was stored is what is read, to the last digit, by the daemon's login.
+// The daemon's login reads a report back exactly as it was stored, to the last digit.
 func TestReportsAreReadAsTheyWereStored(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -178,7 +178,7 @@ func TestStoredFindingsAreBounded(t *testing.T) {
 	}
 }
 
-// A fault that stands is found in every pass, and stored once; it is known since the first.
+// Every pass finds a lasting fault again, but it is stored only once. It dates from the first pass that found it.
 func TestRepeatedFindingsAreStoredOnce(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -209,7 +209,7 @@ func TestRepeatedFindingsAreStoredOnce(t *testing.T) {
 	}
 }
 
-// What did not finish has no verdict: it is under way, failed or interrupted.
+// An unfinished run has no verdict: it is under way, failed or interrupted.
 func TestRunStates(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -269,8 +269,8 @@ func TestRunStates(t *testing.T) {
 	}
 }
 
-// Runs are compared with the newest finished one of the same mode and
-// selection before them, however the checks were ordered.
+// A run is compared with the newest earlier run that finished with the same mode and selection. The
+// order of the checks does not matter.
 func TestPreviousRun(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)

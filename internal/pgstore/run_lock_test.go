@@ -7,12 +7,11 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 )
 
-// Whoever has released the locks of a run leaves them free: a run that begins right
-// afterwards does not wait, and must get them.
+// The locks are free as soon as Release returns. A run that begins right afterwards must get them without waiting.
 func TestReleasedRunLocksAreFree(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
-	beside := connect(t, db.url) // a session that is there already sees them sooner than one that has to connect
+	beside := connect(t, db.url) // connected in advance, so that it sees the locks as early as possible
 	for range 10 {
 		locks, err := pgstore.LockRuns(t.Context(), pgstore.RunLockOptions{
 			URL: db.as(t, "seckill_daemon"), Names: []string{"deep:a", "repair:a"}, Holder: "test", ConnectTimeout: time.Minute,

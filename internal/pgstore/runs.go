@@ -18,8 +18,7 @@ import (
 // RunState is how far a reconciliation has come.
 type RunState string
 
-// The states of a run. Only a finished one has a verdict: what was cut off is
-// never consistent.
+// The states of a run. Only a finished run has a verdict, so an interrupted one is never called consistent.
 const (
 	RunRunning     RunState = "running"     // gave a sign of life within two minutes
 	RunFinished    RunState = "finished"    // has a report
@@ -118,7 +117,7 @@ type StoredRun struct {
 	Incomplete int
 }
 
-// BeginRun notes that a run begins. [ErrRunExists]: one of that id does.
+// BeginRun records the start of a run. It returns [ErrRunExists] if the id is taken.
 func (s *Store) BeginRun(ctx context.Context, r NewRun) error {
 	selection, err := r.Selection.encode()
 	if err != nil {
@@ -178,7 +177,7 @@ func whyNotRunning(ctx context.Context, tx pgx.Tx, id string) error {
 	return ErrRunEnded
 }
 
-// RunFilter selects runs; what is not set selects all.
+// RunFilter selects runs. An unset field matches all.
 type RunFilter struct {
 	Mode       string
 	States     []RunState

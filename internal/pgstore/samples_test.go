@@ -32,7 +32,7 @@ func TestSamples(t *testing.T) {
 	if err := db.store.RecordSamples(t.Context(), []pgstore.VersionSample{s, other}); err != nil {
 		t.Fatal(err)
 	}
-	// One of only some buckets is no change of the version.
+	// A sample that does not cover all buckets must not look like a change.
 	partial := s
 	partial.BucketsRead, partial.Available = 9, 1
 	if err := db.store.RecordSamples(t.Context(), []pgstore.VersionSample{partial}); err != nil {

@@ -36,7 +36,7 @@ func newDatabase(t *testing.T) database {
 	return db
 }
 
-// as is the URL for a login that is a member of the group role.
+// as returns the URL of a login that is a member of the group role.
 func (db database) as(t *testing.T, group string) string {
 	t.Helper()
 	return stacktest.LoginURL(t, stacktest.Shared(t), db.url, group)
@@ -47,7 +47,7 @@ func (db database) open(t *testing.T, group string) *pgstore.Store {
 	return open(t, config.Postgres{URL: db.as(t, group)}, pgstore.Named(t.Name()))
 }
 
-// open opens a store that gives up only where c says when.
+// open opens a store with long time-outs, unless c sets them.
 func open(t *testing.T, c config.Postgres, options ...pgstore.Option) *pgstore.Store {
 	t.Helper()
 	if c.ConnectTimeout == 0 {
@@ -183,7 +183,7 @@ func TestPostgresThatCannotBeReachedIsUnavailable(t *testing.T) {
 	}
 }
 
-// A table that a lock holds back must not hold a worker for ever.
+// A locked table must not block a worker for ever.
 func TestCallsEndWithTheirContext(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -250,8 +250,8 @@ func TestAHangingServerIsGivenUp(t *testing.T) {
 	}
 }
 
-// A process that falls silent in a transaction keeps its locks from nobody for
-// long; a view of the orders may be idle, as it is while Redis is read.
+// A transaction that falls silent is ended, so that its locks block nobody for long. A snapshot of the orders is
+// exempt, because it is idle while Redis is read.
 func TestASilentTransactionEnds(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -266,7 +266,7 @@ func TestASilentTransactionEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Release()
-	// One message: between two of them it might be silent for too long already.
+	// Both statements go in one message. A pause between two might already end the transaction.
 	if _, err := silent.Exec(t.Context(), `BEGIN; LOCK TABLE seckill.server_identity IN SHARE ROW EXCLUSIVE MODE`); err != nil {
 		t.Fatal(err)
 	}

@@ -140,7 +140,7 @@ func mergeReports(reports []reservation.TaskReport) []taskRow {
 	return rows
 }
 
-// TaskFilter selects tasks; what is not set selects all.
+// TaskFilter selects tasks. An unset field matches all.
 type TaskFilter struct {
 	States []TaskState
 	Kinds  []string

@@ -84,11 +84,11 @@ const journal = `(
 	       created_by, created_at, updated_at, booked, request_id, coalesce(refund_of, '')
 	FROM seckill.stock_supply) AS t`
 
-// TransferFilter selects rows of the journal; what is not set selects all.
+// TransferFilter selects rows of the journal. An unset field matches all.
 type TransferFilter struct {
 	reservation.Selection // its bucket is ignored
 	ID                    string
-	Open                  bool // only those of which something is still to be done, as far as the journal knows
+	Open                  bool // only rows that the journal shows as unfinished
 	Supplies              bool // only supplies
 	Limit                 int  // 0: no limit
 }

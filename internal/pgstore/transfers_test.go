@@ -16,8 +16,7 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// sellingIn registers a version of so many buckets with 10 units each, until a
-// time from now.
+// sellingIn registers a version with 10 units in each bucket. until is the time left to the end of its retention.
 func sellingIn(t *testing.T, db database, version, buckets int64, until time.Duration) transfer.Key {
 	t.Helper()
 	now := time.Now().UTC().Truncate(time.Millisecond)
@@ -75,7 +74,7 @@ func TestTransferJournal(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// A note counts only while the row is what it comes from.
+	// A change applies only while the row is still in the state From.
 	note := func(id string, from, to transfer.State, text string) transfer.Transfer {
 		t.Helper()
 		if err := db.store.NoteTransfers(ctx, []transfer.Change{{ID: id, From: from, To: to, Note: text}}); err != nil {
@@ -99,7 +98,7 @@ func TestTransferJournal(t *testing.T) {
 		t.Errorf("%+v", row)
 	}
 
-	// Only what has not begun can be cancelled.
+	// Only a transfer that has not begun can be cancelled.
 	if err := db.store.CancelTransfer(ctx, "t2", "bob", "wrong bucket"); err != nil {
 		t.Error(err)
 	}
@@ -127,7 +126,7 @@ func TestTransferJournal(t *testing.T) {
 	}
 }
 
-// A clock of PostgreSQL that runs ahead ends no version early.
+// A version does not end early if PostgreSQL's clock runs ahead.
 func TestClockAheadHidesNoVersion(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -163,7 +162,7 @@ func TestTransferVersions(t *testing.T) {
 	first := sellingIn(t, db, 1, 2, time.Hour)
 	sellingIn(t, db, 2, 1, time.Hour)
 	over := sellingIn(t, db, 3, 2, -time.Minute)
-	ending := sellingIn(t, db, 4, 2, 30*time.Second) // its keys may be gone by a clock of their own
+	ending := sellingIn(t, db, 4, 2, 30*time.Second) // by Redis's clock its keys may be gone already
 	rows := []transfer.Transfer{journalled(first, "t1"), journalled(over, "t2"), journalled(ending, "t3")}
 	if err := db.store.CreateTransfers(ctx, rows); err != nil {
 		t.Fatal(err)

@@ -63,8 +63,8 @@ func encodeJSON(value any) ([]byte, error) {
 	return clean, nil
 }
 
-// decodeJSON leaves numbers as they were written: as a float64 a large one
-// would lose digits. NULL is nothing.
+// decodeJSON keeps numbers as they were written, because a float64 would lose digits of a large one.
+// NULL leaves into unchanged.
 func decodeJSON(encoded []byte, into any) error {
 	if encoded == nil {
 		return nil

@@ -19,7 +19,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// chainOf takes a reservation along the path.
+// chainOf returns the effects that take a reservation along the path.
 func chainOf(scope reservation.Scope, id, user, detail string, path ...reservation.Status) (chain []reservation.Effect) {
 	for _, to := range path {
 		e := reservation.Effect{Op: reservation.OpTransition, Scope: scope, ID: id, To: to}
@@ -34,7 +34,7 @@ func chainOf(scope reservation.Scope, id, user, detail string, path ...reservati
 	return chain
 }
 
-// Each is a status and the steps from it. The last two are illegal.
+// Each journey is a first status and the steps from it. The last two are illegal.
 var journeys = [][]reservation.Status{
 	{"ENQUEUED", "RELEASE_PENDING", "RELEASED"},
 	{"RELEASE_PENDING", "RELEASED"},

@@ -16,7 +16,7 @@ func ApplyUngrouped(ctx context.Context, s *Store, chains [][]reservation.Effect
 	return applied
 }
 
-// Busy is buyers that are always busy, or never.
+// Busy is a [Buyers] that is always busy, or never.
 type Busy bool
 
 func (b Busy) Rush(context.Context) bool { return bool(b) }

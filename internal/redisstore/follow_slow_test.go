@@ -13,8 +13,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Who only reads finds the new master of a slot, too, once the old one is dead: a
-// worker whose pages cannot be read runs no script that could find it.
+// Reads alone must find a slot's new master once the old one is dead. A worker that cannot read its pages runs no
+// script that would find it.
 func TestSlowReadsFollowAFailover(t *testing.T) {
 	t.Parallel()
 	nodes := stacktest.Own(t, devstack.Options{Cluster: true}).Cluster()
@@ -44,7 +44,7 @@ func TestSlowReadsFollowAFailover(t *testing.T) {
 	}
 	began := time.Now()
 	for err := read(); err != nil; err = read() {
-		// The client's own look comes once a minute.
+		// By itself, go-redis reloads the topology only once a minute.
 		if time.Since(began) > 30*time.Second {
 			t.Fatalf("reads do not follow the failover: %v", err)
 		}

@@ -19,8 +19,8 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// changes are all ways in which the store changes what the workers work on. Each
-// is called so that it would change something.
+// changes has a call of each method that changes the workers' data. Its arguments are chosen so that
+// the call would change something.
 var changes = map[string]func(context.Context, *redisstore.Store, reservation.Scope, string) error{
 	"Apply": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, id string) error {
 		var errs []error
@@ -61,9 +61,8 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 	},
 }
 
-// reads look and change nothing; control is what a person does to scopes, and
-// notices that nobody's stock depends on. A new method that changes something
-// belongs to changes, and runs its batch by Store.change.
+// reads lists the methods that change nothing. control lists a person's actions on scopes, and notices that no stock
+// depends on. A new method that changes data belongs in changes, and must run its batch through Store.change.
 var (
 	reads = []string{
 		"Backlogs", "Watch", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "Markers",
@@ -78,7 +77,7 @@ var lost = lua.RestoreArgs{
 	ReservedAtMS: 1, ExpiresAtMS: 2, SchemaVersion: 1, Mode: lua.RestoreActive,
 }
 
-// all is an error only if each is one.
+// all returns an error only if every element is one.
 func all(errs []error) error {
 	if slices.Contains(errs, nil) {
 		return nil
@@ -86,7 +85,7 @@ func all(errs []error) error {
 	return errors.Join(errs...)
 }
 
-// Without permission nothing is changed in Redis, whichever way it is asked.
+// Without permission, no method changes anything in Redis.
 func TestNothingIsChangedWithoutPermission(t *testing.T) {
 	t.Parallel()
 	handsOff := errors.New("hands off")

@@ -207,8 +207,8 @@ func score(cmd *redis.FloatCmd) (bool, int64, error) {
 // heldFields tell a hash that exists from one that does not.
 var heldFields = []string{"status", "reservation_id", "request_id"}
 
-// Held says which reservations' hashes exist, and which of them are not RELEASED.
-// A key of another type is a malformed reservation, whose unit is not given back.
+// Held reports which reservations' hashes exist, and which of them are not RELEASED. A key of another type is a
+// malformed reservation, whose unit is not given back.
 func (s *Store) Held(ctx context.Context, refs []reservation.Ref) []reconcile.HeldReply {
 	replies := make([]reconcile.HeldReply, len(refs))
 	pipe := s.reading.Pipeline()

@@ -20,7 +20,7 @@ const (
 // time-out for each portion.
 const portionsFor = 100 * time.Millisecond
 
-// Buyers tells whether buyers are busy.
+// Buyers reports whether buyers are busy.
 type Buyers interface {
 	Rush(ctx context.Context) bool // may ask every node
 	RushSeen() bool                // asks nobody

@@ -24,7 +24,7 @@ func (s *Store) notePage(ctx context.Context, scopes []reservation.Scope) []auth
 	pipe := s.reading.Pipeline()
 	stocks, notes := make([]*redis.SliceCmd, len(scopes)), make([]*redis.StringCmd, len(scopes))
 	for i, scope := range scopes {
-		// The stock first: a release that it shows was preceded by its note.
+		// Read the stock first. A note is written before a release, so it is then seen for every release shown.
 		stocks[i] = pipe.HMGet(ctx, scope.StockKey(), "initial", "released_total")
 		notes[i] = pipe.Get(ctx, scope.PostgresKey())
 	}

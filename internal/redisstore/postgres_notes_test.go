@@ -7,7 +7,7 @@ import (
 	"github.com/seckill/reconciler/internal/authority"
 )
 
-// Two servers find a scope without a note: the first keeps it, until a person says otherwise.
+// Two servers find a scope without a note. The first to write one keeps the scope, until a person overrides that.
 func TestNotesGoToTheFirstServerAndExpireWithTheStock(t *testing.T) {
 	t.Parallel()
 	onEveryRedis(t, 1, func(s sale) {

@@ -16,9 +16,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// What is wrong with a request result hides no released reservation, whose fence
-// would not be renewed, and no request of an orphan: only what cannot be told is
-// left out. Nothing is found that no result names.
+// A malformed request result must not hide a released reservation, whose fence would then not be
+// renewed. Nor may it hide an orphan's request. Only results that cannot be understood are left out,
+// and a reservation that no result names is not found.
 func TestResultsThatAreMalformed(t *testing.T) {
 	onEveryRedis(t, 1, func(s sale) {
 		t, scope := s.t, s.scopes[0]
@@ -26,8 +26,8 @@ func TestResultsThatAreMalformed(t *testing.T) {
 		var results []string
 		for i, id := range ids[:7] {
 			results = append(results, []string{
-				"0|%s|-1|QUEUED|u0", "0|%s|many|QUEUED|u1", "0|%s||queued|u2", "00|%s|1|QUEUED|u3", // told all the same
-				"0|%s|1|QUEUED", "x|%s|1|QUEUED|u5", "15|%s|0|SOLD_OUT|u6", // not
+				"0|%s|-1|QUEUED|u0", "0|%s|many|QUEUED|u1", "0|%s||queued|u2", "00|%s|1|QUEUED|u3", // still understood
+				"0|%s|1|QUEUED", "x|%s|1|QUEUED|u5", "15|%s|0|SOLD_OUT|u6", // left out
 			}[i])
 			results[i] = fmt.Sprintf(results[i], id)
 		}
@@ -71,8 +71,7 @@ func TestResultsThatAreMalformed(t *testing.T) {
 	})
 }
 
-// A shard that is no hash hides nothing of the others, and is named: no retry
-// would help.
+// A shard that is not a hash does not hide the other shards. The error names it, because no retry would help.
 func TestReleasedBesideAShardThatIsNone(t *testing.T) {
 	onEveryRedis(t, 1, func(s sale) {
 		t, scope := s.t, s.scopes[0]

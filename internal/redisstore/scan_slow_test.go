@@ -74,8 +74,7 @@ func TestSlowHashesOfAMovingSlotAreNotListed(t *testing.T) {
 	}
 }
 
-// failOver makes a replica that has everything the master of the scope's slot, and
-// waits until all nodes know of it.
+// failOver promotes an up-to-date replica to master of the scope's slot, and waits until all nodes know.
 func failOver(t *testing.T, nodes devstack.RedisCluster, scope reservation.Scope) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*stacktest.Patience)

@@ -70,7 +70,7 @@ func (a *address) serve(serving *sync.WaitGroup) {
 	}
 }
 
-// change lets the next server answer, and ends the connections to this one.
+// change switches to the next server, and closes the connections to the current one.
 func (a *address) change() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -81,7 +81,7 @@ func (a *address) change() {
 	a.conns = nil
 }
 
-// every calls do after each n round trips.
+// every is a hook that calls do after every n pipelines.
 type every struct {
 	n, met int
 	do     func()
@@ -100,7 +100,7 @@ func (e *every) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Proces
 	}
 }
 
-// walks are the ways to walk a key of a scope, each with all that it met.
+// walks returns each way to walk a scope's key. Each function returns the ids that it met.
 func walks(store *redisstore.Store, scope reservation.Scope, ids []string) map[string]func(context.Context) (map[string]bool, error) {
 	index := func(ctx context.Context, index reservation.Index) (map[string]bool, error) {
 		met := map[string]bool{}
@@ -164,7 +164,7 @@ func walks(store *redisstore.Store, scope reservation.Scope, ids []string) map[s
 	}
 }
 
-// inShard0 are requests whose results stand in the first shard.
+// inShard0 returns n request ids that hash to the first shard.
 func inShard0(n int) []string {
 	var requests []string
 	for i := 0; len(requests) < n; i++ {
@@ -200,9 +200,8 @@ func fill(t *testing.T, client redis.UniversalClient, scope reservation.Scope, r
 	return ids
 }
 
-// A cursor is a place in the table of one server process. On another one it skips
-// members, so a walk that finds itself there begins the key anew; where that
-// happens again and again it is an error, and never a short answer.
+// A cursor is valid only in the server process that issued it. On another one it skips members, so the walk starts the
+// key over. If that keeps happening, the walk returns an error, never an incomplete answer.
 func TestWalksOverAChangeOfTheServer(t *testing.T) {
 	t.Parallel()
 	addrs := []string{stacktest.Shared(t).Redis().Addr(), stacktest.Own(t, devstack.Options{Redis: true}).Redis().Addr()}

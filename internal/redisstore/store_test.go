@@ -106,7 +106,7 @@ func TestPagesMeetEveryDueMemberOnce(t *testing.T) {
 		t := s.t
 		for i, scope := range s.scopes {
 			want := s.reserve(scope, 40*i+7)
-			// One score for all of them: more than a page holds.
+			// More members than a page holds share one score.
 			for _, id := range want {
 				s.do("zadd", scope.IndexKey(reservation.ReservationExpiry), 1000, id)
 			}
@@ -291,9 +291,9 @@ func TestConfigured(t *testing.T) {
 	})
 }
 
-// Three processes keep sightings. What one has read decides what it may replace:
-// a late one takes nothing back that another has seen since, and a server that went
-// back is kept as it is by whoever saw that.
+// Three processes save PostgreSQL's identity. Each may replace only the value that it has read. So a
+// late writer cannot undo a later position that another has saved. But a writer that saw the server go
+// back in time saves the earlier position.
 func TestALateSightingTakesNothingBack(t *testing.T) {
 	t.Parallel()
 	onEveryRedis(t, 1, func(s sale) {

@@ -53,7 +53,7 @@ func TestUnregisteredVersions(t *testing.T) {
 				t.Errorf("%s: %s", name, diff)
 			}
 		}
-		// One that was imported hides none of those before it.
+		// An imported version does not hide the unregistered ones before it.
 		set(v + 5)
 		sku.Versions = append(sku.Versions, reconcile.Version{Number: v + 5})
 		if diff := cmp.Diff([]reservation.Scope{at(v + 1), at(v + 3)}, held()); diff != "" {
@@ -77,7 +77,7 @@ func TestUnregisteredVersions(t *testing.T) {
 		sku.Newest = v + 1_000_000_000
 		set(sku.Newest)
 		held()
-		// What was sold before the oldest version is not looked for.
+		// Versions below the oldest registered one are not looked for.
 		hold(at(v - 1).MetaKey())
 		set(v)
 		if got := held(); got != nil {
@@ -94,8 +94,7 @@ func TestUnregisteredVersions(t *testing.T) {
 	})
 }
 
-// More SKUs, and more numbers to look for, than one batch asks for: each reply is
-// that of its own SKU.
+// The SKUs and the version numbers to try need more than one batch. Each reply must still belong to its own SKU.
 func TestUnregisteredVersionsOfManySKUs(t *testing.T) {
 	onEveryRedis(t, 1, func(s sale) {
 		t, known := s.t, s.scopes[0]

@@ -28,7 +28,7 @@ func TestWatchFindsDueAndDamagedIndexes(t *testing.T) {
 		s.do("set", s.scopes[5].IndexKey(index), "damaged")
 		ended, cancel := context.WithCancel(s.t.Context())
 		cancel()
-		watch.Due(ended) // its errors must not stay
+		watch.Due(ended) // this call's errors must not affect the next
 		if due, want := watch.Due(s.t.Context()), (map[reservation.Scope]error{s.scopes[5]: nil, s.scopes[69]: nil}); !maps.Equal(due, want) {
 			s.t.Errorf("due: %v, want %v", due, want)
 		}
@@ -62,7 +62,7 @@ func TestWatchDoesNotTakeSilenceForIdleness(t *testing.T) {
 	}
 }
 
-// afterRange calls itself after each pipeline that reads a range.
+// afterRange is a hook that runs after each pipeline that reads a range.
 type afterRange func()
 
 func (afterRange) DialHook(next redis.DialHook) redis.DialHook          { return next }
@@ -76,7 +76,7 @@ func (f afterRange) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pr
 	}
 }
 
-// An earlier round removes its members while the next page is looked for among those of the same score.
+// An earlier round removes its members while the next page is being sought among members with the same score.
 func TestAPageMissesNothingWhileTheIndexShrinks(t *testing.T) {
 	t.Parallel()
 	store, clients := saletest.Store(t, saletest.Redis(stacktest.Shared(t).Redis().Addr()), stacktest.Patience)
