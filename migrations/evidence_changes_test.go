@@ -47,12 +47,11 @@ func TestColumnsChangeTheirTypeWhileTheViewIsOff(t *testing.T) {
 	}
 }
 
-// Whose stock counts follows from what the view reads. Whether the view may be
-// replaced follows from its words.
+// The tables that the view reads decide whose stock counts. The view's text decides whether it may be replaced.
 func TestWhoseViewAndWhoseStock(t *testing.T) {
 	t.Parallel()
 	const (
-		// An upgrade keeps the mark, and prints the view in another way.
+		// An upgrade of PostgreSQL keeps the mark, but prints the view differently.
 		upgraded = `COMMENT ON VIEW seckill.order_evidence IS 'seckill-reconciler shipped view 0123456789abcdef0123456789abcdef';`
 		from     = `CREATE OR REPLACE VIEW seckill.order_evidence AS
 			SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, true AS active, created_at FROM `

@@ -120,8 +120,8 @@ func TestAdoptersViewIsNeverReplaced(t *testing.T) {
 			if get[bool](t, a.super, `SELECT seckill.ship_evidence('SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, active, created_at FROM seckill.no_evidence()')`) {
 				t.Error("replaced by ship_evidence")
 			}
-			// The reference schema cannot go while the adopter's view reads it,
-			// and coming back it leaves the view alone.
+			// The reference schema cannot be dropped while the adopter's view reads it. Installing it again leaves
+			// the view alone.
 			referenceDownTo(t, a.url, shopTables)
 			if _, err := migrations.Down(t.Context(), a.url, reference); err == nil {
 				t.Error("shop was dropped below the adopter's view")

@@ -2,7 +2,7 @@ package migrations
 
 import "testing"
 
-// A released program that migrates at the same moment must wait for the same locks.
+// The keys must never change: an older binary that migrates at the same time has to wait for the same locks.
 func TestLocksKeepTheirReleasedKeys(t *testing.T) {
 	t.Parallel()
 	if schemaSet.lockID != 0x5ec_c111_0001 || referenceSet.lockID != 0x5ec_c111_0002 {

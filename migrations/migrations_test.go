@@ -134,8 +134,7 @@ func TestUpDownUp(t *testing.T) {
 	}
 }
 
-// Without the reference schema nothing is answered about orders, least of all
-// that there are none.
+// Without the reference schema, every query about orders fails. Above all, it must not answer that there are none.
 func TestEvidenceIsUnknownUntilInstalled(t *testing.T) {
 	t.Parallel()
 	url := stacktest.EmptyDatabase(t, stacktest.Shared(t))
@@ -252,7 +251,7 @@ func TestOrdinaryOwner(t *testing.T) {
 	ownerURL := stacktest.LoginURL(t, stack, url, "adopter_migrator")
 	daemonURL := stacktest.LoginURL(t, stack, url, "seckill_daemon")
 	super := connect(t, url)
-	for _, role := range []string{"seckill_consumer", "seckill_operator", "seckill_installer"} { // as whoever may create roles has made them
+	for _, role := range []string{"seckill_consumer", "seckill_operator", "seckill_installer"} { // made by an admin
 		if err := devstack.EnsureRole(t.Context(), super, role, "NOLOGIN"); err != nil {
 			t.Fatal(err)
 		}
@@ -264,7 +263,7 @@ func TestOrdinaryOwner(t *testing.T) {
 	if _, err := migrations.InstallEvidence(t.Context(), ownerURL, `SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at FROM shop.orders`); err != nil {
 		t.Fatal(err)
 	}
-	// A view is read with its owner's rights: who installs it may have more.
+	// A view is read with its owner's rights, which may be fewer than the installer's.
 	exec(t, super, `CREATE SCHEMA private; CREATE TABLE private.orders AS TABLE shop.orders`)
 	_, err := migrations.InstallEvidence(t.Context(), url, `SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id,
 		true AS active, created_at FROM private.orders`)
@@ -345,8 +344,8 @@ func TestRights(t *testing.T) {
 	}
 }
 
-// The view that says where the counter of sold units is: over the reference
-// schema's stock, unless an adopter has made one, and read by the daemon alone.
+// stock_evidence shows the counter of sold units. It reads the reference schema's stock, unless the adopter has made
+// their own view. The daemon may read it.
 func TestStockEvidence(t *testing.T) {
 	t.Parallel()
 	url := stacktest.EmptyDatabase(t, stacktest.Shared(t))

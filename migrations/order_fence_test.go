@@ -9,13 +9,12 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Every statement that can create or change an order: what is
-// claimed is exactly what was really inserted.
+// For every statement that can create or change an order, exactly the rows that were really inserted are claimed.
 func TestOrderFenceByStatement(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name string
-		sql  []string // the last one is the statement
+		sql  []string // the last one is under test
 		want string   // its SQLSTATE; empty: it succeeds
 		then map[string]string
 	}{
@@ -221,8 +220,7 @@ func TestOrderFenceOnCopy(t *testing.T) {
 	}
 }
 
-// A BEFORE trigger of the adopter's that drops or changes the row comes before
-// our claim, whatever its name.
+// An adopter's BEFORE trigger may drop or change the row. It runs before our claim, whatever its name.
 func TestOrderFenceBesideOtherTriggers(t *testing.T) {
 	t.Parallel()
 	a := newOrders(t)
@@ -243,8 +241,8 @@ func TestOrderFenceBesideOtherTriggers(t *testing.T) {
 	}
 }
 
-// The claim is part of the consumer's commit, which must not be undone by a
-// crash, and a stronger setting is not lowered.
+// The claim is part of the consumer's commit, so that commit must survive a crash. A stronger
+// synchronous_commit is not lowered.
 func TestClaimsCommitDurably(t *testing.T) {
 	t.Parallel()
 	a := newOrders(t)
@@ -333,9 +331,8 @@ func TestOrderFenceOnPartitions(t *testing.T) {
 	exec(t, a.owner, `DELETE FROM adopter.m3; ALTER TABLE adopter.orders ATTACH PARTITION adopter.m3 FOR VALUES IN (3)`)
 	ready("attached again")
 
-	// A foreign table as a partition, which triggers cannot be checked on, is
-	// refused by PostgreSQL itself while the parent has row triggers of ours;
-	// as an inheritance child it is not.
+	// Triggers cannot be checked on a foreign table. PostgreSQL itself refuses one as a partition while the parent has
+	// our row triggers. It accepts one as an inheritance child.
 	exec(t, a.super, `CREATE FOREIGN DATA WRAPPER none; CREATE SERVER elsewhere FOREIGN DATA WRAPPER none`)
 	exec(t, a.super, `CREATE TABLE adopter.plain (order_id bigint, reservation_id text); ALTER TABLE adopter.plain OWNER TO test_seckill_installer`)
 	exec(t, a.owner, `SELECT seckill.install_order_fence('adopter.plain', 'reservation_id', 'order_id')`)
@@ -350,7 +347,7 @@ func TestOrderFenceOnPartitions(t *testing.T) {
 	refused(t, a.owner, "SK001", `INSERT INTO adopter.child VALUES (7, 'fenced')`)
 }
 
-// What stops every release, one change at a time.
+// Each of these changes alone stops all releases.
 func TestFenceProblems(t *testing.T) {
 	t.Parallel()
 	tests := []struct{ name, sql, want string }{
@@ -522,8 +519,7 @@ func TestInstallRefusals(t *testing.T) {
 	refused(t, a.consumer, "42501", `SELECT seckill.install_order_fence('adopter.odd', 'id', 'number')`)
 }
 
-// The installation waits for a busy table in short turns, and does not stop
-// who comes after it meanwhile for longer than one of them.
+// The installation waits for a busy table in short turns. So it blocks later statements for one turn at most.
 func TestInstallOnABusyTable(t *testing.T) {
 	t.Parallel()
 	a := newAdopter(t)
@@ -581,7 +577,7 @@ func TestBackfill(t *testing.T) {
 	if got := get[string](t, a.owner, `SELECT seckill.install_order_fence('adopter.lines', 'reservation', 'order_no', '{"activity_version": "ver", "activity_id": "act", "sku_id": "sku"}')`); got != "installed" {
 		t.Errorf("installed again: %s; nothing slipped by, so nothing is to be done again", got)
 	}
-	// With the trigger away for a while orders may have slipped by: again.
+	// Orders may have slipped by while the trigger was off, so the back-fill is needed again.
 	exec(t, a.owner, `ALTER TABLE adopter.lines DISABLE TRIGGER ALL; INSERT INTO adopter.lines (order_no, reservation, ver) VALUES (7000, 'slipped', 2)`)
 	exec(t, a.owner, `SELECT seckill.install_order_fence('adopter.lines', 'reservation', 'order_no', '{"activity_version": "ver", "activity_id": "act", "sku_id": "sku"}')`)
 	refused(t, a.super, "SK010", `SELECT seckill.fence_reservations('{r1}', 'test', NULL)`)
@@ -612,7 +608,7 @@ func TestPurgeClaims(t *testing.T) {
 	claim("not closed", "FENCED", 3, "30 d")
 	claim("not registered", "FENCED", 4, "30 d")
 	claim("before all scopes", "FENCED", nil, "60 d")
-	claim("no scope", "FENCED", nil, "30 d") // may be of version 3, which lives
+	claim("no scope", "FENCED", nil, "30 d") // may belong to version 3, which is live
 	claim("ordered", "ORDER", 1, "30 d")
 	exec(t, a.super, `INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status)
 		VALUES ('o1', 'ordered', 'q', 'act', 'sku', 1, 0, 'u', 'CANCELLED')`)
@@ -642,5 +638,5 @@ func TestPurgeClaims(t *testing.T) {
 		t.Errorf("claims left (-want +got):\n%s", diff)
 	}
 	exec(t, a.super, `BEGIN; SELECT seckill.purge_claims(now() - interval '7 d')`)
-	refused(t, a.super, "23001", `DELETE FROM seckill.reservation_claim`) // nor later in the purge's transaction
+	refused(t, a.super, "23001", `DELETE FROM seckill.reservation_claim`) // even in the transaction of a purge
 }

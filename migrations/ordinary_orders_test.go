@@ -154,7 +154,7 @@ func TestPaddingIsDroppedEverywhere(t *testing.T) {
 	exec(t, s.consumer, second)
 	s.wantOrders(t, "r1/1/u1", "r2/2/u2")
 
-	// The first release took padded ids only behind a domain.
+	// The first release accepted padded ids only through a domain.
 	s = upgradedShop(t, `CREATE DOMAIN adopter.code AS character(30);
 		CREATE TABLE adopter.orders (id adopter.code, rid adopter.code, buyer character(12))`+backFilled, second)
 	exec(t, s.consumer, third)

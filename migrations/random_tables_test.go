@@ -98,7 +98,7 @@ func oneOf[T any](t *rapid.T, values ...T) T {
 	return rapid.SampledFrom(values).Draw(t, "")
 }
 
-// payloads are types of a column that the fence has no business with, each with awkward values.
+// payloads are column types that the fence must ignore, each with awkward values.
 var payloads = [][]string{
 	{`json`, `'"\ud83d"'`, `'"\u0000"'`, `'1e999999'`},
 	{`json[]`, `ARRAY['"\ud83d"'::json]`, `'{}'`},

@@ -53,7 +53,7 @@ func TestSlowLogicalReplicationOfOrdersAndClaims(t *testing.T) {
 		t.Errorf("the subscription failed %d times", n)
 	}
 
-	// A session that calls itself a replica gets none of this.
+	// A session does not get these exemptions by calling itself a replica.
 	exec(t, green, `SET session_replication_role = replica`)
 	refused(t, green, "SK001", order, "released")
 	refused(t, green, "23505", `INSERT INTO seckill.reservation_claim (reservation_id, outcome) VALUES ('released', 'ORDER')`)

@@ -87,7 +87,7 @@ func upgradedShop(t *testing.T, tables string, beforeUpgrade ...string) shop {
 	return s
 }
 
-// newAndUpgraded runs a test on both.
+// newAndUpgraded runs a test on a newShop and on an upgradedShop.
 func newAndUpgraded(t *testing.T, tables string, test func(*testing.T, shop)) {
 	t.Helper()
 	t.Run("new", func(t *testing.T) {
@@ -107,8 +107,8 @@ func (s shop) installView(t *testing.T, query string) {
 	}
 }
 
-// wantProblems wants problems that say each part and stop releases. Without
-// parts it wants none, and a fence call that works.
+// wantProblems checks that the problems mention each part, and that they stop releases. Without parts it checks that
+// there are none, and that a fence call works.
 func (s shop) wantProblems(t *testing.T, parts ...string) {
 	t.Helper()
 	wantRows(t, s.daemon, `SELECT seckill.fence_problems()`, parts)
@@ -120,7 +120,7 @@ func (s shop) wantProblems(t *testing.T, parts ...string) {
 	}
 }
 
-// wantWarnings wants warnings that say each part, while releases go on.
+// wantWarnings checks that the warnings mention each part, and that releases go on.
 func (s shop) wantWarnings(t *testing.T, parts ...string) {
 	t.Helper()
 	s.wantProblems(t)
@@ -140,7 +140,7 @@ func wantRows(t *testing.T, conn *pgx.Conn, sql string, parts []string) {
 	}
 }
 
-// wantOrders wants claims and view to show just these, as reservation/order/user.
+// wantOrders checks that the claims and the view show exactly these orders, written as reservation/order/user.
 func (s shop) wantOrders(t *testing.T, want ...string) {
 	t.Helper()
 	for _, source := range []string{`reservation_claim WHERE outcome = 'ORDER'`, `order_evidence WHERE reservation_id <> ''`} {

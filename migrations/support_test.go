@@ -136,7 +136,7 @@ func all(t *testing.T, conn *pgx.Conn, sql string, args ...any) []string {
 	return values
 }
 
-// waitFor asks until the server says true; the test's own time limit ends it.
+// waitFor polls until the query returns true. Only the test's own time limit bounds it.
 func waitFor(t *testing.T, conn *pgx.Conn, sql string, args ...any) {
 	t.Helper()
 	for !get[bool](t, conn, sql, args...) {

@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// unreserved is what seckill.orders_without_reservation says, by table.
+// unreserved returns the result of seckill.orders_without_reservation, by table.
 func unreserved(t *testing.T, conn *pgx.Conn, most int) map[string]string {
 	t.Helper()
 	rows, err := conn.Query(t.Context(), `SELECT relation, coalesce(orders::text, '-'), coalesce(problem, '') FROM seckill.orders_without_reservation($1)`, most)
@@ -55,7 +55,7 @@ func TestOrdersWithoutReservation(t *testing.T) {
 	// A type of the adopter's own, whose cast would run with the function's rights.
 	exec(t, a.owner, `CREATE TYPE adopter.kind AS ENUM ('7'); CREATE TABLE adopter.enums (id bigserial PRIMARY KEY, rid text, act adopter.kind)`)
 	exec(t, a.owner, `SELECT seckill.install_order_fence('adopter.enums', 'rid', 'id', '{"activity_id": "act"}')`)
-	// Nor is a type of theirs compared that calls itself a string.
+	// An adopter's type is not compared even if it is a string type.
 	exec(t, a.owner, `CREATE DOMAIN adopter.id AS text; CREATE TABLE adopter.domains (id bigserial PRIMARY KEY, rid adopter.id, act text)`)
 	exec(t, a.owner, `SELECT seckill.install_order_fence('adopter.domains', 'rid', 'id', '{"activity_id": "act"}')`)
 	exec(t, a.owner, `CREATE TABLE adopter.plain (id bigserial PRIMARY KEY, rid text)`)
@@ -87,8 +87,8 @@ func TestOrdersWithoutReservation(t *testing.T) {
 	refused(t, connect(t, stacktest.LoginURL(t, stacktest.Shared(t), a.url, "seckill_consumer")), "42501", `SELECT seckill.orders_without_reservation()`)
 }
 
-// A table that is dropped while the orders are counted is left out, and the others
-// are counted: whether the count waits for it, or began before the drop.
+// A table that is dropped during the count is left out, and the others are counted. That holds whether the count waits
+// for the drop or began before it.
 func TestOrdersWithoutReservationWhileATableIsDropped(t *testing.T) {
 	t.Parallel()
 	a := newAdopter(t)

@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// A trigger sees NULL in a virtual column, which PostgreSQL has from 18 on.
+// PostgreSQL 18 adds virtual columns. A trigger sees NULL in them.
 func TestMatrixVirtualColumns(t *testing.T) {
 	t.Parallel()
 	conn := connect(t, stacktest.Database(t, stacktest.Own(t, devstack.Options{Postgres: true, PostgresVersion: "18"})))
