@@ -11,9 +11,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// shop notes in which order things are done. The consumer rejects what the daemon
-// is about to fence, and PostgreSQL changes at that moment: no real one can be told
-// when. The scripts and claims are tested against real servers elsewhere.
+// shop is a fake that records the order of calls. The consumer rejects the reservation that the daemon is about to
+// fence, and PostgreSQL changes at that moment. A real server cannot be timed like that. The scripts and claims are
+// tested against real servers elsewhere.
 type shop struct {
 	did     []string
 	changed error
@@ -50,8 +50,8 @@ func (s *shop) Apply(_ context.Context, chains [][]reservation.Effect) [][]reser
 	return results
 }
 
-// What a claim allows is released before anything is fenced, which may take long,
-// and nothing by a claim that was read after PostgreSQL had changed.
+// Reservations that already have a claim are released first, because fencing may take long. A claim that was read after
+// PostgreSQL changed releases nothing.
 func TestSettleReleasesOnlyByClaimsThatReadySpeaksFor(t *testing.T) {
 	s := &shop{}
 	c := &Compensator{Gate: s, Events: s}

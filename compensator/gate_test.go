@@ -29,8 +29,8 @@ func TestMaxReleaseAllows(t *testing.T) {
 	}
 }
 
-// ledger is PostgreSQL and Redis as the gate asks them. The budget's
-// arithmetic is tested here; the fence itself against real servers elsewhere.
+// ledger fakes the gate's view of PostgreSQL and Redis. These tests cover the budget's arithmetic. The fence itself is
+// tested against real servers elsewhere.
 type ledger struct {
 	use      map[reservation.Scope]ReleaseUse
 	reserved map[reservation.Scope]int64 // absent: not readable
@@ -130,7 +130,7 @@ func TestGateHoldsBackWhatExceedsTheBudget(t *testing.T) {
 	}
 }
 
-// What somebody else decided since its evidence was read is no storm.
+// Reservations that somebody else has decided since their evidence was read do not cause a release storm.
 func TestGateNeedsNoBudgetForWhatIsDecided(t *testing.T) {
 	all := cases(scopeA, "lost", 3)
 	l := &ledger{
@@ -148,7 +148,7 @@ func TestGateNeedsNoBudgetForWhatIsDecided(t *testing.T) {
 	}
 }
 
-// Nor does it use up what is left for the rest of a page.
+// Reservations that are already decided do not use up the budget for the rest of their page.
 func TestGateChargesOnlyWhatIsUndecided(t *testing.T) {
 	all := cases(scopeA, "lost", 3)
 	l := &ledger{
@@ -170,7 +170,7 @@ func TestGateChargesOnlyWhatIsUndecided(t *testing.T) {
 	}
 }
 
-// One scope whose stock is no stock holds up no other one.
+// A scope with a damaged stock holds up no other scope.
 func TestGateIsolatesABrokenStock(t *testing.T) {
 	l := &ledger{
 		use:      map[reservation.Scope]ReleaseUse{},
@@ -201,14 +201,13 @@ func TestGateHalts(t *testing.T) {
 	if len(got.Halted) != 3 || len(l.asked) != 0 {
 		t.Errorf("halted %d, fenced %v; want all 3 halted", len(got.Halted), l.asked)
 	}
-	// Reporting what is halted already would set the halt again that a person
-	// lifts while the pass is under way.
+	// An existing halt must not be reported again. That would reopen it if a person lifts it during the pass.
 	if len(l.reports)+len(tally.Tasks()) != 0 {
 		t.Errorf("reported %v %v", l.reports, tally.Tasks())
 	}
 }
 
-// What is not known must not look like anything else: not fenced, not lost.
+// When a source fails, the cases must come back as unknown, never as won or lost.
 func TestGateKnowsNothingWithoutItsSources(t *testing.T) {
 	sources := map[string]*ledger{
 		"claims unreachable": {reserved: map[reservation.Scope]int64{scopeA: 100}, asked: map[string][]string{}},
@@ -244,8 +243,8 @@ func TestGateSortsByOutcome(t *testing.T) {
 	}
 }
 
-// What was fenced, or decided by somebody else, is acted on only once PostgreSQL
-// was looked at after it: a restore to the moment before could go unnoticed.
+// The daemon acts on a claim, its own or somebody else's, only after it has checked PostgreSQL's identity again.
+// Otherwise a restore to just before the claim could go unnoticed.
 func TestFencedIsNotKnownUntilItWasSeen(t *testing.T) {
 	all := cases(scopeA, "message_lost", 3)
 	l := &ledger{

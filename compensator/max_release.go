@@ -18,8 +18,8 @@ type MaxRelease struct {
 	Window  time.Duration // its length, on PostgreSQL's clock
 }
 
-// Allows returns the whole budget of a window in which so many units were given back. At its start, those were
-// still reserved.
+// Allows returns the whole budget of a window in which givenBack units were given back. They count because they were
+// still reserved when the window began.
 func (m MaxRelease) Allows(reserved, givenBack int64) int64 {
 	return max(m.Min, int64(float64(reserved+givenBack)*m.Percent/100))
 }

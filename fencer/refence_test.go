@@ -14,16 +14,15 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// changed is an installation whose PostgreSQL has changed: what its scopes hold,
-// and what becomes of the halt. The fences are tested against real servers
-// elsewhere.
+// changed fakes an installation whose PostgreSQL has changed. It holds the scopes' data and records what becomes of the
+// halt. The fences are tested against real servers elsewhere.
 type changed struct {
 	workable pass.Workable
 	released map[reservation.Scope][]string
-	broken   map[reservation.Scope]error // of going through it
-	untaken  error                       // of reporting tasks
-	lacking  []reservation.Scope         // the registry lacks them
-	unknown  []error                     // what else it lacks
+	broken   map[reservation.Scope]error // returned by EachReleased
+	untaken  error                       // returned by ReportTasks
+	lacking  []reservation.Scope         // in Redis, but not in the registry
+	unknown  []error                     // failures returned by Unregistered
 
 	reported map[int64]time.Time // the open tasks, with the last report of a change
 
@@ -82,8 +81,8 @@ func (c *changed) refencer() *Refencer {
 	return &Refencer{Claims: c, Changed: c, Released: c, Registered: c, Scopes: c, Tasks: c}
 }
 
-// One scope that cannot be gone through whole holds up no other: its own
-// releases stay halted, by a task that a person ends.
+// A scope that cannot be read completely holds up no other. Its own releases stay halted until a
+// person resolves its task.
 func TestRefencerHaltsOnlyWhatItCannotRead(t *testing.T) {
 	unreadable := &pass.UnreadableError{Key: "the-key", Err: errors.New("no hash")}
 	halts := func(s reservation.Scope, sample ...string) reservation.TaskReport {
@@ -157,7 +156,7 @@ func TestRefencerHaltsOnlyWhatItCannotRead(t *testing.T) {
 	}
 }
 
-// A scope that did not answer may be a lost one, in which nothing would be found.
+// A scope that did not answer may be lost, and would then seem to have released nothing.
 func TestRefencerWaitsForAScopeThatDidNotAnswer(t *testing.T) {
 	c := &changed{
 		workable: pass.Workable{Scopes: []reservation.Scope{scopeA}, Unanswered: map[reservation.Scope]error{scopeA: errors.New("i/o timeout")}},
@@ -174,8 +173,8 @@ func TestRefencerWaitsForAScopeThatDidNotAnswer(t *testing.T) {
 	}
 }
 
-// A pass that was cut off is gone on with where it ended. A change that is reported
-// meanwhile may have taken back every fence that was set before it: all begins anew.
+// An interrupted pass is resumed where it stopped. But if another change is reported meanwhile, the new fences may be
+// lost too, so the work starts over.
 func TestRefencerGoesOnUntilAnotherChange(t *testing.T) {
 	c := &changed{
 		workable: pass.Workable{Scopes: []reservation.Scope{scopeA, scopeB}},

@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/scanner"
 )
 
-// slowWorld takes its time over each send, and notes when the member is due next.
+// slowWorld is a fake whose sends are slow. It records when the member is due next.
 type slowWorld struct {
 	outcome reservation.SendOutcome
 	dueMS   int64

@@ -46,7 +46,7 @@ func (s *Scanner) scan(ctx context.Context, pages []reservation.Page, blocked bo
 				Refusals: s.Dispatch.Refusals(m.ID), Policy: policy,
 			}
 			if reservation.NeedsMessages(in) {
-				tally.Seen++ // the fencer decides, which asks RocketMQ
+				tally.Seen++ // left to the fencer, which asks RocketMQ
 				others = append(others, pass.Case{Input: in, Index: page.Index})
 				continue
 			}

@@ -190,7 +190,7 @@ func (d *Dispatcher) count(s sent, stored string, tally *pass.Tally) {
 		tally.Failed(s.Err)
 	default:
 		tally.Did(pass.DoneSendUnknown, 1)
-		if s.Input.Stuck() { // no send of it ever ended well
+		if s.Input.Stuck() { // none of its sends has ever succeeded
 			tally.Task(m.Scope, TaskSendBlocked, s.Cause, m.ID)
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/seckill/reconciler/scanner"
 )
 
-// broker answers sends as a real one cannot be told to: this or that outcome
-// for this message. It notes what Redis showed when the send was made.
+// broker is a fake that gives a chosen outcome, which a real broker cannot be made to do. It records what Redis showed
+// at the time of each send.
 type broker struct {
 	store  *redisstore.Store
 	scope  reservation.Scope
@@ -54,7 +54,7 @@ func newHall(t *testing.T) *hall {
 	return h
 }
 
-// unsent is a case of a RESERVED reservation, or one that was walked on.
+// unsent makes a case of a new reservation, after taking it through the given statuses.
 func (h *hall) unsent(walk ...reservation.Status) pass.Case {
 	h.t.Helper()
 	h.n++
@@ -172,8 +172,7 @@ func TestSendLeavesAloneWhatMovedOn(t *testing.T) {
 	}
 }
 
-// With RocketMQ busy or away nothing is capped; a resend counts only when the
-// broker may have the message.
+// A resend counts only if the broker may have stored the message. So a busy or absent RocketMQ uses up no resends.
 func TestResendCountsWhatTheBrokerMayHave(t *testing.T) {
 	t.Parallel()
 	for outcome, want := range map[reservation.SendOutcome]int64{
@@ -215,8 +214,8 @@ func TestObserveSendsNothing(t *testing.T) {
 	}
 }
 
-// What was withheld in the middle of a batch was not sent: it stays as it is,
-// due, and says nothing of RocketMQ.
+// A message that is withheld in the middle of a batch was not sent. Its reservation stays unchanged and due, and
+// nothing is concluded about RocketMQ.
 func TestWithheldIsLeftAsItIs(t *testing.T) {
 	t.Parallel()
 	h := newHall(t)

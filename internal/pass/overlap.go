@@ -62,7 +62,7 @@ func (r *rounds) finish() {
 const (
 	rushBatch = 64
 	rushPause = 700 * time.Microsecond // for each member of the round
-	// Two workers walk reservation_expiry at once, and no buyer waits for them as for a message.
+	// Two workers walk reservation_expiry at once, and their work is less urgent for buyers than a send.
 	rushExpiryPause = 4 * rushPause
 )
 

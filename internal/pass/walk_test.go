@@ -22,7 +22,7 @@ type shelf struct {
 	broken  map[reservation.Scope]bool
 	largest int // members in the largest round
 	now     int64
-	until   []int64 // what the requests asked for
+	until   []int64 // each request's UntilMS
 }
 
 func (s *shelf) Pages(_ context.Context, requests []pass.PageRequest) []pass.PageReply {
@@ -73,8 +73,8 @@ func fill(sizes ...int) (*shelf, []reservation.Scope) {
 	return s, all
 }
 
-// Whatever the sizes and limits, each member is met exactly once in each round
-// through the ranges, in however many passes that takes.
+// For any sizes and limits, the walk meets every member, however many passes that takes. No pass or
+// round exceeds its limit.
 func TestWalkMeetsEachMemberOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, all := fill(rapid.SliceOfN(rapid.IntRange(0, 300), 1, 12).Draw(t, "sizes")...)
@@ -176,8 +176,8 @@ func TestWalkEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// What a pass defers must not come back to it, however long it takes and however
-// short the wait: the range ends at what was due at its first page.
+// A pass must not meet a member that it has deferred, however long the pass and however short the delay. So its range
+// ends at the time of its first page.
 func TestAPassDoesNotMeetItsOwnDeferrals(t *testing.T) {
 	s, all := fill(100)
 	w := pass.Walk{}

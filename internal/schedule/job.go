@@ -50,7 +50,7 @@ type Skipping interface {
 	SkippedScopes() int
 }
 
-// ItemSkippedScopes is the name of their number in a run's [Result].
+// ItemSkippedScopes is the key under which a run's [Result] counts skipped scopes.
 const ItemSkippedScopes = "skipped_scopes"
 
 // Result counts what a run did, by name.

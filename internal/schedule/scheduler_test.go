@@ -109,8 +109,7 @@ func TestPanicDoesNotKillTheJob(t *testing.T) {
 	})
 }
 
-// An outage is one loud line when it begins, one when it ends and one every now
-// and then, however often the job runs meanwhile.
+// However often the job runs, an outage is logged only when it begins, when it ends, and now and then in between.
 func TestAnOutageIsNoFlood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
@@ -183,7 +182,7 @@ func TestStopCancelsAndWaits(t *testing.T) {
 		s := New(Options{Logger: quiet(), Recorder: rec})
 		slow := func(ctx context.Context) (Result, error) {
 			<-ctx.Done()
-			time.Sleep(3 * time.Second) // brings its page to an end
+			time.Sleep(3 * time.Second) // finishes its page
 			return Result{"done": 5}, ctx.Err()
 		}
 		add(t, s,

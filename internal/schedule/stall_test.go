@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// A run that outlasts its limit is cut off by its context. One that does not
-// listen is a defect, and so is a clock that starts nothing.
+// A run that exceeds its limit is cancelled through its context. A run that ignores this is a defect,
+// and so is a clock that starts no runs.
 func TestStalled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Options{Logger: quiet()})
@@ -18,7 +18,7 @@ func TestStalled(t *testing.T) {
 		first := sync.OnceFunc(func() { close(wedged) })
 		add(t, s,
 			Job{Name: "good", Schedule: "@every 1s", Limit: time.Second, Run: func(ctx context.Context) (Result, error) {
-				<-ctx.Done() // takes all the time that it may
+				<-ctx.Done() // uses up its whole limit
 				return nil, ctx.Err()
 			}},
 			Job{Name: "wedged", Schedule: "@every 1s", Limit: time.Minute, Run: func(context.Context) (Result, error) {
