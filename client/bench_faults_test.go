@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// The network of the rows that have a bad one.
+// The faults of the rows that have a bad network.
 const (
 	netDelay  = 5 * time.Millisecond   // of each reply
 	netLoss   = 0.005                  // of the packets, either way
@@ -19,7 +19,7 @@ const (
 // filled is how many other keys the server of the AOF row holds.
 const filled = 200_000
 
-// await returns when so many users have come.
+// await waits until the given number of users have come.
 func (r *row) await(users int) {
 	r.t.Helper()
 	eventually(r.t, func() string {
@@ -46,7 +46,7 @@ func (r *row) infoInt(section, key string) int64 {
 	return n
 }
 
-// fill makes an AOF rewrite have something to write.
+// fill adds keys, so that an AOF rewrite has something to write.
 func (r *row) fill() {
 	r.do("debug", "populate", filled, "filling", 100)
 }
@@ -72,8 +72,7 @@ func (r *row) rewrites() string {
 		filled, rewrites, float64(longest)/1000)
 }
 
-// outOfMemory lets the server reach its limit, with noeviction, and gives it
-// memory again.
+// outOfMemory makes the server hit its memory limit under noeviction, and then lifts the limit.
 func (r *row) outOfMemory() string {
 	r.await(r.n / 4)
 	r.do("config", "set", "maxmemory", r.infoInt("memory", "used_memory"))

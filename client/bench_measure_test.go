@@ -24,7 +24,7 @@ type measured struct {
 	truth
 
 	replicas bool
-	lag      int64 // bytes that a replica was behind, at most
+	lag      int64 // the most bytes that a replica was behind
 	story    string
 }
 
@@ -32,7 +32,7 @@ type measured struct {
 type spent struct {
 	cpu      map[string]time.Duration // of each living server, by address
 	waited   time.Duration            // for a connection
-	timeouts float64                  // attempts out of budget
+	timeouts float64                  // attempts that exceeded their budget
 }
 
 func (r *row) meter() spent {
@@ -49,7 +49,7 @@ func (r *row) meter() spent {
 	return m
 }
 
-// since is the difference; a server that has died meanwhile is left out.
+// since returns the cost since before. A server that has died meanwhile is left out.
 func (m spent) since(before spent) spent {
 	out := spent{cpu: map[string]time.Duration{}, waited: m.waited - before.waited, timeouts: m.timeouts - before.timeouts}
 	for addr, used := range m.cpu {
@@ -67,9 +67,8 @@ func poolWait(rdb redis.UniversalClient) time.Duration {
 	return time.Duration(wait)
 }
 
-// watchLag compares the offsets of masters and replicas until the function is
-// called that it returns. A replica is asked before its master, so that it is
-// never as far behind as it seems.
+// watchLag compares the offsets of masters and replicas until the returned function is called.
+// A replica is asked before its master, so the lag is overestimated.
 func (r *row) watchLag() (most func() int64) {
 	if r.nodes == nil {
 		return func() int64 { return 0 }
@@ -100,7 +99,7 @@ func (r *row) lagNow() int64 {
 		}
 		return n
 	}
-	behind := map[string]int64{} // a master's port: the offset of its slowest replica
+	behind := map[string]int64{} // the slowest replica's offset, by its master's port
 	ports := map[string]string{} // addresses of masters
 	for _, addr := range r.addrs {
 		info := r.info(addr, "replication")
@@ -124,8 +123,8 @@ func (r *row) lagNow() int64 {
 	return most
 }
 
-// judge asserts what must hold under every load: units and reservations agree,
-// nobody has two, and what was accepted is there, unless a failover lost it.
+// judge asserts what must hold under every load. Units and reservations agree, and no user has two.
+// Every accepted reservation exists, unless a failover lost it.
 func (m measured) judge(t *testing.T, loses bool) {
 	t.Helper()
 	if len(m.broken) > 0 || m.untold > 0 {
@@ -141,7 +140,7 @@ func (m measured) judge(t *testing.T, loses bool) {
 
 func (m measured) calls() float64 { return float64(len(m.took)) }
 
-// perSecond are the answers: a SYSTEM_BUSY is none.
+// perSecond is the rate of answers. SYSTEM_BUSY does not count as one.
 func (m measured) perSecond() float64 {
 	return float64(len(m.took)-m.busy-m.unknown) / m.elapsed.Seconds()
 }
@@ -152,7 +151,7 @@ func (m measured) quantile(q float64) float64 {
 	return float64(took[min(int(q*m.calls()), len(took)-1)].Microseconds()) / 1000
 }
 
-// cpuPerCall is in microseconds, of all servers.
+// cpuPerCall is in microseconds, summed over all servers.
 func (m measured) cpuPerCall() float64 {
 	var sum time.Duration
 	for _, used := range m.cpu {
@@ -176,7 +175,7 @@ func (m measured) line() string {
 		float64(m.waited.Microseconds())/1000/m.calls(), m.cpuPerCall(), lag, invariant, m.duplicates, len(m.lost))
 }
 
-// loadAverage is the system's over the last minute.
+// loadAverage returns the system's load average over the last minute.
 func loadAverage() string {
 	text, err := os.ReadFile("/proc/loadavg")
 	average, _, ok := strings.Cut(string(text), " ")

@@ -15,14 +15,14 @@ import (
 	"github.com/seckill/reconciler/internal/chart"
 )
 
-// page is the documentation of a run: a table, what happened in it, and charts.
+// page documents a run with a table, an account of the faults, and charts.
 type page struct {
 	n    int
 	busy string
 	rows []measured
 }
 
-// ratios asserts between rows what does not depend on the machine.
+// ratios asserts the relations between rows that hold on any machine.
 func (p page) ratios(t *testing.T) {
 	t.Helper()
 	row := func(name string) measured {

@@ -26,37 +26,34 @@ var (
 	benchTable    = flag.String("table", "", "page that is written, with its charts beside it, for example ../docs/bench-gateway.md")
 )
 
-// budget of an attempt, the contract's, and when a user asks again who was told
-// SYSTEM_BUSY.
+// The contract's budget for one attempt, and how long a user waits after SYSTEM_BUSY before asking again.
 const (
 	benchBudget = 40 * time.Millisecond
 	benchAgain  = 500 * time.Millisecond
 )
 
-// crowded is how many times as many requests at once as usual there are for a
-// pool that is too small.
+// crowded multiplies the number of concurrent requests in the row whose pool is too small.
 const crowded = 8
 
-// load is one row: a sale, which request comes i-th, and what goes wrong
-// meanwhile.
+// load describes one row of the table: a sale, its sequence of requests, and the fault that happens meanwhile.
 type load struct {
 	name    string
 	nodes   devstack.RedisCluster // nil: the standalone server
 	buckets int64
-	share   int64 // units are one for so many users; 0: enough
+	share   int64 // users per unit; 0: enough units for all
 	local   bool  // with the local sold-out marker
 	warm    int   // requests made before, for replays
 	click   func(i, n int) (userID, request string)
-	workers int // requests at once; 0: the flag's
+	workers int // concurrent requests; 0: as the flag says
 	pool    int // connections; 0: enough
 	network faultproxy.Faults
 
 	prepare func(*row)
 	fault   func(*row) (story string) // users come at least until it returns
-	loses   bool                      // what was accepted may be lost
+	loses   bool                      // accepted reservations may be lost
 }
 
-// row is a load on its way.
+// row is a running load.
 type row struct {
 	*crowd
 	n     int
@@ -67,10 +64,10 @@ func fresh(i, _ int) (userID, request string) { return user(i), "q-" + strconv.I
 
 const replayed = 2_000
 
-// TestBenchGateway measures typical loads through [client.Gateway], one
-// request a call. It asserts what must hold under each, and no speed.
+// TestBenchGateway measures typical loads through [client.Gateway], one request a call.
+// It asserts correctness under each load, but never a speed.
 func TestBenchGateway(t *testing.T) {
-	stack := stacktest.Own(t, devstack.Options{ // whose CPU nobody else uses
+	stack := stacktest.Own(t, devstack.Options{ // so that no other test uses the servers' CPU
 		Redis: true, Cluster: true, RedisArgs: []string{"--cluster-node-timeout", "2000"},
 	})
 	loads := []load{
@@ -93,7 +90,7 @@ func TestBenchGateway(t *testing.T) {
 		{name: "slow network", buckets: 1, click: fresh, network: faultproxy.Faults{Delay: netDelay}},
 		{name: "lossy network", buckets: 1, click: fresh, network: faultproxy.Faults{Loss: netLoss, Resend: netResend}, fault: (*row).resets},
 		{name: "slot migration", nodes: stack.Cluster(), buckets: 16, click: fresh, fault: (*row).slotMoves},
-		{name: "failover", nodes: stack.Cluster(), buckets: 16, click: fresh, fault: (*row).masterDies, loses: true}, // the last: a node is gone
+		{name: "failover", nodes: stack.Cluster(), buckets: 16, click: fresh, fault: (*row).masterDies, loses: true}, // last: kills a node
 	}
 	p := page{n: *benchRequests, busy: loadAverage()}
 	for _, l := range loads {
@@ -140,10 +137,10 @@ func (l load) run(t *testing.T, addrs []string, n int) measured {
 	return m
 }
 
-// open is a sale of its own on empty servers.
+// open empties the servers and opens a new sale on them.
 func (l load) open(t *testing.T, addrs []string, n int) (r *row, units int64) {
 	t.Helper()
-	units = int64(8 * n) // some come while something is going wrong
+	units = int64(8 * n) // more than n users may come while a fault lasts
 	if l.share > 0 {
 		units = int64(n) / l.share
 	}
@@ -182,7 +179,7 @@ func (l load) open(t *testing.T, addrs []string, n int) (r *row, units int64) {
 	return r, units
 }
 
-// emptied is a tally that only knows who has what.
+// emptied returns a tally that keeps only t's reservations.
 func emptied(t tally) tally {
 	out := tally{kinds: map[string]int{}, made: t.made, buckets: slices.Clone(t.buckets)}
 	now := time.Now()
@@ -192,7 +189,7 @@ func emptied(t tally) tally {
 	return out
 }
 
-// empty takes away what earlier rows left: the servers are the benchmark's own.
+// empty deletes the data of earlier rows. That is safe because the benchmark has its own servers.
 func empty(t *testing.T, addrs []string) {
 	t.Helper()
 	for _, addr := range addrs {

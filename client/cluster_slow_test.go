@@ -31,7 +31,7 @@ type selling struct {
 func startSelling(t *testing.T, units int64) *selling {
 	t.Helper()
 	nodes := stacktest.Own(t, devstack.Options{Cluster: true}).Cluster()
-	if err := nodes.BePatient(t.Context()); err != nil { // a failover that nobody asked for loses reservations, too
+	if err := nodes.BePatient(t.Context()); err != nil { // an unplanned failover would lose reservations too
 		t.Fatal(err)
 	}
 	s := at(t, nodes.Addrs(), true, 4, units)
@@ -48,7 +48,7 @@ func startSelling(t *testing.T, units int64) *selling {
 	return &selling{crowd: c}
 }
 
-// lazy is a client that never looks for the cluster's masters by itself.
+// lazy returns a client that does not reload the cluster's topology periodically.
 func (s *sale) lazy() redis.UniversalClient {
 	o := client.RedisOptions(&redis.UniversalOptions{Addrs: s.addrs, ReadTimeout: patient, WriteTimeout: patient, PoolTimeout: patient}).Cluster()
 	o.ClusterStateReloadInterval = time.Hour
@@ -57,7 +57,7 @@ func (s *sale) lazy() redis.UniversalClient {
 	return c
 }
 
-// open lets users come until stop, which returns when each has an answer.
+// open lets users come until s.stop is called. s.stop returns once every user has an answer.
 func (s *selling) open() {
 	s.t.Helper()
 	var closed atomic.Bool
@@ -81,10 +81,9 @@ func (s *selling) open() {
 	}
 }
 
-// TestSlowSaleInAClusterInMotion: while users come, a bucket's slot moves to
-// another master, and then that master dies. Nobody gets two units, no unit is
-// lost, what users were told is true but for what the failover lost, and the
-// gateway finds its way by itself.
+// While users come, a bucket's slot moves to another master, and then that master dies. No user gets two units, and no
+// unit is lost. Every answer stays true, except for reservations that the failover lost. The gateway finds the new
+// masters by itself.
 func TestSlowSaleInAClusterInMotion(t *testing.T) {
 	const units = 1_000_000
 	s := startSelling(t, units)
@@ -96,9 +95,9 @@ func TestSlowSaleInAClusterInMotion(t *testing.T) {
 	s.masterDies(units)
 }
 
-// slotMoves moves the slot of bucket 0. As long as its keys are on two nodes
-// nobody gets a unit of it, for reserve.lua has a key that is not there yet, the
-// user's: TRYAGAIN, which is certainly no unit. The other buckets sell on.
+// slotMoves moves the slot of bucket 0. While the slot's keys are on two nodes, the bucket sells nothing. reserve.lua
+// names the user's key, which does not exist yet, so Redis answers TRYAGAIN and certainly takes no unit. The other
+// buckets keep selling.
 func (s *selling) slotMoves() {
 	scope, earlier := s.bucket(0), s.sold(0)
 	ctx, before := s.t.Context(), s.errorReplies()
@@ -146,11 +145,11 @@ func (s *selling) slotMoves() {
 	s.t.Logf("the nodes refused by %v, users were told %v", after, s.failures())
 }
 
-// masterDies kills the master of bucket 0. What it acknowledged and had not
-// passed on is lost: a few reservations, each with its unit.
+// masterDies kills the master of bucket 0.
+// Its unreplicated writes are lost: a few reservations, each together with the deduction of its unit.
 func (s *selling) masterDies(units int64) {
 	earlier, reader := s.sold(0), s.gateway(s.lazy(), client.Options{SoldOutTTL: -1})
-	_, err := reader.Lookup(s.t.Context(), queryOf(earlier)) // it knows the master that is about to die
+	_, err := reader.Lookup(s.t.Context(), queryOf(earlier)) // now it knows the master that is about to die
 	s.must(err)
 	began := time.Now()
 	victim, hit := s.killOwner()
@@ -162,7 +161,7 @@ func (s *selling) masterDies(units int64) {
 		s.sells(bucket)
 	}
 	s.t.Logf("buckets %v have a master again after %s, and sell after %s", hit, taken.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
-	eventually(s.t, func() string { // who only reads finds the new master, too
+	eventually(s.t, func() string { // a gateway that only reads finds the new master too
 		if _, err := reader.Lookup(s.t.Context(), queryOf(earlier)); err != nil && !errors.Is(err, client.ErrNotFound) {
 			return fmt.Sprintf("look-ups fail: %v", err)
 		}
@@ -212,7 +211,7 @@ func (s *selling) sold(bucket int64) (some client.Result) {
 	return some
 }
 
-// in is a suffix that puts a user of this prefix into the bucket.
+// in returns a suffix that puts the user "somebody-of-0" into the bucket.
 func (s *selling) in(bucket int64) string {
 	for i := 0; ; i++ {
 		if suffix := fmt.Sprint("-", i); s.ScopeOf("somebody-of-0"+suffix).Bucket == bucket {

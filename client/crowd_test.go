@@ -20,39 +20,38 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// crowd are the users of a sale. Who is told SYSTEM_BUSY asks again later, with
-// the same request_id, until there is an answer: what was told can be compared
-// with what Redis holds, whatever went wrong meanwhile.
+// crowd is the users of a sale. After SYSTEM_BUSY a user repeats the same request_id until there is an answer.
+// So the answers can be compared with Redis, whatever went wrong meanwhile.
 type crowd struct {
 	*sale
 	g        *client.Gateway
 	nodes    devstack.RedisCluster      // nil: the Redis is no cluster
 	workers  int                        // requests at once
-	pace     time.Duration              // of a worker between two requests
+	pace     time.Duration              // a worker's pause between two requests
 	askAgain time.Duration              // after SYSTEM_BUSY
-	click    func(i int) client.Request // of the i-th user to come
+	click    func(i int) client.Request // the i-th user's request
 	more     func(i int) bool           // whether the i-th user still comes
 
 	mu       sync.Mutex
 	came     int
 	asking   int
 	later    []ask // in the order in which they are due
-	newcomer bool  // whose turn it was
+	newcomer bool  // whether it is a new user's turn
 	tally
 }
 
-// turnedAway is how long a worker waits after SYSTEM_BUSY, which may take no time
-// at all: a sale has only so many users in a second.
+// turnedAway is how long a worker waits after SYSTEM_BUSY.
+// That reply may come instantly, and a real sale has only a limited number of users per second.
 const turnedAway = 10 * time.Millisecond
 
-// ask is a request, perhaps not for the first time.
+// ask is a new or repeated request.
 type ask struct {
 	request client.Request
 	due     time.Time
 }
 
-// tally is what the users were told. Busy replies are those without an answer
-// and known to have done nothing; unknown are the others.
+// tally counts what the users were told.
+// Of the replies without an answer, busy ones certainly changed nothing, and unknown ones may have.
 type tally struct {
 	took                              []time.Duration // of each call
 	accepted, already, soldOut, local int
@@ -65,8 +64,8 @@ type tally struct {
 type bucketTally struct {
 	accepted int
 	busy     int           // replies without an answer
-	last     time.Time     // that a unit was sold
-	gap      time.Duration // the longest time without
+	last     time.Time     // when the last unit was sold
+	gap      time.Duration // the longest time without a sale
 }
 
 func newCrowd(s *sale, g *client.Gateway) *crowd {
@@ -100,7 +99,7 @@ func (c *crowd) run(ctx context.Context) {
 	}
 }
 
-// next is whose turn it is: somebody who asks again, or somebody new.
+// next waits for the next request, repeated or new.
 func (c *crowd) next(ctx context.Context) (a ask, ok bool) {
 	for ctx.Err() == nil {
 		a, wait := c.turn()
@@ -115,13 +114,13 @@ func (c *crowd) next(ctx context.Context) (a ask, ok bool) {
 	return ask{}, false
 }
 
-// turn has a request, or says how long to wait for one; negative: for ever.
+// turn returns a request, or how long to wait for one. A negative wait means that no more will come.
 func (c *crowd) turn() (a ask, wait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
 	due := len(c.later) > 0 && !c.later[0].due.After(now)
-	c.newcomer = !c.newcomer // by turns: those who ask again must not keep all others away
+	c.newcomer = !c.newcomer // alternate, so that repeated requests do not starve new users
 	switch {
 	case due && (!c.newcomer || !c.more(c.came)):
 		a, c.later = c.later[0], c.later[1:]
@@ -130,7 +129,7 @@ func (c *crowd) turn() (a ask, wait time.Duration) {
 		c.came++
 	case len(c.later) > 0:
 		return ask{}, c.later[0].due.Sub(now)
-	case c.asking > 0: // whose answer may be no answer
+	case c.asking > 0: // a request in flight may have to be repeated
 		return ask{}, 5 * time.Millisecond
 	default:
 		return ask{}, -1
@@ -178,14 +177,14 @@ func (c *crowd) told(a ask, r client.Result, err error, start time.Time) {
 	}
 }
 
-// seen looks at the tally while users come.
+// seen calls look with the tally locked, so it is safe while users come.
 func (c *crowd) seen(look func(*tally) bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return look(&c.tally)
 }
 
-// soldIn is how often a unit of a bucket was sold so far.
+// soldIn returns how many units the bucket has sold so far.
 func (c *crowd) soldIn(bucket int64) (n int) {
 	c.seen(func(t *tally) bool { n = t.buckets[bucket].accepted; return true })
 	return n
@@ -208,15 +207,15 @@ func (c *crowd) failures() (text string) {
 	return text
 }
 
-// truth is what Redis holds in the end, beside what the users were told.
+// truth is how Redis differs, in the end, from what the users were told.
 type truth struct {
-	lost       []client.Result // accepted, and not there
-	untold     int             // there, and nobody was told
+	lost       []client.Result // accepted, but not in Redis
+	untold     int             // in Redis, but no user was told
 	duplicates int             // users with two reservations
 	broken     []string        // contradictions of a bucket's data
 }
 
-// truth reads every bucket. Nobody may be on the way any more.
+// truth reads every bucket. Call it only when no request is in flight.
 func (c *crowd) truth(units int64) truth {
 	c.t.Helper()
 	var all truth
@@ -269,7 +268,7 @@ func (c *crowd) stock(scope reservation.Scope, initial, reservations int64) (con
 	return ""
 }
 
-// marks checks that each reservation is whole and the one of its user.
+// marks checks that each reservation names the right user, and that the user's marker points back at it.
 func (c *crowd) marks(scope reservation.Scope, ids []string) (contradictions []string) {
 	c.t.Helper()
 	for page := range slices.Chunk(ids, 1000) {
@@ -292,7 +291,6 @@ func (c *crowd) marks(scope reservation.Scope, ids []string) (contradictions []s
 	return contradictions
 }
 
-// bucket is a scope of the sale.
 func (c *crowd) bucket(n int64) reservation.Scope {
 	return reservation.Scope{ActivityID: c.ActivityID, SKUID: c.SKUID, Version: c.Version, Bucket: n}
 }
@@ -345,14 +343,14 @@ func (c *crowd) replaced(buckets []int64) {
 	}
 }
 
-// follow makes the test's own client look for the cluster's masters.
+// follow makes the test's own client reload the cluster's topology.
 func (c *crowd) follow() {
 	if cluster, ok := c.rdb.(*redis.ClusterClient); ok {
 		cluster.ReloadState(c.t.Context())
 	}
 }
 
-// refused waits until the nodes have answered more calls by an error than before.
+// refused waits until the nodes' count of the named error reply exceeds the one in before.
 func (c *crowd) refused(name string, before map[string]int64) {
 	c.t.Helper()
 	eventually(c.t, func() string {
@@ -363,8 +361,7 @@ func (c *crowd) refused(name string, before map[string]int64) {
 	})
 }
 
-// errorReplies counts replies by which the living nodes refused a command, by
-// their first word.
+// errorReplies counts the error replies of the living nodes, by their first word.
 func (c *crowd) errorReplies() map[string]int64 {
 	c.t.Helper()
 	sum := map[string]int64{}
@@ -380,7 +377,7 @@ func (c *crowd) errorReplies() map[string]int64 {
 	return sum
 }
 
-// info is a section of a node's INFO; nil from one that is dead.
+// info returns a section of a node's INFO, or nil if the node is dead.
 func (s *sale) info(addr, section string) map[string]string {
 	s.t.Helper()
 	node := redis.NewClient(&redis.Options{Addr: addr, DisableIdentity: true, MaxRetries: -1, DialerRetries: 1})

@@ -17,12 +17,12 @@ import (
 
 // producer is whatever sends your messages.
 type producer interface {
-	// Send returns the position of a message that was stored with SendOK, and
-	// otherwise whether it certainly was not stored.
+	// Send returns the message's position if the broker answered SendOK.
+	// After an error, notStored reports whether the message certainly was not stored.
 	Send(ctx context.Context, keys string, body []byte) (position string, notStored bool, err error)
 }
 
-// A gateway's handler: reserve, send, note what became of it.
+// A gateway's handler: reserve, send the message, and record the outcome of the send.
 func ExampleGateway() { //nolint:testableexamples // a server; examples/gateway is run by its test
 	rdb := redis.NewUniversalClient(client.RedisOptions(&redis.UniversalOptions{
 		Addrs: []string{"10.0.0.1:6379", "10.0.0.2:6379"}, ReadTimeout: time.Second,
@@ -43,7 +43,7 @@ func ExampleGateway() { //nolint:testableexamples // a server; examples/gateway 
 	http.HandleFunc("POST /buy", func(w http.ResponseWriter, r *http.Request) {
 		request := client.Request{
 			ActivityID: "10001", SKUID: "88001", UserID: r.Header.Get("X-User"), RequestID: r.FormValue("request_id"),
-			Retry: r.FormValue("retry") != "", // whoever sends a request_id again says so, whatever came back
+			Retry: r.FormValue("retry") != "", // set whenever a request_id is repeated, whatever the reply was
 		}
 		result, err := gateway.Reserve(r.Context(), request)
 		if err != nil {
@@ -58,8 +58,8 @@ func ExampleGateway() { //nolint:testableexamples // a server; examples/gateway 
 	})
 }
 
-// deliver never fails the request: what is not sent or noted, the daemon sends.
-// The user may have gone, the reservation is there.
+// deliver never fails the request, because the daemon sends any message that was not sent or marked.
+// It ignores the request's cancellation: the reservation exists even if the user has left.
 func deliver(ctx context.Context, gateway *client.Gateway, send producer, result client.Result) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
 	defer cancel()
@@ -78,7 +78,7 @@ func deliver(ctx context.Context, gateway *client.Gateway, send producer, result
 
 var errNoStock = errors.New("no stock")
 
-// An order consumer's handler of one message. true acknowledges it.
+// An order consumer's handler for one message. Returning true acknowledges the message.
 func ExampleConsumer() { //nolint:testableexamples // a handler of messages; orders_test.go runs these calls
 	var (
 		db       *pgxpool.Pool    // a member of role seckill_consumer
@@ -87,7 +87,7 @@ func ExampleConsumer() { //nolint:testableexamples // a handler of messages; ord
 	handle := func(ctx context.Context, body []byte) bool {
 		m, err := client.ParseMessage(body)
 		if err != nil {
-			return false // in the end a dead letter, which a person sees
+			return false // it ends as a dead letter, which a person sees
 		}
 		orderID := "o-" + m.ReservationID
 		var claim client.Claim
@@ -97,7 +97,7 @@ func ExampleConsumer() { //nolint:testableexamples // a handler of messages; ord
 			}
 			return createOrder(ctx, tx, m, orderID)
 		})
-		if errors.Is(err, errNoStock) { // rolled back: say so, for good
+		if errors.Is(err, errNoStock) { // the order was rolled back: reject the reservation for good
 			claim, err = consumer.Reject(ctx, db, m, "out_of_stock")
 		}
 		switch {
@@ -112,7 +112,7 @@ func ExampleConsumer() { //nolint:testableexamples // a handler of messages; ord
 	_ = handle
 }
 
-// createOrder inserts the order and deducts the stock, conditionally.
+// createOrder inserts the order, and deducts a unit if one is left.
 func createOrder(ctx context.Context, tx pgx.Tx, m client.Message, orderID string) error {
 	if err := insert(ctx, tx, m, orderID); err != nil {
 		return err

@@ -38,7 +38,7 @@ func pairOf(s *sale, rdb redis.UniversalClient, o client.Options) *pair {
 	return &pair{s, other, s.gatewayOf(rdb, catalog, o)}
 }
 
-// otherSells wants the SKU without a fault to be sold as ever.
+// otherSells checks that the SKU without a fault still sells.
 func (p *pair) otherSells(user string) {
 	p.t.Helper()
 	click := p.click(user)
@@ -48,8 +48,7 @@ func (p *pair) otherSells(user string) {
 	}
 }
 
-// stopped wants the faulty SKU alone to be stopped, by the kind, and its
-// requests to get no further than the gateway.
+// stopped checks that only the faulty SKU is stopped, and by this kind of failure.
 func (p *pair) stopped(kind string) {
 	p.t.Helper()
 	stops := p.g.Stopped()
@@ -61,7 +60,7 @@ func (p *pair) stopped(kind string) {
 	}
 }
 
-// recovers wants the SKU to sell again, and is asked until then.
+// recovers repeats a request until the SKU sells again.
 func (p *pair) recovers(user string) {
 	p.t.Helper()
 	eventually(p.t, func() string {
@@ -79,8 +78,8 @@ func (p *pair) recovers(user string) {
 // never is a cool-down that does not end within a test.
 const never = time.Hour
 
-// TestInvariantStopsOneSKU: code 19. While it lasts no request reaches Redis
-// but a probe, and a probe that finds an earlier result proves nothing.
+// Code 19 stops one SKU. While it is stopped, only probes reach Redis.
+// A probe that is answered by a replay does not prove recovery.
 func TestInvariantStopsOneSKU(t *testing.T) {
 	t.Parallel()
 	everyTarget(t, func(t *testing.T, target string) {
@@ -98,7 +97,7 @@ func TestInvariantStopsOneSKU(t *testing.T) {
 		}
 		p.stopped(client.KindInvariant)
 		p.otherSells("alice")
-		break19(-5) // mended, which the gateway does not know
+		break19(-5) // repaired, but the gateway does not know
 		_, err = p.g.Reserve(t.Context(), s.click("alice"))
 		busy(t, err, client.KindSKUStopped)
 		if available, reserved := s.units(); available != 99 || reserved != 1 {
@@ -110,7 +109,7 @@ func TestInvariantStopsOneSKU(t *testing.T) {
 		_, err = soon.g.Reserve(t.Context(), s.click("bob"))
 		busy(t, err, client.KindInvariant)
 		replayed := s.click("first")
-		eventually(t, func() string { // the probe is let through, and answered from what was kept
+		eventually(t, func() string { // the probe is let through, and gets the stored result
 			if r, err := soon.g.Reserve(t.Context(), replayed); err != nil || !r.Replay {
 				return fmt.Sprintf("no probe: %+v, %v", r.ReserveReply, err)
 			}
@@ -131,8 +130,7 @@ func pairOf2(p *pair, rdb redis.UniversalClient, o client.Options) *pair {
 	return &pair{p.sale, p.other, p.gatewayOf(rdb, catalog, o)}
 }
 
-// TestOutOfMemory: a Redis that is full stops the SKU that met it; one that did
-// not is not stopped, and sells as soon as there is memory.
+// A full Redis stops the SKU that got the error. The other SKU is not stopped, and sells as soon as there is memory.
 func TestOutOfMemory(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Redis: true})
@@ -161,9 +159,8 @@ func TestOutOfMemory(t *testing.T) {
 	}
 }
 
-// TestMissingRight: the Redis user may not run a command that reserve.lua needs half
-// way, so that it leaves a reservation and takes no unit. Nobody is told ACCEPTED for
-// one, neither by a second attempt nor later, when the right is there.
+// The Redis user may not run a command that reserve.lua needs half way. So the script leaves a reservation and takes no
+// unit. That reservation is never reported as ACCEPTED: neither by a second attempt, nor after the right is granted.
 func TestMissingRight(t *testing.T) {
 	t.Parallel()
 	s := on(t, "standalone", 1, 100)
@@ -192,7 +189,7 @@ func TestMissingRight(t *testing.T) {
 	}
 	click := s.click("alice")
 	click.Retry = true
-	unproven := func() string { // what the first run has left is found
+	unproven := func() string { // finds the leftovers of the first run
 		if _, err := p.g.Reserve(t.Context(), click); err == nil || busy(t, err, "").Kind != "script_failed" {
 			return fmt.Sprintf("no probe: %v", err)
 		}
@@ -207,7 +204,7 @@ func TestMissingRight(t *testing.T) {
 	if found, err := p.g.Lookup(t.Context(), client.Query{ActivityID: s.ActivityID, SKUID: s.SKUID, RequestID: "q-alice", UserID: "alice"}); err == nil || errors.Is(err, client.ErrNotFound) {
 		t.Errorf("looked up: %+v, %v; want that nobody can tell", found, err)
 	}
-	// Nor is a receipt enough, once the reservation is gone.
+	// A stored QUEUED is not enough either, once the reservation is gone.
 	click = s.click("bob")
 	click.Retry = true
 	bob, err := p.g.Reserve(t.Context(), click)
@@ -218,8 +215,8 @@ func TestMissingRight(t *testing.T) {
 	}
 }
 
-// crossSlot makes a real CROSSSLOT error of the pipelines that name a key. All
-// keys of a scope have one tag, so that only a broken set-up brings it about.
+// crossSlot fails the pipelines that name a tag with a real CROSSSLOT error.
+// All keys of a scope share one tag, so only a broken set-up can cause that error.
 type crossSlot struct {
 	mu  sync.Mutex
 	tag string
@@ -275,7 +272,7 @@ func TestCrossSlotStopsOneSKU(t *testing.T) {
 	s.wantUnits(99, 1)
 }
 
-// soldOut is a gateway that believes in its marker of a scope of one unit.
+// soldOut sells a scope's only unit, and returns a gateway that answers from its local sold-out marker.
 func soldOut(t *testing.T, target string) (s *sale, g *client.Gateway, last client.Result) {
 	t.Helper()
 	s = on(t, target, 1, 1)
@@ -288,7 +285,7 @@ func soldOut(t *testing.T, target string) (s *sale, g *client.Gateway, last clie
 		}
 		return ""
 	})
-	// On a busy machine a marker may age before it answers: then it is renewed.
+	// On a busy machine the marker may expire before it answers. The next request then renews it.
 	n := 0
 	eventually(t, func() string {
 		n++
@@ -304,7 +301,7 @@ func soldOut(t *testing.T, target string) (s *sale, g *client.Gateway, last clie
 	return s, g, last
 }
 
-// subscribers counts those of a channel on all nodes.
+// subscribers counts a channel's subscribers on all nodes.
 func (s *sale) subscribers(channel string) int64 {
 	s.t.Helper()
 	var sum int64
@@ -330,8 +327,7 @@ func (s *sale) subscribers(channel string) int64 {
 	return sum
 }
 
-// TestNoticeEndsMarker: units come free and the daemon says so. The marker is
-// gone without anybody asking Redis.
+// Units come free and the daemon publishes a notice. That ends the marker without a request to Redis.
 func TestNoticeEndsMarker(t *testing.T) {
 	t.Parallel()
 	everyTarget(t, func(t *testing.T, target string) {
@@ -355,8 +351,8 @@ func TestNoticeEndsMarker(t *testing.T) {
 	})
 }
 
-// noticeEndsMarker tells a gateway that units came free, while its marker stands. On a
-// busy machine that may have aged before, so that it is told of a sell-out first.
+// noticeEndsMarker tells a gateway that units came free while its marker is set.
+// On a busy machine the marker may have expired already, so a sold-out notice goes first.
 func (s *sale) noticeEndsMarker(g *client.Gateway, scope reservation.Scope) {
 	s.t.Helper()
 	eventually(s.t, func() string {
@@ -370,8 +366,7 @@ func (s *sale) noticeEndsMarker(g *client.Gateway, scope reservation.Scope) {
 	})
 }
 
-// TestRecheckEndsMarker: the notice is lost. The marker ages, and one request
-// finds out for all.
+// The notice is lost. The marker expires, and one request checks Redis on behalf of all.
 func TestRecheckEndsMarker(t *testing.T) {
 	t.Parallel()
 	s, g, last := soldOut(t, "standalone")
@@ -386,8 +381,7 @@ func TestRecheckEndsMarker(t *testing.T) {
 	s.wantUnits(0, 1)
 }
 
-// TestRetryPassesMarker: who asks again after SYSTEM_BUSY may have a
-// reservation, whatever the marker says.
+// A request that is repeated after SYSTEM_BUSY may have a reservation, whatever the marker says.
 func TestRetryPassesMarker(t *testing.T) {
 	t.Parallel()
 	s, g, last := soldOut(t, "standalone")
@@ -414,10 +408,10 @@ func TestSoldOutNotice(t *testing.T) {
 				return ""
 			})
 			n := 0
-			eventually(t, func() string { // a busy machine may look too late: the marker ages
+			eventually(t, func() string { // on a busy machine the marker may expire before we look
 				n++
 				click := s.click(user(n))
-				click.Retry = true // idle its own marker
+				click.Retry = true // bypasses its own marker
 				r, err := second.Reserve(t.Context(), click)
 				if err != nil || !r.Accepted() {
 					t.Fatalf("the last unit: %+v, %v", r, err)

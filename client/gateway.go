@@ -86,7 +86,7 @@ type Gateway struct {
 
 var _ prometheus.Collector = (*Gateway)(nil)
 
-// maxInFlight leaves the waiting to the connection pool, where it is measured.
+// maxInFlight is so high that requests wait in the connection pool instead, where the wait is measured.
 const maxInFlight = 1 << 16
 
 // NewGateway makes a gateway on a *redis.Client or *redis.ClusterClient with

@@ -23,7 +23,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// TestThousandUsers: everybody gets one unit, and what is over is refused.
+// A thousand concurrent users get one unit each.
 func TestThousandUsers(t *testing.T) {
 	t.Parallel()
 	everyTarget(t, func(t *testing.T, target string) {
@@ -58,8 +58,7 @@ func TestThousandUsers(t *testing.T) {
 	})
 }
 
-// TestOneUnit: a crowd and one unit. One is accepted, the rest are told so, by
-// Redis or by the local marker.
+// A crowd asks for one unit. One user gets it. The others get SOLD_OUT, from Redis or from the local marker.
 func TestOneUnit(t *testing.T) {
 	t.Parallel()
 	everyTarget(t, func(t *testing.T, target string) {
@@ -233,12 +232,11 @@ func (l *lossOnce) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 	}
 }
 
-// repliesLost cuts each connection at its next answer: what was asked is done, and
-// who asked learns at once, however slow the machine, that nobody can tell.
+// repliesLost cuts each connection at its next reply.
+// The command has run, and the caller learns at once that the outcome is unknown, however slow the machine is.
 var repliesLost = faultproxy.Faults{CutAfter: 1}
 
-// TestReplyLost: the script runs and its reply is lost. The same ids find the
-// one reservation that there is.
+// The script runs and its reply is lost. A second attempt with the same ids finds the reservation and makes no other.
 func TestReplyLost(t *testing.T) {
 	t.Parallel()
 	everyTarget(t, func(t *testing.T, target string) {
@@ -265,8 +263,8 @@ func TestReplyLost(t *testing.T) {
 	})
 }
 
-// TestUserLeaves: who has gone takes no unit. Who goes on the way may have one,
-// so that the call goes on, and the note after it.
+// A user who has already left takes no unit.
+// A user who leaves during the call may have taken one, so neither the call nor the mark after it is cancelled.
 func TestUserLeaves(t *testing.T) {
 	t.Parallel()
 	s := on(t, "standalone", 1, 10)
@@ -291,7 +289,7 @@ func TestUserLeaves(t *testing.T) {
 	s.wantUnits(9, 1)
 }
 
-// addHook adds it to the client of every node: scripts run on those.
+// addHook adds the hook to the client of every node, because those clients run the scripts.
 func addHook(rdb redis.UniversalClient, hook redis.Hook) {
 	if c, ok := rdb.(*redis.ClusterClient); ok {
 		c.OnNewNode(func(node *redis.Client) { node.AddHook(hook) })
@@ -300,8 +298,7 @@ func addHook(rdb redis.UniversalClient, hook redis.Hook) {
 	rdb.AddHook(hook)
 }
 
-// TestRepliesLostTwice: the gateway gives up, says so in a way that the user may
-// ask again, and asks no more often than twice.
+// The gateway gives up after two attempts at most, and tells the user to ask again.
 func TestRepliesLostTwice(t *testing.T) {
 	t.Parallel()
 	everyTarget(t, func(t *testing.T, target string) {
@@ -341,8 +338,7 @@ func TestRepliesLostTwice(t *testing.T) {
 	})
 }
 
-// TestRedisHangs: the budget bounds a call, not Redis and not the client's
-// time-outs.
+// When Redis hangs, the budget ends the call. The client's time-outs are not needed for that.
 func TestRedisHangs(t *testing.T) {
 	t.Parallel()
 	for _, target := range []string{"standalone", "cluster"} {
@@ -362,8 +358,8 @@ func TestRedisHangs(t *testing.T) {
 			if !e.Response().Retryable {
 				t.Errorf("%+v", e.Response())
 			}
-			// 2 × 40 ms, and what a busy machine adds. Without the budget, the client's
-			// own time-outs would end it.
+			// Expect 2 × 40 ms, plus the delays of a busy machine.
+			// Without the budget, only the client's time-outs would end the call.
 			if took >= patient {
 				t.Errorf("it took %s", took)
 			}
@@ -404,7 +400,7 @@ func TestUnsafeClients(t *testing.T) {
 	}
 }
 
-// TestMarks: notes follow the legal path, and late ones are benign.
+// Marks follow the legal transitions, and late ones do no harm.
 func TestMarks(t *testing.T) {
 	t.Parallel()
 	s := on(t, "cluster", 4, 100)
@@ -538,7 +534,7 @@ func TestFollow(t *testing.T) {
 	var failures atomic.Int64
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		catalog.Follow(ctx, s.rdb, 200*time.Millisecond, func(error) { failures.Add(1) }) // the limit of each read, too
+		catalog.Follow(ctx, s.rdb, 200*time.Millisecond, func(error) { failures.Add(1) }) // also each read's time-out
 	})
 	eventually(t, func() string { return map[bool]string{true: "", false: "no failure was told"}[failures.Load() > 0] })
 	s.must(s.rdb.Set(t.Context(), reservation.CurrentVersionKey(s.ActivityID), "2", time.Hour).Err())
@@ -613,8 +609,7 @@ func value(t *testing.T, g *client.Gateway, name string, labels ...string) float
 	return sum
 }
 
-// TestMetrics: they count what happened; none has an id as a label, and many
-// buckets make no more of them.
+// The metrics count what happened. None has an id as a label, and more buckets do not add more series.
 func TestMetrics(t *testing.T) {
 	t.Parallel()
 	s := on(t, "cluster", 16, 16)

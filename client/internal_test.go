@@ -30,9 +30,9 @@ func TestMarker(t *testing.T) {
 	}
 	m.until.Store(int64(at(1400)))
 	want(1400, recheck)
-	want(1401, rejected) // one asks for all
+	want(1401, rejected) // only one request re-checks
 	want(1499, rejected)
-	want(1501, ask) // whose answer never came: it is over within 500 ms
+	want(1501, ask) // no reply to the re-check: the marker ends within 500 ms
 	want(1502, ask) // for everybody
 	if stood := m.clear(at(1503)); stood != 0 {
 		t.Errorf("a marker that is over stood for %s", stood)
@@ -50,7 +50,7 @@ func TestMarker(t *testing.T) {
 	epoch := m.epoch.Load()
 	m.epoch.Add(1)
 	m.set(at(2000), maxMarkerTTL, epoch)
-	want(2001, ask) // units came free after the question
+	want(2001, ask) // units came free after the request began
 }
 
 func TestBreaker(t *testing.T) {
@@ -83,7 +83,7 @@ func TestBreaker(t *testing.T) {
 	want(22, true, true)
 	b.failed(at(23), 10*time.Second)
 	want(32, false, false)
-	for i, r := range []lua.ReserveReply{ // none of them has looked at the stock: the next one
+	for i, r := range []lua.ReserveReply{ // none of them reached the stock, so the next request probes again
 		{Code: lua.ReserveAccepted, Replay: true},
 		{Code: lua.ReserveSoldOut, Replay: true},
 		{Code: lua.ReserveUserAlreadyReserved},
@@ -97,7 +97,7 @@ func TestBreaker(t *testing.T) {
 	want(50, true, false)
 	b.trip(at(51), KindInvariant, bucket, time.Second, false)
 	want(52, true, true)
-	b.answered(lua.ReserveReply{Code: lua.ReserveActivityNotActive}) // a person has closed it: the others go on
+	b.answered(lua.ReserveReply{Code: lua.ReserveActivityNotActive}) // a person closed this bucket; the others may sell
 	want(53, true, false)
 }
 
@@ -139,7 +139,7 @@ func TestCounters(t *testing.T) {
 	}
 }
 
-// TestPastSalesAreForgotten: with them go their subscriptions, and what stopped them.
+// A forgotten sale takes its subscriptions and its breaker with it.
 func TestPastSalesAreForgotten(t *testing.T) {
 	t.Parallel()
 	rdb := redis.NewUniversalClient(RedisOptions(&redis.UniversalOptions{Addrs: []string{stacktest.DeadAddr(t)}}))
@@ -173,7 +173,7 @@ func TestPastSalesAreForgotten(t *testing.T) {
 	pass(keepSale/2 + time.Second)
 	want(1, 1, 1)
 	pass(keepSale)
-	ask("new") // nobody need look at the metrics
+	ask("new") // forgets even if nobody reads the metrics
 	if len(g.sales) != 1 {
 		t.Errorf("%d sales are kept", len(g.sales))
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// shown is what Redis holds of a reservation that somebody has marked.
+// shown is a marked reservation as Redis holds it.
 type shown struct {
 	Status, OrderID, ErrorCode, Position, MessageID string
 	Pending, Expiry                                 bool
@@ -38,8 +38,8 @@ func (s *sale) shown(r client.Result) shown {
 
 const position = "broker-a,1,2,00"
 
-// TestFastConsumer: the message is there before the gateway has noted anything.
-// The consumer takes each step itself, and what the gateway notes later is done.
+// The consumer gets the message before the gateway has marked the send.
+// The consumer takes every step itself, and the gateway's late mark changes nothing.
 func TestFastConsumer(t *testing.T) {
 	t.Parallel()
 	for _, target := range []string{"standalone", "cluster"} {
@@ -58,7 +58,7 @@ func TestFastConsumer(t *testing.T) {
 					mark := func() error { return c.MarkOrderCreated(ctx, m, "o-1") }
 					if unknown {
 						s.must(g.MarkSendUnknown(ctx, r.Reservation, "send_timeout"))
-						want.ErrorCode = "send_timeout" // it tells of the send
+						want.ErrorCode = "send_timeout" // left by the send
 					}
 					if rejects {
 						want = shown{Status: "REJECTED", ErrorCode: "out_of_stock", MessageID: m.MessageID, Expiry: true}
@@ -83,9 +83,8 @@ func TestFastConsumer(t *testing.T) {
 	}
 }
 
-// TestFastConsumerTakesNothingBack: what the daemon is releasing stays its own,
-// whatever the consumer has seen, and a reservation under another message is not
-// touched.
+// The consumer's marks do not change a reservation that the daemon is releasing, whatever the consumer has seen.
+// Nor do they change a reservation that has another message id.
 func TestFastConsumerTakesNothingBack(t *testing.T) {
 	t.Parallel()
 	s := on(t, "standalone", 1, 100)
@@ -127,9 +126,8 @@ func TestFastConsumerTakesNothingBack(t *testing.T) {
 	}
 }
 
-// TestMarksRace: the gateway's note, the daemon's own send and every delivery of
-// the message meet on each reservation. In whatever order, it ends where
-// PostgreSQL has decided, and in no index that it does not belong to.
+// The gateway's mark, the daemon's own send and every delivery of the message race on each reservation.
+// In any order, it ends in the status that PostgreSQL decided, and only in the indexes that fit that status.
 func TestMarksRace(t *testing.T) {
 	t.Parallel()
 	const users = 200
@@ -182,8 +180,8 @@ func TestMarksRace(t *testing.T) {
 	}
 }
 
-// sendAgain does in Redis what the daemon does for a send of its own: it writes
-// the send down before, under the status that it saw, and the outcome after.
+// sendAgain makes the Redis writes of a send by the daemon.
+// It records the send first, provided that the status is unchanged, and the outcome afterwards.
 func (s *sale) sendAgain(ctx context.Context, r client.Result) error {
 	status, err := s.rdb.HGet(ctx, r.Scope.ReservationKey(r.ReservationID), "status").Result()
 	if err != nil || !reservation.Status(status).Unsent() {
@@ -202,7 +200,7 @@ func (s *sale) sendAgain(ctx context.Context, r client.Result) error {
 	return err
 }
 
-// transition moves a reservation as others do.
+// transition changes a reservation's status as another process would.
 func (s *sale) transition(r client.Result, args lua.TransitionArgs) {
 	s.t.Helper()
 	args.ReservationID = r.ReservationID

@@ -16,17 +16,16 @@ import (
 	"github.com/seckill/reconciler/lua"
 )
 
-// hotPath are the metrics that a gateway exports.
-// bucket_remaining_variance is the daemon's, which sees all buckets of a version.
+// hotPath lists the metrics that a gateway exports.
+// bucket_remaining_variance is left to the daemon, which sees all buckets of a version.
 var hotPath = []string{
 	"reserve_lua_duration", "reserve_lua_rc", "reserve_lua_error_total", "redis_timeout_total", "redis_outcome_unknown_total",
 	"redis_pool_wait_seconds", "local_soldout_reject_total", "redis_soldout_total", "soldout_false_positive_total",
 	"soldout_invalidation_delay", "bucket_qps", "bucket_lua_p99", "bucket_available", "bucket_soldout_time",
 }
 
-// TestMetricsPage compares the pages with what a gateway exports that has met
-// each kind of outcome, in both directions: name, type and labels. What counts
-// outcomes has counted some.
+// The documented metrics and the exported ones must match in name, type and labels, in both directions.
+// The gateway first meets every kind of outcome, so every counter of outcomes must be above zero.
 func TestMetricsPage(t *testing.T) {
 	t.Parallel()
 	s := on(t, "standalone", 1, 2)
@@ -54,12 +53,12 @@ func TestMetricsPage(t *testing.T) {
 	}
 }
 
-// everyOutcome has the gateway of a sale of two units in one bucket meet each
-// kind of outcome that its metrics tell apart, and returns them.
+// everyOutcome drives the gateway through every outcome that its metrics distinguish, and returns the metrics.
+// The sale must have two units in one bucket.
 func (s *sale) everyOutcome(g *client.Gateway) (exported map[string]*dto.MetricFamily) {
 	s.t.Helper()
 	ctx := s.t.Context()
-	reserve := func(user, request string) client.Result { // idle the local marker
+	reserve := func(user, request string) client.Result { // bypasses the local marker
 		click := s.click(user)
 		click.RequestID, click.Retry = request, true
 		r, _ := g.Reserve(ctx, click) // some of them are refused
@@ -73,7 +72,7 @@ func (s *sale) everyOutcome(g *client.Gateway) (exported map[string]*dto.MetricF
 			return what
 		})
 	}
-	// Within a budget, a busy machine may lose a reply: it is asked until it comes.
+	// On a busy machine a reply may miss the budget, so each request is repeated until it is answered.
 	until("the first unit is not taken", func() bool { return reserve("alice", "q-alice").Accepted() })
 	until("no replay", func() bool { return reserve("alice", "q-alice").Replay })
 	until("no second request", func() bool { return reserve("alice", "q-other").Code == lua.ReserveUserAlreadyReserved })
@@ -89,7 +88,7 @@ func (s *sale) everyOutcome(g *client.Gateway) (exported map[string]*dto.MetricF
 
 	until("no reply is lost", func() bool {
 		s.wire.set(faultproxy.Faults{})
-		reserve("alice", "q-alice") // leaves a connection: without one, nothing is sent whose reply could be lost
+		reserve("alice", "q-alice") // opens a connection; without one, nothing is sent and no reply can be lost
 		s.wire.set(faultproxy.Faults{DropReplies: true})
 		reserve("carol", "q-carol")
 		return value(s.t, g, "seckill_redis_timeout_total") > 0 && value(s.t, g, "seckill_redis_outcome_unknown_total") > 0
@@ -99,7 +98,7 @@ func (s *sale) everyOutcome(g *client.Gateway) (exported map[string]*dto.MetricF
 	s.must(s.rdb.HIncrBy(ctx, last.Scope.StockKey(), "available", 5).Err())
 	until("the SKU is not stopped", func() bool { reserve("dave", "q-dave"); return len(g.Stopped()) == 1 })
 
-	until("no second goes by", func() bool { // with requests in it, which a later look may not see any more
+	until("no second goes by", func() bool { // keeps the metrics, since a later read may show an idle second
 		reserve("erin", "q-erin")
 		exported = gathered(s.t, g)
 		return sum(exported["seckill_bucket_qps"]) > 0
@@ -107,7 +106,7 @@ func (s *sale) everyOutcome(g *client.Gateway) (exported map[string]*dto.MetricF
 	return exported
 }
 
-// sum adds up what a family has counted, or shows.
+// sum adds up a family's counters, gauges and histogram counts.
 func sum(f *dto.MetricFamily) float64 {
 	var all float64
 	for _, m := range f.GetMetric() {

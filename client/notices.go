@@ -104,7 +104,7 @@ func (n *notices) follow(pubsub *redis.PubSub, subscribed map[string]bool) {
 		}
 	}
 	n.mu.Unlock()
-	// Errors are those of the connection, which the library makes again.
+	// Only the connection can fail here, and the library reconnects by itself.
 	if len(fresh) > 0 {
 		_ = pubsub.Subscribe(n.ctx, fresh...)
 	}

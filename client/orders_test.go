@@ -25,7 +25,7 @@ type shop struct {
 	g        *client.Gateway
 	c        *client.Consumer
 	owner    *pgxpool.Pool // sees everything
-	consumer *pgxpool.Pool // as an order consumer does
+	consumer *pgxpool.Pool // with an order consumer's rights
 }
 
 func shopOn(t *testing.T, target string, buckets, units int64) *shop {
@@ -54,7 +54,7 @@ func pool(t *testing.T, url string) *pgxpool.Pool {
 	return p
 }
 
-// sent is an accepted request whose message is with the broker.
+// sent makes a reservation and marks its message as enqueued.
 func (s *shop) sent(user string) (client.Result, client.Message) {
 	s.t.Helper()
 	r := s.accept(s.g, user)
@@ -146,7 +146,7 @@ func TestConsumer(t *testing.T) {
 	}
 }
 
-// TestClaimErrors: a consumer without claims meets the trigger's errors, typed.
+// A consumer that does not use claims gets the trigger's errors as typed errors.
 func TestClaimErrors(t *testing.T) {
 	t.Parallel()
 	s := shopOn(t, "standalone", 1, 100)
@@ -182,8 +182,8 @@ func TestClaimErrors(t *testing.T) {
 	}
 }
 
-// TestLookup: Redis first; an order that only PostgreSQL knows is found there;
-// nothing is said to be missing as long as somebody did not answer.
+// Lookup asks Redis first. It also finds an order that only PostgreSQL knows.
+// It never reports "not found" while a store has not answered.
 func TestLookup(t *testing.T) {
 	t.Parallel()
 	for _, target := range []string{"standalone", "cluster"} {
@@ -292,7 +292,7 @@ func TestLookup(t *testing.T) {
 	}
 }
 
-// unhurried is a PostgreSQL that answers late as well, if it was given enough time.
+// unhurried fails a query whose deadline is too early. Other queries run without a deadline.
 type unhurried struct {
 	client.Querier
 	enough time.Time // the earliest deadline
@@ -305,8 +305,7 @@ func (u *unhurried) Query(ctx context.Context, sql string, args ...any) (pgx.Row
 	return u.Querier.Query(context.WithoutCancel(ctx), sql, args...)
 }
 
-// TestLookupOfWhatDoesNotAnswer: with Redis away PostgreSQL tells what it knows,
-// and what it does not know is not "not found".
+// While Redis is down, Lookup answers from PostgreSQL. A request that PostgreSQL does not know is not "not found".
 func TestLookupOfWhatDoesNotAnswer(t *testing.T) {
 	t.Parallel()
 	s := shopOn(t, "standalone", 1, 100)
@@ -325,7 +324,7 @@ func TestLookupOfWhatDoesNotAnswer(t *testing.T) {
 	late := &unhurried{Querier: s.owner}
 	hangs := s.gateway(s.connect(), client.Options{Orders: late, Timeout: timeout})
 	s.wire.set(faultproxy.Faults{Stall: true})
-	late.enough = time.Now().Add(2 * timeout) // Redis has used up as much, and PostgreSQL has its own
+	late.enough = time.Now().Add(2 * timeout) // one time-out for Redis, then a full one for PostgreSQL
 	if found, err := hangs.Lookup(t.Context(), query); err != nil || found.Source != client.FromPostgres {
 		t.Errorf("while Redis hangs: %+v, %v", found, err)
 	}

@@ -85,7 +85,7 @@ type Answer struct {
 	Err error // [*BusyError] or [*RefusedError]
 }
 
-// reserveAttempts: the first, and one with the same ids.
+// reserveAttempts allows one retry with the same ids.
 const reserveAttempts = 2
 
 // Reserve takes one unit for a user. Codes 0 and 10 to 15 are results; all else is a [*BusyError] or a
@@ -135,7 +135,7 @@ type try struct {
 	probe   bool // of an open breaker
 	look    verdict
 	epoch   uint64 // of the marker when it began
-	unknown error  // an attempt that may have run, whatever the next one says
+	unknown error  // set if an attempt may have run, whatever the next one says
 	err     error  // of the last attempt
 
 	attempts int

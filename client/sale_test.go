@@ -21,15 +21,15 @@ import (
 
 func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }
 
-// patient is a budget that no busy machine uses up.
+// patient is a budget that is long enough even on a busy machine.
 const patient = time.Minute
 
-// wire stands between a client and all nodes of a Redis.
+// wire is a set of fault proxies between a client and all Redis nodes.
 type wire struct {
 	mu      sync.Mutex
 	proxies map[string]*faultproxy.Proxy
 	faults  faultproxy.Faults
-	cut     bool // the test is over: a client may still dial
+	cut     bool // the test is over, but a client may still dial
 }
 
 func newWire(t *testing.T) *wire {
@@ -54,7 +54,7 @@ func (w *wire) dial(ctx context.Context, network, addr string) (net.Conn, error)
 	return (&net.Dialer{}).DialContext(ctx, network, p.Addr())
 }
 
-// to is the proxy before a node.
+// to returns the proxy in front of a node.
 func (w *wire) to(addr string) (*faultproxy.Proxy, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -96,7 +96,7 @@ type sale struct {
 	t       *testing.T
 	addrs   []string
 	cluster bool
-	rdb     redis.UniversalClient // sees everything, past the wire
+	rdb     redis.UniversalClient // direct connection, without the wire's faults
 	scripts *lua.Runner
 	wire    *wire
 	client.Sale
@@ -125,7 +125,7 @@ func at(t *testing.T, addrs []string, cluster bool, buckets, units int64) *sale 
 	return s
 }
 
-// connect makes a client behind the wire, unless change says otherwise.
+// connect makes a client that dials through the wire, unless changes override that.
 func (s *sale) connect(changes ...func(*redis.UniversalOptions)) redis.UniversalClient {
 	s.t.Helper()
 	o := client.RedisOptions(&redis.UniversalOptions{
@@ -153,7 +153,7 @@ func (s *sale) must(err error) {
 	}
 }
 
-// gateway is one of the sale's, with time enough unless o has a budget.
+// gateway makes a gateway for the sale. Its budget is generous unless o sets one.
 func (s *sale) gateway(rdb redis.UniversalClient, o client.Options) *client.Gateway {
 	s.t.Helper()
 	catalog, err := client.NewCatalog(s.Sale)
@@ -189,7 +189,7 @@ func (s *sale) accept(g *client.Gateway, user string) client.Result {
 	return r
 }
 
-// units are available and reserved units over all buckets.
+// units sums the available and the reserved units of all buckets.
 func (s *sale) units() (available, reserved int64) {
 	s.t.Helper()
 	for bucket := range s.Buckets {
@@ -229,7 +229,7 @@ func (s *sale) release(r client.Result) {
 	}
 }
 
-// busy wants the error to be a BusyError of the kind.
+// busy checks that err is a BusyError of the kind. An empty kind matches any.
 func busy(t *testing.T, err error, kind string) *client.BusyError {
 	t.Helper()
 	e, ok := errors.AsType[*client.BusyError](err)
@@ -239,7 +239,7 @@ func busy(t *testing.T, err error, kind string) *client.BusyError {
 	return e
 }
 
-// eventually waits for what happens elsewhere; want says what is still missing.
+// eventually retries until want returns "". Any other result describes what is still missing.
 func eventually(t *testing.T, want func() string) {
 	t.Helper()
 	deadline := time.Now().Add(90 * time.Second)

@@ -30,7 +30,7 @@ type verdict int
 
 const (
 	ask      verdict = iota // no marker: ask Redis
-	recheck                 // the marker has aged: this request asks for all
+	recheck                 // the marker has expired: this request asks Redis on behalf of all
 	rejected                // sold out, as far as is known here
 )
 
