@@ -51,7 +51,7 @@ func (c *breakable) node(svc *devstack.Service) *redis.Client {
 	return client
 }
 
-// owner is the master that serves the scope, and another one.
+// owner returns the master that serves the scope, and one that does not.
 func (c *breakable) owner(s reservation.Scope) (owner, other *devstack.Service) {
 	c.Helper()
 	masters, err := c.nodes.Masters(c.ctx())
@@ -117,7 +117,7 @@ func (c *breakable) slotMigration() {
 	c.must(c.node(m.To).ScriptFlush(c.ctx()).Err()) // ASK leads to a node that does not know the script
 	c.expectSends("half of the keys moved: ASK", n, 2)
 
-	// keys on both sides: the node cannot run the script, and says so
+	// The keys are on both nodes, so the script is refused.
 	_, err = one(c.world, func(b *lua.Batch) *lua.Result[lua.TransitionReply] {
 		return b.Transition(c.scope, lua.TransitionArgs{ReservationID: "r0", Target: reservation.StatusEnqueued})
 	})
@@ -135,7 +135,7 @@ func (c *breakable) slotMigration() {
 	}
 }
 
-// Nobody serves the slot: typed, and other slots are not touched by it.
+// No node serves the slot. Its calls get a typed error, and other slots are not affected.
 func (c *breakable) slotNotServed() {
 	c.sale(10, 0)
 	other := c.fresh()
@@ -163,17 +163,15 @@ func (c *breakable) slotNotServed() {
 	c.must(node.ClusterAddSlots(c.ctx(), int(slot)).Err())
 }
 
-// A node that hangs costs its own calls alone, until the context ends; a node
-// that is dead is found again once its replica has taken over.
+// A hanging node delays only its own calls, until the context ends.
+// A dead node's slots are found again once its replica has taken over.
 func (c *breakable) stalledAndDeadNodes() {
 	worlds := manyScopes(c.world, 30)
 	stalled, _ := c.owner(worlds[0].scope)
-	// A fresh client has no look at the cluster under way, which could take the only
-	// connection to the stalled node.
+	// A fresh client has no topology reload running, which could take the only connection to the stalled node.
 	client, sent := tellingClient(c.T, stalled.Addr(), c.nodes.Addrs()...)
 	c.client = client
-	// A node has place for one pipeline: once a later one is answered, the one before
-	// it was, and Run has its replies.
+	// Allow one pipeline per node. Then the answer to a later pipeline proves that Run has the earlier one's replies.
 	c.runner = newRunner(c.T, c.client, lua.WithInFlight(1))
 	on := map[int]bool{}
 	for i, w := range worlds {
@@ -188,7 +186,7 @@ func (c *breakable) stalledAndDeadNodes() {
 		}
 		return results, b.Run(ctx)
 	}
-	// available are the units of the scopes on the nodes that are well, or of all.
+	// available reads the available units of the scopes on healthy nodes, or of all scopes.
 	available := func(all bool) (units []int64) {
 		b := c.runner.Batch()
 		var shots []*lua.Result[lua.SnapshotReply]
@@ -218,7 +216,7 @@ func (c *breakable) stalledAndDeadNodes() {
 	waitFor(c.world, func() bool { return !slices.Contains(available(false), 1000) })
 	<-sent
 	cancel()
-	running.Wait() // long before the socket's time-out: see the errors
+	running.Wait() // the errors below prove that the socket did not time out
 	if !errors.Is(err, context.Canceled) {
 		c.Errorf("a stalled node: %v", err)
 	}
@@ -243,7 +241,7 @@ func (c *breakable) stalledAndDeadNodes() {
 	}
 
 	c.must(stalled.Kill())
-	// served reports whether all were answered, and demands it of the living nodes.
+	// served reports whether all calls were answered. Those to living nodes must be.
 	served := func() bool {
 		results, err := page(c.ctx())
 		c.must(err)

@@ -27,8 +27,7 @@ func (w *world) expiryOf(key string) int64 {
 	return at.Milliseconds()
 }
 
-// A script without meta gives a key that it creates the hash's expiry, and
-// leaves the expiry of one that has its own.
+// A script that does not read meta gives a new key the expiry of the reservation's hash. An existing key keeps its own.
 func TestCreatedKeysInheritTheHashsExpiry(t *testing.T) {
 	transition := func(target reservation.Status) func(*world) (any, error) {
 		return try((*lua.Batch).Transition, func(w *world) lua.TransitionArgs {
@@ -97,8 +96,8 @@ func TestCreatedKeysInheritTheHashsExpiry(t *testing.T) {
 	})
 }
 
-// A script with meta gives every key that it creates or overwrites meta's
-// retention: absolute, so that no retry extends it.
+// A script that reads meta makes every key that it creates or overwrites expire at the retention.
+// That time is absolute, so no retry extends it.
 func TestWrittenKeysExpireAtRetention(t *testing.T) {
 	early := func(keys ...func(*world) string) func(*world) {
 		return func(w *world) {

@@ -119,7 +119,7 @@ func TestBadReplies(t *testing.T) {
 	}
 }
 
-// Every code has a name of its own, the one of docs/contract.md.
+// Every code has its own name, as in docs/contract.md.
 func TestCodeNames(t *testing.T) {
 	for _, pair := range [][2]string{
 		{ReserveAccepted.String(), "ACCEPTED"},
@@ -170,7 +170,7 @@ func TestScriptFlags(t *testing.T) {
 	}
 }
 
-// raw is a call of a source that is no script of the package.
+// raw queues a call of arbitrary Lua source.
 func raw(b *Batch, source string, keys []string, argv ...any) *Result[int64] {
 	s := &script{name: "raw", source: source, sha: scriptSHA(source), command: "evalsha"}
 	return enqueue(b, s, reservation.Scope{ActivityID: "a", SKUID: "s"}, keys, argv, 1, func(v *values) int64 { return v.integer(0) })
@@ -249,8 +249,8 @@ func (c *deafConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Even on a client that repeats by default, our command is executed once. An
-// ordinary one is executed four times: that is what this package is there for.
+// Our command runs once even on a client that retries by default.
+// An ordinary command runs four times there, which is why this package exists.
 func TestNoRetryIsHonouredByTheLibrary(t *testing.T) {
 	target := stacktest.RedisTargets(t)[0]
 	direct := target.Client(t)

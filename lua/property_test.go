@@ -13,12 +13,10 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ledger is what the scripts may do to one scope, kept beside it: which
-// reservation took and gave units, and the status that each hash shows.
+// ledger is a model of one scope: which reservation took and gave back units, and the status of each hash.
 //
-// Every reservation has a fate, as the claim in PostgreSQL decides it: only one
-// with an order is confirmed and restored, only one without is compensated and
-// adopted. Hashes may be lost.
+// Every reservation has a fixed fate, which stands for its claim in PostgreSQL.
+// Only one with an order is confirmed or restored. Only one without is compensated or adopted. Hashes may be lost.
 type ledger struct {
 	*world
 	rt     *rapid.T
@@ -48,8 +46,8 @@ func (l *ledger) draw() (id string, a lua.ReserveArgs) {
 // ordered reports whether the reservation's fate is an order.
 func ordered(a lua.ReserveArgs) bool { return a.RequestID[len(a.RequestID)-1] == '0' }
 
-// statuses are those of all hashes met so far, in one round trip: on a busy machine
-// these make up most of the time of a run.
+// statuses reads the status of every hash met so far.
+// It uses one round trip, because round trips take most of a run's time on a busy machine.
 func (l *ledger) statuses() map[string]reservation.Status {
 	pipe, replies := l.client.Pipeline(), map[string]*redis.StringCmd{}
 	for id := range l.status {
@@ -65,8 +63,8 @@ func (l *ledger) statuses() map[string]reservation.Status {
 	return statuses
 }
 
-// expect compares the scope with the ledger after a step that moved the stock
-// by delta and the status of id as it did.
+// expect compares the scope with the ledger after a step.
+// The step must have changed the stock by delta, and the status of id only as legal allows.
 func (l *ledger) expect(id string, delta int64, legal func(from, to reservation.Status) bool) {
 	l.stock += delta
 	snap := reply(l.world, func(b *lua.Batch) *lua.Result[lua.SnapshotReply] { return b.Snapshot(l.scope) })
@@ -81,7 +79,7 @@ func (l *ledger) expect(id string, delta int64, legal func(from, to reservation.
 		l.rt.Fatalf("stock %+v, want %d available and %d reserved", snap, l.stock, held)
 	}
 	from := l.status[id]
-	l.status[id] = from // one that is new is read, too
+	l.status[id] = from // so that a new id is read too
 	now := l.statuses()
 	to := now[id]
 	if from != to && !legal(from, to) {
@@ -211,7 +209,7 @@ func (l *ledger) stepRestore() {
 	if exists := l.status[id] != ""; exists != (got.Code == lua.RestoreExists) || got.Code > lua.RestoreNoSibling {
 		l.rt.Fatalf("restore of %s in %q: %+v", id, l.status[id], got)
 	}
-	// a unit that is still deducted is never taken again, and one that is not always is
+	// A unit that is still deducted is never taken again.
 	if held := l.taken[id] > l.given[id]; l.status[id] == "" && held && l.lost[id] && got.Code != lua.RestoreHashOnly {
 		l.rt.Fatalf("restore of %s, whose unit is held: %+v", id, got)
 	}
@@ -279,8 +277,8 @@ func (l *ledger) stepMark() {
 	l.expect(id, 0, never)
 }
 
-// stepLose loses a hash that is not decided: a released one keeps its request
-// field, which would count as a sibling.
+// stepLose deletes a hash, unless it is RELEASED.
+// A released reservation keeps its request result, which would pass as proof of a deducted unit.
 func (l *ledger) stepLose() {
 	id, _ := l.draw()
 	if l.status[id] == reservation.StatusReleased || l.status[id] == "" {
@@ -291,8 +289,7 @@ func (l *ledger) stepLose() {
 	l.expect(id, 0, func(_, to reservation.Status) bool { return to == "" })
 }
 
-// Whatever order the scripts run in: the invariant, S2 and the legal
-// transitions hold.
+// In any order of scripts, the stock invariant, promise S2 of docs/protocol.md and the legal transitions hold.
 func TestAnyOrderOfScriptsKeepsTheInvariants(t *testing.T) {
 	t.Parallel()
 	base := newWorld(t, newClient(t, false, stacktest.Shared(t).Redis().Addr()))

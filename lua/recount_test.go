@@ -100,8 +100,8 @@ func TestRecount(t *testing.T) {
 	})
 }
 
-// Two operators with the same proposal: one of them recounts, and the other
-// learns that it is so; a third with an older proposal changes nothing.
+// Two operators have the same proposal. The first recounts, and the second learns that it is done already.
+// A third with an older proposal changes nothing.
 func TestRecountOnce(t *testing.T) {
 	onEach(t, func(w *world) {
 		stopped()(w)
@@ -116,7 +116,7 @@ func TestRecountOnce(t *testing.T) {
 	})
 }
 
-// Arguments that the typed wrapper lets through.
+// The script refuses bad arguments that the typed wrapper lets through.
 func TestRecountArguments(t *testing.T) {
 	onEach(t, func(w *world) {
 		stopped()(w)

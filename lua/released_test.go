@@ -26,7 +26,7 @@ func TestHotScriptsActAsReleased(t *testing.T) {
 	compareWithReleased(newWorld(t, newClient(t, false, stacktest.Shared(t).Redis().Addr())), 300)
 }
 
-// A change is a command that alters the scope or, without one, another value for an argument.
+// A change is a command that alters the scope. If command is nil, it replaces the value of an argument instead.
 type change struct {
 	command  []any
 	argument int
@@ -35,7 +35,7 @@ type change struct {
 
 func do(command ...any) change { return change{command: command} }
 
-// A hotScript is a right call, with the situations in which it is tried. The first two meet every fault.
+// A hotScript is a valid call, with the situations in which it is tried. The first two are combined with every fault.
 type hotScript struct {
 	name       string
 	keys       []string
@@ -192,7 +192,7 @@ func (w *world) play(script hotScript, sha string, cases [][]change) (outcomes [
 		}
 		replies, dumps = append(replies, pipe.EvalSha(ctx, sha, script.keys, argv...)), append(dumps, saletest.Dump(ctx, pipe, keys))
 	}
-	pipe.Exec(ctx) // a fault may fail on a key that another has spoilt
+	pipe.Exec(ctx) // a fault's command may fail on a key that another fault has spoilt
 	for i, reply := range replies {
 		w.must(dumps[i].Err())
 		outcomes = append(outcomes, fmt.Sprintf("%#v %v\n%s", reply.Val(), reply.Err(), dumps[i].Val()))

@@ -134,7 +134,7 @@ func TestRestore(t *testing.T) {
 			answer(5, "", 0, ""), nil,
 		},
 
-		// a sibling proves the deduction
+		// another key proves that the unit is still deducted
 		{"marker", then(sale, marks(rid)), run(lua.RestoreActive), answer(2, rid, 9, created), hashOnly},
 		{"request field", then(sale, keeps("0|r1|4|QUEUED|u1")), run(lua.RestoreActive), answer(2, "", 9, created), hashOnly},
 		{
@@ -151,7 +151,7 @@ func TestRestore(t *testing.T) {
 			run(lua.RestoreActive), answer(2, rid, 0, created), hashOnly,
 		},
 
-		// cancelled: never a unit
+		// a cancelled order never takes a unit
 		{"cancelled with sibling", then(sale, expiry), run(lua.RestoreCancelled), answer(2, "", 9, created), hashOnly},
 		{"cancelled without", sale, run(lua.RestoreCancelled), answer(4, "", 9, ""), nil},
 		{
@@ -159,7 +159,7 @@ func TestRestore(t *testing.T) {
 			answer(4, "", 9, ""), nil,
 		},
 
-		// there already
+		// the hash exists already
 		{"exists", in(reservation.StatusEnqueued), run(lua.RestoreActive), answer(1, rid, 9, reservation.StatusEnqueued), nil},
 		{"exists, RELEASED", released, run(lua.RestoreActive), answer(1, "", 9, reservation.StatusReleased), nil},
 		{"exists for another user", then(in(created), resv("user_id", "u9")), run(lua.RestoreActive), answer(6, rid, 9, created), nil},

@@ -7,9 +7,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// TestKeptResultsAsParsed: what Go reads of a request result is what the scripts
-// make of it, value by value: malformed is what reserve.lua does not replay, and
-// accepted is what restore.lua takes as proof that the unit is still deducted.
+// Go and the scripts must read each request result alike. Go calls it malformed exactly if reserve.lua does not replay
+// it. Go calls it accepted exactly if restore.lua takes it as proof that the unit is still deducted.
 func TestKeptResultsAsParsed(t *testing.T) {
 	values := []string{
 		"0|r1|3|QUEUED|u1", "0|r1|-1|ENQUEUED|u1", "00|r1|03|QUEUED|u1", "10|r9|3|USER_ALREADY_RESERVED|u1", "11||-1|X|u1", "15||0|SOLD_OUT|u1",

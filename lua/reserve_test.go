@@ -54,8 +54,7 @@ func TestReserveAccepted(t *testing.T) {
 	})
 }
 
-// reserveFault is one thing that is wrong, with its reply. Faults of one group
-// cannot be had together.
+// reserveFault is one fault with its expected reply. Faults of the same group cannot be combined.
 type reserveFault struct {
 	name  string
 	group string
@@ -165,7 +164,7 @@ var reserveFaults = []reserveFault{
 		refusal(lua.ReserveInvariantViolation, "STOCK_INVARIANT_VIOLATION", 10),
 	},
 	{"sold out", "", func(w *world, _ *lua.ReserveArgs) {
-		// initial stays: together with "stock inconsistent" it is 0 + 10 against 11
+		// initial is left alone, so that combined with "stock inconsistent" the sum is still wrong: 0 + 10 against 11.
 		w.must(w.client.HSet(w.ctx(), w.scope.StockKey(), "available", 0, "reserved", 10).Err())
 	}, refusal(lua.ReserveSoldOut, "SOLD_OUT", 0)},
 	{
@@ -200,7 +199,7 @@ func (w *world) expectReserve(a lua.ReserveArgs, want lua.ReserveReply) {
 	}
 }
 
-// Each check alone, and each pair of checks: the earlier one answers.
+// Each check is tried alone and paired with every later one. In a pair, the earlier check answers.
 func TestReserveOrderOfChecks(t *testing.T) {
 	onEach(t, func(w *world) {
 		for i, first := range reserveFaults {
@@ -235,8 +234,8 @@ func TestReserveOrderOfChecks(t *testing.T) {
 	})
 }
 
-// remainingUnder is first's `remaining` when second also holds: the available
-// of codes 10 to 14 is read from whatever the stock says.
+// remainingUnder returns the `remaining` of first's reply when second applies too.
+// Codes 10 to 14 report whatever the stock has available.
 func remainingUnder(first, second reserveFault) int64 {
 	if first.want.Remaining == 10 && second.name == "sold out" {
 		return 0
@@ -333,7 +332,7 @@ func TestReserveKeptResults(t *testing.T) {
 	})
 }
 
-// Codes 10 to 14 come before the stock is checked: what is no number is -1.
+// Codes 10 to 14 are answered before the stock is checked. If available is not a valid number, remaining is -1.
 func TestReserveRemainingWithoutStock(t *testing.T) {
 	onEach(t, func(w *world) {
 		for _, stock := range []fields{nil, {"available": "-1"}, {"available": "many"}} {

@@ -105,7 +105,7 @@ func manyScopes(w *world, n int) []*world {
 	return out
 }
 
-// numbered are the arguments of the i'th of many reservations.
+// numbered returns the arguments of the i-th reservation.
 func (w *world) numbered(i int) lua.ReserveArgs {
 	a := w.reserveArgs()
 	a.RequestID, a.UserID, a.ReservationID = fmt.Sprintf("q%d", i), fmt.Sprintf("u%d", i), fmt.Sprintf("r%d", i)
@@ -113,7 +113,7 @@ func (w *world) numbered(i int) lua.ReserveArgs {
 	return a
 }
 
-// A page over many scopes and nodes, with a bad item in it: all others are done.
+// A page covers many scopes and nodes. One bad item does not keep the others from being done.
 func TestOneBadItemNeverFailsThePage(t *testing.T) {
 	onEach(t, func(w *world) {
 		scopes := manyScopes(w, 12)
@@ -159,7 +159,7 @@ func onOwn(t *testing.T, test func(*world, *devstack.Service)) {
 	test(newWorld(t, newClient(t, false, svc.Addr())), svc)
 }
 
-// flusher empties the script cache after each of the first n pipelines.
+// flusher empties the script cache before each pipeline, until left is used up.
 type flusher struct {
 	redis.Hook
 	client redis.UniversalClient
@@ -202,7 +202,7 @@ func TestScriptsAreFlushedInTheMiddleOfABatch(t *testing.T) {
 			return results
 		}
 
-		// before every other pipeline of the batch, the re-runs included
+		// Flush before each of the first five pipelines, repeated ones included.
 		hook.left = 5
 		for i, result := range all() {
 			r, err := result.Get()
@@ -212,7 +212,7 @@ func TestScriptsAreFlushedInTheMiddleOfABatch(t *testing.T) {
 		}
 		same(w, "stock", w.dump()["stock"].(dumped).Content, any(stockOf(600, 400)))
 
-		// and by somebody else all the time
+		// Now another client flushes all the time.
 		done := make(chan struct{})
 		var flushing sync.WaitGroup
 		flushing.Go(func() {
@@ -228,7 +228,7 @@ func TestScriptsAreFlushedInTheMiddleOfABatch(t *testing.T) {
 		for range 5 {
 			for i, result := range all() {
 				r, err := result.Get()
-				if errors.Is(err, lua.ErrNoScript) { // honest: it was not executed
+				if errors.Is(err, lua.ErrNoScript) { // allowed: it was not executed
 					continue
 				}
 				if err != nil || r.Code != lua.ReserveAccepted || !r.Replay || r.ReservationID != fmt.Sprintf("r%d", i) {
@@ -239,7 +239,7 @@ func TestScriptsAreFlushedInTheMiddleOfABatch(t *testing.T) {
 		close(done)
 		flushing.Wait()
 
-		// a node that never keeps a script is given up, typed
+		// If a node never keeps a script, the only permitted error is ErrNoScript.
 		hook.left = 1 << 30
 		for _, result := range all() {
 			if _, err := result.Get(); !errors.Is(err, lua.ErrNoScript) && err != nil {
@@ -249,9 +249,8 @@ func TestScriptsAreFlushedInTheMiddleOfABatch(t *testing.T) {
 	})
 }
 
-// The replies of a pipeline are lost, all of them or those behind a cut. Each
-// call was executed at most once, what was answered is known, and asking again
-// with the same ids tells the rest.
+// A pipeline's replies are lost: all of them, or those after a cut.
+// Each call ran at most once, and the replies that arrived are returned. Asking again with the same ids gives the rest.
 func TestRepliesAreLost(t *testing.T) {
 	const n = 100
 	faults := map[string]faultproxy.Faults{
@@ -292,7 +291,7 @@ func TestRepliesAreLost(t *testing.T) {
 		running.Go(func() { first = page(ctx) })
 		<-sent
 		proxy.Set(fault)
-		if fault.DropReplies { // nothing but the context ends the wait for them
+		if fault.DropReplies { // only the context can end the wait for the replies
 			waitFor(w, func() bool { return w.field(stockKey(w), "reserved") == itoa(n) })
 			cancel()
 		}
@@ -316,8 +315,8 @@ func TestRepliesAreLost(t *testing.T) {
 		proxy.Set(faultproxy.Faults{})
 		for i, result := range page(t.Context()) {
 			r, err := result.Get()
-			// A cut also loses what the server has not read yet, so only the
-			// dropped replies are certain to be of scripts that ran.
+			// A cut also loses calls that the server has not read yet.
+			// Only dropped replies prove that their scripts ran.
 			ran := i < known || fault.DropReplies
 			if err != nil || r.Code != lua.ReserveAccepted || (ran && !r.Replay) {
 				t.Errorf("%s: asked again, item %d: %+v, %v", name, i, r, err)
@@ -327,7 +326,7 @@ func TestRepliesAreLost(t *testing.T) {
 	}
 }
 
-// compensate cut off three times releases once.
+// A compensate whose reply is cut off three times releases the unit once.
 func TestCompensateCutOff(t *testing.T) {
 	w := newWorld(t, newClient(t, false, stacktest.Shared(t).Redis().Addr()))
 	w.reserved(reservation.StatusReleasePending)
@@ -358,7 +357,7 @@ func TestCompensateCutOff(t *testing.T) {
 	same(w, "stock", w.dump()["stock"].(dumped).Content, any(with(stockOf(10, 0), "released_total", "1")))
 }
 
-// tellingConn tells when it has sent scripts.
+// tellingConn signals on sent after it has written scripts.
 type tellingConn struct {
 	*net.TCPConn
 	sent chan<- struct{}
@@ -372,8 +371,8 @@ func (c tellingConn) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// tellingClient is a client of a server, or of the cluster that it belongs to, that
-// tells of each pipeline of scripts once all of it was sent to that server.
+// tellingClient returns a client of a server, or of that server's cluster.
+// It signals on sent whenever a whole pipeline of scripts was written to that server.
 func tellingClient(t *testing.T, server string, cluster ...string) (client redis.UniversalClient, sent <-chan struct{}) {
 	t.Helper()
 	told := make(chan struct{}, 100) // more than a test sends
@@ -416,13 +415,13 @@ func TestRunEndsWithTheContext(t *testing.T) {
 		<-sent
 		cancel()
 	}()
-	// the call's error is the context's, and not the connection's, which times out later
+	// The call fails with the context's error. The connection would only time out later.
 	err, callErr := run(ctx)
 	if !errors.Is(err, context.Canceled) || !errors.Is(callErr, lua.ErrOutcomeUnknown) || !errors.Is(callErr, context.Canceled) {
 		t.Errorf("cancelled: %v, %v", err, callErr)
 	}
-	// the abandoned pipeline still holds the node's only place
-	runner.SetGrace(stacktest.Patience) // what was never sent is told at once, if the machine lets it
+	// The abandoned pipeline still counts against the node's limit of one.
+	runner.SetGrace(stacktest.Patience) // a busy machine may be slow to report the unsent call
 	ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	err, callErr = run(ctx)
@@ -440,7 +439,7 @@ func TestRunEndsWithTheContext(t *testing.T) {
 	}
 }
 
-// Where there is no server, nothing was executed, and that is known.
+// Without a server, the call is known not to have run.
 func TestUnreachableServers(t *testing.T) {
 	scope := stacktest.Scope(t)
 	call := func(client redis.UniversalClient) error {
@@ -474,8 +473,7 @@ func waitFor(w *world, condition func() bool) {
 	}
 }
 
-// What a server in trouble answers, by a server in that trouble: typed, and
-// nothing was written.
+// A real server is put into each kind of trouble. The error is typed, and nothing is written.
 func TestServersInTrouble(t *testing.T) {
 	onOwn(t, func(w *world, svc *devstack.Service) {
 		admin := newClient(w.T, false, svc.Addr()).(*redis.Client)
@@ -529,7 +527,7 @@ func TestServersInTrouble(t *testing.T) {
 		config("busy-reply-threshold", "1")
 		var endless sync.WaitGroup
 		endless.Go(func() { _ = busy.Eval(context.WithoutCancel(w.ctx()), "while true do end", nil).Err() })
-		waitFor(w, func() bool { return admin.Ping(w.ctx()).Err() != nil }) // over its time: PING answers BUSY
+		waitFor(w, func() bool { return admin.Ping(w.ctx()).Err() != nil }) // until PING answers BUSY
 		expect("busy", lua.ErrBusy, lua.ClassNotExecuted)
 		w.must(admin.ScriptKill(w.ctx()).Err())
 		endless.Wait()
@@ -550,7 +548,7 @@ func TestServersInTrouble(t *testing.T) {
 			w.Errorf("something was written:\n%s", diff)
 		}
 
-		// A right that is missing inside the script is found half way: unknown.
+		// A missing right fails the script half way, so the outcome is unknown.
 		if err := run(as("halfway")); !errors.Is(err, lua.ErrScriptFailed) || lua.Classify(err) != lua.ClassUnknown {
 			w.Errorf("no right to ZADD: %v", err)
 		}

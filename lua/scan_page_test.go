@@ -19,7 +19,7 @@ func TestScanPage(t *testing.T) {
 		ask := func(a lua.ScanPageArgs) func(*lua.Batch) *lua.Result[lua.ScanPageReply] {
 			return func(b *lua.Batch) *lua.Result[lua.ScanPageReply] { return b.ScanPage(w.scope, a) }
 		}
-		const n = 700 // a table, and no list: several pages
+		const n = 700 // enough for Redis to use a hash table, which is scanned in pages
 		pipe := w.client.Pipeline()
 		for i := range n {
 			pipe.HSet(w.ctx(), shardKey(w), fmt.Sprint("q", i), fmt.Sprint("v", i))

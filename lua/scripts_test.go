@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// script is one case of a script other than reserve.
+// scriptCase is one case of a script other than reserve.
 type scriptCase struct {
 	name   string
 	setup  func(*world)
@@ -20,7 +20,7 @@ type scriptCase struct {
 	writes func(*world, dump) // turns the state before into the one after; nil: nothing is written
 }
 
-// call makes a run of one call that must not fail.
+// call returns a case's run function: one call, which must not fail.
 func call[A, R any](add func(*lua.Batch, reservation.Scope, A) *lua.Result[R], args func(*world) A) func(*world) any {
 	return func(w *world) any {
 		w.Helper()
@@ -56,7 +56,7 @@ func in(status reservation.Status) func(*world) {
 
 func nothing(*world) {}
 
-// then adds to a set-up.
+// then chains set-ups.
 func then(setups ...func(*world)) func(*world) {
 	return func(w *world) {
 		w.Helper()
@@ -111,7 +111,7 @@ func (d dump) set(w *world, key string, pairs ...string) {
 	d[key] = h
 }
 
-// members replaces an index in a dump; none removes it.
+// members replaces an index in a dump. Without members, it removes the index.
 func (d dump) members(w *world, index reservation.Index, members ...redis.Z) {
 	if len(members) == 0 {
 		delete(d, string(index))
@@ -561,7 +561,7 @@ func TestSnapshot(t *testing.T) {
 		})
 		w.must(w.client.HDel(w.ctx(), stockKey(w), "released_total").Err())
 		sameText(w, "released_total", shot(w).ReleasedTotal, none)
-		// A score that no script writes counts as the nearest time.
+		// A score that no script would write is reported as the nearest valid time.
 		odd := func(index reservation.Index, score float64) {
 			w.must(w.client.ZAdd(w.ctx(), w.scope.IndexKey(index), redis.Z{Score: score, Member: "odd"}).Err())
 		}

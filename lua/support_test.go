@@ -85,7 +85,7 @@ func newWorld(t *testing.T, client redis.UniversalClient) *world {
 	return w
 }
 
-// on is the world under a sub-test, with a scope of its own.
+// on returns a copy of the world for a sub-test, with a new scope.
 func (w *world) on(t *testing.T) *world {
 	t.Helper()
 	next := *w
@@ -118,7 +118,7 @@ func (w *world) ctx() context.Context { return w.Context() }
 
 type fields = map[string]string
 
-// meta is a running sale's.
+// meta returns the meta hash of a running sale.
 func (w *world) meta() fields {
 	return fields{
 		"activity_id": w.scope.ActivityID, "sku_id": w.scope.SKUID, "bucket_id": itoa(w.scope.Bucket),
@@ -190,15 +190,14 @@ func (w *world) spoil(key string) {
 	w.expire(key)
 }
 
-// sale is a scope with a running sale.
+// sale opens a running sale in the scope.
 func (w *world) sale(available, reserved int64) {
 	w.Helper()
 	w.setHash(w.scope.MetaKey(), w.meta())
 	w.setHash(w.scope.StockKey(), stockOf(available, reserved))
 }
 
-// reserved is a sale with one reservation in the given status, as the scripts
-// leave it.
+// reserved opens a sale with one reservation in the given status, as the scripts would leave it.
 func (w *world) reserved(status reservation.Status) {
 	w.Helper()
 	w.sale(9, 1)
@@ -318,7 +317,7 @@ func one[T any](w *world, add func(*lua.Batch) *lua.Result[T]) (T, error) {
 	return result.Get()
 }
 
-// reply is that of a call that must not fail.
+// reply runs a single call that must not fail, and returns its reply.
 func reply[T any](w *world, add func(*lua.Batch) *lua.Result[T]) T {
 	w.Helper()
 	got, err := one(w, add)

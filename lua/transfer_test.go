@@ -12,7 +12,7 @@ import (
 
 func transferKey(w *world) string { return w.scope.TransferKey(transfer) }
 
-// marks makes the scope's marker of the transfer.
+// marks writes the scope's marker of the transfer.
 func marks(leg lua.TransferLeg, amount int64) func(*world) {
 	return func(w *world) {
 		w.Helper()
@@ -20,7 +20,7 @@ func marks(leg lua.TransferLeg, amount int64) func(*world) {
 	}
 }
 
-// moved is the state after a leg: the stock, the marker, and soldout at 0.
+// moved describes the state after a leg: the stock, the marker, and soldout if no unit is available.
 func moved(leg lua.TransferLeg, amount, available, reserved int64) func(*world, dump) {
 	return func(w *world, d dump) {
 		d.set(w, "stock", "initial", itoa(available+reserved), "available", itoa(available))
@@ -37,7 +37,7 @@ func units(available, reserved int64) func(*world) {
 	return func(w *world) { w.Helper(); w.sale(available, reserved) }
 }
 
-// refusing are set-ups that both legs refuse, with the codes that they share.
+// refusing returns the set-ups that both legs refuse with the same code.
 func refusing() map[string]struct {
 	setup              func(*world)
 	code               int64
@@ -162,8 +162,8 @@ func TestTransferRead(t *testing.T) {
 	})
 }
 
-// Random legs on one bucket against what they mean: initial and marker always
-// move together, a target is reached once, and nothing falls below zero.
+// Random legs on one bucket are compared with a model.
+// initial and the marker always move together, a target is reached once, and no number falls below zero.
 func TestTransferLegsProperty(t *testing.T) {
 	target := stacktest.RedisTargets(t)[0]
 	w := newWorld(t, newClient(t, target.Cluster, target.Addrs...))
@@ -186,7 +186,7 @@ func TestTransferLegsProperty(t *testing.T) {
 	})
 }
 
-// legs is what one bucket and one marker hold, kept beside them.
+// legs is a model of one bucket and one marker.
 type legs struct {
 	*world
 	rt                         *rapid.T

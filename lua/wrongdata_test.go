@@ -8,8 +8,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// notNumbers are texts that Lua's or Redis's own conversions would accept, or
-// nearly.
+// notNumbers are invalid numbers that Lua's or Redis's own conversions would accept, or nearly so.
 var notNumbers = []string{
 	"", "-1", "+1", "1.5", "1e3", "0x1", " 1", "1 ", "1\n", "9007199254740992", "99999999999999999999999999", "x", "nan", "inf",
 }
@@ -21,7 +20,7 @@ type subject struct {
 	keys    []func(*world) string
 	numbers map[string]func(*world) string // numeric fields that it reads, and their keys
 	run     func(*world) (any, error)
-	// refused reports whether a reply is the script's own way of refusing; nil: WRONGDATA.
+	// refused reports whether a reply is the script's own refusal. If it is nil, the script must fail with WRONGDATA.
 	refused func(any) bool
 }
 
@@ -183,13 +182,13 @@ func subjects() []subject {
 		{
 			"recount", then(stopped(), soldOut),
 			[]key{metaKey, stockKey, soldOutKey},
-			map[string]key{"retention_until_ms": metaKey}, // a stock that holds no numbers is what it is for
+			map[string]key{"retention_until_ms": metaKey}, // no stock fields: recount exists to repair those
 			try((*lua.Batch).Recount, recountArgs), nil,
 		},
 	}
 }
 
-// An empty number of the stock is an incomplete stock.
+// missingStock is the refusal for an empty number in the stock, which counts as an incomplete stock.
 func missingStock(r any) bool {
 	return r == refusal(lua.ReserveConfigMissing, "STOCK_CONFIG_MISSING", -1)
 }
@@ -226,7 +225,7 @@ func TestWrongTypesAreRefusedBeforeAnyWrite(t *testing.T) {
 					w.spoil(key(w))
 					w.refuses(s, key(w), key(w)+" is a list")
 				}
-				w := w.on(t) // the subject is in order: it does write
+				w := w.on(t) // control: without a fault, the script does write
 				s.setup(w)
 				before := w.dump()
 				got, err := s.run(w)
@@ -293,7 +292,7 @@ func TestMoreWrongDataIsRefused(t *testing.T) {
 
 func equal(a, b dump) bool { return len(a) == len(b) && diffOf(a, b) == "" }
 
-// Arguments that the typed wrappers let through.
+// The scripts refuse bad arguments that the typed wrappers let through.
 func TestWrongArgumentsAreRefusedBeforeAnyWrite(t *testing.T) {
 	tooLarge := reservation.MaxNumber
 	cases := []struct {
@@ -390,7 +389,7 @@ func TestWrongArgumentsAreRefusedBeforeAnyWrite(t *testing.T) {
 	})
 }
 
-// A scope that cannot be one is refused before anything is sent.
+// An invalid scope is refused before anything is sent.
 func TestInvalidScope(t *testing.T) {
 	onEach(t, func(w *world) {
 		w.scope.SKUID = "a}b"
