@@ -46,7 +46,7 @@ func (w *watched) Freeze(ctx context.Context) (reconcile.Frozen, error) {
 	return w.Orders.Freeze(ctx)
 }
 
-// An order that is made between A and T is in the snapshot. Unless it is met in the index, it looks like a lost unit.
+// An order made between the first stock read and the snapshot looks like a lost unit, unless the index is scanned.
 func TestAnEmptyIndexIsScannedOnlyIfItFills(t *testing.T) {
 	s := one(t, 1)
 	o := s.options()
@@ -71,7 +71,7 @@ func TestAnEmptyIndexIsScannedOnlyIfItFills(t *testing.T) {
 	check("consistent", "b0 +0", "b0 +0")
 }
 
-// excluding is a PostgreSQL that does not decide one SKU.
+// excluding is a PostgreSQL that is not the deciding server for one SKU.
 type excluding string
 
 func (sku excluding) Decides(_ context.Context, scopes []reservation.Scope) ([]error, error) {

@@ -48,8 +48,7 @@ func want(t *testing.T, r *Report, lines ...string) {
 	}
 }
 
-// cancelled adds an order that was cancelled, whose reservation holds its unit
-// or not.
+// cancelled adds an order with the given status. held says whether its reservation holds a unit.
 func (w *world) cancelled(id string, scope reservation.Scope, held bool, status OrderStatus) {
 	w.all[id] = &booking{scope: scope, held: held, ordered: true, order: Order{
 		ReservationID: id, ActivityID: "act", SKUID: "sku", Version: scope.Version, Bucket: scope.Bucket, UserID: id, Status: status,
@@ -94,8 +93,7 @@ func TestCancelledOrderStillInExpiry(t *testing.T) {
 	want(t, w.run(t, Options{}), "consistent")
 }
 
-// Orders without a bucket are counted once, in versions of one bucket and of
-// several alike.
+// Orders without a bucket are counted once, whether their version has one bucket or several.
 func TestBucketlessOrdersOfSeveralVersions(t *testing.T) {
 	t.Parallel()
 	w := newWorld(1, 4, 100)
@@ -116,7 +114,7 @@ func TestBucketlessOrdersOfSeveralVersions(t *testing.T) {
 	}
 }
 
-// second adds a version 2 of one bucket that begins at a time.
+// second adds version 2, which has one bucket and starts at the given time.
 func (w *world) second(units int64, at time.Time) reservation.Scope {
 	w.sku.Versions = append(w.sku.Versions, Version{
 		Number: 2, Allocated: units, Count: 1, StartsAt: at, Buckets: []Bucket{{ID: 0, Initial: units, Confirmed: true}},
@@ -127,8 +125,8 @@ func (w *world) second(units int64, at time.Time) reservation.Scope {
 	return scope
 }
 
-// An order that names no version is of the one whose scope holds its reservation;
-// without one, of the only one that had begun when it was claimed.
+// An order that names no version belongs to the version that holds its reservation.
+// If none does, it belongs to the only version that had begun when it was claimed.
 func TestOrdersWithoutVersion(t *testing.T) {
 	t.Parallel()
 	const tag2 = "a:act:s:sku:v:2:b:0"
@@ -272,7 +270,7 @@ func TestRoundsAreSettleApart(t *testing.T) {
 	})
 }
 
-// A run that is told to stop says so, and finds nothing that was not settled.
+// A stopped run reports that it was stopped. Unconfirmed contradictions do not become findings.
 func TestStoppedRunIsIncomplete(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -295,7 +293,7 @@ func TestStoppedRunIsIncomplete(t *testing.T) {
 	})
 }
 
-// Time that runs out leaves what was not settled incomplete, never a finding.
+// When time runs out, an unconfirmed contradiction makes the report incomplete. It never becomes a finding.
 func TestTimeRunsOut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -427,8 +425,7 @@ func TestWhatCannotBeReadIsIncomplete(t *testing.T) {
 	}
 }
 
-// A scope that was never confirmed may lack its keys without fault; it is not
-// consistent either.
+// Missing keys are no fault in a scope that was never confirmed. But the scope is not consistent either.
 func TestUnconfirmedScope(t *testing.T) {
 	t.Parallel()
 	w := newWorld(1, 1, 100)
@@ -502,7 +499,7 @@ func (s *staged) SKUs(ctx context.Context, activityID, skuID string) ([]SKU, err
 	return s.failing.SKUs(ctx, activityID, skuID)
 }
 
-// What the second round could not read is neither confirmed nor refuted.
+// A contradiction that the second round could not read is neither confirmed nor refuted.
 func TestSecondRoundCannotBeRead(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -588,7 +585,7 @@ func TestSourceThatDoesNotAnswer(t *testing.T) {
 		if r.Verdict != VerdictIncomplete || len(r.Incomplete) != 200 || len(r.Scopes) != 200 {
 			t.Errorf("%s, %d scopes, %d of them incomplete", r.Verdict, len(r.Scopes), len(r.Incomplete))
 		}
-		// One group, which takes none of the four tries of either round.
+		// Nine tries: one for the group of SKUs, and four in each of two rounds.
 		if passed := time.Since(begin); passed > 2*(30+8)*time.Second+time.Second || s.frozen != 9 {
 			t.Errorf("%d tries, %v", s.frozen, passed)
 		}

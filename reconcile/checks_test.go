@@ -19,7 +19,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// counter makes the shop's counter of sold units say so.
+// counter sets the shop's counter of sold units.
 func (s *sale) counter(sold int) {
 	s.t.Helper()
 	b := s.scopes[0]
@@ -28,8 +28,8 @@ func (s *sale) counter(sold int) {
 		b.ActivityID, b.SKUID, b.Version, initial*len(s.scopes), sold)
 }
 
-// The counter of sold units lies between the active orders and all of them:
-// whether a cancelled one gave its unit back is the shop's business.
+// The counter of sold units may be anywhere between the active orders and all orders.
+// The shop decides whether a cancelled order gives its unit back.
 func TestSoldCounter(t *testing.T) {
 	s := one(t, 2)
 	all := settled(t, s) // 30 orders
@@ -69,8 +69,7 @@ func TestSoldCounter(t *testing.T) {
 	}
 }
 
-// An adopter's view says where an adopter's counter is; one that cannot be
-// read makes the run incomplete.
+// An adopter's counter is read through the adopter's view. If the view cannot be read, the run is incomplete.
 func TestSoldCounterOfAnAdopter(t *testing.T) {
 	s := one(t, 1)
 	settled(t, s)
@@ -97,7 +96,7 @@ type fixedNodes []reconcile.RedisNode
 
 func (n fixedNodes) Nodes(context.Context) []reconcile.RedisNode { return n }
 
-// setUp is a server as it has to be, but for one thing.
+// setUp returns a correctly configured server with one change applied.
 func setUp(but func(*reconcile.RedisNode)) reconcile.Nodes {
 	n := reconcile.RedisNode{
 		Addr: "10.0.0.1:6379", Role: "master", Replicas: 1, MinReplicas: true, EvictionPolicy: "noeviction", MaxMemory: 1 << 30,
@@ -107,7 +106,7 @@ func setUp(but func(*reconcile.RedisNode)) reconcile.Nodes {
 	return fixedNodes{n}
 }
 
-// settingsOf are the settings that issues name.
+// settingsOf lists the settings that the issues name.
 func settingsOf(issues []reconcile.EnvironmentIssue) []string {
 	var out []string
 	for _, i := range issues {
@@ -165,7 +164,7 @@ func TestEnvironmentOfAServerThatDoesNotAnswer(t *testing.T) {
 	}
 }
 
-// The settings of real servers, in order and out of it.
+// Reads the settings of real servers, both correct and wrong ones.
 func TestEnvironmentOfRealServers(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true})
@@ -184,7 +183,7 @@ func TestEnvironmentOfRealServers(t *testing.T) {
 	if err := other.Do(t.Context(), "replicaof", host, port).Err(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the replica has caught up", func() bool { // before that its connection may end and come again
+	eventually(t, "the replica has caught up", func() bool { // until then it may reconnect
 		return strings.Contains(s.redis.Info(t.Context(), "replication").Val(), "state=online")
 	})
 	store := func(user string, rights ...any) *redisstore.Store {
@@ -216,7 +215,7 @@ func TestEnvironmentOfRealServers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.Fsync, p.FullPageWrites = "on", "on" // as the stack's are not
+	p.Fsync, p.FullPageWrites = "on", "on" // the test stack has them off
 	if diff := cmp.Diff(reconcile.PostgresServer{SynchronousCommit: "on", Fsync: "on", FullPageWrites: "on"}, p); diff != "" {
 		t.Error(diff)
 	}
@@ -225,7 +224,7 @@ func TestEnvironmentOfRealServers(t *testing.T) {
 		t.Error(diff)
 	}
 
-	// In a run it is one finding for each, and no drift.
+	// A run reports one finding for each issue, and no drift.
 	r := s.reconciler()
 	r.Nodes = full
 	report, err := r.Run(t.Context(), reconcile.Options{Settle: time.Millisecond, Checks: []string{reconcile.CheckEnvironment}})
@@ -249,7 +248,7 @@ func postgresSettings(issues []reconcile.EnvironmentIssue) []string {
 func openStore(t *testing.T, addr, user string) *redisstore.Store {
 	t.Helper()
 	c := saletest.Redis(addr)
-	c.Mode = config.RedisStandalone // not every user may ask for it
+	c.Mode = config.RedisStandalone // not every user may detect the mode
 	if user != "" {
 		c.Username, c.Password = user, "secret"
 	}
@@ -257,7 +256,7 @@ func openStore(t *testing.T, addr, user string) *redisstore.Store {
 	return store
 }
 
-// eventually waits, generously, until something is so.
+// eventually retries until the check passes, for up to two minutes.
 func eventually(tb testing.TB, what string, so func() bool) {
 	tb.Helper()
 	for began := time.Now(); !so(); time.Sleep(5 * time.Millisecond) {
@@ -304,8 +303,8 @@ func TestMissingTTLOfEveryKind(t *testing.T) {
 	})
 }
 
-// The lost reservation of a cancelled order is never restored as active: its
-// hash comes back where its unit is still deducted, and no unit is taken.
+// The lost reservation of a cancelled order is never restored as active, and takes no unit.
+// Its hash comes back only if its unit is still deducted.
 func TestCancelledOrdersOrphanTakesNoUnit(t *testing.T) {
 	s := one(t, 1)
 	all := settled(t, s)

@@ -2,5 +2,5 @@ package reconcile
 
 import "time"
 
-// SetClock has the runs share out their time by another clock.
+// SetClock replaces the clock by which runs divide their time.
 func (r *Reconciler) SetClock(now func() time.Time) { r.clock = now }

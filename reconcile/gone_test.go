@@ -30,7 +30,7 @@ func (b *between) SKUs(ctx context.Context, activityID, skuID string) ([]reconci
 	return b.Registry.SKUs(ctx, activityID, skuID)
 }
 
-// beforeOrders does something when the orders are to be read, once.
+// beforeOrders runs do once, just before the orders are read.
 type beforeOrders struct {
 	reconcile.Orders
 	do func()
@@ -44,8 +44,8 @@ func (b *beforeOrders) Freeze(ctx context.Context) (reconcile.Frozen, error) {
 	return b.Orders.Freeze(ctx)
 }
 
-// startRedis starts the server again, and waits for the sale's pools: once a few
-// connections were refused, they try again no more than once a second.
+// startRedis restarts the server and waits for the sale's pools to reconnect.
+// After a few refused connections, they try only once a second.
 func (s *sale) startRedis(t *testing.T, server *devstack.Service) {
 	t.Helper()
 	if err := server.Start(t.Context()); err != nil {
@@ -53,7 +53,7 @@ func (s *sale) startRedis(t *testing.T, server *devstack.Service) {
 	}
 	eventually(t, "both clients reach Redis again", func() bool {
 		for _, client := range []redis.UniversalClient{s.redis, s.writes} {
-			_, err := client.Pipelined(t.Context(), func(p redis.Pipeliner) error { // a pool of their own
+			_, err := client.Pipelined(t.Context(), func(p redis.Pipeliner) error { // pipelines have their own pool
 				p.Ping(t.Context())
 				return nil
 			})
@@ -65,8 +65,7 @@ func (s *sale) startRedis(t *testing.T, server *devstack.Service) {
 	})
 }
 
-// Whatever goes away, and whenever: the run is incomplete, and names no fault
-// that it could not confirm.
+// Whichever service goes down, and whenever, the run is incomplete and reports no unconfirmed fault.
 func TestServicesGoAway(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true})
@@ -173,9 +172,8 @@ func (a *afterPages) OrderPage(ctx context.Context, activityID, skuID, after str
 	return a.Claims.OrderPage(ctx, activityID, skuID, after, limit)
 }
 
-// Redis that goes away, comes back empty or refuses writes in the middle of a
-// deep pass: no flood of what is lost, and nothing called done
-// that is not.
+// Redis goes down, comes back empty or refuses writes during a deep pass.
+// The report has no flood of lost reservations, and calls no failed repair done.
 func TestRedisGoesAwayInADeepPass(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true})

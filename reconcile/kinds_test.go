@@ -19,8 +19,7 @@ import (
 // kindName is what a kind of task looks like.
 var kindName = regexp.MustCompile(`^[a-z]+(_[a-z]+)*$`)
 
-// raised finds the kinds of tasks that the program's source names: the
-// constants Task…, and literals where a task is raised.
+// raised finds the task kinds in the program's source: the Task… constants, and literals where a task is raised.
 func raised(t *testing.T) map[string]string {
 	t.Helper()
 	found := map[string]string{}
@@ -52,7 +51,7 @@ func raised(t *testing.T) map[string]string {
 	return found
 }
 
-// kindsIn are the kinds that one node names.
+// kindsIn returns the task kinds that one syntax node names.
 func kindsIn(n ast.Node) []string {
 	switch n := n.(type) {
 	case *ast.ValueSpec: // const TaskX = "x", untyped

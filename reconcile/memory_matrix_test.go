@@ -15,16 +15,15 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// A deep pass streams: its memory does not grow with the sale. The heap is
-// measured against the same sale grown fourfold, in one process: what is live, since
-// how much garbage lies beside it is a matter of when the collector gets to run.
+// A deep pass streams, so its memory does not grow with the sale. The test measures one sale before and after it grows
+// fourfold. Only the live heap counts, since the amount of garbage depends on when the collector runs.
 func TestMatrixDeepMemory(t *testing.T) {
 	const least, most, within = 50_000, 200_000, 10 << 20
 	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true})
 	s := newSale(t, stack, []string{stack.Redis().Addr()}, 1)
 	s.do("hset", s.scopes[0].StockKey(), "initial", most, "available", most)
 	s.exec(`UPDATE seckill.scope_allocation SET total = $2 WHERE activity_id = $1`, s.scopes[0].ActivityID, most)
-	defer debug.SetGCPercent(debug.SetGCPercent(20)) // what is live is counted often
+	defer debug.SetGCPercent(debug.SetGCPercent(20)) // so that the live heap is measured often
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	liveHeap := func() uint64 {
 		metrics.Read(live)
@@ -39,7 +38,7 @@ func TestMatrixDeepMemory(t *testing.T) {
 		o := reconcile.Options{Settle: 100 * time.Millisecond, Deep: true}
 		var looked int64
 		o.Progress = func(done, _ int64) { looked = done }
-		s.run(o) // connections and pools are there
+		s.run(o) // warms up connections and pools
 		runtime.GC()
 		peak, stop := watch(liveHeap)
 		began := time.Now()

@@ -11,8 +11,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The report after repairs is of the state then. Nothing leaves it but what was
-// looked for again and is gone, and each finding says what became of its repair.
+// The merged report shows the state after the repairs. A finding is dropped only if it was checked again and is gone.
+// Each finding says what became of its repair.
 func TestMergeAfterRepairs(t *testing.T) {
 	t.Parallel()
 	report := func(findings ...Finding) *Report {
@@ -87,7 +87,7 @@ func TestMostRepairsAreShared(t *testing.T) {
 	}
 }
 
-// What is only reported is cut too, and counted.
+// Findings that are only informative are bounded too, and the omitted ones are counted.
 func TestCancelledOrdersBeyondTheBound(t *testing.T) {
 	t.Parallel()
 	r := newRun(&Reconciler{}, Checks(), Options{Deep: true})

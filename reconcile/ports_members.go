@@ -21,8 +21,7 @@ type Members interface {
 	// IndexPages reads one page of an index for each request, with the promise
 	// of ExpiryPages.
 	IndexPages(ctx context.Context, index reservation.Index, requests []PageRequest) []PageReply
-	// Immortal names the keys of each scope, beside its reservations', that
-	// exist and never expire.
+	// Immortal lists each scope's keys that never expire, except those of its reservations.
 	Immortal(ctx context.Context, scopes []reservation.Scope) []FieldsReply
 }
 
@@ -57,8 +56,8 @@ type ResultReply struct {
 
 // Claims is the PostgreSQL side of the set checks.
 type Claims interface {
-	// OrderPage gives the reservation ids of a SKU's orders that follow after
-	// in the order of the database, at most limit of them; fewer are the last.
+	// OrderPage returns up to limit reservation ids of a SKU's orders.
+	// They follow the id after, in the database's sort order. A shorter page is the last one.
 	OrderPage(ctx context.Context, activityID, skuID, after string, limit int) ([]string, error)
 	// Records reads claim and orders of each reservation in one statement. Ids
 	// with neither are absent from the map.

@@ -40,8 +40,8 @@ func looking(o *reconcile.Options, most int64, stop context.CancelFunc) (looked 
 	return looked
 }
 
-// A deep pass that is told to stop, again and again, and continued each time
-// finds what one pass finds, and looks at each member about once in all.
+// A deep pass is stopped and continued many times.
+// It finds the same as an uninterrupted pass, and looks at each member about once in all.
 func TestStoppedPassIsContinued(t *testing.T) {
 	s := one(t, 2)
 	all := s.reserve(900)
@@ -68,8 +68,8 @@ func TestStoppedPassIsContinued(t *testing.T) {
 	}
 }
 
-// continued stops a pass each time it has looked at so many members, which are
-// more than an index has: an index is walked as a whole.
+// continued stops a pass after every `most` members and resumes it.
+// That number must exceed the size of an index, because an index is walked in one go.
 func (s *sale) continued(t *testing.T, want *reconcile.Report, total, most int64) {
 	t.Helper()
 	var from *reconcile.Resume
@@ -104,7 +104,7 @@ func (s *sale) continued(t *testing.T, want *reconcile.Report, total, most int64
 			if from == nil || !r.StartedAt.Equal(from.StartedAt) || r.Complete() {
 				t.Errorf("%d stops; started at %v, complete: %v", stops, r.StartedAt, r.Complete())
 			}
-			// A page is read again where a stop cut it off.
+			// A page that a stop cut off is read again.
 			if pages := int64(stops+1) * 200; sum > total+pages {
 				t.Errorf("%d members were looked at with %d stops, one pass looks at %d", sum, stops, total)
 			}
@@ -129,8 +129,8 @@ func (s *sale) continued(t *testing.T, want *reconcile.Report, total, most int64
 	}
 }
 
-// What came under the orders' walk since, such as a bucket that was registered
-// meanwhile, is not left out: its SKU's orders are walked again.
+// A continued pass must not skip scopes that are new to it, such as a bucket registered meanwhile.
+// It walks that SKU's orders again.
 func TestContinuedPassLooksAtNewScopes(t *testing.T) {
 	s := one(t, 2)
 	all := s.reserve(40)
@@ -142,7 +142,7 @@ func TestContinuedPassLooksAtNewScopes(t *testing.T) {
 	o := s.deep()
 	checks := func() (ids []string) {
 		for _, c := range reconcile.Checks() {
-			if c.ID != reconcile.CheckEnvironment { // the test's servers are as they are
+			if c.ID != reconcile.CheckEnvironment { // the test's servers are not set up for it
 				ids = append(ids, c.ID)
 			}
 		}
@@ -155,8 +155,7 @@ func TestContinuedPassLooksAtNewScopes(t *testing.T) {
 	}
 }
 
-// through is the progress of a deep pass that is through with the scopes, which
-// are of one SKU.
+// through returns the progress of a deep pass that has finished the scopes. They must belong to one SKU.
 func (s *sale) through(checks []string, scopes ...reconcile.Scope) reconcile.Progress {
 	s.t.Helper()
 	p := reconcile.Progress{
@@ -176,8 +175,8 @@ func (s *sale) through(checks []string, scopes ...reconcile.Scope) reconcile.Pro
 	return p
 }
 
-// Nor is anything that was compared on another server: a failover since then may
-// have lost what was in order. On the same one, nothing is compared twice.
+// A continued pass repeats a scope that was compared on another server, since the failover may have lost data.
+// On the same server, nothing is compared twice.
 func TestContinuedPassOnAnotherServer(t *testing.T) {
 	s := one(t, 1)
 	all := s.reserve(40)

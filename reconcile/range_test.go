@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// However the reads fall into a sale, the range holds the true deviation.
+// However the reads interleave with a sale, the range contains the true deviation.
 func TestRangeHoldsTheDeviation(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -22,7 +22,7 @@ func TestRangeHoldsTheDeviation(t *testing.T) {
 		fault := rapid.Int64Range(-5, 5).Draw(t, "fault")
 		scope := w.scope(0)
 		w.stock[scope].Reserved += fault
-		w.stock[scope].Initial += fault // what the count has to find, not the invariant
+		w.stock[scope].Initial += fault // keeps the invariant, so only the count can find the fault
 		if rapid.Bool().Draw(t, "bucketless") {
 			w.bucketless()
 			w.busy = 0 // new orders name a bucket
@@ -86,8 +86,7 @@ func TestFaultIsFound(t *testing.T) {
 	})
 }
 
-// The counter of a version is compared with its orders also where another version
-// moves, and is read again alone.
+// A version's counter is compared with its orders even if another version is selling and is read again alone.
 func TestSoldCounterBesideTraffic(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(20) {
@@ -105,7 +104,7 @@ func TestSoldCounterBesideTraffic(t *testing.T) {
 	}
 }
 
-// scripted gives prepared stocks first, and then those of its world.
+// scripted returns the prepared stocks first, and then those of its world.
 type scripted struct {
 	*world
 	first []Stock

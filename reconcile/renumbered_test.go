@@ -7,7 +7,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The one order under a reservation is its order, whatever claim or hash noted.
+// If a reservation has one order, that order's number counts, whatever number the claim or the hash has.
 func TestTheOrdersNumberCounts(t *testing.T) {
 	s := one(t, 1)
 	all := s.reserve(6)

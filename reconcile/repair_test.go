@@ -41,9 +41,8 @@ func wantStates(t *testing.T, r *reconcile.Report, verdict reconcile.Verdict, wa
 	}
 }
 
-// After a failover that undid the last writes of a slot, one run with repairs
-// leaves reserved equal to the orders (L2): units are given back before others
-// are taken, so that there is one to take.
+// A failover undid a slot's last writes. After one run with repairs, reserved equals the orders (promise L2 of
+// docs/protocol.md). Units are given back before others are taken, so that there are some to take.
 func TestRepairsAfterAFailover(t *testing.T) {
 	t.Parallel()
 	every(t, 2, func(t *testing.T, s *sale) {
@@ -71,8 +70,7 @@ func TestRepairsAfterAFailover(t *testing.T) {
 	})
 }
 
-// Sold out, a lost order takes the unit that a begun release gives back, in the
-// same run.
+// In a sold-out scope, a lost reservation takes the unit that an unfinished release gives back in the same run.
 func TestReleasesComeBeforeRestores(t *testing.T) {
 	s := one(t, 1)
 	all := settled(t, s)
@@ -118,7 +116,7 @@ func TestMostRepairs(t *testing.T) {
 	wantStates(t, s.run(s.repairing(0)), reconcile.VerdictConsistent, map[string]int{"status_behind done": 3})
 }
 
-// slow is a PostgreSQL that takes its time for claims, by a clock that it moves on.
+// slow is a PostgreSQL whose reads of claims advance a fake clock.
 type slow struct {
 	reconcile.Claims
 	passed time.Duration
@@ -175,7 +173,7 @@ func TestPassesShareTheirTime(t *testing.T) {
 	}
 }
 
-// What a repair may not touch, it leaves alone, and says so.
+// A repair that is not allowed changes nothing, and says why.
 func TestRefusedRepairs(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -315,7 +313,7 @@ func TestOneCorruptHashAmongMany(t *testing.T) {
 	}
 }
 
-// lapsing is a PostgreSQL that answers the set checks for a while.
+// lapsing is a PostgreSQL that times out after a number of answers.
 type lapsing struct {
 	reconcile.Claims
 	answers int
@@ -328,8 +326,7 @@ func (l *lapsing) Records(ctx context.Context, ids []string) (map[string]reserva
 	return l.Claims.Records(ctx, ids)
 }
 
-// PostgreSQL that goes away half way: incomplete, whatever was found until
-// then, and nothing is repaired.
+// PostgreSQL goes down half way. The run is incomplete and repairs nothing, whatever it had found until then.
 func TestClaimsGoAway(t *testing.T) {
 	s := one(t, 1)
 	all := settled(t, s)
@@ -341,7 +338,7 @@ func TestClaimsGoAway(t *testing.T) {
 	counting := &lapsing{s.orders, math.MaxInt}
 	s.runWith(o, func(r *reconcile.Reconciler) { r.Claims = counting })
 	o.Repair = approved()
-	for answers := range math.MaxInt - counting.answers { // each read of the comparison fails once
+	for answers := range math.MaxInt - counting.answers { // fail at each read of the comparison in turn
 		r := s.reconciler()
 		r.Claims = &lapsing{s.orders, answers}
 		report, err := r.Run(t.Context(), o)

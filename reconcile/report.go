@@ -116,7 +116,7 @@ type Finding struct {
 	Check    string   `json:"check"`
 	Severity Severity `json:"severity"`
 	Scope    Scope    `json:"scope"`
-	Subject  string   `json:"subject"` // the scope's tag
+	Subject  string   `json:"subject"` // the reservation or request, or else the scope's tag
 	Message  string   `json:"message"`
 	Evidence Evidence `json:"evidence"`
 	Rounds   int      `json:"rounds"` // in which it stood

@@ -7,9 +7,8 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// A request result with a wrong number is malformed, and is the proof all the
-// same that its reservation's unit is still deducted: restore.lua looks at code
-// and reservation alone. So the reservation is found, and gets no second unit.
+// A request result with a wrong number is malformed. It still proves that the unit is deducted, because restore.lua
+// reads only its code and reservation. So the reservation is found, and gets no second unit.
 func TestMalformedResultProvesTheUnit(t *testing.T) {
 	s := one(t, 1)
 	b := settled(t, s)[0]
@@ -34,6 +33,6 @@ func TestMalformedResultProvesTheUnit(t *testing.T) {
 	o := s.deep()
 	o.Repair = approved()
 	s.run(o)
-	s.run(o) // the marker, which is missed once the reservation is there
+	s.run(o) // repairs the marker, which can be found missing only once the hash is back
 	clean(t, s, "after the repair")
 }

@@ -12,8 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// clocked is a world whose nodes say the time. Of a scope that it has no stock of
-// the keys are gone.
+// clocked is a world whose nodes report the time. A scope that has no stock in the world has lost its keys.
 type clocked struct {
 	*world
 	nowMS       int64
@@ -54,7 +53,7 @@ func (c *clocked) run(t *testing.T, o Options) (*Report, error) {
 	return (&Reconciler{Registry: c, Stocks: c, Orders: c}).Run(t.Context(), o)
 }
 
-// PostgreSQL's clock calls every scope over, and tells nobody whether it is.
+// By PostgreSQL's clock every scope is past its retention. That clock alone must not decide.
 func TestScopesThatPostgresCallsOver(t *testing.T) {
 	t.Parallel()
 	const ends = int64(1_000_000_000)
@@ -66,7 +65,7 @@ func TestScopesThatPostgresCallsOver(t *testing.T) {
 		verdict Verdict
 		scopes  int
 		found   string
-		says    string // in what is incomplete
+		says    string // part of the reason why the run is incomplete
 		notMade bool
 	}{
 		"the node agrees":                   {nowMS: ends + day, gone: true, verdict: VerdictConsistent, notMade: true},

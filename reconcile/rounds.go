@@ -234,8 +234,7 @@ func (r *run) keep(k *skuReading) {
 	}
 }
 
-// keepStrays notes whether the strays of a SKU were seen, in this round or in one
-// before.
+// keepStrays records whether any round so far has searched the SKU for strays.
 func (r *run) keepStrays(k *skuReading) {
 	switch name := nameOf(k.SKU); {
 	case k.straysRead():

@@ -27,8 +27,7 @@ import (
 
 func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }
 
-// sale is a version of a SKU on real services, and the hands of the test in
-// each of them.
+// sale is a version of a SKU on real services, with the test's direct access to each of them.
 type sale struct {
 	t      testing.TB
 	scopes []reservation.Scope
@@ -38,7 +37,7 @@ type sale struct {
 	orders *pgstore.Store
 	db     *pgxpool.Pool // as the superuser
 	users  int
-	inTurn bool            // buckets in turn and not by the users' hashes: the same numbers in every run
+	inTurn bool            // assigns buckets round-robin instead of by hash, so every run has the same numbers
 	nodes  reconcile.Nodes // nil: the settings of Redis are not looked at
 }
 
@@ -78,7 +77,7 @@ type booking struct {
 	user  string
 }
 
-// newBooking is the next user's.
+// newBooking returns a booking for the next user.
 func (s *sale) newBooking() booking {
 	user := fmt.Sprint("u", s.users)
 	scope := s.scopes[s.users%len(s.scopes)]
@@ -213,7 +212,7 @@ func (s *sale) do(args ...any) {
 	}
 }
 
-// leak moves units from available to reserved, or back, as no script does.
+// leak moves units from available to reserved, or back, without a reservation.
 func (s *sale) leak(scope reservation.Scope, units int) {
 	s.t.Helper()
 	_, err := s.redis.TxPipelined(s.t.Context(), func(p redis.Pipeliner) error {
@@ -226,7 +225,7 @@ func (s *sale) leak(scope reservation.Scope, units int) {
 	}
 }
 
-// options are those of a run of the quick checks alone.
+// options selects only the quick checks.
 func (s *sale) options() reconcile.Options {
 	o := reconcile.Options{Settle: 20 * time.Millisecond, Batch: 100}
 	for _, c := range reconcile.Checks() {

@@ -16,7 +16,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// sold is a sale with reservations in every state that is none of a fault.
+// sold fills the sale with reservations in every healthy state.
 func sold(t *testing.T, s *sale) []booking {
 	t.Helper()
 	all := s.reserve(60)
@@ -39,7 +39,7 @@ func every(t *testing.T, buckets int64, test func(t *testing.T, s *sale)) {
 	}
 }
 
-// one runs a test on the main Redis.
+// one opens a sale on the main Redis.
 func one(t *testing.T, buckets int64) *sale {
 	t.Helper()
 	t.Parallel()
@@ -171,7 +171,7 @@ func TestFaults(t *testing.T) {
 			c.fault(s, all)
 			r := s.run(s.options())
 			for i, line := range c.want {
-				if strings.HasSuffix(line, " -") { // any number below zero
+				if strings.HasSuffix(line, " -") { // a wildcard: accepts whatever the report says
 					c.want[i] = short(r)[i]
 				}
 			}
@@ -217,8 +217,7 @@ func TestFilters(t *testing.T) {
 	}
 }
 
-// A shop of its own: other names, several lines of an order, no columns for
-// version and bucket, statuses that the view does not map.
+// An adopter's shop has other names, several lines per order, no columns for version and bucket, and unmapped statuses.
 func TestAdoptersView(t *testing.T) {
 	s := one(t, 4)
 	s.exec(`DROP VIEW seckill.order_evidence`)
@@ -280,8 +279,8 @@ func (s *sale) beside(change func(*reservation.Scope)) *sale {
 	return &next
 }
 
-// Orders that name no version, of two versions: their claims tell, else Redis, and of
-// keys that are gone the time of the claim.
+// There are two versions, and the orders name neither. The claim gives the version, or else Redis does.
+// If the keys are gone too, the time of the claim decides.
 func TestTwoVersionsOfAnAdopter(t *testing.T) {
 	s := one(t, 2)
 	old := settled(t, s)

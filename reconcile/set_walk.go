@@ -145,7 +145,7 @@ func (p *setPass) walkOrders(ctx context.Context, k *counting.SKUReading, at *SK
 		if err := p.look(ctx, p.unnamed(ctx, queries), nil); err != nil {
 			return err
 		}
-		if p.anyFailed(at.Scopes) { // its members were not compared: a run that goes on begins here
+		if p.anyFailed(at.Scopes) { // its members were not compared, so a resumed run must begin here
 			at = &SKUProgress{After: at.After}
 		}
 		at.After, at.Done = page.last, page.end

@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// sell makes reservations of which every second has an order.
+// sell makes n reservations, and orders for half of them.
 func (s *sale) sell(n int) {
 	s.t.Helper()
 	for n > 0 {
@@ -73,7 +73,7 @@ func TestLargeScope(t *testing.T) {
 		t.Errorf("resumed after the shards: found %d, want %d", got, damaged/2)
 	}
 
-	// Lanes end with the SKU's share of the time. This clock stands still once that is over, so no stretch ends by itself.
+	// Lanes stop when the SKU's share of the time is over. This clock then stands still, so no stretch ends by itself.
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Hour)
 	defer cancel()
 	var looked atomic.Int64

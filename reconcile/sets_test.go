@@ -50,7 +50,7 @@ func (s *sale) fence(bookings ...booking) {
 	}
 }
 
-// unguarded does something in PostgreSQL past every trigger.
+// unguarded runs a statement with the triggers of orders and claims disabled.
 func (s *sale) unguarded(sql string, args ...any) {
 	s.t.Helper()
 	tx, err := s.db.Begin(s.t.Context())
@@ -67,7 +67,7 @@ func (s *sale) unguarded(sql string, args ...any) {
 	}
 	for _, sql := range []string{
 		`ALTER TABLE shop.orders ENABLE TRIGGER ALL`, `ALTER TABLE seckill.reservation_claim ENABLE TRIGGER ALL`,
-		// "ENABLE TRIGGER" is not ENABLE ALWAYS, as they were installed.
+		// The triggers were installed as ENABLE ALWAYS, which ENABLE TRIGGER does not restore.
 		`DO $$ DECLARE t record; BEGIN
 			FOR t IN SELECT tgrelid::regclass AS r, tgname FROM pg_trigger
 			         WHERE NOT tgisinternal AND tgrelid IN ('shop.orders'::regclass, 'seckill.reservation_claim'::regclass)
@@ -82,8 +82,8 @@ func (s *sale) unguarded(sql string, args ...any) {
 	}
 }
 
-// lose removes a reservation's hash, and its unit with everything that names
-// it if all of its reserve is to be lost.
+// lose deletes a reservation's hash.
+// With all, it undoes the whole reserve: the deduction, the marker, the request result and the index members.
 func (s *sale) lose(b booking, all bool) {
 	s.t.Helper()
 	s.do("del", b.scope.ReservationKey(b.id))
@@ -105,23 +105,22 @@ func (s *sale) deep() reconcile.Options {
 type faultCase struct {
 	fault   func(s *sale, all []booking) (subject string)
 	buckets int64    // of the sale; 0 means 1
-	also    []string // findings that the fault brings about besides, as "check"
-	// incomplete says that what is left cannot be compared.
+	also    []string // the checks that also report the fault
+	// incomplete is set if the fault leaves the scope impossible to compare.
 	incomplete bool
-	// byRepair says that only a repair finds it.
+	// byRepair is set if only a repair finds the fault.
 	byRepair bool
-	// heal is what a person does; repaired says that a repair does the rest.
+	// heal is a person's part of the fix. repaired is set if a repair does the rest.
 	heal     func(s *sale, all []booking)
 	repaired bool
 }
 
-// approved repairs whatever is planned.
+// approved returns options that approve every planned repair.
 func approved() *reconcile.RepairOptions {
 	return &reconcile.RepairOptions{Approve: func(int) bool { return true }, Policy: reservation.DefaultPolicy()}
 }
 
-// repaired wants that a plan changes nothing, that the repair heals, and that
-// the report says what it did.
+// repaired checks that planning changes nothing, that the repair works, and that the report says what it did.
 func (s *sale) repaired(check reconcile.Check, subject string) {
 	s.t.Helper()
 	o := s.deep()
@@ -436,27 +435,27 @@ var faults = map[string]faultCase{
 	},
 }
 
-// allocate adds units to a bucket that the registry does not know of.
+// allocate adds units to the first bucket without telling the registry.
 func (s *sale) allocate(units int) {
 	s.t.Helper()
 	s.do("hincrby", s.scopes[0].StockKey(), "initial", units)
 	s.do("hincrby", s.scopes[0].StockKey(), "available", units)
 }
 
-// shrink makes a version one of fewer units, on both sides.
+// shrink sets the version's units in the registry and in Redis. It can also raise them.
 func (s *sale) shrink(units, available, reserved int) {
 	s.t.Helper()
 	s.exec(`UPDATE seckill.scope_allocation SET total = $2 WHERE activity_id = $1`, s.scopes[0].ActivityID, units)
 	s.do("hset", s.scopes[0].StockKey(), "initial", units, "available", available, "reserved", reserved)
 }
 
-// state changes the registered state and not that in Redis.
+// state changes the state in the registry only.
 func (s *sale) state(state string) {
 	s.t.Helper()
 	s.exec(`UPDATE seckill.scope SET state = $2 WHERE activity_id = $1`, s.scopes[0].ActivityID, state)
 }
 
-// Every check has a case, and every case's fault is that finding.
+// Every check has a case, and each case's fault is found by its check.
 func TestChecks(t *testing.T) {
 	t.Parallel()
 	for _, check := range reconcile.Checks() {
@@ -495,11 +494,10 @@ func clean(t *testing.T, s *sale, when string) {
 	}
 }
 
-// oneRound are the checks of which one round is enough.
+// oneRound lists the checks that need only one round.
 var oneRound = []string{reconcile.CheckMissingTTL, reconcile.CheckEnvironment}
 
-// wantFindings wants the one finding of the check, and besides it only those
-// that it brings about.
+// wantFindings expects one finding of the check, and no others but those in c.also.
 func wantFindings(t *testing.T, r *reconcile.Report, check reconcile.Check, subject string, c faultCase) {
 	t.Helper()
 	var got []string

@@ -9,8 +9,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// What the registry lacks is known only once both sides were asked for it: until
-// then a run is no consistent one, and closes no task.
+// Unregistered scopes are known only once both sides were searched.
+// Until then a run is not consistent, and resolves no task.
 func TestStraysAreLookedForOnBothSides(t *testing.T) {
 	t.Parallel()
 	away := UnregisteredReply{Err: errors.New("the node of current_version is away")}
@@ -56,8 +56,7 @@ func TestStraysAreLookedForOnBothSides(t *testing.T) {
 	}
 }
 
-// The node of the activity's version takes no scope out of the comparison: they
-// are on other ones.
+// The node that holds current_version is down. The scopes are on other nodes, so they are still compared.
 func TestStraysThatCannotBeReadLeaveTheCountsAlone(t *testing.T) {
 	t.Parallel()
 	w := newWorld(1, 2, 10)

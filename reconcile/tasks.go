@@ -123,8 +123,8 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 	case kind == CheckDeficit && r.found(CheckLostReservation, at): // nobody tried to restore it
 		return false
 	case kind == CheckOrderAfterRelease && r.found(CheckLostReservation, at):
-		// Its hash may be the one that was lost. The task stays, and with it the
-		// rule that nothing is restored from a request's result.
+		// The task's reservation may be the lost one.
+		// Keep the task open, because it prevents a restore from the request result.
 		return false
 	case kind == CheckUnregisteredScope: // such a scope has no row in the report
 		return r.strays[skuName{s.ActivityID, s.SKUID}]

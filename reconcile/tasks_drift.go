@@ -49,8 +49,8 @@ func (r *Report) driftsBesideDeficits() (tasks []reservation.TaskReport) {
 // CauseBesideDeficit is the cause of a task count_drift that only a comparison of single reservations can see.
 const CauseBesideDeficit = "beside_deficit"
 
-// explanation is what a scope's findings say about its deviation. Those that may stand for good are counted, so that
-// they hide no more than their own units.
+// explanation is what a scope's findings say about its deviation.
+// Findings that may never go away are counted, so that they hide no more than their own units.
 type explanation struct {
 	surplus int64 // reserved units of lost orders and orphans
 	lacking int64 // orders that wait for a unit

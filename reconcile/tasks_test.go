@@ -6,7 +6,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// A drift that nothing explains is a person's, in either direction.
+// An unexplained drift in either direction needs a person.
 func TestUnexplainedDriftAsksForARecount(t *testing.T) {
 	t.Parallel()
 	at := jsonScope(reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1})
@@ -36,9 +36,8 @@ func TestUnexplainedDriftAsksForARecount(t *testing.T) {
 	}
 }
 
-// A task about a reservation whose hash was released stays while a hash of its
-// scope is lost: it may be that one, and restoring it from its request's result
-// would take no unit.
+// A task about a released reservation stays open while any hash of its scope is lost.
+// The lost hash may be that reservation's, and restoring it from its request result would take no unit.
 func TestALostHashDisprovesNoRelease(t *testing.T) {
 	t.Parallel()
 	scope := reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1}

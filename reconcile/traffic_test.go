@@ -26,7 +26,7 @@ type traffic struct {
 	cancel   context.CancelFunc
 	mu       sync.Mutex
 	finished atomic.Int64
-	ended    []atomic.Int64 // what each seller was at and is through with
+	ended    []atomic.Int64 // how many reservations each seller has finished
 	failed   chan error
 }
 
@@ -54,8 +54,7 @@ func (tr *traffic) stop() {
 	}
 }
 
-// turn waits until each seller is through with what it is at, however long the
-// machine takes for that.
+// turn waits until each seller has finished its current reservation, however slow the machine is.
 func (tr *traffic) turn() {
 	tr.sale.t.Helper()
 	before := make([]int64, len(tr.ended))
@@ -134,12 +133,11 @@ func orderAndDeduct(ctx context.Context, db *pgxpool.Pool, b booking) error {
 	})
 }
 
-// So many runs must have met a moving scope, and found nothing, before the fault comes.
+// How many runs must see a moving scope, and find nothing, before the fault is injected.
 const quickRuns, deepRuns = 20, 3
 
-// Under traffic nothing is ever found, and one fault in its midst is: with the
-// few reservations of a sale that runs well in reservation_expiry, and with the
-// many pages of one whose messages do not get through.
+// Traffic alone causes no finding, but one fault amid the traffic is found. This holds when reservation_expiry is
+// short, as in a healthy sale, and when it has many pages because messages do not get through.
 func TestSaleUnderTraffic(t *testing.T) {
 	t.Parallel()
 	for name, waiting := range map[string]int{"few wait": 0, "many wait": counting.LongIndex} {
@@ -160,7 +158,7 @@ func (s *sale) underTraffic() {
 	tr := s.startTraffic(4, false)
 	defer tr.stop()
 	o := s.options()
-	o.Batch = 200 // with more pages, more is sold during a count, and its wider range would hide an error
+	o.Batch = 200 // with more pages, more is sold during a count, and the wider range would hide an error
 	runs, moving := 0, 0
 	for ; moving < quickRuns; runs++ {
 		r := s.run(o)
@@ -177,7 +175,7 @@ func (s *sale) underTraffic() {
 	fault := time.Now()
 	tries := 0
 	var r *reconcile.Report
-	for r == nil || r.Verdict == reconcile.VerdictConsistent { // the range still held zero
+	for r == nil || r.Verdict == reconcile.VerdictConsistent { // the range still included zero
 		tries++
 		r = s.runWith(o, func(r *reconcile.Reconciler) {
 			// Something is sold between two rounds, so that the scope is in motion.
@@ -193,9 +191,8 @@ func (s *sale) underTraffic() {
 		runs, moving, before, tries, time.Since(fault).Round(time.Millisecond), tr.finished.Load()-before)
 }
 
-// settling lets a member be read again only when whatever was under way at the first
-// time is through. That is what the time between two rounds is for, and no time is
-// sure to be enough on a busy machine.
+// settling delays the second read of a member until the work that was in flight at the first read is finished.
+// The pause between two rounds is meant to do that, but no pause is sure to be long enough on a busy machine.
 type settling struct {
 	reconcile.Members
 	traffic *traffic
@@ -213,8 +210,7 @@ func (m *settling) MemberStates(ctx context.Context, queries []reconcile.MemberQ
 	return m.Members.MemberStates(ctx, queries)
 }
 
-// A deep pass over a hot scope finds nothing that is only in motion, and the one
-// fault in the midst of it.
+// A deep pass over a hot scope reports no reservation that is merely in motion. It does find the one fault among them.
 func TestDeepUnderTraffic(t *testing.T) {
 	s := one(t, 1)
 	s.do("hset", s.scopes[0].StockKey(), "initial", 1_000_000, "available", 1_000_000)
@@ -256,7 +252,7 @@ func TestDeepUnderTraffic(t *testing.T) {
 	t.Logf("%d deep runs without a finding, %d of them in motion, %d pages, %d orders meanwhile", runs, moving, looked, tr.finished.Load())
 }
 
-// standing are the findings that make a drift.
+// standing returns the findings that count as drift.
 func standing(r *reconcile.Report) []reconcile.Finding {
 	var found []reconcile.Finding
 	for _, f := range r.Findings {

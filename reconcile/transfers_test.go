@@ -53,8 +53,8 @@ func (s *sale) aged(row transfer.Transfer) {
 	s.do("hincrby", row.DonorScope().TransferKey(row.ID), "updated_at_ms", -time.Hour.Milliseconds())
 }
 
-// A transfer on its way is no difference, whether it has begun, is half done or
-// done, and the initial stocks that it leaves are those that are expected.
+// A transfer causes no finding, whether it is planned, half done or done.
+// The initial stocks that it leaves are expected.
 func TestTransferOnItsWayIsNoFinding(t *testing.T) {
 	t.Parallel()
 	every(t, 3, func(t *testing.T, s *sale) {
@@ -83,7 +83,7 @@ func TestTransferOnItsWayIsNoFinding(t *testing.T) {
 	})
 }
 
-// A pair that nobody drives is found after a while, and a repair drives it.
+// A transfer that nobody drives is found after a while, and a repair finishes it.
 func TestStuckTransfer(t *testing.T) {
 	t.Parallel()
 	every(t, 2, func(t *testing.T, s *sale) {
@@ -113,7 +113,7 @@ func TestStuckTransfer(t *testing.T) {
 	})
 }
 
-// Of a held bucket nothing is moved, and a repair that could not do it says so.
+// No units of a held bucket are moved, and the repair is reported as failed.
 func TestStuckTransferOfAHeldBucket(t *testing.T) {
 	s := one(t, 2)
 	row := s.plan(0, 1, 300)
@@ -170,7 +170,7 @@ func TestTransferConflict(t *testing.T) {
 			if text := fmt.Sprint(r.Findings[0].Evidence.Redis["unexpected_initial"]); text != "map[1:map[expected:1000 is:1007]]" {
 				t.Errorf("the bucket that differs: %s", text)
 			}
-			// The worker's task and the report's are one: the report neither doubles nor ends it.
+			// The worker and the report share one task. The report neither duplicates nor resolves it.
 			worker := s.filler(s.reconciler()).Worker
 			if _, err := worker.Pass(t.Context()); err == nil {
 				t.Error("the worker moved units")
@@ -183,7 +183,7 @@ func TestTransferConflict(t *testing.T) {
 	}
 }
 
-// An order for which its bucket has no unit left gets one of another bucket.
+// If an order's bucket has no unit left, the order gets one from another bucket.
 func TestDeficitIsFilledByATransfer(t *testing.T) {
 	t.Parallel()
 	every(t, 2, func(t *testing.T, s *sale) {
@@ -248,7 +248,7 @@ func (s *sale) available(bucket int) int64 {
 	return n
 }
 
-// leaveNothing sells a bucket's units: as orders of users that keep them.
+// leaveNothing reserves the given number of a bucket's units for new users.
 func (s *sale) leaveNothing(bucket int, units int64) {
 	s.t.Helper()
 	bookings := make([]booking, units)
@@ -262,8 +262,8 @@ func (s *sale) leaveNothing(bucket int, units int64) {
 	}
 }
 
-// Transfers run all the time while the version is reconciled: no run ever says
-// anything, and at the end everything is where it should be.
+// Transfers run all the time while the version is compared.
+// No run reports a finding, and in the end every unit is where it should be.
 func TestTransfersUnderReconciliation(t *testing.T) {
 	s := one(t, 4)
 	settled(t, s)
@@ -307,8 +307,7 @@ func TestTransfersUnderReconciliation(t *testing.T) {
 	s.want(s.run(s.options()), "consistent", "b0 +0", "b1 +0", "b2 +0", "b3 +0")
 }
 
-// Deviations are those of the full run, and a bucket that cannot be counted is no
-// zero.
+// Deviations gives the same numbers as a full run. A bucket that cannot be counted gets an error, not a zero.
 func TestDeviations(t *testing.T) {
 	s := one(t, 2)
 	sold(t, s)

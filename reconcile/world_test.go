@@ -16,18 +16,18 @@ import (
 // steps of the sale happen before and after it.
 type world struct {
 	rng     *rand.Rand
-	busy    int // at most so many steps around each call
+	busy    int // the most steps around each call
 	sku     SKU
 	stock   map[reservation.Scope]*Stock
 	ids     []string
 	all     map[string]*booking
 	server  int   // the process that answers
-	gone    error // of the PostgreSQL side, once set
+	gone    error // once set, PostgreSQL fails with it
 	returns bool  // units of cancelled orders come back
 	counts  bool  // it has a counter of sold units
 
-	looks   []UnregisteredReply // of the first looks for versions; later ones find none
-	freezes []error             // of the first frozen views
+	looks   []UnregisteredReply // replies to the first searches for versions; later ones find none
+	freezes []error             // errors of the first snapshots
 }
 
 // booking is a reservation and its order.
@@ -73,7 +73,7 @@ func (w *world) step() {
 		w.reserve()
 		return
 	}
-	// The newest ones move most, as in a sale: that is where reads race with them.
+	// As in a real sale, the newest reservations change most. That is where reads race with them.
 	i := len(w.ids) - 1 - min(w.rng.IntN(len(w.ids)), w.rng.IntN(len(w.ids)))
 	b := w.all[w.ids[i]]
 	stock := w.stock[b.scope]
@@ -116,7 +116,7 @@ func (w *world) reserve() {
 	}}
 }
 
-// bucketless makes the shop one without a column for the bucket.
+// bucketless removes the bucket from all orders, as if the shop had no such column.
 func (w *world) bucketless() {
 	for _, b := range w.all {
 		b.order.Bucket = -1
@@ -165,8 +165,7 @@ func (w *world) ExpiryPages(_ context.Context, requests []PageRequest) []PageRep
 			members = members[:r.Limit]
 			position = place(members[r.Limit-1])
 		}
-		// Now and then the server becomes another one, whose positions are others:
-		// the walk begins anew.
+		// Now and then another server takes over. Its cursors differ, so the walk starts again.
 		if w.busy > 0 && w.server < 3 && w.rng.IntN(20) == 0 {
 			w.server++
 		}
@@ -212,7 +211,7 @@ func (w *world) Freeze(context.Context) (Frozen, error) {
 	return &frozenWorld{w: w}, w.gone
 }
 
-// frozenWorld is the orders as they were when it was fixed.
+// frozenWorld is a snapshot of the orders.
 type frozenWorld struct {
 	w      *world
 	orders map[string]Order
@@ -285,7 +284,7 @@ func (f *frozenWorld) Walk(_ context.Context, walk OrderWalk, page func([]Order)
 	return f.w.gone
 }
 
-// Sold: the shop of the world has a counter if it counts, and it is right.
+// Sold reports a counter only if w.counts is set. The counter is always right.
 func (f *frozenWorld) Sold(context.Context, string, string) ([]SoldCounter, bool, error) {
 	f.w.traffic()
 	var counters []SoldCounter

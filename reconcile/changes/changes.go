@@ -72,7 +72,7 @@ type NumberDiff struct {
 	New  *int64 `json:"new"`
 }
 
-// Between tells what changed from before to after.
+// Between returns the changes from before to after.
 func Between(before, after *reconcile.Report) Diff {
 	d := Diff{
 		Schema: SchemaVersion, Old: runOf(before), New: runOf(after),

@@ -18,8 +18,7 @@ func scope(bucket int64) reconcile.Scope {
 	return reconcile.Scope{ActivityID: "a", SKUID: "s", Version: 1, Bucket: bucket}
 }
 
-// report has one scope, and findings written as check/bucket/subject, with a
-// "+" at the end for one that was repaired.
+// report makes a report of one scope. Findings are written as check/bucket/subject, and end in "+" if repaired.
 func report(mode string, scopeVerdict reconcile.Verdict, reserved int64, findings ...string) *reconcile.Report {
 	r := &reconcile.Report{
 		Mode: mode, Verdict: scopeVerdict, Summary: map[string]int{reconcile.CheckCountDrift: 0, reconcile.CheckLostReservation: 0},
@@ -121,8 +120,7 @@ func show(n *int64) string {
 	return strconv.FormatInt(*n, 10)
 }
 
-// Every finding that stands in one of the reports is in exactly one list, and a
-// report does not differ from itself.
+// Every unrepaired finding of either report is in exactly one list. A report does not differ from itself.
 func TestNothingIsLost(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func(label string) *reconcile.Report {

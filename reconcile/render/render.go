@@ -123,7 +123,7 @@ type checkTally struct {
 	reconcile.Check
 	open     int
 	repaired int
-	findings []reconcile.Finding // those that stand first
+	findings []reconcile.Finding // unrepaired ones first
 }
 
 // entry explains the check. Its commands name the scope if all findings share one.

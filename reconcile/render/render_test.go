@@ -140,7 +140,7 @@ func write(t rapid.TB, format string, r *reconcile.Report) string {
 	return b.String()
 }
 
-// TestGolden compares what people read with files; -update writes them anew.
+// TestGolden compares every format with its golden file. -update rewrites the files.
 func TestGolden(t *testing.T) {
 	for name, report := range map[string]*reconcile.Report{"consistent": consistent(), "drift": drifted(), "incomplete": partial()} {
 		for _, format := range render.Formats() {
@@ -177,8 +177,7 @@ var texts = []string{
 	"@everyone", "&lt;", "\xff\xfe", "javascript:alert(1)", "'; DROP TABLE x; --", "{{.}}", "\\",
 }
 
-// random draws a report whose parts agree, of any checks, severities, repairs
-// and values.
+// random draws a self-consistent report with arbitrary checks, severities, repairs and values.
 func random(t *rapid.T) *reconcile.Report {
 	r := empty()
 	text := rapid.SampledFrom(texts)
@@ -227,14 +226,14 @@ func random(t *rapid.T) *reconcile.Report {
 	return settle(r).Bounded(rapid.SampledFrom([]int{5, 1000}).Draw(t, "bound"))
 }
 
-// seen is what a format says of a report, counted in what it wrote.
+// seen holds the counts parsed from one format's output.
 type seen struct {
 	open       map[string]int // by check
 	incomplete int
 	verdict    reconcile.Verdict // "" where the format has none
 }
 
-// readers count in what was written, each in the way of its format.
+// readers parse the counts from each format's output.
 var readers = map[string]func(t rapid.TB, written string, r *reconcile.Report) seen{
 	render.FormatJSON: func(t rapid.TB, written string, _ *reconcile.Report) seen {
 		var r reconcile.Report
@@ -365,8 +364,8 @@ func match(t rapid.TB, text, pattern string) string {
 	return m[1]
 }
 
-// In every format the rows, the summary, what is incomplete and the verdict
-// say the same, and nothing unreadable looks like zero.
+// In every format, the rows, the summary, the incomplete entries and the verdict agree.
+// Nothing unreadable looks like zero.
 func TestAllFormatsAgree(t *testing.T) {
 	if len(readers) != len(render.Formats()) {
 		t.Fatalf("%d formats are read of %d", len(readers), len(render.Formats()))
@@ -392,7 +391,7 @@ func TestAllFormatsAgree(t *testing.T) {
 	})
 }
 
-// A report whose parts contradict each other is shown, and is an error.
+// A report that contradicts itself is still written, and an error is returned.
 func TestContradictionsAreErrors(t *testing.T) {
 	for name, spoil := range map[string]func(r *reconcile.Report){
 		"summary too small": func(r *reconcile.Report) { r.Summary[reconcile.CheckLostReservation] = 0 },
@@ -517,7 +516,7 @@ func TestMarkdownIsSafe(t *testing.T) {
 	}
 }
 
-// What a terminal would obey is not printed to it.
+// The table contains no terminal control characters.
 func TestTableIsPrintable(t *testing.T) {
 	for _, text := range texts {
 		if table := write(t, render.FormatTable, hostile(text)); strings.ContainsAny(table, "\x1b\t\u2028") {
@@ -526,7 +525,7 @@ func TestTableIsPrintable(t *testing.T) {
 	}
 }
 
-// A finding about a server is of no scope, and names none.
+// A finding about a server has no scope, and none is printed.
 func TestNoScope(t *testing.T) {
 	r := empty()
 	f := finding(reconcile.CheckEnvironment, reconcile.SeverityWarning, 0, "redis 127.0.0.1:6379 fsync", "no fsync")
@@ -540,8 +539,7 @@ func TestNoScope(t *testing.T) {
 	}
 }
 
-// The page of a large report stays one that a browser can show, and says what
-// it leaves out.
+// The page of a large report stays small enough for a browser, and says what it leaves out.
 func TestPageIsBounded(t *testing.T) {
 	r := empty()
 	for i := range 10_000 {

@@ -43,7 +43,7 @@ func validate(t rapid.TB, s *jsonschema.Schema, written string) error {
 	return s.Validate(doc)
 }
 
-// Every report that a run can make is what the schema says.
+// Every report that a run can make matches the schema.
 func TestReportsAreValid(t *testing.T) {
 	s := schema(t)
 	for name, r := range map[string]*reconcile.Report{
@@ -76,7 +76,7 @@ func TestReportsAreValid(t *testing.T) {
 
 var errNoAnswer = errors.New("no\nanswer")
 
-// The schema refuses what is not a report, and one that contradicts itself.
+// The schema refuses malformed reports, and those that contradict themselves.
 func TestSchemaRefuses(t *testing.T) {
 	s := schema(t)
 	good := write(t, render.FormatJSON, partial())
