@@ -165,8 +165,8 @@ func (in Input) decideByMessage(unsent bool) Action {
 func (in Input) decideByState(unsent bool) Action {
 	m := in.Messages
 	waits := func(cause string) Action { return in.wait(11, cause, in.stuckTask(cause)) }
-	// A copy that was still on its way to the broker when the sweep passed
-	// would be missed; the position of an older copy says nothing of it.
+	// The sweep may have missed a copy that was still on its way to the broker.
+	// The position of an older copy says nothing about that one.
 	settledMS := in.Member.Reservation.LastAttemptMS() + in.Policy.Settle.Milliseconds()
 	if (m.State == MessageAbsent || m.State == MessageConsumed) && in.NowMS < settledMS {
 		a := waits("not_settled")
@@ -249,7 +249,7 @@ func (in Input) backoff() int64 {
 	return in.after(in.Policy.Backoff(in.Member.ID, in.Member.Reservation.RetryCount))
 }
 
-// after is at least a millisecond ahead: a score that does not move is due for ever.
+// after returns a time at least a millisecond ahead. A member whose score did not move would be due for ever.
 func (in Input) after(d time.Duration) int64 { return in.NowMS + max(d.Milliseconds(), 1) }
 
 // maxReason bounds a reason that comes from a hash, in characters.

@@ -17,7 +17,7 @@ const (
 	expiresAtMS  = reservedAtMS + 900_000
 )
 
-// input is a reservation of the given status with P and M, read at nowMS.
+// input returns a reservation with the given status and evidence, read at nowMS.
 func input(status reservation.Status, orders reservation.OrderState, messages reservation.MessageState, nowMS int64) reservation.Input {
 	return reservation.Input{
 		Member: reservation.Member{
@@ -240,8 +240,8 @@ func anyInput(t *rapid.T) reservation.Input {
 	return in
 }
 
-// S1 and S3, as far as a decision can keep them: stock moves only on evidence
-// that was read, and never beside an order.
+// A decision's part in promises S1 and S3 of docs/protocol.md: stock moves only on evidence that was read, and never if
+// an order exists.
 func TestDecideKeepsThePromises(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		in := anyInput(t)

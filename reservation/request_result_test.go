@@ -29,8 +29,8 @@ func TestParseRequestResult(t *testing.T) {
 	}
 }
 
-// What is malformed is called so, whoever reads it; what restore.lua and
-// adopt_orphan.lua still read of it is there all the same, and no more.
+// A malformed result is always an error.
+// The fields that restore.lua and adopt_orphan.lua still read are returned anyway, and no others.
 func TestParseMalformedRequestResult(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", 129)

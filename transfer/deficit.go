@@ -52,8 +52,7 @@ func (f *Filler) finish(ctx context.Context, key Key, fill bool) error {
 	return nil
 }
 
-// FillDeficit moves up to so many units to a bucket, from those that have the most. It returns how
-// many arrived.
+// FillDeficit moves up to the given number of units to a bucket, from the fullest ones. It returns how many arrived.
 func (f *Filler) FillDeficit(ctx context.Context, scope reservation.Scope, units int64) (int64, error) {
 	key := KeyOf(scope)
 	probe := Request{Key: key, Receiver: scope.Bucket, Reason: ReasonDeficit, Actor: f.Actor}

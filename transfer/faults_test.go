@@ -16,8 +16,8 @@ import (
 
 var errKilled = errors.New("the process was killed")
 
-// mortal is an instance that dies at its n'th call of anything outside: before
-// the call is made, or after it with its answer lost. A dead one does nothing.
+// mortal is an instance that dies at its n-th external call. It dies before the call, or after it with the answer lost.
+// Once dead, it does nothing.
 type mortal struct {
 	*world
 	stocks transfer.Stocks
@@ -83,17 +83,16 @@ func (m *mortal) MoveUnits(ctx context.Context, moves []transfer.Move) []transfe
 
 func (m *mortal) PublishAvailable(context.Context, []reservation.Scope) error { return nil }
 
-// dies runs an instance until it is killed; false when it ended by itself.
+// dies runs an instance that is killed at the given call. It returns false if the pass ended before that call.
 func (w *world) dies(at int, after bool) bool {
 	m := &mortal{world: w, stocks: w.store, left: at, after: after}
 	worker := &transfer.Worker{Journal: m, Stocks: m, Drift: w, Tasks: w}
-	_, _ = worker.Pass(w.Context()) // what a dead one says nobody hears
+	_, _ = worker.Pass(w.Context()) // a killed instance reports nothing
 	return m.dead
 }
 
-// An instance is killed at every call that it makes, before and after; then
-// either slot fails over to every state that it had, both legs are run again by a
-// stale instance, or all of it. In the end every unit is in one bucket.
+// An instance is killed before and after each call that it makes. Then slots fail over to their state before the
+// transfer, or a stale instance runs the legs again, or both happen. In the end every unit is in exactly one bucket.
 func TestEveryStepUnderEveryFault(t *testing.T) {
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())
 	faults := map[string]func(w *world, row transfer.Transfer, donor, receiver image){
@@ -136,8 +135,7 @@ func TestEveryStepUnderEveryFault(t *testing.T) {
 	}
 }
 
-// replay runs both legs as an instance does that read the row long ago and saw
-// the OUT marker then.
+// replay runs both legs like a stale instance, which read the row and saw the OUT marker long ago.
 func (w *world) replay(row transfer.Transfer) {
 	w.Helper()
 	w.store.MoveUnits(w.Context(), []transfer.Move{{Scope: row.DonorScope(), TransferID: row.ID, Leg: transfer.LegOut, Target: row.Amount}})
@@ -151,8 +149,8 @@ func (w *world) replayIn(row transfer.Transfer) {
 	w.store.MoveUnits(w.Context(), []transfer.Move{{Scope: row.ReceiverScope(), TransferID: row.ID, Leg: transfer.LegIn, Target: row.Amount}})
 }
 
-// lagging is an instance whose legs reach Redis at any later time, more than
-// once, or never: it was suspended, its packets wait somewhere, it was killed.
+// lagging is an instance whose legs reach Redis late, more than once, or never.
+// That happens if it is suspended or killed, or if its packets are delayed.
 type lagging struct {
 	*world
 	rng     *rand.Rand
@@ -198,7 +196,7 @@ type history struct {
 
 func (h *history) bucket() int64 { return h.rng.Int64N(h.version.Count) }
 
-// step does one thing of what may happen at any time.
+// step plays one random event.
 func (h *history) step() {
 	b := h.bucket()
 	what := ""
@@ -247,7 +245,7 @@ func (h *history) step() {
 			i := h.rng.IntN(len(h.images))
 			h.failover(h.images[i])
 			what = fmt.Sprint("failover of ", h.images[i].bucket)
-			// A replica that was promoted has no other past to go back to.
+			// Once a replica is promoted, the bucket's other images are no longer possible.
 			bucket := h.images[i].bucket
 			h.images = slices.DeleteFunc(h.images, func(img image) bool { return img.bucket == bucket })
 		}
@@ -264,7 +262,7 @@ func play(t *testing.T, store *redisstore.Store, h *history, steps int) {
 	for range steps {
 		h.step()
 	}
-	// Whoever was suspended wakes up before the end, in any order.
+	// All suspended instances wake up before the end, in any order.
 	h.rng.Shuffle(len(h.pending), func(i, j int) { h.pending[i], h.pending[j] = h.pending[j], h.pending[i] })
 	store.MoveUnits(t.Context(), h.pending)
 	for _, book := range h.bookings {
@@ -306,9 +304,8 @@ func random(t *testing.T, seeds uint64, steps int) {
 
 func TestRandomHistories(t *testing.T) { random(t, 100, 60) }
 
-// What the protocol's model found of the naive rule, on a real Redis: run OUT,
-// run IN, close the row. Each leg is idempotent by its marker, and units are lost
-// or there twice all the same. The rule in force puts both right.
+// The naive rule is: run OUT, run IN, close the row. This reproduces on a real Redis what the protocol's model found.
+// Each leg is idempotent by its marker, yet units are lost or doubled. The real rule repairs both cases.
 func TestNaiveRuleLosesUnits(t *testing.T) {
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())
 	naive := func(w *world, row transfer.Transfer) {

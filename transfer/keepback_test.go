@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// keepingBack has every bucket keep so many units back.
+// keepingBack makes every bucket keep this many units back.
 type keepingBack int64
 
 func (k keepingBack) Deviations(_ context.Context, scopes []reservation.Scope) []transfer.Deviation {

@@ -88,7 +88,7 @@ func Next(p Pair) Step {
 	return s
 }
 
-// takeBack: the units are in both buckets.
+// takeBack decides for a pair whose units are in both buckets.
 func takeBack(p Pair, out, in int64) Step {
 	twice := fmt.Sprintf("%d units are in and only %d are out: a failover undid the donor's leg", in, out)
 	switch {
@@ -120,7 +120,7 @@ func givenUp(p Pair, out, in int64) Step {
 	}
 }
 
-// unmoved: no unit has left the donor, as far as the markers say.
+// unmoved decides for a pair whose markers show that no unit has left the donor.
 func unmoved(p Pair) Step {
 	t := p.Transfer
 	switch {

@@ -120,7 +120,7 @@ func (p *Planner) open(ctx context.Context, r Request) (Books, error) {
 	return Reader{p.Journal, p.Stocks}.Books(ctx, versions)[0], nil
 }
 
-// check reports whether the transfer may be planned, as far as the books tell.
+// check returns an error if the books forbid the transfer.
 func (r Request) check(b Books, fillsDeficit bool) error {
 	switch {
 	case b.Version.Count < 2:

@@ -16,7 +16,7 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// shelf is a bucket as a look sees it.
+// shelf is a bucket as the rebalancer sees it.
 type shelf struct {
 	available, asked int64
 	state            string // "" means ACTIVE
@@ -25,7 +25,7 @@ type shelf struct {
 
 var saleStart = time.Date(2026, 11, 11, 20, 0, 0, 0, time.UTC)
 
-// look makes a look at a version with these buckets, an hour into its sale.
+// look returns two looks at a version with these buckets.
 func look(transfers []transfer.Transfer, shelves ...shelf) (before, now transfer.Look) {
 	v := transfer.Version{
 		Key: transfer.Key{ActivityID: "a", SKUID: "s", Version: 1}, Count: int64(len(shelves)),
@@ -117,8 +117,8 @@ func TestRebalance(t *testing.T) {
 	}
 }
 
-// Whatever a version looks like: nobody gives what it needs, nobody gets who has
-// some, what is given is what is got, and limits hold.
+// For any version: no bucket gives units that it needs, and no bucket that has units gets more.
+// The units given equal the units received, and the limits hold.
 func TestRebalanceProperty(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		shelves := rapid.SliceOfN(rapid.Custom(func(rt *rapid.T) shelf {
@@ -157,7 +157,7 @@ func TestRebalanceProperty(t *testing.T) {
 	})
 }
 
-// requested counts requests by hand.
+// requested is a Demand whose counts the test sets.
 type requested map[int64]int64
 
 func (r requested) Requests(_ context.Context, scopes []reservation.Scope) ([]int64, error) {
@@ -168,8 +168,8 @@ func (r requested) Requests(_ context.Context, scopes []reservation.Scope) ([]in
 	return counts, nil
 }
 
-// The last units of a sale reach those who ask for them: two of three buckets are
-// never asked, and in a few passes the third one sells all there is.
+// The last units of a sale go where the buyers are.
+// Two of three buckets get no requests, and within a few passes the third sells everything.
 func TestRebalancerSellsTheLastUnits(t *testing.T) {
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())
 	w := newWorld(t, store, client, 10, 25, 1)
@@ -179,7 +179,7 @@ func TestRebalancerSellsTheLastUnits(t *testing.T) {
 		if passes > 12 {
 			t.Fatalf("%v after %d passes", w.numbers(), passes)
 		}
-		w.trade(2, w.stock(2).Available) // whoever asks gets what there is
+		w.trade(2, w.stock(2).Available) // buyers take all available units
 		demand[2] += 50
 		tally, err := r.Pass(t.Context())
 		w.must(err)
@@ -215,8 +215,7 @@ func (m many) CreateTransfers(ctx context.Context, transfers []transfer.Transfer
 
 func (m many) NoteTransfers(context.Context, []transfer.Change) error { return nil }
 
-// A bucket that cannot be read is named, whatever of it is broken, and the other
-// versions are balanced.
+// The error names each unreadable bucket, whichever of its keys is broken. The other versions are still rebalanced.
 func TestRebalancerNamesWhatItCannotRead(t *testing.T) {
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())
 	lost, wrong, other := newWorld(t, store, client, 10, 0), newWorld(t, store, client, 10, 0), newWorld(t, store, client, 10, 0)
@@ -257,7 +256,7 @@ func TestRebalancerHoldsBack(t *testing.T) {
 		t.Errorf("observing: %v, %+v", done, w.version.Transfers)
 	}
 	r.Observe = nil
-	w.orders[0] = 1 // whose reservation is lost
+	w.orders[0] = 1 // an order whose reservation is lost
 	if done := pass(); done[transfer.DoneKept] != 1 || len(w.version.Transfers) != 0 {
 		t.Errorf("needed: %v, %+v", done, w.version.Transfers)
 	}

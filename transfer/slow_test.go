@@ -19,7 +19,7 @@ import (
 
 var histories = flag.Uint64("histories", 100, "how many long histories are played")
 
-// Longer histories than those of the fast tier; make histories plays many more of them.
+// These histories are longer than those of the fast tests. `make histories` plays many more of them.
 func TestSlowRandomHistories(t *testing.T) {
 	t.Parallel()
 	seeded.Property(t)
@@ -40,7 +40,7 @@ func newBroken(t *testing.T, units ...int64) *broken {
 		t.Fatal(err)
 	}
 	store, client := openStore(t, nodes.Addrs()...)
-	for { // versions are drawn until the two buckets are apart
+	for { // draw versions until the two buckets are on different masters
 		b := &broken{world: newWorld(t, store, client, units...), nodes: nodes}
 		if b.owner(0) != b.owner(1) {
 			return b
@@ -56,7 +56,7 @@ func (b *broken) owner(bucket int64) *devstack.Service {
 	return owner
 }
 
-// eventually tries until it is so. The time is generous: machines are busy.
+// eventually retries until the check passes. The limit is generous, because machines may be busy.
 func (b *broken) eventually(what string, try func() bool) {
 	b.Helper()
 	for deadline := time.Now().Add(2 * time.Minute); !try(); time.Sleep(100 * time.Millisecond) {
@@ -66,7 +66,7 @@ func (b *broken) eventually(what string, try func() bool) {
 	}
 }
 
-// settles drives what there is until every pair is equal.
+// settles runs the worker until every pair is equal.
 func (b *broken) settles(what string) {
 	b.Helper()
 	b.eventually(what, func() bool {
@@ -83,8 +83,7 @@ func (b *broken) settles(what string) {
 	}
 }
 
-// A master is killed while units are on their way out of one of its buckets, and
-// one while they come in. The replica may lack what the master acknowledged.
+// Each bucket's master is killed in turn while transfers run both ways. Its replica may lack acknowledged writes.
 func TestSlowMasterKilledDuringATransfer(t *testing.T) {
 	t.Parallel()
 	b := newBroken(t, 300, 100)
@@ -130,8 +129,8 @@ func TestSlowMasterKilledDuringATransfer(t *testing.T) {
 	}
 }
 
-// A slot moves to another node in the middle of a transfer: nothing is moved
-// while its keys are on both nodes (TRYAGAIN, ASK), and all of it afterwards.
+// A slot moves to another node during a transfer. Passes may fail while its keys are on both nodes (TRYAGAIN, ASK).
+// Afterwards the transfer is finished.
 func TestSlowSlotMigrationDuringATransfer(t *testing.T) {
 	t.Parallel()
 	for _, bucket := range []int64{0, 1} {
@@ -140,7 +139,7 @@ func TestSlowSlotMigrationDuringATransfer(t *testing.T) {
 			b.plan(0, 1, 3)
 			b.pass() // both buckets have a marker now
 			row := b.plan(0, 1, 5)
-			if bucket == 1 { // on its way already
+			if bucket == 1 { // the units are in transit already
 				b.dies(3, true)
 			}
 			finish := b.migrate(bucket)

@@ -49,7 +49,7 @@ func (w *world) BookWithdrawal(_ context.Context, withdrawal transfer.Transfer, 
 	return nil
 }
 
-// laggingJournal books at any later time, and sometimes at once as well.
+// laggingJournal books withdrawals at some later time, and sometimes at once as well.
 type laggingJournal struct{ *history }
 
 func (l laggingJournal) BookWithdrawal(ctx context.Context, withdrawal transfer.Transfer, out int64) error {

@@ -104,7 +104,7 @@ type Journal interface {
 	// CreateTransfers commits the rows, all or none, with an entry in the audit
 	// trail: only then may their OUT be run.
 	CreateTransfers(ctx context.Context, transfers []Transfer) error
-	// NoteTransfers makes the changes whose rows are still what they were.
+	// NoteTransfers applies each change whose row is still in state From.
 	NoteTransfers(ctx context.Context, changes []Change) error
 }
 
@@ -198,8 +198,8 @@ type Deviation struct {
 	KeepBack int64
 }
 
-// spare is how many of the wanted units may leave a bucket that has so many available.
-// Where nothing is kept back, the script alone judges whether there are enough.
+// spare returns how many of the wanted units may leave a bucket.
+// If nothing is kept back, it leaves the check of available to the script.
 func (d Deviation) spare(wanted, available int64) int64 {
 	if d.KeepBack == 0 {
 		return wanted

@@ -109,7 +109,7 @@ func TestReceiverSellsAgain(t *testing.T) {
 	w.must(client.Set(t.Context(), receiver.SoldOutKey(), "1", 0).Err())
 	events := client.Subscribe(t.Context(), receiver.EventsChannel())
 	defer func() { _ = events.Close() }()
-	_, err := events.Receive(t.Context()) // the subscription stands
+	_, err := events.Receive(t.Context()) // waits for the subscription
 	w.must(err)
 	w.plan(0, 1, 1)
 	w.pass()
@@ -173,7 +173,7 @@ func TestDonorThatNeedsItsUnits(t *testing.T) {
 	}
 }
 
-// Where somebody else changed the stock nothing is moved, and a person is asked.
+// If something else changed the stock, nothing is moved and a person is asked.
 func TestConflict(t *testing.T) {
 	for name, c := range map[string]struct {
 		spoil func(w *world, row transfer.Transfer)
@@ -223,8 +223,8 @@ func TestMissingBucket(t *testing.T) {
 	}
 }
 
-// Once a lost bucket is given up the others go on. A person is told, once, of what
-// was on its way to it; what comes back with the bucket is finished.
+// Once a lost bucket is given up, the other transfers go on. A person is told once about the units in transit to it.
+// If the bucket comes back, its transfers are finished.
 func TestBucketGivenUp(t *testing.T) {
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())
 	w := newWorld(t, store, client, 9, 0, 0)
@@ -270,8 +270,7 @@ func TestVersionPastItsRetention(t *testing.T) {
 	}
 }
 
-// lateJournal shows a row only in the second read: it was journalled, and its
-// units left, after the first one.
+// lateJournal shows a row only in the second read, as if the transfer had begun after the first.
 type lateJournal struct {
 	*world
 	reads int
@@ -358,7 +357,7 @@ func (w *world) setState(bucket int64, state lua.State) {
 	w.must(w.client.HSet(w.Context(), w.key.Scope(bucket).MetaKey(), "state", string(state)).Err())
 }
 
-// many journals so many transfers that were cancelled.
+// many journals n cancelled transfers.
 func (w *world) many(n int) {
 	for i := range n {
 		w.version.Transfers = append(w.version.Transfers, transfer.Transfer{

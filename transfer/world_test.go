@@ -21,9 +21,8 @@ import (
 
 func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }
 
-// world is a version on a real Redis. Its journal is kept in memory, its orders
-// are counts, and its reservations are moved by hand: what is of interest is
-// where the units are.
+// world is a version on a real Redis. The tests care only about where the units are.
+// So the journal is in memory, orders are mere counts, and reservations are simulated by hand.
 type world struct {
 	testing.TB
 	store  *redisstore.Store
@@ -44,7 +43,7 @@ func openStore(tb testing.TB, addrs ...string) (*redisstore.Store, redis.Univers
 	return store, clients.Reading
 }
 
-// newWorld opens a sale with so many units in each bucket.
+// newWorld opens a sale with the given units in each bucket.
 func newWorld(tb testing.TB, store *redisstore.Store, client redis.UniversalClient, units ...int64) *world {
 	tb.Helper()
 	w := &world{TB: tb, store: store, client: client, key: transfer.KeyOf(stacktest.Scope(tb)), orders: map[int64]int64{}}
@@ -117,8 +116,7 @@ func (w *world) ReportTasks(_ context.Context, reports []reservation.TaskReport)
 	return nil
 }
 
-// Deviations counts only what is lost: reservations that have an order and are
-// not reserved.
+// Deviations counts only losses: orders for which no unit is reserved.
 func (w *world) Deviations(_ context.Context, scopes []reservation.Scope) []transfer.Deviation {
 	out := make([]transfer.Deviation, len(scopes))
 	for i, s := range scopes {
@@ -144,7 +142,7 @@ func (w *world) pass() map[string]int {
 	return tally.Counts()
 }
 
-// plan journals a transfer past every check.
+// plan journals a transfer without any check.
 func (w *world) plan(donor, receiver, amount int64) transfer.Transfer {
 	w.Helper()
 	t := transfer.Transfer{
@@ -224,7 +222,7 @@ func (w *world) want(what string, numbers ...string) {
 	}
 }
 
-// whole demands what holds whatever happens: the sums, and in each bucket.
+// whole checks the invariants that hold under every fault: the version's sum, and each bucket's.
 func (w *world) whole(what string) {
 	w.Helper()
 	b := w.books()
@@ -238,7 +236,7 @@ func (w *world) whole(what string) {
 	}
 }
 
-// atRest demands that every pair is equal, too, and no unit on its way.
+// atRest is whole, and also checks that every pair is equal and no unit is in transit.
 func (w *world) atRest(what string) {
 	w.Helper()
 	w.whole(what)
@@ -247,7 +245,7 @@ func (w *world) atRest(what string) {
 	}
 }
 
-// image is what a slot held at one time: what a replica has.
+// image is a slot's content at one time, as a replica would have it.
 type image struct {
 	bucket int64
 	until  int64 // its retention
@@ -304,9 +302,8 @@ func (w *world) failover(img image) {
 	w.must(err)
 }
 
-// drain lets the sale end: reservations become orders while there are units in
-// PostgreSQL, the others are released, lost ones are restored, and the worker and
-// the filler go on until nothing changes any more.
+// drain ends the sale. Reservations become orders while PostgreSQL has units, and the others are released.
+// Lost ones are restored. The worker and the filler run until nothing changes any more.
 func (w *world) drain() {
 	w.Helper()
 	for _, b := range w.version.Buckets {
