@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
-// Moments of a broker that last too briefly to be met on purpose. The last reply repeats.
+// These broker states are too brief to provoke on a real broker. The last reply of a case repeats.
 func TestTheWaitForTheQueues(t *testing.T) {
 	t.Parallel()
 	type replies = []remoting.RuntimeInfo

@@ -75,7 +75,7 @@ func TestAResentMessageCountsByItsStrongestCopy(t *testing.T) {
 	again := b.sendIDs([]string{sent[0].MessageID})[0]
 	again.Sends = 2
 
-	b.want(reservation.MessagePending, "", again) // at its new position, which does not count for two sends
+	b.want(reservation.MessagePending, "", again) // its new position is not trusted after two sends
 	stale := again
 	stale.Position = sent[0].Position
 	b.evidence = b.newEvidence(b.cfg)             // one that has swept nothing yet
@@ -93,7 +93,7 @@ func TestAMessageThatSucceedsAtLastIsConsumed(t *testing.T) {
 		}
 		return consumer.ConsumeSuccess
 	})
-	b.want(reservation.MessageConsumed, "", sent...) // its copies in SCHEDULE and %RETRY% are passed
+	b.want(reservation.MessageConsumed, "", sent...) // its copies in SCHEDULE and %RETRY% were delivered
 	b.evidence = b.newEvidence(b.cfg)
 	b.want(reservation.MessageConsumed, "", sent...)
 }
@@ -116,7 +116,7 @@ func TestOnlyTheConsumersTagIsDelivered(t *testing.T) {
 		return consumer.ConsumeSuccess
 	})
 	h.await(t, 1, sent...)
-	// The others are passed without being delivered: the offset cannot tell, the claim can.
+	// The group passes the others without a delivery. The offset cannot show that; only the claim can.
 	b.awaitConsumer(h, reservation.MessageConsumed, "", append(others, sent...)...)
 	stop()
 	if n := delivered.Load(); n > 0 {
@@ -154,8 +154,8 @@ func TestAGroupOrTopicThatDoesNotExistIsUnknown(t *testing.T) {
 	b.want(reservation.MessagePending, "", sent...)
 }
 
-// A broker that acknowledged a message and was gone before anybody looked is
-// missing for that message alone, until a person forgets it.
+// A broker acknowledged a message and vanished before any pass saw it.
+// Only that message is UNKNOWN, until a person forgets the broker.
 func TestAPositionOnABrokerNobodySaw(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 2)
@@ -223,7 +223,7 @@ func TestARegistryThatCannotBeUsedIsUnknown(t *testing.T) {
 	b.registry.breakWith(nil)
 	b.want(reservation.MessagePending, "", sent...)
 
-	// A broker that was seen and is not in the route; and one with more queues than it has now.
+	// A known broker is missing from the route. Then a broker has fewer queues than were recorded.
 	if err := b.registry.Record(t.Context(), []rocketmq.ExpectedQueue{{Broker: "gone", Topic: topic, Queues: 2}}); err != nil {
 		t.Fatal(err)
 	}
@@ -268,7 +268,7 @@ func TestAWindowThatDoesNotFitIsUnknown(t *testing.T) {
 	time.Sleep(2 * time.Millisecond) // store times are whole milliseconds
 	recent := b.send(40)
 	for i := range recent {
-		recent[i].ReservedAtMS += config.Default().RocketMQ.SweepMargin.Milliseconds() - 1 // their window begins after the old ones
+		recent[i].ReservedAtMS += config.Default().RocketMQ.SweepMargin.Milliseconds() - 1 // excludes the old ones
 	}
 	b.cfg.MaxSweepMessages = 200
 	b.evidence = b.newEvidence(b.cfg)
@@ -280,7 +280,7 @@ func TestAWindowThatDoesNotFitIsUnknown(t *testing.T) {
 			t.Fatalf("%s is %+v, want UNKNOWN %s", q.MessageID, e, rocketmq.UnknownWindowTooLarge)
 		}
 	}
-	for id, e := range b.gather(recent) { // asked alone, they fit: what the others needed was dropped
+	for id, e := range b.gather(recent) { // they fit when asked for alone: the old ones' records were dropped
 		if e.State != reservation.MessagePending {
 			t.Fatalf("%s is %+v, want PENDING", id, e)
 		}
@@ -297,7 +297,7 @@ func TestMessagesSweptBeforeTheyWereAskedFor(t *testing.T) {
 	b.want(reservation.MessagePending, "", append(first, second...)...)
 
 	older := first[7]
-	older.ReservedAtMS -= 3_600_000 // an older start back-fills
+	older.ReservedAtMS -= 3_600_000 // an earlier start extends the sweep backwards
 	b.want(reservation.MessagePending, "", older)
 	if err := b.evidence.Forget(t.Context(), nowMS()+config.Default().RocketMQ.SweepMargin.Milliseconds()+60_000); err != nil {
 		t.Fatal(err)
@@ -327,8 +327,8 @@ func TestABrokerThatHangsIsBounded(t *testing.T) {
 	}
 }
 
-// withShortestTimeout doubles the request time-out until the healthy servers keep
-// it and try succeeds. So a hanging one costs no more time than this machine needs.
+// withShortestTimeout doubles the request time-out until the healthy servers meet it and try succeeds.
+// That keeps the wait for a hanging server as short as this machine allows.
 func (b *bench) withShortestTimeout(cfg config.RocketMQ, try func(e *rocketmq.Evidence) error) {
 	b.t.Helper()
 	cfg.RequestTimeout = 100 * time.Millisecond
@@ -338,7 +338,7 @@ func (b *bench) withShortestTimeout(cfg config.RocketMQ, try func(e *rocketmq.Ev
 	})
 }
 
-// allPending is nil if all are PENDING. A late answer excuses UNKNOWN, and nothing else.
+// allPending returns nil if all are PENDING. UNKNOWN may be a late answer and is an error; other states are fatal.
 func allPending(t *testing.T, e *rocketmq.Evidence, queries []rocketmq.Query) error {
 	t.Helper()
 	return isOrUnknown(t, gather(t, e, queries), reservation.MessagePending, "")
@@ -412,19 +412,18 @@ func TestProbe(t *testing.T) {
 	}
 }
 
-// A message that fails again and again moves between SCHEDULE and %RETRY% all
-// the time. Whenever it is looked for, it must be found waiting: only the order
-// in which offsets and topics are read sees to that.
+// A message that keeps failing moves back and forth between SCHEDULE and %RETRY%. Every pass must find it waiting.
+// Only the order in which offsets and topics are read ensures that.
 func TestAFailingMessageIsNeverTakenForConsumed(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 2)
 	sent := b.send(40)
-	const always = 10_000 // none may die before it was looked at, however long that takes
+	const always = 10_000 // retries; no message may die before it is checked, however long that takes
 	h, stop := b.consume("*", always, func(*primitive.MessageExt, int) consumer.ConsumeResult { return consumer.ConsumeRetryLater })
 	h.await(t, 1, sent...)
 
 	states := map[reservation.MessageState]int{}
-	// Until it has failed often, and some were seen between two deliveries.
+	// Go on until a message has failed often, and some were seen between two deliveries.
 	deadline := time.Now().Add(testLimit)
 	for looks := 0; h.timesOf(sent[len(sent)-1]) < 4 || states[reservation.MessageRetrying] == 0; looks++ {
 		if time.Now().After(deadline) {
@@ -448,7 +447,7 @@ func TestAFailingMessageIsNeverTakenForConsumed(t *testing.T) {
 	t.Logf("looked at %v", states)
 }
 
-// The same without chance: the message fails just before each read of an offset or a range in turn.
+// The same race, made deterministic: the message fails just before the n-th read of an offset or a range, for every n.
 func TestAMessageThatFailsDuringAPassIsNotConsumed(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 1)

@@ -17,8 +17,8 @@ import (
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
-// fakeServer speaks the remoting protocol and answers as a test says: for
-// replies that no real server can be made to give. nil is no answer.
+// fakeServer speaks the remoting protocol and answers as the test says.
+// It gives replies that no real server can be made to give. If answer returns nil, nothing is sent.
 type fakeServer struct {
 	ln     net.Listener
 	answer func(request *remoting.Command) *remoting.Command
@@ -91,8 +91,7 @@ func (s *fakeServer) serve(conn net.Conn) {
 	}
 }
 
-// fakeRoute is a name server that routes all but retry topics to the brokers by name,
-// with so many queues each.
+// fakeRoute starts a name server that routes every topic to the named brokers, except retry topics.
 func fakeRoute(t *testing.T, queues int, brokers map[string]string) *fakeServer {
 	t.Helper()
 	var route struct {
@@ -115,15 +114,15 @@ func fakeRoute(t *testing.T, queues int, brokers map[string]string) *fakeServer 
 		if request.Code != remoting.RequestRoute {
 			return &remoting.Command{Code: remoting.SystemError}
 		}
-		if strings.HasPrefix(request.ExtFields["topic"], "%RETRY%") { // one would be a sign of POP
+		if strings.HasPrefix(request.ExtFields["topic"], "%RETRY%") { // a route could be taken for a sign of POP
 			return &remoting.Command{Code: remoting.TopicNotExist}
 		}
 		return &remoting.Command{Body: body}
 	})
 }
 
-// proxied puts a fault proxy in front of every broker of a stack, and a name
-// server that names the proxies, by asking the real one.
+// proxied is a fault proxy in front of every broker of a stack.
+// Its name server asks the real one, and returns the proxies' addresses.
 type proxied struct {
 	names   *fakeServer
 	brokers map[string]*faultproxy.Proxy // by broker name
@@ -162,15 +161,14 @@ func rerouted(t *testing.T, stack *devstack.Stack, swaps map[string][]byte) *fak
 	})
 }
 
-// config is cfg with the proxies between.
+// config returns cfg, changed to go through the proxies.
 func (p *proxied) config(cfg config.RocketMQ) config.RocketMQ {
 	cfg.NameServers = []string{p.names.addr()}
 	return cfg
 }
 
-// tampered puts a server in front of every broker that asks the real one and
-// lets alter change its replies, and returns cfg with these between: for states
-// of a broker that take days to come about.
+// tampered puts a relay in front of every broker, and returns cfg changed to use the relays.
+// alter may change each reply. This simulates broker states that take days to arise.
 func tampered(t *testing.T, stack *devstack.Stack, cfg config.RocketMQ, alter func(request, reply *remoting.Command)) config.RocketMQ {
 	t.Helper()
 	return tamperedRequests(t, stack, cfg, func(*remoting.Command) {}, alter)
@@ -209,7 +207,7 @@ func relayed(t *testing.T, stack *devstack.Stack, cfg config.RocketMQ, relay fun
 	return cfg
 }
 
-// setJSON changes a value of a JSON reply, found by what stands before it.
+// setJSON replaces the value that follows the given text in a JSON reply.
 func setJSON(reply *remoting.Command, before, value string) {
 	pattern := regexp.MustCompile(regexp.QuoteMeta(before) + `"?-?[^,"}]*"?`)
 	reply.Body = pattern.ReplaceAll(reply.Body, []byte(before+value))

@@ -25,19 +25,18 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// testLimit bounds one call of a test, and the wait for anything that has to
-// happen: no test depends on a quick machine.
+// testLimit bounds each call and each wait of a test. It is long, so that no test depends on a fast machine.
 const testLimit = 2 * time.Minute
 
-// patient is a configuration whose limits no busy machine runs into, but for those
-// that the test has set. The library has one DialTimeout for the whole process.
+// patient sets time-outs that are long enough for a busy machine, unless the test has set its own.
+// DialTimeout is always replaced, because the library has one for the whole process.
 func patient(cfg config.RocketMQ) config.RocketMQ {
 	cfg.DialTimeout = testLimit / 4
 	cfg.SendTimeout, cfg.RequestTimeout = cmp.Or(cfg.SendTimeout, testLimit), cmp.Or(cfg.RequestTimeout, testLimit/4)
 	return cfg
 }
 
-// newPeer is a connection of a test's own.
+// newPeer opens a connection that is closed when the test ends.
 func newPeer(t *testing.T, svc *devstack.Service) *remoting.Peer {
 	t.Helper()
 	p := devstack.AdminPeer(svc)
@@ -47,7 +46,7 @@ func newPeer(t *testing.T, svc *devstack.Service) *remoting.Peer {
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// memoryRegistry is a QueueRegistry in memory, as an operator could use it.
+// memoryRegistry is an in-memory QueueRegistry. A test can forget a broker in it, as an operator would.
 type memoryRegistry struct {
 	mu        sync.Mutex
 	queues    map[[2]string]int32
@@ -105,7 +104,7 @@ func (r *memoryRegistry) breakWith(err error) {
 	r.broken = err
 }
 
-// bench is a topic and group on a stack, with what the tests do to them.
+// bench is a topic and a group on a stack, with the tests' helpers.
 type bench struct {
 	t        *testing.T
 	stack    *devstack.Stack
@@ -120,7 +119,7 @@ type bench struct {
 // stackOf is the stack that the tests run on. The matrix puts its own here.
 var stackOf = stacktest.Shared
 
-// onNewTopic is a bench with so many queues on each broker.
+// onNewTopic makes a bench whose topic has the given number of queues on each broker.
 func onNewTopic(t *testing.T, queues int) *bench {
 	t.Helper()
 	return benchOn(t, stackOf(t), queues)
@@ -208,8 +207,8 @@ func (b *bench) sendIDs(ids []string) []rocketmq.Query {
 	return queries
 }
 
-// decided sends the messages, and those again that could not be sent yet: a
-// broker may be busy, or not known to the library for a moment.
+// decided sends the messages, and retries those that were Unavailable.
+// A broker may briefly be busy, or unknown to the library.
 func decided(t *testing.T, s *rocketmq.Sender, messages []rocketmq.Outgoing) []rocketmq.SendResult {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testLimit)
@@ -233,8 +232,8 @@ func decided(t *testing.T, s *rocketmq.Sender, messages []rocketmq.Outgoing) []r
 	return results
 }
 
-// awaitQueued waits until the queues show what was sent: a broker acknowledges
-// a message when its log has it, and puts it into its queue a moment later.
+// awaitQueued waits until the messages are in their queues.
+// A broker acknowledges a message once it is in the log, and queues it a moment later.
 func (b *bench) awaitQueued(queries []rocketmq.Query) {
 	b.t.Helper()
 	last := make(map[string]rocketmq.Position)
@@ -270,14 +269,14 @@ func (b *bench) gather(queries []rocketmq.Query) map[string]reservation.MessageE
 	return gather(b.t, b.evidence, queries)
 }
 
-// gather asks again while the evidence says that the broker's queues lag behind:
-// on a busy machine they do, and nothing can be concluded.
+// gather retries while the broker's queues lag behind its log.
+// That happens on a busy machine, and allows no conclusion.
 func gather(t *testing.T, e *rocketmq.Evidence, queries []rocketmq.Query) map[string]reservation.MessageEvidence {
 	t.Helper()
 	return gatherAt(t, e, 0, queries)
 }
 
-// gatherAt is gather with the clock of Redis so far ahead.
+// gatherAt is gather with the Redis clock ahead by the given duration.
 func gatherAt(t *testing.T, e *rocketmq.Evidence, ahead time.Duration, queries []rocketmq.Query) map[string]reservation.MessageEvidence {
 	t.Helper()
 	for end := time.Now().Add(testLimit); ; {
@@ -311,8 +310,7 @@ func (b *bench) want(state reservation.MessageState, cause string, queries ...ro
 	}
 }
 
-// want2 checks queries that a verified position decides one way, and that are
-// UNKNOWN if a sweep has to decide.
+// want2 expects one state when the queries' positions decide, and another when a sweep has to decide.
 func (b *bench) want2(placed, swept reservation.MessageState, cause string, queries ...rocketmq.Query) {
 	b.t.Helper()
 	for id, e := range b.gather(queries) {
@@ -373,7 +371,7 @@ func (h *handled) timesOf(q rocketmq.Query) int {
 	return h.times[q.MessageID]
 }
 
-// await waits until each of the messages was delivered so many times.
+// await waits until each message was delivered at least the given number of times.
 func (h *handled) await(t *testing.T, times int, queries ...rocketmq.Query) {
 	t.Helper()
 	timeout := time.After(testLimit)
@@ -426,7 +424,7 @@ func (b *bench) consume(tag string, maxRetries int32, handle func(msg *primitive
 	err = c.Subscribe(b.cfg.Topic, consumer.MessageSelector{Type: consumer.TAG, Expression: tag},
 		func(ctx context.Context, msgs ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
 			if retry, ok := primitive.GetConcurrentlyCtx(ctx); ok && msgs[0].ReconsumeTimes >= 15 {
-				retry.DelayLevelWhenNextConsume = 18 // a further level would blind the evidence of all tests
+				retry.DelayLevelWhenNextConsume = 18 // a higher level would make all tests' evidence UNKNOWN
 			}
 			result := consumer.ConsumeSuccess
 			for _, msg := range msgs {
@@ -447,7 +445,7 @@ func (b *bench) consume(tag string, maxRetries int32, handle func(msg *primitive
 	return h, stop
 }
 
-// consumeUntil runs a consumer until the brokers show the state of all queries.
+// consumeUntil runs a consumer until all queries are in the state.
 func (b *bench) consumeUntil(state reservation.MessageState, queries []rocketmq.Query, maxRetries int32, handle func(msg *primitive.MessageExt, times int) consumer.ConsumeResult) {
 	b.t.Helper()
 	h, stop := b.consume("*", maxRetries, handle)
@@ -455,8 +453,7 @@ func (b *bench) consumeUntil(state reservation.MessageState, queries []rocketmq.
 	b.awaitConsumer(h, state, "", queries...)
 }
 
-// awaitConsumer waits until a running consumer has brought all queries to the
-// state, at a place whose name has the text in it.
+// awaitConsumer waits until a running consumer has brought all queries to the state, at a location that contains place.
 func (b *bench) awaitConsumer(h *handled, state reservation.MessageState, place string, queries ...rocketmq.Query) {
 	b.t.Helper()
 	until(b.t, func() error {
@@ -477,7 +474,7 @@ func (b *bench) allAre(state reservation.MessageState, place string, queries []r
 	return nil
 }
 
-// until asks until there is no error.
+// until retries until holds returns nil.
 func until(t *testing.T, holds func() error) {
 	t.Helper()
 	for deadline := time.Now().Add(testLimit); ; time.Sleep(100 * time.Millisecond) {

@@ -17,8 +17,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// What a broker in front of the daemon can do: whatever it sends, the evidence
-// is UNKNOWN, in bounded time and memory.
+// Whatever a hostile broker sends, the evidence is UNKNOWN, and time and memory stay bounded.
 func TestHostileBrokersLeaveEverythingUnknown(t *testing.T) {
 	t.Parallel()
 	big := bytes.Repeat([]byte("["), 8<<20)
@@ -55,7 +54,7 @@ func TestHostileBrokersLeaveEverythingUnknown(t *testing.T) {
 					t.Errorf("%+v, want UNKNOWN", e)
 				}
 			}
-			if took := time.Since(began); took > testLimit { // a pass that nothing bounds takes as long
+			if took := time.Since(began); took > testLimit { // an unbounded pass would take that long
 				t.Errorf("three passes took %s", took)
 			}
 		})
@@ -91,7 +90,7 @@ func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 	topic, group := stacktest.Topic(t, stack, 1)
 	b := newBench(t, stack, topic, group)
 	sent := b.send(40)
-	for deep := map[string]bool{}; len(deep) < len(stack.Brokers()); { // a broker that was busy has had few
+	for deep := map[string]bool{}; len(deep) < len(stack.Brokers()); { // a busy broker may have got too few
 		sent = append(sent, b.send(10)...)
 		for _, q := range sent {
 			if position, err := rocketmq.ParsePosition(q.Position); err == nil && position.Offset >= 19 {
@@ -101,7 +100,7 @@ func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 	}
 	query := sent[slices.IndexFunc(sent, func(q rocketmq.Query) bool {
 		position, err := rocketmq.ParsePosition(q.Position)
-		return err == nil && position.Offset == 7 // beyond what is said to be deleted below
+		return err == nil && position.Offset == 7 // past the records that are reported as deleted below
 	})]
 	query.Position = ""
 	b.want(reservation.MessagePending, "", query)
@@ -206,8 +205,7 @@ func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 	})
 }
 
-// The broker lost its tail and reused the offsets: what was swept of it is
-// worthless, although the queue is as long as before.
+// The broker lost its tail and reused the offsets. The earlier sweep is invalid, although the queue is no shorter.
 func TestATailThatWasReplacedIsReadAgain(t *testing.T) {
 	t.Parallel()
 	stack := stackOf(t)
@@ -221,7 +219,7 @@ func TestATailThatWasReplacedIsReadAgain(t *testing.T) {
 	kept := unplaced(b.send(60))
 	b.cfg.Topic = before
 
-	// To the daemon one topic: at first as before, then as after.
+	// The daemon sees a single topic, whose content switches from the first topic's to the second's.
 	var replaced atomic.Bool
 	b.evidence = b.newEvidence(tamperedRequests(t, stack, b.cfg, func(request *remoting.Command) {
 		if request.ExtFields["topic"] == before && replaced.Load() {

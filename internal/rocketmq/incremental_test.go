@@ -13,8 +13,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Whatever was sent, consumed, asked for and forgotten before: an incremental
-// sweep concludes what a fresh one does.
+// An incremental sweep gives the same evidence as a fresh one, whatever was sent, consumed, asked for or forgotten.
 func TestAnIncrementalSweepEqualsAFreshOne(t *testing.T) {
 	t.Parallel()
 	stack := stackOf(t)
@@ -51,7 +50,7 @@ func TestAnIncrementalSweepEqualsAFreshOne(t *testing.T) {
 	}
 }
 
-// 20,000 messages: how long the sweep takes, and what it keeps.
+// Measures the time and the memory that a sweep of 20,000 messages takes.
 func TestTwentyThousandMessages(t *testing.T) {
 	b := onNewTopic(t, 4)
 	began := time.Now()

@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The index against a plain list: runs are added at either end, the start is
-// forgotten, and every wanted fingerprint is found where it is.
+// The index is compared with a plain list while runs are added at either end and the start is trimmed.
+// Every wanted fingerprint must be found at its offset.
 func TestQueueIndexAgainstAList(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

@@ -78,8 +78,8 @@ func TestMatrixBrokers(t *testing.T) {
 	}
 }
 
-// A proxy pops for its clients without a consume mode or a registration. The
-// offset passes the message, which nobody has acknowledged.
+// A proxy pops for its clients without a consume mode or a registration.
+// The offset moves past the message, although nobody has acknowledged it.
 func TestMatrixPoppedAndNotAcknowledged(t *testing.T) {
 	b := benchOn(t, stacktest.Own(t, devstack.Options{
 		Brokers: 1, RocketMQVersion: "5.5.0", BrokerSettings: []string{"timerWheelEnable=true", "popConsumerFSServiceInit=true"},
@@ -129,7 +129,7 @@ func testTooFewReplicas(b *bench) {
 	b.configure(alone, "brokerRole=ASYNC_MASTER", "inSyncReplicas=1")
 }
 
-// The replica is left alone, and nobody knows what it lacks.
+// Only the replica is left, and nobody knows which messages it lacks.
 func testMasterAway(b *bench) {
 	master := b.stack.Brokers()[0]
 	sent := b.sendTo(master, 0)

@@ -17,7 +17,7 @@ import (
 )
 
 // testFullSetup needs brokers with ACL, the transient store and 19 delay levels.
-// Its steps blind the broker for everybody, so they run one by one.
+// Its steps make all evidence from the broker UNKNOWN, so they run one by one.
 func testFullSetup(t *testing.T, stack *devstack.Stack) {
 	t.Helper()
 	t.Run("wrong keys", func(t *testing.T) { testWrongKeys(benchOn(t, stack, 1)) })
@@ -50,8 +50,7 @@ func testWrongKeys(b *bench) {
 	}
 }
 
-// The documented rights are enough, and doctor misses each of them before a
-// message lies where it is needed.
+// The documented rights are enough. doctor reports each missing right, even before any message needs it.
 func testRights(b *bench) {
 	grant := func(rights devstack.Rights) config.RocketMQ {
 		account, err := b.stack.CreateAccount(b.t.Context(), rights)
@@ -108,8 +107,8 @@ func testTransientStore(b *bench) {
 	b.want(reservation.MessageRetrying, "", failed)
 }
 
-// The copy enters level 19 just after a pass has read how far the level is
-// delivered. So to that pass it waits there, however slow the machine is.
+// The copy enters level 19 just after a pass has read that level's delivered offset.
+// So that pass sees it waiting, however slow the machine is.
 func testDelayLevel19(b *bench) {
 	handled := b.send(1)[0]
 	var failed rocketmq.Query

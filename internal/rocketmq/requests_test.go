@@ -10,8 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/rocketmq"
 )
 
-// Requests of consumers and operators. A test that makes them itself decides
-// what happens when.
+// Requests that consumers and operators make. Tests send them directly, to control the timing.
 const (
 	requestSetOffset      = 15
 	requestUpdateTopic    = 17
@@ -100,8 +99,8 @@ func (b *bench) neverSent() rocketmq.Query {
 	return rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()}
 }
 
-// wantDoctor checks what `doctor` says: OK in all rows of a check, or another
-// state, with these words, in one of them.
+// wantDoctor checks the rows that `doctor` prints for a check. If state is OK, all must be OK.
+// Otherwise one must have that state and contain the words.
 func (b *bench) wantDoctor(check string, state doctor.State, words ...string) {
 	b.t.Helper()
 	rows := doctor.RocketMQ(b.evidence.Examine(b.t.Context()), doctor.Messaging{Topic: b.cfg.Topic, Group: b.cfg.ConsumerGroup})

@@ -139,7 +139,7 @@ func (s *healthSelector) pick(msg *primitive.Message, queues []*primitive.Messag
 	defer s.mu.Unlock()
 	a := s.attempts[msg]
 	if a == nil || a.ctx.Err() != nil {
-		return nil, nil, nil // given up meanwhile: a write past its deadline would close the connection of all
+		return nil, nil, nil // given up meanwhile: a write past its deadline would close the shared connection
 	}
 	if a.broker != "" { // handed over again: nothing was sent to that one
 		s.state(a.broker).inFlight--

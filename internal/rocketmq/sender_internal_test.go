@@ -32,8 +32,7 @@ func playedSender(send func(s *Sender, msg *primitive.Message) (*primitive.SendR
 	return s
 }
 
-// An attempt that ends ends its context, too: that is no time-out, however late
-// the one who waits for it looks.
+// A finished attempt also ends its context. That must not count as a time-out, however late the waiting caller looks.
 func TestAnAnsweredSendHasNotTimedOut(t *testing.T) {
 	t.Parallel()
 	s := playedSender(func(*Sender, *primitive.Message) (*primitive.SendResult, error) {
@@ -53,14 +52,14 @@ func TestAnAnsweredSendHasNotTimedOut(t *testing.T) {
 	senders.Wait()
 }
 
-// The library knows the queues of a new broker a moment before its address. What
-// it refuses then was not sent, and is handed over again: no broker is at fault.
+// The library learns a new broker's queues a moment before its address.
+// A message that it refuses meanwhile was not sent, and is handed over again. No broker is blamed.
 func TestASendWaitsForTheAddressOfItsBroker(t *testing.T) {
 	t.Parallel()
 	queues := []*primitive.MessageQueue{{Topic: "t", BrokerName: "a"}, {Topic: "t", BrokerName: "b"}}
 	refusal := errors.New("topic=t route info not found")
 	for name, test := range map[string]struct {
-		refusals int64 // of the library, which has picked a broker
+		refusals int64 // by the library, after it has picked a broker
 		resting  bool  // no broker may be picked
 		want     Outcome
 		calls    func(n int64) bool
@@ -102,8 +101,8 @@ func TestASendWaitsForTheAddressOfItsBroker(t *testing.T) {
 	}
 }
 
-// The permit is asked when a message's turn has come, not when its batch began:
-// what is refused then was not sent, and nothing behind it waits for its turn.
+// Permit is asked when a message's turn comes, not when its batch begins.
+// A refused message is not sent, and the messages behind it do not wait for their turns.
 func TestWhatIsNotPermittedIsNotHandedOver(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -141,8 +140,7 @@ func TestWhatIsNotPermittedIsNotHandedOver(t *testing.T) {
 	})
 }
 
-// A message that waits for the address of its broker is not handed over again
-// once nothing may be changed.
+// A message that waits for its broker's address is not handed over again once Permit refuses.
 func TestAPauseEndsWithThePermit(t *testing.T) {
 	t.Parallel()
 	var calls atomic.Int64
@@ -181,7 +179,7 @@ func TestASendEndsAtItsTimeoutWhateverTheLibraryDoes(t *testing.T) {
 	})
 }
 
-// Tasks are by cause: what is held back while a broker rests has that broker's.
+// Tasks are grouped by cause. So messages held back while a broker rests get the cause of its failure.
 func TestOneBusyBrokerIsOneCause(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

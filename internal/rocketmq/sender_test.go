@@ -183,13 +183,13 @@ func TestASenderOutlivesANameServerThatComesLater(t *testing.T) {
 	}
 }
 
-// isSend tells a message from the library's heartbeats.
+// isSend reports whether the request sends a message, as opposed to a heartbeat of the library.
 func isSend(request *remoting.Command) bool {
 	const send, sendV2 = 10, 310
 	return request.Code == send || request.Code == sendV2
 }
 
-// The send is given up once it is known to be on its way.
+// The test cancels the send once the relay has received it.
 func TestATimedOutSendIsUnknownAndCanBeStoredLater(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 1)

@@ -15,7 +15,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The topic was made again, or offsets were restored from a backup.
+// This happens when a topic is recreated, or offsets are restored from a backup.
 func TestAnOffsetBeyondTheEndProvesNothing(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 2)
@@ -67,7 +67,7 @@ func TestAQueueThatIsBeingDrainedIsRead(t *testing.T) {
 	b.want(reservation.MessagePending, "", waiting)
 }
 
-// Brokers up to 4.9.1 made the dead-letter topic so.
+// Brokers up to 4.9.1 made the dead-letter topic write-only.
 func TestAWriteOnlyDeadLetterTopicIsNamed(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 1)
@@ -83,7 +83,7 @@ func TestAWriteOnlyDeadLetterTopicIsNamed(t *testing.T) {
 	b.wantDoctor("read-rights", doctor.OK)
 }
 
-// The setting says remoting, and the group uses POP all the same.
+// The setting says remoting, but the group uses POP.
 func TestPOPIsFoundWhateverTheSettingSays(t *testing.T) {
 	t.Parallel()
 	signs := map[string]func(b *bench, q rocketmq.Query){
@@ -122,7 +122,7 @@ func TestTheOldestMessageOfAllTopicsCounts(t *testing.T) {
 	b.passAll()
 	until(t, func() error { return b.allAre(reservation.MessageRetrying, "%RETRY%", sent[:1]) })
 	const year = 365 * 24 * time.Hour
-	least := time.Since(storedBy) - time.Second // the broker tells whole seconds
+	least := time.Since(storedBy) - time.Second // the broker reports whole seconds
 	if age, err := b.evidence.OldestMessage(t.Context()); err != nil || age < least || age > year/2 {
 		t.Errorf("%s, %v, want at least %s", age, err, least)
 	}

@@ -19,8 +19,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// What happens when brokers hang, die and lose what they acknowledged. The
-// second retry of this stack waits for ten minutes.
+// Brokers hang, die and lose acknowledged messages. On this stack, a message's second retry waits for ten minutes.
 func TestSlowBrokersThatBreak(t *testing.T) {
 	t.Parallel()
 	delays := "messageDelayLevel=1s 1s 1s 600s" + strings.Repeat(" 1s", 14)
@@ -146,10 +145,10 @@ func positionOf(queries []rocketmq.Query, id string) string {
 	return ""
 }
 
-// The broker comes back without its data and gives the same offsets to others.
+// The broker comes back without its data and gives the same offsets to other messages.
 func testLostMessage(b *bench) {
 	victim := b.stack.Brokers()[1]
-	// The old sender learns only within 30 s that the broker is back.
+	// The old sender may take 30 s to learn that the broker is back.
 	b.sender = b.newSender(b.cfg)
 	var lost []rocketmq.Query
 	for deadline := time.Now().Add(testLimit); len(lost) == 0; {

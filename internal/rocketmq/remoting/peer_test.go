@@ -31,7 +31,7 @@ func TestRepliesFindTheirRequestsInAnyOrder(t *testing.T) {
 		if held = append(held, reply); len(held) < n {
 			return nil
 		}
-		slices.Reverse(held) // and a request of the server's own, and a reply to nothing
+		slices.Reverse(held) // preceded by a request from the server and a reply to no request
 		return append([]*remoting.Command{{Code: 40, Opaque: request.Opaque}, {Opaque: -7, Flag: 1}}, held...)
 	}))
 	p := newPeer(t, s.addr(), remoting.Options{})
@@ -50,7 +50,7 @@ func TestRepliesFindTheirRequestsInAnyOrder(t *testing.T) {
 	}
 }
 
-// frame builds a frame from parts that need not fit.
+// frame builds a frame from parts that need not be consistent.
 func frame(total uint32, kind byte, headerLen uint32, rest string) []byte {
 	b := binary.BigEndian.AppendUint32(nil, total)
 	b = binary.BigEndian.AppendUint32(b, uint32(kind)<<24|headerLen)
@@ -110,7 +110,7 @@ func TestASilentServerIsBoundedAndLeftForANewConnection(t *testing.T) {
 	if _, err := p.Call(t.Context(), 1, nil, nil); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("first call: %v, want a time-out", err)
 	}
-	for s.accepted() == 0 { // the time may have been up before the silent connection was made
+	for s.accepted() == 0 { // the call may have timed out before the server accepted the connection
 		time.Sleep(time.Millisecond)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -119,7 +119,7 @@ func TestASilentServerIsBoundedAndLeftForANewConnection(t *testing.T) {
 	if _, err := patient.Call(ctx, 1, nil, nil); err != nil {
 		t.Errorf("another peer: %v", err)
 	}
-	for { // the same peer gets a new connection; its time limit is short, so it may need more than one call
+	for { // the peer reconnects; its time-out is short, so that may take several calls
 		if _, err := p.Call(ctx, 1, nil, nil); err == nil {
 			break
 		} else if ctx.Err() != nil {
@@ -149,7 +149,7 @@ func TestAShortDeadlineDoesNotEndTheConnectionOfOthers(t *testing.T) {
 	if _, err := p.Call(ctx, 3, nil, nil); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("impatient call: %v", err)
 	}
-	for range 50 { // as if the process had been kept from its work between the call and its turn to write
+	for range 50 { // as if the process had stalled between the call and its turn to write
 		if _, err := p.Call(ctx, 3, nil, nil); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("late call: %v", err)
 		}
@@ -235,8 +235,7 @@ func TestTheServersRefusalIsTyped(t *testing.T) {
 	}
 }
 
-// The typed calls must survive replies whose frames are right and whose
-// contents are not.
+// The typed calls must survive replies with valid frames and invalid contents.
 func TestHostileContentsAreRefused(t *testing.T) {
 	contents := []struct {
 		ext  map[string]string

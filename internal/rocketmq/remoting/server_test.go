@@ -12,8 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
-// server is a TCP server that does to each connection what a test wants: a
-// real broker cannot be made to misbehave like this.
+// server is a TCP server whose connections the test handles. A real broker cannot be made to misbehave like this.
 type server struct {
 	ln      net.Listener
 	serving sync.WaitGroup
@@ -105,11 +104,10 @@ func writing(raw []byte) func(net.Conn, int) {
 	}
 }
 
-// patience is how long something that has to happen may take.
+// patience bounds the wait for something that must happen.
 const patience = time.Minute
 
-// newPeer makes a peer whose limits, unless the test says others, no busy machine
-// runs into.
+// newPeer makes a peer whose default time-outs are long enough for a busy machine.
 func newPeer(t *testing.T, addr string, opts remoting.Options) *remoting.Peer {
 	t.Helper()
 	opts.DialTimeout, opts.CallTimeout = cmp.Or(opts.DialTimeout, patience), cmp.Or(opts.CallTimeout, patience)
