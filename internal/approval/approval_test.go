@@ -23,8 +23,8 @@ var all = approval.Selection{}
 
 func only(id string) approval.Selection { return approval.Selection{Reservations: []string{id}} }
 
-// An orphan whose order exists is restored, one without is fenced, adopted and
-// given back: found by the indexes, not by the task's sample. Twice is once.
+// An orphan with an order is restored. One without is fenced, adopted and given back.
+// Orphans are found through the indexes, not through the task's sample. A second approval changes nothing.
 func TestOrphansAreRestoredOrGivenBack(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -82,7 +82,7 @@ func TestOrphansAreRestoredOrGivenBack(t *testing.T) {
 	s.keepsPromises()
 }
 
-// A restored hash carries what the contract asks for.
+// A restored hash has the fields that the contract requires.
 func TestRestoredHashIsAReservationAgain(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -104,7 +104,7 @@ func TestRestoredHashIsAReservationAgain(t *testing.T) {
 	}
 }
 
-// Whose an orphan was is not guessed: without its request it stays, unfenced.
+// An orphan's user is never guessed. Without its request result, the orphan is neither changed nor fenced.
 func TestOrphanWithoutRequestStaysWithThePerson(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -120,9 +120,8 @@ func TestOrphanWithoutRequestStaysWithThePerson(t *testing.T) {
 	s.wantStock(units-1, 1, 0)
 }
 
-// A request field that outlived a release proves no deduction: while a person
-// has not decided order_after_release, no orphan of the scope is restored. One
-// whose two sides contradict each other is nobody's to approve.
+// A request result that outlived a release proves no deduction. So no orphan of the scope is restored until a person
+// has decided order_after_release. An orphan with contradictory evidence cannot be approved at all.
 func TestOrphansThatStay(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -148,8 +147,7 @@ func TestOrphansThatStay(t *testing.T) {
 	}
 }
 
-// What moved between the proposal and the approval is not overruled, and the
-// new proposal is what the next approval carries out.
+// If the evidence changes between proposal and approval, nothing is done. The next approval carries out a new proposal.
 func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 	t.Parallel()
 	t.Run("order appears", func(t *testing.T) {
@@ -233,7 +231,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 	})
 }
 
-// behind does something between the last reading and the fence.
+// behind runs do between the last read and the fence.
 type behind struct {
 	approval.Gate
 	do func()
@@ -262,7 +260,7 @@ func TestConfirmByHand(t *testing.T) {
 	s.keepsPromises()
 }
 
-// An order after a release takes its unit back, once, also for two operators.
+// An order after a release takes its unit back only once, even if two operators approve.
 func TestOrderAfterReleaseTakesAUnit(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -288,7 +286,7 @@ func TestOrderAfterReleaseTakesAUnit(t *testing.T) {
 	}
 }
 
-// together approves the same plan by two operators at once.
+// together has two operators approve the same plan at once.
 func (s *shop) together(task pgstore.Task, sel approval.Selection) approval.Report {
 	s.t.Helper()
 	var both approval.Report
@@ -301,7 +299,7 @@ func (s *shop) together(task pgstore.Task, sel approval.Selection) approval.Repo
 	for _, actor := range []string{"alice", "bob"} {
 		wg.Go(func() {
 			report, err := s.daemon.Approver().Apply(s.t.Context(), plan, approval.Act{Actor: actor, Reason: "at once"})
-			if _, decided := errors.AsType[*pgstore.TaskDecidedError](err); decided { // the other one was through with all of it
+			if _, decided := errors.AsType[*pgstore.TaskDecidedError](err); decided { // the other operator finished first
 				for _, p := range plan.Proposals {
 					o := approval.Already
 					if p.Action == approval.None {
@@ -348,8 +346,7 @@ func TestTwoOperatorsHaveOneEffect(t *testing.T) {
 	s.keepsPromises()
 }
 
-// Two operators adopt the same orphans: each unit comes back once. One of them
-// may stop at what the other one has begun, and approves it again.
+// Two operators adopt the same orphans, and each unit comes back once.
 func TestTwoOperatorsAdoptTheSameOrphans(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -377,7 +374,7 @@ func TestApprovalsAreAnnounced(t *testing.T) {
 	s := newShop(t)
 	events := s.redis.Subscribe(t.Context(), s.scope.EventsChannel())
 	t.Cleanup(func() { _ = events.Close() })
-	if _, err := events.Receive(t.Context()); err != nil { // it listens
+	if _, err := events.Receive(t.Context()); err != nil { // waits for the subscription
 		t.Fatal(err)
 	}
 	id := s.reserve("ENQUEUED")
@@ -401,8 +398,8 @@ func TestApprovalsAreAnnounced(t *testing.T) {
 	}
 }
 
-// Force-settling goes through the fence and stops at an order, at a claim for
-// one, and at what the daemon can still do itself.
+// A forced release goes through the fence.
+// It leaves a reservation alone if there is an order or a claim for one, or if the daemon can still settle it.
 func TestForceSettleOfOneReservation(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -432,8 +429,7 @@ func TestForceSettleOfOneReservation(t *testing.T) {
 	s.keepsPromises()
 }
 
-// messages is RocketMQ as a test wants it; the dead-letter topic itself is
-// asked in package daemon.
+// messages is a fake RocketMQ. The tests of package daemon read the real dead-letter topic.
 type messages map[string]reservation.MessageState
 
 func (m messages) Gather(_ context.Context, _ int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
@@ -469,8 +465,7 @@ func TestDeadLetterIsReleasedNow(t *testing.T) {
 	s.keepsPromises()
 }
 
-// Nothing moves stock without the trigger, in a held scope, beyond a halt or
-// in mode observe; and nothing of it is half done.
+// No stock moves without the trigger, in a held scope, during a halt or in mode observe. Nothing is left half done.
 func TestWhatHoldsAnApprovalBack(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -564,7 +559,7 @@ func TestWhatHoldsAnApprovalBack(t *testing.T) {
 	}
 }
 
-// A paused scope sells nothing; what is given back in it is given back.
+// A paused scope sells nothing, but its units can still be given back.
 func TestPausedScopeIsRepaired(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -597,8 +592,8 @@ func TestPostgresUnreachable(t *testing.T) {
 	s.wantStock(units-1, 1, 0)
 }
 
-// PostgreSQL that goes away between the audit row and the fence leaves the
-// reservation as it was, and what was begun in the audit trail.
+// PostgreSQL goes down between the audit row and the fence.
+// The reservation is unchanged, and the audit trail shows that a repair began.
 func TestPostgresGoesAwayBeforeTheFence(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -617,7 +612,6 @@ func TestPostgresGoesAwayBeforeTheFence(t *testing.T) {
 	}
 }
 
-// An approval is somebody's, and for a reason.
 func TestApprovalNeedsAPersonAndAReason(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -631,7 +625,7 @@ func TestApprovalNeedsAPersonAndAReason(t *testing.T) {
 	s.wantStock(units-1, 1, 0)
 }
 
-// A selection is bounded, and what it leaves keeps the task open.
+// A selection is bounded. The task stays open while reservations are left.
 func TestSelectionIsBounded(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -653,7 +647,7 @@ func TestSelectionIsBounded(t *testing.T) {
 	s.keepsPromises()
 }
 
-// Kinds without an action say what to do, and a halt is not rejected.
+// Kinds without an action say what to do instead. A task that halts releases cannot be rejected.
 func TestKindsWithoutAnAction(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

@@ -24,8 +24,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// shop is one scope on real services, with an approver that has the rights of
-// an operator, and the hands of the test in Redis and PostgreSQL.
+// shop is one scope on real services.
+// Its approver has an operator's rights, and the test has direct access to Redis and PostgreSQL.
 type shop struct {
 	t        *testing.T
 	scope    reservation.Scope
@@ -98,7 +98,7 @@ func (s *shop) exec(sql string, args ...any) {
 	}
 }
 
-// reserve makes a reservation that has expired, and walks it along the statuses.
+// reserve makes an expired reservation and moves it through the given statuses.
 func (s *shop) reserve(walk ...reservation.Status) string {
 	s.t.Helper()
 	n := len(s.ids)
@@ -116,7 +116,7 @@ func (s *shop) reserve(walk ...reservation.Status) string {
 		s.transition(id, to)
 	}
 	s.ids = append(s.ids, id)
-	time.Sleep(5 * time.Millisecond) // it has expired, and settled, by Redis TIME
+	time.Sleep(5 * time.Millisecond) // lets it expire and settle, by Redis TIME
 	return id
 }
 
@@ -217,8 +217,8 @@ func (s *shop) wantStock(available, reserved, released int64) {
 	}
 }
 
-// keepsPromises checks S1, and S2 for the reservations that were ever made.
-// Each status holds one unit, but for RELEASED.
+// keepsPromises checks promises S1 and S2 of docs/protocol.md for every reservation made.
+// Each holds one unit, unless it is RELEASED.
 func (s *shop) keepsPromises() {
 	s.t.Helper()
 	var held int64
@@ -258,7 +258,7 @@ func (s *shop) state(t pgstore.Task) pgstore.TaskState {
 	return now.State
 }
 
-// show is `task show`: the plan, kept.
+// show does what `task show` does: it makes a plan and stores it.
 func (s *shop) show(t pgstore.Task, sel approval.Selection) approval.Plan {
 	s.t.Helper()
 	plan, err := s.approver.Propose(s.t.Context(), t, sel)
@@ -273,7 +273,7 @@ func (s *shop) show(t pgstore.Task, sel approval.Selection) approval.Plan {
 
 var alice = approval.Act{Actor: "alice", Reason: "looked at it"}
 
-// approve is `task approve`, with what was shown before.
+// approve does what `task approve` does: it applies the plan that was shown before.
 func (s *shop) approve(t pgstore.Task, sel approval.Selection) (approval.Report, error) {
 	s.t.Helper()
 	plan, err := s.approver.Propose(s.t.Context(), t, sel)
@@ -303,8 +303,7 @@ func wantOutcomes(t *testing.T, report approval.Report, want map[approval.Outcom
 	}
 }
 
-// audited lists actor, action, reason, and before and after of status and
-// reserved units, of the audit rows of a reservation.
+// audited lists a reservation's audit rows: actor, action, reason, and the status and reserved units before and after.
 func (s *shop) audited(id string) []string {
 	s.t.Helper()
 	rows, err := s.db.Query(s.t.Context(), `

@@ -83,8 +83,7 @@ type World struct {
 	Active  bool                     `json:"order_active"`     // false for a cancelled order
 	Message reservation.MessageState `json:"message"`          // only if the action depends on it
 	Detail  string                   `json:"detail,omitempty"` // why Message is unknown
-	// Newer is the reservation that the user's marker names instead, where that
-	// one counts or may count.
+	// Newer is another reservation that the user's marker names, if that one counts or may count.
 	Newer   string      `json:"newer,omitempty"`
 	Recount *Recounting `json:"recount,omitempty"` // of a scope
 }
@@ -125,7 +124,7 @@ type Proposal struct {
 // Selection says which reservations behind a task are looked at.
 type Selection struct {
 	Reservations []string // only these; empty: all of the task's
-	Max          int      // of all, at most so many; 0: [DefaultMax]
+	Max          int      // limit when all are selected; 0: [DefaultMax]
 }
 
 // DefaultMax bounds the reservations of one proposal.

@@ -142,8 +142,7 @@ func (a *Approver) input(kind string, s subject) reservation.Input {
 	case reservation.TaskDeadLetter:
 		in.Policy.DeadLetter = reservation.DeadLetterRelease
 	case reservation.TaskEvidenceStuck:
-		// The person says that no consumer will make an order of the message any
-		// more. Only the fence makes it true.
+		// The approver asserts that no consumer will turn the message into an order. Only the fence guarantees that.
 		in.Messages = reservation.MessageEvidence{State: reservation.MessageConsumed}
 	}
 	return in
@@ -155,7 +154,7 @@ func (s subject) belongs(kind string, p Proposal) (belongs, known bool) {
 	case reservation.TaskOrphanMember:
 		return true, true
 	case reservation.TaskOrderAfterRelease:
-		// The fence of the others holds, or the daemon sets it again. A returned one is finished.
+		// One without an order stays fenced, or the daemon fences it again. A returned one is finished.
 		return s.orders.State == reservation.OrderExists && (s.orders.Active || !s.traceless), true
 	case reservation.TaskDeadLetter:
 		unknown := s.messages.State == reservation.MessageUnknown || s.messages.State == ""

@@ -24,13 +24,13 @@ type Recounting struct {
 	Seen  lua.StockText `json:"seen"`  // the stock as it stands
 
 	Undecided int64 `json:"undecided"`   // members of reservation_expiry
-	Held      int64 `json:"held"`        // |E ∪ O|: units that reservations and orders hold
+	Held      int64 `json:"held"`        // units that undecided reservations and orders hold
 	ToBeTaken int64 `json:"to_be_taken"` // those of them that no unit was ever taken for, or whose unit was given back
 
 	Becomes Stock `json:"becomes"`
 }
 
-// moved says what differs; empty for nothing.
+// moved describes what has changed, or returns an empty text.
 func (r *Recounting) moved(is *Recounting) texts.Text {
 	switch {
 	case (r == nil) != (is == nil):
@@ -148,8 +148,8 @@ func (a *Approver) proposeRecount(ctx context.Context, scope reservation.Scope) 
 	return p, nil
 }
 
-// proposeRecountFor proposes the recount of the plan's bucket. Where the task is
-// about a version, that is the one that differs.
+// proposeRecountFor proposes the recount of the plan's bucket.
+// If the task is about a whole version, it picks the bucket whose stock differs.
 func (a *Approver) proposeRecountFor(ctx context.Context, plan *Plan) (err error) {
 	if slices.Contains(sums, plan.Task.Kind) {
 		if plan.Scope, err = a.differing(ctx, plan.Scope); err != nil {

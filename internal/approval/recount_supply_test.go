@@ -7,7 +7,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// A recount goes by the markers. It must not make the units of a supply that is still to arrive.
+// A recount goes by the markers. It must not count the units of a supply that has not arrived yet.
 func TestRecountCountsSupplies(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

@@ -102,8 +102,7 @@ func (s *shop) rawStock() string {
 	return fmt.Sprint(h)
 }
 
-// sold is a scope with an order, two undecided reservations, a released one
-// and one cancelled order.
+// sold gives the scope an active order, a cancelled one, two undecided reservations and a released one.
 func (s *shop) sold() (ordered string) {
 	s.t.Helper()
 	ordered = s.reserve("ENQUEUED")
@@ -124,8 +123,7 @@ func (s *shop) sold() (ordered string) {
 	return ordered
 }
 
-// A broken invariant, whatever broke it: found, paused, recounted from the
-// evidence, and consistent again.
+// A broken invariant is found, whatever broke it. Once paused and recounted, the scope is consistent again.
 func TestRecountOfABrokenInvariant(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string][]any{
@@ -172,7 +170,7 @@ func TestRecountOfABrokenInvariant(t *testing.T) {
 	}
 }
 
-// wantRecountAudited wants who, what, before, after and why.
+// wantRecountAudited checks the audit row's actor and reason, and the stock before and after.
 func (s *shop) wantRecountAudited(before string) {
 	s.t.Helper()
 	var actor, reason, was, is string
@@ -186,7 +184,7 @@ func (s *shop) wantRecountAudited(before string) {
 	}
 }
 
-// Whatever moves between what was shown and its approval: nothing is done.
+// If anything changes between showing a recount and approving it, nothing is done.
 func TestRecountThatMoved(t *testing.T) {
 	t.Parallel()
 	for name, move := range map[string]func(s *shop){
@@ -223,7 +221,7 @@ func TestRecountThatMoved(t *testing.T) {
 	}
 }
 
-// sibling gives the version a second bucket, which has so many of its units.
+// sibling gives the version a second bucket with the given number of units.
 func (s *shop) sibling(has int64) {
 	s.t.Helper()
 	s.exec(`UPDATE seckill.scope_allocation SET total = 2 * total, buckets = 2`)
@@ -233,8 +231,8 @@ func (s *shop) sibling(has int64) {
 	saletest.Provision(s.t, s.runner, scope, has)
 }
 
-// A transfer that took units away and whose row the journal lost must not give
-// them back: they are in the other bucket.
+// A transfer took units away, and the journal lost its row.
+// A recount must not bring them back, because they are in the other bucket.
 func TestRecountOfALostTransfer(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -249,9 +247,8 @@ func TestRecountOfALostTransfer(t *testing.T) {
 	}
 }
 
-// Units were on their way when the journal lost the row of their transfer: a
-// recount of the bucket that gave them brings them back, whichever bucket the task
-// of the version names.
+// The journal lost a transfer's row while its units were in transit.
+// A recount of the donor brings them back, whichever bucket the version's task names.
 func TestRecountBringsBackWhatWasOnItsWay(t *testing.T) {
 	t.Parallel()
 	for kind, cause := range map[string]string{reconcile.CheckAllocationMismatch: "test", reconcile.CheckTransferConflict: transfer.CauseSum} {
@@ -302,7 +299,7 @@ func TestRecountBesideABrokenSibling(t *testing.T) {
 	advises("reconciler scope close " + texts.VersionFlags(sibling.VersionID()))
 }
 
-// Marks that a script would not have written are no reason to change a stock.
+// A marker that no script would have written is no reason to change the stock.
 func TestNoRecountForMarkers(t *testing.T) {
 	t.Parallel()
 	task := pgstore.Task{Kind: reconcile.CheckTransferConflict, Cause: transfer.CauseMarker, State: pgstore.TaskOpen, Scope: "a:1:s:2:v:3:b:0"}
@@ -311,8 +308,7 @@ func TestNoRecountForMarkers(t *testing.T) {
 	}
 }
 
-// A transfer that is on its way, beside one whose row is lost, hides none of its
-// units from the sum.
+// One transfer is in transit, and another has lost its row. The units in transit still count towards the sum.
 func TestRecountCountsWhatIsOnItsWay(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -329,7 +325,7 @@ func TestRecountCountsWhatIsOnItsWay(t *testing.T) {
 	}
 }
 
-// brought makes the bucket one that a transfer brought units, with its marker.
+// brought records that a transfer brought units to the bucket: the journal row and the marker.
 func (s *shop) brought(amount int64) {
 	s.t.Helper()
 	s.sibling(units - amount)
@@ -352,7 +348,7 @@ func TestRecountCountsTransfers(t *testing.T) {
 	s.wantStock(units+5-4, 4, 1)
 }
 
-// What cannot be read completely is not recounted.
+// A scope is not recounted unless all its evidence can be read.
 func TestRecountWithoutEvidence(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -379,8 +375,7 @@ func TestRecountWithoutEvidence(t *testing.T) {
 	}
 }
 
-// A lost reservation whose unit was never deducted takes it when it is restored:
-// the recount leaves it to that.
+// A lost reservation whose unit was never deducted takes one when it is restored. So the recount must not count it.
 func TestRecountLeavesRoomForRestores(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -409,8 +404,8 @@ func TestRecountLeavesRoomForRestores(t *testing.T) {
 	s.wantFindings(reconcile.CheckCancelledHoldsStock)
 }
 
-// A reservation that leaked is fenced, and its unit comes back with the recount
-// of the paused scope: never before an order for it is ruled out.
+// A leaked reservation is fenced first, which rules out an order.
+// Only then does a recount of the paused scope bring its unit back.
 func TestLeakedReservations(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -522,8 +517,8 @@ func TestKindsThatAreExplained(t *testing.T) {
 	}
 }
 
-// A user who reserved again: taking a unit for the old order would take the
-// marker from the new reservation, so nothing is proposed while that one counts.
+// The user has reserved again. Taking a unit for the old order would take the marker from the new reservation.
+// So nothing is proposed while the new one counts.
 func TestOrderAfterReleaseBesideANewerReservation(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -544,7 +539,7 @@ func TestOrderAfterReleaseBesideANewerReservation(t *testing.T) {
 	if got := s.redis.Get(t.Context(), marker).Val(); got != newer {
 		t.Errorf("the marker names %q", got)
 	}
-	// Once the newer one is released and no order can come for it, it is in nobody's way.
+	// Once the newer one is fenced and released, it no longer blocks the repair.
 	s.exec(`SELECT outcome FROM seckill.fence_reservations(ARRAY[$1], 'test', ARRAY[$2])`, newer, s.scope.Tag())
 	s.release(newer)
 	s.redis.Set(t.Context(), marker, newer, time.Hour) // as a failover may leave it

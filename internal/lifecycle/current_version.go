@@ -18,9 +18,9 @@ func (m *Manager) setCurrent(ctx context.Context, v reservation.Version) error {
 	return m.Registry.NoteCurrent(ctx, v.ActivityID, v.Version)
 }
 
-// KeepCurrent restores current_version where a failover took it back, or gateways would look for
-// the sale in a closed version. The registry is written after Redis, so it is ahead only then. It
-// returns the versions that were behind, and changes them only with change.
+// KeepCurrent restores current_version after a failover has rolled it back. Otherwise gateways would look for the sale
+// in a closed version. The registry is written after Redis, so it is ahead only after such a failover. KeepCurrent
+// returns the versions that were behind, and restores them only if change is set.
 func (m *Manager) KeepCurrent(ctx context.Context, change bool) (behind []reservation.Version, err error) {
 	noted, err := m.Registry.CurrentVersions(ctx, currentVersionKept)
 	if err != nil {

@@ -12,13 +12,13 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// toolKeys are a bucket's keys as a tool of the shop's own makes them.
+// toolKeys are a bucket's keys as the shop's own tool makes them.
 type toolKeys struct {
 	meta, stock map[string]string
-	expireAt    map[string]time.Time // by suffix; none: never
+	expireAt    map[string]time.Time // by suffix; no entry: never expires
 }
 
-// byTool writes a version's buckets by hand, changed in bucket `at`.
+// byTool writes a version's buckets by hand, and applies change to bucket `at`.
 func (b bench) byTool(at int64, change func(*toolKeys)) {
 	b.t.Helper()
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }

@@ -25,8 +25,7 @@ type bench struct {
 	spec  lifecycle.Spec
 }
 
-// newBench is a manager on a Redis cluster, where buckets are on several
-// nodes, with the least rights in PostgreSQL.
+// newBench makes a manager with minimal rights in PostgreSQL. It uses a Redis cluster, so buckets are on several nodes.
 func newBench(t *testing.T) bench {
 	t.Helper()
 	stack := stacktest.Shared(t)
@@ -137,8 +136,7 @@ func TestCreateCompletesWhatWasBegun(t *testing.T) {
 	b := newBench(t)
 	scopes := b.spec.Scopes()
 	b.create()
-	// As if the first run had died: bucket 2 registered but never written and
-	// confirmed, bucket 3 written and not yet opened.
+	// As if the first run had died: bucket 2 is only registered, and bucket 3 is written but not yet opened.
 	b.redis.Del(t.Context(), scopes[2].MetaKey())
 	b.redis.Del(t.Context(), scopes[2].StockKey())
 	b.redis.HSet(t.Context(), scopes[3].MetaKey(), "state", "PREPARED")
@@ -174,7 +172,7 @@ func TestCreateDoesNotResumeWhatIsPaused(t *testing.T) {
 	}
 	b.create()
 	b.wantStates("PAUSED", "ACTIVE", "ACTIVE", "ACTIVE")
-	// A failover undid the pause, or even the opening: the registry still tells.
+	// A failover undid the pause, or even the opening. The registry still says PAUSED.
 	meta := b.spec.Scopes()[0].MetaKey()
 	for _, state := range []lua.State{lua.StateActive, lua.StatePrepared} {
 		b.redis.HSet(t.Context(), meta, "state", string(state))
@@ -226,7 +224,7 @@ func TestCurrentVersionNeverGoesBack(t *testing.T) {
 	if got := b.current(); got != "7" {
 		t.Errorf("current version %q after creating an older one, want 7", got)
 	}
-	// Nor does its expiry, when another SKU ends earlier.
+	// Its expiry does not move back either, when another SKU ends earlier.
 	key := reservation.CurrentVersionKey(b.spec.ActivityID)
 	before := b.redis.PExpireTime(t.Context(), key).Val()
 	early := b
@@ -236,7 +234,7 @@ func TestCurrentVersionNeverGoesBack(t *testing.T) {
 	if after := b.redis.PExpireTime(t.Context(), key).Val(); after != before || before <= 0 {
 		t.Errorf("the key expired at %d, and does at %d", before, after)
 	}
-	// A failover took it back, or lost it.
+	// A failover rolled current_version back, or lost it.
 	for _, lose := range []func() error{
 		func() error { return b.redis.Set(t.Context(), key, 6, time.Hour).Err() },
 		func() error { return b.redis.Del(t.Context(), key).Err() },
@@ -292,8 +290,8 @@ func TestChange(t *testing.T) {
 	}
 }
 
-// What Redis has lost can be given up: in the registry alone where meta is gone.
-// Nothing else makes it CLOSED, and nothing fills it again.
+// Close can give up a bucket that Redis has lost. If meta is gone, only the registry changes.
+// No other call closes such a bucket, and none refills it.
 func TestCloseOfWhatIsLost(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)

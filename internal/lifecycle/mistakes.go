@@ -41,7 +41,7 @@ func wrongDates(starts, ends time.Time) string {
 	return ""
 }
 
-// interruption finds a running sale that gives way to versions of which none sells.
+// interruption warns if a running sale would stop while none of the new versions sells.
 func interruption(old Offer, created []Offer) string {
 	selling := old.Before == OnSale || old.Before == WritesRefused // it sells again once Redis recovers
 	if !selling || slices.ContainsFunc(created, func(o Offer) bool { return o.After == OnSale }) {

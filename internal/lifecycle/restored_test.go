@@ -10,9 +10,8 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// PostgreSQL is restored to a moment before `scope roll`: the registry has lost
-// the version that Redis sells, and takes the old one to be open. Both are said,
-// until the version is imported and the old one closed again.
+// PostgreSQL is restored to a moment before `scope roll`. The registry lacks the version that Redis sells, and shows
+// the old one as open. Both are reported until the new version is imported and the old one is closed again.
 func TestRegistryRestoredToBeforeARoll(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -34,7 +33,7 @@ func TestRegistryRestoredToBeforeARoll(t *testing.T) {
 	b.wantFindings(map[string]int{})
 }
 
-// wantFindings compares what a reconciliation says of registry and Redis.
+// wantFindings compares registry and Redis, and checks the number of findings by check.
 func (b bench) wantFindings(want map[string]int) {
 	b.t.Helper()
 	report, err := (&reconcile.Reconciler{Registry: b.Registry, Stocks: b.Redis, Orders: b.Registry}).Run(b.t.Context(), reconcile.Options{

@@ -32,10 +32,9 @@ type Roll struct {
 
 	// Wait bounds the wait for undecided reservations, with an adopter's stock table; 0: no bound.
 	Wait time.Duration
-	// Consistent proves that nothing of a version, or of one of its buckets, is lost
-	// or leaked, or says what is.
+	// Consistent returns an error if a version, or the given bucket of it, has lost or leaked reservations.
 	Consistent func(ctx context.Context, v reservation.Version, bucket *int64) error
-	// Permit says why no supply may be finished now, as in mode observe; it may be nil.
+	// Permit returns an error if no supply may be finished now, as in mode observe. It may be nil.
 	Permit func(context.Context) error
 	// Undecided is told how many reservations are waited for; it may be nil.
 	Undecided func(left int64)

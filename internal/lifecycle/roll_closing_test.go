@@ -22,7 +22,7 @@ func newAdoptersBench(t *testing.T) bench {
 	return b
 }
 
-// rollProving rolls with a proof that is told how often it was asked for, from 1 on.
+// rollProving rolls with a proof that receives the number of its call, starting at 1.
 func (b bench) rollProving(proof func(n int) error) ([]lifecycle.RolledSKU, error) {
 	n := 0
 	return b.Roll(b.t.Context(), lifecycle.Roll{
@@ -136,7 +136,7 @@ func TestRollWaitsOnceForAllProofs(t *testing.T) {
 	}
 }
 
-// takeUnitDuringClose holds up the registry's note of the next close until a unit is taken.
+// takeUnitDuringClose blocks the next close in the registry until it has taken a unit in Redis.
 func (b bench) takeUnitDuringClose() {
 	ctx := b.t.Context()
 	tx, err := b.owner.Begin(ctx)
@@ -155,7 +155,7 @@ func (b bench) takeUnitDuringClose() {
 	}()
 }
 
-// A failover takes back the close of a version whose units a newer one has.
+// A failover undoes the close of a version whose units have moved to a newer one.
 func TestClosedCanOnlyBeClosedAgain(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)

@@ -139,7 +139,7 @@ func (c closing) stop(ctx context.Context, versions []ending) (numbers, error) {
 
 // stopBuckets pauses the buckets that sell, and closes those that only one side has as closed.
 func (c closing) stopBuckets(ctx context.Context, version reservation.VersionID, scopes []reservation.Scope) error {
-	// Redis is read first. Whoever resumes calls off the roll before Redis shows it.
+	// Read Redis first. A resume calls off the roll in the registry before it changes Redis.
 	snapshots := c.Redis.Snapshots(ctx, scopes)
 	buckets, err := c.registered(ctx, version)
 	if err != nil {

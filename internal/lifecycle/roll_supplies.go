@@ -39,7 +39,7 @@ func (m *Manager) driveSupplies(ctx context.Context, r Roll, v reservation.Versi
 	}
 }
 
-// supplyUnderWay leaves out withdrawals of which nothing is out.
+// supplyUnderWay reports whether p is an unfinished supply. A withdrawal that has moved nothing does not count.
 func supplyUnderWay(p transfer.Pair) bool {
 	unbegun := p.Transfer.State == transfer.Planned && transfer.Cancellable(p) == nil
 	return p.Transfer.IsSupply() && p.Unfinished() && !unbegun

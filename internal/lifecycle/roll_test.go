@@ -29,7 +29,7 @@ func (b bench) second() lifecycle.Spec {
 	return s
 }
 
-// sell makes orders of so many users in shop.stock and shop.orders.
+// sell adds one order per user to shop.orders, and counts them in shop.stock.
 func (b bench) sell(spec lifecycle.Spec, users int) {
 	b.t.Helper()
 	for i := range users {
@@ -123,7 +123,7 @@ func TestRollMovesWhatIsLeft(t *testing.T) {
 	if reply := b.reserve(next, "new"); reply.Code != lua.ReserveAccepted {
 		t.Errorf("the new version answers %s, want ACCEPTED", reply.Code)
 	}
-	// Once more is another version.
+	// Rolling again makes another version.
 	var notes []string
 	again, err := b.Roll(t.Context(), lifecycle.Roll{
 		ActivityID: b.spec.ActivityID, Buckets: 2, Note: func(text string) { notes = append(notes, text) },
@@ -136,7 +136,7 @@ func TestRollMovesWhatIsLeft(t *testing.T) {
 	}
 }
 
-// A roll that died goes on, wherever it was: nothing is moved twice.
+// A roll that died can be continued from any point, and moves nothing twice.
 func TestRollGoesOn(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -170,8 +170,7 @@ func TestRollGoesOn(t *testing.T) {
 	}
 }
 
-// Where the stock table is the adopter's, what is left is known only when all is
-// decided and nothing is missing.
+// With an adopter's stock table, the remaining units are known only once every reservation is decided and none is lost.
 func TestRollWaitsForAnAdoptersOrders(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -215,7 +214,7 @@ func TestRollWaitsForAnAdoptersOrders(t *testing.T) {
 	b.exec(`INSERT INTO public.laden VALUES ($1, $2, 7, 1001, 1)`, b.spec.ActivityID, b.spec.SKUID)
 	b.exec(`CREATE VIEW seckill.stock_evidence AS SELECT a AS activity_id, s AS sku_id, v AS activity_version, total, sold FROM public.laden`)
 	b.exec(`GRANT SELECT ON seckill.stock_evidence TO seckill_operator`)
-	r.OldCapped = true // a word does not outweigh what the table says
+	r.OldCapped = true // the flag does not override the table
 	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, lifecycle.ErrNotCapped) {
 		t.Errorf("with an old row that has 1,000 units: %v, want ErrNotCapped", err)
 	}
@@ -242,7 +241,7 @@ func (b bench) wantAllStates(version int64, want string) {
 	}
 }
 
-// Orders that the counter does not know would be sold again.
+// Units of orders that the counter has missed would be sold again.
 func TestRollBelievesNoCounterAlone(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -258,7 +257,7 @@ func TestRollBelievesNoCounterAlone(t *testing.T) {
 	b.wantStates("ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE") // the sale survives
 }
 
-// Another roll of the activity steps aside, and none goes back.
+// A second roll of the activity is refused while one runs. No roll goes back to an earlier version.
 func TestOneRollAtATime(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -267,8 +266,7 @@ func TestOneRollAtATime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// It reads the registry only once it has the lock: what the other one does until
-	// then is not missed.
+	// A roll reads the registry only after it has the lock, so it misses no change by the other roll.
 	reading, err := b.owner.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -293,8 +291,8 @@ func TestOneRollAtATime(t *testing.T) {
 	}
 }
 
-// A roll that has lost its lock, and goes on with what it read before another
-// one, gives the old version's units to no second successor.
+// A roll has lost its lock, and another roll has run since it read the registry.
+// It must not give the old version's units to a second successor.
 func TestOneSuccessor(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -326,7 +324,7 @@ func TestOneSuccessor(t *testing.T) {
 	}
 }
 
-// What is refused is refused before anything is closed.
+// A refused roll closes nothing.
 func TestRollRefuses(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -354,8 +352,8 @@ func TestRollRefuses(t *testing.T) {
 	}
 }
 
-// A version that `scope create` made has units of its own: a roll does not take it
-// for one that it has begun, and leaves the old one as it is.
+// A version made by `scope create` has its own units.
+// A roll must not mistake it for a version that it began, and must leave the old one alone.
 func TestRollToACreatedVersion(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -380,8 +378,7 @@ func TestRollToACreatedVersion(t *testing.T) {
 	}
 }
 
-// A roll that is meant for one SKU opens no other one that a person stopped, or
-// that is over; and it opens none early.
+// A roll for one SKU does not reopen another SKU that a person stopped or whose sale is over. It opens no sale early.
 func TestRollLeavesOutWhatWasStopped(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -422,8 +419,8 @@ func TestRollLeavesOutWhatWasStopped(t *testing.T) {
 	}
 }
 
-// A bucket that Redis has lost stops the roll before anything is closed, until a
-// person gives it up. What was left there is known to shop.stock alone.
+// A bucket that Redis has lost stops the roll before anything is closed, until a person gives it up.
+// Only shop.stock knows how many units that bucket had left.
 func TestRollWithALostBucket(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ left, proofs int64 }{"shop.stock": {1001, 0}, "an adopter's": {751, 3}} {
@@ -459,8 +456,8 @@ func TestRollWithALostBucket(t *testing.T) {
 	}
 }
 
-// A roll that was cut off has stopped its versions itself. What Redis loses then is
-// given up by nobody yet, and a SKU whose sale ends meanwhile holds up no other one.
+// An interrupted roll has paused its versions itself. If Redis loses a bucket then, no person has given it up yet.
+// A SKU whose sale ends meanwhile does not hold up the others.
 func TestRollGoesOnAfterItsOwnPause(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -596,7 +593,7 @@ func TestAwaitDurability(t *testing.T) {
 	if len(nodes) < 2 {
 		t.Errorf("asked %v: four buckets are on several masters, each asked once", nodes)
 	}
-	// The master of current_version is asked, whichever holds the bucket.
+	// The master that holds current_version is asked, even if another one holds the bucket.
 	cluster, ok := b.redis.(*redis.ClusterClient)
 	if !ok {
 		t.Fatalf("%T is no cluster", b.redis)

@@ -56,7 +56,7 @@ func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target
 			resumed = append(resumed, buckets)
 		}
 	}
-	// Before Redis: a roll that is waiting would take the change for a failover, and pause again.
+	// This comes before Redis. Otherwise a waiting roll would mistake the change for a failover, and pause again.
 	if err := m.callOffRolls(ctx, resumed); err != nil {
 		return err
 	}

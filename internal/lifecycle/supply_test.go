@@ -59,7 +59,7 @@ func (b bench) wantRefusal(s lifecycle.Supply, says string) {
 	}
 }
 
-// dyingAfter is the manager of a process that is killed after so many changes to either store.
+// dyingAfter returns a manager that acts as if killed after the given number of changes to either store.
 func (b bench) dyingAfter(changes int) *lifecycle.Manager {
 	permit := func(context.Context) error {
 		if changes--; changes < 0 {
@@ -103,7 +103,7 @@ func (b bench) transferJob() {
 	b.succeeds(err)
 }
 
-// failOver takes a row's write to Redis back.
+// failOver undoes a row's write to Redis.
 func (b bench) failOver(row transfer.Transfer) {
 	b.t.Helper()
 	b.succeeds(b.redis.Del(b.t.Context(), row.Scope().TransferKey(row.ID)).Err())
@@ -224,7 +224,7 @@ func TestSupplyKilledAtEveryStep(t *testing.T) {
 	b.wantUnits(10, 10)
 }
 
-// The lock of the activity can be lost, so the transactions must be enough.
+// The activity's lock can be lost, so the transactions alone must prevent double counting.
 func TestConcurrentSuppliesCountOnce(t *testing.T) {
 	t.Parallel()
 	b := newSupplyBench(t, 1)
@@ -314,7 +314,7 @@ func TestSupplyWithAnOwnStockTable(t *testing.T) {
 	b := newSupplyBench(t, 1)
 	b.adoptStock()
 	s := b.request(5)
-	s.TotalRaised = true // the view knows better
+	s.TotalRaised = true // the view overrides the flag
 	b.wantRefusal(s, "shows 10, and must show 15")
 	b.exec(`UPDATE shop.stock SET total = 15`)
 	b.supply(5)

@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/purge"
 )
 
-// brokers tell the age of their oldest message, or why they cannot.
+// brokers is a fake that reports the age of the oldest message, or an error.
 type brokers struct {
 	oldest time.Duration
 	err    error

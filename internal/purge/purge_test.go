@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }
 
-// clocks are those of Redis: how far they are ahead, or why that is not known.
+// clocks is a fake that reports how far the Redis clocks are ahead, or an error.
 type clocks struct {
 	ahead time.Duration
 	err   error
@@ -33,8 +33,7 @@ func (c clocks) Clocks(context.Context) (map[string]time.Duration, error) {
 
 var inStep = clocks{ahead: time.Second}
 
-// filled is a database with one old claim, transfer, task, report, job and sample that
-// may go, and a directory with one old file.
+// filled makes a database with one purgeable row of each kind, and a directory with one old file.
 func filled(t *testing.T) (store *pgstore.Store, super *pgx.Conn, policy purge.Policy) {
 	t.Helper()
 	stack := stacktest.Shared(t)
@@ -76,7 +75,7 @@ func filled(t *testing.T) (store *pgstore.Store, super *pgx.Conn, policy purge.P
 	return store, super, purge.PolicyOf(settings)
 }
 
-// counts is kind=count, or kind: why not.
+// counts formats each amount as "kind=count", followed by the reason if the kind was skipped.
 func counts(amounts []purge.Amount) []string {
 	var all []string
 	for _, a := range amounts {
@@ -104,7 +103,7 @@ func TestPlanAndApply(t *testing.T) {
 		}
 	}
 
-	// Observing deletes no claim and no journal; 0 keeps for ever.
+	// Mode observe deletes neither claims nor the journal. A retention of 0 keeps for ever.
 	observed := policy
 	observed.Act, observed.Jobs = false, 0
 	done, err := purge.Apply(ctx, store, inStep, threeDays, observed, purge.By{Actor: "ann", Reason: "test"})
@@ -131,7 +130,7 @@ func TestPlanAndApply(t *testing.T) {
 	}
 }
 
-// apart is by how much PostgreSQL's clock is said to be off; 0 where nothing is.
+// apart returns how far off PostgreSQL's clock is according to err, or 0 if err does not say.
 func apart(t *testing.T, err error) time.Duration {
 	t.Helper()
 	_, after, said := strings.Cut(err.Error(), "PostgreSQL's is ")
@@ -146,8 +145,7 @@ func apart(t *testing.T, err error) time.Duration {
 	return d
 }
 
-// PostgreSQL's clock alone says what is old, so that nothing goes while another
-// one contradicts it or cannot be asked.
+// Ages are measured by PostgreSQL's clock alone. So nothing is purged while another clock disagrees or cannot be read.
 func TestNothingGoesWhileClocksAreApart(t *testing.T) {
 	t.Parallel()
 	store, super, policy := filled(t)
@@ -167,7 +165,7 @@ func TestNothingGoesWhileClocksAreApart(t *testing.T) {
 			t.Errorf("%s: %v, %v; want %q", name, counts(done), err, c.says)
 			continue
 		}
-		// PostgreSQL's clock is read over the wire, so that the seconds are not sure.
+		// PostgreSQL's clock is read over the network, so the seconds are not exact.
 		if off := c.redis.ahead + apart(t, err); off.Abs() > time.Minute {
 			t.Errorf("%s: %v is %v off", name, err, off)
 		}
@@ -179,8 +177,7 @@ func TestNothingGoesWhileClocksAreApart(t *testing.T) {
 	}
 }
 
-// One kind that cannot be deleted keeps no other from going, and the audit
-// trail says that it is not all.
+// If one kind cannot be deleted, the others still are. The audit trail says that the purge was incomplete.
 func TestOneKindFails(t *testing.T) {
 	t.Parallel()
 	store, super, policy := filled(t)

@@ -76,7 +76,7 @@ func (r *Returner) Twice(ctx context.Context) Outcome { return r.twice(ctx, nil)
 func (r *Returner) twice(ctx context.Context, only map[reservation.Ref]bool) Outcome {
 	r.settled, r.restUntil = nil, time.Time{}
 	out := r.sweep(ctx, only).out
-	// Each of these ends by itself, in this order.
+	// These two waits end by themselves, in this order.
 	for _, reason := range []Reason{ReasonStatusLags, ReasonGrace} {
 		if out.Count(reason) == 0 {
 			continue

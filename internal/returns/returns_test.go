@@ -156,7 +156,7 @@ func TestTheShopMustHaveAllItsStockBack(t *testing.T) {
 
 	s.view("activity_version", "false") // a broken view calls every order cancelled
 	s.want(s.twice(), "sold_above_orders=1", 2)
-	s.sql(`DROP VIEW seckill.stock_evidence`) // now the shop's word counts
+	s.sql(`DROP VIEW seckill.stock_evidence`) // without the view, the shop is trusted
 	s.want(s.twice(), "returned=1", 3)
 }
 
@@ -170,7 +170,7 @@ func TestPostgreSQLMustNameTheVersion(t *testing.T) {
 	s.cancel("ann", "bob")
 	s.want(s.look(), "no_version=2", 0)
 
-	// Locked claims cannot learn their version. The active ones among them are counted by their hashes.
+	// The version cannot be written into locked claims. Those with active orders are counted by their hashes.
 	tx, err := s.db.Begin(t.Context())
 	s.must(err)
 	defer tx.Rollback(t.Context())
@@ -260,7 +260,7 @@ func TestNothingIsReturnedWithoutAnAuditEntry(t *testing.T) {
 	}
 }
 
-// Otherwise the next failover of PostgreSQL would halt the scope for a release that nothing accounts for.
+// Otherwise the next PostgreSQL failover would halt the scope because a release is unaccounted for.
 func TestAReturnKeepsTheAccountOfReleases(t *testing.T) {
 	s := newSale(t, "ann")
 	s.must(stores.RepairGuard{Store: s.postgres, Witness: s.redis}.MayMoveStock(t.Context()))

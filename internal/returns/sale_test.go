@@ -74,7 +74,7 @@ func (s *sale) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Process
 	}
 }
 
-// returner is the job of a process that has just started.
+// returner makes a job without memory, as after a restart.
 func (s *sale) returner() *returns.Returner {
 	return &returns.Returner{
 		Redis: s.redis, Postgres: s.postgres, Effects: s.redis, Actor: "test",
@@ -149,7 +149,7 @@ func (s *sale) setStatus(status string, units int, names []string) {
 		UPDATE shop.stock SET sold = sold + $3 WHERE activity_version = $4`, status, names, units*len(names), s.scope.Version)
 }
 
-// view replaces order_evidence. lines is an array with the column active of each line of an order.
+// view replaces order_evidence. lines lists the value of the column active for each line of an order.
 func (s *sale) view(version, lines string) {
 	s.t.Helper()
 	s.sql(`CREATE OR REPLACE VIEW seckill.order_evidence AS
@@ -219,7 +219,7 @@ func (s *sale) tasks() []pgstore.Task {
 	return tasks
 }
 
-// replica copies a buyer's keys and the stock. The result puts them back, as a failover would.
+// replica copies a buyer's keys and the stock. promote puts them back, as a failover would.
 func (s *sale) replica(name string) (promote func()) {
 	dumps := map[string]string{}
 	for _, key := range []string{s.scope.StockKey(), s.scope.ReservationKey(name), s.scope.UserKey(name), s.scope.RequestKey(name)} {

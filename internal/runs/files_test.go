@@ -63,7 +63,7 @@ func TestWrite(t *testing.T) {
 	}
 }
 
-// A write that fails leaves what was there before, and nothing beside it.
+// A failed write leaves the old content, and no temporary file.
 func TestAtomically(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "r.json")

@@ -6,8 +6,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// A scope that cannot be read neither hides how much the others deviate nor ends
-// its own alert; one that is lost does.
+// An unreadable scope keeps its last deviation, and does not hide those of the others. A lost scope is dropped.
 func TestDeviationBesideUnreadScopes(t *testing.T) {
 	n := func(n int64) *int64 { return &n }
 	a, b := reconcile.Scope{ActivityID: "a"}, reconcile.Scope{ActivityID: "b"}

@@ -15,8 +15,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// started is a runner over a version of one bucket, and something that breaks its
-// invariant.
+// started returns a runner over a one-bucket version, and a function that breaks the bucket's invariant.
 func started(t *testing.T) (runner *runs.Runner, fault func()) {
 	t.Helper()
 	stack := stacktest.Shared(t)
@@ -47,7 +46,7 @@ func request(o reconcile.Options) runs.Request {
 	return runs.Request{Options: o, ResumeIfAny: true, Tasks: true, Actor: "test", EscalateAfter: time.Hour}
 }
 
-// A directory that takes no report keeps no task from a person.
+// Tasks are opened even if the report cannot be archived.
 func TestTasksWithoutAnArchive(t *testing.T) {
 	t.Parallel()
 	runner, fault := started(t)
@@ -67,8 +66,7 @@ func TestTasksWithoutAnArchive(t *testing.T) {
 	}
 }
 
-// A deep pass that was cut off is continued hours after it began, unless it was of a
-// build with other checks: then another one begins.
+// An interrupted deep pass is continued even hours after it began. If it ran other checks, a new pass begins instead.
 func TestInterruptedDeepPasses(t *testing.T) {
 	t.Parallel()
 	runner, _ := started(t)
