@@ -36,7 +36,7 @@ func TestAdviceCanBeTyped(t *testing.T) {
 	}
 }
 
-// catalogueQuotes returns what stands between backticks.
+// catalogueQuotes returns every text that the catalogue puts between backticks.
 func catalogueQuotes(t *testing.T) []string {
 	t.Helper()
 	var quotes []string
@@ -77,7 +77,7 @@ func parseAdvice(line string) error {
 	switch {
 	case err != nil || cmd.HasSubCommands():
 		return errors.New("no such command")
-	case len(rest) == 0: // it is only named
+	case len(rest) == 0: // only the command's name is quoted
 		return nil
 	case needsReason.MatchString(line) && !slices.Contains(rest, "--reason"):
 		return errors.New("--reason is missing")

@@ -54,7 +54,7 @@ Exit status: 0 nothing is broken, 1 something is, 3 something could not be read.
 	return cmd
 }
 
-// printExamination writes the rows; what is ok only if all are wanted.
+// printExamination writes the rows. The table leaves out plain ok rows unless all is set.
 func printExamination(out *result, report doctor.Report, all bool) error {
 	return out.print(report, func() error {
 		coloured := os.Getenv("NO_COLOR") == "" && isTerminal(out.a.stdout)

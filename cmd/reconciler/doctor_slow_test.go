@@ -28,7 +28,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// patient is an installation that is examined.
+// patient is the installation that doctor examines.
 type patient struct {
 	t       *testing.T
 	stack   *devstack.Stack
@@ -39,7 +39,7 @@ type patient struct {
 	replica *devstack.Service
 	redis   *redis.Client // of the master
 
-	heedsSlow bool // the slow log is part of the chart
+	heedsSlow bool // whether chart includes the slow-log row
 }
 
 func newPatient(t *testing.T) *patient {
@@ -72,13 +72,13 @@ func newPatient(t *testing.T) *patient {
 	return p
 }
 
-// healing is how long a change may take until it shows.
+// healing is how long doctor may take to show a change.
 const healing = 4 * time.Minute
 
-// consumersTag is what the consumer takes, and the gateway sends.
+// consumersTag is the tag that the gateway sends and the consumer subscribes to.
 const consumersTag = "order"
 
-// consume has an order consumer online.
+// consume brings an order consumer online.
 func (p *patient) consume() {
 	p.t.Helper()
 	sub, err := shop.Subscribe(shop.Subscription{
@@ -110,7 +110,7 @@ func (p *patient) set(name, value string) {
 	}
 }
 
-// chart is the state of each row; a row that could not be read has its own.
+// chart returns the state of each of doctor's rows. A row that could not be read has the state "unread".
 func (p *patient) chart() map[string]string {
 	p.t.Helper()
 	chart := map[string]string{}
@@ -123,14 +123,14 @@ func (p *patient) chart() map[string]string {
 			p.t.Errorf("%+v says not why, or what to do", r)
 		}
 		if r.Check == "fork-time" || r.Check == "slow-log" && !p.heedsSlow {
-			continue // a busy machine makes them warnings, which stay for a while
+			continue // on a busy machine these turn into warnings, and stay so for a while
 		}
 		chart[strings.Join([]string{r.Area, r.Subject, r.Check}, "|")] = state
 	}
 	return chart
 }
 
-// changed is what differs from the healthy chart: "old>new" by row.
+// changed returns the rows that differ from the healthy chart, each as "old>new".
 func changed(healthy, chart map[string]string) map[string]string {
 	diff := map[string]string{}
 	for row, state := range healthy {
@@ -146,8 +146,7 @@ func changed(healthy, chart map[string]string) map[string]string {
 	return diff
 }
 
-// eventually waits until the chart has changed exactly so, and was made within
-// the time that the command has.
+// eventually retries until exactly the wanted rows have changed and the examination takes less than 20 seconds.
 func (p *patient) eventually(t *testing.T, healthy, want map[string]string) {
 	t.Helper()
 	for end := time.Now().Add(healing); ; time.Sleep(200 * time.Millisecond) {
@@ -162,12 +161,12 @@ func (p *patient) eventually(t *testing.T, healthy, want map[string]string) {
 	}
 }
 
-// TestSlowDoctor breaks each thing on real services: exactly the rows that are
-// about it change, and change back.
+// TestSlowDoctor causes one fault at a time on real services. Only the rows about that fault may change, and they must
+// change back afterwards.
 func TestSlowDoctor(t *testing.T) {
 	p := newPatient(t)
 	var healthy map[string]string
-	// What a busy machine makes a warning for a moment is not part of it.
+	// Wait for a stable chart: a busy machine causes brief warnings that must not count as healthy.
 	for end, same := time.Now().Add(healing), 0; ; time.Sleep(200 * time.Millisecond) {
 		before := healthy
 		if healthy = p.chart(); !maps.Equal(healthy, before) {
@@ -329,7 +328,7 @@ func (p *patient) enableTriggers() {
 		END LOOP; END $$`)
 }
 
-// nobodyAnswers ends all services: each area still has its row, in time.
+// nobodyAnswers kills all services. Each area must still have a row.
 func (p *patient) nobodyAnswers(t *testing.T) {
 	for _, s := range p.stack.Services() {
 		if err := s.Kill(); err != nil {

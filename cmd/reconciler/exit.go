@@ -63,9 +63,8 @@ func errorMessage(err error) string {
 	return strings.ReplaceAll(err.Error(), "\n", "\n  ")
 }
 
-// isUnreachable tells a dependency that could not be reached, or not in time,
-// from one that answered with a refusal: wrong password, no such database and
-// missing rights are mistakes of the configuration.
+// isUnreachable reports whether a dependency could not be reached or timed out. A refusal does not count: a wrong
+// password, an unknown database and missing rights are mistakes in the configuration.
 func isUnreachable(err error) bool {
 	for _, known := range []error{pgstore.ErrUnavailable, pgstore.ErrInRecovery, pgstore.ErrOtherServer, redisstore.ErrUnreachable, stores.ErrNoNameServer} {
 		if errors.Is(err, known) {

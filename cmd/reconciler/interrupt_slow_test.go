@@ -21,7 +21,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// shown counts the reservations that are ORDER_CREATED; none may be half way.
+// shown counts the ORDER_CREATED reservations. It fails if one has only the status or only the order id.
 func (r *reconciled) shown(ids []string) (n int) {
 	r.t.Helper()
 	pipe := r.redis.Pipeline()
@@ -46,8 +46,8 @@ func (r *reconciled) shown(ids []string) (n int) {
 	return n
 }
 
-// Repairs that a signal interrupts: the report says what was done, and that it is
-// incomplete (exit status 3); nothing is half done, and another run does the rest.
+// When a signal interrupts the repairs, the report lists the finished ones and is incomplete (exit status 3). No repair
+// is left half done, and the next run does the rest.
 func TestSlowRepairsInterrupted(t *testing.T) {
 	t.Parallel()
 	const orders = 90

@@ -216,7 +216,7 @@ func findJob(ctx context.Context, store *pgstore.Store, name string) (pgstore.Jo
 		return pgstore.Job{}, err
 	}
 	i := slices.IndexFunc(jobs, func(j pgstore.Job) bool { return j.Name == name })
-	return jobs[i], nil // checkJobName has seen to it that it is there
+	return jobs[i], nil // checkJobName has made sure that it exists
 }
 
 func printJob(ctx context.Context, store *pgstore.Store, out *result, name string) error {

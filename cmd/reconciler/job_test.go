@@ -13,8 +13,8 @@ import (
 	"github.com/seckill/reconciler/internal/view"
 )
 
-// runningDaemon holds the lease as a daemon does and answers requests for runs
-// with the given error text, or not at all.
+// runningDaemon holds the lease as a daemon does. If answers is set, it also records each requested run, with failure
+// as its error text.
 func runningDaemon(t *testing.T, url string, answers bool, failure string) {
 	t.Helper()
 	lease, err := pgstore.AcquireLease(t.Context(), pgstore.LeaseOptions{URL: url, Holder: "test", TTL: time.Hour, ConnectTimeout: time.Minute})
@@ -38,7 +38,7 @@ func runningDaemon(t *testing.T, url string, answers bool, failure string) {
 			names, _ := store.TakeRunRequests(ctx) // the next tick asks again
 			for _, name := range names {
 				now := time.Now()
-				// Who waits for the run may see it, and end the test, before this returns.
+				// The waiting command may see the run and end the test before this call returns.
 				err := store.RecordJob(context.WithoutCancel(ctx), pgstore.JobRun{
 					Name: name, StartedAt: now, FinishedAt: now, Result: map[string]int{"sent": 3}, Error: failure,
 				})

@@ -45,11 +45,10 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// TestServiceScripts runs those that need PostgreSQL. Each script has a
-// database of its own: $RECONCILER_POSTGRES_URL, migrated and without entries,
-// or, for scripts named fresh*, without even a schema. $OPERATOR_URL and
-// $DAEMON_URL are its URLs for roles that have no more rights than these.
-// $REDIS_ADDRS is a Redis, of which $ACTIVITY is the script's own.
+// TestServiceScripts runs the scripts that need PostgreSQL. Each has its own database at $RECONCILER_POSTGRES_URL. It
+// is migrated and empty; for scripts named fresh* it has no schema either. $OPERATOR_URL and $DAEMON_URL reach it with
+// only the operator's or the daemon's rights. $REDIS_ADDRS is a shared Redis, and $ACTIVITY is an activity that only
+// this script uses.
 func TestServiceScripts(t *testing.T) {
 	stack := stacktest.Shared(t)
 	testscript.Run(t, testscript.Params{
@@ -80,8 +79,8 @@ func TestServiceScripts(t *testing.T) {
 	})
 }
 
-// setDeadServices points every service at $DEAD_ADDR, so that no script reaches what
-// happens to listen on a default port of this machine.
+// setDeadServices points every service at $DEAD_ADDR. Otherwise a script could reach a server that happens to listen on
+// a default port of this machine.
 func setDeadServices(t *testing.T, env *testscript.Env) {
 	t.Helper()
 	dead := stacktest.DeadAddr(t)
@@ -91,7 +90,7 @@ func setDeadServices(t *testing.T, env *testscript.Env) {
 	env.Setenv("RECONCILER_ROCKETMQ_NAME_SERVERS", dead)
 }
 
-// patientSettings let no busy machine make a service count as away.
+// patientSettings raise the time limits, so that a service on a busy machine does not count as down.
 var patientSettings = []string{
 	"RECONCILER_REDIS_DIAL_TIMEOUT=1m", "RECONCILER_REDIS_COMMAND_TIMEOUT=1m",
 	"RECONCILER_POSTGRES_CONNECT_TIMEOUT=1m", "RECONCILER_POSTGRES_STATEMENT_TIMEOUT=2m",
@@ -124,8 +123,8 @@ func dropSchemas(ctx context.Context, url string) error {
 	return err
 }
 
-// seed registers what the commands show and change: two buckets of one
-// version, a task for one of them and one for all, and two brokers.
+// seed stores the data that the scripts show and change: two buckets of one version, a task for one bucket, a task for
+// all scopes, and two brokers.
 func seed(ctx context.Context, url string) error {
 	store, err := pgstore.Open(ctx, saletest.Postgres(url))
 	if err != nil {
@@ -220,11 +219,10 @@ func ours(cmd *cobra.Command) []*cobra.Command {
 	return out
 }
 
-// words splits a command line, quotes and all.
+// words splits a command line, and keeps a quoted text as one word.
 var words = regexp.MustCompile(`"[^"]*"|\S+`)
 
-// TestHelp: every command says what it does and shows examples that are valid
-// command lines of it.
+// TestHelp checks that every command has a description, and that its examples are valid command lines for it.
 func TestHelp(t *testing.T) {
 	for _, cmd := range ours(newRoot(&app{})) {
 		path := cmd.CommandPath()

@@ -55,7 +55,7 @@ func TestRedisWithoutAdministrativeCommands(t *testing.T) {
 				t.Errorf("reconcile --deep: status %d\n%s%s", status, stdout, stderr)
 			}
 
-			// A replica is still recognised. One of itself keeps its data.
+			// A replica is still recognised. The server replicates itself, so that it keeps its data.
 			if err := r.redis.Do(t.Context(), "replicaof", "127.0.0.1", strconv.Itoa(stack.Redis().Port())).Err(); err != nil {
 				t.Fatal(err)
 			}

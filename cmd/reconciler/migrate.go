@@ -57,7 +57,7 @@ switched to observe: an older program does not know the switch.`,
 func downUnlessSwitched(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) {
 	if !o.WithReference {
 		switch now, err := stores.ModeSwitch(ctx, url); {
-		case errors.Is(err, pgstore.ErrNoModeSwitch): // it came with a step that is rolled back already
+		case errors.Is(err, pgstore.ErrNoModeSwitch): // its migration is rolled back already
 		case err != nil:
 			return nil, err
 		case now.Observes():

@@ -72,8 +72,8 @@ func TestRollLeavesRoomForARecount(t *testing.T) {
 	}
 }
 
-// A reservation outside reservation_expiry is not counted. A recount beside it would give
-// back the unit that its release gives back later.
+// A recount does not see a reservation that is missing from reservation_expiry. It would give that unit back, and the
+// release would later give it back again.
 func TestRecountWaitsForWhatIsNotIndexed(t *testing.T) {
 	t.Parallel()
 	s := newOwnShop(t, 1)

@@ -16,8 +16,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ownShop is a shop with tables of its own, and the program as its operator runs it.
-// A user has one request and one reservation, which have the user's name.
+// ownShop is a shop with its own tables. It runs the program as the shop's operator would. Each user has one request
+// and one reservation, and both have the user's name as their id.
 type ownShop struct {
 	*reconciled
 	versionless bool // its orders name no version and no bucket
@@ -52,8 +52,8 @@ func newOwnShop(t *testing.T, buckets int) *ownShop {
 	return s
 }
 
-// run runs a command line, in which $ACTIVITY and $SKU stand for the flags that select
-// them. It must end with the status and print all the texts.
+// run runs a command line, in which $ACTIVITY and $SKU stand for the flags that select them. The command must exit with
+// status and print all the texts.
 func (s *ownShop) run(status int, line string, texts ...string) string {
 	s.t.Helper()
 	activity := "--activity " + s.scope.ActivityID
@@ -101,7 +101,7 @@ func (s *ownShop) reserve(scope reservation.Scope, user string, statuses ...rese
 	}
 }
 
-// buy makes reservation and order of each user.
+// buy makes a reservation and an order for each user.
 func (s *ownShop) buy(scope reservation.Scope, users ...string) {
 	s.t.Helper()
 	version, bucket := &scope.Version, &scope.Bucket
@@ -114,7 +114,7 @@ func (s *ownShop) buy(scope reservation.Scope, users ...string) {
 	}
 }
 
-// failOver takes back all that Redis has of the users' purchases.
+// failOver removes the users' purchases from Redis, as a failover that loses writes would.
 func (s *ownShop) failOver(scope reservation.Scope, users ...string) {
 	s.t.Helper()
 	for _, user := range users {

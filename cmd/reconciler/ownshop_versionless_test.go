@@ -18,7 +18,7 @@ func newVersionlessShop(t *testing.T) *ownShop {
 	return s
 }
 
-// wantClaims compares the versions of all claims, as in "a:1 b:" for b without one.
+// wantClaims checks the version of every claim. "a:1 b:" means that a has version 1 and b has none.
 func (s *ownShop) wantClaims(want string) {
 	s.t.Helper()
 	var got string
@@ -54,7 +54,7 @@ func TestVersionlessOrderThatIsLostHoldsUpNoOtherRepair(t *testing.T) {
 	t.Parallel()
 	s := newVersionlessShop(t)
 	s.buy(s.at(1, 0), "a")
-	s.failOver(s.at(1, 0), "a") // while there is one version, that needs no proof
+	s.failOver(s.at(1, 0), "a") // with only one version, the order's version needs no proof
 	s.run(exitDone, createSecond)
 	s.buy(s.at(1, 0), "b")
 	s.buy(s.at(2, 0), "c", "lost")

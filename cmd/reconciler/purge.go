@@ -88,7 +88,7 @@ func (a *app) purge(ctx context.Context, store *pgstore.Store, redis purge.Clock
 	return a.purge(ctx, store, redis, brokers, policy, out, by, false, true)
 }
 
-// purgeView is one kind in JSON. Of what was deleted there are no times.
+// purgeView is one kind of record in JSON. Deleted records have no times.
 type purgeView struct {
 	Kind    string     `json:"kind"`
 	Keep    string     `json:"keep"` // how long it is kept; "" for ever

@@ -191,7 +191,7 @@ func unreachable(source string, err error) (*reconcile.Report, error) {
 	return nil, err
 }
 
-// lockHolder names this process to those who wait for its lock.
+// lockHolder names this process for runs that wait for its lock.
 func lockHolder() string {
 	host, err := os.Hostname()
 	if err != nil {

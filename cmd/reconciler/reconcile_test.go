@@ -80,7 +80,7 @@ func (r *reconciled) program(args ...string) (status int, stdout, stderr string)
 	return status, out.String(), errs.String()
 }
 
-// want runs the program both ways, and compares exit status, verdict and table.
+// want reconciles twice, as a table and as JSON, and checks exit status, verdict and table.
 func (r *reconciled) want(status int, inTable ...string) reconcile.Report {
 	r.t.Helper()
 	got, table, stderr := r.exec()
@@ -181,7 +181,7 @@ func TestReconcileListChecks(t *testing.T) {
 	if list.Schema != 1 || len(list.Checks) != len(reconcile.Kinds()) || list.Checks[0].Cost == "" {
 		t.Errorf("got %s", stdout)
 	}
-	// What workers raise is listed, and no check of a run.
+	// A kind that only workers raise is in the list, but a run cannot select it as a check.
 	status, _, stderr = run(t, "reconcile", "--checks", "send_blocked")
 	if status != exitFailed || !strings.Contains(stderr, "workers raise it") || !strings.Contains(stderr, "task list --kind send_blocked") {
 		t.Errorf("status %d: %s", status, stderr)
@@ -200,7 +200,7 @@ func TestReconcileWithoutItsServices(t *testing.T) {
 		if len(report.Incomplete) != 1 || report.Incomplete[0].Source != service.Name() || report.Incomplete[0].Scope != nil {
 			t.Errorf("without %s: %+v", service.Name(), report.Incomplete)
 		}
-		if service == stack.Redis() { // that nothing could be compared is stored too
+		if service == stack.Redis() { // a run that could compare nothing is stored too
 			status, stdout, stderr := r.program("report", "show", "latest", "--output", "json")
 			var stored reconcile.Report
 			wantJSON(t, stdout, &stored)
@@ -216,7 +216,7 @@ func TestReconcileWithoutItsServices(t *testing.T) {
 	r.want(exitIncomplete, "config_missing", "meta, stock missing", "incomplete: 1 scope, 1 finding, 1 incomplete")
 }
 
-// order gives a user a reservation and an order, of which Redis does not know.
+// order gives a user a reservation and an order. Redis is not told about the order.
 func (r *reconciled) order(user string) (id string) {
 	r.t.Helper()
 	id = reservation.NewID([]byte("secret"), r.scope.ActivityID, r.scope.SKUID, user, user)
@@ -242,8 +242,8 @@ func (r *reconciled) order(user string) (id string) {
 	return id
 }
 
-// Repairs are planned off a terminal, made with --yes in mode act, and never in
-// mode observe. Standard output stays one document.
+// Without a terminal, repairs are only planned unless --yes is given. In mode observe they are never made. Standard
+// output stays one document.
 func TestReconcileRepair(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.Shared(t))
@@ -285,7 +285,7 @@ func TestReconcileRepair(t *testing.T) {
 	}
 }
 
-// Runs of one mode and activity come one after the other; others do not wait.
+// Runs with the same mode and activity exclude each other. Other runs do not wait.
 func TestReconcileLocks(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.Shared(t))
@@ -309,7 +309,7 @@ func TestReconcileLocks(t *testing.T) {
 	var releasing sync.WaitGroup
 	defer releasing.Wait()
 	releasing.Go(func() {
-		time.Sleep(200 * time.Millisecond) // so that the run, as a rule, has to wait
+		time.Sleep(200 * time.Millisecond) // so that the run usually has to wait
 		if err := locks.Release(); err != nil {
 			t.Error(err)
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// From the finding to exit status 0: a broken invariant is found, makes a task,
-// is not touched while the scope sells, and is recounted once it is paused.
+// A broken invariant is found and becomes a task. It is left alone while the scope sells, and recounted once the scope
+// is paused. Then the exit status is 0.
 func TestRecountFromFindingToExitZero(t *testing.T) {
 	t.Parallel()
 	a := newApprovals(t)

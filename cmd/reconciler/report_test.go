@@ -22,8 +22,8 @@ import (
 	"github.com/seckill/reconciler/reconcile/render"
 )
 
-// storeRuns stores what the scripts show: two runs of one selection that
-// finished, a failed and an interrupted one.
+// storeRuns stores the runs that the scripts show: two finished runs of the same selection, a failed run and an
+// interrupted run.
 func storeRuns(ctx context.Context, url string) error {
 	store, err := pgstore.Open(ctx, saletest.Postgres(url))
 	if err != nil {
@@ -54,8 +54,8 @@ func storeRuns(ctx context.Context, url string) error {
 	return err
 }
 
-// storedReport is a report of lost reservations; rid2 is one that is behind, and
-// was repaired where it is not named.
+// storedReport reports each subject as a lost reservation, except rid2. rid2 is always reported as status_behind, and
+// as repaired unless it is among the subjects.
 func storedReport(id string, reserved int64, subjects ...string) *reconcile.Report {
 	scope := reconcile.Scope{ActivityID: "10001", SKUID: "88001", Version: 7}
 	r := &reconcile.Report{
@@ -88,7 +88,7 @@ func storedReport(id string, reserved int64, subjects ...string) *reconcile.Repo
 	return r
 }
 
-// reports runs `reconciler report` beside the reconciliation.
+// report runs `reconciler report`.
 func (r *reconciled) report(args ...string) (status int, stdout, stderr string) {
 	r.t.Helper()
 	return r.program(append([]string{"report"}, args...)...)
@@ -108,10 +108,9 @@ func reportSchema(t *testing.T) *jsonschema.Schema {
 	return c.MustCompile("report.schema.json")
 }
 
-// In every format the exit status is the verdict's, and standard output is the
-// report and nothing else: of real runs that are consistent, have drift, were
-// repaired, or could not read everything. JSON is what the schema says, and
-// what is stored.
+// In every format, the exit status follows the verdict and standard output holds only the report. The test makes real
+// runs that are consistent, have drift, were repaired, or could not read everything. The JSON must match both the
+// schema and the stored report.
 func TestEveryFormatOfEveryVerdict(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.Shared(t))
@@ -216,15 +215,14 @@ func TestReportThatCannotBeStored(t *testing.T) {
 	}
 }
 
-// Two runs beside each other in time: what the second has and the first had
-// not is new, and gone when it is put right.
+// The diff compares consecutive runs. A finding that only the later run has is new. Once it is repaired, it is gone.
 func TestReportDiffOfRealRuns(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.Shared(t))
 	r.env = append(r.env, "RECONCILER_MODE=act")
 	run := func(status int, args ...string) {
 		t.Helper()
-		// What the machine's services are set up like is left out.
+		// Leave out the checks of how this machine's services are configured.
 		if got, stdout, stderr := r.exec(append([]string{"--deep", "--checks", "config_missing,status_behind"}, args...)...); got != status {
 			t.Fatalf("status %d, want %d\n%s%s", got, status, stdout, stderr)
 		}

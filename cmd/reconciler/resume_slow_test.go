@@ -27,8 +27,8 @@ import (
 
 const (
 	many = 10_000
-	// enough is in the midst of the request results: the orders before them,
-	// which mostly name what those name too, are read in no time.
+	// enough is a point in the middle of the request results. The orders are read before them and take almost no time.
+	// They mostly name the same reservations.
 	enough = many/2 + many*2/5
 )
 
@@ -115,7 +115,7 @@ func (r *reconciled) commands() int {
 	return n
 }
 
-// deep makes a deep run as JSON.
+// deep makes a deep run and decodes its JSON report.
 func (r *reconciled) deep(status int, args ...string) (report reconcile.Report, commands int) {
 	r.t.Helper()
 	before := r.commands()
@@ -136,8 +136,8 @@ func found(r reconcile.Report) []string {
 	return all
 }
 
-// A deep pass that is killed, or ended by a signal, in the middle is continued
-// by --resume: it finds what an uninterrupted one finds and reads less.
+// --resume continues a deep pass that was killed or interrupted half way. It finds the same as an uninterrupted pass,
+// and reads less.
 func TestSlowResumeAfterKill(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true}))
@@ -166,8 +166,8 @@ func TestSlowResumeAfterKill(t *testing.T) {
 	}
 }
 
-// cut begins a deep run and ends it by a signal once it has said how far it is. It
-// reads Redis through this process, so that it cannot run ahead of it.
+// cut starts a deep run and sends it the signal once it has recorded enough progress. The run reads Redis through a
+// proxy in this process, so it cannot get ahead of the test.
 func (r *reconciled) cut(signal os.Signal) (id string, looked int64) {
 	r.t.Helper()
 	cmd := exec.CommandContext(r.t.Context(), "reconciler", "reconcile", "--deep", "--output", "json", "--rate", strconv.Itoa(many/10))

@@ -103,7 +103,7 @@ func roughly(d time.Duration) string {
 	}
 }
 
-// availabilities asks Redis what buyers meet. Without Redis the registry is still worth listing.
+// availabilities asks Redis whether buyers can buy. Without Redis the registry is still worth listing.
 func (a *app) availabilities(ctx context.Context, scopes []pgstore.RegisteredScope) []lifecycle.Availability {
 	if len(scopes) == 0 {
 		return nil

@@ -110,8 +110,8 @@ reservation that either names. The id itself is not printed.`,
 // showLimit bounds one look, however many sources hang.
 const showLimit = 2 * time.Minute
 
-// inspecting completes a command that looks for one thing and prints what was
-// found; what was not read becomes exit status 3.
+// inspecting completes a command that looks up one thing and prints the result. An unreadable source gives exit status
+// 3.
 func (a *app) inspecting(cmd *cobra.Command, what string,
 	look func(context.Context, *inspect.Inspector, string, inspect.In, observe.UserHasher, *result) ([]inspect.Unread, error),
 ) *cobra.Command {

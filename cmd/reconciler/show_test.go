@@ -15,8 +15,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// TestShow runs the three commands on real services: words in the table, the
-// same in JSON, no raw user id anywhere, and exit status 3 for what is silent.
+// TestShow runs the three show commands on real services, as a table and as JSON. No output may contain a raw user id.
+// A service that does not answer gives exit status 3.
 func TestShow(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Shared(t)

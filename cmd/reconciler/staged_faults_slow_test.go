@@ -19,11 +19,11 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// stagedFault is something that goes wrong in a sale, and what a person must learn of it at first sight.
+// stagedFault is a fault in a sale, and the texts that a person must see about it at first glance.
 type stagedFault struct {
 	name  string
 	stage func(*ownShop) // before the daemon starts
-	away  string         // the variable of a service that fails afterwards
+	away  string         // the address variable of a service that fails once the daemon runs
 
 	selling, risk, cause string
 	next                 string // the same in both languages
@@ -188,7 +188,7 @@ func (s *ownShop) getenv(name string) (value string) {
 
 var localAddress = regexp.MustCompile(`127\.0\.0\.1:\d+`)
 
-// behindProxy lets the service that a variable names fail for this shop alone.
+// behindProxy routes the service in the variable through a proxy, so that it can fail for this shop alone.
 func (s *ownShop) behindProxy(variable string) (fail func()) {
 	s.t.Helper()
 	value := s.getenv(variable)

@@ -73,7 +73,7 @@ Exit status: 0 all carried out, 1 something was not, 3 a dependency cannot be re
 	return cmd
 }
 
-// check refuses what does not fit together, before anything is connected.
+// check refuses flags and arguments that conflict, before any connection is made.
 func (f approveFlags) check(cmd *cobra.Command, args []string) (id int64, err error) {
 	switch {
 	case len(args) == 1 && f.kind != "":

@@ -21,7 +21,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// approvals is a scope with orphans, and the program that approves.
+// approvals is a scope with orphans, for tests of the task commands.
 type approvals struct {
 	*reconciled
 	store *pgstore.Store
@@ -91,8 +91,7 @@ func (a *approvals) task() string {
 	return strconv.FormatInt(tasks[0].ID, 10)
 }
 
-// run runs `reconciler task …`, and wants the status and, in order, the texts
-// in its standard output.
+// run runs `reconciler task …`. It checks the exit status, and that standard output has the texts in this order.
 func (a *approvals) run(status int, args []string, want ...string) (stdout, stderr string) {
 	a.t.Helper()
 	cmd := exec.CommandContext(a.t.Context(), "reconciler", append([]string{"task"}, args...)...)
@@ -124,8 +123,8 @@ func (a *approvals) reserved() string {
 	return a.redis.HGet(a.t.Context(), a.scope.StockKey(), "reserved").Val()
 }
 
-// What show proposes, approve does, once; without --yes off a terminal, with
-// --dry-run and in mode observe it only says so.
+// approve carries out the proposal of show, once. It only prints the plan with --dry-run, in mode observe, and when it
+// has neither --yes nor a terminal.
 func TestTaskApprove(t *testing.T) {
 	t.Parallel()
 	a := newApprovals(t)
@@ -177,7 +176,7 @@ func TestTaskApprove(t *testing.T) {
 	}
 }
 
-// What moved since it was shown is not carried out, and said.
+// If a reservation has changed since it was shown, approve skips it and says so.
 func TestTaskApproveAfterTheWorldMoved(t *testing.T) {
 	t.Parallel()
 	a := newApprovals(t)
@@ -194,7 +193,7 @@ func TestTaskApproveAfterTheWorldMoved(t *testing.T) {
 	a.run(0, []string{"approve", task, "--reason", "r", "--yes"}, "applied", "RELEASED", "it is resolved")
 }
 
-// In bulk, by kind and scope, bounded.
+// One approval can select tasks by kind and scope. --max bounds how much it does.
 func TestTaskApproveInBulk(t *testing.T) {
 	t.Parallel()
 	a := newApprovals(t)
@@ -217,7 +216,7 @@ func TestTaskApproveInBulk(t *testing.T) {
 	}
 }
 
-// Only a clear yes is one, and what is asked about is shown before.
+// The plan is shown before the question, and only a clear yes counts as consent.
 func TestTaskApproveAsks(t *testing.T) {
 	plans := []approval.Plan{{
 		Task:      pgstore.Task{ID: 7, Kind: reservation.TaskOrphanMember, Scope: "a:1:s:1:v:1:b:0"},
@@ -237,8 +236,7 @@ func TestTaskApproveAsks(t *testing.T) {
 	}
 }
 
-// A reason is asked for before anything is connected, and flags that exclude
-// each other are.
+// A missing reason and flags that exclude each other are refused.
 func TestTaskApproveUsage(t *testing.T) {
 	t.Parallel()
 	a := newApprovals(t)

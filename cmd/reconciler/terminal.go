@@ -77,7 +77,7 @@ func (p *progress) report() func(done, expected int64) {
 				progressbar.OptionSetPredictTime(true), progressbar.OptionFullWidth(),
 				progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
 		}
-		p.bar.ChangeMax64(max(expected, done+1)) // it ends by end alone
+		p.bar.ChangeMax64(max(expected, done+1)) // only end may finish the bar
 		_ = p.bar.Set64(done)
 	}
 }

@@ -257,8 +257,7 @@ Exit status: 0, or 3 if not all of the version could be read.`,
 	return cmd
 }
 
-// live reads the transfer as its buckets have it. One past its retention has
-// nothing left in Redis.
+// live reads the transfer's state from its buckets. Past its retention, a transfer has nothing left in Redis.
 func (s mover) live(ctx context.Context, row transfer.Transfer) (transfer.Books, transfer.Pair, error) {
 	versions, err := s.postgres.Versions(ctx, transfer.FilterOf(row.Key))
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The program is killed (SIGKILL) at random moments while it moves units, again and
-// again. Whatever it left behind, the next one finishes: every unit is in one bucket.
+// The program is repeatedly killed (SIGKILL) at random moments while it moves units. The next run must finish whatever
+// was left, so that every unit ends in exactly one bucket.
 func TestSlowTransferKilled(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Shared(t)
@@ -50,7 +50,7 @@ func TestSlowTransferKilled(t *testing.T) {
 			t.Fatal(err)
 		}
 		timer := time.AfterFunc(usual/4+time.Duration(rng.Int64N(int64(usual))), func() { _ = cmd.Process.Kill() })
-		_ = cmd.Wait() // what it leaves behind is looked at below
+		_ = cmd.Wait() // the state that it leaves is checked below
 		timer.Stop()
 		if cmd.ProcessState.ExitCode() < 0 { // ended by a signal
 			killed++

@@ -19,11 +19,10 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// TestTransferScripts runs the command lines of testdata/transfer on real
-// services. Each script has an activity of its own: $ACTIVITY, SKU sku, version 1,
-// with 40, 0 and 10 units in its buckets 0, 1 and 2. `stock BUCKET FIELD VALUE`
-// sets a number in Redis, `demand BUCKET` has a bucket asked again and again from
-// then on, and `id` keeps the transfer that was printed last as JSON in $ID.
+// TestTransferScripts runs the command lines of testdata/transfer on real services. Each script has its own activity:
+// $ACTIVITY, SKU sku, version 1, with 40, 0 and 10 units in buckets 0, 1 and 2. `stock BUCKET FIELD VALUE` sets a
+// number in Redis. `demand BUCKET` starts a steady stream of requests to a bucket. `id` sets $ID to the transfer that
+// was last printed as JSON.
 func TestTransferScripts(t *testing.T) {
 	stack := stacktest.Shared(t)
 	client := stacktest.RedisTarget{Addrs: []string{stack.Redis().Addr()}}.Client(t)
@@ -47,8 +46,7 @@ func TestTransferScripts(t *testing.T) {
 	})
 }
 
-// openTransferSale registers and provisions a version with so many units in each
-// bucket.
+// openTransferSale registers and provisions a version. units has one entry for each bucket.
 func openTransferSale(t *testing.T, client redis.UniversalClient, url string, scope reservation.Scope, units ...int64) {
 	t.Helper()
 	saletest.Register(t, url, scope, units...)
@@ -67,7 +65,7 @@ func transferCommands(client redis.UniversalClient) map[string]func(*testscript.
 		"stock": func(ts *testscript.TestScript, _ bool, args []string) {
 			ts.Check(client.HSet(context.Background(), bucket(ts, args[0]).StockKey(), args[1], args[2]).Err())
 		},
-		// unmark takes the receiver's leg back, as a failover of its slot does.
+		// unmark undoes the receiver's leg, as a failover of its slot would.
 		"unmark": func(ts *testscript.TestScript, _ bool, args []string) {
 			s := bucket(ts, args[0])
 			n, err := client.HGet(context.Background(), s.TransferKey(ts.Getenv("ID")), "amount").Int64()
@@ -84,7 +82,7 @@ func transferCommands(client redis.UniversalClient) map[string]func(*testscript.
 			asking.Go(func() { // while the commands watch
 				for i := 0; ; i++ {
 					request := fmt.Sprint("q", i)
-					_ = client.HSet(context.Background(), s.RequestKey(request), request, "15||0|SOLD_OUT|u").Err() // the next one makes up for it
+					_ = client.HSet(context.Background(), s.RequestKey(request), request, "15||0|SOLD_OUT|u").Err() // the next write covers it
 					select {
 					case <-end:
 						return
@@ -107,7 +105,7 @@ func transferCommands(client redis.UniversalClient) map[string]func(*testscript.
 	return commands
 }
 
-// The scripts are there: a directory that was moved would pass as well.
+// TestTransferScripts would not notice if only some of its scripts went missing.
 func TestTransferScriptsAreThere(t *testing.T) {
 	scripts, err := filepath.Glob("testdata/transfer/*.txtar")
 	if err != nil || len(scripts) < 3 {

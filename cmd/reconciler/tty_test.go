@@ -19,8 +19,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// terminal is the program on a terminal: standard input and error are one,
-// standard output is a file's.
+// terminal runs the program with a terminal as its standard input and error. Standard output is captured separately.
 type terminal struct {
 	t      *testing.T
 	pty    *os.File
@@ -48,7 +47,7 @@ func (r *reconciled) onTerminal(args ...string) *terminal {
 	if err := x.cmd.Start(); err != nil {
 		r.t.Fatal(err)
 	}
-	_ = theirs.Close() // the program has its own
+	_ = theirs.Close() // the program has its own copy
 	x.read.Go(func() {
 		page := make([]byte, 1024)
 		for {
@@ -87,7 +86,7 @@ func (x *terminal) types(text string) {
 	}
 }
 
-// ends waits for the end of the program, and gives its status and report.
+// ends waits for the program to exit, and returns its status and report.
 func (x *terminal) ends() (status int, report reconcile.Report) {
 	x.t.Helper()
 	err := x.cmd.Wait()
@@ -104,7 +103,7 @@ func (x *terminal) ends() (status int, report reconcile.Report) {
 	return status, report
 }
 
-// repairOf is how the repair of a reservation stands.
+// repairOf returns the state of a reservation's repair.
 func repairOf(r reconcile.Report, id string) reconcile.RepairState {
 	for _, f := range r.Findings {
 		if f.Subject == id {
@@ -114,8 +113,8 @@ func repairOf(r reconcile.Report, id string) reconcile.RepairState {
 	return ""
 }
 
-// On a terminal a bar shows how far a deep pass is, and a person is asked before
-// anything is repaired. Standard output stays one document.
+// On a terminal, a bar shows the progress of a deep pass, and the person is asked before any repair. Standard output
+// stays one document.
 func TestReconcileOnATerminal(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.Shared(t))

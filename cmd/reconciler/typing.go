@@ -37,7 +37,7 @@ func guardFlags(cmd *cobra.Command) {
 	}
 }
 
-// selectingFlags say what a command works on. Whoever gives one twice expects both to count.
+// selectingFlags select what a command works on. A person who gives one twice expects both values to count.
 var selectingFlags = []string{"activity", "sku", "version", "bucket", "kind", "scope", "file", "from", "to"}
 
 type guardedValue struct {
@@ -91,7 +91,7 @@ func (g *guardedValue) spell(text string) (string, error) {
 // flagError adds the flag that an unknown one may have meant.
 func flagError(cmd *cobra.Command, err error) error {
 	if given := cmd.Flags().Args(); cmd.HasSubCommands() && cmd.RunE != nil && len(given) > 0 {
-		return cmd.RunE(cmd, given) // the flag is unknown because the command is
+		return cmd.RunE(cmd, given) // the real mistake is an unknown command
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		var names []string
@@ -178,7 +178,7 @@ func checkRegistered(ctx context.Context, store *pgstore.Store, s reservation.Se
 	return nil
 }
 
-// warnIfNotCurrent keeps whoever changed the wrong version from believing that buyers notice it.
+// warnIfNotCurrent warns that buyers will not notice a change to a version that is not the current one.
 func (a *app) warnIfNotCurrent(ctx context.Context, m *lifecycle.Manager, activityID string, version int64) {
 	if current, known, _ := m.Redis.CurrentVersion(ctx, activityID); known && current != version {
 		a.warn(fmt.Sprintf("the current version is %d, not %d: its sale is unchanged", current, version))

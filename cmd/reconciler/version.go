@@ -42,7 +42,7 @@ func (b build) String() string {
 	return fmt.Sprintf("reconciler %s (%s, schema %d)", b.Version, b.Go, b.Schema)
 }
 
-// readBuild takes what the linker was told and what the toolchain recorded.
+// readBuild combines the version from the linker with the toolchain's build information.
 func readBuild() build {
 	b := build{Version: version, Go: runtime.Version(), Schema: migrations.Latest()}
 	if info, ok := debug.ReadBuildInfo(); ok {
