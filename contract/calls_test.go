@@ -54,7 +54,7 @@ type call struct {
 	Reply   any      `json:"reply"`
 }
 
-// The file and the .lua files are enough to play the sale, as another language would.
+// vectors.json and the .lua files must be enough to replay the sale, as a client in another language would.
 func TestCallsPlayWithoutPackageLua(t *testing.T) {
 	var vectors struct {
 		Calls []call `json:"calls"`
@@ -78,7 +78,7 @@ func TestCallsPlayWithoutPackageLua(t *testing.T) {
 	}
 }
 
-// recordSale meets every code of both scripts.
+// recordSale records a sale that produces every reply code of both scripts.
 func recordSale(t *testing.T) []any {
 	t.Helper()
 	s := sampleScopes[0]
@@ -134,7 +134,7 @@ func recordSale(t *testing.T) []any {
 	return r.calls
 }
 
-// recorder notes what package lua sends to Redis, and the replies.
+// recorder records the commands that package lua sends to Redis, and their replies.
 type recorder struct {
 	t      *testing.T
 	scope  reservation.Scope

@@ -116,7 +116,7 @@ func shards() (rows []any) {
 	return rows
 }
 
-// buckets includes counts that are no power of two: only those expose a floored signed remainder.
+// buckets includes counts that are not powers of two. Only those expose a floored signed remainder.
 func buckets() (rows []any) {
 	for _, user := range []string{"alice", "bob", "carol", "dave", "42", "9007199254740993"} {
 		for _, n := range []int64{1, 3, 16, 1000} {

@@ -21,22 +21,21 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 )
 
-// A minimal Debian 12 with systemd, and what checks packages and scripts. Its
-// directory in the cache has another name when another one is wanted.
+// The test machine is a minimal Debian 12 with systemd and the linters for packages and scripts. Rename its cache
+// directory when you change its content.
 const (
 	suite     = "bookworm"
 	base      = "systemd,systemd-sysv,procps"
 	debianDir = "debian-" + suite + "-1"
 )
 
-// bootLimit bounds what the machine does as a whole, commandLimit one command in it.
+// bootLimit bounds a wait for the machine as a whole. commandLimit bounds one command in it.
 const (
 	bootLimit    = 5 * time.Minute
 	commandLimit = 10 * time.Minute
 )
 
-// again does what needs the network up to three times: a mirror or a proxy may be away
-// for a moment.
+// again tries a step that needs the network up to three times, since a mirror or a proxy may be down for a moment.
 func again(ctx context.Context, do func() error) error {
 	err := do()
 	for _, pause := range []time.Duration{5 * time.Second, 30 * time.Second} {
@@ -53,7 +52,7 @@ func again(ctx context.Context, do func() error) error {
 	return err
 }
 
-// root returns the directory of the Debian, which is fetched once.
+// root returns the root directory of the Debian system, and fetches it on first use.
 func root(ctx context.Context) (string, error) {
 	cache, err := devstack.DefaultCache()
 	if err != nil {
@@ -69,7 +68,7 @@ func root(ctx context.Context) (string, error) {
 	fresh := dir + ".new"
 	debootstrap := append([]string{"debootstrap", "--variant=minbase", "--include=" + base, suite, fresh}, mirror(ctx)...)
 	err = again(ctx, func() error {
-		// It cannot go on where an interrupted one has ended.
+		// debootstrap cannot resume an interrupted run.
 		if err := os.RemoveAll(fresh); err != nil {
 			return err
 		}
@@ -97,7 +96,7 @@ func root(ctx context.Context) (string, error) {
 	return dir, os.Rename(fresh, dir)
 }
 
-// mirror is where this machine has its packages from; none: debootstrap's own.
+// mirror returns the host's package mirror. Without one, debootstrap uses its default.
 func mirror(ctx context.Context) []string {
 	out, err := exec.CommandContext(ctx, "apt-get", "indextargets", "--format", "$(REPO_URI)",
 		"Created-By: Packages", "Release: "+suite, "Component: main").Output()
@@ -129,15 +128,15 @@ func host(ctx context.Context, command ...string) error {
 	return nil
 }
 
-// machine is a Debian that systemd has booted in namespaces; it shares the
-// network with us, so that the services of the tests are on its loopback.
+// machine is a Debian system that systemd has booted in namespaces. It shares the host's network, so it reaches the
+// test services on its loopback address.
 type machine struct {
 	t   *testing.T
 	dir string // its root directory, from outside
-	pid string // of its process 1, outside
+	pid string // of its process 1, as the host sees it
 }
 
-// boot boots a copy of the Debian, and ends it with the test.
+// boot boots a copy of the Debian system, and stops it when the test ends.
 func boot(t *testing.T, debian string) *machine {
 	t.Helper()
 	m := &machine{t: t, dir: filepath.Join(t.TempDir(), "root")}
@@ -149,7 +148,7 @@ func boot(t *testing.T, debian string) *machine {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(script, m.dir)
-	stdin, err := cmd.StdinPipe() // it lives as long as this is open, so not longer than we do
+	stdin, err := cmd.StdinPipe() // the machine stops when this pipe closes, so it cannot outlive the test
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +183,7 @@ func boot(t *testing.T, debian string) *machine {
 	return m
 }
 
-// console keeps what process 1 says.
+// console collects the output of process 1.
 type console struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -217,7 +216,7 @@ func (m *machine) try(command ...string) (string, error) {
 	return string(out), err
 }
 
-// run is a command that must succeed.
+// run runs a command that must succeed.
 func (m *machine) run(command ...string) string {
 	m.t.Helper()
 	out, err := m.try(command...)
@@ -227,7 +226,7 @@ func (m *machine) run(command ...string) string {
 	return out
 }
 
-// fails is a command that must fail.
+// fails runs a command that must fail.
 func (m *machine) fails(command ...string) string {
 	m.t.Helper()
 	out, err := m.try(command...)
@@ -261,19 +260,19 @@ func (m *machine) exists(path string) bool {
 	return err == nil
 }
 
-// property is what systemd says of the service.
+// property returns a systemd property of the service.
 func (m *machine) property(name string) string {
 	m.t.Helper()
 	return strings.TrimSpace(m.run("systemctl", "show", "--value", "--property", name, "reconciler.service"))
 }
 
-// journal is the end of what the services have logged.
+// journal returns the last lines of the machine's journal.
 func (m *machine) journal() string {
 	out, _ := m.try("journalctl", "--no-pager", "--lines", "60", "--output", "short-precise")
 	return out
 }
 
-// await asks until the answer is as wished.
+// await retries ask until it reports true.
 func (m *machine) await(what string, limit time.Duration, ask func() (string, bool)) {
 	m.t.Helper()
 	for end := time.Now().Add(limit); ; time.Sleep(100 * time.Millisecond) {
@@ -296,8 +295,8 @@ func (m *machine) awaitProperty(name, want string) {
 	})
 }
 
-// awaitLog waits until a unit's log has all texts: the journal takes in later what a
-// service has written before it ended.
+// awaitLog waits until a unit's log has all texts. A service's last lines may reach the journal only after it has
+// ended.
 func (m *machine) awaitLog(unit string, texts ...string) {
 	m.t.Helper()
 	m.await("the log of "+unit, bootLimit, func() (string, bool) {

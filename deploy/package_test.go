@@ -29,7 +29,7 @@ const (
 	second = "0.2.0"
 )
 
-// prepared is what is made once for all tests.
+// prepared holds the files that all tests share.
 type prepared struct {
 	debian   string            // the root directory
 	packages map[string]string // version → file
@@ -49,7 +49,7 @@ func prepare(t *testing.T) prepared {
 	})
 	group.Go(func() error {
 		for _, version := range []string{first, second} {
-			err := again(ctx, func() (err error) { // it fetches the program that writes packages
+			err := again(ctx, func() (err error) { // the build downloads the packaging tool
 				p.packages[version], err = buildPackage(ctx, version)
 				return err
 			})
@@ -65,7 +65,7 @@ func prepare(t *testing.T) prepared {
 	return p
 }
 
-// buildPackage is make package, without what an outer make has set.
+// buildPackage runs `make package` without the variables of an outer make.
 func buildPackage(ctx context.Context, version string) (string, error) {
 	module, err := devstack.ModuleRoot()
 	if err != nil {
@@ -125,12 +125,12 @@ func TestMatrixPackage(t *testing.T) {
 			step.do(m, s)
 		})
 		if !ok {
-			return // the next steps rest on this one
+			return // the later steps depend on this one
 		}
 	}
 }
 
-// site is what the daemon is configured for.
+// site holds the services that the daemon is configured to use.
 type site struct {
 	database string // for the superuser
 	login    string // for the daemon
@@ -145,8 +145,8 @@ func newSite(t *testing.T) *site {
 	return &site{
 		database: database,
 		login:    stacktest.LoginURL(t, stack, database, "seckill_daemon", "seckill_operator"),
-		// Without the URL, which is a credential; nobody listens on that port. No limit is
-		// so short that a busy machine could break it.
+		// The real URL is a credential and is left out; nobody listens on this one's port. The time limits are long
+		// enough for a busy machine.
 		config: fmt.Sprintf(`mode: observe
 redis: {addrs: [%q], dial_timeout: 30s, command_timeout: 30s}
 postgres: {url: "postgres://`+stacktest.DeadAddr(t)+`/nowhere", connect_timeout: 30s, statement_timeout: 30s}
@@ -157,7 +157,7 @@ lease: {ttl: 20s}
 	}
 }
 
-// takeLease makes the test another instance, which has the lease for as long as it likes.
+// takeLease takes the lease as another instance would, and keeps it until it is released.
 func takeLease(m *machine, s *site) *pgstore.Lease {
 	m.t.Helper()
 	lease, err := pgstore.AcquireLease(m.t.Context(), pgstore.LeaseOptions{
@@ -174,7 +174,7 @@ func checkScripts(m *machine, _ *site) {
 	var names []string
 	err := filepath.WalkDir("..", func(path string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil // another test made it, and removes it now
+			return nil // another test is removing its temporary file
 		}
 		if err != nil {
 			return err
@@ -190,7 +190,7 @@ func checkScripts(m *machine, _ *site) {
 			return nil
 		}
 		text, err := os.ReadFile(path)
-		if errors.Is(err, fs.ErrNotExist) { // another test's, which has ended
+		if errors.Is(err, fs.ErrNotExist) { // another test has removed it
 			return nil
 		}
 		if err != nil || !shell.Match(text) {
@@ -234,20 +234,20 @@ func install(m *machine, _ *site) {
 	}
 }
 
-// checkUnits has systemd's own view of the units: no complaint, and a sandbox
-// that leaves an exposure of 1.3 of 10 at most.
+// checkUnits lets systemd analyze the units. It must not complain, and must rate the sandbox's exposure at 1.3 out of
+// 10 or less.
 func checkUnits(m *machine, _ *site) {
 	out := m.run("systemd-analyze", "verify", "--man=no", "/lib/systemd/system/reconciler.service", "/lib/systemd/system/reconciler@quick.service")
 	if out != "" {
-		m.t.Errorf("systemd-analyze verify: %s", out) // it succeeds with unknown settings
+		m.t.Errorf("systemd-analyze verify: %s", out) // its exit status is 0 even with unknown settings
 	}
 	for _, name := range []string{"reconciler.service", "reconciler@.service"} {
 		m.run("systemd-analyze", "security", "--no-pager", "--offline=yes", "--threshold=13", "/lib/systemd/system/"+name)
 	}
 }
 
-// startBehindAnother configures the service and starts it while another instance
-// works: it is ready as a standby, and works when that one has gone.
+// startBehindAnother configures and starts the service while another instance holds the lease. The service must become
+// ready as a standby, and take over once the other instance is gone.
 func startBehindAnother(m *machine, s *site) {
 	lease := takeLease(m, s)
 	m.write("/etc/reconciler/config.yaml", s.config, 0o640)
@@ -294,16 +294,16 @@ func reload(m *machine, s *site) {
 	}
 }
 
-// wedge stops the process as a kernel would that gives it no time. systemd must
-// notice that the watchdog is not fed, end it and start another one.
+// wedge suspends the process, as if the kernel gave it no processor time. systemd must notice that the watchdog is not
+// fed, and replace the process.
 func wedge(m *machine, _ *site) {
-	const patience = 15 * time.Second // of the watchdog; it is fed three times as often
+	const patience = 15 * time.Second // the watchdog's interval; the daemon feeds it three times in each
 	m.write("/etc/systemd/system/reconciler.service.d/hurry.conf", fmt.Sprintf("[Service]\nWatchdogSec=%s\nTimeoutAbortSec=2s\n", patience), 0o644)
 	m.run("systemctl", "daemon-reload")
 	m.run("systemctl", "restart", "reconciler")
 	m.awaitProperty("StatusText", "working, mode observe")
 	pid, restarts := m.property("MainPID"), m.property("NRestarts")
-	fed := func() time.Duration { // when it last was
+	fed := func() time.Duration { // when the watchdog was last fed
 		n, err := strconv.ParseInt(m.property("WatchdogTimestampMonotonic"), 10, 64)
 		if err != nil {
 			m.t.Fatal(err)
@@ -329,7 +329,7 @@ func wedge(m *machine, _ *site) {
 	m.run("systemctl", "daemon-reload")
 }
 
-// stop ends it in order: by itself, not by systemd's time limit.
+// stop checks that the daemon exits by itself, before systemd's time limit.
 func stop(m *machine, s *site) {
 	m.run("systemctl", "restart", "reconciler")
 	m.awaitProperty("StatusText", "working, mode observe")
@@ -397,8 +397,8 @@ func purge(m *machine, _ *site) {
 	}
 }
 
-// TestMatrixComposeFile has the file read by the library that docker compose reads
-// it with. No image is run: there is no engine here.
+// TestMatrixComposeFile validates the file with the library that docker compose uses. It runs no image, since the test
+// machine has no container engine.
 func TestMatrixComposeFile(t *testing.T) {
 	const validator = "github.com/compose-spec/compose-go/v2/cmd@v2.16.2"
 	dir := t.TempDir()

@@ -1,5 +1,4 @@
-// Package deploy holds what installs the reconciler: units of systemd, the Debian
-// package and the containers. It has only tests.
+// Package deploy holds the systemd units, the Debian package and the container files. Its only Go code is tests.
 package deploy
 
 import (
@@ -40,7 +39,7 @@ func unit(t *testing.T, name string) map[string][]string {
 	return sections
 }
 
-// value is what a unit's [Service] sets a name to.
+// value returns the value of a setting in a unit's [Service] section.
 func value(t *testing.T, lines []string, name string) string {
 	t.Helper()
 	for _, line := range lines {
@@ -52,7 +51,7 @@ func value(t *testing.T, lines []string, name string) string {
 	return ""
 }
 
-// Runs by hand may do no more than the daemon.
+// A run that is started by hand must have no more rights than the daemon.
 func TestUnitsHaveTheSameSandbox(t *testing.T) {
 	sandbox := func(name string) []string {
 		lines := unit(t, name)["[Service]"]
@@ -103,8 +102,7 @@ func TestExampleNamesSettings(t *testing.T) {
 	}
 }
 
-// The settings of the compose file are ones that the program starts with, with a
-// token for the console and without.
+// The program must accept the settings of the compose file, with and without a console token.
 func TestComposeSettings(t *testing.T) {
 	text, err := os.ReadFile("compose.yaml")
 	if err != nil {
@@ -135,7 +133,7 @@ func TestComposeSettings(t *testing.T) {
 		if c := loaded.Config.Admin; c.ChangeTokenSHA256 != token || c.AllowRemote || !slices.Equal(service.Ports, []string{"127.0.0.1:8642:8643"}) {
 			t.Errorf("token %q: %+v behind %v", token, c, service.Ports)
 		}
-		// What is published is passed on to where the daemon listens.
+		// The published port is forwarded to the daemon's listen address.
 		if c := file.Services["console"]; c.NetworkMode != "service:reconciler" || !slices.Equal(c.Command, []string{"TCP-LISTEN:8643,fork,reuseaddr", "TCP:" + loaded.Config.Admin.Listen}) {
 			t.Errorf("the console's way: %+v", c)
 		}

@@ -63,7 +63,7 @@ func TestBothReadmesLeadToEveryPage(t *testing.T) {
 	}
 }
 
-// exists reports whether the tree has the file, and the file the anchor after "#".
+// exists reports whether the target's file is in the tree, and has the anchor after "#" if there is one.
 func exists(tree fs.FS, target string) bool {
 	name, anchor, anchored := strings.Cut(target, "#")
 	if !anchored {
@@ -76,7 +76,7 @@ func exists(tree fs.FS, target string) bool {
 	})
 }
 
-// filesEndingIn reads the files with these endings, except what a build has made.
+// filesEndingIn reads the files with these endings, except build output.
 func filesEndingIn(t *testing.T, tree fs.FS, endings ...string) map[string]string {
 	t.Helper()
 	files := map[string]string{}

@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// The README's sale by hand.
+// This test follows "A sale by hand" in the README.
 func TestSlowAPurchaseEndsInAnOrder(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Shared(t)

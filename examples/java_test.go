@@ -95,8 +95,8 @@ func TestSlowJavaSaleWithFaults(t *testing.T) {
 	}
 }
 
-// loseReplies cuts the connection under two calls of reserve.lua: Lettuce fails the first, and by default
-// repeats the second unseen. No daemon runs yet, so a message is sent only if the gateway notices the loss.
+// loseReplies cuts the connection during two calls of reserve.lua. Lettuce fails the first, and by default silently
+// repeats the second. No daemon runs yet, so a message is sent only if the gateway notices the loss.
 func (s *sale) loseReplies(wire *faultproxy.Proxy) {
 	s.t.Helper()
 	sent := func(user string) bool {
@@ -122,18 +122,18 @@ func (s *sale) loseReplies(wire *faultproxy.Proxy) {
 	s.t.Fatal("after a lost reply the gateway never sends its message")
 }
 
-// deliverAfterFence lets the user's message arrive when its reservation is fenced.
+// deliverAfterFence delivers the user's message after its reservation has been fenced.
 func (s *sale) deliverAfterFence(user string) {
 	s.t.Helper()
 	s.count(`seckill.fence_reservations(ARRAY[$1], 'test', ARRAY[$2])`, s.idOf(user), s.ScopeOf(user).Tag())
 	s.buy(user)
-	s.send(s.messageOf(user)) // the daemon would not, if the gateway's send has failed
+	s.send(s.messageOf(user)) // if the gateway's send failed, the daemon would not repeat it
 	s.awaitStatus(user, "RELEASED")
 }
 
 func buyer(i int) string { return fmt.Sprint("user-", i) }
 
-// rush lets the buyers of a range buy in the background, and notes what they are told.
+// rush lets the buyers from..to-1 buy in the background, and records their answers in told.
 func (s *sale) rush(crowd *sync.WaitGroup, told []string, from, to int) {
 	const atOnce = 8
 	for first := range atOnce {
@@ -145,7 +145,7 @@ func (s *sale) rush(crowd *sync.WaitGroup, told []string, from, to int) {
 	}
 }
 
-// checkAnswers wants an order for everybody who was queued, and nothing for the others.
+// checkAnswers checks that every queued buyer has an order, and that the others have nothing.
 func (s *sale) checkAnswers(told []string) {
 	s.t.Helper()
 	ends := map[string]string{"QUEUED": "ORDER_CREATED", "ORDER_CREATED": "ORDER_CREATED", "SOLD_OUT": ""}

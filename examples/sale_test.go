@@ -30,7 +30,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Every example sells with these.
+// All examples use these values.
 const (
 	sku    = "88001"
 	secret = "change me"
@@ -176,7 +176,7 @@ func requestOf(user string) string { return "q-" + user }
 
 func (s *sale) idOf(user string) string { return s.ReservationID(user, requestOf(user)) }
 
-// field reads the user's reservation where Go's formulas expect it.
+// field reads a field of the user's reservation, from the key that the Go code computes.
 func (s *sale) field(user, name string) string {
 	return s.redis.HGet(s.t.Context(), s.ScopeOf(user).ReservationKey(s.idOf(user)), name).Val()
 }
@@ -186,7 +186,7 @@ func (s *sale) awaitStatus(user, status string) {
 	s.await(user+" to be "+status, func() bool { return s.field(user, "status") == status })
 }
 
-// ask posts once. A gateway that is away counts as busy.
+// ask posts one request. An unreachable gateway counts as busy.
 func (s *sale) ask(path, user, request string) (code string) {
 	response, err := http.PostForm("http://"+s.gateway+path, url.Values{"user": {user}, "request_id": {request}, "retry": {"1"}})
 	if err != nil {
@@ -228,8 +228,8 @@ func (s *sale) giveEarlierOrder(user string) {
 		VALUES ($1, 'earlier', $2, $3, 0, 0, $1)`, user, s.ActivityID, sku))
 }
 
-// awaitPromises waits until every reservation has ended. It counts the promises
-// without the daemon's code, and then asks the daemon too.
+// awaitPromises waits until every reservation has ended. It checks the promises without the daemon's code, and then
+// asks the daemon too.
 func (s *sale) awaitPromises() {
 	s.t.Helper()
 	activity := shop.Activity{ActivityID: s.ActivityID, SKUID: sku, Version: s.Version, Buckets: s.Buckets, Total: s.units}
@@ -261,7 +261,7 @@ func (s *sale) refuseForWantOfStock(user string) {
 	must(s.db.Exec(s.t.Context(), `UPDATE shop.stock SET total = $1`, s.units))
 }
 
-// messageOf is what the daemon would send for the user's reservation.
+// messageOf returns the message that the daemon would send for the user's reservation.
 func (s *sale) messageOf(user string) rocketmq.Outgoing {
 	s.t.Helper()
 	scope, id := s.ScopeOf(user), s.idOf(user)

@@ -32,7 +32,7 @@ func promtool(t *testing.T) string {
 		t.Fatal(err)
 	}
 	defer func() { _ = os.RemoveAll(fresh) }()
-	// The lists of packages may be old or missing, and a mirror away for a moment.
+	// The package lists may be stale or missing, and a mirror may be down for a moment.
 	run(t, fresh, "sh", "-c", `for pause in 5 30 0; do
 			apt-get download prometheus && break
 			sleep $pause
@@ -40,7 +40,7 @@ func promtool(t *testing.T) string {
 		done
 		dpkg-deb -x prometheus_*.deb unpacked`)
 	if err := os.Rename(filepath.Join(fresh, "unpacked"), dir); err != nil && !os.IsExist(err) {
-		if _, there := os.Stat(path); there != nil { // another test was not faster
+		if _, there := os.Stat(path); there != nil { // no error if another test has unpacked it first
 			t.Fatal(err)
 		}
 	}

@@ -71,8 +71,8 @@ func TestRunbooks(t *testing.T) {
 
 var metricName = regexp.MustCompile(`seckill_[a-z_]+`)
 
-// documented is every name in docs/metrics.md, which a test of the daemon
-// compares with what a running one exports. A histogram has three series.
+// documented returns every metric name in docs/metrics.md. A test of the daemon compares that page with the metrics of
+// a running daemon. A histogram has three series.
 func documented(t *testing.T) map[string]bool {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(docs, "metrics.md"))
@@ -115,8 +115,8 @@ func TestMetricsExist(t *testing.T) {
 	}
 }
 
-// TestAlertsAreTested: the rules' own test lets each alert fire, and each stay
-// silent.
+// TestAlertsAreTested checks that alerts.test.yaml has two cases for each alert: one where it fires, and one where it
+// stays silent.
 func TestAlertsAreTested(t *testing.T) {
 	text, err := os.ReadFile("alerts.test.yaml")
 	if err != nil {
@@ -147,14 +147,14 @@ func TestAlertsAreTested(t *testing.T) {
 	}
 }
 
-// TestDashboard: Grafana's own types accept the dashboard, strictly.
+// TestDashboard decodes the dashboard strictly into Grafana's own types.
 func TestDashboard(t *testing.T) {
 	text, err := os.ReadFile(dashboardFile)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var d dashboard.Dashboard //nolint:staticcheck // dashboardv2 is not what Grafana imports from a file
-	// It returns an empty list, which is no nil error, where nothing is wrong.
+	// On success it returns an empty list of errors, which is not a nil error.
 	err = d.UnmarshalJSONStrict(text)
 	if problems, ok := errors.AsType[cog.BuildErrors](err); err != nil && (!ok || len(problems) > 0) {
 		t.Fatal(err)

@@ -24,7 +24,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// shop is one Redis with the roles of users.acl, under names of the test's own.
+// shop is one Redis with the roles of users.acl, under names that only this test uses.
 type shop struct {
 	t      *testing.T
 	target stacktest.RedisTarget
@@ -114,7 +114,7 @@ func (s *shop) try(c redis.UniversalClient, add func(*lua.Batch) func() error) e
 	return result()
 }
 
-// denied are the entries of the servers' ACL logs that name the role.
+// denied returns the entries of the servers' ACL logs that name the role.
 func (s *shop) denied(role string) (entries []string) {
 	s.t.Helper()
 	read := func(ctx context.Context, c *redis.Client) error {
@@ -167,7 +167,7 @@ func (s *shop) gateway() *client.Gateway {
 	return g
 }
 
-// forbidden are what no program may do, and changes of another role.
+// forbidden lists the commands that no role may run.
 var forbidden = [][]any{
 	{"flushall"},
 	{"flushdb"},
@@ -267,7 +267,7 @@ func TestConsumerRole(t *testing.T) {
 			if err := g.MarkEnqueued(t.Context(), sold, "broker,0,1,AC"); err != nil {
 				t.Fatal(err)
 			}
-			for _, r := range []reservation.Reservation{sold, early} { // with the gateway's note, and before it
+			for _, r := range []reservation.Reservation{sold, early} { // after and before the gateway marks it ENQUEUED
 				if err := mark(consumer, reservation.NewOrderMessage(r)); err != nil {
 					t.Error(err)
 				}
@@ -312,8 +312,8 @@ func TestReaderRole(t *testing.T) {
 	})
 }
 
-// TestDaemonRole runs every script of the daemon and what its probes ask; the
-// daemon's own tests run under this user too.
+// TestDaemonRole runs every script of the daemon and the commands of its probes. The daemon's own tests also run as
+// this user.
 func TestDaemonRole(t *testing.T) {
 	onEach(t, func(t *testing.T, s *shop) {
 		t.Helper()
@@ -358,7 +358,7 @@ func TestDaemonRole(t *testing.T) {
 			t.Errorf("denied: %v", denied)
 		}
 		s.mayNot("seckill-daemon", []any{"set", "seckill:other", "1"}, []any{"publish", "other", "x"}, []any{"rename", s.scope.StockKey(), s.scope.MetaKey()})
-		for _, n := range prober.Nodes(t.Context(), redisstore.Full) { // what is not shown to it is said, and no more
+		for _, n := range prober.Nodes(t.Context(), redisstore.Full) { // refused commands are only reported
 			if n.Role == probe.RoleMaster && (n.Settings == nil || n.Settings.AllRights || n.Refused["CONFIG GET"] == nil) {
 				t.Errorf("%s: %+v, refused %v", n.Addr, n.Settings, n.Refused)
 			}
@@ -366,7 +366,7 @@ func TestDaemonRole(t *testing.T) {
 	})
 }
 
-// daemonScripts runs every script of the daemon, each to its last write.
+// daemonScripts runs every script of the daemon, with inputs that reach the script's last write.
 func (s *shop) daemonScripts(c redis.UniversalClient, g *client.Gateway) {
 	s.t.Helper()
 	now, scope := time.Now().UnixMilli(), s.scope

@@ -18,7 +18,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// The steps of the README on a running group. Then its master dies.
+// The test applies the README's steps to a running Sentinel group, and then kills its master.
 func TestSlowSentinelFailsOverUnderTheACLFile(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

@@ -46,9 +46,9 @@ func main() {
 		}
 		if key, body, err := result.Message(); err == nil && result.Unsent() {
 			message := primitive.NewMessage(os.Getenv("RECONCILER_ROCKETMQ_TOPIC"), body).WithKeys([]string{key}).WithTag(os.Getenv("RECONCILER_ROCKETMQ_TAG"))
-			if sent, err := mq.SendSync(context.WithoutCancel(r.Context()), message); err == nil && sent.Status == primitive.SendOK { // also when the user has gone
+			if sent, err := mq.SendSync(context.WithoutCancel(r.Context()), message); err == nil && sent.Status == primitive.SendOK { // even if the user has gone
 				_ = gateway.MarkEnqueued(r.Context(), result.Reservation, client.Position(sent.MessageQueue.BrokerName, sent.MessageQueue.QueueId, sent.QueueOffset, sent.OffsetMsgID))
-			} else { // whatever is not noted, the daemon finds and sends
+			} else { // the daemon sends every reservation that is not marked ENQUEUED
 				_ = gateway.MarkSendUnknown(r.Context(), result.Reservation, "send_failed")
 			}
 		}

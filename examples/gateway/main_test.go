@@ -24,8 +24,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// TestGateway builds the example and buys from it, on a standalone Redis and on
-// a cluster: the orders are reserved, sent and noted.
+// TestGateway builds the example and buys from it, on a standalone Redis and on a cluster. A purchase must be reserved,
+// sent and marked ENQUEUED.
 func TestGateway(t *testing.T) {
 	t.Parallel()
 	source, err := os.ReadFile("main.go")
@@ -72,9 +72,8 @@ func buy(t *testing.T, binary string, target stacktest.RedisTarget) {
 		}
 		return got
 	}
-	// On a busy machine Redis does not answer within 40 ms, or the broker in time:
-	// then the user may ask again, and the daemon sends what was reserved. Somebody
-	// else buys, until all of it has gone well.
+	// On a busy machine, Redis may miss its 40 ms or the broker may time out. Neither is a bug: the user may ask again,
+	// and the daemon sends the message. So new users keep buying until one purchase goes through without a hitch.
 	var missing string
 	for i, deadline := 0, time.Now().Add(2*time.Minute); time.Now().Before(deadline); i++ {
 		user := fmt.Sprint("user-", i)
@@ -100,7 +99,7 @@ func buy(t *testing.T, binary string, target stacktest.RedisTarget) {
 	}
 }
 
-// sent says what is missing until the user's reservation is noted as sent.
+// sent returns "" if the user's reservation is marked ENQUEUED, and otherwise describes its status.
 func sent(t *testing.T, rdb redis.UniversalClient, scope reservation.Scope, id, user string) (missing string) {
 	t.Helper()
 	fields, err := rdb.HGetAll(t.Context(), scope.ReservationKey(id)).Result()
@@ -159,7 +158,7 @@ func start(t *testing.T, binary, activity string, env ...string) (address string
 	case <-time.After(limit):
 		t.Fatal("the example does not listen")
 	}
-	for deadline := time.Now().Add(limit); ; time.Sleep(20 * time.Millisecond) { // it says so just before
+	for deadline := time.Now().Add(limit); ; time.Sleep(20 * time.Millisecond) { // it logs just before it listens
 		conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", address)
 		if err == nil {
 			_ = conn.Close()
