@@ -1,6 +1,5 @@
-// Package adoption_test follows the adopting guide, docs/adopting.md, word by
-// word against a shop that has tables of its own, and then lets that shop have
-// every kind of trouble. It has no code but tests.
+// Package adoption_test follows the adopting guide, docs/adopting.md, word for word on a shop with its own tables. It
+// then puts that shop through every kind of trouble. The package has only tests.
 package adoption_test
 
 import (
@@ -16,7 +15,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// installation are the guide's headings up to a working installation.
+// installation lists the guide's headings that lead to a working installation.
 var installation = []string{"1. ", "2. ", "3. ", "4. ", "5. "}
 
 const (
@@ -49,13 +48,13 @@ func TestAdoption(t *testing.T) {
 			l.t = t
 			part.run(l)
 		}) {
-			return // each goes on where the one before ended
+			return // each step depends on the one before
 		}
 	}
 }
 
-// leastRights: the daemon's login sees orders through the view alone, and the
-// consumer's knows nothing of the claims but the functions.
+// leastRights checks that the daemon's login sees orders only through the view, and that the consumer's login reaches
+// claims only through the functions.
 func (l *laden) leastRights() {
 	for role, statements := range map[string][]string{
 		"seckill_reconciler": {
@@ -80,8 +79,8 @@ func (l *laden) leastRights() {
 	}
 }
 
-// stuckReservationsSettle: every way of being stuck ends, with the shop's own
-// orders; what is released stays released, whoever tries.
+// stuckReservationsSettle checks that every kind of stuck reservation is settled against the shop's own orders. A
+// released reservation stays released, whichever consumer tries to order it.
 func (l *laden) stuckReservationsSettle() {
 	ordered := func(m reservation.OrderMessage) reservation.OrderMessage {
 		l.order(created, m)
@@ -89,7 +88,7 @@ func (l *laden) stuckReservationsSettle() {
 	}
 	unsent := l.reserve()
 	crashed := ordered(l.reserve(enqueued))            // the consumer died before it told Redis
-	releasing := ordered(l.reserve(enqueued, pending)) // somebody wanted it released, and the order was faster
+	releasing := ordered(l.reserve(enqueued, pending)) // marked for release, but the order came first
 	cancelled := ordered(l.reserve(enqueued))
 	l.changed(cancelled, `status = 'storniert'`)
 	deleted := ordered(l.reserve(enqueued))
@@ -128,7 +127,7 @@ func (l *laden) stuckReservationsSettle() {
 	l.agree(4, 2)
 }
 
-// agree wants a deep reconciliation without findings, and so many orders.
+// agree checks that a deep reconciliation has no findings and counts the given numbers of orders.
 func (l *laden) agree(active, cancelled int64) {
 	l.t.Helper()
 	r, found := l.reconcile(0, "--deep")
@@ -142,7 +141,7 @@ func (l *laden) agree(active, cancelled int64) {
 	}
 }
 
-// unknownStatusIsHeld: a status that the view does not map is nobody's guess.
+// unknownStatusIsHeld checks that the daemon does not guess at an order status that the view does not map.
 func (l *laden) unknownStatusIsHeld() {
 	l.exec(l.connect("laden_owner"), `ALTER TYPE laden.bestellstatus ADD VALUE 'in_klaerung'`)
 	held := l.reserve(enqueued)
@@ -178,7 +177,7 @@ func (l *laden) unknownStatusIsHeld() {
 	l.agree(6, 2)
 }
 
-// drift: what a failover takes from Redis is found, and nothing else.
+// drift checks that a reconciliation finds exactly the writes that Redis lost in a failover.
 func (l *laden) drift() {
 	m := l.reserve(enqueued)
 	l.order(created, m)
@@ -187,7 +186,7 @@ func (l *laden) drift() {
 	stop()
 	l.agree(7, 2)
 
-	// The reserve and all that followed is undone.
+	// Undo the reservation and every later write for it.
 	s, ctx := m.Scope(), l.t.Context()
 	l.redis.Del(ctx, s.ReservationKey(m.ReservationID))
 	l.redis.Del(ctx, s.UserKey(m.UserID))
@@ -206,8 +205,8 @@ func (l *laden) drift() {
 	}
 }
 
-// newPartitions: the fence is on a partition that comes later, and the orders
-// that such a one brings get their claims.
+// newPartitions checks that the fence covers a partition that is added later, and that the orders already in it get
+// their claims.
 func (l *laden) newPartitions() {
 	l.follow("New partitions")
 	insert := `INSERT INTO laden.bestellung (angelegt_am, kunde_nr, aktion, vormerkung, anfrage) VALUES ('2090-07-01', $1::bigint, $2, $3, $4)`
@@ -231,7 +230,7 @@ func (l *laden) newPartitions() {
 		l.t.Errorf("a late order in the new partition: %v, want SK001", err)
 	}
 
-	// Attached with an order in it, which no trigger saw.
+	// This partition is attached with an order in it, so no trigger has seen that order.
 	m := l.reserve(enqueued)
 	owner := l.connect("laden_owner")
 	l.exec(owner, `CREATE TABLE laden.archiv (LIKE laden.bestellung INCLUDING DEFAULTS)`)
@@ -255,7 +254,7 @@ func (l *laden) newPartitions() {
 	l.agree(9, 2)
 }
 
-// backOut: the shop is as it was, and its consumer of before works.
+// backOut checks that the shop is back in its old state, and that its original consumer works.
 func (l *laden) backOut() {
 	l.follow("Backing out")
 	if _, err := l.consumer.Exec(l.t.Context(), `INSERT INTO laden.bestellung (kunde_nr, aktion) VALUES (1, 'x')`); err != nil {

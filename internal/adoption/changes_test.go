@@ -13,8 +13,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The guide on a server whose first user is no superuser, and then every change
-// of the order table that it describes, in the middle of a sale.
+// The test follows the guide on a server whose first user is not a superuser. Then, in the middle of a sale, it makes
+// every change to the order table that the guide describes.
 func TestSlowLaterChangesOnAManagedServer(t *testing.T) {
 	t.Parallel()
 	l := openLaden(t, stacktest.PartlyOwn(t, devstack.Options{Postgres: true}))
@@ -38,7 +38,7 @@ func TestSlowLaterChangesOnAManagedServer(t *testing.T) {
 
 	l.follow("Partitioning later")
 	owner := l.connect("laden_owner")
-	l.exec(owner, `ALTER TABLE laden.bestellung ALTER angelegt_am SET DEFAULT '2090-07-01'`) // the new partition's time has come
+	l.exec(owner, `ALTER TABLE laden.bestellung ALTER angelegt_am SET DEFAULT '2090-07-01'`) // orders go to the new partition
 	l.saleGoesOn()
 
 	l.exec(owner, `ALTER TABLE laden.bestellung ALTER vormerkung SET DEFAULT '0'`)
@@ -66,8 +66,8 @@ func (l *laden) copyOrders() {
 		ALTER TABLE laden.position DROP CONSTRAINT IF EXISTS position_bestell_nr_angelegt_am_fkey`)
 }
 
-// swapUnprepared: after a swap that nobody prepared, the unit of an order that
-// the daemon cannot see is not released, and no command is content.
+// swapUnprepared swaps the order table without preparation, so the daemon cannot see new orders. It must not release
+// their units, and run, reconcile and doctor must all complain.
 func (l *laden) swapUnprepared() {
 	l.copyOrders()
 	owner := l.connect("laden_owner")
@@ -93,8 +93,8 @@ func (l *laden) swapUnprepared() {
 	l.becomes(orderCreated, unseen)
 }
 
-// saleGoesOn: an order keeps its unit, a reservation without one is released,
-// and its late order is refused.
+// saleGoesOn checks that an order keeps its unit, that a reservation without an order is released, and that its late
+// order is refused.
 func (l *laden) saleGoesOn() {
 	l.t.Helper()
 	ordered, lost := l.reserve(enqueued, pending), l.reserve(enqueued, pending)

@@ -11,15 +11,15 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// outcome is what became of an order message. Every one of them is
-// acknowledged; an error means that the message is to be delivered again.
+// outcome is the result of handling an order message. Every outcome is acknowledged. After an error, the message must
+// be delivered again.
 type outcome string
 
 const (
-	created  outcome = "created"  // show it in Redis: transition.lua to ORDER_CREATED
-	existed  outcome = "existed"  // the same
-	fenced   outcome = "fenced"   // released or refused before: transition.lua to REJECTED
-	rejected outcome = "rejected" // refused now: the same
+	created  outcome = "created"  // mark it ORDER_CREATED in Redis, with transition.lua
+	existed  outcome = "existed"  // mark it ORDER_CREATED too
+	fenced   outcome = "fenced"   // released or refused earlier: mark it REJECTED
+	rejected outcome = "rejected" // refused by this call: mark it REJECTED too
 )
 
 var errSoldOut = errors.New("sold out")
@@ -27,8 +27,7 @@ var errSoldOut = errors.New("sold out")
 // consume turns an order message into an order, at most once.
 func consume(ctx context.Context, db *pgx.Conn, m reservation.OrderMessage) (result outcome, err error) {
 	err = pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
-		// The early claim, before the stock is touched. It is made or undone
-		// with this transaction.
+		// Claim early, before the stock is touched. The claim commits or rolls back with this transaction.
 		var claim string
 		var order *string
 		err := tx.QueryRow(ctx,
@@ -50,23 +49,23 @@ func consume(ctx context.Context, db *pgx.Conn, m reservation.OrderMessage) (res
 	var refused *pgconn.PgError
 	switch {
 	case errors.Is(err, errSoldOut):
-		// Everything above is rolled back, the claim too. This refusal is final,
-		// and lets the unit in Redis go without waiting for anything.
+		// Everything above was rolled back, including the claim. This refusal is final, so the unit in Redis can be
+		// released without waiting.
 		var inForce string
 		err = db.QueryRow(ctx, `SELECT seckill.reject_reservation($1, 'sold_out', $2)`,
 			m.ReservationID, m.Scope().Tag()).Scan(&inForce)
 		return rejected, err
 	case errors.As(err, &refused) && refused.Code == "SK001":
-		return fenced, nil // the trigger; only without the early claim
+		return fenced, nil // raised by the trigger, and only without the early claim
 	case errors.As(err, &refused) && refused.Code == "SK002":
-		return existed, nil // the trigger: the reservation has another order
+		return existed, nil // raised by the trigger: the reservation has another order
 	case err != nil:
 		return "", fmt.Errorf("order of reservation %s: %w", m.ReservationID, err)
 	}
 	return result, nil
 }
 
-// insertOrder is what this consumer always did, with two columns more.
+// insertOrder is the shop's own insert. The adoption adds only two columns to it.
 func insertOrder(ctx context.Context, tx pgx.Tx, m reservation.OrderMessage) error {
 	_, err := tx.Exec(ctx, `
 		WITH b AS (

@@ -10,11 +10,11 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 )
 
-// block is a fenced piece of the guide, under its heading.
+// block is a fenced code block of the guide, with its heading.
 type block struct {
 	heading  string
 	language string // sql, sh or yaml
-	label    string // of SQL, the first line: who runs it, or the file it is
+	label    string // the first line of an SQL block: the role that runs it, or its file name
 	text     string // without the label
 }
 

@@ -18,10 +18,10 @@ import (
 // guideServer is the name of the server in the guide.
 const guideServer = "7423150918264403512/laden"
 
-// move is the shop in the middle of a sale, while its database goes elsewhere.
+// move is a shop whose database moves to another server in the middle of a sale.
 type move struct {
 	*laden
-	sold, unsold []reservation.OrderMessage // every reservation, by how it has to end
+	sold, unsold []reservation.OrderMessage // every reservation, by its expected end
 }
 
 // beginSale installs everything on a PostgreSQL, and sells and releases some units.
@@ -46,8 +46,7 @@ func (m *move) usePrograms(postgres *devstack.Stack) {
 	m.env = append(m.env, "PATH="+filepath.Dir(m.binary)+":"+postgres.PostgresPrograms()+":"+os.Getenv("PATH"))
 }
 
-// trade leaves work for the daemon. Some of it would be released by one that
-// cannot see the order.
+// trade leaves work for the daemon. A daemon that could not see the orders would wrongly release some of their units.
 func (m *move) trade() {
 	m.t.Helper()
 	for range 2 {
@@ -59,7 +58,7 @@ func (m *move) trade() {
 	}
 }
 
-// commands are those of the guide under a heading.
+// commands returns the guide's shell commands under a heading.
 func (m *move) commands(heading string) string {
 	m.t.Helper()
 	i := slices.IndexFunc(m.guide, func(b block) bool { return b.heading == heading && b.language == "sh" })
@@ -89,7 +88,7 @@ func (m *move) switchTo(url string) {
 	m.env = append(m.env, "RECONCILER_POSTGRES_URL="+m.login("seckill_reconciler"), "RECONCILER_POSTGRES_MIGRATE_URL="+m.login("seckill_owner"))
 }
 
-// serverName is the name of a server that does not decide.
+// serverName returns the name of the current server, which must not be the one that decides.
 func (m *move) serverName() string {
 	m.t.Helper()
 	var shown struct {
@@ -101,14 +100,14 @@ func (m *move) serverName() string {
 	return shown.Name
 }
 
-// nameTheServer follows the guide, before which nothing may be released.
+// nameTheServer checks that nothing is released yet, and then names the server as the guide says.
 func (m *move) nameTheServer() {
 	m.t.Helper()
 	m.decidesNothing()
 	m.shell(strings.ReplaceAll(m.commands("Naming the server"), guideServer, m.serverName()))
 }
 
-// decidesNothing: the commands refuse the server, and say what to do.
+// decidesNothing checks that the commands refuse the server and name the remedy.
 func (m *move) decidesNothing() {
 	m.t.Helper()
 	m.unsold = append(m.unsold, m.reserve(enqueued, pending))

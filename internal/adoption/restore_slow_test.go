@@ -26,7 +26,7 @@ func TestSlowRestoreFromADump(t *testing.T) {
 	m.promisesHeld()
 }
 
-// The database stays the same one, and its identity row comes back as it was seen last.
+// The restore goes into the same database, and brings back the identity row exactly as it was last seen.
 func TestSlowRestoreOfDataOnly(t *testing.T) {
 	t.Parallel()
 	m := beginSale(t, stacktest.PartlyOwn(t, devstack.Options{Postgres: true}))
@@ -55,7 +55,7 @@ func TestSlowRestoreOfDataOnly(t *testing.T) {
 	}
 }
 
-// The old primary lives on beside the promoted standby.
+// The old primary keeps running beside the promoted standby.
 func TestSlowRestoreByPromotionRulesTheOldPrimaryOut(t *testing.T) {
 	t.Parallel()
 	postgres := stacktest.PartlyOwn(t, devstack.Options{Postgres: true})

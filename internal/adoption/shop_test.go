@@ -36,14 +36,13 @@ const (
 	perBucket     = 50
 )
 
-// laden is the shop of the guide, on real services: its database, its Redis
-// keys, and the reconciler's program beside it.
+// laden is the guide's shop on real services: its database, its Redis keys and the reconciler's binary.
 type laden struct {
 	t        *testing.T
 	stack    *devstack.Stack
 	url      string // of the superuser
 	activity string
-	opened   time.Time // the sale's times follow from it: they are the same in every bucket
+	opened   time.Time // the base of the sale's times, so that all buckets have the same
 	dir      string    // where the program runs
 	binary   string
 	env      []string
@@ -54,10 +53,10 @@ type laden struct {
 	guide    []block
 	users    int
 
-	firstUser string // who the guide calls postgres
+	firstUser string // the role that the guide calls postgres
 }
 
-// openLaden prepares the services, and the shop as it was before.
+// openLaden prepares the services, and the shop as it is before the adoption.
 func openLaden(t *testing.T, stack *devstack.Stack) *laden {
 	t.Helper()
 	l := &laden{
@@ -88,8 +87,8 @@ func openLaden(t *testing.T, stack *devstack.Stack) *laden {
 	return l
 }
 
-// settings are those of the guide's config.yaml, with the addresses of the
-// test's services, and times for a test.
+// settings configures the reconciler with the guide's config.yaml, the addresses of the test's services, and times that
+// suit a test.
 func (l *laden) settings() {
 	l.t.Helper()
 	topic, group := stacktest.Topic(l.t, l.stack, 2)
@@ -108,7 +107,7 @@ func (l *laden) settings() {
 		"RECONCILER_FENCER_BACKOFF_MIN=100ms", "RECONCILER_FENCER_BACKOFF_MAX=300ms", "RECONCILER_FENCER_MAX_RELEASE_MIN=1000",
 		"RECONCILER_RECONCILE_SETTLE=200ms", "RECONCILER_ADMIN_LISTEN=127.0.0.1:0",
 	)
-	// Nothing is broken here: who does not answer works on a busy machine.
+	// No service is broken in these tests. A slow answer only means that the machine is busy.
 	for _, setting := range []string{
 		"REDIS_DIAL_TIMEOUT", "REDIS_COMMAND_TIMEOUT", "POSTGRES_CONNECT_TIMEOUT", "POSTGRES_STATEMENT_TIMEOUT",
 		"ROCKETMQ_DIAL_TIMEOUT", "ROCKETMQ_REQUEST_TIMEOUT", "ROCKETMQ_SEND_TIMEOUT", "LEASE_TTL", "RUN_STOP_TIMEOUT",
@@ -178,8 +177,8 @@ func one[T any](l *laden, sql string, args ...any) T {
 	return value
 }
 
-// follow does what the guide says under the headings that begin so: SQL as the
-// role that it names, each statement for itself, and every command.
+// follow carries out the guide's blocks under the headings with these prefixes. It runs every command, and runs SQL one
+// statement at a time as the role that the block names.
 func (l *laden) follow(headings ...string) {
 	l.t.Helper()
 	for _, heading := range headings {
@@ -221,8 +220,8 @@ func (l *laden) do(b block) bool {
 	return true
 }
 
-// statements runs SQL as psql does. The roles are the whole server's: another
-// test of this package may have made them.
+// statements runs SQL as psql does. It ignores "already exists": roles belong to the whole server, so another test of
+// this package may have created them.
 func (l *laden) statements(role, sql string, wantNone bool) {
 	l.t.Helper()
 	conn := l.connect(role)
@@ -271,7 +270,7 @@ func (l *laden) want(exit int, args ...string) string {
 	return out
 }
 
-// run starts the daemon in mode act and returns what stops it.
+// run starts the daemon in mode act and returns a function that stops it.
 func (l *laden) run() (stop func()) {
 	l.t.Helper()
 	cmd := exec.Command(l.binary, "run", "--log-level", "warn")
@@ -300,7 +299,7 @@ func (l *laden) run() (stop func()) {
 	return stop
 }
 
-// report is what the tests read of a reconciliation.
+// report holds the parts of a reconciliation's report that the tests read.
 type report struct {
 	Verdict string `json:"verdict"`
 	Scopes  []struct {
@@ -317,8 +316,7 @@ type report struct {
 	} `json:"findings"`
 }
 
-// reconcile reports on the activity: "check subject" of every finding that is
-// more than a warning.
+// reconcile compares the activity. found has "check subject" for every finding that is worse than a warning.
 func (l *laden) reconcile(exit int, args ...string) (r report, found []string) {
 	l.t.Helper()
 	out := l.want(exit, append([]string{"reconcile", "--activity", l.activity, "--output", "json"}, args...)...)
@@ -338,7 +336,7 @@ func (l *laden) scope(bucket int64) reservation.Scope {
 	return reservation.Scope{ActivityID: l.activity, SKUID: guideSKU, Version: 1, Bucket: bucket}
 }
 
-// tool is the shop's own: it makes the keys of a bucket by hand.
+// tool stands for the shop's own tooling, which writes a bucket's keys directly.
 func (l *laden) tool(scope reservation.Scope, units int64, change ...func(meta, stock map[string]string)) {
 	l.t.Helper()
 	retention := l.opened.Add(2 * time.Hour)
@@ -369,8 +367,7 @@ func (l *laden) tool(scope reservation.Scope, units int64, change ...func(meta, 
 	}
 }
 
-// reserve makes a reservation as the gateway does, already expired, and walks
-// it along the statuses.
+// reserve makes an already expired reservation as the gateway does, and takes it through the statuses.
 func (l *laden) reserve(walk ...reservation.Status) reservation.OrderMessage {
 	l.t.Helper()
 	l.users++
@@ -401,7 +398,7 @@ func (l *laden) reserve(walk ...reservation.Status) reservation.OrderMessage {
 	return reservation.NewOrderMessage(r)
 }
 
-// order lets the consumer have the message.
+// order hands the message to the consumer and checks the outcome.
 func (l *laden) order(want outcome, m reservation.OrderMessage) {
 	l.t.Helper()
 	got, err := consume(l.t.Context(), l.consumer, m)
@@ -410,7 +407,7 @@ func (l *laden) order(want outcome, m reservation.OrderMessage) {
 	}
 }
 
-// changed updates one order, or its lines.
+// changed applies the SET clause to the reservation's order.
 func (l *laden) changed(m reservation.OrderMessage, set string) {
 	l.t.Helper()
 	l.exec(l.super, `UPDATE laden.bestellung AS b SET `+set+` WHERE b.vormerkung = $1`, m.ReservationID)
@@ -438,7 +435,7 @@ func (l *laden) becomes(want reservation.Status, ms ...reservation.OrderMessage)
 	})
 }
 
-// eventually waits until holds has nothing to say.
+// eventually retries until holds returns "".
 func (l *laden) eventually(what string, holds func() string) {
 	l.t.Helper()
 	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(100 * time.Millisecond) {

@@ -23,7 +23,7 @@ func oldAndNew(t *testing.T) (from, to *devstack.Stack) {
 	return from, to
 }
 
-// ancientClaim makes a claim that the next purge takes.
+// ancientClaim makes a claim that is old enough for the next purge.
 func (m *move) ancientClaim() {
 	m.t.Helper()
 	m.exec(m.super, `INSERT INTO seckill.reservation_claim (reservation_id, outcome, claimed_at) VALUES ('ancient', 'FENCED', '2001-01-01')`)
@@ -37,7 +37,7 @@ func (m *move) purge() {
 	}
 }
 
-// holds waits until a query says true.
+// holds waits until a query returns true.
 func (m *move) holds(what, sql string, args ...any) {
 	m.t.Helper()
 	m.eventually(what, func() string {
