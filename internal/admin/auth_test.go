@@ -115,8 +115,8 @@ func TestRequire(t *testing.T) {
 	}
 }
 
-// Two consoles behind one name, as at the ends of two tunnels, share the browser's
-// cookies and not their sessions.
+// Two consoles may have the same host name, as at the ends of two tunnels. The browser sends its cookies to both, so
+// each console needs its own cookie name.
 func TestCookiesAreOfOneConsole(t *testing.T) {
 	here := httptest.NewRequest(http.MethodGet, "http://localhost:8642/", nil)
 	for _, c := range []struct {

@@ -1,4 +1,4 @@
-package admin_test // the stack uses the package
+package admin_test // stacktest imports package admin
 
 import (
 	"testing"

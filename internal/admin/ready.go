@@ -15,22 +15,22 @@ import (
 // Check asks one dependency whether it can be used now.
 type Check struct {
 	Name string
-	// Run returns why not. It is called from one goroutine at a time.
+	// Run returns an error if it cannot. It is called from one goroutine at a time.
 	Run func(ctx context.Context) error
 }
 
-// LeaseState tells whether this instance holds the lease.
+// LeaseState is this instance's relation to the lease.
 type LeaseState string
 
-// The states of the lease. An instance that waits is ready: a replacement could
-// otherwise never become ready beside the instance that it replaces.
+// The states of the lease. A waiting instance counts as ready. Otherwise a replacement could never become ready while
+// the old instance still runs.
 const (
 	LeaseHeld    LeaseState = "held"    // this instance works
 	LeaseWaiting LeaseState = "waiting" // another instance works
 	LeaseLost    LeaseState = "lost"    // it was held; all work has stopped
 )
 
-// Lease is what /readyz tells of the lease.
+// Lease is the lease as /readyz shows it.
 type Lease struct {
 	State  LeaseState `json:"state"`
 	Holder string     `json:"holder,omitempty"` // of the lease, if it is known

@@ -93,7 +93,7 @@ func New(opts Options) *Server {
 	return s
 }
 
-// health fails only for what a restart of the process mends.
+// health fails only for problems that a restart of the process fixes.
 func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
 	if s.opts.Stalled != nil {
 		if err := s.opts.Stalled(); err != nil {

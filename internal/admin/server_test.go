@@ -170,7 +170,7 @@ func TestReady(t *testing.T) {
 			{"postgres", func(context.Context) error { return nil }},
 		},
 		Lease:        func() Lease { return *state.Load() },
-		CheckTimeout: time.Minute, // a busy machine may let a check wait for seconds
+		CheckTimeout: time.Minute, // on a busy machine a check may wait for seconds
 	})
 	ask := func(wantStatus int) readiness {
 		t.Helper()
@@ -207,8 +207,8 @@ func TestReady(t *testing.T) {
 	ask(200)
 }
 
-// TestSlowChecks: checks run side by side, none longer than the limit, and one
-// that hangs for ever is started only once.
+// TestSlowChecks checks that readiness checks run concurrently and within the time limit. A check that hangs for ever
+// is started only once.
 func TestSlowChecks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})

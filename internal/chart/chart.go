@@ -84,7 +84,7 @@ const fileCSS = CSS + `
 func (b Bars) File() string {
 	w, h := px(fileScale*(width+2*fileMargin)), px(fileScale*(b.height()+2*fileMargin))
 	size := fmt.Sprintf(".chart{width:%spx;height:%spx}", w, h)
-	// An image is as large as its attributes say; a file that is opened, as its rules do.
+	// An embedded image takes its size from the attributes, a file opened directly from its CSS.
 	return b.draw(fileMargin, fmt.Sprintf(` width="%s" height="%s"`, w, h), "<style>"+fileCSS+size+"</style>") + "\n"
 }
 
@@ -179,7 +179,7 @@ func (b Bars) group(s *strings.Builder, g Group, y, zero, perUnit float64) {
 		}
 		length := math.Abs(v) * perUnit
 		if v != 0 {
-			length = max(length, 1.5) // seen, however small beside the others
+			length = max(length, 1.5) // keeps a tiny bar visible
 		}
 		x, at, anchor := zero, zero+length+6, "start"
 		if v < 0 {

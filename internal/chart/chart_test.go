@@ -15,8 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/chart"
 )
 
-// texts parses the SVG, which must be well-formed, and returns what its text
-// elements say.
+// texts parses the SVG, which must be well-formed, and returns the content of its text elements.
 func texts(t rapid.TB, svg string) []string {
 	t.Helper()
 	dec := xml.NewDecoder(strings.NewReader(svg))
@@ -72,14 +71,14 @@ func TestBars(t *testing.T) {
 			t.Errorf("no %s in\n%s", want, svg)
 		}
 	}
-	if got := strings.Count(svg, "<rect"); got != 2+3 { // the legend and what is known
+	if got := strings.Count(svg, "<rect"); got != 2+3 { // two in the legend, and one for each known value
 		t.Errorf("%d rectangles in\n%s", got, svg)
 	}
 }
 
 var rects = regexp.MustCompile(`<rect class="c-\d" x="([-0-9.]+)" y="[-0-9.]+" width="([-0-9.]+)"`)
 
-// Whatever is drawn stays inside, is well-formed, and longer for more.
+// For any values, the SVG is well-formed and no bar sticks out to the left or right.
 func TestBarsStayInside(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := chart.Bars{ID: "x", Title: "t", Description: "d", Series: []string{"s"}}
@@ -102,8 +101,7 @@ func TestBarsStayInside(t *testing.T) {
 	})
 }
 
-// A file brings its rules along, and only those make it differ from the chart
-// that a page shows.
+// A chart file carries its own CSS rules and a margin. A chart for a page has neither.
 func TestBarsFile(t *testing.T) {
 	b := chart.Bars{ID: "x", Title: "t", Description: "d", Series: []string{"s"}, Groups: []chart.Group{{Label: "a", Values: []float64{1.254}}}, Decimals: 2}
 	file := b.File()

@@ -14,7 +14,7 @@ import (
 
 var noon = time.Date(2026, 11, 11, 12, 0, 0, 0, time.UTC)
 
-// points are one value a minute.
+// points spaces the values one minute apart.
 func points(values ...float64) []chart.Point {
 	all := make([]chart.Point, len(values))
 	for i, v := range values {

@@ -2,8 +2,7 @@ package chart
 
 import _ "embed" // the palette
 
-// Palette is the colours of our pages, light and dark, as custom properties: those
-// of the charts among them.
+// Palette defines the light and dark colours of our pages and charts as CSS custom properties.
 //
 //go:embed palette.css
 var Palette string

@@ -38,8 +38,8 @@ var (
 	shots  = flag.String("shots", "", "write pictures of every page, in both languages, light and dark, wide and narrow, into this `directory`")
 )
 
-// browserLimit bounds everything that is done in the browser, eventual one
-// condition: both are generous, for machines that have other work.
+// browserLimit bounds the whole browser session, and eventual bounds the wait for one condition. Both are generous, for
+// busy machines.
 const (
 	browserLimit = 30 * time.Minute
 	eventual     = 90 * time.Second
@@ -50,8 +50,7 @@ const (
 	narrow = 390
 )
 
-// tab is a page of the browser with a memory of everything that it complained
-// about.
+// tab is a browser tab. It records the browser's complaints.
 type tab struct {
 	t   *testing.T
 	ctx context.Context
@@ -64,8 +63,8 @@ type tab struct {
 // startBrowser starts Chromium; tabs are opened in the context it returns.
 func startBrowser(t *testing.T, chromium string) context.Context {
 	t.Helper()
-	// The allocator has a directory for the browser's data and removes it once the last of
-	// the browser's processes has ended, which may be after the browser itself.
+	// The allocator owns the browser's data directory. It removes it when the browser's last process has ended, which
+	// may be later than the main process.
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(chromium),
 		chromedp.NoSandbox, // it shows our own pages only, and root has no sandbox
 		chromedp.DisableGPU, chromedp.Flag("disable-component-update", true), chromedp.Flag("lang", "en-US"),
@@ -83,8 +82,8 @@ func startBrowser(t *testing.T, chromium string) context.Context {
 	return ctx
 }
 
-// byHand stops the clocks of a page, which else fetches itself again under a step that
-// takes its time. window.tick is what happens now and then, window.later lets time pass.
+// byHand stops the page's clocks, or the page would refresh itself in the middle of a slow step. window.tick runs the
+// page's periodic work, and window.later advances its time.
 const byHand = `{
 	const opened = Date.now();
 	let passed = 0;
@@ -107,7 +106,7 @@ func (s *staged) open(t *testing.T) *tab {
 	return b
 }
 
-// hear notes errors of scripts, refused loads and violations of the policy.
+// hear records script errors, refused loads and violations of the content security policy.
 func (b *tab) hear(event any) {
 	var text string
 	switch e := event.(type) {
@@ -127,7 +126,7 @@ func (b *tab) hear(event any) {
 	}
 }
 
-// heard is what was noted since it was last asked for.
+// heard returns the complaints since the last call.
 func (b *tab) heard() []string {
 	// Events arrive before the answer to a later command.
 	evaluate[int](b, "1")
@@ -156,7 +155,7 @@ func evaluate[T any](b *tab, script string) T {
 
 func (b *tab) visit(path string) { b.t.Helper(); b.do(chromedp.Navigate(b.s.base + path)) }
 
-// until waits for a condition, over navigations too.
+// until waits for a condition, even across navigations.
 func (b *tab) until(script string) {
 	b.t.Helper()
 	deadline := time.Now().Add(eventual)
@@ -196,14 +195,14 @@ func (b *tab) signIn(token, next string) {
 	b.until(`location.pathname === "` + next + `" && document.querySelector("nav") && document.readyState === "complete"`)
 }
 
-// violations are those of WCAG 2 A and AA that axe finds.
+// violations returns the violations of WCAG 2 A and AA that axe finds.
 func (b *tab) violations() []string {
 	b.t.Helper()
 	return evaluate[[]string](b, `axe.run(document, {runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"], resultTypes: ["violations"]})
 		.then(r => r.violations.flatMap(v => v.nodes.map(n => v.id + " at " + n.target.join(" ") + ": " + n.failureSummary)))`)
 }
 
-// overflow names what sticks out of the page to the right.
+// overflow lists the elements that stick out of the page to the right.
 func (b *tab) overflow(width int64) []string {
 	b.t.Helper()
 	b.do(chromedp.EmulateViewport(width, 900))
@@ -226,8 +225,7 @@ type staged struct {
 func newStage(t *testing.T) *staged {
 	t.Helper()
 	chromium, axe := stacktest.Browser(t)
-	// A Redis of its own, so that activities may have the ids that a person reads in
-	// the guides.
+	// Use a separate Redis, so that the activities can have the same ids as in the guides.
 	own := stacktest.Own(t, devstack.Options{Redis: true})
 	s := &staged{shop: newShop(t, asOperator(t), func(c *config.Config) { c.Redis.Addrs = []string{own.Redis().Addr()} }), axe: axe}
 	s.forget(t)
@@ -260,7 +258,7 @@ func newStage(t *testing.T) *staged {
 	return s
 }
 
-// work makes another pass of every job and notes it, as the daemon does.
+// work runs one more pass of every job and records it, as the daemon does.
 func (s *staged) work(t *testing.T) {
 	t.Helper()
 	for _, job := range s.daemon.Once(t.Context()).Jobs {
@@ -272,7 +270,7 @@ func (s *staged) work(t *testing.T) {
 	}
 }
 
-// forget drops the sale that every shop begins with: it has an id of the tests.
+// forget drops the sale that every shop begins with, because it has a generated test id.
 func (s *staged) forget(t *testing.T) {
 	t.Helper()
 	if _, err := s.db.Exec(t.Context(), `DELETE FROM seckill.scope WHERE activity_id = $1`, s.spec.ActivityID); err != nil {
@@ -312,7 +310,7 @@ func (s *staged) trade(t *testing.T) {
 			t.Fatalf("%+v, %v", reply, err)
 		}
 	}
-	// Until every message was sent and every order is shown, which expiry is not waited for.
+	// Make every reservation due for one pass, so that messages are sent and orders marked without waiting for expiry.
 	expiry := func(score int64) {
 		for _, scope := range s.spec.Scopes() {
 			for _, id := range s.redis.ZRange(t.Context(), scope.IndexKey(reservation.ReservationExpiry), 0, -1).Val() {
@@ -325,8 +323,8 @@ func (s *staged) trade(t *testing.T) {
 	expiry(time.Now().Add(12 * time.Minute).UnixMilli())
 }
 
-// drawTrends stores samples of the last hour, as the daemon does each minute: the
-// way to what the sale's buckets hold now.
+// drawTrends stores a sample for each minute of the last hour, as the daemon does. The samples lead up to the current
+// numbers of the sale's buckets.
 func (s *staged) drawTrends(t *testing.T) {
 	t.Helper()
 	s.exec(`UPDATE seckill.scope SET starts_at = starts_at - interval '1 hour'`)
@@ -369,7 +367,7 @@ func TestMatrixConsole(t *testing.T) {
 	}
 }
 
-// A test that listens for complaints must hear one.
+// watchSees provokes complaints and a violation, to prove that the other steps would notice them.
 func (s *staged) watchSees(b *tab) {
 	b.visit("/login")
 	if heard := b.heard(); len(heard) != 0 {
@@ -408,11 +406,11 @@ func (s *staged) everyPage(b *tab) {
 		s.examine(stranger, language, "/login")
 	}
 	b.visit("/tasks/999999")
-	b.heard() // the browser itself complains of the status
+	b.heard() // discard the browser's own complaint about the HTTP status
 	s.examine(b, "zh-CN", "/tasks/999999")
 }
 
-// examine looks at the page that a tab shows.
+// examine checks the page that a tab shows.
 func (s *staged) examine(b *tab, language, path string) {
 	b.t.Helper()
 	if lang := evaluate[string](b, "document.documentElement.lang"); !strings.HasPrefix(lang, language[:2]) {
@@ -485,11 +483,11 @@ func (s *staged) screenshots(b *tab) {
 	}
 }
 
-// mark numbers everything that can be operated and seen.
+// mark numbers every visible control.
 const mark = `[...document.querySelectorAll("a[href],button,input:not([type=hidden]),select,textarea,summary")]
 	.filter(e => e.checkVisibility()).map((e, i) => { e.dataset.tab = i; return e.outerHTML.slice(0, 100) })`
 
-// focused is what has the focus, and whether a person sees that it has.
+// focused returns the element that has the focus, and whether its focus ring is visible.
 const focused = `(() => {
 	const e = document.activeElement, style = getComputedStyle(e), r = e.getBoundingClientRect();
 	return {tab: e.dataset.tab ?? "", visible: style.outlineStyle !== "none" && parseFloat(style.outlineWidth) >= 2
@@ -503,7 +501,7 @@ func (s *staged) keyboard(b *tab) {
 		b.visit(path)
 		all := evaluate[[]string](b, mark)
 		reached := map[string]bool{}
-		for range 2*len(all) + 20 { // also over what scrolls
+		for range 2*len(all) + 20 { // scrollable areas are tab stops too
 			b.do(chromedp.KeyEvent(kb.Tab))
 			at := evaluate[struct {
 				Tab     string
@@ -585,8 +583,8 @@ func (s *staged) refresh(b *tab) {
 	}
 }
 
-// alertOnce makes sure that a screen reader hears of a halt once, and that a session's
-// end leads to where one signs in.
+// alertOnce checks that a screen reader announces a halt only once, and that the end of a session leads to the sign-in
+// page.
 func (s *staged) alertOnce(b *tab) {
 	turn := func(to string) {
 		if _, err := s.daemon.SwitchMode(context.WithoutCancel(b.t.Context()), to, "bob", "for a moment"); err != nil {
@@ -648,7 +646,7 @@ func (s *staged) downloadReport(b *tab) {
 	}
 }
 
-// rowOf is the line of a job.
+// rowOf returns a script that reads a job's table row.
 func rowOf(job string) string {
 	return `document.querySelector("#job-` + job + `").innerText`
 }
@@ -708,7 +706,7 @@ func (s *staged) switchMode(b *tab) {
 	}
 }
 
-// picture writes the page as it is, whole, with -shots.
+// picture saves a screenshot of the whole page, if -shots is set.
 func (s *staged) picture(b *tab, name string) {
 	b.t.Helper()
 	if *shots == "" {
@@ -767,7 +765,7 @@ func (s *staged) approveTask(b *tab) {
 	}
 }
 
-// afterApproval examines the page that no address leads to.
+// afterApproval examines the result page of an approval, which has no address of its own.
 func (s *staged) afterApproval(b *tab) []string {
 	found := b.overflow(narrow)
 	b.do(chromedp.Evaluate[chromedp.Void](s.axe))

@@ -37,8 +37,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// The RocketMQ client's own cache starts one when the package is loaded; the
-	// client leaves others behind when it is shut down.
+	// The RocketMQ client's cache starts a goroutine when its package is loaded. The client also leaves goroutines
+	// behind when it is shut down.
 	stacktest.RunWithoutLeaks(m,
 		goleak.IgnoreAnyFunction("github.com/patrickmn/go-cache.(*janitor).Run"),
 		goleak.IgnoreAnyFunction("github.com/apache/rocketmq-client-go/v2/primitive.WithRecover"))
@@ -57,8 +57,7 @@ func asOperator(t *testing.T) func(*config.Config) {
 	}
 }
 
-// patient lets no limit of the settings end early, and no lease: the tests look at what
-// is shown, however long it takes.
+// patient raises all time limits and the lease's TTL. These tests check the content of pages, not their speed.
 func patient(c *config.Config) {
 	saletest.Patient(c)
 	c.Lease.TTL = time.Hour
@@ -82,8 +81,7 @@ type shop struct {
 	operator string // the login of an operator
 }
 
-// newShop is a shop on the shared services, with the settings as the changes make
-// them.
+// newShop makes a shop on the shared services, and applies the changes to its settings.
 func newShop(t *testing.T, changes ...func(*config.Config)) *shop {
 	t.Helper()
 	stack := stacktest.Shared(t)
@@ -194,8 +192,7 @@ func (s *shop) reserveFor(user string, ttl time.Duration) string {
 	return id
 }
 
-// orphan is a reservation whose hash is gone, with the task that the daemon
-// opened for it, and a comparison that found it.
+// orphan makes a reservation whose hash is gone. It also lets the daemon open a task for it and a comparison find it.
 func (s *shop) orphan() (id string, task int64) {
 	s.t.Helper()
 	id = s.reserve("orphan-user")
@@ -220,7 +217,7 @@ func (s *shop) ask(scope reservation.Scope, kind, cause string, sample ...string
 	return task
 }
 
-// visitor is a browser, or a program where it has a token.
+// visitor is a browser, or an API client if it has a bearer token.
 type visitor struct {
 	s      *shop
 	client *http.Client
@@ -247,8 +244,8 @@ func (s *shop) stranger() *visitor {
 	return &visitor{s: s, client: &http.Client{Jar: jar, Transport: transport, Timeout: 2 * stacktest.Patience}, header: http.Header{}}
 }
 
-// deaf is a connection on which nobody learns that the other side does not listen any
-// more: a server may answer, and hang up, before it has read a request that is too large.
+// deaf is a connection that ignores write errors. A server may answer and hang up before it has read a request that is
+// too large.
 type deaf struct{ net.Conn }
 
 func (d deaf) Write(b []byte) (int, error) {
@@ -256,7 +253,7 @@ func (d deaf) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// insistent is the visitor on such connections, one for each request.
+// insistent returns the visitor with a new deaf connection for each request.
 func (v *visitor) insistent() *visitor {
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := (&net.Dialer{}).DialContext(ctx, network, addr)
@@ -303,7 +300,7 @@ func (v *visitor) post(path string, form url.Values) (int, string, http.Header) 
 	return v.do(http.MethodPost, path, "application/x-www-form-urlencoded", []byte(form.Encode()))
 }
 
-// call is a request of the API, whose answer is one JSON object.
+// call makes an API request and decodes the answer, which is one JSON object.
 func (v *visitor) call(method, path string, fields map[string]string) (int, map[string]any) {
 	v.s.t.Helper()
 	var body []byte
@@ -351,7 +348,7 @@ func versionPath(of reservation.Scope) string {
 	return fmt.Sprintf("/scopes/%s/%s/%d", of.ActivityID, of.SKUID, of.Version)
 }
 
-// audited says whether the audit trail has the action in the name of the actor.
+// audited reports whether the audit trail has the action under the actor's name.
 func (s *shop) audited(action, actor string) bool {
 	s.t.Helper()
 	var n int

@@ -182,7 +182,7 @@ func (c *Console) deny(w http.ResponseWriter, r *http.Request, status int, err e
 	c.fail(w, r, status, err)
 }
 
-// waysOn are the links of an error page, the most likely first. Their texts name the words to_….
+// waysOn returns the links of an error page, the most likely first. A link's text NAME selects the word to_NAME.
 func waysOn(r *http.Request, err error) []link {
 	var ways []link
 	switch section, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/"); {

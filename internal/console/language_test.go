@@ -27,8 +27,8 @@ func readWords(t *testing.T, name string) map[string]any {
 	return words
 }
 
-// Every language has every sentence, and every sentence that is asked for is
-// there, and asked for.
+// All languages have the same sentences. Every sentence that the code uses exists, and every sentence that exists is
+// used.
 func TestEveryLanguageHasEveryWord(t *testing.T) {
 	t.Parallel()
 	english, chinese := readWords(t, "en"), readWords(t, "zh-Hans")
@@ -122,7 +122,7 @@ func TestDuration(t *testing.T) {
 	}
 }
 
-// read gives the texts of the templates or of this package's sources.
+// read calls each with the text of every template or Go source file in dir.
 func read(t *testing.T, dir string, each func(string)) {
 	t.Helper()
 	entries, err := os.ReadDir(dir)

@@ -25,7 +25,7 @@ func only[T any](rows []T, wanted func(T) bool) []T {
 
 // unread is one reason why something could not be read.
 type unread struct {
-	Source, Scope, Reason string // Scope is one of them; empty: it is no scope's
+	Source, Scope, Reason string // Scope is one of the affected scopes, or empty
 	Count                 int
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A server that is away is one line, however many buckets it holds.
+// An unreachable server gets one line, however many buckets it holds.
 func TestByReason(t *testing.T) {
 	t.Parallel()
 	all := []unread{{Source: "postgres", Reason: "locked"}}

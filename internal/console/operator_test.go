@@ -14,7 +14,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// From the first line to the repaired sale, by links and buttons alone.
+// Links and buttons alone lead an operator from the overview's first line to the repaired sale.
 func TestBrokenSaleIsRecountedAndResumed(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -127,7 +127,7 @@ func TestChartsShowWhatTheDaemonSampled(t *testing.T) {
 	reads(t, v.page("/"), "Sold per minute 13", "Backlog 1", "Oldest wait 3 h")
 	reads(t, v.page(s.versionPath()), "Available 190", "Came back 4")
 	s.exec(`UPDATE seckill.version_sample SET at = at - interval '10 minutes'`)
-	reads(t, v.page("/"), "Backlog –") // an old number is not the present one
+	reads(t, v.page("/"), "Backlog –") // a stale number must not be shown as current
 	s.exec(`REVOKE SELECT ON seckill.version_sample FROM seckill_daemon`)
 	reads(t, v.page("/"), "The charts could not be read", "!PostgreSQL cannot be read")
 }

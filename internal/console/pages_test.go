@@ -20,8 +20,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Every page is there, in both languages, and nothing on it comes from
-// elsewhere or could be a script.
+// Every page renders in both languages. None loads anything from another site or has anything that could be a script.
 func TestPages(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -77,7 +76,7 @@ func TestAChosenLanguageStays(t *testing.T) {
 	if status, body, _ := v.post("/language", url.Values{"language": {"zh-Hans"}, "next": {"/jobs"}}); status != http.StatusOK || !strings.Contains(body, "作业") {
 		t.Errorf("after choosing Chinese: %d\n%s", status, body)
 	}
-	// What is refused is said in it too, and the button leads back to the form.
+	// A refusal is in the chosen language too, and its button leads back to the form.
 	v.header.Set("Referer", s.base+"/jobs?x=1")
 	status, body := v.submit("/jobs", "/jobs/fencer", url.Values{"action": {"pause"}})
 	if status != http.StatusBadRequest || !strings.Contains(body, "请写明理由") || !strings.Contains(body, `name="next" value="/jobs?x=1"`) {
@@ -85,7 +84,7 @@ func TestAChosenLanguageStays(t *testing.T) {
 	}
 }
 
-// The trail of all changes can be read to its beginning.
+// The audit trail can be read back to its first entry.
 func TestAuditTrail(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -112,7 +111,7 @@ func TestAuditTrail(t *testing.T) {
 	}
 }
 
-// A halt says that it ends with its task, which cannot be rejected then.
+// The page of a halting task says that resolving it lifts the halt. It offers no way to reject it.
 func TestTaskThatHalts(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -150,7 +149,7 @@ func TestReportDownloads(t *testing.T) {
 	}
 }
 
-// A verdict is said of what was compared, and of nothing else.
+// A verdict is shown only for the scopes and checks that were compared.
 func TestVerdicts(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -184,7 +183,7 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// What cannot be read is in no sum, and is never shown as 0.
+// An unreadable bucket is left out of the sums, and is never shown as 0.
 func TestUnreadIsNotZero(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -210,7 +209,7 @@ func TestUnreadIsNotZero(t *testing.T) {
 	}
 }
 
-// A task is approved from what a person saw, and leaves their name.
+// An approval applies the plan that the person saw, and records their name.
 func TestApprove(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -237,7 +236,7 @@ func TestApprove(t *testing.T) {
 	}
 }
 
-// A refusal that is nobody's fault is no error of the server.
+// A request that the current state forbids is refused, and does not count as a server error.
 func TestRefusedAsThingsStand(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -261,7 +260,7 @@ func TestRefusedAsThingsStand(t *testing.T) {
 		{path, "reject", "x", http.StatusOK},
 		{path, "reject", "x", http.StatusConflict},
 		{path, "approve", "", http.StatusConflict},
-		{stuck, "approve", "", http.StatusBadRequest}, // of which reservation?
+		{stuck, "approve", "", http.StatusBadRequest}, // it names no reservation
 		{stuck, "approve", "0,no:id", http.StatusBadRequest},
 		{stuck, "resolve", " ", http.StatusBadRequest},
 		{stuck, "resolve", "no\x00text", http.StatusBadRequest},
@@ -280,7 +279,7 @@ func TestRefusedAsThingsStand(t *testing.T) {
 	}
 }
 
-// A task whose evidence has to be judged for each reservation asks for one.
+// If a task's evidence must be judged for each reservation, its page asks which one to approve.
 func TestApproveOneReservation(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -307,7 +306,7 @@ func TestApproveOneReservation(t *testing.T) {
 	}
 }
 
-// What an approval has done is shown although it did not come to its end.
+// An approval that stops half way still shows what it has done.
 func TestApprovalThatStops(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -326,14 +325,14 @@ func TestApprovalThatStops(t *testing.T) {
 	}
 }
 
-// What was shown is carried out, and nothing else: the daemon defers reservations
-// while a person reads, and others come. What has changed itself is looked at again.
+// An approval covers exactly the reservations that were shown, even if the daemon defers them or new ones arrive while
+// the person reads. If a shown reservation has changed, the person must look again.
 func TestApproveOnlyWhatWasShown(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	first, task := s.orphan()
 	scope := s.scopeOf("orphan-user")
-	lose := func(name string) string { // another one in the task's bucket
+	lose := func(name string) string { // makes another orphan in the task's bucket
 		user := name
 		for i := 0; s.scopeOf(user) != scope; i++ {
 			user = fmt.Sprint(name, i)
@@ -433,8 +432,8 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// changeMixed pauses and resumes a sale whose buckets are in different states, by the
-// buttons that its page has. One that is closed or lost does not keep the others from it.
+// changeMixed uses the page's buttons to pause and resume a sale whose buckets are in different states. A closed or
+// lost bucket must not block the others.
 func (s *shop) changeMixed(v *visitor) {
 	s.t.Helper()
 	mixed := s.sell(reservation.Scope{ActivityID: s.spec.ActivityID, SKUID: s.spec.SKUID + "-mixed"}, 1, 400, 4).Scopes()
@@ -461,8 +460,7 @@ func (s *shop) changeMixed(v *visitor) {
 	}
 }
 
-// The mode is switched from the overview, with a reason that every page and the
-// API show then; where the settings say observe it is not opened.
+// The mode is switched from the overview. Every page and the API then show the reason.
 func TestModeIsSwitched(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -507,7 +505,7 @@ func TestModeIsSwitched(t *testing.T) {
 	}
 }
 
-// Where the settings say observe, the switch opens nothing, and the page says so.
+// If the settings say observe, the switch cannot turn on act, and the page says so.
 func TestTheSettingsAreTheCeiling(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, func(c *config.Config) { c.Mode = config.ModeObserve })
@@ -520,7 +518,7 @@ func TestTheSettingsAreTheCeiling(t *testing.T) {
 	}
 }
 
-// The API answers what the commands print.
+// The API returns the same JSON as the commands print.
 func TestAPI(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -550,7 +548,7 @@ func TestAPI(t *testing.T) {
 	}
 }
 
-// A user is looked for without their id getting into an address or a page.
+// A search for a user puts their id into neither an address nor a page.
 func TestLookUpOfAUser(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

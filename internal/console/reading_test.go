@@ -14,7 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 )
 
-// elements lists the elements of a page that have the id, or the tag's name.
+// elements lists the elements of a page whose id or tag is name.
 func elements(page, name string) (found []*html.Node) {
 	root, _ := html.Parse(strings.NewReader(page)) // fails only if the reader does
 	for n := range root.Descendants() {
@@ -34,7 +34,7 @@ func attribute(n *html.Node, name string) string {
 	return ""
 }
 
-// textOf is what a person reads, with one space between words.
+// textOf returns the nodes' text as a person reads it, with one space between words.
 func textOf(nodes ...*html.Node) string {
 	var words []string
 	for _, node := range nodes {
@@ -118,7 +118,7 @@ func (s *shop) taskPage(kind string) string {
 	return fmt.Sprint("/tasks/", tasks[0].ID)
 }
 
-// breakable puts proxies before Redis and PostgreSQL.
+// breakable puts proxies in front of Redis and PostgreSQL.
 type breakable struct{ redis, postgres *faultproxy.Proxy }
 
 func (b *breakable) settings(t *testing.T) func(*config.Config) {

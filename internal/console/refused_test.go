@@ -43,7 +43,7 @@ func TestNothingWithoutAToken(t *testing.T) {
 	if status, body, _ := stranger.post("/login", url.Values{"token": {"guess"}, "actor": {"eve"}}); status != http.StatusUnauthorized || !strings.Contains(body, "The token is wrong") || strings.Contains(body, "guess") {
 		t.Errorf("signing in with a guess: %d", status)
 	}
-	// A page that a reader sees offers nothing that they may not do.
+	// Pages offer a reader no action that they may not take.
 	for _, page := range pages {
 		if _, body, _ := reader.get(page); strings.Contains(body, `name="action"`) || strings.Contains(body, `name="mode"`) {
 			t.Errorf("%s offers a reader a change", page)
@@ -115,7 +115,7 @@ func TestHostileRequests(t *testing.T) {
 	}
 }
 
-// Names that others chose are text and never markup.
+// Names that come from outside are shown as text, never as markup.
 func TestHostileNames(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

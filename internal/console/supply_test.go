@@ -87,7 +87,7 @@ func TestASupplyWhoseReplyIsLostIsMadeOnce(t *testing.T) {
 	}
 }
 
-// untilFound is a statement that ends once there are such rows.
+// untilFound returns a statement that blocks until "SELECT FROM rows" finds a row.
 func untilFound(rows string) string {
 	return `DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM ` + rows + `) LOOP PERFORM pg_sleep(0.01), pg_stat_clear_snapshot(); END LOOP; END $$`
 }

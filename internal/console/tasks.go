@@ -100,8 +100,8 @@ type taskData struct {
 	Actions     int // proposals that do something
 	Truncated   bool
 	Unclear     int
-	NotProposed *pageError // why nothing is
-	Fingerprint string     // of what is shown, see [Console.approve]
+	NotProposed *pageError // why nothing is proposed
+	Fingerprint string     // of the plan shown, see [Console.approve]
 }
 
 // selectionOf is the reservation that the address names, or all behind the task.

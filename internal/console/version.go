@@ -74,7 +74,7 @@ func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// addReturns adds what the units of cancelled orders wait for.
+// addReturns adds the reasons why cancelled orders still hold their units.
 func (c *Console) addReturns(ctx context.Context, d *versionData) {
 	if !d.Returns {
 		return

@@ -34,8 +34,8 @@ type Line struct {
 	Level   string     `json:"level"`
 	Short   texts.Text `json:"short"`
 	Detail  texts.Text `json:"detail"`
-	Path    string     `json:"path"`    // the console's page that tells more
-	Command string     `json:"command"` // the command that does; it changes nothing
+	Path    string     `json:"path"`    // the console's page with the details
+	Command string     `json:"command"` // a read-only command that shows the details
 }
 
 // Stopped is a sale that should be selling and is not, or cannot be read.

@@ -89,7 +89,7 @@ func (f *facts) outages() (all []Problem) {
 	return all
 }
 
-// ofKind takes a problem from the catalogue. If its first step is a pause that is in force, the next one is due.
+// ofKind takes a problem from the catalogue. It skips a first step that would pause an already paused sale.
 func ofKind(kind string, about texts.About, paused bool) Problem {
 	e := texts.Kind(kind, about)
 	pauses := func(step texts.Text) bool { return strings.Contains(step.EN, "`reconciler scope pause ") }

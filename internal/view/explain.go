@@ -15,13 +15,13 @@ import (
 // as a hash only.
 type Explanation struct {
 	Schema        int        `json:"schema"`
-	Scope         string     `json:"scope"` // empty: it is nowhere in what answered
+	Scope         string     `json:"scope"` // empty: no source that answered knows it
 	ReservationID string     `json:"reservation_id"`
 	Now           *time.Time `json:"now"` // on the clock of the scope's Redis node
 	Held          bool       `json:"held"`
-	Redis         *Hash      `json:"redis"`    // null: the hash is gone, or could not be read
-	Postgres      Record     `json:"postgres"` // P
-	MQ            Message    `json:"mq"`       // M
+	Redis         *Hash      `json:"redis"` // null: the hash is gone, or could not be read
+	Postgres      Record     `json:"postgres"`
+	MQ            Message    `json:"mq"`
 	Decision      *Decision  `json:"decision"` // null: no worker would decide about it as it is; see next
 	Next          Next       `json:"next"`
 	Indexes       []Indexed  `json:"indexes"`
@@ -100,7 +100,7 @@ type Indexed struct {
 	Due   time.Time `json:"due"`
 }
 
-// Unread is a source that did not say what it was asked.
+// Unread is a source that could not be read.
 type Unread struct {
 	Source string `json:"source"`
 	Reason string `json:"reason"`

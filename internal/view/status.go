@@ -46,7 +46,7 @@ type ReturnWait struct {
 	Sample []string `json:"sample"` // at most ten reservations
 }
 
-// Lease is who works.
+// Lease names the instance that does the work.
 type Lease struct {
 	Held        bool       `json:"held"`
 	Holder      string     `json:"holder"`
