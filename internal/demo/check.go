@@ -65,8 +65,8 @@ func (c *checker) brokenf(promise, subject, format string, args ...any) {
 	c.found = append(c.found, Violation{promise, c.scope.Scope.Tag(), subject, fmt.Sprintf(format, args...)})
 }
 
-// safety checks S1 and the part of S2 that single reservations show. It holds at
-// every moment, moving or not.
+// safety checks S1, and the part of S2 that single reservations show. Both hold at every moment, even while the sale
+// runs.
 func (c *checker) safety() {
 	for id, r := range c.scope.Reservations {
 		final := r.Claim == reservation.OutcomeFenced || r.Claim == reservation.OutcomeRejected
@@ -143,9 +143,8 @@ func (c *checker) ended(id string, r *Reservation) {
 	}
 }
 
-// checkTransfers: the units in all buckets and on their way between two are those
-// that were allocated, at every moment. In the end nothing is on its way, and
-// nothing is in two buckets.
+// checkTransfers checks that the units in all buckets plus those in transit equal the allocated units, at every moment.
+// At rest, no unit may be in transit or in two buckets.
 func (s *State) checkTransfers(atRest bool) []Violation {
 	var found []Violation
 	brokenf := func(subject, format string, args ...any) {
@@ -206,8 +205,8 @@ func (s *State) checkOrders() []Violation {
 	return found
 }
 
-// checkOrphans: exactly those reservations wait for a person whose hashes were
-// deleted and not yet approved, and a task asks for each scope's.
+// checkOrphans checks that the orphans are exactly the reservations whose hash was deleted and whose release is not
+// approved yet. Each scope with orphans must have a task.
 func (s *State) checkOrphans(expected []string) []Violation {
 	var found []Violation
 	got := s.Orphans()

@@ -20,8 +20,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// books is an activity whose story is over: some reservations became orders,
-// one was released, one waits for a person, and some units were moved.
+// books is a finished sale: some reservations became orders, one was released, one waits for a person, and some units
+// were moved.
 type books struct {
 	t        *testing.T
 	client   redis.UniversalClient
@@ -81,7 +81,7 @@ func (b *books) pool(url string) *pgxpool.Pool {
 	return p
 }
 
-// tell lets the story happen, with the daemon's part in it done by hand.
+// tell plays the sale, and does the daemon's part by hand.
 func (b *books) tell(scripts *lua.Runner, g *shop.Gateway, c *shop.Consumer) {
 	b.t.Helper()
 	ctx := b.t.Context()
@@ -126,7 +126,7 @@ func (b *books) tell(scripts *lua.Runner, g *shop.Gateway, c *shop.Consumer) {
 	b.move(scripts)
 }
 
-// moved is the transfer of the story: so many units from bucket 0 to bucket 1.
+// The sale's one transfer, from bucket 0 to bucket 1.
 const (
 	moved      = "t-1"
 	movedUnits = 3
@@ -157,7 +157,7 @@ func (b *books) journal(id, state string) {
 		VALUES ($1, $2, $3, 1, 0, 1, $4, $5, 'rebalance', 'test')`, id, b.activity.ActivityID, b.activity.SKUID, movedUnits, state)
 }
 
-// units changes a bucket's initial stock and what is available of it.
+// units adds to a bucket's initial and available stock.
 func (b *books) units(bucket int64, by int) {
 	b.t.Helper()
 	for _, field := range []string{"initial", "available"} {
@@ -187,7 +187,7 @@ func (b *books) redis(args ...any) {
 	}
 }
 
-// check is what the demo says of the books at rest.
+// check returns the violations that the demo finds in the books at rest.
 func (b *books) check() []demo.Violation {
 	b.t.Helper()
 	state, err := demo.Look(b.t.Context(), b.client, b.db, b.activity)
@@ -204,8 +204,7 @@ func TestBooksThatAgree(t *testing.T) {
 	}
 }
 
-// TestTampering: whatever one unit, row or field is changed to, the check says
-// which promise that breaks.
+// TestTampering changes one unit, row or field at a time. The check must name the promise that this breaks.
 func TestTampering(t *testing.T) {
 	t.Parallel()
 	hash := func(b *books, r reservation.Reservation) string { return b.scope(r).ReservationKey(r.ID) }
@@ -407,8 +406,8 @@ func TestTampering(t *testing.T) {
 	}
 }
 
-// TestUnitsOnTheirWay: what a transfer is about to do is no broken promise, but a
-// unit too few or too many is one at every moment.
+// TestUnitsOnTheirWay checks that an unfinished transfer breaks no promise. A missing or extra unit does, even during a
+// transfer.
 func TestUnitsOnTheirWay(t *testing.T) {
 	t.Parallel()
 	b := open(t)
@@ -431,8 +430,7 @@ func TestUnitsOnTheirWay(t *testing.T) {
 	}
 }
 
-// TestReportSaysBroken: a violation that was seen once makes the verdict, even
-// if the end looks well.
+// TestReportSaysBroken checks how a report shows a broken promise.
 func TestReportSaysBroken(t *testing.T) {
 	t.Parallel()
 	report := demo.Report{Verdict: demo.Broken, Violations: []demo.Violation{{Promise: "S1", Scope: "a:1:s:2:v:3:b:0", Subject: "r", Message: "RELEASED, but its claim is none"}}}
@@ -478,7 +476,7 @@ func TestForeignDirectoryIsLeftAlone(t *testing.T) {
 	wantFile(t, o.Dir+"/stack/precious")
 }
 
-// An approval that left these out of its --max would stop before the last orphan.
+// If the demo's --max left these members out, its approval would stop before the last orphan.
 func TestOrderedMembersWithoutHashAreCountedBesideOrphans(t *testing.T) {
 	t.Parallel()
 	b := open(t)

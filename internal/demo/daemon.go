@@ -23,7 +23,7 @@ import (
 	"github.com/prometheus/common/model"
 )
 
-// daemon is `reconciler run` as a process, and what it has told so far.
+// daemon is `reconciler run` as a process, with the counters read from it so far.
 type daemon struct {
 	binary string
 	config string // path of its configuration file
@@ -160,7 +160,7 @@ func (d *daemon) await(ctx context.Context) error {
 
 // kill ends the daemon as a crash would, and returns when it is gone.
 func (d *daemon) kill() error {
-	d.read(context.Background()) // what it counted is gone with it
+	d.read(context.Background()) // its counters die with it
 	if err := d.process.Process.Kill(); err != nil {
 		return fmt.Errorf("kill the daemon: %w", err)
 	}
@@ -235,7 +235,7 @@ var shownMetrics = map[string][2]string{
 	metricItems:     {"worker", "result"},
 }
 
-// read reads /metrics. A daemon that does not answer leaves what was read before.
+// read reads /metrics. If the daemon does not answer, the earlier values stay.
 func (d *daemon) read(ctx context.Context) {
 	_ = d.get(ctx, "/metrics", func(body io.Reader) error {
 		parser := expfmt.NewTextParser(model.UTF8Validation)

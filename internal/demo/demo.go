@@ -74,13 +74,13 @@ const (
 	markLate    = 8 * time.Second  // LateEnqueued
 	sendLate    = 10 * time.Second // Delayed
 	replayLate  = 30 * time.Second // Replayed: most of them are released by then
-	rollBackTo  = 0.08             // share of the requests: what a bucket's failover goes back to
-	rollBackAt  = 0.10             // and when it happens, before the broker stops
+	rollBackTo  = 0.08             // share of the requests: the state that a bucket's failover restores
+	rollBackAt  = 0.10             // share of the requests: the failover, before the broker stops
 	rolledBack  = 1                // the bucket, modulo their number
 	rollBackMin = 10               // reservations to lose: enough that some have an order
 	outageStart = 0.15             // share of the requests
-	outageTime  = 3 * time.Second  // and until the broker serves again: longer than a reservation lives
-	killPause   = time.Second      // before it is started again
+	outageTime  = 3 * time.Second  // plus the broker's start-up: longer than a reservation lives
+	killPause   = time.Second      // before the daemon is started again
 
 	lookEvery          = 2 * time.Second
 	steadyLooks        = 3 // equal looks in a row that mean rest
@@ -105,8 +105,8 @@ type play struct {
 	paying   bool // the payments have begun
 }
 
-// Run plays the demo. It always returns a report, whose verdict tells if every promise was kept.
-// An error means that the demo itself failed.
+// Run plays the demo. It always returns a report, whose verdict says if every promise was kept. An error means that the
+// demo itself failed.
 func Run(ctx context.Context, o Options) (Report, error) {
 	if err := o.Validate(); err != nil {
 		return Report{}, err
@@ -257,8 +257,7 @@ func (p *play) requestsMade(ctx context.Context, s *State) (bool, error) {
 	return p.sale.Tally().Requests >= p.o.Users, p.killOnce(ctx, s)
 }
 
-// killOnce kills the daemon, once, when it has most to do: the broker is back,
-// and everything that was held up is to be repaired.
+// killOnce kills the daemon once, at its busiest moment: the broker is back, and the whole backlog waits for repair.
 func (p *play) killOnce(ctx context.Context, s *State) error {
 	if p.report.DaemonKills > 0 || !p.sale.Outage.Over() || s.Open() == 0 {
 		return nil
@@ -296,8 +295,8 @@ func (p *play) ofTheRollback(v Violation) bool {
 	return v.Promise == "L2" && v.Scope == p.sale.Rollback.Scope.Tag()
 }
 
-// repair runs one reconciliation with repairs, as cron does, and keeps what it
-// found: what the failover took is put back from PostgreSQL.
+// repair runs one reconciliation with repairs, as cron would, and records its findings. It restores the writes that the
+// failover lost from PostgreSQL.
 func (p *play) repair(ctx context.Context) error {
 	if p.report.TimedOut {
 		return nil
@@ -356,8 +355,7 @@ func (p *play) approve(ctx context.Context) error {
 	return p.heal(ctx)
 }
 
-// heal repeats the repair while orders lack a unit: those that the approval
-// gave back are there now.
+// heal repeats the repair while orders lack a unit. They can take the units that the approval has released.
 func (p *play) heal(ctx context.Context) error {
 	for range repairPasses {
 		passes := p.report.Rollback.Passes

@@ -18,15 +18,15 @@ import (
 // Settings of the phase that moves leftover units to the sold-out buckets.
 const (
 	quietDemand = 0.7                   // users for each unit of the buckets that few people ask for
-	lateRate    = 1. / 3                // of the rush's, at which those ask again who were turned away
+	lateRate    = 1. / 3                // the request rate of users who ask again, relative to the rush
 	pollEvery   = 20 * time.Millisecond // to kill the daemon in the middle of a transfer
-	planWatch   = "1s"                  // for which `rebalance --plan` watches who is asked
+	planWatch   = "1s"                  // how long `rebalance --plan` measures demand
 	jobActor    = "demo"                // in the audit trail
 	rebalancing = "rebalance"           // the daemon's job
 )
 
-// popularity makes the crowd uneven: the last half of the buckets have fewer users
-// than units, and the others all the rest. nil: there are too few users for that.
+// popularity makes the crowd uneven. The last half of the buckets get fewer users than units, and the others get the
+// rest. It returns nil if there are too few users for that.
 func (o Options) popularity() []float64 {
 	quiet := o.Buckets / 2
 	few := quietDemand * float64(o.Units) / float64(o.Buckets)
@@ -61,7 +61,7 @@ func (p *play) sellLast(ctx context.Context) error {
 	})
 }
 
-// whoAskAgain are the users who were turned away, but for those of one bucket.
+// whoAskAgain returns the users who were turned away, except those of one bucket.
 func (p *play) whoAskAgain(not reservation.Scope) []string {
 	return slices.DeleteFunc(p.sale.TurnedAway(), func(user string) bool {
 		return p.stage.activity.ScopeOf(user) == not
@@ -215,7 +215,7 @@ func (p *play) lastPicture(s *State) picture {
 	}
 }
 
-// LastUnits is the end of the sale: units that nobody wanted where they were.
+// LastUnits reports the end of the sale, when leftover units move to the buckets that have demand.
 type LastUnits struct {
 	Buckets     []LastBucket `json:"buckets"`
 	Plan        []PlanRole   `json:"plan"`        // of `rebalance --plan`, before anything was moved
@@ -239,7 +239,7 @@ type LastBucket struct {
 	Orders  int    `json:"orders"` // of those who asked again
 	Unsold  int64  `json:"unsold"`
 
-	in, out int64 // by the markers, before
+	in, out int64 // the markers' sums before this phase
 }
 
 // PlanRole is what `rebalance --plan` says of a bucket.
@@ -275,7 +275,7 @@ func newLastUnits(s *State, rush shop.Tally) LastUnits {
 	return l
 }
 
-// finish adds what became of them.
+// finish adds the final numbers.
 func (l *LastUnits) finish(s *State, late *shop.Sale) {
 	if l.Buckets == nil {
 		return

@@ -13,7 +13,7 @@ import (
 
 const (
 	quickCount = "reconcile-quick" // the daemon's job that finds orders which were paid late
-	oneLateIn  = 50                // of the first cancelled orders, at each of the three moments of a late payment
+	oneLateIn  = 50                // one in this many first cancellations is paid late, at each of three moments
 )
 
 // Payments is what became of the orders.

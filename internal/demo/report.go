@@ -39,7 +39,7 @@ type Report struct {
 	Consumers   map[shop.Event]int `json:"deliveries"`
 	DaemonKills int                `json:"daemon_kills"`
 	Approved    int                `json:"approved"` // deleted hashes whose units the person had given back
-	Looks       int                `json:"looks"`    // at which everything was checked that holds at any moment
+	Looks       int                `json:"looks"`    // checks of the promises that hold at every moment
 	TimedOut    bool               `json:"timed_out"`
 	Scopes      []ScopeReport      `json:"scopes"`
 	Rollback    RollbackReport     `json:"rollback"`
@@ -81,8 +81,8 @@ type ScopeCounts struct {
 // RollbackReport is the bucket that lost its last writes in the middle of the sale.
 type RollbackReport struct {
 	Scope        string       `json:"scope"`
-	Reserved     int64        `json:"reserved_before"` // the failover
-	Left         int64        `json:"reserved_after"`  // it
+	Reserved     int64        `json:"reserved_before"` // before the failover
+	Left         int64        `json:"reserved_after"`  // after the failover
 	Reservations int          `json:"lost_reservations"`
 	Orders       int          `json:"lost_with_an_order"` // when everything else was at rest
 	Before       ScopeCounts  `json:"before_repair"`

@@ -14,8 +14,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// screen shows what happens. On a terminal the picture of the moment is drawn
-// over the one before; elsewhere each is one line.
+// screen shows the progress. On a terminal each picture replaces the one before. Elsewhere each picture is one line.
 type screen struct {
 	out      io.Writer
 	terminal bool

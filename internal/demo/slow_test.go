@@ -16,7 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// small is a demo that is over soon.
+// small returns the options of a short demo.
 func small(t *testing.T) demo.Options {
 	t.Helper()
 	o := demo.Default()
@@ -27,7 +27,7 @@ func small(t *testing.T) demo.Options {
 	return o
 }
 
-// TestSlowDemo plays the whole demo in small.
+// TestSlowDemo plays the whole demo at a small size.
 func TestSlowDemo(t *testing.T) {
 	t.Parallel()
 	o := small(t)
@@ -50,8 +50,8 @@ func TestSlowDemo(t *testing.T) {
 			t.Errorf("%s: %+v", fault, f)
 		}
 	}
-	// The failover may have taken some. On a busy machine the daemon may have sent others
-	// before their hash was deleted: they are lost reservations with an order.
+	// The failover may have dropped some of these. On a busy machine the daemon may have sent others before their hash
+	// was deleted. Those end as lost reservations with an order.
 	deleted := befell[shop.DeletedHash]
 	if a := deleted.After; report.Approved == 0 || a.Released != report.Approved || a.Released+a.Gone+a.Ordered != deleted.Reservations {
 		t.Errorf("%d approved; deleted hashes: %+v, want all of them ended", report.Approved, deleted)
@@ -78,8 +78,8 @@ func TestSlowDemo(t *testing.T) {
 	}
 }
 
-// checkLastUnits: what few people asked for where it was is sold elsewhere, to the
-// last unit, and the failover in the midst of it was made up for.
+// checkLastUnits checks that the leftover units of quiet buckets were all sold in other buckets, and that the daemon
+// repaired the failover during their transfer.
 func checkLastUnits(t *testing.T, o demo.Options, report demo.Report) {
 	t.Helper()
 	l := report.Last

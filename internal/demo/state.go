@@ -22,7 +22,7 @@ import (
 type State struct {
 	Activity shop.Activity
 	Scopes   []ScopeState
-	// Transfers are those of the journal, with what their buckets have of them.
+	// Transfers are the journal's transfers, with the amounts in their buckets' markers.
 	Transfers []Transfer
 	// Sold and Total are shop.stock's.
 	Sold, Total int64
@@ -49,11 +49,11 @@ type ScopeState struct {
 type Transfer struct {
 	ID              string
 	Donor, Receiver int64 // buckets
-	Amount          int64 // that is to be moved
+	Amount          int64 // units to move
 	State           string
 	Reason          string
-	Out             int64 // that the donor gave
-	In              int64 // that the receiver got
+	Out             int64 // units that the donor gave
+	In              int64 // units that the receiver got
 }
 
 // Finished reports whether both buckets and the journal are done with the transfer.
@@ -96,7 +96,7 @@ func (r *Reservation) Open() bool { return r.Status != "" && !r.Status.Terminal(
 
 // Look reads the state of the activity.
 func Look(ctx context.Context, client redis.UniversalClient, db *pgxpool.Pool, activity shop.Activity) (*State, error) {
-	// The numbers come first: see stock.
+	// Read the counters before the hashes: checker.stock relies on that order.
 	s, err := lookBuckets(ctx, client, db, activity)
 	if err != nil {
 		return nil, err

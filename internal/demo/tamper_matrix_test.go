@@ -18,7 +18,7 @@ import (
 	"github.com/seckill/reconciler/lua"
 )
 
-// trigger passes progress on and calls do once when it meets the text.
+// trigger collects the progress output, and calls do once when the text appears.
 type trigger struct {
 	bytes.Buffer
 	text string

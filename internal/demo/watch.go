@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// watch looks again and again until done says so, and shows what it sees.
+// watch reads and shows the state repeatedly, until done reports true.
 func (p *play) watch(ctx context.Context, done func(context.Context, *State) (bool, error)) error {
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
@@ -91,7 +91,7 @@ func (s *stillness) see(things ...any) int {
 // It grows with the time limit, which is raised on a slow machine.
 func (p *play) patience() int { return max(steadyLooks, int(p.o.Limit/6/lookEvery)) }
 
-// poll reads the buckets until they are as they should be, or nobody asks any more.
+// poll reads the buckets until done reports true or ended is closed.
 func (p *play) poll(ctx context.Context, ended <-chan struct{}, done func(*State) bool) error {
 	ticker := time.NewTicker(pollEvery)
 	defer ticker.Stop()

@@ -92,9 +92,8 @@ func (c *Consumer) count(e Event) {
 	c.events[e]++
 }
 
-// Consume handles one delivery, under the fault of its reservation. acknowledge
-// reports whether the message is done with; otherwise it is to be delivered again.
-// The error tells why it failed.
+// Consume handles one delivery, under the fault of its reservation. acknowledge reports whether the message is
+// finished; otherwise it must be delivered again. The error is the reason for a failure.
 func (c *Consumer) Consume(ctx context.Context, d Delivery) (event Event, acknowledge bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout())
 	defer cancel()
@@ -154,7 +153,7 @@ func (c *Consumer) order(ctx context.Context, shop tables, m client.Message, fau
 	result, orderID, err := create(ctx, m, fault == CrashBeforeCommit && d.Attempt == 0)
 	switch {
 	case errors.Is(err, client.ErrExcluded):
-		// To an unmodified consumer an error like any other: it tries again.
+		// An unmodified consumer treats this like any other error, and tries again.
 		return EventFenced, false, err
 	case err != nil:
 		return EventFailed, false, err

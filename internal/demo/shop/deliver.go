@@ -29,8 +29,8 @@ type Later struct {
 // Deliver sends and marks accepted reservations as their fault demands, and returns the delayed work.
 // Under a consumer's fault it works normally.
 //
-// Its error tells that Redis could not be written; the reservations are then
-// where a gateway's crash would have left them.
+// An error means that Redis could not be written. The reservations are then in the state that a gateway's crash would
+// leave.
 func (g *Gateway) Deliver(ctx context.Context, fault Fault, faults Faults, delays Delays, rs []reservation.Reservation) ([]Later, error) {
 	if len(rs) == 0 {
 		return nil, nil
@@ -89,8 +89,8 @@ func timedOut(results []rocketmq.SendResult) []rocketmq.SendResult {
 	return results
 }
 
-// acknowledged plays the broker's answer for messages that it has lost since:
-// the position is real, and another message is there.
+// acknowledged fakes the broker's answer for messages that it acknowledged and then lost. The position is real, but
+// holds another message.
 func (g *Gateway) acknowledged(rs []reservation.Reservation) []rocketmq.SendResult {
 	results := make([]rocketmq.SendResult, len(rs))
 	for i, r := range rs {

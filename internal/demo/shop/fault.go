@@ -27,10 +27,9 @@ const (
 	LateEnqueued Fault = "late_enqueued"
 	// Duplicate: the message is sent two or three times.
 	Duplicate Fault = "duplicate"
-	// LostAfterAck: the broker acknowledged and then lost the message. The
-	// broker here is sound, so this one is played: the gateway notes ENQUEUED
-	// and the position of another message, as if the broker had lost its tail
-	// and used the offset again, and sends nothing.
+	// LostAfterAck: the broker acknowledged and then lost the message. The real broker loses nothing, so this is
+	// simulated. The gateway sends nothing, and notes ENQUEUED with the position of another message. That looks as if
+	// the broker had lost its tail and reused the offset.
 	LostAfterAck Fault = "lost_after_ack"
 	// Delayed: the send times out, and the message turns up at the broker after
 	// the reservation has expired.
@@ -60,9 +59,8 @@ const (
 	RejectUnclaimed Fault = "reject_without_claim"
 	// Dropped: it acknowledges the message and does nothing.
 	Dropped Fault = "dropped_by_consumer"
-	// Replayed: as Dropped, and long after the message is there again, as after
-	// an offset reset. If the reservation was released meanwhile, no order may
-	// come of it.
+	// Replayed: as Dropped, but the message arrives again much later, as after an offset reset. If the reservation was
+	// released meanwhile, no order may be created.
 	Replayed Fault = "replayed_after_drop"
 	// DeadLetter: it fails at every delivery, until the dead-letter topic.
 	DeadLetter Fault = "dead_letter"

@@ -66,9 +66,8 @@ func TestFaultsOf(t *testing.T) {
 	}
 }
 
-// TestFaults brings reservations through every fault, first to where the
-// gateway leaves them, then to where each kind of consumer does, then to where
-// what was put off does. There is no daemon here: this is what it will meet.
+// TestFaults checks the state that each fault leaves at three stages: after the gateway, after each kind of consumer,
+// and after the delayed work. No daemon runs here. These are the states that it will have to repair.
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	for _, kind := range kinds {
@@ -80,7 +79,7 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// left says what a fault leaves, message counts aside where copies vary.
+// left is the state that a fault leaves at each stage. The message count is not exact where copies vary.
 type left struct{ gateway, consumer, later found }
 
 func expectations(kind shop.Kind) map[shop.Fault]left {
@@ -154,7 +153,7 @@ func (s *fixture) throughAllFaults(kind shop.Kind) {
 		}
 	}
 	want := expectations(kind)
-	// compare says what is not yet as a stage of the faults promises.
+	// compare returns the first difference from the state that is expected at a stage, or "".
 	compare := func(stage func(left) found) string {
 		got := s.look(all)
 		for fault, rs := range byFault {
@@ -181,8 +180,8 @@ func (s *fixture) throughAllFaults(kind shop.Kind) {
 	consumer := s.order(kind, shop.Faults{})
 	consumer.FaultOf = func(id string) shop.Fault { return faultOf[id] }
 	s.start(consumer)
-	// Deliveries are counted from below: what the client library hands back for more
-	// than three seconds, it hands back twice.
+	// The counts are lower bounds. If handing a message back takes more than three seconds, the client library hands it
+	// back twice.
 	eventually(t, func() string {
 		if dropped := consumer.Events()[shop.EventDropped]; dropped < 2*each {
 			return fmt.Sprintf("%d messages were dropped, want %d", dropped, 2*each)
@@ -248,8 +247,8 @@ func TestFencedReservation(t *testing.T) {
 	}
 }
 
-// TestNoStock: PostgreSQL is the last defence. What it has no unit for is
-// refused by both kinds, and only the claiming one says so in a claim.
+// TestNoStock checks that PostgreSQL is the last defence. Both kinds of consumer refuse an order for which it has no
+// unit. Only the claiming one records that in a claim.
 func TestNoStock(t *testing.T) {
 	t.Parallel()
 	for _, kind := range kinds {
@@ -329,9 +328,8 @@ func TestConsumerSurvivesAPanic(t *testing.T) {
 	}
 }
 
-// TestUnknownOutcome: replies are lost twice, so the gateway fails closed, and
-// yet at most one unit is gone. Once Redis answers again, the same request has
-// its one reservation.
+// TestUnknownOutcome loses the reply twice, so the gateway fails closed. At most one unit may be taken. Once Redis
+// answers again, the same request gets that one reservation.
 func TestUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	s := open(t, "standalone", 1, 10)
@@ -345,11 +343,11 @@ func TestUnknownOutcome(t *testing.T) {
 		Redis: connect(t, proxy.Addr()), Sender: s.sender,
 	}
 	click := []shop.Request{{UserID: "alice", RequestID: "q-1"}}
-	// Loads the scripts, so that the call itself is what gets no reply.
+	// Load the scripts first, so that the lost reply is that of the reservation.
 	if a := cut.Reserve(t.Context(), []shop.Request{{UserID: "bob", RequestID: "q-2"}})[0]; !a.Accepted() {
 		t.Fatalf("before the fault: %+v, %v", a.Reply, a.Err)
 	}
-	proxy.Set(faultproxy.Faults{CutAfter: 1}) // at the answer: what was asked is done
+	proxy.Set(faultproxy.Faults{CutAfter: 1}) // cuts the reply, so Redis has run the request
 	a := cut.Reserve(t.Context(), click)[0]
 	unknown, ok := errors.AsType[*client.BusyError](a.Err)
 	if !ok || !unknown.OutcomeUnknown || a.Accepted() || !errors.Is(a.Err, lua.ErrOutcomeUnknown) {
@@ -454,8 +452,8 @@ func TestSale(t *testing.T) {
 	}
 }
 
-// TestRollback: the scope is as it was, other scopes are not touched, and what
-// was reserved in between is gone.
+// TestRollback checks that a rollback restores the scope and drops the reservations made since the dump. Other scopes
+// stay untouched.
 func TestRollback(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"standalone", "cluster"} {
@@ -479,7 +477,7 @@ func TestRollback(t *testing.T) {
 				return n
 			}
 			made := []int{len(sale.Ledger().Of(s.activity.Scope(0))), len(sale.Ledger().Of(s.activity.Scope(1)))}
-			stays := 0 // what the four pages before the dump and the one after the loss have sold
+			stays := 0 // units sold by the four pages before the dump and the one after the loss
 			for n := 1; n <= users; n++ {
 				if (n <= 40 || n > 140) && s.activity.ScopeOf(fmt.Sprintf("u-%d", n)).Bucket == 1 {
 					stays++
@@ -518,8 +516,8 @@ func TestRollback(t *testing.T) {
 	}
 }
 
-// TestRollbackTakesTransfersBack: what a transfer moved since the dump is undone
-// with its marker, in this scope alone.
+// TestRollbackTakesTransfersBack checks that a rollback undoes the transfers since the dump and removes their markers,
+// in this scope only.
 func TestRollbackTakesTransfersBack(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"standalone", "cluster"} {
@@ -573,8 +571,8 @@ func TestRollbackTakesTransfersBack(t *testing.T) {
 	}
 }
 
-// TestUnevenCrowd: buckets are asked for as their popularity says, and those who
-// are turned away ask again until there is something for them.
+// TestUnevenCrowd checks that requests follow the buckets' popularity, and that users who are turned away ask again
+// until they get a unit.
 func TestUnevenCrowd(t *testing.T) {
 	t.Parallel()
 	s := open(t, "standalone", 4, 40)
@@ -634,7 +632,7 @@ func TestUnevenCrowd(t *testing.T) {
 	}
 }
 
-// recordedBroker notes what was done to it.
+// recordedBroker records the calls that it gets.
 type recordedBroker struct {
 	killed func()
 

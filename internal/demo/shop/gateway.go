@@ -33,8 +33,8 @@ type Gateway struct {
 	Redis  redis.UniversalClient // with [client.RedisOptions]
 	Sender Sender
 
-	// Transfers lists the activity's transfers, whose markers are among a scope's
-	// keys; nil: there are none. Only what takes a scope back needs it.
+	// Transfers lists the activity's transfers, whose markers are among a scope's keys; nil means none. Only dumps and
+	// rollbacks of a scope need it.
 	Transfers func(context.Context) ([]string, error)
 
 	position atomic.Pointer[string] // of the last acknowledged send, for LostAfterAck

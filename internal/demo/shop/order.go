@@ -72,9 +72,8 @@ func (t tables) createClaiming(ctx context.Context, m client.Message, abort bool
 	return result, orderID, nil
 }
 
-// createUnmodified creates an order as a consumer does that has never heard of
-// claims: it knows its own unique constraints and the stock, and every other
-// error is one to try again.
+// createUnmodified creates an order like a consumer that knows nothing of claims. It recognises its own unique
+// constraints and a lack of stock, and retries after any other error.
 func (t tables) createUnmodified(ctx context.Context, m client.Message, abort bool) (orderResult, string, error) {
 	orderID := newOrderID()
 	err := t.transaction(ctx, abort, func(tx pgx.Tx) error { return insertAndDeduct(ctx, tx, orderID, m) })
@@ -142,7 +141,7 @@ func insertAndDeduct(ctx context.Context, tx pgx.Tx, orderID string, m client.Me
 	return nil
 }
 
-// reject claims the refusal. Another claim that was first stays.
+// reject records the refusal as a claim. An earlier claim wins.
 func (t tables) reject(ctx context.Context, m client.Message, reason string) (orderResult, string, error) {
 	claim, err := t.client.Reject(ctx, t.db, m, reason)
 	if err != nil {

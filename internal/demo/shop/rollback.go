@@ -18,9 +18,8 @@ type Dump struct {
 	expireAt map[string]int64  // milliseconds since 1970
 }
 
-// scopeKeys are the keys of a scope, those of the given reservations
-// and the markers of all transfers among them. Nobody else's are known: nothing
-// here scans.
+// scopeKeys lists a scope's keys, including those of the given reservations and the markers of all transfers. It does
+// not scan, so it misses the keys of any other reservation.
 func (g *Gateway) scopeKeys(ctx context.Context, s reservation.Scope, sold []Sold) ([]string, error) {
 	keys := []string{
 		s.MetaKey(), s.StockKey(), s.SoldOutKey(),
@@ -42,7 +41,7 @@ func (g *Gateway) scopeKeys(ctx context.Context, s reservation.Scope, sold []Sol
 	return keys, err
 }
 
-// stepTries bounds how often a step is tried whose stock changes meanwhile.
+// stepTries bounds the attempts of a step while the stock keeps changing.
 const stepTries = 20
 
 // step runs commands on all keys of a scope in one transaction. It starts over if the stock changes
@@ -87,9 +86,8 @@ func (g *Gateway) DumpScope(ctx context.Context, s reservation.Scope, sold []Sol
 	return d, nil
 }
 
-// RestoreScope puts the scope back to the dump, as a failover does that lost
-// every write since. sold are all reservations made until now: the keys of
-// those that the dump does not know vanish, as do markers of later transfers.
+// RestoreScope resets the scope to the dump, like a failover that lost every later write. sold lists all reservations
+// so far. The keys of those that are newer than the dump are deleted, as are the markers of later transfers.
 func (g *Gateway) RestoreScope(ctx context.Context, d *Dump, sold []Sold) error {
 	err := g.step(ctx, d.Scope, sold, func(pipe redis.Pipeliner, keys []string) {
 		for _, key := range keys {
@@ -107,8 +105,8 @@ func (g *Gateway) RestoreScope(ctx context.Context, d *Dump, sold []Sold) error 
 	return nil
 }
 
-// Rollback dumps a scope's keys when one share of the requests has been made
-// and puts them back at another, as a failover does that lost the writes between.
+// Rollback dumps a scope's keys after one share of the requests, and restores them after another. That simulates a
+// failover which loses the writes in between.
 type Rollback struct {
 	Scope  reservation.Scope
 	DumpAt float64 // share of the requests, 0 to 1

@@ -24,9 +24,8 @@ import (
 type Sale struct {
 	Gateway *Gateway
 	Users   int // their ids are u-1, u-2, …
-	// Popularity says how much each bucket is asked for beside the others; nil:
-	// all alike. A user's bucket follows from the id, so ids of the
-	// others are left out.
+	// Popularity is the relative demand for each bucket; nil means equal demand. A user's bucket follows from the id,
+	// so some ids of the less popular buckets are skipped.
 	Popularity []float64
 	Faults     Faults
 	Delays     Delays
@@ -90,11 +89,10 @@ func (s *Sale) Tally() Tally {
 	return t
 }
 
-// TurnedAway are the users who were told SOLD_OUT so far, in that order, as often
-// as they were.
+// TurnedAway returns the users who were told SOLD_OUT so far, in order, once for each such answer.
 func (s *Sale) TurnedAway() []string { return s.turnedAway(0) }
 
-// turnedAway leaves out the first of them.
+// turnedAway is TurnedAway from index first on.
 func (s *Sale) turnedAway(first int) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -195,8 +193,7 @@ func (s *Sale) users() []Request {
 	return requests
 }
 
-// comes reports whether the user is one of the crowd: the more popular the user's
-// bucket, the likelier.
+// comes reports whether the user joins the crowd. That is likelier the more popular the user's bucket is.
 func (s *Sale) comes(user string, draw *rand.Rand) bool {
 	if s.Popularity == nil {
 		return true
@@ -312,7 +309,7 @@ func (o *Outage) run(ctx context.Context) error {
 	case <-timer.C:
 	case <-ctx.Done():
 	}
-	// Also when the sale is abandoned: the broker is not ours to leave dead.
+	// Restart it even if the sale is abandoned: the broker belongs to the caller.
 	if err := o.Broker.Start(context.WithoutCancel(ctx)); err != nil {
 		return fmt.Errorf("start the broker again: %w", err)
 	}

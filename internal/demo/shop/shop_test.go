@@ -70,7 +70,7 @@ func runner(t *testing.T, c redis.UniversalClient) *lua.Runner {
 	return r
 }
 
-// open starts an activity of so many units on the given Redis.
+// open starts an activity with total units on the given Redis.
 func open(t *testing.T, redisName string, buckets, total int64) *fixture {
 	t.Helper()
 	stack := stacktest.Shared(t)
@@ -105,9 +105,8 @@ func open(t *testing.T, redisName string, buckets, total int64) *fixture {
 	return s
 }
 
-// sureSender sends again what RocketMQ did not take, or may not have taken, such
-// as messages that a busy broker refuses. Otherwise the daemon does so, and there
-// is none here.
+// sureSender resends messages that RocketMQ did not take or may not have taken, such as those that a busy broker
+// refuses. That is normally the daemon's job, but no daemon runs here.
 type sureSender struct {
 	t      *testing.T
 	sender *rocketmq.Sender
@@ -145,7 +144,7 @@ func pool(t *testing.T, url string) *pgxpool.Pool {
 	return p
 }
 
-// order is a consumer of the shop; start lets it take messages from the broker.
+// order makes an order consumer. start connects it to the broker.
 func (s *fixture) order(kind shop.Kind, faults shop.Faults) *shop.Consumer {
 	return &shop.Consumer{
 		Kind: kind, DB: s.consumer, Redis: s.client, FaultOf: faults.Of, Timeout: stacktest.Patience,
@@ -187,7 +186,7 @@ func (s *fixture) reserve(users ...string) []reservation.Reservation {
 	return made
 }
 
-// found is where one reservation is.
+// found is the state of one reservation in Redis, PostgreSQL and RocketMQ.
 type found struct {
 	Status   reservation.Status // "" when the hash is gone
 	Claim    string             // outcome, "" when there is none
@@ -276,7 +275,7 @@ func (s *fixture) messagesOn(broker, topic string, counts map[string]int) {
 	}
 }
 
-// stock is what both sides say of all buckets.
+// stock holds the totals of Redis and PostgreSQL over all buckets.
 type stock struct{ Available, Reserved, Sold, Orders int64 }
 
 func (s *fixture) stock() stock {
@@ -304,7 +303,7 @@ func (s *fixture) stock() stock {
 	return sum
 }
 
-// eventually waits for what happens elsewhere; want says what is still missing.
+// eventually retries until want returns "". Any other result describes what is still missing.
 func eventually(t *testing.T, want func() string) {
 	t.Helper()
 	deadline := time.Now().Add(3 * time.Minute)

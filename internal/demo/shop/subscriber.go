@@ -45,9 +45,8 @@ type Subscriber struct {
 // name would share their state.
 var subscribers atomic.Int64
 
-// Subscribe consumes in the background until [Subscriber.Stop]. Deliveries go to
-// the consumers in turn, as in the middle of a rolling deployment: what one kind
-// failed at, the other may get next.
+// Subscribe consumes in the background until [Subscriber.Stop]. Deliveries go to the consumers in turn, as in the
+// middle of a rolling deployment. So a message that one kind failed on may go to the other kind next.
 //
 // All of them share one member of the consumer group: two members that join at
 // the same moment were seen to leave messages unread for over a minute.
@@ -88,8 +87,8 @@ func (s *Subscriber) start(o Subscription) error {
 	return s.library.Start()
 }
 
-// handle gets one message at a time: that is the library's default batch. The
-// answer of a batch is one for all, so a single failure would repeat them all.
+// handle gets one message at a time, which is the library's default. A batch has only one answer, so a single failure
+// would repeat all its messages.
 func (s *Subscriber) handle(ctx context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
 	if !s.enter() {
 		return consumer.ConsumeRetryLater, nil
@@ -124,8 +123,7 @@ func (s *Subscriber) enter() bool {
 	return true
 }
 
-// Stop ends the consumption and waits for the deliveries under way, which the
-// library's own end does not.
+// Stop stops consuming and waits for running deliveries. The library's own shutdown does not wait for them.
 func (s *Subscriber) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	already := s.stopped
