@@ -18,7 +18,7 @@ func TestWhoMissesNothingWaitsForNoInstallation(t *testing.T) {
 	if err := full.Ensure(t.Context(), redis); err != nil {
 		t.Fatal(err)
 	}
-	in, err := NewInstaller(t.TempDir(), io.Discard) // whose lock is this test's
+	in, err := NewInstaller(t.TempDir(), io.Discard) // a separate cache, so that only this test uses the lock
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestAVersionThatCannotBeHadIsExplained(t *testing.T) {
 	}
 }
 
-// Else a suite would pass for a version that it never ran on.
+// Otherwise a suite could pass for a version that it never ran on.
 func TestARunningStackIsNotTakenForAnotherVersion(t *testing.T) {
 	opts := Options{Dir: t.TempDir(), Redis: true}
 	stack, err := Up(t.Context(), opts)

@@ -17,7 +17,7 @@ import (
 const (
 	postgresName = "postgres"
 	superuser    = "postgres"
-	// account runs PostgreSQL when we are root, which it refuses to be run by.
+	// account runs PostgreSQL when we are root, since it refuses to run as root.
 	account = "postgres"
 )
 
@@ -152,7 +152,7 @@ func (s *Stack) postgresTool(ctx context.Context, dir, name string, args ...stri
 	return nil
 }
 
-// giveTo makes the path the account's; "" is our own.
+// giveTo makes the account the owner of path; "" is our own account.
 func giveTo(path, name string) error {
 	if name == "" {
 		return nil

@@ -46,8 +46,8 @@ func TestARecycledPIDIsNeverSignalled(t *testing.T) {
 	}
 }
 
-// A signal takes effect when its process runs next. Who pauses a service and
-// then looks at it must not see it running.
+// A signal takes effect only when its process is next scheduled. A test that pauses a service must not find it still
+// running.
 func TestAFrozenProcessHasStopped(t *testing.T) {
 	stranger := startStranger(t)
 	for range 50 {

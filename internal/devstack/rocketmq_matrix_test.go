@@ -25,7 +25,7 @@ func TestMatrixRocketMQSurvivesRestarts(t *testing.T) {
 		if err := svc.Restart(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		// Restart returns when it serves: the route is complete at once.
+		// Restart returns only when the service is ready, so the route must be complete at once.
 		route, err := ask()
 		if err != nil || len(route.Queues) != 2 {
 			t.Errorf("after the restart of %s: route %+v, %v", svc.Name(), route, err)

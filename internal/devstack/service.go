@@ -23,8 +23,7 @@ const (
 	kindBroker     kind = "broker"
 )
 
-// startLimit bounds the wait for one service. A broker takes 6–11 s on two idle
-// cores, and minutes where ten others want them too.
+// startLimit bounds the wait for one service. A broker takes 6–11 s on two idle cores, and minutes on a busy machine.
 const startLimit = 6 * time.Minute
 
 // record is what the state file keeps of a service.

@@ -14,7 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// patience is how long something that has to happen may take.
+// patience bounds the wait for an event that must happen.
 const patience = 4 * time.Minute
 
 func TestSlowClusterFailsOver(t *testing.T) {
@@ -62,7 +62,7 @@ func TestSlowSentinelPromotesTheReplica(t *testing.T) {
 	if err := master.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	// A sentinel that was kept from its work for two seconds holds back for half a minute.
+	// A sentinel that was stalled for two seconds starts no failover for half a minute.
 	for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
 		now, err := group.Master(t.Context())
 		if err == nil && now == group.Servers[1] {

@@ -21,7 +21,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// ownerVariable makes the test binary the owner of a stack that waits to be killed.
+// ownerVariable makes the test binary start a stack and then wait to be killed.
 const ownerVariable = "DEVSTACK_TEST_OWNER"
 
 func TestMain(m *testing.M) {
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// own starts a stack, says where it is and waits for its death.
+// own starts a stack, prints where it is, and waits to be killed.
 func own() {
 	stack, err := devstack.Start(context.Background(), devstack.Options{Redis: true, Postgres: true, Dir: os.Getenv(ownerVariable)})
 	if err != nil {
@@ -96,7 +96,7 @@ func TestUpTwiceStartsOnlyWhatIsDead(t *testing.T) {
 	if err := first.Postgres().Pause(); err != nil {
 		t.Fatal(err)
 	}
-	// Only PostgreSQL is asked for: what was there before belongs to the stack still.
+	// Only PostgreSQL is asked for, but the services of the earlier start still belong to the stack.
 	again := detached(t, dir, devstack.Options{Postgres: true})
 	after := pids(again)
 	if after["redis"] == before["redis"] || after["postgres"] != before["postgres"] {
@@ -339,8 +339,7 @@ func TestAnOwnedStackDiesWithItsOwner(t *testing.T) {
 	}
 }
 
-// listens reports whether a process has the port, by the kernel's own table: a
-// connection attempt would not see one that is paused.
+// listens looks the port up in the kernel's socket table. A connection attempt would miss a paused process.
 func listens(t *testing.T, addr string) bool {
 	t.Helper()
 	_, port, _ := strings.Cut(addr, ":")

@@ -31,12 +31,12 @@ type Faults struct {
 	Delay time.Duration
 	// BytesPerSecond limits the way down; 0 is no limit.
 	BytesPerSecond int
-	// Loss is the share of chunks, either way, that are lost and come Resend later,
-	// as TCP sends them again; what follows on the connection waits for them.
+	// Loss is the share of chunks, in either direction, that are lost. Each arrives after the delay Resend, as if TCP
+	// had retransmitted it. Later data on the connection waits for it.
 	Loss   float64
 	Resend time.Duration
-	// CutAfter resets a connection once so many bytes went down on it since this
-	// fault was set, not more; 0 is never.
+	// CutAfter resets a connection after exactly this many bytes have gone down it since the fault was set. 0 means
+	// never.
 	CutAfter int
 }
 
@@ -157,7 +157,7 @@ func (p *Proxy) serve(client net.Conn) {
 	p.conns[c] = struct{}{}
 	closed := p.closed
 	p.mu.Unlock()
-	if closed { // Close has been through the table already
+	if closed { // Close has already reset the others and missed this one
 		c.reset()
 	}
 	var both sync.WaitGroup

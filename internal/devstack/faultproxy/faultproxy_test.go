@@ -18,8 +18,8 @@ import (
 
 func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }
 
-// patience is how long something that has to happen may take, and briefly how
-// long something that must not happen is watched for.
+// patience bounds the wait for an event that must happen. briefly is how long a test watches for an event that must
+// not.
 const (
 	patience = 20 * time.Second
 	briefly  = 100 * time.Millisecond
@@ -94,7 +94,7 @@ func send(t *testing.T, conn net.Conn, line string) {
 	}
 }
 
-// receive reads what comes within limit, up to a line's end.
+// receive reads one line, and waits at most limit for it.
 func receive(conn net.Conn, limit time.Duration) (string, error) {
 	_ = conn.SetReadDeadline(time.Now().Add(limit))
 	line, err := bufio.NewReader(conn).ReadString('\n')
@@ -155,7 +155,7 @@ func TestDropRepliesStillDeliversRequests(t *testing.T) {
 	wantEcho(t, waits, "before")
 	p.Set(faultproxy.Faults{DropReplies: true})
 	send(t, asks, "lost")
-	// The server ends its side behind the answer, which must have been dropped by then.
+	// The server closes its side after it answers. So EOF shows that the answer was dropped, not delayed.
 	if err := asks.(*net.TCPConn).CloseWrite(); err != nil {
 		t.Fatal(err)
 	}
@@ -258,8 +258,8 @@ func TestDeadTargetResets(t *testing.T) {
 	}
 }
 
-// newConnection is how a connection that gets no answer ends: while it is made
-// or after, for the kernel accepts before the proxy resets.
+// newConnection dials and reads, and returns the first error. A reset can hit either step, because the kernel accepts
+// the connection before the proxy resets it.
 func newConnection(p *faultproxy.Proxy) error {
 	conn, err := net.DialTimeout("tcp", p.Addr(), patience)
 	if err != nil {

@@ -28,9 +28,8 @@ const superuser = "postgres"
 // create what they share: login roles and the template database.
 const adminLock = 7410
 
-// Database creates a database that only this test has, with schema seckill and
-// the reference schema shop, and returns its URL for the superuser. It is
-// dropped with the test, connections or not.
+// Database creates a database for this test alone, with schema seckill and the reference schema shop. It returns the
+// superuser's URL. The database is dropped when the test ends, even if connections are open.
 func Database(tb testing.TB, stack *devstack.Stack) string {
 	tb.Helper()
 	return createDatabase(tb, stack, func(ctx context.Context, conn *pgx.Conn, name string) error {
@@ -128,7 +127,7 @@ var migrationsHash = sync.OnceValues(func() (string, error) {
 			return err
 		}
 		content, err := fs.ReadFile(dir, path)
-		_, _ = fmt.Fprintf(sum, "%s %d\n%s", path, len(content), content) // a hash takes everything
+		_, _ = fmt.Fprintf(sum, "%s %d\n%s", path, len(content), content) // writing to a hash never fails
 		return err
 	})
 	if err != nil {

@@ -118,8 +118,8 @@ func exec(t *testing.T, url, sql string) {
 	}
 }
 
-// A test behind a tier's tag and of another name would be run by no target, and nobody
-// would notice.
+// A test with a tier's build tag must be named after that tier. Otherwise no target would run it, and nobody would
+// notice.
 func TestTaggedTestsAreNamedAfterTheirTier(t *testing.T) {
 	root, err := devstack.ModuleRoot()
 	if err != nil {
@@ -130,7 +130,7 @@ func TestTaggedTestsAreNamedAfterTheirTier(t *testing.T) {
 	files := 0
 	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil // another test made it, and removes it now
+			return nil // another test is removing its temporary file
 		}
 		if err != nil || path != root && entry.IsDir() && strings.HasPrefix(entry.Name(), ".") {
 			return cmp.Or(err, fs.SkipDir)

@@ -26,8 +26,8 @@ func main() {
 	}
 }
 
-// report says what failed, unless the command that `with` ran has said so
-// itself, and returns the exit status.
+// report prints the error and returns the exit status. It stays silent for a command that `with` ran, which has printed
+// its own error.
 func report(err error, stderr io.Writer) int {
 	if err == nil {
 		return 0

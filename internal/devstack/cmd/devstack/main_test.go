@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Only the command that `with` runs has said itself why it failed. A program
-// that devstack runs for itself, such as apt-get, is not heard.
+// A command that `with` runs prints its own error, so devstack stays silent. The output of devstack's own helpers, such
+// as apt-get, is hidden, so devstack must report their failure.
 func TestReportSaysWhatNobodyElseSaid(t *testing.T) {
 	t.Parallel()
 	failed := exec.CommandContext(t.Context(), "false").Run()
