@@ -184,7 +184,7 @@ func isText(path string) bool {
 	return slices.ContainsFunc(fields, func(f field) bool { return f.path == path && f.typ.Kind() == reflect.String })
 }
 
-// add lays values over the earlier ones, with each <secret>_file replaced by what the file holds.
+// add overrides earlier values, and replaces each <secret>_file by the file's content.
 func (l *loader) add(values layer) {
 	for _, f := range fields {
 		at := f.path + fileSuffix

@@ -283,9 +283,9 @@ func TestSecretFiles(t *testing.T) {
 	}
 }
 
-// TestNoSecretIsShown sets every secret and looks for it in listings and errors.
+// TestNoSecretIsShown sets the secrets of the services and the hash key. No listing or error may show them.
 func TestNoSecretIsShown(t *testing.T) {
-	const secret = "hunter2://x@y" // looks like a URL, which must not help it
+	const secret = "hunter2://x@y" // looks like a URL, but must be masked all the same
 	for _, url := range []string{
 		"postgres://u:hunter2@db:5432/s?sslmode=disable&sslpassword=hunter2",
 		"postgres://db:5432/s?user=u&password=hunter2",

@@ -36,7 +36,7 @@ func TestReload(t *testing.T) {
 	}
 }
 
-// Only what is read anew for each pass or each send may be marked.
+// A setting may be marked as reloadable only if it is read again for each pass or each send.
 func TestReloadable(t *testing.T) {
 	var got []string
 	for _, f := range fields {

@@ -76,7 +76,7 @@ func maskURL(text string) string {
 		return masked
 	}
 	if u.Fragment != "" || strings.Contains(u.Path+u.RawQuery, "@") {
-		return masked // a password with an unescaped /, ? or #, of which the rest is read as something else
+		return masked // an unescaped /, ? or # in the password makes its rest look like another part
 	}
 	query := u.Query()
 	for name := range query {

@@ -85,8 +85,8 @@ func TestTLSClient(t *testing.T) {
 	}
 }
 
-// ask makes a request. A client that is refused learns why when it reads, and may meet a
-// closed connection when it writes: an HTTP client tells of either.
+// ask makes a request. It ignores a write error: the server may have closed the connection already, and a refused
+// client learns the reason only when it reads. An HTTP client would report either error.
 func ask(t *testing.T, addr string, c *tls.Config) error {
 	t.Helper()
 	conn, err := (&tls.Dialer{Config: c}).DialContext(t.Context(), "tcp", addr)

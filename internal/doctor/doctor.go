@@ -1,4 +1,4 @@
-// Package doctor judges the set-up of Redis, PostgreSQL and RocketMQ from what the probes read. It does no I/O.
+// Package doctor judges the set-up of Redis, PostgreSQL and RocketMQ. [Examine] runs the probes that it relies on.
 //
 // Broken means that the daemon stops, waits for ever or cannot keep a promise. Anything unreadable counts as
 // broken. A warning is a risk that an installation may accept, such as having no replica.

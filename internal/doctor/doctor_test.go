@@ -25,7 +25,7 @@ func states(list []Row) map[string]string {
 	return s
 }
 
-// changes is what differs between two sets of rows.
+// changes returns the differences between two sets of rows.
 func changes(before, after []Row) map[string]string {
 	old, now := states(before), states(after)
 	diff := map[string]string{}
@@ -44,7 +44,7 @@ func changes(before, after []Row) map[string]string {
 
 var at = time.Unix(10_000, 0)
 
-// master is one that has nothing to find fault with.
+// master returns a healthy master.
 func master() probe.RedisNode {
 	return probe.RedisNode{
 		Addr: "r1", Role: probe.RoleMaster, SlowTotal: 0, Refused: map[string]error{},
@@ -60,7 +60,7 @@ func master() probe.RedisNode {
 	}
 }
 
-// TestRedis changes what no real server was brought to in TestSlowDoctor.
+// TestRedis covers the faults that TestSlowDoctor does not cause on a real server.
 func TestRedis(t *testing.T) {
 	healthy := Redis([]probe.RedisNode{master()}, at)
 	for _, r := range healthy {
@@ -134,7 +134,7 @@ func TestClocks(t *testing.T) {
 	}
 }
 
-// TestRocketMQ changes what no real broker was brought to in TestSlowDoctor.
+// TestRocketMQ covers the faults that TestSlowDoctor does not cause on a real broker.
 func TestRocketMQ(t *testing.T) {
 	settings := Messaging{Topic: "t", Group: "g", ClaimsAfter: 720 * time.Hour, DeadLetterAfter: 24 * time.Hour}
 	build := func(change func(*probe.RocketMQ, *Messaging)) []Row {
@@ -190,7 +190,7 @@ func TestRocketMQ(t *testing.T) {
 	}
 }
 
-// TestPostgres changes what no real server was brought to in TestSlowDoctor.
+// TestPostgres covers the faults that TestSlowDoctor does not cause on a real server.
 func TestPostgres(t *testing.T) {
 	fine := reconcile.PostgresServer{SynchronousCommit: "on", Fsync: "on", FullPageWrites: "on"}
 	healthy := Postgres(probe.Postgres{Settings: fine})

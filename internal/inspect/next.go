@@ -24,18 +24,18 @@ type Next struct {
 	HeldBack []texts.Text // what keeps it from happening
 }
 
-// situation is what holds everything up, or one scope's releases.
+// situation holds the conditions that block all work, or one scope's releases.
 type situation struct {
 	mode     mode.State
-	known    bool // PostgreSQL told the rest
+	known    bool // PostgreSQL answered, so the other fields are valid
 	running  bool // some instance holds the lease
 	paused   []pgstore.Job
 	halts    []pgstore.Task
-	notReady bool // the order fence
+	notReady bool // the order fence is not ready
 }
 
-// situation reads what could hold work back. Without PostgreSQL nothing is
-// known of it, and nothing works either.
+// situation reads the conditions that could block work. Without PostgreSQL they are unknown, and no work is done
+// either.
 func (i *Inspector) situation(ctx context.Context) situation {
 	now := situation{mode: mode.State{Configured: i.Config.Mode}}
 	if i.Stores.PostgresErr != nil {

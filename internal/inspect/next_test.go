@@ -73,7 +73,7 @@ func everyDecision(f func(reservation.Input, reservation.Action)) {
 	}
 }
 
-// TestEveryDecisionHasWords: who is woken at night reads sentences, not names.
+// TestEveryDecisionHasWords checks that an operator gets sentences to read, not internal names.
 func TestEveryDecisionHasWords(t *testing.T) {
 	t.Parallel()
 	now := situation{mode: mode.State{Configured: config.ModeAct}, known: true, running: true}
@@ -98,7 +98,7 @@ func TestEveryDecisionHasWords(t *testing.T) {
 	}
 }
 
-// TestHeldBack: everything that keeps a release from happening is named.
+// TestHeldBack checks that every obstacle to a release is named.
 func TestHeldBack(t *testing.T) {
 	t.Parallel()
 	scope := reservation.Scope{ActivityID: "a", SKUID: "s"}
@@ -130,7 +130,7 @@ func TestHeldBack(t *testing.T) {
 	}
 }
 
-// TestOwnerOf: what an order leaves out is no difference, and never a guess.
+// TestOwnerOf checks that a field which an order lacks does not count as a mismatch, and is never guessed.
 func TestOwnerOf(t *testing.T) {
 	t.Parallel()
 	in := func(version, bucket int64) candidate {

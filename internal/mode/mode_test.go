@@ -47,8 +47,7 @@ func (s *store) SwitchMode(_ context.Context, to, actor, reason string) (pgstore
 
 var quiet = slog.New(slog.DiscardHandler)
 
-// The settings are the ceiling, the switch narrows, and what cannot be read
-// keeps everything as it is.
+// The settings are the upper limit, and the switch can only restrict them. An unreadable switch means observe.
 func TestModeInForce(t *testing.T) {
 	t.Parallel()
 	away := errors.New("no connection")
@@ -84,7 +83,7 @@ func TestModeInForce(t *testing.T) {
 			if errors.Is(err, mode.ErrObserve) != (tt.want == config.ModeObserve) || errors.Is(err, away) != (tt.away != nil) {
 				t.Errorf("permit: %v", err)
 			}
-			// By hand only what a person has switched off, or what nobody knows, is refused.
+			// A command is refused only if a person has switched to observe, or the switch is unreadable.
 			refused := sw.Refusal(t.Context()) != nil
 			if want := tt.configured == config.ModeAct && (tt.switched == config.ModeObserve || tt.away != nil); refused != want {
 				t.Errorf("refused by hand: %v, want %v", refused, want)
@@ -93,7 +92,7 @@ func TestModeInForce(t *testing.T) {
 	}
 }
 
-// One batch asks several times and reads once; the next one sees the change.
+// The checks of one batch share one read of the switch. The next batch sees a change.
 func TestSwitchIsSeenAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -142,7 +141,7 @@ func TestSwitchIsSeenAtOnce(t *testing.T) {
 	})
 }
 
-// A caller who gave up is no sign that the switch cannot be read.
+// A caller's cancelled context does not mean that the switch is unreadable.
 func TestACallerWhoGaveUp(t *testing.T) {
 	t.Parallel()
 	sw := mode.New(&store{}, config.Config{Mode: config.ModeAct}, false, quiet)
@@ -156,8 +155,8 @@ func TestACallerWhoGaveUp(t *testing.T) {
 	}
 }
 
-// With PostgreSQL hanging, callers wait for one reading together, none longer than
-// its context allows, and those who come just after are refused at once.
+// While PostgreSQL hangs, callers share one read, and each waits only as long as its context allows. Callers that
+// arrive just afterwards are refused at once.
 func TestAHangingSwitchHoldsNobodyUp(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -191,7 +190,7 @@ func TestAHangingSwitchHoldsNobodyUp(t *testing.T) {
 	})
 }
 
-// slow answers a reading with what was true when it began.
+// slow takes a second to answer, and returns the value from the start of the read.
 type slow struct{ store }
 
 func (s *slow) ModeSwitch(ctx context.Context) (pgstore.ModeSwitch, error) {
@@ -200,8 +199,8 @@ func (s *slow) ModeSwitch(ctx context.Context) (pgstore.ModeSwitch, error) {
 	return now, err
 }
 
-// A reading that began before the switch was turned permits nothing to those who
-// ask after it, whoever turned it.
+// A read that began before the switch was turned must not permit anything to a caller that asks afterwards. That holds
+// whichever instance turned it.
 func TestAReadingThatBeganBeforeTheSwitch(t *testing.T) {
 	t.Parallel()
 	for name, here := range map[string]bool{"turned here": true, "turned elsewhere": false} {
@@ -233,7 +232,7 @@ func TestAReadingThatBeganBeforeTheSwitch(t *testing.T) {
 	}
 }
 
-// turning answers every reading otherwise than the one before.
+// turning flips the switch between any two reads.
 type turning struct{ store }
 
 func (s *turning) ModeSwitch(ctx context.Context) (pgstore.ModeSwitch, error) {
@@ -241,7 +240,7 @@ func (s *turning) ModeSwitch(ctx context.Context) (pgstore.ModeSwitch, error) {
 	if s.reads%2 == 1 {
 		now.Mode = config.ModeObserve
 	}
-	time.Sleep(time.Second) // so that it is not a moment old when it arrives
+	time.Sleep(time.Second) // so that the result is already stale when it arrives
 	return now, err
 }
 
@@ -257,7 +256,7 @@ func TestARefusalSaysWhy(t *testing.T) {
 	})
 }
 
-// What was turned has taken effect, whether or not it can be read afterwards.
+// Set returns the state that it wrote, even if the switch cannot be read back.
 func TestSetIsToldByWhatItWrote(t *testing.T) {
 	t.Parallel()
 	s := &store{away: errors.New("no connection")}

@@ -14,7 +14,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Only what somebody is to act on is missing or uneven.
+// A scope counts as missing or uneven only if somebody has to act on it.
 func TestStockOfEveryCondition(t *testing.T) {
 	now := time.Now()
 	w := &Monitor{uneven: map[reservation.Scope]time.Time{}}

@@ -30,7 +30,7 @@ func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }
 
 const secret = "a secret of the test"
 
-// receiver is an endpoint that keeps what it took.
+// receiver is a webhook endpoint that records the events it accepts.
 type receiver struct {
 	t      *testing.T
 	server *httptest.Server
@@ -53,7 +53,7 @@ func (r *receiver) serve(w http.ResponseWriter, request *http.Request) {
 	r.asked.Add(1)
 	body, err := io.ReadAll(request.Body)
 	if err != nil {
-		return // it was given up
+		return // the sender gave up
 	}
 	var e notify.Event
 	if err := json.Unmarshal(body, &e); err != nil {
@@ -92,12 +92,12 @@ func (r *receiver) kinds() []string {
 	return kinds
 }
 
-// office is the tasks of a test.
+// office holds the tasks of a test.
 type office struct {
 	t         *testing.T
 	store     *pgstore.Store
 	log       bytes.Buffer // complete once the notifier has been stopped
-	delivered atomic.Int64 // as the notifier knows it: the receiver is a moment ahead
+	delivered atomic.Int64 // counted by the notifier, a moment after the receiver
 }
 
 func newOffice(t *testing.T) *office {
@@ -164,7 +164,7 @@ func (r *receiver) takes(want ...string) func() error {
 	}
 }
 
-// watched counts the looks for new tasks.
+// watched counts the polls for new tasks.
 type watched struct {
 	notify.Tasks
 	looks atomic.Int64
@@ -175,8 +175,8 @@ func (w *watched) UnresolvedIDs(ctx context.Context, limit int) ([]int64, error)
 	return w.Tasks.UnresolvedIDs(ctx, limit)
 }
 
-// Each task is posted once while the daemon runs, whatever else happens to it;
-// another one of the same kind is another task.
+// While the daemon runs, each task is posted once, however it changes. A new task of the same kind is posted
+// separately.
 func TestEachTaskOnce(t *testing.T) {
 	t.Parallel()
 	o := newOffice(t)
@@ -203,8 +203,7 @@ func TestEachTaskOnce(t *testing.T) {
 	o.report("dead_letter")
 	eventually(t, r.takes("halt_opened release_storm", "task_opened dead_letter", "task_opened dead_letter"))
 
-	// A daemon that starts anew cannot know what was delivered, and says it again
-	// under the same ids.
+	// A restarted daemon cannot know what was delivered. It posts the tasks again under the same ids.
 	stop()
 	ids := map[string]bool{}
 	for _, e := range r.taken {
@@ -224,8 +223,8 @@ func TestEachTaskOnce(t *testing.T) {
 	}
 }
 
-// A receiver that is away, failing or moved gets every task that still
-// stands once it is back, and is one line in the log until then.
+// A receiver that fails or has moved causes one line in the log. Once it is back, it gets every task that is still
+// unresolved.
 func TestReceiverAway(t *testing.T) {
 	t.Parallel()
 	for name, broken := range map[string]int{"500": http.StatusInternalServerError, "404": http.StatusNotFound, "redirect": http.StatusFound} {
@@ -273,7 +272,7 @@ func TestReceiverAway(t *testing.T) {
 	}
 }
 
-// What a receiver chokes on holds up nothing else.
+// A task that the receiver refuses does not hold up the others.
 func TestOneTaskIsRefused(t *testing.T) {
 	t.Parallel()
 	for _, status := range []int{http.StatusBadRequest, http.StatusInternalServerError} {
@@ -293,8 +292,7 @@ func TestOneTaskIsRefused(t *testing.T) {
 	}
 }
 
-// Where nobody listens it is tried again and again, says so once, and shows no
-// token of the URL.
+// If nobody listens, the notifier keeps retrying. It logs one warning, which does not show the URL's token.
 func TestNobodyThere(t *testing.T) {
 	t.Parallel()
 	o := newOffice(t)

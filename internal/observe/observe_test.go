@@ -79,7 +79,7 @@ func TestUserHasher(t *testing.T) {
 	}
 }
 
-// scrape is what Prometheus would read, without the runtime's metrics.
+// scrape returns the metrics as Prometheus would read them, without those of the runtime.
 func scrape(t *testing.T, m *Metrics) string {
 	t.Helper()
 	rec := httptest.NewRecorder()

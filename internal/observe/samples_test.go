@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/probe"
 )
 
-// only is the scraped lines of some metrics.
+// only keeps the scraped lines of the named metrics.
 func only(text string, names ...string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
@@ -27,7 +27,7 @@ func only(text string, names ...string) string {
 	return out.String()
 }
 
-// sampled has had every sample of everything.
+// sampled returns metrics in which every kind of sample is set.
 func sampled() *Metrics {
 	m := NewMetrics("v1")
 	m.SetLease(true, false)
@@ -92,7 +92,7 @@ seckill_tasks_open{kind="dead_letter"} 3
 	}
 }
 
-// TestSamplesReplaceEachOther: what is gone where it was sampled is gone here.
+// TestSamplesReplaceEachOther checks that a series disappears when the next sample lacks it.
 func TestSamplesReplaceEachOther(t *testing.T) {
 	m := sampled()
 	m.SetTasks([]OpenTasks{{"send_blocked", 1, 0}})
@@ -101,8 +101,7 @@ func TestSamplesReplaceEachOther(t *testing.T) {
 	}
 }
 
-// TestStandbyShowsNothing: what an instance sampled while it worked is not
-// shown by one that works no more.
+// TestStandbyShowsNothing checks that an instance drops its samples when it loses the lease.
 func TestStandbyShowsNothing(t *testing.T) {
 	m := sampled()
 	m.SetSendPending(5, time.Minute)
@@ -125,8 +124,8 @@ func TestStandbyShowsNothing(t *testing.T) {
 	}
 }
 
-// TestSampledConventions lints what TestMetricConventions has not set. Names of
-// the data contract are the only exceptions.
+// TestSampledConventions lints the metrics that TestMetricConventions does not set. The names in the data contract are
+// the only exceptions.
 func TestSampledConventions(t *testing.T) {
 	families, err := sampled().Gatherer().Gather()
 	if err != nil {

@@ -1,6 +1,6 @@
 package probe
 
-// Authority tells whether this PostgreSQL is writable and is the one that decides.
+// Authority reports whether this PostgreSQL is writable and is the one that decides.
 type Authority struct {
 	// Err says why PostgreSQL could not be asked. Nothing else is known then.
 	Err error

@@ -55,7 +55,7 @@ h1 2001:db8::2:6380@16380 slave g1 0 0 5 connected
 		{"10.0.0.1:6379", RoleMaster, false},
 		{"10.0.0.2:6379", RoleReplica, false},
 		{"10.0.0.3:6379", RoleMaster, true},
-		{"10.0.0.6:6379", RoleReplica, true}, // another has its slots
+		{"10.0.0.6:6379", RoleReplica, true}, // another node has taken over its slots
 		{"[::1]:6379", RoleMaster, false},
 		{"[2001:db8::2]:6380", RoleReplica, false},
 	}

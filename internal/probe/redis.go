@@ -18,7 +18,7 @@ const (
 	RoleMaster   = "master"
 	RoleReplica  = "replica"
 	RoleSentinel = "sentinel"
-	RoleUnknown  = "unknown" // it did not answer, and nobody said
+	RoleUnknown  = "unknown" // it did not answer, and no other node named its role
 )
 
 // RedisNode is what one Redis server reported.
@@ -56,7 +56,7 @@ type RedisNode struct {
 
 // RedisInfo is what INFO says of a server. Times are in seconds, sizes in bytes.
 type RedisInfo struct {
-	Version           string // of Valkey its own, not the Redis version that it also names
+	Version           string // for Valkey its own version, not the Redis version that it also reports
 	UptimeSeconds     int64
 	UsedMemory        int64
 	MaxMemory         int64 // 0: no limit

@@ -46,7 +46,7 @@ type Broker struct {
 	// Consumers are those of the group that are online at this broker.
 	Consumers    Consumers
 	ConsumersErr error
-	PopSign      string // in words what shows that the group uses POP; "" if nothing does
+	PopSign      string // describes the sign that the group uses POP; "" if there is none
 	PopErr       error  // why not every sign could be read
 
 	// Results of trying the reads that evidence needs.

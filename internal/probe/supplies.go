@@ -6,7 +6,7 @@ import "github.com/seckill/reconciler/reservation"
 type SuppliedVersion struct {
 	reservation.VersionID
 	Added, Withdrawn int64
-	Total            int64 // with these
+	Total            int64 // including both
 	Unfinished       int64 // rows of the journal
 }
 

@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }
 
-// sent is a notifier and what it sent, one message an entry.
+// sent is a notifier that records each message.
 type sent struct {
 	*Notifier
 
@@ -63,7 +63,7 @@ func TestStates(t *testing.T) {
 	s.want(t, "READY=1\nSTATUS=working, READY=0 mode act")
 
 	s.Stopping(33 * time.Second)
-	s.Ready("working") // a late one: the lease came while the service stops
+	s.Ready("working") // too late: the lease arrived while the service was stopping
 	s.Reload(func() {})
 	s.want(t, "STOPPING=1\nEXTEND_TIMEOUT_USEC=33000000\nSTATUS=stopping")
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/texts"
 )
 
-// usage is what the product's source asks of the catalogue.
+// usage records how the product's source uses the catalogue.
 type usage struct {
 	t        *testing.T
 	path     string
