@@ -26,7 +26,7 @@ var transferOutCodes = map[TransferOutCode]string{
 
 func (c TransferOutCode) String() string { return codeText(transferOutCodes, c) }
 
-// OutMode says whether transfer_out.lua may take less than the target.
+// OutMode decides whether transfer_out.lua may take less than the target.
 type OutMode string
 
 // The modes of transfer_out.lua.

@@ -214,7 +214,7 @@ func TestRefusedRepairs(t *testing.T) {
 				}
 				seen := check.Identity
 				seen.WALPosition += 1 << 40
-				if err := s.stocks.SetSighting(s.t.Context(), check.Server, "", seen.Encode()); err != nil {
+				if err := s.stocks.SaveIdentity(s.t.Context(), check.Server, "", seen.Encode()); err != nil {
 					s.t.Fatal(err)
 				}
 			}, "status_behind none", "no stock is moved",

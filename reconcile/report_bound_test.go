@@ -32,7 +32,7 @@ func TestBounded(t *testing.T) {
 		if len(bounded.Findings) > limit || len(bounded.Findings) < min(limit, len(report.Findings))-len(sizes) {
 			t.Fatalf("%d of %d findings with limit %d", len(bounded.Findings), len(report.Findings), limit)
 		}
-		standing, done, kept := map[string]int{}, map[string]int{}, map[string]int{}
+		unrepaired, done, kept := map[string]int{}, map[string]int{}, map[string]int{}
 		last := -1
 		for _, f := range bounded.Findings {
 			var at int
@@ -42,14 +42,14 @@ func TestBounded(t *testing.T) {
 			last = at
 			kept[f.Check+strconv.FormatBool(f.Stands())]++
 			if f.Stands() {
-				standing[f.Check]++
+				unrepaired[f.Check]++
 			} else {
 				done[f.Check]++
 			}
 		}
 		for check, n := range report.Summary {
-			if standing[check]+bounded.Omitted[check] != n {
-				t.Errorf("%s: %d rows and %d omitted of %d", check, standing[check], bounded.Omitted[check], n)
+			if unrepaired[check]+bounded.Omitted[check] != n {
+				t.Errorf("%s: %d rows and %d omitted of %d", check, unrepaired[check], bounded.Omitted[check], n)
 			}
 		}
 		for check, n := range repaired {

@@ -232,7 +232,7 @@ func TestDeepUnderTraffic(t *testing.T) {
 	for ; moving < deepRuns; runs++ {
 		r := run()
 		if r.Verdict != reconcile.VerdictConsistent {
-			t.Fatalf("run %d: %s\n%+v\n%+v", runs, r.Verdict, standing(r), r.Incomplete)
+			t.Fatalf("run %d: %s\n%+v\n%+v", runs, r.Verdict, unrepaired(r), r.Incomplete)
 		}
 		if r.Scopes[0].InMotion {
 			moving++
@@ -240,7 +240,7 @@ func TestDeepUnderTraffic(t *testing.T) {
 	}
 	s.lose(all[0], true)
 	r := run()
-	found := standing(r)
+	found := unrepaired(r)
 	for _, f := range found {
 		if f.Check != reconcile.CheckLostReservation && f.Check != reconcile.CheckCountDrift {
 			t.Errorf("%+v", f)
@@ -252,8 +252,8 @@ func TestDeepUnderTraffic(t *testing.T) {
 	t.Logf("%d deep runs without a finding, %d of them in motion, %d pages, %d orders meanwhile", runs, moving, looked, tr.finished.Load())
 }
 
-// standing returns the findings that count as drift.
-func standing(r *reconcile.Report) []reconcile.Finding {
+// unrepaired returns the findings that count as drift.
+func unrepaired(r *reconcile.Report) []reconcile.Finding {
 	var found []reconcile.Finding
 	for _, f := range r.Findings {
 		if f.Severity.Drift() {

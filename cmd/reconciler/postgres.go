@@ -85,7 +85,7 @@ type noteView struct {
 
 // showAuthority prints which server decides, and ends with the conclusion if it is this one.
 func showAuthority(ctx context.Context, m *lifecycle.Manager, out *result, conclusion string) error {
-	st, err := m.Registry.LiveStanding(ctx, m.Redis)
+	st, err := m.Registry.ReadLiveNotes(ctx, m.Redis)
 	if err != nil {
 		return err
 	}

@@ -351,7 +351,7 @@ func TestDaemonRole(t *testing.T) {
 		if err := store.EachHash(t.Context(), s.scope, func([]string) error { return nil }); err != nil {
 			t.Error(err)
 		}
-		if err := store.SetSighting(t.Context(), "test"+s.suffix, "", "x"); err != nil {
+		if err := store.SaveIdentity(t.Context(), "test"+s.suffix, "", "x"); err != nil {
 			t.Error(err)
 		}
 		if denied := s.denied("seckill-daemon"); len(denied) > 0 {

@@ -153,7 +153,7 @@ type finding struct {
 
 // repair runs `reconcile --deep --repair` once. It returns the unrepaired findings that are worse than
 // warnings, by check.
-func (m *market) repair() (exit int, standing map[string][]finding) {
+func (m *market) repair() (exit int, unrepaired map[string][]finding) {
 	m.t.Helper()
 	ctx, cancel := context.WithTimeout(m.t.Context(), 2*patience)
 	defer cancel()
@@ -171,17 +171,17 @@ func (m *market) repair() (exit int, standing map[string][]finding) {
 		m.t.Fatalf("reconcile: %v\n%s", err, out)
 	}
 	done := map[string]int{}
-	standing = map[string][]finding{}
+	unrepaired = map[string][]finding{}
 	for _, f := range report.Findings {
 		switch {
 		case f.Repair.State == "done":
 			done[f.Check]++
 		case f.Severity == "critical" || f.Severity == "error":
-			standing[f.Check] = append(standing[f.Check], f)
+			unrepaired[f.Check] = append(unrepaired[f.Check], f)
 		}
 	}
-	m.t.Logf("repaired %v; left %+v", done, standing)
-	return cmd.ProcessState.ExitCode(), standing
+	m.t.Logf("repaired %v; left %+v", done, unrepaired)
+	return cmd.ProcessState.ExitCode(), unrepaired
 }
 
 // balanced checks that one repair run makes reserved equal the orders (L2 in docs/protocol.md).
@@ -193,11 +193,11 @@ func (m *market) balanced() {
 	if len(before.unshown) == 0 {
 		m.t.Error("no order was lost in Redis: nothing is shown here")
 	}
-	exit, standing := m.repair()
+	exit, unrepaired := m.repair()
 	after := m.books()
 	if exit != 0 || after.reserved != after.orders || len(after.unshown) > 0 {
 		m.t.Errorf("L2 after one repair: %d reserved, %d orders, not shown %v; exit status %d, %+v",
-			after.reserved, after.orders, after.unshown, exit, standing)
+			after.reserved, after.orders, after.unshown, exit, unrepaired)
 	}
 }
 
@@ -283,25 +283,25 @@ func TestSlowDeficitHealsWhenUnitsComeFree(t *testing.T) {
 		}
 		m.eventually(patience, func() error { return m.is(reservation.StatusReleased, waiting[:free]...) })
 		waiting = waiting[free:]
-		exit, standing := m.repair()
+		exit, unrepaired := m.repair()
 		b := m.books()
 		want := map[int]int{0: 4, 1: 3, 3: 0}[free]
-		if len(b.unshown) != want || (exit == 0) != (want == 0) || len(standing["deficit"]) != want {
-			t.Errorf("with %d units come free: exit status %d, %+v; %d orders unknown to Redis, want %d deficits", free, exit, standing, len(b.unshown), want)
+		if len(b.unshown) != want || (exit == 0) != (want == 0) || len(unrepaired["deficit"]) != want {
+			t.Errorf("with %d units come free: exit status %d, %+v; %d orders unknown to Redis, want %d deficits", free, exit, unrepaired, len(b.unshown), want)
 		}
-		for _, f := range standing["deficit"] {
+		for _, f := range unrepaired["deficit"] {
 			if !slices.Contains(lost, f.Subject) || !strings.Contains(f.Message, "no unit is left") {
 				t.Errorf("%+v, want a deficit of one of the lost, and why", f)
 			}
 		}
-		drift := standing["count_drift"] // gives the size of the deficit
+		drift := unrepaired["count_drift"] // gives the size of the deficit
 		if want > 0 && (len(drift) != 1 || !strings.Contains(drift[0].Message, fmt.Sprintf("deviation -%d", want))) {
 			t.Errorf("%+v, want a deviation of -%d", drift, want)
 		}
-		delete(standing, "deficit")
-		delete(standing, "count_drift")
-		if len(standing) > 0 {
-			t.Errorf("findings that nobody planted: %+v", standing)
+		delete(unrepaired, "deficit")
+		delete(unrepaired, "count_drift")
+		if len(unrepaired) > 0 {
+			t.Errorf("findings that nobody planted: %+v", unrepaired)
 		}
 	}
 	for _, id := range waiting {

@@ -101,7 +101,7 @@ func TestReleaseStormIsLiftedByAPerson(t *testing.T) {
 func (s *sale) forgetPosition(d *daemon.Daemon) {
 	s.t.Helper()
 	s.exec(`DELETE FROM seckill.server_identity`)
-	server, err := d.Postgres.Standing(s.t.Context(), d.Redis, nil)
+	server, err := d.Postgres.ReadNotes(s.t.Context(), d.Redis, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -281,14 +281,14 @@ func TestTheHaltOutlastsEveryVersionThatTheRegistryLacks(t *testing.T) {
 // The running server is restored while its identity in Redis is unreadable. The pass releases nothing,
 // and does only work that moves no stock. It leaves the identity row alone, so that the row reveals
 // the restore once the identity in Redis is readable again.
-func TestWithoutItsSightingNothingIsReleased(t *testing.T) {
+func TestWithoutASavedIdentityNothingIsReleased(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
 	s.passes(s.open(), 1)
 	waiting, ordered := s.expired("RELEASE_PENDING"), s.expired("ENQUEUED")
 	s.mustOrder(ordered)
 	d := s.open()
-	server, err := d.Postgres.Standing(t.Context(), d.Redis, nil)
+	server, err := d.Postgres.ReadNotes(t.Context(), d.Redis, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -306,7 +306,7 @@ func TestWithoutItsSightingNothingIsReleased(t *testing.T) {
 		t.Errorf("the pass: %v, want ErrNoWitness", err)
 	}
 	if status, claim := s.status(waiting), s.claim(waiting); status != reservation.StatusReleasePending || claim != "" {
-		t.Errorf("without the sighting it is %s with claim %q; want nothing released", status, claim)
+		t.Errorf("without a saved identity it is %s with claim %q; want nothing released", status, claim)
 	}
 	if got := s.status(ordered); got != reservation.StatusOrderCreated {
 		t.Errorf("an order is %s in Redis, want ORDER_CREATED: that gives nothing back", got)

@@ -39,7 +39,7 @@ func (s *sale) inNewDatabase() *sale {
 // designate names the sale's PostgreSQL as the one that decides.
 func (s *sale) designate(d *daemon.Daemon) {
 	s.t.Helper()
-	server, err := d.Postgres.Standing(s.t.Context(), d.Redis, nil)
+	server, err := d.Postgres.ReadNotes(s.t.Context(), d.Redis, nil)
 	if err == nil {
 		err = s.operator().Designate(s.t.Context(), d.Redis, server.Name, "test", "a move")
 	}

@@ -25,8 +25,8 @@ type ScopeWitness interface {
 	authority.Keeper
 }
 
-// Standing is this server and the notes in which scopes name the server that decides them.
-type Standing struct {
+// ServerAndNotes is this server and the notes in which scopes name the server that decides them.
+type ServerAndNotes struct {
 	Name     string // the system identifier and the name of the database
 	Server   authority.Server
 	Scopes   []reservation.Scope
@@ -41,7 +41,7 @@ type Standing struct {
 }
 
 // describeServer fills in what PostgreSQL says about itself.
-func describeServer(ctx context.Context, db querier) (st Standing, err error) {
+func describeServer(ctx context.Context, db querier) (n ServerAndNotes, err error) {
 	err = db.QueryRow(ctx, `
 		SELECT `+serverNameSQL+`, (SELECT system_identifier FROM pg_control_system()),
 		       (SELECT oid FROM pg_database WHERE datname = current_database()), timeline,
@@ -49,76 +49,76 @@ func describeServer(ctx context.Context, db querier) (st Standing, err error) {
 		       pg_relation_filenode('seckill.reservation_claim'), `+subscribedSQL+`,
 		       EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND cause = $2 AND state IN ('open', 'approved'))
 		FROM seckill.wal_state()`, reservation.TaskPostgresChanged, authority.CauseOtherServer).
-		Scan(&st.Name, &st.Server.System, &st.Server.Database, &st.Server.Timeline, &st.Server.Designation, &st.claimsFile, &st.subscribed, &st.excluded)
-	return st, err
+		Scan(&n.Name, &n.Server.System, &n.Server.Database, &n.Server.Timeline, &n.Server.Designation, &n.claimsFile, &n.subscribed, &n.excluded)
+	return n, err
 }
 
-// Standing compares the server with the notes of the scopes. It changes nothing.
-func (s *Store) Standing(ctx context.Context, notes authority.Keeper, scopes []reservation.Scope) (Standing, error) {
+// ReadNotes asks which server this is, and reads the notes of the scopes. It changes nothing.
+func (s *Store) ReadNotes(ctx context.Context, keeper authority.Keeper, scopes []reservation.Scope) (ServerAndNotes, error) {
 	// The server first: whoever sees a designation then also sees its notes.
-	st, err := describeServer(ctx, s.pool)
+	n, err := describeServer(ctx, s.pool)
 	if err != nil {
-		return Standing{}, failed("ask which PostgreSQL this is", err)
+		return ServerAndNotes{}, failed("ask which PostgreSQL this is", err)
 	}
-	st.Scopes, st.Readings = scopes, notes.Notes(ctx, scopes)
-	return st, nil
+	n.Scopes, n.Readings = scopes, keeper.Notes(ctx, scopes)
+	return n, nil
 }
 
-// LiveStanding is [Store.Standing] for all live scopes.
-func (s *Store) LiveStanding(ctx context.Context, notes authority.Keeper) (Standing, error) {
+// ReadLiveNotes is [Store.ReadNotes] for all live scopes.
+func (s *Store) ReadLiveNotes(ctx context.Context, keeper authority.Keeper) (ServerAndNotes, error) {
 	scopes, err := s.LiveScopes(ctx)
 	if err != nil {
-		return Standing{}, err
+		return ServerAndNotes{}, err
 	}
-	return s.Standing(ctx, notes, scopes)
+	return s.ReadNotes(ctx, keeper, scopes)
 }
 
 // MustDecide returns [ErrOtherServer] if a live scope is known to belong to another server. It
 // guards work that releases no unit, and changes nothing.
-func (s *Store) MustDecide(ctx context.Context, notes authority.Keeper) error {
-	st, err := s.LiveStanding(ctx, notes)
+func (s *Store) MustDecide(ctx context.Context, keeper authority.Keeper) error {
+	n, err := s.ReadLiveNotes(ctx, keeper)
 	if err != nil {
 		return err
 	}
-	return st.Err()
+	return n.Err()
 }
 
 // Objection says why this server may not decide, or is empty.
-func (st Standing) Objection() string {
-	if st.subscribed {
+func (n ServerAndNotes) Objection() string {
+	if n.subscribed {
 		return "its claims arrive by logical replication, and a fence made here stops no order on the publisher"
 	}
-	for i, r := range st.Readings {
-		if r.Excludes(st.Server) {
-			return fmt.Sprintf("Redis names %s for scope %s, and this is %s", r.Names(), st.Scopes[i], st.Server)
+	for i, r := range n.Readings {
+		if r.Excludes(n.Server) {
+			return fmt.Sprintf("Redis names %s for scope %s, and this is %s", r.Names(), n.Scopes[i], n.Server)
 		}
 	}
-	if st.excluded {
+	if n.excluded {
 		return "Redis has named another server, and nobody has designated this one since"
 	}
 	return ""
 }
 
 // Remedy says what a person does about an objection.
-func (st Standing) Remedy() string {
-	if st.subscribed {
+func (n ServerAndNotes) Remedy() string {
+	if n.subscribed {
 		return "name the publisher in postgres.url, or finish the switch and drop the subscription (docs/postgres.md)"
 	}
-	return fmt.Sprintf("correct postgres.url; only if the shop writes its orders here now, run `reconciler postgres designate %s`", st.Name)
+	return fmt.Sprintf("correct postgres.url; only if the shop writes its orders here now, run `reconciler postgres designate %s`", n.Name)
 }
 
 // Err is the objection as an [ErrOtherServer], or nil.
-func (st Standing) Err() error {
-	objection := st.Objection()
+func (n ServerAndNotes) Err() error {
+	objection := n.Objection()
 	if objection == "" {
 		return nil
 	}
-	return fmt.Errorf("%w: %s. Orders may be missing here, so nothing is released or compared: %s", ErrOtherServer, objection, st.Remedy())
+	return fmt.Errorf("%w: %s. Orders may be missing here, so nothing is released or compared: %s", ErrOtherServer, objection, n.Remedy())
 }
 
 // Unread is the error of the first note that could not be read, or nil.
-func (st Standing) Unread() error {
-	for _, r := range st.Readings {
+func (n ServerAndNotes) Unread() error {
+	for _, r := range n.Readings {
 		if r.Err != nil {
 			return r.Err
 		}
@@ -129,8 +129,8 @@ func (st Standing) Unread() error {
 // ScopeCheck says what [Store.CheckScopes] is to do.
 type ScopeCheck struct {
 	Scopes []reservation.Scope
-	Name   string // under which the sighting is kept; empty: this server's name
-	Keep   bool   // renew the sighting and the notes
+	Name   string // under which the identity is saved; empty: this server's name
+	Keep   bool   // save the identity and renew the notes
 }
 
 // CheckScopes comes before every release. It compares the server with the scopes' notes, and then
@@ -141,27 +141,27 @@ type ScopeCheck struct {
 // renewed, so that a new note never hides it. [ErrNoWitness] means that only the reachable scopes
 // were done.
 func (s *Store) CheckScopes(ctx context.Context, w ScopeWitness, c ScopeCheck) (IdentityCheck, error) {
-	st, err := s.Standing(ctx, w, c.Scopes)
+	n, err := s.ReadNotes(ctx, w, c.Scopes)
 	if err != nil {
 		return IdentityCheck{}, err
 	}
-	return s.CheckStanding(ctx, w, st, c)
+	return s.CheckNotes(ctx, w, n, c)
 }
 
-// CheckStanding is [Store.CheckScopes] for notes that were just read.
-func (s *Store) CheckStanding(ctx context.Context, w ScopeWitness, st Standing, c ScopeCheck) (_ IdentityCheck, err error) {
-	if err := st.Err(); err != nil {
+// CheckNotes is [Store.CheckScopes] for notes that were just read.
+func (s *Store) CheckNotes(ctx context.Context, w ScopeWitness, n ServerAndNotes, c ScopeCheck) (_ IdentityCheck, err error) {
+	if err := n.Err(); err != nil {
 		defer s.pool.Reset() // the address may lead to the right server by now
-		return IdentityCheck{}, errors.Join(err, s.reportOtherServer(ctx, st))
+		return IdentityCheck{}, errors.Join(err, s.reportOtherServer(ctx, n))
 	}
 	var due renewal
 	if c.Keep {
-		if due, err = s.planRenewal(ctx, st); err != nil {
+		if due, err = s.planRenewal(ctx, n); err != nil {
 			return IdentityCheck{}, err
 		}
 	}
-	check, err := s.checkWithWitness(ctx, w, cmp.Or(c.Name, st.Name), c.Keep, func(tx pgx.Tx) error {
-		if err := stillServer(ctx, tx, st.Server); err != nil {
+	check, err := s.checkWithWitness(ctx, w, cmp.Or(c.Name, n.Name), c.Keep, func(tx pgx.Tx) error {
+		if err := stillServer(ctx, tx, n.Server); err != nil {
 			return err
 		}
 		return due.report(ctx, tx)
@@ -169,7 +169,7 @@ func (s *Store) CheckStanding(ctx context.Context, w ScopeWitness, st Standing, 
 	if err != nil {
 		return check, err
 	}
-	if err := cmp.Or(due.write(ctx, w), st.Unread()); err != nil {
+	if err := cmp.Or(due.write(ctx, w), n.Unread()); err != nil {
 		return check, fmt.Errorf("%w: %w", ErrNoWitness, err)
 	}
 	return check, nil
@@ -185,8 +185,8 @@ func stillServer(ctx context.Context, tx pgx.Tx, server authority.Server) error 
 
 // reportOtherServer opens the task that only a designation ends. A subscriber gets none: the
 // row would collide with a replicated one and stop the subscription.
-func (s *Store) reportOtherServer(ctx context.Context, st Standing) error {
-	if st.excluded || st.subscribed {
+func (s *Store) reportOtherServer(ctx context.Context, n ServerAndNotes) error {
+	if n.excluded || n.subscribed {
 		return nil
 	}
 	return s.write(ctx, "open the task for it", func(tx pgx.Tx) error {
@@ -194,11 +194,11 @@ func (s *Store) reportOtherServer(ctx context.Context, st Standing) error {
 		if err := lockIdentity(ctx, tx); err != nil {
 			return err
 		}
-		if err := stillServer(ctx, tx, st.Server); err != nil {
+		if err := stillServer(ctx, tx, n.Server); err != nil {
 			return err
 		}
 		return reportTasks(ctx, tx, []reservation.TaskReport{{
-			Kind: reservation.TaskPostgresChanged, Cause: authority.CauseOtherServer, Count: 1, Sample: []string{st.Objection()},
+			Kind: reservation.TaskPostgresChanged, Cause: authority.CauseOtherServer, Count: 1, Sample: []string{n.Objection()},
 		}})
 	})
 }
@@ -215,13 +215,13 @@ type scopeFences struct {
 	NotedKept bool
 }
 
-func (s *Store) planRenewal(ctx context.Context, st Standing) (renewal, error) {
-	noted := make([]string, len(st.Scopes))
-	for i, r := range st.Readings {
+func (s *Store) planRenewal(ctx context.Context, n ServerAndNotes) (renewal, error) {
+	noted := make([]string, len(n.Scopes))
+	for i, r := range n.Readings {
 		note, _ := r.Note()
 		noted[i] = storable(note.LastFence)
 	}
-	parts := splitScopes(st.Scopes)
+	parts := splitScopes(n.Scopes)
 	fences, err := collect(ctx, s, "read the newest fences", pgx.RowToStructByPos[scopeFences], `
 		SELECT coalesce((SELECT c.reservation_id FROM seckill.reservation_claim AS c
 		                 WHERE c.outcome = 'FENCED' AND c.activity_id = s.activity_id AND c.sku_id = s.sku_id
@@ -235,16 +235,16 @@ func (s *Store) planRenewal(ctx context.Context, st Standing) (renewal, error) {
 		return renewal{}, err
 	}
 	var due renewal
-	for i, r := range st.Readings {
-		now := authority.Note{Server: st.Server, ClaimsFile: st.claimsFile, LastFence: fences[i].Newest}
+	for i, r := range n.Readings {
+		now := authority.Note{Server: n.Server, ClaimsFile: n.claimsFile, LastFence: fences[i].Newest}
 		// A scope without stock keeps its old note, which is needed if the stock ever comes back.
 		if !r.HasStock || r.Text == now.Encode() {
 			continue
 		}
-		due.changes = append(due.changes, authority.Change{Scope: st.Scopes[i], Before: r, Note: now})
+		due.changes = append(due.changes, authority.Change{Scope: n.Scopes[i], Before: r, Note: now})
 		if cause := r.Doubt(now, fences[i].NotedKept); cause != "" {
 			due.doubts = append(due.doubts, reservation.TaskReport{
-				Kind: reservation.TaskPostgresChanged, Cause: cause, Count: 1, Sample: []string{"scope " + st.Scopes[i].Tag()},
+				Kind: reservation.TaskPostgresChanged, Cause: cause, Count: 1, Sample: []string{"scope " + n.Scopes[i].Tag()},
 			})
 		}
 	}
@@ -268,11 +268,11 @@ func (r renewal) report(ctx context.Context, tx pgx.Tx) error {
 // write renews the notes. It tolerates a failure for a note that already names this server, so
 // that one node that refuses writes does not hold up the others. If claims may be lost, everything
 // is halted anyway and every failure counts.
-func (r renewal) write(ctx context.Context, notes authority.Keeper) error {
+func (r renewal) write(ctx context.Context, keeper authority.Keeper) error {
 	if len(r.changes) == 0 {
 		return nil
 	}
-	for i, err := range notes.RenewNotes(ctx, r.changes) {
+	for i, err := range keeper.RenewNotes(ctx, r.changes) {
 		before, _ := r.changes[i].Before.Note()
 		if err != nil && (len(r.doubts) > 0 || before.Server != r.changes[i].Note.Server || errors.Is(err, authority.ErrTaken)) {
 			return err

@@ -24,7 +24,7 @@ var ErrStillSubscribed = errors.New("this database still receives its claims fro
 // Releases resume once everything is fenced again. If it fails half way, no server decides until
 // it is repeated. It needs seckill_operator.
 func (s *Store) Designate(ctx context.Context, notes authority.Keeper, name, actor, reason string) error {
-	before, err := s.LiveStanding(ctx, notes)
+	before, err := s.ReadLiveNotes(ctx, notes)
 	if err != nil {
 		return err
 	}

@@ -198,7 +198,7 @@ func (s *Store) ExamineAuthority(ctx context.Context, notes authority.Keeper) pr
 	if err != nil {
 		return probe.Authority{Err: failed("ask whether PostgreSQL takes writes", err)}
 	}
-	st, err := s.LiveStanding(ctx, notes)
+	st, err := s.ReadLiveNotes(ctx, notes)
 	if err != nil {
 		return probe.Authority{Err: err}
 	}

@@ -28,7 +28,7 @@ type Identity struct {
 
 func (i Identity) String() string {
 	if i.Timeline == 0 {
-		return fmt.Sprintf("system %d, sighting %d", i.SystemIdentifier, i.WALPosition)
+		return fmt.Sprintf("system %d, check no. %d", i.SystemIdentifier, i.WALPosition)
 	}
 	return fmt.Sprintf("system %d, timeline %d, WAL %X/%X", i.SystemIdentifier, i.Timeline, i.WALPosition>>32, uint32(i.WALPosition)) //nolint:gosec // the low half
 }
@@ -105,7 +105,7 @@ func readIdentity(ctx context.Context, tx pgx.Tx, sql string) (i Identity, err e
 // IdentityCheck is what [Store.CheckScopes] found.
 type IdentityCheck struct {
 	Identity Identity
-	Server   string // its name, under which its sighting is kept
+	Server   string // its name, under which its identity is saved
 	Changed  string // why, when this check found a change; else empty
 	Halted   bool   // a postgres_changed task is open: nothing may be released
 }
@@ -150,9 +150,9 @@ func lockIdentity(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
-// nextSighting is the counter that replaces an unreadable WAL position. It exceeds all earlier
+// nextCount is the counter that replaces an unreadable WAL position. It exceeds all earlier
 // values, so that one restore is reported once.
-func nextSighting(stored Identity, seen []Identity) uint64 {
+func nextCount(stored Identity, seen []Identity) uint64 {
 	var highest uint64
 	for _, before := range append([]Identity{stored}, seen...) {
 		if before.Timeline == 0 {
@@ -175,7 +175,7 @@ func checkIdentity(ctx context.Context, tx pgx.Tx, seen []Identity, also func(pg
 		return IdentityCheck{}, err
 	}
 	if check.Identity.Timeline == 0 {
-		check.Identity.WALPosition = nextSighting(stored, seen)
+		check.Identity.WALPosition = nextCount(stored, seen)
 	}
 	now := check.Identity
 	var before Identity

@@ -91,8 +91,8 @@ func TestIdentityThatChanged(t *testing.T) {
 	}
 }
 
-// A volume that is restored takes its own row back with it: what this process,
-// or somebody else, saw shows the change.
+// Restoring a volume also restores its row of server_identity. Only an identity
+// that this process or another one saw earlier shows the change.
 func TestIdentityOfARestoredVolume(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -103,10 +103,9 @@ func TestIdentityOfARestoredVolume(t *testing.T) {
 	}
 }
 
-// A restore into a server that lives, or after which more was written than
-// before: the WAL's position is further than anybody saw, and the row is not. A
-// restarted process knows it by the sighting that was kept elsewhere, and one
-// that goes on by its own.
+// After a restore into a running server, the WAL position is higher than before,
+// but the row has gone back. A restarted process notices that by the identity in
+// Redis, and a running one by the identity that it remembers.
 func TestIdentityOfARestoreThatTheWALOutgrew(t *testing.T) {
 	t.Parallel()
 	for name, restore := range map[string]string{
@@ -136,8 +135,8 @@ func TestIdentityOfARestoreThatTheWALOutgrew(t *testing.T) {
 	}
 }
 
-// A dump that is restored beside the database, or in its place, may have the very
-// row that everybody saw.
+// A dump that is restored beside the database, or in its place, may hold exactly
+// the row that every process saw last.
 func TestIdentityOfARestoredDatabase(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -175,9 +174,8 @@ func TestIdentityOfARestoredDatabase(t *testing.T) {
 	}
 }
 
-// Several processes check one server, and what was kept elsewhere may be old: it
-// was lost with a failover, or another process has checked since. Each check goes
-// further than the one before, so that no two restores can look alike.
+// The identity in Redis may be old, after a failover or another process's check.
+// Each check raises the position, so that no two restores look alike.
 func TestIdentityOfSeveralProcesses(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -195,7 +193,7 @@ func TestIdentityOfSeveralProcesses(t *testing.T) {
 		before = check.Identity
 	}
 	if check := checkIdentity(t, db.open(t, "seckill_daemon")); check.Changed != "" || check.Halted {
-		t.Errorf("with no sighting at all: %+v", check)
+		t.Errorf("with no saved identity: %+v", check)
 	}
 }
 
@@ -204,7 +202,7 @@ type noScopes struct{ pgstore.ScopeWitness }
 
 func (noScopes) Notes(context.Context, []reservation.Scope) []authority.Reading { return nil }
 
-// witness is Redis as a sighting is kept there.
+// witness stands in for Redis.
 type witness struct {
 	noScopes
 
@@ -212,17 +210,17 @@ type witness struct {
 	read, write error
 }
 
-func (w *witness) Sighting(context.Context, string) (string, error) { return w.kept, w.read }
+func (w *witness) SavedIdentity(context.Context, string) (string, error) { return w.kept, w.read }
 
-func (w *witness) SetSighting(_ context.Context, _, _, sighting string) error {
+func (w *witness) SaveIdentity(_ context.Context, _, _, identity string) error {
 	if w.write == nil {
-		w.kept = sighting
+		w.kept = identity
 	}
 	return w.write
 }
 
-// Without its sighting outside, PostgreSQL's own row is left as it is: it may be
-// the one that tells of a restore, once the sighting is to be had.
+// While Redis cannot be read, PostgreSQL's own row stays as it is. It may be the
+// only sign of a restore.
 func TestIdentityWithoutAWitness(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
@@ -237,7 +235,7 @@ func TestIdentityWithoutAWitness(t *testing.T) {
 	}
 	w.write = away
 	if _, err := db.store.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); !errors.Is(err, pgstore.ErrNoWitness) || !errors.Is(err, away) {
-		t.Errorf("a sighting that is not kept: %v, want ErrNoWitness", err)
+		t.Errorf("an identity that cannot be saved: %v, want ErrNoWitness", err)
 	}
 	w.write = nil
 	if _, err := db.store.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); err != nil {
@@ -248,11 +246,11 @@ func TestIdentityWithoutAWitness(t *testing.T) {
 	kept := w.kept
 	w.read = away
 	if _, err := restarted.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); !errors.Is(err, pgstore.ErrNoWitness) {
-		t.Errorf("a sighting that is not read: %v, want ErrNoWitness", err)
+		t.Errorf("an identity that cannot be read: %v, want ErrNoWitness", err)
 	}
 	w.read, w.kept = nil, "no identity"
 	if _, err := restarted.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); !errors.Is(err, pgstore.ErrNoWitness) {
-		t.Errorf("a sighting that is none: %v, want ErrNoWitness", err)
+		t.Errorf("a malformed identity: %v, want ErrNoWitness", err)
 	}
 	w.kept = kept
 	if check, err := restarted.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); err != nil || check.Changed != "row_went_back" || !check.Halted {
@@ -260,34 +258,34 @@ func TestIdentityWithoutAWitness(t *testing.T) {
 	}
 }
 
-// sightings is a witness of every server, by name.
-type sightings struct {
+// witnessByName is a witness of every server, by name.
+type witnessByName struct {
 	noScopes
 
 	byName map[string]string
 }
 
-func (s sightings) Sighting(_ context.Context, server string) (string, error) {
+func (s witnessByName) SavedIdentity(_ context.Context, server string) (string, error) {
 	return s.byName[server], nil
 }
 
-func (s sightings) SetSighting(_ context.Context, server, _, sighting string) error {
-	s.byName[server] = sighting
+func (s witnessByName) SaveIdentity(_ context.Context, server, _, identity string) error {
+	s.byName[server] = identity
 	return nil
 }
 
-// Another server has come in the place of the one that is known by name: it is
-// kept under both names, since the next process asks for its own.
-func TestASightingIsKeptUnderTheNameOfTheServerThatWasMet(t *testing.T) {
+// When another server replaces the known one, its identity is saved under both
+// names. The next process will look for the new name.
+func TestAnIdentityIsSavedUnderTheNameOfTheServerThatWasMet(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
-	kept := sightings{byName: map[string]string{"1/before": "1,1,5"}}
+	kept := witnessByName{byName: map[string]string{"1/before": "1,1,5"}}
 	check, err := db.store.CheckScopes(t.Context(), kept, pgstore.ScopeCheck{Name: "1/before", Keep: true})
 	if err != nil || check.Changed != "system_identifier_changed" {
 		t.Fatalf("%+v, %v; want system_identifier_changed", check, err)
 	}
-	standing, err := db.store.Standing(t.Context(), kept, nil)
-	name := standing.Name
+	notes, err := db.store.ReadNotes(t.Context(), kept, nil)
+	name := notes.Name
 	if err != nil || check.Server != name {
 		t.Errorf("the server met is %q, its name %q, %v", check.Server, name, err)
 	}
@@ -297,8 +295,8 @@ func TestASightingIsKeptUnderTheNameOfTheServerThatWasMet(t *testing.T) {
 	}
 }
 
-// A real standby: nothing can be fenced on it, and its promotion is seen by
-// the first check, though nothing else about it differs.
+// Nothing can be fenced on a standby. The first check after its promotion notices
+// it, although only the timeline differs.
 func TestStandbyAndPromotion(t *testing.T) {
 	stack := stacktest.Own(t, devstack.Options{Postgres: true})
 	super := stack.PostgresURL("postgres", "postgres")

@@ -110,7 +110,7 @@ var free = []string{
 	"ExpectedQueues", "ForgetBroker", "ForgottenBrokers", "RecordQueues",
 
 	// Which server decides. When a check restores fences, it goes through Fence.
-	"CheckScopes", "CheckStanding", "Designate", "ExamineAuthority", "LiveScopes", "LiveStanding", "MustDecide", "Standing",
+	"CheckScopes", "CheckNotes", "Designate", "ExamineAuthority", "LiveScopes", "ReadLiveNotes", "MustDecide", "ReadNotes",
 
 	// The reference stock.
 	"CreateReferenceStock", "HasReferenceStock", "RollReferenceStock", "StockCapped",

@@ -12,19 +12,19 @@ import (
 // restored PostgreSQL cannot tell by itself that it went back, so no stock moves.
 var ErrNoWitness = errors.New("cannot keep PostgreSQL's identity in Redis; releases wait, since a restored database would go undetected")
 
-// Witness stores a sighting, the last identity seen of a server, outside PostgreSQL.
+// Witness saves a server's last identity outside PostgreSQL.
 type Witness interface {
-	Sighting(ctx context.Context, server string) (string, error)
-	// SetSighting replaces before. If that has changed meanwhile, the later of the two stays.
-	SetSighting(ctx context.Context, server, before, sighting string) error
+	SavedIdentity(ctx context.Context, server string) (string, error)
+	// SaveIdentity replaces before. If that has changed meanwhile, the later of the two stays.
+	SaveIdentity(ctx context.Context, server, before, identity string) error
 }
 
-// checkWithWitness is compareIdentity with the witness's sighting, which it renews with keep. If
-// the server was replaced, it is saved under both names. If the sighting cannot be read, nothing
-// is changed: updating the row could erase the only sign of a restore.
+// checkWithWitness is compareIdentity with the identity that the witness has saved. With keep, it
+// saves the new one, under both names if the server was replaced. If the witness cannot be read,
+// nothing is changed: updating the row could erase the only sign of a restore.
 func (s *Store) checkWithWitness(ctx context.Context, w Witness, name string, keep bool, also func(pgx.Tx) error) (IdentityCheck, error) {
 	var seen []Identity
-	kept, err := w.Sighting(ctx, name)
+	kept, err := w.SavedIdentity(ctx, name)
 	if err == nil && kept != "" {
 		var before Identity
 		before, err = ParseIdentity(kept)
@@ -37,10 +37,10 @@ func (s *Store) checkWithWitness(ctx context.Context, w Witness, name string, ke
 	if err != nil || !keep {
 		return check, err
 	}
-	sighting := check.Identity.Encode()
-	err = w.SetSighting(ctx, name, kept, sighting)
+	identity := check.Identity.Encode()
+	err = w.SaveIdentity(ctx, name, kept, identity)
 	if check.Server != name {
-		err = errors.Join(err, w.SetSighting(ctx, check.Server, "", sighting))
+		err = errors.Join(err, w.SaveIdentity(ctx, check.Server, "", identity))
 	}
 	if err != nil {
 		return check, fmt.Errorf("%w: save it: %w", ErrNoWitness, err)

@@ -56,8 +56,8 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 	"RenewNotes": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
 		return all(s.RenewNotes(ctx, []authority.Change{{Scope: scope}}))
 	},
-	"SetSighting": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
-		return s.SetSighting(ctx, "guard-test-"+scope.ActivityID, "", "x")
+	"SaveIdentity": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
+		return s.SaveIdentity(ctx, "guard-test-"+scope.ActivityID, "", "x")
 	},
 }
 
@@ -67,7 +67,7 @@ var (
 	reads = []string{
 		"Backlogs", "Watch", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "Markers",
 		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "ResultPages",
-		"Results", "ScannedStates", "ScopeKeys", "Sighting", "Snapshots", "StockText", "Stocks", "TransferMarkers", "Unregistered", "Notes", "AccountForReleases",
+		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Snapshots", "StockText", "Stocks", "TransferMarkers", "Unregistered", "Notes", "AccountForReleases",
 	}
 	control = []string{"AwaitDurability", "ForceNotes", "Guarded", "YieldTo", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "Writer"}
 )
@@ -99,7 +99,7 @@ func TestNothingIsChangedWithoutPermission(t *testing.T) {
 		guarded := s.store.Guarded(func(context.Context) error { return handsOff })
 		for name, change := range changes {
 			err := change(s.t.Context(), guarded, scope, id)
-			if !errors.Is(err, handsOff) || name != "SetSighting" && name != "RenewNotes" && lua.Classify(err) != lua.ClassNotExecuted {
+			if !errors.Is(err, handsOff) || name != "SaveIdentity" && name != "RenewNotes" && lua.Classify(err) != lua.ClassNotExecuted {
 				s.t.Errorf("%s: %v, want the refusal", name, err)
 			}
 		}

@@ -294,11 +294,11 @@ func TestConfigured(t *testing.T) {
 // Three processes save PostgreSQL's identity. Each may replace only the value that it has read. So a
 // late writer cannot undo a later position that another has saved. But a writer that saw the server go
 // back in time saves the earlier position.
-func TestALateSightingTakesNothingBack(t *testing.T) {
+func TestALateIdentityTakesNothingBack(t *testing.T) {
 	t.Parallel()
 	onEveryRedis(t, 1, func(s sale) {
 		server := "test-" + s.scopes[0].ActivityID
-		for _, step := range []struct{ why, before, sighting, want string }{
+		for _, step := range []struct{ why, before, identity, want string }{
 			{"the first", "", "7,1,99", "7,1,99"},
 			{"further on", "7,1,99", "7,1,9007199254740993", "7,1,9007199254740993"},
 			{"late", "7,1,99", "7,1,100", "7,1,9007199254740993"},
@@ -310,10 +310,10 @@ func TestALateSightingTakesNothingBack(t *testing.T) {
 			{"a negative system", "", "-8,2,30", "-8,2,30"},
 			{"late, of a negative system", "", "-8,2,29", "-8,2,30"},
 		} {
-			if err := s.store.SetSighting(s.t.Context(), server, step.before, step.sighting); err != nil {
+			if err := s.store.SaveIdentity(s.t.Context(), server, step.before, step.identity); err != nil {
 				s.t.Fatal(err)
 			}
-			if kept, err := s.store.Sighting(s.t.Context(), server); err != nil || kept != step.want {
+			if kept, err := s.store.SavedIdentity(s.t.Context(), server); err != nil || kept != step.want {
 				s.t.Errorf("%s: %q is kept, %v; want %q", step.why, kept, err, step.want)
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 )
 
-// Answer tells whether a service answers.
+// Answer reports whether a service answers.
 type Answer struct {
 	Service string // as people call it
 	Err     error  // why not

@@ -9,10 +9,9 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 )
 
-// PostgreSQL was swapped while the daemon ran: what it knows by name is the server
-// before. From the next check on it reads and keeps the sighting under the name
-// that the next process will look for.
-func TestAfterASwapTheSightingIsUnderTheNewName(t *testing.T) {
+// PostgreSQL is swapped under a running daemon, which still knows the old name.
+// From the next check on it uses the new name, as the next process will.
+func TestAfterASwapTheIdentityIsSavedUnderTheNewName(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Shared(t)
 	store, clients := saletest.Store(t, saletest.Redis(stack.Redis().Addr()), stacktest.Patience)
@@ -28,11 +27,11 @@ func TestAfterASwapTheSightingIsUnderTheNewName(t *testing.T) {
 	}
 
 	before := "1/" + stacktest.Scope(t).ActivityID
-	if err := store.SetSighting(t.Context(), before, "", "1,1,5"); err != nil {
+	if err := store.SaveIdentity(t.Context(), before, "", "1,1,5"); err != nil {
 		t.Fatal(err)
 	}
 	swapped := process(before)
-	met, err := swapped.postgres.Standing(t.Context(), store, nil)
+	met, err := swapped.postgres.ReadNotes(t.Context(), store, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,17 +44,17 @@ func TestAfterASwapTheSightingIsUnderTheNewName(t *testing.T) {
 	if halted, err := swapped.check(t.Context()); err != nil || !halted {
 		t.Fatalf("the swap: halted %v, %v", halted, err)
 	}
-	first, err := store.Sighting(t.Context(), name)
+	first, err := store.SavedIdentity(t.Context(), name)
 	if err != nil || first == "" {
 		t.Fatalf("under the new name %q is kept, %v", first, err)
 	}
 	if _, err := swapped.check(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if later, err := store.Sighting(t.Context(), name); err != nil || later == first {
-		t.Errorf("the next check keeps %q, %v; want a later sighting than %q", later, err, first)
+	if later, err := store.SavedIdentity(t.Context(), name); err != nil || later == first {
+		t.Errorf("the next check keeps %q, %v; want a later identity than %q", later, err, first)
 	}
-	if old, err := store.Sighting(t.Context(), before); err != nil || old != first {
+	if old, err := store.SavedIdentity(t.Context(), before); err != nil || old != first {
 		t.Errorf("under the name before %q is kept, %v; want %q", old, err, first)
 	}
 }

@@ -29,8 +29,8 @@ func (j CheckedJournal) Versions(ctx context.Context, f transfer.Filter) ([]tran
 			scopes = append(scopes, v.Key.Scope(b.ID))
 		}
 	}
-	standing, err := j.Standing(ctx, j.Redis, scopes)
-	if err = errors.Join(err, standing.Err()); err != nil {
+	notes, err := j.ReadNotes(ctx, j.Redis, scopes)
+	if err = errors.Join(err, notes.Err()); err != nil {
 		return nil, err
 	}
 	return versions, nil

@@ -46,11 +46,11 @@ func (g RepairGuard) MayMoveStockIn(ctx context.Context, scopes []reservation.Sc
 // Decides is part of [reconcile.Authority]. While the shop may make orders that the
 // view does not show, no comparison is right: the error is a [*pgstore.FenceNotReadyError].
 func (g RepairGuard) Decides(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error) {
-	st, err := g.Standing(ctx, g.Witness, scopes)
+	notes, err := g.ReadNotes(ctx, g.Witness, scopes)
 	if err != nil {
 		return nil, err
 	}
-	if err := st.Err(); err != nil {
+	if err := notes.Err(); err != nil {
 		return nil, err
 	}
 	replaced, err := g.ReplacedOrderTables(ctx)
@@ -60,7 +60,7 @@ func (g RepairGuard) Decides(ctx context.Context, scopes []reservation.Scope) (u
 	if len(replaced) > 0 {
 		return nil, &pgstore.FenceNotReadyError{Problems: replaced}
 	}
-	for _, r := range st.Readings {
+	for _, r := range notes.Readings {
 		unknown = append(unknown, r.Err)
 	}
 	return unknown, nil
@@ -82,18 +82,18 @@ var _ reconcile.ClaimCorrector = RepairGuard{}
 // checkIdentity is the check before stock moves. It first fences the releases of scopes without a note again,
 // so that they need no halt: a command has to work where no daemon has run yet.
 func (g RepairGuard) checkIdentity(ctx context.Context, c pgstore.ScopeCheck) (pgstore.IdentityCheck, error) {
-	standing, err := g.Standing(ctx, g.Witness, c.Scopes)
+	notes, err := g.ReadNotes(ctx, g.Witness, c.Scopes)
 	if err != nil {
 		return pgstore.IdentityCheck{}, err
 	}
 	fences := refence.Fences{Claims: g.Store, Released: g.Witness}
-	for i, note := range standing.Readings {
-		if c.Keep && note.Text == "" && note.Released && standing.Err() == nil {
+	for i, note := range notes.Readings {
+		if c.Keep && note.Text == "" && note.Released && notes.Err() == nil {
 			if err := fences.RestoreAndReport(ctx, c.Scopes[i], g.Store); err != nil {
 				return pgstore.IdentityCheck{}, err
 			}
-			standing.Readings[i].Released = false
+			notes.Readings[i].Released = false
 		}
 	}
-	return g.CheckStanding(ctx, g.Witness, standing, c)
+	return g.CheckNotes(ctx, g.Witness, notes, c)
 }

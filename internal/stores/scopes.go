@@ -32,7 +32,7 @@ func (s *Stores) ForWorkers() (*Scopes, Claims) {
 	return scopes, Claims{Store: s.Postgres, identity: id, scopes: scopes}
 }
 
-// Condition says whether the workers can work on a registered scope.
+// Condition is the state of a registered scope, as the workers see it.
 type Condition int32
 
 // The conditions.
