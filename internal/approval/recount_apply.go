@@ -43,6 +43,10 @@ func (a *Approver) recount(ctx context.Context, plan Plan, p Proposal, by Act) (
 	if r.Outcome != "" {
 		return w.results, a.finishRecount(ctx, plan, r, now)
 	}
+	// Search and count may have taken minutes, in which somebody held the scope or decided the task.
+	if err := a.mayApply(ctx, plan, []Proposal{p}); err != nil {
+		return nil, err
+	}
 	if err := a.Postgres.AuditEach(ctx, w.entries([]*Result{r}, "repair_started")); err != nil {
 		return nil, fmt.Errorf("cannot write the audit trail, so nothing was changed: %w", err)
 	}

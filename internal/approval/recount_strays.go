@@ -27,7 +27,7 @@ func (a *Approver) findStrays(ctx context.Context, p Proposal) (strays, error) {
 	err := a.Redis.EachHash(ctx, p.Scope, func(ids []string) error { return a.noteStrays(ctx, p.Scope, ids, &found) })
 	switch {
 	case errors.Is(err, redisstore.ErrNoScan):
-		if p.Expected.Recount.addsAvailable() {
+		if p.Expected.Recount.freesUnits() {
 			found.refusal = texts.Say("recount.no_scan")
 		}
 	case err != nil:
@@ -36,10 +36,12 @@ func (a *Approver) findStrays(ctx context.Context, p Proposal) (strays, error) {
 	return found, nil
 }
 
-// addsAvailable reports whether the recount may put more units on sale than there are now.
-func (r *Recounting) addsAvailable() bool {
-	available, err := reservation.ParseNumber(r.Seen.Available)
-	return err != nil || r.Becomes.Available > available
+// freesUnits reports whether the recount may put a reserved unit on sale. Either number may be the damaged one, so
+// both are asked.
+func (r *Recounting) freesUnits() bool {
+	available, availableErr := reservation.ParseNumber(r.Seen.Available)
+	reserved, reservedErr := reservation.ParseNumber(r.Seen.Reserved)
+	return availableErr != nil || reservedErr != nil || r.Becomes.Available > available || r.Becomes.Reserved < reserved
 }
 
 func (a *Approver) noteStrays(ctx context.Context, scope reservation.Scope, ids []string, found *strays) error {

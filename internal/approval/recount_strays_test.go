@@ -1,7 +1,10 @@
 package approval_test
 
 import (
+	"context"
+	"errors"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/approval"
@@ -71,16 +74,21 @@ func TestRecountIsRefusedBesideAStrayThatNeedsAPerson(t *testing.T) {
 	}
 }
 
+func (s *shop) forbidScan() {
+	s.t.Helper()
+	ctx, user := context.WithoutCancel(s.t.Context()), "no-scan-"+s.scope.ActivityID
+	if err := s.redis.ACLSetUser(ctx, user, "on", ">password", "~*", "&*", "+@all", "-scan").Err(); err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { s.redis.ACLDelUser(ctx, user) })
+	s.config.Redis.Username, s.config.Redis.Password = user, "password"
+	s.approver = s.open().Approver()
+}
+
 func TestRecountWithoutScanOnlyTakesUnitsOffSale(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	user := "no-scan-" + s.scope.ActivityID
-	if err := s.redis.ACLSetUser(t.Context(), user, "on", ">password", "~*", "&*", "+@all", "-scan").Err(); err != nil {
-		t.Fatal(err)
-	}
-	defer s.redis.ACLDelUser(t.Context(), user)
-	s.config.Redis.Username, s.config.Redis.Password = user, "password"
-	s.approver = s.open().Approver()
+	s.forbidScan()
 	s.reserve()
 	s.pause()
 
@@ -88,5 +96,37 @@ func TestRecountWithoutScanOnlyTakesUnitsOffSale(t *testing.T) {
 	s.wantRecount(reconcile.CheckInvariantBroken, approval.Applied, "")
 	s.setStock("available", units-2, "reserved", 2)
 	s.wantRecount(reconcile.CheckCountDrift, approval.Refused, "+scan")
+	s.wantStock(units-2, 2, 0)
+}
+
+// Redis refuses every buyer while the stock does not add up. So an `available` that is too high is not on sale yet.
+func TestRecountWithoutScanFreesNoUnitOfADamagedStock(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.forbidScan()
+	s.stray()
+	s.pause()
+	s.setStock("available", units)
+	s.wantRecount(reconcile.CheckInvariantBroken, approval.Refused, "+scan")
+	if reserved := s.redis.HGet(t.Context(), s.scope.StockKey(), "reserved").Val(); reserved != "1" {
+		t.Errorf("reserved is %s, want 1", reserved)
+	}
+}
+
+func TestAHoldDuringTheSearchStopsTheRecount(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.setStock("available", units-2, "reserved", 2)
+	s.pause()
+	s.compare()
+	task := s.opened(reconcile.CheckCountDrift)
+	s.beforeReading(s.scope.ReservationKey("*"), sync.OnceFunc(func() {
+		if err := s.daemon.Postgres.HoldScopes(t.Context(), []reservation.Scope{s.scope}, "bob", "wait"); err != nil {
+			t.Error(err)
+		}
+	}))
+	if _, err := s.approve(task, all); !errors.Is(err, approval.ErrHeld) {
+		t.Errorf("got %v, want ErrHeld", err)
+	}
 	s.wantStock(units-2, 2, 0)
 }
