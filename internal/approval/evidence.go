@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -19,10 +20,11 @@ type subject struct {
 	messages reservation.MessageEvidence
 	nowMS    int64
 	// undecided: the scope has an open task order_after_release, so a request result proves no deduction.
-	undecided   bool
-	newer       string // see World
-	wasReleased bool   // its lost hash was RELEASED
-	traceless   bool   // Redis has nothing of it: it was returned, or lost as a whole
+	undecided      bool
+	newer          string     // see World
+	wasReleased    bool       // its lost hash was RELEASED
+	releaseUnknown texts.Text // why it is not known whether its lost hash was RELEASED
+	traceless      bool       // Redis has nothing of it: it was returned, or lost as a whole
 }
 
 // read reads reservations by name, after the time of their node.

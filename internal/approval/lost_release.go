@@ -2,10 +2,12 @@ package approval
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
@@ -23,7 +25,10 @@ func (f *search) takeLost(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		ids = slices.AppendSeq(ids, maps.Keys(more))
+		if more.unknown {
+			f.plan.Unclear++
+		}
+		ids = slices.AppendSeq(ids, maps.Keys(more.candidates))
 		slices.Sort(ids)
 	}
 	for some := range slices.Chunk(ids, findPage) {
@@ -41,13 +46,22 @@ func (f *search) takeLost(ctx context.Context) error {
 	return nil
 }
 
-// lostReleases are the reservations of which only the request result is left, if released_total misses any.
-func (a *Approver) lostReleases(ctx context.Context, scope reservation.Scope) (map[string]bool, error) {
+// lostReleases is what released_total tells about a scope's lost hashes.
+type lostReleases struct {
+	candidates map[string]bool // only their request result is left; empty if no release is missing
+	missing    int64           // so many releases have no hash
+	unknown    bool            // the scope was releasing, so they could not be counted
+}
+
+func (a *Approver) lostReleases(ctx context.Context, scope reservation.Scope) (lostReleases, error) {
 	account, err := a.Redis.AccountForReleases(ctx, scope, func(context.Context, []string) error { return nil })
-	lost := map[string]bool{}
+	if errors.Is(err, redisstore.ErrReleasing) {
+		return lostReleases{unknown: true}, nil
+	}
+	lost := lostReleases{candidates: map[string]bool{}, missing: account.Missing()}
 	for _, v := range account.Vanished {
 		if !v.Marked {
-			lost[v.ID] = true
+			lost.candidates[v.ID] = true
 		}
 	}
 	return lost, err
@@ -64,7 +78,16 @@ func (a *Approver) findLostReleases(ctx context.Context, t pgstore.Task, scope r
 		return err
 	}
 	for i, s := range subjects {
-		subjects[i].wasReleased = t.MayConcern(s.ID) && lost[s.ID]
+		switch {
+		case !t.MayConcern(s.ID) || s.traceless:
+		case lost.unknown:
+			subjects[i].releaseUnknown = texts.Say("approval.releasing")
+		case !lost.candidates[s.ID]:
+		case slices.Contains(t.Sample, s.ID) || int64(len(lost.candidates)) <= lost.missing:
+			subjects[i].wasReleased = true
+		default: // it may be an ordinary sale, which would then take a second unit
+			subjects[i].releaseUnknown = texts.Say("approval.maybe_released", "flags", texts.BucketFlags(scope))
+		}
 	}
 	return nil
 }
@@ -73,6 +96,8 @@ func (s subject) lostAfterRelease() (Action, texts.Text) {
 	switch {
 	case s.orders.State != reservation.OrderExists:
 		return None, texts.Cause("reservation_lost")
+	case !s.releaseUnknown.IsZero():
+		return None, s.releaseUnknown
 	case s.traceless && !s.orders.Active:
 		return None, texts.Say("approval.cancelled")
 	case s.traceless && s.newer != "": // its restore would take a unit and the marker

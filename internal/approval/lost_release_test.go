@@ -14,11 +14,7 @@ import (
 func TestOrderAfterReleaseWithoutItsHash(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	id, other := s.reserve("ENQUEUED", "RELEASE_PENDING"), s.reserve("ENQUEUED", "RELEASE_PENDING")
-	for _, one := range []string{id, other} {
-		s.release(one)
-		s.mustOrder(one)
-	}
+	id, _ := s.orderedAfterRelease(), s.orderedAfterRelease()
 	s.compare()
 	task, marker := s.opened(reservation.TaskOrderAfterRelease), s.scope.UserKey(s.hash(id)["user_id"])
 	approve := func(status reservation.Status, reserved int64) {
@@ -46,9 +42,7 @@ func TestProposalsForLostReleases(t *testing.T) {
 	s := newShop(t)
 	ctx := t.Context()
 	lose := func(withRequest bool) (id, user string) {
-		id = s.reserve("ENQUEUED", "RELEASE_PENDING")
-		s.release(id)
-		s.mustOrder(id)
+		id = s.orderedAfterRelease()
 		hash := s.orphan(id)
 		if withRequest {
 			s.redis.HDel(ctx, s.scope.RequestKey(hash["request_id"]), hash["request_id"])
@@ -64,11 +58,56 @@ func TestProposalsForLostReleases(t *testing.T) {
 
 	task := s.task(reservation.TaskOrderAfterRelease)
 	task.Sample, task.Count = []string{traceless, cancelled, overtaken}, 4
-	got := map[string]approval.Action{}
-	for _, p := range s.show(task, all).Proposals {
+	wantActions(t, s.show(task, all), actions{unsampled: approval.RestoreReleased, traceless: approval.Restore, overtaken: approval.None})
+}
+
+// One release is missing, and the sample names it. A sale that has lost its hash and marker looks just the same.
+func TestAnOrdinarySaleIsNotTakenForALostRelease(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	released, sold := s.orderedAfterRelease(), s.reserve("ENQUEUED")
+	s.mustOrder(sold)
+	s.redis.ZRem(t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), sold)
+	s.orphan(released)
+	s.redis.Del(t.Context(), s.scope.UserKey(s.orphan(sold)["user_id"]))
+
+	task := s.task(reservation.TaskOrderAfterRelease)
+	task.Sample, task.Count = []string{released}, 2
+	wantActions(t, s.show(task, all), actions{released: approval.RestoreReleased, sold: approval.None})
+}
+
+func TestOnlyLostHashesWaitWhileTheScopeReleases(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	intact, lost := s.orderedAfterRelease(), s.orderedAfterRelease()
+	s.orphan(lost)
+	s.beforeReading("returned_after_release", func() { s.release(s.reserve("ENQUEUED", "RELEASE_PENDING")) })
+
+	task := s.task(reservation.TaskOrderAfterRelease)
+	task.Sample, task.Count = []string{intact, lost}, 3
+	plan := s.show(task, all)
+	wantActions(t, plan, actions{intact: approval.TakeUnit, lost: approval.None})
+	if plan.Unclear == 0 {
+		t.Error("the plan seems complete, although the reservations beyond the sample could not be looked for")
+	}
+}
+
+func (s *shop) orderedAfterRelease() string {
+	s.t.Helper()
+	id := s.reserve("ENQUEUED", "RELEASE_PENDING")
+	s.release(id)
+	s.mustOrder(id)
+	return id
+}
+
+type actions = map[string]approval.Action
+
+func wantActions(t *testing.T, plan approval.Plan, want actions) {
+	t.Helper()
+	got := actions{}
+	for _, p := range plan.Proposals {
 		got[p.ID] = p.Action
 	}
-	want := map[string]approval.Action{unsampled: approval.RestoreReleased, traceless: approval.Restore, overtaken: approval.None}
 	if !maps.Equal(got, want) {
 		t.Errorf("proposed %v, want %v", got, want)
 	}

@@ -80,6 +80,9 @@ func (s *Store) released(ctx context.Context, scope reservation.Scope, ids []str
 	return released, nil
 }
 
+// ErrReleasing means that an account of releases is not exact, because the scope went on releasing.
+var ErrReleasing = errors.New("units were released while they were counted: the next pass counts again")
+
 // AccountForReleases is [Store.EachReleased], and also compares the count with released_total. A lost shard or
 // hash hides a release from the walk, but not from that counter.
 func (s *Store) AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error) {
@@ -104,7 +107,7 @@ func (s *Store) AccountForReleases(ctx context.Context, scope reservation.Scope,
 		return account, walkErr
 	}
 	if account.Total != before {
-		return reservation.ReleaseAccount{}, fmt.Errorf("%s released units while they were counted: the next pass counts again", scope)
+		return reservation.ReleaseAccount{}, fmt.Errorf("%s: %w", scope, ErrReleasing)
 	}
 	for page := range slices.Chunk(slices.Sorted(maps.Keys(walk.hashless)), shardPage) {
 		vanished, err := s.vanished(ctx, scope, page, walk.hashless)

@@ -394,6 +394,16 @@ approval.newer:
     the buyer has a newer reservation, `{newer}`: cancel order `{order}` in the shop, or approve once the newer one is
     released
   zh: 该用户又有了新的预占 `{newer}`：请在商城取消订单 `{order}`，或等新预占释放后再批准
+approval.releasing:
+  en: its hash is lost, and while the bucket releases units nobody can tell whether it was released. Approve again later
+  zh: 它的记录已丢失，而该桶正在释放库存，无法判断它是否释放过。请稍后再批准
+approval.maybe_released:
+  en: >-
+    more hashes are lost than releases, so it may still hold its unit. Decide the others, resolve this task, and run
+    `reconciler reconcile {flags} --deep --repair`. A recount then corrects any difference
+  zh: >-
+    丢失的记录多于释放次数，它可能仍占着库存。请先处理其余预占并结束本任务，再执行
+    `reconciler reconcile {flags} --deep --repair`；如有差额，再重新盘点
 approval.not_needed:
   en: 'no approval applies; the daemon will {action}: {cause}'
   zh: 无需批准，守护进程将{action}：{cause}
