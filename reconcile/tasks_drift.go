@@ -21,12 +21,14 @@ func (r *Report) unexplained(drift Finding) string {
 	}
 	e := r.explain(drift.Scope)
 	switch deviation := *r.Scopes[i].Deviation; {
-	case e.other || e.lacking > 0 || deviation == e.surplus:
+	case e.other:
 		return ""
-	case deviation > e.surplus:
+	case deviation < e.deviation():
+		return "held_units_for_sale"
+	case deviation > e.deviation() && e.lacking == 0: // otherwise the task is one of driftsBesideDeficits
 		return "units_held_by_nobody"
 	default:
-		return "held_units_for_sale"
+		return ""
 	}
 }
 
@@ -34,16 +36,43 @@ func (r *Report) unexplained(drift Finding) string {
 // nobody. The two cancel out in the deviation, so there may be no finding count_drift.
 func (r *Report) driftsBesideDeficits() (tasks []reservation.TaskReport) {
 	for _, s := range r.Scopes {
-		if !r.members[s.Scope] || s.Deviation == nil || s.InMotion {
-			continue
-		}
-		if e := r.explain(s.Scope); e.lacking > 0 && !e.other && *s.Deviation > e.surplus-e.lacking {
+		if found, _ := r.driftBesideDeficit(s); found {
 			tasks = append(tasks, reservation.TaskReport{
 				Kind: CheckCountDrift, Scope: s.Scope.Reservation().Tag(), Cause: CauseBesideDeficit, Count: 1,
 			})
 		}
 	}
 	return tasks
+}
+
+// driftBesideDeficit judges one scope. That needs its exact deviation, and all its members.
+func (r *Report) driftBesideDeficit(s ScopeReport) (found, judged bool) {
+	if !r.members[s.Scope] || s.Deviation == nil {
+		return false, false
+	}
+	e := r.explain(s.Scope)
+	switch {
+	case e.other:
+		return false, false
+	case e.lacking == 0:
+		return false, true
+	default:
+		return !s.InMotion && *s.Deviation > e.deviation(), !s.InMotion
+	}
+}
+
+// DisprovesCause is [Report.Disproves] for a task of which the cause is known too.
+func (r *Report) DisprovesCause(kind, cause string, scope reservation.Scope) bool {
+	if cause != CauseBesideDeficit {
+		return r.Disproves(kind, scope)
+	}
+	return r.Disproves(CheckDeficit, scope) && slices.ContainsFunc(r.Scopes, func(s ScopeReport) bool {
+		if s.Scope != jsonScope(scope) {
+			return false
+		}
+		_, judged := r.driftBesideDeficit(s)
+		return judged
+	})
 }
 
 // CauseBesideDeficit is the cause of a task count_drift that only a comparison of single reservations can see.
@@ -57,6 +86,9 @@ type explanation struct {
 	other   bool  // another finding may explain any number
 }
 
+// deviation is the deviation that the counted findings account for.
+func (e explanation) deviation() int64 { return e.surplus - e.lacking }
+
 func (r *Report) explain(scope Scope) (e explanation) {
 	for _, f := range r.Findings {
 		switch {
@@ -69,5 +101,6 @@ func (r *Report) explain(scope Scope) (e explanation) {
 			e.surplus++
 		}
 	}
+	e.other = e.other || e.lacking > 0 && len(r.Omitted) > 0 // more orders may wait than the report lists
 	return e
 }

@@ -12,6 +12,7 @@ func TestUnexplainedDriftAsksForARecount(t *testing.T) {
 	at := jsonScope(reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1})
 	drift := Finding{Check: CheckCountDrift, Severity: SeverityCritical, Scope: at, Subject: at.Reservation().Tag(), Repair: Repair{Kind: RepairNone}}
 	leaked := Finding{Check: CheckLeakedReservation, Severity: SeverityError, Scope: at, Subject: "r", Repair: Repair{Kind: RepairManual}}
+	waiting := Finding{Check: CheckOrderAfterRelease, Severity: SeverityCritical, Scope: at, Subject: "r", Repair: Repair{Kind: RepairManual}}
 	for name, c := range map[string]struct {
 		deviation int64
 		compared  bool
@@ -23,6 +24,9 @@ func TestUnexplainedDriftAsksForARecount(t *testing.T) {
 		"reservations are lost":               {-3, true, []Finding{drift, {Check: CheckLostReservation, Severity: SeverityCritical, Scope: at}}, false},
 		"held, and for sale":                  {-3, true, []Finding{drift}, true},
 		"beside a key without expiry":         {-3, true, []Finding{drift, {Check: CheckMissingTTL, Severity: SeverityError, Scope: at}}, true},
+		"an order waits for its unit":         {-1, true, []Finding{drift, waiting}, false},
+		"more than the waiting order lacks":   {-6, true, []Finding{drift, waiting}, true},
+		"the waiting order hides a unit":      {0, true, []Finding{waiting}, true},
 		"something else has to be done first": {3, true, []Finding{drift, leaked}, false},
 	} {
 		r := &Report{Scopes: []ScopeReport{{Scope: at, Deviation: &c.deviation}}, Findings: c.findings, members: map[Scope]bool{at: c.compared}}
@@ -60,5 +64,33 @@ func TestALostHashDisprovesNoRelease(t *testing.T) {
 	elsewhere.Scope.Bucket = 1
 	if r := report(elsewhere); !r.Disproves(CheckOrderAfterRelease, scope) {
 		t.Error("a hash that another scope lost keeps the task")
+	}
+}
+
+// The numbers alone look right beside a deficit, so a run that could not judge the scope must leave the task open.
+func TestOnlyARunThatJudgesItDisprovesADriftBesideADeficit(t *testing.T) {
+	t.Parallel()
+	scope := reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1}
+	at := jsonScope(scope)
+	waiting := Finding{Check: CheckOrderAfterRelease, Severity: SeverityCritical, Scope: at}
+	leaked := Finding{Check: CheckLeakedReservation, Severity: SeverityError, Scope: at}
+	for name, c := range map[string]struct {
+		members, inMotion bool
+		findings          []Finding
+		want              bool
+	}{
+		"at rest":                   {true, false, []Finding{waiting}, true},
+		"in motion":                 {true, true, []Finding{waiting}, false},
+		"in motion, no order waits": {true, true, nil, true},
+		"beside another finding":    {true, false, []Finding{waiting, leaked}, false},
+		"only the numbers":          {false, false, nil, false},
+	} {
+		r := &Report{
+			Verdict: VerdictDrift, Scopes: []ScopeReport{{Scope: at, Deviation: new(int64(-1)), InMotion: c.inMotion}}, Findings: c.findings,
+			Summary: map[string]int{CheckCountDrift: 1, CheckDeficit: 0}, members: map[Scope]bool{at: c.members}, unfiltered: true,
+		}
+		if got := r.DisprovesCause(CheckCountDrift, CauseBesideDeficit, scope); got != c.want {
+			t.Errorf("%s: disproved %t, want %t", name, got, c.want)
+		}
 	}
 }

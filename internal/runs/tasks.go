@@ -35,19 +35,12 @@ func (r *Runner) tasks(ctx context.Context, q Request, began time.Time, out *Out
 		named := slices.ContainsFunc(reports, func(n reservation.TaskReport) bool {
 			return n.Kind == t.Kind && n.Scope == t.Scope && n.Cause == t.Cause
 		})
-		if err == nil && !named && disproved(out.Report, t, s) {
+		if err == nil && !named && !workersOnly(t) && out.Report.DisprovesCause(t.Kind, t.Cause, s) {
 			over = append(over, t.ID)
 		}
 	}
 	out.Resolved, err = r.Store.ResolveOver(ctx, over, began, q.Actor, fmt.Sprintf("reconciliation %s no longer finds it", out.Report.RunID))
 	return err
-}
-
-func disproved(report *reconcile.Report, t pgstore.Task, s reservation.Scope) bool {
-	if t.Cause == reconcile.CauseBesideDeficit && !report.Disproves(reconcile.CheckDeficit, s) {
-		return false // the numbers alone look right
-	}
-	return report.Disproves(t.Kind, s) && !workersOnly(t)
 }
 
 // workersOnly reports whether only a worker can see the task's cause: a script refused a hash that looks
