@@ -171,7 +171,7 @@ func TestFaults(t *testing.T) {
 			c.fault(s, all)
 			r := s.run(s.options())
 			for i, line := range c.want {
-				if strings.HasSuffix(line, " -") { // a wildcard: accepts whatever the report says
+				if strings.HasSuffix(line, " -") && strings.HasPrefix(short(r)[i], line) { // any number below zero
 					c.want[i] = short(r)[i]
 				}
 			}

@@ -283,7 +283,7 @@ func TestSecretFiles(t *testing.T) {
 	}
 }
 
-// TestNoSecretIsShown sets the secrets of the services and the hash key. No listing or error may show them.
+// TestNoSecretIsShown sets every secret. No listing or error may show one.
 func TestNoSecretIsShown(t *testing.T) {
 	const secret = "hunter2://x@y" // looks like a URL, but must be masked all the same
 	for _, url := range []string{
@@ -297,6 +297,8 @@ func TestNoSecretIsShown(t *testing.T) {
 			"RECONCILER_REDIS_PASSWORD=" + secret, "RECONCILER_ROCKETMQ_ACCESS_KEY=ak",
 			"RECONCILER_ROCKETMQ_SECRET_KEY=" + secret, "RECONCILER_OBSERVE_USER_HASH_KEY=" + secret,
 			"RECONCILER_REDIS_SENTINEL_MASTER=m", "RECONCILER_REDIS_SENTINEL_PASSWORD=" + secret,
+			"RECONCILER_NOTIFY_WEBHOOK_URL=https://hooks.example/hunter2", "RECONCILER_NOTIFY_WEBHOOK_SECRET=" + secret + secret,
+			"RECONCILER_TRACING_ENDPOINT=https://traces.example", "RECONCILER_TRACING_AUTHORIZATION=" + secret,
 		}
 		l, err := Load(Options{Search: noFile, Environ: environ})
 		if err != nil {

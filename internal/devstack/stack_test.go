@@ -358,7 +358,7 @@ func TestAStackNeedsADirectoryToOutliveItsStarter(t *testing.T) {
 	if _, err := devstack.Up(t.Context(), devstack.Options{Redis: true}); err == nil {
 		t.Error("a detached stack without a directory")
 	}
-	if _, err := devstack.Open(t.TempDir()); !os.IsNotExist(err) && err == nil {
+	if _, err := devstack.Open(t.TempDir()); err == nil {
 		t.Error("opened a stack that is not there")
 	}
 	if err := devstack.Down(t.Context(), filepath.Join(t.TempDir(), "none"), nil); err != nil {

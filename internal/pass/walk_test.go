@@ -73,8 +73,8 @@ func fill(sizes ...int) (*shelf, []reservation.Scope) {
 	return s, all
 }
 
-// For any sizes and limits, the walk meets every member, however many passes that takes. No pass or
-// round exceeds its limit.
+// For any sizes and limits, the walk meets every member, however many passes that takes. No pass meets
+// a member twice, and no pass or round exceeds its limit.
 func TestWalkMeetsEachMemberOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, all := fill(rapid.SliceOfN(rapid.IntRange(0, 300), 1, 12).Draw(t, "sizes")...)
@@ -84,35 +84,33 @@ func TestWalkMeetsEachMemberOnce(t *testing.T) {
 			Time:  time.Minute,
 		}
 		walk := pass.Walk{Index: reservation.SendPending}
-		met := map[reservation.Scope]map[string]int{}
+		met := map[reservation.Ref]bool{}
 		total := 0
 		for _, members := range s.members {
 			total += len(members)
 		}
-		seen := 0
-		for passes := 0; seen < total; passes++ {
+		for passes := 0; len(met) < total; passes++ {
 			if passes > (total+1)*(len(all)+1) {
-				t.Fatalf("%d of %d members met after %d passes", seen, total, passes)
+				t.Fatalf("%d of %d members met after %d passes", len(met), total, passes)
 			}
-			before := seen
+			inPass := map[reservation.Ref]bool{}
 			tally := pass.NewTally()
 			walk.Each(t.Context(), s, all, limits, tally, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) {
 				for _, p := range pages {
 					for _, m := range p.Members {
-						if met[p.Scope] == nil {
-							met[p.Scope] = map[string]int{}
+						ref := reservation.Ref{Scope: p.Scope, ID: m.ID}
+						if inPass[ref] {
+							t.Fatalf("a pass met %v twice", ref)
 						}
-						if met[p.Scope][m.ID]++; met[p.Scope][m.ID] == 1 {
-							seen++
-						}
+						inPass[ref], met[ref] = true, true
 					}
 				}
 			})
-			if seen-before > limits.Items {
-				t.Fatalf("a pass met %d members, its limit is %d", seen-before, limits.Items)
+			if len(inPass) > limits.Items {
+				t.Fatalf("a pass met %d members, its limit is %d", len(inPass), limits.Items)
 			}
-			if tally.Complete && seen < total && len(all) == 1 {
-				t.Fatalf("the pass says complete with %d of %d members met", seen, total)
+			if tally.Complete && len(met) < total && len(all) == 1 {
+				t.Fatalf("the pass says complete with %d of %d members met", len(met), total)
 			}
 		}
 		if s.largest > limits.Batch {
