@@ -38,9 +38,6 @@ type Compensator struct {
 	Events Events
 }
 
-// maxDecisions bounds how often one pass decides a reservation that keeps losing its fence.
-const maxDecisions = 3
-
 // Settle releases, compensates or confirms. A case that loses its fence is decided again.
 func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
 	if len(cases) == 0 || c.Actor.Observe.Now(ctx) {
@@ -127,21 +124,6 @@ func (c *Compensator) ready(ctx context.Context, cases []pass.Case) error {
 		return scoped.ReadyIn(ctx, pass.ScopesOf(cases))
 	}
 	return c.Gate.Ready(ctx)
-}
-
-func (c *Compensator) decideAgain(ctx context.Context, lost []pass.Case, tally *pass.Tally) []pass.Case {
-	ids := make([]string, len(lost))
-	for i, k := range lost {
-		ids[i] = k.Member().ID
-	}
-	orders := pass.ReadOrders(ctx, c.Claims, ids, tally)
-	again := make([]pass.Case, len(lost))
-	for i, k := range lost {
-		k.Input.Orders = orders.Of(k.Member())
-		again[i] = pass.Decide(k.Input, k.Index, tally)
-	}
-	tally.Seen -= len(lost) // the same members, seen before
-	return again
 }
 
 // Pass settles the due reservations in RELEASE_PENDING and REJECTED. It leaves the others to the fencer.

@@ -22,16 +22,6 @@ const (
 	ModeDeep  = "deep"
 )
 
-// Verdict is the outcome of a run or of one scope.
-type Verdict string
-
-// The verdicts. Incomplete outranks drift: what was not read may hide more.
-const (
-	VerdictConsistent Verdict = "consistent"
-	VerdictDrift      Verdict = "drift"
-	VerdictIncomplete Verdict = "incomplete"
-)
-
 // Report is the result of a run. Its JSON form is a stable contract (docs/reports.md).
 type Report struct {
 	Schema     int            `json:"schema"`
@@ -252,17 +242,6 @@ func (r *Report) finish(at time.Time) {
 	r.Verdict = verdict(len(r.Incomplete) > 0, len(drift) > 0)
 }
 
-func verdict(incomplete, drift bool) Verdict {
-	switch {
-	case incomplete:
-		return VerdictIncomplete
-	case drift:
-		return VerdictDrift
-	default:
-		return VerdictConsistent
-	}
-}
-
 func compareScopes(a, b Scope) int {
 	return cmp.Or(
 		cmp.Compare(a.ActivityID, b.ActivityID), cmp.Compare(a.SKUID, b.SKUID),
@@ -329,17 +308,6 @@ func (r *Report) notMade(check, why string) {
 
 // Resumable reports whether the run was stopped and left a checkpoint.
 func (r *Report) Resumable() bool { return r.resumable }
-
-// Drift reports whether there is unrepaired drift, even if the verdict is incomplete.
-func (r *Report) Drift() bool {
-	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Severity.Drift() && f.Stands() })
-}
-
-// Complete reports whether the run compared all scopes, in one go, and could read
-// everything.
-func (r *Report) Complete() bool {
-	return r.Verdict != VerdictIncomplete && r.unfiltered && !r.resumed
-}
 
 // NewRunID is unique and sorts by time.
 func NewRunID() string {

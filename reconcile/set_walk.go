@@ -353,11 +353,6 @@ func (p *setPass) look(ctx context.Context, queries []MemberQuery, results []str
 	return stopCause(ctx)
 }
 
-// throttle waits until the rate allows n more members. The next read notices if ctx has ended.
-func (p *setPass) throttle(ctx context.Context, n int) {
-	_ = p.limiter.WaitN(ctx, min(n, p.limiter.Burst()))
-}
-
 func (p *setPass) advance(members int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -2,85 +2,15 @@ package approval
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
-	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
-
-// Messages finds messages in RocketMQ.
-type Messages interface {
-	Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
-}
-
-// Gate is the way to a fence (package fencer).
-type Gate interface {
-	ReadyIn(ctx context.Context, scopes []reservation.Scope) error
-	compensator.Gate
-}
-
-// Approver proposes and applies repairs. It is safe beside the daemon and other approvers, because every
-// script checks its precondition. With guarded stores it changes nothing in mode observe.
-type Approver struct {
-	Redis    *redisstore.Store
-	Postgres *pgstore.Store
-	Messages Messages
-	Gate     Gate
-	Policy   reservation.Policy
-	// Settle is the time between two looks at what contradicts.
-	Settle time.Duration
-}
-
-// NoActionError means that this kind of task has nothing to approve.
-type NoActionError struct{ Kind, Advice string }
-
-func (e *NoActionError) Error() string {
-	return fmt.Sprintf("there is nothing to approve in a task %s: %s", e.Kind, e.Advice)
-}
-
-// ErrNoReservation means that the task must be approved for one reservation at a time.
-var ErrNoReservation = errors.New("name one reservation, by --reservation ID or ?reservation=ID: the evidence of each has to be judged by itself")
-
-// Check reports whether a task can be approved: nil, a [*NoActionError],
-// [ErrNoReservation], or a [*pgstore.TaskDecidedError].
-func Check(t pgstore.Task, sel Selection) error {
-	if !slices.Contains(pgstore.Unresolved, t.State) {
-		return &pgstore.TaskDecidedError{ID: t.ID, State: t.State, By: t.DecidedBy}
-	}
-	switch t.Kind {
-	case reservation.TaskOrphanMember, reservation.TaskConfirmPending, reservation.TaskDeadLetter, reservation.TaskOrderAfterRelease,
-		reconcile.CheckInvariantBroken, reconcile.CheckCountDrift, reconcile.CheckLeakedReservation, reconcile.CheckAllocationMismatch:
-		return nil
-	case reconcile.CheckTransferConflict:
-		if t.Cause != transfer.CauseSum {
-			return &NoActionError{t.Kind, advice(t)}
-		}
-		return nil
-	case reservation.TaskEvidenceStuck:
-		if len(sel.Reservations) != 1 {
-			return ErrNoReservation
-		}
-		return nil
-	default:
-		if slices.Contains(explained, t.Kind) {
-			return nil
-		}
-		return &NoActionError{t.Kind, advice(t)}
-	}
-}
-
-// advice says what a person does about a task without an action.
-func advice(t pgstore.Task) string { return texts.Sentences(texts.Kind(t.Kind, t.About()).Steps...).EN }
 
 // Propose finds the task's reservations and proposes an action for each. It changes nothing.
 func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (Plan, error) {
@@ -128,56 +58,6 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 
 func sampledIDs(t pgstore.Task) []string {
 	return slices.DeleteFunc(slices.Clone(t.Sample), func(id string) bool { return reservation.ValidateID(id) != nil })
-}
-
-// Keep stores the plan's proposals: [Approver.Recall] gives them back.
-func (a *Approver) Keep(ctx context.Context, plan Plan) error {
-	var kept []pgstore.Proposal
-	for _, p := range plan.Proposals {
-		if p.Action == None {
-			continue
-		}
-		expected, err := json.Marshal(p.Expected)
-		if err != nil {
-			return fmt.Errorf("encode the proposal for %s: %w", p.ID, err)
-		}
-		kept = append(kept, pgstore.Proposal{ReservationID: p.ID, Action: string(p.Action), Expected: expected})
-	}
-	return a.Postgres.SaveProposals(ctx, plan.Task.ID, kept)
-}
-
-// Recall replaces fresh proposals with the stored ones, because those are what the person saw and approves. It
-// also adds stored ones that the search no longer finds. [Approver.Apply] then detects what has changed.
-func (a *Approver) Recall(ctx context.Context, plan Plan) (Plan, error) {
-	ids := plan.Selection.Reservations
-	if len(ids) == 0 {
-		for _, p := range plan.Proposals {
-			ids = append(ids, p.ID)
-		}
-		more, err := a.Postgres.ProposedIDs(ctx, plan.Task.ID, max(plan.Selection.Max-len(ids), 0))
-		if err != nil {
-			return plan, err
-		}
-		ids = append(ids, more...)
-	}
-	kept, err := a.Postgres.Proposals(ctx, plan.Task.ID, ids)
-	if err != nil {
-		return plan, err
-	}
-	plan.Proposals = slices.Clone(plan.Proposals)
-	for _, k := range kept {
-		p := Proposal{Scope: plan.Scope, ID: k.ReservationID, Action: Action(k.Action)}
-		if err := json.Unmarshal(k.Expected, &p.Expected); err != nil {
-			return plan, fmt.Errorf("read the proposal for %s: %w", p.ID, err)
-		}
-		p.Does = p.text()
-		if i := slices.IndexFunc(plan.Proposals, func(q Proposal) bool { return q.ID == p.ID }); i >= 0 {
-			plan.Proposals[i] = p
-		} else {
-			plan.Proposals = append(plan.Proposals, p)
-		}
-	}
-	return plan, nil
 }
 
 var errEnough = errors.New("more reservations than were asked for")

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/texts"
@@ -338,31 +337,4 @@ func blocksRecount(f reconcile.Finding) error {
 func blockedBy(check string, scope reservation.Scope, id string) texts.Text {
 	steps := texts.Kind(check, texts.About{Scope: scope.Tag()}).Steps
 	return texts.Say("recount.blocked", "check", check, "id", id, "step", steps[0])
-}
-
-// proposeLeaked first proposes to fence each leaked reservation. Once all are fenced, it proposes the recount.
-func (a *Approver) proposeLeaked(ctx context.Context, t pgstore.Task, scope reservation.Scope, sel Selection) ([]Proposal, bool, error) {
-	report, err := a.evidence(ctx, scope)
-	if err != nil {
-		return nil, false, err
-	}
-	var ids []string
-	for _, f := range report.Findings {
-		if f.Check == reconcile.CheckLeakedReservation && f.Evidence.Postgres["claim"] == nil {
-			ids = append(ids, f.Subject)
-		}
-	}
-	if len(ids) > 0 {
-		truncated := len(ids) > sel.Max
-		proposals, err := a.proposeFor(ctx, t, scope, ids[:min(len(ids), sel.Max)])
-		return proposals, truncated, err
-	}
-	if *report.Scopes[0].Deviation <= 0 {
-		return nil, false, nil
-	}
-	p, err := a.proposeRecount(ctx, scope)
-	if p == nil || err != nil {
-		return nil, false, err
-	}
-	return []Proposal{*p}, false, nil
 }

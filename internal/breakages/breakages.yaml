@@ -100,28 +100,28 @@
   test: TestSendLeavesAloneWhatMovedOn
 
 - name: trust an empty index of a Redis that has lost the scope
-  file: internal/pass/scopes.go
+  file: internal/pass/missing_scopes.go
   find: range workable.Missing {
   replace: range workable.Missing[:0] {
   package: internal/daemon
   test: TestLostAndDamagedScopesFailNoJob
 
 - name: trust a sweep that is not complete
-  file: internal/rocketmq/conclude.go
+  file: internal/rocketmq/absent_or_unknown.go
   find: p.incomplete(i); why != nil {
   replace: p.incomplete(i); false {
   package: internal/rocketmq
   test: TestWhatMakesASweepBlindIsUnknown
 
 - name: call consistent what could not be read
-  file: reconcile/report.go
+  file: reconcile/verdict.go
   find: return VerdictIncomplete
   replace: return VerdictConsistent
   package: reconcile
   test: TestWhatCannotBeReadIsIncomplete
 
 - name: leave units in both buckets after a failover
-  file: transfer/next.go
+  file: transfer/next_move.go
   find: "case in > out:"
   replace: "case false:"
   package: transfer
@@ -282,7 +282,7 @@
   test: TestAFailoverUndoesAReturn
 
 - name: ignore max_return
-  file: internal/returns/give_back.go
+  file: internal/returns/max_return.go
   find: "case left > 0:"
   replace: "case true:"
   package: internal/returns

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -18,14 +17,6 @@ import (
 // ReasonRefence marks a fence that replaces a lost claim of a RELEASED reservation. It does not
 // count against max_release.
 const ReasonRefence = "release_without_claim"
-
-// FenceNotReadyError says why nothing may be released: the order trigger is not
-// in place, or order_evidence cannot be trusted.
-type FenceNotReadyError struct{ Problems []string }
-
-func (e *FenceNotReadyError) Error() string {
-	return "the order fence is not in place: " + strings.Join(e.Problems, "; ")
-}
 
 // fenceRetries bounds how often a page is tried again after a deadlock or a
 // serialization failure.
@@ -68,29 +59,6 @@ func (s *Store) Fence(ctx context.Context, reason string, requests []reservation
 // Refence claims RELEASED reservations as FENCED again. That counts as no release.
 func (s *Store) Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
 	return s.Fence(ctx, ReasonRefence, requests)
-}
-
-// maxHeld is how many locked ids a page waits for, half a deadlock_timeout each. A hung batch
-// consumer locks many. The rest of the page is then left for later.
-const maxHeld = 8
-
-func (s *Store) fenceOneByOne(ctx context.Context, reason string, requests []reservation.FenceRequest) (map[string]reservation.FenceResult, error) {
-	known := make(map[string]reservation.FenceResult, len(requests))
-	held := 0
-	for _, r := range requests {
-		one, err := s.fencePage(ctx, reason, []reservation.FenceRequest{r})
-		if sqlState(err) == stateLockTimeout {
-			if held++; held == maxHeld {
-				return known, nil
-			}
-			continue
-		}
-		if err != nil {
-			return known, err
-		}
-		known[r.ID] = one[r.ID]
-	}
-	return known, nil
 }
 
 // fencePage fences in one transaction, and retries after a deadlock or a serialization failure.
@@ -153,23 +121,6 @@ func fenceError(err error) error {
 	return failed("fence reservations", err)
 }
 
-// FenceReady checks that every order table has the trigger and its back-fill, and that
-// order_evidence reads no other table. It returns a [*FenceNotReadyError] or [ErrInRecovery].
-func (s *Store) FenceReady(ctx context.Context) error {
-	const action = "check the order fence"
-	if err := mustBePrimary(ctx, s.pool); err != nil {
-		return failed(action, err)
-	}
-	problems, err := collect(ctx, s, action, pgx.RowTo[string], `SELECT problem FROM seckill.fence_problems() AS problem`)
-	if err != nil {
-		return err
-	}
-	if len(problems) > 0 {
-		return &FenceNotReadyError{problems}
-	}
-	return nil
-}
-
 // DaemonFences counts what each scope has used of max_release: its fences within the window, but
 // not those before its last decided release_storm of that cause. A decision in the future, after
 // the clock was put back, is ignored. Otherwise nothing would count until then.
@@ -205,9 +156,4 @@ func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, wi
 		return nil
 	})
 	return counts, failed(action, err)
-}
-
-// ReplacedOrderTables describes the tables in which the shop may make orders that the view does not show.
-func (s *Store) ReplacedOrderTables(ctx context.Context) ([]string, error) {
-	return collect(ctx, s, "look for replaced order tables", pgx.RowTo[string], `SELECT seckill.replaced_order_tables()`)
 }

@@ -66,9 +66,6 @@ type Outcome struct {
 	NotStored error
 }
 
-// ErrNothingToResume means that no deep run of this selection was interrupted.
-var ErrNothingToResume = errors.New("there is nothing to resume: no deep run of this selection was cut off in the last day, with none finished since. Run without --resume")
-
 const (
 	// resumeWithin is how long an interrupted run can be continued. It reaches the next night's pass, so that a
 	// sale too large for reconcile.deep_limit is still compared to its end.
@@ -128,22 +125,6 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 		r.save(ctx, q, began, &out)
 	}
 	return out, nil
-}
-
-// continueOrBegin makes the run. If the interrupted run had other checks, it starts a new one, unless resuming
-// was demanded.
-func (r *Runner) continueOrBegin(ctx context.Context, q Request, o *reconcile.Options, out *Outcome) (*reconcile.Report, error) {
-	stored := !q.NoStore && out.NotStored == nil
-	report, err := r.reconcile(ctx, *o, stored)
-	if q.Resume || !errors.Is(err, reconcile.ErrOtherSelection) {
-		return report, err
-	}
-	r.Log.Info("an interrupted reconciliation is not continued", "run_id", o.RunID, "error", err)
-	o.Resume, o.RunID = nil, reconcile.NewRunID()
-	if stored {
-		out.NotStored = r.beginNew(ctx, *o, time.Now())
-	}
-	return r.reconcile(ctx, *o, stored && out.NotStored == nil)
 }
 
 // save stores the report, updates the tasks and writes the files. Files come last, so that a full disk hides

@@ -3,11 +3,8 @@ package stores
 import (
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/pgstore"
@@ -144,25 +141,6 @@ func (s *Scopes) Due(ctx context.Context, index reservation.Index) (pass.Workabl
 	return w, err
 }
 
-// patrolSize is how many idle scopes one patrol checks.
-const patrolSize = 100
-
-// patrol checks PostgreSQL's identity, the unchecked scopes, and the next few of the others. This is how the
-// loss of an idle scope is noticed: its indexes look as empty as before.
-func (s *Scopes) patrol(ctx context.Context) error {
-	v, err := s.surveying.Get(ctx, 0, s.survey)
-	if err != nil {
-		return err
-	}
-	turns := max(1, (len(v.registered)+patrolSize-1)/patrolSize)
-	turn := int(s.patrols.Add(1)) % turns
-	w, err := s.check(ctx, v, v.pick(func(i int) bool { return i%turns == turn || v.condition(i) == unchecked }), nil)
-	if err == nil && len(w.Missing) > 0 && turns > 1 { // a Redis rarely loses just one
-		_, err = s.Workable(ctx)
-	}
-	return err
-}
-
 // Registered returns the registered scopes, without reading them again if none has changed. Some may be over.
 // The caller must not change the slice.
 func (s *Scopes) Registered(ctx context.Context) ([]pgstore.RegisteredScope, error) {
@@ -171,41 +149,4 @@ func (s *Scopes) Registered(ctx context.Context) ([]pgstore.RegisteredScope, err
 		return nil, err
 	}
 	return v.registered, nil
-}
-
-// backlogLag is for how long an index that a worker found empty counts as empty in the metrics.
-const backlogLag = 2 * time.Second
-
-// Backlogs returns the registered scopes that are not over, and the backlog of each workable one.
-func (s *Scopes) Backlogs(ctx context.Context) ([]pgstore.RegisteredScope, []redisstore.Backlog, error) {
-	v, err := s.surveying.Get(ctx, 0, s.survey)
-	if err != nil {
-		return nil, nil, err
-	}
-	occupied := map[reservation.Scope]error{}
-	for _, watch := range v.watches {
-		maps.Copy(occupied, watch.Occupied(ctx, backlogLag))
-	}
-	backlogs := make([]redisstore.Backlog, 0, len(v.registered))
-	var positions []int
-	for i := range v.registered {
-		scope := v.registered[i].Scope
-		if _, has := occupied[scope]; has || v.condition(i) == unchecked {
-			positions = append(positions, i)
-		} else if v.condition(i) == ScopeWorkable {
-			backlogs = append(backlogs, redisstore.Backlog{Scope: scope})
-		}
-	}
-	var busy []reservation.Scope
-	names, snapshots := s.snapshots(ctx, v, positions, occupied)
-	for k, scope := range names {
-		switch {
-		case ConditionOf(v.registered[positions[k]], snapshots[k]) != ScopeWorkable:
-		case occupied[scope] != nil:
-			backlogs = append(backlogs, redisstore.Backlog{Scope: scope, Err: fmt.Errorf("measure the backlog of %s: %w", scope, occupied[scope])})
-		default:
-			busy = append(busy, scope)
-		}
-	}
-	return v.registered, append(backlogs, s.redis.Backlogs(ctx, busy)...), nil
 }

@@ -1,0 +1,81 @@
+package approval
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/compensator"
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// Messages finds messages in RocketMQ.
+type Messages interface {
+	Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
+}
+
+// Gate is the way to a fence (package fencer).
+type Gate interface {
+	ReadyIn(ctx context.Context, scopes []reservation.Scope) error
+	compensator.Gate
+}
+
+// Approver proposes and applies repairs. It is safe beside the daemon and other approvers, because every
+// script checks its precondition. With guarded stores it changes nothing in mode observe.
+type Approver struct {
+	Redis    *redisstore.Store
+	Postgres *pgstore.Store
+	Messages Messages
+	Gate     Gate
+	Policy   reservation.Policy
+	// Settle is the time between two looks at what contradicts.
+	Settle time.Duration
+}
+
+// NoActionError means that this kind of task has nothing to approve.
+type NoActionError struct{ Kind, Advice string }
+
+func (e *NoActionError) Error() string {
+	return fmt.Sprintf("there is nothing to approve in a task %s: %s", e.Kind, e.Advice)
+}
+
+// ErrNoReservation means that the task must be approved for one reservation at a time.
+var ErrNoReservation = errors.New("name one reservation, by --reservation ID or ?reservation=ID: the evidence of each has to be judged by itself")
+
+// Check reports whether a task can be approved: nil, a [*NoActionError],
+// [ErrNoReservation], or a [*pgstore.TaskDecidedError].
+func Check(t pgstore.Task, sel Selection) error {
+	if !slices.Contains(pgstore.Unresolved, t.State) {
+		return &pgstore.TaskDecidedError{ID: t.ID, State: t.State, By: t.DecidedBy}
+	}
+	switch t.Kind {
+	case reservation.TaskOrphanMember, reservation.TaskConfirmPending, reservation.TaskDeadLetter, reservation.TaskOrderAfterRelease,
+		reconcile.CheckInvariantBroken, reconcile.CheckCountDrift, reconcile.CheckLeakedReservation, reconcile.CheckAllocationMismatch:
+		return nil
+	case reconcile.CheckTransferConflict:
+		if t.Cause != transfer.CauseSum {
+			return &NoActionError{t.Kind, advice(t)}
+		}
+		return nil
+	case reservation.TaskEvidenceStuck:
+		if len(sel.Reservations) != 1 {
+			return ErrNoReservation
+		}
+		return nil
+	default:
+		if slices.Contains(explained, t.Kind) {
+			return nil
+		}
+		return &NoActionError{t.Kind, advice(t)}
+	}
+}
+
+// advice says what a person does about a task without an action.
+func advice(t pgstore.Task) string { return texts.Sentences(texts.Kind(t.Kind, t.About()).Steps...).EN }

@@ -1,0 +1,49 @@
+package stores
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// backlogLag is for how long an index that a worker found empty counts as empty in the metrics.
+const backlogLag = 2 * time.Second
+
+// Backlogs returns the registered scopes that are not over, and the backlog of each workable one.
+func (s *Scopes) Backlogs(ctx context.Context) ([]pgstore.RegisteredScope, []redisstore.Backlog, error) {
+	v, err := s.surveying.Get(ctx, 0, s.survey)
+	if err != nil {
+		return nil, nil, err
+	}
+	occupied := map[reservation.Scope]error{}
+	for _, watch := range v.watches {
+		maps.Copy(occupied, watch.Occupied(ctx, backlogLag))
+	}
+	backlogs := make([]redisstore.Backlog, 0, len(v.registered))
+	var positions []int
+	for i := range v.registered {
+		scope := v.registered[i].Scope
+		if _, has := occupied[scope]; has || v.condition(i) == unchecked {
+			positions = append(positions, i)
+		} else if v.condition(i) == ScopeWorkable {
+			backlogs = append(backlogs, redisstore.Backlog{Scope: scope})
+		}
+	}
+	var busy []reservation.Scope
+	names, snapshots := s.snapshots(ctx, v, positions, occupied)
+	for k, scope := range names {
+		switch {
+		case ConditionOf(v.registered[positions[k]], snapshots[k]) != ScopeWorkable:
+		case occupied[scope] != nil:
+			backlogs = append(backlogs, redisstore.Backlog{Scope: scope, Err: fmt.Errorf("measure the backlog of %s: %w", scope, occupied[scope])})
+		default:
+			busy = append(busy, scope)
+		}
+	}
+	return v.registered, append(backlogs, s.redis.Backlogs(ctx, busy)...), nil
+}
