@@ -35,7 +35,7 @@ Exit status: 0 every promise was kept, 2 one was broken, 1 the demo itself faile
 	f.Uint64Var(&o.Seed, "seed", o.Seed, "`number` that seeds the random faults")
 	f.Float64Var(&o.Share, "share", o.Share, fmt.Sprintf("`part` of the reservations that each fault hits, 0 to %g", demo.MaxShare()))
 	f.Float64Var(&o.Unpaid, "unpaid", o.Unpaid, fmt.Sprintf("`part` of the users who do not pay in time, 0 to %g", demo.MaxUnpaid))
-	f.DurationVar(&o.Limit, "limit", o.Limit, "`time` that the recovery may take")
+	f.DurationVar(&o.Limit, "limit", o.Limit, "`time` that each phase of the recovery may take")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := o.Validate(); err != nil {

@@ -443,6 +443,16 @@ func TestReportSaysBroken(t *testing.T) {
 	}
 }
 
+func TestReportNamesAPhaseThatRanOutOfTime(t *testing.T) {
+	t.Parallel()
+	for _, timedOut := range []bool{false, true} {
+		report := demo.Report{Verdict: demo.Broken, TimedOut: timedOut, Violations: []demo.Violation{{Promise: "L1"}}}
+		if text := report.Text(false); strings.Contains(text, "--limit") != timedOut {
+			t.Errorf("timed out: %t\n%s", timedOut, text)
+		}
+	}
+}
+
 func TestOptionsRefused(t *testing.T) {
 	t.Parallel()
 	if err := demo.Default().Validate(); err != nil {

@@ -27,7 +27,7 @@ type Options struct {
 	Share   float64 // of the reservations that each fault hits
 	Unpaid  float64 // share of the users who do not pay in time
 
-	// Limit is how long the recovery may take once the last request was made.
+	// Limit is how long each phase of the recovery may take. It leaves room for a slow or busy machine.
 	Limit time.Duration
 
 	Progress io.Writer // receives the progress
@@ -38,7 +38,7 @@ type Options struct {
 // Default is the demo at full size.
 func Default() Options {
 	return Options{
-		Dir: ".run/demo", Users: 30_000, Units: 10_000, Buckets: 4, Rate: 1500, Seed: 1, Share: 0.02, Unpaid: 0.25, Limit: 2 * time.Minute,
+		Dir: ".run/demo", Users: 30_000, Units: 10_000, Buckets: 4, Rate: 1500, Seed: 1, Share: 0.02, Unpaid: 0.25, Limit: 10 * time.Minute,
 	}
 }
 

@@ -327,6 +327,9 @@ func (r *Report) VerdictLine(colour bool) string {
 		line, colours = line+".", text.Colors{text.FgGreen, text.Bold}
 	case Broken:
 		line = fmt.Sprintf("BROKEN: %d violations of the promises.", len(r.Violations))
+		if r.TimedOut {
+			line += " A phase ran out of time, so L1 and L2 were counted before the daemon was done. On a slow machine, raise --limit."
+		}
 		colours = text.Colors{text.FgRed, text.Bold}
 	default:
 		line = "INCOMPLETE: the demo failed before the final check: " + r.Error

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/seckill/reconciler/internal/demo"
 	"github.com/seckill/reconciler/internal/demo/shop"
@@ -23,7 +22,6 @@ func small(t *testing.T) demo.Options {
 	o.Dir = t.TempDir()
 	o.Binary = stacktest.Program(t)
 	o.Users, o.Units, o.Rate, o.Share = 2000, 600, 400, 0.05
-	o.Limit = 10 * time.Minute // no test depends on a quick machine
 	return o
 }
 
