@@ -1,11 +1,9 @@
 package reconcile
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/reservation"
@@ -78,99 +76,6 @@ func invariant(scope reservation.Scope, stock Stock) (c contradiction, broken bo
 		"initial": stock.Initial, "available": stock.Available, "reserved": stock.Reserved, "released_total": stock.ReleasedTotal,
 	}
 	return c, true
-}
-
-// mismatchedAllocation checks that the buckets' initial stocks and the units in transit add up to the
-// allocation. It needs every bucket.
-func mismatchedAllocation(k *skuReading) []contradiction {
-	var out []contradiction
-	for _, v := range k.SKU.Versions {
-		if c, found := allocation(k, v); found {
-			out = append(out, c)
-		}
-	}
-	return out
-}
-
-var errNotAllRead = errors.New("not every bucket of the version was read")
-
-func (k *skuReading) initialOfAll(v Version) (int64, error) {
-	var sum int64
-	for _, b := range v.Buckets {
-		s := k.ByName[k.SKU.Scope(v, b)]
-		if s == nil || s.Stock == nil || s.Stock.Initial == Missing {
-			return 0, errNotAllRead
-		}
-		sum += s.Stock.Initial
-	}
-	if int64(len(v.Buckets)) != v.Count {
-		return 0, errNotAllRead
-	}
-	return sum, nil
-}
-
-// differing picks the bucket to name in a finding about a version: the first with an unexpected initial stock,
-// or else the first.
-func (k *skuReading) differing(v Version) *scopeReading {
-	var first *scopeReading
-	for _, b := range v.Buckets {
-		s := k.ByName[k.SKU.Scope(v, b)]
-		if s == nil || !s.Full || s.Stock == nil {
-			continue
-		}
-		if s.Stock.Initial != k.expected(v, b) {
-			return s
-		}
-		if first == nil {
-			first = s
-		}
-	}
-	return first
-}
-
-// total is the version's units, with all supplies. The books are newer than the registry,
-// and fit the markers.
-func (k *skuReading) total(v Version) int64 {
-	if books, journalled := k.books[v.Number]; journalled {
-		return books.Version.Total()
-	}
-	total := v.Allocated
-	for _, b := range v.Buckets {
-		total += b.Supplied
-	}
-	return total
-}
-
-func allocation(k *skuReading, v Version) (contradiction, bool) {
-	at := k.differing(v)
-	if at == nil || k.unread[v.Number] {
-		return contradiction{}, false
-	}
-	var sum, inTransit int64
-	var err error
-	if books, journalled := k.books[v.Number]; journalled {
-		if books.Check() != nil || waiting(books) > 0 {
-			return contradiction{}, false // reported as transfer_conflict
-		}
-		sum, inTransit = books.Initial(), books.InTransit()
-	} else {
-		sum, err = k.initialOfAll(v)
-	}
-	if err != nil {
-		return contradiction{}, false
-	}
-	total := k.total(v)
-	difference := sum + inTransit - total
-	if difference == 0 {
-		return contradiction{}, false
-	}
-	return contradiction{
-		check: CheckAllocationMismatch, scope: at.Scope, cause: "sum", lo: difference, hi: difference,
-		message: fmt.Sprintf("the initial stocks of %d buckets are %d units and %d are in transit, but %d were allocated to version %d",
-			v.Count, sum, inTransit, total, v.Number),
-		redis: map[string]any{"initial_of_all_buckets": sum, "in_transit": inTransit, "initial": at.Stock.Initial},
-		pg:    map[string]any{"allocated": total, "buckets": v.Count, "initial": k.expected(v, at.Bucket)},
-	}, true
 }
 
 // countDrift finds scopes whose range of deviation excludes zero.
@@ -250,58 +155,6 @@ func oversoldVersions(k *skuReading) []contradiction {
 			check: CheckOversold, scope: at.Scope, cause: "active", lo: active - total, hi: active - total,
 			message: fmt.Sprintf("%d active orders of version %d, which has %d units", active, v.Number, total),
 			pg:      map[string]any{"active": active, "allocated": total},
-		})
-	}
-	return out
-}
-
-// statesAhead maps a registered state to the earlier states that a Redis failover can bring back.
-var statesAhead = map[string][]string{
-	"ACTIVE": {"PREPARED"},
-	"PAUSED": {"PREPARED", "ACTIVE"},
-	"CLOSED": {"PREPARED", "ACTIVE", "PAUSED"},
-}
-
-// regressedStates finds scopes whose state differs between Redis and the registry. A failover or a restore has
-// undone a change.
-func regressedStates(k *skuReading) []contradiction {
-	var out []contradiction
-	for _, s := range k.Scopes {
-		if !s.Full || s.State == "" || s.State == s.Bucket.State {
-			continue
-		}
-		c := contradiction{
-			check: CheckStateRegressed, scope: s.Scope, cause: s.Bucket.State + ">" + s.State,
-			message: fmt.Sprintf("the scope is %s in the registry and %s in Redis", s.Bucket.State, s.State),
-			redis:   map[string]any{"state": s.State}, pg: map[string]any{"state": s.Bucket.State},
-		}
-		if !slices.Contains(statesAhead[s.Bucket.State], s.State) {
-			c.cause = s.Bucket.State + "<" + s.State
-			c.message += ": Redis is ahead, and the registry has lost the change or never noted it"
-		}
-		out = append(out, c)
-	}
-	return out
-}
-
-// retentionRisk is how long before its keys expire a scope should be fully decided.
-const retentionRisk = 6 * time.Hour
-
-// retentionRisks finds undecided reservations whose keys expire soon.
-func retentionRisks(k *skuReading) []contradiction {
-	var out []contradiction
-	for _, s := range k.Scopes {
-		if !s.Full || s.Stock == nil || s.Stock.Expiry == 0 || s.RetentionMS <= 0 || s.NowMS <= 0 {
-			continue
-		}
-		left := time.Duration(s.RetentionMS-s.NowMS) * time.Millisecond
-		if left > retentionRisk {
-			continue
-		}
-		out = append(out, contradiction{
-			check: CheckRetentionRisk, scope: s.Scope, cause: "undecided",
-			message: fmt.Sprintf("%d reservations are undecided, and their keys expire in %s", s.Stock.Expiry, left.Round(time.Minute)),
-			redis:   map[string]any{"reservation_expiry": s.Stock.Expiry, "retention_until_ms": s.RetentionMS},
 		})
 	}
 	return out

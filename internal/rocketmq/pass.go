@@ -162,20 +162,6 @@ func (p *pass) run(ctx context.Context) {
 	p.dropStale()
 }
 
-// parseQueries rejects invalid queries. A position is used only if a single copy can exist.
-func (p *pass) parseQueries() {
-	for i, q := range p.queries {
-		m := &p.messages[i]
-		if err := reservation.ValidateMessageID(q.MessageID); err != nil || q.ReservedAtMS <= 0 {
-			m.problem = &problem{UnknownInvalidQuery, fmt.Sprintf("message %.140q, reserved at %d", q.MessageID, q.ReservedAtMS)}
-			continue
-		}
-		if position, err := ParsePosition(q.Position); err == nil && q.Sends <= 1 {
-			m.position = &position
-		}
-	}
-}
-
 // each runs a step concurrently on all brokers that have not failed.
 func (p *pass) each(ctx context.Context, step func(*brokerPass, context.Context) error) {
 	var working sync.WaitGroup

@@ -7,9 +7,6 @@ import (
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
 )
 
-// pullableDelayLevels is how many queues of SCHEDULE a broker exposes. Higher levels work, but cannot be pulled.
-const pullableDelayLevels = 18
-
 // queueRanges reads what a broker keeps of a topic; nil if it has no such topic.
 // The answer covers atLeast queues, also where the broker's statistics list fewer.
 func queueRanges(ctx context.Context, peer *remoting.Peer, topic string, atLeast int32) (map[int32]remoting.QueueRange, error) {
@@ -70,21 +67,6 @@ func (b *brokerPass) readRanges(ctx context.Context) error {
 
 func (b *brokerPass) queues(topic string) int32 {
 	return int32(len(b.ranges[topic])) //nolint:gosec // remoting refuses more than 4,096
-}
-
-// checkUnlistedLevels fails the sweep if a delay level that cannot be pulled holds undelivered messages.
-func (b *brokerPass) checkUnlistedLevels(ctx context.Context) error {
-	for queue, levels := b.queues(scheduleTopic), b.settings.delayLevels(); queue < levels; queue++ {
-		end, err := b.peer.MaxOffset(ctx, scheduleTopic, queue)
-		if err != nil {
-			return err
-		}
-		if delivered := b.progress(queueKey{b.name, scheduleTopic, queue}); delivered != end {
-			b.p.failSweep(problem{UnknownDelayLevel, fmt.Sprintf(
-				"broker %s: delay level %d cannot be read, and is delivered up to %d of %d", b.name, queue+1, delivered, end)})
-		}
-	}
-	return nil
 }
 
 // progress is the offset up to which a queue was consumed by the group or, in

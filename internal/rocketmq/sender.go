@@ -188,27 +188,6 @@ func (s *Sender) permitted(ctx context.Context) error {
 	return s.Permit(ctx)
 }
 
-// SetRate changes how many messages are sent per second at most, also for sends
-// that wait for their turn now.
-func (s *Sender) SetRate(perSecond float64) { s.limiter.SetLimit(rate.Limit(perSecond)) }
-
-// awaitTurn takes a slot and a token of the rate limit.
-func (s *Sender) awaitTurn(ctx context.Context) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	select {
-	case s.slots <- struct{}{}:
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-	if err := s.limiter.Wait(ctx); err != nil {
-		<-s.slots
-		return err
-	}
-	return nil
-}
-
 // start starts the producer when the topic has a route for the first time.
 // Before, the library would ask the name servers once per message, one after
 // the other and without a deadline.
