@@ -35,22 +35,39 @@ func (s *Scopes) Rush(ctx context.Context) bool {
 		return s.RushSeen()
 	}
 	defer b.mu.Unlock()
-	if now := time.Now(); now.After(b.next) {
-		b.reading.Store(true)
-		defer b.reading.Store(false)
-		purchases := map[reservation.Scope]int64{}
-		names, snapshots := s.snapshots(ctx, v, v.pick(func(i int) bool {
-			return v.condition(i) != unchecked && v.registered[i].State == reservation.ScopeActive
-		}), nil)
-		for i, snapshot := range snapshots {
-			if snapshot.Err == nil {
-				purchases[names[i]] = snapshot.Reserved + max(snapshot.ReleasedTotal, 0) + max(snapshot.ReturnedTotal, 0) // only purchases change the sum
-			}
-		}
-		b.next = now.Add(max(readingPause, 20*time.Since(now))) // many scopes, or a slow node, are read less often
-		b.record(now, purchases)
+	if time.Now().After(b.next) {
+		b.measure(func() map[reservation.Scope]int64 { return s.purchases(ctx, v) })
 	}
 	return s.RushSeen()
+}
+
+// purchases is how many units each scope on sale has ever reserved.
+func (s *Scopes) purchases(ctx context.Context, v *survey) map[reservation.Scope]int64 {
+	purchases := map[reservation.Scope]int64{}
+	names, snapshots := s.snapshots(ctx, v, v.pick(func(i int) bool {
+		return v.condition(i) != unchecked && v.registered[i].State == reservation.ScopeActive
+	}), nil)
+	for i, snapshot := range snapshots {
+		if snapshot.Err == nil {
+			purchases[names[i]] = snapshot.Reserved + max(snapshot.ReleasedTotal, 0) + max(snapshot.ReturnedTotal, 0) // only purchases change the sum
+		}
+	}
+	return purchases
+}
+
+func (b *buyers) measure(read func() map[reservation.Scope]int64) {
+	b.reading.Store(true)
+	defer b.reading.Store(false)
+	if b.purchases == nil {
+		// A daemon may start in the middle of a rush, and one reading shows no rate. The other workers yield meanwhile.
+		b.rushEnds.Store(&time.Time{})
+		b.read, b.purchases = time.Now(), read()
+		time.Sleep(time.Until(b.read.Add(rushPurchases * time.Second / rushRate)))
+	}
+	now := time.Now()
+	purchases := read()
+	b.next = now.Add(max(readingPause, 20*time.Since(now))) // many scopes, or a slow node, are read less often
+	b.record(now, purchases)
 }
 
 // RushSeen is what [Scopes.Rush] found last, unless that is long ago. The workers ask that before each round.

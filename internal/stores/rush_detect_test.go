@@ -2,6 +2,7 @@ package stores
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/seckill/reconciler/reservation"
@@ -37,5 +38,22 @@ func TestARushIsToldFromATrickle(t *testing.T) {
 		if b.rushAt(now.Add(rushLasts)) {
 			t.Errorf("%s: the rush does not end without another reading", step.name)
 		}
+	}
+}
+
+// Otherwise a restart during a rush would begin with full rounds, and buyers would wait for them.
+func TestTheFirstRoundKnowsOfARush(t *testing.T) {
+	for perSecond, rush := range map[int64]bool{0: false, rushRate / 2: false, rushRate: true} {
+		synctest.Test(t, func(t *testing.T) {
+			var b buyers
+			began, yielded := time.Now(), true
+			b.measure(func() map[reservation.Scope]int64 {
+				yielded = yielded && b.rushAt(time.Now())
+				return map[reservation.Scope]int64{{}: 5000 + perSecond*time.Since(began).Milliseconds()/1000}
+			})
+			if got := b.rushAt(time.Now()); got != rush || !yielded {
+				t.Errorf("%d purchases a second: rush %t, want %t; others yielded meanwhile: %t", perSecond, got, rush, yielded)
+			}
+		})
 	}
 }
