@@ -747,6 +747,7 @@ func _() {
 	var _ lua.RestoreCode = lua.RestoreNoSibling
 	var _ lua.RestoreMode = lua.RestoreOperator
 	var _ lua.RestoreCode = lua.RestoreRefused
+	var _ lua.RestoreMode = lua.RestoreReleased
 	var _ lua.RestoreCode = new(lua.RestoreReply).Code
 	var _ string = new(lua.RestoreReply).PreviousMarker
 	var _ int64 = new(lua.RestoreReply).Available
@@ -776,6 +777,7 @@ func _() {
 	var _ lua.Runner
 	var _ func() *lua.Batch = new(lua.Runner).Batch
 	var _ lua.ScanKind = lua.ScanHash
+	var _ lua.ScanKind = lua.ScanKeys
 	var _ lua.ScanKind
 	var _ string = new(lua.ScanPageArgs).Key
 	var _ lua.ScanKind = new(lua.ScanPageArgs).Kind
@@ -1112,128 +1114,17 @@ func _() {
 	}(nil)
 	var _ []byte = docs.ReportSchema
 	var _ interface {
-		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
-		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
-	} = *new(fencer.ChangedPostgres)
-	var _ fencer.ChangedPostgres = interface {
-		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
-		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
-	}(nil)
-	var _ interface {
 		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
 		ReadyToRelease(ctx context.Context) error
 		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]fencer.ReleaseUse, error)
-	} = *new(fencer.ClaimStore)
-	var _ fencer.ClaimStore = interface {
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	} = *new(compensator.ClaimStore)
+	var _ compensator.ClaimStore = interface {
 		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
 		ReadyToRelease(ctx context.Context) error
 		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]fencer.ReleaseUse, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
 	}(nil)
-	_ = fencer.DoneRefenced
-	_ = new(fencer.Fenced).Won
-	_ = new(fencer.Fenced).Lost
-	_ = new(fencer.Fenced).Unknown
-	_ = new(fencer.Fenced).Halted
-	var _ fencer.Fenced
-	_ = new(fencer.Fencer).Worker
-	var _ fencer.Messages = new(fencer.Fencer).Messages
-	var _ fencer.Settler = new(fencer.Fencer).Settler
-	var _ fencer.Resender = new(fencer.Fencer).Resender
-	var _ fencer.Fencer
-	_ = new(fencer.Fencer).Inputs
-	_ = new(fencer.Fencer).Pass
-	_ = new(fencer.Fencer).Through
-	var _ fencer.ClaimStore = new(fencer.Gate).Claims
-	var _ fencer.Stock = new(fencer.Gate).Stock
-	_ = new(fencer.Gate).Tasks
-	var _ fencer.MaxRelease = new(fencer.Gate).Max
-	var _ fencer.Gate
-	_ = new(fencer.Gate).Fence
-	_ = new(fencer.Gate).FenceFor
-	var _ func(ctx context.Context) error = new(fencer.Gate).Ready
-	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(fencer.Gate).ReadyIn
-	var _ func(m fencer.MaxRelease) = new(fencer.Gate).SetMax
-	var _ float64 = new(fencer.MaxRelease).Percent
-	var _ int64 = new(fencer.MaxRelease).Min
-	var _ time.Duration = new(fencer.MaxRelease).Window
-	var _ fencer.MaxRelease
-	var _ func(reserved int64, givenBack int64) int64 = new(fencer.MaxRelease).Allows
-	var _ interface {
-		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
-	} = *new(fencer.Messages)
-	var _ fencer.Messages = interface {
-		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
-	}(nil)
-	var _ string = new(fencer.NotReadyError).Kind
-	var _ error = new(fencer.NotReadyError).Err
-	var _ fencer.NotReadyError
-	var _ func() string = new(fencer.NotReadyError).Error
-	var _ func() error = new(fencer.NotReadyError).Unwrap
-	_ = fencer.NotRefenced
-	_ = new(fencer.Refencer).Observe
-	var _ fencer.Refencing = new(fencer.Refencer).Claims
-	var _ fencer.ChangedPostgres = new(fencer.Refencer).Changed
-	var _ fencer.Released = new(fencer.Refencer).Released
-	var _ fencer.Registered = new(fencer.Refencer).Registered
-	_ = new(fencer.Refencer).Scopes
-	_ = new(fencer.Refencer).Tasks
-	var _ fencer.Refencer
-	var _ func(ctx context.Context, scope reservation.Scope) error = new(fencer.Refencer).FenceAgain
-	_ = new(fencer.Refencer).Pass
-	var _ interface {
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	} = *new(fencer.Refencing)
-	var _ fencer.Refencing = interface {
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	}(nil)
-	var _ interface {
-		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
-	} = *new(fencer.Registered)
-	var _ fencer.Registered = interface {
-		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
-	}(nil)
-	var _ interface {
-		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
-	} = *new(fencer.ReleaseAccounts)
-	var _ fencer.ReleaseAccounts = interface {
-		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
-	}(nil)
-	var _ int64 = new(fencer.ReleaseUse).Fenced
-	var _ bool = new(fencer.ReleaseUse).Halted
-	var _ fencer.ReleaseUse
-	var _ interface {
-		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
-	} = *new(fencer.Released)
-	var _ fencer.Released = interface {
-		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
-	}(nil)
-	_ = *new(fencer.Resender)
-	var _ int64 = new(fencer.Reserved).Units
-	var _ error = new(fencer.Reserved).Err
-	var _ bool = new(fencer.Reserved).Broken
-	var _ fencer.Reserved
-	var _ interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(fencer.ScopedClaimStore)
-	var _ fencer.ScopedClaimStore = interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	_ = *new(fencer.Settler)
-	var _ interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []fencer.Reserved
-	} = *new(fencer.Stock)
-	var _ fencer.Stock = interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []fencer.Reserved
-	}(nil)
-	_ = fencer.TaskFenceNotReady
-	_ = fencer.TaskInvariantBroken
-	_ = fencer.TaskOrderAfterRelease
-	_ = fencer.TaskPostgresChanged
-	_ = fencer.TaskReleaseStorm
 	_ = new(compensator.Compensator).Worker
 	var _ compensator.Gate = new(compensator.Compensator).Gate
 	var _ compensator.Events = new(compensator.Compensator).Events
@@ -1249,7 +1140,51 @@ func _() {
 	var _ compensator.Events = interface {
 		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
 	}(nil)
+	var _ compensator.ClaimStore = new(compensator.FenceGate).Claims
+	var _ compensator.Stock = new(compensator.FenceGate).Stock
+	_ = new(compensator.FenceGate).Tasks
+	var _ compensator.MaxRelease = new(compensator.FenceGate).Max
+	var _ compensator.FenceGate
+	_ = new(compensator.FenceGate).Fence
+	_ = new(compensator.FenceGate).FenceFor
+	var _ func(ctx context.Context) error = new(compensator.FenceGate).Ready
+	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(compensator.FenceGate).ReadyIn
+	var _ func(m compensator.MaxRelease) = new(compensator.FenceGate).SetMax
+	_ = new(compensator.Fenced).Won
+	_ = new(compensator.Fenced).Lost
+	_ = new(compensator.Fenced).Unknown
+	_ = new(compensator.Fenced).Halted
+	var _ compensator.Fenced
 	_ = *new(compensator.Gate)
+	var _ float64 = new(compensator.MaxRelease).Percent
+	var _ int64 = new(compensator.MaxRelease).Min
+	var _ time.Duration = new(compensator.MaxRelease).Window
+	var _ compensator.MaxRelease
+	var _ func(reserved int64, givenBack int64) int64 = new(compensator.MaxRelease).Allows
+	var _ string = new(compensator.NotReadyError).Kind
+	var _ error = new(compensator.NotReadyError).Err
+	var _ compensator.NotReadyError
+	var _ func() string = new(compensator.NotReadyError).Error
+	var _ func() error = new(compensator.NotReadyError).Unwrap
+	var _ int64 = new(compensator.ReleaseUse).Fenced
+	var _ bool = new(compensator.ReleaseUse).Halted
+	var _ compensator.ReleaseUse
+	var _ int64 = new(compensator.Reserved).Units
+	var _ error = new(compensator.Reserved).Err
+	var _ bool = new(compensator.Reserved).Broken
+	var _ compensator.Reserved
+	var _ interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(compensator.ScopedClaimStore)
+	var _ compensator.ScopedClaimStore = interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	var _ interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	} = *new(compensator.Stock)
+	var _ compensator.Stock = interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	}(nil)
 	var _ transfer.Verb = transfer.Begin
 	var _ transfer.Version = new(transfer.Books).Version
 	var _ map[int64]transfer.Reading = new(transfer.Books).Buckets
@@ -1560,6 +1495,7 @@ func _() {
 	var _ bool = new(reconcile.Bucket).Held
 	var _ int64 = new(reconcile.Bucket).Supplied
 	var _ reconcile.Bucket
+	_ = reconcile.CauseBesideDeficit
 	var _ string = new(reconcile.Check).ID
 	var _ reconcile.Severity = new(reconcile.Check).Severity
 	var _ string = new(reconcile.Check).Source
@@ -1988,6 +1924,7 @@ func _() {
 	var _ func() bool = new(reconcile.Report).Complete
 	var _ func() []string = new(reconcile.Report).Deficits
 	var _ func(kind string, s reservation.Scope) bool = new(reconcile.Report).Disproves
+	var _ func(kind string, cause string, scope reservation.Scope) bool = new(reconcile.Report).DisprovesCause
 	var _ func() bool = new(reconcile.Report).Drift
 	var _ func() bool = new(reconcile.Report).Resumable
 	var _ func() int = new(reconcile.Report).Standing
@@ -2026,12 +1963,19 @@ func _() {
 	var _ []reconcile.Version = new(reconcile.SKU).Versions
 	var _ int64 = new(reconcile.SKU).Newest
 	var _ reconcile.SKU
+	var _ func(v reconcile.Version, b reconcile.Bucket) reservation.Scope = new(reconcile.SKU).Scope
 	var _ string = new(reconcile.SKUProgress).ActivityID
 	var _ string = new(reconcile.SKUProgress).SKUID
 	var _ []reconcile.Scope = new(reconcile.SKUProgress).Scopes
 	var _ string = new(reconcile.SKUProgress).After
 	var _ bool = new(reconcile.SKUProgress).Done
 	var _ reconcile.SKUProgress
+	var _ interface {
+		ScannedStates(ctx context.Context, queries []reconcile.MemberQuery, results []string) []reconcile.MemberState
+	} = *new(reconcile.ScannedMembers)
+	var _ reconcile.ScannedMembers = interface {
+		ScannedStates(ctx context.Context, queries []reconcile.MemberQuery, results []string) []reconcile.MemberState
+	}(nil)
 	_ = reconcile.SchemaVersion
 	var _ string = new(reconcile.Scope).ActivityID
 	var _ string = new(reconcile.Scope).SKUID
@@ -2197,6 +2141,129 @@ func _() {
 	var _ func(ctx context.Context, url string) ([]migrations.Migration, error) = migrations.Status
 	var _ func(ctx context.Context, url string) (migrations.EvidenceResult, error) = migrations.SuspendEvidence
 	var _ func(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) = migrations.Up
+	var _ interface {
+		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
+		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
+	} = *new(fencer.ChangedPostgres)
+	var _ fencer.ChangedPostgres = interface {
+		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
+		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
+	}(nil)
+	var _ interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	} = *new(fencer.ClaimStore)
+	var _ fencer.ClaimStore = interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	}(nil)
+	_ = fencer.DoneRefenced
+	_ = new(fencer.Fenced).Won
+	_ = new(fencer.Fenced).Lost
+	_ = new(fencer.Fenced).Unknown
+	_ = new(fencer.Fenced).Halted
+	var _ fencer.Fenced
+	_ = new(fencer.Fencer).Worker
+	var _ fencer.Messages = new(fencer.Fencer).Messages
+	var _ fencer.Settler = new(fencer.Fencer).Settler
+	var _ fencer.Resender = new(fencer.Fencer).Resender
+	var _ fencer.Fencer
+	_ = new(fencer.Fencer).Inputs
+	_ = new(fencer.Fencer).Pass
+	_ = new(fencer.Fencer).Through
+	var _ compensator.ClaimStore = new(fencer.Gate).Claims
+	var _ compensator.Stock = new(fencer.Gate).Stock
+	_ = new(fencer.Gate).Tasks
+	var _ compensator.MaxRelease = new(fencer.Gate).Max
+	var _ fencer.Gate
+	_ = new(fencer.Gate).Fence
+	_ = new(fencer.Gate).FenceFor
+	var _ func(ctx context.Context) error = new(fencer.Gate).Ready
+	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(fencer.Gate).ReadyIn
+	var _ func(m compensator.MaxRelease) = new(fencer.Gate).SetMax
+	var _ float64 = new(fencer.MaxRelease).Percent
+	var _ int64 = new(fencer.MaxRelease).Min
+	var _ time.Duration = new(fencer.MaxRelease).Window
+	var _ fencer.MaxRelease
+	var _ func(reserved int64, givenBack int64) int64 = new(fencer.MaxRelease).Allows
+	var _ interface {
+		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
+	} = *new(fencer.Messages)
+	var _ fencer.Messages = interface {
+		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
+	}(nil)
+	var _ string = new(fencer.NotReadyError).Kind
+	var _ error = new(fencer.NotReadyError).Err
+	var _ fencer.NotReadyError
+	var _ func() string = new(fencer.NotReadyError).Error
+	var _ func() error = new(fencer.NotReadyError).Unwrap
+	_ = fencer.NotRefenced
+	_ = new(fencer.Refencer).Observe
+	var _ fencer.Refencing = new(fencer.Refencer).Claims
+	var _ fencer.ChangedPostgres = new(fencer.Refencer).Changed
+	var _ fencer.Released = new(fencer.Refencer).Released
+	var _ fencer.Registered = new(fencer.Refencer).Registered
+	_ = new(fencer.Refencer).Scopes
+	_ = new(fencer.Refencer).Tasks
+	var _ fencer.Refencer
+	var _ func(ctx context.Context, scope reservation.Scope) error = new(fencer.Refencer).FenceAgain
+	_ = new(fencer.Refencer).Pass
+	var _ interface {
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+	} = *new(fencer.Refencing)
+	var _ fencer.Refencing = interface {
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+	}(nil)
+	var _ interface {
+		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
+	} = *new(fencer.Registered)
+	var _ fencer.Registered = interface {
+		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
+	}(nil)
+	var _ interface {
+		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
+	} = *new(fencer.ReleaseAccounts)
+	var _ fencer.ReleaseAccounts = interface {
+		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
+	}(nil)
+	var _ int64 = new(fencer.ReleaseUse).Fenced
+	var _ bool = new(fencer.ReleaseUse).Halted
+	var _ fencer.ReleaseUse
+	var _ interface {
+		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+	} = *new(fencer.Released)
+	var _ fencer.Released = interface {
+		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+	}(nil)
+	_ = *new(fencer.Resender)
+	var _ int64 = new(fencer.Reserved).Units
+	var _ error = new(fencer.Reserved).Err
+	var _ bool = new(fencer.Reserved).Broken
+	var _ fencer.Reserved
+	var _ interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(fencer.ScopedClaimStore)
+	var _ fencer.ScopedClaimStore = interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	_ = *new(fencer.Settler)
+	var _ interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	} = *new(fencer.Stock)
+	var _ fencer.Stock = interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	}(nil)
+	_ = fencer.TaskFenceNotReady
+	_ = fencer.TaskInvariantBroken
+	_ = fencer.TaskOrderAfterRelease
+	_ = fencer.TaskPostgresChanged
+	_ = fencer.TaskReleaseStorm
 	_ = render.FormatCSV
 	_ = render.FormatHTML
 	_ = render.FormatJSON
