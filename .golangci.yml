@@ -2,7 +2,6 @@
 version: "2"
 
 run:
-  timeout: 10m
   allow-serial-runners: true # another clone may be at it: wait for it
   build-tags: [slow, matrix, breakages, bench] # all tiers of tests, and the benchmarks, are linted too
 
