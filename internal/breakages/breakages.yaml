@@ -315,3 +315,31 @@
   replace: "Drift: &reconcile.Reconciler{Registry: postgres, Stocks: redis, Orders: postgres}}"
   package: internal/daemon
   test: TestNoWalkCallsBackUp
+
+- name: without SCAN, ask only whether available rises
+  file: internal/approval/recount_strays.go
+  find: "r.Becomes.Reserved < reserved"
+  replace: "reserved < 0"
+  package: internal/approval
+  test: TestRecountWithoutScanFreesNoUnitOfADamagedStock
+
+- name: recount although the scope was held during the search
+  file: internal/approval/recount_apply.go
+  find: "decided the task.\n\tif err := a.mayApply(ctx, plan, []Proposal{p}); err != nil {"
+  replace: "decided the task.\n\tif false {"
+  package: internal/approval
+  test: TestAHoldDuringTheSearchStopsTheRecount
+
+- name: take every lost hash for a lost release
+  file: internal/approval/lost_release.go
+  find: "int64(len(lost.candidates)) <= lost.missing"
+  replace: "true"
+  package: internal/approval
+  test: TestAnOrdinarySaleIsNotTakenForALostRelease
+
+- name: let a waiting order explain any negative drift
+  file: reconcile/tasks_drift.go
+  find: "case deviation < e.deviation():"
+  replace: "case deviation < e.deviation() && e.lacking == 0:"
+  package: reconcile
+  test: TestUnexplainedDriftAsksForARecount
