@@ -56,15 +56,20 @@ func (r *Report) driftBesideDeficit(s ScopeReport) (found, judged bool) {
 		return false, false
 	case e.lacking == 0:
 		return false, true
+	case s.InMotion:
+		return false, false
 	default:
-		return !s.InMotion && *s.Deviation > e.deviation(), !s.InMotion
+		return *s.Deviation > e.deviation(), true
 	}
 }
 
 // DisprovesCause is [Report.Disproves] for a task of which the cause is known too.
 func (r *Report) DisprovesCause(kind, cause string, scope reservation.Scope) bool {
+	if !r.Disproves(kind, scope) {
+		return false
+	}
 	if cause != CauseBesideDeficit {
-		return r.Disproves(kind, scope)
+		return true
 	}
 	return r.Disproves(CheckDeficit, scope) && slices.ContainsFunc(r.Scopes, func(s ScopeReport) bool {
 		if s.Scope != jsonScope(scope) {

@@ -92,5 +92,8 @@ func TestOnlyARunThatJudgesItDisprovesADriftBesideADeficit(t *testing.T) {
 		if got := r.DisprovesCause(CheckCountDrift, CauseBesideDeficit, scope); got != c.want {
 			t.Errorf("%s: disproved %t, want %t", name, got, c.want)
 		}
+		if delete(r.Summary, CheckCountDrift); r.DisprovesCause(CheckCountDrift, CauseBesideDeficit, scope) {
+			t.Errorf("%s: disproved by a run that did not check count_drift", name)
+		}
 	}
 }
