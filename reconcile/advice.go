@@ -10,6 +10,9 @@ func advice(check, tag string) string {
 
 // fillAdvice replaces the general advice of each finding with that for its scope. Alike findings share one text.
 func (r *Report) fillAdvice() {
+	if len(r.Findings) == 0 {
+		return
+	}
 	type key struct {
 		check string
 		scope Scope

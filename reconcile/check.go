@@ -235,10 +235,10 @@ var advised = sync.OnceValue(func() []Check {
 var ErrUnknownCheck = errors.New("unknown check")
 
 // selectChecks finds checks by name. No names means all. Deficits are found by restoring, so they bring
-// lost_reservation along.
+// lost_reservation along. The checks lack their advice: a run that finds nothing need not load the texts.
 func selectChecks(names []string) ([]Check, error) {
 	if len(names) == 0 {
-		return Checks(), nil
+		return slices.Clone(registry), nil
 	}
 	var known []string
 	for _, c := range registry {
@@ -256,7 +256,7 @@ func selectChecks(names []string) ([]Check, error) {
 	if slices.Contains(names, CheckDeficit) {
 		names = append(slices.Clone(names), CheckLostReservation)
 	}
-	return slices.DeleteFunc(Checks(), func(c Check) bool { return !slices.Contains(names, c.ID) }), nil
+	return slices.DeleteFunc(slices.Clone(registry), func(c Check) bool { return !slices.Contains(names, c.ID) }), nil
 }
 
 func union(checks []Check) needs {
