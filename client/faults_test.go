@@ -223,23 +223,19 @@ type crossSlot struct {
 	err error
 }
 
-func (h *crossSlot) DialHook(next redis.DialHook) redis.DialHook          { return next }
-func (h *crossSlot) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-func (h *crossSlot) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return func(ctx context.Context, cmds []redis.Cmder) error {
-		h.mu.Lock()
-		tag, failure := h.tag, h.err
-		h.mu.Unlock()
-		for _, cmd := range cmds {
-			if tag != "" && strings.Contains(fmt.Sprint(cmd.Args()...), tag) {
-				for _, cmd := range cmds {
-					cmd.SetErr(failure)
-				}
-				return failure
+func (h *crossSlot) around(_ context.Context, cmds []redis.Cmder, send func() error) error {
+	h.mu.Lock()
+	tag, failure := h.tag, h.err
+	h.mu.Unlock()
+	for _, cmd := range cmds {
+		if tag != "" && strings.Contains(fmt.Sprint(cmd.Args()...), tag) {
+			for _, cmd := range cmds {
+				cmd.SetErr(failure)
 			}
+			return failure
 		}
-		return next(ctx, cmds)
 	}
+	return send()
 }
 
 func (h *crossSlot) fail(tag string, err error) {
@@ -258,7 +254,7 @@ func TestCrossSlotStopsOneSKU(t *testing.T) {
 		t.Fatalf("MGET of two slots: %v", refusal)
 	}
 	rdb, hook := s.connect(), &crossSlot{}
-	addHook(rdb, hook)
+	addHook(rdb, hook.around)
 	p := pairOf(s, rdb, client.Options{Cooldown: 50 * time.Millisecond})
 	hook.fail(s.ScopeOf("").Tag(), refusal)
 	_, err := p.g.Reserve(t.Context(), s.click("alice"))

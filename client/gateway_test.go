@@ -175,7 +175,7 @@ func TestAcceptedIsOneRoundTrip(t *testing.T) {
 	t.Parallel()
 	s := on(t, "standalone", 4, 100)
 	rdb, counter := s.connect(), &lossOnce{}
-	rdb.AddHook(counter)
+	rdb.AddHook(stacktest.AroundPipelines(counter.around))
 	g := s.gateway(rdb, client.Options{SoldOutTTL: -1})
 	s.accept(g, "bob") // opens the connection
 	counter.pipes.Store(0)
@@ -219,17 +219,13 @@ type lossOnce struct {
 	pipes atomic.Int64
 }
 
-func (l *lossOnce) DialHook(next redis.DialHook) redis.DialHook          { return next }
-func (l *lossOnce) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-func (l *lossOnce) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return func(ctx context.Context, cmds []redis.Cmder) error {
-		l.pipes.Add(1)
-		err := next(ctx, cmds)
-		if l.armed.CompareAndSwap(true, false) {
-			l.end()
-		}
-		return err
+func (l *lossOnce) around(_ context.Context, _ []redis.Cmder, send func() error) error {
+	l.pipes.Add(1)
+	err := send()
+	if l.armed.CompareAndSwap(true, false) {
+		l.end()
 	}
+	return err
 }
 
 // repliesLost cuts each connection at its next reply.
@@ -244,7 +240,7 @@ func TestReplyLost(t *testing.T) {
 		s := on(t, target, 1, 10)
 		rdb := s.connect()
 		hook := &lossOnce{end: func() { s.wire.set(faultproxy.Faults{}) }}
-		addHook(rdb, hook)
+		addHook(rdb, hook.around)
 		g := s.gateway(rdb, client.Options{})
 		s.accept(g, "bob") // connects and loads the script
 		hook.armed.Store(true)
@@ -271,7 +267,7 @@ func TestUserLeaves(t *testing.T) {
 	rdb := s.connect()
 	ctx, cancel := context.WithCancel(t.Context())
 	hook := &lossOnce{end: cancel}
-	addHook(rdb, hook)
+	addHook(rdb, hook.around)
 	g := s.gateway(rdb, client.Options{})
 	hook.armed.Store(true)
 	r, err := g.Reserve(ctx, s.click("alice"))
@@ -290,7 +286,7 @@ func TestUserLeaves(t *testing.T) {
 }
 
 // addHook adds the hook to the client of every node, because those clients run the scripts.
-func addHook(rdb redis.UniversalClient, hook redis.Hook) {
+func addHook(rdb redis.UniversalClient, hook stacktest.AroundPipelines) {
 	if c, ok := rdb.(*redis.ClusterClient); ok {
 		c.OnNewNode(func(node *redis.Client) { node.AddHook(hook) })
 		return
@@ -306,7 +302,7 @@ func TestRepliesLostTwice(t *testing.T) {
 		s := on(t, target, 1, 10)
 		rdb := s.connect()
 		hook := &lossOnce{}
-		addHook(rdb, hook)
+		addHook(rdb, hook.around)
 		g := s.gateway(rdb, client.Options{})
 		s.accept(g, "bob") // connects and loads the script
 		before := hook.pipes.Load()

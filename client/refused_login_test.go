@@ -21,7 +21,7 @@ func TestARefusedLoginIsNotAnEmptyReply(t *testing.T) {
 	rdb := s.connect(func(o *redis.UniversalOptions) {
 		o.CredentialsProvider, o.ConnMaxLifetime = login.credentials, time.Nanosecond // each round trip logs in
 	})
-	rdb.AddHook(login)
+	rdb.AddHook(stacktest.AroundPipelines(login.around))
 	g := s.gateway(rdb, client.Options{})
 	refused := func(what string, err error) {
 		if err == nil || !strings.Contains(err.Error(), "WRONGPASS") {
@@ -54,15 +54,9 @@ func (l *loginUntilAScript) credentials() (user, password string) {
 	return "", ""
 }
 
-func (*loginUntilAScript) DialHook(next redis.DialHook) redis.DialHook { return next }
-
-func (*loginUntilAScript) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-
-func (l *loginUntilAScript) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return func(ctx context.Context, cmds []redis.Cmder) error {
-		if cmds[len(cmds)-1].Name() == "evalsha" {
-			defer l.outdated.Store(true)
-		}
-		return next(ctx, cmds)
+func (l *loginUntilAScript) around(_ context.Context, cmds []redis.Cmder, send func() error) error {
+	if cmds[len(cmds)-1].Name() == "evalsha" {
+		defer l.outdated.Store(true)
 	}
+	return send()
 }

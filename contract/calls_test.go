@@ -83,7 +83,7 @@ func recordSale(t *testing.T) []any {
 	t.Helper()
 	s := sampleScopes[0]
 	r := &recorder{t: t, scope: s, redis: emptyRedis(t)}
-	r.redis.AddHook(r)
+	r.redis.AddHook(stacktest.AroundPipelines(r.around))
 	r.runner = saletest.Scripts(t, r.redis)
 	alice, bob := idOf("alice", "q-1"), idOf("bob", "q-3")
 
@@ -144,15 +144,10 @@ type recorder struct {
 	calls  []any
 }
 
-func (*recorder) DialHook(next redis.DialHook) redis.DialHook          { return next }
-func (*recorder) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-
-func (r *recorder) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return func(ctx context.Context, commands []redis.Cmder) error {
-		err := next(ctx, commands)
-		r.last = commands[len(commands)-1]
-		return err
-	}
+func (r *recorder) around(_ context.Context, commands []redis.Cmder, send func() error) error {
+	err := send()
+	r.last = commands[len(commands)-1]
+	return err
 }
 
 func arguments(user, request string, now int64) lua.ReserveArgs {

@@ -161,27 +161,22 @@ func onOwn(t *testing.T, test func(*world, *devstack.Service)) {
 
 // flusher empties the script cache before each pipeline, until left is used up.
 type flusher struct {
-	redis.Hook
 	client redis.UniversalClient
 	mu     sync.Mutex
 	left   int
 }
 
-func (f *flusher) DialHook(next redis.DialHook) redis.DialHook          { return next }
-func (f *flusher) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-func (f *flusher) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return func(ctx context.Context, cmds []redis.Cmder) error {
-		f.mu.Lock()
-		flush := f.left > 0
-		f.left--
-		f.mu.Unlock()
-		if flush {
-			if err := f.client.ScriptFlush(ctx).Err(); err != nil {
-				return err
-			}
+func (f *flusher) around(ctx context.Context, _ []redis.Cmder, send func() error) error {
+	f.mu.Lock()
+	flush := f.left > 0
+	f.left--
+	f.mu.Unlock()
+	if flush {
+		if err := f.client.ScriptFlush(ctx).Err(); err != nil {
+			return err
 		}
-		return next(ctx, cmds)
 	}
+	return send()
 }
 
 func TestScriptsAreFlushedInTheMiddleOfABatch(t *testing.T) {
@@ -190,7 +185,7 @@ func TestScriptsAreFlushedInTheMiddleOfABatch(t *testing.T) {
 		admin := newClient(w.T, false, svc.Addr())
 		hooked := newClient(w.T, false, svc.Addr())
 		hook := &flusher{client: admin}
-		hooked.AddHook(hook)
+		hooked.AddHook(stacktest.AroundPipelines(hook.around))
 		w.runner = newRunner(w.T, hooked, lua.WithPipeline(50))
 		all := func() []*lua.Result[lua.ReserveReply] {
 			b := w.runner.Batch()

@@ -80,7 +80,7 @@ func (s *sale) loseTheReplyOfARelease(wire *faultproxy.Proxy) {
 	}
 	id := s.expired("ENQUEUED", "REJECTED")
 	// Of the compensator's scripts, only the release names the user's marker.
-	d.Intercept(replyCutter{wire, s.scope.UserKey(s.hash(id)["user_id"])}, nil)
+	d.Intercept(stacktest.AroundPipelines(replyCutter{wire, s.scope.UserKey(s.hash(id)["user_id"])}.around), nil)
 	if err := release(id); !strings.Contains(fmt.Sprint(err), "outcome unknown") {
 		s.t.Errorf("the pass that lost its reply ended with: %v", err)
 	}
@@ -92,17 +92,12 @@ type replyCutter struct {
 	key  string
 }
 
-func (replyCutter) DialHook(next redis.DialHook) redis.DialHook          { return next }
-func (replyCutter) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-
-func (c replyCutter) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return func(ctx context.Context, cmds []redis.Cmder) error {
-		if slices.ContainsFunc(cmds, func(cmd redis.Cmder) bool { return slices.Contains(cmd.Args(), any(c.key)) }) {
-			c.wire.Set(faultproxy.Faults{CutAfter: 1})
-			defer c.wire.Set(faultproxy.Faults{})
-		}
-		return next(ctx, cmds)
+func (c replyCutter) around(_ context.Context, cmds []redis.Cmder, send func() error) error {
+	if slices.ContainsFunc(cmds, func(cmd redis.Cmder) bool { return slices.Contains(cmd.Args(), any(c.key)) }) {
+		c.wire.Set(faultproxy.Faults{CutAfter: 1})
+		defer c.wire.Set(faultproxy.Faults{})
 	}
+	return send()
 }
 
 // PostgreSQL commits a fence and its reply is lost. Nothing is released until the daemon has

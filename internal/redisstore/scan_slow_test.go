@@ -27,7 +27,7 @@ func TestSlowWalksOverAFailoverOfTheCluster(t *testing.T) {
 	}
 	store, clients := saletest.Store(t, saletest.Redis(nodes.Addrs()...), stacktest.Patience)
 	trips := &every{}
-	clients.Reading.(*redis.ClusterClient).OnNewNode(func(node *redis.Client) { node.AddHook(trips) })
+	clients.Reading.(*redis.ClusterClient).OnNewNode(func(node *redis.Client) { node.AddHook(stacktest.AroundPipelines(trips.around)) })
 	scope := stacktest.Scope(t)
 	ids := fill(t, stacktest.RedisTarget{Cluster: true, Addrs: nodes.Addrs()}.Client(t), scope, inShard0(1500))
 	trips.n = 2

@@ -87,17 +87,12 @@ type every struct {
 	do     func()
 }
 
-func (e *every) DialHook(next redis.DialHook) redis.DialHook          { return next }
-func (e *every) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-
-func (e *every) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return func(ctx context.Context, cmds []redis.Cmder) error {
-		err := next(ctx, cmds)
-		if e.met++; e.n > 0 && e.met%e.n == 0 {
-			e.do()
-		}
-		return err
+func (e *every) around(_ context.Context, _ []redis.Cmder, send func() error) error {
+	err := send()
+	if e.met++; e.n > 0 && e.met%e.n == 0 {
+		e.do()
 	}
+	return err
 }
 
 // walks returns each way to walk a scope's key. Each function returns the ids that it met.
@@ -214,7 +209,7 @@ func TestWalksOverAChangeOfTheServer(t *testing.T) {
 	address := newAddress(t, addrs...)
 	store, clients := saletest.Store(t, saletest.Redis(address.listener.Addr().String()), stacktest.Patience)
 	trips := &every{do: address.change}
-	clients.Reading.AddHook(trips)
+	clients.Reading.AddHook(stacktest.AroundPipelines(trips.around))
 	for name, walk := range walks(store, scope, ids) {
 		trips.n, trips.met = 0, 0
 		if met, err := walk(t.Context()); err != nil || len(met) != len(ids) {

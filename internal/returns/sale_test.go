@@ -48,7 +48,7 @@ func newSale(t *testing.T, buyers ...string) *sale {
 	stack := stacktest.Shared(t)
 	store, clients := saletest.Store(t, saletest.Redis(stack.Redis().Addr()), stacktest.Patience)
 	s := &sale{t: t, scope: stacktest.Scope(t), url: stacktest.Database(t, stack), keys: clients.Reading, redis: store, settings: config.Default()}
-	s.keys.AddHook(s)
+	s.keys.AddHook(stacktest.AroundPipelines(s.around))
 	var err error
 	s.postgres, err = pgstore.Open(t.Context(), saletest.Postgres(stacktest.LoginURL(t, stack, s.url, "seckill_daemon")))
 	s.must(err)
@@ -62,16 +62,11 @@ func newSale(t *testing.T, buyers ...string) *sale {
 	return s
 }
 
-func (s *sale) DialHook(next redis.DialHook) redis.DialHook          { return next }
-func (s *sale) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-
-func (s *sale) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return func(ctx context.Context, cmds []redis.Cmder) error {
-		if s.beforeHashes != nil && strings.Contains(cmds[0].String(), ":resv:") {
-			s.beforeHashes()
-		}
-		return next(ctx, cmds)
+func (s *sale) around(_ context.Context, cmds []redis.Cmder, send func() error) error {
+	if s.beforeHashes != nil && strings.Contains(cmds[0].String(), ":resv:") {
+		s.beforeHashes()
 	}
+	return send()
 }
 
 // returner makes a job without memory, as after a restart.
