@@ -127,25 +127,41 @@ func numberAfter(pattern, text string) float64 {
 	return must(strconv.ParseFloat(regexp.MustCompile(pattern + `([\d.]+)`).FindStringSubmatch(text)[1], 64))
 }
 
-// Redis serves nobody while a script runs, so the largest group must be short.
+// Redis serves nobody while a script runs, so the largest groups must be short.
 func TestGroupTime(t *testing.T) {
-	const n = 500 * redisstore.ReleasesAtOnce
 	s := newShop(t)
+	for _, row := range []struct {
+		work string
+		size int
+		path []reservation.Status
+	}{
+		{"finish.lua, releases", redisstore.ReleasesAtOnce, []reservation.Status{reservation.StatusReleasePending, reservation.StatusReleased}},
+		{"finish.lua, orders", redisstore.OrdersAtOnce, []reservation.Status{reservation.StatusOrderCreated}},
+	} {
+		record(t, result{
+			work: row.work, unit: "µs", value: s.groupTime(row.size, row.path), want: bound{atMost: 300},
+			does: fmt.Sprintf("Median time in the server for a full group of %d, the most that the daemon sends.", row.size),
+		})
+	}
+}
+
+func (s *shop) groupTime(size int, path []reservation.Status) (microseconds float64) {
+	n, end := 500*size, path[len(path)-1]
 	scope := s.sale(1, n)
 	ids, users := s.reserve(scope, n, time.Hour/4, reservation.StatusEnqueued)
 	members := make([]lua.FinishMember, n)
-	for i := range members {
-		members[i] = lua.FinishMember{ReservationID: ids[i], UserID: users[i], Reason: "message_lost"}
+	for i, id := range ids {
+		members[i] = lua.FinishMember{ReservationID: id, OrderID: "o-" + id}
+		if end == reservation.StatusReleased {
+			members[i] = lua.FinishMember{ReservationID: id, UserID: users[i], Reason: "message_lost"}
+		}
 	}
 	batch := s.scripts.Batch()
-	for group := range slices.Chunk(members, redisstore.ReleasesAtOnce) {
-		batch.Finish(scope, lua.FinishArgs{Path: []reservation.Status{reservation.StatusReleasePending, reservation.StatusReleased}, Members: group})
+	for group := range slices.Chunk(members, size) {
+		batch.Finish(scope, lua.FinishArgs{Path: path, Members: group})
 	}
 	check(s.redis.ConfigResetStat(s.ctx).Err())
 	check(batch.Run(s.ctx))
-	s.wantStatus(scope, ids, reservation.StatusReleased)
-	record(t, result{
-		work: "finish.lua", unit: "µs", value: numberAfter(`evalsha:p50=`, s.redis.Info(s.ctx, "latencystats").Val()), want: bound{atMost: 300},
-		does: fmt.Sprintf("Median time in the server to release a full group of %d, the most that the daemon sends.", redisstore.ReleasesAtOnce),
-	})
+	s.wantStatus(scope, ids, end)
+	return numberAfter(`evalsha:p50=`, s.redis.Info(s.ctx, "latencystats").Val())
 }

@@ -12,15 +12,18 @@ type route struct {
 	steps int
 }
 
-// ReleasesAtOnce is the size of a group of releases. A release takes more commands than an order, and
-// [lua.MaxFinish] of them come close to the 300 µs that a buyer may wait behind one call.
-const ReleasesAtOnce = 10
+// The sizes of the groups. A buyer may wait 300 µs behind one call, and [lua.MaxFinish] reservations take longer
+// on a slow machine. A release takes more commands than an order.
+const (
+	ReleasesAtOnce = 8
+	OrdersAtOnce   = 12
+)
 
 func (r route) groupSize() int {
 	if r.path[r.steps-1] == reservation.StatusReleased {
 		return ReleasesAtOnce
 	}
-	return lua.MaxFinish
+	return OrdersAtOnce
 }
 
 // group is one call of finish.lua, in place of a call for each effect of its chains.

@@ -134,18 +134,13 @@ func TestGroupsActAsSingleCalls(t *testing.T) {
 // scriptCalls counts the script calls of a client.
 type scriptCalls struct{ atomic.Int64 }
 
-func (*scriptCalls) DialHook(next redis.DialHook) redis.DialHook          { return next }
-func (*scriptCalls) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-
-func (c *scriptCalls) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return func(ctx context.Context, cmds []redis.Cmder) error {
-		for _, cmd := range cmds {
-			if cmd.Name() == "evalsha" {
-				c.Add(1)
-			}
+func (c *scriptCalls) around(_ context.Context, cmds []redis.Cmder, send func() error) error {
+	for _, cmd := range cmds {
+		if cmd.Name() == "evalsha" {
+			c.Add(1)
 		}
-		return next(ctx, cmds)
 	}
+	return send()
 }
 
 func TestAGroupIsOneCall(t *testing.T) {
@@ -159,10 +154,10 @@ func TestAGroupIsOneCall(t *testing.T) {
 		chains = append(chains, chainOf(scope, id, fmt.Sprint("u", i), "detail", paths[i%2]...))
 	}
 	var calls scriptCalls
-	clients.Mutating.AddHook(&calls)
+	clients.Mutating.AddHook(stacktest.AroundPipelines(calls.around))
 	store.Apply(t.Context(), chains)
 	after := store.Snapshots(t.Context(), []reservation.Scope{scope})[0]
-	if calls.Load() != 6 || after.ReleasedTotal != 2*lua.MaxFinish || after.Expiry != 0 {
-		t.Errorf("%d calls, want 4 of releases and 2 of orders; they left %+v", calls.Load(), after)
+	if calls.Load() != 7 || after.ReleasedTotal != 2*lua.MaxFinish || after.Expiry != 0 {
+		t.Errorf("%d calls, want 4 of releases and 3 of orders; they left %+v", calls.Load(), after)
 	}
 }
