@@ -12,7 +12,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/beat"
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/pipeline"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -29,13 +28,6 @@ type IndexWatch struct {
 	// polls are kept from one reading to the next. An idle daemon does little else, so building and routing
 	// them anew would be much of its work.
 	polls []*poll
-}
-
-// A poll is an EXISTS for each group of scopes on one node.
-type poll struct {
-	groups [][]reservation.Scope
-	cmds   []redis.Cmder
-	stale  bool // the scopes may no longer share a node
 }
 
 // Watch prepares an [IndexWatch].
@@ -69,28 +61,9 @@ func (w *IndexWatch) plan(ctx context.Context) []*poll {
 		}
 		p, cmd := polls[node], redis.NewIntCmd(ctx, args...)
 		cmd.SetFirstKeyPos(1)
-		p.groups, p.cmds = append(p.groups, group), append(p.cmds, cmd)
+		p.groups, p.cmds, p.keys = append(p.groups, group), append(p.cmds, cmd), p.keys+len(group)
 	}
 	return slices.Collect(maps.Values(polls))
-}
-
-// run asks a cluster's node directly. If anything fails, it asks again through the client that follows redirections.
-func (p *poll) run(ctx context.Context, s *Store) {
-	if s.clustered() && !p.stale {
-		if node, err := s.node(ctx, p.groups[0][0]); err == nil && p.send(ctx, node.Pipeline()) {
-			return
-		}
-		p.stale = true
-	}
-	p.send(ctx, s.reading.Pipeline())
-}
-
-func (p *poll) send(ctx context.Context, pipe redis.Pipeliner) (ok bool) {
-	for _, cmd := range p.cmds {
-		cmd.SetErr(nil)
-	}
-	_ = pipe.BatchProcess(ctx, p.cmds...) // it only queues
-	return pipeline.Run(ctx, pipe)
 }
 
 // Occupied returns the scopes whose index may have members. A scope that did not answer maps to its error.

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pass"
@@ -50,6 +51,48 @@ func TestWatchReusesAReadingOnlyIfAskedTo(t *testing.T) {
 	})
 }
 
+func TestWatchAsksAgainOnlyAfterAWrite(t *testing.T) {
+	t.Parallel()
+	store, clients := saletest.Store(t, saletest.Redis(stacktest.PartlyOwn(t, devstack.Options{Redis: true}).Redis().Addr()), stacktest.Patience)
+	s, scopes := sale{t: t, client: clients.Mutating}, slices.Repeat([]reservation.Scope{stacktest.Scope(t)}, 100)
+	for i := range scopes {
+		scopes[i].Bucket = int64(i)
+	}
+	watch := store.Watch(reservation.SendPending, scopes)
+	add := func(bucket int) { s.do("zadd", scopes[bucket].IndexKey(reservation.SendPending), 1, "due") }
+	finds := func(when string, want int) {
+		t.Helper()
+		if due := watch.Due(t.Context()); len(due) != want {
+			t.Errorf("%s: %v, want %d scopes", when, due, want)
+		}
+	}
+	asked := func() string {
+		return clients.Mutating.(*redis.Client).InfoMap(t.Context(), "commandstats").Item("Commandstats", "cmdstat_exists")
+	}
+	s.do("save")
+	finds("at first", 0)
+	finds("again", 0)
+	for before, tries := "", 0; before != asked(); tries++ { // on a slow machine, replies may have become too old
+		if tries == 5 {
+			t.Fatalf("every poll asks for the keys, although nothing is written: %s", before)
+		}
+		before = asked()
+		finds("without a write", 0)
+	}
+	add(0)
+	s.do("save") // the count of writes is 0 again
+	finds("after a write and a save", 1)
+	add(99)
+	finds("after a write", 2)
+
+	s.do("acl", "setuser", "default", "-info")
+	finds("without INFO", 2)
+	s.do("del", scopes[0].IndexKey(reservation.SendPending), scopes[99].IndexKey(reservation.SendPending))
+	finds("without INFO, when empty", 0)
+	add(50)
+	finds("without INFO, after a write", 1)
+}
+
 func TestWatchDoesNotTakeSilenceForIdleness(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{config.RedisStandalone, config.RedisCluster} {
@@ -62,20 +105,6 @@ func TestWatchDoesNotTakeSilenceForIdleness(t *testing.T) {
 	}
 }
 
-// afterRange is a hook that runs after each pipeline that reads a range.
-type afterRange func()
-
-func (afterRange) DialHook(next redis.DialHook) redis.DialHook          { return next }
-func (afterRange) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-func (f afterRange) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return func(ctx context.Context, cmds []redis.Cmder) error {
-		if cmds[0].Name() == "zrange" {
-			defer f()
-		}
-		return next(ctx, cmds)
-	}
-}
-
 // An earlier round removes its members while the next page is being sought among members with the same score.
 func TestAPageMissesNothingWhileTheIndexShrinks(t *testing.T) {
 	t.Parallel()
@@ -83,7 +112,12 @@ func TestAPageMissesNothingWhileTheIndexShrinks(t *testing.T) {
 	scope := stacktest.Scope(t)
 	s, key := sale{t: t, client: clients.Mutating}, scope.IndexKey(reservation.SendPending)
 	s.do("zadd", key, 1, "a", 1, "b", 1, "c", 1, "d", 1, "e")
-	clients.Reading.AddHook(afterRange(func() { s.do("zrem", key, "a", "b") }))
+	clients.Reading.AddHook(stacktest.AroundPipelines(func(_ context.Context, cmds []redis.Cmder, send func() error) error {
+		if cmds[0].Name() == "zrange" {
+			defer s.do("zrem", key, "a", "b")
+		}
+		return send()
+	}))
 	page := store.Pages(t.Context(), []pass.PageRequest{{
 		Scope: scope, Index: reservation.SendPending, Limit: 2, After: pass.Cursor{Score: 1, Member: "b", Started: true},
 	}})[0]
