@@ -101,6 +101,7 @@ func (d *Daemon) wireWorkers() {
 	d.scopes = registry
 	d.Redis.YieldTo(registry)
 	d.comparing.Redis.YieldTo(registry)
+	d.Monitor.YieldTo(registry)
 	scopes, claims := stores.MeteredScopes{Scopes: registry, Metrics: d.metrics}, stores.MeteredClaims{Claims: uncounted, Metrics: d.metrics}
 	actor := &pass.Actor{Effects: d.LogChanges(d.Redis), Observe: d.Stores.Mode.Observes}
 	worker := func(p config.Pass) pass.Worker {

@@ -58,6 +58,9 @@ func Open(ctx context.Context, s *stores.Stores, c config.Config, log *slog.Logg
 	}, nil
 }
 
+// YieldTo makes the probe read in small portions while buyers are busy. Call it before the first probe.
+func (m *Monitor) YieldTo(buyers redisstore.Buyers) { m.redis.YieldTo(buyers) }
+
 // Close ends the probe's connections.
 func (m *Monitor) Close() {
 	_ = m.prober.Close() // nothing is in flight

@@ -11,9 +11,10 @@ import (
 // Redis has one thread, so a purchase waits for every command ahead of it. During a rush of buyers, one round trip
 // carries about as much work as one or two purchases.
 const (
-	rushChains = 2  // chains of effects
-	rushReads  = 8  // commands that read a reservation
-	rushScan   = 64 // members of a scanned key
+	rushChains    = 2  // chains of effects
+	rushSnapshots = 3  // scopes
+	rushReads     = 8  // commands that read a reservation or a stock
+	rushScan      = 64 // members of a scanned key
 )
 
 // portionsFor bounds the delay: what is left after it goes at once. Otherwise a node that hangs would cost one
@@ -44,7 +45,7 @@ func portions[T any](buyers Buyers, work []T, size int) iter.Seq[[]T] {
 	}
 }
 
-// execInPortions is exec for a pipeline that grows with the number of reservations.
+// execInPortions is exec for a pipeline that grows with the number of reservations or scopes.
 func (s *Store) execInPortions(ctx context.Context, pipe redis.Pipeliner) {
 	for cmds := range portions(s.buyers, pipe.Cmds(), rushReads) {
 		part := s.reading.Pipeline()

@@ -140,7 +140,9 @@ type Snapshot struct {
 func (s *Store) Snapshots(ctx context.Context, scopes []reservation.Scope) []Snapshot {
 	snapshots := make([]Snapshot, 0, len(scopes))
 	for page := range slices.Chunk(scopes, scopesAtOnce) {
-		snapshots = append(snapshots, s.snapshotPage(ctx, page)...)
+		for portion := range portions(s.buyers, page, rushSnapshots) {
+			snapshots = append(snapshots, s.snapshotPage(ctx, portion)...)
+		}
 	}
 	return snapshots
 }

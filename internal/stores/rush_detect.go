@@ -15,6 +15,7 @@ const (
 	rushPurchases = 5 // fewer between two readings say nothing about the rate
 	rushLasts     = 2 * time.Second
 	readingPause  = 20 * time.Millisecond
+	rushPause     = rushLasts / 4 // between readings that only confirm a rush: buyers wait for these too
 )
 
 // buyers is what the last reading of the stocks showed.
@@ -36,23 +37,19 @@ func (s *Scopes) Rush(ctx context.Context) bool {
 	}
 	defer b.mu.Unlock()
 	if time.Now().After(b.next) {
-		b.measure(func() map[reservation.Scope]int64 { return s.purchases(ctx, v) })
+		b.measure(func() map[reservation.Scope]int64 { return s.redis.Purchases(ctx, v.onSale()) })
 	}
 	return s.RushSeen()
 }
 
-// purchases is how many units each scope on sale has ever reserved.
-func (s *Scopes) purchases(ctx context.Context, v *survey) map[reservation.Scope]int64 {
-	purchases := map[reservation.Scope]int64{}
-	names, snapshots := s.snapshots(ctx, v, v.pick(func(i int) bool {
-		return v.condition(i) != unchecked && v.registered[i].State == reservation.ScopeActive
-	}), nil)
-	for i, snapshot := range snapshots {
-		if snapshot.Err == nil {
-			purchases[names[i]] = snapshot.Reserved + max(snapshot.ReleasedTotal, 0) + max(snapshot.ReturnedTotal, 0) // only purchases change the sum
+// onSale are the active scopes that had no problem at their last check.
+func (v *survey) onSale() (scopes []reservation.Scope) {
+	for i, r := range v.registered {
+		if v.condition(i) != unchecked && r.State == reservation.ScopeActive {
+			scopes = append(scopes, r.Scope)
 		}
 	}
-	return purchases
+	return scopes
 }
 
 func (b *buyers) measure(read func() map[reservation.Scope]int64) {
@@ -86,6 +83,9 @@ func (b *buyers) record(now time.Time, purchases map[reservation.Scope]int64) {
 	elapsed := now.Sub(b.read)
 	if bought >= rushPurchases && float64(bought) >= rushRate*elapsed.Seconds() {
 		b.seen = now
+		if confirm := now.Add(rushPause); confirm.After(b.next) {
+			b.next = confirm
+		}
 	}
 	var ends *time.Time
 	// After a long gap, the purchases may all be recent. The next reading tells.

@@ -57,3 +57,16 @@ func TestTheFirstRoundKnowsOfARush(t *testing.T) {
 		})
 	}
 }
+
+func TestARushIsConfirmedRarelyButInTime(t *testing.T) {
+	for bought, want := range map[int64]time.Duration{rushRate / 2: readingPause, rushRate: rushPause} {
+		synctest.Test(t, func(t *testing.T) {
+			b := buyers{read: time.Now(), purchases: map[reservation.Scope]int64{{}: 0}}
+			time.Sleep(time.Second)
+			b.measure(func() map[reservation.Scope]int64 { return map[reservation.Scope]int64{{}: bought} })
+			if got := time.Until(b.next); got != want || b.rushAt(b.next) != b.rushAt(time.Now()) {
+				t.Errorf("%d purchases a second: the next reading comes after %s, want %s, and before the verdict ends", bought, got, want)
+			}
+		})
+	}
+}
