@@ -23,7 +23,8 @@ func TestReserveBesideADrain(t *testing.T) {
 	unix.Sync()
 
 	sharedAlone, sharedBeside, _ := r.measure(3, func(int) {})
-	alone, beside, rate := r.measure(7, s.divideCores())
+	place := s.divideCores()
+	alone, beside, rate := r.measure(7, place)
 	record(t, result{
 		work: "P99 of reserve beside a drain", unit: "µs", value: beside.typicalP99(),
 		does: "1,000 purchases a second, while the daemon gives back " + figure(rate, "/s") + " on the same Redis. " +
@@ -41,6 +42,16 @@ func TestReserveBesideADrain(t *testing.T) {
 		work: "The same P99 on shared cores", unit: "µs", value: sharedBeside.typicalP99(), does: "Every process runs on any core.",
 		limit:  "Redis and the buyers also wait for a core that PostgreSQL or the daemon is using. Give Redis a core of its own.",
 		beside: []reference{{name: "without the daemon", value: sharedAlone.typicalP99()}},
+	})
+	if *quick {
+		return
+	}
+	s.thousandScopes()
+	alone, beside, _ = r.measure(5, place)
+	record(t, result{
+		work: "The same P99 with 1,000 more scopes", unit: "µs", value: beside.typicalP99(), does: "They are on sale, and nobody buys in them.",
+		limit:  "The daemon reads all scopes to notice a rush, to look for work and to measure. It also checks them all when it starts.",
+		beside: []reference{{name: "without the daemon", value: alone.typicalP99()}},
 	})
 }
 

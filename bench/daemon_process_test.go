@@ -72,16 +72,14 @@ func TestIdle(t *testing.T) {
 	clustered.useRedis(stacktest.Own(t, devstack.Options{Cluster: true}).Cluster().Addrs()...)
 	var pids [2]int
 	for i, s := range []*shop{single, clustered} {
-		for range 50 {
-			s.sale(20, 100)
-		}
+		s.thousandScopes()
 		pids[i] = s.start()
 	}
 	before := []float64{cpuSeconds(pids[0]), cpuSeconds(pids[1])}
 	time.Sleep(time.Minute) // every job but the nightly ones runs at least once
 	for i, on := range []struct{ name, limit string }{
-		{"one Redis", "The quick comparison and the probe read every scope. Each pass asks PostgreSQL for pauses and changed scopes, and Redis for empty indexes."},
-		{"a cluster", "The same, but a cluster needs one command for each scope in each pass."},
+		{"one Redis", "The quick comparison and the probe read every scope. Each pass asks PostgreSQL for pauses and changed scopes, and Redis for writes. After a write it looks for empty indexes."},
+		{"a cluster", "The same, but a cluster needs one command for each index. That costs more if others write to the nodes all the time."},
 	} {
 		record(t, result{
 			work: "Idle with 1,000 scopes on " + on.name, unit: "% of a core", value: 100 * (cpuSeconds(pids[i]) - before[i]) / 60,

@@ -67,6 +67,12 @@ func (s *shop) sale(buckets, unitsEach int) reservation.Scope {
 	return scope
 }
 
+func (s *shop) thousandScopes() {
+	for range 50 {
+		s.sale(20, 100)
+	}
+}
+
 // request is the purchase of a new buyer, whose user id is also the request id.
 func (s *shop) request(scope reservation.Scope, ttl time.Duration) lua.ReserveArgs {
 	s.buyers++
