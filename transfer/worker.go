@@ -98,6 +98,9 @@ func (r *round) run(ctx context.Context, f Filter) error {
 	if err != nil {
 		return fmt.Errorf("read the journal of transfers: %w", err)
 	}
+	if len(versions) == 0 {
+		return nil
+	}
 	reader := Reader{r.worker.Journal, r.worker.Stocks}
 	for _, books := range reader.Books(ctx, versions) {
 		r.judge(books)

@@ -14,9 +14,9 @@ import (
 
 // jobGate lets a job run while the lease is valid and nobody has paused it.
 type jobGate struct {
-	store  *pgstore.Store
-	lease  *pgstore.Lease
-	paused beat.Shared[[]string]
+	store   *pgstore.Store
+	lease   *pgstore.Lease
+	control beat.Shared[pgstore.JobControl]
 }
 
 // Enter returns why the job may not run, or nil.
@@ -28,19 +28,29 @@ func (g *jobGate) Enter(ctx context.Context, job string, manual bool) error {
 	if manual {
 		return nil
 	}
-	paused, err := g.paused.Get(ctx, 0, g.store.PausedJobs)
-	if slices.Contains(paused, job) {
+	control, err := g.control.Get(ctx, 0, g.store.JobControl)
+	if slices.Contains(control.Paused, job) {
 		return schedule.ErrPaused
 	}
 	return err
 }
 
+// takeRequests returns the jobs that were asked for. The reading that a job's start has just made usually shows that
+// there are none.
+func (g *jobGate) takeRequests(ctx context.Context) ([]string, error) {
+	control, err := g.control.Get(ctx, requestInterval, g.store.JobControl)
+	if err != nil || !control.Requested {
+		return nil, err
+	}
+	return g.store.TakeRunRequests(ctx)
+}
+
 // runRequested runs the jobs that people asked for by `job run`.
-func (d *Daemon) runRequested(ctx context.Context, s *schedule.Scheduler) {
+func (d *Daemon) runRequested(ctx context.Context, s *schedule.Scheduler, gate *jobGate) {
 	var runs sync.WaitGroup
 	defer runs.Wait()
 	for ; ctx.Err() == nil; pause(ctx, beat.Until(requestInterval)) {
-		names, err := d.Postgres.TakeRunRequests(ctx)
+		names, err := gate.takeRequests(ctx)
 		if err != nil {
 			d.log.Debug("requests to run jobs cannot be read", "error", err)
 			continue

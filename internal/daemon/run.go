@@ -114,7 +114,7 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, lost func(
 	work, cancel := context.WithCancel(ctx)
 	journaling, stopJournal := context.WithCancel(context.WithoutCancel(ctx)) // the last runs end after ctx
 	background.Go(func() { journal.write(journaling) })
-	background.Go(func() { d.runRequested(work, scheduler) })
+	background.Go(func() { d.runRequested(work, scheduler, gate) })
 	if d.notifier != nil {
 		background.Go(func() { d.notifier.Run(work) })
 	}

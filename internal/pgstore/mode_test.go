@@ -116,7 +116,7 @@ var free = []string{
 	"CreateReferenceStock", "HasReferenceStock", "RollReferenceStock", "StockCapped",
 
 	// Jobs, the lease and the mode.
-	"PausedJobs", "ScopesRevision", "Jobs", "LastRuns", "LeaseHolder", "ModeSwitch", "PauseJob", "RecordJob", "RequestRun", "ResumeJob", "SwitchMode",
+	"JobControl", "ScopesRevision", "Jobs", "LastRuns", "LeaseHolder", "ModeSwitch", "PauseJob", "RecordJob", "RequestRun", "ResumeJob", "SwitchMode",
 	"TakeRunRequests",
 
 	// Tasks.

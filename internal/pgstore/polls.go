@@ -3,8 +3,6 @@ package pgstore
 import (
 	"context"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // ScopesRevision changes whenever a scope whose retention ends after the given time is added, changed or
@@ -17,7 +15,15 @@ func (s *Store) ScopesRevision(ctx context.Context, retainedAfter time.Time) (re
 	return revision, failed("list the registered scopes", err)
 }
 
-// PausedJobs names the jobs that a person has paused.
-func (s *Store) PausedJobs(ctx context.Context) ([]string, error) {
-	return collect(ctx, s, "read whether the job is paused", pgx.RowTo[string], `SELECT name FROM seckill.job WHERE paused`)
+// JobControl is what people have asked of the jobs.
+type JobControl struct {
+	Paused    []string
+	Requested bool // [Store.TakeRunRequests] has something to take
+}
+
+// JobControl reads the pauses and requests of all jobs.
+func (s *Store) JobControl(ctx context.Context) (c JobControl, err error) {
+	err = s.pool.QueryRow(ctx, `
+		SELECT array_agg(name) FILTER (WHERE paused), count(run_requested_at) > 0 FROM seckill.job`).Scan(&c.Paused, &c.Requested)
+	return c, failed("read whether the job is paused", err)
 }
