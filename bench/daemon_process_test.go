@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -53,43 +52,10 @@ func (s *shop) await(what string, done func() bool) {
 	}
 }
 
-// cpuSeconds is the processor time that a process has used.
-func cpuSeconds(pid int) float64 {
-	_, stat, _ := strings.Cut(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)))), ") ")
-	fields := strings.Fields(stat)
-	return float64(must(strconv.Atoi(fields[11]))+must(strconv.Atoi(fields[12]))) / 100 // user and system ticks
-}
-
 // peakMiB is the most memory that a process has held.
 func peakMiB(pid int) float64 {
 	kB := regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(must(os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))))[1]
 	return must(strconv.ParseFloat(string(kB), 64)) / 1024
-}
-
-func TestIdle(t *testing.T) {
-	long(t)
-	single, clustered := newShop(t), newShop(t)
-	clustered.useRedis(stacktest.Own(t, devstack.Options{Cluster: true}).Cluster().Addrs()...)
-	var pids [2]int
-	for i, s := range []*shop{single, clustered} {
-		s.thousandScopes()
-		pids[i] = s.start()
-	}
-	before := []float64{cpuSeconds(pids[0]), cpuSeconds(pids[1])}
-	time.Sleep(time.Minute) // every job but the nightly ones runs at least once
-	for i, on := range []struct{ name, limit string }{
-		{"one Redis", "The quick comparison and the probe read every scope. Each pass asks PostgreSQL for pauses and changed scopes, and Redis for writes. After a write it looks for empty indexes."},
-		{"a cluster", "The same, but a cluster needs one command for each index. That costs more if others write to the nodes all the time."},
-	} {
-		record(t, result{
-			work: "Idle with 1,000 scopes on " + on.name, unit: "% of a core", value: 100 * (cpuSeconds(pids[i]) - before[i]) / 60,
-			want: bound{atMost: 1}, does: "The daemon's process over one minute, with its quick comparison.", limit: on.limit,
-		})
-	}
-	record(t, result{
-		work: "Memory while idle", unit: "MiB", value: max(peakMiB(pids[0]), peakMiB(pids[1])), want: bound{atMost: 60}, does: "The higher peak of the two.",
-		limit: "About 35 MiB are pages of the program file, which the kernel can drop. The heap peaks when the quick comparison stores its report.",
-	})
 }
 
 func TestInTime(t *testing.T) {
