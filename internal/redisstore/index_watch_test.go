@@ -54,10 +54,7 @@ func TestWatchReusesAReadingOnlyIfAskedTo(t *testing.T) {
 func TestWatchAsksAgainOnlyAfterAWrite(t *testing.T) {
 	t.Parallel()
 	store, clients := saletest.Store(t, saletest.Redis(stacktest.PartlyOwn(t, devstack.Options{Redis: true}).Redis().Addr()), stacktest.Patience)
-	s, scopes := sale{t: t, client: clients.Mutating}, slices.Repeat([]reservation.Scope{stacktest.Scope(t)}, 100)
-	for i := range scopes {
-		scopes[i].Bucket = int64(i)
-	}
+	s, scopes := sale{t: t, client: clients.Mutating}, newBuckets(t, 100)
 	watch := store.Watch(reservation.SendPending, scopes)
 	add := func(bucket int) { s.do("zadd", scopes[bucket].IndexKey(reservation.SendPending), 1, "due") }
 	finds := func(when string, want int) {

@@ -54,11 +54,8 @@ func TestARushReadsTheSameInSmallerPages(t *testing.T) {
 func TestARushReadsScopesInSmallPortions(t *testing.T) {
 	t.Parallel()
 	store, clients := saletest.Store(t, saletest.Redis(stacktest.Shared(t).Redis().Addr()), stacktest.Patience)
-	scopes := slices.Repeat([]reservation.Scope{stacktest.Scope(t)}, 40)
+	scopes := newBuckets(t, 40)
 	saletest.Provision(t, store.Writer(), scopes[0], slices.Repeat([]int64{10}, len(scopes))...)
-	for i := range scopes {
-		scopes[i].Bucket = int64(i)
-	}
 	sale{t: t, store: store}.reserve(scopes[39], 2)
 	var sizes []int
 	clients.Reading.AddHook(stacktest.AroundPipelines(func(_ context.Context, cmds []redis.Cmder, send func() error) error {

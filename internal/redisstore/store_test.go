@@ -36,16 +36,21 @@ func onEveryRedis(t *testing.T, buckets int, test func(s sale)) {
 			if _, clustered := clients.Mutating.(*redis.ClusterClient); clustered != target.Cluster {
 				t.Fatalf("mode auto took %s for %T", target.Name, clients.Mutating)
 			}
-			s := sale{t: t, store: store, client: target.Client(t)}
-			scope := stacktest.Scope(t)
-			saletest.Provision(t, store.Writer(), scope, slices.Repeat([]int64{1000}, buckets)...)
-			for b := range buckets {
-				scope.Bucket = int64(b)
-				s.scopes = append(s.scopes, scope)
-			}
+			s := sale{t: t, store: store, client: target.Client(t), scopes: newBuckets(t, buckets)}
+			saletest.Provision(t, store.Writer(), s.scopes[0], slices.Repeat([]int64{1000}, buckets)...)
 			test(s)
 		})
 	}
+}
+
+// newBuckets names the n scopes of a new version. It stores nothing.
+func newBuckets(t *testing.T, n int) []reservation.Scope {
+	t.Helper()
+	scopes := slices.Repeat([]reservation.Scope{stacktest.Scope(t)}, n)
+	for i := range scopes {
+		scopes[i].Bucket = int64(i)
+	}
+	return scopes
 }
 
 // reserve makes n reservations in the scope with an expiry already due.

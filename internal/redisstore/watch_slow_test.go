@@ -23,10 +23,7 @@ func TestSlowWatchFollowsAMovingSlot(t *testing.T) {
 	}
 	ctx, cluster := t.Context(), stacktest.Own(t, devstack.Options{Cluster: true}).Cluster()
 	store, clients := saletest.Store(t, saletest.Redis(cluster.Addrs()...), stacktest.Patience)
-	scopes := slices.Repeat([]reservation.Scope{stacktest.Scope(t)}, 20)
-	for i := range scopes {
-		scopes[i].Bucket = int64(i)
-	}
+	scopes := newBuckets(t, 20)
 	watch, key := store.Watch(reservation.SendPending, scopes), scopes[19].IndexKey(reservation.SendPending)
 	must(clients.Mutating.Do(ctx, "zadd", key, 1, "due").Err())
 	finds := func(when string) {
