@@ -12,19 +12,22 @@ func TestPortions(t *testing.T) {
 		rush      bool
 		roundTrip time.Duration
 		want      []string
+		paused    time.Duration
 	}{
-		"no buyers":         {false, time.Millisecond, []string{"abcdefg"}},
-		"a rush":            {true, time.Millisecond, []string{"ab", "cd", "ef", "g"}},
-		"a node that hangs": {true, time.Second, []string{"ab", "cdefg"}},
+		"no buyers":         {false, time.Millisecond, []string{"abcdefg"}, 0},
+		"a rush":            {true, time.Millisecond, []string{"ab", "cd", "ef", "g"}, 3 * portionPause},
+		"a node that hangs": {true, time.Second, []string{"ab", "cdefg"}, portionPause},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var got []string
-			for portion := range portions(Busy(c.rush), []byte("abcdefg"), 2) {
+			began := time.Now()
+			for portion := range portions(Busy(c.rush), []byte("abcdefg"), 2, writePortionsFor) {
 				got = append(got, string(portion))
 				time.Sleep(c.roundTrip)
 			}
-			if !slices.Equal(got, c.want) {
-				t.Errorf("%s: portions %q, want %q", name, got, c.want)
+			paused := time.Since(began) - time.Duration(len(got))*c.roundTrip
+			if !slices.Equal(got, c.want) || paused != c.paused {
+				t.Errorf("%s: portions %q with pauses of %s, want %q with %s", name, got, paused, c.want, c.paused)
 			}
 		})
 	}

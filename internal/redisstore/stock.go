@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/redis/go-redis/v9"
@@ -139,10 +138,8 @@ type Snapshot struct {
 // Snapshots reads the scopes' numbers. Each batch of scopes has its own time-out.
 func (s *Store) Snapshots(ctx context.Context, scopes []reservation.Scope) []Snapshot {
 	snapshots := make([]Snapshot, 0, len(scopes))
-	for page := range slices.Chunk(scopes, scopesAtOnce) {
-		for portion := range portions(s.buyers, page, rushSnapshots) {
-			snapshots = append(snapshots, s.snapshotPage(ctx, portion)...)
-		}
+	for page := range s.scopePages(scopes) {
+		snapshots = append(snapshots, s.snapshotPage(ctx, page)...)
 	}
 	return snapshots
 }

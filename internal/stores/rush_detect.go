@@ -18,6 +18,12 @@ const (
 	rushPause     = rushLasts / 4 // between readings that only confirm a rush: buyers wait for these too
 )
 
+// Many scopes, or a slow node, are read less often: readings are this many times their own length apart.
+const (
+	restAfterReading  = 20
+	restAfterPortions = 5 // a reading in a rush spends most of its time in pauses
+)
+
 // buyers is what the last reading of the stocks showed.
 type buyers struct {
 	rushEnds atomic.Pointer[time.Time]
@@ -61,10 +67,12 @@ func (b *buyers) measure(read func() map[reservation.Scope]int64) {
 		b.read, b.purchases = time.Now(), read()
 		time.Sleep(time.Until(b.read.Add(rushPurchases * time.Second / rushRate)))
 	}
-	now := time.Now()
+	now, rest := time.Now(), restAfterReading
+	if b.rushAt(now) {
+		rest = restAfterPortions
+	}
 	purchases := read()
-	b.next = now.Add(max(readingPause, 20*time.Since(now))) // many scopes, or a slow node, are read less often
-	b.record(now, purchases)
+	b.record(now, max(readingPause, time.Duration(rest)*time.Since(now)), purchases)
 }
 
 // RushSeen is what [Scopes.Rush] found last, unless that is long ago. The workers ask that before each round.
@@ -75,23 +83,19 @@ func (b *buyers) rushAt(now time.Time) bool {
 	return ends != nil && (now.Before(*ends) || b.reading.Load())
 }
 
-func (b *buyers) record(now time.Time, purchases map[reservation.Scope]int64) {
+func (b *buyers) record(now time.Time, pause time.Duration, purchases map[reservation.Scope]int64) {
 	var bought int64
 	for scope, before := range b.purchases {
 		bought += max(purchases[scope]-before, 0)
 	}
-	elapsed := now.Sub(b.read)
-	if bought >= rushPurchases && float64(bought) >= rushRate*elapsed.Seconds() {
-		b.seen = now
-		if confirm := now.Add(rushPause); confirm.After(b.next) {
-			b.next = confirm
-		}
+	if bought >= rushPurchases && float64(bought) >= rushRate*now.Sub(b.read).Seconds() {
+		b.seen, pause = now, max(pause, rushPause)
 	}
 	var ends *time.Time
-	// After a long gap, the purchases may all be recent. The next reading tells.
-	if now.Sub(b.seen) < rushLasts || elapsed > rushLasts && bought >= rushPurchases {
-		ends = new(now.Add(max(rushLasts, b.next.Sub(now)))) // not before another reading may be made
+	// If nobody has asked for long, the purchases may all be recent. The next reading tells.
+	if now.Sub(b.seen) < rushLasts || now.Sub(b.next) > rushLasts && bought >= rushPurchases {
+		ends = new(now.Add(max(rushLasts, pause))) // not before another reading may be made
 	}
 	b.rushEnds.Store(ends)
-	b.purchases, b.read = purchases, now
+	b.purchases, b.read, b.next = purchases, now, now.Add(pause)
 }

@@ -27,7 +27,7 @@ func TestARushIsToldFromATrickle(t *testing.T) {
 		{"not now", readingPause, 0, false},
 	} {
 		now, total = now.Add(step.after), total+step.bought
-		if b.record(now, map[reservation.Scope]int64{{}: total}); b.rushAt(now) != step.rush {
+		if b.record(now, readingPause, map[reservation.Scope]int64{{}: total}); b.rushAt(now) != step.rush {
 			t.Errorf("%s: want rush %t", step.name, step.rush)
 		}
 		b.reading.Store(true)
@@ -56,6 +56,30 @@ func TestTheFirstRoundKnowsOfARush(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Slow readings are far apart. A few purchases between them must not keep a backlog waiting for ever.
+func TestARushEndsAlthoughReadingsAreSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var b buyers
+		var total int64
+		rushAfterReading := func(perSecond int64) bool {
+			b.measure(func() map[reservation.Scope]int64 {
+				time.Sleep(time.Second)
+				total += int64(time.Since(b.read).Seconds()) * perSecond
+				return map[reservation.Scope]int64{{}: total}
+			})
+			rush := b.rushAt(time.Now())
+			time.Sleep(time.Until(b.next))
+			return rush
+		}
+		if !rushAfterReading(10 * rushRate) {
+			t.Fatal("the rush is not seen")
+		}
+		if rushAfterReading(rushRate / 10) {
+			t.Error("a trickle counts as a rush")
+		}
+	})
 }
 
 func TestARushIsConfirmedRarelyButInTime(t *testing.T) {
