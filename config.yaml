@@ -145,8 +145,10 @@ rocketmq:
 
 # Sends the order messages that gateways left unsent.
 scanner:
-  # Time between the starts of two passes. Passes never overlap.
-  every: 750ms
+  # Time between the starts of two passes. Passes never overlap. While all
+  # reservations are decided it is stretched: at most fourfold, to 2s, and to
+  # scanner.send_grace.
+  every: 500ms
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
   batch: 256
   # Longest time of one pass; what is left is taken up by the next one.
@@ -169,8 +171,10 @@ scanner:
 
 # Decides expired reservations: order, another send, or release.
 fencer:
-  # Time between the starts of two passes. Passes never overlap.
-  every: 1.5s
+  # Time between the starts of two passes. Passes never overlap. While all
+  # reservations are decided it is stretched: at most fourfold, to 2s, and to
+  # scanner.send_grace.
+  every: 1s
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
   batch: 1000
   # Longest time of one pass; what is left is taken up by the next one.
@@ -231,8 +235,10 @@ fencer:
 
 # Puts released units back into stock.
 compensator:
-  # Time between the starts of two passes. Passes never overlap.
-  every: 1.5s
+  # Time between the starts of two passes. Passes never overlap. While all
+  # reservations are decided it is stretched: at most fourfold, to 2s, and to
+  # scanner.send_grace.
+  every: 1s
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
   batch: 1000
   # Longest time of one pass; what is left is taken up by the next one.

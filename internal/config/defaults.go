@@ -40,13 +40,13 @@ func Default() Config { //nolint:funlen // one table
 			MaxSweepMessages: 8_000_000,
 		},
 		Scanner: Scanner{
-			Pass:        Pass{Every: 750 * time.Millisecond, Batch: 256, PassLimit: 10 * time.Second, PassItems: 20_000},
+			Pass:        Pass{Every: 500 * time.Millisecond, Batch: 256, PassLimit: 10 * time.Second, PassItems: 20_000},
 			SendGrace:   p.SendGrace,
 			Unsent:      p.Unsent,
 			MaxRefusals: p.MaxRefusals,
 		},
 		Fencer: Fencer{
-			Pass:            Pass{Every: 1500 * time.Millisecond, Batch: 1000, PassLimit: 30 * time.Second, PassItems: 50_000},
+			Pass:            Pass{Every: time.Second, Batch: 1000, PassLimit: 30 * time.Second, PassItems: 50_000},
 			Settle:          p.Settle,
 			Recheck:         p.Recheck,
 			LostMessage:     p.LostMessage,
@@ -60,7 +60,7 @@ func Default() Config { //nolint:funlen // one table
 			MaxRelease:      MaxRelease{Percent: 5, Min: 20, Window: 10 * time.Minute},
 		},
 		Compensator: Compensator{
-			Pass: Pass{Every: 1500 * time.Millisecond, Batch: 1000, PassLimit: 10 * time.Second, PassItems: 50_000},
+			Pass: Pass{Every: time.Second, Batch: 1000, PassLimit: 10 * time.Second, PassItems: 50_000},
 		},
 		Transfer: Transfer{
 			Every: 2 * time.Second, PassLimit: 10 * time.Second, StuckAfter: time.Minute, FillDeficit: FillAuto,

@@ -1,6 +1,7 @@
 package daemon_test
 
 import (
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -56,6 +57,33 @@ func TestIdleScopesAreSkippedButNotForgotten(t *testing.T) {
 	if _, err := d.Step(t.Context(), daemon.JobFencer); err == nil || len(s.tasksOf(reservation.TaskConfigMissing)) != 1 {
 		t.Errorf("an idle scope was lost: the pass says %v, tasks %v", err, s.tasks())
 	}
+}
+
+func TestWorkersRestOnlyWhileAllIsDecided(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
+		c.Scanner.SendGrace = 1500 * time.Millisecond
+		c.Scanner.Every, c.Fencer.Every, c.Compensator.Every = 100*time.Millisecond, time.Second, time.Second
+	})
+	d := s.open()
+	rests := func(when string, scanner, others time.Duration, after ...string) {
+		t.Helper()
+		for _, job := range after {
+			if _, err := d.Step(t.Context(), job); err != nil {
+				t.Fatal(err)
+			}
+		}
+		want := map[string]time.Duration{daemon.JobScanner: scanner, daemon.JobFencer: others, daemon.JobCompensator: others}
+		if got := d.Rests(); !maps.Equal(got, want) {
+			t.Errorf("%s: rests of %v, want %v", when, got, want)
+		}
+	}
+	rests("before any look", 0, 0)
+	rests("after a look at one index", 0, 0, daemon.JobScanner)
+	rests("without reservations", 400*time.Millisecond, s.config.Scanner.SendGrace, daemon.JobFencer)
+	id := s.reserve(time.Hour)
+	s.walk(id, reservation.StatusEnqueued)
+	rests("with one that is not due", 0, 0, daemon.JobScanner, daemon.JobFencer)
 }
 
 func TestOverlappingRoundsKeepTheReleaseLimit(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -25,6 +26,7 @@ type IndexWatch struct {
 	groups [][]reservation.Scope
 
 	reading beat.Shared[map[reservation.Scope]error]
+	empty   atomic.Bool
 	// polls are kept from one reading to the next. An idle daemon does little else, so building and routing
 	// them anew would be much of its work.
 	polls []*poll
@@ -108,8 +110,12 @@ func (w *IndexWatch) read(ctx context.Context) map[reservation.Scope]error {
 			}
 		}
 	}
+	w.empty.Store(len(occupied) == 0)
 	return occupied
 }
+
+// WasEmpty reports whether the last reading found the index empty in every scope.
+func (w *IndexWatch) WasEmpty() bool { return w.empty.Load() }
 
 // Due is [IndexWatch.Occupied] without the scopes in which no member is due. A damaged index counts as due,
 // so that the worker reports it.

@@ -90,6 +90,21 @@ func TestWatchAsksAgainOnlyAfterAWrite(t *testing.T) {
 	finds("without INFO, after a write", 1)
 }
 
+// Each node has its own count of writes. That of one must not vouch for the indexes of another.
+func TestWatchSeesAWriteOnEveryNode(t *testing.T) {
+	onEveryRedis(t, 300, func(s sale) {
+		watch := s.store.Watch(reservation.SendPending, s.scopes)
+		watch.Due(s.t.Context())
+		watch.Due(s.t.Context()) // the first reading of the counts
+		for n, scope := range s.scopes[:30] {
+			s.do("zadd", scope.IndexKey(reservation.SendPending), 1, "due")
+			if due := watch.Due(s.t.Context()); len(due) != n+1 {
+				s.t.Fatalf("%d scopes are due, want %d", len(due), n+1)
+			}
+		}
+	})
+}
+
 func TestWatchDoesNotTakeSilenceForIdleness(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{config.RedisStandalone, config.RedisCluster} {

@@ -27,20 +27,32 @@ func (s *Scheduler) startTimer(e *entry, place int) {
 // frequent is the longest pause of the jobs that run on a common beat. Rarer jobs do more, and stay staggered.
 const frequent = 5 * time.Second
 
-// byPause never waits longer than the pause, whatever the wall clock does.
+// byPause never waits longer than the pause or the job's rest, whatever the wall clock does.
 func (s *Scheduler) byPause(e *entry, first, pause time.Duration) {
-	for wait := first; s.sleep(wait); {
-		if wait = pause; pause <= frequent {
-			wait = beat.Until(pause)
+	timer := time.NewTimer(first)
+	again := func(wait time.Duration) {
+		if wait <= frequent {
+			wait = beat.Until(wait)
 		}
 		e.expect(wait)
-		s.ticks.Go(func() { s.tick(e) })
+		timer.Reset(wait)
+	}
+	for s.await(timer.C) {
+		again(pause)
+		s.ticks.Go(func() {
+			if s.tick(e) != Succeeded || e.job.Rest == nil {
+				return
+			}
+			if rest := e.job.Rest(); rest > pause {
+				again(rest)
+			}
+		})
 	}
 }
 
 // byCalendar follows the wall clock. If the clock jumps over several due times, the job runs once.
 func (s *Scheduler) byCalendar(e *entry, next time.Time, wait time.Duration) {
-	for !next.IsZero() && s.sleep(min(wait, beat.Until(clockCheckInterval))) {
+	for !next.IsZero() && s.await(time.After(min(wait, beat.Until(clockCheckInterval)))) {
 		now := s.wall()
 		if !now.Before(next) {
 			s.ticks.Go(func() { s.tick(e) })
@@ -72,10 +84,10 @@ func (s *Scheduler) nextRun(e *entry) time.Time {
 	return e.when.Next(now)
 }
 
-// sleep reports false if the scheduler was stopped first.
-func (s *Scheduler) sleep(d time.Duration) bool {
+// await reports false if the scheduler was stopped first.
+func (s *Scheduler) await(timer <-chan time.Time) bool {
 	select {
-	case <-time.After(d):
+	case <-timer:
 		return true
 	case <-s.base.Done():
 		return false

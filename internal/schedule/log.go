@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// notRun stands for a run that was skipped because the gate failed.
+// notRun stands for a run that was skipped.
 const notRun Outcome = "not_run"
 
 // repeatInterval is how often a lasting problem is logged again.

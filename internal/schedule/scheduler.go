@@ -198,23 +198,25 @@ func (s *Scheduler) Jobs() []Status {
 }
 
 // tick is a scheduled run. Nobody waits for its error, so it is logged.
-func (s *Scheduler) tick(e *entry) {
+func (s *Scheduler) tick(e *entry) Outcome {
 	beat.GrowStack()
 	run, err := s.try(s.base, e, false)
 	log := s.opts.Logger.With("job", e.job.Name)
 	switch {
 	case errors.Is(err, ErrStopped):
-		return
+		return notRun
 	case errors.Is(err, ErrAlreadyRunning), errors.Is(err, ErrPaused):
 		log.Debug("job skipped", "reason", err)
 	case err != nil:
 		log.Log(s.base, s.failed(e, notRun, slog.LevelWarn), "job not run", "error", err)
 	default:
 		s.logRun(log, e, run)
+		return run.Outcome
 	}
-	if err != nil && s.opts.Recorder != nil {
+	if s.opts.Recorder != nil {
 		s.opts.Recorder.JobSkipped(e.job.Name, err)
 	}
+	return notRun
 }
 
 // try runs the job, unless it is running or the gate refuses.

@@ -2,6 +2,20 @@ package stores
 
 import "context"
 
+// AllDecided reports whether no reservation was undecided at the last look. It asks nobody.
+func (s *Scopes) AllDecided() bool {
+	v := s.last.Load()
+	if v == nil {
+		return false
+	}
+	for _, watch := range v.watches {
+		if !watch.WasEmpty() {
+			return false
+		}
+	}
+	return true
+}
+
 // patrolSize is how many idle scopes one patrol checks.
 const patrolSize = 100
 
