@@ -62,8 +62,7 @@ func TestIdleScopesAreSkippedButNotForgotten(t *testing.T) {
 func TestWorkersRestOnlyWhileAllIsDecided(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
-		c.Scanner.SendGrace = 1500 * time.Millisecond
-		c.Scanner.Every, c.Fencer.Every, c.Compensator.Every = 100*time.Millisecond, time.Second, time.Second
+		c.Scanner.Every, c.Fencer.Every, c.Compensator.Every = 100*time.Millisecond, time.Second, 1500*time.Millisecond
 	})
 	d := s.open()
 	rests := func(when string, scanner, others time.Duration, after ...string) {
@@ -80,7 +79,7 @@ func TestWorkersRestOnlyWhileAllIsDecided(t *testing.T) {
 	}
 	rests("before any look", 0, 0)
 	rests("after a look at one index", 0, 0, daemon.JobScanner)
-	rests("without reservations", 400*time.Millisecond, s.config.Scanner.SendGrace, daemon.JobFencer)
+	rests("without reservations", 200*time.Millisecond, 2*time.Second, daemon.JobFencer)
 	id := s.reserve(time.Hour)
 	s.walk(id, reservation.StatusEnqueued)
 	rests("with one that is not due", 0, 0, daemon.JobScanner, daemon.JobFencer)

@@ -128,12 +128,12 @@ func (d *Daemon) workerJob(w worker) schedule.Job {
 }
 
 // rest is the time between two passes while all reservations are decided, and 0 otherwise.
-// A new reservation is left to its gateway for send_grace, so it is still seen in time.
+// It is hardly ever felt: a new reservation is rarely due at once, and the first pass that sees one ends the rest.
 func (d *Daemon) rest(pause time.Duration) time.Duration {
 	if !d.scopes.AllDecided() {
 		return 0
 	}
-	return min(4*pause, 2*time.Second, d.policy().SendGrace)
+	return min(2*pause, 2*time.Second)
 }
 
 // hardLimit is when a pass is cancelled. It leaves time for a round that began just before the limit.

@@ -14,7 +14,7 @@ import (
 // Notes implements [authority.Keeper].
 func (s *Store) Notes(ctx context.Context, scopes []reservation.Scope) []authority.Reading {
 	readings := make([]authority.Reading, 0, len(scopes))
-	for page := range s.scopePages(scopes) {
+	for page := range slices.Chunk(scopes, scopesAtOnce) {
 		readings = append(readings, s.notePage(ctx, page)...)
 	}
 	return readings
@@ -28,7 +28,7 @@ func (s *Store) notePage(ctx context.Context, scopes []reservation.Scope) []auth
 		stocks[i] = pipe.HMGet(ctx, scope.StockKey(), "initial", "released_total")
 		notes[i] = pipe.Get(ctx, scope.PostgresKey())
 	}
-	s.exec(ctx, pipe)
+	s.execInPortions(ctx, pipe, noPause)
 	readings := make([]authority.Reading, len(scopes))
 	for i, scope := range scopes {
 		if err := unanswered(stocks[i], notes[i]); err != nil {

@@ -16,7 +16,7 @@ func (s *Store) Purchases(ctx context.Context, scopes []reservation.Scope) map[r
 	for i, scope := range scopes {
 		cmds[i] = pipe.HMGet(ctx, scope.StockKey(), "reserved", "released_total", "returned_total")
 	}
-	s.execInPortions(ctx, pipe)
+	s.execInPortions(ctx, pipe, noPause)
 	purchases := make(map[reservation.Scope]int64, len(scopes))
 	for i, cmd := range cmds {
 		var stock struct {

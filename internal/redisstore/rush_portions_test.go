@@ -15,13 +15,13 @@ func TestPortions(t *testing.T) {
 		paused    time.Duration
 	}{
 		"no buyers":         {false, time.Millisecond, []string{"abcdefg"}, 0},
-		"a rush":            {true, time.Millisecond, []string{"ab", "cd", "ef", "g"}, 3 * portionPause},
-		"a node that hangs": {true, time.Second, []string{"ab", "cdefg"}, portionPause},
+		"a rush":            {true, time.Millisecond, []string{"ab", "cd", "ef", "g"}, 3 * time.Millisecond},
+		"a node that hangs": {true, time.Second, []string{"ab", "cdefg"}, time.Millisecond},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var got []string
 			began := time.Now()
-			for portion := range portions(Busy(c.rush), []byte("abcdefg"), 2, writePortionsFor) {
+			for portion := range portions(Busy(c.rush), []byte("abcdefg"), 2, roundPause) {
 				got = append(got, string(portion))
 				time.Sleep(c.roundTrip)
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/redis/go-redis/v9"
@@ -138,8 +139,10 @@ type Snapshot struct {
 // Snapshots reads the scopes' numbers. Each batch of scopes has its own time-out.
 func (s *Store) Snapshots(ctx context.Context, scopes []reservation.Scope) []Snapshot {
 	snapshots := make([]Snapshot, 0, len(scopes))
-	for page := range s.scopePages(scopes) {
-		snapshots = append(snapshots, s.snapshotPage(ctx, page)...)
+	for page := range slices.Chunk(scopes, scopesAtOnce) {
+		for portion := range portions(s.buyers, page, rushSnapshots, noPause) {
+			snapshots = append(snapshots, s.snapshotPage(ctx, portion)...)
+		}
 	}
 	return snapshots
 }

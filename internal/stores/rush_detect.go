@@ -18,12 +18,6 @@ const (
 	rushPause     = rushLasts / 4 // between readings that only confirm a rush: buyers wait for these too
 )
 
-// Many scopes, or a slow node, are read less often: readings are this many times their own length apart.
-const (
-	restAfterReading  = 20
-	restAfterPortions = 5 // a reading in a rush spends most of its time in pauses
-)
-
 // buyers is what the last reading of the stocks showed.
 type buyers struct {
 	rushEnds atomic.Pointer[time.Time]
@@ -67,12 +61,9 @@ func (b *buyers) measure(read func() map[reservation.Scope]int64) {
 		b.read, b.purchases = time.Now(), read()
 		time.Sleep(time.Until(b.read.Add(rushPurchases * time.Second / rushRate)))
 	}
-	now, rest := time.Now(), restAfterReading
-	if b.rushAt(now) {
-		rest = restAfterPortions
-	}
+	now := time.Now()
 	purchases := read()
-	b.record(now, max(readingPause, time.Duration(rest)*time.Since(now)), purchases)
+	b.record(now, max(readingPause, 20*time.Since(now)), purchases) // many scopes, or a slow node, are read less often
 }
 
 // RushSeen is what [Scopes.Rush] found last, unless that is long ago. The workers ask that before each round.
