@@ -16,7 +16,7 @@ const codeWrongData = "WRONGDATA"
 // executed at most once and has its own result or error.
 func (s *Store) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
 	applied := make([][]reservation.Applied, 0, len(chains))
-	for portion := range portions(s.buyers, chains, rushChains, roundPause) {
+	for portion := range portions(s.buyers, chains, rushChains, portionPause) {
 		applied = append(applied, s.applyGrouped(ctx, portion)...)
 	}
 	return applied

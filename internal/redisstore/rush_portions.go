@@ -19,8 +19,8 @@ const (
 
 // The pauses between portions. Without any, the daemon takes half of Redis's time while they last, and buyers queue.
 const (
-	roundPause = time.Millisecond // the round of a worker: rounds go on for as long as there is a backlog
-	noPause    = 0                // a reading of scopes: it is rare, may be long, and workers wait for it
+	portionPause = time.Millisecond // for reservations: there may be millions
+	noPause      = 0                // for scopes: their readings are rare, and workers wait for them
 )
 
 // portionsFor bounds the delay: what is left after it goes at once. Otherwise a node that hangs would cost one

@@ -21,7 +21,7 @@ func TestPortions(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var got []string
 			began := time.Now()
-			for portion := range portions(Busy(c.rush), []byte("abcdefg"), 2, roundPause) {
+			for portion := range portions(Busy(c.rush), []byte("abcdefg"), 2, portionPause) {
 				got = append(got, string(portion))
 				time.Sleep(c.roundTrip)
 			}

@@ -3,6 +3,7 @@ package redisstore
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -31,12 +32,14 @@ func (s *Store) scan(ctx context.Context, pages []page) []scanned {
 	replies := make([]scanned, len(pages))
 	batch := s.reader.Batch()
 	results := make([]*lua.Result[lua.ScanPageReply], len(pages))
+	var pause time.Duration
 	for i, p := range pages {
 		if p.cursor.Position != 0 && s.buyers != nil && s.buyers.Rush(ctx) { // most keys end with their first page
-			p.limit = min(p.limit, rushScan)
+			p.limit, pause = min(p.limit, rushScan), portionPause
 		}
 		results[i] = batch.ScanPage(p.scope, lua.ScanPageArgs{Key: p.key, Kind: p.kind, Cursor: p.cursor.Position, Count: p.limit})
 	}
+	time.Sleep(pause)
 	s.run(ctx, batch)
 	for i, p := range pages {
 		reply, err := results[i].Get()
