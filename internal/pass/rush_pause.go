@@ -11,9 +11,9 @@ import (
 // small, do not overlap, and are followed by a pause.
 const (
 	rushBatch = 64
-	rushPause = 700 * time.Microsecond // for each member of the round
+	rushPause = 100 * time.Microsecond // for each member of the round; its round trips have pauses of their own
 	// Two workers walk reservation_expiry at once, and their work is less urgent for buyers than a send.
-	rushExpiryPause = 4 * rushPause
+	rushExpiryPause = 2800 * time.Microsecond
 )
 
 // pace returns the size of the next round and the pause for each of its members.
