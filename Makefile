@@ -92,7 +92,7 @@ SEED      ?= $(shell date +%s)
 .PHONY: histories
 histories: $(DEVSTACK) ## random histories of all faults at once, 200 at least (HISTORIES=30m SEED=1)
 	@$(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags slow -run '^TestSlowRandomHistories$$' ./transfer -histories 800
-	@$(WITH_TEST_STACK) $(GO) test -C internal/histories -timeout 0 -tags slow -run '^TestSlowRandomHistories$$' -histories 200 -duration $(HISTORIES) -seed $(SEED)
+	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandomHistories$$' -histories 200 -duration $(HISTORIES) -seed $(SEED)
 
 .PHONY: test-browser
 test-browser: $(DEVSTACK) ## the console in Chromium (TESTFLAGS=-update draws docs/images anew)
@@ -104,7 +104,7 @@ test-package: $(DEVSTACK) ## install, upgrade and purge the package on a Debian 
 
 .PHONY: breakages
 breakages: $(DEVSTACK) ## break the code on purpose, in a copy: the named test must catch each fault
-	@$(WITH_TEST_STACK) $(GO) test -timeout 90m -count 1 -tags breakages -run '^TestBreakages' -v $(TESTFLAGS) ./internal/breakages
+	@$(WITH_TEST_STACK) $(GO) test -timeout 90m -count 1 -tags breakages -run '^TestBreakages' -v $(TESTFLAGS) ./internal/tests/breakages
 
 # make soak SOAK=30m
 SOAK ?= 10m

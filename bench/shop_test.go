@@ -19,7 +19,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -127,8 +127,8 @@ func (s *shop) wantStatus(scope reservation.Scope, ids []string, want reservatio
 
 // daemon opens a daemon in this process. It writes its log to a file, at the default level.
 func (s *shop) daemon() *daemon.Daemon {
-	log := must(observe.NewLogger(s.logFile(), s.config.Log.Format, slog.LevelInfo))
-	d := must(daemon.Open(s.ctx, daemon.Options{Config: s.config, Logger: log, Metrics: observe.NewMetrics("bench")}))
+	log := must(telemetry.NewLogger(s.logFile(), s.config.Log.Format, slog.LevelInfo))
+	d := must(daemon.Open(s.ctx, daemon.Options{Config: s.config, Logger: log, Metrics: telemetry.NewMetrics("bench")}))
 	s.t.Cleanup(func() { d.Close(context.WithoutCancel(s.ctx)) })
 	return d
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/rocketmq"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
 )
 
 const pythonScript = "python/reserve.py"

@@ -7,20 +7,20 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/refence"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // NotRefenced is the cause of a [TaskReleaseStorm] for a scope whose released reservations could not all
 // be found. Its releases stay halted until a person resolves the task.
-const NotRefenced = refence.NotRefenced
+const NotRefenced = authority.NotRefenced
 
 // Released finds a scope's RELEASED reservations.
-type Released = refence.Released
+type Released = authority.Released
 
 // ReleaseAccounts is a [Released] that can tell whether it found them all.
-type ReleaseAccounts = refence.ReleaseAccounts
+type ReleaseAccounts = authority.ReleaseAccounts
 
 // Registered compares the registry with what Redis sells.
 type Registered interface {
@@ -29,7 +29,7 @@ type Registered interface {
 }
 
 // Refencing restores fences.
-type Refencing = refence.Claims
+type Refencing = authority.Claims
 
 // ChangedPostgres is the halt that a changed PostgreSQL sets.
 type ChangedPostgres interface {
@@ -60,7 +60,7 @@ type Refencer struct {
 }
 
 // DoneRefenced counts reservations whose fence is in force again.
-const DoneRefenced = refence.Done
+const DoneRefenced = authority.Done
 
 // Pass does nothing unless a postgres_changed task is open. It resolves the task once all scopes are done
 // and PostgreSQL has not changed again. Calls must not overlap.
@@ -108,8 +108,8 @@ func (r *Refencer) FenceAgain(ctx context.Context, scope reservation.Scope) erro
 	return r.fences().RestoreAndReport(ctx, scope, r.Tasks)
 }
 
-func (r *Refencer) fences() refence.Fences {
-	return refence.Fences{Claims: r.Claims, Released: r.Released}
+func (r *Refencer) fences() authority.Fences {
+	return authority.Fences{Claims: r.Claims, Released: r.Released}
 }
 
 // scopes lists the scopes to fence again. A restore may have lost versions from the registry. Then the

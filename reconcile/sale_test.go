@@ -15,10 +15,9 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/repair"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -238,7 +237,7 @@ func (s *sale) options() reconcile.Options {
 
 func (s *sale) reconciler() *reconcile.Reconciler {
 	r := &reconcile.Reconciler{
-		Registry: s.orders, Stocks: s.stocks, Orders: s.orders, Members: s.stocks, Claims: s.orders, Mender: repair.Mender{Redis: s.stocks},
+		Registry: s.orders, Stocks: s.stocks, Orders: s.orders, Members: s.stocks, Claims: s.orders, Mender: redisstore.Mender{Mendable: s.stocks},
 		Guard: stores.RepairGuard{Store: s.orders, Witness: s.stocks}, Trail: s.orders, Nodes: s.nodes,
 		Transfers: &transfer.Reader{Journal: s.orders, Stocks: s.stocks},
 	}

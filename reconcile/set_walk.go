@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/counting"
-	"github.com/seckill/reconciler/internal/overlap"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -127,7 +127,7 @@ func (p *setPass) walkOrders(ctx context.Context, k *counting.SKUReading, at *SK
 	}
 	pages := p.orderPages(ctx, k.SKU, at.After)
 	if slices.ContainsFunc(at.Scopes, func(s Scope) bool { return p.large(s.Reservation()) }) {
-		pages = overlap.ReadAhead(pages, 1)
+		pages = pass.ReadAhead(pages, 1)
 	}
 	for page := range pages {
 		var queries []MemberQuery
@@ -373,4 +373,9 @@ func (p *setPass) expected() int64 {
 		}
 	}
 	return max(n, p.done)
+}
+
+// throttle waits until the rate allows n more members. The next read notices if ctx has ended.
+func (p *setPass) throttle(ctx context.Context, n int) {
+	_ = p.limiter.WaitN(ctx, min(n, p.limiter.Burst()))
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/overlap"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -90,7 +90,7 @@ func (p *setPass) walkInLanes(ctx context.Context, s reservation.Scope, first in
 		next += laneShards
 		return next - laneShards, true
 	}
-	overlap.SideBySide(lanes, func() {
+	pass.SideBySide(lanes, func() {
 		for shard, ok := take(); ok; shard, ok = take() {
 			for page := range p.shardPages(ctx, s, shard, laneShards) {
 				_ = p.look(ctx, page.accepted, page.values) // the caller notices a stop

@@ -10,9 +10,9 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores"
-	"github.com/seckill/reconciler/internal/typed"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/migrations"
 )
@@ -203,14 +203,14 @@ func printEvidence(out *result, state string, problems []string) error {
 // readArgument reads the named file, "-" being standard input.
 func readArgument(stdin io.Reader, name string) (string, error) {
 	if name == "-" {
-		return typed.File(stdin)
+		return config.File(stdin)
 	}
 	file, err := os.Open(name)
 	if err != nil {
 		return "", err
 	}
 	defer file.Close()
-	return typed.File(file)
+	return config.File(file)
 }
 
 func (a *app) migrateURL(cmd *cobra.Command) (string, error) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/lifecycle"
+	"github.com/seckill/reconciler/internal/sales"
 )
 
 func newPostgres(a *app) *cobra.Command {
@@ -34,7 +34,7 @@ Exit status: 0 this server decides, 3 it does not, or a scope could not be read.
 	}
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, _ config.Config) error {
+		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
 			return showAuthority(ctx, m, out, "This server decides.")
 		})
 	}
@@ -58,7 +58,7 @@ seckill_operator, works in either mode, and may be repeated.`,
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, _ config.Config) error {
+		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
 			if err := m.Registry.Designate(ctx, m.Redis, args[0], by.actor, by.reason); err != nil {
 				return err
 			}
@@ -84,7 +84,7 @@ type noteView struct {
 }
 
 // showAuthority prints which server decides, and ends with the conclusion if it is this one.
-func showAuthority(ctx context.Context, m *lifecycle.Manager, out *result, conclusion string) error {
+func showAuthority(ctx context.Context, m *sales.Manager, out *result, conclusion string) error {
 	st, err := m.Registry.ReadLiveNotes(ctx, m.Redis)
 	if err != nil {
 		return err

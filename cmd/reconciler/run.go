@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/reconcile/render"
 )
 
@@ -61,7 +61,7 @@ func (a *app) withDaemon(cmd *cobra.Command, dryRun bool, do func(context.Contex
 func openDaemon(ctx context.Context, o daemon.Options, do func(context.Context, *daemon.Daemon) error) error {
 	c := o.Config
 	version := readBuild().Version
-	stopTracing, err := observe.StartTracing(ctx, observe.Tracing{
+	stopTracing, err := telemetry.StartTracing(ctx, telemetry.Tracing{
 		Endpoint: c.Tracing.Endpoint, Authorization: c.Tracing.Authorization, Sample: c.Tracing.Sample,
 		Timeout: c.Tracing.Timeout, Version: version,
 	})
@@ -75,7 +75,7 @@ func openDaemon(ctx context.Context, o daemon.Options, do func(context.Context, 
 			slog.Warn("the last traces were not exported", "error", err)
 		}
 	}()
-	o.Logger, o.Metrics = slog.Default(), observe.NewMetrics(version)
+	o.Logger, o.Metrics = slog.Default(), telemetry.NewMetrics(version)
 	d, err := daemon.Open(ctx, o)
 	if err != nil {
 		return err

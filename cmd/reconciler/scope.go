@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -94,7 +94,7 @@ func newScopeList(a *app) *cobra.Command {
 
 type listedScope struct {
 	view.Scope
-	Sale lifecycle.Availability `json:"sale"`
+	Sale stores.Availability `json:"sale"`
 }
 
 func printScopes(ctx context.Context, store *pgstore.Store, out *result, filter pgstore.ScopeFilter) error {

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -39,8 +39,8 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
   reconciler scope create --file sale.yaml --dry-run`,
 		Args: args(),
 	}
-	var spec lifecycle.Spec
-	var starts, ends lifecycle.Instant
+	var spec sales.Spec
+	var starts, ends sales.Instant
 	var file string
 	var dryRun, force bool
 	f := cmd.Flags()
@@ -52,8 +52,8 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 	f.Int64Var(&spec.Buckets, "buckets", 1, "`number` of stock buckets")
 	f.Var(&starts, "starts", "start of the sale: now, +10m or RFC 3339")
 	f.Var(&ends, "ends", "end of the sale: +1h or RFC 3339")
-	f.DurationVar(&spec.Retention, "retention", lifecycle.DefaultRetention, "how long keys are kept after the end; never extended later")
-	f.BoolVar(&spec.AllowSmall, "allow-small", false, fmt.Sprintf("permit fewer than %d units in a bucket", lifecycle.MinPerBucket))
+	f.DurationVar(&spec.Retention, "retention", sales.DefaultRetention, "how long keys are kept after the end; never extended later")
+	f.BoolVar(&spec.AllowSmall, "allow-small", false, fmt.Sprintf("permit fewer than %d units in a bucket", sales.MinPerBucket))
 	f.BoolVar(&dryRun, "dry-run", false, "show what buyers would see, and create nothing")
 	f.BoolVar(&force, "force", false, forceUsage)
 	described := []string{"activity", "sku", "version", "total", "starts", "ends"}
@@ -66,14 +66,14 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		spec.StartsAt, spec.EndsAt, spec.StartsRelative, spec.EndsRelative = starts.At, ends.At, starts.Relative, ends.Relative
-		specs := []lifecycle.Spec{spec}
+		specs := []sales.Spec{spec}
 		if file != "" {
 			var err error
 			if specs, err = a.readVersions(file); err != nil {
 				return err
 			}
 		}
-		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, c config.Config) error {
+		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
 			if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
 				return err
 			}
@@ -89,7 +89,7 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 	return cmd
 }
 
-func (a *app) readVersions(name string) ([]lifecycle.Spec, error) {
+func (a *app) readVersions(name string) ([]sales.Spec, error) {
 	in := a.stdin
 	if name != "-" {
 		file, err := os.Open(name)
@@ -99,7 +99,7 @@ func (a *app) readVersions(name string) ([]lifecycle.Spec, error) {
 		defer func() { _ = file.Close() }() // it was only read
 		in = file
 	}
-	specs, err := lifecycle.ReadFile(in)
+	specs, err := sales.ReadFile(in)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
@@ -107,12 +107,12 @@ func (a *app) readVersions(name string) ([]lifecycle.Spec, error) {
 }
 
 // createScopes creates the versions. Progress goes to standard error.
-func (a *app) createScopes(ctx context.Context, m *lifecycle.Manager, c config.Redis, specs []lifecycle.Spec, actor string) error {
-	var done func(lifecycle.Spec)
+func (a *app) createScopes(ctx context.Context, m *sales.Manager, c config.Redis, specs []sales.Spec, actor string) error {
+	var done func(sales.Spec)
 	if len(specs) > 1 && isTerminal(a.stderr) {
 		bar := progressbar.NewOptions(len(specs), progressbar.OptionSetWriter(a.stderr), progressbar.OptionSetDescription("creating"),
 			progressbar.OptionShowCount(), progressbar.OptionSetPredictTime(true), progressbar.OptionClearOnFinish())
-		done = func(lifecycle.Spec) { _ = bar.Add(1) }
+		done = func(sales.Spec) { _ = bar.Add(1) }
 		defer func() { _ = bar.Clear() }()
 	}
 	if err := m.CreateAll(ctx, specs, actor, done); err != nil {
@@ -128,7 +128,7 @@ func (a *app) createScopes(ctx context.Context, m *lifecycle.Manager, c config.R
 
 // reportDurability warns if new scopes have not reached the replicas or disks that the
 // settings ask for.
-func (a *app) reportDurability(ctx context.Context, m *lifecycle.Manager, c config.Redis, scopes []reservation.Scope) {
+func (a *app) reportDurability(ctx context.Context, m *sales.Manager, c config.Redis, scopes []reservation.Scope) {
 	if c.WaitReplicas == 0 && !c.WaitAOF {
 		return
 	}
@@ -145,7 +145,7 @@ func (a *app) reportDurability(ctx context.Context, m *lifecycle.Manager, c conf
 	}
 }
 
-func filtersOf(specs []lifecycle.Spec) []pgstore.ScopeFilter {
+func filtersOf(specs []sales.Spec) []pgstore.ScopeFilter {
 	filters := make([]pgstore.ScopeFilter, len(specs))
 	for i, s := range specs {
 		filters[i] = pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: &s.Version}}

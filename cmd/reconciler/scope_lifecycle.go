@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -35,7 +35,7 @@ From then on the daemon works on it. Nothing in Redis is changed.`,
 		if cmd.Flags().Changed("bucket") {
 			return usageError(cmd, errors.New("--bucket: a version is imported whole; say how many buckets it has by --buckets"))
 		}
-		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, _ config.Config) error {
+		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
 			if err := m.Import(ctx, chosen.activity, chosen.sku, chosen.version, buckets, by.actor); err != nil {
 				return err
 			}
@@ -55,7 +55,7 @@ func newScopeShow(a *app) *cobra.Command {
 	chosen := selectorFlags(cmd, true)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, _ config.Config) error {
+		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
 			if _, err := chosen.find(ctx, m.Registry); err != nil {
 				return err
 			}
@@ -100,7 +100,7 @@ func scopeMove(a *app, target lua.State, cmd *cobra.Command) *cobra.Command {
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, _ config.Config) error {
+		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
 			scopes, err := chosen.find(ctx, m.Registry)
 			if err != nil {
 				return err
@@ -116,7 +116,7 @@ func scopeMove(a *app, target lua.State, cmd *cobra.Command) *cobra.Command {
 }
 
 // moveScopes moves the scopes, and says which of them Redis has lost.
-func moveScopes(ctx context.Context, notes io.Writer, m *lifecycle.Manager, scopes []reservation.Scope, target lua.State, by *act) error {
+func moveScopes(ctx context.Context, notes io.Writer, m *sales.Manager, scopes []reservation.Scope, target lua.State, by *act) error {
 	if target != lua.StateClosed {
 		return m.Change(ctx, scopes, target, by.actor, by.reason)
 	}
@@ -132,7 +132,7 @@ func moveScopes(ctx context.Context, notes io.Writer, m *lifecycle.Manager, scop
 
 // showScopes prints the selected scopes with their live numbers. A scope that
 // cannot be read is shown as such, and makes the command fail.
-func showScopes(ctx context.Context, m *lifecycle.Manager, out *result, filters ...pgstore.ScopeFilter) error {
+func showScopes(ctx context.Context, m *sales.Manager, out *result, filters ...pgstore.ScopeFilter) error {
 	var registered []pgstore.RegisteredScope
 	for _, filter := range filters {
 		found, err := m.Registry.Scopes(ctx, filter)

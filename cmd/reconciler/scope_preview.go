@@ -11,16 +11,16 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 )
 
 const forceUsage = "go ahead although the dates or the version number look mistyped"
 
 // checkCreation makes every check that comes before a creation. A dry run also prints the preview.
-func (a *app) checkCreation(ctx context.Context, m *lifecycle.Manager, out *result, specs []lifecycle.Spec, dryRun, force bool) error {
+func (a *app) checkCreation(ctx context.Context, m *sales.Manager, out *result, specs []sales.Spec, dryRun, force bool) error {
 	preview, err := m.Preview(ctx, specs)
 	if err == nil && dryRun {
 		err = printPreview(out, preview)
@@ -47,18 +47,18 @@ func (a *app) refuseMistakes(mistakes []string, force bool) error {
 
 // offerView is a row of `scope create --dry-run` in JSON.
 type offerView struct {
-	ActivityID      string                 `json:"activity_id"`
-	SKUID           string                 `json:"sku_id"`
-	ActivityVersion int64                  `json:"activity_version"`
-	Total           int64                  `json:"total"`
-	Buckets         int64                  `json:"buckets"`
-	StartsAt        time.Time              `json:"starts_at"`
-	EndsAt          time.Time              `json:"ends_at"`
-	Before          lifecycle.Availability `json:"before"`
-	After           lifecycle.Availability `json:"after"`
+	ActivityID      string              `json:"activity_id"`
+	SKUID           string              `json:"sku_id"`
+	ActivityVersion int64               `json:"activity_version"`
+	Total           int64               `json:"total"`
+	Buckets         int64               `json:"buckets"`
+	StartsAt        time.Time           `json:"starts_at"`
+	EndsAt          time.Time           `json:"ends_at"`
+	Before          stores.Availability `json:"before"`
+	After           stores.Availability `json:"after"`
 }
 
-func printPreview(out *result, p lifecycle.Preview) error {
+func printPreview(out *result, p sales.Preview) error {
 	var views []offerView
 	var rows []table.Row
 	for _, o := range p.Offers {
@@ -78,13 +78,13 @@ func printPreview(out *result, p lifecycle.Preview) error {
 }
 
 // buyersWouldSee counts from now, which shows a wrong zone or year better than a date does.
-func buyersWouldSee(o lifecycle.Offer) string {
+func buyersWouldSee(o sales.Offer) string {
 	switch o.After {
-	case lifecycle.OnSale:
+	case stores.OnSale:
 		return "on sale at once, for " + roughly(time.Until(o.EndsAt))
-	case lifecycle.NotStarted:
+	case stores.NotStarted:
 		return "on sale in " + roughly(time.Until(o.StartsAt)) + ", for " + roughly(o.EndsAt.Sub(o.StartsAt))
-	case lifecycle.NotCurrent:
+	case stores.NotCurrent:
 		return "nothing: a higher version replaces it"
 	default:
 		return o.After.Words()
@@ -104,15 +104,15 @@ func roughly(d time.Duration) string {
 }
 
 // availabilities asks Redis whether buyers can buy. Without Redis the registry is still worth listing.
-func (a *app) availabilities(ctx context.Context, scopes []pgstore.RegisteredScope) []lifecycle.Availability {
+func (a *app) availabilities(ctx context.Context, scopes []pgstore.RegisteredScope) []stores.Availability {
 	if len(scopes) == 0 {
 		return nil
 	}
-	all := slices.Repeat([]lifecycle.Availability{lifecycle.Unknown}, len(scopes))
+	all := slices.Repeat([]stores.Availability{stores.Unknown}, len(scopes))
 	redis, err := stores.OpenRedis(ctx, a.current.Config.Redis)
 	if err == nil {
 		defer redis.Close()
-		all, err = (&lifecycle.Manager{Redis: redis.Store}).Availabilities(ctx, scopes)
+		all, err = (&sales.Manager{Redis: redis.Store}).Availabilities(ctx, scopes)
 	}
 	if err != nil {
 		a.warn("cannot tell what is on sale: " + err.Error())

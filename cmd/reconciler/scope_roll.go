@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/mode"
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -46,8 +46,8 @@ first, so a refused roll leaves the sale as it was. An interrupted roll can be r
   reconciler scope roll --activity 10001 --prepare --wait 30m`,
 		Args: args(),
 	}
-	var r lifecycle.Roll
-	var starts, ends lifecycle.Instant
+	var r sales.Roll
+	var starts, ends sales.Instant
 	f := cmd.Flags()
 	f.StringVar(&r.ActivityID, "activity", "", "activity `id`")
 	f.Int64Var(&r.To, "version", 0, "the new `version` (default: the next)")
@@ -71,7 +71,7 @@ first, so a refused roll leaves the sale as it was. An interrupted roll can be r
 		if f.Changed("ends") {
 			r.Ends = &ends
 		}
-		return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, c config.Config) error {
+		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
 			if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
 				return err
 			}
@@ -84,7 +84,7 @@ first, so a refused roll leaves the sale as it was. An interrupted roll can be r
 			r.Undecided = a.tellUndecided()
 			r.Note = func(text string) { a.warn(text) }
 			rolled, err := m.Roll(ctx, r, by.actor, by.reason)
-			if errors.Is(err, lifecycle.ErrUndecided) {
+			if errors.Is(err, sales.ErrUndecided) {
 				return &verdict{exitIncomplete, err}
 			}
 			if err != nil {
@@ -98,7 +98,7 @@ first, so a refused roll leaves the sale as it was. An interrupted roll can be r
 }
 
 // proveConsistent compares one version, or one bucket of it, deeply.
-func proveConsistent(m *lifecycle.Manager, c config.Reconcile) func(ctx context.Context, v reservation.Version, bucket *int64) error {
+func proveConsistent(m *sales.Manager, c config.Reconcile) func(ctx context.Context, v reservation.Version, bucket *int64) error {
 	return func(ctx context.Context, v reservation.Version, bucket *int64) error {
 		report, err := (&reconcile.Reconciler{
 			Authority: stores.RepairGuard{Store: m.Registry, Witness: m.Redis},
@@ -132,10 +132,10 @@ func (a *app) tellUndecided() func(int64) {
 	}
 }
 
-func rolledScopes(activityID string, rolled []lifecycle.RolledSKU) []reservation.Scope {
+func rolledScopes(activityID string, rolled []sales.RolledSKU) []reservation.Scope {
 	var scopes []reservation.Scope
 	for _, r := range rolled {
-		scopes = append(scopes, lifecycle.Spec{ActivityID: activityID, SKUID: r.SKUID, Version: r.To, Buckets: r.Buckets}.Scopes()...)
+		scopes = append(scopes, sales.Spec{ActivityID: activityID, SKUID: r.SKUID, Version: r.To, Buckets: r.Buckets}.Scopes()...)
 	}
 	return scopes
 }
@@ -150,8 +150,8 @@ type rolledView struct {
 	Buckets     int64  `json:"buckets"`
 }
 
-func printRolled(out *result, r lifecycle.Roll, rolled []lifecycle.RolledSKU) error {
-	prepared := slices.ContainsFunc(rolled, func(s lifecycle.RolledSKU) bool { return !s.Open })
+func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU) error {
+	prepared := slices.ContainsFunc(rolled, func(s sales.RolledSKU) bool { return !s.Open })
 	views := make([]rolledView, len(rolled))
 	rows := make([]table.Row, len(rolled))
 	for i, s := range rolled {

@@ -9,8 +9,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 )
 
@@ -34,7 +34,7 @@ cannot be reached, or it is not finished yet.`,
   reconciler scope supply --activity 10001 --sku 88001 --version 7 --withdraw 200 --reason "water damage" --dry-run`,
 		Args: args(),
 	}
-	var s lifecycle.Supply
+	var s sales.Supply
 	var add, withdraw int64
 	chosen := selectorFlags(cmd, true)
 	f := cmd.Flags()
@@ -55,16 +55,16 @@ cannot be reached, or it is not finished yet.`,
 		s.Key.ActivityID, s.Key.SKUID, s.Key.Version, s.Bucket = chosen.activity, chosen.sku, chosen.version, chosen.filter().Bucket
 		s.Units, s.Actor, s.Reason = add-withdraw, by.actor, by.reason
 		return a.withTransfers(cmd, func(ctx context.Context, m mover) error {
-			return a.supply(ctx, &lifecycle.Manager{Redis: m.redis, Registry: m.postgres}, s, out)
+			return a.supply(ctx, &sales.Manager{Redis: m.redis, Registry: m.postgres}, s, out)
 		})
 	}
 	return cmd
 }
 
-func (a *app) supply(ctx context.Context, m *lifecycle.Manager, s lifecycle.Supply, out *result) error {
+func (a *app) supply(ctx context.Context, m *sales.Manager, s sales.Supply, out *result) error {
 	done, err := m.Supply(ctx, s)
-	unfinished := errors.Is(err, lifecycle.ErrSupplyUnfinished)
-	if err != nil && !unfinished && !errors.Is(err, lifecycle.ErrSupplyShort) {
+	unfinished := errors.Is(err, sales.ErrSupplyUnfinished)
+	if err != nil && !unfinished && !errors.Is(err, sales.ErrSupplyShort) {
 		return refusal(err)
 	}
 	a.warnIfNotCurrent(ctx, m, s.Key.ActivityID, s.Key.Version)
@@ -81,7 +81,7 @@ func (a *app) supply(ctx context.Context, m *lifecycle.Manager, s lifecycle.Supp
 	return err
 }
 
-func printSupplied(out *result, s lifecycle.Supply, done lifecycle.Supplied, unfinished bool) error {
+func printSupplied(out *result, s sales.Supply, done sales.Supplied, unfinished bool) error {
 	planned := s.DryRun && !done.Repeated
 	views := make([]view.Transfer, len(done.Rows))
 	rows := make([]table.Row, len(done.Rows))
@@ -110,7 +110,7 @@ func printSupplied(out *result, s lifecycle.Supply, done lifecycle.Supplied, unf
 	})
 }
 
-func supplySummary(done lifecycle.Supplied, planned bool) string {
+func supplySummary(done sales.Supplied, planned bool) string {
 	numbers := fmt.Sprintf("%d units, of which %d are available.", done.Total, done.Available)
 	switch {
 	case planned:

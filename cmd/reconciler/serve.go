@@ -14,7 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/console"
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/systemd"
+	"github.com/seckill/reconciler/internal/daemon/systemd"
 )
 
 // serve is the daemon under a service manager, or under a terminal.

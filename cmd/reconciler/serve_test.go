@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // manager is the service manager's end of the socket.

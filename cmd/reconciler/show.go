@@ -10,11 +10,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/observe"
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/stores"
-	"github.com/seckill/reconciler/internal/tabular"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/texts/tabular"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -38,7 +38,7 @@ daemon would, and decides as it would.`,
 		Example: `  reconciler show reservation uekb4ncu7j4dst4xyjqugyamc3 --output json
   reconciler show reservation uekb4ncu7j4dst4xyjqugyamc3 --scope a:10001:s:88001:v:7:b:0`,
 	}
-	return a.inspecting(cmd, "ID", func(ctx context.Context, i *inspect.Inspector, id string, in inspect.In, hasher observe.UserHasher, out *result) ([]inspect.Unread, error) {
+	return a.inspecting(cmd, "ID", func(ctx context.Context, i *inspect.Inspector, id string, in inspect.In, hasher telemetry.UserHasher, out *result) ([]inspect.Unread, error) {
 		e, err := i.Reservation(ctx, id, in)
 		if err != nil {
 			return nil, err
@@ -57,7 +57,7 @@ registered scope that may have it, and for its orders in PostgreSQL, and explain
 every reservation that either names.`,
 		Example: "  reconciler show request q-20261111-77 --activity 10001",
 	}
-	return a.inspecting(cmd, "ID", func(ctx context.Context, i *inspect.Inspector, id string, in inspect.In, hasher observe.UserHasher, out *result) ([]inspect.Unread, error) {
+	return a.inspecting(cmd, "ID", func(ctx context.Context, i *inspect.Inspector, id string, in inspect.In, hasher telemetry.UserHasher, out *result) ([]inspect.Unread, error) {
 		f, err := i.Request(ctx, id, in)
 		if err != nil {
 			return nil, err
@@ -89,7 +89,7 @@ registered version, and for the user's orders in PostgreSQL, and explains every
 reservation that either names. The id itself is not printed.`,
 		Example: "  reconciler show user 4711 --activity 10001 --sku 88001",
 	}
-	return a.inspecting(cmd, "ID", func(ctx context.Context, i *inspect.Inspector, id string, in inspect.In, hasher observe.UserHasher, out *result) ([]inspect.Unread, error) {
+	return a.inspecting(cmd, "ID", func(ctx context.Context, i *inspect.Inspector, id string, in inspect.In, hasher telemetry.UserHasher, out *result) ([]inspect.Unread, error) {
 		f, err := i.User(ctx, id, in)
 		if err != nil {
 			return nil, err
@@ -113,7 +113,7 @@ const showLimit = 2 * time.Minute
 // inspecting completes a command that looks up one thing and prints the result. An unreadable source gives exit status
 // 3.
 func (a *app) inspecting(cmd *cobra.Command, what string,
-	look func(context.Context, *inspect.Inspector, string, inspect.In, observe.UserHasher, *result) ([]inspect.Unread, error),
+	look func(context.Context, *inspect.Inspector, string, inspect.In, telemetry.UserHasher, *result) ([]inspect.Unread, error),
 ) *cobra.Command {
 	cmd.Args = args(what)
 	out := outputFlag(a, cmd)

@@ -10,17 +10,16 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
 
-	"github.com/seckill/reconciler/internal/headline"
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/tabular"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/texts/tabular"
 	"github.com/seckill/reconciler/internal/view"
 )
 
 // listedProblems is how many of the things to do status lists.
 const listedProblems = 10
 
-var levelColours = map[string]text.Color{headline.Bad: text.FgRed, headline.Warn: text.FgYellow, headline.Good: text.FgGreen}
+var levelColours = map[string]text.Color{inspect.Bad: text.FgRed, inspect.Warn: text.FgYellow, inspect.Good: text.FgGreen}
 
 func printStatus(out *result, s inspect.Status, all bool) error {
 	return out.print(view.OfStatus(s), func() error {
@@ -39,7 +38,7 @@ func printStatus(out *result, s inspect.Status, all bool) error {
 	})
 }
 
-func addProblems(sheet *tabular.Sheet, h headline.Headline) {
+func addProblems(sheet *tabular.Sheet, h inspect.Headline) {
 	sheet.Line(texts.Sentences(h.Selling.Detail, h.Money.Detail))
 	next := h.Next.Detail
 	if !strings.Contains(next.EN, h.Next.Command) {

@@ -10,12 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/mode"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -41,7 +41,7 @@ type mover struct {
 
 // withTransfers runs do with PostgreSQL and Redis, and with what moves units.
 func (a *app) withTransfers(cmd *cobra.Command, do func(context.Context, mover) error) error {
-	return a.withScopes(cmd, func(ctx context.Context, m *lifecycle.Manager, c config.Config) error {
+	return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
 		s := mover{cfg: c, mode: a.mode(m.Registry)}
 		s.postgres, s.redis = m.Registry.Guarded(s.mode.Permit), m.Redis.Guarded(s.mode.Permit)
 		s.transfers = runs.NewTransfers(s.redis, s.postgres, loginName())

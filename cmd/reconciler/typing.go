@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/typed"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -74,16 +74,16 @@ func (g *guardedValue) spell(text string) (string, error) {
 		}
 		return text, nil
 	case "duration":
-		d, err := typed.Duration(text)
+		d, err := config.Duration(text)
 		return d.String(), err
 	case "float64":
-		x, err := typed.Float(text)
+		x, err := config.Float(text)
 		return fmt.Sprint(x), err
 	default:
 		if n, err := strconv.ParseUint(text, 10, 64); err == nil && g.Type() == "uint64" {
 			return strconv.FormatUint(n, 10), nil
 		}
-		n, err := typed.Int(text)
+		n, err := config.Int(text)
 		return strconv.FormatInt(n, 10), err
 	}
 }
@@ -97,7 +97,7 @@ func flagError(cmd *cobra.Command, err error) error {
 		var names []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 		name, _, _ := strings.Cut(cmp.Or(unknown.GetSpecifiedShortnames(), unknown.GetSpecifiedName()), "=")
-		if near := typed.Nearest(name, names); near != "" {
+		if near := config.Nearest(name, names); near != "" {
 			err = fmt.Errorf("%w; did you mean --%s?", err, near)
 		}
 	}
@@ -138,7 +138,7 @@ func checkKinds(cmd *cobra.Command, kinds ...string) error {
 	}
 	for _, kind := range kinds {
 		if !slices.Contains(known, kind) {
-			return usageError(cmd, fmt.Errorf("there is no kind of task %q; %s", kind, typed.Suggest(kind, known)))
+			return usageError(cmd, fmt.Errorf("there is no kind of task %q; %s", kind, config.Suggest(kind, known)))
 		}
 	}
 	return nil
@@ -179,7 +179,7 @@ func checkRegistered(ctx context.Context, store *pgstore.Store, s reservation.Se
 }
 
 // warnIfNotCurrent warns that buyers will not notice a change to a version that is not the current one.
-func (a *app) warnIfNotCurrent(ctx context.Context, m *lifecycle.Manager, activityID string, version int64) {
+func (a *app) warnIfNotCurrent(ctx context.Context, m *sales.Manager, activityID string, version int64) {
 	if current, known, _ := m.Redis.CurrentVersion(ctx, activityID); known && current != version {
 		a.warn(fmt.Sprintf("the current version is %d, not %d: its sale is unchanged", current, version))
 	}

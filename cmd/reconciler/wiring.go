@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/observe"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/telemetry"
 )
 
 // settings loads the configuration and sets up the log.
@@ -24,7 +24,7 @@ func (a *app) settings(cmd *cobra.Command) (config.Loaded, error) {
 	if err := a.setLevel(loaded.Config); err != nil {
 		return config.Loaded{}, err
 	}
-	log, err := observe.NewLogger(a.stderr, loaded.Config.Log.Format, &a.level)
+	log, err := telemetry.NewLogger(a.stderr, loaded.Config.Log.Format, &a.level)
 	if err != nil {
 		return config.Loaded{}, err
 	}
@@ -34,7 +34,7 @@ func (a *app) settings(cmd *cobra.Command) (config.Loaded, error) {
 }
 
 func (a *app) setLevel(c config.Config) error {
-	level, err := observe.ParseLevel(c.Log.Level)
+	level, err := telemetry.ParseLevel(c.Log.Level)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (a *app) withStore(cmd *cobra.Command, do func(context.Context, *pgstore.St
 
 // withScopes runs do with PostgreSQL and Redis. They are not guarded: a person may
 // create, pause and close scopes in either mode.
-func (a *app) withScopes(cmd *cobra.Command, do func(context.Context, *lifecycle.Manager, config.Config) error) error {
+func (a *app) withScopes(cmd *cobra.Command, do func(context.Context, *sales.Manager, config.Config) error) error {
 	return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
 		redis, err := stores.OpenRedis(ctx, a.current.Config.Redis)
 		if err != nil {
@@ -84,6 +84,6 @@ func (a *app) withScopes(cmd *cobra.Command, do func(context.Context, *lifecycle
 		if err := redis.Ping(ctx); err != nil {
 			return err
 		}
-		return do(ctx, &lifecycle.Manager{Redis: redis.Store, Registry: store}, a.current.Config)
+		return do(ctx, &sales.Manager{Redis: redis.Store, Registry: store}, a.current.Config)
 	})
 }

@@ -17,7 +17,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/telemetry"
 )
 
 // serve starts a server on a free port and stops it with the test.
@@ -61,7 +61,7 @@ func get(t *testing.T, s *Server, method, path, host string) (int, string, http.
 }
 
 func TestPages(t *testing.T) {
-	m := observe.NewMetrics("v1")
+	m := telemetry.NewMetrics("v1")
 	s := serve(t, Options{Metrics: m.Handler()})
 	for _, tt := range []struct {
 		method, path string

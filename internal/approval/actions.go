@@ -7,8 +7,7 @@ import (
 
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/repair"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -23,7 +22,7 @@ func (a *Approver) confirm(ctx context.Context, w *work, results []*Result) {
 	chains := make([][]reservation.Effect, len(results))
 	for i, r := range results {
 		is := w.subjects[r.ID]
-		chains[i] = repair.Confirm(is.Member, is.orders)
+		chains[i] = redisstore.Confirm(is.Member, is.orders)
 	}
 	for i, applied := range a.Redis.Apply(ctx, chains) {
 		results[i].judge(applied)
@@ -56,7 +55,7 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 	if len(results) == 0 {
 		return
 	}
-	mender := repair.Mender{Redis: a.Redis}
+	mender := redisstore.Mender{Mendable: a.Redis}
 	restore := mender.Restore
 	if results[0].Action == RestoreReleased {
 		restore = mender.RestoreReleased
@@ -80,7 +79,7 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 	}
 }
 
-func (r *Result) restored(reply repair.Restored) {
+func (r *Result) restored(reply redisstore.Restored) {
 	switch {
 	case reply.Err != nil:
 		r.failed(reply.Err)
@@ -162,7 +161,7 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 		request := requests[r.ID]
 		args[i] = lua.AdoptOrphanArgs{
 			ReservationID: r.ID, RequestID: request.RequestID, UserID: request.UserID,
-			MessageID: reservation.MessageID(r.ID), SchemaVersion: repair.SchemaVersion,
+			MessageID: reservation.MessageID(r.ID), SchemaVersion: redisstore.SchemaVersion,
 		}
 	}
 	var adopted []*Result

@@ -18,8 +18,8 @@ import (
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/observe"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -75,7 +75,7 @@ func newShop(t *testing.T, change ...func(*config.Config)) *shop {
 func (s *shop) open() *daemon.Daemon {
 	s.t.Helper()
 	d, err := daemon.Open(s.t.Context(), daemon.Options{
-		Config: s.config, Logger: slog.New(slog.DiscardHandler), Metrics: observe.NewMetrics("test"),
+		Config: s.config, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test"),
 	})
 	if err != nil {
 		s.t.Fatal(err)

@@ -13,9 +13,9 @@ import (
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/repair"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -390,7 +390,7 @@ func TestRecountLeavesRoomForRestores(t *testing.T) {
 	s.wantStock(units-3, 3, 1)
 	d := s.daemon
 	r := reconcile.Reconciler{
-		Registry: d.Postgres, Stocks: d.Redis, Orders: d.Postgres, Members: d.Redis, Claims: d.Postgres, Mender: repair.Mender{Redis: d.Redis},
+		Registry: d.Postgres, Stocks: d.Redis, Orders: d.Postgres, Members: d.Redis, Claims: d.Postgres, Mender: redisstore.Mender{Mendable: d.Redis},
 		Guard: stores.RepairGuard{Store: d.Postgres, Witness: d.Redis}, Trail: d.Postgres,
 	}
 	o := reconcile.Options{

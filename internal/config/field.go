@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/seckill/reconciler/internal/typed"
 )
 
 // envPrefix begins the name of every environment variable that is a setting.
@@ -105,19 +103,19 @@ func (f field) parse(node *yaml.Node) (any, error) {
 	if f.typ.Kind() == reflect.Slice {
 		return parseList(node)
 	}
-	text, err := typed.Scalar(node)
+	text, err := Scalar(node)
 	if err != nil {
 		return nil, err
 	}
 	switch reflect.Zero(f.typ).Interface().(type) {
 	case time.Duration:
-		return typed.Duration(text)
+		return Duration(text)
 	case bool:
-		return typed.Bool(text)
+		return Bool(text)
 	case int, int64:
-		return typed.Int(text)
+		return Int(text)
 	case float64:
-		return typed.Float(text)
+		return Float(text)
 	default:
 		return text, nil
 	}
@@ -130,11 +128,11 @@ func parseList(node *yaml.Node) ([]string, error) {
 	}
 	var list []string
 	for _, item := range items {
-		text, err := typed.Scalar(item)
+		text, err := Scalar(item)
 		if err != nil {
 			return nil, errors.New("want a list such as [a:1, b:2], with no space after a colon")
 		}
-		list = append(list, typed.List(text)...)
+		list = append(list, List(text)...)
 	}
 	return list, nil
 }

@@ -11,8 +11,6 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/seckill/reconciler/internal/typed"
 )
 
 // DefaultFiles are the files that are looked for, in this order, when none is
@@ -129,7 +127,7 @@ func (l *loader) addFile(name string) error {
 		return err
 	}
 	defer file.Close()
-	top, err := typed.YAML(file)
+	top, err := YAML(file)
 	if err != nil {
 		return err
 	}
@@ -145,14 +143,14 @@ func (l *loader) readSection(into layer, file, prefix string, section map[string
 		path, node := prefix+key, section[key]
 		switch {
 		case slices.Contains(sections(), path):
-			inner, err := typed.Mapping(node)
+			inner, err := Mapping(node)
 			if err != nil {
 				l.failf("%s: section %s: %w", file, path, err)
 			}
 			l.readSection(into, file, path+".", inner)
 		case path == "" || l.known[path] != path:
 			l.failf("%s: %s: unknown setting; %s", file, path, suggestPath(path))
-		case typed.IsEmpty(node):
+		case IsEmpty(node):
 		case into[path].node != nil:
 			l.failf("%s: %s: is given in lines %d and %d: remove one", file, path, into[path].node.Line, node.Line)
 		default:
@@ -192,7 +190,7 @@ func (l *loader) add(values layer) {
 		if !named {
 			continue
 		}
-		name, err := typed.Scalar(file.node)
+		name, err := Scalar(file.node)
 		switch direct := values[f.path].node; {
 		case err != nil:
 			l.failf("%s: %s: want the name of a file", file.origin, at)

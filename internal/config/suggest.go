@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/seckill/reconciler/internal/typed"
 )
 
 const listsAll = "`reconciler config show` lists all settings"
@@ -18,7 +16,7 @@ func suggestPath(unknown string) string {
 	if len(sameKey) > 0 {
 		return "check the indentation: did you mean " + strings.Join(sameKey, " or ") + "?"
 	}
-	if near := typed.Nearest(unknown, paths); near != "" {
+	if near := Nearest(unknown, paths); near != "" {
 		return "did you mean " + near + "?"
 	}
 	return listsAll
@@ -28,7 +26,7 @@ func suggestPath(unknown string) string {
 func suggestVariable(unknown string) string {
 	known := names()
 	maps.DeleteFunc(known, func(name, path string) bool { return name == path })
-	if near := typed.Nearest(unknown, slices.Sorted(maps.Keys(known))); near != "" {
+	if near := Nearest(unknown, slices.Sorted(maps.Keys(known))); near != "" {
 		return "did you mean " + near + " (" + known[near] + ")?"
 	}
 	return listsAll

@@ -16,7 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/chart"
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/telemetry"
 )
 
 //go:embed templates assets locales
@@ -26,8 +26,8 @@ var files embed.FS
 type Options struct {
 	Daemon *daemon.Daemon
 	Auth   *admin.Auth
-	Hasher observe.UserHasher // user ids are shown as hashes
-	Log    *slog.Logger       // nil: [slog.Default]
+	Hasher telemetry.UserHasher // user ids are shown as hashes
+	Log    *slog.Logger         // nil: [slog.Default]
 	// Patience is how long a page waits for a service that may be away; 0 means 3 s.
 	Patience time.Duration
 }

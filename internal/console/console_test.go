@@ -29,9 +29,9 @@ import (
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/observe"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -71,7 +71,7 @@ func hashed(token string) string {
 // shop is a sale of two buckets with a console over it, on real services.
 type shop struct {
 	t      *testing.T
-	spec   lifecycle.Spec
+	spec   sales.Spec
 	daemon *daemon.Daemon
 	redis  redis.UniversalClient
 	db     *pgxpool.Pool // as the superuser
@@ -110,7 +110,7 @@ func newShop(t *testing.T, changes ...func(*config.Config)) *shop {
 	t.Cleanup(s.db.Close)
 	s.redis = redis.NewUniversalClient(lua.ClientOptions(&redis.UniversalOptions{Addrs: c.Redis.Addrs, DialTimeout: stacktest.Patience, ReadTimeout: stacktest.Patience}))
 	t.Cleanup(func() { _ = s.redis.Close() })
-	s.daemon, err = daemon.Open(t.Context(), daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: observe.NewMetrics("test")})
+	s.daemon, err = daemon.Open(t.Context(), daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +122,7 @@ func newShop(t *testing.T, changes ...func(*config.Config)) *shop {
 }
 
 // sell puts a SKU on sale as an operator does.
-func (s *shop) sell(scope reservation.Scope, version, total, buckets int64) lifecycle.Spec {
+func (s *shop) sell(scope reservation.Scope, version, total, buckets int64) sales.Spec {
 	s.t.Helper()
 	registry, err := pgstore.Open(s.t.Context(), saletest.Postgres(s.operator))
 	if err != nil {
@@ -130,11 +130,11 @@ func (s *shop) sell(scope reservation.Scope, version, total, buckets int64) life
 	}
 	defer registry.Close()
 	now := time.Now()
-	spec := lifecycle.Spec{
+	spec := sales.Spec{
 		ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: version, Total: total, Buckets: buckets,
 		StartsAt: now.Add(-time.Minute), EndsAt: now.Add(time.Hour), Retention: time.Hour,
 	}
-	if err := (&lifecycle.Manager{Redis: s.daemon.Redis, Registry: registry}).Create(s.t.Context(), spec, "test"); err != nil {
+	if err := (&sales.Manager{Redis: s.daemon.Redis, Registry: registry}).Create(s.t.Context(), spec, "test"); err != nil {
 		s.t.Fatal(err)
 	}
 	return spec
@@ -147,7 +147,7 @@ func (s *shop) serve(c config.Config) {
 		s.t.Fatal(err)
 	}
 	pages, err := console.New(console.Options{
-		Daemon: s.daemon, Auth: auth, Hasher: observe.NewUserHasher("key"), Patience: stacktest.Patience,
+		Daemon: s.daemon, Auth: auth, Hasher: telemetry.NewUserHasher("key"), Patience: stacktest.Patience,
 		Log: slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelError})),
 	})
 	if err != nil {

@@ -17,9 +17,9 @@ import (
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/approval"
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/mode"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/mode"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -55,8 +55,8 @@ var refusals = []refusal{
 	{one(admin.ErrCrossOrigin), http.StatusForbidden, "origin", true},
 	{one(admin.ErrNoActor), http.StatusBadRequest, "name", true},
 
-	{one(lifecycle.ErrSupplyUnfinished), http.StatusAccepted, "unfinished", false},
-	{one(lifecycle.ErrSupplyShort), http.StatusConflict, "short", true},
+	{one(sales.ErrSupplyUnfinished), http.StatusAccepted, "unfinished", false},
+	{one(sales.ErrSupplyShort), http.StatusConflict, "short", true},
 	{one(pgstore.ErrTotalNotRaised), http.StatusConflict, "total", false},
 	{one(pgstore.ErrRolling), http.StatusConflict, "rolling", true},
 	{one(transfer.ErrSupplyRefused), http.StatusConflict, "supply", false},
@@ -81,8 +81,8 @@ var refusals = []refusal{
 	{isA[*compensator.NotReadyError], http.StatusConflict, "fence", false},
 	{one(pgstore.ErrNotLiftedByHand), http.StatusConflict, "lifted", false},
 	{one(pgstore.ErrHaltNotRejected), http.StatusConflict, "halt", false},
-	{isA[*lifecycle.StateError], http.StatusConflict, "state", false},
-	{isA[*lifecycle.ConfigMissingError], http.StatusConflict, "lost", false},
+	{isA[*sales.StateError], http.StatusConflict, "state", false},
+	{isA[*sales.ConfigMissingError], http.StatusConflict, "lost", false},
 
 	{isA[*http.MaxBytesError], http.StatusRequestEntityTooLarge, "large", true},
 	{away, http.StatusServiceUnavailable, "away", false},

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/headline"
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -50,13 +50,13 @@ func functions(s translator) template.FuncMap {
 // tone is the CSS class of a verdict, a severity or a state.
 func tone(name any) string {
 	switch fmt.Sprint(name) {
-	case "drift", "critical", "failed", headline.SaleStopped, headline.SaleUnknown:
+	case "drift", "critical", "failed", inspect.SaleStopped, inspect.SaleUnknown:
 		return "bad"
 	case "incomplete", "error", "paused", "pending_approval":
 		return "warn"
-	case "consistent", "done", "scheduled", headline.SaleSelling:
+	case "consistent", "done", "scheduled", inspect.SaleSelling:
 		return "good"
-	case "warning", "requested", headline.SaleSoldOut, headline.SaleUpcoming:
+	case "warning", "requested", inspect.SaleSoldOut, inspect.SaleUpcoming:
 		return "info"
 	default:
 		return "plain"

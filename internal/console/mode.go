@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/mode"
+	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/view"
 )
 

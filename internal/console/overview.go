@@ -9,16 +9,15 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 
 	"github.com/seckill/reconciler/internal/admin"
-	"github.com/seckill/reconciler/internal/headline"
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
 type overviewData struct {
 	postgresOutage
 
-	Headline headline.Headline
+	Headline inspect.Headline
 	Answers  []stores.Answer
 	Sales    salesList
 	Problems []unread
@@ -26,7 +25,7 @@ type overviewData struct {
 }
 
 // Urgent returns the most urgent things that need a person.
-func (d overviewData) Urgent() []headline.Problem {
+func (d overviewData) Urgent() []inspect.Problem {
 	shown, _ := first(d.Headline.Todo)
 	return shown
 }
@@ -63,7 +62,7 @@ func (c *Console) withPatience(ctx context.Context) (context.Context, context.Ca
 // overview answers even while services are down, since that is when people look.
 func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	var data overviewData
-	var from headline.Sources
+	var from inspect.Sources
 	asking, cancel := c.withPatience(r.Context())
 	defer cancel()
 	var asked sync.WaitGroup

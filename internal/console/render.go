@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/admin"
-	"github.com/seckill/reconciler/internal/mode"
+	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/texts"
 )
 

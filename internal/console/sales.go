@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/headline"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -17,7 +17,7 @@ type versionRow struct {
 	reservation.VersionID
 
 	Status           string
-	Stopped          *headline.Stopped // why it cannot sell
+	Stopped          *inspect.Stopped  // why it cannot sell
 	Verdict          reconcile.Verdict // empty if it was not compared
 	Held             bool
 	StartsAt, EndsAt time.Time
@@ -35,7 +35,7 @@ type bucketRow struct {
 }
 
 // readSales reads the versions of from.Scopes, and the headline that rests on the same numbers.
-func (c *Console) readSales(ctx context.Context, from headline.Sources) ([]*versionRow, headline.Headline) {
+func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versionRow, inspect.Headline) {
 	reading, cancel := c.withPatience(ctx)
 	defer cancel()
 	from.Redis, from.Snapshots = c.Daemon.Redis, c.Daemon.Redis.Snapshots(reading, pgstore.ScopesOf(from.Scopes))
@@ -53,7 +53,7 @@ func (c *Console) readSales(ctx context.Context, from headline.Sources) ([]*vers
 
 	judging, cancel := c.withPatience(ctx)
 	defer cancel()
-	h := headline.Read(judging, from)
+	h := inspect.ReadHeadline(judging, from)
 	for _, stopped := range h.Stopped {
 		byID[stopped.Version].Stopped = &stopped
 	}
@@ -111,12 +111,12 @@ func (v *versionRow) troubled() bool { return slices.Contains(v.troubles(), true
 
 // idle reports whether the sale has neither trouble nor buyers.
 func (v *versionRow) idle() bool {
-	return !v.troubled() && v.Undecided == 0 && (v.Status != headline.SaleSelling || v.Reserved == 0)
+	return !v.troubled() && v.Undecided == 0 && (v.Status != inspect.SaleSelling || v.Reserved == 0)
 }
 
 // urgency sorts trouble first. It has few levels, so that rows keep their places between refreshes.
 func (v *versionRow) urgency() int {
-	return slices.Index(append(v.troubles(), !v.idle(), v.Status == headline.SaleSelling, v.Status != headline.SaleEnded, true), true)
+	return slices.Index(append(v.troubles(), !v.idle(), v.Status == inspect.SaleSelling, v.Status != inspect.SaleEnded, true), true)
 }
 
 // AddsUp reports whether the numbers were read and fit each other.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/headline"
+	"github.com/seckill/reconciler/internal/inspect"
 )
 
 // salesList is the table of sales. Filter and order are in the address, so they survive a refresh and can be shared.
@@ -33,7 +33,7 @@ var salesTabs = []struct {
 }{
 	{"all", func(*versionRow) bool { return true }},
 	{"trouble", (*versionRow).troubled},
-	{"selling", func(v *versionRow) bool { return v.Status == headline.SaleSelling }},
+	{"selling", func(v *versionRow) bool { return v.Status == inspect.SaleSelling }},
 	{"idle", (*versionRow).idle},
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/headline"
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -15,10 +15,10 @@ func TestManySales(t *testing.T) {
 	t.Parallel()
 	var all []*versionRow
 	for i := range int64(1000) {
-		all = append(all, &versionRow{VersionID: reservation.VersionID{ActivityID: "Autumn", SKUID: fmt.Sprintf("%03d", i)}, Status: headline.SaleSelling, Available: 1000 - i})
+		all = append(all, &versionRow{VersionID: reservation.VersionID{ActivityID: "Autumn", SKUID: fmt.Sprintf("%03d", i)}, Status: inspect.SaleSelling, Available: 1000 - i})
 	}
 	all[100].Undecided, all[200].Verdict = 5, reconcile.VerdictDrift
-	all[900].Status, all[900].Stopped = headline.SaleStopped, &headline.Stopped{}
+	all[900].Status, all[900].Stopped = inspect.SaleStopped, &inspect.Stopped{}
 	for query, want := range map[string]string{
 		"":                   "900 200 100 of 3, 0 more, 997 idle",
 		"show=trouble":       "900 200 of 2, 0 more, 0 idle",

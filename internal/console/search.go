@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/width"
 
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/typed"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -14,9 +14,9 @@ var errUnits = errors.New("the units must be a whole number above 0")
 
 // supplyData is a change of stock: its preview, or its result.
 type supplyData struct {
-	lifecycle.Supplied
+	sales.Supplied
 
-	Request   lifecycle.Supply
+	Request   sales.Supply
 	Action    string // add or withdraw
 	Asked     int64
 	NotRaised bool // the shop's own total must be raised first
@@ -31,7 +31,7 @@ func (c *Console) supply(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	manager := &lifecycle.Manager{Redis: c.Daemon.Redis, Registry: c.Daemon.Postgres}
+	manager := &sales.Manager{Redis: c.Daemon.Redis, Registry: c.Daemon.Postgres}
 	data.Supplied, err = manager.Supply(r.Context(), data.Request)
 	status := http.StatusOK
 	if err != nil {
@@ -51,7 +51,7 @@ func supplyOf(r *http.Request) (d supplyData, err error) {
 	if s.Key, err = versionOf(r); err != nil {
 		return d, err
 	}
-	if d.Asked, err = typed.Int(r.FormValue("units")); err != nil || d.Asked <= 0 {
+	if d.Asked, err = config.Int(r.FormValue("units")); err != nil || d.Asked <= 0 {
 		return d, errors.Join(errUnits, err)
 	}
 	switch d.Action = r.FormValue("action"); d.Action {

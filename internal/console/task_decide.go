@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/seckill/reconciler/internal/approval"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/seckill/reconciler/internal/headline"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -37,7 +37,7 @@ type versionData struct {
 // Suppliable reports whether it makes sense to add or withdraw stock.
 func (d *versionData) Suppliable() bool {
 	damaged := slices.ContainsFunc(d.Buckets, func(b bucketRow) bool { return !b.AddsUp() })
-	return d.Away == nil && !damaged && d.Status != headline.SaleEnded && (d.Any(reservation.ScopeActive) || d.Any(reservation.ScopePaused))
+	return d.Away == nil && !damaged && d.Status != inspect.SaleEnded && (d.Any(reservation.ScopeActive) || d.Any(reservation.ScopePaused))
 }
 
 // version shows what Redis knows even while PostgreSQL is away: the overview leads here.
@@ -55,7 +55,7 @@ func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		scopes, data.KnownAt, data.Away = c.Daemon.Monitor.LiveScopes(listing)
 	}
-	rows, _ := c.readSales(r.Context(), headline.Sources{Scopes: only(scopes, func(s pgstore.RegisteredScope) bool { return sku.Matches(s.Scope) })})
+	rows, _ := c.readSales(r.Context(), inspect.Sources{Scopes: only(scopes, func(s pgstore.RegisteredScope) bool { return sku.Matches(s.Scope) })})
 	i := slices.IndexFunc(rows, func(v *versionRow) bool { return v.VersionID == id })
 	if i < 0 {
 		return cmp.Or(err, fmt.Errorf("version %s: %w", id, pgstore.ErrNotFound))

@@ -5,9 +5,9 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/typed"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -29,7 +29,7 @@ func (c *Console) applyToVersion(r *http.Request) (reservation.VersionID, error)
 	}
 	selected := id.Selection()
 	if text := r.PostFormValue("bucket"); text != "" {
-		bucket, err := typed.Int(text)
+		bucket, err := config.Int(text)
 		if err != nil {
 			return id, failedWith(http.StatusBadRequest, "bucket: %w", err)
 		}
@@ -80,7 +80,7 @@ func (c *Console) changeScopes(r *http.Request, filter pgstore.ScopeFilter, acti
 	if !known {
 		return failedWith(http.StatusBadRequest, "%q is not an action on a scope: hold, unhold, pause, resume or close", action)
 	}
-	manager := &lifecycle.Manager{Redis: c.Daemon.Redis, Registry: c.Daemon.Postgres}
+	manager := &sales.Manager{Redis: c.Daemon.Redis, Registry: c.Daemon.Postgres}
 	if target == lua.StateClosed {
 		_, err := manager.Close(ctx, scopes, actor, reason) // the page shows which are lost
 		return err

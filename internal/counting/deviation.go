@@ -6,7 +6,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/overlap"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -136,7 +136,7 @@ func (c *count) readExpiry(ctx context.Context, scopes []*ScopeReading) error {
 	if members < LongIndex {
 		pages = slices.Values(slices.Collect(pages))
 	} else {
-		pages = overlap.ReadAhead(pages, pagesAhead)
+		pages = pass.ReadAhead(pages, pagesAhead)
 	}
 	for page := range pages {
 		if err := c.match(ctx, page); err != nil {

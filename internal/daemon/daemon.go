@@ -10,20 +10,21 @@ import (
 	"sync/atomic"
 
 	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/daemon/monitor"
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/monitor"
-	"github.com/seckill/reconciler/internal/overlap"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
 
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/notify"
-	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/daemon/notify"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/scanner"
 )
 
@@ -31,7 +32,7 @@ import (
 type Options struct {
 	Config  config.Config
 	Logger  *slog.Logger
-	Metrics *observe.Metrics
+	Metrics *telemetry.Metrics
 	// DryRun decides and reports as mode observe does, whatever the mode.
 	DryRun bool
 	// Supervisor, if set, is told the daemon's state.
@@ -47,7 +48,7 @@ type Daemon struct {
 
 	cfg        config.Config // as at the start
 	log        *slog.Logger
-	metrics    *observe.Metrics
+	metrics    *telemetry.Metrics
 	supervisor Supervisor
 	pages      func(*Daemon, *admin.Server) error
 	notifier   *notify.Notifier // nil without a webhook
@@ -108,7 +109,7 @@ func (d *Daemon) wireWorkers() {
 		return pass.Worker{
 			Actor: actor, Claims: claims, Pager: stores.MeteredPager{Store: d.Redis, Metrics: d.metrics}, Scopes: scopes,
 			Tasks: d.Postgres, Policy: d.policy, Limits: pass.Limits{Batch: p.Batch, Items: p.PassItems, Time: p.PassLimit},
-			Start: overlap.Start, Rush: registry.Rush,
+			Start: pass.Start, Rush: registry.Rush,
 		}
 	}
 	d.gate = &compensator.FenceGate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: compensator.MaxRelease(d.cfg.Fencer.MaxRelease)}
@@ -150,4 +151,17 @@ func (d *Daemon) Approver() *approval.Approver {
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.Evidence, Policy: c.Policy(), Settle: c.Reconcile.Settle,
 		Gate: d.gate,
 	}
+}
+
+// newNotifier returns nil without a webhook.
+func (d *Daemon) newNotifier() *notify.Notifier {
+	w := d.cfg.Notify.Webhook
+	if w.URL == "" {
+		return nil
+	}
+	return notify.New(notify.Options{
+		URL: w.URL, Secret: w.Secret, Timeout: w.Timeout, Every: w.Every, Tasks: d.comparing.Postgres,
+		Halts: []string{reservation.TaskReleaseStorm, reservation.TaskReturnStorm, reservation.TaskPostgresChanged, reservation.TaskFenceNotReady},
+		Log:   d.log, Delivered: d.metrics.WebhookAnswered, Language: texts.Language(d.cfg.Language),
+	})
 }

@@ -28,7 +28,7 @@ import (
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 )
 
 // By default each outage happens once. make soak repeats them for longer.

@@ -15,8 +15,8 @@ import (
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/rocketmq/remoting"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )
 
 // Redis restarts and has lost everything. Missing data must not count as zero. So the verdict is incomplete, there is

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/seckill/reconciler/internal/beat"
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // jobGate lets a job run while the lease is valid and nobody has paused it.

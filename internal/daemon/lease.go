@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/admin"
-	"github.com/seckill/reconciler/internal/observe"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/telemetry"
 )
 
 // Acquire takes the lease for a single pass, or returns [pgstore.ErrLeaseHeld].
@@ -53,7 +53,7 @@ func (d *Daemon) takingOver(holder pgstore.LeaseHolder, err error) {
 
 // leaseState is the state of the lease as /readyz shows it.
 type leaseState struct {
-	metrics *observe.Metrics
+	metrics *telemetry.Metrics
 
 	mu    sync.Mutex
 	state admin.LeaseState

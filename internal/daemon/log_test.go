@@ -17,7 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -44,9 +44,9 @@ func (b *lockedBuffer) String() string {
 // those of jobs and services.
 var logFields = []string{
 	slog.TimeKey, slog.LevelKey, slog.MessageKey,
-	observe.FieldReservationID, observe.FieldMessageID, observe.FieldActivityID, observe.FieldSKUID,
-	observe.FieldUserIDHash, observe.FieldActivityVersion, observe.FieldBucketID, observe.FieldRedisSlot, observe.FieldLuaCode,
-	observe.FieldReservationStatus, observe.FieldRedisNode, observe.FieldLatencyMS, observe.FieldTraceID,
+	telemetry.FieldReservationID, telemetry.FieldMessageID, telemetry.FieldActivityID, telemetry.FieldSKUID,
+	telemetry.FieldUserIDHash, telemetry.FieldActivityVersion, telemetry.FieldBucketID, telemetry.FieldRedisSlot, telemetry.FieldLuaCode,
+	telemetry.FieldReservationStatus, telemetry.FieldRedisNode, telemetry.FieldLatencyMS, telemetry.FieldTraceID,
 	"job", "items", "outcome", "error", "stack", "reason", "mode", "address", "holder", "since", "component",
 	"transfer_id", "leg", "target", "role", "count", "slowest", "messages", "brokers", "swept", "verdict", "findings", "run", "scopes", "check", "run_id",
 }
@@ -96,7 +96,7 @@ func TestLog(t *testing.T) {
 	s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "reserved", -1)
 	moved := s.planned()
 
-	log, err := observe.NewLogger(out, "json", slog.LevelDebug)
+	log, err := telemetry.NewLogger(out, "json", slog.LevelDebug)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,13 +141,13 @@ func TestLog(t *testing.T) {
 			}
 		}
 		needed := []string{
-			observe.FieldActivityID, observe.FieldSKUID, observe.FieldActivityVersion, observe.FieldBucketID, observe.FieldRedisSlot,
-			observe.FieldRedisNode, observe.FieldLuaCode, observe.FieldLatencyMS,
+			telemetry.FieldActivityID, telemetry.FieldSKUID, telemetry.FieldActivityVersion, telemetry.FieldBucketID, telemetry.FieldRedisSlot,
+			telemetry.FieldRedisNode, telemetry.FieldLuaCode, telemetry.FieldLatencyMS,
 		}
 		switch fields["msg"] {
 		case "unit given back", "reservation restored":
-			changed[fmt.Sprint(fields["msg"], " ", fields[observe.FieldReservationID])]++
-			needed = append(needed, observe.FieldMessageID, observe.FieldReservationStatus, observe.FieldUserIDHash)
+			changed[fmt.Sprint(fields["msg"], " ", fields[telemetry.FieldReservationID])]++
+			needed = append(needed, telemetry.FieldMessageID, telemetry.FieldReservationStatus, telemetry.FieldUserIDHash)
 		case "units moved between buckets":
 			changed[fmt.Sprint("units ", fields["leg"], ": ", fields["target"])]++
 			needed = append(needed, "transfer_id")
@@ -169,7 +169,7 @@ func TestLog(t *testing.T) {
 	}
 }
 
-// TestSlot compares observe.Slot with the slot that a cluster computes.
+// TestSlot compares telemetry.Slot with the slot that a cluster computes.
 func TestSlot(t *testing.T) {
 	for _, target := range stacktest.RedisTargets(t) {
 		if !target.Cluster {
@@ -178,7 +178,7 @@ func TestSlot(t *testing.T) {
 		for range 20 {
 			scope := stacktest.Scope(t)
 			want, err := target.Client(t).ClusterKeySlot(t.Context(), scope.MetaKey()).Result()
-			if got := observe.Slot(scope); err != nil || int64(got) != want {
+			if got := telemetry.Slot(scope); err != nil || int64(got) != want {
 				t.Fatalf("%s: slot %d, want %d, %v", scope, got, want, err)
 			}
 		}

@@ -3,7 +3,7 @@ package daemon
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/mode"
+	"github.com/seckill/reconciler/internal/stores/mode"
 )
 
 // Mode is the mode in force and the reason for it.

@@ -17,9 +17,9 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/mode"
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/stores/mode"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 func TestTheTransferJobNoticesAnotherPostgresByItself(t *testing.T) {

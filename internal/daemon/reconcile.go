@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/lifecycle"
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -81,7 +81,7 @@ func (d *Daemon) compare(ctx context.Context, c *comparison) (schedule.Result, e
 // keepCurrent checks, and may restore, each activity's current_version.
 func (d *Daemon) keepCurrent(ctx context.Context) error {
 	change := d.cfg.Reconcile.Repair == config.RepairAuto && d.Permit(ctx) == nil
-	behind, err := (&lifecycle.Manager{Redis: d.Redis, Registry: d.Postgres}).KeepCurrent(ctx, change)
+	behind, err := (&sales.Manager{Redis: d.Redis, Registry: d.Postgres}).KeepCurrent(ctx, change)
 	for _, v := range behind {
 		d.log.Warn("Redis has lost an activity's current_version: gateways do not find the sale", "activity", v.ActivityID, "version", v.Version, "set_again", change && err == nil)
 	}

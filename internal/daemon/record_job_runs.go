@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // journal writes job runs to PostgreSQL in the background. It drops runs rather than delay a job.

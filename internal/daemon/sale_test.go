@@ -19,9 +19,9 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/observe"
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -115,7 +115,7 @@ func (s *sale) open(change ...func(*daemon.Options)) *daemon.Daemon {
 	s.t.Helper()
 	var d *daemon.Daemon
 	s.eventually(patience, func() (err error) {
-		o := daemon.Options{Config: s.config, Logger: slog.New(slog.DiscardHandler), Metrics: observe.NewMetrics("test")}
+		o := daemon.Options{Config: s.config, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")}
 		for _, f := range change {
 			f(&o)
 		}

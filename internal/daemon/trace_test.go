@@ -19,9 +19,9 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/observe"
-	"github.com/seckill/reconciler/internal/rocketmq"
-	"github.com/seckill/reconciler/internal/rocketmq/remoting"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -67,7 +67,7 @@ func TestTraceOfAResend(t *testing.T) { // not parallel: the trace provider is g
 	server := httptest.NewServer(collected)
 	t.Cleanup(server.Close)
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Tracing.Endpoint = server.URL })
-	stop, err := observe.StartTracing(t.Context(), observe.Tracing{
+	stop, err := telemetry.StartTracing(t.Context(), telemetry.Tracing{
 		Endpoint: server.URL, Authorization: "Bearer collector", Sample: 1, Timeout: stacktest.Patience, Version: "test",
 	})
 	if err != nil {

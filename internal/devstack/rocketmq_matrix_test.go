@@ -8,7 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/rocketmq/remoting"
+	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )
 
 func TestMatrixRocketMQSurvivesRestarts(t *testing.T) {

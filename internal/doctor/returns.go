@@ -3,7 +3,7 @@ package doctor
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // examineReturns checks that returns can see whether the shop has its stock back.

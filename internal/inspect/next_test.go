@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/mode"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -105,7 +105,7 @@ func TestHeldBack(t *testing.T) {
 	e := Explanation{Scope: scope, Held: true, Decided: true, Action: reservation.Action{Row: 14, Verb: reservation.VerbRelease, Cause: "consumed_without_claim"}}
 	e.Input.Member.InExpiry = true
 	now := situation{
-		mode:  mode.State{Configured: config.ModeAct, Switch: pgstore.ModeSwitch{Mode: config.ModeObserve, By: "carol", Reason: "odd numbers"}},
+		mode:  mode.State{Configured: config.ModeAct, Switch: mode.Turn{Mode: config.ModeObserve, By: "carol", Reason: "odd numbers"}},
 		known: true, paused: []pgstore.Job{{Name: pass.JobFencer, PausedBy: "dora", PausedReason: "new consumer"}, {Name: pass.JobScanner}}, notReady: true,
 		halts: []pgstore.Task{{ID: 7, Kind: "release_storm", Scope: scope.Tag()}, {ID: 8, Kind: "postgres_changed"}, {ID: 9, Kind: "release_storm", Scope: "other"}},
 	}

@@ -10,19 +10,18 @@ import (
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/scanner"
 
-	"github.com/seckill/reconciler/internal/headline"
-	"github.com/seckill/reconciler/internal/mode"
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/probe"
-	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/stores/mode"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Status is the live state of the installation. What could not be read is listed in Incomplete.
 type Status struct {
-	Headline headline.Headline
+	Headline Headline
 	// PostgresErr and RedisErr are set if the service is away. What only it knows is empty then.
 	PostgresErr, RedisErr error
 
@@ -48,7 +47,7 @@ type Status struct {
 // While PostgreSQL cannot list the scopes, it reads the fallback ones from Redis.
 func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservation.Scope) (Status, error) {
 	s := Status{PostgresErr: i.Stores.PostgresErr, RedisErr: i.Stores.RedisErr, Scopes: fallback}
-	var from headline.Sources
+	var from Sources
 	if s.PostgresErr == nil {
 		from.Scopes, s.PostgresErr = i.readPostgres(ctx, &s)
 	}
@@ -76,7 +75,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		from.Snapshots = s.Stocks
 	}
 	from.Mode = s.Mode
-	s.Headline = headline.Read(ctx, from)
+	s.Headline = ReadHeadline(ctx, from)
 	return s, nil
 }
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // Brokers hold the messages that could be delivered once more.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // maxApart is how far the clocks may differ. Ages are days and weeks, so only a jump matters.

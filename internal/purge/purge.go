@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // KindReportFiles are the files in reconcile.report_dir of this machine; the

@@ -15,8 +15,8 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/purge"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }

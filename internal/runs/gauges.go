@@ -3,13 +3,13 @@ package runs
 import (
 	"sync"
 
-	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/reconcile"
 )
 
 // Gauges shows the latest reports as metrics.
 type Gauges struct {
-	Metrics *observe.Metrics
+	Metrics *telemetry.Metrics
 
 	mu       sync.Mutex
 	deviates map[reconcile.Scope]deviation // as last compared

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // lock takes the deep and repair locks of each activity. A quick run without repairs needs none.

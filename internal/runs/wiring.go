@@ -2,10 +2,9 @@ package runs
 
 import (
 	"github.com/seckill/reconciler/internal/counting"
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/repair"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -14,7 +13,7 @@ import (
 func Reconciler(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconciler {
 	guard := stores.RepairGuard{Store: postgres, Witness: redis}
 	return &reconcile.Reconciler{
-		Registry: postgres, Stocks: redis, Orders: postgres, Members: redis, Claims: postgres, Mender: repair.Mender{Redis: redis},
+		Registry: postgres, Stocks: redis, Orders: postgres, Members: redis, Claims: postgres, Mender: redisstore.Mender{Mendable: redis},
 		Authority: guard, Guard: guard, Trail: postgres, Nodes: redis, Server: postgres,
 		Transfers: &transfer.Reader{Journal: postgres, Stocks: redis},
 		Mover:     NewTransfers(redis, postgres, "reconciler").Filler,

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // Answer reports whether a service answers.

@@ -5,9 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/seckill/reconciler/internal/observe"
-	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/repair"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -19,7 +18,7 @@ import (
 type ChangeLog struct {
 	*redisstore.Store
 	log   *slog.Logger
-	users observe.UserHasher
+	users telemetry.UserHasher
 }
 
 // LogChanges wraps a store in a [ChangeLog].
@@ -72,7 +71,7 @@ func (e ChangeLog) logEffect(ctx context.Context, a reservation.Applied, lines b
 // RestoreOrders is part of [reconcile.Mender].
 func (e ChangeLog) RestoreOrders(ctx context.Context, requests []reconcile.RestoreRequest) []reconcile.RestoreReply {
 	began := time.Now()
-	replies := repair.Mender{Redis: e.Store}.RestoreOrders(ctx, requests)
+	replies := redisstore.Mender{Mendable: e.Store}.RestoreOrders(ctx, requests)
 	lines := e.batch(time.Since(began))
 	for i, r := range replies {
 		if r.Done && r.Code != lua.RestoreExists.String() {
@@ -85,7 +84,7 @@ func (e ChangeLog) RestoreOrders(ctx context.Context, requests []reconcile.Resto
 
 // MarkUsers is part of [reconcile.Mender]. It moves no stock, so it logs nothing.
 func (e ChangeLog) MarkUsers(ctx context.Context, requests []reconcile.MarkRequest) []reconcile.MarkReply {
-	return repair.Mender{Redis: e.Store}.MarkUsers(ctx, requests)
+	return redisstore.Mender{Mendable: e.Store}.MarkUsers(ctx, requests)
 }
 
 // MoveUnits is part of [transfer.Stocks].
@@ -104,8 +103,8 @@ func (e ChangeLog) MoveUnits(ctx context.Context, moves []transfer.Move) []trans
 
 func (e ChangeLog) reservationFields(id, userID string, status reservation.Status) []slog.Attr {
 	attrs := append(make([]slog.Attr, 0, 5),
-		slog.String(observe.FieldReservationID, id), slog.String(observe.FieldMessageID, reservation.MessageID(id)),
-		slog.String(observe.FieldReservationStatus, string(status)))
+		slog.String(telemetry.FieldReservationID, id), slog.String(telemetry.FieldMessageID, reservation.MessageID(id)),
+		slog.String(telemetry.FieldReservationStatus, string(status)))
 	if userID != "" {
 		attrs = append(attrs, e.users.User(userID))
 	}
@@ -132,11 +131,11 @@ func (b batchLog) write(ctx context.Context, level slog.Level, message string, s
 	log := b.shared[scopeAndCode{s, code}]
 	if log == nil {
 		attrs := []slog.Attr{
-			observe.Scope(s), slog.Int(observe.FieldRedisSlot, observe.Slot(s)), slog.String(observe.FieldRedisNode, b.changes.NodeOf(ctx, s)),
-			slog.String(observe.FieldLuaCode, code), slog.Float64(observe.FieldLatencyMS, float64(b.took.Microseconds())/1000),
+			telemetry.Scope(s), slog.Int(telemetry.FieldRedisSlot, telemetry.Slot(s)), slog.String(telemetry.FieldRedisNode, b.changes.NodeOf(ctx, s)),
+			slog.String(telemetry.FieldLuaCode, code), slog.Float64(telemetry.FieldLatencyMS, float64(b.took.Microseconds())/1000),
 		}
-		if id := observe.TraceID(ctx); id != "" {
-			attrs = append(attrs, slog.String(observe.FieldTraceID, id))
+		if id := telemetry.TraceID(ctx); id != "" {
+			attrs = append(attrs, slog.String(telemetry.FieldTraceID, id))
 		}
 		log = slog.New(b.changes.log.Handler().WithAttrs(attrs))
 		b.shared[scopeAndCode{s, code}] = log

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/rocketmq/remoting"
+	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )
 
 // ErrNoNameServer means that nothing is known about any broker.

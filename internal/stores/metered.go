@@ -3,17 +3,17 @@ package stores
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/rocketmq"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // MeteredPager counts what the workers ask Redis.
 type MeteredPager struct {
 	*redisstore.Store
-	Metrics *observe.Metrics
+	Metrics *telemetry.Metrics
 }
 
 // Pages is part of [pass.Pager].
@@ -25,7 +25,7 @@ func (p MeteredPager) Pages(ctx context.Context, requests []pass.PageRequest) []
 			failed++
 		}
 	}
-	p.Metrics.Asked(observe.SourceRedis, len(replies), failures(failed))
+	p.Metrics.Asked(telemetry.SourceRedis, len(replies), failures(failed))
 	return replies
 }
 
@@ -42,20 +42,20 @@ func failures(n int) map[string]int {
 // MeteredScopes counts the scopes whose Redis node does not answer. No page of theirs is requested.
 type MeteredScopes struct {
 	*Scopes
-	Metrics *observe.Metrics
+	Metrics *telemetry.Metrics
 }
 
 // Due is part of [pass.Scopes].
 func (s MeteredScopes) Due(ctx context.Context, index reservation.Index) (pass.Workable, error) {
 	w, err := s.Scopes.Due(ctx, index)
-	s.Metrics.Asked(observe.SourceRedis, len(w.Unanswered), failures(len(w.Unanswered)))
+	s.Metrics.Asked(telemetry.SourceRedis, len(w.Unanswered), failures(len(w.Unanswered)))
 	return w, err
 }
 
 // MeteredClaims counts what the workers ask PostgreSQL.
 type MeteredClaims struct {
 	Claims
-	Metrics *observe.Metrics
+	Metrics *telemetry.Metrics
 }
 
 // Records is part of [compensator.ClaimStore]; it counts what the workers ask PostgreSQL.
@@ -65,14 +65,14 @@ func (c MeteredClaims) Records(ctx context.Context, ids []string) (map[string]re
 	if err != nil {
 		failed = len(ids)
 	}
-	c.Metrics.Asked(observe.SourcePostgres, len(ids), failures(failed))
+	c.Metrics.Asked(telemetry.SourcePostgres, len(ids), failures(failed))
 	return records, err
 }
 
 // MeteredMessages counts what the fencer asks RocketMQ.
 type MeteredMessages struct {
 	*rocketmq.Evidence
-	Metrics *observe.Metrics
+	Metrics *telemetry.Metrics
 }
 
 // Gather is part of [fencer.Messages].
@@ -84,6 +84,6 @@ func (m MeteredMessages) Gather(ctx context.Context, nowMS int64, queries []rock
 			unknown[e.Cause]++
 		}
 	}
-	m.Metrics.Asked(observe.SourceRocketMQ, len(gathered), unknown)
+	m.Metrics.Asked(telemetry.SourceRocketMQ, len(gathered), unknown)
 	return gathered
 }

@@ -4,7 +4,8 @@ import (
 	"context"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/mode"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/migrations"
 )
 
@@ -23,10 +24,10 @@ func OpenPostgres(ctx context.Context, c config.Postgres, name string) (*pgstore
 }
 
 // ModeSwitch reads the mode's switch whatever the schema's version is, for a migration.
-func ModeSwitch(ctx context.Context, url string) (pgstore.ModeSwitch, error) {
+func ModeSwitch(ctx context.Context, url string) (mode.Turn, error) {
 	store, err := pgstore.Open(ctx, config.Postgres{URL: url})
 	if err != nil {
-		return pgstore.ModeSwitch{}, err
+		return mode.Turn{}, err
 	}
 	defer store.Close()
 	return store.ModeSwitch(ctx)

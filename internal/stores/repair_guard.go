@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/refence"
+	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -86,7 +86,7 @@ func (g RepairGuard) checkIdentity(ctx context.Context, c pgstore.ScopeCheck) (p
 	if err != nil {
 		return pgstore.IdentityCheck{}, err
 	}
-	fences := refence.Fences{Claims: g.Store, Released: g.Witness}
+	fences := authority.Fences{Claims: g.Store, Released: g.Witness}
 	for i, note := range notes.Readings {
 		if c.Keep && note.Text == "" && note.Released && notes.Err() == nil {
 			if err := fences.RestoreAndReport(ctx, c.Scopes[i], g.Store); err != nil {

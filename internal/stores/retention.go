@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 )
 
 // retentionMark is a time up to which all retentions have passed, so that passes can ignore old scopes.

@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/mode"
-	"github.com/seckill/reconciler/internal/observe"
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/rocketmq"
+	"github.com/seckill/reconciler/internal/stores/mode"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/telemetry"
 )
 
 // Options are what the settings leave to the caller.
@@ -33,7 +33,7 @@ type Stores struct {
 	Sender   *rocketmq.Sender
 	Evidence *rocketmq.Evidence
 	Mode     *mode.Switch
-	Users    observe.UserHasher
+	Users    telemetry.UserHasher
 
 	// RedisErr and PostgresErr say why [OpenAvailable] could not reach a service.
 	RedisErr, PostgresErr error

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/seckill/reconciler/internal/observe"
+	"github.com/seckill/reconciler/internal/telemetry"
 )
 
 // keyRetry is the pause before PostgreSQL is asked again for the key of user hashes.
@@ -13,7 +13,7 @@ const keyRetry = time.Second
 // openUsers gives [Stores.Users] the configured key, or else the one in PostgreSQL.
 // A missing key stops no work: it is fetched in the background until the stores close.
 func (s *Stores) openUsers(ctx context.Context) {
-	s.Users = observe.NewUserHasher(s.settings.Observe.UserHashKey)
+	s.Users = telemetry.NewUserHasher(s.settings.Observe.UserHashKey)
 	if s.settings.Observe.UserHashKey != "" {
 		return
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/migrations"
 )
 
@@ -22,7 +22,7 @@ func TestProcessesShareOneUserHash(t *testing.T) {
 	t.Parallel()
 	stack := stacktest.Shared(t)
 	url := stacktest.Database(t, stack)
-	open := func(role, key string) observe.UserHasher {
+	open := func(role, key string) telemetry.UserHasher {
 		c := config.Default()
 		saletest.Patient(&c)
 		c.Redis.Addrs, c.RocketMQ.NameServers = []string{stack.Redis().Addr()}, []string{stack.NameServer().Addr()}
@@ -53,7 +53,7 @@ func TestProcessesShareOneUserHash(t *testing.T) {
 			t.Fatal("a process that began without the key never got it")
 		}
 	}
-	if open("seckill_daemon", "mine").Hash("ann") != observe.NewUserHasher("mine").Hash("ann") {
+	if open("seckill_daemon", "mine").Hash("ann") != telemetry.NewUserHasher("mine").Hash("ann") {
 		t.Error("the configured key is not used")
 	}
 }

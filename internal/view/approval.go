@@ -2,7 +2,7 @@ package view
 
 import (
 	"github.com/seckill/reconciler/internal/approval"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // Audit is an entry of the audit trail in JSON.

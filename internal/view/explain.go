@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/observe"
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -107,7 +107,7 @@ type Unread struct {
 }
 
 // OfExplanation is an explanation, with users by their hash.
-func OfExplanation(e inspect.Explanation, hasher observe.UserHasher) Explanation {
+func OfExplanation(e inspect.Explanation, hasher telemetry.UserHasher) Explanation {
 	m := e.Input.Member
 	v := Explanation{
 		Schema: 1, ReservationID: e.ID, Held: e.Held, Postgres: ofRecord(e), Indexes: []Indexed{}, Unread: OfUnread(e.Unread),
@@ -147,7 +147,7 @@ func ofAction(a reservation.Action) *Decision {
 	return d
 }
 
-func ofHash(m reservation.Member, hasher observe.UserHasher) *Hash {
+func ofHash(m reservation.Member, hasher telemetry.UserHasher) *Hash {
 	r := m.Reservation
 	v := &Hash{
 		Status: string(r.Status), RequestID: r.RequestID, MessageID: r.MessageID,
@@ -215,7 +215,7 @@ type Result struct {
 }
 
 // OfRequest is what was found of a request.
-func OfRequest(f inspect.RequestFinding, hasher observe.UserHasher) RequestFinding {
+func OfRequest(f inspect.RequestFinding, hasher telemetry.UserHasher) RequestFinding {
 	v := RequestFinding{
 		Schema: 1, RequestID: f.RequestID, Results: []Result{}, Orders: ofOrders(f.Orders),
 		Reservations: ofExplanations(f.Reservations, hasher), Unread: OfUnread(f.Unread),
@@ -248,7 +248,7 @@ type Marker struct {
 }
 
 // OfUser is what was found of a user.
-func OfUser(userID string, f inspect.UserFinding, hasher observe.UserHasher) UserFinding {
+func OfUser(userID string, f inspect.UserFinding, hasher telemetry.UserHasher) UserFinding {
 	v := UserFinding{
 		Schema: 1, UserIDHash: hasher.Hash(userID), Markers: []Marker{}, Orders: ofOrders(f.Orders),
 		Reservations: ofExplanations(f.Reservations, hasher), Unread: OfUnread(f.Unread),
@@ -267,7 +267,7 @@ func ofOrders(found []pgstore.FoundOrder) []Order {
 	return orders
 }
 
-func ofExplanations(all []inspect.Explanation, hasher observe.UserHasher) []Explanation {
+func ofExplanations(all []inspect.Explanation, hasher telemetry.UserHasher) []Explanation {
 	views := make([]Explanation, len(all))
 	for i, e := range all {
 		views[i] = OfExplanation(e, hasher)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // Job is a job in JSON.

@@ -3,7 +3,7 @@ package view
 import (
 	"time"
 
-	"github.com/seckill/reconciler/internal/mode"
+	"github.com/seckill/reconciler/internal/stores/mode"
 )
 
 // Mode is the mode in JSON.

@@ -3,8 +3,8 @@ package view
 import (
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 )
 
 // Scope is a registered scope in JSON.

@@ -4,28 +4,27 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/headline"
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pass"
 )
 
 // Status is a status in JSON.
 type Status struct {
-	Schema     int               `json:"schema"`
-	Headline   headline.Headline `json:"headline"`
-	Lease      Lease             `json:"lease"`
-	Mode       Mode              `json:"mode"`
-	Scopes     []Backlog         `json:"scopes"`
-	Waiting    []pass.Counted    `json:"waiting"`
-	Looked     int               `json:"looked_at"`
-	Truncated  bool              `json:"truncated"`
-	Halts      []Task            `json:"halts"`
-	NotReady   string            `json:"fence_not_ready"` // why the order fence holds releases back, or empty
-	OpenTasks  *int              `json:"open_tasks"`      // null while PostgreSQL is away; lease, halts and jobs are unknown too
-	Jobs       []Job             `json:"jobs"`
-	Incomplete []string          `json:"incomplete"`
-	Returns    []ReturnWait      `json:"returns,omitempty"`
-	Supplies   []Supplies        `json:"supplies,omitempty"`
+	Schema     int              `json:"schema"`
+	Headline   inspect.Headline `json:"headline"`
+	Lease      Lease            `json:"lease"`
+	Mode       Mode             `json:"mode"`
+	Scopes     []Backlog        `json:"scopes"`
+	Waiting    []pass.Counted   `json:"waiting"`
+	Looked     int              `json:"looked_at"`
+	Truncated  bool             `json:"truncated"`
+	Halts      []Task           `json:"halts"`
+	NotReady   string           `json:"fence_not_ready"` // why the order fence holds releases back, or empty
+	OpenTasks  *int             `json:"open_tasks"`      // null while PostgreSQL is away; lease, halts and jobs are unknown too
+	Jobs       []Job            `json:"jobs"`
+	Incomplete []string         `json:"incomplete"`
+	Returns    []ReturnWait     `json:"returns,omitempty"`
+	Supplies   []Supplies       `json:"supplies,omitempty"`
 }
 
 // Supplies sums up how a version's stock was changed.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // Task is a task in JSON.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/tabular"
+	"github.com/seckill/reconciler/internal/texts/tabular"
 	"github.com/seckill/reconciler/reconcile"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/table"
 
-	"github.com/seckill/reconciler/internal/tabular"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/texts/tabular"
 	"github.com/seckill/reconciler/reconcile"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/rocketmq"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/reservation"
 )
 

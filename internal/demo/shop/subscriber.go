@@ -13,7 +13,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
-	"github.com/seckill/reconciler/internal/rocketmq"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
 )
 
 // Subscription says where order messages come from.

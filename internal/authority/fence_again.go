@@ -1,0 +1,153 @@
+package authority
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// NotRefenced is the cause of the halt of a scope whose released reservations could not all be found.
+const NotRefenced = "not_refenced"
+
+// Done counts reservations whose fence is in force again.
+const Done = "refenced"
+
+// Released finds a scope's RELEASED reservations. If it skips damaged keys, it returns a
+// *[pass.UnreadableError].
+type Released interface {
+	EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+}
+
+// ReleaseAccounts is a [Released] that can tell whether it found them all. With a *[pass.UnreadableError],
+// the account covers the readable keys.
+type ReleaseAccounts interface {
+	AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
+}
+
+// Claims restores fences. They release nothing, so max_release does not apply.
+type Claims interface {
+	pass.Claims
+	Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+}
+
+// Fences are the claims that released reservations must have.
+type Fences struct {
+	Claims   Claims
+	Released Released
+}
+
+// RestoreAndReport is [Fences.Restore] outside a pass: it stores the tasks itself.
+func (f Fences) RestoreAndReport(ctx context.Context, scope reservation.Scope, tasks pass.Tasks) error {
+	tally := pass.NewTally()
+	tally.Failed(f.Restore(ctx, scope, tally))
+	pass.Finish(ctx, tasks, tally)
+	return tally.Err()
+}
+
+// Restore fences every RELEASED reservation of the scope. If an order got there first, it adds a task to the
+// tally. A scope with damaged keys is halted instead of failing.
+func (f Fences) Restore(ctx context.Context, scope reservation.Scope, tally *pass.Tally) error {
+	err := f.refence(ctx, scope, tally)
+	if unreadable, ok := errors.AsType[*pass.UnreadableError](err); ok {
+		tally.Task(scope, reservation.TaskReleaseStorm, NotRefenced, unreadable.Key)
+		return nil
+	}
+	return err
+}
+
+func (f Fences) refence(ctx context.Context, scope reservation.Scope, tally *pass.Tally) error {
+	fenceReleased := func(ctx context.Context, ids []string) error {
+		outcomes, err := f.fence(ctx, scope, ids, tally)
+		for _, id := range ids {
+			if outcomes[id] == reservation.OutcomeOrder {
+				tally.Task(scope, reservation.TaskOrderAfterRelease, reservation.TaskPostgresChanged, id)
+			}
+		}
+		return err
+	}
+	accounts, ok := f.Released.(ReleaseAccounts)
+	if !ok {
+		return f.Released.EachReleased(ctx, scope, fenceReleased)
+	}
+	account, readErr := accounts.AccountForReleases(ctx, scope, fenceReleased)
+	if _, partly := errors.AsType[*pass.UnreadableError](readErr); readErr != nil && !partly {
+		return readErr
+	}
+	missing, err := f.fenceVanished(ctx, scope, account, tally)
+	if err != nil {
+		return err
+	}
+	if missing > 0 && readErr == nil {
+		tally.Task(scope, reservation.TaskReleaseStorm, NotRefenced, fmt.Sprintf("%d of %d released reservations were not found", missing, account.Total))
+	}
+	return readErr
+}
+
+// vanishedPage is how many vanished reservations are fenced in one call.
+const vanishedPage = 500
+
+// fenceVanished fences the reservations that may be the missing releases, and returns how many are still
+// missing. One with an order does not count: nobody can tell whether it was released.
+func (f Fences) fenceVanished(ctx context.Context, scope reservation.Scope, account reservation.ReleaseAccount, tally *pass.Tally) (int64, error) {
+	missing := account.Missing()
+	for page := range slices.Chunk(account.Vanished, vanishedPage) {
+		ids := make([]string, len(page))
+		for i, v := range page {
+			ids[i] = v.ID
+		}
+		outcomes, err := f.fence(ctx, scope, ids, tally)
+		if err != nil {
+			return 0, err
+		}
+		for _, v := range page {
+			if outcome, known := outcomes[v.ID]; known && outcome != reservation.OutcomeOrder && !v.Marked {
+				missing--
+			}
+		}
+	}
+	return missing, nil
+}
+
+// fence fences one page again, and returns the claims in force as far as they are known.
+func (f Fences) fence(ctx context.Context, scope reservation.Scope, ids []string, tally *pass.Tally) (map[string]reservation.Outcome, error) {
+	requests := make([]reservation.FenceRequest, len(ids))
+	for i, id := range ids {
+		requests[i] = reservation.FenceRequest{ID: id, Scope: scope}
+	}
+	results, err := f.Claims.Refence(ctx, requests)
+	if err != nil {
+		return nil, fmt.Errorf("fence the released reservations of %s again: %w", scope, err)
+	}
+	outcomes := make(map[string]reservation.Outcome, len(results))
+	var unknown []string
+	for _, result := range results {
+		tally.Seen++
+		if !result.Known {
+			unknown = append(unknown, result.ID)
+			continue
+		}
+		outcomes[result.ID] = result.Outcome
+		if result.Won {
+			tally.Did(Done, 1)
+		}
+	}
+	return outcomes, f.reportUnfenced(ctx, scope, unknown, tally)
+}
+
+// reportUnfenced opens tasks for reservations whose order contradicts their claim. Any other unfenced one
+// is locked by an open transaction, so the halt stays for another pass.
+func (f Fences) reportUnfenced(ctx context.Context, scope reservation.Scope, unknown []string, tally *pass.Tally) error {
+	orders := pass.ReadOrders(ctx, f.Claims, unknown, tally)
+	for _, id := range unknown {
+		p := orders.Of(reservation.Member{Scope: scope, ID: id})
+		if p.State != reservation.OrderContradictory {
+			return fmt.Errorf("cannot tell yet whether %s of %s is fenced", id, scope)
+		}
+		tally.Task(scope, p.Cause, p.Cause, id)
+	}
+	return nil
+}

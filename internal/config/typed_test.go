@@ -1,0 +1,64 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+// check compares each result, or the end of its error, with what is wanted.
+func check[T any](t *testing.T, read func(string) (T, error), cases map[string]string) {
+	t.Helper()
+	for text, want := range cases {
+		got, err := read(text)
+		remedy, refused := strings.CutPrefix(want, "!")
+		if refused != (err != nil) || refused && !strings.HasSuffix(err.Error(), remedy) || !refused && fmt.Sprint(got) != want {
+			t.Errorf("%q: %v, %v; want %s", text, got, err, want)
+		}
+	}
+}
+
+func TestInt(t *testing.T) {
+	check(t, Int, map[string]string{
+		"010000": "10000", "08": "8", " 7\r": "7", "-1": "-1",
+		"0x10": "!write 16", "0b11": "!write 3", "1_000": "!write 1000", "10,000": "!write 10000", "10.000": "!write 10000",
+		"10 000": "!write 10000", "1e4": "!write 10000", "10K": "!write 10000", "1.5万": "!write 15000", "１０": "!write 10",
+		"5.0": "!write 5", "v7": "!write 7", "2.5": "!such as 100", "1O": "!such as 100", "": "!such as 100", "inf": "!such as 100",
+		"99999999999999999999": "!too many digits",
+	})
+}
+
+func TestFloat(t *testing.T) {
+	check(t, Float, map[string]string{
+		"010": "10", ".5": "0.5", "1e3": "1000",
+		"0,500": "!write 0.5", "5,000": "!write 5000", "NaN": "!0.5", "1e999": "!0.5", "0x1p4": "!0.5",
+	})
+}
+
+func TestDuration(t *testing.T) {
+	check(t, Duration, map[string]string{
+		"010s": "10s", "0": "0s", "1h30m": "1h30m0s",
+		"7d": "!write 168h", "0.1d": "!write 2.4h", "5 min": "!write 5m", "3秒": "!write 3s", "1H": "!write 1h", "1M": "!or 24h", "30": "!or 24h",
+	})
+}
+
+func TestTime(t *testing.T) {
+	const noon, example = "2026-11-01T12:00:00Z", "!such as 2026-11-11T20:00:00+08:00"
+	check(t, func(text string) (string, error) {
+		at, err := Time(text)
+		return at.UTC().Format(time.RFC3339Nano), err
+	}, map[string]string{
+		noon: noon, "2026-11-01 20:00+08:00": noon, "2026/11/1 20：00：00 +0800": noon, "2026-11-01 07:00:00-05": noon,
+		"2026-11-01 12:00 utc": noon, "2026-11-01T12:00:00.25Z": "2026-11-01T12:00:00.25Z",
+		"2026-11-01 20:00": "!2026-11-01T20:00:00Z for UTC", "2026-11-01": "!2026-11-01T00:00:00Z for UTC",
+		"2026-11-31T00:00:00Z": "!next day", "2026-11-01T24:00:00Z": "!next day",
+		"2026-11-01 20:00 CST": example, "2026-11-01 8:00 PM": example, "2026-11-01-20:00": example, "01/11/2026": example,
+	})
+}
+
+func TestHugeFileIsRefused(t *testing.T) {
+	if _, err := File(strings.NewReader(strings.Repeat("#", maxFile+1))); err == nil {
+		t.Error("accepted")
+	}
+}

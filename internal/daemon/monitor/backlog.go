@@ -1,0 +1,87 @@
+package monitor
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Backlog exports how much waits in the workable scopes. It also resolves the tasks of past outages, and
+// drops cached messages that are older than every live version.
+func (m *Monitor) Backlog(ctx context.Context, scopes *stores.Scopes, policy reservation.Policy) (schedule.Result, error) {
+	observing := m.stores.Mode.Observes(ctx)
+	m.metrics.SetActing(!observing) // first, so that it is also set while PostgreSQL is away
+	if observing {
+		m.Progress.Reset()
+	}
+	registered, backlogs, err := scopes.Backlogs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var oldestStart time.Time
+	for _, r := range registered {
+		if oldestStart.IsZero() || r.StartsAt.Before(oldestStart) {
+			oldestStart = r.StartsAt
+		}
+	}
+	tally := pass.NewTally()
+	read := make([]reservation.Scope, 0, len(backlogs))
+	var pending, pendingDue, due int64
+	var pendingAge, dueAge time.Duration
+	for _, b := range backlogs {
+		if b.Err != nil {
+			tally.Unread(b.Scope, b.Err, redisstore.Damaged(b.Err))
+			continue
+		}
+		read = append(read, b.Scope)
+		pending += b.Pending
+		pendingDue += b.PendingDue
+		due += b.ExpiryDue
+		pendingAge, dueAge = max(pendingAge, b.PendingAge), max(dueAge, b.ExpiryAge)
+	}
+	if len(read) > 0 || len(backlogs) == 0 {
+		m.metrics.SetSendPending(pending, pendingAge)
+		m.metrics.SetReservationExpired(due, dueAge)
+		m.metrics.SetBacklog(pass.JobScanner, int(pendingDue), pendingAge)
+		m.metrics.SetBacklog(pass.JobFencer, int(due), dueAge)
+	} else {
+		m.metrics.BacklogUnknown()
+	}
+	halted, err := m.haltedScopes(ctx, len(registered))
+	tally.Failed(err)
+	if err == nil {
+		m.metrics.SetHalted(pass.JobCompensator, halted)
+	}
+	tally.Failed(m.resolveOutages(ctx, policy, read))
+	if !oldestStart.IsZero() {
+		tally.Failed(m.stores.Evidence.Forget(ctx, oldestStart.UnixMilli()))
+	}
+	return nil, tally.Err()
+}
+
+// haltedScopes counts the scopes whose releases are halted.
+func (m *Monitor) haltedScopes(ctx context.Context, all int) (int, error) {
+	halts, err := m.stores.Postgres.Halts(ctx)
+	if err != nil {
+		return 0, err
+	}
+	storms := 0
+	for _, task := range halts {
+		if task.Kind == reservation.TaskPostgresChanged {
+			return all, nil
+		}
+		storms++
+	}
+	err = m.stores.Postgres.FenceReady(ctx)
+	if _, missing := errors.AsType[*pgstore.FenceNotReadyError](err); missing {
+		return all, nil
+	}
+	return storms, err
+}

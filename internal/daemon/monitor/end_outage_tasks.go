@@ -1,0 +1,112 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Progress records since when the workers have handled everything due, and in which scopes.
+type Progress struct {
+	mu     sync.Mutex
+	since  map[string]time.Time // by job; absent if its last pass left something
+	scopes map[reservation.Scope]time.Time
+}
+
+// Reset starts over. Call it when the workers may not have been acting.
+func (s *Progress) Reset() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.since, s.scopes = map[string]time.Time{}, map[reservation.Scope]time.Time{}
+}
+
+// Passed records a pass of a worker.
+func (s *Progress) Passed(job string, began time.Time, acting bool, tally *pass.Tally, err error) {
+	s.record(job, began, acting && leftNothing(tally, err))
+}
+
+func (s *Progress) record(job string, began time.Time, complete bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, known := s.since[job]; !complete {
+		delete(s.since, job)
+	} else if !known && s.since != nil {
+		s.since[job] = began
+	}
+}
+
+// JobStarted is part of [schedule.Recorder].
+func (s *Progress) JobStarted(schedule.Run) {}
+
+// JobFinished is part of [schedule.Recorder].
+func (s *Progress) JobFinished(schedule.Run) {}
+
+// JobSkipped is part of [schedule.Recorder].
+func (s *Progress) JobSkipped(job string, reason error) {
+	if !errors.Is(reason, schedule.ErrAlreadyRunning) {
+		s.record(job, time.Time{}, false)
+	}
+}
+
+// track records which scopes are worked on now.
+func (s *Progress) track(worked []reservation.Scope) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(worked) == len(s.scopes) && !slices.ContainsFunc(worked, func(scope reservation.Scope) bool { return s.scopes[scope].IsZero() }) {
+		return
+	}
+	scopes, now := make(map[reservation.Scope]time.Time, len(worked)), time.Now()
+	for _, scope := range worked {
+		scopes[scope] = cmp.Or(s.scopes[scope], now)
+	}
+	s.scopes = scopes
+}
+
+// keptUp reports whether scanner and fencer have handled all that was due in a scope for at least d.
+func (s *Progress) keptUp(scope reservation.Scope, d time.Duration) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !slices.ContainsFunc([]time.Time{s.scopes[scope], s.since[pass.JobScanner], s.since[pass.JobFencer]},
+		func(since time.Time) bool { return since.IsZero() || time.Since(since) < d })
+}
+
+// resolveOutages resolves the tasks of outages that are over. A task names only a sample, so this goes by
+// time. A reservation that still waits reports its task again within backoff_max or recheck. If the
+// workers kept up for twice that long without a report, nothing waits.
+func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy, worked []reservation.Scope) error {
+	quiet := 2 * max(policy.BackoffMax, policy.Recheck)
+	m.Progress.track(worked)
+	tasks, err := m.stores.Postgres.Tasks(ctx, pgstore.TaskFilter{
+		States: []pgstore.TaskState{pgstore.TaskOpen}, Kinds: []string{reservation.TaskSendBlocked, reservation.TaskEvidenceStuck},
+	})
+	if err != nil {
+		return err
+	}
+	reason := fmt.Sprintf("over: no reservation has waited for this in the last %s", quiet)
+	var errs []error
+	for _, t := range tasks {
+		if scope, err := reservation.ParseTag(t.Scope); err != nil || time.Since(t.LastSeenAt) < quiet || !m.Progress.keptUp(scope, quiet) {
+			continue
+		}
+		err := m.stores.Postgres.ResolveTask(ctx, t.ID, "reconciler", reason)
+		if _, decided := errors.AsType[*pgstore.TaskDecidedError](err); !decided { // else somebody was faster
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// leftNothing reports whether a pass handled all that was due and RocketMQ took every message.
+func leftNothing(tally *pass.Tally, err error) bool {
+	_, skipped := errors.AsType[*pass.SkippedError](err)
+	return (err == nil || skipped) && !tally.HasFailed() && tally.Complete && tally.Done[pass.DoneSendBlocked] == 0
+}

@@ -1,0 +1,68 @@
+// Package monitor measures the services and the daemon's work, for metrics, charts and the log.
+// It also resolves the tasks of outages that are over. It changes no stock.
+package monitor
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Monitor holds what the jobs backlog, samples and probe remember between their runs.
+type Monitor struct {
+	Progress Progress
+
+	stores  *stores.Stores
+	cfg     config.Config
+	log     *slog.Logger
+	metrics *telemetry.Metrics
+	known   atomic.Pointer[knownScopes]
+
+	// Only the probe uses the rest. It has its own connections, so that no worker waits for it.
+	prober *redisstore.Prober
+	redis  *stores.Redis
+	sizes  map[reservation.Scope]probe.KeySizes
+	rates  map[reservation.Scope]float64   // requests per second
+	after  reservation.Scope               // the last scope measured
+	uneven map[reservation.Scope]time.Time // by a version's bucket 0: since when only some buckets are sold out
+	slow   map[string]int64                // slow log entries seen, by server
+	down   map[string]bool                 // by server
+	began  time.Time
+	looked time.Time // the last search for old reports
+}
+
+// Open opens the probe's connections.
+func Open(ctx context.Context, s *stores.Stores, c config.Config, log *slog.Logger, metrics *telemetry.Metrics) (*Monitor, error) {
+	c.Redis.PoolSize = 2 // the probe sends one pipeline at a time
+	prober, err := stores.OpenProber(c.Redis)
+	if err != nil {
+		return nil, err
+	}
+	redis, err := stores.OpenRedis(ctx, c.Redis)
+	if err != nil {
+		return nil, errors.Join(err, prober.Close())
+	}
+	return &Monitor{
+		stores: s, cfg: c, log: log, metrics: metrics, prober: prober, redis: redis, began: time.Now(),
+		sizes: map[reservation.Scope]probe.KeySizes{}, rates: map[reservation.Scope]float64{},
+		uneven: map[reservation.Scope]time.Time{}, slow: map[string]int64{}, down: map[string]bool{},
+	}, nil
+}
+
+// YieldTo makes the probe read in small portions while buyers are busy. Call it before the first probe.
+func (m *Monitor) YieldTo(buyers redisstore.Buyers) { m.redis.YieldTo(buyers) }
+
+// Close ends the probe's connections.
+func (m *Monitor) Close() {
+	_ = m.prober.Close() // nothing is in flight
+	m.redis.Close()
+}

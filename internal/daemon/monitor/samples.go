@@ -1,0 +1,67 @@
+package monitor
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+)
+
+// Samples records the numbers of every live version for the console's charts.
+func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
+	registered, _, err := m.LiveScopes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	scopes := pgstore.ScopesOf(registered)
+	var samples []pgstore.VersionSample
+	tally := pass.NewTally()
+	for i, s := range m.stores.Redis.Snapshots(ctx, scopes) { // the buckets of a version follow each other
+		if s.Err != nil || !s.Configured() {
+			tally.Unread(scopes[i], s.Err, redisstore.Damaged(s.Err))
+			continue
+		}
+		of := scopes[i]
+		if n := len(samples); n == 0 || samples[n-1].ActivityID != of.ActivityID || samples[n-1].SKUID != of.SKUID || samples[n-1].Version != of.Version {
+			samples = append(samples, pgstore.VersionSample{ActivityID: of.ActivityID, SKUID: of.SKUID, Version: of.Version})
+		}
+		v := &samples[len(samples)-1]
+		v.BucketsRead++
+		v.Available += s.Available
+		v.Reserved += s.Reserved
+		v.ReleasedTotal += max(s.ReleasedTotal, 0)
+		v.SendPending += s.Pending
+		v.Undecided += s.Expiry
+		v.ReturnedTotal += max(s.ReturnedTotal, 0)
+		v.OldestWaitMS = max(v.OldestWaitMS, s.OldestWait().Milliseconds())
+	}
+	if len(samples) > 0 {
+		tally.Failed(m.stores.Postgres.RecordSamples(ctx, samples))
+	}
+	return schedule.Result{"kept": len(samples)}, tally.Err()
+}
+
+type knownScopes struct {
+	scopes []pgstore.RegisteredScope
+	at     time.Time
+}
+
+// LiveScopes returns the scopes within their retention, and when they were read. If PostgreSQL fails, it
+// returns the last known ones with the error, so that the console still shows the sale. Never decide
+// anything from them.
+func (m *Monitor) LiveScopes(ctx context.Context) ([]pgstore.RegisteredScope, time.Time, error) {
+	at := time.Now()
+	scopes, err := m.stores.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	if err != nil {
+		if last := m.known.Load(); last != nil {
+			return slices.Clone(last.scopes), last.at, err
+		}
+		return nil, time.Time{}, err
+	}
+	m.known.Store(&knownScopes{scopes, at})
+	return scopes, at, nil
+}

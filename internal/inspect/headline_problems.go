@@ -1,0 +1,181 @@
+package inspect
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Problem is one thing that needs a person.
+type Problem struct {
+	Title, Step   texts.Text
+	Path, Command string // as in [Line]
+
+	kind, scope string
+	version     reservation.VersionID
+	risk        texts.Risk
+	count       int64
+	outage      bool // a service is away
+	stops       bool // it keeps a sale from selling
+	paused      bool // it is just a pause
+	needsPause  bool // its repair pauses the sale
+}
+
+// urgency orders problems. An outage comes first, because no other repair works without the service.
+func (p Problem) urgency() int {
+	return slices.Index([]bool{p.outage, p.risk.Money(), p.stops, p.kind != "", true}, true)
+}
+
+func (f *facts) problems(s sales) []Problem {
+	all := append(f.outages(), f.openTasks()...)
+	for _, live := range s.problems {
+		// The task knows more. Above all, nobody should resume a sale that is paused for a repair.
+		i := slices.IndexFunc(all, func(task Problem) bool {
+			return task.version == live.version && (task.kind == live.kind || live.paused && task.needsPause)
+		})
+		if i >= 0 {
+			all[i].stops = true
+		} else {
+			all = append(all, live)
+		}
+	}
+	for _, p := range f.withoutTask() {
+		if !slices.ContainsFunc(all, func(known Problem) bool { return known.kind == p.kind }) {
+			all = append(all, p)
+		}
+	}
+	all = append(all, f.idleWork(all)...)
+	slices.SortStableFunc(all, func(a, b Problem) int {
+		return cmp.Or(cmp.Compare(a.urgency(), b.urgency()), cmp.Compare(a.risk.Rank(), b.risk.Rank()))
+	})
+	return all
+}
+
+func outage(service string) Problem {
+	return Problem{
+		Title: texts.Say("problem.away", "service", service), Step: texts.Say("problem.away_step", "service", service),
+		Command: "reconciler doctor", risk: texts.BuyersWait, outage: true,
+	}
+}
+
+func refusesWrites(code string) Problem {
+	p := outage("Redis")
+	p.Title, p.Step, p.stops = texts.Say("problem.no_writes", "code", code), texts.Say("problem.no_writes_step"), true
+	return p
+}
+
+func (f *facts) outages() (all []Problem) {
+	if f.postgresAway {
+		all = append(all, outage("PostgreSQL"))
+	}
+	if f.redisAway {
+		all = append(all, outage("Redis"))
+	}
+	for _, code := range slices.Compact(slices.Sorted(maps.Values(f.refused))) {
+		all = append(all, refusesWrites(code))
+	}
+	if f.RocketMQErr != nil {
+		all = append(all, outage("RocketMQ"))
+	}
+	return all
+}
+
+// ofKind takes a problem from the catalogue. It skips a first step that would pause an already paused sale.
+func ofKind(kind string, about texts.About, paused bool) Problem {
+	e := texts.Kind(kind, about)
+	pauses := func(step texts.Text) bool { return strings.Contains(step.EN, "`reconciler scope pause ") }
+	p := Problem{Title: e.Title, Step: e.Steps[0], kind: kind, scope: about.Scope, risk: e.Risk, needsPause: slices.ContainsFunc(e.Steps, pauses)}
+	if paused && pauses(p.Step) {
+		p.Step = texts.Say("problem.found_step") // which opens the task
+		if about.Task != "" && len(e.Steps) > 1 {
+			p.Step = e.Steps[1]
+		}
+	}
+	return p
+}
+
+func (f *facts) openTasks() []Problem {
+	paused := map[string]bool{}
+	for i, s := range f.Scopes {
+		paused[s.Scope.Tag()] = string(f.Snapshots[i].State) == reservation.ScopePaused
+	}
+	// The oldest first: the order must not change whenever a task is reported again.
+	slices.SortFunc(f.tasks, func(a, b pgstore.Task) int { return cmp.Compare(a.ID, b.ID) })
+	all := make([]Problem, len(f.tasks))
+	for i, t := range f.tasks {
+		about := t.About()
+		p := ofKind(t.Kind, about, paused[t.Scope])
+		p.Path, p.Command, p.count = "/tasks/"+about.Task, "reconciler task show "+about.Task, max(t.Count, 1)
+		if scope, err := reservation.ParseTag(t.Scope); err == nil {
+			p.version = scope.VersionID()
+			p.Title = in(p.Title, p.version)
+		}
+		all[i] = p
+	}
+	return all
+}
+
+// withoutTask returns halts and findings for which no task may have been opened.
+func (f *facts) withoutTask() (all []Problem) {
+	if f.otherServer {
+		all = append(all, ofKind(reservation.TaskPostgresChanged, texts.About{Cause: authority.CauseOtherServer}, false))
+	}
+	if f.fenceNotReady {
+		all = append(all, ofKind(reservation.TaskFenceNotReady, texts.About{}, false))
+	}
+	for _, id := range slices.Sorted(maps.Keys(f.findings)) {
+		check, known := reconcile.Kind(id)
+		if f.findings[id] == 0 || known && !check.Severity.Drift() {
+			continue
+		}
+		// It may have been repaired since, so the step is to look again.
+		e := texts.Kind(id, texts.About{})
+		all = append(all, Problem{
+			Title: texts.Say("problem.found", "title", e.Title), Step: texts.Say("problem.found_step"),
+			Path: "/reports/" + f.compared.ID, Command: "reconciler report show " + f.compared.ID,
+			kind: id, risk: e.Risk, count: int64(f.findings[id]),
+		})
+	}
+	return all
+}
+
+// idleWork returns the signs that the daemon is not doing its work.
+func (f *facts) idleWork(known []Problem) (all []Problem) {
+	add := func(applies bool, risk texts.Risk, path string, title, step texts.Text) {
+		if applies && !f.postgresAway {
+			all = append(all, Problem{Title: title, Step: step, Path: path, risk: risk})
+		}
+	}
+	add(!f.working, texts.NoRisk, "", texts.Say("problem.no_daemon"), texts.Say("problem.no_daemon_step"))
+	by := f.Mode.Switch.By
+	add(f.Mode.Switched(), texts.NoRisk, "", texts.Say("problem.switched", "by", by), texts.Say("problem.switched_step", "by", by))
+	for _, j := range f.jobs {
+		add(j.Paused, texts.NoRisk, "/jobs",
+			texts.Say("problem.job_paused", "job", j.Name, "by", j.PausedBy), texts.Say("problem.job_paused_step", "job", j.Name, "by", j.PausedBy))
+	}
+	if slices.ContainsFunc(f.Snapshots, overdue) {
+		add(len(all) == 0, texts.BuyersWait, "/jobs", texts.Say("problem.overdue"), texts.Say("problem.overdue_step"))
+		for i := range all {
+			all[i].risk = texts.BuyersWait
+		}
+	}
+	// Comparing again is of no use while Redis is away or has lost a sale.
+	explained := f.redisAway || slices.ContainsFunc(known, func(p Problem) bool { return p.kind == reservation.TaskConfigMissing })
+	add(f.compared.Verdict == reconcile.VerdictIncomplete && !explained, texts.NoRisk, "/reports/"+f.compared.ID,
+		texts.Say("problem.incomplete"), texts.Say("problem.incomplete_step"))
+	return all
+}
+
+func overdue(s redisstore.Snapshot) bool {
+	limit := s.TimeMS - (5 * time.Minute).Milliseconds()
+	return s.Pending > 0 && s.PendingOldestMS < limit || s.Expiry > 0 && s.ExpiryOldestMS < limit
+}

@@ -1,0 +1,113 @@
+package pass_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// walkRounds walks thirteen rounds of four members.
+func walkRounds(ctx context.Context, start pass.Starter, handle pass.Handler) *pass.Tally {
+	shelf, all := fill(52)
+	walk, tally := pass.Walk{Index: reservation.SendPending, Start: start}, pass.NewTally()
+	walk.Each(ctx, shelf, all, pass.Limits{Batch: 4, Items: 100, Time: time.Hour}, tally, handle)
+	return tally
+}
+
+func TestRoundsOverlapAndLoseNoCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		count := func(page reservation.Page, tally *pass.Tally) {
+			for _, m := range page.Members {
+				tally.Decided(m, reservation.Action{Row: 2, Task: &reservation.Task{Kind: "kind", Cause: "cause"}}, true)
+				tally.Did(pass.DoneDeferred, 1)
+				tally.Failed(errors.New(m.ID))
+			}
+			tally.Skipped(page.Scope, errors.New("damaged"))
+		}
+		want := pass.NewTally()
+		walkRounds(t.Context(), nil, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) { count(pages[0], want) })
+
+		began := time.Now()
+		got := walkRounds(t.Context(), pass.Start, func(_ context.Context, pages []reservation.Page, tally *pass.Tally) {
+			time.Sleep(time.Second)
+			count(pages[0], tally)
+		})
+		if took := time.Since(began); took != 5*time.Second {
+			t.Errorf("took %s, want 5s: one round alone, then three at a time", took)
+		}
+		shown := func(x *pass.Tally) []any {
+			return []any{x.Counts(), x.Sorted(), x.Tasks(), x.Err().Error(), x.Complete}
+		}
+		if diff := cmp.Diff(shown(want), shown(got)); diff != "" {
+			t.Errorf("-want +got:\n%s", diff)
+		}
+	})
+}
+
+func TestAPanicInARoundEndsThePassAfterTheOtherRounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var running atomic.Int32
+		defer func() {
+			if v := fmt.Sprint(recover()); !strings.HasPrefix(v, "a defect") || running.Load() != 0 {
+				t.Errorf("recovered %q with %d rounds still running", v, running.Load())
+			}
+		}()
+		walkRounds(t.Context(), pass.Start, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) {
+			running.Add(1)
+			defer running.Add(-1)
+			time.Sleep(time.Second)
+			if pages[0].Members[0].ID == "r000004" {
+				panic("a defect")
+			}
+			time.Sleep(time.Second)
+		})
+	})
+}
+
+func TestSlowRoundsDoNotOverlap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var running atomic.Int32
+		walkRounds(t.Context(), pass.Start, func(context.Context, []reservation.Page, *pass.Tally) {
+			if running.Add(1) > 1 {
+				t.Error("two rounds wait for a slow service")
+			}
+			time.Sleep(7 * time.Minute)
+			running.Add(-1)
+		})
+	})
+}
+
+func TestAWalkYieldsToBuyers(t *testing.T) {
+	if sending, releasing := pausedInARush(t, reservation.SendPending), pausedInARush(t, reservation.ReservationExpiry); sending <= 0 || releasing <= 2*sending {
+		t.Errorf("the scanner paused for %s, and each of the two workers that release for %s", sending, releasing)
+	}
+}
+
+func pausedInARush(t *testing.T, index reservation.Index) (paused time.Duration) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		shelf, all := fill(1000)
+		walk := pass.Walk{Index: index, Start: pass.Start, Rush: func(context.Context) bool { return true }}
+		tally, began := pass.NewTally(), time.Now()
+		var busy atomic.Int64
+		walk.Each(t.Context(), shelf, all, pass.Limits{Batch: 1000, Items: 2000, Time: time.Hour}, tally, func(context.Context, []reservation.Page, *pass.Tally) {
+			time.Sleep(time.Second)
+			busy.Add(int64(time.Second))
+		})
+		paused = time.Since(began) - time.Duration(busy.Load())
+		if !tally.Complete || shelf.largest > 64 {
+			t.Errorf("complete %t, largest round %d", tally.Complete, shelf.largest)
+		}
+	})
+	return paused
+}

@@ -1,0 +1,431 @@
+package sales
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// Roll describes an activity's next version. Fields that are not set keep their old values.
+type Roll struct {
+	ActivityID string
+	To         int64    // the new version; 0: the one after the newest, or the one that was begun
+	Starts     *Instant // nil: now
+	Ends       *Instant
+	Retention  time.Duration // after the end
+	Buckets    int64         // 0: as many as before; fewer where each would get less than MinPerBucket units
+	Prepare    bool          // stop when everything is PREPARED
+	// Reopen names SKUs that go on although a person paused or closed their sale, or
+	// although it has ended.
+	Reopen []string
+	// LeaveLost gives up the units of buckets that Redis has lost since the roll began.
+	LeaveLost bool
+	// OldCapped asserts that the adopter's old stock row is capped, where no view shows it.
+	OldCapped bool
+
+	// Wait bounds the wait for undecided reservations, with an adopter's stock table; 0: no bound.
+	Wait time.Duration
+	// Consistent returns an error if a version, or the given bucket of it, has lost or leaked reservations.
+	Consistent func(ctx context.Context, v reservation.Version, bucket *int64) error
+	// Permit returns an error if no supply may be finished now, as in mode observe. It may be nil.
+	Permit func(context.Context) error
+	// Undecided is told how many reservations are waited for; it may be nil.
+	Undecided func(left int64)
+	// Note receives warnings; it may be nil.
+	Note func(text string)
+}
+
+// RolledSKU is what became of one SKU.
+type RolledSKU struct {
+	SKUID   string
+	From    int64
+	To      int64
+	Sold    int64 // units of the old version that stay sold
+	Left    int64 // units of the new version
+	Buckets int64 // of the new version
+	Open    bool  // false: it is prepared, and opened by another call
+}
+
+// ErrUndecided means that reservations of the old version were not decided in
+// time. Nothing is undone: the old version stays paused, and rolling again goes
+// on from there.
+var ErrUndecided = errors.New("reservations of the old version are still undecided")
+
+// Roll ends the current version of every SKU of an activity, and begins a new one with the units
+// that are left. After a crash, running it again continues it.
+//
+// All checks come first, so a refused roll leaves the sale as it was. With the reference stock
+// table, Redis is closed and one transaction caps the old row at what was sold. We cannot cap an
+// adopter's table. There the old version is paused, and closed once its remaining units are
+// proved.
+func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]RolledSKU, error) {
+	if err := reservation.ValidateID(r.ActivityID); err != nil { // to the registry an empty one is every activity
+		return nil, fmt.Errorf("activity: %w", err)
+	}
+	// Lock first, so that another roll cannot change what is read next.
+	unlock, err := m.Registry.LockRoll(ctx, r.ActivityID)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	registered, err := m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: r.ActivityID}})
+	if err != nil {
+		return nil, err
+	}
+	if r.To, err = m.nextVersion(ctx, r, registered); err != nil {
+		return nil, err
+	}
+	old, err := r.ending(registered)
+	if err != nil {
+		return nil, err
+	}
+	steps := make([]pgstore.RollStep, len(old))
+	for i, v := range old {
+		if err := m.mayEnd(ctx, r, v); err != nil {
+			return nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
+		}
+		// Most of this work is done here, while the old version still sells.
+		if err := m.placeOrders(ctx, r.after(v)); err != nil {
+			return nil, err
+		}
+		steps[i] = pgstore.RollStep{
+			VersionID: v.last.VersionID, To: r.To,
+			Registration: func(left int64) (reservation.Version, []reservation.Bucket) {
+				return r.successor(v.last, left).registration()
+			},
+		}
+	}
+	if err := m.noteSuccessors(ctx, r, old, steps, actor); err != nil {
+		return nil, err
+	}
+	rolled, err := m.moveStock(ctx, r, old, steps, actor, reason)
+	if err != nil {
+		return nil, err
+	}
+	if r.Prepare, err = m.mustPrepare(ctx, r, registered, old); err != nil {
+		return nil, err
+	}
+	return m.begin(ctx, r, old, rolled, actor)
+}
+
+// noteSuccessors ends the supplies of the old versions, and keeps new ones from beginning.
+func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, steps []pgstore.RollStep, actor string) error {
+	books := make([]transfer.Books, len(old))
+	for i, v := range old { // all of them first, so that a refusal here cancels nothing
+		var err error
+		if books[i], err = m.driveSupplies(ctx, r, v.last.VersionID); err != nil {
+			return fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
+		}
+	}
+	for i, v := range old {
+		if err := m.cancelSupplies(ctx, r, books[i], actor); err != nil {
+			return fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
+		}
+	}
+	return m.Registry.BeginRoll(ctx, steps)
+}
+
+// after names the version that follows v.
+func (r Roll) after(v ending) reservation.VersionID {
+	return reservation.VersionID{ActivityID: r.ActivityID, SKUID: v.last.SKUID, Version: r.To}
+}
+
+func (r Roll) notef(format string, args ...any) {
+	if r.Note != nil {
+		r.Note(fmt.Sprintf(format, args...))
+	}
+}
+
+// mustPrepare reports whether the new version must stay closed. With an adopter's stock table, a
+// late message could still make an order of the old version. So only a second call opens the new
+// one, and only once the old row is capped.
+func (m *Manager) mustPrepare(ctx context.Context, r Roll, before []pgstore.RegisteredScope, old []ending) (bool, error) {
+	ours, err := m.Registry.HasReferenceStock(ctx)
+	if err != nil || ours || r.Prepare {
+		return r.Prepare, err
+	}
+	if !slices.ContainsFunc(before, func(s pgstore.RegisteredScope) bool { return s.Scope.Version == r.To }) {
+		return true, nil
+	}
+	for _, v := range old {
+		capped, known, err := m.Registry.StockCapped(ctx, v.last.VersionID)
+		switch {
+		case err != nil:
+			return true, err
+		case known && !capped, !known && !r.OldCapped:
+			return true, fmt.Errorf("%w: SKU %s, version %d", ErrNotCapped, v.last.SKUID, v.last.Version)
+		}
+	}
+	return false, nil
+}
+
+// ErrNotCapped means that an adopter's stock table could still sell units of the
+// old version, which the new one has now.
+var ErrNotCapped = errors.New("the old version's row in your stock table may still sell: set its total to what is sold, in the transaction that gives the new version its row; " +
+	"then open it, with --old-stock-capped where no view seckill.stock_evidence tells")
+
+// nextVersion is the version to roll to: the one that was begun, or the one after
+// the newest.
+func (m *Manager) nextVersion(ctx context.Context, r Roll, registered []pgstore.RegisteredScope) (int64, error) {
+	if len(registered) == 0 {
+		return 0, fmt.Errorf("activity %s has no registered scope", r.ActivityID)
+	}
+	newest := slices.MaxFunc(registered, func(a, b pgstore.RegisteredScope) int { return int(a.Scope.Version - b.Scope.Version) }).Scope.Version
+	current, known, err := m.Redis.CurrentVersion(ctx, r.ActivityID)
+	if err != nil {
+		return 0, err
+	}
+	if known && current > newest {
+		return 0, fmt.Errorf("version %d of activity %s is on sale in Redis and not registered: `reconciler scope import` it first", current, r.ActivityID)
+	}
+	if r.To != 0 {
+		return r.To, nil
+	}
+	moved := map[string]bool{} // SKUs whose units a roll has brought to the newest version
+	for _, s := range registered {
+		if s.Successor > newest {
+			return s.Successor, nil
+		}
+		moved[s.Scope.SKUID] = moved[s.Scope.SKUID] || s.Successor == newest && s.Moved
+	}
+	if slices.ContainsFunc(registered, func(s pgstore.RegisteredScope) bool {
+		return s.Scope.Version == newest && moved[s.Scope.SKUID] &&
+			(s.State == reservation.ScopePrepared || s.State == reservation.ScopeActive && s.CurrentSince.IsZero())
+	}) {
+		return newest, nil // that roll has not come to its end
+	}
+	return newest + 1, nil
+}
+
+// ending is a version that a roll ends.
+type ending struct {
+	last    reservation.Version
+	buckets []pgstore.RegisteredScope
+	begun   bool // a roll has noted it, and may have paused or closed it
+	moved   bool // its successor has the units
+}
+
+// lastVersions returns each SKU's last version before the new one.
+func lastVersions(registered []pgstore.RegisteredScope, to int64) map[string]*ending {
+	last := map[string]*ending{}
+	for _, s := range registered { // older versions first
+		if s.Scope.Version >= to {
+			continue
+		}
+		v := last[s.Scope.SKUID]
+		if v == nil || v.last.Version != s.Scope.Version {
+			v = &ending{last: s.Version(), begun: s.Successor != 0, moved: s.Successor == to && s.Moved}
+			last[s.Scope.SKUID] = v
+		}
+		v.buckets = append(v.buckets, s)
+	}
+	return last
+}
+
+// ending returns the versions that the roll ends. It refuses if an older version is still open, or
+// if another one has followed.
+func (r Roll) ending(registered []pgstore.RegisteredScope) ([]ending, error) {
+	last := lastVersions(registered, r.To)
+	if len(last) == 0 {
+		return nil, fmt.Errorf("no SKU has a version before %d", r.To)
+	}
+	for _, s := range registered {
+		v, of := s.Scope.Version, last[s.Scope.SKUID]
+		switch {
+		case v > r.To:
+			return nil, fmt.Errorf("SKU %s has version %d already, which is newer than %d", s.Scope.SKUID, v, r.To)
+		case of == nil: // it began with the new version
+		case v == r.To && !of.moved:
+			return nil, fmt.Errorf("version %d of SKU %s was not begun by a roll: it has units of its own. Close version %d, or roll to a newer one", v, s.Scope.SKUID, of.last.Version)
+		case v < of.last.Version && s.State != reservation.ScopeClosed && s.RetentionUntil.After(time.Now()):
+			return nil, fmt.Errorf("version %d of SKU %s is %s beside version %d: close it first, its units are not moved", v, s.Scope.SKUID, s.State, of.last.Version)
+		}
+	}
+	return r.continuing(last)
+}
+
+// continuing leaves out SKUs whose sale a person stopped, so that a roll meant for other SKUs does
+// not reopen them.
+func (r Roll) continuing(last map[string]*ending) ([]ending, error) {
+	for _, sku := range r.Reopen {
+		if last[sku] == nil {
+			return nil, fmt.Errorf("reopen: activity %s has no SKU %q before version %d", r.ActivityID, sku, r.To)
+		}
+	}
+	var versions []ending
+	for _, sku := range slices.Sorted(maps.Keys(last)) { // the order in which rows are locked
+		v := last[sku]
+		var stopped string
+		has := func(state string) bool { return slices.ContainsFunc(v.buckets, inState(state)) }
+		switch {
+		case v.moved || slices.Contains(r.Reopen, sku):
+		case !v.last.EndsAt.After(time.Now()):
+			stopped = "has ended"
+		case has(reservation.ScopeActive), has(reservation.ScopePrepared):
+		case v.begun: // the roll paused or closed it
+		case has(reservation.ScopePaused):
+			return nil, fmt.Errorf("version %d of SKU %s is paused, and the new one would be open: resume or close it first, or say --reopen %s", v.last.Version, sku, sku)
+		default:
+			stopped = "is closed"
+		}
+		if stopped != "" {
+			r.notef("SKU %s is left out: its version %d %s; --reopen %s sells what is left of it", sku, v.last.Version, stopped, sku)
+			continue
+		}
+		versions = append(versions, *v)
+	}
+	if len(versions) == 0 {
+		return nil, fmt.Errorf("the sale of every SKU of activity %s is closed or has ended: name those that are sold again by --reopen", r.ActivityID)
+	}
+	return versions, nil
+}
+
+// mayEnd looks for obstacles while the old version still sells.
+func (m *Manager) mayEnd(ctx context.Context, r Roll, v ending) error {
+	_, left, err := m.presentBuckets(ctx, r, v)
+	if err != nil || v.moved {
+		if v.moved && (r.Starts != nil || r.Ends != nil || r.Retention > 0 || r.Buckets > 0) {
+			r.notef("SKU %s: version %d was begun before and keeps its times and buckets; roll again for others", v.last.SKUID, r.To)
+		}
+		return err
+	}
+	next := r.successor(v.last, left)
+	if err := next.Validate(); err != nil {
+		return err
+	}
+	if next.Buckets < r.Buckets {
+		r.notef("%s: %d buckets, not %d: %d units are left, and each gets %d at least", next, next.Buckets, r.Buckets, left, MinPerBucket)
+	}
+	for _, doubt := range next.warnings(time.Now()) {
+		r.notef("%s: %s", next, doubt)
+	}
+	return nil
+}
+
+// presentBuckets returns the buckets that Redis still has, and their available units. A lost
+// bucket stops the roll until a person gives it up by closing it. If the roll has closed it
+// already, that takes LeaveLost.
+func (m *Manager) presentBuckets(ctx context.Context, r Roll, v ending) (scopes []reservation.Scope, left int64, err error) {
+	closedByRoll := v.begun && !v.moved && !notAllClosed(v.buckets)
+	all := pgstore.ScopesOf(v.buckets)
+	var lost []reservation.Scope
+	for i, s := range m.Redis.Snapshots(ctx, all) {
+		switch {
+		case s.Err != nil:
+			return nil, 0, s.Err
+		case s.Configured():
+			scopes, left = append(scopes, all[i]), left+s.Available
+		case v.begun && r.LeaveLost:
+		case closedByRoll || v.buckets[i].State != reservation.ScopeClosed:
+			lost = append(lost, all[i])
+		}
+	}
+	switch {
+	case len(lost) > 0 && v.begun:
+		return nil, 0, fmt.Errorf("%w; restore Redis, or say --leave-lost to give them up", &ConfigMissingError{lost})
+	case len(lost) > 0:
+		return nil, 0, fmt.Errorf("%w; `reconciler scope close` gives them up", &ConfigMissingError{lost})
+	}
+	return scopes, left, nil
+}
+
+// successor describes the version after old, of the units that are left.
+func (r Roll) successor(old reservation.Version, left int64) Spec {
+	s := Spec{
+		ActivityID: old.ActivityID, SKUID: old.SKUID, Version: r.To, Total: left, Buckets: r.Buckets,
+		StartsAt: time.Now(), EndsAt: old.EndsAt, Retention: old.RetentionUntil.Sub(old.EndsAt),
+	}
+	if old.StartsAt.After(s.StartsAt) { // a sale that has not begun is not opened early
+		s.StartsAt = old.StartsAt
+	}
+	if r.Starts != nil {
+		s.StartsAt = r.Starts.At
+	}
+	if r.Ends != nil {
+		s.EndsAt = r.Ends.At
+	}
+	if r.Retention > 0 {
+		s.Retention = r.Retention
+	}
+	if s.Buckets == 0 {
+		s.Buckets = old.Buckets
+	}
+	s.Buckets = min(s.Buckets, max(1, left/MinPerBucket))
+	return s
+}
+
+// moveStock closes the old versions, and registers the new ones with what is left of them.
+func (m *Manager) moveStock(ctx context.Context, r Roll, old []ending, steps []pgstore.RollStep, actor, reason string) ([]pgstore.Rolled, error) {
+	ours, err := m.Registry.HasReferenceStock(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := closing{Manager: m, roll: r, actor: actor, reason: reason}
+	if ours {
+		if err := c.closeAll(ctx, old); err != nil {
+			return nil, err
+		}
+		return m.Registry.RollReferenceStock(ctx, steps, actor, reason)
+	}
+	proved, err := c.proveAndClose(ctx, old)
+	if err != nil {
+		return nil, err
+	}
+	rolled := make([]pgstore.Rolled, len(steps))
+	for i, step := range steps {
+		left, err := m.Registry.RegisterSuccessor(ctx, step, proved.available(step.SKUID), actor)
+		if err != nil {
+			return nil, err
+		}
+		if now := proved.available(step.SKUID); now < left {
+			r.notef("SKU %s: version %d was given %d units, and version %d shows only %d as left by now. Give the new row of your stock table no more than the old one had left",
+				step.SKUID, step.To, left, step.Version, now)
+		}
+		stock, err := m.Registry.ShopStock(ctx, step.VersionID)
+		if err != nil {
+			return nil, err
+		}
+		rolled[i] = pgstore.Rolled{Sold: stock.Registered - left, Left: left}
+	}
+	return rolled, nil
+}
+
+// begin opens the new versions as they are registered, and makes them current.
+func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgstore.Rolled, actor string) ([]RolledSKU, error) {
+	out := make([]RolledSKU, len(old))
+	var last reservation.Version
+	for i, v := range old {
+		found, err := m.registered(ctx, r.after(v))
+		if err != nil {
+			return nil, err
+		}
+		if len(found) == 0 {
+			return nil, fmt.Errorf("version %d of SKU %s is not registered", r.To, v.last.SKUID)
+		}
+		next := found[0].Version()
+		if err := m.provision(ctx, next.VersionID); err != nil {
+			return nil, err
+		}
+		if last.SKUID == "" || next.EndsAt.After(last.EndsAt) {
+			last = next
+		}
+		out[i] = RolledSKU{SKUID: v.last.SKUID, From: v.last.Version, To: r.To, Sold: rolled[i].Sold, Left: rolled[i].Left, Buckets: next.Buckets, Open: !r.Prepare}
+		if r.Prepare {
+			continue
+		}
+		if err := m.activate(ctx, next.VersionID, actor); err != nil {
+			return nil, err
+		}
+	}
+	if r.Prepare {
+		return out, nil
+	}
+	return out, m.setCurrent(ctx, last)
+}

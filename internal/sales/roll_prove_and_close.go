@@ -1,0 +1,231 @@
+package sales
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	// pollInterval is the pause between two looks at what is undecided.
+	pollInterval = 500 * time.Millisecond
+	// maxProofs is how often one roll proves versions whose numbers keep changing.
+	maxProofs = 5
+)
+
+// closing is the part of a roll that ends the old versions.
+type closing struct {
+	*Manager
+	roll          Roll
+	actor, reason string
+}
+
+// bucketNumbers are what the proof of a bucket rests on.
+type bucketNumbers struct{ initial, available, reserved, released, undecided int64 }
+
+// numbers are those of the old versions' buckets that Redis has.
+type numbers map[reservation.Scope]bucketNumbers
+
+func (n numbers) available(skuID string) (units int64) {
+	for scope, bucket := range n {
+		if scope.SKUID == skuID {
+			units += bucket.available
+		}
+	}
+	return units
+}
+
+func (n numbers) undecided() (members int64) {
+	for _, bucket := range n {
+		members += bucket.undecided
+	}
+	return members
+}
+
+// closeAll closes the versions, with the lost buckets that were given up.
+func (c closing) closeAll(ctx context.Context, versions []ending) error {
+	var scopes []reservation.Scope
+	for _, v := range versions {
+		scopes = append(scopes, pgstore.ScopesOf(v.buckets)...)
+	}
+	if _, err := c.closeScopes(ctx, scopes, c.actor, c.reason); err != nil {
+		return fmt.Errorf("close the old version: %w", err)
+	}
+	return nil
+}
+
+// proveAndClose pauses the versions, waits until all is decided, proves their numbers,
+// and only then closes them. A paused version can be recounted and resumed, a closed one
+// cannot. It returns numbers that were the same before the proof and after the close.
+func (c closing) proveAndClose(ctx context.Context, versions []ending) (numbers, error) {
+	var timeUp <-chan time.Time
+	if c.roll.Wait > 0 {
+		timeUp = time.After(c.roll.Wait)
+	}
+	for range maxProofs {
+		before, err := c.awaitDecided(ctx, versions, timeUp)
+		if err != nil {
+			return nil, err
+		}
+		unproved := c.prove(ctx, versions, before)
+		after, err := c.stop(ctx, versions)
+		switch {
+		case err != nil:
+			return nil, err
+		case !maps.Equal(before, after):
+			continue
+		case unproved != nil:
+			return nil, unproved
+		}
+		if err := c.closeAll(ctx, versions); err != nil {
+			return nil, err
+		}
+		if after, err = c.stop(ctx, versions); err != nil || maps.Equal(before, after) {
+			return after, err
+		}
+	}
+	return nil, fmt.Errorf("%w: its stock changed during each of %d comparisons; let the daemon finish its repairs and transfers, then roll again. %s",
+		ErrUndecided, maxProofs, c.wayOut(ctx, versions[0]))
+}
+
+// awaitDecided keeps the versions stopped until none of their reservations is undecided.
+func (c closing) awaitDecided(ctx context.Context, versions []ending, timeUp <-chan time.Time) (numbers, error) {
+	for {
+		now, err := c.stop(ctx, versions)
+		if err != nil || now.undecided() == 0 {
+			return now, err
+		}
+		if c.roll.Undecided != nil {
+			c.roll.Undecided(now.undecided())
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-timeUp:
+			return nil, fmt.Errorf("%w: the indexes hold %d; let the daemon settle them, then roll again. %s",
+				ErrUndecided, now.undecided(), c.wayOut(ctx, versions[0]))
+		case <-time.After(pollInterval):
+		}
+	}
+}
+
+// stop makes sure that the versions sell nothing, and then reads their numbers. Every step calls
+// it, because a failover may undo a pause or a close.
+func (c closing) stop(ctx context.Context, versions []ending) (numbers, error) {
+	all := numbers{}
+	for _, v := range versions {
+		present, _, err := c.presentBuckets(ctx, c.roll, v)
+		if err == nil {
+			err = c.stopBuckets(ctx, v.last.VersionID, present)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
+		}
+		for i, s := range c.Redis.Snapshots(ctx, present) {
+			if s.Err != nil {
+				return nil, s.Err
+			}
+			all[present[i]] = bucketNumbers{s.Initial, s.Available, s.Reserved, s.ReleasedTotal, s.Pending + s.Expiry}
+		}
+	}
+	return all, nil
+}
+
+// stopBuckets pauses the buckets that sell, and closes those that only one side has as closed.
+func (c closing) stopBuckets(ctx context.Context, version reservation.VersionID, scopes []reservation.Scope) error {
+	// Read Redis first. A resume calls off the roll in the registry before it changes Redis.
+	snapshots := c.Redis.Snapshots(ctx, scopes)
+	buckets, err := c.registered(ctx, version)
+	if err != nil {
+		return err
+	}
+	registered := map[reservation.Scope]lua.State{}
+	for _, b := range buckets {
+		if b.Successor == 0 {
+			return pgstore.ErrRollCalledOff
+		}
+		registered[b.Scope] = lua.State(b.State)
+	}
+	changes := map[lua.State][]reservation.Scope{}
+	for i, s := range snapshots {
+		if s.Err != nil {
+			return s.Err
+		}
+		if target, due := stoppedState(s.State, registered[scopes[i]]); due {
+			changes[target] = append(changes[target], scopes[i])
+		}
+	}
+	for target, group := range changes {
+		if err := c.Change(ctx, group, target, c.actor, c.reason); err != nil {
+			return fmt.Errorf("stop the old version: %w", err)
+		}
+	}
+	return nil
+}
+
+// stoppedState returns the state in which a bucket waits for the proof, and whether Redis or the
+// registry is not in it yet.
+func stoppedState(inRedis, registered lua.State) (target lua.State, due bool) {
+	switch {
+	case inRedis == lua.StateClosed, registered == lua.StateClosed:
+		target = lua.StateClosed
+	case inRedis == lua.StatePrepared: // it sells nothing, and cannot be paused
+		return inRedis, false
+	default:
+		target = lua.StatePaused
+	}
+	return target, inRedis != target || registered != target
+}
+
+// prove checks every version before any is closed. A version whose units have moved was proved
+// before. It cannot be recounted any more, so later drift must not keep its successor closed.
+func (c closing) prove(ctx context.Context, versions []ending, present numbers) error {
+	for _, v := range versions {
+		if v.moved {
+			continue
+		}
+		if err := c.proveVersion(ctx, v, present); err != nil {
+			return fmt.Errorf("what is left of version %d of SKU %s cannot be said: %w. Put it right, then roll again. %s",
+				v.last.Version, v.last.SKUID, err, c.wayOut(ctx, v))
+		}
+	}
+	return nil
+}
+
+// proveVersion proves the whole version, or each bucket that is not lost. The units of lost
+// buckets are unknown and stay behind.
+func (c closing) proveVersion(ctx context.Context, v ending, present numbers) error {
+	if err := c.proveSupplies(ctx, v, present); err != nil {
+		return err
+	}
+	scopes := slices.DeleteFunc(pgstore.ScopesOf(v.buckets), func(s reservation.Scope) bool {
+		_, there := present[s]
+		return !there
+	})
+	if len(scopes) == len(v.buckets) {
+		return c.roll.Consistent(ctx, v.last, nil)
+	}
+	c.roll.notef("SKU %s: Redis has lost %d of %d buckets of version %d; their units are not moved",
+		v.last.SKUID, len(v.buckets)-len(scopes), len(v.buckets), v.last.Version)
+	for _, s := range scopes {
+		if err := c.roll.Consistent(ctx, v.last, &s.Bucket); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// wayOut tells a person in what state a failed roll leaves the sale, and what to do.
+func (c closing) wayOut(ctx context.Context, v ending) string {
+	if buckets, err := c.registered(ctx, v.last.VersionID); err == nil && !notAllClosed(buckets) {
+		return "Until then nothing is sold: the version is CLOSED. If it cannot be put right, `reconciler scope create` a newer one with the units that your stock table has left"
+	}
+	return fmt.Sprintf("Until then the activity stays PAUSED. To sell on without the roll, resume each SKU: `reconciler scope resume --activity %s --sku %s --version %d`",
+		v.last.ActivityID, v.last.SKUID, v.last.Version)
+}

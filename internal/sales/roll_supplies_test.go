@@ -1,0 +1,118 @@
+package sales_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/mode"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/transfer"
+)
+
+func proved(int) error { return nil }
+
+func (b bench) hold() {
+	b.t.Helper()
+	b.succeeds(b.Registry.HoldScopes(b.t.Context(), b.spec.Scopes(), "ann", "test"))
+}
+
+func TestRollEndsOpenSupplies(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		prepare func(bench)
+		left    int64
+	}{
+		"an addition is finished":  {func(b bench) { b.interrupted(b.request(4), recorded) }, 24},
+		"what is out is booked":    {func(b bench) { b.interrupted(b.request(-4), movedInRedis) }, 16},
+		"nothing out is cancelled": {func(b bench) { b.interrupted(b.request(-4), recorded) }, 20},
+		"what waits is cancelled":  {func(b bench) { b.interrupted(b.request(-4), recorded); b.hold() }, 20},
+		"own table and a failover": {func(b bench) { b.adoptStock(); b.failOver(b.supply(-4).Rows[0]) }, 16},
+		"a lost bucket's is cancelled": {func(b bench) {
+			lost := b.interrupted(b.request(-4), movedInRedis).Scope()
+			b.redis.Del(b.t.Context(), lost.MetaKey(), lost.StockKey())
+			_, err := b.Close(b.t.Context(), b.spec.Scopes()[lost.Bucket:][:1], "ann", "lost")
+			b.succeeds(err)
+		}, 18},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newSupplyBench(t, 2)
+			c.prepare(b)
+			rolled, err := b.rollProving(proved)
+			if err != nil || rolled[0].Left != c.left || rolled[0].Sold != 0 {
+				t.Errorf("%+v, %v; want %d left", rolled, err, c.left)
+			}
+		})
+	}
+}
+
+func TestRollIsRefusedBesideUnbookedUnits(t *testing.T) {
+	t.Parallel()
+	b := newSupplyBench(t, 1)
+	b.interrupted(b.request(-4), movedInRedis)
+	b.hold()
+	if _, err := b.rollProving(proved); !errors.Is(err, pgstore.ErrSupplyOpen) {
+		t.Errorf("got %v", err)
+	}
+	b.wantStates("ACTIVE")
+}
+
+func TestRollOfAnOwnTableWaitsForAnUndoneWithdrawal(t *testing.T) {
+	t.Parallel()
+	b := newSupplyBench(t, 1)
+	b.adoptStock()
+	b.failOver(b.supply(-4).Rows[0])
+	b.hold()
+	if _, err := b.rollProving(proved); !errors.Is(err, pgstore.ErrSupplyOpen) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestNoSupplyBeginsDuringARoll(t *testing.T) {
+	t.Parallel()
+	b := newSupplyBench(t, 1)
+	b.adoptStock()
+	_, err := b.rollProving(func(int) error {
+		_, err := b.Supply(t.Context(), b.request(-1))
+		return err
+	})
+	if !errors.Is(err, pgstore.ErrRolling) {
+		t.Errorf("while the roll has its lock: %v", err)
+	}
+	b.wantRefusal(b.request(-1), "a roll to version 8 has begun")
+}
+
+func TestRollLeavesTransfersAlone(t *testing.T) {
+	t.Parallel()
+	b := newSupplyBench(t, 2)
+	b.interrupted(b.request(4), recorded)
+	planned := transfer.Transfer{ID: transfer.NewID(), Key: b.spec.ID(), Receiver: 1, Amount: 3, State: transfer.Planned, CreatedBy: "ann", Reason: "test"}
+	b.succeeds(b.Registry.CreateTransfers(t.Context(), []transfer.Transfer{planned}))
+	_, err := b.rollProving(proved)
+	b.succeeds(err)
+	if donor := b.Redis.Snapshots(t.Context(), b.spec.Scopes())[0]; donor.Initial != 12 {
+		t.Errorf("the donor has %d units, want its 10 and 2 added ones", donor.Initial)
+	}
+}
+
+func TestRollMovesNoSupplyInModeObserve(t *testing.T) {
+	t.Parallel()
+	b := newSupplyBench(t, 1)
+	r := sales.Roll{ActivityID: b.spec.ActivityID, Permit: func(context.Context) error { return mode.ErrObserve }}
+	b.interrupted(b.request(4), recorded)
+	if _, err := b.Roll(t.Context(), r, "ann", ""); !errors.Is(err, pgstore.ErrSupplyOpen) || !errors.Is(err, mode.ErrObserve) {
+		t.Fatalf("got %v", err)
+	}
+	b.wantStates("ACTIVE")
+	if stock := b.Redis.Snapshots(t.Context(), b.spec.Scopes())[0]; stock.Available != 10 {
+		t.Errorf("%d are available, want 10", stock.Available)
+	}
+
+	b.transferJob()
+	b.interrupted(b.request(-3), recorded) // cancelling it moves nothing
+	if rolled, err := b.Roll(t.Context(), r, "ann", ""); err != nil || rolled[0].Left != 14 {
+		t.Errorf("%+v, %v; want 14 left", rolled, err)
+	}
+}

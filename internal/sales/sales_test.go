@@ -1,0 +1,362 @@
+package sales_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+type bench struct {
+	*sales.Manager
+	t     *testing.T
+	redis redis.UniversalClient
+	owner *pgxpool.Pool // of the database
+	spec  sales.Spec
+}
+
+// newBench makes a manager with minimal rights in PostgreSQL. It uses a Redis cluster, so buckets are on several nodes.
+func newBench(t *testing.T) bench {
+	t.Helper()
+	stack := stacktest.Shared(t)
+	database := stacktest.Database(t, stack)
+	owner, err := pgxpool.New(t.Context(), database)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(owner.Close)
+	url := stacktest.LoginURL(t, stack, database, "seckill_operator")
+	registry, err := pgstore.Open(t.Context(), saletest.Postgres(url))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(registry.Close)
+	store, clients := saletest.Store(t, saletest.Redis(stack.Cluster().Addrs()...), stacktest.Patience)
+	scope := stacktest.Scope(t)
+	now := time.Now()
+	return bench{
+		Manager: &sales.Manager{Redis: store, Registry: registry}, t: t, redis: clients.Reading, owner: owner,
+		spec: sales.Spec{
+			ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 7, Total: 1001, Buckets: 4,
+			StartsAt: now, EndsAt: now.Add(time.Hour), Retention: time.Hour,
+		},
+	}
+}
+
+func (b bench) create() {
+	b.t.Helper()
+	if err := b.Create(b.t.Context(), b.spec, "test"); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// states are the buckets' states in Redis and in the registry.
+func (b bench) states() (inRedis []lua.State, registered []string) {
+	b.t.Helper()
+	for _, s := range b.Redis.Snapshots(b.t.Context(), b.spec.Scopes()) {
+		if s.Err != nil {
+			b.t.Fatal(s.Err)
+		}
+		inRedis = append(inRedis, s.State)
+	}
+	found, err := b.Registry.Scopes(b.t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID}})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	for _, f := range found {
+		registered = append(registered, f.State)
+	}
+	return inRedis, registered
+}
+
+func (b bench) wantStates(states ...lua.State) {
+	b.t.Helper()
+	var alike []string
+	for _, s := range states {
+		alike = append(alike, string(s))
+	}
+	b.wantStatesApart(states, alike...)
+}
+
+// wantStatesApart is wantStates where Redis and the registry differ.
+func (b bench) wantStatesApart(states []lua.State, alike ...string) {
+	b.t.Helper()
+	inRedis, registered := b.states()
+	if diff := cmp.Diff(states, inRedis); diff != "" {
+		b.t.Errorf("Redis: %s", diff)
+	}
+	if diff := cmp.Diff(alike, registered); diff != "" {
+		b.t.Errorf("registry: %s", diff)
+	}
+}
+
+func TestCreate(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.create()
+	b.wantStates("ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE")
+	var initial []int64
+	for _, s := range b.Redis.Snapshots(t.Context(), b.spec.Scopes()) {
+		initial = append(initial, s.Initial)
+		if s.Available != s.Initial || s.Reserved != 0 {
+			t.Errorf("a fresh bucket has %+v", s.SnapshotReply)
+		}
+	}
+	if diff := cmp.Diff([]int64{251, 250, 250, 250}, initial); diff != "" {
+		t.Error(diff)
+	}
+	key := reservation.CurrentVersionKey(b.spec.ActivityID)
+	if got := b.redis.Get(t.Context(), key).Val(); got != "7" {
+		t.Errorf("current version %q, want 7", got)
+	}
+	expires := func(key string, afterEnd time.Duration) {
+		t.Helper()
+		if got, want := b.redis.PExpireTime(t.Context(), key).Val().Milliseconds(), b.spec.EndsAt.Add(afterEnd).UnixMilli(); got != want {
+			t.Errorf("%s expires at %d, want %s after the end, at %d", key, got, afterEnd, want)
+		}
+	}
+	expires(key, 30*24*time.Hour)
+	for _, scope := range b.spec.Scopes() {
+		expires(scope.StockKey(), b.spec.Retention)
+	}
+}
+
+func TestCreateCompletesWhatWasBegun(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	scopes := b.spec.Scopes()
+	b.create()
+	// As if the first run had died: bucket 2 is only registered, and bucket 3 is written but not yet opened.
+	b.redis.Del(t.Context(), scopes[2].MetaKey())
+	b.redis.Del(t.Context(), scopes[2].StockKey())
+	b.redis.HSet(t.Context(), scopes[3].MetaKey(), "state", "PREPARED")
+	if _, err := b.Registry.Pool().Exec(t.Context(), `UPDATE seckill.scope SET confirmed_at = NULL WHERE activity_id = $1 AND bucket_id = 2`, b.spec.ActivityID); err != nil {
+		t.Fatal(err)
+	}
+	b.create()
+	b.wantStates("ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE")
+}
+
+func TestCreateNeverRefillsAConfirmedBucket(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.create()
+	lost := b.spec.Scopes()[1]
+	b.redis.Del(t.Context(), lost.StockKey())
+	b.redis.Del(t.Context(), lost.MetaKey())
+	var missing *sales.ConfigMissingError
+	if err := b.Create(t.Context(), b.spec, "test"); !errors.As(err, &missing) || len(missing.Scopes) != 1 || missing.Scopes[0] != lost {
+		t.Errorf("got %v, want config_missing of %s", err, lost)
+	}
+	if n := b.redis.Exists(t.Context(), lost.StockKey()).Val(); n != 0 {
+		t.Error("the lost stock was filled again: its sold units would be sold twice")
+	}
+}
+
+func TestCreateDoesNotResumeWhatIsPaused(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.create()
+	if err := b.Change(t.Context(), b.spec.Scopes()[:1], lua.StatePaused, "test", ""); err != nil {
+		t.Fatal(err)
+	}
+	b.create()
+	b.wantStates("PAUSED", "ACTIVE", "ACTIVE", "ACTIVE")
+	// A failover undid the pause, or even the opening. The registry still says PAUSED.
+	meta := b.spec.Scopes()[0].MetaKey()
+	for _, state := range []lua.State{lua.StateActive, lua.StatePrepared} {
+		b.redis.HSet(t.Context(), meta, "state", string(state))
+		b.create()
+		b.wantStatesApart([]lua.State{state, "ACTIVE", "ACTIVE", "ACTIVE"}, "PAUSED", "ACTIVE", "ACTIVE", "ACTIVE")
+	}
+}
+
+func TestCreateRefusesOtherValues(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.create()
+	for name, change := range map[string]func(*sales.Spec){
+		"total":   func(s *sales.Spec) { s.Total++ },
+		"buckets": func(s *sales.Spec) { s.Buckets++ },
+		"end":     func(s *sales.Spec) { s.EndsAt = s.EndsAt.Add(time.Second) },
+	} {
+		spec := b.spec
+		change(&spec)
+		var differs *pgstore.VersionDiffersError
+		if err := b.Create(t.Context(), spec, "test"); !errors.As(err, &differs) {
+			t.Errorf("another %s: %v, want VersionDiffersError", name, err)
+		}
+	}
+	for name, change := range map[string]func(*sales.Spec){
+		"no units per bucket": func(s *sales.Spec) { s.Total = 10; s.Buckets = 32 },
+		"ends before start":   func(s *sales.Spec) { s.EndsAt = s.StartsAt },
+		"no retention":        func(s *sales.Spec) { s.Retention = 0 },
+		"id with a brace":     func(s *sales.Spec) { s.SKUID = "{x}" },
+		"negative total":      func(s *sales.Spec) { s.Total = -1 },
+		"no bucket":           func(s *sales.Spec) { s.Buckets = 0 },
+	} {
+		spec := b.spec
+		spec.Version = 8
+		change(&spec)
+		if err := b.Create(t.Context(), spec, "test"); err == nil {
+			t.Errorf("%s: created", name)
+		}
+	}
+}
+
+func TestCurrentVersionNeverGoesBack(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.create()
+	old := b
+	old.spec.Version = 6
+	old.create()
+	if got := b.current(); got != "7" {
+		t.Errorf("current version %q after creating an older one, want 7", got)
+	}
+	// Its expiry does not move back either, when another SKU ends earlier.
+	key := reservation.CurrentVersionKey(b.spec.ActivityID)
+	before := b.redis.PExpireTime(t.Context(), key).Val()
+	early := b
+	early.spec = b.second()
+	early.spec.EndsAt = b.spec.EndsAt.Add(-time.Minute)
+	early.create()
+	if after := b.redis.PExpireTime(t.Context(), key).Val(); after != before || before <= 0 {
+		t.Errorf("the key expired at %d, and does at %d", before, after)
+	}
+	// A failover rolled current_version back, or lost it.
+	for _, lose := range []func() error{
+		func() error { return b.redis.Set(t.Context(), key, 6, time.Hour).Err() },
+		func() error { return b.redis.Del(t.Context(), key).Err() },
+	} {
+		if err := lose(); err != nil {
+			t.Fatal(err)
+		}
+		lost := b.current()
+		for _, change := range []bool{false, true} {
+			behind, err := b.KeepCurrent(t.Context(), change)
+			if err != nil || len(behind) != 1 || behind[0].Version != 7 {
+				t.Errorf("behind: %+v, %v; want version 7", behind, err)
+			}
+			if got := b.current(); !change && got != lost || change && got != "7" {
+				t.Errorf("current version %q, change %v", got, change)
+			}
+		}
+		if after := b.redis.PExpireTime(t.Context(), key).Val(); after != before {
+			t.Errorf("set again, the key expires at %d, want %d", after, before)
+		}
+	}
+	if behind, err := b.KeepCurrent(t.Context(), true); err != nil || len(behind) != 0 {
+		t.Errorf("once it is set again: %+v, %v", behind, err)
+	}
+}
+
+func TestChange(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.create()
+	scopes := b.spec.Scopes()
+	change := func(target lua.State, scopes ...reservation.Scope) error {
+		return b.Change(t.Context(), scopes, target, "test", "why")
+	}
+	if err := change(lua.StatePaused, scopes[:2]...); err != nil {
+		t.Fatal(err)
+	}
+	b.wantStates("PAUSED", "PAUSED", "ACTIVE", "ACTIVE")
+	if err := change(lua.StatePaused, scopes...); err != nil {
+		t.Errorf("pausing what is paused: %v", err)
+	}
+	if err := change(lua.StateClosed, scopes[0]); err != nil {
+		t.Fatal(err)
+	}
+	if err := change(lua.StateActive, scopes...); err == nil {
+		t.Error("a closed scope was opened again")
+	}
+	b.wantStates("CLOSED", "PAUSED", "PAUSED", "PAUSED") // all or none
+	b.redis.Del(t.Context(), scopes[3].MetaKey())
+	var missing *sales.ConfigMissingError
+	if err := change(lua.StateActive, scopes[3]); !errors.As(err, &missing) {
+		t.Errorf("without meta: %v, want config_missing", err)
+	}
+}
+
+// Close can give up a bucket that Redis has lost. If meta is gone, only the registry changes.
+// No other call closes such a bucket, and none refills it.
+func TestCloseOfWhatIsLost(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.create()
+	scopes := b.spec.Scopes()
+	b.redis.Del(t.Context(), scopes[1].MetaKey())
+	b.redis.Del(t.Context(), scopes[2].StockKey())
+	var missing *sales.ConfigMissingError
+	if err := b.Change(t.Context(), scopes, lua.StateClosed, "test", ""); !errors.As(err, &missing) {
+		t.Errorf("a change that gives nothing up: %v", err)
+	}
+	b.wantStatesApart([]lua.State{"ACTIVE", "", "ACTIVE", "ACTIVE"}, "ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE")
+	lost, err := b.Close(t.Context(), scopes[:3], "test", "the server is gone")
+	if diff := cmp.Diff(scopes[1:3], lost); diff != "" || err != nil {
+		t.Errorf("given up %v, %v", lost, err)
+	}
+	b.wantStatesApart([]lua.State{"CLOSED", "", "CLOSED", "ACTIVE"}, "CLOSED", "CLOSED", "CLOSED", "ACTIVE")
+	if again, err := b.Close(t.Context(), scopes[:3], "test", "again"); err != nil || len(again) != 2 {
+		t.Errorf("again: %v, %v", again, err)
+	}
+	if err := b.Create(t.Context(), b.spec, "test"); !errors.As(err, &missing) {
+		t.Errorf("what was given up was filled again: %v", err)
+	}
+	b.exec(`UPDATE seckill.scope SET confirmed_at = NULL, state = 'PREPARED' WHERE activity_id = $1 AND bucket_id = 1`, b.spec.ActivityID)
+	if lost, err := b.Close(t.Context(), scopes[1:2], "test", ""); err == nil {
+		t.Errorf("what was never there was closed: %v", lost)
+	}
+}
+
+func TestImport(t *testing.T) {
+	t.Parallel()
+	shop := newBench(t)
+	shop.create() // the shop's own tool, with a registry of its own
+	b := newBench(t)
+	b.spec = shop.spec
+	spec := b.spec
+	if err := b.Import(t.Context(), spec.ActivityID, spec.SKUID, spec.Version, 3, "test"); err == nil {
+		t.Error("3 of 4 buckets were imported: the units of the last would be nobody's")
+	}
+	if err := b.Import(t.Context(), spec.ActivityID, spec.SKUID, spec.Version, 4, "test"); err != nil {
+		t.Fatal(err)
+	}
+	b.wantStates("ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE")
+	found, err := b.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: spec.ActivityID}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if f := found[0]; f.Total != 1001 || f.Buckets != 4 || f.Initial != 251 || f.ConfirmedAt.IsZero() || !f.EndsAt.Equal(spec.EndsAt.Truncate(time.Millisecond)) {
+		t.Errorf("imported as %+v", f)
+	}
+	if err := b.Import(t.Context(), spec.ActivityID, spec.SKUID, spec.Version, 4, "test"); err != nil {
+		t.Errorf("importing twice: %v", err)
+	}
+	if err := b.Import(t.Context(), spec.ActivityID, spec.SKUID, 99, 1, "test"); !errors.Is(err, sales.ErrNotThere) {
+		t.Errorf("importing nothing: %v, want ErrNotThere", err)
+	}
+}
+
+func TestOnlyTheDecidingPostgresKeepsAVersionCurrent(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.create()
+	b.redis.Set(t.Context(), reservation.CurrentVersionKey(b.spec.ActivityID), 6, time.Hour)
+	b.redis.Set(t.Context(), b.spec.Scopes()[0].PostgresKey(), "another server", time.Hour)
+	if _, err := b.KeepCurrent(t.Context(), true); !errors.Is(err, pgstore.ErrOtherServer) || b.current() != "6" {
+		t.Errorf("%v, and the current version is %s", err, b.current())
+	}
+}

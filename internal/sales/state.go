@@ -1,0 +1,207 @@
+package sales
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// allowed lists, for each target state, the states that lead to it.
+var allowed = map[lua.State][]lua.State{
+	lua.StateActive: {lua.StatePaused, lua.StatePrepared},
+	lua.StatePaused: {lua.StateActive},
+	lua.StateClosed: {lua.StatePrepared, lua.StateActive, lua.StatePaused},
+}
+
+// StateError means that the state of a scope does not allow what was asked for.
+type StateError struct {
+	Scope reservation.Scope
+	Why   string
+}
+
+func (e *StateError) Error() string { return fmt.Sprintf("scope %s %s", e.Scope, e.Why) }
+
+// Change moves all of the scopes to a state, or none. Redis changes first, so a registry that is
+// ahead always means that Redis went back (state_regressed). A scope that is CLOSED in the
+// registry stays closed. Resuming a version that a roll has paused calls off that roll.
+func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target lua.State, actor, reason string) error {
+	// Stopping a sale is always safe. An outdated registry may not know that it was closed.
+	if target == lua.StateActive {
+		if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+			return err
+		}
+	}
+	byState, err := m.movable(ctx, scopes, target)
+	if err != nil {
+		return err
+	}
+	versions, err := m.versionsOf(ctx, scopes)
+	if err != nil {
+		return err
+	}
+	var resumed [][]pgstore.RegisteredScope
+	for _, buckets := range versions {
+		chosen := slices.DeleteFunc(slices.Clone(buckets), func(b pgstore.RegisteredScope) bool { return !slices.Contains(scopes, b.Scope) })
+		if i := slices.IndexFunc(chosen, inState(reservation.ScopeClosed)); i >= 0 && target != lua.StateClosed {
+			return &StateError{chosen[i].Scope, fmt.Sprintf("was closed for good and cannot become %s. Redis has lost that, and may sell units "+
+				"that belong to a newer version: run `reconciler scope close` again", target)}
+		}
+		if target == lua.StateActive && slices.ContainsFunc(chosen, inState(reservation.ScopePaused)) {
+			resumed = append(resumed, buckets)
+		}
+	}
+	// This comes before Redis. Otherwise a waiting roll would mistake the change for a failover, and pause again.
+	if err := m.callOffRolls(ctx, resumed); err != nil {
+		return err
+	}
+	for _, state := range slices.Sorted(maps.Keys(byState)) {
+		if err := m.setState(ctx, byState[state], state, target); err != nil {
+			return err
+		}
+	}
+	return m.Registry.SetScopeState(ctx, scopes, string(target), actor, reason)
+}
+
+// movable groups the scopes that are not at the target by their state in Redis, or says
+// which of them cannot go there.
+func (m *Manager) movable(ctx context.Context, scopes []reservation.Scope, target lua.State) (map[lua.State][]reservation.Scope, error) {
+	byState := map[lua.State][]reservation.Scope{}
+	var errs []error
+	for i, s := range m.Redis.Snapshots(ctx, scopes) {
+		switch {
+		case s.Err != nil:
+			errs = append(errs, s.Err)
+		case s.State == "":
+			errs = append(errs, &ConfigMissingError{[]reservation.Scope{scopes[i]}})
+		case s.State == target:
+		case s.State == lua.StatePrepared && target == lua.StatePaused:
+			errs = append(errs, &StateError{scopes[i], "is PREPARED and cannot become PAUSED. It sells nothing. If a failover took it back there, " +
+				"run `reconciler scope resume` and pause it at once; it sells in between"})
+		case !slices.Contains(allowed[target], s.State):
+			errs = append(errs, &StateError{scopes[i], fmt.Sprintf("is %s and cannot become %s", s.State, target)})
+		default:
+			byState[s.State] = append(byState[s.State], scopes[i])
+		}
+	}
+	return byState, errors.Join(errs...)
+}
+
+func (m *Manager) setState(ctx context.Context, scopes []reservation.Scope, expected, target lua.State) error {
+	if len(scopes) == 0 {
+		return nil
+	}
+	batch := m.Redis.Writer().Batch()
+	results := make([]*lua.Result[lua.SetStateReply], len(scopes))
+	for i, scope := range scopes {
+		results[i] = batch.SetState(scope, lua.SetStateArgs{Expected: expected, Target: target})
+	}
+	if err := batch.Run(ctx); err != nil {
+		return err
+	}
+	var errs []error
+	for i, r := range results {
+		reply, err := r.Get()
+		if err == nil && reply.Code != lua.SetStateDone && reply.Code != lua.SetStateAlready {
+			err = fmt.Errorf("set %s from %s to %s: Redis says %s, its state is %q", scopes[i], expected, target, reply.Code, reply.State)
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+// versionsOf reads all buckets of the scopes' versions.
+func (m *Manager) versionsOf(ctx context.Context, scopes []reservation.Scope) ([][]pgstore.RegisteredScope, error) {
+	var versions [][]pgstore.RegisteredScope
+	seen := map[reservation.VersionID]bool{}
+	for _, s := range scopes {
+		v := s.VersionID()
+		if seen[v] {
+			continue
+		}
+		seen[v] = true
+		buckets, err := m.registered(ctx, v)
+		if err != nil {
+			return nil, err
+		}
+		if len(buckets) == 0 {
+			return nil, fmt.Errorf("scope %s: %w", s, pgstore.ErrNotFound)
+		}
+		versions = append(versions, buckets)
+	}
+	return versions, nil
+}
+
+func inState(state string) func(pgstore.RegisteredScope) bool {
+	return func(b pgstore.RegisteredScope) bool { return b.State == state }
+}
+
+func notAllClosed(buckets []pgstore.RegisteredScope) bool {
+	return slices.ContainsFunc(buckets, func(b pgstore.RegisteredScope) bool { return b.State != reservation.ScopeClosed })
+}
+
+// callOffRolls ends unfinished rolls after a person resumed or closed the version. Otherwise the
+// next roll would mistake that person's pause or close for its own.
+func (m *Manager) callOffRolls(ctx context.Context, versions [][]pgstore.RegisteredScope) error {
+	for _, buckets := range versions {
+		if b := buckets[0]; b.Successor != 0 && !b.Moved {
+			if err := m.Registry.CallOffRoll(ctx, b.Scope.VersionID()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Close ends the sale in the scopes for good. Scopes that Redis has lost are given up: workers
+// stop reporting them, and they are returned so that the person can be told. Closing a whole
+// version calls off its unfinished roll.
+func (m *Manager) Close(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
+	if lost, err = m.closeScopes(ctx, scopes, actor, reason); err != nil {
+		return nil, err
+	}
+	versions, err := m.versionsOf(ctx, scopes)
+	if err != nil {
+		return nil, err
+	}
+	return lost, m.callOffRolls(ctx, slices.DeleteFunc(versions, notAllClosed))
+}
+
+func (m *Manager) closeScopes(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
+	var there, gone []reservation.Scope
+	for i, s := range m.Redis.Snapshots(ctx, scopes) {
+		if s.Err == nil && !s.Configured() {
+			lost = append(lost, scopes[i])
+		}
+		if s.Err == nil && s.State == "" {
+			gone = append(gone, scopes[i])
+			continue
+		}
+		there = append(there, scopes[i])
+	}
+	for _, scope := range gone {
+		registered, err := m.Registry.Scope(ctx, scope)
+		if err != nil {
+			return nil, err
+		}
+		if registered.ConfirmedAt.IsZero() {
+			return nil, &StateError{scope, "was never confirmed: there is nothing to close; run `reconciler scope create` again"}
+		}
+	}
+	if len(there) > 0 {
+		if err := m.Change(ctx, there, lua.StateClosed, actor, reason); err != nil {
+			return nil, err
+		}
+	}
+	if len(gone) > 0 {
+		if err := m.Registry.SetScopeState(ctx, gone, reservation.ScopeClosed, actor, reason); err != nil {
+			return nil, err
+		}
+	}
+	return lost, nil
+}

@@ -1,0 +1,183 @@
+package sales
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// Supply adds stock to a running version, or withdraws some. Without an ID, a request for the
+// same units and bucket, with the same reason, counts as a repetition.
+type Supply struct {
+	transfer.SupplyRequest
+	TotalRaised bool // an adopter's total was raised, where no view shows it
+	DryRun      bool
+}
+
+// Supplied is what a supply has done, or in a dry run would do.
+type Supplied struct {
+	ID        string
+	Rows      []transfer.Transfer
+	Units     int64 // by which the total has changed
+	Total     int64 // of the version, afterwards
+	Available int64 // of the version, afterwards
+	Repeated  bool  // an earlier call began it
+	OwnStock  bool  // the adopter has to lower the total after a withdrawal
+}
+
+// Errors of a supply that was begun. They come with a [Supplied].
+var (
+	ErrSupplyUnfinished = errors.New("the supply is recorded but not finished; the daemon finishes it, and so does repeating the request")
+	ErrSupplyShort      = errors.New("fewer units were withdrawn than asked for")
+)
+
+// maxDrives is enough for every step of a supply. A drive ends early whenever the daemon
+// takes a step first.
+const maxDrives = 4
+
+// Supply records a supply and carries it out. Repeating it finishes it, and never changes the
+// stock twice. Refusals are [transfer.ErrSupplyRefused].
+func (m *Manager) Supply(ctx context.Context, s Supply) (Supplied, error) {
+	s.ID = s.requestID()
+	if err := errors.Join(s.Key.Scope(0).Validate(), reservation.ValidateID(s.ID)); err != nil {
+		return Supplied{}, fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, err)
+	}
+	if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+		return Supplied{}, err
+	}
+	if s.DryRun {
+		return m.planSupply(ctx, s)
+	}
+	unlock, err := m.Registry.LockSupply(ctx, s.Key.ActivityID)
+	if err != nil {
+		return Supplied{}, err
+	}
+	defer unlock()
+	result, err := m.planSupply(ctx, s)
+	if err == nil && !result.Repeated {
+		err = m.Registry.BeginSupply(ctx, s.SupplyRequest, result.Rows, s.TotalRaised)
+	}
+	if err != nil {
+		return Supplied{}, err
+	}
+	return m.carryOut(ctx, s, result)
+}
+
+func (s Supply) requestID() string {
+	if s.ID != "" {
+		return s.ID
+	}
+	bucket := int64(-1)
+	if s.Bucket != nil {
+		bucket = *s.Bucket
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", s.Units, bucket, s.Reason))
+	return hex.EncodeToString(sum[:8])
+}
+
+// planSupply finds the rows of an earlier call, or proposes new ones.
+func (m *Manager) planSupply(ctx context.Context, s Supply) (Supplied, error) {
+	books, err := m.books(ctx, s.Key)
+	if errors.Is(err, errNotLive) {
+		err = fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, err)
+	}
+	if err != nil {
+		return Supplied{}, err
+	}
+	reference, err := m.Registry.HasReferenceStock(ctx)
+	if err != nil {
+		return Supplied{}, err
+	}
+	result := Supplied{ID: s.ID, OwnStock: !reference}.from(books)
+	if result.Repeated = len(result.Rows) > 0; result.Repeated {
+		return result, errors.Join(s.matches(result.Rows), books.Check())
+	}
+	if result.Rows, err = m.transfers().Planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
+		return Supplied{}, err
+	}
+	if err := m.Registry.CheckSupply(ctx, s.SupplyRequest, s.TotalRaised); err != nil {
+		return Supplied{}, err
+	}
+	if s.DryRun {
+		result.Units, result.Total, result.Available = s.Units, result.Total+s.Units, result.Available+s.Units
+	}
+	return result, nil
+}
+
+// matches refuses an ID that was used for a different request.
+func (s Supply) matches(rows []transfer.Transfer) error {
+	var units int64
+	sameBucket := true
+	for _, t := range rows {
+		if t.RefundOf == "" {
+			units += t.Units()
+		}
+		sameBucket = sameBucket && (s.Bucket == nil || *s.Bucket == t.Scope().Bucket)
+	}
+	if units != s.Units || !sameBucket {
+		return fmt.Errorf("%w: the id %s belongs to another supply, of %+d units: choose a new one", transfer.ErrSupplyRefused, s.ID, units)
+	}
+	return nil
+}
+
+// from fills in rows and numbers.
+func (s Supplied) from(b transfer.Books) Supplied {
+	s.Rows = slices.DeleteFunc(slices.Clone(b.Version.Transfers), func(t transfer.Transfer) bool { return t.RequestID != s.ID })
+	s.Units, s.Total, s.Available = transfer.Supplied(s.Rows), b.Version.Total(), 0
+	for _, bucket := range b.Buckets {
+		s.Available += max(bucket.Available, 0)
+	}
+	return s
+}
+
+func (m *Manager) carryOut(ctx context.Context, s Supply, result Supplied) (Supplied, error) {
+	var obstacle error
+	for range maxDrives {
+		_, driveErr := m.transfers().Worker.Drive(ctx, transfer.FilterOf(s.Key))
+		books, err := m.books(ctx, s.Key)
+		if err == nil {
+			result, err = result.from(books), books.Check()
+		}
+		if err != nil {
+			return result, fmt.Errorf("%w: %w", ErrSupplyUnfinished, err)
+		}
+		pairs := books.Pairs()
+		switch i := slices.IndexFunc(pairs, func(p transfer.Pair) bool { return p.Transfer.RequestID == s.ID && p.Unfinished() }); {
+		case i >= 0:
+			obstacle = errors.Join(waitsFor(pairs[i]), driveErr)
+		case result.Units != s.Units:
+			return result, fmt.Errorf("%w: %d of %d; %d are available now", ErrSupplyShort, -result.Units, -s.Units, result.Available)
+		default:
+			return result, nil
+		}
+	}
+	return result, fmt.Errorf("%w: %w", ErrSupplyUnfinished, obstacle)
+}
+
+func waitsFor(p transfer.Pair) error {
+	return fmt.Errorf("%s (`reconciler transfer show %s`)", p.Step().Why, p.Transfer.ID)
+}
+
+func (m *Manager) transfers() runs.Transfers {
+	return runs.NewTransfers(m.Redis, m.Registry, "")
+}
+
+var errNotLive = errors.New("is not registered, or its retention is over: see `reconciler scope list`")
+
+func (m *Manager) books(ctx context.Context, v reservation.VersionID) (transfer.Books, error) {
+	versions, err := m.Registry.Versions(ctx, transfer.FilterOf(v))
+	if err != nil {
+		return transfer.Books{}, err
+	}
+	if len(versions) == 0 {
+		return transfer.Books{}, fmt.Errorf("version %s %w", v, errNotLive)
+	}
+	return transfer.Reader{Journal: m.Registry, Stocks: m.Redis}.Books(ctx, versions)[0], nil
+}

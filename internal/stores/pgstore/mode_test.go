@@ -1,0 +1,207 @@
+package pgstore_test
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/seckill/reconciler/internal/stores/mode"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+func TestModeSwitch(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	ctx := t.Context()
+	if m, err := db.store.ModeSwitch(ctx); err != nil || m != (mode.Turn{}) || m.Observes() {
+		t.Errorf("never turned: %+v, %v", m, err)
+	}
+	operator := db.open(t, "seckill_operator")
+	if _, err := operator.SwitchMode(ctx, "observe", "ann", "odd numbers"); err != nil {
+		t.Fatal(err)
+	}
+	m, err := db.store.ModeSwitch(ctx)
+	if err != nil || !m.Observes() || m.By != "ann" || m.Reason != "odd numbers" || m.At.IsZero() {
+		t.Errorf("%+v, %v", m, err)
+	}
+	turned, err := db.store.SwitchMode(ctx, "act", "bob", "all is well")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if again, err := operator.ModeSwitch(ctx); err != nil || again.Observes() || again.By != "bob" || !again.At.After(m.At) || again != turned {
+		t.Errorf("%+v, %v; the one who turned it was told %+v", again, err, turned)
+	}
+	if _, err := db.store.SwitchMode(ctx, "off", "bob", "x"); err == nil {
+		t.Error("another mode is taken")
+	}
+	if diff := cmp.Diff([]string{"ann/mode_switched//observe/odd numbers", "bob/mode_switched//act/all is well"}, audited(t, db)); diff != "" {
+		t.Errorf("audit trail (-want +got):\n%s", diff)
+	}
+}
+
+// heldBack has a call of each method that mode observe must refuse.
+var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scope) error{
+	"Refence": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		_, err := s.Refence(ctx, []reservation.FenceRequest{{ID: "r2", Scope: scope}})
+		return err
+	},
+	"Fence": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		_, err := s.Fence(ctx, "test", []reservation.FenceRequest{{ID: "r1", Scope: scope}})
+		return err
+	},
+	"CorrectOrderNumbers": func(ctx context.Context, s *pgstore.Store, _ reservation.Scope) error {
+		_, err := s.CorrectOrderNumbers(ctx, []string{"r1"})
+		return err
+	},
+	"PlaceClaims": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.PlaceClaims(ctx, []string{"r1"}, scope.ActivityID, scope.SKUID, scope.Version)
+	},
+	"CreateTransfers": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.CreateTransfers(ctx, []transfer.Transfer{{ID: "t1", Key: transfer.KeyOf(scope), Receiver: 1, Amount: 1, State: transfer.Planned}})
+	},
+	"NoteTransfers": func(ctx context.Context, s *pgstore.Store, _ reservation.Scope) error {
+		return s.NoteTransfers(ctx, []transfer.Change{{ID: "t1", From: transfer.Planned, To: transfer.Done}})
+	},
+	"BeginSupply": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.BeginSupply(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil, true)
+	},
+	"BookWithdrawal": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.BookWithdrawal(ctx, transfer.Transfer{ID: "w1", Key: scope.VersionID()}, 1)
+	},
+	"NoteReturns": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.NoteReturns(ctx, scope, []string{"r1"}, "test")
+	},
+	"PurgePage": func(ctx context.Context, s *pgstore.Store, _ reservation.Scope) error {
+		_, _, claims := s.PurgePage(ctx, pgstore.PurgeClaims, time.Nanosecond, 10, "")
+		_, _, journal := s.PurgePage(ctx, pgstore.PurgeTransfers, time.Nanosecond, 10, "")
+		if claims == nil || journal == nil {
+			return nil
+		}
+		_, _, tasks := s.PurgePage(ctx, pgstore.PurgeTasks, time.Hour, 10, "")
+		if tasks != nil {
+			return errors.New("tasks are purged in either mode")
+		}
+		return errors.Join(claims, journal)
+	},
+}
+
+// free lists all other methods: reads, the daemon's own records (tasks, reports, registries), and a person's decisions.
+// A new method that changes claims or the journal of transfers belongs in heldBack, and must call MayChange.
+var free = []string{
+	// The connection and the server.
+	"Close", "Guarded", "MayChange", "Now", "Ping", "Pool", "Server", "ServerTime", "UserHashKey",
+
+	// Checks of the fence, clocks and orders.
+	"AfterRelease", "DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
+	"LiftChanged", "HasVersionlessClaims", "OrderPage", "OrderRows", "OrdersWithoutReservation", "Records",
+
+	// The registry of activities and scopes, which a person changes.
+	"BeginRoll", "CallOffRoll", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "RegisterVersion", "SKUs",
+	"Scope", "Scopes", "SetScopeState", "UnholdScopes", "Versions",
+
+	// Queues of RocketMQ.
+	"ExpectedQueues", "ForgetBroker", "ForgottenBrokers", "RecordQueues",
+
+	// Which server decides. When a check restores fences, it goes through Fence.
+	"CheckScopes", "CheckNotes", "Designate", "ExamineAuthority", "LiveScopes", "ReadLiveNotes", "MustDecide", "ReadNotes",
+
+	// The reference stock.
+	"CreateReferenceStock", "HasReferenceStock", "RollReferenceStock", "StockCapped",
+
+	// Jobs, the lease and the mode.
+	"JobControl", "ScopesRevision", "Jobs", "LastRuns", "LeaseHolder", "ModeSwitch", "PauseJob", "RecordJob", "RequestRun", "ResumeJob", "SwitchMode",
+	"TakeRunRequests",
+
+	// Tasks.
+	"Halts", "LiftChanged", "OpenTasks", "RejectTask", "ReportTasks", "ResolveOver", "ResolveTask", "Task", "TaskAges", "Tasks",
+	"TasksOf", "UnresolvedIDs",
+
+	// Runs of comparisons, reports and proposals.
+	"BeginRun", "DropProposals", "FailRun", "FinishRun", "FindingCounts", "FirstFound", "TaskFindings", "Interrupted", "NoteRepairs", "PreviousRun",
+	"ProposedIDs", "Proposals", "RecordRunProgress", "Report", "ResumableRun", "Run", "Runs", "SaveProposals", "ScopeReports",
+
+	// Transfers, read or given up.
+	"CancelTransfer", "OpenTransfers", "Transfer", "Transfers",
+
+	// Reads for returns and supplies.
+	"CancelledLines", "CheckSupply", "HasStockView", "LockSupply", "ReturnEvidence", "ReturnUse", "ShopStock", "SuppliedUnits", "SuppliedVersions",
+
+	// Records kept for people.
+	"Audit", "AuditEach", "AuditTrail", "PlanPurge", "RecordSamples", "Trend",
+}
+
+func TestNothingIsChangedWithoutPermission(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	handsOff := errors.New("hands off")
+	guarded := db.store.Guarded(func(context.Context) error { return handsOff })
+	for name, change := range heldBack {
+		if err := change(t.Context(), guarded, db.scope); !errors.Is(err, handsOff) {
+			t.Errorf("%s: %v, want the refusal", name, err)
+		}
+		if err := change(t.Context(), db.store.Guarded(func(context.Context) error { return nil }), db.scope); errors.Is(err, handsOff) {
+			t.Errorf("%s is refused without a reason", name)
+		}
+	}
+	known := append(slices.Collect(maps.Keys(heldBack)), free...)
+	for m := range reflect.TypeFor[*pgstore.Store]().Methods() {
+		if !slices.Contains(known, m.Name) {
+			t.Errorf("Store.%s is neither held back in mode observe nor free of it: see heldBack and free", m.Name)
+		}
+	}
+}
+
+// Orders of a live activity that name no reservation are counted, within a time
+// limit of their own.
+func TestOrdersWithoutReservation(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	super := connect(t, db.url)
+	now := time.Now()
+	v := reservation.Version{
+		VersionID: reservation.VersionID{ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: 1}, Total: 10, Buckets: 1,
+		StartsAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(2 * time.Hour),
+	}
+	if err := db.store.RegisterVersion(t.Context(), v, []reservation.Bucket{{Initial: 10}}, "ann"); err != nil {
+		t.Fatal(err)
+	}
+	count := func() (n int64) {
+		t.Helper()
+		found, err := db.store.OrdersWithoutReservation(t.Context())
+		if err != nil || len(found) != 1 || found[0].Table != "shop.orders" || found[0].Problem != "" || found[0].More {
+			t.Fatalf("%+v, %v", found, err)
+		}
+		return found[0].Count
+	}
+	if n := count(); n != 0 {
+		t.Errorf("%d of no orders", n)
+	}
+	insert := `INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
+		VALUES ($1, nullif($2, ''), 'q', $3, 's', 1, 0, $1)`
+	exec(t, super, insert, "o1", "", db.scope.ActivityID)
+	exec(t, super, insert, "o2", "r2", db.scope.ActivityID)
+	exec(t, super, insert, "o3", "", "another shop's")
+	if n := count(); n != 1 {
+		t.Errorf("%d, want the one of the live activity", n)
+	}
+	// While another session locks the table, the count gives up with an error.
+	tx, err := super.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = tx.Rollback(context.WithoutCancel(t.Context())) }()
+	if _, err := tx.Exec(t.Context(), `LOCK TABLE shop.orders IN ACCESS EXCLUSIVE MODE`); err != nil {
+		t.Fatal(err)
+	}
+	if found, err := db.store.OrdersWithoutReservation(t.Context()); err == nil {
+		t.Errorf("counted behind a lock: %+v", found)
+	}
+}

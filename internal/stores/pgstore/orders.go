@@ -1,0 +1,127 @@
+package pgstore
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// FoundOrder is a line of order_evidence.
+type FoundOrder struct {
+	ReservationID string
+	OrderID       string
+	Active        *bool // nil: the view does not say
+	CreatedAt     time.Time
+}
+
+// OrderQuery names the orders of a request or of a user.
+type OrderQuery struct {
+	RequestID, UserID, OrderID string   // set one of them
+	Activities                 []string // nil: of all activities
+	Limit                      int
+}
+
+// FindOrders lists the orders of a request or a user, the latest first. An
+// adopter's view may have no index for it: the statement's time limit bounds it.
+func (s *Store) FindOrders(ctx context.Context, q OrderQuery) ([]FoundOrder, error) {
+	column, value := "request_id", q.RequestID
+	if q.UserID != "" {
+		column, value = "user_id", q.UserID
+	} else if q.OrderID != "" {
+		column, value = "order_id", q.OrderID
+	}
+	return collect(ctx, s, "look for orders by "+column, func(row pgx.CollectableRow) (FoundOrder, error) {
+		var o FoundOrder
+		var order *string
+		var created *time.Time
+		err := row.Scan(&o.ReservationID, &order, &o.Active, &created)
+		o.OrderID, o.CreatedAt = text(order), moment(created)
+		return o, err
+	}, `SELECT reservation_id, order_id, active, created_at FROM seckill.order_evidence
+		WHERE `+column+` = $1 AND ($2::text[] IS NULL OR activity_id = ANY ($2)) AND reservation_id IS NOT NULL
+		ORDER BY created_at DESC NULLS LAST, reservation_id LIMIT $3`, value, q.Activities, q.Limit)
+}
+
+// Records reads claim and orders of each reservation: see [claims.Read].
+func (s *Store) Records(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
+	records, err := claims.Read(ctx, s.pool, ids)
+	return records, failed("read claims and orders", err)
+}
+
+// orderPageSQL is a page of a SKU's orders after a reservation id.
+const orderPageSQL = `
+	SELECT DISTINCT reservation_id FROM seckill.order_evidence
+	WHERE activity_id = $1 AND sku_id = $2 AND reservation_id > $3
+	ORDER BY reservation_id LIMIT $4`
+
+// OrderPage returns up to limit distinct reservation ids of a SKU's orders, following after.
+func (s *Store) OrderPage(ctx context.Context, activityID, skuID, after string, limit int) ([]string, error) {
+	const action = "read a page of the orders"
+	if err := mustBePrimary(ctx, s.pool); err != nil {
+		return nil, failed(action, err)
+	}
+	return collect(ctx, s, action, pgx.RowTo[string], orderPageSQL, activityID, skuID, after, limit)
+}
+
+// OrderRows implements [reconcile.OrderRows].
+func (s *Store) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]reconcile.Order, error) {
+	const action = "read a page of the orders"
+	if err := mustBePrimary(ctx, s.pool); err != nil {
+		return nil, failed(action, err)
+	}
+	rows, err := s.pool.Query(ctx, `SELECT reservation_id, coalesce(request_id, ''), coalesce(user_id, ''), coalesce(activity_version, -1), coalesce(bucket_id, -1)
+		FROM seckill.order_evidence WHERE activity_id = $1 AND sku_id = $2 AND reservation_id > $3
+		ORDER BY reservation_id LIMIT $4`, activityID, skuID, after, limit)
+	if err != nil {
+		return nil, failed(action, err)
+	}
+	var o reconcile.Order
+	const usualPage = 1000
+	orders := make([]reconcile.Order, 0, min(limit, usualPage))
+	_, err = pgx.ForEachRow(rows, []any{&o.ReservationID, &o.RequestID, &o.UserID, &o.Version, &o.Bucket}, func() error {
+		orders = append(orders, o)
+		return nil
+	})
+	return orders, failed(action, err)
+}
+
+// HasVersionlessClaims reports whether a SKU has an order whose version neither the view nor the
+// claim names. It is false while there is no usable view.
+func (s *Store) HasVersionlessClaims(ctx context.Context, activityID, skuID string) (bool, error) {
+	const action = "look for orders without a version"
+	var found bool
+	if err := s.pool.QueryRow(ctx, `SELECT to_regclass('seckill.order_evidence') IS NOT NULL`).Scan(&found); err != nil || !found {
+		return false, failed(action, err)
+	}
+	err := s.pool.QueryRow(ctx, `SELECT EXISTS (
+		SELECT FROM seckill.order_evidence AS o WHERE o.activity_id = $1 AND o.sku_id = $2 AND o.activity_version IS NULL
+		AND (SELECT c.outcome = 'ORDER' AND c.activity_version IS NULL FROM seckill.reservation_claim AS c
+		     WHERE c.reservation_id = o.reservation_id COLLATE "C"))`, activityID, skuID).Scan(&found)
+	if sqlState(err) == stateNoEvidence {
+		return false, nil
+	}
+	return found, failed(action, err)
+}
+
+// PlaceClaims writes a version into those claims of a SKU's orders that have none.
+func (s *Store) PlaceClaims(ctx context.Context, reservationIDs []string, activityID, skuID string, version int64) error {
+	return s.change(ctx, "write the version into claims", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `SELECT seckill.place_claims($1, $2, $3, $4)`, reservationIDs, activityID, skuID, version)
+		return err
+	})
+}
+
+// CorrectOrderNumbers is part of [reconcile.ClaimCorrector].
+func (s *Store) CorrectOrderNumbers(ctx context.Context, reservationIDs []string) ([]string, error) {
+	const action = "correct the order numbers in claims"
+	if err := s.MayChange(ctx); err != nil {
+		return nil, fmt.Errorf("%s: %w", action, err)
+	}
+	return collect(ctx, s, action, pgx.RowTo[string], `SELECT seckill.correct_order_numbers($1)`, reservationIDs)
+}

@@ -1,0 +1,153 @@
+package pgstore
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// OrderRef is what locates an order's reservation within a version.
+type OrderRef struct {
+	ReservationID string
+	UserID        string
+	Bucket        int64 // -1: by the user's hash
+}
+
+// CancelledLines lists the orders that have an inactive line. An order that names no version is listed under each
+// version of its SKU.
+func (s *Store) CancelledLines(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID][]OrderRef, error) {
+	activities, skus, numbers := make([]string, len(versions)), make([]string, len(versions)), make([]int64, len(versions))
+	for i, v := range versions {
+		activities[i], skus[i], numbers[i] = v.ActivityID, v.SKUID, v.Version
+	}
+	found := map[reservation.VersionID][]OrderRef{}
+	// Compiling the query would take longer than running it.
+	err := pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: `BEGIN READ ONLY; SET LOCAL jit = off`}, func(tx pgx.Tx) error {
+		// OFFSET 0 forces one look-up for each version. A plain join reads the whole table of orders.
+		rows, err := tx.Query(ctx, `
+			SELECT v.place, o.reservation_id, coalesce(o.user_id, ''), coalesce(o.bucket_id, -1)
+			FROM unnest($1::text[], $2::text[], $3::bigint[]) WITH ORDINALITY AS v (activity_id, sku_id, number, place)
+			CROSS JOIN LATERAL (
+				SELECT reservation_id, user_id, bucket_id FROM seckill.order_evidence AS o
+				WHERE o.activity_id = v.activity_id AND o.sku_id = v.sku_id AND coalesce(o.activity_version, v.number) = v.number
+				  AND o.active IS FALSE AND o.reservation_id IS NOT NULL OFFSET 0) AS o`, activities, skus, numbers)
+		if err != nil {
+			return err
+		}
+		var place int
+		var o OrderRef
+		_, err = pgx.ForEachRow(rows, []any{&place, &o.ReservationID, &o.UserID, &o.Bucket}, func() error {
+			found[versions[place-1]] = append(found[versions[place-1]], o)
+			return nil
+		})
+		return err
+	})
+	return found, failed("look for cancelled orders", err)
+}
+
+// ReturnEvidence is what one snapshot shows of some orders and of their version's stock.
+type ReturnEvidence struct {
+	Records map[string]reservation.Record
+	// StockView reports whether seckill.stock_evidence exists. Without it the fields below are empty.
+	StockView   bool
+	Sold        *int64     // nil: the view has no row for the version
+	Active      int64      // active orders of the version
+	Versionless []OrderRef // active orders of the SKU whose version PostgreSQL does not know
+}
+
+const evidencePage = 1000
+
+// ReturnEvidence reads claims, orders and the shop's counter in one snapshot. It refuses a standby.
+func (s *Store) ReturnEvidence(ctx context.Context, v reservation.VersionID, ids []string) (ReturnEvidence, error) {
+	e := ReturnEvidence{Records: map[string]reservation.Record{}}
+	snapshot, err := s.freeze(ctx)
+	if err != nil {
+		return e, err
+	}
+	defer snapshot.Close()
+	if err := snapshot.Fix(ctx); err != nil {
+		return e, err
+	}
+	for page := range slices.Chunk(ids, evidencePage) {
+		records, err := claims.Read(ctx, snapshot.tx, page)
+		if err != nil {
+			return e, failed("read claims and orders", err)
+		}
+		maps.Copy(e.Records, records)
+	}
+	err = e.readStock(ctx, snapshot, v)
+	return e, err
+}
+
+func (e *ReturnEvidence) readStock(ctx context.Context, snapshot reconcile.Frozen, v reservation.VersionID) error {
+	counters, exists, err := snapshot.Sold(ctx, v.ActivityID, v.SKUID)
+	e.StockView = exists
+	at := slices.IndexFunc(counters, func(c reconcile.SoldCounter) bool { return c.Version == v.Version })
+	if err != nil || at < 0 {
+		return err
+	}
+	e.Sold = &counters[at].Sold
+	counts, err := snapshot.Count(ctx, v.ActivityID, v.SKUID, []int64{v.Version})
+	active := map[int64]int64{}
+	for _, n := range counts {
+		active[n.Version] += n.Active
+	}
+	if e.Active = active[v.Version]; err != nil || active[-1] == 0 {
+		return err
+	}
+	walk := reconcile.OrderWalk{ActivityID: v.ActivityID, SKUID: v.SKUID, Versions: []int64{}, Versionless: true, Limit: evidencePage}
+	return snapshot.Walk(ctx, walk, func(page []reconcile.Order) error {
+		for _, o := range page {
+			if o.Version < 0 && o.Status == reconcile.OrderActive {
+				e.Versionless = append(e.Versionless, OrderRef{o.ReservationID, o.UserID, o.Bucket})
+			}
+		}
+		return nil
+	})
+}
+
+// NoteReturns writes the audit entry that comes before the return of these reservations' units.
+func (s *Store) NoteReturns(ctx context.Context, scope reservation.Scope, ids []string, actor string) error {
+	return s.change(ctx, "write the audit trail", func(tx pgx.Tx) error {
+		return addAudit(ctx, tx, AuditEntry{
+			Actor: actor, Action: "return", Scope: scope.Tag(), Reason: "the orders are cancelled", Detail: map[string]any{"reservations": ids},
+		})
+	})
+}
+
+// ReturnUse is how much of returns.max_return a scope has used.
+type ReturnUse struct {
+	Noted  int64    // distinct reservations in the window, since the last halt was lifted
+	Again  []string // those of the given ids that are among them
+	Halted bool     // a task return_storm is open
+}
+
+// ReturnUse counts the entries of [Store.NoteReturns], so that a restart gives no new budget.
+func (s *Store) ReturnUse(ctx context.Context, scope reservation.Scope, window time.Duration, ids []string) (ReturnUse, error) {
+	var use ReturnUse
+	err := s.pool.QueryRow(ctx, `
+		WITH storm AS (SELECT state, decided_at FROM seckill.manual_task WHERE kind = $4 AND scope = $1),
+		noted AS (
+			SELECT DISTINCT jsonb_array_elements_text(detail -> 'reservations') AS id FROM seckill.audit_log
+			WHERE action = 'return' AND scope = $1 AND at > greatest(now() - $2 * interval '1 microsecond',
+				(SELECT max(decided_at) FROM storm WHERE state IN ('rejected', 'resolved') AND decided_at <= now())))
+		SELECT (SELECT count(*) FROM noted), ARRAY(SELECT id FROM noted INTERSECT SELECT unnest($3::text[])),
+		       EXISTS (SELECT FROM storm WHERE state IN ('open', 'approved'))`,
+		scope.Tag(), window.Microseconds(), ids, reservation.TaskReturnStorm).Scan(&use.Noted, &use.Again, &use.Halted)
+	return use, failed("count the returns of the window", err)
+}
+
+// HasStockView reports whether seckill.stock_evidence exists. It fails if the view cannot be read.
+func (s *Store) HasStockView(ctx context.Context) (exists bool, err error) {
+	if err = s.pool.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&exists); exists {
+		_, err = s.pool.Exec(ctx, `SELECT activity_id, sku_id, activity_version, total, sold FROM seckill.stock_evidence LIMIT 0`)
+	}
+	return exists, failed("read seckill.stock_evidence", err)
+}

@@ -1,0 +1,79 @@
+package pgstore_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestSamples(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	now := time.Now()
+	err := db.store.RegisterVersion(t.Context(), reservation.Version{
+		VersionID: reservation.VersionID{ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: db.scope.Version}, Total: 10, Buckets: 1,
+		StartsAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(2 * time.Hour),
+	}, []reservation.Bucket{{Initial: 10, Confirmed: true}}, "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn := connect(t, db.url)
+	s := pgstore.VersionSample{
+		ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: db.scope.Version, BucketsRead: 1,
+		Available: 3, Reserved: 7, ReleasedTotal: 2, SendPending: 1, Undecided: 2, ReturnedTotal: 1, OldestWaitMS: 1500,
+	}
+	other := s
+	other.SKUID = "another"
+	if err := db.store.RecordSamples(t.Context(), []pgstore.VersionSample{s, other}); err != nil {
+		t.Fatal(err)
+	}
+	// A sample that does not cover all buckets must not look like a change.
+	partial := s
+	partial.BucketsRead, partial.Available = 9, 1
+	if err := db.store.RecordSamples(t.Context(), []pgstore.VersionSample{partial}); err != nil {
+		t.Fatal(err)
+	}
+	trend := func(want ...pgstore.TrendPoint) {
+		t.Helper()
+		for _, of := range []reservation.Selection{{}, db.scope.VersionID().Selection()} {
+			got, err := db.store.Trend(t.Context(), of, time.Hour)
+			if diff := cmp.Diff(want, got, cmpopts.IgnoreFields(pgstore.TrendPoint{}, "At")); diff != "" || err != nil {
+				t.Error(err, diff)
+			}
+		}
+	}
+	trend(pgstore.TrendPoint{Sold: new(6.0), Available: new(3.0), Undecided: new(2.0), OldestWait: new(1.5)})
+	if got, err := db.store.Trend(t.Context(), reservation.Selection{SKUID: "another"}, time.Hour); len(got) != 0 || err != nil {
+		t.Errorf("the trend of another SKU: %v, %v", got, err)
+	}
+
+	_, err = conn.Exec(t.Context(), `
+		DELETE FROM seckill.version_sample;
+		UPDATE seckill.scope SET starts_at = now() - interval '1 day';
+		INSERT INTO seckill.version_sample
+			(at, activity_id, sku_id, activity_version, buckets_read, available, reserved, released_total, send_pending, undecided, returned_total)
+		SELECT now() - ago * interval '1 minute', activity_id, sku_id, activity_version, 1, 0, reserved, 0, 0, 0, returned
+		FROM seckill.scope_allocation,
+		     (VALUES (90, 1, 0), (9, 100, 0), (8, 130, 0), (8, 130, 0), (6, 150, 0), (5, 115, 40), (4, 90, 40)) AS s (ago, reserved, returned)`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sold := func(n *float64) pgstore.TrendPoint {
+		return pgstore.TrendPoint{Sold: n, Available: new(0.0), Undecided: new(0.0)}
+	}
+	trend(
+		sold(nil),       // nothing to compare with
+		sold(new(30.0)), // two samples in a minute count once
+		sold(new(10.0)), // 20 in two minutes
+		sold(new(5.0)),  // returns hide no sale
+		sold(new(0.0)),  // a failover sells no negative amount
+	)
+	if plan := purged(t, db, pgstore.PurgeSamples, time.Hour, 1000); plan.Count != 1 {
+		t.Errorf("%d samples older than an hour, want 1", plan.Count)
+	}
+}

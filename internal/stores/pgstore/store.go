@@ -1,0 +1,154 @@
+package pgstore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/exaring/otelpgx"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+)
+
+// Option adjusts the connections of a pool.
+type Option func(*pgx.ConnConfig)
+
+// Named sets the name that pg_stat_activity shows.
+func Named(name string) Option {
+	return func(c *pgx.ConnConfig) { c.RuntimeParams["application_name"] = name }
+}
+
+// Traced makes spans of statements, without their parameters.
+func Traced(c *pgx.ConnConfig) {
+	c.Tracer = otelpgx.NewTracer(otelpgx.WithDisableConnectionDetailsInAttributes())
+}
+
+// Store is the daemon's PostgreSQL. It is safe for concurrent use.
+type Store struct {
+	pool   *pgxpool.Pool
+	server *lastSeen
+	permit func(context.Context) error // nil: everything may be changed
+}
+
+// lastSeen is the server as the last check of this process met it.
+type lastSeen struct {
+	mu       sync.Mutex
+	identity *Identity // nil: not yet
+}
+
+// Guarded returns a store that asks permit before it changes claims or the journal. That is how
+// mode observe is enforced.
+func (s *Store) Guarded(permit func(context.Context) error) *Store {
+	return &Store{pool: s.pool, server: s.server, permit: permit}
+}
+
+// MayChange returns why claims and the journal may not be changed now, or nil.
+func (s *Store) MayChange(ctx context.Context) error {
+	if s.permit == nil {
+		return nil
+	}
+	return s.permit(ctx)
+}
+
+// Open prepares a pool. The first call makes the first connection.
+func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, error) {
+	defaults := config.Default().Postgres
+	c.MaxConns = cmp.Or(c.MaxConns, defaults.MaxConns)
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, defaults.ConnectTimeout)
+	c.StatementTimeout = cmp.Or(c.StatementTimeout, defaults.StatementTimeout)
+	config, err := connstring.Pool(c.URL)
+	if err != nil {
+		return nil, fmt.Errorf("parse the PostgreSQL URL: %w", err)
+	}
+	config.MaxConns = int32(min(c.MaxConns, 1000)) //nolint:gosec // bounded
+	config.MinConns = 0
+	config.MaxConnIdleTime = 5 * time.Minute
+	// After a switch by name, the old server may live on: a busy connection would
+	// stay there, where nothing has changed and no consumer writes.
+	config.MaxConnLifetime, config.MaxConnLifetimeJitter = time.Minute, 10*time.Second
+	config.ConnConfig.ConnectTimeout = c.ConnectTimeout
+	config.ConnConfig.DialFunc = withReadTimeout(config.ConnConfig.DialFunc, replyLimit(c.StatementTimeout))
+	config.ConnConfig.RuntimeParams["application_name"] = "reconciler"
+	if config.ConnConfig.DefaultQueryExecMode != pgx.QueryExecModeCacheDescribe {
+		config.ConnConfig.DescriptionCacheCapacity = 0 // unused, yet allocated in full for each connection
+	}
+	for _, option := range options {
+		option(config.ConnConfig)
+	}
+	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		return prepareSession(ctx, conn, c.StatementTimeout)
+	}
+	pool, err := pgxpool.NewWithConfig(ctx, config)
+	if err != nil {
+		return nil, fmt.Errorf("prepare the PostgreSQL pool: %w", err)
+	}
+	return &Store{pool: pool, server: &lastSeen{}}, nil
+}
+
+// Close ends the pool; it waits for calls in flight.
+func (s *Store) Close() { s.pool.Close() }
+
+// Pool is for the schema check and the health check.
+func (s *Store) Pool() *pgxpool.Pool { return s.pool }
+
+// Ping makes one round trip.
+func (s *Store) Ping(ctx context.Context) error {
+	return failed("ping PostgreSQL", s.pool.Ping(ctx))
+}
+
+// write runs do in one transaction; its commit is durable.
+func (s *Store) write(ctx context.Context, action string, do func(pgx.Tx) error) error {
+	return failed(action, pgx.BeginFunc(ctx, s.pool, do))
+}
+
+// change is write, but refused in mode observe.
+func (s *Store) change(ctx context.Context, action string, do func(pgx.Tx) error) error {
+	if err := s.MayChange(ctx); err != nil {
+		return fmt.Errorf("%s: %w", action, err)
+	}
+	return s.write(ctx, action, do)
+}
+
+// collect is query on the pool, with the action in its error.
+func collect[T any](ctx context.Context, s *Store, action string, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
+	all, err := query(ctx, s.pool, scan, sql, args...)
+	return all, failed(action, err)
+}
+
+// first returns the first row that a query found, or [ErrNotFound].
+func first[T any](rows []T, err error, what string) (row T, _ error) {
+	switch {
+	case err != nil:
+		return row, err
+	case len(rows) == 0:
+		return row, fmt.Errorf("%s: %w", what, ErrNotFound)
+	}
+	return rows[0], nil
+}
+
+// mustBePrimary returns [ErrInRecovery] on a standby, which may show an old state.
+func mustBePrimary(ctx context.Context, db querier) error {
+	var standby bool
+	if err := db.QueryRow(ctx, `SELECT pg_is_in_recovery()`).Scan(&standby); err != nil || !standby {
+		return err
+	}
+	return ErrInRecovery
+}
+
+// query runs a query and reads each row with scan.
+func query[T any](ctx context.Context, db querier, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
+	rows, err := db.Query(ctx, sql, args...)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, scan)
+}
+
+// querier is a pool, a connection or a transaction.
+type querier = claims.Querier

@@ -1,0 +1,147 @@
+package redisstore_test
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+// changes has a call of each method that changes the workers' data. Its arguments are chosen so that
+// the call would change something.
+var changes = map[string]func(context.Context, *redisstore.Store, reservation.Scope, string) error{
+	"Apply": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, id string) error {
+		var errs []error
+		for _, e := range []reservation.Effect{
+			{Op: reservation.OpDefer, Index: reservation.ReservationExpiry, Expected: reservation.ExpectAny, AtMS: time.Now().Add(time.Hour).UnixMilli()},
+			{Op: reservation.OpRecordSend, Expected: string(reservation.StatusReserved), Record: reservation.RecordSend},
+			{Op: reservation.OpTransition, To: reservation.StatusReleasePending},
+			{Op: reservation.OpCompensate, UserID: "u0", Reason: "test"},
+		} {
+			e.Scope, e.ID = scope, id
+			errs = append(errs, s.Apply(ctx, [][]reservation.Effect{{e}})[0][0].Err)
+		}
+		return all(errs)
+	},
+	"Change": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
+		var result *lua.Result[lua.RestoreReply]
+		s.Change(ctx, func(b *lua.Batch) { result = b.Restore(scope, lost) })
+		_, err := result.Get()
+		return err
+	},
+	"AdoptOrphans": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
+		return s.AdoptOrphans(ctx, scope, []lua.AdoptOrphanArgs{{
+			ReservationID: lost.ReservationID, RequestID: "q", UserID: "lost", MessageID: lost.MessageID, SchemaVersion: 1,
+		}})[0].Err
+	},
+	"MoveUnits": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
+		return s.MoveUnits(ctx, []transfer.Move{{Scope: scope, TransferID: "t1", Leg: transfer.LegOut, Target: 5}})[0].Err
+	},
+	"Recount": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
+		_, err := s.Recount(ctx, scope, lua.RecountArgs{})
+		return err
+	},
+	"RenewNotes": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
+		return all(s.RenewNotes(ctx, []authority.Change{{Scope: scope}}))
+	},
+	"SaveIdentity": func(ctx context.Context, s *redisstore.Store, scope reservation.Scope, _ string) error {
+		return s.SaveIdentity(ctx, "guard-test-"+scope.ActivityID, "", "x")
+	},
+}
+
+// reads lists the methods that change nothing. control lists a person's actions on scopes, and notices that no stock
+// depends on. A new method that changes data belongs in changes, and must run its batch through Store.change.
+var (
+	reads = []string{
+		"Backlogs", "Watch", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "Markers",
+		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "ResultPages",
+		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Purchases", "Snapshots", "StockText", "Stocks", "TransferMarkers", "Unregistered", "Notes", "AccountForReleases",
+	}
+	control = []string{"AwaitDurability", "ForceNotes", "Guarded", "YieldTo", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "Writer"}
+)
+
+var lost = lua.RestoreArgs{
+	ReservationID: "lostreservation", RequestID: "q", UserID: "lost", MessageID: reservation.MessageID("lostreservation"), OrderID: "o",
+	ReservedAtMS: 1, ExpiresAtMS: 2, SchemaVersion: 1, Mode: lua.RestoreActive,
+}
+
+// all returns an error only if every element is one.
+func all(errs []error) error {
+	if slices.Contains(errs, nil) {
+		return nil
+	}
+	return errors.Join(errs...)
+}
+
+// Without permission, no method changes anything in Redis.
+func TestNothingIsChangedWithoutPermission(t *testing.T) {
+	t.Parallel()
+	handsOff := errors.New("hands off")
+	onEveryRedis(t, 1, func(s sale) {
+		scope := s.scopes[0]
+		id := s.reserve(scope, 1)[0]
+		if err := s.client.ZAdd(s.t.Context(), scope.IndexKey(reservation.SendPending), redis.Z{Score: 1, Member: lost.ReservationID}).Err(); err != nil {
+			s.t.Fatal(err)
+		}
+		before := s.dump(scope, id)
+		guarded := s.store.Guarded(func(context.Context) error { return handsOff })
+		for name, change := range changes {
+			err := change(s.t.Context(), guarded, scope, id)
+			if !errors.Is(err, handsOff) || name != "SaveIdentity" && name != "RenewNotes" && lua.Classify(err) != lua.ClassNotExecuted {
+				s.t.Errorf("%s: %v, want the refusal", name, err)
+			}
+		}
+		if diff := cmp.Diff(before, s.dump(scope, id)); diff != "" {
+			s.t.Errorf("something changed (-before +after):\n%s", diff)
+		}
+		open := s.store.Guarded(func(context.Context) error { return nil })
+		for name, change := range changes {
+			if err := change(s.t.Context(), open, scope, id); errors.Is(err, handsOff) {
+				s.t.Errorf("%s is refused without a reason", name)
+			}
+		}
+		if cmp.Equal(before, s.dump(scope, id)) {
+			s.t.Error("with permission nothing changed either: the test shows nothing")
+		}
+	})
+}
+
+func TestEveryMethodOfTheStoreIsKnown(t *testing.T) {
+	t.Parallel()
+	known := append(append(slices.Collect(maps.Keys(changes)), reads...), control...)
+	for m := range reflect.TypeFor[*redisstore.Store]().Methods() {
+		if !slices.Contains(known, m.Name) {
+			t.Errorf("Store.%s: does it change something? See changes, reads and control", m.Name)
+		}
+	}
+}
+
+// dump is the values of the scope's keys that changes could touch.
+func (s sale) dump(scope reservation.Scope, id string) map[string]string {
+	s.t.Helper()
+	dumped := map[string]string{}
+	for _, key := range []string{
+		scope.StockKey(), scope.MetaKey(), scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry), scope.SoldOutKey(), scope.UserKey("u0"), scope.UserKey("lost"),
+		scope.ReservationKey(id), scope.ReservationKey(lost.ReservationID), scope.RequestShardKey(reservation.RequestShard("q")), scope.TransferKey("t1"),
+		"seckill:reconciler:postgres:guard-test-" + scope.ActivityID, scope.PostgresKey(),
+	} {
+		value, err := s.client.Dump(s.t.Context(), key).Result()
+		if err != nil && !errors.Is(err, redis.Nil) {
+			s.t.Fatal(err)
+		}
+		dumped[key] = value
+	}
+	return dumped
+}

@@ -1,0 +1,38 @@
+package redisstore_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestARefusedLoginIsNotAnEmptyReply(t *testing.T) {
+	t.Parallel()
+	client := redis.NewUniversalClient(lua.ClientOptions(&redis.UniversalOptions{
+		Addrs: []string{stacktest.Shared(t).Redis().Addr()}, Username: "nobody", Password: "outdated", ReadTimeout: stacktest.Patience,
+	}))
+	t.Cleanup(func() { client.Close() })
+	store, err := redisstore.New(&redisstore.Clients{Mutating: client, Reading: client}, stacktest.Patience)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, scope := t.Context(), stacktest.Scope(t)
+	refs := []reservation.Ref{{Scope: scope, ID: "r"}}
+	refused := func(what string, err error) {
+		if err == nil || !strings.Contains(err.Error(), "WRONGPASS") {
+			t.Errorf("%s: error %v, want the refusal", what, err)
+		}
+	}
+	refused("Members", store.Members(ctx, refs)[0].Err)
+	refused("Markers", store.Markers(ctx, []reservation.Scope{scope}, "u")[0].Err)
+	refused("Due", store.Watch(reservation.SendPending, []reservation.Scope{scope}).Due(ctx)[scope])
+	refused("Held", store.Held(ctx, refs)[0].Err)
+	refused("MemberStates", store.MemberStates(ctx, []reconcile.MemberQuery{{Ref: refs[0], UserID: "u", RequestID: "q"}})[0].Err)
+}

@@ -1,0 +1,102 @@
+package redisstore
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/stores/pipeline"
+	"github.com/seckill/reconciler/lua"
+)
+
+// Store reads scopes and reservations, and changes them through the scripts.
+// It is safe for concurrent use.
+type Store struct {
+	reading redis.UniversalClient
+	reader  *lua.Runner // read-only scripts, on the reading pool
+	writer  *lua.Runner // scripts that change something, on the mutating pool
+	timeout time.Duration
+	permit  func(context.Context) error // nil: everything may be changed
+	buyers  Buyers                      // nil: it never yields
+}
+
+// Guarded returns a store that calls permit before every batch of changes. If permit fails, nothing is sent and
+// each result is [lua.ErrNotAllowed]. [Store.Writer] is not guarded, because people manage scopes in either mode.
+func (s *Store) Guarded(permit func(context.Context) error) *Store {
+	guarded := *s
+	guarded.permit = permit
+	return &guarded
+}
+
+// change runs a batch of changes, if they are permitted now. Each result has its
+// own error. Everything that changes what the workers work on goes through here.
+func (s *Store) change(ctx context.Context, batch *lua.Batch) {
+	if batch.Len() == 0 {
+		return
+	}
+	if err := s.permitted(ctx); err != nil {
+		batch.Refuse(err)
+		return
+	}
+	s.run(ctx, batch)
+}
+
+// run runs a batch, in the time of one round trip. Each result has its own error.
+func (s *Store) run(ctx context.Context, batch *lua.Batch) {
+	if batch.Len() == 0 {
+		return
+	}
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	_ = batch.Run(bound)
+}
+
+// exec runs a pipeline within the time of one round trip. Each command has its own error.
+func (s *Store) exec(ctx context.Context, pipe redis.Pipeliner) {
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+	pipeline.Run(bound, pipe)
+}
+
+func (s *Store) permitted(ctx context.Context) error {
+	if s.permit == nil {
+		return nil
+	}
+	return s.permit(ctx)
+}
+
+// New returns a store on both pools. commandTimeout bounds one command.
+func New(clients *Clients, commandTimeout time.Duration) (*Store, error) {
+	writer, err := lua.NewRunner(clients.Mutating)
+	if err != nil {
+		return nil, fmt.Errorf("redis client for changes: %w", err)
+	}
+	reader, err := lua.NewRunner(clients.Reading)
+	if err != nil {
+		return nil, fmt.Errorf("redis client for reads: %w", err)
+	}
+	if commandTimeout <= 0 {
+		commandTimeout = defaultTimeout
+	}
+	return &Store{reading: clients.Reading, reader: reader, writer: writer, timeout: commandTimeout}, nil
+}
+
+// Writer runs the scripts that create scopes and change their state.
+func (s *Store) Writer() *lua.Runner { return s.writer }
+
+const (
+	defaultTimeout = 2 * time.Second
+	// roundTrips is how many command time-outs one page's round trip may take:
+	// a page is several pipelines, one after another on each node.
+	roundTrips = 4
+)
+
+// bound is a context for one round trip of a page.
+func (s *Store) bound(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, roundTrips*s.timeout)
+}
+
+// scopesAtOnce bounds what one batch asks for, and so what one time-out covers.
+const scopesAtOnce = 200

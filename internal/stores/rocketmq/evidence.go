@@ -1,0 +1,239 @@
+package rocketmq
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"go.opentelemetry.io/otel"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Causes of UNKNOWN evidence. Tasks and metrics use these names, so they must not change.
+const (
+	UnknownInvalidQuery   = "invalid_query"       // no message_id or reserved_at_ms to search by
+	UnknownNameServers    = "name_servers_down"   // none answered
+	UnknownNoRoute        = "route_absent"        // the name servers have no route for the topic
+	UnknownGroup          = "group_absent"        // no broker knows the consumer group
+	UnknownBroker         = "broker_unreachable"  // did not answer in time
+	UnknownBrokerMissing  = "broker_missing"      // seen before, now out of the route: `broker forget` ends it
+	UnknownQueueMissing   = "queue_missing"       // a broker has fewer queues than it had
+	UnknownMasterMissing  = "master_missing"      // the route names no master for a broker, or a replica in its place
+	UnknownRegistry       = "registry_unreadable" // the expected queues could not be read or recorded
+	UnknownRefused        = "broker_refused"      // the broker refused a read, for example by its ACL
+	UnknownProtocol       = "broker_protocol"     // the broker sent what the protocol does not allow
+	UnknownQueueChanged   = "queue_changed"       // records were lost or replaced while they were read
+	UnknownBatchQueue     = "batch_queue"         // the topic stores several messages under one offset
+	UnknownRetention      = "retention_passed"    // the broker no longer keeps the whole window
+	UnknownWindowTooLarge = "window_too_large"    // MaxSweepMessages does not hold the window
+	UnknownInterrupted    = "sweep_interrupted"   // time ran out; the next pass goes on from there
+	UnknownClockSkew      = "clock_skew"          // a broker's clock is off by more than half the margin
+	UnknownDispatchBehind = "dispatch_behind"     // the broker's queues lag behind its log
+	UnknownTimerWheel     = "timer_wheel_retries" // retries wait in the timer wheel, which cannot be read
+	UnknownPOP            = "pop_consumer"        // POP: a passed offset proves nothing
+	UnknownOffsetBeyond   = "offset_beyond_end"   // an offset lies beyond its queue's end, so it does not say what was read
+	UnknownDelayLevel     = "delay_level_unread"  // something waits in a delay level that cannot be pulled
+)
+
+// UnknownCauses lists the causes above.
+func UnknownCauses() []string {
+	return []string{
+		UnknownInvalidQuery, UnknownNameServers, UnknownNoRoute, UnknownGroup, UnknownBroker,
+		UnknownBrokerMissing, UnknownQueueMissing, UnknownMasterMissing, UnknownRegistry, UnknownRefused,
+		UnknownProtocol, UnknownQueueChanged, UnknownBatchQueue, UnknownRetention, UnknownWindowTooLarge,
+		UnknownInterrupted, UnknownClockSkew, UnknownDispatchBehind, UnknownTimerWheel, UnknownPOP,
+		UnknownOffsetBeyond, UnknownDelayLevel,
+	}
+}
+
+const (
+	// maxDispatchBehind is how many bytes the queues may lag behind the log: about a second at full load.
+	maxDispatchBehind = 16 << 20
+	// dispatchLimit is how long a pass waits for the queues to catch up. An idle broker needs a millisecond.
+	dispatchLimit = 2 * time.Second
+	dispatchPause = 5 * time.Millisecond
+	// defaultGatherLimit bounds a pass whose caller set no deadline.
+	defaultGatherLimit = 2 * time.Minute
+	// confirmsAtOnce is how many hits are confirmed at once on one broker.
+	confirmsAtOnce = 32
+)
+
+// Query asks for the evidence of one message.
+type Query = reservation.MessageQuery
+
+// Evidence locates order messages in RocketMQ. It caches what it has swept, so keep one for the life of the
+// daemon. It is safe for concurrent use; passes run one at a time.
+type Evidence struct {
+	cfg      setup
+	registry QueueRegistry
+	logger   *slog.Logger
+	servers  *nameServers
+
+	turn chan struct{} // holds one token: whoever has it owns the fields below
+
+	peers    map[string]*remoting.Peer // by broker address
+	forgetMS int64                     // nothing reserved before is asked for any more; 0: unknown
+
+	indexing sync.Mutex // guards the map: queues are swept side by side
+	indexes  map[queueKey]*queueIndex
+}
+
+func (e *Evidence) index(key queueKey) *queueIndex {
+	e.indexing.Lock()
+	defer e.indexing.Unlock()
+	return e.indexes[key]
+}
+
+func (e *Evidence) setIndex(key queueKey, x *queueIndex) {
+	e.indexing.Lock()
+	defer e.indexing.Unlock()
+	e.indexes[key] = x
+}
+
+type queueKey struct {
+	broker, topic string
+	queue         int32
+}
+
+func (k queueKey) String() string {
+	return fmt.Sprintf("broker %s, %s queue %d", k.broker, k.topic, k.queue)
+}
+
+// NewEvidence makes the gatherer. It fails only on a wrong configuration;
+// RocketMQ need not be up.
+func NewEvidence(c config.RocketMQ, registry QueueRegistry, logger *slog.Logger) (*Evidence, error) {
+	cfg, err := newSetup(c)
+	if err != nil {
+		return nil, err
+	}
+	e := &Evidence{
+		cfg: cfg, registry: registry, logger: logger, servers: newNameServers(cfg),
+		turn:  make(chan struct{}, 1),
+		peers: make(map[string]*remoting.Peer), indexes: make(map[queueKey]*queueIndex),
+	}
+	e.turn <- struct{}{}
+	return e, nil
+}
+
+// Close ends all connections. It waits for a pass under way; passes that begin
+// later are UNKNOWN.
+func (e *Evidence) Close() {
+	<-e.turn
+	defer e.giveBack()
+	e.servers.Close()
+	for _, p := range e.peers {
+		p.Close()
+	}
+}
+
+// Forget lets the next pass drop cached messages that were reserved before oldestLiveMS (Redis time). A later
+// query for such a message reads its window again.
+func (e *Evidence) Forget(ctx context.Context, oldestLiveMS int64) error {
+	if err := e.take(ctx); err != nil {
+		return fmt.Errorf("forget swept messages: %w", err)
+	}
+	defer e.giveBack()
+	e.forgetMS = oldestLiveMS
+	return nil
+}
+
+func (e *Evidence) take(ctx context.Context) error {
+	select {
+	case <-e.turn:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (e *Evidence) giveBack() { e.turn <- struct{}{} }
+
+// Gather returns evidence for every query. nowMS is the current Redis time. What cannot be read is UNKNOWN.
+//
+// A message whose position is known is looked up there: the record must carry
+// its id, and only one send was made. All others are looked for in a sweep of
+// the topic, from the earliest reserved_at_ms minus the margin. What the group
+// has passed is then looked for in the retry, delay and dead-letter topics:
+//
+//	stored at or beyond the group's offset               PENDING
+//	in SCHEDULE_TOPIC_XXXX at or beyond what was
+//	delivered of its level, or in %RETRY% at or
+//	beyond the group's offset there                      RETRYING
+//	in %DLQ%                                             DEAD, since its store time
+//	passed, and in none of these                         CONSUMED
+//	nowhere                                              ABSENT
+//
+// The order of reads matters. A failing message moves from the topic to SCHEDULE, back and forth between SCHEDULE
+// and %RETRY%, and finally to %DLQ%. The offset behind it moves only after the next copy is stored. So a pass:
+//
+//  1. reads all offsets, on all brokers;
+//  2. waits until the queues hold everything that was stored by then;
+//  3. sweeps.
+//
+// If a copy lies behind an offset of step 1, its successor is found in step 3. A stale offset can only turn CONSUMED
+// into PENDING, which is safe. fencer.settle covers messages that are stored after the sweep.
+func (e *Evidence) Gather(ctx context.Context, nowMS int64, queries []Query) map[string]reservation.MessageEvidence {
+	if len(queries) == 0 {
+		return map[string]reservation.MessageEvidence{}
+	}
+	if _, bounded := ctx.Deadline(); !bounded {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, defaultGatherLimit)
+		defer cancel()
+	}
+	ctx, span := otel.Tracer(tracerName).Start(ctx, "rocketmq evidence", trace.WithAttributes(attribute.Int("messaging.batch.message_count", len(queries))))
+	defer span.End()
+	p := &pass{e: e, began: time.Now(), nowMS: nowMS, queries: queries, messages: make([]messageState, len(queries))}
+	if err := e.take(ctx); err != nil {
+		p.fail(problem{UnknownInterrupted, "another pass is under way"})
+		return p.conclude()
+	}
+	defer e.giveBack()
+	p.run(ctx)
+	e.closeUnused(p)
+	e.logger.DebugContext(ctx, "message evidence gathered", "messages", len(queries), "brokers", len(p.brokers),
+		"swept", len(p.byFingerprint), "latency_ms", time.Since(p.began).Milliseconds())
+	return p.conclude()
+}
+
+func (e *Evidence) peer(addr string) *remoting.Peer {
+	peer := e.peers[addr]
+	if peer == nil {
+		peer = remoting.NewPeer(addr, e.cfg.peerOptions())
+		e.peers[addr] = peer
+	}
+	return peer
+}
+
+// closeUnused drops connections and indexes of brokers that left.
+func (e *Evidence) closeUnused(p *pass) {
+	if len(p.brokers) == 0 {
+		return // the pass knows no brokers: it did not get that far
+	}
+	inUse := make(map[string]bool, len(p.brokers))
+	names := make(map[string]bool, len(p.brokers))
+	for _, b := range p.brokers {
+		names[b.name] = true
+		if b.peer != nil {
+			inUse[b.peer.Addr()] = true
+		}
+	}
+	for addr, peer := range e.peers {
+		if !inUse[addr] {
+			peer.Close()
+			delete(e.peers, addr)
+		}
+	}
+	for key := range e.indexes {
+		if !names[key.broker] {
+			delete(e.indexes, key)
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package rocketmq
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+)
+
+// Examine reads the set-up of every name server and every broker of the topic. It changes nothing and does not
+// wait for a running pass.
+func (e *Evidence) Examine(ctx context.Context) probe.RocketMQ {
+	var r probe.RocketMQ
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for _, pop := range e.cfg.popRetryTopics() {
+		asking.Go(func() {
+			if _, exists, _ := e.servers.survey(ctx, pop); exists {
+				mu.Lock()
+				defer mu.Unlock()
+				r.PopTopic = pop
+			}
+		})
+	}
+	var merged topicRoute
+	merged, r.TopicExists, r.NameServers = e.servers.survey(ctx, e.cfg.Topic)
+	for name, addr := range merged.masters {
+		asking.Go(func() {
+			broker := e.examineBroker(ctx, name, addr)
+			broker.Queues = merged.queues[name]
+			mu.Lock()
+			defer mu.Unlock()
+			r.Brokers = append(r.Brokers, broker)
+		})
+	}
+	asking.Wait()
+	slices.SortFunc(r.Brokers, func(a, b probe.Broker) int { return cmp.Compare(a.Name, b.Name) })
+	return r
+}
+
+func (e *Evidence) examineBroker(ctx context.Context, name, addr string) probe.Broker {
+	b := probe.Broker{Name: name, Addr: addr}
+	if addr == "" {
+		b.Err = fmt.Errorf("broker %s has no master in the route", name)
+		return b
+	}
+	peer := remoting.NewPeer(addr, e.cfg.peerOptions())
+	defer peer.Close()
+	groups, err := peer.Groups(ctx)
+	if err != nil {
+		b.Err = err
+		return b
+	}
+	b.GroupKnown = groups[e.cfg.ConsumerGroup]
+	e.examineSettings(ctx, peer, &b)
+	if b.Err != nil {
+		return b
+	}
+	e.examineReads(ctx, peer, &b)
+	began := time.Now()
+	info, err := peer.BrokerRuntimeInfo(ctx)
+	half := time.Since(began) / 2
+	b.ClockErr, b.Version = err, info.Version
+	if err == nil { // the broker cuts its time to the second
+		b.Clock = info.Now.Add(time.Second / 2).Sub(began.Add(half))
+		b.ClockError = half + time.Second/2
+	}
+	online, err := peer.Consumers(ctx, e.cfg.ConsumerGroup)
+	b.ConsumersErr = err
+	b.Consumers = probe.Consumers{Model: online.MessageModel, Subscribe: map[string]probe.Subscription{}}
+	for _, c := range online.Connections {
+		b.Consumers.Clients = append(b.Consumers.Clients, c.ClientID)
+	}
+	slices.Sort(b.Consumers.Clients)
+	for topic, s := range online.Subscriptions {
+		b.Consumers.Subscribe[topic] = probe.Subscription{Type: s.ExpressionType, Expression: s.SubString}
+	}
+	return b
+}
+
+func (e *Evidence) examineSettings(ctx context.Context, peer *remoting.Peer, b *probe.Broker) {
+	settings, err := masterSettings(ctx, peer)
+	if errors.Is(err, errReplica) {
+		b.Err = err
+	}
+	if err != nil {
+		b.SettingsErr = err
+		return
+	}
+	b.Retention, b.SettingsErr = settings.retention()
+	b.UnreadableLevels = max(settings.delayLevels()-pullableDelayLevels, 0)
+	b.RetriesInTimerWheel = settings.retriesInTimerWheel()
+	sign, denied, err := popSign(ctx, peer, e.cfg, settings)
+	b.PopSign, b.PopErr = sign, errors.Join(denied, err)
+}
+
+// examineReads tries on each topic what evidence will ask of it. A pass pulls only
+// where a message lies, so a missing right would otherwise show in the middle of a sale.
+func (e *Evidence) examineReads(ctx context.Context, peer *remoting.Peer, b *probe.Broker) {
+	for _, topic := range e.cfg.sweptTopics() {
+		beyond, err := e.tryTopic(ctx, peer, topic)
+		b.OffsetsBeyondEnd = append(b.OffsetsBeyondEnd, beyond...)
+		switch {
+		case err == nil:
+		case !remoting.IsDenied(err):
+			b.ReadsErr = err
+		case strings.Contains(err.Error(), "the topic["+topic+"] pulling message is forbidden"):
+			b.WriteOnlyTopics = append(b.WriteOnlyTopics, topic)
+		default:
+			b.DeniedTopics, b.Denial = append(b.DeniedTopics, topic), err
+		}
+	}
+}
+
+// tryTopic reads a topic, and names the queues where the group's offset lies beyond the end.
+func (e *Evidence) tryTopic(ctx context.Context, peer *remoting.Peer, topic string) (beyond []string, err error) {
+	ranges, err := queueRanges(ctx, peer, topic, 0)
+	if err != nil {
+		return nil, err
+	}
+	// The ACL answers first, so this also tries a topic that does not exist yet.
+	if _, err := peer.Pull(ctx, topic, 0, ranges[0].Max, 1); err != nil && !remoting.IsCode(err, remoting.TopicNotExist) {
+		return nil, err
+	}
+	switch topic {
+	case e.cfg.deadTopic():
+		return nil, nil
+	case scheduleTopic:
+		_, err := peer.AllDelayOffsets(ctx)
+		return nil, err
+	}
+	for _, queue := range slices.Sorted(maps.Keys(ranges)) {
+		offset, _, err := peer.ConsumerOffset(ctx, e.cfg.ConsumerGroup, topic, queue)
+		if err != nil {
+			return beyond, err
+		}
+		end, err := peer.MaxOffset(ctx, topic, queue) // after the offset, which moves on meanwhile
+		if err != nil {
+			return beyond, err
+		}
+		if offset > end {
+			beyond = append(beyond, fmt.Sprintf("%s queue %d (offset %d, end %d)", topic, queue, offset, end))
+		}
+	}
+	return beyond, nil
+}

@@ -1,0 +1,90 @@
+package rocketmq
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+)
+
+// queueRanges reads what a broker keeps of a topic; nil if it has no such topic.
+// The answer covers atLeast queues, also where the broker's statistics list fewer.
+func queueRanges(ctx context.Context, peer *remoting.Peer, topic string, atLeast int32) (map[int32]remoting.QueueRange, error) {
+	ranges, err := peer.TopicStats(ctx, topic)
+	if remoting.IsCode(err, remoting.TopicNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	for queue := range atLeast {
+		if _, listed := ranges[queue]; listed {
+			continue
+		}
+		kept := remoting.QueueRange{Queue: queue}
+		if kept.Min, err = peer.MinOffset(ctx, topic, queue); err != nil {
+			return nil, err
+		}
+		if kept.Max, err = peer.MaxOffset(ctx, topic, queue); err != nil {
+			return nil, err
+		}
+		ranges[queue] = kept
+	}
+	return ranges, nil
+}
+
+// stats reads the ranges of all queues that the route names. By itself a 4.9
+// broker leaves out those that are still read and no longer written.
+func (b *brokerPass) stats(ctx context.Context, topic string) (map[int32]remoting.QueueRange, error) {
+	return queueRanges(ctx, b.peer, topic, b.p.routes[topic].queues[b.name])
+}
+
+// readRanges reads what each topic holds now, after the offsets were read.
+func (b *brokerPass) readRanges(ctx context.Context) error {
+	shortened := false
+	for _, topic := range b.p.e.cfg.sweptTopics() {
+		ranges, err := b.stats(ctx, topic)
+		if err != nil {
+			return err
+		}
+		if ranges != nil {
+			b.ranges[topic] = ranges
+		}
+		for _, kept := range ranges {
+			shortened = shortened || kept.Min > 0
+		}
+	}
+	if shortened && b.info.EarliestMS == 0 {
+		// The broker has deleted records but does not report its oldest time. Everything younger than a surviving record
+		// is still there.
+		var err error
+		if b.info.EarliestMS, err = b.oldestStoreTime(ctx); err != nil {
+			return err
+		}
+	}
+	return b.checkUnlistedLevels(ctx)
+}
+
+func (b *brokerPass) queues(topic string) int32 {
+	return int32(len(b.ranges[topic])) //nolint:gosec // remoting refuses more than 4,096
+}
+
+// progress is the offset up to which a queue was consumed by the group or, in
+// SCHEDULE, delivered by the broker; 0 if there is none.
+func (b *brokerPass) progress(key queueKey) int64 {
+	if key.topic == scheduleTopic {
+		return b.delivered[int(key.queue)+1] // queue n holds level n+1
+	}
+	return b.committed[key]
+}
+
+// beyondEnd is the problem of a queue whose progress lies beyond its end, else nil.
+// Such an offset belongs to an earlier queue of that name. The end was read
+// after the offset, so a quick consumer cannot cause this.
+func (b *brokerPass) beyondEnd(key queueKey) *problem {
+	offset, end := b.progress(key), b.ranges[key.topic][key.queue].Max
+	if offset <= end {
+		return nil
+	}
+	return &problem{UnknownOffsetBeyond, fmt.Sprintf("%s ends at %d and counts as read up to %d", key, end, offset)}
+}

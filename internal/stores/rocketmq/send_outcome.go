@@ -1,0 +1,149 @@
+package rocketmq
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/apache/rocketmq-client-go/v2/primitive"
+
+	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Outcome is what is known after a send.
+type Outcome = reservation.SendOutcome
+
+// The outcomes of a send.
+const (
+	Stored      = reservation.SendStored      // acknowledged with full durability
+	Refused     = reservation.SendRefused     // the message itself is invalid: sending it again cannot help
+	Unavailable = reservation.SendUnavailable // not stored, and nothing is wrong with the message: defer
+	Withheld    = reservation.SendWithheld    // not permitted when its turn came, so not handed over
+	Unknown     = reservation.SendUnknown     // it may be stored, now or at any later time
+)
+
+// Causes of outcomes other than Stored, stable names.
+const (
+	CauseMessageIllegal   = "message_illegal"   // too large, or properties that the broker does not accept
+	CauseInvalidParameter = "invalid_parameter" // a name that the broker does not accept
+	CauseNameServersDown  = "name_servers_down" // none answered
+	CauseNoRoute          = "no_route"          // the topic has no route, or its broker left
+	CauseDialFailed       = "dial_failed"       // refused, or no answer to the dial
+	CauseBrokerBusy       = "broker_busy"       // flow control, a store that takes nothing, too few replicas
+	CauseNoPermission     = "no_permission"     // ACL, or a topic that is not writeable
+	CauseTopicMissing     = "topic_missing"     // code 17: the broker does not have the topic
+	CauseSenderClosed     = "sender_closed"
+	CauseNotSent          = "not_sent"      // the context ended while the message waited for its turn
+	CauseNotPermitted     = "not_permitted" // nothing may be changed now
+	CauseSendTimeout      = "send_timeout"
+	CauseConnectionLost   = "connection_lost"
+	CauseBrokerError      = "broker_error"          // any other code
+	CauseStoredWeakly     = "stored_not_replicated" // stored with weaker durability: flush or replica missing
+)
+
+// SendResult is the outcome of one message.
+type SendResult struct {
+	MessageID string
+	Outcome   Outcome
+	// Position is the reservation's mq_position. It is set only with Stored.
+	Position string
+	Cause    string // stable name; empty with Stored
+	Err      error  // nil with Stored
+}
+
+// codePattern finds the response code: the library reports it as text only.
+var codePattern = regexp.MustCompile(`^CODE: (-?\d+), DESC:`)
+
+// classify turns the library's result into an outcome. The library's errors are plain strings; any that is not
+// recognised is Unknown.
+func classify(messageID string, result *primitive.SendResult, err error) SendResult {
+	if err == nil {
+		return classifyStored(messageID, result)
+	}
+	outcome, cause := classifyError(err)
+	return SendResult{MessageID: messageID, Outcome: outcome, Cause: cause, Err: fmt.Errorf("send %s: %w", messageID, err)}
+}
+
+func classifyStored(messageID string, result *primitive.SendResult) SendResult {
+	unknown := func(err error) SendResult {
+		return SendResult{MessageID: messageID, Outcome: Unknown, Cause: CauseStoredWeakly, Err: fmt.Errorf("send %s: %w", messageID, err)}
+	}
+	if result == nil {
+		return unknown(errors.New("the library returned neither a result nor an error"))
+	}
+	if result.Status != primitive.SendOK {
+		return unknown(fmt.Errorf("stored with weaker durability, send status %d", result.Status))
+	}
+	r := SendResult{MessageID: messageID, Outcome: Stored}
+	if queue := result.MessageQueue; queue != nil {
+		// A reply whose position does not make sense is still an acknowledgement.
+		position := fmt.Sprintf("%s,%d,%d,%s", queue.BrokerName, queue.QueueId, result.QueueOffset, result.OffsetMsgID)
+		if _, err := ParsePosition(position); err == nil {
+			r.Position = position
+		}
+	}
+	return r
+}
+
+func classifyError(err error) (Outcome, string) {
+	text := err.Error()
+	if match := codePattern.FindStringSubmatch(text); match != nil {
+		code, _ := strconv.Atoi(match[1])
+		return classifyCode(code, text)
+	}
+	var op *net.OpError
+	switch {
+	case errors.As(err, &op) && op.Op == "dial":
+		return Unavailable, CauseDialFailed
+	case refusedUnsent(err):
+		return Unavailable, CauseNoRoute
+	case strings.Contains(text, "producer not started"), strings.Contains(text, "service close is not running"):
+		return Unavailable, CauseSenderClosed
+	case strings.Contains(text, "request timeout"), errors.Is(err, context.DeadlineExceeded):
+		return Unknown, CauseSendTimeout
+	default:
+		return Unknown, CauseConnectionLost
+	}
+}
+
+// refusedUnsent reports whether the library refused a message before it sent anything.
+func refusedUnsent(err error) bool { return strings.Contains(err.Error(), "route info not found") }
+
+// classifySystemError recognises a broker's own trouble behind the generic error code. Such a send must not use up
+// a resend.
+func classifySystemError(text string) (Outcome, string) {
+	switch {
+	case strings.Contains(text, remoting.ACLException):
+		return Unavailable, CauseNoPermission
+	case strings.Contains(text, "[PC_SYNCHRONIZED]broker busy"),
+		strings.Contains(text, "in-sync replicas not enough"),
+		strings.Contains(text, "create mapped file failed"):
+		return Unavailable, CauseBrokerBusy
+	default:
+		return Unknown, CauseBrokerError
+	}
+}
+
+func classifyCode(code int, text string) (Outcome, string) {
+	switch code {
+	case remoting.SystemError:
+		return classifySystemError(text)
+	case remoting.MessageIllegal:
+		return Refused, CauseMessageIllegal
+	case remoting.InvalidParameter:
+		return Refused, CauseInvalidParameter
+	case remoting.SystemBusy, remoting.ServiceNotAvailable, remoting.FlowControl:
+		return Unavailable, CauseBrokerBusy
+	case remoting.NoPermission:
+		return Unavailable, CauseNoPermission
+	case remoting.TopicNotExist:
+		return Unavailable, CauseTopicMissing
+	default:
+		return Unknown, CauseBrokerError
+	}
+}

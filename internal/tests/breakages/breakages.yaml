@@ -1,0 +1,345 @@
+# Each entry replaces one text in one file, and names the package and the test that must fail then.
+# Where `file` is a pattern, the last file with the text is changed: a later migration overrides an earlier one.
+
+- name: skip the fence
+  file: compensator/compensator.go
+  find: c.fence(ctx, releases, tally, givenBack)
+  replace: "Fenced{Won: releases}"
+  package: internal/daemon
+  test: TestEveryRowIsDrivenToItsEnd
+
+- name: take a lost fence for a won one
+  file: compensator/gate.go
+  find: "case r.Outcome == reservation.OutcomeFenced:"
+  replace: "case r.Known:"
+  package: compensator
+  test: TestGateSortsByOutcome
+
+- name: ignore max_release
+  file: compensator/max_release.go
+  find: left[s]--
+  replace: ""
+  package: compensator
+  test: TestGateHoldsBackWhatExceedsTheBudget
+
+- name: read the orders before the messages
+  file: fencer/read_orders_and_messages.go
+  find: "messages := f.Messages.Gather(ctx, nowMS, queries)\n\torders := pass.ReadOrders(ctx, f.Claims, ids, tally)"
+  replace: "orders := pass.ReadOrders(ctx, f.Claims, ids, tally)\n\tmessages := f.Messages.Gather(ctx, nowMS, queries)"
+  package: fencer
+  test: TestAnOrderMadeWhileMessagesAreReadIsSeen
+
+- name: take unreadable orders for no orders
+  file: internal/pass/read_orders.go
+  find: 'return Evidence{cause: "orders_unreadable"}'
+  replace: return Evidence{}
+  package: fencer
+  test: TestUnreadableOrdersAreUnknown
+
+- name: let the order of a fenced reservation in
+  file: migrations/sql/*.sql
+  find: "RAISE EXCEPTION 'reservation % is %: no order can be created for it', claim."
+  replace: "RAISE DEBUG 'reservation % is %', claim."
+  package: migrations
+  test: TestOrderFenceByStatement
+
+- name: compensate from ENQUEUED
+  file: lua/compensate.lua
+  find: if status ~= 'REJECTED' and
+  replace: if status ~= 'ENQUEUED' and status ~= 'REJECTED' and
+  package: lua
+  test: TestCompensate
+
+- name: release in a group whatever the status
+  file: lua/finish.lua
+  find: not may_step(stored[2], first) or not marker_of
+  replace: not marker_of
+  package: internal/stores/redisstore
+  test: TestGroupsActAsSingleCalls
+
+- name: reserve without checking the type of an index
+  file: lua/reserve.lua
+  find: call('ZSCORE', KEYS[7], '')
+  replace: "-- unchecked"
+  package: lua
+  test: TestHotScriptsActAsReleased
+
+- name: give a unit back twice
+  file: lua/compensate.lua
+  find: "'status', 'RELEASED', 'released_at_ms'"
+  replace: "'released_at_ms'"
+  package: lua
+  test: TestScenario4OneReservationManyCompensations
+
+- name: sell a unit that is not there
+  file: lua/reserve.lua
+  find: if available <= 0 then
+  replace: if available < 0 then
+  package: lua
+  test: TestScenario1OneUnitForManyUsers
+
+- name: release while the message is retried
+  file: reservation/decide.go
+  find: return waits("message_retrying")
+  replace: return in.act(14, VerbRelease, releasePath(), "consumed_without_claim")
+  package: reservation
+  test: TestDecide
+
+- name: overlook a second order
+  file: reservation/order_evidence.go
+  find: "case len(orders) > 1:"
+  replace: "case len(orders) > 2:"
+  package: reservation
+  test: TestClassifyOrders
+
+- name: send without a record
+  file: scanner/send.go
+  find: if applied[0].Result != reservation.Changed {
+  replace: if false {
+  package: scanner
+  test: TestSendLeavesAloneWhatMovedOn
+
+- name: trust an empty index of a Redis that has lost the scope
+  file: internal/pass/missing_scopes.go
+  find: range workable.Missing {
+  replace: range workable.Missing[:0] {
+  package: internal/daemon
+  test: TestLostAndDamagedScopesFailNoJob
+
+- name: trust a sweep that is not complete
+  file: internal/stores/rocketmq/absent_or_unknown.go
+  find: p.incomplete(i); why != nil {
+  replace: p.incomplete(i); false {
+  package: internal/stores/rocketmq
+  test: TestWhatMakesASweepBlindIsUnknown
+
+- name: call consistent what could not be read
+  file: reconcile/verdict.go
+  find: return VerdictIncomplete
+  replace: return VerdictConsistent
+  package: reconcile
+  test: TestWhatCannotBeReadIsIncomplete
+
+- name: leave units in both buckets after a failover
+  file: transfer/next_move.go
+  find: "case in > out:"
+  replace: "case false:"
+  package: transfer
+  test: TestRandomHistories
+
+- name: add units to Redis that the shop does not have
+  file: internal/stores/pgstore/supplies.go
+  find: "if !stock.Reference || r.Units < 0 {"
+  replace: "if !stock.Reference || r.Units != 0 {"
+  package: internal/sales
+  test: TestSupplyKilledAtEveryStep
+
+- name: revive a cancelled withdrawal
+  file: internal/stores/pgstore/supplies.go
+  find: "if w.State != transfer.Cancelled {"
+  replace: "if true {"
+  package: internal/sales
+  test: TestCancelledWithdrawalPutsBackALateLeg
+
+- name: keep sold units withdrawn
+  file: internal/stores/pgstore/supplies.go
+  find: "if refund > 0 {"
+  replace: "if false {"
+  package: internal/sales
+  test: TestWithdrawalPutsBackWhatIsSold
+
+- name: let an older daemon recount a version with supplies
+  file: internal/stores/pgstore/supplies.go
+  find: "coalesce(allocated, total), total = 0"
+  replace: "coalesce(allocated, total)"
+  package: internal/sales
+  test: TestFirstSupplyLocksOlderReleasesOut
+
+- name: roll beside an open supply
+  file: internal/stores/pgstore/supplies.go
+  find: "if len(open) > 0 {"
+  replace: "if false {"
+  package: internal/sales
+  test: TestRollIsRefusedBesideUnbookedUnits
+
+- name: roll units that a failover put back on sale
+  file: internal/sales/roll_supplies.go
+  find: "case p.InTransit() != 0:"
+  replace: "case false:"
+  package: internal/sales
+  test: TestRollOfAnOwnTableWaitsForAnUndoneWithdrawal
+
+- name: refill a bucket that Redis has lost
+  file: internal/sales/create.go
+  find: if !r.ConfirmedAt.IsZero() {
+  replace: if false {
+  package: internal/sales
+  test: TestCreateNeverRefillsAConfirmedBucket
+
+- name: approve something else than was shown
+  file: internal/approval/apply.go
+  find: 'case !moved.IsZero():'
+  replace: "case false:"
+  package: internal/approval
+  test: TestTheWorldMovesBetweenShowAndApprove
+
+- name: stay sold out after a unit came back
+  file: client/soldout.go
+  find: m.until.Swap(0)
+  replace: m.until.Load()
+  package: client
+  test: TestMarker
+
+- name: take a form without its token
+  file: internal/admin/auth.go
+  find: case changes && subtle
+  replace: case false && subtle
+  package: internal/admin
+  test: TestRequire
+
+- name: show secrets
+  file: internal/config/show.go
+  find: "Value: f.secret.mask(value)"
+  replace: "Value: value"
+  package: internal/config
+  test: TestNoSecretIsShown
+
+- name: sign the webhook without the secret
+  file: internal/daemon/notify/notify.go
+  find: hmac.New(sha256.New, []byte(secret))
+  replace: hmac.New(sha256.New, nil)
+  package: internal/daemon/notify
+  test: TestSignKnownAnswer
+
+- name: ship a Redis user that may not announce released units
+  file: deploy/redis/users.acl
+  find: "~seckill:reconciler:* resetchannels &seckill:{a:*}:events"
+  replace: "~seckill:reconciler:* resetchannels"
+  package: internal/daemon
+  test: TestEveryRowIsDrivenToItsEnd
+
+- name: count a resend that the broker did not take
+  file: scanner/send.go
+  find: if s.Outcome == reservation.SendUnavailable || s.Outcome == reservation.SendRefused {
+  replace: if s.Outcome == reservation.SendRefused {
+  package: scanner
+  test: TestResendCountsWhatTheBrokerMayHave
+
+- name: send users to other buckets than other gateways do
+  file: reservation/bucket.go
+  find: fnv.New64a()
+  replace: fnv.New64()
+  package: reservation
+  test: TestShardAndBucketKnownAnswers
+
+- name: keep the request result of a returned order
+  file: lua/return.lua
+  find: "'10|' .. rid"
+  replace: "'0|' .. rid"
+  package: internal/returns
+  test: TestALatePaymentTakesAUnitAgain
+
+- name: keep the marker of a returned order
+  file: lua/return.lua
+  find: "deleted = redis.call('DEL', KEYS[3])"
+  replace: "deleted = 1"
+  package: internal/returns
+  test: TestALatePaymentTakesAUnitAgain
+
+- name: return the unit of a newer hash
+  file: lua/return.lua
+  find: "(num(r[5]) or 0) ~= seen"
+  replace: "false"
+  package: internal/returns
+  test: TestALateCallReturnsNothing
+
+- name: return before the shop has its stock back
+  file: internal/returns/decide.go
+  find: "case sold > active:"
+  replace: "case false:"
+  package: internal/returns
+  test: TestTheShopMustHaveAllItsStockBack
+
+- name: return an order without a version
+  file: internal/returns/decide.go
+  find: "case lacksVersion(records[m.ID]):"
+  replace: "case false:"
+  package: internal/returns
+  test: TestPostgreSQLMustNameTheVersion
+
+- name: trust the list of cancelled orders that was read before the hashes
+  file: internal/returns/decide.go
+  find: "case order.State == reservation.OrderExists && order.Active:"
+  replace: "case false:"
+  package: internal/returns
+  test: TestTheHashIsReadBeforePostgreSQL
+
+- name: remember a return across a failover
+  file: internal/returns/find.go
+  find: "returnedTotal < before.returnedTotal"
+  replace: "false"
+  package: internal/returns
+  test: TestAFailoverUndoesAReturn
+
+- name: ignore max_return
+  file: internal/returns/max_return.go
+  find: "case left > 0:"
+  replace: "case true:"
+  package: internal/returns
+  test: TestMaxReturnHaltsUntilAPersonResolves
+
+- name: count as if nothing were returned meanwhile
+  file: internal/counting/deviation.go
+  find: "if returned > 0 {"
+  replace: "if false {"
+  package: reconcile
+  test: TestRangeHoldsTheDeviation
+
+- name: keep a count across a failover
+  file: internal/counting/deviation.go
+  find: "returned < 0 || lo > hi"
+  replace: "lo > hi"
+  package: reconcile
+  test: TestACountAcrossAFailoverIsMadeAgain
+
+- name: recount beside an undecided hash that nothing names
+  file: internal/approval/recount_apply.go
+  find: "if len(found.undecided) > 0 {"
+  replace: "if false {"
+  package: internal/approval
+  test: TestRecountCountsAStray
+
+- name: count donors through the comparison that asked for the transfer
+  file: internal/runs/wiring.go
+  find: "Drift: drift}"
+  replace: "Drift: &reconcile.Reconciler{Registry: postgres, Stocks: redis, Orders: postgres}}"
+  package: internal/daemon
+  test: TestNoWalkCallsBackUp
+
+- name: without SCAN, ask only whether available rises
+  file: internal/approval/recount_strays.go
+  find: "r.Becomes.Reserved < reserved"
+  replace: "reserved < 0"
+  package: internal/approval
+  test: TestRecountWithoutScanFreesNoUnitOfADamagedStock
+
+- name: recount although the scope was held during the search
+  file: internal/approval/recount_apply.go
+  find: "decided the task.\n\tif err := a.mayApply(ctx, plan, []Proposal{p}); err != nil {"
+  replace: "decided the task.\n\tif false {"
+  package: internal/approval
+  test: TestAHoldDuringTheSearchStopsTheRecount
+
+- name: take every lost hash for a lost release
+  file: internal/approval/lost_release.go
+  find: "int64(len(lost.candidates)) <= lost.missing"
+  replace: "true"
+  package: internal/approval
+  test: TestAnOrdinarySaleIsNotTakenForALostRelease
+
+- name: let a waiting order explain any negative drift
+  file: reconcile/tasks_drift.go
+  find: "case deviation < e.deviation():"
+  replace: "case deviation < e.deviation() && e.lacking == 0:"
+  package: reconcile
+  test: TestUnexplainedDriftAsksForARecount

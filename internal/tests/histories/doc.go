@@ -1,0 +1,26 @@
+// Package histories tests the promises of docs/promises.md on random mixtures of faults.
+// It has only tests.
+//
+// A history is a text with one step in each line:
+//
+//	sale buckets=1 units=2
+//	reserve r1 user=1 version=1 send=forgotten
+//	clock 1h
+//	pass fencer by=A stalls=finish
+//	failover v1b0 before=reserve:r1
+//	resume A
+//
+// The steps are played on a real Redis and a real PostgreSQL, by the real client library
+// and real daemons. RocketMQ is a model. Only one process runs at a time, and the clock of
+// Redis moves only when a step says so. So nothing sleeps, and a history can be replayed.
+// Races are steps too: a process stalls at a call, and a later step resumes it.
+//
+// After the last step the faults end, the system comes to rest, and the promises are
+// counted from the keys and tables alone. A history that breaks one is shrunk to the steps
+// that matter and printed. Save it under testdata, and it is a regression test.
+//
+// To read the code, begin with the list of steps in steps_test.go, then count_test.go.
+//
+//	go test ./internal/tests/histories -v -run 'TestRegressions/NAME'            replays a file, with what each step did
+//	go test ./internal/tests/histories -v -tags slow -run Random -seed 7 -histories 1   plays one seed
+package histories

@@ -1,0 +1,146 @@
+package histories
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+const reason = "a step of a history"
+
+func manager(d *daemon.Daemon) *sales.Manager {
+	return &sales.Manager{Redis: d.Redis, Registry: d.Postgres}
+}
+
+func (w *world) createSale(s step) string {
+	w.settings.Returns.Enabled = s.option("returns") == "on"
+	w.settings.Scanner.Unsent = cmp.Or(s.option("unsent"), w.settings.Scanner.Unsent)
+	w.settings.Fencer.LostMessage = cmp.Or(s.option("lost_message"), w.settings.Fencer.LostMessage)
+	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		w.must(manager(d).Create(ctx, sales.Spec{
+			ActivityID: activity, SKUID: sku, Version: 1, Total: s.number("units"), Buckets: s.number("buckets"), AllowSmall: true,
+			StartsAt: time.Now(), EndsAt: time.Now().AddDate(0, 1, 0), Retention: sales.DefaultRetention,
+		}, person))
+		if s.option("orders") == "versionless" {
+			w.adoptOrders()
+			w.followSupplies()
+		}
+		return "done", nil
+	})
+}
+
+// approve agrees to whatever is proposed for a task.
+func (w *world) approve(s step) string {
+	open := first(w.tasks(), func(t task) bool { return t.Kind == s.subject() && t.Slot == s.option("in") })
+	if open.ID == 0 {
+		return skipped("no such task")
+	}
+	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		t, err := d.Postgres.Task(ctx, open.ID)
+		w.must(err)
+		var selection approval.Selection
+		if t.Kind == reservation.TaskEvidenceStuck {
+			selection.Reservations = []string{slices.Min(t.Sample)}
+		}
+		approver := d.Approver()
+		approver.Messages = w.processes[person]
+		plan, err := approver.Propose(ctx, t, selection)
+		if err != nil {
+			return "no proposal", err
+		}
+		report, err := approver.Apply(ctx, plan, approval.Act{Actor: person, Reason: reason})
+		var results []string
+		for _, r := range report.Results {
+			results = append(results, fmt.Sprintf("%s %s: %s %s", r.Action, r.ID, r.Outcome, r.Detail))
+		}
+		return results, err
+	})
+}
+
+const orderWithoutVersion = "order_without_version"
+
+// placeOrders looks up the versions of the task's reservations, as in the gateway's log.
+func (w *world) placeOrders(s step) string {
+	open := first(w.tasks(), func(t task) bool { return t.Kind == orderWithoutVersion && t.Slot == s.subject() })
+	if open.ID == 0 {
+		return skipped("no such task")
+	}
+	ids := column[string](w, `SELECT unnest(sample) FROM seckill.manual_task WHERE id = $1`, open.ID)
+	for _, id := range ids {
+		w.exec(`SELECT seckill.place_claims($1, $2, $3, $4)`, []string{id}, activity, sku, w.purchaseWithID(id).scope.Version)
+	}
+	return fmt.Sprint("placed ", ids)
+}
+
+func changeState(w *world, s step, scopes []reservation.Scope) string {
+	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		return "asked", manager(d).Change(ctx, scopes, lua.State(s.option("to")), person, reason)
+	})
+}
+
+func hold(w *world, s step, scopes []reservation.Scope) string {
+	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		if s.verb() == "unhold" {
+			return "asked", d.Postgres.UnholdScopes(ctx, scopes, person, reason)
+		}
+		return "asked", d.Postgres.HoldScopes(ctx, scopes, person, reason)
+	})
+}
+
+func planTransfer(w *world, s step, donor []reservation.Scope) string {
+	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		planner := runs.NewTransfers(d.Redis, d.Postgres, person).Planner
+		_, _, err := planner.Plan(ctx, transfer.Request{
+			Key: transfer.KeyOf(donor[0]), Donor: donor[0].Bucket, Receiver: s.number("to"), Amount: s.number("units"), Actor: person, Reason: reason,
+		})
+		return "asked", err
+	})
+}
+
+// roll begins a roll, or goes on with the one that was begun. It does not wait for undecided reservations.
+func (w *world) roll(s step) string {
+	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		for _, prepared := range column[int64](w, `SELECT DISTINCT activity_version FROM seckill.scope WHERE state = 'PREPARED'`) {
+			w.moveOwnStock(prepared-1, prepared)
+		}
+		rolled, err := manager(d).Roll(ctx, sales.Roll{
+			ActivityID: activity, Buckets: s.number("buckets"), Wait: time.Nanosecond,
+			Consistent: func(ctx context.Context, v reservation.Version, bucket *int64) error {
+				return w.compare(ctx, d, reconcile.Filter{ActivityID: activity, SKUID: sku, Version: &v.Version, Bucket: bucket})
+			},
+		}, person, reason)
+		return fmt.Sprintf("%+v", rolled), err
+	})
+}
+
+// compare is `reconciler reconcile --deep`. It returns nil for the verdict "consistent".
+func (w *world) compare(ctx context.Context, d *daemon.Daemon, filter reconcile.Filter) error {
+	report, err := runs.Reconciler(d.Redis, d.Postgres).Run(ctx, reconcile.Options{Filter: filter, Settle: w.settings.Reconcile.Settle, Deep: true})
+	if err != nil || report.Verdict == reconcile.VerdictConsistent {
+		return err
+	}
+	return fmt.Errorf("the comparison ends as %s: %v %v", report.Verdict, report.Summary, report.Incomplete)
+}
+
+// switchMode turns the switch in every daemon, since each believes its last reading for a moment.
+func (w *world) switchMode(s step) string {
+	w.mode = s.subject()
+	for _, p := range w.processes {
+		if p.daemon != nil {
+			_, err := p.daemon.SwitchMode(w.ctx, w.mode, person, reason)
+			w.must(err)
+		}
+	}
+	return "done"
+}

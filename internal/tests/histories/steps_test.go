@@ -1,0 +1,219 @@
+package histories
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// verbs are all that can happen. Each returns its outcome, for the transcript.
+// A step of a process may also name mishaps.
+var verbs = map[string]func(*world, step) string{
+	// The shop.
+	"reserve":   (*world).reserve,        // r1 user=1 version=1 [send=FATE]; the same name again repeats the request
+	"deliver":   ofPurchase(deliver),     // r1 to=claiming|unmodified [fault=FAULT]
+	"redeliver": ofPurchase(redeliver),   // r1: a delayed, dead or consumed message is due
+	"cancel":    ofPurchase(cancelOrder), // r1 restock=0|1
+	"pay":       ofPurchase(payLate),     // r1, after its cancellation
+
+	// The daemons.
+	"pass": (*world).pass, // JOB by=A|B [send=FATE]
+
+	// A person.
+	"sale":     (*world).createSale,    // units=5 buckets=2 [orders=versionless] [unsent=release] [lost_message=release] [returns=on]
+	"approve":  (*world).approve,       // KIND in=v1b0; also the way to a recount
+	"state":    ofScopes(changeState),  // v1b0 to=PAUSED
+	"hold":     ofScopes(hold),         // v1b0
+	"unhold":   ofScopes(hold),         // v1b0
+	"transfer": ofScopes(planTransfer), // v1b0 to=1 units=2
+	"supply":   ofScopes(supply),       // v1 units=-2 [delivery=1]; the same words again repeat it
+	"roll":     (*world).roll,          // [buckets=2]
+	"place":    (*world).placeOrders,   // v1b0: names the versions that its task order_without_version asks for
+	"mode":     (*world).switchMode,    // observe|act
+
+	// Time and the network.
+	"clock":  (*world).moveClock, // 20m, or -20m
+	"resume": (*world).resume,    // PROCESS
+	"arrive": (*world).arrive,    // PROCESS: its late requests are executed
+
+	// Loss of data.
+	"failover": (*world).failOver,    // v1b0 before=reserve:r1; that write is lost, and all later ones
+	"lose":     ofPurchase(loseKeys), // r1 keys=hash,indexes,marker,request
+	"miscount": ofScopes(miscount),   // v1b0 field=available|reserved
+	"backup":   (*world).backUp,
+	"restore":  (*world).restore,
+}
+
+func ofPurchase(do func(*world, step, *purchase) string) func(*world, step) string {
+	return func(w *world, s step) string {
+		if r := w.purchase(s.subject()); r != nil {
+			return do(w, s, r)
+		}
+		return skipped("no such request")
+	}
+}
+
+func ofScopes(do func(*world, step, []reservation.Scope) string) func(*world, step) string {
+	return func(w *world, s step) string {
+		if scopes := w.scopes(s.subject()); len(scopes) > 0 {
+			return do(w, s, scopes)
+		}
+		return skipped("no such scope")
+	}
+}
+
+// reserve uses a new gateway each time, since a gateway's breaker runs on the host's clock.
+func (w *world) reserve(s step) string {
+	buckets := len(w.scopes("v" + s.option("version")))
+	if buckets == 0 {
+		return skipped("no such version")
+	}
+	p := w.processes[gateway]
+	g := &shop.Gateway{
+		Activity: shop.Activity{ActivityID: activity, SKUID: sku, Version: s.number("version"), Buckets: int64(buckets)},
+		Secret:   []byte("the same secret in every history"), TTL: 15 * time.Minute, Timeout: forever, Redis: w.redisClient(p),
+	}
+	name, user := s.subject(), s.option("user")
+	if w.purchase(name) == nil {
+		id := reservation.NewID(g.Secret, activity, sku, user, name)
+		w.purchases = append(w.purchases, &purchase{name: name, user: user, id: id, scope: g.Activity.ScopeOf(user)})
+	}
+	return p.do(s, func(ctx context.Context) (any, error) {
+		answer := g.Reserve(ctx, []shop.Request{{UserID: user, RequestID: name}})[0]
+		outcome := answer.Reply.Status + " in " + slotOf(answer.Scope)
+		if !answer.Accepted() {
+			return outcome, answer.Err
+		}
+		accepted := []reservation.Reservation{answer.Reservation}
+		sent := p.Send(ctx, accepted)[0]
+		return outcome, g.Mark(ctx, accepted, []rocketmq.SendResult{{Outcome: sent.Outcome, Position: sent.Position, Cause: sent.Cause}})
+	})
+}
+
+func deliver(w *world, s step, r *purchase) string {
+	m := first(r.messages, (*message).due)
+	if m == nil {
+		return skipped("no message is due")
+	}
+	p := w.processes[s.option("to")]
+	consumer := &shop.Consumer{
+		Kind: shop.Kind(p.name), DB: w.shop, Redis: w.redisClient(p), Timeout: forever,
+		FaultOf: func(string) shop.Fault { return cmp.Or(shop.Fault(s.option("fault")), shop.None) },
+	}
+	return p.do(s, func(ctx context.Context) (any, error) {
+		event, acknowledged, err := consumer.Consume(ctx, shop.Delivery{Body: m.body, Attempt: m.attempts})
+		m.delivered(acknowledged, w.redis.now.UnixMilli())
+		return event, err
+	})
+}
+
+func redeliver(_ *world, _ step, r *purchase) string {
+	m := first(r.messages, func(m *message) bool { return !m.due() })
+	if m == nil {
+		return skipped("no such message")
+	}
+	was := m.state
+	*m = message{body: m.body, state: reservation.MessagePending}
+	return fmt.Sprint("was ", was)
+}
+
+func cancelOrder(w *world, s step, r *purchase) string {
+	if w.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE reservation_id = $1 AND status <> 'CANCELLED'`, r.id) == 0 {
+		return skipped("no active order")
+	}
+	w.exec(`UPDATE shop.stock SET sold = sold - $1 WHERE activity_version = $2`, s.number("restock"), r.scope.Version)
+	return "done"
+}
+
+func (w *world) pass(s step) string {
+	return w.inDaemon(s.option("by"), s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		counts, err := d.Step(ctx, s.subject())
+		var done []string
+		for what, n := range counts {
+			if n > 0 {
+				done = append(done, fmt.Sprint(what, "=", n))
+			}
+		}
+		slices.Sort(done)
+		return strings.Join(done, " "), err
+	})
+}
+
+func (w *world) moveClock(s step) string {
+	by, err := time.ParseDuration(s.subject())
+	w.must(err)
+	w.redis.setClock(w.redis.now.Add(by))
+	return "done"
+}
+
+func (w *world) resume(s step) string { return w.processes[s.subject()].resume() }
+
+func (w *world) arrive(s step) string {
+	p := w.processes[s.subject()]
+	if len(p.delays) == 0 {
+		return skipped("no request is late")
+	}
+	for _, execute := range p.delays {
+		execute()
+	}
+	p.delays = nil
+	return "done"
+}
+
+func (w *world) failOver(s step) string {
+	newest := w.redis.newestFirst(s.subject())
+	lost := slices.Index(newest, s.option("before")) + 1
+	if lost == 0 {
+		return skipped("no such write")
+	}
+	w.redis.failOver(s.subject(), lost)
+	return fmt.Sprint("lost ", newest[:lost])
+}
+
+func loseKeys(w *world, s step, r *purchase) string {
+	for key := range strings.SplitSeq(s.option("keys"), ",") {
+		switch key {
+		case "hash":
+			w.damage(r.scope, "del", r.scope.ReservationKey(r.id))
+		case "marker":
+			w.damage(r.scope, "del", r.scope.UserKey(r.user))
+		case "request":
+			w.damage(r.scope, "del", r.scope.RequestKey(r.name))
+		case "indexes":
+			w.damage(r.scope, "zrem", r.scope.IndexKey(reservation.SendPending), r.id)
+			w.damage(r.scope, "zrem", r.scope.IndexKey(reservation.ReservationExpiry), r.id)
+		default:
+			w.t.Errorf("%s: a reservation has no key %q", s, key)
+		}
+	}
+	for _, other := range w.purchases { // a shard may have had several requests
+		if len(w.redis.moves(other)) > 0 && w.redis.Exists(w.ctx, other.scope.ReservationKey(other.id)).Val() == 0 {
+			request := w.redis.HGet(w.ctx, other.scope.RequestKey(other.name), other.name).Val()
+			other.nameless = other.nameless || !strings.HasPrefix(request, "0|")
+		}
+	}
+	return "done"
+}
+
+func miscount(w *world, s step, scopes []reservation.Scope) string {
+	w.damage(scopes[0], "hincrby", scopes[0].StockKey(), s.option("field"), 1)
+	return "done"
+}
+
+// damage changes Redis behind the back of the scripts.
+func (w *world) damage(scope reservation.Scope, args ...any) {
+	cmd := redis.NewCmd(w.ctx, args...)
+	w.redis.write(cmd)
+	w.must(cmd.Err())
+	w.damaged[slotOf(scope)] = true
+}

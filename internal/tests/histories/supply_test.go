@@ -1,0 +1,75 @@
+package histories
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
+)
+
+func supply(w *world, s step, scopes []reservation.Scope) string {
+	request := transfer.SupplyRequest{Key: scopes[0].VersionID(), Units: s.number("units"), Actor: person, Reason: "delivery " + s.option("delivery")}
+	if len(scopes) == 1 {
+		request.Bucket = &scopes[0].Bucket
+	}
+	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		if w.played[0].option("orders") != "" {
+			w.exec(`UPDATE public.announced SET units = $1`, max(request.Units, 0))
+			defer w.exec(`UPDATE public.announced SET units = 0`)
+		}
+		done, err := manager(d).Supply(ctx, sales.Supply{SupplyRequest: request})
+		return fmt.Sprintf("%+d units, repeated: %v", done.Units, done.Repeated), err
+	})
+}
+
+// followSupplies makes an adopter who does their part of a supply without delay. The view shows
+// announced units ahead of time, so that a refused supply leaves no trace in the stock.
+func (w *world) followSupplies() {
+	w.exec(`
+		CREATE TABLE public.announced AS SELECT 0::bigint AS units;
+		CREATE OR REPLACE VIEW seckill.stock_evidence AS
+			SELECT activity_id, sku_id, activity_version, total + (TABLE public.announced) AS total, sold FROM shop.stock;
+		CREATE FUNCTION public.follow() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN
+			UPDATE shop.stock SET total = total + NEW.added - OLD.added - NEW.withdrawn + OLD.withdrawn WHERE activity_version = NEW.activity_version;
+			RETURN NULL;
+		END $$;
+		CREATE TRIGGER follow AFTER UPDATE OF added, withdrawn ON seckill.scope FOR EACH ROW EXECUTE FUNCTION public.follow()`)
+}
+
+// supply has few names for its deliveries, so that some commands are repetitions.
+func (d *dice) supply() history {
+	buckets := d.w.buckets()
+	target := pick(d, d.slot(), fmt.Sprint("v", buckets[len(buckets)-1].Version))
+	return d.by(person, stepf("supply %s units=%d delivery=%d", target, pick(d, -3, -2, -1, -1, 1, 3), d.IntN(2)))
+}
+
+// supplied is by how much the journal says that the versions' units have changed.
+func (c *census) supplied(first, last int64) int64 {
+	return column[int64](c.world, `SELECT coalesce(sum(sign(amount) * booked), 0)::bigint FROM seckill.stock_supply
+		WHERE activity_version BETWEEN $1 AND $2`, first, last)[0]
+}
+
+// countSupplies checks that every supply has ended, and returns the withdrawn units that Redis
+// still has. A failover can put them back on sale. If no unit is free by then, a person is asked.
+func (c *census) countSupplies(version int64, sums books) (undone int64) {
+	for _, row := range column[struct {
+		ID, State              string
+		Bucket, Amount, Booked int64
+	}](c.world, `SELECT (supply_id, state, bucket_id, amount, booked) FROM seckill.stock_supply WHERE activity_version = $1`, version) {
+		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: version, Bucket: row.Bucket}
+		moved, _ := c.redis.HGet(c.ctx, scope.TransferKey(row.ID), "amount").Int64()
+		// A withdrawal does not begin while the bucket's own orders lack units.
+		heldBack := row.State == "PLANNED" && slices.ContainsFunc(sums.deficits, func(r *purchase) bool { return r.scope == scope })
+		c.expectf(row.State == "DONE" || row.State == "CANCELLED" || heldBack, "L1: a supply stays open: %+v", row)
+		if moved != row.Booked {
+			undone, c.deficit = undone+row.Booked-moved, true
+			known := row.Amount < 0 && moved < row.Booked && sums.available == 0 && undone <= sums.idle && c.asks(scope, "stuck_transfer")
+			c.expectf(known, "L2: Redis and the shop disagree on a supply: %+v, %d moved", row, moved)
+		}
+	}
+	return undone
+}

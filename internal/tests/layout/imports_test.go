@@ -1,0 +1,100 @@
+package layout
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Patterns match whole import paths. Our own packages are written "./path".
+const (
+	ours       = `\./.*`
+	drivers    = `github.com/(jackc/pgx|redis/go-redis|apache/rocketmq-client-go)/.*|database/sql`
+	testTools  = `\./internal/(devstack|demo)(/.*)?`
+	workers    = `\./(scanner|fencer|compensator|transfer|reconcile|internal/(pass|authority|counting))`
+	adapters   = `\./internal/stores/(redisstore|pgstore|rocketmq)(/.*)?`
+	everything = `.*`
+)
+
+// A rule forbids the packages in from to import those in to, with exceptions on either side.
+type rule struct {
+	why              string
+	from, exceptFrom string
+	to, exceptTo     string
+}
+
+var rules = []rule{
+	{why: "the decisions are pure", from: `\./reservation`, to: `.*\..*|net(/.*)?|os`},
+	{why: "scripts and texts know only the model", from: `\./(lua|internal/texts)`, to: ours, exceptTo: `\./reservation`},
+	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/stores/(pgstore/claims|pipeline))`},
+	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/texts)`},
+	{why: "what workers and stores share lies below both", from: `\./internal/(pass|authority)`, to: ours, exceptTo: `\./(reservation|internal/pass)`},
+	{why: "what a comparison calls does not call it back", from: `\./(transfer|compensator|internal/(counting|returns))`, to: `\./(reconcile|internal/runs)`},
+	{why: "the mode lies below the stores that ask it", from: `\./internal/stores/mode`, to: ours, exceptTo: `\./internal/config`},
+	{why: "adapters know nothing of their users", from: adapters, to: `\./internal/(stores|runs|approval|sales|inspect|daemon/.*|view)`},
+	{why: "adapters never call a worker", from: adapters, to: `\./(scanner|fencer|compensator)`},
+	{why: "only the program and its console know the daemon", from: everything, exceptFrom: `\./(cmd/reconciler|internal/console)`, to: `\./internal/daemon`},
+	{why: "commands and pages open no connection", from: `\./(cmd/reconciler|internal/(console|view))`, to: drivers, exceptTo: `.*/pgconn`},
+	{why: "the product does not need the development tools", from: everything, exceptFrom: testTools, to: `\./internal/devstack(/.*)?|testing`},
+	{why: "examples use only what others can import", from: `\./examples/.*`, to: `\./internal/.*`},
+}
+
+func TestImportRules(t *testing.T) {
+	t.Parallel()
+	files := productFiles(t, parser.ImportsOnly)
+	for _, r := range rules {
+		from, to := matcher(r.from, r.exceptFrom), matcher(r.to, r.exceptTo)
+		applied := false
+		for file, syntax := range files {
+			if !from("./" + path.Dir(file)) {
+				continue
+			}
+			applied = true
+			for _, spec := range syntax.Imports {
+				name := strings.Replace(strings.Trim(spec.Path.Value, `"`), "github.com/seckill/reconciler/", "./", 1)
+				if to(name) {
+					t.Errorf("%s must not import %s: %s", file, name, r.why)
+				}
+			}
+		}
+		if !applied {
+			t.Errorf("the rule %q applies to no package", r.why)
+		}
+	}
+}
+
+func matcher(pattern, exception string) func(string) bool {
+	whole := func(pattern string) *regexp.Regexp { return regexp.MustCompile("^(" + pattern + ")$") }
+	is, isExcepted := whole(pattern), whole(exception)
+	return func(name string) bool { return is.MatchString(name) && !isExcepted.MatchString(name) }
+}
+
+// productFiles parses the module's Go files, whatever their build tags, but not its tests.
+func productFiles(t *testing.T, mode parser.Mode) map[string]*ast.File {
+	t.Helper()
+	const root = "../../.."
+	files := map[string]*ast.File{}
+	err := fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil || name == ".":
+			return err
+		case entry.IsDir() && (name[0] == '.' || name == "bench" || entry.Name() == "testdata"):
+			return fs.SkipDir
+		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
+			return nil
+		}
+		files[name], err = parser.ParseFile(token.NewFileSet(), filepath.Join(root, name), nil, mode)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}

@@ -1,0 +1,11 @@
+// Package released holds the tests that keep programs working across releases.
+//
+// The files in testdata list what was released: commands and flags, settings, routes, JSON fields,
+// metrics, constants, the checksums of migrations, and the names that are stored or sent. A list may
+// grow, but never shrink. Package api uses every exported Go name, and must compile.
+// At a release, add what is new:
+//
+//	go test ./internal/tests/released -run NothingIsLost -record ../../..
+//
+// The list of names, testdata/names.txt, is kept by hand.
+package released

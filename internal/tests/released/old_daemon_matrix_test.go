@@ -1,0 +1,206 @@
+//go:build matrix
+
+package released
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/demo/shop"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// The released daemon keeps running through the migration, and keeps the lease. It knows neither
+// returns nor supplies, and must undo neither.
+func TestMatrixReleasedDaemonBesideTheNewOne(t *testing.T) {
+	t.Parallel()
+	s := newMixedShop(t)
+	old, current := buildRelease(t, "6d543bf"), stacktest.Program(t)
+	version := fmt.Sprintf(" --activity %s --sku %s --version 1", s.activity.ActivityID, s.activity.SKUID)
+	s.run(old, "migrate up --with-reference")
+	s.run(old, "scope create --total 20 --starts now --ends +1h"+version)
+	oldAPI, stopOld := s.start(old)
+	s.await("the old daemon works", func() bool { return s.get(oldAPI+"/readyz", nil) })
+	s.run(current, "migrate up --with-reference")
+	s.env = append(s.env, "RECONCILER_RETURNS_ENABLED=true", "RECONCILER_RETURNS_GRACE=500ms")
+	s.start(current)
+	oldLeaves := func(want stock) {
+		t.Helper()
+		for _, job := range []string{"scanner", "fencer", "compensator", "transfer", "reconcile-quick", "reconcile-deep"} {
+			s.run(current, "job run --wait 5m "+job)
+		}
+		if got := s.stock(); got != want {
+			t.Fatalf("the old daemon leaves %+v, want %+v", got, want)
+		}
+	}
+
+	s.order(10)
+	s.sql(`SELECT shop.cancel_order(order_id) FROM shop.orders WHERE user_id IN ('u0', 'u1', 'u2')`)
+	s.run(current, "reconcile --repair --yes --wait 5m --checks cancelled_order_holds_stock")
+	oldLeaves(stock{Initial: 20, Available: 13, Reserved: 7})
+
+	s.sql(`SELECT shop.pay_order(order_id) FROM shop.orders WHERE user_id = 'u0'`)
+	oldLeaves(stock{Initial: 20, Available: 12, Reserved: 8})
+
+	s.run(current, "scope supply --add 9 --reason delivery"+version)
+	s.run(current, "scope supply --withdraw 4 --reason damage"+version)
+	s.run(current, "scope pause --reason recount"+version)
+	oldLeaves(stock{Initial: 25, Available: 17, Reserved: 8})
+	s.expectNoRecount(oldAPI)
+	s.run(current, "scope resume --reason done"+version)
+
+	stopOld()
+	s.sql(`SELECT shop.cancel_order(order_id) FROM shop.orders WHERE user_id = 'u3'`)
+	s.await("the new daemon returns a unit", func() bool { return s.stock() == stock{Initial: 25, Available: 18, Reserved: 7} })
+	s.run(current, "reconcile --deep --wait 5m")
+}
+
+// expectNoRecount checks that the old daemon, which takes a supply for damage, offers nothing to approve.
+func (s *mixedShop) expectNoRecount(api string) {
+	s.t.Helper()
+	var id int64
+	s.must(s.db.QueryRow(s.t.Context(), `SELECT min(id) FROM seckill.manual_task WHERE state = 'open' AND kind = 'allocation_mismatch'`).Scan(&id))
+	var task json.RawMessage
+	if !s.get(fmt.Sprint(api, "/api/v1/tasks/", id), &task) || regexp.MustCompile(`"action":\s*"recount"`).Match(task) {
+		s.t.Errorf("the old daemon would recount: %s", task)
+	}
+}
+
+func buildRelease(t *testing.T, commit string) string {
+	t.Helper()
+	dir := t.TempDir()
+	const script = `git -C ../.. archive "$0" | tar -x -C "$1" && go build -C "$1" -trimpath -o reconciler ./cmd/reconciler`
+	if out, err := exec.CommandContext(t.Context(), "sh", "-c", script, commit, dir).CombinedOutput(); err != nil {
+		t.Fatalf("build %s, which needs a clone with its history: %v\n%s", commit, err, out)
+	}
+	return filepath.Join(dir, "reconciler")
+}
+
+// mixedShop is one sale that programs of several releases work on.
+type mixedShop struct {
+	t        *testing.T
+	stack    *devstack.Stack
+	env      []string
+	token    string
+	db       *pgxpool.Pool
+	redis    redis.UniversalClient
+	activity shop.Activity
+}
+
+type stock struct {
+	Initial   int64 `redis:"initial"`
+	Available int64 `redis:"available"`
+	Reserved  int64 `redis:"reserved"`
+}
+
+func newMixedShop(t *testing.T) *mixedShop {
+	t.Helper()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
+	url := stacktest.EmptyDatabase(t, stack)
+	topic, group := stacktest.Topic(t, stack, 1)
+	token, hashed := admin.NewToken()
+	s := &mixedShop{t: t, stack: stack, token: token, activity: shop.Activity{ActivityID: "mixed", SKUID: "1", Version: 1, Buckets: 1}}
+	s.env = append(environment(stack, url), "RECONCILER_ROCKETMQ_TOPIC="+topic, "RECONCILER_ROCKETMQ_CONSUMER_GROUP="+group,
+		"RECONCILER_ADMIN_CHANGE_TOKEN_SHA256="+hashed.String(), "RECONCILER_RECONCILE_SETTLE=100ms", "RECONCILER_LEASE_TTL=1m")
+	var err error
+	s.db, err = pgxpool.New(t.Context(), url)
+	s.must(err)
+	s.redis = redis.NewUniversalClient(lua.ClientOptions(&redis.UniversalOptions{Addrs: []string{stack.Redis().Addr()}, ReadTimeout: stacktest.Patience}))
+	t.Cleanup(func() { s.db.Close(); s.redis.Close() })
+	return s
+}
+
+func (s *mixedShop) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *mixedShop) run(program, command string) {
+	s.t.Helper()
+	cmd := exec.CommandContext(s.t.Context(), program, strings.Fields(command)...)
+	cmd.Env = s.env
+	if out, err := cmd.CombinedOutput(); err != nil {
+		s.t.Fatalf("%s: %v\n%s", command, err, out)
+	}
+}
+
+func (s *mixedShop) start(program string) (api string, stop func()) {
+	s.t.Helper()
+	addr, err := s.stack.FreeAddr()
+	s.must(err)
+	cmd := exec.Command(program, "run")
+	cmd.Env, cmd.Stderr = append(slices.Clone(s.env), "RECONCILER_ADMIN_LISTEN="+addr), s.t.Output()
+	s.must(cmd.Start())
+	stop = sync.OnceFunc(func() { cmd.Process.Signal(syscall.SIGTERM); cmd.Wait() })
+	s.t.Cleanup(stop)
+	return "http://" + addr, stop
+}
+
+func (s *mixedShop) get(url string, into any) (ok bool) {
+	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, url, nil)
+	s.must(err)
+	request.Header.Set("Authorization", "Bearer "+s.token)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	return response.StatusCode == http.StatusOK && (into == nil || json.NewDecoder(response.Body).Decode(into) == nil)
+}
+
+func (s *mixedShop) await(what string, reached func() bool) {
+	s.t.Helper()
+	for deadline := time.Now().Add(5 * time.Minute); !reached(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			s.t.Fatalf("waited in vain until %s", what)
+		}
+	}
+}
+
+func (s *mixedShop) sql(statement string) {
+	s.t.Helper()
+	_, err := s.db.Exec(s.t.Context(), statement)
+	s.must(err)
+}
+
+func (s *mixedShop) stock() (got stock) {
+	s.t.Helper()
+	s.must(s.redis.HGetAll(s.t.Context(), s.activity.Scope(0).StockKey()).Scan(&got))
+	return got
+}
+
+// order makes an order for each of the users u0, u1 and so on.
+func (s *mixedShop) order(users int) {
+	s.t.Helper()
+	gateway := &shop.Gateway{Activity: s.activity, Secret: []byte("secret"), TTL: time.Hour, Timeout: stacktest.Patience, Redis: s.redis}
+	consumer := &shop.Consumer{Kind: shop.Claiming, DB: s.db, Redis: s.redis, Timeout: stacktest.Patience}
+	for i := range users {
+		answer := gateway.Reserve(s.t.Context(), []shop.Request{{UserID: fmt.Sprint("u", i), RequestID: fmt.Sprint("q", i)}})[0]
+		s.must(answer.Err)
+		s.must(gateway.Mark(s.t.Context(), []reservation.Reservation{answer.Reservation}, []rocketmq.SendResult{{Outcome: rocketmq.Stored}}))
+		body, err := reservation.NewOrderMessage(answer.Reservation).Marshal()
+		s.must(err)
+		_, _, err = consumer.Consume(s.t.Context(), shop.Delivery{Body: body})
+		s.must(err)
+	}
+}
