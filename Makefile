@@ -54,7 +54,7 @@ demo: build ## break a whole flash sale and watch the daemon repair it; leaves .
 
 .PHONY: build
 build: ## build the daemon, .bin/reconciler
-	@$(GO) build -ldflags "-X main.version=$$(deploy/version.sh)" -o $(RECONCILER) ./cmd/reconciler
+	@$(GO) build -o $(RECONCILER) ./cmd/reconciler
 
 .PHONY: vectors
 vectors: ## write contract/vectors.json anew, from the Go code and a real Redis

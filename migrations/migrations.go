@@ -3,9 +3,9 @@
 //
 // Versions are kept in seckill.schema_version (and seckill.reference_version
 // for shop). Changes expand first and contract in a later version, so that two
-// neighbouring versions of the daemon run on one schema; a binary refuses a
-// schema newer than it knows. Applying is serialised by an advisory lock per
-// database.
+// neighbouring versions of the daemon run on one schema. Each step names the
+// oldest program that may run on it; see [Check]. Applying is serialised by an
+// advisory lock per database.
 //
 // The view order_evidence is special: ours is replaced only
 // while it is still exactly what was shipped, an adopter's never; see
@@ -21,8 +21,6 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/pressly/goose/v3"
 	"github.com/pressly/goose/v3/lock"
@@ -61,25 +59,6 @@ type Migration struct {
 	AppliedAt time.Time `json:"applied_at,omitzero"`
 }
 
-// SchemaTooOldError says that migrations are missing: run "reconciler migrate up".
-type SchemaTooOldError struct{ Have, Want int64 }
-
-func (e *SchemaTooOldError) Error() string {
-	return fmt.Sprintf("schema seckill is at version %d, this binary needs %d: run \"reconciler migrate up\"", e.Have, e.Want)
-}
-
-// SchemaTooNewError says that a newer binary has migrated the database.
-type SchemaTooNewError struct{ Have, Want int64 }
-
-func (e *SchemaTooNewError) Error() string {
-	return fmt.Sprintf("schema seckill is at version %d, newer than the %d this binary knows: use the newer binary", e.Have, e.Want)
-}
-
-// Querier is what [Check] needs; pgx connections and pools satisfy it.
-type Querier interface {
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-}
-
 // Latest is the version of schema seckill that this binary needs.
 func Latest() int64 {
 	latest, err := schemaSet.latest()
@@ -89,35 +68,11 @@ func Latest() int64 {
 	return latest
 }
 
-// Check compares the schema with what this binary needs. It returns a
-// [*SchemaTooOldError] or a [*SchemaTooNewError] when they differ. Roles
-// seckill_daemon and seckill_operator may call it.
-func Check(ctx context.Context, db Querier) error {
-	var have int64
-	err := db.QueryRow(ctx, `SELECT coalesce(max(version_id), 0) FROM seckill.schema_version WHERE is_applied`).Scan(&have)
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && (refused.Code == "42P01" || refused.Code == "3F000") { // no such table, no such schema
-		return &SchemaTooOldError{Want: Latest()}
-	}
-	if err != nil {
-		return fmt.Errorf("read the version of schema seckill: %w", err)
-	}
-	return compare(have, Latest())
-}
-
-func compare(have, want int64) error {
-	switch {
-	case have < want:
-		return &SchemaTooOldError{have, want}
-	case have > want:
-		return &SchemaTooNewError{have, want}
-	}
-	return nil
-}
-
 // Up applies what is missing and returns it, oldest first. The role of url
 // owns, or may create, schema seckill; it needs CREATEROLE the first time that
 // the server sees the seckill roles. Several Ups at once wait for each other.
 // It also sets the sequences that logical replication has left behind.
+// On a newer schema that this binary may run on, there is nothing to apply.
 func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 	var applied []Migration
 	err := withDB(url, func(db *sql.DB) error {
@@ -129,6 +84,9 @@ func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 		}
 		for _, s := range o.sets() {
 			results, err := s.run(ctx, db, (*goose.Provider).Up)
+			if _, newer := errors.AsType[*SchemaTooNewError](err); newer && s == schemaSet {
+				err = checkAt(ctx, url)
+			}
 			applied = append(applied, results...)
 			if err != nil {
 				return err

@@ -154,27 +154,6 @@ func TestEvidenceIsUnknownUntilInstalled(t *testing.T) {
 	}
 }
 
-func TestSchemaNewerThanTheBinary(t *testing.T) {
-	t.Parallel()
-	url := stacktest.EmptyDatabase(t, stacktest.Shared(t))
-	if _, err := migrations.Up(t.Context(), url, migrations.Options{}); err != nil {
-		t.Fatal(err)
-	}
-	conn := connect(t, url)
-	exec(t, conn, `INSERT INTO seckill.schema_version (version_id, is_applied) VALUES ($1, true)`, migrations.Latest()+1)
-	if err := migrations.Check(t.Context(), conn); !errors.As(err, new(*migrations.SchemaTooNewError)) {
-		t.Errorf("Check: %v", err)
-	}
-	for name, operation := range map[string]func() error{
-		"up":   func() error { _, err := migrations.Up(t.Context(), url, migrations.Options{}); return err },
-		"down": func() error { _, err := migrations.Down(t.Context(), url, migrations.Options{}); return err },
-	} {
-		if err := operation(); !errors.As(err, new(*migrations.SchemaTooNewError)) {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
 func TestDownKeepsClaimsAndOrders(t *testing.T) {
 	t.Parallel()
 	a := newAdopter(t)

@@ -1,16 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler"
 	"github.com/seckill/reconciler/migrations"
 )
 
-// version is set when a release is built, by -ldflags -X.
+// version is a name that a packager gives the build, by -ldflags -X. It only changes what is shown.
 var version string
 
 // build is what a binary knows of itself.
@@ -42,13 +44,10 @@ func (b build) String() string {
 	return fmt.Sprintf("reconciler %s (%s, schema %d)", b.Version, b.Go, b.Schema)
 }
 
-// readBuild combines the version from the linker with the toolchain's build information.
+// readBuild combines the version with the toolchain's build information.
 func readBuild() build {
-	b := build{Version: version, Go: runtime.Version(), Schema: migrations.Latest()}
+	b := build{Version: cmp.Or(version, reconciler.Version()), Go: runtime.Version(), Schema: migrations.Latest()}
 	if info, ok := debug.ReadBuildInfo(); ok {
-		if b.Version == "" {
-			b.Version = info.Main.Version
-		}
 		for _, s := range info.Settings {
 			switch s.Key {
 			case "vcs.revision":
@@ -57,9 +56,6 @@ func readBuild() build {
 				b.Modified = s.Value == "true"
 			}
 		}
-	}
-	if b.Version == "" {
-		b.Version = "(devel)"
 	}
 	return b
 }
