@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -208,7 +208,7 @@ func TestRefusedRepairs(t *testing.T) {
 		"Redis has seen PostgreSQL further on": {
 			func(s *sale, all []booking) {
 				s.fence(all[30])
-				check, err := s.orders.CheckScopes(s.t.Context(), s.stocks, pgstore.ScopeCheck{})
+				check, err := (&authority.Guard{Postgres: s.orders, Redis: s.stocks, Observes: func(context.Context) bool { return true }}).Check(s.t.Context(), nil)
 				if err != nil {
 					s.t.Fatal(err)
 				}

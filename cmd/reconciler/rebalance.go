@@ -9,6 +9,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/view"
@@ -62,7 +63,7 @@ Exit status: 0, or 3 if not everything could be read or moved.`,
 				return err
 			}
 			if given.apply {
-				if err := s.postgres.MustDecide(ctx, s.redis); err != nil {
+				if err := authority.New(s.postgres, s.redis).MayChange(ctx); err != nil {
 					return err
 				}
 			}

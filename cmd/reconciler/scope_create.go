@@ -8,6 +8,7 @@ import (
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -74,7 +75,7 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 			}
 		}
 		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
-			if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+			if err := authority.New(m.Registry, m.Redis).MayChange(ctx); err != nil {
 				return err
 			}
 			if err := a.checkCreation(ctx, m, out, specs, dryRun, force); err != nil || dryRun {

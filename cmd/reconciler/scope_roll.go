@@ -12,6 +12,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
@@ -72,7 +73,7 @@ first, so a refused roll leaves the sale as it was. An interrupted roll can be r
 			r.Ends = &ends
 		}
 		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
-			if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+			if err := authority.New(m.Registry, m.Redis).MayChange(ctx); err != nil {
 				return err
 			}
 			mistakes, err := m.RollMistakes(ctx, r)

@@ -9,6 +9,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/runs"
@@ -100,7 +101,7 @@ func (a *app) createTransfer(ctx context.Context, s mover, out *result, r transf
 	if err := s.mode.Refusal(ctx); err != nil {
 		return err
 	}
-	if err := s.postgres.MustDecide(ctx, s.redis); err != nil {
+	if err := authority.New(s.postgres, s.redis).MayChange(ctx); err != nil {
 		return err
 	}
 	plan := s.transfers.Planner.Plan
@@ -380,7 +381,7 @@ carried through: move the units back by another one.`,
 // cancel stops a transfer if no unit has left the donor. Unreadable buckets prove nothing,
 // so it fails then.
 func (s mover) cancel(ctx context.Context, row transfer.Transfer, by act) error {
-	if err := s.postgres.MustDecide(ctx, s.redis); err != nil {
+	if err := authority.New(s.postgres, s.redis).MayChange(ctx); err != nil {
 		return err
 	}
 	books, pair, err := s.live(ctx, row)

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -129,7 +130,7 @@ func (a *Approver) mayApply(ctx context.Context, plan Plan, proposals []Proposal
 		return fmt.Errorf("%s: %w", plan.Scope, ErrHeld)
 	}
 	if !slices.ContainsFunc(proposals, func(p Proposal) bool { return p.Action.movesStock() }) {
-		return a.Postgres.MustDecide(ctx, a.Redis)
+		return authority.New(a.Postgres, a.Redis).MayChange(ctx)
 	}
 	if err := a.Gate.ReadyIn(ctx, []reservation.Scope{plan.Scope}); err != nil {
 		return fmt.Errorf("no unit may be moved now: %w", err)

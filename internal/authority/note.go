@@ -1,16 +1,14 @@
-// Package authority holds the rules for which PostgreSQL decides a scope
-// (docs/postgres.md).
-//
-// A database cannot know that the shop has left it, or that it lacks claims. So
-// Redis keeps a [Note] beside each scope's stock, and whoever is about to move
-// stock compares it with the server at hand. The package does no I/O.
 package authority
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Server is one database on one history of a PostgreSQL server.
@@ -107,4 +105,49 @@ func (r Reading) Names() string {
 func (r Reading) Excludes(server Server) bool {
 	note, ok := r.Note()
 	return r.Text != "" && (!ok || !server.continues(note.Server))
+}
+
+// Causes of a task postgres_changed that follow from notes.
+const (
+	CauseOtherServer = "other_server"     // only a person ends it
+	CauseDesignated  = "designated"       // a person has named this server
+	CauseTimeline    = "timeline_changed" // a failover, or a restore to a point in time
+	CauseNotNoted    = "not_noted"        // units were released, and nobody knows by whose claims
+	CauseClaimsLost  = "claims_lost"      // a claim is gone, or their table was written anew
+)
+
+// Doubt returns why the scope must be fenced again before its note is replaced by now, or
+// "" if there is no need. fenceKept tells whether the noted last fence still exists.
+func (r Reading) Doubt(now Note, fenceKept bool) string {
+	note, noted := r.Note()
+	switch {
+	case !noted && r.Released:
+		return CauseNotNoted
+	case !noted:
+		return ""
+	case note.Server.Timeline != now.Server.Timeline:
+		return CauseTimeline
+	case note.LastFence != "" && !fenceKept, note.ClaimsFile != now.ClaimsFile && r.Released:
+		return CauseClaimsLost
+	}
+	return ""
+}
+
+// ErrTaken means that another server wrote the note after it was read.
+var ErrTaken = errors.New("another server has taken the scope meanwhile")
+
+// Change replaces a note.
+type Change struct {
+	Scope  reservation.Scope
+	Before Reading
+	Note   Note
+}
+
+// Keeper keeps the notes: Redis. Each method has one result for each scope.
+type Keeper interface {
+	Notes(ctx context.Context, scopes []reservation.Scope) []Reading
+	// RenewNotes fails with [ErrTaken] where another server came first.
+	RenewNotes(ctx context.Context, changes []Change) []error
+	// ForceNotes overwrites whatever is there, in either mode: a person asks for it.
+	ForceNotes(ctx context.Context, changes []Change) []error
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -77,7 +78,7 @@ var refusals = []refusal{
 	{one(mode.ErrObserve), http.StatusConflict, "observe", false},
 	{one(mode.ErrCeiling), http.StatusConflict, "ceiling", false},
 	{isA[*pgstore.TaskDecidedError], http.StatusConflict, "decided", false},
-	{isA[*pgstore.FenceNotReadyError], http.StatusConflict, "fence", false},
+	{isA[*authority.FenceNotReadyError], http.StatusConflict, "fence", false},
 	{isA[*compensator.NotReadyError], http.StatusConflict, "fence", false},
 	{one(pgstore.ErrNotLiftedByHand), http.StatusConflict, "lifted", false},
 	{one(pgstore.ErrHaltNotRejected), http.StatusConflict, "halt", false},
@@ -107,7 +108,7 @@ func notText(err error) bool {
 func away(err error) bool {
 	return isA[*net.OpError](err) || slices.ContainsFunc([]error{
 		context.DeadlineExceeded, pgstore.ErrUnavailable, pgstore.ErrInRecovery, pgstore.ErrReadOnly,
-		pgstore.ErrOtherServer, pgstore.ErrNoWitness, approval.ErrIncomplete,
+		authority.ErrOtherServer, authority.ErrNoWitness, approval.ErrIncomplete,
 		lua.ErrUnreachable, lua.ErrOutcomeUnknown, lua.ErrLoading, lua.ErrMasterDown, lua.ErrClusterDown,
 	}, func(cause error) bool { return errors.Is(err, cause) })
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
@@ -110,7 +111,7 @@ func (s *sale) forgetPosition(d *daemon.Daemon) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	identity, err := pgstore.ParseIdentity(kept)
+	identity, err := authority.ParseIdentity(kept)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -302,7 +303,7 @@ func TestWithoutASavedIdentityNothingIsReleased(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := s.passes(d, 2)
-	if err := v.Err(); err == nil || !strings.Contains(err.Error(), pgstore.ErrNoWitness.Error()) {
+	if err := v.Err(); err == nil || !strings.Contains(err.Error(), authority.ErrNoWitness.Error()) {
 		t.Errorf("the pass: %v, want ErrNoWitness", err)
 	}
 	if status, claim := s.status(waiting), s.claim(waiting); status != reservation.StatusReleasePending || claim != "" {

@@ -121,7 +121,7 @@ func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
 
 	sold := moved.expired("RELEASE_PENDING")
 	moved.mustOrder(sold)
-	if err := (stores.RepairGuard{Store: old.operator(), Witness: oldPod.Redis}).MayMoveStock(t.Context()); !errors.Is(err, pgstore.ErrOtherServer) {
+	if err := (stores.RepairGuard{Store: old.operator(), Witness: oldPod.Redis}).MayMoveStock(t.Context()); !errors.Is(err, authority.ErrOtherServer) {
 		t.Errorf("a repair from a shell with the old URL: %v", err)
 	}
 	old.decidesNothing(oldPod, sold)
@@ -255,7 +255,7 @@ func TestAReadOnlyPostgresIsNoStandby(t *testing.T) {
 var errNoteRefused = errors.New("NOREPLICAS")
 
 // refusingNotes is a cluster in which only the node of the scopes refuses writes.
-type refusingNotes struct{ pgstore.ScopeWitness }
+type refusingNotes struct{ authority.Redis }
 
 func (refusingNotes) RenewNotes(_ context.Context, changes []authority.Change) []error {
 	return slices.Repeat([]error{errNoteRefused}, len(changes))
@@ -267,10 +267,10 @@ func TestARefusedNoteIsAnErrorIfItKeepsReleasesHalted(t *testing.T) {
 	d, scopes := s.open(), []reservation.Scope{s.scope}
 	s.releasedBy(d, 1)
 	note, _ := d.Redis.Notes(t.Context(), scopes)[0].Note()
-	checkWith := func(lastFence string) (pgstore.IdentityCheck, error) {
+	checkWith := func(lastFence string) (authority.IdentityCheck, error) {
 		note.LastFence = lastFence
 		s.redis.Set(t.Context(), s.scope.PostgresKey(), note.Encode(), patience)
-		return d.Postgres.CheckScopes(t.Context(), refusingNotes{d.Redis}, pgstore.ScopeCheck{Scopes: scopes, Keep: true})
+		return authority.New(d.Postgres, refusingNotes{d.Redis}).Check(t.Context(), scopes)
 	}
 	if check, err := checkWith(""); err != nil || check.Halted {
 		t.Errorf("a note that is merely behind: %+v, %v", check, err)

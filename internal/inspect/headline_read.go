@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -53,7 +54,7 @@ func ReadHeadline(ctx context.Context, from Sources) Headline {
 	reading.Go(func() { f.postgresAway = f.Postgres == nil || f.readPostgres(ctx) != nil })
 	reading.Wait()
 	if !f.postgresAway && !f.redisAway {
-		f.otherServer = errors.Is(f.Postgres.MustDecide(ctx, f.Redis), pgstore.ErrOtherServer)
+		f.otherServer = errors.Is(authority.New(f.Postgres, f.Redis).MayChange(ctx), authority.ErrOtherServer)
 	}
 	return f.headline()
 }
@@ -93,7 +94,7 @@ func (f *facts) readPostgres(ctx context.Context) (err error) {
 	}
 	f.working = lease.Held
 	err = f.Postgres.FenceReady(ctx)
-	if _, f.fenceNotReady = errors.AsType[*pgstore.FenceNotReadyError](err); err != nil && !f.fenceNotReady {
+	if _, f.fenceNotReady = errors.AsType[*authority.FenceNotReadyError](err); err != nil && !f.fenceNotReady {
 		return err
 	}
 	runs, err := f.Postgres.LastRuns(ctx)

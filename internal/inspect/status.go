@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/scanner"
-
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/probe"
 	"github.com/seckill/reconciler/internal/returns"
@@ -17,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/scanner"
 )
 
 // Status is the live state of the installation. What could not be read is listed in Incomplete.
@@ -67,7 +67,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		from.Redis = i.Stores.Redis
 	}
 	if s.RedisErr == nil && s.PostgresErr == nil {
-		if err := i.Stores.Postgres.MustDecide(ctx, i.Stores.Redis); err != nil {
+		if err := authority.New(i.Stores.Postgres, i.Stores.Redis).MayChange(ctx); err != nil {
 			s.NotReady = err.Error()
 		}
 		i.countWaiting(ctx, s.Scopes, most, &s)

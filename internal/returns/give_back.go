@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -52,10 +52,10 @@ func (s *sweep) halt(ctx context.Context, scope reservation.Scope) (_ Reason, de
 	if err == nil {
 		err = s.mayMoveStock(ctx, scope)
 	}
-	if _, is := errors.AsType[*pgstore.FenceNotReadyError](err); is {
+	if _, is := errors.AsType[*authority.FenceNotReadyError](err); is {
 		return ReasonHalted, reservation.TaskFenceNotReady, nil
 	}
-	if errors.Is(err, pgstore.ErrPostgresChanged) || errors.Is(err, pgstore.ErrOtherServer) {
+	if errors.Is(err, authority.ErrPostgresChanged) || errors.Is(err, authority.ErrOtherServer) {
 		return ReasonHalted, reservation.TaskPostgresChanged, nil
 	}
 	return "", "", err
@@ -63,12 +63,12 @@ func (s *sweep) halt(ctx context.Context, scope reservation.Scope) (_ Reason, de
 
 func (s *sweep) mayMoveStock(ctx context.Context, scope reservation.Scope) error {
 	if s.act {
-		return stores.RepairGuard{Store: s.Postgres, Witness: s.Redis}.MayMoveStockIn(ctx, []reservation.Scope{scope})
+		return authority.New(s.Postgres, s.Redis).MayMoveStock(ctx, []reservation.Scope{scope})
 	}
 	// The guard records PostgreSQL's identity, and a look must write nothing.
 	changed, err := s.Postgres.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskPostgresChanged}})
 	if len(changed) > 0 {
-		return pgstore.ErrPostgresChanged
+		return authority.ErrPostgresChanged
 	}
 	return cmp.Or(err, s.Postgres.FenceReady(ctx))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -33,7 +34,7 @@ func (m *Manager) KeepCurrent(ctx context.Context, change bool) (behind []reserv
 			behind = append(behind, v)
 			if change {
 				// An outdated registry may name a version that has a successor.
-				if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+				if err := authority.New(m.Registry, m.Redis).MayChange(ctx); err != nil {
 					return behind, err
 				}
 				err = m.setCurrent(ctx, v)

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/sales"
@@ -356,7 +357,7 @@ func TestOnlyTheDecidingPostgresKeepsAVersionCurrent(t *testing.T) {
 	b.create()
 	b.redis.Set(t.Context(), reservation.CurrentVersionKey(b.spec.ActivityID), 6, time.Hour)
 	b.redis.Set(t.Context(), b.spec.Scopes()[0].PostgresKey(), "another server", time.Hour)
-	if _, err := b.KeepCurrent(t.Context(), true); !errors.Is(err, pgstore.ErrOtherServer) || b.current() != "6" {
+	if _, err := b.KeepCurrent(t.Context(), true); !errors.Is(err, authority.ErrOtherServer) || b.current() != "6" {
 		t.Errorf("%v, and the current version is %s", err, b.current())
 	}
 }

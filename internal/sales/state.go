@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -33,7 +34,7 @@ func (e *StateError) Error() string { return fmt.Sprintf("scope %s %s", e.Scope,
 func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target lua.State, actor, reason string) error {
 	// Stopping a sale is always safe. An outdated registry may not know that it was closed.
 	if target == lua.StateActive {
-		if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+		if err := authority.New(m.Registry, m.Redis).MayChange(ctx); err != nil {
 			return err
 		}
 	}

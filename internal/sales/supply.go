@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -49,7 +50,7 @@ func (m *Manager) Supply(ctx context.Context, s Supply) (Supplied, error) {
 	if err := errors.Join(s.Key.Scope(0).Validate(), reservation.ValidateID(s.ID)); err != nil {
 		return Supplied{}, fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, err)
 	}
-	if err := m.Registry.MustDecide(ctx, m.Redis); err != nil {
+	if err := authority.New(m.Registry, m.Redis).MayChange(ctx); err != nil {
 		return Supplied{}, err
 	}
 	if s.DryRun {

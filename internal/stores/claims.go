@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/compensator"
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -13,8 +14,7 @@ import (
 // Claims is PostgreSQL as the gate and the refencer use it.
 type Claims struct {
 	*pgstore.Store
-	identity *identity
-	scopes   *Scopes
+	scopes *Scopes
 }
 
 // ReadyToRelease is part of [compensator.ClaimStore].
@@ -28,20 +28,7 @@ func (c Claims) ReadyToRelease(ctx context.Context) error {
 
 // ReadyToReleaseIn is part of [compensator.ScopedClaimStore].
 func (c Claims) ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error {
-	if err := c.FenceReady(ctx); err != nil {
-		return notReady(err)
-	}
-	halted, err := c.identity.check(ctx, scopes...)
-	if err != nil {
-		return err
-	}
-	if halted {
-		return &compensator.NotReadyError{
-			Kind: reservation.TaskPostgresChanged,
-			Err:  errors.New("PostgreSQL was replaced or restored, and may have lost the claims of released units"),
-		}
-	}
-	return nil
+	return notReady(c.scopes.guard.MayMoveStock(ctx, scopes))
 }
 
 // Fence is part of [compensator.ClaimStore].
@@ -83,11 +70,11 @@ func (c Claims) openChanges(ctx context.Context) (map[int64]time.Time, error) {
 
 // LiftChanged is part of [fencer.ChangedPostgres].
 func (c Claims) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error {
-	scopes, err := c.identity.reachable(ctx)
+	scopes, err := c.LiveScopes(ctx)
 	if err != nil {
 		return err
 	}
-	if _, err := c.identity.check(ctx, scopes...); err != nil {
+	if _, err := c.scopes.guard.FenceAndCheck(ctx, answering(scopes, c.scopes.redis.Snapshots(ctx, scopes))); err != nil {
 		return err
 	}
 	return c.Store.LiftChanged(ctx, tasks, refenced)
@@ -114,10 +101,13 @@ func (c Claims) ReleaseUse(ctx context.Context, scopes []reservation.Scope, wind
 	return use, nil
 }
 
-// notReady turns a missing order trigger into a [compensator.NotReadyError].
+// notReady turns the guard's halts into a [compensator.NotReadyError].
 func notReady(err error) error {
-	if _, ok := errors.AsType[*pgstore.FenceNotReadyError](err); ok {
+	if _, ok := errors.AsType[*authority.FenceNotReadyError](err); ok {
 		return &compensator.NotReadyError{Kind: reservation.TaskFenceNotReady, Err: err}
+	}
+	if errors.Is(err, authority.ErrPostgresChanged) {
+		return &compensator.NotReadyError{Kind: reservation.TaskPostgresChanged, Err: err}
 	}
 	return err
 }

@@ -6,9 +6,11 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -82,9 +84,9 @@ func (s *Scopes) snapshots(ctx context.Context, v *survey, positions []int, fail
 // It succeeds even if Redis cannot save the identity: whatever moves stock checks again.
 func (s *Scopes) check(ctx context.Context, v *survey, positions []int, failed map[reservation.Scope]error) (pass.Workable, error) {
 	names, snapshots := s.snapshots(ctx, v, positions, failed)
-	err := s.identity.compare(ctx, answering(names, snapshots))
-	if errors.Is(err, pgstore.ErrNoWitness) {
-		s.identity.log.Debug("cannot compare PostgreSQL's identity with the one saved in Redis", "error", err)
+	_, err := s.guard.Check(ctx, answering(names, snapshots))
+	if errors.Is(err, authority.ErrNoWitness) {
+		s.log.Debug("cannot compare PostgreSQL's identity with the one saved in Redis", "error", err)
 	} else if err != nil {
 		s.last.Store(nil) // idle passes must fail too
 		return pass.Workable{}, err
@@ -108,6 +110,17 @@ func (s *Scopes) check(ctx context.Context, v *survey, positions []int, failed m
 	}
 	s.mark.advance(v)
 	return w, nil
+}
+
+// answering are the scopes whose nodes answered. Asking the others again would keep every worker waiting.
+func answering(scopes []reservation.Scope, snapshots []redisstore.Snapshot) []reservation.Scope {
+	var answered []reservation.Scope
+	for i, snapshot := range snapshots {
+		if snapshot.Err == nil || lua.Classify(snapshot.Err) == lua.ClassData {
+			answered = append(answered, scopes[i])
+		}
+	}
+	return answered
 }
 
 // Workable checks every scope. CLOSED versions stay workable until their retention ends.

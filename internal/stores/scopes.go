@@ -3,9 +3,11 @@ package stores
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync/atomic"
 
 	"github.com/seckill/reconciler/compensator"
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/beat"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -17,7 +19,8 @@ import (
 type Scopes struct {
 	registry  *pgstore.Store
 	redis     *redisstore.Store
-	identity  *identity
+	guard     *authority.Guard
+	log       *slog.Logger
 	mark      retentionMark
 	last      atomic.Pointer[survey]
 	surveying beat.Shared[*survey]
@@ -25,11 +28,11 @@ type Scopes struct {
 	buyers    buyers
 }
 
-// ForWorkers returns the scopes and the claims as the workers use them. Both check PostgreSQL's identity.
+// ForWorkers returns the scopes and the claims as the workers use them. They share one guard.
 func (s *Stores) ForWorkers() (*Scopes, Claims) {
-	id := &identity{postgres: s.Postgres, redis: s.Redis, observes: s.Mode.Observes, log: s.log}
-	scopes := &Scopes{registry: s.Postgres, redis: s.Redis, identity: id}
-	return scopes, Claims{Store: s.Postgres, identity: id, scopes: scopes}
+	guard := &authority.Guard{Postgres: s.Postgres, Redis: s.Redis, Observes: s.Mode.Observes}
+	scopes := &Scopes{registry: s.Postgres, redis: s.Redis, guard: guard, log: s.log}
+	return scopes, Claims{Store: s.Postgres, scopes: scopes}
 }
 
 // Condition is the state of a registered scope, as the workers see it.

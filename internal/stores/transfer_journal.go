@@ -2,8 +2,8 @@ package stores
 
 import (
 	"context"
-	"errors"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
@@ -29,8 +29,7 @@ func (j CheckedJournal) Versions(ctx context.Context, f transfer.Filter) ([]tran
 			scopes = append(scopes, v.Key.Scope(b.ID))
 		}
 	}
-	notes, err := j.ReadNotes(ctx, j.Redis, scopes)
-	if err = errors.Join(err, notes.Err()); err != nil {
+	if err := authority.New(j.Store, j.Redis).MayChangeIn(ctx, scopes); err != nil {
 		return nil, err
 	}
 	return versions, nil

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -80,7 +80,7 @@ func (m *Monitor) haltedScopes(ctx context.Context, all int) (int, error) {
 		storms++
 	}
 	err = m.stores.Postgres.FenceReady(ctx)
-	if _, missing := errors.AsType[*pgstore.FenceNotReadyError](err); missing {
+	if _, missing := errors.AsType[*authority.FenceNotReadyError](err); missing {
 		return all, nil
 	}
 	return storms, err

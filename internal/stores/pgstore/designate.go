@@ -20,7 +20,7 @@ var ErrStillSubscribed = errors.New("this database still receives its claims fro
 	"finish the switch, drop or disable the subscription, and run the command again")
 
 // Designate makes this server the one that decides all live scopes. The caller must give its name.
-// Every other server, and every earlier copy of this one, is [ErrOtherServer] from then on.
+// Every other server, and every earlier copy of this one, is [authority.ErrOtherServer] from then on.
 // Releases resume once everything is fenced again. If it fails half way, no server decides until
 // it is repeated. It needs seckill_operator.
 func (s *Store) Designate(ctx context.Context, notes authority.Keeper, name, actor, reason string) error {
@@ -34,7 +34,7 @@ func (s *Store) Designate(ctx context.Context, notes authority.Keeper, name, act
 	if err := before.Unread(); err != nil {
 		return fmt.Errorf("nothing was changed, since every scope has to be told: %w", err)
 	}
-	note := authority.Note{Server: before.Server, ClaimsFile: before.claimsFile}
+	note := authority.Note{Server: before.Server, ClaimsFile: before.ClaimsFile}
 	note.Server.Designation = strings.ToLower(rand.Text()[:12])
 	changes := make([]authority.Change, len(before.Scopes))
 	for i, scope := range before.Scopes {

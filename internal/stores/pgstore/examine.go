@@ -33,7 +33,7 @@ func (s *Store) Examine(ctx context.Context, url, topic string, connectTimeout t
 	p.ClockErr, p.ClockError = err, time.Since(began)/2
 	p.Clock = at.Sub(began.Add(p.ClockError))
 	err = s.FenceReady(ctx)
-	if notReady, ok := errors.AsType[*FenceNotReadyError](err); ok {
+	if notReady, ok := errors.AsType[*authority.FenceNotReadyError](err); ok {
 		p.FenceProblems, err = notReady.Problems, nil
 	}
 	p.FenceErr = err
@@ -202,11 +202,11 @@ func (s *Store) ExamineAuthority(ctx context.Context, notes authority.Keeper) pr
 	if err != nil {
 		return probe.Authority{Err: err}
 	}
-	due, err := s.planRenewal(ctx, st)
+	fences, err := s.NewestFences(ctx, st)
 	if err != nil {
 		return probe.Authority{Err: err}
 	}
 	a.Objection, a.Remedy, a.NotesErr = st.Objection(), st.Remedy(), st.Unread()
-	a.Unfenced = a.Unfenced || len(due.doubts) > 0
+	a.Unfenced = a.Unfenced || len(st.PlanRenewal(fences).Doubts) > 0
 	return a
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -27,7 +28,7 @@ const fenceRetries = 5
 // transaction holds the id, or if its orders contradict its claim.
 //
 // After a lock time-out each id gets its own transaction, so that one hung consumer holds up no
-// other. With an error, the results still show what was committed. Errors: [*FenceNotReadyError],
+// other. With an error, the results still show what was committed. Errors: [*authority.FenceNotReadyError],
 // [ErrInRecovery], [ErrUnavailable].
 func (s *Store) Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
 	results := make([]reservation.FenceResult, len(requests))
@@ -113,9 +114,9 @@ func fenceError(err error) error {
 			if json.Unmarshal([]byte(refused.Detail), &problems) != nil {
 				problems = []string{refused.Message}
 			}
-			return fmt.Errorf("fence reservations: %w", &FenceNotReadyError{problems})
+			return fmt.Errorf("fence reservations: %w", &authority.FenceNotReadyError{Problems: problems})
 		case stateNoEvidence:
-			return fmt.Errorf("fence reservations: %w", &FenceNotReadyError{[]string{refused.Message}})
+			return fmt.Errorf("fence reservations: %w", &authority.FenceNotReadyError{Problems: []string{refused.Message}})
 		}
 	}
 	return failed("fence reservations", err)

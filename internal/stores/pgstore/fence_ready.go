@@ -2,21 +2,14 @@ package pgstore
 
 import (
 	"context"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/authority"
 )
 
-// FenceNotReadyError says why nothing may be released: the order trigger is not
-// in place, or order_evidence cannot be trusted.
-type FenceNotReadyError struct{ Problems []string }
-
-func (e *FenceNotReadyError) Error() string {
-	return "the order fence is not in place: " + strings.Join(e.Problems, "; ")
-}
-
 // FenceReady checks that every order table has the trigger and its back-fill, and that
-// order_evidence reads no other table. It returns a [*FenceNotReadyError] or [ErrInRecovery].
+// order_evidence reads no other table. It returns a [*authority.FenceNotReadyError] or [ErrInRecovery].
 func (s *Store) FenceReady(ctx context.Context) error {
 	const action = "check the order fence"
 	if err := mustBePrimary(ctx, s.pool); err != nil {
@@ -27,7 +20,7 @@ func (s *Store) FenceReady(ctx context.Context) error {
 		return err
 	}
 	if len(problems) > 0 {
-		return &FenceNotReadyError{problems}
+		return &authority.FenceNotReadyError{Problems: problems}
 	}
 	return nil
 }

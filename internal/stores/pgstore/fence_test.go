@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -500,7 +501,7 @@ func TestFenceNotReady(t *testing.T) {
 		},
 	} {
 		err := check()
-		notReady, ok := errors.AsType[*pgstore.FenceNotReadyError](err)
+		notReady, ok := errors.AsType[*authority.FenceNotReadyError](err)
 		if !ok || len(notReady.Problems) != 6 {
 			t.Errorf("%s: %v; want six problems", name, err)
 		}
@@ -518,7 +519,7 @@ func TestEvidenceThatIsNotInstalled(t *testing.T) {
 	if _, err := db.store.Records(t.Context(), []string{"r1"}); err == nil || !strings.Contains(err.Error(), "no view over the orders") {
 		t.Errorf("Records: %v", err)
 	}
-	if err := db.store.FenceReady(t.Context()); !errors.As(err, new(*pgstore.FenceNotReadyError)) {
+	if err := db.store.FenceReady(t.Context()); !errors.As(err, new(*authority.FenceNotReadyError)) {
 		t.Errorf("FenceReady: %v", err)
 	}
 }

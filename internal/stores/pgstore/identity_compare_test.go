@@ -21,13 +21,13 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func checkIdentity(t *testing.T, store *pgstore.Store, elsewhere ...pgstore.Identity) pgstore.IdentityCheck {
+func checkIdentity(t *testing.T, store *pgstore.Store, elsewhere ...authority.Identity) authority.IdentityCheck {
 	t.Helper()
 	w := &witness{}
 	if len(elsewhere) > 0 {
 		w.kept = elsewhere[0].Encode()
 	}
-	check, err := store.CheckScopes(t.Context(), w, pgstore.ScopeCheck{})
+	check, err := (&authority.Guard{Postgres: store, Redis: w, Observes: observing}).Check(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func TestIdentityOfOneServer(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
 	consumer := connect(t, db.as(t, "seckill_consumer"))
-	var before pgstore.Identity
+	var before authority.Identity
 	for i, id := range []string{"r1", "r2", "r3"} {
 		check := checkIdentity(t, db.store)
 		if check.Changed != "" || check.Halted {
@@ -116,7 +116,7 @@ func TestIdentityOfARestoreThatTheWALOutgrew(t *testing.T) {
 			t.Parallel()
 			for _, restarted := range []bool{true, false} {
 				db := newDatabase(t)
-				seen := []pgstore.Identity{checkIdentity(t, db.store).Identity}
+				seen := []authority.Identity{checkIdentity(t, db.store).Identity}
 				store := db.store
 				exec(t, connect(t, db.url), restore)
 				if restarted {
@@ -197,8 +197,11 @@ func TestIdentityOfSeveralProcesses(t *testing.T) {
 	}
 }
 
+// observing keeps a guard from writing to Redis.
+func observing(context.Context) bool { return true }
+
 // noScopes is the rest of Redis for a check that names no scope.
-type noScopes struct{ pgstore.ScopeWitness }
+type noScopes struct{ authority.Redis }
 
 func (noScopes) Notes(context.Context, []reservation.Scope) []authority.Reading { return nil }
 
@@ -226,34 +229,34 @@ func TestIdentityWithoutAWitness(t *testing.T) {
 	db := newDatabase(t)
 	away := errors.New("away")
 	w := &witness{}
-	if check, err := db.store.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); err != nil || check.Changed != "" || w.kept == "" {
+	if check, err := authority.New(db.store, w).Check(t.Context(), nil); err != nil || check.Changed != "" || w.kept == "" {
 		t.Fatalf("the first check: %+v, %v, kept %q", check, err, w.kept)
 	}
 	first := w.kept
-	if _, err := db.store.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: false}); err != nil || w.kept != first {
+	if _, err := (&authority.Guard{Postgres: db.store, Redis: w, Observes: observing}).Check(t.Context(), nil); err != nil || w.kept != first {
 		t.Errorf("a check that keeps nothing: %v, kept %q", err, w.kept)
 	}
 	w.write = away
-	if _, err := db.store.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); !errors.Is(err, pgstore.ErrNoWitness) || !errors.Is(err, away) {
+	if _, err := authority.New(db.store, w).Check(t.Context(), nil); !errors.Is(err, authority.ErrNoWitness) || !errors.Is(err, away) {
 		t.Errorf("an identity that cannot be saved: %v, want ErrNoWitness", err)
 	}
 	w.write = nil
-	if _, err := db.store.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); err != nil {
+	if _, err := authority.New(db.store, w).Check(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
 	exec(t, connect(t, db.url), `UPDATE seckill.server_identity SET wal_position = wal_position - 1`) // the restore
 	restarted := db.open(t, "seckill_daemon")
 	kept := w.kept
 	w.read = away
-	if _, err := restarted.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); !errors.Is(err, pgstore.ErrNoWitness) {
+	if _, err := authority.New(restarted, w).Check(t.Context(), nil); !errors.Is(err, authority.ErrNoWitness) {
 		t.Errorf("an identity that cannot be read: %v, want ErrNoWitness", err)
 	}
 	w.read, w.kept = nil, "no identity"
-	if _, err := restarted.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); !errors.Is(err, pgstore.ErrNoWitness) {
+	if _, err := authority.New(restarted, w).Check(t.Context(), nil); !errors.Is(err, authority.ErrNoWitness) {
 		t.Errorf("a malformed identity: %v, want ErrNoWitness", err)
 	}
 	w.kept = kept
-	if check, err := restarted.CheckScopes(t.Context(), w, pgstore.ScopeCheck{Name: "server", Keep: true}); err != nil || check.Changed != "row_went_back" || !check.Halted {
+	if check, err := authority.New(restarted, w).Check(t.Context(), nil); err != nil || check.Changed != "row_went_back" || !check.Halted {
 		t.Errorf("once it is there: %+v, %v; want row_went_back and a halt", check, err)
 	}
 }
@@ -280,7 +283,7 @@ func TestAnIdentityIsSavedUnderTheNameOfTheServerThatWasMet(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
 	kept := witnessByName{byName: map[string]string{"1/before": "1,1,5"}}
-	check, err := db.store.CheckScopes(t.Context(), kept, pgstore.ScopeCheck{Name: "1/before", Keep: true})
+	check, err := (&authority.Guard{Postgres: db.store, Redis: kept, LastServer: "1/before"}).Check(t.Context(), nil)
 	if err != nil || check.Changed != "system_identifier_changed" {
 		t.Fatalf("%+v, %v; want system_identifier_changed", check, err)
 	}
@@ -321,8 +324,8 @@ func TestStandbyAndPromotion(t *testing.T) {
 	if err := standby.FenceReady(t.Context()); !errors.Is(err, pgstore.ErrInRecovery) {
 		t.Errorf("FenceReady on the standby: %v", err)
 	}
-	if _, err := standby.CheckScopes(t.Context(), &witness{}, pgstore.ScopeCheck{}); !errors.Is(err, pgstore.ErrInRecovery) {
-		t.Errorf("CheckScopes on the standby: %v", err)
+	if _, err := (&authority.Guard{Postgres: standby, Redis: &witness{}, Observes: observing}).Check(t.Context(), nil); !errors.Is(err, pgstore.ErrInRecovery) {
+		t.Errorf("a check on the standby: %v", err)
 	}
 
 	if err := stack.PromoteStandby(t.Context()); err != nil {

@@ -111,7 +111,7 @@ var free = []string{
 	"ExpectedQueues", "ForgetBroker", "ForgottenBrokers", "RecordQueues",
 
 	// Which server decides. When a check restores fences, it goes through Fence.
-	"CheckScopes", "CheckNotes", "Designate", "ExamineAuthority", "LiveScopes", "ReadLiveNotes", "MustDecide", "ReadNotes",
+	"CompareIdentity", "Designate", "ExamineAuthority", "LiveScopes", "ReadLiveNotes", "NewestFences", "ReadNotes", "ReportOtherServer",
 
 	// The reference stock.
 	"CreateReferenceStock", "HasReferenceStock", "RollReferenceStock", "StockCapped",

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
@@ -39,7 +40,7 @@ type Store struct {
 // lastSeen is the server as the last check of this process met it.
 type lastSeen struct {
 	mu       sync.Mutex
-	identity *Identity // nil: not yet
+	identity *authority.Identity // nil: not yet
 }
 
 // Guarded returns a store that asks permit before it changes claims or the journal. That is how

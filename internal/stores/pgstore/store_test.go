@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -270,7 +271,7 @@ func TestASilentTransactionEnds(t *testing.T) {
 	if _, err := silent.Exec(t.Context(), `BEGIN; LOCK TABLE seckill.server_identity IN SHARE ROW EXCLUSIVE MODE`); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := db.store.CheckScopes(t.Context(), &witness{}, pgstore.ScopeCheck{}); err != nil {
+	if _, err := (&authority.Guard{Postgres: db.store, Redis: &witness{}, Observes: observing}).Check(t.Context(), nil); err != nil {
 		t.Errorf("behind the silent one: %v", err)
 	}
 	if err := view.Fix(t.Context()); err != nil {

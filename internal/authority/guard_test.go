@@ -1,9 +1,11 @@
-package stores
+package authority_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -16,14 +18,14 @@ func TestAfterASwapTheIdentityIsSavedUnderTheNewName(t *testing.T) {
 	stack := stacktest.Shared(t)
 	store, clients := saletest.Store(t, saletest.Redis(stack.Redis().Addr()), stacktest.Patience)
 	url := stacktest.LoginURL(t, stack, stacktest.Database(t, stack), "seckill_daemon")
-	process := func(name string) *identity {
+	process := func(name string) *authority.Guard {
 		t.Helper()
 		postgres, err := pgstore.Open(t.Context(), saletest.Postgres(url))
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(postgres.Close)
-		return &identity{postgres: postgres, redis: store, name: name}
+		return &authority.Guard{Postgres: postgres, Redis: store, LastServer: name}
 	}
 
 	before := "1/" + stacktest.Scope(t).ActivityID
@@ -31,7 +33,7 @@ func TestAfterASwapTheIdentityIsSavedUnderTheNewName(t *testing.T) {
 		t.Fatal(err)
 	}
 	swapped := process(before)
-	met, err := swapped.postgres.ReadNotes(t.Context(), store, nil)
+	met, err := swapped.Postgres.ReadNotes(t.Context(), store, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,14 +43,14 @@ func TestAfterASwapTheIdentityIsSavedUnderTheNewName(t *testing.T) {
 			clients.Mutating.Del(context.WithoutCancel(t.Context()), "seckill:reconciler:postgres:"+server)
 		}
 	})
-	if halted, err := swapped.check(t.Context()); err != nil || !halted {
-		t.Fatalf("the swap: halted %v, %v", halted, err)
+	if err := swapped.MayMoveStock(t.Context(), nil); !errors.Is(err, authority.ErrPostgresChanged) {
+		t.Fatalf("the swap: %v, want a halt", err)
 	}
 	first, err := store.SavedIdentity(t.Context(), name)
 	if err != nil || first == "" {
 		t.Fatalf("under the new name %q is kept, %v", first, err)
 	}
-	if _, err := swapped.check(t.Context()); err != nil {
+	if _, err := swapped.Check(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
 	if later, err := store.SavedIdentity(t.Context(), name); err != nil || later == first {

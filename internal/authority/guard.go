@@ -1,0 +1,201 @@
+// Package authority decides whether this PostgreSQL may be believed now (docs/postgres.md).
+//
+// A database cannot know that the shop has left it, or that it lacks claims. So Redis keeps a [Note] beside each
+// scope's stock, and the server's last [Identity]. The [Guard] compares them with the server at hand. Workers, repairs,
+// approvals and returns all ask it before they move stock.
+package authority
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Postgres is what the guard asks PostgreSQL. The transactions are those of package pgstore.
+type Postgres interface {
+	Claims
+	pass.Tasks
+	LiveScopes(ctx context.Context) ([]reservation.Scope, error)
+	// FenceReady returns a [*FenceNotReadyError] unless every order table has the trigger and its back-fill.
+	FenceReady(ctx context.Context) error
+	ReplacedOrderTables(ctx context.Context) ([]string, error)
+	ReadNotes(ctx context.Context, keeper Keeper, scopes []reservation.Scope) (ServerAndNotes, error)
+	ReportOtherServer(ctx context.Context, n ServerAndNotes) error
+	NewestFences(ctx context.Context, n ServerAndNotes) ([]ScopeFences, error)
+	// CompareIdentity stores the server's identity. In the same transaction it halts releases if that does not
+	// follow from those seen before, or if there are doubts.
+	CompareIdentity(ctx context.Context, server Server, seen []Identity, doubts []reservation.TaskReport) (IdentityCheck, error)
+}
+
+// Redis remembers what a restore of PostgreSQL cannot undo: its identity, each scope's note, and what was released.
+type Redis interface {
+	Witness
+	Keeper
+	Released
+}
+
+// Guard answers what may be done on the word of this PostgreSQL. It is safe for concurrent use.
+type Guard struct {
+	Postgres Postgres
+	Redis    Redis
+	// Observes, if set, says when nothing is to be written to Redis.
+	Observes pass.Observing
+	// LastServer names the server and database of the last check. The next one reads the identity that Redis has
+	// under that name, and so notices a server that was swapped meanwhile. Empty: the name of the server at hand.
+	LastServer string
+
+	mu sync.Mutex // one check at a time; it guards LastServer
+}
+
+// New returns a guard that has seen no server yet.
+func New(postgres Postgres, redis Redis) *Guard { return &Guard{Postgres: postgres, Redis: redis} }
+
+// MayMoveStock is the check before a unit is released, returned or restored. Call it after reading the claims that
+// the move relies on: once it has succeeded, the loss of any earlier claim will be noticed.
+// Errors: [*FenceNotReadyError], [ErrOtherServer], [ErrPostgresChanged], [ErrNoWitness].
+func (g *Guard) MayMoveStock(ctx context.Context, scopes []reservation.Scope) error {
+	if err := g.Postgres.FenceReady(ctx); err != nil {
+		return err
+	}
+	check, err := g.FenceAndCheck(ctx, scopes)
+	if err == nil && check.Halted {
+		return ErrPostgresChanged
+	}
+	return err
+}
+
+// MayCompare is the check before orders are counted, and changes nothing. unknown has, for each scope, why its note
+// could not be read. While the shop may make orders that the view does not show, no comparison is right.
+// Errors: [*FenceNotReadyError], [ErrOtherServer].
+func (g *Guard) MayCompare(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error) {
+	notes, err := g.Postgres.ReadNotes(ctx, g.Redis, scopes)
+	if err = cmp.Or(err, notes.Err()); err != nil {
+		return nil, err
+	}
+	replaced, err := g.Postgres.ReplacedOrderTables(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(replaced) > 0 {
+		return nil, &FenceNotReadyError{Problems: replaced}
+	}
+	for _, r := range notes.Readings {
+		unknown = append(unknown, r.Err)
+	}
+	return unknown, nil
+}
+
+// MayChange is the check before work that releases no unit, such as a new sale or a transfer. It changes nothing, and
+// returns [ErrOtherServer] if any live scope is known to belong to another server.
+func (g *Guard) MayChange(ctx context.Context) error {
+	scopes, err := g.Postgres.LiveScopes(ctx)
+	if err != nil {
+		return err
+	}
+	return g.MayChangeIn(ctx, scopes)
+}
+
+// MayChangeIn is [Guard.MayChange] by the notes of some scopes.
+func (g *Guard) MayChangeIn(ctx context.Context, scopes []reservation.Scope) error {
+	notes, err := g.Postgres.ReadNotes(ctx, g.Redis, scopes)
+	return cmp.Or(err, notes.Err())
+}
+
+// Check compares the server with the scopes' notes, and then with its earlier identities. A pass begins with it.
+//
+// A logical subscriber, or a server that a note excludes, is [ErrOtherServer] and leaves no trace in Redis.
+// If claims may be missing, the task postgres_changed is committed before the notes are renewed, so that a new note
+// never hides it. [ErrNoWitness] means that only the reachable scopes were done.
+func (g *Guard) Check(ctx context.Context, scopes []reservation.Scope) (IdentityCheck, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	notes, err := g.Postgres.ReadNotes(ctx, g.Redis, scopes)
+	if err != nil {
+		return IdentityCheck{}, err
+	}
+	return g.checkNotes(ctx, notes, !g.Observes.Now(ctx))
+}
+
+// FenceAndCheck is [Guard.Check], but first fences the releases of scopes without a note again. So those need no
+// halt: a command has to work where no daemon has run yet.
+func (g *Guard) FenceAndCheck(ctx context.Context, scopes []reservation.Scope) (IdentityCheck, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	write := !g.Observes.Now(ctx)
+	notes, err := g.Postgres.ReadNotes(ctx, g.Redis, scopes)
+	if err != nil {
+		return IdentityCheck{}, err
+	}
+	fences := Fences{Claims: g.Postgres, Released: g.Redis}
+	for i, note := range notes.Readings {
+		if write && note.Text == "" && note.Released && notes.Err() == nil {
+			if err := fences.RestoreAndReport(ctx, scopes[i], g.Postgres); err != nil {
+				return IdentityCheck{}, err
+			}
+			notes.Readings[i].Released = false
+		}
+	}
+	return g.checkNotes(ctx, notes, write)
+}
+
+// checkNotes is [Guard.Check] for notes that were just read. With write it saves the identity and renews the notes.
+func (g *Guard) checkNotes(ctx context.Context, notes ServerAndNotes, write bool) (IdentityCheck, error) {
+	if err := notes.Err(); err != nil {
+		return IdentityCheck{}, errors.Join(err, g.Postgres.ReportOtherServer(ctx, notes))
+	}
+	var due Renewal
+	if write {
+		fences, err := g.Postgres.NewestFences(ctx, notes)
+		if err != nil {
+			return IdentityCheck{}, err
+		}
+		due = notes.PlanRenewal(fences)
+	}
+	check, err := g.checkIdentity(ctx, notes, due.Doubts, write)
+	if err != nil {
+		return check, err
+	}
+	if err := cmp.Or(due.write(ctx, g.Redis), notes.Unread()); err != nil {
+		return check, fmt.Errorf("%w: %w", ErrNoWitness, err)
+	}
+	return check, nil
+}
+
+// checkIdentity compares the server with the identity that Redis has saved. With write it saves the new one, under
+// both names if the server was replaced. If Redis cannot be read, nothing is changed: updating PostgreSQL's own
+// record could erase the only sign of a restore.
+func (g *Guard) checkIdentity(ctx context.Context, notes ServerAndNotes, doubts []reservation.TaskReport, write bool) (IdentityCheck, error) {
+	name := cmp.Or(g.LastServer, notes.Name)
+	var seen []Identity
+	saved, err := g.Redis.SavedIdentity(ctx, name)
+	if err == nil && saved != "" {
+		var before Identity
+		before, err = ParseIdentity(saved)
+		seen = append(seen, before)
+	}
+	if err != nil {
+		return IdentityCheck{}, fmt.Errorf("%w: read it: %w", ErrNoWitness, err)
+	}
+	check, err := g.Postgres.CompareIdentity(ctx, notes.Server, seen, doubts)
+	if err != nil {
+		return check, err
+	}
+	g.LastServer = check.Server
+	if !write {
+		return check, nil
+	}
+	identity := check.Identity.Encode()
+	err = g.Redis.SaveIdentity(ctx, name, saved, identity)
+	if check.Server != name {
+		err = errors.Join(err, g.Redis.SaveIdentity(ctx, check.Server, "", identity))
+	}
+	if err != nil {
+		return check, fmt.Errorf("%w: save it: %w", ErrNoWitness, err)
+	}
+	return check, nil
+}
