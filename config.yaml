@@ -145,8 +145,7 @@ rocketmq:
 
 # Sends the order messages that gateways left unsent.
 scanner:
-  # Time between the starts of two passes. Passes never overlap. While all
-  # reservations are decided, a time below 2s is doubled, up to 2s.
+  # Time between the starts of two passes. Passes never overlap.
   every: 500ms
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
   batch: 256
@@ -170,8 +169,7 @@ scanner:
 
 # Decides expired reservations: order, another send, or release.
 fencer:
-  # Time between the starts of two passes. Passes never overlap. While all
-  # reservations are decided, a time below 2s is doubled, up to 2s.
+  # Time between the starts of two passes. Passes never overlap.
   every: 1s
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
   batch: 1000
@@ -233,8 +231,7 @@ fencer:
 
 # Puts released units back into stock.
 compensator:
-  # Time between the starts of two passes. Passes never overlap. While all
-  # reservations are decided, a time below 2s is doubled, up to 2s.
+  # Time between the starts of two passes. Passes never overlap.
   every: 1s
   # Reservations in one page: one round trip to Redis and one to PostgreSQL.
   batch: 1000

@@ -81,7 +81,7 @@ func TestInTime(t *testing.T) {
 	}
 	record(t, result{
 		work: "From due to re-sent", unit: "ms", value: latest(unsent, s.config.Scanner.SendGrace), want: bound{atMost: 1000},
-		does: "The slowest of 60, after scanner.send_grace.", limit: "`scanner.every`. Twice that for the first reservation after a quiet time, if it is due at once.",
+		does: "The slowest of 60, after scanner.send_grace.", limit: "`scanner.every`.",
 	})
 	record(t, result{
 		work: "From expired to on sale", unit: "ms", value: latest(lost, s.config.Fencer.Settle), want: bound{atMost: 2000},

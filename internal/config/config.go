@@ -238,8 +238,7 @@ type RocketMQ struct {
 
 // Pass bounds one pass of a worker.
 type Pass struct {
-	// Time between the starts of two passes. Passes never overlap. While all
-	// reservations are decided, a time below 2s is doubled, up to 2s.
+	// Time between the starts of two passes. Passes never overlap.
 	Every time.Duration `yaml:"every"`
 	// Reservations in one page: one round trip to Redis and one to PostgreSQL.
 	Batch int `yaml:"batch"`

@@ -1,7 +1,6 @@
 package daemon_test
 
 import (
-	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -59,30 +58,33 @@ func TestIdleScopesAreSkippedButNotForgotten(t *testing.T) {
 	}
 }
 
-func TestWorkersRestOnlyWhileAllIsDecided(t *testing.T) {
+func TestASaleThatEndedLongAgoIsLeftToThePatrol(t *testing.T) {
 	t.Parallel()
-	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
-		c.Scanner.Every, c.Fencer.Every, c.Compensator.Every = 100*time.Millisecond, time.Second, 1500*time.Millisecond
-	})
+	s := newSale(t, stacktest.Shared(t))
+	if _, err := s.db.Exec(t.Context(), `UPDATE seckill.scope SET starts_at = now() - interval '3 hours', ends_at = now() - interval '2 hours'`); err != nil {
+		t.Fatal(err)
+	}
 	d := s.open()
-	rests := func(when string, scanner, others time.Duration, after ...string) {
+	releasedAfter := func(id string, jobs ...string) bool {
 		t.Helper()
-		for _, job := range after {
+		due()
+		for _, job := range jobs {
 			if _, err := d.Step(t.Context(), job); err != nil {
 				t.Fatal(err)
 			}
 		}
-		want := map[string]time.Duration{daemon.JobScanner: scanner, daemon.JobFencer: others, daemon.JobCompensator: others}
-		if got := d.Rests(); !maps.Equal(got, want) {
-			t.Errorf("%s: rests of %v, want %v", when, got, want)
-		}
+		return s.is(reservation.StatusReleased, id) == nil
 	}
-	rests("before any look", 0, 0)
-	rests("after a look at one index", 0, 0, daemon.JobScanner)
-	rests("without reservations", 200*time.Millisecond, 2*time.Second, daemon.JobFencer)
-	id := s.reserve(time.Hour)
-	s.walk(id, reservation.StatusEnqueued)
-	rests("with one that is not due", 0, 0, daemon.JobScanner, daemon.JobFencer)
+	if !releasedAfter(s.expired(reservation.StatusReleasePending), daemon.JobCompensator, daemon.JobRefence) {
+		t.Fatal("what the sale left undecided was not released")
+	}
+	late := s.expired(reservation.StatusReleasePending)
+	if releasedAfter(late, daemon.JobCompensator) {
+		t.Error("a pass still looks for work in the sale")
+	}
+	if !releasedAfter(late, daemon.JobRefence, daemon.JobCompensator) {
+		t.Error("the patrol did not bring the sale back")
+	}
 }
 
 func TestOverlappingRoundsKeepTheReleaseLimit(t *testing.T) {

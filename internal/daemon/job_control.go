@@ -7,16 +7,14 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/seckill/reconciler/internal/beat"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 // jobGate lets a job run while the lease is valid and nobody has paused it.
 type jobGate struct {
-	store   *pgstore.Store
-	lease   *pgstore.Lease
-	control beat.Shared[pgstore.JobControl]
+	store *pgstore.Store
+	lease *pgstore.Lease
 }
 
 // Enter returns why the job may not run, or nil.
@@ -28,17 +26,16 @@ func (g *jobGate) Enter(ctx context.Context, job string, manual bool) error {
 	if manual {
 		return nil
 	}
-	control, err := g.control.Get(ctx, 0, g.store.JobControl)
+	control, err := g.store.JobControl(ctx)
 	if slices.Contains(control.Paused, job) {
 		return schedule.ErrPaused
 	}
 	return err
 }
 
-// takeRequests returns the jobs that were asked for. The reading that a job's start has just made usually shows that
-// there are none.
+// takeRequests returns the jobs that were asked for. It reads first, since taking them is a write.
 func (g *jobGate) takeRequests(ctx context.Context) ([]string, error) {
-	control, err := g.control.Get(ctx, requestInterval, g.store.JobControl)
+	control, err := g.store.JobControl(ctx)
 	if err != nil || !control.Requested {
 		return nil, err
 	}
@@ -49,7 +46,7 @@ func (g *jobGate) takeRequests(ctx context.Context) ([]string, error) {
 func (d *Daemon) runRequested(ctx context.Context, s *schedule.Scheduler, gate *jobGate) {
 	var runs sync.WaitGroup
 	defer runs.Wait()
-	for ; ctx.Err() == nil; pause(ctx, beat.Until(requestInterval)) {
+	for ; ctx.Err() == nil; pause(ctx, requestInterval) {
 		names, err := gate.takeRequests(ctx)
 		if err != nil {
 			d.log.Debug("requests to run jobs cannot be read", "error", err)

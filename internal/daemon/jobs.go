@@ -120,20 +120,7 @@ func (d *Daemon) workerJob(w worker) schedule.Job {
 		d.Monitor.Decided(tally)
 		return tally.Counts(), err
 	}
-	job := schedule.Job{Name: w.name, Schedule: "@every " + w.pause.String(), Limit: w.limit, Quiet: pass.QuietCounts(), Run: run}
-	if w.name == JobScanner || w.name == JobFencer || w.name == JobCompensator {
-		job.Rest = func() time.Duration { return d.rest(w.pause) }
-	}
-	return job
-}
-
-// rest is the time between two passes while all reservations are decided, and 0 otherwise.
-// It is hardly ever felt: a new reservation is rarely due at once, and the first pass that sees one ends the rest.
-func (d *Daemon) rest(pause time.Duration) time.Duration {
-	if !d.scopes.AllDecided() {
-		return 0
-	}
-	return min(2*pause, 2*time.Second)
+	return schedule.Job{Name: w.name, Schedule: "@every " + w.pause.String(), Limit: w.limit, Quiet: pass.QuietCounts(), Run: run}
 }
 
 // hardLimit is when a pass is cancelled. It leaves time for a round that began just before the limit.

@@ -1,10 +1,6 @@
 package schedule
 
-import (
-	"time"
-
-	"github.com/seckill/reconciler/internal/beat"
-)
+import "time"
 
 // Cron's own runner compares readings of the wall clock, so it starts nothing
 // after that clock was put back. Here cron only says when a schedule is due.
@@ -24,35 +20,17 @@ func (s *Scheduler) startTimer(e *entry, place int) {
 	s.ticks.Go(func() { s.byCalendar(e, next, wait) })
 }
 
-// frequent is the longest pause of the jobs that run on a common beat. Rarer jobs do more, and stay staggered.
-const frequent = 5 * time.Second
-
-// byPause never waits longer than the pause or the job's rest, whatever the wall clock does.
+// byPause never waits longer than the pause, whatever the wall clock does.
 func (s *Scheduler) byPause(e *entry, first, pause time.Duration) {
-	timer := time.NewTimer(first)
-	again := func(wait time.Duration) {
-		if wait <= frequent {
-			wait = beat.Until(wait)
-		}
-		e.expect(wait)
-		timer.Reset(wait)
-	}
-	for s.await(timer.C) {
-		again(pause)
-		s.ticks.Go(func() {
-			if s.tick(e) != Succeeded || e.job.Rest == nil {
-				return
-			}
-			if rest := e.job.Rest(); rest > pause {
-				again(rest)
-			}
-		})
+	for timer := time.NewTimer(first); s.await(timer.C); timer.Reset(pause) {
+		e.expect(pause)
+		s.ticks.Go(func() { s.tick(e) })
 	}
 }
 
 // byCalendar follows the wall clock. If the clock jumps over several due times, the job runs once.
 func (s *Scheduler) byCalendar(e *entry, next time.Time, wait time.Duration) {
-	for !next.IsZero() && s.await(time.After(min(wait, beat.Until(clockCheckInterval)))) {
+	for !next.IsZero() && s.await(time.After(min(wait, clockCheckInterval))) {
 		now := s.wall()
 		if !now.Before(next) {
 			s.ticks.Go(func() { s.tick(e) })

@@ -2,8 +2,6 @@ package schedule
 
 import (
 	"context"
-	"errors"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -51,29 +49,4 @@ func TestJobsGoOnAfterAStepOfTheWallClock(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestAJobRestsOnlyAfterARunThatSucceeded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		steps := []struct {
-			rest time.Duration
-			err  error
-		}{{4 * time.Second, nil}, {4 * time.Second, errors.New("away")}, {0, nil}, {time.Millisecond, nil}, {3 * time.Second, nil}, {}}
-		var runs []float64
-		s, began := New(Options{Logger: quiet()}), time.Now()
-		add(t, s, Job{
-			Name: "scanner", Schedule: "@every 1s",
-			Run: func(context.Context) (Result, error) {
-				runs = append(runs, time.Since(began).Seconds())
-				return nil, steps[len(runs)-1].err
-			},
-			Rest: func() time.Duration { return steps[len(runs)-1].rest },
-		})
-		start(t, s)
-		time.Sleep(9500 * time.Millisecond)
-		stop(t, s)
-		if want := []float64{0, 4, 5, 6, 7, 9}; !slices.Equal(runs, want) { // a rest ends on its own beat
-			t.Errorf("runs after %v seconds, want %v", runs, want)
-		}
-	})
 }

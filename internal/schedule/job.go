@@ -29,9 +29,6 @@ type Job struct {
 	Run func(ctx context.Context) (Result, error)
 	// RunByHand, if set, replaces Run when a person asks for the job.
 	RunByHand func(ctx context.Context) (Result, error)
-	// Rest, if set, is asked after each scheduled run that succeeded. If it is longer than the pause of "@every",
-	// it replaces that pause once.
-	Rest func() time.Duration
 }
 
 func (j Job) validate() error {

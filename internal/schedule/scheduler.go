@@ -15,8 +15,6 @@ import (
 	"github.com/robfig/cron/v3"
 	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/trace"
-
-	"github.com/seckill/reconciler/internal/beat"
 )
 
 // Recorder observes runs. Its methods must not block.
@@ -198,25 +196,23 @@ func (s *Scheduler) Jobs() []Status {
 }
 
 // tick is a scheduled run. Nobody waits for its error, so it is logged.
-func (s *Scheduler) tick(e *entry) Outcome {
-	beat.GrowStack()
+func (s *Scheduler) tick(e *entry) {
 	run, err := s.try(s.base, e, false)
 	log := s.opts.Logger.With("job", e.job.Name)
 	switch {
 	case errors.Is(err, ErrStopped):
-		return notRun
+		return
 	case errors.Is(err, ErrAlreadyRunning), errors.Is(err, ErrPaused):
 		log.Debug("job skipped", "reason", err)
 	case err != nil:
 		log.Log(s.base, s.failed(e, notRun, slog.LevelWarn), "job not run", "error", err)
 	default:
 		s.logRun(log, e, run)
-		return run.Outcome
+		return
 	}
 	if s.opts.Recorder != nil {
 		s.opts.Recorder.JobSkipped(e.job.Name, err)
 	}
-	return notRun
 }
 
 // try runs the job, unless it is running or the gate refuses.

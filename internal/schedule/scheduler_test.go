@@ -272,7 +272,7 @@ func TestManualCaller(t *testing.T) {
 	})
 }
 
-func TestFrequentJobsStartStaggeredAndThenRunTogether(t *testing.T) {
+func TestJobsStartStaggeredAndKeepTheirPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Options{Logger: quiet()})
 		begin := time.Now()
@@ -288,12 +288,12 @@ func TestFrequentJobsStartStaggeredAndThenRunTogether(t *testing.T) {
 		}
 		start(t, s)
 		time.Sleep(550 * time.Millisecond)
-		if next := s.Jobs()[1].Next; next.Sub(begin) != 600*time.Millisecond {
-			t.Errorf("next run of b at %s, want 600ms", next.Sub(begin))
+		if next := s.Jobs()[1].Next; next.Sub(begin) != 700*time.Millisecond {
+			t.Errorf("next run of b at %s, want 700ms", next.Sub(begin))
 		}
 		stop(t, s)
 		ms := time.Millisecond
-		want := map[string][]time.Duration{"a": {0, 300 * ms}, "b": {100 * ms, 300 * ms}, "c": {200 * ms, 300 * ms}}
+		want := map[string][]time.Duration{"a": {0, 300 * ms}, "b": {100 * ms, 400 * ms}, "c": {200 * ms, 500 * ms}}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("-want +got:\n%s", diff)
 		}

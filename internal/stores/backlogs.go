@@ -4,26 +4,21 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// backlogLag is for how long an index that a worker found empty counts as empty in the metrics.
-const backlogLag = 2 * time.Second
-
 // Backlogs returns the registered scopes that are not over, and the backlog of each workable one.
 func (s *Scopes) Backlogs(ctx context.Context) ([]pgstore.RegisteredScope, []redisstore.Backlog, error) {
-	v, err := s.surveying.Get(ctx, 0, s.survey)
+	v, err := s.survey(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	occupied := map[reservation.Scope]error{}
-	for _, watch := range v.watches {
-		maps.Copy(occupied, watch.Occupied(ctx, backlogLag))
-	}
+	unsettled := v.unsettled()
+	occupied := s.redis.Occupied(ctx, reservation.SendPending, unsettled)
+	maps.Copy(occupied, s.redis.Occupied(ctx, reservation.ReservationExpiry, unsettled))
 	backlogs := make([]redisstore.Backlog, 0, len(v.registered))
 	var positions []int
 	for i := range v.registered {

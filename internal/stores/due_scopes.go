@@ -21,7 +21,7 @@ type survey struct {
 	revision   string
 	registered []pgstore.RegisteredScope
 	conditions []atomic.Int32 // a Condition for each scope, or unchecked
-	watches    map[reservation.Index]*redisstore.IndexWatch
+	settled    []atomic.Bool  // see [isSettled]
 }
 
 // unchecked is a scope that the next pass must check: it is new, or its last check found a problem.
@@ -45,10 +45,7 @@ func (s *Scopes) survey(ctx context.Context) (*survey, error) {
 	}
 	v := &survey{
 		revision: revision, registered: registered, conditions: make([]atomic.Int32, len(registered)),
-		watches: map[reservation.Index]*redisstore.IndexWatch{},
-	}
-	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
-		v.watches[index] = s.redis.Watch(index, pgstore.ScopesOf(registered))
+		settled: make([]atomic.Bool, len(registered)),
 	}
 	s.last.Store(v)
 	return v, nil
@@ -107,6 +104,7 @@ func (s *Scopes) check(ctx context.Context, v *survey, positions []int, failed m
 			condition = unchecked
 		}
 		v.conditions[positions[k]].Store(int32(condition))
+		v.settled[positions[k]].Store(isSettled(v.registered[positions[k]], snapshot))
 	}
 	s.mark.advance(v)
 	return w, nil
@@ -134,11 +132,11 @@ func (s *Scopes) Workable(ctx context.Context) (pass.Workable, error) {
 
 // Due is part of [pass.Scopes].
 func (s *Scopes) Due(ctx context.Context, index reservation.Index) (pass.Workable, error) {
-	v, err := s.surveying.Get(ctx, 0, s.survey)
+	v, err := s.survey(ctx)
 	if err != nil {
 		return pass.Workable{}, err
 	}
-	due := v.watches[index].Due(ctx)
+	due := s.redis.Due(ctx, index, v.unsettled())
 	positions := v.pick(func(i int) bool {
 		_, isDue := due[v.registered[i].Scope]
 		return isDue || v.condition(i) == unchecked

@@ -1,28 +1,39 @@
 package stores
 
-import "context"
+import (
+	"context"
+	"time"
 
-// AllDecided reports whether no reservation was undecided at the last look. It asks nobody.
-func (s *Scopes) AllDecided() bool {
-	v := s.last.Load()
-	if v == nil {
-		return false
-	}
-	for _, watch := range v.watches {
-		if !watch.WasEmpty() {
-			return false
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Work hardly ever appears in a sale that ended this long ago and has nothing undecided: it takes a failover or a repair.
+const settledAfter = time.Hour
+
+// isSettled reports whether passes may leave the scope to the patrol.
+func isSettled(r pgstore.RegisteredScope, snapshot redisstore.Snapshot) bool {
+	return snapshot.Err == nil && snapshot.Pending == 0 && snapshot.Expiry == 0 && snapshot.TimeMS >= r.EndsAt.Add(settledAfter).UnixMilli()
+}
+
+// unsettled are the scopes in which passes look for work.
+func (v *survey) unsettled() (scopes []reservation.Scope) {
+	for i, r := range v.registered {
+		if !v.settled[i].Load() {
+			scopes = append(scopes, r.Scope)
 		}
 	}
-	return true
+	return scopes
 }
 
 // patrolSize is how many idle scopes one patrol checks.
 const patrolSize = 100
 
 // patrol checks PostgreSQL's identity, the unchecked scopes, and the next few of the others. This is how the
-// loss of an idle scope is noticed: its indexes look as empty as before.
+// loss of an idle scope is noticed: its indexes look as empty as before. So is new work in a settled one.
 func (s *Scopes) patrol(ctx context.Context) error {
-	v, err := s.surveying.Get(ctx, 0, s.survey)
+	v, err := s.survey(ctx)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/authority"
-	"github.com/seckill/reconciler/internal/beat"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/lua"
@@ -17,15 +16,14 @@ import (
 
 // Scopes joins the registry in PostgreSQL with what Redis holds.
 type Scopes struct {
-	registry  *pgstore.Store
-	redis     *redisstore.Store
-	guard     *authority.Guard
-	log       *slog.Logger
-	mark      retentionMark
-	last      atomic.Pointer[survey]
-	surveying beat.Shared[*survey]
-	patrols   atomic.Int64
-	buyers    buyers
+	registry *pgstore.Store
+	redis    *redisstore.Store
+	guard    *authority.Guard
+	log      *slog.Logger
+	mark     retentionMark
+	last     atomic.Pointer[survey]
+	patrols  atomic.Int64
+	buyers   buyers
 }
 
 // ForWorkers returns the scopes and the claims as the workers use them. They share one guard.

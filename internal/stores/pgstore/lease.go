@@ -12,7 +12,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/beat"
 	"github.com/seckill/reconciler/internal/connstring"
 )
 
@@ -307,7 +306,7 @@ func (l *Lease) keep(ctx context.Context) {
 
 // listen waits for the next heartbeat's time; false means that the connection ended.
 func (l *Lease) listen(ctx context.Context) bool {
-	wait, cancel := context.WithTimeout(ctx, beat.Until(l.options.interval()))
+	wait, cancel := context.WithTimeout(ctx, l.options.interval())
 	defer cancel()
 	for {
 		_, err := l.conn.WaitForNotification(wait)

@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func TestSlowWatchFollowsAMovingSlot(t *testing.T) {
+func TestSlowDueFollowsAMovingSlot(t *testing.T) {
 	t.Parallel()
 	must := func(err error) {
 		t.Helper()
@@ -24,12 +24,12 @@ func TestSlowWatchFollowsAMovingSlot(t *testing.T) {
 	ctx, cluster := t.Context(), stacktest.Own(t, devstack.Options{Cluster: true}).Cluster()
 	store, clients := saletest.Store(t, saletest.Redis(cluster.Addrs()...), stacktest.Patience)
 	scopes := newBuckets(t, 20)
-	watch, key := store.Watch(reservation.SendPending, scopes), scopes[19].IndexKey(reservation.SendPending)
+	key := scopes[19].IndexKey(reservation.SendPending)
 	must(clients.Mutating.Do(ctx, "zadd", key, 1, "due").Err())
 	finds := func(when string) {
 		t.Helper()
 		for range 2 { // by the old routes, and by new ones
-			if got, want := watch.Due(ctx), (map[reservation.Scope]error{scopes[19]: nil}); !maps.Equal(got, want) {
+			if got, want := store.Due(ctx, reservation.SendPending, scopes), (map[reservation.Scope]error{scopes[19]: nil}); !maps.Equal(got, want) {
 				t.Errorf("%s the move: %v, want %v", when, got, want)
 			}
 		}
