@@ -12,6 +12,8 @@
 // [InstallEvidence].
 package migrations
 
+//go:generate go run ./internal/schema
+
 import (
 	"context"
 	"database/sql"
