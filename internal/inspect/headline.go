@@ -51,6 +51,7 @@ func (h Headline) Summary() texts.Text {
 	return texts.Sentences(h.Selling.Short, h.Money.Short, h.Next.Short)
 }
 
+// headline judges the facts. It reads nothing and changes nothing.
 func (f *facts) headline() Headline {
 	sales := f.sales()
 	todo := f.problems(sales)
@@ -97,7 +98,7 @@ func (f *facts) money(todo []Problem) Line {
 	switch {
 	case worst.risk.Money():
 		line.Level = Bad
-	case f.postgresAway || f.redisAway || f.otherServer || f.compared.Verdict == reconcile.VerdictIncomplete:
+	case f.postgresAway || f.redisAway || f.otherServer() || f.compared.Verdict == reconcile.VerdictIncomplete:
 		line = Line{Level: Warn, Short: texts.Say("money.unknown"), Detail: texts.Say("money.unknown_detail")}
 	case worst.risk == texts.NoRisk:
 		line = Line{Level: Good, Short: texts.Say("money.none"), Detail: f.lastComparison(), Path: "/reports"}

@@ -109,9 +109,9 @@ func (f *facts) openTasks() []Problem {
 		paused[s.Scope.Tag()] = string(f.Snapshots[i].State) == reservation.ScopePaused
 	}
 	// The oldest first: the order must not change whenever a task is reported again.
-	slices.SortFunc(f.tasks, func(a, b pgstore.Task) int { return cmp.Compare(a.ID, b.ID) })
-	all := make([]Problem, len(f.tasks))
-	for i, t := range f.tasks {
+	tasks := slices.SortedFunc(slices.Values(f.tasks), func(a, b pgstore.Task) int { return cmp.Compare(a.ID, b.ID) })
+	all := make([]Problem, len(tasks))
+	for i, t := range tasks {
 		about := t.About()
 		p := ofKind(t.Kind, about, paused[t.Scope])
 		p.Path, p.Command, p.count = "/tasks/"+about.Task, "reconciler task show "+about.Task, max(t.Count, 1)
@@ -126,10 +126,10 @@ func (f *facts) openTasks() []Problem {
 
 // withoutTask returns halts and findings for which no task may have been opened.
 func (f *facts) withoutTask() (all []Problem) {
-	if f.otherServer {
+	if f.otherServer() {
 		all = append(all, ofKind(reservation.TaskPostgresChanged, texts.About{Cause: authority.CauseOtherServer}, false))
 	}
-	if f.fenceNotReady {
+	if f.fenceNotReady() {
 		all = append(all, ofKind(reservation.TaskFenceNotReady, texts.About{}, false))
 	}
 	for _, id := range slices.Sorted(maps.Keys(f.findings)) {
@@ -155,7 +155,7 @@ func (f *facts) idleWork(known []Problem) (all []Problem) {
 			all = append(all, Problem{Title: title, Step: step, Path: path, risk: risk})
 		}
 	}
-	add(!f.working, texts.NoRisk, "", texts.Say("problem.no_daemon"), texts.Say("problem.no_daemon_step"))
+	add(!f.lease.Held, texts.NoRisk, "", texts.Say("problem.no_daemon"), texts.Say("problem.no_daemon_step"))
 	by := f.Mode.Switch.By
 	add(f.Mode.Switched(), texts.NoRisk, "", texts.Say("problem.switched", "by", by), texts.Say("problem.switched_step", "by", by))
 	for _, j := range f.jobs {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -17,56 +18,58 @@ import (
 
 // Sources are where a headline is read from.
 type Sources struct {
-	Postgres *pgstore.Store            // nil if it is known to be away
-	Redis    *redisstore.Store         // nil if it is known to be away
+	Postgres *pgstore.Store // nil if it is known to be away
+	Redis    *redisstore.Store
 	Scopes   []pgstore.RegisteredScope // the live ones, in the registry's order
 	Mode     mode.State
 
-	Snapshots   []redisstore.Snapshot // of Scopes, if the caller has read them already
+	Snapshots   []redisstore.Snapshot // of Scopes
 	RocketMQErr error                 // why it does not answer, if the caller has asked
 }
 
-// facts are everything that a headline rests on.
+// facts are everything that a headline rests on. They are read once, and `status` shows the same reading.
 type facts struct {
-	Sources
-	now time.Time
+	Scopes      []pgstore.RegisteredScope
+	Snapshots   []redisstore.Snapshot // of Scopes
+	Mode        mode.State
+	RocketMQErr error
+	now         time.Time
 
 	redisAway bool
 	refused   map[reservation.Scope]string // Redis's error code for writes
 	current   map[string]int64             // the version that gateways use, by activity
 
-	postgresAway  bool
-	tasks         []pgstore.Task
-	jobs          []pgstore.Job
-	working       bool // a daemon holds the lease
-	fenceNotReady bool
-	otherServer   bool
-	compared      pgstore.RunSummary // the newest comparison of everything
-	findings      map[string]int     // of that comparison, by check
+	postgresAway bool
+	tasks        []pgstore.Task // the unresolved ones
+	jobs         []pgstore.Job
+	lease        pgstore.LeaseHolder
+	fenceErr     error              // why the order fence holds releases back
+	authorityErr error              // why this PostgreSQL may not be the one that decides
+	compared     pgstore.RunSummary // the newest comparison of everything
+	findings     map[string]int     // of that comparison, by check
 }
 
 // ReadHeadline reads the headline. It does not fail: a service that is away is part of the answer.
 func ReadHeadline(ctx context.Context, from Sources) Headline {
-	f := &facts{Sources: from, now: time.Now()}
+	f := &facts{Scopes: from.Scopes, Snapshots: from.Snapshots, Mode: from.Mode, RocketMQErr: from.RocketMQErr, now: time.Now(), postgresAway: true}
 	// Side by side, so that a service that hangs leaves the other its time.
 	var reading sync.WaitGroup
-	reading.Go(func() { f.readRedis(ctx) })
-	reading.Go(func() { f.postgresAway = f.Postgres == nil || f.readPostgres(ctx) != nil })
+	reading.Go(func() { f.readRedis(ctx, from.Redis) })
+	if from.Postgres != nil {
+		_ = f.readPostgres(ctx, from.Postgres) // the facts say whether it answered
+	}
 	reading.Wait()
-	if !f.postgresAway && !f.redisAway {
-		f.otherServer = errors.Is(authority.New(f.Postgres, f.Redis).MayChange(ctx), authority.ErrOtherServer)
+	if !f.postgresAway {
+		f.readAuthority(ctx, from.Postgres, from.Redis)
 	}
 	return f.headline()
 }
 
-func (f *facts) readRedis(ctx context.Context) {
-	if f.Redis == nil {
+func (f *facts) readRedis(ctx context.Context, redis *redisstore.Store) {
+	if redis == nil {
 		f.Snapshots = slices.Repeat([]redisstore.Snapshot{{Err: redisstore.ErrUnreachable}}, len(f.Scopes))
 		f.redisAway = true
 		return
-	}
-	if f.Snapshots == nil {
-		f.Snapshots = f.Redis.Snapshots(ctx, pgstore.ScopesOf(f.Scopes))
 	}
 	var activities []string
 	var running []reservation.Scope
@@ -77,33 +80,46 @@ func (f *facts) readRedis(ctx context.Context) {
 			activities, running = append(activities, s.Scope.ActivityID), append(running, s.Scope)
 		}
 	}
-	f.refused = f.Redis.RefusedWrites(ctx, running)
-	f.current = f.Redis.KnownCurrentVersions(ctx, slices.Compact(activities))
+	f.refused = redis.RefusedWrites(ctx, running)
+	f.current = redis.KnownCurrentVersions(ctx, slices.Compact(activities))
 }
 
-func (f *facts) readPostgres(ctx context.Context) (err error) {
-	if f.tasks, err = f.Postgres.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {
+// readPostgres fails if the daemon's own records cannot be read. Any other failure only makes PostgreSQL count as away.
+func (f *facts) readPostgres(ctx context.Context, store *pgstore.Store) (err error) {
+	if f.tasks, err = store.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {
 		return err
 	}
-	if f.jobs, err = f.Postgres.Jobs(ctx); err != nil {
+	if f.jobs, err = store.Jobs(ctx); err != nil {
 		return err
 	}
-	lease, err := f.Postgres.LeaseHolder(ctx, pgstore.LeaseDaemon)
-	if err != nil {
+	if f.lease, err = store.LeaseHolder(ctx, pgstore.LeaseDaemon); err != nil {
 		return err
 	}
-	f.working = lease.Held
-	err = f.Postgres.FenceReady(ctx)
-	if _, f.fenceNotReady = errors.AsType[*authority.FenceNotReadyError](err); err != nil && !f.fenceNotReady {
-		return err
-	}
-	runs, err := f.Postgres.LastRuns(ctx)
+	f.fenceErr = store.FenceReady(ctx)
+	f.postgresAway = f.fenceErr != nil && !f.fenceNotReady() || f.readLastComparison(ctx, store) != nil
+	return nil
+}
+
+func (f *facts) fenceNotReady() bool {
+	_, is := errors.AsType[*authority.FenceNotReadyError](f.fenceErr)
+	return is
+}
+
+func (f *facts) readLastComparison(ctx context.Context, store *pgstore.Store) error {
+	runs, err := store.LastRuns(ctx)
 	if err != nil || len(runs) == 0 {
 		return err
 	}
 	f.compared = slices.MaxFunc(runs, func(a, b pgstore.RunSummary) int { return a.FinishedAt.Compare(b.FinishedAt) })
 	if f.compared.Verdict != reconcile.VerdictConsistent {
-		f.findings, err = f.Postgres.FindingCounts(ctx, f.compared.ID)
+		f.findings, err = store.FindingCounts(ctx, f.compared.ID)
 	}
 	return err
 }
+
+// readAuthority does not wait again for the scopes whose nodes did not answer.
+func (f *facts) readAuthority(ctx context.Context, postgres *pgstore.Store, redis *redisstore.Store) {
+	f.authorityErr = authority.New(postgres, redis).MayChangeIn(ctx, stores.Answering(pgstore.ScopesOf(f.Scopes), f.Snapshots))
+}
+
+func (f *facts) otherServer() bool { return errors.Is(f.authorityErr, authority.ErrOtherServer) }

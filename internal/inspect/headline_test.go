@@ -16,7 +16,7 @@ import (
 
 // healthy is one sale of two buckets, with a working daemon.
 func healthy() *facts {
-	f := &facts{now: time.Unix(1_800_000_000, 0), working: true, current: map[string]int64{"a": 1}}
+	f := &facts{now: time.Unix(1_800_000_000, 0), lease: pgstore.LeaseHolder{Held: true}, current: map[string]int64{"a": 1}}
 	f.addBucket("s", 1, 0)
 	f.addBucket("s", 1, 1)
 	return f
@@ -88,10 +88,10 @@ func TestHeadline(t *testing.T) {
 			f.addTask("duplicate_order", "duplicate_order", 1)
 		}},
 		{"without PostgreSQL the lease is unknown", Bad, "cannot be checked. 1 thing needs you.", "with PostgreSQL", func(f *facts) {
-			f.postgresAway, f.working = true, false
+			f.postgresAway, f.lease.Held = true, false
 		}},
 		{"a backlog has its cause", Warn, "buyers may be waiting. 1 thing needs you.", "Start the daemon", func(f *facts) {
-			f.Snapshots[0].Pending, f.working = 1, false
+			f.Snapshots[0].Pending, f.lease.Held = 1, false
 		}},
 	} {
 		f := healthy()

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/probe"
 	"github.com/seckill/reconciler/internal/returns"
@@ -47,15 +46,14 @@ type Status struct {
 // While PostgreSQL cannot list the scopes, it reads the fallback ones from Redis.
 func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservation.Scope) (Status, error) {
 	s := Status{PostgresErr: i.Stores.PostgresErr, RedisErr: i.Stores.RedisErr, Scopes: fallback}
-	var from Sources
+	f := &facts{now: time.Now(), postgresAway: true}
 	if s.PostgresErr == nil {
-		from.Scopes, s.PostgresErr = i.readPostgres(ctx, &s)
+		s.PostgresErr = i.readPostgres(ctx, f, &s)
 	}
 	switch {
 	case s.PostgresErr == nil:
-		s.Scopes, from.Postgres = pgstore.ScopesOf(from.Scopes), i.Stores.Postgres
 		health, _ := i.Stores.Evidence.Probe(ctx) // its error is about PostgreSQL
-		from.RocketMQErr = health.Err()
+		f.RocketMQErr = health.Err()
 	case errors.Is(s.PostgresErr, pgstore.ErrUnavailable):
 		s.Mode = mode.State{Configured: i.Config.Mode, Unread: s.PostgresErr}
 		s.Incomplete = append(s.Incomplete, s.PostgresErr.Error())
@@ -63,45 +61,47 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		return s, s.PostgresErr
 	}
 	i.readRedis(ctx, &s)
-	if s.RedisErr == nil {
-		from.Redis = i.Stores.Redis
+	if s.PostgresErr == nil {
+		f.Snapshots = s.Stocks
+	}
+	if s.RedisErr != nil {
+		f.readRedis(ctx, nil)
+	} else {
+		f.readRedis(ctx, i.Stores.Redis)
 	}
 	if s.RedisErr == nil && s.PostgresErr == nil {
-		if err := authority.New(i.Stores.Postgres, i.Stores.Redis).MayChange(ctx); err != nil {
-			s.NotReady = err.Error()
-		}
+		f.readAuthority(ctx, i.Stores.Postgres, i.Stores.Redis)
 		i.countWaiting(ctx, s.Scopes, most, &s)
 		i.readReturns(ctx, &s)
-		from.Snapshots = s.Stocks
 	}
-	from.Mode = s.Mode
-	s.Headline = ReadHeadline(ctx, from)
+	if err := cmp.Or(f.authorityErr, f.fenceErr); err != nil {
+		s.NotReady = err.Error()
+	}
+	f.Mode = s.Mode
+	s.Headline = f.headline()
 	return s, nil
 }
 
-func (i *Inspector) readPostgres(ctx context.Context, s *Status) (live []pgstore.RegisteredScope, err error) {
+func (i *Inspector) readPostgres(ctx context.Context, f *facts, s *Status) (err error) {
 	store := i.Stores.Postgres
-	if s.Lease, err = store.LeaseHolder(ctx, pgstore.LeaseDaemon); err != nil {
-		return nil, err
-	}
-	s.Mode = i.Stores.Mode.Now(ctx)
-	if s.Jobs, err = store.Jobs(ctx); err != nil {
-		return nil, err
-	}
-	if s.Tasks, err = store.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {
-		return nil, err
-	}
-	if s.Halts, err = store.Halts(ctx); err != nil {
-		return nil, err
-	}
-	s.ReturnHalts = slices.DeleteFunc(slices.Clone(s.Tasks), func(t pgstore.Task) bool { return t.Kind != reservation.TaskReturnStorm })
 	if s.Supplies, err = store.SuppliedVersions(ctx); err != nil {
-		return nil, err
+		return err
 	}
-	if err = store.FenceReady(ctx); err != nil {
-		s.NotReady = err.Error()
+	live, err := store.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	if err == nil {
+		err = f.readPostgres(ctx, store)
 	}
-	return store.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	if err != nil {
+		return err
+	}
+	f.Scopes, s.Scopes = live, pgstore.ScopesOf(live)
+	s.Mode, s.Lease, s.Jobs, s.Tasks = i.Stores.Mode.Now(ctx), f.lease, f.jobs, f.tasks
+	s.Halts, s.ReturnHalts = ofKinds(f.tasks, pgstore.HaltKinds...), ofKinds(f.tasks, reservation.TaskReturnStorm)
+	return nil
+}
+
+func ofKinds(tasks []pgstore.Task, kinds ...string) []pgstore.Task {
+	return slices.DeleteFunc(slices.Clone(tasks), func(t pgstore.Task) bool { return !slices.Contains(kinds, t.Kind) })
 }
 
 func (i *Inspector) readRedis(ctx context.Context, s *Status) {

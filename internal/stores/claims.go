@@ -74,7 +74,7 @@ func (c Claims) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refe
 	if err != nil {
 		return err
 	}
-	if _, err := c.scopes.guard.FenceAndCheck(ctx, answering(scopes, c.scopes.redis.Snapshots(ctx, scopes))); err != nil {
+	if _, err := c.scopes.guard.FenceAndCheck(ctx, Answering(scopes, c.scopes.redis.Snapshots(ctx, scopes))); err != nil {
 		return err
 	}
 	return c.Store.LiftChanged(ctx, tasks, refenced)

@@ -81,7 +81,7 @@ func (s *Scopes) snapshots(ctx context.Context, v *survey, positions []int, fail
 // It succeeds even if Redis cannot save the identity: whatever moves stock checks again.
 func (s *Scopes) check(ctx context.Context, v *survey, positions []int, failed map[reservation.Scope]error) (pass.Workable, error) {
 	names, snapshots := s.snapshots(ctx, v, positions, failed)
-	_, err := s.guard.Check(ctx, answering(names, snapshots))
+	_, err := s.guard.Check(ctx, Answering(names, snapshots))
 	if errors.Is(err, authority.ErrNoWitness) {
 		s.log.Debug("cannot compare PostgreSQL's identity with the one saved in Redis", "error", err)
 	} else if err != nil {
@@ -110,8 +110,8 @@ func (s *Scopes) check(ctx context.Context, v *survey, positions []int, failed m
 	return w, nil
 }
 
-// answering are the scopes whose nodes answered. Asking the others again would keep every worker waiting.
-func answering(scopes []reservation.Scope, snapshots []redisstore.Snapshot) []reservation.Scope {
+// Answering are the scopes whose nodes answered. Asking the others again would keep every worker waiting.
+func Answering(scopes []reservation.Scope, snapshots []redisstore.Snapshot) []reservation.Scope {
 	var answered []reservation.Scope
 	for i, snapshot := range snapshots {
 		if snapshot.Err == nil || lua.Classify(snapshot.Err) == lua.ClassData {

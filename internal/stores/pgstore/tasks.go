@@ -108,8 +108,11 @@ func (s *Store) OpenTasks(ctx context.Context) (map[string]int64, error) {
 // Halts lists the open tasks that stop releases: release_storm for a scope,
 // postgres_changed for all.
 func (s *Store) Halts(ctx context.Context) ([]Task, error) {
-	return s.Tasks(ctx, TaskFilter{States: Unresolved, Kinds: []string{reservation.TaskReleaseStorm, reservation.TaskPostgresChanged}})
+	return s.Tasks(ctx, TaskFilter{States: Unresolved, Kinds: HaltKinds})
 }
+
+// HaltKinds are the kinds of tasks that hold back releases while they are open.
+var HaltKinds = []string{reservation.TaskReleaseStorm, reservation.TaskPostgresChanged}
 
 // TaskAge is how many tasks of a kind are open, and how long the oldest has been.
 type TaskAge struct {
