@@ -140,10 +140,10 @@ func (p *repairer) reindex(ctx context.Context, items []*item) {
 	noteResults(items, p.mender.Apply(ctx, chains))
 }
 
-// noteResults takes each repair's outcome from its last script.
+// noteResults records how each repair went.
 func noteResults(items []*item, results [][]reservation.Applied) {
 	for k, applied := range results {
-		switch f, last := items[k].finding, applied[len(applied)-1]; {
+		switch f, last := items[k].finding, pass.Deciding(applied); {
 		case last.Done():
 			f.done(fmt.Sprintf("%s: %s", last.Effect.Op, last.Code))
 		case last.Err != nil:

@@ -29,16 +29,10 @@ func (a *Approver) confirm(ctx context.Context, w *work, results []*Result) {
 	}
 }
 
-// judge takes the outcome from the last effect. An earlier step may be refused because the reservation is
-// already past it.
 func (r *Result) judge(applied []reservation.Applied) {
-	for _, one := range applied {
-		if one.Result == reservation.Failed {
-			r.failed(fmt.Errorf("%s: %w", one.Effect.Op, one.Err))
-			return
-		}
-	}
-	switch last := applied[len(applied)-1]; {
+	switch last := pass.Deciding(applied); {
+	case last.Result == reservation.Failed:
+		r.failed(fmt.Errorf("%s: %w", last.Effect.Op, last.Err))
 	case last.Result == reservation.Changed:
 		r.set(Applied, texts.Text{})
 	case last.Result == reservation.Already:

@@ -3,6 +3,7 @@ package pass
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -123,21 +124,25 @@ func (a *Actor) Reindex(ctx context.Context, cases []Case, tally *Tally) {
 	}
 }
 
-// countResult counts the result of a chain and reports whether it succeeded. The last effect decides: an
-// earlier step is refused when the reservation is already past it, which does no harm.
+// Deciding returns the effect that tells how a chain went: the first that failed, or else the last. An earlier
+// step is refused when the reservation is already past it, which does no harm. The chain must not be empty.
+func Deciding(chain []reservation.Applied) reservation.Applied {
+	if i := slices.IndexFunc(chain, func(a reservation.Applied) bool { return a.Result == reservation.Failed }); i >= 0 {
+		return chain[i]
+	}
+	return chain[len(chain)-1]
+}
+
+// countResult counts the result of a chain and reports whether it succeeded.
 func countResult(c Case, applied []reservation.Applied, tally *Tally) bool {
 	if len(applied) == 0 {
 		return true
 	}
-	for _, a := range applied {
-		if a.Result == reservation.Failed {
-			tally.Did(DoneFailed, 1)
-			tally.Failed(fmt.Errorf("%s reservation %s of %s: %w", a.Effect.Op, a.Effect.ID, a.Effect.Scope, a.Err))
-			return false
-		}
-	}
-	last := applied[len(applied)-1]
+	last := Deciding(applied)
 	switch {
+	case last.Result == reservation.Failed:
+		tally.Did(DoneFailed, 1)
+		tally.Failed(fmt.Errorf("%s reservation %s of %s: %w", last.Effect.Op, last.Effect.ID, last.Effect.Scope, last.Err))
 	case last.Result == reservation.Changed:
 		tally.Did(doneName(last.Effect), 1)
 	case last.Result == reservation.Refused && last.Err != nil:
