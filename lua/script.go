@@ -9,6 +9,14 @@ import (
 //go:embed *.lua
 var files embed.FS
 
+// The sources of the scripts that keep the daemon's own records. They touch neither stock nor reservations, and
+// repeating them does no harm, so they are run without a [Batch].
+var (
+	RaiseVersionSource = load("raise_version").source
+	SaveIdentitySource = load("save_identity").source
+	SetNoteSource      = load("set_note").source
+)
+
 // script is one .lua file.
 type script struct {
 	name    string

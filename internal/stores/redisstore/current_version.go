@@ -9,23 +9,11 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// raiseVersion sets the key unless it holds a higher number. The later expiry stays, because the SKUs of an
-// activity may end at different times.
-var raiseVersion = redis.NewScript(`
-local current = redis.call('GET', KEYS[1])
-local kept = redis.call('PEXPIRETIME', KEYS[1])
-local expiry = ARGV[2]
-if kept > tonumber(expiry) then expiry = string.format('%.0f', kept) end
-if current and (tonumber(current) or 0) > tonumber(ARGV[1]) then
-  if kept > 0 then redis.call('PEXPIREAT', KEYS[1], expiry) end
-  return 0
-end
-redis.call('SET', KEYS[1], ARGV[1], 'PXAT', expiry)
-return 1
-`)
+var raiseVersion = redis.NewScript(lua.RaiseVersionSource)
 
 // CurrentVersion reads an activity's current version.
 func (s *Store) CurrentVersion(ctx context.Context, activityID string) (version int64, known bool, err error) {

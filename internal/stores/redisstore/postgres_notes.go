@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -47,26 +48,6 @@ func (s *Store) notePage(ctx context.Context, scopes []reservation.Scope) []auth
 	return readings
 }
 
-// setNote writes a note (KEYS[1]) that expires with the stock (KEYS[2]). ARGV: the
-// note that was read, the new one, and 1 to overwrite any. It also runs where
-// memory is full, since releases wait for it.
-const setNote = `#!lua flags=allow-oom
-local function server(note) return string.match(note, '^%S*') end
-if ARGV[3] ~= '1' then
-  local named = server(redis.call('GET', KEYS[1]) or '')
-  if named ~= server(ARGV[1]) and named ~= server(ARGV[2]) then return 0 end
-end
-local expiry = redis.call('PEXPIRETIME', KEYS[2])
-if expiry > 0 then
-  redis.call('SET', KEYS[1], ARGV[2], 'PXAT', string.format('%.0f', expiry))
-elseif expiry == -1 then
-  redis.call('SET', KEYS[1], ARGV[2])
-else
-  redis.call('SET', KEYS[1], ARGV[2], 'XX', 'KEEPTTL')
-end
-return 1
-`
-
 // RenewNotes implements [authority.Keeper].
 func (s *Store) RenewNotes(ctx context.Context, changes []authority.Change) []error {
 	if err := s.permitted(ctx); err != nil {
@@ -86,7 +67,7 @@ func (s *Store) setNotes(ctx context.Context, changes []authority.Change, force 
 		pipe := s.reading.Pipeline()
 		replies := make([]*redis.Cmd, len(page))
 		for i, c := range page {
-			replies[i] = pipe.Eval(ctx, setNote, []string{c.Scope.PostgresKey(), c.Scope.StockKey()}, c.Before.Text, c.Note.Encode(), force)
+			replies[i] = pipe.Eval(ctx, lua.SetNoteSource, []string{c.Scope.PostgresKey(), c.Scope.StockKey()}, c.Before.Text, c.Note.Encode(), force)
 		}
 		s.exec(ctx, pipe)
 		for i, reply := range replies {
