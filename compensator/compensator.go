@@ -6,6 +6,8 @@
 //
 // The fencer calls [Compensator.Settle] for its releases. [Compensator.Pass] picks up what a crash, a halt
 // or a rejecting consumer left behind.
+//
+// The package is a part of the daemon and no library: its signatures name types that other modules cannot import.
 package compensator
 
 import (

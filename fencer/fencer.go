@@ -3,6 +3,8 @@
 // It gathers the evidence, applies the decision table of docs/protocol.md, and hands releases to the
 // compensator in the same pass. The [Refencer] restores the fences that a failover or restore of PostgreSQL
 // has lost.
+//
+// The package is a part of the daemon and no library: its signatures name types that other modules cannot import.
 package fencer
 
 import (

@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// NotRefenced is the cause of a [TaskReleaseStorm] for a scope whose released reservations could not all
+// NotRefenced is the cause of a [reservation.TaskReleaseStorm] for a scope whose released reservations could not all
 // be found. Its releases stay halted until a person resolves the task.
 const NotRefenced = authority.NotRefenced
 
@@ -104,6 +104,8 @@ func (r *Refencer) Pass(ctx context.Context) (*pass.Tally, error) {
 }
 
 // FenceAgain restores the fences of one scope, halted or not. It needs only Claims, Released and Tasks.
+//
+// Deprecated: [Refencer.Pass] finds the scopes that need it.
 func (r *Refencer) FenceAgain(ctx context.Context, scope reservation.Scope) error {
 	return r.fences().RestoreAndReport(ctx, scope, r.Tasks)
 }
@@ -133,7 +135,7 @@ func (r *Refencer) scopes(ctx context.Context, tally *pass.Tally) ([]reservation
 	}
 	lost := slices.Concat(workable.Missing, workable.GivenUp, workable.HeldMissing)
 	for _, scope := range lost {
-		tally.Task(scope, TaskReleaseStorm, NotRefenced, "")
+		tally.Task(scope, reservation.TaskReleaseStorm, NotRefenced, "")
 	}
 	// A scope that did not answer may be lost. It would then seem to have released nothing.
 	return slices.DeleteFunc(slices.Concat(workable.Scopes, workable.Held, lost), func(scope reservation.Scope) bool {

@@ -11,6 +11,8 @@ import (
 
 // Counter counts single scopes for transfers. It only reads, and remembers nothing. Its fields are those of
 // [Reconciler].
+//
+// Deprecated: use [Reconciler.Run], whose report has the deviation of each scope.
 type Counter struct {
 	Registry  Registry
 	Stocks    Stocks
@@ -32,6 +34,8 @@ func (r *Reconciler) counter() *counting.Counter {
 }
 
 // Deviations is [Counter.Deviations] over the Reconciler's sources.
+//
+// Deprecated: use [Reconciler.Run], whose report has the deviation of each scope.
 func (r *Reconciler) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
 	return Counter{r.Registry, r.Stocks, r.Orders, r.Members, r.Authority}.Deviations(ctx, scopes)
 }

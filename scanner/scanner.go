@@ -2,6 +2,8 @@
 //
 // It acts on rows 1, 2, 6 and 9 of the decision table (docs/protocol.md) and leaves the rest to the
 // fencer. It never releases: a message that cannot be sent waits for as long as it takes.
+//
+// The package is a part of the daemon and no library: its signatures name types that other modules cannot import.
 package scanner
 
 import (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pass"
@@ -131,7 +131,7 @@ func TestOrphansThatStay(t *testing.T) {
 	s.orphan(ordered)
 	s.orphan(missing)
 	task := s.task(reservation.TaskOrphanMember)
-	first := s.task(fencer.TaskOrderAfterRelease)
+	first := s.task(reservation.TaskOrderAfterRelease)
 	wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Nothing: 2})
 	if len(s.hash(ordered)) != 0 || s.state(task) != pgstore.TaskOpen {
 		t.Errorf("hash %v, task %s: want nothing done", s.hash(ordered), s.state(task))
@@ -213,7 +213,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 		id := s.reserve("ENQUEUED", "RELEASE_PENDING")
 		s.release(id)
 		s.mustOrder(id)
-		task := s.task(fencer.TaskOrderAfterRelease)
+		task := s.task(reservation.TaskOrderAfterRelease)
 		s.show(task, all)
 		for range units {
 			s.reserve()
@@ -237,7 +237,7 @@ type behind struct {
 	do func()
 }
 
-func (b behind) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) fencer.Fenced {
+func (b behind) Fence(ctx context.Context, cases []pass.Case, tally *pass.Tally) compensator.Fenced {
 	b.do()
 	return b.Gate.Fence(ctx, cases, tally)
 }
@@ -272,7 +272,7 @@ func TestOrderAfterReleaseTakesAUnit(t *testing.T) {
 	s.mustOrder(cancelled)
 	s.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE reservation_id = $1`, cancelled)
 	s.exec(`SELECT outcome FROM seckill.fence_reservations(ARRAY[$1], 'test', ARRAY[$2])`, fine, s.scope.Tag())
-	task := s.task(fencer.TaskOrderAfterRelease)
+	task := s.task(reservation.TaskOrderAfterRelease)
 	plan := s.show(task, all)
 	if len(plan.Proposals) != 2 {
 		t.Errorf("proposals %+v, want the two with an order", plan.Proposals)
@@ -385,7 +385,7 @@ func TestApprovalsAreAnnounced(t *testing.T) {
 	for range units - 1 {
 		s.reserve()
 	}
-	s.mustApprove(s.task(fencer.TaskOrderAfterRelease), all)
+	s.mustApprove(s.task(reservation.TaskOrderAfterRelease), all)
 	for _, want := range []string{"available", "soldout"} {
 		message, err := events.ReceiveMessage(t.Context())
 		if err != nil || message.Payload != want {
@@ -476,8 +476,8 @@ func TestWhatHoldsAnApprovalBack(t *testing.T) {
 			func(s *shop) { s.exec(`ALTER TABLE shop.orders DISABLE TRIGGER ALL`) },
 			func(t *testing.T, _ approval.Report, err error) {
 				t.Helper()
-				var notReady *fencer.NotReadyError
-				if !errors.As(err, &notReady) || notReady.Kind != fencer.TaskFenceNotReady {
+				var notReady *compensator.NotReadyError
+				if !errors.As(err, &notReady) || notReady.Kind != reservation.TaskFenceNotReady {
 					t.Errorf("%v, want fence_not_ready", err)
 				}
 			},
@@ -488,8 +488,8 @@ func TestWhatHoldsAnApprovalBack(t *testing.T) {
 			},
 			func(t *testing.T, _ approval.Report, err error) {
 				t.Helper()
-				var notReady *fencer.NotReadyError
-				if !errors.As(err, &notReady) || notReady.Kind != fencer.TaskPostgresChanged {
+				var notReady *compensator.NotReadyError
+				if !errors.As(err, &notReady) || notReady.Kind != reservation.TaskPostgresChanged {
 					t.Errorf("%v, want postgres_changed", err)
 				}
 			},
@@ -519,7 +519,7 @@ func TestWhatHoldsAnApprovalBack(t *testing.T) {
 			},
 		},
 		"release storm": {
-			func(s *shop) { s.task(fencer.TaskReleaseStorm) },
+			func(s *shop) { s.task(reservation.TaskReleaseStorm) },
 			func(t *testing.T, report approval.Report, err error) {
 				t.Helper()
 				if err != nil || !slices.ContainsFunc(report.Results, func(r approval.Result) bool {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/stores"
@@ -529,7 +528,7 @@ func TestOrderAfterReleaseBesideANewerReservation(t *testing.T) {
 	old, marker := s.hash(newer), s.scope.UserKey(s.hash(id)["user_id"])
 	s.redis.Rename(t.Context(), s.scope.UserKey(old["user_id"]), marker)
 	s.redis.HSet(t.Context(), s.scope.ReservationKey(newer), "user_id", s.hash(id)["user_id"])
-	task := s.task(fencer.TaskOrderAfterRelease)
+	task := s.task(reservation.TaskOrderAfterRelease)
 	plan := s.show(task, all)
 	if p := plan.Proposals[0]; p.Action != approval.None || p.Expected.Newer != newer || !strings.Contains(p.Why.EN, "newer reservation, `"+newer) {
 		t.Fatalf("%+v", p)

@@ -226,6 +226,8 @@ func (t tally) scopesText() string {
 }
 
 // Steps lists what to do about the report, the most urgent first. Commands are in backquotes.
+//
+// Deprecated: the rendered reports list these steps themselves.
 func Steps(r *reconcile.Report) []string { return nextSteps(r, tallyOf(r)) }
 
 func nextSteps(r *reconcile.Report, t tally) []string {
@@ -270,6 +272,8 @@ func nextSteps(r *reconcile.Report, t tally) []string {
 }
 
 // span is a part of a text; Code was within backquotes.
+//
+// Deprecated: the rendered reports list these steps themselves.
 type span struct {
 	Text string
 	Code bool

@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/demo/shop"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // dice invent a history while it is played, so they can choose among what exists.
@@ -192,7 +192,7 @@ func (d *dice) takeTask() history {
 		return nil
 	}
 	t := pick(d, tasks...)
-	if t.Kind == fencer.TaskPostgresChanged {
+	if t.Kind == reservation.TaskPostgresChanged {
 		return history{stepf("pass refence by=%s", pick(d, daemons...))}
 	}
 	return d.by(person, d.w.runbook(t)...)
