@@ -70,19 +70,21 @@ func newBrokerForget(a *app) *cobra.Command {
 holds count as lost from then on. A broker that is seen again is expected again.
 Shows the brokers that are left.
 
-Exit status: 0 forgotten, 1 the broker answers or was never seen, 3 no name server answers.`,
+A broker that answers is refused. If the name was never seen, or no name server answers, a
+terminal asks; a script gets a warning and goes on.`,
 		Example: `  reconciler broker forget broker-b --reason "disk destroyed"`,
 		Args:    args("NAME"),
 	}
 	var f stores.Forgetting
-	cmd.Flags().BoolVar(&f.Force, "force", false, "also if the broker is not in the list, or no name server answers")
+	force := cmd.Flags().Bool("force", false, "do not ask if the broker is not in the list, or no name server answers")
 	cmd.Flags().BoolVar(&f.LostQueues, "lost-queues", false, "the broker answers: give up only the queues that it no longer has")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
 			f.Broker, f.Actor, f.Reason = args[0], by.actor, by.reason
-			if err := (stores.Brokers{Settings: a.current.Config.RocketMQ, Store: store}).Forget(ctx, f); err != nil {
+			confirm := func(slips []string) error { return a.confirmSlips(ctx, slips, *force) }
+			if err := (stores.Brokers{Settings: a.current.Config.RocketMQ, Store: store}).Forget(ctx, f, confirm); err != nil {
 				return err
 			}
 			left, err := store.ExpectedQueues(ctx)

@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/seckill/reconciler/internal/authority"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 )
@@ -67,7 +66,7 @@ func errorMessage(err error) string {
 // isUnreachable reports whether a dependency could not be reached or timed out. A refusal does not count: a wrong
 // password, an unknown database and missing rights are mistakes in the configuration.
 func isUnreachable(err error) bool {
-	for _, known := range []error{pgstore.ErrUnavailable, pgstore.ErrInRecovery, authority.ErrOtherServer, redisstore.ErrUnreachable, stores.ErrNoNameServer} {
+	for _, known := range []error{pgstore.ErrUnavailable, pgstore.ErrInRecovery, authority.ErrOtherServer, redisstore.ErrUnreachable} {
 		if errors.Is(err, known) {
 			return true
 		}

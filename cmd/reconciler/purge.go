@@ -27,7 +27,7 @@ the samples behind the charts, and jobs that do not run any more. A claim whose 
 or under way. In mode observe claims and the journal stay.
 
 A claim also stays until it is a day older than the oldest message that the brokers hold.
-If one of them cannot be asked, no claim goes, and the exit status is 3.
+If one of them cannot be asked, no claim goes: a warning says so, and the rest is purged.
 
 --plan says what would go and deletes nothing. Otherwise it asks on a terminal, unless
 --yes is given; without a terminal it needs --yes.`,
@@ -48,11 +48,7 @@ If one of them cannot be asked, no claim goes, and the exit status is 3.
 			switched, policy := a.mode(store), purge.PolicyOf(a.current.Config)
 			policy.Act = !switched.Observes(ctx)
 			brokers := stores.Brokers{Settings: a.current.Config.RocketMQ, Store: store}
-			err := a.purge(ctx, store.Guarded(switched.Permit), stores.RedisClocks(a.current.Config.Redis), brokers, policy, out, *by, plan, yes)
-			if errors.Is(err, purge.ErrBrokersUnasked) {
-				return &verdict{exitIncomplete, err}
-			}
-			return err
+			return a.purge(ctx, store.Guarded(switched.Permit), stores.RedisClocks(a.current.Config.Redis), brokers, policy, out, *by, plan, yes)
 		})
 	}
 	return cmd
@@ -71,7 +67,7 @@ func (a *app) purge(ctx context.Context, store *pgstore.Store, redis purge.Clock
 	if err != nil || plan {
 		return errors.Join(printPurge(out, amounts, false), err)
 	}
-	if !isTerminal(a.stdin) || !isTerminal(a.stderr) {
+	if !a.canAsk() {
 		return errors.Join(printPurge(out, amounts, false),
 			errors.New("nothing was deleted: this is the plan. Add --yes to delete without being asked"))
 	}
@@ -106,7 +102,12 @@ func printPurge(out *result, amounts []purge.Amount, deleted bool) error {
 	if deleted {
 		header = table.Row{"KIND", "KEPT", "DELETED", "NOTE"}
 	}
+	var claimsKept int64
 	for _, amount := range amounts {
+		if amount.Warning != "" {
+			out.a.warn(amount.Warning)
+		}
+		claimsKept += amount.KeptBack
 		keep := ""
 		if amount.Keep > 0 {
 			keep = config.FormatDuration(amount.Keep)
@@ -119,8 +120,9 @@ func printPurge(out *result, amounts []purge.Amount, deleted bool) error {
 		rows = append(rows, append(row, orDash(cmp.Or(amount.Skipped, amount.Note))))
 	}
 	return out.print(struct {
-		Schema  int         `json:"schema"`
-		Deleted bool        `json:"deleted"`
-		Kinds   []purgeView `json:"kinds"`
-	}{1, deleted, views}, func() error { return out.table("nothing", header, rows) })
+		Schema     int         `json:"schema"`
+		Deleted    bool        `json:"deleted"`
+		ClaimsKept int64       `json:"claims_kept"` // old enough to go, but a broker could not be asked
+		Kinds      []purgeView `json:"kinds"`
+	}{1, deleted, claimsKept, views}, func() error { return out.table("nothing", header, rows) })
 }

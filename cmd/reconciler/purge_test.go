@@ -37,8 +37,9 @@ func TestPurgeKeepsClaimsWhileABrokerIsMissing(t *testing.T) {
 		status         int
 		stdout, stderr string
 	}{
-		{"purge --plan", exitIncomplete, `claims +720h +0 .*a broker could not be asked`, "broker-z"},
-		{"purge --yes", exitIncomplete, `claims +720h +0 +a broker could not be asked`, "broker-z"},
+		{"purge --plan", exitDone, `claims +720h +0 .*a broker could not be asked`, "broker-z"},
+		{"purge --yes", exitDone, `claims +720h +0 +a broker could not be asked`, "broker-z"},
+		{"purge --yes --output json", exitDone, `"claims_kept": 1,`, "warning: 1 old claims are kept"},
 		{"broker forget broker-z --reason scrapped", exitDone, "", ""},
 		{"purge --yes", exitDone, `claims +720h +1 `, ""},
 	} {

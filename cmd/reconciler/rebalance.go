@@ -56,9 +56,7 @@ Exit status: 0, or 3 if not everything could be read or moved.`,
 			return usageError(cmd, errors.New("--bucket: a version is balanced as a whole"))
 		}
 		return a.withTransfers(cmd, func(ctx context.Context, s mover) error {
-			if err := checkRegistered(ctx, s.postgres, selected.filter().Selection); err != nil {
-				return err
-			}
+			a.explainEmpty(ctx, s.postgres, selected.filter().Selection)
 			if err := s.mode.Refusal(ctx); err != nil && given.apply {
 				return err
 			}

@@ -67,7 +67,7 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 		newDemo(a),
 		newMan(),
 	)
-	guardFlags(root)
+	a.guardFlags(root)
 	return root
 }
 

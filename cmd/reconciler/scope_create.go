@@ -23,8 +23,9 @@ func newScopeCreate(a *app) *cobra.Command {
 it the activity's current version. Running it again with the same values completes what
 was begun; it never refills a bucket that was there before.
 
-The new version replaces the current one at once. Likely typing errors are refused: an end
-in the past, a skipped or lower version number, a running sale that would stop.
+The new version replaces the current one at once. It is refused if a running sale would
+stop and the new one would not sell. Past dates and a skipped or lower version number are
+asked about on a terminal; a script gets a warning and goes on.
 
 With --file it creates all versions of a YAML file, whose keys are the names of the flags:
 

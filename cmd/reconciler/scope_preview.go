@@ -31,12 +31,27 @@ func (a *app) checkCreation(ctx context.Context, m *sales.Manager, out *result, 
 	if err := a.refuseMistakes(preview.Mistakes, force); err != nil {
 		return err
 	}
+	if err := a.confirmSlips(ctx, preview.Slips, force || dryRun); err != nil {
+		return err
+	}
 	warnings, err := m.Warnings(ctx, specs)
 	a.warn(warnings...)
 	return err
 }
 
-// refuseMistakes fails on likely typing errors. With force they are warnings.
+// checkRoll looks for typing errors in a roll.
+func (a *app) checkRoll(ctx context.Context, m *sales.Manager, r sales.Roll, force bool) error {
+	preview, err := m.PreviewRoll(ctx, r)
+	if err != nil {
+		return err
+	}
+	if err := a.refuseMistakes(preview.Mistakes, force); err != nil {
+		return err
+	}
+	return a.confirmSlips(ctx, preview.Slips, force)
+}
+
+// refuseMistakes fails on what certainly does harm. With force they are warnings.
 func (a *app) refuseMistakes(mistakes []string, force bool) error {
 	if force || len(mistakes) == 0 {
 		a.warn(mistakes...)
@@ -71,7 +86,7 @@ func printPreview(out *result, p sales.Preview) error {
 		DryRun   bool        `json:"dry_run"`
 		Versions []offerView `json:"versions"`
 		Mistakes []string    `json:"mistakes"`
-	}{1, true, views, view.NonNil(p.Mistakes)}, func() error {
+	}{1, true, views, view.NonNil(slices.Concat(p.Mistakes, p.Slips))}, func() error {
 		header := table.Row{"ACTIVITY", "SKU", "VERSION", "UNITS", "BUCKETS", "STARTS", "ENDS", "NOW", "BUYERS WOULD SEE"}
 		return errors.Join(out.table("", header, rows), out.line("\ndry run: nothing was created"))
 	})

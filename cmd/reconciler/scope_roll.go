@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,8 +75,7 @@ first, so a refused roll leaves the sale as it was. An interrupted roll can be r
 			if err := authority.New(m.Registry, m.Redis).MayChange(ctx); err != nil {
 				return err
 			}
-			mistakes, err := m.RollMistakes(ctx, r)
-			if err := cmp.Or(err, a.refuseMistakes(mistakes, *force)); err != nil {
+			if err := a.checkRoll(ctx, m, r, *force); err != nil {
 				return err
 			}
 			r.Consistent = proveConsistent(m, c.Reconcile)

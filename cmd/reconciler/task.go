@@ -43,9 +43,7 @@ func newTaskList(a *app) *cobra.Command {
 	cmd.Flags().IntVar(&filter.Limit, "limit", 0, "most rows to list (0: no limit)")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := checkKinds(cmd, filter.Kinds...); err != nil {
-			return err
-		}
+		a.warnOfUnknownKinds(filter.Kinds...)
 		if !all {
 			filter.States = pgstore.Unresolved
 		}
@@ -132,8 +130,9 @@ func newTaskResolve(a *app) *cobra.Command {
 		Short: "End a task: what it asked for is done",
 		Long: `Ends a task. If its cause remains, a new one is opened.
 
-Resolving release_storm lets releases go on, so it asks what you found; without a terminal,
-answer with --reason. Staying halted is safe. Only the daemon can end postgres_changed.`,
+Resolving release_storm lets releases go on, so a terminal asks what you found. A script
+answers with --reason; without it, the audit trail says that no reason was given. Staying
+halted is safe. Only the daemon can end postgres_changed.`,
 		Example: `  reconciler task resolve 12 --reason "consumer group corrected"`,
 		Args:    args("ID"),
 	}
@@ -183,10 +182,12 @@ func (a *app) askWhatWasFound(ctx context.Context, store *pgstore.Store, id int6
 	if e.Ask.IsZero() || !slices.Contains(pgstore.Unresolved, t.State) {
 		return "", nil
 	}
-	if isTerminal(a.stdin) {
-		if answer := a.ask(ctx, texts.Sentences(e.Wait, e.Ask).In(a.language())); answer != "" {
-			return answer, nil
-		}
+	if !a.canAsk() {
+		a.warn(texts.Say("task.no_answer", "question", e.Ask).In(a.language()))
+		return "no reason was given", nil
+	}
+	if answer := a.ask(ctx, texts.Sentences(e.Wait, e.Ask).In(a.language())); answer != "" {
+		return answer, nil
 	}
 	return "", errors.New(texts.Say("task.needs_answer", "question", e.Ask, "wait", e.Wait).In(a.language()))
 }

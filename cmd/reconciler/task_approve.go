@@ -87,8 +87,6 @@ func (f approveFlags) check(cmd *cobra.Command, args []string) (id int64, err er
 	}
 	if len(args) == 1 {
 		id, err = taskID(cmd, args[0])
-	} else {
-		err = checkKinds(cmd, f.kind)
 	}
 	return id, cmp.Or(err, f.by.checkReason(cmd))
 }
@@ -99,7 +97,7 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 		return err
 	}
 	approver := d.Approver()
-	plans, unplanned := plansFor(ctx, d.Postgres, approver, f, id)
+	plans, unplanned := a.plansFor(ctx, d.Postgres, approver, f, id)
 	if len(plans) == 0 && unplanned != nil {
 		return unplanned
 	}
@@ -139,12 +137,13 @@ func onlyPlanned(observes error, agreed bool) string {
 	}
 }
 
-// tasks returns the task with the id, or else those that --kind and --scope select.
-func (f approveFlags) tasks(ctx context.Context, store *pgstore.Store, id int64) ([]pgstore.Task, error) {
+// tasksToApprove returns the task with the id, or else those that --kind and --scope select.
+func (a *app) tasksToApprove(ctx context.Context, store *pgstore.Store, f approveFlags, id int64) ([]pgstore.Task, error) {
 	if f.kind == "" {
 		t, err := store.Task(ctx, id)
 		return []pgstore.Task{t}, err
 	}
+	a.warnOfUnknownKinds(f.kind)
 	filter := pgstore.TaskFilter{Kinds: []string{f.kind}, States: pgstore.Unresolved}
 	if f.scope != "" {
 		filter.Scope = &f.scope
@@ -157,13 +156,14 @@ func (f approveFlags) tasks(ctx context.Context, store *pgstore.Store, id int64)
 	if err != nil {
 		return nil, fmt.Errorf("--scope: %w", err)
 	}
-	return nil, checkRegistered(ctx, store, scope.Selection())
+	a.explainEmpty(ctx, store, scope.Selection())
+	return nil, nil
 }
 
 // plansFor plans the named tasks, with the proposals that were shown before. It returns
 // the plans that succeeded together with the errors of the others.
-func plansFor(ctx context.Context, store *pgstore.Store, approver *approval.Approver, f approveFlags, id int64) ([]approval.Plan, error) {
-	tasks, err := f.tasks(ctx, store, id)
+func (a *app) plansFor(ctx context.Context, store *pgstore.Store, approver *approval.Approver, f approveFlags, id int64) ([]approval.Plan, error) {
+	tasks, err := a.tasksToApprove(ctx, store, f, id)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -33,6 +34,19 @@ func (a *app) warn(warnings ...string) {
 func (a *app) agreed(ctx context.Context, question string) bool {
 	answer := strings.ToLower(a.ask(ctx, question+" [y/N]"))
 	return answer == "y" || answer == "yes"
+}
+
+// canAsk reports whether a person sees a question and can answer it.
+func (a *app) canAsk() bool { return isTerminal(a.stdin) && isTerminal(a.stderr) }
+
+// confirmSlips warns of what looks like a slip but may be meant. A person is asked whether to go on,
+// unless they are sure. A script goes on: it cannot answer, and may have done the same for years.
+func (a *app) confirmSlips(ctx context.Context, slips []string, sure bool) error {
+	a.warn(slips...)
+	if len(slips) == 0 || sure || !a.canAsk() || a.agreed(ctx, "Go on anyway?") {
+		return nil
+	}
+	return errors.New("nothing was changed")
 }
 
 // ask returns the line that the person types, or "" if ctx ends first.

@@ -37,7 +37,7 @@ func (r *reconciled) onTerminal(args ...string) *terminal {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	x := &terminal{t: r.t, pty: own, cmd: exec.CommandContext(r.t.Context(), "reconciler", append([]string{"reconcile"}, args...)...)}
+	x := &terminal{t: r.t, pty: own, cmd: exec.CommandContext(r.t.Context(), "reconciler", args...)}
 	if err := pty.Setsize(own, &pty.Winsize{Rows: 24, Cols: 100}); err != nil {
 		r.t.Fatal(err)
 	}
@@ -89,6 +89,14 @@ func (x *terminal) types(text string) {
 // ends waits for the program to exit, and returns its status and report.
 func (x *terminal) ends() (status int, report reconcile.Report) {
 	x.t.Helper()
+	status = x.exits()
+	wantJSON(x.t, x.stdout.String(), &report)
+	return status, report
+}
+
+// exits waits for the program to exit.
+func (x *terminal) exits() (status int) {
+	x.t.Helper()
 	err := x.cmd.Wait()
 	exit, failed := errors.AsType[*exec.ExitError](err)
 	if err != nil && !failed {
@@ -99,8 +107,7 @@ func (x *terminal) ends() (status int, report reconcile.Report) {
 	}
 	x.read.Wait()
 	_ = x.pty.Close()
-	wantJSON(x.t, x.stdout.String(), &report)
-	return status, report
+	return status
 }
 
 // repairOf returns the state of a reservation's repair.
@@ -120,7 +127,7 @@ func TestReconcileOnATerminal(t *testing.T) {
 	r := newReconciled(t, stacktest.Shared(t))
 	r.env = append(r.env, "RECONCILER_MODE=act")
 	id := r.order("u1")
-	args := []string{"--deep", "--repair", "--output", "json"}
+	args := []string{"reconcile", "--deep", "--repair", "--output", "json"}
 	status := func() reservation.Status {
 		return reservation.Status(r.redis.HGet(t.Context(), r.scope.ReservationKey(id), "status").Val())
 	}

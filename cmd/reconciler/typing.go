@@ -22,28 +22,32 @@ import (
 
 // guardFlags makes every flag of cmd and its children catch typing errors, so that
 // no command has to think of it.
-func guardFlags(cmd *cobra.Command) {
+func (a *app) guardFlags(cmd *cobra.Command) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		if !slices.Contains([]string{"int", "int64", "uint64", "float64", "duration", "string"}, f.Value.Type()) {
 			return
 		}
-		f.Value = &guardedValue{Value: f.Value, flag: f, cmd: cmd}
+		f.Value = &guardedValue{Value: f.Value, flag: f, cmd: cmd, warn: a.warn}
 		if f.DefValue == "0s" {
 			f.DefValue = "0" // which the help leaves out
 		}
 	})
 	for _, child := range cmd.Commands() {
-		guardFlags(child)
+		a.guardFlags(child)
 	}
 }
 
-// selectingFlags select what a command works on. A person who gives one twice expects both values to count.
+// selectingFlags select what a command works on. A person who gives one twice may expect both values to count.
 var selectingFlags = []string{"activity", "sku", "version", "bucket", "kind", "scope", "file", "from", "to"}
+
+// boundingFlags limit a list or a wait. Scripts write -1 for no limit, or pass on a time that has run out.
+var boundingFlags = []string{"limit", "wait", "patience"}
 
 type guardedValue struct {
 	pflag.Value
 	flag *pflag.Flag
 	cmd  *cobra.Command
+	warn func(...string)
 }
 
 // Set checks the text before pflag reads it.
@@ -58,9 +62,13 @@ func (g *guardedValue) Set(text string) error {
 	case err != nil:
 		return err
 	case g.Type() != "string" && strings.HasPrefix(text, "-"):
-		return fmt.Errorf("--%s %s is negative", g.flag.Name, text)
+		if !slices.Contains(boundingFlags, g.flag.Name) {
+			return fmt.Errorf("--%s %s is negative", g.flag.Name, text)
+		}
+		g.warn(fmt.Sprintf("--%s %s is negative, and counts as 0", g.flag.Name, text))
+		text = "0"
 	case g.flag.Changed && text != g.String() && slices.Contains(selectingFlags, g.flag.Name):
-		return errors.New("the flag is given twice: run the command once for each")
+		g.warn(fmt.Sprintf("--%s is given twice, and only the last one counts: %q is left out. To work on both, run the command once for each", g.flag.Name, g.String()))
 	}
 	return g.Value.Set(text)
 }
@@ -130,18 +138,17 @@ func withList(cmd *cobra.Command, err error) error {
 	return err
 }
 
-// checkKinds refuses an unknown kind of task, which would look like an all-clear.
-func checkKinds(cmd *cobra.Command, kinds ...string) error {
+// warnOfUnknownKinds says that a kind of task is unknown, since finding no such task would look like an all-clear.
+func (a *app) warnOfUnknownKinds(kinds ...string) {
 	var known []string
 	for _, kind := range reconcile.Kinds() {
 		known = append(known, kind.ID)
 	}
 	for _, kind := range kinds {
 		if !slices.Contains(known, kind) {
-			return usageError(cmd, fmt.Errorf("there is no kind of task %q; %s", kind, config.Suggest(kind, known)))
+			a.warn(fmt.Sprintf("there is no kind of task %q; %s", kind, config.Suggest(kind, known)))
 		}
 	}
-	return nil
 }
 
 // checkRegistered refuses a selection that matches no scope, and says which part of it is wrong.
@@ -185,8 +192,8 @@ func (a *app) warnIfNotCurrent(ctx context.Context, m *sales.Manager, activityID
 	}
 }
 
-// explainEmpty warns if a list is empty because of an unknown id. That is no error:
-// scripts use lists to ask whether something exists.
+// explainEmpty warns if there is nothing to list or to do because of an unknown id. That is no error:
+// scripts use lists to ask whether something exists, and may run before a sale is created.
 func (a *app) explainEmpty(ctx context.Context, store *pgstore.Store, s reservation.Selection) {
 	if err := checkRegistered(ctx, store, s); err != nil {
 		a.warn(err.Error())

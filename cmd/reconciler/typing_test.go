@@ -22,10 +22,16 @@ func TestEveryNumberFlagIsDecimal(t *testing.T) {
 				return
 			}
 			checked++
-			if err := f.Value.Set("010"); err != nil || f.Value.String() != "10" {
-				t.Errorf("%s --%s 010 is %s, %v", cmd.CommandPath(), f.Name, f.Value, err)
+			for text, want := range map[string]string{"010": "10", "10_000": "10000", "0x10": "16"} {
+				if err := f.Value.Set(text); err != nil || f.Value.String() != want {
+					t.Errorf("%s --%s %s is %s, %v", cmd.CommandPath(), f.Name, text, f.Value, err)
+				}
 			}
-			for text, want := range map[string]string{"0x10": "write 16", "1_000": "write 1000", "10,000": "write 10000", "-1": "negative"} {
+			refused := map[string]string{"10,000": "write 10000", "-1": "negative"}
+			if f.Name == "limit" {
+				delete(refused, "-1")
+			}
+			for text, want := range refused {
 				if err := f.Value.Set(text); err == nil || !strings.HasSuffix(err.Error(), want) {
 					t.Errorf("%s --%s %s: %v, want %q", cmd.CommandPath(), f.Name, text, err, want)
 				}
@@ -42,15 +48,11 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 	s := newOwnShop(t, 1)
 	const create, soon = "scope create $SKU --total 10 ", " --starts now --ends +1h"
 	const past = " --starts 2020-11-11T00:00:00Z --ends 2020-11-11T02:00:00Z"
-	lastYear := time.Now().AddDate(-1, 0, 3).Format(time.RFC3339)
 	for _, c := range [][2]string{
-		{create + "--version 2" + past, "is in the past"},
+		{create + "--version 2" + past, "is on sale and would stop at once"},
 		{create + "--version 2 --dry-run" + past, "nothing: a higher version replaces it"},
-		{create + "--version 2 --ends +120h --starts " + lastYear, "a year before the end"},
 		{create + "--version 2 --starts +8h --ends +9h", "is on sale and would stop at once"},
 		{create + "--version 2 --total 0" + soon, "would not sell (sold out)"},
-		{create + "--version 20" + soon, "did you mean 2?"},
-		{create + "--version 0" + soon, "gateways sell only the highest, 1"},
 		{create + "--version 1 --total 11 --dry-run" + soon, "the next is 2"},
 		{create + "--version 2 --starts 2030-11-11T20:00:00", "the time has no zone"},
 		{create + "--version 2 --ends +1d", "write 24h"},
@@ -61,24 +63,17 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 		{create + "--dryrun", "did you mean --dry-run?"},
 		{create + "--force false", "write --flag=false"},
 		{create + "--version 2 --reason --dry-run" + soon, "its value is missing"},
-		{"scope roll $ACTIVITY --version 20", "did you mean 2?"},
 		{"scope roll $ACTIVITY" + past, "is in the past"},
 		{"scope pause $SKU --version 11", "there is version 1"},
 		{"scope pause $SKU --version 1 --bucket 1", "there is bucket 0"},
-		{"scope pause --sku other $SKU --version 1", "given twice"},
 		{"scope list --sku 1,2", `invalid argument "1,2" for "--sku"`},
-		{"task list --kind release_strom", "did you mean release_storm?"},
-		{"task approve --kind Orphan-Member --reason x", "did you mean orphan_member?"},
 		{"task approve --kind orphan_member --scope 10001 --reason x", "is not a scope"},
-		{"task approve --kind orphan_member --scope a:x:s:y:v:1:b:0 --reason x", "no scope is registered for activity x"},
-		{"rebalance --apply --activity x", "there is activity " + s.scope.ActivityID},
 		{"rebalance --plan --max-units 1,000", "--max-units: rebalance.max_units: want a whole number in plain digits: write 1000"},
 		{"scope craete $SKU", "did you mean create?"},
 		{"task show 99", "see reconciler task list"},
 		{"reconcile --activity y", "see reconciler scope list"},
 		{"show user ann --activity x", "no scope is registered for activity x"},
 		{create + "--version 2 --starts +2h --ends +1h", "counts from now"},
-		{"broker forget borker-a", `no broker "borker-a" was ever seen`},
 	} {
 		s.run(exitFailed, c[0], c[1])
 	}
@@ -95,6 +90,62 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 	s.wantSale("not_current", "on_sale")
 	s.run(exitDone, create+"--version 20 --force --starts +8h --ends +9h", "warning: activity")
 	s.wantSale("not_current", "not_current", "not_started")
+}
+
+func TestAScriptIsWarnedOfSlipsAndGoesOn(t *testing.T) {
+	t.Parallel()
+	s := newOwnShop(t, 1)
+	const create, soon = "scope create $SKU --total 10 ", " --starts now --ends +1h"
+	lastYear := time.Now().AddDate(-1, 0, 3).Format(time.RFC3339)
+	for _, c := range [][2]string{
+		{"scope list --sku other $SKU", `--sku is given twice, and only the last one counts: "other" is left out`},
+		{"task list --limit -1", "counts as 0"},
+		{"task list --kind release_strom", "did you mean release_storm?"},
+		{"task approve --kind Orphan-Member --reason x --yes", "did you mean orphan_member?"},
+		{"task approve --kind orphan_member --scope a:x:s:y:v:1:b:0 --reason x --yes", "no scope is registered for activity x"},
+		{"rebalance --apply --watch 1ms --activity x", "there is activity " + s.scope.ActivityID},
+		{"broker forget borker-a", `no broker "borker-a" was ever seen`},
+		{"scope roll $ACTIVITY --version 20", "did you mean 2?"},
+		{create + "--version 0" + soon, "gateways sell only the highest, 1"},
+		{create + "--version 21 --ends +120h --starts " + lastYear, "a year before the end"},
+		{create + "--version 20261212" + soon, "did you mean 22?"},
+		{"scope close $SKU --version 20261212", ""},
+		{create + "--version 20261213 --retention 9000h --starts " + lastYear + " --ends " + time.Now().Add(-time.Hour).Format(time.RFC3339), "is in the past"},
+	} {
+		s.run(exitDone, c[0], c[1])
+	}
+	s.wantStock(s.at(20261213, 0), "ACTIVE", 10, 0)
+}
+
+func TestAPersonIsAskedAboutSlips(t *testing.T) {
+	t.Parallel()
+	s := newOwnShop(t, 1)
+	sale := " --activity " + s.scope.ActivityID
+	create := "scope create --total 10 --starts now --ends +1h --sku " + s.scope.SKUID + sale
+	answer := func(line, question, answer string, want int) {
+		t.Helper()
+		x := s.onTerminal(strings.Fields(line)...)
+		x.awaits(question)
+		x.types(answer + "\n")
+		if got := x.exits(); got != want {
+			t.Errorf("%s, answered with %q: status %d\n%s", line, answer, got, x.screen())
+		}
+	}
+	const question = "Go on anyway? [y/N]"
+	for _, line := range []string{create + " --version 20", "scope roll --version 20" + sale, "broker forget borker-a"} {
+		answer(line, question, "", exitFailed)
+	}
+	s.wantSale("on_sale")
+	answer(create+" --version 20", question, "y", exitDone)
+	if x := s.onTerminal(strings.Fields(create + " --version 30 --force")...); x.exits() != exitDone {
+		t.Errorf("--force: %s", x.screen())
+	}
+	s.wantSale("not_current", "not_current", "on_sale")
+
+	s.sql(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('release_storm', $1, '', 1)`, s.scope.Tag())
+	answer("task resolve 1", "What did you find", "", exitFailed)
+	answer("task resolve 1", "What did you find", "wrong group", exitDone)
+	s.run(exitDone, "task show 1", "wrong group")
 }
 
 func TestScopeListTellsWhatIsOnSale(t *testing.T) {

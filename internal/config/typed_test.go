@@ -22,16 +22,18 @@ func check[T any](t *testing.T, read func(string) (T, error), cases map[string]s
 func TestInt(t *testing.T) {
 	check(t, Int, map[string]string{
 		"010000": "10000", "08": "8", " 7\r": "7", "-1": "-1",
-		"0x10": "!write 16", "0b11": "!write 3", "1_000": "!write 1000", "10,000": "!write 10000", "10.000": "!write 10000",
-		"10 000": "!write 10000", "1e4": "!write 10000", "10K": "!write 10000", "1.5万": "!write 15000", "１０": "!write 10",
-		"5.0": "!write 5", "v7": "!write 7", "2.5": "!such as 100", "1O": "!such as 100", "": "!such as 100", "inf": "!such as 100",
+		"0x10": "16", "0b11": "3", "0o17": "15", "10_000": "10000", "010_000": "10000", "1e4": "10000", "1.5e3": "1500", "5.0": "5",
+		"1__0": "!such as 100", "_1": "!such as 100", "1.55e1": "!such as 100", "1e30": "!such as 100",
+		"10,000": "!write 10000", "10.000": "!write 10000",
+		"10 000": "!write 10000", "10K": "!write 10000", "1.5万": "!write 15000", "１０": "!write 10",
+		"v7": "!write 7", "2.5": "!such as 100", "1O": "!such as 100", "": "!such as 100", "inf": "!such as 100",
 		"99999999999999999999": "!too many digits",
 	})
 }
 
 func TestFloat(t *testing.T) {
 	check(t, Float, map[string]string{
-		"010": "10", ".5": "0.5", "1e3": "1000",
+		"010": "10", ".5": "0.5", "1e3": "1000", "10_000": "10000", "1_000.5": "1000.5", "0x10": "16",
 		"0,500": "!write 0.5", "5,000": "!write 5000", "NaN": "!0.5", "1e999": "!0.5", "0x1p4": "!0.5",
 	})
 }

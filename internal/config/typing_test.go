@@ -63,9 +63,13 @@ func TestEveryNumberIsDecimal(t *testing.T) {
 		if got := fmt.Sprint(reflect.ValueOf(l.decode()).FieldByIndex(f.index)); err != nil || got != "10" {
 			t.Errorf("%s: 010 is %s, %v", f.path, got, err)
 		}
-		_, err = Load(Options{Search: noFile, Environ: []string{f.env() + "=1_000"}})
+		l.addEnvironment([]string{f.env() + "=10_000"})
+		if got := fmt.Sprint(reflect.ValueOf(l.decode()).FieldByIndex(f.index)); got != "10000" {
+			t.Errorf("%s=10_000 is %s", f.env(), got)
+		}
+		_, err = Load(Options{Search: noFile, Environ: []string{f.env() + "=1,000"}})
 		if err == nil || !strings.HasSuffix(err.Error(), "write 1000") {
-			t.Errorf("%s=1_000: %v", f.env(), err)
+			t.Errorf("%s=1,000: %v", f.env(), err)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestStockIsAddedAndWithdrawn(t *testing.T) {
 	}
 
 	for query, want := range map[string]int{
-		"add&units=0": 400, "add&units=-5": 400, "add&units=0x10": 400, "add&units=10,000": 400, "burn&units=1": 400,
+		"add&units=0": 400, "add&units=-5": 400, "add&units=10k": 400, "add&units=10,000": 400, "burn&units=1": 400,
 		"withdraw&units=231": 409, "add&units=9223372036854775807": 409,
 	} {
 		if status, page, _ := v.get(form + query); status != want || strings.Contains(page, `name="reason"`) {

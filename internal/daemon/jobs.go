@@ -133,6 +133,9 @@ func (d *Daemon) purge(ctx context.Context) (schedule.Result, error) {
 	result := schedule.Result{}
 	for _, a := range amounts {
 		result[string(a.Kind)] = int(a.Count)
+		if a.Warning != "" {
+			d.log.WarnContext(ctx, "the purge kept old claims", "why", a.Warning)
+		}
 	}
 	return result, err
 }

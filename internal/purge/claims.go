@@ -2,7 +2,6 @@ package purge
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -15,9 +14,6 @@ type Brokers interface {
 	// broker answers.
 	OldestMessage(ctx context.Context) (time.Duration, error)
 }
-
-// ErrBrokersUnasked means that no claim is purged, because a broker did not answer.
-var ErrBrokersUnasked = errors.New("no claim is purged unless every broker says how old its messages are: without its claim, a replayed message makes an order of a unit that was given back. See `reconciler doctor`")
 
 // copyMargin is how much older than every message a claim must be. A message
 // that the fence refuses is retried, so its last copy is younger than its claim:
@@ -34,8 +30,11 @@ func planClaims(ctx context.Context, store *pgstore.Store, brokers Brokers, batc
 	}
 	oldest, err := brokers.OldestMessage(ctx)
 	if err != nil {
-		a.Skipped = "a broker could not be asked"
-		return a, fmt.Errorf("%w: %w", ErrBrokersUnasked, err)
+		a.Skipped, a.KeptBack = "a broker could not be asked", byPolicy.Count
+		a.Warning = fmt.Sprintf("%d old claims are kept, and go on taking up space, until every broker says how old its messages are: "+
+			"without its claim, a replayed message makes an order of a unit that was given back. "+
+			"Give purge the rocketmq settings, and see `reconciler doctor`: %v", a.KeptBack, err)
+		return a, ctx.Err()
 	}
 	if oldest == 0 || oldest+copyMargin <= a.Keep {
 		a.Purgeable = byPolicy

@@ -52,6 +52,10 @@ type Amount struct {
 	pgstore.Purgeable
 	Skipped string // why nothing of it is deleted, or empty
 	Note    string // why Keep is longer than the policy says, or empty
+	// KeptBack counts the claims that the policy lets go, and that stay because a broker could not
+	// be asked. Warning tells a person of them.
+	KeptBack int64
+	Warning  string
 }
 
 // kinds lists the kinds in the order in which they are purged.
@@ -135,6 +139,7 @@ func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, brokers Brok
 	}
 	var done []Amount
 	var failures []error
+	var keptBack int64
 	deleted := map[string]any{}
 	for _, a := range p.kinds() {
 		if a.Skipped == "" {
@@ -143,6 +148,7 @@ func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, brokers Brok
 				failures = append(failures, err)
 			}
 			deleted[string(a.Kind)] = a.Count
+			keptBack += a.KeptBack
 		}
 		done = append(done, a)
 	}
@@ -150,7 +156,8 @@ func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, brokers Brok
 	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditLimit)
 	defer cancel()
 	failures = append(failures, store.Audit(end, pgstore.AuditEntry{
-		Actor: by.Actor, Action: "purge_ended", Reason: by.Reason, Detail: map[string]any{"deleted": deleted, "complete": len(failures) == 0},
+		Actor: by.Actor, Action: "purge_ended", Reason: by.Reason,
+		Detail: map[string]any{"deleted": deleted, "claims_kept": keptBack, "complete": len(failures) == 0 && keptBack == 0},
 	}))
 	return done, errors.Join(failures...)
 }

@@ -48,7 +48,7 @@ func TestReadFileRefuses(t *testing.T) {
 		"no time":        {`versions: [{activity: a, sku: "1", version: 1, total: 1, starts: soon, ends: +1h}]`, "soon"},
 		"no duration":    {`versions: [{activity: a, sku: "1", version: 1, total: 1, starts: now, ends: +1h, retention: 7d}]`, "retention"},
 		"thousands":      {`versions: [{total: 10,000}]`, `line 1: total "10,000": want a whole number in plain digits: write 10000`},
-		"hexadecimal":    {`defaults: {version: 0x10}`, "write 16"},
+		"a prefix":       {`defaults: {version: v16}`, "write 16"},
 		"a fraction":     {`versions: [{total: 10.5}]`, "want a whole number"},
 		"no zone":        {`defaults: {starts: 2026-11-11 20:00:00}`, "no zone: write 2026-11-11T20:00:00+08:00"},
 		"a mistyped key": {`versions: [{bucket: 4}]`, "did you mean buckets?"},

@@ -29,12 +29,16 @@ func neverCurrent(v reservation.Version, next int64) string {
 		v.Version, v.ActivityID, next, next, next+1)
 }
 
-func wrongDates(starts, ends time.Time) string {
-	now := time.Now()
-	if !ends.After(now) {
+func pastEnd(ends time.Time) string {
+	if now := time.Now(); !ends.After(now) {
 		return fmt.Sprintf("the end %s is in the past (now is %s), so nothing would be sold: check year, day and zone",
 			ends.Format(time.RFC3339), now.In(ends.Location()).Format(time.RFC3339))
 	}
+	return ""
+}
+
+func lastYearsStart(starts, ends time.Time) string {
+	now := time.Now()
 	if meant := starts.AddDate(1, 0, 0); now.Sub(starts) > longSale && meant.After(now) && meant.Before(ends) && ends.Sub(meant) < longSale {
 		return fmt.Sprintf("the start %s is a year before the end, so the sale would open at once: did you mean %s?",
 			starts.Format(time.RFC3339), meant.Format(time.RFC3339))
@@ -52,18 +56,19 @@ func interruption(old Offer, created []Offer) string {
 		old.VersionID, created[0].After.Words(), old.EndsAt.Format(time.RFC3339))
 }
 
-// RollMistakes returns the likely typing errors of a roll, as [Preview] does for a creation.
-func (m *Manager) RollMistakes(ctx context.Context, r Roll) ([]string, error) {
+// PreviewRoll returns the mistakes and slips of a roll, without offers.
+func (m *Manager) PreviewRoll(ctx context.Context, r Roll) (Preview, error) {
 	var p Preview
 	if r.To != 0 {
 		a, err := m.readActivity(ctx, r.ActivityID)
 		if err != nil {
-			return nil, err
+			return p, err
 		}
-		p.mistake(a.skippedNumbers(r.To))
+		p.slip(a.skippedNumbers(r.To))
 	}
 	if r.Ends != nil {
-		p.mistake(wrongDates(cmp.Or(r.Starts, &Instant{At: time.Now()}).At, r.Ends.At))
+		p.mistake(pastEnd(r.Ends.At)) // the old version would be closed for one that never sells
+		p.slip(lastYearsStart(cmp.Or(r.Starts, &Instant{At: time.Now()}).At, r.Ends.At))
 	}
-	return p.Mistakes, nil
+	return p, nil
 }

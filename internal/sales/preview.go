@@ -14,9 +14,11 @@ import (
 // Preview is what creating versions would do to buyers.
 type Preview struct {
 	Offers []Offer
-	// Mistakes are likely typing errors. They cannot be taken back: the current version
-	// never goes down, and a version's values never change.
+	// Mistakes certainly do harm, and cannot be taken back: the current version never goes
+	// down, and a version's values never change.
 	Mistakes []string
+	// Slips look like typing errors, but may be meant.
+	Slips []string
 }
 
 // Offer is a version whose buyers a creation affects.
@@ -49,7 +51,7 @@ func (m *Manager) previewActivity(ctx context.Context, specs []Spec, p *Preview)
 	for _, s := range specs {
 		next = max(next, s.Version)
 	}
-	p.mistake(a.skippedNumbers(next))
+	p.slip(a.skippedNumbers(next))
 	var created []Offer
 	for _, s := range specs {
 		v, _, err := m.describe(ctx, s)
@@ -62,7 +64,7 @@ func (m *Manager) previewActivity(ctx context.Context, specs []Spec, p *Preview)
 		}
 		created = append(created, offer)
 		if offer.Before == "" || v.Version > a.current { // else it only repeats a creation
-			p.mistake(wrongDates(v.StartsAt, v.EndsAt), neverCurrent(v, next))
+			p.slip(pastEnd(v.EndsAt), lastYearsStart(v.StartsAt, v.EndsAt), neverCurrent(v, next))
 		}
 	}
 	for _, old := range a.versions {
@@ -76,13 +78,18 @@ func (m *Manager) previewActivity(ctx context.Context, specs []Spec, p *Preview)
 	return nil
 }
 
-// mistake notes each text once. Empty ones do not count.
-func (p *Preview) mistake(texts ...string) {
+func (p *Preview) mistake(texts ...string) { p.Mistakes = appendNew(p.Mistakes, texts) }
+
+func (p *Preview) slip(texts ...string) { p.Slips = appendNew(p.Slips, texts) }
+
+// appendNew notes each text once. Empty ones do not count.
+func appendNew(noted, texts []string) []string {
 	for _, text := range texts {
-		if text != "" && !slices.Contains(p.Mistakes, text) {
-			p.Mistakes = append(p.Mistakes, text)
+		if text != "" && !slices.Contains(noted, text) {
+			noted = append(noted, text)
 		}
 	}
+	return noted
 }
 
 // activity is what exists of an activity before a new version.

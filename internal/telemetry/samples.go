@@ -17,6 +17,7 @@ const (
 	groupReconcile = "reconcile"
 	groupServices  = "services"
 	groupReports   = "reports"
+	groupPurge     = "purge"
 )
 
 var stockMetrics = []metric{
@@ -128,6 +129,7 @@ var reconcileMetrics = []metric{
 	{name: "reconcile_last_finished_timestamp_seconds", help: "When the last reconciliation of all scopes of that mode finished.", labels: []string{"mode"}},
 	{name: "reconcile_overdue_seconds", help: "For how long the next one has been due by the schedule of that mode; absent without a schedule.", labels: []string{"mode"}},
 	{name: "reports_overdue_seconds", help: "For how long the oldest report has outlived reconcile.retention, by where it is: postgres or report_dir; counted each hour.", labels: []string{"place"}},
+	{name: "purge_claims_kept", help: "Old claims that the last purge kept because a broker could not be asked."},
 	{name: "reconcile_verdict", help: "1 for the verdict of that reconciliation, 0 for the others.", labels: []string{"mode", "verdict"}},
 	{name: "reconcile_incomplete", help: "Parts that the last reconciliation could not read.", labels: []string{"mode"}},
 }
@@ -149,6 +151,13 @@ func (m *Metrics) SetReports(overdue map[string]time.Duration) {
 		s.set("reports_overdue_seconds", late.Seconds(), place)
 	}
 	m.board.show(groupReports, s)
+}
+
+// SetClaimsKept shows how many old claims the last purge had to keep.
+func (m *Metrics) SetClaimsKept(claims int64) {
+	s := m.board.sample()
+	s.set("purge_claims_kept", float64(claims))
+	m.board.show(groupPurge, s)
 }
 
 // SetReconciliations shows the last run of each mode, and for how long the next

@@ -43,7 +43,16 @@ func (m *Monitor) sampleWork(ctx context.Context) error {
 	}
 	overdue, err := m.overdue(last)
 	m.metrics.SetReconciliations(runs, overdue)
-	return errors.Join(err, m.sampleReports(ctx))
+	return errors.Join(err, m.sampleReports(ctx), m.samplePurge(ctx))
+}
+
+// samplePurge exports what the last purge had to keep, also if a command made it.
+func (m *Monitor) samplePurge(ctx context.Context) error {
+	kept, err := m.stores.Postgres.ClaimsKeptByLastPurge(ctx)
+	if err == nil {
+		m.metrics.SetClaimsKept(kept)
+	}
+	return err
 }
 
 // reportsInterval is how often old reports are looked for: there may be many.

@@ -125,8 +125,8 @@ broker_missing:
       zh: 恢复该 Broker（用 `reconciler broker list` 查是哪台）。
     - en: Only if its data is gone for good, run `reconciler broker forget NAME`. Its messages then count as lost.
       zh: 仅当其数据确已无法找回时，才执行 `reconciler broker forget NAME`，其上的消息将按丢失处理。
-    - en: If only `reconciler show reservation RESERVATION` names that broker, and the list does not, add `--force`.
-      zh: 若该 Broker 不在列表中，只出现在 `reconciler show reservation RESERVATION` 的输出里，需加 `--force`。
+    - en: If only `reconciler show reservation RESERVATION` names that broker, and the list does not, the command warns that it was never seen. Check the spelling, and go on.
+      zh: 若该 Broker 不在列表中，只出现在 `reconciler show reservation RESERVATION` 的输出里，命令会提示从未见过它。核对名称无误后继续即可。
 queue_missing:
   en: a broker has fewer queues than before
   zh: Broker 的队列数变少了

@@ -620,6 +620,9 @@ task.still_paused:
 task.needs_answer:
   en: '{question} Give the answer with `--reason`. {wait}'
   zh: '{question}请用 `--reason` 填写。{wait}'
+task.no_answer:
+  en: 'The audit trail will say that no reason was given. Next time, answer this with `--reason`: {question}'
+  zh: '审计记录将注明“未说明原因”。下次请用 `--reason` 回答：{question}'
 show.nothing:
   en: nothing was found
   zh: 未查到记录
