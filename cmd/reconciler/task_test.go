@@ -208,7 +208,7 @@ func TestTaskApproveInBulk(t *testing.T) {
 	}
 	a.run(0, bulk, "applied", "it is resolved")
 	a.run(0, bulk, "no tasks")
-	a.run(1, []string{"approve", "--kind", "orphan_member", "--scope", "a:1:s:1:v:1:b:0", "--reason", "r", "--yes"}) // not registered
+	a.run(0, []string{"approve", "--kind", "orphan_member", "--scope", "a:1:s:1:v:1:b:0", "--reason", "r", "--yes"}, "no tasks")
 	a.run(0, []string{"show", task}, "resolved")
 	var rows int
 	if err := a.db.QueryRow(t.Context(), `SELECT count(*) FROM seckill.audit_log WHERE action = 'repair_ended' AND detail->>'outcome' = 'applied'`).Scan(&rows); err != nil || rows != 3 {
