@@ -61,6 +61,9 @@ redis:
   # Connections to each server, for each of the separate pools of scanning,
   # changing and reconciling.
   pool_size: 10
+  # Percent of a server's time that this process takes while buyers are busy on it, from 5 to 100.
+  # More drains a backlog sooner, and makes purchases slower. A quiet server is used fully.
+  busy_percent: 20
   # `scope create` and `scope roll` wait until this many replicas have the new scopes
   # (WAIT). If fewer do, they print a warning.
   wait_replicas: 0

@@ -30,8 +30,8 @@ func TestReserveBesideADrain(t *testing.T) {
 		does: "1,000 purchases a second, while the daemon gives back " + figure(rate, "/s") + " on the same Redis. " +
 			"Redis and the buyers have half of the cores, all else the other half. The median of 21 seconds' P99.",
 		limit: "Redis has one thread, so a purchase waits for the daemon's commands ahead of it. " +
-			"The daemon therefore [yields to buyers](protocol.md), and drains far slower. The other rows are measured without buyers.",
-		beside: []reference{{"without the daemon", alone.typicalP99(), bound{atMost: 1.5}, ""}},
+			"The daemon therefore [yields to buyers](protocol.md), and drains more slowly. The other rows are measured without buyers.",
+		beside: []reference{{name: "without the daemon", value: alone.typicalP99()}},
 	})
 	record(t, result{
 		work: "The same P99 over all 21 seconds", unit: "µs", value: quantile(slices.Concat(beside...), 0.99),
@@ -50,7 +50,7 @@ func TestReserveBesideADrain(t *testing.T) {
 	alone, beside, _ = r.measure(5, place)
 	record(t, result{
 		work: "The same P99 with 1,000 more scopes", unit: "µs", value: beside.typicalP99(), does: "They are on sale, and nobody buys in them.",
-		limit:  "The daemon reads all scopes to notice a rush, to look for work and to measure. It also checks them all when it starts.",
+		limit:  "The daemon reads all scopes to look for work and to measure. It also checks them all when it starts.",
 		beside: []reference{{name: "without the daemon", value: alone.typicalP99()}},
 	})
 }

@@ -3,6 +3,7 @@ package lua
 import (
 	"errors"
 	"strconv"
+	"time"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -37,6 +38,9 @@ func (b *Batch) Refuse(cause error) {
 	}
 }
 
+// The scripts check the type of each key and then use it, so their time grows with their keys.
+const costPerKey = 12 * time.Microsecond
+
 // call is one script call on its way.
 type call struct {
 	script *script
@@ -44,6 +48,7 @@ type call struct {
 	keys   []string
 	args   []any // the whole command
 	settle func(reply any, err error)
+	cost   time.Duration // its time in the server, roughly
 
 	invalid error // the caller's mistake: it is never sent
 	settled bool  // owned by Run's own goroutine
@@ -58,7 +63,7 @@ func enqueue[T any](
 	b *Batch, s *script, scope reservation.Scope, keys []string, argv []any, n int, parse func(*values) T,
 ) *Result[T] {
 	result := &Result[T]{err: ErrNotRun}
-	c := &call{script: s, scope: scope, keys: keys}
+	c := &call{script: s, scope: scope, keys: keys, cost: time.Duration(len(keys)) * costPerKey}
 	c.invalid = scope.Validate()
 	c.args = make([]any, 0, 3+len(keys)+len(argv))
 	c.args = append(c.args, s.command, s.sha, len(keys))

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -113,7 +114,7 @@ func (n *node) send(ctx context.Context, to route, calls []outcome, loadErr *err
 		if to.asking {
 			_ = pipe.Process(ctx, redis.NewStatusCmd(ctx, "asking"))
 		}
-		commands[i] = &command{Cmd: redis.NewCmd(ctx, o.call.args...)}
+		commands[i] = &command{Cmd: redis.NewCmd(ctx, o.call.args...), cost: o.call.cost}
 		_ = pipe.Process(ctx, commands[i])
 	}
 	_, err := pipe.Exec(ctx)
@@ -133,7 +134,11 @@ func (n *node) send(ctx context.Context, to route, calls []outcome, loadErr *err
 type command struct {
 	*redis.Cmd
 	written atomic.Bool
+	cost    time.Duration
 }
+
+// Cost tells a hook of the client about how long the call will hold the server.
+func (c *command) Cost() time.Duration { return c.cost }
 
 func (c *command) NoRetry() bool { return true }
 

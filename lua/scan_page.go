@@ -2,6 +2,7 @@ package lua
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -40,7 +41,13 @@ func (b *Batch) ScanPage(scope reservation.Scope, a ScanPageArgs) *Result[ScanPa
 	if a.Kind == ScanKeys {
 		keys = append(keys, scope.StockKey())
 	}
-	return enqueue(b, scanPage, scope, keys, argv, 3, func(v *values) ScanPageReply {
+	result := enqueue(b, scanPage, scope, keys, argv, 3, func(v *values) ScanPageReply {
 		return ScanPageReply{Server: v.text(0), Cursor: v.cursor(1), Items: v.texts(2)}
 	})
+	elements := a.Count
+	if a.Cursor == 0 {
+		elements /= 4 // most keys are smaller than their first page
+	}
+	b.calls[len(b.calls)-1].cost += time.Duration(elements) * time.Microsecond
+	return result
 }

@@ -82,6 +82,9 @@ func addDaemon(sheet *tabular.Sheet, s inspect.Status) {
 	if len(s.ReturnHalts) > 0 {
 		sheet.Line(texts.Say("status.return_halts", "n", len(s.ReturnHalts)))
 	}
+	if jobs := s.HeldBack(); len(jobs) > 0 {
+		sheet.Line(texts.Say("status.held_back", "jobs", strings.Join(jobs, ", ")))
+	}
 	sheet.Gap()
 }
 

@@ -142,6 +142,9 @@ type Redis struct {
 	// Connections to each server, for each of the separate pools of scanning,
 	// changing and reconciling.
 	PoolSize int `yaml:"pool_size"`
+	// Percent of a server's time that this process takes while buyers are busy on it, from 5 to 100.
+	// More drains a backlog sooner, and makes purchases slower. A quiet server is used fully.
+	BusyPercent int `yaml:"busy_percent"`
 	// `scope create` and `scope roll` wait until this many replicas have the new scopes
 	// (WAIT). If fewer do, they print a warning.
 	WaitReplicas int `yaml:"wait_replicas"`

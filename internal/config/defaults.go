@@ -17,6 +17,7 @@ func Default() Config { //nolint:funlen // one table
 			Mode:           RedisAuto,
 			DialTimeout:    2 * time.Second,
 			CommandTimeout: 2 * time.Second,
+			BusyPercent:    20,
 			PoolSize:       10,
 			WaitTimeout:    time.Second,
 		},

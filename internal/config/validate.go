@@ -87,6 +87,9 @@ func (k *checker) redis(r Redis) {
 	k.positive("redis.dial_timeout", r.DialTimeout)
 	k.positive("redis.command_timeout", r.CommandTimeout)
 	k.atLeast("redis.pool_size", r.PoolSize, 1)
+	if r.BusyPercent < 5 || r.BusyPercent > 100 {
+		k.failf("redis.busy_percent", "must be from 5 to 100, not %d", r.BusyPercent)
+	}
 	k.atLeast("redis.wait_replicas", r.WaitReplicas, 0)
 	k.positive("redis.wait_timeout", r.WaitTimeout)
 	switch s := r.Sentinel; {

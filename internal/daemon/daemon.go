@@ -100,16 +100,14 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 func (d *Daemon) wireWorkers() {
 	registry, uncounted := d.ForWorkers()
 	d.scopes = registry
-	d.Redis.YieldTo(registry)
-	d.comparing.Redis.YieldTo(registry)
-	d.Monitor.YieldTo(registry)
+	d.Limiter.HeldBack = d.metrics.HeldBack
 	scopes, claims := stores.MeteredScopes{Scopes: registry, Metrics: d.metrics}, stores.MeteredClaims{Claims: uncounted, Metrics: d.metrics}
 	actor := &pass.Actor{Effects: d.LogChanges(d.Redis), Observe: d.Stores.Mode.Observes}
 	worker := func(p config.Pass) pass.Worker {
 		return pass.Worker{
 			Actor: actor, Claims: claims, Pager: stores.MeteredPager{Store: d.Redis, Metrics: d.metrics}, Scopes: scopes,
 			Tasks: d.Postgres, Policy: d.policy, Limits: pass.Limits{Batch: p.Batch, Items: p.PassItems, Time: p.PassLimit},
-			Start: pass.Start, Rush: registry.Rush,
+			Start: pass.Start,
 		}
 	}
 	d.gate = &compensator.FenceGate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: compensator.MaxRelease(d.cfg.Fencer.MaxRelease)}

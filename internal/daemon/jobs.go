@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 )
 
 // The names of the jobs.
@@ -113,12 +114,16 @@ func (d *Daemon) jobs() []schedule.Job {
 
 func (d *Daemon) workerJob(w worker) schedule.Job {
 	run := func(ctx context.Context) (schedule.Result, error) {
-		began := time.Now()
-		tally, err := w.pass(ctx)
+		began, work := time.Now(), &redisstore.Work{Sends: w.name == JobScanner}
+		tally, err := w.pass(work.In(ctx))
 		acting := tally.Seen == 0 || !d.Stores.Mode.Observes(ctx) // an idle pass need not read the mode
 		d.Monitor.Progress.Passed(w.name, began, acting, tally, err)
 		d.Monitor.Decided(tally)
-		return tally.Counts(), err
+		counts := tally.Counts()
+		if held := int(work.HeldBack() / time.Second); held > 0 {
+			counts[pass.CountHeldBack] = held
+		}
+		return counts, err
 	}
 	return schedule.Job{Name: w.name, Schedule: "@every " + w.pause.String(), Limit: w.limit, Quiet: pass.QuietCounts(), Run: run}
 }

@@ -31,10 +31,6 @@ func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
 	// and the order of calls is the same in a replay.
 	last := func(round func()) (wait func()) { return round }
 	d.scanner.Start, d.fencer.Start, d.compensator.Start = last, last, last
-	// Yielding to buyers depends on the host's clock.
-	d.scanner.Rush, d.fencer.Rush, d.compensator.Rush = nil, nil, nil
-	d.Redis.YieldTo(nil)
-	d.comparing.Redis.YieldTo(nil)
 }
 
 // Step runs a job once, without the schedule and the lease.

@@ -3,6 +3,7 @@ package inspect
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 	"time"
@@ -40,6 +41,17 @@ type Status struct {
 	Returns     []returns.Wait        // cancelled orders that hold a unit; only with returns.enabled
 	Supplies    []probe.SuppliedVersion
 	Incomplete  []string
+}
+
+// HeldBack names the workers of the running daemon whose last pass waited for the limiter.
+func (s Status) HeldBack() (jobs []string) {
+	for _, job := range s.Jobs {
+		var counts map[string]int
+		if s.Lease.Held && !job.Paused && json.Unmarshal(job.LastResult, &counts) == nil && counts[pass.CountHeldBack] > 0 {
+			jobs = append(jobs, job.Name)
+		}
+	}
+	return jobs
 }
 
 // Status reads the state. most bounds how many undecided reservations it looks at.

@@ -20,9 +20,10 @@ type rounds struct {
 
 // run starts a round, and returns when there is room for the next one. Rounds overlap only after a fast one.
 // At a service that is slow or down they would only queue up, with evidence that gets older.
-func (r *rounds) run(own *Tally, alone bool, round func()) {
+func (r *rounds) run(own *Tally, round func()) {
 	wait := round
-	if alone = alone || !r.fast || r.start == nil; !alone {
+	alone := !r.fast || r.start == nil
+	if !alone {
 		wait = r.start(round)
 	}
 	r.running = append(r.running, func() {

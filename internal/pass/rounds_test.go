@@ -86,28 +86,3 @@ func TestSlowRoundsDoNotOverlap(t *testing.T) {
 		})
 	})
 }
-
-func TestAWalkYieldsToBuyers(t *testing.T) {
-	if sending, releasing := pausedInARush(t, reservation.SendPending), pausedInARush(t, reservation.ReservationExpiry); sending <= 0 || releasing <= 2*sending {
-		t.Errorf("the scanner paused for %s, and each of the two workers that release for %s", sending, releasing)
-	}
-}
-
-func pausedInARush(t *testing.T, index reservation.Index) (paused time.Duration) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		shelf, all := fill(1000)
-		walk := pass.Walk{Index: index, Start: pass.Start, Rush: func(context.Context) bool { return true }}
-		tally, began := pass.NewTally(), time.Now()
-		var busy atomic.Int64
-		walk.Each(t.Context(), shelf, all, pass.Limits{Batch: 1000, Items: 2000, Time: time.Hour}, tally, func(context.Context, []reservation.Page, *pass.Tally) {
-			time.Sleep(time.Second)
-			busy.Add(int64(time.Second))
-		})
-		paused = time.Since(began) - time.Duration(busy.Load())
-		if !tally.Complete || shelf.largest > 64 {
-			t.Errorf("complete %t, largest round %d", tally.Complete, shelf.largest)
-		}
-	})
-	return paused
-}

@@ -201,6 +201,9 @@ func (t *Tally) ByRow() map[string]int {
 	return rows
 }
 
+// CountHeldBack names, in a worker's result, the seconds that its round trips have waited for the limiter.
+const CountHeldBack = "held_back_seconds"
+
 // QuietCounts names the counts of members that still wait. Alone they are not worth a log line.
 func QuietCounts() []string {
 	return []string{"seen", "unknown", DoneDeferred, DoneHalted, DoneSendBlocked}

@@ -59,8 +59,6 @@ type Walk struct {
 	Held func(ctx context.Context) (map[reservation.Scope]bool, error)
 	// Start, if set, lets rounds overlap.
 	Start Starter
-	// Rush, if set, reports whether buyers are busy. The walk then yields to them.
-	Rush func(ctx context.Context) bool
 
 	cursors map[reservation.Scope]Cursor
 	turn    int // which scope comes first, when not all fit into a round
@@ -92,8 +90,7 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 		if open = w.notHeld(ctx, open, tally); len(open) == 0 {
 			break
 		}
-		size, pause := w.pace(ctx, min(limits.Batch, left))
-		requests, before := w.requests(open, size, until), left
+		requests := w.requests(open, min(limits.Batch, left), until)
 		open = open[len(requests):]
 		var pages []reservation.Page
 		own := NewTally()
@@ -115,8 +112,7 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 			}
 		}
 		if len(pages) > 0 {
-			running.run(own, pause > 0, func() { handle(ctx, pages, own) })
-			time.Sleep(pause * time.Duration(before-left))
+			running.run(own, func() { handle(ctx, pages, own) })
 		}
 	}
 	running.finish()

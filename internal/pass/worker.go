@@ -17,8 +17,9 @@ type Worker struct {
 	Tasks  Tasks
 	Policy func() reservation.Policy
 	Limits Limits
-	Start  Starter                        // nil: one round after the other
-	Rush   func(ctx context.Context) bool // see [Walk]
+	Start  Starter // nil: one round after the other
+	// Deprecated: it is not asked. The Redis store yields to buyers by itself.
+	Rush func(ctx context.Context) bool
 
 	walk Walk
 }
@@ -31,7 +32,7 @@ func (w *Worker) Through(ctx context.Context, index reservation.Index, handle Ha
 	if err != nil {
 		return tally, err
 	}
-	w.walk.Index, w.walk.Held, w.walk.Start, w.walk.Rush = index, w.Scopes.Held, w.Start, w.Rush
+	w.walk.Index, w.walk.Held, w.walk.Start = index, w.Scopes.Held, w.Start
 	w.walk.Each(ctx, w.Pager, scopes, w.Limits, tally, handle)
 	Finish(ctx, w.Tasks, tally)
 	return tally, tally.Err()

@@ -38,6 +38,9 @@ func OpenRedis(ctx context.Context, c config.Redis) (*Redis, error) {
 // Ping checks that every master answers.
 func (r *Redis) Ping(ctx context.Context) error { return r.clients.Ping(ctx) }
 
+// Limit puts the store under a limiter. Call it before its first command.
+func (r *Redis) Limit(l *redisstore.Limiter) { r.clients.Limit(l) }
+
 // Close ends the pools. Nothing may be in flight, so an error would mean nothing.
 func (r *Redis) Close() { _ = r.clients.Close() }
 
@@ -59,6 +62,7 @@ func (s *Stores) openRedis(ctx context.Context) (err error) {
 	if s.redis, err = OpenRedis(ctx, s.settings.Redis); err != nil {
 		return err
 	}
+	s.redis.Limit(s.Limiter)
 	s.Redis = s.redis.Guarded(s.Permit)
 	if s.traced() {
 		return s.redis.clients.Trace()

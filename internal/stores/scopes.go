@@ -23,7 +23,6 @@ type Scopes struct {
 	mark     retentionMark
 	last     atomic.Pointer[survey]
 	patrols  atomic.Int64
-	buyers   buyers
 }
 
 // ForWorkers returns the scopes and the claims as the workers use them. They share one guard.

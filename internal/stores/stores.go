@@ -34,6 +34,7 @@ type Stores struct {
 	Evidence *rocketmq.Evidence
 	Mode     *mode.Switch
 	Users    telemetry.UserHasher
+	Limiter  *redisstore.Limiter // shared with separate stores
 
 	// RedisErr and PostgresErr say why [OpenAvailable] could not reach a service.
 	RedisErr, PostgresErr error
@@ -82,7 +83,7 @@ func StartLimit(c config.Config) time.Duration {
 func open(ctx context.Context, c config.Config, o Options, connect func(context.Context, *Stores) error) (*Stores, error) {
 	ctx, cancel := context.WithTimeout(ctx, StartLimit(c))
 	defer cancel()
-	s := &Stores{settings: c, log: cmp.Or(o.Log, slog.Default()), lease: new(atomic.Pointer[pgstore.Lease])}
+	s := &Stores{settings: c, log: cmp.Or(o.Log, slog.Default()), lease: new(atomic.Pointer[pgstore.Lease]), Limiter: redisstore.NewLimiter(c.Redis.BusyPercent)}
 	if err := s.openPostgres(ctx, "reconciler"); err != nil {
 		return nil, err
 	}
@@ -103,7 +104,7 @@ func open(ctx context.Context, c config.Config, o Options, connect func(context.
 // must not keep the workers waiting for a connection. It has no RocketMQ and makes
 // no spans. name shows in pg_stat_activity.
 func (s *Stores) Separate(ctx context.Context, name string, postgresConns int) (*Stores, error) {
-	separate := &Stores{Mode: s.Mode, Users: s.Users, settings: s.settings, log: s.log, lease: s.lease}
+	separate := &Stores{Mode: s.Mode, Users: s.Users, Limiter: s.Limiter, settings: s.settings, log: s.log, lease: s.lease}
 	separate.settings.Postgres.MaxConns = postgresConns
 	separate.settings.Tracing.Endpoint = ""
 	if err := separate.openPostgres(ctx, name); err != nil {

@@ -42,6 +42,7 @@ type Metrics struct {
 	invariant   *prometheus.GaugeVec
 	deviation   *prometheus.GaugeVec
 	deliveries  *prometheus.CounterVec
+	heldBack    *prometheus.CounterVec
 	returned    *prometheus.CounterVec
 	holding     *prometheus.GaugeVec
 }
@@ -74,6 +75,7 @@ func NewMetrics(version string) *Metrics {
 	m.invariant = gauge("stock_invariant_deviation", "Units by which initial differs from available + reserved, over all scopes, as last compared.")
 	m.deviation = gauge("stock_count_deviation", "Units by which reserved differs from reservations and orders, over all scopes, as last compared.")
 	m.deliveries = counter("webhook_requests_total", "Requests to the webhook by how they ended.", "result")
+	m.heldBack = counter("redis_held_back_seconds_total", "Time that round trips to Redis waited, in sum, because buyers were busy on their node.")
 	m.returned = counter("returns_total", "Units of cancelled orders that this instance put on sale again.")
 	m.holding = gauge("cancelled_orders_holding_stock", "Cancelled orders that still hold a unit, in versions that are on sale.")
 	m.evidence, m.lease = newEvidence(), newLease()
@@ -83,7 +85,7 @@ func NewMetrics(version string) *Metrics {
 
 	m.registry.MustRegister(
 		m.runs, m.duration, m.lastSuccess, m.items, m.backlog, m.oldestAge, m.skipped, m.halted, m.acting, m.decisions,
-		m.pending, m.pendingAge, m.expired, m.expiredAge, m.compared, m.findings, m.invariant, m.deviation, m.deliveries, m.returned, m.holding, build,
+		m.pending, m.pendingAge, m.expired, m.expiredAge, m.compared, m.findings, m.invariant, m.deviation, m.deliveries, m.heldBack, m.returned, m.holding, build,
 		m.evidence.queries, m.evidence.failures, m.evidence.complete, m.lease.held, m.lease.since, m.lease.losses, m.board,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
@@ -194,6 +196,9 @@ func (m *Metrics) SetDeviation(invariant, count int64) {
 
 // WebhookAnswered counts a request to the webhook.
 func (m *Metrics) WebhookAnswered(result string) { m.deliveries.WithLabelValues(result).Inc() }
+
+// HeldBack counts a wait for the limiter.
+func (m *Metrics) HeldBack(wait time.Duration) { m.heldBack.WithLabelValues().Add(wait.Seconds()) }
 
 // Returned records a pass of the job returns. After an incomplete one, the number of holding orders is unknown.
 func (m *Metrics) Returned(units, holding int, complete bool) {

@@ -51,15 +51,13 @@ func Open(ctx context.Context, s *stores.Stores, c config.Config, log *slog.Logg
 	if err != nil {
 		return nil, errors.Join(err, prober.Close())
 	}
+	redis.Limit(s.Limiter)
 	return &Monitor{
 		stores: s, cfg: c, log: log, metrics: metrics, prober: prober, redis: redis, began: time.Now(),
 		sizes: map[reservation.Scope]probe.KeySizes{}, rates: map[reservation.Scope]float64{},
 		uneven: map[reservation.Scope]time.Time{}, slow: map[string]int64{}, down: map[string]bool{},
 	}, nil
 }
-
-// YieldTo makes the probe read in small portions while buyers are busy. Call it before the first probe.
-func (m *Monitor) YieldTo(buyers redisstore.Buyers) { m.redis.YieldTo(buyers) }
 
 // Close ends the probe's connections.
 func (m *Monitor) Close() {

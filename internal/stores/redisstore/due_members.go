@@ -66,7 +66,7 @@ func (s *Store) readHashes(ctx context.Context, replies []pass.PageReply) {
 		cmds = append(cmds, pipe.HGetAll(ctx, m.Scope.ReservationKey(m.ID)))
 		return nil
 	})
-	s.execInPortions(ctx, pipe, portionPause)
+	s.exec(ctx, pipe)
 	eachMember(replies, func(_ reservation.Index, m *reservation.Member) error {
 		read, err := member(reservation.Ref{Scope: m.Scope, ID: m.ID}, cmds[0])
 		m.Reservation, m.Missing, m.Malformed, cmds = read.Reservation, read.Missing, read.Malformed, cmds[1:]
@@ -85,7 +85,7 @@ func (s *Store) readOtherIndex(ctx context.Context, replies []pass.PageReply) {
 		}
 		return nil
 	})
-	s.execInPortions(ctx, pipe, portionPause)
+	s.exec(ctx, pipe)
 	eachMember(replies, func(index reservation.Index, m *reservation.Member) error {
 		found, scoreMS, err := score(cmds[m])
 		if found {

@@ -14,17 +14,10 @@ const codeWrongData = "WRONGDATA"
 
 // Apply runs chains of effects. The effects of a chain run in their order, and the chains in any. Each effect is
 // executed at most once and has its own result or error.
-func (s *Store) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
-	applied := make([][]reservation.Applied, 0, len(chains))
-	for portion := range portions(s.buyers, chains, rushChains, portionPause) {
-		applied = append(applied, s.applyGrouped(ctx, portion)...)
-	}
-	return applied
-}
-
-// applyGrouped runs the chains that finish a reservation in groups, which costs Redis a fraction. Whatever a group
+//
+// The chains that finish a reservation run in groups, which costs Redis a fraction. Whatever a group
 // does not finish goes through the single scripts, so that every refusal comes from them.
-func (s *Store) applyGrouped(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
+func (s *Store) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
 	groups, single := groupChains(chains)
 	batch := s.writer.Batch()
 	for _, g := range groups {

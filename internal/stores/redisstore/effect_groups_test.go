@@ -122,7 +122,6 @@ func TestGroupsActAsSingleCalls(t *testing.T) {
 				return append(outcome, written.ReplaceAllString(data, "=now"))
 			}
 			single := play(func() [][]reservation.Applied { return redisstore.ApplyUngrouped(ctx, s.store, chains) })
-			s.store.YieldTo(redisstore.Busy(rapid.Bool().Draw(t, "rush")))
 			grouped := play(func() [][]reservation.Applied { return s.store.Apply(ctx, chains) })
 			if diff := cmp.Diff(single, grouped); diff != "" {
 				t.Fatalf("-single +grouped:\n%s", diff)

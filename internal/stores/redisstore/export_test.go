@@ -16,8 +16,5 @@ func ApplyUngrouped(ctx context.Context, s *Store, chains [][]reservation.Effect
 	return applied
 }
 
-// Busy is a [Buyers] that is always busy, or never.
-type Busy bool
-
-func (b Busy) Rush(context.Context) bool { return bool(b) }
-func (b Busy) RushSeen() bool            { return bool(b) }
+// ScriptsRun lets the tests with a real server see what the limiter reads.
+var ScriptsRun = scriptsRun

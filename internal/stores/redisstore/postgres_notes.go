@@ -29,7 +29,7 @@ func (s *Store) notePage(ctx context.Context, scopes []reservation.Scope) []auth
 		stocks[i] = pipe.HMGet(ctx, scope.StockKey(), "initial", "released_total")
 		notes[i] = pipe.Get(ctx, scope.PostgresKey())
 	}
-	s.execInPortions(ctx, pipe, noPause)
+	s.exec(ctx, pipe)
 	readings := make([]authority.Reading, len(scopes))
 	for i, scope := range scopes {
 		if err := unanswered(stocks[i], notes[i]); err != nil {

@@ -3,7 +3,6 @@ package redisstore
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -26,20 +25,24 @@ type scanned struct {
 	err    error
 }
 
-// scan reads pages of keys in one round trip. All walks must use it: if another server process answers than gave
+// A page is one call, which the limiter cannot cut. First pages are short, so that many small keys fit into a round trip.
+const (
+	firstPage   = 128 // elements
+	longestPage = 1000
+)
+
+// scan reads pages of keys. All walks must use it: if another server process answers than gave
 // the cursor, the page is dropped and the key starts over (see [reconcile.Cursor]).
 func (s *Store) scan(ctx context.Context, pages []page) []scanned {
 	replies := make([]scanned, len(pages))
 	batch := s.reader.Batch()
 	results := make([]*lua.Result[lua.ScanPageReply], len(pages))
-	var pause time.Duration
 	for i, p := range pages {
-		if p.cursor.Position != 0 && s.buyers != nil && s.buyers.Rush(ctx) { // most keys end with their first page
-			p.limit, pause = min(p.limit, rushScan), portionPause
+		if p.limit = min(p.limit, longestPage); p.cursor.Position == 0 {
+			p.limit = min(p.limit, firstPage)
 		}
 		results[i] = batch.ScanPage(p.scope, lua.ScanPageArgs{Key: p.key, Kind: p.kind, Cursor: p.cursor.Position, Count: p.limit})
 	}
-	time.Sleep(pause)
 	s.run(ctx, batch)
 	for i, p := range pages {
 		reply, err := results[i].Get()

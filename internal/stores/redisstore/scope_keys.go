@@ -100,7 +100,7 @@ func (s *Store) MissingFields(ctx context.Context, scopes []reservation.Scope) [
 			cmds = append(cmds, pipe.HMGet(ctx, k.key(scope), k.fields...))
 		}
 	}
-	s.execInPortions(ctx, pipe, noPause)
+	s.exec(ctx, pipe)
 	for i, scope := range scopes {
 		for j, k := range keys {
 			cmd := cmds[i*len(keys)+j]

@@ -141,9 +141,7 @@ type Snapshot struct {
 func (s *Store) Snapshots(ctx context.Context, scopes []reservation.Scope) []Snapshot {
 	snapshots := make([]Snapshot, 0, len(scopes))
 	for page := range slices.Chunk(scopes, scopesAtOnce) {
-		for portion := range portions(s.buyers, page, rushSnapshots, noPause) {
-			snapshots = append(snapshots, s.snapshotPage(ctx, portion)...)
-		}
+		snapshots = append(snapshots, s.snapshotPage(ctx, page)...)
 	}
 	return snapshots
 }

@@ -163,7 +163,14 @@ func forgetReplies(ctx context.Context, cmds []redis.Cmder) (copies []redis.Cmde
 func (p *process) DialHook(next redis.DialHook) redis.DialHook { return next }
 
 func (p *process) ProcessHook(redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, cmd redis.Cmder) error { return p.callRedis(ctx, []redis.Cmder{cmd}) }
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		// When the limiter asks depends on the host's clock, so that is no event of a history. Without an answer
+		// it takes the node for busy, and holds the daemon to its share.
+		if slices.Equal(cmd.Args(), []any{"info", "commandstats"}) {
+			return errConnection
+		}
+		return p.callRedis(ctx, []redis.Cmder{cmd})
+	}
 }
 
 func (p *process) ProcessPipelineHook(redis.ProcessPipelineHook) redis.ProcessPipelineHook {

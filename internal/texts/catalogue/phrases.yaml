@@ -552,6 +552,9 @@ status.halts:
   en: 'HALTED: {n} tasks hold back releases'
   one: 'HALTED: 1 task holds back releases'
   zh: 已熔断：{n} 个任务阻止了释放
+status.held_back:
+  en: 'Buyers are busy, so the daemon takes only its share of Redis, and a backlog drains more slowly ({jobs}). If it keeps growing, raise redis.busy_percent.'
+  zh: 买家正忙，守护进程只占用 Redis 的一部分时间，积压处理得较慢（{jobs}）。如果积压持续增长，请调高 redis.busy_percent。
 status.return_halts:
   en: 'HALTED: {n} tasks hold back the units of cancelled orders'
   one: 'HALTED: 1 task holds back the units of cancelled orders'
