@@ -24,7 +24,7 @@ type Scanner struct {
 
 // Pass sends the messages of the due members of send_pending.
 func (s *Scanner) Pass(ctx context.Context) (*pass.Tally, error) {
-	var blocked atomic.Bool // once RocketMQ has failed a whole round, the pass sends no more
+	var blocked atomic.Bool // once RocketMQ has failed a whole batch, the pass sends no more
 	return s.Through(ctx, reservation.SendPending, func(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
 		if !s.scan(ctx, pages, blocked.Load(), tally) {
 			blocked.Store(true)
@@ -32,7 +32,7 @@ func (s *Scanner) Pass(ctx context.Context) (*pass.Tally, error) {
 	})
 }
 
-// scan handles one round and reports whether RocketMQ takes messages. Unsent members stay due.
+// scan handles one batch and reports whether RocketMQ takes messages. Unsent members stay due.
 func (s *Scanner) scan(ctx context.Context, pages []reservation.Page, blocked bool, tally *pass.Tally) (available bool) {
 	var ids []string
 	for _, page := range pages {

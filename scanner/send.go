@@ -221,7 +221,7 @@ func (d *Dispatcher) wait(ctx context.Context, cases []pass.Case, tally *pass.Ta
 
 // retryAt counts the backoff from the end of the send. A time-out is longer than the first backoffs.
 func retryAt(in reservation.Input, attempts int64, tally *pass.Tally) int64 {
-	return in.NowMS + (tally.RoundAge() + in.Policy.Backoff(in.Member.ID, attempts)).Milliseconds()
+	return in.NowMS + (tally.BatchAge() + in.Policy.Backoff(in.Member.ID, attempts)).Milliseconds()
 }
 
 func brokerAvailable(results []sent) bool {

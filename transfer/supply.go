@@ -102,7 +102,7 @@ func (p Pair) explainSupply(s Step) string {
 }
 
 // book runs the IN leg of the withdrawals whose units are out.
-func (r *round) book(ctx context.Context) {
+func (r *cycle) book(ctx context.Context) {
 	journal, ok := r.worker.Journal.(SupplyJournal)
 	for _, p := range r.unbooked {
 		err := errors.ErrUnsupported

@@ -54,8 +54,8 @@ type Worker struct {
 	Only    func(Pair) bool // the pairs to drive; nil: all
 }
 
-// maxRounds bounds one pass. A transfer takes three rounds: out, in, and a last read.
-const maxRounds = 6
+// maxCycles bounds one pass. A transfer takes three cycles: out, in, and a last read.
+const maxCycles = 6
 
 // Pass looks at every pair of every version within its retention.
 func (w *Worker) Pass(ctx context.Context) (*pass.Tally, error) {
@@ -66,8 +66,8 @@ func (w *Worker) Pass(ctx context.Context) (*pass.Tally, error) {
 func (w *Worker) Drive(ctx context.Context, f Filter) (*pass.Tally, error) {
 	f.Journalled = true
 	tally := pass.NewTally()
-	for n := range maxRounds {
-		r := &round{worker: w, tally: tally, first: n == 0}
+	for n := range maxCycles {
+		r := &cycle{worker: w, tally: tally, first: n == 0}
 		if err := r.run(ctx, f); err != nil {
 			tally.Failed(err)
 		}
@@ -79,8 +79,8 @@ func (w *Worker) Drive(ctx context.Context, f Filter) (*pass.Tally, error) {
 	return tally, tally.Err()
 }
 
-// round reads everything once, and runs at most one leg of each pair.
-type round struct {
+// cycle reads everything once, and runs at most one leg of each pair.
+type cycle struct {
 	worker *Worker
 	tally  *pass.Tally
 	first  bool // counts what waits
@@ -93,7 +93,7 @@ type round struct {
 	changes  []Change
 }
 
-func (r *round) run(ctx context.Context, f Filter) error {
+func (r *cycle) run(ctx context.Context, f Filter) error {
 	versions, err := r.worker.Journal.Versions(ctx, f)
 	if err != nil {
 		return fmt.Errorf("read the journal of transfers: %w", err)
@@ -118,7 +118,7 @@ func (r *round) run(ctx context.Context, f Filter) error {
 var errSum = errors.New("the initial stocks and what is in transit are not what was allocated")
 
 // judge decides for the pairs of one version, if its sums hold.
-func (r *round) judge(b Books) {
+func (r *cycle) judge(b Books) {
 	err := b.Check()
 	if err == nil && b.Difference() != 0 {
 		err = fmt.Errorf("%w: %d units, %+d in transit, %d allocated", errSum, b.Initial(), b.InTransit(), b.Version.Total())
@@ -126,7 +126,7 @@ func (r *round) judge(b Books) {
 	switch {
 	case b.Over():
 	case errors.Is(err, ErrMoving):
-		r.acted = true // the next round sees it whole
+		r.acted = true // the next cycle sees it whole
 	case errors.Is(err, ErrContradictory):
 		r.conflict(b, CauseMarker, err)
 	case errors.Is(err, errSum):
@@ -151,7 +151,7 @@ func (b Books) answered() bool {
 }
 
 // conflict opens a task if a transfer is held up by the conflict.
-func (r *round) conflict(b Books, cause string, err error) {
+func (r *cycle) conflict(b Books, cause string, err error) {
 	var waiting []string
 	for _, p := range b.Pairs() {
 		if p.Unfinished() || cause == CauseMarker {
@@ -170,7 +170,7 @@ func (r *round) conflict(b Books, cause string, err error) {
 }
 
 // decide notes what is to be done for a pair.
-func (r *round) decide(p Pair, s Step) {
+func (r *cycle) decide(p Pair, s Step) {
 	if r.first {
 		r.tally.Seen++
 		if s.Verb == Wait {
@@ -200,7 +200,7 @@ func (r *round) decide(p Pair, s Step) {
 
 // reportStranded opens the task for stranded units. If that fails, their rows stay open, so that
 // the units are not forgotten.
-func (r *round) reportStranded(ctx context.Context) {
+func (r *cycle) reportStranded(ctx context.Context) {
 	if len(r.stranded) == 0 {
 		return
 	}
@@ -219,7 +219,7 @@ func (r *round) reportStranded(ctx context.Context) {
 }
 
 // holdBack drops planned legs whose donor needs the units for its own orders.
-func (r *round) holdBack(ctx context.Context) {
+func (r *cycle) holdBack(ctx context.Context) {
 	var donors []reservation.Scope
 	for i, s := range r.steps {
 		if d := r.pairs[i].Transfer.DonorScope(); s.Verb == Begin && !slices.Contains(donors, d) {
@@ -258,7 +258,7 @@ func (r *round) holdBack(ctx context.Context) {
 }
 
 // keepBeginnings drops the planned legs that may not begin.
-func (r *round) keepBeginnings(mayBegin func(Pair) bool) {
+func (r *cycle) keepBeginnings(mayBegin func(Pair) bool) {
 	var pairs []Pair
 	var steps []Step
 	for i, s := range r.steps {
@@ -270,7 +270,7 @@ func (r *round) keepBeginnings(mayBegin func(Pair) bool) {
 }
 
 // move runs the legs.
-func (r *round) move(ctx context.Context) {
+func (r *cycle) move(ctx context.Context) {
 	if len(r.steps) == 0 || ctx.Err() != nil {
 		return
 	}
@@ -295,7 +295,7 @@ func (r *round) move(ctx context.Context) {
 }
 
 // moved counts what became of one leg.
-func (r *round) moved(p Pair, s Step, o Outcome) {
+func (r *cycle) moved(p Pair, s Step, o Outcome) {
 	switch {
 	case o.Err != nil:
 		r.tally.Did(pass.DoneFailed, 1)
@@ -314,7 +314,7 @@ func (r *round) moved(p Pair, s Step, o Outcome) {
 }
 
 // note writes the new states into the journal. If that fails, the next pass does it.
-func (r *round) note(ctx context.Context) error {
+func (r *cycle) note(ctx context.Context) error {
 	if len(r.changes) == 0 {
 		return nil
 	}

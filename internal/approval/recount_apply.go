@@ -17,8 +17,8 @@ func (a *Approver) recount(ctx context.Context, plan Plan, p Proposal, by Act) (
 	}
 	w := &work{plan: plan, by: by, results: []Result{{Proposal: p}}}
 	r := &w.results[0]
-	// The search comes first. A stray that a consumer indexes between count and search would be missed by both.
-	found, err := a.findStrays(ctx, p)
+	// The search comes first. A reservation that a consumer indexes between count and search would be missed by both.
+	found, err := a.findUnindexed(ctx, p)
 	if err != nil {
 		return nil, err
 	}

@@ -112,7 +112,7 @@ type Config struct {
 	Log Log `yaml:"log"`
 
 	// How user ids appear in logs, commands and the console.
-	Observe Observe `yaml:"observe"`
+	UserIDs UserIDs `yaml:"observe"`
 
 	// Spans of every job's run and of its calls, for an OpenTelemetry collector.
 	Tracing Tracing `yaml:"tracing"`
@@ -494,8 +494,8 @@ type Log struct {
 	Format string `yaml:"format" oneof:"text json"`
 }
 
-// Observe is how user ids are shown.
-type Observe struct {
+// UserIDs is how user ids are shown.
+type UserIDs struct {
 	// Key of the hash that stands for a user id in the log, the commands and the console.
 	// Empty: one is drawn once and kept in seckill.user_hash_key.
 	UserHashKey string `yaml:"user_hash_key" secret:"text"`

@@ -78,7 +78,7 @@ func TestFixedNames(t *testing.T) {
 	want.Fencer.DeadLetter, want.Fencer.DeadLetterAfter = "release", ms
 	want.Fencer.Confirm, want.Fencer.EscalateAfter, want.Fencer.Recheck = "manual", ms, ms
 	want.Fencer.MaxRelease = MaxRelease{Percent: 12.5, Min: 7, Window: ms}
-	want.Reconcile.Settle, want.Observe.UserHashKey = ms, "k"
+	want.Reconcile.Settle, want.UserIDs.UserHashKey = ms, "k"
 	if diff := cmp.Diff(want, l.Config); diff != "" {
 		t.Errorf("settings (-want +got):\n%s", diff)
 	}
@@ -274,8 +274,8 @@ func TestSecretFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if l.Config.Redis.Password != "from file" || l.Config.Observe.UserHashKey != "from file" {
-		t.Errorf("got %q and %q", l.Config.Redis.Password, l.Config.Observe.UserHashKey)
+	if l.Config.Redis.Password != "from file" || l.Config.UserIDs.UserHashKey != "from file" {
+		t.Errorf("got %q and %q", l.Config.Redis.Password, l.Config.UserIDs.UserHashKey)
 	}
 	want := map[string]string{"redis.password": "RECONCILER_REDIS_PASSWORD_FILE", "observe.user_hash_key": file}
 	if diff := cmp.Diff(want, l.origins); diff != "" {

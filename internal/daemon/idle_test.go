@@ -87,7 +87,7 @@ func TestASaleThatEndedLongAgoIsLeftToThePatrol(t *testing.T) {
 	}
 }
 
-func TestOverlappingRoundsKeepTheReleaseLimit(t *testing.T) {
+func TestOverlappingBatchesKeepTheReleaseLimit(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Compensator.Batch, c.Fencer.MaxRelease.Min = 4, 25 })
 	ids := make([]string, 40)

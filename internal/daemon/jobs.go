@@ -128,7 +128,7 @@ func (d *Daemon) workerJob(w worker) schedule.Job {
 	return schedule.Job{Name: w.name, Schedule: "@every " + w.pause.String(), Limit: w.limit, Quiet: pass.QuietCounts(), Run: run}
 }
 
-// hardLimit is when a pass is cancelled. It leaves time for a round that began just before the limit.
+// hardLimit is when a pass is cancelled. It leaves time for a batch that began just before the limit.
 func hardLimit(limit time.Duration) time.Duration { return 2*limit + 10*time.Second }
 
 func (d *Daemon) purge(ctx context.Context) (schedule.Result, error) {

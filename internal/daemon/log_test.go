@@ -62,7 +62,7 @@ func TestLog(t *testing.T) {
 		c.Transfer.Every = 100 * time.Millisecond
 		c.RocketMQ.AccessKey, c.RocketMQ.SecretKey = "access", secret+"-mq"
 		c.Postgres.URL = strings.Replace(c.Postgres.URL, "@", ":"+secret+"-pg@", 1)
-		c.Observe.UserHashKey = secret + "-hash"
+		c.UserIDs.UserHashKey = secret + "-hash"
 	})
 	reserve := func(i int, walk ...reservation.Status) string {
 		user := fmt.Sprintf("customer-of-the-sale-%d", i)

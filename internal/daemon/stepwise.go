@@ -27,9 +27,9 @@ func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
 		clients.Reading.AddHook(hook)
 	}
 	d.dispatch.Sender, d.fencer.Messages = broker, broker
-	// Rounds still overlap, but each runs when it is waited for. So its pages are as stale as they can get,
+	// Batches still overlap, but each runs when it is waited for. So its pages are as stale as they can get,
 	// and the order of calls is the same in a replay.
-	last := func(round func()) (wait func()) { return round }
+	last := func(batch func()) (wait func()) { return batch }
 	d.scanner.Start, d.fencer.Start, d.compensator.Start = last, last, last
 }
 

@@ -52,7 +52,7 @@ type Tally struct {
 	errs       []error
 	moreErrs   int // beyond maxErrors
 	skipped    *SkippedError
-	roundBegan time.Time
+	batchBegan time.Time
 }
 
 type taskKey struct{ kind, scope, cause string }
@@ -62,11 +62,16 @@ const sampleSize = 10
 
 // NewTally is an empty tally.
 func NewTally() *Tally {
-	return &Tally{Decisions: map[Decision]int{}, Done: map[string]int{}, tasks: map[taskKey]*reservation.TaskReport{}, roundBegan: time.Now()}
+	return &Tally{Decisions: map[Decision]int{}, Done: map[string]int{}, tasks: map[taskKey]*reservation.TaskReport{}, batchBegan: time.Now()}
 }
 
-// RoundAge is how long ago the current pages were requested. Their Redis time is at most that old.
-func (t *Tally) RoundAge() time.Duration { return time.Since(t.roundBegan) }
+// RoundAge is [Tally.BatchAge].
+//
+// Deprecated: use that name.
+func (t *Tally) RoundAge() time.Duration { return t.BatchAge() }
+
+// BatchAge is how long ago the current pages were requested. Their Redis time is at most that old.
+func (t *Tally) BatchAge() time.Duration { return time.Since(t.batchBegan) }
 
 // Decided counts one decision and notes its task.
 func (t *Tally) Decided(m reservation.Member, a reservation.Action, unknown bool) {
@@ -117,29 +122,29 @@ func (t *Tally) Tasks() []reservation.TaskReport {
 	return reports
 }
 
-// add adds the tally of a round.
-func (t *Tally) add(round *Tally) {
-	t.Seen += round.Seen
-	t.Unknown += round.Unknown
-	for decision, n := range round.Decisions {
+// add adds the tally of a batch.
+func (t *Tally) add(batch *Tally) {
+	t.Seen += batch.Seen
+	t.Unknown += batch.Unknown
+	for decision, n := range batch.Decisions {
 		t.Decisions[decision] += n
 	}
-	for name, n := range round.Done {
+	for name, n := range batch.Done {
 		t.Did(name, n)
 	}
-	for key, report := range round.tasks {
+	for key, report := range batch.tasks {
 		if before := t.tasks[key]; before != nil {
 			sample := slices.Concat(before.Sample, report.Sample)
 			report.Count, report.Sample = before.Count+report.Count, sample[:min(len(sample), sampleSize)]
 		}
 		t.tasks[key] = report
 	}
-	for _, err := range round.errs {
+	for _, err := range batch.errs {
 		t.Failed(err)
 	}
-	t.moreErrs += round.moreErrs
-	if round.skipped != nil {
-		for scope, reason := range round.skipped.reasons {
+	t.moreErrs += batch.moreErrs
+	if batch.skipped != nil {
+		for scope, reason := range batch.skipped.reasons {
 			t.Skipped(scope, reason)
 		}
 	}

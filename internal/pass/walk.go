@@ -45,9 +45,9 @@ type Pager interface {
 
 // Limits bound one pass of a worker.
 type Limits struct {
-	Batch int           // members in one round over all scopes: one round trip to each side
+	Batch int           // members that are read, decided and written together, over all scopes
 	Items int           // members in the pass
-	Time  time.Duration // no further round begins after it
+	Time  time.Duration // no further batch begins after it
 }
 
 // Walk goes through the due members of one index in many scopes. Its cursors outlive a pass and reset only
@@ -55,25 +55,25 @@ type Limits struct {
 type Walk struct {
 	Index reservation.Index
 	All   bool // walk every member, due or not
-	// Held, if set, is asked before every round, so that a hold also stops a long pass.
+	// Held, if set, is asked before every batch, so that a hold also stops a long pass.
 	Held func(ctx context.Context) (map[reservation.Scope]bool, error)
-	// Start, if set, lets rounds overlap.
+	// Start, if set, lets batches overlap.
 	Start Starter
 
 	cursors map[reservation.Scope]Cursor
-	turn    int // which scope comes first, when not all fit into a round
+	turn    int // which scope comes first, when not all fit into a batch
 }
 
-// Handler handles one round of pages, and counts in the tally of that round.
+// Handler handles one batch of pages, and counts in the tally of that batch.
 type Handler func(ctx context.Context, pages []reservation.Page, tally *Tally)
 
-// Each reads rounds of pages and gives them to handle, until all ranges end or a limit is reached. A
+// Each reads batches of pages and gives them to handle, until all ranges end or a limit is reached. A
 // scope's range is what was due at its first page. An unreadable scope is left to the next pass.
 func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope, limits Limits, tally *Tally,
 	handle Handler,
 ) {
 	w.forget(scopes)
-	running := &rounds{start: w.Start, tally: tally, slow: limits.Time / 10}
+	running := &batches{start: w.Start, tally: tally, slow: limits.Time / 10}
 	defer running.finish()
 	deadline := time.Now().Add(limits.Time)
 	open := w.inTurn(scopes)
@@ -132,7 +132,7 @@ func (w *Walk) notHeld(ctx context.Context, open []reservation.Scope, tally *Tal
 	return slices.DeleteFunc(slices.Clone(open), func(s reservation.Scope) bool { return held[s] })
 }
 
-// requests divides a round evenly among the scopes. Those that do not fit wait for the next round.
+// requests divides a batch evenly among the scopes. Those that do not fit wait for the next batch.
 func (w *Walk) requests(open []reservation.Scope, batch int, until map[reservation.Scope]int64) []PageRequest {
 	share := max(batch/len(open), min(minShare, batch/8), 1)
 	requests := make([]PageRequest, 0, len(open))

@@ -20,14 +20,14 @@ import (
 type shelf struct {
 	members map[reservation.Scope][]string // in the index's order; scores do not matter here
 	broken  map[reservation.Scope]bool
-	largest int // members in the largest round
+	largest int // members in the largest batch
 	now     int64
 	until   []int64 // each request's UntilMS
 }
 
 func (s *shelf) Pages(_ context.Context, requests []pass.PageRequest) []pass.PageReply {
 	replies := make([]pass.PageReply, len(requests))
-	round := 0
+	batch := 0
 	for i, r := range requests {
 		s.now++
 		s.until = append(s.until, r.UntilMS)
@@ -48,9 +48,9 @@ func (s *shelf) Pages(_ context.Context, requests []pass.PageRequest) []pass.Pag
 			replies[i].Next = pass.Cursor{Member: id, Started: true}
 		}
 		replies[i].End = to-from < r.Limit
-		round += to - from
+		batch += to - from
 	}
-	s.largest = max(s.largest, round)
+	s.largest = max(s.largest, batch)
 	return replies
 }
 
@@ -74,7 +74,7 @@ func fill(sizes ...int) (*shelf, []reservation.Scope) {
 }
 
 // For any sizes and limits, the walk meets every member, however many passes that takes. No pass meets
-// a member twice, and no pass or round exceeds its limit.
+// a member twice, and no pass or batch exceeds its limit.
 func TestWalkMeetsEachMemberOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, all := fill(rapid.SliceOfN(rapid.IntRange(0, 300), 1, 12).Draw(t, "sizes")...)
@@ -114,7 +114,7 @@ func TestWalkMeetsEachMemberOnce(t *testing.T) {
 			}
 		}
 		if s.largest > limits.Batch {
-			t.Fatalf("a round of %d members, the batch is %d", s.largest, limits.Batch)
+			t.Fatalf("a batch of %d members, the limit is %d", s.largest, limits.Batch)
 		}
 	})
 }
@@ -164,13 +164,13 @@ func TestWalkEndsWithItsContext(t *testing.T) {
 	walk := pass.Walk{Index: reservation.SendPending}
 	ctx, cancel := context.WithCancel(t.Context())
 	tally := pass.NewTally()
-	rounds := 0
+	batches := 0
 	walk.Each(ctx, s, all, pass.Limits{Batch: 100, Items: 1000, Time: time.Minute}, tally, func(context.Context, []reservation.Page, *pass.Tally) {
-		rounds++
+		batches++
 		cancel()
 	})
-	if rounds != 1 || tally.Err() == nil || tally.Complete {
-		t.Errorf("%d rounds, err %v, complete %v after cancel; want 1, an error, incomplete", rounds, tally.Err(), tally.Complete)
+	if batches != 1 || tally.Err() == nil || tally.Complete {
+		t.Errorf("%d batches, err %v, complete %v after cancel; want 1, an error, incomplete", batches, tally.Err(), tally.Complete)
 	}
 }
 

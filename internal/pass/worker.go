@@ -17,7 +17,7 @@ type Worker struct {
 	Tasks  Tasks
 	Policy func() reservation.Policy
 	Limits Limits
-	Start  Starter // nil: one round after the other
+	Start  Starter // nil: one batch after the other
 	// Deprecated: it is not asked. The Redis store yields to buyers by itself.
 	Rush func(ctx context.Context) bool
 

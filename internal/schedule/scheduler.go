@@ -17,7 +17,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// Recorder observes runs. Its methods must not block.
+// Recorder is told of runs. Its methods must not block.
 type Recorder interface {
 	JobStarted(run Run)
 	JobFinished(run Run)

@@ -13,8 +13,8 @@ const keyRetry = time.Second
 // openUsers gives [Stores.Users] the configured key, or else the one in PostgreSQL.
 // A missing key stops no work: it is fetched in the background until the stores close.
 func (s *Stores) openUsers(ctx context.Context) {
-	s.Users = telemetry.NewUserHasher(s.settings.Observe.UserHashKey)
-	if s.settings.Observe.UserHashKey != "" {
+	s.Users = telemetry.NewUserHasher(s.settings.UserIDs.UserHashKey)
+	if s.settings.UserIDs.UserHashKey != "" {
 		return
 	}
 	if s.PostgresErr == nil {

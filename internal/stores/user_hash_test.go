@@ -26,7 +26,7 @@ func TestProcessesShareOneUserHash(t *testing.T) {
 		c := config.Default()
 		saletest.Patient(&c)
 		c.Redis.Addrs, c.RocketMQ.NameServers = []string{stack.Redis().Addr()}, []string{stack.NameServer().Addr()}
-		c.Postgres.URL, c.Observe.UserHashKey = stacktest.LoginURL(t, stack, url, role), key
+		c.Postgres.URL, c.UserIDs.UserHashKey = stacktest.LoginURL(t, stack, url, role), key
 		s, err := stores.Open(t.Context(), c, stores.Options{Log: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)

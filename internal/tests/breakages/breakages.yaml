@@ -307,7 +307,7 @@
   find: "if len(found.undecided) > 0 {"
   replace: "if false {"
   package: internal/approval
-  test: TestRecountCountsAStray
+  test: TestRecountCountsAnUnindexedReservation
 
 - name: count donors through the comparison that asked for the transfer
   file: internal/runs/wiring.go

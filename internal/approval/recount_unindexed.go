@@ -13,18 +13,18 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// strays are reservations that hold a unit, but have neither an order nor a member in reservation_expiry. If the
+// unindexed are the reservations that hold a unit, but have neither an order nor a member in reservation_expiry. If the
 // request result is lost too, no comparison finds them, and a recount would put their units on sale.
-type strays struct {
+type unindexed struct {
 	undecided map[string]bool
 	refusal   texts.Text // why no recount may run until a person has acted
 }
 
-// findStrays lists the scope's hashes. That walks all keys of its node, so it is done for an approval and not for
+// findUnindexed lists the scope's hashes. That walks all keys of its node, so it is done for an approval and not for
 // each proposal.
-func (a *Approver) findStrays(ctx context.Context, p Proposal) (strays, error) {
-	found := strays{undecided: map[string]bool{}}
-	err := a.Redis.EachHash(ctx, p.Scope, func(ids []string) error { return a.noteStrays(ctx, p.Scope, ids, &found) })
+func (a *Approver) findUnindexed(ctx context.Context, p Proposal) (unindexed, error) {
+	found := unindexed{undecided: map[string]bool{}}
+	err := a.Redis.EachHash(ctx, p.Scope, func(ids []string) error { return a.noteUnindexed(ctx, p.Scope, ids, &found) })
 	switch {
 	case errors.Is(err, redisstore.ErrNoScan):
 		if p.Expected.Recount.freesUnits() {
@@ -44,7 +44,7 @@ func (r *Recounting) freesUnits() bool {
 	return availableErr != nil || reservedErr != nil || r.Becomes.Available > available || r.Becomes.Reserved < reserved
 }
 
-func (a *Approver) noteStrays(ctx context.Context, scope reservation.Scope, ids []string, found *strays) error {
+func (a *Approver) noteUnindexed(ctx context.Context, scope reservation.Scope, ids []string, found *unindexed) error {
 	page, err := a.read(ctx, scope, ids)
 	if err != nil {
 		return err
@@ -73,8 +73,8 @@ func (a *Approver) noteStrays(ctx context.Context, scope reservation.Scope, ids 
 	return nil
 }
 
-// reindex hands the undecided strays back to the workers. Their units count again, so the proposal is outdated.
-func (a *Approver) reindex(ctx context.Context, r *Result, found strays) {
+// reindex hands the undecided ones back to the workers. Their units count again, so the proposal is outdated.
+func (a *Approver) reindex(ctx context.Context, r *Result, found unindexed) {
 	ids := slices.Sorted(maps.Keys(found.undecided))
 	for page := range slices.Chunk(ids, applyPage) {
 		chains := make([][]reservation.Effect, len(page))

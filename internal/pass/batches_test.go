@@ -16,15 +16,15 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// walkRounds walks thirteen rounds of four members.
-func walkRounds(ctx context.Context, start pass.Starter, handle pass.Handler) *pass.Tally {
+// walkBatches walks thirteen batches of four members.
+func walkBatches(ctx context.Context, start pass.Starter, handle pass.Handler) *pass.Tally {
 	shelf, all := fill(52)
 	walk, tally := pass.Walk{Index: reservation.SendPending, Start: start}, pass.NewTally()
 	walk.Each(ctx, shelf, all, pass.Limits{Batch: 4, Items: 100, Time: time.Hour}, tally, handle)
 	return tally
 }
 
-func TestRoundsOverlapAndLoseNoCount(t *testing.T) {
+func TestBatchesOverlapAndLoseNoCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		count := func(page reservation.Page, tally *pass.Tally) {
 			for _, m := range page.Members {
@@ -35,15 +35,15 @@ func TestRoundsOverlapAndLoseNoCount(t *testing.T) {
 			tally.Skipped(page.Scope, errors.New("damaged"))
 		}
 		want := pass.NewTally()
-		walkRounds(t.Context(), nil, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) { count(pages[0], want) })
+		walkBatches(t.Context(), nil, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) { count(pages[0], want) })
 
 		began := time.Now()
-		got := walkRounds(t.Context(), pass.Start, func(_ context.Context, pages []reservation.Page, tally *pass.Tally) {
+		got := walkBatches(t.Context(), pass.Start, func(_ context.Context, pages []reservation.Page, tally *pass.Tally) {
 			time.Sleep(time.Second)
 			count(pages[0], tally)
 		})
 		if took := time.Since(began); took != 5*time.Second {
-			t.Errorf("took %s, want 5s: one round alone, then three at a time", took)
+			t.Errorf("took %s, want 5s: one batch alone, then three at a time", took)
 		}
 		shown := func(x *pass.Tally) []any {
 			return []any{x.Counts(), x.Sorted(), x.Tasks(), x.Err().Error(), x.Complete}
@@ -54,15 +54,15 @@ func TestRoundsOverlapAndLoseNoCount(t *testing.T) {
 	})
 }
 
-func TestAPanicInARoundEndsThePassAfterTheOtherRounds(t *testing.T) {
+func TestAPanicInABatchEndsThePassAfterTheOtherBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var running atomic.Int32
 		defer func() {
 			if v := fmt.Sprint(recover()); !strings.HasPrefix(v, "a defect") || running.Load() != 0 {
-				t.Errorf("recovered %q with %d rounds still running", v, running.Load())
+				t.Errorf("recovered %q with %d batches still running", v, running.Load())
 			}
 		}()
-		walkRounds(t.Context(), pass.Start, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) {
+		walkBatches(t.Context(), pass.Start, func(_ context.Context, pages []reservation.Page, _ *pass.Tally) {
 			running.Add(1)
 			defer running.Add(-1)
 			time.Sleep(time.Second)
@@ -74,12 +74,12 @@ func TestAPanicInARoundEndsThePassAfterTheOtherRounds(t *testing.T) {
 	})
 }
 
-func TestSlowRoundsDoNotOverlap(t *testing.T) {
+func TestSlowBatchesDoNotOverlap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var running atomic.Int32
-		walkRounds(t.Context(), pass.Start, func(context.Context, []reservation.Page, *pass.Tally) {
+		walkBatches(t.Context(), pass.Start, func(context.Context, []reservation.Page, *pass.Tally) {
 			if running.Add(1) > 1 {
-				t.Error("two rounds wait for a slow service")
+				t.Error("two batches wait for a slow service")
 			}
 			time.Sleep(7 * time.Minute)
 			running.Add(-1)

@@ -13,8 +13,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// stray makes a reservation that neither an index nor a request result names.
-func (s *shop) stray() string {
+// unindexed makes a reservation that neither an index nor a request result names.
+func (s *shop) unindexed() string {
 	s.t.Helper()
 	ctx, id := s.t.Context(), s.reserve("ENQUEUED")
 	request := s.hash(id)["request_id"]
@@ -37,11 +37,11 @@ func (s *shop) wantRecount(kind string, outcome approval.Outcome, detail string)
 	}
 }
 
-func TestRecountCountsAStray(t *testing.T) {
+func TestRecountCountsAnUnindexedReservation(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	s.sold()
-	id := s.stray()
+	id := s.unindexed()
 	s.setStock("available", units-7, "reserved", 7)
 	s.pause()
 	s.wantRecount(reconcile.CheckCountDrift, approval.Moved, id)
@@ -50,7 +50,7 @@ func TestRecountCountsAStray(t *testing.T) {
 	s.wantStock(units-5, 5, 1)
 }
 
-func TestRecountIsRefusedBesideAStrayThatNeedsAPerson(t *testing.T) {
+func TestRecountIsRefusedBesideAnUnindexedReservationThatNeedsAPerson(t *testing.T) {
 	t.Parallel()
 	for check, damage := range map[string]func(s *shop, id string){
 		reconcile.CheckMalformedReservation: func(s *shop, id string) {
@@ -65,7 +65,7 @@ func TestRecountIsRefusedBesideAStrayThatNeedsAPerson(t *testing.T) {
 		t.Run(check, func(t *testing.T) {
 			t.Parallel()
 			s := newShop(t)
-			id := s.stray()
+			id := s.unindexed()
 			damage(s, id)
 			s.pause()
 			s.wantRecount(reconcile.CheckCountDrift, approval.Refused, "`"+check+"` of `"+id+"`")
@@ -104,7 +104,7 @@ func TestRecountWithoutScanFreesNoUnitOfADamagedStock(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	s.forbidScan()
-	s.stray()
+	s.unindexed()
 	s.pause()
 	s.setStock("available", units)
 	s.wantRecount(reconcile.CheckInvariantBroken, approval.Refused, "+scan")
