@@ -101,6 +101,7 @@ func (d *Daemon) wireWorkers() {
 	registry, uncounted := d.ForWorkers()
 	d.scopes = registry
 	d.Limiter.HeldBack = d.metrics.HeldBack
+	d.metrics.HeldBack(0) // so that the first wait shows as an increase
 	scopes, claims := stores.MeteredScopes{Scopes: registry, Metrics: d.metrics}, stores.MeteredClaims{Claims: uncounted, Metrics: d.metrics}
 	actor := &pass.Actor{Effects: d.LogChanges(d.Redis), Observe: d.Stores.Mode.Observes}
 	worker := func(p config.Pass) pass.Worker {

@@ -317,7 +317,7 @@
   test: TestNoWalkCallsBackUp
 
 - name: without SCAN, ask only whether available rises
-  file: internal/approval/recount_strays.go
+  file: internal/approval/recount_unindexed.go
   find: "r.Becomes.Reserved < reserved"
   replace: "reserved < 0"
   package: internal/approval
