@@ -15,6 +15,20 @@
   package: compensator
   test: TestGateSortsByOutcome
 
+- name: move stock while PostgreSQL has changed
+  file: internal/authority/guard.go
+  find: err == nil && check.Halted
+  replace: err == nil && check.Halted && false
+  package: internal/authority
+  test: TestAfterASwapTheIdentityIsSavedUnderTheNewName
+
+- name: leave the commands of a refused round trip without an error
+  file: internal/stores/redisstore/limiter.go
+  find: failAll(slices.Concat(trip, cmds), err)
+  replace: ""
+  package: internal/stores/redisstore
+  test: TestNoCommandOfACutPipelineLooksAnsweredUnlessItWas
+
 - name: ignore max_release
   file: compensator/max_release.go
   find: left[s]--

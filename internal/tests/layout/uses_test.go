@@ -19,6 +19,12 @@ func TestOnlyTheCompensatorReleases(t *testing.T) {
 	code.forbid(t, `lua\.(Compensate|Finish)Args`, outside(`internal/stores/redisstore/effect\.go`))
 }
 
+// A second copy of the check before stock moves would sooner or later differ from the first.
+func TestOnlyTheGuardChecksPostgres(t *testing.T) {
+	t.Parallel()
+	readUses(t).forbid(t, `.*\.(CompareIdentity|ReportOtherServer|SaveIdentity|RenewNotes)\(\)`, outside(`internal/authority/.*`))
+}
+
 // The stores import the workers' packages for the types of their interfaces, so an import rule cannot say this.
 func TestStoresRunNoWorker(t *testing.T) {
 	t.Parallel()
