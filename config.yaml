@@ -25,6 +25,11 @@ redis:
   # else what the first server that answers says.
   # One of: auto, standalone, sentinel, cluster.
   mode: auto
+  # Number of the database that holds the sales. A cluster has only 0.
+  db: 0
+  # What all keys and channels begin with, up to the brace of the hash tag. Gateways and
+  # consumers must use the same.
+  key_prefix: 'seckill:'
   # ACL user; empty for the default user.
   username: ""
   # Password of that user.

@@ -29,6 +29,9 @@ const maxBuckets = 4096
 
 func (s Sale) validate() error {
 	err := s.scope(0).Validate()
+	if err == nil { // reserve.lua takes no dots
+		err = errors.Join(reservation.ValidateID(s.ActivityID), reservation.ValidateID(s.SKUID))
+	}
 	switch {
 	case err != nil:
 		return err
@@ -78,6 +81,7 @@ type Catalog struct {
 	sales    map[saleKey]Sale
 	versions map[string][]int64 // by activity, the newest first
 	current  map[string]int64   // by activity
+	keys     reservation.Keyspace
 }
 
 type saleKey struct {
@@ -169,6 +173,24 @@ func (c *Catalog) Versions(activityID, skuID string) []Sale {
 	return sales
 }
 
+// SetKeyPrefix makes [Catalog.Refresh] read under the daemon's redis.key_prefix. Call it before [NewGateway].
+func (c *Catalog) SetKeyPrefix(prefix string) error {
+	keys := reservation.Keyspace(prefix)
+	if err := keys.Validate(); err != nil {
+		return fmt.Errorf("catalog: %w", err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.keys = keys
+	return nil
+}
+
+func (c *Catalog) keyspace() reservation.Keyspace {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.keys
+}
+
 func (c *Catalog) activities() []string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -182,10 +204,10 @@ func (c *Catalog) Refresh(ctx context.Context, rdb redis.UniversalClient) error 
 	if len(activities) == 0 {
 		return nil
 	}
-	pipe := rdb.Pipeline()
+	keys, pipe := c.keyspace(), rdb.Pipeline()
 	reads := make([]*redis.StringCmd, len(activities))
 	for i, activity := range activities {
-		reads[i] = pipe.Get(ctx, reservation.CurrentVersionKey(activity))
+		reads[i] = pipe.Get(ctx, keys.CurrentVersion(activity))
 	}
 	pipeline.Run(ctx, pipe)
 	var errs []error
@@ -198,7 +220,7 @@ func (c *Catalog) Refresh(ctx context.Context, rdb redis.UniversalClient) error 
 				continue
 			}
 		}
-		errs = append(errs, fmt.Errorf("read %s: %w", reservation.CurrentVersionKey(activities[i]), err))
+		errs = append(errs, fmt.Errorf("read %s: %w", keys.CurrentVersion(activities[i]), err))
 	}
 	if len(errs) > 0 {
 		reloadTopology(ctx, rdb)

@@ -29,7 +29,8 @@ type Querier interface {
 
 // ConsumerOptions are a consumer's settings. The zero value will do.
 type ConsumerOptions struct {
-	Timeout time.Duration // of one mark in Redis; 0: 2 s
+	Timeout   time.Duration // of one mark in Redis; 0: 2 s
+	KeyPrefix string        // the daemon's redis.key_prefix; empty: "seckill:"
 }
 
 // Consumer is the order side of the contract. It is safe for concurrent use and needs no closing.
@@ -41,7 +42,7 @@ type Consumer struct {
 // NewConsumer makes a consumer on a client with [RedisOptions]; another is
 // refused with [lua.ErrUnsafeClient]. Redis need not answer yet.
 func NewConsumer(rdb redis.UniversalClient, o ConsumerOptions) (*Consumer, error) {
-	scripts, err := lua.NewRunner(rdb, lua.WithInFlight(maxInFlight))
+	scripts, err := lua.NewRunner(rdb, lua.WithInFlight(maxInFlight), lua.WithKeyspace(reservation.Keyspace(o.KeyPrefix)))
 	if err != nil {
 		return nil, fmt.Errorf("order consumer: %w", err)
 	}

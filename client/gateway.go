@@ -36,6 +36,8 @@ type Options struct {
 	// seckill.reservation_claim and seckill.order_evidence; nil: Redis alone.
 	Orders Querier
 	Logger *slog.Logger // logs stopped SKUs; may be nil
+	// KeyPrefix is the daemon's redis.key_prefix; empty: "seckill:".
+	KeyPrefix string
 }
 
 func (o Options) withDefaults() (Options, error) {
@@ -73,6 +75,7 @@ func (o Options) withDefaults() (Options, error) {
 // [prometheus.Collector] of the hot path's metrics. Close it when done.
 type Gateway struct {
 	redis   redis.UniversalClient
+	keys    reservation.Keyspace
 	scripts *lua.Runner
 	source  ScopeSource
 	o       Options
@@ -97,12 +100,17 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 	if err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)
 	}
-	scripts, err := lua.NewRunner(rdb, lua.WithInFlight(maxInFlight))
+	keys := reservation.Keyspace(o.KeyPrefix)
+	scripts, err := lua.NewRunner(rdb, lua.WithInFlight(maxInFlight), lua.WithKeyspace(keys))
 	if err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)
 	}
+	// It would follow the current_version of another shop.
+	if catalog, ok := source.(*Catalog); ok && catalog.keyspace().String() != keys.String() {
+		return nil, fmt.Errorf("gateway: KeyPrefix is %q, and the catalog's %q: give it the same with SetKeyPrefix", keys, catalog.keyspace())
+	}
 	g := &Gateway{
-		redis: rdb, scripts: scripts, source: source, o: o, started: time.Now(), metrics: newMetrics(),
+		redis: rdb, keys: keys, scripts: scripts, source: source, o: o, started: time.Now(), metrics: newMetrics(),
 		sales: map[skuKey]*saleState{},
 	}
 	if o.SoldOutTTL > 0 {
@@ -135,7 +143,7 @@ func (g *Gateway) nodeOf(ctx context.Context, s reservation.Scope) string {
 	case *redis.Client:
 		return c.Options().Addr
 	case *redis.ClusterClient:
-		if node, err := c.MasterForKey(ctx, s.StockKey()); err == nil {
+		if node, err := c.MasterForKey(ctx, g.keys.Stock(s)); err == nil {
 			return node.Options().Addr
 		}
 	}

@@ -159,9 +159,9 @@ func (g *Gateway) lookupRedis(ctx context.Context, places []place, q Query) (Fou
 	pipe := g.redis.Pipeline()
 	hashes, kept := make([]*redis.SliceCmd, len(places)), make([]*redis.StringCmd, len(places))
 	for i, p := range places {
-		hashes[i] = pipe.HMGet(ctx, p.scope.ReservationKey(p.id), reservation.Fields...)
+		hashes[i] = pipe.HMGet(ctx, g.keys.Reservation(p.scope, p.id), reservation.Fields...)
 		if q.RequestID != "" {
-			kept[i] = pipe.HGet(ctx, p.scope.RequestKey(q.RequestID), q.RequestID)
+			kept[i] = pipe.HGet(ctx, g.keys.Request(p.scope, q.RequestID), q.RequestID)
 		}
 	}
 	pipeline.Run(ctx, pipe)

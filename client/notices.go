@@ -13,6 +13,7 @@ import (
 // expiry.
 type notices struct {
 	rdb      redis.UniversalClient
+	keys     reservation.Keyspace
 	o        Options
 	onNotice func(s *scopeState, payload string)
 
@@ -27,7 +28,7 @@ type notices struct {
 }
 
 func newNotices(rdb redis.UniversalClient, o Options, onNotice func(*scopeState, string)) *notices {
-	n := &notices{rdb: rdb, o: o, onNotice: onNotice, wake: make(chan struct{}, 1), wanted: map[string]*scopeState{}}
+	n := &notices{rdb: rdb, keys: reservation.Keyspace(o.KeyPrefix), o: o, onNotice: onNotice, wake: make(chan struct{}, 1), wanted: map[string]*scopeState{}}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.wg.Go(n.listen)
 	return n
@@ -41,8 +42,8 @@ func (n *notices) close() {
 	n.wg.Wait()
 }
 
-func (n *notices) add(s *scopeState)            { n.want(s.scope.EventsChannel(), s) }
-func (n *notices) drop(scope reservation.Scope) { n.want(scope.EventsChannel(), nil) }
+func (n *notices) add(s *scopeState)            { n.want(n.keys.Events(s.scope), s) }
+func (n *notices) drop(scope reservation.Scope) { n.want(n.keys.Events(scope), nil) }
 
 func (n *notices) want(channel string, s *scopeState) {
 	n.mu.Lock()
@@ -123,6 +124,6 @@ func (n *notices) publish(scope reservation.Scope, payload string) {
 	n.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(n.ctx, n.o.Timeout)
 		defer cancel()
-		_ = n.rdb.Publish(ctx, scope.EventsChannel(), payload).Err()
+		_ = n.rdb.Publish(ctx, n.keys.Events(scope), payload).Err()
 	})
 }

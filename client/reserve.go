@@ -361,7 +361,7 @@ func (g *Gateway) readOnce(ctx context.Context, tries []*try) (failed []*try) {
 	pipe := g.redis.Pipeline()
 	reads := make([]*redis.SliceCmd, len(tries))
 	for i, t := range tries {
-		reads[i] = pipe.HMGet(ctx, t.answer.Scope.ReservationKey(t.answer.ReservationID), reservation.Fields...)
+		reads[i] = pipe.HMGet(ctx, g.keys.Reservation(t.answer.Scope, t.answer.ReservationID), reservation.Fields...)
 	}
 	pipeline.Run(ctx, pipe)
 	for i, t := range tries {

@@ -43,8 +43,8 @@ type AdoptOrphanReply struct {
 // person has approved it and the claim is FENCED or REJECTED.
 func (b *Batch) AdoptOrphan(scope reservation.Scope, a AdoptOrphanArgs) *Result[AdoptOrphanReply] {
 	keys := []string{
-		scope.MetaKey(), scope.RequestKey(a.RequestID), scope.ReservationKey(a.ReservationID),
-		scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry),
+		b.keys.Meta(scope), b.keys.Request(scope, a.RequestID), b.keys.Reservation(scope, a.ReservationID),
+		b.keys.Index(scope, reservation.SendPending), b.keys.Index(scope, reservation.ReservationExpiry),
 	}
 	argv := []any{
 		a.ReservationID, a.RequestID, a.UserID, scope.ActivityID, scope.SKUID, decimal(scope.Version),

@@ -23,6 +23,8 @@ local function num(s)
 end
 local function text(n) return string.format('%.0f', n) end
 local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
+local function sale_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_.-]+$') end
+local function buyer_id(s) return s ~= '' and #s <= 128 and not s:find('[{}|]') end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
 local function mistyped(types)
   for i = 1, #types do
@@ -38,7 +40,8 @@ end
 
 if #KEYS ~= 5 or #ARGV ~= 10 then return wrong('ARGV') end
 for i = 1, 5 do
-  if not id(ARGV[i]) then return wrong('ARGV[' .. i .. ']') end
+  local valid = i == 1 and id(ARGV[i]) or (i == 2 or i == 3) and buyer_id(ARGV[i]) or i > 3 and sale_id(ARGV[i])
+  if not valid then return wrong('ARGV[' .. i .. ']') end
 end
 if not id(ARGV[8]:gsub(':', '-')) then return wrong('ARGV[8]') end
 for _, i in ipairs({6, 7, 9, 10}) do

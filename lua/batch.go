@@ -23,6 +23,7 @@ func (r *Result[T]) Get() (T, error) { return r.reply, r.err }
 // Batch gathers calls. It is not safe for concurrent use and is run once.
 type Batch struct {
 	runner *Runner
+	keys   reservation.Keyspace
 	calls  []*call
 	ran    bool
 }

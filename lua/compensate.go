@@ -46,8 +46,8 @@ type CompensateReply struct {
 // FENCED or REJECTED for it.
 func (b *Batch) Compensate(scope reservation.Scope, a CompensateArgs) *Result[CompensateReply] {
 	keys := []string{
-		scope.StockKey(), scope.UserKey(a.UserID), scope.ReservationKey(a.ReservationID),
-		scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry), scope.SoldOutKey(),
+		b.keys.Stock(scope), b.keys.User(scope, a.UserID), b.keys.Reservation(scope, a.ReservationID),
+		b.keys.Index(scope, reservation.SendPending), b.keys.Index(scope, reservation.ReservationExpiry), b.keys.SoldOut(scope),
 	}
 	argv := []any{a.ReservationID, a.Reason, decimal(a.NowMS)}
 	return enqueue(b, compensate, scope, keys, argv, 4, func(v *values) CompensateReply {

@@ -40,7 +40,7 @@ type ConfirmReply struct {
 // order exists. No stock moves.
 func (b *Batch) Confirm(scope reservation.Scope, a ConfirmArgs) *Result[ConfirmReply] {
 	argv := []any{a.ReservationID, a.OrderID, decimal(a.NowMS)}
-	return enqueue(b, confirm, scope, indexedKeys(scope, a.ReservationID), argv, 2, func(v *values) ConfirmReply {
+	return enqueue(b, confirm, scope, b.indexedKeys(scope, a.ReservationID), argv, 2, func(v *values) ConfirmReply {
 		return ConfirmReply{Code: code(v, confirmCodes), Status: v.status(1)}
 	})
 }

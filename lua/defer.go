@@ -43,7 +43,7 @@ type DeferReply struct {
 
 // Defer postpones a member of an index and counts the wait in the reservation's hash.
 func (b *Batch) Defer(scope reservation.Scope, a DeferArgs) *Result[DeferReply] {
-	keys := []string{scope.ReservationKey(a.ReservationID), scope.IndexKey(a.Index)}
+	keys := []string{b.keys.Reservation(scope, a.ReservationID), b.keys.Index(scope, a.Index)}
 	argv := []any{a.ReservationID, string(a.Expected), decimal(a.NextMS)}
 	return enqueue(b, deferScript, scope, keys, argv, 3, func(v *values) DeferReply {
 		return DeferReply{Code: code(v, deferCodes), RetryCount: v.count(1), Status: v.status(2)}

@@ -36,15 +36,15 @@ func (b *Batch) Finish(scope reservation.Scope, a FinishArgs) *Result[[]bool] {
 	for i, status := range a.Path {
 		path[i], releasing = string(status), status == reservation.StatusReleased
 	}
-	keys := []string{scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry)}
+	keys := []string{b.keys.Index(scope, reservation.SendPending), b.keys.Index(scope, reservation.ReservationExpiry)}
 	if releasing {
-		keys = append(keys, scope.StockKey(), scope.SoldOutKey())
+		keys = append(keys, b.keys.Stock(scope), b.keys.SoldOut(scope))
 	}
 	argv := []any{strings.Join(path, " "), decimal(a.NowMS)}
 	for _, m := range a.Members {
-		keys = append(keys, scope.ReservationKey(m.ReservationID))
+		keys = append(keys, b.keys.Reservation(scope, m.ReservationID))
 		if releasing {
-			keys, argv = append(keys, scope.UserKey(m.UserID)), append(argv, m.ReservationID, m.Reason)
+			keys, argv = append(keys, b.keys.User(scope, m.UserID)), append(argv, m.ReservationID, m.Reason)
 		} else {
 			argv = append(argv, m.ReservationID, m.OrderID)
 		}

@@ -41,7 +41,7 @@ type MarkUserReply struct {
 // the caller saw. Seen may name another reservation only when ours has an
 // active order and that one has none.
 func (b *Batch) MarkUser(scope reservation.Scope, a MarkUserArgs) *Result[MarkUserReply] {
-	keys := []string{scope.ReservationKey(a.ReservationID), scope.UserKey(a.UserID)}
+	keys := []string{b.keys.Reservation(scope, a.ReservationID), b.keys.User(scope, a.UserID)}
 	argv := []any{a.ReservationID, a.Seen}
 	return enqueue(b, markUser, scope, keys, argv, 2, func(v *values) MarkUserReply {
 		return MarkUserReply{Code: code(v, markUserCodes), Marker: v.text(1)}

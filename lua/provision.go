@@ -53,7 +53,7 @@ type ProvisionReply struct {
 // Provision creates a scope's meta and stock if both are missing. Call it only for a scope that was never
 // confirmed: refilling a scope that has lost its keys would sell its stock twice.
 func (b *Batch) Provision(scope reservation.Scope, a ProvisionArgs) *Result[ProvisionReply] {
-	keys := []string{scope.MetaKey(), scope.StockKey()}
+	keys := []string{b.keys.Meta(scope), b.keys.Stock(scope)}
 	argv := []any{
 		scope.ActivityID, scope.SKUID, decimal(scope.Bucket), decimal(scope.Version), string(a.State),
 		decimal(a.StartsAtMS), decimal(a.EndsAtMS), decimal(a.RetentionUntilMS), decimal(a.SchemaVersion),

@@ -18,7 +18,7 @@ local function num(s)
   return n and n < 2^53 and n
 end
 local function text(n) return string.format('%.0f', n) end
-local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
+local function sale_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_.-]+$') end
 local function decimal(s) return s == '0' or s:find('^[1-9]%d*$') and (#s < 16 or s + 0 < 2^53) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
 local function millis(time)
@@ -31,7 +31,7 @@ if #KEYS ~= 2 or #ARGV ~= 11 then return wrong('ARGV') end
 local states = {PREPARED = true, ACTIVE = true, PAUSED = true, CLOSED = true}
 for i = 1, 11 do
   local right = true
-  if i <= 2 then right = id(ARGV[i])
+  if i <= 2 then right = sale_id(ARGV[i])
   elseif i <= 4 then right = decimal(ARGV[i])
   elseif i == 5 then right = states[ARGV[5]]
   else right = num(ARGV[i]) end

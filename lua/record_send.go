@@ -50,7 +50,7 @@ type RecordSendReply struct {
 
 // RecordSend records a send attempt before it is made, or the message's position afterwards.
 func (b *Batch) RecordSend(scope reservation.Scope, a RecordSendArgs) *Result[RecordSendReply] {
-	keys := []string{scope.ReservationKey(a.ReservationID)}
+	keys := []string{b.keys.Reservation(scope, a.ReservationID)}
 	argv := []any{a.ReservationID, string(a.Expected), string(a.Kind), a.Position, decimal(a.NowMS)}
 	return enqueue(b, recordSend, scope, keys, argv, 3, func(v *values) RecordSendReply {
 		return RecordSendReply{Code: code(v, recordSendCodes), SendCount: v.count(1), ResendCount: v.count(2)}

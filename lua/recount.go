@@ -54,7 +54,7 @@ type RecountReply struct {
 // still those that were seen, and sets or deletes soldout to match. The caller
 // publishes the scope's event.
 func (b *Batch) Recount(scope reservation.Scope, a RecountArgs) *Result[RecountReply] {
-	keys := []string{scope.MetaKey(), scope.StockKey(), scope.SoldOutKey()}
+	keys := []string{b.keys.Meta(scope), b.keys.Stock(scope), b.keys.SoldOut(scope)}
 	argv := []any{
 		a.Seen.Initial, a.Seen.Available, a.Seen.Reserved, a.Seen.ReleasedTotal,
 		decimal(a.Initial), decimal(a.Available), decimal(a.Reserved), decimal(a.ReleasedTotal), decimal(a.NowMS),

@@ -39,7 +39,7 @@ type ReindexReply struct {
 // Reindex puts an undecided reservation back into the indexes that lost it.
 func (b *Batch) Reindex(scope reservation.Scope, a ReindexArgs) *Result[ReindexReply] {
 	argv := []any{a.ReservationID, decimal(a.NowMS)}
-	return enqueue(b, reindex, scope, indexedKeys(scope, a.ReservationID), argv, 3, func(v *values) ReindexReply {
+	return enqueue(b, reindex, scope, b.indexedKeys(scope, a.ReservationID), argv, 3, func(v *values) ReindexReply {
 		return ReindexReply{Code: code(v, reindexCodes), Status: v.status(1), Added: v.integer(2)}
 	})
 }

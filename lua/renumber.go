@@ -38,7 +38,7 @@ type RenumberReply struct {
 
 // Renumber replaces a reservation's order_id, if it is still the one that was seen.
 func (b *Batch) Renumber(scope reservation.Scope, a RenumberArgs) *Result[RenumberReply] {
-	keys := []string{scope.ReservationKey(a.ReservationID)}
+	keys := []string{b.keys.Reservation(scope, a.ReservationID)}
 	return enqueue(b, renumber, scope, keys, []any{a.ReservationID, a.Seen, a.OrderID}, 2, func(v *values) RenumberReply {
 		return RenumberReply{Code: code(v, renumberCodes), Status: v.status(1)}
 	})

@@ -59,7 +59,7 @@ type ReserveReply struct {
 
 // Reserve takes one unit of the scope's stock for a user.
 func (b *Batch) Reserve(scope reservation.Scope, a ReserveArgs) *Result[ReserveReply] {
-	keys, argv := a.call(scope)
+	keys, argv := b.reserveCall(scope, a)
 	return enqueue(b, reserve, scope, keys, argv, 5, reserveReply)
 }
 
@@ -72,7 +72,7 @@ type TimedReserveReply struct {
 
 // ReserveTimed is [Batch.Reserve], and also returns the times of a new reservation, which its message needs.
 func (b *Batch) ReserveTimed(scope reservation.Scope, a ReserveArgs) *Result[TimedReserveReply] {
-	keys, argv := a.call(scope)
+	keys, argv := b.reserveCall(scope, a)
 	return enqueue(b, reserve, scope, keys, append(argv, "times"), anyLength, func(v *values) TimedReserveReply {
 		if len(v.all) == 7 {
 			return TimedReserveReply{reserveReply(v), v.number(5), v.number(6)}
@@ -82,11 +82,11 @@ func (b *Batch) ReserveTimed(scope reservation.Scope, a ReserveArgs) *Result[Tim
 	})
 }
 
-func (a ReserveArgs) call(scope reservation.Scope) (keys []string, argv []any) {
+func (b *Batch) reserveCall(scope reservation.Scope, a ReserveArgs) (keys []string, argv []any) {
 	keys = []string{
-		scope.MetaKey(), scope.StockKey(), scope.RequestKey(a.RequestID), scope.UserKey(a.UserID),
-		scope.ReservationKey(a.ReservationID), scope.IndexKey(reservation.SendPending),
-		scope.IndexKey(reservation.ReservationExpiry), scope.SoldOutKey(),
+		b.keys.Meta(scope), b.keys.Stock(scope), b.keys.Request(scope, a.RequestID), b.keys.User(scope, a.UserID),
+		b.keys.Reservation(scope, a.ReservationID), b.keys.Index(scope, reservation.SendPending),
+		b.keys.Index(scope, reservation.ReservationExpiry), b.keys.SoldOut(scope),
 	}
 	argv = []any{
 		a.RequestID, a.ReservationID, scope.ActivityID, scope.SKUID, a.UserID, decimal(scope.Version),

@@ -64,9 +64,9 @@ type RestoreReply struct {
 // finding needs [RestoreReleased]: its request result outlived the release and would pass as proof of a deducted unit.
 func (b *Batch) Restore(scope reservation.Scope, a RestoreArgs) *Result[RestoreReply] {
 	keys := []string{
-		scope.MetaKey(), scope.StockKey(), scope.RequestKey(a.RequestID), scope.UserKey(a.UserID),
-		scope.ReservationKey(a.ReservationID), scope.IndexKey(reservation.SendPending),
-		scope.IndexKey(reservation.ReservationExpiry), scope.SoldOutKey(),
+		b.keys.Meta(scope), b.keys.Stock(scope), b.keys.Request(scope, a.RequestID), b.keys.User(scope, a.UserID),
+		b.keys.Reservation(scope, a.ReservationID), b.keys.Index(scope, reservation.SendPending),
+		b.keys.Index(scope, reservation.ReservationExpiry), b.keys.SoldOut(scope),
 	}
 	argv := []any{
 		a.ReservationID, a.RequestID, a.UserID, scope.ActivityID, scope.SKUID, decimal(scope.Version),

@@ -43,8 +43,8 @@ type ReturnReply struct {
 // Return gives back the unit of a cancelled order and deletes its reservation (docs/returns.md).
 func (b *Batch) Return(scope reservation.Scope, a ReturnArgs) *Result[ReturnReply] {
 	keys := []string{
-		scope.StockKey(), scope.RequestKey(a.RequestID), scope.UserKey(a.UserID), scope.ReservationKey(a.ReservationID),
-		scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry), scope.SoldOutKey(),
+		b.keys.Stock(scope), b.keys.Request(scope, a.RequestID), b.keys.User(scope, a.UserID), b.keys.Reservation(scope, a.ReservationID),
+		b.keys.Index(scope, reservation.SendPending), b.keys.Index(scope, reservation.ReservationExpiry), b.keys.SoldOut(scope),
 	}
 	return enqueue(b, returnUnit, scope, keys, []any{a.ReservationID, decimal(a.UpdatedAtMS)}, 4, func(v *values) ReturnReply {
 		return ReturnReply{Code: code(v, returnCodes), Available: v.number(1), MarkerDeleted: v.flag(2), Status: v.status(3)}

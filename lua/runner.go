@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 const (
@@ -26,6 +28,7 @@ const (
 type Runner struct {
 	single   *redis.Client
 	cluster  *redis.ClusterClient
+	keys     reservation.Keyspace
 	pipeline int
 	inFlight int
 	grace    time.Duration // settleGrace
@@ -34,7 +37,7 @@ type Runner struct {
 	nodes map[string]*node // by address
 }
 
-// Option changes a limit of a [Runner].
+// Option changes a setting of a [Runner].
 type Option func(*Runner)
 
 // WithPipeline sets how many calls go into one pipeline at most (256).
@@ -42,6 +45,9 @@ func WithPipeline(calls int) Option { return func(r *Runner) { r.pipeline = max(
 
 // WithInFlight sets how many pipelines, over all batches, may be in flight to one node (4).
 func WithInFlight(pipelines int) Option { return func(r *Runner) { r.inFlight = max(pipelines, 1) } }
+
+// WithKeyspace sets the prefix of all keys ("seckill:").
+func WithKeyspace(keys reservation.Keyspace) Option { return func(r *Runner) { r.keys = keys } }
 
 // NewRunner makes a runner for a *redis.Client (standalone or Sentinel) or a
 // *redis.ClusterClient. It refuses with [ErrUnsafeClient] a client that
@@ -65,11 +71,14 @@ func NewRunner(client redis.UniversalClient, options ...Option) (*Runner, error)
 	for _, option := range options {
 		option(r)
 	}
+	if err := r.keys.Validate(); err != nil {
+		return nil, err
+	}
 	return r, nil
 }
 
 // Batch starts an empty batch.
-func (r *Runner) Batch() *Batch { return &Batch{runner: r} }
+func (r *Runner) Batch() *Batch { return &Batch{runner: r, keys: r.keys} }
 
 // outcome is what became of a call at one node.
 type outcome struct {

@@ -39,7 +39,7 @@ func (b *Batch) ScanPage(scope reservation.Scope, a ScanPageArgs) *Result[ScanPa
 	argv := []any{string(a.Kind), strconv.FormatUint(a.Cursor, 10), strconv.Itoa(max(a.Count, 1))}
 	keys := []string{a.Key}
 	if a.Kind == ScanKeys {
-		keys = append(keys, scope.StockKey())
+		keys = append(keys, b.keys.Stock(scope))
 	}
 	result := enqueue(b, scanPage, scope, keys, argv, 3, func(v *values) ScanPageReply {
 		return ScanPageReply{Server: v.text(0), Cursor: v.cursor(1), Items: v.texts(2)}

@@ -38,7 +38,7 @@ type SetStateReply struct {
 // SetState changes a scope's state, if it is still the expected one.
 func (b *Batch) SetState(scope reservation.Scope, a SetStateArgs) *Result[SetStateReply] {
 	argv := []any{string(a.Expected), string(a.Target), "0"}
-	return enqueue(b, setState, scope, []string{scope.MetaKey()}, argv, 2, func(v *values) SetStateReply {
+	return enqueue(b, setState, scope, []string{b.keys.Meta(scope)}, argv, 2, func(v *values) SetStateReply {
 		return SetStateReply{Code: code(v, setStateCodes), State: State(v.text(1))}
 	})
 }

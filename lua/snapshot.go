@@ -27,8 +27,8 @@ type SnapshotReply struct {
 // Snapshot reads a scope's numbers at one instant. It never writes.
 func (b *Batch) Snapshot(scope reservation.Scope) *Result[SnapshotReply] {
 	keys := []string{
-		scope.MetaKey(), scope.StockKey(),
-		scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry),
+		b.keys.Meta(scope), b.keys.Stock(scope),
+		b.keys.Index(scope, reservation.SendPending), b.keys.Index(scope, reservation.ReservationExpiry),
 	}
 	return enqueue(b, snapshot, scope, keys, nil, 12, func(v *values) SnapshotReply {
 		return SnapshotReply{

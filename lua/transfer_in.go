@@ -45,5 +45,5 @@ type TransferInArgs struct {
 // seen to have left the donor.
 func (b *Batch) TransferIn(scope reservation.Scope, a TransferInArgs) *Result[TransferReply[TransferInCode]] {
 	argv := []any{a.TransferID, decimal(a.Target), string(a.Mode), decimal(a.NowMS)}
-	return enqueue(b, transferIn, scope, transferKeys(scope, a.TransferID), argv, 4, transferReply(transferInCodes))
+	return enqueue(b, transferIn, scope, b.transferKeys(scope, a.TransferID), argv, 4, transferReply(transferInCodes))
 }

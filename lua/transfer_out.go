@@ -54,11 +54,11 @@ type TransferReply[C ~int64] struct {
 // TransferOut raises the units taken from the donor to the target. Commit the journal row first.
 func (b *Batch) TransferOut(scope reservation.Scope, a TransferOutArgs) *Result[TransferReply[TransferOutCode]] {
 	argv := []any{a.TransferID, decimal(a.Target), string(a.Mode), decimal(a.NowMS)}
-	return enqueue(b, transferOut, scope, transferKeys(scope, a.TransferID), argv, 4, transferReply(transferOutCodes))
+	return enqueue(b, transferOut, scope, b.transferKeys(scope, a.TransferID), argv, 4, transferReply(transferOutCodes))
 }
 
-func transferKeys(scope reservation.Scope, id string) []string {
-	return []string{scope.MetaKey(), scope.StockKey(), scope.TransferKey(id), scope.SoldOutKey()}
+func (b *Batch) transferKeys(scope reservation.Scope, id string) []string {
+	return []string{b.keys.Meta(scope), b.keys.Stock(scope), b.keys.Transfer(scope, id), b.keys.SoldOut(scope)}
 }
 
 func transferReply[C ~int64](codes map[C]string) func(*values) TransferReply[C] {

@@ -38,9 +38,9 @@ type TransferReadReply struct {
 // instant. It never writes.
 func (b *Batch) TransferRead(scope reservation.Scope, transferIDs []string) *Result[TransferReadReply] {
 	keys := make([]string, 0, 2+len(transferIDs))
-	keys = append(keys, scope.MetaKey(), scope.StockKey())
+	keys = append(keys, b.keys.Meta(scope), b.keys.Stock(scope))
 	for _, id := range transferIDs {
-		keys = append(keys, scope.TransferKey(id))
+		keys = append(keys, b.keys.Transfer(scope, id))
 	}
 	return enqueue(b, transferRead, scope, keys, nil, 6+3*len(transferIDs), func(v *values) TransferReadReply {
 		r := TransferReadReply{

@@ -48,15 +48,15 @@ func (b *Batch) Transition(scope reservation.Scope, a TransitionArgs) *Result[Tr
 		a.ReservationID, string(a.Target), decimal(a.NowMS), decimal(a.NextRetryMS),
 		a.MessageID, a.OrderID, a.ErrorCode, a.Position,
 	}
-	return enqueue(b, transition, scope, indexedKeys(scope, a.ReservationID), argv, 3, func(v *values) TransitionReply {
+	return enqueue(b, transition, scope, b.indexedKeys(scope, a.ReservationID), argv, 3, func(v *values) TransitionReply {
 		return TransitionReply{Code: code(v, transitionCodes), Current: v.status(1), Target: v.status(2)}
 	})
 }
 
 // indexedKeys are a reservation and the two indexes that may hold it.
-func indexedKeys(scope reservation.Scope, reservationID string) []string {
+func (b *Batch) indexedKeys(scope reservation.Scope, reservationID string) []string {
 	return []string{
-		scope.ReservationKey(reservationID),
-		scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry),
+		b.keys.Reservation(scope, reservationID),
+		b.keys.Index(scope, reservation.SendPending), b.keys.Index(scope, reservation.ReservationExpiry),
 	}
 }

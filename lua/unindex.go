@@ -38,7 +38,7 @@ type UnindexReply struct {
 // Unindex drops the leftover index members of a decided reservation.
 func (b *Batch) Unindex(scope reservation.Scope, a UnindexArgs) *Result[UnindexReply] {
 	argv := []any{a.ReservationID}
-	return enqueue(b, unindex, scope, indexedKeys(scope, a.ReservationID), argv, 3, func(v *values) UnindexReply {
+	return enqueue(b, unindex, scope, b.indexedKeys(scope, a.ReservationID), argv, 3, func(v *values) UnindexReply {
 		return UnindexReply{Code: code(v, unindexCodes), Status: v.status(1), Removed: v.integer(2)}
 	})
 }

@@ -1354,8 +1354,8 @@ BEGIN
     END IF;
 END $$;
 
--- In force since 00001_claims.sql.
-CREATE FUNCTION seckill.parse_scope(
+-- In force since 00100_dots_in_sale_ids.sql.
+CREATE OR REPLACE FUNCTION seckill.parse_scope(
     tag text, OUT activity_id text, OUT sku_id text, OUT activity_version bigint, OUT bucket_id bigint)
 LANGUAGE plpgsql IMMUTABLE SET search_path = seckill, pg_temp AS $$
 DECLARE
@@ -1365,7 +1365,7 @@ BEGIN
         RETURN;
     END IF;
     -- A pattern with bounds such as {1,128} takes half a millisecond a row; this is run for every fence.
-    part := regexp_match(tag, '^a:([A-Za-z0-9_-]+):s:([A-Za-z0-9_-]+):v:(0|[1-9][0-9]*):b:(0|[1-9][0-9]*)$');
+    part := regexp_match(tag, '^a:([A-Za-z0-9_.-]+):s:([A-Za-z0-9_.-]+):v:(0|[1-9][0-9]*):b:(0|[1-9][0-9]*)$');
     IF part IS NULL OR length(part[1]) > 128 OR length(part[2]) > 128 OR length(part[3]) > 16 OR length(part[4]) > 16 THEN
         RAISE EXCEPTION '% is not a scope: want a:<activity>:s:<sku>:v:<version>:b:<bucket>', quote_literal(left(tag, 80))
             USING ERRCODE = 'invalid_parameter_value';

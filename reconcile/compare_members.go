@@ -66,10 +66,10 @@ func judgeExpiry(v view) []contradiction {
 	s := v.state
 	var keys []string
 	if s.NoExpiry {
-		keys = append(keys, s.Scope.ReservationKey(s.ID))
+		keys = append(keys, s.Keys.Reservation(s.Scope, s.ID))
 	}
 	if s.MarkerNoExpiry && s.Marker == s.ID { // otherwise it is checked with the other reservation
-		keys = append(keys, s.Scope.UserKey("")+"…") // a user id is not shown
+		keys = append(keys, s.Keys.User(s.Scope, "")+"…") // a user id is not shown
 	}
 	if len(keys) == 0 {
 		return nil
@@ -133,7 +133,7 @@ func judgeLeaked(v view) []contradiction {
 func (v view) lost(cause, message string) contradiction {
 	c := v.found(CheckLostReservation, cause, message)
 	o := v.record.Orders[0]
-	if reservation.ValidateID(o.UserID) != nil || reservation.ValidateID(o.RequestID) != nil {
+	if reservation.ValidateBuyerID(o.UserID) != nil || reservation.ValidateBuyerID(o.RequestID) != nil {
 		c.manual, c.message = true, message+"; restore_impossible: the order names no user or no request"
 	}
 	return c

@@ -33,11 +33,41 @@ func isID(text string) bool {
 // ErrInvalidID means that a string is not an identifier of the contract.
 var ErrInvalidID = errors.New("identifiers are 1 to 128 of A-Z a-z 0-9 _ -")
 
-// ValidateID checks an identifier: it becomes part of Redis keys and of
-// |-separated values, so nothing else may pass.
+// ValidateID checks a reservation id, or any id that is given to this project's reserve.lua.
 func ValidateID(id string) error {
 	if !isID(id) {
 		return fmt.Errorf("%.140q: %w", id, ErrInvalidID)
+	}
+	return nil
+}
+
+// idError refuses an id of a kind that allows more than [ValidateID]. It is an [ErrInvalidID] that names its own rule.
+type idError string
+
+func (e idError) Error() string { return string(e) }
+
+// Is makes it an [ErrInvalidID].
+func (idError) Is(target error) bool { return target == ErrInvalidID }
+
+const (
+	errSaleID  = idError("activity and SKU ids are 1 to 128 of A-Z a-z 0-9 _ - . and not dots alone")
+	errBuyerID = idError("user and request ids are 1 to 128 bytes without { } |")
+)
+
+// ValidateSaleID checks an activity or SKU id as a shop's own scripts may use it: like [ValidateID], and with dots.
+// Dots alone are refused, because they could not be part of a URL's path.
+func ValidateSaleID(id string) error {
+	if !isID(strings.ReplaceAll(id, ".", "-")) || strings.Trim(id, ".") == "" {
+		return fmt.Errorf("%.140q: %w", id, errSaleID)
+	}
+	return nil
+}
+
+// ValidateBuyerID checks a user or request id as a shop's own scripts may use it, such as an e-mail address. Only
+// what would break a hash tag or a request result is refused. The error does not show the id.
+func ValidateBuyerID(id string) error {
+	if id == "" || len(id) > 128 || strings.ContainsAny(id, "{}|") {
+		return errBuyerID
 	}
 	return nil
 }

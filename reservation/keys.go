@@ -1,9 +1,6 @@
 package reservation
 
-import (
-	"hash/fnv"
-	"strconv"
-)
+import "hash/fnv"
 
 // RequestShards is the number of request-result hashes of a scope.
 const RequestShards = 256
@@ -21,48 +18,44 @@ const (
 	ReservationExpiry Index = "reservation_expiry"
 )
 
-func (s Scope) key(suffix string) string {
-	// The tag is spelt out so that a key costs one allocation: a comparison builds millions.
-	return "seckill:{a:" + s.ActivityID + ":s:" + s.SKUID +
-		":v:" + strconv.FormatInt(s.Version, 10) + ":b:" + strconv.FormatInt(s.Bucket, 10) + "}:" + suffix
-}
-
 // MetaKey is the hash of the scope's state, times and retention.
-func (s Scope) MetaKey() string { return s.key("meta") }
+func (s Scope) MetaKey() string { return DefaultKeyspace.Meta(s) }
 
 // StockKey is the hash of initial, available, reserved and released_total.
-func (s Scope) StockKey() string { return s.key("stock") }
+func (s Scope) StockKey() string { return DefaultKeyspace.Stock(s) }
 
 // PostgresKey notes which PostgreSQL decides the scope. Only the reconciler uses it.
-func (s Scope) PostgresKey() string { return s.key("postgres") }
+func (s Scope) PostgresKey() string { return DefaultKeyspace.Postgres(s) }
 
 // SoldOutKey is the marker that a gateway reads before it runs the script.
-func (s Scope) SoldOutKey() string { return s.key("soldout") }
+func (s Scope) SoldOutKey() string { return DefaultKeyspace.SoldOut(s) }
 
 // UserKey holds the reservation id of the user's live reservation.
-func (s Scope) UserKey(userID string) string { return s.key("user:" + userID) }
+func (s Scope) UserKey(userID string) string { return DefaultKeyspace.User(s, userID) }
 
 // ReservationKey is the reservation's hash.
-func (s Scope) ReservationKey(reservationID string) string { return s.key("resv:" + reservationID) }
+func (s Scope) ReservationKey(reservationID string) string {
+	return DefaultKeyspace.Reservation(s, reservationID)
+}
 
 // IndexKey is the key of one of the two indexes.
-func (s Scope) IndexKey(index Index) string { return s.key(string(index)) }
+func (s Scope) IndexKey(index Index) string { return DefaultKeyspace.Index(s, index) }
 
 // TransferKey is the idempotency marker of a cross-bucket transfer leg.
-func (s Scope) TransferKey(transferID string) string { return s.key("transfer:" + transferID) }
+func (s Scope) TransferKey(transferID string) string { return DefaultKeyspace.Transfer(s, transferID) }
 
 // RequestShardKey is the shard'th request-result hash, 0 ≤ shard < [RequestShards].
 func (s Scope) RequestShardKey(shard int) string {
-	return s.key("req:" + strconv.Itoa(shard/100) + strconv.Itoa(shard/10%10) + strconv.Itoa(shard%10))
+	return DefaultKeyspace.RequestShard(s, shard)
 }
 
 // RequestKey is the request-result hash that holds requestID.
 func (s Scope) RequestKey(requestID string) string {
-	return s.RequestShardKey(RequestShard(requestID))
+	return DefaultKeyspace.Request(s, requestID)
 }
 
 // EventsChannel is the Pub/Sub channel of sell-out and restock notices.
-func (s Scope) EventsChannel() string { return s.key("events") }
+func (s Scope) EventsChannel() string { return DefaultKeyspace.Events(s) }
 
 // Payloads on a scope's events channel.
 const (
@@ -72,7 +65,7 @@ const (
 
 // CurrentVersionKey holds the version of the activity that is on sale.
 func CurrentVersionKey(activityID string) string {
-	return "seckill:activity:" + activityID + ":current_version"
+	return DefaultKeyspace.CurrentVersion(activityID)
 }
 
 // RequestShard is FNV-1a-32(request_id) mod 256.

@@ -73,8 +73,8 @@ func checkWords(status, userID string) error {
 	if status == "" || strings.ContainsFunc(status, func(c rune) bool { return (c < 'A' || c > 'Z') && c != '_' }) {
 		return errors.New("status: want capital letters")
 	}
-	if ValidateID(userID) != nil { // its error would show the user id
-		return fmt.Errorf("user_id: %w", ErrInvalidID)
+	if err := ValidateBuyerID(userID); err != nil {
+		return fmt.Errorf("user_id: %w", err)
 	}
 	return nil
 }

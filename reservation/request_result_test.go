@@ -46,7 +46,7 @@ func TestParseMalformedRequestResult(t *testing.T) {
 		"0|a||QUEUED|u": "a", "0|a|x|QUEUED|u": "a", "0|a|-2|QUEUED|u": "a", "0|a|--1|QUEUED|u": "a", "0|a|+1|QUEUED|u": "a", "0|a|1.5|QUEUED|u": "a",
 		"0|a|9007199254740992|QUEUED|u": "a", "15||x|SOLD_OUT|u": "",
 		"0|a|1||u": "a", "0|a|1|queued|u": "a", "0|a|1|QUEUED 1|u": "a", "0|a|1|QUEU-ED|u": "a",
-		"0|a|1|QUEUED|": "a", "0|a|1|QUEUED|a b": "a", "0|a|1|QUEUED|" + long: "a",
+		"0|a|1|QUEUED|": "a", "0|a|1|QUEUED|a{b": "a", "0|a|1|QUEUED|" + long: "a",
 	} {
 		got, err := reservation.ParseRequestResult(value)
 		if err == nil {
@@ -66,7 +66,7 @@ func TestRequestResultShowsNoUser(t *testing.T) {
 	for value, want := range map[string]string{
 		"0|a|x|QUEUED|alice":     "0|a|x|QUEUED|…",
 		"0|a|1|QUEUED|alice|bob": "0|a|1|QUEUED|…",
-		"0|a|1|QUEUED|alice b":   "0|a|1|QUEUED|…",
+		"0|a|1|QUEUED|alice{b":   "0|a|1|QUEUED|…",
 		"0|a|1":                  "0|a|1",
 		"":                       "",
 	} {

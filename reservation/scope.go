@@ -20,10 +20,10 @@ type Scope struct {
 
 // Validate reports the first part of the scope that the contract refuses.
 func (s Scope) Validate() error {
-	if err := ValidateID(s.ActivityID); err != nil {
+	if err := ValidateSaleID(s.ActivityID); err != nil {
 		return fmt.Errorf("activity_id: %w", err)
 	}
-	if err := ValidateID(s.SKUID); err != nil {
+	if err := ValidateSaleID(s.SKUID); err != nil {
 		return fmt.Errorf("sku_id: %w", err)
 	}
 	if s.Version < 0 || s.Version >= MaxNumber {
@@ -44,7 +44,7 @@ func (s Scope) Tag() string {
 // String is the tag: scopes are named in logs, tasks and tables by it.
 func (s Scope) String() string { return s.Tag() }
 
-var tagPattern = regexp.MustCompile(`^a:([A-Za-z0-9_-]{1,128}):s:([A-Za-z0-9_-]{1,128}):v:(0|[1-9][0-9]{0,15}):b:(0|[1-9][0-9]{0,15})$`)
+var tagPattern = regexp.MustCompile(`^a:([A-Za-z0-9_.-]{1,128}):s:([A-Za-z0-9_.-]{1,128}):v:(0|[1-9][0-9]{0,15}):b:(0|[1-9][0-9]{0,15})$`)
 
 // ParseTag is the inverse of [Scope.Tag].
 func ParseTag(tag string) (Scope, error) {

@@ -85,7 +85,7 @@ func TestVersionlessOrdersStaySoBesideAnUnregisteredVersion(t *testing.T) {
 	s.run(exitDone, createSecond)
 	s.buy(s.at(2, 0), "a")
 	s.sql(`DELETE FROM seckill.scope WHERE activity_version = 2; DELETE FROM seckill.scope_allocation WHERE activity_version = 2`)
-	s.run(exitDone, strings.Replace(createSecond, "version 2", "version 3", 1))
+	s.run(exitDone, strings.Replace(createSecond, "version 2", "version 3 --force", 1))
 	s.wantClaims("a:")
 }
 

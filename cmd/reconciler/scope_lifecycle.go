@@ -97,6 +97,10 @@ scope up: the daemon stops working on it and opens no more tasks for it.`,
 func scopeMove(a *app, target lua.State, cmd *cobra.Command) *cobra.Command {
 	cmd.Args = args()
 	chosen := selectorFlags(cmd, true)
+	var force bool
+	if target == lua.StateClosed {
+		cmd.Flags().BoolVar(&force, "force", false, "close although another PostgreSQL decides the sale")
+	}
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -105,7 +109,7 @@ func scopeMove(a *app, target lua.State, cmd *cobra.Command) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := moveScopes(ctx, cmd.ErrOrStderr(), m, scopes, target, by); err != nil {
+			if err := moveScopes(ctx, cmd.ErrOrStderr(), m, scopes, target, by, force); err != nil {
 				return err
 			}
 			a.warnIfNotCurrent(ctx, m, chosen.activity, chosen.version)
@@ -116,11 +120,15 @@ func scopeMove(a *app, target lua.State, cmd *cobra.Command) *cobra.Command {
 }
 
 // moveScopes moves the scopes, and says which of them Redis has lost.
-func moveScopes(ctx context.Context, notes io.Writer, m *sales.Manager, scopes []reservation.Scope, target lua.State, by *act) error {
+func moveScopes(ctx context.Context, notes io.Writer, m *sales.Manager, scopes []reservation.Scope, target lua.State, by *act, force bool) error {
 	if target != lua.StateClosed {
 		return m.Change(ctx, scopes, target, by.actor, by.reason)
 	}
-	lost, err := m.Close(ctx, scopes, by.actor, by.reason)
+	closeScopes := m.Close
+	if force {
+		closeScopes = m.ForceClose
+	}
+	lost, err := closeScopes(ctx, scopes, by.actor, by.reason)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/view"
 )
 
-const forceUsage = "go ahead although the dates or the version number look mistyped"
+const forceUsage = "go ahead although the dates or the version number look mistyped, or the sale on offer is not this database's"
 
 // checkCreation makes every check that comes before a creation. A dry run also prints the preview.
 func (a *app) checkCreation(ctx context.Context, m *sales.Manager, out *result, specs []sales.Spec, dryRun, force bool) error {

@@ -78,7 +78,7 @@ func (g *guardedValue) spell(text string) (string, error) {
 	switch g.Type() {
 	case "string":
 		if text != "" && (g.flag.Name == "activity" || g.flag.Name == "sku") {
-			return text, reservation.ValidateID(text)
+			return text, reservation.ValidateSaleID(text)
 		}
 		return text, nil
 	case "duration":

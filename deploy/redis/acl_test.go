@@ -167,6 +167,18 @@ func (s *shop) gateway() *client.Gateway {
 	return g
 }
 
+func TestUsersWorkInAnotherDatabase(t *testing.T) {
+	t.Parallel()
+	s := open(t, stacktest.RedisTarget{Addrs: []string{stacktest.Shared(t).Redis().Addr()}})
+	for _, role := range []string{"seckill-gateway", "seckill-consumer", "seckill-daemon", "seckill-reader"} {
+		c := redis.NewClient(&redis.Options{Addr: s.target.Addrs[0], DB: 3, Username: role + s.suffix, Password: password, ReadTimeout: stacktest.Patience})
+		if err := c.Exists(t.Context(), s.scope.ReservationKey("r")).Err(); err != nil {
+			t.Errorf("%s: %v", role, err)
+		}
+		_ = c.Close()
+	}
+}
+
 // forbidden lists the commands that no role may run.
 var forbidden = [][]any{
 	{"flushall"},

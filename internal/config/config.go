@@ -126,6 +126,11 @@ type Redis struct {
 	// How the servers are arranged. auto: sentinel if sentinel.master is set,
 	// else what the first server that answers says.
 	Mode string `yaml:"mode" oneof:"auto standalone sentinel cluster"`
+	// Number of the database that holds the sales. A cluster has only 0.
+	DB int `yaml:"db"`
+	// What all keys and channels begin with, up to the brace of the hash tag. Gateways and
+	// consumers must use the same.
+	KeyPrefix string `yaml:"key_prefix"`
 	// ACL user; empty for the default user.
 	Username string `yaml:"username"`
 	// Password of that user.

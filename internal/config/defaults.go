@@ -15,6 +15,7 @@ func Default() Config { //nolint:funlen // one table
 		Redis: Redis{
 			Addrs:          []string{"127.0.0.1:6379"},
 			Mode:           RedisAuto,
+			KeyPrefix:      string(reservation.DefaultKeyspace),
 			DialTimeout:    2 * time.Second,
 			CommandTimeout: 2 * time.Second,
 			BusyPercent:    20,

@@ -41,6 +41,7 @@ func (c Config) Validate() error {
 	k.words(c)
 	k.policy(c.Policy())
 	k.redis(c.Redis)
+	k.redisKeys(c.Redis)
 	k.postgres(c.Postgres)
 	k.rocketmq(c.RocketMQ)
 	k.workers(c)
@@ -105,6 +106,16 @@ func (k *checker) redis(r Redis) {
 	}
 	if r.Username != "" && r.Password == "" {
 		k.failf("redis.password", "is not set, but redis.username is")
+	}
+}
+
+func (k *checker) redisKeys(r Redis) {
+	k.atLeast("redis.db", r.DB, 0)
+	if r.DB != 0 && r.Mode == RedisCluster {
+		k.failf("redis.db", "is %d, but a cluster has only database 0: use redis.key_prefix instead", r.DB)
+	}
+	if err := reservation.Keyspace(r.KeyPrefix).Validate(); err != nil {
+		k.failf("redis.key_prefix", "%w", err)
 	}
 }
 

@@ -15,10 +15,10 @@ type link struct{ Text, Path string }
 func named(kind, subject string) link {
 	path := pathOfTag(subject)
 	switch {
-	case path != "" || reservation.ValidateID(subject) != nil:
-	case kind == reconcile.CheckRequestResultMismatch:
+	case path != "":
+	case kind == reconcile.CheckRequestResultMismatch && reservation.ValidateBuyerID(subject) == nil:
 		path = "/reservations?request=" + url.QueryEscape(subject)
-	default:
+	case reservation.ValidateID(subject) == nil:
 		path = "/reservations?id=" + url.QueryEscape(subject)
 	}
 	return link{subject, path}

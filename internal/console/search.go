@@ -73,6 +73,13 @@ func (c *Console) search(w http.ResponseWriter, r *http.Request, kind, id string
 	}
 	// Ids are pasted from logs, or typed with a Chinese keyboard.
 	s := &search{ID: strings.Trim(width.Fold.String(id), " \t\r\n\"'`{},#")}
+	if s.ID != id && kind != "reservation" && reservation.ValidateBuyerID(id) == nil { // a buyer's id may hold just those characters
+		typed := &search{ID: id}
+		if c.runFinders(r.Context(), typed, cmp.Or(kind, "buyer")); len(typed.Found) > 0 {
+			c.render(w, r, http.StatusOK, "search", typed)
+			return nil
+		}
+	}
 	if s.ID != "" {
 		c.runFinders(r.Context(), s, kind)
 		if s.BuyersSkipped = kind == "" && !s.Empty() && len(s.Found) == 0; kind == "" && s.Empty() {

@@ -222,7 +222,7 @@ func (c *count) match(ctx context.Context, page []Ref) error {
 // whose index holds it.
 func (c *count) meet(o Order, members map[Ref]struct{}) {
 	versions := []int64{o.Version}
-	if c.sku.unversioned(o) {
+	if o.Version < 0 {
 		versions = c.versions(false)
 	}
 	for _, o.Version = range versions {
@@ -247,7 +247,7 @@ func (t *tally) meet(o Order) {
 // countOrders counts O of every scope.
 func (c *count) countOrders(ctx context.Context, strays bool) error {
 	versions := c.versions(strays)
-	counts, err := c.orders.Count(ctx, c.sku.SKU.ActivityID, c.sku.SKU.SKUID, versions)
+	counts, err := c.readCounts(ctx, versions)
 	if err != nil {
 		return err
 	}
@@ -282,6 +282,15 @@ func (c *count) countOrders(ctx context.Context, strays bool) error {
 		return nil
 	}
 	return c.countRest(ctx, walk, rest)
+}
+
+// readCounts also finds out which versions the orders that name none may belong to.
+func (c *count) readCounts(ctx context.Context, versions []int64) ([]OrderCount, error) {
+	counts, err := c.orders.Count(ctx, c.sku.SKU.ActivityID, c.sku.SKU.SKUID, versions)
+	if err == nil && slices.ContainsFunc(counts, func(n OrderCount) bool { return n.Version < 0 }) {
+		err = c.findOtherVersions(ctx, c.sku)
+	}
+	return counts, err
 }
 
 // countRest counts the orders that must be looked at one by one, and then reads the shop's counter.
@@ -339,7 +348,7 @@ func (c *count) countPage(ctx context.Context, page []Order) error {
 	for i, o := range page {
 		versionless[i] = c.sku.unversioned(o)
 	}
-	if err := c.FindVersions(ctx, c.sku, page); err != nil {
+	if err := c.findVersions(ctx, c.sku, page); err != nil {
 		return err
 	}
 	var refs []Ref

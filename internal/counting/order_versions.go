@@ -23,7 +23,7 @@ func (k *SKUReading) OwnerOf(o Order) (owner *ScopeReading, ok bool) {
 // are several.
 func (k *SKUReading) versionOf(number int64) (Version, bool) {
 	if number < 0 {
-		if len(k.SKU.Versions) != 1 {
+		if !k.hasOneVersion() {
 			return Version{}, false
 		}
 		return k.SKU.Versions[0], true
@@ -41,7 +41,7 @@ func (v Version) registered(bucket int64) bool {
 }
 
 // unversioned reports whether only the reservation can tell the order's version.
-func (k *SKUReading) unversioned(o Order) bool { return o.Version < 0 && len(k.SKU.Versions) != 1 }
+func (k *SKUReading) unversioned(o Order) bool { return o.Version < 0 && !k.hasOneVersion() }
 
 // beforeVersion is the margin by which a claim must predate a version to rule it out. It far exceeds any clock
 // skew.
@@ -49,11 +49,11 @@ const beforeVersion = 10 * time.Minute
 
 // begun returns the versions that had started when the order was claimed.
 func (k *SKUReading) begun(o Order) []Version {
-	begun := slices.DeleteFunc(slices.Clone(k.SKU.Versions), func(v Version) bool {
+	begun := slices.DeleteFunc(k.possibleVersions(), func(v Version) bool {
 		return !o.ClaimedAt.IsZero() && o.ClaimedAt.Add(beforeVersion).Before(v.StartsAt)
 	})
 	if len(begun) == 0 { // then the times say nothing
-		return k.SKU.Versions
+		return k.possibleVersions()
 	}
 	return begun
 }
@@ -72,6 +72,15 @@ type versionSearch struct {
 // FindVersions fills in missing versions: by the claim's time, then by the hash, then by other traces in
 // Redis. Without proof an order keeps none. A failed read proves nothing and gives a [*redisError].
 func (c *Counter) FindVersions(ctx context.Context, k *SKUReading, orders []Order) error {
+	if slices.ContainsFunc(orders, func(o Order) bool { return o.Version < 0 }) {
+		if err := c.findOtherVersions(ctx, k); err != nil {
+			return err
+		}
+	}
+	return c.findVersions(ctx, k, orders)
+}
+
+func (c *Counter) findVersions(ctx context.Context, k *SKUReading, orders []Order) error {
 	open := k.versionsByTime(orders)
 	k.Versionless = k.Versionless || len(open) > 0
 	return c.versionsByRedis(ctx, k, open)

@@ -39,11 +39,10 @@ func (c *Counter) placeOrders(ctx context.Context, placer Placer, activityID, sk
 	if err := orders.Fix(ctx); err != nil {
 		return err
 	}
-	opened, err := c.openedVersions(ctx, activityID, skuID)
-	if err != nil || len(opened) == 0 {
+	k, err := c.openedVersions(ctx, activityID, skuID)
+	if err != nil || len(k.SKU.Versions) == 0 {
 		return err
 	}
-	k := &SKUReading{SKU: SKU{ActivityID: activityID, SKUID: skuID, Versions: opened}}
 	walk := OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: []int64{}, Versionless: true, Limit: c.batch()}
 	return orders.Walk(ctx, walk, func(page []Order) error {
 		proved, err := c.provedVersions(ctx, k, page)
@@ -59,18 +58,22 @@ func (c *Counter) placeOrders(ctx context.Context, placer Placer, activityID, sk
 	})
 }
 
-// openedVersions returns the versions that may have sold something. It returns none while Redis holds an
-// unregistered version, since any order could belong to that one.
-func (c *Counter) openedVersions(ctx context.Context, activityID, skuID string) ([]Version, error) {
+// openedVersions returns a reading of the versions that may have sold something. It has none while a version
+// that is newer than the oldest registered one waits for its import.
+func (c *Counter) openedVersions(ctx context.Context, activityID, skuID string) (*SKUReading, error) {
 	skus, err := c.Registry.SKUs(ctx, activityID, skuID)
 	if err != nil || len(skus) != 1 {
-		return nil, err
+		return &SKUReading{}, err
 	}
 	if strays := c.Stocks.Unregistered(ctx, skus)[0]; strays.Err != nil || len(strays.Scopes) > 0 {
-		return nil, strays.Err
+		return &SKUReading{}, strays.Err
+	}
+	k := &SKUReading{SKU: skus[0]}
+	if err := c.findOtherVersions(ctx, k); err != nil {
+		return k, err
 	}
 	const prepared = "PREPARED"
-	return slices.DeleteFunc(slices.Clone(skus[0].Versions), func(v Version) bool {
+	k.SKU.Versions = slices.DeleteFunc(slices.Clone(skus[0].Versions), func(v Version) bool {
 		scopes := make([]reservation.Scope, len(v.Buckets))
 		for i, b := range v.Buckets {
 			if b.State != prepared {
@@ -80,14 +83,15 @@ func (c *Counter) openedVersions(ctx context.Context, activityID, skuID string) 
 		}
 		// Redis opens a version before the registry notes it.
 		return !slices.ContainsFunc(c.Stocks.Stocks(ctx, scopes), func(s StockReply) bool { return s.State != prepared })
-	}), nil
+	})
+	return k, nil
 }
 
 // provedVersions groups orders without a version by the version that they provably belong to. It leaves out
 // those placed by their claim's time, which cannot get lost.
 func (c *Counter) provedVersions(ctx context.Context, k *SKUReading, orders []Order) (map[int64][]string, error) {
 	proved := map[int64][]string{}
-	if len(k.SKU.Versions) == 1 {
+	if k.hasOneVersion() {
 		only := k.SKU.Versions[0].Number
 		for _, o := range orders {
 			if o.Version < 0 {
@@ -101,7 +105,7 @@ func (c *Counter) provedVersions(ctx context.Context, k *SKUReading, orders []Or
 		return nil, err
 	}
 	for _, o := range open {
-		if o.Version >= 0 {
+		if slices.ContainsFunc(k.SKU.Versions, func(v Version) bool { return v.Number == o.Version }) {
 			proved[o.Version] = append(proved[o.Version], o.ReservationID)
 		}
 	}

@@ -221,8 +221,9 @@ type MemberQuery struct {
 // MemberState is what Redis holds of a reservation.
 type MemberState struct {
 	reservation.Member
-	NoExpiry bool   // the hash exists and never expires
-	Marker   string // its user's marker; "" for none
+	Keys     reservation.Keyspace // under which it was read
+	NoExpiry bool                 // the hash exists and never expires
+	Marker   string               // its user's marker; "" for none
 	// MarkerNoExpiry: the marker exists and never expires.
 	MarkerNoExpiry bool
 	Request        string // the result of its request; "" for none

@@ -27,7 +27,8 @@ type SKUReading struct {
 	Strays       []OrderCount // orders of versions and buckets that are not registered
 	StraysUnread Failure      // why the search for strays failed
 
-	Versionless bool // Redis had to be asked for the versions of orders
+	Versionless bool      // Redis had to be asked for the versions of orders
+	others      []Version // in Redis and not registered; looked for only if orders name no version
 
 	Sold map[int64]SoldReading // by version, where stock_evidence has a row
 }

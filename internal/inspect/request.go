@@ -33,7 +33,7 @@ const maxExplained = 20
 // Request finds a request's results in Redis and its orders in PostgreSQL.
 func (i *Inspector) Request(ctx context.Context, requestID string, in In) (RequestFinding, error) {
 	f := RequestFinding{RequestID: requestID}
-	if err := reservation.ValidateID(requestID); err != nil {
+	if err := reservation.ValidateBuyerID(requestID); err != nil {
 		return f, err
 	}
 	f.Orders, f.Reservations = i.lookUp(ctx, in, pgstore.OrderQuery{RequestID: requestID}, &f.Unread, func(where []candidate, homes map[string][]candidate) {

@@ -25,8 +25,8 @@ type MarkerFinding struct {
 // User finds a user's markers in Redis and orders in PostgreSQL.
 func (i *Inspector) User(ctx context.Context, userID string, in In) (UserFinding, error) {
 	var f UserFinding
-	if reservation.ValidateID(userID) != nil { // that error would show the id
-		return f, fmt.Errorf("the user id: %w", reservation.ErrInvalidID)
+	if err := reservation.ValidateBuyerID(userID); err != nil {
+		return f, fmt.Errorf("the user id: %w", err)
 	}
 	f.Orders, f.Reservations = i.lookUp(ctx, in, pgstore.OrderQuery{UserID: userID}, &f.Unread, func(where []candidate, homes map[string][]candidate) {
 		i.markers(ctx, &f, userID, where, homes)

@@ -12,7 +12,7 @@ import (
 // setCurrent makes the version the one in force for its activity, unless a
 // newer one is.
 func (m *Manager) setCurrent(ctx context.Context, v reservation.Version) error {
-	key := reservation.CurrentVersionKey(v.ActivityID)
+	key := m.Redis.Keys().CurrentVersion(v.ActivityID)
 	if err := m.Redis.RaiseVersion(ctx, key, v.Version, v.EndsAt.Add(currentVersionKept)); err != nil {
 		return fmt.Errorf("set the current version of activity %s: %w", v.ActivityID, err)
 	}

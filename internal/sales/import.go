@@ -23,8 +23,8 @@ func (m *Manager) Import(ctx context.Context, activityID, skuID string, number, 
 	if err := (reservation.Scope{ActivityID: activityID, SKUID: skuID, Version: number}).Validate(); err != nil {
 		return err
 	}
-	if buckets < 1 || buckets > maxBuckets {
-		return fmt.Errorf("buckets: %d is not in [1, %d]", buckets, maxBuckets)
+	if buckets < 1 || buckets > redisstore.MaxBuckets {
+		return fmt.Errorf("buckets: %d is not in [1, %d]", buckets, redisstore.MaxBuckets)
 	}
 	spec := Spec{ActivityID: activityID, SKUID: skuID, Version: number, Buckets: buckets + 1}
 	scopes := spec.Scopes()

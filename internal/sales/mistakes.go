@@ -21,6 +21,14 @@ func (a activity) skippedNumbers(next int64) string {
 		a.id, a.newest, next, a.newest+1)
 }
 
+func (a activity) replacesForeignSale(next int64) string {
+	if a.foreign == stores.NoVersion || next <= a.foreign {
+		return ""
+	}
+	return fmt.Sprintf("version %d would replace version %d of activity %s for good, which this database does not know and which may be another environment's sale: "+
+		"use another activity id, redis.db or redis.key_prefix; if the sale is yours, `reconciler scope import` it first", next, a.foreign, a.id)
+}
+
 func neverCurrent(v reservation.Version, next int64) string {
 	if v.Version >= next {
 		return ""

@@ -52,6 +52,7 @@ func (m *Manager) previewActivity(ctx context.Context, specs []Spec, p *Preview)
 		next = max(next, s.Version)
 	}
 	p.slip(a.skippedNumbers(next))
+	p.mistake(a.replacesForeignSale(next))
 	var created []Offer
 	for _, s := range specs {
 		v, _, err := m.describe(ctx, s)
@@ -98,6 +99,7 @@ type activity struct {
 	current  int64 // in Redis, or in the registry if a failover took it back
 	newest   int64 // the highest number in use
 	versions []Offer
+	foreign  int64 // the current version in Redis, if this database does not know it
 }
 
 func (m *Manager) readActivity(ctx context.Context, id string) (activity, error) {
@@ -109,7 +111,10 @@ func (m *Manager) readActivity(ctx context.Context, id string) (activity, error)
 	if a.current, err = m.currentVersion(ctx, id); err != nil {
 		return a, err
 	}
-	a.newest = a.current
+	a.newest, a.foreign = a.current, stores.NoVersion
+	if !slices.ContainsFunc(scopes, func(r pgstore.RegisteredScope) bool { return r.Scope.Version == a.current && !r.ConfirmedAt.IsZero() }) {
+		a.foreign = a.current
+	}
 	availabilities, err := m.Availabilities(ctx, scopes)
 	for i, r := range scopes { // a version's buckets follow each other
 		a.newest = max(a.newest, r.Scope.Version, r.Successor)

@@ -66,7 +66,7 @@ var ErrUndecided = errors.New("reservations of the old version are still undecid
 // adopter's table. There the old version is paused, and closed once its remaining units are
 // proved.
 func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]RolledSKU, error) {
-	if err := reservation.ValidateID(r.ActivityID); err != nil { // to the registry an empty one is every activity
+	if err := reservation.ValidateSaleID(r.ActivityID); err != nil { // to the registry an empty one is every activity
 		return nil, fmt.Errorf("activity: %w", err)
 	}
 	// Lock first, so that another roll cannot change what is read next.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 )
 
 // Spec describes an activity version of one SKU.
@@ -51,8 +52,8 @@ func (s Spec) Validate() error {
 	if s.Total < 0 || s.Total >= reservation.MaxNumber {
 		wrong("total: %d is not in [0, 2^53)", s.Total)
 	}
-	if s.Buckets < 1 || s.Buckets > maxBuckets {
-		wrong("buckets: %d is not in [1, %d]", s.Buckets, maxBuckets)
+	if s.Buckets < 1 || s.Buckets > redisstore.MaxBuckets {
+		wrong("buckets: %d is not in [1, %d]", s.Buckets, redisstore.MaxBuckets)
 	} else if s.Buckets > 1 && s.Total/s.Buckets < MinPerBucket && !s.AllowSmall {
 		wrong("buckets: %d units in %d buckets leave fewer than %d each, and users of an empty bucket are turned away while others have units: use fewer buckets, or --allow-small",
 			s.Total, s.Buckets, MinPerBucket)
@@ -65,6 +66,3 @@ func (s Spec) Validate() error {
 	}
 	return errors.Join(errs...)
 }
-
-// maxBuckets is far more than any measured sale needed.
-const maxBuckets = 1024

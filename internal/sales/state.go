@@ -159,10 +159,24 @@ func (m *Manager) callOffRolls(ctx context.Context, versions [][]pgstore.Registe
 	return nil
 }
 
-// Close ends the sale in the scopes for good. Scopes that Redis has lost are given up: workers
+// Close is [Manager.ForceClose] for sales that this database decides. A copy of production's database knows
+// production's sales, and must not end them by accident.
+func (m *Manager) Close(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
+	notes, err := m.Registry.ReadNotes(ctx, m.Redis, scopes)
+	if err != nil {
+		return nil, err
+	}
+	if objection := notes.Objection(); objection != "" {
+		return nil, fmt.Errorf("%w: %s. The sale may be another environment's, and closing would end it for its buyers for good, so nothing was changed. "+
+			"Correct postgres.url, or pause the sale; if you do mean it, run `reconciler scope close` with --force", authority.ErrOtherServer, objection)
+	}
+	return m.ForceClose(ctx, scopes, actor, reason)
+}
+
+// ForceClose ends the sale in the scopes for good. Scopes that Redis has lost are given up: workers
 // stop reporting them, and they are returned so that the person can be told. Closing a whole
 // version calls off its unfinished roll.
-func (m *Manager) Close(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
+func (m *Manager) ForceClose(ctx context.Context, scopes []reservation.Scope, actor, reason string) (lost []reservation.Scope, err error) {
 	if lost, err = m.closeScopes(ctx, scopes, actor, reason); err != nil {
 		return nil, err
 	}

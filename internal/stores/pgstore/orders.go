@@ -36,6 +36,9 @@ func (s *Store) FindOrders(ctx context.Context, q OrderQuery) ([]FoundOrder, err
 	} else if q.OrderID != "" {
 		column, value = "order_id", q.OrderID
 	}
+	if value != storable(value) { // no order can have it, and PostgreSQL would refuse the question
+		return nil, nil
+	}
 	return collect(ctx, s, "look for orders by "+column, func(row pgx.CollectableRow) (FoundOrder, error) {
 		var o FoundOrder
 		var order *string

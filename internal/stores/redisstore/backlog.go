@@ -37,7 +37,7 @@ func (s *Store) Backlogs(ctx context.Context, scopes []reservation.Scope) []Back
 	pipe := s.reading.Pipeline()
 	cmds := make([]commands, len(scopes))
 	for i, scope := range scopes {
-		pendingKey, expiryKey := scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry)
+		pendingKey, expiryKey := s.keys.Index(scope, reservation.SendPending), s.keys.Index(scope, reservation.ReservationExpiry)
 		cmds[i] = commands{
 			pending:       pipe.ZCard(ctx, pendingKey),
 			pendingDue:    pipe.ZCount(ctx, pendingKey, "-inf", strconv.FormatInt(replies[i].NowMS, 10)),

@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // ErrUnreachable means that no Redis server answered.
@@ -24,6 +25,8 @@ type Clients struct {
 	Mutating redis.UniversalClient
 	// Reading runs pages, look-ups and notices.
 	Reading redis.UniversalClient
+	// Keys is the prefix of all keys.
+	Keys reservation.Keyspace
 }
 
 // Open creates the pools. Only mode auto needs a server to answer now, to learn the kind of deployment.
@@ -38,7 +41,11 @@ func Open(ctx context.Context, c config.Redis) (*Clients, error) {
 			return nil, err
 		}
 	}
-	return &Clients{Mutating: newClient(mode, options), Reading: newClient(mode, options)}, nil
+	if mode == config.RedisCluster && c.DB != 0 { // the library would silently use database 0
+		return nil, fmt.Errorf("redis.db: is %d, but Redis is a cluster, which has only database 0: use redis.key_prefix instead", c.DB)
+	}
+	options.DB = c.DB // not before: sentinels and clusters refuse SELECT, and probes need none
+	return &Clients{Mutating: newClient(mode, options), Reading: newClient(mode, options), Keys: reservation.Keyspace(c.KeyPrefix)}, nil
 }
 
 // Trace records a span for each command. Arguments are left out, because keys contain user ids.

@@ -59,7 +59,7 @@ func (s *Store) released(ctx context.Context, scope reservation.Scope, ids []str
 	pipe := s.reading.Pipeline()
 	hashes := make([]*redis.SliceCmd, len(ids))
 	for i, id := range ids {
-		hashes[i] = pipe.HMGet(ctx, scope.ReservationKey(id), "status", "released_at_ms")
+		hashes[i] = pipe.HMGet(ctx, s.keys.Reservation(scope, id), "status", "released_at_ms")
 	}
 	s.exec(ctx, pipe)
 	var released []string
@@ -127,7 +127,7 @@ func isUnreadable(err error) bool {
 func (s *Store) stockCounter(ctx context.Context, scope reservation.Scope, field string) (int64, error) {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
-	reply := s.reading.HGet(bound, scope.StockKey(), field)
+	reply := s.reading.HGet(bound, s.keys.Stock(scope), field)
 	if err := unanswered(reply); err != nil {
 		return 0, fmt.Errorf("read %s of %s: %w", field, scope, err)
 	}
@@ -136,7 +136,7 @@ func (s *Store) stockCounter(ctx context.Context, scope reservation.Scope, field
 	}
 	total, err := reservation.ParseNumber(reply.Val())
 	if err != nil {
-		return 0, &pass.UnreadableError{Key: scope.StockKey(), Err: err}
+		return 0, &pass.UnreadableError{Key: s.keys.Stock(scope), Err: err}
 	}
 	return total, nil
 }
@@ -151,9 +151,9 @@ func (s *Store) vanished(ctx context.Context, scope reservation.Scope, ids []str
 	all := make([]traces, len(ids))
 	for i, id := range ids {
 		all[i] = traces{
-			pipe.ZScore(ctx, scope.IndexKey(reservation.SendPending), id),
-			pipe.ZScore(ctx, scope.IndexKey(reservation.ReservationExpiry), id),
-			pipe.Get(ctx, scope.UserKey(users[id])),
+			pipe.ZScore(ctx, s.keys.Index(scope, reservation.SendPending), id),
+			pipe.ZScore(ctx, s.keys.Index(scope, reservation.ReservationExpiry), id),
+			pipe.Get(ctx, s.keys.User(scope, users[id])),
 		}
 	}
 	s.exec(ctx, pipe)

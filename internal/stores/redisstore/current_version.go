@@ -32,7 +32,7 @@ func (s *Store) currentVersions(ctx context.Context, activityIDs []string) []cur
 	pipe := s.reading.Pipeline()
 	replies := make([]*redis.StringCmd, len(activityIDs))
 	for i, id := range activityIDs {
-		replies[i] = pipe.Get(ctx, reservation.CurrentVersionKey(id))
+		replies[i] = pipe.Get(ctx, s.keys.CurrentVersion(id))
 	}
 	s.exec(ctx, pipe)
 	current := make([]currentVersion, len(activityIDs))

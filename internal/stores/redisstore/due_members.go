@@ -63,7 +63,7 @@ func (s *Store) readHashes(ctx context.Context, replies []pass.PageReply) {
 	pipe := s.reading.Pipeline()
 	var cmds []*redis.MapStringStringCmd
 	eachMember(replies, func(_ reservation.Index, m *reservation.Member) error {
-		cmds = append(cmds, pipe.HGetAll(ctx, m.Scope.ReservationKey(m.ID)))
+		cmds = append(cmds, pipe.HGetAll(ctx, s.keys.Reservation(m.Scope, m.ID)))
 		return nil
 	})
 	s.exec(ctx, pipe)
@@ -81,7 +81,7 @@ func (s *Store) readOtherIndex(ctx context.Context, replies []pass.PageReply) {
 		// The first one always: a damaged index must fail the page before anything is fenced.
 		if m.Missing || m.Reservation.Status.Unsent() || m.Scope != last {
 			last = m.Scope
-			cmds[m] = pipe.ZScore(ctx, m.Scope.IndexKey(otherIndex(index)), m.ID)
+			cmds[m] = pipe.ZScore(ctx, s.keys.Index(m.Scope, otherIndex(index)), m.ID)
 		}
 		return nil
 	})
@@ -130,7 +130,7 @@ func (s *Store) readIDs(ctx context.Context, requests []pass.PageRequest, replie
 			}
 			back := min(offsets[i], 1) // one member is read again, to see whether the index has shifted
 			cmds[k] = pipe.ZRangeArgsWithScores(ctx, redis.ZRangeArgs{
-				Key: requests[i].Scope.IndexKey(requests[i].Index), ByScore: true,
+				Key: s.keys.Index(requests[i].Scope, requests[i].Index), ByScore: true,
 				Start: start(requests[i].After), Stop: upTo,
 				Offset: offsets[i] - back, Count: int64(requests[i].Limit) + back,
 			})

@@ -30,7 +30,7 @@ func (s *Store) Occupied(ctx context.Context, index reservation.Index, scopes []
 	for i, group := range groups {
 		keys := make([]string, len(group))
 		for k, scope := range group {
-			keys[k] = scope.IndexKey(index)
+			keys[k] = s.keys.Index(scope, index)
 		}
 		counts[i] = pipe.Exists(ctx, keys...)
 	}
@@ -64,7 +64,7 @@ func (s *Store) Due(ctx context.Context, index reservation.Index, scopes []reser
 	counts := map[reservation.Scope]*redis.IntCmd{}
 	for _, t := range times {
 		if due[t.Scope] = t.Err; t.Err == nil {
-			counts[t.Scope] = pipe.ZCount(ctx, t.Scope.IndexKey(index), "-inf", strconv.FormatInt(t.NowMS, 10))
+			counts[t.Scope] = pipe.ZCount(ctx, s.keys.Index(t.Scope, index), "-inf", strconv.FormatInt(t.NowMS, 10))
 		}
 	}
 	s.exec(ctx, pipe)

@@ -26,7 +26,7 @@ func (s *Store) KeySizes(ctx context.Context, scopes []reservation.Scope) []prob
 	counts := make([][]*redis.IntCmd, len(scopes))
 	for i, scope := range scopes {
 		for shard := range reservation.RequestShards {
-			counts[i] = append(counts[i], pipe.HLen(bound, scope.RequestShardKey(shard)))
+			counts[i] = append(counts[i], pipe.HLen(bound, s.keys.RequestShard(scope, shard)))
 		}
 	}
 	pipeline.Run(bound, pipe)
@@ -62,7 +62,7 @@ func (s *Store) measureMemory(ctx context.Context, sizes []probe.KeySizes) {
 			}
 		}
 		for j, key := range []string{
-			k.Scope.RequestShardKey(biggest), k.Scope.IndexKey(reservation.SendPending), k.Scope.IndexKey(reservation.ReservationExpiry),
+			s.keys.RequestShard(k.Scope, biggest), s.keys.Index(k.Scope, reservation.SendPending), s.keys.Index(k.Scope, reservation.ReservationExpiry),
 		} {
 			cmds[i][j] = pipe.MemoryUsage(ctx, key, memorySamples)
 		}

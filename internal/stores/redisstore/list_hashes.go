@@ -18,7 +18,7 @@ const keysPerScan = 500
 // EachHash calls do with pages of the ids of all reservations that have a hash. An id may come twice.
 // It walks all keys of the scope's node, whoever they belong to.
 func (s *Store) EachHash(ctx context.Context, scope reservation.Scope, do func(ids []string) error) error {
-	prefix := scope.ReservationKey("")
+	prefix := s.keys.Reservation(scope, "")
 	next := page{scope: scope, key: prefix + "*", kind: lua.ScanKeys, limit: keysPerScan}
 	var ids []string
 	for !next.cursor.End {

@@ -33,11 +33,12 @@ func (s *Store) ScannedStates(ctx context.Context, queries []reconcile.MemberQue
 	requests := make([]string, len(queries))
 	for i, q := range queries {
 		user, request := q.UserID, q.RequestID
+		states[i].Keys = s.keys
 		if r := &states[i].Reservation; !states[i].Missing && states[i].Malformed == nil {
 			user, request = r.UserID, r.RequestID
 		}
 		if user != "" {
-			key := q.Scope.UserKey(user)
+			key := s.keys.User(q.Scope, user)
 			cmds[i].marker, cmds[i].markerExpiry = pipe.Get(ctx, key), pttl(ctx, pipe, key)
 		}
 		if scanned[i] != "" && request == q.RequestID {
@@ -46,7 +47,7 @@ func (s *Store) ScannedStates(ctx context.Context, queries []reconcile.MemberQue
 			requests[i] = request
 		}
 	}
-	results := queueResults(ctx, pipe, queries, requests)
+	results := s.queueResults(ctx, pipe, queries, requests)
 	s.exec(ctx, pipe)
 	for i, q := range queries {
 		state := &states[i]
@@ -74,7 +75,7 @@ func (s *Store) hashStates(ctx context.Context, queries []reconcile.MemberQuery)
 	pipe := s.reading.Pipeline()
 	members, expiries := make([]queuedMember, len(queries)), make([]*redis.IntCmd, len(queries))
 	for i, q := range queries {
-		members[i] = queueMember(ctx, pipe, q.Ref, !drained[q.Scope])
+		members[i] = s.queueMember(ctx, pipe, q.Ref, !drained[q.Scope])
 		expiries[i] = pttl(ctx, pipe, members[i].key)
 	}
 	s.exec(ctx, pipe)
@@ -108,7 +109,7 @@ func (s *Store) Members(ctx context.Context, refs []reservation.Ref) []MemberRep
 	pipe := s.reading.Pipeline()
 	members := make([]queuedMember, len(refs))
 	for i, r := range refs {
-		members[i] = queueMember(ctx, pipe, r, true)
+		members[i] = s.queueMember(ctx, pipe, r, true)
 	}
 	s.exec(ctx, pipe)
 	replies := make([]MemberReply, len(refs))
@@ -128,7 +129,7 @@ func (s *Store) drained(ctx context.Context, queries []reconcile.MemberQuery) ma
 	pipe, indexes := s.reading.Pipeline(), map[reservation.Scope]*redis.IntCmd{}
 	for _, q := range queries {
 		if indexes[q.Scope] == nil {
-			indexes[q.Scope] = pipe.Exists(ctx, q.Scope.IndexKey(reservation.SendPending), q.Scope.IndexKey(reservation.ReservationExpiry))
+			indexes[q.Scope] = pipe.Exists(ctx, s.keys.Index(q.Scope, reservation.SendPending), s.keys.Index(q.Scope, reservation.ReservationExpiry))
 		}
 	}
 	bound, cancel := s.bound(ctx)
@@ -150,12 +151,12 @@ type queuedMember struct {
 	pending, expiry *redis.FloatCmd // nil: the indexes are not read
 }
 
-func queueMember(ctx context.Context, pipe redis.Pipeliner, r reservation.Ref, withIndexes bool) queuedMember {
-	q := queuedMember{key: r.Scope.ReservationKey(r.ID)}
+func (s *Store) queueMember(ctx context.Context, pipe redis.Pipeliner, r reservation.Ref, withIndexes bool) queuedMember {
+	q := queuedMember{key: s.keys.Reservation(r.Scope, r.ID)}
 	q.hash = pipe.HGetAll(ctx, q.key)
 	if withIndexes {
-		q.pending = pipe.ZScore(ctx, r.Scope.IndexKey(reservation.SendPending), r.ID)
-		q.expiry = pipe.ZScore(ctx, r.Scope.IndexKey(reservation.ReservationExpiry), r.ID)
+		q.pending = pipe.ZScore(ctx, s.keys.Index(r.Scope, reservation.SendPending), r.ID)
+		q.expiry = pipe.ZScore(ctx, s.keys.Index(r.Scope, reservation.ReservationExpiry), r.ID)
 	}
 	return q
 }
@@ -214,7 +215,7 @@ func (s *Store) Held(ctx context.Context, refs []reservation.Ref) []reconcile.He
 	pipe := s.reading.Pipeline()
 	cmds := make([]*redis.SliceCmd, len(refs))
 	for i, r := range refs {
-		cmds[i] = pipe.HMGet(ctx, r.Scope.ReservationKey(r.ID), heldFields...)
+		cmds[i] = pipe.HMGet(ctx, s.keys.Reservation(r.Scope, r.ID), heldFields...)
 	}
 	s.exec(ctx, pipe)
 	for i, r := range refs {
@@ -244,7 +245,7 @@ func (s *Store) Markers(ctx context.Context, scopes []reservation.Scope, userID 
 	pipe := s.reading.Pipeline()
 	cmds := make([]*redis.StringCmd, len(scopes))
 	for i, scope := range scopes {
-		cmds[i] = pipe.Get(ctx, scope.UserKey(userID))
+		cmds[i] = pipe.Get(ctx, s.keys.User(scope, userID))
 	}
 	s.exec(ctx, pipe)
 	for i, scope := range scopes {

@@ -42,7 +42,7 @@ func (f follower) reloadIfUnanswered(ctx context.Context, err error) {
 
 // node is the client of the master that holds the scope.
 func (s *Store) node(ctx context.Context, scope reservation.Scope) (*redis.Client, error) {
-	return s.nodeOfKey(ctx, scope.MetaKey())
+	return s.nodeOfKey(ctx, s.keys.Meta(scope))
 }
 
 func (s *Store) nodeOfKey(ctx context.Context, key string) (*redis.Client, error) {

@@ -13,13 +13,15 @@ import (
 // identityKept is how long Redis keeps PostgreSQL's identity after its last update.
 const identityKept = 30 * 24 * time.Hour
 
-func identityKey(server string) string { return "seckill:reconciler:postgres:" + server }
+func (s *Store) identityKey(server string) string {
+	return s.keys.String() + "reconciler:postgres:" + server
+}
 
 // SavedIdentity returns the saved identity of a PostgreSQL server, "system,timeline,position", or "" if there is none.
 func (s *Store) SavedIdentity(ctx context.Context, server string) (string, error) {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
-	text, err := s.reading.Get(bound, identityKey(server)).Result()
+	text, err := s.reading.Get(bound, s.identityKey(server)).Result()
 	if errors.Is(err, redis.Nil) {
 		return "", nil
 	}
@@ -37,5 +39,5 @@ func (s *Store) SaveIdentity(ctx context.Context, server, before, identity strin
 	}
 	bound, cancel := s.bound(ctx)
 	defer cancel()
-	return saveIdentity.Run(bound, s.reading, []string{identityKey(server)}, before, identity, identityKept.Milliseconds()).Err()
+	return saveIdentity.Run(bound, s.reading, []string{s.identityKey(server)}, before, identity, identityKept.Milliseconds()).Err()
 }

@@ -26,8 +26,8 @@ func (s *Store) notePage(ctx context.Context, scopes []reservation.Scope) []auth
 	stocks, notes := make([]*redis.SliceCmd, len(scopes)), make([]*redis.StringCmd, len(scopes))
 	for i, scope := range scopes {
 		// Read the stock first. A note is written before a release, so it is then seen for every release shown.
-		stocks[i] = pipe.HMGet(ctx, scope.StockKey(), "initial", "released_total")
-		notes[i] = pipe.Get(ctx, scope.PostgresKey())
+		stocks[i] = pipe.HMGet(ctx, s.keys.Stock(scope), "initial", "released_total")
+		notes[i] = pipe.Get(ctx, s.keys.Postgres(scope))
 	}
 	s.exec(ctx, pipe)
 	readings := make([]authority.Reading, len(scopes))
@@ -67,7 +67,7 @@ func (s *Store) setNotes(ctx context.Context, changes []authority.Change, force 
 		pipe := s.reading.Pipeline()
 		replies := make([]*redis.Cmd, len(page))
 		for i, c := range page {
-			replies[i] = pipe.Eval(ctx, lua.SetNoteSource, []string{c.Scope.PostgresKey(), c.Scope.StockKey()}, c.Before.Text, c.Note.Encode(), force)
+			replies[i] = pipe.Eval(ctx, lua.SetNoteSource, []string{s.keys.Postgres(c.Scope), s.keys.Stock(c.Scope)}, c.Before.Text, c.Note.Encode(), force)
 		}
 		s.exec(ctx, pipe)
 		for i, reply := range replies {

@@ -20,7 +20,7 @@ func (s *Store) RefusedWrites(ctx context.Context, scopes []reservation.Scope) m
 		pipe := s.reading.Pipeline()
 		replies := make([]*redis.Cmd, len(page))
 		for i, scope := range page {
-			replies[i] = pipe.Eval(ctx, writeProbe, []string{scope.StockKey()})
+			replies[i] = pipe.Eval(ctx, writeProbe, []string{s.keys.Stock(scope)})
 		}
 		s.exec(ctx, pipe)
 		for i, reply := range replies {

@@ -40,5 +40,5 @@ func (s *Store) AdoptOrphans(ctx context.Context, scope reservation.Scope, args 
 func (s *Store) PublishSoldOut(ctx context.Context, scope reservation.Scope) error {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
-	return s.reading.Publish(bound, scope.EventsChannel(), reservation.NoticeSoldOut).Err()
+	return s.reading.Publish(bound, s.keys.Events(scope), reservation.NoticeSoldOut).Err()
 }

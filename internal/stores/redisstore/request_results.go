@@ -18,7 +18,7 @@ import (
 func (s *Store) ResultPages(ctx context.Context, requests []reconcile.ShardRequest) []reconcile.ShardReply {
 	pages := make([]page, len(requests))
 	for i, r := range requests {
-		pages[i] = page{r.Scope, r.Scope.RequestShardKey(r.Shard), lua.ScanHash, r.Cursor, r.Limit}
+		pages[i] = page{r.Scope, s.keys.RequestShard(r.Scope, r.Shard), lua.ScanHash, r.Cursor, r.Limit}
 	}
 	replies := make([]reconcile.ShardReply, len(requests))
 	for i, reply := range s.scan(ctx, pages) {
@@ -44,7 +44,7 @@ func (s *Store) Results(ctx context.Context, results []reconcile.RequestResult) 
 	pipe := s.reading.Pipeline()
 	cmds := make([]*redis.StringCmd, len(results))
 	for i, r := range results {
-		cmds[i] = pipe.HGet(ctx, r.Scope.RequestShardKey(r.Shard), r.RequestID)
+		cmds[i] = pipe.HGet(ctx, s.keys.RequestShard(r.Scope, r.Shard), r.RequestID)
 	}
 	s.exec(ctx, pipe)
 	for i, r := range results {
@@ -63,7 +63,7 @@ func (s *Store) OwnResults(ctx context.Context, queries []reconcile.MemberQuery)
 	pipe := s.reading.Pipeline()
 	for i, q := range queries {
 		if requests[i] = q.RequestID; requests[i] == "" {
-			hashes[i] = pipe.HGet(ctx, q.Scope.ReservationKey(q.ID), "request_id")
+			hashes[i] = pipe.HGet(ctx, s.keys.Reservation(q.Scope, q.ID), "request_id")
 		}
 	}
 	s.exec(ctx, pipe)
@@ -73,7 +73,7 @@ func (s *Store) OwnResults(ctx context.Context, queries []reconcile.MemberQuery)
 		}
 	}
 	pipe = s.reading.Pipeline()
-	results := queueResults(ctx, pipe, queries, requests)
+	results := s.queueResults(ctx, pipe, queries, requests)
 	s.exec(ctx, pipe)
 	values := make([]string, len(queries))
 	for i, result := range results {
@@ -95,7 +95,7 @@ type queuedResult struct {
 }
 
 // queueResults queues the reads of the queries' requests, with one command for each shard. It skips empty requests.
-func queueResults(ctx context.Context, pipe redis.Pipeliner, queries []reconcile.MemberQuery, requests []string) []queuedResult {
+func (s *Store) queueResults(ctx context.Context, pipe redis.Pipeliner, queries []reconcile.MemberQuery, requests []string) []queuedResult {
 	type shard struct {
 		scope  reservation.Scope
 		number int
@@ -116,7 +116,7 @@ func queueResults(ctx context.Context, pipe redis.Pipeliner, queries []reconcile
 		read.requests = append(read.requests, request)
 	}
 	for in, read := range reads {
-		read.cmd = pipe.HMGet(ctx, in.scope.RequestShardKey(in.number), read.requests...)
+		read.cmd = pipe.HMGet(ctx, s.keys.RequestShard(in.scope, in.number), read.requests...)
 	}
 	return results
 }
@@ -148,7 +148,7 @@ func (s *Store) Requests(ctx context.Context, scopes []reservation.Scope) ([]int
 		lengths := make([]*redis.IntCmd, 0, len(page)*reservation.RequestShards)
 		for _, scope := range page {
 			for shard := range reservation.RequestShards {
-				lengths = append(lengths, pipe.HLen(ctx, scope.RequestShardKey(shard)))
+				lengths = append(lengths, pipe.HLen(ctx, s.keys.RequestShard(scope, shard)))
 			}
 		}
 		s.exec(ctx, pipe)
@@ -205,7 +205,7 @@ type shardWalk struct {
 func (s *Store) shards(ctx context.Context, scope reservation.Scope, first, n int) []shardWalk {
 	walks := make([]shardWalk, n)
 	for i := range walks {
-		walks[i].key = scope.RequestShardKey(first + i)
+		walks[i].key = s.keys.RequestShard(scope, first+i)
 	}
 	for {
 		var pages []page

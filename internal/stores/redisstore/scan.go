@@ -68,7 +68,7 @@ func (s *Store) ExpiryPages(ctx context.Context, requests []reconcile.PageReques
 func (s *Store) IndexPages(ctx context.Context, index reservation.Index, requests []reconcile.PageRequest) []reconcile.PageReply {
 	pages := make([]page, len(requests))
 	for i, r := range requests {
-		pages[i] = page{r.Scope, r.Scope.IndexKey(index), lua.ScanSortedSet, r.Cursor, r.Limit}
+		pages[i] = page{r.Scope, s.keys.Index(r.Scope, index), lua.ScanSortedSet, r.Cursor, r.Limit}
 	}
 	replies := make([]reconcile.PageReply, len(requests))
 	for i, reply := range s.scan(ctx, pages) {

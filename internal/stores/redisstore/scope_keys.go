@@ -17,6 +17,9 @@ type ScopeKeys struct {
 	MetaExpiresAtMS, StockExpiresAtMS int64
 }
 
+// Exist reports whether Redis holds either key.
+func (k ScopeKeys) Exist() bool { return len(k.Meta)+len(k.Stock) > 0 }
+
 // ScopeKeys reads meta and stock of each scope. A key of another type is an error.
 func (s *Store) ScopeKeys(ctx context.Context, scopes []reservation.Scope) ([]ScopeKeys, error) {
 	type reads struct {
@@ -27,8 +30,8 @@ func (s *Store) ScopeKeys(ctx context.Context, scopes []reservation.Scope) ([]Sc
 	all := make([]reads, len(scopes))
 	for i, scope := range scopes {
 		all[i] = reads{
-			pipe.HGetAll(ctx, scope.MetaKey()), pipe.HGetAll(ctx, scope.StockKey()),
-			pipe.PExpireTime(ctx, scope.MetaKey()), pipe.PExpireTime(ctx, scope.StockKey()),
+			pipe.HGetAll(ctx, s.keys.Meta(scope)), pipe.HGetAll(ctx, s.keys.Stock(scope)),
+			pipe.PExpireTime(ctx, s.keys.Meta(scope)), pipe.PExpireTime(ctx, s.keys.Stock(scope)),
 		}
 	}
 	s.exec(ctx, pipe)
@@ -52,11 +55,11 @@ func (s *Store) Immortal(ctx context.Context, scopes []reservation.Scope) []reco
 	cmds := make([][]*redis.IntCmd, len(scopes))
 	for i, scope := range scopes {
 		keys[i] = []string{
-			scope.MetaKey(), scope.StockKey(), scope.SoldOutKey(),
-			scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry),
+			s.keys.Meta(scope), s.keys.Stock(scope), s.keys.SoldOut(scope),
+			s.keys.Index(scope, reservation.SendPending), s.keys.Index(scope, reservation.ReservationExpiry),
 		}
 		for shard := range reservation.RequestShards {
-			keys[i] = append(keys[i], scope.RequestShardKey(shard))
+			keys[i] = append(keys[i], s.keys.RequestShard(scope, shard))
 		}
 		for _, key := range keys[i] {
 			cmds[i] = append(cmds[i], pttl(ctx, pipe, key))
@@ -90,8 +93,8 @@ func (s *Store) MissingFields(ctx context.Context, scopes []reservation.Scope) [
 		fields []string
 		key    func(reservation.Scope) string
 	}{
-		{"meta", metaFields, reservation.Scope.MetaKey},
-		{"stock", stockFields[:3], reservation.Scope.StockKey}, // released_total comes with the first release
+		{"meta", metaFields, s.keys.Meta},
+		{"stock", stockFields[:3], s.keys.Stock}, // released_total comes with the first release
 	}
 	pipe := s.reading.Pipeline()
 	cmds := make([]*redis.SliceCmd, 0, len(keys)*len(scopes))

@@ -75,9 +75,9 @@ func (s *Store) explain(ctx context.Context, scopes []reservation.Scope, which [
 	cmds := make([]commands, len(which))
 	for k, i := range which {
 		cmds[k] = commands{
-			stock:   pipe.HMGet(ctx, scopes[i].StockKey(), stockFields...),
-			pending: pipe.ZCard(ctx, scopes[i].IndexKey(reservation.SendPending)),
-			expiry:  pipe.ZCard(ctx, scopes[i].IndexKey(reservation.ReservationExpiry)),
+			stock:   pipe.HMGet(ctx, s.keys.Stock(scopes[i]), stockFields...),
+			pending: pipe.ZCard(ctx, s.keys.Index(scopes[i], reservation.SendPending)),
+			expiry:  pipe.ZCard(ctx, s.keys.Index(scopes[i], reservation.ReservationExpiry)),
 		}
 	}
 	s.exec(ctx, pipe)
@@ -178,7 +178,7 @@ func (s *Store) PublishAvailable(ctx context.Context, scopes []reservation.Scope
 	defer cancel()
 	pipe := s.reading.Pipeline()
 	for _, scope := range scopes {
-		pipe.Publish(bound, scope.EventsChannel(), reservation.NoticeAvailable)
+		pipe.Publish(bound, s.keys.Events(scope), reservation.NoticeAvailable)
 	}
 	_, err := pipe.Exec(bound)
 	return err
@@ -189,8 +189,8 @@ func (s *Store) StockText(ctx context.Context, scope reservation.Scope) (state s
 	bound, cancel := s.bound(ctx)
 	defer cancel()
 	pipe := s.reading.Pipeline()
-	meta := pipe.HMGet(bound, scope.MetaKey(), "state")
-	fields := pipe.HMGet(bound, scope.StockKey(), stockFields...)
+	meta := pipe.HMGet(bound, s.keys.Meta(scope), "state")
+	fields := pipe.HMGet(bound, s.keys.Stock(scope), stockFields...)
 	if _, err := pipe.Exec(bound); err != nil {
 		return "", stock, fmt.Errorf("read state and stock of %s: %w", scope, err)
 	}

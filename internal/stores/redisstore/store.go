@@ -9,11 +9,13 @@ import (
 
 	"github.com/seckill/reconciler/internal/stores/pipeline"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Store reads scopes and reservations, and changes them through the scripts.
 // It is safe for concurrent use.
 type Store struct {
+	keys    reservation.Keyspace
 	reading redis.UniversalClient
 	reader  *lua.Runner // read-only scripts, on the reading pool
 	writer  *lua.Runner // scripts that change something, on the mutating pool
@@ -68,19 +70,22 @@ func (s *Store) permitted(ctx context.Context) error {
 
 // New returns a store on both pools. commandTimeout bounds one command.
 func New(clients *Clients, commandTimeout time.Duration) (*Store, error) {
-	writer, err := lua.NewRunner(clients.Mutating)
+	writer, err := lua.NewRunner(clients.Mutating, lua.WithKeyspace(clients.Keys))
 	if err != nil {
 		return nil, fmt.Errorf("redis client for changes: %w", err)
 	}
-	reader, err := lua.NewRunner(clients.Reading)
+	reader, err := lua.NewRunner(clients.Reading, lua.WithKeyspace(clients.Keys))
 	if err != nil {
 		return nil, fmt.Errorf("redis client for reads: %w", err)
 	}
 	if commandTimeout <= 0 {
 		commandTimeout = defaultTimeout
 	}
-	return &Store{reading: clients.Reading, reader: reader, writer: writer, timeout: commandTimeout}, nil
+	return &Store{keys: clients.Keys, reading: clients.Reading, reader: reader, writer: writer, timeout: commandTimeout}, nil
 }
+
+// Keys names the keys of this store.
+func (s *Store) Keys() reservation.Keyspace { return s.keys }
 
 // Writer runs the scripts that create scopes and change their state.
 func (s *Store) Writer() *lua.Runner { return s.writer }

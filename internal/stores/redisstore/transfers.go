@@ -111,7 +111,7 @@ func (s *Store) TransferMarkers(ctx context.Context, scope reservation.Scope, id
 	pipe := s.reading.Pipeline()
 	reads := make([]*redis.SliceCmd, len(ids))
 	for i, id := range ids {
-		reads[i] = pipe.HMGet(bound, scope.TransferKey(id), "leg", "amount")
+		reads[i] = pipe.HMGet(bound, s.keys.Transfer(scope, id), "leg", "amount")
 	}
 	if _, err := pipe.Exec(bound); err != nil {
 		return nil, fmt.Errorf("read the transfers of %s: %w", scope, err)
@@ -124,7 +124,7 @@ func (s *Store) TransferMarkers(ctx context.Context, scope reservation.Scope, id
 		}
 		n, err := reservation.ParseNumber(amount)
 		if err != nil || (leg != string(transfer.LegOut) && leg != string(transfer.LegIn)) {
-			return nil, fmt.Errorf("the transfer marker %s is damaged: leg %q, amount %q", scope.TransferKey(id), leg, amount)
+			return nil, fmt.Errorf("the transfer marker %s is damaged: leg %q, amount %q", s.keys.Transfer(scope, id), leg, amount)
 		}
 		markers[id] = transfer.Marker{Leg: transfer.Leg(leg), Amount: n}
 	}

@@ -80,7 +80,7 @@ func (s *Store) findHeld(ctx context.Context, suspects []suspect) {
 	pipe := s.reading.Pipeline()
 	keys := make([]*redis.IntCmd, len(suspects))
 	for i, at := range suspects {
-		keys[i] = pipe.Exists(ctx, at.scope.MetaKey(), at.scope.StockKey())
+		keys[i] = pipe.Exists(ctx, s.keys.Meta(at.scope), s.keys.Stock(at.scope))
 	}
 	s.exec(ctx, pipe)
 	for i, at := range suspects {

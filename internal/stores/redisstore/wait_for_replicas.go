@@ -25,7 +25,7 @@ func (s *Store) AwaitDurability(ctx context.Context, scopes []reservation.Scope,
 	asked := map[string]bool{}
 	var keys []string
 	for _, scope := range scopes {
-		keys = append(keys, scope.MetaKey(), reservation.CurrentVersionKey(scope.ActivityID))
+		keys = append(keys, s.keys.Meta(scope), s.keys.CurrentVersion(scope.ActivityID))
 	}
 	for _, key := range keys {
 		node, err := s.nodeOfKey(ctx, key)

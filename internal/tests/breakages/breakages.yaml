@@ -357,3 +357,10 @@
   replace: "case deviation < e.deviation() && e.lacking == 0:"
   package: reconcile
   test: TestUnexplainedDriftAsksForARecount
+
+- name: put orders without a version into the registered one, beside an unregistered one
+  file: internal/counting/other_versions.go
+  find: " && len(k.others) == 0"
+  replace: ""
+  package: cmd/reconciler
+  test: TestOrdersOfAnUnregisteredVersionAreNotRestoredIntoTheRegisteredOne

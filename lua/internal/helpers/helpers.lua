@@ -20,6 +20,12 @@ local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 -- Whether s is an identifier. The most frequent characters come first, which is faster.
 local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
 
+-- Whether s is an activity or SKU id as a shop's own scripts may use it.
+local function sale_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_.-]+$') end
+
+-- Whether s is a user or request id as a shop's own scripts may use it.
+local function buyer_id(s) return s ~= '' and #s <= 128 and not s:find('[{}|]') end
+
 -- Whether s is a version or a bucket: a number without a leading zero.
 local function decimal(s) return s == '0' or s:find('^[1-9]%d*$') and (#s < 16 or s + 0 < 2^53) end
 
