@@ -107,6 +107,17 @@ rocketmq:
   consumer_group: seckill-order-consumer
   # Tag of the order messages, the same as the gateway's; empty for none.
   tag: ""
+  # Key of an order message, as the gateway sets it. ${name} stands for that field of the
+  # reservation's hash. The daemon sends with this key, and searches by it.
+  key: ${message_id}
+  # Body of an order message, as the gateway sends it: JSON, with ${name} as in key.
+  # `reconciler doctor` prints the template that matches your gateway. none: the message
+  # cannot be rebuilt, so the daemon never sends, and a task names who waits.
+  body: '{"schema_version":1,"message_id":"${message_id}","reservation_id":"${reservation_id}","request_id":"${request_id}","activity_id":"${activity_id}","sku_id":"${sku_id}","user_id":"${user_id}","activity_version":${activity_version},"bucket_id":${bucket_id},"reserved_at_ms":${reserved_at_ms}}'
+  # Activities whose messages have another topic, group or tag than those above, such as
+  # [{activities: [10001, 10002], topic: spring, consumer_group: spring-orders, tag: ORDER}].
+  # What a route leaves out is as above.
+  routes: []
   # How the order consumer reads. With pop its offsets prove nothing, so
   # neither "consumed" nor "absent" is ever concluded.
   # One of: remoting, pop.

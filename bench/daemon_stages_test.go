@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -103,7 +102,7 @@ func TestResend(t *testing.T) {
 		return ids
 	}, reservation.StatusEnqueued}
 	d := s.daemon()
-	bare := loop(func(scope reservation.Scope) { s.bareSends(scope, stores.OrderSender{Sender: d.Sender}) })
+	bare := loop(func(scope reservation.Scope) { s.bareSends(scope, d.Sender) })
 	st.with(2*many, bare)() // the broker's JVM compiles its hot path
 	// The two are close, and the broker's speed varies. So they take many short turns.
 	rates := mediansOf(11, st.with(few, s.passes(d, daemon.JobScanner, reservation.SendPending)), st.with(few, bare))

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -102,7 +102,7 @@ func (s *shop) ordersOf(ids []string) map[string]string {
 }
 
 // bareSends records, sends and marks each page, with the daemon's own sender.
-func (s *shop) bareSends(scope reservation.Scope, sender stores.OrderSender) {
+func (s *shop) bareSends(scope reservation.Scope, sender *rocketmq.OrderSender) {
 	s.eachPage(scope, reservation.SendPending, s.config.Scanner.Batch, func(ids []string) {
 		batch, messages := s.scripts.Batch(), make([]reservation.Reservation, len(ids))
 		for i, user := range s.usersOf(scope, ids) {

@@ -44,7 +44,7 @@ func (f *Fencer) addMessages(ctx context.Context, inputs []reservation.Input, ta
 		if reservation.NeedsMessages(in) {
 			need = append(need, i)
 			ids = append(ids, in.Member.ID)
-			queries = append(queries, in.Member.Reservation.MessageQuery())
+			queries = append(queries, in.Member.InScope().MessageQuery())
 			nowMS = max(nowMS, in.NowMS)
 		}
 	}

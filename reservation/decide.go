@@ -2,6 +2,7 @@ package reservation
 
 import (
 	"cmp"
+	"errors"
 	"strings"
 	"time"
 	"unicode"
@@ -137,6 +138,9 @@ func (in Input) decideUnsent() Action {
 		a.DeferMS = graceEndsMS
 		return a
 	}
+	if why := in.unbuildable(); why != nil {
+		return in.waitUnbuildable(9, why)
+	}
 	a := in.act(9, VerbSend, nil, "unsent")
 	a.DeferMS = in.after(in.Policy.Recheck)
 	return a
@@ -164,15 +168,23 @@ func (in Input) decideByMessage(unsent bool) Action {
 
 func (in Input) decideByState(unsent bool) Action {
 	m := in.Messages
-	waits := func(cause string) Action { return in.wait(11, cause, in.stuckTask(cause)) }
 	// The sweep may have missed a copy that was still on its way to the broker.
 	// The position of an older copy says nothing about that one.
 	settledMS := in.Member.Reservation.LastAttemptMS() + in.Policy.Settle.Milliseconds()
 	if (m.State == MessageAbsent || m.State == MessageConsumed) && in.NowMS < settledMS {
-		a := waits("not_settled")
+		a := in.wait(11, "not_settled", in.stuckTask("not_settled"))
 		a.DeferMS = max(settledMS, in.after(in.Policy.BackoffMin))
 		return a
 	}
+	if m.Senders == SentInOtherForm && (m.State == MessageConsumed || m.State == MessageDead) {
+		return in.resend("message_outdated") // the consumer has never seen it as it is sent now
+	}
+	return in.decideSettled(unsent)
+}
+
+func (in Input) decideSettled(unsent bool) Action {
+	m := in.Messages
+	waits := func(cause string) Action { return in.wait(11, cause, in.stuckTask(cause)) }
 	switch m.State {
 	case MessageAbsent:
 		return in.decideAbsent(unsent)
@@ -198,11 +210,49 @@ func (in Input) decideAbsent(unsent bool) Action {
 		return in.act(9, VerbRelease, releasePath(), "unsent_absent")
 	case in.Policy.LostMessage != LostMessageResend || in.Member.Reservation.ResendCount >= in.Policy.MaxResends:
 		return in.act(12, VerbRelease, releasePath(), "message_lost")
-	case in.Refusals >= in.Policy.MaxRefusals:
-		return in.waitLong(12, "send_refused", &Task{TaskSendRefused, "message_refused"})
 	default:
-		return in.act(12, VerbResend, nil, "message_lost")
+		return in.resend("message_lost")
 	}
+}
+
+func (in Input) resend(cause string) Action {
+	if in.Refusals >= in.Policy.MaxRefusals {
+		return in.waitLong(12, "send_refused", &Task{TaskSendRefused, "message_refused"})
+	}
+	if why := in.unbuildable(); why != nil {
+		return in.waitUnbuildable(12, why)
+	}
+	return in.act(12, VerbResend, nil, cause)
+}
+
+// unbuildable returns why the templates give no message for the reservation, or nil.
+func (in Input) unbuildable() *UnbuildableError {
+	for _, t := range []*Template{in.Policy.Body, in.Policy.Key} {
+		if t == nil {
+			continue
+		}
+		if _, err := t.Render(in.Member.InScope()); err != nil {
+			why, _ := errors.AsType[*UnbuildableError](err)
+			return why
+		}
+	}
+	return nil
+}
+
+// waitUnbuildable waits for a message that the daemon cannot send. Nobody is asked at once: the gateway's own send
+// may have been stored after all, and the order then follows within seconds.
+func (in Input) waitUnbuildable(row int, why *UnbuildableError) Action {
+	r := in.Member.Reservation
+	if in.NowMS < min(r.ExpiresAtMS, r.LastAttemptMS()+in.Policy.Settle.Milliseconds()) {
+		return in.wait(row, why.Cause, nil)
+	}
+	return in.wait(row, why.Cause, &Task{TaskSendRefused, why.Error()})
+}
+
+// Unbuildable reports whether the cause of a wait or of a task is that the daemon cannot build a message.
+func Unbuildable(cause string) bool {
+	name, _, _ := strings.Cut(cause, ": ")
+	return name == CauseBodyNone || name == CauseFieldUnusable
 }
 
 // decideDead is row 13: the consumer gave the message up.

@@ -19,21 +19,38 @@ var messageRank = map[MessageState]int{
 	MessageDead: 3, MessageConsumed: 4, MessageAbsent: 5,
 }
 
+// Senders says who sent the copies of a message that were found. Each copy that the daemon sends carries a mark of
+// its form: its tag and the templates of its key and body.
+type Senders uint8
+
+// The bits of [Senders].
+const (
+	SentByGateway   Senders = 1 << iota // a copy without a mark
+	SentByDaemon                        // a copy in the form that the daemon sends now
+	SentInOtherForm                     // a copy that the daemon sent before its form was changed
+)
+
+// OnlyDaemon reports whether copies were found, and the gateway sent none of them.
+func (s Senders) OnlyDaemon() bool { return s != 0 && s&SentByGateway == 0 }
+
 // MessageEvidence is a [MessageState] with its details.
 type MessageEvidence struct {
 	State   MessageState
-	SinceMS int64  // DEAD: the store time of the dead-letter record, on the broker's clock
-	Cause   string // UNKNOWN: why, a stable name
-	Detail  string // for people: broker, queue, offset
+	SinceMS int64   // DEAD: the store time of the dead-letter record, on the broker's clock
+	Cause   string  // UNKNOWN: why, a stable name
+	Detail  string  // for people: broker, queue, offset
+	Senders Senders `json:"-"` // of all copies
 }
 
 // Stronger picks between the evidence of two copies of a message. The order is UNKNOWN, PENDING,
 // RETRYING, DEAD, CONSUMED, ABSENT. Of two dead copies the younger wins.
 func (e MessageEvidence) Stronger(other MessageEvidence) MessageEvidence {
 	a, b := messageRank[e.State], messageRank[other.State]
+	senders := e.Senders | other.Senders
 	if b < a || (a == b && other.SinceMS > e.SinceMS) {
-		return other
+		e = other
 	}
+	e.Senders = senders
 	return e
 }
 
@@ -48,6 +65,10 @@ type MessageQuery struct {
 	ReservedAtMS int64  // no copy was stored before it
 	Sends        int64  // how many copies may exist; Position is trusted only if this is 1
 	Position     string // mq_position of the acknowledged send, or empty
+
+	Of   Reservation // whose message it is: its activity chooses the topic, and its fields make the key
+	Key  string      // the key to search by; empty: MessageID
+	Form string      // the mark of the copies that the daemon sends now: see [Senders]
 }
 
 // MessageQuery returns the query for the reservation's message. The gateway does not record its
@@ -55,6 +76,6 @@ type MessageQuery struct {
 func (r Reservation) MessageQuery() MessageQuery {
 	return MessageQuery{
 		MessageID: r.MessageID, ReservedAtMS: r.ReservedAtMS,
-		Sends: 1 + r.SendCount + r.ResendCount, Position: r.Position,
+		Sends: 1 + r.SendCount + r.ResendCount, Position: r.Position, Of: r,
 	}
 }

@@ -36,6 +36,7 @@ type Policy struct {
 	MaxRefusals     int64         // refusals of the message itself before a person is asked
 	BackoffMin      time.Duration // first wait of a member that cannot be decided
 	BackoffMax      time.Duration // longest wait
+	Key, Body       *Template     // of the shop's own message; nil: the contract's, which can always be built
 }
 
 // DefaultPolicy is the policy of the default settings.

@@ -33,6 +33,8 @@ type Reservation struct {
 	ResendCount   int64  // sends of a message that was proved lost
 	LastSentAtMS  int64  // written before each send
 	Position      string // mq_position: broker,queueId,queueOffset,offsetMsgId
+
+	Own OwnFields `json:"-"` // what the shop has added, for its message
 }
 
 // Scope is the bucket that the reservation's unit was taken from.
@@ -70,7 +72,7 @@ func Parse(s Scope, id string, fields map[string]string) (Reservation, error) {
 		ID: fields["reservation_id"], RequestID: fields["request_id"], MessageID: fields["message_id"],
 		ActivityID: fields["activity_id"], SKUID: fields["sku_id"], UserID: fields["user_id"],
 		Status: Status(fields["status"]), OrderID: fields["order_id"], ErrorCode: fields["error_code"],
-		ReleaseReason: fields["release_reason"], Position: fields["mq_position"],
+		ReleaseReason: fields["release_reason"], Position: fields["mq_position"], Own: packOwn(fields),
 	}
 	notNumber := readNumbers(&r, fields)
 	if fault := cmp.Or(r.checkTexts(id), notNumber, r.checkRest(s, fields)); fault != nil {

@@ -13,7 +13,7 @@ const (
 	TaskMalformed           = "malformed_reservation"       // its hash breaks the contract
 	TaskOrphanMember        = "orphan_member"               // an index names it, but its hash is gone
 	TaskSendBlocked         = "send_blocked"                // RocketMQ takes no messages; nothing is released for that
-	TaskSendRefused         = "send_refused"                // RocketMQ refuses this message
+	TaskSendRefused         = "send_refused"                // RocketMQ refuses this message, or the daemon cannot build it
 	TaskEvidenceStuck       = "evidence_stuck"              // the fate of its message stays unknown
 	TaskDeadLetter          = "dead_letter"                 // its message is in the dead-letter queue
 	TaskConfirmPending      = "order_after_release_pending" // it has an order, though its release had begun

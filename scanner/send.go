@@ -152,7 +152,7 @@ func (d *Dispatcher) send(ctx context.Context, cases []pass.Case, tally *pass.Ta
 			continue
 		}
 		recorded = append(recorded, cases[i])
-		reservations = append(reservations, message(cases[i].Member()))
+		reservations = append(reservations, cases[i].Member().InScope())
 	}
 	if len(recorded) == 0 {
 		return nil
@@ -163,13 +163,6 @@ func (d *Dispatcher) send(ctx context.Context, cases []pass.Case, tally *pass.Ta
 		all[i] = sent{c, results[i]}
 	}
 	return all
-}
-
-// message takes the scope from the key, since an old gateway's hash may lack those fields.
-func message(m reservation.Member) reservation.Reservation {
-	r := m.Reservation
-	r.ActivityID, r.SKUID, r.Version, r.Bucket = m.Scope.ActivityID, m.Scope.SKUID, m.Scope.Version, m.Scope.Bucket
-	return r
 }
 
 func (d *Dispatcher) count(s sent, stored string, tally *pass.Tally) {

@@ -98,6 +98,7 @@ func (r *Result) restored(reply redisstore.Restored) {
 // Reasons of fences and releases that a person approved.
 const (
 	reasonDeadLetter = "dead_letter_approved"
+	reasonUnsent     = "unsent_approved"
 	reasonForced     = "force_settled"
 	reasonOrphan     = "orphan_approved"
 	reasonLeaked     = "leaked_approved"
@@ -105,10 +106,7 @@ const (
 
 // release fences reservations and gives their units back. It counts towards max_release, and a halt stops it.
 func (a *Approver) release(ctx context.Context, w *work, results []*Result) {
-	reason := reasonForced
-	if w.plan.Task.Kind == reservation.TaskDeadLetter {
-		reason = reasonDeadLetter
-	}
+	reason := cmp.Or(map[string]string{reservation.TaskDeadLetter: reasonDeadLetter, reservation.TaskSendRefused: reasonUnsent}[w.plan.Task.Kind], reasonForced)
 	fenced := a.fence(ctx, w, results, reason)
 	cases := make([]pass.Case, len(fenced))
 	for i, r := range fenced {

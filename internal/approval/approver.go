@@ -64,6 +64,11 @@ func Check(t pgstore.Task, sel Selection) error {
 			return &NoActionError{t.Kind, advice(t)}
 		}
 		return nil
+	case reservation.TaskSendRefused:
+		if !reservation.Unbuildable(t.Cause) {
+			return &NoActionError{t.Kind, advice(t)}
+		}
+		return nil
 	case reservation.TaskEvidenceStuck:
 		if len(sel.Reservations) != 1 {
 			return ErrNoReservation

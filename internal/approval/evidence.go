@@ -54,11 +54,11 @@ func (a *Approver) gather(ctx context.Context, t pgstore.Task, page reservation.
 		return nil, nil
 	}
 	var messages map[string]reservation.MessageEvidence
-	if t.Kind == reservation.TaskDeadLetter {
+	if t.Kind == reservation.TaskDeadLetter || t.Kind == reservation.TaskSendRefused {
 		var queries []reservation.MessageQuery
 		for _, m := range page.Members {
 			if !m.Missing && m.Malformed == nil {
-				queries = append(queries, m.Reservation.MessageQuery())
+				queries = append(queries, m.InScope().MessageQuery())
 			}
 		}
 		messages = a.Messages.Gather(ctx, page.NowMS, queries)

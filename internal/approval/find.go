@@ -146,6 +146,8 @@ func concerns(kind string, m reservation.Member, nowMS int64) bool {
 		return !m.Missing && m.Malformed == nil && m.Reservation.Status.Releasing()
 	case reservation.TaskDeadLetter:
 		return !m.Missing && m.Malformed == nil && m.Reservation.Status == reservation.StatusEnqueued && nowMS >= m.Reservation.ExpiresAtMS
+	case reservation.TaskSendRefused:
+		return !m.Missing && m.Malformed == nil && nowMS >= m.Reservation.ExpiresAtMS
 	default:
 		return true
 	}

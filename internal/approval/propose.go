@@ -125,13 +125,19 @@ func (a *Approver) decide(kind string, s subject) (Action, texts.Text) {
 	case kind == reservation.TaskConfirmPending && action.Verb == reservation.VerbConfirm:
 		return Confirm, texts.Text{}
 	case kind == reservation.TaskDeadLetter && action.Verb == reservation.VerbRelease && action.Row == 13,
-		kind == reservation.TaskEvidenceStuck && action.Verb == reservation.VerbRelease && action.Row == 14:
+		kind == reservation.TaskEvidenceStuck && action.Verb == reservation.VerbRelease && action.Row == 14,
+		kind == reservation.TaskSendRefused && action.Verb == reservation.VerbRelease && a.cannotSend(s):
 		return Release, texts.Text{}
 	case s.Missing:
 		return None, texts.Say("approval.orphan")
 	default:
 		return None, texts.Say("approval.not_needed", "action", texts.Action(string(action.Verb)), "cause", texts.Named(texts.Cause(action.Cause), action.Cause))
 	}
+}
+
+// cannotSend reports whether the daemon waits because it cannot build the subject's message.
+func (a *Approver) cannotSend(s subject) bool {
+	return reservation.Unbuildable(reservation.Decide(a.input("", s)).Cause)
 }
 
 func (a *Approver) input(kind string, s subject) reservation.Input {
@@ -141,6 +147,8 @@ func (a *Approver) input(kind string, s subject) reservation.Input {
 		in.Policy.Confirm = reservation.ConfirmAuto
 	case reservation.TaskDeadLetter:
 		in.Policy.DeadLetter = reservation.DeadLetterRelease
+	case reservation.TaskSendRefused:
+		in.Policy.Unsent, in.Policy.LostMessage = reservation.UnsentRelease, reservation.LostMessageRelease
 	case reservation.TaskEvidenceStuck:
 		// The approver asserts that no consumer will turn the message into an order. Only the fence guarantees that.
 		in.Messages = reservation.MessageEvidence{State: reservation.MessageConsumed}
@@ -156,7 +164,7 @@ func (s subject) belongs(kind string, p Proposal) (belongs, known bool) {
 	case reservation.TaskOrderAfterRelease:
 		// One without an order stays fenced, or the daemon fences it again. A returned one is finished.
 		return s.orders.State == reservation.OrderExists && (s.orders.Active || !s.traceless), true
-	case reservation.TaskDeadLetter:
+	case reservation.TaskDeadLetter, reservation.TaskSendRefused:
 		unknown := s.messages.State == reservation.MessageUnknown || s.messages.State == ""
 		return p.Action != None, !unknown || s.orders.State != reservation.OrderNone
 	default:

@@ -214,6 +214,17 @@ type RocketMQ struct {
 	ConsumerGroup string `yaml:"consumer_group"`
 	// Tag of the order messages, the same as the gateway's; empty for none.
 	Tag string `yaml:"tag"`
+	// Key of an order message, as the gateway sets it. ${name} stands for that field of the
+	// reservation's hash. The daemon sends with this key, and searches by it.
+	Key string `yaml:"key"`
+	// Body of an order message, as the gateway sends it: JSON, with ${name} as in key.
+	// `reconciler doctor` prints the template that matches your gateway. none: the message
+	// cannot be rebuilt, so the daemon never sends, and a task names who waits.
+	Body string `yaml:"body"`
+	// Activities whose messages have another topic, group or tag than those above, such as
+	// [{activities: [10001, 10002], topic: spring, consumer_group: spring-orders, tag: ORDER}].
+	// What a route leaves out is as above.
+	Routes []Route `yaml:"routes"`
 	// How the order consumer reads. With pop its offsets prove nothing, so
 	// neither "consumed" nor "absent" is ever concluded.
 	ConsumerProtocol string `yaml:"consumer_protocol" oneof:"remoting pop"`
@@ -521,7 +532,10 @@ type Tracing struct {
 
 // Policy returns the settings that [reservation.Decide] needs.
 func (c Config) Policy() reservation.Policy {
+	key, body := c.RocketMQ.ownTemplates()
 	return reservation.Policy{
+		Key:             key,
+		Body:            body,
 		SendGrace:       c.Scanner.SendGrace,
 		Settle:          c.Fencer.Settle,
 		Recheck:         c.Fencer.Recheck,

@@ -32,6 +32,8 @@ func Default() Config { //nolint:funlen // one table
 			NameServers:      []string{"127.0.0.1:9876"},
 			Topic:            "seckill-order",
 			ConsumerGroup:    "seckill-order-consumer",
+			Key:              reservation.DefaultKey,
+			Body:             reservation.DefaultBody,
 			ConsumerProtocol: ProtocolRemoting,
 			DialTimeout:      time.Second,
 			RequestTimeout:   3 * time.Second,

@@ -100,6 +100,9 @@ var sections = sync.OnceValue(func() []string {
 
 // parse reads a value of the setting's type.
 func (f field) parse(node *yaml.Node) (any, error) {
+	if f.typ == reflect.TypeFor[[]Route]() {
+		return parseRoutes(node)
+	}
 	if f.typ.Kind() == reflect.Slice {
 		return parseList(node)
 	}

@@ -39,6 +39,8 @@ func format(value any) string {
 		return FormatDuration(x)
 	case []string:
 		return strings.Join(x, ",")
+	case []Route:
+		return formatRoutes(x)
 	default:
 		return fmt.Sprint(x)
 	}

@@ -165,22 +165,9 @@ func (k *checker) connString(path, text string) {
 	}
 }
 
-// rocketmqName is what the brokers accept as a topic or group name.
-var rocketmqName = regexp.MustCompile(`^[%|a-zA-Z0-9_-]{1,127}$`)
-
 func (k *checker) rocketmq(r RocketMQ) {
 	k.hostPorts("rocketmq.name_servers", r.NameServers)
-	for _, n := range []struct{ path, name string }{
-		{"rocketmq.topic", r.Topic},
-		{"rocketmq.consumer_group", r.ConsumerGroup},
-	} {
-		if !rocketmqName.MatchString(n.name) {
-			k.failf(n.path, "%q is not a name: 1 to 127 of letters, digits, _, -, %% and |", n.name)
-		}
-	}
-	if strings.Contains(r.Tag, "|") || strings.TrimSpace(r.Tag) != r.Tag {
-		k.failf("rocketmq.tag", "%q is not one tag", r.Tag)
-	}
+	k.message(r)
 	if (r.AccessKey == "") != (r.SecretKey == "") {
 		k.failf("rocketmq.access_key", "and rocketmq.secret_key belong together: give both or none")
 	}

@@ -85,7 +85,7 @@ func useEverywhere(t *testing.T, text string, primary *pgx.Conn) {
 	must(t, "pool", err)
 	defer store.Close()
 	must(t, "write through the pool", store.NoteCurrent(ctx, "a", 1))
-	examined := store.Examine(ctx, p.URL, "topic", p.ConnectTimeout)
+	examined := store.Examine(ctx, p.URL, p.ConnectTimeout)
 	must(t, "doctor", examined.Err)
 	must(t, "doctor's own connection", examined.PoolerErr)
 

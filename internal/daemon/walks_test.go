@@ -17,7 +17,6 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -31,9 +30,9 @@ func TestNoWalkCallsBackUp(t *testing.T) {
 	d := s.open()
 	ctx, stacks := t.Context(), &stackRecorder{ways: map[string]bool{}}
 	d.Intercept(stacks, struct {
-		stores.OrderSender
-		*rocketmq.Evidence
-	}{stores.OrderSender{Sender: d.Sender}, d.Evidence})
+		*rocketmq.OrderSender
+		*rocketmq.RoutedEvidence
+	}{d.Sender, d.Evidence})
 	stepUntil := func(job string, done func() error) {
 		s.eventually(patience, func() error {
 			_, err := d.Step(ctx, job)

@@ -20,8 +20,8 @@ func Examine(ctx context.Context, c config.Config) Report {
 	var nodesErr error
 	var keys []Row
 	var postgres probe.Postgres
-	var messages probe.RocketMQ
-	var messagesErr error
+	routes := c.RocketMQ.Routed()
+	messages, messagesErrs := make([]probe.RocketMQ, len(routes)), make([]error, len(routes))
 	var asking sync.WaitGroup
 	asking.Go(func() { nodes, nodesErr = stores.ExamineRedis(ctx, c.Redis) })
 	asking.Go(func() {
@@ -35,19 +35,17 @@ func Examine(ctx context.Context, c config.Config) Report {
 			}
 		})
 	})
-	asking.Go(func() { messages, messagesErr = stores.ExamineRocketMQ(ctx, c.RocketMQ) })
+	for i, route := range routes {
+		asking.Go(func() { messages[i], messagesErrs[i] = stores.ExamineRocketMQ(ctx, route) })
+	}
 	asking.Wait()
 
 	report.Rows = append(report.Rows, Redis(nodes, time.Now())...)
 	report.Rows = append(report.Rows, keys...)
 	report.Rows = append(report.Rows, Postgres(postgres)...)
-	report.Rows = append(report.Rows, RocketMQ(messages, Messaging{
-		Topic: c.RocketMQ.Topic, Group: c.RocketMQ.ConsumerGroup, Tag: c.RocketMQ.Tag, Pop: c.RocketMQ.ConsumerProtocol == config.ProtocolPop,
-		ClaimsAfter: c.Purge.ClaimsAfter, DeadLetterAfter: c.Fencer.DeadLetterAfter, SweepMargin: c.RocketMQ.SweepMargin,
-		Known: postgres.Brokers,
-	})...)
-	report.Rows = append(report.Rows, Clocks(nodes, postgres, messages, c.RocketMQ.SweepMargin)...)
-	for area, err := range map[string]error{AreaRedis: nodesErr, AreaRocketMQ: messagesErr} {
+	report.Rows = append(report.Rows, everyRoute(c, messages, postgres.Brokers)...)
+	report.Rows = append(report.Rows, Clocks(nodes, postgres, allBrokers(messages), c.RocketMQ.SweepMargin)...)
+	for area, err := range map[string]error{AreaRedis: nodesErr, AreaRocketMQ: messagesErrs[0]} {
 		if err != nil {
 			report.Rows = append(report.Rows, Row{
 				Area: area, Check: "settings", State: Broken, Why: err.Error(), Remedy: "correct the settings: see `reconciler config check`", Unread: true,

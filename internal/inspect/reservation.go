@@ -152,7 +152,7 @@ func (i *Inspector) decide(ctx context.Context, e *Explanation, m reservation.Me
 		return
 	}
 	if m.Reservation.MessageID != "" {
-		query := m.Reservation.MessageQuery()
+		query := m.InScope().MessageQuery()
 		e.Messages = i.Stores.Evidence.Gather(ctx, now, []reservation.MessageQuery{query})[query.MessageID]
 		if e.Messages.State == reservation.MessageUnknown {
 			addUnread(&e.Unread, SourceRocketMQ, errors.New(joined(e.Messages.Cause, e.Messages.Detail)))

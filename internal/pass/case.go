@@ -56,7 +56,7 @@ func RestsOnUnknown(in reservation.Input, a reservation.Action) bool {
 		return false
 	}
 	known := []reservation.MessageState{reservation.MessagePending, reservation.MessageRetrying, reservation.MessageDead}
-	return !slices.Contains(known, in.Messages.State) && a.Cause != "send_refused"
+	return !slices.Contains(known, in.Messages.State) && a.Cause != "send_refused" && !reservation.Unbuildable(a.Cause)
 }
 
 // Split separates the cases that match from the others. Cases are large and usually all alike,

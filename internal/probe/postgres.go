@@ -37,8 +37,8 @@ type Postgres struct {
 	// not be found out.
 	PoolerErr         error
 	TransactionPooler bool
-	// Brokers are those that were ever seen with the order topic and not forgotten.
-	Brokers    []string
+	// Brokers are those that were ever seen and not forgotten, by topic.
+	Brokers    map[string][]string
 	BrokersErr error
 }
 

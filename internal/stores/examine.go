@@ -30,7 +30,7 @@ func ExaminePostgres(ctx context.Context, c config.Config, more func(*pgstore.St
 		return probe.Postgres{Err: err}
 	}
 	defer store.Close()
-	found := store.Examine(ctx, c.Postgres.URL, c.RocketMQ.Topic, c.Postgres.ConnectTimeout)
+	found := store.Examine(ctx, c.Postgres.URL, c.Postgres.ConnectTimeout)
 	if found.Err != nil {
 		return found
 	}

@@ -27,7 +27,7 @@ func (b Brokers) Forget(ctx context.Context, f Forgetting, confirm func(slips []
 	if err != nil {
 		return err
 	}
-	topics := []string{b.Settings.Topic}
+	topics := b.Settings.Topics()
 	for _, q := range queues {
 		if !slices.Contains(known, q.Broker) {
 			known = append(known, q.Broker)

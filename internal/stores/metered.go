@@ -71,8 +71,8 @@ func (c MeteredClaims) Records(ctx context.Context, ids []string) (map[string]re
 
 // MeteredMessages counts what the fencer asks RocketMQ.
 type MeteredMessages struct {
-	*rocketmq.Evidence
-	Metrics *telemetry.Metrics
+	Evidence *rocketmq.RoutedEvidence
+	Metrics  *telemetry.Metrics
 }
 
 // Gather is part of [fencer.Messages].

@@ -8,15 +8,13 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
-	"github.com/seckill/reconciler/reservation"
 )
 
 func (s *Stores) openRocketMQ() (err error) {
-	if s.Sender, err = rocketmq.NewSender(s.settings.RocketMQ, s.log); err != nil {
+	if s.Sender, err = rocketmq.NewOrderSender(s.settings.RocketMQ, s.Permit, s.log); err != nil {
 		return err
 	}
-	s.Sender.Permit = s.Permit
-	s.Evidence, err = rocketmq.NewEvidence(s.settings.RocketMQ, queueRegistry{s.Postgres}, s.log)
+	s.Evidence, err = rocketmq.NewRoutedEvidence(s.settings.RocketMQ, queueRegistry{s.Postgres}, s.log)
 	return err
 }
 
@@ -29,7 +27,7 @@ type Brokers struct {
 
 // OldestMessage returns the age of the oldest order message on any broker.
 func (b Brokers) OldestMessage(ctx context.Context) (time.Duration, error) {
-	evidence, err := rocketmq.NewEvidence(b.Settings, queueRegistry{b.Store}, slog.Default())
+	evidence, err := rocketmq.NewRoutedEvidence(b.Settings, queueRegistry{b.Store}, slog.Default())
 	if err != nil {
 		return 0, err
 	}
@@ -67,29 +65,4 @@ func (q queueRegistry) Expected(ctx context.Context, topic string) ([]rocketmq.E
 		}
 	}
 	return expected, nil
-}
-
-// OrderSender sends the order messages of reservations.
-type OrderSender struct{ *rocketmq.Sender }
-
-// Send returns one result for each reservation.
-func (s OrderSender) Send(ctx context.Context, reservations []reservation.Reservation) []reservation.SendResult {
-	results := make([]reservation.SendResult, len(reservations))
-	outgoing := make([]rocketmq.Outgoing, 0, len(reservations))
-	at := make([]int, 0, len(reservations))
-	for i, r := range reservations {
-		body, err := reservation.NewOrderMessage(r).Marshal()
-		if err != nil {
-			results[i] = reservation.SendResult{Outcome: reservation.SendRefused, Cause: "message_illegal", Err: err}
-			continue
-		}
-		outgoing = append(outgoing, rocketmq.Outgoing{MessageID: r.MessageID, Body: body})
-		at = append(at, i)
-	}
-	for k, sent := range s.Sender.Send(ctx, outgoing) {
-		results[at[k]] = reservation.SendResult{
-			Outcome: sent.Outcome, Position: sent.Position, Cause: sent.Cause, Err: sent.Err,
-		}
-	}
-	return results
 }

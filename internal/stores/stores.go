@@ -30,8 +30,8 @@ type Options struct {
 type Stores struct {
 	Redis    *redisstore.Store // nil if RedisErr is set
 	Postgres *pgstore.Store
-	Sender   *rocketmq.Sender
-	Evidence *rocketmq.Evidence
+	Sender   *rocketmq.OrderSender
+	Evidence *rocketmq.RoutedEvidence
 	Mode     *mode.Switch
 	Users    telemetry.UserHasher
 	Limiter  *redisstore.Limiter // shared with separate stores

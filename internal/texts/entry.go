@@ -79,7 +79,8 @@ func Kind(kind string, about About) Entry {
 			Steps: []Text{Say("unknown.step")}, Wait: Say("unknown.wait"),
 		}
 	}
-	special := kinds()[kind+"/"+about.Cause]
+	cause, _, _ := strings.Cut(about.Cause, ": ") // a detail may follow
+	special := kinds()[kind+"/"+cause]
 	e.Name, e.Risk, e.Title = kind, cmp.Or(special.Risk, e.Risk), cmp.Or(special.Title, e.Title)
 	e.Means, e.Wait, e.Ask = cmp.Or(special.Means, e.Means), cmp.Or(special.Wait, e.Wait), cmp.Or(special.Ask, e.Ask)
 	if special.Steps != nil {

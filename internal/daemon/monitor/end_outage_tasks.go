@@ -86,7 +86,7 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 	quiet := 2 * max(policy.BackoffMax, policy.Recheck)
 	m.Progress.track(worked)
 	tasks, err := m.stores.Postgres.Tasks(ctx, pgstore.TaskFilter{
-		States: []pgstore.TaskState{pgstore.TaskOpen}, Kinds: []string{reservation.TaskSendBlocked, reservation.TaskEvidenceStuck},
+		States: []pgstore.TaskState{pgstore.TaskOpen}, Kinds: []string{reservation.TaskSendBlocked, reservation.TaskEvidenceStuck, reservation.TaskSendRefused},
 	})
 	if err != nil {
 		return err
@@ -94,6 +94,9 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 	reason := fmt.Sprintf("over: no reservation has waited for this in the last %s", quiet)
 	var errs []error
 	for _, t := range tasks {
+		if t.Kind == reservation.TaskSendRefused && !reservation.Unbuildable(t.Cause) {
+			continue // the broker's refusals are forgotten from time to time, so silence proves nothing
+		}
 		if scope, err := reservation.ParseTag(t.Scope); err != nil || time.Since(t.LastSeenAt) < quiet || !m.Progress.keptUp(scope, quiet) {
 			continue
 		}

@@ -19,9 +19,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Examine reads how PostgreSQL is set up, for doctor. url is the lease's, and topic the order
-// topic.
-func (s *Store) Examine(ctx context.Context, url, topic string, connectTimeout time.Duration) probe.Postgres {
+// Examine reads how PostgreSQL is set up, for doctor. url is the lease's.
+func (s *Store) Examine(ctx context.Context, url string, connectTimeout time.Duration) probe.Postgres {
 	var p probe.Postgres
 	if p.Err = s.pool.QueryRow(ctx, `SHOW server_version`).Scan(&p.Version); p.Err != nil {
 		p.Err = failed("reach PostgreSQL", p.Err)
@@ -46,22 +45,17 @@ func (s *Store) Examine(ctx context.Context, url, topic string, connectTimeout t
 	if !p.TransactionPooler {
 		p.PoolerErr = err
 	}
-	p.Brokers, p.BrokersErr = s.knownBrokers(ctx, topic)
+	p.Brokers, p.BrokersErr = s.knownBrokers(ctx)
 	return p
 }
 
-func (s *Store) knownBrokers(ctx context.Context, topic string) ([]string, error) {
+func (s *Store) knownBrokers(ctx context.Context) (map[string][]string, error) {
 	queues, err := s.ExpectedQueues(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var names []string
+	names := map[string][]string{}
 	for _, q := range queues {
-		if q.Topic == topic {
-			names = append(names, q.Broker)
-		}
+		names[q.Topic] = append(names[q.Topic], q.Broker)
 	}
-	return names, nil
+	return names, err
 }
 
 func (s *Store) shopTotals(ctx context.Context) ([]probe.ShopTotal, error) {

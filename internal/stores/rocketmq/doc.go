@@ -6,6 +6,9 @@
 // [Evidence] locates messages; [Evidence.Gather] explains how. It sweeps the queues instead of querying by key,
 // because a broker crash can drop stored messages from the key index.
 //
+// Both serve one topic. [OrderSender] and [RoutedEvidence] choose the one of a reservation's activity, and give its
+// message the shop's key and body.
+//
 // Fields named …MS are Unix milliseconds. Reservations use the clock of their Redis node, and records that of
 // their broker. The sweep margin covers the difference.
 package rocketmq

@@ -19,6 +19,7 @@ import (
 // Causes of UNKNOWN evidence. Tasks and metrics use these names, so they must not change.
 const (
 	UnknownInvalidQuery   = "invalid_query"       // no message_id or reserved_at_ms to search by
+	UnknownKey            = "key_unusable"        // rocketmq.key needs a field that the hash lacks
 	UnknownNameServers    = "name_servers_down"   // none answered
 	UnknownNoRoute        = "route_absent"        // the name servers have no route for the topic
 	UnknownGroup          = "group_absent"        // no broker knows the consumer group
@@ -49,7 +50,7 @@ func UnknownCauses() []string {
 		UnknownBrokerMissing, UnknownQueueMissing, UnknownMasterMissing, UnknownRegistry, UnknownRefused,
 		UnknownProtocol, UnknownQueueChanged, UnknownBatchQueue, UnknownRetention, UnknownWindowTooLarge,
 		UnknownInterrupted, UnknownClockSkew, UnknownDispatchBehind, UnknownTimerWheel, UnknownPOP,
-		UnknownOffsetBeyond, UnknownDelayLevel,
+		UnknownOffsetBeyond, UnknownDelayLevel, UnknownKey,
 	}
 }
 

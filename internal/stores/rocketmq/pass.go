@@ -60,6 +60,7 @@ func (m *messageState) add(e reservation.MessageEvidence) {
 	case !m.any:
 	case e.State == m.found.State && e.SinceMS == m.found.SinceMS:
 		e.Detail = min(e.Detail, m.found.Detail) // brokers answer in any order
+		e.Senders |= m.found.Senders
 	default:
 		e = m.found.Stronger(e)
 	}
@@ -248,7 +249,7 @@ func (p *pass) openQueries() map[uint64][]int {
 	open := make(map[uint64][]int)
 	for i := range p.messages {
 		if m := &p.messages[i]; m.problem == nil && !m.final {
-			f := fingerprint(p.queries[i].MessageID)
+			f := fingerprint(telling(keyOf(p.queries[i])))
 			open[f] = append(open[f], i)
 		}
 	}

@@ -108,7 +108,7 @@ func (b *brokerPass) verifyPositions(ctx context.Context, queues map[int32]remot
 			if errors.Is(err, errQueueChanged) {
 				return nil // gone meanwhile
 			}
-			m.verified = err == nil && record.HasKey(q.MessageID) // each query belongs to one broker: no lock needed
+			m.verified = err == nil && carries(record, keyOf(q)) // each query belongs to one broker: no lock needed
 			return err
 		})
 	}

@@ -17,6 +17,7 @@ type Health struct {
 	NameServers map[string]error // by address; nil: it answers
 	Brokers     map[string]error // by broker name, those in the topic's route; nil: it answers
 	Gone        []string         // brokers that had the topic, are out of its route and were not forgotten
+	Topic       string           // the order topic; of several, one that does not exist
 	TopicExists bool
 	GroupKnown  bool // some broker knows the consumer group
 	Queues      int32
@@ -32,7 +33,7 @@ func (h Health) Err() error {
 	if h.answered() {
 		errs = errs[:0] // one is enough
 		if !h.TopicExists {
-			errs = append(errs, errors.New("the order topic has no route: create it, or correct rocketmq.topic"))
+			errs = append(errs, fmt.Errorf("the order topic has no route: create %s, or correct rocketmq.topic or rocketmq.routes", h.Topic))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(h.Brokers)) {
@@ -47,7 +48,7 @@ func (h Health) answered() bool { return probe.RocketMQ{NameServers: h.NameServe
 // vanishes before the first sweep is noticed. It does not wait for a running pass.
 func (e *Evidence) Probe(ctx context.Context) (Health, error) {
 	merged, exists, servers := e.servers.survey(ctx, e.cfg.Topic)
-	h := Health{NameServers: servers, TopicExists: exists, Brokers: make(map[string]error)}
+	h := Health{NameServers: servers, Topic: e.cfg.Topic, TopicExists: exists, Brokers: make(map[string]error)}
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 

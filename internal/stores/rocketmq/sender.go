@@ -308,7 +308,7 @@ func (s *Sender) message(ctx context.Context, m Outgoing) *primitive.Message {
 	for name, value := range m.Properties {
 		msg.WithProperty(name, value)
 	}
-	msg.WithKeys([]string{m.MessageID})
+	msg.WithKeys([]string{cmp.Or(m.Key, m.MessageID)})
 	if tag := cmp.Or(m.Tag, s.cfg.Tag); tag != "" {
 		msg.WithTag(tag)
 	}
@@ -346,7 +346,8 @@ const TraceProperty = "trace_id"
 
 // Outgoing is a message to send.
 type Outgoing struct {
-	MessageID  string // its KEYS, and what its result is named by
+	MessageID  string // what its result is named by
+	Key        string // its KEYS; "" for MessageID
 	Body       []byte
 	Tag        string            // TAGS; "" for the configured one
 	Properties map[string]string // user properties, for example TraceProperty

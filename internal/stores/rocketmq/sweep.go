@@ -240,8 +240,10 @@ func (b *brokerPass) confirm(ctx context.Context, key queueKey, h hit) error {
 		return fmt.Errorf("%w: another record at offset %d of %s", errQueueChanged, h.offset, q)
 	}
 	for _, i := range b.p.byFingerprint[h.fingerprint] {
-		if record.HasKey(b.p.queries[i].MessageID) {
-			b.p.addCopy(i, b.copyAt(key, record))
+		if carries(record, keyOf(b.p.queries[i])) {
+			found := b.copyAt(key, record)
+			found.Senders = senderOf(record, b.p.queries[i])
+			b.p.addCopy(i, found)
 		}
 	}
 	return nil

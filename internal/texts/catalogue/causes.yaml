@@ -40,6 +40,15 @@ claim_final:
 message_refused:
   en: the broker keeps rejecting the message
   zh: Broker 多次拒收该消息
+body_none:
+  en: 'only the gateway can send its message, since `rocketmq.body` is `none`'
+  zh: '`rocketmq.body` 配置为 `none`，该消息只能由网关发送'
+field_unusable:
+  en: the message needs a field that the reservation lacks, or whose value does not fit its place
+  zh: 预占缺少消息模板所需的字段，或字段值不符合模板要求
+message_outdated:
+  en: the consumer has seen its message only as the daemon sent it before the template or tag was changed
+  zh: 消费者只收到过模板或标签修改之前由守护进程发出的消息
 send_grace:
   en: it is new, and the gateway is about to send its message
   zh: 预占刚创建，网关即将发送消息
@@ -93,6 +102,12 @@ invalid_query:
   steps:
     - en: Fix the gateway that writes `message_id` and `reserved_at_ms`.
       zh: 检查网关写入的 `message_id` 和 `reserved_at_ms`。
+key_unusable:
+  en: the reservation lacks a field of `rocketmq.key`, so its message cannot be searched for
+  zh: 预占缺少 `rocketmq.key` 所需的字段，无法查找其消息
+  steps:
+    - en: Correct `rocketmq.key`, or let the gateway store that field in the reservation's hash.
+      zh: 修正 `rocketmq.key`，或让网关把该字段写入预占记录。
 name_servers_down:
   en: no RocketMQ name server answers
   zh: NameServer 全部无响应

@@ -156,6 +156,40 @@ send_refused:
     en: No money is at risk, but these buyers wait until you act.
     zh: 没有资损风险，但不处理的话这些用户会一直等。
 
+send_refused/body_none:
+  title:
+    en: Buyers wait for a message that only the gateway can send
+    zh: 用户在等待只有网关才能发送的消息
+  means:
+    en: >-
+      The gateway did not send these messages, or they were lost. With `rocketmq.body: none` the daemon sends none. The
+      buyers keep their units and get no order.
+    zh: '网关没有发出这些消息，或消息已丢失。配置为 `rocketmq.body: none` 时守护进程不会补发。用户占着库存，却一直出不了单。'
+  steps:
+    - en: 'See who waits, and let the shop send their messages again or create their orders: `reconciler task show {task}`.'
+      zh: 查看哪些预占在等待，由商城补发消息或补建订单：`reconciler task show {task}`。
+    - en: >-
+        Or release those that have expired; their buyers lose the purchase: `reconciler task approve {task} --reason "why"`.
+        The task ends by itself once nobody waits.
+      zh: 也可以释放已过期的预占，这些用户将失去购买资格：`reconciler task approve {task} --reason "理由"`。无人等待后任务自动关闭。
+
+send_refused/field_unusable:
+  title:
+    en: An order message cannot be built
+    zh: 无法生成下单消息
+  means:
+    en: >-
+      `rocketmq.body` or `rocketmq.key` needs the field that the cause names. These reservations lack it, or it stands
+      without quotes and is no number. Their buyers keep their units and get no order.
+    zh: '`rocketmq.body` 或 `rocketmq.key` 需要原因中指明的字段，而这些预占没有该字段，或该字段在模板中未加引号、值却不是数字。用户占着库存，却一直出不了单。'
+  steps:
+    - en: >-
+        Correct the template and restart the daemon, or write the field into the reservations' hashes. The messages are
+        then sent, and the task ends by itself. `reconciler doctor` prints the template that matches the gateway.
+      zh: 修正模板并重启守护进程，或把该字段写入预占记录。之后消息会自动发出，任务自动关闭。`reconciler doctor` 会给出与网关一致的模板。
+    - en: 'Or release those that have expired; their buyers lose the purchase: `reconciler task approve {task} --reason "why"`.'
+      zh: 也可以释放已过期的预占，这些用户将失去购买资格：`reconciler task approve {task} --reason "理由"`。
+
 evidence_stuck:
   risk: buyers_wait
   by_cause: true

@@ -1,9 +1,12 @@
 package remoting
 
 import (
+	"bytes"
+	"compress/zlib"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"strings"
 )
@@ -11,11 +14,12 @@ import (
 // Property names of a record that evidence is read from.
 const (
 	PropertyKeys      = "KEYS"
+	PropertyTags      = "TAGS"
 	PropertyRealTopic = "REAL_TOPIC" // of a delayed record: where it goes afterwards
 )
 
 // Record is what evidence needs of a stored message. Its strings do not share
-// memory with the reply.
+// memory with the reply, but its body does.
 type Record struct {
 	Topic       string
 	QueueID     int32
@@ -23,6 +27,24 @@ type Record struct {
 	LogOffset   int64 // commit-log offset, bytes
 	StoreMS     int64 // store time, on the broker's clock
 	Properties  map[string]string
+	Body        []byte // as it is stored: see [Record.Text]
+	Compressed  bool
+}
+
+// maxText is the brokers' default limit for a message.
+const maxText = 4 << 20
+
+// Text returns the body as the consumer sees it. Clients compress large bodies, by default with zlib.
+func (r *Record) Text() ([]byte, error) {
+	if !r.Compressed {
+		return r.Body, nil
+	}
+	inflated, err := zlib.NewReader(bytes.NewReader(r.Body))
+	if err != nil {
+		return nil, fmt.Errorf("inflate a body: %w", err)
+	}
+	defer inflated.Close()
+	return io.ReadAll(io.LimitReader(inflated, maxText))
 }
 
 // HasKey reports whether key is one of the record's keys.
@@ -42,6 +64,7 @@ func (r *Record) Keys() iter.Seq[string] { return strings.FieldsSeq(r.Properties
 const (
 	magicV1         = 0xDAA320A7
 	magicV2         = 0xDAA320AB
+	flagCompressed  = 1 << 0
 	flagBornHostV6  = 1 << 4
 	flagStoreHostV6 = 1 << 5
 	flagInnerBatch  = 1 << 7
@@ -94,8 +117,8 @@ func decodeRecord(b []byte) (Record, error) {
 	f.skip(hostLen(sysFlag&flagBornHostV6 != 0))
 	r.StoreMS = f.i64()
 	f.skip(hostLen(sysFlag&flagStoreHostV6 != 0))
-	f.skip(4 + 8)          // reconsume times, prepared transaction offset
-	f.skip(int64(f.i32())) // body
+	f.skip(4 + 8) // reconsume times, prepared transaction offset
+	r.Body, r.Compressed = f.take(int64(f.i32())), sysFlag&flagCompressed != 0
 	topicLen := int64(f.u8())
 	if magic == magicV2 {
 		topicLen = topicLen<<8 | int64(f.u8())

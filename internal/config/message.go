@@ -1,0 +1,189 @@
+package config
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Route is where the order messages of some activities go.
+type Route struct {
+	Activities    []string `json:"activities"`
+	Topic         string   `json:"topic,omitempty"`          // "": rocketmq.topic
+	ConsumerGroup string   `json:"consumer_group,omitempty"` // "": rocketmq.consumer_group
+	Tag           *string  `json:"tag,omitempty"`            // nil: rocketmq.tag
+}
+
+// Routed returns the settings once for each route, with its topic, group and tag. The first are those of the
+// activities that no route names.
+func (r RocketMQ) Routed() []RocketMQ {
+	routes := r.Routes
+	r.Routes = nil
+	all := []RocketMQ{r}
+	for _, route := range routes {
+		one := r
+		one.Topic, one.ConsumerGroup = cmp.Or(route.Topic, r.Topic), cmp.Or(route.ConsumerGroup, r.ConsumerGroup)
+		one.Tag = *cmp.Or(route.Tag, &r.Tag)
+		all = append(all, one)
+	}
+	return all
+}
+
+// RouteOf returns the place of an activity's settings in [RocketMQ.Routed].
+func (r RocketMQ) RouteOf(activityID string) int {
+	return 1 + slices.IndexFunc(r.Routes, func(route Route) bool { return slices.Contains(route.Activities, activityID) })
+}
+
+// Topics lists the order topics of all routes, each once.
+func (r RocketMQ) Topics() []string {
+	var topics []string
+	for _, one := range r.Routed() {
+		if !slices.Contains(topics, one.Topic) {
+			topics = append(topics, one.Topic)
+		}
+	}
+	return topics
+}
+
+// Templates parses rocketmq.key and rocketmq.body. An empty one is the contract's.
+func (r RocketMQ) Templates() (key, body *reservation.Template, err error) {
+	key, keyErr := reservation.ParseKey(cmp.Or(r.Key, reservation.DefaultKey))
+	if keyErr != nil {
+		keyErr = fmt.Errorf("rocketmq.key: %w", keyErr)
+	}
+	body, bodyErr := reservation.ParseBody(cmp.Or(r.Body, reservation.DefaultBody))
+	if bodyErr != nil {
+		bodyErr = fmt.Errorf("rocketmq.body: %w", bodyErr)
+	}
+	return key, body, errors.Join(keyErr, bodyErr)
+}
+
+// OwnMessage reports whether the key or the body differs from the contract's.
+func (r RocketMQ) OwnMessage() bool {
+	return r.Key != "" && r.Key != reservation.DefaultKey || r.Body != "" && r.Body != reservation.DefaultBody
+}
+
+// ownTemplates returns the templates of a shop's own message, and nil for the contract's.
+func (r RocketMQ) ownTemplates() (key, body *reservation.Template) {
+	if r.OwnMessage() {
+		key, body, _ = r.Templates() // Validate has reported any error
+	}
+	return key, body
+}
+
+// rocketmqName is what the brokers accept as a topic or group name.
+var rocketmqName = regexp.MustCompile(`^[%|a-zA-Z0-9_-]{1,127}$`)
+
+// message checks the templates and the routes.
+func (k *checker) message(r RocketMQ) {
+	if _, _, err := r.Templates(); err != nil {
+		k.errs = append(k.errs, err)
+	}
+	k.destination("rocketmq.", r.Topic, r.ConsumerGroup, r.Tag)
+	named := map[string]bool{}
+	for i, route := range r.Routes {
+		path := fmt.Sprintf("rocketmq.routes: route %d", i+1)
+		// What a route leaves out was checked above.
+		k.destination(path+": ", cmp.Or(route.Topic, "-"), cmp.Or(route.ConsumerGroup, "-"), *cmp.Or(route.Tag, new(string)))
+		if len(route.Activities) == 0 {
+			k.failf(path, "names no activities")
+		}
+		for _, id := range route.Activities {
+			if err := reservation.ValidateID(strings.ReplaceAll(id, ".", "-")); err != nil {
+				k.failf(path, "%.140q is not the id of an activity", id)
+			} else if named[id] {
+				k.failf(path, "activity %s is named twice: keep it in one route", id)
+			}
+			named[id] = true
+		}
+	}
+}
+
+func (k *checker) destination(prefix, topic, group, tag string) {
+	for _, n := range []struct{ path, name string }{{"topic", topic}, {"consumer_group", group}} {
+		if !rocketmqName.MatchString(n.name) {
+			k.failf(prefix+n.path, "%q is not a name: 1 to 127 of letters, digits, _, -, %% and |", n.name)
+		}
+	}
+	if strings.Contains(tag, "|") || strings.TrimSpace(tag) != tag {
+		k.failf(prefix+"tag", "%q is not one tag", tag)
+	}
+}
+
+var errNoRoutes = errors.New("want a list such as [{activities: [10001], topic: spring, consumer_group: spring-orders}]")
+
+// parseRoutes reads a list of routes. In an environment variable, it is written as in the file.
+func parseRoutes(node *yaml.Node) ([]Route, error) {
+	if node.Kind == yaml.ScalarNode {
+		var document yaml.Node
+		if err := yaml.Unmarshal([]byte(node.Value), &document); err != nil || len(document.Content) == 0 {
+			return nil, errNoRoutes
+		}
+		node = document.Content[0]
+	}
+	if node.Kind != yaml.SequenceNode {
+		return nil, errNoRoutes
+	}
+	var routes []Route
+	for i, item := range node.Content {
+		route, err := parseRoute(item)
+		if err != nil {
+			return nil, fmt.Errorf("route %d: %w", i+1, err)
+		}
+		routes = append(routes, route)
+	}
+	return routes, nil
+}
+
+func parseRoute(node *yaml.Node) (Route, error) {
+	var route Route
+	values, err := Mapping(node)
+	if err != nil {
+		return route, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		value := values[name]
+		if IsEmpty(value) { // as everywhere, a key without a value leaves the default
+			value = &yaml.Node{Kind: yaml.ScalarNode}
+		}
+		switch name {
+		case "activities":
+			if route.Activities, err = parseList(value); err != nil {
+				err = errors.New("want a list such as [10001, 10002]")
+			}
+		case "topic":
+			route.Topic, err = Scalar(value)
+		case "consumer_group":
+			route.ConsumerGroup, err = Scalar(value)
+		case "tag":
+			if !IsEmpty(values[name]) {
+				route.Tag = new(string)
+				*route.Tag, err = Scalar(value)
+			}
+		default:
+			err = errors.New("unknown setting; " + Suggest(name, []string{"activities", "topic", "consumer_group", "tag"}))
+		}
+		if err != nil {
+			return route, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return route, nil
+}
+
+// formatRoutes writes routes as JSON, which parseRoutes reads as YAML.
+func formatRoutes(routes []Route) string {
+	text, err := json.Marshal(routes)
+	if err != nil || len(routes) == 0 {
+		return "[]"
+	}
+	return string(text)
+}
