@@ -222,10 +222,7 @@ func (c *Catalog) Refresh(ctx context.Context, rdb redis.UniversalClient) error 
 		}
 		errs = append(errs, fmt.Errorf("read %s: %w", keys.CurrentVersion(activities[i]), err))
 	}
-	if len(errs) > 0 {
-		reloadTopology(ctx, rdb)
-	}
-	return errors.Join(errs...)
+	return readsFailed(ctx, rdb, errs...)
 }
 
 // Follow refreshes the catalog at once and at every interval, until ctx ends. Errors go to failed, which may be

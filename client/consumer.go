@@ -39,7 +39,7 @@ type Consumer struct {
 	timeout time.Duration
 }
 
-// NewConsumer makes a consumer on a client with [RedisOptions]; another is
+// NewConsumer makes a consumer on a client from [Connect] or with [RedisOptions]; another is
 // refused with [lua.ErrUnsafeClient]. Redis need not answer yet.
 func NewConsumer(rdb redis.UniversalClient, o ConsumerOptions) (*Consumer, error) {
 	scripts, err := lua.NewRunner(rdb, lua.WithInFlight(maxInFlight), lua.WithKeyspace(reservation.Keyspace(o.KeyPrefix)))

@@ -35,7 +35,7 @@
 //
 // # Redis clients
 //
-// go-redis repeats a script whose reply was lost up to three times by default.
-// [NewGateway] and [NewConsumer] refuse such a client with [lua.ErrUnsafeClient];
-// [RedisOptions] sets what they demand.
+// [Connect] finds out whether Redis is a single server or a cluster, and turns off go-redis's retries: by default it
+// repeats a script whose reply was lost up to three times. [NewGateway] and [NewConsumer] refuse such a client with
+// [lua.ErrUnsafeClient].
 package client

@@ -24,16 +24,18 @@ type producer interface {
 
 // A gateway's handler: reserve, send the message, and record the outcome of the send.
 func ExampleGateway() { //nolint:testableexamples // a server; examples/gateway is run by its test
-	rdb := redis.NewUniversalClient(client.RedisOptions(&redis.UniversalOptions{
-		Addrs: []string{"10.0.0.1:6379", "10.0.0.2:6379"}, ReadTimeout: time.Second,
-	}))
+	rdb, err := client.Connect(context.Background(), &redis.UniversalOptions{Addrs: []string{"redis.example.com:6379"}, ReadTimeout: time.Second})
+	if err != nil {
+		panic(err)
+	}
+	defer rdb.Close()
 	catalog, err := client.NewCatalog(client.Sale{ActivityID: "10001", SKUID: "88001", Version: 7, Buckets: 4, Secret: []byte("from a vault")})
 	if err != nil {
 		panic(err)
 	}
 	gateway, err := client.NewGateway(rdb, catalog, client.Options{})
 	if err != nil {
-		panic(err) // lua.ErrUnsafeClient: the client repeats writes
+		panic(err)
 	}
 	defer gateway.Close()
 	prometheus.MustRegister(gateway)

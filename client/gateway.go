@@ -18,10 +18,6 @@ import (
 // schemaVersion is that of the reservations written here.
 const schemaVersion = 1
 
-// RedisOptions sets the options that [NewGateway] and [NewConsumer] require, and returns o: no retries, and
-// context deadlines. Time-outs and pool sizes are left alone.
-func RedisOptions(o *redis.UniversalOptions) *redis.UniversalOptions { return lua.ClientOptions(o) }
-
 // Options are a gateway's settings. The zero value gives the defaults.
 type Options struct {
 	ReservationTTL time.Duration // of a reservation; 0: 15 min
@@ -92,9 +88,9 @@ var _ prometheus.Collector = (*Gateway)(nil)
 // maxInFlight is so high that requests wait in the connection pool instead, where the wait is measured.
 const maxInFlight = 1 << 16
 
-// NewGateway makes a gateway on a *redis.Client or *redis.ClusterClient with
-// [RedisOptions]; another is refused with [lua.ErrUnsafeClient]. Redis need not
-// answer yet. The client stays the caller's.
+// NewGateway makes a gateway on a client from [Connect], or on a *redis.Client or *redis.ClusterClient with
+// [RedisOptions]; another is refused with [lua.ErrUnsafeClient]. Redis need not answer yet. The client stays the
+// caller's.
 func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gateway, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -128,14 +124,6 @@ func (g *Gateway) Close() {
 
 // now is the time since the gateway's start.
 func (g *Gateway) now() time.Duration { return time.Since(g.started) }
-
-// reloadTopology refreshes a cluster's topology after a failed read. Otherwise go-redis does so only once a minute or
-// when it is redirected, and a dead node does not redirect.
-func reloadTopology(ctx context.Context, rdb redis.UniversalClient) {
-	if cluster, ok := rdb.(*redis.ClusterClient); ok {
-		cluster.ReloadState(ctx) // asynchronous, and coalesced by the client
-	}
-}
 
 // nodeOf is the address of the server that a scope is on; "" if that is not known.
 func (g *Gateway) nodeOf(ctx context.Context, s reservation.Scope) string {

@@ -188,8 +188,7 @@ func (g *Gateway) lookupRedis(ctx context.Context, places []place, q Query) (Fou
 		}
 	}
 	if len(errs) > 0 {
-		reloadTopology(ctx, g.redis)
-		return Found{}, errors.Join(errs...)
+		return Found{}, readsFailed(ctx, g.redis, errs...)
 	}
 	return Found{}, ErrNotFound
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -59,23 +60,40 @@ func (n *notices) want(channel string, s *scopeState) {
 	}
 }
 
-// listen keeps the subscriptions current and delivers notices. go-redis reconnects and resubscribes by itself.
+// subscriptionLife is how long one connection is listened to. After a switch by name the old server may live on, and
+// nobody publishes there.
+const subscriptionLife = 50 * time.Second
+
 func (n *notices) listen() {
+	for n.ctx.Err() == nil {
+		n.listenUntil(time.After(subscriptionLife))
+	}
+}
+
+// listenUntil keeps the subscriptions current and delivers notices. go-redis reconnects and resubscribes by itself.
+func (n *notices) listenUntil(end <-chan time.Time) {
 	pubsub := n.rdb.Subscribe(n.ctx)
 	defer func() { _ = pubsub.Close() }()
 	subscribed := map[string]bool{}
 	var messages <-chan *redis.Message // nil until there is a subscription
+	follow := func() {
+		n.follow(pubsub, subscribed)
+		if messages == nil && len(subscribed) > 0 {
+			messages = pubsub.Channel()
+		}
+	}
+	follow()
 	for {
 		select {
 		case <-n.ctx.Done():
 			return
+		case <-end:
+			return
 		case <-n.wake:
-			n.follow(pubsub, subscribed)
-			if messages == nil && len(subscribed) > 0 {
-				messages = pubsub.Channel()
-			}
+			follow()
 		case m := <-messages:
-			if m == nil {
+			if m == nil { // the caller has closed the client
+				n.cancel()
 				return
 			}
 			n.mu.Lock()

@@ -138,6 +138,8 @@ type try struct {
 	unknown error  // set if an attempt may have run, whatever the next one says
 	err     error  // of the last attempt
 
+	unknownReplies int // attempts that ended with an error reply that we do not know
+
 	attempts int
 	took     time.Duration // by all attempts
 }
@@ -261,6 +263,9 @@ func (g *Gateway) unanswered(t *try) (again bool) {
 	if isTimeout(t.err) {
 		g.metrics.timeouts.Inc()
 	}
+	if errors.Is(t.err, lua.ErrUnknownReply) {
+		t.unknownReplies++
+	}
 	switch lua.Classify(t.err) {
 	case lua.ClassUnknown:
 		g.metrics.unknown.Inc()
@@ -281,7 +286,9 @@ func (g *Gateway) conclude(ctx context.Context, t *try) {
 	if t.err != nil {
 		t.scope.failures.Add(1)
 		causes := slices.Compact([]error{t.unknown, t.err})
-		t.answer.Err = g.failed(ctx, t, t.busy(lua.KindName(t.err), errors.Join(causes...)), trips(t.err))
+		// One unknown reply may be a proxy's time-out. A second is more likely a refusal that will last.
+		trip := trips(t.err) || t.unknownReplies == reserveAttempts
+		t.answer.Err = g.failed(ctx, t, t.busy(lua.KindName(t.err), errors.Join(causes...)), trip)
 		return
 	}
 	reply := t.answer.ReserveReply
@@ -367,7 +374,7 @@ func (g *Gateway) readOnce(ctx context.Context, tries []*try) (failed []*try) {
 	for i, t := range tries {
 		values, err := reads[i].Result()
 		if err != nil {
-			t.err = err
+			t.err = readsFailed(ctx, g.redis, err)
 			failed = append(failed, t)
 			continue
 		}
@@ -376,9 +383,6 @@ func (g *Gateway) readOnce(ctx context.Context, tries []*try) (failed []*try) {
 		if !there || t.answer.Remaining == lua.Missing && r.Status == reservation.StatusReserved {
 			t.withdraw(lua.KindName(lua.ErrScriptFailed), errUnproven)
 		}
-	}
-	if len(failed) > 0 {
-		reloadTopology(ctx, g.redis)
 	}
 	return failed
 }

@@ -95,6 +95,27 @@ func TestSlowJavaSaleWithFaults(t *testing.T) {
 	}
 }
 
+// One gateway meets a proxy that gives up on a script which Redis has run, and then a cluster's redirection.
+func TestSlowJavaBehindAProxy(t *testing.T) {
+	t.Parallel()
+	buildJava(t)
+	stack := stacktest.Shared(t)
+	s := openSale(t, stack, []string{stack.Redis().Addr()}, 100, 1)
+	proxy, answerOnce := s.errorProxy()
+	gateway := s.startJava("gateway", "--spring.data.redis.timeout=1m", "--spring.data.redis.url=redis://"+proxy)
+	s.awaitLog(gateway, "Started Shop")
+
+	answerOnce("ERR Connection timed out")
+	if code := s.ask("/buy", "alice", requestOf("alice")); code != "QUEUED" || s.field("alice", "status") == "RESERVED" {
+		t.Errorf("after the proxy's time-out: told %s, and the reservation is %s", code, s.field("alice", "status"))
+	}
+	answerOnce("MOVED 1 " + stacktest.DeadAddr(t))
+	if code := s.ask("/buy", "bob", requestOf("bob")); code != "SYSTEM_BUSY" {
+		t.Errorf("after MOVED: told %s", code)
+	}
+	s.awaitLog(gateway, "add the profile cluster")
+}
+
 // loseReplies cuts the connection during two calls of reserve.lua. Lettuce fails the first, and by default silently
 // repeats the second. No daemon runs yet, so a message is sent only if the gateway notices the loss.
 func (s *sale) loseReplies(wire *faultproxy.Proxy) {

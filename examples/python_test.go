@@ -32,8 +32,10 @@ func TestSlowPythonMakesTheSameMessages(t *testing.T) {
 
 	users := []string{"alice", "bob", "carol", "42", "A_b-9", strings.Repeat("x", 126)}
 	var messages []rocketmq.Outgoing
+	proxy, answerOnce := s.errorProxy()
+	answerOnce("ERR Connection timed out") // the first buyer's unit is taken nevertheless
 	for _, user := range users {
-		code, message := s.python(user, requestOf(user))
+		code, message := s.python(proxy, user, requestOf(user))
 		if diff := cmp.Diff(s.messageOf(user), message); code != "QUEUED" || diff != "" {
 			t.Fatalf("%s is told %s; the message (-Go +Python):\n%s", user, code, diff)
 		}
@@ -45,7 +47,7 @@ func TestSlowPythonMakesTheSameMessages(t *testing.T) {
 		{"müller", "q-1", "INVALID_REQUEST"},
 		{"dave\n", "q-1", "INVALID_REQUEST"},
 	} {
-		if code, message := s.python(c.user, c.request); code != c.want || len(message.Body) > 0 {
+		if code, message := s.python(proxy, c.user, c.request); code != c.want || len(message.Body) > 0 {
 			t.Errorf("%q, %s: %s %s, want %s and no message", c.user, c.request, code, message.Body, c.want)
 		}
 	}
@@ -57,9 +59,9 @@ func TestSlowPythonMakesTheSameMessages(t *testing.T) {
 	}
 }
 
-func (s *sale) python(user, request string) (code string, message rocketmq.Outgoing) {
+func (s *sale) python(redis, user, request string) (code string, message rocketmq.Outgoing) {
 	s.t.Helper()
-	out := s.run(devstack.Python, pythonScript, s.stack.Redis().Addr(), s.ActivityID, sku, "1", strconv.FormatInt(s.Buckets, 10), secret, user, request, tag)
+	out := s.run(devstack.Python, pythonScript, redis, s.ActivityID, sku, "1", strconv.FormatInt(s.Buckets, 10), secret, user, request, tag)
 	var printed map[string]string
 	if err := json.Unmarshal(out, &printed); err != nil {
 		s.t.Fatalf("%v: %s", err, out)

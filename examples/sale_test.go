@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -283,4 +284,19 @@ func (s *sale) send(messages ...rocketmq.Outgoing) {
 			s.t.Fatal(result.Err)
 		}
 	}
+}
+
+// errorProxy stands before the sale's Redis. After answerOnce, it replaces the reply of the next script that has run.
+func (s *sale) errorProxy() (addr string, answerOnce func(errorReply string)) {
+	var next atomic.Pointer[string]
+	addr = stacktest.RedisProxy(s.t, s.stack.Redis().Addr(), func(command []string, pass func() string) string {
+		reply := pass()
+		if strings.HasPrefix(command[0], "eval") && strings.HasPrefix(reply, "*") {
+			if instead := next.Swap(nil); instead != nil {
+				return "-" + *instead + "\r\n"
+			}
+		}
+		return reply
+	})
+	return addr, func(errorReply string) { next.Store(&errorReply) }
 }

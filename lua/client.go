@@ -3,14 +3,22 @@ package lua
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 )
 
+// A connection ends after 30 to 50 seconds. A managed service fails over by moving its name, and the old server may
+// live on: a connection that only reads would stay there for ever.
+const (
+	connectionLife       = 40 * time.Second
+	connectionLifeJitter = 10 * time.Second
+)
+
 // ClientOptions sets the options that [NewRunner] requires: no retries, context deadlines, reads from masters
-// only. It also limits dialling to one attempt, so that failures show early. Time-outs and pool sizes are left
-// alone.
+// only. It also limits dialling to one attempt, so that failures show early. Unless o sets ConnMaxLifetime or
+// MasterName, connections are renewed within a minute. Time-outs and pool sizes are left alone.
 func ClientOptions(o *redis.UniversalOptions) *redis.UniversalOptions {
 	o.MaxRetries = -1
 	o.ContextTimeoutEnabled = true
@@ -18,6 +26,10 @@ func ClientOptions(o *redis.UniversalOptions) *redis.UniversalOptions {
 	o.ReadOnly, o.RouteByLatency, o.RouteRandomly = false, false, false
 	o.DisableIdentity = true
 	o.MaintNotificationsConfig = &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
+	// Sentinels announce a new master. And each new connection needs them, while an open one outlasts their outage.
+	if o.ConnMaxLifetime == 0 && o.MasterName == "" {
+		o.ConnMaxLifetime, o.ConnMaxLifetimeJitter = connectionLife, connectionLifeJitter
+	}
 	return o
 }
 

@@ -1,11 +1,14 @@
 package lua_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,6 +37,7 @@ func TestClustersInTrouble(t *testing.T) {
 		run  func(*breakable)
 	}{
 		{"slot migration", (*breakable).slotMigration},
+		{"few reloads while a slot moves", (*breakable).fewReloads},
 		{"slot not served", (*breakable).slotNotServed},
 		{"stalled and dead nodes", (*breakable).stalledAndDeadNodes}, // the last: it kills a node
 	} {
@@ -133,6 +137,69 @@ func (c *breakable) slotMigration() {
 	if got.Available != 900 || got.Reserved != 100 || got.Pending != n {
 		c.Errorf("after the move: %+v", got)
 	}
+}
+
+// Redirected calls go to a node that is known, or share a reload of the topology.
+func (c *breakable) fewReloads() {
+	const callers, each = 20, 50
+	c.sale(1000, 0)
+	_, other := c.owner(c.scope)
+	var fetches atomic.Int64
+	counting := openClient(c.T, redis.UniversalOptions{
+		Addrs: c.nodes.Addrs(),
+		Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			conn, err := (&net.Dialer{}).DialContext(ctx, network, addr)
+			return topologyCounter{conn, &fetches}, err
+		},
+	})
+	runner := newRunner(c.T, counting)
+	crowd := func(when string) {
+		var calling sync.WaitGroup
+		for range callers {
+			calling.Go(func() {
+				for range each {
+					b := runner.Batch()
+					got := b.RecordSend(c.scope, lua.RecordSendArgs{ReservationID: rid, Expected: reservation.StatusReserved, Kind: lua.SendFirst})
+					_ = b.Run(c.ctx())
+					if _, err := got.Get(); err != nil {
+						c.Errorf("%s: %v", when, err)
+						return
+					}
+				}
+			})
+		}
+		calling.Wait()
+	}
+	c.reserved(reservation.StatusReserved)
+	crowd("before")
+	m, err := c.nodes.MoveSlot(c.ctx(), c.scope.StockKey(), other)
+	c.must(err)
+	c.must(m.Rest(c.ctx()))
+	fetches.Store(0)
+	crowd("ASK")
+	// Callers that miss a reload by an instant start another.
+	if n := fetches.Load(); n < 1 || n > callers {
+		c.Errorf("%d redirected calls fetched the topology %d times", callers*each, n)
+	}
+	c.Logf("%d redirected calls fetched the topology %d times", callers*each, fetches.Load())
+	c.must(m.Finish(c.ctx()))
+	crowd("MOVED")
+	waitFor(c.world, func() bool {
+		master, err := counting.(*redis.ClusterClient).MasterForKey(c.ctx(), c.scope.StockKey())
+		crowd("afterwards")
+		return err == nil && master.Options().Addr == other.Addr()
+	})
+}
+
+// topologyCounter counts CLUSTER SLOTS.
+type topologyCounter struct {
+	net.Conn
+	fetches *atomic.Int64
+}
+
+func (c topologyCounter) Write(p []byte) (int, error) {
+	c.fetches.Add(int64(bytes.Count(p, []byte("\r\nslots\r\n"))))
+	return c.Conn.Write(p)
 }
 
 // No node serves the slot. Its calls get a typed error, and other slots are not affected.

@@ -49,6 +49,9 @@ var (
 	ErrOutcomeUnknown = kind{"outcome_unknown", ClassUnknown, "outcome unknown: ask again with the same ids"}
 	ErrScriptFailed   = kind{"script_failed", ClassUnknown, "the script stopped half way: check the rights of the Redis user"}
 	ErrBadReply       = kind{"bad_reply", ClassUnknown, "unexpected reply: another script under this name?"}
+	// ErrUnknownReply is an error reply to a script that writes, in words that Redis does not use for a refusal. A
+	// proxy reports its own time-out so. It is an [ErrOutcomeUnknown] too.
+	ErrUnknownReply = kind{"unknown_reply", ClassUnknown, "outcome unknown after an error reply, perhaps a proxy's: ask again with the same ids"}
 
 	ErrUnreachable       = kind{"unreachable", ClassNotExecuted, "not sent: no connection to the node"}
 	ErrNotAllowed        = kind{"not_allowed", ClassNotExecuted, "not sent: nothing may be changed now"}
@@ -68,6 +71,11 @@ var (
 	ErrOutOfMemory  = kind{"out_of_memory", ClassConfiguration, "not executed: Redis is out of memory"}
 	ErrNoPermission = kind{"no_permission", ClassConfiguration, "not executed: the Redis user lacks the right or the password is wrong"}
 	ErrRefused      = kind{"refused", ClassConfiguration, "refused by Redis"}
+	// ErrStandaloneClient means that a client of a single server was redirected.
+	ErrStandaloneClient = kind{
+		"standalone_client", ClassConfiguration,
+		"not executed: Redis is a cluster, and this client reaches only one node: connect with client.Connect, or set the reconciler's redis.mode to auto",
+	}
 
 	ErrWrongData       = kind{"wrong_data", ClassData, "refused before any write: wrong data"}
 	ErrInvalidArgument = kind{"invalid_argument", ClassData, "not sent: invalid argument"}
@@ -81,6 +89,9 @@ type kind struct {
 }
 
 func (k kind) Error() string { return k.meaning }
+
+// Is lets a caller that asks again after a lost reply do the same after an unknown one.
+func (k kind) Is(target error) bool { return k == ErrUnknownReply && target == ErrOutcomeUnknown }
 
 // CallError is the failure of one call.
 type CallError struct {
@@ -149,12 +160,22 @@ var redisKinds = []struct {
 	{"NOAUTH", ErrNoPermission},
 	{"WRONGPASS", ErrNoPermission},
 	{"ERR max number of clients reached", ErrMaxClients},
+	{"DENIED", ErrRefused},
+	{"ERR unknown command", ErrRefused},
+	{"ERR unknown subcommand", ErrRefused},
+	// Alibaba Cloud's proxy checks a script before it passes it on.
+	{"ERR bad lua script for redis cluster,", ErrRefused},
+	{"ERR eval/evalsha command keys must", ErrCrossSlot},
 }
 
 // kindOf classifies a call's error. A command that was never written to a connection certainly did not run.
 func kindOf(err error, written bool) kind {
 	if fromRedis, ok := errors.AsType[redis.Error](err); ok {
-		return kindOfReply(fromRedis.Error())
+		k := kindOfReply(fromRedis.Error())
+		if k == ErrUnknownReply && !written { // the reply was to the login
+			return ErrRefused
+		}
+		return k
 	}
 	op, network := errors.AsType[*net.OpError](err)
 	switch {
@@ -177,7 +198,16 @@ func kindOfReply(text string) kind {
 			return r.kind
 		}
 	}
-	return ErrRefused
+	return ErrUnknownReply
+}
+
+// kindOfRefusedLoad classifies a call that was answered NOSCRIPT by the reply to SCRIPT LOAD. Whatever that says, the
+// call did not run.
+func kindOfRefusedLoad(reply redis.Error) kind {
+	if k := kindOfReply(reply.Error()); k.class != ClassUnknown {
+		return k
+	}
+	return ErrNoScript
 }
 
 // wrongKey reads the key that a script refused from `WRONGDATA <key>`.

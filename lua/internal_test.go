@@ -52,7 +52,12 @@ func TestKindOf(t *testing.T) {
 		{serverError("WRONGPASS invalid username-password pair or user is disabled."), false, ErrNoPermission, ClassConfiguration},
 		{serverError("ERR max number of clients reached"), false, ErrMaxClients, ClassNotExecuted},
 		{serverError("ERR unknown command"), true, ErrRefused, ClassConfiguration},
-		{serverError("BUSYGROUP something else"), true, ErrRefused, ClassConfiguration},
+		{serverError("ERR bad lua script for redis cluster, all the keys that the script uses should be passed using the KEYS array"), true, ErrRefused, ClassConfiguration},
+		// a proxy may have passed the script on before it gave up
+		{serverError("ERR Connection timed out"), true, ErrUnknownReply, ClassUnknown},
+		{serverError("upstream failure"), true, ErrUnknownReply, ClassUnknown},
+		{serverError("BUSYGROUP something else"), true, ErrUnknownReply, ClassUnknown},
+		{serverError("ERR invalid password"), false, ErrRefused, ClassConfiguration},
 		// raised in the middle of a script: writes may have happened before it
 		{serverError("ERR The user executing the script can't run this command or subcommand script: ab, on @user_script:9."), true, ErrScriptFailed, ClassUnknown},
 		{serverError("NOPERM x script: ab, on @user_script:9."), true, ErrScriptFailed, ClassUnknown},

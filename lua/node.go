@@ -15,6 +15,7 @@ import (
 // node is what the runner remembers of one server.
 type node struct {
 	client *redis.Client
+	alone  bool // the client knows no other node
 	slots  chan struct{}
 	loaded *loadedScripts
 }
@@ -33,13 +34,14 @@ func (r *Runner) node(client *redis.Client) *node {
 	if n == nil {
 		n = &node{
 			client: client,
+			alone:  r.single != nil,
 			slots:  make(chan struct{}, r.inFlight),
 			loaded: &loadedScripts{sha: map[string]bool{}},
 		}
 		r.nodes[address] = n
 	}
 	if n.client != client { // the cluster client dropped and re-made the node
-		n = &node{client: client, slots: n.slots, loaded: n.loaded}
+		n = &node{client: client, alone: n.alone, slots: n.slots, loaded: n.loaded}
 		r.nodes[address] = n
 	}
 	return n
@@ -70,26 +72,27 @@ func (l *loadedScripts) forget() {
 	clear(l.sha)
 }
 
-// run sends one pipeline and repeats the calls that were answered NOSCRIPT.
+// run sends one pipeline. It repeats the calls that were answered NOSCRIPT, unless the node refuses their script.
 func (n *node) run(ctx context.Context, to route, calls []outcome) (settled, redirected []outcome) {
-	var loadErr error
 	settled = make([]outcome, 0, len(calls))
 	for load := 1; ; load++ {
 		var unloaded []outcome
-		commands, err := n.send(ctx, to, calls, &loadErr)
+		commands, refusals, err := n.send(ctx, to, calls)
 		for i, o := range calls {
 			o.reply, o.err = commands[i].outcome(o.call, err)
-			switch {
-			case errors.Is(o.err, ErrNoScript) && load < maxLoads:
+			switch noScript, refusal := errors.Is(o.err, ErrNoScript), refusals[o.call.script]; {
+			case noScript && refusal != nil:
+				o.err = o.call.failure(kindOfRefusedLoad(refusal), fmt.Errorf("SCRIPT LOAD: %w", refusal))
+			case noScript && load < maxLoads:
 				unloaded = append(unloaded, o)
+				continue
+			case n.alone && errors.Is(o.err, ErrRedirected):
+				o.err = o.call.failure(ErrStandaloneClient, commands[i].Err())
 			case o.redirectTo() && o.hops <= maxRedirects:
 				redirected = append(redirected, o)
-			default:
-				if loadErr != nil && errors.Is(o.err, ErrNoScript) {
-					o.err = o.call.failure(ErrNoScript, loadErr)
-				}
-				settled = append(settled, o)
+				continue
 			}
+			settled = append(settled, o)
 		}
 		if len(unloaded) == 0 {
 			return settled, redirected
@@ -99,9 +102,9 @@ func (n *node) run(ctx context.Context, to route, calls []outcome) (settled, red
 	}
 }
 
-// send writes one pipeline: the scripts that the node does not know yet, then
-// the calls. The error is the pipeline's own, for calls that have none.
-func (n *node) send(ctx context.Context, to route, calls []outcome, loadErr *error) ([]*command, error) {
+// send writes one pipeline: the scripts that the node does not know yet, then the calls. refusals are the error
+// replies to the loads. The error is the pipeline's own, for calls that have none.
+func (n *node) send(ctx context.Context, to route, calls []outcome) (commands []*command, refusals map[*script]redis.Error, err error) {
 	pipe := n.client.Pipeline()
 	missing := n.loaded.missing(calls)
 	loads := make([]*redis.StringCmd, len(missing))
@@ -109,7 +112,7 @@ func (n *node) send(ctx context.Context, to route, calls []outcome, loadErr *err
 		loads[i] = redis.NewStringCmd(ctx, "script", "load", s.source)
 		_ = pipe.Process(ctx, loads[i]) // queued: the error comes with Exec
 	}
-	commands := make([]*command, len(calls))
+	commands = make([]*command, len(calls))
 	for i, o := range calls {
 		if to.asking {
 			_ = pipe.Process(ctx, redis.NewStatusCmd(ctx, "asking"))
@@ -117,15 +120,21 @@ func (n *node) send(ctx context.Context, to route, calls []outcome, loadErr *err
 		commands[i] = &command{Cmd: redis.NewCmd(ctx, o.call.args...), cost: o.call.cost}
 		_ = pipe.Process(ctx, commands[i])
 	}
-	_, err := pipe.Exec(ctx)
+	_, err = pipe.Exec(ctx)
 	for i, s := range missing {
-		if loadFailed := loads[i].Err(); loadFailed != nil {
-			*loadErr = loadFailed
-		} else if loads[i].Val() == s.sha {
+		refusal, refused := errors.AsType[redis.Error](loads[i].Err())
+		if refused {
+			if refusals == nil {
+				refusals = map[*script]redis.Error{}
+			}
+			refusals[s] = refusal
+		}
+		// Another login may have loaded a refused script. If not, NOSCRIPT will say so.
+		if refused || loads[i].Val() == s.sha {
 			n.loaded.add(s)
 		}
 	}
-	return commands, err
+	return commands, refusals, err
 }
 
 // command is a script call that go-redis never retries (see generalProcessPipelineFrom and processWithRetry in
@@ -162,6 +171,9 @@ func (c *command) outcome(of *call, pipeline error) (any, error) {
 		err = pipeline
 	}
 	k := kindOf(err, c.written.Load())
+	if k == ErrUnknownReply && !of.script.writes() {
+		k = ErrRefused
+	}
 	failure := of.failure(k, err)
 	if k == ErrWrongData {
 		failure.Key = wrongKey(err, failure.Key)

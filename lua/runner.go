@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -20,6 +22,8 @@ const (
 	maxLoads = 3
 	// maxRedirects bounds how often a call follows MOVED or ASK.
 	maxRedirects = 3
+	// reloadForAskEvery is how often the topology is fetched while ASK names a node that is not in it.
+	reloadForAskEvery = time.Second
 	// settleGrace is how long Run still collects replies after its context has ended.
 	settleGrace = 100 * time.Millisecond
 )
@@ -35,6 +39,9 @@ type Runner struct {
 
 	mu    sync.Mutex
 	nodes map[string]*node // by address
+
+	reloads  singleflight.Group
+	reloaded atomic.Pointer[time.Time] // when the last reload ended
 }
 
 // Option changes a setting of a [Runner].
@@ -199,6 +206,9 @@ func (f *flight) runChunk(ctx context.Context, n *node, to route, chunk []outcom
 	settled, redirected := n.run(ctx, to, chunk)
 	if f.runner.cluster != nil && slices.ContainsFunc(settled, func(o outcome) bool { return o.err != nil && stale(o.err) }) {
 		f.runner.cluster.ReloadState(ctx) // asynchronous, and coalesced by the client
+	}
+	if slices.ContainsFunc(settled, func(o outcome) bool { return errors.Is(o.err, redis.ErrClosed) }) {
+		f.runner.forget(to.client)
 	}
 	f.report(settled)
 	if len(redirected) > 0 {

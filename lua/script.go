@@ -4,6 +4,7 @@ import (
 	"crypto/sha1" //nolint:gosec // Redis names scripts by their SHA-1
 	"embed"
 	"encoding/hex"
+	"strings"
 )
 
 //go:embed *.lua
@@ -42,6 +43,19 @@ func loadReadOnly(name string) *script {
 	s := load(name)
 	s.command = "evalsha_ro"
 	return s
+}
+
+func (s *script) writes() bool { return s.command != "evalsha_ro" }
+
+// Sources returns the text of every script by its name, such as "reserve".
+func Sources() map[string]string {
+	entries, _ := files.ReadDir(".") // embedded: it cannot fail
+	sources := make(map[string]string, len(entries))
+	for _, entry := range entries {
+		name := strings.TrimSuffix(entry.Name(), ".lua")
+		sources[name] = load(name).source
+	}
+	return sources
 }
 
 func codeText[C ~int64](names map[C]string, c C) string {

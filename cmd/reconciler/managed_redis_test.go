@@ -1,14 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/stores"
 )
 
 // Managed services remove administrative commands, or forbid them to every login.
@@ -45,6 +48,9 @@ func TestRedisWithoutAdministrativeCommands(t *testing.T) {
 					t.Errorf("%+v", row)
 				}
 			}
+			if !slices.ContainsFunc(report.Rows, func(row doctor.Row) bool { return row.Check == "scripts" }) {
+				t.Error("the scripts were not tried")
+			}
 			if status == exitIncomplete || !slices.Equal(notes, tt.notes) {
 				t.Errorf("status %d with notes %v, want notes %v\n%s", status, notes, tt.notes, stderr)
 			}
@@ -63,5 +69,55 @@ func TestRedisWithoutAdministrativeCommands(t *testing.T) {
 				t.Errorf("reconcile on a replica: status %d\n%s%s", status, stdout, stderr)
 			}
 		})
+	}
+}
+
+func TestDoctorTriesTheScripts(t *testing.T) {
+	t.Parallel()
+	cluster := stacktest.Shared(t).Cluster().Addrs()[0]
+	login := func(name string, rights ...string) []string {
+		return append([]string{"--user", name, "on", "nopass", "~*", "+@all"}, rights...)
+	}
+	server := stacktest.Own(t, devstack.Options{
+		Redis: true, RedisArgs: slices.Concat(login("reader", "-@scripting"), login("no-load", "-script"), login("no-time", "-time")),
+	}).Redis().Addr()
+	refusing := func(name, holding, reply string) string {
+		return stacktest.RedisProxy(t, server, func(command []string, pass func() string) string {
+			if command[0] == name && strings.Contains(command[len(command)-1], holding) {
+				return "-ERR " + reply + "\r\n"
+			}
+			return pass()
+		})
+	}
+	for name, c := range map[string]struct {
+		addr, mode, user string
+		masters          int
+		state            doctor.State
+		says             string
+	}{
+		"a cluster":          {addr: cluster, masters: 3, state: doctor.OK, says: "a reading one ran"},
+		"one node of it":     {addr: cluster, mode: config.RedisStandalone, state: doctor.Broken, says: "set redis.mode"},
+		"a checking proxy":   {addr: refusing("script", "unpack", "bad lua script for redis cluster, x"), state: doctor.Broken, says: "script_check_enable"},
+		"no reading scripts": {addr: refusing("evalsha_ro", "", "unknown command 'evalsha_ro'"), state: doctor.Broken, says: "direct address"},
+		"a reader":           {addr: server, user: "reader", state: doctor.Warning, says: "were not tried"},
+		"no right to load":   {addr: server, user: "no-load", state: doctor.Broken, says: "allow SCRIPT LOAD"},
+		"no right inside":    {addr: server, user: "no-time", state: doctor.Broken, says: "users.acl"},
+		"nobody there":       {addr: stacktest.DeadAddr(t), mode: config.RedisStandalone, state: doctor.Broken, says: "could not be read"},
+	} {
+		settings := config.Default().Redis
+		settings.Addrs, settings.Mode = []string{c.addr}, cmp.Or(c.mode, config.RedisAuto)
+		settings.DialTimeout, settings.CommandTimeout = stacktest.Patience, stacktest.Patience
+		if c.user != "" {
+			settings.Username, settings.Password = c.user, "any"
+		}
+		rows := doctor.Scripts(stores.ExamineScripts(t.Context(), settings))
+		if len(rows) != max(c.masters, 1) {
+			t.Errorf("%s: %+v", name, rows)
+		}
+		for _, row := range rows {
+			if row.State != c.state || !strings.Contains(row.Why+row.Remedy, c.says) {
+				t.Errorf("%s: %+v", name, row)
+			}
+		}
 	}
 }

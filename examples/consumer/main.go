@@ -34,7 +34,7 @@ type shop struct {
 
 func main() {
 	rlog.SetLogLevel("error")
-	rdb := redis.NewUniversalClient(client.RedisOptions(&redis.UniversalOptions{Addrs: strings.Split(os.Getenv("RECONCILER_REDIS_ADDRS"), ",")}))
+	rdb := must(client.Connect(context.Background(), &redis.UniversalOptions{Addrs: strings.Split(os.Getenv("RECONCILER_REDIS_ADDRS"), ",")}))
 	s := shop{
 		db:       must(pgxpool.New(context.Background(), os.Getenv("SHOP_POSTGRES_URL"))),
 		contract: must(client.NewConsumer(rdb, client.ConsumerOptions{})),

@@ -28,10 +28,10 @@ func must[T any](value T, err error) T {
 }
 
 func main() {
-	activity, listen := flag.String("activity", "10001", "activity"), flag.String("listen", "127.0.0.1:8643", "address")
+	activity, buckets, listen := flag.String("activity", "10001", "activity"), flag.Int64("buckets", 1, "as given to scope create"), flag.String("listen", "127.0.0.1:8643", "address")
 	flag.Parse()
-	rdb := redis.NewUniversalClient(client.RedisOptions(&redis.UniversalOptions{Addrs: strings.Split(os.Getenv("RECONCILER_REDIS_ADDRS"), ",")}))
-	catalog := must(client.NewCatalog(client.Sale{ActivityID: *activity, SKUID: "88001", Version: 1, Secret: []byte("change me")}))
+	rdb := must(client.Connect(context.Background(), &redis.UniversalOptions{Addrs: strings.Split(os.Getenv("RECONCILER_REDIS_ADDRS"), ",")}))
+	catalog := must(client.NewCatalog(client.Sale{ActivityID: *activity, SKUID: "88001", Version: 1, Buckets: *buckets, Secret: []byte("change me")}))
 	gateway := must(client.NewGateway(rdb, catalog, client.Options{}))
 	servers := primitive.NewPassthroughResolver(strings.Split(os.Getenv("RECONCILER_ROCKETMQ_NAME_SERVERS"), ","))
 	mq := must(rocketmq.NewProducer(producer.WithNsResolver(servers), producer.WithRetry(0))) // a retry would be a second message

@@ -3,6 +3,7 @@ package main_test
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +20,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
@@ -45,6 +48,90 @@ func TestGateway(t *testing.T) {
 			buy(t, binary, target)
 		})
 	}
+	t.Run("a cluster behind one address while a slot moves", func(t *testing.T) {
+		t.Parallel()
+		sellOutWhileASlotMoves(t, binary)
+	})
+}
+
+// Redis refuses a script while its keys are on two nodes, so the buyers of the moving bucket ask again. All others buy.
+func sellOutWhileASlotMoves(t *testing.T, binary string) {
+	t.Helper()
+	const buckets, perBucket = 8, 6
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	stack := stacktest.PartlyOwn(t, devstack.Options{Cluster: true})
+	cluster := stack.Cluster()
+	check(cluster.BePatient(t.Context()))
+	scope := stacktest.Scope(t)
+	scope.SKUID = "88001"
+	topic, _ := stacktest.Topic(t, stack, 2)
+	rdb := stacktest.RedisTarget{Addrs: cluster.Addrs(), Cluster: true}.Client(t)
+	saletest.Provision(t, saletest.Scripts(t, rdb), scope, reservation.Allocation(buckets*perBucket, buckets)...)
+	address := start(t, binary, []string{"-activity", scope.ActivityID, "-buckets", fmt.Sprint(buckets)}, "RECONCILER_REDIS_ADDRS="+cluster.Addrs()[0],
+		"RECONCILER_ROCKETMQ_NAME_SERVERS="+stack.NameServer().Addr(), "RECONCILER_ROCKETMQ_TOPIC="+topic)
+
+	var buyers [buckets][]string
+	for i := range 100 * buckets {
+		user := fmt.Sprint("user-", i)
+		bucket := reservation.BucketOf(scope.ActivityID, scope.SKUID, user, buckets)
+		buyers[bucket] = append(buyers[bucket], user)
+	}
+	ask := func(user string) any { return post(t, address, user, "q-"+user)["code"] }
+	sell := func(n int, of ...[]string) {
+		t.Helper()
+		for _, users := range of {
+			code := ask(users[n])
+			for deadline := time.Now().Add(2 * time.Minute); code == client.CodeSystemBusy && time.Now().Before(deadline); code = ask(users[n]) {
+				time.Sleep(10 * time.Millisecond) // a busy machine misses the 40 ms
+			}
+			if code != "QUEUED" {
+				t.Fatalf("%s is told %v", users[n], code)
+			}
+		}
+	}
+	sell(0, buyers[:]...)
+
+	owner, err := cluster.Owner(t.Context(), scope.StockKey())
+	check(err)
+	masters, err := cluster.Masters(t.Context())
+	check(err)
+	move, err := cluster.MoveSlot(t.Context(), scope.StockKey(), slices.DeleteFunc(masters, func(m *devstack.Service) bool { return m == owner })[0])
+	check(err)
+	for n, step := range []func(context.Context) error{func(ctx context.Context) error { return move.Keys(ctx, scope.StockKey()) }, move.Rest} {
+		check(step(t.Context()))
+		if code := ask(buyers[0][1+n]); code != client.CodeSystemBusy {
+			t.Errorf("a buyer of the moving bucket is told %v", code)
+		}
+		sell(1+n, buyers[1:]...)
+	}
+	check(move.Finish(t.Context()))
+	for n := 1; n < perBucket; n++ {
+		sell(n, buyers[:]...)
+	}
+	for scope.Bucket = range buckets {
+		if stock := rdb.HGetAll(t.Context(), scope.StockKey()).Val(); stock["available"] != "0" || stock["reserved"] != fmt.Sprint(perBucket) {
+			t.Errorf("bucket %d: %v", scope.Bucket, stock)
+		}
+	}
+}
+
+func post(t *testing.T, address, user, request string) map[string]any {
+	t.Helper()
+	answer, err := http.PostForm("http://"+address+"/buy", url.Values{"user": {user}, "request_id": {request}, "retry": {"yes"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	var got map[string]any
+	if err := json.NewDecoder(answer.Body).Decode(&got); err != nil {
+		t.Fatal(err)
+	}
+	return got
 }
 
 func buy(t *testing.T, binary string, target stacktest.RedisTarget) {
@@ -56,28 +143,15 @@ func buy(t *testing.T, binary string, target stacktest.RedisTarget) {
 	rdb := redis.NewUniversalClient(client.RedisOptions(&redis.UniversalOptions{Addrs: target.Addrs, DialTimeout: time.Minute, ReadTimeout: time.Minute}))
 	t.Cleanup(func() { _ = rdb.Close() })
 	saletest.Provision(t, saletest.Scripts(t, rdb), scope, 1000)
-	address := start(t, binary, scope.ActivityID, "RECONCILER_REDIS_ADDRS="+strings.Join(target.Addrs, ","),
+	address := start(t, binary, []string{"-activity", scope.ActivityID}, "RECONCILER_REDIS_ADDRS="+strings.Join(target.Addrs, ","),
 		"RECONCILER_ROCKETMQ_NAME_SERVERS="+stack.NameServer().Addr(), "RECONCILER_ROCKETMQ_TOPIC="+topic)
 
-	post := func(user, request string) map[string]any {
-		t.Helper()
-		answer, err := http.PostForm("http://"+address+"/buy", url.Values{"user": {user}, "request_id": {request}, "retry": {"yes"}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer answer.Body.Close()
-		var got map[string]any
-		if err := json.NewDecoder(answer.Body).Decode(&got); err != nil {
-			t.Fatal(err)
-		}
-		return got
-	}
 	// On a busy machine, Redis may miss its 40 ms or the broker may time out. Neither is a bug: the user may ask again,
 	// and the daemon sends the message. So new users keep buying until one purchase goes through without a hitch.
 	var missing string
 	for i, deadline := 0, time.Now().Add(2*time.Minute); time.Now().Before(deadline); i++ {
 		user := fmt.Sprint("user-", i)
-		bought := post(user, "q-"+user)
+		bought := post(t, address, user, "q-"+user)
 		if bought["code"] == client.CodeSystemBusy && bought["retryable"] == true && bought["request_id"] == "q-"+user {
 			missing = "nothing but SYSTEM_BUSY"
 			time.Sleep(10 * time.Millisecond)
@@ -94,7 +168,7 @@ func buy(t *testing.T, binary string, target stacktest.RedisTarget) {
 	if missing != "" {
 		t.Error(missing)
 	}
-	if got := post("a b", "q-3"); got["code"] != client.CodeInvalidRequest || got["retryable"] != false {
+	if got := post(t, address, "a b", "q-3"); got["code"] != client.CodeInvalidRequest || got["retryable"] != false {
 		t.Errorf("a bad user: %v", got)
 	}
 }
@@ -120,13 +194,13 @@ func sent(t *testing.T, rdb redis.UniversalClient, scope reservation.Scope, id, 
 }
 
 // start runs the example on a port of its own until the test ends.
-func start(t *testing.T, binary, activity string, env ...string) (address string) {
+func start(t *testing.T, binary string, args []string, env ...string) (address string) {
 	t.Helper()
 	address, err := stacktest.Shared(t).FreeAddr()
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), binary, "-activity", activity, "-listen", address)
+	cmd := exec.CommandContext(t.Context(), binary, append(args, "-listen", address)...)
 	cmd.Env = append(os.Environ(), env...)
 	log, err := cmd.StderrPipe()
 	if err != nil {

@@ -27,7 +27,9 @@ def reserve(client, activity, sku, version, buckets, secret, user, request, tag=
     script = client.register_script(SCRIPT)  # handles NOSCRIPT
     try:
         reply, retried = script(keys, argv), False
-    except (redis.ConnectionError, redis.TimeoutError):  # a unit may be taken: once more, with the same ids
+    except redis.RedisError as error:  # a unit may be taken, even after a proxy's error reply: once more, with the same ids
+        if "@user_script" in str(error):  # it failed half way
+            raise
         reply, retried = script(keys, argv), True
     code, _, remaining, status, replay = reply[:5]
     if code in (17, 19):

@@ -18,12 +18,13 @@ func Examine(ctx context.Context, c config.Config) Report {
 	report := Report{StartedAt: time.Now().UTC()}
 	var nodes []probe.RedisNode
 	var nodesErr error
-	var keys []Row
+	var scripts, keys []Row
 	var postgres probe.Postgres
 	routes := c.RocketMQ.Routed()
 	messages, messagesErrs := make([]probe.RocketMQ, len(routes)), make([]error, len(routes))
 	var asking sync.WaitGroup
 	asking.Go(func() { nodes, nodesErr = stores.ExamineRedis(ctx, c.Redis) })
+	asking.Go(func() { scripts = Scripts(stores.ExamineScripts(ctx, c.Redis)) })
 	asking.Go(func() {
 		postgres = stores.ExaminePostgres(ctx, c, func(store *pgstore.Store, found probe.Postgres) {
 			keys = examineKeys(ctx, c.Redis, store)
@@ -41,6 +42,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 	asking.Wait()
 
 	report.Rows = append(report.Rows, Redis(nodes, time.Now())...)
+	report.Rows = append(report.Rows, scripts...)
 	report.Rows = append(report.Rows, keys...)
 	report.Rows = append(report.Rows, Postgres(postgres)...)
 	report.Rows = append(report.Rows, everyRoute(c, messages, postgres.Brokers)...)

@@ -254,3 +254,14 @@ func ParseClusterNodes(text, asked string) []ClusterNode {
 	}
 	return nodes
 }
+
+// Scripts is what one master made of the scripts.
+type Scripts struct {
+	Addr    string
+	Total   int
+	Refused []string // the names of those that it did not load
+	LoadErr error    // why the first of them was not loaded
+	RunErr  error    // of a script that only reads
+	// Answered is false if a load got no reply, which is no refusal.
+	Answered bool
+}

@@ -22,6 +22,16 @@ func ExamineRedis(ctx context.Context, c config.Redis) ([]probe.RedisNode, error
 	return prober.Nodes(ctx, redisstore.Full), nil
 }
 
+// ExamineScripts loads the scripts on every master, and runs one that only reads.
+func ExamineScripts(ctx context.Context, c config.Redis) ([]probe.Scripts, error) {
+	redis, err := OpenRedis(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	defer redis.Close()
+	return redis.TryScripts(ctx)
+}
+
 // ExaminePostgres asks the server how it is set up. If the server answers and the
 // schema fits, it also calls more with the open store.
 func ExaminePostgres(ctx context.Context, c config.Config, more func(*pgstore.Store, probe.Postgres)) probe.Postgres {

@@ -5,18 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"regexp"
 
 	"github.com/redis/go-redis/extra/redisotel/v9"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores/redisstore/deployment"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // ErrUnreachable means that no Redis server answered.
-var ErrUnreachable = errors.New("redis cannot be reached")
+var ErrUnreachable = deployment.ErrUnreachable
 
 // Clients are the daemon's connection pools.
 type Clients struct {
@@ -37,7 +37,7 @@ func Open(ctx context.Context, c config.Redis) (*Clients, error) {
 	}
 	mode := c.Mode
 	if mode == config.RedisAuto {
-		if mode, err = detectMode(ctx, c, options); err != nil {
+		if mode, err = detectMode(ctx, options); err != nil {
 			return nil, err
 		}
 	}
@@ -62,16 +62,11 @@ func (c *Clients) Close() error {
 }
 
 func newClient(mode string, o *redis.UniversalOptions) redis.UniversalClient {
-	switch mode {
-	case config.RedisCluster:
-		cluster := redis.NewClusterClient(o.Cluster())
+	client := deployment.NewClient(mode, o)
+	if cluster, ok := client.(*redis.ClusterClient); ok {
 		cluster.OnNewNode(func(node *redis.Client) { node.AddHook(follower{cluster}) })
-		return cluster
-	case config.RedisSentinel:
-		return redis.NewFailoverClient(o.Failover())
-	default:
-		return redis.NewClient(o.Simple())
 	}
+	return client
 }
 
 func universalOptions(c config.Redis) (*redis.UniversalOptions, error) {
@@ -93,37 +88,12 @@ func universalOptions(c config.Redis) (*redis.UniversalOptions, error) {
 	return o, nil
 }
 
-// Valkey calls the field server_mode.
-var redisMode = regexp.MustCompile(`(?m)^(?:redis|server)_mode:(\w+)`)
-
-// detectMode asks the servers in turn: INFO names standalone, sentinel or cluster.
-func detectMode(ctx context.Context, c config.Redis, o *redis.UniversalOptions) (string, error) {
-	if c.Sentinel.Master != "" {
-		return config.RedisSentinel, nil
+func detectMode(ctx context.Context, o *redis.UniversalOptions) (string, error) {
+	mode, err := deployment.Mode(ctx, *o)
+	if errors.Is(err, deployment.ErrSentinel) {
+		return "", fmt.Errorf("redis.addrs: %w: set redis.sentinel.master to the name of its master set", err)
 	}
-	var errs []error
-	for _, addr := range c.Addrs {
-		probe := *o
-		probe.Addrs = []string{addr}
-		client := redis.NewClient(probe.Simple())
-		askCtx, cancel := context.WithTimeout(ctx, c.DialTimeout+c.CommandTimeout)
-		info, err := client.Info(askCtx, "server").Result()
-		cancel()
-		_ = client.Close() // nothing is in flight
-		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", addr, err))
-			continue
-		}
-		switch m := redisMode.FindStringSubmatch(info); {
-		case m == nil:
-			errs = append(errs, fmt.Errorf("%s: INFO names neither redis_mode nor server_mode; set redis.mode", addr))
-		case m[1] == config.RedisSentinel:
-			return "", fmt.Errorf("redis.addrs: %s is a sentinel: set redis.sentinel.master to the name of its master set", addr)
-		default:
-			return m[1], nil
-		}
-	}
-	return "", fmt.Errorf("%w: %w", ErrUnreachable, errors.Join(errs...))
+	return mode, err
 }
 
 // Ping asks every master for a sign of life.

@@ -144,8 +144,7 @@ func (p *Prober) findMode(ctx context.Context) string {
 	if mode != "" {
 		return mode
 	}
-	options := p.options
-	mode, err := detectMode(ctx, p.config, &options)
+	mode, err := detectMode(ctx, &p.options)
 	if err != nil {
 		return ""
 	}

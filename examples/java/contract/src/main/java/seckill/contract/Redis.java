@@ -1,6 +1,7 @@
 package seckill.contract;
 
 import java.util.List;
+import java.util.regex.Pattern;
 
 /** What the contract needs of a Redis client. Keys and values are plain UTF-8, and nothing is retried. */
 public interface Redis {
@@ -12,12 +13,26 @@ public interface Redis {
 
     /** Redis gave no usable answer. Tell the buyer SYSTEM_BUSY, to ask again with the same request id. */
     class Failure extends Exception {
+        /** The words in which Redis, or a proxy that checks scripts, refuses a script before it runs. */
+        private static final Pattern REFUSAL = Pattern.compile("(NOSCRIPT|WRONGDATA|OOM|CROSSSLOT|MOVED|ASK|TRYAGAIN"
+                + "|CLUSTERDOWN|MASTERDOWN|READONLY|NOREPLICAS|MISCONF|LOADING|BUSY|NOPERM|NOAUTH|WRONGPASS|DENIED"
+                + "|ERR (max number of clients|unknown (sub)?command|bad lua script|eval/evalsha command keys))\\b");
+
+        /**
+         * What an error reply to a script means. One that we do not know is a {@link NoReply}, because a proxy reports
+         * its own time-out so. A script that failed half way is not: a second call would only find its remains.
+         */
+        public static Failure ofErrorReply(String reply) {
+            boolean known = REFUSAL.matcher(reply).lookingAt() || reply.contains("@user_script");
+            return known ? new Failure(reply) : new NoReply(reply);
+        }
+
         public Failure(String message) {
             super(message);
         }
     }
 
-    /** A time-out or a lost connection: the script may have run. */
+    /** A time-out, a lost connection or an unknown error reply: the script may have run. */
     class NoReply extends Failure {
         public NoReply(String message) {
             super(message);

@@ -5,6 +5,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import org.springframework.dao.DataAccessException;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.data.redis.core.script.RedisScript;
 import org.springframework.stereotype.Component;
@@ -30,8 +31,10 @@ class SpringRedis implements Redis {
             // Spring sends EVALSHA, and EVAL after a NOSCRIPT.
             return (List<?>) template.execute(scripts.get(script), keys, arguments.toArray());
         } catch (DataAccessException e) {
-            String cause = e.getMostSpecificCause().toString();
-            throw e.contains(RedisCommandExecutionException.class) ? new Failure(cause) : new NoReply(cause);
+            if (e.getMostSpecificCause() instanceof RedisCommandExecutionException reply) {
+                throw Failure.ofErrorReply(withRemedy(reply.getMessage()));
+            }
+            throw new NoReply(e.getMostSpecificCause().toString());
         }
     }
 
@@ -40,7 +43,17 @@ class SpringRedis implements Redis {
         try {
             return template.<String, String>opsForHash().multiGet(key, List.of(names));
         } catch (DataAccessException e) {
-            throw new Failure(e.getMostSpecificCause().toString());
+            throw new Failure(withRemedy(e.getMostSpecificCause().toString()));
         }
+    }
+
+    /** A cluster may stand behind one address. A standalone client then sells only the buckets of one node. */
+    private String withRemedy(String error) {
+        boolean standalone = template.getConnectionFactory() instanceof LettuceConnectionFactory factory
+                && !factory.isClusterAware();
+        if (standalone && (error.contains("MOVED ") || error.contains("ASK "))) {
+            return error + ": Redis is a cluster, and this client reaches only one node: add the profile cluster";
+        }
+        return error;
     }
 }
