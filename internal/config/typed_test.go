@@ -2,6 +2,8 @@ package config
 
 import (
 	"fmt"
+	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -62,5 +64,46 @@ func TestTime(t *testing.T) {
 func TestHugeFileIsRefused(t *testing.T) {
 	if _, err := File(strings.NewReader(strings.Repeat("#", maxFile+1))); err == nil {
 		t.Error("accepted")
+	}
+}
+
+// Whatever is typed for a setting, it is either refused or can be shown. A fuzzed file seldom gets as far as a value.
+func FuzzSetting(f *testing.F) {
+	for i := range fields {
+		f.Add(uint(i), fmt.Sprint(reflect.ValueOf(Default()).FieldByIndex(fields[i].index)))
+		if fields[i].path == "purge.schedule" {
+			f.Add(uint(i), "CRON_TZ=Asia/Shanghai")
+		}
+	}
+	f.Fuzz(func(t *testing.T, which uint, value string) {
+		flag := Flag{Name: "set", Path: fields[which%uint(len(fields))].path, Value: value}
+		if l, err := Load(Options{Search: []string{}, Environ: []string{}, Flags: []Flag{flag}}); err == nil && len(l.Settings()) == 0 {
+			t.Error("accepted, but nothing is shown")
+		}
+	})
+}
+
+// What is read from a typed value is written in a way that reads the same.
+func FuzzTypedValue(f *testing.F) {
+	for _, seed := range []string{"1_000", "1.5e3", "7d12h", "90 s", "2026-11-11 00:00+08:00", "yes", "a:1, b:2", "１２"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		readsBack(t, text, Int, func(n int64) string { return strconv.FormatInt(n, 10) })
+		readsBack(t, text, Float, func(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) })
+		readsBack(t, text, Duration, FormatDuration)
+		readsBack(t, text, Time, func(at time.Time) string { return at.Format(time.RFC3339Nano) })
+		readsBack(t, text, Bool, strconv.FormatBool)
+	})
+}
+
+func readsBack[T any](t *testing.T, text string, read func(string) (T, error), write func(T) string) {
+	t.Helper()
+	value, err := read(text)
+	if err != nil {
+		return
+	}
+	if again, err := read(write(value)); err != nil || write(again) != write(value) {
+		t.Errorf("%q is read as %s, and that as %s: %v", text, write(value), write(again), err)
 	}
 }

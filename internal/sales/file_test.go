@@ -64,3 +64,14 @@ func TestReadFileRefuses(t *testing.T) {
 		}
 	}
 }
+
+// No file makes ReadFile panic, and one that is accepted has versions.
+func FuzzReadFile(f *testing.F) {
+	f.Add("defaults: {activity: a, version: 7, starts: now, ends: +1h, retention: 7d}\nversions:\n  - {sku: s, total: 1_000, buckets: 4}\n")
+	f.Add("defaults: &d {starts: 2026-11-11 00:00+08:00, allow_small: yes}\nversions: [*d, {<<: *d}, ~, [a]]\n")
+	f.Fuzz(func(t *testing.T, text string) {
+		if specs, err := sales.ReadFile(strings.NewReader(text)); err == nil && len(specs) == 0 {
+			t.Error("accepted without a version")
+		}
+	})
+}

@@ -154,6 +154,9 @@ func ParseSchedule(spec string) (cron.Schedule, error) {
 		}
 		return every(pause), nil
 	}
+	if zoned := strings.HasPrefix(spec, "TZ=") || strings.HasPrefix(spec, "CRON_TZ="); zoned && !strings.Contains(spec, " ") {
+		return nil, fmt.Errorf("schedule %q: a time zone must be followed by a blank and the times", spec) // cron would panic
+	}
 	s, err := parser.Parse(spec)
 	if err != nil {
 		return nil, fmt.Errorf("schedule %q: %w", spec, err)

@@ -424,3 +424,29 @@ func TestGate(t *testing.T) {
 		}
 	})
 }
+
+func TestATimeZoneWithoutTimesIsRefused(t *testing.T) {
+	t.Parallel()
+	for _, spec := range []string{"CRON_TZ=Asia/Shanghai", "TZ=", "TZ=UTC\t@daily"} {
+		if _, err := ParseSchedule(spec); err == nil || !strings.Contains(err.Error(), "time zone") {
+			t.Errorf("%q: %v", spec, err)
+		}
+	}
+}
+
+// A schedule that is accepted has a later time, or none.
+func FuzzParseSchedule(f *testing.F) {
+	for _, seed := range []string{"0 30 3 * * *", "CRON_TZ=UTC 0 */5 1-3,7 ? JAN MON", "TZ=UTC @every 1h", "@every 300ms", "@daily", "0 0 0 30 2 *"} {
+		f.Add(seed)
+	}
+	now := time.Date(2026, 11, 11, 0, 0, 0, 0, time.UTC)
+	f.Fuzz(func(t *testing.T, spec string) {
+		when, err := ParseSchedule(spec)
+		if err != nil {
+			return
+		}
+		if next := when.Next(now); !next.IsZero() && !next.After(now) {
+			t.Errorf("after %s comes %s", now, next)
+		}
+	})
+}
