@@ -17,7 +17,7 @@ description: |-
   provably safe to repair.
 homepage: https://github.com/seckill/reconciler
 license: Apache-2.0
-depends: [procps, systemd]
+depends: [procps, systemd (>= 251)] # credentials.conf uses %d
 recommends: [man-db]
 
 contents:
