@@ -3,6 +3,7 @@
 package adoption_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack"
@@ -53,6 +54,36 @@ func TestSlowRestoreOfDataOnly(t *testing.T) {
 	if !one[bool](m.laden, `SELECT EXISTS (SELECT FROM seckill.fence_problems())`) {
 		t.Error("releases go on although --disable-triggers has weakened the fence")
 	}
+}
+
+// The service is played by a session that calls itself a replica, as such services do.
+func TestSlowMoveByAMigrationService(t *testing.T) {
+	t.Parallel()
+	postgres := stacktest.PartlyOwn(t, devstack.Options{Postgres: true})
+	m := beginSale(t, postgres)
+	const asService = ` "$OLD" | PGOPTIONS="-c session_replication_role=replica" psql --set=ON_ERROR_STOP=1 "$NEW"`
+	oldURL, newURL := m.url, stacktest.EmptyDatabase(t, postgres)
+	everything := `pg_dump --schema-only "$OLD" | psql "$NEW"; ! pg_dump --data-only` + asService
+	if out := m.shell(everything, "OLD="+oldURL, "NEW="+stacktest.EmptyDatabase(t, postgres)); !strings.Contains(out, "reservation_claim_pkey") {
+		t.Fatalf("copying everything does not fail on the claims, so the guide is too careful:\n%s", out)
+	}
+
+	urls := []string{"OLD=" + oldURL, "NEW=" + newURL}
+	m.shell(m.commands("By a migration service"), urls...)
+	m.trade()
+	m.want(0, "run", "--once")
+	m.trade() // undecided at the switch
+	fences := m.fences()
+	m.shell(`pg_dump --data-only --exclude-schema=seckill`+asService, urls...)
+	m.shell(m.commands("The switch after a migration service"), urls...)
+
+	m.switchTo(newURL)
+	if got := m.fences(); got != fences || got == 0 {
+		t.Errorf("%d of %d fences came along", got, fences)
+	}
+	m.nameTheServer()
+	m.oldServerIsOut(oldURL)
+	m.promisesHeld()
 }
 
 // The old primary keeps running beside the promoted standby.
