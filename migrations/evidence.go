@@ -74,13 +74,19 @@ func changeEvidence(ctx context.Context, url string, change func(pgx.Tx) error) 
 	if err := Check(ctx, conn); err != nil {
 		return EvidenceResult{}, err
 	}
+	if err := limitSession(ctx, conn); err != nil {
+		return EvidenceResult{}, err
+	}
 	var result EvidenceResult
-	err = pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		if err := change(tx); err != nil {
+	err = untilUnlocked(ctx, func() error {
+		// The statements read only the catalog, but hold locks on the tables of the view meanwhile.
+		return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: `BEGIN; SET LOCAL statement_timeout = '30s'`}, func(tx pgx.Tx) error {
+			if err := change(tx); err != nil {
+				return err
+			}
+			result, err = checkEvidence(ctx, tx)
 			return err
-		}
-		result, err = checkEvidence(ctx, tx)
-		return err
+		})
 	})
 	return result, err
 }
@@ -168,7 +174,7 @@ func checkEvidence(ctx context.Context, tx pgx.Tx) (EvidenceResult, error) {
 
 // evidenceFailure turns a refusal by PostgreSQL into an [EvidenceError].
 func evidenceFailure(what string, err error) error {
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
+	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && !lockTimedOut(err) {
 		reason := what + ": " + refused.Message
 		if refused.Hint != "" {
 			reason += " (" + refused.Hint + ")"

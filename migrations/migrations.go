@@ -77,7 +77,7 @@ func Latest() int64 {
 // On a newer schema that this binary may run on, there is nothing to apply.
 func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 	var applied []Migration
-	err := withDB(url, func(db *sql.DB) error {
+	err := withDB(ctx, url, func(db *sql.DB) error {
 		if err := createSchema(ctx, db); err != nil {
 			return err
 		}
@@ -104,7 +104,7 @@ func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 // drop claims or orders, and the fence while an order table carries it.
 func Down(ctx context.Context, url string, o Options) ([]Migration, error) {
 	var rolledBack []Migration
-	err := withDB(url, func(db *sql.DB) error {
+	err := withDB(ctx, url, func(db *sql.DB) error {
 		sets := o.sets()
 		s := sets[len(sets)-1]
 		results, err := s.run(ctx, db, func(p *goose.Provider, ctx context.Context) ([]*goose.MigrationResult, error) {
@@ -124,7 +124,8 @@ func Down(ctx context.Context, url string, o Options) ([]Migration, error) {
 // It changes nothing.
 func Status(ctx context.Context, url string) ([]Migration, error) {
 	var all []Migration
-	err := withDB(url, func(db *sql.DB) error {
+	err := withDB(ctx, url, func(db *sql.DB) error {
+		all = nil
 		for _, s := range []set{schemaSet, referenceSet} {
 			known, err := s.status(ctx, db)
 			if err != nil {
@@ -144,14 +145,15 @@ func (o Options) sets() []set {
 	return []set{schemaSet}
 }
 
-func withDB(url string, do func(*sql.DB) error) (err error) {
+// withDB calls do, and again while it fails for a busy table.
+func withDB(ctx context.Context, url string, do func(*sql.DB) error) (err error) {
 	config, err := connstring.Conn(url)
 	if err != nil {
 		return fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}
-	db := stdlib.OpenDB(*config)
+	db := stdlib.OpenDB(*config, stdlib.OptionAfterConnect(limitSession))
 	defer func() { err = errors.Join(err, db.Close()) }()
-	return do(db)
+	return untilUnlocked(ctx, func() error { return do(db) })
 }
 
 // createSchema makes the schema of the version tables. IF NOT EXISTS would fail when two callers race.

@@ -141,7 +141,7 @@ func (l *Lease) acquire(ctx context.Context, config *pgx.ConnConfig) error {
 	// The role's time-outs must not end a session that waits or is idle. A heartbeat need not survive a crash of the
 	// server, since its lock does not.
 	if _, err := l.conn.Exec(ctx, `SELECT set_config('statement_timeout', '0', false), set_config('lock_timeout', '0', false),
-		set_config('idle_session_timeout', '0', false), set_config('synchronous_commit', 'off', false)`); err != nil {
+		set_config('idle_session_timeout', '0', false), set_config('synchronous_commit', 'off', false), `+noTransactionTimeout); err != nil {
 		return err
 	}
 	if err := refuseTransactionPooler(ctx, l.conn, config); err != nil {

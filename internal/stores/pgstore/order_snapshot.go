@@ -11,7 +11,8 @@ import (
 )
 
 // Freeze prepares a view of the orders at one instant: a transaction whose
-// snapshot the first statement takes. It holds a connection until it is closed.
+// snapshot the first statement takes. It holds a connection until it is closed,
+// or until it is in the way of a change of a table: see [ErrGaveWay].
 func (s *Store) Freeze(ctx context.Context) (reconcile.Frozen, error) {
 	f, err := s.freeze(ctx)
 	if err != nil {
@@ -24,13 +25,11 @@ func (s *Store) freeze(ctx context.Context) (*frozenOrders, error) {
 	const action = "begin to read the orders"
 	// SET takes no snapshot. Counting groups by reservation: with the usual
 	// 4 MB the server would do that on disk from 20,000 orders on.
-	// It is idle while Redis is read, and holds no lock that anybody waits for.
-	tx, err := s.pool.BeginTx(ctx, pgx.TxOptions{BeginQuery: `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
-		SET LOCAL work_mem = '64MB'; SET LOCAL idle_in_transaction_session_timeout = 0`})
+	tx, err := s.pool.BeginTx(ctx, pgx.TxOptions{BeginQuery: `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL work_mem = '64MB'`})
 	if err != nil {
 		return nil, failed(action, err)
 	}
-	return &frozenOrders{tx: tx}, nil
+	return &frozenOrders{tx: newYieldingTx(ctx, tx, s.yieldEvery)}, nil
 }
 
 // closeTimeout bounds the end of a view whose context has ended already.
@@ -38,7 +37,7 @@ const closeTimeout = time.Second
 
 // frozenOrders reads order_evidence in one snapshot.
 type frozenOrders struct {
-	tx          pgx.Tx
+	tx          *yieldingTx
 	hasCounters *bool // whether stock_evidence exists; nil: not asked yet
 }
 

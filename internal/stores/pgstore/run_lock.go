@@ -65,7 +65,7 @@ func LockRuns(ctx context.Context, o RunLockOptions) (*RunLocks, error) {
 }
 
 func (l *RunLocks) take(ctx context.Context, config *pgx.ConnConfig, o RunLockOptions) error {
-	if _, err := l.conn.Exec(ctx, `SELECT set_config('statement_timeout', '0', false), set_config('idle_session_timeout', '0', false)`); err != nil {
+	if _, err := l.conn.Exec(ctx, `SELECT set_config('statement_timeout', '0', false), set_config('idle_session_timeout', '0', false), `+noTransactionTimeout); err != nil {
 		return err
 	}
 	if err := refuseTransactionPooler(ctx, l.conn, config); err != nil {

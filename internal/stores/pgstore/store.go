@@ -35,6 +35,8 @@ type Store struct {
 	pool   *pgxpool.Pool
 	server *lastSeen
 	permit func(context.Context) error // nil: everything may be changed
+
+	yieldEvery time.Duration // well within the time after which the server ends an idle transaction
 }
 
 // lastSeen is the server as the last check of this process met it.
@@ -46,7 +48,9 @@ type lastSeen struct {
 // Guarded returns a store that asks permit before it changes claims or the journal. That is how
 // mode observe is enforced.
 func (s *Store) Guarded(permit func(context.Context) error) *Store {
-	return &Store{pool: s.pool, server: s.server, permit: permit}
+	guarded := *s
+	guarded.permit = permit
+	return &guarded
 }
 
 // MayChange returns why claims and the journal may not be changed now, or nil.
@@ -89,7 +93,7 @@ func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, er
 	if err != nil {
 		return nil, fmt.Errorf("prepare the PostgreSQL pool: %w", err)
 	}
-	return &Store{pool: pool, server: &lastSeen{}}, nil
+	return &Store{pool: pool, server: &lastSeen{}, yieldEvery: min(max(c.StatementTimeout/5, time.Millisecond), time.Second)}, nil
 }
 
 // Close ends the pool; it waits for calls in flight.

@@ -251,12 +251,12 @@ func TestAHangingServerIsGivenUp(t *testing.T) {
 	}
 }
 
-// A transaction that falls silent is ended, so that its locks block nobody for long. A snapshot of the orders is
-// exempt, because it is idle while Redis is read.
+// A transaction that falls silent is ended, so that its locks block nobody for long. A snapshot of the orders keeps
+// its session alive while Redis is read.
 func TestASilentTransactionEnds(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
-	short := open(t, config.Postgres{URL: db.as(t, "seckill_daemon"), StatementTimeout: time.Second})
+	short := open(t, config.Postgres{URL: db.as(t, "seckill_daemon"), StatementTimeout: 3 * time.Second})
 	view, err := short.Freeze(t.Context()) // first, so that it is idle for longer than the silent one
 	if err != nil {
 		t.Fatal(err)
