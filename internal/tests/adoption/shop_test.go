@@ -73,7 +73,7 @@ func openLaden(t *testing.T, stack *devstack.Stack) *laden {
 	name := l.super.Config().Database
 	l.exec(l.super, `GRANT CREATE ON DATABASE `+name+` TO laden_owner`)
 	owner := l.connect("laden_owner")
-	l.exec(owner, readFile(t, "internal", "adoption", "testdata", "laden.sql"))
+	l.exec(owner, readFile(t, "internal", "tests", "adoption", "testdata", "laden.sql"))
 	l.exec(owner, `INSERT INTO laden.kontingent (aktion, artikel, menge) VALUES ($1, $2, $3)`, l.activity, guideSKU, buckets*perBucket)
 	l.consumer = l.connect("laden_consumer")
 
