@@ -34,6 +34,7 @@ redis:
   username: ""
   # Password of that user.
   # Instead of it, password_file may name a file that holds it.
+  # A running daemon follows that file.
   password: ""
   # Settings of the sentinels, for mode sentinel.
   sentinel:
@@ -43,6 +44,7 @@ redis:
     username: ""
     # Password at the sentinels.
     # Instead of it, password_file may name a file that holds it.
+    # A running daemon follows that file.
     password: ""
   # TLS to the servers and sentinels.
   tls:
@@ -84,6 +86,7 @@ postgres:
   # The role needs the rights of seckill_daemon, for commands that decide
   # tasks those of seckill_operator.
   # Instead of it, url_file may name a file that holds it.
+  # A running daemon follows that file.
   url: postgres://127.0.0.1:5432/seckill
   # Connection string of the owner of schema seckill, for `migrate`; empty:
   # the same as url.
@@ -126,6 +129,7 @@ rocketmq:
   access_key: ""
   # Secret key that belongs to it.
   # Instead of it, secret_key_file may name a file that holds it.
+  # A running daemon follows that file.
   secret_key: ""
   # TLS to name servers and brokers. Certificates are verified when evidence is read. For
   # sending, the client library encrypts but does not verify them.
@@ -353,9 +357,11 @@ notify:
     # Where to post to, http or https; empty: nowhere. Redirects are refused, and
     # no proxy is used.
     # Instead of it, url_file may name a file that holds it.
+    # A running daemon follows that file.
     url: ""
     # Key of the signature, of at least 16 characters.
     # Instead of it, secret_file may name a file that holds it.
+    # A running daemon follows that file.
     secret: ""
     # Time that one request may take.
     timeout: 5s

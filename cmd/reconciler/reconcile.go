@@ -132,7 +132,7 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 	defer orders.Close()
 	runner := runs.Runner{
 		Store: orders, Holder: lockHolder(), Log: slog.Default(),
-		Locks:   runs.LockOptions{URL: c.Postgres.URL, ConnectTimeout: c.Postgres.ConnectTimeout},
+		Locks:   c.Postgres,
 		Archive: runs.Archive(c.Reconcile.ReportDir),
 	}
 	redis, err := stores.OpenRedis(ctx, c.Redis)

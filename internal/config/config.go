@@ -134,7 +134,8 @@ type Redis struct {
 	// ACL user; empty for the default user.
 	Username string `yaml:"username"`
 	// Password of that user.
-	Password string `yaml:"password" secret:"text"`
+	Password     string     `yaml:"password" secret:"text"`
+	PasswordFile SecretFile `yaml:"-"`
 	// Settings of the sentinels, for mode sentinel.
 	Sentinel Sentinel `yaml:"sentinel"`
 	// TLS to the servers and sentinels.
@@ -167,7 +168,8 @@ type Sentinel struct {
 	// ACL user at the sentinels; empty for the default user.
 	Username string `yaml:"username"`
 	// Password at the sentinels.
-	Password string `yaml:"password" secret:"text"`
+	Password     string     `yaml:"password" secret:"text"`
+	PasswordFile SecretFile `yaml:"-"`
 }
 
 // TLS is an encrypted and verified connection.
@@ -191,7 +193,8 @@ type Postgres struct {
 	// Connection string, as a URL or as keyword=value pairs; TLS by its sslmode.
 	// The role needs the rights of seckill_daemon, for commands that decide
 	// tasks those of seckill_operator.
-	URL string `yaml:"url" secret:"connection"`
+	URL     string     `yaml:"url" secret:"connection"`
+	URLFile SecretFile `yaml:"-"`
 	// Connection string of the owner of schema seckill, for `migrate`; empty:
 	// the same as url.
 	MigrateURL string `yaml:"migrate_url" secret:"connection"`
@@ -231,7 +234,8 @@ type RocketMQ struct {
 	// Access key of the brokers' access control; empty for none.
 	AccessKey string `yaml:"access_key"`
 	// Secret key that belongs to it.
-	SecretKey string `yaml:"secret_key" secret:"text"`
+	SecretKey     string     `yaml:"secret_key" secret:"text"`
+	SecretKeyFile SecretFile `yaml:"-"`
 	// TLS to name servers and brokers. Certificates are verified when evidence is read. For
 	// sending, the client library encrypts but does not verify them.
 	TLS TLS `yaml:"tls"`
@@ -453,9 +457,11 @@ type Notify struct {
 type Webhook struct {
 	// Where to post to, http or https; empty: nowhere. Redirects are refused, and
 	// no proxy is used.
-	URL string `yaml:"url" secret:"text"`
+	URL     string     `yaml:"url" secret:"text"`
+	URLFile SecretFile `yaml:"-"`
 	// Key of the signature, of at least 16 characters.
-	Secret string `yaml:"secret" secret:"text"`
+	Secret     string     `yaml:"secret" secret:"text"`
+	SecretFile SecretFile `yaml:"-"`
 	// Time that one request may take.
 	Timeout time.Duration `yaml:"timeout"`
 	// Pause between two looks for new tasks.

@@ -24,7 +24,8 @@ type field struct {
 	typ    reflect.Type
 	oneOf  []string
 	secret secrecy
-	reload bool // a running daemon can take it over
+	reload bool  // a running daemon can take it over
+	file   []int // the index of its [SecretFile]; nil without one
 }
 
 // secrecy says what of a setting is secret.
@@ -54,6 +55,7 @@ func walk(t reflect.Type, prefix string, index []int) []field {
 		at := append(slices.Clone(index), i)
 		name, inline := strings.CutSuffix(sf.Tag.Get("yaml"), ",inline")
 		switch {
+		case name == "-":
 		case inline:
 			out = append(out, walk(sf.Type, prefix, at)...)
 		case sf.Type.Kind() == reflect.Struct:
@@ -66,10 +68,18 @@ func walk(t reflect.Type, prefix string, index []int) []field {
 				oneOf:  strings.Fields(sf.Tag.Get("oneof")),
 				secret: secrecy(sf.Tag.Get("secret")),
 				reload: sf.Tag.Get("reload") != "",
+				file:   fileIndex(t, sf.Name, index),
 			})
 		}
 	}
 	return out
+}
+
+func fileIndex(section reflect.Type, secret string, index []int) []int {
+	if sf, ok := section.FieldByName(secret + "File"); ok && sf.Type == reflect.TypeFor[SecretFile]() {
+		return slices.Concat(index, sf.Index)
+	}
+	return nil
 }
 
 // names maps every path and every environment variable that a setting may be

@@ -88,6 +88,9 @@ func writeStruct(t *testing.T, b *bytes.Buffer, docs map[string]string, v reflec
 	for i := range v.NumField() {
 		sf := v.Type().Field(i)
 		name, inline := strings.CutSuffix(sf.Tag.Get("yaml"), ",inline")
+		if name == "-" {
+			continue
+		}
 		if inline {
 			writeStruct(t, b, docs, v.Field(i), prefix, depth)
 			continue
@@ -104,6 +107,9 @@ func writeStruct(t *testing.T, b *bytes.Buffer, docs map[string]string, v reflec
 		}
 		if sf.Tag.Get("secret") != "" {
 			doc += "\nInstead of it, " + name + fileSuffix + " may name a file that holds it."
+		}
+		if fileIndex(v.Type(), sf.Name, nil) != nil {
+			doc += "\nA running daemon follows that file."
 		}
 		if sf.Tag.Get("reload") != "" {
 			doc += "\nTaken over by a reload."

@@ -101,10 +101,11 @@ func pathCause(err error) error {
 type given struct {
 	node   *yaml.Node
 	origin string
+	file   SecretFile // that a secret was read from
 }
 
 func givenText(text, origin string) given {
-	return given{&yaml.Node{Kind: yaml.ScalarNode, Value: text}, origin}
+	return given{node: &yaml.Node{Kind: yaml.ScalarNode, Value: text}, origin: origin}
 }
 
 // layer holds values by their paths.
@@ -154,7 +155,7 @@ func (l *loader) readSection(into layer, file, prefix string, section map[string
 		case into[path].node != nil:
 			l.failf("%s: %s: is given in lines %d and %d: remove one", file, path, into[path].node.Line, node.Line)
 		default:
-			into[path] = given{node, file}
+			into[path] = given{node: node, origin: file}
 		}
 	}
 }
@@ -198,11 +199,13 @@ func (l *loader) add(values layer) {
 		case direct != nil && direct.Value != "":
 			l.failf("%s: %s and %s are both given: give one", file.origin, f.path, at)
 		default:
-			secret, err := os.ReadFile(name)
+			secret, err := readSecret(name)
 			if err != nil {
 				l.failf("%s: %s: read %s: %w", file.origin, at, name, pathCause(err))
 			}
-			values[f.path] = givenText(strings.TrimRight(strings.TrimPrefix(string(secret), "\ufeff"), "\r\n"), file.origin)
+			value := givenText(secret, file.origin)
+			value.file = SecretFile(name)
+			values[f.path] = value
 		}
 	}
 	maps.Copy(l.values, values)
@@ -223,6 +226,9 @@ func (l *loader) decode() Config {
 			continue
 		}
 		reflect.ValueOf(&cfg).Elem().FieldByIndex(f.index).Set(reflect.ValueOf(parsed).Convert(f.typ))
+		if f.file != nil {
+			reflect.ValueOf(&cfg).Elem().FieldByIndex(f.file).Set(reflect.ValueOf(value.file))
+		}
 	}
 	return cfg
 }

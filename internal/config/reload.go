@@ -11,7 +11,7 @@ func (c Config) Reload(next Config) (merged Config, taken, restart []string) {
 		value := from.FieldByIndex(f.index)
 		switch {
 		case reflect.DeepEqual(to.FieldByIndex(f.index).Interface(), value.Interface()):
-		case f.reload:
+		case f.reload || f.rotated(to, from):
 			to.FieldByIndex(f.index).Set(value)
 			taken = append(taken, f.path)
 		default:
@@ -19,4 +19,15 @@ func (c Config) Reload(next Config) (merged Config, taken, restart []string) {
 		}
 	}
 	return merged, taken, restart
+}
+
+// rotated reports whether a changed secret is in force already, because it comes from the same file as before.
+func (f field) rotated(now, next reflect.Value) bool {
+	if f.file == nil {
+		return false
+	}
+	if file := now.FieldByIndex(f.file).String(); file == "" || file != next.FieldByIndex(f.file).String() {
+		return false
+	}
+	return f.secret != secretConnection || sameDatabase(now.FieldByIndex(f.index).String(), next.FieldByIndex(f.index).String())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/config"
@@ -34,7 +35,8 @@ func (d *Daemon) adminServer(state *leaseState) (*admin.Server, error) {
 	return server, nil
 }
 
-// serverTLS is the admin server's certificate; nil without one.
+// serverTLS is the admin server's certificate; nil without one. Its files are read for each connection, so
+// that a renewal needs no restart. While they do not fit together, the last good pair serves.
 func serverTLS(c config.Admin) (*tls.Config, error) {
 	if c.TLSCertFile == "" {
 		return nil, nil
@@ -43,5 +45,12 @@ func serverTLS(c config.Admin) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("admin.tls_cert_file and admin.tls_key_file: %w", err)
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}}, nil
+	var last atomic.Pointer[tls.Certificate]
+	last.Store(&pair)
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+		if renewed, err := tls.LoadX509KeyPair(c.TLSCertFile, c.TLSKeyFile); err == nil {
+			last.Store(&renewed)
+		}
+		return last.Load(), nil
+	}}, nil
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon/monitor"
@@ -58,6 +59,9 @@ type Daemon struct {
 	working    atomic.Pointer[schedule.Scheduler] // while the lease is held
 	firstLease sync.Once
 
+	helplessLimit time.Duration
+	stepDowns     int // in a row, without a time of work between them
+
 	scopes      *stores.Scopes
 	gate        *compensator.FenceGate
 	dispatch    *scanner.Dispatcher
@@ -78,7 +82,7 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 	ctx, cancel := context.WithTimeout(ctx, stores.StartLimit(o.Config))
 	defer cancel()
 	d := &Daemon{
-		cfg: o.Config, live: o.Config, log: o.Logger, metrics: o.Metrics, pages: o.Pages,
+		cfg: o.Config, live: o.Config, log: o.Logger, metrics: o.Metrics, pages: o.Pages, helplessLimit: helplessLimit,
 		supervisor: cmp.Or[Supervisor](o.Supervisor, unsupervised{}),
 	}
 	if d.Stores, err = stores.Open(ctx, o.Config, stores.Options{Log: o.Logger, DryRun: o.DryRun}); err != nil {
@@ -159,7 +163,8 @@ func (d *Daemon) newNotifier() *notify.Notifier {
 		return nil
 	}
 	return notify.New(notify.Options{
-		URL: w.URL, Secret: w.Secret, Timeout: w.Timeout, Every: w.Every, Tasks: d.comparing.Postgres,
+		URL: w.URL, URLFile: w.URLFile, Secret: w.Secret, SecretFile: w.SecretFile,
+		Timeout: w.Timeout, Every: w.Every, Tasks: d.comparing.Postgres,
 		Halts: []string{reservation.TaskReleaseStorm, reservation.TaskReturnStorm, reservation.TaskPostgresChanged, reservation.TaskFenceNotReady},
 		Log:   d.log, Delivered: d.metrics.WebhookAnswered, Language: texts.Language(d.cfg.Language),
 	})

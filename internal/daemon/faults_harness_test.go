@@ -119,10 +119,13 @@ type service struct {
 }
 
 // serve runs a daemon until [service.end] or the end of the test.
-func (s *sale) serve() *service {
+func (s *sale) serve(change ...func(*daemon.Daemon)) *service {
 	s.t.Helper()
 	r := &service{s: s, log: &logbook{}, done: make(chan struct{})}
 	d := s.open(func(o *daemon.Options) { o.Logger = slog.New(r.log) })
+	for _, f := range change {
+		f(d)
+	}
 	ctx, stop := context.WithCancel(context.WithoutCancel(s.t.Context()))
 	r.stop = stop
 	go func() {

@@ -33,7 +33,7 @@ func holder() string {
 
 func (d *Daemon) leaseOptions(ctx context.Context, wait bool) pgstore.LeaseOptions {
 	return pgstore.LeaseOptions{
-		URL: d.cfg.Postgres.URL, Holder: holder(), Wait: wait,
+		URL: d.cfg.Postgres.CurrentURL(), Holder: holder(), Wait: wait,
 		TTL: d.cfg.Lease.TTL, ConnectTimeout: d.cfg.Postgres.ConnectTimeout,
 		Standby: func(holder pgstore.LeaseHolder) {
 			d.log.Info("standing by: another instance holds the lease", "holder", holder.Holder, "since", holder.AcquiredAt)

@@ -27,7 +27,7 @@ func (d *Daemon) openComparison(ctx context.Context) (err error) {
 	if d.comparing, err = d.Separate(ctx, "reconciler reconcile", comparisonConns); err != nil {
 		return err
 	}
-	redis, postgres, p := d.comparing.Redis, d.comparing.Postgres, d.cfg.Postgres
+	redis, postgres := d.comparing.Redis, d.comparing.Postgres
 	reconciler, repairing := runs.Reconciler(redis, postgres), d.LogChanges(redis)
 	transfers := runs.NewTransfers(redis, postgres, actor)
 	transfers.Worker.Stocks = repairing
@@ -35,7 +35,7 @@ func (d *Daemon) openComparison(ctx context.Context) (err error) {
 	d.gauges = &runs.Gauges{Metrics: d.metrics}
 	d.runner = &runs.Runner{
 		Reconciler: reconciler, Store: postgres,
-		Locks:  runs.LockOptions{URL: p.URL, ConnectTimeout: p.ConnectTimeout},
+		Locks:  d.cfg.Postgres,
 		Holder: holder(), Log: d.log, Archive: runs.Archive(d.cfg.Reconcile.ReportDir),
 	}
 	return nil

@@ -59,13 +59,12 @@ func (d *Daemon) Run(ctx context.Context) error {
 		now := d.Mode(ctx).Mode()
 		d.log.Info("holding the lease: working", "mode", now)
 		d.supervisor.Ready("working, mode " + now)
-		lost := func() {
-			state.set(admin.LeaseLost)
-			d.log.Error("the lease was lost: all work has stopped; waiting for it again")
-			d.supervisor.Status("the lease was lost: all work has stopped; waiting for it again")
-		}
-		if err := d.workUnder(ctx, lease, lost); err != nil {
+		stopped := func(helpless error) { d.workStopped(state, helpless) }
+		if err := d.workUnder(ctx, lease, stopped); err != nil {
 			return err
+		}
+		if state.get().State == admin.LeaseWaiting {
+			pause(ctx, leaseRetry) // the standby's turn
 		}
 	}
 	d.log.Info("stopped")
@@ -80,9 +79,23 @@ const (
 	releaseLimit    = 3 * time.Second
 )
 
-// workUnder runs the jobs until ctx ends or the lease is lost. It calls lost as soon as the jobs have
-// stopped, since flushing the journal may hang.
-func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, lost func()) error {
+// workStopped tells why the jobs have stopped: the instance was helpless, or else it lost the lease.
+func (d *Daemon) workStopped(state *leaseState, helpless error) {
+	if helpless == nil {
+		state.set(admin.LeaseLost)
+		d.log.Error("the lease was lost: all work has stopped; waiting for it again")
+		d.supervisor.Status("the lease was lost: all work has stopped; waiting for it again")
+		return
+	}
+	state.set(admin.LeaseWaiting)
+	d.log.Error("this instance cannot work, so it gives up the lease and lets a standby try: check its passwords and its way to the service",
+		"error", helpless)
+	d.supervisor.Status("gave up the lease, and waits for it again: " + helpless.Error())
+}
+
+// workUnder runs the jobs until ctx ends, the lease is lost or the instance is helpless. In the last two cases it calls
+// stopped as soon as the jobs have stopped, since flushing the journal may hang.
+func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, stopped func(helpless error)) error {
 	defer func() {
 		release, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseLimit)
 		defer cancel()
@@ -118,9 +131,13 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, lost func(
 	if d.notifier != nil {
 		background.Go(func() { d.notifier.Run(work) })
 	}
+	gaveUp := make(chan error, 1)
+	background.Go(func() { gaveUp <- d.awaitHelpless(work) })
+	var helpless error
 	select {
 	case <-ctx.Done():
 	case <-lease.Lost():
+	case helpless = <-gaveUp:
 	}
 	stop, cancelStop := context.WithTimeout(context.WithoutCancel(ctx), d.cfg.Run.StopTimeout)
 	defer cancelStop()
@@ -128,7 +145,7 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, lost func(
 	if err == nil { // otherwise passes are still running, and must stay blocked
 		d.RequireLease(nil)
 		if ctx.Err() == nil {
-			lost()
+			stopped(helpless)
 		}
 	}
 	cancel()

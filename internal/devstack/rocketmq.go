@@ -216,7 +216,7 @@ func request(ctx context.Context, broker *Service, code int, fields map[string]s
 func AdminPeer(svc *Service) *remoting.Peer {
 	admin := svc.stack.BrokerAdmin()
 	return remoting.NewPeer(svc.Addr(), remoting.Options{
-		DialTimeout: answerLimit, CallTimeout: answerLimit, AccessKey: admin.AccessKey, SecretKey: admin.SecretKey,
+		DialTimeout: answerLimit, CallTimeout: answerLimit, AccessKey: admin.AccessKey, SecretKey: func() string { return admin.SecretKey },
 	})
 }
 

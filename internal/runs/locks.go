@@ -41,6 +41,6 @@ func (r *Runner) lockRepairs(ctx context.Context, activityID string) (func(), er
 
 func (r *Runner) take(ctx context.Context, names []string, wait time.Duration) (*pgstore.RunLocks, error) {
 	return pgstore.LockRuns(ctx, pgstore.RunLockOptions{
-		URL: r.Locks.URL, Names: names, Holder: r.Holder, Wait: wait, ConnectTimeout: r.Locks.ConnectTimeout,
+		URL: r.Locks.CurrentURL(), Names: names, Holder: r.Holder, Wait: wait, ConnectTimeout: r.Locks.ConnectTimeout,
 	})
 }

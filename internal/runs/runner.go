@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 )
@@ -21,17 +22,11 @@ import (
 type Runner struct {
 	Reconciler *reconcile.Reconciler
 	Store      *pgstore.Store
-	Locks      LockOptions
-	Holder     string // names the process, in locks and stored runs
+	Locks      config.Postgres // opens the session of the locks
+	Holder     string          // names the process, in locks and stored runs
 	Log        *slog.Logger
 	// Archive keeps a report elsewhere too; nil: nowhere.
 	Archive func(*reconcile.Report) error
-}
-
-// LockOptions say how the session of the locks is opened.
-type LockOptions struct {
-	URL            string
-	ConnectTimeout time.Duration
 }
 
 // Request is one run.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/runs"
@@ -32,7 +33,7 @@ func started(t *testing.T) (runner *runs.Runner, fault func()) {
 	saletest.Provision(t, redis.Writer(), scope, 100)
 	runner = &runs.Runner{
 		Reconciler: runs.Reconciler(redis, store), Store: store, Holder: "test", Log: slog.New(slog.DiscardHandler),
-		Locks: runs.LockOptions{URL: login, ConnectTimeout: stacktest.Patience},
+		Locks: config.Postgres{URL: login, ConnectTimeout: stacktest.Patience},
 	}
 	return runner, func() {
 		if err := clients.Reading.HIncrBy(t.Context(), scope.StockKey(), "available", 3).Err(); err != nil {

@@ -34,6 +34,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -88,9 +89,12 @@ type Options struct {
 	Language texts.Language
 	URL      string
 	Secret   string
-	Timeout  time.Duration // of one request
-	Every    time.Duration // between two looks
-	Tasks    Tasks
+	// URLFile and SecretFile, if set, are read again for each post.
+	URLFile, SecretFile config.SecretFile
+
+	Timeout time.Duration // of one request
+	Every   time.Duration // between two looks
+	Tasks   Tasks
 	// Halts are the kinds of task that hold back releases or returns.
 	Halts []string
 	Log   *slog.Logger
@@ -259,7 +263,7 @@ func (n *Notifier) post(ctx context.Context, t pgstore.Task) error {
 	if err != nil {
 		return fmt.Errorf("encode task %d: %w", t.ID, err)
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, n.o.URL, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, n.o.URLFile.Current(n.o.URL), bytes.NewReader(body))
 	if err != nil {
 		return errors.New("notify.webhook.url is not a valid URL") // the cause would show it
 	}
@@ -269,7 +273,7 @@ func (n *Notifier) post(ctx context.Context, t pgstore.Task) error {
 	request.Header.Set(HeaderEvent, event.Event)
 	request.Header.Set(HeaderDelivery, event.ID)
 	request.Header.Set(HeaderTimestamp, timestamp)
-	request.Header.Set(HeaderSignature, Sign(n.o.Secret, timestamp, body))
+	request.Header.Set(HeaderSignature, Sign(n.o.SecretFile.Current(n.o.Secret), timestamp, body))
 	response, err := n.client.Do(request)
 	if ue, ok := errors.AsType[*url.Error](err); ok {
 		return fmt.Errorf("post task %d: %w", t.ID, ue.Err) // without the URL, which may hold a token

@@ -387,6 +387,15 @@ func (l *Lease) Release(ctx context.Context) error {
 	return l.err
 }
 
+// LeaseAwaited reports whether another session waits for a lease.
+func (s *Store) LeaseAwaited(ctx context.Context, name string) (awaited bool, err error) {
+	err = s.pool.QueryRow(ctx, `
+		SELECT EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory' AND NOT granted AND objsubid = 2
+			AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+			AND classid = $1::bigint::oid AND objid = $2::bigint::oid)`, int64(leaseClass), int64(lockKey(name))).Scan(&awaited)
+	return awaited, failed("look for a standby", err)
+}
+
 // LeaseHolder describes the current or last holder of a lease.
 type LeaseHolder struct {
 	Name        string

@@ -39,9 +39,8 @@ func (s *Store) LockSupply(ctx context.Context, activityID string) (unlock func(
 }
 
 func (s *Store) lockActivity(ctx context.Context, activityID, holder string, wait time.Duration) (unlock func(), err error) {
-	config := s.pool.Config()
 	locks, err := LockRuns(ctx, RunLockOptions{
-		URL: config.ConnString(), Names: []string{"roll:" + activityID}, Holder: holder, Wait: wait, ConnectTimeout: config.ConnConfig.ConnectTimeout,
+		URL: s.settings.CurrentURL(), Names: []string{"roll:" + activityID}, Holder: holder, Wait: wait, ConnectTimeout: s.settings.ConnectTimeout,
 	})
 	if _, locked := errors.AsType[*RunLockedError](err); locked {
 		return nil, fmt.Errorf("activity %s: %w", activityID, ErrRolling)

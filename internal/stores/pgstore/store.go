@@ -36,6 +36,7 @@ type Store struct {
 	server *lastSeen
 	permit func(context.Context) error // nil: everything may be changed
 
+	settings   config.Postgres
 	yieldEvery time.Duration // well within the time after which the server ends an idle transaction
 }
 
@@ -86,6 +87,7 @@ func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, er
 	for _, option := range options {
 		option(config.ConnConfig)
 	}
+	config.BeforeConnect = func(_ context.Context, next *pgx.ConnConfig) error { return renewLogin(next, c.CurrentURL()) }
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
 		return prepareSession(ctx, conn, c.StatementTimeout)
 	}
@@ -93,7 +95,17 @@ func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, er
 	if err != nil {
 		return nil, fmt.Errorf("prepare the PostgreSQL pool: %w", err)
 	}
-	return &Store{pool: pool, server: &lastSeen{}, yieldEvery: min(max(c.StatementTimeout/5, time.Millisecond), time.Second)}, nil
+	return &Store{pool: pool, server: &lastSeen{}, settings: c, yieldEvery: min(max(c.StatementTimeout/5, time.Millisecond), time.Second)}, nil
+}
+
+// renewLogin reads the connection string again, and with it the password file and the certificates that it names.
+func renewLogin(next *pgx.ConnConfig, url string) error {
+	current, err := connstring.Conn(url)
+	if err != nil {
+		return fmt.Errorf("%w: read the PostgreSQL URL and its files again: %w", ErrUnavailable, err)
+	}
+	next.User, next.Password, next.TLSConfig, next.Fallbacks = current.User, current.Password, current.TLSConfig, current.Fallbacks
+	return nil
 }
 
 // Close ends the pool; it waits for calls in flight.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 
 	"github.com/redis/go-redis/extra/redisotel/v9"
 	"github.com/redis/go-redis/v9"
@@ -71,9 +72,8 @@ func newClient(mode string, o *redis.UniversalOptions) redis.UniversalClient {
 
 func universalOptions(c config.Redis) (*redis.UniversalOptions, error) {
 	o := lua.ClientOptions(&redis.UniversalOptions{
-		Addrs:    c.Addrs,
-		Username: c.Username, Password: c.Password,
-		MasterName: c.Sentinel.Master, SentinelUsername: c.Sentinel.Username, SentinelPassword: c.Sentinel.Password,
+		Addrs:       c.Addrs,
+		MasterName:  c.Sentinel.Master,
 		DialTimeout: c.DialTimeout, ReadTimeout: c.CommandTimeout, WriteTimeout: c.CommandTimeout,
 		PoolSize: c.PoolSize,
 		// A second pool for pipelines would double the connections, with 256 KiB of buffers for each.
@@ -81,11 +81,7 @@ func universalOptions(c config.Redis) (*redis.UniversalOptions, error) {
 		// With RESP3, go-redis looks for a pushed message before every reply. The daemon uses none.
 		Protocol: 2,
 	})
-	var err error
-	if o.TLSConfig, err = c.TLS.Client("redis.tls"); err != nil {
-		return nil, err
-	}
-	return o, nil
+	return o, setCredentials(o, c)
 }
 
 func detectMode(ctx context.Context, o *redis.UniversalOptions) (string, error) {
@@ -103,6 +99,20 @@ func (c *Clients) Ping(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	return nil
+}
+
+// PingAny fails only if no master answers.
+func (c *Clients) PingAny(ctx context.Context) error {
+	var answered atomic.Bool
+	err := eachMaster(ctx, c.Reading, func(ctx context.Context, node *redis.Client) error {
+		err := node.Ping(ctx).Err()
+		answered.CompareAndSwap(false, err == nil)
+		return err
+	})
+	if err == nil || answered.Load() {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrUnreachable, err)
 }
 
 // RouteLibraryLog sends go-redis's global log to logger, at debug level. Call it before creating a client.

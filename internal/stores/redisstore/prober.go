@@ -205,7 +205,7 @@ func (p *Prober) listSentinel(ctx context.Context) []probe.ClusterNode {
 func (p *Prober) sentinelClient(addr string) *redis.SentinelClient {
 	s := p.config.Sentinel
 	return redis.NewSentinelClient(&redis.Options{
-		Addr: addr, Username: s.Username, Password: s.Password, TLSConfig: p.options.TLSConfig, PoolSize: 1, MaxRetries: -1,
+		Addr: addr, Username: s.Username, Password: s.PasswordFile.Current(s.Password), Dialer: p.options.Dialer, PoolSize: 1, MaxRetries: -1,
 		DialTimeout: p.options.DialTimeout, ReadTimeout: p.options.ReadTimeout, WriteTimeout: p.options.WriteTimeout,
 		ContextTimeoutEnabled: true, DisableIdentity: true, MaintNotificationsConfig: p.options.MaintNotificationsConfig,
 	})

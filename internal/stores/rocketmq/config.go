@@ -8,11 +8,8 @@ import (
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )
 
-// setup is the settings, with the TLS files read.
-type setup struct {
-	config.RocketMQ
-	tls *tls.Config // nil: plain TCP
-}
+// setup is the settings, with their defaults.
+type setup struct{ config.RocketMQ }
 
 // newSetup takes the default for each limit that is zero.
 func newSetup(c config.RocketMQ) (setup, error) {
@@ -24,14 +21,17 @@ func newSetup(c config.RocketMQ) (setup, error) {
 	c.SendConcurrency = cmp.Or(c.SendConcurrency, defaults.SendConcurrency)
 	c.SweepMargin = cmp.Or(c.SweepMargin, defaults.SweepMargin)
 	c.MaxSweepMessages = cmp.Or(c.MaxSweepMessages, defaults.MaxSweepMessages)
-	client, err := c.TLS.Client("rocketmq.tls")
-	return setup{RocketMQ: c, tls: client}, err
+	_, err := setup{c}.currentTLS()
+	return setup{c}, err
 }
+
+func (c setup) currentTLS() (*tls.Config, error) { return c.TLS.Client("rocketmq.tls") }
+func (c setup) currentSecretKey() string         { return c.SecretKeyFile.Current(c.SecretKey) }
 
 func (c setup) peerOptions() remoting.Options {
 	return remoting.Options{
 		DialTimeout: c.DialTimeout, CallTimeout: c.RequestTimeout,
-		TLS: c.tls, AccessKey: c.AccessKey, SecretKey: c.SecretKey,
+		TLS: c.currentTLS, AccessKey: c.AccessKey, SecretKey: c.currentSecretKey,
 	}
 }
 

@@ -4,6 +4,8 @@ package rocketmq_test
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -21,6 +23,7 @@ import (
 func testFullSetup(t *testing.T, stack *devstack.Stack) {
 	t.Helper()
 	t.Run("wrong keys", func(t *testing.T) { testWrongKeys(benchOn(t, stack, 1)) })
+	t.Run("rotated key", func(t *testing.T) { testRotatedKey(benchOn(t, stack, 1)) })
 	t.Run("rights", func(t *testing.T) { testRights(benchOn(t, stack, 1)) })
 	t.Run("transient store", func(t *testing.T) { testTransientStore(benchOn(t, stack, 1)) })
 	t.Run("delay level 19", func(t *testing.T) { testDelayLevel19(benchOn(t, stack, 1)) })
@@ -47,6 +50,26 @@ func testWrongKeys(b *bench) {
 		}
 		b.evidence = b.newEvidence(b.signedBy(account))
 		b.want(reservation.MessageUnknown, rocketmq.UnknownRefused, b.neverSent())
+	}
+}
+
+func testRotatedKey(b *bench) {
+	cfg, file := b.cfg, filepath.Join(b.t.TempDir(), "secret_key")
+	cfg.SecretKey, cfg.SecretKeyFile = "outdated", config.SecretFile(file)
+	sender := b.newSender(cfg)
+	b.evidence = b.newEvidence(cfg)
+	if r := sender.Send(b.t.Context(), outgoing(b.ids(1)))[0]; r.Cause != rocketmq.CauseNoPermission {
+		b.t.Errorf("with the outdated key: %+v", r)
+	}
+	b.want(reservation.MessageUnknown, rocketmq.UnknownRefused, b.neverSent())
+	if err := os.WriteFile(file, []byte(b.cfg.SecretKey), 0o600); err != nil {
+		b.t.Fatal(err)
+	}
+	if r := sender.Send(b.t.Context(), outgoing(b.ids(1)))[0]; r.Err != nil {
+		b.t.Errorf("with the new key: %+v", r)
+	}
+	if health, err := b.evidence.Probe(b.t.Context()); err != nil || health.Err() != nil {
+		b.t.Errorf("reading with the new key: %v, %v", err, health.Err())
 	}
 }
 

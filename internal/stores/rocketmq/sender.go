@@ -50,13 +50,20 @@ type Sender struct {
 	limiter  *rate.Limiter
 	slots    chan struct{}
 	selector *healthSelector
-	producer rmq.Producer
 	servers  *nameServers
 
 	mu       sync.Mutex
-	started  bool
+	producer *keyedProducer
 	closed   bool
 	inFlight sync.WaitGroup // sends that the library still works on, including timed-out ones
+}
+
+// keyedProducer is a producer of the library, which cannot change its secret key.
+type keyedProducer struct {
+	rmq.Producer
+	secretKey string
+	started   bool           // guarded by the sender's mu
+	sends     sync.WaitGroup // in flight on this producer
 }
 
 // libraryConnections guards the library's connection settings, which are global.
@@ -88,14 +95,14 @@ func NewSender(c config.RocketMQ, logger *slog.Logger) (*Sender, error) {
 		selector: newHealthSelector(),
 		servers:  newNameServers(cfg),
 	}
-	if s.producer, err = s.newProducer(); err != nil {
+	if s.producer, err = s.newProducer(cfg.SecretKey); err != nil {
 		s.servers.Close()
 		return nil, fmt.Errorf("make the RocketMQ producer: %w", err)
 	}
 	return s, nil
 }
 
-func (s *Sender) newProducer() (rmq.Producer, error) {
+func (s *Sender) newProducer(secretKey string) (*keyedProducer, error) {
 	var addrs primitive.NamesrvAddr
 	for _, addr := range s.cfg.NameServers {
 		addrs = append(addrs, "http://"+strings.TrimPrefix(addr, "http://")) // else the library refuses host names
@@ -107,9 +114,9 @@ func (s *Sender) newProducer() (rmq.Producer, error) {
 		producer.WithRetry(0),
 		producer.WithSendMsgTimeout(s.cfg.SendTimeout),
 		producer.WithQueueSelector(s.selector),
-		producer.WithCredentials(primitive.Credentials{AccessKey: s.cfg.AccessKey, SecretKey: s.cfg.SecretKey}),
+		producer.WithCredentials(primitive.Credentials{AccessKey: s.cfg.AccessKey, SecretKey: secretKey}),
 	}
-	settings := connectionSettings{s.cfg.DialTimeout, s.cfg.tls != nil}
+	settings := connectionSettings{s.cfg.DialTimeout, s.cfg.TLS.Enabled}
 	libraryConnections.Lock()
 	defer libraryConnections.Unlock()
 	switch {
@@ -123,7 +130,7 @@ func (s *Sender) newProducer() (rmq.Producer, error) {
 	if err == nil {
 		libraryConnections.set, libraryConnections.was = true, settings
 	}
-	return p, err
+	return &keyedProducer{Producer: p, secretKey: secretKey}, err
 }
 
 // Send sends the messages and returns one result for each, in their order. It
@@ -190,10 +197,11 @@ func (s *Sender) permitted(ctx context.Context) error {
 
 // start starts the producer when the topic has a route for the first time.
 // Before, the library would ask the name servers once per message, one after
-// the other and without a deadline.
+// the other and without a deadline. After a rotation of the secret key it starts a new producer.
 func (s *Sender) start(ctx context.Context) error {
+	secretKey := s.cfg.currentSecretKey()
 	s.mu.Lock()
-	started, closed := s.started, s.closed
+	started, closed := s.producer.started && s.producer.secretKey == secretKey, s.closed
 	s.mu.Unlock()
 	if closed {
 		return errSenderClosed
@@ -209,14 +217,37 @@ func (s *Sender) start(ctx context.Context) error {
 	switch {
 	case s.closed:
 		return errSenderClosed
-	case s.started:
+	case s.producer.secretKey != secretKey:
+		return s.replaceProducer(secretKey)
+	default:
+		return s.producer.start()
+	}
+}
+
+func (p *keyedProducer) start() error {
+	if p.started {
 		return nil
 	}
-	if err := s.producer.Start(); err != nil {
+	if err := p.Start(); err != nil {
 		return fmt.Errorf("start the RocketMQ producer: %w", err)
 	}
-	s.started = true
+	p.started = true
 	return nil
+}
+
+// replaceProducer lets the old producer finish its sends in the background. The caller holds mu.
+func (s *Sender) replaceProducer(secretKey string) error {
+	next, err := s.newProducer(secretKey)
+	if err != nil {
+		return fmt.Errorf("make a RocketMQ producer with the new secret key: %w", err)
+	}
+	old := s.producer
+	s.producer = next
+	s.inFlight.Go(func() {
+		old.sends.Wait()
+		_ = old.Shutdown() // nothing depends on it any more
+	})
+	return next.start()
 }
 
 // sendOne hands one message to the library and waits for SendTimeout, whatever
@@ -224,7 +255,8 @@ func (s *Sender) start(ctx context.Context) error {
 func (s *Sender) sendOne(ctx context.Context, m Outgoing) SendResult {
 	msg := s.message(ctx, m)
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.SendTimeout)
-	if !s.track() {
+	through := s.track()
+	if through == nil {
 		cancel()
 		return notSent(m.MessageID, CauseSenderClosed, errSenderClosed)
 	}
@@ -232,8 +264,9 @@ func (s *Sender) sendOne(ctx context.Context, m Outgoing) SendResult {
 	done := make(chan SendResult, 1)
 	go func() {
 		defer s.inFlight.Done()
+		defer through.sends.Done()
 		defer cancel()
-		result, err := s.handOver(ctx, msg)
+		result, err := s.handOver(ctx, through, msg)
 		done <- s.finish(msg, classify(m.MessageID, result, err))
 	}()
 	select {
@@ -262,9 +295,9 @@ const (
 // handOver gives the message to the library. For a moment after it learned of a
 // broker, the library picks its queues and does not find its address. What it
 // refuses then has not been sent, and is handed over again.
-func (s *Sender) handOver(ctx context.Context, msg *primitive.Message) (*primitive.SendResult, error) {
+func (s *Sender) handOver(ctx context.Context, through rmq.Producer, msg *primitive.Message) (*primitive.SendResult, error) {
 	for pause := shortestPause; ; pause *= 2 {
-		result, err := s.producer.SendSync(ctx, msg)
+		result, err := through.SendSync(ctx, msg)
 		if err == nil || pause > longestPause || !refusedUnsent(err) || !s.selector.picked(msg) {
 			return result, err
 		}
@@ -288,15 +321,16 @@ func (s *Sender) finish(msg *primitive.Message, result SendResult) SendResult {
 	return result
 }
 
-// track counts a send as in flight, unless the sender is closed.
-func (s *Sender) track() bool {
+// track counts a send as in flight and returns its producer, or nil if the sender is closed.
+func (s *Sender) track() *keyedProducer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
-		return false
+		return nil
 	}
 	s.inFlight.Add(1)
-	return true
+	s.producer.sends.Add(1)
+	return s.producer
 }
 
 // message builds the library's message. m.Properties may override the trace id.

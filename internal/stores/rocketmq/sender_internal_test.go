@@ -27,8 +27,8 @@ func (p playedProducer) SendSync(_ context.Context, msgs ...*primitive.Message) 
 }
 
 func playedSender(send func(s *Sender, msg *primitive.Message) (*primitive.SendResult, error)) *Sender {
-	s := &Sender{cfg: setup{RocketMQ: config.RocketMQ{Topic: "t", SendTimeout: time.Hour}}, selector: newHealthSelector(), started: true}
-	s.producer = playedProducer{send: func(msg *primitive.Message) (*primitive.SendResult, error) { return send(s, msg) }}
+	s := &Sender{cfg: setup{RocketMQ: config.RocketMQ{Topic: "t", SendTimeout: time.Hour}}, selector: newHealthSelector(), producer: &keyedProducer{started: true}}
+	s.producer.Producer = playedProducer{send: func(msg *primitive.Message) (*primitive.SendResult, error) { return send(s, msg) }}
 	return s
 }
 

@@ -63,9 +63,11 @@ type Options struct {
 	CallTimeout time.Duration // of one request, beside its context; default 3s
 	MaxFrame    int           // bytes; default DefaultMaxFrame
 	MaxInFlight int           // requests under way at once; default 64
-	TLS         *tls.Config   // nil: plain TCP
-	AccessKey   string        // with SecretKey: requests are signed for the broker's ACL
-	SecretKey   string
+	// TLS is asked at each dial, since its files may be renewed. Without it, or without its result, TCP is plain.
+	TLS func() (*tls.Config, error)
+	// With an AccessKey, requests are signed for the broker's ACL. SecretKey is asked for each.
+	AccessKey string
+	SecretKey func() string
 }
 
 func (o Options) withDefaults() Options {
@@ -186,7 +188,7 @@ func (p *Peer) call(ctx context.Context, code int, ext map[string]string, body [
 // sign adds the ACL signature: HMAC-SHA1 over the values of all fields in the
 // order of their names, then the body.
 func (p *Peer) sign(ext map[string]string, body []byte) map[string]string {
-	if p.opts.AccessKey == "" || p.opts.SecretKey == "" {
+	if p.opts.AccessKey == "" || p.opts.SecretKey == nil {
 		return ext
 	}
 	signed := maps.Clone(ext)
@@ -194,7 +196,7 @@ func (p *Peer) sign(ext map[string]string, body []byte) map[string]string {
 		signed = make(map[string]string, 2)
 	}
 	signed["AccessKey"] = p.opts.AccessKey
-	mac := hmac.New(sha1.New, []byte(p.opts.SecretKey))
+	mac := hmac.New(sha1.New, []byte(p.opts.SecretKey()))
 	for _, name := range slices.Sorted(maps.Keys(signed)) {
 		mac.Write([]byte(signed[name]))
 	}
@@ -259,7 +261,15 @@ func (p *Peer) dial(attempt *dialAttempt) {
 	}
 }
 
-func handshake(ctx context.Context, raw net.Conn, cfg *tls.Config, addr string) (net.Conn, error) {
+func handshake(ctx context.Context, raw net.Conn, current func() (*tls.Config, error), addr string) (net.Conn, error) {
+	cfg, err := current()
+	if err != nil {
+		_ = raw.Close()
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: raw.RemoteAddr(), Err: err}
+	}
+	if cfg == nil {
+		return raw, nil
+	}
 	if cfg.ServerName == "" && !cfg.InsecureSkipVerify {
 		host, _, err := net.SplitHostPort(addr)
 		if err != nil {

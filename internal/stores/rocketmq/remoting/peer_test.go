@@ -288,7 +288,7 @@ func TestHostileContentsAreRefused(t *testing.T) {
 }
 
 func TestRequestsAreSigned(t *testing.T) {
-	p := newPeer(t, stacktest.DeadAddr(t), remoting.Options{AccessKey: "ak", SecretKey: "sk"})
+	p := newPeer(t, stacktest.DeadAddr(t), remoting.Options{AccessKey: "ak", SecretKey: func() string { return "sk" }})
 	ext := map[string]string{"topic": "T", "queueId": "3"}
 	signed := p.Sign(ext, []byte("body"))
 	mac := hmac.New(sha1.New, []byte("sk"))
