@@ -75,15 +75,24 @@ func Latest() int64 {
 // the server sees the seckill roles. Several Ups at once wait for each other.
 // It also sets the sequences that logical replication has left behind.
 // On a newer schema that this binary may run on, there is nothing to apply.
+//
+// So that backups go on, it lets the database's owner read the new tables, and
+// every role that could read all earlier ones; see also [BackupWarnings].
 func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 	var applied []Migration
-	err := withDB(ctx, url, func(db *sql.DB) error {
+	err := withDB(ctx, url, func(db *sql.DB) (err error) {
 		if err := createSchema(ctx, db); err != nil {
 			return err
 		}
 		if err := advanceSequences(ctx, db); err != nil {
 			return err
 		}
+		roles, err := backupRoles(ctx, db)
+		if err != nil {
+			return err
+		}
+		// Also after a step that failed or was interrupted: those before it stay, and the next run would not know the roles.
+		defer func() { err = errors.Join(err, keepBackupsWorking(context.WithoutCancel(ctx), db, roles)) }()
 		for _, s := range o.sets() {
 			results, err := s.run(ctx, db, (*goose.Provider).Up)
 			if _, newer := errors.AsType[*SchemaTooNewError](err); newer && s == schemaSet {

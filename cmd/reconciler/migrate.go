@@ -30,12 +30,30 @@ func newMigrateUp(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "up",
 		Short: "Apply what is missing",
-		Long:  "Applies the missing steps. After logical replication it also sets the sequences of schema seckill.",
+		Long: `Applies the missing steps. After logical replication it also sets the sequences of schema seckill.
+
+pg_dump must read every table. So the database's owner, and each role that could read all
+of schema seckill, may read the new tables too. A warning names every other login that can
+read the shop's tables and not ours, with the grants that it needs.`,
 		Example: `  reconciler migrate up
   reconciler migrate up --with-reference   # and schema shop, the reference order side`,
 		Args: args(),
 	}
-	return migrateSteps(a, cmd, "nothing to apply", migrations.Up)
+	return migrateSteps(a, cmd, "nothing to apply", a.upAndCheckBackups)
+}
+
+// upAndCheckBackups is [migrations.Up], and warns of backups that no longer work.
+func (a *app) upAndCheckBackups(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) {
+	steps, err := migrations.Up(ctx, url, o)
+	if err != nil && len(steps) == 0 {
+		return nil, err
+	}
+	warnings, unread := migrations.BackupWarnings(ctx, url)
+	if unread != nil {
+		warnings = []string{fmt.Sprintf("%v; `reconciler doctor` looks again", unread)}
+	}
+	a.warn(warnings...)
+	return steps, err
 }
 
 func newMigrateDown(a *app) *cobra.Command {

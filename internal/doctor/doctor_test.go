@@ -202,7 +202,9 @@ func TestPostgres(t *testing.T) {
 		"fsync":           {func(p *probe.Postgres) { p.Settings.Fsync = "off" }, map[string]string{"|fsync": "ok>warning"}},
 		"pooler":          {func(p *probe.Postgres) { p.TransactionPooler = true }, map[string]string{"|pooler": "ok>broken"}},
 		"pooler unknown":  {func(p *probe.Postgres) { p.PoolerErr = errors.New("x") }, map[string]string{"|pooler": "ok>unread"}},
-		"no schema":       {func(p *probe.Postgres) { p.SchemaErr = errors.New("at version 0") }, map[string]string{"|schema": "ok>broken", "|order-fence": "ok>", "|order-reservations": "ok>", "|evidence-indexes": "ok>"}},
+		"no schema":       {func(p *probe.Postgres) { p.SchemaErr = errors.New("at version 0") }, map[string]string{"|schema": "ok>broken", "|order-fence": "ok>", "|order-reservations": "ok>", "|evidence-indexes": "ok>", "|backups": "ok>", "|rights": "ok>"}},
+		"a backup fails":  {func(p *probe.Postgres) { p.BackupWarnings = []string{"x"} }, map[string]string{"|backups": "ok>warning"}},
+		"a right lacks":   {func(p *probe.Postgres) { p.LackedRights = []string{"x"} }, map[string]string{"|rights": "ok>warning"}},
 		"evidence denied": {func(p *probe.Postgres) { p.ScansErr = errors.New("denied") }, map[string]string{"|evidence-indexes": "ok>unread"}},
 		"unreserved": {func(p *probe.Postgres) {
 			p.Unreserved = []probe.UnreservedOrders{{Table: "shop.orders", Count: 3}, {Table: "other", Problem: "no column"}}

@@ -23,6 +23,8 @@ func Postgres(p probe.Postgres) []Row {
 		r.unreserved(p)
 		r.plans(p)
 		r.supplies(p)
+		r.backups(p)
+		r.postgresRights(p)
 	}
 	switch {
 	case p.TransactionPooler:
@@ -130,4 +132,23 @@ func (r *rows) plans(p probe.Postgres) {
 	}
 	r.judge("evidence-indexes", len(parts) == 0, "every evidence query has its index", Warning, strings.Join(parts, "; "),
 		"make an index on the reservation id, and one that begins with activity and SKU")
+}
+
+func (r *rows) backups(p probe.Postgres) {
+	if p.BackupErr != nil {
+		r.add("backups", Warning, p.BackupErr.Error(), "run doctor again, or try the shop's pg_dump")
+		return
+	}
+	r.judge("backups", len(p.BackupWarnings) == 0, "every login that may dump the shop's tables may dump ours", Warning,
+		strings.Join(p.BackupWarnings, " Also, "), "run the grants that are named; later upgrades keep them whole (docs/postgres.md)")
+}
+
+func (r *rows) postgresRights(p probe.Postgres) {
+	if p.RightsErr != nil {
+		r.add("rights", Warning, p.RightsErr.Error(), "run doctor again")
+		return
+	}
+	r.judge("rights", len(p.LackedRights) == 0, "the login has what the daemon and the commands need", Warning,
+		"the login lacks "+strings.Join(p.LackedRights, ", ")+": a job or command fails once it needs one of them",
+		"grant the role seckill_daemon to the daemon's login, and seckill_operator to those of people: upgrades keep these roles complete (docs/adopting.md)")
 }

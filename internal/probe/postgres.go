@@ -33,6 +33,12 @@ type Postgres struct {
 	UnreservedErr error
 	Supplies      []ShopTotal
 	SuppliesErr   error
+	// BackupWarnings name the logins that can dump the shop's tables and not ours.
+	BackupWarnings []string
+	BackupErr      error
+	// LackedRights are those that the daemon and the commands need, and this login lacks.
+	LackedRights []string
+	RightsErr    error
 	// PoolerErr says why a lease cannot be held over this URL, or why that could
 	// not be found out.
 	PoolerErr         error

@@ -45,6 +45,8 @@ func ExaminePostgres(ctx context.Context, c config.Config, more func(*pgstore.St
 		return found
 	}
 	if found.SchemaErr = migrations.Check(ctx, store.Pool()); found.SchemaErr == nil {
+		found.BackupWarnings, found.BackupErr = migrations.BackupWarnings(ctx, c.Postgres.URL)
+		found.LackedRights, found.RightsErr = store.LackedRights(ctx)
 		more(store, found)
 	}
 	return found

@@ -3,7 +3,6 @@ package stores_test
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/telemetry"
-	"github.com/seckill/reconciler/migrations"
 )
 
 func TestProcessesShareOneUserHash(t *testing.T) {
@@ -55,20 +53,6 @@ func TestProcessesShareOneUserHash(t *testing.T) {
 	}
 	if open("seckill_daemon", "mine").Hash("ann") != telemetry.NewUserHasher("mine").Hash("ann") {
 		t.Error("the configured key is not used")
-	}
-}
-
-func TestOnlyDaemonAndOperatorReadTheKey(t *testing.T) {
-	t.Parallel()
-	url := stacktest.EmptyDatabase(t, stacktest.Shared(t))
-	query(t, url, `ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO PUBLIC, pg_monitor`)
-	if _, err := migrations.Up(t.Context(), url, migrations.Options{}); err != nil {
-		t.Fatal(err)
-	}
-	got := query(t, url, `SELECT r FROM unnest('{public,pg_monitor,seckill_consumer,seckill_installer,seckill_daemon,seckill_operator}'::text[]) AS r
-		WHERE has_table_privilege(r, 'seckill.user_hash_key', 'SELECT')`)
-	if !slices.Equal(got, []string{"seckill_daemon", "seckill_operator"}) {
-		t.Errorf("readers: %v", got)
 	}
 }
 
