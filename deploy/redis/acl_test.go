@@ -9,6 +9,8 @@ import (
 	"encoding/hex"
 	"fmt"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -375,6 +377,50 @@ func TestDaemonRole(t *testing.T) {
 				t.Errorf("%s: %+v, refused %v", n.Addr, n.Settings, n.Refused)
 			}
 		}
+	})
+}
+
+// Doctor must name a right that the daemon's user lacks, before the daemon needs it.
+func TestEachLackedRightIsNamed(t *testing.T) {
+	// Without these no connection works, doctor has rows of its own for them, or nothing depends on them.
+	others := strings.Fields(`+auth +hello +select +ping +client|setname +command +info +role +time +cluster|shards +cluster|info
+		+acl|whoami +memory|usage +slowlog|get +latency|latest`)
+	onEach(t, func(t *testing.T, s *shop) {
+		t.Helper()
+		user := "seckill-daemon" + s.suffix
+		settings := config.Default().Redis
+		settings.Addrs, settings.Username, settings.Password, settings.WaitReplicas = s.target.Addrs, user, password, 1
+		settings.DialTimeout, settings.CommandTimeout = stacktest.Patience, stacktest.Patience
+		prober, err := redisstore.NewProber(settings)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = prober.Close() }()
+		expect := func(right string) {
+			t.Helper()
+			for _, n := range prober.Nodes(t.Context(), redisstore.Full) {
+				if n.Err != nil || n.RightsErr != nil || slices.Contains(n.LackedRights, right) == (right == "") || right == "" && len(n.LackedRights) > 0 {
+					t.Errorf("%s without %q: lacks %q, %v, %v", n.Addr, right, n.LackedRights, n.Err, n.RightsErr)
+				}
+			}
+		}
+		expect("")
+		text, err := os.ReadFile("users.acl")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, right := range strings.Fields(regexp.MustCompile(`user seckill-daemon .*`).FindString(string(text))) {
+			ofCluster := right == "+asking" || strings.HasPrefix(right, "+cluster")
+			if right[0] != '+' || slices.Contains(others, right) || ofCluster && !s.target.Cluster {
+				continue
+			}
+			s.everywhere("acl", "setuser", user, "-"+right[1:])
+			expect(right)
+			s.everywhere("acl", "setuser", user, right)
+		}
+		s.everywhere("acl", "setuser", user, "resetkeys", "~seckill:{a:*}:*")
+		expect("~seckill:activity:*:current_version")
+		expect("~seckill:reconciler:*")
 	})
 }
 

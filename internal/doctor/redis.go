@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -61,6 +62,7 @@ func redisNode(n probe.RedisNode, now time.Time) []Row {
 	v, err := strconv.Atoi(major)
 	r.judge("version", err == nil && v >= oldestVersion, n.Version, Broken, "version "+n.Version+" is older than 7.0", "upgrade it")
 	r.settings(n)
+	r.redisRights(n)
 	r.memory(n)
 	r.persistence(n)
 	if n.Role == probe.RoleMaster {
@@ -157,6 +159,23 @@ func (r *rows) aclUser(n probe.RedisNode) {
 		why += "; slowlog-log-slower-than and latency-monitor-threshold are not shown to it"
 	}
 	r.ok("acl-user", why)
+}
+
+// redisRights warns before a right is needed. A replica counts too, since a failover makes it the master.
+func (r *rows) redisRights(n probe.RedisNode) {
+	if n.Settings == nil {
+		return
+	}
+	if n.RightsErr != nil {
+		r.note("rights", "the server does not say what the login may do: compare it with deploy/redis/users.acl ("+n.RightsErr.Error()+")")
+		return
+	}
+	lacked, harm := strings.Join(n.LackedRights, " "), "a job or command fails once it needs one of them, and reservations wait"
+	if lacked == "+scan" {
+		harm = "a recount that puts units on sale is refused, and all else works"
+	}
+	r.judge("rights", lacked == "", "the login has what the daemon needs", Warning, "the login lacks "+lacked+": "+harm,
+		fmt.Sprintf("if the daemon uses this login, run `ACL SETUSER %s %s` on every server, and save it (deploy/redis/README.md)", cmp.Or(n.Settings.User, "NAME"), lacked))
 }
 
 func (r *rows) memory(n probe.RedisNode) {

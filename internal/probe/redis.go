@@ -50,6 +50,9 @@ type RedisNode struct {
 
 	// Settings is nil unless it was requested.
 	Settings *reconcile.RedisNode
+	// LackedRights are the words that the login's ACL rule needs, such as +scan. They are read with Settings.
+	LackedRights []string
+	RightsErr    error
 	// Config has the settings that CONFIG GET showed.
 	Config map[string]string
 }

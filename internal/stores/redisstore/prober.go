@@ -281,6 +281,7 @@ func (p *Prober) node(ctx context.Context, listed probe.ClusterNode, depth Depth
 	}
 	if depth == Full {
 		readSettings(bound, client, &n)
+		n.LackedRights, n.RightsErr = lackedRights(bound, client, p.config, n.ClusterEnabled)
 	}
 	return n
 }
