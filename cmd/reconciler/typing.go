@@ -40,8 +40,8 @@ func (a *app) guardFlags(cmd *cobra.Command) {
 // selectingFlags select what a command works on. A person who gives one twice may expect both values to count.
 var selectingFlags = []string{"activity", "sku", "version", "bucket", "kind", "scope", "file", "from", "to"}
 
-// boundingFlags limit a list or a wait. Scripts write -1 for no limit, or pass on a time that has run out.
-var boundingFlags = []string{"limit", "wait", "patience"}
+// waitingFlags limit a wait. A script may pass on a time that has run out.
+var waitingFlags = []string{"wait", "patience"}
 
 type guardedValue struct {
 	pflag.Value
@@ -62,7 +62,7 @@ func (g *guardedValue) Set(text string) error {
 	case err != nil:
 		return err
 	case g.Type() != "string" && strings.HasPrefix(text, "-"):
-		if !slices.Contains(boundingFlags, g.flag.Name) {
+		if !slices.Contains(waitingFlags, g.flag.Name) {
 			return fmt.Errorf("--%s %s is negative", g.flag.Name, text)
 		}
 		g.warn(fmt.Sprintf("--%s %s is negative, and counts as 0", g.flag.Name, text))

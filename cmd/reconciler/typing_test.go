@@ -27,11 +27,7 @@ func TestEveryNumberFlagIsDecimal(t *testing.T) {
 					t.Errorf("%s --%s %s is %s, %v", cmd.CommandPath(), f.Name, text, f.Value, err)
 				}
 			}
-			refused := map[string]string{"10,000": "write 10000", "-1": "negative"}
-			if f.Name == "limit" {
-				delete(refused, "-1")
-			}
-			for text, want := range refused {
+			for text, want := range map[string]string{"10,000": "write 10000", "-1": "negative"} {
 				if err := f.Value.Set(text); err == nil || !strings.HasSuffix(err.Error(), want) {
 					t.Errorf("%s --%s %s: %v, want %q", cmd.CommandPath(), f.Name, text, err, want)
 				}
@@ -99,7 +95,7 @@ func TestAScriptIsWarnedOfSlipsAndGoesOn(t *testing.T) {
 	lastYear := time.Now().AddDate(-1, 0, 3).Format(time.RFC3339)
 	for _, c := range [][2]string{
 		{"scope list --sku other $SKU", `--sku is given twice, and only the last one counts: "other" is left out`},
-		{"task list --limit -1", "counts as 0"},
+		{"reconcile --wait -1s", "counts as 0"},
 		{"task list --kind release_strom", "did you mean release_storm?"},
 		{"task approve --kind Orphan-Member --reason x --yes", "did you mean orphan_member?"},
 		{"task approve --kind orphan_member --scope a:x:s:y:v:1:b:0 --reason x --yes", "no scope is registered for activity x"},
