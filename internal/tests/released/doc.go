@@ -8,4 +8,11 @@
 //	go test ./internal/tests/released -run NothingIsLost -record ../../..
 //
 // The list of names, testdata/names.txt, is kept by hand.
+//
+// Names are not enough, so TestMatrixUpgrade runs a script of ordinary use against each release, upgrades,
+// and runs it again. It builds the releases from their commits, so it needs a clone with its history:
+//
+//	go test -tags matrix ./internal/tests/released -run TestMatrixUpgrade
+//
+// With -upgrade-to COMMIT it upgrades to that commit in place of the working tree.
 package released

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -33,7 +32,8 @@ import (
 func TestMatrixReleasedDaemonBesideTheNewOne(t *testing.T) {
 	t.Parallel()
 	s := newMixedShop(t)
-	old, current := buildRelease(t, "6d543bf"), stacktest.Program(t)
+	_, old := checkOut(t, firstRelease.commit)
+	current := stacktest.Program(t)
 	version := fmt.Sprintf(" --activity %s --sku %s --version 1", s.activity.ActivityID, s.activity.SKUID)
 	s.run(old, "migrate up --with-reference")
 	s.run(old, "scope create --total 20 --starts now --ends +1h"+version)
@@ -82,16 +82,6 @@ func (s *mixedShop) expectNoRecount(api string) {
 	if !s.get(fmt.Sprint(api, "/api/v1/tasks/", id), &task) || regexp.MustCompile(`"action":\s*"recount"`).Match(task) {
 		s.t.Errorf("the old daemon would recount: %s", task)
 	}
-}
-
-func buildRelease(t *testing.T, commit string) string {
-	t.Helper()
-	dir := t.TempDir()
-	const script = `git -C ../.. archive "$0" | tar -x -C "$1" && go build -C "$1" -trimpath -o reconciler ./cmd/reconciler`
-	if out, err := exec.CommandContext(t.Context(), "sh", "-c", script, commit, dir).CombinedOutput(); err != nil {
-		t.Fatalf("build %s, which needs a clone with its history: %v\n%s", commit, err, out)
-	}
-	return filepath.Join(dir, "reconciler")
 }
 
 // mixedShop is one sale that programs of several releases work on.
@@ -144,11 +134,11 @@ func (s *mixedShop) run(program, command string) {
 	}
 }
 
-func (s *mixedShop) start(program string) (api string, stop func()) {
+func (s *mixedShop) start(program string, flags ...string) (api string, stop func()) {
 	s.t.Helper()
 	addr, err := s.stack.FreeAddr()
 	s.must(err)
-	cmd := exec.Command(program, "run")
+	cmd := exec.Command(program, append([]string{"run"}, flags...)...)
 	cmd.Env, cmd.Stderr = append(slices.Clone(s.env), "RECONCILER_ADMIN_LISTEN="+addr), s.t.Output()
 	s.must(cmd.Start())
 	stop = sync.OnceFunc(func() { cmd.Process.Signal(syscall.SIGTERM); cmd.Wait() })

@@ -1,0 +1,65 @@
+//go:build matrix
+
+package released
+
+import (
+	"flag"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+var upgradeTo = flag.String("upgrade-to", "", "upgrade to this `commit` in place of the working tree")
+
+// What worked with a release must work after an upgrade, with the settings, Redis users and database logins of that time.
+func TestMatrixUpgrade(t *testing.T) {
+	t.Parallel()
+	for _, from := range releases {
+		t.Run(from.version, func(t *testing.T) {
+			t.Parallel()
+			dir, released := checkOut(t, from.commit)
+			upgraded := stacktest.Program(t)
+			if *upgradeTo != "" {
+				_, upgraded = checkOut(t, *upgradeTo)
+			}
+			shop := install(t, from, dir)
+
+			before := shop.visit(released, "before")
+			before.run("migrate up --with-reference -o json")
+			before.grantBackups()
+			before.ordinaryUse()
+
+			after := shop.visit(upgraded, "after")
+			after.run("migrate up --with-reference -o json")
+			after.ordinaryUse()
+			compare(t, from, before.outcomes, after.outcomes)
+
+			after.newPromises()
+			if out, status := before.execute("scope list"); status != 1 || !strings.Contains(out.stderr, "use the newer binary") {
+				t.Errorf("the upgrade steps say that release %s refuses the new schema, but it exits with %d: %s", from.version, status, out.stderr)
+			}
+		})
+	}
+}
+
+// compare holds both runs to the statuses that the script expects, and the second one to the shapes of the first.
+func compare(t *testing.T, from release, before, after []*outcome) {
+	t.Helper()
+	for i, old := range before {
+		now := after[i]
+		if old.status != old.want && old.brokenIn != from.version {
+			t.Errorf("the script is wrong: with release %s, `%s` ends with %d, not %d\n%s", from.version, old.step, old.status, old.want, old.output)
+		}
+		if now.status != now.want {
+			t.Errorf("after the upgrade, `%s` ends with %d, not %d\n%s", now.step, now.status, now.want, now.output)
+			continue
+		}
+		lost := slices.DeleteFunc(slices.Sorted(maps.Keys(old.shape)), func(part string) bool { return now.shape[part] })
+		if len(lost) > 0 && old.status == now.status {
+			t.Errorf("after the upgrade, the result of `%s` lacks %q\n%s", now.step, lost, now.output)
+		}
+	}
+}
