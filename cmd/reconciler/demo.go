@@ -22,6 +22,8 @@ every reservation to an end, moves leftover units to sold-out buckets, and puts 
 of unpaid orders on sale again. The result is counted independently of the daemon and
 written to report.md and report.json. The services end with the demo.
 
+It needs Debian 12 or a relative, and root or sudo if something is missing.
+
 Exit status: 0 every promise was kept, 2 one was broken, 1 the demo itself failed.`,
 		Example: "  reconciler demo\n  reconciler demo --users 3000 --units 1000 --seed 7",
 		Args:    args(),

@@ -21,6 +21,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+
+	"github.com/seckill/reconciler/internal/devstack"
 )
 
 // daemon is `reconciler run` as a process, with the counters read from it so far.
@@ -112,7 +114,8 @@ func (d *daemon) start() error {
 	}
 	d.process = d.command(context.Background(), "run") // ended by stop or kill
 	d.process.Stdout, d.process.Stderr = log, log
-	d.process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	d.process.SysProcAttr = &syscall.SysProcAttr{}
+	devstack.SignalWhenOrphaned(d.process.SysProcAttr, syscall.SIGKILL)
 	d.ended = make(chan struct{})
 	started := make(chan error, 1)
 	go func() {

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -59,7 +60,7 @@ func NewInstaller(cache string, log io.Writer) (*Installer, error) {
 // Ensure finds the programs of a stack and installs the missing ones. It takes the lock only if something is missing,
 // because another installation may hold it for minutes.
 func (in *Installer) Ensure(ctx context.Context, p parts) error {
-	if err := in.choose(p); err != nil {
+	if err := cmp.Or(mustBeLinux(runtime.GOOS), in.choose(p)); err != nil {
 		return err
 	}
 	in.rocketmqVersion = cmp.Or(p.RocketMQVersion, defaultRocketMQ)
@@ -137,6 +138,9 @@ func (in *Installer) ensurePackages(ctx context.Context, p parts) error {
 	missing := in.missingPackages(p)
 	if len(missing) == 0 {
 		return nil
+	}
+	if err := mustHaveApt(missing); err != nil {
+		return err
 	}
 	if err := in.aptInstall(ctx, missing); err != nil {
 		names := strings.Join(missing, " ")
@@ -266,7 +270,7 @@ func (in *Installer) ensureRedis(ctx context.Context) error {
 	}
 	version, err := versionOf(ctx, redisVersion, path, "--version")
 	in.redis = program{path: path, version: version}
-	return err
+	return cmp.Or(err, redisRequirement.check(in.redis))
 }
 
 func versionOf(ctx context.Context, pattern *regexp.Regexp, command ...string) (string, error) {
@@ -306,7 +310,7 @@ func (in *Installer) ensurePostgres(ctx context.Context) error {
 	version, err := versionOf(ctx, postgresVersion, filepath.Join(dir, "postgres"), "--version")
 	in.postgres = program{path: dir, version: version}
 	in.psql = filepath.Join(dir, "psql")
-	return err
+	return cmp.Or(err, postgresRequirement.check(in.postgres))
 }
 
 var rocketmqRelease = regexp.MustCompile(`^\d+\.\d+\.\d+$`)

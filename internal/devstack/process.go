@@ -236,7 +236,7 @@ func (l launch) start(locks []*os.File, deathsig syscall.Signal) (*exec.Cmd, ide
 	defer func() { _ = out.Close() }() // the child has its own descriptor
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.ExtraFiles = locks
-	cmd.SysProcAttr.Pdeathsig = deathsig
+	SignalWhenOrphaned(cmd.SysProcAttr, deathsig)
 	if err := cmd.Start(); err != nil {
 		return nil, identity{}, fmt.Errorf("start %s: %w", l.Path, err)
 	}
