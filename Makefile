@@ -13,6 +13,7 @@ GOVULNCHECK_VERSION := v1.9.0
 # The vulnerability database as a module: it comes through the module proxy and is the same for everyone.
 VULNDB_VERSION := v0.0.0-20261105234957-e22db6528018
 NFPM_VERSION  := v2.48.0
+GORELEASER_VERSION := v2.17.0
 DEVSTACK      := .bin/devstack
 RECONCILER    := .bin/reconciler
 
@@ -67,6 +68,18 @@ ARCH    ?=
 .PHONY: package
 package: ## build the Debian package, dist/reconciler_*.deb (VERSION=1.2.0 ARCH=arm64)
 	@GO='$(GO)' NFPM_VERSION='$(NFPM_VERSION)' deploy/package.sh '$(VERSION)' '$(ARCH)'
+
+# make release GORELEASER=/usr/bin/goreleaser takes an installed one in place of building it.
+GORELEASER ?= .bin/goreleaser
+
+.PHONY: release
+release: $(filter .bin/%,$(GORELEASER)) ## build a release into dist/: archives for Linux and macOS, Debian packages, checksums
+	@GO='$(GO)' NFPM_VERSION='$(NFPM_VERSION)' GORELEASER='$(GORELEASER)' deploy/release.sh
+
+# Nobody runs the result, so the compiler does not optimize.
+.PHONY: build-macos
+build-macos: ## check that the program compiles for macOS
+	@CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 $(ROOMY) $(GO) build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' -o /dev/null ./cmd/reconciler
 
 .PHONY: test
 test: lint $(DEVSTACK) ## lint, then test on real services (PKG=./lua/..., TESTFLAGS='-run X')
@@ -176,4 +189,11 @@ $(GOLANGCI_LINT):
 $(GOVULNCHECK):
 	@if ! $(GO) version -m $@ 2>/dev/null | grep -q 'golang.org/x/vuln[[:space:]]$(GOVULNCHECK_VERSION)'; then \
 		GOBIN='$(CURDIR)/.bin' $(GO) install golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION); \
+	fi
+
+.PHONY: .bin/goreleaser
+.bin/goreleaser:
+	@if ! $(GO) version -m $@ 2>/dev/null | grep -q 'goreleaser/v2[[:space:]]$(GORELEASER_VERSION)'; then \
+		echo 'building GoReleaser $(GORELEASER_VERSION), which takes a long while once' >&2; \
+		$(ROOMY) GOBIN='$(CURDIR)/.bin' $(GO) install -ldflags=-w github.com/goreleaser/goreleaser/v2@$(GORELEASER_VERSION); \
 	fi

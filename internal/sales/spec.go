@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Spec describes an activity version of one SKU.
