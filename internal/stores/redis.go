@@ -23,11 +23,17 @@ var routeRedisLog = sync.OnceFunc(func() { redisstore.RouteLibraryLog(slog.Defau
 
 // OpenRedis opens Redis alone. A server has to answer only if redis.mode is auto.
 func OpenRedis(ctx context.Context, c config.Redis) (*Redis, error) {
+	return OpenRedisUnder(ctx, c, redisstore.NewLimiter(c.BusyPercent))
+}
+
+// OpenRedisUnder is [OpenRedis] for a process that has a limiter already.
+func OpenRedisUnder(ctx context.Context, c config.Redis, limiter *redisstore.Limiter) (*Redis, error) {
 	routeRedisLog()
 	clients, err := redisstore.Open(ctx, c)
 	if err != nil {
 		return nil, err
 	}
+	clients.Limit(limiter)
 	store, err := redisstore.New(clients, c.CommandTimeout)
 	if err != nil {
 		return nil, errors.Join(err, clients.Close())
@@ -37,9 +43,6 @@ func OpenRedis(ctx context.Context, c config.Redis) (*Redis, error) {
 
 // Ping checks that every master answers.
 func (r *Redis) Ping(ctx context.Context) error { return r.clients.Ping(ctx) }
-
-// Limit puts the store under a limiter. Call it before its first command.
-func (r *Redis) Limit(l *redisstore.Limiter) { r.clients.Limit(l) }
 
 // Close ends the pools. Nothing may be in flight, so an error would mean nothing.
 func (r *Redis) Close() { _ = r.clients.Close() }
@@ -59,10 +62,9 @@ func (s *Stores) PingRedis(ctx context.Context) error {
 }
 
 func (s *Stores) openRedis(ctx context.Context) (err error) {
-	if s.redis, err = OpenRedis(ctx, s.settings.Redis); err != nil {
+	if s.redis, err = OpenRedisUnder(ctx, s.settings.Redis, s.Limiter); err != nil {
 		return err
 	}
-	s.redis.Limit(s.Limiter)
 	s.Redis = s.redis.Guarded(s.Permit)
 	if s.traced() {
 		return s.redis.clients.Trace()

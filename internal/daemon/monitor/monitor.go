@@ -47,11 +47,10 @@ func Open(ctx context.Context, s *stores.Stores, c config.Config, log *slog.Logg
 	if err != nil {
 		return nil, err
 	}
-	redis, err := stores.OpenRedis(ctx, c.Redis)
+	redis, err := stores.OpenRedisUnder(ctx, c.Redis, s.Limiter)
 	if err != nil {
 		return nil, errors.Join(err, prober.Close())
 	}
-	redis.Limit(s.Limiter)
 	return &Monitor{
 		stores: s, cfg: c, log: log, metrics: metrics, prober: prober, redis: redis, began: time.Now(),
 		sizes: map[reservation.Scope]probe.KeySizes{}, rates: map[reservation.Scope]float64{},
