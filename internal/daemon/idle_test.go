@@ -85,6 +85,10 @@ func TestASaleThatEndedLongAgoIsLeftToThePatrol(t *testing.T) {
 	if !releasedAfter(late, daemon.JobRefence, daemon.JobCompensator) {
 		t.Error("the patrol did not bring the sale back")
 	}
+	releasedAfter(late, daemon.JobRefence) // all is decided again
+	if !releasedAfter(s.expired(reservation.StatusReleasePending), daemon.JobCompensator) {
+		t.Error("the sale is left to the patrol again, although it still sells")
+	}
 }
 
 func TestOverlappingBatchesKeepTheReleaseLimit(t *testing.T) {

@@ -21,7 +21,7 @@ type survey struct {
 	revision   string
 	registered []pgstore.RegisteredScope
 	conditions []atomic.Int32 // a Condition for each scope, or unchecked
-	settled    []atomic.Bool  // see [isSettled]
+	settled    []settled
 }
 
 // unchecked is a scope that the next pass must check: it is new, or its last check found a problem.
@@ -45,7 +45,7 @@ func (s *Scopes) survey(ctx context.Context) (*survey, error) {
 	}
 	v := &survey{
 		revision: revision, registered: registered, conditions: make([]atomic.Int32, len(registered)),
-		settled: make([]atomic.Bool, len(registered)),
+		settled: make([]settled, len(registered)),
 	}
 	s.last.Store(v)
 	return v, nil
@@ -104,7 +104,7 @@ func (s *Scopes) check(ctx context.Context, v *survey, positions []int, failed m
 			condition = unchecked
 		}
 		v.conditions[positions[k]].Store(int32(condition))
-		v.settled[positions[k]].Store(isSettled(v.registered[positions[k]], snapshot))
+		v.settled[positions[k]].judge(v.registered[positions[k]], snapshot)
 	}
 	s.mark.advance(v)
 	return w, nil

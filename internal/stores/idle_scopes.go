@@ -2,6 +2,7 @@ package stores
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -12,15 +13,27 @@ import (
 // Work hardly ever appears in a sale that ended this long ago and has nothing undecided: it takes a failover or a repair.
 const settledAfter = time.Hour
 
-// isSettled reports whether passes may leave the scope to the patrol.
-func isSettled(r pgstore.RegisteredScope, snapshot redisstore.Snapshot) bool {
-	return snapshot.Err == nil && snapshot.Pending == 0 && snapshot.Expiry == 0 && snapshot.TimeMS >= r.EndsAt.Add(settledAfter).UnixMilli()
+// settled tells whether passes may leave a scope to the patrol.
+type settled struct {
+	is atomic.Bool
+	// The units that were ever reserved, when it first seemed so. If they grow, the shop's own tool has extended
+	// the sale without the registry.
+	purchases atomic.Pointer[int64]
+}
+
+func (s *settled) judge(r pgstore.RegisteredScope, snapshot redisstore.Snapshot) {
+	is := snapshot.Err == nil && snapshot.Pending == 0 && snapshot.Expiry == 0 && snapshot.TimeMS >= r.EndsAt.Add(settledAfter).UnixMilli()
+	if is {
+		purchases := snapshot.Reserved + max(snapshot.ReleasedTotal, 0) + max(snapshot.ReturnedTotal, 0)
+		is = s.purchases.CompareAndSwap(nil, &purchases) || *s.purchases.Load() == purchases
+	}
+	s.is.Store(is)
 }
 
 // unsettled are the scopes in which passes look for work.
 func (v *survey) unsettled() (scopes []reservation.Scope) {
 	for i, r := range v.registered {
-		if !v.settled[i].Load() {
+		if !v.settled[i].is.Load() {
 			scopes = append(scopes, r.Scope)
 		}
 	}
