@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -36,41 +35,70 @@ func (s *Store) identityKeys(server string) []string {
 	return keys
 }
 
-// onIdentityKeys calls do for all keys at once, each with a round trip of its own. It returns the first key's error,
-// and an error if too few of the keys that count have succeeded.
-func (s *Store) onIdentityKeys(ctx context.Context, keys []string, do func(ctx context.Context, i int) error) (first, tooFew error) {
+// stragglersWait is how long the other keys are waited for once a majority has answered. A master that hangs would
+// otherwise cost each check its whole time-out, and all workers queue for the checks.
+const stragglersWait = 100 * time.Millisecond
+
+// onIdentityKeys calls do for all keys at once, each with a round trip of its own. It returns the identities that do
+// has returned and the first key's error, or an error if too few of the keys that count have succeeded.
+func (s *Store) onIdentityKeys(ctx context.Context, keys []string, do func(ctx context.Context, key string) (string, error)) (texts []string, first, tooFew error) {
 	bound, cancel := s.bound(ctx)
 	defer cancel()
-	errs := make([]error, len(keys))
-	var calls sync.WaitGroup
-	for i := range keys {
-		calls.Go(func() { errs[i] = do(bound, i) })
+	type reply struct {
+		key  int
+		text string
+		err  error
 	}
-	calls.Wait()
-	if len(keys) == 1 {
-		return errs[0], errs[0]
+	replies := make(chan reply, len(keys))
+	for i, key := range keys {
+		go func() {
+			text, err := do(bound, key)
+			replies <- reply{i, text, err}
+		}()
+	}
+	errs := slices.Repeat([]error{context.DeadlineExceeded}, len(keys))
+	var enough <-chan time.Time
+	for range keys {
+		select {
+		case r := <-replies:
+			if errs[r.key] = r.err; r.err == nil && r.text != "" {
+				texts = append(texts, r.text)
+			}
+		case <-enough:
+			return texts, errs[0], nil
+		}
+		if enough == nil && len(texts) > 0 && withoutMajority(errs) == nil {
+			enough = time.After(stragglersWait)
+		}
+	}
+	return texts, errs[0], withoutMajority(errs)
+}
+
+// withoutMajority returns an error unless most copies have none. Where there are no copies, the key counts.
+func withoutMajority(errs []error) error {
+	if len(errs) == 1 {
+		return errs[0]
 	}
 	if failed := slices.DeleteFunc(slices.Clone(errs[1:]), func(err error) bool { return err == nil }); len(failed) > len(copyTags)/2 {
-		return errs[0], failed[0]
+		return failed[0]
 	}
-	return errs[0], nil
+	return nil
 }
 
 // SavedIdentity returns the saved identity of a PostgreSQL server, "system,timeline,position", or "" if there is none.
 func (s *Store) SavedIdentity(ctx context.Context, server string) (string, error) {
-	keys := s.identityKeys(server)
-	texts := make([]string, len(keys))
-	first, err := s.onIdentityKeys(ctx, keys, func(ctx context.Context, i int) (err error) {
-		if texts[i], err = s.reading.Get(ctx, keys[i]).Result(); errors.Is(err, redis.Nil) {
-			return nil
+	texts, first, err := s.onIdentityKeys(ctx, s.identityKeys(server), func(ctx context.Context, key string) (string, error) {
+		text, err := s.reading.Get(ctx, key).Result()
+		if errors.Is(err, redis.Nil) {
+			return "", nil
 		}
-		return err
+		return text, err
 	})
 	if err != nil {
 		return "", err
 	}
-	if latest := latestIdentity(texts); latest != "" {
-		return latest, nil
+	if len(texts) > 0 {
+		return latestIdentity(texts), nil
 	}
 	return "", first // without any copy, the unread key may hold what an earlier release has saved
 }
@@ -80,7 +108,6 @@ func latestIdentity(texts []string) (latest string) {
 	var furthest authority.Identity
 	for _, text := range texts {
 		switch identity, err := authority.ParseIdentity(text); {
-		case text == "":
 		case err != nil:
 			return text
 		case cmp.Or(cmp.Compare(identity.Timeline, furthest.Timeline), cmp.Compare(identity.WALPosition, furthest.WALPosition)) >= 0:
@@ -99,9 +126,8 @@ func (s *Store) SaveIdentity(ctx context.Context, server, before, identity strin
 	if err := s.permitted(ctx); err != nil {
 		return err
 	}
-	keys := s.identityKeys(server)
-	_, err := s.onIdentityKeys(ctx, keys, func(ctx context.Context, i int) error {
-		return saveIdentity.Run(ctx, s.reading, keys[i:i+1], before, identity, identityKept.Milliseconds()).Err()
+	_, _, err := s.onIdentityKeys(ctx, s.identityKeys(server), func(ctx context.Context, key string) (string, error) {
+		return identity, saveIdentity.Run(ctx, s.reading, []string{key}, before, identity, identityKept.Milliseconds()).Err()
 	})
 	return err
 }

@@ -3,6 +3,7 @@ package redisstore_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
@@ -55,6 +56,12 @@ func TestOneMastersTroubleDoesNotHoldUpTheIdentity(t *testing.T) {
 	}
 	for _, master := range masters[:2] {
 		demandReplicas(master, "0")
+	}
+
+	must(holder.Pause()) // waiting for it would take the whole of the store's patience
+	began := time.Now()
+	if advance("the master of the key hangs"); time.Since(began) >= stacktest.Patience {
+		t.Error("a master that hangs was waited for until its time-out")
 	}
 
 	must(holder.Kill())
