@@ -16,7 +16,7 @@ import (
 type ClaimStore interface {
 	pass.Claims
 	// ReadyToRelease returns a *[NotReadyError] if the order trigger is missing or PostgreSQL has changed. It
-	// saves PostgreSQL's identity in Redis, so that a later restore is detected.
+	// saves PostgreSQL's identity in Redis, so that a later restore is detected. The rule is that of authority.Guard.
 	ReadyToRelease(ctx context.Context) error
 	// Fence claims reservations as FENCED; whoever claimed first wins.
 	Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)

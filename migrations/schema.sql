@@ -291,6 +291,28 @@ END $$;
 CREATE FUNCTION seckill.number_or_null(digits text) RETURNS bigint
 LANGUAGE sql IMMUTABLE RETURN CASE WHEN length(digits) <= 18 AND digits ~ '^[0-9]+$' THEN digits::bigint END;
 
+-- The triggers of an order table. tgtype: row 1, before 2, insert 4, update 16.
+--
+-- AFTER INSERT, because a BEFORE trigger would claim rows that an upsert or a
+-- later trigger then drops. The names sort last, so that no other BEFORE trigger
+-- changes the row after ours. The conditions name no other column than the
+-- reservation's, because PostgreSQL refuses to change the type of such a column.
+-- They are spelled as PostgreSQL prints them.
+-- In force since 00019_fence_problems.sql.
+CREATE FUNCTION seckill.fence_triggers(entry seckill.order_table)
+RETURNS TABLE (name text, tgtype integer, event text, condition text, earlier_condition text)
+LANGUAGE plpgsql STABLE ROWS 3 SET search_path = seckill, pg_temp AS $$
+DECLARE
+    nothing  CONSTANT text[] := array_remove(ARRAY['', entry.columns ->> 'placeholder'], NULL);
+    reserved CONSTANT text := format('%I::text <> ALL (''%s''::text[])', entry.reservation_column, replace(nothing::text, '''', ''''''));
+    changed  CONSTANT text := format('old.%1$I IS DISTINCT FROM new.%1$I', entry.reservation_column);
+BEGIN
+    RETURN QUERY VALUES
+        ('zzz_seckill_order_insert', 5, 'AFTER INSERT', 'new.' || reserved, ''),
+        ('zzz_seckill_order_update', 17, 'AFTER UPDATE', format('old.%1$s OR new.%1$s', reserved), changed),
+        ('zzz_seckill_order_change', 19, 'BEFORE UPDATE', 'old.' || reserved, changed);
+END $$;
+
 -- The publisher has decided, so its row counts. What it leaves open is kept.
 -- In force since 00031_replicated_claims.sql.
 CREATE FUNCTION seckill.merge_replicated_claim() RETURNS trigger
@@ -963,28 +985,6 @@ CREATE FUNCTION seckill.install_command("table" regclass, entry seckill.order_ta
 LANGUAGE sql STABLE SET search_path = seckill, pg_temp AS $$
     SELECT format('SELECT seckill.install_order_fence(%L, %L, %L, %L)', "table", entry.reservation_column, entry.order_column, entry.columns)
 $$;
-
--- The triggers of an order table. tgtype: row 1, before 2, insert 4, update 16.
---
--- AFTER INSERT, because a BEFORE trigger would claim rows that an upsert or a
--- later trigger then drops. The names sort last, so that no other BEFORE trigger
--- changes the row after ours. The conditions name no other column than the
--- reservation's, because PostgreSQL refuses to change the type of such a column.
--- They are spelled as PostgreSQL prints them.
--- In force since 00019_fence_problems.sql.
-CREATE FUNCTION seckill.fence_triggers(entry seckill.order_table)
-RETURNS TABLE (name text, tgtype integer, event text, condition text, earlier_condition text)
-LANGUAGE plpgsql STABLE ROWS 3 SET search_path = seckill, pg_temp AS $$
-DECLARE
-    nothing  CONSTANT text[] := array_remove(ARRAY['', entry.columns ->> 'placeholder'], NULL);
-    reserved CONSTANT text := format('%I::text <> ALL (''%s''::text[])', entry.reservation_column, replace(nothing::text, '''', ''''''));
-    changed  CONSTANT text := format('old.%1$I IS DISTINCT FROM new.%1$I', entry.reservation_column);
-BEGIN
-    RETURN QUERY VALUES
-        ('zzz_seckill_order_insert', 5, 'AFTER INSERT', 'new.' || reserved, ''),
-        ('zzz_seckill_order_update', 17, 'AFTER UPDATE', format('old.%1$s OR new.%1$s', reserved), changed),
-        ('zzz_seckill_order_change', 19, 'BEFORE UPDATE', 'old.' || reserved, changed);
-END $$;
 
 -- Whether a trigger has one of the conditions, '' being none. Brackets and casts
 -- are left out of the comparison: they vary with the type of the column.
