@@ -96,19 +96,18 @@ END $$;
 -- consumer needs none on schema seckill. TG_ARGV: the reservation and the order
 -- column; the columns of activity, SKU, version, bucket and user, '' where there
 -- is none; the placeholder, if the table has one.
--- In force since 00016_order_trigger.sql.
+-- In force since 00111_cheap_order_trigger.sql.
 CREATE OR REPLACE FUNCTION seckill.order_fence() RETURNS trigger
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off SET enable_seqscan = off SET jit = off AS $$
 DECLARE
     placeholder  CONSTANT text := TG_ARGV[7];
     reservation  text;
     earlier      text;
-    new_ids      text[]; -- the reservation and the order number
+    mapped       CONSTANT text[] := order_columns(NEW, TG_ARGV[0:6]);
+    new_ids      CONSTANT text[] := mapped[1:2]; -- the reservation and the order number
     old_ids      text[];
-    mapped       text[];
     claim        reservation_claim;
 BEGIN
-    new_ids := column_texts(NEW, TG_ARGV[0:1]);
     reservation := nullif(nullif(new_ids[1], ''), placeholder);
     IF current_setting('session_replication_role') = 'replica' THEN
         IF claim_is_replicated(reservation) THEN
@@ -116,7 +115,7 @@ BEGIN
         END IF;
     END IF;
     IF TG_OP = 'UPDATE' THEN
-        old_ids := column_texts(OLD, TG_ARGV[0:1]);
+        old_ids := (order_columns(OLD, TG_ARGV[0:6]))[1:2];
         earlier := nullif(nullif(old_ids[1], ''), placeholder);
     END IF;
 
@@ -141,20 +140,20 @@ BEGIN
         RETURN NEW;
     END IF;
 
-    mapped := column_texts(NEW, TG_ARGV[1:6]);
-    IF mapped[1] IS NULL THEN
+    IF mapped[2] IS NULL THEN
+        PERFORM column_texts(NEW, TG_ARGV[1:1]); -- which fails if the column is gone
         RAISE EXCEPTION 'the order of reservation % has no %', reservation, TG_ARGV[1]
             USING ERRCODE = 'not_null_violation',
                   HINT = 'Insert it with a temporary number, or name a column that is always set in seckill.install_order_fence().';
     END IF;
     claim.reservation_id := reservation;
     claim.outcome := 'ORDER';
-    claim.order_id := mapped[1];
-    claim.activity_id := mapped[2];
-    claim.sku_id := mapped[3];
-    claim.activity_version := number_or_null(mapped[4]);
-    claim.bucket_id := number_or_null(mapped[5]);
-    claim.user_id := mapped[6];
+    claim.order_id := mapped[2];
+    claim.activity_id := mapped[3];
+    claim.sku_id := mapped[4];
+    claim.activity_version := number_or_null(mapped[5]);
+    claim.bucket_id := number_or_null(mapped[6]);
+    claim.user_id := mapped[7];
     PERFORM claim_order(claim);
     RETURN NEW;
 END $$;
@@ -335,6 +334,44 @@ BEGIN
         user_id = coalesce(NEW.user_id, c.user_id)
     WHERE c.reservation_id = NEW.reservation_id;
     RETURN NULL;
+END $$;
+
+-- column_texts() without dynamic SQL. write_order_columns() replaces this body by
+-- one that names the columns of each order table.
+-- In force since 00111_cheap_order_trigger.sql.
+CREATE FUNCTION seckill.order_columns(order_row anyelement, columns text[]) RETURNS text[]
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    RETURN column_texts(order_row, columns);
+END $$;
+
+-- Each branch is chosen by the names that it reads, so it returns what column_texts()
+-- would. That function still serves for any other names, for a column that was
+-- renamed, and in a session that knew a column with another type.
+-- In force since 00111_cheap_order_trigger.sql.
+CREATE FUNCTION seckill.write_order_columns() RETURNS void
+LANGUAGE plpgsql VOLATILE SET search_path = seckill, pg_temp AS $$
+DECLARE
+    body text;
+BEGIN
+    -- Two installations at once would fail on the function's row in the catalog.
+    PERFORM pg_advisory_xact_lock(hashtextextended('seckill.order_columns', 0));
+    -- Names are always quoted: PL/pgSQL reserves words that SQL does not.
+    SELECT string_agg(DISTINCT branch, '' ORDER BY branch) INTO body
+    FROM order_table AS t CROSS JOIN LATERAL (
+        SELECT format(E'    IF columns = %L::text[] THEN\n        RETURN ARRAY[%s];\n    END IF;\n', array_agg(c.name ORDER BY c.place),
+                      string_agg(CASE WHEN c.name = '' THEN 'NULL' ELSE format('order_row."%s"::text COLLATE "C"', replace(c.name, '"', '""')) END,
+                                 ', ' ORDER BY c.place))
+        FROM (SELECT coalesce(n.name, ''), n.place
+              FROM unnest(ARRAY[t.reservation_column::text, t.order_column::text, t.columns ->> 'activity_id', t.columns ->> 'sku_id',
+                                t.columns ->> 'activity_version', t.columns ->> 'bucket_id', t.columns ->> 'user_id'])
+                   WITH ORDINALITY AS n (name, place)) AS c (name, place)) AS b (branch);
+    IF body IS NOT NULL THEN
+        EXECUTE format('CREATE OR REPLACE FUNCTION seckill.order_columns(order_row anyelement, columns text[]) RETURNS text[] '
+                       'LANGUAGE plpgsql STABLE AS %L',
+                       E'\nBEGIN\n' || body || E'    RETURN column_texts(order_row, columns);\n'
+                       'EXCEPTION WHEN undefined_column OR datatype_mismatch THEN\n    RETURN column_texts(order_row, columns);\nEND ');
+    END IF;
 END $$;
 
 -- ======== The fence ========
@@ -758,12 +795,14 @@ BEGIN
     END LOOP;
 END $$;
 
--- Whether the table's triggers are from before this step: they run for ordinary
--- orders too, and not when an order gets another number.
--- In force since 00020_install_fence.sql.
-CREATE FUNCTION seckill.has_earlier_triggers("table" regclass) RETURNS boolean
-LANGUAGE sql STABLE SET search_path = seckill, pg_temp AS $$
-    SELECT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = "table" AND tgfoid = 'seckill.order_fence()'::regprocedure AND tgqual IS NULL)
+-- Whether an installation would give the table's triggers other conditions.
+-- In force since 00111_cheap_order_trigger.sql.
+CREATE OR REPLACE FUNCTION seckill.has_earlier_triggers("table" regclass) RETURNS boolean
+LANGUAGE sql STABLE SET search_path = seckill, pg_temp SET quote_all_identifiers = off AS $$
+    SELECT EXISTS (
+        SELECT FROM order_table AS t CROSS JOIN LATERAL fence_triggers(t) AS f
+        JOIN pg_trigger AS g ON g.tgrelid = t.relation AND g.tgtype = f.tgtype AND g.tgfoid = 'seckill.order_fence()'::regprocedure
+        WHERE t.relation = "table" AND g.tgparentid = 0 AND NOT trigger_has_condition(g.oid, f.condition))
 $$;
 
 -- Who may add partitions to an order table.
@@ -773,12 +812,11 @@ LANGUAGE sql STABLE SET search_path = seckill, pg_temp AS $$
     SELECT DISTINCT c.relowner::regrole FROM pg_class AS c WHERE c.oid = ANY (ARRAY(SELECT relation_tree("table"))) AND c.relkind = 'p'
 $$;
 
--- Notes the name that an order table has now, and lets its owner add partitions
--- for good: copying a trigger to one takes the right to run its function. The
--- earlier name stays while another table has it, so that installing on the old
--- table does not hide a swap.
--- In force since 00020_install_fence.sql.
-CREATE FUNCTION seckill.refresh_order_table("table" regclass) RETURNS void
+-- Notes the name that an order table has now, lets its owner add partitions for good,
+-- and has the trigger learn its columns. The earlier name stays while another table
+-- has it, so that installing on the old table does not hide a swap.
+-- In force since 00111_cheap_order_trigger.sql.
+CREATE OR REPLACE FUNCTION seckill.refresh_order_table("table" regclass) RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp AS $$
 DECLARE
     maker regrole;
@@ -794,6 +832,7 @@ BEGIN
     LOOP
         EXECUTE format('GRANT EXECUTE ON FUNCTION seckill.order_fence() TO %s', maker);
     END LOOP;
+    PERFORM write_order_columns();
 END $$;
 
 -- ======== Checking the order trigger ========
@@ -812,7 +851,7 @@ $$;
 
 -- What is wrong with the fence of one order table. The relations are an array,
 -- and not a function's rows: the catalogs are then read by their indexes.
--- In force since 00019_fence_problems.sql.
+-- In force since 00111_cheap_order_trigger.sql.
 CREATE OR REPLACE FUNCTION seckill.order_table_problems(entry seckill.order_table) RETURNS SETOF text
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = seckill, pg_temp SET quote_all_identifiers = off AS $$
 DECLARE
@@ -850,7 +889,7 @@ BEGIN
           AND g.tgattr = ''::int2vector
           AND g.tgargs = entry.trigger_arguments
           -- A partition's trigger has the condition of its parent's.
-          AND (g.tgparentid <> 0 OR trigger_has_condition(g.oid, needed.condition, needed.earlier_condition)));
+          AND (g.tgparentid <> 0 OR trigger_has_condition(g.oid, VARIADIC needed.valid_conditions)));
 END $$;
 
 -- In force since 00003_order_fence.sql.
@@ -1034,8 +1073,8 @@ BEGIN
     END LOOP;
 END $$;
 
--- In force since 00021_fence_warnings.sql.
-CREATE FUNCTION seckill.fence_warnings() RETURNS SETOF text
+-- In force since 00111_cheap_order_trigger.sql.
+CREATE OR REPLACE FUNCTION seckill.fence_warnings() RETURNS SETOF text
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off SET jit = off AS $$
 DECLARE
     in_place CONSTANT boolean := NOT EXISTS (SELECT FROM fence_problems());
@@ -1048,10 +1087,13 @@ BEGIN
         install := install_command(entry.relation, entry);
         RETURN QUERY
         SELECT w FROM unnamed_placeholder(entry.relation, entry.reservation_column, entry.columns ->> 'placeholder') AS w WHERE w IS NOT NULL;
-        IF has_earlier_triggers(entry.relation) THEN
+        IF EXISTS (SELECT FROM pg_trigger WHERE tgrelid = entry.relation AND tgfoid = 'seckill.order_fence()'::regprocedure AND tgqual IS NULL) THEN
             RETURN NEXT format('%s has the triggers of an earlier release, which cost every ordinary order some time and '
                                'do not follow a new order number. An UPDATE that renumbers a flash-sale order and moves it to '
                                'another partition fails with SK002: run %s', entry.relation, install);
+        ELSIF in_place AND has_earlier_triggers(entry.relation) THEN
+            RETURN NEXT format('%s has the triggers of an earlier release, which slow down every payment and cancellation '
+                               'of a flash-sale order: run %s', entry.relation, install);
         END IF;
         IF relation_named(entry.schema_name, entry.table_name) IS NULL THEN
             RETURN NEXT format('%s was fenced under another name, so a swap under this one would go unnoticed: run %s', entry.relation, install);
@@ -1077,6 +1119,40 @@ BEGIN
                                'run "reconciler migrate evidence FILE" again', entry.relation);
         END IF;
     END LOOP;
+END $$;
+
+-- The triggers of an order table. tgtype: row 1, before 2, insert 4, update 16.
+-- condition is what an installation writes, spelled as PostgreSQL prints it.
+-- valid_conditions adds those of earlier releases, '' being none.
+--
+-- AFTER INSERT, because a BEFORE trigger would claim rows that an upsert or a
+-- later trigger then drops. The names sort last, so that no other BEFORE trigger
+-- changes the row after ours. Values are compared byte by byte, as claims are.
+--
+-- A BEFORE trigger cannot see a new generated number. It needs the number only for
+-- a row that moves to another partition, so only such a table keeps the wide conditions.
+-- In force since 00111_cheap_order_trigger.sql.
+CREATE FUNCTION seckill.fence_triggers(entry seckill.order_table)
+RETURNS TABLE (name text, tgtype integer, event text, condition text, valid_conditions text[])
+LANGUAGE plpgsql STABLE ROWS 3 SET search_path = seckill, pg_temp AS $$
+DECLARE
+    nothing     CONSTANT text[] := array_remove(ARRAY['', entry.columns ->> 'placeholder'], NULL);
+    reserved    CONSTANT text := format('%I::text <> ALL (''%s''::text[])', entry.reservation_column, replace(nothing::text, '''', ''''''));
+    differs     CONSTANT text := '(old.%1$I::text COLLATE "C") IS DISTINCT FROM new.%1$I::text';
+    changed     CONSTANT text := format('%s OR new.%s AND %s', format(differs, entry.reservation_column), reserved, format(differs, entry.order_column));
+    rebooked    CONSTANT text := format('old.%1$I IS DISTINCT FROM new.%1$I', entry.reservation_column);
+    wide_after  CONSTANT text := format('old.%1$s OR new.%1$s', reserved);
+    wide_before CONSTANT text := 'old.' || reserved;
+    relations   CONSTANT oid[] := ARRAY(SELECT relation_tree(entry.relation));
+    generated   CONSTANT boolean := EXISTS (
+        SELECT FROM pg_attribute WHERE attrelid = ANY (relations) AND attname = entry.order_column AND attgenerated <> '');
+    wide        CONSTANT boolean := generated AND pg_partition_root(entry.relation) IS NOT NULL;
+BEGIN
+    RETURN QUERY VALUES
+        ('zzz_seckill_order_insert', 5, 'AFTER INSERT', 'new.' || reserved, ARRAY['new.' || reserved, '']),
+        ('zzz_seckill_order_update', 17, 'AFTER UPDATE', CASE WHEN wide THEN wide_after ELSE changed END, ARRAY[changed, wide_after, rebooked]),
+        ('zzz_seckill_order_change', 19, 'BEFORE UPDATE', CASE WHEN wide THEN wide_before WHEN generated THEN rebooked ELSE changed END,
+         ARRAY[changed, wide_before, rebooked]);
 END $$;
 
 -- ======== The view of the orders ========
