@@ -15,6 +15,7 @@ import (
 
 type statusFlags struct {
 	watch, all bool
+	delayed    bool
 	every      time.Duration
 	most       int
 	scopes     []reservation.Scope
@@ -38,6 +39,7 @@ If Redis or PostgreSQL is away, it shows what the other knows and exits with 3.`
 	cmd.Flags().DurationVar(&f.every, "every", 2*time.Second, "pause between two prints of --watch")
 	cmd.Flags().IntVar(&f.most, "most", 20_000, "most undecided reservations to look at")
 	cmd.Flags().BoolVar(&f.all, "all", false, "also list buckets without a backlog")
+	cmd.Flags().BoolVar(&f.delayed, "delayed", false, "also search the delayed messages of the brokers, which pulls those of every application")
 	cmd.Flags().StringSliceVar(&tags, "scope", nil, "a `scope` to read from Redis while PostgreSQL cannot list them (a:…:s:…:v:…:b:…)")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -54,6 +56,7 @@ If Redis or PostgreSQL is away, it shows what the other knows and exits with 3.`
 }
 
 func (f *statusFlags) print(ctx context.Context, i *inspect.Inspector, out *result) error {
+	i.SkipDelayed = !f.delayed
 	for {
 		s, err := i.Status(ctx, f.most, f.scopes...)
 		if f.watch && ctx.Err() != nil {

@@ -21,6 +21,8 @@ type Inspector struct {
 	Config config.Config
 	// Sends, if set, knows which messages the broker has refused. Only a running daemon has it.
 	Sends *scanner.Dispatcher
+	// SkipDelayed keeps [Inspector.Status] from pulling the brokers' delayed messages.
+	SkipDelayed bool
 }
 
 // Sources of evidence, as explanations name them.

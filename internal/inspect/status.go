@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/scanner"
 )
@@ -154,6 +155,9 @@ func (i *Inspector) countWaiting(ctx context.Context, scopes []reservation.Scope
 	reader := fencer.Fencer{
 		Worker:   pass.Worker{Claims: i.Stores.Postgres, Policy: i.Config.Policy},
 		Messages: i.Stores.Evidence, Resender: cmp.Or(i.Sends, &scanner.Dispatcher{}),
+	}
+	if i.SkipDelayed {
+		reader.Messages = rocketmq.WithoutDelayed{Evidence: i.Stores.Evidence}
 	}
 	walk := pass.Walk{Index: reservation.ReservationExpiry, All: true}
 	tally := pass.NewTally()

@@ -37,7 +37,25 @@ func (p *pass) concludeOne(i int) reservation.MessageEvidence {
 	if !m.any {
 		e = reservation.MessageEvidence{State: reservation.MessageAbsent}
 	}
+	if e.State != reservation.MessagePending && e.State != reservation.MessageRetrying && p.leftDelayedUnread() {
+		return problem{UnknownDelayedUnread, "a copy may be among the delayed messages, which were not read"}.evidence()
+	}
 	return p.distrustPOP(e)
+}
+
+// leftDelayedUnread reports whether a delayed message waits, and this pass did not read it.
+func (p *pass) leftDelayedUnread() bool {
+	if p.delayed {
+		return false
+	}
+	for _, b := range p.brokers {
+		for queue, kept := range b.ranges[scheduleTopic] {
+			if passed, _ := b.passed(queueKey{b.name, scheduleTopic, queue}); passed < kept.Max {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // incomplete returns why the sweeps cannot answer the query, or nil.

@@ -43,7 +43,10 @@ const (
 	UnknownDelayLevel     = "delay_level_unread"  // something waits in a delay level that cannot be pulled
 )
 
-// UnknownCauses lists the causes above.
+// UnknownDelayedUnread is a cause that only [WithoutDelayed] gives.
+const UnknownDelayedUnread = "delayed_not_read"
+
+// UnknownCauses lists the causes that the daemon's passes can give.
 func UnknownCauses() []string {
 	return []string{
 		UnknownInvalidQuery, UnknownNameServers, UnknownNoRoute, UnknownGroup, UnknownBroker,
@@ -181,6 +184,10 @@ func (e *Evidence) giveBack() { e.turn <- struct{}{} }
 // If a copy lies behind an offset of step 1, its successor is found in step 3. A stale offset can only turn CONSUMED
 // into PENDING, which is safe. fencer.settle covers messages that are stored after the sweep.
 func (e *Evidence) Gather(ctx context.Context, nowMS int64, queries []Query) map[string]reservation.MessageEvidence {
+	return e.gather(ctx, nowMS, queries, true)
+}
+
+func (e *Evidence) gather(ctx context.Context, nowMS int64, queries []Query, delayed bool) map[string]reservation.MessageEvidence {
 	if len(queries) == 0 {
 		return map[string]reservation.MessageEvidence{}
 	}
@@ -191,7 +198,7 @@ func (e *Evidence) Gather(ctx context.Context, nowMS int64, queries []Query) map
 	}
 	ctx, span := otel.Tracer(tracerName).Start(ctx, "rocketmq evidence", trace.WithAttributes(attribute.Int("messaging.batch.message_count", len(queries))))
 	defer span.End()
-	p := &pass{e: e, began: time.Now(), nowMS: nowMS, queries: queries, messages: make([]messageState, len(queries))}
+	p := &pass{e: e, began: time.Now(), nowMS: nowMS, queries: queries, delayed: delayed, messages: make([]messageState, len(queries))}
 	if err := e.take(ctx); err != nil {
 		p.fail(problem{UnknownInterrupted, "another pass is under way"})
 		return p.conclude()

@@ -73,6 +73,7 @@ type pass struct {
 	began    time.Time
 	nowMS    int64
 	queries  []Query
+	delayed  bool // it reads the delayed messages
 	messages []messageState
 
 	brokers  []*brokerPass

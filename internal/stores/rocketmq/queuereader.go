@@ -142,11 +142,12 @@ type window struct {
 }
 
 // prepare trims the index. It drops all of it if the broker lost the indexed tail, since offsets are reused then.
+// It also drops one that ends before the window: an index has no holes, so all in between would have to be read.
 func (q queueReader) prepare(ctx context.Context, x *queueIndex, w window, b *budget) (*queueIndex, error) {
 	if x == nil {
 		return newQueueIndex(w.max), nil
 	}
-	stale := x.len() == 0 || x.to > w.max || x.to-1 < w.min
+	stale := x.len() == 0 || x.to > w.max || x.to-1 < w.min || x.to < w.start
 	if !stale {
 		last, err := q.record(ctx, x.to-1)
 		if err != nil && !errors.Is(err, errQueueChanged) {

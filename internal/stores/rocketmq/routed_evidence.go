@@ -51,6 +51,19 @@ func NewRoutedEvidence(c config.RocketMQ, registry QueueRegistry, logger *slog.L
 
 // Gather is [Evidence.Gather]. It reads the routes side by side.
 func (e *RoutedEvidence) Gather(ctx context.Context, nowMS int64, queries []Query) map[string]reservation.MessageEvidence {
+	return e.gather(ctx, nowMS, queries, true)
+}
+
+// WithoutDelayed is evidence that pulls no delayed message. All applications of a broker share those, and a
+// process that runs once would pull them all each time.
+type WithoutDelayed struct{ Evidence *RoutedEvidence }
+
+// Gather is [RoutedEvidence.Gather]. While any delayed message waits, what is not found pending or retrying is UNKNOWN.
+func (w WithoutDelayed) Gather(ctx context.Context, nowMS int64, queries []Query) map[string]reservation.MessageEvidence {
+	return w.Evidence.gather(ctx, nowMS, queries, false)
+}
+
+func (e *RoutedEvidence) gather(ctx context.Context, nowMS int64, queries []Query, delayed bool) map[string]reservation.MessageEvidence {
 	answer := make(map[string]reservation.MessageEvidence, len(queries))
 	asked := map[*Evidence][]Query{}
 	for _, q := range queries {
@@ -67,7 +80,7 @@ func (e *RoutedEvidence) Gather(ctx context.Context, nowMS int64, queries []Quer
 	var gathering sync.WaitGroup
 	for reader, queries := range asked {
 		gathering.Go(func() {
-			found := reader.Gather(ctx, nowMS, queries)
+			found := reader.gather(ctx, nowMS, queries, delayed)
 			mu.Lock()
 			defer mu.Unlock()
 			maps.Copy(answer, found)

@@ -62,7 +62,7 @@ func (b *brokerPass) eachQueue(ctx context.Context, step func(context.Context, q
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(queuesAtOnce)
 	for topic, ranges := range b.ranges {
-		if topic == b.p.e.cfg.Topic && !b.p.anyNeedsTopic() {
+		if topic == b.p.e.cfg.Topic && !b.p.anyNeedsTopic() || topic == scheduleTopic && !b.p.delayed {
 			continue
 		}
 		for queue := range ranges {

@@ -242,6 +242,12 @@ delay_level_unread:
   steps:
     - en: Wait until it is delivered, and keep `messageDelayLevel` to 18 values.
       zh: 等待该消息投递，并把 `messageDelayLevel` 控制在 18 级以内。
+delayed_not_read:
+  en: the message was not searched among the delayed ones; `reconciler status --delayed` does that
+  zh: 未在延迟消息中查找；`reconciler status --delayed` 会查找
+  steps:
+    - en: Nothing is wrong. The daemon always reads them.
+      zh: 无需处理。守护进程总会读取延迟消息。
 
 # Why a message cannot be sent
 message_illegal:

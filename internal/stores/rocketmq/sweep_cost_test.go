@@ -1,0 +1,51 @@
+package rocketmq_test
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestASweepSkipsWhatCameBetweenTwoWindows(t *testing.T) {
+	t.Parallel()
+	b := onNewTopic(t, 1)
+	first := unplaced(b.send(5))
+	b.want(reservation.MessagePending, "", first...)
+	between := unplaced(b.send(200))
+
+	lost := b.neverSent()
+	lost.ReservedAtMS = nowMS() + 1 + config.Default().RocketMQ.SweepMargin.Milliseconds() // its window begins after them
+	b.want(reservation.MessageAbsent, "", lost)
+	if n := b.evidence.Swept(b.cfg.Topic); n > 5 {
+		t.Errorf("%d records were pulled for an empty window", n)
+	}
+	b.want(reservation.MessagePending, "", first[0], between[100])
+}
+
+func TestDelayedMessagesAreNotPulledUnasked(t *testing.T) {
+	t.Parallel()
+	b := onNewTopic(t, 1)
+	failed := b.send(1)[0]
+	const tenMinutes = 14
+	b.sendBack(failed, tenMinutes)
+	b.passAll()
+	b.eventually(reservation.MessageRetrying, failed)
+	pending := unplaced(b.send(1))[0]
+
+	fresh := b.newEvidence(b.cfg)
+	var found map[string]reservation.MessageEvidence
+	for found == nil || found[failed.MessageID].Cause == rocketmq.UnknownDispatchBehind {
+		found = fresh.GatherWithoutDelayed(t.Context(), nowMS(), []rocketmq.Query{failed, pending})
+	}
+	if e := found[failed.MessageID]; e.State != reservation.MessageUnknown || e.Cause != rocketmq.UnknownDelayedUnread {
+		t.Errorf("a message that waits for its retry is %+v", e)
+	}
+	if e := found[pending.MessageID]; e.State != reservation.MessagePending {
+		t.Errorf("a pending message is %+v", e)
+	}
+	if n := fresh.Swept("SCHEDULE_TOPIC_XXXX"); n > 0 || b.evidence.Swept("SCHEDULE_TOPIC_XXXX") == 0 {
+		t.Errorf("%d delayed messages were pulled, want none; and some by the daemon's search", n)
+	}
+}
