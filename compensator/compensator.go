@@ -109,10 +109,14 @@ func (c *Compensator) GiveBack(ctx context.Context, cases []pass.Case, tally *pa
 func (c *Compensator) hold(ctx context.Context, cases []pass.Case, err error, tally *pass.Tally) []pass.Case {
 	tally.Failed(fmt.Errorf("nothing is released: %w", err))
 	// The identity check opens postgres_changed itself. Reporting it here could reopen a lifted halt.
-	if notReady, ok := errors.AsType[*NotReadyError](err); ok && notReady.Kind == reservation.TaskFenceNotReady {
+	notReady, known := errors.AsType[*NotReadyError](err)
+	if known && notReady.Kind == reservation.TaskFenceNotReady {
 		tally.Task(reservation.Scope{}, notReady.Kind, notReady.Kind, "")
 	}
-	held, others := pass.Split(cases, (*pass.Case).Releases)
+	everywhere := !known || len(notReady.Only) == 0
+	held, others := pass.Split(cases, func(c *pass.Case) bool {
+		return c.Releases() && (everywhere || slices.Contains(notReady.Only, c.Member().Scope))
+	})
 	tally.Did(pass.DoneHalted, len(held))
 	c.Actor.Defer(ctx, held, tally)
 	return others

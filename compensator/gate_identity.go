@@ -9,10 +9,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// NotReadyError means that nothing may be released now, in any scope.
+// NotReadyError means that nothing may be released now.
 type NotReadyError struct {
 	Kind string // of the task that says so
 	Err  error
+	// Only, if not empty, are the scopes that it concerns. The gate is ready for the others that were asked about.
+	Only []reservation.Scope
 }
 
 func (e *NotReadyError) Error() string { return e.Kind + ": " + e.Err.Error() }

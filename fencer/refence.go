@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/seckill/reconciler/internal/authority"
@@ -21,6 +22,12 @@ type Released = authority.Released
 
 // ReleaseAccounts is a [Released] that can tell whether it found them all.
 type ReleaseAccounts = authority.ReleaseAccounts
+
+// ReleaseCounters is a [Released] that can tell from a scope's stock alone that there is nothing to fence.
+type ReleaseCounters interface {
+	// NeverReleased is true for each scope whose stock is complete and counts no release.
+	NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
+}
 
 // Registered compares the registry with what Redis sells.
 type Registered interface {
@@ -40,7 +47,8 @@ type ChangedPostgres interface {
 }
 
 // Refencer lifts the halt after a failover or restore of PostgreSQL. Claims may be lost, so it fences
-// every RELEASED reservation again. If an order got there first, it opens a task.
+// every RELEASED reservation again. If an order got there first, it opens a task. A scope that is done may
+// release while others are not: see [Refencer.Waiting].
 //
 // Held scopes are included, since a fence changes nothing in Redis. Of a lost scope it fences what is
 // left. That scope stays halted ([NotRefenced]), because its data may come back.
@@ -53,10 +61,15 @@ type Refencer struct {
 	Scopes     pass.Scopes
 	Tasks      pass.Tasks
 
+	// Lanes is how many scopes are walked at once. With more than one, the ports must be safe for concurrent use.
+	Lanes int
+
 	// Progress so far. A pass that runs out of time is continued, unless PostgreSQL changes again.
-	done     map[reservation.Scope]bool
-	doneFor  map[int64]time.Time
-	refenced int
+	mu         sync.Mutex
+	done       map[reservation.Scope]bool
+	doneFor    map[int64]time.Time
+	registered bool // the last pass found every version of Redis in the registry
+	refenced   int
 }
 
 // DoneRefenced counts reservations whose fence is in force again.
@@ -70,30 +83,15 @@ func (r *Refencer) Pass(ctx context.Context) (*pass.Tally, error) {
 	if err != nil || len(tasks) == 0 || r.Observe.Now(ctx) {
 		return tally, err
 	}
-	scopes, err := r.scopes(ctx, tally)
+	workable, err := r.Scopes.Workable(ctx)
 	if err != nil {
-		return tally, err
+		return tally, fmt.Errorf("list scopes: %w", err)
 	}
-	if !maps.EqualFunc(tasks, r.doneFor, time.Time.Equal) {
-		r.done, r.doneFor, r.refenced = map[reservation.Scope]bool{}, tasks, 0
-	}
-	var done []reservation.Scope
-	for _, scope := range scopes {
-		if r.done[scope] {
-			continue
-		}
-		err := r.fences().Restore(ctx, scope, tally)
-		tally.Failed(err)
-		if err == nil {
-			done = append(done, scope)
-		}
-	}
-	r.refenced += tally.Done[DoneRefenced]
-	if pass.Finish(ctx, r.Tasks, tally) { // a scope's own halt must exist before the general one ends
-		for _, scope := range done {
-			r.done[scope] = true
-		}
-	}
+	r.begin(tasks, r.allRegistered(ctx, tally))
+	present, lost := sortScopes(workable, tally)
+	present, lost = r.notDone(present), r.notDone(lost)
+	halted := pass.Finish(ctx, r.Tasks, tally) // a scope's own halt must exist before the general one ends for it
+	r.walk(ctx, slices.Concat(r.withReleases(ctx, present), lost), halted, tally)
 	if err := tally.Err(); err != nil {
 		return tally, err
 	}
@@ -101,6 +99,72 @@ func (r *Refencer) Pass(ctx context.Context) (*pass.Tally, error) {
 		return tally, fmt.Errorf("lift the halt of the changed PostgreSQL: %w", err)
 	}
 	return tally, nil
+}
+
+// Waiting returns those of the scopes whose releases must still wait. changes are the open postgres_changed tasks
+// as [ChangedPostgres] has them, read just now: if one was reported again, the new fences may be lost too.
+// It is safe to call during a pass.
+func (r *Refencer) Waiting(changes map[int64]time.Time, scopes []reservation.Scope) []reservation.Scope {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	current := r.registered && maps.EqualFunc(changes, r.doneFor, time.Time.Equal)
+	return slices.DeleteFunc(slices.Clone(scopes), func(s reservation.Scope) bool { return current && r.done[s] })
+}
+
+func (r *Refencer) begin(tasks map[int64]time.Time, registered bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.registered = registered; !maps.EqualFunc(tasks, r.doneFor, time.Time.Equal) {
+		r.done, r.doneFor, r.refenced = map[reservation.Scope]bool{}, tasks, 0
+	}
+}
+
+// notDone needs no lock: only the pass itself writes.
+func (r *Refencer) notDone(scopes []reservation.Scope) []reservation.Scope {
+	return slices.DeleteFunc(scopes, func(s reservation.Scope) bool { return r.done[s] })
+}
+
+// withReleases returns the scopes that have to be walked. The others are done: a release and its count are one step.
+func (r *Refencer) withReleases(ctx context.Context, scopes []reservation.Scope) (rest []reservation.Scope) {
+	counters, ok := r.Released.(ReleaseCounters)
+	if !ok {
+		return scopes
+	}
+	never := counters.NeverReleased(ctx, scopes)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for i, scope := range scopes {
+		if never[i] {
+			r.done[scope] = true
+		} else {
+			rest = append(rest, scope)
+		}
+	}
+	return rest
+}
+
+// walk fences the scopes again. If keep is set, each is done as soon as its own tasks are stored.
+func (r *Refencer) walk(ctx context.Context, scopes []reservation.Scope, keep bool, tally *pass.Tally) {
+	queue := make(chan reservation.Scope, len(scopes))
+	for _, scope := range scopes {
+		queue <- scope
+	}
+	close(queue)
+	pass.SideBySide(min(r.Lanes, len(scopes)), func() {
+		for scope := range queue {
+			own := pass.NewTally()
+			own.Failed(r.fences().Restore(ctx, scope, own))
+			pass.Finish(ctx, r.Tasks, own)
+
+			r.mu.Lock()
+			r.done[scope] = keep && own.Err() == nil
+			r.refenced += own.Done[DoneRefenced]
+			tally.Seen += own.Seen
+			tally.Did(DoneRefenced, own.Done[DoneRefenced])
+			tally.Failed(own.Err())
+			r.mu.Unlock()
+		}
+	})
 }
 
 // FenceAgain restores the fences of one scope, halted or not. It needs only Claims, Released and Tasks.
@@ -114,13 +178,9 @@ func (r *Refencer) fences() authority.Fences {
 	return authority.Fences{Claims: r.Claims, Released: r.Released}
 }
 
-// scopes lists the scopes to fence again. A restore may have lost versions from the registry. Then the
-// halt stays until `scope import` registers them, and the other scopes are fenced meanwhile.
-func (r *Refencer) scopes(ctx context.Context, tally *pass.Tally) ([]reservation.Scope, error) {
-	workable, err := r.Scopes.Workable(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("list scopes: %w", err)
-	}
+// allRegistered looks for versions that a restore has lost from the registry. With one, the halt stays for all
+// scopes until `scope import` registers it. They are fenced meanwhile.
+func (r *Refencer) allRegistered(ctx context.Context, tally *pass.Tally) bool {
 	lacking, failures := r.Registered.Unregistered(ctx)
 	for _, err := range failures {
 		tally.Failed(fmt.Errorf("look for unregistered versions: %w", err))
@@ -130,19 +190,24 @@ func (r *Refencer) scopes(ctx context.Context, tally *pass.Tally) ([]reservation
 		tally.Failed(fmt.Errorf("version %d of SKU %s is in Redis and not registered: releases stay halted until `reconciler scope import` has registered it",
 			scope.Version, scope.SKUID))
 	}
+	return len(lacking)+len(failures) == 0
+}
+
+// sortScopes returns the scopes that Redis has, and those that it has lost. It notes the halts of the lost ones.
+func sortScopes(workable pass.Workable, tally *pass.Tally) (present, lost []reservation.Scope) {
 	for _, scope := range workable.Missing {
 		tally.Task(scope, reservation.TaskConfigMissing, reservation.CauseRedisLostIt, "")
 	}
-	lost := slices.Concat(workable.Missing, workable.GivenUp, workable.HeldMissing)
+	lost = slices.Concat(workable.Missing, workable.GivenUp, workable.HeldMissing)
 	for _, scope := range lost {
 		tally.Task(scope, reservation.TaskReleaseStorm, NotRefenced, "")
 	}
 	// A scope that did not answer may be lost. It would then seem to have released nothing.
-	return slices.DeleteFunc(slices.Concat(workable.Scopes, workable.Held, lost), func(scope reservation.Scope) bool {
+	return slices.DeleteFunc(slices.Concat(workable.Scopes, workable.Held), func(scope reservation.Scope) bool {
 		err := workable.Unanswered[scope]
 		if err != nil {
 			tally.Failed(fmt.Errorf("cannot tell whether Redis still has %s: %w", scope, err))
 		}
 		return err != nil
-	}), nil
+	}), lost
 }

@@ -198,3 +198,65 @@ func TestRefencerGoesOnUntilAnotherChange(t *testing.T) {
 	c.broken = nil
 	passes("[b]", true)
 }
+
+// counted is a [changed] whose stocks count their releases.
+type counted struct {
+	*changed
+	walked []reservation.Scope
+}
+
+func (c *counted) NeverReleased(_ context.Context, scopes []reservation.Scope) (never []bool) {
+	for _, s := range scopes {
+		never = append(never, len(c.released[s]) == 0)
+	}
+	return never
+}
+
+func (c *counted) EachReleased(ctx context.Context, s reservation.Scope, do func(context.Context, []string) error) error {
+	c.walked = append(c.walked, s)
+	return c.changed.EachReleased(ctx, s, do)
+}
+
+func TestAScopeGoesOnOnceItIsDone(t *testing.T) {
+	quiet, lost := scopeA, scopeA
+	quiet.SKUID, lost.SKUID = "quiet", "lost"
+	all := []reservation.Scope{scopeA, scopeB, quiet, lost}
+	c := &counted{changed: &changed{
+		workable: pass.Workable{Scopes: all[:3], Missing: all[3:]},
+		released: map[reservation.Scope][]string{scopeA: {"a"}, scopeB: {"b"}},
+		broken:   map[reservation.Scope]error{scopeB: errors.New("i/o timeout")},
+		reported: map[int64]time.Time{1: time.Unix(1, 0)},
+		untaken:  errors.New("gone"),
+	}}
+	refencer := c.refencer()
+	refencer.Released = c
+	waiting := func(when string, want ...reservation.Scope) {
+		t.Helper()
+		if diff := cmp.Diff(want, refencer.Waiting(c.reported, all)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", when, diff)
+		}
+	}
+	fails := func() {
+		t.Helper()
+		if _, err := refencer.Pass(t.Context()); err == nil || c.lifted {
+			t.Errorf("lifted %t, %v", c.lifted, err)
+		}
+	}
+	waiting("before the first pass", all...)
+	fails()
+	waiting("while the halt of the lost scope is not stored", scopeA, scopeB, lost)
+	if diff := cmp.Diff([]reservation.Scope{scopeA, scopeB, lost}, c.walked); diff != "" {
+		t.Errorf("walked (-want +got):\n%s", diff)
+	}
+	c.untaken = nil
+	fails()
+	waiting("while one cannot be read", scopeB)
+	c.lacking = all[:1]
+	fails()
+	waiting("beside an unregistered version", all...)
+	c.lacking = nil
+	fails()
+	waiting("after its import", scopeB)
+	c.reported[1] = time.Unix(2, 0)
+	waiting("after another change", all...)
+}

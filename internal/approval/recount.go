@@ -220,11 +220,21 @@ func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounti
 	if r.Becomes.Available < 0 {
 		return r, notNow(texts.Say("recount.oversold", "n", r.Becomes.Reserved, "initial", initial))
 	}
-	// released_total is kept, unless it is not a number.
-	if n, err := reservation.ParseNumber(r.Seen.ReleasedTotal); err == nil {
-		r.Becomes.ReleasedTotal = n
+	r.Becomes.ReleasedTotal, err = a.releasedTotal(ctx, scope, r.Seen.ReleasedTotal)
+	return r, err
+}
+
+// releasedTotal keeps released_total. If that is no number, it counts the released reservations: a scope that shows
+// none is not fenced again after a failover of PostgreSQL.
+func (a *Approver) releasedTotal(ctx context.Context, scope reservation.Scope, seen string) (total int64, _ error) {
+	if n, err := reservation.ParseNumber(seen); err == nil {
+		return n, nil
 	}
-	return r, nil
+	err := a.Redis.EachReleased(ctx, scope, func(_ context.Context, ids []string) error {
+		total += int64(len(ids))
+		return nil
+	})
+	return total, err
 }
 
 // stopped fails unless the scope is PAUSED and has its stock.

@@ -3,6 +3,8 @@ package authority
 import (
 	"errors"
 	"strings"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 // ErrOtherServer means that Redis names another PostgreSQL for a scope, or that
@@ -11,6 +13,15 @@ var ErrOtherServer = errors.New("this PostgreSQL is not the one that decides")
 
 // ErrPostgresChanged means that claims may be lost. No stock moves until they are made again.
 var ErrPostgresChanged = errors.New("PostgreSQL was replaced or went back in time, and its lost claims have not been fenced again: wait for the daemon, or run `reconciler run --once`")
+
+// PartlyRefencedError is an [ErrPostgresChanged] that concerns only some of the scopes in question. The others have
+// passed every check.
+type PartlyRefencedError struct{ Waiting []reservation.Scope }
+
+func (e *PartlyRefencedError) Error() string { return ErrPostgresChanged.Error() }
+
+// Unwrap is [ErrPostgresChanged].
+func (e *PartlyRefencedError) Unwrap() error { return ErrPostgresChanged }
 
 // ErrNoWitness means that PostgreSQL's identity cannot be read from Redis or saved there. A
 // restored PostgreSQL cannot tell by itself that it went back, so no stock moves.

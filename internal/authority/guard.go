@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
@@ -48,6 +49,9 @@ type Guard struct {
 	// LastServer names the server and database of the last check. The next one reads the identity that Redis has
 	// under that name, and so notices a server that was swapped meanwhile. Empty: the name of the server at hand.
 	LastServer string
+	// Waiting, if set, picks the scopes that have not been fenced again since the open changes were last reported.
+	// Without it, all wait until the halt has ended.
+	Waiting func(changes map[int64]time.Time, scopes []reservation.Scope) []reservation.Scope
 
 	mu sync.Mutex // one check at a time; it guards LastServer
 }
@@ -63,10 +67,21 @@ func (g *Guard) MayMoveStock(ctx context.Context, scopes []reservation.Scope) er
 		return err
 	}
 	check, err := g.FenceAndCheck(ctx, scopes)
-	if err == nil && check.Halted {
-		return ErrPostgresChanged
+	if err != nil || !check.Halted {
+		return err
 	}
-	return err
+	waiting := scopes
+	if g.Waiting != nil {
+		waiting = g.Waiting(check.Changes, scopes)
+	}
+	switch len(waiting) {
+	case len(scopes):
+		return ErrPostgresChanged
+	case 0:
+		return nil
+	default:
+		return &PartlyRefencedError{waiting}
+	}
 }
 
 // MayCompare is the check before orders are counted, and changes nothing. unknown has, for each scope, why its note

@@ -3,6 +3,7 @@ package authority
 import (
 	"context"
 	"fmt"
+	"time"
 )
 
 // Identity tells one PostgreSQL server, and one history of it, from another.
@@ -91,6 +92,8 @@ type IdentityCheck struct {
 	Server   string // its name, under which its identity is saved
 	Changed  string // why, when this check found a change; else empty
 	Halted   bool   // a postgres_changed task is open: nothing may be released
+	// Changes are those tasks, each with the time of its last report.
+	Changes map[int64]time.Time
 }
 
 // Witness saves a server's last identity outside PostgreSQL.

@@ -127,7 +127,9 @@ func (d *Daemon) wireWorkers() {
 	}
 	d.refencer = &fencer.Refencer{
 		Observe: actor.Observe, Claims: claims, Changed: claims, Released: d.Redis, Scopes: scopes, Registered: scopes, Tasks: d.Postgres,
+		Lanes: max(d.cfg.Postgres.MaxConns/2, 1), // the workers go on meanwhile
 	}
+	claims.HaltOnly(d.refencer.Waiting)
 	d.transfers = d.newTransfers()
 }
 

@@ -31,6 +31,11 @@ func (c Claims) ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope
 	return notReady(c.scopes.guard.MayMoveStock(ctx, scopes))
 }
 
+// HaltOnly narrows the halt of a changed PostgreSQL: see [authority.Guard].Waiting. Call it before any pass.
+func (c Claims) HaltOnly(waiting func(map[int64]time.Time, []reservation.Scope) []reservation.Scope) {
+	c.scopes.guard.Waiting = waiting
+}
+
 // Fence is part of [compensator.ClaimStore].
 func (c Claims) Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
 	results, err := c.Store.Fence(ctx, reason, requests)
@@ -105,6 +110,9 @@ func (c Claims) ReleaseUse(ctx context.Context, scopes []reservation.Scope, wind
 func notReady(err error) error {
 	if _, ok := errors.AsType[*authority.FenceNotReadyError](err); ok {
 		return &compensator.NotReadyError{Kind: reservation.TaskFenceNotReady, Err: err}
+	}
+	if partly, ok := errors.AsType[*authority.PartlyRefencedError](err); ok {
+		return &compensator.NotReadyError{Kind: reservation.TaskPostgresChanged, Err: err, Only: partly.Waiting}
 	}
 	if errors.Is(err, authority.ErrPostgresChanged) {
 		return &compensator.NotReadyError{Kind: reservation.TaskPostgresChanged, Err: err}

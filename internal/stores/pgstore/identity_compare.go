@@ -115,8 +115,9 @@ func checkIdentity(ctx context.Context, tx pgx.Tx, server authority.Server, seen
 	if err := reportDoubts(ctx, tx, doubts); err != nil {
 		return authority.IdentityCheck{}, err
 	}
-	err = tx.QueryRow(ctx, `SELECT `+serverNameSQL+`, EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND state IN ('open', 'approved'))`,
-		reservation.TaskPostgresChanged).Scan(&check.Server, &check.Halted)
+	err = tx.QueryRow(ctx, `SELECT `+serverNameSQL+`, jsonb_object_agg(id, last_seen_at) FROM seckill.manual_task WHERE kind = $1 AND state IN ('open', 'approved')`,
+		reservation.TaskPostgresChanged).Scan(&check.Server, &check.Changes)
+	check.Halted = len(check.Changes) > 0
 	return check, err
 }
 

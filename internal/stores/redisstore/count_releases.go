@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -19,6 +20,15 @@ import (
 func (s *Store) EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error {
 	_, err := s.walkReleased(ctx, scope, do)
 	return err
+}
+
+// NeverReleased is part of [fencer.ReleaseCounters]. The first release creates released_total.
+func (s *Store) NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool {
+	never := make([]bool, len(scopes))
+	for i, stock := range s.Snapshots(ctx, scopes) {
+		never[i] = stock.Err == nil && stock.Configured() && (stock.ReleasedTotal == 0 || stock.ReleasedTotal == lua.Missing)
+	}
+	return never
 }
 
 // releasedWalk is what a walk met among the accepted reservations.

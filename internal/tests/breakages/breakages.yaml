@@ -50,6 +50,20 @@
   package: fencer
   test: TestUnreadableOrdersAreUnknown
 
+- name: let a scope go on after PostgreSQL has changed again
+  file: fencer/refence.go
+  find: "r.registered && maps.EqualFunc(changes, r.doneFor, time.Time.Equal)"
+  replace: "r.registered"
+  package: fencer
+  test: TestAScopeGoesOnOnceItIsDone
+
+- name: take a scope with releases for one without
+  file: internal/stores/redisstore/count_releases.go
+  find: "stock.ReleasedTotal == 0 ||"
+  replace: "stock.ReleasedTotal >= 0 ||"
+  package: internal/daemon
+  test: TestOnlyScopesThatAreNotFencedAgainWait
+
 - name: let the order of a fenced reservation in
   file: migrations/sql/*.sql
   find: "RAISE EXCEPTION 'reservation % is %: no order can be created for it', claim."

@@ -1,0 +1,44 @@
+package daemon_test
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// An open transaction keeps one lost fence from being made again. Only its scope waits, even within one round.
+func TestOnlyScopesThatAreNotFencedAgainWait(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	done, quiet := s.beside(1000), s.beside(1000)
+	d := s.open()
+	locked, refenced := s.releasedBy(d, 1)[0], done.releasedBy(d, 1)[0]
+	s.loseFences()
+	consumer, err := d.Postgres.Pool().Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = consumer.Rollback(t.Context()) }()
+	if _, err := consumer.Exec(t.Context(), `SET LOCAL idle_in_transaction_session_timeout = 0;
+		SELECT seckill.fence_reservations(ARRAY['`+locked+`'], 'test', NULL)`); err != nil {
+		t.Fatal(err)
+	}
+	waits, goes, goesToo := s.expired("RELEASE_PENDING"), done.expired("RELEASE_PENDING"), quiet.expired("RELEASE_PENDING")
+	s.passes(d, 1)
+
+	halts, err := d.Postgres.Tasks(t.Context(), pgstore.TaskFilter{Kinds: []string{reservation.TaskPostgresChanged}, States: pgstore.Unresolved})
+	if err != nil || len(halts) == 0 {
+		t.Fatalf("halts %+v, %v; want postgres_changed", halts, err)
+	}
+	if status := s.status(waits); status != reservation.StatusReleasePending || s.claim(waits) != "" {
+		t.Errorf("in the scope that is not done: %s, claim %q", status, s.claim(waits))
+	}
+	if err := done.is(reservation.StatusReleased, goes); err != nil || s.claim(refenced) != reservation.OutcomeFenced {
+		t.Errorf("in the scope that is done: %v, the lost fence is %q", err, s.claim(refenced))
+	}
+	if err := quiet.is(reservation.StatusReleased, goesToo); err != nil {
+		t.Errorf("in the scope that never released: %v", err)
+	}
+}
