@@ -342,9 +342,9 @@ reconcile:
   repair: auto
   # Most repairs of one pass; what is beyond waits for the next one.
   max_repairs: 1000
-  # How long reports are kept in PostgreSQL and in report_dir. The newest
-  # finished one of each mode and selection is kept for comparison. 0: for
-  # ever.
+  # How long reports are kept in PostgreSQL and in report_dir. The daemon then
+  # deletes its own consistent quick reports; all others go by a purge. The newest
+  # finished one of each mode and selection is kept for comparison. 0: for ever.
   retention: 168h
   # Directory where each report is also written, as JSON and as a page to
   # look at; empty for none. It must exist.
@@ -386,7 +386,8 @@ purge:
   # Time since its last run after which a job is forgotten, such as one that
   # this version does not have any more. Paused ones stay.
   jobs_after: 720h
-  # How long the numbers behind the console's charts are kept.
+  # How long the numbers behind the console's charts are kept. The newest of a live
+  # version stay.
   samples_after: 168h
   # Rows that are looked at or deleted in one statement.
   batch: 1000

@@ -290,28 +290,6 @@ END $$;
 CREATE FUNCTION seckill.number_or_null(digits text) RETURNS bigint
 LANGUAGE sql IMMUTABLE RETURN CASE WHEN length(digits) <= 18 AND digits ~ '^[0-9]+$' THEN digits::bigint END;
 
--- The triggers of an order table. tgtype: row 1, before 2, insert 4, update 16.
---
--- AFTER INSERT, because a BEFORE trigger would claim rows that an upsert or a
--- later trigger then drops. The names sort last, so that no other BEFORE trigger
--- changes the row after ours. The conditions name no other column than the
--- reservation's, because PostgreSQL refuses to change the type of such a column.
--- They are spelled as PostgreSQL prints them.
--- In force since 00019_fence_problems.sql.
-CREATE FUNCTION seckill.fence_triggers(entry seckill.order_table)
-RETURNS TABLE (name text, tgtype integer, event text, condition text, earlier_condition text)
-LANGUAGE plpgsql STABLE ROWS 3 SET search_path = seckill, pg_temp AS $$
-DECLARE
-    nothing  CONSTANT text[] := array_remove(ARRAY['', entry.columns ->> 'placeholder'], NULL);
-    reserved CONSTANT text := format('%I::text <> ALL (''%s''::text[])', entry.reservation_column, replace(nothing::text, '''', ''''''));
-    changed  CONSTANT text := format('old.%1$I IS DISTINCT FROM new.%1$I', entry.reservation_column);
-BEGIN
-    RETURN QUERY VALUES
-        ('zzz_seckill_order_insert', 5, 'AFTER INSERT', 'new.' || reserved, ''),
-        ('zzz_seckill_order_update', 17, 'AFTER UPDATE', format('old.%1$s OR new.%1$s', reserved), changed),
-        ('zzz_seckill_order_change', 19, 'BEFORE UPDATE', 'old.' || reserved, changed);
-END $$;
-
 -- The publisher has decided, so its row counts. What it leaves open is kept.
 -- In force since 00031_replicated_claims.sql.
 CREATE FUNCTION seckill.merge_replicated_claim() RETURNS trigger
@@ -372,6 +350,40 @@ BEGIN
                        E'\nBEGIN\n' || body || E'    RETURN column_texts(order_row, columns);\n'
                        'EXCEPTION WHEN undefined_column OR datatype_mismatch THEN\n    RETURN column_texts(order_row, columns);\nEND ');
     END IF;
+END $$;
+
+-- The triggers of an order table. tgtype: row 1, before 2, insert 4, update 16.
+-- condition is what an installation writes, spelled as PostgreSQL prints it.
+-- valid_conditions adds those of earlier releases, '' being none.
+--
+-- AFTER INSERT, because a BEFORE trigger would claim rows that an upsert or a
+-- later trigger then drops. The names sort last, so that no other BEFORE trigger
+-- changes the row after ours. Values are compared byte by byte, as claims are.
+--
+-- A BEFORE trigger cannot see a new generated number. It needs the number only for
+-- a row that moves to another partition, so only such a table keeps the wide conditions.
+-- In force since 00111_cheap_order_trigger.sql.
+CREATE FUNCTION seckill.fence_triggers(entry seckill.order_table)
+RETURNS TABLE (name text, tgtype integer, event text, condition text, valid_conditions text[])
+LANGUAGE plpgsql STABLE ROWS 3 SET search_path = seckill, pg_temp AS $$
+DECLARE
+    nothing     CONSTANT text[] := array_remove(ARRAY['', entry.columns ->> 'placeholder'], NULL);
+    reserved    CONSTANT text := format('%I::text <> ALL (''%s''::text[])', entry.reservation_column, replace(nothing::text, '''', ''''''));
+    differs     CONSTANT text := '(old.%1$I::text COLLATE "C") IS DISTINCT FROM new.%1$I::text';
+    changed     CONSTANT text := format('%s OR new.%s AND %s', format(differs, entry.reservation_column), reserved, format(differs, entry.order_column));
+    rebooked    CONSTANT text := format('old.%1$I IS DISTINCT FROM new.%1$I', entry.reservation_column);
+    wide_after  CONSTANT text := format('old.%1$s OR new.%1$s', reserved);
+    wide_before CONSTANT text := 'old.' || reserved;
+    relations   CONSTANT oid[] := ARRAY(SELECT relation_tree(entry.relation));
+    generated   CONSTANT boolean := EXISTS (
+        SELECT FROM pg_attribute WHERE attrelid = ANY (relations) AND attname = entry.order_column AND attgenerated <> '');
+    wide        CONSTANT boolean := generated AND pg_partition_root(entry.relation) IS NOT NULL;
+BEGIN
+    RETURN QUERY VALUES
+        ('zzz_seckill_order_insert', 5, 'AFTER INSERT', 'new.' || reserved, ARRAY['new.' || reserved, '']),
+        ('zzz_seckill_order_update', 17, 'AFTER UPDATE', CASE WHEN wide THEN wide_after ELSE changed END, ARRAY[changed, wide_after, rebooked]),
+        ('zzz_seckill_order_change', 19, 'BEFORE UPDATE', CASE WHEN wide THEN wide_before WHEN generated THEN rebooked ELSE changed END,
+         ARRAY[changed, wide_before, rebooked]);
 END $$;
 
 -- ======== The fence ========
@@ -1119,40 +1131,6 @@ BEGIN
                                'run "reconciler migrate evidence FILE" again', entry.relation);
         END IF;
     END LOOP;
-END $$;
-
--- The triggers of an order table. tgtype: row 1, before 2, insert 4, update 16.
--- condition is what an installation writes, spelled as PostgreSQL prints it.
--- valid_conditions adds those of earlier releases, '' being none.
---
--- AFTER INSERT, because a BEFORE trigger would claim rows that an upsert or a
--- later trigger then drops. The names sort last, so that no other BEFORE trigger
--- changes the row after ours. Values are compared byte by byte, as claims are.
---
--- A BEFORE trigger cannot see a new generated number. It needs the number only for
--- a row that moves to another partition, so only such a table keeps the wide conditions.
--- In force since 00111_cheap_order_trigger.sql.
-CREATE FUNCTION seckill.fence_triggers(entry seckill.order_table)
-RETURNS TABLE (name text, tgtype integer, event text, condition text, valid_conditions text[])
-LANGUAGE plpgsql STABLE ROWS 3 SET search_path = seckill, pg_temp AS $$
-DECLARE
-    nothing     CONSTANT text[] := array_remove(ARRAY['', entry.columns ->> 'placeholder'], NULL);
-    reserved    CONSTANT text := format('%I::text <> ALL (''%s''::text[])', entry.reservation_column, replace(nothing::text, '''', ''''''));
-    differs     CONSTANT text := '(old.%1$I::text COLLATE "C") IS DISTINCT FROM new.%1$I::text';
-    changed     CONSTANT text := format('%s OR new.%s AND %s', format(differs, entry.reservation_column), reserved, format(differs, entry.order_column));
-    rebooked    CONSTANT text := format('old.%1$I IS DISTINCT FROM new.%1$I', entry.reservation_column);
-    wide_after  CONSTANT text := format('old.%1$s OR new.%1$s', reserved);
-    wide_before CONSTANT text := 'old.' || reserved;
-    relations   CONSTANT oid[] := ARRAY(SELECT relation_tree(entry.relation));
-    generated   CONSTANT boolean := EXISTS (
-        SELECT FROM pg_attribute WHERE attrelid = ANY (relations) AND attname = entry.order_column AND attgenerated <> '');
-    wide        CONSTANT boolean := generated AND pg_partition_root(entry.relation) IS NOT NULL;
-BEGIN
-    RETURN QUERY VALUES
-        ('zzz_seckill_order_insert', 5, 'AFTER INSERT', 'new.' || reserved, ARRAY['new.' || reserved, '']),
-        ('zzz_seckill_order_update', 17, 'AFTER UPDATE', CASE WHEN wide THEN wide_after ELSE changed END, ARRAY[changed, wide_after, rebooked]),
-        ('zzz_seckill_order_change', 19, 'BEFORE UPDATE', CASE WHEN wide THEN wide_before WHEN generated THEN rebooked ELSE changed END,
-         ARRAY[changed, wide_before, rebooked]);
 END $$;
 
 -- ======== The view of the orders ========

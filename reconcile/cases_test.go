@@ -310,7 +310,7 @@ func TestTimeRunsOut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want(t, r, "incomplete", "postgres all")
+		want(t, r, "incomplete", "rounds "+tag0)
 	})
 }
 
@@ -585,8 +585,8 @@ func TestSourceThatDoesNotAnswer(t *testing.T) {
 		if r.Verdict != VerdictIncomplete || len(r.Incomplete) != 200 || len(r.Scopes) != 200 {
 			t.Errorf("%s, %d scopes, %d of them incomplete", r.Verdict, len(r.Scopes), len(r.Incomplete))
 		}
-		// Nine tries: one for the group of SKUs, and four in each of two rounds.
-		if passed := time.Since(begin); passed > 2*(30+8)*time.Second+time.Second || s.frozen != 9 {
+		// In each of two rounds: one try for the group of SKUs, and four for single ones.
+		if passed := time.Since(begin); passed > 2*(8+32)*time.Second+time.Second || s.frozen != 10 {
 			t.Errorf("%d tries, %v", s.frozen, passed)
 		}
 	})

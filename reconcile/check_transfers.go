@@ -47,40 +47,51 @@ func (r *run) readTransfers(ctx context.Context) {
 		return
 	}
 	f := r.options.Filter
-	r.reader.journalled, r.reader.journalErr = r.source.Transfers.Journal.Versions(ctx, transfer.Filter{
+	versions, err := r.source.Transfers.Journal.Versions(ctx, transfer.Filter{
 		ActivityID: f.ActivityID, SKUID: f.SKUID, Version: f.Version, Journalled: true,
 	})
+	r.reader.journalled, r.reader.journalErr = map[skuName][]transfer.Version{}, err
+	for _, v := range versions {
+		name := skuName{v.Key.ActivityID, v.Key.SKUID}
+		r.reader.journalled[name] = append(r.reader.journalled[name], v)
+	}
 }
 
-// readBooks reads the transfer markers and stocks of a SKU's buckets. A failure fails the whole version, since
+// readBooks reads the transfer markers and stocks of the SKUs' buckets. A failure fails the whole version, since
 // its sum is unknown.
-func (r *reader) readBooks(ctx context.Context, k *skuReading) {
+func (r *reader) readBooks(ctx context.Context, g group) {
 	if !r.needs.transfers || r.transfers == nil {
 		return
 	}
-	k.books, k.unread, k.stuckAfter = map[int64]transfer.Books{}, map[int64]bool{}, r.stuckAfter
-	if r.journalErr != nil {
-		for _, v := range k.SKU.Versions {
-			k.failTransfers(v.Number, SourcePostgres, r.journalErr)
-		}
-		return
-	}
 	var versions []transfer.Version
-	for _, v := range r.journalled {
-		if v.Key.ActivityID == k.SKU.ActivityID && v.Key.SKUID == k.SKU.SKUID && k.full(v.Key.Version) {
-			versions = append(versions, v)
+	var owners group
+	for _, k := range g {
+		for _, v := range r.beginBooks(k) {
+			versions, owners = append(versions, v), append(owners, k)
 		}
 	}
 	if len(versions) == 0 {
 		return
 	}
-	for _, b := range r.transfers.Books(ctx, versions) {
+	for i, b := range r.transfers.Books(ctx, versions) {
 		if err := b.Check(); err != nil && !errors.Is(err, transfer.ErrContradictory) {
-			k.failTransfers(b.Version.Key.Version, SourceRedis, err)
+			owners[i].failTransfers(b.Version.Key.Version, SourceRedis, err)
 		} else {
-			k.books[b.Version.Key.Version] = b
+			owners[i].books[b.Version.Key.Version] = b
 		}
 	}
+}
+
+// beginBooks returns the versions of a SKU whose books are to be read.
+func (r *reader) beginBooks(k *skuReading) []transfer.Version {
+	k.books, k.unread, k.stuckAfter = map[int64]transfer.Books{}, map[int64]bool{}, r.stuckAfter
+	if r.journalErr != nil {
+		for _, v := range k.SKU.Versions {
+			k.failTransfers(v.Number, SourcePostgres, r.journalErr)
+		}
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(r.journalled[nameOf(k.SKU)]), func(v transfer.Version) bool { return !k.full(v.Key.Version) })
 }
 
 func (k *skuReading) failTransfers(version int64, source string, err error) {

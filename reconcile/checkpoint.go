@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -181,26 +180,34 @@ func (w *walked) begin(at position) {
 	}
 }
 
-// positions carries the ends of unfinished walks from one run to the next.
+// positions carries the ends of unfinished walks, and the turns of the SKUs, from one run to the next. Its maps
+// are replaced, never changed.
 type positions struct {
-	mu sync.Mutex
-	at map[skuName]position
+	mu    sync.Mutex
+	at    map[skuName]position
+	turns map[skuName]turn
 }
 
-func (p *positions) get(ctx context.Context, o Options) map[skuName]position {
+func (p *positions) get(ctx context.Context, o Options) (map[skuName]position, map[skuName]turn) {
 	if !o.limited(ctx) {
-		return nil
+		return nil, nil
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return maps.Clone(p.at)
+	return p.at, p.turns
 }
 
-func (p *positions) keep(ctx context.Context, o Options, at map[skuName]position) {
-	if at != nil && o.limited(ctx) {
-		p.mu.Lock()
-		defer p.mu.Unlock()
+func (p *positions) keep(ctx context.Context, o Options, at map[skuName]position, turns map[skuName]turn) {
+	if !o.limited(ctx) {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if at != nil {
 		p.at = at
+	}
+	if turns != nil {
+		p.turns = turns
 	}
 }
 

@@ -71,6 +71,12 @@ type OrderRows interface {
 	OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]Order, error)
 }
 
+// ShardSizes is an optional part of [Members]. It saves a walk over a small scope from scanning empty shards.
+type ShardSizes interface {
+	// ShardSizes counts the results in each request shard of a scope. It is nil if any shard could not be counted.
+	ShardSizes(ctx context.Context, scope reservation.Scope) []int
+}
+
 // ScannedMembers is an optional part of [Members]. It saves a deep pass from reading each request result twice.
 type ScannedMembers interface {
 	// ScannedStates is MemberStates for a caller that has just read the results of the queries' requests.

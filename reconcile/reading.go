@@ -15,6 +15,7 @@ import (
 type skuReading struct {
 	*counting.SKUReading
 
+	wantsStrays  bool                // this round searches for strays
 	versionsRead bool                // Redis was searched for unregistered versions
 	unregistered []reservation.Scope // versions that Redis holds and that are not registered
 
@@ -48,8 +49,8 @@ type reader struct {
 
 	transfers  *transfer.Reader // nil: no transfers are read
 	stuckAfter time.Duration
-	journalled []transfer.Version // the versions that have transfers, as the round began
-	journalErr error              // why they could not be listed
+	journalled map[skuName][]transfer.Version // the versions that have transfers, as the round began
+	journalErr error                          // why they could not be listed
 }
 
 func (r *Reconciler) reader(n needs, o Options) *reader {
@@ -58,47 +59,60 @@ func (r *Reconciler) reader(n needs, o Options) *reader {
 	return &reader{Counter: counter, needs: n, transfers: r.Transfers, stuckAfter: orDefault(o.StuckAfter, defaultStuckAfter)}
 }
 
-// read fills the reading of one SKU. Errors go into the scopes' failures, so one scope never stops the others.
-func (r *reader) read(ctx context.Context, k *skuReading, strays bool) {
-	if !r.ReadAuthority(ctx, k.SKUReading) {
+// read fills the readings of a group of SKUs, which share the round trips. Errors go into the scopes' failures.
+func (r *reader) read(ctx context.Context, g group) {
+	if !r.ReadAuthority(ctx, g.counts()...) {
 		return
 	}
-	full := k.where(func(s *scopeReading) bool { return s.Full })
+	full := g.where(func(s *scopeReading) bool { return s.Full })
 	if r.needs.config {
 		r.ReadFields(ctx, full)
 	}
-	r.readBooks(ctx, k)
+	r.readBooks(ctx, g)
 	// Scopes with missing fields are not compared, but the report shows what is left of their stock.
-	r.ReadStocks(ctx, k.where(func(s *scopeReading) bool { return s.Sibling || len(s.Missing) > 0 }))
+	r.ReadStocks(ctx, g.where(func(s *scopeReading) bool { return s.Sibling || len(s.Missing) > 0 }))
 	if !r.needs.orders {
 		r.ReadStocks(ctx, counting.Readable(full))
 	}
-	if strays {
-		k.takeUnregistered(r.Stocks.Unregistered(ctx, []SKU{k.SKU})[0])
+	r.readUnregistered(ctx, g)
+	var asks []counting.Ask
+	for _, k := range g {
+		ask := counting.Ask{SKU: k.SKUReading, Strays: k.wantsStrays}
+		if r.needs.orders {
+			ask.Scopes = k.where(func(s *scopeReading) bool { return s.Full })
+		}
+		if ask.Strays || len(ask.Scopes) > 0 {
+			asks = append(asks, ask)
+		}
 	}
-	if !r.needs.orders && !strays {
+	r.Count(ctx, asks...)
+	for _, k := range g {
+		k.noteSoldCompared()
+	}
+}
+
+// readUnregistered notes the versions that Redis holds and the registry lacks, as after a restore of PostgreSQL.
+func (r *reader) readUnregistered(ctx context.Context, g group) {
+	g = slices.DeleteFunc(slices.Clone(g), func(k *skuReading) bool { return !k.wantsStrays })
+	if len(g) == 0 {
 		return
 	}
-	var open []*scopeReading
-	if r.needs.orders {
-		open = full
+	skus := make([]SKU, len(g))
+	for i, k := range g {
+		skus[i] = k.SKU
 	}
-	r.Count(ctx, k.SKUReading, open, strays)
-	k.noteSoldCompared(full)
+	for i, reply := range r.Stocks.Unregistered(ctx, skus) {
+		g[i].unregistered, g[i].versionsRead = reply.Scopes, reply.Err == nil
+		if reply.Err != nil {
+			g[i].FailStrays(SourceRedis, reply.Err)
+		}
+	}
 }
 
-func (k *skuReading) noteSoldCompared(full []*scopeReading) {
+func (k *skuReading) noteSoldCompared() {
 	compared := k.soldCompared()
-	for _, s := range full {
-		s.SoldCompared = compared
-	}
-}
-
-// takeUnregistered notes the versions that Redis holds and the registry lacks, as after a restore of PostgreSQL.
-func (k *skuReading) takeUnregistered(reply UnregisteredReply) {
-	k.unregistered, k.versionsRead = reply.Scopes, reply.Err == nil
-	if reply.Err != nil {
-		k.FailStrays(SourceRedis, reply.Err)
+	for _, s := range k.Scopes {
+		s.SoldCompared = s.Full && compared
 	}
 }
 

@@ -61,6 +61,9 @@ type Options struct {
 	StuckAfter time.Duration
 	// Returns says that the units of cancelled orders are sold again. Otherwise such an order has no repair.
 	Returns bool
+	// RestEnded lets runs with a deadline compare a sale only once an hour if it ended over an hour ago, was
+	// consistent, and shows the same numbers in Redis since. The report counts its scopes as resting.
+	RestEnded bool
 
 	Deep bool // all members of all scopes, instead of those with drift alone
 	Rate int  // members a second that a set pass reads at most; 0: no limit
@@ -74,8 +77,9 @@ type Options struct {
 	CheckpointEvery time.Duration // 0 means 5 s
 	Resume          *Resume
 
-	also map[reservation.Scope]*scopeReading // scopes that a run after repairs looks at again
-	from map[skuName]position                // where the walks over SKUs go on
+	also  map[reservation.Scope]*scopeReading // scopes that a run after repairs looks at again
+	from  map[skuName]position                // where the walks over SKUs go on
+	turns map[skuName]turn                    // when each SKU was last read
 }
 
 // Validate rejects unknown checks. It needs no connection.
@@ -108,8 +112,8 @@ const (
 // An unreadable source or a cancelled context gives an incomplete report, not an error. The errors are
 // [ErrUnknownCheck], [ErrNoScope] and [ErrOtherSelection].
 //
-// If ctx has a deadline, a quick run gives each SKU a share of the time for its members. The next run of the
-// same Reconciler continues from there.
+// If ctx has a deadline, a quick run reads running sales first and the others in turn, and gives each SKU a share of
+// the time for its members. The next run of the same Reconciler continues from there.
 func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 	checks, err := selectChecks(o.Checks)
 	if err != nil {
@@ -122,12 +126,12 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 		}
 	}
 	o.Batch, o.Rounds, o.Patience = orDefault(o.Batch, counting.DefaultBatch), orDefault(o.Rounds, defaultRounds), orDefault(o.Patience, defaultPatience)
-	o.from = r.left.get(ctx, o)
+	o.from, o.turns = r.left.get(ctx, o)
 	found, err := r.compare(ctx, checks, o)
 	if err != nil {
 		return nil, err
 	}
-	r.left.keep(ctx, o, found.positions)
+	r.left.keep(ctx, o, found.positions, found.turns)
 	if o.Repair == nil || !r.repairs() || cancelled(ctx) || (len(found.queries) == 0 && found.report.Summary[CheckStuckTransfer] == 0) {
 		return found.report, nil
 	}
@@ -173,6 +177,7 @@ type comparison struct {
 	members   memberReader
 	queries   map[findingKey]MemberQuery // how to read the member of each finding again
 	positions map[skuName]position       // where walks ran out of time; nil if no set pass began
+	turns     map[skuName]turn           // nil if the run was stopped
 }
 
 // compare compares first the numbers and then the members. A run that is stopped reports what it has found so far.
@@ -195,7 +200,8 @@ func (r *Reconciler) compare(ctx context.Context, checks []Check, o Options) (co
 	pass.noteCoverage(run.report)
 	run.environment(ctx)
 	run.noteChecksNotMade()
-	return comparison{run.result(), pass.members, queries, pass.positions()}, nil
+	report := run.result()
+	return comparison{report, pass.members, queries, pass.positions(), run.nextTurns()}, nil
 }
 
 func orDefault[N int | time.Duration](n, fallback N) N {

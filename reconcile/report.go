@@ -40,6 +40,8 @@ type Report struct {
 	// OmittedRepaired does the same for repaired ones.
 	Omitted         map[string]int `json:"omitted,omitempty"`
 	OmittedRepaired map[string]int `json:"omitted_repaired,omitempty"`
+	// Resting counts the scopes of ended sales that are not in Scopes: see [Options].RestEnded.
+	Resting int `json:"resting,omitempty"`
 
 	resumable  bool           // it was stopped and left a checkpoint
 	resumed    bool           // it continued another one
@@ -47,7 +49,7 @@ type Report struct {
 	members    map[Scope]bool // scopes whose members were compared
 	closed     map[Scope]bool // those of them whose version takes no reservations any more
 
-	strays map[skuName]bool // SKUs that were fully searched for unregistered scopes
+	strays map[skuName]int64 // SKUs that were fully searched for unregistered scopes, and from which version on
 
 	versionless map[skuName]bool         // SKUs with orders whose version Redis was asked for
 	unplaced    []reservation.TaskReport // for orders whose version stayed unknown
@@ -189,7 +191,7 @@ func newReport(checks []Check, startedAt time.Time) *Report {
 	r := &Report{
 		Schema: SchemaVersion, RunID: NewRunID(), Mode: ModeQuick, StartedAt: startedAt.UTC(),
 		Scopes: []ScopeReport{}, Findings: []Finding{}, Incomplete: []Incomplete{}, Summary: map[string]int{},
-		members: map[Scope]bool{}, closed: map[Scope]bool{}, strays: map[skuName]bool{}, versionless: map[skuName]bool{},
+		members: map[Scope]bool{}, closed: map[Scope]bool{}, strays: map[skuName]int64{}, versionless: map[skuName]bool{},
 	}
 	for _, c := range checks {
 		r.Summary[c.ID] = 0

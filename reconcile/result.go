@@ -40,11 +40,18 @@ func (r *run) stoppedResult() *Report {
 
 // addUnread reports failed searches for strays, unless a scope of the SKU already reports that source.
 func (r *run) addUnread() {
+	type sourceOf struct {
+		sku    skuName
+		source string
+	}
+	said := map[sourceOf]bool{}
+	for _, i := range r.report.Incomplete {
+		if i.Scope != nil {
+			said[sourceOf{skuName{i.Scope.ActivityID, i.Scope.SKUID}, i.Source}] = true
+		}
+	}
 	for name, unread := range r.unread {
-		said := slices.ContainsFunc(r.report.Incomplete, func(i Incomplete) bool {
-			return i.Source == unread.Source && i.Scope != nil && skuName{i.Scope.ActivityID, i.Scope.SKUID} == name
-		})
-		if !said {
+		if !said[sourceOf{name, unread.Source}] {
 			r.report.Incomplete = append(r.report.Incomplete, unread)
 		}
 	}
@@ -107,6 +114,8 @@ func (r *run) nothingToCompare() string {
 	switch {
 	case r.expiryErr != nil, r.noRegistry:
 		return ""
+	case r.report.Resting > 0:
+		return "every sale has ended and stands still, and was consistent within the last hour"
 	case len(r.over) > 0:
 		return "every scope that is registered and selected is past its retention, as Redis says too"
 	default:

@@ -3,7 +3,6 @@ package reconcile
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -22,15 +21,20 @@ type run struct {
 	report  *Report
 	round   int
 
-	latest      map[reservation.Scope]*scopeReading // the newest reading of each scope
-	moved       map[reservation.Scope]bool          // numbers that changed between rounds
-	open        map[checkIn]*streak
-	summed      map[reservation.Scope]bool // versions (as their bucket 0) whose buckets were all read
-	retry       map[reservation.Scope]bool // scopes that the next round reads again
-	retrySKU    map[skuName]bool           // SKUs whose strays it looks for again
-	unread      map[skuName]Incomplete     // SKUs whose strays no round could look for, and why
-	noRegistry  bool                       // the registry could not be read: there is no next round
-	groupFailed bool                       // no more SKUs are read together: each group could wait for the same time-out
+	latest     map[reservation.Scope]*scopeReading // the newest reading of each scope
+	moved      map[reservation.Scope]bool          // numbers that changed between rounds
+	open       map[checkIn]*streak
+	summed     map[reservation.Scope]bool // versions (as their bucket 0) whose buckets were all read
+	retry      map[reservation.Scope]bool // scopes that the next round reads again
+	retrySKU   map[skuName]bool           // SKUs whose strays it looks for again
+	unread     map[skuName]Incomplete     // SKUs whose strays no round could look for, and why
+	noRegistry bool                       // the registry could not be read: there is no next round
+	lost       time.Duration              // to reads of this round that failed as a whole
+
+	began   time.Time
+	turns   map[skuName]turn // of the SKUs that a run with a deadline has read
+	hadTurn map[int]bool     // by rank
+	putOff  map[skuName]bool // SKUs for which it had no time
 
 	over      map[reservation.Scope]bool // past their retention by the clocks of both sides
 	expiryErr error                      // why Redis could not confirm that
@@ -42,6 +46,7 @@ func newRun(r *Reconciler, checks []Check, o Options) *run {
 		checks: checks, options: o, report: newReport(checks, time.Now()),
 		latest: map[reservation.Scope]*scopeReading{}, moved: map[reservation.Scope]bool{},
 		summed: map[reservation.Scope]bool{}, over: map[reservation.Scope]bool{}, open: map[checkIn]*streak{}, retry: map[reservation.Scope]bool{}, retrySKU: map[skuName]bool{}, unread: map[skuName]Incomplete{},
+		began: r.now(), turns: map[skuName]turn{}, hadTurn: map[int]bool{}, putOff: map[skuName]bool{},
 	}
 	started.report.RunID = cmp.Or(o.RunID, started.report.RunID)
 	if o.Deep {
@@ -64,7 +69,8 @@ func (r *run) rounds(ctx context.Context) error {
 		if !r.planNextRound() {
 			return nil
 		}
-		if err := pause(ctx, r.options.Settle); err != nil {
+		// After the deadline a round could only fail, and so take the verdict from what was read.
+		if err := pause(ctx, r.options.Settle); err != nil || ctx.Err() != nil {
 			return err
 		}
 	}
@@ -75,6 +81,9 @@ func (r *run) oneRound(ctx context.Context) error {
 	skus, err := r.reader.Registry.SKUs(ctx, r.options.Filter.ActivityID, r.options.Filter.SKUID)
 	if cancelled(ctx) {
 		return context.Cause(ctx)
+	}
+	if err != nil && r.round > 1 && ctx.Err() != nil {
+		return nil // the deadline: what earlier rounds have read stands
 	}
 	if err != nil {
 		r.noRegistry = true
@@ -88,53 +97,40 @@ func (r *run) oneRound(ctx context.Context) error {
 	if r.round == 1 && asked == 0 && r.expiryErr == nil && !r.options.Filter.All() {
 		return ErrNoScope
 	}
+	if r.round == 1 && r.options.limited(ctx) {
+		readings = r.withoutResting(ctx, readings)
+		r.inTurn(readings)
+	}
 	return r.readAll(ctx, readings)
 }
 
 func (r *run) readAll(ctx context.Context, readings []*skuReading) error {
-	var lost time.Duration
-	var read []*skuReading
-	for i, k := range readings {
-		if i%skusAtOnce == 0 && lost == 0 {
-			read = r.readTogether(ctx, readings[i:min(i+skusAtOnce, len(readings))])
-		}
-		strays := r.wantsStrays(k)
-		switch {
-		case slices.Contains(read, k):
-		case lost > r.options.Patience:
-			counting.FailAll(k.Scopes, SourceTime, errNotTried)
-			k.FailStrays(SourceTime, errNotTried)
-		default:
-			lost += r.read(ctx, k, strays)
+	r.lost = 0
+	for g := range inGroups(readings) {
+		if r.takeTurn(ctx, g) {
+			r.readGroup(ctx, g)
+		} else {
+			g.giveUp(errPutOff)
 		}
 		if cancelled(ctx) {
 			return context.Cause(ctx)
 		}
-		r.keep(k)
-		if strays {
-			r.keepStrays(k)
+		for _, k := range g {
+			r.keep(k)
+			if k.wantsStrays {
+				r.keepStrays(k)
+			}
+			r.updateStreaks(k)
 		}
-		r.updateStreaks(k)
 	}
 	return nil
 }
 
-var errNotTried = errors.New("not tried: reading the scopes before it took too long and failed")
-
 // wantsStrays reports whether this round searches the SKU for strays. It does until a search succeeds, and
 // while a contradiction is unsettled.
-func (r *run) wantsStrays(k *skuReading) bool {
-	return r.reader.needs.allOrders && (r.round == 1 || r.retrySKU[nameOf(k.SKU)] || !r.report.strays[nameOf(k.SKU)])
-}
-
-// read reads a SKU. If all of it failed, it returns the time that this wasted.
-func (r *run) read(ctx context.Context, k *skuReading, strays bool) time.Duration {
-	begin := time.Now()
-	r.reader.read(ctx, k, strays)
-	if k.straysRead() || slices.ContainsFunc(k.Scopes, func(s *scopeReading) bool { return s.Full && !s.Failed() }) {
-		return 0
-	}
-	return time.Since(begin)
+func (r *run) wantsStrays(sku SKU) bool {
+	_, searched := r.report.strays[nameOf(sku)]
+	return r.reader.needs.allOrders && (r.round == 1 || r.retrySKU[nameOf(sku)] || !searched)
 }
 
 // prepare makes the readings of a round: in the first all scopes, later those
@@ -142,7 +138,7 @@ func (r *run) read(ctx context.Context, k *skuReading, strays bool) time.Duratio
 func (r *run) prepare(skus []SKU) (readings []*skuReading, asked int) {
 	live := map[reservation.Scope]bool{}
 	for _, sku := range skus {
-		k := &skuReading{SKUReading: counting.NewReading(sku)}
+		k := &skuReading{SKUReading: counting.NewReading(sku), wantsStrays: r.wantsStrays(sku)}
 		work := r.retrySKU[nameOf(sku)]
 		for _, v := range sku.Versions {
 			for _, s := range r.prepareVersion(sku, v) {
@@ -236,11 +232,12 @@ func (r *run) keep(k *skuReading) {
 
 // keepStrays records whether any round so far has searched the SKU for strays.
 func (r *run) keepStrays(k *skuReading) {
-	switch name := nameOf(k.SKU); {
+	name := nameOf(k.SKU)
+	switch _, searched := r.report.strays[name]; {
 	case k.straysRead():
-		r.report.strays[name] = true
+		r.report.strays[name] = k.SKU.Since
 		delete(r.unread, name)
-	case !r.report.strays[name]:
+	case !searched:
 		r.unread[name] = k.straysIncomplete()
 	}
 }
@@ -278,12 +275,14 @@ func (r *run) planNextRound() bool {
 
 func (r *run) retryUnread() {
 	for s, reading := range r.latest {
-		if reading.Asked && (reading.Failed() || reading.Unplaced.Orders > 0) {
+		if reading.Asked && (reading.Failed() || reading.Unplaced.Orders > 0) && !r.putOff[skuName{s.ActivityID, s.SKUID}] {
 			r.retry[s] = true
 		}
 	}
 	for name := range r.unread {
-		r.retrySKU[name] = true
+		if !r.putOff[name] {
+			r.retrySKU[name] = true
+		}
 	}
 }
 

@@ -203,14 +203,14 @@ func (p *setPass) orderPage(ctx context.Context, sku SKU, after string) orderPag
 }
 
 // needCloserLook returns a page's reservations without those that the walk over the request shards compares.
-// The last one always stays, because the page may end among its rows.
+// The last one stays if another page follows, because this one may end among its rows.
 func (p *setPass) needCloserLook(ctx context.Context, k *counting.SKUReading, page orderPage) (ids []string) {
 	if len(page.rows) == 0 {
 		return page.ids
 	}
 	queries := make([]MemberQuery, 0, len(page.rows))
 	for _, o := range page.rows {
-		if owner, _ := k.OwnerOf(o); owner == nil || o.ReservationID == page.last {
+		if owner, _ := k.OwnerOf(o); owner == nil || o.ReservationID == page.last && !page.end {
 			ids = append(ids, o.ReservationID)
 		} else {
 			queries = append(queries, MemberQuery{Ref: Ref{Scope: owner.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
@@ -287,6 +287,9 @@ func (p *setPass) failSKU(sku SKU, err error) {
 
 // walkIndexes reads both indexes. Nothing else names a member that has lost its request result.
 func (p *setPass) walkIndexes(ctx context.Context, s reservation.Scope) error {
+	if stock := p.targets[s].Stock; stock != nil && stock.Expiry+stock.SendPending == 0 {
+		return nil // whatever is in them by now is in motion
+	}
 	at := p.walked.scope(s)
 	for _, index := range []reservation.Index{reservation.ReservationExpiry, reservation.SendPending} {
 		if slices.Contains(at.Indexes, index) {

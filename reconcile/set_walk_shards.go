@@ -39,9 +39,15 @@ func (p *setPass) walkResults(ctx context.Context, s reservation.Scope) error {
 // to half a page, so that their reservations share the round trips.
 func (p *setPass) walkInOneLane(ctx context.Context, s reservation.Scope, first int) int {
 	var held []MemberQuery
+	var sizes []int
+	if counter, ok := p.source.Members.(ShardSizes); ok {
+		sizes = counter.ShardSizes(ctx, s)
+	}
 	next := first
-	for results := 0; results <= p.options.Batch/2 && next < reservation.RequestShards && !p.targets[s].Failed(); next += shardsAtOnce {
-		for page := range p.shardPages(ctx, s, next, shardsAtOnce) {
+	for results := 0; results <= p.options.Batch/2 && next < reservation.RequestShards && !p.targets[s].Failed(); {
+		var requests []ShardRequest
+		requests, next = p.nextShards(s, next, sizes)
+		for page := range p.shardPages(ctx, s, requests) {
 			held, results = append(held, page.accepted...), results+page.results
 			if len(held) > p.options.Batch/2 {
 				_ = p.look(ctx, held, nil) // the caller notices a stop
@@ -51,6 +57,31 @@ func (p *setPass) walkInOneLane(ctx context.Context, s reservation.Scope, first 
 	}
 	_ = p.look(ctx, held, nil)
 	return next
+}
+
+// nextShards asks for the next few shards. With their sizes it leaves out the empty ones, and goes on to half a page.
+func (p *setPass) nextShards(s reservation.Scope, first int, sizes []int) (requests []ShardRequest, next int) {
+	if sizes == nil {
+		return p.shardRequests(s, first, shardsAtOnce), first + shardsAtOnce
+	}
+	results := 0
+	for next = first; results <= p.options.Batch/2 && next < reservation.RequestShards; next += shardsAtOnce {
+		for _, r := range p.shardRequests(s, next, shardsAtOnce) {
+			if size := sizes[r.Shard]; size > 0 {
+				r.Limit = min(r.Limit, size+1) // one more, so that the scan reaches its end
+				requests, results = append(requests, r), results+size
+			}
+		}
+	}
+	return requests, next
+}
+
+func (p *setPass) shardRequests(s reservation.Scope, first, n int) []ShardRequest {
+	requests := make([]ShardRequest, n)
+	for i := range requests {
+		requests[i] = ShardRequest{Scope: s, Shard: first + i, Limit: max(p.options.Batch/shardsAtOnce, 1)}
+	}
+	return requests
 }
 
 // A large scope is read in lanes, so that Redis, PostgreSQL and the comparison work at the same time. Together
@@ -92,7 +123,7 @@ func (p *setPass) walkInLanes(ctx context.Context, s reservation.Scope, first in
 	}
 	pass.SideBySide(lanes, func() {
 		for shard, ok := take(); ok; shard, ok = take() {
-			for page := range p.shardPages(ctx, s, shard, laneShards) {
+			for page := range p.shardPages(ctx, s, p.shardRequests(s, shard, laneShards)) {
 				_ = p.look(ctx, page.accepted, page.values) // the caller notices a stop
 			}
 		}
@@ -107,13 +138,9 @@ type shardPage struct {
 	values   []string      // the result of each; "" if it is in the wrong shard
 }
 
-// shardPages reads n shards from first on to their ends, or until the run is stopped.
-func (p *setPass) shardPages(ctx context.Context, s reservation.Scope, first, n int) iter.Seq[shardPage] {
+// shardPages reads shards to their ends, or until the run is stopped.
+func (p *setPass) shardPages(ctx context.Context, s reservation.Scope, requests []ShardRequest) iter.Seq[shardPage] {
 	return func(yield func(shardPage) bool) {
-		requests := make([]ShardRequest, n)
-		for i := range requests {
-			requests[i] = ShardRequest{Scope: s, Shard: first + i, Limit: max(p.options.Batch/shardsAtOnce, 1)}
-		}
 		for len(requests) > 0 && !cancelled(ctx) {
 			var page shardPage
 			if page, requests = p.shardPage(ctx, s, requests); !yield(page) {

@@ -127,7 +127,8 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 		// Keep the task open, because it prevents a restore from the request result.
 		return false
 	case kind == CheckUnregisteredScope: // such a scope has no row in the report
-		return r.strays[skuName{s.ActivityID, s.SKUID}]
+		since, searched := r.strays[skuName{s.ActivityID, s.SKUID}]
+		return searched && s.Version >= since
 	case check == CheckOrderMissing && r.closed[at]: // not looked for: old orders may be archived
 		return false
 	case checkOf(check).Level == LevelSet:

@@ -308,7 +308,7 @@ func (w *world) reading(ctx context.Context, batch, tries int) *skuReading {
 	r := newRun(w.reconciler(), checks, Options{Batch: batch, Tries: tries})
 	r.round = 1
 	k, _ := r.prepare([]SKU{w.sku})
-	r.reader.read(ctx, k[0], true)
+	r.reader.read(ctx, k)
 	return k[0]
 }
 

@@ -141,13 +141,9 @@ func moveScopes(ctx context.Context, notes io.Writer, m *sales.Manager, scopes [
 // showScopes prints the selected scopes with their live numbers. A scope that
 // cannot be read is shown as such, and makes the command fail.
 func showScopes(ctx context.Context, m *sales.Manager, out *result, filters ...pgstore.ScopeFilter) error {
-	var registered []pgstore.RegisteredScope
-	for _, filter := range filters {
-		found, err := m.Registry.Scopes(ctx, filter)
-		if err != nil {
-			return err
-		}
-		registered = append(registered, found...)
+	registered, err := m.Registry.ScopesOfAll(ctx, filters)
+	if err != nil {
+		return err
 	}
 	scopes := pgstore.ScopesOf(registered)
 	var live []view.LiveScope
@@ -165,7 +161,7 @@ func showScopes(ctx context.Context, m *sales.Manager, out *result, filters ...p
 		incomplete = incomplete || v.Error != ""
 		live, rows = append(live, v), append(rows, row)
 	}
-	err := out.print(struct {
+	err = out.print(struct {
 		Schema int              `json:"schema"`
 		Scopes []view.LiveScope `json:"scopes"`
 	}{1, view.NonNil(live)}, func() error {

@@ -415,9 +415,9 @@ type Reconcile struct {
 	Repair string `yaml:"repair" oneof:"off auto"`
 	// Most repairs of one pass; what is beyond waits for the next one.
 	MaxRepairs int `yaml:"max_repairs"`
-	// How long reports are kept in PostgreSQL and in report_dir. The newest
-	// finished one of each mode and selection is kept for comparison. 0: for
-	// ever.
+	// How long reports are kept in PostgreSQL and in report_dir. The daemon then
+	// deletes its own consistent quick reports; all others go by a purge. The newest
+	// finished one of each mode and selection is kept for comparison. 0: for ever.
 	Retention time.Duration `yaml:"retention"`
 	// Directory where each report is also written, as JSON and as a page to
 	// look at; empty for none. It must exist.
@@ -441,7 +441,8 @@ type Purge struct {
 	// Time since its last run after which a job is forgotten, such as one that
 	// this version does not have any more. Paused ones stay.
 	JobsAfter time.Duration `yaml:"jobs_after"`
-	// How long the numbers behind the console's charts are kept.
+	// How long the numbers behind the console's charts are kept. The newest of a live
+	// version stay.
 	SamplesAfter time.Duration `yaml:"samples_after"`
 	// Rows that are looked at or deleted in one statement.
 	Batch int `yaml:"batch"`

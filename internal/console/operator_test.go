@@ -126,7 +126,7 @@ func TestChartsShowWhatTheDaemonSampled(t *testing.T) {
 	}
 	reads(t, v.page("/"), "Sold per minute 13", "Backlog 1", "Oldest wait 3 h")
 	reads(t, v.page(s.versionPath()), "Available 190", "Came back 4")
-	s.exec(`UPDATE seckill.version_sample SET at = at - interval '10 minutes'`)
+	s.exec(`UPDATE seckill.version_sample SET at = at - interval '10 minutes'; UPDATE seckill.sample_round SET at = at - interval '10 minutes'`)
 	reads(t, v.page("/"), "Backlog –") // a stale number must not be shown as current
 	s.exec(`REVOKE SELECT ON seckill.version_sample FROM seckill_daemon`)
 	reads(t, v.page("/"), "The charts could not be read", "!PostgreSQL cannot be read")

@@ -18,8 +18,9 @@ import (
 
 // compared is the newest comparison that covers a selection with every check, and its verdict on each scope.
 type compared struct {
-	Run    *pgstore.StoredRun // nil: there is none
-	scopes map[reservation.Scope]reconcile.Verdict
+	Run     *pgstore.StoredRun // nil: there is none
+	scopes  map[reservation.Scope]reconcile.Verdict
+	resting bool // it left out ended sales that were consistent and stand still
 }
 
 // comparedAll is the newest comparison of all that is selected.
@@ -28,11 +29,11 @@ func (c *Console) comparedAll(ctx context.Context, selected pgstore.RunSelection
 	if err != nil || len(runs) == 0 {
 		return compared{}, err
 	}
-	reports, err := c.Daemon.Postgres.ScopeReports(ctx, runs[0].ID)
+	reports, resting, err := c.Daemon.Postgres.ScopeReports(ctx, runs[0].ID)
 	if err != nil {
 		return compared{}, err
 	}
-	of := compared{Run: &runs[0], scopes: make(map[reservation.Scope]reconcile.Verdict, len(reports))}
+	of := compared{Run: &runs[0], resting: resting > 0, scopes: make(map[reservation.Scope]reconcile.Verdict, len(reports))}
 	for _, s := range reports {
 		of.scopes[s.Reservation()] = s.Verdict
 	}
@@ -45,6 +46,9 @@ var verdicts = []reconcile.Verdict{reconcile.VerdictIncomplete, reconcile.Verdic
 // verdict is the worst one over a version's buckets; empty: not all of them were
 // compared.
 func (c compared) verdict(v *versionRow) reconcile.Verdict {
+	if _, has := c.scopes[v.Scope(0)]; !has && c.resting && v.registeredAt.Before(c.Run.StartedAt) {
+		return reconcile.VerdictConsistent
+	}
 	worst := len(verdicts) - 1
 	for _, b := range v.Buckets {
 		i := slices.Index(verdicts, c.scopes[v.Scope(b.BucketID)])

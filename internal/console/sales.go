@@ -26,6 +26,8 @@ type versionRow struct {
 
 	Initial, Available, Reserved, Released, Returned, Undecided int64
 	OldestWait                                                  time.Duration
+
+	registeredAt time.Time
 }
 
 type bucketRow struct {
@@ -44,7 +46,7 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versi
 	for i, s := range from.Scopes {
 		id := s.Scope.VersionID()
 		if byID[id] == nil {
-			byID[id] = &versionRow{VersionID: id, StartsAt: s.StartsAt, EndsAt: s.EndsAt}
+			byID[id] = &versionRow{VersionID: id, StartsAt: s.StartsAt, EndsAt: s.EndsAt, registeredAt: s.CreatedAt}
 			rows = append(rows, byID[id])
 		}
 		live := from.Snapshots[i]

@@ -31,20 +31,26 @@ func (c *Counter) batch() int { return cmp.Or(max(c.Batch, 0), DefaultBatch) }
 func (c *Counter) tries() int { return cmp.Or(max(c.Tries, 0), defaultTries) }
 
 // ReadAuthority fails the scopes that must not be compared with this PostgreSQL. It returns false if that is
-// the whole SKU.
-func (c *Counter) ReadAuthority(ctx context.Context, k *SKUReading) bool {
-	if c.Authority == nil || len(k.Scopes) == 0 {
+// all of the SKUs.
+func (c *Counter) ReadAuthority(ctx context.Context, skus ...*SKUReading) bool {
+	var scopes []*ScopeReading
+	for _, k := range skus {
+		scopes = append(scopes, k.Scopes...)
+	}
+	if c.Authority == nil || len(scopes) == 0 {
 		return true
 	}
-	unknown, err := c.Authority.Decides(ctx, names(k.Scopes))
+	unknown, err := c.Authority.Decides(ctx, names(scopes))
 	if err != nil {
-		FailAll(k.Scopes, SourcePostgres, err)
-		k.FailStrays(SourcePostgres, err)
+		FailAll(scopes, SourcePostgres, err)
+		for _, k := range skus {
+			k.FailStrays(SourcePostgres, err)
+		}
 		return false
 	}
 	for i, err := range unknown {
 		if err != nil {
-			k.Scopes[i].Fail(SourceRedis, err.Error())
+			scopes[i].Fail(SourceRedis, err.Error())
 		}
 	}
 	return true
@@ -86,7 +92,7 @@ func (c *Counter) countScope(ctx context.Context, scope reservation.Scope) (*Sco
 			continue
 		}
 		if c.ReadAuthority(ctx, k) {
-			c.Count(ctx, k, k.Scopes, false)
+			c.Count(ctx, Ask{SKU: k, Scopes: k.Scopes})
 		}
 		switch s := k.Scopes[0]; {
 		case s.Failed():

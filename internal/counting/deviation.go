@@ -17,15 +17,45 @@ const (
 	pagesAhead = 32   // bounds the memory for a long one
 )
 
-// count compares the numbers of a SKU's scopes with one snapshot of the orders. The order of its reads
-// matters: see "Data in motion" in the package comment, which also defines E, O and F.
+// Ask is what is to be counted of a SKU.
+type Ask struct {
+	SKU    *SKUReading
+	Scopes []*ScopeReading
+	Strays bool // also look for orders of unregistered scopes
+}
+
+// fail records that the orders could not be read.
+func (a Ask) fail(err error) {
+	FailAll(Readable(a.Scopes), SourceOf(err), err)
+	if a.Strays && !a.SKU.OrdersRead {
+		a.SKU.FailStrays(SourceOf(err), err)
+	}
+}
+
+func readableOf(asks []Ask) (scopes []*ScopeReading) {
+	for _, a := range asks {
+		scopes = append(scopes, Readable(a.Scopes)...)
+	}
+	return scopes
+}
+
+// count compares the numbers of some SKUs' scopes with one snapshot of the orders. The SKUs share every round trip.
+// The order of the reads matters: see "Data in motion" in the package comment, which also defines E, O and F.
 type count struct {
 	*Counter
-	sku    *SKUReading
 	orders Frozen
+	skus   []*skuCount
 	scopes map[reservation.Scope]*tally
 
+	inactive []inactiveOrder // whose reservations are still to be read
+}
+
+// skuCount is one SKU's part of a count.
+type skuCount struct {
+	Ask
 	byVersion map[int64]OrderCount // what was counted of each version
+	walk      OrderWalk            // the orders that must be looked at one by one
+	toWalk    int64                // how many those are at most
 }
 
 // tally is one scope's part of a count.
@@ -41,59 +71,87 @@ type tally struct {
 	unplaced                   Unplaced
 }
 
-// Count counts the scopes until their deviations are exact, or the tries are used up. With strays it also looks for
-// orders of unregistered scopes.
-func (c *Counter) Count(ctx context.Context, k *SKUReading, open []*ScopeReading, strays bool) {
-	for try := 0; try < c.tries() && (try == 0 || len(open) > 0); try++ {
-		c.compare(ctx, k, open, strays && try == 0)
-		open = slices.DeleteFunc(slices.Clone(open), func(s *ScopeReading) bool { return !s.inexact() })
+// Count counts the scopes until their deviations are exact, or the tries are used up. Only scopes in motion are
+// counted again, so later tries are short and their ranges narrow.
+func (c *Counter) Count(ctx context.Context, open ...Ask) {
+	for try := 0; try < c.tries() && len(open) > 0; try++ {
+		if err := c.compare(ctx, open); err != nil {
+			for _, a := range open {
+				a.fail(err)
+			}
+		}
+		open = inexact(open)
 	}
-	for _, s := range open {
+	for _, s := range readableOf(open) {
 		if s.wentBack {
 			s.Fail(SourceRedis, "the stock went back in time while it was read, as in a failover")
 		}
 	}
 }
 
-// compare reads both sides once and narrows the scopes' ranges.
-func (c *Counter) compare(ctx context.Context, k *SKUReading, scopes []*ScopeReading, strays bool) {
-	scopes = Readable(scopes)
+func inexact(asks []Ask) (open []Ask) {
+	for _, a := range asks {
+		if scopes := slices.DeleteFunc(slices.Clone(a.Scopes), func(s *ScopeReading) bool { return !s.inexact() }); len(scopes) > 0 {
+			open = append(open, Ask{SKU: a.SKU, Scopes: scopes})
+		}
+	}
+	return open
+}
+
+// compare reads both sides once and narrows the scopes' ranges. It fails if the orders cannot be read.
+func (c *Counter) compare(ctx context.Context, asks []Ask) error {
 	frozen, err := c.Orders.Freeze(ctx)
 	if err != nil {
-		c.failOrders(k, scopes, strays, err)
-		return
+		return err
 	}
 	defer frozen.Close()
-	c.ReadStocks(ctx, scopes) // instant A
-	scopes = Readable(scopes)
-	if len(scopes) == 0 && !strays {
-		return
+	c.ReadStocks(ctx, readableOf(asks)) // instant A
+	once := c.newCount(asks, frozen)
+	if len(once.skus) == 0 {
+		return nil
 	}
 	if err := frozen.Fix(ctx); err != nil { // instant T
-		c.failOrders(k, scopes, strays, err)
-		return
+		return err
 	}
-	once := c.newCount(k, scopes, frozen)
-	if err := once.readExpiry(ctx, scopes); err != nil { // and instant B
-		c.failOrders(k, scopes, strays, err)
-		return
+	if err := once.readExpiry(ctx, readableOf(asks)); err != nil { // and instant B
+		return err
 	}
-	if err := once.countOrders(ctx, strays); err != nil {
-		c.failOrders(k, scopes, strays, err)
-		return
+	if err := once.countOrders(ctx); err != nil {
+		return err
 	}
-	once.conclude(ctx, Readable(scopes))
+	once.conclude(ctx, readableOf(asks))
+	return nil
 }
 
 // newCount takes the scopes' stocks as those of instant A.
-func (c *Counter) newCount(k *SKUReading, scopes []*ScopeReading, frozen Frozen) *count {
-	once := &count{Counter: c, sku: k, orders: frozen, scopes: map[reservation.Scope]*tally{}, byVersion: map[int64]OrderCount{}}
-	for _, s := range scopes {
-		once.scopes[s.Scope] = &tally{
-			reading: s, before: *s.Stock, met: map[string]struct{}{}, uncertain: map[string]struct{}{},
+func (c *Counter) newCount(asks []Ask, frozen Frozen) *count {
+	once := &count{Counter: c, orders: frozen, scopes: map[reservation.Scope]*tally{}}
+	for _, a := range asks {
+		if a.Scopes = Readable(a.Scopes); len(a.Scopes) == 0 && !a.Strays {
+			continue
+		}
+		k := &skuCount{Ask: a, byVersion: map[int64]OrderCount{}}
+		k.walk = OrderWalk{ActivityID: a.SKU.SKU.ActivityID, SKUID: a.SKU.SKU.SKUID, Since: a.SKU.SKU.Since, Limit: c.batch()}
+		if !a.Strays {
+			k.walk.Versions = k.versions()
+		}
+		once.skus = append(once.skus, k)
+		for _, s := range a.Scopes {
+			once.scopes[s.Scope] = &tally{reading: s, before: *s.Stock, met: map[string]struct{}{}, uncertain: map[string]struct{}{}}
 		}
 	}
 	return once
+}
+
+// versions are those of the scopes that are counted.
+func (k *skuCount) versions() []int64 {
+	versions := []int64{}
+	for _, s := range k.Scopes {
+		if !slices.Contains(versions, s.Scope.Version) {
+			versions = append(versions, s.Scope.Version)
+		}
+	}
+	return versions
 }
 
 // conclude reads the stocks a last time where a cancelled order was found without its unit: it may have been
@@ -109,14 +167,6 @@ func (c *count) conclude(ctx context.Context, scopes []*ScopeReading) {
 	c.ReadStocks(ctx, again) // instant C
 	for _, s := range Readable(scopes) {
 		c.scopes[s.Scope].conclude()
-	}
-}
-
-// failOrders records that the orders could not be read.
-func (c *Counter) failOrders(k *SKUReading, scopes []*ScopeReading, strays bool, err error) {
-	FailAll(scopes, SourceOf(err), err)
-	if strays && !k.OrdersRead {
-		k.FailStrays(SourceOf(err), err)
 	}
 }
 
@@ -153,7 +203,9 @@ func (c *count) expiryPages(ctx context.Context, scopes []*ScopeReading) iter.Se
 		requests := make([]PageRequest, 0, len(scopes))
 		for _, s := range scopes {
 			// Even if E was empty at A: the snapshot may hold orders that were reserved since.
-			requests = append(requests, PageRequest{Scope: s.Scope, Limit: c.batch()})
+			// A limit that fits a short index lets many of them share a round trip.
+			const cameSince = 8
+			requests = append(requests, PageRequest{Scope: s.Scope, Limit: min(c.batch(), int(s.Stock.Expiry)+cameSince)})
 		}
 		var held []Ref
 		for len(requests) > 0 {
@@ -211,8 +263,10 @@ func (c *count) match(ctx context.Context, page []Ref) error {
 		here[m] = struct{}{}
 	}
 	for _, o := range orders {
-		if o.ActivityID == c.sku.SKU.ActivityID && o.SKUID == c.sku.SKU.SKUID {
-			c.meet(o, here)
+		for _, k := range c.skus {
+			if o.SKUID == k.walk.SKUID && o.ActivityID == k.walk.ActivityID {
+				c.meet(k, o, here)
+			}
 		}
 	}
 	return nil
@@ -220,13 +274,13 @@ func (c *count) match(ctx context.Context, page []Ref) error {
 
 // meet notes that an order's reservation is in the index. An order without a version belongs to the version
 // whose index holds it.
-func (c *count) meet(o Order, members map[Ref]struct{}) {
+func (c *count) meet(k *skuCount, o Order, members map[Ref]struct{}) {
 	versions := []int64{o.Version}
 	if o.Version < 0 {
-		versions = c.versions(false)
+		versions = k.versions()
 	}
 	for _, o.Version = range versions {
-		owner, _ := c.sku.OwnerOf(o)
+		owner, _ := k.SKU.OwnerOf(o)
 		if owner == nil {
 			continue
 		}
@@ -241,172 +295,6 @@ func (t *tally) meet(o Order) {
 		t.met[o.ReservationID] = struct{}{}
 	} else {
 		t.uncertain[o.ReservationID] = struct{}{}
-	}
-}
-
-// countOrders counts O of every scope.
-func (c *count) countOrders(ctx context.Context, strays bool) error {
-	versions := c.versions(strays)
-	counts, err := c.readCounts(ctx, versions)
-	if err != nil {
-		return err
-	}
-	walk := OrderWalk{ActivityID: c.sku.SKU.ActivityID, SKUID: c.sku.SKU.SKUID, Versions: versions, Limit: c.batch()}
-	rest := false // some orders must be looked at one by one
-	for _, n := range counts {
-		version, ok := c.sku.versionOf(n.Version)
-		if !ok {
-			walk.Versionless, rest = true, true
-			continue
-		}
-		c.add(version.Number, n)
-		rest = rest || n.Cancelled+n.Unknown > 0
-		bucket := n.Bucket
-		if bucket < 0 {
-			if version.Count > 1 {
-				walk.Bucketless, rest = true, true
-				continue
-			}
-			bucket = 0
-		}
-		if t := c.scopes[c.sku.SKU.Scope(version, Bucket{ID: bucket})]; t != nil {
-			t.active += n.Active
-		}
-		if strays && !version.registered(bucket) {
-			n.Version, n.Bucket = version.Number, bucket
-			c.sku.Strays = append(c.sku.Strays, n)
-		}
-	}
-	c.sku.OrdersRead = c.sku.OrdersRead || strays
-	if len(c.scopes) == 0 {
-		return nil
-	}
-	return c.countRest(ctx, walk, rest)
-}
-
-// readCounts also finds out which versions the orders that name none may belong to.
-func (c *count) readCounts(ctx context.Context, versions []int64) ([]OrderCount, error) {
-	counts, err := c.orders.Count(ctx, c.sku.SKU.ActivityID, c.sku.SKU.SKUID, versions)
-	if err == nil && slices.ContainsFunc(counts, func(n OrderCount) bool { return n.Version < 0 }) {
-		err = c.findOtherVersions(ctx, c.sku)
-	}
-	return counts, err
-}
-
-// countRest counts the orders that must be looked at one by one, and then reads the shop's counter.
-func (c *count) countRest(ctx context.Context, walk OrderWalk, rest bool) error {
-	if rest {
-		if err := c.orders.Walk(ctx, walk, func(page []Order) error { return c.countPage(ctx, page) }); err != nil {
-			return err
-		}
-	}
-	if c.Sold {
-		return c.readSold(ctx, walk.Versions)
-	}
-	return nil
-}
-
-// readSold reads the counters of the counted versions (nil: all), in the snapshot of the count. Other versions
-// keep the counters that were read with their own orders.
-func (c *count) readSold(ctx context.Context, counted []int64) error {
-	counters, applies, err := c.orders.Sold(ctx, c.sku.SKU.ActivityID, c.sku.SKU.SKUID)
-	if err != nil || !applies {
-		return err
-	}
-	for _, counter := range counters {
-		if counted == nil || slices.Contains(counted, counter.Version) {
-			c.sku.Sold[counter.Version] = SoldReading{counter, c.byVersion[counter.Version]}
-		}
-	}
-	return nil
-}
-
-func (c *count) add(version int64, n OrderCount) {
-	sum := c.byVersion[version]
-	sum.Active, sum.Cancelled, sum.Unknown = sum.Active+n.Active, sum.Cancelled+n.Cancelled, sum.Unknown+n.Unknown
-	c.byVersion[version] = sum
-}
-
-// versions are those to count; nil is all.
-func (c *count) versions(all bool) []int64 {
-	if all {
-		return nil
-	}
-	versions := []int64{}
-	for _, t := range c.scopes {
-		if v := t.reading.Scope.Version; !slices.Contains(versions, v) {
-			versions = append(versions, v)
-		}
-	}
-	return versions
-}
-
-// countPage counts orders that SQL cannot count alone: those without a version or bucket, and inactive ones,
-// which hold a unit only while their reservation does.
-func (c *count) countPage(ctx context.Context, page []Order) error {
-	versionless := make([]bool, len(page))
-	for i, o := range page {
-		versionless[i] = c.sku.unversioned(o)
-	}
-	if err := c.findVersions(ctx, c.sku, page); err != nil {
-		return err
-	}
-	var refs []Ref
-	var orders []Order
-	for i, o := range page {
-		owner, ok := c.sku.OwnerOf(o)
-		if !ok {
-			c.countUnplaced(o)
-			continue
-		}
-		if versionless[i] {
-			c.add(o.Version, one(o.Status))
-		}
-		if owner == nil {
-			continue
-		}
-		t := c.scopes[owner.Scope]
-		switch {
-		case t == nil:
-		case o.Status == OrderActive:
-			if versionless[i] || (o.Bucket < 0 && owner.Version.Count > 1) {
-				t.active++ // the others are counted already
-			}
-		default:
-			refs = append(refs, Ref{Scope: owner.Scope, ID: o.ReservationID})
-			orders = append(orders, o)
-		}
-	}
-	if len(refs) == 0 {
-		return nil
-	}
-	for i, reply := range c.Stocks.Held(ctx, refs) {
-		c.scopes[refs[i].Scope].add(orders[i], reply)
-	}
-	return nil
-}
-
-// countUnplaced counts an order of an unknown version wherever it may belong.
-func (c *count) countUnplaced(o Order) {
-	for _, v := range c.sku.begun(o) {
-		c.add(v.Number, one(OrderUnknown)) // the version's counter of sold units may include it
-	}
-	c.sku.NoteUnplaced(o, func(s reservation.Scope) *Unplaced {
-		if t := c.scopes[s]; t != nil {
-			return &t.unplaced
-		}
-		return nil
-	})
-}
-
-func one(status OrderStatus) OrderCount {
-	switch status {
-	case OrderActive:
-		return OrderCount{Active: 1}
-	case OrderCancelled:
-		return OrderCount{Cancelled: 1}
-	default:
-		return OrderCount{Unknown: 1}
 	}
 }
 

@@ -7,35 +7,53 @@ import (
 
 // versionFinder is what [Stocks] may offer beyond Unregistered: older versions too, with their buckets and starts.
 type versionFinder interface {
-	OtherVersions(ctx context.Context, sku SKU) ([]Version, error)
+	OtherVersions(ctx context.Context, skus []SKU) ([][]Version, []error)
 }
 
 // findOtherVersions asks Redis for versions of the SKU that the registry lacks. An order without a version may
 // belong to one of them, so "the only registered version" proves nothing before this has been asked. Call it after
 // the orders were read: a version that opens later has none among them.
 func (c *Counter) findOtherVersions(ctx context.Context, k *SKUReading) error {
-	found, err := c.otherVersions(ctx, k.SKU)
-	if err != nil {
-		return &redisError{err}
-	}
-	for _, v := range found {
-		if !slices.ContainsFunc(k.others, func(known Version) bool { return known.Number == v.Number }) {
-			k.others = append(k.others, v)
-		}
-	}
-	return nil
+	return c.findOthersOfAll(ctx, []*SKUReading{k})[k]
 }
 
-func (c *Counter) otherVersions(ctx context.Context, sku SKU) ([]Version, error) {
+// findOthersOfAll is [Counter.findOtherVersions] for SKUs that share the round trips.
+func (c *Counter) findOthersOfAll(ctx context.Context, all []*SKUReading) (failed map[*SKUReading]error) {
+	if len(all) == 0 {
+		return nil
+	}
+	skus := make([]SKU, len(all))
+	for i, k := range all {
+		skus[i] = k.SKU
+	}
+	failed = map[*SKUReading]error{}
+	found, errs := c.otherVersions(ctx, skus)
+	for i, k := range all {
+		if errs[i] != nil {
+			failed[k] = &redisError{errs[i]}
+			continue
+		}
+		for _, v := range found[i] {
+			if !slices.ContainsFunc(k.others, func(known Version) bool { return known.Number == v.Number }) {
+				k.others = append(k.others, v)
+			}
+		}
+	}
+	return failed
+}
+
+func (c *Counter) otherVersions(ctx context.Context, skus []SKU) ([][]Version, []error) {
 	if finder, ok := c.Stocks.(versionFinder); ok {
-		return finder.OtherVersions(ctx, sku)
+		return finder.OtherVersions(ctx, skus)
 	}
-	reply := c.Stocks.Unregistered(ctx, []SKU{sku})[0]
-	versions := make([]Version, len(reply.Scopes))
-	for i, s := range reply.Scopes {
-		versions[i] = Version{Number: s.Version, Count: 1, Buckets: []Bucket{{}}}
+	versions, errs := make([][]Version, len(skus)), make([]error, len(skus))
+	for i, reply := range c.Stocks.Unregistered(ctx, skus) {
+		for _, s := range reply.Scopes {
+			versions[i] = append(versions[i], Version{Number: s.Version, Count: 1, Buckets: []Bucket{{}}})
+		}
+		errs[i] = reply.Err
 	}
-	return versions, reply.Err
+	return versions, errs
 }
 
 // possibleVersions are those that an order without a version may belong to, the registered ones last.

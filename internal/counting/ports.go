@@ -9,9 +9,9 @@ import (
 
 // Registry lists what was ever allocated and registered.
 type Registry interface {
-	// SKUs lists the registered SKUs, with all versions and buckets of each,
-	// those past their retention included, in the order of their names. Empty
-	// arguments select all.
+	// SKUs lists the registered SKUs, with the versions and buckets of each, in the
+	// order of their names. Empty arguments select all. Past sales may be left out,
+	// unless both arguments are given.
 	SKUs(ctx context.Context, activityID, skuID string) ([]SKU, error)
 }
 
@@ -21,6 +21,9 @@ type SKU struct {
 	SKUID      string
 	Versions   []Version // by number
 	Newest     int64     // of the versions of all SKUs of the activity
+	// Since, if not 0, is the first of Versions, and past its retention. Older versions and their orders are left
+	// out. It stands for them too, so it has no StartsAt.
+	Since int64
 }
 
 // Version is one activity version of a SKU.
@@ -29,6 +32,7 @@ type Version struct {
 	Allocated int64 // units over all buckets
 	Count     int64 // buckets that the version has; some may not be registered
 	StartsAt  time.Time
+	EndsAt    time.Time // zero: not known
 	Buckets   []Bucket
 }
 
@@ -146,11 +150,22 @@ type Frozen interface {
 	Close()
 }
 
+// Together is an optional part of [Frozen]. Each method answers for many SKUs in one round trip.
+type Together interface {
+	// CountEach is Count for the SKU and the versions of each walk.
+	CountEach(ctx context.Context, of []OrderWalk) ([][]OrderCount, error)
+	// ListEach returns all that Walk would give, for walks that are known to be short.
+	ListEach(ctx context.Context, walks []OrderWalk) ([][]Order, error)
+	// SoldEach is Sold for the SKU of each walk. Without stock_evidence none has counters.
+	SoldEach(ctx context.Context, of []OrderWalk) ([][]SoldCounter, error)
+}
+
 // OrderWalk says which orders [Frozen].Walk gives.
 type OrderWalk struct {
 	ActivityID string
 	SKUID      string
 	Versions   []int64 // as for Count
+	Since      int64   // orders that name an older version may be left out
 	Bucketless bool
 	// Versionless adds the orders that name no version, and whose claims do not.
 	Versionless bool

@@ -75,6 +75,7 @@ func (d *Daemon) compare(ctx context.Context, c *comparison) (schedule.Result, e
 	d.gauges.Set(out.Report)
 	d.logFindings(c, out.Report)
 	d.placeOrders(limited, out.Report)
+	d.deleteRoutineReports(ctx)
 	return counted(out), errors.Join(context.Cause(ctx), verdictError(out.Report), out.NotStored, d.keepCurrent(ctx))
 }
 
@@ -103,8 +104,10 @@ func limit(ctx context.Context, c *comparison) (context.Context, context.CancelF
 func (d *Daemon) request(ctx context.Context, deep bool) runs.Request {
 	r := d.cfg.Reconcile
 	q := runs.Request{
-		Options:     reconcile.Options{Settle: r.Settle, Batch: r.Batch, Rate: r.Rate, Deep: deep, StuckAfter: d.cfg.Transfer.StuckAfter, Returns: d.cfg.Returns.Enabled},
-		ResumeIfAny: true, Tasks: true, Actor: actor, EscalateAfter: d.policy().EscalateAfter,
+		Options: reconcile.Options{
+			Settle: r.Settle, Batch: r.Batch, Rate: r.Rate, Deep: deep, StuckAfter: d.cfg.Transfer.StuckAfter, Returns: d.cfg.Returns.Enabled, RestEnded: true,
+		},
+		ResumeIfAny: true, Routine: !deep, Tasks: true, Actor: actor, EscalateAfter: d.policy().EscalateAfter,
 	}
 	if r.Repair == config.RepairAuto && !d.Stores.Mode.Observes(ctx) {
 		q.Options.Repair = &reconcile.RepairOptions{
@@ -173,5 +176,12 @@ func (d *Daemon) placeOrders(ctx context.Context, report *reconcile.Report) {
 	}
 	if err := d.runner.Reconciler.PlaceOrdersOf(ctx, d.comparing.Postgres, report); err != nil && ctx.Err() == nil {
 		d.log.Warn("cannot save the versions of some orders in PostgreSQL; the next pass tries again", "error", err)
+	}
+}
+
+// deleteRoutineReports keeps the reports of an idle shop from piling up. A failure does not affect the verdict.
+func (d *Daemon) deleteRoutineReports(ctx context.Context) {
+	if err := d.runner.DeleteRoutineReports(ctx, d.cfg.Reconcile.Retention, d.cfg.Reconcile.ReportDir); err != nil && ctx.Err() == nil {
+		d.log.Warn("cannot delete old reports; `reconciler purge` deletes what is left", "error", err)
 	}
 }

@@ -76,27 +76,42 @@ type settledOrders struct {
 // rereadAfter is how long an order counts as settled. A repair or a repeated request can give it a hash again.
 const rereadAfter = time.Minute
 
-// readHolders returns the reservations of the version's cancelled orders that still hold a unit.
-func (s *sweep) readHolders(ctx context.Context, v *version) (holders []reservation.Member) {
-	for i, stock := range s.Redis.Snapshots(ctx, v.scopes) {
-		scope := v.scopes[i]
-		if s.fail(stock.Err); stock.Err != nil || !slices.Contains(onSale, string(stock.State)) {
-			continue
-		}
-		for page := range slices.Chunk(s.unsettled(scope, stock.ReturnedTotal, v.cancelled[scope]), pageSize) {
-			for _, m := range s.Redis.Members(ctx, page) {
-				switch {
-				case m.Err != nil:
-					s.fail(m.Err)
-				case m.Missing, m.Reservation.Status == reservation.StatusReleased:
-					s.stillSettled[scope].readAt[m.ID] = time.Now()
-				default:
-					holders = append(holders, m.Member)
-				}
+// versionsAtOnce is how many versions share the round trips in which their hashes are read.
+const versionsAtOnce = 100
+
+// readHolders returns the reservations of cancelled orders that still hold a unit, by version.
+func (s *sweep) readHolders(ctx context.Context, versions []*version) map[reservation.VersionID][]reservation.Member {
+	holders := map[reservation.VersionID][]reservation.Member{}
+	for page := range slices.Chunk(s.mayHold(ctx, versions), pageSize) {
+		for i, m := range s.Redis.Members(ctx, page) {
+			switch scope := page[i].Scope; {
+			case m.Err != nil:
+				s.fail(m.Err)
+			case m.Missing, m.Reservation.Status == reservation.StatusReleased:
+				s.stillSettled[scope].readAt[m.ID] = time.Now()
+			default:
+				holders[scope.VersionID()] = append(holders[scope.VersionID()], m.Member)
 			}
 		}
 	}
 	return holders
+}
+
+// mayHold lists the cancelled orders that are not known to be settled, in the scopes that Redis has on sale.
+func (s *sweep) mayHold(ctx context.Context, versions []*version) (refs []reservation.Ref) {
+	var scopes []reservation.Scope
+	var cancelled [][]reservation.Ref
+	for _, v := range versions {
+		for _, scope := range v.scopes {
+			scopes, cancelled = append(scopes, scope), append(cancelled, v.cancelled[scope])
+		}
+	}
+	for i, stock := range s.Redis.Snapshots(ctx, scopes) {
+		if s.fail(stock.Err); stock.Err == nil && slices.Contains(onSale, string(stock.State)) {
+			refs = append(refs, s.unsettled(scopes[i], stock.ReturnedTotal, cancelled[i])...)
+		}
+	}
+	return refs
 }
 
 // unsettled picks the reservations to read, and keeps the others settled.

@@ -9,6 +9,7 @@ package returns
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -162,16 +163,18 @@ func (s *sweep) run(ctx context.Context) {
 	s.stillCancelled, s.stillSettled = map[hashVersion]time.Time{}, map[reservation.Scope]settledOrders{}
 	versions, err := s.versionsWithCancellations(ctx)
 	s.fail(err)
-	for _, v := range versions {
+	for some := range slices.Chunk(versions, versionsAtOnce) {
 		// The hashes come first. A hash read after the snapshot could hold a unit that the order has taken since.
-		holders := s.readHolders(ctx, v)
-		due, err := s.decide(ctx, v, holders)
-		s.fail(err)
-		began := time.Now()
-		for _, scope := range v.scopes {
-			s.fail(s.giveBack(ctx, scope, due[scope]))
+		holders := s.readHolders(ctx, some)
+		for _, v := range some {
+			due, err := s.decide(ctx, v, holders[v.VersionID])
+			s.fail(err)
+			began := time.Now()
+			for _, scope := range v.scopes {
+				s.fail(s.giveBack(ctx, scope, due[scope]))
+			}
+			s.writing += time.Since(began)
 		}
-		s.writing += time.Since(began)
 	}
 }
 

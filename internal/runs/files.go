@@ -22,11 +22,13 @@ var formats = map[string]string{".json": render.FormatJSON, ".html": render.Form
 // reportName matches the files that [Write] makes, including temporary ones. A run's id starts with its time.
 var reportName = regexp.MustCompile(`^(?:reconcile-(\d{8}T\d{6}Z)-[a-z0-9]+\.(?:json|html)|\.reconcile-(\d{8}T\d{6}Z)-.*\.tmp)$`)
 
+func fileName(runID, ending string) string { return "reconcile-" + runID + ending }
+
 // Write writes a report into a directory that exists, and returns the files.
 func Write(dir string, r *reconcile.Report) ([]string, error) {
 	var files []string
 	for _, ending := range []string{".json", ".html"} {
-		name := "reconcile-" + r.RunID + ending
+		name := fileName(r.RunID, ending)
 		if !reportName.MatchString(name) {
 			return files, fmt.Errorf("write the report into %s: %q is not a run id", dir, r.RunID)
 		}

@@ -21,7 +21,7 @@ type deviation struct{ invariant, count int64 }
 // Set exports what a comparison found.
 func (g *Gauges) Set(r *reconcile.Report) {
 	scopes := map[string]int{
-		string(reconcile.VerdictConsistent): 0, string(reconcile.VerdictDrift): 0, string(reconcile.VerdictIncomplete): 0,
+		string(reconcile.VerdictConsistent): r.Resting, string(reconcile.VerdictDrift): 0, string(reconcile.VerdictIncomplete): 0,
 	}
 	for _, s := range r.Scopes {
 		scopes[string(s.Verdict)]++

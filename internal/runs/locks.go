@@ -15,7 +15,7 @@ func (r *Runner) lock(ctx context.Context, q Request) (*pgstore.RunLocks, error)
 	if !q.Options.Deep && !repairs {
 		return nil, nil
 	}
-	skus, err := r.Store.SKUs(ctx, q.Options.Filter.ActivityID, q.Options.Filter.SKUID)
+	skus, err := r.Reconciler.Registry.SKUs(ctx, q.Options.Filter.ActivityID, q.Options.Filter.SKUID)
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ func (r *Runner) continueOrBegin(ctx context.Context, q Request, o *reconcile.Op
 	r.Log.Info("an interrupted reconciliation is not continued", "run_id", o.RunID, "error", err)
 	o.Resume, o.RunID = nil, reconcile.NewRunID()
 	if stored {
-		out.NotStored = r.beginNew(ctx, *o, time.Now())
+		out.NotStored = r.beginNew(ctx, q, *o, time.Now())
 	}
 	return r.reconcile(ctx, *o, stored && out.NotStored == nil)
 }

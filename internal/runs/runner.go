@@ -50,6 +50,8 @@ type Request struct {
 	Actor string
 	// EscalateAfter is how long a deficit is tried again before it is a task.
 	EscalateAfter time.Duration
+	// Routine marks a report that [Runner.DeleteRoutineReports] may delete, if it is consistent.
+	Routine bool
 }
 
 // Outcome is the result of a run. NotStored says why the report or its tasks could not be saved. The report is
@@ -161,12 +163,12 @@ func (r *Runner) begin(ctx context.Context, q Request, o *reconcile.Options) err
 		}
 	}
 	o.RunID = reconcile.NewRunID()
-	return r.beginNew(ctx, *o, time.Now())
+	return r.beginNew(ctx, q, *o, time.Now())
 }
 
-func (r *Runner) beginNew(ctx context.Context, o reconcile.Options, at time.Time) error {
+func (r *Runner) beginNew(ctx context.Context, q Request, o reconcile.Options, at time.Time) error {
 	return r.Store.BeginRun(ctx, pgstore.NewRun{
-		ID: o.RunID, Mode: modeOf(o), Selection: pgstore.Selection(o), StartedBy: r.Holder, StartedAt: at,
+		ID: o.RunID, Mode: modeOf(o), Selection: pgstore.Selection(o), StartedBy: r.Holder, StartedAt: at, Routine: q.Routine,
 	})
 }
 
@@ -188,7 +190,7 @@ func (r *Runner) Unreachable(ctx context.Context, q Request, source string, caus
 		return out
 	}
 	q.Options.RunID = report.RunID
-	if out.NotStored = r.beginNew(ctx, q.Options, report.StartedAt); out.NotStored == nil {
+	if out.NotStored = r.beginNew(ctx, q, q.Options, report.StartedAt); out.NotStored == nil {
 		out.NotStored = r.Store.FinishRun(ctx, report)
 	}
 	out.NotStored = errors.Join(out.NotStored, r.archive(report))

@@ -13,7 +13,8 @@ import (
 func Reconciler(redis *redisstore.Store, postgres *pgstore.Store) *reconcile.Reconciler {
 	guard := stores.RepairGuard{Store: postgres, Witness: redis}
 	return &reconcile.Reconciler{
-		Registry: postgres, Stocks: redis, Orders: postgres, Members: redis, Claims: postgres, Mender: redisstore.Mender{Mendable: redis},
+		Registry: stores.RetainedRegistry{Postgres: postgres, Redis: redis},
+		Stocks:   redis, Orders: postgres, Members: redis, Claims: postgres, Mender: redisstore.Mender{Mendable: redis},
 		Authority: guard, Guard: guard, Trail: postgres, Nodes: redis, Server: postgres,
 		Transfers: &transfer.Reader{Journal: postgres, Stocks: redis},
 		Mover:     NewTransfers(redis, postgres, "reconciler").Filler,

@@ -1,6 +1,7 @@
 package sales
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,51 +66,77 @@ func byActivity(specs []Spec) [][]Spec {
 	return groups
 }
 
+// A portion of versions goes through the steps of a creation together. It ends at this many buckets.
+const portionBuckets = 100
+
 func (m *Manager) createActivity(ctx context.Context, specs []Spec, actor string, done func(Spec)) error {
-	current := reservation.Version{VersionID: reservation.VersionID{Version: -1}}
-	for _, spec := range specs {
-		version, buckets, err := m.describe(ctx, spec)
-		if err != nil {
-			return err
-		}
-		if err := m.Registry.RegisterVersion(ctx, version, buckets, actor); err != nil {
-			return err
-		}
-		if err := m.Registry.CreateReferenceStock(ctx, version); err != nil {
-			return err
-		}
-		if err := m.provision(ctx, spec.ID()); err != nil {
-			return err
-		}
-		if err := m.activate(ctx, spec.ID(), actor); err != nil {
-			return err
-		}
-		if done != nil {
-			done(spec)
-		}
-		if version.Version > current.Version || version.Version == current.Version && version.EndsAt.After(current.EndsAt) {
-			current = version
-		}
+	all, err := m.describe(ctx, specs)
+	if err != nil {
+		return err
 	}
-	return m.setCurrent(ctx, current)
+	first, buckets := 0, 0
+	for i, r := range all {
+		if buckets += len(r.Buckets); buckets < portionBuckets && i+1 < len(all) {
+			continue
+		}
+		if err := m.createPortion(ctx, all[first:i+1], actor); err != nil {
+			return err
+		}
+		for _, spec := range specs[first : i+1] {
+			if done != nil {
+				done(spec)
+			}
+		}
+		first, buckets = i+1, 0
+	}
+	return m.setCurrent(ctx, slices.MaxFunc(all, func(a, b pgstore.Registration) int {
+		return cmp.Or(cmp.Compare(a.Version.Version, b.Version.Version), a.Version.EndsAt.Compare(b.Version.EndsAt))
+	}).Version)
+}
+
+func (m *Manager) createPortion(ctx context.Context, portion []pgstore.Registration, actor string) error {
+	versions, ids := make([]reservation.Version, len(portion)), make([]reservation.VersionID, len(portion))
+	for i, r := range portion {
+		versions[i], ids[i] = r.Version, r.Version.VersionID
+	}
+	if err := m.Registry.RegisterVersions(ctx, portion, actor); err != nil {
+		return err
+	}
+	if err := m.Registry.CreateReferenceStock(ctx, versions...); err != nil {
+		return err
+	}
+	if err := m.provision(ctx, ids...); err != nil {
+		return err
+	}
+	return m.activate(ctx, actor, ids...)
 }
 
 // describe returns what to register. Relative times of a version that was begun stay as they are.
-func (m *Manager) describe(ctx context.Context, spec Spec) (reservation.Version, []reservation.Bucket, error) {
-	if spec.StartsRelative || spec.EndsRelative {
-		begun, err := m.registered(ctx, spec.ID())
-		if err != nil {
-			return reservation.Version{}, nil, err
-		}
-		if len(begun) > 0 && spec.StartsRelative {
-			spec.StartsAt = begun[0].StartsAt
-		}
-		if len(begun) > 0 && spec.EndsRelative {
-			spec.EndsAt = begun[0].EndsAt
-		}
+func (m *Manager) describe(ctx context.Context, specs []Spec) ([]pgstore.Registration, error) {
+	ids := make([]reservation.VersionID, len(specs))
+	for i, spec := range specs {
+		ids[i] = spec.ID()
 	}
-	version, buckets := spec.registration()
-	return version, buckets, nil
+	registered, err := m.registered(ctx, ids...)
+	if err != nil {
+		return nil, err
+	}
+	begun := map[reservation.VersionID]pgstore.RegisteredScope{}
+	for _, r := range slices.Backward(registered) {
+		begun[r.Scope.VersionID()] = r
+	}
+	all := make([]pgstore.Registration, len(specs))
+	for i, spec := range specs {
+		r, was := begun[spec.ID()]
+		if was && spec.StartsRelative {
+			spec.StartsAt = r.StartsAt
+		}
+		if was && spec.EndsRelative {
+			spec.EndsAt = r.EndsAt
+		}
+		all[i].Version, all[i].Buckets = spec.registration()
+	}
+	return all, nil
 }
 
 func (s Spec) registration() (reservation.Version, []reservation.Bucket) {
@@ -134,8 +161,8 @@ func (e *ConfigMissingError) Error() string {
 
 // provision writes meta and stock of the buckets that were never confirmed,
 // and confirms them.
-func (m *Manager) provision(ctx context.Context, version reservation.VersionID) error {
-	registered, err := m.registered(ctx, version)
+func (m *Manager) provision(ctx context.Context, versions ...reservation.VersionID) error {
+	registered, err := m.registered(ctx, versions...)
 	if err != nil {
 		return err
 	}
@@ -173,8 +200,12 @@ func (m *Manager) provision(ctx context.Context, version reservation.VersionID) 
 	return m.Registry.ConfirmScopes(ctx, fresh)
 }
 
-func (m *Manager) registered(ctx context.Context, v reservation.VersionID) ([]pgstore.RegisteredScope, error) {
-	return m.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: v.Selection()})
+func (m *Manager) registered(ctx context.Context, versions ...reservation.VersionID) ([]pgstore.RegisteredScope, error) {
+	filters := make([]pgstore.ScopeFilter, len(versions))
+	for i, v := range versions {
+		filters[i].Selection = v.Selection()
+	}
+	return m.Registry.ScopesOfAll(ctx, filters)
 }
 
 // stillThere checks that Redis holds scopes that were confirmed.
@@ -197,8 +228,8 @@ func (m *Manager) stillThere(ctx context.Context, scopes []reservation.Scope) er
 // activate opens the PREPARED buckets, unless a person has stopped their sale. It updates the
 // registry only where that says PREPARED. Any other difference means that Redis went back, and
 // must stay visible as state_regressed.
-func (m *Manager) activate(ctx context.Context, version reservation.VersionID, actor string) error {
-	registered, err := m.registered(ctx, version)
+func (m *Manager) activate(ctx context.Context, actor string, versions ...reservation.VersionID) error {
+	registered, err := m.registered(ctx, versions...)
 	if err != nil {
 		return err
 	}
@@ -218,8 +249,8 @@ func (m *Manager) activate(ctx context.Context, version reservation.VersionID, a
 			states[s.State] = append(states[s.State], scopes[i])
 		}
 	}
-	if len(prepared) > 0 {
-		if err := m.placeOrders(ctx, version); err != nil {
+	for _, opening := range slices.CompactFunc(slices.Clone(prepared), func(a, b reservation.Scope) bool { return a.VersionID() == b.VersionID() }) {
+		if err := m.placeOrders(ctx, opening.VersionID()); err != nil {
 			return err
 		}
 	}

@@ -53,12 +53,13 @@ func (m *Manager) previewActivity(ctx context.Context, specs []Spec, p *Preview)
 	}
 	p.slip(a.skippedNumbers(next))
 	p.mistake(a.replacesForeignSale(next))
+	described, err := m.describe(ctx, specs)
+	if err != nil {
+		return err
+	}
 	var created []Offer
-	for _, s := range specs {
-		v, _, err := m.describe(ctx, s)
-		if err != nil {
-			return err
-		}
+	for _, r := range described {
+		v := r.Version
 		offer, err := a.offer(v, next)
 		if err != nil {
 			return err

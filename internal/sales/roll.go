@@ -420,7 +420,7 @@ func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgst
 		if r.Prepare {
 			continue
 		}
-		if err := m.activate(ctx, next.VersionID, actor); err != nil {
+		if err := m.activate(ctx, actor, next.VersionID); err != nil {
 			return nil, err
 		}
 	}

@@ -31,7 +31,7 @@ func (v *survey) condition(i int) Condition { return Condition(v.conditions[i].L
 
 // survey returns the current survey. Any change of the registry starts a new one.
 func (s *Scopes) survey(ctx context.Context) (*survey, error) {
-	after := s.mark.retainedAfter()
+	after := s.mark.begin(ctx, s.redis)
 	revision, err := s.registry.ScopesRevision(ctx, after) // first, so that it is never newer than the rows
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -13,6 +14,14 @@ import (
 type retentionMark struct {
 	mu   sync.Mutex
 	upTo time.Time
+}
+
+// begin returns the mark. At first it lies just after the past sales, so that a start does not read them.
+func (m *retentionMark) begin(ctx context.Context, redis *redisstore.Store) time.Time {
+	if m.retainedAfter().IsZero() {
+		m.raise(pastBefore(ctx, redis))
+	}
+	return m.retainedAfter()
 }
 
 func (m *retentionMark) retainedAfter() time.Time {
@@ -38,6 +47,10 @@ func (m *retentionMark) advance(v *survey) {
 	if !first.IsZero() && !until.Before(first) {
 		until = first.Add(-time.Microsecond) // PostgreSQL's resolution
 	}
+	m.raise(until)
+}
+
+func (m *retentionMark) raise(until time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if until.After(m.upTo) {

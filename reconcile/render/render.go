@@ -108,6 +108,7 @@ func Verify(r *reconcile.Report) error {
 
 // tally counts a report.
 type tally struct {
+	resting    int // scopes
 	language   texts.Language
 	open       int
 	repaired   int
@@ -132,7 +133,7 @@ func (c checkTally) entry() texts.Entry {
 }
 
 func tallyOf(r *reconcile.Report) tally {
-	t := tally{incomplete: len(r.Incomplete), scopes: map[reconcile.Verdict]int{}}
+	t := tally{incomplete: len(r.Incomplete), resting: r.Resting, scopes: map[reconcile.Verdict]int{}}
 	byCheck := map[string]*checkTally{}
 	of := func(id string) *checkTally {
 		if byCheck[id] == nil {
@@ -219,10 +220,14 @@ func (t tally) scopesText() string {
 	if t.inMotion > 0 {
 		parts = append(parts, fmt.Sprintf("%d in motion", t.inMotion))
 	}
-	if total == 0 {
-		return "none"
+	text := "none"
+	if total > 0 {
+		text = fmt.Sprintf("%d: %s", total, strings.Join(parts, ", "))
 	}
-	return fmt.Sprintf("%d: %s", total, strings.Join(parts, ", "))
+	if t.resting > 0 {
+		text += fmt.Sprintf("; %d of ended sales stand still and were not compared again", t.resting)
+	}
+	return text
 }
 
 // Steps lists what to do about the report, the most urgent first. Commands are in backquotes.

@@ -22,10 +22,13 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	switch {
 	case len(r.Scopes) > 0:
 		addScopes(sheet, r)
-	case r.Verdict == reconcile.VerdictConsistent:
-		sheet.Line(texts.Say("report.no_scopes"))
-	default:
+	case r.Verdict != reconcile.VerdictConsistent:
 		sheet.Line(texts.Say("report.unread"))
+	case r.Resting == 0:
+		sheet.Line(texts.Say("report.no_scopes"))
+	}
+	if r.Resting > 0 {
+		sheet.Line(texts.Say("report.resting", "n", r.Resting))
 	}
 	addList(sheet, table.Row{"SEVERITY", "CHECK", "SUBJECT", "ROUNDS", "FINDING", "REPAIR"}, r.Findings, findingRow)
 	addList(sheet, table.Row{"INCOMPLETE", "SCOPE", "WHY"}, r.Incomplete, func(i reconcile.Incomplete) table.Row {

@@ -59,7 +59,7 @@ func (m *Monitor) samplePurge(ctx context.Context) error {
 const reportsInterval = time.Hour
 
 // sampleReports exports for how long reports have outlived reconcile.retention:
-// without purge.schedule they pile up until a person purges.
+// without purge.schedule, all but the routine ones pile up until a person purges.
 func (m *Monitor) sampleReports(ctx context.Context) error {
 	keep, dir := m.cfg.Reconcile.Retention, m.cfg.Reconcile.ReportDir
 	if keep <= 0 || time.Since(m.looked) < reportsInterval {

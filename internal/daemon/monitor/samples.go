@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 )
 
-// Samples records the numbers of every live version for the console's charts.
+// Samples reads the numbers of every live version, and records those that have changed, for the console's charts.
 func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 	registered, _, err := m.LiveScopes(ctx)
 	if err != nil {
@@ -19,10 +19,11 @@ func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 	}
 	scopes := pgstore.ScopesOf(registered)
 	var samples []pgstore.VersionSample
-	tally := pass.NewTally()
+	tally, answered := pass.NewTally(), true
 	for i, s := range m.stores.Redis.Snapshots(ctx, scopes) { // the buckets of a version follow each other
 		if s.Err != nil || !s.Configured() {
 			tally.Unread(scopes[i], s.Err, redisstore.Damaged(s.Err))
+			answered = answered && !s.Unreachable()
 			continue
 		}
 		of := scopes[i]
@@ -40,9 +41,17 @@ func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 		v.OldestWaitMS = max(v.OldestWaitMS, s.OldestWait().Milliseconds())
 	}
 	if len(samples) > 0 {
-		tally.Failed(m.stores.Postgres.RecordSamples(ctx, samples))
+		tally.Failed(m.record(ctx, samples, answered))
 	}
 	return schedule.Result{"kept": len(samples)}, tally.Err()
+}
+
+// record keeps the samples. Only a round in which every node answered says that the other versions are unchanged.
+func (m *Monitor) record(ctx context.Context, samples []pgstore.VersionSample, answered bool) error {
+	if err := m.stores.Postgres.RecordSamples(ctx, samples); err != nil || !answered {
+		return err
+	}
+	return m.stores.Postgres.NoteSampleRound(ctx, m.cfg.Purge.SamplesAfter)
 }
 
 type knownScopes struct {

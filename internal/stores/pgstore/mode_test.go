@@ -107,6 +107,12 @@ var free = []string{
 	"BeginRoll", "CallOffRoll", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "RegisterVersion", "SKUs",
 	"Scope", "Scopes", "SetScopeState", "UnholdScopes", "Versions",
 
+	// The same, for many versions at once and without past sales.
+	"RegisterVersions", "RetainedSKUs", "ScopesOfAll",
+
+	// History that the daemon trims itself.
+	"DeleteRuns", "ExpiredRoutineRuns", "NoteSampleRound",
+
 	// Queues of RocketMQ.
 	"ExpectedQueues", "ForgetBroker", "ForgottenBrokers", "RecordQueues",
 

@@ -1,12 +1,15 @@
 package pgstore
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -41,6 +44,8 @@ type frozenOrders struct {
 	hasCounters *bool // whether stock_evidence exists; nil: not asked yet
 }
 
+var _ counting.Together = (*frozenOrders)(nil)
+
 // Close gives the connection back.
 func (f *frozenOrders) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
@@ -57,34 +62,39 @@ func (f *frozenOrders) Fix(ctx context.Context) error {
 // and known only if it is active or every row's is known.
 const orderStatus = `CASE WHEN bool_or(active) THEN 'active' WHEN bool_or(active IS NULL) THEN 'unknown' ELSE 'cancelled' END`
 
-// ofSKU selects a SKU's orders of some versions, and those that name none.
+// ofSKU selects a SKU's orders of some versions, and those that name none. Its parameters are [skuArgs].
 const ofSKU = `activity_id = $1 AND sku_id = $2 AND reservation_id IS NOT NULL
-	AND ($3::bigint[] IS NULL OR activity_version = ANY ($3) OR activity_version IS NULL)`
+	AND ($3::bigint[] IS NULL OR activity_version = ANY ($3) OR activity_version IS NULL)
+	AND (activity_version >= $4 OR activity_version IS NULL)`
 
-// Count counts a SKU's orders by the version and bucket that they name. The
-// database reads them by activity, SKU and version; nothing but the counts is
-// sent.
+func skuArgs(w reconcile.OrderWalk) []any {
+	return []any{w.ActivityID, w.SKUID, w.Versions, cmp.Or(w.Since, math.MinInt64)}
+}
+
+// Count counts a SKU's orders by the version and bucket that they name.
 func (f *frozenOrders) Count(ctx context.Context, activityID, skuID string, versions []int64) ([]reconcile.OrderCount, error) {
-	const action = "count the orders"
-	rows, err := f.tx.Query(ctx, `
+	counts, err := f.CountEach(ctx, []reconcile.OrderWalk{{ActivityID: activityID, SKUID: skuID, Versions: versions}})
+	return counts[0], err
+}
+
+// CountEach is part of [counting.Together]. The database reads the orders by activity, SKU and version; nothing
+// but the counts is sent.
+func (f *frozenOrders) CountEach(ctx context.Context, of []reconcile.OrderWalk) ([][]reconcile.OrderCount, error) {
+	counts, err := forEach(ctx, f.tx.runBatch, of, `
 		SELECT activity_version, bucket_id, count(*) FILTER (WHERE status = 'active'),
 		       count(*) FILTER (WHERE status = 'cancelled'), count(*) FILTER (WHERE status = 'unknown')
 		FROM (SELECT `+orderVersion+` AS activity_version, bucket_id, `+orderStatus+` AS status
 		      FROM seckill.order_evidence AS o WHERE `+ofSKU+`
 		      GROUP BY reservation_id, activity_id, sku_id, o.activity_version, bucket_id) AS o
 		GROUP BY activity_version, bucket_id ORDER BY activity_version, bucket_id`,
-		activityID, skuID, versions)
-	if err != nil {
-		return nil, failed(action, err)
-	}
-	counts, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (reconcile.OrderCount, error) {
-		var c reconcile.OrderCount
-		var version, bucket *int64
-		err := row.Scan(&version, &bucket, &c.Active, &c.Cancelled, &c.Unknown)
-		c.Version, c.Bucket = number(version), number(bucket)
-		return c, err
-	})
-	return counts, failed(action, err)
+		skuArgs, func(row pgx.CollectableRow) (reconcile.OrderCount, error) {
+			var c reconcile.OrderCount
+			var version, bucket *int64
+			err := row.Scan(&version, &bucket, &c.Active, &c.Cancelled, &c.Unknown)
+			c.Version, c.Bucket = number(version), number(bucket)
+			return c, err
+		})
+	return counts, failed("count the orders", err)
 }
 
 // The version that an order o names, or else its claim, and when it was claimed. Claims
@@ -112,14 +122,23 @@ func (f *frozenOrders) Match(ctx context.Context, reservationIDs []string) ([]re
 	return orders, failed(action, err)
 }
 
+// walkSQL selects the orders of a walk. Its parameters are [walkArgs].
+const walkSQL = `SELECT ` + oneOrder + ` FROM seckill.order_evidence AS o WHERE ` + ofSKU + `
+	GROUP BY ` + orderKey + ` HAVING bool_or(active) IS NOT TRUE OR ($5 AND bucket_id IS NULL) OR ($6 AND ` + orderVersion + ` IS NULL)`
+
+func walkArgs(w reconcile.OrderWalk) []any { return append(skuArgs(w), w.Bucketless, w.Versionless) }
+
+// ListEach is part of [counting.Together].
+func (f *frozenOrders) ListEach(ctx context.Context, walks []reconcile.OrderWalk) ([][]reconcile.Order, error) {
+	orders, err := forEach(ctx, f.tx.runBatch, walks, walkSQL, walkArgs, scanOrder)
+	return orders, failed("read the orders one by one", err)
+}
+
 // Walk calls page with the inactive orders and, if asked, with those that lack a bucket or a version. It uses a
 // server-side cursor, so that memory does not grow with their number.
 func (f *frozenOrders) Walk(ctx context.Context, w reconcile.OrderWalk, page func([]reconcile.Order) error) error {
 	const action = "read the orders one by one"
-	_, err := f.tx.Exec(ctx, `DECLARE orders NO SCROLL CURSOR FOR
-		SELECT `+oneOrder+` FROM seckill.order_evidence AS o WHERE `+ofSKU+`
-		GROUP BY `+orderKey+` HAVING bool_or(active) IS NOT TRUE OR ($4 AND bucket_id IS NULL) OR ($5 AND `+orderVersion+` IS NULL)`,
-		w.ActivityID, w.SKUID, w.Versions, w.Bucketless, w.Versionless)
+	_, err := f.tx.Exec(ctx, `DECLARE orders NO SCROLL CURSOR FOR `+walkSQL, walkArgs(w)...)
 	if err != nil {
 		return failed(action, err)
 	}
@@ -161,15 +180,25 @@ func scanOrder(row pgx.CollectableRow) (reconcile.Order, error) {
 // Sold reads a SKU's total and sold units by version from seckill.stock_evidence, in the snapshot
 // of the orders. applies is false without that view.
 func (f *frozenOrders) Sold(ctx context.Context, activityID, skuID string) (counters []reconcile.SoldCounter, applies bool, err error) {
+	all, err := f.SoldEach(ctx, []reconcile.OrderWalk{{ActivityID: activityID, SKUID: skuID}})
+	if err != nil {
+		return nil, false, err
+	}
+	return all[0], *f.hasCounters, nil
+}
+
+// SoldEach is part of [counting.Together].
+func (f *frozenOrders) SoldEach(ctx context.Context, of []reconcile.OrderWalk) (counters [][]reconcile.SoldCounter, err error) {
 	const action = "read the counters of sold units in seckill.stock_evidence"
 	if f.hasCounters == nil {
 		err = f.tx.QueryRow(ctx, `SELECT to_regclass('seckill.stock_evidence') IS NOT NULL`).Scan(&f.hasCounters)
 	}
 	if err != nil || !*f.hasCounters {
-		return nil, false, failed(action, err)
+		return make([][]reconcile.SoldCounter, len(of)), failed(action, err)
 	}
-	counters, err = query(ctx, f.tx, pgx.RowToStructByPos[reconcile.SoldCounter], `
+	counters, err = forEach(ctx, f.tx.runBatch, of, `
 		SELECT activity_version, sum(total)::bigint, sum(sold)::bigint FROM seckill.stock_evidence
-		WHERE activity_id = $1 AND sku_id = $2 GROUP BY activity_version ORDER BY activity_version`, activityID, skuID)
-	return counters, err == nil, failed(action, err)
+		WHERE activity_id = $1 AND sku_id = $2 AND activity_version >= $3 GROUP BY activity_version ORDER BY activity_version`,
+		func(w reconcile.OrderWalk) []any { return []any{w.ActivityID, w.SKUID, w.Since} }, pgx.RowToStructByPos[reconcile.SoldCounter])
+	return counters, failed(action, err)
 }

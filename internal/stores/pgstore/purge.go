@@ -74,7 +74,13 @@ var purgeRules = map[PurgeKind]purgeRule{
 			               AND (n.started_at, n.run_id) > (t.started_at, t.run_id)) END`, 100},
 	PurgeTransfers: {"seckill.bucket_transfer", "transfer_id", "updated_at", pastRetention, 1},
 	PurgeSupplies:  {"seckill.stock_supply", "supply_id", "updated_at", pastRetention, 1},
-	PurgeSamples:   {"seckill.version_sample", "id", "at", `t.at < clock_timestamp() - $1::interval`, 1},
+	// The newest of a live version stays: it is still true, and no other is written while it is.
+	PurgeSamples: {"seckill.version_sample", "id", "at", `
+		t.at < statement_timestamp() - $1::interval AND (
+			EXISTS (SELECT FROM seckill.version_sample AS n
+			        WHERE (n.activity_id, n.sku_id, n.activity_version) = (t.activity_id, t.sku_id, t.activity_version) AND n.at > t.at)
+			OR NOT EXISTS (SELECT FROM seckill.scope AS s WHERE s.retention_until > statement_timestamp()
+			               AND (s.activity_id, s.sku_id, s.activity_version) = (t.activity_id, t.sku_id, t.activity_version)))`, 1},
 	PurgeJobs: {"seckill.job", "name", "last_finished_at", `
 		NOT t.paused AND t.run_requested_at IS NULL AND t.last_finished_at < clock_timestamp() - $1::interval`, 1},
 }
@@ -142,4 +148,19 @@ func (s *Store) PurgePage(ctx context.Context, kind PurgeKind, keep time.Duratio
 		next = "more" // what is left is found by the rule alone
 	}
 	return deleted, next, err
+}
+
+// ExpiredRoutineRuns lists the oldest consistent reports of routine runs that [PurgeReports] would delete. It goes by
+// the earlier of PostgreSQL's clock and ours.
+func (s *Store) ExpiredRoutineRuns(ctx context.Context, keep time.Duration, limit int) ([]string, error) {
+	return collect(ctx, s, "look for old reports", pgx.RowTo[string], `
+		SELECT run_id FROM seckill.reconcile_run AS t
+		WHERE routine AND verdict = 'consistent' AND started_at < $2 AND `+purgeRules[PurgeReports].where+`
+		ORDER BY started_at LIMIT $3`, keep, time.Now().Add(-keep), limit)
+}
+
+// DeleteRuns deletes runs with their findings.
+func (s *Store) DeleteRuns(ctx context.Context, ids []string) error {
+	_, err := s.pool.Exec(ctx, `DELETE FROM seckill.reconcile_run WHERE run_id = ANY ($1)`, ids)
+	return failed("delete old reports", err)
 }

@@ -1,13 +1,16 @@
 package pgstore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -63,72 +66,76 @@ func (e *VersionDiffersError) Error() string {
 // RegisterVersion registers a version and its buckets, all or nothing. It can be repeated, and
 // never changes a bucket's state. Other values than before are a [*VersionDiffersError].
 func (s *Store) RegisterVersion(ctx context.Context, v reservation.Version, buckets []reservation.Bucket, actor string) error {
-	return s.write(ctx, "register the version", func(tx pgx.Tx) error {
-		return registerVersion(ctx, tx, v, buckets, actor)
-	})
+	return s.RegisterVersions(ctx, []Registration{{v, buckets}}, actor)
 }
 
-func registerVersion(ctx context.Context, tx pgx.Tx, v reservation.Version, buckets []reservation.Bucket, actor string) error {
-	tag, err := tx.Exec(ctx, `
+// Registration is a version with its buckets.
+type Registration struct {
+	Version reservation.Version
+	Buckets []reservation.Bucket
+}
+
+// RegisterVersions is [Store.RegisterVersion] for several versions, all or nothing.
+func (s *Store) RegisterVersions(ctx context.Context, all []Registration, actor string) error {
+	return s.write(ctx, "register the version", func(tx pgx.Tx) error { return registerVersions(ctx, tx, all, actor) })
+}
+
+func registerVersions(ctx context.Context, tx pgx.Tx, all []Registration, actor string) error {
+	var batch pgx.Batch
+	var created []AuditEntry
+	// In one order, so that two registrations at once cannot deadlock.
+	byName := func(a, b Registration) int { return strings.Compare(a.Version.String(), b.Version.String()) }
+	for _, r := range slices.SortedFunc(slices.Values(all), byName) {
+		v := r.Version
+		batch.Queue(`
 			INSERT INTO seckill.scope_allocation (activity_id, sku_id, activity_version, total, buckets, created_by)
 			VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING`,
-		v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, actor)
-	if err != nil {
-		return err
-	}
-	created := tag.RowsAffected() == 1
-	var same bool
-	err = tx.QueryRow(ctx, `
+			v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, actor).Exec(func(tag pgconn.CommandTag) error {
+			if tag.RowsAffected() == 1 {
+				created = append(created, AuditEntry{
+					Actor: actor, Action: "version_registered", Subject: v.String(), Detail: map[string]any{"total": v.Total, "buckets": v.Buckets},
+				})
+			}
+			return nil
+		})
+		batch.Queue(`
 			SELECT coalesce(allocated, total) = $4 AND buckets = $5 FROM seckill.scope_allocation
 			WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`,
-		v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets).Scan(&same)
-	if err != nil {
-		return err
-	}
-	if !same {
-		return &VersionDiffersError{v, -1}
-	}
-	for _, b := range buckets {
-		if err := registerBucket(ctx, tx, v, b); err != nil {
-			return err
+			v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets).QueryRow(mustBeSame(v, -1))
+		for _, b := range r.Buckets {
+			queueBucket(&batch, v, b)
 		}
 	}
-	if !created {
-		return nil
+	if err := tx.SendBatch(ctx, &batch).Close(); err != nil || len(created) == 0 {
+		return err
 	}
-	return addAudit(ctx, tx, AuditEntry{
-		Actor: actor, Action: "version_registered", Subject: v.String(),
-		Detail: map[string]any{"total": v.Total, "buckets": v.Buckets},
-	})
+	return addAudit(ctx, tx, created...)
 }
 
-func registerBucket(ctx context.Context, tx pgx.Tx, v reservation.Version, b reservation.Bucket) error {
-	if b.State == "" {
-		b.State = reservation.ScopePrepared
-	}
-	_, err := tx.Exec(ctx, `
+func queueBucket(batch *pgx.Batch, v reservation.Version, b reservation.Bucket) {
+	batch.Queue(`
 		INSERT INTO seckill.scope AS s (activity_id, sku_id, activity_version, bucket_id, initial, state,
 		                                starts_at, ends_at, retention_until, confirmed_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, CASE WHEN $10 THEN clock_timestamp() END)
 		ON CONFLICT (activity_id, sku_id, activity_version, bucket_id) DO UPDATE
 		SET confirmed_at = excluded.confirmed_at, updated_at = clock_timestamp()
 		WHERE s.confirmed_at IS NULL AND excluded.confirmed_at IS NOT NULL`,
-		v.ActivityID, v.SKUID, v.Version, b.ID, b.Initial, b.State, v.StartsAt, v.EndsAt, v.RetentionUntil, b.Confirmed)
-	if err != nil {
-		return err
-	}
-	var same bool
-	err = tx.QueryRow(ctx, `
+		v.ActivityID, v.SKUID, v.Version, b.ID, b.Initial, cmp.Or(b.State, reservation.ScopePrepared), v.StartsAt, v.EndsAt, v.RetentionUntil, b.Confirmed)
+	batch.Queue(`
 		SELECT initial = $5 AND starts_at = $6 AND ends_at = $7 AND retention_until = $8 FROM seckill.scope
 		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 AND bucket_id = $4`,
-		v.ActivityID, v.SKUID, v.Version, b.ID, b.Initial, v.StartsAt, v.EndsAt, v.RetentionUntil).Scan(&same)
-	if err != nil {
-		return err
+		v.ActivityID, v.SKUID, v.Version, b.ID, b.Initial, v.StartsAt, v.EndsAt, v.RetentionUntil).QueryRow(mustBeSame(v, b.ID))
+}
+
+// mustBeSame reads whether what is registered has the wanted values.
+func mustBeSame(v reservation.Version, bucket int64) func(pgx.Row) error {
+	return func(row pgx.Row) error {
+		var same bool
+		if err := row.Scan(&same); err != nil || same {
+			return err
+		}
+		return &VersionDiffersError{v, bucket}
 	}
-	if !same {
-		return &VersionDiffersError{v, b.ID}
-	}
-	return nil
 }
 
 // ScopeFilter selects scopes. An unset field matches all.
@@ -145,17 +152,34 @@ const scopeColumns = `s.activity_id, s.sku_id, s.activity_version, s.bucket_id, 
 	coalesce(a.allocated, a.total), a.buckets, coalesce(a.successor, 0), a.moved_at IS NOT NULL, a.current_since, s.created_at, s.updated_at,
 	s.added, s.withdrawn`
 
+// scopesWithVersions is each scope s with its version a. OFFSET 0 forces one look-up for each scope that is wanted.
+// A plain join reads the versions of all past sales.
+const scopesWithVersions = `seckill.scope AS s CROSS JOIN LATERAL (
+	SELECT total, allocated, buckets, successor, moved_at, current_since FROM seckill.scope_allocation
+	WHERE (activity_id, sku_id, activity_version) = (s.activity_id, s.sku_id, s.activity_version) OFFSET 0) AS a`
+
 // Scopes lists the registered scopes in the order of their names.
 func (s *Store) Scopes(ctx context.Context, f ScopeFilter) ([]RegisteredScope, error) {
-	return collect(ctx, s, "list the registered scopes", scanScope, `
-		SELECT `+scopeColumns+`
-		FROM seckill.scope AS s JOIN seckill.scope_allocation AS a USING (activity_id, sku_id, activity_version)
+	return collect(ctx, s, "list the registered scopes", scanScope, scopesSQL, f.args()...)
+}
+
+// ScopesOfAll joins what [Store.Scopes] lists for each filter, in one round trip.
+func (s *Store) ScopesOfAll(ctx context.Context, filters []ScopeFilter) ([]RegisteredScope, error) {
+	found, err := forEach(ctx, s.runBatch, filters, scopesSQL, ScopeFilter.args, scanScope)
+	return slices.Concat(found...), failed("list the registered scopes", err)
+}
+
+const scopesSQL = `
+		SELECT ` + scopeColumns + `
+		FROM ` + scopesWithVersions + `
 		WHERE ($1 = '' OR s.activity_id = $1) AND ($2 = '' OR s.sku_id = $2)
 		  AND ($3::bigint IS NULL OR s.activity_version = $3) AND ($4::bigint IS NULL OR s.bucket_id = $4)
 		  AND (cardinality($5::text[]) = 0 OR s.state = ANY ($5))
-		  AND (NOT $6 OR s.retention_until > least(clock_timestamp(), $8)) AND s.retention_until > $7
-		ORDER BY s.activity_id, s.sku_id, s.activity_version, s.bucket_id`,
-		f.ActivityID, f.SKUID, f.Version, f.Bucket, append([]string{}, f.States...), f.Live, f.RetainedAfter, time.Now())
+		  AND s.retention_until > greatest($7, CASE WHEN $6 THEN least(statement_timestamp(), $8) END)
+		ORDER BY s.activity_id, s.sku_id, s.activity_version, s.bucket_id`
+
+func (f ScopeFilter) args() []any {
+	return []any{f.ActivityID, f.SKUID, f.Version, f.Bucket, append([]string{}, f.States...), f.Live, f.RetainedAfter, time.Now()}
 }
 
 // ScopesOf are the names of registered scopes, in their order.
@@ -210,11 +234,9 @@ func (s *Store) CurrentVersions(ctx context.Context, kept time.Duration) ([]rese
 		var v reservation.Version
 		err := row.Scan(&v.ActivityID, &v.Version, &v.EndsAt)
 		return v, err
-	}, `SELECT activity_id, max(activity_version), max(ends_at)
-		FROM seckill.scope_allocation JOIN seckill.scope USING (activity_id, sku_id, activity_version)
-		WHERE current_since IS NOT NULL GROUP BY activity_id
-		HAVING max(retention_until) > clock_timestamp() AND max(ends_at) + $1 > clock_timestamp()
-		ORDER BY activity_id`, kept)
+	}, `SELECT activity_id, (SELECT max(activity_version) FROM `+newestFirst+` AND n.activity_id = s.activity_id AND n.current_since IS NOT NULL), max(ends_at)
+		FROM `+scopesWithVersions+` WHERE current_since IS NOT NULL AND retention_until > statement_timestamp()
+		GROUP BY activity_id HAVING max(ends_at) + $1 > clock_timestamp() ORDER BY activity_id`, kept)
 }
 
 // scopeParts are scopes as arrays, for unnest.
@@ -236,43 +258,4 @@ func splitScopes(scopes []reservation.Scope) scopeParts {
 func (s *Store) LiveScopes(ctx context.Context) ([]reservation.Scope, error) {
 	registered, err := s.Scopes(ctx, ScopeFilter{Live: true})
 	return ScopesOf(registered), err
-}
-
-// bucketColumns are the fields of a [reservation.Bucket]. $3 is [reconcile.RetentionMargin].
-const bucketColumns = `s.bucket_id, s.initial, s.confirmed_at IS NOT NULL, s.retention_until <= clock_timestamp() + $3,
-	(extract(epoch FROM s.retention_until) * 1000)::bigint, s.state, s.held_at IS NOT NULL, s.added - s.withdrawn`
-
-// SKUs lists the registered SKUs for reconciliation, with all their versions and buckets. An empty id matches all.
-func (s *Store) SKUs(ctx context.Context, activityID, skuID string) ([]reconcile.SKU, error) {
-	const action = "read the scope registry"
-	rows, err := s.pool.Query(ctx, `
-		SELECT a.activity_id, a.sku_id, a.activity_version, coalesce(a.allocated, a.total), a.buckets, s.starts_at, `+bucketColumns+`,
-		       (SELECT max(activity_version) FROM seckill.scope_allocation WHERE activity_id = a.activity_id)
-		FROM seckill.scope_allocation AS a JOIN seckill.scope AS s USING (activity_id, sku_id, activity_version)
-		WHERE ($1 = '' OR a.activity_id = $1) AND ($2 = '' OR a.sku_id = $2)
-		ORDER BY a.activity_id, a.sku_id, a.activity_version, s.bucket_id`,
-		activityID, skuID, reconcile.RetentionMargin)
-	if err != nil {
-		return nil, failed(action, err)
-	}
-	var skus []reconcile.SKU
-	var activity, sku string
-	var newest int64
-	var v reconcile.Version
-	var b reconcile.Bucket
-	_, err = pgx.ForEachRow(rows, []any{
-		&activity, &sku, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied, &newest,
-	}, func() error {
-		if n := len(skus); n == 0 || skus[n-1].ActivityID != activity || skus[n-1].SKUID != sku {
-			skus = append(skus, reconcile.SKU{ActivityID: activity, SKUID: sku, Newest: newest})
-		}
-		k := &skus[len(skus)-1]
-		if n := len(k.Versions); n == 0 || k.Versions[n-1].Number != v.Number {
-			k.Versions = append(k.Versions, v)
-		}
-		last := &k.Versions[len(k.Versions)-1]
-		last.Buckets = append(last.Buckets, b)
-		return nil
-	})
-	return skus, failed(action, err)
 }

@@ -130,20 +130,22 @@ func findingRow(id string, number int, f reconcile.Finding) ([]any, error) {
 	}, nil
 }
 
-// ScopeReports are the rows of a run's report, without its findings.
+// ScopeReports are the rows of a run's report, without its findings, and how many scopes rested and so have no row.
 // [ErrNotFound]: no such run; [ErrNoReport]: it has not finished.
-func (s *Store) ScopeReports(ctx context.Context, id string) ([]reconcile.ScopeReport, error) {
-	found, err := collect(ctx, s, "read the scopes of run "+id, pgx.RowTo[[]byte], `SELECT report -> 'scopes' FROM seckill.reconcile_run WHERE run_id = $1`, id)
+func (s *Store) ScopeReports(ctx context.Context, id string) (scopes []reconcile.ScopeReport, resting int, err error) {
+	var encoded []byte
+	err = s.pool.QueryRow(ctx, `SELECT report -> 'scopes', coalesce((report ->> 'resting')::integer, 0) FROM seckill.reconcile_run WHERE run_id = $1`, id).
+		Scan(&encoded, &resting)
 	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		return nil, 0, fmt.Errorf("run %s: %w", id, ErrNotFound)
 	case err != nil:
-		return nil, err
-	case len(found) == 0:
-		return nil, fmt.Errorf("run %s: %w", id, ErrNotFound)
-	case found[0] == nil:
-		return nil, ErrNoReport
+		return nil, 0, failed("read the scopes of run "+id, err)
+	case encoded == nil:
+		return nil, 0, ErrNoReport
 	}
-	var scopes []reconcile.ScopeReport
-	return scopes, json.Unmarshal(found[0], &scopes)
+	err = json.Unmarshal(encoded, &scopes)
+	return scopes, resting, err
 }
 
 // Report is the stored report of a run, at most 20,000 findings of it.

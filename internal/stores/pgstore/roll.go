@@ -138,7 +138,7 @@ func lockForRoll(ctx context.Context, tx pgx.Tx, step RollStep) (moved bool, err
 // begin registers the new version with its units.
 func (step RollStep) begin(ctx context.Context, tx pgx.Tx, left int64, actor string) error {
 	version, buckets := step.Registration(left)
-	if err := registerVersion(ctx, tx, version, buckets, actor); err != nil {
+	if err := registerVersions(ctx, tx, []Registration{{version, buckets}}, actor); err != nil {
 		return err
 	}
 	_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET moved_at = clock_timestamp()

@@ -96,6 +96,7 @@ type NewRun struct {
 	Selection RunSelection
 	StartedBy string
 	StartedAt time.Time
+	Routine   bool // see [Store.ExpiredRoutineRuns]
 }
 
 // StoredRun is a reconciliation as PostgreSQL knows it. Numbers and verdict
@@ -125,9 +126,9 @@ func (s *Store) BeginRun(ctx context.Context, r NewRun) error {
 	}
 	return s.write(ctx, "begin run "+r.ID, func(tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, `
-			INSERT INTO seckill.reconcile_run (run_id, mode, started_at, started_by, selection)
-			VALUES ($1, $2, $3, $4, $5) ON CONFLICT (run_id) DO NOTHING`,
-			r.ID, r.Mode, r.StartedAt, storable(r.StartedBy), selection)
+			INSERT INTO seckill.reconcile_run (run_id, mode, started_at, started_by, selection, routine)
+			VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (run_id) DO NOTHING`,
+			r.ID, r.Mode, r.StartedAt, storable(r.StartedBy), selection, r.Routine)
 		if err == nil && tag.RowsAffected() == 0 {
 			err = ErrRunExists
 		}
@@ -291,7 +292,9 @@ func (s *Store) LastRuns(ctx context.Context) ([]RunSummary, error) {
 		err := row.Scan(&r.ID, &r.Mode, &r.Verdict, &r.FinishedAt, &r.Incomplete)
 		r.FinishedAt = r.FinishedAt.UTC()
 		return r, err
-	}, `SELECT DISTINCT ON (mode) run_id, mode, verdict, finished_at, coalesce(incomplete, 0)
-		FROM seckill.reconcile_run WHERE verdict IS NOT NULL AND selection = '{}'
-		ORDER BY mode, started_at DESC, run_id DESC`)
+	}, `SELECT run_id, m.mode, verdict, finished_at, coalesce(incomplete, 0)
+		FROM (VALUES ('deep'), ('quick')) AS m (mode) CROSS JOIN LATERAL (
+			SELECT run_id, verdict, finished_at, incomplete FROM seckill.reconcile_run
+			WHERE mode = m.mode AND verdict IS NOT NULL AND selection = '{}' ORDER BY started_at DESC, run_id DESC LIMIT 1) AS r
+		ORDER BY m.mode`)
 }

@@ -26,7 +26,7 @@ type VersionSample struct {
 	OldestWaitMS  int64     `json:"oldest_wait_ms"` // how long the oldest member of an index has been due
 }
 
-// RecordSamples keeps samples, at the server's time.
+// RecordSamples keeps those samples that differ from their version's newest, at the server's time.
 func (s *Store) RecordSamples(ctx context.Context, samples []VersionSample) error {
 	encoded, err := json.Marshal(samples)
 	if err != nil {
@@ -39,8 +39,20 @@ func (s *Store) RecordSamples(ctx context.Context, samples []VersionSample) erro
 		       returned_total, oldest_wait_ms, statement_timestamp()
 		FROM jsonb_to_recordset($1::jsonb) AS s (activity_id text, sku_id text, activity_version bigint, buckets_read integer,
 			available bigint, reserved bigint, released_total bigint, send_pending bigint, undecided bigint,
-			returned_total bigint, oldest_wait_ms bigint)`, encoded)
+			returned_total bigint, oldest_wait_ms bigint)
+		WHERE ROW(buckets_read, available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms) IS DISTINCT FROM (
+			SELECT ROW(buckets_read, available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms)
+			FROM seckill.version_sample AS v WHERE (v.activity_id, v.sku_id, v.activity_version) = (s.activity_id, s.sku_id, s.activity_version)
+			ORDER BY at DESC LIMIT 1)`, encoded)
 	return failed("keep samples", err)
+}
+
+// NoteSampleRound notes that every version's newest sample is still true. It deletes such notes after keep; 0 keeps all.
+func (s *Store) NoteSampleRound(ctx context.Context, keep time.Duration) error {
+	_, err := s.pool.Exec(ctx, `
+		WITH old AS (DELETE FROM seckill.sample_round WHERE $1::interval > '0' AND at < now() - $1::interval)
+		INSERT INTO seckill.sample_round DEFAULT VALUES ON CONFLICT DO NOTHING`, keep)
+	return failed("note a round of samples", err)
 }
 
 // TrendPoint sums the samples of one minute. Nil is unknown.
@@ -52,31 +64,48 @@ type TrendPoint struct {
 	OldestWait *float64 // seconds
 }
 
-// Trend sums the recent samples of the selected versions by the minute, oldest first. It leaves out samples
-// that lack a bucket, since they would look like a change.
+// Trend sums the recent numbers of the selected versions, oldest first. It has a point for each minute in which samples
+// were taken. A sample counts until its version's next one, or until the retention ends. One that lacks a bucket counts
+// as none, since it would look like a change.
 //
 // Sales are counted for each version first, so a version that appears or goes makes no jump. A version that has
 // just started counts from zero: it may sell out before its first sample.
 func (s *Store) Trend(ctx context.Context, of reservation.Selection, last time.Duration) ([]TrendPoint, error) {
 	//nolint:unqueryvet // the outer query names the columns
 	return collect(ctx, s, "read samples", pgx.RowToStructByPos[TrendPoint], `
-		WITH minutes AS (
-			SELECT DISTINCT ON (activity_id, sku_id, activity_version, minute)
-			       activity_id, sku_id, activity_version, date_trunc('minute', v.at) AS minute, v.at, s.starts_at,
-			       v.reserved - v.undecided + v.returned_total AS sold, v.available, v.undecided, v.oldest_wait_ms
-			FROM seckill.version_sample AS v
-			JOIN seckill.scope_allocation AS a USING (activity_id, sku_id, activity_version)
-			JOIN (SELECT activity_id, sku_id, activity_version, min(starts_at) AS starts_at FROM seckill.scope GROUP BY 1, 2, 3) AS s
-			     USING (activity_id, sku_id, activity_version)
-			WHERE ($1 = '' OR activity_id = $1) AND ($2 = '' OR sku_id = $2) AND ($3::bigint IS NULL OR activity_version = $3)
-			  AND v.buckets_read = a.buckets AND v.at > now() - $4::interval
-			ORDER BY activity_id, sku_id, activity_version, minute, v.at DESC
-		), rates AS (
-			SELECT *, (sold - coalesce(lag(sold) OVER version, CASE WHEN starts_at > at - interval '90 seconds' THEN 0 END))
-			          / greatest(date_part('epoch', at - lag(at) OVER version) / 60, 1) AS rate
-			FROM minutes WINDOW version AS (PARTITION BY activity_id, sku_id, activity_version ORDER BY minute)
+		WITH versions AS (
+			SELECT row_number() OVER () AS version, activity_id, sku_id, activity_version, buckets,
+			       min(starts_at) AS starts_at, date_trunc('minute', max(retention_until)) + interval '1 minute' AS gone
+			FROM `+scopesWithVersions+`
+			WHERE `+chosenSKUs+` AND ($3::bigint IS NULL OR activity_version = $3) AND retention_until > now() - $4::interval
+			GROUP BY activity_id, sku_id, activity_version, buckets
+		), samples AS (
+			SELECT DISTINCT ON (version, minute) version, date_trunc('minute', at) AS minute, at, gone, buckets_read = buckets AS whole,
+			       starts_at > at - interval '90 seconds' AS young, reserved - undecided + returned_total AS sold, available, undecided, oldest_wait_ms
+			FROM versions AS k CROSS JOIN LATERAL (
+				(SELECT * FROM `+samplesOfVersion+` AND at <= now() - $4::interval ORDER BY at DESC LIMIT 1)
+				UNION ALL SELECT * FROM `+samplesOfVersion+` AND at > now() - $4::interval) AS v
+			ORDER BY version, minute, whole DESC, at DESC
+		), spans AS (
+			SELECT *, greatest(minute, coalesce(lead(minute) OVER (PARTITION BY version ORDER BY minute), gone)) AS until,
+			       sold - coalesce(lag(sold) OVER (PARTITION BY version, whole ORDER BY minute), CASE WHEN young THEN 0 END) AS gained
+			FROM samples
+		), changes AS (
+			SELECT minute, at, 1 AS versions, available, undecided, greatest(gained, 0) AS gained, young, oldest_wait_ms FROM spans WHERE whole
+			UNION ALL SELECT until, NULL, -1, -available, -undecided, 0, false, NULL FROM spans WHERE whole
+			UNION ALL SELECT date_trunc('minute', at), at, 0, 0, 0, 0, false, 0 FROM seckill.sample_round WHERE at > now() - $4::interval
+		), minutes AS (
+			SELECT max(at) AS at, sum(sum(versions)) OVER so_far AS versions, sum(sum(available)) OVER so_far AS available,
+			       sum(sum(undecided)) OVER so_far AS undecided, sum(gained) AS gained, sum(gained) FILTER (WHERE young) AS from_zero,
+			       max(oldest_wait_ms) AS oldest_wait_ms
+			FROM changes GROUP BY minute WINDOW so_far AS (ORDER BY minute)
 		)
-		SELECT max(at), sum(CASE WHEN rate < 0 THEN 0 ELSE rate END), sum(available)::float8, sum(undecided)::float8,
-		       max(oldest_wait_ms) / 1000::float8
-		FROM rates GROUP BY minute ORDER BY minute`, of.ActivityID, of.SKUID, of.Version, last)
+		SELECT at, CASE WHEN lag(at) OVER points IS NULL THEN from_zero::float8
+		                ELSE gained::float8 / greatest(date_part('epoch', at - lag(at) OVER points) / 60, 1) END,
+		       available::float8, undecided::float8, oldest_wait_ms / 1000::float8
+		FROM minutes WHERE at > now() - $4::interval AND versions > 0 WINDOW points AS (ORDER BY at) ORDER BY at`,
+		of.ActivityID, of.SKUID, of.Version, last)
 }
+
+// samplesOfVersion is the samples v of the version k.
+const samplesOfVersion = `seckill.version_sample AS v WHERE (v.activity_id, v.sku_id, v.activity_version) = (k.activity_id, k.sku_id, k.activity_version)`

@@ -76,4 +76,27 @@ func TestSamples(t *testing.T) {
 	if plan := purged(t, db, pgstore.PurgeSamples, time.Hour, 1000); plan.Count != 1 {
 		t.Errorf("%d samples older than an hour, want 1", plan.Count)
 	}
+
+	// A version that stands still has one sample, however old, and a point in each round.
+	exec(t, conn, `DELETE FROM seckill.version_sample`)
+	for range 3 {
+		if err := db.store.RecordSamples(t.Context(), []pgstore.VersionSample{s}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	exec(t, conn, `UPDATE seckill.version_sample SET at = at - interval '1 day';
+		INSERT INTO seckill.sample_round VALUES (now() - interval '2 minutes'), (now() - interval '2 hours')`)
+	if err := db.store.NoteSampleRound(t.Context(), time.Hour); err != nil {
+		t.Fatal(err)
+	}
+	purged(t, db, pgstore.PurgeSamples, time.Hour, 1000)
+	var samples, rounds int
+	err = conn.QueryRow(t.Context(), `SELECT count(*), (SELECT count(*) FROM seckill.sample_round) FROM seckill.version_sample`).Scan(&samples, &rounds)
+	if err != nil || samples != 1 || rounds != 2 {
+		t.Errorf("%d samples and %d rounds, want 1 and 2: %v", samples, rounds, err)
+	}
+	still := pgstore.TrendPoint{Available: new(3.0), Undecided: new(2.0), OldestWait: new(0.0)}
+	later := still
+	later.Sold = new(0.0)
+	trend(still, later)
 }

@@ -11,18 +11,20 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// CreateReferenceStock gives a version its row in shop.stock, unless it has one or the stock table
+// CreateReferenceStock gives each version its row in shop.stock, unless it has one or the stock table
 // is an adopter's. It needs seckill_operator.
-func (s *Store) CreateReferenceStock(ctx context.Context, v reservation.Version) error {
+func (s *Store) CreateReferenceStock(ctx context.Context, versions ...reservation.Version) error {
 	return s.write(ctx, "create the version's stock in shop.stock", func(tx pgx.Tx) error {
 		var installed bool
 		if err := tx.QueryRow(ctx, referenceStock).Scan(&installed); err != nil || !installed {
 			return err
 		}
-		_, err := tx.Exec(ctx, `
-			INSERT INTO shop.stock (activity_id, sku_id, activity_version, total) VALUES ($1, $2, $3, $4)
-			ON CONFLICT DO NOTHING`, v.ActivityID, v.SKUID, v.Version, v.Total)
-		return err
+		var batch pgx.Batch
+		for _, v := range versions {
+			batch.Queue(`INSERT INTO shop.stock (activity_id, sku_id, activity_version, total) VALUES ($1, $2, $3, $4)
+				ON CONFLICT DO NOTHING`, v.ActivityID, v.SKUID, v.Version, v.Total)
+		}
+		return tx.SendBatch(ctx, &batch).Close()
 	})
 }
 

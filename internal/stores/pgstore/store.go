@@ -167,5 +167,25 @@ func query[T any](ctx context.Context, db querier, scan pgx.RowToFunc[T], sql st
 	return pgx.CollectRows(rows, scan)
 }
 
+// forEach runs a query once for each of some subjects, all in one round trip. Separate statements keep the plan of a
+// single subject, whatever the shop's view is, and each has its own time-out.
+func forEach[S, T any](
+	ctx context.Context, run func(context.Context, *pgx.Batch) error, of []S, sql string, args func(S) []any, scan pgx.RowToFunc[T],
+) ([][]T, error) {
+	found := make([][]T, len(of))
+	var batch pgx.Batch
+	for i, subject := range of {
+		batch.Queue(sql, args(subject)...).Query(func(rows pgx.Rows) (err error) {
+			found[i], err = pgx.CollectRows(rows, scan)
+			return err
+		})
+	}
+	return found, run(ctx, &batch)
+}
+
+func (s *Store) runBatch(ctx context.Context, batch *pgx.Batch) error {
+	return s.pool.SendBatch(ctx, batch).Close()
+}
+
 // querier is a pool, a connection or a transaction.
 type querier = claims.Querier

@@ -199,17 +199,18 @@ func refuseOpenSupplies(ctx context.Context, tx pgx.Tx, v reservation.VersionID)
 
 // SuppliedUnits sums up all supplies that were ever booked.
 func (s *Store) SuppliedUnits(ctx context.Context) (added, withdrawn float64, err error) {
-	err = s.pool.QueryRow(ctx, `SELECT coalesce(sum(added), 0)::float8, coalesce(sum(withdrawn), 0)::float8 FROM seckill.scope`).Scan(&added, &withdrawn)
+	err = s.pool.QueryRow(ctx, `SELECT coalesce(sum(added), 0)::float8, coalesce(sum(withdrawn), 0)::float8 FROM seckill.scope
+		WHERE added > 0 OR withdrawn > 0`).Scan(&added, &withdrawn)
 	return added, withdrawn, failed("sum up the supplies", err)
 }
 
 // SuppliedVersions lists the live versions that have supplies and are not closed.
 func (s *Store) SuppliedVersions(ctx context.Context) ([]probe.SuppliedVersion, error) {
 	return collect(ctx, s, "list the versions with supplies", pgx.RowToStructByPos[probe.SuppliedVersion], `
-		SELECT a.activity_id, a.sku_id, a.activity_version, sum(added)::bigint, sum(withdrawn)::bigint, allocated + sum(added - withdrawn)::bigint,
+		SELECT s.activity_id, s.sku_id, s.activity_version, sum(added)::bigint, sum(withdrawn)::bigint, allocated + sum(added - withdrawn)::bigint,
 		       (SELECT count(*) FROM seckill.stock_supply AS t WHERE t.state IN ('PLANNED', 'OUT')
-		        AND (t.activity_id, t.sku_id, t.activity_version) = (a.activity_id, a.sku_id, a.activity_version))
-		FROM seckill.scope_allocation AS a JOIN seckill.scope AS s USING (activity_id, sku_id, activity_version)
-		WHERE allocated IS NOT NULL AND retention_until > least(clock_timestamp(), $1)
-		GROUP BY 1, 2, 3 HAVING bool_or(s.state <> 'CLOSED') ORDER BY 1, 2, 3`, time.Now())
+		        AND (t.activity_id, t.sku_id, t.activity_version) = (s.activity_id, s.sku_id, s.activity_version))
+		FROM `+scopesWithVersions+`
+		WHERE allocated IS NOT NULL AND retention_until > least(statement_timestamp(), $1)
+		GROUP BY 1, 2, 3, allocated HAVING bool_or(s.state <> 'CLOSED') ORDER BY 1, 2, 3`, time.Now())
 }

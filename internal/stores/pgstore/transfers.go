@@ -18,14 +18,14 @@ import (
 func (s *Store) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error) {
 	const action = "list the versions for transfers"
 	rows, err := s.pool.Query(ctx, `
-		SELECT a.activity_id, a.sku_id, a.activity_version, coalesce(a.allocated, a.total), a.buckets, s.starts_at, s.ends_at, s.retention_until, clock_timestamp(),
+		SELECT s.activity_id, s.sku_id, s.activity_version, coalesce(a.allocated, a.total), a.buckets, s.starts_at, s.ends_at, s.retention_until, clock_timestamp(),
 		       `+bucketColumns+`
-		FROM seckill.scope_allocation AS a JOIN seckill.scope AS s USING (activity_id, sku_id, activity_version)
-		WHERE ($1 = '' OR a.activity_id = $1) AND ($2 = '' OR a.sku_id = $2) AND ($4::bigint IS NULL OR a.activity_version = $4)
-		  AND s.retention_until > least(clock_timestamp(), $7) + $3 AND (NOT $5 OR a.buckets > 1)
+		FROM `+scopesWithVersions+`
+		WHERE `+chosenSKUs+` AND ($4::bigint IS NULL OR s.activity_version = $4)
+		  AND s.retention_until > least(statement_timestamp(), $7) + $3 AND (NOT $5 OR a.buckets > 1)
 		  AND (NOT $6 OR EXISTS (SELECT FROM `+journal+`
-		       WHERE (t.activity_id, t.sku_id, t.activity_version) = (a.activity_id, a.sku_id, a.activity_version)))
-		ORDER BY a.activity_id, a.sku_id, a.activity_version, s.bucket_id`,
+		       WHERE (t.activity_id, t.sku_id, t.activity_version) = (s.activity_id, s.sku_id, s.activity_version)))
+		ORDER BY s.activity_id, s.sku_id, s.activity_version, s.bucket_id`,
 		f.ActivityID, f.SKUID, reconcile.RetentionMargin, f.Version, f.Several, f.Journalled, time.Now())
 	if err != nil {
 		return nil, failed(action, err)
@@ -207,6 +207,6 @@ func (s *Store) OpenTransfers(ctx context.Context) (pending int, oldest time.Dur
 		SELECT count(*), coalesce(extract(epoch FROM clock_timestamp() - min(t.created_at)), 0)::float8
 		FROM `+journal+` JOIN seckill.scope AS s ON s.bucket_id = greatest(t.donor_bucket, t.receiver_bucket)
 		     AND (s.activity_id, s.sku_id, s.activity_version) = (t.activity_id, t.sku_id, t.activity_version)
-		WHERE t.state IN ('PLANNED', 'OUT') AND s.retention_until > least(clock_timestamp(), $1)`, time.Now()).Scan(&pending, &seconds)
+		WHERE t.state IN ('PLANNED', 'OUT') AND s.retention_until > least(statement_timestamp(), $1)`, time.Now()).Scan(&pending, &seconds)
 	return pending, time.Duration(seconds * float64(time.Second)), failed("count open transfers", err)
 }

@@ -118,6 +118,15 @@ func (r heldRows) Close() {
 	r.release()
 }
 
+// runBatch sends a batch, whose callbacks take the results.
+func (y *yieldingTx) runBatch(ctx context.Context, batch *pgx.Batch) error {
+	if err := y.use(); err != nil {
+		return err
+	}
+	defer y.mu.Unlock()
+	return y.tx.SendBatch(ctx, batch).Close()
+}
+
 // QueryRow is that of [pgx.Tx], but runs the query when the row is scanned.
 func (y *yieldingTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	return scanFunc(func(dest ...any) error {

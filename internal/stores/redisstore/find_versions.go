@@ -38,15 +38,31 @@ func (s *Store) Buckets(ctx context.Context, v reservation.VersionID) ([]ScopeKe
 	return all[:count], nil
 }
 
-// OtherVersions finds the versions of a SKU that Redis holds beside the given ones. Unlike [Store.Unregistered] it
+// OtherVersions finds the versions of each SKU that Redis holds beside the given ones. Unlike [Store.Unregistered] it
 // also looks below the oldest of them and above current_version, since a shop's own tool leaves versions there.
-func (s *Store) OtherVersions(ctx context.Context, k reconcile.SKU) ([]reconcile.Version, error) {
-	var held reconcile.UnregisteredReply
-	var suspects []suspect
-	for _, n := range numbersNear(k, s.currentVersions(ctx, []string{k.ActivityID})[0].number) {
-		suspects = append(suspects, suspect{&held, reservation.Scope{ActivityID: k.ActivityID, SKUID: k.SKUID, Version: n}})
+func (s *Store) OtherVersions(ctx context.Context, skus []reconcile.SKU) ([][]reconcile.Version, []error) {
+	activities := make([]string, len(skus))
+	for i, k := range skus {
+		activities[i] = k.ActivityID
 	}
-	if s.findHeld(ctx, suspects); held.Err != nil {
+	held := make([]reconcile.UnregisteredReply, len(skus))
+	var suspects []suspect
+	for i, current := range s.currentVersions(ctx, activities) {
+		for _, n := range numbersNear(skus[i], current.number) {
+			suspects = append(suspects, suspect{&held[i], reservation.Scope{ActivityID: skus[i].ActivityID, SKUID: skus[i].SKUID, Version: n}})
+		}
+	}
+	s.findHeld(ctx, suspects)
+	versions, errs := make([][]reconcile.Version, len(skus)), make([]error, len(skus))
+	for i := range skus {
+		versions[i], errs[i] = s.describeHeld(ctx, held[i])
+	}
+	return versions, errs
+}
+
+// describeHeld reads the buckets and the start of each version that was found.
+func (s *Store) describeHeld(ctx context.Context, held reconcile.UnregisteredReply) ([]reconcile.Version, error) {
+	if held.Err != nil {
 		return nil, held.Err
 	}
 	var versions []reconcile.Version

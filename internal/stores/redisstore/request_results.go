@@ -38,6 +38,24 @@ func (s *Store) ResultPages(ctx context.Context, requests []reconcile.ShardReque
 	return replies
 }
 
+// ShardSizes is part of [reconcile.ShardSizes].
+func (s *Store) ShardSizes(ctx context.Context, scope reservation.Scope) []int {
+	pipe := s.reading.Pipeline()
+	lengths := make([]*redis.IntCmd, reservation.RequestShards)
+	for shard := range lengths {
+		lengths[shard] = pipe.HLen(ctx, s.keys.RequestShard(scope, shard))
+	}
+	s.exec(ctx, pipe)
+	sizes := make([]int, len(lengths))
+	for shard, n := range lengths {
+		if n.Err() != nil {
+			return nil
+		}
+		sizes[shard] = int(n.Val())
+	}
+	return sizes
+}
+
 // Results reads single request results.
 func (s *Store) Results(ctx context.Context, results []reconcile.RequestResult) []reconcile.ResultReply {
 	replies := make([]reconcile.ResultReply, len(results))

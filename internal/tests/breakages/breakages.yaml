@@ -17,8 +17,8 @@
 
 - name: move stock while PostgreSQL has changed
   file: internal/authority/guard.go
-  find: err == nil && check.Halted
-  replace: err == nil && check.Halted && false
+  find: "err != nil || !check.Halted"
+  replace: "err != nil || !check.Halted || true"
   package: internal/authority
   test: TestAfterASwapTheIdentityIsSavedUnderTheNewName
 

@@ -641,6 +641,10 @@ show.order_of:
 report.no_scopes:
   en: 'No scope was compared: there is none within its retention.'
   zh: 保留期内没有库存桶，未作比对。
+report.resting:
+  en: '{n} scopes of ended sales stand still and were consistent within the last hour. `reconciler reconcile` compares them now.'
+  one: '1 scope of an ended sale stands still and was consistent within the last hour. `reconciler reconcile` compares it now.'
+  zh: 已结束活动的 {n} 个库存桶没有变化，且最近一小时内比对一致。如需立即比对，请执行 `reconciler reconcile`。
 report.unread:
   en: no scope could be read
   zh: 所有库存桶都无法读取

@@ -1,0 +1,54 @@
+package runs_test
+
+import (
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reconcile"
+)
+
+func TestOnlyConsistentRoutineReportsAreDeleted(t *testing.T) {
+	t.Parallel()
+	runner, fault := started(t)
+	dir := t.TempDir()
+	runner.Archive = runs.Archive(dir)
+	run := func(routine bool) string {
+		q := request(reconcile.Options{})
+		q.Routine = routine
+		out, err := runner.Run(t.Context(), q)
+		if err != nil || out.NotStored != nil {
+			t.Fatalf("%v: %+v", err, out)
+		}
+		return out.Report.RunID
+	}
+	want := func(keep time.Duration, ids ...string) {
+		t.Helper()
+		if err := runner.DeleteRoutineReports(t.Context(), keep, dir); err != nil {
+			t.Fatal(err)
+		}
+		stored, err := runner.Store.Runs(t.Context(), pgstore.RunFilter{})
+		var left []string
+		for _, r := range slices.Backward(stored) {
+			left = append(left, r.ID)
+		}
+		if diff := cmp.Diff(ids, left); diff != "" || err != nil {
+			t.Errorf("keeping %s: %v (-want +got):\n%s", keep, err, diff)
+		}
+		if files, err := os.ReadDir(dir); err != nil || len(files) != 2*len(ids) {
+			t.Errorf("keeping %s: %d files of %d reports: %v", keep, len(files), len(ids), err)
+		}
+	}
+	byHand, older, newest := run(false), run(true), run(true)
+	want(0, byHand, older, newest)
+	want(time.Hour, byHand, older, newest)
+	want(time.Microsecond, byHand, newest)
+	fault()
+	drift, driftAgain := run(true), run(true)
+	want(time.Microsecond, byHand, drift, driftAgain)
+}

@@ -1,0 +1,45 @@
+package scale_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// switchedOver is a halt after a switchover, over scopes that Redis and the registry have.
+type switchedOver struct {
+	pass.Scopes
+	scopes []reservation.Scope
+	lifted bool
+}
+
+func (c *switchedOver) Workable(context.Context) (pass.Workable, error) {
+	return pass.Workable{Scopes: c.scopes}, nil
+}
+
+func (*switchedOver) Unregistered(context.Context) ([]reservation.Scope, []error) { return nil, nil }
+
+func (*switchedOver) ChangedTasks(context.Context) (map[int64]time.Time, error) {
+	return map[int64]time.Time{1: {}}, nil
+}
+
+func (c *switchedOver) LiftChanged(context.Context, map[int64]time.Time, int) error {
+	c.lifted = true
+	return nil
+}
+
+func TestScopesThatNeverReleasedAreNotWalked(t *testing.T) {
+	s := newShop(t)
+	const n = 20
+	halt := &switchedOver{scopes: s.create(n, 1)}
+	s.reserve(halt.scopes, "sold", 2, ordered...)
+	refencer := &fencer.Refencer{Claims: s.postgres, Released: s.redis, Tasks: s.postgres, Changed: halt, Registered: halt, Scopes: halt}
+	s.wantEach("refencing", n, 1, func() { s.must(errOf(refencer.Pass(t.Context()))) })
+	if !halt.lifted {
+		t.Error("the halt stays")
+	}
+}

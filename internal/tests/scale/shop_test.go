@@ -1,0 +1,179 @@
+package scale_test
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }
+
+// shop is one activity in a database of its own. Its stores count their round trips.
+type shop struct {
+	t        *testing.T
+	activity string
+	url      string
+	redis    *redisstore.Store
+	postgres *pgstore.Store
+	db       *pgx.Conn // as the superuser
+	trips    trips
+	skus     int
+}
+
+func newShop(t *testing.T) *shop {
+	t.Helper()
+	t.Parallel()
+	stack := stacktest.Shared(t)
+	s := &shop{t: t, activity: stacktest.Scope(t).ActivityID, url: stacktest.Database(t, stack)}
+	var clients *redisstore.Clients
+	s.redis, clients = saletest.Store(t, saletest.Redis(stack.Redis().Addr()), stacktest.Patience)
+	clients.Limit(redisstore.NewLimiter(100)) // it cuts long pipelines into several round trips, and never waits
+	clients.Reading.AddHook(&s.trips)
+	clients.Mutating.AddHook(&s.trips)
+	s.postgres = s.open(0)
+	var err error
+	s.db, err = pgx.Connect(t.Context(), s.url)
+	s.must(err)
+	t.Cleanup(func() { _ = s.db.Close(context.WithoutCancel(t.Context())) })
+	return s
+}
+
+func (s *shop) open(conns int) *pgstore.Store {
+	s.t.Helper()
+	settings := saletest.Postgres(s.url)
+	settings.MaxConns = conns
+	store, err := pgstore.Open(s.t.Context(), settings, func(c *pgx.ConnConfig) { c.Tracer = &s.trips })
+	s.must(err)
+	s.t.Cleanup(store.Close)
+	return store
+}
+
+func (s *shop) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *shop) exec(sql string, args ...any) {
+	s.t.Helper()
+	_, err := s.db.Exec(s.t.Context(), sql, args...)
+	s.must(err)
+}
+
+// create opens n more SKUs, as `scope create --file` does.
+func (s *shop) create(n int, version int64) (scopes []reservation.Scope) {
+	s.t.Helper()
+	specs := make([]sales.Spec, n)
+	for i := range specs {
+		specs[i] = sales.Spec{
+			ActivityID: s.activity, SKUID: fmt.Sprint("s", s.skus+i), Version: version, Total: 1000, Buckets: 1,
+			StartsAt: time.Now().Add(-time.Minute), EndsAt: time.Now().Add(time.Hour), Retention: sales.DefaultRetention, StartsRelative: true,
+		}
+		scopes = append(scopes, specs[i].Scopes()...)
+	}
+	s.skus += n
+	m := &sales.Manager{Redis: s.redis, Registry: s.postgres}
+	_, err := m.Preview(s.t.Context(), specs)
+	s.must(err)
+	s.must(m.CreateAll(s.t.Context(), specs, "test", nil))
+	return scopes
+}
+
+// reserve makes n reservations in each scope, and takes them along the statuses. Those that end as ORDER_CREATED get
+// their orders.
+func (s *shop) reserve(scopes []reservation.Scope, name string, n int, path ...reservation.Status) {
+	s.t.Helper()
+	batch := s.redis.Writer().Batch()
+	var skus, ids []string
+	for _, scope := range scopes {
+		for i := range n {
+			id := fmt.Sprint(name, "-", scope.SKUID, "-", i)
+			skus, ids = append(skus, scope.SKUID), append(ids, id)
+			batch.Reserve(scope, lua.ReserveArgs{RequestID: id, ReservationID: id, UserID: id, TTLMS: 900_000, SchemaVersion: 1, MessageID: reservation.MessageID(id)})
+			for _, status := range path {
+				args := lua.TransitionArgs{ReservationID: id, Target: status}
+				if status == reservation.StatusOrderCreated {
+					args.OrderID = id
+				}
+				batch.Transition(scope, args)
+			}
+		}
+	}
+	s.must(batch.Run(s.t.Context()))
+	if len(path) > 0 && path[len(path)-1] == reservation.StatusOrderCreated {
+		s.order(skus, ids, "PAID")
+		s.exec(`UPDATE shop.stock SET sold = sold + $2 WHERE sku_id = ANY ($1)`, skus, n)
+	}
+}
+
+func (s *shop) order(skus, ids []string, status string) {
+	s.t.Helper()
+	s.exec(`INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status)
+		SELECT id, id, id, $1, sku, 1, 0, id, $4 FROM unnest($2::text[], $3::text[]) AS o (sku, id)`, s.activity, skus, ids, status)
+}
+
+// returned gives each scope a cancelled order whose unit is on sale again.
+func (s *shop) returned(scopes []reservation.Scope) {
+	s.t.Helper()
+	var skus, ids []string
+	for _, scope := range scopes {
+		skus, ids = append(skus, scope.SKUID), append(ids, "returned-"+scope.SKUID)
+	}
+	s.order(skus, ids, "CANCELLED")
+}
+
+// wantEach fails unless work takes fewer round trips than most for each of n things.
+func (s *shop) wantEach(what string, n int, most float64, work func()) {
+	s.t.Helper()
+	before := s.trips.Load()
+	work()
+	each := float64(s.trips.Load()-before) / float64(n)
+	if s.t.Logf("%s: %.2f round trips each", what, each); each >= most {
+		s.t.Errorf("want under %g", most)
+	}
+}
+
+// trips counts round trips, as a hook of Redis and a tracer of PostgreSQL.
+type trips struct{ atomic.Int64 }
+
+func (*trips) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+func (n *trips) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		n.Add(1)
+		return next(ctx, cmd)
+	}
+}
+
+func (n *trips) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		n.Add(1)
+		return next(ctx, cmds)
+	}
+}
+
+func (*trips) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
+	return ctx
+}
+
+func (*trips) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
+	return ctx
+}
+
+func (n *trips) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData)   { n.Add(1) }
+func (n *trips) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData)   { n.Add(1) }
+func (*trips) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}

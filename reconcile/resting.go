@@ -1,0 +1,94 @@
+package reconcile
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// restFor is how long after its end a sale begins to rest, and how long it then goes without a comparison. Only a
+// change that Redis does not show, such as an edited order, stays unseen for that long.
+const restFor = time.Hour
+
+// standstill is what a scope showed when it was last found consistent.
+type standstill struct {
+	bucket Bucket
+	stock  Stock
+	state  string
+}
+
+// standstillOf is nil unless the scopes have ended and were read, and nothing waits in them.
+func (r *run) standstillOf(scopes []*scopeReading) []standstill {
+	var still []standstill
+	for _, s := range scopes {
+		ended := !s.Version.EndsAt.IsZero() && r.began.Sub(s.Version.EndsAt) > restFor
+		if !ended || s.Failed() || s.Stock == nil || s.Stock.Expiry+s.Stock.SendPending > 0 {
+			return nil
+		}
+		still = append(still, standstill{s.Bucket, *s.Stock, s.State})
+	}
+	return still
+}
+
+// noteStandstills lets those SKUs rest in which this run has compared everything and found nothing.
+func (r *run) noteStandstills(next map[skuName]turn) {
+	if !r.options.mayRest() {
+		return
+	}
+	troubled := map[skuName]bool{}
+	for _, f := range r.report.Findings {
+		troubled[skuName{f.Scope.ActivityID, f.Scope.SKUID}] = true
+	}
+	for _, i := range r.report.Incomplete {
+		if i.Scope == nil {
+			return
+		}
+		troubled[skuName{i.Scope.ActivityID, i.Scope.SKUID}] = true
+	}
+	for _, sku := range r.skus {
+		if at, read := r.turns[nameOf(sku)]; read && !troubled[nameOf(sku)] {
+			at.still = r.standstillOf(r.latestOf(sku))
+			next[nameOf(sku)] = at
+		}
+	}
+}
+
+func (r *run) latestOf(sku SKU) (scopes []*scopeReading) {
+	for _, v := range sku.Versions {
+		for _, b := range v.Buckets {
+			if s := r.latest[sku.Scope(v, b)]; s != nil {
+				scopes = append(scopes, s)
+			}
+		}
+	}
+	return scopes
+}
+
+func (o Options) mayRest() bool { return o.RestEnded && o.Filter.All() && len(o.Checks) == 0 }
+
+// withoutResting drops the SKUs that were consistent a short while ago, and of which Redis and the registry still show
+// the same. That costs no read of their orders.
+func (r *run) withoutResting(ctx context.Context, readings []*skuReading) []*skuReading {
+	candidates := slices.DeleteFunc(slices.Clone(readings), func(k *skuReading) bool {
+		last := r.options.turns[nameOf(k.SKU)]
+		return !r.options.mayRest() || last.still == nil || r.began.Sub(last.readAt) >= restFor
+	})
+	resting := map[skuName]bool{}
+	for g := range inGroups(group(candidates).unread()) {
+		if !r.reader.ReadAuthority(ctx, g.counts()...) {
+			break
+		}
+		r.reader.ReadStocks(ctx, g.where(func(s *scopeReading) bool { return !s.Failed() }))
+		r.reader.readUnregistered(ctx, g)
+		for _, k := range g {
+			if k.versionsRead && len(k.unregistered) == 0 && slices.Equal(r.standstillOf(k.Scopes), r.options.turns[nameOf(k.SKU)].still) {
+				resting[nameOf(k.SKU)] = true
+				r.report.Resting += len(k.Scopes)
+			}
+		}
+		if !slices.ContainsFunc(g, (*skuReading).partlyRead) { // the next group would wait for the same time-out
+			break
+		}
+	}
+	return slices.DeleteFunc(readings, func(k *skuReading) bool { return resting[nameOf(k.SKU)] })
+}
