@@ -22,9 +22,13 @@ check_vulnerabilities() {
 		echo 'release: a library has a known vulnerability. Raise it in go.mod to the version that is named above.' >&2
 		return 1
 	fi
-	mending=$(sed -n 's/^ *Fixed in: .*@\(go[0-9].*\)$/\1/p' <<<"$report" | sort -V | tail -1)
-	warning="warning: the standard library of $("${GO:-go}" env GOVERSION) has $(grep -c '^Vulnerability #' <<<"$report") known vulnerabilities that this program"
-	warning+=" can reach. ${mending:-No Go yet} mends them${mending:+: build again with GOTOOLCHAIN=$mending}."
+	mending=$(sed -n 's/^ *Fixed in: .*@\(go[0-9].*\)$/\1/p' <<<"$report" | sort -V)
+	warning="warning: the program can reach $(grep -c '^Vulnerability #' <<<"$report") known vulnerabilities in the standard library of $("${GO:-go}" env GOVERSION)."
+	if [[ -n $mending ]]; then
+		warning+=" $(tail -1 <<<"$mending") mends $(wc -l <<<"$mending") of them: build again with that Go."
+	else
+		warning+=' No Go mends them yet.'
+	fi
 	echo "$warning" >&2
 }
 
