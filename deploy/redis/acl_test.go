@@ -409,7 +409,7 @@ func TestEachLackedRightIsNamed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, right := range strings.Fields(regexp.MustCompile(`user seckill-daemon .*`).FindString(string(text))) {
+		for right := range strings.FieldsSeq(regexp.MustCompile(`user seckill-daemon .*`).FindString(string(text))) {
 			ofCluster := right == "+asking" || strings.HasPrefix(right, "+cluster")
 			if right[0] != '+' || slices.Contains(others, right) || ofCluster && !s.target.Cluster {
 				continue

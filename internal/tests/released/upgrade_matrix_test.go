@@ -4,8 +4,6 @@ package released
 
 import (
 	"flag"
-	"maps"
-	"slices"
 	"strings"
 	"testing"
 
@@ -57,8 +55,7 @@ func compare(t *testing.T, from release, before, after []*outcome) {
 			t.Errorf("after the upgrade, `%s` ends with %d, not %d\n%s", now.step, now.status, now.want, now.output)
 			continue
 		}
-		lost := slices.DeleteFunc(slices.Sorted(maps.Keys(old.shape)), func(part string) bool { return now.shape[part] })
-		if len(lost) > 0 && old.status == now.status {
+		if lost := old.shape.lostIn(now.shape); len(lost) > 0 && old.status == now.status {
 			t.Errorf("after the upgrade, the result of `%s` lacks %q\n%s", now.step, lost, now.output)
 		}
 	}

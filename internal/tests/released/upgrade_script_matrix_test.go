@@ -3,9 +3,9 @@
 package released
 
 import (
-	"fmt"
 	"net/http"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/seckill/reconciler/internal/demo/shop"
@@ -62,9 +62,9 @@ func (v *visit) sell() {
 	}
 	ordered, rejected := reserve("ann"), reserve("bob")
 	v.values["$ORDERED"], v.values["$REJECTED"] = ordered.ID, rejected.ID
-	v.values["$BUCKET"], v.values["$TAG"] = fmt.Sprint(ordered.Scope().Bucket), ordered.Scope().Tag()
+	v.values["$BUCKET"], v.values["$TAG"] = strconv.FormatInt(ordered.Scope().Bucket, 10), ordered.Scope().Tag()
 	const order = `INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id) VALUES `
-	v.query("consumer", `SELECT * FROM seckill.claim_reservation('$ORDERED', '$A-1', '$TAG', 'ann')`)
+	v.query("consumer", `SELECT outcome, order_id, won FROM seckill.claim_reservation('$ORDERED', '$A-1', '$TAG', 'ann')`)
 	v.query("consumer", order+`('$A-1', '$ORDERED', '$A-ann', '$A', '1', 1, $BUCKET, 'ann')`)
 	v.query("consumer", `UPDATE shop.stock SET sold = sold + 1 WHERE activity_id = '$A'`)
 	v.query("consumer", `SELECT seckill.reject_reservation('$REJECTED', 'no_stock')`)
@@ -83,7 +83,9 @@ func (v *visit) sell() {
 }
 
 func (v *visit) callTheDaemon() {
-	v.run("job run fencer --wait 5m")
+	for _, job := range []string{"scanner", "fencer", "compensator", "transfer"} { // so that the last run of each has found nothing
+		v.run("job run --wait 5m " + job)
+	}
 	v.scrape("seckill_lease_held", "seckill_scopes", "seckill_job_last_success_timestamp_seconds")
 	for _, path := range []string{
 		"/healthz", "/readyz", "/api/v1/status", "/api/v1/mode", "/api/v1/scopes?activity=$A", "/api/v1/tasks", "/api/v1/reports",
@@ -114,7 +116,7 @@ func (v *visit) operate() {
 	v.run("scope show --activity $A --sku 1 --version 9").ends(1)
 	v.query("daemon", `SELECT reservation_id, outcome, order_id, claimed_at FROM seckill.reservation_claim`)
 	v.query("daemon", `SELECT at, login, actor, action, scope, subject, reason, detail FROM seckill.audit_log`)
-	v.query("daemon", `SELECT * FROM seckill.order_evidence`)
+	v.query("daemon", `TABLE seckill.order_evidence`)
 }
 
 func (v *visit) compare() {

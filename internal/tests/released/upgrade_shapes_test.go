@@ -3,7 +3,9 @@ package released
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -12,7 +14,17 @@ import (
 // It may grow.
 type shape map[string]bool
 
-// shapeOfJSON has the path of every field, and its type unless it is null. It reads JSON Lines too.
+// lostIn lists what a later result lacks. Whether a single value is null depends on the data, so that is no loss.
+// A list or an object that becomes null is one.
+func (s shape) lostIn(later shape) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(part string) bool {
+		path, kind, _ := strings.Cut(part, " is ")
+		single := kind == "string" || kind == "float64" || kind == "bool"
+		return later[part] || kind == "<nil>" || single && later[path+" is <nil>"]
+	})
+}
+
+// shapeOfJSON has the path of every field, and its type. It reads JSON Lines too.
 func shapeOfJSON(text string) shape {
 	s := shape{}
 	for decoder := json.NewDecoder(strings.NewReader(text)); ; {
@@ -25,10 +37,7 @@ func shapeOfJSON(text string) shape {
 }
 
 func (s shape) addJSON(path string, value any) {
-	s[path] = true
-	if value != nil {
-		s[fmt.Sprintf("%s is %T", path, value)] = true
-	}
+	s[path], s[fmt.Sprintf("%s is %T", path, value)] = true, true
 	switch value := value.(type) {
 	case map[string]any:
 		for name, field := range value {
@@ -78,6 +87,8 @@ func TestShapesTellABreakFromAnAddition(t *testing.T) {
 		{shapeOfJSON, `{"a": [{"b": 1}], "c": null}`, `{"a": [{"b": 2, "new": 3}], "c": "x"}`, true},
 		{shapeOfJSON, `{"a": [{"b": 1}]}`, `{"a": [{"renamed": 1}]}`, false},
 		{shapeOfJSON, `{"a": 1}`, `{"a": "1"}`, false},
+		{shapeOfJSON, `{"a": "x"}`, `{"a": null}`, true},
+		{shapeOfJSON, `{"a": null}`, `{}`, false},
 		{shapeOfJSON, `{"a": []}`, `{"a": null}`, false},
 		{shapeOfJSON, "{}\n{\"a\": 1}", "{}", false},
 		{shapeOfJSON, `{}`, "warning: x\n{}", false},
@@ -86,12 +97,8 @@ func TestShapesTellABreakFromAnAddition(t *testing.T) {
 		{metrics, `m{kind="a b"} 1`, `m{kind="c"} 2`, true},
 		{metrics, `m{kind="a"} 1`, `m{sort="a"} 1`, false},
 	} {
-		holds, after := true, tt.of(tt.after)
-		for part := range tt.of(tt.before) {
-			holds = holds && after[part]
-		}
-		if holds != tt.holds {
-			t.Errorf("from %s to %s: the shape holds: %v", tt.before, tt.after, holds)
+		if lost := tt.of(tt.before).lostIn(tt.of(tt.after)); (len(lost) == 0) != tt.holds {
+			t.Errorf("from %s to %s: lost %q", tt.before, tt.after, lost)
 		}
 	}
 }
