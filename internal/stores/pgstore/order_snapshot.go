@@ -32,7 +32,7 @@ func (s *Store) freeze(ctx context.Context) (*frozenOrders, error) {
 	if err != nil {
 		return nil, failed(action, err)
 	}
-	return &frozenOrders{tx: newYieldingTx(ctx, tx, s.yieldEvery)}, nil
+	return &frozenOrders{tx: newYieldingTx(ctx, tx, s.pool, s.yieldEvery)}, nil
 }
 
 // closeTimeout bounds the end of a view whose context has ended already.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -19,8 +20,11 @@ var ErrGaveWay = errors.New("the reading of the orders was ended, because a chan
 // So it asks at intervals whether anybody waits for it, and ends if so. The question also keeps the session from
 // being idle. If the process is suspended or cut off, the questions stop and the server ends the session.
 type yieldingTx struct {
-	stop    context.CancelFunc
-	watched chan struct{} // closed when watch has returned
+	stop      context.CancelFunc
+	watched   chan struct{} // closed when watch has returned
+	others    querier       // other connections, for the question while this one is in use
+	conn      *pgconn.PgConn
+	cancelled atomic.Bool // a statement was cancelled to give way
 
 	mu    sync.Mutex // held while the connection is in use
 	tx    pgx.Tx
@@ -28,8 +32,8 @@ type yieldingTx struct {
 	ended error // why tx is of no more use
 }
 
-func newYieldingTx(ctx context.Context, tx pgx.Tx, every time.Duration) *yieldingTx {
-	y := &yieldingTx{tx: tx, watched: make(chan struct{})}
+func newYieldingTx(ctx context.Context, tx pgx.Tx, others querier, every time.Duration) *yieldingTx {
+	y := &yieldingTx{tx: tx, conn: tx.Conn().PgConn(), others: others, watched: make(chan struct{})}
 	ctx, y.stop = context.WithCancel(context.WithoutCancel(ctx))
 	go y.watch(ctx, every)
 	return y
@@ -44,7 +48,7 @@ func (y *yieldingTx) watch(ctx context.Context, every time.Duration) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			if y.yield(ctx) {
+			if y.yield(ctx, every) {
 				return
 			}
 		}
@@ -52,23 +56,49 @@ func (y *yieldingTx) watch(ctx context.Context, every time.Duration) {
 }
 
 // yield ends the transaction if it is in somebody's way or has failed, and reports whether it did.
-func (y *yieldingTx) yield(ctx context.Context) bool {
-	y.mu.Lock()
+func (y *yieldingTx) yield(ctx context.Context, patience time.Duration) bool {
+	if !y.mu.TryLock() {
+		y.cancelIfInTheWay(ctx, patience)
+		return false
+	}
 	defer y.mu.Unlock()
-	if y.ended = y.inTheWay(ctx); y.ended != nil {
+	if y.ended = y.explain(y.inTheWay(ctx)); y.ended != nil {
 		_ = y.tx.Rollback(ctx) // nothing was written, and a connection that is broken is dropped
 	}
 	return y.ended != nil
+}
+
+// blocksSQL asks whether a session, or else this one, keeps another from locking a table. CREATE INDEX CONCURRENTLY
+// waits for the transaction and not for a table, and holds up no order.
+const blocksSQL = `SELECT EXISTS (SELECT FROM pg_locks
+	WHERE CASE WHEN NOT granted AND locktype = 'relation' THEN coalesce($1::bigint, pg_backend_pid()) = ANY (pg_blocking_pids(pid)) END)`
+
+// cancelIfInTheWay ends the statements that are under way, which may be a batch of hundreds. The server then drops the
+// transaction's locks. If the question fails, it is asked again at the next interval.
+func (y *yieldingTx) cancelIfInTheWay(ctx context.Context, patience time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	var blocking bool
+	if y.others.QueryRow(ctx, blocksSQL, int64(y.conn.PID())).Scan(&blocking) == nil && blocking {
+		y.cancelled.Store(true)
+		_ = y.conn.CancelRequest(ctx)
+	}
+}
+
+// explain names the reason for the error of a cancelled statement.
+func (y *yieldingTx) explain(err error) error {
+	if err != nil && y.cancelled.Load() {
+		return ErrGaveWay
+	}
+	return err
 }
 
 func (y *yieldingTx) inTheWay(ctx context.Context) error {
 	if !y.read {
 		return y.tx.Conn().Ping(ctx) // a query would take the snapshot before the caller wants it
 	}
-	// CREATE INDEX CONCURRENTLY waits for the transaction and not for a table, and holds up no order.
 	var blocking bool
-	err := y.tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_locks
-		WHERE CASE WHEN NOT granted AND locktype = 'relation' THEN pg_backend_pid() = ANY (pg_blocking_pids(pid)) END)`).Scan(&blocking)
+	err := y.tx.QueryRow(ctx, blocksSQL, nil).Scan(&blocking)
 	if blocking {
 		return ErrGaveWay
 	}
@@ -124,7 +154,7 @@ func (y *yieldingTx) runBatch(ctx context.Context, batch *pgx.Batch) error {
 		return err
 	}
 	defer y.mu.Unlock()
-	return y.tx.SendBatch(ctx, batch).Close()
+	return y.explain(y.tx.SendBatch(ctx, batch).Close())
 }
 
 // QueryRow is that of [pgx.Tx], but runs the query when the row is scanned.
@@ -134,7 +164,7 @@ func (y *yieldingTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.
 			return err
 		}
 		defer y.mu.Unlock()
-		return y.tx.QueryRow(ctx, sql, args...).Scan(dest...)
+		return y.explain(y.tx.QueryRow(ctx, sql, args...).Scan(dest...))
 	})
 }
 

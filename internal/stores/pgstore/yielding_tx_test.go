@@ -56,6 +56,33 @@ func TestASnapshotGivesWayToTheShop(t *testing.T) {
 	}
 }
 
+// The comparison is in the middle of a statement that would take an hour.
+func TestASlowReadingGivesWayToTheShop(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	shop := connect(t, db.url)
+	if err := order(t.Context(), shop, db.scope, "r1"); err != nil {
+		t.Fatal(err)
+	}
+	exec(t, shop, `DO $$ BEGIN EXECUTE format('CREATE OR REPLACE VIEW seckill.order_evidence AS SELECT * FROM (%s) AS o WHERE pg_sleep(3600) IS NOT NULL',
+		rtrim(pg_get_viewdef('seckill.order_evidence'), ';')); END $$`)
+	view, err := open(t, config.Postgres{URL: db.as(t, "seckill_daemon"), StatementTimeout: time.Hour}).Freeze(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer view.Close()
+	read := make(chan error)
+	go func() {
+		_, err := view.Match(t.Context(), []string{"r1"})
+		read <- err
+	}()
+	awaitTrue(t, shop, `SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'`)
+	exec(t, shop, alterOrders)
+	if err := <-read; err == nil {
+		t.Error("the reading went on to its end")
+	}
+}
+
 // A server that waits to write heeds neither statement_timeout nor the time-out of idle transactions.
 func TestASessionThatStopsReadingEnds(t *testing.T) {
 	t.Parallel()
