@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -11,7 +12,7 @@ import (
 const deletedAtOnce = 100
 
 // DeleteRoutineReports deletes consistent reports of routine runs that are older than keep, and their files in dir.
-// A keep of 0 keeps all. Any other report may be evidence, and goes only by a purge.
+// A keep of 0 keeps all. Any other report, and one of a repair, may be evidence, and goes only by a purge.
 func (r *Runner) DeleteRoutineReports(ctx context.Context, keep time.Duration, dir string) error {
 	if keep <= 0 {
 		return nil
@@ -23,8 +24,8 @@ func (r *Runner) DeleteRoutineReports(ctx context.Context, keep time.Duration, d
 	var stuck error
 	for _, id := range ids { // files first: only the row says that they may go
 		for ending := range formats {
-			if name := fileName(id, ending); dir != "" && stuck == nil && reportName.MatchString(name) {
-				stuck = File{Path: filepath.Join(dir, name)}.Remove()
+			if name := fileName(id, ending); dir != "" && reportName.MatchString(name) {
+				stuck = cmp.Or(stuck, File{Path: filepath.Join(dir, name)}.Remove())
 			}
 		}
 	}

@@ -48,7 +48,13 @@ func TestOnlyConsistentRoutineReportsAreDeleted(t *testing.T) {
 	want(0, byHand, older, newest)
 	want(time.Hour, byHand, older, newest)
 	want(time.Microsecond, byHand, newest)
+	repaired := newest
+	if _, err := runner.Store.Pool().Exec(t.Context(), `INSERT INTO seckill.finding (run_id, number, check_id, severity, subject, message, rounds, repair_state)
+		VALUES ($1, 1, 'lost_reservation', 'error', 'r1', 'restored', 2, 'done')`, repaired); err != nil {
+		t.Fatal(err)
+	}
+	run(true)
 	fault()
 	drift, driftAgain := run(true), run(true)
-	want(time.Microsecond, byHand, drift, driftAgain)
+	want(time.Microsecond, byHand, repaired, drift, driftAgain)
 }

@@ -150,12 +150,13 @@ func (s *Store) PurgePage(ctx context.Context, kind PurgeKind, keep time.Duratio
 	return deleted, next, err
 }
 
-// ExpiredRoutineRuns lists the oldest consistent reports of routine runs that [PurgeReports] would delete. It goes by
-// the earlier of PostgreSQL's clock and ours.
+// ExpiredRoutineRuns lists the oldest consistent reports of routine runs that [PurgeReports] would delete, unless they
+// record a repair. It goes by the earlier of PostgreSQL's clock and ours.
 func (s *Store) ExpiredRoutineRuns(ctx context.Context, keep time.Duration, limit int) ([]string, error) {
 	return collect(ctx, s, "look for old reports", pgx.RowTo[string], `
 		SELECT run_id FROM seckill.reconcile_run AS t
 		WHERE routine AND verdict = 'consistent' AND started_at < $2 AND `+purgeRules[PurgeReports].where+`
+		  AND NOT EXISTS (SELECT FROM seckill.finding AS f WHERE f.run_id = t.run_id AND f.repair_state IN ('done', 'failed'))
 		ORDER BY started_at LIMIT $3`, keep, time.Now().Add(-keep), limit)
 }
 
