@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// restFor is how long after its end a sale begins to rest, and how long it then goes without a comparison. Only a
+// RestFor is how long after its end a sale begins to rest, and how long it then goes without a comparison. Only a
 // change that Redis does not show, such as an edited order, stays unseen for that long.
-const restFor = time.Hour
+const RestFor = time.Hour
 
 // standstill is what a scope showed when it was last found consistent.
 type standstill struct {
@@ -21,7 +21,7 @@ type standstill struct {
 func (r *run) standstillOf(scopes []*scopeReading) []standstill {
 	var still []standstill
 	for _, s := range scopes {
-		ended := !s.Version.EndsAt.IsZero() && r.began.Sub(s.Version.EndsAt) > restFor
+		ended := !s.Version.EndsAt.IsZero() && r.began.Sub(s.Version.EndsAt) > RestFor
 		if !ended || s.Failed() || s.Stock == nil || s.Stock.Expiry+s.Stock.SendPending > 0 {
 			return nil
 		}
@@ -71,7 +71,7 @@ func (o Options) mayRest() bool { return o.RestEnded && o.Filter.All() && len(o.
 func (r *run) withoutResting(ctx context.Context, readings []*skuReading) []*skuReading {
 	candidates := slices.DeleteFunc(slices.Clone(readings), func(k *skuReading) bool {
 		last := r.options.turns[nameOf(k.SKU)]
-		return !r.options.mayRest() || last.still == nil || r.began.Sub(last.readAt) >= restFor
+		return !r.options.mayRest() || last.still == nil || r.began.Sub(last.readAt) >= RestFor
 	})
 	resting := map[skuName]bool{}
 	for g := range inGroups(group(candidates).unread()) {

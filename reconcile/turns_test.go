@@ -22,7 +22,7 @@ func newMall(n, running int) *mall {
 	for i := range n {
 		sku := m.sku
 		sku.SKUID, sku.Versions = fmt.Sprintf("sku%05d", i), slices.Clone(sku.Versions)
-		if sku.Versions[0].EndsAt = time.Now().Add(-2 * restFor); i >= n-running {
+		if sku.Versions[0].EndsAt = time.Now().Add(-2 * RestFor); i >= n-running {
 			sku.Versions[0].EndsAt = time.Now().Add(24 * time.Hour)
 		}
 		m.skus = append(m.skus, sku)
@@ -115,7 +115,7 @@ func TestAnEndedSaleThatStandsStillRests(t *testing.T) {
 		rest := Options{RestEnded: true}
 		want("at first", rest, VerdictConsistent, 0)
 		want("next", rest, VerdictConsistent, 8)
-		time.Sleep(restFor)
+		time.Sleep(RestFor)
 		want("an hour later", rest, VerdictConsistent, 0)
 		m.leakIn(0)
 		want("after a change", rest, VerdictDrift, 7)

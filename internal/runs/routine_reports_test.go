@@ -58,3 +58,32 @@ func TestOnlyConsistentRoutineReportsAreDeleted(t *testing.T) {
 	drift, driftAgain := run(true), run(true)
 	want(time.Microsecond, byHand, repaired, drift, driftAgain)
 }
+
+func TestNoSaleRestsAfterAnotherRunHasFoundDrift(t *testing.T) {
+	t.Parallel()
+	runner, fault := started(t)
+	found := func() bool {
+		t.Helper()
+		found, err := runner.Store.DriftFoundOutsideRoutine(t.Context(), reconcile.RestFor)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return found
+	}
+	run := func(routine bool) {
+		t.Helper()
+		q := request(reconcile.Options{RestEnded: routine})
+		q.Routine = routine
+		if _, err := runner.Run(t.Context(), q); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run(false)
+	fault()
+	if run(true); found() {
+		t.Error("a consistent run by hand, or the routine's own drift, ends the rest of all sales")
+	}
+	if run(false); !found() {
+		t.Error("drift that a person has found is not noticed")
+	}
+}

@@ -95,6 +95,11 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
+	if o.RestEnded {
+		// Drift in a resting sale would otherwise be followed by "consistent", from a run that has not looked at it.
+		found, err := r.Store.DriftFoundOutsideRoutine(ctx, reconcile.RestFor)
+		o.RestEnded = err == nil && !found
+	}
 	// A run that cannot be stored still compares.
 	var out Outcome
 	if !q.NoStore {

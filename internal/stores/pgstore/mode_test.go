@@ -111,7 +111,7 @@ var free = []string{
 	"RegisterVersions", "RetainedSKUs", "ScopesOfAll",
 
 	// History that the daemon trims itself.
-	"DeleteRuns", "ExpiredRoutineRuns", "NoteSampleRound",
+	"DeleteRuns", "DriftFoundOutsideRoutine", "ExpiredRoutineRuns", "NoteSampleRound",
 
 	// Queues of RocketMQ.
 	"ExpectedQueues", "ForgetBroker", "ForgottenBrokers", "RecordQueues",

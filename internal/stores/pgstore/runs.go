@@ -298,3 +298,10 @@ func (s *Store) LastRuns(ctx context.Context) ([]RunSummary, error) {
 			WHERE mode = m.mode AND verdict IS NOT NULL AND selection = '{}' ORDER BY started_at DESC, run_id DESC LIMIT 1) AS r
 		ORDER BY m.mode`)
 }
+
+// DriftFoundOutsideRoutine reports whether a deep run or a run by hand, begun within that time, has found drift.
+func (s *Store) DriftFoundOutsideRoutine(ctx context.Context, within time.Duration) (found bool, _ error) {
+	err := s.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.reconcile_run
+		WHERE started_at > now() - $1::interval AND verdict = 'drift' AND NOT routine)`, within).Scan(&found)
+	return found, failed("ask what other comparisons have found", err)
+}
