@@ -166,6 +166,15 @@ rocketmq:
   # is unknown.
   max_sweep_messages: 8000000
 
+# Sales that the shop's own tool makes in Redis. See docs/scopes.md.
+scopes:
+  # What happens to a sale that has orders in this database and is not registered.
+  # report: it is named in the headline, by doctor and in reports. strict: a comparison
+  # of everything is also incomplete. import: the daemon registers it once all its
+  # buckets are open and agree. off: nobody looks for such sales.
+  # One of: report, strict, import, off.
+  discover: report
+
 # Sends the order messages that gateways left unsent.
 scanner:
   # Time between the starts of two passes. Passes never overlap.

@@ -66,6 +66,7 @@ const (
 	CheckUnregisteredScope  = reservation.TaskUnregisteredScope
 	CheckOversold           = "oversold"
 	CheckStateRegressed     = "state_regressed"
+	CheckTimesChanged       = "times_changed"
 	CheckRetentionRisk      = "retention_risk"
 	CheckSoldMismatch       = "sold_mismatch"
 	CheckEnvironment        = "environment"
@@ -192,6 +193,13 @@ var quickChecks = []Check{
 		Cost:     "one script call a scope",
 		Repair:   RepairManual,
 		needs:    needs{}, compare: regressedStates,
+	},
+	{
+		ID: CheckTimesChanged, Severity: SeverityError, Level: LevelQuick,
+		Compares: "the end and the retention of each imported version in Redis with the registry, and among its buckets",
+		Cost:     "one key for each imported scope",
+		Repair:   RepairManual,
+		needs:    needs{}, compare: changedTimes,
 	},
 	{
 		ID: CheckRetentionRisk, Severity: SeverityWarning, Level: LevelQuick,

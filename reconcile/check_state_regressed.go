@@ -17,7 +17,7 @@ var statesAhead = map[string][]string{
 func regressedStates(k *skuReading) []contradiction {
 	var out []contradiction
 	for _, s := range k.Scopes {
-		if !s.Full || s.State == "" || s.State == s.Bucket.State {
+		if !s.Full || s.State == "" || s.State == s.Bucket.State || setByOwner(s) {
 			continue
 		}
 		c := contradiction{

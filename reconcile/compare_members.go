@@ -101,7 +101,7 @@ func judgeMissing(v view) []contradiction {
 		c := v.lost("active", "active order "+v.evidence.OrderID+", and no reservation")
 		c.redis["unit_deducted"] = indexed || named || s.Marker == s.ID // restore.lua asks the same
 		return []contradiction{c}
-	case v.evidence.State == reservation.OrderExists && (indexed || named || s.Marker == s.ID):
+	case v.evidence.State == reservation.OrderExists && v.deducted():
 		return []contradiction{v.lost("cancelled", "cancelled order "+v.evidence.OrderID+" whose unit is still deducted, and no reservation")}
 	case v.evidence.State == reservation.OrderExists: // the whole reserve was undone: it holds nothing
 		return nil
@@ -112,6 +112,13 @@ func judgeMissing(v view) []contradiction {
 	default: // not there at all
 		return nil
 	}
+}
+
+// deducted reports whether a cancelled order without a hash still holds its unit. The request result alone does not
+// prove that: it also stays where the shop has given the unit back itself.
+func (v view) deducted() bool {
+	s := v.state
+	return s.InPending || s.InExpiry || s.Marker == s.ID || v.leaks && namesRequest(s.Request, s.ID)
 }
 
 // judgeLeaked handles a reservation of which only the request result is left. That result survives a release,

@@ -64,6 +64,9 @@ type Options struct {
 	// RestEnded lets runs with a deadline compare a sale only once an hour if it ended over an hour ago, was
 	// consistent, and shows the same numbers in Redis since. The report counts its scopes as resting.
 	RestEnded bool
+	// NewVersions lists a version that succeeds an imported one in [Report.Unregistered], instead of reporting it
+	// as a finding. Set it if somebody will register it.
+	NewVersions bool
 
 	Deep bool // all members of all scopes, instead of those with drift alone
 	Rate int  // members a second that a set pass reads at most; 0: no limit

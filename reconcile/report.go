@@ -42,6 +42,11 @@ type Report struct {
 	OmittedRepaired map[string]int `json:"omitted_repaired,omitempty"`
 	// Resting counts the scopes of ended sales that are not in Scopes: see [Options].RestEnded.
 	Resting int `json:"resting,omitempty"`
+	// Unregistered lists sales that were not compared because nobody has registered them. UnregisteredOmitted
+	// counts those that did not fit, and UnregisteredUnsearched says why there may be more.
+	Unregistered           []UnregisteredSale `json:"unregistered,omitempty"`
+	UnregisteredOmitted    int                `json:"unregistered_omitted,omitempty"`
+	UnregisteredUnsearched string             `json:"unregistered_unsearched,omitempty"`
 
 	resumable  bool           // it was stopped and left a checkpoint
 	resumed    bool           // it continued another one

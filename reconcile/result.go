@@ -17,6 +17,7 @@ func (r *run) result() *Report {
 		}
 	}
 	r.addUnread()
+	r.listNewVersions()
 	for key, st := range r.open {
 		switch {
 		case st.settled():

@@ -36,6 +36,8 @@ type run struct {
 	hadTurn map[int]bool     // by rank
 	putOff  map[skuName]bool // SKUs for which it had no time
 
+	imported map[reservation.VersionID]bool
+
 	over      map[reservation.Scope]bool // past their retention by the clocks of both sides
 	expiryErr error                      // why Redis could not confirm that
 }
@@ -43,7 +45,8 @@ type run struct {
 func newRun(r *Reconciler, checks []Check, o Options) *run {
 	started := &run{
 		source: r, reader: r.reader(union(checks), o),
-		checks: checks, options: o, report: newReport(checks, time.Now()),
+		imported: map[reservation.VersionID]bool{},
+		checks:   checks, options: o, report: newReport(checks, time.Now()),
 		latest: map[reservation.Scope]*scopeReading{}, moved: map[reservation.Scope]bool{},
 		summed: map[reservation.Scope]bool{}, over: map[reservation.Scope]bool{}, open: map[checkIn]*streak{}, retry: map[reservation.Scope]bool{}, retrySKU: map[skuName]bool{}, unread: map[skuName]Incomplete{},
 		began: r.now(), turns: map[skuName]turn{}, hadTurn: map[int]bool{}, putOff: map[skuName]bool{},
@@ -97,6 +100,7 @@ func (r *run) oneRound(ctx context.Context) error {
 	if r.round == 1 && asked == 0 && r.expiryErr == nil && !r.options.Filter.All() {
 		return ErrNoScope
 	}
+	r.readOwners(ctx, readings)
 	if r.round == 1 && r.options.limited(ctx) {
 		readings = r.withoutResting(ctx, readings)
 		r.inTurn(readings)

@@ -43,6 +43,9 @@ const (
 	CauseOnSale      = "on_sale"       // of TaskUnregisteredScope: Redis holds the version
 )
 
+// CauseDiscovered is that of a [TaskUnregisteredScope] for a sale that has orders in this database.
+const CauseDiscovered = "discovered"
+
 // Task asks a person to look at a reservation.
 type Task struct {
 	Kind  string

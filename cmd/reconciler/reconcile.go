@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/returns"
 	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
@@ -164,6 +165,7 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 		}
 	}
 	runner.Reconciler = runs.Reconciler(stocks, orders)
+	runner.Sales = &sales.Discovery{Manager: &sales.Manager{Redis: stocks, Registry: orders}, Policy: c.Scopes.Discover}
 	outcome, err := runner.Run(ctx, runs.Request{
 		Options: o, Resume: given.resume, Wait: given.wait, LockRepairs: true, NoStore: given.noStore,
 		Tasks: given.repair, Actor: given.actor, EscalateAfter: c.Fencer.EscalateAfter,

@@ -17,34 +17,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func newScopeImport(a *app) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "import",
-		Short: "Register an activity version that another tool made in Redis",
-		Long: `Reads times, state and stock of the version's buckets from Redis and registers them.
-From then on the daemon works on it. Nothing in Redis is changed.`,
-		Example: "  reconciler scope import --activity 10001 --sku 88001 --version 7 --buckets 4",
-		Args:    args(),
-	}
-	chosen := selectorFlags(cmd, true)
-	var buckets int64
-	cmd.Flags().Int64Var(&buckets, "buckets", 1, "`number` of stock buckets")
-	by := actFlags(cmd)
-	out := outputFlag(a, cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if cmd.Flags().Changed("bucket") {
-			return usageError(cmd, errors.New("--bucket: a version is imported whole; say how many buckets it has by --buckets"))
-		}
-		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
-			if err := m.Import(ctx, chosen.activity, chosen.sku, chosen.version, buckets, by.actor); err != nil {
-				return err
-			}
-			return showScopes(ctx, m, out, chosen.filter())
-		})
-	}
-	return cmd
-}
-
 func newScopeShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "show",

@@ -93,8 +93,8 @@ func (s *toolShop) write(command, key string, args ...any) {
 	s.inRedis("pexpireat", key, s.retention.UnixMilli())
 }
 
-// sell makes a reservation and its order.
-func (s *toolShop) sell(scope reservation.Scope, user, request string) purchase {
+// reserve makes a reservation that Redis shows as ordered.
+func (s *toolShop) reserve(scope reservation.Scope, user, request string) purchase {
 	s.t.Helper()
 	s.sold++
 	p := purchase{scope, fmt.Sprint("r", s.sold), user, request}
@@ -105,6 +105,13 @@ func (s *toolShop) sell(scope reservation.Scope, user, request string) purchase 
 	s.write("set", s.keys.User(scope, user), p.id)
 	s.write("hset", s.keys.Request(scope, request), request, "0|"+p.id+"|9|QUEUED|"+user)
 	s.take(scope, 1)
+	return p
+}
+
+// sell makes a reservation and its order.
+func (s *toolShop) sell(scope reservation.Scope, user, request string) purchase {
+	s.t.Helper()
+	p := s.reserve(scope, user, request)
 	s.sql(`INSERT INTO public.sales VALUES ('o-' || $1, $1, $2, $3, $4, $5)`, p.id, scope.ActivityID, scope.SKUID, user, request)
 	return p
 }

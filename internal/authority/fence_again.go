@@ -1,6 +1,7 @@
 package authority
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,8 @@ type Claims interface {
 type Fences struct {
 	Claims   Claims
 	Released Released
+	// First says that the releases were made without fences, and not that PostgreSQL may have lost them.
+	First bool
 }
 
 // RestoreAndReport is [Fences.Restore] outside a pass: it stores the tasks itself.
@@ -62,12 +65,13 @@ func (f Fences) Restore(ctx context.Context, scope reservation.Scope, tally *pas
 func (f Fences) refence(ctx context.Context, scope reservation.Scope, tally *pass.Tally) error {
 	fenceReleased := func(ctx context.Context, ids []string) error {
 		outcomes, err := f.fence(ctx, scope, ids, tally)
+		cancelled, readErr := f.cancelled(ctx, scope, outcomes, tally)
 		for _, id := range ids {
-			if outcomes[id] == reservation.OutcomeOrder {
-				tally.Task(scope, reservation.TaskOrderAfterRelease, reservation.TaskPostgresChanged, id)
+			if outcomes[id] == reservation.OutcomeOrder && !cancelled[id] && readErr == nil {
+				tally.Task(scope, reservation.TaskOrderAfterRelease, f.causeOfLateOrder(), id)
 			}
 		}
-		return err
+		return cmp.Or(err, readErr)
 	}
 	accounts, ok := f.Released.(ReleaseAccounts)
 	if !ok {
@@ -87,11 +91,38 @@ func (f Fences) refence(ctx context.Context, scope reservation.Scope, tally *pas
 	return readErr
 }
 
+func (f Fences) causeOfLateOrder() string {
+	if f.First { // as a comparison calls it
+		return string(reservation.StatusReleased) + "/" + string(reservation.OrderExists)
+	}
+	return reservation.TaskPostgresChanged
+}
+
+// cancelled picks the reservations whose order is cancelled. A shop may give their units back in Redis itself.
+func (f Fences) cancelled(ctx context.Context, scope reservation.Scope, outcomes map[string]reservation.Outcome, tally *pass.Tally) (map[string]bool, error) {
+	var ordered []string
+	for id, outcome := range outcomes {
+		if outcome == reservation.OutcomeOrder {
+			ordered = append(ordered, id)
+		}
+	}
+	orders, cancelled := pass.ReadOrders(ctx, f.Claims, ordered, tally), map[string]bool{}
+	for _, id := range ordered {
+		order := orders.Of(reservation.Member{Scope: scope, ID: id})
+		if order.State == reservation.OrderUnknown {
+			return nil, fmt.Errorf("cannot tell yet whether the order of %s of %s is cancelled", id, scope)
+		}
+		cancelled[id] = order.State == reservation.OrderExists && !order.Active
+	}
+	return cancelled, nil
+}
+
 // vanishedPage is how many vanished reservations are fenced in one call.
 const vanishedPage = 500
 
 // fenceVanished fences the reservations that may be the missing releases, and returns how many are still
-// missing. One with an order does not count: nobody can tell whether it was released.
+// missing. One with an order does not count: nobody can tell whether it was released. Where no claim can have been
+// lost, a cancelled one does: the shop has given its unit back and deleted the hash.
 func (f Fences) fenceVanished(ctx context.Context, scope reservation.Scope, account reservation.ReleaseAccount, tally *pass.Tally) (int64, error) {
 	missing := account.Missing()
 	for page := range slices.Chunk(account.Vanished, vanishedPage) {
@@ -103,8 +134,12 @@ func (f Fences) fenceVanished(ctx context.Context, scope reservation.Scope, acco
 		if err != nil {
 			return 0, err
 		}
+		cancelled, err := f.cancelled(ctx, scope, outcomes, tally)
+		if err != nil {
+			return 0, err
+		}
 		for _, v := range page {
-			if outcome, known := outcomes[v.ID]; known && outcome != reservation.OutcomeOrder && !v.Marked {
+			if outcome, known := outcomes[v.ID]; known && (outcome != reservation.OutcomeOrder || f.First && cancelled[v.ID]) && !v.Marked {
 				missing--
 			}
 		}

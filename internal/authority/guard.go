@@ -54,6 +54,8 @@ type Guard struct {
 	Waiting func(changes map[int64]time.Time, scopes []reservation.Scope) []reservation.Scope
 
 	mu sync.Mutex // one check at a time; it guards LastServer
+
+	neverFenced sync.Map // the scopes that wait for [Guard.FenceNewScopes]
 }
 
 // New returns a guard that has seen no server yet.
@@ -136,8 +138,8 @@ func (g *Guard) Check(ctx context.Context, scopes []reservation.Scope) (Identity
 	return g.checkNotes(ctx, notes, !g.Observes.Now(ctx))
 }
 
-// FenceAndCheck is [Guard.Check], but first fences the releases of scopes without a note again. So those need no
-// halt: a command has to work where no daemon has run yet.
+// FenceAndCheck is [Guard.Check], but first fences the releases of scopes without a note. So a command also works where
+// no daemon has run yet.
 func (g *Guard) FenceAndCheck(ctx context.Context, scopes []reservation.Scope) (IdentityCheck, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -146,10 +148,13 @@ func (g *Guard) FenceAndCheck(ctx context.Context, scopes []reservation.Scope) (
 	if err != nil {
 		return IdentityCheck{}, err
 	}
-	fences := Fences{Claims: g.Postgres, Released: g.Redis}
+	fences := Fences{Claims: g.Postgres, Released: g.Redis, First: true}
 	for i, note := range notes.Readings {
-		if write && note.Text == "" && note.Released && notes.Err() == nil {
-			if err := fences.RestoreAndReport(ctx, scopes[i], g.Postgres); err != nil {
+		if write && note.NeverFenced() && notes.Err() == nil {
+			g.mu.Unlock() // a large sale takes long, and the checks of the others must not wait for it
+			err := fences.RestoreAndReport(ctx, scopes[i], g.Postgres)
+			g.mu.Lock()
+			if err != nil {
 				return IdentityCheck{}, err
 			}
 			notes.Readings[i].Released = false
@@ -158,10 +163,33 @@ func (g *Guard) FenceAndCheck(ctx context.Context, scopes []reservation.Scope) (
 	return g.checkNotes(ctx, notes, write)
 }
 
+// AwaitsFencing reports whether a check has found the scope [Reading.NeverFenced].
+func (g *Guard) AwaitsFencing(scope reservation.Scope) bool {
+	_, waits := g.neverFenced.Load(scope)
+	return waits
+}
+
+// FenceNewScopes fences the scopes that await it one by one, so that none holds up another.
+func (g *Guard) FenceNewScopes(ctx context.Context) (err error) {
+	for key := range g.neverFenced.Range {
+		scope, _ := key.(reservation.Scope)
+		_, failure := g.FenceAndCheck(ctx, []reservation.Scope{scope})
+		err = cmp.Or(err, failure)
+	}
+	return err
+}
+
 // checkNotes is [Guard.Check] for notes that were just read. With write it saves the identity and renews the notes.
 func (g *Guard) checkNotes(ctx context.Context, notes ServerAndNotes, write bool) (IdentityCheck, error) {
 	if err := notes.Err(); err != nil {
 		return IdentityCheck{}, errors.Join(err, g.Postgres.ReportOtherServer(ctx, notes))
+	}
+	for i, note := range notes.Readings {
+		if write && note.NeverFenced() {
+			g.neverFenced.Store(notes.Scopes[i], true)
+		} else {
+			g.neverFenced.Delete(notes.Scopes[i])
+		}
 	}
 	var due Renewal
 	if write {

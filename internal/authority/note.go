@@ -112,17 +112,19 @@ const (
 	CauseOtherServer = "other_server"     // only a person ends it
 	CauseDesignated  = "designated"       // a person has named this server
 	CauseTimeline    = "timeline_changed" // a failover, or a restore to a point in time
-	CauseNotNoted    = "not_noted"        // units were released, and nobody knows by whose claims
+	CauseNotNoted    = "not_noted"        // only in tasks of 0.2.0: such a scope is now fenced alone
 	CauseClaimsLost  = "claims_lost"      // a claim is gone, or their table was written anew
 )
+
+// NeverFenced reports whether the scope has released units before any PostgreSQL was noted, as a sale has that ran before
+// it was imported. Those releases are fenced before its first note is written. That is no sign of a restore.
+func (r Reading) NeverFenced() bool { return r.Text == "" && r.Released }
 
 // Doubt returns why the scope must be fenced again before its note is replaced by now, or
 // "" if there is no need. fenceKept tells whether the noted last fence still exists.
 func (r Reading) Doubt(now Note, fenceKept bool) string {
 	note, noted := r.Note()
 	switch {
-	case !noted && r.Released:
-		return CauseNotNoted
 	case !noted:
 		return ""
 	case note.Server.Timeline != now.Server.Timeline:

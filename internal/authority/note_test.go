@@ -40,7 +40,7 @@ func TestWhenAScopeIsFencedAgain(t *testing.T) {
 		want      string
 	}{
 		"no note, no release":     {Reading{}, Note{server, 10, ""}, false, ""},
-		"no note, releases":       {Reading{Released: true}, Note{server, 10, "r1"}, false, CauseNotNoted},
+		"no note, releases":       {Reading{Released: true}, Note{server, 10, "r1"}, false, ""},
 		"a newer fence":           {released, Note{server, 10, "r2"}, true, ""},
 		"the last fence is gone":  {released, Note{server, 10, "r0"}, false, CauseClaimsLost},
 		"a new table":             {released, Note{server, 11, "r1"}, true, CauseClaimsLost},

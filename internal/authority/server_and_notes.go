@@ -84,7 +84,7 @@ func (n ServerAndNotes) PlanRenewal(fences []ScopeFences) Renewal {
 	for i, r := range n.Readings {
 		now := Note{Server: n.Server, ClaimsFile: n.ClaimsFile, LastFence: fences[i].Newest}
 		// A scope without stock keeps its old note, which is needed if the stock ever comes back.
-		if !r.HasStock || r.Text == now.Encode() {
+		if !r.HasStock || r.NeverFenced() || r.Text == now.Encode() {
 			continue
 		}
 		due.changes = append(due.changes, Change{Scope: n.Scopes[i], Before: r, Note: now})

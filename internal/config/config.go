@@ -71,6 +71,9 @@ type Config struct {
 	// The brokers between the gateway and the order consumer.
 	RocketMQ RocketMQ `yaml:"rocketmq"`
 
+	// Sales that the shop's own tool makes in Redis. See docs/scopes.md.
+	Scopes Scopes `yaml:"scopes"`
+
 	// Sends the order messages that gateways left unsent.
 	Scanner Scanner `yaml:"scanner"`
 
@@ -160,6 +163,23 @@ type Redis struct {
 	// Longest such wait at each master.
 	WaitTimeout time.Duration `yaml:"wait_timeout"`
 }
+
+// Scopes says how the registry learns of sales.
+type Scopes struct {
+	// What happens to a sale that has orders in this database and is not registered.
+	// report: it is named in the headline, by doctor and in reports. strict: a comparison
+	// of everything is also incomplete. import: the daemon registers it once all its
+	// buckets are open and agree. off: nobody looks for such sales.
+	Discover string `yaml:"discover" oneof:"report strict import off"`
+}
+
+// The values of scopes.discover.
+const (
+	DiscoverReport = "report"
+	DiscoverStrict = "strict"
+	DiscoverImport = "import"
+	DiscoverOff    = "off"
+)
 
 // Sentinel is how a master is found through sentinels.
 type Sentinel struct {

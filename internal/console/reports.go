@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/changes"
@@ -100,6 +101,8 @@ type reportData struct {
 	More    int                     // scopes that are not shown
 	Since   *changes.Diff           // nil: there is none before
 	Formats []string
+
+	Unregistered []texts.Text // the sales that were not compared
 }
 
 func (c *Console) report(w http.ResponseWriter, r *http.Request) error {
@@ -122,7 +125,7 @@ func (c *Console) report(w http.ResponseWriter, r *http.Request) error {
 			data.Checks[i].More += data.Report.Omitted[g.ID] + data.Report.OmittedRepaired[g.ID]
 		}
 		data.Steps = stepsOf(data.Report)
-		data.Unread = unreadOf(data.Report)
+		data.Unread, data.Unregistered = unreadOf(data.Report), render.UnregisteredTexts(data.Report)
 		data.Shown, data.More = first(worstFirst(data.Report.Scopes))
 		if data.Since, err = c.sinceLast(ctx, run, data.Report); err != nil {
 			return err

@@ -62,6 +62,8 @@ type ScopeReading struct {
 	Full    bool // to be read in this round
 	Sibling bool // only its stock is read, for the version's sum
 
+	Owner *reservation.OwnerChange // of an imported version, shared by its buckets
+
 	Stock       *Stock // the newest, nil when it was not read
 	State       string // of meta
 	RetentionMS int64

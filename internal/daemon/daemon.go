@@ -24,6 +24,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon/notify"
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/scanner"
@@ -48,6 +49,7 @@ type Daemon struct {
 	Monitor *monitor.Monitor
 
 	cfg        config.Config // as at the start
+	dryRun     bool
 	log        *slog.Logger
 	metrics    *telemetry.Metrics
 	supervisor Supervisor
@@ -75,6 +77,7 @@ type Daemon struct {
 	comparing *stores.Stores
 	runner    *runs.Runner
 	gauges    *runs.Gauges
+	discovery *sales.Discovery
 }
 
 // Open connects as [stores.Open] does, and wires the jobs.
@@ -82,7 +85,7 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 	ctx, cancel := context.WithTimeout(ctx, stores.StartLimit(o.Config))
 	defer cancel()
 	d := &Daemon{
-		cfg: o.Config, live: o.Config, log: o.Logger, metrics: o.Metrics, pages: o.Pages, helplessLimit: helplessLimit,
+		cfg: o.Config, live: o.Config, log: o.Logger, metrics: o.Metrics, pages: o.Pages, helplessLimit: helplessLimit, dryRun: o.DryRun,
 		supervisor: cmp.Or[Supervisor](o.Supervisor, unsupervised{}),
 	}
 	if d.Stores, err = stores.Open(ctx, o.Config, stores.Options{Log: o.Logger, DryRun: o.DryRun}); err != nil {

@@ -26,6 +26,7 @@ const (
 	JobReturns        = "returns"         // puts the units of cancelled orders on sale again
 	JobReconcileQuick = "reconcile-quick" // compares numbers, and members where the numbers differ
 	JobReconcileDeep  = "reconcile-deep"  // compares all members
+	JobSales          = "sales"           // finds the sales of the shop's own tool, and follows their changes
 	JobBacklog        = "backlog"         // measures how much waits
 	JobSamples        = "samples"         // records the points of the console's charts
 	JobProbe          = "probe"           // measures the services
@@ -34,7 +35,7 @@ const (
 
 // JobNames lists every job that a running daemon has.
 func JobNames() []string {
-	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobTransfer, JobRebalance, JobReturns, JobReconcileQuick, JobReconcileDeep, JobBacklog, JobSamples, JobProbe, JobPurge}
+	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobTransfer, JobRebalance, JobReturns, JobReconcileQuick, JobReconcileDeep, JobSales, JobBacklog, JobSamples, JobProbe, JobPurge}
 }
 
 // OffBy names the setting that switches a job off, or returns "".
@@ -105,6 +106,7 @@ func (d *Daemon) jobs() []schedule.Job {
 		d.comparisonJob(&comparison{name: JobReconcileDeep, schedule: c.Reconcile.Deep, limit: c.Reconcile.DeepLimit, deep: true}),
 		d.workerJob(worker{JobRebalance, c.Rebalance.Every, hardLimit(c.Transfer.PassLimit), d.transfers.rebalancer.Pass}),
 		d.returnsJob(),
+		d.salesJob(),
 		schedule.Job{Name: JobPurge, Schedule: c.Purge.Schedule, Limit: time.Hour, Run: d.purge},
 		schedule.Job{Name: JobBacklog, Schedule: "@every 5s", Limit: 5 * time.Second, Run: backlog},
 		schedule.Job{Name: JobSamples, Schedule: "@every 1m", Limit: time.Minute, Quiet: []string{"kept"}, Run: d.Monitor.Samples},

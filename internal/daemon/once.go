@@ -31,7 +31,7 @@ type JobVerdict struct {
 // Once runs one pass of every worker, then a quick comparison. Open tasks do not affect the verdict.
 func (d *Daemon) Once(ctx context.Context) Verdict {
 	d.dispatch.TellFirstRefusal = true
-	var v Verdict
+	v := Verdict{Jobs: d.salesOnce(ctx)}
 	for _, w := range d.workers() {
 		tally, err := w.pass(ctx)
 		d.Monitor.Decided(tally)

@@ -180,8 +180,8 @@ func TestAScopeWithoutANoteIsFencedAgainIfItHasReleased(t *testing.T) {
 	if err := fresh.order(released); !fencedOff(err) {
 		t.Errorf("a late order: %v, want SK001", err)
 	}
-	if causes := fresh.changesOfPostgres(); !slices.Equal(causes, []string{authority.CauseNotNoted}) {
-		t.Errorf("halts: %v", causes)
+	if causes := fresh.changesOfPostgres(); len(causes) != 0 {
+		t.Errorf("a first start was taken for a restore: %v", causes)
 	}
 
 	// A repair by hand restores the fences too, without a running daemon.

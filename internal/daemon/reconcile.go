@@ -33,7 +33,9 @@ func (d *Daemon) openComparison(ctx context.Context) (err error) {
 	transfers.Worker.Stocks = repairing
 	reconciler.Mender, reconciler.Mover = repairing, transfers.Filler
 	d.gauges = &runs.Gauges{Metrics: d.metrics}
+	d.discovery = &sales.Discovery{Manager: &sales.Manager{Redis: redis, Registry: postgres}, Policy: d.cfg.Scopes.Discover, Actor: actor}
 	d.runner = &runs.Runner{
+		Sales:      d.discovery,
 		Reconciler: reconciler, Store: postgres,
 		Locks:  d.cfg.Postgres,
 		Holder: holder(), Log: d.log, Archive: runs.Archive(d.cfg.Reconcile.ReportDir),

@@ -28,6 +28,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 	asking.Go(func() {
 		postgres = stores.ExaminePostgres(ctx, c, func(store *pgstore.Store, found probe.Postgres) {
 			keys = examineKeys(ctx, c.Redis, store)
+			keys = append(keys, examineSales(ctx, c, store)...)
 			if c.Returns.Enabled {
 				keys = append(keys, examineReturns(ctx, store)...)
 			}

@@ -37,6 +37,11 @@ func (p Problem) urgency() int {
 
 func (f *facts) problems(s sales) []Problem {
 	all := append(f.outages(), f.openTasks()...)
+	for _, v := range f.unregistered {
+		p := ofKind(reservation.TaskUnregisteredScope, texts.About{Scope: v.Scope(0).Tag()}, false)
+		p.Title, p.version, p.count = in(p.Title, v), v, 1
+		all = append(all, p)
+	}
 	for _, live := range s.problems {
 		// The task knows more. Above all, nobody should resume a sale that is paused for a repair.
 		i := slices.IndexFunc(all, func(task Problem) bool {

@@ -47,6 +47,8 @@ type facts struct {
 	authorityErr error              // why this PostgreSQL may not be the one that decides
 	compared     pgstore.RunSummary // the newest comparison of everything
 	findings     map[string]int     // of that comparison, by check
+
+	unregistered []reservation.VersionID // our sales that neither the registry nor a task knows
 }
 
 // ReadHeadline reads the headline. It does not fail: a service that is away is part of the answer.

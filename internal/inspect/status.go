@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/probe"
 	"github.com/seckill/reconciler/internal/returns"
+	salesfinder "github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -86,6 +88,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		f.readAuthority(ctx, i.Stores.Postgres, i.Stores.Redis)
 		i.countWaiting(ctx, s.Scopes, most, &s)
 		i.readReturns(ctx, &s)
+		f.unregistered = i.unregisteredSales(ctx, f.lease.Held)
 	}
 	if err := cmp.Or(f.authorityErr, f.fenceErr); err != nil {
 		s.NotReady = err.Error()
@@ -181,4 +184,21 @@ func (i *Inspector) Waiting(ctx context.Context, scopes []reservation.Scope, mos
 	var s Status
 	i.countWaiting(ctx, scopes, most, &s)
 	return s
+}
+
+// unregisteredSales returns our sales that no task names yet, as where no daemon runs. A failure names none: the search
+// is a hint, and the reads before it show an outage.
+func (i *Inspector) unregisteredSales(ctx context.Context, daemonWorks bool) (ours []reservation.VersionID) {
+	policy := i.Config.Scopes.Discover
+	if policy == config.DiscoverOff {
+		return nil
+	}
+	found, _ := (&salesfinder.Manager{Redis: i.Stores.Redis, Registry: i.Stores.Postgres}).Find(ctx, salesfinder.QuickSearch())
+	for _, sale := range found.Sales {
+		importedSoon := daemonWorks && sale.ImportedUnder(policy)
+		if sale.Ours && !sale.HasTask && !importedSoon {
+			ours = append(ours, sale.VersionID())
+		}
+	}
+	return ours
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// Runner carries out runs. All fields but Archive are needed.
+// Runner carries out runs. All fields but Archive and Sales are needed.
 type Runner struct {
 	Reconciler *reconcile.Reconciler
 	Store      *pgstore.Store
@@ -27,6 +27,27 @@ type Runner struct {
 	Log        *slog.Logger
 	// Archive keeps a report elsewhere too; nil: nowhere.
 	Archive func(*reconcile.Report) error
+	Sales   SaleFinder
+}
+
+// SaleFinder names the sales that nobody has registered.
+type SaleFinder interface {
+	Looks() bool
+	AddTo(ctx context.Context, report *reconcile.Report)
+}
+
+// findsSales reports whether the run is a comparison of everything, which has to say what it has left out.
+func (r *Runner) findsSales(o reconcile.Options) bool {
+	return r.Sales != nil && r.Sales.Looks() && o.Filter.All() && len(o.Checks) == 0
+}
+
+func (r *Runner) compare(ctx context.Context, o reconcile.Options) (*reconcile.Report, error) {
+	o.NewVersions = r.findsSales(o)
+	report, err := r.Reconciler.Run(ctx, o)
+	if err == nil && o.NewVersions && ctx.Err() == nil {
+		r.Sales.AddTo(ctx, report)
+	}
+	return report, err
 }
 
 // Request is one run.
@@ -205,7 +226,7 @@ func (r *Runner) Unreachable(ctx context.Context, q Request, source string, caus
 // reconcile makes the run. A stored run records heartbeats and checkpoints.
 func (r *Runner) reconcile(ctx context.Context, o reconcile.Options, stored bool) (*reconcile.Report, error) {
 	if !stored {
-		return r.Reconciler.Run(ctx, o)
+		return r.compare(ctx, o)
 	}
 	note := func(ctx context.Context, progress any) {
 		if err := r.Store.RecordRunProgress(ctx, o.RunID, progress); err != nil && ctx.Err() == nil {
@@ -231,7 +252,7 @@ func (r *Runner) reconcile(ctx context.Context, o reconcile.Options, stored bool
 	})
 	defer beating.Wait()
 	defer stop()
-	return r.Reconciler.Run(ctx, o)
+	return r.compare(ctx, o)
 }
 
 func (r *Runner) archive(report *reconcile.Report) error {

@@ -43,10 +43,10 @@ func (r *Runner) tasks(ctx context.Context, q Request, began time.Time, out *Out
 	return err
 }
 
-// workersOnly reports whether only a worker can see the task's cause: a script refused a hash that looks
-// right.
+// workersOnly reports whether only another job can see the task's cause: a script refused a hash that looks
+// right, or a sale was found by its orders.
 func workersOnly(t pgstore.Task) bool {
-	return t.Kind == reservation.TaskMalformed && (t.Cause == "wrong_data" || t.Cause == "id_conflict")
+	return t.Cause == reservation.CauseDiscovered || t.Kind == reservation.TaskMalformed && (t.Cause == "wrong_data" || t.Cause == "id_conflict")
 }
 
 // escalated returns the report's tasks. A deficit becomes one only after it was retried for EscalateAfter.

@@ -17,28 +17,78 @@ import (
 // ErrNotThere means that Redis holds nothing of a scope that is to be imported.
 var ErrNotThere = errors.New("there is no meta and no stock of this scope in Redis")
 
-// Import registers a version that the shop's own tool created in Redis, and changes nothing there.
-// It refuses keys that break docs/contract.md, because the scripts rely on it.
+// Import is [Manager.ImportCounted] for a caller who says how many buckets there are.
 func (m *Manager) Import(ctx context.Context, activityID, skuID string, number, buckets int64, actor string) error {
-	if err := (reservation.Scope{ActivityID: activityID, SKUID: skuID, Version: number}).Validate(); err != nil {
-		return err
-	}
 	if buckets < 1 || buckets > redisstore.MaxBuckets {
 		return fmt.Errorf("buckets: %d is not in [1, %d]", buckets, redisstore.MaxBuckets)
 	}
-	spec := Spec{ActivityID: activityID, SKUID: skuID, Version: number, Buckets: buckets + 1}
-	scopes := spec.Scopes()
-	keys, err := m.Redis.ScopeKeys(ctx, scopes)
+	id := reservation.VersionID{ActivityID: activityID, SKUID: skuID, Version: number}
+	keys, err := m.readBuckets(ctx, id)
 	if err != nil {
 		return err
 	}
-	if beyond := keys[buckets]; len(beyond.Meta)+len(beyond.Stock) > 0 {
-		return fmt.Errorf("import: there is a bucket %d too: say by --buckets how many there are", buckets)
+	if int64(len(keys)) > buckets {
+		return fmt.Errorf("import: there is a bucket %d too: leave out --buckets, and they are counted", len(keys)-1)
 	}
-	version := reservation.Version{VersionID: spec.ID(), Buckets: buckets}
+	return m.register(ctx, id, append(keys, make([]redisstore.ScopeKeys, buckets-int64(len(keys)))...), actor)
+}
+
+// ImportCounted registers a version that the shop's own tool created in Redis, and changes nothing there.
+// It refuses keys that break docs/contract.md, because the scripts rely on it.
+func (m *Manager) ImportCounted(ctx context.Context, id reservation.VersionID, actor string) error {
+	keys, err := m.readBuckets(ctx, id)
+	if err != nil {
+		return err
+	}
+	return m.register(ctx, id, keys, actor)
+}
+
+// ImportFound is [Manager.ImportCounted] for a sale that no person has named. A registration is final, so it waits
+// until the tool has finished: all buckets are open and in one state, and the version has become the current one.
+func (m *Manager) ImportFound(ctx context.Context, id reservation.VersionID, actor string) error {
+	current, known, err := m.Redis.CurrentVersion(ctx, id.ActivityID)
+	if err != nil {
+		return err
+	}
+	if known && current < id.Version {
+		return fmt.Errorf("import %s: the activity's current_version is still %d", id, current)
+	}
+	keys, err := m.readBuckets(ctx, id)
+	if err != nil {
+		return err
+	}
+	for i, k := range keys {
+		if state := k.Meta["state"]; state == reservation.ScopePrepared || k.Exist() && state != keys[0].Meta["state"] {
+			return fmt.Errorf("import %s: its buckets are not all open and in one state: bucket %d is %.20q", id, i, state)
+		}
+	}
+	return m.register(ctx, id, keys, actor)
+}
+
+// readBuckets returns at least bucket 0, be it empty.
+func (m *Manager) readBuckets(ctx context.Context, id reservation.VersionID) ([]redisstore.ScopeKeys, error) {
+	if err := id.Scope(0).Validate(); err != nil {
+		return nil, err
+	}
+	keys, err := m.Redis.Buckets(ctx, id)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(keys) > redisstore.MaxBuckets:
+		return nil, fmt.Errorf("import %s: it has more than %d buckets", id, redisstore.MaxBuckets)
+	case len(keys) == 0:
+		return make([]redisstore.ScopeKeys, 1), nil
+	default:
+		return keys, nil
+	}
+}
+
+func (m *Manager) register(ctx context.Context, id reservation.VersionID, keys []redisstore.ScopeKeys, actor string) error {
+	version := reservation.Version{VersionID: id, Buckets: int64(len(keys))}
 	var found []reservation.Bucket
 	var errs []error
-	for i, scope := range scopes[:buckets] {
+	for i := range keys {
+		scope := id.Scope(int64(i))
 		b, err := readBucket(scope, keys[i])
 		if err == nil && i > 0 && len(found) > 0 && b.times != (times{version.StartsAt, version.EndsAt, version.RetentionUntil}) {
 			err = errors.New("its times differ from those of bucket 0: buckets of one version share them")
@@ -54,7 +104,10 @@ func (m *Manager) Import(ctx context.Context, activityID, skuID string, number, 
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	return m.Registry.RegisterVersion(ctx, version, found, actor)
+	if _, err := m.FollowOwners(ctx, id.ActivityID, id.SKUID, actor); err != nil { // a repeated import may meet a new end
+		return err
+	}
+	return m.Registry.ImportVersion(ctx, version, found, actor)
 }
 
 // times are those that the buckets of a version share.
@@ -76,7 +129,7 @@ func (r *bucketReader) wrongf(format string, args ...any) {
 
 // readBucket reads the keys by the contract, or says everything that breaks it.
 func readBucket(scope reservation.Scope, keys redisstore.ScopeKeys) (bucket, error) {
-	if len(keys.Meta)+len(keys.Stock) == 0 {
+	if !keys.Exist() {
 		return bucket{}, ErrNotThere
 	}
 	var r bucketReader

@@ -49,13 +49,17 @@ func (c Claims) Refence(ctx context.Context, requests []reservation.FenceRequest
 }
 
 // ChangedTasks is part of [fencer.ChangedPostgres]. It checks the identity first, so that one pass both
-// finds a change and repairs it.
+// finds a change and repairs it. If nothing has changed, it gives new scopes their first fencing.
 func (c Claims) ChangedTasks(ctx context.Context) (map[int64]time.Time, error) {
 	if err := c.scopes.patrol(ctx); err != nil {
 		return nil, err
 	}
-	if tasks, err := c.openChanges(ctx); err != nil || len(tasks) == 0 {
+	tasks, err := c.openChanges(ctx)
+	if err != nil {
 		return nil, err
+	}
+	if len(tasks) == 0 {
+		return nil, c.scopes.guard.FenceNewScopes(ctx)
 	}
 	// Every scope's note reports the change now. A later report would restart the work.
 	if _, err := c.scopes.Workable(ctx); err != nil {

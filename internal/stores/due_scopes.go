@@ -147,7 +147,9 @@ func (s *Scopes) Due(ctx context.Context, index reservation.Index) (pass.Workabl
 	w, err := s.check(ctx, v, positions, due)
 	w.Scopes = slices.DeleteFunc(w.Scopes, func(scope reservation.Scope) bool { // those that only needed the check
 		_, isDue := due[scope]
-		return !isDue && w.Unanswered[scope] == nil
+		// Its first release would keep those of all others waiting, until the job refence has been there.
+		held := index == reservation.ReservationExpiry && s.guard.AwaitsFencing(scope)
+		return held || !isDue && w.Unanswered[scope] == nil
 	})
 	return w, err
 }

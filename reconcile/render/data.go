@@ -21,10 +21,11 @@ func writeJSON(w io.Writer, r *reconcile.Report, _ tally) error {
 
 // The kinds of rows in JSON Lines and CSV.
 const (
-	rowFinding    = "finding"
-	rowIncomplete = "incomplete" // what could not be read: an empty file must mean that nothing is wrong
-	rowNotMade    = "not_made"   // a check that had nothing to compare
-	rowOmitted    = "omitted"    // findings that a stored report counts and does not contain
+	rowFinding      = "finding"
+	rowIncomplete   = "incomplete"   // what could not be read: an empty file must mean that nothing is wrong
+	rowNotMade      = "not_made"     // a check that had nothing to compare
+	rowUnregistered = "unregistered" // a sale of ours that was not compared
+	rowOmitted      = "omitted"      // findings that a stored report counts and does not contain
 )
 
 // line is what every line of JSON Lines begins with.
@@ -60,6 +61,12 @@ func writeJSONL(w io.Writer, r *reconcile.Report, _ tally) error {
 			line
 			omittedRow
 		}{head(rowOmitted), o})
+	}
+	for _, sale := range ourUnregistered(r) {
+		lines = append(lines, struct {
+			line
+			reconcile.UnregisteredSale
+		}{head(rowUnregistered), sale})
 	}
 	enc := encoder(w)
 	for _, l := range lines {
@@ -125,7 +132,12 @@ func writeCSV(w io.Writer, r *reconcile.Report, _ tally) error {
 	if err := out.Write(csvColumns); err != nil {
 		return err
 	}
-	for row := range csvRows(r) {
+	rows := slices.Collect(csvRows(r))
+	for _, sale := range ourUnregistered(r) {
+		scope := reconcile.Scope{ActivityID: sale.ActivityID, SKUID: sale.SKUID, Version: sale.Version}
+		rows = append(rows, csvRow{kind: rowUnregistered, scope: &scope, message: SaleText(sale).EN})
+	}
+	for _, row := range rows {
 		cells, err := row.cells(r.RunID)
 		if err != nil {
 			return err

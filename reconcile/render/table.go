@@ -37,6 +37,9 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	addList(sheet, table.Row{"NOT MADE", "WHY"}, slices.Sorted(maps.Keys(r.NotMade)), func(check string) table.Row {
 		return table.Row{check, texts.Label(r.NotMade[check])}
 	})
+	for _, line := range UnregisteredTexts(r) {
+		sheet.Line(line)
+	}
 	if t.omitted > 0 {
 		sheet.Line(texts.Say("report.omitted", "n", t.omitted))
 	}

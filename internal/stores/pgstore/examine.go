@@ -201,6 +201,6 @@ func (s *Store) ExamineAuthority(ctx context.Context, notes authority.Keeper) pr
 		return probe.Authority{Err: err}
 	}
 	a.Objection, a.Remedy, a.NotesErr = st.Objection(), st.Remedy(), st.Unread()
-	a.Unfenced = a.Unfenced || len(st.PlanRenewal(fences).Doubts) > 0
+	a.Unfenced = a.Unfenced || len(st.PlanRenewal(fences).Doubts) > 0 || slices.ContainsFunc(st.Readings, authority.Reading.NeverFenced)
 	return a
 }

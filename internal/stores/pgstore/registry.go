@@ -33,6 +33,7 @@ type RegisteredScope struct {
 	CurrentSince   time.Time // of the whole version; zero: it was never the activity's current one
 	CreatedAt      time.Time
 	UpdatedAt      time.Time
+	Imported       bool // the shop's own tool made it
 }
 
 // Version returns the version that the scope is a bucket of.
@@ -150,7 +151,7 @@ type ScopeFilter struct {
 const scopeColumns = `s.activity_id, s.sku_id, s.activity_version, s.bucket_id, s.initial, s.state,
 	s.starts_at, s.ends_at, s.retention_until, s.confirmed_at, s.held_by, s.held_reason, s.held_at,
 	coalesce(a.allocated, a.total), a.buckets, coalesce(a.successor, 0), a.moved_at IS NOT NULL, a.current_since, s.created_at, s.updated_at,
-	s.added, s.withdrawn`
+	s.added, s.withdrawn, s.imported`
 
 // scopesWithVersions is each scope s with its version a. OFFSET 0 forces one look-up for each scope that is wanted.
 // A plain join reads the versions of all past sales.
@@ -209,7 +210,7 @@ func scanScope(row pgx.CollectableRow) (RegisteredScope, error) {
 	var heldBy, heldReason *string
 	err := row.Scan(&r.Scope.ActivityID, &r.Scope.SKUID, &r.Scope.Version, &r.Scope.Bucket, &r.Initial, &r.State,
 		&r.StartsAt, &r.EndsAt, &r.RetentionUntil, &confirmedAt, &heldBy, &heldReason, &heldAt,
-		&r.Total, &r.Buckets, &r.Successor, &r.Moved, &currentSince, &r.CreatedAt, &r.UpdatedAt, &r.Added, &r.Withdrawn)
+		&r.Total, &r.Buckets, &r.Successor, &r.Moved, &currentSince, &r.CreatedAt, &r.UpdatedAt, &r.Added, &r.Withdrawn, &r.Imported)
 	r.StartsAt, r.EndsAt, r.RetentionUntil = r.StartsAt.UTC(), r.EndsAt.UTC(), r.RetentionUntil.UTC()
 	r.CreatedAt, r.UpdatedAt, r.ConfirmedAt, r.CurrentSince = r.CreatedAt.UTC(), r.UpdatedAt.UTC(), moment(confirmedAt), moment(currentSince)
 	if heldAt != nil {

@@ -29,7 +29,7 @@ func (s *Store) SetScopeState(ctx context.Context, scopes []reservation.Scope, s
 				return err
 			}
 		}
-		if err := updateScopes(ctx, tx, scopes, `state = $6`, state); err != nil {
+		if err := updateScopes(ctx, tx, scopes, `state = $6, owner_state = NULL`, state); err != nil {
 			return err
 		}
 		return auditScopes(ctx, tx, scopes, AuditEntry{

@@ -372,6 +372,18 @@ given_up:
 on_sale:
   en: Redis holds this version
   zh: Redis 中存在该版本
+discovered:
+  en: the sale has orders in this database
+  zh: 该活动在本库有订单
+buckets_disagree:
+  en: its buckets have different times
+  zh: 各库存桶的时间不一致
+retention_changed:
+  en: its retention was changed
+  zh: 保留期被修改
+end_out_of_range:
+  en: its end lies after its retention, or before its start
+  zh: 结束时间晚于保留期，或早于开始时间
 orders:
   en: orders name this version
   zh: 有订单属于该版本

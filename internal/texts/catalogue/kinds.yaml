@@ -383,8 +383,8 @@ unregistered_scope:
       Orders or Redis name a version or bucket that the reconciler does not know. Nobody repairs its stuck reservations.
     zh: 订单或 Redis 中出现了未登记的版本或库存桶，其中卡住的预占无人处理。
   steps:
-    - en: 'If the sale is yours, register it; add `--buckets` if it has several: `reconciler scope import {version}`.'
-      zh: 如果是正常活动，请登记（有多个桶时加上 `--buckets`）：`reconciler scope import {version}`。
+    - en: 'If the sale is yours, register it: `reconciler scope import {version}`.'
+      zh: 如果是正常活动，请登记：`reconciler scope import {version}`。
     - en: Otherwise find the gateway that sells under this version.
       zh: 否则请查出是哪个网关在用该版本售卖。
   wait:
@@ -432,6 +432,27 @@ state_regressed:
   wait:
     en: Do not wait if Redis says `ACTIVE`.
     zh: Redis 中为 `ACTIVE` 时不能等。
+
+times_changed:
+  risk: stock_held
+  title:
+    en: The times of an imported sale cannot be followed
+    zh: 导入活动的时间变更无法跟随
+  means:
+    en: >-
+      The shop's own tool has changed the retention, moved the end out of range, or given the buckets different times.
+      Keys may vanish while the sale runs, and the reconciler stops working on it at the registered retention.
+    zh: 自建工具修改了保留期、把结束时间改到了范围之外，或各库存桶的时间不一致。键可能在售卖期间过期，对账程序也会在登记的保留期结束时停止处理。
+  steps:
+    - en: 'See what differs: `reconciler reconcile {version}`.'
+      zh: 查看差异：`reconciler reconcile {version}`。
+    - en: >-
+        With your tool, give every bucket the registered retention again, in `meta` and as the expiry of its keys, and
+        one end before it. To sell for longer, open a new version.
+      zh: 用自建工具把每个库存桶的保留期（`meta` 字段和各键的过期时间）改回登记值，并设置一个早于保留期的相同结束时间。如需延长售卖，请开新版本。
+  wait:
+    en: Safe until the registered end. After it, cancelled units may not be sold again.
+    zh: 登记的结束时间之前可以等。之后已取消订单的库存可能不再回售。
 
 retention_risk:
   risk: buyers_wait

@@ -648,6 +648,22 @@ report.resting:
 report.unread:
   en: no scope could be read
   zh: 所有库存桶都无法读取
+unregistered.ours:
+  en: 'Sale {sale} has orders here and is not registered, so nobody settles or compares it. Register it: `reconciler scope import {flags}`.'
+  zh: 活动 {sale} 在本库有订单但尚未登记，无人处理其预占，也未作比对。请登记：`reconciler scope import {flags}`。
+unregistered.no_order:
+  en: 'Note: sale {sale} is in Redis, is not registered and has no order here. If it is yours: `reconciler scope import {flags}`.'
+  zh: 提示：Redis 中的活动 {sale} 未登记，本库也没有它的订单。如果是自己的活动：`reconciler scope import {flags}`。
+unregistered.other_postgres:
+  en: 'Note: sale {sale} is in Redis and is left alone, because another PostgreSQL decides it.'
+  zh: 提示：Redis 中的活动 {sale} 以另一台 PostgreSQL 为准，不予处理。
+unregistered.more:
+  en: '{n} more sales in Redis are not registered. `reconciler scope import --all` registers yours and lists the others.'
+  one: 1 more sale in Redis is not registered. `reconciler scope import --all` registers yours and lists the others.
+  zh: Redis 中另有 {n} 个活动未登记。`reconciler scope import --all` 会登记自己的活动并列出其余活动。
+unregistered.unsearched:
+  en: 'Note: unregistered sales without recent orders may have been missed: {why}'
+  zh: 提示：近期没有订单的未登记活动可能被遗漏：{why}
 report.omitted:
   en: The report does not contain {n} findings more.
   one: The report does not contain 1 finding more.

@@ -1,0 +1,147 @@
+package sales
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Discovery does what scopes.discover says with the sales that nobody has registered.
+type Discovery struct {
+	*Manager
+	Policy string // scopes.discover
+	Actor  string
+
+	lastSearch time.Time
+
+	mu      sync.Mutex
+	waiting map[reservation.VersionID]time.Time // our sales that the next pass looks at, and since when
+}
+
+const (
+	// commitLag is how long after its claim an order may be committed and still be met by the next pass.
+	commitLag = 30 * time.Second
+	// ordersOfAPass is more than a shop makes between two passes. It bounds a pass after an outage or a back-fill.
+	ordersOfAPass = 200_000
+	// importPatience is how long the shop's tool may take to finish a sale before a person is asked.
+	importPatience = time.Minute
+	// deepScan bounds the scan of a deep comparison.
+	deepScan = 10 * time.Minute
+)
+
+// Pass imports the sales that may be imported, and keeps one task open for each other sale of ours. Calls must not overlap.
+func (d *Discovery) Pass(ctx context.Context) (imported []reservation.VersionID, err error) {
+	began, err := d.Registry.ServerTime(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var tasks []reservation.TaskReport
+	if d.Policy != config.DiscoverOff {
+		if imported, tasks, err = d.discover(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := d.Registry.ReportTasks(ctx, tasks); err != nil {
+		return imported, err
+	}
+	open, err := d.discoveredTasks(ctx)
+	if err != nil {
+		return imported, err
+	}
+	_, err = d.Registry.ResolveOver(ctx, slices.Collect(maps.Values(open)), began, d.Actor, "the sale is registered, is gone, or is no longer looked for")
+	return imported, err
+}
+
+func (d *Discovery) discover(ctx context.Context) (imported []reservation.VersionID, tasks []reservation.TaskReport, err error) {
+	now := time.Now()
+	d.mu.Lock()
+	waiting := maps.Clone(d.waiting)
+	d.mu.Unlock()
+	search := Search{Within: DefaultRetention, Orders: ordersOfAPass / 10, Also: slices.Collect(maps.Keys(waiting))}
+	if !d.lastSearch.IsZero() {
+		search.Within, search.Orders = now.Sub(d.lastSearch)+commitLag, ordersOfAPass
+	}
+	found, err := d.Find(ctx, search)
+	if err != nil {
+		return nil, nil, err
+	}
+	d.lastSearch = now
+	var unfinished []reservation.VersionID
+	for _, sale := range found.Sales {
+		id := sale.VersionID()
+		task := reservation.TaskReport{Kind: reservation.TaskUnregisteredScope, Scope: id.Scope(0).Tag(), Cause: reservation.CauseDiscovered, Count: 1}
+		if !sale.Ours {
+			continue
+		}
+		if sale.ImportedUnder(d.Policy) {
+			refusal := d.ImportFound(ctx, id, d.Actor)
+			if refusal == nil {
+				imported = append(imported, id)
+				continue
+			}
+			unfinished, task.Sample = append(unfinished, id), []string{refusal.Error()}
+			if since, known := waiting[id]; !sale.HasTask && (!known || now.Sub(since) < importPatience) {
+				continue
+			}
+		}
+		tasks = append(tasks, task)
+	}
+	d.wait(unfinished, search.Also)
+	return imported, tasks, nil
+}
+
+// wait adds sales to those that the next pass looks at, and drops the others of done.
+func (d *Discovery) wait(sales, done []reservation.VersionID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.waiting == nil {
+		d.waiting = map[reservation.VersionID]time.Time{}
+	}
+	for _, id := range done {
+		if !slices.Contains(sales, id) {
+			delete(d.waiting, id)
+		}
+	}
+	for _, id := range sales {
+		if _, known := d.waiting[id]; !known {
+			d.waiting[id] = time.Now()
+		}
+	}
+}
+
+// Looks reports whether unregistered sales are looked for at all.
+func (d *Discovery) Looks() bool { return d.Policy != config.DiscoverOff }
+
+// AddTo names the unregistered sales in the report of a comparison of everything. The next pass takes up ours.
+func (d *Discovery) AddTo(ctx context.Context, report *reconcile.Report) {
+	search := QuickSearch()
+	if report.Mode == reconcile.ModeDeep {
+		search = FullSearch(deepScan)
+	}
+	for _, sale := range report.Unregistered {
+		search.Also = append(search.Also, sale.VersionID())
+	}
+	found, err := d.Find(ctx, search)
+	var all []reconcile.UnregisteredSale
+	var ours []reservation.VersionID
+	for _, sale := range found.Sales {
+		if all = append(all, sale.UnregisteredSale); sale.Ours {
+			ours = append(ours, sale.VersionID())
+		}
+	}
+	if err != nil {
+		all = report.Unregistered
+	}
+	d.wait(ours, nil)
+	report.NoteUnregistered(all, errors.Join(err, found.NotScanned))
+	if d.Policy == config.DiscoverStrict {
+		report.RequireRegistered(err)
+	}
+}

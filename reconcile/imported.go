@@ -1,0 +1,103 @@
+package reconcile
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// importRegistry is a [Registry] that knows which versions the shop's own tool has made.
+type importRegistry interface {
+	ImportedVersions(ctx context.Context, activityID, skuID string) ([]reservation.ImportedVersion, error)
+}
+
+// ownerReader is a [Stocks] that can tell what that tool has changed since.
+type ownerReader interface {
+	OwnerChanges(ctx context.Context, versions []reservation.ImportedVersion) ([]reservation.OwnerChange, []error)
+}
+
+// readOwners gives the readings of imported scopes what their owner has changed.
+func (r *run) readOwners(ctx context.Context, readings []*skuReading) {
+	registry, knows := r.source.Registry.(importRegistry)
+	redis, reads := r.source.Stocks.(ownerReader)
+	if !knows || !reads || len(readings) == 0 {
+		return
+	}
+	versions, err := registry.ImportedVersions(ctx, r.options.Filter.ActivityID, r.options.Filter.SKUID)
+	if err != nil {
+		for _, k := range readings {
+			counting.FailAll(k.Scopes, SourcePostgres, err)
+		}
+		return
+	}
+	due := map[reservation.VersionID][]*scopeReading{}
+	for _, k := range readings {
+		for _, s := range k.Scopes {
+			due[s.Scope.VersionID()] = append(due[s.Scope.VersionID()], s)
+		}
+	}
+	for _, v := range versions {
+		r.imported[v.VersionID] = true
+	}
+	versions = slices.DeleteFunc(versions, func(v reservation.ImportedVersion) bool { return due[v.VersionID] == nil })
+	changes, unread := redis.OwnerChanges(ctx, versions)
+	for i, v := range versions {
+		for _, s := range due[v.VersionID] {
+			// A bucket whose node is away fails in its own reads. The others are still compared, but nothing is taken over.
+			if unread[i] == nil {
+				s.Owner = &changes[i]
+			}
+		}
+	}
+}
+
+// setByOwner reports whether the scope's state in Redis is one that the daemon takes over.
+func setByOwner(s *scopeReading) bool {
+	return s.Owner != nil && s.Owner.State == s.State && slices.Contains(s.Owner.Buckets, s.Scope.Bucket)
+}
+
+// changedTimes finds imported versions whose times cannot be taken over. It names the first bucket that is compared.
+func changedTimes(k *skuReading) (out []contradiction) {
+	var named *reservation.OwnerChange
+	for _, s := range k.Scopes {
+		if s.Full && s.Owner != nil && s.Owner.Fault != "" && s.Owner != named {
+			named = s.Owner
+			out = append(out, contradiction{check: CheckTimesChanged, scope: s.Scope, cause: s.Owner.Fault, message: s.Owner.Why})
+		}
+	}
+	return out
+}
+
+// listNewVersions moves the versions that the owner of an imported one has opened from the contradictions to the
+// report's unregistered sales. Opening one is that tool's everyday work.
+func (r *run) listNewVersions() {
+	if !r.options.NewVersions {
+		return
+	}
+	opened := map[reservation.VersionID]bool{}
+	for key, st := range r.open {
+		if v := key.scope.VersionID(); key.check == CheckUnregisteredScope && st.last.cause == reservation.CauseOnSale && r.followsImported(v) {
+			opened[v] = true
+			r.report.Unregistered = append(r.report.Unregistered, UnregisteredSale{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: v.Version, NotOurs: NoOrderHere})
+		}
+	}
+	maps.DeleteFunc(r.open, func(key checkIn, _ *streak) bool {
+		return key.check == CheckUnregisteredScope && opened[key.scope.VersionID()]
+	})
+}
+
+// followsImported reports whether the registered version before v is an imported one.
+func (r *run) followsImported(v reservation.VersionID) bool {
+	before := reservation.VersionID{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: -1}
+	for _, sku := range r.skus {
+		for _, registered := range sku.Versions {
+			if sku.ActivityID == v.ActivityID && sku.SKUID == v.SKUID && registered.Number < v.Version {
+				before.Version = max(before.Version, registered.Number)
+			}
+		}
+	}
+	return r.imported[before]
+}
