@@ -225,6 +225,14 @@ var faults = map[string]faultCase{
 		fault: func(s *sale, _ []booking) string { s.state("PAUSED"); return s.scopes[0].Tag() },
 		heal:  func(s *sale, _ []booking) { s.state("ACTIVE") },
 	},
+	reconcile.CheckTimesChanged: {
+		fault: func(s *sale, _ []booking) string {
+			s.exec(`UPDATE seckill.scope SET imported = true WHERE activity_id = $1`, s.scopes[0].ActivityID)
+			s.do("hincrby", s.scopes[0].MetaKey(), "retention_until_ms", 1000)
+			return s.scopes[0].Tag()
+		},
+		heal: func(s *sale, _ []booking) { s.do("hincrby", s.scopes[0].MetaKey(), "retention_until_ms", -1000) },
+	},
 	reconcile.CheckRetentionRisk: {
 		fault: func(s *sale, _ []booking) string {
 			s.do("hset", s.scopes[0].MetaKey(), "retention_until_ms", time.Now().Add(time.Hour).UnixMilli())
