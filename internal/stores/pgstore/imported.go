@@ -19,7 +19,7 @@ func (s *Store) ImportVersion(ctx context.Context, v reservation.Version, bucket
 		if err != nil {
 			return err
 		}
-		if err := registerVersion(ctx, tx, v, buckets, actor); err != nil || known {
+		if err := registerVersions(ctx, tx, []Registration{{v, buckets}}, actor); err != nil || known {
 			return err
 		}
 		_, err = tx.Exec(ctx, `
