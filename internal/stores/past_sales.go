@@ -38,3 +38,8 @@ func (r RetainedRegistry) SKUs(ctx context.Context, activityID, skuID string) ([
 	}
 	return r.Postgres.RetainedSKUs(ctx, activityID, skuID, pastBefore(ctx, r.Redis))
 }
+
+// ImportedVersions lets a comparison tell the changes of the shop's own tool from a failover.
+func (r RetainedRegistry) ImportedVersions(ctx context.Context, activityID, skuID string) ([]reservation.ImportedVersion, error) {
+	return r.Postgres.ImportedVersions(ctx, activityID, skuID)
+}
