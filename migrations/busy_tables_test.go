@@ -43,12 +43,12 @@ func TestAViewThatWaitsLetsTheShopChangeItsTable(t *testing.T) {
 	t.Parallel()
 	url := stacktest.Database(t, stacktest.Shared(t))
 	reader, shop := connect(t, url), connect(t, url)
-	exec(t, shop, `CREATE TABLE shop.new_orders AS SELECT * FROM seckill.order_evidence`)
+	exec(t, shop, `CREATE TABLE shop.new_orders AS TABLE seckill.order_evidence`)
 	exec(t, shop, `GRANT SELECT ON shop.new_orders TO PUBLIC`)
 	exec(t, reader, `BEGIN; SELECT FROM seckill.order_evidence`)
 	done := make(chan error, 1)
 	go func() {
-		_, err := migrations.InstallEvidence(t.Context(), url, `SELECT * FROM shop.new_orders`)
+		_, err := migrations.InstallEvidence(t.Context(), url, `TABLE shop.new_orders`)
 		done <- err
 	}()
 	waitFor(t, shop, `SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'relation'`)

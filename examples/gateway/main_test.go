@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -72,7 +73,7 @@ func sellOutWhileASlotMoves(t *testing.T, binary string) {
 	topic, _ := stacktest.Topic(t, stack, 2)
 	rdb := stacktest.RedisTarget{Addrs: cluster.Addrs(), Cluster: true}.Client(t)
 	saletest.Provision(t, saletest.Scripts(t, rdb), scope, reservation.Allocation(buckets*perBucket, buckets)...)
-	address := start(t, binary, []string{"-activity", scope.ActivityID, "-buckets", fmt.Sprint(buckets)}, "RECONCILER_REDIS_ADDRS="+cluster.Addrs()[0],
+	address := start(t, binary, []string{"-activity", scope.ActivityID, "-buckets", strconv.Itoa(buckets)}, "RECONCILER_REDIS_ADDRS="+cluster.Addrs()[0],
 		"RECONCILER_ROCKETMQ_NAME_SERVERS="+stack.NameServer().Addr(), "RECONCILER_ROCKETMQ_TOPIC="+topic)
 
 	var buyers [buckets][]string
@@ -114,7 +115,7 @@ func sellOutWhileASlotMoves(t *testing.T, binary string) {
 		sell(n, buyers[:]...)
 	}
 	for scope.Bucket = range buckets {
-		if stock := rdb.HGetAll(t.Context(), scope.StockKey()).Val(); stock["available"] != "0" || stock["reserved"] != fmt.Sprint(perBucket) {
+		if stock := rdb.HGetAll(t.Context(), scope.StockKey()).Val(); stock["available"] != "0" || stock["reserved"] != strconv.Itoa(perBucket) {
 			t.Errorf("bucket %d: %v", scope.Bucket, stock)
 		}
 	}

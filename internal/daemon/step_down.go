@@ -18,7 +18,7 @@ const (
 	maxStepDownDoublings = 4
 )
 
-// awaitHelpless returns the cause once this instance has been unable to work for too long, or nil when ctx ends.
+// awaitHelpless returns the cause once this instance has been unable to work for too long, or that of ctx when it ends.
 func (d *Daemon) awaitHelpless(ctx context.Context) error {
 	var since time.Time
 	for {
@@ -26,7 +26,7 @@ func (d *Daemon) awaitHelpless(ctx context.Context) error {
 		err := d.helpless(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return nil
+			return ctx.Err()
 		case err == nil:
 			since, d.stepDowns = time.Time{}, 0
 		case since.IsZero():

@@ -43,7 +43,8 @@ func RedisProxy(tb testing.TB, server string, rule ProxyRule) string {
 func proxyCommands(tb testing.TB, client net.Conn, addr string, rule ProxyRule) {
 	tb.Helper()
 	defer func() { _ = client.Close() }()
-	defer context.AfterFunc(tb.Context(), func() { _ = client.Close() })()
+	stop := context.AfterFunc(tb.Context(), func() { _ = client.Close() })
+	defer stop()
 	server, err := (&net.Dialer{}).DialContext(tb.Context(), "tcp", addr)
 	if err != nil {
 		return

@@ -130,7 +130,7 @@ func (y *yieldingTx) Query(ctx context.Context, sql string, args ...any) (pgx.Ro
 	if err := y.use(); err != nil {
 		return nil, err
 	}
-	rows, err := y.tx.Query(ctx, sql, args...) //nolint:sqlclosecheck // the caller closes them
+	rows, err := y.tx.Query(ctx, sql, args...)
 	if err != nil {
 		y.mu.Unlock()
 		return nil, err

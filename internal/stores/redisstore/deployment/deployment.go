@@ -76,6 +76,7 @@ func ask(ctx context.Context, o redis.UniversalOptions, addr string) (string, er
 	if m := modeInInfo.FindStringSubmatch(info); m != nil {
 		return m[1], nil
 	}
+	//nolint:staticcheck // it is what the cluster client will ask
 	if err := server.ClusterSlots(ctx).Err(); err == nil || !answered(err) {
 		return Cluster, err
 	}
