@@ -123,7 +123,7 @@ var free = []string{
 	"CreateReferenceStock", "HasReferenceStock", "RollReferenceStock", "StockCapped",
 
 	// Jobs, the lease and the mode.
-	"JobControl", "ScopesRevision", "Jobs", "LastRuns", "LeaseHolder", "ModeSwitch", "PauseJob", "RecordJob", "RequestRun", "ResumeJob", "SwitchMode",
+	"JobControl", "ScopesRevision", "Jobs", "LastRuns", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "PauseJob", "RecordJob", "RequestRun", "ResumeJob", "SwitchMode",
 	"TakeRunRequests",
 
 	// Tasks.
