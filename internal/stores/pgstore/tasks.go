@@ -121,8 +121,11 @@ type TaskAge struct {
 	Oldest time.Duration
 }
 
-// TaskAges counts the unresolved tasks by kind, with the oldest one's age by
-// the server's clock.
+// callsSomebody leaves out the tasks that merely name a sale of the shop's own tool: a shop may register only some of
+// its sales. If an import was tried, the sample says why it failed.
+const callsSomebody = `NOT (cause = '` + reservation.CauseDiscovered + `' AND cardinality(sample) = 0)`
+
+// TaskAges counts the unresolved tasks by kind, with the age of the oldest that calls somebody, by the server's clock.
 func (s *Store) TaskAges(ctx context.Context) ([]TaskAge, error) {
 	return collect(ctx, s, "count open tasks", func(row pgx.CollectableRow) (TaskAge, error) {
 		var t TaskAge
@@ -130,14 +133,14 @@ func (s *Store) TaskAges(ctx context.Context) ([]TaskAge, error) {
 		err := row.Scan(&t.Kind, &t.Count, &seconds)
 		t.Oldest = time.Duration(seconds * float64(time.Second))
 		return t, err
-	}, `SELECT kind, count(*), extract(epoch FROM clock_timestamp() - min(first_seen_at))::float8
+	}, `SELECT kind, count(*), coalesce(extract(epoch FROM clock_timestamp() - min(first_seen_at) FILTER (WHERE `+callsSomebody+`)), 0)::float8
 		FROM seckill.manual_task WHERE state IN ('open', 'approved') GROUP BY kind ORDER BY kind`)
 }
 
-// UnresolvedIDs lists unresolved tasks, the oldest first.
+// UnresolvedIDs lists the unresolved tasks that call somebody, the oldest first.
 func (s *Store) UnresolvedIDs(ctx context.Context, limit int) ([]int64, error) {
 	return collect(ctx, s, "list unresolved tasks", pgx.RowTo[int64],
-		`SELECT id FROM seckill.manual_task WHERE state IN ('open', 'approved') ORDER BY id LIMIT $1`, limit)
+		`SELECT id FROM seckill.manual_task WHERE state IN ('open', 'approved') AND `+callsSomebody+` ORDER BY id LIMIT $1`, limit)
 }
 
 // TasksOf returns those of the tasks that are unresolved, by id.
