@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
@@ -65,8 +66,14 @@ func testRotatedKey(b *bench) {
 	if err := os.WriteFile(file, []byte(b.cfg.SecretKey), 0o600); err != nil {
 		b.t.Fatal(err)
 	}
-	if r := sender.Send(b.t.Context(), outgoing(b.ids(1)))[0]; r.Err != nil {
-		b.t.Errorf("with the new key: %+v", r)
+	for end := time.Now().Add(testLimit); ; time.Sleep(100 * time.Millisecond) { // a broker that has refused is spared for a while
+		r := sender.Send(b.t.Context(), outgoing(b.ids(1)))[0]
+		if r.Err == nil {
+			break
+		}
+		if time.Now().After(end) {
+			b.t.Fatalf("with the new key: %+v", r)
+		}
 	}
 	if health, err := b.evidence.Probe(b.t.Context()); err != nil || health.Err() != nil {
 		b.t.Errorf("reading with the new key: %v, %v", err, health.Err())
