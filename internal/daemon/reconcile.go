@@ -66,7 +66,9 @@ func (d *Daemon) comparisonJob(c *comparison) schedule.Job {
 func (d *Daemon) compare(ctx context.Context, c *comparison) (schedule.Result, error) {
 	limited, cancel := limit(ctx, c)
 	defer cancel()
-	out, err := d.runner.Run(limited, d.request(ctx, c.deep))
+	q := d.request(ctx, c.deep)
+	q.Routine, q.Options.RestEnded = !c.deep, true // `run --once` compares everything, and its report stays
+	out, err := d.runner.Run(limited, q)
 	if locked, ok := errors.AsType[*pgstore.RunLockedError](err); ok {
 		d.log.Info("stepping aside: another run is at work", "job", c.name, "lock", locked.Name, "holder", locked.Holder)
 		return schedule.Result{"stepped_aside": 1}, nil
@@ -107,9 +109,9 @@ func (d *Daemon) request(ctx context.Context, deep bool) runs.Request {
 	r := d.cfg.Reconcile
 	q := runs.Request{
 		Options: reconcile.Options{
-			Settle: r.Settle, Batch: r.Batch, Rate: r.Rate, Deep: deep, StuckAfter: d.cfg.Transfer.StuckAfter, Returns: d.cfg.Returns.Enabled, RestEnded: true,
+			Settle: r.Settle, Batch: r.Batch, Rate: r.Rate, Deep: deep, StuckAfter: d.cfg.Transfer.StuckAfter, Returns: d.cfg.Returns.Enabled,
 		},
-		ResumeIfAny: true, Routine: !deep, Tasks: true, Actor: actor, EscalateAfter: d.policy().EscalateAfter,
+		ResumeIfAny: true, Tasks: true, Actor: actor, EscalateAfter: d.policy().EscalateAfter,
 	}
 	if r.Repair == config.RepairAuto && !d.Stores.Mode.Observes(ctx) {
 		q.Options.Repair = &reconcile.RepairOptions{

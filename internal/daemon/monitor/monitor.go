@@ -26,6 +26,7 @@ type Monitor struct {
 	log     *slog.Logger
 	metrics *telemetry.Metrics
 	known   atomic.Pointer[knownScopes]
+	still   stillScopes
 
 	// Only the probe uses the rest. It has its own connections, so that no worker waits for it.
 	prober *redisstore.Prober

@@ -25,7 +25,7 @@ func (m *Monitor) sampleScopes(ctx context.Context, scopes *stores.Scopes) error
 	if err != nil {
 		return err
 	}
-	snapshots := m.redis.Snapshots(ctx, pgstore.ScopesOf(registered))
+	snapshots := m.still.snapshots(ctx, registered, m.redis.Snapshots)
 	now := time.Now()
 	m.metrics.SetStock(m.stock(registered, snapshots, now))
 	live := make([]reservation.Scope, 0, len(registered))

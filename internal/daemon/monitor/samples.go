@@ -20,7 +20,7 @@ func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 	scopes := pgstore.ScopesOf(registered)
 	var samples []pgstore.VersionSample
 	tally, answered := pass.NewTally(), true
-	for i, s := range m.stores.Redis.Snapshots(ctx, scopes) { // the buckets of a version follow each other
+	for i, s := range m.still.snapshots(ctx, registered, m.stores.Redis.Snapshots) { // the buckets of a version follow each other
 		if s.Err != nil || !s.Configured() {
 			tally.Unread(scopes[i], s.Err, redisstore.Damaged(s.Err))
 			answered = answered && !s.Unreachable()
