@@ -86,7 +86,7 @@ func (r *run) oneRound(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	if err != nil && r.round > 1 && ctx.Err() != nil {
-		return nil // the deadline: what earlier rounds have read stands
+		return nil //nolint:nilerr // the deadline: what earlier rounds have read stands
 	}
 	if err != nil {
 		r.noRegistry = true

@@ -45,6 +45,7 @@ func (s *Store) RetainedSKUs(ctx context.Context, activityID, skuID string, afte
 // listSKUs reads the SKUs that a query names, each from its version since on.
 func (s *Store) listSKUs(ctx context.Context, chosen string, args ...any) ([]reconcile.SKU, error) {
 	const action = "read the scope registry"
+	//nolint:unqueryvet // the outer query names the columns
 	rows, err := s.pool.Query(ctx, `
 		WITH chosen AS MATERIALIZED (
 			SELECT c.activity_id, c.sku_id, c.since, (SELECT max(activity_version) FROM `+newestFirst+` AND n.activity_id = c.activity_id) AS newest
