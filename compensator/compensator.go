@@ -155,5 +155,5 @@ func (c *Compensator) settlePages(ctx context.Context, pages []reservation.Page,
 	}
 	waits, cases := pass.WithVerb(cases, reservation.VerbWait)
 	c.Actor.Carry(ctx, waits, tally)
-	c.Settle(ctx, cases, tally)
+	c.Settle(ctx, c.Controlled(ctx, cases, tally), tally)
 }

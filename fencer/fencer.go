@@ -47,6 +47,7 @@ func (f *Fencer) settle(ctx context.Context, inputs []reservation.Input, tally *
 	for i := range inputs {
 		cases[i] = pass.Decide(inputs[i], reservation.ReservationExpiry, tally)
 	}
+	cases = f.Controlled(ctx, cases, tally) // also in mode observe, so that a wrong set-up shows before it does harm
 	// A hold may have begun while the evidence was gathered.
 	held, err := f.Scopes.Held(ctx)
 	if err != nil {

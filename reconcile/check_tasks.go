@@ -47,6 +47,10 @@ var taskKinds = []Check{
 		Compares: "gate: every order table with the order trigger that it needs",
 	},
 	{
+		ID: reservation.TaskControlFailed, Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairManual,
+		Compares: "before a release: a sample of a version's reservations with their orders, claims and messages",
+	},
+	{
 		ID: reservation.TaskTransferStranded, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
 		Compares: "transfer: units on their way from or to a bucket that Redis has lost and a person has closed",
 	},

@@ -85,6 +85,18 @@ func (p *repairer) mayMoveStock(ctx context.Context, items []*item) error {
 	return scoped.MayMoveStockIn(ctx, scopes)
 }
 
+// mayRelease also asks a guard that knows of halts for releases alone.
+func (p *repairer) mayRelease(ctx context.Context, items []*item) error {
+	if guard, ok := p.guard.(interface {
+		MayRelease(ctx context.Context) error
+	}); ok {
+		if err := guard.MayRelease(ctx); err != nil {
+			return err
+		}
+	}
+	return p.mayMoveStock(ctx, items)
+}
+
 func (p *repairer) refence(ctx context.Context, items []*item) {
 	requests := make([]reservation.FenceRequest, len(items))
 	for k, i := range items {
@@ -116,7 +128,7 @@ var decidedVerbs = []reservation.Verb{reservation.VerbAdvance, reservation.VerbC
 func (p *repairer) settle(ctx context.Context, items []*item) {
 	var chosen []*item
 	var cases []pass.Case
-	ready := sync.OnceValue(func() error { return p.mayMoveStock(ctx, items) })
+	ready := sync.OnceValue(func() error { return p.mayRelease(ctx, items) })
 	for _, i := range items {
 		in := reservation.Input{Member: i.before.state.Member, Orders: i.before.evidence, Policy: p.options.Policy}
 		switch c := (pass.Case{Input: in, Action: reservation.Decide(in), Index: reservation.ReservationExpiry}); {

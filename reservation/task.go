@@ -5,6 +5,15 @@ const (
 	TaskReleaseStorm    = "release_storm"    // in one scope: it went past max_release, or could not be fenced again
 	TaskPostgresChanged = "postgres_changed" // everywhere: PostgreSQL is another server, or went back in time
 	TaskFenceNotReady   = "fence_not_ready"  // everywhere: an order table lacks the order trigger
+	TaskControlFailed   = "control_failed"   // where its cause says: the daemon does not see what must be there
+)
+
+// The causes of [TaskControlFailed], one for each control. In a task, ": " and what differs may follow.
+const (
+	CauseNoOrdersHere    = "no_orders_here"   // in a version: this database has none of the orders that Redis names
+	CauseOrdersUnclaimed = "orders_unclaimed" // everywhere: an order lacks its claim, so a late one would not be refused
+	CauseNoMessagesHere  = "no_messages_here" // in a version: none of its orders has its message where the daemon looks
+	CauseMessageDiffers  = "message_differs"  // in a version: the consumer may be unable to read the daemon's message
 )
 
 // Kinds of tasks about reservations. The cause of contradictory [OrderEvidence] is a

@@ -72,9 +72,28 @@ func printExamination(out *result, report doctor.Report, all bool) error {
 		if err := out.table("nothing is broken, and there is no warning", table.Row{"STATE", "AREA", "SUBJECT", "CHECK", "WHY", "REMEDY"}, rows); err != nil {
 			return err
 		}
+		if err := printDetails(out, report, all); err != nil {
+			return err
+		}
 		return out.line("\n%d ok, %d warnings, %d broken (%d of them could not be read)",
 			report.Summary[doctor.OK], report.Summary[doctor.Warning], report.Summary[doctor.Broken], report.Unread)
 	})
+}
+
+// printDetails writes what does not fit into the table: for each check, that of the first row that is shown.
+func printDetails(out *result, report doctor.Report, all bool) error {
+	shown := map[string]bool{}
+	for _, r := range report.Rows {
+		if key := r.Check + string(r.State); r.Details != "" && (r.State != doctor.OK || all) && !shown[key] {
+			shown[key] = true
+			for line := range strings.Lines("\n" + r.Check + " of " + r.Subject + "\n" + r.Details) {
+				if err := out.line("%s", strings.TrimSuffix(line, "\n")); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // columnWidth is how wide a column of prose gets.

@@ -179,7 +179,7 @@ func (a *app) askWhatWasFound(ctx context.Context, store *pgstore.Store, id int6
 		return "", err
 	}
 	e := texts.Kind(t.Kind, t.About())
-	if e.Ask.IsZero() || !slices.Contains(pgstore.Unresolved, t.State) {
+	if e.Ask.IsZero() || t.EndsOnlyItself() || !slices.Contains(pgstore.Unresolved, t.State) {
 		return "", nil
 	}
 	if !a.canAsk() {

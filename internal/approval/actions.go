@@ -142,7 +142,7 @@ func (a *Approver) adopt(ctx context.Context, w *work, results []*Result) {
 		}
 	}
 	// Claimed ones first: fencing takes time, and PostgreSQL could change meanwhile.
-	a.adoptClaimed(ctx, w, claimed, requests)
+	a.adoptClaimed(ctx, w, a.controlled(ctx, w, claimed), requests)
 	a.adoptClaimed(ctx, w, a.fence(ctx, w, unclaimed, reasonOrphan), requests)
 }
 
@@ -191,9 +191,31 @@ func releaseCase(s subject, path []reservation.Status, reason string) pass.Case 
 	}
 }
 
+// controlled refuses the releases that a failed control holds back, and returns the others.
+func (a *Approver) controlled(ctx context.Context, w *work, results []*Result) []*Result {
+	if a.Controls == nil {
+		return results
+	}
+	cases := make([]pass.Case, len(results))
+	for i, r := range results {
+		cases[i] = releaseCase(w.subjects[r.ID], nil, "")
+	}
+	tally := pass.NewTally()
+	if _, held := a.Controls.Hold(ctx, cases, tally); len(held) == 0 {
+		return results
+	}
+	pass.Finish(ctx, a.Postgres, tally)
+	for _, r := range results { // they are of one scope and rest on the same, so all are held
+		if r.set(Refused, texts.Say("approval.control_failed")); tally.Err() != nil {
+			r.failed(tally.Err())
+		}
+	}
+	return nil
+}
+
 // fence returns the results whose fence stands. An order that was faster wins.
 func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason string) []*Result {
-	if len(results) == 0 {
+	if results = a.controlled(ctx, w, results); len(results) == 0 {
 		return nil
 	}
 	byID := map[string]*Result{}

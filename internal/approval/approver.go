@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/compensator"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -34,6 +35,7 @@ type Approver struct {
 	Postgres *pgstore.Store
 	Messages Messages
 	Gate     Gate
+	Controls pass.Controls // nil: none
 	Policy   reservation.Policy
 	// Settle is the time between two looks at what contradicts.
 	Settle time.Duration

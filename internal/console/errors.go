@@ -81,6 +81,7 @@ var refusals = []refusal{
 	{isA[*authority.FenceNotReadyError], http.StatusConflict, "fence", false},
 	{isA[*compensator.NotReadyError], http.StatusConflict, "fence", false},
 	{one(pgstore.ErrNotLiftedByHand), http.StatusConflict, "lifted", false},
+	{one(pgstore.ErrNotOverruled), http.StatusConflict, "lifted", false},
 	{one(pgstore.ErrHaltNotRejected), http.StatusConflict, "halt", false},
 	{isA[*sales.StateError], http.StatusConflict, "state", false},
 	{isA[*sales.ConfigMissingError], http.StatusConflict, "lost", false},

@@ -16,7 +16,6 @@ import (
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
-	"github.com/seckill/reconciler/reservation"
 )
 
 // actorOf is the person behind a change, as the audit trail names them.
@@ -118,8 +117,7 @@ func (c *Console) task(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	data := taskData{
-		taskRow: rowOfTask(t), EndsItself: t.Kind == reservation.TaskPostgresChanged,
-		Halts: t.Kind == reservation.TaskReleaseStorm || t.Kind == reservation.TaskReturnStorm,
+		taskRow: rowOfTask(t), EndsItself: t.EndsOnlyItself(), Halts: t.LiftedByHand(),
 	}
 	if data.Open {
 		if data.Findings, err = c.Daemon.Postgres.TaskFindings(r.Context(), t); err != nil {

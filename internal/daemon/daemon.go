@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/controls"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 
@@ -66,6 +67,7 @@ type Daemon struct {
 
 	scopes      *stores.Scopes
 	gate        *compensator.FenceGate
+	controls    *controls.Controls
 	dispatch    *scanner.Dispatcher
 	scanner     *scanner.Scanner
 	fencer      *fencer.Fencer
@@ -111,11 +113,15 @@ func (d *Daemon) wireWorkers() {
 	d.metrics.HeldBack(0) // so that the first wait shows as an increase
 	scopes, claims := stores.MeteredScopes{Scopes: registry, Metrics: d.metrics}, stores.MeteredClaims{Claims: uncounted, Metrics: d.metrics}
 	actor := &pass.Actor{Effects: d.LogChanges(d.Redis), Observe: d.Stores.Mode.Observes}
+	d.controls = &controls.Controls{
+		Redis: d.Redis, Postgres: d.Postgres, Messages: d.Evidence, Settings: d.cfg.RocketMQ,
+		Recheck: func() time.Duration { return d.Config().Fencer.Recheck },
+	}
 	worker := func(p config.Pass) pass.Worker {
 		return pass.Worker{
 			Actor: actor, Claims: claims, Pager: stores.MeteredPager{Store: d.Redis, Metrics: d.metrics}, Scopes: scopes,
 			Tasks: d.Postgres, Policy: d.policy, Limits: pass.Limits{Batch: p.Batch, Items: p.PassItems, Time: p.PassLimit},
-			Start: pass.Start,
+			Controls: d.controls, Start: pass.Start,
 		}
 	}
 	d.gate = &compensator.FenceGate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: compensator.MaxRelease(d.cfg.Fencer.MaxRelease)}
@@ -157,7 +163,7 @@ func (d *Daemon) Approver() *approval.Approver {
 	c := d.Config()
 	return &approval.Approver{
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.Evidence, Policy: c.Policy(), Settle: c.Reconcile.Settle,
-		Gate: d.gate,
+		Gate: d.gate, Controls: d.fencer.Controls,
 	}
 }
 
@@ -170,7 +176,7 @@ func (d *Daemon) newNotifier() *notify.Notifier {
 	return notify.New(notify.Options{
 		URL: w.URL, URLFile: w.URLFile, Secret: w.Secret, SecretFile: w.SecretFile,
 		Timeout: w.Timeout, Every: w.Every, Tasks: d.comparing.Postgres,
-		Halts: []string{reservation.TaskReleaseStorm, reservation.TaskReturnStorm, reservation.TaskPostgresChanged, reservation.TaskFenceNotReady},
+		Halts: []string{reservation.TaskReleaseStorm, reservation.TaskReturnStorm, reservation.TaskPostgresChanged, reservation.TaskFenceNotReady, reservation.TaskControlFailed},
 		Log:   d.log, Delivered: d.metrics.WebhookAnswered, Language: texts.Language(d.cfg.Language),
 	})
 }

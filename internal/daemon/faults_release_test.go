@@ -41,7 +41,10 @@ func (s *sale) claimed(id, outcome string) {
 func TestNothingIsReleasedWithoutTheOrderTrigger(t *testing.T) {
 	t.Parallel()
 	const trigger = "TRIGGER zzz_seckill_order_insert"
-	enable := []string{"ALTER TABLE shop.orders ENABLE ALWAYS " + trigger}
+	enable := []string{ // the back-fill claims the order that has slipped by
+		"ALTER TABLE shop.orders ENABLE ALWAYS " + trigger,
+		`SELECT seckill.restart_backfill('shop.orders')`, `CALL seckill.backfill_order_fence('shop.orders')`,
+	}
 	for name, sql := range map[string]struct {
 		breakIt string
 		repair  []string

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -29,7 +30,7 @@ const (
 	JobSales          = "sales"           // finds the sales of the shop's own tool, and follows their changes
 	JobBacklog        = "backlog"         // measures how much waits
 	JobSamples        = "samples"         // records the points of the console's charts
-	JobProbe          = "probe"           // measures the services
+	JobProbe          = "probe"           // measures the services, and ends the tasks of controls that pass
 	JobPurge          = "purge"           // deletes what is no longer kept
 )
 
@@ -100,7 +101,10 @@ func (d *Daemon) jobs() []schedule.Job {
 	backlog := func(ctx context.Context) (schedule.Result, error) {
 		return d.Monitor.Backlog(ctx, d.scopes, d.policy())
 	}
-	probe := func(ctx context.Context) (schedule.Result, error) { return d.Monitor.Probe(ctx, d.scopes) }
+	probe := func(ctx context.Context) (schedule.Result, error) {
+		result, err := d.Monitor.Probe(ctx, d.scopes)
+		return result, errors.Join(err, d.controls.Review(ctx))
+	}
 	jobs = append(jobs,
 		d.comparisonJob(&comparison{name: JobReconcileQuick, schedule: c.Reconcile.Quick, limit: c.Reconcile.QuickLimit}),
 		d.comparisonJob(&comparison{name: JobReconcileDeep, schedule: c.Reconcile.Deep, limit: c.Reconcile.DeepLimit, deep: true}),

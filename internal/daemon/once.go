@@ -42,6 +42,9 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 		v.Jobs = append(v.Jobs, job)
 		v.Incomplete = v.Incomplete || err != nil || tally.Unknown > 0
 	}
+	if err := d.controls.Review(ctx); err != nil {
+		d.log.Warn("cannot tell whether a failed control passes now; its task stays open", "error", err)
+	}
 	if d.cfg.Returns.Enabled {
 		job := d.returnOnce(ctx)
 		v.Jobs, v.Incomplete = append(v.Jobs, job), v.Incomplete || job.Error != ""

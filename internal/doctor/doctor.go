@@ -36,9 +36,10 @@ type Row struct {
 	Check   string `json:"check"`
 	State   State  `json:"state"`
 	Why     string `json:"why"`
-	Remedy  string `json:"remedy"`         // "" for what is ok
-	Unread  bool   `json:"unread"`         // it could not be read, so nothing is known
-	Note    bool   `json:"note,omitempty"` // ok, but the service does not offer what the check needs
+	Remedy  string `json:"remedy"`            // "" for what is ok
+	Unread  bool   `json:"unread"`            // it could not be read, so nothing is known
+	Note    bool   `json:"note,omitempty"`    // ok, but the service does not offer what the check needs
+	Details string `json:"details,omitempty"` // lines that must not be wrapped, such as messages and templates
 }
 
 // Report holds all rows.

@@ -18,7 +18,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 	report := Report{StartedAt: time.Now().UTC()}
 	var nodes []probe.RedisNode
 	var nodesErr error
-	var scripts, keys []Row
+	var scripts, keys, controlRows []Row
 	var postgres probe.Postgres
 	routes := c.RocketMQ.Routed()
 	messages, messagesErrs := make([]probe.RocketMQ, len(routes)), make([]error, len(routes))
@@ -27,6 +27,9 @@ func Examine(ctx context.Context, c config.Config) Report {
 	asking.Go(func() { scripts = Scripts(stores.ExamineScripts(ctx, c.Redis)) })
 	asking.Go(func() {
 		postgres = stores.ExaminePostgres(ctx, c, func(store *pgstore.Store, found probe.Postgres) {
+			var controlling sync.WaitGroup
+			defer controlling.Wait()
+			controlling.Go(func() { controlRows = examineControls(ctx, c, store) })
 			keys = examineKeys(ctx, c.Redis, store)
 			keys = append(keys, examineSales(ctx, c, store)...)
 			if c.Returns.Enabled {
@@ -55,6 +58,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 			})
 		}
 	}
+	report.Rows = append(report.Rows, unexplained(controlRows, report.Rows)...)
 	report.FinishedAt = time.Now().UTC()
 	report.Complete()
 	return report

@@ -215,7 +215,7 @@ func (now situation) heldBack(e Explanation, worker string) (back []texts.Text) 
 	}
 	releases := e.Action.Verb == reservation.VerbRelease || e.Action.Verb == reservation.VerbCompensate
 	for _, t := range now.halts {
-		add(releases && cmp.Or(t.Scope, e.Scope.Tag()) == e.Scope.Tag(), texts.Say("held.halt", "task", t.ID))
+		add((releases || e.Action.Verb == reservation.VerbResend && t.Kind == reservation.TaskControlFailed) && t.Covers(e.Scope), texts.Say("held.halt", "task", t.ID))
 	}
 	add(releases && now.notReady, texts.Say("held.fence"))
 	return back

@@ -10,14 +10,15 @@ import (
 
 // Worker is the part that scanner, fencer and compensator share.
 type Worker struct {
-	Actor  *Actor
-	Claims Claims
-	Pager  Pager
-	Scopes Scopes
-	Tasks  Tasks
-	Policy func() reservation.Policy
-	Limits Limits
-	Start  Starter // nil: one batch after the other
+	Actor    *Actor
+	Claims   Claims
+	Pager    Pager
+	Scopes   Scopes
+	Tasks    Tasks
+	Controls Controls // nil: every absence is believed
+	Policy   func() reservation.Policy
+	Limits   Limits
+	Start    Starter // nil: one batch after the other
 	// Deprecated: it is not asked. The Redis store yields to buyers by itself.
 	Rush func(ctx context.Context) bool
 
@@ -36,6 +37,23 @@ func (w *Worker) Through(ctx context.Context, index reservation.Index, handle Ha
 	w.walk.Each(ctx, w.Pager, scopes, w.Limits, tally, handle)
 	Finish(ctx, w.Tasks, tally)
 	return tally, tally.Err()
+}
+
+// Controls make sure that a missing order, claim or message could have been seen.
+type Controls interface {
+	// Hold separates the cases that may go on from those that rest on a failed control, and reports the task of those.
+	Hold(ctx context.Context, cases []Case, tally *Tally) (free, held []Case)
+}
+
+// Controlled defers the cases that a control holds back, and returns the others.
+func (w *Worker) Controlled(ctx context.Context, cases []Case, tally *Tally) []Case {
+	if w.Controls == nil {
+		return cases
+	}
+	free, held := w.Controls.Hold(ctx, cases, tally)
+	tally.Did(DoneHalted, len(held))
+	w.Actor.Defer(ctx, held, tally)
+	return free
 }
 
 // Tasks stores tasks for people.

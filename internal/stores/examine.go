@@ -6,6 +6,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/stores/controls"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
@@ -61,3 +62,24 @@ func ExamineRocketMQ(ctx context.Context, c config.RocketMQ) (probe.RocketMQ, er
 	defer evidence.Close()
 	return evidence.Examine(ctx), nil
 }
+
+// ExamineControls calls examine with controls that change nothing.
+func ExamineControls(ctx context.Context, c config.Config, postgres *pgstore.Store, examine func(*controls.Controls)) error {
+	redis, err := OpenRedis(ctx, c.Redis)
+	if err != nil {
+		return err
+	}
+	defer redis.Close()
+	messages, err := rocketmq.NewRoutedEvidence(c.RocketMQ, readOnlyQueues{queueRegistry{postgres}}, slog.Default())
+	if err != nil {
+		return err
+	}
+	defer messages.Close()
+	examine(&controls.Controls{Redis: redis.Store, Postgres: postgres, Messages: messages, Settings: c.RocketMQ, ReadOnly: true})
+	return nil
+}
+
+type readOnlyQueues struct{ queueRegistry }
+
+// Record is part of [rocketmq.QueueRegistry]. It leaves new queues for the daemon to record.
+func (readOnlyQueues) Record(context.Context, []rocketmq.ExpectedQueue) error { return nil }

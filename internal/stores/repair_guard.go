@@ -2,6 +2,7 @@ package stores
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/seckill/reconciler/internal/authority"
@@ -48,3 +49,13 @@ func (g RepairGuard) AfterRelease(ctx context.Context, ref reconcile.Ref) (bool,
 }
 
 var _ reconcile.ClaimCorrector = RepairGuard{}
+
+// MayRelease refuses while orders lack their claims. A repair releases only what has a claim here, so it rests on no
+// other control.
+func (g RepairGuard) MayRelease(ctx context.Context) error {
+	tasks, err := g.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskControlFailed}, Scope: new(string)})
+	if len(tasks) > 0 {
+		return fmt.Errorf("orders lack their claims, so a late order might not be refused: see task %d", tasks[0].ID)
+	}
+	return err
+}

@@ -74,7 +74,7 @@ func (m *Monitor) haltedScopes(ctx context.Context, all int) (int, error) {
 	}
 	storms := 0
 	for _, task := range halts {
-		if task.Kind == reservation.TaskPostgresChanged {
+		if task.EndsOnlyItself() {
 			return all, nil
 		}
 		storms++

@@ -126,6 +126,9 @@ var free = []string{
 	"JobControl", "ScopesRevision", "Jobs", "LastRuns", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "PauseJob", "RecordJob", "RequestRun", "ResumeJob", "SwitchMode",
 	"TakeRunRequests",
 
+	// What the controls read and remember.
+	"ControlOverruled", "EndControlTask", "MessagesSeen", "NoteMessagesSeen", "UnclaimedOrders",
+
 	// Tasks.
 	"Halts", "LiftChanged", "OpenTasks", "RejectTask", "ReportTasks", "ResolveOver", "ResolveTask", "Task", "TaskAges", "Tasks",
 	"TasksOf", "UnresolvedIDs",

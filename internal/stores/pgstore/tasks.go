@@ -52,6 +52,21 @@ func (t Task) About() texts.About {
 	return texts.About{Cause: t.Cause, Scope: t.Scope, Task: strconv.FormatInt(t.ID, 10)}
 }
 
+// LiftedByHand reports whether the task is a halt that a person lifts by resolving it.
+func (t Task) LiftedByHand() bool {
+	return t.Kind == reservation.TaskReleaseStorm || t.Kind == reservation.TaskReturnStorm || t.Kind == reservation.TaskControlFailed && !t.EndsOnlyItself()
+}
+
+// EndsOnlyItself reports whether the task is a halt that no person can lift.
+func (t Task) EndsOnlyItself() bool {
+	return t.Kind == reservation.TaskPostgresChanged || t.Cause == reservation.CauseOrdersUnclaimed
+}
+
+// Covers reports whether a halt concerns the scope. The task of a control names the first bucket of its version.
+func (t Task) Covers(s reservation.Scope) bool {
+	return t.Scope == "" || t.Scope == s.Tag() || t.Kind == reservation.TaskControlFailed && t.Scope == s.VersionID().Scope(0).Tag()
+}
+
 // MayConcern reports whether the task's sample has the id, or is incomplete.
 func (t Task) MayConcern(id string) bool { return slices.Contains(t.Sample, id) || t.BeyondSample() }
 
@@ -112,7 +127,7 @@ func (s *Store) Halts(ctx context.Context) ([]Task, error) {
 }
 
 // HaltKinds are the kinds of tasks that hold back releases while they are open.
-var HaltKinds = []string{reservation.TaskReleaseStorm, reservation.TaskPostgresChanged}
+var HaltKinds = []string{reservation.TaskReleaseStorm, reservation.TaskPostgresChanged, reservation.TaskControlFailed}
 
 // TaskAge is how many tasks of a kind are open, and how long the oldest has been.
 type TaskAge struct {

@@ -87,7 +87,9 @@ func (s *Store) decideTask(ctx context.Context, id int64, as TaskState, actor, r
 			return err
 		case t.Kind == reservation.TaskPostgresChanged:
 			return ErrNotLiftedByHand // and the transaction takes the change back
-		case (t.Kind == reservation.TaskReleaseStorm || t.Kind == reservation.TaskReturnStorm) && as == TaskRejected:
+		case t.Cause == reservation.CauseOrdersUnclaimed:
+			return ErrNotOverruled
+		case t.LiftedByHand() && as == TaskRejected:
 			return ErrHaltNotRejected
 		}
 		return addAudit(ctx, tx, AuditEntry{

@@ -16,22 +16,22 @@ import (
 
 // RoutedEvidence looks for each message by the shop's key, on the route of its activity.
 type RoutedEvidence struct {
-	settings config.RocketMQ
-	key      *reservation.Template
-	routes   []evidenceRoute // in the order of [config.RocketMQ.Routed]
-	readers  []*Evidence     // one for each pair of topic and group
+	settings  config.RocketMQ
+	key, body *reservation.Template
+	routes    []evidenceRoute // in the order of [config.RocketMQ.Routed]
+	readers   []*Evidence     // one for each pair of topic and group
 }
 
 type evidenceRoute struct {
-	reader *Evidence
-	form   string
+	reader    *Evidence
+	tag, form string
 }
 
 // NewRoutedEvidence fails only on a wrong configuration; RocketMQ need not be up.
 func NewRoutedEvidence(c config.RocketMQ, registry QueueRegistry, logger *slog.Logger) (*RoutedEvidence, error) {
 	e := &RoutedEvidence{settings: c}
 	var err error
-	if e.key, _, err = c.Templates(); err != nil {
+	if e.key, e.body, err = c.Templates(); err != nil {
 		return nil, err
 	}
 	readers := map[[2]string]*Evidence{}
@@ -44,7 +44,7 @@ func NewRoutedEvidence(c config.RocketMQ, registry QueueRegistry, logger *slog.L
 			}
 			e.readers = append(e.readers, readers[pair])
 		}
-		e.routes = append(e.routes, evidenceRoute{readers[pair], formOf(route)})
+		e.routes = append(e.routes, evidenceRoute{readers[pair], route.Tag, formOf(route)})
 	}
 	return e, nil
 }

@@ -378,3 +378,38 @@
   replace: ""
   package: cmd/reconciler
   test: TestOrdersOfAnUnregisteredVersionAreNotRestoredIntoTheRegisteredOne
+
+- name: believe that there is no order where none is seen
+  file: internal/stores/controls/orders.go
+  find: if len(sample) < enough {
+  replace: if len(sample) < mostHashes {
+  package: internal/daemon
+  test: TestAPersonOverrulesAControl
+
+- name: trust a trigger that has missed an order
+  file: internal/stores/controls/orders.go
+  find: "case len(unclaimed) == 0:"
+  replace: "case len(unclaimed) <= 1:"
+  package: internal/daemon
+  test: TestNothingIsReleasedWhileAnOrderLacksItsClaim
+
+- name: believe that there is no message on a topic that the sale does not use
+  file: internal/stores/controls/messages.go
+  find: found = found || e.Senders != 0
+  replace: found = true
+  package: internal/daemon
+  test: TestNoMessageCountsAsAbsentOnATopicThatTheSaleDoesNotUse
+
+- name: take an order from the gateway's copy for one from ours
+  file: internal/stores/controls/compare_messages.go
+  find: "&& e.Senders.OnlyDaemon() &&"
+  replace: "&&"
+  package: internal/daemon
+  test: TestBuyersKeepTheirUnitsUntilTheConsumerCanReadOurMessage
+
+- name: release what the consumer saw only in an outdated form
+  file: reservation/decide.go
+  find: if m.Senders == SentInOtherForm &&
+  replace: if false &&
+  package: reservation
+  test: TestWhatCannotBeBuiltWaitsAndWhatIsOutdatedIsSentAgain

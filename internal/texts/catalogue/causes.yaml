@@ -40,6 +40,18 @@ claim_final:
 message_refused:
   en: the broker keeps rejecting the message
   zh: Broker 多次拒收该消息
+no_orders_here:
+  en: this database has none of the orders that Redis names for the sale
+  zh: Redis 中该场次已成单的预占，在当前数据库中一条订单也查不到
+orders_unclaimed:
+  en: an order has no claim, although the back-fill has ended
+  zh: 回填已完成，仍有订单没有裁决记录
+no_messages_here:
+  en: none of the sale's orders has its message where the daemon looks
+  zh: 在守护进程查找的位置，找不到该场次任何订单的消息
+message_differs:
+  en: the daemon's message differs from the gateway's
+  zh: 守护进程发送的消息与网关的不一致
 body_none:
   en: 'only the gateway can send its message, since `rocketmq.body` is `none`'
   zh: '`rocketmq.body` 配置为 `none`，该消息只能由网关发送'

@@ -115,13 +115,111 @@ fence_not_ready:
   steps:
     - en: 'Find the table and the SQL that repairs it: `reconciler doctor`.'
       zh: 查出是哪张表以及修复用的 SQL：`reconciler doctor`。
-    - en: Run that SQL as the table's owner. Releases then continue by themselves.
-      zh: 以表属主身份执行该 SQL，释放会自动恢复。
+    - en: Run that SQL as the table's owner. Releases then continue, unless a new task asks for a back-fill.
+      zh: 以表属主身份执行该 SQL，释放会自动恢复；如有漏网订单，新任务会提示回填。
     - en: 'Look for orders that slipped through: `reconciler reconcile --deep`.'
       zh: 检查期间是否有漏网订单：`reconciler reconcile --deep`。
   wait:
     en: Safe if nothing was ever released. Otherwise repair it now, and replay no messages until then.
     zh: 如果从未释放过库存，可以等。否则请立即修复，修好之前不要重放消息。
+
+control_failed:
+  risk: buyers_wait
+  title:
+    en: 'The daemon may be looking in the wrong place: releasing is halted'
+    zh: 守护进程可能查错了地方，释放已暂停
+  means:
+    en: >-
+      Before the daemon believes that an order or a message is missing, it looks for some that must be there. It has not
+      found them, so a release could cancel a real buyer's purchase.
+    zh: 在认定订单或消息不存在之前，守护进程会先查找一些必定存在的样本。这次没有找到，此时释放可能让抢购成功的用户丢单。
+  steps:
+    - en: 'See what differs, and put it right: `reconciler doctor`. The task then ends by itself.'
+      zh: 查看哪里不一致并加以修正：`reconciler doctor`。之后任务自动关闭。
+  wait:
+    en: Waiting is safe. Orders are still confirmed and unsent messages are sent; expired reservations keep their units.
+    zh: 可以等。订单照常确认，未发送的消息照常补发；过期预占继续占用库存。
+  ask:
+    en: Resolving overrules the check, and releases go on in this version. Why is that safe?
+    zh: 关闭任务即跳过此项校验，该版本将恢复释放。为什么这样做是安全的？
+
+control_failed/no_orders_here:
+  title:
+    en: 'This database has no order of the sale: releasing is halted'
+    zh: 当前数据库没有该场次的订单，释放已暂停
+  means:
+    en: >-
+      Redis says that five or more reservations have an order, and none of those is in this database. The daemon may
+      work on another environment's Redis, or the view may miss the orders. It would then release units that are sold.
+    zh: Redis 显示至少五条预占已成单，但当前数据库中一条也查不到。守护进程可能连到了其他环境的 Redis，或者视图漏掉了这些订单。此时释放会把已售出的库存放回去。
+  steps:
+    - en: >-
+        Check that `redis.addrs` and `postgres.url` belong to one environment, and that the view
+        `seckill.order_evidence` shows the sale's orders with their reservation ids.
+      zh: 确认 `redis.addrs` 和 `postgres.url` 属于同一环境，且 `seckill.order_evidence` 视图能查到该场次的订单及其预占 ID。
+    - en: >-
+        Only if this is the right database and those orders are gone for good, overrule the check for this version: `reconciler task resolve {task}
+        --reason "what you found"`. Otherwise the task ends by itself once the check passes.
+      zh: 仅当确认数据库无误、且这些订单确已不存在时，可对该版本跳过此项校验：`reconciler task resolve {task} --reason "排查结论"`。否则校验通过后任务自动关闭。
+
+control_failed/orders_unclaimed:
+  risk: oversell
+  title:
+    en: 'The order trigger misses orders: releasing is halted'
+    zh: 有订单未经过触发器，释放已暂停
+  means:
+    en: >-
+      The view shows orders that the trigger has not claimed. It was off, or it watches another column than the view
+      reads. It would then not refuse a late order for a released unit either, so no sale releases.
+    zh: 视图中有订单没有被触发器登记。可能是触发器曾被关闭，或它监视的列与视图读取的不是同一列。这样它也拦不住已释放预占的迟到订单，因此所有场次都暂停释放。
+  steps:
+    - en: >-
+        Make sure that every order has its reservation id in the column that `seckill.order_table` names, old orders too.
+        Then run `SELECT seckill.restart_backfill('TABLE')` and `CALL seckill.backfill_order_fence('TABLE')`.
+      zh: 确保所有订单（包括历史订单）都把预占 ID 写在 `seckill.order_table` 登记的列中，然后依次执行 `SELECT seckill.restart_backfill('TABLE')` 和 `CALL seckill.backfill_order_fence('TABLE')`。
+    - en: 'The task then ends by itself. Look for orders that slipped through: `reconciler reconcile --deep`.'
+      zh: 之后任务自动关闭。再检查是否有漏网订单：`reconciler reconcile --deep`。
+  wait:
+    en: Safe if nothing was ever released. Otherwise repair it now, and replay no messages until then.
+    zh: 如果从未释放过库存，可以等。否则请立即修复，修好之前不要重放消息。
+
+control_failed/no_messages_here:
+  title:
+    en: 'The sale''s messages are not on this topic: releasing is halted'
+    zh: 该场次的消息不在当前 Topic 上，释放已暂停
+  means:
+    en: >-
+      Five or more orders were made, and none has its message on the topic and under the key that the cause names. So a
+      message that still waits would count as lost, and its buyer would lose the purchase.
+    zh: 至少已有五笔订单，但按原因中给出的 Topic 和消息键，一条消息也找不到。这样仍在排队的消息会被当作丢失，用户随之丢单。
+  steps:
+    - en: >-
+        Set `rocketmq.topic` and `rocketmq.key` as the gateway has them, or give this activity its own topic in
+        `rocketmq.routes`. Then restart the daemon.
+      zh: 按网关的实际配置修改 `rocketmq.topic` 和 `rocketmq.key`，或在 `rocketmq.routes` 中为该活动单独指定 Topic，然后重启守护进程。
+    - en: >-
+        Only if topic and key are right and those orders were made without a message, overrule the check for this version: `reconciler task resolve {task}
+        --reason "what you found"`. Otherwise the task ends by itself once the check passes.
+      zh: 仅当确认 Topic 和消息键无误、且这些订单并非由消息生成时，可对该版本跳过此项校验：`reconciler task resolve {task} --reason "排查结论"`。否则校验通过后任务自动关闭。
+
+control_failed/message_differs:
+  title:
+    en: 'The consumer may not understand the daemon''s message: releasing is halted'
+    zh: 消费者可能无法识别守护进程的消息，释放已暂停
+  means:
+    en: >-
+      The daemon sent these buyers' messages, and no order came. Its message differs from the gateway's, as the cause
+      says, and none has ever led to an order. The buyers keep their units and wait.
+    zh: 这些用户的消息由守护进程补发，但没有成单。补发的消息与网关的不一致（见原因），而且从未有一条成单。用户仍占着库存，正在等待。
+  steps:
+    - en: >-
+        Take `rocketmq.tag`, `rocketmq.key` and `rocketmq.body` from what `reconciler doctor` prints, and restart the
+        daemon. The buyers who wait then get their message again.
+      zh: 按 `reconciler doctor` 的输出设置 `rocketmq.tag`、`rocketmq.key` 和 `rocketmq.body`，然后重启守护进程。等待中的用户会自动得到补发。
+    - en: >-
+        Only if the consumer needs nothing of what differs, overrule the check for this version: `reconciler task resolve {task}
+        --reason "what you found"`. Otherwise the task ends by itself once the check passes.
+      zh: 仅当确认消费者不依赖这些差异时，可对该版本跳过此项校验：`reconciler task resolve {task} --reason "排查结论"`。否则校验通过后任务自动关闭。
 
 send_blocked:
   risk: buyers_wait
@@ -865,8 +963,8 @@ order_without_claim:
         table.
       zh: 对订单表依次执行 `SELECT seckill.restart_backfill('TABLE')` 和 `CALL seckill.backfill_order_fence('TABLE')`。
   wait:
-    en: Safe once the trigger is back.
-    zh: 触发器恢复后就可以等。
+    en: Safe once the trigger is back, but no unit is released until the order has its claim.
+    zh: 触发器恢复后没有资损风险，但在该订单补上裁决记录之前不会释放任何库存。
 
 duplicate_order:
   risk: double_sale

@@ -452,6 +452,9 @@ approval.fence_lost:
 approval.halted:
   en: 'release_storm: the bucket''s releases are halted; see that task first'
   zh: 该桶的释放已熔断：请先处理 `release_storm` 任务
+approval.control_failed:
+  en: 'control_failed: releases are halted, since the daemon may be looking in the wrong place; see that task first'
+  zh: 守护进程可能查错了地方，释放已暂停：请先处理 `control_failed` 任务
 approval.fence_unknown:
   en: 'a consumer may be working on it: approve again'
   zh: 消费者可能正在处理：请再批准一次

@@ -1,0 +1,138 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/controls"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// newestSales is on how many sales the controls are made, beside those whose control has a task.
+const newestSales = 8
+
+// controlChecks names the row of each control.
+var controlChecks = map[string]struct{ area, check string }{
+	reservation.CauseNoOrdersHere:    {AreaPostgres, "orders-here"},
+	reservation.CauseOrdersUnclaimed: {AreaPostgres, "orders-claimed"},
+	reservation.CauseNoMessagesHere:  {AreaRocketMQ, "messages-here"},
+	reservation.CauseMessageDiffers:  {AreaRocketMQ, "message"},
+}
+
+// examineControls makes the daemon's controls, without waiting for a release to need them.
+func examineControls(ctx context.Context, c config.Config, postgres *pgstore.Store) []Row {
+	unread := &rows{area: AreaKeys}
+	versions, err := controlledVersions(ctx, postgres)
+	if err == nil && len(versions) == 0 {
+		return nil
+	}
+	examined := make([][]controls.Examined, len(versions))
+	if err == nil {
+		err = stores.ExamineControls(ctx, c, postgres, func(all *controls.Controls) {
+			var looking sync.WaitGroup
+			for i, v := range versions {
+				looking.Go(func() { examined[i] = all.Examine(ctx, v) })
+			}
+			looking.Wait()
+		})
+	}
+	if err != nil {
+		unread.unread("controls", err, "run doctor again, with a longer --limit")
+	}
+	list := unread.list
+	for i, v := range versions {
+		list = append(list, Controls(v, examined[i])...)
+	}
+	return list
+}
+
+func controlledVersions(ctx context.Context, postgres *pgstore.Store) ([]reservation.VersionID, error) {
+	versions, err := controls.NewestVersions(ctx, postgres, newestSales, func(reservation.VersionID) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+	tasks, err := postgres.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskControlFailed}, Limit: newestSales})
+	for _, t := range tasks {
+		if scope, err := reservation.ParseTag(t.Scope); err == nil && !slices.Contains(versions, scope.VersionID()) {
+			versions = append(versions, scope.VersionID())
+		}
+	}
+	return versions, err
+}
+
+// Controls judges the controls of one version. A control with nothing to sample has no row.
+func Controls(v reservation.VersionID, examined []controls.Examined) []Row {
+	var list []Row
+	for _, e := range examined {
+		name := controlChecks[e.Cause]
+		r := &rows{area: name.area, subject: v.String()}
+		remedy := texts.Kind(reservation.TaskControlFailed, texts.About{Cause: e.Cause}).Steps[0].EN
+		if e.Example != nil {
+			remedy = "use the settings that are shown with the two messages, and restart the daemon"
+		}
+		switch {
+		case e.Err != nil:
+			r.unread(name.check, e.Err, "run doctor again, with a longer --limit")
+		case e.Result == controls.NothingToSample:
+			continue
+		case e.Result == controls.Passed:
+			r.ok(name.check, e.Seen)
+		case e.Overruled:
+			r.add(name.check, Warning, e.Seen+"; a person has overruled this, so releases go on", remedy)
+		default:
+			r.add(name.check, Broken, e.Seen+": buyers could lose their purchase, so the releases that rest on this wait", remedy)
+		}
+		r.list[0].Details = sideBySide(e.Example)
+		list = append(list, r.list...)
+	}
+	return list
+}
+
+// sideBySide shows the two messages, and the settings that would make them match.
+func sideBySide(e *controls.Example) string {
+	if e == nil {
+		return ""
+	}
+	message := func(whose string, m rocketmq.Message) string {
+		return fmt.Sprintf("%s\n  tag   %s\n  key   %s\n  body  %s\n", whose, cmp.Or(m.Tag, "(none)"), cmp.Or(m.Keys, "(none)"), m.Body)
+	}
+	text := message("The gateway sent:", e.Gateway) + message("The daemon would send:", e.Daemon)
+	if e.Proposal != nil {
+		text += proposed(e.Proposal)
+	}
+	return text
+}
+
+func proposed(p *controls.Proposal) string {
+	inYAML := func(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+	text := "These settings would match (if a route names this activity, the tag belongs there):\n  rocketmq:\n    tag: " + inYAML(p.Tag) + "\n"
+	if p.Key != "" {
+		text += "    key: " + inYAML(p.Key) + "\n"
+	}
+	text += "    body: " + inYAML(p.Body) + "\n"
+	if p.Key == "" {
+		text += "No key of the gateway's message tells its reservation, so the daemon cannot find it. Let the gateway add the message id as a key.\n"
+	}
+	if len(p.ToStore) > 0 {
+		text += "The reservation's hash lacks " + strings.Join(p.ToStore, ", ") + ". Let the gateway store that there, or write a constant in its place.\n"
+	}
+	if len(p.Constants) > 0 {
+		text += "Check that these are constants; they had one value in all messages that were read: " + strings.Join(p.Constants, ", ") + ".\n"
+	}
+	return text
+}
+
+// unexplained leaves out the controls that could not be made while another row is broken, which then says why.
+func unexplained(controlRows, others []Row) []Row {
+	broken := slices.ContainsFunc(others, func(r Row) bool { return r.State == Broken })
+	return slices.DeleteFunc(controlRows, func(r Row) bool { return r.Unread && broken })
+}

@@ -1,0 +1,273 @@
+// Package controls makes sure that the daemon could see a thing before it acts on its absence.
+//
+// A missing order, claim or message looks the same whether it is really missing or the daemon looks in the wrong place.
+// So before a unit is released for that, a control looks for something that must be there. If it does not find it, the
+// releases that rest on the absence wait, and the task control_failed says what differs. docs/protocol.md lists the
+// controls.
+//
+// A control takes a sample of a version, and only when such a release is due. Its finding is kept for a while.
+package controls
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Controls runs the controls of one process. It is safe for concurrent use.
+type Controls struct {
+	Redis    *redisstore.Store
+	Postgres *pgstore.Store
+	Messages *rocketmq.RoutedEvidence
+	Settings config.RocketMQ
+	// Recheck is how long a finding is kept, unless the control has passed.
+	Recheck func() time.Duration
+	// ReadOnly keeps it from writing to PostgreSQL.
+	ReadOnly bool
+
+	mu   sync.Mutex
+	kept map[subject]*keptFinding
+}
+
+// A control guards one belief.
+type control struct {
+	cause   string // of its task
+	restsOn func(*pass.Case) bool
+	look    func(*Controls, context.Context, reservation.VersionID) (Finding, error)
+	// passLasts is how long a pass is kept, in units of Recheck.
+	passLasts int
+	// everywhere: a failure concerns every sale, and nobody can overrule it.
+	everywhere bool
+}
+
+// all is in the order in which the controls are asked. A case waits for the first that fails, since one mistake
+// often fails the later ones too.
+var all = []control{
+	{cause: reservation.CauseNoOrdersHere, restsOn: believesNoOrder, look: (*Controls).lookForOrders, passLasts: 20},
+	{cause: reservation.CauseOrdersUnclaimed, restsOn: (*pass.Case).Releases, look: (*Controls).lookForClaims, passLasts: 2, everywhere: true},
+	{cause: reservation.CauseNoMessagesHere, restsOn: believesNoMessage, look: (*Controls).lookForMessages, passLasts: 20},
+	{cause: reservation.CauseMessageDiffers, restsOn: believesDeclined, look: (*Controls).compareMessages, passLasts: 20},
+}
+
+// A resend rests on an absence too: it uses up fencer.max_resends, and a wrong consumer may acknowledge it.
+func believesNoOrder(c *pass.Case) bool {
+	return c.Action.Verb == reservation.VerbRelease || c.Action.Verb == reservation.VerbResend
+}
+
+func believesNoMessage(c *pass.Case) bool {
+	return believesNoOrder(c) && (c.Input.Messages.State == reservation.MessageAbsent || c.Input.Messages.Senders.OnlyDaemon())
+}
+
+func believesDeclined(c *pass.Case) bool {
+	return c.Action.Verb == reservation.VerbRelease && c.Input.Messages.Senders.OnlyDaemon()
+}
+
+// Result is how a control ended.
+type Result int
+
+// The results of a control.
+const (
+	NothingToSample Result = iota // nothing is held back
+	Passed
+	Failed
+)
+
+// Finding is what a control saw in one version.
+type Finding struct {
+	Result  Result
+	Differs string   // Failed: what differs, short and the same from one look to the next
+	Seen    string   // what was seen, as a sentence for doctor
+	Example *Example // of the control that compares messages
+
+	fleeting bool // not to be kept
+}
+
+func (k control) taskCause(f Finding) string {
+	if f.Differs == "" {
+		return k.cause
+	}
+	return k.cause + ": " + f.Differs
+}
+
+// taskScope is the first bucket, so that a version has one task however many buckets it has.
+func (k control) taskScope(v reservation.VersionID) reservation.Scope {
+	if k.everywhere {
+		return reservation.Scope{}
+	}
+	return v.Scope(0)
+}
+
+// Hold is part of [pass.Controls].
+func (c *Controls) Hold(ctx context.Context, cases []pass.Case, tally *pass.Tally) (free, held []pass.Case) {
+	for _, k := range all {
+		causes := map[reservation.VersionID]string{} // of the versions that wait; "" if the control could not be made
+		asked := map[reservation.VersionID]bool{}
+		for i := range cases {
+			if v := cases[i].Input.Member.Scope.VersionID(); k.restsOn(&cases[i]) && !asked[v] {
+				asked[v] = true
+				cause, err := c.objection(ctx, k, v)
+				if tally.Failed(err); err != nil || cause != "" {
+					causes[v] = cause
+				}
+			}
+		}
+		if len(causes) == 0 {
+			continue
+		}
+		var waiting []pass.Case
+		waiting, cases = pass.Split(cases, func(one *pass.Case) bool {
+			_, waits := causes[one.Input.Member.Scope.VersionID()]
+			return waits && k.restsOn(one)
+		})
+		k.report(waiting, causes, tally)
+		held = append(held, waiting...)
+	}
+	return cases, held
+}
+
+// report opens the task for those who wait. The task of a failure everywhere names the unclaimed orders instead.
+func (k control) report(waiting []pass.Case, causes map[reservation.VersionID]string, tally *pass.Tally) {
+	for i := range waiting {
+		m := &waiting[i].Input.Member
+		if v := m.Scope.VersionID(); causes[v] != "" && !k.everywhere {
+			tally.Task(k.taskScope(v), reservation.TaskControlFailed, causes[v], m.ID)
+		}
+	}
+}
+
+// objection returns the cause of the task if the control fails and nobody has overruled it, and "" otherwise.
+func (c *Controls) objection(ctx context.Context, k control, v reservation.VersionID) (string, error) {
+	f, err := c.finding(ctx, k, v)
+	overruled := false
+	if err == nil && f.Result == Failed {
+		overruled, err = c.overruled(ctx, k, v)
+	}
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("releases of %s wait, since the control for %s could not be made: %w", v, k.cause, err)
+	case f.Result != Failed || overruled:
+		return "", nil
+	default:
+		return k.taskCause(f), nil
+	}
+}
+
+func (c *Controls) overruled(ctx context.Context, k control, v reservation.VersionID) (bool, error) {
+	if k.everywhere {
+		return false, nil
+	}
+	return c.Postgres.ControlOverruled(ctx, k.taskScope(v), k.cause)
+}
+
+// Review ends the tasks of the controls that no longer have that objection.
+func (c *Controls) Review(ctx context.Context) error {
+	tasks, err := c.Postgres.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskControlFailed}})
+	errs := []error{err}
+	for _, t := range tasks {
+		name, _, _ := strings.Cut(t.Cause, ": ")
+		i := slices.IndexFunc(all, func(k control) bool { return k.cause == name })
+		if i < 0 { // a newer release may have more controls
+			continue
+		}
+		scope, _ := reservation.ParseTag(t.Scope) // zero for a failure everywhere
+		cause, err := c.objection(ctx, all[i], scope.VersionID())
+		if err == nil && cause != t.Cause {
+			err = c.Postgres.EndControlTask(ctx, t)
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+// Examined is a control's finding for doctor.
+type Examined struct {
+	Finding
+	Cause     string
+	Overruled bool
+	Err       error
+}
+
+// Examine makes every control on a version.
+func (c *Controls) Examine(ctx context.Context, v reservation.VersionID) []Examined {
+	examined := make([]Examined, len(all))
+	for i, k := range all {
+		e := Examined{Cause: k.cause}
+		if e.Finding, e.Err = k.look(c, ctx, v); e.Err == nil && e.Result == Failed {
+			e.Overruled, e.Err = c.overruled(ctx, k, v)
+		}
+		examined[i] = e
+	}
+	return examined
+}
+
+type subject struct {
+	cause   string
+	version reservation.VersionID
+}
+
+// keptFinding is a look that has ended or is under way.
+type keptFinding struct {
+	done    chan struct{}
+	finding Finding
+	err     error
+	until   time.Time // zero while it is under way
+}
+
+// finding returns what is kept, or looks. Workers that ask at the same time share one look.
+func (c *Controls) finding(ctx context.Context, k control, v reservation.VersionID) (Finding, error) {
+	kept, ours := c.keptOrNew(subject{k.cause, v})
+	if !ours {
+		select {
+		case <-kept.done:
+			return kept.finding, kept.err
+		case <-ctx.Done():
+			return Finding{}, context.Cause(ctx)
+		}
+	}
+	defer close(kept.done)
+	kept.finding, kept.err = k.look(c, ctx, v)
+	lasts := c.Recheck()
+	switch {
+	case kept.err != nil || kept.finding.fleeting:
+		lasts = 0
+	case kept.finding.Result == Passed:
+		lasts *= time.Duration(k.passLasts)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	kept.until = time.Now().Add(lasts)
+	if k.everywhere && kept.finding.Result == Failed { // no other version may go on for its earlier pass
+		maps.DeleteFunc(c.kept, func(s subject, other *keptFinding) bool {
+			return s.cause == k.cause && !other.until.IsZero() && other.finding.Result != Failed
+		})
+	}
+	return kept.finding, kept.err
+}
+
+func (c *Controls) keptOrNew(s subject) (kept *keptFinding, isNew bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	over := func(_ subject, f *keptFinding) bool { return !f.until.IsZero() && !now.Before(f.until) }
+	if kept = c.kept[s]; kept != nil && !over(s, kept) {
+		return kept, false
+	}
+	if c.kept == nil {
+		c.kept = map[subject]*keptFinding{}
+	}
+	maps.DeleteFunc(c.kept, over)
+	c.kept[s] = &keptFinding{done: make(chan struct{})}
+	return c.kept[s], true
+}

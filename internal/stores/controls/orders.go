@@ -1,0 +1,54 @@
+package controls
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// lookForOrders guards "there is no order": of the reservations that Redis knows to have one, one has it here.
+func (c *Controls) lookForOrders(ctx context.Context, v reservation.VersionID) (Finding, error) {
+	return c.judgeSample(ctx, v, wanted{fits: orderedWithoutUs, size: 1, least: enough}, func(sample []reservation.Reservation) (Finding, error) {
+		records, err := c.Postgres.Records(ctx, idsOf(sample))
+		if err != nil {
+			return Finding{}, err
+		}
+		for _, record := range records {
+			if len(record.Orders) > 0 || record.Claim != nil && record.Claim.Outcome == reservation.OutcomeOrder {
+				return Finding{Result: Passed, Seen: "this database has the orders that Redis names"}, nil
+			}
+		}
+		if len(sample) < enough {
+			return Finding{}, nil
+		}
+		return Finding{Result: Failed, Seen: fmt.Sprintf("none of %d reservations that are ORDER_CREATED in Redis has an order in this database", len(sample))}, nil
+	})
+}
+
+// lookForClaims guards "a late order will be refused": the trigger has claimed the orders that the view shows. With the
+// zero version, it looks only at the orders that open tasks name.
+func (c *Controls) lookForClaims(ctx context.Context, v reservation.VersionID) (Finding, error) {
+	unclaimed, sawOrders, err := c.Postgres.UnclaimedOrders(ctx, v.ActivityID, v.SKUID)
+	if err != nil || len(unclaimed) > 0 {
+		if c.Postgres.FenceReady(ctx) != nil {
+			// Orders may rightly lack claims until the back-fill has ended. The guard stops every release for that.
+			return Finding{fleeting: true}, nil //nolint:nilerr // the guard reports the error too
+		}
+		unclaimed, sawOrders, err = c.Postgres.UnclaimedOrders(ctx, v.ActivityID, v.SKUID) // it may just have ended
+	}
+	fleeting := v == reservation.VersionID{} // the next task names other orders
+	switch {
+	case err != nil:
+		return Finding{}, err
+	case !sawOrders:
+		return Finding{fleeting: fleeting}, nil
+	case len(unclaimed) == 0:
+		return Finding{Result: Passed, Seen: "the orders have their claims", fleeting: fleeting}, nil
+	case !c.ReadOnly:
+		err = c.Postgres.ReportTasks(ctx, []reservation.TaskReport{{
+			Kind: reservation.TaskControlFailed, Cause: reservation.CauseOrdersUnclaimed, Count: len(unclaimed), Sample: unclaimed,
+		}})
+	}
+	return Finding{Result: Failed, Seen: fmt.Sprintf("the order of reservation %s has no claim, although the back-fill has ended", unclaimed[0])}, err
+}
