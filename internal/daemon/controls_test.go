@@ -153,9 +153,32 @@ func TestNothingIsReleasedWhileAnOrderLacksItsClaim(t *testing.T) {
 	neighbour.heldBy(d, reservation.CauseOrdersUnclaimed, elsewhere)
 
 	s.exec(`SELECT seckill.restart_backfill('shop.orders')`)
+	if d.Once(t.Context()); len(s.tasksOf(reservation.TaskControlFailed)) != 1 {
+		t.Errorf("the task did not outlast the beginning of the back-fill: %v", s.tasks())
+	}
 	s.exec(`CALL seckill.backfill_order_fence('shop.orders')`)
 	s.endsAs(d, reservation.StatusReleased, lost)
 	neighbour.endsAs(d, reservation.StatusReleased, elsewhere)
+}
+
+// The control reads a bounded number of orders, and those of earlier versions come first.
+func TestAnUnclaimedOrderIsFoundAmongYearsOfClaimedOnes(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	s.exec(`ALTER TABLE shop.orders DISABLE TRIGGER zzz_seckill_order_insert`)
+	s.exec(`WITH o AS (
+			INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
+			SELECT 'a' || n, 'a' || n, 'a' || n, $1, $2, $3, 0, 'a' || n FROM generate_series(1, $4) AS n RETURNING reservation_id)
+		INSERT INTO seckill.reservation_claim (reservation_id, outcome, order_id) SELECT reservation_id, 'ORDER', reservation_id FROM o`,
+		s.scope.ActivityID, s.scope.SKUID, s.scope.Version, pgstore.MostOrdersControlled)
+	s.mustOrder(s.expired(reservation.StatusEnqueued, reservation.StatusOrderCreated))
+	s.exec(`ALTER TABLE shop.orders ENABLE ALWAYS TRIGGER zzz_seckill_order_insert`)
+	id := s.expired(reservation.StatusReleasePending)
+	due()
+	_, _ = s.open().Step(t.Context(), daemon.JobCompensator)
+	if s.is(reservation.StatusReleasePending, id) != nil || len(s.tasksOf(reservation.TaskControlFailed)) != 1 {
+		t.Errorf("the release did not wait for the control: %v, tasks %v", s.hash(id)["status"], s.tasks())
+	}
 }
 
 // sells makes n orders through the shop's own gateway and consumer.

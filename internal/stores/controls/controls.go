@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -183,6 +184,9 @@ func (c *Controls) Review(ctx context.Context) error {
 		}
 		scope, _ := reservation.ParseTag(t.Scope) // zero for a failure everywhere
 		cause, err := c.objection(ctx, all[i], scope.VersionID())
+		if _, notReady := errors.AsType[*authority.FenceNotReadyError](err); notReady {
+			continue // the task stays until the back-fill has ended
+		}
 		if err == nil && cause != t.Cause {
 			err = c.Postgres.EndControlTask(ctx, t)
 		}

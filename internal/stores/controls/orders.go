@@ -2,8 +2,11 @@ package controls
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
+	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -29,15 +32,19 @@ func (c *Controls) lookForOrders(ctx context.Context, v reservation.VersionID) (
 // lookForClaims guards "a late order will be refused": the trigger has claimed the orders that the view shows. With the
 // zero version, it looks only at the orders that open tasks name.
 func (c *Controls) lookForClaims(ctx context.Context, v reservation.VersionID) (Finding, error) {
-	unclaimed, sawOrders, err := c.Postgres.UnclaimedOrders(ctx, v.ActivityID, v.SKUID)
-	if err != nil || len(unclaimed) > 0 {
-		if c.Postgres.FenceReady(ctx) != nil {
-			// Orders may rightly lack claims until the back-fill has ended. The guard stops every release for that.
-			return Finding{fleeting: true}, nil //nolint:nilerr // the guard reports the error too
-		}
-		unclaimed, sawOrders, err = c.Postgres.UnclaimedOrders(ctx, v.ActivityID, v.SKUID) // it may just have ended
-	}
 	fleeting := v == reservation.VersionID{} // the next task names other orders
+	unclaimed, sawOrders, err := c.unclaimedOrders(ctx, v)
+	if err != nil || len(unclaimed) > 0 {
+		fenceErr := c.Postgres.FenceReady(ctx)
+		if _, notReady := errors.AsType[*authority.FenceNotReadyError](fenceErr); notReady && !fleeting {
+			// Orders may rightly lack claims until the back-fill has ended. The guard stops every release for that.
+			return Finding{fleeting: true}, nil
+		}
+		if fenceErr != nil {
+			return Finding{}, fenceErr
+		}
+		unclaimed, sawOrders, err = c.unclaimedOrders(ctx, v) // it may just have ended
+	}
 	switch {
 	case err != nil:
 		return Finding{}, err
@@ -51,4 +58,24 @@ func (c *Controls) lookForClaims(ctx context.Context, v reservation.VersionID) (
 		}})
 	}
 	return Finding{Result: Failed, Seen: fmt.Sprintf("the order of reservation %s has no claim, although the back-fill has ended", unclaimed[0])}, err
+}
+
+// unclaimedOrders adds a sample from Redis where the version has more orders than PostgreSQL is asked for. If orders
+// name no version, those that it reads may all be of earlier ones.
+func (c *Controls) unclaimedOrders(ctx context.Context, v reservation.VersionID) (unclaimed []string, sawOrders bool, _ error) {
+	unclaimed, seen, err := c.Postgres.UnclaimedOrders(ctx, v)
+	if err != nil || len(unclaimed) > 0 || seen < pgstore.MostOrdersControlled {
+		return unclaimed, seen > 0, err
+	}
+	sample, err := c.sample(ctx, v, wanted{fits: func(reservation.Reservation) bool { return true }, size: largeSample})
+	if err != nil {
+		return nil, true, err
+	}
+	records, err := c.Postgres.Records(ctx, idsOf(sample))
+	for _, r := range sample {
+		if record := records[r.ID]; len(record.Orders) > 0 && record.Claim == nil {
+			unclaimed = append(unclaimed, r.ID)
+		}
+	}
+	return unclaimed, true, err
 }

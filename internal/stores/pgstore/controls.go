@@ -33,25 +33,25 @@ func (s *Store) EndControlTask(ctx context.Context, t Task) error {
 	return err
 }
 
-// mostOrdersControlled bounds the work of [Store.UnclaimedOrders]. Beyond it, the deep comparison finds such orders.
-const mostOrdersControlled = 50_000
+// MostOrdersControlled bounds the work of [Store.UnclaimedOrders].
+const MostOrdersControlled = 50_000
 
-// UnclaimedOrders returns some reservations that have an order and no claim, and whether it saw any order. It looks at
-// the orders of a SKU, and at those that open tasks name as unclaimed, of any SKU.
-func (s *Store) UnclaimedOrders(ctx context.Context, activityID, skuID string) (unclaimed []string, sawOrders bool, _ error) {
+// UnclaimedOrders returns some reservations that have an order and no claim, and how many orders it saw. It looks at
+// the orders that may be of the version, and at those that open tasks name as unclaimed, of any SKU.
+func (s *Store) UnclaimedOrders(ctx context.Context, v reservation.VersionID) (unclaimed []string, seen int, _ error) {
 	err := s.pool.QueryRow(ctx, `
 		WITH o (id) AS MATERIALIZED (
 			(SELECT reservation_id COLLATE "C" FROM seckill.order_evidence
-			 WHERE $1 <> '' AND activity_id = $1 AND sku_id = $2 AND reservation_id IS NOT NULL LIMIT $3)
+			 WHERE $1 <> '' AND activity_id = $1 AND sku_id = $2 AND coalesce(activity_version, $8) = $8 AND reservation_id IS NOT NULL LIMIT $3)
 			UNION ALL
 			SELECT reservation_id COLLATE "C" FROM seckill.order_evidence WHERE reservation_id = ANY (ARRAY(
 				SELECT unnest(sample) FROM seckill.manual_task WHERE state IN ('open', 'approved') AND (kind = $4 OR (kind, cause) = ($5, $6)))))
 		SELECT ARRAY(SELECT DISTINCT o.id FROM o WHERE o.id <> ALL ((SELECT seckill.placeholders())::text[])
 		             AND (SELECT true FROM seckill.reservation_claim AS c WHERE c.reservation_id = o.id) IS NULL LIMIT $7),
-		       EXISTS (SELECT FROM o)`,
-		activityID, skuID, mostOrdersControlled, reservation.CauseOrderWithoutClaim, reservation.TaskControlFailed, reservation.CauseOrdersUnclaimed, maxSample).
-		Scan(&unclaimed, &sawOrders)
-	return unclaimed, sawOrders, failed("look for orders without a claim", err)
+		       (SELECT count(*) FROM o)`,
+		v.ActivityID, v.SKUID, MostOrdersControlled, reservation.CauseOrderWithoutClaim, reservation.TaskControlFailed, reservation.CauseOrdersUnclaimed, maxSample, v.Version).
+		Scan(&unclaimed, &seen)
+	return unclaimed, seen, failed("look for orders without a claim", err)
 }
 
 // MessagesSeen reports whether messages of an activity were ever found at a place: a topic and a key.

@@ -89,7 +89,8 @@ func (h limitHook) DialHook(next redis.DialHook) redis.DialHook { return next }
 // ProcessHook lets single commands pass: all work that grows with a sale is pipelined.
 func (h limitHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
-		defer h.buyers.leaveOut(cmd)()
+		answered := h.buyers.leaveOut(cmd)
+		defer answered()
 		return next(ctx, cmd)
 	}
 }
