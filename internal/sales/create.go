@@ -14,16 +14,11 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Create makes the version, or completes one that was begun with the same
-// values. Values that differ are a [*pgstore.VersionDiffersError]; keys of a
-// confirmed bucket that are missing, a [*ConfigMissingError].
-func (m *Manager) Create(ctx context.Context, spec Spec, actor string) error {
-	return m.CreateAll(ctx, []Spec{spec}, actor, nil)
-}
-
 // CreateAll creates several versions, or completes them. It validates all before it creates any.
 // An activity's current version is raised only once all its SKUs are open. One activity that fails
 // does not hold up the others. done, if not nil, is called for each open version.
+// Values that differ from those of a begun version are a [*pgstore.VersionDiffersError]; missing keys of a confirmed
+// bucket, a [*ConfigMissingError].
 func (m *Manager) CreateAll(ctx context.Context, specs []Spec, actor string, done func(Spec)) error {
 	if err := validateAll(specs); err != nil {
 		return err

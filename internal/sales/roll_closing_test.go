@@ -50,7 +50,7 @@ var errDrift = errors.New("drift")
 func TestRollClosesNoSKUWhileOneIsInDoubt(t *testing.T) {
 	t.Parallel()
 	b := newAdoptersBench(t)
-	if err := b.Create(t.Context(), b.second(), "test"); err != nil {
+	if err := b.createOnly(b.second()); err != nil {
 		t.Fatal(err)
 	}
 	secondDrifts := func(n int) error { return map[int]error{2: errDrift}[n] }

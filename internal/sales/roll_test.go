@@ -360,7 +360,7 @@ func TestRollToACreatedVersion(t *testing.T) {
 	b.create()
 	newer := b.spec
 	newer.Version = 8
-	if err := b.Create(t.Context(), newer, "test"); err != nil {
+	if err := b.createOnly(newer); err != nil {
 		t.Fatal(err)
 	}
 	for to, want := range map[int64]string{8: "was not begun by a roll", 0: "close it first"} {
@@ -501,7 +501,7 @@ func TestRollAfterAnotherSKUJoined(t *testing.T) {
 	}
 	joined := b.second()
 	joined.Version = 8
-	if err := b.Create(t.Context(), joined, "test"); err != nil {
+	if err := b.createOnly(joined); err != nil {
 		t.Fatal(err)
 	}
 	b.exec(`UPDATE seckill.scope_allocation SET current_since = NULL WHERE sku_id = $1`, joined.SKUID) // as after an import

@@ -56,7 +56,7 @@ func newBench(t *testing.T) bench {
 
 func (b bench) create() {
 	b.t.Helper()
-	if err := b.Create(b.t.Context(), b.spec, "test"); err != nil {
+	if err := b.createOnly(b.spec); err != nil {
 		b.t.Fatal(err)
 	}
 }
@@ -156,7 +156,7 @@ func TestCreateNeverRefillsAConfirmedBucket(t *testing.T) {
 	b.redis.Del(t.Context(), lost.StockKey())
 	b.redis.Del(t.Context(), lost.MetaKey())
 	var missing *sales.ConfigMissingError
-	if err := b.Create(t.Context(), b.spec, "test"); !errors.As(err, &missing) || len(missing.Scopes) != 1 || missing.Scopes[0] != lost {
+	if err := b.createOnly(b.spec); !errors.As(err, &missing) || len(missing.Scopes) != 1 || missing.Scopes[0] != lost {
 		t.Errorf("got %v, want config_missing of %s", err, lost)
 	}
 	if n := b.redis.Exists(t.Context(), lost.StockKey()).Val(); n != 0 {
@@ -194,7 +194,7 @@ func TestCreateRefusesOtherValues(t *testing.T) {
 		spec := b.spec
 		change(&spec)
 		var differs *pgstore.VersionDiffersError
-		if err := b.Create(t.Context(), spec, "test"); !errors.As(err, &differs) {
+		if err := b.createOnly(spec); !errors.As(err, &differs) {
 			t.Errorf("another %s: %v, want VersionDiffersError", name, err)
 		}
 	}
@@ -209,7 +209,7 @@ func TestCreateRefusesOtherValues(t *testing.T) {
 		spec := b.spec
 		spec.Version = 8
 		change(&spec)
-		if err := b.Create(t.Context(), spec, "test"); err == nil {
+		if err := b.createOnly(spec); err == nil {
 			t.Errorf("%s: created", name)
 		}
 	}
@@ -313,7 +313,7 @@ func TestCloseOfWhatIsLost(t *testing.T) {
 	if again, err := b.Close(t.Context(), scopes[:3], "test", "again"); err != nil || len(again) != 2 {
 		t.Errorf("again: %v, %v", again, err)
 	}
-	if err := b.Create(t.Context(), b.spec, "test"); !errors.As(err, &missing) {
+	if err := b.createOnly(b.spec); !errors.As(err, &missing) {
 		t.Errorf("what was given up was filled again: %v", err)
 	}
 	b.exec(`UPDATE seckill.scope SET confirmed_at = NULL, state = 'PREPARED' WHERE activity_id = $1 AND bucket_id = 1`, b.spec.ActivityID)
@@ -360,4 +360,8 @@ func TestOnlyTheDecidingPostgresKeepsAVersionCurrent(t *testing.T) {
 	if _, err := b.KeepCurrent(t.Context(), true); !errors.Is(err, authority.ErrOtherServer) || b.current() != "6" {
 		t.Errorf("%v, and the current version is %s", err, b.current())
 	}
+}
+
+func (b bench) createOnly(spec sales.Spec) error {
+	return b.CreateAll(b.t.Context(), []sales.Spec{spec}, "test", nil)
 }

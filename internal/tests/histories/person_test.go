@@ -28,10 +28,10 @@ func (w *world) createSale(s step) string {
 	w.settings.Scanner.Unsent = cmp.Or(s.option("unsent"), w.settings.Scanner.Unsent)
 	w.settings.Fencer.LostMessage = cmp.Or(s.option("lost_message"), w.settings.Fencer.LostMessage)
 	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
-		w.must(manager(d).Create(ctx, sales.Spec{
+		w.must(manager(d).CreateAll(ctx, []sales.Spec{{
 			ActivityID: activity, SKUID: sku, Version: 1, Total: s.number("units"), Buckets: s.number("buckets"), AllowSmall: true,
 			StartsAt: time.Now(), EndsAt: time.Now().AddDate(0, 1, 0), Retention: sales.DefaultRetention,
-		}, person))
+		}}, person, nil))
 		if s.option("orders") == "versionless" {
 			w.adoptOrders()
 			w.followSupplies()
