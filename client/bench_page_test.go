@@ -32,9 +32,9 @@ func (p page) ratios(t *testing.T) {
 		}
 		return p.rows[i]
 	}
-	with, without := row("90 % sold out, local marker").cpuPerCall(), row("90 % sold out").cpuPerCall()
+	with, without := row("90 % sold out, local hint").cpuPerCall(), row("90 % sold out").cpuPerCall()
 	if with > without/2 {
-		t.Errorf("the local marker spares Redis too little: %.1f µs of CPU a request, %.1f without", with, without)
+		t.Errorf("the local hint spares Redis too little: %.1f µs of CPU a request, %.1f without", with, without)
 	}
 	if exhausted := row("pool exhausted"); exhausted.waited <= row("one slot").waited {
 		t.Errorf("nobody waited for a connection: %s", exhausted.waited)

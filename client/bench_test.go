@@ -41,7 +41,7 @@ type load struct {
 	nodes   devstack.RedisCluster // nil: the standalone server
 	buckets int64
 	share   int64 // users per unit; 0: enough units for all
-	local   bool  // with the local sold-out marker
+	local   bool  // with the local sold-out hint
 	warm    int   // requests made before, for replays
 	click   func(i, n int) (userID, request string)
 	workers int // concurrent requests; 0: as the flag says
@@ -79,7 +79,7 @@ func TestBenchGateway(t *testing.T) {
 			click: func(i, _ int) (string, string) { return fresh(i%replayed, 0) },
 		},
 		{name: "90 % sold out", buckets: 1, share: 10, click: fresh},
-		{name: "90 % sold out, local marker", buckets: 1, share: 10, local: true, click: fresh},
+		{name: "90 % sold out, local hint", buckets: 1, share: 10, local: true, click: fresh},
 		{
 			name: "50 % duplicates", buckets: 1,
 			click: func(i, n int) (string, string) { return fresh(i%(n/2), 0) },

@@ -17,7 +17,7 @@ type ScopeStats struct {
 	Requests       int64   // local rejections included
 	Accepted       int64   // replays not included
 	SoldOut        int64   // by Redis
-	LocalSoldOut   int64   // by the local marker
+	LocalSoldOut   int64   // by the local hint
 	Failures       int64   // without a result
 	PerSecond      float64 // requests in the last full second
 	LuaP99         time.Duration
@@ -35,8 +35,8 @@ var latencyBounds = [...]time.Duration{
 
 // scopeState is what a gateway keeps of one bucket.
 type scopeState struct {
-	scope  reservation.Scope
-	marker marker
+	scope reservation.Scope
+	hint  hint
 
 	requests, accepted, soldOut, local, failures atomic.Int64
 	available                                    atomic.Int64
@@ -109,7 +109,7 @@ func (s *scopeState) stats(now time.Duration) ScopeStats {
 	stats := ScopeStats{
 		Scope: s.scope, Requests: s.requests.Load(), Accepted: s.accepted.Load(), SoldOut: s.soldOut.Load(),
 		LocalSoldOut: s.local.Load(), Failures: s.failures.Load(), LuaP99: s.p99(), Available: s.available.Load(),
-		MarkerStanding: s.marker.active(now),
+		MarkerStanding: s.hint.active(now),
 	}
 	switch second := s.second.Load(); int64(now/time.Second) - second {
 	case 0:

@@ -268,7 +268,7 @@ func TestCrossSlotStopsOneSKU(t *testing.T) {
 	s.wantUnits(99, 1)
 }
 
-// soldOut sells a scope's only unit, and returns a gateway that answers from its local sold-out marker.
+// soldOut sells a scope's only unit, and returns a gateway that answers from its local sold-out hint.
 func soldOut(t *testing.T, target string) (s *sale, g *client.Gateway, last client.Result) {
 	t.Helper()
 	s = on(t, target, 1, 1)
@@ -281,7 +281,7 @@ func soldOut(t *testing.T, target string) (s *sale, g *client.Gateway, last clie
 		}
 		return ""
 	})
-	// On a busy machine the marker may expire before it answers. The next request then renews it.
+	// On a busy machine the hint may expire before it answers. The next request then renews it.
 	n := 0
 	eventually(t, func() string {
 		n++
@@ -290,7 +290,7 @@ func soldOut(t *testing.T, target string) (s *sale, g *client.Gateway, last clie
 			t.Fatalf("after the last unit: %+v, %v", r.ReserveReply, err)
 		}
 		if !r.Local {
-			return "the marker never answers"
+			return "the hint never answers"
 		}
 		return ""
 	})
@@ -323,18 +323,18 @@ func (s *sale) subscribers(channel string) int64 {
 	return sum
 }
 
-// Units come free and the daemon publishes a notice. That ends the marker without a request to Redis.
-func TestNoticeEndsMarker(t *testing.T) {
+// Units come free and the daemon publishes a notice. That ends the hint without a request to Redis.
+func TestNoticeEndsHint(t *testing.T) {
 	t.Parallel()
 	everyTarget(t, func(t *testing.T, target string) {
 		t.Helper()
 		s, g, last := soldOut(t, target)
 		s.release(last)
-		s.noticeEndsMarker(g, last.Scope)
-		eventually(t, func() string { // notices under way may still end another marker between the two readings
+		s.noticeEndsHint(g, last.Scope)
+		eventually(t, func() string { // notices under way may still end another hint between the two readings
 			ended, wrong := value(t, g, "seckill_soldout_invalidation_delay_seconds", "notice"), value(t, g, "seckill_soldout_false_positive_total")
 			if wrong != ended {
-				return fmt.Sprintf("%v markers were ended by a notice, %v were wrong", ended, wrong)
+				return fmt.Sprintf("%v hints were ended by a notice, %v were wrong", ended, wrong)
 			}
 			return ""
 		})
@@ -347,23 +347,23 @@ func TestNoticeEndsMarker(t *testing.T) {
 	})
 }
 
-// noticeEndsMarker tells a gateway that units came free while its marker is set.
-// On a busy machine the marker may have expired already, so a sold-out notice goes first.
-func (s *sale) noticeEndsMarker(g *client.Gateway, scope reservation.Scope) {
+// noticeEndsHint tells a gateway that units came free while its hint is set.
+// On a busy machine the hint may have expired already, so a sold-out notice goes first.
+func (s *sale) noticeEndsHint(g *client.Gateway, scope reservation.Scope) {
 	s.t.Helper()
 	eventually(s.t, func() string {
 		for _, notice := range []string{reservation.NoticeSoldOut, reservation.NoticeAvailable} {
 			s.must(s.rdb.Publish(s.t.Context(), scope.EventsChannel(), notice).Err())
 		}
 		if value(s.t, g, "seckill_soldout_invalidation_delay_seconds", "notice") == 0 {
-			return "no notice ends the marker"
+			return "no notice ends the hint"
 		}
 		return ""
 	})
 }
 
-// The notice is lost. The marker expires, and one request checks Redis on behalf of all.
-func TestRecheckEndsMarker(t *testing.T) {
+// The notice is lost. The hint expires, and one request checks Redis on behalf of all.
+func TestRecheckEndsHint(t *testing.T) {
 	t.Parallel()
 	s, g, last := soldOut(t, "standalone")
 	s.release(last)
@@ -377,8 +377,8 @@ func TestRecheckEndsMarker(t *testing.T) {
 	s.wantUnits(0, 1)
 }
 
-// A request that is repeated after SYSTEM_BUSY may have a reservation, whatever the marker says.
-func TestRetryPassesMarker(t *testing.T) {
+// A request that is repeated after SYSTEM_BUSY may have a reservation, whatever the hint says.
+func TestRetryPassesHint(t *testing.T) {
 	t.Parallel()
 	s, g, last := soldOut(t, "standalone")
 	click := s.click("first")
@@ -404,10 +404,10 @@ func TestSoldOutNotice(t *testing.T) {
 				return ""
 			})
 			n := 0
-			eventually(t, func() string { // on a busy machine the marker may expire before we look
+			eventually(t, func() string { // on a busy machine the hint may expire before we look
 				n++
 				click := s.click(user(n))
-				click.Retry = true // bypasses its own marker
+				click.Retry = true // bypasses its own hint
 				r, err := second.Reserve(t.Context(), click)
 				if err != nil || !r.Accepted() {
 					t.Fatalf("the last unit: %+v, %v", r, err)

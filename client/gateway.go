@@ -56,10 +56,10 @@ func (o Options) withDefaults() (Options, error) {
 		}
 	}
 	if o.SoldOutTTL == 0 {
-		o.SoldOutTTL = defaultMarkerTTL
+		o.SoldOutTTL = defaultHintTTL
 	}
-	if o.SoldOutTTL > maxMarkerTTL {
-		return o, fmt.Errorf("SoldOutTTL %s is above %s: users would be turned away for too long", o.SoldOutTTL, maxMarkerTTL)
+	if o.SoldOutTTL > maxHintTTL {
+		return o, fmt.Errorf("SoldOutTTL %s is above %s: users would be turned away for too long", o.SoldOutTTL, maxHintTTL)
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -77,7 +77,7 @@ type Gateway struct {
 	o       Options
 	started time.Time
 	metrics *metrics
-	notices *notices // nil without local markers
+	notices *notices // nil without local hints
 
 	mu    sync.RWMutex
 	sales map[skuKey]*saleState

@@ -58,7 +58,7 @@ func TestThousandUsers(t *testing.T) {
 	})
 }
 
-// A crowd asks for one unit. One user gets it. The others get SOLD_OUT, from Redis or from the local marker.
+// A crowd asks for one unit. One user gets it. The others get SOLD_OUT, from Redis or from the local hint.
 func TestOneUnit(t *testing.T) {
 	t.Parallel()
 	everyTarget(t, func(t *testing.T, target string) {

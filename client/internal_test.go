@@ -11,9 +11,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func TestMarker(t *testing.T) {
+func TestHint(t *testing.T) {
 	t.Parallel()
-	var m marker
+	var m hint
 	at := func(ms int) time.Duration { return time.Duration(ms) * time.Millisecond }
 	want := func(ms int, v verdict) {
 		t.Helper()
@@ -22,7 +22,7 @@ func TestMarker(t *testing.T) {
 		}
 	}
 	want(1, ask)
-	m.set(at(1000), maxMarkerTTL, 0)
+	m.set(at(1000), maxHintTTL, 0)
 	want(1001, rejected)
 	want(1199, rejected) // 200 ms at least
 	if until := m.until.Load(); until > int64(at(1400)) {
@@ -32,24 +32,24 @@ func TestMarker(t *testing.T) {
 	want(1400, recheck)
 	want(1401, rejected) // only one request re-checks
 	want(1499, rejected)
-	want(1501, ask) // no reply to the re-check: the marker ends within 500 ms
+	want(1501, ask) // no reply to the re-check: the hint ends within 500 ms
 	want(1502, ask) // for everybody
 	if stood := m.clear(at(1503)); stood != 0 {
-		t.Errorf("a marker that is over stood for %s", stood)
+		t.Errorf("a hint that is over stood for %s", stood)
 	}
-	m.set(at(1510), maxMarkerTTL, 0)
-	m.set(at(1550), maxMarkerTTL, 0)
+	m.set(at(1510), maxHintTTL, 0)
+	m.set(at(1550), maxHintTTL, 0)
 	want(1551, rejected)
 	if stood := m.clear(at(1600)); stood != at(90) {
 		t.Errorf("it stood for %s", stood)
 	}
 	want(1601, ask)
 	if stood := m.clear(at(1700)); stood != 0 {
-		t.Errorf("no marker stood for %s", stood)
+		t.Errorf("no hint stood for %s", stood)
 	}
 	epoch := m.epoch.Load()
 	m.epoch.Add(1)
-	m.set(at(2000), maxMarkerTTL, epoch)
+	m.set(at(2000), maxHintTTL, epoch)
 	want(2001, ask) // units came free after the request began
 }
 

@@ -58,7 +58,7 @@ func TestMetricsPage(t *testing.T) {
 func (s *sale) everyOutcome(g *client.Gateway) (exported map[string]*dto.MetricFamily) {
 	s.t.Helper()
 	ctx := s.t.Context()
-	reserve := func(user, request string) client.Result { // bypasses the local marker
+	reserve := func(user, request string) client.Result { // bypasses the local hint
 		click := s.click(user)
 		click.RequestID, click.Retry = request, true
 		r, _ := g.Reserve(ctx, click) // some of them are refused
@@ -81,10 +81,10 @@ func (s *sale) everyOutcome(g *client.Gateway) (exported map[string]*dto.MetricF
 	n := 0
 	late := func() string { n++; return fmt.Sprintf("late-%d", n) }
 	until("Redis is not sold out", func() bool { return reserve(late(), fmt.Sprintf("q-late-%d", n)).Code == lua.ReserveSoldOut })
-	until("the marker never answers", func() bool { r, _ := g.Reserve(ctx, s.click(late())); return r.Local })
+	until("the hint never answers", func() bool { r, _ := g.Reserve(ctx, s.click(late())); return r.Local })
 
 	s.release(last)
-	s.noticeEndsMarker(g, last.Scope)
+	s.noticeEndsHint(g, last.Scope)
 
 	until("no reply is lost", func() bool {
 		s.wire.set(faultproxy.Faults{})

@@ -10,7 +10,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// notices exchanges sold-out and available notices over Pub/Sub. A lost notice only lets a marker run to its
+// notices exchanges sold-out and available notices over Pub/Sub. A lost notice only lets a hint run to its
 // expiry.
 type notices struct {
 	rdb      redis.UniversalClient

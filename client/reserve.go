@@ -23,7 +23,7 @@ type Request struct {
 	UserID     string
 	RequestID  string
 	// Retry: this RequestID may have been sent before. It may have a reservation, so Redis is asked even while the
-	// local sold-out marker is set.
+	// local sold-out hint is set.
 	Retry bool
 }
 
@@ -35,7 +35,7 @@ type Result struct {
 	lua.ReserveReply
 	Request Request
 	Scope   reservation.Scope
-	// Local: the local sold-out marker answered, and Redis was not asked. Such a
+	// Local: the local sold-out hint answered, and Redis was not asked. Such a
 	// SOLD_OUT is not final: the same request may be made again, with Retry.
 	Local bool
 	// Reservation is set when the request was accepted.
@@ -134,7 +134,7 @@ type try struct {
 	scope   *scopeState
 	probe   bool // of an open breaker
 	look    verdict
-	epoch   uint64 // of the marker when it began
+	epoch   uint64 // of the hint when it began
 	unknown error  // set if an attempt may have run, whatever the next one says
 	err     error  // of the last attempt
 
@@ -205,11 +205,11 @@ func (g *Gateway) begin(ctx context.Context, t *try) bool {
 	return g.admit(t)
 }
 
-// admit asks the local marker and the breaker.
+// admit asks the local hint and the breaker.
 func (g *Gateway) admit(t *try) bool {
-	t.epoch = t.scope.marker.epoch.Load()
+	t.epoch = t.scope.hint.epoch.Load()
 	if g.notices != nil && !t.answer.Request.Retry {
-		if t.look = t.scope.marker.look(g.now()); t.look == rejected {
+		if t.look = t.scope.hint.look(g.now()); t.look == rejected {
 			t.scope.local.Add(1)
 			g.metrics.localRejects.Inc()
 			t.answer.ReserveReply = lua.ReserveReply{Code: lua.ReserveSoldOut, Status: lua.ReserveSoldOut.String()}
@@ -281,7 +281,7 @@ func (g *Gateway) unanswered(t *try) (again bool) {
 }
 
 // conclude turns the last attempt into a result or an error, and tells the
-// breaker, the marker and the counters.
+// breaker, the hint and the counters.
 func (g *Gateway) conclude(ctx context.Context, t *try) {
 	if t.err != nil {
 		t.scope.failures.Add(1)
@@ -305,7 +305,7 @@ func (g *Gateway) conclude(ctx context.Context, t *try) {
 		return
 	default:
 		t.answer.made = !reply.Replay || t.unknown != nil // after a lost reply, the replay is of our own first attempt
-		g.updateMarker(t, reply)
+		g.updateHint(t, reply)
 	}
 	if t.probe {
 		t.sale.breaker.answered(reply)

@@ -99,7 +99,7 @@ func (c *Compensator) GiveBack(ctx context.Context, cases []pass.Case, tally *pa
 		}
 	}
 	if len(restocked) > 0 && c.Events.PublishAvailable(ctx, slices.Collect(maps.Keys(restocked))) != nil {
-		tally.Did(pass.DoneNoticeLost, len(restocked)) // a gateway's sold-out marker ends by itself a moment later
+		tally.Did(pass.DoneNoticeLost, len(restocked)) // a gateway's sold-out hint ends by itself a moment later
 	}
 	return results
 }

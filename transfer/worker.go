@@ -289,7 +289,7 @@ func (r *cycle) move(ctx context.Context) {
 		return
 	}
 	if err := r.worker.Stocks.PublishAvailable(ctx, restocked); err != nil {
-		// Best effort: a gateway's marker ends by itself a moment later.
+		// Best effort: a gateway's sold-out hint ends by itself a moment later.
 		r.tally.Did(pass.DoneNoticeLost, len(restocked))
 	}
 }

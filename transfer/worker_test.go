@@ -101,7 +101,7 @@ func TestDonorShortOfStock(t *testing.T) {
 	})
 }
 
-// Gateways are told of units that came in, and the sold-out marker ends.
+// Gateways are told of units that came in, and the sold-out hint ends.
 func TestReceiverSellsAgain(t *testing.T) {
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())
 	w := newWorld(t, store, client, 1, 0)

@@ -216,7 +216,7 @@
   find: m.until.Swap(0)
   replace: m.until.Load()
   package: client
-  test: TestMarker
+  test: TestHint
 
 - name: take a form without its token
   file: internal/admin/auth.go
