@@ -71,7 +71,7 @@ func (o Options) mayRest() bool { return o.RestEnded && o.Filter.All() && len(o.
 func (r *run) withoutResting(ctx context.Context, readings []*skuReading) []*skuReading {
 	candidates := slices.DeleteFunc(slices.Clone(readings), func(k *skuReading) bool {
 		last := r.options.turns[nameOf(k.SKU)]
-		return !r.options.mayRest() || last.still == nil || r.began.Sub(last.readAt) >= RestFor
+		return !r.options.mayRest() || last.still == nil || r.began.Sub(last.readAt) >= RestFor || len(changedTimes(k)) > 0
 	})
 	resting := map[skuName]bool{}
 	for g := range inGroups(group(candidates).unread()) {

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -56,7 +56,7 @@ func TestAnyBuyerIDIsComparedRestoredAndShownAsText(t *testing.T) {
 		s.lose(p)
 	}
 	s.run(exitDone, "reconcile --repair --yes")
-	s.wantField(s.keys.Stock(s.at(7, 0)), "reserved", fmt.Sprint(len(ids)))
+	s.wantField(s.keys.Stock(s.at(7, 0)), "reserved", strconv.Itoa(len(ids)))
 
 	escaping := sold[4]
 	commands := [][]string{{"show", "user", escaping.user}, {"show", "request", escaping.request}, {"show", "reservation", escaping.id}}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -151,7 +152,7 @@ func TestAnImportedSaleFollowsItsOwner(t *testing.T) {
 		s.run(exitDone, "run --once")
 		s.want(registeredState, state)
 	}
-	s.want(`SELECT DISTINCT (extract(epoch FROM ends_at) * 1000)::bigint FROM seckill.scope`, fmt.Sprint(end))
+	s.want(`SELECT DISTINCT (extract(epoch FROM ends_at) * 1000)::bigint FROM seckill.scope`, strconv.FormatInt(end, 10))
 	s.want(`SELECT action || count(*) FROM seckill.audit_log WHERE reason LIKE '%own tool' GROUP BY action ORDER BY 1`, "scope_state6", "version_times1")
 
 	s.open(s.version(8), 3)

@@ -152,7 +152,7 @@ func (g *Guard) FenceAndCheck(ctx context.Context, scopes []reservation.Scope) (
 	for i, note := range notes.Readings {
 		if write && note.NeverFenced() && notes.Err() == nil {
 			g.mu.Unlock() // a large sale takes long, and the checks of the others must not wait for it
-			err := fences.RestoreAndReport(ctx, scopes[i], g.Postgres)
+			err := fences.RestoreAndReport(ctx, notes.Scopes[i], g.Postgres)
 			g.mu.Lock()
 			if err != nil {
 				return IdentityCheck{}, err

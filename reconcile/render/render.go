@@ -270,9 +270,7 @@ func nextSteps(r *reconcile.Report, t tally) []string {
 	if t.repaired > 0 {
 		steps = append(steps, count(t.repaired, "finding")+" repaired: the values before and after are below and in the audit trail.")
 	}
-	for _, line := range UnregisteredTexts(r) {
-		steps = append(steps, line.EN)
-	}
+	steps = append(steps, unregisteredSteps(r)...)
 	if len(steps) == 0 {
 		steps = append(steps, "Nothing.")
 	}

@@ -27,7 +27,7 @@ func (s *Store) RecentlyOrdered(ctx context.Context, within time.Duration, most 
 			FROM seckill.reservation_claim WHERE outcome = 'ORDER' AND claimed_at > statement_timestamp() - $1::interval
 			ORDER BY claimed_at DESC LIMIT $2),
 		named AS (
-			SELECT * FROM recent WHERE activity_id IS NOT NULL AND sku_id IS NOT NULL
+			SELECT reservation_id, activity_id, sku_id, activity_version, claimed_at FROM recent WHERE activity_id IS NOT NULL AND sku_id IS NOT NULL
 			UNION ALL
 			SELECT reservation_id, activity_id, sku_id, activity_version, created_at FROM seckill.order_evidence
 			WHERE reservation_id = ANY (ARRAY(SELECT reservation_id FROM recent WHERE activity_id IS NULL OR sku_id IS NULL))
@@ -59,7 +59,7 @@ func (s *Store) Standings(ctx context.Context, versions []reservation.VersionID)
 func (s *Store) WithOrders(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {
 	p := splitVersions(versions)
 	return collect(ctx, s, "look for orders of unregistered sales", pgx.RowToStructByPos[reservation.VersionID], `
-		SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[]) AS v (activity_id, sku_id, number)
+		SELECT activity_id, sku_id, number FROM unnest($1::text[], $2::text[], $3::bigint[]) AS v (activity_id, sku_id, number)
 		WHERE (activity_id, sku_id) IN (
 			SELECT activity_id, sku_id FROM seckill.order_evidence WHERE activity_id = ANY ($1) AND reservation_id IS NOT NULL)`,
 		p.activities, p.skus, p.versions)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -185,7 +186,7 @@ func (s *site) checkBuyers() {
 		}
 	}
 	for key, stock := range s.hashes("stock") {
-		if stock["reserved"] != fmt.Sprint(held[key]) || stock["available"] != fmt.Sprint(20-held[key]) {
+		if stock["reserved"] != strconv.Itoa(held[key]) || stock["available"] != strconv.Itoa(20-held[key]) {
 			s.t.Errorf("%s is %v with %d orders", key, stock, held[key])
 		}
 	}
