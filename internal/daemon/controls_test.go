@@ -17,14 +17,21 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// heldBy runs passes until the task of a control is open, and one more. None of the reservations may be fenced meanwhile.
+// heldBy runs passes until the task of a control is open, and one more. None of the reservations may be fenced or
+// sent again meanwhile.
 func (s *sale) heldBy(d *daemon.Daemon, cause string, ids ...string) pgstore.Task {
 	s.t.Helper()
-	passes := 0
+	passes, resends := 0, map[string]string{}
+	for _, id := range ids {
+		resends[id] = s.hash(id)["resend_count"]
+	}
 	s.passesUntil(d, func(daemon.Verdict) error {
 		for _, id := range ids {
 			if status := s.status(id); status == reservation.StatusReleased || s.claim(id) != "" {
 				s.t.Fatalf("%s is %s with the claim %q, although the control %s should fail", id, status, s.claim(id), cause)
+			}
+			if s.hash(id)["resend_count"] != resends[id] {
+				s.t.Fatalf("%s was sent again, although the control %s should fail", id, cause)
 			}
 		}
 		if passes += len(s.tasksOf(reservation.TaskControlFailed)); passes < 2 {
@@ -208,14 +215,12 @@ func TestNoMessageCountsAsAbsentOnATopicThatTheSaleDoesNotUse(t *testing.T) {
 
 	// That the neighbour's messages are on this topic says nothing about this sale.
 	d, free := s.open(), neighbour.lost()
-	s.passesUntil(d, func(daemon.Verdict) error { return neighbour.is(reservation.StatusReleased, free) })
 	if task := s.heldBy(d, reservation.CauseNoMessagesHere, waiting); !strings.Contains(task.Cause, s.config.RocketMQ.Topic) {
 		t.Errorf("the task does not name the topic: %+v", task)
 	}
 	s.doctorSays("messages-here", doctor.Broken)
-	if n := s.hash(waiting)["resend_count"]; n != "" {
-		t.Errorf("it was sent to the wrong topic %s times", n)
-	}
+	s.passesUntil(d, func(daemon.Verdict) error { return neighbour.is(reservation.StatusReleased, free) })
+	s.heldBy(d, reservation.CauseNoMessagesHere, waiting)
 
 	s.config.RocketMQ.Routes = []config.Route{{Activities: []string{s.scope.ActivityID}, Topic: own.Topic, ConsumerGroup: own.ConsumerGroup}}
 	s.endsAs(s.open(), reservation.StatusReleased, s.lost())
