@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -159,15 +160,16 @@ func TestScriptFlags(t *testing.T) {
 		"finish": " flags=allow-oom", "compensate": " flags=allow-oom", "transition": " flags=allow-oom", "confirm": " flags=allow-oom",
 		"defer": " flags=allow-oom", "record_send": " flags=allow-oom", "unindex": " flags=allow-oom", "renumber": " flags=allow-oom",
 		"return": " flags=allow-oom", "scan_page": " flags=no-writes", "snapshot": " flags=no-writes", "transfer_read": " flags=no-writes",
-		"denied_calls": " flags=no-writes",
+		"denied_calls": " flags=no-writes", "save_identity": " flags=allow-oom", "set_note": " flags=allow-oom",
 	}
+	withoutBatch := []string{RaiseVersionSource, SaveIdentitySource, SetNoteSource}
 	for _, entry := range entries {
 		name := strings.TrimSuffix(entry.Name(), ".lua")
 		first, _, _ := strings.Cut(load(name).source, "\n")
 		if first != "#!lua"+flags[name] {
 			t.Errorf("%s begins with %q", entry.Name(), first)
 		}
-		if _, err := os.Stat(name + ".go"); err != nil {
+		if _, err := os.Stat(name + ".go"); err != nil && !slices.Contains(withoutBatch, load(name).source) {
 			t.Errorf("%s has no wrapper of its name: %v", entry.Name(), err)
 		}
 	}

@@ -1,3 +1,4 @@
+#!lua
 -- raise_version: sets an activity's current version, unless the key holds a higher number. The later expiry
 -- stays, because the SKUs of an activity may end at different times.
 --
