@@ -97,7 +97,7 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 // A new method that changes claims or the journal of transfers belongs in heldBack, and must call MayChange.
 var free = []string{
 	// The connection and the server.
-	"Close", "Guarded", "MayChange", "Now", "Ping", "Pool", "Server", "ServerTime", "UserHashKey",
+	"Close", "Guarded", "MayChange", "Now", "Ping", "Pool", "Server", "ServerTime", "UserHashKey", "LackedRights",
 
 	// Checks of the fence, clocks and orders.
 	"AfterRelease", "DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
@@ -105,13 +105,13 @@ var free = []string{
 
 	// The registry of activities and scopes, which a person changes.
 	"BeginRoll", "CallOffRoll", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "RegisterVersion", "SKUs",
-	"Scope", "Scopes", "SetScopeState", "UnholdScopes", "Versions",
+	"Scope", "Scopes", "SetScopeState", "UnholdScopes", "Versions", "FollowOwner", "ImportVersion", "ImportedVersions", "RecentlyOrdered", "Standings", "WithOrders",
 
 	// The same, for many versions at once and without past sales.
 	"RegisterVersions", "RetainedSKUs", "ScopesOfAll",
 
 	// History that the daemon trims itself.
-	"DeleteRuns", "DriftFoundOutsideRoutine", "ExpiredRoutineRuns", "NoteSampleRound",
+	"DeleteRuns", "DriftFoundOutsideRoutine", "ExpiredRoutineRuns", "NoteSampleRound", "ClaimsKeptByLastPurge",
 
 	// Queues of RocketMQ.
 	"ExpectedQueues", "ForgetBroker", "ForgottenBrokers", "RecordQueues",

@@ -67,7 +67,7 @@ var (
 	reads = []string{
 		"Backlogs", "Due", "Occupied", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "Markers",
 		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "ResultPages",
-		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Snapshots", "StockText", "Stocks", "TransferMarkers", "TryScripts", "Unregistered", "Notes", "AccountForReleases",
+		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Snapshots", "StockText", "Stocks", "TransferMarkers", "TryScripts", "Unregistered", "Notes", "AccountForReleases", "AnyAccepted", "Buckets", "HeldVersions", "Keys", "NeverReleased", "OtherVersions", "OwnerChanges", "ScanVersions", "ShardSizes",
 	}
 	control = []string{"AwaitDurability", "ForceNotes", "Guarded", "PublishAvailable", "PublishSoldOut", "RaiseVersion", "Writer"}
 )
