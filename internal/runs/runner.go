@@ -96,6 +96,16 @@ const (
 	heartbeat = 20 * time.Second
 )
 
+// mayRest is false after another run has found drift. That would otherwise be followed by "consistent", from a run that
+// has not looked at the sale.
+func (r *Runner) mayRest(ctx context.Context, o reconcile.Options) bool {
+	if !o.RestEnded {
+		return false
+	}
+	found, err := r.Store.DriftFoundOutsideRoutine(ctx, reconcile.RestFor)
+	return err == nil && !found
+}
+
 // Run makes a run. It fails, without a report, with the errors of [reconcile.Reconciler.Run], with
 // [*pgstore.RunLockedError], with [ErrNothingToResume], or if the run could not start.
 func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
@@ -116,11 +126,7 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	if o.RestEnded {
-		// Drift in a resting sale would otherwise be followed by "consistent", from a run that has not looked at it.
-		found, err := r.Store.DriftFoundOutsideRoutine(ctx, reconcile.RestFor)
-		o.RestEnded = err == nil && !found
-	}
+	o.RestEnded = r.mayRest(ctx, o)
 	// A run that cannot be stored still compares.
 	var out Outcome
 	if !q.NoStore {
