@@ -44,6 +44,7 @@ func TestSpellingsThatMeanTheSame(t *testing.T) {
 		"secret from Notepad": with("'0123'", "''\n  password_file: "+write(t, "secret", "\ufeff0123\r\n")),
 	} {
 		got, err := loadText(t, variant)
+		got.Redis.PasswordFile = want.Redis.PasswordFile // only says where the password came from
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		} else if diff := cmp.Diff(want, got); diff != "" {
