@@ -83,6 +83,7 @@ func (l *laden) leastRights() {
 // released reservation stays released, whichever consumer tries to order it.
 func (l *laden) stuckReservationsSettle() {
 	ordered := func(m reservation.OrderMessage) reservation.OrderMessage {
+		l.send(m)
 		l.order(created, m)
 		return m
 	}

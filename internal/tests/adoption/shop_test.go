@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/url"
 	"os"
 	"os/exec"
@@ -21,8 +22,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -52,6 +55,7 @@ type laden struct {
 	consumer *pgx.Conn
 	guide    []block
 	users    int
+	route    config.RocketMQ
 
 	firstUser string // the role that the guide calls postgres
 }
@@ -92,6 +96,9 @@ func openLaden(t *testing.T, stack *devstack.Stack) *laden {
 func (l *laden) settings() {
 	l.t.Helper()
 	topic, group := stacktest.Topic(l.t, l.stack, 2)
+	l.route = config.Default().RocketMQ
+	l.route.NameServers, l.route.Topic, l.route.ConsumerGroup = []string{l.stack.NameServer().Addr()}, topic, group
+	l.route.DialTimeout, l.route.RequestTimeout, l.route.SendTimeout = stacktest.Patience, stacktest.Patience, stacktest.Patience
 	for _, kv := range os.Environ() {
 		if !strings.HasPrefix(kv, "RECONCILER_") {
 			l.env = append(l.env, kv)
@@ -396,6 +403,23 @@ func (l *laden) reserve(walk ...reservation.Status) reservation.OrderMessage {
 		l.t.Fatal(err)
 	}
 	return reservation.NewOrderMessage(r)
+}
+
+// send does the gateway's part. If no order had its message on the topic, the daemon would take it for the wrong one.
+func (l *laden) send(m reservation.OrderMessage) {
+	l.t.Helper()
+	sender, err := rocketmq.NewSender(l.route, slog.New(slog.DiscardHandler))
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	defer func() { _ = sender.Close(l.t.Context()) }()
+	body, err := m.Marshal()
+	if err == nil {
+		err = sender.Send(l.t.Context(), []rocketmq.Outgoing{{MessageID: m.MessageID, Body: body}})[0].Err
+	}
+	if err != nil {
+		l.t.Fatal(err)
+	}
 }
 
 // order hands the message to the consumer and checks the outcome.
