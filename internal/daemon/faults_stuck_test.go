@@ -50,6 +50,9 @@ var everyKind = []stuck{
 // until it is fully prepared.
 func (s *sale) stuckOne(k stuck, ttl time.Duration) string {
 	s.t.Helper()
+	// Staged orders have no messages, which is what a wrong topic looks like. This sale's topic has been proved before.
+	s.exec(`UPDATE seckill.scope_allocation SET messages_seen_on = $1 WHERE messages_seen_on IS NULL`,
+		"topic "+s.config.RocketMQ.Topic+", key "+s.config.RocketMQ.Key)
 	id := s.unseen()
 	if k.prepare != nil {
 		k.prepare(s, id)
