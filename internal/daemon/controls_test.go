@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -278,7 +279,7 @@ func TestBuyersKeepTheirUnitsUntilTheConsumerCanReadOurMessage(t *testing.T) {
 		t.Errorf("the task does not say what differs: %+v", task)
 	}
 	details := s.doctorSays("message", doctor.Broken).Details
-	if !strings.Contains(details, "key: '"+ownKey+"'") || !strings.Contains(details, "body: '"+ownBody+"'") || strings.Contains(details, `"u`+fmt.Sprint(s.users-1)+`"`) {
+	if !strings.Contains(details, "key: '"+ownKey+"'") || !strings.Contains(details, "body: '"+ownBody+"'") || strings.Contains(details, `"u`+strconv.Itoa(s.users-1)+`"`) {
 		t.Errorf("doctor proposes other templates, or shows the user:\n%s", details)
 	}
 

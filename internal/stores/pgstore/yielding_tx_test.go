@@ -64,6 +64,7 @@ func TestASlowReadingGivesWayToTheShop(t *testing.T) {
 	if err := order(t.Context(), shop, db.scope, "r1"); err != nil {
 		t.Fatal(err)
 	}
+	//nolint:unqueryvet // the view keeps all its columns
 	exec(t, shop, `DO $$ BEGIN EXECUTE format('CREATE OR REPLACE VIEW seckill.order_evidence AS SELECT * FROM (%s) AS o WHERE pg_sleep(3600) IS NOT NULL',
 		rtrim(pg_get_viewdef('seckill.order_evidence'), ';')); END $$`)
 	view, err := open(t, config.Postgres{URL: db.as(t, "seckill_daemon"), StatementTimeout: time.Hour}).Freeze(t.Context())
