@@ -14,11 +14,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
+// backlog is more than the daemon gives back in one turn.
+const backlog = 45_000
+
 func TestReserveBesideADrain(t *testing.T) {
-	const backlog = 60_000
 	s := newShop(t)
-	r := rush{shop: s, selling: s.sale(1, 10*backlog), draining: s.sale(1, backlog)}
-	s.givingBack().fill(r.draining, backlog)
+	r := rush{shop: s, selling: s.sale(1, 600_000), draining: s.sale(1, backlog)}
 	stacktest.Program(t) // compiled before anything is timed
 	unix.Sync()
 
@@ -67,6 +68,7 @@ func (r rush) measure(turns int, place func(pid int)) (alone, beside seconds, ra
 	left := func() int { return r.members(r.draining, reservation.ReservationExpiry) }
 	var rates []float64
 	for range turns {
+		r.givingBack().fill(r.draining, backlog-left())
 		alone = append(alone, r.threeSeconds()...)
 		pid, before, began := r.launch("FENCER_MAX_RELEASE_PERCENT=100"), left(), time.Now()
 		place(pid)
@@ -78,7 +80,6 @@ func (r rush) measure(turns int, place func(pid int)) (alone, beside seconds, ra
 			r.t.Fatalf("the daemon did not drain throughout: the backlog went from %d to %d", before, left())
 		}
 		check(unix.Kill(pid, unix.SIGTERM))
-		// Buyers keep its last pass slow, or that would use up the backlog.
 		r.buy(r.selling, func() bool { return !ended(pid) })
 	}
 	r.t.Logf("P99 by second: %v alone, %v beside the drain", alone.p99s(), beside.p99s())

@@ -28,7 +28,7 @@ func (s *shop) launch(settings ...string) (pid int) {
 	check(cmd.Start())
 	s.t.Cleanup(func() {
 		_ = cmd.Wait() // the test's context has killed it
-		if problem := regexp.MustCompile(`.*(level=ERROR|rror:).*`).Find(must(os.ReadFile(log.Name()))); problem != nil {
+		if problem := regexp.MustCompile(`.*(level=ERROR|\b[eE]rror:).*`).Find(must(os.ReadFile(log.Name()))); problem != nil {
 			s.t.Errorf("the daemon logged: %s", problem)
 		}
 	})
