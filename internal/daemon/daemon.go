@@ -10,24 +10,24 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/seckill/reconciler/internal/approval"
-	"github.com/seckill/reconciler/internal/daemon/monitor"
-	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/runs"
-	"github.com/seckill/reconciler/internal/stores"
-	"github.com/seckill/reconciler/internal/stores/controls"
-	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/reservation"
-
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon/monitor"
 	"github.com/seckill/reconciler/internal/daemon/notify"
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/controls"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/scanner"
 )
 
@@ -176,7 +176,7 @@ func (d *Daemon) newNotifier() *notify.Notifier {
 	return notify.New(notify.Options{
 		URL: w.URL, URLFile: w.URLFile, Secret: w.Secret, SecretFile: w.SecretFile,
 		Timeout: w.Timeout, Every: w.Every, Tasks: d.comparing.Postgres,
-		Halts: []string{reservation.TaskReleaseStorm, reservation.TaskReturnStorm, reservation.TaskPostgresChanged, reservation.TaskFenceNotReady, reservation.TaskControlFailed},
+		Halts: append([]string{reservation.TaskReturnStorm, reservation.TaskFenceNotReady}, pgstore.HaltKinds...),
 		Log:   d.log, Delivered: d.metrics.WebhookAnswered, Language: texts.Language(d.cfg.Language),
 	})
 }
