@@ -511,8 +511,11 @@ type Admin struct {
 	// Whether listen may be an address that other machines reach. Health and
 	// metrics need no token there, and tokens need tls_cert_file.
 	AllowRemote bool `yaml:"allow_remote"`
-	// Host names that requests may use, beside localhost and the listen address. Others are
-	// refused, which prevents DNS rebinding.
+	// Address at which people open the console, such as https://ops.example.com/seckill, if
+	// it is behind a proxy. Links, redirects and cookies follow it. Empty: the listen address.
+	PublicURL string `yaml:"public_url"`
+	// Host names that requests may use, beside localhost, IP addresses and the host of
+	// public_url. Others are refused, which prevents DNS rebinding.
 	AllowedHosts []string `yaml:"allowed_hosts"`
 	// Time that one readiness check may take.
 	CheckTimeout time.Duration `yaml:"check_timeout"`

@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"math"
 	"net"
-	"net/netip"
 	"net/url"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -285,56 +283,6 @@ func (k *checker) pass(worker string, p Pass) {
 	k.atLeast(worker+".batch", p.Batch, 1)
 	k.positive(worker+".pass_limit", p.PassLimit)
 	k.atLeast(worker+".pass_items", p.PassItems, 1)
-}
-
-func (k *checker) admin(a Admin) {
-	k.positive("admin.check_timeout", a.CheckTimeout)
-	k.positive("admin.session_time", a.SessionTime)
-	k.tokenHash("admin.read_token_sha256", a.ReadTokenSHA256)
-	k.tokenHash("admin.change_token_sha256", a.ChangeTokenSHA256)
-	if a.ReadTokenSHA256 != "" && strings.EqualFold(a.ReadTokenSHA256, a.ChangeTokenSHA256) {
-		k.failf("admin.change_token_sha256", "is the same as admin.read_token_sha256: every reader could change everything")
-	}
-	if (a.TLSCertFile == "") != (a.TLSKeyFile == "") {
-		k.failf("admin.tls_cert_file", "and admin.tls_key_file belong together: give both or none")
-	}
-	for _, h := range a.AllowedHosts {
-		if strings.ContainsAny(h, ":/ ") {
-			k.failf("admin.allowed_hosts", "%q is not a host name without a port", h)
-		}
-	}
-	if a.Listen == "" {
-		return
-	}
-	host, _, err := splitHostPort(a.Listen)
-	if err != nil {
-		k.failf("admin.listen", "%q is not host:port: %w", a.Listen, err)
-		return
-	}
-	if !a.AllowRemote && !isLoopback(host) {
-		k.failf("admin.listen", "%s can be reached from other machines, and metrics need no token: "+
-			"use a loopback address such as 127.0.0.1, or set admin.allow_remote", a.Listen)
-	}
-	if !isLoopback(host) && a.TLSCertFile == "" && a.ReadTokenSHA256+a.ChangeTokenSHA256 != "" {
-		k.failf("admin.tls_cert_file", "is needed, as tokens would go over the network in the clear: "+
-			"give a certificate, or listen on a loopback address such as 127.0.0.1")
-	}
-}
-
-var sha256Hex = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
-
-func (k *checker) tokenHash(path, text string) {
-	if text != "" && !sha256Hex.MatchString(text) {
-		k.failf(path, "want the 64 hexadecimal digits that `reconciler config token` prints, and not the token itself")
-	}
-}
-
-func isLoopback(host string) bool {
-	if host == "localhost" {
-		return true
-	}
-	ip, err := netip.ParseAddr(host)
-	return err == nil && ip.IsLoopback()
 }
 
 func (k *checker) hostPorts(path string, addrs []string) {
