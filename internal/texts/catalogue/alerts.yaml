@@ -7,7 +7,7 @@ SeckillReconcilerDown:
     zh: 对账服务未运行
   means:
     en: Sales go on, but stuck reservations are not sent, confirmed or released. Nothing is lost.
-    zh: 销售照常，但卡住的预占无人补发、确认或释放。数据不会丢。
+    zh: 秒杀照常，但卡住的预占无人补发、确认或释放。数据不会丢。
   steps:
     - en: Look at `systemctl status reconciler` and `journalctl -u reconciler -n 100`.
       zh: 查看 `systemctl status reconciler` 和 `journalctl -u reconciler -n 100`。
@@ -17,7 +17,7 @@ SeckillReconcilerDown:
       zh: 退出码为 3 时执行 `reconciler doctor`，为 1 时执行 `reconciler config check`。
   wait:
     en: Safe between sales. During a sale, escalate after ten minutes.
-    zh: 没有活动时可以等。活动期间十分钟未恢复请升级处理。
+    zh: 没有秒杀时可以等。秒杀期间十分钟未恢复请升级处理。
 
 SeckillNobodyWorks:
   title:
@@ -25,7 +25,7 @@ SeckillNobodyWorks:
     zh: 所有实例都处于待命状态
   means:
     en: No instance holds the lease, so stuck reservations wait. Sales go on.
-    zh: 没有实例持有租约，卡住的预占无人处理。销售照常。
+    zh: 没有实例持有租约，卡住的预占无人处理。秒杀照常。
   steps:
     - en: 'Check PostgreSQL and the lease: `reconciler status`.'
       zh: 检查 PostgreSQL 和租约：`reconciler status`。
@@ -75,7 +75,7 @@ SeckillJobNotSucceeding:
       zh: 报错指向依赖服务时，参见 `SeckillDependencyDown`。出现 `panic` 则保留日志、重启守护进程并反馈问题。
   wait:
     en: During a sale, escalate if `scanner`, `fencer` or `compensator` fails for 15 minutes.
-    zh: 活动期间 `scanner`、`fencer` 或 `compensator` 连续失败 15 分钟，请升级处理。
+    zh: 秒杀期间 `scanner`、`fencer` 或 `compensator` 连续失败 15 分钟，请升级处理。
 
 SeckillScopesSkipped:
   title:
@@ -101,7 +101,7 @@ SeckillJobHalted:
     zh: 释放已熔断
   means:
     en: Sales and orders go on, but the units of expired reservations do not come back.
-    zh: 销售和出单照常，但过期预占的库存不再回补。
+    zh: 抢购和出单照常，但过期预占的库存不再回补。
   steps:
     - en: 'See which halt it is: `reconciler status`.'
       zh: 查看熔断原因：`reconciler status`。
@@ -117,7 +117,7 @@ SeckillReturnsHalted:
     zh: 库存退回已熔断
   means:
     en: More orders are cancelled than `returns.max_return` allows. Sales and releases go on, but those units stay off sale.
-    zh: 取消的订单数超过了 `returns.max_return`。销售和释放照常，但这些订单的库存暂不退回。
+    zh: 取消的订单数超过了 `returns.max_return`。抢购和释放照常，但这些订单的库存暂不退回。
   steps:
     - en: 'See which buckets are halted: `reconciler task list --kind return_storm`.'
       zh: 查看哪些桶已熔断：`reconciler task list --kind return_storm`。
@@ -125,7 +125,7 @@ SeckillReturnsHalted:
       zh: 按 `return_storm` 的步骤处理。
   wait:
     en: Staying halted is safe. Decide before the sale ends, or it will not sell those units.
-    zh: 保持熔断是安全的。请在活动结束前处理，否则这些库存无法在本场售出。
+    zh: 保持熔断是安全的。请在秒杀结束前处理，否则这些库存无法在本场售出。
 
 SeckillDependencyDown:
   title:
@@ -143,7 +143,7 @@ SeckillDependencyDown:
       zh: 恢复该服务即可，守护进程无需重启。
   wait:
     en: During a sale, call the service's owner at once.
-    zh: 活动期间请立即联系该服务的负责人。
+    zh: 秒杀期间请立即联系该服务的负责人。
 
 SeckillBrokerDown:
   title:
@@ -179,7 +179,7 @@ SeckillConsumerGroupUnknown:
       zh: 修正配置或启动消费者，再执行 `reconciler doctor`。
   wait:
     en: Safe only until a sale starts.
-    zh: 须在活动开始前解决。
+    zh: 须在秒杀开始前解决。
 
 SeckillEvidenceFailing:
   title:
@@ -221,7 +221,7 @@ SeckillReservationsOverdue:
     zh: 过期预占积压
   means:
     en: Their units come back late, so the sale may look sold out too early.
-    zh: 库存回补变慢，活动可能提前显示售罄。
+    zh: 库存回补变慢，秒杀可能提前显示售罄。
   steps:
     - en: 'See what they wait for: `reconciler status`. If look-ups fail, see `SeckillEvidenceFailing`.'
       zh: 查看卡点：`reconciler status`。如果是查询失败，参见 `SeckillEvidenceFailing`。
@@ -295,7 +295,7 @@ SeckillTransferStuck:
   steps:
     - en: >-
         Find it with `reconciler transfer list`. Unhold its buckets or repair their server, and it finishes by itself.
-      zh: 用 `reconciler transfer list` 找到它。解除相关桶的冻结或恢复其服务器后，调拨会自动完成。
+      zh: 用 `reconciler transfer list` 找到它。恢复相关桶的自动修复或其服务器后，调拨会自动完成。
     - en: Follow any task `config_missing` or `transfer_conflict`.
       zh: 如有 `config_missing` 或 `transfer_conflict` 任务，按其步骤处理。
     - en: 'If nothing has moved yet, you can cancel it: `reconciler transfer cancel TRANSFER --reason "why"`.'
@@ -318,7 +318,7 @@ SeckillStockDeviation:
       zh: 排查谁有这些键的写权限：`ACL LIST`。
   wait:
     en: Do not wait. Tell the sale's owner.
-    zh: 不能等，请通知活动负责人。
+    zh: 不能等，请通知秒杀负责人。
 
 SeckillCountDrift:
   title:
@@ -337,7 +337,7 @@ SeckillCountDrift:
 SeckillScopeMissing:
   title:
     en: Redis has lost a sale's keys
-    zh: Redis 丢失了活动的键
+    zh: Redis 丢失了秒杀的键
   means:
     en: Nobody can buy from these buckets.
     zh: 这些库存桶无法下单。
@@ -346,7 +346,7 @@ SeckillScopeMissing:
       zh: 用 `reconciler status` 找到它们，按 `config_missing` 的步骤处理。
   wait:
     en: Do not wait. Tell the sale's owner.
-    zh: 不能等，请通知活动负责人。
+    zh: 不能等，请通知秒杀负责人。
 
 SeckillReconcileDrift:
   title:
@@ -440,7 +440,7 @@ SeckillRedisNodeDown:
       zh: 切换后把原节点作为从节点加回，并检查是否丢了写入：`reconciler reconcile`。
   wait:
     en: During a sale, escalate if a master is not replaced in two minutes.
-    zh: 活动期间主节点两分钟内未被接管，请升级处理。
+    zh: 秒杀期间主节点两分钟内未被接管，请升级处理。
 
 SeckillRedisClusterDown:
   title:
@@ -474,7 +474,7 @@ SeckillRedisEvicts:
       zh: 告警会持续到该节点重启，对账一致后可以屏蔽。
   wait:
     en: Do not wait. Tell the sale's owner.
-    zh: 不能等，请通知活动负责人。
+    zh: 不能等，请通知秒杀负责人。
 
 SeckillRedisMemoryHigh:
   title:
@@ -487,7 +487,7 @@ SeckillRedisMemoryHigh:
     - en: 'See what uses it: `reconciler doctor` and `INFO memory`.'
       zh: 查看内存用在哪里：`reconciler doctor`、`INFO memory`。
     - en: Raise `maxmemory` or add masters. Closing a version frees nothing; give future ones a shorter `--retention`.
-      zh: 调大 `maxmemory` 或增加主节点。关闭版本不会释放内存，后续活动可缩短 `--retention`。
+      zh: 调大 `maxmemory` 或增加主节点。关闭版本不会释放内存，后续秒杀可缩短 `--retention`。
   wait:
     en: Safe unless it grows by more than 5 % an hour.
     zh: 每小时增长不超过 5% 就可以等。
@@ -503,7 +503,7 @@ SeckillRedisMemoryFull:
     - en: 'Raise the limit as far as the machine allows: `CONFIG SET maxmemory SIZE`.'
       zh: 在机器允许的范围内调大上限：`CONFIG SET maxmemory SIZE`。
     - en: Take sales that can wait off the gateways. Then see `SeckillRedisMemoryHigh`.
-      zh: 在网关下线不紧急的活动，再参见 `SeckillRedisMemoryHigh`。
+      zh: 在网关下线不紧急的秒杀，再参见 `SeckillRedisMemoryHigh`。
   wait:
     en: Do not wait. Escalate above 95 %.
     zh: 不能等。超过 95% 请升级处理。
@@ -562,15 +562,15 @@ SeckillRedisClockSkew:
     zh: Redis 节点时钟偏差
   means:
     en: Sales start and end early or late. The daemon's decisions stay correct.
-    zh: 活动的开始和结束时间会有偏差，守护进程的判定不受影响。
+    zh: 秒杀的开始和结束时间会有偏差，守护进程的判定不受影响。
   steps:
     - en: Run `chronyc tracking` on the Redis and PostgreSQL machines.
       zh: 在 Redis 和 PostgreSQL 所在机器上执行 `chronyc tracking`。
     - en: Repair time synchronisation. During a sale, let the clock slew instead of stepping it.
-      zh: 修复时间同步。活动期间只做平滑校时，不要跳变。
+      zh: 修复时间同步。秒杀期间只做平滑校时，不要跳变。
   wait:
     en: Safe unless it is over a minute off when a sale starts.
-    zh: 活动开始时偏差不超过一分钟就可以等。
+    zh: 秒杀开始时偏差不超过一分钟就可以等。
 
 SeckillRedisSlowCommands:
   title:
@@ -604,7 +604,7 @@ SeckillReserveSlow:
       zh: 如果普遍变慢，排查网络、网关连接池，并参见 `SeckillRedisSlowCommands`。
   wait:
     en: During a sale, escalate above 50 ms.
-    zh: 活动期间超过 50 毫秒请升级处理。
+    zh: 秒杀期间超过 50 毫秒请升级处理。
 
 SeckillSKUStopped:
   title:
@@ -667,4 +667,4 @@ SeckillRequestShardSkew:
       zh: 把分片算法改正为 `FNV-1a-32(request_id) mod 256`。
   wait:
     en: Escalate if two gateway versions disagree during a sale.
-    zh: 活动期间两个网关版本算法不一致，请升级处理。
+    zh: 秒杀期间两个网关版本算法不一致，请升级处理。

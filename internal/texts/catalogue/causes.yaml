@@ -33,7 +33,7 @@ rejected:
   zh: 消费者已拒绝下单
 fenced:
   en: it is fenced, so no order can come
-  zh: 已设围栏，不会再成单
+  zh: 已设禁单标记，不会再成单
 claim_final:
   en: PostgreSQL has ruled out an order
   zh: PostgreSQL 已裁决不成单
@@ -42,13 +42,13 @@ message_refused:
   zh: Broker 多次拒收该消息
 no_orders_here:
   en: this database has none of the orders that Redis names for the sale
-  zh: Redis 中该场次已成单的预占，在当前数据库中一条订单也查不到
+  zh: Redis 中该秒杀已成单的预占，在当前数据库中一条订单也查不到
 orders_unclaimed:
   en: an order has no claim, although the back-fill has ended
   zh: 回填已完成，仍有订单没有裁决记录
 no_messages_here:
   en: none of the sale's orders has its message where the daemon looks
-  zh: 在守护进程查找的位置，找不到该场次任何订单的消息
+  zh: 在守护进程查找的位置，找不到该秒杀任何订单的消息
 message_differs:
   en: the daemon's message differs from the gateway's
   zh: 守护进程发送的消息与网关的不一致
@@ -247,7 +247,7 @@ offset_beyond_end:
   zh: 消费位点超出了队列末尾
   steps:
     - en: 'Reset the offsets to before the sale now, or the consumer skips orders: `mqadmin resetOffsetByTime`.'
-      zh: 立即把位点重置到活动开始之前，否则会漏单：`mqadmin resetOffsetByTime`。
+      zh: 立即把位点重置到秒杀开始之前，否则会漏单：`mqadmin resetOffsetByTime`。
 delay_level_unread:
   en: a message waits in a delay level above 18, which cannot be read
   zh: 有消息位于 18 级以上的延迟队列，无法读取
@@ -347,7 +347,7 @@ id_mismatch:
   zh: 记录中的预占 ID 与键不符
 scope_mismatch:
   en: the record names another sale or bucket
-  zh: 记录中的活动或库存桶与键不符
+  zh: 记录中的秒杀或库存桶与键不符
 unknown_status:
   en: its status is not a known one
   zh: 状态值无法识别
@@ -386,7 +386,7 @@ on_sale:
   zh: Redis 中存在该版本
 discovered:
   en: the sale has orders in this database
-  zh: 该活动在本库有订单
+  zh: 该秒杀在本库有订单
 buckets_disagree:
   en: its buckets have different times
   zh: 各库存桶的时间不一致
@@ -448,7 +448,7 @@ max_release:
   zh: 达到 `fencer.max_release` 上限
 not_refenced:
   en: some released reservations could not be fenced again
-  zh: 部分已释放预占未能补设围栏
+  zh: 部分已释放预占未能补设禁单标记
 other_server:
   en: Redis names another PostgreSQL
   zh: Redis 中记录的是另一台 PostgreSQL
@@ -463,7 +463,7 @@ not_noted:
   zh: 此前的释放没有记录以哪台 PostgreSQL 为准
 claims_lost:
   en: a fence is gone, or the claims table was rewritten
-  zh: 围栏丢失，或裁决表被重写
+  zh: 禁单标记丢失，或裁决表被重写
 system_identifier_changed:
   en: this is another PostgreSQL cluster
   zh: PostgreSQL 实例已更换
@@ -515,7 +515,7 @@ no_stock_row:
       zh: 修改 `seckill.stock_evidence`，使其包含该版本的库存。
 scope_held:
   en: a person holds the bucket
-  zh: 该库存桶已被人工冻结
+  zh: 该库存桶已被人工暂停自动修复
 halted:
   en: no stock may move now
   zh: 当前禁止变动库存

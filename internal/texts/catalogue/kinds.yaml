@@ -31,7 +31,7 @@ release_storm:
       zh: 查明未成单的原因后，再解除熔断、放行下一批：`reconciler task resolve {task} --reason "排查结论"`。
   wait:
     en: Staying halted is safe. The sale goes on; only the units of expired reservations stay off sale.
-    zh: 保持熔断是安全的。销售照常进行，只是过期预占的库存暂不回补。
+    zh: 保持熔断是安全的。秒杀照常进行，只是过期预占的库存暂不回补。
   ask:
     en: What did you find when you checked topic, consumer group and consumer?
     zh: Topic、消费组和消费者的排查结论是什么？
@@ -40,17 +40,17 @@ release_storm/not_refenced:
   risk: oversell
   title:
     en: 'Old releases could not be secured: releasing is halted'
-    zh: 历史释放未能补设围栏，已熔断
+    zh: 历史释放未能补设禁单标记，已熔断
   means:
     en: >-
       PostgreSQL changed, and Redis has lost some of this bucket's released reservations. They cannot be fenced again,
       so a late message could still become an order for a unit that was sold to someone else.
-    zh: PostgreSQL 发生过切换或恢复，而 Redis 丢失了该桶的部分已释放预占，无法为其补设围栏。迟到的消息仍可能成单，而对应库存已经卖给了别人。
+    zh: PostgreSQL 发生过切换或恢复，而 Redis 丢失了该桶的部分已释放预占，无法为其补设禁单标记。迟到的消息仍可能成单，而对应库存已经卖给了别人。
   steps:
     - en: Repair the key that the task names, restore Redis, or close the bucket.
       zh: 修复任务中列出的键，或恢复 Redis 数据，或关闭该桶。
     - en: 'Fence what can be found: `reconciler reconcile {bucket} --deep --repair`.'
-      zh: 为还能找到的预占补设围栏：`reconciler reconcile {bucket} --deep --repair`。
+      zh: 为还能找到的预占补设禁单标记：`reconciler reconcile {bucket} --deep --repair`。
     - en: >-
         Wait until no old message can be delivered any more. Then run `reconciler task resolve {task} --reason "what you
         found"`.
@@ -71,7 +71,7 @@ postgres_changed:
     en: >-
       The newest fences may be lost. Until the daemon has set them again, a late message could become an order for a
       unit that was already released.
-    zh: 最近写入的围栏可能已丢失。在守护进程补设完成之前，已释放的预占仍可能因迟到的消息而成单。
+    zh: 最近写入的禁单标记可能已丢失。在守护进程补设完成之前，已释放的预占仍可能因迟到的消息而成单。
   steps:
     - en: 'Let the job `refence` finish; it lifts the halt by itself. See what holds it up: `reconciler job list`.'
       zh: 等待 `refence` 作业跑完，熔断会自动解除。查看进度或卡点：`reconciler job list`。
@@ -106,7 +106,7 @@ fence_not_ready:
   risk: oversell
   title:
     en: 'The order trigger is not in place: releasing is halted'
-    zh: 订单围栏未就绪，释放已熔断
+    zh: 禁单标记机制未就绪，释放已熔断
   means:
     en: >-
       Without the trigger, nothing stops an order for a released unit. So no further unit is released, and expired
@@ -146,7 +146,7 @@ control_failed:
 control_failed/no_orders_here:
   title:
     en: 'This database has no order of the sale: releasing is halted'
-    zh: 当前数据库没有该场次的订单，释放已暂停
+    zh: 当前数据库没有该秒杀的订单，释放已暂停
   means:
     en: >-
       Redis says that five or more reservations have an order, and none of those is in this database. The daemon may
@@ -156,7 +156,7 @@ control_failed/no_orders_here:
     - en: >-
         Check that `redis.addrs` and `postgres.url` belong to one environment, and that the view
         `seckill.order_evidence` shows the sale's orders with their reservation ids.
-      zh: 确认 `redis.addrs` 和 `postgres.url` 属于同一环境，且 `seckill.order_evidence` 视图能查到该场次的订单及其预占 ID。
+      zh: 确认 `redis.addrs` 和 `postgres.url` 属于同一环境，且 `seckill.order_evidence` 视图能查到该秒杀的订单及其预占 ID。
     - en: >-
         Only if this is the right database and those orders are gone for good, overrule the check for this version: `reconciler task resolve {task}
         --reason "what you found"`. Otherwise the task ends by itself once the check passes.
@@ -171,7 +171,7 @@ control_failed/orders_unclaimed:
     en: >-
       The view shows orders that the trigger has not claimed. It was off, or it watches another column than the view
       reads. It would then not refuse a late order for a released unit either, so no sale releases.
-    zh: 视图中有订单没有被触发器登记。可能是触发器曾被关闭，或它监视的列与视图读取的不是同一列。这样它也拦不住已释放预占的迟到订单，因此所有场次都暂停释放。
+    zh: 视图中有订单没有被触发器登记。可能是触发器曾被关闭，或它监视的列与视图读取的不是同一列。这样它也拦不住已释放预占的迟到订单，因此所有秒杀都暂停释放。
   steps:
     - en: >-
         Make sure that every order has its reservation id in the column that `seckill.order_table` names, old orders too.
@@ -186,7 +186,7 @@ control_failed/orders_unclaimed:
 control_failed/no_messages_here:
   title:
     en: 'The sale''s messages are not on this topic: releasing is halted'
-    zh: 该场次的消息不在当前 Topic 上，释放已暂停
+    zh: 该秒杀的消息不在当前 Topic 上，释放已暂停
   means:
     en: >-
       Five or more orders were made, and none has its message on the topic and under the key that the cause names. So a
@@ -348,7 +348,7 @@ config_missing:
     - en: >-
         Otherwise run `reconciler scope close {version} --reason "why"`. Cap the version's total in the shop at what was
         sold, and sell the rest as a new version.
-      zh: 无法恢复则执行 `reconciler scope close {version} --reason "理由"`，把商城中该版本的总量调成已售数量，剩余库存另建新版本销售。
+      zh: 无法恢复则执行 `reconciler scope close {version} --reason "理由"`，把商城中该版本的总量调成已售数量，剩余库存另建新版本售卖。
   wait:
     en: Nothing is oversold, but the bucket sells nothing until you act.
     zh: 不会超卖，但处理之前该桶一件也卖不出去。
@@ -370,7 +370,7 @@ invariant_broken:
         Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
-      zh: 恢复销售：`reconciler scope resume {bucket}`。
+      zh: 恢复秒杀：`reconciler scope resume {bucket}`。
   wait:
     en: Nothing is oversold, but the bucket sells nothing until you act.
     zh: 不会超卖，但处理之前该桶一件也卖不出去。
@@ -385,17 +385,17 @@ allocation_mismatch:
     zh: 各桶初始库存之和与该版本分配的总量不一致。多了可能超卖，少了则会少卖。
   steps:
     - en: 'Pause the sale: `reconciler scope pause {version}`.'
-      zh: 暂停销售：`reconciler scope pause {version}`。
+      zh: 暂停秒杀：`reconciler scope pause {version}`。
     - en: >-
         Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
     - en: If PostgreSQL was restored, repeat the supplies that `reconciler transfer list {version}` no longer shows.
       zh: 如果 PostgreSQL 做过恢复，请重做 `reconciler transfer list {version}` 中已丢失的库存增减。
     - en: 'Resume the sale: `reconciler scope resume {version}`.'
-      zh: 恢复销售：`reconciler scope resume {version}`。
+      zh: 恢复秒杀：`reconciler scope resume {version}`。
   wait:
     en: Safe only while the sale is paused, or if the buckets hold too few.
-    zh: 只有销售已暂停，或各桶之和偏少时才可以等。
+    zh: 只有秒杀已暂停，或各桶之和偏少时才可以等。
 
 count_drift:
   risk: oversell
@@ -413,7 +413,7 @@ count_drift:
         {task} --reason "why"`.
       zh: 仍有差异则执行 `reconciler scope pause {bucket}`，再批准重新盘点：`reconciler task approve {task} --reason "理由"`。
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
-      zh: 恢复销售：`reconciler scope resume {bucket}`。
+      zh: 恢复秒杀：`reconciler scope resume {bucket}`。
   wait:
     en: Safe if the deviation is positive. If it is negative, pause the bucket now.
     zh: 偏差为正可以等；偏差为负请立即暂停该桶。
@@ -446,7 +446,7 @@ count_drift/beside_deficit:
         `order_after_release`.
       zh: 把腾出的库存分给这些订单：执行 `reconciler reconcile {bucket} --deep --repair`，并批准 `order_after_release` 任务（如有）。
     - en: 'Only then resume the sale: `reconciler scope resume {bucket}`.'
-      zh: 之后再恢复销售：`reconciler scope resume {bucket}`。
+      zh: 之后再恢复秒杀：`reconciler scope resume {bucket}`。
   wait:
     en: Waiting is safe. Do this before you cancel an order for lack of stock.
     zh: 可以等，但请先处理本任务，再因缺货取消订单。
@@ -466,7 +466,7 @@ count_drift/held_units_for_sale:
         Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
-      zh: 恢复销售：`reconciler scope resume {bucket}`。
+      zh: 恢复秒杀：`reconciler scope resume {bucket}`。
   wait:
     en: Safe only while the bucket is paused.
     zh: 暂停该桶之后才可以等。
@@ -475,19 +475,19 @@ unregistered_scope:
   risk: stock_held
   title:
     en: A sale is not registered
-    zh: 存在未登记的活动版本
+    zh: 存在未登记的秒杀版本
   means:
     en: >-
       Orders or Redis name a version or bucket that the reconciler does not know. Nobody repairs its stuck reservations.
     zh: 订单或 Redis 中出现了未登记的版本或库存桶，其中卡住的预占无人处理。
   steps:
     - en: 'If the sale is yours, register it: `reconciler scope import {version}`.'
-      zh: 如果是正常活动，请登记：`reconciler scope import {version}`。
+      zh: 如果是正常秒杀，请登记：`reconciler scope import {version}`。
     - en: Otherwise find the gateway that sells under this version.
       zh: 否则请查出是哪个网关在用该版本售卖。
   wait:
     en: Safe if that sale is over. After a restore of PostgreSQL, all releases wait for the import.
-    zh: 活动已结束则可以等。如果 PostgreSQL 刚做过恢复，登记之前所有释放都会停着。
+    zh: 秒杀已结束则可以等。如果 PostgreSQL 刚做过恢复，登记之前所有释放都会停着。
 
 oversold:
   risk: oversell
@@ -501,7 +501,7 @@ oversold:
     - en: 'Stop selling: `reconciler scope pause {version}`.'
       zh: 先停售：`reconciler scope pause {version}`。
     - en: Ask the sale's owner to find more stock or to cancel the surplus orders in the shop.
-      zh: 请活动负责人决定：补货，或在商城取消多出的订单。
+      zh: 请秒杀负责人决定：补货，或在商城取消多出的订单。
     - en: 'If the goods exist, add them: `reconciler scope supply {version} --add N --reason "why"`.'
       zh: 确有货源则追加库存：`reconciler scope supply {version} --add N --reason "理由"`。
     - en: 'Check the result: `reconciler reconcile {version}`.'
@@ -519,7 +519,7 @@ state_regressed:
     en: >-
       Redis and the registry disagree on the sale's state, usually after a failover. Buyers get what Redis says, so a
       stopped sale may be selling.
-    zh: Redis 与登记表中的销售状态不一致，多由主从切换引起。下单以 Redis 为准，已停售的活动可能仍在售卖。
+    zh: Redis 与登记表中的秒杀状态不一致，多由主从切换引起。下单以 Redis 为准，已停售的秒杀可能仍在售卖。
   steps:
     - en: 'See both states: `reconciler scope show {bucket}`.'
       zh: 查看两边的状态：`reconciler scope show {bucket}`。
@@ -535,7 +535,7 @@ times_changed:
   risk: stock_held
   title:
     en: The times of an imported sale cannot be followed
-    zh: 导入活动的时间变更无法跟随
+    zh: 导入秒杀的时间变更无法跟随
   means:
     en: >-
       The shop's own tool has changed the retention, moved the end out of range, or given the buckets different times.
@@ -556,10 +556,10 @@ retention_risk:
   risk: buyers_wait
   title:
     en: Open reservations are about to be deleted
-    zh: 未决预占即将过保留期
+    zh: 待判定预占即将过保留期
   means:
     en: The sale's keys expire within six hours. Reservations that are still open then can no longer be repaired.
-    zh: 该活动的键将在六小时内过期，届时仍未了结的预占将无法再修复。
+    zh: 该秒杀的键将在六小时内过期，届时仍未了结的预占将无法再修复。
   steps:
     - en: 'See what they wait for, and remove that cause: `reconciler status`.'
       zh: 查看它们卡在哪里并消除原因：`reconciler status`。
@@ -586,7 +586,7 @@ sold_mismatch:
       zh: 先查清哪边正确再动手。切勿为了对平而调低计数：订单可能已归档，或被 `seckill.order_evidence` 视图过滤掉了。
   wait:
     en: Safe if the counter is above the orders and within the total. Otherwise pause the sale.
-    zh: 计数高于订单数且未超过总量时可以等，否则请暂停销售。
+    zh: 计数高于订单数且未超过总量时可以等，否则请暂停秒杀。
 
 sold_mismatch/above:
   risk: stock_held
@@ -640,7 +640,7 @@ sold_mismatch/beyond_total:
     - en: 'Leave the counter alone, and stop selling: `reconciler scope pause {version}`.'
       zh: 不要动计数，先停售：`reconciler scope pause {version}`。
     - en: Ask the sale's owner to correct the total or to cancel the surplus orders.
-      zh: 请活动负责人修正总量，或取消多出的订单。
+      zh: 请秒杀负责人修正总量，或取消多出的订单。
   wait:
     en: Do not wait. Decide before the orders ship.
     zh: 不能等，须在发货前处理。
@@ -658,7 +658,7 @@ environment:
       zh: 查看具体配置项和修改建议：`reconciler doctor`。
   wait:
     en: Correct it before the next sale.
-    zh: 请在下一场活动前改好。
+    zh: 请在下一场秒杀前改好。
 
 stuck_transfer:
   risk: stock_held
@@ -689,15 +689,15 @@ transfer_conflict:
     zh: 某个桶的库存或调拨标记被改动过，库存可能多算或漏算，该版本的调拨已全部停止。
   steps:
     - en: 'Pause the sale: `reconciler scope pause {version}`.'
-      zh: 暂停销售：`reconciler scope pause {version}`。
+      zh: 暂停秒杀：`reconciler scope pause {version}`。
     - en: >-
         Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
     - en: 'Resume the sale: `reconciler scope resume {version}`.'
-      zh: 恢复销售：`reconciler scope resume {version}`。
+      zh: 恢复秒杀：`reconciler scope resume {version}`。
   wait:
     en: Safe while the sale is paused.
-    zh: 暂停销售后可以等。
+    zh: 暂停秒杀后可以等。
 
 transfer_conflict/marker:
   title:
@@ -722,7 +722,7 @@ transfer_stranded:
     - en: 'See how many: `reconciler transfer show TRANSFER`.'
       zh: 查看数量：`reconciler transfer show TRANSFER`。
     - en: Sell them under a new version with `reconciler scope roll`. Then run `reconciler task resolve {task}`.
-      zh: 用 `reconciler scope roll` 切到新版本继续销售，然后执行 `reconciler task resolve {task}`。
+      zh: 用 `reconciler scope roll` 切到新版本继续售卖，然后执行 `reconciler task resolve {task}`。
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。
@@ -775,12 +775,12 @@ deficit:
     - en: 'Try again; a unit may have come free: `reconciler reconcile {bucket} --repair`.'
       zh: 可能已有库存回补，先重试：`reconciler reconcile {bucket} --repair`。
     - en: If none comes free, ask the sale's owner to add stock or to cancel the order.
-      zh: 一直没有库存的话，请活动负责人补货或取消该订单。
+      zh: 一直没有库存的话，请秒杀负责人补货或取消该订单。
     - en: 'If the goods exist, add them: `reconciler scope supply {bucket} --add N --reason "why"`.'
       zh: 确有货源则追加库存：`reconciler scope supply {bucket} --add N --reason "理由"`。
   wait:
     en: Safe while open reservations may still free a unit. Decide before the order ships.
-    zh: 还有未决预占可能释放库存时可以等，但须在发货前处理。
+    zh: 还有待判定预占可能释放库存时可以等，但须在发货前处理。
 
 restore_impossible:
   risk: oversell
@@ -879,13 +879,13 @@ release_without_claim:
   risk: oversell
   title:
     en: A released reservation is not fenced
-    zh: 已释放的预占缺少围栏
+    zh: 已释放的预占缺少禁单标记
   means:
     en: The unit is on sale again, but a late message could still create its order.
     zh: 库存已经回补，但迟到的消息仍可能成单。
   steps:
     - en: 'Fence it again: `reconciler reconcile --deep --repair`.'
-      zh: 补设围栏：`reconciler reconcile --deep --repair`。
+      zh: 补设禁单标记：`reconciler reconcile --deep --repair`。
   wait:
     en: Repair it now. The repair moves no stock.
     zh: 请立即修复，此操作不改动库存。
@@ -915,7 +915,7 @@ order_after_fence:
   risk: double_sale
   title:
     en: An order got past the fence
-    zh: 订单绕过了围栏
+    zh: 订单绕过了禁单标记
   means:
     en: The order was created although its reservation had been given up. Its unit may belong to another buyer by now.
     zh: 预占已经作废，订单却仍被创建，这件库存可能已卖给了别人。
@@ -1046,11 +1046,11 @@ leaked_reservation:
     zh: 用户收到了“排队中”，随后 Redis 丢失了预占，库存可能仍处于已扣状态。
   steps:
     - en: 'Block late orders for it: `reconciler task approve {task} --reason "why"`.'
-      zh: 先设围栏，防止迟到的消息成单：`reconciler task approve {task} --reason "理由"`。
+      zh: 先设禁单标记，防止迟到的消息成单：`reconciler task approve {task} --reason "理由"`。
     - en: Run `reconciler scope pause {bucket}` and approve once more. The recount gives the unit back.
       zh: 执行 `reconciler scope pause {bucket}` 后再批准一次，通过重新盘点回补库存。
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
-      zh: 恢复销售：`reconciler scope resume {bucket}`。
+      zh: 恢复秒杀：`reconciler scope resume {bucket}`。
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。
@@ -1131,7 +1131,7 @@ missing_ttl:
     zh: 会一直占用 Redis 内存，对用户没有影响。
   steps:
     - en: 'Give it the sale''s retention: `PEXPIREAT KEY RETENTION_UNTIL_MS`.'
-      zh: 按活动的保留期补设过期时间：`PEXPIREAT KEY RETENTION_UNTIL_MS`。
+      zh: 按秒杀的保留期补设过期时间：`PEXPIREAT KEY RETENTION_UNTIL_MS`。
   wait:
     en: Waiting is safe.
     zh: 可以等。
@@ -1170,7 +1170,7 @@ return_storm:
       zh: 如果这样的取消比例属于常态，请调高 `returns.max_return.percent`。
   wait:
     en: Staying halted is safe. The sale goes on; only the units of cancelled orders stay off sale.
-    zh: 保持熔断是安全的。销售照常进行，只是已取消订单的库存暂不退回。
+    zh: 保持熔断是安全的。秒杀照常进行，只是已取消订单的库存暂不退回。
   ask:
     en: How did you check that these orders are really cancelled?
     zh: 你是如何核实这些订单确已取消的？
@@ -1208,7 +1208,7 @@ cancelled_order_holds_stock:
     - en: With `returns.enabled`, the daemon puts it on sale again. `reconciler status` shows what it waits for.
       zh: 开启 `returns.enabled` 后，守护进程会将其退回可售；用 `reconciler status` 查看它在等什么。
     - en: 'Otherwise sell such units under a new version: `reconciler scope roll`.'
-      zh: 未开启时，可切到新版本继续销售这些库存：`reconciler scope roll`。
+      zh: 未开启时，可切到新版本继续售卖这些库存：`reconciler scope roll`。
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。

@@ -42,7 +42,7 @@ AFTER: 之后
 DETAIL: 详情
 (hash gone): （记录丢失）
 (all): （全局）
-open: 未决
+open: 待处理
 approved: 已批准
 rejected: 已拒绝
 resolved: 已解决
@@ -91,7 +91,7 @@ RELEASED: 已释放
 RETURNED: 取消退回
 SUPPLIED: 库存增减
 PENDING: 待发送
-EXPIRY: 未决
+EXPIRY: 待判定
 ACTIVE: 有效订单
 CANCELLED: 已取消
 DEVIATION: 偏差

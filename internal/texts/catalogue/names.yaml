@@ -42,7 +42,7 @@ action.take_unit:
   zh: 补扣库存
 action.fence:
   en: block late orders
-  zh: 设置围栏
+  zh: 设置禁单标记
 action.recount:
   en: recount the stock
   zh: 重新盘点
@@ -55,13 +55,13 @@ effect.restore:
   zh: 按订单重建记录；如果扣减也丢了，就补扣一件：可用 -1，已占 +1
 effect.adopt:
   en: 'block any order for it, rebuild the record and give its unit back: available +1, reserved -1'
-  zh: 设围栏禁止成单，重建记录后回补库存：可用 +1，已占 -1
+  zh: 设禁单标记，重建记录后回补库存：可用 +1，已占 -1
 effect.confirm:
   en: mark it as ordered; no stock moves
   zh: 标记为已成单，库存不变
 effect.release:
   en: 'block any order for it and give its unit back: available +1, reserved -1'
-  zh: 设围栏禁止成单，并回补库存：可用 +1，已占 -1
+  zh: 设禁单标记，并回补库存：可用 +1，已占 -1
 effect.restore_released:
   en: 'rebuild its lost record as released: no stock moves yet'
   zh: 将丢失的记录重建为已释放：暂不改动库存
@@ -70,7 +70,7 @@ effect.take_unit:
   zh: 保留订单并补扣一件库存：可用 -1，已占 +1
 effect.fence:
   en: block any order for it; its unit comes back with the recount
-  zh: 设围栏禁止成单，库存待重新盘点时回补
+  zh: 设禁单标记，库存待重新盘点时回补
 
 # Outcomes of an approval
 outcome.applied:
@@ -155,7 +155,7 @@ field.send_pending:
   zh: 待发送
 field.reservation_expiry:
   en: undecided
-  zh: 未决
+  zh: 待判定
 field.order_id:
   en: order
   zh: 订单号

@@ -59,7 +59,7 @@ runbook.kinds_intro:
   en: >-
     Words in capitals are placeholders. `reconciler task show TASK` prints these steps with the task and its sale filled
     in.
-  zh: 命令中的大写单词是占位符。`reconciler task show TASK` 会输出同样的步骤，并填好任务号和活动参数。
+  zh: 命令中的大写单词是占位符。`reconciler task show TASK` 会输出同样的步骤，并填好任务号和秒杀参数。
 runbook.by_cause:
   en: Follow the steps for the task's [cause](causes.md).
   zh: 先按任务的[原因](causes.md)处理。
@@ -166,16 +166,16 @@ problem.no_writes_step:
   zh: 不要重启 Redis。检查其内存、磁盘、从节点和主从角色：`reconciler doctor`。
 problem.damaged:
   en: The sale's data in Redis is damaged
-  zh: Redis 中的活动数据损坏
+  zh: Redis 中的秒杀数据损坏
 problem.paused:
   en: The sale is paused
-  zh: 销售已暂停
+  zh: 秒杀已暂停
 problem.paused_step:
   en: Ask whoever paused the sale whether it may go on. Then run `reconciler scope resume {flags}`.
   zh: 先与暂停人确认可以恢复，再执行 `reconciler scope resume {flags}`。
 problem.not_opened:
   en: The sale was never opened
-  zh: 活动尚未开放
+  zh: 秒杀尚未开放
 problem.not_opened_step:
   en: Repeat the `reconciler scope create` or `reconciler scope roll` that was interrupted.
   zh: 重新执行中断的 `reconciler scope create` 或 `reconciler scope roll`。
@@ -220,7 +220,7 @@ problem.overdue:
   zh: 有预占逾期五分钟以上仍未处理
 problem.overdue_step:
   en: 'Check that the mode is `act`, that the sale is not held, and that the jobs succeed: `reconciler job list`.'
-  zh: 确认当前为 `act` 模式、活动未被冻结，且各作业运行正常：`reconciler job list`。
+  zh: 确认当前为 `act` 模式、该秒杀未暂停自动修复，且各作业运行正常：`reconciler job list`。
 
 # What the daemon does next with a reservation
 next.unread:
@@ -237,7 +237,7 @@ next.postgres_only:
   zh: 不处理：仅 PostgreSQL 中有记录，结果已确定
 next.postgres_only_why:
   en: its sale is past its retention, is not registered, or was not searched
-  zh: 所属活动已过保留期、未登记，或不在本次查询范围内
+  zh: 所属秒杀已过保留期、未登记，或不在本次查询范围内
 next.unknown:
   en: nothing is known of it
   zh: 未查到任何记录
@@ -287,7 +287,7 @@ next.compensate:
   zh: 回补库存，该预占不会再成单
 next.release:
   en: blocks any order for it, then gives its unit back; an order that is faster wins
-  zh: 先设围栏禁止成单，再回补库存；若订单抢先落库则以订单为准
+  zh: 先设禁单标记，再回补库存；若订单抢先落库则以订单为准
 next.send:
   en: sends its order message
   zh: 补发下单消息
@@ -320,7 +320,7 @@ next.again:
   zh: 届时仍无变化，则再过 {after} 重新检查
 held.scope:
   en: 'the scope is held: no job touches it until `reconciler scope unhold`'
-  zh: 库存桶已冻结：执行 `reconciler scope unhold` 之前不会处理
+  zh: 库存桶已暂停自动修复：执行 `reconciler scope unhold` 之前不会处理
 held.mode:
   en: '{mode}: nothing is changed'
   zh: '{mode}：不会改动任何数据'
@@ -338,7 +338,7 @@ held.halt:
   zh: 释放已因任务 {task} 熔断：`reconciler task show {task}`
 held.fence:
   en: 'releases wait for the order fence: `reconciler doctor`'
-  zh: 订单围栏未就绪，释放暂停：`reconciler doctor`
+  zh: 禁单标记机制未就绪，释放暂停：`reconciler doctor`
 mode.act:
   en: mode is act
   zh: 当前为执行模式
@@ -512,7 +512,7 @@ recount.orphan:
   zh: '`{id}` 的库存会被回补两次：请先批准其 `orphan_member` 任务'
 recount.leaked:
   en: 'an order could still come for `{id}`: approve its fence in the task `leaked_reservation` first'
-  zh: '`{id}` 仍可能成单：请先在 `leaked_reservation` 任务中批准设置围栏'
+  zh: '`{id}` 仍可能成单：请先在 `leaked_reservation` 任务中批准设置禁单标记'
 recount.lost:
   en: 'the lost reservation `{id}` of a cancelled order still holds a unit: run `reconciler reconcile --repair` first'
   zh: 已取消订单的预占 `{id}` 丢失但仍占用库存：请先执行 `reconciler reconcile --repair`
@@ -520,7 +520,7 @@ recount.reindexed:
   en: >-
     undecided reservations that no index knew hold {n} of these units, such as `{id}`. They are indexed again, and the
     stock is unchanged. Approve what is left of the task, then run `reconciler scope resume {flags}`
-  zh: 其中 {n} 件被不在索引中的未决预占占用，例如 `{id}`。已重建索引，库存未改动。请批准任务中剩余的修复，再执行 `reconciler scope resume {flags}`
+  zh: 其中 {n} 件被不在索引中的待判定预占占用，例如 `{id}`。已重建索引，库存未改动。请批准任务中剩余的修复，再执行 `reconciler scope resume {flags}`
 recount.malformed:
   en: >-
     `malformed_reservation` of `{id}` must be repaired first ({error}). Correct its record, and do not delete it: nothing
@@ -530,7 +530,7 @@ recount.no_scan:
   en: >-
     Redis refuses SCAN, so a reservation that still holds one of these units could be overlooked. They stay off sale.
     Add `+scan` to the reconciler's Redis user, and approve again
-  zh: Redis 拒绝 SCAN，可能漏掉仍占用这些库存的预占，因此暂不放回销售。请为对账程序的 Redis 用户添加 `+scan`，再重新批准
+  zh: Redis 拒绝 SCAN，可能漏掉仍占用这些库存的预占，因此暂不回补。请为对账程序的 Redis 用户添加 `+scan`，再重新批准
 recount.right:
   en: the stock is already right
   zh: 库存已经是正确的
@@ -570,7 +570,7 @@ status.no_registry:
   en: >-
     Redis answers, but only PostgreSQL lists the sales. To see a bucket, add `--scope
     a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`.
-  zh: Redis 正常，但活动列表保存在 PostgreSQL 中。要查看某个桶，请加上 `--scope a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`。
+  zh: Redis 正常，但秒杀列表保存在 PostgreSQL 中。要查看某个桶，请加上 `--scope a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`。
 returns.counter:
   en: sold {sold}, active orders {active}, difference {difference}
   zh: 已售计数 {sold}，有效订单 {active}，相差 {difference}
@@ -585,7 +585,7 @@ status.supply_open:
   zh: 有库存增减尚未完成，见 `reconciler transfer list --open`。
 status.nothing_waits:
   en: no reservation is undecided
-  zh: 没有未决的预占
+  zh: 没有待判定的预占
 status.truncated:
   en: 'only the first {n} were looked at: see `--most`'
   zh: 只统计了前 {n} 条：参见 `--most`
@@ -622,7 +622,7 @@ task.confirm:
   zh: 确认执行以上 {n} 项？
 task.still_paused:
   en: 'The sale is still paused. To sell again: `reconciler scope resume {flags}`'
-  zh: 销售仍处于暂停状态。恢复销售：`reconciler scope resume {flags}`
+  zh: 秒杀仍处于暂停状态。恢复秒杀：`reconciler scope resume {flags}`
 task.needs_answer:
   en: '{question} Give the answer with `--reason`. {wait}'
   zh: '{question}请用 `--reason` 填写。{wait}'
@@ -647,26 +647,26 @@ report.no_scopes:
 report.resting:
   en: '{n} scopes of ended sales stand still and were consistent within the last hour. `reconciler reconcile` compares them now.'
   one: '1 scope of an ended sale stands still and was consistent within the last hour. `reconciler reconcile` compares it now.'
-  zh: 已结束活动的 {n} 个库存桶没有变化，且最近一小时内比对一致。如需立即比对，请执行 `reconciler reconcile`。
+  zh: 已结束秒杀的 {n} 个库存桶没有变化，且最近一小时内比对一致。如需立即比对，请执行 `reconciler reconcile`。
 report.unread:
   en: no scope could be read
   zh: 所有库存桶都无法读取
 unregistered.ours:
   en: 'Sale {sale} has orders here and is not registered, so nobody settles or compares it. Register it: `reconciler scope import {flags}`.'
-  zh: 活动 {sale} 在本库有订单但尚未登记，无人处理其预占，也未作比对。请登记：`reconciler scope import {flags}`。
+  zh: 秒杀 {sale} 在本库有订单但尚未登记，无人处理其预占，也未作比对。请登记：`reconciler scope import {flags}`。
 unregistered.no_order:
   en: 'Note: sale {sale} is in Redis, is not registered and has no order here. If it is yours: `reconciler scope import {flags}`.'
-  zh: 提示：Redis 中的活动 {sale} 未登记，本库也没有它的订单。如果是自己的活动：`reconciler scope import {flags}`。
+  zh: 提示：Redis 中的秒杀 {sale} 未登记，本库也没有它的订单。如果是自己的秒杀：`reconciler scope import {flags}`。
 unregistered.other_postgres:
   en: 'Note: sale {sale} is in Redis and is left alone, because another PostgreSQL decides it.'
-  zh: 提示：Redis 中的活动 {sale} 以另一台 PostgreSQL 为准，不予处理。
+  zh: 提示：Redis 中的秒杀 {sale} 以另一台 PostgreSQL 为准，不予处理。
 unregistered.more:
   en: '{n} more sales in Redis are not registered. `reconciler scope import --all` registers yours and lists the others.'
   one: 1 more sale in Redis is not registered. `reconciler scope import --all` registers yours and lists the others.
-  zh: Redis 中另有 {n} 个活动未登记。`reconciler scope import --all` 会登记自己的活动并列出其余活动。
+  zh: Redis 中另有 {n} 个秒杀未登记。`reconciler scope import --all` 会登记自己的秒杀并列出其余秒杀。
 unregistered.unsearched:
   en: 'Note: unregistered sales without recent orders may have been missed: {why}'
-  zh: 提示：近期没有订单的未登记活动可能被遗漏：{why}
+  zh: 提示：近期没有订单的未登记秒杀可能被遗漏：{why}
 report.omitted:
   en: The report does not contain {n} findings more.
   one: The report does not contain 1 finding more.
