@@ -1,6 +1,7 @@
 package lua_test
 
 import (
+	"strconv"
 	"testing"
 
 	"github.com/seckill/reconciler/lua"
@@ -309,6 +310,24 @@ func TestProvision(t *testing.T) {
 			a.StartsAtMS, a.EndsAtMS, a.RetentionUntilMS, a.NowMS = 1, 2, 3, 1
 		}), answer(7), nil},
 		{"retention passed by now_ms", nothing, run(func(w *world, a *lua.ProvisionArgs) { a.NowMS = w.until }), answer(7), nil},
+	})
+}
+
+func TestSetTimes(t *testing.T) {
+	run := func(beyondRetention int64) func(*world) any {
+		return call((*lua.Batch).SetTimes, func(w *world) lua.SetTimesArgs {
+			return lua.SetTimesArgs{StartsAtMS: 5, EndsAtMS: w.until + beyondRetention}
+		})
+	}
+	open := func(w *world) { w.sale(9, 1) }
+	closed := func(w *world) { w.must(w.client.HSet(w.ctx(), metaKey(w), "state", "CLOSED").Err()) }
+	runCases(t, []scriptCase{
+		{"moved", open, run(0), lua.SetTimesReply{Code: lua.SetTimesDone}, func(w *world, d dump) {
+			d.set(w, "meta", "starts_at_ms", "5", "ends_at_ms", strconv.FormatInt(w.until, 10))
+		}},
+		{"meta gone", nothing, run(0), lua.SetTimesReply{Code: lua.SetTimesConfigMissing}, nil},
+		{"closed", then(open, closed), run(0), lua.SetTimesReply{Code: lua.SetTimesIllegal}, nil},
+		{"beyond the retention", open, run(1), lua.SetTimesReply{Code: lua.SetTimesIllegal}, nil},
 	})
 }
 

@@ -164,6 +164,12 @@ func subjects() []subject {
 			}), nil,
 		},
 		{
+			"set_times", func(w *world) { w.sale(9, 1) },
+			[]key{metaKey},
+			nil,
+			try((*lua.Batch).SetTimes, func(w *world) lua.SetTimesArgs { return lua.SetTimesArgs{StartsAtMS: 1, EndsAtMS: w.until} }), nil,
+		},
+		{
 			"transfer_out", then(func(w *world) { w.sale(9, 1) }, marks(lua.TransferLegOut, 2)),
 			[]key{metaKey, stockKey, transferKey, soldOutKey},
 			transferNumbers,

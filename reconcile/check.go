@@ -61,8 +61,8 @@ const (
 const (
 	CheckConfigMissing      = reservation.TaskConfigMissing
 	CheckInvariantBroken    = "invariant_broken"
-	CheckAllocationMismatch = "allocation_mismatch"
-	CheckCountDrift         = "count_drift"
+	CheckAllocationMismatch = reservation.TaskAllocationMismatch
+	CheckCountDrift         = reservation.TaskCountDrift
 	CheckUnregisteredScope  = reservation.TaskUnregisteredScope
 	CheckOversold           = "oversold"
 	CheckStateRegressed     = "state_regressed"
@@ -196,8 +196,8 @@ var quickChecks = []Check{
 	},
 	{
 		ID: CheckTimesChanged, Severity: SeverityError, Level: LevelQuick,
-		Compares: "the end and the retention of each imported version in Redis with the registry, and among its buckets",
-		Cost:     "one key for each imported scope",
+		Compares: "the times of each imported or rescheduled version in Redis with the registry, and among its buckets",
+		Cost:     "one key for each such scope",
 		Repair:   RepairManual,
 		needs:    needs{}, compare: changedTimes,
 	},

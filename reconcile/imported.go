@@ -40,7 +40,7 @@ func (r *run) readOwners(ctx context.Context, readings []*skuReading) {
 		}
 	}
 	for _, v := range versions {
-		r.imported[v.VersionID] = true
+		r.imported[v.VersionID] = !v.NoOwner
 	}
 	versions = slices.DeleteFunc(versions, func(v reservation.ImportedVersion) bool { return due[v.VersionID] == nil })
 	changes, unread := redis.OwnerChanges(ctx, versions)
@@ -59,7 +59,8 @@ func setByOwner(s *scopeReading) bool {
 	return s.Owner != nil && s.Owner.State == s.State && slices.Contains(s.Owner.Buckets, s.Scope.Bucket)
 }
 
-// changedTimes finds imported versions whose times cannot be taken over. It names the first bucket that is compared.
+// changedTimes finds versions whose times in Redis are not the registered ones, and cannot be taken over. It names the
+// first bucket that is compared.
 func changedTimes(k *skuReading) (out []contradiction) {
 	var named *reservation.OwnerChange
 	for _, s := range k.Scopes {

@@ -13,11 +13,14 @@ type Meta struct {
 	Err                           error // it could not be read
 }
 
-// ImportedVersion is a version that the shop's own tool, its owner, has made, as the registry has it.
+// ImportedVersion is a version whose meta can differ from the registry, as the registry has it. The shop's own tool,
+// its owner, has made it, or it was rescheduled.
 type ImportedVersion struct {
 	VersionID
 	StartsMS, EndsMS, RetentionMS int64
 	Buckets                       []ImportedBucket
+	Rescheduled                   bool // the times came from the reconciler's command
+	NoOwner                       bool // the reconciler made it, so nothing is taken over
 }
 
 // ImportedBucket is a bucket of an [ImportedVersion].
@@ -51,6 +54,7 @@ const (
 	CauseBucketsDisagree  = "buckets_disagree"
 	CauseRetentionChanged = "retention_changed"
 	CauseEndOutOfRange    = "end_out_of_range"
+	CauseRescheduleUndone = "reschedule_undone"
 )
 
 // Follow compares the version with the metas of its buckets. It takes over only what all buckets agree on, so that
@@ -62,16 +66,40 @@ func (v ImportedVersion) Follow(metas []Meta, now time.Time) OwnerChange {
 	}
 	c.State = v.agreedState(metas)
 	for i, b := range v.Buckets {
-		if metas[i].State == c.State && b.follows(c.State) {
+		if !v.NoOwner && metas[i].State == c.State && b.follows(c.State) {
 			c.Buckets = append(c.Buckets, b.ID)
 		}
 	}
 	// A bucket that has lost its meta is another finding.
 	present := slices.DeleteFunc(slices.Clone(metas), func(m Meta) bool { return m.State == "" || m.EndsMS == 0 || m.RetentionMS == 0 })
-	if len(present) > 0 {
+	if v.Rescheduled {
+		v.keepTimes(&c, metas)
+	} else if len(present) > 0 {
 		v.followTimes(&c, present, now.UnixMilli())
 	}
 	return c
+}
+
+// keepTimes takes nothing over: after our own command, the owner's change looks the same as a failover.
+func (v ImportedVersion) keepTimes(c *OwnerChange, metas []Meta) {
+	for i, m := range metas {
+		switch {
+		case m.State == "" || m.EndsMS == 0 || m.RetentionMS == 0 || v.Buckets[i].State == ScopeClosed:
+		case m.RetentionMS != v.RetentionMS:
+			c.Fault, c.Why = v.retentionChanged(m)
+			return
+		case m.StartsMS != v.StartsMS || m.EndsMS != v.EndsMS:
+			c.Fault, c.Why = CauseRescheduleUndone, fmt.Sprintf("bucket %d sells from %s to %s in Redis, and was rescheduled to sell from %s to %s",
+				v.Buckets[i].ID, moment(m.StartsMS), moment(m.EndsMS), moment(v.StartsMS), moment(v.EndsMS))
+		}
+	}
+}
+
+func moment(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
+
+func (v ImportedVersion) retentionChanged(m Meta) (fault, why string) {
+	return CauseRetentionChanged, fmt.Sprintf("the retention ends at %s in Redis, and was registered as retention_until_ms %d (%s)",
+		moment(m.RetentionMS), v.RetentionMS, moment(v.RetentionMS))
 }
 
 // agreedState leaves out the buckets that are closed or lost, and those that are as our own command left them.
@@ -99,7 +127,6 @@ func (b ImportedBucket) follows(state string) bool {
 
 func (v ImportedVersion) followTimes(c *OwnerChange, metas []Meta, nowMS int64) {
 	m := metas[0]
-	at := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 	if slices.ContainsFunc(metas, func(other Meta) bool { other.State = m.State; return other != m }) {
 		c.Fault, c.Why = CauseBucketsDisagree, "the buckets of the version have different times in Redis"
 		return
@@ -110,14 +137,13 @@ func (v ImportedVersion) followTimes(c *OwnerChange, metas []Meta, nowMS int64) 
 	}
 	switch {
 	case m.EndsMS > v.RetentionMS:
-		c.Fault, c.Why = CauseEndOutOfRange, fmt.Sprintf("the sale ends at %s in Redis, after its retention at %s", at(m.EndsMS), at(v.RetentionMS))
+		c.Fault, c.Why = CauseEndOutOfRange, fmt.Sprintf("the sale ends at %s in Redis, after its retention at %s", moment(m.EndsMS), moment(v.RetentionMS))
 	case m.EndsMS <= starts && m.State != ScopeClosed:
-		c.Fault, c.Why = CauseEndOutOfRange, fmt.Sprintf("the sale ends at %s in Redis, before it starts at %s", at(m.EndsMS), at(starts))
+		c.Fault, c.Why = CauseEndOutOfRange, fmt.Sprintf("the sale ends at %s in Redis, before it starts at %s", moment(m.EndsMS), moment(starts))
 	case m.EndsMS > starts && (starts != v.StartsMS || m.EndsMS != v.EndsMS):
 		c.StartsMS, c.EndsMS = starts, m.EndsMS
 	}
 	if m.RetentionMS != v.RetentionMS {
-		c.Fault, c.Why = CauseRetentionChanged, fmt.Sprintf("the retention ends at %s in Redis, and was registered as retention_until_ms %d (%s)",
-			at(m.RetentionMS), v.RetentionMS, at(v.RetentionMS))
+		c.Fault, c.Why = v.retentionChanged(m)
 	}
 }

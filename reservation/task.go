@@ -40,6 +40,17 @@ const (
 	TaskTransferStranded  = "transfer_stranded"  // units were on their way from or to a bucket that was given up
 )
 
+// Kinds of tasks about numbers that a comparison finds to differ.
+const (
+	TaskCountDrift         = "count_drift"         // the reserved units are not those that orders and undecided reservations hold
+	TaskAllocationMismatch = "allocation_mismatch" // the buckets do not add up to what the version was given
+)
+
+// RecountedKinds are the kinds of tasks whose remedy is the recount of a paused bucket.
+func RecountedKinds() []string {
+	return []string{TaskInvariantBroken, TaskCountDrift, TaskAllocationMismatch, TaskTransferConflict}
+}
+
 // Kinds of tasks about the units of cancelled orders.
 const (
 	TaskReturnStorm    = "return_storm"    // a scope went past max_return; its returns halt while this is open

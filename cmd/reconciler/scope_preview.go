@@ -45,6 +45,7 @@ func (a *app) checkRoll(ctx context.Context, m *sales.Manager, r sales.Roll, for
 	if err != nil {
 		return err
 	}
+	a.warn(preview.Notes...)
 	if err := a.refuseMistakes(preview.Mistakes, force); err != nil {
 		return err
 	}

@@ -25,8 +25,9 @@ func newScopeRoll(a *app) *cobra.Command {
 		Use:   "roll",
 		Short: "Go on with an activity under a new version",
 		Long: `Closes the current version of every SKU of the activity, and opens a new one with the
-units that are left. Use it to change the times or the number of buckets. Sold units stay
-with the old version, whose stuck reservations are still settled.
+units that are left. Use it to change the number of buckets or the retention. Sold units stay
+with the old version, whose stuck reservations are still settled. New times go to every SKU,
+unless --sku names some. To move only times, "scope reschedule" needs no new version.
 
 With the reference schema, one transaction caps the old version at what was sold.
 With a stock table of your own:
@@ -41,7 +42,7 @@ With a stock table of your own:
 
 A SKU that is closed or has ended is left out, unless --reopen names it. The checks come
 first, so a refused roll leaves the sale as it was. An interrupted roll can be run again.`,
-		Example: `  reconciler scope roll --activity 10001 --reason "wrong end"  --ends 2026-11-11T04:00:00Z
+		Example: `  reconciler scope roll --activity 10001 --sku 88001 --ends +240h --reason "ten more days"
   reconciler scope roll --activity 10001 --buckets 8
   reconciler scope roll --activity 10001 --prepare --wait 30m`,
 		Args: args(),
@@ -55,6 +56,7 @@ first, so a refused roll leaves the sale as it was. An interrupted roll can be r
 	f.Var(&starts, "starts", "start of the sale: now, +10m or RFC 3339 (default: now, or as before if that is later)")
 	f.Var(&ends, "ends", "end of the sale: +1h or RFC 3339 (default: as before)")
 	f.DurationVar(&r.Retention, "retention", 0, "how long keys are kept after the end (default: as before)")
+	f.StringSliceVar(&r.TimesOf, "sku", nil, "`SKUs` that get --starts, --ends and --retention (default: all); the others roll with their own times")
 	f.StringSliceVar(&r.Reopen, "reopen", nil, "`SKUs` that go on although their sale was paused or closed, or has ended")
 	f.BoolVar(&r.LeaveLost, "leave-lost", false, "give up buckets that Redis has lost since the roll began")
 	f.BoolVar(&r.Prepare, "prepare", false, "stop before the new version is opened")

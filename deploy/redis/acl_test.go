@@ -503,6 +503,9 @@ func (s *shop) daemonScripts(c redis.UniversalClient, g *client.Gateway) {
 	run(func(b *lua.Batch) func() error {
 		return get(b.SetState(scope, lua.SetStateArgs{Expected: lua.StateActive, Target: lua.StatePaused}))
 	})
+	run(func(b *lua.Batch) func() error {
+		return get(b.SetTimes(scope, lua.SetTimesArgs{StartsAtMS: now, EndsAtMS: now + 60_000}))
+	})
 	values := s.admin.HMGet(s.t.Context(), scope.StockKey(), "initial", "available", "reserved", "released_total").Val()
 	text := func(i int) string { v, _ := values[i].(string); return v }
 	run(func(b *lua.Batch) func() error {

@@ -37,7 +37,7 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 	}
 	f := search{approver: a, plan: &plan, seen: map[string]bool{}}
 	switch {
-	case slices.Contains(recounted, t.Kind):
+	case slices.Contains(reservation.RecountedKinds(), t.Kind):
 		err = a.proposeRecountFor(ctx, &plan)
 	case t.Kind == reconcile.CheckLeakedReservation:
 		plan.Proposals, plan.Truncated, err = a.proposeLeaked(ctx, t, plan.Scope, sel)

@@ -66,9 +66,6 @@ func (r *Recounting) does() texts.Text {
 // sums are the kinds of tasks about a version whose buckets do not add up to its allocation.
 var sums = []string{reconcile.CheckAllocationMismatch, reconcile.CheckTransferConflict}
 
-// recounted are the kinds whose remedy is a recount of one bucket.
-var recounted = append([]string{reconcile.CheckInvariantBroken, reconcile.CheckCountDrift}, sums...)
-
 // harmless are the findings that do not falsify the number of held units. Any other must be repaired before a
 // recount.
 var harmless = []string{

@@ -49,9 +49,13 @@ func (s *sweep) halt(ctx context.Context, scope reservation.Scope) (_ Reason, de
 	if slices.Contains(held, scope) {
 		return ReasonHeld, "", nil
 	}
-	if err == nil {
-		err = s.mayMoveStock(ctx, scope)
+	if err != nil {
+		return "", "", err
 	}
+	if counted, err := s.beingCounted(ctx, scope); counted || err != nil {
+		return ReasonCounted, "", err
+	}
+	err = s.mayMoveStock(ctx, scope)
 	if _, is := errors.AsType[*authority.FenceNotReadyError](err); is {
 		return ReasonHalted, reservation.TaskFenceNotReady, nil
 	}

@@ -21,6 +21,7 @@ const (
 	ReasonSoldAbove  Reason = "sold_above_orders"
 	ReasonNoStockRow Reason = "no_stock_row"
 	ReasonHeld       Reason = "scope_held"
+	ReasonCounted    Reason = "being_counted"
 	ReasonHalted     Reason = "halted"
 	ReasonMaxReturn  Reason = "max_return"
 	ReasonRefused    Reason = "redis_refused"

@@ -123,6 +123,14 @@ func TestWhatKeepsAUnit(t *testing.T) {
 			"PostgreSQL changed", "halted=1", sql(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('postgres_changed', '', 'timeline', 1)`),
 			sql(`DELETE FROM seckill.manual_task`),
 		},
+		{"a roll counts", "being_counted=1", sql(`UPDATE seckill.scope_allocation SET successor = 99`), sql(`UPDATE seckill.scope_allocation SET successor = NULL`)},
+		{
+			"a recount is due", "being_counted=1",
+			func() {
+				s.sql(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('count_drift', $1, '', 1)`, s.scope.Tag())
+			},
+			sql(`DELETE FROM seckill.manual_task`),
+		},
 		{"an unfenced table", "halted=1", sql(`CREATE TABLE shop.more () INHERITS (shop.orders)`), sql(`DROP TABLE shop.more`)},
 		{"observe", "due=1", func() { s.observe = true }, func() { s.observe = false }},
 	} {

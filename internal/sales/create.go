@@ -106,7 +106,8 @@ func (m *Manager) createPortion(ctx context.Context, portion []pgstore.Registrat
 	return m.activate(ctx, actor, ids...)
 }
 
-// describe returns what to register. Relative times of a version that was begun stay as they are.
+// describe returns what to register. Relative times of a version that was begun stay as they are, and so do
+// the times of one that was rescheduled.
 func (m *Manager) describe(ctx context.Context, specs []Spec) ([]pgstore.Registration, error) {
 	ids := make([]reservation.VersionID, len(specs))
 	for i, spec := range specs {
@@ -128,6 +129,9 @@ func (m *Manager) describe(ctx context.Context, specs []Spec) ([]pgstore.Registr
 		}
 		if was && spec.EndsRelative {
 			spec.EndsAt = r.EndsAt
+		}
+		if r.Rescheduled {
+			spec.StartsAt, spec.EndsAt, spec.Retention = r.StartsAt, r.EndsAt, r.RetentionUntil.Sub(r.EndsAt)
 		}
 		all[i].Version, all[i].Buckets = spec.registration()
 	}

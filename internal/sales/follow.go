@@ -17,7 +17,7 @@ func (m *Manager) FollowOwners(ctx context.Context, activityID, skuID, actor str
 		return 0, err
 	}
 	versions = slices.DeleteFunc(versions, func(v reservation.ImportedVersion) bool {
-		return !slices.ContainsFunc(v.Buckets, func(b reservation.ImportedBucket) bool { return b.State != reservation.ScopeClosed })
+		return v.NoOwner || !slices.ContainsFunc(v.Buckets, func(b reservation.ImportedBucket) bool { return b.State != reservation.ScopeClosed })
 	})
 	changes, unread := m.Redis.OwnerChanges(ctx, versions)
 	for i, c := range changes {

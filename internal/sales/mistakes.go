@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores"
@@ -64,19 +65,86 @@ func interruption(old Offer, created []Offer) string {
 		old.VersionID, created[0].After.Words(), old.EndsAt.Format(time.RFC3339))
 }
 
-// PreviewRoll returns the mistakes and slips of a roll, without offers.
+// hides reports the SKUs of the current version that sell or are still to come, and that would have no version where
+// gateways look from now on. Replacing a whole sale takes one command for each SKU unless a file is used, so where a
+// new version replaces one in the same state as the hidden SKU, the next command may be about to follow.
+func (a activity) hides(next int64, created []Offer) (mistake, slip string) {
+	all := slices.Concat(a.versions, created)
+	goesOn := func(old Offer) bool {
+		return slices.ContainsFunc(all, func(o Offer) bool { return o.SKUID == old.SKUID && o.VersionID.Version == next })
+	}
+	var hidden []string
+	oneByOne := true
+	live := a.live()
+	for _, old := range live {
+		if !goesOn(old) {
+			hidden = append(hidden, fmt.Sprintf("%s (%s)", old.SKUID, old.Before.Words()))
+			oneByOne = oneByOne && slices.ContainsFunc(live, func(o Offer) bool { return goesOn(o) && o.Before == old.Before })
+		}
+	}
+	if len(hidden) == 0 {
+		return "", ""
+	}
+	text := fmt.Sprintf("gateways would look for every SKU of activity %s in version %d, so nobody could buy SKU %s any more: "+
+		"add stock with `reconciler scope supply`, move times with `scope reschedule`, take all SKUs along with `scope roll`, or create them together with --file",
+		a.id, next, strings.Join(hidden, ", "))
+	if oneByOne {
+		return "", text
+	}
+	return text, ""
+}
+
+// live are the SKUs of the current version that sell or are still to come.
+func (a activity) live() []Offer {
+	return slices.DeleteFunc(slices.Clone(a.versions), func(o Offer) bool {
+		return o.VersionID.Version != a.current || !slices.Contains([]stores.Availability{stores.OnSale, stores.WritesRefused, stores.NotStarted}, o.Before)
+	})
+}
+
+// PreviewRoll returns the mistakes, slips and notes of a roll, without offers.
 func (m *Manager) PreviewRoll(ctx context.Context, r Roll) (Preview, error) {
 	var p Preview
+	if err := reservation.ValidateSaleID(r.ActivityID); err != nil { // to the registry an empty one is every activity
+		return p, fmt.Errorf("activity: %w", err)
+	}
+	a, err := m.readActivity(ctx, r.ActivityID)
+	if err != nil {
+		return p, err
+	}
 	if r.To != 0 {
-		a, err := m.readActivity(ctx, r.ActivityID)
-		if err != nil {
-			return p, err
-		}
 		p.slip(a.skippedNumbers(r.To))
 	}
 	if r.Ends != nil {
 		p.mistake(pastEnd(r.Ends.At)) // the old version would be closed for one that never sells
 		p.slip(lastYearsStart(cmp.Or(r.Starts, &Instant{At: time.Now()}).At, r.Ends.At))
 	}
+	if r.Starts != nil || r.Ends != nil {
+		r.previewTimes(a, &p)
+	}
 	return p, nil
+}
+
+// previewTimes says whose times a roll of several SKUs changes. Giving one time to SKUs that had different ones is a slip.
+func (r Roll) previewTimes(a activity, p *Preview) {
+	rolled := slices.DeleteFunc(slices.Clone(a.versions), func(o Offer) bool {
+		stopped := o.Before == stores.Closed || o.Before == stores.Ended
+		return o.VersionID.Version != a.current || stopped && !slices.Contains(r.Reopen, o.SKUID)
+	})
+	if len(rolled) < 2 {
+		return
+	}
+	alike := true
+	for _, old := range rolled {
+		if len(r.TimesOf) > 0 && !slices.Contains(r.TimesOf, old.SKUID) {
+			continue
+		}
+		next := r.successor(old.Version, 0)
+		p.Notes = append(p.Notes, fmt.Sprintf("SKU %s will sell from %s to %s, instead of from %s to %s", old.SKUID,
+			next.StartsAt.UTC().Format(time.RFC3339), next.EndsAt.UTC().Format(time.RFC3339), old.StartsAt.Format(time.RFC3339), old.EndsAt.Format(time.RFC3339)))
+		differs := func(given *Instant, a, b time.Time) bool { return given != nil && a.Sub(b).Abs() > time.Minute }
+		alike = alike && !differs(r.Starts, old.StartsAt, rolled[0].StartsAt) && !differs(r.Ends, old.EndsAt, rolled[0].EndsAt)
+	}
+	if !alike && len(r.TimesOf) == 0 {
+		p.slip("SKUs that have different times would all get the same: name those that are meant with --sku, or move one SKU's times with `reconciler scope reschedule`")
+	}
 }

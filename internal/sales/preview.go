@@ -19,6 +19,8 @@ type Preview struct {
 	Mistakes []string
 	// Slips look like typing errors, but may be meant.
 	Slips []string
+	// Notes say what changes beside what was asked for.
+	Notes []string
 }
 
 // Offer is a version whose buyers a creation affects.
@@ -75,6 +77,11 @@ func (m *Manager) previewActivity(ctx context.Context, specs []Spec, p *Preview)
 			p.Offers = append(p.Offers, old)
 			p.mistake(interruption(old, created))
 		}
+	}
+	if next > a.current {
+		mistake, slip := a.hides(next, created)
+		p.mistake(mistake)
+		p.slip(slip)
 	}
 	p.Offers = append(p.Offers, created...)
 	return nil

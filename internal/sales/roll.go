@@ -20,6 +20,7 @@ type Roll struct {
 	Starts     *Instant // nil: now
 	Ends       *Instant
 	Retention  time.Duration // after the end
+	TimesOf    []string      // the SKUs that get these times; none: all
 	Buckets    int64         // 0: as many as before; fewer where each would get less than MinPerBucket units
 	Prepare    bool          // stop when everything is PREPARED
 	// Reopen names SKUs that go on although a person paused or closed their sale, or
@@ -254,9 +255,9 @@ func (r Roll) ending(registered []pgstore.RegisteredScope) ([]ending, error) {
 // continuing leaves out SKUs whose sale a person stopped, so that a roll meant for other SKUs does
 // not reopen them.
 func (r Roll) continuing(last map[string]*ending) ([]ending, error) {
-	for _, sku := range r.Reopen {
-		if last[sku] == nil {
-			return nil, fmt.Errorf("reopen: activity %s has no SKU %q before version %d", r.ActivityID, sku, r.To)
+	for flag, skus := range map[string][]string{"reopen": r.Reopen, "sku": r.TimesOf} {
+		if i := slices.IndexFunc(skus, func(sku string) bool { return last[sku] == nil }); i >= 0 {
+			return nil, fmt.Errorf("%s: activity %s has no SKU %q before version %d", flag, r.ActivityID, skus[i], r.To)
 		}
 	}
 	var versions []ending
@@ -344,6 +345,9 @@ func (r Roll) successor(old reservation.Version, left int64) Spec {
 	}
 	if old.StartsAt.After(s.StartsAt) { // a sale that has not begun is not opened early
 		s.StartsAt = old.StartsAt
+	}
+	if len(r.TimesOf) > 0 && !slices.Contains(r.TimesOf, old.SKUID) {
+		r.Starts, r.Ends, r.Retention = nil, nil, 0
 	}
 	if r.Starts != nil {
 		s.StartsAt = r.Starts.At

@@ -24,7 +24,7 @@ type settled struct {
 func (s *settled) judge(r pgstore.RegisteredScope, snapshot redisstore.Snapshot) {
 	is := snapshot.Err == nil && snapshot.Pending == 0 && snapshot.Expiry == 0 && snapshot.TimeMS >= r.EndsAt.Add(settledAfter).UnixMilli()
 	if is {
-		purchases := snapshot.Reserved + max(snapshot.ReleasedTotal, 0) + max(snapshot.ReturnedTotal, 0)
+		purchases := snapshot.Purchases()
 		is = s.purchases.CompareAndSwap(nil, &purchases) || *s.purchases.Load() == purchases
 	}
 	s.is.Store(is)

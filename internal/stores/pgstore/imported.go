@@ -31,17 +31,18 @@ func (s *Store) ImportVersion(ctx context.Context, v reservation.Version, bucket
 	})
 }
 
-// ImportedVersions lists the imported versions within their retention. An empty id matches all.
+// ImportedVersions lists the imported and the rescheduled versions within their retention. An empty id matches all.
 func (s *Store) ImportedVersions(ctx context.Context, activityID, skuID string) ([]reservation.ImportedVersion, error) {
 	rows, err := collect(ctx, s, "list the imported versions", func(row pgx.CollectableRow) (reservation.ImportedVersion, error) {
 		v := reservation.ImportedVersion{Buckets: make([]reservation.ImportedBucket, 1)}
 		var starts, ends, retention time.Time
 		b := &v.Buckets[0]
-		err := row.Scan(&v.ActivityID, &v.SKUID, &v.Version, &starts, &ends, &retention, &b.ID, &b.State, &b.ByOwner)
+		err := row.Scan(&v.ActivityID, &v.SKUID, &v.Version, &starts, &ends, &retention, &b.ID, &b.State, &b.ByOwner, &v.Rescheduled, &v.NoOwner)
 		v.StartsMS, v.EndsMS, v.RetentionMS = starts.UnixMilli(), ends.UnixMilli(), retention.UnixMilli()
 		return v, err
-	}, `SELECT activity_id, sku_id, activity_version, starts_at, ends_at, retention_until, bucket_id, state, state IS NOT DISTINCT FROM owner_state
-		FROM seckill.scope WHERE imported AND retention_until > statement_timestamp() AND ($1 = '' OR activity_id = $1) AND ($2 = '' OR sku_id = $2)
+	}, `SELECT activity_id, sku_id, activity_version, starts_at, ends_at, retention_until, bucket_id, state, state IS NOT DISTINCT FROM owner_state,
+		       rescheduled, NOT imported
+		FROM seckill.scope WHERE (imported OR rescheduled) AND retention_until > statement_timestamp() AND ($1 = '' OR activity_id = $1) AND ($2 = '' OR sku_id = $2)
 		ORDER BY activity_id, sku_id, activity_version, bucket_id`, activityID, skuID)
 	var versions []reservation.ImportedVersion
 	for _, v := range rows {
@@ -76,7 +77,7 @@ func (s *Store) FollowOwner(ctx context.Context, v reservation.ImportedVersion, 
 		starts, ends := time.UnixMilli(c.StartsMS).UTC(), time.UnixMilli(c.EndsMS).UTC()
 		moved, err := tx.Exec(ctx, `
 			UPDATE seckill.scope SET starts_at = $4, ends_at = $5, updated_at = clock_timestamp()
-			WHERE `+ofVersion+` AND (starts_at, ends_at) <> ($4, $5)`, v.ActivityID, v.SKUID, v.Version, starts, ends)
+			WHERE `+ofVersion+` AND (starts_at, ends_at) <> ($4, $5) AND NOT rescheduled`, v.ActivityID, v.SKUID, v.Version, starts, ends)
 		if err != nil || moved.RowsAffected() == 0 {
 			return err
 		}

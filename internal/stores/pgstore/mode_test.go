@@ -104,7 +104,7 @@ var free = []string{
 	"LiftChanged", "HasVersionlessClaims", "OrderPage", "OrderRows", "OrdersWithoutReservation", "Records",
 
 	// The registry of activities and scopes, which a person changes.
-	"BeginRoll", "CallOffRoll", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "RegisterVersion", "SKUs",
+	"BeginRoll", "CallOffRoll", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "Reschedule", "RegisterVersion", "SKUs",
 	"Scope", "Scopes", "SetScopeState", "UnholdScopes", "Versions", "FollowOwner", "ImportVersion", "ImportedVersions", "RecentlyOrdered", "Standings", "WithOrders",
 
 	// The same, for many versions at once and without past sales.

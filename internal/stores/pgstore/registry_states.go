@@ -102,3 +102,19 @@ func updateScopes(ctx context.Context, tx pgx.Tx, scopes []reservation.Scope, as
 	}
 	return nil
 }
+
+// Reschedule notes the new times of a version, and audits them. The same times change nothing.
+func (s *Store) Reschedule(ctx context.Context, before, after reservation.Version, actor, reason string) error {
+	return s.write(ctx, "note the times of "+after.String(), func(tx pgx.Tx) error {
+		moved, err := tx.Exec(ctx, `
+			UPDATE seckill.scope SET starts_at = $4, ends_at = $5, rescheduled = true, updated_at = clock_timestamp()
+			WHERE (activity_id, sku_id, activity_version) = ($1, $2, $3) AND (starts_at, ends_at) <> ($4, $5)`,
+			after.ActivityID, after.SKUID, after.Version, after.StartsAt, after.EndsAt)
+		if err != nil || moved.RowsAffected() == 0 {
+			return err
+		}
+		return addAudit(ctx, tx, AuditEntry{Actor: actor, Action: "version_times", Subject: after.String(), Reason: reason, Detail: map[string]any{
+			"starts_at": after.StartsAt, "ends_at": after.EndsAt, "starts_at_before": before.StartsAt, "ends_at_before": before.EndsAt,
+		}})
+	})
+}

@@ -25,8 +25,8 @@ type Rolled struct {
 	Left int64 // units of the new version
 }
 
-// ErrRolling means that a roll or a supply of the activity is under way.
-var ErrRolling = errors.New("the activity is being rolled by somebody else, or its stock is being changed: try again when that is over")
+// ErrRolling means that a roll, a supply or a rescheduling of the activity is under way.
+var ErrRolling = errors.New("the activity is being rolled by somebody else, or its stock or times are being changed: try again when that is over")
 
 // LockRoll admits one roll of an activity at a time. The lock also ends with its connection.
 func (s *Store) LockRoll(ctx context.Context, activityID string) (unlock func(), err error) {

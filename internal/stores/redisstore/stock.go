@@ -137,6 +137,11 @@ type Snapshot struct {
 	Err error
 }
 
+// Purchases counts the units that buyers have ever reserved, also those that came back.
+func (s Snapshot) Purchases() int64 {
+	return s.Reserved + max(s.ReleasedTotal, 0) + max(s.ReturnedTotal, 0)
+}
+
 // Snapshots reads the scopes' numbers. Each batch of scopes has its own time-out.
 func (s *Store) Snapshots(ctx context.Context, scopes []reservation.Scope) []Snapshot {
 	snapshots := make([]Snapshot, 0, len(scopes))

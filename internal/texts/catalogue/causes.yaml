@@ -393,6 +393,12 @@ buckets_disagree:
 retention_changed:
   en: its retention was changed
   zh: 保留期被修改
+reschedule_undone:
+  en: Redis has other times than `scope reschedule` gave it, so buyers meet the wrong start or end
+  zh: Redis 中的时间与 `scope reschedule` 设置的不同，买家遇到的开始或结束时间有误
+  steps:
+    - en: 'Write the registered times again: `reconciler scope reschedule {version}`. If the times in Redis are the right ones, add them as `--starts` and `--ends`.'
+      zh: 重新写入登记的时间：`reconciler scope reschedule {version}`。如果 Redis 中的时间才是对的，请用 `--starts` 和 `--ends` 指定。
 end_out_of_range:
   en: its end lies after its retention, or before its start
   zh: 结束时间晚于保留期，或早于开始时间
@@ -516,6 +522,9 @@ no_stock_row:
 scope_held:
   en: a person holds the bucket
   zh: 该库存桶已被人工暂停自动修复
+being_counted:
+  en: the bucket is paused for a roll or a recount; finish that, or resume it
+  zh: 该库存桶因换版或重新盘点而暂停；请完成该操作，或恢复售卖
 halted:
   en: no stock may move now
   zh: 当前禁止变动库存

@@ -533,21 +533,23 @@ state_regressed:
 
 times_changed:
   risk: stock_held
+  by_cause: true
   title:
-    en: The times of an imported sale cannot be followed
-    zh: 导入秒杀的时间变更无法跟随
+    en: A sale has other times in Redis than in the registry
+    zh: 秒杀在 Redis 中的时间与登记的不同
   means:
     en: >-
-      The shop's own tool has changed the retention, moved the end out of range, or given the buckets different times.
-      Keys may vanish while the sale runs, and the reconciler stops working on it at the registered retention.
-    zh: 自建工具修改了保留期、把结束时间改到了范围之外，或各库存桶的时间不一致。键可能在售卖期间过期，对账程序也会在登记的保留期结束时停止处理。
+      A failover has undone a `scope reschedule`. Or the shop's own tool has changed the retention, moved the end out of range,
+      or given the buckets different times. Buyers meet the times in Redis, and the reconciler goes by the registered ones.
+      Keys may vanish while the sale runs.
+    zh: 故障切换撤销了一次 `scope reschedule`；或自建工具修改了保留期、把结束时间改到了范围之外、使各库存桶的时间不一致。买家遇到的是 Redis 中的时间，对账程序依据的是登记的时间。键可能在售卖期间过期。
   steps:
     - en: 'See what differs: `reconciler reconcile {version}`.'
       zh: 查看差异：`reconciler reconcile {version}`。
     - en: >-
-        With your tool, give every bucket the registered retention again, in `meta` and as the expiry of its keys, and
-        one end before it. To sell for longer, open a new version.
-      zh: 用自建工具把每个库存桶的保留期（`meta` 字段和各键的过期时间）改回登记值，并设置一个早于保留期的相同结束时间。如需延长售卖，请开新版本。
+        If your own tool made the change, let it give every bucket the registered retention again, in `meta` and as the expiry
+        of its keys, and one end before it. To sell for longer, open a new version.
+      zh: 如果是自建工具改的，请用它把每个库存桶的保留期（`meta` 字段和各键的过期时间）改回登记值，并设置一个早于保留期的相同结束时间。如需延长售卖，请开新版本。
   wait:
     en: Safe until the registered end. After it, cancelled units may not be sold again.
     zh: 登记的结束时间之前可以等。之后已取消订单的库存可能不再回售。
