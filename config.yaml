@@ -336,12 +336,14 @@ reconcile:
   # Most reservations a second that are read one by one; 0: no limit.
   rate: 20000
   # When the daemon compares the numbers of all scopes, and the members of
-  # those with drift: six cron fields beginning with the second, in UTC, or
-  # @every and a duration; empty: never.
+  # those with drift: six cron fields beginning with the second, or @every and a
+  # duration; empty: never. The fields are in UTC, unless CRON_TZ=zone stands before them.
   quick: 0 * * * * *
   # Longest time of such a pass; what was not read by then is incomplete.
   quick_limit: 50s
-  # When the daemon compares every reservation and order; written like quick.
+  # When the daemon compares every reservation and order; written like quick. The default is
+  # 03:30 UTC, which is 11:30 in Beijing. For 03:30 there, write
+  # "CRON_TZ=Asia/Shanghai 0 30 3 * * *". `reconciler job list` shows the next run in local time.
   deep: 0 30 3 * * *
   # Longest time of such a pass; the next one goes on where it ended.
   deep_limit: 6h
@@ -380,8 +382,8 @@ notify:
 # Deletes old records. An age of 0 keeps them for ever. In mode observe, claims and
 # transfers stay.
 purge:
-  # When the daemon purges: six cron fields beginning with the second, in UTC;
-  # empty: never. Look at `reconciler purge --plan` before you set it.
+  # When the daemon purges: written like reconcile.quick, so in UTC unless it begins with
+  # CRON_TZ=zone; empty: never. Look at `reconciler purge --plan` before you set it.
   schedule: ""
   # Age at which a claim may be deleted. It must exceed the time for which brokers keep
   # messages, retries and dead letters, and for which anybody may replay them: a message
@@ -418,7 +420,7 @@ admin:
   # one.
   listen: 127.0.0.1:8642
   # Whether listen may be an address that other machines reach. Health and
-  # metrics need no token there, and tokens need tls_cert_file.
+  # metrics need no token there, and tokens need tls_cert_file or trusted_proxy.
   allow_remote: false
   # Address at which people open the console, such as https://ops.example.com/seckill, if
   # it is behind a proxy. Links, redirects and cookies follow it. Empty: the listen address.
@@ -433,12 +435,26 @@ admin:
   read_token_sha256: ""
   # SHA-256 of the token that may change things there too; empty: nobody may.
   change_token_sha256: ""
-  # How long a browser stays signed in; a restart of the daemon signs it out.
+  # How long a browser stays signed in, on all instances. A new token signs it out.
   session_time: 12h
   # PEM file of the server's certificate; empty for plain HTTP.
   tls_cert_file: ""
   # PEM file of the certificate's key.
   tls_key_file: ""
+  # The reverse proxy that ends TLS, and may say who is signed in. See docs/console.md.
+  trusted_proxy:
+    # Where its connections come from, such as [10.0.3.7, 10.0.4.0/28]. Unencrypted requests
+    # from these may carry tokens. With user_header, whoever connects from them can be anybody.
+    addresses: []
+    # Header in which it names the person, such as X-Forwarded-User; empty: people sign in
+    # with a token. The proxy must replace this header and role_header in every request.
+    user_header: ""
+    # Header with that person's roles or groups, separated by commas, such as X-Forwarded-Groups.
+    role_header: ""
+    # Roles or groups that may read.
+    read_roles: [read]
+    # Roles or groups that may change things too.
+    change_roles: [change]
 
 # What is written to standard error.
 log:

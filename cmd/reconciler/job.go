@@ -31,8 +31,11 @@ A pause outlasts a restart of the daemon. A run by hand is made by the daemon th
 
 func newJobList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "list",
-		Short:   "List the jobs with their last run",
+		Use:   "list",
+		Short: "List the jobs with their last run",
+		Long: `Lists the jobs with their last run, in UTC. A job that runs by the clock also shows its next run,
+in the time zone of this machine or of the variable TZ. That comes from this command's settings,
+so give it the daemon's.`,
 		Example: "  reconciler job list --output json",
 		Args:    args(),
 	}
@@ -50,21 +53,19 @@ func newJobList(a *app) *cobra.Command {
 }
 
 func printJobs(out *result, jobs []pgstore.Job, c config.Config) error {
-	views := make([]view.Job, 0, len(jobs))
+	views := make([]view.ScheduledJob, 0, len(jobs))
 	rows := make([]table.Row, 0, len(jobs))
 	for _, j := range jobs {
-		views = append(views, view.OfJob(j))
-		rows = append(rows, table.Row{j.Name, jobState(j, c), stamp(j.LastFinishedAt), stamp(j.LastSuccessAt), orDash(view.Counts(j.LastResult)), orDash(firstLine(j.LastError))})
+		next := daemon.NextByClock(c, j.Name, time.Now())
+		views = append(views, view.OfScheduledJob(j, next))
+		rows = append(rows, table.Row{j.Name, jobState(j, c, next), stamp(j.LastFinishedAt), stamp(j.LastSuccessAt), orDash(view.Counts(j.LastResult)), orDash(firstLine(j.LastError))})
 	}
-	return out.print(struct {
-		Schema int        `json:"schema"`
-		Jobs   []view.Job `json:"jobs"`
-	}{1, views}, func() error {
+	return out.print(view.JobList{Schema: 1, Jobs: views}, func() error {
 		return out.table("no jobs", table.Row{"JOB", "STATE", "LAST RUN", "LAST SUCCESS", "RESULT", "ERROR"}, rows)
 	})
 }
 
-func jobState(j pgstore.Job, c config.Config) string {
+func jobState(j pgstore.Job, c config.Config, next time.Time) string {
 	switch off := daemon.OffBy(c, j.Name); {
 	case off != "":
 		return "off: " + off
@@ -74,6 +75,8 @@ func jobState(j pgstore.Job, c config.Config) string {
 		return "paused by " + j.PausedBy
 	case !j.RunRequestedAt.IsZero():
 		return "run requested"
+	case !next.IsZero():
+		return "scheduled for " + next.Local().Format(time.RFC3339)
 	default:
 		return "scheduled"
 	}

@@ -61,6 +61,7 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 		newPurge(a),
 		newTask(a),
 		newJob(a),
+		newAudit(a),
 		newBroker(a),
 		newPostgres(a),
 		newDoctor(a),

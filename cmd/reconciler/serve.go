@@ -35,7 +35,9 @@ func (a *app) serve(cmd *cobra.Command, dryRun bool) error {
 	manager := systemd.New(slog.Default())
 	manager.Status("connecting")
 	o := daemon.Options{Config: loaded.Config, DryRun: dryRun, Supervisor: manager}
-	o.Pages = func(d *daemon.Daemon, server *admin.Server) error { return addConsole(loaded.Config, d, server) }
+	o.Pages = func(d *daemon.Daemon, server *admin.Server) error {
+		return addConsole(cmd.Context(), loaded.Config, d, server)
+	}
 	return openDaemon(cmd.Context(), o, func(ctx context.Context, d *daemon.Daemon) error {
 		watch, cancel := context.WithCancel(ctx)
 		var background sync.WaitGroup
@@ -57,10 +59,13 @@ func (a *app) serve(cmd *cobra.Command, dryRun bool) error {
 }
 
 // addConsole puts the console on the daemon's admin server.
-func addConsole(c config.Config, d *daemon.Daemon, server *admin.Server) error {
-	auth, err := console.NewAuth(c.Admin)
+func addConsole(ctx context.Context, c config.Config, d *daemon.Daemon, server *admin.Server) error {
+	auth, err := console.NewAuth(c.Admin, d.Postgres)
 	if err != nil {
 		return err
+	}
+	if err := auth.Prepare(ctx); err != nil {
+		slog.Warn("people who sign in to the console are known only to this instance, until PostgreSQL answers as a primary", "error", err)
 	}
 	pages, err := console.New(console.Options{Daemon: d, Auth: auth, Hasher: d.Users})
 	if err != nil {

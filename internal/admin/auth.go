@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -8,10 +9,10 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"net"
+	"maps"
+	"mime"
 	"net/http"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -54,36 +55,48 @@ type AuthOptions struct {
 	Read, Change Token
 	// SessionTime is how long a browser stays signed in.
 	SessionTime time.Duration
-	// Secure marks cookies for encrypted connections only.
+	// Secure says that the server itself speaks TLS.
 	Secure bool
+	// Public is where browsers come from; it decides the cookies' path and overrules Secure.
+	Public Public
+	// Proxy may name callers in place of a token.
+	Proxy Proxy
+	// Store lets all instances take the same sessions.
+	Store SessionStore
+	// Patience is how long a request waits for Store; 0 means 2 s.
+	Patience time.Duration
 }
 
-// Auth admits callers: programs by a bearer token with each request, browsers
-// by a session that a token opens. Sessions are kept in memory, so that a
-// restart, like a sign-out, ends them. It is safe for concurrent use.
+// Auth admits callers: those whom the trusted proxy names, programs by a bearer token with each request, and browsers
+// by a session that a token opens. It is safe for concurrent use.
 type Auth struct {
-	opts   AuthOptions
-	cross  *http.CrossOriginProtection
-	failed *rate.Limiter // counts the wrong tokens of all callers
-
-	mu       sync.Mutex
-	sessions map[[sha256.Size]byte]*session // by the hash of the cookie's value
+	opts     AuthOptions
+	tokens   map[Role]Token // those that are configured
+	cross    *http.CrossOriginProtection
+	failed   *rate.Limiter // counts the wrong tokens of all callers
+	sessions *sessions
 }
 
-// NewAuth makes an Auth without sessions.
+// NewAuth makes an Auth that has not asked its store yet.
 func NewAuth(o AuthOptions) *Auth {
-	return &Auth{
-		opts: o, cross: http.NewCrossOriginProtection(),
+	a := &Auth{
+		opts: o, tokens: map[Role]Token{RoleRead: o.Read, RoleChange: o.Change}, cross: http.NewCrossOriginProtection(),
 		failed:   rate.NewLimiter(wrongPerSecond, wrongBurst),
-		sessions: map[[sha256.Size]byte]*session{},
+		sessions: newSessions(o.Store, cmp.Or(o.Patience, 2*time.Second)),
 	}
+	maps.DeleteFunc(a.tokens, func(_ Role, t Token) bool { return t == Token{} })
+	if o.Public.given() {
+		_ = a.cross.AddTrustedOrigin(o.Public.origin()) // it is made of the parts of a parsed address
+	}
+	return a
 }
+
+// Public is the address that the options gave.
+func (a *Auth) Public() Public { return a.opts.Public }
 
 const (
 	wrongPerSecond = 1
 	wrongBurst     = 20
-	maxSessions    = 256
-	sessionCookie  = "reconciler_session"
 	// ActorHeader names the person behind a program's change, for the audit trail.
 	ActorHeader = "Reconciler-Actor"
 	// FormToken is the field of a form that proves that it is one of ours.
@@ -91,15 +104,12 @@ const (
 	maxActorBytes = 128
 )
 
-type session struct {
-	Caller
-	until time.Time
-}
-
 // Caller is who makes a request.
 type Caller struct {
 	Role  Role
 	Actor string // empty for a program that only reads
+	// Verified says that the trusted proxy gave the name. Other callers name themselves.
+	Verified bool
 	// FormToken goes into the forms of a page; empty for a program.
 	FormToken string
 }
@@ -120,12 +130,15 @@ var (
 	ErrRole          = errors.New("this token is read-only: use the change token")
 	ErrForm          = errors.New("the form belongs to another session: load the page again")
 	ErrCrossOrigin   = errors.New("a request from another site is refused")
+	ErrProxyRole     = errors.New("the roles that your sign-in gave you do not permit this: ask for one of admin.trusted_proxy.read_roles, or of change_roles to change things")
+	ErrProxyName     = fmt.Errorf("the proxy must set admin.trusted_proxy.user_header to one name of at most %d bytes, in place of what the client sent", maxActorBytes)
+	ErrBypassed      = errors.New("this connection is not encrypted and does not come from admin.trusted_proxy.addresses: use admin.public_url")
 	ErrNoActor       = fmt.Errorf("say who makes the change: header %s with a name of at most %d characters", ActorHeader, maxActorBytes)
 )
 
 // Require lets requests through whose caller has the role. Requests that change
-// something must come from this site, and from a form of the caller's session
-// or with a bearer token and [ActorHeader]. deny answers the others.
+// something must come from this site, and either from one of the caller's forms or from
+// a program that has a name. deny answers the others.
 func (a *Auth) Require(role Role, next http.Handler, deny func(w http.ResponseWriter, r *http.Request, status int, err error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		caller, status, err := a.admit(r, role)
@@ -149,53 +162,84 @@ func (a *Auth) SameOrigin(next http.Handler, deny func(w http.ResponseWriter, r 
 }
 
 func (a *Auth) admit(r *http.Request, role Role) (Caller, int, error) {
-	changes := r.Method != http.MethodGet && r.Method != http.MethodHead
 	if err := a.cross.Check(r); err != nil {
 		return Caller{}, http.StatusForbidden, ErrCrossOrigin
 	}
-	token, bearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if bearer {
-		caller := Caller{Actor: r.Header.Get(ActorHeader)}
-		var err error
-		if caller.Role, err = a.roleOf(token); err != nil {
-			return Caller{}, statusOf(err), err
-		}
-		switch {
-		case caller.Role < role:
-			return Caller{}, http.StatusForbidden, ErrRole
-		case changes && !validActor(caller.Actor):
-			return Caller{}, http.StatusBadRequest, ErrNoActor
-		}
-		return caller, 0, nil
+	caller, err := a.identify(r)
+	if err == nil {
+		err = permit(r, caller, role)
 	}
-	s := a.session(r)
+	if err != nil {
+		return Caller{}, statusOf(err), err
+	}
+	return caller, 0, nil
+}
+
+// identify asks the proxy first, since a single sign-on may pass on a bearer token of its own.
+func (a *Auth) identify(r *http.Request) (Caller, error) {
+	if a.opts.Proxy.names(r) {
+		caller, err := a.opts.Proxy.caller(r)
+		caller.FormToken = a.sessions.formToken(r.Context(), caller.Actor)
+		return caller, err
+	}
+	if a.opts.Proxy.bypassed(r) {
+		return Caller{}, ErrBypassed
+	}
+	if token, bearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); bearer {
+		role, err := a.roleOf(token)
+		return Caller{Role: role, Actor: r.Header.Get(ActorHeader)}, err
+	}
+	s, role := a.session(r)
+	if role == RoleNone {
+		return Caller{}, ErrNoCredentials
+	}
+	return Caller{Role: role, Actor: s.Actor, FormToken: s.ID}, nil
+}
+
+func permit(r *http.Request, caller Caller, role Role) error {
 	switch {
-	case s == nil:
-		return Caller{}, http.StatusUnauthorized, ErrNoCredentials
-	case s.Role < role:
-		return Caller{}, http.StatusForbidden, ErrRole
-	case changes && subtle.ConstantTimeCompare([]byte(r.PostFormValue(FormToken)), []byte(s.FormToken)) != 1:
-		return Caller{}, http.StatusForbidden, ErrForm
+	case caller.Role < role && caller.Verified:
+		return ErrProxyRole
+	case caller.Role < role:
+		return ErrRole
+	case r.Method == http.MethodGet || r.Method == http.MethodHead:
+		return nil
+	case !validActor(caller.Actor):
+		return ErrNoActor
+	case caller.FormToken == "" || caller.Verified && isJSON(r): // a program: no form can send JSON
+		return nil
+	case subtle.ConstantTimeCompare([]byte(r.PostFormValue(FormToken)), []byte(caller.FormToken)) != 1:
+		return ErrForm
 	}
-	return s.Caller, 0, nil
+	return nil
+}
+
+func isJSON(r *http.Request) bool {
+	kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	return err == nil && kind == "application/json"
 }
 
 func statusOf(err error) int {
-	if errors.Is(err, ErrTooMany) {
+	switch {
+	case errors.Is(err, ErrNoCredentials), errors.Is(err, ErrWrongToken):
+		return http.StatusUnauthorized
+	case errors.Is(err, ErrTooMany):
 		return http.StatusTooManyRequests
+	case errors.Is(err, ErrNoActor), errors.Is(err, ErrProxyName):
+		return http.StatusBadRequest
+	default:
+		return http.StatusForbidden
 	}
-	return http.StatusUnauthorized
 }
 
 // roleOf returns the role of a token. Too many wrong tokens get [ErrTooMany].
 func (a *Auth) roleOf(token string) (Role, error) {
 	hashed := sha256.Sum256([]byte(token))
 	role := RoleNone
-	if a.opts.Read != (Token{}) && subtle.ConstantTimeCompare(hashed[:], a.opts.Read[:]) == 1 {
-		role = RoleRead
-	}
-	if a.opts.Change != (Token{}) && subtle.ConstantTimeCompare(hashed[:], a.opts.Change[:]) == 1 {
-		role = RoleChange
+	for its, known := range a.tokens {
+		if subtle.ConstantTimeCompare(hashed[:], known[:]) == 1 {
+			role = max(role, its)
+		}
 	}
 	switch {
 	case role != RoleNone:
@@ -211,88 +255,11 @@ func validActor(name string) bool {
 	return name != "" && len(name) <= maxActorBytes && !strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f })
 }
 
-// session is the caller's session, nil if there is none.
-func (a *Auth) session(r *http.Request) *session {
-	cookie, err := r.Cookie(a.CookieName(r, sessionCookie))
-	if err != nil {
-		return nil
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	key := sha256.Sum256([]byte(cookie.Value))
-	s := a.sessions[key]
-	if s != nil && !time.Now().Before(s.until) {
-		delete(a.sessions, key)
-		return nil
-	}
-	return s
-}
+// Open reports whether anybody can get in: by a token, or by the proxy's word.
+func (a *Auth) Open() bool { return len(a.tokens) > 0 || a.opts.Proxy.UserHeader != "" }
 
-// SignIn opens a session in the name of actor, or returns an HTTP status and why not. The request must have passed
-// [Auth.SameOrigin].
-func (a *Auth) SignIn(w http.ResponseWriter, r *http.Request, token, actor string) (status int, err error) {
-	actor = strings.TrimSpace(actor)
-	if !validActor(actor) {
-		return http.StatusBadRequest, ErrNoActor
-	}
-	role, err := a.roleOf(strings.TrimSpace(token))
-	if err != nil {
-		return statusOf(err), err
-	}
-	value := rand.Text()
-	a.keep(sha256.Sum256([]byte(value)), &session{Caller{role, actor, rand.Text()}, time.Now().Add(a.opts.SessionTime)})
-	a.SetCookie(w, r, sessionCookie, value, a.opts.SessionTime)
-	return 0, nil
-}
+// HasTokens reports whether anybody can sign in with a token.
+func (a *Auth) HasTokens() bool { return len(a.tokens) > 0 }
 
-// keep adds a session, and drops the oldest if there are too many.
-func (a *Auth) keep(key [sha256.Size]byte, s *session) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for len(a.sessions) >= maxSessions {
-		var oldest [sha256.Size]byte
-		var until time.Time
-		for k, other := range a.sessions {
-			if until.IsZero() || other.until.Before(until) {
-				oldest, until = k, other.until
-			}
-		}
-		delete(a.sessions, oldest)
-	}
-	a.sessions[key] = s
-}
-
-// SignOut ends the caller's session.
-func (a *Auth) SignOut(w http.ResponseWriter, r *http.Request) {
-	if cookie, err := r.Cookie(a.CookieName(r, sessionCookie)); err == nil {
-		a.mu.Lock()
-		delete(a.sessions, sha256.Sum256([]byte(cookie.Value)))
-		a.mu.Unlock()
-	}
-	a.SetCookie(w, r, sessionCookie, "", -time.Second)
-}
-
-// CookieName adds the port, because browsers send a host's cookies to all its ports and two tunnels may lead to two
-// consoles. Over TLS, the prefix keeps other hosts of the domain from setting the cookie.
-func (a *Auth) CookieName(r *http.Request, name string) string {
-	if _, port, err := net.SplitHostPort(r.Host); err == nil {
-		name += "_" + port
-	}
-	if a.opts.Secure {
-		name = "__Host-" + name
-	}
-	return name
-}
-
-// SetCookie sets an HttpOnly cookie; a negative time removes it. SameSite=Lax lets a link in an alert open its page.
-func (a *Auth) SetCookie(w http.ResponseWriter, r *http.Request, name, value string, keep time.Duration) {
-	http.SetCookie(w, &http.Cookie{ //nolint:gosec // Secure where the server has TLS: without it, on a loopback address, no browser would keep the cookie
-		Name: a.CookieName(r, name), Value: value, Path: "/", MaxAge: int(keep.Seconds()),
-		HttpOnly: true, Secure: a.opts.Secure, SameSite: http.SameSiteLaxMode,
-	})
-}
-
-// Open reports whether any token is configured. Without one nobody can sign in.
-func (a *Auth) Open() bool {
-	return a.opts.Read != (Token{}) || a.opts.Change != (Token{})
-}
+// Named reports whether the proxy names the request's caller, who then needs no sign-in.
+func (a *Auth) Named(r *http.Request) bool { return a.opts.Proxy.names(r) }

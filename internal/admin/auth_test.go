@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -17,10 +16,14 @@ const (
 	changeToken = "may-change-too"
 )
 
-func testAuth() *Auth {
-	return NewAuth(AuthOptions{
-		Read: sha256.Sum256([]byte(readToken)), Change: sha256.Sum256([]byte(changeToken)), SessionTime: time.Hour,
-	})
+func testAuth(changes ...func(*AuthOptions)) *Auth {
+	o := AuthOptions{
+		Read: sha256.Sum256([]byte(readToken)), Change: sha256.Sum256([]byte(changeToken)), SessionTime: time.Hour, Store: newStore("drawn once"),
+	}
+	for _, change := range changes {
+		change(&o)
+	}
+	return NewAuth(o)
 }
 
 // request passes a request through Require and returns its status and caller.
@@ -139,38 +142,6 @@ func TestCookiesAreOfOneConsole(t *testing.T) {
 			t.Errorf("at %s: %v, want %s", c.host, cookies, c.want)
 		}
 	}
-}
-
-func TestSessionsEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := testAuth()
-		cookie, _ := signIn(t, a, readToken, "bob")
-		other, _ := signIn(t, a, readToken, "eve")
-		use := func(c *http.Cookie) int {
-			status, _ := request(a, RoleRead, func(r *http.Request) { r.AddCookie(c) }, nil)
-			return status
-		}
-		r := httptest.NewRequest(http.MethodPost, "http://localhost:8642/logout", nil)
-		r.AddCookie(other)
-		a.SignOut(httptest.NewRecorder(), r)
-		if got := use(other); got != 401 {
-			t.Errorf("after the sign-out: %d, want 401", got)
-		}
-		time.Sleep(59 * time.Minute)
-		if got := use(cookie); got != 200 {
-			t.Errorf("within its time: %d, want 200", got)
-		}
-		time.Sleep(2 * time.Minute)
-		if got := use(cookie); got != 401 {
-			t.Errorf("after its time: %d, want 401", got)
-		}
-		for i := range maxSessions + 10 {
-			signIn(t, a, readToken, "user"+strconv.Itoa(i))
-		}
-		if len(a.sessions) > maxSessions {
-			t.Errorf("%d sessions are kept, want at most %d", len(a.sessions), maxSessions)
-		}
-	})
 }
 
 func TestFewWrongTokens(t *testing.T) {

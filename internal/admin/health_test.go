@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -24,6 +25,21 @@ func TestHealthFailsOnlyForStalledJobs(t *testing.T) {
 	} {
 		if status, body, _ := get(t, serve(t, tt.opts), http.MethodGet, "/healthz", ""); status != tt.status || !strings.Contains(body, tt.says) {
 			t.Errorf("%s: %d %q, want %d %q", name, status, body, tt.status, tt.says)
+		}
+	}
+}
+
+// A load balancer must keep the console while services are away and jobs stall.
+func TestServingAsksNobody(t *testing.T) {
+	s := New(Options{
+		Stalled: func() error { return errors.New("stalled") },
+		Checks:  []Check{{Name: "postgres", Run: func(context.Context) error { return errors.New("away") }}},
+	})
+	for path, want := range map[string]int{"/servingz": 200, "/readyz": 503, "/healthz": 503} {
+		w := httptest.NewRecorder()
+		s.http.Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost"+path, nil))
+		if w.Code != want {
+			t.Errorf("%s: %d, want %d", path, w.Code, want)
 		}
 	}
 }

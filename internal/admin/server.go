@@ -37,6 +37,8 @@ type Options struct {
 	AllowRemote bool
 	// AllowedHosts are names in the Host header beside localhost and IP addresses.
 	AllowedHosts []string
+	// Public is where a proxy offers the server. Its host is allowed too.
+	Public Public
 	// CheckTimeout bounds one readiness check; 0 means 2 s.
 	CheckTimeout time.Duration
 	// Stalled says which jobs make no progress, for /healthz; nil: there are no jobs.
@@ -75,14 +77,18 @@ func New(opts Options) *Server {
 	if opts.CheckTimeout <= 0 {
 		opts.CheckTimeout = 2 * time.Second
 	}
+	if opts.Public.given() {
+		opts.AllowedHosts = append(slices.Clip(opts.AllowedHosts), opts.Public.host)
+	}
 	s := &Server{opts: opts, mux: http.NewServeMux(), done: make(chan struct{})}
 	s.mux.HandleFunc("GET /healthz", s.health)
+	s.mux.HandleFunc("GET /servingz", serving)
 	s.mux.Handle("GET /readyz", &readinessHandler{opts: opts})
 	if opts.Metrics != nil {
 		s.mux.Handle("GET /metrics", opts.Metrics)
 	}
 	s.http = &http.Server{
-		Handler:           s.guard(http.MaxBytesHandler(s.mux, maxBodyBytes)),
+		Handler:           s.guard(http.MaxBytesHandler(opts.Public.mount(s.mux), maxBodyBytes)),
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,
@@ -94,13 +100,18 @@ func New(opts Options) *Server {
 }
 
 // health fails only for problems that a restart of the process fixes.
-func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) health(w http.ResponseWriter, r *http.Request) {
 	if s.opts.Stalled != nil {
 		if err := s.opts.Stalled(); err != nil {
 			http.Error(w, "jobs have stalled, so their work is not done: restart the daemon\n"+err.Error(), http.StatusServiceUnavailable)
 			return
 		}
 	}
+	serving(w, r)
+}
+
+// serving tells a load balancer that pages can be served. It asks no service: the console is needed most while one is away.
+func serving(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, _ = w.Write([]byte("ok\n")) // the client may be gone
 }
@@ -175,7 +186,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Cache-Control", "no-store")
 		if !s.isOwnName(r.Host) {
-			http.Error(w, "this name is not served here: use localhost, an IP address or a name of admin.allowed_hosts",
+			http.Error(w, "this name is not served here: use localhost, an IP address, admin.public_url or a name of admin.allowed_hosts",
 				http.StatusMisdirectedRequest)
 			return
 		}

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
 	"net/url"
 	"regexp"
@@ -48,6 +49,7 @@ func (k *checker) admin(a Admin) {
 			k.failf("admin.allowed_hosts", "%q is not a host name without a port", h)
 		}
 	}
+	k.trustedProxy(a.TrustedProxy)
 	if a.Listen != "" {
 		k.listen(a)
 	}
@@ -63,9 +65,53 @@ func (k *checker) listen(a Admin) {
 		k.failf("admin.listen", "%s can be reached from other machines, and metrics need no token: "+
 			"use a loopback address such as 127.0.0.1, or set admin.allow_remote", a.Listen)
 	}
-	if !isLoopback(host) && a.TLSCertFile == "" && a.ReadTokenSHA256+a.ChangeTokenSHA256 != "" {
+	if isLoopback(host) || a.TLSCertFile != "" || a.ReadTokenSHA256+a.ChangeTokenSHA256 == "" {
+		return
+	}
+	if len(a.TrustedProxy.Addresses) == 0 {
 		k.failf("admin.tls_cert_file", "is needed, as tokens would go over the network in the clear: "+
-			"give a certificate, or listen on a loopback address such as 127.0.0.1")
+			"give a certificate, listen on a loopback address such as 127.0.0.1, or name the proxy that ends TLS in admin.trusted_proxy.addresses")
+	} else if public, err := a.Public(); err == nil && (public == nil || public.Scheme != "https") {
+		k.failf("admin.public_url", "must be the proxy's https address, as tokens would otherwise reach the proxy in the clear")
+	}
+}
+
+// Networks returns the proxy's addresses, each as a network.
+func (p TrustedProxy) Networks() ([]netip.Prefix, error) {
+	networks := make([]netip.Prefix, len(p.Addresses))
+	for i, text := range p.Addresses {
+		network, err := netip.ParsePrefix(text)
+		if single, errSingle := netip.ParseAddr(text); errSingle == nil {
+			network, err = single.Unmap().Prefix(single.Unmap().BitLen())
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%q is not an IP address or a network such as 10.0.4.0/28", text)
+		}
+		if network.Bits() == 0 {
+			return nil, fmt.Errorf("%s would trust every machine: name the proxy's own addresses", text)
+		}
+		networks[i] = network
+	}
+	return networks, nil
+}
+
+var headerName = regexp.MustCompile(`^[A-Za-z0-9_-]*$`)
+
+func (k *checker) trustedProxy(p TrustedProxy) {
+	const path = "admin.trusted_proxy."
+	if _, err := p.Networks(); err != nil {
+		k.failf(path+"addresses", "%w", err)
+	}
+	for _, h := range [][2]string{{"user_header", p.UserHeader}, {"role_header", p.RoleHeader}} {
+		if !headerName.MatchString(h[1]) {
+			k.failf(path+h[0], "%q is not the name of a header", h[1])
+		}
+	}
+	switch {
+	case (p.UserHeader == "") != (p.RoleHeader == ""):
+		k.failf(path+"user_header", "and %srole_header belong together: give both or none", path)
+	case p.UserHeader != "" && len(p.Addresses) == 0:
+		k.failf(path+"addresses", "is empty, so user_header would count from nowhere: name the proxy's addresses")
 	}
 }
 

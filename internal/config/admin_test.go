@@ -35,3 +35,28 @@ func TestPublicURL(t *testing.T) {
 		}
 	}
 }
+
+func TestTrustedProxy(t *testing.T) {
+	onAPod := func(a *Admin) {
+		a.Listen, a.AllowRemote, a.ChangeTokenSHA256 = ":8642", true, strings.Repeat("a", 64)
+		a.PublicURL = "https://ops.example.com"
+		a.TrustedProxy = TrustedProxy{Addresses: []string{"10.0.3.7", "fd00::/64"}, UserHeader: "X-User", RoleHeader: "X-Groups"}
+	}
+	for want, change := range map[string]func(*Admin){
+		"":                               func(*Admin) {},
+		"admin.tls_cert_file: is needed": func(a *Admin) { a.TrustedProxy = TrustedProxy{} },
+		"the proxy's https address":      func(a *Admin) { a.PublicURL = "http://ops.example.com" },
+		"is not an IP address":           func(a *Admin) { a.TrustedProxy.Addresses = []string{"nginx"} },
+		"would trust every machine":      func(a *Admin) { a.TrustedProxy.Addresses = []string{"0.0.0.0/0"} },
+		"would count from nowhere":       func(a *Admin) { a.TrustedProxy.Addresses = nil },
+		"belong together":                func(a *Admin) { a.TrustedProxy.RoleHeader = "" },
+		"is not the name of a header":    func(a *Admin) { a.TrustedProxy.UserHeader = "X-User:" },
+	} {
+		c := Default()
+		onAPod(&c.Admin)
+		change(&c.Admin)
+		if err := c.Validate(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+}

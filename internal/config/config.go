@@ -421,12 +421,14 @@ type Reconcile struct {
 	// Most reservations a second that are read one by one; 0: no limit.
 	Rate int `yaml:"rate"`
 	// When the daemon compares the numbers of all scopes, and the members of
-	// those with drift: six cron fields beginning with the second, in UTC, or
-	// @every and a duration; empty: never.
+	// those with drift: six cron fields beginning with the second, or @every and a
+	// duration; empty: never. The fields are in UTC, unless CRON_TZ=zone stands before them.
 	Quick string `yaml:"quick"`
 	// Longest time of such a pass; what was not read by then is incomplete.
 	QuickLimit time.Duration `yaml:"quick_limit"`
-	// When the daemon compares every reservation and order; written like quick.
+	// When the daemon compares every reservation and order; written like quick. The default is
+	// 03:30 UTC, which is 11:30 in Beijing. For 03:30 there, write
+	// "CRON_TZ=Asia/Shanghai 0 30 3 * * *". `reconciler job list` shows the next run in local time.
 	Deep string `yaml:"deep"`
 	// Longest time of such a pass; the next one goes on where it ended.
 	DeepLimit time.Duration `yaml:"deep_limit"`
@@ -446,8 +448,8 @@ type Reconcile struct {
 
 // Purge is when old records are deleted.
 type Purge struct {
-	// When the daemon purges: six cron fields beginning with the second, in UTC;
-	// empty: never. Look at `reconciler purge --plan` before you set it.
+	// When the daemon purges: written like reconcile.quick, so in UTC unless it begins with
+	// CRON_TZ=zone; empty: never. Look at `reconciler purge --plan` before you set it.
 	Schedule string `yaml:"schedule"`
 	// Age at which a claim may be deleted. It must exceed the time for which brokers keep
 	// messages, retries and dead letters, and for which anybody may replay them: a message
@@ -509,7 +511,7 @@ type Admin struct {
 	// one.
 	Listen string `yaml:"listen"`
 	// Whether listen may be an address that other machines reach. Health and
-	// metrics need no token there, and tokens need tls_cert_file.
+	// metrics need no token there, and tokens need tls_cert_file or trusted_proxy.
 	AllowRemote bool `yaml:"allow_remote"`
 	// Address at which people open the console, such as https://ops.example.com/seckill, if
 	// it is behind a proxy. Links, redirects and cookies follow it. Empty: the listen address.
@@ -524,12 +526,30 @@ type Admin struct {
 	ReadTokenSHA256 string `yaml:"read_token_sha256"`
 	// SHA-256 of the token that may change things there too; empty: nobody may.
 	ChangeTokenSHA256 string `yaml:"change_token_sha256"`
-	// How long a browser stays signed in; a restart of the daemon signs it out.
+	// How long a browser stays signed in, on all instances. A new token signs it out.
 	SessionTime time.Duration `yaml:"session_time"`
 	// PEM file of the server's certificate; empty for plain HTTP.
 	TLSCertFile string `yaml:"tls_cert_file"`
 	// PEM file of the certificate's key.
 	TLSKeyFile string `yaml:"tls_key_file"`
+	// The reverse proxy that ends TLS, and may say who is signed in. See docs/console.md.
+	TrustedProxy TrustedProxy `yaml:"trusted_proxy"`
+}
+
+// TrustedProxy is the reverse proxy in front of the console.
+type TrustedProxy struct {
+	// Where its connections come from, such as [10.0.3.7, 10.0.4.0/28]. Unencrypted requests
+	// from these may carry tokens. With user_header, whoever connects from them can be anybody.
+	Addresses []string `yaml:"addresses"`
+	// Header in which it names the person, such as X-Forwarded-User; empty: people sign in
+	// with a token. The proxy must replace this header and role_header in every request.
+	UserHeader string `yaml:"user_header"`
+	// Header with that person's roles or groups, separated by commas, such as X-Forwarded-Groups.
+	RoleHeader string `yaml:"role_header"`
+	// Roles or groups that may read.
+	ReadRoles []string `yaml:"read_roles"`
+	// Roles or groups that may change things too.
+	ChangeRoles []string `yaml:"change_roles"`
 }
 
 // Log is the process's own log, on standard error.

@@ -90,6 +90,7 @@ func Default() Config { //nolint:funlen // one table
 			Listen:       "127.0.0.1:8642",
 			CheckTimeout: 2 * time.Second,
 			SessionTime:  12 * time.Hour,
+			TrustedProxy: TrustedProxy{ReadRoles: []string{"read"}, ChangeRoles: []string{"change"}},
 		},
 		Log:     Log{Level: "info", Format: "text"},
 		Tracing: Tracing{Sample: 1, Timeout: 5 * time.Second},

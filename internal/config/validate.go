@@ -240,7 +240,7 @@ func (k *checker) schedule(path, spec string) {
 		return
 	}
 	if _, err := schedule.ParseSchedule(spec); err != nil {
-		k.failf(path, `%w; write six fields, the second first ("0 30 3 * * *" is 03:30 UTC), or "@every 1h", or "" for never`, err)
+		k.failf(path, `%w; write six fields, the second first ("0 30 3 * * *" is 03:30 UTC, "CRON_TZ=Asia/Shanghai 0 30 3 * * *" is 03:30 in Beijing), or "@every 1h", or "" for never`, err)
 	}
 }
 

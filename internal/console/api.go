@@ -114,14 +114,11 @@ func (c *Console) apiJobs(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	jobs := make([]view.Job, len(rows))
+	jobs := make([]view.ScheduledJob, len(rows))
 	for i, row := range rows {
-		jobs[i] = row.Job
+		jobs[i] = row.ScheduledJob
 	}
-	writeJSON(w, http.StatusOK, struct {
-		Schema int        `json:"schema"`
-		Jobs   []view.Job `json:"jobs"`
-	}{1, jobs})
+	writeJSON(w, http.StatusOK, view.JobList{Schema: 1, Jobs: jobs})
 	return nil
 }
 

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"math"
 	"net/http"
 	"strconv"
 	"strings"
@@ -15,13 +14,13 @@ const auditPage = 100
 
 // auditOf reads one page of the trail, newest first. older is where the next page begins, or 0.
 func (c *Console) auditOf(r *http.Request) (entries []pgstore.AuditRecord, older int64, err error) {
-	before := int64(math.MaxInt64)
+	var before int64
 	if text := r.URL.Query().Get("before"); text != "" {
 		if before, err = strconv.ParseInt(text, 10, 64); err != nil || before <= 0 {
 			return nil, 0, failedWith(http.StatusBadRequest, "before: %q is not the number of an entry", text)
 		}
 	}
-	entries, err = c.Daemon.Postgres.AuditTrail(r.Context(), before, auditPage)
+	entries, err = c.Daemon.Postgres.AuditTrail(r.Context(), pgstore.AuditFilter{Before: before, Limit: auditPage})
 	if len(entries) == auditPage {
 		older = entries[auditPage-1].ID
 	}
@@ -59,9 +58,6 @@ func (c *Console) apiAudit(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, struct {
-		Schema  int          `json:"schema"`
-		Entries []view.Audit `json:"entries"`
-	}{1, view.OfAudit(entries)})
+	writeJSON(w, http.StatusOK, view.OfAudit(entries))
 	return nil
 }

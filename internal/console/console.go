@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/chart"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
 )
 
@@ -61,8 +62,13 @@ func New(o Options) (*Console, error) {
 	return c, nil
 }
 
+// Server takes pages under patterns of [http.ServeMux], as [admin.Server] does.
+type Server interface {
+	Handle(pattern string, h http.Handler)
+}
+
 // Register adds the console's pages to a server.
-func (c *Console) Register(s *admin.Server) {
+func (c *Console) Register(s Server) {
 	open := func(pattern string, h http.HandlerFunc) { s.Handle(pattern, c.secure(c.Auth.SameOrigin(h, c.deny))) }
 	read := func(pattern string, h handler) {
 		s.Handle(pattern, c.secure(c.Auth.Require(admin.RoleRead, c.handle(h), c.deny)))
@@ -107,7 +113,8 @@ const pageLimit = 40 * time.Second
 // handle bounds a request and shows its error.
 func (c *Console) handle(h handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), pageLimit)
+		caller := admin.CallerOf(r.Context())
+		ctx, cancel := context.WithTimeout(pgstore.WithCaller(r.Context(), caller.Actor, caller.Verified), pageLimit)
 		defer cancel()
 		if err := h(w, r.WithContext(ctx)); err != nil {
 			c.fail(w, r, statusOf(err), err)

@@ -60,7 +60,7 @@ func asOperator(t *testing.T) func(*config.Config) {
 // patient raises all time limits and the lease's TTL. These tests check the content of pages, not their speed.
 func patient(c *config.Config) {
 	saletest.Patient(c)
-	c.Lease.TTL = time.Hour
+	c.Lease.TTL, c.Admin.CheckTimeout = time.Hour, stacktest.Patience
 }
 
 func hashed(token string) string {
@@ -77,6 +77,7 @@ type shop struct {
 	db     *pgxpool.Pool // as the superuser
 	base   string        // of the console's addresses
 	ids    []string
+	routes []string // the patterns that the console serves
 
 	operator string // the login of an operator
 }
@@ -142,8 +143,11 @@ func (s *shop) sell(scope reservation.Scope, version, total, buckets int64) sale
 
 func (s *shop) serve(c config.Config) {
 	s.t.Helper()
-	auth, err := console.NewAuth(c.Admin)
+	auth, err := console.NewAuth(c.Admin, s.daemon.Postgres)
 	if err != nil {
+		s.t.Fatal(err)
+	}
+	if err := auth.Prepare(s.t.Context()); err != nil {
 		s.t.Fatal(err)
 	}
 	pages, err := console.New(console.Options{
@@ -153,13 +157,26 @@ func (s *shop) serve(c config.Config) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	server := admin.New(admin.Options{Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
-	pages.Register(server)
+	server := admin.New(admin.Options{Listen: "127.0.0.1:0", Public: auth.Public(), Logger: slog.New(slog.DiscardHandler)})
+	s.routes = nil
+	pages.Register(recording{server, &s.routes})
 	if err := server.Start(s.t.Context()); err != nil {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(func() { _ = server.Stop(context.WithoutCancel(s.t.Context())) })
 	s.base = "http://" + server.Addr()
+}
+
+// recording notes the patterns that it passes on.
+type recording struct {
+	console.Server
+
+	patterns *[]string
+}
+
+func (r recording) Handle(pattern string, h http.Handler) {
+	*r.patterns = append(*r.patterns, pattern)
+	r.Server.Handle(pattern, h)
 }
 
 // scopeOf is the user's bucket.

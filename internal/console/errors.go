@@ -52,6 +52,9 @@ var refusals = []refusal{
 	{one(admin.ErrWrongToken), http.StatusUnauthorized, "token", true},
 	{one(admin.ErrTooMany), http.StatusTooManyRequests, "often", true},
 	{one(admin.ErrRole), http.StatusForbidden, "role", true},
+	{one(admin.ErrProxyRole), http.StatusForbidden, "group", true},
+	{one(admin.ErrProxyName), http.StatusBadRequest, "proxy", true},
+	{one(admin.ErrBypassed), http.StatusForbidden, "bypassed", true},
 	{one(admin.ErrForm), http.StatusForbidden, "form", true},
 	{one(admin.ErrCrossOrigin), http.StatusForbidden, "origin", true},
 	{one(admin.ErrNoActor), http.StatusBadRequest, "name", true},
@@ -167,7 +170,7 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, status int, err e
 		writeJSON(w, status, map[string]any{"schema": 1, "error": err.Error()})
 		return
 	}
-	c.render(w, r, status, "error", map[string]any{"Status": status, "Error": describeError(err), "Ways": waysOn(r, err)})
+	c.render(w, r, status, "error", map[string]any{"Status": status, "Error": describeError(err), "Ways": c.waysOn(r, err)})
 }
 
 // deny refuses a caller without the right token. A browser is sent to the sign-in page.
@@ -185,11 +188,11 @@ func (c *Console) deny(w http.ResponseWriter, r *http.Request, status int, err e
 }
 
 // waysOn returns the links of an error page, the most likely first. A link's text NAME selects the word to_NAME.
-func waysOn(r *http.Request, err error) []link {
+func (c *Console) waysOn(r *http.Request, err error) []link {
 	var ways []link
 	switch section, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/"); {
 	case r.Method == http.MethodPost:
-		ways = []link{{"form", localPath(pageOf(r))}}
+		ways = []link{{"form", localPath(c.pageOf(r))}}
 	case errors.Is(err, errUnits):
 		ways = []link{{"sale", path.Dir(r.URL.EscapedPath()) + "#supply"}}
 	case section == "tasks" || section == "reports":

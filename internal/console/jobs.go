@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -55,12 +56,12 @@ func (c *Console) applyToJob(r *http.Request) error {
 
 // jobRow is a job with what its last run came to.
 type jobRow struct {
-	view.Job
+	view.ScheduledJob
 
 	State  string // scheduled, paused, requested or off
 	Off    string // the setting that keeps it off
 	Result string
-	Next   *time.Time // nil: paused, or another instance works
+	Next   *time.Time // nil: paused, or only the instance that works knows it
 }
 
 func (c *Console) jobRows(ctx context.Context) ([]jobRow, error) {
@@ -71,9 +72,9 @@ func (c *Console) jobRows(ctx context.Context) ([]jobRow, error) {
 	next, settings := c.Daemon.NextRuns(), c.Daemon.Config()
 	rows := make([]jobRow, len(jobs))
 	for i, j := range jobs {
-		rows[i] = jobRow{Job: view.OfJob(j), State: "scheduled", Result: view.Counts(j.LastResult)}
+		rows[i] = jobRow{ScheduledJob: view.OfScheduledJob(j, daemon.NextByClock(settings, j.Name, time.Now())), State: "scheduled", Result: view.Counts(j.LastResult)}
 		if at := next[j.Name]; !j.Paused {
-			rows[i].Next = view.OrNull(at)
+			rows[i].Next = cmp.Or(view.OrNull(at), rows[i].NextRunAt)
 		}
 		switch rows[i].Off, _, _ = strings.Cut(daemon.OffBy(settings, j.Name), " "); {
 		case rows[i].Off != "":

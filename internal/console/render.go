@@ -7,8 +7,8 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
-	"net/url"
 	"path"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -84,7 +84,7 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, nam
 	words := c.translatorOf(r)
 	var body bytes.Buffer
 	err := c.pages[pageKey{name, words.lang}].execute(&body, page{
-		Name: name, Lang: words.lang, Path: pageOf(r), Caller: caller, Mode: c.modeFor(r, caller),
+		Name: name, Lang: words.lang, Path: c.pageOf(r), Caller: caller, Mode: c.modeFor(r, caller),
 		Now: time.Now().UTC(), Changes: caller.Role >= admin.RoleChange, Done: c.takeDone(w, r, words), Data: data,
 	})
 	if err != nil {
@@ -97,19 +97,26 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, nam
 	h.Set("Content-Language", string(words.lang))
 	h.Add("Vary", "Accept-Language, Cookie")
 	w.WriteHeader(status)
-	_, _ = w.Write(body.Bytes()) // the client may be gone
+	_, _ = w.Write(linkUnder(c.Auth.Public().Path(), body.Bytes())) // the client may be gone
+}
+
+// ownLink matches the beginning of every link to a path of ours. Text cannot look like it, since its quotes are escaped.
+var ownLink = regexp.MustCompile(`(\s(?:href|src|action|formaction)=")/`)
+
+// linkUnder puts the public path before the links of a page. Templates and handlers thus know only the console's own paths.
+func linkUnder(public string, page []byte) []byte {
+	if public == "" {
+		return page
+	}
+	return ownLink.ReplaceAll(page, []byte("${1}"+public+"/"))
 }
 
 // pageOf returns the page to come back to: this one, or the one whose form was posted.
-func pageOf(r *http.Request) string {
+func (c *Console) pageOf(r *http.Request) string {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
 		return r.URL.RequestURI()
 	}
-	from, err := url.Parse(r.Referer())
-	if err != nil || from.Host != r.Host {
-		return "/"
-	}
-	return from.RequestURI()
+	return c.Auth.Public().Referrer(r)
 }
 
 // seeOther redirects after a change. The next page shows the confirmation named by done.

@@ -11,14 +11,21 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 )
 
-// NewAuth builds the access rules from the settings.
-func NewAuth(c config.Admin) (*admin.Auth, error) {
+// NewAuth builds the access rules from the settings. store lets all instances take the same sessions.
+func NewAuth(c config.Admin, store admin.SessionStore) (*admin.Auth, error) {
 	read, errRead := parseToken("admin.read_token_sha256", c.ReadTokenSHA256)
 	change, errChange := parseToken("admin.change_token_sha256", c.ChangeTokenSHA256)
-	if err := errors.Join(errRead, errChange); err != nil {
+	public, errPublic := c.Public()
+	p := c.TrustedProxy
+	networks, errProxy := p.Networks()
+	if err := errors.Join(errRead, errChange, errPublic, errProxy); err != nil {
 		return nil, err
 	}
-	return admin.NewAuth(admin.AuthOptions{Read: read, Change: change, SessionTime: c.SessionTime, Secure: c.TLSCertFile != ""}), nil
+	return admin.NewAuth(admin.AuthOptions{
+		Read: read, Change: change, SessionTime: c.SessionTime, Secure: c.TLSCertFile != "", Public: admin.PublicAt(public),
+		Proxy: admin.Proxy{Addresses: networks, UserHeader: p.UserHeader, RoleHeader: p.RoleHeader, ReadRoles: p.ReadRoles, ChangeRoles: p.ChangeRoles},
+		Store: store, Patience: c.CheckTimeout,
+	}), nil
 }
 
 func parseToken(path, text string) (admin.Token, error) {
@@ -33,7 +40,12 @@ func parseToken(path, text string) (admin.Token, error) {
 }
 
 func (c *Console) loginPage(w http.ResponseWriter, r *http.Request) {
-	c.render(w, r, http.StatusOK, "login", map[string]any{"Next": localPath(r.URL.Query().Get("next")), "Open": c.Auth.Open()})
+	next := localPath(r.URL.Query().Get("next"))
+	if c.Auth.Named(r) {
+		http.Redirect(w, r, next, http.StatusSeeOther) //nolint:gosec // localPath leads nowhere else
+		return
+	}
+	c.render(w, r, http.StatusOK, "login", map[string]any{"Next": next, "Auth": c.Auth})
 }
 
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
@@ -41,7 +53,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	status, err := c.Auth.SignIn(w, r, r.PostFormValue("token"), r.PostFormValue("actor"))
 	if err != nil {
 		c.noteWrongToken(r, err)
-		c.render(w, r, status, "login", map[string]any{"Next": next, "Open": c.Auth.Open(), "Error": describeError(err), "Actor": r.PostFormValue("actor")})
+		c.render(w, r, status, "login", map[string]any{"Next": next, "Auth": c.Auth, "Error": describeError(err), "Actor": r.PostFormValue("actor")})
 		return
 	}
 	c.Log.Info("somebody signed in to the console", "actor", strings.TrimSpace(r.PostFormValue("actor")), "from", r.RemoteAddr)
@@ -56,14 +68,16 @@ func (c *Console) noteWrongToken(r *http.Request, err error) {
 }
 
 func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
-	c.Auth.SignOut(w, r)
+	if err := c.Auth.SignOut(w, r); err != nil {
+		c.Log.Warn("a browser has signed out, but the other instances were not told: they take a copy of its cookie until admin.session_time has passed or the token is replaced", "error", err)
+	}
 	http.Redirect(w, r, "/login", http.StatusSeeOther)
 }
 
 // language remembers the language that a person chose.
 func (c *Console) language(w http.ResponseWriter, r *http.Request) {
-	http.SetCookie(w, &http.Cookie{ //nolint:gosec // a preference, for every console of the host; there may be no TLS
-		Name: languageCookie, Value: r.PostFormValue("language"), Path: "/", MaxAge: int((365 * 24 * time.Hour).Seconds()),
+	http.SetCookie(w, &http.Cookie{ //nolint:gosec // a preference; there may be no TLS
+		Name: languageCookie, Value: r.PostFormValue("language"), Path: c.Auth.CookiePath(), MaxAge: int((365 * 24 * time.Hour).Seconds()),
 		HttpOnly: true, SameSite: http.SameSiteLaxMode,
 	})
 	http.Redirect(w, r, localPath(r.PostFormValue("next")), http.StatusSeeOther) //nolint:gosec // localPath leads nowhere else

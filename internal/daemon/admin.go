@@ -17,10 +17,14 @@ func (d *Daemon) adminServer(state *leaseState) (*admin.Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	public, err := c.Public()
+	if err != nil {
+		return nil, fmt.Errorf("admin.public_url: %w", err)
+	}
 	server := admin.New(admin.Options{
 		TLS: encryption, Listen: c.Listen, AllowRemote: c.AllowRemote, AllowedHosts: c.AllowedHosts, CheckTimeout: c.CheckTimeout,
 		Lease: state.get, Mode: func(ctx context.Context) string { return d.Mode(ctx).Mode() }, Metrics: d.metrics.Handler(), Logger: d.log,
-		Stalled: d.Stalled,
+		Stalled: d.Stalled, Public: admin.PublicAt(public),
 		Checks: []admin.Check{
 			{Name: "redis", Run: d.PingRedis},
 			{Name: "postgres", Run: d.Postgres.Ping},

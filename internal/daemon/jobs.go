@@ -57,6 +57,13 @@ func OffBy(c config.Config, job string) string {
 	}
 }
 
+// NextByClock returns when the settings let a job run next. It is the zero time for a job that is off or runs at
+// intervals, since only the working instance knows when those are due.
+func NextByClock(c config.Config, job string, now time.Time) time.Time {
+	specs := map[string]string{JobReconcileQuick: c.Reconcile.Quick, JobReconcileDeep: c.Reconcile.Deep, JobPurge: c.Purge.Schedule}
+	return schedule.NextByClock(specs[job], now)
+}
+
 // ListJobs lists all jobs by name, including those that have never run.
 func ListJobs(ctx context.Context, store *pgstore.Store) ([]pgstore.Job, error) {
 	jobs, err := store.Jobs(ctx)

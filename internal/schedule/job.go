@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	_ "time/tzdata" // CRON_TZ and TZ must work where there are no zone files, as in the image
 
 	"github.com/robfig/cron/v3"
 )
@@ -141,8 +142,18 @@ func (e every) Next(t time.Time) time.Time { return t.Add(time.Duration(e)) }
 
 var parser = cron.NewParser(cron.Second | cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor)
 
+// NextByClock returns the first time after now that a schedule names, or the zero time if it names no times of day.
+func NextByClock(spec string, now time.Time) time.Time {
+	s, err := ParseSchedule(spec)
+	if fields, ok := s.(*cron.SpecSchedule); err == nil && ok {
+		return fields.Next(now.UTC())
+	}
+	return time.Time{}
+}
+
 // ParseSchedule reads "@every <duration>" (of 10 ms or more), a descriptor such
-// as "@hourly", or six cron fields beginning with the second.
+// as "@hourly", or six cron fields beginning with the second. They are in UTC,
+// unless "CRON_TZ=<zone> " stands before them.
 func ParseSchedule(spec string) (cron.Schedule, error) {
 	if text, ok := strings.CutPrefix(spec, "@every "); ok {
 		pause, err := time.ParseDuration(strings.TrimSpace(text))

@@ -40,6 +40,27 @@ func OfJob(j pgstore.Job) Job {
 	return v
 }
 
+// ScheduledJob is a job with its next run.
+type ScheduledJob struct {
+	Job
+
+	NextRunAt *time.Time `json:"next_run_at"` // null if it is paused or off, or runs at intervals
+}
+
+// OfScheduledJob adds when the job's schedule says that it runs. next may be the zero time.
+func OfScheduledJob(j pgstore.Job, next time.Time) ScheduledJob {
+	if j.Paused {
+		next = time.Time{}
+	}
+	return ScheduledJob{OfJob(j), OrNull(next)}
+}
+
+// JobList is a list of jobs in JSON.
+type JobList struct {
+	Schema int            `json:"schema"`
+	Jobs   []ScheduledJob `json:"jobs"`
+}
+
 // Counts writes a result's counts that are not zero, such as "released=3 seen=10".
 func Counts(result json.RawMessage) string {
 	var values map[string]any

@@ -1,9 +1,12 @@
 package pgstore
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"math"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -36,21 +39,67 @@ type AuditRecord struct {
 	Detail json.RawMessage
 
 	Actor, Action, Scope, Subject, Reason string // as in [AuditEntry]
+
+	verified *bool // nil unless it came through the console
 }
 
-// AuditTrail lists the newest entries whose id is below before.
-func (s *Store) AuditTrail(ctx context.Context, before int64, limit int) ([]AuditRecord, error) {
+// verifiedKey is the entry of [AuditRecord.Detail] that says whether the console's caller was verified.
+const verifiedKey = "actor_verified"
+
+// Verified reports whether the trusted proxy gave the actor's name.
+func (r AuditRecord) Verified() bool { return r.verified != nil && *r.verified }
+
+// SelfNamed reports whether the actor's name rests only on the actor's word. The daemon's own entries do not count,
+// but those of a caller of the console who takes its name do.
+func (r AuditRecord) SelfNamed() bool {
+	if r.verified != nil {
+		return !*r.verified
+	}
+	return r.Actor != "reconciler" && r.Actor != controlActor
+}
+
+type callerKey struct{}
+
+type caller struct {
+	actor    string
+	verified bool
+}
+
+// WithCaller notes in all entries that are written for actor under the context whether that name was verified.
+func WithCaller(ctx context.Context, actor string, verified bool) context.Context {
+	return context.WithValue(ctx, callerKey{}, caller{actor, verified})
+}
+
+// AuditFilter selects entries. Its zero values select all, except for Limit.
+type AuditFilter struct {
+	Before                    int64 // an id
+	Since                     time.Time
+	Actor, Action, ActivityID string
+	Limit                     int
+}
+
+// AuditTrail lists the newest of the selected entries.
+func (s *Store) AuditTrail(ctx context.Context, f AuditFilter) ([]AuditRecord, error) {
 	return collect(ctx, s, "read the audit trail", func(row pgx.CollectableRow) (AuditRecord, error) {
 		var r AuditRecord
-		err := row.Scan(&r.ID, &r.At, &r.Login, &r.Actor, &r.Action, &r.Scope, &r.Subject, &r.Reason, &r.Detail)
+		err := row.Scan(&r.ID, &r.At, &r.Login, &r.Actor, &r.Action, &r.Scope, &r.Subject, &r.Reason, &r.Detail, &r.verified)
 		r.At = r.At.UTC()
 		return r, err
-	}, `SELECT id, at, login, actor, action, scope, subject, reason, detail FROM seckill.audit_log
-	    WHERE id < $1 ORDER BY id DESC LIMIT $2`, before, limit)
+	}, `SELECT id, at, login, actor, action, scope, subject, reason, detail, detail -> '`+verifiedKey+`' = 'true' FROM seckill.audit_log
+	    WHERE id < $1 AND at >= $2 AND $3 IN ('', actor) AND $4 IN ('', action) AND ($5 = '' OR starts_with(scope, 'a:' || $5 || ':'))
+	    ORDER BY id DESC LIMIT $6`, cmp.Or(f.Before, math.MaxInt64), f.Since, f.Actor, f.Action, f.ActivityID, f.Limit)
 }
 
 func addAudit(ctx context.Context, tx pgx.Tx, entries ...AuditEntry) error {
-	encoded, err := encodeJSON(append([]AuditEntry{}, entries...))
+	entries = append([]AuditEntry{}, entries...)
+	by, known := ctx.Value(callerKey{}).(caller)
+	for i, e := range entries {
+		if known && e.Actor == by.actor {
+			entries[i].Detail = map[string]any{verifiedKey: by.verified}
+			maps.Copy(entries[i].Detail, e.Detail)
+		}
+	}
+	encoded, err := encodeJSON(entries)
 	if err != nil {
 		return fmt.Errorf("encode %d audit entries: %w", len(entries), err)
 	}

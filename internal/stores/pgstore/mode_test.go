@@ -113,6 +113,9 @@ var free = []string{
 	// History that the daemon trims itself.
 	"DeleteRuns", "DriftFoundOutsideRoutine", "ExpiredRoutineRuns", "NoteSampleRound", "ClaimsKeptByLastPurge",
 
+	// Sessions of the console.
+	"EndSession", "SessionEnded", "SessionSecret",
+
 	// Queues of RocketMQ.
 	"ExpectedQueues", "ForgetBroker", "ForgottenBrokers", "RecordQueues",
 

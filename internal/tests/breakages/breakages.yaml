@@ -220,10 +220,24 @@
 
 - name: take a form without its token
   file: internal/admin/auth.go
-  find: case changes && subtle
-  replace: case false && subtle
+  find: case subtle.ConstantTimeCompare([]byte(r.PostFormValue
+  replace: case false && subtle.ConstantTimeCompare([]byte(r.PostFormValue
   package: internal/admin
   test: TestRequire
+
+- name: believe a user's header from any address
+  file: internal/admin/proxy.go
+  find: r.Header.Get(p.UserHeader) != "" && p.sent(r)
+  replace: r.Header.Get(p.UserHeader) != ""
+  package: internal/admin
+  test: TestOnlyTheProxyNamesPeople
+
+- name: sign sessions without the token's hash
+  file: internal/admin/session.go
+  find: s.derive(ctx, "session", token.String())
+  replace: s.derive(ctx, "session", token.String()[:0])
+  package: internal/admin
+  test: TestSessionsAreShared
 
 - name: show secrets
   file: internal/config/show.go
