@@ -11,8 +11,8 @@
 # One of: observe, act.
 mode: observe
 
-# Language of the commands' explanations and of the webhook. LANG has no effect, since
-# scripts read the output.
+# Language of the commands' explanations, of calls and of the webhook. LANG has no effect,
+# since scripts read the output.
 # One of: en, zh-Hans.
 language: en
 
@@ -361,9 +361,51 @@ reconcile:
   # look at; empty for none. It must exist.
   report_dir: ""
 
-# Announces new tasks.
+# Who is told when the headline gets worse, a halt begins or a task opens. See docs/calls.md.
 notify:
-  # New tasks and halts are posted to it; see docs/operations.md.
+  # Pause between two looks at the headline. A call goes out at the third look that finds a
+  # trouble, and the trouble is over after twelve looks without it, or more if it flaps.
+  every: 5s
+  # A custom robot of a DingTalk group.
+  dingtalk:
+    # The address that the chat service shows for it, with its token; empty: no calls.
+    # Instead of it, url_file may name a file that holds it.
+    # A running daemon follows that file.
+    url: ""
+    # Key of the signature, if the robot's security settings demand one.
+    # Instead of it, secret_file may name a file that holds it.
+    # A running daemon follows that file.
+    secret: ""
+  # A custom bot of a Feishu or Lark group.
+  feishu:
+    # The address that the chat service shows for it, with its token; empty: no calls.
+    # Instead of it, url_file may name a file that holds it.
+    # A running daemon follows that file.
+    url: ""
+    # Key of the signature, if the robot's security settings demand one.
+    # Instead of it, secret_file may name a file that holds it.
+    # A running daemon follows that file.
+    secret: ""
+  # A robot of a WeCom group.
+  wecom:
+    # The address that the chat service shows for it, with its token; empty: no calls.
+    # Instead of it, url_file may name a file that holds it.
+    # A running daemon follows that file.
+    url: ""
+  # An incoming webhook of Slack.
+  slack:
+    # The address that the chat service shows for it, with its token; empty: no calls.
+    # Instead of it, url_file may name a file that holds it.
+    # A running daemon follows that file.
+    url: ""
+  # Prometheus's Alertmanager, which passes calls on to mail, PagerDuty and others.
+  alertmanager:
+    # Its address, such as http://alertmanager:9093, with user:password@ if it wants a login;
+    # empty: no calls.
+    # Instead of it, url_file may name a file that holds it.
+    # A running daemon follows that file.
+    url: ""
+  # A program of your own. New tasks and halts are posted to it as JSON.
   webhook:
     # Where to post to, http or https; empty: nowhere. Redirects are refused, and
     # no proxy is used.
@@ -374,6 +416,9 @@ notify:
     # Instead of it, secret_file may name a file that holds it.
     # A running daemon follows that file.
     secret: ""
+    # opened: each new task and halt. all: also their ends, and changes of the headline.
+    # One of: opened, all.
+    events: opened
     # Time that one request may take.
     timeout: 5s
     # Pause between two looks for new tasks.
@@ -477,6 +522,7 @@ observe:
 tracing:
   # Address of an OTLP/HTTP collector, such as http://127.0.0.1:4318; empty
   # for no traces. Without a path, /v1/traces is added.
+  # Instead of it, endpoint_file may name a file that holds it.
   endpoint: ""
   # Value of the Authorization header at the collector; empty for none.
   # Instead of it, authorization_file may name a file that holds it.

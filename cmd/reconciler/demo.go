@@ -53,7 +53,7 @@ Exit status: 0 every promise was kept, 2 one was broken, 1 the demo itself faile
 		report, err := demo.Run(cmd.Context(), o)
 		err = errors.Join(err, report.Save(o.Dir))
 		printErr := out.print(report, func() error {
-			return out.line("%s\nreport: %s", report.Text(isTerminal(a.stdout) && !plain), filepath.Join(o.Dir, "report.md"))
+			return out.line("%s\nreport: %s", styled(report.Text(isTerminal(a.stdout) && !plain)), filepath.Join(o.Dir, "report.md"))
 		})
 		if err := errors.Join(err, printErr); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/texts/tabular"
 )
 
 func newDoctor(a *app) *cobra.Command {
@@ -99,13 +100,15 @@ func printDetails(out *result, report doctor.Report, all bool) error {
 // columnWidth is how wide a column of prose gets.
 const columnWidth = 60
 
-func wrapped(s string) string { return text.WrapSoft(strings.ReplaceAll(s, "\n", " "), columnWidth) }
+func wrapped(s string) styled {
+	return styled(text.WrapSoft(tabular.Printable(oneLine(s)), columnWidth))
+}
 
 // paint colours a state, on terminals only.
-func paint(s doctor.State, coloured bool) string {
+func paint(s doctor.State, coloured bool) styled {
 	colour := map[doctor.State]text.Color{doctor.OK: text.FgGreen, doctor.Warning: text.FgYellow, doctor.Broken: text.FgRed}[s]
 	if !coloured {
-		return string(s)
+		return styled(s)
 	}
-	return text.Colors{colour}.EscapeSeq() + string(s) + text.Reset.EscapeSeq()
+	return styled(text.Colors{colour}.EscapeSeq() + string(s) + text.Reset.EscapeSeq())
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/texts/tabular"
 )
 
 // Exit statuses.
@@ -60,7 +61,7 @@ func errorMessage(err error) string {
 	if err == nil {
 		return ""
 	}
-	return strings.ReplaceAll(err.Error(), "\n", "\n  ")
+	return strings.ReplaceAll(tabular.PrintableLines(err.Error()), "\n", "\n  ")
 }
 
 // isUnreachable reports whether a dependency could not be reached or timed out. A refusal does not count: a wrong

@@ -64,15 +64,31 @@ func (a *app) sheet() *tabular.Sheet { return &tabular.Sheet{Language: a.languag
 // oneLine joins the lines of an error or a reason.
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// table writes rows below a header, or the text none if there are no rows.
+// styled is a text whose colours or line ends are our own, and meant.
+type styled string
+
+// table writes rows below a header, or the text none if there are no rows. No cell can end its row.
 func (r *result) table(none string, header table.Row, rows []table.Row) error {
 	if len(rows) == 0 {
 		return r.line("%s", none)
 	}
-	return r.line("%s", tabular.Render(header, rows))
+	for _, row := range rows {
+		for i, cell := range row {
+			if text, ok := cell.(string); ok {
+				row[i] = tabular.Printable(text)
+			}
+		}
+	}
+	return r.line("%s", styled(tabular.Render(header, rows)))
 }
 
+// line writes a line. Strings among the arguments cannot move the terminal's cursor.
 func (r *result) line(format string, args ...any) error {
+	for i, arg := range args {
+		if text, ok := arg.(string); ok {
+			args[i] = tabular.PrintableLines(text)
+		}
+	}
 	if _, err := fmt.Fprintf(r.a.stdout, format+"\n", args...); err != nil {
 		return fmt.Errorf("write the result: %w", err)
 	}

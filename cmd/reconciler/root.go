@@ -62,6 +62,7 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 		newTask(a),
 		newJob(a),
 		newAudit(a),
+		newNotify(a),
 		newBroker(a),
 		newPostgres(a),
 		newDoctor(a),

@@ -34,7 +34,7 @@ func printStatus(out *result, s inspect.Status, all bool) error {
 		if isTerminal(out.a.stdout) && os.Getenv("NO_COLOR") == "" {
 			first = text.Colors{text.Bold, levelColours[s.Headline.Level]}.Sprint(first)
 		}
-		return out.line("%s\n%s", first, sheet)
+		return out.line("%s\n%s", styled(first), sheet)
 	})
 }
 

@@ -12,6 +12,8 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 	"golang.org/x/term"
+
+	"github.com/seckill/reconciler/internal/texts/tabular"
 )
 
 func isTerminal(stream any) bool {
@@ -21,12 +23,12 @@ func isTerminal(stream any) bool {
 
 // sayf writes a line to standard error.
 func (a *app) sayf(format string, args ...any) {
-	fmt.Fprintf(a.stderr, format+"\n", args...)
+	fmt.Fprintln(a.stderr, tabular.PrintableLines(fmt.Sprintf(format, args...)))
 }
 
 func (a *app) warn(warnings ...string) {
 	for _, w := range warnings {
-		fmt.Fprintf(a.stderr, "warning: %s\n", w)
+		a.sayf("warning: %s", w)
 	}
 }
 

@@ -58,8 +58,8 @@ type Config struct {
 	// orders. act: drive every stuck reservation to ORDER_CREATED or RELEASED.
 	Mode string `yaml:"mode" oneof:"observe act"`
 
-	// Language of the commands' explanations and of the webhook. LANG has no effect, since
-	// scripts read the output.
+	// Language of the commands' explanations, of calls and of the webhook. LANG has no effect,
+	// since scripts read the output.
 	Language string `yaml:"language" oneof:"en zh-Hans"`
 
 	// The servers that hold the reservations.
@@ -95,7 +95,7 @@ type Config struct {
 	// Compares the stock in Redis with the orders in PostgreSQL.
 	Reconcile Reconcile `yaml:"reconcile"`
 
-	// Announces new tasks.
+	// Who is told when the headline gets worse, a halt begins or a task opens. See docs/calls.md.
 	Notify Notify `yaml:"notify"`
 
 	// Deletes old records. An age of 0 keeps them for ever. In mode observe, claims and
@@ -470,11 +470,53 @@ type Purge struct {
 	Batch int `yaml:"batch"`
 }
 
-// Notify is where new tasks are announced.
+// Notify is where people are told.
 type Notify struct {
-	// New tasks and halts are posted to it; see docs/operations.md.
+	// Pause between two looks at the headline. A call goes out at the third look that finds a
+	// trouble, and the trouble is over after twelve looks without it, or more if it flaps.
+	Every time.Duration `yaml:"every"`
+	// A custom robot of a DingTalk group.
+	DingTalk SignedRobot `yaml:"dingtalk"`
+	// A custom bot of a Feishu or Lark group.
+	Feishu SignedRobot `yaml:"feishu"`
+	// A robot of a WeCom group.
+	WeCom Robot `yaml:"wecom"`
+	// An incoming webhook of Slack.
+	Slack Robot `yaml:"slack"`
+	// Prometheus's Alertmanager, which passes calls on to mail, PagerDuty and others.
+	Alertmanager Alertmanager `yaml:"alertmanager"`
+	// A program of your own. New tasks and halts are posted to it as JSON.
 	Webhook Webhook `yaml:"webhook"`
 }
+
+// Robot posts into the group of a chat service.
+type Robot struct {
+	// The address that the chat service shows for it, with its token; empty: no calls.
+	URL     string     `yaml:"url" secret:"text"`
+	URLFile SecretFile `yaml:"-"`
+}
+
+// SignedRobot is a [Robot] whose service can demand a signature.
+type SignedRobot struct {
+	Robot `yaml:",inline"`
+	// Key of the signature, if the robot's security settings demand one.
+	Secret     string     `yaml:"secret" secret:"text"`
+	SecretFile SecretFile `yaml:"-"`
+}
+
+// Alertmanager takes calls as alerts.
+type Alertmanager struct {
+	// Its address, such as http://alertmanager:9093, with user:password@ if it wants a login;
+	// empty: no calls.
+	URL     string     `yaml:"url" secret:"text"`
+	URLFile SecretFile `yaml:"-"`
+}
+
+// The values of notify.webhook.events.
+const (
+	EventsOpened = "opened"
+	EventsAll    = "all"
+)
 
 // Webhook is an HTTP endpoint that is told of new tasks.
 type Webhook struct {
@@ -485,6 +527,8 @@ type Webhook struct {
 	// Key of the signature, of at least 16 characters.
 	Secret     string     `yaml:"secret" secret:"text"`
 	SecretFile SecretFile `yaml:"-"`
+	// opened: each new task and halt. all: also their ends, and changes of the headline.
+	Events string `yaml:"events" oneof:"opened all"`
 	// Time that one request may take.
 	Timeout time.Duration `yaml:"timeout"`
 	// Pause between two looks for new tasks.
@@ -571,7 +615,7 @@ type UserIDs struct {
 type Tracing struct {
 	// Address of an OTLP/HTTP collector, such as http://127.0.0.1:4318; empty
 	// for no traces. Without a path, /v1/traces is added.
-	Endpoint string `yaml:"endpoint"`
+	Endpoint string `yaml:"endpoint" secret:"address"`
 	// Value of the Authorization header at the collector; empty for none.
 	Authorization string `yaml:"authorization" secret:"text"`
 	// Part of the runs that are traced, from 0 to 1.

@@ -79,7 +79,7 @@ func Default() Config { //nolint:funlen // one table
 			Quick: "0 * * * * *", QuickLimit: 50 * time.Second, Deep: "0 30 3 * * *", DeepLimit: 6 * time.Hour,
 			Repair: RepairAuto, MaxRepairs: 1000, Retention: 7 * 24 * time.Hour,
 		},
-		Notify: Notify{Webhook: Webhook{Timeout: 5 * time.Second, Every: 5 * time.Second}},
+		Notify: Notify{Every: 5 * time.Second, Webhook: Webhook{Events: EventsOpened, Timeout: 5 * time.Second, Every: 5 * time.Second}},
 		Purge: Purge{
 			ClaimsAfter: 30 * 24 * time.Hour, TasksAfter: 90 * 24 * time.Hour, TransfersAfter: 30 * 24 * time.Hour,
 			JobsAfter: 30 * 24 * time.Hour, SamplesAfter: 7 * 24 * time.Hour, Batch: 1000,

@@ -35,6 +35,7 @@ const (
 	public           secrecy = ""
 	secretText       secrecy = "text"       // all of it
 	secretConnection secrecy = "connection" // the passwords in a connection string
+	secretAddress    secrecy = "address"    // the login and the query of a URL
 )
 
 func (f field) env() string { return envName(f.path) }

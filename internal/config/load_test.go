@@ -298,7 +298,11 @@ func TestNoSecretIsShown(t *testing.T) {
 			"RECONCILER_ROCKETMQ_SECRET_KEY=" + secret, "RECONCILER_OBSERVE_USER_HASH_KEY=" + secret,
 			"RECONCILER_REDIS_SENTINEL_MASTER=m", "RECONCILER_REDIS_SENTINEL_PASSWORD=" + secret,
 			"RECONCILER_NOTIFY_WEBHOOK_URL=https://hooks.example/hunter2", "RECONCILER_NOTIFY_WEBHOOK_SECRET=" + secret + secret,
-			"RECONCILER_TRACING_ENDPOINT=https://traces.example", "RECONCILER_TRACING_AUTHORIZATION=" + secret,
+			"RECONCILER_NOTIFY_DINGTALK_URL=https://ding.example/?access_token=hunter2", "RECONCILER_NOTIFY_DINGTALK_SECRET=" + secret,
+			"RECONCILER_NOTIFY_FEISHU_URL=https://feishu.example/hunter2", "RECONCILER_NOTIFY_FEISHU_SECRET=" + secret,
+			"RECONCILER_NOTIFY_WECOM_URL=https://wecom.example/?key=hunter2", "RECONCILER_NOTIFY_SLACK_URL=https://slack.example/hunter2",
+			"RECONCILER_NOTIFY_ALERTMANAGER_URL=https://u:hunter2@alerts.example",
+			"RECONCILER_TRACING_ENDPOINT=https://hunter2:hunter2@traces.example/v1/traces?key=hunter2", "RECONCILER_TRACING_AUTHORIZATION=" + secret,
 		}
 		l, err := Load(Options{Search: noFile, Environ: environ})
 		if err != nil {

@@ -55,6 +55,8 @@ func (s secrecy) mask(value string) string {
 		return value
 	case s == secretText:
 		return masked
+	case s == secretAddress:
+		return maskAddress(value)
 	default:
 		return maskConnection(strings.TrimSpace(value))
 	}
@@ -70,6 +72,22 @@ func maskConnection(text string) string {
 		return masked
 	}
 	return passwordWord.ReplaceAllString(text, "${1}"+masked)
+}
+
+// maskAddress hides the whole login and query, since a token may stand in the place of a user or under any name.
+func maskAddress(text string) string {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.Fragment != "" || strings.Contains(u.Path+u.RawQuery, "@") {
+		return masked
+	}
+	shown := u.Host + u.EscapedPath()
+	if u.User != nil {
+		shown = masked + "@" + shown
+	}
+	if u.RawQuery != "" {
+		shown += "?" + masked
+	}
+	return u.Scheme + "://" + shown
 }
 
 func maskURL(text string) string {

@@ -48,7 +48,7 @@ func (c Config) Validate() error {
 	k.rebalance(c.Rebalance)
 	k.returns(c)
 	k.reconcile(c.Reconcile)
-	k.webhook(c.Notify.Webhook)
+	k.notify(c.Notify)
 	k.admin(c.Admin)
 	if c.Lease.TTL < minLeaseTTL {
 		k.failf("lease.ttl", "%s is below %s", FormatDuration(c.Lease.TTL), minLeaseTTL)
@@ -241,23 +241,6 @@ func (k *checker) schedule(path, spec string) {
 	}
 	if _, err := schedule.ParseSchedule(spec); err != nil {
 		k.failf(path, `%w; write six fields, the second first ("0 30 3 * * *" is 03:30 UTC, "CRON_TZ=Asia/Shanghai 0 30 3 * * *" is 03:30 in Beijing), or "@every 1h", or "" for never`, err)
-	}
-}
-
-// minSecret is the shortest signing key.
-const minSecret = 16
-
-func (k *checker) webhook(w Webhook) {
-	k.positive("notify.webhook.timeout", w.Timeout)
-	k.interval("notify.webhook.every", w.Every)
-	switch u, err := url.Parse(w.URL); {
-	case w.URL == "" && w.Secret == "":
-	case w.URL == "":
-		k.failf("notify.webhook.url", "is not set, but notify.webhook.secret is")
-	case err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "":
-		k.failf("notify.webhook.url", "is not a URL of the form https://host/path")
-	case len(w.Secret) < minSecret:
-		k.failf("notify.webhook.secret", "is shorter than %d characters: the receiver checks the signature with it", minSecret)
 	}
 }
 

@@ -24,10 +24,7 @@ import (
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/controls"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
-	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/scanner"
 )
 
@@ -55,12 +52,14 @@ type Daemon struct {
 	metrics    *telemetry.Metrics
 	supervisor Supervisor
 	pages      func(*Daemon, *admin.Server) error
-	notifier   *notify.Notifier // nil without a webhook
+	webhook    *notify.Webhook // nil without one
+	caller     *notify.Caller  // nil without a channel
 
 	reloading  sync.Mutex                         // guards live
 	live       config.Config                      // cfg with the reloaded settings
 	working    atomic.Pointer[schedule.Scheduler] // while the lease is held
 	firstLease sync.Once
+	heldLast   atomic.Bool // it has held the lease, and has seen no other holder since
 
 	helplessLimit time.Duration
 	stepDowns     int // in a row, without a time of work between them
@@ -102,7 +101,7 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 		return nil, err
 	}
 	d.wireWorkers()
-	d.notifier = d.newNotifier()
+	d.webhook, d.caller = d.newWebhook(), d.newCaller()
 	return d, nil
 }
 
@@ -165,18 +164,4 @@ func (d *Daemon) Approver() *approval.Approver {
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.Evidence, Policy: c.Policy(), Settle: c.Reconcile.Settle,
 		Gate: d.gate, Controls: d.fencer.Controls,
 	}
-}
-
-// newNotifier returns nil without a webhook.
-func (d *Daemon) newNotifier() *notify.Notifier {
-	w := d.cfg.Notify.Webhook
-	if w.URL == "" {
-		return nil
-	}
-	return notify.New(notify.Options{
-		URL: w.URL, URLFile: w.URLFile, Secret: w.Secret, SecretFile: w.SecretFile,
-		Timeout: w.Timeout, Every: w.Every, Tasks: d.comparing.Postgres,
-		Halts: append([]string{reservation.TaskReturnStorm, reservation.TaskFenceNotReady}, pgstore.HaltKinds...),
-		Log:   d.log, Delivered: d.metrics.WebhookAnswered, Language: texts.Language(d.cfg.Language),
-	})
 }

@@ -36,6 +36,7 @@ func (d *Daemon) leaseOptions(ctx context.Context, wait bool) pgstore.LeaseOptio
 		URL: d.cfg.Postgres.CurrentURL(), Holder: holder(), Wait: wait,
 		TTL: d.cfg.Lease.TTL, ConnectTimeout: d.cfg.Postgres.ConnectTimeout,
 		Standby: func(holder pgstore.LeaseHolder) {
+			d.heldLast.Store(false)
 			d.log.Info("standing by: another instance holds the lease", "holder", holder.Holder, "since", holder.AcquiredAt)
 			d.supervisor.Ready(fmt.Sprintf("standing by, mode %s: %s holds the lease", d.Mode(ctx).Mode(), holder.Holder))
 		},

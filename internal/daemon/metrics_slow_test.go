@@ -31,6 +31,7 @@ func TestSlowEveryMetric(t *testing.T) {
 	s, address := observedSale(t, stack, func(c *config.Config) {
 		c.Notify.Webhook.URL = hook.URL
 		c.Notify.Webhook.Every = time.Second
+		c.Notify.Slack.URL, c.Notify.Every = hook.URL, time.Second
 		c.Returns.Enabled = true
 	})
 	if err := stack.Cluster().BePatient(t.Context()); err != nil {

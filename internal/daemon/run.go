@@ -38,6 +38,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 			}
 		}()
 	}
+	defer d.startCalls(ctx)()
 	d.log.Info("waiting for the lease", "mode", d.cfg.Mode)
 	d.supervisor.Status("waiting for the lease")
 	logged := &rate.Sometimes{Interval: logInterval}
@@ -56,6 +57,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 		}
 		logged = &rate.Sometimes{Interval: logInterval} // the next outage is logged at once
 		state.set(admin.LeaseHeld)
+		d.heldLast.Store(true)
 		now := d.Mode(ctx).Mode()
 		d.log.Info("holding the lease: working", "mode", now)
 		d.supervisor.Ready("working, mode " + now)
@@ -128,8 +130,8 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, stopped fu
 	journaling, stopJournal := context.WithCancel(context.WithoutCancel(ctx)) // the last runs end after ctx
 	background.Go(func() { journal.write(journaling) })
 	background.Go(func() { d.runRequested(work, scheduler, gate) })
-	if d.notifier != nil {
-		background.Go(func() { d.notifier.Run(work) })
+	if d.webhook != nil {
+		background.Go(func() { d.webhook.Run(work) })
 	}
 	gaveUp := make(chan error, 1)
 	background.Go(func() { gaveUp <- d.awaitHelpless(work) })

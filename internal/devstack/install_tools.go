@@ -66,6 +66,27 @@ func (in *Installer) EnsureAxe(ctx context.Context) (script []byte, err error) {
 	return script, nil
 }
 
+// alertmanager is Debian's name for the package, its program and its service.
+const alertmanager = "prometheus-alertmanager"
+
+// EnsureAlertmanager finds Debian's Alertmanager, and installs it if it is missing. Unpacking it is not enough: it reads its
+// templates from a fixed place.
+func (in *Installer) EnsureAlertmanager(ctx context.Context) (path string, err error) {
+	err = in.locked(ctx, func() error {
+		if onPath(alertmanager)() {
+			return nil
+		}
+		if err := in.aptInstall(ctx, []string{alertmanager}); err != nil {
+			return fmt.Errorf("install Alertmanager: %w (to do it by hand: sudo apt-get install %s)", err, alertmanager)
+		}
+		return in.keepFromBoot(ctx, []string{alertmanager})
+	})
+	if err != nil {
+		return "", err
+	}
+	return exec.LookPath(alertmanager)
+}
+
 // EnsureCompiler installs the C compiler that Go's race detector needs, if it is missing.
 func (in *Installer) EnsureCompiler(ctx context.Context) error {
 	if onPath("gcc")() && exists("/usr/include/stdlib.h") {

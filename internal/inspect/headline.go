@@ -24,6 +24,8 @@ type Headline struct {
 	Stopped []Stopped `json:"-"`
 	Todo    []Problem `json:"-"` // the most urgent first
 
+	PostgresAway bool `json:"-"` // so tasks and halts are unknown
+
 	Sales map[reservation.VersionID]string `json:"-"` // the status of each version, such as SaleSelling
 }
 
@@ -56,6 +58,7 @@ func (f *facts) headline() Headline {
 	sales := f.sales()
 	todo := f.problems(sales)
 	h := Headline{Level: Good, Selling: f.selling(sales), Money: f.money(todo), Next: next(todo), Stopped: sales.stopped, Todo: todo, Sales: sales.status}
+	h.PostgresAway = f.postgresAway
 	for _, line := range h.Lines() {
 		if h.Level != Bad && line.Level != Good {
 			h.Level = line.Level

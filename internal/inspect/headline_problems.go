@@ -28,6 +28,7 @@ type Problem struct {
 	stops       bool // it keeps a sale from selling
 	paused      bool // it is just a pause
 	needsPause  bool // its repair pauses the sale
+	silent      bool // it is shown, and calls nobody
 }
 
 // urgency orders problems. An outage comes first, because no other repair works without the service.
@@ -39,7 +40,7 @@ func (f *facts) problems(s sales) []Problem {
 	all := append(f.outages(), f.openTasks()...)
 	for _, v := range f.unregistered {
 		p := ofKind(reservation.TaskUnregisteredScope, texts.About{Scope: v.Scope(0).Tag()}, false)
-		p.Title, p.version, p.count = in(p.Title, v), v, 1
+		p.Title, p.version, p.count, p.silent = in(p.Title, v), v, 1, true
 		all = append(all, p)
 	}
 	for _, live := range s.problems {
@@ -120,6 +121,7 @@ func (f *facts) openTasks() []Problem {
 		about := t.About()
 		p := ofKind(t.Kind, about, paused[t.Scope])
 		p.Path, p.Command, p.count = "/tasks/"+about.Task, "reconciler task show "+about.Task, max(t.Count, 1)
+		p.silent = !t.CallsSomebody()
 		if scope, err := reservation.ParseTag(t.Scope); err == nil {
 			p.version = scope.VersionID()
 			p.Title = in(p.Title, p.version)

@@ -42,6 +42,7 @@ type Metrics struct {
 	invariant   *prometheus.GaugeVec
 	deviation   *prometheus.GaugeVec
 	deliveries  *prometheus.CounterVec
+	calls       *prometheus.CounterVec
 	heldBack    *prometheus.CounterVec
 	returned    *prometheus.CounterVec
 	holding     *prometheus.GaugeVec
@@ -75,6 +76,7 @@ func NewMetrics(version string) *Metrics {
 	m.invariant = gauge("stock_invariant_deviation", "Units by which initial differs from available + reserved, over all scopes, as last compared.")
 	m.deviation = gauge("stock_count_deviation", "Units by which reserved differs from reservations and orders, over all scopes, as last compared.")
 	m.deliveries = counter("webhook_requests_total", "Requests to the webhook by how they ended.", "result")
+	m.calls = counter("calls_total", "Attempts to call a channel, by how they ended.", "channel", "result")
 	m.heldBack = counter("redis_held_back_seconds_total", "Time that round trips to Redis waited, in sum, because buyers were busy on their node.")
 	m.returned = counter("returns_total", "Units of cancelled orders that this instance put on sale again.")
 	m.holding = gauge("cancelled_orders_holding_stock", "Cancelled orders that still hold a unit, in versions that are on sale.")
@@ -85,7 +87,7 @@ func NewMetrics(version string) *Metrics {
 
 	m.registry.MustRegister(
 		m.runs, m.duration, m.lastSuccess, m.items, m.backlog, m.oldestAge, m.skipped, m.halted, m.acting, m.decisions,
-		m.pending, m.pendingAge, m.expired, m.expiredAge, m.compared, m.findings, m.invariant, m.deviation, m.deliveries, m.heldBack, m.returned, m.holding, build,
+		m.pending, m.pendingAge, m.expired, m.expiredAge, m.compared, m.findings, m.invariant, m.deviation, m.deliveries, m.calls, m.heldBack, m.returned, m.holding, build,
 		m.evidence.queries, m.evidence.failures, m.evidence.complete, m.lease.held, m.lease.since, m.lease.losses, m.board,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
@@ -196,6 +198,11 @@ func (m *Metrics) SetDeviation(invariant, count int64) {
 
 // WebhookAnswered counts a request to the webhook.
 func (m *Metrics) WebhookAnswered(result string) { m.deliveries.WithLabelValues(result).Inc() }
+
+// CallAnswered counts an attempt to call a channel.
+func (m *Metrics) CallAnswered(channel, result string) {
+	m.calls.WithLabelValues(channel, result).Inc()
+}
 
 // HeldBack counts a wait for the limiter.
 func (m *Metrics) HeldBack(wait time.Duration) { m.heldBack.WithLabelValues().Add(wait.Seconds()) }

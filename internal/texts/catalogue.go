@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"embed"
 	"fmt"
+	"regexp"
 	"sync"
 
 	"go.yaml.in/yaml/v3"
@@ -75,3 +76,17 @@ func Field(name string) Text { return names()["field."+name].text() }
 
 // Label translates a table's header or label. One that labels.yaml lacks stays English.
 func Label(english string) Text { return Text{english, cmp.Or(labels()[english], english)} }
+
+// Uses reports whether a word with dots, such as the name of a setting, stands in the catalogue.
+func Uses(word string) bool { return dottedWords()[word] }
+
+var dottedWords = sync.OnceValue(func() map[string]bool {
+	words, dotted := map[string]bool{}, regexp.MustCompile(`[\w-]+(\.[\w-]+)+`)
+	for _, name := range []string{"kinds", "causes", "phrases"} {
+		content, _ := files.ReadFile("catalogue/" + name + ".yaml") // embedded
+		for _, word := range dotted.FindAllString(string(content), -1) {
+			words[word] = true
+		}
+	}
+	return words
+})

@@ -9,12 +9,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
 type oneTask struct{}
 
-func (oneTask) UnresolvedIDs(context.Context, int) ([]int64, error) { return []int64{1}, nil }
+func (oneTask) UnresolvedIDs(context.Context, int, ...string) ([]int64, error) {
+	return []int64{1}, nil
+}
 
 func (oneTask) TasksOf(_ context.Context, ids []int64) ([]pgstore.Task, error) {
 	return []pgstore.Task{{ID: 1, Kind: "dead_letter"}}[:len(ids)], nil
@@ -36,8 +39,8 @@ func TestReceiverHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		results := map[string]int{}
-		n := New(Options{
-			URL: "http://receiver.invalid/t0ken", Timeout: 10 * time.Second, Every: time.Second, Tasks: oneTask{},
+		n := NewWebhook(WebhookOptions{
+			Settings: config.Webhook{URL: "http://receiver.invalid/t0ken", Timeout: 10 * time.Second, Every: time.Second}, Tasks: oneTask{},
 			Log: slog.New(slog.NewTextHandler(&log, nil)), Delivered: func(result string) { results[result]++ },
 		})
 		n.client.Transport = hangsUntil(time.Now().Add(time.Minute))

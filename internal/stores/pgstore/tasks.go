@@ -136,6 +136,11 @@ type TaskAge struct {
 	Oldest time.Duration
 }
 
+// CallsSomebody is false for a task that is only listed. It agrees with the condition callsSomebody.
+func (t Task) CallsSomebody() bool {
+	return t.Cause != reservation.CauseDiscovered || len(t.Sample) > 0
+}
+
 // callsSomebody leaves out the tasks that merely name a sale of the shop's own tool: a shop may register only some of
 // its sales. If an import was tried, the sample says why it failed.
 const callsSomebody = `NOT (cause = '` + reservation.CauseDiscovered + `' AND cardinality(sample) = 0)`
@@ -152,10 +157,10 @@ func (s *Store) TaskAges(ctx context.Context) ([]TaskAge, error) {
 		FROM seckill.manual_task WHERE state IN ('open', 'approved') GROUP BY kind ORDER BY kind`)
 }
 
-// UnresolvedIDs lists the unresolved tasks that call somebody, the oldest first.
-func (s *Store) UnresolvedIDs(ctx context.Context, limit int) ([]int64, error) {
+// UnresolvedIDs lists the unresolved tasks that call somebody: those of the given kinds first, and then the oldest.
+func (s *Store) UnresolvedIDs(ctx context.Context, limit int, first ...string) ([]int64, error) {
 	return collect(ctx, s, "list unresolved tasks", pgx.RowTo[int64],
-		`SELECT id FROM seckill.manual_task WHERE state IN ('open', 'approved') AND `+callsSomebody+` ORDER BY id LIMIT $1`, limit)
+		`SELECT id FROM seckill.manual_task WHERE state IN ('open', 'approved') AND `+callsSomebody+` ORDER BY kind = ANY ($2) DESC, id LIMIT $1`, limit, first)
 }
 
 // TasksOf returns those of the tasks that are unresolved, by id.

@@ -247,11 +247,25 @@
   test: TestNoSecretIsShown
 
 - name: sign the webhook without the secret
-  file: internal/daemon/notify/notify.go
+  file: internal/daemon/notify/webhook_event.go
   find: hmac.New(sha256.New, []byte(secret))
   replace: hmac.New(sha256.New, nil)
   package: internal/daemon/notify
   test: TestSignKnownAnswer
+
+- name: take a chat service's refusal for a delivery
+  file: internal/daemon/notify/answer.go
+  find: return code != nil && *code != 0
+  replace: return false
+  package: internal/daemon/notify
+  test: TestARefusalWithStatus200IsNoDelivery
+
+- name: say that a halt is over because PostgreSQL is away
+  file: internal/daemon/notify/watch.go
+  find: "case r.Headline.PostgresAway:"
+  replace: "case false:"
+  package: internal/daemon/notify
+  test: TestWhenACallGoesOut
 
 - name: ship a Redis user that may not announce released units
   file: deploy/redis/users.acl

@@ -152,6 +152,30 @@ todo.none:
 todo.first:
   en: 'Next: {step}'
   zh: 下一步：{step}
+call.worse:
+  en: The flash sale needs you.
+  zh: 秒杀需要人工处理。
+call.better:
+  en: Part of the trouble is over.
+  zh: 部分问题已恢复。
+call.over:
+  en: The trouble is over.
+  zh: 问题已恢复。
+call.halt:
+  en: 'Halt: {what}.'
+  zh: 熔断：{what}。
+call.halt_over:
+  en: 'Halt lifted: {what}.'
+  zh: 熔断已解除：{what}。
+call.more:
+  en: And {n} more.
+  zh: 另有 {n} 项。
+call.test:
+  en: This is a test from `reconciler notify test`. Calls about the flash sale will arrive here.
+  zh: 这是 `reconciler notify test` 发出的测试消息。秒杀的告警会发到这里。
+call.sender:
+  en: Sent by {instance}. `reconciler status` says more.
+  zh: 来自 {instance}。详情见 `reconciler status`。
 problem.away:
   en: '{service} cannot be read'
   zh: '{service} 无法访问'

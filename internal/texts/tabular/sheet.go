@@ -79,3 +79,13 @@ func Printable(text string) string {
 		return '\uFFFD'
 	}, text)
 }
+
+// PrintableLines is [Printable] for a text whose line ends and tabs are meant.
+func PrintableLines(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsGraphic(r) || r == '\n' || r == '\t' {
+			return r
+		}
+		return '\uFFFD'
+	}, text)
+}

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon/notify"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -122,10 +123,10 @@ func (o *office) report(kinds ...string) {
 }
 
 // run notifies until the test or stop ends it.
-func (o *office) run(url string, tasks notify.Tasks, change ...func(*notify.Options)) (stop func()) {
-	options := notify.Options{
-		URL: url, Secret: secret, Timeout: time.Minute, Every: 20 * time.Millisecond, Tasks: tasks,
-		Halts: []string{reservation.TaskReleaseStorm}, Log: slog.New(slog.NewTextHandler(&o.log, nil)),
+func (o *office) run(url string, tasks notify.Tasks, change ...func(*notify.WebhookOptions)) (stop func()) {
+	options := notify.WebhookOptions{
+		Settings: config.Webhook{URL: url, Secret: secret, Timeout: time.Minute, Every: 20 * time.Millisecond}, Tasks: tasks,
+		Log:        slog.New(slog.NewTextHandler(&o.log, nil)),
 		BackoffMin: 20 * time.Millisecond, BackoffMax: 100 * time.Millisecond,
 		Delivered: func(result string) {
 			if result == "delivered" {
@@ -138,7 +139,7 @@ func (o *office) run(url string, tasks notify.Tasks, change ...func(*notify.Opti
 	}
 	ctx, cancel := context.WithCancel(o.t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { notify.New(options).Run(ctx) })
+	running.Go(func() { notify.NewWebhook(options).Run(ctx) })
 	stop = func() { cancel(); running.Wait() }
 	o.t.Cleanup(stop)
 	return stop
@@ -170,9 +171,9 @@ type watched struct {
 	looks atomic.Int64
 }
 
-func (w *watched) UnresolvedIDs(ctx context.Context, limit int) ([]int64, error) {
+func (w *watched) UnresolvedIDs(ctx context.Context, limit int, first ...string) ([]int64, error) {
 	w.looks.Add(1)
-	return w.Tasks.UnresolvedIDs(ctx, limit)
+	return w.Tasks.UnresolvedIDs(ctx, limit, first...)
 }
 
 // While the daemon runs, each task is posted once, however it changes. A new task of the same kind is posted
@@ -297,7 +298,7 @@ func TestNobodyThere(t *testing.T) {
 	t.Parallel()
 	o := newOffice(t)
 	var failed atomic.Int64
-	stop := o.run("http://"+stacktest.DeadAddr(t)+"/hook?token=t0ken", o.store, func(o *notify.Options) {
+	stop := o.run("http://"+stacktest.DeadAddr(t)+"/hook?token=t0ken", o.store, func(o *notify.WebhookOptions) {
 		o.Delivered = func(result string) {
 			if result == "failed" {
 				failed.Add(1)
@@ -323,11 +324,70 @@ func TestEventsCarryAdvice(t *testing.T) {
 	o.report("invariant_broken")
 	for lang, title := range map[texts.Language]string{"": "The stock numbers do not add up", texts.Chinese: "库存账目不平"} {
 		r := newReceiver(t, nil)
-		stop := o.run(r.server.URL, o.store, func(o *notify.Options) { o.Language = lang })
+		stop := o.run(r.server.URL, o.store, func(o *notify.WebhookOptions) { o.Language = lang })
 		eventually(t, r.takes("task_opened invariant_broken"))
 		stop()
 		if a := r.taken[0].Advice; a.Title != title || !strings.Contains(a.Steps[0], "scope pause --activity 1 --sku 2 --version 3 --bucket 0") {
 			t.Errorf("in %q: %+v", lang, a)
+		}
+	}
+}
+
+func TestHaltsArePostedFirst(t *testing.T) {
+	t.Parallel()
+	o := newOffice(t)
+	r := newReceiver(t, nil)
+	o.report("dead_letter")
+	o.report(reservation.TaskReleaseStorm)
+	stop := o.run(r.server.URL, o.store)
+	eventually(t, r.takes("halt_opened release_storm", "task_opened dead_letter"))
+	stop()
+	if first := r.taken[0].Event; first != notify.EventHalt {
+		t.Errorf("%s came first", first)
+	}
+}
+
+// The end of a task reaches only a receiver that has asked for all events.
+func TestEndsArePostedOnRequest(t *testing.T) {
+	t.Parallel()
+	o := newOffice(t)
+	plain, all := newReceiver(t, nil), newReceiver(t, nil)
+	o.report("dead_letter", reservation.TaskReleaseStorm)
+	o.run(plain.server.URL, o.store)
+	o.run(all.server.URL, o.store, func(o *notify.WebhookOptions) { o.Settings.Events = config.EventsAll })
+	eventually(t, plain.takes("halt_opened release_storm", "task_opened dead_letter"))
+	eventually(t, all.takes("halt_opened release_storm", "task_opened dead_letter"))
+	for id := range int64(2) {
+		if err := o.store.ResolveTask(t.Context(), id+1, "alice", "test"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	o.report("orphan_member")
+	eventually(t, all.takes("halt_closed release_storm", "halt_opened release_storm", "task_closed dead_letter", "task_opened dead_letter", "task_opened orphan_member"))
+	eventually(t, plain.takes("halt_opened release_storm", "task_opened dead_letter", "task_opened orphan_member"))
+}
+
+// Receivers may rely on 2xx ending the attempts. But if the receiver is a chat service, nobody has read the post.
+func TestAChatServiceBehindTheWebhookIsWarnedOf(t *testing.T) {
+	t.Parallel()
+	for answer, warnings := range map[string]int{
+		`{"errcode":40035,"errmsg":"missing msgtype"}`: 1, `{"code":19002,"data":{},"msg":"params error"}`: 1,
+		`{"errcode":0}`: 0, `{"code":200,"msg":"ok"}`: 0, `{"code":1}`: 0, "ok": 0,
+	} {
+		o := newOffice(t)
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, answer) }))
+		t.Cleanup(server.Close)
+		o.report("dead_letter", "orphan_member")
+		stop := o.run(server.URL, o.store)
+		eventually(t, func() error {
+			if got := o.delivered.Load(); got != 2 {
+				return fmt.Errorf("%d of 2 delivered", got)
+			}
+			return nil
+		})
+		stop()
+		if log := o.log.String(); strings.Count(log, "level=WARN") != warnings {
+			t.Errorf("after %s, the log is:\n%s", answer, log)
 		}
 	}
 }

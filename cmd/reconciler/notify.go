@@ -1,0 +1,67 @@
+package main
+
+import (
+	"errors"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/cobra"
+
+	"github.com/seckill/reconciler/internal/daemon/notify"
+)
+
+func newNotify(a *app) *cobra.Command {
+	cmd := group("notify", "Try the channels through which the daemon calls people",
+		`The daemon calls DingTalk, Feishu, WeCom, Slack, Alertmanager or a webhook when the
+headline gets worse or a halt begins. See docs/calls.md.`,
+		newNotifyTest(a))
+	cmd.Example = "  reconciler notify test"
+	return cmd
+}
+
+func newNotifyTest(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "test",
+		Short: "Send one message to each channel, and show the answer",
+		Long: `Sends one test message to each channel that is set under notify. It needs no daemon
+and none of the three services. The exit status is 1 if a channel refuses or none is
+set, and 3 if one cannot be reached.`,
+		Example: "  reconciler notify test",
+		Args:    args(),
+	}
+	out := outputFlag(a, cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		loaded, err := a.settings(cmd)
+		if err != nil {
+			return err
+		}
+		answers := notify.Test(cmd.Context(), loaded.Config)
+		if len(answers) == 0 {
+			return errors.New("no channel is set, so nobody is called: set the url of notify.dingtalk, notify.feishu, notify.wecom, " +
+				"notify.slack, notify.alertmanager or notify.webhook (docs/calls.md)")
+		}
+		return printAnswers(out, answers)
+	}
+	return cmd
+}
+
+func printAnswers(out *result, answers []notify.Answer) error {
+	var rows []table.Row
+	results := map[string]bool{}
+	for _, a := range answers {
+		rows, results[a.Result] = append(rows, table.Row{a.Channel, a.Result, a.String()}), true
+	}
+	err := out.print(struct {
+		Schema   int             `json:"schema"`
+		Channels []notify.Answer `json:"channels"`
+	}{1, answers}, func() error { return out.table("", table.Row{"CHANNEL", "RESULT", "ANSWER"}, rows) })
+	switch {
+	case err != nil:
+		return err
+	case results[notify.Refused]:
+		return errors.New("a channel refused the message, so its calls reach nobody: compare its url and secret with what the service shows (docs/calls.md)")
+	case results[notify.Failed]:
+		return &verdict{exitIncomplete, errors.New("a channel cannot be reached, so its calls reach nobody: check its url, and the way there from this machine")}
+	default:
+		return nil
+	}
+}

@@ -1,0 +1,69 @@
+package daemon
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/internal/daemon/notify"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// newWebhook returns nil if none is set.
+func (d *Daemon) newWebhook() *notify.Webhook {
+	if d.cfg.Notify.Webhook.URL == "" {
+		return nil
+	}
+	return notify.NewWebhook(notify.WebhookOptions{
+		Settings: d.cfg.Notify.Webhook, Language: texts.Language(d.cfg.Language), Tasks: d.comparing.Postgres,
+		Log: d.log, Delivered: d.metrics.WebhookAnswered,
+	})
+}
+
+func (d *Daemon) newCaller() *notify.Caller {
+	return notify.NewCaller(notify.CallerOptions{
+		Config: d.cfg, Read: d.Headline, OnDuty: d.heldLast.Load, Log: d.log, Answered: d.metrics.CallAnswered,
+	})
+}
+
+// startCalls runs the caller apart from the lease, which is lost just when a call is needed most: without PostgreSQL.
+func (d *Daemon) startCalls(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	if d.caller != nil {
+		running.Go(func() { d.caller.Run(ctx) })
+	}
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// headlinePatience is how long each step of [Daemon.Headline] waits for a service.
+const headlinePatience = 10 * time.Second
+
+// Headline reads the headline of the whole installation. A service that is away is part of the answer.
+func (d *Daemon) Headline(ctx context.Context) inspect.Headline {
+	from := inspect.Sources{Redis: d.Redis}
+	asking, cancel := context.WithTimeout(ctx, headlinePatience)
+	defer cancel()
+	var asked sync.WaitGroup
+	asked.Go(func() {
+		health, _ := d.Evidence.Probe(asking) // its error is about PostgreSQL
+		from.RocketMQErr = health.Err()
+	})
+	scopes, _, err := d.Monitor.LiveScopes(asking)
+	if from.Scopes = scopes; err == nil {
+		from.Postgres, from.Mode = d.Postgres, d.Mode(asking)
+	}
+	reading, cancel := context.WithTimeout(ctx, headlinePatience)
+	defer cancel()
+	from.Snapshots = d.Redis.Snapshots(reading, pgstore.ScopesOf(scopes))
+	asked.Wait()
+
+	judging, cancel := context.WithTimeout(ctx, headlinePatience)
+	defer cancel()
+	return inspect.ReadHeadline(judging, from)
+}

@@ -1,0 +1,87 @@
+package notify
+
+import (
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+const (
+	// Alertmanager keeps alerts in memory only, and ends those that are not sent again.
+	alertRefresh  = 30 * time.Second
+	alertLifetime = 10 * time.Minute // it outlasts a restart of the daemon
+	// testLifetime outlasts the usual group_wait, before which an alert that has ended is dropped.
+	testLifetime = 2 * time.Minute
+
+	alertsPath = "/api/v2/alerts"
+)
+
+type alert struct {
+	Labels       map[string]string `json:"labels"`
+	Annotations  map[string]string `json:"annotations"`
+	StartsAt     time.Time         `json:"startsAt"`
+	EndsAt       time.Time         `json:"endsAt"`
+	GeneratorURL string            `json:"generatorURL,omitempty"`
+}
+
+// https://prometheus.io/docs/alerting/latest/alerts_api
+func alertmanager(to config.Alertmanager) channel {
+	return channel{
+		name: "alertmanager", client: newClient(callTimeout, nil), refresh: alertRefresh,
+		write: func(c call) request {
+			address := to.URLFile.Current(to.URL)
+			if u, err := url.Parse(address); err == nil && !strings.HasSuffix(u.Path, alertsPath) {
+				address = u.JoinPath(alertsPath).String()
+			}
+			return request{url: address, body: encode(c.alerts(time.Now()))}
+		},
+		refuses: func(_ call, answer codes) bool { return answer.ofChatService() },
+	}
+}
+
+// alerts are the troubles that last, and those that have ended since the last call.
+func (c call) alerts(now time.Time) []alert {
+	if c.test {
+		return []alert{c.alert(map[string]string{"alertname": "SeckillTest", "severity": "warning"}, c.lines()[0], nil, now, now.Add(testLifetime))}
+	}
+	all := c.alertsOf(c.before, now)
+	maps.Copy(all, c.alertsOf(c.situation, now.Add(alertLifetime)))
+	return slices.AppendSeq([]alert{}, maps.Values(all))
+}
+
+// alertsOf has one alert for each trouble, by its labels. No label names the instance, so two that call make one alert.
+func (s sender) alertsOf(in situation, end time.Time) map[string]alert {
+	all := map[string]alert{}
+	var lines []string
+	for _, line := range in.headline.Lines() {
+		lines = append(lines, plain(texts.Sentences(line.Short, line.Detail).In(s.language)))
+	}
+	for _, r := range in.troubles {
+		labels := map[string]string{"alertname": "SeckillNeedsYou", "severity": "warning", "trouble": plain(r.Key)}
+		if r.Halt {
+			labels["alertname"] = "SeckillHalt"
+		}
+		if r.Halt || in.level == inspect.Bad {
+			labels["severity"] = "critical"
+		}
+		if r.Key != badKey {
+			all[fmt.Sprint(labels)] = s.alert(labels, r.Title.In(s.language), lines, r.since, end)
+		}
+	}
+	return all
+}
+
+func (s sender) alert(labels map[string]string, summary string, lines []string, start, end time.Time) alert {
+	if s.console != "" {
+		labels["console"] = s.console // tells installations apart
+	}
+	annotations := map[string]string{"summary": cut(plain(summary), chatLength), "description": cut(strings.Join(lines, "\n"), chatLength)}
+	return alert{Labels: labels, Annotations: annotations, StartsAt: start, EndsAt: end, GeneratorURL: s.link()}
+}

@@ -1,0 +1,106 @@
+package notify
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// call is what one channel is told: the situation, and how it differs from the last one that the channel took.
+type call struct {
+	situation
+	sender
+
+	before situation
+	test   bool
+}
+
+// sender is what all calls of an instance share.
+type sender struct {
+	language texts.Language
+	console  string // admin.public_url, without a slash at its end
+	host     string
+}
+
+func senderOf(c config.Config) sender {
+	s := sender{language: texts.Language(c.Language)}
+	if u, err := c.Admin.Public(); err == nil && u != nil {
+		s.console = u.String()
+	}
+	s.host, _ = os.Hostname() // a call is of use without it
+	return s
+}
+
+func testCall(c config.Config) call {
+	return call{situation: situation{level: inspect.Good, changedAt: time.Now()}, sender: senderOf(c), test: true}
+}
+
+// only returns the troubles of s that other lacks.
+func (s situation) only(other situation) []record {
+	return slices.DeleteFunc(slices.Clone(s.troubles), func(r record) bool { return other.has(r.Key) })
+}
+
+func (c call) worse() bool { return len(c.only(c.before)) > 0 }
+
+// news is false if merely one of several warnings has gone.
+func (c call) news() bool {
+	return c.worse() || c.level != c.before.level ||
+		slices.ContainsFunc(c.before.only(c.situation), func(r record) bool { return r.Halt || r.Outage })
+}
+
+// namedTroubles is how many troubles of one sort a call names.
+const namedTroubles = 3
+
+// lines are what has changed, the halts, and the three lines of the headline.
+func (c call) lines() []string {
+	if c.test {
+		return []string{texts.Say("call.test").In(c.language)}
+	}
+	said := []texts.Text{texts.Say("call.better")}
+	if c.worse() {
+		said[0] = texts.Say("call.worse")
+	} else if c.level == inspect.Good {
+		said[0] = texts.Say("call.over")
+	}
+	var halts, lifted, others, three []texts.Text
+	for _, line := range c.headline.Lines() {
+		three = append(three, texts.Sentences(line.Short, line.Detail))
+	}
+	for _, r := range c.only(c.before) {
+		if r.Halt {
+			halts = append(halts, texts.Say("call.halt", "what", r.Title))
+		} else if !strings.Contains(texts.Sentences(three...).EN, r.Title.EN) { // the three lines name only the worst
+			others = append(others, texts.Say("sentence", "text", r.Title))
+		}
+	}
+	for _, r := range c.before.only(c.situation) {
+		if r.Halt {
+			lifted = append(lifted, texts.Say("call.halt_over", "what", r.Title))
+		}
+	}
+	var lines []string
+	for _, text := range slices.Concat(said, few(halts), few(lifted), three, few(others)) {
+		lines = append(lines, text.In(c.language))
+	}
+	return lines
+}
+
+func few(all []texts.Text) []texts.Text {
+	if more := len(all) - namedTroubles; more > 0 {
+		return append(all[:namedTroubles], texts.Say("call.more", "n", more))
+	}
+	return all
+}
+
+// link leads to the console's overview, which has the same headline. It is empty without admin.public_url.
+func (s sender) link() string {
+	if s.console == "" {
+		return ""
+	}
+	return s.console + "/"
+}

@@ -1,0 +1,148 @@
+package notify
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/inspect"
+)
+
+const (
+	warnInterval  = 10 * time.Minute // for a receiver that keeps failing
+	shortestRetry = 2 * time.Second
+	longestRetry  = time.Minute
+	// longestRetryAfter bounds the wait that a receiver may ask for.
+	longestRetryAfter = 10 * time.Minute
+)
+
+// CallerOptions configure a [Caller].
+type CallerOptions struct {
+	Config config.Config
+	// Read reads the headline.
+	Read func(context.Context) inspect.Headline
+	// OnDuty reports whether this instance is the one to call. One that no longer is still tells the end of what it has told.
+	OnDuty func() bool
+	Log    *slog.Logger
+	// Answered counts the attempts: [Delivered], [Refused] or [Failed].
+	Answered func(channel, result string)
+}
+
+// Caller watches the headline, and calls the channels.
+//
+// It keeps no queue. Each channel is told the difference between the last situation that it took and the present one, so
+// a channel that is slow or away gets one message that is true, and holds up no other.
+type Caller struct {
+	o        CallerOptions
+	channels []channel
+	read     func(context.Context) reading
+	now      atomic.Pointer[situation]
+}
+
+// NewCaller returns nil if no channel is set. It connects to nothing.
+func NewCaller(o CallerOptions) *Caller {
+	channels := channelsOf(o.Config.Notify, o.Config.Notify.Webhook.Events == config.EventsAll)
+	if len(channels) == 0 {
+		return nil
+	}
+	return &Caller{o: o, channels: channels, read: func(ctx context.Context) reading {
+		h := o.Read(ctx)
+		return reading{h, h.Troubles()}
+	}}
+}
+
+// Run calls until ctx ends.
+func (c *Caller) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	looked := make([]chan struct{}, len(c.channels))
+	for i, ch := range c.channels {
+		looked[i] = make(chan struct{}, 1)
+		running.Go(func() { c.serve(ctx, ch, looked[i]) })
+	}
+	w := watch{records: map[string]*record{}}
+	repeat(ctx, c.o.Config.Notify.Every, func() {
+		onDuty := c.o.OnDuty()
+		if !onDuty && len(w.now.troubles) == 0 {
+			clear(w.records)
+		} else if r := c.read(ctx); ctx.Err() == nil { // a stop is no outage
+			c.now.Store(new(w.look(r, onDuty)))
+		}
+		for _, wake := range looked {
+			select {
+			case wake <- struct{}{}:
+			default:
+			}
+		}
+	})
+}
+
+// serve keeps one channel told.
+func (c *Caller) serve(ctx context.Context, ch channel, looked <-chan struct{}) {
+	defer ch.client.CloseIdleConnections()
+	next := call{sender: senderOf(c.o.Config), before: situation{level: inspect.Good}}
+	var (
+		away   pause
+		sentAt time.Time
+		warned = &rate.Sometimes{Interval: warnInterval}
+	)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-looked:
+		}
+		now := c.now.Load()
+		if now == nil {
+			continue
+		}
+		if next.situation = *now; !ch.wants(next, sentAt) {
+			next.before = *now
+			continue
+		}
+		answer := ch.send(ctx, next)
+		if ctx.Err() != nil {
+			return
+		}
+		c.o.Answered(ch.name, answer.Result)
+		if answer.Result == Delivered {
+			if next.news() {
+				c.o.Log.Info("called", "channel", ch.name, "headline", next.level)
+			}
+			next.before, sentAt, away, warned = *now, time.Now(), pause{}, &rate.Sometimes{Interval: warnInterval}
+		} else {
+			warned.Do(func() {
+				c.o.Log.Warn("a call did not get through, so nobody there knows of the trouble; it is tried again. Check the channel with `reconciler notify test`",
+					"channel", ch.name, "result", answer.Result, "answer", answer.String())
+			})
+			away.extend(shortestRetry, longestRetry)
+		}
+		sleep(ctx, max(ch.gap, time.Until(away.until), min(answer.retryAfter, longestRetryAfter)))
+	}
+}
+
+func (ch channel) wants(c call, sentAt time.Time) bool {
+	if ch.refresh == 0 {
+		return c.news()
+	}
+	return c.worse() || len(c.before.only(c.situation)) > 0 || len(c.troubles) > 0 && time.Since(sentAt) >= ch.refresh
+}
+
+// repeat runs do at once, and then after each pause, until ctx ends.
+func repeat(ctx context.Context, every time.Duration, do func()) {
+	for ; ctx.Err() == nil; sleep(ctx, every) {
+		do()
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}

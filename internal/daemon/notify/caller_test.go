@@ -1,0 +1,160 @@
+package notify
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// readingOf makes a reading with a trouble for each letter: w and v warn, b is bad, m risks money, h halts, r is an outage
+// of RocketMQ, p is one of PostgreSQL, and s is a warning that calls nobody.
+func readingOf(letters string) reading {
+	r := reading{Headline: inspect.Headline{Level: inspect.Good, PostgresAway: strings.Contains(letters, "p")}}
+	r.Headline.Selling.Short = texts.Verbatim("seen:" + letters)
+	for _, l := range strings.Split(letters, "") {
+		r.Headline.Level = inspect.Warn
+		if l != "s" {
+			r.troubles = append(r.troubles, inspect.Trouble{Key: l, Title: texts.Verbatim(l), Halt: l == "h", Outage: l == "r" || l == "p", Money: l == "m"})
+		}
+	}
+	if strings.ContainsAny(letters, "bmrp") {
+		r.Headline.Level = inspect.Bad
+	}
+	return r
+}
+
+// phase is what so many looks find.
+type phase struct {
+	letters string
+	looks   int
+}
+
+// play runs a caller through the phases. before runs at the beginning of each. It returns the log.
+func play(t *testing.T, s *services, c config.Config, onDuty func() bool, phases []phase, before func(phase int)) string {
+	t.Helper()
+	var log strings.Builder
+	caller := NewCaller(CallerOptions{Config: c, OnDuty: onDuty, Log: slog.New(slog.NewTextHandler(&log, nil)), Answered: func(string, string) {}})
+	for _, ch := range caller.channels {
+		ch.client.Transport = s
+	}
+	var script []int
+	for i, p := range phases {
+		script = append(script, slices.Repeat([]int{i}, p.looks)...)
+	}
+	began, last := time.Now(), -1
+	caller.read = func(context.Context) reading {
+		now := script[time.Since(began)/c.Notify.Every]
+		if now != last {
+			last = now
+			before(now)
+		}
+		return readingOf(phases[now].letters)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(len(script))*c.Notify.Every-time.Millisecond)
+	defer cancel()
+	caller.Run(ctx)
+	return log.String()
+}
+
+func always() bool { return true }
+
+// gist shortens messages to their first word, their halts, and the reading that they show.
+func gist(messages []string) string {
+	short := strings.NewReplacer(keyword, "", "The flash sale needs you.", "worse", "Part of the trouble is over.", "better", "The trouble is over.", "over",
+		"Halt: h.", "halt", "Halt lifted: h.", "lifted", "https://ops.example.com/seckill/", "")
+	var all []string
+	for _, m := range messages {
+		all = append(all, strings.Join(strings.Fields(short.Replace(m)), " "))
+	}
+	return strings.Join(all, ", ")
+}
+
+func TestWhenACallGoesOut(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		phases []phase
+		want   string
+	}{
+		"a good day":                 {[]phase{{"", 100}, {"s", 100}}, ""},
+		"short pauses":               {slices.Repeat([]phase{{"b", 2}, {"", 20}}, 5), ""},
+		"a trouble and its end":      {[]phase{{"b", 500}, {"", 13}}, "worse seen:b, over seen:"},
+		"it gets worse, and better":  {[]phase{{"w", 9}, {"wb", 9}, {"w", 20}, {"s", 20}}, "worse seen:w, worse seen:wb, better seen:w, over seen:s"},
+		"an old task hides no other": {[]phase{{"w", 500}, {"wv", 9}, {"w", 20}}, "worse seen:w, worse seen:wv"},
+		"a halt is said at once":     {[]phase{{"h", 1}, {"", 20}}, "worse halt seen:h, over lifted seen:"},
+		"a halt ends beside a task":  {[]phase{{"w", 9}, {"wh", 9}, {"w", 20}}, "worse seen:w, worse halt seen:wh, better lifted seen:w"},
+		"a quick flap":               {slices.Repeat([]phase{{"b", 1}, {"", 3}}, 100), "worse seen:b"},
+		"a slow flap":                {append(slices.Repeat([]phase{{"b", 5}, {"", 30}}, 20), phase{"", 30}), "worse seen:b, over seen:, worse seen:b, over seen:"},
+		"an outage is one call":      {[]phase{{"r", 9}, {"rw", 9}, {"rwv", 9}, {"wv", 6}, {"", 20}}, "worse seen:r, over seen:"},
+		"what outlasts an outage":    {[]phase{{"r", 9}, {"rw", 9}, {"w", 20}}, "worse seen:r, worse seen:w"},
+		"money during an outage":     {[]phase{{"r", 9}, {"rm", 9}}, "worse seen:r, worse seen:rm"},
+		"a halt without PostgreSQL":  {[]phase{{"h", 9}, {"p", 200}, {"h", 20}}, "worse halt seen:h, worse seen:p, better seen:h"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newServices()
+				play(t, s, calling("http://chat.invalid"), always, c.phases, func(int) {})
+				for _, service := range chatServices {
+					if got := gist(s.messages(service)); got != c.want {
+						t.Errorf("%s got %q, want %q", service, got, c.want)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestAFormerHolderOnlyEndsWhatItBegan(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, onDuty := newServices(), true
+		play(t, s, calling("http://chat.invalid"), func() bool { return onDuty }, []phase{{"p", 9}, {"", 1}, {"w", 20}, {"h", 20}}, func(phase int) { onDuty = phase == 0 })
+		if got := gist(s.messages("slack")); got != "worse seen:p, over seen:w" {
+			t.Errorf("calls: %s", got)
+		}
+	})
+}
+
+// A channel that is away holds up no other. Once it is back, it gets the present and no backlog.
+func TestAChannelThatWasAwayGetsOneCall(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newServices()
+		log := play(t, s, calling("http://chat.invalid"), always, []phase{{"w", 20}, {"wb", 20}, {"wbh", 20}, {"wbh", 20}}, func(phase int) { s.setAway("wecom", phase < 3) })
+		if away, other := gist(s.messages("wecom")), s.messages("slack"); away != "worse halt seen:wbh" || len(other) != 3 {
+			t.Errorf("the channel that was away got %q, and another %q", away, gist(other))
+		}
+		if strings.Count(log, "level=WARN") != 1 || strings.Contains(log, "t0ken") {
+			t.Errorf("log:\n%s", log)
+		}
+	})
+}
+
+func TestAFloodOfHaltsKeepsEachServicesRate(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, c := newServices(), calling("http://chat.invalid")
+		c.Notify.Every = 100 * time.Millisecond
+		caller := NewCaller(CallerOptions{Config: c, OnDuty: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
+		for _, ch := range caller.channels {
+			ch.client.Transport = s
+		}
+		caller.read = func(context.Context) reading {
+			return reading{troubles: []inspect.Trouble{{Key: fmt.Sprint(time.Now().UnixMilli()), Halt: true}}}
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+		defer cancel()
+		caller.Run(ctx)
+		if len(s.refusals) > 0 || len(s.messages("dingtalk")) < 20 {
+			t.Errorf("%d messages to DingTalk; refused: %q", len(s.messages("dingtalk")), s.refusals)
+		}
+	})
+}

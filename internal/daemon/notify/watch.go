@@ -1,0 +1,137 @@
+package notify
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/inspect"
+)
+
+// Times, counted in looks at the headline. A look takes place every five seconds, by default.
+const (
+	looksToBegin = 3   // a pause for a roll, or a quick failover, is shorter
+	looksToEnd   = 12  // without the trouble
+	looksToKeep  = 120 // a trouble that returns within so many is one that flaps, and ends more slowly
+)
+
+// badKey is the key of the trouble that the headline is bad, whatever makes it so.
+const badKey = "bad"
+
+// reading is one look at the headline.
+type reading struct {
+	Headline inspect.Headline
+	troubles []inspect.Trouble
+}
+
+// record is what the watch knows of one trouble.
+type record struct {
+	inspect.Trouble
+
+	since  time.Time // when it was found to last; zero while it does not count
+	told   bool      // it counts, or has counted
+	seen   int       // looks that found it, since it last was over
+	missed int       // looks since the last that found it
+	calm   int       // so many missed looks end it
+}
+
+// situation is what people should know.
+type situation struct {
+	level     string
+	troubles  []record // those that count, by key
+	headline  inspect.Headline
+	changedAt time.Time // when a trouble last began or ended
+}
+
+func (s situation) has(key string) bool {
+	_, found := slices.BinarySearchFunc(s.troubles, key, func(r record, key string) int { return cmp.Compare(r.Key, key) })
+	return found
+}
+
+// watch turns readings into a situation that does not flap.
+type watch struct {
+	records map[string]*record
+	now     situation
+}
+
+// look takes in a reading. Unless onDuty, it only follows the known troubles to their end.
+func (w *watch) look(r reading, onDuty bool) situation {
+	found := map[string]inspect.Trouble{}
+	for _, t := range r.troubles {
+		found[t.Key] = t
+	}
+	if len(found) > 0 && r.Headline.Level == inspect.Bad {
+		found[badKey] = inspect.Trouble{Key: badKey}
+	}
+	ended := w.miss(r, found)
+	began := w.meet(found, onDuty)
+
+	w.now.level, w.now.troubles = inspect.Good, nil
+	for _, key := range slices.Sorted(maps.Keys(w.records)) {
+		if known := w.records[key]; !known.since.IsZero() {
+			w.now.level, w.now.troubles = inspect.Warn, append(w.now.troubles, *known)
+		}
+	}
+	if w.now.has(badKey) {
+		w.now.level = inspect.Bad
+	}
+	if began || ended {
+		w.now.changedAt = time.Now()
+	}
+	// A call that is late must not show the good moment of a trouble that flaps.
+	if began || ended || !slices.ContainsFunc(w.now.troubles, func(known record) bool { return known.missed > 0 }) {
+		w.now.headline = r.Headline
+	}
+	return w.now
+}
+
+// miss ages the troubles that a reading lacks, and reports whether one has ended.
+func (w *watch) miss(r reading, found map[string]inspect.Trouble) (ended bool) {
+	for key, known := range w.records {
+		switch _, there := found[key]; {
+		case there:
+			continue
+		case r.Headline.PostgresAway: // what it knows is unknown, and not over
+			continue
+		}
+		known.missed++
+		if known.missed == known.calm {
+			ended = ended || !known.since.IsZero()
+			known.since, known.seen = time.Time{}, 0
+		}
+		if known.missed >= max(known.calm, looksToKeep) {
+			delete(w.records, key)
+		}
+	}
+	return ended
+}
+
+// meet counts the troubles of a reading, and reports whether one has begun.
+func (w *watch) meet(found map[string]inspect.Trouble, onDuty bool) (began bool) {
+	var fresh []*record
+	outage := false
+	for key, t := range found {
+		known := cmp.Or(w.records[key], &record{calm: looksToEnd})
+		w.records[key] = known
+		if known.told {
+			known.calm = max(known.calm, min(known.missed, looksToKeep)+looksToEnd)
+		}
+		known.Trouble, known.seen, known.missed = t, known.seen+1, 0
+		if known.since.IsZero() && onDuty {
+			fresh = append(fresh, known)
+		}
+	}
+	for _, known := range w.records {
+		outage = outage || known.Outage && (known.missed == 0 || known.told && known.missed < looksToEnd)
+	}
+	// An outage makes buyers wait and opens tasks. That is news only if it outlasts the outage.
+	fresh = slices.DeleteFunc(fresh, func(r *record) bool { return outage && !r.Outage && !r.Halt && !r.Money && r.Key != badKey })
+	if !slices.ContainsFunc(fresh, func(r *record) bool { return r.Halt || r.seen >= looksToBegin }) {
+		return false
+	}
+	for _, known := range fresh { // the call names all of them, so they need none of their own
+		known.since, known.told = time.Now(), true
+	}
+	return true
+}

@@ -1,0 +1,190 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// Tasks reads tasks. *[pgstore.Store] implements it.
+type Tasks interface {
+	UnresolvedIDs(ctx context.Context, limit int, first ...string) ([]int64, error)
+	TasksOf(ctx context.Context, ids []int64) ([]pgstore.Task, error)
+}
+
+// WebhookOptions configure a [Webhook].
+type WebhookOptions struct {
+	Settings config.Webhook
+	Language texts.Language
+	Tasks    Tasks
+	Log      *slog.Logger
+	// Delivered counts the attempts: [Delivered], [Refused] or [Failed].
+	Delivered func(result string)
+	// BackoffMin and BackoffMax bound the pause after a failure, which doubles
+	// each time; 0 means 1 s and 5 min.
+	BackoffMin, BackoffMax time.Duration
+}
+
+// Limits of one poll.
+const (
+	maxKnown  = 10_000 // unresolved tasks that are looked at, and ends that wait for the receiver
+	maxQueued = 100    // events that are posted before the next look
+)
+
+// Webhook posts each new task. It polls the tasks in PostgreSQL, so an outage of the receiver loses nothing. Delivery is
+// at least once: after a restart, all unresolved tasks are sent again under the same ids. A task that is resolved before
+// its delivery is not sent. Only one [Webhook.Run] may be active at a time.
+type Webhook struct {
+	o         WebhookOptions
+	client    *http.Client
+	delivered map[int64]Task // of those that are unresolved
+	ended     map[int64]Task // delivered and resolved since, while the end is still to be posted
+	paused    map[int64]*pause
+	away      pause // of the receiver as a whole
+	misfit    rate.Sometimes
+}
+
+// NewWebhook connects to nothing.
+func NewWebhook(o WebhookOptions) *Webhook {
+	o.BackoffMin, o.BackoffMax = cmp.Or(o.BackoffMin, time.Second), cmp.Or(o.BackoffMax, 5*time.Minute)
+	return &Webhook{
+		o: o, client: newClient(o.Settings.Timeout, nil), misfit: rate.Sometimes{Interval: warnInterval},
+		delivered: map[int64]Task{}, ended: map[int64]Task{}, paused: map[int64]*pause{},
+	}
+}
+
+// Run looks for tasks and posts them until ctx ends.
+func (w *Webhook) Run(ctx context.Context) {
+	defer w.client.CloseIdleConnections()
+	repeat(ctx, w.o.Settings.Every, func() {
+		if w.away.lasts() {
+			return
+		}
+		events, err := w.due(ctx)
+		if err != nil {
+			w.o.Log.Debug("cannot read tasks for the webhook", "error", err)
+		}
+		for _, e := range events {
+			if ctx.Err() != nil || !w.deliver(ctx, e) {
+				return
+			}
+		}
+	})
+}
+
+// due returns the events that are not delivered yet: halts, other tasks, and then the ends.
+func (w *Webhook) due(ctx context.Context) (events []Event, err error) {
+	ids, err := w.o.Tasks.UnresolvedIDs(ctx, maxKnown, inspect.HaltKinds...)
+	if err != nil {
+		return nil, err
+	}
+	if err := w.forget(ctx, ids); err != nil {
+		return nil, err
+	}
+	ids = slices.DeleteFunc(ids, func(id int64) bool { return w.delivered[id].ID != 0 || w.paused[id].lasts() })
+	ids = ids[:min(len(ids), maxQueued)]
+	tasks, err := w.o.Tasks.TasksOf(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(tasks, func(a, b pgstore.Task) int { return slices.Index(ids, a.ID) - slices.Index(ids, b.ID) })
+	for _, t := range tasks {
+		events = append(events, opened(t, w.o.Language))
+	}
+	for _, id := range slices.Sorted(maps.Keys(w.ended)) {
+		if len(events) < maxQueued && !w.paused[id].lasts() {
+			events = append(events, closed(w.ended[id]))
+		}
+	}
+	return events, nil
+}
+
+// forget drops the state of tasks that are no longer listed, and notes the ends.
+func (w *Webhook) forget(ctx context.Context, listed []int64) error {
+	still := make(map[int64]bool, len(listed))
+	for _, id := range listed {
+		still[id] = true
+	}
+	gone := slices.DeleteFunc(slices.Collect(maps.Keys(w.delivered)), func(id int64) bool { return still[id] })
+	if len(gone) > 0 && w.o.Settings.Events == config.EventsAll {
+		unresolved, err := w.o.Tasks.TasksOf(ctx, gone) // a task may merely have left the list
+		if err != nil {
+			return err
+		}
+		for _, t := range unresolved {
+			still[t.ID] = true
+		}
+		for _, id := range gone {
+			if !still[id] && len(w.ended) < maxKnown {
+				w.ended[id] = w.delivered[id]
+			}
+		}
+	}
+	maps.DeleteFunc(w.delivered, func(id int64, _ Task) bool { return !still[id] })
+	maps.DeleteFunc(w.paused, func(id int64, _ *pause) bool { return !still[id] && w.ended[id].ID == 0 })
+	return nil
+}
+
+// refusals are the statuses that concern one request. Any other, such as 404, concerns the receiver.
+var refusals = []int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}
+
+// deliver posts one event and reports whether to go on with the next. A failed one backs off by itself, so it
+// cannot block the others.
+func (w *Webhook) deliver(ctx context.Context, e Event) bool {
+	answer := e.signed(w.o.Settings).post(ctx, w.client)
+	if answer.Result == Delivered {
+		w.taken(e, answer)
+		return true
+	}
+	if ctx.Err() != nil {
+		return false
+	}
+	p := cmp.Or(w.paused[e.Task.ID], &pause{})
+	w.paused[e.Task.ID] = p
+	refused := slices.Contains(refusals, answer.Status)
+	if refused {
+		w.o.Delivered(Refused)
+		if p.failures == 0 {
+			w.o.Log.Warn("the webhook rejected a task; retrying later", "task", e.Task.ID, "kind", e.Task.Kind, "error", answer.String())
+		}
+	} else {
+		w.o.Delivered(Failed)
+		if w.away.failures == 0 { // one line, however long it is away
+			w.o.Log.Warn("the webhook is failing; tasks are delivered once it recovers", "error", answer.String())
+		}
+		w.away.extend(w.o.BackoffMin, w.o.BackoffMax)
+	}
+	p.extend(w.o.BackoffMin, w.o.BackoffMax)
+	return refused
+}
+
+func (w *Webhook) taken(e Event, answer Answer) {
+	id := e.Task.ID
+	if w.ended[id].ID == 0 {
+		w.delivered[id] = e.Task
+	}
+	delete(w.ended, id)
+	delete(w.paused, id)
+	if answer.codes.ofChatService() {
+		w.misfit.Do(func() {
+			w.o.Log.Warn("the webhook answers like a chat service that refuses, so nobody reads its posts: "+
+				"move the address from notify.webhook.url to the url of notify.dingtalk, notify.feishu or notify.wecom", "answer", answer.String())
+		})
+	}
+	if w.away.failures > 0 {
+		w.o.Log.Info("the webhook takes tasks again", "failures", w.away.failures)
+		w.away = pause{}
+	}
+	w.o.Delivered(Delivered)
+}
