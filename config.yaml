@@ -216,6 +216,11 @@ fencer:
   # Pause before looking again at a reservation that the scanner has yet to send.
   # Taken over by a reload.
   recheck: 30s
+  # This long after its message was sent, a reservation is looked at, although it
+  # has not expired: Redis follows an order or a rejection, and a lost message is
+  # sent again, once. 0: nothing is done before the expiry.
+  # Taken over by a reload.
+  first_look: 30s
   # What becomes of a reservation whose message is proven absent. resend: send
   # it again, at most max_resends times, then release. release: at once.
   # One of: resend, release.

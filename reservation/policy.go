@@ -26,6 +26,7 @@ type Policy struct {
 	SendGrace       time.Duration // a RESERVED younger than this belongs to its gateway
 	Settle          time.Duration // an absence counts this long after the last send attempt
 	Recheck         time.Duration // the fencer's interval for what the scanner owns
+	FirstLook       time.Duration // an ENQUEUED reservation is looked at this long after its send; 0: only once expired
 	LostMessage     string        // LostMessageResend or LostMessageRelease
 	MaxResends      int64         // resends of a lost message before its release
 	DeadLetter      string        // DeadLetterHold or DeadLetterRelease
@@ -45,6 +46,7 @@ func DefaultPolicy() Policy {
 		SendGrace:       3 * time.Second,
 		Settle:          10 * time.Second,
 		Recheck:         30 * time.Second,
+		FirstLook:       30 * time.Second,
 		LostMessage:     LostMessageResend,
 		MaxResends:      3,
 		DeadLetter:      DeadLetterHold,
@@ -80,6 +82,9 @@ func (p Policy) Validate() error {
 	positive("fencer.recheck", p.Recheck)
 	positive("fencer.escalate_after", p.EscalateAfter)
 	positive("fencer.backoff_min", p.BackoffMin)
+	if p.FirstLook < 0 {
+		errs = append(errs, fmt.Errorf("fencer.first_look: %s is negative", p.FirstLook))
+	}
 	if p.DeadLetterAfter < 0 {
 		errs = append(errs, fmt.Errorf("fencer.dead_letter_after: %s is negative", p.DeadLetterAfter))
 	}

@@ -130,6 +130,24 @@ func (d *Dispatcher) Resend(ctx context.Context, cases []pass.Case, tally *pass.
 	d.wait(ctx, waiting, tally)
 }
 
+// SendEarly sends lost messages again before their reservations expire. Whatever the outcome, it counts no resend
+// and moves no score: what is still lost at the expiry is left to [Dispatcher.Resend].
+func (d *Dispatcher) SendEarly(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
+	var chains [][]reservation.Effect
+	for _, s := range d.send(ctx, cases, tally) {
+		d.count(s, pass.DoneSentEarly, tally)
+		if m := s.Member(); s.Outcome == reservation.SendStored {
+			chains = append(chains, []reservation.Effect{{
+				Op: reservation.OpRecordSend, Scope: m.Scope, ID: m.ID,
+				Expected: string(m.Reservation.Status), Record: reservation.RecordStored, Position: s.Position,
+			}})
+		}
+	}
+	if len(chains) > 0 {
+		d.apply(ctx, chains, tally)
+	}
+}
+
 // send records the sends and makes those that could be recorded.
 func (d *Dispatcher) send(ctx context.Context, cases []pass.Case, tally *pass.Tally) []sent {
 	if len(cases) == 0 || d.Actor.Observe.Now(ctx) {

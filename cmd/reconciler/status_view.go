@@ -79,6 +79,12 @@ func addDaemon(sheet *tabular.Sheet, s inspect.Status) {
 	if len(s.Halts) > 0 {
 		sheet.Line(texts.Say("status.halts", "n", len(s.Halts)))
 	}
+	for _, scope := range s.NeverFenced[:min(len(s.NeverFenced), listedProblems)] {
+		sheet.Line(texts.Say("status.never_fenced", "scope", scope.Tag()))
+	}
+	if more := len(s.NeverFenced) - listedProblems; more > 0 {
+		sheet.Line(texts.Say("status.more_never_fenced", "n", more))
+	}
 	if len(s.ReturnHalts) > 0 {
 		sheet.Line(texts.Say("status.return_halts", "n", len(s.ReturnHalts)))
 	}

@@ -152,6 +152,20 @@ tests:
             exp_annotations:
               summary: 'Most questions to rocketmq give no evidence'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillEvidenceFailing.md
+  - name: SeckillBuyersWaiting
+    interval: 1m
+    input_series:
+      - {series: 'seckill_buyer_longest_wait_seconds{instance="a",cause="queued"}', values: '0 0 90 150 210'}
+      - {series: 'seckill_buyer_longest_wait_seconds{instance="a",cause="lost"}', values: '40x4'}
+    alert_rule_test:
+      - {alertname: SeckillBuyersWaiting, eval_time: 1m, exp_alerts: []}
+      - alertname: SeckillBuyersWaiting
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: 'Buyers have waited up to 2m 30s for their order'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillBuyersWaiting.md
   - name: SeckillSendPendingOld
     interval: 1m
     input_series:

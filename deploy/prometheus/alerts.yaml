@@ -94,6 +94,14 @@ groups:
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillEvidenceFailing.md
   - name: seckill-backlog
     rules:
+      - alert: SeckillBuyersWaiting
+        expr: 'max by (instance) (seckill_buyer_longest_wait_seconds) > 60'
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Buyers have waited up to {{ $value | humanizeDuration }} for their order'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillBuyersWaiting.md
       - alert: SeckillSendPendingOld
         expr: 'seckill_send_pending_oldest_age_seconds > 60'
         for: 5m

@@ -313,6 +313,10 @@ type Fencer struct {
 	Settle time.Duration `yaml:"settle" reload:"yes"`
 	// Pause before looking again at a reservation that the scanner has yet to send.
 	Recheck time.Duration `yaml:"recheck" reload:"yes"`
+	// This long after its message was sent, a reservation is looked at, although it
+	// has not expired: Redis follows an order or a rejection, and a lost message is
+	// sent again, once. 0: nothing is done before the expiry.
+	FirstLook time.Duration `yaml:"first_look" reload:"yes"`
 	// What becomes of a reservation whose message is proven absent. resend: send
 	// it again, at most max_resends times, then release. release: at once.
 	LostMessage string `yaml:"lost_message" oneof:"resend release" reload:"yes"`
@@ -633,6 +637,7 @@ func (c Config) Policy() reservation.Policy {
 		SendGrace:       c.Scanner.SendGrace,
 		Settle:          c.Fencer.Settle,
 		Recheck:         c.Fencer.Recheck,
+		FirstLook:       c.Fencer.FirstLook,
 		LostMessage:     c.Fencer.LostMessage,
 		MaxResends:      c.Fencer.MaxResends,
 		DeadLetter:      c.Fencer.DeadLetter,

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
@@ -41,6 +42,10 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versi
 	reading, cancel := c.withPatience(ctx)
 	defer cancel()
 	from.Redis, from.Snapshots = c.Daemon.Redis, c.Daemon.Redis.Snapshots(reading, pgstore.ScopesOf(from.Scopes))
+	judging, cancel := c.withPatience(ctx)
+	defer cancel()
+	h := inspect.ReadHeadline(judging, from)
+
 	var rows []*versionRow
 	byID := map[reservation.VersionID]*versionRow{}
 	for i, s := range from.Scopes {
@@ -50,12 +55,8 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versi
 			rows = append(rows, byID[id])
 		}
 		live := from.Snapshots[i]
-		byID[id].add(bucketRow{view.OfLiveScope(s, live), live.OldestWait()})
+		byID[id].add(bucketRow{view.OfLiveScope(s, live), live.OldestWait(h.Waits[s.Scope.Tag()])})
 	}
-
-	judging, cancel := c.withPatience(ctx)
-	defer cancel()
-	h := inspect.ReadHeadline(judging, from)
 	for _, stopped := range h.Stopped {
 		byID[stopped.Version].Stopped = &stopped
 	}
@@ -98,14 +99,11 @@ func (v *versionRow) Any(state string) bool {
 	return slices.ContainsFunc(v.Buckets, func(b bucketRow) bool { return b.Redis != nil && b.Redis.State == state })
 }
 
-// longWait is the wait from which somebody should look.
-const longWait = time.Minute
-
 // troubles are the reasons to look at a sale, the worst first.
 func (v *versionRow) troubles() []bool {
 	return []bool{
 		v.Stopped != nil, v.Unread > 0, v.Verdict == reconcile.VerdictDrift, v.Verdict == reconcile.VerdictIncomplete,
-		v.OldestWait > longWait, v.Held,
+		v.OldestWait > pass.LongWait, v.Held,
 	}
 }
 
@@ -128,7 +126,7 @@ func (b bucketRow) AddsUp() bool {
 
 func (b bucketRow) urgency() int {
 	selling := b.AddsUp() && b.Redis.State == reservation.ScopeActive
-	return slices.Index([]bool{!selling, b.OldestWait > longWait, b.Hold != nil, true}, true)
+	return slices.Index([]bool{!selling, b.OldestWait > pass.LongWait, b.Hold != nil, true}, true)
 }
 
 func unreadBuckets(rows []*versionRow) []unread {

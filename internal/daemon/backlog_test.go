@@ -44,9 +44,12 @@ func TestBacklogIsWhatIsWorkedOn(t *testing.T) {
 	}
 	gauge := func(name string) []*dto.Metric { return scraped(t, address)[name].GetMetric() }
 	for _, name := range []string{"seckill_reservation_expired_count", "seckill_send_pending_count"} {
-		if got := gauge(name); len(got) != 1 || got[0].GetGauge().GetValue() != 0 {
-			t.Errorf("%s is %v beside a held scope, want 0", name, got)
-		}
+		s.eventually(patience, func() error {
+			if got := gauge(name); len(got) != 1 || got[0].GetGauge().GetValue() != 0 {
+				return fmt.Errorf("%s is %v beside a held scope, want 0", name, got)
+			}
+			return nil
+		})
 	}
 	wire.Set(faultproxy.Faults{Refuse: true})
 	wire.Reset()

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -70,6 +71,7 @@ type Daemon struct {
 	dispatch    *scanner.Dispatcher
 	scanner     *scanner.Scanner
 	fencer      *fencer.Fencer
+	firstLook   *fencer.FirstLook
 	compensator *compensator.Compensator
 	refencer    *fencer.Refencer
 	transfers   transfers
@@ -132,6 +134,11 @@ func (d *Daemon) wireWorkers() {
 	d.fencer = &fencer.Fencer{
 		Worker: worker(d.cfg.Fencer.Pass), Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics},
 		Settler: d.compensator, Resender: d.dispatch,
+	}
+	d.firstLook = &fencer.FirstLook{
+		Worker:    worker(config.Pass{Batch: d.cfg.Fencer.Batch, PassItems: math.MaxInt, PassLimit: firstLookLimit}),
+		Undecided: registry.Undecided, Paused: d.paused, Settler: d.compensator, Sender: d.dispatch,
+		Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics}, Consumers: d.Evidence,
 	}
 	d.refencer = &fencer.Refencer{
 		Observe: actor.Observe, Claims: claims, Changed: claims, Released: d.Redis, Scopes: scopes, Registered: scopes, Tasks: d.Postgres,

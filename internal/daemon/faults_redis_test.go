@@ -16,7 +16,6 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )
 
 // Redis restarts and has lost everything. Missing data must not count as zero. So the verdict is incomplete, there is
@@ -216,41 +215,4 @@ func (s *sale) dumpAll(byKind map[string][]string) map[string]any {
 		ids = append(ids, of...)
 	}
 	return s.dump(ids)
-}
-
-// messages counts the messages in the sale's topic.
-func (s *sale) messages() (n int64) {
-	s.t.Helper()
-	for _, broker := range s.stack.Brokers() {
-		peer := remoting.NewPeer(broker.Addr(), remoting.Options{CallTimeout: stacktest.Patience})
-		s.awaitQueues(peer)
-		queues, err := peer.TopicStats(s.t.Context(), s.config.RocketMQ.Topic)
-		peer.Close()
-		if err != nil {
-			s.t.Fatal(err)
-		}
-		for _, q := range queues {
-			n += q.Max - q.Min
-		}
-	}
-	return n
-}
-
-// awaitQueues waits until the broker's queues have caught up with its log. They lag a moment behind it.
-func (s *sale) awaitQueues(broker *remoting.Peer) {
-	s.t.Helper()
-	stored := int64(-1)
-	s.eventually(patience, func() error {
-		info, err := broker.BrokerRuntimeInfo(s.t.Context())
-		if err != nil {
-			return err
-		}
-		if stored < 0 {
-			stored = info.LogEnd
-		}
-		if in := info.LogEnd - info.DispatchBehind; in < stored {
-			return fmt.Errorf("the queues of %s are at %d of %d", broker.Addr(), in, stored)
-		}
-		return nil
-	})
 }

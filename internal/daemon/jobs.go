@@ -22,6 +22,7 @@ const (
 	JobScanner        = pass.JobScanner
 	JobFencer         = pass.JobFencer
 	JobCompensator    = pass.JobCompensator
+	JobFirstLook      = pass.JobFirstLook // looks at reservations before they expire, and measures the buyers' wait
 	JobTransfer       = "transfer"        // finishes transfers between buckets
 	JobRebalance      = "rebalance"       // plans transfers to sold-out buckets
 	JobReturns        = "returns"         // puts the units of cancelled orders on sale again
@@ -36,7 +37,7 @@ const (
 
 // JobNames lists every job that a running daemon has.
 func JobNames() []string {
-	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobTransfer, JobRebalance, JobReturns, JobReconcileQuick, JobReconcileDeep, JobSales, JobBacklog, JobSamples, JobProbe, JobPurge}
+	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobFirstLook, JobTransfer, JobRebalance, JobReturns, JobReconcileQuick, JobReconcileDeep, JobSales, JobBacklog, JobSamples, JobProbe, JobPurge}
 }
 
 // OffBy names the setting that switches a job off, or returns "".
@@ -116,6 +117,7 @@ func (d *Daemon) jobs() []schedule.Job {
 		d.comparisonJob(&comparison{name: JobReconcileQuick, schedule: c.Reconcile.Quick, limit: c.Reconcile.QuickLimit}),
 		d.comparisonJob(&comparison{name: JobReconcileDeep, schedule: c.Reconcile.Deep, limit: c.Reconcile.DeepLimit, deep: true}),
 		d.workerJob(worker{JobRebalance, c.Rebalance.Every, hardLimit(c.Transfer.PassLimit), d.transfers.rebalancer.Pass}),
+		d.firstLookJob(),
 		d.returnsJob(),
 		d.salesJob(),
 		schedule.Job{Name: JobPurge, Schedule: c.Purge.Schedule, Limit: time.Hour, Run: d.purge},

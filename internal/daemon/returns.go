@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -18,15 +19,15 @@ func (d *Daemon) returnsJob() schedule.Job {
 		Redis: d.comparing.Redis, Postgres: d.comparing.Postgres, Effects: d.LogChanges(d.comparing.Redis),
 		Settings: d.Config, Observe: d.Stores.Mode.Observes, Actor: actor,
 	}
-	result := func(out returns.Outcome) (schedule.Result, error) {
+	result := func(ctx context.Context, out returns.Outcome) (schedule.Result, error) {
 		d.metrics.Returned(len(out.Returned), out.Count(), out.Err == nil)
-		return schedule.Result{"returned": len(out.Returned), "waiting": out.Count()}, out.Err
+		return schedule.Result{"returned": len(out.Returned), "waiting": out.Count()}, cmp.Or(out.Err, d.Monitor.Returned(ctx, out))
 	}
 	c := d.cfg.Returns
 	return schedule.Job{
 		Name: JobReturns, Schedule: "@every " + c.Every.String(), Limit: c.Grace + returnsLimit, Quiet: []string{"waiting"},
-		Run:       func(ctx context.Context) (schedule.Result, error) { return result(r.Pass(ctx)) },
-		RunByHand: func(ctx context.Context) (schedule.Result, error) { return result(r.Twice(ctx)) },
+		Run:       func(ctx context.Context) (schedule.Result, error) { return result(ctx, r.Pass(ctx)) },
+		RunByHand: func(ctx context.Context) (schedule.Result, error) { return result(ctx, r.Twice(ctx)) },
 	}
 }
 

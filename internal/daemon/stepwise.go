@@ -27,8 +27,10 @@ func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
 		clients.Reading.AddHook(hook)
 	}
 	d.dispatch.Sender, d.fencer.Messages = broker, broker
+	d.firstLook.Messages = broker
+	d.firstLook.Consumers, _ = broker.(fencer.Consumers)
 	// The controls keep their findings by the host's clock, and read the real topic.
-	d.fencer.Controls, d.compensator.Controls = nil, nil
+	d.fencer.Controls, d.compensator.Controls, d.firstLook.Controls = nil, nil, nil
 	// Batches still overlap, but each runs when it is waited for. So its pages are as stale as they can get,
 	// and the order of calls is the same in a replay.
 	last := func(batch func()) (wait func()) { return batch }

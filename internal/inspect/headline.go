@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
@@ -27,6 +28,7 @@ type Headline struct {
 	PostgresAway bool `json:"-"` // so tasks and halts are unknown
 
 	Sales map[reservation.VersionID]string `json:"-"` // the status of each version, such as SaleSelling
+	Waits map[string]time.Duration         `json:"-"` // the longest wait of a buyer, by the tag of the scope
 }
 
 // Line is one answer.
@@ -57,8 +59,11 @@ func (h Headline) Summary() texts.Text {
 func (f *facts) headline() Headline {
 	sales := f.sales()
 	todo := f.problems(sales)
-	h := Headline{Level: Good, Selling: f.selling(sales), Money: f.money(todo), Next: next(todo), Stopped: sales.stopped, Todo: todo, Sales: sales.status}
+	h := Headline{Level: Good, Selling: f.withWaits(f.selling(sales)), Money: f.money(todo), Next: next(todo), Stopped: sales.stopped, Todo: todo, Sales: sales.status}
 	h.PostgresAway = f.postgresAway
+	if f.seen.Waits != nil {
+		h.Waits = f.seen.Waits.Scopes
+	}
 	for _, line := range h.Lines() {
 		if h.Level != Bad && line.Level != Good {
 			h.Level = line.Level

@@ -37,7 +37,10 @@ func (p Problem) urgency() int {
 }
 
 func (f *facts) problems(s sales) []Problem {
-	all := append(f.outages(), f.openTasks()...)
+	all := append(f.outages(), f.oneOutage(f.openTasks())...)
+	if f.unsearched {
+		all = append(all, Problem{Title: texts.Say("problem.unsearched"), Step: texts.Say("problem.unsearched_step"), risk: texts.NoRisk})
+	}
 	for _, v := range f.unregistered {
 		p := ofKind(reservation.TaskUnregisteredScope, texts.About{Scope: v.Scope(0).Tag()}, false)
 		p.Title, p.version, p.count, p.silent = in(p.Title, v), v, 1, true
@@ -59,6 +62,7 @@ func (f *facts) problems(s sales) []Problem {
 			all = append(all, p)
 		}
 	}
+	all = slices.Concat(all, f.waitProblems(all), f.groupProblems(s), f.blockedReturns(all), f.helplessDaemon(all))
 	all = append(all, f.idleWork(all)...)
 	slices.SortStableFunc(all, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(a.urgency(), b.urgency()), cmp.Compare(a.risk.Rank(), b.risk.Rank()))

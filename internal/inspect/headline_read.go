@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -43,12 +44,15 @@ type facts struct {
 	tasks        []pgstore.Task // the unresolved ones
 	jobs         []pgstore.Job
 	lease        pgstore.LeaseHolder
+	seen         pgstore.Observations
 	fenceErr     error              // why the order fence holds releases back
 	authorityErr error              // why this PostgreSQL may not be the one that decides
 	compared     pgstore.RunSummary // the newest comparison of everything
 	findings     map[string]int     // of that comparison, by check
 
 	unregistered []reservation.VersionID // our sales that neither the registry nor a task knows
+	unsearched   bool                    // the search for those has failed
+	neverFenced  []reservation.Scope     // those that await their first fencing
 }
 
 // ReadHeadline reads the headline. It does not fail: a service that is away is part of the answer.
@@ -97,6 +101,9 @@ func (f *facts) readPostgres(ctx context.Context, store *pgstore.Store) (err err
 	if f.lease, err = store.LeaseHolder(ctx, pgstore.LeaseDaemon); err != nil {
 		return err
 	}
+	if f.seen, err = store.Observations(ctx); err != nil {
+		return err
+	}
 	f.fenceErr = store.FenceReady(ctx)
 	f.postgresAway = f.fenceErr != nil && !f.fenceNotReady() || f.readLastComparison(ctx, store) != nil
 	return nil
@@ -121,7 +128,13 @@ func (f *facts) readLastComparison(ctx context.Context, store *pgstore.Store) er
 
 // readAuthority does not wait again for the scopes whose nodes did not answer.
 func (f *facts) readAuthority(ctx context.Context, postgres *pgstore.Store, redis *redisstore.Store) {
-	f.authorityErr = authority.New(postgres, redis).MayChangeIn(ctx, stores.Answering(pgstore.ScopesOf(f.Scopes), f.Snapshots))
+	notes, err := postgres.ReadNotes(ctx, redis, stores.Answering(pgstore.ScopesOf(f.Scopes), f.Snapshots))
+	f.authorityErr = cmp.Or(err, notes.Err())
+	for i, note := range notes.Readings {
+		if note.NeverFenced() {
+			f.neverFenced = append(f.neverFenced, notes.Scopes[i])
+		}
+	}
 }
 
 func (f *facts) otherServer() bool { return errors.Is(f.authorityErr, authority.ErrOtherServer) }

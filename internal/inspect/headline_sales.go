@@ -109,8 +109,12 @@ func (s *sales) add(id reservation.VersionID, buckets []stores.LiveBucket) (stat
 	}
 }
 
+func salePath(id reservation.VersionID) string {
+	return fmt.Sprintf("/scopes/%s/%s/%d", id.ActivityID, id.SKUID, id.Version)
+}
+
 func (s *sales) stop(id reservation.VersionID, p Problem) {
-	p.Path = fmt.Sprintf("/scopes/%s/%s/%d", id.ActivityID, id.SKUID, id.Version)
+	p.Path = salePath(id)
 	p.Command = cmp.Or(p.Command, "reconciler scope show "+texts.VersionFlags(id))
 	s.stopped = append(s.stopped, Stopped{id, p.Title, p.Path, p.Command})
 	if p.outage { // one problem, however many sales it stops

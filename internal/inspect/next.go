@@ -74,6 +74,12 @@ func (now situation) next(e Explanation, c config.Config) Next {
 	n := Next{Does: does(e), Why: why(e)}
 	worker, every := firstWorker(e, c)
 	n.When, n.At = when(e, worker, every)
+	early := e.Input
+	early.NowMS = max(early.NowMS, early.Member.Reservation.UpdatedAtMS+early.Policy.FirstLook.Milliseconds())
+	if a, ok := reservation.DecideEarly(early); ok && a.Verb == e.Action.Verb && early.Member.InExpiry && early.Member.ExpiryScoreMS > early.NowMS {
+		e.Input.Member.ExpiryScoreMS = early.NowMS
+		n.When, n.At = when(e, pass.JobFirstLook, pass.FirstLookEvery)
+	}
 	n.HeldBack = now.heldBack(e, worker)
 	return n
 }

@@ -31,10 +31,11 @@ type Status struct {
 	Lease       pgstore.LeaseHolder
 	Mode        mode.State
 	Jobs        []pgstore.Job
-	Halts       []pgstore.Task // open tasks that hold back releases
-	ReturnHalts []pgstore.Task // those that hold back returns
-	NotReady    string         // why nothing may be released, if so
-	Tasks       []pgstore.Task // all open tasks
+	Halts       []pgstore.Task      // open tasks that hold back releases
+	ReturnHalts []pgstore.Task      // those that hold back returns
+	NotReady    string              // why nothing may be released, if so
+	NeverFenced []reservation.Scope // their releases wait until those from before the daemon are fenced
+	Tasks       []pgstore.Task      // all open tasks
 	Scopes      []reservation.Scope
 	Backlogs    []redisstore.Backlog  // of Scopes
 	Stocks      []redisstore.Snapshot // of Scopes
@@ -88,7 +89,8 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		f.readAuthority(ctx, i.Stores.Postgres, i.Stores.Redis)
 		i.countWaiting(ctx, s.Scopes, most, &s)
 		i.readReturns(ctx, &s)
-		f.unregistered = i.unregisteredSales(ctx, f.lease.Held)
+		i.findUnregistered(ctx, f, &s)
+		s.NeverFenced = f.neverFenced
 	}
 	if err := cmp.Or(f.authorityErr, f.fenceErr); err != nil {
 		s.NotReady = err.Error()
@@ -186,19 +188,20 @@ func (i *Inspector) Waiting(ctx context.Context, scopes []reservation.Scope, mos
 	return s
 }
 
-// unregisteredSales returns our sales that no task names yet, as where no daemon runs. A failure names none: the search
-// is a hint, and the reads before it show an outage.
-func (i *Inspector) unregisteredSales(ctx context.Context, daemonWorks bool) (ours []reservation.VersionID) {
+// findUnregistered looks for our sales that no task names yet, as where no daemon runs.
+func (i *Inspector) findUnregistered(ctx context.Context, f *facts, s *Status) {
 	policy := i.Config.Scopes.Discover
-	if policy == config.DiscoverOff {
-		return nil
+	if policy == config.DiscoverOff || f.redisAway {
+		return
 	}
-	found, _ := (&salesfinder.Manager{Redis: i.Stores.Redis, Registry: i.Stores.Postgres}).Find(ctx, salesfinder.QuickSearch())
+	found, err := (&salesfinder.Manager{Redis: i.Stores.Redis, Registry: i.Stores.Postgres}).Find(ctx, salesfinder.QuickSearch())
+	if f.unsearched = err != nil; f.unsearched {
+		s.Incomplete = append(s.Incomplete, "look for sales that are not registered: "+err.Error())
+	}
 	for _, sale := range found.Sales {
-		importedSoon := daemonWorks && sale.ImportedUnder(policy)
+		importedSoon := f.lease.Held && sale.ImportedUnder(policy)
 		if sale.Ours && !sale.HasTask && !importedSoon {
-			ours = append(ours, sale.VersionID())
+			f.unregistered = append(f.unregistered, sale.VersionID())
 		}
 	}
-	return ours
 }

@@ -31,6 +31,7 @@ const (
 	DoneFenceLost    = "fence_lost"
 	DoneSent         = "sent"
 	DoneResent       = "resent"
+	DoneSentEarly    = "sent_early"
 	DoneSendUnknown  = "send_unknown"
 	DoneSendBlocked  = "send_blocked"
 	DoneSendRefused  = "send_refused"

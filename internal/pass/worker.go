@@ -84,4 +84,5 @@ const (
 	JobScanner     = "scanner"
 	JobFencer      = "fencer"
 	JobCompensator = "compensator"
+	JobFirstLook   = "first-look"
 )

@@ -22,6 +22,7 @@ type Metrics struct {
 
 	runs        *prometheus.CounterVec
 	duration    *prometheus.HistogramVec
+	waited      *prometheus.HistogramVec // without labels, so that it is absent until set
 	lastSuccess *prometheus.GaugeVec
 	items       *prometheus.CounterVec
 	backlog     *prometheus.GaugeVec
@@ -80,13 +81,14 @@ func NewMetrics(version string) *Metrics {
 	m.heldBack = counter("redis_held_back_seconds_total", "Time that round trips to Redis waited, in sum, because buyers were busy on their node.")
 	m.returned = counter("returns_total", "Units of cancelled orders that this instance put on sale again.")
 	m.holding = gauge("cancelled_orders_holding_stock", "Cancelled orders that still hold a unit, in versions that are on sale.")
+	m.waited = newWaitHistogram()
 	m.evidence, m.lease = newEvidence(), newLease()
-	m.board = newBoard(redisMetrics, stockMetrics, keyMetrics, workMetrics, reconcileMetrics, serviceMetrics)
+	m.board = newBoard(redisMetrics, stockMetrics, keyMetrics, workMetrics, waitMetrics, reconcileMetrics, serviceMetrics)
 	build := gauge("build_info", "1, with the version of this build.", "version")
 	build.WithLabelValues(version).Set(1)
 
 	m.registry.MustRegister(
-		m.runs, m.duration, m.lastSuccess, m.items, m.backlog, m.oldestAge, m.skipped, m.halted, m.acting, m.decisions,
+		m.runs, m.duration, m.waited, m.lastSuccess, m.items, m.backlog, m.oldestAge, m.skipped, m.halted, m.acting, m.decisions,
 		m.pending, m.pendingAge, m.expired, m.expiredAge, m.compared, m.findings, m.invariant, m.deviation, m.deliveries, m.calls, m.heldBack, m.returned, m.holding, build,
 		m.evidence.queries, m.evidence.failures, m.evidence.complete, m.lease.held, m.lease.since, m.lease.losses, m.board,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),

@@ -25,6 +25,8 @@ type Status struct {
 	Incomplete []string         `json:"incomplete"`
 	Returns    []ReturnWait     `json:"returns,omitempty"`
 	Supplies   []Supplies       `json:"supplies,omitempty"`
+	// NeverFenced are the scopes whose releases wait for their first fencing.
+	NeverFenced []string `json:"awaits_first_fencing,omitempty"`
 }
 
 // Supplies sums up how a version's stock was changed.
@@ -86,6 +88,9 @@ func OfStatus(s inspect.Status) Status {
 			row.Waits = &Waits{b.Pending, b.PendingAge.Seconds(), b.ExpiryDue, b.ExpiryAge.Seconds()}
 		}
 		v.Scopes = append(v.Scopes, row)
+	}
+	for _, scope := range s.NeverFenced {
+		v.NeverFenced = append(v.NeverFenced, scope.Tag())
 	}
 	for _, w := range s.Returns {
 		v.Returns = append(v.Returns, ReturnWait{w.Scope.Tag(), string(w.Reason), w.Detail, len(w.IDs), w.IDs[:min(len(w.IDs), 10)]})

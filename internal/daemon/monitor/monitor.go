@@ -27,6 +27,8 @@ type Monitor struct {
 	metrics *telemetry.Metrics
 	known   atomic.Pointer[knownScopes]
 	still   stillScopes
+	waits   lastWaits
+	returns blockedReturns
 
 	// Only the probe uses the rest. It has its own connections, so that no worker waits for it.
 	prober *redisstore.Prober

@@ -19,6 +19,7 @@ func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 	}
 	scopes := pgstore.ScopesOf(registered)
 	var samples []pgstore.VersionSample
+	waits := m.waits.byScope()
 	tally, answered := pass.NewTally(), true
 	for i, s := range m.still.snapshots(ctx, registered, m.stores.Redis.Snapshots) { // the buckets of a version follow each other
 		if s.Err != nil || !s.Configured() {
@@ -38,7 +39,7 @@ func (m *Monitor) Samples(ctx context.Context) (schedule.Result, error) {
 		v.SendPending += s.Pending
 		v.Undecided += s.Expiry
 		v.ReturnedTotal += max(s.ReturnedTotal, 0)
-		v.OldestWaitMS = max(v.OldestWaitMS, s.OldestWait().Milliseconds())
+		v.OldestWaitMS = max(v.OldestWaitMS, s.OldestWait(waits[of.Tag()]).Milliseconds())
 	}
 	if len(samples) > 0 {
 		tally.Failed(m.record(ctx, samples, answered))

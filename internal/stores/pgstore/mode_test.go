@@ -116,6 +116,9 @@ var free = []string{
 	// Sessions of the console.
 	"EndSession", "SessionEnded", "SessionSecret",
 
+	// What the daemon has seen, for the headline.
+	"NoteBlockedReturns", "NoteWaits", "Observations",
+
 	// Queues of RocketMQ.
 	"ExpectedQueues", "ForgetBroker", "ForgottenBrokers", "RecordQueues",
 

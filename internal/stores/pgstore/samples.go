@@ -23,7 +23,7 @@ type VersionSample struct {
 	SendPending   int64     `json:"send_pending"`
 	Undecided     int64     `json:"undecided"` // members of reservation_expiry
 	ReturnedTotal int64     `json:"returned_total"`
-	OldestWaitMS  int64     `json:"oldest_wait_ms"` // how long the oldest member of an index has been due
+	OldestWaitMS  int64     `json:"oldest_wait_ms"` // the longest wait of a buyer, or of due work
 }
 
 // RecordSamples keeps those samples that differ from their version's newest, at the server's time.

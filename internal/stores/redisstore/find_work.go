@@ -46,6 +46,20 @@ func (s *Store) Occupied(ctx context.Context, index reservation.Index, scopes []
 	return occupied
 }
 
+// WithMembers is [Store.Occupied] without the scopes whose index is empty. A damaged index counts as having members.
+func (s *Store) WithMembers(ctx context.Context, index reservation.Index, scopes []reservation.Scope) map[reservation.Scope]error {
+	found := s.Occupied(ctx, index, scopes)
+	pipe, counts := s.reading.Pipeline(), map[reservation.Scope]*redis.IntCmd{}
+	for scope, err := range found {
+		if err == nil {
+			counts[scope] = pipe.ZCard(ctx, s.keys.Index(scope, index))
+		}
+	}
+	s.exec(ctx, pipe)
+	dropEmpty(found, counts)
+	return found
+}
+
 // Due is [Store.Occupied] without the scopes in which no member is due. A damaged index counts as due,
 // so that the worker reports it.
 func (s *Store) Due(ctx context.Context, index reservation.Index, scopes []reservation.Scope) map[reservation.Scope]error {
@@ -68,13 +82,17 @@ func (s *Store) Due(ctx context.Context, index reservation.Index, scopes []reser
 		}
 	}
 	s.exec(ctx, pipe)
+	dropEmpty(due, counts)
+	return due
+}
+
+func dropEmpty(scopes map[reservation.Scope]error, counts map[reservation.Scope]*redis.IntCmd) {
 	for scope, count := range counts {
 		switch n, err := count.Result(); {
 		case err == nil && n == 0:
-			delete(due, scope)
+			delete(scopes, scope)
 		case err != nil && !Damaged(err):
-			due[scope] = err
+			scopes[scope] = err
 		}
 	}
-	return due
 }

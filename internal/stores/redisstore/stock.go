@@ -214,14 +214,15 @@ func (s *Store) Recount(ctx context.Context, scope reservation.Scope, args lua.R
 	return result.Get()
 }
 
-// OldestWait returns how long the oldest member of either index has been due, or 0.
-func (s Snapshot) OldestWait() time.Duration {
+// OldestWait returns the longest wait of a buyer, or how long the oldest member of either index has been due if that is
+// longer. Without undecided reservations it is 0, whatever an earlier look has seen of the buyers.
+func (s Snapshot) OldestWait(ofBuyers time.Duration) time.Duration {
 	oldest := s.TimeMS
 	if s.Pending > 0 {
 		oldest = min(oldest, s.PendingOldestMS)
 	}
 	if s.Expiry > 0 {
-		oldest = min(oldest, s.ExpiryOldestMS)
+		oldest = min(oldest, s.ExpiryOldestMS, s.TimeMS-ofBuyers.Milliseconds())
 	}
 	return time.Duration(s.TimeMS-oldest) * time.Millisecond
 }

@@ -8,6 +8,20 @@
   package: internal/daemon
   test: TestEveryRowIsDrivenToItsEnd
 
+- name: let the first look act on all evidence of messages
+  file: reservation/first_look.go
+  find: "in.Messages.State == MessageAbsent &&"
+  replace: "in.Messages.State != MessageUnknown &&"
+  package: reservation
+  test: TestDecideEarly
+
+- name: send a lost message early again and again
+  file: reservation/first_look.go
+  find: " && r.LastSentAtMS <= r.UpdatedAtMS"
+  replace: ""
+  package: reservation
+  test: TestDecideEarly
+
 - name: take a lost fence for a won one
   file: compensator/gate.go
   find: "case r.Outcome == reservation.OutcomeFenced:"

@@ -197,6 +197,22 @@ SeckillEvidenceFailing:
     en: Nothing is sold twice. Escalate after an hour.
     zh: 不会超卖。持续一小时请升级处理。
 
+SeckillBuyersWaiting:
+  title:
+    en: Buyers are waiting for their order
+    zh: 用户在等待出单
+  means:
+    en: Buyers were told that they are queued, and have had neither an order nor a refusal for more than two minutes.
+    zh: 用户已被告知排队中，但两分多钟后仍然既没有订单，也没有被拒绝。
+  steps:
+    - en: Run `reconciler status`. Its first lines say how many wait, why, and what to do.
+      zh: 执行 `reconciler status`。开头几行会说明有多少人在等、原因和处理办法。
+    - en: If no consumer is online, start the order consumer. If it is behind, add more of them. The messages are safe.
+      zh: 没有在线消费者时，启动订单消费者；消费积压时，增加消费者。消息不会丢。
+  wait:
+    en: No money is at risk, but buyers wait for as long as you do, and their units stay off sale.
+    zh: 没有资损风险，但故障持续多久，用户就要等多久，库存也一直被占用。
+
 SeckillSendPendingOld:
   title:
     en: Order messages are not being sent

@@ -103,6 +103,97 @@ selling.more:
   en: and {n} more
   zh: 另有 {n} 场
 
+# The first line: buyers who wait
+span.minutes:
+  en: '{n} minutes'
+  one: a minute
+  zh: '{n} 分钟'
+span.hours:
+  en: '{n} hours'
+  zh: '{n} 小时'
+wait.buyers:
+  en: '{n} buyers have waited up to {time} for their order'
+  one: 1 buyer has waited {time} for an order
+  zh: '{n} 位用户在等待出单，最长已等 {time}'
+wait.no_answer:
+  en: '{n} buyers have had no answer for up to {time}'
+  one: 1 buyer has had no answer for {time}
+  zh: '{n} 位用户尚无结果，最长已有 {time}'
+wait.declined:
+  en: The consumer has made no order for {n} buyers; their units come back when the reservations expire.
+  one: The consumer has made no order for 1 buyer; the unit comes back when the reservation expires.
+  zh: 消费者未给 {n} 位用户建单，其库存将在预占过期后释放。
+wait.delivered:
+  en: '{n} messages were delivered and have no order; RocketMQ does not tell whether the consumer has finished with them.'
+  one: 1 message was delivered and has no order; RocketMQ does not tell whether the consumer has finished with it.
+  zh: '{n} 条消息已投递但没有订单；无法从 RocketMQ 得知消费者是否已处理完。'
+wait.offline:
+  en: No consumer of group `{group}` is online
+  zh: 消费组 `{group}` 没有在线的消费者
+wait.offline_step:
+  en: >-
+    Start the order consumer; its messages are safe. If it is running, check that its group is `{group}`, and correct
+    `rocketmq.consumer_group` if not.
+  zh: 启动订单消费者，消息不会丢。如果它已在运行，请确认其消费组是 `{group}`，否则修正 `rocketmq.consumer_group`。
+wait.stuck:
+  en: Group `{group}` has not got past its oldest message for {time}, and its backlog is {lag}
+  zh: 消费组 `{group}` 卡在最早的一条消息上已有 {time}，积压 {lag} 条
+wait.stuck_step:
+  en: Look at the log of the order consumer of group `{group}`. Start it, or restart it if it hangs; its messages are safe.
+  zh: 查看消费组 `{group}` 的订单消费者日志。未运行则启动，卡住则重启；消息不会丢。
+wait.behind:
+  en: Group `{group}` is {n} messages behind
+  one: Group `{group}` is 1 message behind
+  zh: 消费组 `{group}` 积压 {n} 条消息
+wait.online:
+  en: '{behind} with {n} consumers online'
+  one: '{behind} with 1 consumer online'
+  zh: '{behind}，在线消费者 {n} 个'
+wait.will_take:
+  en: '{behind}, which will take about {time}'
+  zh: '{behind}，预计还需约 {time}'
+wait.behind_step:
+  en: Check that the order consumers of group `{group}` run, and add more if the buyers should not wait that long.
+  zh: 确认消费组 `{group}` 的订单消费者在运行；如不希望用户等这么久，请增加消费者。
+wait.queued:
+  en: The consumer has not read their messages yet
+  zh: 消费者尚未读取这些消息
+wait.unsent:
+  en: Their order messages have not been sent
+  zh: 这些下单消息尚未发出
+wait.unsent_step:
+  en: 'Check that RocketMQ takes messages, that the sale is not held, and that the job `scanner` succeeds: `reconciler doctor`, `reconciler job list`.'
+  zh: 确认 RocketMQ 能接收消息、该秒杀未暂停自动修复，且作业 `scanner` 运行正常：`reconciler doctor`、`reconciler job list`。
+wait.observe_step:
+  en: In mode `observe` the daemon sends nothing. Send the messages yourself, or let it act; `reconciler mode show` says what keeps it from that.
+  zh: '`observe` 模式下守护进程不发送消息。请自行补发，或切换到 `act` 模式；`reconciler mode show` 会说明当前模式的来源。'
+wait.lost:
+  en: Their order messages are nowhere in RocketMQ
+  zh: RocketMQ 中找不到这些下单消息
+wait.lost_step:
+  en: >-
+    Check that `rocketmq.topic` and `rocketmq.key` are the gateway's: `reconciler doctor`. If they are,
+    `fencer.lost_message` settles these reservations when they expire.
+  zh: 确认 `rocketmq.topic` 和 `rocketmq.key` 与网关一致：`reconciler doctor`。若一致，这些预占过期后将按 `fencer.lost_message` 处理。
+wait.retrying:
+  en: The consumer fails on their messages
+  zh: 消费者处理这些消息时失败
+wait.dead:
+  en: The consumer has failed on their messages until RocketMQ gave up
+  zh: 消费者反复处理失败，RocketMQ 已停止重试
+wait.dead_step:
+  en: Fix the error in the consumer's log. Once the reservations have expired, a task `dead_letter` offers to send the messages again.
+  zh: 先修复消费者日志中的错误。预占过期后，会有 `dead_letter` 任务供你重新发送这些消息。
+wait.unknown:
+  en: 'Their messages cannot be located: {why}'
+  zh: 无法确定这些消息的去向：{why}
+wait.doctor_step:
+  en: 'Find out what keeps the daemon from reading RocketMQ: `reconciler doctor`.'
+  zh: 排查守护进程为何读不到 RocketMQ：`reconciler doctor`。
+wait.group_absent:
+  en: No broker knows the consumer group `{group}`
+  zh: 没有任何 Broker 认识消费组 `{group}`
+
 # The first line: is money at risk?
 money.double_sale:
   en: '{n} orders may be double sales.'
@@ -239,6 +330,31 @@ problem.job_paused:
 problem.job_paused_step:
   en: Ask {by} whether the job may go on. Then run `reconciler job resume {job}`.
   zh: 先与 {by} 确认可以恢复，再执行 `reconciler job resume {job}`。
+problem.unsearched:
+  en: The search for sales that are not registered has failed, so one may go unwatched
+  zh: 查找未登记的秒杀失败，可能有秒杀无人看护
+problem.unsearched_step:
+  en: Remove the cause of the error that `reconciler status` ends with. To do without this search, set `scopes.discover` to `off`.
+  zh: 排除 `reconciler status` 最后给出的错误。如不需要这项查找，将 `scopes.discover` 设为 `off`。
+problem.jobs_fail:
+  en: 'The daemon cannot work: for over a minute, every run of `{jobs}` has failed'
+  zh: 守护进程无法工作：`{jobs}` 已连续失败超过一分钟
+problem.jobs_fail_step:
+  en: 'Read the error, and remove its cause: `reconciler job list`. Stuck buyers and units wait until then.'
+  zh: 查看错误并排除原因：`reconciler job list`。在此之前，卡住的用户和库存无人处理。
+problem.not_looking:
+  en: The daemon has not checked lately whether buyers wait
+  zh: 守护进程近期没有检查是否有用户在等待
+problem.not_looking_step:
+  en: 'See whether the job `first-look` runs: `reconciler job list`. Upgrade a daemon that lacks it, and restart one that hangs.'
+  zh: 查看作业 `first-look` 是否在运行：`reconciler job list`。没有该作业的守护进程需要升级，卡住的需要重启。
+problem.returns_blocked:
+  en: 'The units of {n} cancelled orders have been kept from sale for up to {time}: {why}'
+  one: 'The unit of 1 cancelled order has been kept from sale for {time}: {why}'
+  zh: '{n} 笔已取消订单的库存无法退回，最长已有 {time}：{why}'
+problem.returns_blocked_step:
+  en: '`reconciler status` lists what each unit waits for, and `docs/returns.md` what ends that wait.'
+  zh: '`reconciler status` 会列出每件库存在等什么，解除办法见 `docs/returns.md`。'
 problem.overdue:
   en: Reservations have been overdue for more than five minutes
   zh: 有预占逾期五分钟以上仍未处理
@@ -582,6 +698,15 @@ status.halts:
 status.held_back:
   en: 'Buyers are busy, so the daemon takes only its share of Redis, and a backlog drains more slowly ({jobs}). If it keeps growing, raise redis.busy_percent.'
   zh: 买家正忙，守护进程只占用 Redis 的一部分时间，积压处理得较慢（{jobs}）。如果积压持续增长，请调高 redis.busy_percent。
+status.never_fenced:
+  en: >-
+    {scope} released units before the daemon knew it. Its expired reservations wait until those units are fenced, which
+    the job `refence` does in mode `act`.
+  zh: '{scope} 在守护进程接手前已释放过库存。作业 `refence` 会在 `act` 模式下为其补上禁单标记，此前其过期预占不会处理。'
+status.more_never_fenced:
+  en: So do those of {n} more buckets.
+  one: So do those of 1 more bucket.
+  zh: 另有 {n} 个桶同样在等待。
 status.return_halts:
   en: 'HALTED: {n} tasks hold back the units of cancelled orders'
   one: 'HALTED: 1 task holds back the units of cancelled orders'

@@ -1,0 +1,32 @@
+package fencer
+
+import (
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pass"
+)
+
+func TestAGroupIsFollowedOverTime(t *testing.T) {
+	var h groupHistory
+	began := time.Now()
+	for _, step := range []struct {
+		second           time.Duration
+		passed, oldestMS int64
+		perSecond        float64
+		stuck            time.Duration
+		online           int
+	}{
+		{0, 1000, 1, 0, 0, 0},
+		{10, 1100, 2, 10, 0, -1},  // it moves, so a consumer is there
+		{20, 1200, 2, 10, 10, -1}, // one queue does not
+		{40, 1200, 2, 5, 30, 0},
+		{90, 1200, 2, 0, 80, 0},
+	} {
+		g := pass.Group{Lag: 50, Passed: step.passed, OldestMS: step.oldestMS}
+		h.follow(&g, began.Add(step.second*time.Second))
+		if g.PerSecond != step.perSecond || g.Stuck != step.stuck*time.Second || g.Online != step.online {
+			t.Errorf("second %d: %+v", step.second, g)
+		}
+	}
+}

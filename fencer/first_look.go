@@ -1,0 +1,176 @@
+package fencer
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// EarlySender sends a lost message once before its reservation expires.
+type EarlySender interface {
+	SendEarly(ctx context.Context, cases []pass.Case, tally *pass.Tally)
+	Refusals(id string) int64
+}
+
+// FirstLook walks all undecided reservations, expired or not. It finds out what their buyers wait for, and does what
+// [reservation.DecideEarly] allows. It stores no task. Its memory only saves questions, so a new one is always safe.
+// Passes must not overlap.
+type FirstLook struct {
+	pass.Worker
+
+	// Undecided lists the scopes that have undecided reservations. Those in Held are only read.
+	Undecided func(ctx context.Context) (pass.Workable, error)
+	// Paused reports whether a person has paused a job. Nothing is done that the paused job would do.
+	Paused    func(ctx context.Context, job string) bool
+	Messages  Messages
+	Consumers Consumers // nil: every message is searched for
+	Settler   Settler
+	Sender    EarlySender
+
+	groups groupWatch
+	buyers map[reservation.Ref]buyer // those without an answer
+}
+
+// Pass makes one look.
+func (l *FirstLook) Pass(ctx context.Context) (Seen, *pass.Tally) {
+	tally := pass.NewTally()
+	scopes, err := l.Undecided(ctx)
+	if err != nil {
+		tally.Failed(fmt.Errorf("list scopes: %w", err))
+		return Seen{}, tally
+	}
+	r := l.walk(ctx, scopes, tally)
+	if l.groups.doubt(r.presumed) {
+		r = l.walk(ctx, scopes, tally)
+	}
+	l.groups.refresh(ctx, l.Consumers, idleReading)
+	return l.sumUp(r), tally
+}
+
+// round is one walk through the undecided reservations.
+type round struct {
+	*FirstLook
+
+	readOnly map[reservation.Scope]bool
+	found    map[reservation.Ref]buyer
+	presumed map[int]int64 // by group: messages that count as queued only for their age
+	asked    bool          // the groups were read
+	complete bool          // every reservation was seen
+	done     *pass.Tally   // apart from that of the walk: a failed effect hides no buyer
+}
+
+func (l *FirstLook) walk(ctx context.Context, in pass.Workable, tally *pass.Tally) *round {
+	r := &round{FirstLook: l, readOnly: map[reservation.Scope]bool{}, found: map[reservation.Ref]buyer{}, presumed: map[int]int64{}, done: tally}
+	reading := pass.NewTally()
+	var scopes []reservation.Scope
+	for i, list := range [][]reservation.Scope{in.Scopes, in.Held} {
+		for _, s := range list {
+			if err := in.Unanswered[s]; err != nil {
+				reading.Failed(fmt.Errorf("read the meta and stock of %s: %w", s, err))
+				continue
+			}
+			scopes, r.readOnly[s] = append(scopes, s), i > 0
+		}
+	}
+	walk := pass.Walk{Index: reservation.ReservationExpiry, All: true}
+	walk.Each(ctx, l.Pager, scopes, l.Limits, reading, r.look)
+	if r.complete = reading.Complete; reading.HasFailed() { // the fencer reports a damaged scope
+		tally.Failed(reading.Err())
+	} else if !r.complete {
+		tally.Failed(fmt.Errorf("more reservations are undecided than can be read in %s", l.Limits.Time))
+	}
+	return r
+}
+
+func (r *round) look(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
+	var inputs []reservation.Input
+	policy := r.Policy()
+	for _, page := range pages {
+		for _, m := range page.Members {
+			open := m.Reservation.Status == reservation.StatusEnqueued || m.Reservation.Status.Unsent()
+			if open && m.Malformed == nil && page.NowMS >= m.Reservation.ReservedAtMS+CountedFrom(policy).Milliseconds() {
+				inputs = append(inputs, reservation.Input{Member: m, NowMS: page.NowMS, Refusals: r.Sender.Refusals(m.ID), Policy: policy})
+			}
+		}
+	}
+	all := make([]*reservation.Input, len(inputs))
+	for i := range inputs {
+		all[i] = &inputs[i]
+	}
+	r.readOrders(ctx, all, tally)
+	r.findMessages(ctx, all, tally)
+	r.act(ctx, inputs, r.done)
+}
+
+func (r *round) readOrders(ctx context.Context, inputs []*reservation.Input, tally *pass.Tally) {
+	ids := make([]string, len(inputs))
+	for i, in := range inputs {
+		ids[i] = in.Member.ID
+	}
+	orders := pass.ReadOrders(ctx, r.Claims, ids, tally)
+	for _, in := range inputs {
+		in.Orders = orders.Of(in.Member)
+	}
+}
+
+// findMessages notes the buyers without an answer. It searches, in one sweep, only for the messages that neither the
+// offsets nor an earlier search explain. Only those get evidence, so nothing is sent on an old finding.
+func (r *round) findMessages(ctx context.Context, inputs []*reservation.Input, tally *pass.Tally) {
+	var sought []*reservation.Input
+	var queries []reservation.MessageQuery
+	nowMS := int64(0)
+	for _, in := range inputs {
+		if in.Orders.State != reservation.OrderNone {
+			continue
+		}
+		if b, explained := r.explain(ctx, in); explained {
+			r.note(in, b)
+			continue
+		}
+		sought, queries, nowMS = append(sought, in), append(queries, in.Member.InScope().MessageQuery()), max(nowMS, in.NowMS)
+	}
+	if len(sought) == 0 {
+		return
+	}
+	messages := r.Messages.Gather(ctx, nowMS, queries)
+	r.readOrders(ctx, sought, tally) // a consumer may have made one meanwhile
+	for _, in := range sought {
+		if in.Messages = messages[in.Member.Reservation.MessageID]; in.Orders.State == reservation.OrderNone {
+			r.note(in, r.searched(in))
+		}
+	}
+}
+
+func (r *round) act(ctx context.Context, inputs []reservation.Input, tally *pass.Tally) {
+	var cases []pass.Case
+	for _, in := range inputs {
+		if a, ok := reservation.DecideEarly(in); ok && !r.readOnly[in.Member.Scope] {
+			cases = append(cases, pass.Case{Input: in, Action: a, Index: reservation.ReservationExpiry})
+		}
+	}
+	if len(cases) == 0 || r.Actor.Observe.Now(ctx) || r.Paused(ctx, pass.JobFencer) {
+		return
+	}
+	if r.Paused(ctx, pass.JobCompensator) {
+		_, cases = pass.Split(cases, (*pass.Case).Releases)
+	}
+	if r.Controls != nil {
+		cases, _ = r.Controls.Hold(ctx, cases, tally)
+	}
+	held, err := r.Scopes.Held(ctx) // a hold may have begun while the evidence was gathered
+	if err != nil {
+		tally.Failed(fmt.Errorf("read which scopes are held: %w", err))
+		return
+	}
+	_, cases = pass.Split(cases, func(c *pass.Case) bool { return held[c.Input.Member.Scope] })
+	for i := range cases {
+		tally.Decided(cases[i].Member(), cases[i].Action, false)
+	}
+	rejected, cases := pass.WithVerb(cases, reservation.VerbCompensate)
+	lost, ordered := pass.WithVerb(cases, reservation.VerbResend)
+	r.Actor.Carry(ctx, ordered, tally)
+	r.Sender.SendEarly(ctx, lost, tally)
+	r.Settler.Settle(ctx, rejected, tally)
+}

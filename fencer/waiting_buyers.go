@@ -1,0 +1,183 @@
+package fencer
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// usualWait is how long a buyer may be without an answer before the look asks why.
+const usualWait = 30 * time.Second
+
+// CountedFrom is the age from which a reservation without an answer counts as a buyer who waits.
+func CountedFrom(p reservation.Policy) time.Duration {
+	return min(cmp.Or(p.FirstLook, usualWait), usualWait)
+}
+
+// Beside the causes of [pass.Wait], a message may have reached the consumer. Then its buyer does not count as waiting.
+const (
+	declined  = "declined"
+	delivered = "delivered"
+)
+
+// buyer is what a reservation without a claim waits for.
+type buyer struct {
+	cause, why string
+	group      int
+	waited     time.Duration
+	stuck      bool // see [reservation.Input.Stuck]
+
+	// The result of a search holds until untilMS, and only while the message is not sent again.
+	untilMS, attemptMS int64
+	passed             int64 // the group's offsets at that search
+}
+
+func (b buyer) waits() bool { return b.cause != declined && b.cause != delivered }
+
+func refOf(in *reservation.Input) reservation.Ref {
+	return reservation.Ref{Scope: in.Member.Scope, ID: in.Member.ID}
+}
+
+func (r *round) note(in *reservation.Input, b buyer) {
+	b.waited, b.stuck = time.Duration(in.NowMS-in.Member.Reservation.ReservedAtMS)*time.Millisecond, in.Stuck()
+	r.found[refOf(in)] = b
+}
+
+// explain tells what a buyer waits for, if that takes no search for the message.
+func (r *round) explain(ctx context.Context, in *reservation.Input) (_ buyer, explained bool) {
+	res := in.Member.Reservation
+	if res.Status.Unsent() {
+		return buyer{cause: pass.WaitUnsent}, true
+	}
+	before := r.buyers[refOf(in)]
+	holds := in.NowMS < before.untilMS && before.attemptMS == res.LastAttemptMS()
+	if holds && !before.waits() {
+		return before, true
+	}
+	if !r.asked {
+		r.groups.refresh(ctx, r.Consumers, 0)
+		r.asked = true
+	}
+	i, g := r.groups.of(r.Consumers, in.Member.Scope.ActivityID)
+	switch {
+	case g.Unread != "":
+		return buyer{cause: pass.WaitUnknown, why: g.Unread}, true
+	case r.queued(in, i, g):
+		return buyer{cause: pass.WaitQueued, group: i}, true
+	case g.Opaque:
+		return buyer{cause: delivered}, true
+	default:
+		return before, holds && (before.cause != pass.WaitQueued || i >= 0 && before.passed == g.Passed)
+	}
+}
+
+// queued reports whether the group's offsets alone put the message into its backlog. Without a position, a message
+// is presumed to be there if it was sent no earlier than the oldest one that waits.
+func (r *round) queued(in *reservation.Input, i int, g pass.Group) bool {
+	if g.Lag == 0 {
+		return false
+	}
+	res := in.Member.Reservation
+	if awaits, known := g.Awaits(res.Position); known {
+		return awaits
+	}
+	if res.LastAttemptMS()+in.Policy.Settle.Milliseconds() < g.OldestMS {
+		return false
+	}
+	r.presumed[i]++
+	return !r.groups.doubted[i]
+}
+
+// searched tells what a buyer waits for, by fresh evidence.
+func (r *round) searched(in *reservation.Input) buyer {
+	res, p := in.Member.Reservation, in.Policy
+	i, g := r.groups.of(r.Consumers, in.Member.Scope.ActivityID)
+	b := buyer{untilMS: in.NowMS + p.Recheck.Milliseconds(), attemptMS: res.LastAttemptMS(), passed: g.Passed}
+	switch in.Messages.State {
+	case reservation.MessageConsumed:
+		b.cause, b.untilMS = declined, math.MaxInt64
+	case reservation.MessagePending:
+		b.cause, b.group, b.untilMS = pass.WaitQueued, i, in.NowMS+p.BackoffMax.Milliseconds()
+	case reservation.MessageDead:
+		b.cause, b.untilMS = pass.WaitDead, in.NowMS+p.BackoffMax.Milliseconds()
+	case reservation.MessageRetrying:
+		b.cause = pass.WaitRetrying
+	case reservation.MessageAbsent:
+		b.cause = pass.WaitLost
+		if dueMS := res.UpdatedAtMS + p.FirstLook.Milliseconds(); in.NowMS < dueMS {
+			b.untilMS = min(b.untilMS, dueMS)
+		}
+	default:
+		b.cause, b.why = pass.WaitUnknown, cmp.Or(in.Messages.Cause, "messages_not_read")
+	}
+	if settledMS := b.attemptMS + p.Settle.Milliseconds(); in.NowMS < settledMS { // a copy may still be on its way
+		b.untilMS = min(b.untilMS, settledMS)
+	}
+	return b
+}
+
+// Seen is the result of a look.
+type Seen struct {
+	pass.Waits
+
+	// Complete is false if more buyers may wait than were seen.
+	Complete bool
+	// Ended has the length of each wait that has ended since the last look.
+	Ended []time.Duration
+	// Unsent are the scopes with a message that the daemon may have to send. Stuck are those with a reservation that
+	// has had no claim for Policy.EscalateAfter beyond its expiry.
+	Unsent, Stuck map[reservation.Scope]bool
+}
+
+// sumUp also replaces the memory. After an incomplete round, nothing is said to have ended.
+func (l *FirstLook) sumUp(r *round) Seen {
+	s := Seen{
+		Waits:    pass.Waits{Groups: l.groups.last, Scopes: map[string]time.Duration{}},
+		Complete: r.complete, Unsent: map[reservation.Scope]bool{}, Stuck: map[reservation.Scope]bool{},
+	}
+	waits := map[pass.Wait]pass.Wait{}
+	for ref, b := range r.found {
+		s.add(waits, ref.Scope, b)
+	}
+	s.Waits.Waits = slices.SortedFunc(maps.Values(waits), func(a, b pass.Wait) int {
+		return cmp.Or(cmp.Compare(b.Longest, a.Longest), cmp.Compare(a.Cause, b.Cause))
+	})
+	for ref, b := range l.buyers {
+		if now, there := r.found[ref]; r.complete && b.waits() && (!there || !now.waits()) {
+			s.Ended = append(s.Ended, b.waited)
+		}
+	}
+	if r.complete || len(r.found) > 0 {
+		l.buyers = r.found
+	}
+	return s
+}
+
+func (s *Seen) add(waits map[pass.Wait]pass.Wait, scope reservation.Scope, b buyer) {
+	if b.stuck {
+		s.Stuck[scope] = true
+	}
+	switch b.cause {
+	case declined:
+		s.Declined++
+		return
+	case delivered:
+		s.Delivered++
+		return
+	case pass.WaitUnsent, pass.WaitLost, pass.WaitUnknown:
+		s.Unsent[scope] = true
+	}
+	key := pass.Wait{Cause: b.cause, Why: b.why, Group: b.group}
+	w := cmp.Or(waits[key], key)
+	if w.Buyers++; b.waited >= w.Longest {
+		w.Longest, w.Sale = b.waited, scope.VersionID()
+	}
+	waits[key] = w
+	s.Scopes[scope.Tag()] = max(s.Scopes[scope.Tag()], b.waited)
+}

@@ -1,0 +1,58 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// blockedReturns remembers since when each cancelled order has been kept from returning its unit.
+type blockedReturns struct {
+	since map[reservation.Ref]time.Time
+	told  bool // the stored observation names some
+}
+
+// Returned stores which returns have long been blocked. Call it after each pass of the job returns.
+func (m *Monitor) Returned(ctx context.Context, out returns.Outcome) error {
+	if out.Err != nil && len(out.Waiting) == 0 {
+		return nil // nothing was seen
+	}
+	blocked := m.returns.follow(out.Waiting, time.Now())
+	if len(blocked) == 0 && !m.returns.told {
+		return nil
+	}
+	err := m.stores.Postgres.NoteBlockedReturns(ctx, blocked)
+	m.returns.told = len(blocked) > 0 || err != nil
+	return err
+}
+
+func (b *blockedReturns) follow(waits []returns.Wait, now time.Time) []pgstore.BlockedReturns {
+	since, byReason := map[reservation.Ref]time.Time{}, map[returns.Reason]pgstore.BlockedReturns{}
+	for _, w := range waits {
+		if w.Reason == returns.ReasonGrace || w.Reason == returns.ReasonDue { // by the settings, nothing is in their way
+			continue
+		}
+		for _, id := range w.IDs {
+			ref := reservation.Ref{Scope: w.Scope, ID: id}
+			since[ref] = cmp.Or(b.since[ref], now)
+			waited := now.Sub(since[ref])
+			if waited < pass.LongWait {
+				continue
+			}
+			sum := byReason[w.Reason]
+			if sum.Units++; waited > sum.Longest {
+				sum.Reason, sum.Longest, sum.Sale = string(w.Reason), waited, w.Scope.VersionID()
+			}
+			byReason[w.Reason] = sum
+		}
+	}
+	b.since = since
+	return slices.SortedFunc(maps.Values(byReason), func(x, y pgstore.BlockedReturns) int { return cmp.Compare(x.Reason, y.Reason) })
+}

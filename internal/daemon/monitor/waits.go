@@ -1,0 +1,106 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	// renewAfter is how often an observation is written while there is nothing to tell.
+	renewAfter = pgstore.ObservationLasts / 4
+	// notedScopes bounds the scopes whose longest wait is stored for the console.
+	notedScopes = 1000
+)
+
+// lastWaits is the result of the last look at the buyers.
+type lastWaits struct {
+	mu      sync.Mutex
+	scopes  map[string]time.Duration
+	at      time.Time
+	quietAt time.Time // when "nobody waits" was last stored; zero if something else was stored since
+}
+
+// Looked exports and stores what a look at the buyers has seen, and ends the tasks whose cause has gone.
+// A look that missed some buyers may say that others wait, but never that nobody does.
+func (m *Monitor) Looked(ctx context.Context, began time.Time, seen fencer.Seen, policy reservation.Policy) error {
+	if !seen.Complete && len(seen.Waits.Waits) == 0 {
+		m.metrics.WaitsUnknown()
+		return nil
+	}
+	m.metrics.SetWaits(seen.Waits, seen.Ended)
+	err := m.noteWaits(ctx, seen.Waits)
+	if !seen.Complete {
+		return err
+	}
+	return errors.Join(err, m.resolveAnswered(ctx, began.Add(-fencer.CountedFrom(policy)), seen))
+}
+
+func (m *Monitor) noteWaits(ctx context.Context, waits pass.Waits) error {
+	last := &m.waits
+	last.mu.Lock()
+	last.scopes, last.at = waits.Scopes, time.Now()
+	last.mu.Unlock()
+	quiet := len(waits.Waits)+waits.Declined+waits.Delivered == 0 && !slices.ContainsFunc(waits.Groups, func(g pass.Group) bool { return g.Absent })
+	if quiet && time.Since(last.quietAt) < renewAfter {
+		return nil
+	}
+	waits.Scopes = longest(waits.Scopes, notedScopes)
+	err := m.stores.Postgres.NoteWaits(ctx, waits)
+	if last.quietAt = (time.Time{}); quiet && err == nil {
+		last.quietAt = time.Now()
+	}
+	return err
+}
+
+func longest(all map[string]time.Duration, n int) map[string]time.Duration {
+	if len(all) <= n {
+		return all
+	}
+	kept := make(map[string]time.Duration, n)
+	for _, tag := range slices.SortedFunc(maps.Keys(all), func(a, b string) int { return cmp.Compare(all[b], all[a]) })[:n] {
+		kept[tag] = all[tag]
+	}
+	return kept
+}
+
+// byScope returns the longest wait of a buyer in each scope, unless the last look is old.
+func (w *lastWaits) byScope() map[string]time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if time.Since(w.at) > pgstore.ObservationLasts {
+		return nil
+	}
+	return w.scopes
+}
+
+// resolveAnswered ends the tasks of outages for which no buyer waits any more. The look has covered the reservations
+// that were made until covered, and so all that a task reported by then can be about.
+func (m *Monitor) resolveAnswered(ctx context.Context, covered time.Time, seen fencer.Seen) error {
+	waiting := map[string]map[reservation.Scope]bool{reservation.TaskSendBlocked: seen.Unsent, reservation.TaskEvidenceStuck: seen.Stuck}
+	tasks, err := m.stores.Postgres.Tasks(ctx, pgstore.TaskFilter{States: []pgstore.TaskState{pgstore.TaskOpen}, Kinds: slices.Collect(maps.Keys(waiting))})
+	if err != nil || len(tasks) == 0 {
+		return err
+	}
+	held, err := m.stores.Postgres.HeldScopes(ctx) // whoever holds a scope wants to find it as it was
+	if err != nil {
+		return err
+	}
+	var over []int64
+	for _, t := range tasks {
+		if !slices.ContainsFunc(slices.Collect(maps.Keys(waiting[t.Kind])), t.Covers) && (t.Scope == "" || !slices.ContainsFunc(held, t.Covers)) {
+			over = append(over, t.ID)
+		}
+	}
+	_, err = m.stores.Postgres.ResolveOver(ctx, over, covered, "reconciler", "over: no buyer waits for this any more")
+	return err
+}

@@ -1,0 +1,95 @@
+package inspect
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+func (f *facts) addWait(cause, why string, longest time.Duration, g pass.Group) {
+	g.Name = "orders"
+	f.seen.Waits = &pass.Waits{
+		Groups: []pass.Group{g}, Waits: []pass.Wait{{Cause: cause, Why: why, Buyers: 80, Longest: longest, Sale: f.Scopes[0].Scope.VersionID()}},
+	}
+}
+
+func (f *facts) holdLease(held time.Duration) {
+	f.lease.AcquiredAt, f.lease.HeartbeatAt = f.now.Add(-held), f.now
+}
+
+func (f *facts) addFailingJob(name string, failing time.Duration) {
+	f.holdLease(time.Hour)
+	f.seen.Waits = &pass.Waits{}
+	f.jobs = append(f.jobs, pgstore.Job{Name: name, LastError: "denied", LastFinishedAt: f.now, LastSuccessAt: f.now.Add(-failing)})
+}
+
+func TestHeadlineOfWhatBuyersSuffer(t *testing.T) {
+	const long = 37*time.Minute + 40*time.Second
+	queued := func(g pass.Group) func(*facts) { return func(f *facts) { f.addWait(pass.WaitQueued, "", long, g) } }
+	blocked := func(f *facts) {
+		f.seen.Returns = []pgstore.BlockedReturns{{Reason: "sold_above_orders", Units: 3, Longest: 2 * time.Minute, Sale: f.Scopes[0].Scope.VersionID()}}
+	}
+	for _, c := range []struct {
+		name, level, says string
+		things            int
+		change            func(*facts)
+	}{
+		{"killed consumer", Bad, "80 buyers have waited up to 37 minutes for their order. No consumer of group `orders` is online.", 1, queued(pass.Group{Lag: 80})},
+		{"hung consumer", Bad, "has not got past its oldest message for 2 minutes", 1, queued(pass.Group{Online: 2, Lag: 80, Stuck: 2 * time.Minute})},
+		{"consumers that cannot be seen", Bad, "has not got past", 1, queued(pass.Group{Online: -1, Lag: 80, Stuck: time.Hour})},
+		{"backlog", Warn, "6000 messages behind with 2 consumers online, which will take about 10 minutes", 1, queued(pass.Group{Online: 2, Lag: 6000, PerSecond: 10})},
+		{"a short wait", Good, "Nothing needs you.", 0, func(f *facts) { f.addWait(pass.WaitLost, "", 45*time.Second, pass.Group{}) }},
+		{"declined", Good, "made no order for 15 buyers", 0, func(f *facts) { f.seen.Waits = &pass.Waits{Declined: 15} }},
+		{"delivered under POP", Good, "does not tell whether", 0, func(f *facts) { f.seen.Waits = &pass.Waits{Delivered: 15} }},
+		{"mistyped group", Warn, "80 buyers have had no answer for up to 37 minutes. No broker knows the consumer group `orders`.", 1, func(f *facts) {
+			f.addWait(pass.WaitUnknown, "group_absent", long, pass.Group{Absent: true})
+		}},
+		{"mistyped group, and nobody waits", Warn, "Correct `rocketmq.consumer_group`", 1, func(f *facts) {
+			f.seen.Waits = &pass.Waits{Groups: []pass.Group{{Absent: true}}}
+		}},
+		{"a wait and its task", Bad, "have not been sent", 1, func(f *facts) {
+			f.addWait(pass.WaitUnsent, "", long, pass.Group{})
+			f.addTask("send_blocked", "no_route", 80)
+		}},
+		{"an outage, its wait and its tasks", Bad, "80 buyers have waited", 1, func(f *facts) {
+			f.addWait(pass.WaitUnsent, "", long, pass.Group{})
+			f.addTask("send_blocked", "no_route", 80)
+			f.addTask("evidence_stuck", "name_servers_down", 3)
+			f.RocketMQErr = errors.New("refused")
+		}},
+		{"one outage with two causes", Warn, "accepts no order messages", 1, func(f *facts) {
+			f.addTask("send_blocked", "no_route", 80)
+			f.addTask("send_blocked", "send_timeout", 3)
+		}},
+		{"blocked returns", Warn, "3 cancelled orders have been kept from sale for up to 2 minutes", 1, blocked},
+		{"blocked returns and their task", Warn, "units stay unsold", 1, func(f *facts) {
+			blocked(f)
+			f.addTask("returns_waiting", "sold_above_orders", 3)
+		}},
+		{"a job keeps failing", Warn, "every run of `fencer` has failed", 1, func(f *facts) { f.addFailingJob("fencer", time.Minute) }},
+		{"a job has just failed", Good, "", 0, func(f *facts) { f.addFailingJob("fencer", 5*time.Second) }},
+		{"a job failed under an earlier holder", Good, "", 0, func(f *facts) {
+			f.addFailingJob("fencer", time.Hour)
+			f.holdLease(time.Second)
+		}},
+		{"a daemon that does not look", Warn, "has not checked lately", 1, func(f *facts) { f.holdLease(2 * time.Minute) }},
+		{"a daemon that has just begun", Good, "", 0, func(f *facts) { f.holdLease(time.Second) }},
+		{"the search for sales fails", Warn, "not registered", 1, func(f *facts) { f.unsearched = true }},
+	} {
+		f := healthy()
+		c.change(f)
+		h := f.headline()
+		says := texts.Sentences(h.Selling.Short, h.Selling.Detail, h.Money.Short, h.Money.Detail, h.Next.Short, h.Next.Detail).EN
+		for _, p := range h.Todo {
+			says += " " + p.Title.EN
+		}
+		if h.Level != c.level || !strings.Contains(says, c.says) || len(h.Todo) != c.things {
+			t.Errorf("%s: %s: %s", c.name, h.Level, says)
+		}
+	}
+}
