@@ -5,6 +5,7 @@
 # A running daemon takes over what is marked so when it is reloaded (SIGHUP,
 # systemctl reload); everything else needs a restart.
 # `reconciler config check` finds mistakes, `reconciler config show` tells what is in force.
+# For editors, docs/config.schema.json describes this file as a JSON Schema.
 
 # observe: decide, count and report, but change nothing in Redis, claims or
 # orders. act: drive every stuck reservation to ORDER_CREATED or RELEASED.

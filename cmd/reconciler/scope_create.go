@@ -124,27 +124,8 @@ func (a *app) createScopes(ctx context.Context, m *sales.Manager, c config.Redis
 	for _, s := range specs {
 		scopes = append(scopes, s.Scopes()...)
 	}
-	a.reportDurability(ctx, m, c, scopes)
+	a.warn(m.AwaitDurability(ctx, c, scopes)...)
 	return nil
-}
-
-// reportDurability warns if new scopes have not reached the replicas or disks that the
-// settings ask for.
-func (a *app) reportDurability(ctx context.Context, m *sales.Manager, c config.Redis, scopes []reservation.Scope) {
-	if c.WaitReplicas == 0 && !c.WaitAOF {
-		return
-	}
-	for _, d := range m.Redis.AwaitDurability(ctx, scopes, c.WaitReplicas, c.WaitAOF, c.WaitTimeout) {
-		switch {
-		case d.Err != nil:
-			a.warn(fmt.Sprintf("redis.wait_replicas: %v", d.Err))
-		case d.Replicas < int64(c.WaitReplicas):
-			a.warn(fmt.Sprintf("redis.wait_replicas: %d of %d replicas of %s confirmed the new scopes within %s: a failover now may lose them",
-				d.Replicas, c.WaitReplicas, d.Node, c.WaitTimeout))
-		case c.WaitAOF && !d.Local:
-			a.warn(fmt.Sprintf("redis.wait_aof: %s did not confirm within %s that the new scopes are on its disk", d.Node, c.WaitTimeout))
-		}
-	}
 }
 
 func filtersOf(specs []sales.Spec) []pgstore.ScopeFilter {

@@ -61,33 +61,13 @@ func (a *app) refuseMistakes(mistakes []string, force bool) error {
 	return errors.New(strings.Join(mistakes, "\n") + "\nNothing was changed. If you do mean it, add --force")
 }
 
-// offerView is a row of `scope create --dry-run` in JSON.
-type offerView struct {
-	ActivityID      string              `json:"activity_id"`
-	SKUID           string              `json:"sku_id"`
-	ActivityVersion int64               `json:"activity_version"`
-	Total           int64               `json:"total"`
-	Buckets         int64               `json:"buckets"`
-	StartsAt        time.Time           `json:"starts_at"`
-	EndsAt          time.Time           `json:"ends_at"`
-	Before          stores.Availability `json:"before"`
-	After           stores.Availability `json:"after"`
-}
-
 func printPreview(out *result, p sales.Preview) error {
-	var views []offerView
 	var rows []table.Row
 	for _, o := range p.Offers {
 		v := o.Version
-		views = append(views, offerView{v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, v.StartsAt.UTC(), v.EndsAt.UTC(), o.Before, o.After})
 		rows = append(rows, table.Row{v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, stamp(v.StartsAt), stamp(v.EndsAt), orDash(o.Before.Words()), buyersWouldSee(o)})
 	}
-	return out.print(struct {
-		Schema   int         `json:"schema"`
-		DryRun   bool        `json:"dry_run"`
-		Versions []offerView `json:"versions"`
-		Mistakes []string    `json:"mistakes"`
-	}{1, true, views, view.NonNil(slices.Concat(p.Mistakes, p.Slips))}, func() error {
+	return out.print(view.OfCreation(p, true), func() error {
 		header := table.Row{"ACTIVITY", "SKU", "VERSION", "UNITS", "BUCKETS", "STARTS", "ENDS", "NOW", "BUYERS WOULD SEE"}
 		return errors.Join(out.table("", header, rows), out.line("\ndry run: nothing was created"))
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/view"
 )
 
 func newScopeReschedule(a *app) *cobra.Command {
@@ -70,17 +71,7 @@ after a crash or a failover.`,
 
 func printRescheduled(out *result, plan sales.Rescheduled, dryRun bool) error {
 	before, after := plan.Before, plan.After
-	return out.print(struct {
-		Schema          int       `json:"schema"`
-		DryRun          bool      `json:"dry_run"`
-		ActivityID      string    `json:"activity_id"`
-		SKUID           string    `json:"sku_id"`
-		ActivityVersion int64     `json:"activity_version"`
-		StartsAt        time.Time `json:"starts_at"`
-		EndsAt          time.Time `json:"ends_at"`
-		StartsAtBefore  time.Time `json:"starts_at_before"`
-		EndsAtBefore    time.Time `json:"ends_at_before"`
-	}{1, dryRun, after.ActivityID, after.SKUID, after.Version, after.StartsAt, after.EndsAt, before.StartsAt, before.EndsAt}, func() error {
+	return out.print(view.OfRescheduled(plan, dryRun), func() error {
 		err := out.table("", table.Row{"", "BEFORE", "AFTER", "FROM NOW"}, []table.Row{
 			{"starts", stamp(before.StartsAt), stamp(after.StartsAt), fromNow(after.StartsAt)},
 			{"ends", stamp(before.EndsAt), stamp(after.EndsAt), fromNow(after.EndsAt)},

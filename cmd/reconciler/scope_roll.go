@@ -91,7 +91,7 @@ first, so a refused roll leaves the sale as it was. An interrupted roll can be r
 			if err != nil {
 				return err
 			}
-			a.reportDurability(ctx, m, c.Redis, rolledScopes(r.ActivityID, rolled))
+			a.warn(m.AwaitDurability(ctx, c.Redis, rolledScopes(r.ActivityID, rolled))...)
 			return printRolled(out, r, rolled)
 		})
 	}

@@ -83,26 +83,14 @@ func (a *app) supply(ctx context.Context, m *sales.Manager, s sales.Supply, out 
 
 func printSupplied(out *result, s sales.Supply, done sales.Supplied, unfinished bool) error {
 	planned := s.DryRun && !done.Repeated
-	views := make([]view.Transfer, len(done.Rows))
 	rows := make([]table.Row, len(done.Rows))
 	for i, t := range done.Rows {
 		if planned {
 			t.ID, t.State = "", ""
 		}
-		views[i] = view.OfTransfer(t)
 		rows[i] = table.Row{t.Scope().Bucket, fmt.Sprintf("%+d", t.Units()), orDash(string(t.State)), orDash(t.ID), orDash(t.Reason)}
 	}
-	return out.print(struct {
-		Schema    int             `json:"schema"`
-		ID        string          `json:"id"`
-		DryRun    bool            `json:"dry_run"`
-		Repeated  bool            `json:"repeated"`
-		Units     int64           `json:"units"`
-		Total     int64           `json:"total"`
-		Available int64           `json:"available"`
-		OwnStock  bool            `json:"own_stock_table"`
-		Transfers []view.Transfer `json:"transfers"`
-	}{1, done.ID, s.DryRun, done.Repeated, done.Units, done.Total, done.Available, done.OwnStock, views}, func() error {
+	return out.print(view.OfSupplied(done, s.DryRun), func() error {
 		if err := out.table("", table.Row{"BUCKET", "UNITS", "STATE", "TRANSFER", "REASON"}, rows); err != nil || unfinished {
 			return err
 		}

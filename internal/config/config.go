@@ -10,7 +10,7 @@
 // the value came from. No error and no listing shows a secret.
 //
 // The comments on the fields below are the documentation of config.yaml at the
-// root of the repository, which is generated from them:
+// root of the repository. It and docs/config.schema.json are generated from them:
 //
 //	go test ./internal/config -run TestConfigFile -update
 package config

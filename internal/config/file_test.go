@@ -19,25 +19,26 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-var update = flag.Bool("update", false, "write config.yaml at the root from the comments and defaults in config.go")
+var update = flag.Bool("update", false, "write config.yaml and docs/config.schema.json from the comments and defaults in config.go")
 
 const rootFile = "../../config.yaml"
 
-// TestConfigFile proves that config.yaml names every setting with its default
+// TestConfigFile proves that config.yaml and its JSON Schema name every setting with its default
 // and its documentation.
 func TestConfigFile(t *testing.T) {
-	want := generate(t)
-	if *update {
-		if err := os.WriteFile(rootFile, want, 0o644); err != nil {
+	for file, want := range map[string][]byte{rootFile: generate(t), schemaFile: generateSchema(t)} {
+		if *update {
+			if err := os.WriteFile(file, want, 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		got, err := os.ReadFile(file)
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	got, err := os.ReadFile(rootFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("config.yaml is not what config.go says (-want +got); run: go test ./internal/config -run TestConfigFile -update\n%s", diff)
+		if diff := cmp.Diff(string(want), string(got)); diff != "" {
+			t.Errorf("%s is not what config.go says (-want +got); run: go test ./internal/config -run TestConfigFile -update\n%s", file, diff)
+		}
 	}
 }
 
@@ -77,6 +78,7 @@ func generate(t *testing.T) []byte {
 # A running daemon takes over what is marked so when it is reloaded (SIGHUP,
 # systemctl reload); everything else needs a restart.
 # ` + "`reconciler config check`" + ` finds mistakes, ` + "`reconciler config show`" + ` tells what is in force.
+# For editors, docs/config.schema.json describes this file as a JSON Schema.
 `)
 	writeStruct(t, &b, comments(t), reflect.ValueOf(Default()), "", 0)
 	return b.Bytes()

@@ -16,28 +16,38 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// registerAPI adds /api/v1, which answers what the commands print with --output json.
-func (c *Console) registerAPI(read, change func(string, handler)) {
-	read("GET /api/v1/status", c.apiStatus)
-	read("GET /api/v1/mode", c.apiMode)
-	read("GET /api/v1/scopes", c.apiScopes)
-	read("GET /api/v1/jobs", c.apiJobs)
-	read("GET /api/v1/tasks", c.apiTasks)
-	read("GET /api/v1/tasks/{id}", c.apiTask)
-	read("GET /api/v1/reports", c.apiReports)
-	read("GET /api/v1/reports/{id}", c.apiReport)
-	read("GET /api/v1/reservations/{id}", c.apiReservation)
-	read("GET /api/v1/requests/{id}", c.apiRequest)
-	read("GET /api/v1/audit", c.apiAudit)
-	change("POST /api/v1/mode", withJSON(c.apiChangeMode))
-	change("POST /api/v1/jobs/{name}", withJSON(c.apiChangeJob))
-	change("POST /api/v1/tasks/{id}", withJSON(c.apiDecide))
-	change("POST /api/v1/activities/{activity}", withJSON(c.apiChangeActivity))
-	change("POST /api/v1/scopes/{activity}/{sku}/{version}", withJSON(c.apiChangeScopes))
-	read("GET /api/", func(http.ResponseWriter, *http.Request) error {
-		return failedWith(http.StatusNotFound, "there is no such resource: see docs/console.md")
-	})
-}
+// The answers that no command shares.
+type (
+	failure struct {
+		Schema int    `json:"schema"`
+		Error  string `json:"error"`
+	}
+	scopeList struct {
+		Schema int              `json:"schema"`
+		Scopes []view.LiveScope `json:"scopes"`
+	}
+	taskList struct {
+		Schema int         `json:"schema"`
+		Tasks  []view.Task `json:"tasks"`
+	}
+	runList struct {
+		Schema int        `json:"schema"`
+		Runs   []view.Run `json:"runs"`
+	}
+	modeAnswer struct {
+		Schema int       `json:"schema"`
+		Mode   view.Mode `json:"mode"`
+	}
+	approved struct {
+		Schema int           `json:"schema"`
+		Error  string        `json:"error,omitempty"` // why it stopped before its end
+		Report view.Approval `json:"report"`
+	}
+	decided struct {
+		Schema int       `json:"schema"`
+		Task   view.Task `json:"task"`
+	}
+)
 
 func writeJSON(w http.ResponseWriter, status int, value any) {
 	w.Header().Set("Content-Type", "application/json")
@@ -102,10 +112,7 @@ func (c *Console) apiScopes(w http.ResponseWriter, r *http.Request) error {
 	for i, s := range c.Daemon.Redis.Snapshots(r.Context(), pgstore.ScopesOf(registered)) {
 		live[i] = view.OfLiveScope(registered[i], s)
 	}
-	writeJSON(w, http.StatusOK, struct {
-		Schema int              `json:"schema"`
-		Scopes []view.LiveScope `json:"scopes"`
-	}{1, live})
+	writeJSON(w, http.StatusOK, scopeList{1, live})
 	return nil
 }
 
@@ -131,10 +138,7 @@ func (c *Console) apiTasks(w http.ResponseWriter, r *http.Request) error {
 	for i, t := range tasks {
 		views[i] = view.OfTask(t)
 	}
-	writeJSON(w, http.StatusOK, struct {
-		Schema int         `json:"schema"`
-		Tasks  []view.Task `json:"tasks"`
-	}{1, views})
+	writeJSON(w, http.StatusOK, taskList{1, views})
 	return nil
 }
 
@@ -161,11 +165,7 @@ func (c *Console) apiDecide(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			status, stopped = statusOf(err), err.Error()
 		}
-		writeJSON(w, status, struct {
-			Schema int           `json:"schema"`
-			Error  string        `json:"error,omitempty"` // why it stopped before its end
-			Report view.Approval `json:"report"`
-		}{1, stopped, view.OfApproval(*report, false)})
+		writeJSON(w, status, approved{1, stopped, view.OfApproval(*report, false)})
 		return nil
 	}
 	if err != nil {
@@ -174,10 +174,7 @@ func (c *Console) apiDecide(w http.ResponseWriter, r *http.Request) error {
 	if t, err = c.Daemon.Postgres.Task(r.Context(), t.ID); err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, struct {
-		Schema int       `json:"schema"`
-		Task   view.Task `json:"task"`
-	}{1, view.OfTask(t)})
+	writeJSON(w, http.StatusOK, decided{1, view.OfTask(t)})
 	return nil
 }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/console"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -33,10 +34,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-var (
-	update = flag.Bool("update", false, "write the screenshots of docs/images anew")
-	shots  = flag.String("shots", "", "write pictures of every page, in both languages, light and dark, wide and narrow, into this `directory`")
-)
+var shots = flag.String("shots", "", "write pictures of every page, in both languages, light and dark, wide and narrow, into this `directory`")
 
 // browserLimit bounds the whole browser session, and eventual bounds the wait for one condition. Both are generous, for
 // busy machines.
@@ -253,6 +251,7 @@ func newStage(t *testing.T) *staged {
 		"/", s.versionPath(), "/tasks", fmt.Sprintf("/tasks/%d", s.task), "/reports", "/reports/" + s.run,
 		"/reservations", "/reservations?id=" + s.orphan, "/reservations?id=" + s.ids[0], "/jobs", "/audit",
 		versionPath(broken), s.taskPage("invariant_broken"), s.versionPath() + "/supply?action=add&units=500",
+		newSale(s.shop, "88002", "9").page(), s.versionPath() + "/reschedule?ends=%2B30m", s.versionPath() + "/close",
 	}
 	s.browser = startBrowser(t, chromium)
 	return s
@@ -474,7 +473,7 @@ func (s *staged) screenshots(b *tab) {
 		if len(picture) > 200<<10 {
 			b.t.Errorf("the picture of %s is large: %d bytes", shot.path, len(picture))
 		}
-		if !*update {
+		if !*console.Update {
 			continue
 		}
 		if err := os.WriteFile(filepath.Join(root, "docs", "images", shot.file+".png"), picture, 0o644); err != nil {

@@ -107,6 +107,9 @@ func TestChinesePagesHaveNoEnglish(t *testing.T) {
 	check("a recount", v.press(visit(s.taskPage("invariant_broken")), "approve", "盘点"))
 	check("a supply", v.press(visit(s.versionPath()+"/supply?action=add&units=10"), "add", "补货"))
 	queue = append(queue, s.versionPath()+"/supply?action=withdraw&units=9999", s.versionPath()+"/supply?action=add&units=x", "/?q=0x")
+	check("new times", v.press(visit(s.versionPath()+"/reschedule?ends=%2B50m"), "reschedule", "提前"))
+	check("a new sale", v.press(visit(newSale(s, "88004", "7").page()), "create", ""))
+	queue = append(queue, newSale(s, "88005", "9").page(), newSale(s, "88005", "x").page(), s.versionPath()+"/reschedule?ends=x", s.versionPath()+"/reschedule?ends=%2B999h")
 	check("a paused job", v.press(visit("/jobs"), "pause", "维护"))
 	check("the switch", v.press(visit("/"), "observe", "排查"))
 	for _, entry := range texts.Kinds() {

@@ -27,6 +27,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/console"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/apitest"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/sales"
@@ -306,6 +307,7 @@ func (v *visitor) do(method, path, contentType string, body []byte) (int, string
 	if err != nil {
 		v.s.t.Fatal(err)
 	}
+	apitest.Check(v.s.t, r, body, answer, text)
 	return answer.StatusCode, string(text), answer.Header
 }
 

@@ -66,6 +66,13 @@ var refusals = []refusal{
 	{one(transfer.ErrSupplyRefused), http.StatusConflict, "supply", false},
 	{one(errUnits), http.StatusBadRequest, "units", true},
 
+	{one(errNumber), http.StatusBadRequest, "number", false},
+	{one(errTime), http.StatusBadRequest, "time", false},
+	{one(errLooksWrong), http.StatusConflict, "doubts", true},
+	{one(pgstore.ErrNotOperator), http.StatusConflict, "operator", true},
+	{isA[*pgstore.VersionDiffersError], http.StatusConflict, "exists", false},
+	{isA[*sales.TimesError], http.StatusConflict, "times", false},
+
 	{one(errNoReason), http.StatusBadRequest, "reason", true},
 	{one(mode.ErrNoReason), http.StatusBadRequest, "reason", true},
 	{one(reservation.ErrInvalidID), http.StatusBadRequest, "id", false},
@@ -167,7 +174,7 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, status int, err e
 		c.Log.Warn("a console request failed", "path", r.URL.Path, "error", err)
 	}
 	if isAPI(r) {
-		writeJSON(w, status, map[string]any{"schema": 1, "error": err.Error()})
+		writeJSON(w, status, failure{1, err.Error()})
 		return
 	}
 	c.render(w, r, status, "error", map[string]any{"Status": status, "Error": describeError(err), "Ways": c.waysOn(r, err)})

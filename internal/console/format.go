@@ -38,6 +38,8 @@ func functions(s translator) template.FuncMap {
 		"stamp":        stamp,
 		"when":         func(t *time.Time) template.HTML { return stamp(*cmp.Or(t, &time.Time{})) },
 		"lasted":       s.duration,
+		"fromNow":      s.fromNow,
+		"list":         func(items ...string) []string { return items },
 		"num":          number,
 		"maybe":        maybe,
 		"tone":         tone,
@@ -90,6 +92,18 @@ func (s translator) duration(d time.Duration) string {
 		return in(time.Hour, "h")
 	default:
 		return in(24*time.Hour, "d")
+	}
+}
+
+// fromNow says how far away a time is, to the minute.
+func (s translator) fromNow(t time.Time) string {
+	switch left := time.Until(t).Round(time.Minute); {
+	case left > 0:
+		return fmt.Sprintf(s.must("time_ahead"), s.duration(left))
+	case left < 0:
+		return fmt.Sprintf(s.must("time_ago"), s.duration(-left))
+	default:
+		return s.must("time_now")
 	}
 }
 

@@ -45,8 +45,5 @@ func (c *Console) apiChangeMode(w http.ResponseWriter, r *http.Request) error {
 }
 
 func writeMode(w http.ResponseWriter, now mode.State) {
-	writeJSON(w, http.StatusOK, struct {
-		Schema int       `json:"schema"`
-		Mode   view.Mode `json:"mode"`
-	}{1, view.OfMode(now)})
+	writeJSON(w, http.StatusOK, modeAnswer{1, view.OfMode(now)})
 }

@@ -46,7 +46,7 @@ func TestEverythingStaysUnderThePublicPath(t *testing.T) {
 	_, page, _ := v.post(public+"/login", url.Values{"token": {changeToken}, "actor": {"alice"}, "next": {"/jobs"}})
 	reads(t, v.press(page, "pause", `see href="/wiki"`), "Paused.", `see href="/wiki"`)
 
-	queue := []string{public + "/", public + s.versionPath() + "/supply?action=add&units=5"}
+	queue := []string{public + "/", public + newSale(s, "2", "7").page(), public + s.versionPath() + "/reschedule?ends=now", public + s.versionPath() + "/supply?action=add&units=5"}
 	for i := 0; i < len(queue); i++ { //nolint:intrange // the queue grows
 		for _, root := range elements(v.page(queue[i]), "html") {
 			for n := range root.Descendants() {
@@ -182,7 +182,7 @@ func TestTheReadingRoleChangesNothingOnAnyRoute(t *testing.T) {
 			case slices.Contains(changeNothing, route):
 				continue
 			case method == http.MethodGet:
-				v.get(path + "?" + form.Encode())
+				v.get(path)
 				continue
 			case strings.HasPrefix(path, "/api/"):
 				status, _ = v.call(method, path, map[string]string{"action": "pause", "mode": "observe", "reason": "x"})

@@ -81,10 +81,7 @@ func (c *Console) apiReports(w http.ResponseWriter, r *http.Request) error {
 	for i, run := range stored {
 		runs[i] = view.OfRun(run)
 	}
-	writeJSON(w, http.StatusOK, struct {
-		Schema int        `json:"schema"`
-		Runs   []view.Run `json:"runs"`
-	}{1, runs})
+	writeJSON(w, http.StatusOK, runList{1, runs})
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -31,8 +32,10 @@ func (c *Console) supply(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	manager := &sales.Manager{Redis: c.Daemon.Redis, Registry: c.Daemon.Postgres}
-	data.Supplied, err = manager.Supply(r.Context(), data.Request)
+	if data.Request.DryRun {
+		data.Request.ID = transfer.NewID()
+	}
+	data.Supplied, err = c.manager().Supply(r.Context(), data.Request)
 	status := http.StatusOK
 	if err != nil {
 		status, data.Problem, data.NotRaised = statusOf(err), new(describeError(err)), errors.Is(err, pgstore.ErrTotalNotRaised)
@@ -62,12 +65,57 @@ func supplyOf(r *http.Request) (d supplyData, err error) {
 	default:
 		return d, failedWith(http.StatusBadRequest, "%q is not a change of stock: use add or withdraw", d.Action)
 	}
-	s.Actor, s.TotalRaised = actorOf(r), r.FormValue("total_raised") != ""
-	if r.Method != http.MethodPost {
-		s.ID, s.DryRun = transfer.NewID(), true
-		return d, nil
+	f := &form{r: r}
+	s.ID, s.Actor, s.TotalRaised, s.DryRun, s.Reason = r.PostFormValue("id"), actorOf(r), f.flag("total_raised"), f.dryRun(), f.reason()
+	if f.text("bucket") != "" && isAPI(r) { // the page's form would not send it again
+		s.Bucket = new(f.number("bucket", ""))
 	}
-	s.ID = r.PostFormValue("id")
-	s.Reason, err = reasonOf(r)
-	return d, err
+	return d, f.err
+}
+
+// supplyAnswer is a change of stock in JSON.
+type supplyAnswer struct {
+	view.Supplied
+
+	Error string `json:"error,omitempty"` // why it is unfinished, or smaller than asked for
+}
+
+func (c *Console) apiSupply(w http.ResponseWriter, r *http.Request) error {
+	data, err := supplyOf(r)
+	if err != nil {
+		return err
+	}
+	done, err := c.manager().Supply(r.Context(), data.Request)
+	status, answer := http.StatusOK, supplyAnswer{Supplied: view.OfSupplied(done, data.Request.DryRun)}
+	switch {
+	case errors.Is(err, sales.ErrSupplyUnfinished) || errors.Is(err, sales.ErrSupplyShort):
+		status, answer.Error = statusOf(err), err.Error()
+	case err != nil:
+		return err
+	}
+	writeJSON(w, status, answer)
+	return nil
+}
+
+// supplyList is the changes of a version's stock in JSON.
+type supplyList struct {
+	Schema    int             `json:"schema"`
+	Transfers []view.Transfer `json:"transfers"`
+}
+
+func (c *Console) apiSupplies(w http.ResponseWriter, r *http.Request) error {
+	version, err := c.readVersion(r)
+	if err != nil {
+		return err
+	}
+	supplies, err := c.Daemon.Postgres.Transfers(r.Context(), pgstore.TransferFilter{Selection: version.Selection(), Supplies: true})
+	if err != nil {
+		return err
+	}
+	list := supplyList{1, make([]view.Transfer, len(supplies))}
+	for i, t := range supplies {
+		list.Transfers[i] = view.OfTransfer(t)
+	}
+	writeJSON(w, http.StatusOK, list)
+	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -80,7 +79,7 @@ func (c *Console) changeScopes(r *http.Request, filter pgstore.ScopeFilter, acti
 	if !known {
 		return failedWith(http.StatusBadRequest, "%q is not an action on a scope: hold, unhold, pause, resume or close", action)
 	}
-	manager := &sales.Manager{Redis: c.Daemon.Redis, Registry: c.Daemon.Postgres}
+	manager := c.manager()
 	if target == lua.StateClosed {
 		_, err := manager.Close(ctx, scopes, actor, reason) // the page shows which are lost
 		return err

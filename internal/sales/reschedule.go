@@ -30,6 +30,13 @@ type Rescheduled struct {
 	open []reservation.Scope // the buckets that are not closed
 }
 
+// TimesError says why a version cannot have the times that were asked for.
+type TimesError struct{ Why string }
+
+func (e *TimesError) Error() string { return e.Why }
+
+func refuseTimes(format string, args ...any) error { return &TimesError{fmt.Sprintf(format, args...)} }
+
 // PreviewReschedule makes the checks of [Manager.Reschedule], and changes nothing.
 func (m *Manager) PreviewReschedule(ctx context.Context, r Reschedule) (Rescheduled, error) {
 	if err := r.Scope(0).Validate(); err != nil { // to the registry an empty id is every one
@@ -71,13 +78,13 @@ func reschedulable(buckets []pgstore.RegisteredScope) ([]reservation.Scope, erro
 	open := slices.DeleteFunc(slices.Clone(buckets), inState(reservation.ScopeClosed))
 	switch {
 	case first.Moved:
-		return nil, fmt.Errorf("version %s was rolled: reschedule version %d, which has its units", first.Scope.VersionID(), first.Successor)
+		return nil, refuseTimes("version %s was rolled: reschedule version %d, which has its units", first.Scope.VersionID(), first.Successor)
 	case first.Successor != 0:
-		return nil, fmt.Errorf("version %s is being rolled: finish that with `reconciler scope roll`, or call it off with `reconciler scope resume`", first.Scope.VersionID())
+		return nil, refuseTimes("version %s is being rolled: finish that with `reconciler scope roll`, or call it off with `reconciler scope resume`", first.Scope.VersionID())
 	case len(open) == 0, !first.RetentionUntil.After(time.Now()):
-		return nil, fmt.Errorf("version %s is closed for good: `reconciler scope roll --reopen %s` sells what is left of it, or create a new one", first.Scope.VersionID(), first.Scope.SKUID)
+		return nil, refuseTimes("version %s is closed for good: `reconciler scope roll --reopen %s` sells what is left of it, or create a new one", first.Scope.VersionID(), first.Scope.SKUID)
 	case slices.ContainsFunc(open, func(b pgstore.RegisteredScope) bool { return b.ConfirmedAt.IsZero() }):
-		return nil, fmt.Errorf("the creation of version %s is unfinished: run that command again first", first.Scope.VersionID())
+		return nil, refuseTimes("the creation of version %s is unfinished: run that command again first", first.Scope.VersionID())
 	default:
 		return pgstore.ScopesOf(open), nil
 	}
@@ -105,12 +112,12 @@ func (p Rescheduled) validate(purchases int64) error {
 	latest := before.RetentionUntil.Add(-shortRetention)
 	switch {
 	case !after.EndsAt.After(after.StartsAt):
-		return fmt.Errorf("the end %s is not after the start %s: check the zones; +1h counts from now, not from the start", at(after.EndsAt), at(after.StartsAt))
+		return refuseTimes("the end %s is not after the start %s: check the zones; +1h counts from now, not from the start", at(after.EndsAt), at(after.StartsAt))
 	case after.EndsAt.After(before.EndsAt) && after.EndsAt.After(latest):
-		return fmt.Errorf("the end can move to %s at most: the sale's keys expire at %s, and its last reservations need a day to be settled. "+
+		return refuseTimes("the end can move to %s at most: the sale's keys expire at %s, and its last reservations need a day to be settled. "+
 			"To sell for longer, use `reconciler scope roll --activity %s --sku %s --ends %s`", at(latest), at(before.RetentionUntil), after.ActivityID, after.SKUID, at(after.EndsAt))
 	case after.StartsAt.After(before.StartsAt) && purchases > 0: // the start helps to tell the version of an order
-		return fmt.Errorf("the sale began at %s and has buyers, so its start cannot move later: use `reconciler scope pause`, and resume it then", at(before.StartsAt))
+		return refuseTimes("the sale began at %s and has buyers, so its start cannot move later: use `reconciler scope pause`, and resume it then", at(before.StartsAt))
 	default:
 		return nil
 	}

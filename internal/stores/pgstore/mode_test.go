@@ -126,7 +126,7 @@ var free = []string{
 	"CompareIdentity", "Designate", "ExamineAuthority", "LiveScopes", "ReadLiveNotes", "NewestFences", "ReadNotes", "ReportOtherServer",
 
 	// The reference stock.
-	"CreateReferenceStock", "HasReferenceStock", "RollReferenceStock", "StockCapped",
+	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "StockCapped",
 
 	// Jobs, the lease and the mode.
 	"JobControl", "ScopesRevision", "Jobs", "LastRuns", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "PauseJob", "RecordJob", "RequestRun", "ResumeJob", "SwitchMode",

@@ -28,6 +28,21 @@ func (s *Store) CreateReferenceStock(ctx context.Context, versions ...reservatio
 	})
 }
 
+// ErrNotOperator means that the login may not write the reference schema's stock.
+var ErrNotOperator = errors.New("the login may not write shop.stock, so nothing was created: grant it seckill_operator")
+
+// MayCreateReferenceStock returns [ErrNotOperator] if [Store.CreateReferenceStock] would be refused.
+func (s *Store) MayCreateReferenceStock(ctx context.Context) error {
+	var refused bool
+	err := s.pool.QueryRow(ctx, referenceStock+` AND NOT EXISTS (
+		SELECT FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+		WHERE (n.nspname, c.relname) = ('shop', 'stock') AND has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'INSERT'))`).Scan(&refused)
+	if refused {
+		return ErrNotOperator
+	}
+	return failed("read the login's rights on shop.stock", err)
+}
+
 // ErrNoStockRow means that the reference schema has no stock of a version.
 var ErrNoStockRow = errors.New("shop.stock has no row of this version")
 

@@ -23,6 +23,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/demo/shop"
+	"github.com/seckill/reconciler/internal/devstack/apitest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
 )
@@ -219,6 +220,9 @@ func (v *visit) call(method, path, body string) (output, int) {
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	v.must(err)
+	if v.program == stacktest.Program(v.t) { // earlier releases lack the newer fields
+		apitest.Check(v.t, request, []byte(body), response, text)
+	}
 	return output{stdout: string(text)}, response.StatusCode
 }
 

@@ -1,0 +1,178 @@
+package console
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/view"
+	"github.com/seckill/reconciler/reconcile"
+)
+
+// route is one operation of the API. docs/openapi.json is generated from the routes and from the types of their answers:
+//
+//	go test ./internal/console -run TestOpenAPI -update
+type route struct {
+	id, pattern, summary string
+	serve                handler
+	answer               any     // a value of the type that it answers with
+	query, body          []field // the body is a JSON object of strings
+}
+
+// either is the answer of a route that has several.
+type either []any
+
+// field is a parameter of a route.
+type field struct {
+	name, means string
+	required    bool
+	oneOf       []string
+}
+
+func optional(name, means string, oneOf ...string) field { return field{name, means, false, oneOf} }
+
+func required(name, means string, oneOf ...string) field { return field{name, means, true, oneOf} }
+
+const aTime = "now, +10m from now, or a time with its zone, such as 2026-11-11T20:00:00+08:00"
+
+var (
+	reasonField = required("reason", "Why; it goes into the audit trail.")
+	dryRunField = optional("dry_run", "With true, it checks and answers, and changes nothing. No reason is needed then.", "true", "false")
+	scopeFilter = []field{optional("activity", "List only this activity."), optional("sku", "List only this SKU.")}
+)
+
+func (c *Console) readingRoutes() []route {
+	return []route{
+		{
+			id: "getStatus", pattern: "GET /api/v1/status", summary: "The headline, and what waits and why, as `reconciler status`",
+			serve: c.apiStatus, answer: view.Status{}, query: []field{optional("most", "Look at so many undecided reservations at most: 0 to 100000, by default 2000.")},
+		},
+		{id: "getMode", pattern: "GET /api/v1/mode", summary: "The mode, as `reconciler mode show`", serve: c.apiMode, answer: modeAnswer{}},
+		{id: "listScopes", pattern: "GET /api/v1/scopes", summary: "The scopes with their live numbers", serve: c.apiScopes, answer: scopeList{}, query: scopeFilter},
+		{
+			id: "listSupplies", pattern: "GET /api/v1/scopes/{activity}/{sku}/{version}/supply", summary: "The changes of a version's stock, one transfer for each bucket",
+			serve: c.apiSupplies, answer: supplyList{},
+		},
+		{id: "listJobs", pattern: "GET /api/v1/jobs", summary: "The jobs, as `reconciler job list`", serve: c.apiJobs, answer: view.JobList{}},
+		{id: "listTasks", pattern: "GET /api/v1/tasks", summary: "The open tasks", serve: c.apiTasks, answer: taskList{}},
+		{
+			id: "getTask", pattern: "GET /api/v1/tasks/{id}", summary: "A task with its proposals, and the fingerprint that approves them",
+			serve: c.apiTask, answer: view.Proposed{}, query: []field{optional("reservation", "Propose only for this reservation.")},
+		},
+		{id: "listReports", pattern: "GET /api/v1/reports", summary: "The newest comparisons, as `reconciler report list`", serve: c.apiReports, answer: runList{}},
+		{id: "getReport", pattern: "GET /api/v1/reports/{id}", summary: "The report of a comparison", serve: c.apiReport, answer: reconcile.Report{}},
+		{
+			id: "getReservation", pattern: "GET /api/v1/reservations/{id}", summary: "A reservation, as `reconciler show reservation`",
+			serve: c.apiReservation, answer: view.Explanation{},
+		},
+		{id: "getRequest", pattern: "GET /api/v1/requests/{id}", summary: "A buyer's request, as `reconciler show request`", serve: c.apiRequest, answer: view.RequestFinding{}},
+		{
+			id: "listAudit", pattern: "GET /api/v1/audit", summary: "100 entries of the audit trail, the newest first",
+			serve: c.apiAudit, answer: view.AuditList{}, query: []field{optional("before", "Only entries below this id.")},
+		},
+	}
+}
+
+func (c *Console) operatingRoutes() []route {
+	return []route{
+		{
+			id: "switchMode", pattern: "POST /api/v1/mode", summary: "Switch the mode of all instances", serve: c.apiChangeMode, answer: modeAnswer{},
+			body: []field{required("mode", "The new mode.", "observe", "act"), reasonField},
+		},
+		{
+			id: "changeJob", pattern: "POST /api/v1/jobs/{name}", summary: "Pause, resume or run a job", serve: c.apiChangeJob, answer: view.JobList{},
+			body: []field{required("action", "What to do.", "pause", "resume", "run"), optional(reasonField.name, reasonField.means)},
+		},
+		{
+			id: "decideTask", pattern: "POST /api/v1/tasks/{id}", summary: "Approve, reject or resolve a task", serve: c.apiDecide, answer: either{approved{}, decided{}},
+			body: []field{
+				required("action", "The decision.", "approve", "reject", "resolve"), reasonField,
+				optional("fingerprint", "For approve: that of the proposals that you read. If they have changed, nothing is done."),
+			},
+		},
+	}
+}
+
+func (c *Console) saleRoutes() []route {
+	return []route{
+		{
+			id: "holdActivity", pattern: "POST /api/v1/activities/{activity}", summary: "Keep the workers away from an activity, or let them return",
+			serve: c.apiChangeActivity, answer: scopeList{}, query: scopeFilter, body: []field{required("action", "What to do.", "hold", "unhold"), reasonField},
+		},
+		{
+			id: "changeVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}", summary: "Hold, pause, resume or close a version, without a preview",
+			serve: c.apiChangeScopes, answer: scopeList{}, query: scopeFilter,
+			body: []field{required("action", "What to do.", "hold", "unhold", "pause", "resume", "close"), reasonField, optional("bucket", "Change only this bucket.")},
+		},
+		{
+			id: "createVersion", pattern: "POST /api/v1/scopes", summary: "Create a version of one SKU, as `reconciler scope create`; it can be repeated",
+			serve: c.apiCreate, answer: view.Creation{}, body: []field{
+				required("activity", "The activity's id."), required("sku", "The SKU's id."), required("version", "The version's number."),
+				required("total", "The units to sell."), required("starts", "The start: "+aTime+"."), required("ends", "The end: "+aTime+"."),
+				optional("buckets", "The number of stock buckets, by default 1."), optional("retention", "How long keys are kept after the end, by default 168h."),
+				optional("allow_small", "Permit fewer than 10 units in a bucket.", "true", "false"),
+				optional("force", "Go ahead although it would stop a running sale, or looks mistyped.", "true", "false"), dryRunField,
+			},
+		},
+		{
+			id: "rescheduleVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/reschedule", summary: "Move a version's start or end, as `reconciler scope reschedule`",
+			serve: c.apiReschedule, answer: view.Rescheduled{}, body: []field{
+				optional("starts", "The new start: "+aTime+"."), optional("ends", "The new end: "+aTime+"."),
+				optional("force", "Go ahead although a date looks mistyped.", "true", "false"), optional(reasonField.name, reasonField.means), dryRunField,
+			},
+		},
+		{
+			id: "closeVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/close", summary: "End a version's sale for good, and say what that leaves unsold",
+			serve: c.apiClose, answer: closing{}, body: []field{optional(reasonField.name, reasonField.means), dryRunField},
+		},
+		{
+			id: "supplyVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/supply", summary: "Add or withdraw stock, as `reconciler scope supply`; it can be repeated",
+			serve: c.apiSupply, answer: supplyAnswer{}, body: []field{
+				required("action", "What to do.", "add", "withdraw"), required("units", "How many."), optional("bucket", "Change only this bucket."),
+				optional("id", "The name by which a repetition is recognised; by default, by its units, bucket and reason."),
+				optional("total_raised", "Your own stock table has the added units.", "true", "false"), optional(reasonField.name, reasonField.means), dryRunField,
+			},
+		},
+	}
+}
+
+func (c *Console) apiRoutes() []route {
+	return slices.Concat(c.readingRoutes(), c.operatingRoutes(), c.saleRoutes())
+}
+
+// registerAPI adds /api/v1, which answers what the commands print with --output json. Only a POST changes something.
+func (c *Console) registerAPI(read, change func(string, handler)) {
+	for _, r := range c.apiRoutes() {
+		if strings.HasPrefix(r.pattern, http.MethodPost) {
+			change(r.pattern, withJSON(r.checked))
+		} else {
+			read(r.pattern, r.serve)
+		}
+	}
+	read("GET /api/", func(http.ResponseWriter, *http.Request) error {
+		return failedWith(http.StatusNotFound, "there is no such resource: see docs/console.md")
+	})
+}
+
+// checked makes sure that a request for a preview never becomes a change. A route with a preview refuses all unknown
+// fields, since one may be a mistyped dry_run. The others have always ignored them, and refuse only dry_run.
+func (rt route) checked(w http.ResponseWriter, r *http.Request) error {
+	has := func(name string) bool {
+		return slices.ContainsFunc(rt.body, func(f field) bool { return f.name == name })
+	}
+	previews := has(dryRunField.name)
+	for name := range r.URL.Query() {
+		if previews || name == dryRunField.name {
+			return failedWith(http.StatusBadRequest, "%q is in the address: fields belong in the body; nothing was changed", name)
+		}
+	}
+	for name, values := range r.PostForm {
+		switch {
+		case !has(name) && (previews || name == dryRunField.name):
+			return failedWith(http.StatusBadRequest, "this route has no field %q: see docs/openapi.json; nothing was changed", name)
+		case name == dryRunField.name && values[0] == "":
+			return failedWith(http.StatusBadRequest, "dry_run is empty: want true or false; nothing was changed")
+		}
+	}
+	return rt.serve(w, r)
+}

@@ -1,0 +1,187 @@
+package console_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// fields are those of a form or of a request to the API.
+type fields map[string]string
+
+// newSale describes a sale in the shop's activity.
+func newSale(s *shop, sku, version string) fields {
+	return fields{"activity": s.spec.ActivityID, "sku": sku, "version": version, "total": "300", "starts": "now", "ends": "+2h"}
+}
+
+func (f fields) with(name, value string) fields {
+	f[name] = value
+	return f
+}
+
+// page is the address of a new sale's preview.
+func (f fields) page() string {
+	query := url.Values{}
+	for name, value := range f {
+		query.Set(name, value)
+	}
+	return "/scopes/new?" + query.Encode()
+}
+
+// wantScope checks what gateways see of a version's first bucket. An empty state stands for no keys.
+func (s *shop) wantScope(sku string, version int64, state lua.State) {
+	s.t.Helper()
+	scope := reservation.Scope{ActivityID: s.spec.ActivityID, SKUID: sku, Version: version}
+	if got := s.daemon.Redis.Snapshots(s.t.Context(), []reservation.Scope{scope})[0]; got.Err != nil || got.State != state {
+		s.t.Fatalf("%s is %q, want %q: %v", scope, got.State, state, got.Err)
+	}
+}
+
+// hoursLeft is how long gateways go on selling the shop's sale.
+func (s *shop) hoursLeft() int {
+	s.t.Helper()
+	ends, err := s.redis.HGet(s.t.Context(), s.spec.Scopes()[1].MetaKey(), "ends_at_ms").Int64()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return int(time.Until(time.UnixMilli(ends)).Round(time.Hour).Hours())
+}
+
+// answers posts to the API, and checks the status and that the answer, as fmt prints it, has the parts.
+func (v *visitor) answers(path string, body fields, want int, parts ...string) {
+	v.s.t.Helper()
+	status, answer := v.call(http.MethodPost, "/api/v1"+path, body)
+	for _, part := range append(parts, "") {
+		if status != want || !strings.Contains(fmt.Sprint(answer), part) {
+			v.s.t.Fatalf("%s %v: %d %v, want %d and %q", path, body, status, answer, want, part)
+		}
+	}
+}
+
+func TestASaleIsCreatedAfterItsPreview(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, asOperator(t), func(c *config.Config) { c.Mode = config.ModeObserve }) // as in a shop's first week
+	v := s.browser(changeToken)
+	reads(t, v.page("/scopes/new"), "Create a sale", "!Nothing has changed")
+	preview := v.page(newSale(s, "bread", "7").page())
+	reads(t, preview, "Nothing has changed yet", "bread · v7 300", "now", "in 2 h", "on sale", "!mistake")
+	s.wantScope("bread", 7, "")
+	for range 2 {
+		reads(t, v.press(preview, "create", ""), "It is done", "Open the sale")
+	}
+	s.wantScope("bread", 7, lua.StateActive)
+	if !s.audited("version_registered", "alice") {
+		t.Error("the audit trail does not name alice")
+	}
+
+	for _, c := range []struct {
+		form   fields
+		status int
+		says   string
+	}{
+		{newSale(s, "milk", "7").with("total", "10k"), 400, "whole numbers"},
+		{newSale(s, "milk", "7").with("ends", "2026-11-11 20:00"), 400, "has no zone"},
+		{newSale(s, "milk", "7").with("ends", ""), 400, "both needed"},
+		{newSale(s, "milk", "7").with("starts", "+3h"), 400, "not after the start"},
+		{newSale(s, "milk", "7").with("buckets", "99999999999"), 400, "buckets:"},
+		{newSale(s, "<b>:", "7"), 400, "not a valid id"},
+		{newSale(s, "bread", "7").with("total", "301"), 409, "This version exists"},
+	} {
+		status, page, _ := v.get(c.form.page())
+		if reads(t, page, c.says); status != c.status || strings.Contains(page, `value="create"`) || !strings.Contains(page, `value="`+c.form["total"]+`"`) {
+			t.Errorf("%v: %d, want %d, what was typed, and no way to confirm", c.form, status, c.status)
+		}
+	}
+
+	harmful := newSale(s, "bread", "8").with("starts", "+1h")
+	preview = v.page(harmful.page())
+	reads(t, preview, "on sale → not sold", "looks like a mistake", "would stop at once", "I do mean it")
+	reads(t, v.press(strings.ReplaceAll(preview, `name="force"`, `name="action"`), "true", ""), "Nothing was changed")
+	s.wantScope("bread", 8, "")
+	reads(t, v.press(preview, "true", ""), "It is done")
+	s.wantScope("bread", 8, lua.StateActive)
+}
+
+func TestACreationThatWouldStopHalfWayIsNotBegun(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	program := s.program(changeToken)
+	program.answers("/scopes", newSale(s, "bread", "7"), http.StatusConflict, "seckill_operator")
+	if status, _ := program.call(http.MethodGet, "/api/v1/scopes/"+s.spec.ActivityID+"/bread/7/supply", nil); status != http.StatusNotFound {
+		t.Errorf("the version was registered: %d", status)
+	}
+	s.exec(`DROP TABLE shop.stock CASCADE`) // a shop with a stock table of its own needs no further right
+	program.answers("/scopes", newSale(s, "bread", "7"), http.StatusOK)
+}
+
+func TestASaleIsRescheduledAndEnded(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.reserveFor("buyer", time.Hour)
+	v := s.browser(changeToken)
+	preview := v.page(s.versionPath() + "/reschedule?starts=&ends=now")
+	reads(t, preview, "Nothing has changed yet", "Ends", "in ", "now")
+	reads(t, v.press(preview, "reschedule", " "), "Say why")
+	if left := s.hoursLeft(); left != 1 {
+		t.Fatalf("the preview has moved the end: %d h", left)
+	}
+	reads(t, v.press(preview, "reschedule", "sold enough"), "It is done")
+	if left := s.hoursLeft(); left != 0 || !s.audited("version_times", "alice") {
+		t.Errorf("%d h are left, or the audit trail does not name alice", left)
+	}
+	for query, want := range map[string]int{"ends=tomorrow": 400, "ends=%2B999h": 409, "starts=%2B5m&ends=%2B10m": 409} {
+		if status, page, _ := v.get(s.versionPath() + "/reschedule?" + query); status != want || strings.Contains(page, `name="reason"`) {
+			t.Errorf("%s: %d, want %d and no way to confirm", query, status, want)
+		}
+	}
+
+	preview = v.page(s.versionPath() + "/close")
+	reads(t, preview, "stay unsold 199", "still settled 1", "cannot be opened again")
+	s.wantScope(s.spec.SKUID, 7, lua.StateActive)
+	reads(t, v.press(preview, "close", "over"), "The sale is closed", "!Reschedule")
+	s.wantScope(s.spec.SKUID, 7, lua.StateClosed)
+}
+
+func TestASaleFromBeginningToEndByTheAPI(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, asOperator(t))
+	api, sale := s.program(changeToken), "/scopes/"+s.spec.ActivityID+"/bread/7"
+	api.answers("/scopes", newSale(s, "bread", "7").with("dry_run", "true"), 200, "after:on_sale", "dry_run:true")
+	api.answers("/scopes", newSale(s, "bread", "7").with("dryrun", "true"), 400, "no field")
+	api.answers("/scopes", newSale(s, "bread", "7").with("dry_run", "maybe"), 400, "true or false")
+	api.answers("/scopes", newSale(s, "bread", "7").with("dry_run", ""), 400, "true or false")
+	api.answers("/scopes?dry_run=true", newSale(s, "bread", "7"), 400, "in the body")
+	api.answers("/scopes", newSale(s, "bread", "70"), 409, "did you mean 8", "add force")
+	s.wantScope("bread", 7, "")
+	api.answers("/scopes", newSale(s, "bread", "7").with("buckets", "2"), 200, "dry_run:false")
+
+	api.answers(sale+"/reschedule", fields{"ends": "+5h", "dry_run": "true"}, 200, "ends_at_before")
+	api.answers(sale+"/reschedule", fields{"ends": "+5h"}, 400, "say why")
+	api.answers(sale+"/reschedule", fields{"ends": "+5h", "reason": "a good day"}, 200, "dry_run:false")
+
+	api.answers(sale+"/supply", fields{"action": "add", "units": "50", "dry_run": "true"}, 200, "total:350")
+	for _, repeated := range []string{"false", "true"} {
+		api.answers(sale+"/supply", fields{"action": "add", "units": "50", "reason": "a delivery"}, 200, "total:350", "repeated:"+repeated)
+	}
+	api.answers(sale+"/supply", fields{"action": "withdraw", "units": "5", "bucket": "1", "id": "w1", "reason": "damaged"}, 200, "available:345")
+	api.answers(sale+"/supply", fields{"action": "withdraw", "units": "999", "reason": "all"}, 409)
+	if _, list := s.program(readToken).call(http.MethodGet, "/api/v1"+sale+"/supply", nil); len(list["transfers"].([]any)) != 3 {
+		t.Errorf("want two transfers that added and one that withdrew: %v", list)
+	}
+
+	api.answers(sale, fields{"action": "close", "reason": "x", "dry_run": "true"}, 400, "nothing was changed")
+	api.answers(sale+"/close", fields{"dry_run": "true"}, 200, "available:345")
+	api.answers(sale+"/close", fields{}, 400, "say why")
+	s.wantScope("bread", 7, lua.StateActive)
+	api.answers(sale+"/close", fields{"reason": "over"}, 200, "available:345")
+	s.wantScope("bread", 7, lua.StateClosed)
+	api.answers(sale+"/reschedule", fields{"ends": "+6h", "reason": "again"}, 409, "closed for good")
+	api.answers(sale+"0/close", fields{"dry_run": "true"}, 404)
+}

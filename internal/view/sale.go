@@ -1,0 +1,86 @@
+package view
+
+import (
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores"
+)
+
+// Offer is a version whose buyers a creation affects.
+type Offer struct {
+	ActivityID      string              `json:"activity_id"`
+	SKUID           string              `json:"sku_id"`
+	ActivityVersion int64               `json:"activity_version"`
+	Total           int64               `json:"total"`
+	Buckets         int64               `json:"buckets"`
+	StartsAt        time.Time           `json:"starts_at"`
+	EndsAt          time.Time           `json:"ends_at"`
+	Before          stores.Availability `json:"before"`
+	After           stores.Availability `json:"after"`
+}
+
+// Creation is what the creation of a version does to buyers, in JSON.
+type Creation struct {
+	Schema   int      `json:"schema"`
+	DryRun   bool     `json:"dry_run"`
+	Versions []Offer  `json:"versions"`
+	Mistakes []string `json:"mistakes"`
+	Warnings []string `json:"warnings,omitempty"` // the command prints them to standard error
+}
+
+// OfCreation converts a preview.
+func OfCreation(p sales.Preview, dryRun bool) Creation {
+	c := Creation{Schema: 1, DryRun: dryRun, Mistakes: NonNil(slices.Concat(p.Mistakes, p.Slips))}
+	for _, o := range p.Offers {
+		v := o.Version
+		c.Versions = append(c.Versions, Offer{v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, v.StartsAt.UTC(), v.EndsAt.UTC(), o.Before, o.After})
+	}
+	return c
+}
+
+// Rescheduled is a version's times before and after a change, in JSON.
+type Rescheduled struct {
+	Schema          int       `json:"schema"`
+	DryRun          bool      `json:"dry_run"`
+	ActivityID      string    `json:"activity_id"`
+	SKUID           string    `json:"sku_id"`
+	ActivityVersion int64     `json:"activity_version"`
+	StartsAt        time.Time `json:"starts_at"`
+	EndsAt          time.Time `json:"ends_at"`
+	StartsAtBefore  time.Time `json:"starts_at_before"`
+	EndsAtBefore    time.Time `json:"ends_at_before"`
+	Warnings        []string  `json:"warnings,omitempty"`
+}
+
+// OfRescheduled converts a change of times.
+func OfRescheduled(plan sales.Rescheduled, dryRun bool) Rescheduled {
+	before, after := plan.Before, plan.After
+	return Rescheduled{1, dryRun, after.ActivityID, after.SKUID, after.Version, after.StartsAt, after.EndsAt, before.StartsAt, before.EndsAt, plan.Slips}
+}
+
+// Supplied is a change of stock in JSON.
+type Supplied struct {
+	Schema    int        `json:"schema"`
+	ID        string     `json:"id"`
+	DryRun    bool       `json:"dry_run"`
+	Repeated  bool       `json:"repeated"`
+	Units     int64      `json:"units"`
+	Total     int64      `json:"total"`
+	Available int64      `json:"available"`
+	OwnStock  bool       `json:"own_stock_table"`
+	Transfers []Transfer `json:"transfers"`
+}
+
+// OfSupplied converts a change of stock. Transfers that are only planned have no id and no state.
+func OfSupplied(done sales.Supplied, dryRun bool) Supplied {
+	transfers := make([]Transfer, len(done.Rows))
+	for i, t := range done.Rows {
+		if dryRun && !done.Repeated {
+			t.ID, t.State = "", ""
+		}
+		transfers[i] = OfTransfer(t)
+	}
+	return Supplied{1, done.ID, dryRun, done.Repeated, done.Units, done.Total, done.Available, done.OwnStock, transfers}
+}
