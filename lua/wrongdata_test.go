@@ -134,6 +134,12 @@ func subjects() []subject {
 			try((*lua.Batch).Return, returnArgs), nil,
 		},
 		{
+			"unconfirm", in(reservation.StatusOrderCreated),
+			[]key{stockKey, hashKey, expiryKey},
+			map[string]key{"reserved": stockKey},
+			try((*lua.Batch).Unconfirm, unconfirmArgs), nil,
+		},
+		{
 			"mark_user", then(in(reservation.StatusEnqueued), noKey(markerKey)),
 			[]key{hashKey, markerKey},
 			nil,

@@ -82,28 +82,37 @@ func invariant(scope reservation.Scope, stock Stock) (c contradiction, broken bo
 func countDrift(k *skuReading) []contradiction {
 	var out []contradiction
 	for _, s := range k.Scopes {
-		// Each order of an unknown version may account for one reserved unit.
-		if !s.Counted || s.Failed() || (s.Lo <= s.Unplaced.Orders && s.Hi >= 0) {
-			continue
+		if c, drifts := deviation(s); drifts {
+			out = append(out, c)
 		}
-		what := "units are reserved by no reservation and no order"
-		if s.Hi < 0 {
-			what = "units have a reservation or an order and are not reserved"
-		}
-		out = append(out, contradiction{
-			check: CheckCountDrift, scope: s.Scope, cause: "deviation", lo: s.Lo, hi: s.Hi,
-			message: fmt.Sprintf("deviation %+d: %s", s.Deviation(), what),
-			redis: map[string]any{
-				"reserved": s.Stock.Reserved, "reservation_expiry": s.Stock.Expiry,
-				"deviation_min": s.Lo, "deviation_max": s.Hi,
-			},
-			pg: map[string]any{
-				"active": s.Active, "cancelled": s.Cancelled, "cancelled_holding_a_unit": s.Holding, "still_in_reservation_expiry": s.Met,
-			},
-		})
 	}
 	return out
 }
+
+func deviation(s *scopeReading) (c contradiction, drifts bool) {
+	// Each order of an unknown version may account for one reserved unit.
+	if !s.Counted || s.Failed() || (s.Lo <= s.Unplaced.Orders && s.Hi >= 0) {
+		return c, false
+	}
+	what := "units are reserved by no reservation and no order"
+	if s.Hi < 0 {
+		what = "units have a reservation or an order and are not reserved"
+	}
+	return contradiction{
+		check: CheckCountDrift, scope: s.Scope, cause: "deviation", lo: s.Lo, hi: s.Hi,
+		message: fmt.Sprintf("deviation %+d: %s", s.Deviation(), what),
+		redis: map[string]any{
+			"reserved": s.Stock.Reserved, "reservation_expiry": s.Stock.Expiry,
+			"deviation_min": s.Lo, "deviation_max": s.Hi,
+		},
+		pg: map[string]any{
+			"active": s.Active, "cancelled": s.Cancelled, "cancelled_holding_a_unit": s.Holding, "still_in_reservation_expiry": s.Met,
+		},
+	}, true
+}
+
+// CauseOrdersNameIt is the cause of an unregistered scope that orders name and Redis does not hold.
+const CauseOrdersNameIt = "orders"
 
 // unregisteredScopes finds versions and buckets that orders name, or Redis holds, but the registry lacks.
 func unregisteredScopes(k *skuReading) []contradiction {
@@ -121,7 +130,7 @@ func unregisteredScopes(k *skuReading) []contradiction {
 			continue
 		}
 		out = append(out, contradiction{
-			check: CheckUnregisteredScope, scope: scope, cause: "orders",
+			check: CheckUnregisteredScope, scope: scope, cause: CauseOrdersNameIt,
 			message: fmt.Sprintf("%d orders name a scope that is not registered: nothing reconciles or recovers it", n.Active+n.Cancelled+n.Unknown),
 			pg:      map[string]any{"active": n.Active, "cancelled": n.Cancelled, "unknown_status": n.Unknown},
 		})

@@ -27,7 +27,7 @@ func mismatchedSold(k *skuReading) []contradiction {
 		case counter.Sold < least:
 			c.cause, c.lo, c.hi = "below", counter.Sold-least, counter.Sold-least
 			c.message = fmt.Sprintf("%s: %d orders were not deducted, and their units can be sold again", says, least-counter.Sold)
-		case counter.Sold > most:
+		case counter.Sold > most && !at.Closed(): // a closed sale's orders may be archived
 			c.cause, c.lo, c.hi = "above", counter.Sold-most, counter.Sold-most
 			c.message = fmt.Sprintf("%s: %d sold units have no visible order", says, counter.Sold-most)
 		case counter.Sold > counter.Total:

@@ -25,6 +25,9 @@ func judge(v view) []contradiction {
 	if m.Malformed != nil {
 		return []contradiction{v.found(CheckMalformedReservation, m.Malformed.Error(), "the hash is malformed: "+m.Malformed.Error())}
 	}
+	if home, edited := v.record.EditedFrom(); edited && home != m.Scope && m.Missing {
+		return nil // staff have moved the order here, and its reservation is compared where it is
+	}
 	if found, alone := judgeOrders(v); alone {
 		return found
 	}
@@ -283,10 +286,10 @@ func namesRequest(value, id string) bool {
 }
 
 func (v view) found(check, cause, message string) contradiction {
-	return contradiction{
+	return v.identified(contradiction{
 		check: check, scope: v.state.Scope, subject: v.state.ID, cause: cause, message: message,
 		redis: v.redis(), pg: v.postgres(),
-	}
+	})
 }
 
 // redis returns the evidence from Redis. It contains no user id.

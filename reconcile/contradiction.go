@@ -13,6 +13,10 @@ type contradiction struct {
 	manual  bool // this one is not repaired automatically, whatever its check
 	redis   map[string]any
 	pg      map[string]any
+
+	// Of the reservation's record and hash, if the contradiction lies between them.
+	digest string
+	status reservation.Status
 }
 
 func (c contradiction) same(other contradiction) bool {

@@ -68,6 +68,9 @@ type Options struct {
 	// as a finding. Set it if somebody will register it.
 	NewVersions bool
 
+	// Recheck are scopes whose members a quick run compares even without drift, unless they are large.
+	Recheck []reservation.Scope
+
 	Deep bool // all members of all scopes, instead of those with drift alone
 	Rate int  // members a second that a set pass reads at most; 0: no limit
 	// Progress is told how many members a set pass has looked at, and of about
@@ -192,7 +195,8 @@ func (r *Reconciler) compare(ctx context.Context, checks []Check, o Options) (co
 		}
 		return comparison{report: run.stoppedResult()}, nil
 	}
-	pass := newSetPass(r, checks, o, run.scopesToWalk())
+	pass := newSetPass(r, checks, o, run.scopesToWalk(ctx))
+	pass.accepted = run.accepted
 	stopped := pass.compare(ctx, run.skus) != nil
 	maps.Copy(run.latest, pass.targets)
 	if stopped {
@@ -201,6 +205,7 @@ func (r *Reconciler) compare(ctx context.Context, checks []Check, o Options) (co
 	}
 	queries := pass.conclude(run.report)
 	pass.noteCoverage(run.report)
+	run.deductArchived(pass.archived)
 	run.environment(ctx)
 	run.noteChecksNotMade()
 	report := run.result()

@@ -47,17 +47,23 @@ type Report struct {
 	Unregistered           []UnregisteredSale `json:"unregistered,omitempty"`
 	UnregisteredOmitted    int                `json:"unregistered_omitted,omitempty"`
 	UnregisteredUnsearched string             `json:"unregistered_unsearched,omitempty"`
+	// Accepted lists the differences that count for neither summary nor verdict. AcceptedOmitted counts those that
+	// did not fit.
+	Accepted        []Accepted `json:"accepted,omitempty"`
+	AcceptedOmitted int        `json:"accepted_omitted,omitempty"`
 
 	resumable  bool           // it was stopped and left a checkpoint
 	resumed    bool           // it continued another one
 	unfiltered bool           // it covered all scopes
 	members    map[Scope]bool // scopes whose members were compared
-	closed     map[Scope]bool // those of them whose version takes no reservations any more
+	closed     map[Scope]bool // scopes whose version takes no reservations any more
 
 	strays map[skuName]int64 // SKUs that were fully searched for unregistered scopes, and from which version on
 
 	versionless map[skuName]bool         // SKUs with orders whose version Redis was asked for
 	unplaced    []reservation.TaskReport // for orders whose version stayed unknown
+
+	unseen []followed // acceptances whose difference the run has not seen
 }
 
 // ScopeReport is one scope's row. What could not be read, or was not asked
@@ -120,7 +126,14 @@ type Finding struct {
 	Repair   Repair   `json:"repair"`
 
 	cause string // tells findings of one check apart, for [Report.Tasks]
+
+	// See [Finding.Difference].
+	facts  string
+	status reservation.Status
 }
+
+// Cause tells the findings of one check apart. A stored finding has none.
+func (f *Finding) Cause() string { return f.cause }
 
 // Stands reports whether the finding is unrepaired. Only such findings count in the summary and the verdict.
 func (f *Finding) Stands() bool { return f.Repair.State != RepairStateDone }

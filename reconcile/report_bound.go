@@ -8,6 +8,7 @@ import (
 // Bounded returns the report with at most limit findings, shared fairly among the checks. The rest is counted
 // in Omitted and OmittedRepaired. Summary and verdict do not change.
 func (r *Report) Bounded(limit int) *Report {
+	r = r.withFewAccepted()
 	if len(r.Findings) <= limit {
 		return r
 	}
@@ -36,6 +37,18 @@ func (r *Report) Bounded(limit int) *Report {
 		}
 		(*omitted)[f.Check]++
 	}
+	return &bounded
+}
+
+// mostAccepted bounds what every stored report repeats until the sale is past.
+const mostAccepted = 200
+
+func (r *Report) withFewAccepted() *Report {
+	if len(r.Accepted) <= mostAccepted {
+		return r
+	}
+	bounded := *r
+	bounded.Accepted, bounded.AcceptedOmitted = r.Accepted[:mostAccepted], r.AcceptedOmitted+len(r.Accepted)-mostAccepted
 	return &bounded
 }
 

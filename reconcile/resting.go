@@ -21,6 +21,9 @@ type standstill struct {
 func (r *run) standstillOf(scopes []*scopeReading) []standstill {
 	var still []standstill
 	for _, s := range scopes {
+		if s.GivenUp {
+			continue
+		}
 		ended := !s.Version.EndsAt.IsZero() && r.began.Sub(s.Version.EndsAt) > RestFor
 		if !ended || s.Failed() || s.Stock == nil || s.Stock.Expiry+s.Stock.SendPending > 0 {
 			return nil
@@ -81,7 +84,7 @@ func (r *run) withoutResting(ctx context.Context, readings []*skuReading) []*sku
 		r.reader.ReadStocks(ctx, g.where(func(s *scopeReading) bool { return !s.Failed() }))
 		r.reader.readUnregistered(ctx, g)
 		for _, k := range g {
-			if k.versionsRead && len(k.unregistered) == 0 && slices.Equal(r.standstillOf(k.Scopes), r.options.turns[nameOf(k.SKU)].still) {
+			if noteGivenUp(k); k.versionsRead && len(k.unregistered) == 0 && slices.Equal(r.standstillOf(k.Scopes), r.options.turns[nameOf(k.SKU)].still) {
 				resting[nameOf(k.SKU)] = true
 				r.report.Resting += len(k.Scopes)
 			}

@@ -12,10 +12,15 @@ func (r *run) result() *Report {
 			r.report.Incomplete = append(r.report.Incomplete, Incomplete{Source: f.Source, Scope: new(jsonScope(s)), Reason: f.Reason})
 		}
 		r.addUnplaced(reading)
-		if reading.Asked {
+		r.report.closed[jsonScope(s)] = reading.Closed()
+		switch {
+		case reading.Asked && reading.GivenUp:
+			r.report.Accepted = append(r.report.Accepted, givenUp(s))
+		case reading.Asked:
 			r.report.Scopes = append(r.report.Scopes, rowOf(reading, r.moved[s]))
 		}
 	}
+	r.listAccepted()
 	r.addUnread()
 	r.listNewVersions()
 	for key, st := range r.open {

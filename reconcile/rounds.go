@@ -37,6 +37,7 @@ type run struct {
 	putOff  map[skuName]bool // SKUs for which it had no time
 
 	imported map[reservation.VersionID]bool
+	accepted acceptances
 
 	over      map[reservation.Scope]bool // past their retention by the clocks of both sides
 	expiryErr error                      // why Redis could not confirm that
@@ -45,8 +46,8 @@ type run struct {
 func newRun(r *Reconciler, checks []Check, o Options) *run {
 	started := &run{
 		source: r, reader: r.reader(union(checks), o),
-		imported: map[reservation.VersionID]bool{},
-		checks:   checks, options: o, report: newReport(checks, time.Now()),
+		imported: map[reservation.VersionID]bool{}, accepted: acceptances{},
+		checks: checks, options: o, report: newReport(checks, time.Now()),
 		latest: map[reservation.Scope]*scopeReading{}, moved: map[reservation.Scope]bool{},
 		summed: map[reservation.Scope]bool{}, over: map[reservation.Scope]bool{}, open: map[checkIn]*streak{}, retry: map[reservation.Scope]bool{}, retrySKU: map[skuName]bool{}, unread: map[skuName]Incomplete{},
 		began: r.now(), turns: map[skuName]turn{}, hadTurn: map[int]bool{}, putOff: map[skuName]bool{},
@@ -94,6 +95,7 @@ func (r *run) oneRound(ctx context.Context) error {
 		return nil
 	}
 	r.skus = skus
+	r.accepted.add(skus)
 	r.confirmExpired(ctx)
 	r.readTransfers(ctx)
 	readings, asked := r.prepare(skus)
@@ -120,6 +122,9 @@ func (r *run) readAll(ctx context.Context, readings []*skuReading) error {
 			return context.Cause(ctx)
 		}
 		for _, k := range g {
+			if noteGivenUp(k); !r.walksAll() {
+				presumeArchived(k)
+			}
 			r.keep(k)
 			if k.wantsStrays {
 				r.keepStrays(k)
@@ -301,21 +306,36 @@ func pause(ctx context.Context, d time.Duration) error {
 
 // scopesToWalk returns copies of the readings whose members are to be compared: those with drift, or all of them
 // in a deep run and when checks were named.
-func (r *run) scopesToWalk() []scopeReading {
+func (r *run) scopesToWalk(ctx context.Context) []scopeReading {
 	if r.noRegistry {
 		return nil
 	}
-	drift := map[reservation.Scope]bool{}
-	for key, st := range r.open {
-		drift[key.scope] = drift[key.scope] || st.settled()
-	}
+	drift := r.suspected(ctx)
 	o := r.options
+	all := o.Deep || len(o.Checks) > 0
 	var scopes []scopeReading
 	for s, reading := range r.latest {
 		hidden := reading.Unplaced.Orders > 0 && reading.Lo > 0 // orders without a version can hide a drift
-		if reading.Asked && !reading.Failed() && (o.Deep || len(o.Checks) > 0 || drift[s] || hidden || o.also[s] != nil) {
+		if reading.Asked && !reading.Failed() && !reading.GivenUp && (all || drift[s] || hidden || o.also[s] != nil) {
 			scopes = append(scopes, *reading)
 		}
 	}
 	return scopes
+}
+
+// mostRechecked is the size of a scope, in reservations, that a quick run can be expected to walk to its end.
+const mostRechecked = 20_000
+
+// suspected are the scopes in which something is, or was, known to be wrong.
+func (r *run) suspected(ctx context.Context) map[reservation.Scope]bool {
+	drift := r.rereadAccepted(ctx)
+	for key, st := range r.open {
+		drift[key.scope] = drift[key.scope] || st.settled()
+	}
+	for _, s := range r.options.Recheck {
+		if reading := r.latest[s]; reading != nil && reading.Stock != nil && reading.Stock.Reserved+reading.Stock.ReleasedTotal <= mostRechecked {
+			drift[s] = true
+		}
+	}
+	return drift
 }

@@ -69,6 +69,8 @@ type setPass struct {
 	targets   map[reservation.Scope]*scopeReading
 
 	mu       sync.Mutex // lanes hold it to change the targets and what follows
+	accepted acceptances
+	archived map[reservation.Scope]int64 // orders of closed buckets that are gone, and whose units are reserved
 	suspects map[origin]*suspects
 	noTTL    []contradiction // keys of the scopes themselves that never expire
 	kept     map[checkIn]int // suspects of the first round
@@ -85,6 +87,7 @@ func newSetPass(source *Reconciler, checks []Check, o Options, scopes []scopeRea
 		source: source, options: o, selection: o.selection(checks), checks: map[string]Check{}, counter: source.counter(),
 		limiter: rate.NewLimiter(rate.Inf, 0), targets: map[reservation.Scope]*scopeReading{}, suspects: map[origin]*suspects{},
 		kept: map[checkIn]int{}, beyond: map[checkIn]int{}, walked: newWalked(o.CheckpointEvery), cut: map[skuName]bool{},
+		archived: map[reservation.Scope]int64{},
 	}
 	p.members = memberReader{source.Members, source.Claims, p.targets}
 	for _, c := range checks {
@@ -141,9 +144,12 @@ func (p *setPass) read(ctx context.Context, queries []MemberQuery, results []str
 	for i, v := range views {
 		if v.err != nil {
 			p.targets[queries[i].Scope].Fail(counting.SourceOf(v.err), v.err.Error())
-		} else {
-			found(queries[i], judge(v))
+			continue
 		}
+		if v.archived() {
+			p.archived[v.state.Scope]++
+		}
+		found(queries[i], judge(v))
 	}
 	return stopCause(ctx)
 }
@@ -171,7 +177,7 @@ func (p *setPass) note(found []contradiction, of suspects) {
 	for _, c := range found {
 		key := aspect{c.check, c.subject}
 		at := p.suspects[of.origin()]
-		if !p.makes(c.check) || (at != nil && at.open[key] != nil) {
+		if !p.reports(c) || (at != nil && at.open[key] != nil) {
 			continue
 		}
 		in := checkIn{c.check, c.scope}
@@ -285,7 +291,7 @@ func (p *setPass) updateStreaks(at origin, found []contradiction) {
 	open := p.suspects[at].open
 	now := map[aspect]contradiction{}
 	for _, c := range found {
-		if p.makes(c.check) {
+		if p.reports(c) {
 			now[aspect{c.check, c.subject}] = c
 		}
 	}
@@ -355,9 +361,9 @@ func (p *setPass) noteCoverage(report *Report) {
 			delete(report.Summary, id)
 		}
 	}
-	for s, reading := range p.targets {
+	for s := range p.targets {
 		name := jsonScope(s)
-		report.closed[name], report.members[name] = reading.Closed(), !p.partly(skuName{s.ActivityID, s.SKUID})
+		report.members[name] = !p.partly(skuName{s.ActivityID, s.SKUID})
 		if !report.members[name] {
 			report.Incomplete = append(report.Incomplete, Incomplete{
 				Source: SourceTime, Scope: &name, ofMembers: true, Reason: "only a part of the SKU's members was compared in the time of this run: the next one goes on from there",
@@ -365,5 +371,7 @@ func (p *setPass) noteCoverage(report *Report) {
 		}
 	}
 }
+
+func (p *setPass) reports(c contradiction) bool { return p.makes(c.check) && !p.accepted.cover(c) }
 
 func (p *setPass) makes(check string) bool { return p.checks[check].ID != "" }

@@ -249,7 +249,7 @@ func (p *setPass) orderQueries(ctx context.Context, k *counting.SKUReading, ids 
 	}
 	for _, o := range orders {
 		owner, ok := k.OwnerOf(o)
-		if !ok {
+		if _, edited := records[o.ReservationID].EditedFrom(); !ok && !edited {
 			k.NoteUnplaced(o, p.unplacedIn)
 		}
 		if owner != nil {

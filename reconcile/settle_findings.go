@@ -39,7 +39,7 @@ func (st *streak) finding() Finding {
 		Check: check.ID, Severity: check.Severity, Scope: jsonScope(c.scope), Subject: cmp.Or(c.subject, c.scope.Tag()),
 		Message: c.message, Evidence: Evidence{Redis: c.redis, Postgres: c.pg}, Rounds: st.rounds,
 		Repair: Repair{Kind: check.Repair, State: RepairStateNone, Detail: check.Advice},
-		cause:  c.cause,
+		cause:  c.cause, facts: c.identity(), status: c.status,
 	}
 }
 
@@ -51,7 +51,7 @@ func (r *run) updateStreaks(k *skuReading) {
 			continue
 		}
 		for _, c := range check.compare(k) {
-			if r.options.Filter.Matches(c.scope) {
+			if r.options.Filter.Matches(c.scope) && !r.accepted.cover(c) {
 				seen[checkIn{c.check, c.scope}] = c
 			}
 		}

@@ -74,6 +74,12 @@ func ReportKinds() []string {
 	return kinds
 }
 
+// NeedsMembers reports whether only a comparison of single reservations can disprove a task.
+func NeedsMembers(kind, cause string) bool {
+	check, _ := Kind(cmp.Or(foundBy[kind], kind))
+	return check.Level == LevelSet || cause == CauseBesideDeficit
+}
+
 // Deficits are the reservations for which no unit is left.
 func (r *Report) Deficits() []string {
 	var ids []string
@@ -129,6 +135,10 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 	case kind == CheckUnregisteredScope: // such a scope has no row in the report
 		since, searched := r.strays[skuName{s.ActivityID, s.SKUID}]
 		return searched && s.Version >= since
+	case kind == CheckConfigMissing && r.Accepts(kind, at): // given up
+		return true
+	case kind == CheckCountDrift && r.closed[at]: // only its members tell a surplus from archived orders
+		return compared && r.members[at] && r.Mode == ModeDeep
 	case check == CheckOrderMissing && r.closed[at]: // not looked for: old orders may be archived
 		return false
 	case checkOf(check).Level == LevelSet:

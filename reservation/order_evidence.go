@@ -58,7 +58,8 @@ type Order struct {
 // Record is what one statement read from PostgreSQL for a reservation.
 type Record struct {
 	Claim  *Claim
-	Orders []Order // one per order_id
+	Orders []Order       // one per order_id
+	Edit   *AcceptedEdit // nil: nobody has accepted an edit of its order
 }
 
 // read reports whether PostgreSQL gave a usable answer.
@@ -141,20 +142,34 @@ func (record Record) contradiction(s Scope, userID string) string {
 	case len(orders) == 0:
 		return ""
 	default:
-		return orders[0].contradiction(claim, s, userID)
+		return record.orderContradiction(s, userID)
 	}
 }
 
-// contradiction names what is wrong with the one order of a reservation of s.
-func (o Order) contradiction(claim *Claim, s Scope, userID string) string {
-	switch {
-	case !o.belongs(s, userID), claim != nil && !claim.belongs(s, userID):
+// orderContradiction names what is wrong with the one order of a reservation of s.
+func (record Record) orderContradiction(s Scope, userID string) string {
+	o := record.Orders[0]
+	switch home, accepted := record.EditedFrom(); {
+	case !record.belongs(s, userID) && (!accepted || home != s):
 		return CauseOrderScopeMismatch
 	case !o.StatusKnown:
 		return CauseUnknownOrderStatus
 	default:
 		return ""
 	}
+}
+
+// belongs reports whether the one order and its claim are those of a reservation of s.
+func (record Record) belongs(s Scope, userID string) bool {
+	o, claim := record.Orders[0], record.Claim
+	if claim == nil {
+		return o.belongs(s, userID)
+	}
+	// Where only the user tells the bucket, an order with a new owner would pass for a lost reservation of another one.
+	if userID == "" && o.UserID != "" && o.Bucket < 0 && claim.Bucket < 0 {
+		userID = claim.UserID
+	}
+	return o.belongs(s, userID) && claim.belongs(s, userID)
 }
 
 func (o Outcome) known() bool {

@@ -148,6 +148,16 @@ func (d *Dispatcher) SendEarly(ctx context.Context, cases []pass.Case, tally *pa
 	}
 }
 
+// SendAgain sends messages once more because a person asks for it, and returns the results by reservation. That does
+// not count towards max_resends. A reservation that has changed since it was read is left out.
+func (d *Dispatcher) SendAgain(ctx context.Context, cases []pass.Case, tally *pass.Tally) map[string]reservation.SendResult {
+	results := map[string]reservation.SendResult{}
+	for _, s := range d.send(ctx, cases, tally) {
+		results[s.Member().ID] = s.SendResult
+	}
+	return results
+}
+
 // send records the sends and makes those that could be recorded.
 func (d *Dispatcher) send(ctx context.Context, cases []pass.Case, tally *pass.Tally) []sent {
 	if len(cases) == 0 || d.Actor.Observe.Now(ctx) {

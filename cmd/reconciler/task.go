@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,6 +67,7 @@ func newTaskShow(a *app) *cobra.Command {
 that can be approved, it also proposes an action for each reservation. The proposals are
 saved, so that approve does exactly what you saw. Nothing else is changed.`,
 		Example: `  reconciler task show 12
+  reconciler task show 13 --action resend
   reconciler task show 12 --reservation uekb4ncu7j4dst4xyjqugyamc3 --output json`,
 		Args: args("ID"),
 	}
@@ -73,7 +75,7 @@ saved, so that approve does exactly what you saw. Nothing else is changed.`,
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		id, err := taskID(cmd, args[0])
-		if err != nil {
+		if err := cmp.Or(err, checkSelection(cmd, sel)); err != nil {
 			return err
 		}
 		return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {

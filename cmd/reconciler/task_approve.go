@@ -15,12 +15,22 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// selectionFlags adds --reservation and --max.
+// selectionFlags adds --action, --reservation and --max.
 func selectionFlags(cmd *cobra.Command) *approval.Selection {
 	var sel approval.Selection
+	cmd.Flags().StringVar((*string)(&sel.Action), "action", "", "the `action` that the task's advice offers: accept, resend or release")
 	cmd.Flags().StringSliceVar(&sel.Reservations, "reservation", nil, "only these `ids`")
 	cmd.Flags().IntVar(&sel.Max, "max", approval.DefaultMax, "at most so many reservations")
 	return &sel
+}
+
+// checkSelection completes the selection from its flags, and refuses an unknown action.
+func checkSelection(cmd *cobra.Command, sel *approval.Selection) error {
+	sel.Many = cmd.Flags().Changed("max")
+	if _, err := approval.ParseAction(string(sel.Action)); err != nil {
+		return usageError(cmd, fmt.Errorf("--action %w", err))
+	}
+	return nil
 }
 
 type approveFlags struct {
@@ -40,12 +50,19 @@ changed since it was shown is skipped and needs a new approval. Units are releas
 through the fence. The audit trail gets actor, reason and the values before and after.
 The task is resolved once none of its reservations is left.
 
+Some tasks offer a choice, which their advice names. --action resend sends the order messages
+again. --action release gives the units back; the buyers lose their purchase. --action accept
+records a difference, so that it is no finding while it stays the same; it moves no unit.
+A task evidence_stuck is approved for one --reservation, or for as many as --max states.
+
 It asks first, unless you add --yes. It only prints the plan with --dry-run, with the
 setting mode: observe, or with neither a terminal nor --yes. It is refused while the mode
 is switched to observe.
 
 Exit status: 0 all carried out, 1 something was not, 3 a dependency cannot be reached.`,
 		Example: `  reconciler task approve 12 --actor alice --reason "the gateway lost them in the failover"
+  reconciler task approve 13 --action resend --max 5000 --reason "the consumer is mended"
+  reconciler task approve 14 --action accept --reason "support changed the size"
   reconciler task approve 15 --reservation uekb4ncu7j4dst4xyjqugyamc3 --reason "consumer is gone" --yes
   reconciler task approve --kind orphan_member --scope a:10001:s:88001:v:7:b:0 --max 50 --reason "failover" --dry-run`,
 	}
@@ -88,7 +105,7 @@ func (f approveFlags) check(cmd *cobra.Command, args []string) (id int64, err er
 	if len(args) == 1 {
 		id, err = taskID(cmd, args[0])
 	}
-	return id, cmp.Or(err, f.by.checkReason(cmd))
+	return id, cmp.Or(err, checkSelection(cmd, f.sel), f.by.checkReason(cmd))
 }
 
 // approveTasks plans, asks, and carries out.

@@ -159,6 +159,9 @@ func statusOf(w approval.World) texts.Text {
 	if w.Recount != nil {
 		return texts.Verbatim(w.Recount.State)
 	}
+	if w.Difference != "" {
+		return texts.Verbatim(orDash(string(w.Status)))
+	}
 	return cmp.Or(texts.Verbatim(string(w.Status)), texts.Label("(hash gone)"))
 }
 

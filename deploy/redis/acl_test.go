@@ -488,6 +488,10 @@ func (s *shop) daemonScripts(c redis.UniversalClient, g *client.Gateway) {
 	})
 	status(lost, reservation.StatusOrderCreated)
 	run(func(b *lua.Batch) func() error {
+		return get(b.Unconfirm(scope, lua.UnconfirmArgs{ReservationID: lost}))
+	})
+	status(lost, reservation.StatusReleasePending)
+	run(func(b *lua.Batch) func() error {
 		return get(b.TransferOut(scope, lua.TransferOutArgs{TransferID: "t1", Target: 5, Mode: lua.OutWhole}))
 	})
 	run(func(b *lua.Batch) func() error {

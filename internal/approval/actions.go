@@ -10,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -101,11 +102,16 @@ const (
 	reasonUnsent     = "unsent_approved"
 	reasonForced     = "force_settled"
 	reasonOrphan     = "orphan_approved"
+	reasonLostOrder  = "lost_order_approved"
 	reasonLeaked     = "leaked_approved"
 )
 
 // release fences reservations and gives their units back. It counts towards max_release, and a halt stops it.
 func (a *Approver) release(ctx context.Context, w *work, results []*Result) {
+	if w.plan.Task.Kind == reconcile.CheckOrderCreatedWithoutOrder {
+		a.releaseLostOrders(ctx, w, results)
+		return
+	}
 	reason := cmp.Or(map[string]string{reservation.TaskDeadLetter: reasonDeadLetter, reservation.TaskSendRefused: reasonUnsent}[w.plan.Task.Kind], reasonForced)
 	fenced := a.fence(ctx, w, results, reason)
 	cases := make([]pass.Case, len(fenced))
@@ -193,7 +199,7 @@ func releaseCase(s subject, path []reservation.Status, reason string) pass.Case 
 
 // controlled refuses the releases that a failed control holds back, and returns the others.
 func (a *Approver) controlled(ctx context.Context, w *work, results []*Result) []*Result {
-	if a.Controls == nil {
+	if a.Controls == nil || len(results) == 0 {
 		return results
 	}
 	cases := make([]pass.Case, len(results))

@@ -31,6 +31,10 @@ func (a *Approver) Apply(ctx context.Context, plan Plan, by Act) (Report, error)
 	if by.Actor == "" || by.Reason == "" {
 		return report, errors.New("an approval needs a named person and a reason")
 	}
+	if a = a.choosing(plan.Task, plan.Selection); a.chosen == Accept {
+		err := a.accept(ctx, &report, by)
+		return report, err
+	}
 	err := a.applyAll(ctx, &report, by)
 	if err == nil {
 		report.Resolved, err = a.resolve(ctx, report, by)
@@ -165,6 +169,8 @@ func (a *Approver) compare(ctx context.Context, w *work) error {
 		switch moved := r.Expected.moved(r.Before.World); {
 		case r.Action.endsAs(r.Before.Status), r.Action == Fence && r.Before.Claim == reservation.OutcomeFenced:
 			r.Outcome, r.Detail = Already, texts.Say("approval.already", "status", cmp.Or(string(r.Before.Status), string(r.Before.Claim)))
+		case r.Action == Resend && r.Before.Orders == reservation.OrderExists:
+			r.Outcome, r.Detail = Already, texts.Say("approval.ordered")
 		case !moved.IsZero():
 			r.Outcome, r.Detail = Moved, moved
 		case now.Action != r.Action:
@@ -197,6 +203,7 @@ func (a *Approver) carryOut(ctx context.Context, w *work, due []*Result) {
 	a.restore(ctx, w, byAction[Restore])
 	a.restore(ctx, w, byAction[RestoreReleased])
 	a.restore(ctx, w, byAction[TakeUnit])
+	a.resend(ctx, w, byAction[Resend])
 	a.release(ctx, w, byAction[Release])
 	a.adopt(ctx, w, byAction[Adopt])
 	for _, r := range a.fence(ctx, w, byAction[Fence], reasonLeaked) {
@@ -258,14 +265,25 @@ func (a *Approver) resolve(ctx context.Context, report Report, by Act) (bool, er
 	if done == 0 || done < len(report.Results) || report.Plan.Truncated {
 		return false, nil
 	}
-	if report.Plan.Task.Kind == reservation.TaskEvidenceStuck { // its other reservations cannot be searched for
+	t, sel := report.Plan.Task, report.Plan.Selection
+	if t.Kind == reservation.TaskEvidenceStuck && len(sel.Reservations) > 0 { // searching the others would ask RocketMQ
 		return false, nil
 	}
-	left, err := a.Propose(ctx, report.Plan.Task, Selection{Max: 1})
-	if err != nil || len(left.Proposals) > 0 || left.Unclear > 0 {
+	sent := map[string]bool{} // their orders are still to come; if none does, the task is opened again
+	for _, r := range report.Results {
+		if r.Action == Resend {
+			sent[r.ID] = true
+		}
+	}
+	left, err := a.Propose(ctx, t, Selection{Max: len(sent) + 1, Many: sel.Many, Action: sel.Action})
+	if err != nil || left.Unclear > 0 || slices.ContainsFunc(left.Proposals, func(p Proposal) bool { return !sent[p.ID] }) {
 		return false, err
 	}
-	err = a.Postgres.ResolveTask(ctx, report.Plan.Task.ID, by.Actor, by.Reason)
+	return a.resolveTask(ctx, t, by)
+}
+
+func (a *Approver) resolveTask(ctx context.Context, t pgstore.Task, by Act) (bool, error) {
+	err := a.Postgres.ResolveTask(ctx, t.ID, by.Actor, by.Reason)
 	if _, decided := errors.AsType[*pgstore.TaskDecidedError](err); decided {
 		return false, nil // someone else was faster
 	}

@@ -34,11 +34,14 @@ type Approver struct {
 	Redis    *redisstore.Store
 	Postgres *pgstore.Store
 	Messages Messages
+	Resender Resender
 	Gate     Gate
 	Controls pass.Controls // nil: none
 	Policy   reservation.Policy
 	// Settle is the time between two looks at what contradicts.
 	Settle time.Duration
+
+	chosen Action // see [Approver.choosing]
 }
 
 // NoActionError means that this kind of task has nothing to approve.
@@ -48,8 +51,8 @@ func (e *NoActionError) Error() string {
 	return fmt.Sprintf("there is nothing to approve in a task %s: %s", e.Kind, e.Advice)
 }
 
-// ErrNoReservation means that the task must be approved for one reservation at a time.
-var ErrNoReservation = errors.New("name one reservation, by --reservation ID or ?reservation=ID: the evidence of each has to be judged by itself")
+// ErrNoReservation means that the task is approved only for one reservation, or for a stated number of them.
+var ErrNoReservation = errors.New("name one reservation, by --reservation ID or ?reservation=ID, or say how many buyers may lose their purchase, by --max N or ?max=N")
 
 // Check reports whether a task can be approved: nil, a [*NoActionError],
 // [ErrNoReservation], or a [*pgstore.TaskDecidedError].
@@ -57,6 +60,13 @@ func Check(t pgstore.Task, sel Selection) error {
 	if !slices.Contains(pgstore.Unresolved, t.State) {
 		return &pgstore.TaskDecidedError{ID: t.ID, State: t.State, By: t.DecidedBy}
 	}
+	if chosen := sel.choice(t); chosen != "" {
+		return checkChoice(t, chosen)
+	}
+	return checkPlain(t, sel)
+}
+
+func checkPlain(t pgstore.Task, sel Selection) error {
 	switch t.Kind {
 	case reservation.TaskOrphanMember, reservation.TaskConfirmPending, reservation.TaskDeadLetter, reservation.TaskOrderAfterRelease,
 		reconcile.CheckInvariantBroken, reconcile.CheckCountDrift, reconcile.CheckLeakedReservation, reconcile.CheckAllocationMismatch:
@@ -72,7 +82,7 @@ func Check(t pgstore.Task, sel Selection) error {
 		}
 		return nil
 	case reservation.TaskEvidenceStuck:
-		if len(sel.Reservations) != 1 {
+		if len(sel.Reservations) != 1 && !sel.Many {
 			return ErrNoReservation
 		}
 		return nil

@@ -25,6 +25,10 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 	if plan.Scope, err = reservation.ParseTag(t.Scope); err != nil {
 		return plan, fmt.Errorf("task %d: %w", t.ID, err)
 	}
+	if a = a.choosing(t, sel); a.chosen == Accept {
+		err = a.proposeAccept(ctx, &plan)
+		return plan, err
+	}
 	if len(sel.Reservations) > 0 {
 		ids := slices.Compact(slices.Sorted(slices.Values(sel.Reservations)))
 		for _, id := range ids {
@@ -35,10 +39,21 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 		plan.Proposals, err = a.proposeFor(ctx, t, plan.Scope, ids)
 		return plan, err
 	}
-	f := search{approver: a, plan: &plan, seen: map[string]bool{}}
+	if err := a.find(ctx, &plan); err != nil && !errors.Is(err, errEnough) {
+		return plan, fmt.Errorf("find the reservations behind task %d: %w", t.ID, err)
+	}
+	return plan, nil
+}
+
+// find fills the plan with all that stands behind its task.
+func (a *Approver) find(ctx context.Context, plan *Plan) (err error) {
+	t, sel := plan.Task, plan.Selection
+	f := search{approver: a, plan: plan, seen: map[string]bool{}}
 	switch {
+	case t.Kind == reconcile.CheckOrderCreatedWithoutOrder && a.chosen != "":
+		err = a.proposeLostOrders(ctx, plan)
 	case slices.Contains(reservation.RecountedKinds(), t.Kind):
-		err = a.proposeRecountFor(ctx, &plan)
+		err = a.proposeRecountFor(ctx, plan)
 	case t.Kind == reconcile.CheckLeakedReservation:
 		plan.Proposals, plan.Truncated, err = a.proposeLeaked(ctx, t, plan.Scope, sel)
 	case slices.Contains(explained, t.Kind):
@@ -50,10 +65,7 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 	default:
 		err = f.walk(ctx)
 	}
-	if err != nil && !errors.Is(err, errEnough) {
-		return plan, fmt.Errorf("find the reservations behind task %d: %w", t.ID, err)
-	}
-	return plan, nil
+	return err
 }
 
 func sampledIDs(t pgstore.Task) []string {
@@ -117,6 +129,9 @@ func (f *search) take(ctx context.Context, page reservation.Page) error {
 		f.seen[m.ID] = true
 		return before || !concerns(f.plan.Task.Kind, m, page.NowMS)
 	})
+	if f.plan.Task.Kind == reservation.TaskEvidenceStuck {
+		page.Members = f.stuck(ctx, page)
+	}
 	subjects, err := f.approver.gather(ctx, f.plan.Task, page)
 	if err != nil {
 		return err
@@ -137,6 +152,27 @@ func (f *search) take(ctx context.Context, page reservation.Page) error {
 	return nil
 }
 
+// stuck keeps the members that wait for what the task names. A buyer whose message is merely queued must not lose the
+// purchase to a task about a broker that is away.
+func (f *search) stuck(ctx context.Context, page reservation.Page) []reservation.Member {
+	if len(page.Members) == 0 {
+		return nil
+	}
+	queries := make([]reservation.MessageQuery, len(page.Members))
+	for i, m := range page.Members {
+		queries[i] = m.InScope().MessageQuery()
+	}
+	messages := f.approver.Messages.Gather(ctx, page.NowMS, queries)
+	return slices.DeleteFunc(page.Members, func(m reservation.Member) bool {
+		in := reservation.Input{
+			Member: m, Orders: reservation.OrderEvidence{State: reservation.OrderNone}, Messages: messages[m.Reservation.MessageID],
+			NowMS: page.NowMS, Policy: f.approver.Policy,
+		}
+		task := reservation.Decide(in).Task
+		return task == nil || *task != reservation.Task{Kind: f.plan.Task.Kind, Cause: f.plan.Task.Cause}
+	})
+}
+
 // concerns reports whether a member can belong to this kind of task, judging by Redis alone.
 func concerns(kind string, m reservation.Member, nowMS int64) bool {
 	switch kind {
@@ -146,7 +182,7 @@ func concerns(kind string, m reservation.Member, nowMS int64) bool {
 		return !m.Missing && m.Malformed == nil && m.Reservation.Status.Releasing()
 	case reservation.TaskDeadLetter:
 		return !m.Missing && m.Malformed == nil && m.Reservation.Status == reservation.StatusEnqueued && nowMS >= m.Reservation.ExpiresAtMS
-	case reservation.TaskSendRefused:
+	case reservation.TaskSendRefused, reservation.TaskEvidenceStuck:
 		return !m.Missing && m.Malformed == nil && nowMS >= m.Reservation.ExpiresAtMS
 	default:
 		return true

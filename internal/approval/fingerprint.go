@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -33,7 +34,7 @@ func (p Plan) Fingerprint() (string, error) {
 			return "", fmt.Errorf("encode the proposal for %s: %w", p.ID, err)
 		}
 		fmt.Fprintf(sum, "%s %s %s\n", p.ID, p.Action, expected)
-		shown = append(shown, p.ID)
+		shown = append(shown, url.PathEscape(p.ID)) // a request's id may hold a comma
 	}
 	shown[0] = hex.EncodeToString(sum.Sum(nil))
 	return strings.Join(shown, ","), nil
@@ -41,10 +42,18 @@ func (p Plan) Fingerprint() (string, error) {
 
 // Shown rebuilds the plan with this fingerprint, or returns [ErrChanged]. It looks up the same reservations,
 // since a new search might find others first.
-func (a *Approver) Shown(ctx context.Context, t pgstore.Task, fingerprint string) (Plan, error) {
-	sel := Selection{Reservations: strings.Split(fingerprint, ",")[1:]}
+func (a *Approver) Shown(ctx context.Context, t pgstore.Task, action Action, fingerprint string) (Plan, error) {
+	sel := Selection{Action: action}
+	for _, escaped := range strings.Split(fingerprint, ",")[1:] {
+		id, err := url.PathUnescape(escaped)
+		if err != nil {
+			return Plan{}, ErrChanged
+		}
+		sel.Reservations = append(sel.Reservations, id)
+	}
+	sel.Many = len(sel.Reservations) > 1
 	if slices.ContainsFunc(sel.Reservations, isScope) {
-		sel.Reservations = nil // a recount: a task has one
+		sel.Reservations = nil // it is about the whole scope: a task has one such proposal
 	}
 	plan, err := a.Propose(ctx, t, sel)
 	if err != nil {

@@ -46,14 +46,17 @@ func (a *Approver) Recall(ctx context.Context, plan Plan) (Plan, error) {
 	plan.Proposals = slices.Clone(plan.Proposals)
 	for _, k := range kept {
 		p := Proposal{Scope: plan.Scope, ID: k.ReservationID, Action: Action(k.Action)}
+		if !plan.Selection.asksFor(plan.Task, p.Action) {
+			continue
+		}
 		if err := json.Unmarshal(k.Expected, &p.Expected); err != nil {
 			return plan, fmt.Errorf("read the proposal for %s: %w", p.ID, err)
 		}
 		p.Does = p.text()
-		if i := slices.IndexFunc(plan.Proposals, func(q Proposal) bool { return q.ID == p.ID }); i >= 0 {
-			plan.Proposals[i] = p
-		} else {
+		if i := slices.IndexFunc(plan.Proposals, func(q Proposal) bool { return q.ID == p.ID }); i < 0 {
 			plan.Proposals = append(plan.Proposals, p)
+		} else if p.Action != Accept || p.Expected != plan.Proposals[i].Expected { // the fresh one also describes the difference
+			plan.Proposals[i] = p
 		}
 	}
 	return plan, nil

@@ -45,6 +45,10 @@ const (
 	// Recount replaces the numbers of a stopped scope by those that the evidence
 	// calls for. Its proposal is about the scope, and its ID is the scope's tag.
 	Recount Action = "recount"
+	// Resend sends the reservation's message again. No stock moves.
+	Resend Action = "resend"
+	// Accept records a difference, which is no finding from then on while it stays the same. No stock moves.
+	Accept Action = "accept"
 )
 
 func (p Proposal) text() texts.Text {
@@ -70,7 +74,9 @@ func (a Action) endsAs(status reservation.Status) bool {
 }
 
 // movesStock reports whether the action may change how many units are available.
-func (a Action) movesStock() bool { return a != Confirm && a != None }
+func (a Action) movesStock() bool {
+	return !slices.Contains([]Action{None, Confirm, Resend, Accept}, a)
+}
 
 // World is the evidence that a proposal depends on. It names no user.
 type World struct {
@@ -86,6 +92,8 @@ type World struct {
 	// Newer is another reservation that the user's marker names, if that one counts or may count.
 	Newer   string      `json:"newer,omitempty"`
 	Recount *Recounting `json:"recount,omitempty"` // of a scope
+	// Difference identifies what is to be accepted.
+	Difference string `json:"difference,omitempty"`
 }
 
 // moved describes how the evidence has changed, or returns "".
@@ -125,6 +133,8 @@ type Proposal struct {
 type Selection struct {
 	Reservations []string // only these; empty: all of the task's
 	Max          int      // limit when all are selected; 0: [DefaultMax]
+	Many         bool     // a person has stated Max, so it may be more than one reservation without evidence
+	Action       Action   // one of [Choices]; empty: the task's plain approval
 }
 
 // DefaultMax bounds the reservations of one proposal.

@@ -29,6 +29,8 @@ func (a *Approver) propose(t pgstore.Task, s subject) Proposal {
 	switch {
 	case reservation.ValidateID(s.ID) != nil:
 		p.Action, p.Why = None, texts.Say("approval.invalid_id")
+	case t.Kind == reconcile.CheckOrderCreatedWithoutOrder && a.chosen != "":
+		p.Action, p.Why = a.lostOrder(s)
 	case t.Kind == reservation.TaskOrphanMember:
 		p.Action, p.Why = s.orphan()
 	case t.Kind == reservation.TaskOrderAfterRelease:
@@ -38,7 +40,9 @@ func (a *Approver) propose(t pgstore.Task, s subject) Proposal {
 	case slices.Contains(explained, t.Kind):
 		p.Action, p.Why = None, s.bothSides()
 	default:
-		p.Action, p.Why = a.decide(t.Kind, s)
+		if p.Action, p.Why = a.decide(t.Kind, s); p.Action == Release && a.chosen == Resend {
+			p.Action, p.Why = a.resendable(s)
+		}
 	}
 	p.Does = p.text()
 	return p
@@ -166,7 +170,8 @@ func (s subject) belongs(kind string, p Proposal) (belongs, known bool) {
 		return s.orders.State == reservation.OrderExists && (s.orders.Active || !s.traceless), true
 	case reservation.TaskDeadLetter, reservation.TaskSendRefused:
 		unknown := s.messages.State == reservation.MessageUnknown || s.messages.State == ""
-		return p.Action != None, !unknown || s.orders.State != reservation.OrderNone
+		dead := s.messages.State == reservation.MessageDead && s.orders.State == reservation.OrderNone // even if it cannot be resent
+		return p.Action != None || kind == reservation.TaskDeadLetter && dead, !unknown || s.orders.State != reservation.OrderNone
 	default:
 		return p.Action != None, true
 	}

@@ -100,20 +100,25 @@ func (a *Approver) evidence(ctx context.Context, scope reservation.Scope) (*reco
 			checks = append(checks, c.ID)
 		}
 	}
+	return a.compareAll(ctx, anyStock{a.Redis}, scope.Selection(), checks...)
+}
+
+// compareAll makes the checks in the selected scopes, and fails unless everything could be read.
+func (a *Approver) compareAll(ctx context.Context, stocks reconcile.Stocks, in reconcile.Filter, checks ...string) (*reconcile.Report, error) {
 	r := reconcile.Reconciler{
-		Registry: a.Postgres, Stocks: anyStock{a.Redis}, Orders: a.Postgres, Members: a.Redis, Claims: a.Postgres,
+		Registry: a.Postgres, Stocks: stocks, Orders: a.Postgres, Members: a.Redis, Claims: a.Postgres,
 		Authority: stores.RepairGuard{Store: a.Postgres, Witness: a.Redis},
 	}
-	report, err := r.Run(ctx, reconcile.Options{
-		Filter: reconcile.Filter{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: &scope.Version, Bucket: &scope.Bucket},
-		Checks: checks, Deep: true, Settle: a.Settle,
-	})
+	if !slices.Contains(checks, reconcile.CheckCountDrift) { // a recount reads the transfers itself, since the stock may be damaged
+		r.Transfers = &transfer.Reader{Journal: a.Postgres, Stocks: a.Redis}
+	}
+	report, err := r.Run(ctx, reconcile.Options{Filter: in, Checks: checks, Deep: true, Settle: a.Settle})
 	if err != nil {
-		return nil, fmt.Errorf("compare Redis and PostgreSQL in %s: %w", scope, err)
+		return nil, fmt.Errorf("compare Redis and PostgreSQL in SKU %s: %w", in.SKUID, err)
 	}
 	if len(report.Incomplete) > 0 {
 		i := report.Incomplete[0]
-		return nil, fmt.Errorf("%s %w: %s: %s", scope, ErrIncomplete, i.Source, i.Reason)
+		return nil, fmt.Errorf("SKU %s %w: %s: %s", in.SKUID, ErrIncomplete, i.Source, i.Reason)
 	}
 	return report, nil
 }

@@ -65,12 +65,22 @@ func (a *Approver) noteUnindexed(ctx context.Context, scope reservation.Scope, i
 	if err != nil {
 		return err
 	}
-	for _, id := range confirmed {
-		if len(records[id].Orders) == 0 {
+	return a.noteOrderless(ctx, scope, confirmed, records, found)
+}
+
+// noteOrderless refuses the recount for a confirmed reservation without an order, unless a person has accepted that:
+// then the comparison has counted its unit.
+func (a *Approver) noteOrderless(ctx context.Context, scope reservation.Scope, ids []string, records map[string]reservation.Record, found *unindexed) error {
+	if ids = slices.DeleteFunc(ids, func(id string) bool { return len(records[id].Orders) > 0 }); len(ids) == 0 {
+		return nil
+	}
+	accepted, err := a.Postgres.Acceptances(ctx, "")
+	for _, id := range ids {
+		if !slices.ContainsFunc(accepted, func(d reconcile.Acceptance) bool { return d.Subject == id && d.Scope == scope && d.Covers(records[id]) }) {
 			found.refusal = blockedBy(reconcile.CheckOrderCreatedWithoutOrder, scope, id)
 		}
 	}
-	return nil
+	return err
 }
 
 // reindex hands the undecided ones back to the workers. Their units count again, so the proposal is outdated.

@@ -147,7 +147,11 @@ func (c *Console) apiTask(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	plan, why := c.Daemon.Approver().Propose(r.Context(), t, selectionOf(r))
+	sel, err := selectionOf(r)
+	if err != nil {
+		return err
+	}
+	plan, why := c.Daemon.Approver().Propose(r.Context(), t, sel)
 	v := view.OfProposed(t, plan, why)
 	if why == nil {
 		if v.Fingerprint, err = plan.Fingerprint(); err != nil {

@@ -57,7 +57,11 @@ func (c *Console) readingRoutes() []route {
 		{id: "listTasks", pattern: "GET /api/v1/tasks", summary: "The open tasks", serve: c.apiTasks, answer: taskList{}},
 		{
 			id: "getTask", pattern: "GET /api/v1/tasks/{id}", summary: "A task with its proposals, and the fingerprint that approves them",
-			serve: c.apiTask, answer: view.Proposed{}, query: []field{optional("reservation", "Propose only for this reservation.")},
+			serve: c.apiTask, answer: view.Proposed{}, query: []field{
+				optional("reservation", "Propose only for this reservation."),
+				optional("action", "Propose this action, where the task's advice offers it.", "accept", "resend", "release"),
+				optional("max", "Propose for at most so many reservations: 100 by default, and up to 5000."),
+			},
 		},
 		{id: "listReports", pattern: "GET /api/v1/reports", summary: "The newest comparisons, as `reconciler report list`", serve: c.apiReports, answer: runList{}},
 		{id: "getReport", pattern: "GET /api/v1/reports/{id}", summary: "The report of a comparison", serve: c.apiReport, answer: reconcile.Report{}},
@@ -86,8 +90,8 @@ func (c *Console) operatingRoutes() []route {
 		{
 			id: "decideTask", pattern: "POST /api/v1/tasks/{id}", summary: "Approve, reject or resolve a task", serve: c.apiDecide, answer: either{approved{}, decided{}},
 			body: []field{
-				required("action", "The decision.", "approve", "reject", "resolve"), reasonField,
-				optional("fingerprint", "For approve: that of the proposals that you read. If they have changed, nothing is done."),
+				required("action", "The decision. Accept, resend and release approve what you read for that action.", "approve", "accept", "resend", "release", "reject", "resolve"), reasonField,
+				optional("fingerprint", "For an approval: that of the proposals that you read. If they have changed, nothing is done."),
 			},
 		},
 	}

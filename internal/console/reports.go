@@ -100,6 +100,7 @@ type reportData struct {
 	Formats []string
 
 	Unregistered []texts.Text // the sales that were not compared
+	Accepted     []texts.Text
 }
 
 func (c *Console) report(w http.ResponseWriter, r *http.Request) error {
@@ -123,6 +124,7 @@ func (c *Console) report(w http.ResponseWriter, r *http.Request) error {
 		}
 		data.Steps = stepsOf(data.Report)
 		data.Unread, data.Unregistered = unreadOf(data.Report), render.UnregisteredTexts(data.Report)
+		data.Accepted = render.AcceptedTexts(data.Report)
 		data.Shown, data.More = first(worstFirst(data.Report.Scopes))
 		if data.Since, err = c.sinceLast(ctx, run, data.Report); err != nil {
 			return err

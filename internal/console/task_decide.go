@@ -38,26 +38,27 @@ func (c *Console) decide(r *http.Request) (pgstore.Task, *approval.Report, error
 		return t, nil, err
 	}
 	switch action := r.PostFormValue("action"); action {
-	case "approve":
-		report, err := c.approve(r.Context(), t, r.PostFormValue("fingerprint"), approval.Act{Actor: actor, Reason: reason})
+	case "approve", string(approval.Accept), string(approval.Resend), string(approval.Release):
+		chosen, _ := approval.ParseAction(action) // none for the plain approval
+		report, err := c.approve(r.Context(), t, chosen, r.PostFormValue("fingerprint"), approval.Act{Actor: actor, Reason: reason})
 		return t, report, err
 	case "reject":
 		return t, nil, c.Daemon.Postgres.RejectTask(r.Context(), t.ID, actor, reason)
 	case "resolve":
 		return t, nil, c.Daemon.Postgres.ResolveTask(r.Context(), t.ID, actor, reason)
 	default:
-		return t, nil, failedWith(http.StatusBadRequest, "%q is not a decision: use approve, reject or resolve", action)
+		return t, nil, failedWith(http.StatusBadRequest, "%q is not a decision: use approve, accept, resend, release, reject or resolve", action)
 	}
 }
 
 // approve applies exactly the plan that the person saw, or nothing if the plan has changed.
-func (c *Console) approve(ctx context.Context, t pgstore.Task, seen string, by approval.Act) (*approval.Report, error) {
+func (c *Console) approve(ctx context.Context, t pgstore.Task, action approval.Action, seen string, by approval.Act) (*approval.Report, error) {
 	approver := c.Daemon.Approver()
 	if err := c.Daemon.MayChange(ctx); err != nil {
 		return nil, err
 	}
 	// The fingerprint selects the plan: somebody else may have staged another one since.
-	plan, err := approver.Shown(ctx, t, seen)
+	plan, err := approver.Shown(ctx, t, action, seen)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // actorOf is the person behind a change, as the audit trail names them.
@@ -93,8 +94,11 @@ type taskData struct {
 	EndsItself  bool                // only the daemon can resolve it
 	NeedsPause  bool                // a recount is proposed only for a paused bucket
 	NoAction    bool                // there is nothing to approve in tasks of its kind
-	Single      bool                // one reservation at a time is approved
-	Selected    string              // the reservation that is looked at, empty: all
+	Single      bool                // a person must name a reservation, or how many
+	Choices     []string            // the actions that can be chosen
+	Chosen      string              // one of them; empty: the plain approval
+	MostAtOnce  int
+	Selected    string // the reservation that is looked at, empty: all
 	Proposals   []view.Proposal
 	Actions     int // proposals that do something
 	Truncated   bool
@@ -103,16 +107,33 @@ type taskData struct {
 	Fingerprint string     // of the plan shown, see [Console.approve]
 }
 
-// selectionOf is the reservation that the address names, or all behind the task.
-func selectionOf(r *http.Request) (sel approval.Selection) {
-	if id := strings.TrimSpace(r.URL.Query().Get("reservation")); id != "" {
+// mostAtOnce bounds one approval over HTTP, which has to end within the request. The command has no such limit.
+const mostAtOnce = 5000
+
+// selectionOf reads the action, the reservation and the number of reservations that the address names.
+func selectionOf(r *http.Request) (sel approval.Selection, err error) {
+	query := r.URL.Query()
+	if id := strings.TrimSpace(query.Get("reservation")); id != "" {
 		sel.Reservations = []string{id}
 	}
-	return sel
+	if text := query.Get("max"); text != "" {
+		if sel.Max, err = strconv.Atoi(text); err != nil || sel.Max < 1 || sel.Max > mostAtOnce {
+			return sel, failedWith(http.StatusBadRequest, "max: %.40q is not from 1 to %d", text, mostAtOnce)
+		}
+		sel.Many = true
+	}
+	if sel.Action, err = approval.ParseAction(query.Get("action")); err != nil {
+		return sel, failedWith(http.StatusBadRequest, "action: %w", err)
+	}
+	return sel, nil
 }
 
 func (c *Console) task(w http.ResponseWriter, r *http.Request) error {
 	t, err := c.readTask(r.Context(), r.PathValue("id"))
+	if err != nil {
+		return err
+	}
+	sel, err := selectionOf(r)
 	if err != nil {
 		return err
 	}
@@ -123,23 +144,47 @@ func (c *Console) task(w http.ResponseWriter, r *http.Request) error {
 		if data.Findings, err = c.Daemon.Postgres.TaskFindings(r.Context(), t); err != nil {
 			return err
 		}
-		sel := selectionOf(r)
-		data.Selected = strings.Join(sel.Reservations, "")
-		data.Single = errors.Is(approval.Check(t, approval.Selection{}), approval.ErrNoReservation)
-		plan, err := c.Daemon.Approver().Propose(r.Context(), t, sel)
-		switch {
-		case errors.Is(err, approval.ErrNoReservation): // the page asks for one
-		case isA[*approval.NoActionError](err):
-			data.NoAction = true
-		case err != nil:
-			data.NotProposed = new(describeError(err))
-		default:
-			if err := data.take(plan); err != nil {
-				return err
-			}
+		if err := c.propose(r.Context(), t, sel, &data); err != nil {
+			return err
 		}
 	}
 	c.render(w, r, http.StatusOK, "task", data)
+	return nil
+}
+
+// propose adds the choices and the proposals to a task's page.
+func (c *Console) propose(ctx context.Context, t pgstore.Task, sel approval.Selection, data *taskData) error {
+	if t.Kind == reservation.TaskDeadLetter && sel.Action == "" { // the first button must not cancel purchases
+		sel.Action = approval.Resend
+	}
+	data.Selected, data.Chosen, data.MostAtOnce = strings.Join(sel.Reservations, ""), string(sel.Action), mostAtOnce
+	data.Single = errors.Is(approval.Check(t, approval.Selection{}), approval.ErrNoReservation)
+	for _, choice := range c.choices(ctx, t) {
+		data.Choices = append(data.Choices, string(choice))
+	}
+	plan, err := c.Daemon.Approver().Propose(ctx, t, sel)
+	switch {
+	case errors.Is(err, approval.ErrNoReservation): // the page asks for one
+	case isA[*approval.NoActionError](err):
+		data.NoAction = true
+	case err != nil:
+		data.NotProposed = new(describeError(err))
+	default:
+		return data.take(plan)
+	}
+	return nil
+}
+
+// choices lists the actions to choose from. A release that is the only action is no choice.
+func (c *Console) choices(ctx context.Context, t pgstore.Task) []approval.Action {
+	closed := false
+	if scope, err := reservation.ParseTag(t.Scope); err == nil {
+		registered, _ := c.Daemon.Postgres.Scope(ctx, scope) // an unregistered scope is not closed
+		closed = registered.State == reservation.ScopeClosed
+	}
+	if choices := approval.Choices(t, closed); !slices.Equal(choices, []approval.Action{approval.Release}) {
+		return choices
+	}
 	return nil
 }
 

@@ -208,6 +208,9 @@ func (c *count) countUnplaced(k *skuCount, o Order) {
 	for _, v := range k.SKU.begun(o) {
 		k.add(v.Number, one(OrderUnknown)) // the version's counter of sold units may include it
 	}
+	if _, accepted := c.accepted[o.ReservationID]; accepted { // it is counted where Redis holds its unit
+		return
+	}
 	k.SKU.NoteUnplaced(o, func(s reservation.Scope) *Unplaced {
 		if t := c.scopes[s]; t != nil {
 			return &t.unplaced

@@ -48,6 +48,9 @@ type count struct {
 	scopes map[reservation.Scope]*tally
 
 	inactive []inactiveOrder // whose reservations are still to be read
+
+	accepted         map[string]Acceptance // by reservation
+	acceptedInExpiry map[Ref]bool
 }
 
 // skuCount is one SKU's part of a count.
@@ -65,6 +68,7 @@ type tally struct {
 	after   Stock // at instant B
 
 	active, cancelled, holding int64
+	accepted                   int64               // what accepted differences add to O
 	gaveBack                   bool                // a cancelled order holds no unit
 	met                        map[string]struct{} // members of E with an active order
 	uncertain                  map[string]struct{} // members of E whose order is not active
@@ -113,10 +117,16 @@ func (c *Counter) compare(ctx context.Context, asks []Ask) error {
 	if err := frozen.Fix(ctx); err != nil { // instant T
 		return err
 	}
+	if err := once.noteAccepted(ctx); err != nil {
+		return err
+	}
 	if err := once.readExpiry(ctx, readableOf(asks)); err != nil { // and instant B
 		return err
 	}
 	if err := once.countOrders(ctx); err != nil {
+		return err
+	}
+	if err := once.countAccepted(ctx); err != nil {
 		return err
 	}
 	once.conclude(ctx, readableOf(asks))
@@ -125,7 +135,7 @@ func (c *Counter) compare(ctx context.Context, asks []Ask) error {
 
 // newCount takes the scopes' stocks as those of instant A.
 func (c *Counter) newCount(asks []Ask, frozen Frozen) *count {
-	once := &count{Counter: c, orders: frozen, scopes: map[reservation.Scope]*tally{}}
+	once := &count{Counter: c, orders: frozen, scopes: map[reservation.Scope]*tally{}, accepted: map[string]Acceptance{}, acceptedInExpiry: map[Ref]bool{}}
 	for _, a := range asks {
 		if a.Scopes = Readable(a.Scopes); len(a.Scopes) == 0 && !a.Strays {
 			continue
@@ -250,6 +260,9 @@ func (c *count) match(ctx context.Context, page []Ref) error {
 		if reservation.ValidateID(m.ID) == nil { // other ids cannot have an order
 			ids = append(ids, m.ID)
 		}
+		if _, accepted := c.accepted[m.ID]; accepted {
+			c.acceptedInExpiry[m] = true
+		}
 	}
 	orders, err := c.orders.Match(ctx, ids)
 	if err != nil {
@@ -323,7 +336,7 @@ func (t *tally) add(o Order, reply HeldReply) {
 func (t *tally) conclude() {
 	s := t.reading
 	met := int64(len(t.met))
-	outside := t.active + t.holding - met // |O outside E|
+	outside := t.active + t.holding + t.accepted - met // |O outside E|
 	lo, hi := t.before.finished()-outside, t.after.finished()-outside
 	returned := s.Stock.ReturnedTotal - t.before.ReturnedTotal
 	if returned > 0 {

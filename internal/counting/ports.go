@@ -24,6 +24,8 @@ type SKU struct {
 	// Since, if not 0, is the first of Versions, and past its retention. Older versions and their orders are left
 	// out. It stands for them too, so it has no StartsAt.
 	Since int64
+	// Accepted are the differences that people have accepted in its scopes, and the edits that moved an order to it.
+	Accepted []Acceptance
 }
 
 // Version is one activity version of a SKU.

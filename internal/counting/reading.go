@@ -61,6 +61,7 @@ type ScopeReading struct {
 	Asked   bool // has a row in the report
 	Full    bool // to be read in this round
 	Sibling bool // only its stock is read, for the version's sum
+	GivenUp bool // Redis has lost it and a person has closed it, so nothing of it is compared
 
 	Owner *reservation.OwnerChange // of an imported version, shared by its buckets
 

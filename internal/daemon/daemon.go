@@ -169,6 +169,6 @@ func (d *Daemon) Approver() *approval.Approver {
 	c := d.Config()
 	return &approval.Approver{
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.Evidence, Policy: c.Policy(), Settle: c.Reconcile.Settle,
-		Gate: d.gate, Controls: d.fencer.Controls,
+		Gate: d.gate, Controls: d.fencer.Controls, Resender: d.dispatch,
 	}
 }

@@ -50,7 +50,7 @@ func (g *Gauges) deviation(r *reconcile.Report) (sum deviation, known bool) {
 		if s.Deviation != nil {
 			was.count = abs(*s.Deviation)
 		}
-		if compared && !lost[s.Scope] {
+		if was = was.unaccepted(r, s.Scope); compared && !lost[s.Scope] {
 			now[s.Scope] = was
 			sum.invariant += was.invariant
 			sum.count += was.count
@@ -58,6 +58,17 @@ func (g *Gauges) deviation(r *reconcile.Report) (sum deviation, known bool) {
 	}
 	g.deviates = now
 	return sum, len(now) > 0 || r.Verdict != reconcile.VerdictIncomplete
+}
+
+// unaccepted leaves out what a person has accepted, so that it raises no alert.
+func (d deviation) unaccepted(r *reconcile.Report, scope reconcile.Scope) deviation {
+	if d.invariant != 0 && r.Accepts(reconcile.CheckInvariantBroken, scope) {
+		d.invariant = 0
+	}
+	if d.count != 0 && r.Accepts(reconcile.CheckCountDrift, scope) {
+		d.count = 0
+	}
+	return d
 }
 
 func abs(n int64) int64 { return max(n, -n) }

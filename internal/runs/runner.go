@@ -126,7 +126,7 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	o.RestEnded = r.mayRest(ctx, o)
+	o.RestEnded, o.Recheck = r.mayRest(ctx, o), r.toRecheck(ctx, q)
 	// A run that cannot be stored still compares.
 	var out Outcome
 	if !q.NoStore {

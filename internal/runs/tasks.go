@@ -25,6 +25,9 @@ func (r *Runner) tasks(ctx context.Context, q Request, began time.Time, out *Out
 	if !out.Report.Complete() {
 		return nil
 	}
+	if err := r.Store.DropAcceptances(ctx, out.Report.Outdated()); err != nil {
+		return err
+	}
 	open, err := r.Store.Tasks(ctx, pgstore.TaskFilter{States: []pgstore.TaskState{pgstore.TaskOpen}, Kinds: reconcile.ReportKinds()})
 	if err != nil {
 		return err
@@ -41,6 +44,22 @@ func (r *Runner) tasks(ctx context.Context, q Request, began time.Time, out *Out
 	}
 	out.Resolved, err = r.Store.ResolveOver(ctx, over, began, q.Actor, fmt.Sprintf("reconciliation %s no longer finds it", out.Report.RunID))
 	return err
+}
+
+// toRecheck lists the scopes whose open tasks the count cannot disprove. Otherwise such a task would stay until the
+// next deep run, long after a person has removed its cause.
+func (r *Runner) toRecheck(ctx context.Context, q Request) (scopes []reservation.Scope) {
+	if !q.Tasks || q.Options.Deep {
+		return nil
+	}
+	// Without them the run is still right, and the next one asks again.
+	open, _ := r.Store.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: reconcile.ReportKinds()})
+	for _, t := range open {
+		if s, err := reservation.ParseTag(t.Scope); err == nil && !workersOnly(t) && reconcile.NeedsMembers(t.Kind, t.Cause) {
+			scopes = append(scopes, s)
+		}
+	}
+	return scopes
 }
 
 // workersOnly reports whether only another job can see the task's cause: a script refused a hash that looks

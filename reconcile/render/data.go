@@ -25,6 +25,7 @@ const (
 	rowIncomplete   = "incomplete"   // what could not be read: an empty file must mean that nothing is wrong
 	rowNotMade      = "not_made"     // a check that had nothing to compare
 	rowUnregistered = "unregistered" // a sale of ours that was not compared
+	rowAccepted     = "accepted"     // a difference that a person has accepted
 	rowOmitted      = "omitted"      // findings that a stored report counts and does not contain
 )
 
@@ -67,6 +68,12 @@ func writeJSONL(w io.Writer, r *reconcile.Report, _ tally) error {
 			line
 			reconcile.UnregisteredSale
 		}{head(rowUnregistered), sale})
+	}
+	for _, a := range r.Accepted {
+		lines = append(lines, struct {
+			line
+			reconcile.Accepted
+		}{head(rowAccepted), a})
 	}
 	enc := encoder(w)
 	for _, l := range lines {
@@ -136,6 +143,11 @@ func writeCSV(w io.Writer, r *reconcile.Report, _ tally) error {
 	for _, sale := range ourUnregistered(r) {
 		scope := reconcile.Scope{ActivityID: sale.ActivityID, SKUID: sale.SKUID, Version: sale.Version}
 		rows = append(rows, csvRow{kind: rowUnregistered, scope: &scope, message: SaleText(sale).EN})
+	}
+	for _, a := range r.Accepted {
+		rows = append(rows, csvRow{
+			kind: rowAccepted, check: a.Check, scope: &a.Scope, subject: a.Subject, message: a.Message, repair: reconcile.Repair{Detail: acceptedText(a).EN},
+		})
 	}
 	for _, row := range rows {
 		cells, err := row.cells(r.RunID)

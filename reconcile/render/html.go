@@ -55,6 +55,7 @@ type pageData struct {
 	MoreRead int // incomplete entries
 	NotMade  []notMadeRow
 	Omitted  int
+	Accepted []texts.Text
 }
 
 type pageChart struct {
@@ -99,7 +100,7 @@ func writeHTML(w io.Writer, r *reconcile.Report, t tally) error {
 			{"Findings", t.findingsText()},
 			{"Incomplete", strconv.Itoa(t.incomplete)},
 		},
-		Charts: charts(r, t), Columns: numbers.titles(), Omitted: t.omitted, NotMade: notMadeRows(r),
+		Charts: charts(r, t), Columns: numbers.titles(), Omitted: t.omitted, NotMade: notMadeRows(r), Accepted: AcceptedTexts(r),
 		MoreRows: max(len(r.Scopes)-pageRows, 0), MoreRead: max(len(r.Incomplete)-pageRows, 0),
 	}
 	for _, step := range nextSteps(r, t) {

@@ -38,6 +38,7 @@ func writeMarkdown(w io.Writer, r *reconcile.Report, t tally) error {
 	}
 	m.printf("\n")
 	m.findings(t)
+	m.accepted(r)
 	m.incomplete(r)
 	m.notMade(r)
 	m.scopes(r)
@@ -98,6 +99,19 @@ func repairCell(r reconcile.Repair) string {
 	default:
 		return state + ": " + r.Detail
 	}
+}
+
+func (m *markdown) accepted(r *reconcile.Report) {
+	if len(r.Accepted) == 0 {
+		return
+	}
+	var rows [][]string
+	for _, a := range r.Accepted[:min(len(r.Accepted), markdownRows)] {
+		rows = append(rows, []string{code(a.Check), code(ScopeText(&a.Scope)), code(a.Subject), plain(a.Message), plain(a.By), plain(a.Reason)})
+	}
+	m.printf("### Accepted differences\n\n")
+	m.table([]string{"Check", "Scope", "Subject", "Difference", "Accepted by", "Reason"}, rows)
+	m.rest(len(r.Accepted) + r.AcceptedOmitted - len(rows))
 }
 
 func (m *markdown) incomplete(r *reconcile.Report) {

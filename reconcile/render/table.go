@@ -24,7 +24,7 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 		addScopes(sheet, r)
 	case r.Verdict != reconcile.VerdictConsistent:
 		sheet.Line(texts.Say("report.unread"))
-	case r.Resting == 0:
+	case r.Resting == 0 && len(r.Accepted) == 0:
 		sheet.Line(texts.Say("report.no_scopes"))
 	}
 	if r.Resting > 0 {
@@ -37,7 +37,7 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	addList(sheet, table.Row{"NOT MADE", "WHY"}, slices.Sorted(maps.Keys(r.NotMade)), func(check string) table.Row {
 		return table.Row{check, texts.Label(r.NotMade[check])}
 	})
-	for _, line := range UnregisteredTexts(r) {
+	for _, line := range slices.Concat(UnregisteredTexts(r), AcceptedTexts(r)) {
 		sheet.Line(line)
 	}
 	if t.omitted > 0 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -60,6 +61,9 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	"CorrectOrderNumbers": func(ctx context.Context, s *pgstore.Store, _ reservation.Scope) error {
 		_, err := s.CorrectOrderNumbers(ctx, []string{"r1"})
 		return err
+	},
+	"Accept": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.Accept(ctx, []reconcile.Acceptance{{Check: reconcile.CheckOversold, Scope: scope, Subject: scope.Tag(), By: "ann", Reason: "test"}})
 	},
 	"PlaceClaims": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.PlaceClaims(ctx, []string{"r1"}, scope.ActivityID, scope.SKUID, scope.Version)
@@ -137,7 +141,7 @@ var free = []string{
 
 	// Tasks.
 	"Halts", "LiftChanged", "OpenTasks", "RejectTask", "ReportTasks", "ResolveOver", "ResolveTask", "Task", "TaskAges", "Tasks",
-	"TasksOf", "UnresolvedIDs",
+	"Acceptances", "DropAcceptances", "TasksOf", "UnresolvedIDs",
 
 	// Runs of comparisons, reports and proposals.
 	"BeginRun", "DropProposals", "FailRun", "FinishRun", "FindingCounts", "FirstFound", "TaskFindings", "Interrupted", "NoteRepairs", "PreviousRun",

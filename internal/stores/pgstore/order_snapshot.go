@@ -10,7 +10,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Freeze prepares a view of the orders at one instant: a transaction whose
@@ -120,6 +122,12 @@ func (f *frozenOrders) Match(ctx context.Context, reservationIDs []string) ([]re
 	orders, err := query(ctx, f.tx, scanOrder, `SELECT `+oneOrder+` FROM seckill.order_evidence AS o
 		WHERE reservation_id = ANY ($1::text[]) GROUP BY `+orderKey, reservationIDs)
 	return orders, failed(action, err)
+}
+
+// Records implements [counting.Records].
+func (f *frozenOrders) Records(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
+	records, err := claims.ReadWithEdits(ctx, f.tx, ids)
+	return records, failed("read claims and orders", err)
 }
 
 // walkSQL selects the orders of a walk. Its parameters are [walkArgs].

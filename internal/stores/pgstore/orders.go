@@ -53,7 +53,7 @@ func (s *Store) FindOrders(ctx context.Context, q OrderQuery) ([]FoundOrder, err
 
 // Records reads claim and orders of each reservation: see [claims.Read].
 func (s *Store) Records(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
-	records, err := claims.Read(ctx, s.pool, ids)
+	records, err := claims.ReadWithEdits(ctx, s.pool, ids)
 	return records, failed("read claims and orders", err)
 }
 

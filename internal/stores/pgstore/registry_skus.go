@@ -51,7 +51,8 @@ func (s *Store) listSKUs(ctx context.Context, chosen string, args ...any) ([]rec
 			SELECT c.activity_id, c.sku_id, c.since, (SELECT max(activity_version) FROM `+newestFirst+` AND n.activity_id = c.activity_id) AS newest
 			FROM (`+chosen+`) AS c
 		)
-		SELECT k.activity_id, k.sku_id, k.newest, k.since, s.activity_version, s.allocated, s.buckets, s.starts_at, s.ends_at, `+bucketColumns+`
+		SELECT EXISTS (SELECT FROM seckill.accepted_difference),
+		       k.activity_id, k.sku_id, k.newest, k.since, s.activity_version, s.allocated, s.buckets, s.starts_at, s.ends_at, `+bucketColumns+`
 		FROM chosen AS k CROSS JOIN LATERAL (
 			SELECT s.*, coalesce(a.allocated, a.total) AS allocated, a.buckets FROM `+scopesWithVersions+`
 			WHERE s.activity_id = k.activity_id AND s.sku_id = k.sku_id AND s.activity_version >= coalesce(k.since, 0) OFFSET 0) AS s
@@ -62,10 +63,11 @@ func (s *Store) listSKUs(ctx context.Context, chosen string, args ...any) ([]rec
 	var skus []reconcile.SKU
 	var sku reconcile.SKU
 	var since *int64
+	var anyAccepted bool
 	var v reconcile.Version
 	var b reconcile.Bucket
 	_, err = pgx.ForEachRow(rows, []any{
-		&sku.ActivityID, &sku.SKUID, &sku.Newest, &since, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt,
+		&anyAccepted, &sku.ActivityID, &sku.SKUID, &sku.Newest, &since, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt,
 		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied,
 	}, func() error {
 		if n := len(skus); n == 0 || skus[n-1].ActivityID != sku.ActivityID || skus[n-1].SKUID != sku.SKUID {
@@ -82,5 +84,8 @@ func (s *Store) listSKUs(ctx context.Context, chosen string, args ...any) ([]rec
 		last.Buckets = append(last.Buckets, b)
 		return nil
 	})
+	if err == nil && anyAccepted {
+		return skus, s.addAcceptances(ctx, skus)
+	}
 	return skus, failed(action, err)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -76,9 +75,9 @@ func (s *Store) ReturnEvidence(ctx context.Context, v reservation.VersionID, ids
 		return e, err
 	}
 	for page := range slices.Chunk(ids, evidencePage) {
-		records, err := claims.Read(ctx, snapshot.tx, page)
+		records, err := snapshot.Records(ctx, page)
 		if err != nil {
-			return e, failed("read claims and orders", err)
+			return e, err
 		}
 		maps.Copy(e.Records, records)
 	}

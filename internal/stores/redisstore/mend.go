@@ -44,3 +44,12 @@ func (m Mender) MarkUsers(ctx context.Context, requests []reservation.MarkReques
 func Confirm(m reservation.Member, order reservation.OrderEvidence) []reservation.Effect {
 	return reservation.Action{Verb: reservation.VerbConfirm}.Effects(m, reservation.ReservationExpiry, order)
 }
+
+// MarkOrdered returns the scripts that make an undecided reservation ORDER_CREATED, without naming an order.
+func MarkOrdered(m reservation.Member) []reservation.Effect {
+	if m.Reservation.Status.Releasing() {
+		return Confirm(m, reservation.OrderEvidence{})
+	}
+	advance := reservation.Action{Verb: reservation.VerbAdvance, Path: reservation.Path(m.Reservation.Status, reservation.StatusOrderCreated)}
+	return advance.Effects(m, reservation.ReservationExpiry, reservation.OrderEvidence{})
+}

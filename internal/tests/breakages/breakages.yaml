@@ -22,6 +22,27 @@
   package: reservation
   test: TestDecideEarly
 
+- name: release a lost order without a fence
+  file: internal/approval/lost_order.go
+  find: a.fence(ctx, w, unclaimed, reasonLostOrder)
+  replace: unclaimed
+  package: internal/approval
+  test: TestALostOrderIsReleasedOnlyBehindAFence
+
+- name: let an accepted edit cover the next one
+  file: reservation/accepted_edit.go
+  find: " || record.Edit.Digest != record.OwnerDigest()"
+  replace: ""
+  package: internal/approval
+  test: TestAnAcceptedEditHidesNoOther
+
+- name: let an accepted number cover a larger one
+  file: reconcile/accepted.go
+  find: " || a.Facts != c.identity()"
+  replace: ""
+  package: internal/approval
+  test: TestAnAcceptedNumberStaysAcceptedWhileBuyersBuy
+
 - name: take a lost fence for a won one
   file: compensator/gate.go
   find: "case r.Outcome == reservation.OutcomeFenced:"

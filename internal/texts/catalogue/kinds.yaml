@@ -305,6 +305,9 @@ evidence_stuck:
         As a last resort, release one reservation; its buyer loses the purchase: `reconciler task approve {task}
         --reservation RESERVATION --reason "why"`.
       zh: 万不得已时可逐条强制释放，该用户将失去购买资格：`reconciler task approve {task} --reservation RESERVATION --reason "理由"`。
+    - en: >-
+        Or release up to N of them at once: `reconciler task approve {task} --max N --reason "why"`.
+      zh: 也可以一次最多释放 N 条：`reconciler task approve {task} --max N --reason "理由"`。
   wait:
     en: 'Waiting is safe: nothing is released or sold twice.'
     zh: 可以等：不会误释放，也不会超卖。
@@ -318,12 +321,14 @@ dead_letter:
     en: The consumer failed on these messages until RocketMQ gave up. The buyers won a unit and have no order.
     zh: 消费者反复处理失败，RocketMQ 已停止重试。用户抢到了库存，却没有订单。
   steps:
-    - en: Find the error in the consumer's log, fix it, and replay the dead letters.
-      zh: 根据消费者日志定位并修复问题，然后重投死信。
     - en: >-
-        If these buyers are not to get an order, release their units now: `reconciler task approve {task} --reason
-        "why"`.
-      zh: 如果决定不再给这些用户出单，可立即释放库存：`reconciler task approve {task} --reason "理由"`。
+        Find the error in the consumer's log and fix it. Then send the messages again: `reconciler task approve {task}
+        --action resend --reason "why"`. Add `--max N` for more than 100.
+      zh: 根据消费者日志定位并修复问题，然后重发消息：`reconciler task approve {task} --action resend --reason "理由"`。超过 100 条时加上 `--max N`。
+    - en: >-
+        Only if these buyers are not to get an order, release their units now: `reconciler task approve {task} --action
+        release --reason "why"`.
+      zh: 只有决定不再给这些用户出单时，才立即释放库存：`reconciler task approve {task} --action release --reason "理由"`。
   wait:
     en: >-
       Safe until `fencer.dead_letter_after` has passed. Then the units are released and the buyers lose their purchase.
@@ -483,8 +488,10 @@ unregistered_scope:
   steps:
     - en: 'If the sale is yours, register it: `reconciler scope import {version}`.'
       zh: 如果是正常秒杀，请登记：`reconciler scope import {version}`。
-    - en: Otherwise find the gateway that sells under this version.
-      zh: 否则请查出是哪个网关在用该版本售卖。
+    - en: >-
+        Otherwise find the gateway that sells under this version. If Redis does not hold it and only old or hand-made
+        orders name it: `reconciler task approve {task} --action accept --reason "why"`.
+      zh: 否则请查明是哪个网关在用这个版本售卖。如果 Redis 中没有该版本，只是旧订单或手工订单写了它：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Safe if that sale is over. After a restore of PostgreSQL, all releases wait for the import.
     zh: 秒杀已结束则可以等。如果 PostgreSQL 刚做过恢复，登记之前所有释放都会停着。
@@ -605,8 +612,10 @@ sold_mismatch/above:
       zh: 先不要动计数，查找缺失的订单：`reconciler reconcile {version} --deep`。
     - en: Restore those orders, or make `seckill.order_evidence` show them.
       zh: 恢复这些订单，或调整 `seckill.order_evidence` 视图使其可见。
-    - en: If none is missing, hand both numbers to the team that owns the counter.
-      zh: 如果订单没有缺失，把两边的数字交给库存负责团队核查。
+    - en: >-
+        If none is missing and the counter is right, as after a sale through another channel: `reconciler task approve
+        {task} --action accept --reason "why"`.
+      zh: 如果订单没有缺失且计数正确（例如通过其他渠道售出）：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Waiting is safe. At worst a few units stay unsold.
     zh: 可以等，最坏只是少卖几件。
@@ -903,12 +912,21 @@ order_created_without_order:
       lost it.
     zh: Redis 已告知用户下单成功，用户可能已经付款。订单可能在 PostgreSQL 切换或恢复时丢失了。
   steps:
-    - en: Check the payment records, and restore the order from a backup or the consumer's log.
-      zh: 核对支付流水，并从备份或消费者日志中恢复订单。
     - en: >-
-        If there never was an order, leave the unit reserved: `reconciler task resolve {task} --reason "what you
-        found"`.
-      zh: 如果确实从未成单，保持库存占用即可：`reconciler task resolve {task} --reason "排查结论"`。
+        Check the payment records. If a backup has the orders, restore them; the task then ends by itself.
+      zh: 核对支付流水。如果备份中有这些订单，请恢复，任务随后自动结束。
+    - en: >-
+        Otherwise let the consumer make the orders again, as new ones: `reconciler task approve {task} --action resend
+        --reason "why"`.
+      zh: 否则让消费者重新出单：`reconciler task approve {task} --action resend --reason "理由"`。
+    - en: >-
+        If the buyers have not paid and are not to get an order, put the units on sale again: `reconciler task approve
+        {task} --action release --reason "why"`.
+      zh: 如果用户未付款且不再给他们出单，可将库存退回可售：`reconciler task approve {task} --action release --reason "理由"`。
+    - en: >-
+        If you supply them without an order, keep the units reserved: `reconciler task approve {task} --action accept
+        --reason "why"`.
+      zh: 如果不补订单而直接履约，请保持库存占用：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: The unit is not sold again, but tell the order team today.
     zh: 这件库存不会被再次卖出，但请当天通知订单团队。
@@ -926,8 +944,9 @@ order_after_fence:
       zh: 检查本应拦下它的订单触发器：`reconciler doctor`。
     - en: Cancel the order in the shop, or supply it from other stock. Never edit the claim.
       zh: 在商城取消该订单，或另行调货履约。切勿修改裁决记录。
-    - en: It is reported for as long as `seckill.order_evidence` shows the order, even a cancelled one.
-      zh: 只要 `seckill.order_evidence` 中还能查到该订单（即使已取消），就会继续上报。
+    - en: >-
+        Then record that it is dealt with: `reconciler task approve {task} --action accept --reason "why"`.
+      zh: 然后记录已处理完毕：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Do not wait. Decide before the order ships.
     zh: 不能等，须在发货前处理。
@@ -945,6 +964,14 @@ order_missing:
       zh: 如果订单已归档，让 `seckill.order_evidence` 视图包含归档表。
     - en: If it was deleted, restore its row. Cancel orders by their status instead of deleting them.
       zh: 如果被删除了，请恢复该行。取消订单应改状态，不要删行。
+    - en: >-
+        If the sale is over and its orders are archived for good, run `reconciler scope close {version} --reason "why"`
+        and `reconciler task resolve {task}`.
+      zh: 如果秒杀已结束且订单已永久归档，请执行 `reconciler scope close {version} --reason "理由"` 和 `reconciler task resolve {task}`。
+    - en: >-
+        If single orders are gone for good, keep their units reserved: `reconciler task approve {task} --action accept
+        --reason "why"`.
+      zh: 如果只是个别订单无法找回，请保持其库存占用：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: The unit is not sold again, but tell the order team today.
     zh: 这件库存不会被再次卖出，但请当天通知订单团队。
@@ -979,8 +1006,12 @@ duplicate_order:
   steps:
     - en: Keep one order. Cancel the others in the shop, and refund them if paid.
       zh: 保留一笔订单，其余在商城取消，已付款的要退款。
-    - en: 'Remove the cancelled ones from `seckill.order_evidence`, and check the trigger: `reconciler doctor`.'
-      zh: 从 `seckill.order_evidence` 中排除已取消的重复单，并检查触发器：`reconciler doctor`。
+    - en: >-
+        Check the order trigger, which should have refused them: `reconciler doctor`.
+      zh: 检查本应拦下它们的订单触发器：`reconciler doctor`。
+    - en: >-
+        Then record that it is dealt with: `reconciler task approve {task} --action accept --reason "why"`.
+      zh: 然后记录已处理完毕：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Do not wait. Decide before the orders ship.
     zh: 不能等，须在发货前处理。
@@ -998,8 +1029,13 @@ order_scope_mismatch:
     - en: 'See both values: `reconciler task show {task}`.'
       zh: 查看两边的值：`reconciler task show {task}`。
     - en: >-
-        Find out from the order message which is right. Correct the order, or the columns of `seckill.order_evidence`.
-      zh: 对照下单消息确认哪边正确，再修正订单或 `seckill.order_evidence` 的字段映射。
+        If staff changed the order on purpose, record that; no unit moves: `reconciler task approve {task} --action
+        accept --reason "why"`.
+      zh: 如果是工作人员有意修改了订单，请记录下来，库存不会变动：`reconciler task approve {task} --action accept --reason "理由"`。
+    - en: >-
+        Otherwise find out from the order message which is right. Correct the order, or the columns of
+        `seckill.order_evidence`.
+      zh: 否则请对照下单消息确认哪边正确，再修正订单或 `seckill.order_evidence` 的字段映射。
   wait:
     en: The unit stays reserved. Decide before the order ships.
     zh: 库存会保持占用，但须在发货前处理。
@@ -1099,9 +1135,12 @@ user_marker_mismatch:
     - en: 'Repair the clear cases: `reconciler reconcile --deep --repair`.'
       zh: 先自动修复能确定的部分：`reconciler reconcile --deep --repair`。
     - en: >-
-        For the rest, see which reservation counts before you edit the marker: `reconciler show reservation
-        RESERVATION`.
-      zh: 其余的先确认哪条预占有效，再改标记：`reconciler show reservation RESERVATION`。
+        For the rest, see which reservation counts: `reconciler show reservation RESERVATION`.
+      zh: 其余情况先确认以哪条预占为准：`reconciler show reservation RESERVATION`。
+    - en: >-
+        Delete a marker that names a released reservation, so that its buyer can buy again. Or leave it: `reconciler
+        task approve {task} --action accept --reason "why"`.
+      zh: 指向已释放预占的标记可以删除，该用户即可再次购买。也可以保持原样：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Waiting is safe. Only these buyers are affected.
     zh: 可以等，只影响这几位用户。
@@ -1119,6 +1158,10 @@ request_result_mismatch:
         Look at it with `reconciler show request REQUEST`, and check the gateway that wrote it against
         `docs/contract.md`.
       zh: 用 `reconciler show request REQUEST` 查看，并对照 `docs/contract.md` 检查写入它的网关。
+    - en: >-
+        No script rewrites an answer. Once the gateway is right, accept these: `reconciler task approve {task} --action
+        accept --reason "why"`.
+      zh: 已保存的应答不会被改写。修好网关后，接受这些差异即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Waiting is safe.
     zh: 可以等。

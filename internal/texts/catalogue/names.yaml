@@ -43,6 +43,9 @@ action.take_unit:
 action.fence:
   en: block late orders
   zh: 设置禁单标记
+action.accept:
+  en: accept the difference
+  zh: 接受差异
 action.recount:
   en: recount the stock
   zh: 重新盘点
@@ -68,6 +71,12 @@ effect.restore_released:
 effect.take_unit:
   en: 'keep the order and take a unit for it: available -1, reserved +1'
   zh: 保留订单并补扣一件库存：可用 -1，已占 +1
+effect.resend:
+  en: send its order message again; no stock moves, and at most one order can come of it
+  zh: 重发下单消息：库存不变，且最多只会生成一笔订单
+effect.accept:
+  en: record it as intended, for as long as it stays the same; no stock moves
+  zh: 记为已接受，差异不变就不再上报：库存不变
 effect.fence:
   en: block any order for it; its unit comes back with the recount
   zh: 设禁单标记，库存待重新盘点时回补

@@ -550,6 +550,27 @@ approval.not_needed:
 approval.already:
   en: it is `{status}` already
   zh: 已经是 `{status}`
+approval.ordered:
+  en: it has its order now
+  zh: 现已成单
+approval.sent:
+  en: RocketMQ has the message; the consumer makes the order
+  zh: 消息已写入 RocketMQ，等待消费者出单
+approval.not_sent:
+  en: 'RocketMQ did not confirm the message, so approve again: {why}'
+  zh: RocketMQ 未确认收到消息，请再次批准：{why}
+approval.unbuildable:
+  en: 'the daemon cannot build its message, so let the shop send it: {why}'
+  zh: 守护进程无法构造这条消息，请由商城发送：{why}
+approval.no_order_possible:
+  en: 'its claim forbids an order: give its unit back with `--action release`'
+  zh: 裁决记录已禁止成单：请用 `--action release` 回补库存
+approval.no_difference:
+  en: it is accepted already, or gone
+  zh: 该差异已被接受或已消失
+approval.other_difference:
+  en: 'the difference is another one now, so check it and approve again: `{now}`'
+  zh: 差异已经变了，请核对后再次批准：`{now}`
 approval.faster:
   en: somebody else was faster
   zh: 已由其他人或守护进程处理
@@ -809,6 +830,16 @@ unregistered.no_order:
 unregistered.other_postgres:
   en: 'Note: sale {sale} is in Redis and is left alone, because another PostgreSQL decides it.'
   zh: 提示：Redis 中的秒杀 {sale} 以另一台 PostgreSQL 为准，不予处理。
+accepted.line:
+  en: 'Accepted by {by} at {at}: {what}, {subject}. Reason: {reason}'
+  zh: 已接受的差异：{what}，{subject}。操作人 {by}，时间 {at}，理由：{reason}
+accepted.given_up:
+  en: '{scope} is given up: Redis has lost it, and it was closed. It sells nothing and is not compared.'
+  zh: '{scope} 已放弃：Redis 中的数据已丢失，且已关闭。它不再售卖，也不再参与对账。'
+accepted.more:
+  en: '{n} more differences are accepted.'
+  one: 1 more difference is accepted.
+  zh: 另有 {n} 项差异已被接受。
 unregistered.more:
   en: '{n} more sales in Redis are not registered. `reconciler scope import --all` registers yours and lists the others.'
   one: 1 more sale in Redis is not registered. `reconciler scope import --all` registers yours and lists the others.

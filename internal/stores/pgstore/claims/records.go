@@ -13,11 +13,21 @@ import (
 
 // RecordsSQL is one statement, so that a claim and its order are seen together. Each side has its
 // own filter, or a grouped view would be read whole. COLLATE allows any collation in the view.
-const RecordsSQL = `
+const RecordsSQL = recordColumns + `, NULL::text, NULL::text` + recordTables
+
+// recordsAndEditsSQL adds the edit of each order that a person has accepted.
+const recordsAndEditsSQL = recordColumns + `, e.home, e.facts` + recordTables + `
+LEFT JOIN (SELECT subject, 'a:' || activity_id || ':s:' || sku_id || ':v:' || activity_version || ':b:' || bucket_id AS home, facts
+           FROM seckill.accepted_difference WHERE check_id = 'order_scope_mismatch' AND subject = ANY ($1::text[])) AS e
+       ON e.subject = o.reservation_id COLLATE "C"`
+
+const recordColumns = `
 SELECT coalesce(c.reservation_id, o.reservation_id),
        c.outcome, c.activity_id, c.sku_id, c.activity_version, c.bucket_id, c.user_id, c.order_id, c.reason, c.claimed_by, c.claimed_at,
        o.order_id, o.request_id, o.activity_id, o.sku_id, o.activity_version, o.bucket_id, o.user_id, o.active, o.created_at,
-       o.reservation_id IS NOT NULL
+       o.reservation_id IS NOT NULL`
+
+const recordTables = `
 FROM (SELECT reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, user_id, order_id, reason, claimed_by, claimed_at
       FROM seckill.reservation_claim WHERE reservation_id = ANY ($1::text[])) AS c
 FULL JOIN (SELECT reservation_id, order_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, active, created_at
@@ -32,13 +42,22 @@ FULL JOIN (SELECT reservation_id, order_id, request_id, activity_id, sku_id, act
 // disagree about scope or user give a value that no scope has, so that the
 // order is a mismatch and never a match.
 func Read(ctx context.Context, db Querier, ids []string) (map[string]reservation.Record, error) {
+	return read(ctx, db, RecordsSQL, ids)
+}
+
+// ReadWithEdits is [Read] with the accepted edits. Gateways do without them: they may run on an older schema.
+func ReadWithEdits(ctx context.Context, db Querier, ids []string) (map[string]reservation.Record, error) {
+	return read(ctx, db, recordsAndEditsSQL, ids)
+}
+
+func read(ctx context.Context, db Querier, sql string, ids []string) (map[string]reservation.Record, error) {
 	if len(ids) == 0 {
 		return map[string]reservation.Record{}, nil
 	}
 	// PostgreSQL sorts the ids once for each index, which is much cheaper if they are in order already.
 	ids = slices.Clone(ids)
 	slices.Sort(ids)
-	rows, err := db.Query(ctx, RecordsSQL, ids)
+	rows, err := db.Query(ctx, sql, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -48,6 +67,7 @@ func Read(ctx context.Context, db Querier, ids []string) (map[string]reservation
 		&l.id, &l.outcome, &l.claimActivity, &l.claimSKU, &l.claimVersion, &l.claimBucket, &l.claimUser, &l.claimOrder,
 		&l.reason, &l.claimedBy, &l.claimedAt,
 		&l.orderID, &l.requestID, &l.activity, &l.sku, &l.version, &l.bucket, &l.user, &l.active, &l.createdAt, &l.hasOrder,
+		&l.editHome, &l.editDigest,
 	}, func() error {
 		records[l.id] = l.addTo(records[l.id])
 		return nil
@@ -74,6 +94,8 @@ type recordLine struct {
 	active                            pgtype.Bool
 	createdAt                         pgtype.Timestamptz
 	hasOrder                          bool
+
+	editHome, editDigest pgtype.Text
 }
 
 func (l *recordLine) addTo(record reservation.Record) reservation.Record {
@@ -82,6 +104,11 @@ func (l *recordLine) addTo(record reservation.Record) reservation.Record {
 			Outcome: reservation.Outcome(l.outcome.String), ActivityID: l.claimActivity.String, SKUID: l.claimSKU.String,
 			Version: number(l.claimVersion), Bucket: number(l.claimBucket), UserID: l.claimUser.String,
 			OrderID: l.claimOrder.String, Reason: l.reason.String, ClaimedBy: l.claimedBy.String, ClaimedAt: l.claimedAt.Time.UTC(),
+		}
+	}
+	if l.editHome.Valid {
+		if home, err := reservation.ParseTag(l.editHome.String); err == nil {
+			record.Edit = &reservation.AcceptedEdit{Home: home, Digest: l.editDigest.String}
 		}
 	}
 	if l.hasOrder {

@@ -1,0 +1,262 @@
+package approval
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// acceptable are the kinds whose differences may be the shop's will, or beyond anybody's repair.
+var acceptable = []string{
+	reconcile.CheckOrderScopeMismatch, reconcile.CheckOrderCreatedWithoutOrder, reconcile.CheckOrderMissing, reconcile.CheckOrderAfterFence,
+	reconcile.CheckDuplicateOrder, reconcile.CheckRequestResultMismatch, reconcile.CheckUserMarkerMismatch,
+	reconcile.CheckSoldMismatch, reconcile.CheckOversold, reconcile.CheckTimesChanged,
+}
+
+// acceptableOnceClosed are the kinds whose repair needs a bucket that is not closed. While the bucket can sell, they
+// must be repaired.
+var acceptableOnceClosed = []string{
+	reconcile.CheckCountDrift, reconcile.CheckInvariantBroken, reconcile.CheckAllocationMismatch, reconcile.CheckLeakedReservation,
+	reconcile.CheckDeficit, reconcile.CheckOrderAfterRelease, reservation.TaskRestoreImpossible,
+}
+
+func mayAccept(t pgstore.Task, closed bool) bool {
+	return slices.Contains(acceptable, t.Kind) || closed && slices.Contains(acceptableOnceClosed, t.Kind) ||
+		t.Kind == reconcile.CheckUnregisteredScope && t.Cause == reconcile.CauseOrdersNameIt
+}
+
+// checkOfTask is the check whose findings stand behind a task.
+func checkOfTask(t pgstore.Task) reconcile.Check {
+	kind := t.Kind
+	if kind == reconcile.CheckDeficit || kind == reservation.TaskRestoreImpossible {
+		kind = reconcile.CheckLostReservation
+	}
+	check, _ := reconcile.Kind(kind)
+	return check
+}
+
+// findings compares both sides afresh, and returns the findings behind a task.
+func (a *Approver) findings(ctx context.Context, t pgstore.Task, scope reservation.Scope) ([]reconcile.Finding, error) {
+	check := checkOfTask(t)
+	var report *reconcile.Report
+	var err error
+	switch {
+	case check.Level == reconcile.LevelSet || check.ID == reconcile.CheckCountDrift:
+		report, err = a.evidence(ctx, scope)
+	case check.ID == reconcile.CheckUnregisteredScope:
+		report, err = a.compareAll(ctx, a.Redis, reconcile.Filter{ActivityID: scope.ActivityID, SKUID: scope.SKUID}, check.ID)
+	default: // the check may need every bucket of the version
+		report, err = a.compareAll(ctx, a.Redis, reconcile.Filter{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: &scope.Version}, check.ID)
+	}
+	if err != nil {
+		return nil, err
+	}
+	// The causes of these kinds call for opposite advice, so a person's answer to one is none to another.
+	byCause := t.Kind == reconcile.CheckSoldMismatch || t.Kind == reconcile.CheckUnregisteredScope
+	return slices.DeleteFunc(report.Findings, func(f reconcile.Finding) bool {
+		return f.Check != check.ID || f.Scope.Reservation() != scope || byCause && f.Cause() != t.Cause
+	}), nil
+}
+
+// differences lists what there is to accept behind a task now.
+func (a *Approver) differences(ctx context.Context, t pgstore.Task, scope reservation.Scope) ([]reconcile.Acceptance, error) {
+	if !mayAccept(t, false) {
+		registered, err := a.Postgres.Scope(ctx, scope)
+		if err != nil {
+			return nil, err
+		}
+		if registered.State != reservation.ScopeClosed {
+			return nil, &NoActionError{t.Kind, "it can be accepted only once its bucket is closed. " + advice(t)}
+		}
+	}
+	findings, err := a.findings(ctx, t, scope)
+	differences := make([]reconcile.Acceptance, len(findings))
+	for i, f := range findings {
+		differences[i] = f.Difference()
+	}
+	return differences, err
+}
+
+// proposeAccept proposes to accept the selected differences.
+func (a *Approver) proposeAccept(ctx context.Context, plan *Plan) error {
+	differences, err := a.differences(ctx, plan.Task, plan.Scope)
+	if named := plan.Selection.Reservations; len(named) > 0 {
+		differences = slices.DeleteFunc(differences, func(d reconcile.Acceptance) bool { return !slices.Contains(named, d.Subject) })
+	} else if plan.Truncated = len(differences) > plan.Selection.Max; plan.Truncated {
+		differences = differences[:plan.Selection.Max]
+	}
+	for _, d := range differences {
+		plan.Proposals = append(plan.Proposals, Proposal{
+			Scope: plan.Scope, ID: d.Subject, Action: Accept, Expected: worldOf(d),
+			Does: texts.Clauses(texts.Effect(string(Accept)), texts.Verbatim(d.Message)),
+		})
+	}
+	return err
+}
+
+func worldOf(d reconcile.Acceptance) World { return World{Status: d.Status, Difference: d.Facts} }
+
+// accept records the differences that are still as they were shown. It resolves the task if no other is left.
+func (a *Approver) accept(ctx context.Context, report *Report, by Act) error {
+	plan := report.Plan
+	if err := a.mayApply(ctx, plan, plan.Proposals); err != nil {
+		return err
+	}
+	differences, err := a.differences(ctx, plan.Task, plan.Scope)
+	if err != nil {
+		return err
+	}
+	results, due := matchDifferences(plan.Proposals, differences)
+	if len(due) > 0 {
+		if err := a.record(ctx, plan, due, by); err != nil {
+			return err
+		}
+	}
+	report.Results = results
+	shown := make([]string, len(results))
+	for i, r := range results {
+		shown[i] = r.ID
+	}
+	if err := a.Postgres.DropProposals(ctx, plan.Task.ID, shown); err != nil {
+		return fmt.Errorf("delete the finished proposals: %w", err)
+	}
+	if len(due) == len(differences) {
+		if report.Resolved, err = a.resolveTask(ctx, plan.Task, by); err != nil {
+			return err
+		}
+	}
+	return a.resolveOtherSide(ctx, plan.Task, due, by)
+}
+
+// matchDifferences returns the outcome of each proposal, and the differences that are as they were proposed.
+func matchDifferences(proposals []Proposal, differences []reconcile.Acceptance) (results []Result, due []reconcile.Acceptance) {
+	bySubject := map[string]reconcile.Acceptance{}
+	for _, d := range differences {
+		bySubject[d.Subject] = d
+	}
+	for _, p := range proposals {
+		d, stands := bySubject[p.ID]
+		r := Result{Proposal: p, Before: Values{World: worldOf(d)}, After: Values{World: worldOf(d)}}
+		switch {
+		case !stands:
+			r.set(Already, texts.Say("approval.no_difference"))
+		case worldOf(d) != p.Expected:
+			r.set(Moved, texts.Say("approval.other_difference", "now", d.Message))
+		default:
+			r.Outcome, due = Applied, append(due, d)
+		}
+		results = append(results, r)
+	}
+	return results, due
+}
+
+// record completes the differences and stores them.
+func (a *Approver) record(ctx context.Context, plan Plan, due []reconcile.Acceptance, by Act) error {
+	for i := range due {
+		due[i].By, due[i].Reason = by.Actor, by.Reason
+	}
+	for page := range slices.Chunk(due, findPage) {
+		complete := a.settleAccepted
+		if page[0].IsEdit() {
+			complete = a.placeEdits
+		}
+		if err := complete(ctx, plan.Scope, page); err != nil {
+			return err
+		}
+	}
+	return a.Postgres.Accept(ctx, due)
+}
+
+// settleAccepted makes undecided reservations ORDER_CREATED: they had an order, so they keep their units for good.
+// Otherwise the workers would ask about them again in every pass.
+func (a *Approver) settleAccepted(ctx context.Context, scope reservation.Scope, page []reconcile.Acceptance) error {
+	for i, d := range page {
+		if d.Status == "" || d.Status.Terminal() {
+			continue
+		}
+		m := reservation.Member{Scope: scope, ID: d.Subject, Reservation: reservation.Reservation{Status: d.Status}}
+		var r Result
+		if r.judge(a.Redis.Apply(ctx, [][]reservation.Effect{redisstore.MarkOrdered(m)})[0]); r.Outcome != Applied && r.Outcome != Already {
+			return fmt.Errorf("mark reservation %s as ordered: %s", d.Subject, r.Detail.EN)
+		}
+		page[i].Status = reservation.StatusOrderCreated
+	}
+	return nil
+}
+
+// placeEdits notes where each edited order is now, and where its reservation is. An order that was moved is a finding
+// in both places, and one acceptance ends both.
+func (a *Approver) placeEdits(ctx context.Context, scope reservation.Scope, page []reconcile.Acceptance) error {
+	ids := make([]string, len(page))
+	for i, d := range page {
+		ids[i] = d.Subject
+	}
+	records, err := a.Postgres.Records(ctx, ids)
+	if err != nil {
+		return err
+	}
+	for i, id := range ids {
+		record := records[id]
+		if len(record.Orders) > 0 { // otherwise it has just changed, and the acceptance covers nothing
+			page[i].OrderActivityID, page[i].OrderSKUID = record.Orders[0].ActivityID, record.Orders[0].SKUID
+		}
+		if page[i].Scope, err = a.homeOf(ctx, reservation.Ref{Scope: scope, ID: id}, record.Claim); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// homeOf finds the scope that has a reservation's hash: the one where it was found, or else one of the SKU that its
+// claim names. Without a hash anywhere, it is the former.
+func (a *Approver) homeOf(ctx context.Context, found reservation.Ref, claim *reservation.Claim) (reservation.Scope, error) {
+	refs := []reservation.Ref{found}
+	if claim != nil {
+		registered, err := a.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true, Selection: reservation.Selection{
+			ActivityID: cmp.Or(claim.ActivityID, found.Scope.ActivityID), SKUID: cmp.Or(claim.SKUID, found.Scope.SKUID),
+		}})
+		if err != nil {
+			return found.Scope, err
+		}
+		for _, r := range registered {
+			refs = append(refs, reservation.Ref{Scope: r.Scope, ID: found.ID})
+		}
+	}
+	for i, reply := range a.Redis.Held(ctx, refs) {
+		if reply.Err != nil || reply.There {
+			return refs[i].Scope, reply.Err
+		}
+	}
+	return found.Scope, nil
+}
+
+// resolveOtherSide resolves the tasks that accepted edits have opened in other scopes, if nothing else is behind them.
+func (a *Approver) resolveOtherSide(ctx context.Context, own pgstore.Task, accepted []reconcile.Acceptance, by Act) error {
+	if len(accepted) == 0 || !accepted[0].IsEdit() {
+		return nil
+	}
+	tasks, err := a.Postgres.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{own.Kind}})
+	if err != nil {
+		return err
+	}
+	for _, t := range tasks {
+		scope, err := reservation.ParseTag(t.Scope)
+		if err != nil || t.ID == own.ID || !slices.ContainsFunc(accepted, func(d reconcile.Acceptance) bool { return t.MayConcern(d.Subject) }) {
+			continue
+		}
+		// If it cannot be compared now, it stays open for the next deep comparison.
+		if left, err := a.differences(ctx, t, scope); err == nil && len(left) == 0 {
+			if _, err := a.resolveTask(ctx, t, by); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

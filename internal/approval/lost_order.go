@@ -1,0 +1,86 @@
+package approval
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// proposeLostOrders proposes the chosen action for each reservation whose order PostgreSQL has lost. No index names
+// them, so a comparison finds them.
+func (a *Approver) proposeLostOrders(ctx context.Context, plan *Plan) error {
+	findings, err := a.findings(ctx, plan.Task, plan.Scope)
+	if err != nil {
+		return err
+	}
+	ids := make([]string, min(len(findings), plan.Selection.Max))
+	for i := range ids {
+		ids[i] = findings[i].Subject
+	}
+	plan.Truncated = len(ids) < len(findings)
+	plan.Proposals, err = a.proposeFor(ctx, plan.Task, plan.Scope, ids)
+	return err
+}
+
+// lostOrder handles a reservation that Redis has as ordered. It needs PostgreSQL to show neither the order nor a claim
+// for one.
+func (a *Approver) lostOrder(s subject) (Action, texts.Text) {
+	decided := s.orders.State == reservation.OrderFenced || s.orders.State == reservation.OrderRejected
+	switch {
+	case s.Missing, s.Malformed != nil, s.Reservation.Status != reservation.StatusOrderCreated, !decided && s.orders.State != reservation.OrderNone:
+		return None, s.bothSides()
+	case a.chosen == Release:
+		return Release, texts.Text{}
+	case decided:
+		return None, texts.Say("approval.no_order_possible")
+	default:
+		return a.resendable(s)
+	}
+}
+
+// releaseLostOrders fences the reservations, takes their confirmation back and gives their units back. After a crash
+// behind the fence, the next approval finds the claim and goes on.
+func (a *Approver) releaseLostOrders(ctx context.Context, w *work, results []*Result) {
+	var unclaimed, claimed []*Result
+	for _, r := range results {
+		if w.subjects[r.ID].orders.State == reservation.OrderNone {
+			unclaimed = append(unclaimed, r)
+		} else {
+			claimed = append(claimed, r)
+		}
+	}
+	// Claimed ones first: fencing takes time, and PostgreSQL could change meanwhile.
+	a.unconfirm(ctx, w, a.controlled(ctx, w, claimed))
+	a.unconfirm(ctx, w, a.fence(ctx, w, unclaimed, reasonLostOrder))
+}
+
+// unconfirm runs unconfirm.lua and, where it took effect, compensate.lua.
+func (a *Approver) unconfirm(ctx context.Context, w *work, results []*Result) {
+	if len(results) == 0 {
+		return
+	}
+	calls := make([]*lua.Result[lua.UnconfirmReply], len(results))
+	a.Redis.Change(ctx, func(batch *lua.Batch) {
+		for i, r := range results {
+			calls[i] = batch.Unconfirm(r.Scope, lua.UnconfirmArgs{ReservationID: r.ID})
+		}
+	})
+	var pending []*Result
+	var cases []pass.Case
+	for i, r := range results {
+		switch reply, err := calls[i].Get(); {
+		case err != nil:
+			r.failed(err)
+		case reply.Status == reservation.StatusReleasePending:
+			s := w.subjects[r.ID]
+			pending, cases = append(pending, r), append(cases, releaseCase(s, nil, cmp.Or(s.orders.Reason, reasonLostOrder)))
+		default:
+			r.set(Refused, refusal("unconfirm", reply.Code))
+		}
+	}
+	a.giveBack(ctx, pending, cases)
+}
