@@ -6,6 +6,7 @@ import (
 	"html"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -111,7 +112,8 @@ var stagedFaults = []stagedFault{
 	},
 }
 
-// TestSlowStagedFaults reads the first three lines of `status` and the top of the overview, beside a running daemon.
+// TestSlowStagedFaults reads the first three lines of `status` and the top of the overview, beside a running daemon. Each fault
+// must also lead to a call that says the same.
 func TestSlowStagedFaults(t *testing.T) {
 	t.Parallel()
 	topic, group := stacktest.Topic(t, stacktest.Shared(t), 1)
@@ -126,6 +128,7 @@ func TestSlowStagedFaults(t *testing.T) {
 			} else {
 				f.stage(s)
 			}
+			calls := s.takeCalls()
 			overview := s.startDaemon()
 			fail()
 
@@ -144,8 +147,22 @@ func TestSlowStagedFaults(t *testing.T) {
 					t.Errorf("not translated: %s", chinese)
 				}
 			}
+			if f.next != "" {
+				awaitText(t, calls, "needs you.", f.selling, f.cause)
+			} else if heard := calls(); heard != "" {
+				t.Errorf("somebody was called: %s", heard)
+			}
 		})
 	}
+}
+
+// takeCalls gives the daemon a chat channel, and returns a reader of all that it was sent.
+func (s *ownShop) takeCalls() func() string {
+	var heard output
+	chat := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&heard, r.Body) }))
+	s.t.Cleanup(chat.Close)
+	s.env = append(s.env, "RECONCILER_NOTIFY_SLACK_URL="+chat.URL, "RECONCILER_NOTIFY_EVERY=300ms")
+	return heard.String
 }
 
 func awaitText(t *testing.T, read func() string, wanted ...string) string {

@@ -63,7 +63,7 @@ func TestSlowTheLastHolderCallsWithoutPostgres(t *testing.T) {
 	stack := stacktest.PartlyOwn(t, devstack.Options{Postgres: true})
 	holder, standby := newPhone(t), newPhone(t)
 	s := newSale(t, stack, func(c *config.Config) {
-		c.Notify.Slack.URL, c.Notify.Every, c.Admin.PublicURL = holder.url, time.Second, "https://ops.example.com/seckill"
+		c.Notify.Slack.URL, c.Notify.Every, c.Admin.PublicURL = holder.url, 300*time.Millisecond, "https://ops.example.com/seckill"
 	})
 	s.serve().awaitLog(1, logHolding)
 	s.config.Notify.Slack.URL = standby.url

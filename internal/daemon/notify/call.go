@@ -74,7 +74,7 @@ func (c call) lines() []string {
 	for _, r := range c.only(c.before) {
 		if r.Halt {
 			halts = append(halts, texts.Say("call.halt", "what", r.Title))
-		} else if !strings.Contains(texts.Sentences(three...).EN, r.Title.EN) { // the three lines name only the worst
+		} else if !c.inHeadline(r.Title) {
 			others = append(others, texts.Say("sentence", "text", r.Title))
 		}
 	}
@@ -90,7 +90,18 @@ func (c call) lines() []string {
 	return lines
 }
 
+// inHeadline reports whether the three lines speak of a trouble. They name only the worst, and what keeps buyers from
+// buying they put in their own words.
+func (c call) inHeadline(title texts.Text) bool {
+	h := c.headline
+	if h.Selling.Level != inspect.Good && len(h.Todo) > 0 && h.Todo[0].Title == title {
+		return true
+	}
+	return slices.ContainsFunc(h.Lines(), func(l inspect.Line) bool { return strings.Contains(texts.Sentences(l.Short, l.Detail).EN, title.EN) })
+}
+
 func few(all []texts.Text) []texts.Text {
+	all = slices.Compact(all) // the buckets of one sale read alike
 	if more := len(all) - namedTroubles; more > 0 {
 		return append(all[:namedTroubles], texts.Say("call.more", "n", more))
 	}
