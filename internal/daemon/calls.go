@@ -50,10 +50,7 @@ func (d *Daemon) Headline(ctx context.Context) inspect.Headline {
 	asking, cancel := context.WithTimeout(ctx, headlinePatience)
 	defer cancel()
 	var asked sync.WaitGroup
-	asked.Go(func() {
-		health, _ := d.Evidence.Probe(asking) // its error is about PostgreSQL
-		from.RocketMQErr = health.Err()
-	})
+	asked.Go(func() { from.RocketMQErr = d.rocketMQErr(asking) })
 	scopes, _, err := d.Monitor.LiveScopes(asking)
 	if from.Scopes = scopes; err == nil {
 		from.Postgres, from.Mode = d.Postgres, d.Mode(asking)
@@ -66,4 +63,9 @@ func (d *Daemon) Headline(ctx context.Context) inspect.Headline {
 	judging, cancel := context.WithTimeout(ctx, headlinePatience)
 	defer cancel()
 	return inspect.ReadHeadline(judging, from)
+}
+
+func (d *Daemon) probeRocketMQ(ctx context.Context) error {
+	health, _ := d.Evidence.Probe(ctx) // its error is about PostgreSQL
+	return health.Err()
 }

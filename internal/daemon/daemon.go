@@ -62,6 +62,7 @@ type Daemon struct {
 	firstLease sync.Once
 	heldLast   atomic.Bool // it has held the lease, and has seen no other holder since
 
+	rocketMQErr   func(context.Context) error // why it does not answer
 	helplessLimit time.Duration
 	stepDowns     int // in a row, without a time of work between them
 
@@ -103,6 +104,7 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 		return nil, err
 	}
 	d.wireWorkers()
+	d.rocketMQErr = d.probeRocketMQ
 	d.webhook, d.caller = d.newWebhook(), d.newCaller()
 	return d, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/redis/go-redis/v9"
 
@@ -29,12 +30,32 @@ func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
 	d.dispatch.Sender, d.fencer.Messages = broker, broker
 	d.firstLook.Messages = broker
 	d.firstLook.Consumers, _ = broker.(fencer.Consumers)
+	d.rocketMQErr = func(context.Context) error { return nil }
 	// The controls keep their findings by the host's clock, and read the real topic.
 	d.fencer.Controls, d.compensator.Controls, d.firstLook.Controls = nil, nil, nil
 	// Batches still overlap, but each runs when it is waited for. So its pages are as stale as they can get,
 	// and the order of calls is the same in a replay.
 	last := func(batch func()) (wait func()) { return batch }
 	d.scanner.Start, d.fencer.Start, d.compensator.Start = last, last, last
+}
+
+// RunIntercepted runs the jobs on their schedules, and the calls, until ctx ends. Package histories uses it to live through
+// a day on a clock of its own. It leaves out what waits on a connection: the lease, and the probe of the real RocketMQ.
+func (d *Daemon) RunIntercepted(ctx context.Context) error {
+	journal := newJournal(d.Postgres, d.log)
+	scheduler := schedule.New(schedule.Options{Logger: d.log, Recorder: recorders{d.metrics, journal, &d.Monitor.Progress}})
+	for _, job := range slices.DeleteFunc(d.jobs(), func(j schedule.Job) bool { return j.Name == JobProbe }) {
+		if err := scheduler.Add(job); err != nil {
+			return err
+		}
+	}
+	if err := scheduler.Start(); err != nil {
+		return err
+	}
+	d.heldLast.Store(true)
+	defer d.startCalls(ctx)()
+	journal.write(ctx)
+	return scheduler.Stop(context.WithoutCancel(ctx))
 }
 
 // Step runs a job once, without the schedule and the lease.

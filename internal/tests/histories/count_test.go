@@ -26,8 +26,9 @@ type census struct {
 	*world
 	verdicts map[string]verdict
 	tasks    []task
-	deficit  bool // some order holds no unit
-	broken   []string
+	// excused says that one of the exceptions applies, so a comparison rightly finds something.
+	excused bool
+	broken  []string
 }
 
 // books are the sums of one version.
@@ -35,7 +36,6 @@ type books struct {
 	allocated, initial, available int64
 	idle                          int64       // units that are held without an active order
 	deficits                      []*purchase // active orders that hold no unit
-	beyondRepair                  bool        // one of its buckets is
 }
 
 type stock struct {
@@ -66,7 +66,7 @@ func (w *world) count(comparison string) []string {
 	}
 	units := column[int64](w, `SELECT sum(total)::bigint FROM shop.stock`)[0]
 	c.expectf(units == w.played[0].number("units")+c.supplied(1, newest), "L2: a roll changed the number of units: the shop has %d", units)
-	if !w.restored && len(w.damaged) == 0 && !c.deficit {
+	if !c.excused {
 		alarmed := strings.Contains(comparison, "drift=") || strings.Contains(comparison, "incomplete=")
 		c.expectf(!alarmed, "L2: the comparison does not end as consistent: %s", comparison)
 		c.expectf(!w.rolling(), "L1: a roll leaves the sale closed: v%d", newest)
@@ -84,6 +84,12 @@ func (c *census) expectf(kept bool, format string, args ...any) {
 	}
 }
 
+// excuse notes that an exception applies, if it does.
+func (c *census) excuse(applies bool) bool {
+	c.excused = c.excused || applies
+	return applies
+}
+
 // asks reports whether a task of one of these kinds or causes puts the scope in front of a person.
 func (c *census) asks(scope reservation.Scope, about ...string) bool {
 	return slices.ContainsFunc(c.tasks, func(t task) bool {
@@ -98,15 +104,29 @@ func (c *census) countMoves(r *purchase) {
 	if r.fenceLostAt > 0 {
 		allowed = append(allowed, +1) // an order came after the release, and a person gave it a unit
 	}
-	once := len(moves) <= len(allowed) && slices.Equal(moves, allowed[:len(moves)])
-	c.expectf(once || r.nameless, "S2: a reservation moves more than its unit: %s moved %v", r.name, moves)
+	c.expectf(lives(moves, allowed) <= 1+r.forgotten, "S2: a reservation moves more than its unit: %s moved %v", r.name, moves)
 
 	if v := c.verdicts[r.id]; len(moves) > 0 && moves[len(moves)-1] < 0 {
 		// Cancelling the late order is one of the task's remedies, and ends it.
 		cancelled := v.ordered() && !v.active()
-		known := r.fenceLostAt > 0 && (cancelled || c.asks(r.scope, "order_after_release", "not_refenced"))
+		known := c.excuse(r.fenceLostAt > 0 && (!v.excluded() || v.ordered()) && (cancelled || c.asks(r.scope, "order_after_release", "not_refenced")))
 		c.expectf(v.excluded() && !v.ordered() || known, "S1: a released unit has or can get an order: %s, %+v", r.name, v)
 	}
+}
+
+// impossible is more lives than any reservation has.
+const impossible = 1000
+
+// lives is the least number of reservations that make these moves one after the other, if each makes the first of the allowed ones.
+func lives(moves, allowed []int64) int {
+	if len(moves) == 0 {
+		return 0
+	}
+	least := impossible
+	for n := 1; n <= min(len(moves), len(allowed)) && moves[n-1] == allowed[n-1]; n++ {
+		least = min(least, 1+lives(moves[n:], allowed))
+	}
+	return least
 }
 
 // countBucket checks L1, and L2 as far as one bucket tells.
@@ -116,43 +136,48 @@ func (c *census) countBucket(b bucket, sums *books) {
 	c.must(c.redis.HGetAll(c.ctx, b.StockKey()).Scan(&s))
 	sums.allocated += b.Initial
 	sums.initial += s.Initial
-	sums.available += s.Available
 
 	// Damage stays with a person where the recount is refused: in a closed bucket, and beside a lost order.
 	unnamed := slices.ContainsFunc(c.purchases, func(r *purchase) bool { return r.scope == b.Scope && c.namedByNothing(r) })
 	refused := b.State == "CLOSED" || unnamed || c.restored && c.asks(b.Scope, "order_created_without_order")
-	if refused && c.damaged[slot] && c.asks(b.Scope, recounted...) {
-		sums.beyondRepair = true
-		return
+	beyondRepair := c.excuse(refused && c.damaged[slot] && c.asks(b.Scope, recounted...))
+	if !beyondRepair {
+		c.countReturns(b)
+		sums.available += s.Available
 	}
-	c.countReturns(b)
 	var held int64
 	for _, r := range c.purchases {
-		if r.scope == b.Scope && c.holdsUnit(r, sums) {
+		if r.scope == b.Scope && c.holdsUnit(r, sums, beyondRepair) {
 			held++
 		}
+	}
+	if beyondRepair {
+		return
 	}
 	c.expectf(s.Reserved == held, "L2: reserved is not what the orders hold: %s has %+v, they hold %d", slot, s, held)
 	c.expectf(s.Initial == s.Available+s.Reserved && s.Available >= 0, "L2: the stock does not add up: %s has %+v", slot, s)
 }
 
-// holdsUnit checks one reservation, and reports whether it accounts for a reserved unit.
-func (c *census) holdsUnit(r *purchase, sums *books) bool {
+// holdsUnit checks one reservation, and reports whether it accounts for a reserved unit. No unit moves in a bucket whose
+// numbers are beyond repair, so there a reservation may be left half way to its release, and an order without a unit.
+func (c *census) holdsUnit(r *purchase, sums *books, frozen bool) bool {
 	v := c.verdicts[r.id]
 	status := c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "status").Val()
 	marked := c.redis.Get(c.ctx, r.scope.UserKey(r.user)).Val() == r.id
-	if c.indexed(r) && c.waitsForAPerson(r, status) {
+	requestLost := status != "" && status != "RELEASED" && !c.redis.HExists(c.ctx, r.scope.RequestKey(r.name), r.name).Val()
+	c.excuse(requestLost && c.damaged[slotOf(r.scope)] && c.asks(r.scope, "request_result_mismatch"))
+	if c.excuse(c.indexed(r) && (c.waitsForAPerson(r, status) || frozen && v.excluded())) {
 		sums.idle++
 		return true
 	}
 	c.expectf(!c.indexed(r), "L1: a reservation stays in an index: %s is %q, %+v", r.name, status, v)
 	if status == "" && v.active() && c.holdsUnprovedUnit(r) {
-		c.deficit = true
+		c.excused = true
 		return true
 	}
 	switch status {
 	case "ORDER_CREATED":
-		known := r.orderLost && c.asks(r.scope, "order_created_without_order")
+		known := c.excuse(r.orderLost && !v.ordered() && (frozen || c.asks(r.scope, "order_created_without_order")))
 		c.expectf(v.ordered() || known, "L2: a unit is held for no order: %s, %+v", r.name, v)
 		if !v.active() {
 			sums.idle++
@@ -160,7 +185,7 @@ func (c *census) holdsUnit(r *purchase, sums *books) bool {
 		return true
 	case "RELEASED", "":
 		c.expectf(status == "" || !marked, "L1: a released reservation keeps its user from buying: %s", r.name)
-		if v.active() {
+		if v.active() && !frozen {
 			sums.deficits = append(sums.deficits, r)
 		}
 		return false
@@ -198,16 +223,13 @@ func (c *census) indexed(r *purchase) bool {
 
 // countVersion checks L2 across the buckets.
 func (c *census) countVersion(version int64, sums books) {
-	if sums.beyondRepair {
-		return
-	}
 	undone := c.countSupplies(version, sums)
 	sums.allocated += c.supplied(version, version) + undone
 	c.expectf(sums.initial == sums.allocated, "L2: transfers changed the number of units: v%d has %d of %d", version, sums.initial, sums.allocated)
 	// PostgreSQL may have sold the unit of a cancelled order again, while Redis still holds it.
 	soldAgain := sums.available == 0 && int64(len(sums.deficits))+undone <= sums.idle
 	for _, r := range sums.deficits {
-		c.deficit = true
+		c.excused = true
 		c.expectf(soldAgain && c.asks(r.scope, "deficit", "order_after_release"),
 			"L2: an order holds no unit: %s in %s; its version has %d available and %d idle", r.name, slotOf(r.scope), sums.available, sums.idle)
 	}

@@ -23,4 +23,20 @@
 //
 //	go test ./internal/tests/histories -v -run 'TestRegressions/NAME'            replays a file, with what each step did
 //	go test ./internal/tests/histories -v -tags slow -run Random -seed 7 -histories 1   plays one seed
+//
+// # Days
+//
+// A history counts only at rest. A day is a history of a shop that is never at rest:
+//
+//	sale units=30 buckets=1 returns=on unpaid=3
+//	wait 50s
+//	pay
+//	consumer down
+//
+// A buyer comes each second, and one daemon runs its own schedule with the default settings, on a simulated clock. All
+// day long a count looks for people who are harmed, and judges the headline and the calls by that. The steps are in
+// day_events_slow_test.go, and the rules in day_count_slow_test.go. Jobs that are due at the same instant run side by
+// side, so a replay may differ in their order.
+//
+//	go test ./internal/tests/histories -v -tags slow -run 'TestSlowDays/NAME'    plays a file, with its diary
 package histories

@@ -31,6 +31,7 @@ type backup struct {
 const registrySQL = `
 	SELECT transfer_id FROM seckill.bucket_transfer UNION SELECT supply_id FROM seckill.stock_supply
 	UNION SELECT concat_ws(' ', activity_version, bucket_id, state = 'CLOSED', state = 'PREPARED') FROM seckill.scope
+	UNION SELECT 'a roll to ' || successor FROM seckill.scope_allocation WHERE successor IS NOT NULL
 	ORDER BY 1`
 
 func (w *world) dump() *backup {
@@ -110,7 +111,7 @@ func (w *world) verdicts() map[string]verdict {
 	byID := map[string]verdict{}
 	for _, row := range column[[]string](w, `
 		SELECT ARRAY[reservation_id, coalesce(outcome, ''), coalesce(status, '')]
-		FROM seckill.reservation_claim FULL JOIN shop.orders USING (reservation_id)`) {
+		FROM seckill.reservation_claim FULL JOIN shop.orders USING (reservation_id) WHERE reservation_id IS NOT NULL`) {
 		byID[row[0]] = verdict{row[1], row[2]}
 	}
 	return byID
@@ -131,10 +132,11 @@ func (w *world) adoptOrders() {
 		GRANT SELECT ON seckill.order_evidence TO seckill_daemon, seckill_operator`)
 }
 
-// moveOwnStock does an adopter's part of a roll (docs/scopes.md).
+// moveOwnStock does an adopter's part of a roll (docs/scopes.md). A repetition moves what was cancelled since.
 func (w *world) moveOwnStock(from, to int64) {
 	w.exec(`
 		WITH old AS (SELECT activity_id, sku_id, total, sold FROM shop.stock WHERE activity_version = $1),
-		     capped AS (UPDATE shop.stock SET total = sold WHERE activity_version = $1 AND NOT EXISTS (SELECT FROM shop.stock WHERE activity_version = $2))
-		INSERT INTO shop.stock SELECT activity_id, sku_id, $2, total - sold FROM old ON CONFLICT DO NOTHING`, from, to)
+		     capped AS (UPDATE shop.stock SET total = sold WHERE activity_version = $1)
+		INSERT INTO shop.stock SELECT activity_id, sku_id, $2, total - sold FROM old
+		ON CONFLICT (activity_id, sku_id, activity_version) DO UPDATE SET total = shop.stock.total + excluded.total`, from, to)
 }

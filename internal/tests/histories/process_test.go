@@ -34,6 +34,7 @@ type process struct {
 	w      *world
 	name   string
 	daemon *daemon.Daemon // of the daemons and the person; nil until it is needed
+	redis  *redis.Client  // of the gateway and the consumers; nil until it is needed
 	delays []func()       // late requests that have not arrived
 
 	mu   sync.Mutex // one call at a time
@@ -72,6 +73,13 @@ func (p *process) do(s step, run func(context.Context) (any, error)) string {
 		k.yield <- fmt.Sprint(result)
 	}()
 	return <-k.yield
+}
+
+func (p *process) redisClient() *redis.Client {
+	if p.redis == nil {
+		p.redis = p.w.redisClient(p)
+	}
+	return p.redis
 }
 
 func (p *process) resume() string {
@@ -132,6 +140,9 @@ func (p *process) call(name string, changes bool, parts int, execute func(n int)
 
 func (p *process) callRedis(_ context.Context, cmds []redis.Cmder) error {
 	m, since := p.w.redis, p.work.since
+	if m.beforeCall != nil {
+		defer m.beforeCall()()
+	}
 	m.prepare(cmds)
 	name := m.nameOf(cmds[len(cmds)-1])
 	changes := slices.ContainsFunc(cmds, writes) && name != "eval"

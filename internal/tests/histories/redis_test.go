@@ -22,6 +22,8 @@ type master struct {
 	now     time.Time
 	scripts map[string]script  // by the SHA-1 under which the product calls them
 	log     map[string][]write // the writes in force, by slot
+
+	beforeCall func() (after func()) // if set, it surrounds each call of a process
 }
 
 type script struct{ name, sha string }

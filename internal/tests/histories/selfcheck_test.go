@@ -47,6 +47,6 @@ func TestCountNoticesBrokenPromises(t *testing.T) {
 	expect("S1: a unit is released without a fence", `resume A`)
 
 	w.play(parse(`lose r3 keys=hash,request`)...)
-	w.purchase("r3").nameless = false // as if the script had overlooked the keys
+	w.purchase("r3").forgotten = 0 // as if the script had overlooked the keys
 	expect("S2: a reservation moves more than its unit", `reserve r3 user=3 version=1`)
 }

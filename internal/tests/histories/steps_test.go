@@ -81,7 +81,7 @@ func (w *world) reserve(s step) string {
 	p := w.processes[gateway]
 	g := &shop.Gateway{
 		Activity: shop.Activity{ActivityID: activity, SKUID: sku, Version: s.number("version"), Buckets: int64(buckets)},
-		Secret:   []byte("the same secret in every history"), TTL: 15 * time.Minute, Timeout: forever, Redis: w.redisClient(p),
+		Secret:   []byte("the same secret in every history"), TTL: 15 * time.Minute, Timeout: forever, Redis: p.redisClient(),
 	}
 	name, user := s.subject(), s.option("user")
 	if w.purchase(name) == nil {
@@ -107,7 +107,7 @@ func deliver(w *world, s step, r *purchase) string {
 	}
 	p := w.processes[s.option("to")]
 	consumer := &shop.Consumer{
-		Kind: shop.Kind(p.name), DB: w.shop, Redis: w.redisClient(p), Timeout: forever,
+		Kind: shop.Kind(p.name), DB: w.shop, Redis: p.redisClient(), Timeout: forever,
 		FaultOf: func(string) shop.Fault { return cmp.Or(shop.Fault(s.option("fault")), shop.None) },
 	}
 	return p.do(s, func(ctx context.Context) (any, error) {
@@ -181,6 +181,10 @@ func (w *world) failOver(s step) string {
 }
 
 func loseKeys(w *world, s step, r *purchase) string {
+	had := map[*purchase]bool{}
+	for _, other := range w.purchases {
+		had[other] = w.named(other)
+	}
 	for key := range strings.SplitSeq(s.option("keys"), ",") {
 		switch key {
 		case "hash":
@@ -197,12 +201,20 @@ func loseKeys(w *world, s step, r *purchase) string {
 		}
 	}
 	for _, other := range w.purchases { // a shard may have had several requests
-		if len(w.redis.moves(other)) > 0 && w.redis.Exists(w.ctx, other.scope.ReservationKey(other.id)).Val() == 0 {
-			request := w.redis.HGet(w.ctx, other.scope.RequestKey(other.name), other.name).Val()
-			other.nameless = other.nameless || !strings.HasPrefix(request, "0|")
+		if len(w.redis.moves(other)) > 0 && !w.named(other) {
+			other.nameless = true
+			if had[other] {
+				other.forgotten++
+			}
 		}
 	}
 	return "done"
+}
+
+// named reports whether Redis has the hash or the request of a reservation.
+func (w *world) named(r *purchase) bool {
+	return w.redis.Exists(w.ctx, r.scope.ReservationKey(r.id)).Val() > 0 ||
+		strings.HasPrefix(w.redis.HGet(w.ctx, r.scope.RequestKey(r.name), r.name).Val(), "0|")
 }
 
 func miscount(w *world, s step, scopes []reservation.Scope) string {

@@ -66,7 +66,7 @@ func (c *census) countSupplies(version int64, sums books) (undone int64) {
 		heldBack := row.State == "PLANNED" && slices.ContainsFunc(sums.deficits, func(r *purchase) bool { return r.scope == scope })
 		c.expectf(row.State == "DONE" || row.State == "CANCELLED" || heldBack, "L1: a supply stays open: %+v", row)
 		if moved != row.Booked {
-			undone, c.deficit = undone+row.Booked-moved, true
+			undone, c.excused = undone+row.Booked-moved, true
 			known := row.Amount < 0 && moved < row.Booked && sums.available == 0 && undone <= sums.idle && c.asks(scope, "stuck_transfer")
 			c.expectf(known, "L2: Redis and the shop disagree on a supply: %+v, %d moved", row, moved)
 		}

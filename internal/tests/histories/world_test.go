@@ -73,22 +73,36 @@ type purchase struct {
 	uncancelledAt int // the step at which a payment or a restore last undid its cancellation
 	orderLost     bool
 	nameless      bool // Redis has lost both its hash and its request, and with them whose it was
+	forgotten     int  // how often that has happened. Each time it may take a unit once more.
 }
 
-// newWorld takes a Redis that nobody else uses, and empties it.
-func newWorld(t *testing.T, redisAddr string) *world {
+// A site is where a world's services are. Making one leaves no connection open.
+type site struct{ redis, nameServer, superuser, shop, daemon string }
+
+// newSite takes a Redis that nobody else uses, and makes a database.
+func newSite(t *testing.T, redisAddr string) site {
 	t.Helper()
 	stack := stacktest.Shared(t)
 	url := stacktest.Database(t, stack)
-	w := &world{
-		t: t, ctx: context.WithoutCancel(t.Context()), mode: config.ModeAct,
-		db: openPool(t, url), shop: openPool(t, stacktest.LoginURL(t, stack, url, "seckill_consumer")),
-		settings: settings(), processes: map[string]*process{}, damaged: map[string]bool{},
+	return site{
+		redis: redisAddr, nameServer: stack.NameServer().Addr(), superuser: url,
+		shop: stacktest.LoginURL(t, stack, url, "seckill_consumer"), daemon: stacktest.LoginURL(t, stack, url, "seckill_daemon", "seckill_operator"),
 	}
-	w.settings.Redis.Addrs = []string{redisAddr}
-	w.settings.Postgres.URL = stacktest.LoginURL(t, stack, url, "seckill_daemon", "seckill_operator")
-	w.settings.RocketMQ.NameServers = []string{stack.NameServer().Addr()}
+}
 
+func newWorld(t *testing.T, redisAddr string) *world {
+	t.Helper()
+	return newSite(t, redisAddr).world(t, settings())
+}
+
+// world empties the site's Redis.
+func (s site) world(t *testing.T, c config.Config) *world {
+	t.Helper()
+	c.Redis.Addrs, c.Postgres.URL, c.RocketMQ.NameServers = []string{s.redis}, s.daemon, []string{s.nameServer}
+	w := &world{
+		t: t, ctx: context.WithoutCancel(t.Context()), mode: config.ModeAct, db: openPool(t, s.superuser), shop: openPool(t, s.shop),
+		settings: c, processes: map[string]*process{}, damaged: map[string]bool{},
+	}
 	w.redis = &master{Client: w.redisClient(), w: w, scripts: map[string]script{}, log: map[string][]write{}}
 	w.must(w.redis.FlushAll(w.ctx).Err())
 	w.must(w.redis.ScriptFlush(w.ctx).Err())
