@@ -448,8 +448,8 @@ purge:
   # Time since its last run after which a job is forgotten, such as one that
   # this version does not have any more. Paused ones stay.
   jobs_after: 720h
-  # How long the numbers behind the console's charts are kept. The newest of a live
-  # version stay.
+  # How long the numbers behind the console's charts are kept. The daemon deletes older
+  # ones by itself once their sale's account is stored, all but each version's newest.
   samples_after: 168h
   # Rows that are looked at or deleted in one statement.
   batch: 1000

@@ -31,8 +31,9 @@ type EvidenceResult struct {
 }
 
 // InstallEvidence replaces the view seckill.order_evidence by query, one SELECT, in one transaction. It casts the
-// columns, leaves out rows without a reservation and keeps the grants. Version and bucket may be NULL. A
-// [*EvidenceError] says what is wrong with the query. The role of url must own schema seckill or be a superuser.
+// columns, leaves out rows without a reservation and keeps the grants. Version and bucket may be NULL, and a
+// boolean column paid is optional. A [*EvidenceError] says what is wrong with the query.
+// The role of url must own schema seckill or be a superuser.
 func InstallEvidence(ctx context.Context, url, query string) (EvidenceResult, error) {
 	return changeEvidence(ctx, url, func(tx pgx.Tx) error { return installEvidence(ctx, tx, query) })
 }
@@ -92,11 +93,12 @@ func changeEvidence(ctx context.Context, url string, change func(pgx.Tx) error) 
 }
 
 func installEvidence(ctx context.Context, tx pgx.Tx, query string) error {
-	definition, err := canonicalQuery(ctx, tx, query)
+	definition, paid, err := canonicalQuery(ctx, tx, query)
 	if err != nil {
 		return err
 	}
-	if _, err := tx.Exec(ctx, `SELECT seckill.replace_evidence(seckill.evidence_over($1), 'installed by reconciler migrate evidence')`, definition); err != nil {
+	if _, err := tx.Exec(ctx, `SELECT seckill.replace_evidence(CASE WHEN $2 THEN seckill.paid_evidence_over($1) ELSE seckill.evidence_over($1) END,
+		'installed by reconciler migrate evidence')`, definition, paid); err != nil {
 		return evidenceFailure("create the view", err)
 	}
 	// A policy may fail in this session, and that error would hide its remedy.
@@ -120,19 +122,19 @@ func installEvidence(ctx context.Context, tx pgx.Tx, query string) error {
 
 // canonicalQuery lets PostgreSQL parse query as the body of a view and prints
 // it back: without comments or a semicolon, every name qualified. The extended
-// protocol takes one statement only.
-func canonicalQuery(ctx context.Context, tx pgx.Tx, query string) (string, error) {
+// protocol takes one statement only. paid says that the query has a boolean column of that name.
+func canonicalQuery(ctx context.Context, tx pgx.Tx, query string) (definition string, paid bool, err error) {
 	if _, err := tx.Prepare(ctx, "", query); err != nil {
-		return "", evidenceFailure("read the query, which must be one SELECT", err)
+		return "", false, evidenceFailure("read the query, which must be one SELECT", err)
 	}
 	if _, err := tx.Exec(ctx, "CREATE VIEW seckill.order_evidence_new AS\n"+query, pgx.QueryExecModeExec); err != nil {
-		return "", evidenceFailure("read the query as a view, which must be one SELECT", err)
+		return "", false, evidenceFailure("read the query as a view, which must be one SELECT", err)
 	}
 	var have []string
-	err := tx.QueryRow(ctx, `SELECT array_agg(attname::text) FROM pg_attribute
-		WHERE attrelid = 'seckill.order_evidence_new'::regclass AND attnum > 0`).Scan(&have)
+	err = tx.QueryRow(ctx, `SELECT array_agg(attname::text), bool_or(attname = 'paid' AND atttypid = 'boolean'::regtype) FROM pg_attribute
+		WHERE attrelid = 'seckill.order_evidence_new'::regclass AND attnum > 0`).Scan(&have, &paid)
 	if err != nil {
-		return "", fmt.Errorf("read the query's columns: %w", err)
+		return "", false, fmt.Errorf("read the query's columns: %w", err)
 	}
 	var missing []string
 	for _, c := range evidenceColumns {
@@ -141,17 +143,16 @@ func canonicalQuery(ctx context.Context, tx pgx.Tx, query string) (string, error
 		}
 	}
 	if len(missing) > 0 {
-		return "", &EvidenceError{"the query lacks the columns " + strings.Join(missing, ", ")}
+		return "", false, &EvidenceError{"the query lacks the columns " + strings.Join(missing, ", ")}
 	}
-	var definition string
 	if err := tx.QueryRow(ctx, `SELECT pg_get_viewdef('seckill.order_evidence_new'::regclass)
 		FROM set_config('search_path', '', true)`).Scan(&definition); err != nil {
-		return "", fmt.Errorf("read the query back: %w", err)
+		return "", false, fmt.Errorf("read the query back: %w", err)
 	}
 	if _, err := tx.Exec(ctx, `DROP VIEW seckill.order_evidence_new`); err != nil {
-		return "", fmt.Errorf("drop the probe view: %w", err)
+		return "", false, fmt.Errorf("drop the probe view: %w", err)
 	}
-	return strings.TrimSuffix(strings.TrimSpace(definition), ";"), nil
+	return strings.TrimSuffix(strings.TrimSpace(definition), ";"), paid, nil
 }
 
 // checkEvidence fails if the query itself must change. Other problems are only reported.

@@ -21,14 +21,16 @@ import (
 )
 
 func newReport(a *app) *cobra.Command {
-	cmd := group("report", "See, export and compare the reports of reconciliations",
-		`Every reconciliation is stored with its report, those of the daemon too. Reports are
+	cmd := group("report", "Make the account of a sale; see, export and compare the reports of reconciliations",
+		`report sale is for finance and customer service. The other commands are about comparisons.
+
+Every reconciliation is stored with its report, those of the daemon too. Reports are
 kept for reconcile.retention; the newest one of each mode and selection stays. A run
 that did not finish has no report and no verdict: it is shown as running, failed or
 interrupted.
 
 A run is named by its id, or is the latest one.`,
-		newReportList(a), newReportShow(a), newReportExport(a), newReportDiff(a), newReportSchema(a))
+		newReportSale(a), newReportList(a), newReportShow(a), newReportExport(a), newReportDiff(a), newReportSchema(a))
 	cmd.Example = "  reconciler report list"
 	return cmd
 }
@@ -219,18 +221,24 @@ func exportFormat(cmd *cobra.Command, file, output string) (string, error) {
 }
 
 func newReportSchema(a *app) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "schema",
 		Short:   "Print the JSON Schema of a report",
-		Example: "  reconciler report schema",
+		Example: "  reconciler report schema\n  reconciler report schema --sale",
 		Args:    args(),
-		RunE: func(*cobra.Command, []string) error {
-			if _, err := a.stdout.Write(docs.ReportSchema); err != nil {
-				return fmt.Errorf("write the schema: %w", err)
-			}
-			return nil
-		},
 	}
+	sale := cmd.Flags().Bool("sale", false, "that of report sale")
+	cmd.RunE = func(*cobra.Command, []string) error {
+		schema := docs.ReportSchema
+		if *sale {
+			schema = docs.AccountSchema
+		}
+		if _, err := a.stdout.Write(schema); err != nil {
+			return fmt.Errorf("write the schema: %w", err)
+		}
+		return nil
+	}
+	return cmd
 }
 
 // withReport runs do with the report of a run. A run without one gives exit status 3.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -84,9 +85,9 @@ func newShowUser(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "user ID",
 		Short: "Explain the reservations and orders of one user",
-		Long: `Looks for the user's live reservation in the one bucket that the user has of each
-registered version, and for the user's orders in PostgreSQL, and explains every
-reservation that either names. The id itself is not printed.`,
+		Long: `Finds the user's reservations: live ones, those with an order, and those that were
+refused or released, also after Redis has forgotten their sale. It says in a sentence
+what happened to each and when, and then shows the evidence. The id itself is not printed.`,
 		Example: "  reconciler show user 4711 --activity 10001 --sku 88001",
 	}
 	return a.inspecting(cmd, "ID", func(ctx context.Context, i *inspect.Inspector, id string, in inspect.In, hasher telemetry.UserHasher, out *result) ([]inspect.Unread, error) {
@@ -96,11 +97,17 @@ reservation that either names. The id itself is not printed.`,
 		}
 		v := view.OfUser(id, f, hasher)
 		return f.Unread, out.printSheet(v, func(sheet *tabular.Sheet) {
+			for _, s := range v.Stories {
+				sheet.Line(texts.Say("labelled", "label", strings.TrimSpace(s.Scope+" "+s.ReservationID), "text", s.Story))
+			}
 			p := newPage(texts.Label("user").In(sheet.Language) + " " + v.UserIDHash)
 			for _, m := range v.Markers {
 				p.add("redis", "live reservation", m.Scope+": "+m.ReservationID)
 			}
 			p.orders(v.Orders)
+			for _, s := range v.Stories {
+				p.add("", "reservation", s.ReservationID)
+			}
 			p.unread(v.Unread)
 			addFound(sheet, p, v.Reservations)
 		})
@@ -230,6 +237,7 @@ func addFound(sheet *tabular.Sheet, p *page, reservations []view.Explanation) {
 // explain puts the answer first and the evidence below it.
 func explain(v view.Explanation) *page {
 	p := newPage(v.ReservationID)
+	p.say("", "what happened", v.Story)
 	p.say("next", "the daemon", v.Next.Does)
 	p.say("next", "why", v.Next.Why)
 	p.say("next", "when", v.Next.When)

@@ -19,6 +19,8 @@ type Line struct {
 	Points      []Point
 	Class       int                  // number in the palette
 	Format      func(float64) string // writes a value of the scale
+	// Clock is a layout for the times below the chart, which then stay UTC. Empty: hours and minutes.
+	Clock string
 }
 
 // Point is a number at one moment.
@@ -61,6 +63,10 @@ func (l Line) SVG() string {
 	}
 	for i, anchor := range []string{"start", "middle", "end"} {
 		at := l.From.Add(l.To.Sub(l.From) * time.Duration(i) / 2).UTC()
+		if l.Clock != "" {
+			fmt.Fprintf(&s, `<text class="c-value" x="%s" y="%s" text-anchor="%s">%s</text>`, l.x(at), px(lineBase+15), anchor, html.EscapeString(at.Format(l.Clock)))
+			continue
+		}
 		fmt.Fprintf(&s, `<text class="c-value" x="%s" y="%s" text-anchor="%s"><title>%[5]s UTC</title><tspan data-clock="%[4]s">%[5]s</tspan></text>`,
 			l.x(at), px(lineBase+15), anchor, at.Format(time.RFC3339), at.Format("15:04"))
 	}

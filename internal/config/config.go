@@ -467,8 +467,8 @@ type Purge struct {
 	// Time since its last run after which a job is forgotten, such as one that
 	// this version does not have any more. Paused ones stay.
 	JobsAfter time.Duration `yaml:"jobs_after"`
-	// How long the numbers behind the console's charts are kept. The newest of a live
-	// version stay.
+	// How long the numbers behind the console's charts are kept. The daemon deletes older
+	// ones by itself once their sale's account is stored, all but each version's newest.
 	SamplesAfter time.Duration `yaml:"samples_after"`
 	// Rows that are looked at or deleted in one statement.
 	Batch int `yaml:"batch"`

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/runs/account"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 )
@@ -65,6 +66,11 @@ func (c *Console) readingRoutes() []route {
 		},
 		{id: "listReports", pattern: "GET /api/v1/reports", summary: "The newest comparisons, as `reconciler report list`", serve: c.apiReports, answer: runList{}},
 		{id: "getReport", pattern: "GET /api/v1/reports/{id}", summary: "The report of a comparison", serve: c.apiReport, answer: reconcile.Report{}},
+		{
+			id: "getAccount", pattern: "GET /api/v1/accounts/{activity}", summary: "The account of a sale, as `reconciler report sale`",
+			serve: c.apiAccount, answer: account.Account{},
+			query: []field{optional("sku", "Only this SKU."), optional("turned_away", "With 1, it also counts the requests that got no reservation.")},
+		},
 		{
 			id: "getReservation", pattern: "GET /api/v1/reservations/{id}", summary: "A reservation, as `reconciler show reservation`",
 			serve: c.apiReservation, answer: view.Explanation{},

@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/chart"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/runs/account/statement"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
 )
@@ -39,6 +40,8 @@ type Console struct {
 
 	pages  map[pageKey]lazyPage
 	assets http.Handler
+
+	accountTurn chan struct{} // held while a page reads a whole sale
 }
 
 // New prepares a console; [Console.Register] puts it on a server.
@@ -49,7 +52,7 @@ func New(o Options) (*Console, error) {
 	if o.Patience <= 0 {
 		o.Patience = 3 * time.Second
 	}
-	c := &Console{Options: o}
+	c := &Console{accountTurn: make(chan struct{}, 1), Options: o}
 	var err error
 	if c.pages, err = listPages(); err != nil {
 		return nil, err
@@ -91,6 +94,8 @@ func (c *Console) Register(s Server) {
 	read("GET /reports", c.reports)
 	read("GET /reports/{id}", c.report)
 	read("GET /reports/{id}/download", c.download)
+	read("GET /account", c.account)
+	read("GET /account/download", c.downloadAccount)
 	read("GET /jobs", c.jobs)
 	read("GET /audit", c.audit)
 	read("GET /", func(http.ResponseWriter, *http.Request) error { return errNoPage })
@@ -103,6 +108,7 @@ func (c *Console) Register(s Server) {
 	change("GET /scopes/new", c.create)
 	change("POST /scopes/new", c.create)
 	change("POST /activities/{activity}", c.changeActivity)
+	change("POST /account/released", c.releasedBuyers)
 	change("POST /tasks/{id}", c.decideTask)
 	change("POST /jobs/{name}", c.changeJob)
 	change("POST /mode", c.changeMode)
@@ -145,7 +151,7 @@ func (c *Console) secure(next http.Handler) http.Handler {
 }
 
 func (c *Console) serveAsset(w http.ResponseWriter, r *http.Request) {
-	made := map[string]string{"/assets/palette.css": chart.Palette, "/assets/chart.css": chart.CSS}
+	made := map[string]string{"/assets/palette.css": chart.Palette, "/assets/chart.css": chart.CSS + statement.CSS}
 	if css, ok := made[r.URL.Path]; ok {
 		w.Header().Set("Content-Type", "text/css; charset=utf-8")
 		_, _ = w.Write([]byte(css)) // the client may be gone

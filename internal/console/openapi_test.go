@@ -18,6 +18,7 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 
 	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/runs/account"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -167,6 +168,8 @@ func (s *schemas) of(t reflect.Type) object {
 	switch {
 	case t == reflect.TypeFor[reconcile.Report]():
 		return object{"$ref": "report.schema.json"}
+	case t == reflect.TypeFor[account.Account]():
+		return object{"$ref": "account.schema.json#/$defs/account"}
 	case t == reflect.TypeFor[time.Time]():
 		return object{"type": "string", "format": "date-time"}
 	case t == reflect.TypeFor[json.RawMessage]() || t.Kind() == reflect.Interface:

@@ -203,18 +203,18 @@ func (c *Console) download(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	var body bytes.Buffer
-	if err := render.Write(&body, format, report); err != nil {
+	if err := render.WriteIn(&body, format, string(c.translatorOf(r).lang), report); err != nil {
 		return err
 	}
-	extension := format
-	if e, ok := extensions[format]; ok {
-		extension = e
-	}
+	sendFile(w, "reconciliation-"+report.RunID, format, body.Bytes())
+	return nil
+}
+
+func sendFile(w http.ResponseWriter, name, format string, content []byte) {
 	h := w.Header()
 	h.Set("Content-Type", contentTypes[format])
-	h.Set("Content-Disposition", `attachment; filename="reconciliation-`+fileName(report.RunID)+`.`+extension+`"`)
-	_, _ = w.Write(body.Bytes()) // the client may be gone
-	return nil
+	h.Set("Content-Disposition", `attachment; filename="`+fileName(name)+`.`+cmp.Or(extensions[format], format)+`"`)
+	_, _ = w.Write(content) // the client may be gone
 }
 
 // fileName keeps what is safe in a file's name.

@@ -26,6 +26,7 @@ type search struct {
 	Run           *pgstore.StoredRun
 	Results       []view.Result // of a request
 	Found         []view.Explanation
+	Earlier       []view.Story // a user's reservations beyond those
 	Unread        []unread
 	BuyersSkipped bool
 }
@@ -192,6 +193,9 @@ func (c *Console) findUser(ctx context.Context, s *search) error {
 	f, err := c.Daemon.Inspector().User(ctx, s.ID, inspect.In{})
 	v := view.OfUser(s.ID, f, c.Hasher)
 	s.add(v.Reservations, v.Unread...)
+	s.Earlier = only(v.Stories, func(story view.Story) bool {
+		return !slices.ContainsFunc(s.Found, func(e view.Explanation) bool { return e.ReservationID == story.ReservationID })
+	})
 	if len(v.Reservations) > 0 {
 		s.ID = ""
 	}

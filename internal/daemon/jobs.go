@@ -29,6 +29,7 @@ const (
 	JobReconcileQuick = "reconcile-quick" // compares numbers, and members where the numbers differ
 	JobReconcileDeep  = "reconcile-deep"  // compares all members
 	JobSales          = "sales"           // finds the sales of the shop's own tool, and follows their changes
+	JobAccounts       = "accounts"        // stores the accounts of sales that have ended
 	JobBacklog        = "backlog"         // measures how much waits
 	JobSamples        = "samples"         // records the points of the console's charts
 	JobProbe          = "probe"           // measures the services, and ends the tasks of controls that pass
@@ -37,7 +38,7 @@ const (
 
 // JobNames lists every job that a running daemon has.
 func JobNames() []string {
-	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobFirstLook, JobTransfer, JobRebalance, JobReturns, JobReconcileQuick, JobReconcileDeep, JobSales, JobBacklog, JobSamples, JobProbe, JobPurge}
+	return []string{JobRefence, JobScanner, JobFencer, JobCompensator, JobFirstLook, JobTransfer, JobRebalance, JobReturns, JobReconcileQuick, JobReconcileDeep, JobSales, JobAccounts, JobBacklog, JobSamples, JobProbe, JobPurge}
 }
 
 // OffBy names the setting that switches a job off, or returns "".
@@ -120,6 +121,7 @@ func (d *Daemon) jobs() []schedule.Job {
 		d.firstLookJob(),
 		d.returnsJob(),
 		d.salesJob(),
+		d.accountsJob(),
 		schedule.Job{Name: JobPurge, Schedule: c.Purge.Schedule, Limit: time.Hour, Run: d.purge},
 		schedule.Job{Name: JobBacklog, Schedule: "@every 5s", Limit: 5 * time.Second, Run: backlog},
 		schedule.Job{Name: JobSamples, Schedule: "@every 1m", Limit: time.Minute, Quiet: []string{"kept"}, Run: d.Monitor.Samples},

@@ -28,7 +28,7 @@ type JobVerdict struct {
 	Error     string         `json:"error,omitempty"`
 }
 
-// Once runs one pass of every worker, then a quick comparison. Open tasks do not affect the verdict.
+// Once runs one pass of every worker, then a quick comparison, and stores the accounts that are due. Open tasks do not affect the verdict.
 func (d *Daemon) Once(ctx context.Context) Verdict {
 	d.dispatch.TellFirstRefusal = true
 	v := Verdict{Jobs: d.salesOnce(ctx)}
@@ -50,7 +50,9 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 		job := d.returnOnce(ctx)
 		v.Jobs, v.Incomplete = append(v.Jobs, job), v.Incomplete || job.Error != ""
 	}
-	return v.with(d.compareOnce(ctx))
+	v = v.with(d.compareOnce(ctx))
+	d.accountsOnce(ctx)
+	return v
 }
 
 func (d *Daemon) compareOnce(ctx context.Context) (runs.Outcome, error) {

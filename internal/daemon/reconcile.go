@@ -20,8 +20,9 @@ import (
 // actor is the daemon's name in the audit trail.
 const actor = "reconciler"
 
-// comparisonConns is one connection each for orders, claims, reports and the webhook.
-const comparisonConns = 4
+// comparisonConns is one connection each for orders, claims, reports and the webhook, and one for the orders of each of
+// two accounts: the job's and a page's.
+const comparisonConns = 6
 
 func (d *Daemon) openComparison(ctx context.Context) (err error) {
 	if d.comparing, err = d.Separate(ctx, "reconciler reconcile", comparisonConns); err != nil {

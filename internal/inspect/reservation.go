@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/runs/account"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -24,7 +26,8 @@ type Explanation struct {
 	Decided  bool // false if no worker would look at it
 	// Against is set if PostgreSQL contradicts the final status. No worker looks at those again.
 	Against   *reconcile.Contradiction
-	ScopeLost bool // Redis has no complete meta and stock of its scope
+	ScopeLost bool       // Redis has no complete meta and stock of its scope
+	Story     texts.Text // what happened, in a sentence; empty if a source did not answer
 	Next      Next
 	Unread    []Unread
 }
@@ -52,15 +55,27 @@ func (i *Inspector) explain(ctx context.Context, id string, where []candidate, n
 	i.readRecord(ctx, &e)
 	member, found := i.find(ctx, &e, where)
 	if !found {
-		e.Next = now.next(e, i.Config)
+		member.ID, member.Missing = id, true
+		e.Story, e.Next = i.story(ctx, e, member), now.next(e, i.Config)
 		return e
 	}
 	e.Scope = member.Scope
 	if i.Stores.RedisErr == nil && !hasUnread(e, SourceRedis) {
 		i.decide(ctx, &e, member)
 	}
-	e.Next = now.next(e, i.Config)
+	e.Story, e.Next = i.story(ctx, e, member), now.next(e, i.Config)
 	return e
+}
+
+func (i *Inspector) story(ctx context.Context, e Explanation, m reservation.Member) texts.Text {
+	if hasUnread(e, SourcePostgres) || hasUnread(e, SourceRedis) && !inPostgres(e.Record) {
+		return texts.Text{}
+	}
+	p := account.PurchaseOf(m, e.Record)
+	if p.Outcome == account.Cancelled && !p.HoldsUnit && !hasUnread(e, SourceRedis) {
+		p.ReturnedAt, _ = i.Stores.Postgres.ReturnedAt(ctx, p.Ref) // without it the story ends with the cancellation
+	}
+	return p.Story()
 }
 
 func inPostgres(r reservation.Record) bool { return r.Claim != nil || len(r.Orders) > 0 }

@@ -2,8 +2,12 @@ package inspect
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"sync"
 
+	"github.com/seckill/reconciler/internal/runs/account"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -12,7 +16,8 @@ import (
 type UserFinding struct {
 	Markers      []MarkerFinding
 	Orders       []pgstore.FoundOrder
-	Reservations []Explanation
+	Released     []account.Purchase // the reservations that ended without an order, the newest first
+	Reservations []Explanation      // of some; each has its story
 	Unread       []Unread
 }
 
@@ -22,30 +27,30 @@ type MarkerFinding struct {
 	ReservationID string
 }
 
-// User finds a user's markers in Redis and orders in PostgreSQL.
+// User finds a user's markers in Redis, orders in PostgreSQL, and the reservations that ended without an order.
 func (i *Inspector) User(ctx context.Context, userID string, in In) (UserFinding, error) {
 	var f UserFinding
 	if err := reservation.ValidateBuyerID(userID); err != nil {
 		return f, fmt.Errorf("the user id: %w", err)
 	}
+	var own []candidate
 	f.Orders, f.Reservations = i.lookUp(ctx, in, pgstore.OrderQuery{UserID: userID}, &f.Unread, func(where []candidate, homes map[string][]candidate) {
-		i.markers(ctx, &f, userID, where, homes)
+		own = slices.DeleteFunc(slices.Clone(where), func(c candidate) bool {
+			return c.buckets > 0 && reservation.BucketOf(c.scope.ActivityID, c.scope.SKUID, userID, c.buckets) != c.scope.Bucket
+		})
+		i.markers(ctx, &f, userID, own, homes)
 	})
-	if len(f.Markers)+len(f.Orders) == 0 && len(f.Unread) == 0 {
-		return f, fmt.Errorf("the user has no live reservation in any registered scope, and no order: %w", pgstore.ErrNotFound)
+	if i.Stores.PostgresErr == nil {
+		i.released(ctx, &f, userID, in, own)
+	}
+	if len(f.Markers)+len(f.Orders)+len(f.Released) == 0 && len(f.Unread) == 0 {
+		return f, fmt.Errorf("the user has no reservation in any registered scope, and no order: %w", pgstore.ErrNotFound)
 	}
 	return f, nil
 }
 
-func (i *Inspector) markers(ctx context.Context, f *UserFinding, userID string, where []candidate, homes map[string][]candidate) {
-	var scopes []reservation.Scope
-	var own []candidate
-	for _, c := range where {
-		s := c.scope
-		if c.buckets == 0 || reservation.BucketOf(s.ActivityID, s.SKUID, userID, c.buckets) == s.Bucket {
-			scopes, own = append(scopes, s), append(own, c)
-		}
-	}
+func (i *Inspector) markers(ctx context.Context, f *UserFinding, userID string, own []candidate, homes map[string][]candidate) {
+	scopes := scopesOf(own)
 	for k, reply := range i.Stores.Redis.Markers(ctx, scopes, userID) {
 		switch {
 		case reply.Err != nil:
@@ -53,6 +58,39 @@ func (i *Inspector) markers(ctx context.Context, f *UserFinding, userID string, 
 		case reply.ReservationID != "":
 			f.Markers = append(f.Markers, MarkerFinding{scopes[k], reply.ReservationID})
 			homes[reply.ReservationID] = append(homes[reply.ReservationID], own[k])
+		}
+	}
+}
+
+func scopesOf(candidates []candidate) []reservation.Scope {
+	scopes := make([]reservation.Scope, len(candidates))
+	for k, c := range candidates {
+		scopes[k] = c.scope
+	}
+	return scopes
+}
+
+// released adds the reservations that ended without an order, and explains as many as there is room for.
+func (i *Inspector) released(ctx context.Context, f *UserFinding, userID string, in In, own []candidate) {
+	found, err := account.ReaderOf(i.Stores, i.Config).ReleasedOf(ctx, userID, scopesOf(own))
+	if errors.Is(err, account.ErrRedis) {
+		addUnread(&f.Unread, SourceRedis, err)
+	} else {
+		addUnread(&f.Unread, SourcePostgres, err)
+	}
+	slices.SortFunc(found, func(a, b account.Purchase) int { return b.DecidedAt.Compare(a.DecidedAt) })
+	now := sync.OnceValue(func() situation { return i.situation(ctx) })
+	for _, p := range found {
+		chosen := reservation.Selection{ActivityID: in.ActivityID, SKUID: in.SKUID}.Matches(p.Scope) && (len(in.Scopes) == 0 || slices.Contains(in.Scopes, p.Scope))
+		if !chosen || slices.ContainsFunc(f.Reservations, func(e Explanation) bool { return e.ID == p.ID }) {
+			continue
+		}
+		if f.Released = append(f.Released, p); len(f.Reservations) < maxExplained {
+			e := i.explain(ctx, p.ID, slices.DeleteFunc(slices.Clone(own), func(c candidate) bool { return c.scope != p.Scope }), now())
+			if e.Scope = p.Scope; len(e.Record.Orders) == 0 {
+				e.Story = p.Story() // which the stored account knows longer than Redis
+			}
+			f.Reservations, f.Unread = append(f.Reservations, e), joinUnread(f.Unread, e.Unread)
 		}
 	}
 }

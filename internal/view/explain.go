@@ -1,6 +1,7 @@
 package view
 
 import (
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/inspect"
@@ -17,7 +18,8 @@ type Explanation struct {
 	Schema        int        `json:"schema"`
 	Scope         string     `json:"scope"` // empty: no source that answered knows it
 	ReservationID string     `json:"reservation_id"`
-	Now           *time.Time `json:"now"` // on the clock of the scope's Redis node
+	Story         texts.Text `json:"story"` // what happened, in a sentence; empty if a source did not answer
+	Now           *time.Time `json:"now"`   // on the clock of the scope's Redis node
 	Held          bool       `json:"held"`
 	Redis         *Hash      `json:"redis"` // null: the hash is gone, or could not be read
 	Postgres      Record     `json:"postgres"`
@@ -110,7 +112,7 @@ type Unread struct {
 func OfExplanation(e inspect.Explanation, hasher telemetry.UserHasher) Explanation {
 	m := e.Input.Member
 	v := Explanation{
-		Schema: 1, ReservationID: e.ID, Held: e.Held, Postgres: ofRecord(e), Indexes: []Indexed{}, Unread: OfUnread(e.Unread),
+		Schema: 1, ReservationID: e.ID, Story: e.Story, Held: e.Held, Postgres: ofRecord(e), Indexes: []Indexed{}, Unread: OfUnread(e.Unread),
 		MQ:   Message{State: string(e.Messages.State), Since: AtMS(e.Messages.SinceMS), Cause: e.Messages.Cause, Detail: e.Messages.Detail},
 		Next: Next{e.Next.Does, e.Next.Why, e.Next.When, OrNull(e.Next.At), NonNil(e.Next.HeldBack)},
 	}
@@ -238,7 +240,15 @@ type UserFinding struct {
 	Markers      []Marker      `json:"markers"`
 	Orders       []Order       `json:"orders"`
 	Reservations []Explanation `json:"reservations"`
+	Stories      []Story       `json:"stories"` // also of the released reservations beyond those
 	Unread       []Unread      `json:"unread"`
+}
+
+// Story says in a sentence what happened to one reservation.
+type Story struct {
+	Scope         string     `json:"scope"`
+	ReservationID string     `json:"reservation_id"`
+	Story         texts.Text `json:"story"`
 }
 
 // Marker is the live reservation that a user has in a scope.
@@ -255,6 +265,17 @@ func OfUser(userID string, f inspect.UserFinding, hasher telemetry.UserHasher) U
 	}
 	for _, m := range f.Markers {
 		v.Markers = append(v.Markers, Marker{m.Scope.Tag(), m.ReservationID})
+	}
+	v.Stories = []Story{}
+	for _, e := range v.Reservations {
+		if !e.Story.IsZero() {
+			v.Stories = append(v.Stories, Story{e.Scope, e.ReservationID, e.Story})
+		}
+	}
+	for _, p := range f.Released {
+		if !slices.ContainsFunc(v.Stories, func(s Story) bool { return s.ReservationID == p.ID }) {
+			v.Stories = append(v.Stories, Story{p.Scope.Tag(), p.ID, p.Story()})
+		}
 	}
 	return v
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/texts/markup"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -211,7 +212,7 @@ func (c csvRow) cells(runID string) ([]string, error) {
 		cells = append(cells, text)
 	}
 	for i := range cells {
-		cells[i] = escapeFormula(cells[i])
+		cells[i] = markup.NoFormula(cells[i])
 	}
 	return cells, nil
 }
@@ -226,14 +227,6 @@ func compact(values map[string]any) (string, error) {
 		return "", err
 	}
 	return strings.TrimSuffix(b.String(), "\n"), nil
-}
-
-// escapeFormula puts a quote before a cell that a spreadsheet would run as a formula.
-func escapeFormula(cell string) string {
-	if cell != "" && strings.ContainsRune("=+-@\t\r\n\uFF1D\uFF0B\uFF0D\uFF20", []rune(cell)[0]) {
-		return "'" + cell
-	}
-	return cell
 }
 
 func pretty(value any) (string, error) {

@@ -2,9 +2,7 @@ package render
 
 import (
 	"cmp"
-	"crypto/sha256"
-	_ "embed" // the page's template and style
-	"encoding/base64"
+	_ "embed" // the page's template
 	"fmt"
 	"html/template"
 	"io"
@@ -14,15 +12,12 @@ import (
 
 	"github.com/seckill/reconciler/internal/chart"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/texts/markup"
 	"github.com/seckill/reconciler/reconcile"
 )
 
-var (
-	//go:embed page.tmpl
-	pageTemplate string
-	//go:embed page.css
-	pageCSS string
-)
+//go:embed page.tmpl
+var pageTemplate string
 
 // What is shown on the page at most; it says what is left out.
 const (
@@ -31,21 +26,17 @@ const (
 	chartScopes  = 16
 )
 
-// style is all of the page's style; the policy allows exactly it.
-var style = chart.Palette + pageCSS + chart.CSS
-
 var page = template.Must(template.New("page").Parse(pageTemplate))
 
 // pageData is what the template shows. Values are escaped by it; the charts and
 // the style are this program's own.
 type pageData struct {
 	Report   *reconcile.Report
-	Policy   string
-	Style    template.CSS
+	markup.Head
 	Verdict  string
 	Meaning  string
 	Facts    [][2]string
-	Steps    [][]span
+	Steps    [][]markup.Span
 	Charts   []pageChart
 	Checks   []pageCheck
 	Columns  []string
@@ -65,7 +56,7 @@ type pageChart struct {
 
 type pageCheck struct {
 	ID, Severity, Title      string
-	Means, Advice, Wait      []span
+	Means, Advice, Wait      []markup.Span
 	Standing, Repaired, More int
 	Findings                 []pageFinding
 }
@@ -84,13 +75,9 @@ type pageScope struct {
 type pageUnread struct{ Source, Scope, Reason string }
 
 func writeHTML(w io.Writer, r *reconcile.Report, t tally) error {
-	hash := sha256.Sum256([]byte(style))
 	numbers := columnsOf(r)
 	data := pageData{
-		Report: r,
-		Policy: fmt.Sprintf("default-src 'none'; style-src 'sha256-%s'; base-uri 'none'; form-action 'none'",
-			base64.StdEncoding.EncodeToString(hash[:])),
-		Style:   template.CSS(style), //nolint:gosec // embedded in the program
+		Report: r, Head: markup.HeadWith(""),
 		Verdict: string(r.Verdict), Meaning: verdictText(r),
 		Facts: [][2]string{
 			{"Run", r.RunID},
@@ -104,7 +91,7 @@ func writeHTML(w io.Writer, r *reconcile.Report, t tally) error {
 		MoreRows: max(len(r.Scopes)-pageRows, 0), MoreRead: max(len(r.Incomplete)-pageRows, 0),
 	}
 	for _, step := range nextSteps(r, t) {
-		data.Steps = append(data.Steps, spans(step))
+		data.Steps = append(data.Steps, markup.Spans(step))
 	}
 	for _, c := range t.checks {
 		shown, err := pageCheckOf(c)
@@ -127,7 +114,7 @@ func pageCheckOf(c checkTally) (pageCheck, error) {
 	e := c.entry()
 	shown := pageCheck{
 		ID: c.ID, Severity: string(c.Severity), Standing: c.open, Repaired: c.repaired,
-		Title: e.Title.EN, Means: spans(e.Means.EN), Advice: spans(texts.Sentences(e.Steps...).EN), Wait: spans(e.Wait.EN),
+		Title: e.Title.EN, Means: markup.Spans(e.Means.EN), Advice: markup.Spans(texts.Sentences(e.Steps...).EN), Wait: markup.Spans(e.Wait.EN),
 		More: max(c.open+c.repaired-min(len(c.findings), pageFindings), 0),
 	}
 	for _, f := range c.findings[:min(len(c.findings), pageFindings)] {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/texts/tabular"
+	"github.com/seckill/reconciler/internal/texts/markup"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -26,15 +26,7 @@ func writeMarkdown(w io.Writer, r *reconcile.Report, t tally) error {
 	})
 	m.printf("### What to do next\n\n")
 	for i, step := range nextSteps(r, t) {
-		m.printf("%d. ", i+1)
-		for _, s := range spans(step) {
-			if s.Code {
-				m.printf("%s", code(s.Text))
-			} else {
-				m.printf("%s", plain(s.Text))
-			}
-		}
-		m.printf("\n")
+		m.printf("%d. %s\n", i+1, markup.Prose(step))
 	}
 	m.printf("\n")
 	m.findings(t)
@@ -46,18 +38,15 @@ func writeMarkdown(w io.Writer, r *reconcile.Report, t tally) error {
 	return err
 }
 
+// A value is plain text, or code.
+var plain, code = markup.Plain, markup.Code
+
 type markdown struct{ strings.Builder }
 
 func (m *markdown) printf(format string, args ...any) { fmt.Fprintf(m, format, args...) }
 
 // table writes cells that are Markdown already.
-func (m *markdown) table(header []string, rows [][]string) {
-	m.printf("| %s |\n|%s\n", strings.Join(header, " | "), strings.Repeat(" --- |", len(header)))
-	for _, row := range rows {
-		m.printf("| %s |\n", strings.Join(row, " | "))
-	}
-	m.printf("\n")
-}
+func (m *markdown) table(header []string, rows [][]string) { m.WriteString(markup.Table(header, rows)) }
 
 // rest says how many rows are left out.
 func (m *markdown) rest(n int) {
@@ -153,34 +142,3 @@ func (m *markdown) scopes(r *reconcile.Report) {
 	m.rest(len(r.Scopes) - len(rows))
 }
 
-// special escapes a value, so that it makes no markup, link, mention or table cell.
-var special = strings.NewReplacer(
-	`\`, `\\`, "|", `\|`, "`", "\\`", "*", `\*`, "_", `\_`, "[", `\[`, "]", `\]`, "~", `\~`, "#", `\#`, "!", `\!`,
-	"&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "&#64;", "://", "&#58;//", "www.", "www&#46;",
-)
-
-// plain is a value as text.
-func plain(text string) string { return special.Replace(tabular.Printable(text)) }
-
-// code is a value in a code span, whose fence is longer than any within it.
-// There a pipe alone has to be escaped.
-func code(text string) string {
-	text = strings.ReplaceAll(tabular.Printable(text), "|", `\|`)
-	if text == "" {
-		return ""
-	}
-	fence, run := "`", ""
-	for _, r := range text {
-		if r != '`' {
-			run = ""
-			continue
-		}
-		if run += "`"; len(run) >= len(fence) {
-			fence = run + "`"
-		}
-	}
-	if fence != "`" {
-		text = " " + text + " "
-	}
-	return fence + text + fence
-}

@@ -277,25 +277,6 @@ func nextSteps(r *reconcile.Report, t tally) []string {
 	return steps
 }
 
-// span is a part of a text; Code was within backquotes.
-//
-// Deprecated: the rendered reports list these steps themselves.
-type span struct {
-	Text string
-	Code bool
-}
-
-// spans splits a text of this program at its backquotes.
-func spans(text string) []span {
-	var all []span
-	for i, part := range strings.Split(text, "`") {
-		if part != "" {
-			all = append(all, span{part, i%2 == 1})
-		}
-	}
-	return all
-}
-
 // verdictText says what the report's verdict means.
 func verdictText(r *reconcile.Report) string {
 	switch {

@@ -119,6 +119,9 @@ var free = []string{
 
 	// Sessions of the console.
 	"EndSession", "SessionEnded", "SessionSecret",
+	// The accounts of sales.
+	"AccountsDue", "DeleteAccountedSamples", "DecidedAccounts", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersion",
+	"ReturnedAt", "StoreAccount", "StoredAccounts", "UnorderedClaims",
 
 	// What the daemon has seen, for the headline.
 	"NoteBlockedReturns", "NoteWaits", "Observations",

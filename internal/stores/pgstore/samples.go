@@ -34,9 +34,9 @@ func (s *Store) RecordSamples(ctx context.Context, samples []VersionSample) erro
 	}
 	_, err = s.pool.Exec(ctx, `
 		INSERT INTO seckill.version_sample (activity_id, sku_id, activity_version, buckets_read,
-		                                    available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms, at)
+		                                    available, reserved, released_total, send_pending, undecided, returned_total, oldest_wait_ms, at, routine)
 		SELECT activity_id, sku_id, activity_version, buckets_read, available, reserved, released_total, send_pending, undecided,
-		       returned_total, oldest_wait_ms, statement_timestamp()
+		       returned_total, oldest_wait_ms, statement_timestamp(), true
 		FROM jsonb_to_recordset($1::jsonb) AS s (activity_id text, sku_id text, activity_version bigint, buckets_read integer,
 			available bigint, reserved bigint, released_total bigint, send_pending bigint, undecided bigint,
 			returned_total bigint, oldest_wait_ms bigint)
@@ -53,6 +53,32 @@ func (s *Store) NoteSampleRound(ctx context.Context, keep time.Duration) error {
 		WITH old AS (DELETE FROM seckill.sample_round WHERE $1::interval > '0' AND at < now() - $1::interval)
 		INSERT INTO seckill.sample_round DEFAULT VALUES ON CONFLICT DO NOTHING`, keep)
 	return failed("note a round of samples", err)
+}
+
+// DeleteAccountedSamples deletes the samples that are older than keep, of versions whose account is stored. A version's
+// newest stays, and so do those of earlier releases. It goes by the earlier of PostgreSQL's clock and ours.
+//
+// Each account notes when its next sample will be old enough, so that past sales are never read again.
+func (s *Store) DeleteAccountedSamples(ctx context.Context, keep time.Duration) (deleted int, err error) {
+	err = s.pool.QueryRow(ctx, `
+		WITH due AS (
+			SELECT activity_id, sku_id, activity_version, least(now() - $1::interval, $2) AS before,
+			       (SELECT max(at) FROM `+samplesOfVersion+`) AS newest,
+			       EXISTS (SELECT FROM seckill.scope AS s WHERE retention_until > now()
+			               AND (s.activity_id, s.sku_id, s.activity_version) = (k.activity_id, k.sku_id, k.activity_version)) AS live
+			FROM seckill.version_account AS k WHERE samples_from < least(now() - $1::interval, $2) ORDER BY samples_from LIMIT 200
+		), gone AS (
+			DELETE FROM seckill.version_sample WHERE id = ANY (ARRAY(
+				SELECT old.id FROM due AS k CROSS JOIN LATERAL (
+					SELECT id FROM `+samplesOfVersion+` AND routine AND at < least(k.before, k.newest) OFFSET 0) AS old))
+			RETURNING 1
+		), noted AS (
+			UPDATE seckill.version_account AS a SET samples_from = coalesce(
+				(SELECT min(at) FROM `+samplesOfVersion+` AND routine AND at >= k.before AND at < k.newest), CASE WHEN k.live THEN now() END)
+			FROM due AS k WHERE (a.activity_id, a.sku_id, a.activity_version) = (k.activity_id, k.sku_id, k.activity_version)
+		)
+		SELECT count(*) FROM gone`, keep, time.Now().Add(-keep)).Scan(&deleted)
+	return deleted, failed("delete old samples", err)
 }
 
 // TrendPoint sums the samples of one minute. Nil is unknown.

@@ -65,7 +65,7 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 // depends on. A new method that changes data belongs in changes, and must run its batch through Store.change.
 var (
 	reads = []string{
-		"Backlogs", "Due", "Occupied", "WithMembers", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "Markers",
+		"Backlogs", "Due", "Occupied", "WithMembers", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachResult", "EachReleased", "ExpiryPages", "FindRequests", "Held", "Immortal", "IndexPages", "KeySizes", "Markers",
 		"Clocks", "MemberStates", "Members", "MissingFields", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "ResultPages",
 		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Snapshots", "StockText", "Stocks", "TransferMarkers", "TryScripts", "Unregistered", "Notes", "AccountForReleases", "AnyAccepted", "Buckets", "HeldVersions", "Keys", "NeverReleased", "OtherVersions", "OwnerChanges", "ScanVersions", "ShardSizes",
 	}

@@ -49,6 +49,7 @@ resolved: 已解决
 
 # show
 FROM: 来源
+what happened: 经过
 next: 下一步
 the daemon: 守护进程
 why: 原因

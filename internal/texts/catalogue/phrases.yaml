@@ -811,6 +811,377 @@ show.inactive:
 show.order_of:
   en: '{order} of reservation {id}'
   zh: '{order}，对应预占 {id}'
+account.title:
+  en: Account of activity {activity}
+  zh: 活动 {activity} 的秒杀账单
+account.title_sku:
+  en: Account of activity {activity}, SKU {sku}
+  zh: 活动 {activity} / SKU {sku} 的秒杀账单
+account.footer:
+  en: Made at {at}. All times are UTC.
+  zh: 生成于 {at}。所有时间均为 UTC。
+account.lead_sold:
+  en: '{sold} of {units} units are sold.'
+  zh: 可售 {units} 件，已售 {sold} 件。
+account.lead_buyers:
+  en: Of {queued} buyers who were told "queued", {nothing} got no order.
+  zh: '{queued} 人次收到“排队中”，其中 {nothing} 人次未成单。'
+account.lead_waiting:
+  en: '{n} still wait.'
+  one: 1 still waits.
+  zh: '{n} 人次仍在等待。'
+account.lead_clear:
+  en: Every unit and every such buyer is accounted for.
+  zh: 每件库存、每位排队用户都有下落。
+account.lead_unexplained:
+  en: 'The records do not explain everything. Units: {units}. Buyers: {buyers}.'
+  zh: 有记录无法解释的差额：库存 {units} 件，用户 {buyers} 人次。
+account.lead_unknown:
+  en: Redis does not show a part of this sale, and no account of that part was stored. What only Redis knew is shown as unknown.
+  zh: Redis 中已查不到本场的部分数据，且该部分未保存账单。只有 Redis 记录过的数字显示为“未知”。
+account.lead_unread:
+  en: Not everything could be read, so something may be missing here. The list below says what.
+  zh: 部分数据未能读取，内容可能不全，详见下方列表。
+account.lead_moving:
+  en: The sale went on while it was counted, which can leave a small remainder.
+  zh: 统计期间秒杀仍在进行，可能留下少量差额。
+account.lead_consistent:
+  en: A deep comparison found Redis and PostgreSQL consistent.
+  zh: 深度对账确认 Redis 与 PostgreSQL 一致。
+account.lead_drift:
+  en: A deep comparison found that Redis and PostgreSQL differ. While Redis holds the sale, `reconciler reconcile --deep --activity {activity}` says what to do.
+  zh: 深度对账发现 Redis 与 PostgreSQL 有差异。Redis 仍保留该秒杀时，可用 `reconciler reconcile --deep --activity {activity}` 查看处理办法。
+account.lead_incomplete:
+  en: The deep comparison could not read everything, so it proves nothing.
+  zh: 深度对账未能读全数据，不能证明两边一致。
+account.lead_not_compared:
+  en: Not every version has had a deep comparison. The last table says which.
+  zh: 部分版本没有深度对账结论，详见最后一张表。
+account.not_compared:
+  en: not compared
+  zh: 未比对
+account.picture_units:
+  en: Where the units went
+  zh: 库存去向
+account.picture_sales:
+  en: Units sold over time (UTC)
+  zh: 累计售出（UTC）
+account.no_orders:
+  en: No active order has a time
+  zh: 没有带下单时间的有效订单
+account.units:
+  en: Units
+  zh: 库存
+account.buyers:
+  en: Buyers
+  zh: 用户
+account.waits:
+  en: Wait for the order
+  zh: 等待成单的时间
+account.daemon:
+  en: What the daemon did
+  zh: 守护进程的贡献
+account.item:
+  en: Item
+  zh: 项目
+account.unit_units:
+  en: Units
+  zh: 件
+account.unit_buyers:
+  en: Buyers
+  zh: 人次
+account.unit_time:
+  en: Value
+  zh: 数值
+account.unit_count:
+  en: Number
+  zh: 数量
+account.offered:
+  en: Offered
+  zh: 投放
+account.added:
+  en: Added
+  zh: 追加
+account.withdrawn:
+  en: Withdrawn
+  zh: 撤回
+account.to_sell:
+  en: To sell
+  zh: 可售合计
+account.sold:
+  en: Sold
+  zh: 已售
+account.paid:
+  en: Paid
+  zh: 已付款
+account.unpaid:
+  en: Unpaid
+  zh: 未付款
+account.held_by_cancelled:
+  en: Held by cancelled orders
+  zh: 已取消订单占用
+account.held_for_waiting:
+  en: Held for waiting buyers
+  zh: 排队用户占用
+account.left:
+  en: Left
+  zh: 剩余
+account.units_unexplained:
+  en: Unexplained units
+  zh: 去向不明的库存
+account.queued:
+  en: Told "queued"
+  zh: 收到“排队中”
+account.ordered:
+  en: Ordered
+  zh: 已成单
+account.cancelled:
+  en: Ordered and cancelled
+  zh: 成单后取消
+account.refused:
+  en: Refused by the shop
+  zh: 商城拒单
+account.released:
+  en: Released
+  zh: 已释放
+account.waiting:
+  en: Still waiting
+  zh: 仍在等待
+account.buyers_unexplained:
+  en: Unexplained buyers
+  zh: 结果不明的用户
+account.turned_away:
+  en: Requests turned away
+  zh: 未抢到的请求
+account.other_reasons:
+  en: other reasons
+  zh: 其他原因
+account.median:
+  en: Median
+  zh: 中位数
+account.p99:
+  en: 99 % within
+  zh: 99% 不超过
+account.longest:
+  en: Longest
+  zh: 最长
+account.timed:
+  en: Orders that could be timed
+  zh: 可计时的订单数
+account.resent:
+  en: Orders after a message was sent again
+  zh: 补发消息后成单
+account.units_released:
+  en: Units put back after a refusal or release
+  zh: 拒单或释放后回补的库存
+account.units_returned:
+  en: Units put back after a cancellation
+  zh: 取消订单后退回的库存
+account.sold_again:
+  en: Units sold only because they were put back
+  zh: 因回补而再次售出的库存
+account.repairs:
+  en: Repairs
+  zh: 自动修复
+account.decided:
+  en: Decisions by people
+  zh: 人工处理
+account.unknown:
+  en: unknown
+  zh: 未知
+account.ms:
+  en: '{n} ms'
+  zh: '{n} 毫秒'
+account.seconds:
+  en: '{n} s'
+  zh: '{n} 秒'
+account.minutes:
+  en: '{n} min'
+  zh: '{n} 分钟'
+account.in_ms:
+  en: '{label} (ms)'
+  zh: '{label}（毫秒）'
+account.by_sku:
+  en: '{heading}, by SKU'
+  zh: 各 SKU：{heading}
+account.total:
+  en: Total
+  zh: 合计
+account.total_row:
+  en: (total)
+  zh: （合计）
+account.activity:
+  en: Activity
+  zh: 活动
+account.reasons:
+  en: Why buyers got no order, by SKU
+  zh: 各 SKU：未成单的原因
+account.outcome:
+  en: Outcome
+  zh: 结果
+account.reason:
+  en: Reason
+  zh: 原因
+account.decisions:
+  en: What people decided
+  zh: 人工处理记录
+account.task:
+  en: Task
+  zh: 任务
+account.decision:
+  en: Decision
+  zh: 处理结果
+account.actor:
+  en: By
+  zh: 操作人
+account.last:
+  en: Last
+  zh: 最近一次
+account.accepted:
+  en: Accepted differences
+  zh: 已接受的差异
+account.difference:
+  en: Difference
+  zh: 差异
+account.unread:
+  en: What could not be read
+  zh: 未能读取的数据
+account.original:
+  en: Original message
+  zh: 原始信息
+account.comparison_itself:
+  en: the comparison
+  zh: 对账本身
+account.source:
+  en: Source
+  zh: 来源
+account.of:
+  en: Of
+  zh: 范围
+account.versions:
+  en: How it was counted
+  zh: 统计依据
+account.version:
+  en: Version
+  zh: 版本
+account.period:
+  en: On sale
+  zh: 售卖时间
+account.counted_from:
+  en: Counted from
+  zh: 数据来源
+account.comparison:
+  en: Deep comparison
+  zh: 深度对账
+account.compared:
+  en: '{verdict} at {at}'
+  zh: '{verdict}（{at}）'
+account.from_live:
+  en: Redis and PostgreSQL, now
+  zh: Redis 与 PostgreSQL 的当前数据
+account.from_stored:
+  en: the account stored at {at}
+  zh: '{at} 保存的账单'
+account.from_orders:
+  en: the orders alone
+  zh: 仅订单
+buyers.title:
+  en: Buyers of activity {activity} who got no order
+  zh: 活动 {activity} 未成单的用户
+buyers.lead:
+  en: '{n} reservations were told "queued" and ended without an order.'
+  one: 1 reservation was told "queued" and ended without an order.
+  zh: '{n} 条预占收到“排队中”后未能成单。'
+buyers.hashed:
+  en: Users appear as hashes. Their real ids need a login with the role `seckill_operator`.
+  zh: 用户以哈希值显示。查看真实 ID 需要具有 `seckill_operator` 角色的数据库账号。
+buyers.heading:
+  en: Buyers
+  zh: 用户
+buyers.user:
+  en: User
+  zh: 用户 ID
+buyers.user_hash:
+  en: User (hash)
+  zh: 用户（哈希）
+buyers.reservation:
+  en: Reservation
+  zh: 预占
+buyers.reason_code:
+  en: Code of the reason
+  zh: 原因代码
+buyers.reserved_at:
+  en: Queued at (UTC)
+  zh: 排队时间（UTC）
+buyers.decided_at:
+  en: Ended at (UTC)
+  zh: 结束时间（UTC）
+buyers.has_order:
+  en: Has another order of this SKU
+  zh: 另有该 SKU 的订单
+reason.none:
+  en: no reason was recorded
+  zh: 未记录原因
+reason.lost:
+  en: the order message was lost
+  zh: 下单消息丢失
+reason.no_order:
+  en: the shop made no order and gave no reason
+  zh: 商城未生成订单，也未给出原因
+reason.failed:
+  en: the shop failed on the order message again and again
+  zh: 商城多次处理下单消息均失败
+reason.unsent:
+  en: the order message was never sent
+  zh: 下单消息始终未能发出
+reason.declined:
+  en: the shop declined and gave no reason
+  zh: 商城拒绝下单，未给出原因
+reason.failed_approved:
+  en: the shop failed on the order message, and an operator gave it up
+  zh: 商城处理下单消息失败，由操作人释放
+reason.unsent_approved:
+  en: the order message could not be sent, and an operator gave it up
+  zh: 下单消息无法发出，由操作人释放
+reason.forced:
+  en: no order came in time, and an operator gave it up
+  zh: 迟迟未成单，由操作人释放
+reason.orphan:
+  en: its record was lost, and an operator released it
+  zh: 预占记录丢失，由操作人释放
+reason.leaked:
+  en: nothing followed it up any more, and an operator released it
+  zh: 预占已无人跟进，由操作人释放
+story.began:
+  en: The buyer was told "queued" {at}.
+  zh: 用户{at}收到“排队中”。
+story.ordered:
+  en: Order {order} was made {at}.
+  zh: 订单 {order} {at}生成。
+story.cancelled:
+  en: Order {order} was made {at}, and later cancelled.
+  zh: 订单 {order} {at}生成，之后被取消。
+story.returned:
+  en: Its unit went back on sale {at}.
+  zh: 其库存{at}退回重新售卖。
+story.refused:
+  en: 'The shop refused the order {at}: {reason}.'
+  zh: 商城{at}拒单：{reason}。
+story.released:
+  en: 'The reservation was released without an order {at}: {reason}.'
+  zh: 该预占未成单，{at}被释放：{reason}。
+story.waiting:
+  en: There is no order yet, and the unit is still held.
+  zh: 目前尚未成单，库存仍为其保留。
+story.unexplained:
+  en: The records do not show how it ended.
+  zh: 现有记录无法说明其结果。
+story.at:
+  en: at {time} UTC
+  zh: 于 {time}（UTC）
+story.no_time:
+  en: at an unknown time
+  zh: 于未知时间
 report.no_scopes:
   en: 'No scope was compared: there is none within its retention.'
   zh: 保留期内没有库存桶，未作比对。

@@ -1,0 +1,123 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"github.com/spf13/cobra"
+
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/runs/account"
+	"github.com/seckill/reconciler/internal/runs/account/statement"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// saleReport is what `report sale` was asked for.
+type saleReport struct {
+	a        *app
+	query    account.Query
+	released bool
+	file     string
+	format   choice
+	by       *act
+}
+
+func newReportSale(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "sale --activity A",
+		Short: "Make the account of a sale: its units, its buyers, and what the daemon did",
+		Long: `Says for each SKU and in total where every unit went, what became of every buyer who
+was told "queued", how long they waited, what the daemon did, and whether a deep comparison
+finds Redis and PostgreSQL consistent. Once Redis has forgotten the sale, it shows the account
+that the daemon has stored. What does not add up is shown as unexplained, and what was never
+recorded as unknown.
+
+--released lists the buyers who got no order, with the reason. A login with the role
+seckill_operator gets their real ids, and the audit trail records that. Others get hashes.
+
+Exit status: 0 whatever the verdict is, 3 if something could not be read.`,
+		Example: `  reconciler report sale --activity 10001
+  reconciler report sale --activity 10001 --lang zh-Hans --file account.html
+  reconciler report sale --activity 10001 --sku 88001 --released --file buyers.csv --reason "to send a voucher"`,
+		Args: args(),
+	}
+	r := &saleReport{a: a, format: choice{value: statement.Formats()[0], accepts: statement.Formats()}, by: actFlags(cmd)}
+	flags := cmd.Flags()
+	flags.StringVar(&r.query.ActivityID, "activity", "", "the `activity`")
+	flags.StringVar(&r.query.SKUID, "sku", "", "only this `SKU`")
+	flags.BoolVar(&r.query.TurnedAway, "turned-away", false, "also count the requests that got no reservation, which reads every one")
+	flags.BoolVar(&r.released, "released", false, "list the buyers who got no order")
+	flags.StringVar(&r.file, "file", "", "write to this `path`, for its owner alone; its ending chooses the format")
+	flags.VarP(&r.format, "output", "o", "how the result is printed")
+	require(cmd, "activity")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := r.check(cmd); err != nil {
+			return usageError(cmd, err)
+		}
+		return a.withInspector(cmd.Context(), cmd, func(i *inspect.Inspector) error { return r.write(cmd.Context(), i) })
+	}
+	return cmd
+}
+
+func (r *saleReport) check(cmd *cobra.Command) error {
+	if r.released && r.query.TurnedAway {
+		return errors.New("--turned-away is for the account: the list has only buyers who were told \"queued\"")
+	}
+	if r.file == "" {
+		return nil
+	}
+	format, err := exportFormat(cmd, r.file, r.format.value)
+	if err != nil {
+		return err
+	}
+	if err := r.format.Set(format); err != nil {
+		return fmt.Errorf("--file %s: %w", r.file, err)
+	}
+	return nil
+}
+
+func (r *saleReport) write(ctx context.Context, i *inspect.Inspector) error {
+	if err := i.Stores.PostgresErr; err != nil {
+		return &verdict{exitIncomplete, err}
+	}
+	doc, unread, err := r.read(ctx, i)
+	if isUnreachable(err) {
+		return &verdict{exitIncomplete, err}
+	}
+	if err != nil {
+		return err
+	}
+	write := func(w io.Writer) error { return doc.Write(w, r.format.value) }
+	if r.file == "" {
+		err = write(r.a.stdout)
+	} else {
+		err = runs.Atomically(r.file, write)
+	}
+	if err == nil && len(unread) > 0 {
+		return &verdict{exitIncomplete, fmt.Errorf("not everything could be read, such as %s of %s: %s", unread[0].Source, unread[0].Of, unread[0].Reason)}
+	}
+	return err
+}
+
+func (r *saleReport) read(ctx context.Context, i *inspect.Inspector) (*statement.Statement, []account.Unread, error) {
+	reader := account.ReaderOf(i.Stores, i.Config)
+	if !r.released {
+		made, err := reader.Account(ctx, r.query)
+		if err != nil {
+			return nil, nil, err
+		}
+		return statement.Of(made, r.a.language()), made.Unread, nil
+	}
+	list, err := reader.Released(ctx, r.query, account.Export{Actor: r.by.actor, Reason: r.by.reason, Hasher: i.Stores.Users})
+	if err != nil {
+		return nil, nil, err
+	}
+	if !list.RealIDs {
+		slog.Warn(texts.Say("buyers.hashed").EN)
+	}
+	return statement.OfReleased(list, r.a.language()), list.Unread, nil
+}

@@ -1,0 +1,157 @@
+// Package account says of a sale where every unit went, what became of every buyer who was told "queued", how long they
+// waited, and what the daemon did. It counts records and estimates nothing: what does not add up is shown as unexplained.
+//
+// Each version is counted by itself, and a SKU is the sum of its versions. A version is read from Redis and PostgreSQL
+// while Redis holds it, and afterwards from what [Reader.StoreDue] has stored.
+package account
+
+import (
+	"time"
+
+	"github.com/seckill/reconciler/reconcile"
+)
+
+// Account is the account of an activity. Its JSON form is a stable contract (docs/account.schema.json).
+type Account struct {
+	Schema     int               `json:"schema"`
+	ActivityID string            `json:"activity_id"`
+	MadeAt     time.Time         `json:"made_at"`
+	Verdict    reconcile.Verdict `json:"verdict"` // the worst of its versions
+	Total      Figures           `json:"total"`
+	SKUs       []SKU             `json:"skus"`
+	Unread     []Unread          `json:"unread"`
+}
+
+// NotCompared is the verdict of a version that no deep comparison is known of.
+const NotCompared reconcile.Verdict = "not_compared"
+
+// SKU is one SKU, over all its versions and buckets.
+type SKU struct {
+	SKUID   string            `json:"sku_id"`
+	Verdict reconcile.Verdict `json:"verdict"`
+	Figures
+	Decisions []Decision `json:"decisions"`
+	Versions  []Version  `json:"versions"`
+}
+
+// Figures are the numbers of a version, of a SKU, or of all SKUs.
+type Figures struct {
+	Units  Units  `json:"units"`
+	Buyers Buyers `json:"buyers"`
+	Waits  Waits  `json:"waits"`
+	Daemon Daemon `json:"daemon"`
+	Sales  []Step `json:"sales"` // the active orders, by when they were made
+}
+
+// Units is Offered + Added - Withdrawn = Sold + HeldByCancelled + HeldForWaiting + Left + Unexplained.
+type Units struct {
+	Offered         Count `json:"offered"`
+	Added           Count `json:"added"`
+	Withdrawn       Count `json:"withdrawn"`
+	Sold            Count `json:"sold"`
+	HeldByCancelled Count `json:"held_by_cancelled"`
+	HeldForWaiting  Count `json:"held_for_waiting"`
+	Left            Count `json:"left"`
+	Unexplained     Count `json:"unexplained"`
+	Paid            Count `json:"paid"` // of those sold
+	Unpaid          Count `json:"unpaid"`
+}
+
+// Buyers is Queued = Ordered + Cancelled + Refused + Released + Waiting + Unexplained. It counts reservations.
+type Buyers struct {
+	Queued      Count            `json:"queued"`
+	Ordered     Count            `json:"ordered"`
+	Cancelled   Count            `json:"cancelled"`
+	Refused     Count            `json:"refused"`
+	Released    Count            `json:"released"`
+	Waiting     Count            `json:"waiting"`
+	Unexplained Count            `json:"unexplained"`
+	RefusedBy   map[string]Count `json:"refused_by_reason"`
+	ReleasedBy  map[string]Count `json:"released_by_reason"`
+	TurnedAway  Count            `json:"turned_away"` // requests that got no reservation; counted only on request
+}
+
+// Waits are the times from a reservation to its order.
+type Waits struct {
+	Orders    Count `json:"orders"` // of which both times are known
+	MedianMS  Count `json:"median_ms"`
+	P99MS     Count `json:"p99_ms"`
+	LongestMS Count `json:"longest_ms"`
+}
+
+// Daemon is what the daemon did, and what people decided.
+type Daemon struct {
+	ResentOrdered Count `json:"resent_ordered"` // orders whose message it had sent again
+	Released      Count `json:"units_released"`
+	Returned      Count `json:"units_returned"`
+	// SoldAgain counts the active orders that were reserved after every unit had been taken once.
+	SoldAgain Count `json:"units_sold_again"`
+	Repairs   Count `json:"repairs"`
+	Decided   Count `json:"decided_by_people"`
+}
+
+// Step is a number of orders that were made since the step before.
+type Step struct {
+	At     time.Time `json:"at"`
+	Orders int64     `json:"orders"`
+}
+
+// Decision counts alike decisions of one person.
+type Decision struct {
+	Action string    `json:"action"` // approved, resolved or rejected
+	Kind   string    `json:"kind"`   // of the task
+	Actor  string    `json:"actor"`
+	Reason string    `json:"reason"`
+	Count  int64     `json:"count"`
+	Last   time.Time `json:"last_at"`
+}
+
+// Source is where the numbers of a version come from.
+type Source string
+
+// The sources.
+const (
+	Live       Source = "live"   // Redis and PostgreSQL
+	Stored     Source = "stored" // the account that the daemon has stored
+	OrdersOnly Source = "orders_only"
+)
+
+// Version says how one version was counted.
+type Version struct {
+	Version    int64      `json:"activity_version"`
+	StartsAt   time.Time  `json:"starts_at"`
+	EndsAt     time.Time  `json:"ends_at"`
+	Source     Source     `json:"source"`
+	CountedAt  time.Time  `json:"counted_at"`
+	StoredAt   *time.Time `json:"stored_at"`
+	InMotion   bool       `json:"in_motion"` // its stock changed while it was read
+	Comparison Comparison `json:"comparison"`
+}
+
+// Comparison is what a deep comparison said of a version.
+type Comparison struct {
+	Verdict  reconcile.Verdict `json:"verdict"`
+	At       *time.Time        `json:"at"`
+	Findings map[string]int    `json:"findings"` // those that stand, by check
+	Accepted []Accepted        `json:"accepted"`
+}
+
+// Accepted counts alike differences that a person has accepted.
+type Accepted struct {
+	Check   string `json:"check"`
+	Message string `json:"message"` // of one of them
+	By      string `json:"by"`
+	Reason  string `json:"reason"`
+	Count   int64  `json:"count"`
+}
+
+func noComparison() Comparison {
+	return Comparison{Verdict: NotCompared, Findings: map[string]int{}, Accepted: []Accepted{}}
+}
+
+// Unread is something that could not be read.
+type Unread struct {
+	Source string `json:"source"`
+	Of     string `json:"of"` // the tag of a version or a bucket
+	Reason string `json:"reason"`
+}

@@ -1,0 +1,324 @@
+package account_test
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/runs/account"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/migrations"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const unknown = account.Unknown
+
+func same[T any](t *testing.T, what string, want, got T, options ...cmp.Option) {
+	t.Helper()
+	if diff := cmp.Diff(want, got, options...); diff != "" {
+		t.Errorf("%s (-want +got):\n%s", what, diff)
+	}
+}
+
+func TestEveryUnitAndBuyerIsCounted(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 6)
+	s.sellOut()
+	for _, entry := range []pgstore.AuditEntry{
+		{Actor: "reconciler", Action: "repair_ended", Detail: map[string]any{"check": "lost_reservation", "outcome": "done: restored"}},
+		{Actor: "reconciler", Action: "repair_ended", Detail: map[string]any{"check": "deficit", "outcome": "failed: no unit"}},
+		{Actor: "reconciler", Action: "task_resolved", Detail: map[string]any{"kind": "deficit"}},
+		{Actor: "olga", Action: "repair_ended", Reason: "checked", Detail: map[string]any{"task": "1", "kind": "dead_letter", "outcome": "applied"}},
+	} {
+		entry.Scope = s.scope.Tag()
+		s.must(s.reader.Postgres.Audit(t.Context(), entry))
+	}
+	want := account.Figures{
+		Units: account.Units{Offered: 6, Sold: 4, Paid: 3, Unpaid: 1, HeldByCancelled: 1, HeldForWaiting: 1},
+		Buyers: account.Buyers{
+			Queued: 11, Ordered: 4, Cancelled: 2, Refused: 3, Released: 1, Waiting: 1, TurnedAway: unknown,
+			RefusedBy: map[string]account.Count{"risk_control": 2, "NO_ADDRESS": 1}, ReleasedBy: map[string]account.Count{"message_lost": 1},
+		},
+		Waits:  account.Waits{Orders: 5, MedianMS: 300, P99MS: 40_000, LongestMS: 40_000},
+		Daemon: account.Daemon{ResentOrdered: 1, Released: 4, Returned: 1, SoldAgain: 3, Repairs: 1, Decided: 1},
+	}
+	got := s.account()
+	same(t, "the total", want, got.Total, cmpopts.IgnoreFields(want, "Sales"))
+	same(t, "the SKU", got.Total, got.SKUs[0].Figures)
+	same(t, "the decisions", []account.Decision{{Action: "approved", Kind: "dead_letter", Actor: "olga", Reason: "checked", Count: 1}},
+		got.SKUs[0].Decisions, cmpopts.IgnoreFields(account.Decision{}, "Last"))
+	if got.Verdict != reconcile.VerdictConsistent || len(got.Unread) > 0 || len(got.Total.Sales) != 4 {
+		t.Errorf("%+v", got)
+	}
+
+	all, err := s.reader.Account(t.Context(), account.Query{ActivityID: s.scope.ActivityID, SKUID: s.scope.SKUID, TurnedAway: true})
+	s.must(err)
+	want.Buyers.TurnedAway = 1
+	same(t, "with those turned away", want.Buyers, all.Total.Buyers)
+
+	// Taking the view off and putting it back keeps the column paid.
+	_, err = migrations.SuspendEvidence(t.Context(), s.owner)
+	s.must(err)
+	_, err = migrations.ResumeEvidence(t.Context(), s.owner)
+	s.must(err)
+	same(t, "after the view was put back", want.Units, s.account().Total.Units)
+
+	if _, err := s.reader.Account(t.Context(), account.Query{ActivityID: "nobody"}); !errors.Is(err, account.ErrNoSale) {
+		t.Errorf("an activity that is not registered: %v", err)
+	}
+}
+
+func TestARemainderIsNeverSpread(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 10)
+	s.buy("ann", "PAID", time.Second)
+	s.buy("bob", "PAID", time.Second)
+	s.sql(`DELETE FROM shop.orders WHERE user_id = 'bob'`)
+	s.must(s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "available", -2).Err())
+	got := s.account()
+	same(t, "the units", account.Units{Offered: 10, Sold: 1, Left: 6, Unexplained: 3, Paid: unknown, Unpaid: unknown}, got.Total.Units)
+	if b := got.Total.Buyers; b.Queued != 2 || b.Unexplained != 1 || got.Verdict != reconcile.VerdictDrift {
+		t.Errorf("%s: %+v", got.Verdict, b)
+	}
+}
+
+func TestTheAccountOutlivesRedis(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 6)
+	s.sellOut()
+	s.wantStored(0) // it is on sale
+	s.end()
+	s.wantStored(0) // wendy waits
+	s.fence("wendy", "consumed_without_claim")
+	s.wantStored(1)
+	s.wantStored(0)
+
+	s.sql(`UPDATE shop.orders SET status = 'PAID' WHERE user_id = 'leo'`)
+	s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '8 days', ends_at = now() - interval '7 days', retention_until = now() + interval '5 hours'`)
+	s.sql(`UPDATE seckill.version_account SET stored_at = now() - interval '6 days'`)
+	s.wantStored(1) // once more, before the retention ends
+	s.wantStored(0)
+
+	operator, by := s.readerAs("seckill_operator"), account.Export{Actor: "olga", Reason: "vouchers", Hasher: telemetry.NewUserHasher("key")}
+	list := func(r *account.Reader) *account.ReleasedList {
+		l, err := r.Released(t.Context(), s.query(), by)
+		s.must(err)
+		return l
+	}
+	before, buyers := s.account(), list(operator)
+	s.forget()
+	s.sql(`SET seckill.purging = on; DELETE FROM seckill.reservation_claim WHERE outcome <> 'ORDER'; RESET seckill.purging`)
+	after := s.account()
+	same(t, "the account", before, after, cmpopts.IgnoreFields(account.Account{}, "MadeAt"), cmpopts.IgnoreFields(account.Version{}, "Source", "CountedAt"))
+	if after.SKUs[0].Versions[0].Source != account.Stored || after.Total.Units.Paid != 4 || after.Verdict != reconcile.VerdictConsistent {
+		t.Errorf("%+v", after)
+	}
+	same(t, "the buyers", buyers.Buyers, list(operator).Buyers)
+	var lines []string
+	for _, b := range buyers.Buyers {
+		lines = append(lines, strings.Join([]string{b.UserID, b.Outcome, b.Reason, strconv.FormatBool(b.HasOrder)}, " "))
+	}
+	same(t, "who got nothing", []string{
+		"leo released message_lost true", "rita refused risk_control false", "rob refused risk_control false", "uma refused NO_ADDRESS false",
+		"wendy released consumed_without_claim false",
+	}, lines)
+	if hashed := list(s.reader); hashed.RealIDs || hashed.Buyers[0].UserID != by.Hasher.Hash("leo") {
+		t.Errorf("without the operator's role: %+v", hashed)
+	}
+	same(t, "audited exports", 2, s.number(`SELECT count(*) FROM seckill.audit_log WHERE action = 'buyers_exported' AND actor = 'olga' AND reason = 'vouchers'`))
+	same(t, "rows of the view", 5, s.number(`SELECT count(user_id) FROM seckill.released_buyer`))
+	same(t, "the daemon's right to the view", 0, s.number(`SELECT has_table_privilege('seckill_daemon', 'seckill.released_buyer', 'SELECT')::int`))
+}
+
+func TestAUsersReleasesAreFoundBeforeAndAfter(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 6)
+	s.sellOut()
+	s.fence("wendy", "dead_letter")
+	look := func(when string) {
+		for user, says := range map[string]string{"rob": "refused the order", "rita": "risk_control", "leo": "the order message was lost", "ann": ""} {
+			found, err := s.reader.ReleasedOf(t.Context(), user, []reservation.Scope{s.scope})
+			s.must(err)
+			if says == "" && len(found) > 0 || says != "" && (len(found) != 1 || !strings.Contains(found[0].Story().EN, says) || strings.Contains(found[0].Story().EN, "unknown")) {
+				t.Errorf("%s, %s: %+v", when, user, found)
+			}
+		}
+	}
+	look("on sale")
+	s.end()
+	s.wantStored(1)
+	look("stored")
+	s.forget()
+	look("forgotten")
+}
+
+func TestWhatWasNotRecordedIsUnknown(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 6)
+	s.sellOut()
+	s.end()
+	s.forget()
+	s.wantStored(0)
+	got := s.account()
+	same(t, "the units", account.Units{
+		Offered: 6, Sold: 4, Paid: 3, Unpaid: 1, HeldByCancelled: unknown, HeldForWaiting: unknown, Left: unknown, Unexplained: unknown,
+	}, got.Total.Units)
+	if b := got.Total.Buyers; b.Ordered != 4 || b.Cancelled != 2 || b.Queued != unknown || b.Released != unknown || got.Verdict != account.NotCompared || len(got.Unread) > 0 {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestALossNeverReplacesAStoredAccount(t *testing.T) {
+	t.Parallel()
+	for name, lose := range map[string]func(*shop){
+		"Redis loses the stock": func(s *shop) { s.must(s.redis.Del(s.t.Context(), s.scope.StockKey()).Err()) },
+		"orders are archived":   func(s *shop) { s.sql(`DELETE FROM shop.orders`) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newShop(t, 5)
+			s.buy("ann", "PAID", time.Second)
+			s.end()
+			s.wantStored(1)
+			before := s.account()
+			lose(s)
+			s.sql(`UPDATE seckill.version_account SET stored_at = now() - interval '1 day'`)
+			_, err := s.reader.StoreDue(t.Context(), time.Hour)
+			s.must(err)
+			s.forget()
+			same(t, "the figures", before.Total, s.account().Total)
+		})
+	}
+}
+
+func TestRolledUnitsAreOfferedOnce(t *testing.T) {
+	t.Parallel()
+	for name, versionless := range map[string]bool{"orders name their version": false, "orders name none": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newShop(t, 10)
+			s.view(versionless)
+			s.buy("ann", "PAID", time.Second)
+			s.buy("bob", "CREATED", time.Second)
+			s.buy("carl", "CANCELLED", time.Second) // its unit moves on with the roll
+			s.sql(`UPDATE seckill.scope SET state = 'CLOSED'; UPDATE seckill.scope_allocation SET successor = 2, moved_at = now()`)
+			old := s.scope
+			s.scope.Version = 2
+			saletest.Open(t, s.owner, s.db, s.scripts, s.scope, 8)
+			s.buy("dora", "PAID", time.Second)
+			s.sql(`UPDATE shop.orders SET status = 'CANCELLED' WHERE user_id = 'bob'`) // and this one stays behind
+			want := account.Units{Offered: 10, Sold: 2, Paid: 2, HeldByCancelled: 1, Left: 7}
+			same(t, "the units", want, s.account().Total.Units)
+
+			s.wantStored(1)
+			s.scope = old
+			s.sql(`UPDATE seckill.scope SET ends_at = now() - interval '1 second' WHERE activity_version = 1`)
+			s.forget()
+			s.sql(`UPDATE shop.orders SET created_at = created_at - interval '10 seconds' WHERE activity_version = 1`) // before version 2 was made
+			same(t, "the units, with one version stored", want, s.account().Total.Units)
+		})
+	}
+}
+
+// A shard of the wrong type shows whether the request results were read.
+func TestRefusalsAreReadOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 5)
+	s.buy("ann", "PAID", time.Second)
+	s.refuse("rob", "risk_control", s.scope.Tag())
+	s.end()
+	s.wantStored(1)
+	s.must(s.redis.Set(t.Context(), s.scope.RequestKey("nobody"), "x", time.Hour).Err())
+	if got := s.account(); len(got.Unread) > 0 || got.Verdict != reconcile.VerdictConsistent {
+		t.Errorf("%+v", got)
+	}
+	got, err := s.reader.Account(t.Context(), account.Query{ActivityID: s.scope.ActivityID, TurnedAway: true})
+	if err != nil || len(got.Unread) == 0 {
+		t.Errorf("on request: %+v, %v", got, err)
+	}
+}
+
+// Buyers who come while the sale is read are left out. One may share the millisecond in which the stock was read.
+func TestABusySaleAddsUp(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 100_000)
+	done := make(chan struct{})
+	var buying sync.WaitGroup
+	buying.Go(func() {
+		for i := 0; ; i++ {
+			select {
+			case <-done:
+				return
+			default:
+				s.buy("user"+strconv.Itoa(i), "PAID", time.Second)
+			}
+		}
+	})
+	defer buying.Wait()
+	defer close(done)
+	for moving := 0; moving < 5; {
+		got, err := s.reader.Account(t.Context(), account.Query{ActivityID: s.scope.ActivityID, CompareFor: time.Nanosecond})
+		s.must(err)
+		if got.SKUs[0].Versions[0].InMotion {
+			moving++
+		}
+		if u := got.Total.Units.Unexplained; u < -1 || u > 0 || got.Total.Buyers.Unexplained != 0 || got.Verdict != account.NotCompared {
+			t.Fatalf("%s: %+v", got.Verdict, got.Total)
+		}
+	}
+}
+
+func TestSamplesStayUntilTheAccountIsStored(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 5)
+	for available := range int64(4) {
+		s.must(s.reader.Postgres.RecordSamples(t.Context(), []pgstore.VersionSample{
+			{ActivityID: s.scope.ActivityID, SKUID: s.scope.SKUID, Version: s.scope.Version, BucketsRead: 1, Available: available},
+		}))
+	}
+	// The first is of an earlier release.
+	s.sql(`UPDATE seckill.version_sample SET at = now() - (10 - available) * interval '1 day', routine = routine AND available > 0`)
+	left := func(keepDays time.Duration, want string) {
+		t.Helper()
+		_, err := s.reader.Postgres.DeleteAccountedSamples(t.Context(), keepDays*24*time.Hour+time.Hour)
+		s.must(err)
+		var got string
+		s.must(s.db.QueryRow(t.Context(), `SELECT string_agg(available::text, ' ' ORDER BY at) FROM seckill.version_sample`).Scan(&got))
+		same(t, "the samples that are left", want, got)
+	}
+	left(1, "0 1 2 3")
+	s.end()
+	s.wantStored(1)
+	left(8, "0 2 3")
+	s.forget()
+	left(1, "0 3")
+	same(t, "accounts that will be looked at again", 0, s.number(`SELECT count(samples_from) FROM seckill.version_account`))
+}
+
+func TestAcceptedDifferencesAreListed(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 5)
+	s.buy("ann", "PAID", time.Second)
+	s.sql(`UPDATE shop.orders SET user_id = 'her-sister'`)
+	report, err := runs.Reconciler(s.reader.Redis, s.reader.Postgres).Run(t.Context(), reconcile.Options{Deep: true, Checks: []string{reservation.CauseOrderScopeMismatch}})
+	s.must(err)
+	accepted := report.Findings[0].Difference()
+	accepted.By, accepted.Reason = "olga", "a gift"
+	s.must(s.readerAs("seckill_operator").Postgres.Accept(t.Context(), []reconcile.Acceptance{accepted}))
+	got := s.account()
+	same(t, "the accepted differences", []account.Accepted{{Check: accepted.Check, By: "olga", Reason: "a gift", Count: 1}},
+		got.SKUs[0].Versions[0].Comparison.Accepted, cmpopts.IgnoreFields(account.Accepted{}, "Message"))
+	if got.Verdict != reconcile.VerdictConsistent || got.Total.Units.Unexplained != 0 || got.Total.Buyers.Queued != 1 {
+		t.Errorf("%+v", got)
+	}
+}

@@ -1,0 +1,167 @@
+package account
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/reconcile"
+)
+
+// numbers are the sums of a version on both sides. A comparison still holds while they are the same.
+type numbers struct{ available, reserved, released, returned, undecided, active, cancelled int64 }
+
+func numbersOf(s redisstore.Snapshot) numbers {
+	return numbers{available: s.Available, reserved: s.Reserved, released: max(s.ReleasedTotal, 0), returned: max(s.ReturnedTotal, 0), undecided: s.Expiry}
+}
+
+func (n *numbers) add(more numbers) {
+	*n = numbers{
+		n.available + more.available, n.reserved + more.reserved, n.released + more.released, n.returned + more.returned,
+		n.undecided + more.undecided, n.active + more.active, n.cancelled + more.cancelled,
+	}
+}
+
+func (n *numbers) String() string {
+	return fmt.Sprint(n.available, n.reserved, n.released, n.returned, n.undecided, n.active, n.cancelled)
+}
+
+// comparer finds the verdict of a deep comparison for each version.
+type comparer struct {
+	*Reader
+	until   time.Time                    // zero: no limit
+	reports map[string]*reconcile.Report // the stored ones that were read
+}
+
+func (r *Reader) comparer(limit time.Duration) *comparer {
+	c := &comparer{Reader: r, reports: map[string]*reconcile.Report{}}
+	if limit > 0 {
+		c.until = time.Now().Add(limit)
+	}
+	return c
+}
+
+// judge takes an earlier comparison if that was consistent and saw the same numbers. Otherwise it makes one, which reads
+// every reservation and every request.
+func (c *comparer) judge(ctx context.Context, v *version) error {
+	if !v.inRedis() || v.source == Stored && !v.whole() {
+		return nil
+	}
+	if s := v.stored; s != nil && s.Comparison.Verdict == reconcile.VerdictConsistent && s.Numbers == v.numbers.String() {
+		v.counted.Comparison = s.Comparison
+		return nil
+	}
+	report, err := c.lastReport(ctx, v)
+	if err != nil {
+		return err
+	}
+	if report != nil && v.whole() && v.agreesWith(report) {
+		v.counted.Comparison = v.comparisonIn(report)
+		return nil
+	}
+	return c.compare(ctx, v)
+}
+
+// lastReport is that of the newest deep comparison that covered the version, or nil.
+func (c *comparer) lastReport(ctx context.Context, v *version) (_ *reconcile.Report, err error) {
+	found, err := c.Postgres.Runs(ctx, pgstore.RunFilter{
+		Mode: reconcile.ModeDeep, States: []pgstore.RunState{pgstore.RunFinished}, Since: v.buckets[0].CreatedAt, Limit: 1,
+		Covers: &pgstore.RunSelection{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: &v.Version},
+	})
+	if err != nil || len(found) == 0 {
+		return nil, err
+	}
+	id := found[0].ID
+	if c.reports[id] == nil {
+		c.reports[id], err = c.Postgres.Report(ctx, id)
+	}
+	return c.reports[id], err
+}
+
+// agreesWith reports whether the comparison found every bucket consistent, with the numbers of now.
+func (v *version) agreesWith(report *reconcile.Report) bool {
+	var seen numbers
+	buckets := 0
+	for _, s := range report.Scopes {
+		if s.Reservation().VersionID() != v.VersionID {
+			continue
+		}
+		if s.Verdict != reconcile.VerdictConsistent || s.Redis == nil || s.Postgres == nil {
+			return false
+		}
+		r := s.Redis
+		seen.add(numbers{known(r.Available), known(r.Reserved), known(r.ReleasedTotal), r.ReturnedTotal, known(r.ReservationExpiry), s.Postgres.Active, s.Postgres.Cancelled})
+		buckets++
+	}
+	return len(report.Incomplete)+report.AcceptedOmitted == 0 && buckets == len(v.buckets) && seen == v.numbers
+}
+
+func known(n *int64) int64 {
+	if n == nil {
+		return 0
+	}
+	return *n
+}
+
+// compare makes a deep comparison of the version. It repairs nothing, takes no lock and stores no report.
+func (c *comparer) compare(ctx context.Context, v *version) error {
+	v.counted.Comparison = noComparison()
+	limited := ctx
+	if !c.until.IsZero() {
+		var cancel context.CancelFunc
+		limited, cancel = context.WithDeadline(ctx, c.until)
+		defer cancel()
+	}
+	o := reconcile.Options{
+		Filter: v.Selection(), Deep: true, Settle: c.Config.Reconcile.Settle, Batch: c.Config.Reconcile.Batch, Rate: c.Config.Reconcile.Rate,
+		StuckAfter: c.Config.Transfer.StuckAfter, Returns: c.Config.Returns.Enabled,
+	}
+	for _, check := range reconcile.Checks() {
+		if check.ID != reconcile.CheckEnvironment { // the servers' settings say nothing of a sale
+			o.Checks = append(o.Checks, check.ID)
+		}
+	}
+	report, err := runs.Reconciler(c.Redis, c.Postgres).Run(limited, o)
+	switch {
+	case limited.Err() != nil, errors.Is(err, reconcile.ErrNoScope):
+		return ctx.Err()
+	case err != nil:
+		return err
+	}
+	v.counted.Comparison = v.comparisonIn(report)
+	v.counted.Comparison.Verdict = report.Verdict
+	for _, gap := range report.Incomplete[:min(len(report.Incomplete), mostGaps)] {
+		v.counted.Unread = append(v.counted.Unread, Unread{gap.Source, v.String(), gap.Reason})
+	}
+	return nil
+}
+
+// mostGaps is how many of a comparison's reasons for being incomplete are named.
+const mostGaps = 5
+
+// comparisonIn picks the version's findings out of a report that found it consistent.
+func (v *version) comparisonIn(report *reconcile.Report) Comparison {
+	c := noComparison()
+	c.Verdict, c.At = reconcile.VerdictConsistent, &report.FinishedAt
+	for _, f := range report.Findings {
+		if f.Stands() && f.Scope.Reservation().VersionID() == v.VersionID {
+			c.Findings[f.Check]++
+		}
+	}
+	for _, a := range report.Accepted {
+		if a.Scope.Reservation().VersionID() != v.VersionID {
+			continue
+		}
+		i := slices.IndexFunc(c.Accepted, func(b Accepted) bool { return b.Check == a.Check && b.By == a.By && b.Reason == a.Reason })
+		if i < 0 {
+			i, c.Accepted = len(c.Accepted), append(c.Accepted, Accepted{Check: a.Check, Message: a.Message, By: a.By, Reason: a.Reason})
+		}
+		c.Accepted[i].Count++
+	}
+	return c
+}

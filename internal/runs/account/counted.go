@@ -1,0 +1,152 @@
+package account
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+)
+
+// counted is what is counted of one version. It is stored as JSON, so its names must stay. What the registry and the
+// audit trail say is not part of it: nothing deletes those.
+type counted struct {
+	tally
+	At         time.Time  `json:"at"`
+	InMotion   bool       `json:"in_motion"`
+	Numbers    string     `json:"numbers"` // which the comparison saw
+	Comparison Comparison `json:"comparison"`
+	Unread     []Unread   `json:"unread"`
+}
+
+func (c *counted) orders() Count { return c.Buyers.Ordered + c.Buyers.Cancelled }
+
+// count counts the purchases as they were when the stock was read.
+func (v *version) count() {
+	c := &v.counted
+	readAt := map[int64]int64{}
+	for i, stock := range v.stocks {
+		if b := v.buckets[i]; present(stock) {
+			readAt[b.Scope.Bucket] = stock.TimeMS
+			v.numbers.add(numbersOf(stock))
+		} else if b.ConfirmedAt.IsZero() { // it was never opened
+			c.Units.Left += Count(b.Initial)
+		}
+	}
+	c.Units.Left += Count(v.numbers.available)
+	c.Daemon.Released, c.Daemon.Returned = Count(v.numbers.released), Count(v.numbers.returned)
+	var all []Purchase
+	for _, id := range slices.Sorted(maps.Keys(v.found)) {
+		f := v.found[id]
+		p, r := v.purchase(f), f.member.Reservation
+		at := readAt[f.scope.Bucket]
+		_, edited := f.record.EditedFrom() // staff have moved its order, and that SKU counts the buyer
+		if c.InMotion && r.ReservedAtMS > at || edited && p.Outcome == Unexplained {
+			continue
+		}
+		p.HoldsUnit = p.HoldsUnit || c.InMotion && r.ReleasedAtMS > at
+		c.countPurchase(p, f)
+		if all = append(all, p); p.GotNothing() {
+			v.gotNothing = append(v.gotNothing, p)
+		}
+	}
+	c.Daemon.SoldAgain = min(soldBeyond(all, v.units()), c.Daemon.Released+c.Daemon.Returned)
+	v.found, v.orders = nil, nil
+}
+
+func (c *counted) countPurchase(p Purchase, f *found) {
+	switch p.Outcome {
+	case Ordered, Cancelled:
+		o := cmp.Or(f.order, &pgstore.SaleOrder{Cancelled: p.Outcome == Cancelled, CreatedAt: p.DecidedAt})
+		if p.Outcome == Ordered {
+			o.Active = max(o.Active, 1)
+		} else if p.HoldsUnit {
+			c.Units.HeldByCancelled++
+		}
+		c.countOrder(*o)
+		c.countWait(p)
+		if r := f.member.Reservation; r.SendCount+r.ResendCount > 0 {
+			c.Daemon.ResentOrdered++
+		}
+		return
+	case Refused:
+		c.Buyers.Refused++
+		c.Buyers.RefusedBy = added(c.Buyers.RefusedBy, map[string]Count{p.Reason: 1})
+	case Released:
+		c.Buyers.Released++
+		c.Buyers.ReleasedBy = added(c.Buyers.ReleasedBy, map[string]Count{p.Reason: 1})
+	case Waiting:
+		c.Buyers.Waiting++
+	default:
+		c.Buyers.Unexplained++
+		return
+	}
+	if p.HoldsUnit {
+		c.Units.HeldForWaiting++
+	}
+}
+
+func (c *counted) countOrder(o pgstore.SaleOrder) {
+	switch {
+	case o.Cancelled:
+		c.Buyers.Cancelled++
+		return
+	case o.Active == 0: // the view does not know its status
+		c.Buyers.Unexplained++
+		return
+	case o.Paid == nil:
+	case *o.Paid:
+		c.Units.Paid += Count(o.Active)
+	default:
+		c.Units.Unpaid += Count(o.Active)
+	}
+	c.Buyers.Ordered++
+	c.Units.Sold += Count(o.Active)
+	if !o.CreatedAt.IsZero() {
+		c.Sales = append(c.Sales, Step{o.CreatedAt, o.Active})
+	}
+}
+
+// countWait leaves out a reservation that was restored, which bears its order's time. An order may seem up to a second
+// older than its reservation, if its time has no fractions.
+func (c *counted) countWait(p Purchase) {
+	if wait := p.DecidedAt.UnixMilli() - p.ReservedAt.UnixMilli(); !p.ReservedAt.IsZero() && !p.DecidedAt.IsZero() && wait != 0 && wait > -1000 {
+		c.WaitsMS = append(c.WaitsMS, max(wait, 0))
+	}
+}
+
+// soldBeyond counts the active orders that were reserved after so many other reservations. Without the units that came
+// back, their buyers would have been told "sold out".
+func soldBeyond(all []Purchase, units Count) (sold Count) {
+	all = slices.DeleteFunc(all, func(p Purchase) bool { return p.Outcome == Unexplained })
+	slices.SortStableFunc(all, func(a, b Purchase) int {
+		return cmp.Or(a.ReservedAt, a.DecidedAt).Compare(cmp.Or(b.ReservedAt, b.DecidedAt))
+	})
+	for _, p := range all[min(max(int(units), 0), len(all)):] {
+		if p.Outcome == Ordered {
+			sold++
+		}
+	}
+	return sold
+}
+
+func (c *counted) finish(hasPaid bool) {
+	c.At, c.Comparison = time.Now().UTC(), noComparison()
+	c.Sales = thinned(c.Sales)
+	slices.Sort(c.WaitsMS)
+	if !hasPaid {
+		c.Units.Paid, c.Units.Unpaid = Unknown, Unknown
+	}
+}
+
+// forgetRedis marks what the orders alone do not tell. Claims do not fill the gap: some name no sale, and a purge deletes them.
+func (c *counted) forgetRedis() {
+	for _, n := range []*Count{
+		&c.Units.HeldByCancelled, &c.Units.HeldForWaiting, &c.Units.Left,
+		&c.Buyers.Refused, &c.Buyers.Released, &c.Buyers.Waiting, &c.Buyers.Unexplained, &c.Buyers.TurnedAway,
+		&c.Daemon.ResentOrdered, &c.Daemon.Released, &c.Daemon.Returned, &c.Daemon.SoldAgain,
+	} {
+		*n = Unknown
+	}
+}

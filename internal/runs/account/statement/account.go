@@ -1,0 +1,274 @@
+package statement
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/seckill/reconciler/internal/runs/account"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/texts/markup"
+	"github.com/seckill/reconciler/reconcile"
+)
+
+// Of lays out an account: the answer first, then the totals, then each SKU, and last how it was counted.
+func Of(a *account.Account, lang texts.Language) *Statement {
+	s := &Statement{Language: lang, data: a}
+	title := texts.Say("account.title", "activity", a.ActivityID)
+	if len(a.SKUs) == 1 {
+		title = texts.Say("account.title_sku", "activity", a.ActivityID, "sku", a.SKUs[0].SKUID)
+	}
+	s.Title, s.Footer = s.say(title), s.say(texts.Say("account.footer", "at", stamp(&a.MadeAt)))
+	s.addLead(a)
+	s.addPictures(a.Total)
+	for _, g := range groups {
+		s.addTotal(g, a.Total)
+	}
+	if len(a.SKUs) > 1 {
+		for _, g := range groups {
+			s.addBySKU(g, a)
+		}
+		s.addReasons(a)
+	}
+	s.addDecisions(a)
+	s.addAccepted(a)
+	s.addUnread(a.Unread)
+	s.addVersions(a)
+	s.fillCSV(a)
+	return s
+}
+
+func (s *Statement) addLead(a *account.Account) {
+	u, b := a.Total.Units, a.Total.Buyers
+	sold := texts.Say("account.lead_sold", "sold", s.number(u.Sold), "units", s.number(u.Offered+u.Added-u.Withdrawn))
+	if b.Queued != account.Unknown {
+		sold = texts.Sentences(sold, texts.Say("account.lead_buyers", "queued", s.number(b.Queued), "nothing", s.number(b.Refused+b.Released)))
+	}
+	if b.Waiting > 0 {
+		sold = texts.Sentences(sold, texts.Say("account.lead_waiting", "n", s.number(b.Waiting)))
+	}
+	// One SKU's surplus must not hide another's shortage.
+	var units, buyers account.Count
+	var moving bool
+	for _, sku := range a.SKUs {
+		if n := sku.Units.Unexplained; n != account.Unknown {
+			units, buyers = units+max(n, -n), buyers+max(sku.Buyers.Unexplained, 0)
+		}
+		moving = moving || slices.ContainsFunc(sku.Versions, func(v account.Version) bool { return v.InMotion })
+	}
+	books, mood := texts.Say("account.lead_clear"), "good"
+	switch {
+	case units+buyers > 0:
+		books, mood = texts.Say("account.lead_unexplained", "units", s.number(units), "buyers", s.number(buyers)), "bad"
+	case u.Unexplained == account.Unknown:
+		books, mood = texts.Say("account.lead_unknown"), "warn"
+	case len(a.Unread) > 0:
+		books, mood = texts.Say("account.lead_unread"), "warn"
+	}
+	if moving {
+		books, mood = texts.Sentences(books, texts.Say("account.lead_moving")), "warn"
+	}
+	s.Lead, s.Mood = []string{s.say(sold), s.say(books), s.say(verdictText(a))}, mood
+	if a.Verdict == reconcile.VerdictDrift {
+		s.Mood = "bad"
+	} else if a.Verdict != reconcile.VerdictConsistent && mood == "good" {
+		s.Mood = "warn"
+	}
+}
+
+func verdictText(a *account.Account) texts.Text {
+	switch a.Verdict {
+	case reconcile.VerdictConsistent:
+		return texts.Say("account.lead_consistent")
+	case reconcile.VerdictDrift:
+		return texts.Say("account.lead_drift", "activity", a.ActivityID)
+	case reconcile.VerdictIncomplete:
+		return texts.Say("account.lead_incomplete")
+	default:
+		return texts.Say("account.lead_not_compared")
+	}
+}
+
+// mostReasons bounds the reasons below a total. A shop may put an order's number into each.
+const mostReasons = 10
+
+func (s *Statement) addTotal(g group, total account.Figures) {
+	section := Section{Heading: s.word(g.heading), Half: true, Header: s.words("account.item", g.unit), Numbers: 1}
+	for _, f := range g.figures(total) {
+		if f.extra && f.value == account.Unknown {
+			continue
+		}
+		section.Rows = append(section.Rows, Row{Style: f.style, Cells: []string{s.word(f.label), s.value(f)}})
+		var others account.Count
+		for i, reason := range f.commonestFirst() {
+			if i < mostReasons {
+				section.Rows = append(section.Rows, Row{Style: partRow, Cells: []string{s.say(account.ReasonText(f.outcome, reason)), s.number(f.reasons[reason])}})
+			} else {
+				others += f.reasons[reason]
+			}
+		}
+		if others > 0 {
+			section.Rows = append(section.Rows, Row{Style: partRow, Cells: []string{s.word("account.other_reasons"), s.number(others)}})
+		}
+	}
+	s.Sections = append(s.Sections, section)
+}
+
+func (s *Statement) addBySKU(g group, a *account.Account) {
+	section := Section{Heading: s.say(texts.Say("account.by_sku", "heading", texts.Say(g.heading))), Header: []string{"SKU"}}
+	totals := g.figures(a.Total)
+	shown := func(i int) bool { return !totals[i].extra || totals[i].value != account.Unknown }
+	row := func(style, name string, figures []figure) {
+		cells := []string{name}
+		for i, f := range figures {
+			if shown(i) {
+				cells = append(cells, s.value(f))
+			}
+			if f.style == oddRow && style == "" {
+				style = oddRow
+			}
+		}
+		section.Rows = append(section.Rows, Row{Style: style, Cells: cells})
+	}
+	for i, f := range totals {
+		if shown(i) {
+			section.Header, section.Numbers = append(section.Header, s.word(f.label)), section.Numbers+1
+		}
+	}
+	for _, sku := range a.SKUs {
+		row("", sku.SKUID, g.figures(sku.Figures))
+	}
+	row(sumRow, s.word("account.total"), totals)
+	s.Sections = append(s.Sections, section)
+}
+
+func allFigures(f account.Figures) (all []figure) {
+	for _, g := range groups {
+		all = append(all, g.figures(f)...)
+	}
+	return all
+}
+
+func (s *Statement) addReasons(a *account.Account) {
+	section := Section{Heading: s.word("account.reasons"), Header: append([]string{"SKU"}, s.words("account.outcome", "account.reason", "account.unit_buyers")...), Numbers: 1}
+	for _, sku := range a.SKUs {
+		for _, f := range allFigures(sku.Figures) {
+			for _, reason := range f.commonestFirst() {
+				section.Rows = append(section.Rows, Row{Cells: []string{sku.SKUID, s.word(f.label), s.say(account.ReasonText(f.outcome, reason)), s.number(f.reasons[reason])}})
+			}
+		}
+	}
+	s.addBounded(section)
+}
+
+func (s *Statement) addDecisions(a *account.Account) {
+	section := Section{
+		Heading: s.word("account.decisions"), Numbers: 1,
+		Header: append([]string{"SKU"}, s.words("account.task", "account.decision", "account.actor", "account.reason", "account.last", "account.unit_count")...),
+	}
+	for _, sku := range a.SKUs {
+		for _, d := range sku.Decisions {
+			section.Rows = append(section.Rows, Row{Cells: []string{
+				sku.SKUID, s.say(texts.Kind(d.Kind, texts.About{}).Title), s.say(texts.Label(d.Action)), d.Actor, d.Reason, stamp(&d.Last), s.number(account.Count(d.Count)),
+			}})
+		}
+	}
+	s.addBounded(section)
+}
+
+func (s *Statement) addAccepted(a *account.Account) {
+	section := Section{
+		Heading: s.word("account.accepted"), Numbers: 1,
+		Header: append([]string{"SKU"}, s.words("account.version", "account.difference", "account.actor", "account.reason", "account.unit_count")...),
+	}
+	for _, sku := range a.SKUs {
+		for _, v := range sku.Versions {
+			for _, d := range v.Comparison.Accepted {
+				section.Rows = append(section.Rows, Row{Cells: []string{
+					sku.SKUID, strconv.FormatInt(v.Version, 10), s.say(texts.Kind(d.Check, texts.About{}).Title), d.By, d.Reason, s.number(account.Count(d.Count)),
+				}})
+			}
+		}
+	}
+	s.addBounded(section)
+}
+
+func verdictWord(v reconcile.Verdict) texts.Text {
+	if v == account.NotCompared {
+		return texts.Say("account.not_compared")
+	}
+	return texts.Label(string(v))
+}
+
+func (s *Statement) addVersions(a *account.Account) {
+	section := Section{
+		Heading: s.word("account.versions"),
+		Header:  append([]string{"SKU"}, s.words("account.version", "account.period", "account.counted_from", "account.comparison")...),
+	}
+	var fine []Row
+	for _, sku := range a.SKUs {
+		for _, v := range slices.Backward(sku.Versions) {
+			from := map[account.Source]texts.Text{
+				account.Live:       texts.Say("account.from_live"),
+				account.Stored:     texts.Say("account.from_stored", "at", stamp(&v.CountedAt)),
+				account.OrdersOnly: texts.Say("account.from_orders"),
+			}[v.Source]
+			said := verdictWord(v.Comparison.Verdict)
+			if v.Comparison.At != nil {
+				said = texts.Say("account.compared", "verdict", said, "at", stamp(v.Comparison.At))
+			}
+			for _, check := range slices.Sorted(maps.Keys(v.Comparison.Findings)) {
+				said = texts.Clauses(said, texts.Say("labelled", "label", texts.Kind(check, texts.About{}).Title, "text", v.Comparison.Findings[check]))
+			}
+			row := Row{Cells: []string{sku.SKUID, strconv.FormatInt(v.Version, 10), stamp(&v.StartsAt) + " – " + stamp(&v.EndsAt), s.say(from), s.say(said)}}
+			if v.Comparison.Verdict == reconcile.VerdictDrift || v.Comparison.Verdict == reconcile.VerdictIncomplete {
+				section.Rows = append(section.Rows, Row{Style: oddRow, Cells: row.Cells})
+			} else {
+				fine = append(fine, row)
+			}
+		}
+	}
+	section.Rows = append(section.Rows, fine...)
+	s.addBounded(section)
+}
+
+// fillCSV makes a row for each SKU and one for the total. The columns of the reasons come last, since they vary.
+func (s *Statement) fillCSV(a *account.Account) {
+	totals := allFigures(a.Total)
+	header := slices.Concat(s.words("account.activity"), []string{"SKU"}, s.words("account.comparison"))
+	var reasonColumns []string
+	for _, f := range totals {
+		label := texts.Say(f.label)
+		for _, reason := range f.commonestFirst()[:min(len(f.reasons), mostRows)] {
+			reasonColumns = append(reasonColumns, s.say(texts.Say("labelled", "label", label, "text", account.ReasonText(f.outcome, reason))))
+		}
+		if f.ms {
+			label = texts.Say("account.in_ms", "label", label)
+		}
+		header = append(header, s.say(label))
+	}
+	s.csv = [][]string{append(header, reasonColumns...)}
+	row := func(name string, verdict reconcile.Verdict, figures account.Figures) {
+		cells := []string{markup.TextCell(a.ActivityID), markup.TextCell(name), s.say(verdictWord(verdict))}
+		var reasons []string
+		for i, f := range allFigures(figures) {
+			cells = append(cells, s.bare(f.value))
+			for _, reason := range totals[i].commonestFirst()[:min(len(totals[i].reasons), mostRows)] {
+				reasons = append(reasons, s.bare(f.reasons[reason]))
+			}
+		}
+		s.csv = append(s.csv, append(cells, reasons...))
+	}
+	for _, sku := range a.SKUs {
+		row(sku.SKUID, sku.Verdict, sku.Figures)
+	}
+	row(s.word("account.total_row"), a.Verdict, a.Total)
+}
+
+// bare is a count as a spreadsheet reads it.
+func (s *Statement) bare(n account.Count) string {
+	if n == account.Unknown {
+		return s.number(n)
+	}
+	return strconv.FormatInt(int64(n), 10)
+}

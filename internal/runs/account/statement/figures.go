@@ -1,0 +1,121 @@
+package statement
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"golang.org/x/text/language"
+	"golang.org/x/text/message"
+
+	"github.com/seckill/reconciler/internal/runs/account"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// figure is one number of an account, with the id of its label.
+type figure struct {
+	label string
+	style string
+	value account.Count
+	extra bool // people see it only if it is known
+	ms    bool // it is a time
+	// reasons split a figure of buyers who got nothing.
+	outcome account.Outcome
+	reasons map[string]account.Count
+}
+
+// group is the figures that answer one question.
+type group struct {
+	heading, unit string
+	figures       func(account.Figures) []figure
+}
+
+var groups = []group{
+	{"account.units", "account.unit_units", func(f account.Figures) []figure {
+		u := f.Units
+		return []figure{
+			{label: "account.offered", value: u.Offered},
+			{label: "account.added", value: u.Added},
+			{label: "account.withdrawn", value: u.Withdrawn},
+			{label: "account.to_sell", value: u.Offered + u.Added - u.Withdrawn, style: sumRow},
+			{label: "account.sold", value: u.Sold},
+			{label: "account.paid", value: u.Paid, style: partRow, extra: true},
+			{label: "account.unpaid", value: u.Unpaid, style: partRow, extra: true},
+			{label: "account.held_by_cancelled", value: u.HeldByCancelled},
+			{label: "account.held_for_waiting", value: u.HeldForWaiting},
+			{label: "account.left", value: u.Left},
+			{label: "account.units_unexplained", value: u.Unexplained, style: oddIf(u.Unexplained)},
+		}
+	}},
+	{"account.buyers", "account.unit_buyers", func(f account.Figures) []figure {
+		b := f.Buyers
+		return []figure{
+			{label: "account.queued", value: b.Queued, style: sumRow},
+			{label: "account.ordered", value: b.Ordered},
+			{label: "account.cancelled", value: b.Cancelled},
+			{label: "account.refused", value: b.Refused, outcome: account.Refused, reasons: b.RefusedBy},
+			{label: "account.released", value: b.Released, outcome: account.Released, reasons: b.ReleasedBy},
+			{label: "account.waiting", value: b.Waiting},
+			{label: "account.buyers_unexplained", value: b.Unexplained, style: oddIf(b.Unexplained)},
+			{label: "account.turned_away", value: b.TurnedAway, style: sumRow, extra: true},
+		}
+	}},
+	{"account.waits", "account.unit_time", func(f account.Figures) []figure {
+		w := f.Waits
+		return []figure{
+			{label: "account.median", value: w.MedianMS, ms: true},
+			{label: "account.p99", value: w.P99MS, ms: true},
+			{label: "account.longest", value: w.LongestMS, ms: true},
+			{label: "account.timed", value: w.Orders},
+		}
+	}},
+	{"account.daemon", "account.unit_count", func(f account.Figures) []figure {
+		d := f.Daemon
+		return []figure{
+			{label: "account.resent", value: d.ResentOrdered},
+			{label: "account.units_released", value: d.Released},
+			{label: "account.units_returned", value: d.Returned},
+			{label: "account.sold_again", value: d.SoldAgain},
+			{label: "account.repairs", value: d.Repairs},
+			{label: "account.decided", value: d.Decided},
+		}
+	}},
+}
+
+func oddIf(n account.Count) string {
+	if n != 0 && n != account.Unknown {
+		return oddRow
+	}
+	return ""
+}
+
+// commonestFirst orders the reasons of a figure.
+func (f figure) commonestFirst() []string {
+	return slices.SortedFunc(maps.Keys(f.reasons), func(a, b string) int { return cmp.Or(cmp.Compare(f.reasons[b], f.reasons[a]), cmp.Compare(a, b)) })
+}
+
+var digits = message.NewPrinter(language.English)
+
+// number is a count as people read it.
+func (s *Statement) number(n account.Count) string {
+	if n == account.Unknown {
+		return s.word("account.unknown")
+	}
+	return digits.Sprintf("%d", int64(n))
+}
+
+func (s *Statement) value(f figure) string {
+	if !f.ms || f.value == account.Unknown {
+		return s.number(f.value)
+	}
+	switch d := time.Duration(f.value) * time.Millisecond; {
+	case d < time.Second:
+		return s.say(texts.Say("account.ms", "n", f.value))
+	case d < 2*time.Minute:
+		return s.say(texts.Say("account.seconds", "n", strconv.FormatFloat(d.Seconds(), 'f', 1, 64)))
+	default:
+		return s.say(texts.Say("account.minutes", "n", strconv.FormatFloat(d.Minutes(), 'f', 1, 64)))
+	}
+}

@@ -1,0 +1,88 @@
+package account
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// lastLead is how long before the end of its retention a version's account is stored for the last time.
+const lastLead = 6 * time.Hour
+
+// StoreDue stores the account of each version that has ended with all its reservations decided, and of each whose
+// retention is about to end. It begins no further one after patience, and returns how many it has stored.
+func (r *Reader) StoreDue(ctx context.Context, patience time.Duration) (stored int, _ error) {
+	began := time.Now()
+	ready, err := r.ready(ctx)
+	if err != nil {
+		return 0, err
+	}
+	var failures []error
+	for _, id := range ready {
+		if err := r.store(ctx, id); err != nil {
+			failures = append(failures, fmt.Errorf("the account of %s is not stored: %w", id, err))
+		} else {
+			stored++
+		}
+		if time.Since(began) > patience || ctx.Err() != nil {
+			break
+		}
+	}
+	return stored, errors.Join(failures...)
+}
+
+// ready picks the due versions by their stock. One that Redis does not show waits: other jobs report that.
+func (r *Reader) ready(ctx context.Context) (ready []reservation.VersionID, _ error) {
+	due, err := r.Postgres.AccountsDue(ctx, lastLead)
+	if err != nil || len(due) == 0 {
+		return nil, err
+	}
+	filters, byID := make([]pgstore.ScopeFilter, len(due)), map[reservation.VersionID]pgstore.DueAccount{}
+	for i, d := range due {
+		filters[i].Selection, byID[d.VersionID] = d.Selection(), d
+	}
+	registered, err := r.Postgres.ScopesOfAll(ctx, filters)
+	if err != nil {
+		return nil, err
+	}
+	var versions []*version
+	for _, buckets := range split(registered, reservation.Scope.VersionID) {
+		versions = append(versions, &version{VersionID: buckets[0].Scope.VersionID(), buckets: buckets})
+	}
+	r.lookAt(ctx, versions)
+	for _, v := range versions {
+		// What is left of a damaged version is better than nothing, and worse than its earlier account.
+		if d := byID[v.VersionID]; v.inRedis() && (v.whole() || !d.Stored) && (d.Last || !v.undecided()) {
+			ready = append(ready, v.VersionID)
+		}
+	}
+	return ready, nil
+}
+
+func (r *Reader) store(ctx context.Context, id reservation.VersionID) error {
+	registered, err := r.Postgres.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: id.ActivityID, SKUID: id.SKUID}})
+	if err != nil {
+		return err
+	}
+	s := r.newReading(ctx, registered)
+	s.everyRequest = true
+	v := s.numbered(id.Version)
+	if err := s.read(ctx, []*version{v}); err != nil {
+		return err
+	}
+	if !v.inRedis() {
+		return errors.Join(errors.New("its keys are not in Redis"), v.away)
+	}
+	if err := r.comparer(0).judge(ctx, v); err != nil {
+		return err
+	}
+	released, err := s.released(ctx, v)
+	if err != nil {
+		return err
+	}
+	return r.Postgres.StoreAccount(ctx, id, v.counted, v.counted.Buyers.Waiting == 0, released)
+}
