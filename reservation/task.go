@@ -66,6 +66,9 @@ const (
 // CauseDiscovered is that of a [TaskUnregisteredScope] for a sale that has orders in this database.
 const CauseDiscovered = "discovered"
 
+// CauseSoldOut is that of a task cancelled_order_holds_stock: with returns off, such units are missed in a sold-out sale.
+const CauseSoldOut = "sold_out"
+
 // Task asks a person to look at a reservation.
 type Task struct {
 	Kind  string

@@ -17,7 +17,7 @@ import (
 var acceptable = []string{
 	reconcile.CheckOrderScopeMismatch, reconcile.CheckOrderCreatedWithoutOrder, reconcile.CheckOrderMissing, reconcile.CheckOrderAfterFence,
 	reconcile.CheckDuplicateOrder, reconcile.CheckRequestResultMismatch, reconcile.CheckUserMarkerMismatch,
-	reconcile.CheckSoldMismatch, reconcile.CheckOversold, reconcile.CheckTimesChanged,
+	reconcile.CheckSoldMismatch, reconcile.CheckOversold, reconcile.CheckTimesChanged, reconcile.CheckCancelledHoldsStock,
 }
 
 // acceptableOnceClosed are the kinds whose repair needs a bucket that is not closed. While the bucket can sell, they
@@ -67,6 +67,9 @@ func (a *Approver) findings(ctx context.Context, t pgstore.Task, scope reservati
 
 // differences lists what there is to accept behind a task now.
 func (a *Approver) differences(ctx context.Context, t pgstore.Task, scope reservation.Scope) ([]reconcile.Acceptance, error) {
+	if t.Kind == reconcile.CheckCancelledHoldsStock {
+		return a.unsoldUnits(ctx, scope)
+	}
 	if !mayAccept(t, false) {
 		registered, err := a.Postgres.Scope(ctx, scope)
 		if err != nil {

@@ -59,12 +59,13 @@ func (a *Approver) applyAll(ctx context.Context, report *Report, by Act) error {
 			return err
 		}
 	}
-	members := slices.DeleteFunc(slices.Clone(report.Plan.Proposals), isRecount)
-	for page := range slices.Chunk(members, applyPage) {
-		results, err := a.applyPage(ctx, report.Plan, page, by)
-		report.Results = append(report.Results, results...)
-		if err != nil {
-			return err
+	for _, plan := range report.Plan.byScope() {
+		for page := range slices.Chunk(slices.DeleteFunc(slices.Clone(plan.Proposals), isRecount), applyPage) {
+			results, err := a.applyPage(ctx, plan, page, by)
+			report.Results = append(report.Results, results...)
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil

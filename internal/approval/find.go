@@ -22,6 +22,10 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 		return plan, err
 	}
 	var err error
+	if t.Gathered() {
+		err = a.proposeGathered(ctx, &plan)
+		return plan, err
+	}
 	if plan.Scope, err = reservation.ParseTag(t.Scope); err != nil {
 		return plan, fmt.Errorf("task %d: %w", t.ID, err)
 	}

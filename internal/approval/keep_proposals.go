@@ -53,9 +53,12 @@ func (a *Approver) Recall(ctx context.Context, plan Plan) (Plan, error) {
 			return plan, fmt.Errorf("read the proposal for %s: %w", p.ID, err)
 		}
 		p.Does = p.text()
-		if i := slices.IndexFunc(plan.Proposals, func(q Proposal) bool { return q.ID == p.ID }); i < 0 {
+		switch i := slices.IndexFunc(plan.Proposals, func(q Proposal) bool { return q.ID == p.ID }); {
+		case i < 0 && plan.Task.Gathered(): // only the search knows its scope
+		case i < 0:
 			plan.Proposals = append(plan.Proposals, p)
-		} else if p.Action != Accept || p.Expected != plan.Proposals[i].Expected { // the fresh one also describes the difference
+		case p.Action != Accept || p.Expected != plan.Proposals[i].Expected: // the fresh one also describes the difference
+			p.Scope = plan.Proposals[i].Scope
 			plan.Proposals[i] = p
 		}
 	}

@@ -255,3 +255,19 @@ func TestInspectWithoutASource(t *testing.T) {
 		t.Errorf("without anything: %+v, %v", f, err)
 	}
 }
+
+func TestStatusSaysWhatItCouldNotSearchAndWhatAwaitsItsFirstFencing(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	i := s.inspector(nil)
+	s.redis.HSet(t.Context(), s.scope.StockKey(), "released_total", 1) // as in a sale that ran before it was imported
+	status, err := i.Status(t.Context(), 100)
+	if err != nil || len(status.Incomplete) > 0 || !slices.Equal(status.NeverFenced, []reservation.Scope{s.scope}) {
+		t.Errorf("%v, %v; these await their first fencing: %v", err, status.Incomplete, status.NeverFenced)
+	}
+	s.exec(`ALTER VIEW seckill.order_evidence RENAME TO elsewhere`)
+	status, err = i.Status(t.Context(), 100)
+	if err != nil || !strings.Contains(strings.Join(status.Incomplete, "\n"), "sales that are not registered") {
+		t.Errorf("%v, %v; want the failed search", err, status.Incomplete)
+	}
+}

@@ -63,9 +63,10 @@ func (r *Runner) toRecheck(ctx context.Context, q Request) (scopes []reservation
 }
 
 // workersOnly reports whether only another job can see the task's cause: a script refused a hash that looks
-// right, or a sale was found by its orders.
+// right, a sale was found by its orders, or one is sold out.
 func workersOnly(t pgstore.Task) bool {
-	return t.Cause == reservation.CauseDiscovered || t.Kind == reservation.TaskMalformed && (t.Cause == "wrong_data" || t.Cause == "id_conflict")
+	return t.Cause == reservation.CauseDiscovered || t.Cause == reservation.CauseSoldOut ||
+		t.Kind == reservation.TaskMalformed && (t.Cause == "wrong_data" || t.Cause == "id_conflict")
 }
 
 // escalated returns the report's tasks. A deficit becomes one only after it was retried for EscalateAfter.

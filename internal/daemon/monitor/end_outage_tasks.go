@@ -71,12 +71,16 @@ func (s *Progress) track(worked []reservation.Scope) {
 	s.scopes = scopes
 }
 
-// keptUp reports whether scanner and fencer have handled all that was due in a scope for at least d.
+// keptUp reports whether scanner and fencer have handled all that was due in a scope for at least d. The zero
+// scope stands for whichever they have worked on.
 func (s *Progress) keptUp(scope reservation.Scope, d time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !slices.ContainsFunc([]time.Time{s.scopes[scope], s.since[pass.JobScanner], s.since[pass.JobFencer]},
-		func(since time.Time) bool { return since.IsZero() || time.Since(since) < d })
+	times := []time.Time{s.since[pass.JobScanner], s.since[pass.JobFencer]}
+	if scope != (reservation.Scope{}) {
+		times = append(times, s.scopes[scope])
+	}
+	return !slices.ContainsFunc(times, func(since time.Time) bool { return since.IsZero() || time.Since(since) < d })
 }
 
 // resolveOutages resolves the tasks of outages that are over. A task names only a sample, so this goes by
@@ -97,7 +101,7 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 		if t.Kind == reservation.TaskSendRefused && !reservation.Unbuildable(t.Cause) {
 			continue // the broker's refusals are forgotten from time to time, so silence proves nothing
 		}
-		if scope, err := reservation.ParseTag(t.Scope); err != nil || time.Since(t.LastSeenAt) < quiet || !m.Progress.keptUp(scope, quiet) {
+		if scope, err := reservation.ParseTag(t.Scope); err != nil && !t.Gathered() || time.Since(t.LastSeenAt) < quiet || !m.Progress.keptUp(scope, quiet) {
 			continue
 		}
 		err := m.stores.Postgres.ResolveTask(ctx, t.ID, "reconciler", reason)

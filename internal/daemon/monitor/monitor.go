@@ -41,6 +41,8 @@ type Monitor struct {
 	down   map[string]bool                 // by server
 	began  time.Time
 	looked time.Time // the last search for old reports
+
+	unsoldRest time.Time // until then, sold-out sales are not searched for cancelled orders
 }
 
 // Open opens the probe's connections.

@@ -34,7 +34,7 @@ func (m *Monitor) sampleScopes(ctx context.Context, scopes *stores.Scopes) error
 			live = append(live, r.Scope)
 		}
 	}
-	return m.measure(ctx, live)
+	return errors.Join(m.measure(ctx, live), m.tellOfUnsold(ctx, registered, snapshots))
 }
 
 // over reports whether a scope's retention has passed. If its node does not tell the time, ours counts.

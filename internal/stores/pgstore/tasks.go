@@ -138,12 +138,12 @@ type TaskAge struct {
 
 // CallsSomebody is false for a task that is only listed. It agrees with the condition callsSomebody.
 func (t Task) CallsSomebody() bool {
-	return t.Cause != reservation.CauseDiscovered || len(t.Sample) > 0
+	return t.Cause != reservation.CauseSoldOut && (t.Cause != reservation.CauseDiscovered || len(t.Sample) > 0)
 }
 
 // callsSomebody leaves out the tasks that merely name a sale of the shop's own tool: a shop may register only some of
-// its sales. If an import was tried, the sample says why it failed.
-const callsSomebody = `NOT (cause = '` + reservation.CauseDiscovered + `' AND cardinality(sample) = 0)`
+// its sales. If an import was tried, the sample says why it failed. A shop may also leave its cancelled orders unsold.
+const callsSomebody = `NOT (cause = '` + reservation.CauseDiscovered + `' AND cardinality(sample) = 0 OR cause = '` + reservation.CauseSoldOut + `')`
 
 // TaskAges counts the unresolved tasks by kind, with the age of the oldest that calls somebody, by the server's clock.
 func (s *Store) TaskAges(ctx context.Context) ([]TaskAge, error) {

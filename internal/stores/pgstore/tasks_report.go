@@ -33,6 +33,10 @@ type taskRow struct {
 }
 
 func reportTasks(ctx context.Context, tx pgx.Tx, reports []reservation.TaskReport) error {
+	reports, err := gatherReports(ctx, tx, reports)
+	if err != nil {
+		return err
+	}
 	rows, err := encodeJSON(mergeReports(reports))
 	if err != nil {
 		return fmt.Errorf("encode the reports: %w", err)

@@ -490,6 +490,9 @@ due:
 grace:
   en: the order has not been cancelled for `returns.grace` yet
   zh: 订单取消尚未满 `returns.grace`
+sold_out:
+  en: the sale is open and sold out
+  zh: 秒杀仍在进行，但已售罄
 status_lags:
   en: Redis does not show the order yet
   zh: Redis 中尚未标记为已成单

@@ -1257,3 +1257,21 @@ cancelled_order_holds_stock:
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。
+
+cancelled_order_holds_stock/sold_out:
+  title:
+    en: The sale is sold out, although cancelled orders hold some of its units
+    zh: 秒杀已售罄，但有库存仍被已取消的订单占用
+  means:
+    en: Buyers are told "sold out" while these units stay unsold, because `returns.enabled` is off. Nobody is called for this.
+    zh: 由于未开启 `returns.enabled`，这些库存卖不出去，用户却看到“已售罄”。此任务不会发出通知。
+  steps:
+    - en: >-
+        To sell these units again, set `returns.enabled: true` and restart the daemon. To leave them unsold, run
+        `reconciler task approve {task} --action accept --reason "why"`. Both need mode `act`.
+      zh: >-
+        要重新售卖这些库存，请设置 `returns.enabled: true` 并重启守护进程；不打算再卖，则执行
+        `reconciler task approve {task} --action accept --reason "理由"`。两者都需要 `act` 模式。
+  wait:
+    en: Waiting is safe. The task ends with the sale, and these units then stay unsold.
+    zh: 可以等。秒杀结束时任务自动关闭，这部分库存不再售出。

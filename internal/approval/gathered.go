@@ -1,0 +1,93 @@
+package approval
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// proposeGathered fills the plan of a task that stands for several scopes. The plan then has no scope, and each
+// proposal its own.
+func (a *Approver) proposeGathered(ctx context.Context, plan *Plan) error {
+	live, err := a.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	if err != nil {
+		return err
+	}
+	if len(plan.Selection.Reservations) > 0 {
+		return a.proposeWherever(ctx, plan, pgstore.ScopesOf(live))
+	}
+	defer func() { plan.Scope = reservation.Scope{} }()
+	undecided := a.Redis.WithMembers(ctx, reservation.ReservationExpiry, pgstore.ScopesOf(live))
+	for _, r := range live {
+		switch failure, has := undecided[r.Scope]; {
+		case !has:
+		case failure != nil, r.Hold != nil: // the other scopes need not wait for it, but the task stays open
+			plan.Unclear++
+		default:
+			plan.Scope = r.Scope
+			if err := a.find(ctx, plan); errors.Is(err, errEnough) {
+				return nil
+			} else if err != nil {
+				return fmt.Errorf("find the reservations behind task %d in %s: %w", plan.Task.ID, r.Scope, err)
+			}
+		}
+	}
+	return nil
+}
+
+// proposeWherever proposes for the named reservations, each in the scope that has its hash.
+func (a *Approver) proposeWherever(ctx context.Context, plan *Plan, scopes []reservation.Scope) error {
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(plan.Selection.Reservations))) {
+		if err := reservation.ValidateID(id); err != nil {
+			return fmt.Errorf("the reservation: %w", err)
+		}
+		scope, err := a.scopeWith(ctx, id, scopes)
+		if err != nil {
+			return err
+		}
+		proposals, err := a.proposeFor(ctx, plan.Task, scope, []string{id})
+		if err != nil {
+			return err
+		}
+		plan.Proposals = append(plan.Proposals, proposals...)
+	}
+	return nil
+}
+
+func (a *Approver) scopeWith(ctx context.Context, id string, scopes []reservation.Scope) (reservation.Scope, error) {
+	refs := make([]reservation.Ref, len(scopes))
+	for i, scope := range scopes {
+		refs[i] = reservation.Ref{Scope: scope, ID: id}
+	}
+	missing := pgstore.ErrNotFound
+	for i, reply := range a.Redis.Held(ctx, refs) {
+		if reply.There {
+			return scopes[i], nil
+		}
+		if reply.Err != nil {
+			missing = reply.Err
+		}
+	}
+	return reservation.Scope{}, fmt.Errorf("look for reservation %s in the live sales: %w", id, missing)
+}
+
+// byScope returns the plan itself, or for a gathered task one plan for each scope.
+func (p Plan) byScope() (plans []Plan) {
+	if !p.Task.Gathered() {
+		return []Plan{p}
+	}
+	places := map[reservation.Scope]int{}
+	for _, proposal := range p.Proposals {
+		i, known := places[proposal.Scope]
+		if !known {
+			i, places[proposal.Scope] = len(plans), len(plans)
+			plans = append(plans, Plan{Task: p.Task, Selection: p.Selection, Scope: proposal.Scope})
+		}
+		plans[i].Proposals = append(plans[i].Proposals, proposal)
+	}
+	return plans
+}

@@ -1,0 +1,112 @@
+package daemon_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// approves shows a task and then approves what was shown, as a person does.
+func (s *sale) approves(d *daemon.Daemon, task pgstore.Task, sel approval.Selection) approval.Report {
+	s.t.Helper()
+	ctx, approver := s.t.Context(), d.Approver()
+	approver.Postgres = s.operator()
+	plan, err := approver.Propose(ctx, task, sel)
+	if err == nil {
+		err = approver.Keep(ctx, plan)
+	}
+	if err == nil {
+		plan, err = approver.Recall(ctx, plan)
+	}
+	var report approval.Report
+	if err == nil {
+		report, err = approver.Apply(ctx, plan, approval.Act{Actor: "ann", Reason: "test"})
+	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return report
+}
+
+func TestOneTaskForAllStuckScopesCanBeApproved(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
+		c.RocketMQ.ConsumerGroup, c.Fencer.EscalateAfter = c.RocketMQ.ConsumerGroup+"-mistyped", time.Millisecond
+	})
+	other, third := s.beside(10), s.beside(10)
+	a, b, c := s.expired("ENQUEUED"), other.expired("ENQUEUED"), third.expired("ENQUEUED")
+	waiting := other.reserveAnd(time.Hour, other.walking([]reservation.Status{reservation.StatusEnqueued})...)
+	d := s.open()
+	var tasks []pgstore.Task
+	s.passesUntil(d, func(daemon.Verdict) error {
+		if tasks = s.tasksOf(reservation.TaskEvidenceStuck); len(tasks) != 1 || !tasks[0].Gathered() || tasks[0].Count != 3 {
+			return fmt.Errorf("tasks %+v, want one for three reservations", tasks)
+		}
+		return nil
+	})
+	if report := s.approves(d, tasks[0], approval.Selection{Reservations: []string{b}}); report.Resolved || s.fences() != 1 {
+		t.Errorf("%d fences after the approval of one reservation: %+v", s.fences(), report)
+	}
+	if report := s.approves(d, tasks[0], approval.Selection{Many: true, Max: 1}); report.Resolved || s.fences() != 2 {
+		t.Errorf("%d fences after the approval of one more: %+v", s.fences(), report)
+	}
+	if report := s.approves(d, tasks[0], approval.Selection{Many: true, Max: 10}); !report.Resolved {
+		t.Errorf("the task stays open: %+v", report)
+	}
+	s.holdsPromises([]string{a})
+	other.holdsPromises([]string{b, waiting})
+	third.holdsPromises([]string{c})
+	if err := other.is(reservation.StatusEnqueued, waiting); err != nil || s.fences() != 3 {
+		t.Errorf("%v, %d fences", err, s.fences())
+	}
+}
+
+func TestCancelledOrdersAreAWarningOnlyInASoldOutSale(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t)).beside(3)
+	buy := func() string {
+		id := s.reserve(time.Hour)
+		s.mustOrder(id)
+		s.walk(id, reservation.StatusEnqueued, reservation.StatusOrderCreated)
+		return id
+	}
+	cancel := func(id string) { s.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE reservation_id = $1`, id) }
+	warns := func(units int64) []pgstore.Task {
+		t.Helper()
+		if _, err := s.open().Step(t.Context(), daemon.JobProbe); err != nil { // a new daemon, which does not rest
+			t.Fatal(err)
+		}
+		if got := s.tasks()[reconcile.CheckCancelledHoldsStock]; got != units {
+			t.Fatalf("a task for %d units, want %d", got, units)
+		}
+		return s.tasksOf(reconcile.CheckCancelledHoldsStock)
+	}
+	cancel(buy())
+	second := buy()
+	warns(0)
+	buy()
+	task, d := warns(1)[0], s.open()
+	if calling, err := d.Postgres.UnresolvedIDs(t.Context(), 10); err != nil || len(calling) > 0 || task.CallsSomebody() {
+		t.Errorf("somebody is called for %v, %v", calling, err)
+	}
+	if report := s.approves(d, task, approval.Selection{Action: approval.Accept}); !report.Resolved {
+		t.Errorf("the task stays open: %+v", report)
+	}
+	warns(0)
+	cancel(second)
+	warns(2)
+	s.config.Returns.Enabled = true
+	warns(0)
+	s.config.Returns.Enabled = false
+	warns(2)
+	s.exec(`UPDATE seckill.scope SET starts_at = now() - interval '2 minutes', ends_at = now() - interval '1 minute'`)
+	warns(0)
+}

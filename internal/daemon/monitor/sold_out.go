@@ -1,0 +1,89 @@
+package monitor
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// tellOfUnsold keeps a task open for each open sale that is sold out although cancelled orders hold some of its units.
+// With returns on there is none, since those units come back.
+func (m *Monitor) tellOfUnsold(ctx context.Context, registered []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) error {
+	const kind = reconcile.CheckCancelledHoldsStock
+	store := m.stores.Postgres
+	var reports []reservation.TaskReport
+	if !m.cfg.Returns.Enabled {
+		began := time.Now()
+		if began.Before(m.unsoldRest) || slices.ContainsFunc(snapshots, redisstore.Snapshot.Unreachable) {
+			return nil // nothing new is known, so the tasks stay as they are
+		}
+		defer func() { m.unsoldRest = began.Add(30 * time.Since(began)) }() // a warning that calls nobody must cost little
+		var err error
+		if reports, err = m.unsold(ctx, soldOut(registered, snapshots)); err != nil {
+			return err
+		}
+	}
+	if err := store.ReportTasks(ctx, reports); err != nil {
+		return err
+	}
+	open, err := store.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{kind}})
+	if err != nil {
+		return err
+	}
+	var over []int64
+	var latest time.Time
+	for _, t := range open {
+		if !slices.ContainsFunc(reports, func(r reservation.TaskReport) bool { return r.Scope == t.Scope }) {
+			over = append(over, t.ID)
+			latest = slices.MaxFunc([]time.Time{latest, t.LastSeenAt}, time.Time.Compare)
+		}
+	}
+	_, err = store.ResolveOver(ctx, over, latest.Add(time.Millisecond), "reconciler", "over: no cancelled order keeps a buyer from this sale any more")
+	return err
+}
+
+// unsold returns the reports for the versions whose number of unsold units no person has accepted.
+func (m *Monitor) unsold(ctx context.Context, soldOut map[reservation.VersionID]int64) (reports []reservation.TaskReport, _ error) {
+	const kind = reconcile.CheckCancelledHoldsStock
+	if len(soldOut) == 0 {
+		return nil, nil
+	}
+	units, err := returns.Unsold(ctx, m.stores.Redis, m.stores.Postgres, soldOut)
+	if err != nil || len(units) == 0 {
+		return nil, err
+	}
+	accepted, err := m.stores.Postgres.Acceptances(ctx, kind)
+	for _, a := range accepted {
+		if v := a.Scope.VersionID(); a.Facts == strconv.Itoa(units[v]) {
+			delete(units, v)
+		}
+	}
+	for v, n := range units {
+		reports = append(reports, reservation.TaskReport{Kind: kind, Scope: v.Scope(0).Tag(), Cause: reservation.CauseSoldOut, Count: n})
+	}
+	return reports, err
+}
+
+// soldOut returns the versions that are on sale and have no unit in any bucket, with the number of their buckets.
+func soldOut(registered []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) map[reservation.VersionID]int64 {
+	empty, all := map[reservation.VersionID]int64{}, map[reservation.VersionID]int64{}
+	for i, r := range registered {
+		s, v := snapshots[i], r.Scope.VersionID()
+		open := s.Err == nil && s.State == lua.StateActive && r.State != reservation.ScopeClosed && s.TimeMS < r.EndsAt.UnixMilli()
+		if !open || s.Available != 0 {
+			continue
+		}
+		if empty[v]++; empty[v] == r.Buckets {
+			all[v] = r.Buckets
+		}
+	}
+	return all
+}

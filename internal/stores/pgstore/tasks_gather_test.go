@@ -1,0 +1,58 @@
+package pgstore_test
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestOneOutageIsOneTask(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	report := func(kind, cause string, scopes ...string) {
+		var reports []reservation.TaskReport
+		for _, scope := range scopes {
+			reports = append(reports, reservation.TaskReport{Kind: kind, Scope: scope, Cause: cause, Count: 2})
+		}
+		if err := db.store.ReportTasks(t.Context(), reports); err != nil {
+			t.Error(err)
+		}
+	}
+	open := func(want ...string) (tasks []pgstore.Task) {
+		t.Helper()
+		tasks, err := db.store.Tasks(t.Context(), pgstore.TaskFilter{States: pgstore.Unresolved})
+		var got []string
+		for _, task := range tasks {
+			got = append(got, fmt.Sprintf("%s %s [%s] %d", task.Kind, task.Cause, task.Scope, task.Count))
+		}
+		if diff := cmp.Diff(want, slices.Sorted(slices.Values(got))); diff != "" || err != nil {
+			t.Fatalf("%v (-want +got):\n%s", err, diff)
+		}
+		return tasks
+	}
+	report("send_blocked", "no_route", "a")
+	report("send_blocked", "no_route", "a")
+	first := open("send_blocked no_route [a] 2")[0]
+	report("send_blocked", "no_route", "b")
+	report("send_blocked", "no_route", "a", "b", "c")
+	report("send_blocked", "no_route", "a")
+	if now := open("send_blocked no_route [] 6")[0]; now.ID != first.ID || !now.Gathered() {
+		t.Errorf("%+v is not task %d, so it would be announced again", now, first.ID)
+	}
+
+	var workers sync.WaitGroup
+	for i := range 8 {
+		workers.Go(func() { report("evidence_stuck", "broker_missing", fmt.Sprint(i)) })
+	}
+	workers.Wait()
+	report("evidence_stuck", "message_pending", "a")
+	report("dead_letter", "dead_letter", "a", "b")
+	open("dead_letter dead_letter [a] 2", "dead_letter dead_letter [b] 2", "evidence_stuck broker_missing [] 2",
+		"evidence_stuck message_pending [a] 2", "send_blocked no_route [] 6")
+}

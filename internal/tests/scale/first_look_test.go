@@ -1,0 +1,50 @@
+package scale_test
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestTheFirstLookSharesItsRoundTrips(t *testing.T) {
+	s := newShop(t)
+	const n = 300
+	scopes := s.create(n, 1)
+	stack, c := stacktest.Shared(t), config.Default()
+	c.Mode, c.Redis.Addrs, c.Postgres.URL = config.ModeAct, []string{stack.Redis().Addr()}, s.url
+	c.RocketMQ.NameServers, c.Fencer.FirstLook = []string{stack.NameServer().Addr()}, time.Nanosecond
+	c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup = stacktest.Topic(t, stack, 1)
+	saletest.Patient(&c)
+	d, err := daemon.Open(t.Context(), daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
+	s.must(err)
+	t.Cleanup(func() { d.Close(context.WithoutCancel(t.Context())) })
+	d.RedisClients().Reading.AddHook(&s.trips)
+	d.RedisClients().Mutating.AddHook(&s.trips)
+	look := func(ordered int) func() {
+		return func() {
+			before := d.Postgres.Pool().Stat().AcquireCount()
+			done, err := d.Step(t.Context(), daemon.JobFirstLook)
+			s.trips.Add(d.Postgres.Pool().Stat().AcquireCount() - before)
+			if err != nil || done[pass.DoneOrderCreated] != ordered {
+				t.Fatalf("%v, %v; want %d orders", done, err, ordered)
+			}
+		}
+	}
+	s.wantEach("first look at idle scopes", n, 0.05, look(0))
+	s.reserve(scopes, "waits", 1, reservation.StatusEnqueued)
+	var skus, ids []string
+	for _, scope := range scopes {
+		skus, ids = append(skus, scope.SKUID), append(ids, "waits-"+scope.SKUID+"-0")
+	}
+	s.order(skus, ids, "PAID")
+	s.wantEach("first look with an order in each scope", n, 1, look(n))
+}
