@@ -15,6 +15,7 @@ import (
 
 const (
 	warnInterval  = 10 * time.Minute // for a receiver that keeps failing
+	longestRest   = 15 * time.Second // between two looks
 	shortestRetry = 2 * time.Second
 	longestRetry  = time.Minute
 	// longestRetryAfter bounds the wait that a receiver may ask for.
@@ -67,7 +68,7 @@ func (c *Caller) Run(ctx context.Context) {
 	}
 	w := watch{records: map[string]*record{}}
 	repeat(ctx, c.o.Config.Notify.Every, func() {
-		onDuty := c.o.OnDuty()
+		began, onDuty := time.Now(), c.o.OnDuty()
 		if !onDuty && len(w.now.troubles) == 0 {
 			clear(w.records)
 		} else if r := c.read(ctx); ctx.Err() == nil { // a stop is no outage
@@ -78,6 +79,9 @@ func (c *Caller) Run(ctx context.Context) {
 			case wake <- struct{}{}:
 			default:
 			}
+		}
+		if w.calm() { // with thousands of sales a look is slow, and should take a tenth of the time
+			sleep(ctx, min(9*time.Since(began), longestRest)-c.o.Config.Notify.Every)
 		}
 	})
 }

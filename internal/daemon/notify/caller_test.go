@@ -158,3 +158,26 @@ func TestAFloodOfHaltsKeepsEachServicesRate(t *testing.T) {
 		}
 	})
 }
+
+func TestCostlyLooksAreRareUntilOneFindsATrouble(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		caller := NewCaller(CallerOptions{Config: calling("http://chat.invalid"), OnDuty: always, Log: slog.New(slog.DiscardHandler), Answered: func(string, string) {}})
+		for _, ch := range caller.channels {
+			ch.client.Transport = newServices()
+		}
+		began, looks := time.Now(), map[string]int{}
+		caller.read = func(context.Context) reading {
+			letters := strings.Repeat("b", int(time.Since(began)/(10*time.Minute)))
+			looks[letters]++
+			time.Sleep(time.Second)
+			return readingOf(letters)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
+		defer cancel()
+		caller.Run(ctx)
+		if looks[""] != 60 || looks["b"] != 100 {
+			t.Errorf("looks in ten good and ten bad minutes: %v", looks)
+		}
+	})
+}

@@ -86,6 +86,11 @@ func (w *watch) look(r reading, onDuty bool) situation {
 	return w.now
 }
 
+// calm reports whether no trouble counts, or is about to.
+func (w *watch) calm() bool {
+	return !slices.ContainsFunc(slices.Collect(maps.Values(w.records)), func(r *record) bool { return r.seen > 0 })
+}
+
 // miss ages the troubles that a reading lacks, and reports whether one has ended.
 func (w *watch) miss(r reading, found map[string]inspect.Trouble) (ended bool) {
 	for key, known := range w.records {
