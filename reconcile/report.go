@@ -51,6 +51,9 @@ type Report struct {
 	// did not fit.
 	Accepted        []Accepted `json:"accepted,omitempty"`
 	AcceptedOmitted int        `json:"accepted_omitted,omitempty"`
+	// Waiting groups undecided reservations, if the caller has looked at them. WaitingUnread says why there may be more.
+	Waiting       []Waiting `json:"waiting,omitempty"`
+	WaitingUnread string    `json:"waiting_unread,omitempty"`
 
 	resumable  bool           // it was stopped and left a checkpoint
 	resumed    bool           // it continued another one

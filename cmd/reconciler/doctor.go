@@ -45,15 +45,19 @@ Exit status: 0 nothing is broken, 1 something is, 3 something could not be read.
 		if err := printExamination(out, report, all); err != nil {
 			return err
 		}
-		switch {
-		case report.Unread > 0:
-			return &verdict{exitIncomplete, fmt.Errorf("%d things could not be read", report.Unread)}
-		case report.Summary[doctor.Broken] > 0:
-			return &verdict{exitFailed, fmt.Errorf("%d things are broken", report.Summary[doctor.Broken])}
-		}
-		return nil
+		return examinationVerdict(report)
 	}
 	return cmd
+}
+
+func examinationVerdict(report doctor.Report) error {
+	switch {
+	case report.Unread > 0:
+		return &verdict{exitIncomplete, fmt.Errorf("%d things could not be read", report.Unread)}
+	case report.Summary[doctor.Broken] > 0:
+		return &verdict{exitFailed, fmt.Errorf("%d things are broken", report.Summary[doctor.Broken])}
+	}
+	return nil
 }
 
 // printExamination writes the rows. The table leaves out plain ok rows unless all is set.

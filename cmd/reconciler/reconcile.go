@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/returns"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/sales"
@@ -44,7 +45,8 @@ that reserved units match reservations and orders. In scopes with drift, or in a
 --deep, it compares orders, reservations and claims one by one to find the cause.
 
 A difference counts only if it is still there after reconcile.settle. A scope whose
-numbers changed meanwhile is marked as in motion, which is not a fault.
+numbers changed meanwhile is marked as in motion, which is not a fault. Overdue
+reservations are listed too. They contradict nothing, so they leave the exit status as it is.
 
 Nothing is changed without --repair, which makes the repairs that are provably safe. It
 asks on a terminal; elsewhere it needs --yes. The report shows the state after the repairs.
@@ -166,6 +168,7 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 	}
 	runner.Reconciler = runs.Reconciler(stocks, orders)
 	runner.Sales = &sales.Discovery{Manager: &sales.Manager{Redis: stocks, Registry: orders}, Policy: c.Scopes.Discover}
+	runner.Overdue = inspect.Waits{Redis: stocks, Orders: orders, Config: c}.AddOverdue
 	outcome, err := runner.Run(ctx, runs.Request{
 		Options: o, Resume: given.resume, Wait: given.wait, LockRepairs: true, NoStore: given.noStore,
 		Tasks: given.repair, Actor: given.actor, EscalateAfter: c.Fencer.EscalateAfter,

@@ -46,6 +46,8 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 	settingFlag(root.PersistentFlags(), "log.format", "log-format", "log lines as `text|json`")
 
 	root.AddCommand(
+		newCheck(a),
+		newAdopt(a),
 		newRun(a),
 		newStatus(a),
 		newMode(a),

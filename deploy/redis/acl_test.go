@@ -207,7 +207,7 @@ var forbidden = [][]any{
 func (s *shop) mayNot(role string, more ...[]any) {
 	s.t.Helper()
 	c := s.as(role)
-	if role != "seckill-daemon" {
+	if role != "seckill-daemon" && role != "seckill-reader" {
 		more = append(more, []any{"scan", "0"})
 	}
 	for _, args := range append(append([][]any{}, forbidden...), more...) {
@@ -322,7 +322,8 @@ func TestReaderRole(t *testing.T) {
 		}
 		s.mayNot("seckill-reader",
 			[]any{"hset", s.scope.StockKey(), "available", "1"}, []any{"set", s.scope.SoldOutKey(), "1"}, []any{"del", s.scope.StockKey()},
-			[]any{"eval", "return 1", "0"}, []any{"publish", s.scope.EventsChannel(), "available"}, []any{"pexpireat", s.scope.StockKey(), "1"})
+			[]any{"eval", "return 1", "0"}, []any{"evalsha", strings.Repeat("0", 40), "0"},
+			[]any{"publish", s.scope.EventsChannel(), "available"}, []any{"pexpireat", s.scope.StockKey(), "1"})
 	})
 }
 

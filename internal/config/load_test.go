@@ -359,7 +359,7 @@ func FuzzMaskConnection(f *testing.F) {
 	f.Add("hunter2", false)
 	f.Add("a b'c\\", true)
 	f.Fuzz(func(t *testing.T, password string, keyword bool) {
-		around := "postgres://u:@db:5432/s host=db user=u password=''" + masked
+		around := "postgres://u:@db:5432/s host=db user=u password=''" + Masked
 		if len(password) < 4 || strings.Contains(around, password) {
 			t.Skip()
 		}

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-const masked = "********"
+// Masked stands for a secret in a [Setting].
+const Masked = "********"
 
 // Setting is one setting as it is shown to people. It holds no secret.
 type Setting struct {
@@ -54,7 +55,7 @@ func (s secrecy) mask(value string) string {
 	case s == public || value == "":
 		return value
 	case s == secretText:
-		return masked
+		return Masked
 	case s == secretAddress:
 		return maskAddress(value)
 	default:
@@ -69,23 +70,23 @@ func maskConnection(text string) string {
 		return maskURL(text)
 	}
 	if !strings.Contains(text, "=") {
-		return masked
+		return Masked
 	}
-	return passwordWord.ReplaceAllString(text, "${1}"+masked)
+	return passwordWord.ReplaceAllString(text, "${1}"+Masked)
 }
 
 // maskAddress hides the whole login and query, since a token may stand in the place of a user or under any name.
 func maskAddress(text string) string {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Fragment != "" || strings.Contains(u.Path+u.RawQuery, "@") {
-		return masked
+		return Masked
 	}
 	shown := u.Host + u.EscapedPath()
 	if u.User != nil {
-		shown = masked + "@" + shown
+		shown = Masked + "@" + shown
 	}
 	if u.RawQuery != "" {
-		shown += "?" + masked
+		shown += "?" + Masked
 	}
 	return u.Scheme + "://" + shown
 }
@@ -93,19 +94,19 @@ func maskAddress(text string) string {
 func maskURL(text string) string {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" {
-		return masked
+		return Masked
 	}
 	if u.Fragment != "" || strings.Contains(u.Path+u.RawQuery, "@") {
-		return masked // an unescaped /, ? or # in the password makes its rest look like another part
+		return Masked // an unescaped /, ? or # in the password makes its rest look like another part
 	}
 	query := u.Query()
 	for name := range query {
 		if strings.Contains(strings.ToLower(name), "password") {
-			query.Set(name, masked)
+			query.Set(name, Masked)
 		}
 	}
 	if _, given := u.User.Password(); given {
-		u.User = url.UserPassword(u.User.Username(), masked)
+		u.User = url.UserPassword(u.User.Username(), Masked)
 	}
 	u.RawQuery = query.Encode()
 	return u.String()

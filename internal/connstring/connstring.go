@@ -82,8 +82,11 @@ func Conn(text string) (*pgx.ConnConfig, error) {
 // WithConnectTimeout adds connect_timeout, rounded up to seconds. It is put first, so
 // that one in the string itself wins.
 func WithConnectTimeout(text string, timeout time.Duration) string {
+	return withParameter(text, fmt.Sprintf("connect_timeout=%d", max(1, int64((timeout+time.Second-1)/time.Second))))
+}
+
+func withParameter(text, param string) string {
 	text = trim(text)
-	param := fmt.Sprintf("connect_timeout=%d", max(1, int64((timeout+time.Second-1)/time.Second)))
 	parts := urlParts.FindStringSubmatch(text)
 	if parts == nil {
 		return param + " " + text

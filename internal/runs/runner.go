@@ -18,7 +18,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// Runner carries out runs. All fields but Archive and Sales are needed.
+// Runner carries out runs. All fields but Archive, Sales and Overdue are needed.
 type Runner struct {
 	Reconciler *reconcile.Reconciler
 	Store      *pgstore.Store
@@ -28,6 +28,8 @@ type Runner struct {
 	// Archive keeps a report elsewhere too; nil: nowhere.
 	Archive func(*reconcile.Report) error
 	Sales   SaleFinder
+	// Overdue adds the reservations that should have been decided by now.
+	Overdue func(context.Context, *reconcile.Report)
 }
 
 // SaleFinder names the sales that nobody has registered.
@@ -46,6 +48,9 @@ func (r *Runner) compare(ctx context.Context, o reconcile.Options) (*reconcile.R
 	report, err := r.Reconciler.Run(ctx, o)
 	if err == nil && o.NewVersions && ctx.Err() == nil {
 		r.Sales.AddTo(ctx, report)
+	}
+	if err == nil && r.Overdue != nil && len(o.Checks) == 0 && ctx.Err() == nil {
+		r.Overdue(ctx, report)
 	}
 	return report, err
 }

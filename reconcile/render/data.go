@@ -27,6 +27,7 @@ const (
 	rowNotMade      = "not_made"     // a check that had nothing to compare
 	rowUnregistered = "unregistered" // a sale of ours that was not compared
 	rowAccepted     = "accepted"     // a difference that a person has accepted
+	rowOverdue      = "overdue"      // reservations that should have been decided by now
 	rowOmitted      = "omitted"      // findings that a stored report counts and does not contain
 )
 
@@ -75,6 +76,12 @@ func writeJSONL(w io.Writer, r *reconcile.Report, _ tally) error {
 			line
 			reconcile.Accepted
 		}{head(rowAccepted), a})
+	}
+	for _, group := range overdueGroups(r) {
+		lines = append(lines, struct {
+			line
+			reconcile.Waiting
+		}{head(rowOverdue), group})
 	}
 	enc := encoder(w)
 	for _, l := range lines {
@@ -149,6 +156,9 @@ func writeCSV(w io.Writer, r *reconcile.Report, _ tally) error {
 		rows = append(rows, csvRow{
 			kind: rowAccepted, check: a.Check, scope: &a.Scope, subject: a.Subject, message: a.Message, repair: reconcile.Repair{Detail: acceptedText(a).EN},
 		})
+	}
+	for _, group := range overdueGroups(r) {
+		rows = append(rows, csvRow{kind: rowOverdue, subject: strings.Join(group.Sample, " "), message: WaitingText(group).EN})
 	}
 	for _, row := range rows {
 		cells, err := row.cells(r.RunID)

@@ -271,6 +271,9 @@ func nextSteps(r *reconcile.Report, t tally) []string {
 		steps = append(steps, count(t.repaired, "finding")+" repaired: the values before and after are below and in the audit trail.")
 	}
 	steps = append(steps, unregisteredSteps(r)...)
+	for _, line := range overdueTexts(r) {
+		steps = append(steps, line.EN)
+	}
 	if len(steps) == 0 {
 		steps = append(steps, "Nothing.")
 	}

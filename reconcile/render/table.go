@@ -40,6 +40,9 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	for _, line := range slices.Concat(UnregisteredTexts(r), AcceptedTexts(r)) {
 		sheet.Line(line)
 	}
+	for _, line := range overdueTexts(r) {
+		sheet.Line(line)
+	}
 	if t.omitted > 0 {
 		sheet.Line(texts.Say("report.omitted", "n", t.omitted))
 	}
@@ -52,8 +55,8 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 		sheet.Line(texts.Say("report.tasks"))
 	}
 	sheet.Gap()
-	sheet.Line(texts.Say("report.summary", "verdict", texts.Label(string(r.Verdict)), "scopes", texts.Say("report.scopes", "n", len(r.Scopes)),
-		"findings", t.findingsText(), "incomplete", t.incomplete, "took", duration(r)))
+	sheet.Line(texts.Clauses(texts.Say("report.summary", "verdict", texts.Label(string(r.Verdict)), "scopes", texts.Say("report.scopes", "n", len(r.Scopes)),
+		"findings", t.findingsText(), "incomplete", t.incomplete, "took", duration(r)), overdueSummary(r)))
 	_, err := fmt.Fprintln(w, sheet)
 	return err
 }

@@ -137,18 +137,19 @@ func (s *Store) tableScans(ctx context.Context) ([]probe.TableScan, error) {
 }
 
 // readsWhole reports whether a plan node reads its whole table: without an index, or without a
-// condition on the index's first column.
+// condition on the index's first column. In an empty partition all plans cost the same, so the choice says nothing.
 func (s *Store) readsWhole(ctx context.Context, n planNode) (table string, whole bool, err error) {
 	if n.Index == "" {
 		return n.Relation, true, nil
 	}
 	var first string
+	var emptyPartition bool
 	err = s.pool.QueryRow(ctx, `
-		SELECT t.relname, coalesce(nullif(a.attname, 'expr'), '')
+		SELECT t.relname, coalesce(nullif(a.attname, 'expr'), ''), t.relispartition AND pg_relation_size(x.oid) <= current_setting('block_size')::int
 		FROM pg_class AS x JOIN pg_index AS i ON i.indexrelid = x.oid JOIN pg_class AS t ON t.oid = i.indrelid
 		     JOIN pg_attribute AS a ON a.attrelid = x.oid AND a.attnum = 1
-		WHERE x.relname = $1 LIMIT 1`, n.Index).Scan(&table, &first)
-	return table, !strings.Contains(n.Cond, first), err
+		WHERE x.relname = $1 LIMIT 1`, n.Index).Scan(&table, &first, &emptyPartition)
+	return table, !emptyPartition && !strings.Contains(n.Cond, first), err
 }
 
 // planNode is a node of a plan as EXPLAIN (FORMAT JSON) writes it.

@@ -43,7 +43,8 @@ const closeTimeout = time.Second
 // frozenOrders reads order_evidence in one snapshot.
 type frozenOrders struct {
 	tx          *yieldingTx
-	hasCounters *bool // whether stock_evidence exists; nil: not asked yet
+	hasCounters *bool       // whether stock_evidence exists; nil: not asked yet
+	shop        *ShopOrders // stands in for the view; nil: nothing does
 }
 
 var _ counting.Together = (*frozenOrders)(nil)
@@ -82,13 +83,13 @@ func (f *frozenOrders) Count(ctx context.Context, activityID, skuID string, vers
 // CountEach is part of [counting.Together]. The database reads the orders by activity, SKU and version; nothing
 // but the counts is sent.
 func (f *frozenOrders) CountEach(ctx context.Context, of []reconcile.OrderWalk) ([][]reconcile.OrderCount, error) {
-	counts, err := forEach(ctx, f.tx.runBatch, of, `
+	counts, err := forEach(ctx, f.tx.runBatch, of, f.shop.bySKU(`
 		SELECT activity_version, bucket_id, count(*) FILTER (WHERE status = 'active'),
 		       count(*) FILTER (WHERE status = 'cancelled'), count(*) FILTER (WHERE status = 'unknown')
 		FROM (SELECT `+orderVersion+` AS activity_version, bucket_id, `+orderStatus+` AS status
 		      FROM seckill.order_evidence AS o WHERE `+ofSKU+`
 		      GROUP BY reservation_id, activity_id, sku_id, o.activity_version, bucket_id) AS o
-		GROUP BY activity_version, bucket_id ORDER BY activity_version, bucket_id`,
+		GROUP BY activity_version, bucket_id ORDER BY activity_version, bucket_id`),
 		skuArgs, func(row pgx.CollectableRow) (reconcile.OrderCount, error) {
 			var c reconcile.OrderCount
 			var version, bucket *int64
@@ -119,8 +120,8 @@ const (
 // Match finds the orders of the reservations.
 func (f *frozenOrders) Match(ctx context.Context, reservationIDs []string) ([]reconcile.Order, error) {
 	const action = "find the orders of reservations"
-	orders, err := query(ctx, f.tx, scanOrder, `SELECT `+oneOrder+` FROM seckill.order_evidence AS o
-		WHERE reservation_id = ANY ($1::text[]) GROUP BY `+orderKey, reservationIDs)
+	orders, err := query(ctx, f.tx, scanOrder, f.shop.byID(`SELECT `+oneOrder+` FROM seckill.order_evidence AS o
+		WHERE reservation_id = ANY ($1::text[]) GROUP BY `+orderKey), reservationIDs)
 	return orders, failed(action, err)
 }
 
@@ -138,7 +139,7 @@ func walkArgs(w reconcile.OrderWalk) []any { return append(skuArgs(w), w.Bucketl
 
 // ListEach is part of [counting.Together].
 func (f *frozenOrders) ListEach(ctx context.Context, walks []reconcile.OrderWalk) ([][]reconcile.Order, error) {
-	orders, err := forEach(ctx, f.tx.runBatch, walks, walkSQL, walkArgs, scanOrder)
+	orders, err := forEach(ctx, f.tx.runBatch, walks, f.shop.bySKU(walkSQL), walkArgs, scanOrder)
 	return orders, failed("read the orders one by one", err)
 }
 
@@ -146,7 +147,7 @@ func (f *frozenOrders) ListEach(ctx context.Context, walks []reconcile.OrderWalk
 // server-side cursor, so that memory does not grow with their number.
 func (f *frozenOrders) Walk(ctx context.Context, w reconcile.OrderWalk, page func([]reconcile.Order) error) error {
 	const action = "read the orders one by one"
-	_, err := f.tx.Exec(ctx, `DECLARE orders NO SCROLL CURSOR FOR `+walkSQL, walkArgs(w)...)
+	_, err := f.tx.Exec(ctx, `DECLARE orders NO SCROLL CURSOR FOR `+f.shop.bySKU(walkSQL), walkArgs(w)...)
 	if err != nil {
 		return failed(action, err)
 	}

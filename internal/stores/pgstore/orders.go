@@ -78,11 +78,16 @@ func (s *Store) OrderRows(ctx context.Context, activityID, skuID, after string, 
 	if err := mustBePrimary(ctx, s.pool); err != nil {
 		return nil, failed(action, err)
 	}
-	rows, err := s.pool.Query(ctx, `SELECT reservation_id, coalesce(request_id, ''), coalesce(user_id, ''), coalesce(activity_version, -1), coalesce(bucket_id, -1)
+	orders, err := orderRows(ctx, s.pool, activityID, skuID, after, limit)
+	return orders, failed(action, err)
+}
+
+func orderRows(ctx context.Context, db querier, activityID, skuID, after string, limit int) ([]reconcile.Order, error) {
+	rows, err := db.Query(ctx, `SELECT reservation_id, coalesce(request_id, ''), coalesce(user_id, ''), coalesce(activity_version, -1), coalesce(bucket_id, -1)
 		FROM seckill.order_evidence WHERE activity_id = $1 AND sku_id = $2 AND reservation_id > $3
 		ORDER BY reservation_id LIMIT $4`, activityID, skuID, after, limit)
 	if err != nil {
-		return nil, failed(action, err)
+		return nil, err
 	}
 	var o reconcile.Order
 	const usualPage = 1000
@@ -91,7 +96,7 @@ func (s *Store) OrderRows(ctx context.Context, activityID, skuID, after string, 
 		orders = append(orders, o)
 		return nil
 	})
-	return orders, failed(action, err)
+	return orders, err
 }
 
 // HasVersionlessClaims reports whether a SKU has an order whose version neither the view nor the

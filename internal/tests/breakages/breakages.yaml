@@ -43,6 +43,27 @@
   package: internal/approval
   test: TestAnAcceptedNumberStaysAcceptedWhileBuyersBuy
 
+- name: undo an adoption although units were released
+  file: internal/doctor/adopt/undo.sql.tmpl
+  find: IF refused > 0 THEN
+  replace: IF false THEN
+  package: internal/tests/fiveshops
+  test: TestAdoptionRefusesWhatNobodyHasDecided
+
+- name: apply a plan with open questions
+  file: internal/doctor/adopt/apply.go
+  find: if len(marks) > 0 {
+  replace: if len(marks) < 0 {
+  package: internal/tests/fiveshops
+  test: TestAdoptionRefusesWhatNobodyHasDecided
+
+- name: read a large table whole unasked
+  file: internal/doctor/check/orders.go
+  find: err != nil || !l.whole || l.Whole {
+  replace: err != nil || l.whole || !l.Whole {
+  package: internal/tests/fiveshops
+  test: TestCheckReadsNoLargeTableWholeUnasked
+
 - name: take a lost fence for a won one
   file: compensator/gate.go
   find: "case r.Outcome == reservation.OutcomeFenced:"

@@ -1218,6 +1218,179 @@ unregistered.more:
 unregistered.unsearched:
   en: 'Note: unregistered sales without recent orders may have been missed: {why}'
   zh: 提示：近期没有订单的未登记秒杀可能被遗漏：{why}
+waiting.overdue:
+  en: '{n} reservations are overdue: they hold units, and their buyers have no answer. The daemon decides them, in `mode: act`:'
+  one: '1 reservation is overdue: it holds a unit, and its buyer has no answer. The daemon decides it, in `mode: act`:'
+  zh: '{n} 条预占已超时：仍占用库存，买家也没有得到结果。守护进程在 `mode: act` 下会处理：'
+waiting.group:
+  en: '{n} for up to {longest}: {why}. Next: {next}.'
+  zh: '{n} 条，最久 {longest}：{why}。下一步：{next}。'
+waiting.unread:
+  en: 'More reservations may be overdue: {why}'
+  zh: 可能还有其他超时的预占：{why}
+waiting.summary:
+  en: '{n} reservations are overdue'
+  one: 1 reservation is overdue
+  zh: '{n} 条预占已超时'
+check.held:
+  en: '{n} units are held for nobody, so nobody can buy them. The daemon would show you the evidence, and put them on sale again once you approve.'
+  one: 1 unit is held for nobody, so nobody can buy it. The daemon would show you the evidence, and put it on sale again once you approve.
+  zh: '{n} 件库存被占用却不属于任何人，因此无人能买。守护进程会列出证据，经你批准后重新上架。'
+check.none_held:
+  en: No unit is held for nobody.
+  zh: 没有无主占用的库存。
+check.without_unit:
+  en: '{n} orders have no unit in Redis, so their units can be sold twice. The daemon would take a unit for each, or ask you.'
+  one: 1 order has no unit in Redis, so its unit can be sold twice. The daemon would take a unit for it, or ask you.
+  zh: '{n} 个订单在 Redis 中没有对应的库存，可能超卖。守护进程会为其补扣库存，或请你处理。'
+check.none_without_unit:
+  en: Every order has its unit.
+  zh: 每个订单都有对应的库存。
+check.buyers:
+  en: '{n} buyers wait for an order, the longest for {longest}. What the daemon would do:'
+  one: '1 buyer has waited {longest} for an order. What the daemon would do:'
+  zh: '{n} 位买家在等待订单，最久已等 {longest}。守护进程会这样处理：'
+check.no_buyers:
+  en: No buyer waits for an order.
+  zh: 没有买家在等待订单。
+check.item:
+  en: '  {text}'
+  zh: '  {text}'
+check.cancelled_hold:
+  en: '{n} cancelled orders still hold their units. The daemon can sell those again (docs/returns.md).'
+  one: 1 cancelled order still holds its unit. The daemon can sell that again (docs/returns.md).
+  zh: '{n} 个已取消的订单仍占用库存。守护进程可以把这些库存重新上架（docs/returns.md）。'
+check.partly:
+  en: Not everything could be compared, so more may be wrong than is said here. The report says what is incomplete.
+  zh: 有部分内容未能比对，实际问题可能更多。未读全的部分见报告。
+check.sales:
+  en: 'Found {n} sales in Redis: {names}'
+  one: 'Found 1 sale in Redis: {names}'
+  zh: 在 Redis 中找到 {n} 个秒杀：{names}
+check.foreign:
+  en: 'Left out {n} more whose orders are not in this database: {names}. If they should be, name them with `--activity`.'
+  zh: 另有 {n} 个的订单不在此数据库中，未作比对：{names}。如果订单本应在这里，请用 `--activity` 指定。
+check.orders:
+  en: 'Found the orders in {table}: {columns}'
+  zh: 在 {table} 中找到订单：{columns}
+check.other_tables:
+  en: 'These hold reservation ids too, but look less like orders: {tables}. If that is wrong, give `--orders FILE`.'
+  zh: 这些表也有预占号，但不太像订单表：{tables}。如果判断有误，请使用 `--orders FILE`。
+check.doubt:
+  en: '{column} may be {taken}, which was taken, or {other}. If it is the latter, give `--orders FILE`.'
+  zh: '{column} 可能是 {taken}（已采用），也可能是 {other}。如果是后者，请使用 `--orders FILE`。'
+check.large:
+  en: '{n} large tables, such as {table}, were searched only by index and at their end. If the orders are in one of them, add `--read-whole-tables`.'
+  one: '{table} is large, and was searched only by index and at its end. If the orders are there, add `--read-whole-tables`.'
+  zh: 有 {n} 个大表（如 {table}）只按索引和表尾查找过。如果订单在其中，请加上 `--read-whole-tables`。
+check.unsearched:
+  en: 'Some tables could not be searched: {why}'
+  zh: 部分表未能查找：{why}
+check.bounded:
+  en: No index leads to a sale's orders, so only orders since {since} were read. That is a day before the first sale began.
+  zh: 没有索引能直接找到某个秒杀的订单，因此只读取了 {since}（最早的秒杀开始前一天）之后的订单。
+check.ask_whole:
+  en: No index leads to a sale's orders. Read {tables} ({mb} MB) whole, several times? That can slow the shop down. [y/N]
+  zh: 没有索引能直接找到某个秒杀的订单。是否多次全表读取 {tables}（{mb} MB）？这可能拖慢商城。[y/N]
+check.statuses:
+  en: 'Columns that may be the status, with the number of orders for each value:'
+  zh: 可能表示订单状态的列，以及每个取值的订单数：
+check.ask_cancelled:
+  en: Which values mean cancelled? Write `COLUMN=VALUE,VALUE`, with `;` between columns, or `none`. Press Enter if you do not know.
+  zh: 哪些取值表示已取消？请输入 `COLUMN=VALUE,VALUE`（多列用 `;` 分隔）或 `none`。不确定请直接回车。
+check.all_active:
+  en: Every order was counted as active. If some are cancelled, say which with `--cancelled COLUMN=VALUE,VALUE`; until then they may show as findings.
+  zh: 所有订单都按有效订单统计。如有已取消的订单，请用 `--cancelled COLUMN=VALUE,VALUE` 指明，否则它们可能被报告为差异。
+check.cancelled:
+  en: 'Counted as cancelled: {answer}'
+  zh: 按已取消统计：{answer}
+check.earlier:
+  en: Left out {n} orders of earlier versions, which Redis no longer holds.
+  one: Left out 1 order of an earlier version, which Redis no longer holds.
+  zh: 有 {n} 个订单属于 Redis 中已不存在的早期版本，未作比对。
+check.standby:
+  en: PostgreSQL is a standby. Each reading waited until it had caught up.
+  zh: PostgreSQL 是备库。每次读取都等到它追上主库之后才进行。
+check.standby_behind:
+  en: 'PostgreSQL is a standby that lags by up to {lag}: its last commit is of {until}. A buyer who seems to wait may have a newer order.'
+  zh: PostgreSQL 是备库，最多落后 {lag}：最后一次提交在 {until}。看似在等待的买家可能已有更新的订单。
+check.standby_behind_unknown:
+  en: PostgreSQL is a standby that lags by an unknown time. A buyer who seems to wait may have a newer order.
+  zh: PostgreSQL 是备库，落后时间未知。看似在等待的买家可能已有更新的订单。
+check.no_rocketmq:
+  en: Messages were not looked for. Add `--rocketmq HOST:PORT` to learn what became of those of waiting buyers.
+  zh: 未查找消息。加上 `--rocketmq HOST:PORT` 可以查看等待中买家的消息去向。
+check.topic:
+  en: 'Found the gateway''s messages on topic {topic}. Its consumer groups: {groups}'
+  zh: 在主题 {topic} 上找到网关的消息。消费组：{groups}
+check.no_topic:
+  en: No topic has a message with the id of a sampled reservation. The brokers may have deleted them already.
+  zh: 没有任何主题包含抽样预占的消息，可能已被消息服务器删除。
+check.topics_unread:
+  en: 'The gateway''s messages were not found, and RocketMQ could not be searched in full: {why}'
+  zh: 未找到网关的消息，且未能完整查找 RocketMQ：{why}
+check.rights:
+  en: 'If Redis refuses the login, set `RECONCILER_REDIS_USERNAME` and `RECONCILER_REDIS_PASSWORD`. The user needs `{rights}`, as `seckill-reader` of deploy/redis/users.acl has.'
+  zh: 如果 Redis 拒绝登录，请设置 `RECONCILER_REDIS_USERNAME` 和 `RECONCILER_REDIS_PASSWORD`。该用户需要 `{rights}`，deploy/redis/users.acl 中的 `seckill-reader` 具备这些权限。
+check.next:
+  en: 'Nothing was changed. The other commands that are named above need an installation. To see what that takes, run `reconciler adopt plan DIR` with the same flags (docs/adopting.md).'
+  zh: 未做任何修改。上文提到的其他命令需要先完成接入。用相同的参数执行 `reconciler adopt plan DIR`，可查看接入需要做什么（docs/adopting.md）。
+adopt.planned:
+  en: No service was changed. The plan is in {dir}. Read its files, and keep undo.sql.
+  zh: 未修改任何服务。接入方案在 {dir} 中。请阅读其中的文件，并保留 undo.sql。
+adopt.marks:
+  en: '{n} things are for you to decide. Settle each, and delete its line:'
+  one: '1 thing is for you to decide. Settle it, and delete its line:'
+  zh: 有 {n} 处需要你决定。请逐一处理，并删除对应的行：
+adopt.next_apply:
+  en: 'Then run `reconciler adopt apply {dir} --postgres URL`, with a login that owns the order table and may create roles and schemas.'
+  zh: 然后执行 `reconciler adopt apply {dir} --postgres URL`，所用账号须拥有订单表，并且可以创建角色和模式。
+adopt.applied:
+  en: >-
+    Installed. Copy {file} to /etc/reconciler/config.yaml, and run `systemctl enable --now reconciler`.
+    In `mode: observe` the daemon only reports; set `mode: act` once you agree with `reconciler status`.
+  zh: '安装完成。请把 {file} 复制到 /etc/reconciler/config.yaml，并执行 `systemctl enable --now reconciler`。守护进程在 `mode: observe` 下只报告不修改；认可 `reconciler status` 的判断后，再设置 `mode: act`。'
+adopt.mark_cancelled:
+  en: >-
+    Which orders are cancelled? Replace `true AS active` by a CASE that is false for those and true for the other known statuses,
+    or plan again with `--cancelled`. As it is, every order counts as active.
+  zh: 哪些订单算已取消？请把 `true AS active` 改成 CASE 表达式（已取消为假，其他已知状态为真），或加上 `--cancelled` 重新生成方案。目前所有订单都按有效订单统计。
+adopt.mark_doubt:
+  en: '{column} may be {taken}, which was taken, or {other}. If it is the latter, correct it here and in setup.sql.'
+  zh: '{column} 可能是 {taken}（已采用），也可能是 {other}。如果是后者，请在此处和 setup.sql 中改正。'
+adopt.mark_activity:
+  en: No column has the activity, so this SELECT knows it only for today's SKUs. Take it from your tables, or the daemon will miss the next sale.
+  zh: 没有保存活动号的列，因此此查询只认识现有商品的活动。请改为从你的表中读取，否则守护进程会漏掉下一个秒杀。
+adopt.mark_lines:
+  en: Orders also have lines of other goods in {table}. Replace the list of today's SKUs by what marks a flash sale's line, or the daemon will miss the next sale.
+  zh: 订单在 {table} 中还有其他商品的明细行。请把现有商品的列表换成能识别秒杀明细行的条件，否则守护进程会漏掉下一个秒杀。
+adopt.mark_own_select:
+  en: Your SELECT must take order_id from {column}. For each further table that it reads, add a GRANT and a row of seckill.lookup_table to step 4.
+  zh: 你的查询必须从 {column} 读取 order_id。它每多读一个表，都要在第 4 步中添加 GRANT 和一行 seckill.lookup_table。
+adopt.mark_placeholders:
+  en: 'Several orders share each of these values in {column}: {values}. The fence passes over the first alone, and would refuse orders with the others. Let your shop write NULL instead.'
+  zh: '{column} 中有多个订单共用这些值：{values}。禁单标记只会跳过第一个值，带其他值的订单会被拒绝。请让商城改写为 NULL。'
+adopt.mark_redis_user:
+  en: This user can only read. Name the daemon's own, such as seckill-daemon of deploy/redis/users.acl, and give its password.
+  zh: 此用户只有读权限。请填写守护进程自己的用户（如 deploy/redis/users.acl 中的 seckill-daemon）及其密码。
+adopt.mark_primary:
+  en: This server is a standby. Name the primary.
+  zh: 此服务器是备库。请填写主库。
+adopt.mark_messages:
+  en: The gateway's messages were not found, so nothing below was verified. Write the name servers, topic, group and tag, or plan again with `--rocketmq`.
+  zh: 未找到网关的消息，以下设置均未经验证。请填写名称服务器、主题、消费组和标签，或加上 `--rocketmq` 重新生成方案。
+adopt.mark_group:
+  en: 'Which group makes the orders from topic {topic}? Write it as consumer_group. The brokers know these: {groups}'
+  zh: 哪个消费组根据主题 {topic} 创建订单？请填入 consumer_group。消息服务器上已知的有：{groups}
+adopt.mark_key:
+  en: No key of the gateway's message tells its reservation, so the daemon cannot find it. Let the gateway add the message id as a key.
+  zh: 网关消息的键都无法对应到预占，守护进程因此找不到消息。请让网关把消息号加为键。
+adopt.mark_to_store:
+  en: The message has {fields}, which the reservation's hash lacks. Let the gateway store that there, or write a constant in its place in body.
+  zh: 消息中有 {fields}，而预占的哈希中没有。请让网关把它们写入哈希，或在 body 中改用常量。
+adopt.mark_constants:
+  en: 'These had one value in all messages that were read, which body keeps. Is it the same for every sale? {fields}'
+  zh: 这些字段在读到的所有消息中取值相同，body 中保留了该值。它们对每个秒杀都一样吗？{fields}
 report.omitted:
   en: The report does not contain {n} findings more.
   one: The report does not contain 1 finding more.

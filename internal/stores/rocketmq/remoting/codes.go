@@ -16,6 +16,8 @@ const (
 	RequestAllGroups           = 201
 	RequestTopicStats          = 202
 	RequestConsumers           = 203
+	RequestAllTopics           = 206
+	RequestGroupsOfTopic       = 300
 	RequestStatistic           = 315
 	RequestConsumeModes        = 402
 )

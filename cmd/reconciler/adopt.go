@@ -1,0 +1,148 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/doctor/adopt"
+	"github.com/seckill/reconciler/internal/doctor/check"
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/render"
+)
+
+func newAdopt(a *app) *cobra.Command {
+	cmd := group("adopt", "Install the reconciler beside your shop",
+		"`plan` writes what has to be done into four files, and `apply` does it. See docs/adopting.md.",
+		newAdoptPlan(a), newAdoptApply(a))
+	cmd.Example = "  reconciler adopt plan adoption --redis redis-1:6379 --postgres postgres://reader@db/shop --rocketmq mq-1:9876"
+	return cmd
+}
+
+func newAdoptPlan(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "plan DIR",
+		Short: "Check the shop, and write the files that would install the reconciler",
+		Long: `Does what ` + "`reconciler check`" + ` does, with the same rights, and writes into DIR:
+
+  config.yaml  the daemon's settings, with the topic, group and form of the gateway's messages
+  orders.sql   the SELECT through which the daemon reads your orders
+  setup.sql    roles, indexes, grants and the trigger on your order table
+  undo.sql     takes setup.sql back
+
+It changes no service. What only you know is asked, or marked with a comment line in the file.
+
+Exit status: 0 the files are written, whatever the check has found; 3 something could not be found.`,
+		Example: "  reconciler adopt plan adoption --redis redis-1:6379 --postgres postgres://reader@db/shop --rocketmq mq-1:9876 --cancelled status=40",
+		Args:    args("DIR"),
+	}
+	given := newCheckFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		dir := args[0]
+		if err := adopt.Unused(dir); err != nil {
+			return err
+		}
+		found, err := a.check(cmd, given, func(found *check.Result, shop *pgstore.Shop) error {
+			return adopt.Plan{Found: found, Settings: a.current}.Write(cmd.Context(), dir, shop)
+		})
+		if err != nil {
+			return err
+		}
+		if err := a.printCheck(render.FormatTable, found); err != nil {
+			return err
+		}
+		marks, err := adopt.Marks(dir)
+		if err != nil {
+			return err
+		}
+		a.printLines(a.stdout, texts.Text{}, texts.Say("adopt.planned", "dir", dir))
+		if len(marks) > 0 {
+			a.printLines(a.stdout, texts.Say("adopt.marks", "n", len(marks)))
+		}
+		for _, mark := range marks {
+			a.printLines(a.stdout, texts.Verbatim("  "+mark))
+		}
+		a.printLines(a.stdout, texts.Say("adopt.next_apply", "dir", dir))
+		return nil
+	}
+	return cmd
+}
+
+func newAdoptApply(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "apply DIR",
+		Short: "Carry out a plan, and check the result",
+		Long: `Runs DIR/setup.sql with one privileged login: a superuser, or one that owns the order
+table and may create roles and schemas. It waits for no lock longer than 0.4 s at a
+time, so a sale may go on. After any interruption, run it again.
+
+Then it uses DIR/config.yaml, as the daemon will: it registers the sales that have
+orders, and runs doctor and a deep comparison. It starts no daemon and releases nothing.
+
+Exit status: 0 installed and consistent, 1 not installed or something is broken,
+2 installed, and there is drift for the daemon to repair, 3 something could not be read.`,
+		Example: "  reconciler adopt apply adoption --postgres postgres://postgres@db/shop",
+		Args:    args("DIR"),
+	}
+	settingFlag(cmd.Flags(), "postgres.migrate_url", "postgres", "`URL` of the database with the privileged login")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		dir := args[0]
+		if a.configFile == "" {
+			a.configFile = filepath.Join(dir, adopt.ConfigFile)
+		}
+		loaded, err := a.settings(cmd)
+		if err != nil {
+			return err
+		}
+		if loaded.Config.Postgres.MigrateURL == "" {
+			return usageError(cmd, errors.New("--postgres is missing: the URL of the database with a privileged login"))
+		}
+		if err := adopt.Apply(cmd.Context(), dir, loaded.Config.Postgres.MigrateString(), func(step string) { a.sayf("%s", step) }); err != nil {
+			return err
+		}
+		return a.verifyAdoption(cmd, loaded.Config)
+	}
+	return cmd
+}
+
+// verifyAdoption goes on after a sale that cannot be imported, so that one run shows all that is wrong.
+func (a *app) verifyAdoption(cmd *cobra.Command, c config.Config) error {
+	out := &result{a: a, format: choice{value: render.FormatTable}}
+	var notImported error
+	err := a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
+		notImported = a.importAll(ctx, m, out, loginName())
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("the database is prepared, but the daemon's settings in %s do not work. Correct them, or let its login in, and run this again: %w", a.configFile, err)
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), max(time.Minute, 2*c.Postgres.StatementTimeout))
+	defer cancel()
+	examined := doctor.Examine(ctx, c)
+	fmt.Fprintln(a.stdout)
+	if err := printExamination(out, examined, false); err != nil {
+		return err
+	}
+	report, err := a.reconcile(cmd.Context(), c, reconcile.Options{Deep: true, Rate: c.Reconcile.Rate}, reconcileFlags{actor: loginName()})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(a.stdout)
+	if err := render.WriteIn(a.stdout, render.FormatTable, c.Language, report); err != nil {
+		return err
+	}
+	if err := errors.Join(notImported, examinationVerdict(examined)); err != nil {
+		return fmt.Errorf("the database is prepared, but the daemon could not do all its work. Put this right, and run this again:\n%w", err)
+	}
+	a.printLines(a.stdout, texts.Text{}, texts.Say("adopt.applied", "file", a.configFile))
+	return reportVerdict(report)
+}

@@ -1,0 +1,147 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/doctor/check"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/texts/tabular"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/render"
+)
+
+func newCheck(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "check",
+		Short: "Compare Redis with your orders, without installing or changing anything",
+		Long: `Finds the sales in Redis, and your order table by the ids that Redis knows. Then it makes
+every check of ` + "`reconcile --deep`" + ` that needs no installation, and says which units are held
+for nobody, which orders have no unit and which buyers wait. It may run during a sale.
+
+It needs no configuration file, and only these rights:
+
+  PostgreSQL  SELECT on the tables of the orders. The server may be a hot standby.
+  Redis       those of seckill-reader in deploy/redis/users.acl, which include
+              ` + check.RedisRights + `
+  RocketMQ    optional: to list topics and read their messages
+
+Give passwords as RECONCILER_REDIS_USERNAME, RECONCILER_REDIS_PASSWORD and PGPASSWORD.
+With another format than table, the report alone goes to standard output.
+
+Exit status: 0 consistent, 2 drift confirmed, 3 something could not be found, read or settled.`,
+		Example: `  reconciler check --redis redis-1:6379 --postgres postgres://reader@db/shop
+  reconciler check --redis redis-1:6379 --postgres postgres://reader@db/shop --rocketmq mq-1:9876 --cancelled status=40,50
+  reconciler check --activity 10001 --sku 88001 --orders orders.sql --output json`,
+		Args: args(),
+	}
+	given := newCheckFlags(cmd)
+	out := reportFlag(a, cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		found, err := a.check(cmd, given, nil)
+		if isUnreachable(err) {
+			source := reconcile.SourceRedis
+			if errors.Is(err, pgstore.ErrUnavailable) {
+				source = reconcile.SourcePostgres
+			}
+			found, err = &check.Result{Report: reconcile.Unreachable(source, err)}, nil
+		}
+		if err != nil {
+			return err
+		}
+		if err := a.printCheck(out.format.value, found); err != nil {
+			return err
+		}
+		if len(found.Report.Scopes) > 0 {
+			fmt.Fprintln(a.beside(out.format.value))
+			a.printLines(a.beside(out.format.value), texts.Say("check.next"))
+		}
+		return reportVerdict(found.Report)
+	}
+	return cmd
+}
+
+// checkFlags are those of `check` and `adopt plan`.
+type checkFlags struct {
+	selected  *selector
+	orders    string
+	cancelled []string
+	whole     bool
+}
+
+func newCheckFlags(cmd *cobra.Command) *checkFlags {
+	given, flags := &checkFlags{selected: selectorFlags(cmd, false)}, cmd.Flags()
+	settingFlag(flags, "redis.addrs", "redis", "`host:port` of Redis, or of some nodes of its cluster, with commas between them")
+	settingFlag(flags, "postgres.url", "postgres", "`URL` of the orders' database")
+	settingFlag(flags, "rocketmq.name_servers", "rocketmq", "`host:port` of RocketMQ's name servers (default: messages are not looked for)")
+	settingFlag(flags, "reconcile.settle", "settle", "`pause` between two rounds")
+	flags.StringVar(&given.orders, "orders", "", "`file` with the SELECT for the orders, as in docs/adopting.md (default: find them)")
+	flags.StringArrayVar(&given.cancelled, "cancelled", nil, "`column=values` that mean cancelled, or none; may be repeated (default: ask)")
+	flags.BoolVar(&given.whole, "read-whole-tables", false, "read large tables whole where no index serves")
+	cmd.MarkFlagsMutuallyExclusive("orders", "cancelled")
+	return given
+}
+
+// check looks at the shop. with is that of [check.Run].
+func (a *app) check(cmd *cobra.Command, given *checkFlags, with func(*check.Result, *pgstore.Shop) error) (*check.Result, error) {
+	loaded, err := a.settings(cmd)
+	if err != nil {
+		return nil, err
+	}
+	progress := a.newProgress()
+	defer progress.end()
+	o := check.Options{
+		Config: loaded.Config, Filter: given.selected.filter().Selection, Cancelled: given.cancelled, Whole: given.whole, Progress: progress.report(),
+		RocketMQ: slices.ContainsFunc(loaded.Settings(), func(s config.Setting) bool { return s.Key == "rocketmq.name_servers" && s.Origin != "" }),
+	}
+	if given.orders != "" {
+		if o.Orders, err = readArgument(a.stdin, given.orders); err != nil {
+			return nil, fmt.Errorf("--orders: %w", err)
+		}
+		if pgstore.WithoutSemicolon(o.Orders) == "" {
+			return nil, usageError(cmd, errors.New("--orders: the file is empty"))
+		}
+	}
+	if a.canAsk() {
+		o.Ask = func(lines ...texts.Text) string {
+			progress.end()
+			a.printLines(a.stderr, lines[:len(lines)-1]...)
+			return a.ask(cmd.Context(), tabular.Printable(lines[len(lines)-1].In(a.language())))
+		}
+	}
+	o.FindTable = with != nil
+	found, err := check.Run(cmd.Context(), o, with)
+	if errors.Is(err, check.ErrNothingToCompare) {
+		return nil, &verdict{exitIncomplete, err}
+	}
+	return found, err
+}
+
+// beside is where texts go that are no part of a report.
+func (a *app) beside(format string) io.Writer {
+	if format == render.FormatTable {
+		return a.stdout
+	}
+	return a.stderr
+}
+
+func (a *app) printCheck(format string, found *check.Result) error {
+	for _, paragraph := range [][]texts.Text{check.Opening(found.Report), found.Notes} {
+		if a.printLines(a.beside(format), paragraph...); len(paragraph) > 0 {
+			fmt.Fprintln(a.beside(format))
+		}
+	}
+	return render.WriteIn(a.stdout, format, a.current.Config.Language, found.Report)
+}
+
+func (a *app) printLines(w io.Writer, lines ...texts.Text) {
+	for _, line := range lines {
+		fmt.Fprintln(w, tabular.Printable(line.In(a.language())))
+	}
+}

@@ -1,0 +1,84 @@
+package adopt
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/pbkdf2"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore/ordertable"
+)
+
+const (
+	ownerLogin  = "seckill_owner"
+	daemonLogin = "seckill_reconciler"
+)
+
+var roles = []string{"seckill_daemon", "seckill_operator", "seckill_installer", "seckill_consumer", ownerLogin, daemonLogin}
+
+// database is how things are before the adoption. undo.sql takes back only what was not there.
+type database struct {
+	Name        string // quoted
+	Owner       string // of schema seckill, quoted
+	HasSchema   bool
+	MayConnect  bool     // the daemon's login
+	NewRoles    []string // of the server
+	Unreachable []string // schemas that Owner may not use
+	Unreadable  []string // tables that it may not read
+}
+
+func (db database) lacks(role string) bool { return slices.Contains(db.NewRoles, role) }
+
+func readDatabase(ctx context.Context, shop *pgstore.Shop, m *ordertable.Mapping) (db database, _ error) {
+	var tables []uint32
+	for _, t := range m.Tables() {
+		tables = append(tables, t.OID)
+	}
+	var fenced bool
+	err := shop.Read(ctx, "look at the roles and rights", func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, `
+			WITH ours AS (SELECT oid, pg_get_userbyid(nspowner)::text AS owner FROM pg_namespace WHERE nspname = 'seckill'),
+			owner AS (SELECT name, CASE WHEN name IN (SELECT rolname FROM pg_roles) THEN name ELSE 'public' END AS rights
+			          FROM coalesce((SELECT owner FROM ours), $2) AS name),
+			tables AS (SELECT c.oid, n.oid AS schema, quote_ident(nspname) AS schema_name, format('%I.%I', nspname, relname) AS name
+			           FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace WHERE c.oid = ANY ($3))
+			SELECT quote_ident(current_database()), quote_ident(owner.name), EXISTS (TABLE ours),
+			       has_database_privilege(coalesce(to_regrole($4)::text, 'public'), current_database(), 'CONNECT'),
+			       ARRAY(SELECT role FROM unnest($1::text[]) AS role WHERE to_regrole(role) IS NULL),
+			       ARRAY(SELECT DISTINCT schema_name FROM tables WHERE NOT has_schema_privilege(rights, schema, 'USAGE') ORDER BY 1),
+			       ARRAY(SELECT t.name FROM tables AS t WHERE NOT has_table_privilege(rights, t.oid, 'SELECT') ORDER BY 1),
+			       EXISTS (SELECT FROM pg_trigger AS g JOIN pg_proc AS p ON p.oid = g.tgfoid JOIN ours ON ours.oid = p.pronamespace WHERE p.proname = 'order_fence')
+			FROM owner`, roles, ownerLogin, tables, daemonLogin).
+			Scan(&db.Name, &db.Owner, &db.HasSchema, &db.MayConnect, &db.NewRoles, &db.Unreachable, &db.Unreadable, &fenced)
+	})
+	if err == nil && fenced {
+		err = errors.New("this database has been adopted already: an order table has the fence. " +
+			"To finish an interrupted adoption, run `reconciler adopt apply` with its plan. To see whether all is in place, run `reconciler doctor`")
+	}
+	return db, err
+}
+
+// scramVerifier is what PostgreSQL keeps of a password (RFC 5802), so that the password is in no SQL file and no log.
+func scramVerifier(password string) (string, error) {
+	const iterations = 4096
+	salt := []byte(rand.Text()[:16])
+	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
+	if err != nil {
+		return "", fmt.Errorf("hash the daemon's password: %w", err)
+	}
+	key := func(name string) []byte {
+		mac := hmac.New(sha256.New, salted)
+		mac.Write([]byte(name))
+		return mac.Sum(nil)
+	}
+	stored, encode := sha256.Sum256(key("Client Key")), base64.StdEncoding.EncodeToString
+	return fmt.Sprintf("SCRAM-SHA-256$%d:%s$%s:%s", iterations, encode(salt), encode(stored[:]), encode(key("Server Key"))), nil
+}

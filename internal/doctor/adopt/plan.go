@@ -1,0 +1,167 @@
+// Package adopt writes the plan that installs the reconciler beside a shop, and carries it out.
+//
+// A plan is four files that a person can read and edit. Nothing else passes from the plan to its execution.
+package adopt
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/doctor/check"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore/ordertable"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// The files of a plan.
+const (
+	ConfigFile = "config.yaml"
+	OrdersFile = "orders.sql"
+	SetupFile  = "setup.sql"
+	UndoFile   = "undo.sql"
+)
+
+var files = []string{ConfigFile, OrdersFile, SetupFile, UndoFile}
+
+// markWord begins a comment that says what a person has yet to decide.
+const markWord = "DECIDE:"
+
+// Plan is what a plan is made from.
+type Plan struct {
+	Found    *check.Result
+	Settings config.Loaded
+}
+
+// Unused fails if a file of a plan is in the directory. An earlier undo.sql may be the only record of what was installed.
+func Unused(dir string) error {
+	for _, name := range files {
+		_, err := os.Lstat(filepath.Join(dir, name))
+		if err == nil {
+			return fmt.Errorf("%s exists: name a new directory, or delete the earlier plan if it was never applied", filepath.Join(dir, name))
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// Write makes the files. It only reads the database.
+func (p Plan) Write(ctx context.Context, dir string, shop *pgstore.Shop) error {
+	db, err := readDatabase(ctx, shop, p.Found.Mapping)
+	if err != nil {
+		return err
+	}
+	s, err := p.newSetup(db)
+	if err != nil {
+		return err
+	}
+	var password string
+	if db.lacks(daemonLogin) {
+		password = rand.Text()
+		if s.Verifier, err = scramVerifier(password); err != nil {
+			return err
+		}
+	}
+	content := map[string]string{OrdersFile: p.ordersSQL()}
+	var errs [3]error
+	content[ConfigFile], errs[0] = p.configYAML(password)
+	content[SetupFile], errs[1] = s.render(SetupFile)
+	content[UndoFile], errs[2] = s.render(UndoFile)
+	if err := errors.Join(errs[:]...); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return err
+	}
+	for _, name := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(content[name]), 0o600); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mark is a comment line, in the language of the settings.
+func (p Plan) mark(comment string, question texts.Text) string {
+	return comment + " " + markWord + " " + strings.Join(strings.Fields(question.In(texts.Language(p.Settings.Config.Language))), " ") + "\n"
+}
+
+func (p Plan) ordersSQL() string {
+	var text strings.Builder
+	text.WriteString("-- How the daemon reads your orders: this SELECT becomes the view seckill.order_evidence (docs/adopting.md).\n")
+	query := pgstore.WithoutSemicolon(p.Found.OwnSelect)
+	if query == "" {
+		for _, question := range p.questionsOnOrders() {
+			text.WriteString(p.mark("--", question))
+		}
+		for _, status := range p.Found.Statuses {
+			text.WriteString("-- Values that were met in " + status.String() + "\n")
+		}
+		query = p.Found.Mapping.SQL(ordertable.Select{Cancelled: p.Found.Cancelled, AllLines: true})
+	}
+	if len(p.Found.Earlier) > 0 {
+		query = "SELECT * FROM (\n" + query + "\n) AS orders\n-- Orders of sales that Redis no longer holds would be taken for those of today's.\nWHERE " +
+			strings.Join(p.Found.Earlier, "\n  AND ")
+	}
+	return text.String() + query + "\n"
+}
+
+func (p Plan) questionsOnOrders() (questions []texts.Text) {
+	m := p.Found.Mapping
+	if !p.Found.Answered {
+		questions = append(questions, texts.Say("adopt.mark_cancelled"))
+	}
+	for _, d := range m.Doubts {
+		questions = append(questions, texts.Say("adopt.mark_doubt", "column", d.Field, "taken", d.Taken.String(), "other", d.Other.String()))
+	}
+	if !m.Fields[ordertable.ActivityID].Found() {
+		questions = append(questions, texts.Say("adopt.mark_activity"))
+	}
+	for _, j := range m.Joins {
+		if j.Mixed {
+			questions = append(questions, texts.Say("adopt.mark_lines", "table", j.Table.Name))
+		}
+	}
+	return questions
+}
+
+// Marks lists what is still to be decided in a plan, each as "file:line: question".
+func Marks(dir string) (marks []string, _ error) {
+	for _, name := range files {
+		path := filepath.Join(dir, name)
+		text, err := read(path)
+		if err != nil {
+			return nil, err
+		}
+		for i, line := range strings.Split(text, "\n") {
+			if _, question, marked := strings.Cut(line, markWord); marked {
+				marks = append(marks, fmt.Sprintf("%s:%d: %s", path, i+1, strings.TrimSpace(question)))
+			}
+		}
+	}
+	return marks, nil
+}
+
+func read(path string) (string, error) {
+	file, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", fmt.Errorf("%s is missing: `reconciler adopt plan` writes it", path)
+	}
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	text, err := config.File(file)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return text, nil
+}

@@ -1,0 +1,115 @@
+package adopt
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/doctor/check"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// redisReader is the user of deploy/redis/users.acl that can check, but not repair.
+const redisReader = "seckill-reader"
+
+// configYAML writes what was found, and what the plan was told about reaching the services, except for their secrets.
+// password is that of a new login of the daemon.
+func (p Plan) configYAML(password string) (string, error) {
+	c := p.Settings.Config
+	url, err := connstring.AsLogin(c.Postgres.URL, daemonLogin, password)
+	if err != nil {
+		return "", fmt.Errorf("postgres.url: %w", err)
+	}
+	var y strings.Builder
+	y.WriteString("# Settings of the daemon. The config.yaml that comes with the program explains these and all others.\n" +
+		"mode: observe # it only reports. Write act once you agree with it.\nlanguage: " + c.Language + "\n" +
+		"scopes:\n  discover: import # your own tool makes the sales\n")
+
+	y.WriteString("redis:\n  addrs: " + flow(c.Redis.Addrs) + "\n")
+	if c.Redis.Username == redisReader {
+		y.WriteString(p.mark("  #", texts.Say("adopt.mark_redis_user")))
+	}
+	y.WriteString(p.given("redis", "addrs"))
+
+	y.WriteString("postgres:\n")
+	if p.Found.Standby {
+		y.WriteString(p.mark("  #", texts.Say("adopt.mark_primary")))
+	}
+	if password == "" {
+		y.WriteString("  # This login exists already. If it needs a password, add that here or in a file that url_file names.\n")
+	}
+	y.WriteString("  url: " + quoted(url) + "\n")
+
+	y.WriteString("rocketmq:\n  name_servers: " + flow(c.RocketMQ.NameServers) + "\n")
+	for _, question := range p.questionsOnMessages() {
+		y.WriteString(p.mark("  #", question))
+	}
+	if len(p.Found.Routes) > 0 {
+		c.RocketMQ = check.Routed(c.RocketMQ, p.Found.Routes)
+	}
+	m := c.RocketMQ
+	fmt.Fprintf(&y, "  topic: %s\n  consumer_group: %s\n  tag: %s\n  key: %s\n  body: %s\n", quoted(m.Topic), quoted(m.ConsumerGroup), quoted(m.Tag), quoted(m.Key), quoted(m.Body))
+	if len(m.Routes) > 0 {
+		y.WriteString("  routes: " + flow(m.Routes) + "\n")
+	}
+	y.WriteString(p.given("rocketmq", "name_servers", "topic", "consumer_group", "tag", "key", "body", "routes"))
+	return y.String(), nil
+}
+
+func (p Plan) questionsOnMessages() (questions []texts.Text) {
+	if len(p.Found.Routes) == 0 {
+		return []texts.Text{texts.Say("adopt.mark_messages")}
+	}
+	for _, r := range p.Found.Routes {
+		if len(r.Groups) != 1 {
+			questions = append(questions, texts.Say("adopt.mark_group", "topic", r.Topic, "groups", flow(append([]string{}, r.Groups...))))
+		}
+	}
+	proposal := p.Found.Routes[0].Proposal
+	if proposal == nil {
+		return questions
+	}
+	if proposal.Key == "" {
+		questions = append(questions, texts.Say("adopt.mark_key"))
+	}
+	if len(proposal.ToStore) > 0 {
+		questions = append(questions, texts.Say("adopt.mark_to_store", "fields", strings.Join(proposal.ToStore, ", ")))
+	}
+	if len(proposal.Constants) > 0 {
+		questions = append(questions, texts.Say("adopt.mark_constants", "fields", strings.Join(proposal.Constants, ", ")))
+	}
+	return questions
+}
+
+// given lists a section's other settings that are not at their defaults.
+func (p Plan) given(section string, written ...string) string {
+	var lines strings.Builder
+	for _, s := range p.Settings.Settings() {
+		name, within := strings.CutPrefix(s.Key, section+".")
+		switch {
+		case !within || s.Origin == "" || s.Value == "" || slices.Contains(written, name):
+		case s.Value == config.Masked:
+			fmt.Fprintf(&lines, "  # %s_file: the file with the secret, which is not copied here\n", name)
+		default:
+			fmt.Fprintf(&lines, "  %s: %s\n", name, quoted(s.Value))
+		}
+	}
+	return lines.String()
+}
+
+// quoted is a text in YAML, with single quotes where they can hold it.
+func quoted(text string) string {
+	if strings.ContainsFunc(text, func(r rune) bool { return r < ' ' }) {
+		return flow(text)
+	}
+	return "'" + strings.ReplaceAll(text, "'", "''") + "'"
+}
+
+// flow is a value in JSON, which is YAML too.
+func flow[T string | []string | []config.Route](value T) string {
+	text, _ := json.Marshal(value) //nolint:errchkjson // these types always can be
+	return string(text)
+}

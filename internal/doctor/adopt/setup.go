@@ -1,0 +1,163 @@
+package adopt
+
+import (
+	"embed"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+	"text/template"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore/ordertable"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+//go:embed *.tmpl
+var templateFiles embed.FS
+
+var templates = template.Must(template.New("").Funcs(template.FuncMap{"literal": ordertable.Literal, "join": strings.Join}).ParseFS(templateFiles, "*.tmpl"))
+
+// Columns that are added where the fence cannot take the shop's own.
+const (
+	addedReservation = "seckill_reservation_id"
+	addedOrder       = "seckill_order_id"
+)
+
+// setup is what setup.sql and undo.sql are written from. Its names are quoted.
+type setup struct {
+	DB       database
+	Marks    string
+	Roles    []string
+	Verifier string // of the daemon's password; "" if its login exists
+
+	Table   *ordertable.Table // of the reservation ids
+	Lookups []*ordertable.Table
+	Indexes []index
+
+	ReservationColumn, OrderColumn string // not quoted
+	Columns                        string // the last argument of install_order_fence
+	Added                          []addedColumn
+	ID                             ordertable.Value
+}
+
+type addedColumn struct{ Name, Value string } // Value is in terms of the row NEW
+
+// index is one of a table, or of a partition.
+type index struct {
+	ordertable.Relation // that it is on
+	Own                 string
+	Definition          string
+	Parent              bool // of partitions, which get theirs first
+}
+
+func (s *setup) render(file string) (string, error) {
+	var text strings.Builder
+	if err := templates.ExecuteTemplate(&text, file+".tmpl", s); err != nil {
+		return "", fmt.Errorf("write %s: %w", file, err)
+	}
+	return text.String(), nil
+}
+
+func (p Plan) newSetup(db database) (*setup, error) {
+	m := p.Found.Mapping
+	if !m.Fields[ordertable.OrderID].Found() {
+		return nil, fmt.Errorf("%s has neither a primary key nor the order numbers that Redis knows, and the fence needs one: follow the steps by hand in docs/adopting.md", m.Table.Name)
+	}
+	s := &setup{DB: db, Roles: roles, Table: m.Table, Lookups: m.Tables()[1:], ID: m.Fields[ordertable.ReservationID]}
+	if p.Found.OwnSelect != "" {
+		s.Marks += p.mark("--", texts.Say("adopt.mark_own_select", "column", m.Fields[ordertable.OrderID].String()))
+	}
+	if len(m.Placeholders) > 1 {
+		s.Marks += p.mark("--", texts.Say("adopt.mark_placeholders", "column", s.ID.String(), "values", strings.Join(m.Placeholders, ", ")))
+	}
+	s.chooseIndexes(m)
+	return s, s.chooseFenceColumns(m)
+}
+
+func (s *setup) chooseFenceColumns(m *ordertable.Mapping) error {
+	number, id := m.Fields[ordertable.OrderID], s.ID.In("NEW")+"::text"
+	s.ReservationColumn, s.OrderColumn = s.ID.Column.Name, number.Column.Name
+	if !s.ID.Plain() || !s.ID.IsText() {
+		s.ReservationColumn = addedReservation
+		s.Added = append(s.Added, addedColumn{addedReservation, id})
+	}
+	if number.Table != m.Table || !number.NumbersOrders() {
+		value := number.In("NEW") + "::text"
+		if at := slices.IndexFunc(m.Joins, func(j ordertable.Join) bool { return j.Table == number.Table }); at >= 0 {
+			value = fmt.Sprintf("(SELECT %s::text FROM %s AS t WHERE %s LIMIT 1)", number.In("t"), number.Table.Name, m.Joins[at].Condition("NEW", "t"))
+		}
+		// An order must not fail for lack of a number. A deep comparison corrects the claim once there is one.
+		s.OrderColumn = addedOrder
+		s.Added = append(s.Added, addedColumn{addedOrder, "coalesce(" + value + ", " + id + ")"})
+	}
+	columns := map[string]string{}
+	for _, name := range []string{ordertable.ActivityID, ordertable.SKUID, ordertable.Version, ordertable.Bucket, ordertable.UserID} {
+		if v := m.Fields[name]; v.Table == m.Table && v.Plain() && !v.Column.Generated {
+			columns[name] = v.Column.Name
+		}
+	}
+	if s.ReservationColumn == addedReservation { // existing orders leave it empty, and doctor would count them as unfenced
+		delete(columns, ordertable.ActivityID)
+	}
+	if len(m.Placeholders) > 0 {
+		columns["placeholder"] = m.Placeholders[0]
+	}
+	encoded, err := json.Marshal(columns)
+	s.Columns = string(encoded)
+	return err
+}
+
+// chooseIndexes serves the daemon's two questions: the orders of some reservations, and those of a SKU. The view casts
+// to text, so an index on a number does not.
+func (s *setup) chooseIndexes(m *ordertable.Mapping) {
+	serves := func(v ordertable.Value) bool { return v.IsText() && v.Indexed() }
+	if !serves(s.ID) {
+		s.addIndex("id", s.Table, s.ID)
+	}
+	var keys []ordertable.Value
+	for _, name := range []string{ordertable.ActivityID, ordertable.SKUID, ordertable.ReservationID} {
+		if v := m.Fields[name]; v.Found() && v.Indexable() && (len(keys) == 0 && name != ordertable.ReservationID || len(keys) > 0 && v.Table == keys[0].Table) {
+			keys = append(keys, v)
+		}
+	}
+	if len(keys) > 0 && !serves(keys[0]) {
+		s.addIndex("sale", keys[0].Table, keys...)
+	}
+	for _, j := range m.Joins {
+		for side, needed := range []bool{len(keys) > 0 && keys[0].Table == j.Table, true} {
+			if needed && !slices.ContainsFunc(j.On, func(pair [2]ordertable.Value) bool { return pair[side].Indexed() }) {
+				key := j.On[0][side]
+				s.addIndexOn("join", key.Table, "("+key.In("")+")")
+			}
+		}
+	}
+}
+
+func (s *setup) addIndex(purpose string, t *ordertable.Table, values ...ordertable.Value) {
+	var keys []string
+	for _, v := range values {
+		if v.IsText() {
+			keys = append(keys, v.In(""))
+		} else {
+			keys = append(keys, "("+v.In("")+"::text)")
+		}
+	}
+	definition := "(" + strings.Join(keys, ", ") + ")"
+	if t == s.Table { // ordinary orders stay out of it
+		definition += " WHERE " + s.ID.In("") + " IS NOT NULL"
+	}
+	s.addIndexOn(purpose, t, definition)
+}
+
+func (s *setup) addIndexOn(purpose string, t *ordertable.Table, definition string) {
+	add := func(on ordertable.Relation, parent bool) {
+		s.Indexes = append(s.Indexes, index{on, fmt.Sprintf("seckill_by_%s_%08x", purpose, crc32.ChecksumIEEE([]byte(on.Name+definition))), definition, parent})
+	}
+	for _, part := range t.Parts {
+		add(part.Relation, false)
+	}
+	if t.Partitioned {
+		add(t.Relation, true)
+	}
+}

@@ -1,0 +1,192 @@
+// Package check compares Redis with the orders of a shop that has installed nothing. It only reads.
+//
+// What an installation would have been told, it finds out: the sales from Redis' keys, the orders from the ids in a
+// sample of reservations, and the topic from the messages that carry those ids. The comparison is that of package reconcile.
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore/ordertable"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Options say what to look at, and what a person has told.
+type Options struct {
+	Config   config.Config
+	RocketMQ bool // whether Config says where it is
+	Filter   reservation.Selection
+	Orders   string // the SELECT for the orders; "": find them
+	// FindTable looks for the table of the reservation ids even if Orders is set.
+	FindTable bool
+	Cancelled []string // answers that [ordertable.Mapping.ParseCancelled] takes; nil: ask
+	Whole     bool     // large tables may be read whole
+	// Ask shows the lines to a person, the last being a question, and returns the answer. nil: nobody is there.
+	Ask      func(lines ...texts.Text) string
+	Progress func(done, expected int64)
+}
+
+// Result is a report, and what was found out on the way.
+type Result struct {
+	Report *reconcile.Report
+	Notes  []texts.Text // what was found and what was assumed, for a person
+
+	OwnSelect string              // Options.Orders
+	Mapping   *ordertable.Mapping // nil if Options.Orders was given, unless Options.FindTable is set too
+	Statuses  []*ordertable.Status
+	Cancelled ordertable.Cancelled
+	Answered  bool     // a person has said which statuses mean cancelled
+	Earlier   []string // conditions on the SELECT's columns that leave out the orders of sales which Redis no longer holds
+	Routes    []Route  // where the messages were found
+	Standby   bool
+}
+
+// ErrNothingToCompare is wrapped by the errors that say why there is no report, although the services have answered.
+var ErrNothingToCompare = errors.New("nothing was compared")
+
+// look is one run.
+type look struct {
+	Options
+	Result
+
+	redis   *stores.Redis
+	shop    *pgstore.Shop
+	sales   []*sale
+	orders  *pgstore.ShopOrders
+	foreign []*sale // left out
+	// Conditions that keep the SELECT from reading a table whole: on its columns, or within that of the mapping.
+	recentTimes, recentKeys string
+	whole                   bool // a large table is read whole
+}
+
+// Run looks and compares. with is called before the connections end, unless it is nil.
+func Run(ctx context.Context, o Options, with func(*Result, *pgstore.Shop) error) (*Result, error) {
+	l := &look{Options: o, Result: Result{OwnSelect: o.Orders}}
+	var err error
+	if l.shop, err = pgstore.OpenShop(ctx, o.Config.Postgres, "reconciler check"); err != nil {
+		return nil, err
+	}
+	defer l.shop.Close()
+	if l.redis, err = stores.OpenRedis(ctx, o.Config.Redis); err != nil {
+		return nil, l.explained(ctx, err)
+	}
+	defer l.redis.Close()
+	l.Standby = l.shop.Standby()
+	for _, step := range []func(context.Context) error{l.findSales, l.findOrders, l.keepOurSales, l.askForStatuses, l.leaveOutEarlier, l.compare} {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
+	}
+	l.findRoutes(ctx)
+	if err := l.addWaiting(ctx); err != nil || with == nil {
+		return &l.Result, err
+	}
+	return &l.Result, with(&l.Result, l.shop)
+}
+
+func (l *look) note(text texts.Text) { l.Notes = append(l.Notes, text) }
+
+// notMade are the checks that need the schema, each with what it lacks.
+var notMade = map[string][]string{
+	"it needs the claims, which come with adoption": {
+		reconcile.CheckOrderWithoutClaim, reconcile.CheckReleaseWithoutClaim, reconcile.CheckOrderMissing, reconcile.CheckOrderAfterFence,
+	},
+	"it needs the registry of sales, which comes with adoption": {
+		reconcile.CheckAllocationMismatch, reconcile.CheckStateRegressed, reconcile.CheckTimesChanged, reconcile.CheckStuckTransfer, reconcile.CheckTransferConflict,
+	},
+	"it needs the view seckill.stock_evidence": {reconcile.CheckSoldMismatch},
+	"only a repair finds it":                   {reconcile.CheckDeficit},
+}
+
+func checksToMake() (ids []string) {
+	for _, c := range reconcile.Checks() {
+		ids = append(ids, c.ID)
+	}
+	for _, left := range notMade {
+		ids = slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(left, id) })
+	}
+	return ids
+}
+
+func (l *look) compare(ctx context.Context) error {
+	settings := l.Config.Reconcile
+	if l.whole {
+		settings.Batch *= 10 // each page reads the table once more
+	}
+	replayed, err := l.replayedUntil(ctx)
+	if err != nil {
+		return err
+	}
+	comparison := &reconcile.Reconciler{
+		Registry: registry(l.sales), Stocks: l.redis.Store, Members: l.redis.Store, Nodes: l.redis.Store, Orders: l.orders, Claims: l.orders, Server: l.shop,
+	}
+	l.Report, err = comparison.Run(ctx, reconcile.Options{
+		Filter: l.Filter, Checks: checksToMake(), Deep: true, Settle: settings.Settle, Batch: settings.Batch, Rate: settings.Rate, Progress: l.Progress,
+	})
+	if errors.Is(err, reconcile.ErrNoScope) {
+		return fmt.Errorf("%w: Redis holds no such bucket, or its retention is over", ErrNothingToCompare)
+	}
+	if err != nil {
+		return err
+	}
+	for why, checks := range notMade {
+		for _, check := range checks {
+			l.Report.NoteNotMade(check, why)
+		}
+	}
+	if slices.ContainsFunc(l.Report.Incomplete, func(i reconcile.Incomplete) bool { return i.Source == reconcile.SourceRedis }) {
+		l.note(l.redisRemedy(ctx))
+	}
+	l.listForeign()
+	l.allowForLag(ctx, replayed)
+	return nil
+}
+
+func (l *look) addWaiting(ctx context.Context) error {
+	waits := inspect.Waits{Redis: l.redis.Store, Orders: l.orders, Config: l.Config}
+	if len(l.Routes) > 0 && !slices.ContainsFunc(l.Routes, func(r Route) bool { return len(r.Groups) != 1 }) {
+		waits.Config.RocketMQ = Routed(l.Config.RocketMQ, l.Routes)
+		evidence, err := rocketmq.NewRoutedEvidence(waits.Config.RocketMQ, noQueues{}, slog.Default())
+		if err != nil {
+			return err
+		}
+		defer evidence.Close()
+		waits.Messages = rocketmq.WithoutDelayed{Evidence: evidence}
+	}
+	waits.AddAll(ctx, l.Report)
+	return nil
+}
+
+// explained adds the remedy to an error with which Redis has refused the login or a command.
+func (l *look) explained(ctx context.Context, err error) error {
+	if !refusedByRedis(err) {
+		return err
+	}
+	return fmt.Errorf("%w\n%s", err, l.redisRemedy(ctx))
+}
+
+// redisRemedy names the rights, unless it is a proxy that refuses the scripts.
+func (l *look) redisRemedy(ctx context.Context) texts.Text {
+	if l.redis != nil {
+		if err := l.redis.Snapshots(ctx, []reservation.Scope{{ActivityID: "reconciler-trial", SKUID: "none", Version: 1}})[0].Err; err != nil && !refusedByRedis(err) {
+			for _, row := range doctor.Scripts(stores.ExamineScripts(ctx, l.Config.Redis)) {
+				if row.State == doctor.Broken {
+					return texts.Clauses(texts.Verbatim(row.Why), texts.Verbatim(row.Remedy))
+				}
+			}
+		}
+	}
+	return texts.Say("check.rights", "rights", RedisRights)
+}

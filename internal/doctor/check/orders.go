@@ -1,0 +1,239 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/pgstore/ordertable"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	statusesShown = 4
+	triesToAnswer = 3
+)
+
+func (l *look) findOrders(ctx context.Context) (err error) {
+	if l.Orders == "" || l.FindTable {
+		if err := l.findTable(ctx); err != nil {
+			return err
+		}
+	}
+	if l.orders, err = l.selectOrders(ctx, nil); err != nil {
+		return err
+	}
+	return l.avoidWholeReads(ctx)
+}
+
+func (l *look) findTable(ctx context.Context) (err error) {
+	search := ordertable.Search{Sample: sampleOf(l.sales), Whole: l.Whole}
+	if len(search.Sample) == 0 {
+		return fmt.Errorf("%w: the orders are found by the ids of reservations, and %s has none yet. "+
+			"Run this again once something is sold, or give the SELECT for the orders with --orders FILE", ErrNothingToCompare, names(l.sales))
+	}
+	for _, s := range l.sales {
+		search.Sales = append(search.Sales, s.id)
+	}
+	l.Mapping, err = ordertable.Find(ctx, l.shop, search)
+	if _, none := errors.AsType[*ordertable.NotFoundError](err); none {
+		return fmt.Errorf("%w: %w", ErrNothingToCompare, err)
+	}
+	if err != nil || l.Orders != "" {
+		return err
+	}
+	m := l.Mapping
+	if lacks := m.Lacks(); len(lacks) > 0 {
+		return fmt.Errorf("%w: %s holds reservation ids, but neither it nor a table one foreign key away has the values of %s.%s\n"+
+			"Complete this SELECT, and give it with --orders FILE:\n%s",
+			ErrNothingToCompare, m.Fields[ordertable.ReservationID], strings.Join(lacks, ", "), m.Missed, m.SQL(ordertable.Select{}))
+	}
+	l.note(texts.Say("check.orders", "table", m.Table.Name, "columns", m.Describe()))
+	if len(m.Others) > 0 {
+		l.note(texts.Say("check.other_tables", "tables", strings.Join(m.Others, ", ")))
+	}
+	for _, d := range m.Doubts {
+		l.note(texts.Say("check.doubt", "column", d.Field, "taken", d.Taken.String(), "other", d.Other.String()))
+	}
+	if large := m.Missed.Large; len(large) > 0 {
+		l.note(texts.Say("check.large", "n", len(large), "table", large[0]))
+	}
+	if len(m.Missed.Failed) > 0 {
+		l.note(texts.Say("check.unsearched", "why", strings.Join(m.Missed.Failed, "; ")))
+	}
+	return nil
+}
+
+// selectOrders makes the SELECT from all that is known by now. It also shows the values of the statuses.
+func (l *look) selectOrders(ctx context.Context, statuses []*ordertable.Status) (*pgstore.ShopOrders, error) {
+	query := l.Orders
+	if query == "" {
+		query = l.Mapping.SQL(ordertable.Select{Cancelled: l.Result.Cancelled, Statuses: statuses, Where: l.recentKeys})
+	}
+	orders, err := l.shop.Orders(ctx, query)
+	if err != nil || l.recentTimes == "" {
+		return orders, err
+	}
+	return orders.Where(l.recentTimes), nil
+}
+
+// avoidWholeReads bounds the orders by their time if no index leads to those of a sale. Failing that, it needs a yes.
+func (l *look) avoidWholeReads(ctx context.Context) error {
+	tables, bytes, err := l.readWhole(ctx)
+	if l.whole = bytes > ordertable.LargeBytes; err != nil || !l.whole || l.Whole {
+		return err
+	}
+	since := slices.MinFunc(l.sales, func(a, b *sale) int { return a.since.Compare(b.since) }).since
+	if bounded, err := l.bound(ctx, since); bounded || err != nil {
+		l.whole = false
+		l.Earlier = append(l.Earlier, "(created_at::timestamptz < "+timeLiteral(since)+") IS NOT TRUE")
+		l.note(texts.Say("check.bounded", "since", since.UTC().Format(time.RFC3339)))
+		return err
+	}
+	named, megabytes := strings.Join(tables, ", "), bytes>>20
+	if l.Ask != nil && strings.HasPrefix(strings.ToLower(l.Ask(texts.Say("check.ask_whole", "tables", named, "mb", megabytes))), "y") {
+		return nil
+	}
+	return fmt.Errorf("%w: no index leads to a sale's orders, so %s (%d MB) would be read whole several times, which can slow the shop down. "+
+		"Add --read-whole-tables, best on a standby; or index the reservation id, and activity and SKU", ErrNothingToCompare, named, megabytes)
+}
+
+func (l *look) readWhole(ctx context.Context) (tables []string, bytes int64, err error) {
+	return l.orders.ReadWhole(ctx, l.sales[0].id, append(idsOf(l.sales[0].sample), "none"))
+}
+
+// bound tries an index of the orders' times, and then their primary key. It leaves the orders as they were if neither serves.
+func (l *look) bound(ctx context.Context, since time.Time) (bounded bool, err error) {
+	all := l.orders
+	serves := func() (bool, error) {
+		if l.orders, err = l.selectOrders(ctx, nil); err != nil {
+			return false, err
+		}
+		_, bytes, err := l.readWhole(ctx)
+		return bytes <= ordertable.LargeBytes, err
+	}
+	if l.Orders != "" || l.Mapping.Fields[ordertable.CreatedAt].Found() {
+		l.recentTimes = "created_at >= " + timeLiteral(since)
+		if bounded, err = serves(); bounded || err != nil {
+			return bounded, err
+		}
+		l.recentTimes = ""
+	}
+	if l.Orders == "" {
+		if l.recentKeys, err = l.Mapping.Since(ctx, l.shop, since); err != nil {
+			return false, err
+		}
+		if bounded, err = serves(); bounded || err != nil {
+			return bounded, err
+		}
+	}
+	l.orders, l.recentKeys = all, ""
+	return false, nil
+}
+
+func timeLiteral(at time.Time) string { return ordertable.Literal(at.UTC().Format(time.RFC3339)) }
+
+// askForStatuses learns which orders are cancelled. No value in Redis tells.
+func (l *look) askForStatuses(ctx context.Context) (err error) {
+	if l.Orders != "" {
+		l.Answered = true
+		return nil
+	}
+	if err := l.countStatuses(ctx); err != nil {
+		return err
+	}
+	met := []texts.Text{texts.Say("check.statuses")}
+	for _, s := range l.Statuses[:min(len(l.Statuses), statusesShown)] {
+		met = append(met, texts.Verbatim("  "+s.String()))
+	}
+	if len(l.Statuses) > 0 {
+		l.Notes = append(l.Notes, met...)
+	}
+	answers := l.Options.Cancelled
+	if answers == nil && l.Ask != nil && len(l.Statuses) > 0 {
+		answers = l.askUntilUnderstood(met)
+	}
+	if l.Answered = len(answers) > 0; !l.Answered {
+		l.note(texts.Say("check.all_active"))
+		return nil
+	}
+	if l.Result.Cancelled, err = l.Mapping.ParseCancelled(l.Statuses, answers); err != nil {
+		return fmt.Errorf("--cancelled %w\n%s", err, strings.Join(english(met), "\n"))
+	}
+	l.note(texts.Say("check.cancelled", "answer", strings.Join(answers, "; ")))
+	l.orders, err = l.selectOrders(ctx, nil)
+	return err
+}
+
+func english(lines []texts.Text) (all []string) {
+	for _, line := range lines {
+		all = append(all, line.EN)
+	}
+	return all
+}
+
+func (l *look) askUntilUnderstood(lines []texts.Text) []string {
+	for range triesToAnswer {
+		var answers []string
+		for answer := range strings.SplitSeq(l.Ask(append(slices.Clone(lines), texts.Say("check.ask_cancelled"))...), ";") {
+			if answer = strings.TrimSpace(answer); answer != "" {
+				answers = append(answers, answer)
+			}
+		}
+		_, err := l.Mapping.ParseCancelled(l.Statuses, answers)
+		if err == nil {
+			return answers
+		}
+		lines = []texts.Text{texts.Verbatim(err.Error())}
+	}
+	return nil
+}
+
+func (l *look) countStatuses(ctx context.Context) error {
+	statuses := l.Mapping.Statuses()
+	if len(statuses) == 0 {
+		return nil
+	}
+	orders, err := l.selectOrders(ctx, statuses)
+	if err != nil {
+		return err
+	}
+	for _, versions := range registry(l.sales).bySKU() {
+		id := versions[0].id
+		if err := orders.CountValues(ctx, id.ActivityID, id.SKUID, func(place int, value string, n int64) { statuses[place].Orders[value] += n }); err != nil {
+			return err
+		}
+	}
+	l.Statuses, err = ordertable.Complete(ctx, l.shop, statuses)
+	return err
+}
+
+// leaveOutEarlier hides the orders of versions whose keys have expired. They would all look as if their reservations were lost.
+func (l *look) leaveOutEarlier(ctx context.Context) error {
+	var total int64
+	for _, versions := range registry(l.sales).bySKU() {
+		first, since := versions[0].id, slices.MinFunc(versions, func(a, b *sale) int { return a.since.Compare(b.since) }).since
+		n, err := l.orders.Earlier(ctx, first, since)
+		if err != nil {
+			return err
+		}
+		if total += n; n > 0 {
+			condition := notEarlier(first, since)
+			l.Earlier, l.orders = append(l.Earlier, condition), l.orders.Where(condition)
+		}
+	}
+	if total > 0 {
+		l.note(texts.Say("check.earlier", "n", total))
+	}
+	return nil
+}
+
+func notEarlier(first reservation.VersionID, since time.Time) string {
+	return fmt.Sprintf("(activity_id::text = %s AND sku_id::text = %s AND coalesce(activity_version::bigint < %d, created_at::timestamptz < %s)) IS NOT TRUE",
+		ordertable.Literal(first.ActivityID), ordertable.Literal(first.SKUID), first.Version, timeLiteral(since))
+}

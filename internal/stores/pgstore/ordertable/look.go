@@ -1,0 +1,189 @@
+package ordertable
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+const (
+	// LargeBytes is the size from which a table is not read whole unasked.
+	LargeBytes = 32 << 20
+	// Of a large table only the last pages are read, where the newest rows usually are.
+	endBytes   = 8 << 20
+	endsAtMost = 8 // partitions
+
+	rowsAtMost = 5000 // of one look
+	jsonDepth  = 4
+)
+
+// row holds what a row has, as text. NULL is left out.
+type row map[Value]string
+
+// looker reads the rows that hold given ids, and remembers where it could not look.
+type looker struct {
+	db     Database
+	whole  bool // large tables may be read whole
+	missed Missed
+}
+
+// Missed lists the tables that may hold what was looked for, and were not searched, or only in part.
+type Missed struct {
+	Forbidden []string // the login may not read them
+	Large     []string // searched by their indexes and at their end
+	Failed    []string // each with its error, such as the time limit
+}
+
+func (l *looker) large(t *Table) bool { return !l.whole && t.bytes() > LargeBytes }
+
+// source is a table, or the ends of a large one. It is "" if the login may not read those.
+func (l *looker) source(t *Table) string {
+	if !l.large(t) {
+		return t.Name
+	}
+	columns := make([]string, len(t.Columns))
+	for i, c := range t.Columns {
+		columns[i] = c.Quoted
+	}
+	var ends []string
+	for _, p := range t.Parts {
+		if p.Readable && p.Pages > 0 && len(ends) < endsAtMost {
+			first := max(p.Pages-1-p.Pages*endBytes/p.Bytes, 0)
+			ends = append(ends, fmt.Sprintf(`SELECT %s FROM ONLY %s WHERE ctid >= '(%d,0)'`, strings.Join(columns, ", "), p.Name, first))
+		}
+	}
+	if len(ends) == 0 {
+		return ""
+	}
+	return "(" + strings.Join(ends, " UNION ALL ") + ")"
+}
+
+var uuidForm = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+
+// holding returns the rows that have one of the ids in any column, or anywhere in their JSON.
+func (l *looker) holding(ctx context.Context, t *Table, ids []string) []row {
+	uuids := !slices.ContainsFunc(ids, func(id string) bool { return !uuidForm.MatchString(id) })
+	var tests []string
+	for _, c := range t.Columns {
+		switch {
+		case c.Kind == kindText, c.Kind == kindPadded, c.Kind == kindUUID && uuids:
+			tests = append(tests, c.Quoted+`::text = ANY ($1::text[])`)
+		case c.Kind == kindJSON:
+			tests = append(tests, `string_to_array(`+c.Quoted+`::text, '"') && $1::text[]`)
+		}
+	}
+	if len(tests) == 0 {
+		return nil
+	}
+	if l.large(t) {
+		if found := l.byIndexes(ctx, t, ids, uuids); len(found) > 0 {
+			return found
+		}
+		l.missed.Large = append(l.missed.Large, t.Name)
+	}
+	return l.read(ctx, t, l.source(t), strings.Join(tests, " OR "), ids)
+}
+
+// byIndexes returns the rows from the index that knows most of the ids.
+func (l *looker) byIndexes(ctx context.Context, t *Table, ids []string, uuids bool) (most []row) {
+	for _, index := range t.Indexes {
+		if !index.Text && (index.Type != kindUUID || !uuids) {
+			continue
+		}
+		test := anyOf(index.Keys[0], index.Type)
+		if index.Predicate != "" {
+			test += " AND " + index.Predicate
+		}
+		if found := l.read(ctx, t, t.Name, test, ids); len(found) > len(most) {
+			most = found
+		}
+	}
+	return most
+}
+
+func anyOf(expression, typ string) string { return expression + " = ANY ($1::text[]::" + typ + "[])" }
+
+// with returns the rows that have one of the values in a column.
+func (l *looker) with(ctx context.Context, v Value, values []string) []row {
+	source := v.Table.Name
+	if !v.Indexed() {
+		source = l.source(v.Table)
+	}
+	return l.read(ctx, v.Table, source, anyOf(v.Column.Quoted, v.Column.Type), values)
+}
+
+// read notes a failure and goes on: one table that is slow or locked must not end the search.
+func (l *looker) read(ctx context.Context, t *Table, source, test string, values []string) (found []row) {
+	if source == "" {
+		return nil
+	}
+	columns := make([]string, len(t.Columns))
+	for i, c := range t.Columns {
+		columns[i] = c.Quoted + "::text"
+	}
+	err := l.db.Read(ctx, t.Name, func(tx pgx.Tx) error {
+		rows, err := tx.Query(ctx, fmt.Sprintf(`SELECT ARRAY[%s] FROM %s AS t WHERE %s LIMIT %d`, strings.Join(columns, ", "), source, test, rowsAtMost), values)
+		if err != nil {
+			return err
+		}
+		var texts []*string
+		_, err = pgx.ForEachRow(rows, []any{&texts}, func() error {
+			found = append(found, rowOf(t, texts))
+			return nil
+		})
+		return err
+	})
+	if err != nil {
+		l.missed.Failed = append(l.missed.Failed, err.Error())
+		return nil
+	}
+	return found
+}
+
+func rowOf(t *Table, texts []*string) row {
+	r := row{}
+	for i, text := range texts {
+		v := Value{Table: t, Column: t.Columns[i]}
+		switch {
+		case text == nil:
+		case v.Column.Kind == kindJSON:
+			decoder := json.NewDecoder(strings.NewReader(*text))
+			decoder.UseNumber()
+			var object map[string]any
+			if decoder.Decode(&object) == nil {
+				r.addKeys(v, object, jsonDepth)
+			}
+		default:
+			r[v] = *text
+		}
+	}
+	return r
+}
+
+// Buyers may have chosen the keys of a JSON object, and these end up in SQL.
+var plainKey = regexp.MustCompile(`^[\pL\pN_.:-]{1,64}$`)
+
+func (r row) addKeys(of Value, object map[string]any, depth int) {
+	for key, value := range object {
+		if !plainKey.MatchString(key) {
+			continue
+		}
+		v := of
+		v.path += " " + key
+		switch value := value.(type) {
+		case string:
+			r[v] = value
+		case json.Number:
+			r[v] = value.String()
+		case map[string]any:
+			if depth > 1 {
+				r.addKeys(v, value, depth-1)
+			}
+		}
+	}
+}

@@ -1,0 +1,223 @@
+package ordertable
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// Status is a column with few values, some of which may mean that an order is cancelled. Only a person knows.
+// Of a time, only "set" and "null" are told apart.
+type Status struct {
+	Name   string
+	Orders map[string]int64 // of the sales, by value; 0 for a value that only other orders have
+
+	value Value
+}
+
+const (
+	mostValues = 20
+	valueNull  = "null"
+	valueSet   = "set"
+	// NoneCancelled is the answer that no value means cancelled.
+	NoneCancelled = "none"
+)
+
+// plainValue keeps addresses and other free text off the screen and out of SQL.
+var plainValue = regexp.MustCompile(`^[\pL\pN_ ./-]{1,40}$`)
+
+// columns are those that could be a status by their type and role.
+func (m *Mapping) columns() (all []*Status) {
+	tables := m.orderTables()
+	for _, j := range m.Joins {
+		if j.Lines {
+			tables = append(tables, j.Table)
+		}
+	}
+	for _, t := range tables {
+		for _, c := range t.Columns {
+			v := Value{Table: t, Column: c}
+			if m.uses(v) || m.joinsBy(v) || v.unique() || slices.Contains([]string{kindJSON, kindUUID, kindNumeric}, c.Kind) || c.Kind == kindTime && !c.Nullable {
+				continue
+			}
+			name := c.Name
+			if slices.ContainsFunc(all, func(s *Status) bool { return s.Name == name }) {
+				name = v.String()
+			}
+			all = append(all, &Status{Name: name, Orders: map[string]int64{}, value: v})
+		}
+	}
+	return all
+}
+
+// Statuses returns the columns whose values repeat in the sample, with nothing counted yet.
+func (m *Mapping) Statuses() []*Status {
+	return slices.DeleteFunc(m.columns(), func(s *Status) bool {
+		if slices.Contains([]string{kindEnum, kindBoolean, kindTime}, s.value.Column.Kind) {
+			return false
+		}
+		rows, distinct := m.rows[s.value.Table], map[string]bool{}
+		for _, own := range rows {
+			distinct[own[0][s.value]] = true
+		}
+		return len(distinct) > mostValues || len(distinct) == len(rows)
+	})
+}
+
+func (m *Mapping) statusText(v Value) string {
+	if v.Column.Kind == kindTime {
+		return fmt.Sprintf("CASE WHEN %s IS NULL THEN '%s' ELSE '%s' END", m.sql(v), valueNull, valueSet)
+	}
+	return fmt.Sprintf("coalesce(%s::text, '%s')", m.sql(v), valueNull)
+}
+
+// Complete adds the values that the catalog knows of other orders, since the sales' orders will come to have them. It
+// drops the columns that have turned out to be something else, and sorts the likeliest first.
+func Complete(ctx context.Context, db Database, counted []*Status) ([]*Status, error) {
+	err := db.Read(ctx, "read the statistics of the statuses", func(tx pgx.Tx) error {
+		for _, s := range counted {
+			if err := s.addKnownValues(ctx, tx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	counted = slices.DeleteFunc(counted, func(s *Status) bool {
+		return len(s.Orders) == 0 || len(s.Orders) > mostValues || slices.ContainsFunc(s.values(), func(v string) bool { return !plainValue.MatchString(v) })
+	})
+	slices.SortStableFunc(counted, func(a, b *Status) int { return cmp.Compare(b.likeliness(), a.likeliness()) })
+	return counted, err
+}
+
+func (s *Status) addKnownValues(ctx context.Context, tx pgx.Tx) error {
+	column := s.value.Column
+	var common []string
+	if column.Kind != kindTime && column.Kind != kindBoolean {
+		err := tx.QueryRow(ctx, `SELECT ARRAY(SELECT rtrim(unnest(most_common_vals::text::text[])) FROM pg_stats
+			WHERE format('%I.%I', schemaname, tablename) = $1 AND attname = $2)`, s.value.Table.Name, column.Name).Scan(&common)
+		if err != nil {
+			return err
+		}
+	}
+	for _, value := range slices.Concat(column.Labels, common) {
+		if _, met := s.Orders[value]; !met && plainValue.MatchString(value) {
+			s.Orders[value] = 0
+		}
+	}
+	return nil
+}
+
+// likeliness only orders the list that a person chooses from.
+func (s *Status) likeliness() int {
+	name := strings.ToLower(s.Name)
+	return 2*one(len(s.Orders) > 1) + one(s.value.Column.Kind == kindEnum) + 3*one(strings.Contains(name, "stat") || strings.Contains(name, "cancel"))
+}
+
+func (s *Status) values() []string { return slices.Sorted(maps.Keys(s.Orders)) }
+
+// String is the column with its values, such as "state: new (12), paid (3)".
+func (s *Status) String() string {
+	var parts []string
+	for _, value := range s.values() {
+		parts = append(parts, fmt.Sprintf("%s (%d)", value, s.Orders[value]))
+	}
+	return s.Name + ": " + strings.Join(parts, ", ")
+}
+
+// Cancelled holds the values that mean cancelled. Without any, every order is active.
+type Cancelled []cancelling
+
+type cancelling struct {
+	status *Status
+	values []string
+}
+
+// ParseCancelled reads answers such as "state=void,refunded". The column may be left out if only one of those that were
+// met has the values.
+func (m *Mapping) ParseCancelled(met []*Status, answers []string) (all Cancelled, _ error) {
+	for _, answer := range answers {
+		if answer == NoneCancelled {
+			continue
+		}
+		name, list, named := strings.Cut(answer, "=")
+		if !named {
+			list = answer
+		}
+		values := strings.Split(strings.ReplaceAll(list, ", ", ","), ",")
+		status, err := m.statusNamed(met, name, named, values)
+		if err == nil {
+			err = status.takes(values)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%.80q: %w", answer, err)
+		}
+		all = append(all, cancelling{status, values})
+	}
+	return all, nil
+}
+
+func (m *Mapping) statusNamed(met []*Status, name string, named bool, values []string) (*Status, error) {
+	if !named {
+		having := slices.DeleteFunc(slices.Clone(met), func(s *Status) bool {
+			return slices.ContainsFunc(values, func(v string) bool { return !slices.Contains(s.values(), v) })
+		})
+		if len(having) != 1 {
+			return nil, fmt.Errorf("%d columns have these values: write COLUMN=VALUE,VALUE, or %s", len(having), NoneCancelled)
+		}
+		return having[0], nil
+	}
+	for _, s := range slices.Concat(met, m.columns()) {
+		if s.Name == name {
+			return s, nil
+		}
+	}
+	return nil, fmt.Errorf("the orders have no such column that could be a status: write one that is listed, or %s", NoneCancelled)
+}
+
+func (s *Status) takes(values []string) error {
+	if s.value.Column.Kind == kindTime && !slices.Equal(values, []string{valueSet}) {
+		return fmt.Errorf("it is a time: write %s=%s", s.Name, valueSet)
+	}
+	if slices.ContainsFunc(values, func(v string) bool { return !plainValue.MatchString(v) }) {
+		return fmt.Errorf("a value is 1 to 40 letters, digits, blanks and _./-; others need --orders FILE (%s)", s.Name)
+	}
+	return nil
+}
+
+// active leaves a value that nobody has seen yet unknown, so that the daemon asks instead of guessing.
+func (m *Mapping) active(cancelled Cancelled) string {
+	if len(cancelled) == 0 {
+		return "true"
+	}
+	var lines, known []string
+	for _, c := range cancelled {
+		v := c.status.value
+		if v.Column.Kind == kindTime {
+			lines = append(lines, "WHEN "+m.sql(v)+" IS NOT NULL THEN false")
+			continue
+		}
+		lines = append(lines, "WHEN "+m.among(v, c.values)+" THEN false")
+		others := slices.DeleteFunc(c.status.values(), func(value string) bool { return slices.Contains(c.values, value) })
+		if len(others) > 0 && v.Column.Kind != kindBoolean {
+			known = append(known, m.among(v, others))
+		}
+	}
+	last := "ELSE true"
+	if len(known) > 0 {
+		last = "WHEN " + strings.Join(known, " AND ") + " THEN true"
+	}
+	return "CASE " + strings.Join(append(lines, last), "\n            ") + " END"
+}
+
+func (m *Mapping) among(v Value, values []string) string {
+	if slices.Contains(values, valueNull) {
+		return m.statusText(v) + " IN (" + literals(values) + ")"
+	}
+	return m.sql(v) + "::text IN (" + literals(values) + ")"
+}

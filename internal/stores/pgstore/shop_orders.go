@@ -1,0 +1,223 @@
+package pgstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// ShopOrders answers a comparison from a SELECT instead of the view order_evidence, and as if there were no claim.
+// It runs the statements of [Store], with the SELECT in a WITH clause: a standby refuses even temporary objects.
+type ShopOrders struct {
+	shop       *Shop
+	query      string
+	ofSKU      string   // a condition with the parameters activity and SKU
+	conditions []string // on the columns of query
+}
+
+// viewColumns are those of order_evidence, with their types.
+var viewColumns = []string{
+	"reservation_id::text", "order_id::text", "request_id::text", "activity_id::text", "sku_id::text",
+	"activity_version::bigint", "bucket_id::bigint", "user_id::text", "active::boolean", "created_at::timestamptz",
+}
+
+const noClaims = `reservation_claim AS MATERIALIZED (
+	SELECT t AS reservation_id, t AS outcome, t AS activity_id, t AS sku_id, n AS activity_version, n AS bucket_id, t AS user_id,
+	       t AS order_id, t AS reason, t AS claimed_by, NULL::timestamptz AS claimed_at
+	FROM (SELECT NULL::text, NULL::bigint) AS nothing (t, n) WHERE false) `
+
+var (
+	finalSemicolon = regexp.MustCompile(`;\s*(--[^\n]*\s*)*$`)
+	withoutSchema  = strings.NewReplacer("seckill.order_evidence", "order_evidence", "seckill.reservation_claim", "reservation_claim")
+)
+
+// WithoutSemicolon makes a statement from a file fit to stand in brackets.
+func WithoutSemicolon(query string) string {
+	return strings.TrimSpace(finalSemicolon.ReplaceAllString(query, ""))
+}
+
+// Orders takes one SELECT with the columns of order_evidence.
+func (s *Shop) Orders(ctx context.Context, query string) (*ShopOrders, error) {
+	o := &ShopOrders{shop: s, query: WithoutSemicolon(query)}
+	return o, s.Read(ctx, "read the query for the orders, which must be one SELECT", func(tx pgx.Tx) error {
+		described, err := tx.Prepare(ctx, "", query)
+		if err != nil {
+			return err
+		}
+		if len(described.ParamOIDs) > 0 {
+			return errors.New("it must have no parameters")
+		}
+		types := map[string]uint32{}
+		var missing []string
+		for _, column := range viewColumns {
+			name, _, _ := strings.Cut(column, "::")
+			if at := slices.IndexFunc(described.Fields, func(f pgconn.FieldDescription) bool { return f.Name == name }); at >= 0 {
+				types[name] = described.Fields[at].DataTypeOID
+			} else {
+				missing = append(missing, name)
+			}
+		}
+		if len(missing) > 0 {
+			return fmt.Errorf("it lacks the columns %s", strings.Join(missing, ", "))
+		}
+		o.ofSKU = equalsText("activity_id", types["activity_id"], "$1::text") + " AND " + equalsText("sku_id", types["sku_id"], "$2::text")
+		_, err = tx.Prepare(ctx, "", o.byID(`SELECT FROM order_evidence`))
+		return err
+	})
+}
+
+// equalsText compares a column with a text in the column's own type, so that the shop's index serves.
+func equalsText(column string, typ uint32, text string) string {
+	switch typ {
+	case pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.NumericOID:
+		return fmt.Sprintf(`%[1]s = CASE WHEN %[2]s !~ '^-?[0-9]+$' THEN NULL WHEN abs(%[2]s::numeric) < 2::numeric ^ 63 THEN %[2]s::bigint END`, column, text)
+	case pgtype.UUIDOID:
+		return fmt.Sprintf(`%[1]s = CASE WHEN %[2]s ~ '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$' THEN %[2]s::uuid END`, column, text)
+	case pgtype.BPCharOID:
+		return column + " = " + text + "::bpchar"
+	default:
+		return column + "::text = " + text
+	}
+}
+
+// Where returns the orders that also meet conditions on the SELECT's columns.
+func (o *ShopOrders) Where(conditions ...string) *ShopOrders {
+	fewer := *o
+	fewer.conditions = slices.Concat(o.conditions, conditions)
+	return &fewer
+}
+
+func (o *ShopOrders) from(more ...string) string {
+	return "FROM (\n" + o.query + "\n) AS orders WHERE " + strings.Join(slices.Concat([]string{`reservation_id::text <> ''`}, o.conditions, more), " AND ")
+}
+
+// byID makes a statement that names reservations read these orders. Without a receiver, it reads the view.
+func (o *ShopOrders) byID(sql string) string {
+	if o == nil {
+		return sql
+	}
+	return o.with("NOT MATERIALIZED", o.from(), sql)
+}
+
+// bySKU is byID for a statement whose first parameters are activity and SKU. The SKU's orders are read first,
+// or a page in the order of the reservations might walk over those of all years.
+func (o *ShopOrders) bySKU(sql string) string {
+	if o == nil {
+		return sql
+	}
+	return o.with("MATERIALIZED", o.from(o.ofSKU), sql)
+}
+
+func (o *ShopOrders) with(how, from, sql string) string {
+	return "WITH order_evidence AS " + how + " (SELECT " + strings.Join(viewColumns, ", ") + " " + from + "), " + noClaims + withoutSchema.Replace(sql)
+}
+
+// Freeze implements [reconcile.Orders].
+func (o *ShopOrders) Freeze(ctx context.Context) (reconcile.Frozen, error) {
+	frozen, err := o.shop.store.freeze(ctx)
+	if err != nil {
+		return nil, err
+	}
+	frozen.shop, frozen.hasCounters = o, new(false)
+	return shopSnapshot{frozen}, nil
+}
+
+type shopSnapshot struct{ *frozenOrders }
+
+// Fix takes the snapshot, on a standby once it has caught up.
+func (f shopSnapshot) Fix(ctx context.Context) error {
+	if err := f.shop.shop.catchUp(ctx); err != nil {
+		return err
+	}
+	_, err := f.tx.Exec(ctx, `SELECT`)
+	return failed("take a snapshot of the orders", err)
+}
+
+// Records reads orders in the snapshot.
+func (f shopSnapshot) Records(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
+	records, err := claims.Read(ctx, rewriting{f.tx, f.shop.byID}, ids)
+	return records, failed("read the orders of reservations", err)
+}
+
+// Records is part of [reconcile.Claims].
+func (o *ShopOrders) Records(ctx context.Context, ids []string) (records map[string]reservation.Record, _ error) {
+	if err := o.shop.catchUp(ctx); err != nil {
+		return nil, err
+	}
+	err := o.shop.Read(ctx, "read the orders of reservations", func(tx pgx.Tx) (err error) {
+		records, err = claims.Read(ctx, rewriting{tx, o.byID}, ids)
+		return err
+	})
+	return records, err
+}
+
+// OrderPage is part of [reconcile.Claims].
+func (o *ShopOrders) OrderPage(ctx context.Context, activityID, skuID, after string, limit int) (ids []string, _ error) {
+	err := o.shop.Read(ctx, "read a page of the orders", func(tx pgx.Tx) (err error) {
+		ids, err = query(ctx, tx, pgx.RowTo[string], o.bySKU(orderPageSQL), activityID, skuID, after, limit)
+		return err
+	})
+	return ids, err
+}
+
+// OrderRows implements [reconcile.OrderRows].
+func (o *ShopOrders) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) (orders []reconcile.Order, _ error) {
+	err := o.shop.Read(ctx, "read a page of the orders", func(tx pgx.Tx) (err error) {
+		orders, err = orderRows(ctx, rewriting{tx, o.bySKU}, activityID, skuID, after, limit)
+		return err
+	})
+	return orders, err
+}
+
+// rewriting changes the text of each query.
+type rewriting struct {
+	querier
+	rewrite func(sql string) string
+}
+
+// Query is that of [pgx.Tx].
+func (r rewriting) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
+	return r.querier.Query(ctx, r.rewrite(sql), args...)
+}
+
+// Earlier counts a SKU's orders that name a version below first, or name none and were created before a time.
+func (o *ShopOrders) Earlier(ctx context.Context, first reservation.VersionID, before time.Time) (n int64, _ error) {
+	err := o.shop.Read(ctx, "count the orders of earlier sales", func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, o.bySKU(`SELECT count(DISTINCT reservation_id) FROM order_evidence WHERE coalesce(activity_version < $3, created_at < $4)`),
+			first.ActivityID, first.SKUID, first.Version, before).Scan(&n)
+	})
+	return n, err
+}
+
+// CountValues calls add with each value that a SKU's orders have in the SELECT's further column "statuses", an array
+// of texts. place is the value's index there.
+func (o *ShopOrders) CountValues(ctx context.Context, activityID, skuID string, add func(place int, value string, orders int64)) error {
+	return o.shop.Read(ctx, "count the statuses of the orders", func(tx pgx.Tx) error {
+		rows, err := tx.Query(ctx, `SELECT place - 1, value, count(DISTINCT reservation_id)
+			FROM (SELECT reservation_id, statuses `+o.from(o.ofSKU)+`) AS o, unnest(statuses) WITH ORDINALITY AS s (value, place)
+			GROUP BY place, value`, activityID, skuID)
+		if err != nil {
+			return err
+		}
+		var place int
+		var value string
+		var orders int64
+		_, err = pgx.ForEachRow(rows, []any{&place, &value, &orders}, func() error {
+			add(place, value, orders)
+			return nil
+		})
+		return err
+	})
+}

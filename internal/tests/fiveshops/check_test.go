@@ -1,0 +1,210 @@
+package fiveshops_test
+
+import (
+	"bufio"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/creack/pty"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/doctor/check"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const plainOrders = `SELECT reservation_id, order_no AS order_id, request_id, activity_id, sku_id, NULL::int AS activity_version, NULL::int AS bucket_id,
+	user_id, status <> 40 AS active, created_at FROM t_order; -- as a person writes it
+`
+
+func TestCheckFindsTheOrdersAndWhatIsWrong(t *testing.T) {
+	t.Parallel()
+	for _, b := range builds {
+		t.Run(b.name, func(t *testing.T) {
+			t.Parallel()
+			s := open(t, stacktest.Shared(t), b, 100)
+			sold := s.sell(12)
+			s.exec(s.cancelSQL, sold[1].ID)
+			report, said := s.check(0)
+			s.wantFindings(report)
+			s.wantSaid(said, "No unit is held for nobody.\nEvery order has its unit.\nNo buyer waits", "Found the orders in "+b.found+"\n", "Every order was counted as active")
+			if strings.Contains(said, "may be ") && strings.Contains(said, "which was taken") || strings.Contains(said, "example.com") {
+				t.Errorf("it doubts, or shows a buyer's address:\n%s", said)
+			}
+
+			// In one bucket a leak and a loss would hide each other, if only numbers were compared.
+			undecided := s.reserve(8)
+			at := slices.IndexFunc(undecided, func(r reservation.Reservation) bool { return r.Bucket == sold[0].Bucket })
+			leaked := undecided[at]
+			s.leak(leaked)
+			s.lose(sold[0])
+			report, said = s.check(2, "--cancelled", b.cancelled)
+			s.wantFindings(report, "leaked_reservation "+leaked.ID, "lost_reservation "+sold[0].ID, "cancelled_order_holds_stock "+sold[1].ID)
+			s.wantSaid(said, "1 unit is held for nobody", "1 order has no unit", "7 buyers wait", "Next: send the message", "1 cancelled order still holds")
+			if report.Overdue() != 7 || len(report.Summary)+len(report.NotMade) != len(reconcile.Checks()) || report.NotMade[reconcile.CheckOrderWithoutClaim] == "" {
+				t.Errorf("%d overdue, made %v, not made %v", report.Overdue(), report.Summary, report.NotMade)
+			}
+		})
+	}
+}
+
+func TestCheckFindsAnOrderThatStaffHaveEdited(t *testing.T) {
+	t.Parallel()
+	s := open(t, stacktest.Shared(t), plain, 100)
+	sold := s.sell(12)
+	neighbour := sold[3+slices.IndexFunc(sold[3:], func(r reservation.Reservation) bool { return r.Bucket == sold[0].Bucket })]
+	s.exec(`UPDATE t_order SET user_id = $2 WHERE reservation_id = $1`, sold[0].ID, neighbour.UserID)
+	s.exec(`UPDATE t_order SET sku_id = 9 WHERE reservation_id = $1`, sold[1].ID)
+	s.exec(`DELETE FROM t_order WHERE reservation_id = $1`, sold[2].ID)
+	report, _ := s.check(2)
+	s.wantFindings(report, "order_scope_mismatch "+sold[0].ID, "order_scope_mismatch "+sold[1].ID, "order_created_without_order "+sold[2].ID)
+}
+
+func TestCheckSaysWhatItTried(t *testing.T) {
+	t.Parallel()
+	s := open(t, stacktest.Shared(t), plain, 100)
+	refusal := func(exit int, more ...string) string {
+		out, said := s.run(exit, append([]string{"check"}, s.addresses(more...)...)...)
+		if out != "" {
+			t.Errorf("a report: %s", out)
+		}
+		return said
+	}
+	s.wantSaid(refusal(3), "has none yet", "--orders FILE")
+	s.wantSaid(refusal(3, "--activity", "other"), "no key "+string(s.keys)+"{a:other:")
+	s.sell(6)
+	s.wantSaid(refusal(1, "--cancelled", "state=40"), "no such column", "status: 10 (6), 20 (0), 30 (0)")
+	for query, want := range map[string]string{
+		"SELECT 1 AS reservation_id":        "lacks the columns order_id,",
+		plainOrders + "DELETE FROM t_order": "must be one SELECT",
+		"DELETE FROM t_order RETURNING *":   "lacks the columns",
+		strings.Replace(plainOrders, "user_id,", "nextval('t_order_id_seq') AS user_id,", 1): "must not write",
+	} {
+		s.write("orders.sql", query)
+		s.wantSaid(refusal(1, "--orders", "orders.sql"), want)
+	}
+	s.exec(`UPDATE t_order SET user_id = 'somebody'`)
+	s.wantSaid(refusal(3), "public.t_order.reservation_id holds reservation ids", "the values of user_id", "NULL::text AS user_id")
+	s.exec(`DELETE FROM t_order WHERE reservation_id IS NOT NULL`)
+	s.wantSaid(refusal(3), "no table holds any of 6 reservation ids", "every column of text or JSON in 1 tables")
+	s.write("orders.sql", plainOrders)
+	s.wantSaid(refusal(3, "--orders", "orders.sql"), "the SELECT shows none of them")
+	if report, _ := s.check(2, "--orders", "orders.sql", "--activity", s.sale.ActivityID); report.Summary[reconcile.CheckOrderCreatedWithoutOrder] != 6 {
+		t.Errorf("of a sale that was named: %v", report.Summary)
+	}
+	if report, said := s.check(3, "--postgres", "postgres://"+stacktest.DeadAddr(t)+"/shop"); report.Incomplete[0].Source != reconcile.SourcePostgres || strings.Contains(said, "No unit") {
+		t.Errorf("without PostgreSQL: %+v\n%s", report, said)
+	}
+}
+
+// Neither last year's version of the sale nor another environment's sale is a fault of this one.
+func TestCheckLeavesOutWhatIsNotOfThisSale(t *testing.T) {
+	t.Parallel()
+	s := open(t, stacktest.Shared(t), plain, 100)
+	for _, r := range s.sell(3) {
+		s.lose(r)
+	}
+	s.exec(`UPDATE t_order SET created_at = created_at - interval '1 year'`)
+	s.sell(6)
+	s.sale.ActivityID = "staging"
+	s.provision(s.sale, 100)
+	s.orderSQL = `SELECT FROM message`
+	s.sell(6)
+	report, said := s.check(0)
+	s.wantSaid(said, "Left out 3 orders of earlier versions", "Left out 1 more whose orders are not in this database")
+	if len(report.Scopes) != buckets || len(report.Unregistered) != 1 {
+		t.Errorf("compared %+v, and left out %+v", report.Scopes, report.Unregistered)
+	}
+}
+
+func TestCheckReadsNoLargeTableWholeUnasked(t *testing.T) {
+	t.Parallel()
+	const past = 24_000 // 40 MB, of which the last 8 may be read twice
+	s := open(t, stacktest.Shared(t), plain, 100)
+	s.fill(past, 1500)
+	lost := s.sell(12)[0]
+	s.lose(lost)
+	finds := func(more ...string) (said string, rows int64) {
+		rows = s.rowsRead(func() {
+			var report *reconcile.Report
+			report, said = s.check(2, more...)
+			s.wantFindings(report, "lost_reservation "+lost.ID)
+		})
+		return said, rows
+	}
+	for _, change := range []string{"", `ALTER TABLE t_order DROP CONSTRAINT t_order_reservation_id_key`} {
+		s.exec(change)
+		said, rows := finds()
+		if s.wantSaid(said, "only orders since"); rows > past/2 {
+			t.Errorf("%q: %d rows were read", change, rows)
+		}
+	}
+	s.exec(`ALTER TABLE t_order DROP CONSTRAINT t_order_pkey`)
+	rows := s.rowsRead(func() {
+		_, said := s.run(3, append([]string{"check"}, s.addresses()...)...)
+		s.wantSaid(said, "t_order (", "--read-whole-tables")
+	})
+	if _, whole := finds("--read-whole-tables"); rows > past/2 || whole < past {
+		t.Errorf("%d rows were read unasked, and %d when it was allowed", rows, whole)
+	}
+	s.exec(`CREATE INDEX ON t_order (reservation_id); CREATE INDEX ON t_order (activity_id, sku_id, user_id)`)
+	s.write("orders.sql", plainOrders)
+	if said, rows := finds("--orders", "orders.sql"); rows > past/2 || strings.Contains(said, "only orders since") {
+		t.Errorf("with the shop's index on numbers, %d rows were read:\n%s", rows, said)
+	}
+}
+
+func TestCheckNeedsOnlyTheRightsThatItNames(t *testing.T) {
+	t.Parallel()
+	s := open(t, stacktest.Shared(t), plain, 100)
+	lost := s.sell(6)[0]
+	s.lose(lost)
+	s.reserve(1)
+	shipped, err := os.ReadFile("../../../deploy/redis/users.acl")
+	s.must(err)
+	_, reader, _ := strings.Cut(string(shipped), "user seckill-reader ")
+	reader, _, _ = strings.Cut(strings.ReplaceAll(reader, "~seckill:", "~"+string(s.keys)), "\n")
+	user := strings.TrimSuffix(string(s.keys), ":")
+	defer s.redis.ACLDelUser(t.Context(), user)
+	s.set("REDIS_USERNAME="+user, "REDIS_PASSWORD=p")
+	s.url = stacktest.LoginURL(t, s.stack, s.url, "pg_read_all_data")
+	named := "on %R~* +select " + check.RedisRights
+	for _, rules := range []string{reader, named} {
+		s.must(s.redis.ACLSetUser(t.Context(), user, append(strings.Fields("reset "+rules), ">p")...).Err())
+		report, _ := s.check(2)
+		if s.wantFindings(report, "lost_reservation "+lost.ID); report.Overdue() != 1 || report.WaitingUnread != "" {
+			t.Errorf("%s: %d overdue, %s", rules, report.Overdue(), report.WaitingUnread)
+		}
+	}
+	s.must(s.redis.ACLSetUser(t.Context(), user, "-scan").Err())
+	s.check(2, "--activity", s.sale.ActivityID, "--sku", sku)
+	_, said := s.run(1, append([]string{"check"}, s.addresses()...)...)
+	s.wantSaid(said, "--activity and --sku", check.RedisRights)
+}
+
+func TestCheckAsksWhichStatusesAreCancelled(t *testing.T) {
+	t.Parallel()
+	s := open(t, stacktest.Shared(t), plain, 100)
+	s.exec(s.cancelSQL, s.sell(6)[0].ID)
+	cmd := s.command(append([]string{"check"}, s.addresses()...)...)
+	terminal, err := pty.Start(cmd)
+	s.must(err)
+	defer terminal.Close()
+	answers := []string{"41", "40"}
+	var screen strings.Builder
+	for reader := bufio.NewReader(terminal); ; {
+		c, _, err := reader.ReadRune()
+		if err != nil {
+			break
+		}
+		if screen.WriteRune(c); strings.HasSuffix(screen.String(), "if you do not know. ") {
+			_, err = terminal.WriteString(answers[0] + "\n")
+			s.must(err)
+			answers = answers[1:]
+		}
+	}
+	s.must(cmd.Wait())
+	s.wantSaid(screen.String(), "status: 10 (5), 20 (0), 30 (0), 40 (1)", "0 columns have these values", "Counted as cancelled: 40", "1 cancelled order still holds", "comparing")
+}
