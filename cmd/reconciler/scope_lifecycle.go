@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/lua"
@@ -111,7 +112,7 @@ func moveScopes(ctx context.Context, notes io.Writer, m *sales.Manager, scopes [
 }
 
 // showScopes prints the selected scopes with their live numbers. A scope that
-// cannot be read is shown as such, and makes the command fail.
+// cannot be read is shown as such, and makes the command fail unless it is given up.
 func showScopes(ctx context.Context, m *sales.Manager, out *result, filters ...pgstore.ScopeFilter) error {
 	registered, err := m.Registry.ScopesOfAll(ctx, filters)
 	if err != nil {
@@ -130,7 +131,7 @@ func showScopes(ctx context.Context, m *sales.Manager, out *result, filters ...p
 		} else {
 			row = append(row, v.Error)
 		}
-		incomplete = incomplete || v.Error != ""
+		incomplete = incomplete || v.Error != "" && stores.ConditionOf(registered[i], snapshot) != stores.ScopeGivenUp
 		live, rows = append(live, v), append(rows, row)
 	}
 	err = out.print(struct {

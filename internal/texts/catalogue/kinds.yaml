@@ -117,8 +117,10 @@ fence_not_ready:
       zh: 查出是哪张表以及修复用的 SQL：`reconciler doctor`。
     - en: Run that SQL as the table's owner. Releases then continue, unless a new task asks for a back-fill.
       zh: 以表属主身份执行该 SQL，释放会自动恢复；如有漏网订单，新任务会提示回填。
-    - en: 'Look for orders that slipped through: `reconciler reconcile --deep`.'
-      zh: 检查期间是否有漏网订单：`reconciler reconcile --deep`。
+    - en: >-
+        Look for orders that slipped through with `reconciler reconcile --deep`. Then run `reconciler task resolve
+        {task}`.
+      zh: 用 `reconciler reconcile --deep` 排查漏网的订单，然后执行 `reconciler task resolve {task}`。
   wait:
     en: Safe if nothing was ever released. Otherwise repair it now, and replay no messages until then.
     zh: 如果从未释放过库存，可以等。否则请立即修复，修好之前不要重放消息。
@@ -376,6 +378,10 @@ invariant_broken:
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
       zh: 恢复秒杀：`reconciler scope resume {bucket}`。
+    - en: >-
+        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
+        --action accept --reason "why"`.
+      zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Nothing is oversold, but the bucket sells nothing until you act.
     zh: 不会超卖，但处理之前该桶一件也卖不出去。
@@ -398,6 +404,10 @@ allocation_mismatch:
       zh: 如果 PostgreSQL 做过恢复，请重做 `reconciler transfer list {version}` 中已丢失的库存增减。
     - en: 'Resume the sale: `reconciler scope resume {version}`.'
       zh: 恢复秒杀：`reconciler scope resume {version}`。
+    - en: >-
+        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
+        --action accept --reason "why"`.
+      zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Safe only while the sale is paused, or if the buckets hold too few.
     zh: 只有秒杀已暂停，或各桶之和偏少时才可以等。
@@ -419,6 +429,10 @@ count_drift:
       zh: 仍有差异则执行 `reconciler scope pause {bucket}`，再批准重新盘点：`reconciler task approve {task} --reason "理由"`。
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
       zh: 恢复秒杀：`reconciler scope resume {bucket}`。
+    - en: >-
+        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
+        --action accept --reason "why"`.
+      zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Safe if the deviation is positive. If it is negative, pause the bucket now.
     zh: 偏差为正可以等；偏差为负请立即暂停该桶。
@@ -472,6 +486,10 @@ count_drift/held_units_for_sale:
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
       zh: 恢复秒杀：`reconciler scope resume {bucket}`。
+    - en: >-
+        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
+        --action accept --reason "why"`.
+      zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Safe only while the bucket is paused.
     zh: 暂停该桶之后才可以等。
@@ -511,8 +529,14 @@ oversold:
       zh: 请秒杀负责人决定：补货，或在商城取消多出的订单。
     - en: 'If the goods exist, add them: `reconciler scope supply {version} --add N --reason "why"`.'
       zh: 确有货源则追加库存：`reconciler scope supply {version} --add N --reason "理由"`。
-    - en: 'Check the result: `reconciler reconcile {version}`.'
-      zh: 复核结果：`reconciler reconcile {version}`。
+    - en: >-
+        Check the result with `reconciler reconcile {version}`. Then resume the sale: `reconciler scope resume
+        {version}`.
+      zh: 用 `reconciler reconcile {version}` 核对结果，然后恢复售卖：`reconciler scope resume {version}`。
+    - en: >-
+        If the sale is closed and you supply the surplus orders from other stock: `reconciler task approve {task}
+        --action accept --reason "why"`.
+      zh: 如果秒杀已关闭，且多出的订单已另行调货履约：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Do not wait. Decide before the orders ship.
     zh: 不能等，须在发货前处理。
@@ -652,6 +676,9 @@ sold_mismatch/beyond_total:
       zh: 不要动计数，先停售：`reconciler scope pause {version}`。
     - en: Ask the sale's owner to correct the total or to cancel the surplus orders.
       zh: 请秒杀负责人修正总量，或取消多出的订单。
+    - en: >-
+        Resume the sale: `reconciler scope resume {version}`.
+      zh: 恢复售卖：`reconciler scope resume {version}`。
   wait:
     en: Do not wait. Decide before the orders ship.
     zh: 不能等，须在发货前处理。
@@ -732,8 +759,10 @@ transfer_stranded:
   steps:
     - en: 'See how many: `reconciler transfer show TRANSFER`.'
       zh: 查看数量：`reconciler transfer show TRANSFER`。
-    - en: Sell them under a new version with `reconciler scope roll`. Then run `reconciler task resolve {task}`.
-      zh: 用 `reconciler scope roll` 切到新版本继续售卖，然后执行 `reconciler task resolve {task}`。
+    - en: >-
+        Sell them under a new version with `reconciler scope roll --activity {activity}`. Then run `reconciler task
+        resolve {task}`.
+      zh: 用 `reconciler scope roll --activity {activity}` 切到新版本继续销售，然后执行 `reconciler task resolve {task}`。
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。
@@ -789,6 +818,10 @@ deficit:
       zh: 一直没有库存的话，请秒杀负责人补货或取消该订单。
     - en: 'If the goods exist, add them: `reconciler scope supply {bucket} --add N --reason "why"`.'
       zh: 确有货源则追加库存：`reconciler scope supply {bucket} --add N --reason "理由"`。
+    - en: >-
+        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
+        --action accept --reason "why"`.
+      zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Safe while open reservations may still free a unit. Decide before the order ships.
     zh: 还有待判定预占可能释放库存时可以等，但须在发货前处理。
@@ -882,6 +915,10 @@ order_after_release:
       zh: 要保留订单，就为它重新扣一件库存：`reconciler task approve {task} --reason "理由"`。
     - en: If no unit is left, cancel the order in the shop and tell the buyer.
       zh: 如果已无库存，请在商城取消订单并通知用户。
+    - en: >-
+        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
+        --action accept --reason "why"`.
+      zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: 'Do not wait: the last units may sell meanwhile.'
     zh: 不能等，剩余库存随时可能售罄。
@@ -1085,10 +1122,16 @@ leaked_reservation:
   steps:
     - en: 'Block late orders for it: `reconciler task approve {task} --reason "why"`.'
       zh: 先设禁单标记，防止迟到的消息成单：`reconciler task approve {task} --reason "理由"`。
-    - en: Run `reconciler scope pause {bucket}` and approve once more. The recount gives the unit back.
-      zh: 执行 `reconciler scope pause {bucket}` 后再批准一次，通过重新盘点回补库存。
+    - en: >-
+        Run `reconciler scope pause {bucket}`, and approve the recount that gives the unit back: `reconciler task
+        approve {task} --reason "why"`.
+      zh: 执行 `reconciler scope pause {bucket}`，再批准重新盘点以回补库存：`reconciler task approve {task} --reason "理由"`。
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
       zh: 恢复秒杀：`reconciler scope resume {bucket}`。
+    - en: >-
+        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
+        --action accept --reason "why"`.
+      zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+var waysOutOfHalts = []wayOut{
+	{kind: "release_storm", cause: "max_release", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.set("FENCER_MAX_RELEASE_MIN=1")
+		s.dueForRelease("ann", "bob")
+	}, steps: []step{typed, skipped, typed}},
+	{kind: "release_storm", cause: "not_refenced", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.failOverPostgres()
+		s.inRedis("hdel", s.sale.RequestKey("ann"), "ann")
+	}, steps: []step{skipped, typed, typed}},
+	{kind: "postgres_changed", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.failOverPostgres()
+		s.run(exitDone, "job pause refence --reason maintenance")
+		s.dueForRelease("bob")
+	}, steps: []step{typedThen(func(s *troubledShop) { s.run(exitDone, "job resume refence") }), typed}},
+	{kind: "postgres_changed", cause: "other_server", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.program("run", "--once") // Redis learns which server decides
+		s.useNewDatabase()
+		s.copySale()
+	}, steps: []step{typed, skipped, byHand(func(s *troubledShop) {
+		var shown struct{ Name string }
+		_, stdout, _ := s.program("postgres", "show", "--output", "json")
+		wantJSON(s.t, stdout, &shown)
+		s.fill["NAME"] = shown.Name
+	})}},
+	{kind: "fence_not_ready", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.sql(`ALTER TABLE shop.orders DISABLE TRIGGER zzz_seckill_order_insert`)
+		s.dueForRelease("ann")
+	}, steps: []step{
+		typed,
+		byHand(func(s *troubledShop) { s.sql(`ALTER TABLE shop.orders ENABLE ALWAYS TRIGGER zzz_seckill_order_insert`) }),
+		typed,
+	}},
+	{kind: "control_failed", cause: "no_orders_here", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.loseOrders("zoe")
+		s.sell(buyers(4)...)
+		s.loseOrders(buyers(4)...)
+		s.dueForRelease("ann")
+	}, steps: []step{skipped, typedThen(func(s *troubledShop) { s.follow("order_created_without_order", "", skipped, skipped, typed) })}},
+	{kind: "control_failed", cause: "orders_unclaimed", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.pastTheTrigger(func() { s.sell("bob") })
+		s.dueForRelease("ann")
+	}, steps: []step{typed, typed}},
+	{kind: "control_failed", cause: "no_messages_here", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.send(s.route.topic, "other_sale", "stranger")
+		s.route = s.newRoute() // the daemon's settings still name the first
+		for _, user := range buyers(5) {
+			s.sell(user)
+			s.send(s.route.topic, "reservation_id", user)
+		}
+		s.expire("ann", reservation.StatusEnqueued)
+		s.send(s.route.topic, "reservation_id", "ann")
+	}, steps: []step{byHand(func(s *troubledShop) {
+		s.set(s.route.settings()...)
+		s.startConsumer()
+		s.awaitOrder("ann")
+	})}},
+	{kind: "control_failed", cause: "message_differs", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.send(s.route.topic, "reservationId", "zoe")
+		s.startConsumerOf("reservationId")
+		s.expire("ann")
+	}, steps: []step{typedThen(func(s *troubledShop) {
+		s.set(`ROCKETMQ_BODY={"reservationId":"${reservation_id}"}`)
+		s.awaitOrder("ann")
+	})}},
+	{kind: "return_storm", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.set("RETURNS_ENABLED=true", "RETURNS_MAX_RETURN_MIN=1", "RETURNS_MAX_RETURN_PERCENT=1")
+		s.sell("ann")
+		s.cancel("ann")
+		s.cancel("zoe")
+	}, steps: []step{typed, typed}},
+	{kind: "returns_waiting", cause: "sold_below_orders", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.set("RETURNS_ENABLED=true", "FENCER_ESCALATE_AFTER=1ms")
+		s.sell("ann")
+		s.cancel("ann")
+		s.sql(`UPDATE shop.stock SET sold = 0`)
+	}, steps: []step{skipped, typedThen(func(s *troubledShop) { s.sql(`UPDATE shop.stock SET sold = 1`) })}},
+}
+
+// dueForRelease leaves reservations that the daemon will fence and release.
+func (s *troubledShop) dueForRelease(users ...string) {
+	for _, user := range users {
+		s.expire(user, reservation.StatusReleasePending)
+	}
+}
+
+// loseClaims deletes claims, as only a PostgreSQL that loses commits can.
+func (s *troubledShop) loseClaims(user string) {
+	s.sql(`BEGIN; SET LOCAL seckill.purging = on; DELETE FROM seckill.reservation_claim WHERE reservation_id = '` + user + `'; COMMIT`)
+}
+
+// release has the daemon release a new reservation of the user.
+func (s *troubledShop) release(user string) {
+	s.dueForRelease(user)
+	s.run(exitDone, "run --once")
+}
+
+// failOverPostgres releases ann's reservation, and then loses its fence to a server on another timeline.
+func (s *troubledShop) failOverPostgres() {
+	s.release("ann")
+	s.loseClaims("ann")
+	s.sql(`UPDATE seckill.server_identity SET timeline = timeline + 1`)
+}
+
+// copySale gives a new database the sale and its order, as a move of the shop does.
+func (s *troubledShop) copySale() {
+	saletest.Register(s.t, s.url, s.sale, 10)
+	saletest.Stock(s.t, s.db, s.sale, 10)
+	s.order("zoe")
+}

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/lua"
+)
+
+var waysOutOfStock = []wayOut{
+	{kind: "config_missing", name: "restored", stage: func(s *troubledShop) {
+		s.inRedis("rename", s.sale.StockKey(), s.sale.StockKey()+":backup")
+	}, steps: []step{typed, byHand(func(s *troubledShop) { s.inRedis("rename", s.sale.StockKey()+":backup", s.sale.StockKey()) })}},
+	{kind: "config_missing", name: "given up", stage: func(s *troubledShop) {
+		s.inRedis("del", s.sale.StockKey(), s.sale.MetaKey())
+	}, steps: []step{typed, skipped, typedThen(func(s *troubledShop) {
+		s.sql(`UPDATE shop.stock SET total = sold`)
+		s.run(exitDone, "scope create $SKU --version 2 --total 9 --starts now --ends +1h")
+	})}},
+	{kind: "invariant_broken", stage: func(s *troubledShop) { s.shift(s.sale, 5, 0) }, steps: []step{typed, typed, typed}},
+	{kind: "invariant_broken", name: "closed", stage: func(s *troubledShop) {
+		s.shift(s.sale, 5, 0)
+		s.run(exitDone, "scope close $SKU --version 1 --reason over")
+	}, steps: []step{skipped, skipped, skipped, typed}},
+	{kind: "allocation_mismatch", stage: (*troubledShop).addStockByHand, steps: []step{typed, typed, skipped, typed}},
+	{kind: "count_drift", cause: "held_units_for_sale", stage: func(s *troubledShop) { s.shift(s.sale, 1, -1) }, steps: []step{typed, typed, typed}},
+	{kind: "count_drift", cause: "units_held_by_nobody", stage: func(s *troubledShop) { s.shift(s.sale, -1, 1) }, steps: []step{typed, typed, typed}},
+	{kind: "count_drift", cause: "beside_deficit", stage: func(s *troubledShop) {
+		s.failOver(s.sale, "zoe")
+		s.shift(s.sale, -10, 10)
+	}, steps: []step{typed, typed, typed}},
+	{kind: "deficit", stage: func(s *troubledShop) {
+		s.set("FENCER_ESCALATE_AFTER=1ms")
+		s.oversell()
+	}, steps: []step{typed, byHand(func(s *troubledShop) { s.takeBackSurplus() })}},
+	{kind: "oversold", stage: (*troubledShop).oversell, steps: []step{typed, byHand((*troubledShop).takeBackSurplus), skipped, typed}},
+	{kind: "sold_mismatch", cause: "above", stage: func(s *troubledShop) {
+		s.sql(`UPDATE shop.stock SET sold = sold + 1, total = total + 1`)
+	}, steps: []step{typed, skipped, typed}},
+	{kind: "sold_mismatch", cause: "below", stage: func(s *troubledShop) { s.sql(`UPDATE shop.stock SET sold = 0`) }, steps: []step{
+		skipped, byHand(func(s *troubledShop) { s.sql(`UPDATE shop.stock SET sold = 1`) }), typed,
+	}},
+	{kind: "sold_mismatch", cause: "beyond_total", stage: func(s *troubledShop) {
+		s.sql(`ALTER TABLE shop.stock DROP CONSTRAINT stock_check; UPDATE shop.stock SET total = 0`)
+	}, steps: []step{typed, byHand(func(s *troubledShop) { s.sql(`UPDATE shop.stock SET total = 10`) }), typed}},
+	{kind: "cancelled_order_holds_stock", name: "returns", raisedBy: noTask, stage: func(s *troubledShop) { s.cancel("zoe") }, steps: []step{
+		byHand(func(s *troubledShop) {
+			s.set("RETURNS_ENABLED=true")
+			s.run(exitDone, "run --once")
+		}),
+	}},
+	{kind: "cancelled_order_holds_stock", cause: "sold_out", name: "accept", raisedBy: theDaemon, about: "a:", stage: (*troubledShop).sellOutAndCancel, steps: []step{typed}},
+	{kind: "cancelled_order_holds_stock", cause: "sold_out", name: "returns", raisedBy: theDaemon, stage: (*troubledShop).sellOutAndCancel, steps: []step{
+		func(s *troubledShop, _ []string) { s.set("RETURNS_ENABLED=true") },
+	}},
+	{kind: "state_regressed", stage: func(s *troubledShop) { s.inRedis("hset", s.sale.MetaKey(), "state", "PAUSED") }, steps: []step{typed, skipped, either(2)}},
+	{kind: "times_changed", stage: func(s *troubledShop) {
+		s.sql(`UPDATE seckill.scope SET imported = true`)
+		s.inRedis("hincrby", s.sale.MetaKey(), "retention_until_ms", 60_000)
+	}, steps: []step{typed, byHand(func(s *troubledShop) { s.inRedis("hincrby", s.sale.MetaKey(), "retention_until_ms", -60_000) })}},
+	{kind: "unregistered_scope", cause: "on_sale", stage: func(s *troubledShop) {
+		saletest.Provision(s.t, saletest.Scripts(s.t, s.redis), s.at(2, 0), 10)
+		saletest.Stock(s.t, s.db, s.at(2, 0), 10)
+		s.inRedis("set", "seckill:activity:"+s.sale.ActivityID+":current_version", 2, "keepttl")
+	}, steps: []step{typed}},
+	{kind: "unregistered_scope", cause: "orders", stage: func(s *troubledShop) {
+		s.sql(`INSERT INTO shop.orders SELECT 'o-old', 'old', 'old', activity_id, sku_id, 7, 0, 'old' FROM shop.orders`)
+	}, steps: []step{skipped, typed}},
+	{kind: "stuck_transfer", raisedBy: noTask, buckets: 2, stage: func(s *troubledShop) {
+		s.set("TRANSFER_STUCK_AFTER=1ms")
+		s.sendUnitsOff()
+	}, steps: []step{typed, typed}},
+	{kind: "transfer_conflict", cause: "sum", buckets: 2, stage: func(s *troubledShop) {
+		s.planTransfer()
+		s.addStockByHand()
+	}, steps: []step{typed, typed, typed}},
+	{kind: "transfer_conflict", cause: "marker", buckets: 2, stage: func(s *troubledShop) {
+		s.sendUnitsOff()
+		s.inRedis("hset", s.sale.TransferKey(s.fill["TRANSFER"]), "amount", 9)
+	}, steps: []step{typed, byHand(func(s *troubledShop) { s.inRedis("hset", s.sale.TransferKey(s.fill["TRANSFER"]), "amount", 2) })}},
+	{kind: "transfer_stranded", raisedBy: theDaemon, buckets: 2, stage: func(s *troubledShop) {
+		s.sendUnitsOff()
+		s.inRedis("del", s.at(1, 1).StockKey(), s.at(1, 1).MetaKey())
+		s.run(exitDone, "scope close $SKU --version 1 --bucket 1 --reason lost")
+	}, steps: []step{typed, typed}},
+}
+
+func (s *troubledShop) addStockByHand() {
+	s.inRedis("hincrby", s.sale.StockKey(), "initial", 2)
+	s.shift(s.sale, 2, 0)
+}
+
+// oversell lets Redis lose zoe's reservation and sell all units to others, in a shop whose own total does not stop it.
+func (s *troubledShop) oversell() {
+	s.failOver(s.sale, "zoe")
+	s.sql(`UPDATE shop.stock SET total = 11`)
+	s.sell(buyers(10)...)
+}
+
+func (s *troubledShop) sellOutAndCancel() {
+	s.sell(buyers(9)...)
+	s.cancel("zoe")
+}
+
+func (s *troubledShop) takeBackSurplus() {
+	s.cancel("zoe")
+	s.sql(`UPDATE shop.stock SET total = 10`)
+}
+
+// planTransfer journals a transfer of two units from bucket 0 to bucket 1.
+func (s *troubledShop) planTransfer() {
+	s.t.Helper()
+	s.run(exitDone, "transfer create $SKU --version 1 --from 0 --to 1 --units 2 --reason uneven")
+	var id string
+	if err := s.db.QueryRow(s.t.Context(), `SELECT transfer_id FROM seckill.bucket_transfer`).Scan(&id); err != nil {
+		s.t.Fatal(err)
+	}
+	s.fill["TRANSFER"] = id
+}
+
+// sendUnitsOff makes only the first leg of a transfer.
+func (s *troubledShop) sendUnitsOff() {
+	s.t.Helper()
+	s.planTransfer()
+	batch := saletest.Scripts(s.t, s.redis).Batch()
+	batch.TransferOut(s.sale, lua.TransferOutArgs{TransferID: s.fill["TRANSFER"], Target: 2, Mode: lua.OutWhole})
+	if err := batch.Run(s.t.Context()); err != nil {
+		s.t.Fatal(err)
+	}
+	s.wantStock(s.sale, "ACTIVE", 7, 1)
+}
