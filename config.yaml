@@ -320,7 +320,8 @@ returns:
   # How long an order must stay cancelled first. A payment in this time keeps its unit.
   grace: 10s
   # Limit on returns. Beyond it a scope's returns halt until a person resolves the task
-  # return_storm. The unpaid orders of one rush are all cancelled at about the same time.
+  # return_storm. The unpaid orders of one rush are all cancelled at about the same time, so
+  # the default limit does not apply while the shop's counter agrees with its orders.
   max_return:
     # Percent of the units that the scope had reserved at the window's start.
     # Taken over by a reload.
@@ -331,6 +332,14 @@ returns:
     # The window's length.
     # Taken over by a reload.
     window: 10m
+
+# What happens when somebody changes the shop's stock. See docs/supplies.md.
+stock:
+  # What to do when Redis offers more units than the shop has free. off: open the task
+  # offers_too_many. down: take them out of Redis; this needs reconcile.repair: auto. Adding
+  # units always takes a person.
+  # One of: off, down.
+  follow: "off"
 
 # Compares the stock in Redis with the orders in PostgreSQL.
 reconcile:

@@ -31,7 +31,21 @@ func load(name string) *script {
 	if err != nil {
 		panic("lua: " + err.Error()) // the file is embedded: this cannot happen in a built binary
 	}
-	return &script{name: name, source: string(source), sha: scriptSHA(string(source)), command: "evalsha"}
+	whole := withIncluded(string(source))
+	return &script{name: name, source: whole, sha: scriptSHA(whole), command: "evalsha"}
+}
+
+// withIncluded replaces each line "-- INCLUDE name" by a function that runs that script, since one script cannot
+// call another in Redis.
+func withIncluded(source string) string {
+	lines := strings.Split(source, "\n")
+	for i, line := range lines {
+		if name, found := strings.CutPrefix(line, "-- INCLUDE "); found {
+			_, body, _ := strings.Cut(load(name).source, "\n") // without its flags
+			lines[i] = "scripts['" + name + "'] = function(KEYS, ARGV)\n" + body + "end"
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 func scriptSHA(source string) string {

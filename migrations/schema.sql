@@ -1625,3 +1625,27 @@ BEGIN
     WHERE (s.activity_id, s.sku_id, s.activity_version) = (w.activity_id, w.sku_id, w.activity_version);
     RETURN coalesce(lowered, 0);
 END $$;
+
+-- Moves unsold units in shop.stock from a rolled version to a later one. The daemon has no rights on that
+-- table, and this cannot raise the SKU's stock. Returns false, and changes nothing, if the units are not free.
+-- In force since 00120_offers.sql.
+CREATE FUNCTION seckill.carry_reference_stock(activity text, sku text, rolled bigint, later bigint, units bigint) RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET jit = off AS $$
+BEGIN
+    IF units < 1 OR NOT reference_stock_counts() OR NOT EXISTS (
+        SELECT FROM scope_allocation AS a
+        WHERE (a.activity_id, a.sku_id, a.activity_version) = (activity, sku, rolled) AND a.moved_at IS NOT NULL AND a.successor <= later
+    ) THEN
+        RAISE EXCEPTION 'version % of shop.stock was not rolled, so % units cannot go to version %', rolled, units, later;
+    END IF;
+    UPDATE shop.stock AS s SET total = s.total - units
+    WHERE (s.activity_id, s.sku_id, s.activity_version) = (activity, sku, rolled) AND s.total - s.sold >= units;
+    IF NOT FOUND THEN
+        RETURN false;
+    END IF;
+    UPDATE shop.stock AS s SET total = s.total + units WHERE (s.activity_id, s.sku_id, s.activity_version) = (activity, sku, later);
+    IF NOT FOUND THEN
+        RAISE EXCEPTION 'shop.stock has no row of version %', later;
+    END IF;
+    RETURN true;
+END $$;

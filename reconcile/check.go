@@ -69,6 +69,8 @@ const (
 	CheckTimesChanged       = "times_changed"
 	CheckRetentionRisk      = "retention_risk"
 	CheckSoldMismatch       = "sold_mismatch"
+	CheckOffersTooMany      = "offers_too_many"
+	CheckOffersTooFew       = "offers_too_few"
 	CheckEnvironment        = "environment"
 
 	CheckMalformedReservation     = "malformed_reservation"
@@ -182,7 +184,7 @@ var quickChecks = []Check{
 	},
 	{
 		ID: CheckOversold, Severity: SeverityCritical, Level: LevelQuick,
-		Compares: "the active orders of a version with the units allocated to it, where all its buckets are selected",
+		Compares: "the active orders of a version, and of the versions that rolls have joined, with their units, where all its buckets are selected",
 		Cost:     "the counts of count_drift",
 		Repair:   RepairManual,
 		needs:    needs{orders: true}, compare: oversoldVersions,
@@ -214,6 +216,20 @@ var quickChecks = []Check{
 		Cost:     "the counts of count_drift, and the version's row of the counter, in one snapshot",
 		Repair:   RepairManual,
 		needs:    needs{orders: true, sold: true}, compare: mismatchedSold,
+	},
+	{
+		ID: CheckOffersTooMany, Severity: SeverityError, Level: LevelQuick,
+		Compares: "the units that Redis offers of a version on sale with those that seckill.stock_evidence shows as free: Redis offers more",
+		Cost:     "the reads of sold_mismatch",
+		Repair:   RepairManual,
+		needs:    needs{orders: true, sold: true}, compare: tooManyOffered,
+	},
+	{
+		ID: CheckOffersTooFew, Severity: SeverityWarning, Level: LevelQuick,
+		Compares: "the same: the shop has units that Redis was never given, or no row for the version",
+		Cost:     "the reads of sold_mismatch",
+		Repair:   RepairManual,
+		needs:    needs{orders: true, sold: true}, compare: tooFewOffered,
 	},
 }
 

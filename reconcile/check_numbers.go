@@ -137,34 +137,3 @@ func unregisteredScopes(k *skuReading) []contradiction {
 	}
 	return out
 }
-
-// oversoldVersions finds versions with more active orders than units. It needs every bucket's count.
-func oversoldVersions(k *skuReading) []contradiction {
-	var out []contradiction
-	for _, v := range k.SKU.Versions {
-		var active int64
-		counted := int64(0)
-		var at *scopeReading // the bucket that sold most beyond its part
-		for _, b := range v.Buckets {
-			s := k.ByName[k.SKU.Scope(v, b)]
-			if s == nil || !s.Full || !s.Counted || s.Failed() {
-				continue
-			}
-			counted++
-			active += s.Active
-			if at == nil || s.Active-k.expected(v, b) > at.Active-k.expected(v, at.Bucket) {
-				at = s
-			}
-		}
-		total := k.total(v)
-		if counted != v.Count || active <= total {
-			continue
-		}
-		out = append(out, contradiction{
-			check: CheckOversold, scope: at.Scope, cause: "active", lo: active - total, hi: active - total,
-			message: fmt.Sprintf("%d active orders of version %d, which has %d units", active, v.Number, total),
-			pg:      map[string]any{"active": active, "allocated": total},
-		})
-	}
-	return out
-}

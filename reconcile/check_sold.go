@@ -7,7 +7,7 @@ import (
 const notMadeSold = "not applicable: no row of the view seckill.stock_evidence says where the counter of sold units is"
 
 // mismatchedSold finds counters that disagree with the orders. A shop may or may not give a cancelled order's
-// stock back, so any value between the active orders and all orders is right.
+// stock back, so any value between the active orders and all orders is right. So is a difference that is booked.
 func mismatchedSold(k *skuReading) []contradiction {
 	var out []contradiction
 	for version, sold := range k.Sold {
@@ -16,7 +16,8 @@ func mismatchedSold(k *skuReading) []contradiction {
 			continue
 		}
 		counter, n := sold.Counter, sold.Orders
-		least, most := n.Active, n.Active+n.Cancelled+n.Unknown
+		booked := at.Version.Booked.Difference
+		least, most := n.Active+min(booked, 0), max(n.Active+n.Cancelled+n.Unknown, n.Active+n.Unknown+booked)
 		c := contradiction{
 			check: CheckSoldMismatch, scope: at.Scope,
 			pg: map[string]any{"total": counter.Total, "sold": counter.Sold, "active": n.Active, "cancelled": n.Cancelled, "unknown_status": n.Unknown},
@@ -35,6 +36,9 @@ func mismatchedSold(k *skuReading) []contradiction {
 			c.message = says + ": more than there are"
 		default:
 			continue
+		}
+		if c.cause != "beyond_total" && counter.Sold <= counter.Total {
+			k.leaveToReturns(&c, at.Version)
 		}
 		out = append(out, c)
 	}

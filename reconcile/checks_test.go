@@ -19,13 +19,22 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// counter sets the shop's counter of sold units.
+// counter sets the shop's counter of sold units, and lets the comparison see it.
 func (s *sale) counter(sold int) {
 	s.t.Helper()
 	b := s.scopes[0]
+	s.exec(`ALTER VIEW IF EXISTS seckill.hidden_stock RENAME TO stock_evidence`)
 	s.exec(`INSERT INTO shop.stock (activity_id, sku_id, activity_version, total, sold) VALUES ($1, $2, $3, $4, $5)
 		ON CONFLICT (activity_id, sku_id, activity_version) DO UPDATE SET sold = excluded.sold`,
 		b.ActivityID, b.SKUID, b.Version, initial*len(s.scopes), sold)
+}
+
+// shopTotal sets the shop's total for a settled sale, and returns the subject of findings about it.
+func (s *sale) shopTotal(total int) string {
+	s.t.Helper()
+	s.counter(30)
+	s.exec(`UPDATE shop.stock SET total = $1`, total)
+	return s.scopes[0].Tag()
 }
 
 // The counter of sold units may be anywhere between the active orders and all orders.
@@ -73,7 +82,6 @@ func TestSoldCounter(t *testing.T) {
 func TestSoldCounterOfAnAdopter(t *testing.T) {
 	s := one(t, 1)
 	settled(t, s)
-	s.exec(`DROP VIEW seckill.stock_evidence`)
 	o := s.options()
 	o.Checks = []string{reconcile.CheckSoldMismatch}
 	if r := s.run(o); r.Verdict != reconcile.VerdictConsistent || r.NotMade[reconcile.CheckSoldMismatch] == "" {

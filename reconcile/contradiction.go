@@ -17,6 +17,9 @@ type contradiction struct {
 	// Of the reservation's record and hash, if the contradiction lies between them.
 	digest string
 	status reservation.Status
+
+	severity  Severity // empty: that of its check
+	ofReturns bool     // the job `returns` opens the task for it
 }
 
 func (c contradiction) same(other contradiction) bool {

@@ -15,6 +15,8 @@ import (
 type skuReading struct {
 	*counting.SKUReading
 
+	returns, repairs bool // returns are on; the run may repair
+
 	wantsStrays  bool                // this round searches for strays
 	versionsRead bool                // Redis was searched for unregistered versions
 	unregistered []reservation.Scope // versions that Redis holds and that are not registered

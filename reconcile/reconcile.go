@@ -138,7 +138,7 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 		return nil, err
 	}
 	r.left.keep(ctx, o, found.positions, found.turns)
-	if o.Repair == nil || !r.repairs() || cancelled(ctx) || (len(found.queries) == 0 && found.report.Summary[CheckStuckTransfer] == 0) {
+	if o.Repair == nil || !r.repairs() || cancelled(ctx) || (len(found.queries) == 0 && found.report.Summary[CheckStuckTransfer]+found.report.Summary[CheckOffersTooMany] == 0) {
 		return found.report, nil
 	}
 	p := &repairer{

@@ -23,6 +23,8 @@ type RepairOptions struct {
 	FillDeficit bool
 	// Returner repairs cancelled_order_holds_stock. nil leaves that to the daemon's job.
 	Returner Returner
+	// Follower repairs offers_too_many. nil leaves that to a person.
+	Follower Follower
 }
 
 // steps orders the automatic repairs. Units are given back first, so that restores can take them.
@@ -32,6 +34,7 @@ var steps = [][]string{
 	{CheckCancelledHoldsStock},
 	{CheckLostReservation, CheckDeficit},
 	{CheckStuckTransfer},
+	{CheckOffersTooMany},
 	{CheckUserMarkerMismatch, CheckUnindexedReservation, CheckLeftoverMember},
 	{CheckOrderRenumbered},
 }
@@ -83,6 +86,10 @@ func (p *repairer) repair(ctx context.Context) {
 	for i, step := range planned {
 		if slices.Contains(steps[i], CheckCancelledHoldsStock) {
 			p.returnUnits(ctx, step)
+			continue
+		}
+		if slices.Contains(steps[i], CheckOffersTooMany) {
+			p.followShop(ctx, step)
 			continue
 		}
 		for page := range slices.Chunk(step, p.batch) {
@@ -142,7 +149,7 @@ func (p *repairer) plan(ctx context.Context) [][]*item {
 			f := &p.report.Findings[j]
 			query, known := p.repairable(*f)
 			switch {
-			case !known || f.Repair.Kind != RepairAutomatic || !slices.Contains(checks, f.Check):
+			case !known || f.Repair.Kind != RepairAutomatic && !p.follows(*f) || !slices.Contains(checks, f.Check):
 			case p.incomplete(*f):
 				f.skip("the evidence of the scope is incomplete")
 			default:
@@ -310,12 +317,15 @@ func (p *repairer) repairable(f Finding) (MemberQuery, bool) {
 	if f.Check == CheckStuckTransfer {
 		return MemberQuery{}, p.mover != nil
 	}
+	if p.follows(f) {
+		return MemberQuery{}, true
+	}
 	query, known := p.queries[keyOf(f)]
 	return query, known && (f.Check != CheckCancelledHoldsStock || p.options.Returner != nil)
 }
 
 func (p *repairer) incomplete(f Finding) bool {
-	if f.Check != CheckStuckTransfer {
+	if f.Check != CheckStuckTransfer && f.Check != CheckOffersTooMany {
 		return p.members.scopes[f.Scope.Reservation()].Failed()
 	}
 	return slices.ContainsFunc(p.report.Incomplete, func(i Incomplete) bool { return i.Scope == nil || *i.Scope == f.Scope && !i.ofUnplaced })

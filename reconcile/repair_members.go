@@ -189,20 +189,43 @@ func (p *repairer) restore(ctx context.Context, items []*item) {
 	if len(requests) == 0 {
 		return
 	}
-	for k, reply := range p.restoreOrders(ctx, requests) {
+	replies := p.restoreOrders(ctx, requests)
+	short := "no unit is left for it: " + p.noteDeficits(ctx, requests, replies)
+	for k, reply := range replies {
 		f := chosen[k].finding
 		switch {
 		case reply.Err != nil:
 			f.failed(reply.Err.Error())
 		case reply.Deficit:
 			p.deficit[chosen[k].query.Ref] = true
-			f.failed("no unit is left for it: it is tried again in every pass")
+			f.failed(short)
 		case reply.Done:
 			f.done(fmt.Sprintf("restore: %s, %d available", reply.Code, reply.Available))
 		default:
 			f.failed("restore was refused: " + reply.Code)
 		}
 	}
+}
+
+// noteDeficits has the orders that found no unit come first when one is freed. It returns what they can expect.
+func (p *repairer) noteDeficits(ctx context.Context, requests []RestoreRequest, replies []RestoreReply) string {
+	const again = "it is tried again in every pass"
+	var refs []Ref
+	for k, reply := range replies {
+		if reply.Err == nil && reply.Deficit {
+			refs = append(refs, requests[k].Ref)
+		}
+	}
+	notes, can := p.guard.(interface {
+		NoteOrdersWithoutUnit(ctx context.Context, refs []Ref, actor string) error
+	})
+	if !can || len(refs) == 0 {
+		return again
+	}
+	if err := notes.NoteOrdersWithoutUnit(ctx, refs, p.options.Actor); err != nil {
+		return again + "; " + err.Error()
+	}
+	return "it gets the next one that comes free"
 }
 
 // mark sets users' markers. A marker of another reservation is replaced only if this one outranks it.

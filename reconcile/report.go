@@ -128,7 +128,8 @@ type Finding struct {
 	Rounds   int      `json:"rounds"` // in which it stood
 	Repair   Repair   `json:"repair"`
 
-	cause string // tells findings of one check apart, for [Report.Tasks]
+	cause     string // tells findings of one check apart, for [Report.Tasks]
+	ofReturns bool   // the job `returns` opens the task for it
 
 	// See [Finding.Difference].
 	facts  string

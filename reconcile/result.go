@@ -1,7 +1,6 @@
 package reconcile
 
 import (
-	"slices"
 	"time"
 )
 
@@ -99,15 +98,25 @@ func (r *run) noteChecksNotMade() {
 		}
 		return
 	}
-	if !slices.ContainsFunc(r.checks, func(c Check) bool { return c.ID == CheckSoldMismatch }) {
-		return
-	}
 	for _, s := range r.latest {
 		if s.SoldCompared {
 			return
 		}
 	}
-	r.report.notMade(CheckSoldMismatch, notMadeSold)
+	for _, c := range r.checks {
+		if c.needs.sold && !r.finds(c.ID) {
+			r.report.notMade(c.ID, notMadeSold)
+		}
+	}
+}
+
+func (r *run) finds(check string) bool {
+	for key := range r.open {
+		if key.check == check {
+			return true
+		}
+	}
+	return false
 }
 
 // nothingToCompare explains why the run compared no scope. It returns "" if it compared some, or failed to.

@@ -147,7 +147,7 @@ func (r *run) wantsStrays(sku SKU) bool {
 func (r *run) prepare(skus []SKU) (readings []*skuReading, asked int) {
 	live := map[reservation.Scope]bool{}
 	for _, sku := range skus {
-		k := &skuReading{SKUReading: counting.NewReading(sku), wantsStrays: r.wantsStrays(sku)}
+		k := &skuReading{SKUReading: counting.NewReading(sku), wantsStrays: r.wantsStrays(sku), returns: r.options.Returns, repairs: r.options.Repair != nil}
 		work := r.retrySKU[nameOf(sku)]
 		for _, v := range sku.Versions {
 			for _, s := range r.prepareVersion(sku, v) {
@@ -263,13 +263,7 @@ func (r *run) planNextRound() bool {
 		if st.same {
 			continue
 		}
-		if key.check == CheckOversold { // over all buckets of the version
-			for s := range r.latest {
-				if s.ActivityID == key.scope.ActivityID && s.SKUID == key.scope.SKUID && s.Version == key.scope.Version {
-					r.retry[s] = true
-				}
-			}
-		}
+		r.retryOthers(key)
 		if key.check == CheckUnregisteredScope {
 			r.retrySKU[skuName{key.scope.ActivityID, key.scope.SKUID}] = true
 		} else {
@@ -280,6 +274,19 @@ func (r *run) planNextRound() bool {
 		r.retryUnread()
 	}
 	return len(r.retry)+len(r.retrySKU) > 0
+}
+
+// retryOthers picks the other scopes that a check adds up: the buckets of the version, or also the earlier versions.
+func (r *run) retryOthers(key checkIn) {
+	if !slices.Contains([]string{CheckOversold, CheckOffersTooMany, CheckOffersTooFew}, key.check) {
+		return
+	}
+	for s, reading := range r.latest {
+		joined := key.check == CheckOversold && reading.Version.Kept != nil
+		if s.ActivityID == key.scope.ActivityID && s.SKUID == key.scope.SKUID && (s.Version == key.scope.Version || joined) {
+			r.retry[s] = true
+		}
+	}
 }
 
 func (r *run) retryUnread() {
@@ -330,7 +337,8 @@ const mostRechecked = 20_000
 func (r *run) suspected(ctx context.Context) map[reservation.Scope]bool {
 	drift := r.rereadAccepted(ctx)
 	for key, st := range r.open {
-		drift[key.scope] = drift[key.scope] || st.settled()
+		aboutShop := key.check == CheckOffersTooMany || key.check == CheckOffersTooFew // no member explains it
+		drift[key.scope] = drift[key.scope] || st.settled() && !aboutShop
 	}
 	for _, s := range r.options.Recheck {
 		if reading := r.latest[s]; reading != nil && reading.Stock != nil && reading.Stock.Reserved+reading.Stock.ReleasedTotal <= mostRechecked {

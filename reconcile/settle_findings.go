@@ -36,10 +36,10 @@ func (st *streak) finding() Finding {
 		check.Repair = RepairManual
 	}
 	return Finding{
-		Check: check.ID, Severity: check.Severity, Scope: jsonScope(c.scope), Subject: cmp.Or(c.subject, c.scope.Tag()),
+		Check: check.ID, Severity: cmp.Or(c.severity, check.Severity), Scope: jsonScope(c.scope), Subject: cmp.Or(c.subject, c.scope.Tag()),
 		Message: c.message, Evidence: Evidence{Redis: c.redis, Postgres: c.pg}, Rounds: st.rounds,
 		Repair: Repair{Kind: check.Repair, State: RepairStateNone, Detail: check.Advice},
-		cause:  c.cause, facts: c.identity(), status: c.status,
+		cause:  c.cause, facts: c.identity(), status: c.status, ofReturns: c.ofReturns,
 	}
 }
 
@@ -85,7 +85,7 @@ func (k *skuReading) shows(key checkIn) bool {
 		return k.straysRead()
 	case CheckAllocationMismatch:
 		return s != nil && s.Full && k.allRead(key.scope.Version, false)
-	case CheckOversold:
+	case CheckOversold, CheckOffersTooMany, CheckOffersTooFew:
 		return s != nil && k.allRead(key.scope.Version, true)
 	default:
 		return s != nil && s.Full && !s.Failed()

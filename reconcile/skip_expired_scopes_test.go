@@ -128,7 +128,7 @@ func TestVersionPastItsRetention(t *testing.T) {
 		t.Fatal(err)
 	}
 	want(t, r, "consistent")
-	if len(r.Scopes) != 1 || len(r.NotMade) > 1 {
+	if len(r.Scopes) != 1 || len(r.NotMade) > 3 { // those that need the shop's counter
 		t.Errorf("%d scopes, want 1; not made: %v", len(r.Scopes), cmp.Diff(map[string]string{}, r.NotMade))
 	}
 }

@@ -51,7 +51,7 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 }
 
 // approvable are the checks whose tasks can be approved. An unexplained count drift can be too.
-var approvable = []string{CheckOrphanMember, CheckOrderAfterRelease, CheckInvariantBroken, CheckLeakedReservation}
+var approvable = []string{CheckOrphanMember, CheckOrderAfterRelease, CheckInvariantBroken, CheckLeakedReservation, CheckOffersTooMany}
 
 // AwaitApproval marks the findings that wait for a person to approve their task: call it
 // where [Report.Tasks] are opened.
@@ -93,7 +93,7 @@ func (r *Report) Deficits() []string {
 
 // task is the kind and cause of the task that a finding makes.
 func (f *Finding) task() (kind, cause string, asks bool) {
-	manual := f.Repair.Kind == RepairManual && f.Severity.Drift() && !slices.Contains(onlyReported, f.Check)
+	manual := f.Repair.Kind == RepairManual && f.Severity.Drift() && !f.ofReturns && !slices.Contains(onlyReported, f.Check)
 	if f.Repair.State == RepairStateDone || (!manual && f.Check != CheckDeficit) {
 		return "", "", false
 	}

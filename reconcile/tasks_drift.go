@@ -7,7 +7,7 @@ import (
 )
 
 // explainNoDrift are the checks whose findings do not say where a unit went.
-var explainNoDrift = []string{CheckCountDrift, CheckMissingTTL, CheckRequestResultMismatch, CheckUserMarkerMismatch}
+var explainNoDrift = []string{CheckCountDrift, CheckMissingTTL, CheckRequestResultMismatch, CheckUserMarkerMismatch, CheckOffersTooMany}
 
 // unexplained returns the task's cause for a count drift that no member explains, or "". Only an approved
 // recount repairs such a drift.

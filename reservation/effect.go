@@ -16,6 +16,9 @@ const (
 	OpReturn     Op = "return"
 )
 
+// FreesUnit reports whether the script makes a reserved unit available.
+func (o Op) FreesUnit() bool { return o == OpCompensate || o == OpReturn }
+
 // SendRecord is what record_send.lua is to note.
 type SendRecord string
 
@@ -45,6 +48,7 @@ type Effect struct {
 	AtMS      int64      // OpDefer: the new score; OpTransition to SEND_UNKNOWN: the next retry; OpReturn: the updated_at_ms that was read
 	Record    SendRecord // OpRecordSend
 	RequestID string     // OpReturn
+	Takers    *Takers    // OpCompensate, OpReturn; nil: the unit goes on sale
 }
 
 // What [Effect].Expected holds when it is not a status.
@@ -69,9 +73,10 @@ const (
 type Applied struct {
 	Effect Effect
 	Result Result
-	Code   string // the script's code by name
-	Status Status // the reservation's status afterwards, where the script replies it
-	Err    error  // with Failed, and with Refused for wrong data
+	Code   string     // the script's code by name
+	Status Status     // the reservation's status afterwards, where the script replies it
+	Err    error      // with Failed, and with Refused for wrong data
+	Handed HandedOver // if the effect had takers
 }
 
 // Done reports whether the effect is in force.

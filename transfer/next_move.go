@@ -53,13 +53,13 @@ type Step struct {
 func (s Step) Move(t Transfer) (Move, bool) {
 	switch s.Verb {
 	case Begin:
-		return Move{t.DonorScope(), t.ID, LegOut, s.Target, false}, true
+		return Move{Scope: t.DonorScope(), TransferID: t.ID, Leg: LegOut, Target: s.Target}, true
 	case TopUp:
-		return Move{t.DonorScope(), t.ID, LegOut, s.Target, true}, true
+		return Move{Scope: t.DonorScope(), TransferID: t.ID, Leg: LegOut, Target: s.Target, Second: true}, true
 	case Raise:
-		return Move{t.ReceiverScope(), t.ID, LegIn, s.Target, false}, t.Receiver != Shop
+		return Move{Scope: t.ReceiverScope(), TransferID: t.ID, Leg: LegIn, Target: s.Target}, t.Receiver != Shop
 	case Lower:
-		return Move{t.ReceiverScope(), t.ID, LegIn, s.Target, true}, true
+		return Move{Scope: t.ReceiverScope(), TransferID: t.ID, Leg: LegIn, Target: s.Target, Second: true}, true
 	default:
 		return Move{}, false
 	}

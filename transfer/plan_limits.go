@@ -79,3 +79,10 @@ func (p *Planner) spares(ctx context.Context, r Request, b Books, partWillDo boo
 		return spare, nil
 	}
 }
+
+// MayTransfer reports whether both buckets are below [MostPerBucket].
+func (v Version) MayTransfer(donor, receiver int64) bool {
+	_, ofDonor := Books{Version: v}.bucket(donor)
+	_, ofReceiver := Books{Version: v}.bucket(receiver)
+	return max(ofDonor, ofReceiver) < MostPerBucket
+}

@@ -12,6 +12,19 @@ import (
 // A transfer from it adds stock to the version, and a transfer to it withdraws stock.
 const Shop int64 = -1
 
+// SupplyKind says why a supply was made. It is empty for stock that a person adds or withdraws.
+type SupplyKind string
+
+// The kinds of supplies that keep Redis in line with the shop.
+const (
+	// Withheld units count as sold in the shop, without an active order. An addition puts them back.
+	Withheld SupplyKind = "withheld"
+	// Followed units were added to the shop's total, or taken from it, by somebody else.
+	Followed SupplyKind = "followed"
+	// Carried units come from a rolled version, in which their orders were cancelled.
+	Carried SupplyKind = "carried"
+)
+
 // SupplyJournal is a [Journal] that holds supplies.
 type SupplyJournal interface {
 	// BookWithdrawal raises a withdrawal's Booked to out and lowers the shop's total, in one
@@ -84,6 +97,8 @@ func (p Pair) explainSupply(s Step) string {
 	switch {
 	case s.Verb == Wait && p.Held:
 		return "a person holds the bucket"
+	case p.Transfer.Kind != "" && p.InTransit() < 0:
+		return fmt.Sprintf("the shop lacks %d units of this bucket: the next ones that are free are taken out", -p.InTransit())
 	case s.Verb == Wait:
 		return fmt.Sprintf("a failover put %d withdrawn units back on sale, and the bucket is sold out: waits until units come free", -p.InTransit())
 	case s.Verb == TopUp:

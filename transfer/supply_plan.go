@@ -18,6 +18,8 @@ type SupplyRequest struct {
 	ID     string // tells a repetition from a new request
 	Actor  string
 	Reason string
+	// From, if not nil, is a rolled version of the SKU. The added units are those of its cancelled orders.
+	From *int64
 }
 
 // ErrSupplyRefused means that a supply was not begun. The error around it says why.
@@ -63,6 +65,8 @@ func (r SupplyRequest) check(b Books) error {
 	switch v := b.Version; {
 	case r.Units == 0 || r.Units <= -reservation.MaxNumber || r.Units >= reservation.MaxNumber-v.Total():
 		return refuseSupply("give at least 1 unit, and keep the total below 2^53")
+	case r.From != nil && r.Units < 0:
+		return refuseSupply("units of a rolled version can only be added")
 	case b.Difference() != 0:
 		return refuseSupply("the buckets have %d units and should have %d: run `reconciler reconcile` first", b.Initial(), b.Initial()-b.Difference())
 	}
@@ -154,8 +158,68 @@ func takeFromFullest(stocks []int64, keep int64) []int64 {
 func (r SupplyRequest) row(bucket, units int64) Transfer {
 	t := Request{Key: r.Key, Donor: bucket, Receiver: Shop, Amount: units, Reason: r.Reason, Actor: r.Actor}.transfer()
 	t.RequestID = r.ID
+	if r.From != nil {
+		t.Kind = Carried
+	}
 	if r.Units > 0 {
 		t.Donor, t.Receiver, t.Booked, t.State = Shop, bucket, units, Out
 	}
 	return t
+}
+
+// ProposeInRedis returns the rows of a supply that leaves the shop's total alone. They are booked from the start, so
+// a withdrawal takes what is available, and the rest as it comes free. coming is how many units may still come free
+// in each bucket.
+func ProposeInRedis(b Books, r SupplyRequest, kind SupplyKind, coming map[int64]int64) ([]Transfer, error) {
+	if err := r.check(b); err != nil {
+		return nil, err
+	}
+	scopes, err := r.scopes(b)
+	if err != nil {
+		return nil, err
+	}
+	shares := reservation.Allocation(max(r.Units, 0), int64(len(scopes)))
+	if r.Units < 0 {
+		if shares, err = owedShares(b, scopes, -r.Units, coming); err != nil {
+			return nil, err
+		}
+	}
+	var rows []Transfer
+	for i, units := range shares {
+		if units > 0 {
+			t := r.row(scopes[i].Bucket, units)
+			t.Kind, t.Booked, t.State = kind, units, Out
+			rows = append(rows, t)
+		}
+	}
+	return rows, nil
+}
+
+// owedShares divides units among the scopes: first those that are available, then those that may come free. Units
+// that earlier withdrawals wait for are left to them.
+func owedShares(b Books, scopes []reservation.Scope, units int64, coming map[int64]int64) ([]int64, error) {
+	owed := map[int64]int64{}
+	for _, p := range b.Pairs() {
+		owed[p.Transfer.Scope().Bucket] += max(-p.InTransit(), 0)
+	}
+	shares := make([]int64, len(scopes))
+	for _, alsoComing := range []bool{false, true} {
+		spare := make([]int64, len(scopes))
+		var all int64
+		for i, s := range scopes {
+			has := b.Buckets[s.Bucket].Available
+			if alsoComing {
+				has += coming[s.Bucket]
+			}
+			spare[i] = max(has-owed[s.Bucket]-shares[i], 0)
+			all += spare[i]
+		}
+		for i, taken := range takeFromFullest(spare, max(all-units, 0)) {
+			shares[i], units = shares[i]+taken, units-taken
+		}
+	}
+	if units > 0 {
+		return nil, refuseSupply("%d of the units are not in a bucket that is on sale and not held: see `reconciler scope list`, and `reconciler reconcile`", units)
+	}
+	return shares, nil
 }

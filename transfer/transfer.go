@@ -43,6 +43,7 @@ type Transfer struct {
 	Booked    int64  // units that PostgreSQL has accounted for
 	RequestID string // shared by the rows of one request
 	RefundOf  string // the withdrawal whose units this row puts back
+	Kind      SupplyKind
 }
 
 // DonorScope is the bucket that gives.
@@ -165,6 +166,8 @@ type Move struct {
 	// Second chooses the leg's second mode: partial for OUT, lower for IN;
 	// otherwise whole and raise.
 	Second bool
+	// Takers get the units that an IN brings, before any buyer. nil: none.
+	Takers *reservation.Takers
 }
 
 // Outcome is what became of a move.
@@ -177,6 +180,7 @@ type Outcome struct {
 	// no retry helps.
 	Contradicts bool
 	Err         error
+	Handed      reservation.HandedOver // if the move had takers
 }
 
 // Stocks is the Redis side. Replies are in the order of what was asked, each

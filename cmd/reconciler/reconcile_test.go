@@ -53,6 +53,7 @@ func newReconciled(t *testing.T, stack *devstack.Stack) *reconciled {
 
 	saletest.Register(t, url, r.scope, 100)
 	saletest.Provision(t, saletest.Scripts(t, r.redis), r.scope, 100)
+	saletest.Stock(t, r.db, r.scope, 100)
 	return r
 }
 

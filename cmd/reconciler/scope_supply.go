@@ -4,14 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/sales/offer"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/view"
+	"github.com/seckill/reconciler/reconcile"
 )
 
 func newScopeSupply(a *app) *cobra.Command {
@@ -25,29 +30,40 @@ Only available units can be withdrawn. It needs mode act.
 With the reference schema, shop.stock changes too. With a stock table of your own, raise
 its total before you add, and lower it after you withdraw.
 
+If somebody else has changed the shop's stock, --follow makes Redis offer what the shop has
+free, and leaves the shop's total alone. --from-version adds units whose orders were cancelled
+in a version that was rolled; "reconciler status" shows how many there are.
+
 Running the same command again is safe: it finishes the supply and never counts it twice.
 For a second supply of the same size, give another --reason or --id.
 
 Exit status: 0 done; 1 refused, or fewer units were withdrawn than asked for; 3 a dependency
 cannot be reached, or it is not finished yet.`,
 		Example: `  reconciler scope supply --activity 10001 --sku 88001 --version 7 --add 500 --reason "delivery 4711"
-  reconciler scope supply --activity 10001 --sku 88001 --version 7 --withdraw 200 --reason "water damage" --dry-run`,
+  reconciler scope supply --activity 10001 --sku 88001 --version 7 --withdraw 200 --reason "water damage" --dry-run
+  reconciler scope supply --activity 10001 --sku 88001 --version 7 --follow --reason "the warehouse has counted"`,
 		Args: args(),
 	}
 	var s sales.Supply
-	var add, withdraw int64
+	var add, withdraw, from int64
+	var follow bool
 	chosen := selectorFlags(cmd, true)
 	f := cmd.Flags()
 	f.Int64Var(&add, "add", 0, "`units` to add")
 	f.Int64Var(&withdraw, "withdraw", 0, "`units` to withdraw")
+	f.BoolVar(&follow, "follow", false, "change Redis alone, so that it offers what the shop has free")
+	f.Int64Var(&from, "from-version", 0, "with --add: the rolled `version` whose cancelled orders had the units")
 	f.StringVar(&s.ID, "id", "", "`name` by which a repetition is recognised (default: by units, bucket and reason)")
 	f.BoolVar(&s.TotalRaised, "total-raised", false, "your stock table has the added units; needed without the view seckill.stock_evidence")
 	f.BoolVar(&s.DryRun, "dry-run", false, "check and show the plan, and change nothing")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if f.Changed("add") == f.Changed("withdraw") || add+withdraw < 1 {
-			return usageError(cmd, errors.New("give either --add or --withdraw, with at least 1 unit"))
+		if err := checkSupplyFlags(cmd, follow, add+withdraw); err != nil {
+			return usageError(cmd, err)
+		}
+		if f.Changed("from-version") {
+			s.From = &from
 		}
 		if err := by.checkReason(cmd); err != nil && !s.DryRun {
 			return err
@@ -55,14 +71,49 @@ cannot be reached, or it is not finished yet.`,
 		s.Key.ActivityID, s.Key.SKUID, s.Key.Version, s.Bucket = chosen.activity, chosen.sku, chosen.version, chosen.filter().Bucket
 		s.Units, s.Actor, s.Reason = add-withdraw, by.actor, by.reason
 		return a.withTransfers(cmd, func(ctx context.Context, m mover) error {
-			return a.supply(ctx, &sales.Manager{Redis: m.redis, Registry: m.postgres}, s, out)
+			manager := &sales.Manager{Redis: m.redis, Registry: m.postgres}
+			change := manager.Supply
+			if follow {
+				change = func(ctx context.Context, s sales.Supply) (sales.Supplied, error) {
+					return manager.FollowShop(ctx, keeperOf(m.cfg, m.redis, m.postgres, s.Actor), s)
+				}
+			}
+			return a.supply(ctx, manager, change, s, out)
 		})
 	}
 	return cmd
 }
 
-func (a *app) supply(ctx context.Context, m *sales.Manager, s sales.Supply, out *result) error {
-	done, err := m.Supply(ctx, s)
+func checkSupplyFlags(cmd *cobra.Command, follow bool, units int64) error {
+	given := cmd.Flags().Changed
+	switch {
+	case follow && slices.ContainsFunc([]string{"add", "withdraw", "bucket", "id", "total-raised", "from-version"}, given):
+		return errors.New("--follow works out units and buckets itself: give it only the version, --reason and perhaps --dry-run")
+	case !follow && (given("add") == given("withdraw") || units < 1):
+		return errors.New("give either --add or --withdraw, with at least 1 unit, or --follow")
+	case given("from-version") && !given("add"):
+		return errors.New("--from-version needs --add")
+	default:
+		return nil
+	}
+}
+
+func keeperOf(c config.Config, redis *redisstore.Store, postgres *pgstore.Store, actor string) *offer.Keeper {
+	k := offer.New(redis, postgres, actor)
+	k.Returns, k.FillDeficit = c.Returns.Enabled, c.Transfer.FillDeficit == config.FillAuto
+	return k
+}
+
+// followerOf is nil unless stock.follow lets a repair lower Redis.
+func followerOf(c config.Config, redis *redisstore.Store, postgres *pgstore.Store, actor string) reconcile.Follower {
+	if c.Stock.Follow != config.FollowDown {
+		return nil
+	}
+	return keeperOf(c, redis, postgres, actor)
+}
+
+func (a *app) supply(ctx context.Context, m *sales.Manager, change func(context.Context, sales.Supply) (sales.Supplied, error), s sales.Supply, out *result) error {
+	done, err := change(ctx, s)
 	unfinished := errors.Is(err, sales.ErrSupplyUnfinished)
 	if err != nil && !unfinished && !errors.Is(err, sales.ErrSupplyShort) {
 		return refusal(err)
@@ -91,20 +142,25 @@ func printSupplied(out *result, s sales.Supply, done sales.Supplied, unfinished 
 		rows[i] = table.Row{t.Scope().Bucket, fmt.Sprintf("%+d", t.Units()), orDash(string(t.State)), orDash(t.ID), orDash(t.Reason)}
 	}
 	return out.print(view.OfSupplied(done, s.DryRun), func() error {
+		if len(rows) == 0 {
+			return out.line("Nothing to do: Redis offers no unit that the shop lacks, and has all that the shop could give it.")
+		}
 		if err := out.table("", table.Row{"BUCKET", "UNITS", "STATE", "TRANSFER", "REASON"}, rows); err != nil || unfinished {
 			return err
 		}
-		return out.line("\n%s", supplySummary(done, planned))
+		return out.line("\n%s", supplySummary(s, done, planned))
 	})
 }
 
-func supplySummary(done sales.Supplied, planned bool) string {
+func supplySummary(s sales.Supply, done sales.Supplied, planned bool) string {
 	numbers := fmt.Sprintf("%d units, of which %d are available.", done.Total, done.Available)
 	switch {
 	case planned:
 		return "Dry run: nothing was changed. The version would have " + numbers
 	case done.OwnStock && done.Units < 0:
-		return fmt.Sprintf("The version now has %s\nNext, lower its total in your stock table to %d.", numbers, done.Total)
+		return fmt.Sprintf("The version now has %s\nNext, lower its total in your stock table to %d.", numbers, done.ShopTotal)
+	case done.OwnStock && s.From != nil:
+		return fmt.Sprintf("The version now has %s\nIf the row of version %d in your stock table still has these %d units, take them out of its total.", numbers, *s.From, done.Units)
 	default:
 		return "The version now has " + numbers
 	}

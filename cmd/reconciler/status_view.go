@@ -30,6 +30,7 @@ func printStatus(out *result, s inspect.Status, all bool) error {
 		addWaiting(sheet, s)
 		addReturns(sheet, s)
 		addSupplies(sheet, s)
+		addLeftovers(sheet, s)
 		first := s.Headline.Summary().In(sheet.Language)
 		if isTerminal(out.a.stdout) && os.Getenv("NO_COLOR") == "" {
 			first = text.Colors{text.Bold, levelColours[s.Headline.Level]}.Sprint(first)
@@ -149,6 +150,17 @@ func addSupplies(sheet *tabular.Sheet, s inspect.Status) {
 			line = texts.Sentences(line, texts.Say("status.supply_open"))
 		}
 		sheet.Line(line)
+	}
+}
+
+func addLeftovers(sheet *tabular.Sheet, s inspect.Status) {
+	for _, l := range s.Leftovers {
+		sheet.Gap()
+		sheet.Line(texts.Say("status.leftover", "name", l.From.String(), "units", l.Units))
+		if !l.Reference {
+			sheet.Line(texts.Say("status.leftover_own", "units", l.Units, "from", l.From.Version, "to", l.To.Version))
+		}
+		sheet.Line(texts.Say("status.leftover_supply", "flags", texts.VersionFlags(l.To), "units", l.Units, "from", l.From.Version))
 	}
 }
 

@@ -159,7 +159,7 @@ func statusOf(w approval.World) texts.Text {
 	if w.Recount != nil {
 		return texts.Verbatim(w.Recount.State)
 	}
-	if w.Difference != "" {
+	if w.Difference != "" || w.Offer != nil {
 		return texts.Verbatim(orDash(string(w.Status)))
 	}
 	return cmp.Or(texts.Verbatim(string(w.Status)), texts.Label("(hash gone)"))

@@ -44,6 +44,9 @@ func (a *Approver) Apply(ctx context.Context, plan Plan, by Act) (Report, error)
 
 // applyAll carries out recounts one by one, and the other proposals page by page.
 func (a *Approver) applyAll(ctx context.Context, report *Report, by Act) error {
+	if offerAction(report.Plan.Task) != None && report.Plan.Selection.Action == "" {
+		return a.changeOffer(ctx, report, by)
+	}
 	isRecount := func(p Proposal) bool { return p.Expected.Recount != nil }
 	for _, p := range report.Plan.Proposals {
 		if !isRecount(p) {

@@ -40,6 +40,8 @@ type Approver struct {
 	Policy   reservation.Policy
 	// Settle is the time between two looks at what contradicts.
 	Settle time.Duration
+	// Returns and FillDeficit are those of [offer.Keeper].
+	Returns, FillDeficit bool
 
 	chosen Action // see [Approver.choosing]
 }
@@ -87,7 +89,7 @@ func checkPlain(t pgstore.Task, sel Selection) error {
 		}
 		return nil
 	default:
-		if slices.Contains(explained, t.Kind) {
+		if slices.Contains(explained, t.Kind) || offerAction(t) != None {
 			return nil
 		}
 		return &NoActionError{t.Kind, advice(t)}

@@ -33,7 +33,7 @@ func (a *Approver) Propose(ctx context.Context, t pgstore.Task, sel Selection) (
 		err = a.proposeAccept(ctx, &plan)
 		return plan, err
 	}
-	if len(sel.Reservations) > 0 {
+	if len(sel.Reservations) > 0 && offerAction(t) == None {
 		ids := slices.Compact(slices.Sorted(slices.Values(sel.Reservations)))
 		for _, id := range ids {
 			if err := reservation.ValidateID(id); err != nil {
@@ -58,6 +58,8 @@ func (a *Approver) find(ctx context.Context, plan *Plan) (err error) {
 		err = a.proposeLostOrders(ctx, plan)
 	case slices.Contains(reservation.RecountedKinds(), t.Kind):
 		err = a.proposeRecountFor(ctx, plan)
+	case offerAction(t) != None:
+		err = a.proposeOfferFor(ctx, plan)
 	case t.Kind == reconcile.CheckLeakedReservation:
 		plan.Proposals, plan.Truncated, err = a.proposeLeaked(ctx, t, plan.Scope, sel)
 	case slices.Contains(explained, t.Kind):

@@ -49,11 +49,18 @@ const (
 	Resend Action = "resend"
 	// Accept records a difference, which is no finding from then on while it stays the same. No stock moves.
 	Accept Action = "accept"
+	// Follow makes Redis offer what the shop's row has free. Like [Book], its proposal is about the version.
+	Follow Action = "follow"
+	// Book books the difference between the shop's counter and its active orders, so that returns go on.
+	Book Action = "book"
 )
 
 func (p Proposal) text() texts.Text {
 	if p.Action == Recount && p.Expected.Recount != nil {
 		return p.Expected.Recount.does()
+	}
+	if p.Expected.Offer != nil {
+		return p.Expected.Offer.does(p.Action)
 	}
 	return texts.Effect(string(p.Action))
 }
@@ -90,8 +97,9 @@ type World struct {
 	Message reservation.MessageState `json:"message"`          // only if the action depends on it
 	Detail  string                   `json:"detail,omitempty"` // why Message is unknown
 	// Newer is another reservation that the user's marker names, if that one counts or may count.
-	Newer   string      `json:"newer,omitempty"`
-	Recount *Recounting `json:"recount,omitempty"` // of a scope
+	Newer   string       `json:"newer,omitempty"`
+	Recount *Recounting  `json:"recount,omitempty"` // of a scope
+	Offer   *OfferChange `json:"offer,omitempty"`   // of a version
 	// Difference identifies what is to be accepted.
 	Difference string `json:"difference,omitempty"`
 }

@@ -44,6 +44,12 @@ const (
 // FillAuto turns transfer.fill_deficit on.
 const FillAuto = "auto"
 
+// The values of stock.follow.
+const (
+	FollowOff  = "off"
+	FollowDown = "down"
+)
+
 // The values of reconcile.repair.
 const (
 	RepairOff  = "off"
@@ -91,6 +97,9 @@ type Config struct {
 
 	// Puts the units of cancelled orders on sale again. See docs/returns.md.
 	Returns Returns `yaml:"returns"`
+
+	// What happens when somebody changes the shop's stock. See docs/supplies.md.
+	Stock Stock `yaml:"stock"`
 
 	// Compares the stock in Redis with the orders in PostgreSQL.
 	Reconcile Reconcile `yaml:"reconcile"`
@@ -382,8 +391,17 @@ type Returns struct {
 	// How long an order must stay cancelled first. A payment in this time keeps its unit.
 	Grace time.Duration `yaml:"grace"`
 	// Limit on returns. Beyond it a scope's returns halt until a person resolves the task
-	// return_storm. The unpaid orders of one rush are all cancelled at about the same time.
+	// return_storm. The unpaid orders of one rush are all cancelled at about the same time, so
+	// the default limit does not apply while the shop's counter agrees with its orders.
 	MaxReturn MaxReturn `yaml:"max_return"`
+}
+
+// Stock is how Redis follows the shop's stock table.
+type Stock struct {
+	// What to do when Redis offers more units than the shop has free. off: open the task
+	// offers_too_many. down: take them out of Redis; this needs reconcile.repair: auto. Adding
+	// units always takes a person.
+	Follow string `yaml:"follow" oneof:"off down"`
 }
 
 // MaxReturn bounds the returns of one scope in a window.

@@ -136,7 +136,25 @@ func (c *count) readSold(ctx context.Context, skus []*skuCount) error {
 			}
 		}
 	}
-	return nil
+	return c.noteStockView(ctx, skus)
+}
+
+// noteStockView tells a missing row from a missing view.
+func (c *count) noteStockView(ctx context.Context, skus []*skuCount) error {
+	lacking := slices.DeleteFunc(slices.Clone(skus), func(k *skuCount) bool {
+		return !slices.ContainsFunc(k.Scopes, func(s *ScopeReading) bool {
+			_, has := k.SKU.Sold[s.Scope.Version]
+			return !has
+		})
+	})
+	if len(lacking) == 0 {
+		return nil
+	}
+	_, exists, err := c.orders.Sold(ctx, lacking[0].walk.ActivityID, lacking[0].walk.SKUID)
+	for _, k := range lacking {
+		k.SKU.StockView = exists
+	}
+	return err
 }
 
 func (k *skuCount) add(version int64, n OrderCount) {

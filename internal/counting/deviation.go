@@ -354,5 +354,5 @@ func (t *tally) conclude() {
 		}
 	}
 	s.Counted, s.Lo, s.Hi, s.Unplaced = true, lo, hi, t.unplaced
-	s.Active, s.Cancelled, s.Holding, s.Met = t.active, t.cancelled, t.holding, met
+	s.Active, s.Cancelled, s.Holding, s.Accepted, s.Met = t.active, t.cancelled, t.holding, t.accepted, met
 }

@@ -36,6 +36,18 @@ type Version struct {
 	StartsAt  time.Time
 	EndsAt    time.Time // zero: not known
 	Buckets   []Bucket
+
+	Booked    Booked
+	Successor int64  // the version that a roll has begun after it; 0: none
+	Kept      *int64 // the units that the roll left with it; nil until the successor has the others
+}
+
+// Booked is what the registry holds about a difference between the shop's counter and a version's active orders.
+type Booked struct {
+	Difference int64 // the counter minus the orders
+	Withheld   int64 // units of the shop's total that Redis does not have because of it
+	Offset     int64 // what the total had beyond Redis's units and the withheld ones, when Redis last followed it
+	Revision   int64 // counts the bookings
 }
 
 // Bucket is a registered bucket.

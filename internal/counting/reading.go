@@ -30,7 +30,8 @@ type SKUReading struct {
 	Versionless bool      // Redis had to be asked for the versions of orders
 	others      []Version // in Redis and not registered; looked for only if orders name no version
 
-	Sold map[int64]SoldReading // by version, where stock_evidence has a row
+	Sold      map[int64]SoldReading // by version, where stock_evidence has a row
+	StockView bool                  // stock_evidence exists; set only if a counted version has no row there
 }
 
 // NewReading returns a reading without scopes.
@@ -79,6 +80,7 @@ type ScopeReading struct {
 	Active    int64
 	Cancelled int64
 	Holding   int64 // inactive orders whose reservation holds a unit
+	Accepted  int64 // what accepted differences add to the orders that hold a unit here
 	Met       int64 // orders that are still in reservation_expiry
 	Lo, Hi    int64 // the deviation lies between, both included
 

@@ -115,7 +115,7 @@ func (d *Daemon) wireWorkers() {
 	d.Limiter.HeldBack = d.metrics.HeldBack
 	d.metrics.HeldBack(0) // so that the first wait shows as an increase
 	scopes, claims := stores.MeteredScopes{Scopes: registry, Metrics: d.metrics}, stores.MeteredClaims{Claims: uncounted, Metrics: d.metrics}
-	actor := &pass.Actor{Effects: d.LogChanges(d.Redis), Observe: d.Stores.Mode.Observes}
+	actor := &pass.Actor{Effects: d.keeper(d.Stores), Observe: d.Stores.Mode.Observes}
 	d.controls = &controls.Controls{
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.Evidence, Settings: d.cfg.RocketMQ,
 		Recheck: func() time.Duration { return d.Config().Fencer.Recheck },
@@ -172,5 +172,6 @@ func (d *Daemon) Approver() *approval.Approver {
 	return &approval.Approver{
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.Evidence, Policy: c.Policy(), Settle: c.Reconcile.Settle,
 		Gate: d.gate, Controls: d.fencer.Controls, Resender: d.dispatch,
+		Returns: c.Returns.Enabled, FillDeficit: c.Transfer.FillDeficit == config.FillAuto,
 	}
 }

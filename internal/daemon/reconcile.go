@@ -31,8 +31,9 @@ func (d *Daemon) openComparison(ctx context.Context) (err error) {
 	redis, postgres := d.comparing.Redis, d.comparing.Postgres
 	reconciler, repairing := runs.Reconciler(redis, postgres), d.LogChanges(redis)
 	transfers := runs.NewTransfers(redis, postgres, actor)
-	transfers.Worker.Stocks = repairing
-	reconciler.Mender, reconciler.Mover = repairing, transfers.Filler
+	keeper := d.keeper(d.comparing)
+	transfers.Worker.Stocks = keeper
+	reconciler.Mender, reconciler.Mover = runs.HandingOver(repairing, keeper), transfers.Filler
 	d.gauges = &runs.Gauges{Metrics: d.metrics}
 	d.discovery = &sales.Discovery{Manager: &sales.Manager{Redis: redis, Registry: postgres}, Policy: d.cfg.Scopes.Discover, Actor: actor}
 	d.runner = &runs.Runner{
@@ -118,6 +119,9 @@ func (d *Daemon) request(ctx context.Context, deep bool) runs.Request {
 		q.Options.Repair = &reconcile.RepairOptions{
 			Actor: actor, Max: r.MaxRepairs, Policy: d.policy(), Approve: func(int) bool { return true },
 			FillDeficit: d.cfg.Transfer.FillDeficit == config.FillAuto,
+		}
+		if d.cfg.Stock.Follow == config.FollowDown {
+			q.Options.Repair.Follower = d.keeper(d.comparing)
 		}
 	}
 	return q

@@ -1,7 +1,9 @@
 package daemon
 
 import (
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/sales/offer"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -14,11 +16,20 @@ type transfers struct {
 
 func (d *Daemon) newTransfers() transfers {
 	parts := runs.NewTransfers(d.Redis, d.Postgres, actor)
-	parts.Worker.Observe, parts.Worker.Stocks = d.Stores.Mode.Observes, d.LogChanges(d.Redis)
+	parts.Worker.Observe, parts.Worker.Stocks = d.Stores.Mode.Observes, d.keeper(d.Stores)
 	parts.Worker.Journal = stores.CheckedJournal{Store: d.Postgres, Redis: d.Redis}
 	r := d.cfg.Rebalance
 	return transfers{parts.Worker, &transfer.Rebalancer{
 		Planner: parts.Planner, Demand: d.Redis, Actor: actor, Observe: d.Stores.Mode.Observes,
 		Limits: transfer.Limits{Keep: r.Keep, Share: r.SharePercent, MinUnits: r.MinUnits, MaxUnits: r.MaxUnits, CoolDown: r.CoolDown},
 	}}
+}
+
+// keeper hands freed units over on the given connections, and logs what it changes.
+func (d *Daemon) keeper(on *stores.Stores) *offer.Keeper {
+	logged := d.LogChanges(on.Redis)
+	return &offer.Keeper{
+		Stocks: logged, Effects: logged, Redis: on.Redis, Postgres: on.Postgres, Actor: actor,
+		FillDeficit: d.cfg.Transfer.FillDeficit == config.FillAuto, Returns: d.cfg.Returns.Enabled,
+	}
 }

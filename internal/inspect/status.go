@@ -44,6 +44,7 @@ type Status struct {
 	Truncated   bool                  // there are more than it looked at
 	Returns     []returns.Wait        // cancelled orders that hold a unit; only with returns.enabled
 	Supplies    []probe.SuppliedVersion
+	Leftovers   []pgstore.Leftover // units of orders that were cancelled after a roll
 	Incomplete  []string
 }
 
@@ -91,6 +92,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		i.readReturns(ctx, &s)
 		i.findUnregistered(ctx, f, &s)
 		s.NeverFenced = f.neverFenced
+		i.readLeftovers(ctx, &s)
 	}
 	if err := cmp.Or(f.authorityErr, f.fenceErr); err != nil {
 		s.NotReady = err.Error()
@@ -152,6 +154,13 @@ func (i *Inspector) readReturns(ctx context.Context, s *Status) {
 	out := returns.Look(ctx, i.Stores.Redis, i.Stores.Postgres, i.Config, reservation.Selection{})
 	if s.Returns = out.Waiting; out.Err != nil {
 		s.Incomplete = append(s.Incomplete, out.Err.Error())
+	}
+}
+
+func (i *Inspector) readLeftovers(ctx context.Context, s *Status) {
+	var err error
+	if s.Leftovers, err = i.Stores.Postgres.Leftovers(ctx); err != nil {
+		s.Incomplete = append(s.Incomplete, err.Error())
 	}
 }
 

@@ -108,8 +108,8 @@ func (s *sweep) advance(ctx context.Context, lagging chainsByScope) error {
 	return nil
 }
 
-// compareStock returns no reason if the shop has the stock of all cancelled orders back. Returning only as many as
-// it has back would not do: two passes at once could each spend the same unit.
+// compareStock returns no reason if the shop has the stock of all cancelled orders back, but for the difference that
+// is booked. Returning only as many as it has back would not do: two passes at once could each spend the same unit.
 func (s *sweep) compareStock(ctx context.Context, v *version, e pgstore.ReturnEvidence) (_ Reason, numbers string, _ error) {
 	if !e.StockView { // then returns.enabled is the shop's word for it
 		return "", "", nil
@@ -119,17 +119,18 @@ func (s *sweep) compareStock(ctx context.Context, v *version, e pgstore.ReturnEv
 	}
 	unnamed, err := s.countHashes(ctx, v, e.Versionless)
 	sold, active := *e.Sold, e.Active+unnamed
-	numbers = texts.SoldCounter(sold, active)
-	switch {
-	case err != nil:
+	if err != nil || sold-active == e.Booked {
+		v.proven = err == nil && e.Booked == 0
 		return "", "", err
-	case sold < active:
-		return ReasonSoldBelow, numbers, nil
-	case sold > active:
-		return ReasonSoldAbove, numbers, nil
-	default:
-		return "", "", nil
 	}
+	return reasonOf(sold-active, e.Booked), texts.SoldCounter(sold, active), nil
+}
+
+func reasonOf(difference, booked int64) Reason {
+	if difference < booked {
+		return ReasonSoldBelow
+	}
+	return ReasonSoldAbove
 }
 
 // countHashes counts the orders whose reservations are in this version.

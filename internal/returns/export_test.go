@@ -15,6 +15,9 @@ func (r *Returner) Age(by time.Duration) {
 	for _, s := range r.settled {
 		age(s.readAt, by)
 	}
+	for v, st := range r.standing {
+		r.standing[v] = standing{st.units, st.since.Add(-by)}
+	}
 	r.restUntil = r.restUntil.Add(-by)
 }
 

@@ -21,24 +21,30 @@ type version struct {
 	buckets   int64
 	scopes    []reservation.Scope // those on sale that have cancelled orders
 	cancelled map[reservation.Scope][]reservation.Ref
+	lines     []pgstore.OrderRef // the inactive lines of its orders
+	proven    bool               // the shop's counter equals the active orders, with nothing booked
 }
 
 // locate groups the reservations of orders by their scopes, each once.
 func (v *version) locate(orders []pgstore.OrderRef) map[reservation.Scope][]reservation.Ref {
 	refs, seen := map[reservation.Scope][]reservation.Ref{}, map[string]bool{}
 	for _, o := range orders {
-		if o.Bucket < 0 {
-			o.Bucket = reservation.BucketOf(v.ActivityID, v.SKUID, o.UserID, v.buckets)
-		}
-		if scope := v.Scope(o.Bucket); !seen[o.ReservationID] && reservation.ValidateID(o.ReservationID) == nil {
+		if scope := v.scopeOf(o); !seen[o.ReservationID] && reservation.ValidateID(o.ReservationID) == nil {
 			seen[o.ReservationID], refs[scope] = true, append(refs[scope], reservation.Ref{Scope: scope, ID: o.ReservationID})
 		}
 	}
 	return refs
 }
 
-// versionsWithCancellations asks only PostgreSQL, so the other versions cost Redis nothing.
-func (s *sweep) versionsWithCancellations(ctx context.Context) (versions []*version, err error) {
+func (v *version) scopeOf(o pgstore.OrderRef) reservation.Scope {
+	if o.Bucket < 0 {
+		return v.Scope(reservation.BucketOf(v.ActivityID, v.SKUID, o.UserID, v.buckets))
+	}
+	return v.Scope(o.Bucket)
+}
+
+// versionsOnSale asks only PostgreSQL, so versions without cancelled orders cost Redis nothing.
+func (s *sweep) versionsOnSale(ctx context.Context) (versions []*version, err error) {
 	if s.began, err = s.Postgres.ServerTime(ctx); err != nil {
 		return nil, err
 	}
@@ -60,10 +66,11 @@ func (s *sweep) versionsWithCancellations(ctx context.Context) (versions []*vers
 		return nil, err
 	}
 	for _, v := range versions {
-		v.cancelled = v.locate(lines[v.VersionID])
+		v.lines = lines[v.VersionID]
+		v.cancelled = v.locate(v.lines)
 		v.scopes = slices.DeleteFunc(v.scopes, func(scope reservation.Scope) bool { return len(v.cancelled[scope]) == 0 })
 	}
-	return slices.DeleteFunc(versions, func(v *version) bool { return len(v.scopes) == 0 }), nil
+	return versions, nil
 }
 
 // settledOrders are a scope's cancelled orders that hold no unit. They soon make up most cancelled orders, so they

@@ -14,7 +14,7 @@ import (
 )
 
 // giveBack returns the due units of one scope, as far as halts and max_return allow.
-func (s *sweep) giveBack(ctx context.Context, scope reservation.Scope, due []reservation.Member) error {
+func (s *sweep) giveBack(ctx context.Context, v *version, scope reservation.Scope, due []reservation.Member) error {
 	size := pageSize
 	if !s.act {
 		size = len(due) // looking uses no budget, so all must be weighed against it at once
@@ -30,7 +30,7 @@ func (s *sweep) giveBack(ctx context.Context, scope reservation.Scope, due []res
 		}
 		page := due[:min(size, len(due))]
 		due = due[len(page):]
-		if page, err = s.withinBudget(ctx, scope, s.withoutRefused(ctx, page)); err != nil {
+		if page, err = s.withinBudget(ctx, v, scope, s.withoutRefused(ctx, page)); err != nil {
 			return err
 		}
 		if !s.act {
@@ -112,7 +112,7 @@ func (s *sweep) runScripts(ctx context.Context, scope reservation.Scope, members
 		return err
 	}
 	var failure error
-	for i, chain := range s.Effects.Apply(ctx, returnsOf(members)) {
+	for i, chain := range s.keeper.Apply(ctx, returnsOf(members)) {
 		switch m, applied := members[i], chain[0]; {
 		case applied.Result == reservation.Changed:
 			s.out.Returned = append(s.out.Returned, reservation.Ref{Scope: scope, ID: m.ID})

@@ -6,12 +6,13 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/compensator"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // withinBudget returns the members that max_return allows. If there are more, it opens the task that halts the scope.
-func (s *sweep) withinBudget(ctx context.Context, scope reservation.Scope, members []reservation.Member) ([]reservation.Member, error) {
+func (s *sweep) withinBudget(ctx context.Context, v *version, scope reservation.Scope, members []reservation.Member) ([]reservation.Member, error) {
 	limit := compensator.MaxRelease(s.policy.MaxReturn)
 	use, err := s.Postgres.ReturnUse(ctx, scope, limit.Window, idsOf(members))
 	stock := s.Redis.Snapshots(ctx, []reservation.Scope{scope})[0]
@@ -24,6 +25,9 @@ func (s *sweep) withinBudget(ctx context.Context, scope reservation.Scope, membe
 	case !stock.Configured() || stock.Initial != stock.Available+stock.Reserved: // spares the audit trail an entry in every pass
 		s.wait(ReasonRefused, lua.ReturnInvariant.String(), members...)
 		return nil, nil
+	case v.proven && s.policy.MaxReturn == config.Default().Returns.MaxReturn:
+		// The limit guards against a view that calls paid orders cancelled. The shop's counter has ruled that out.
+		return members, nil
 	}
 	// A unit that was noted and is due again is still reserved.
 	left := limit.Allows(stock.Reserved, use.Noted-int64(len(use.Again))) - use.Noted

@@ -1,5 +1,6 @@
 // Package returns puts the units of cancelled orders on sale again (docs/returns.md).
 //
+//	late payments → the shop's counters → what rolls have left
 //	cancelled orders → their hashes → one snapshot of PostgreSQL → grace → halts → max_return → audit entry → return.lua
 //
 // PostgreSQL says what should be, and the hash says what is. Nothing records that a unit was returned, because a
@@ -9,11 +10,13 @@ package returns
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/sales/offer"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
@@ -31,6 +34,9 @@ type Returner struct {
 	cancelledSince map[hashVersion]time.Time
 	mismatchSince  map[reservation.VersionID]time.Time
 	settled        map[reservation.Scope]settledOrders
+	cancelledLines map[reservation.VersionID]map[reservation.Ref]int
+	agreed         map[reservation.VersionID]counterState // when the counter was last found to be as booked
+	standing       map[reservation.VersionID]standing     // differences, and leftovers of rolled versions, that await the grace
 
 	restUntil time.Time
 	last      Outcome // repeated while resting
@@ -79,7 +85,7 @@ func (r *Returner) twice(ctx context.Context, only map[reservation.Ref]bool) Out
 	out := r.sweep(ctx, only).out
 	// These two waits end by themselves, in this order.
 	for _, reason := range []Reason{ReasonStatusLags, ReasonGrace} {
-		if out.Count(reason) == 0 {
+		if out.Count(reason) == 0 && (reason != ReasonGrace || len(r.standing) == 0) {
 			continue
 		}
 		if reason == ReasonGrace {
@@ -122,7 +128,11 @@ func (r *Returner) ReturnUnits(ctx context.Context, refs []reservation.Ref) (kep
 func (r *Returner) awaitGrace(ctx context.Context, limit time.Duration) {
 	grace := r.Settings().Returns.Grace
 	var wait time.Duration
-	for _, since := range r.cancelledSince {
+	starts := slices.Collect(maps.Values(r.cancelledSince))
+	for _, st := range r.standing {
+		starts = append(starts, st.since)
+	}
+	for _, since := range starts {
 		if left := grace - time.Since(since); left <= limit {
 			wait = max(wait, left)
 		}
@@ -135,9 +145,11 @@ func (r *Returner) awaitGrace(ctx context.Context, limit time.Duration) {
 
 func (r *Returner) sweep(ctx context.Context, only map[reservation.Ref]bool) *sweep {
 	s := &sweep{Returner: r, policy: r.Settings().Returns, act: !r.Observe.Now(ctx), only: only}
+	s.keeper = offer.New(r.Redis, r.Postgres, r.Actor)
+	s.keeper.Effects, s.keeper.Returns, s.keeper.FillDeficit = r.Effects, true, r.Settings().Transfer.FillDeficit == config.FillAuto
 	s.run(ctx)
 	// An order that this sweep did not see cancelled, for whatever reason, starts its grace again.
-	r.cancelledSince, r.settled = s.stillCancelled, s.stillSettled
+	r.cancelledSince, r.settled, r.standing = s.stillCancelled, s.stillSettled, s.stillStanding
 	if only == nil {
 		s.fail(s.updateTasks(ctx))
 	}
@@ -151,31 +163,48 @@ type sweep struct {
 	act    bool
 	in     reservation.Selection
 	only   map[reservation.Ref]bool // nil: all reservations
+	keeper *offer.Keeper            // nil for a look
 
 	began          time.Time // by PostgreSQL's clock
 	writing        time.Duration
 	stillCancelled map[hashVersion]time.Time
 	stillSettled   map[reservation.Scope]settledOrders
+	stillStanding  map[reservation.VersionID]standing
+	unbooked       []unbooked
 	out            Outcome
 }
 
 func (s *sweep) run(ctx context.Context) {
 	s.stillCancelled, s.stillSettled = map[hashVersion]time.Time{}, map[reservation.Scope]settledOrders{}
-	versions, err := s.versionsWithCancellations(ctx)
-	s.fail(err)
+	s.stillStanding = map[reservation.VersionID]standing{}
+	versions, err := s.versionsOnSale(ctx)
+	if s.fail(err); err == nil && s.keeper != nil && s.only == nil {
+		s.fail(s.serveLatePayments(ctx, versions))
+		if s.policy.Enabled && len(versions) > 0 {
+			s.fail(s.reviewCounters(ctx, versions))
+			s.fail(s.carryLeftovers(ctx))
+		}
+	}
+	versions = slices.DeleteFunc(versions, func(v *version) bool { return len(v.scopes) == 0 })
 	for some := range slices.Chunk(versions, versionsAtOnce) {
 		// The hashes come first. A hash read after the snapshot could hold a unit that the order has taken since.
 		holders := s.readHolders(ctx, some)
 		for _, v := range some {
 			due, err := s.decide(ctx, v, holders[v.VersionID])
 			s.fail(err)
-			began := time.Now()
+			done := s.timeWriting()
 			for _, scope := range v.scopes {
-				s.fail(s.giveBack(ctx, scope, due[scope]))
+				s.fail(s.giveBack(ctx, v, scope, due[scope]))
 			}
-			s.writing += time.Since(began)
+			done()
 		}
 	}
+}
+
+// timeWriting keeps the time until done out of the search, for which a pass rests.
+func (s *sweep) timeWriting() (done func()) {
+	began := time.Now()
+	return func() { s.writing += time.Since(began) }
 }
 
 // fail keeps the first error. The sweep goes on, so that one scope never holds up the others.

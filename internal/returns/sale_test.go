@@ -44,6 +44,14 @@ type sale struct {
 
 func newSale(t *testing.T, buyers ...string) *sale {
 	t.Helper()
+	s := newShop(t)
+	s.open(s.scope, buyers...)
+	return s
+}
+
+// newShop has no version yet.
+func newShop(t *testing.T) *sale {
+	t.Helper()
 	t.Parallel()
 	stack := stacktest.Shared(t)
 	store, clients := saletest.Store(t, saletest.Redis(stack.Redis().Addr()), stacktest.Patience)
@@ -56,7 +64,6 @@ func newSale(t *testing.T, buyers ...string) *sale {
 	s.db, err = pgxpool.New(t.Context(), s.url)
 	s.must(err)
 	t.Cleanup(s.db.Close)
-	s.open(s.scope, buyers...)
 	s.settings.Returns.Grace = time.Millisecond
 	s.job = s.returner()
 	return s
@@ -185,11 +192,16 @@ func (s *sale) look() returns.Outcome {
 	return returns.Look(s.t.Context(), s.redis, s.postgres, s.settings, reservation.Selection{})
 }
 
+func (s *sale) reconciler() *reconcile.Reconciler {
+	r := runs.Reconciler(s.redis, s.postgres)
+	r.Nodes, r.Server = nil, nil
+	return r
+}
+
 func (s *sale) compare(o reconcile.Options) *reconcile.Report {
 	s.t.Helper()
-	r := runs.Reconciler(s.redis, s.postgres)
-	r.Nodes, r.Server, o.Returns = nil, nil, true
-	report, err := r.Run(s.t.Context(), o)
+	o.Returns = true
+	report, err := s.reconciler().Run(s.t.Context(), o)
 	s.must(err)
 	return report
 }

@@ -11,24 +11,20 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// updateTasks opens returns_waiting for versions that have long waited for the shop's counter, and for scopes
-// in which Redis refuses a return. It resolves the task where that is over.
+// updateTasks opens returns_waiting for versions whose counter needs a person or has long been unsteady, and for
+// scopes in which Redis refuses a return. It resolves the task where that is over.
 func (s *sweep) updateTasks(ctx context.Context) error {
 	since, causes := map[reservation.VersionID]time.Time{}, map[string]Reason{}
 	if s.out.Err != nil { // what could not be read may still wait
 		maps.Copy(since, s.mismatchSince)
 	}
 	reports := s.refusals()
-	for _, w := range s.out.Waiting {
-		if !slices.Contains([]Reason{ReasonSoldBelow, ReasonSoldAbove, ReasonNoStockRow}, w.Reason) {
-			continue
-		}
-		v := w.Scope.VersionID()
-		tag := v.Scope(0).Tag()
-		since[v], causes[tag] = cmp.Or(s.mismatchSince[v], time.Now()), w.Reason
-		if time.Since(since[v]) >= s.Settings().Fencer.EscalateAfter {
+	for _, u := range s.mismatches() {
+		tag := u.version.Scope(0).Tag()
+		since[u.version], causes[tag] = cmp.Or(s.mismatchSince[u.version], time.Now()), u.reason
+		if u.needsPerson || time.Since(since[u.version]) >= s.Settings().Fencer.EscalateAfter {
 			reports = append(reports, reservation.TaskReport{
-				Kind: reservation.TaskReturnsWaiting, Scope: tag, Cause: string(w.Reason), Count: len(w.IDs), Sample: []string{w.Detail},
+				Kind: reservation.TaskReturnsWaiting, Scope: tag, Cause: string(u.reason), Count: max(u.waiting, 1), Sample: []string{u.numbers},
 			})
 		}
 	}
@@ -48,6 +44,22 @@ func (s *sweep) updateTasks(ctx context.Context) error {
 	}
 	_, err = s.Postgres.ResolveOver(ctx, over, s.began, s.Actor, "returns no longer wait for this")
 	return err
+}
+
+// mismatches lists each version once whose counter is not as booked, with the orders that wait for it.
+func (s *sweep) mismatches() []unbooked {
+	all := slices.Clone(s.unbooked)
+	for _, w := range s.out.Waiting {
+		if !slices.Contains([]Reason{ReasonSoldBelow, ReasonSoldAbove, ReasonNoStockRow}, w.Reason) {
+			continue
+		}
+		at := slices.IndexFunc(all, func(u unbooked) bool { return u.version == w.Scope.VersionID() })
+		if at < 0 {
+			at, all = len(all), append(all, unbooked{version: w.Scope.VersionID(), reason: w.Reason, numbers: w.Detail})
+		}
+		all[at].waiting += len(w.IDs)
+	}
+	return all
 }
 
 // refusals are reported at once, because damaged data does not mend itself.

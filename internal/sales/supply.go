@@ -30,6 +30,7 @@ type Supplied struct {
 	Total     int64 // of the version, afterwards
 	Available int64 // of the version, afterwards
 	Repeated  bool  // an earlier call began it
+	ShopTotal int64 // what the shop's total should be afterwards: Total and the withheld units
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
 }
 
@@ -68,7 +69,16 @@ func (m *Manager) Supply(ctx context.Context, s Supply) (Supplied, error) {
 	if err != nil {
 		return Supplied{}, err
 	}
-	return m.carryOut(ctx, s, result)
+	result, err = m.carryOut(ctx, s, result)
+	if err != nil && !errors.Is(err, ErrSupplyShort) {
+		return result, err
+	}
+	stock, readErr := m.Registry.ShopStock(ctx, s.Key)
+	if readErr != nil {
+		return result, fmt.Errorf("%w: %w", ErrSupplyUnfinished, readErr)
+	}
+	result.ShopTotal = stock.Registered
+	return result, err
 }
 
 func (s Supply) requestID() string {
@@ -78,6 +88,11 @@ func (s Supply) requestID() string {
 	bucket := int64(-1)
 	if s.Bucket != nil {
 		bucket = *s.Bucket
+	}
+	if s.From != nil {
+		// The same command is advised again when as many orders are cancelled again. It cannot count twice, since
+		// the rolled version has each unit only once.
+		return transfer.NewID()
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", s.Units, bucket, s.Reason))
 	return hex.EncodeToString(sum[:8])

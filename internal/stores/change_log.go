@@ -62,6 +62,9 @@ func (e ChangeLog) logEffect(ctx context.Context, a reservation.Applied, lines b
 		return
 	}
 	attrs := e.reservationFields(a.Effect.ID, a.Effect.UserID, a.Status)
+	if a.Handed.Orders > 0 {
+		attrs = append(attrs, slog.String("handed_to", a.Effect.Takers.Orders[0].ID))
+	}
 	if a.Effect.Reason != "" {
 		attrs = append(attrs, slog.String("reason", a.Effect.Reason))
 	}

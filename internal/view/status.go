@@ -26,7 +26,8 @@ type Status struct {
 	Returns    []ReturnWait     `json:"returns,omitempty"`
 	Supplies   []Supplies       `json:"supplies,omitempty"`
 	// NeverFenced are the scopes whose releases wait for their first fencing.
-	NeverFenced []string `json:"awaits_first_fencing,omitempty"`
+	NeverFenced []string   `json:"awaits_first_fencing,omitempty"`
+	Leftovers   []Leftover `json:"leftovers,omitempty"`
 }
 
 // Supplies sums up how a version's stock was changed.
@@ -36,6 +37,13 @@ type Supplies struct {
 	Withdrawn  int64  `json:"withdrawn"`
 	Total      int64  `json:"total"`
 	Unfinished int64  `json:"unfinished"`
+}
+
+// Leftover is the units of a rolled version whose orders were cancelled.
+type Leftover struct {
+	Version string `json:"version"`
+	OnSale  string `json:"on_sale"` // the version that could sell them
+	Units   int64  `json:"units"`
 }
 
 // ReturnWait is the cancelled orders of a scope that still hold a unit for one reason.
@@ -94,6 +102,9 @@ func OfStatus(s inspect.Status) Status {
 	}
 	for _, w := range s.Returns {
 		v.Returns = append(v.Returns, ReturnWait{w.Scope.Tag(), string(w.Reason), w.Detail, len(w.IDs), w.IDs[:min(len(w.IDs), 10)]})
+	}
+	for _, l := range s.Leftovers {
+		v.Leftovers = append(v.Leftovers, Leftover{l.From.String(), l.To.String(), l.Units})
 	}
 	for _, u := range s.Supplies {
 		v.Supplies = append(v.Supplies, Supplies{u.String(), u.Added, u.Withdrawn, u.Total, u.Unfinished})

@@ -66,6 +66,7 @@ func (s *Store) shopTotals(ctx context.Context) ([]probe.ShopTotal, error) {
 		if err != nil {
 			return nil, err
 		}
+		v.Total = stock.Registered // withheld units are part of the shop's total
 		totals[i] = probe.ShopTotal{SuppliedVersion: v, Visible: stock.Visible, InShop: stock.Total}
 	}
 	return totals, err

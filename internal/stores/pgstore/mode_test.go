@@ -80,6 +80,15 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	"BookWithdrawal": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.BookWithdrawal(ctx, transfer.Transfer{ID: "w1", Key: scope.VersionID()}, 1)
 	},
+	"Book": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.Book(ctx, pgstore.Booking{SupplyRequest: transfer.SupplyRequest{Key: scope.VersionID()}})
+	},
+	"NoteOrdersWithoutUnit": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.NoteOrdersWithoutUnit(ctx, []reservation.Ref{{Scope: scope, ID: "r1"}}, "test")
+	},
+	"ForgetOrdersWithoutUnit": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.ForgetOrdersWithoutUnit(ctx, []reservation.Ref{{Scope: scope, ID: "r1"}}, nil, "test")
+	},
 	"NoteReturns": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.NoteReturns(ctx, scope, []string{"r1"}, "test")
 	},
@@ -131,6 +140,9 @@ var free = []string{
 
 	// Which server decides. When a check restores fences, it goes through Fence.
 	"CompareIdentity", "Designate", "ExamineAuthority", "LiveScopes", "ReadLiveNotes", "NewestFences", "ReadNotes", "ReportOtherServer",
+
+	// What Redis should offer.
+	"Differences", "Leftovers", "Owed", "ShopCounters",
 
 	// The reference stock.
 	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "StockCapped",

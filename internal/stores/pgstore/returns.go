@@ -22,10 +22,6 @@ type OrderRef struct {
 // CancelledLines lists the orders that have an inactive line. An order that names no version is listed under each
 // version of its SKU.
 func (s *Store) CancelledLines(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID][]OrderRef, error) {
-	activities, skus, numbers := make([]string, len(versions)), make([]string, len(versions)), make([]int64, len(versions))
-	for i, v := range versions {
-		activities[i], skus[i], numbers[i] = v.ActivityID, v.SKUID, v.Version
-	}
 	found := map[reservation.VersionID][]OrderRef{}
 	// Compiling the query would take longer than running it.
 	err := pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: `BEGIN READ ONLY; SET LOCAL jit = off`}, func(tx pgx.Tx) error {
@@ -36,7 +32,7 @@ func (s *Store) CancelledLines(ctx context.Context, versions []reservation.Versi
 			CROSS JOIN LATERAL (
 				SELECT reservation_id, user_id, bucket_id FROM seckill.order_evidence AS o
 				WHERE o.activity_id = v.activity_id AND o.sku_id = v.sku_id AND coalesce(o.activity_version, v.number) = v.number
-				  AND o.active IS FALSE AND o.reservation_id IS NOT NULL OFFSET 0) AS o`, activities, skus, numbers)
+				  AND o.active IS FALSE AND o.reservation_id IS NOT NULL OFFSET 0) AS o`, versionColumns(versions)...)
 		if err != nil {
 			return err
 		}
@@ -57,6 +53,7 @@ type ReturnEvidence struct {
 	// StockView reports whether seckill.stock_evidence exists. Without it the fields below are empty.
 	StockView   bool
 	Sold        *int64     // nil: the view has no row for the version
+	Booked      int64      // the difference between Sold and the active orders that is booked
 	Active      int64      // active orders of the version
 	Versionless []OrderRef // active orders of the SKU whose version PostgreSQL does not know
 }
@@ -85,7 +82,7 @@ func (s *Store) ReturnEvidence(ctx context.Context, v reservation.VersionID, ids
 	return e, err
 }
 
-func (e *ReturnEvidence) readStock(ctx context.Context, snapshot reconcile.Frozen, v reservation.VersionID) error {
+func (e *ReturnEvidence) readStock(ctx context.Context, snapshot *frozenOrders, v reservation.VersionID) error {
 	counters, exists, err := snapshot.Sold(ctx, v.ActivityID, v.SKUID)
 	e.StockView = exists
 	at := slices.IndexFunc(counters, func(c reconcile.SoldCounter) bool { return c.Version == v.Version })
@@ -93,6 +90,10 @@ func (e *ReturnEvidence) readStock(ctx context.Context, snapshot reconcile.Froze
 		return err
 	}
 	e.Sold = &counters[at].Sold
+	err = snapshot.tx.QueryRow(ctx, `SELECT sold_difference FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(v)...).Scan(&e.Booked)
+	if err != nil {
+		return failed("read the booked difference", err)
+	}
 	counts, err := snapshot.Count(ctx, v.ActivityID, v.SKUID, []int64{v.Version})
 	active := map[int64]int64{}
 	for _, n := range counts {

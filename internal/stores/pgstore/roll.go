@@ -243,6 +243,9 @@ func rollStock(ctx context.Context, tx pgx.Tx, step RollStep, actor, reason stri
 	if err := step.begin(ctx, tx, left, actor); err != nil {
 		return Rolled{}, err
 	}
+	if _, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET kept = $4 WHERE `+ofVersion, versionArgs(step.VersionID, sold)...); err != nil {
+		return Rolled{}, err
+	}
 	return Rolled{Sold: sold, Left: left}, addAudit(ctx, tx, AuditEntry{
 		Actor: actor, Action: "version_rolled", Reason: reason, Subject: step.String(),
 		Detail: map[string]any{"to": step.To, "total_before": total, "sold": sold, "left": left},

@@ -62,7 +62,7 @@ type ShopStock struct {
 	Reference   bool  // the table is shop.stock, which we keep up to date
 	Visible     bool  // seckill.stock_evidence shows the version
 	Total, Sold int64 // if Visible
-	Registered  int64 // what Total should be: the registry's total, with all supplies
+	Registered  int64 // what Total should be: the registry's total, with all supplies and withheld units
 }
 
 // ShopStock reads a registered version's stock.
@@ -73,7 +73,7 @@ func (s *Store) ShopStock(ctx context.Context, v reservation.VersionID) (ShopSto
 
 func readShopStock(ctx context.Context, db querier, v reservation.VersionID) (s ShopStock, err error) {
 	err = db.QueryRow(ctx, referenceStock+`, to_regclass('seckill.stock_evidence') IS NOT NULL,
-		       coalesce(allocated, total) + (SELECT sum(added - withdrawn)::bigint FROM seckill.scope WHERE `+ofVersion+`)
+		       coalesce(allocated, total) + withheld + total_offset + (SELECT sum(added - withdrawn)::bigint FROM seckill.scope WHERE `+ofVersion+`)
 		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(v)...).Scan(&s.Reference, &s.Visible, &s.Registered)
 	if err == nil && s.Visible {
 		err = db.QueryRow(ctx, `SELECT count(*) > 0, coalesce(sum(total), 0)::bigint, coalesce(sum(sold), 0)::bigint

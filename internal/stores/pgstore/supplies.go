@@ -56,7 +56,20 @@ func checkSupply(ctx context.Context, db querier, r transfer.SupplyRequest, tota
 		err = fmt.Errorf("%w: the roll to this version is not finished: run `scope roll` again first", transfer.ErrSupplyRefused)
 	case repeated:
 		err = fmt.Errorf("%w: somebody else has just begun the same supply", transfer.ErrSupplyRefused)
-	case r.Units < 0:
+	case r.Units > 0:
+		err = checkAddition(ctx, db, r, stock, totalRaised)
+	}
+	return stock, err
+}
+
+// checkAddition makes sure that the shop has the units, or will get them.
+func checkAddition(ctx context.Context, db querier, r transfer.SupplyRequest, stock ShopStock, totalRaised bool) (err error) {
+	if r.From != nil {
+		if err := checkLeftover(ctx, db, r); err != nil || stock.Reference {
+			return err
+		}
+	}
+	switch {
 	case stock.Reference:
 		err = mayRaiseReferenceStock(ctx, db)
 	case stock.Visible && stock.Total < stock.Registered+r.Units:
@@ -64,7 +77,7 @@ func checkSupply(ctx context.Context, db querier, r transfer.SupplyRequest, tota
 	case !stock.Visible && !totalRaised:
 		err = fmt.Errorf("%w: seckill.stock_evidence does not show this version, so confirm with --total-raised that it is %d", ErrTotalNotRaised, stock.Registered+r.Units)
 	}
-	return stock, err
+	return err
 }
 
 // BeginSupply puts the rows of a supply into the journal. For an addition, the same
@@ -72,8 +85,7 @@ func checkSupply(ctx context.Context, db querier, r transfer.SupplyRequest, tota
 // must have been raised before; where no view shows it, totalRaised says so.
 func (s *Store) BeginSupply(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer, totalRaised bool) error {
 	return s.change(ctx, "begin the supply", func(tx pgx.Tx) error {
-		// This locks the version. The 0 keeps an older daemon from recounting it.
-		if _, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET allocated = coalesce(allocated, total), total = 0 WHERE `+ofVersion, versionArgs(r.Key)...); err != nil {
+		if err := markSupplied(ctx, tx, r.Key); err != nil {
 			return err
 		}
 		stock, err := checkSupply(ctx, tx, r, totalRaised)
@@ -81,9 +93,12 @@ func (s *Store) BeginSupply(ctx context.Context, r transfer.SupplyRequest, rows 
 			return err
 		}
 		for _, row := range rows {
-			if err := beginRow(ctx, tx, row); err != nil {
+			if err := beginRow(ctx, tx, row, r.From); err != nil {
 				return err
 			}
+		}
+		if r.From != nil {
+			return carry(ctx, tx, r, stock.Reference)
 		}
 		if !stock.Reference || r.Units < 0 {
 			return nil
@@ -92,9 +107,16 @@ func (s *Store) BeginSupply(ctx context.Context, r transfer.SupplyRequest, rows 
 	})
 }
 
-func beginRow(ctx context.Context, tx pgx.Tx, t transfer.Transfer) error {
-	tag, err := tx.Exec(ctx, `UPDATE seckill.scope SET added = added + $5
-		WHERE `+ofVersion+` AND bucket_id = $4 AND state IN ('ACTIVE', 'PAUSED') AND held_at IS NULL`, versionArgs(t.Key, t.Scope().Bucket, t.Booked)...)
+// markSupplied locks the version. The 0 keeps an older daemon from recounting it.
+func markSupplied(ctx context.Context, tx pgx.Tx, v reservation.VersionID) error {
+	_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET allocated = coalesce(allocated, total), total = 0 WHERE `+ofVersion, versionArgs(v)...)
+	return err
+}
+
+func beginRow(ctx context.Context, tx pgx.Tx, t transfer.Transfer, fromVersion *int64) error {
+	booked := transfer.Supplied([]transfer.Transfer{t})
+	tag, err := tx.Exec(ctx, `UPDATE seckill.scope SET added = added + $5, withdrawn = withdrawn + $6
+		WHERE `+ofVersion+` AND bucket_id = $4 AND state IN ('ACTIVE', 'PAUSED') AND held_at IS NULL`, versionArgs(t.Key, t.Scope().Bucket, max(booked, 0), max(-booked, 0))...)
 	if err != nil {
 		return err
 	}
@@ -104,18 +126,22 @@ func beginRow(ctx context.Context, tx pgx.Tx, t transfer.Transfer) error {
 	if err := insertSupply(ctx, tx, t); err != nil {
 		return err
 	}
-	return addAudit(ctx, tx, AuditEntry{
-		Actor: t.CreatedBy, Action: "supply_begun", Scope: t.Scope().Tag(), Subject: t.ID, Reason: t.Reason,
-		Detail: map[string]any{"units": t.Units(), "request_id": t.RequestID},
-	})
+	detail := map[string]any{"units": t.Units(), "request_id": t.RequestID}
+	if t.Kind != "" {
+		detail["kind"] = t.Kind
+	}
+	if fromVersion != nil {
+		detail["from_version"] = *fromVersion
+	}
+	return addAudit(ctx, tx, AuditEntry{Actor: t.CreatedBy, Action: "supply_begun", Scope: t.Scope().Tag(), Subject: t.ID, Reason: t.Reason, Detail: detail})
 }
 
 func insertSupply(ctx context.Context, tx pgx.Tx, t transfer.Transfer) error {
 	_, err := tx.Exec(ctx, `
 		INSERT INTO seckill.stock_supply (activity_id, sku_id, activity_version, bucket_id, supply_id, amount, booked, state,
-		                                  request_id, refund_of, reason, created_by)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, nullif($10, ''), $11, $12)`,
-		versionArgs(t.Key, t.Scope().Bucket, t.ID, t.Units(), t.Booked, t.State, t.RequestID, t.RefundOf, storable(t.Reason), storable(t.CreatedBy))...)
+		                                  request_id, refund_of, reason, created_by, kind)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, nullif($10, ''), $11, $12, coalesce(nullif($13, ''), 'supply'))`,
+		versionArgs(t.Key, t.Scope().Bucket, t.ID, t.Units(), t.Booked, t.State, t.RequestID, t.RefundOf, storable(t.Reason), storable(t.CreatedBy), string(t.Kind))...)
 	return err
 }
 
@@ -163,8 +189,14 @@ func lowerTotal(ctx context.Context, tx pgx.Tx, w transfer.Transfer, units int64
 	case err != nil:
 		return 0, err
 	case stock.Reference:
-		err = tx.QueryRow(ctx, `SELECT seckill.lower_reference_stock($1, $2)`, w.ID, units).Scan(&lowered)
-		return lowered, err
+		var gone int64 // somebody else has taken them out of the total already
+		if stock.Visible {
+			gone = min(max(stock.Registered-stock.Total, 0), units)
+		}
+		if gone < units {
+			err = tx.QueryRow(ctx, `SELECT seckill.lower_reference_stock($1, $2)`, w.ID, units-gone).Scan(&lowered)
+		}
+		return gone + lowered, err
 	case !stock.Visible:
 		err = tx.QueryRow(ctx, `SELECT count(DISTINCT reservation_id) FROM seckill.order_evidence AS o
 			WHERE activity_id = $1 AND sku_id = $2 AND active IS NOT FALSE AND `+orderVersion+` = $3`, versionArgs(w.Key)...).Scan(&stock.Sold)
@@ -187,10 +219,10 @@ func refundOf(w transfer.Transfer, units int64) transfer.Transfer {
 // sale again in the new version.
 var ErrSupplyOpen = errors.New("a supply of the old version is not finished")
 
-// refuseOpenSupplies ignores refunds, which do not change the shop's total.
+// refuseOpenSupplies ignores refunds and other rows that will not change the shop's total.
 func refuseOpenSupplies(ctx context.Context, tx pgx.Tx, v reservation.VersionID) error {
 	open, err := query(ctx, tx, pgx.RowTo[string], `SELECT supply_id FROM seckill.stock_supply
-		WHERE `+ofVersion+` AND state IN ('PLANNED', 'OUT') AND refund_of IS NULL LIMIT 1`, versionArgs(v)...)
+		WHERE `+ofVersion+` AND state IN ('PLANNED', 'OUT') AND refund_of IS NULL AND kind = 'supply' LIMIT 1`, versionArgs(v)...)
 	if len(open) > 0 {
 		return fmt.Errorf("%w: see `reconciler transfer show %s`, then roll again", ErrSupplyOpen, open[0])
 	}

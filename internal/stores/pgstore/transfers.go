@@ -76,12 +76,12 @@ func (s *Store) transfersOf(ctx context.Context, versions []transfer.Version) ([
 // journal is transfers and supplies as one table. The bucket −1 is [transfer.Shop].
 const journal = `(
 	SELECT transfer_id, activity_id, sku_id, activity_version, donor_bucket, receiver_bucket, amount, state, reason,
-	       created_by, created_at, updated_at, 0::bigint AS booked, '' AS request_id, '' AS refund_of
+	       created_by, created_at, updated_at, 0::bigint AS booked, '' AS request_id, '' AS refund_of, '' AS kind
 	FROM seckill.bucket_transfer
 	UNION ALL
 	SELECT supply_id, activity_id, sku_id, activity_version, CASE WHEN amount < 0 THEN bucket_id ELSE -1 END,
 	       CASE WHEN amount > 0 THEN bucket_id ELSE -1 END, abs(amount), state, reason,
-	       created_by, created_at, updated_at, booked, request_id, coalesce(refund_of, '')
+	       created_by, created_at, updated_at, booked, request_id, coalesce(refund_of, ''), CASE WHEN kind = 'supply' THEN '' ELSE kind END
 	FROM seckill.stock_supply) AS t`
 
 // TransferFilter selects rows of the journal. An unset field matches all.
@@ -114,7 +114,7 @@ func (s *Store) Transfer(ctx context.Context, id string) (transfer.Transfer, err
 func scanTransfer(row pgx.CollectableRow) (transfer.Transfer, error) {
 	var t transfer.Transfer
 	err := row.Scan(&t.ID, &t.Key.ActivityID, &t.Key.SKUID, &t.Key.Version, &t.Donor, &t.Receiver, &t.Amount, &t.State,
-		&t.Reason, &t.CreatedBy, &t.CreatedAt, &t.UpdatedAt, &t.Booked, &t.RequestID, &t.RefundOf)
+		&t.Reason, &t.CreatedBy, &t.CreatedAt, &t.UpdatedAt, &t.Booked, &t.RequestID, &t.RefundOf, &t.Kind)
 	t.CreatedAt, t.UpdatedAt = t.CreatedAt.UTC(), t.UpdatedAt.UTC()
 	return t, err
 }

@@ -39,7 +39,7 @@ func (s *Store) applyEach(ctx context.Context, chains [][]reservation.Effect, ch
 	collect := make([][]func() reservation.Applied, len(chains))
 	for _, i := range chosen {
 		for _, e := range chains[i] {
-			collect[i] = append(collect[i], enqueue(batch, e))
+			collect[i] = append(collect[i], enqueueWithTakers(batch, e))
 		}
 	}
 	s.change(ctx, batch)
@@ -47,6 +47,16 @@ func (s *Store) applyEach(ctx context.Context, chains [][]reservation.Effect, ch
 		for _, get := range collect[i] {
 			applied[i] = append(applied[i], get())
 		}
+	}
+}
+
+func enqueueWithTakers(b *lua.Batch, e reservation.Effect) func() reservation.Applied {
+	var own func() reservation.Applied
+	handed := handOver(b, e.Scope, e.Takers, func() { own = enqueue(b, e) })
+	return func() reservation.Applied {
+		applied := own()
+		applied.Handed = handed()
+		return applied
 	}
 }
 

@@ -52,16 +52,20 @@ func (m Mender) restore(ctx context.Context, requests []reservation.RestoreReque
 			if r.Order.Active {
 				mode = ifActive
 			}
-			results[i] = batch.Restore(r.Scope, lua.RestoreArgs{
-				ReservationID: r.ID, RequestID: r.Order.RequestID, UserID: r.Order.UserID, OrderID: r.Order.OrderID, MessageID: reservation.MessageID(r.ID),
-				ReservedAtMS: at, ExpiresAtMS: at + restoredTTL.Milliseconds(), SchemaVersion: SchemaVersion, Mode: mode,
-			})
+			results[i] = batch.Restore(r.Scope, restoreArgs(r, at, mode))
 		}
 	})
 	for i, result := range results {
 		replies[i].RestoreReply, replies[i].Err = result.Get()
 	}
 	return replies
+}
+
+func restoreArgs(r reservation.RestoreRequest, createdAtMS int64, mode lua.RestoreMode) lua.RestoreArgs {
+	return lua.RestoreArgs{
+		ReservationID: r.ID, RequestID: r.Order.RequestID, UserID: r.Order.UserID, OrderID: r.Order.OrderID, MessageID: reservation.MessageID(r.ID),
+		ReservedAtMS: createdAtMS, ExpiresAtMS: createdAtMS + restoredTTL.Milliseconds(), SchemaVersion: SchemaVersion, Mode: mode,
+	}
 }
 
 // creationTimes returns a function that dates orders. If a shop's view has no created_at, the node's clock stands in.

@@ -63,7 +63,13 @@ func (s *Store) MoveUnits(ctx context.Context, moves []transfer.Move) []transfer
 			if m.Second {
 				args.Mode = lua.InLower
 			}
-			collect[i] = outcomeOf(batch.TransferIn(m.Scope, args))
+			var own func() transfer.Outcome
+			handed := handOver(batch, m.Scope, m.Takers, func() { own = outcomeOf(batch.TransferIn(m.Scope, args)) })
+			collect[i] = func() transfer.Outcome {
+				o := own()
+				o.Handed = handed()
+				return o
+			}
 		default:
 			collect[i] = func() transfer.Outcome { return transfer.Outcome{Err: fmt.Errorf("leg %q is no script", m.Leg)} }
 		}

@@ -367,8 +367,8 @@
 
 - name: return before the shop has its stock back
   file: internal/returns/decide.go
-  find: "case sold > active:"
-  replace: "case false:"
+  find: "sold-active == e.Booked"
+  replace: "sold-active >= e.Booked"
   package: internal/returns
   test: TestTheShopMustHaveAllItsStockBack
 
@@ -392,6 +392,48 @@
   replace: "false"
   package: internal/returns
   test: TestAFailoverUndoesAReturn
+
+- name: put a unit on sale whose taker was served meanwhile
+  file: lua/hand_over.lua
+  find: "if #lacking == 0 then return replies end"
+  replace: ""
+  package: internal/returns
+  test: TestOrdersThatAFailoverLostGetTheNextUnits
+
+- name: hand a unit to an order that is cancelled again
+  file: internal/sales/offer/takers.go
+  find: "&& evidence.Active &&"
+  replace: "&&"
+  package: internal/returns
+  test: TestTheOrderIsReadAgainBeforeItGetsAUnit
+
+- name: book on numbers that were booked since
+  file: internal/stores/pgstore/bookings.go
+  find: "AND bookings = $6"
+  replace: "AND bookings >= $6"
+  package: internal/returns
+  test: TestTwoPassesBookADifferenceOnce
+
+- name: put withheld units back with the first booking
+  file: internal/sales/offer/book.go
+  find: "case p.Difference == o.Booked.Difference:"
+  replace: "default:"
+  package: internal/returns
+  test: TestWithheldUnitsGoBackOnlyOnceTheSmallerDifferenceIsBooked
+
+- name: raise Redis without a person
+  file: internal/sales/offer/book.go
+  find: "err != nil || p.Units >= 0"
+  replace: "err != nil"
+  package: internal/returns
+  test: TestRedisFollowsTheShopsTotal
+
+- name: carry more than a rolled version has left
+  file: internal/stores/pgstore/roll_leftovers.go
+  find: "if units < r.Units {"
+  replace: "if units < 0 {"
+  package: internal/returns
+  test: TestAShopWithItsOwnTableMovesLeftoversByASupply
 
 - name: ignore max_return
   file: internal/returns/max_return.go

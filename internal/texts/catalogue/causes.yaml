@@ -516,6 +516,12 @@ sold_above_orders:
         Look for a cancellation that did not give its stock back. Before you lower the counter, make sure that
         `seckill.order_evidence` shows every active order.
       zh: 排查是否有订单取消后未归还库存。调低计数之前，请先确认 `seckill.order_evidence` 没有漏掉有效订单。
+shop_has_fewer:
+  en: the shop has fewer units free than Redis offers
+  zh: 商城剩余库存少于 Redis 的可售数量
+shop_has_more:
+  en: the shop's total has units that Redis was never given
+  zh: 商城总量中有一部分库存没有放入 Redis
 no_stock_row:
   en: '`seckill.stock_evidence` has no row for the version'
   zh: '`seckill.stock_evidence` 中没有该版本的记录'

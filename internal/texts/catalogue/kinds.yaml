@@ -683,6 +683,50 @@ sold_mismatch/beyond_total:
     en: Do not wait. Decide before the orders ship.
     zh: 不能等，须在发货前处理。
 
+offers_too_many:
+  risk: buyers_wait
+  title:
+    en: Redis offers units that the shop lacks
+    zh: Redis 的可售数量多于商城库存
+  means:
+    en: >-
+      Somebody has lowered the shop's total, or sold units past Redis. Buyers of the missing units are told that they are
+      queued, and are then refused, again and again. A shop without a stock check of its own oversells.
+    zh: 有人调低了商城的库存总量，或绕过 Redis 卖出了商品。抢到这些库存的用户会先看到排队中，随后被拒绝，并且不断重复。商城若没有自己的库存校验，就会超卖。
+  steps:
+    - en: >-
+        If the shop's number is right, take the units out of Redis: `reconciler task approve {task} --reason "why"`. The
+        shop's stock stays as it is.
+      zh: 如果商城的数字是对的，请从 Redis 撤回这些库存：`reconciler task approve {task} --reason "理由"`。商城库存不会改动。
+    - en: If it is wrong, correct the shop's stock table. The task then ends with the next comparison.
+      zh: 如果商城的数字有误，请修正库存表，任务会在下一次对账后自动结束。
+    - en: 'To have the daemon lower Redis by itself in future, set `stock.follow: down`.'
+      zh: '如果希望今后由守护进程自动调低 Redis，请设置 `stock.follow: down`。'
+  wait:
+    en: Do not wait while buyers come. Each of them is disappointed.
+    zh: 仍有用户在抢购时不能等，抢到的用户都会被拒绝。
+
+offers_too_few:
+  risk: stock_held
+  title:
+    en: Redis does not offer what the shop's stock shows
+    zh: Redis 的可售数量与商城库存不符
+  means:
+    en: >-
+      The shop's total is higher than what Redis was given, so nobody can buy the rest. Or `seckill.stock_evidence` has no
+      row for the version: then the shop may refuse every buyer, and nothing checks its stock.
+    zh: 商城的库存总量高于放入 Redis 的数量，多出的部分无人能买到。或者 `seckill.stock_evidence` 中没有该版本的记录：此时商城可能拒绝所有用户，其库存也无法核对。
+  steps:
+    - en: 'If the goods exist, put them on sale: `reconciler scope supply {version} --follow --reason "why"`.'
+      zh: 确有货源则放出售卖：`reconciler scope supply {version} --follow --reason "理由"`。
+    - en: If they do not, as after a withdrawal, lower the total in your stock table.
+      zh: 如果没有货（例如刚撤回过库存），请调低库存表中的总量。
+    - en: If the row is missing, add it to your stock table, or make `seckill.stock_evidence` show it.
+      zh: 如果缺少记录，请在库存表中补上，或修改 `seckill.stock_evidence` 使其可见。
+  wait:
+    en: With a higher total, waiting is safe and the rest stays unsold. Add a missing row before the sale begins.
+    zh: 总量偏高时可以等，只是多出的部分卖不出去。缺少的记录须在秒杀开始前补上。
+
 environment:
   risk: none
   title:
@@ -809,8 +853,10 @@ deficit:
     en: No unit is left for an existing order
     zh: 已有订单无库存可扣
   means:
-    en: Redis lost this order's reservation and has since given the unit to another buyer.
-    zh: Redis 丢失了该订单的预占，之后又把这件库存给了别的用户。
+    en: >-
+      The order was paid after its unit was returned, or Redis lost its reservation. Another buyer has the unit now. The
+      next unit that comes free goes to this order, before any buyer sees it.
+    zh: 该订单在库存退回之后才支付，或 Redis 丢失了它的预占，这件库存现已被别的用户占用。下一件回补的库存会先给该订单，不会放出售卖。
   steps:
     - en: 'Try again; a unit may have come free: `reconciler reconcile {bucket} --repair`.'
       zh: 可能已有库存回补，先重试：`reconciler reconcile {bucket} --repair`。
@@ -1284,6 +1330,35 @@ returns_waiting:
     en: These units stay unsold. If the counter is below the orders, the shop can also oversell.
     zh: 这部分库存会少卖；若计数低于订单数，商城还可能超卖。
 
+returns_waiting/sold_above_orders:
+  means:
+    en: >-
+      The shop counts more units as sold than it has active orders, as after refunds without restocking or orders by
+      staff. That is more than the daemon books by itself. No unit of this version is returned meanwhile, and Redis may
+      offer units that the shop lacks.
+    zh: 商城的已售计数多于有效订单数，常见原因是退款未归还库存，或员工手工下单。差额超出了守护进程自动入账的范围。在此期间该版本不退回任何库存，Redis 还可能放出商城没有的库存。
+  steps:
+    - en: >-
+        If the counter is right, book the difference: `reconciler task approve {task} --reason "why"`. So many units are
+        withheld in Redis, and returns go on.
+      zh: 如果计数是对的，请将差额入账：`reconciler task approve {task} --reason "理由"`。Redis 会扣留相应件数，库存退回随即恢复。
+    - en: If it is wrong, correct it. The task then ends by itself.
+      zh: 如果计数有误，请修正，任务随后会自动结束。
+
+returns_waiting/sold_below_orders:
+  means:
+    en: >-
+      The shop counts fewer units as sold than it has active orders, so its own check would allow too many. No unit of
+      this version is returned meanwhile.
+    zh: 商城的已售计数少于有效订单数，其自身的库存校验会多放行。在此期间该版本不退回任何库存。
+  steps:
+    - en: >-
+        If those orders rightly took no stock, book the difference: `reconciler task approve {task} --reason "why"`.
+        Returns go on, and Redis gets no unit for it.
+      zh: 如果这些订单本就不应扣库存，请将差额入账：`reconciler task approve {task} --reason "理由"`。库存退回随即恢复，Redis 不会因此增加库存。
+    - en: Otherwise raise the counter. The task then ends by itself.
+      zh: 否则请调高计数，任务随后会自动结束。
+
 cancelled_order_holds_stock:
   risk: stock_held
   title:
@@ -1297,6 +1372,8 @@ cancelled_order_holds_stock:
       zh: 开启 `returns.enabled` 后，守护进程会将其退回可售；用 `reconciler status` 查看它在等什么。
     - en: 'Otherwise sell such units under a new version: `reconciler scope roll`.'
       zh: 未开启时，可切到新版本继续售卖这些库存：`reconciler scope roll`。
+    - en: If the version was rolled already, `reconciler status` shows the command that sells them.
+      zh: 如果该版本已经切换过，`reconciler status` 会给出继续售卖这些库存的命令。
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。

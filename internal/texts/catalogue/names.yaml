@@ -46,6 +46,12 @@ action.fence:
 action.accept:
   en: accept the difference
   zh: 接受差异
+action.follow:
+  en: follow the shop's stock
+  zh: 跟随商城库存
+action.book:
+  en: book the difference
+  zh: 差额入账
 action.recount:
   en: recount the stock
   zh: 重新盘点
@@ -138,6 +144,12 @@ field.initial_of_all_buckets:
 field.total:
   en: total
   zh: 总量
+field.offers_too_many:
+  en: offered beyond the shop's stock
+  zh: 超出商城库存的可售件数
+field.offers_too_few:
+  en: not offered
+  zh: 未放出的件数
 field.sold:
   en: sold counter
   zh: 已售计数

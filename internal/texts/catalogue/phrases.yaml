@@ -750,6 +750,23 @@ status.returns:
 status.supplied:
   en: 'Stock of {name}: {added} added, {withdrawn} withdrawn, now {total} in all.'
   zh: '{name} 的库存：已追加 {added} 件，已撤回 {withdrawn} 件，现共 {total} 件。'
+status.leftover:
+  en: '{name} was rolled, and has {units} units of cancelled orders that nobody can buy there.'
+  zh: '{name} 已切换到新版本，其中还留有 {units} 件已取消订单的库存，无人能够购买。'
+status.leftover_own:
+  en: If your shop has them back, first move {units} units in your stock table from the total of version {from} to that of version {to}.
+  zh: 如果商城已收回这些库存，请先在库存表中把 {units} 件从版本 {from} 的总量移到版本 {to}。
+status.leftover_supply:
+  en: 'To sell them: `reconciler scope supply {flags} --add {units} --from-version {from} --reason "cancelled after the roll"`'
+  zh: 要继续售卖，请运行：`reconciler scope supply {flags} --add {units} --from-version {from} --reason "切换版本后取消的订单"`
+offer.book:
+  en: >-
+    book {difference} as the difference between the shop's counter and its active orders, and withhold {units} units in
+    Redis; returns then go on, and the shop's stock stays as it is
+  zh: 将商城已售计数与有效订单数之差 {difference} 入账，并在 Redis 中扣留 {units} 件；之后库存退回继续进行，商城库存不变
+offer.follow:
+  en: take {units} units out of Redis, so that it offers what the shop has free; the shop's stock stays as it is
+  zh: 从 Redis 撤回 {units} 件，使其可售数量与商城剩余库存一致；商城库存不变
 status.supply_open:
   en: 'A supply is not finished: see `reconciler transfer list --open`.'
   zh: 有库存增减尚未完成，见 `reconciler transfer list --open`。

@@ -1,0 +1,122 @@
+package approval
+
+import (
+	"context"
+	"errors"
+
+	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/sales/offer"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// OfferChange is what [Follow] or [Book] does. Neither number changes while buyers buy, so a busy sale can be approved.
+type OfferChange struct {
+	Units      int64 `json:"units"`      // added to Redis; below zero, taken out
+	Difference int64 `json:"difference"` // the shop's counter minus its active orders, as booked afterwards
+}
+
+func (c OfferChange) does(action Action) texts.Text {
+	if action == Book {
+		return texts.Say("offer.book", "difference", c.Difference, "units", -c.Units)
+	}
+	return texts.Say("offer.follow", "units", -c.Units)
+}
+
+// offerAction is the action for a task about the shop's stock, or [None].
+func offerAction(t pgstore.Task) Action {
+	switch counter := t.Cause == string(returns.ReasonSoldAbove) || t.Cause == string(returns.ReasonSoldBelow); {
+	case t.Kind == reconcile.CheckOffersTooMany:
+		return Follow
+	case t.Kind == reservation.TaskReturnsWaiting && counter:
+		return Book
+	default:
+		return None
+	}
+}
+
+func (a *Approver) keeper(actor string) *offer.Keeper {
+	k := offer.New(a.Redis, a.Postgres, actor)
+	k.Returns, k.FillDeficit = a.Returns, a.FillDeficit
+	return k
+}
+
+// planOffer counts the task's version. It returns no proposal if nothing is left to do.
+func (a *Approver) planOffer(ctx context.Context, plan Plan) (offer.Plan, *Proposal, error) {
+	p := &Proposal{Scope: plan.Scope, ID: plan.Scope.Tag(), Action: offerAction(plan.Task)}
+	count := a.keeper("").PlanFollow
+	if p.Action == Book {
+		count = a.keeper("").PlanBooking
+	}
+	change, err := count(ctx, plan.Scope.VersionID())
+	switch {
+	case offer.Refused(err):
+		p.Action, p.Why, p.Expected.Offer = None, texts.Say("approval.error", "error", err), &OfferChange{}
+		return change, p, nil
+	case err != nil:
+		return change, nil, err
+	case p.Action == Follow && change.Units >= 0, p.Action == Book && change.Difference == change.Seen.Booked.Difference:
+		return change, nil, nil
+	}
+	p.Expected.Offer = &OfferChange{change.Units, change.Difference}
+	p.Does = p.text()
+	return change, p, nil
+}
+
+func (a *Approver) proposeOfferFor(ctx context.Context, plan *Plan) error {
+	_, p, err := a.planOffer(ctx, *plan)
+	if p != nil {
+		plan.Proposals = []Proposal{*p}
+	}
+	return err
+}
+
+// changeOffer carries out the plan's one proposal, if a new count leads to the same. The booking writes the audit
+// trail in its own transaction.
+func (a *Approver) changeOffer(ctx context.Context, report *Report, by Act) error {
+	plan := report.Plan
+	if len(plan.Proposals) == 0 {
+		return nil
+	}
+	p := plan.Proposals[0]
+	r := Result{Proposal: p, Outcome: Nothing, Detail: p.Why, Before: Values{World: p.Expected, Stock: a.stock(ctx, plan.Scope)}}
+	var err error
+	if p.Action != None {
+		err = a.bookOffer(ctx, plan, &r, by)
+	}
+	r.After = Values{World: p.Expected, Stock: a.stock(ctx, plan.Scope)}
+	report.Results = append(report.Results, r)
+	return err
+}
+
+func (a *Approver) bookOffer(ctx context.Context, plan Plan, r *Result, by Act) error {
+	if err := a.mayApply(ctx, plan, []Proposal{r.Proposal}); err != nil {
+		return err
+	}
+	change, now, err := a.planOffer(ctx, plan)
+	switch {
+	case err != nil:
+		return err
+	case now == nil:
+		r.set(Already, texts.Say("recount.right"))
+	case now.Action == None:
+		r.set(Refused, now.Why)
+	case r.Expected.Offer == nil || *now.Expected.Offer != *r.Expected.Offer:
+		r.set(Moved, now.Does)
+	default:
+		switch _, err := a.keeper(by.Actor).Book(ctx, change, by.Reason); {
+		case errors.Is(err, pgstore.ErrBookedMeanwhile):
+			r.set(Moved, texts.Say("approval.faster"))
+		case offer.Refused(err):
+			r.set(Refused, texts.Say("approval.error", "error", err))
+		case err != nil:
+			r.failed(err)
+		default:
+			r.set(Applied, texts.Text{})
+			now = nil
+		}
+	}
+	return a.finishRecount(ctx, plan, r, now)
+}

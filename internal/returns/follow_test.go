@@ -1,0 +1,93 @@
+package returns_test
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/transfer"
+)
+
+func (s *sale) follow(dryRun bool) sales.Supplied {
+	s.t.Helper()
+	done, err := s.operator().FollowShop(s.t.Context(), s.keeper(), sales.Supply{SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID()}, DryRun: dryRun})
+	s.must(err)
+	return done
+}
+
+func (s *sale) followDown() *reconcile.Report {
+	s.t.Helper()
+	return s.compare(reconcile.Options{Repair: &reconcile.RepairOptions{Actor: "test", Follower: s.keeper(), Approve: func(int) bool { return true }}})
+}
+
+func TestRedisFollowsTheShopsTotal(t *testing.T) {
+	s := newSelling(t, 10)
+	s.sell(3)
+	s.sql(`UPDATE shop.stock SET total = 4`)
+	report := s.repair()
+	s.equal("a lower total", findings(report), []string{"error offers_too_many"})
+	s.equal("the task", report.Tasks(nil)[0].Kind, "offers_too_many")
+	s.equal("a dry run", []int64{s.follow(true).Units, s.available()}, []int64{-6, 7})
+	s.equal("following", []int64{s.follow(false).Units, s.available()}, []int64{-6, 1})
+	s.equal("following again", s.follow(false).Units, int64(0))
+	s.equal("the shop's total", s.shopTotals(), "4")
+	s.wantClean()
+
+	s.sql(`UPDATE shop.stock SET total = 12`)
+	report = s.followDown()
+	s.equal("a higher total", findings(report), []string{"warning offers_too_few"})
+	s.equal("its verdict", report.Verdict, reconcile.VerdictConsistent)
+	_, err := s.keeper().FollowDown(t.Context(), s.scope.VersionID())
+	s.must(err)
+	s.equal("only a person raises", s.available(), int64(1))
+	s.equal("following", []int64{s.follow(false).Units, s.available()}, []int64{8, 9})
+	s.wantClean()
+
+	s.sql(`DELETE FROM shop.stock`)
+	s.equal("no row", findings(s.repair()), []string{"warning offers_too_few"})
+	s.sql(`DROP VIEW seckill.stock_evidence`)
+	s.wantClean()
+}
+
+func TestUnitsThatBuyersHoldAreTakenOutWhenTheShopRefusesThem(t *testing.T) {
+	s := newSelling(t, 4)
+	s.sell(1)
+	s.queue(s.scope, "eve", "joe")
+	s.sql(`UPDATE shop.stock SET total = 1`)
+	s.equal("after the repair", findings(s.followDown()), []string(nil))
+	s.release(s.keeper(), s.scope, "eve", "joe")
+	s.equal("available", s.available(), int64(0))
+	s.wantClean()
+}
+
+func TestCancelledOrdersAreNoDifferenceInTheOffer(t *testing.T) {
+	s := newSelling(t, 10)
+	s.settings.Returns.Enabled = false
+	buyers := s.sell(6)
+	s.cancel(buyers[:2]...)
+	s.refund(buyers[2])
+	quick := func() []string {
+		r, err := s.reconciler().Run(t.Context(), reconcile.Options{})
+		s.must(err)
+		return findings(r)
+	}
+	s.equal("with returns off", quick(), []string(nil))
+	s.sql(`UPDATE shop.stock SET total = 7`)
+	s.equal("with a lower total", quick(), []string{"error offers_too_many"})
+	s.equal("following", []int64{s.follow(false).Units, s.available()}, []int64{-1, 3})
+	s.equal("afterwards", quick(), []string(nil))
+
+	_, err := s.operator().Supply(t.Context(), sales.Supply{SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID(), Units: -1, Actor: "alice"}})
+	s.must(err)
+	s.equal("the shop's total after a withdrawal", s.shopTotals(), "6")
+}
+
+func TestAWithdrawalDoesNotLowerTheShopTwice(t *testing.T) {
+	s := newSelling(t, 10)
+	s.sql(`UPDATE shop.stock SET total = 8`)
+	_, err := s.operator().Supply(t.Context(), sales.Supply{SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID(), Units: -3, Actor: "alice"}})
+	s.must(err)
+	s.equal("the shop's total", s.shopTotals(), "7")
+	s.equal("available", s.available(), int64(7))
+	s.wantClean()
+}

@@ -1,0 +1,102 @@
+package pgstore
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// NoteOrdersWithoutUnit records that the orders of these reservations wait for the next free unit. It also drops the
+// notes of scopes whose retention is over.
+func (s *Store) NoteOrdersWithoutUnit(ctx context.Context, refs []reservation.Ref, actor string) error {
+	return s.change(ctx, "note the orders that lack a unit", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `DELETE FROM seckill.order_without_unit AS o WHERE NOT EXISTS (
+			SELECT FROM seckill.scope AS s WHERE s.retention_until > statement_timestamp()
+			AND (s.activity_id, s.sku_id, s.activity_version, s.bucket_id) = (o.activity_id, o.sku_id, o.activity_version, o.bucket_id))`)
+		if err != nil {
+			return err
+		}
+		return changeNotes(ctx, tx, refs, AuditEntry{Actor: actor, Action: "order_lacks_unit", Reason: "the order is active, and Redis holds no unit for it"}, `
+			INSERT INTO seckill.order_without_unit (activity_id, sku_id, activity_version, bucket_id, reservation_id)
+			SELECT $1, $2, $3, $4, unnest($5::text[]) ON CONFLICT DO NOTHING RETURNING reservation_id`)
+	})
+}
+
+// ForgetOrdersWithoutUnit drops the notes of orders that have got their unit, and of others that no longer wait for one.
+func (s *Store) ForgetOrdersWithoutUnit(ctx context.Context, served, others []reservation.Ref, actor string) error {
+	const forget = `DELETE FROM seckill.order_without_unit WHERE ` + ofVersion + ` AND bucket_id = $4 AND reservation_id = ANY ($5) RETURNING reservation_id`
+	return s.change(ctx, "forget the orders that lacked a unit", func(tx pgx.Tx) error {
+		if err := changeNotes(ctx, tx, others, AuditEntry{}, forget); err != nil {
+			return err
+		}
+		return changeNotes(ctx, tx, served, AuditEntry{Actor: actor, Action: "order_got_unit", Reason: "it came before any buyer"}, forget)
+	})
+}
+
+// changeNotes runs the statement for each scope. Unless the entry is empty, it is written with the ids that changed.
+func changeNotes(ctx context.Context, tx pgx.Tx, refs []reservation.Ref, entry AuditEntry, statement string) error {
+	byTag := map[string][]reservation.Ref{}
+	for _, ref := range refs {
+		byTag[ref.Scope.Tag()] = append(byTag[ref.Scope.Tag()], ref)
+	}
+	for _, tag := range slices.Sorted(maps.Keys(byTag)) { // one order for all, so that none deadlocks
+		var ids []string
+		for _, ref := range byTag[tag] {
+			ids = append(ids, ref.ID)
+		}
+		slices.Sort(ids)
+		scope := byTag[tag][0].Scope
+		changed, err := query(ctx, tx, pgx.RowTo[string], statement, versionArgs(scope.VersionID(), scope.Bucket, ids)...)
+		if err == nil && len(changed) > 0 && entry.Action != "" {
+			entry.Scope, entry.Detail = tag, map[string]any{"reservations": changed}
+			err = addAudit(ctx, tx, entry)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Owed says what may come before buyers in a version.
+type Owed struct {
+	Orders      []reservation.Ref // noted as lacking a unit, the oldest first
+	Withdrawals bool              // it has booked withdrawals, whose units Redis may still hold
+}
+
+// owedAtOnce bounds the orders of one version in [Store.Owed].
+const owedAtOnce = 1000
+
+// Owed lists those of the versions that have such orders or withdrawals. It is one query, and mostly finds nothing.
+func (s *Store) Owed(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]Owed, error) {
+	const action = "look for orders and withdrawals that wait for a unit"
+	const same = `(t.activity_id, t.sku_id, t.activity_version) = (v.activity_id, v.sku_id, v.activity_version)`
+	rows, err := s.pool.Query(ctx, `
+		SELECT v.place, o.bucket_id, o.reservation_id FROM `+versionsInOrder+` CROSS JOIN LATERAL (
+			(SELECT bucket_id, reservation_id FROM seckill.order_without_unit AS t WHERE `+same+` ORDER BY noted_at, reservation_id LIMIT $4)
+			UNION ALL (SELECT bucket_id, '' FROM seckill.stock_supply AS t WHERE `+same+` AND amount < 0 AND booked > 0 LIMIT 1)) AS o`,
+		append(versionColumns(versions), owedAtOnce)...)
+	if err != nil {
+		return nil, failed(action, err)
+	}
+	found := map[reservation.VersionID]Owed{}
+	var place int
+	var bucket int64
+	var id string
+	_, err = pgx.ForEachRow(rows, []any{&place, &bucket, &id}, func() error {
+		v := versions[place-1]
+		owed := found[v]
+		if id == "" {
+			owed.Withdrawals = true
+		} else {
+			owed.Orders = append(owed.Orders, reservation.Ref{Scope: v.Scope(bucket), ID: id})
+		}
+		found[v] = owed
+		return nil
+	})
+	return found, failed(action, err)
+}
