@@ -10,6 +10,8 @@ import (
 	"github.com/seckill/reconciler/internal/texts"
 )
 
+const kindDaemonFails = "daemon_fails"
+
 // workingJobs are the jobs that run every few seconds, and without which units or buyers stay stuck.
 var workingJobs = []string{"refence", pass.JobScanner, pass.JobFencer, pass.JobCompensator, pass.JobFirstLook, "transfer", "returns"}
 
@@ -26,7 +28,7 @@ func (f *facts) helplessDaemon(known []Problem) []Problem {
 			failing = append(failing, j.Name)
 		}
 	}
-	p := Problem{Path: "/jobs", Command: "reconciler job list", kind: "daemon_fails", risk: texts.BuyersWait}
+	p := Problem{Path: "/jobs", Command: "reconciler job list", kind: kindDaemonFails, risk: texts.BuyersWait}
 	switch {
 	case len(failing) > 0:
 		p.Title, p.Step = texts.Say("problem.jobs_fail", "jobs", strings.Join(failing, ", ")), texts.Say("problem.jobs_fail_step")

@@ -174,7 +174,8 @@ func (f *facts) idleWork(known []Problem) (all []Problem) {
 			texts.Say("problem.job_paused", "job", j.Name, "by", j.PausedBy), texts.Say("problem.job_paused_step", "job", j.Name, "by", j.PausedBy))
 	}
 	if slices.ContainsFunc(f.Snapshots, overdue) {
-		add(len(all) == 0, texts.BuyersWait, "/jobs", texts.Say("problem.overdue"), texts.Say("problem.overdue_step"))
+		named := len(f.waiting()) > 0 || slices.ContainsFunc(known, func(p Problem) bool { return p.kind == kindDaemonFails })
+		add(len(all) == 0 && !named, texts.BuyersWait, "/jobs", texts.Say("problem.overdue"), texts.Say("problem.overdue_step"))
 		for i := range all {
 			all[i].risk = texts.BuyersWait
 		}

@@ -66,6 +66,13 @@ func TestHeadlineOfWhatBuyersSuffer(t *testing.T) {
 			f.addTask("send_blocked", "no_route", 80)
 			f.addTask("send_blocked", "send_timeout", 3)
 		}},
+		{"a wait that is also overdue work", Bad, "have not been sent", 1, func(f *facts) {
+			f.addWait(pass.WaitUnsent, "", long, pass.Group{})
+			f.Snapshots[0].Pending = 80
+		}},
+		{"units that the shop lacks, before their task", Warn, "Redis offers units that the shop lacks", 1, func(f *facts) {
+			f.findings = map[string]int{"offers_too_many": 1}
+		}},
 		{"blocked returns", Warn, "3 cancelled orders have been kept from sale for up to 2 minutes", 1, blocked},
 		{"blocked returns and their task", Warn, "units stay unsold", 1, func(f *facts) {
 			blocked(f)

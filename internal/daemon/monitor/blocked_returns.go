@@ -15,8 +15,8 @@ import (
 
 // blockedReturns remembers since when each cancelled order has been kept from returning its unit.
 type blockedReturns struct {
-	since map[reservation.Ref]time.Time
-	told  bool // the stored observation names some
+	since   map[reservation.Ref]time.Time
+	cleared bool // the stored observation is known to name none
 }
 
 // Returned stores which returns have long been blocked. Call it after each pass of the job returns.
@@ -25,11 +25,11 @@ func (m *Monitor) Returned(ctx context.Context, out returns.Outcome) error {
 		return nil // nothing was seen
 	}
 	blocked := m.returns.follow(out.Waiting, time.Now())
-	if len(blocked) == 0 && !m.returns.told {
+	if len(blocked) == 0 && m.returns.cleared {
 		return nil
 	}
 	err := m.stores.Postgres.NoteBlockedReturns(ctx, blocked)
-	m.returns.told = len(blocked) > 0 || err != nil
+	m.returns.cleared = len(blocked) == 0 && err == nil
 	return err
 }
 
