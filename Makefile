@@ -69,11 +69,15 @@ ARCH    ?=
 package: ## build the Debian package, dist/reconciler_*.deb (VERSION=1.2.0 ARCH=arm64)
 	@GO='$(GO)' NFPM_VERSION='$(NFPM_VERSION)' deploy/package.sh '$(VERSION)' '$(ARCH)'
 
+.PHONY: image
+image: ## build the container image for this machine's architecture, dist/reconciler_*_image.tar
+	@GO='$(GO)' deploy/image.sh
+
 # make release GORELEASER=/usr/bin/goreleaser takes an installed one in place of building it.
 GORELEASER ?= .bin/goreleaser
 
 .PHONY: release
-release: $(filter .bin/%,$(GORELEASER)) ## build a release into dist/: archives for Linux and macOS, Debian packages, checksums
+release: $(filter .bin/%,$(GORELEASER)) ## build a release into dist/: archives for Linux and macOS, Debian packages, the image, checksums
 	@GO='$(GO)' NFPM_VERSION='$(NFPM_VERSION)' GORELEASER='$(GORELEASER)' deploy/release.sh
 
 # Nobody runs the result, so the compiler does not optimize.
@@ -108,12 +112,16 @@ histories: $(DEVSTACK) ## random histories of all faults at once, 200 at least (
 	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandomHistories$$' -histories 200 -duration $(HISTORIES) -seed $(SEED)
 
 .PHONY: test-browser
-test-browser: $(DEVSTACK) ## the console in Chromium (TESTFLAGS=-update draws docs/images anew)
+test-browser: $(DEVSTACK) ## the console in Chromium, also through nginx (TESTFLAGS=-update draws docs/images anew)
 	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./internal/console -- -timeout 60m $(TESTFLAGS)
 
 .PHONY: test-package
 test-package: $(DEVSTACK) ## install, upgrade and purge the package on a Debian 12 that systemd runs (as root)
-	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./deploy -- -timeout 90m -v $(TESTFLAGS)
+	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./deploy -- -timeout 90m -v -run 'TestMatrix(Package|ComposeFile)' $(TESTFLAGS)
+
+.PHONY: test-image
+test-image: $(DEVSTACK) ## run the image's program, and install the chart on an API server (as root; needs micromamba)
+	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./deploy -- -timeout 90m -v -run 'TestMatrix(Image|Chart)' $(TESTFLAGS)
 
 .PHONY: breakages
 breakages: $(DEVSTACK) ## break the code on purpose, in a copy: the named test must catch each fault

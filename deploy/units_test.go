@@ -1,4 +1,4 @@
-// Package deploy holds the systemd units, the Debian package and the container files. Its only Go code is tests.
+// Package deploy holds the systemd units, the Debian package, the container files and the chart. Its only Go code is tests.
 package deploy
 
 import (

@@ -73,7 +73,7 @@ func (in *Installer) ensureConda(ctx context.Context, c condaPackage) error {
 	}
 	if !onPath("micromamba")() {
 		return fmt.Errorf("%s %s comes from conda-forge, and micromamba is not on the PATH: install it (https://mamba.readthedocs.io), "+
-			"or leave %s and %s empty to use this machine's servers", c.name, c.version, RedisVariable, PostgresVariable)
+			"or, for Redis and PostgreSQL, leave %s and %s empty to use this machine's servers", c.name, c.version, RedisVariable, PostgresVariable)
 	}
 	if err := os.RemoveAll(c.dir); err != nil {
 		return fmt.Errorf("clear an interrupted download: %w", err)

@@ -1,0 +1,77 @@
+{{- $scheme := .Values.tls.secretName | empty | ternary "HTTP" "HTTPS" -}}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ include "reconciler.name" . }}
+  labels: {{- include "reconciler.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  strategy:
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
+  selector:
+    matchLabels: {{- include "reconciler.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "reconciler.selector" . | nindent 8 }}
+      annotations: {{ merge (dict "checksum/settings" (include "reconciler.settings" . | sha256sum)) .Values.podAnnotations | toJson }}
+    spec:
+      {{- include "reconciler.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "reconciler.selector" . | nindent 14 }}
+      containers:
+        - name: reconciler
+          {{- include "reconciler.container" . | nindent 10 }}
+          args: [--config, /run/reconciler/settings/config.yaml, run]
+          env:
+            {{- range .Values.secret.settings }}
+            - {name: RECONCILER_{{ . | upper | replace "." "_" }}_FILE, value: /run/reconciler/secrets/{{ . }}}
+            {{- end }}
+          ports:
+            - {name: admin, containerPort: 8642}
+          startupProbe:
+            httpGet: {path: /servingz, port: admin, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            failureThreshold: 60
+          {{- /* Not /readyz: it would take the console out of the Service while Redis, PostgreSQL or RocketMQ is away. */}}
+          readinessProbe:
+            httpGet: {path: /servingz, port: admin, scheme: {{ $scheme }}}
+            timeoutSeconds: 5
+          livenessProbe:
+            httpGet: {path: /healthz, port: admin, scheme: {{ $scheme }}}
+            timeoutSeconds: 5
+          volumeMounts:
+            - {name: settings, mountPath: /run/reconciler/settings, readOnly: true}
+            {{- if .Values.secret.settings }}
+            - {name: secrets, mountPath: /run/reconciler/secrets, readOnly: true}
+            {{- end }}
+            {{- if .Values.tls.secretName }}
+            - {name: tls, mountPath: /run/reconciler/tls, readOnly: true}
+            {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
+      volumes:
+        - name: settings
+          configMap: {name: {{ include "reconciler.name" . }}}
+        {{- with .Values.secret.settings }}
+        - name: secrets
+          secret:
+            secretName: {{ $.Values.secret.name | quote }}
+            defaultMode: 0440
+            items:
+              {{- range . }}
+              - {key: {{ . }}, path: {{ . }}}
+              {{- end }}
+        {{- end }}
+        {{- with .Values.tls.secretName }}
+        - name: tls
+          secret: {secretName: {{ quote . }}, defaultMode: 0440}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
