@@ -71,7 +71,7 @@ func TestASaleIsCreatedAfterItsPreview(t *testing.T) {
 	v := s.browser(changeToken)
 	reads(t, v.page("/scopes/new"), "Create a sale", "!Nothing has changed")
 	preview := v.page(newSale(s, "bread", "7").page())
-	reads(t, preview, "Nothing has changed yet", "bread · v7 300", "now", "in 2 h", "on sale", "!mistake")
+	reads(t, preview, "Nothing has changed yet", "bread · v7 on sale Units 300", "now", "in 2 h", "!mistake")
 	s.wantScope("bread", 7, "")
 	for range 2 {
 		reads(t, v.press(preview, "create", ""), "It is done", "Open the sale")
