@@ -221,7 +221,9 @@ func TestBuyersWaitUntilTheConsumerHasPassedTheirMessages(t *testing.T) {
 
 func TestABacklogCostsNoSearch(t *testing.T) {
 	t.Parallel()
-	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Fencer.FirstLook, c.Fencer.Settle = time.Millisecond, time.Hour })
+	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
+		c.Fencer.FirstLook, c.Fencer.Settle, c.Fencer.BackoffMax = time.Millisecond, time.Hour, time.Hour
+	})
 	s.queued(20, time.Second)
 	metrics := telemetry.NewMetrics("test")
 	d := s.open(func(o *daemon.Options) { o.Metrics = metrics })
