@@ -71,6 +71,9 @@ func (p Plan) newSetup(db database) (*setup, error) {
 	if len(m.Placeholders) > 1 {
 		s.Marks += p.mark("--", texts.Say("adopt.mark_placeholders", "column", s.ID.String(), "values", strings.Join(m.Placeholders, ", ")))
 	}
+	if m.SharedColumn {
+		s.Marks += p.mark("--", texts.Say("adopt.mark_shared_column", "column", s.ID.String()))
+	}
 	s.chooseIndexes(m)
 	return s, s.chooseFenceColumns(m)
 }

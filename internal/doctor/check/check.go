@@ -106,7 +106,7 @@ var notMade = map[string][]string{
 	"it needs the registry of sales, which comes with adoption": {
 		reconcile.CheckAllocationMismatch, reconcile.CheckStateRegressed, reconcile.CheckTimesChanged, reconcile.CheckStuckTransfer, reconcile.CheckTransferConflict,
 	},
-	"it needs the view seckill.stock_evidence": {reconcile.CheckSoldMismatch},
+	"it needs the view seckill.stock_evidence": {reconcile.CheckSoldMismatch, reconcile.CheckOffersTooMany, reconcile.CheckOffersTooFew},
 	"only a repair finds it":                   {reconcile.CheckDeficit},
 }
 

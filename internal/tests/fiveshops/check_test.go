@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/creack/pty"
+	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/doctor/check"
@@ -60,6 +61,19 @@ func TestCheckFindsAnOrderThatStaffHaveEdited(t *testing.T) {
 	s.exec(`DELETE FROM t_order WHERE reservation_id = $1`, sold[2].ID)
 	report, _ := s.check(2)
 	s.wantFindings(report, "order_scope_mismatch "+sold[0].ID, "order_scope_mismatch "+sold[1].ID, "order_created_without_order "+sold[2].ID)
+}
+
+func TestCheckOnACluster(t *testing.T) {
+	t.Parallel()
+	s := open(t, stacktest.Shared(t), plain, 100)
+	targets := stacktest.RedisTargets(t)
+	cluster := targets[slices.IndexFunc(targets, func(r stacktest.RedisTarget) bool { return r.Cluster })]
+	s.useRedis(&redis.UniversalOptions{Addrs: cluster.Addrs, IsClusterMode: true}, 100)
+	s.set("REDIS_DB=0")
+	lost := s.sell(12)[0]
+	s.lose(lost)
+	report, _ := s.check(2, "--redis", cluster.Addrs[0])
+	s.wantFindings(report, "lost_reservation "+lost.ID)
 }
 
 func TestCheckSaysWhatItTried(t *testing.T) {

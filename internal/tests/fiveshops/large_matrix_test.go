@@ -18,6 +18,7 @@ const endOfTable = 60_000
 
 // The work must grow with the sale, and not with the table. The time is only logged.
 func TestMatrixCheckOfALargeShop(t *testing.T) {
+	stacktest.Program(t) // so that its build is not timed
 	units := *pastOrders / 300
 	s := open(t, stacktest.Shared(t), plain, int64(2*units))
 	s.set("RECONCILE_SETTLE=5s") // the default

@@ -63,7 +63,7 @@ type shop struct {
 	stack   *devstack.Stack
 	url     string // of the superuser
 	db      *pgx.Conn
-	redis   *redis.Client
+	redis   redis.UniversalClient
 	keys    reservation.Keyspace
 	scripts *lua.Runner
 	sale    reservation.VersionID
@@ -88,12 +88,7 @@ func open(t *testing.T, stack *devstack.Stack, b build, units int64) *shop {
 	s.exec(parts[0])
 	s.orderSQL, s.cancelSQL = strings.TrimSpace(parts[1]), parts[2]
 
-	options := lua.ClientOptions(&redis.UniversalOptions{Addrs: []string{stack.Redis().Addr()}, DB: redisDB, DialTimeout: stacktest.Patience, ReadTimeout: stacktest.Patience})
-	s.redis = redis.NewClient(options.Simple())
-	t.Cleanup(func() { _ = s.redis.Close() })
-	s.scripts, err = lua.NewRunner(s.redis, lua.WithKeyspace(s.keys))
-	s.must(err)
-	s.provision(s.sale, units)
+	s.useRedis(&redis.UniversalOptions{Addrs: []string{stack.Redis().Addr()}, DB: redisDB}, units)
 
 	s.env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RECONCILER_") })
 	s.set("REDIS_KEY_PREFIX="+string(s.keys), "REDIS_DB="+strconv.Itoa(redisDB), "RECONCILE_SETTLE=50ms", "SCANNER_SEND_GRACE=1ms")
@@ -104,6 +99,18 @@ func open(t *testing.T, stack *devstack.Stack, b build, units int64) *shop {
 		s.set(limit + "=" + stacktest.Patience.String())
 	}
 	return s
+}
+
+// useRedis opens the sale there.
+func (s *shop) useRedis(options *redis.UniversalOptions, units int64) {
+	s.t.Helper()
+	options.DialTimeout, options.ReadTimeout = stacktest.Patience, stacktest.Patience
+	client := redis.NewUniversalClient(lua.ClientOptions(options))
+	s.t.Cleanup(func() { _ = client.Close() })
+	scripts, err := lua.NewRunner(client, lua.WithKeyspace(s.keys))
+	s.must(err)
+	s.redis, s.scripts = client, scripts
+	s.provision(s.sale, units)
 }
 
 func (s *shop) set(settings ...string) {

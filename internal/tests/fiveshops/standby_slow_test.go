@@ -84,7 +84,7 @@ func (s *shop) writesNothing() {
 	s.exec(`ALTER SYSTEM SET log_duration = on`) // a line after each statement, when it would have a transaction id
 	s.exec(`SELECT pg_reload_conf()`)
 	changes := func() string {
-		return s.redis.InfoMap(s.t.Context(), "persistence").Item("Persistence", "rdb_changes_since_last_save")
+		return regexp.MustCompile(`rdb_changes_since_last_save:\d+`).FindString(s.redis.Info(s.t.Context(), "persistence").Val())
 	}
 	before := changes()
 	s.check(2)

@@ -1387,6 +1387,11 @@ adopt.mark_own_select:
 adopt.mark_placeholders:
   en: 'Several orders share each of these values in {column}: {values}. The fence passes over the first alone, and would refuse orders with the others. Let your shop write NULL instead.'
   zh: '{column} 中有多个订单共用这些值：{values}。禁单标记只会跳过第一个值，带其他值的订单会被拒绝。请让商城改写为 NULL。'
+adopt.mark_shared_column:
+  en: >-
+    Some orders have a value in {column} that does not look like a reservation id. The fence will refuse to change it, and refuse a second
+    order with it. If your shop does either, give the reservation id a column of its own first.
+  zh: 部分订单在 {column} 中的值不像预占号。安装后该值不能再修改，也不能有第二个订单使用它。如果商城有这类操作，请先为预占号单独建一列。
 adopt.mark_redis_user:
   en: This user can only read. Name the daemon's own, such as seckill-daemon of deploy/redis/users.acl, and give its password.
   zh: 此用户只有读权限。请填写守护进程自己的用户（如 deploy/redis/users.acl 中的 seckill-daemon）及其密码。

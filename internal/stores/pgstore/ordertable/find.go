@@ -77,7 +77,7 @@ func Find(ctx context.Context, db Database, s Search) (*Mapping, error) {
 	}
 	best := f.choose(all)
 	best.Missed = f.missed
-	return best, f.findPlaceholder(ctx, best)
+	return best, f.findOtherValues(ctx, best)
 }
 
 type finder struct {

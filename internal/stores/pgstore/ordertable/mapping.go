@@ -15,6 +15,7 @@ type Mapping struct {
 	Fields map[string]Value // by column of the SELECT
 	// Placeholders are values that several orders have instead of a reservation id, the most frequent first.
 	Placeholders []string
+	SharedColumn bool // some orders have a value of their own there that does not look like a reservation id
 	Doubts       []Doubt
 	Others       []string // tables that hold the ids too, and look less like orders
 	Missed       Missed

@@ -17,14 +17,14 @@ CREATE TABLE store.line (
     hold     text,
     attempt  text
 );
-INSERT INTO store.variant (code) VALUES ('88001'), ('gift-wrap');
-INSERT INTO store.variant (code) SELECT 'V' || n FROM generate_series(1, 2000) AS n;
+INSERT INTO store.variant VALUES (1, '88001'), (9999, 'gift-wrap');
+INSERT INTO store.variant SELECT n, 'V' || n FROM generate_series(2, 2000) AS n;
 
 -- order
 WITH head AS (INSERT INTO store."Order" (number, buyer) SELECT number, buyer::bigint FROM message RETURNING id, number)
 INSERT INTO store.line (head, variant, campaign, hold, attempt)
 SELECT id, 1, activity, reservation, request FROM head JOIN message USING (number)
-UNION ALL SELECT id, 2, NULL, NULL, NULL FROM head;
+UNION ALL SELECT id, 9999, NULL, NULL, NULL FROM head;
 
 -- cancel
 UPDATE store."Order" SET stage = 'void' WHERE id = (SELECT head FROM store.line WHERE hold = $1);
