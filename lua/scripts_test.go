@@ -504,8 +504,14 @@ func TestUnindex(t *testing.T) {
 		w.setMember(reservation.SendPending, rid, 1)
 		w.setMember(reservation.ReservationExpiry, rid, 1)
 	}
+	orphan := call((*lua.Batch).Unindex, func(*world) lua.UnindexArgs { return lua.UnindexArgs{ReservationID: rid, Orphan: true} })
 	cases := []scriptCase{
 		{"missing", both, run, answer(2, "", 0), nil},
+		{"an orphan that is given up", both, orphan, answer(0, "", 2), func(w *world, d dump) {
+			d.members(w, reservation.ReservationExpiry)
+			d.members(w, reservation.SendPending)
+		}},
+		{"an orphan whose hash is back", then(in(reservation.StatusEnqueued), both), orphan, answer(3, reservation.StatusEnqueued, 0), nil},
 		{
 			"another reservation", then(in(reservation.StatusReleased), both, resv("reservation_id", "r9")), run,
 			answer(4, reservation.StatusReleased, 0), nil,

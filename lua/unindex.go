@@ -26,6 +26,7 @@ func (c UnindexCode) String() string { return codeText(unindexCodes, c) }
 // UnindexArgs are the arguments of unindex.lua.
 type UnindexArgs struct {
 	ReservationID string
+	Orphan        bool // also if its hash is gone; its claim must forbid an order
 }
 
 // UnindexReply is the reply of unindex.lua.
@@ -38,6 +39,9 @@ type UnindexReply struct {
 // Unindex drops the leftover index members of a decided reservation.
 func (b *Batch) Unindex(scope reservation.Scope, a UnindexArgs) *Result[UnindexReply] {
 	argv := []any{a.ReservationID}
+	if a.Orphan {
+		argv = append(argv, "orphan")
+	}
 	return enqueue(b, unindex, scope, b.indexedKeys(scope, a.ReservationID), argv, 3, func(v *values) UnindexReply {
 		return UnindexReply{Code: code(v, unindexCodes), Status: v.status(1), Removed: v.integer(2)}
 	})

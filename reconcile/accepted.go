@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/seckill/reconciler/internal/counting"
@@ -137,7 +138,7 @@ func (r *run) acceptedReservations() (members []*followed) {
 // listAccepted adds the differences that stand to the report, and keeps the other acceptances for [Report.Outdated].
 func (r *run) listAccepted() {
 	for _, a := range r.accepted {
-		if a.stands {
+		if a.stands || r.stillUnsold(a.Acceptance) {
 			r.report.Accepted = append(r.report.Accepted, Accepted{a.Check, jsonScope(a.Scope), a.Subject, a.Message, a.By, a.Reason, a.At})
 		} else {
 			r.report.unseen = append(r.report.unseen, *a)
@@ -148,15 +149,28 @@ func (r *run) listAccepted() {
 	})
 }
 
+// stillUnsold reports whether the acceptance is about the units that a version's cancelled orders hold, and their
+// number is the same.
+func (r *run) stillUnsold(a Acceptance) bool {
+	if a.Check != CheckCancelledHoldsStock {
+		return false
+	}
+	var units int64
+	for scope, s := range r.latest {
+		if scope.VersionID() == a.Scope.VersionID() {
+			units += s.Holding
+		}
+	}
+	return a.Facts == strconv.FormatInt(units, 10)
+}
+
 // Outdated lists the acceptances whose difference has gone or changed. They must be deleted, or they would hide the
 // next difference of the same size.
 func (r *Report) Outdated() (over []Acceptance) {
 	for _, a := range r.unseen {
-		looked := slices.Contains(ReportKinds(), a.Check) && r.Disproves(a.Check, a.Scope)
-		if ofScope := a.Subject == a.Scope.Tag(); ofScope && looked && checkOf(cmp.Or(foundBy[a.Check], a.Check)).Level == LevelSet {
-			continue // such a check finds single reservations: this was accepted for another job
-		}
-		if a.read && r.Complete() || looked {
+		// The daemon's probe judges cancelled orders. A check that this release does not know is left alone too.
+		ours := a.Check != CheckCancelledHoldsStock && slices.Contains(ReportKinds(), a.Check)
+		if ours && (a.read && r.Complete() || r.Disproves(a.Check, a.Scope)) {
 			over = append(over, a.Acceptance)
 		}
 	}

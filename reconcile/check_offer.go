@@ -43,6 +43,7 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 		if o.TooManyAfterReturns() <= o.Difference()-v.Booked.Difference {
 			k.leaveToReturns(&c, v)
 		}
+		k.leaveEditsToRepair(&c, o)
 		out = append(out, c)
 	}
 	return out
@@ -92,6 +93,15 @@ func (k *skuReading) leaveToReturns(c *contradiction, v Version) {
 	}
 }
 
+// leaveEditsToRepair marks the few units of orders that staff have moved here, once a person has accepted that. With
+// returns on they go unasked, as the unit of an order by staff does, and are drift only if that fails.
+func (k *skuReading) leaveEditsToRepair(c *contradiction, o counting.Offer) {
+	if units := o.TooManyAfterReturns(); k.returns && k.repairs && units <= -o.Accepted && counting.MayBookUnasked(units, 0, o.Total) {
+		c.ofEdits, c.severity = true, SeverityInfo
+		c.message += "; staff have moved these orders here, and a repair takes their units out of Redis"
+	}
+}
+
 // Follower takes units out of Redis that the shop lacks. It counts again, obeys the mode and writes the audit trail
 // itself.
 type Follower interface {
@@ -100,7 +110,7 @@ type Follower interface {
 
 // follows reports whether the run repairs this finding by lowering Redis. If that fails, a person is asked.
 func (p *repairer) follows(f Finding) bool {
-	return p.options.Follower != nil && f.Check == CheckOffersTooMany && f.Severity.Drift()
+	return p.options.Follower != nil && f.Check == CheckOffersTooMany && (f.ofEdits || f.Severity.Drift() && !p.options.OnlyEditsFollowed)
 }
 
 func (p *repairer) followShop(ctx context.Context, items []*item) {

@@ -20,6 +20,7 @@ type contradiction struct {
 
 	severity  Severity // empty: that of its check
 	ofReturns bool     // the job `returns` opens the task for it
+	ofEdits   bool     // a few accepted edits of orders account for it
 }
 
 func (c contradiction) same(other contradiction) bool {

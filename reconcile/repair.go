@@ -25,6 +25,8 @@ type RepairOptions struct {
 	Returner Returner
 	// Follower repairs offers_too_many. nil leaves that to a person.
 	Follower Follower
+	// OnlyEditsFollowed limits the Follower to the units of orders that staff have moved to a version.
+	OnlyEditsFollowed bool
 }
 
 // steps orders the automatic repairs. Units are given back first, so that restores can take them.
@@ -252,6 +254,9 @@ func (p *repairer) merge(after *Report) *Report {
 	var kept []Finding // appended last, since appending invalidates the pointers above
 	for _, f := range p.report.Findings {
 		now, still := stands[keyOf(f)]
+		if still && f.ofEdits { // no later repair would do better, so a person is asked
+			now.Severity = SeverityError
+		}
 		switch {
 		case still && f.Repair.State == RepairStateDone:
 			now.Repair = f.Repair

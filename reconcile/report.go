@@ -130,6 +130,7 @@ type Finding struct {
 
 	cause     string // tells findings of one check apart, for [Report.Tasks]
 	ofReturns bool   // the job `returns` opens the task for it
+	ofEdits   bool   // accepted edits of orders account for it
 
 	// See [Finding.Difference].
 	facts  string

@@ -164,7 +164,7 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 				progress.end()
 				return a.approveRepairs(ctx, planned, given.yes, c.Mode)
 			},
-			Follower: followerOf(c, stocks, orders, given.actor),
+			Follower: followerOf(c, stocks, orders, given.actor), OnlyEditsFollowed: c.Stock.Follow != config.FollowDown,
 		}
 	}
 	runner.Reconciler = runs.Reconciler(stocks, orders)

@@ -104,9 +104,9 @@ func keeperOf(c config.Config, redis *redisstore.Store, postgres *pgstore.Store,
 	return k
 }
 
-// followerOf is nil unless stock.follow lets a repair lower Redis.
+// followerOf is nil unless stock.follow or returns.enabled lets a repair lower Redis.
 func followerOf(c config.Config, redis *redisstore.Store, postgres *pgstore.Store, actor string) reconcile.Follower {
-	if c.Stock.Follow != config.FollowDown {
+	if c.Stock.Follow != config.FollowDown && !c.Returns.Enabled {
 		return nil
 	}
 	return keeperOf(c, redis, postgres, actor)

@@ -76,11 +76,13 @@ var waysOutOfHalts = []wayOut{
 		s.cancel("zoe")
 	}, steps: []step{typed, typed}},
 	{kind: "returns_waiting", cause: "sold_below_orders", raisedBy: theDaemon, stage: func(s *troubledShop) {
-		s.set("RETURNS_ENABLED=true", "FENCER_ESCALATE_AFTER=1ms")
-		s.sell("ann")
-		s.cancel("ann")
+		s.set("RETURNS_ENABLED=true")
 		s.sql(`UPDATE shop.stock SET sold = 0`)
-	}, steps: []step{skipped, typedThen(func(s *troubledShop) { s.sql(`UPDATE shop.stock SET sold = 1`) })}},
+	}, steps: []step{skipped, typed}},
+	{kind: "returns_waiting", cause: "sold_above_orders", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.set("RETURNS_ENABLED=true")
+		s.sql(`UPDATE shop.stock SET sold = sold + 6`)
+	}, steps: []step{skipped, typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) })}},
 }
 
 // dueForRelease leaves reservations that the daemon will fence and release.

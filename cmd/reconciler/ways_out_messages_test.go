@@ -25,6 +25,9 @@ var waysOutOfMessages = []wayOut{
 			s.awaitOrder("ann")
 		},
 	}},
+	{kind: "dead_letter", name: "replayed by the shop", raisedBy: theDaemon, stage: (*troubledShop).deadLetter, steps: []step{
+		func(s *troubledShop, _ []string) { s.order("ann") },
+	}},
 	{kind: "dead_letter", name: "release", raisedBy: theDaemon, stage: (*troubledShop).deadLetter, steps: []step{skipped, typed}},
 	{
 		kind: "evidence_stuck", cause: "broker_missing", name: "forget", raisedBy: theDaemon, stage: (*troubledShop).loseBroker,

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
@@ -13,6 +14,25 @@ import (
 
 var waysOutOfOrders = []wayOut{
 	{kind: "order_scope_mismatch", name: "another owner", stage: (*troubledShop).changeOwner, steps: []step{typed, typed}},
+	{kind: "order_scope_mismatch", name: "another size", stage: (*troubledShop).changeSize, steps: []step{typed, typedThen(func(s *troubledShop) {
+		s.follow("offers_too_many", "", typed)
+		s.wantStock(s.large(), "ACTIVE", 9, 0)
+	})}},
+	{kind: "order_scope_mismatch", name: "another size with returns", stage: (*troubledShop).changeSize, steps: []step{typed, typedThen(func(s *troubledShop) {
+		s.wantStock(s.large(), "ACTIVE", 10, 0)
+		s.set("RETURNS_ENABLED=true")
+		s.run(exitDone, "reconcile --repair --yes")
+		s.wantStock(s.large(), "ACTIVE", 9, 0)
+	})}},
+	{kind: "order_scope_mismatch", name: "an owner of another bucket", buckets: 2, stage: (*troubledShop).changeOwnerAndBucket, steps: []step{
+		typed, typedThen(func(s *troubledShop) {
+			s.cancel("zoe")
+			s.set("RETURNS_ENABLED=true")
+			s.run(exitDone, "run --once")
+			s.wantStock(s.sale, "ACTIVE", 10, 0)
+			s.wantStock(s.at(1, 1), "ACTIVE", 10, 0)
+		}),
+	}},
 	{kind: "order_scope_mismatch", name: "corrected", stage: (*troubledShop).changeOwner, steps: []step{
 		typed, skipped, byHand(func(s *troubledShop) { s.sql(`UPDATE shop.orders SET user_id = 'zoe'`) }),
 	}},
@@ -90,6 +110,27 @@ func (s *troubledShop) installView(text, by string) {
 }
 
 func (s *troubledShop) changeOwner() { s.sql(`UPDATE shop.orders SET user_id = 'friend'`) }
+
+func (s *troubledShop) large() reservation.Scope {
+	return reservation.Scope{ActivityID: s.sale.ActivityID, SKUID: "large", Version: 1}
+}
+
+// changeSize moves zoe's order to another SKU. The shop's counters follow.
+func (s *troubledShop) changeSize() {
+	s.run(exitDone, "scope create $ACTIVITY --sku large --version 1 --total 10 --starts now --ends +1h")
+	s.sql(`UPDATE shop.orders SET sku_id = 'large'; UPDATE shop.stock SET sold = 1 - sold`)
+}
+
+// changeOwnerAndBucket is an edit in a shop whose orders and claims name no bucket, so that only the user tells it.
+func (s *troubledShop) changeOwnerAndBucket() {
+	s.installView("bucket_id,", "NULL::bigint AS bucket_id,")
+	s.loseClaims("zoe")
+	s.sql(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, order_id, user_id) VALUES ('zoe', 'ORDER', 'o-zoe', 'zoe')`)
+	friends := buyers(64)
+	s.sql(`UPDATE shop.orders SET user_id = $1`, friends[slices.IndexFunc(friends, func(user string) bool {
+		return reservation.BucketOf(s.sale.ActivityID, s.sale.SKUID, user, 2) == 1
+	})])
+}
 
 func (s *troubledShop) archive() {
 	s.sql(`CREATE TABLE shop.archive AS TABLE shop.orders; DELETE FROM shop.orders`)

@@ -16,6 +16,17 @@ var waysOutOfRecords = []wayOut{
 		s.reserve(s.sale, "ann", reservation.StatusEnqueued)
 		s.inRedis("del", s.sale.ReservationKey("ann"))
 	}, steps: []step{typed, typed}},
+	{kind: "orphan_member", name: "of nobody", stage: func(s *troubledShop) {
+		s.reserve(s.sale, "ann", reservation.StatusEnqueued)
+		s.inRedis("del", s.sale.ReservationKey("ann"))
+		s.inRedis("hdel", s.sale.RequestKey("ann"), "ann")
+	}, steps: []step{skipped, typed, typedThen(func(s *troubledShop) {
+		if !s.has("seckill.reservation_claim", "ann") {
+			s.t.Error("it was given up without a fence")
+		}
+		s.follow("count_drift", "units_held_by_nobody", typed, typed, typed)
+		s.wantStock(s.sale, "ACTIVE", 9, 1)
+	})}},
 	{kind: "malformed_reservation", stage: func(s *troubledShop) {
 		s.inRedis("hset", s.sale.ReservationKey("zoe"), "send_count", "once")
 	}, steps: []step{typed, byHand(func(s *troubledShop) { s.inRedis("hset", s.sale.ReservationKey("zoe"), "send_count", 1) })}},

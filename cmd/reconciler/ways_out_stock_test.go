@@ -32,6 +32,10 @@ var waysOutOfStock = []wayOut{
 		s.oversell()
 	}, steps: []step{typed, byHand(func(s *troubledShop) { s.takeBackSurplus() })}},
 	{kind: "oversold", stage: (*troubledShop).oversell, steps: []step{typed, byHand((*troubledShop).takeBackSurplus), skipped, typed}},
+	{kind: "offers_too_many", stage: func(s *troubledShop) { s.sql(`UPDATE shop.stock SET total = 4`) }, steps: []step{
+		typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) }),
+	}},
+	{kind: "offers_too_few", raisedBy: noTask, stage: func(s *troubledShop) { s.sql(`UPDATE shop.stock SET total = 12`) }, steps: []step{typed}},
 	{kind: "sold_mismatch", cause: "above", stage: func(s *troubledShop) {
 		s.sql(`UPDATE shop.stock SET sold = sold + 1, total = total + 1`)
 	}, steps: []step{typed, skipped, typed}},

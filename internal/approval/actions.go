@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/pass"
@@ -123,7 +124,7 @@ func (a *Approver) release(ctx context.Context, w *work, results []*Result) {
 }
 
 // adopt rebuilds lost hashes and gives their units back. It looks for the request before fencing, so that
-// nothing changes if none is found.
+// nothing changes if none is found, unless the person has chosen to release.
 func (a *Approver) adopt(ctx context.Context, w *work, results []*Result) {
 	if len(results) == 0 {
 		return
@@ -139,7 +140,7 @@ func (a *Approver) adopt(ctx context.Context, w *work, results []*Result) {
 		switch {
 		case err != nil:
 			r.failed(err)
-		case !found:
+		case !found && a.chosen != Release:
 			r.set(Refused, texts.Say("approval.no_request"))
 		case w.subjects[r.ID].orders.State == reservation.OrderNone:
 			unclaimed = append(unclaimed, r)
@@ -154,6 +155,15 @@ func (a *Approver) adopt(ctx context.Context, w *work, results []*Result) {
 
 // adoptClaimed runs adopt_orphan.lua and, where it made a hash, compensate.lua.
 func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result, requests map[string]redisstore.Request) {
+	var nameless []*Result
+	results = slices.DeleteFunc(results, func(r *Result) bool {
+		_, found := requests[r.ID]
+		if !found {
+			nameless = append(nameless, r)
+		}
+		return !found
+	})
+	a.giveUp(ctx, nameless)
 	args := make([]lua.AdoptOrphanArgs, len(results))
 	for i, r := range results {
 		request := requests[r.ID]
@@ -183,6 +193,30 @@ func (a *Approver) adoptClaimed(ctx context.Context, w *work, results []*Result,
 		}
 	}
 	a.giveBack(ctx, adopted, cases)
+}
+
+// giveUp takes orphans whose buyers nobody knows off the indexes. No script can release them. Their units are then
+// reserved for nobody, and a recount gives them back.
+func (a *Approver) giveUp(ctx context.Context, results []*Result) {
+	if len(results) == 0 {
+		return
+	}
+	calls := make([]*lua.Result[lua.UnindexReply], len(results))
+	a.Redis.Change(ctx, func(batch *lua.Batch) {
+		for i, r := range results {
+			calls[i] = batch.Unindex(r.Scope, lua.UnindexArgs{ReservationID: r.ID, Orphan: true})
+		}
+	})
+	for i, r := range results {
+		switch reply, err := calls[i].Get(); {
+		case err != nil:
+			r.failed(err)
+		case reply.Status != "":
+			r.set(Moved, texts.Say("approval.exists", "status", reply.Status))
+		default:
+			r.set(Applied, texts.Say("approval.fenced"))
+		}
+	}
 }
 
 // releaseCase is a release as the gate and the scripts take it.

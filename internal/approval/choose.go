@@ -29,7 +29,7 @@ func ParseAction(name string) (Action, error) {
 func Choices(t pgstore.Task, closed bool) []Action {
 	offered := map[Action]bool{
 		Resend:  t.Kind == reservation.TaskDeadLetter || t.Kind == reconcile.CheckOrderCreatedWithoutOrder,
-		Release: releasesPlainly(t) || t.Kind == reconcile.CheckOrderCreatedWithoutOrder,
+		Release: releasesPlainly(t) || t.Kind == reconcile.CheckOrderCreatedWithoutOrder || t.Kind == reservation.TaskOrphanMember,
 		Accept:  mayAccept(t, closed),
 	}
 	return slices.DeleteFunc(slices.Clone(choosable), func(a Action) bool { return !offered[a] })

@@ -175,14 +175,14 @@ func (c *Console) propose(ctx context.Context, t pgstore.Task, sel approval.Sele
 	return nil
 }
 
-// choices lists the actions to choose from. A release that is the only action is no choice.
+// choices lists the actions to choose from. A release that only repeats the plain approval is no choice.
 func (c *Console) choices(ctx context.Context, t pgstore.Task) []approval.Action {
 	closed := false
 	if scope, err := reservation.ParseTag(t.Scope); err == nil {
 		registered, _ := c.Daemon.Postgres.Scope(ctx, scope) // an unregistered scope is not closed
 		closed = registered.State == reservation.ScopeClosed
 	}
-	if choices := approval.Choices(t, closed); !slices.Equal(choices, []approval.Action{approval.Release}) {
+	if choices := approval.Choices(t, closed); t.Kind == reservation.TaskOrphanMember || !slices.Equal(choices, []approval.Action{approval.Release}) {
 		return choices
 	}
 	return nil

@@ -120,8 +120,8 @@ func (d *Daemon) request(ctx context.Context, deep bool) runs.Request {
 			Actor: actor, Max: r.MaxRepairs, Policy: d.policy(), Approve: func(int) bool { return true },
 			FillDeficit: d.cfg.Transfer.FillDeficit == config.FillAuto,
 		}
-		if d.cfg.Stock.Follow == config.FollowDown {
-			q.Options.Repair.Follower = d.keeper(d.comparing)
+		if down := d.cfg.Stock.Follow == config.FollowDown; down || d.cfg.Returns.Enabled {
+			q.Options.Repair.Follower, q.Options.Repair.OnlyEditsFollowed = d.keeper(d.comparing), !down
 		}
 	}
 	return q

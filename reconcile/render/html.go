@@ -31,7 +31,7 @@ var page = template.Must(template.New("page").Parse(pageTemplate))
 // pageData is what the template shows. Values are escaped by it; the charts and
 // the style are this program's own.
 type pageData struct {
-	Report   *reconcile.Report
+	Report *reconcile.Report
 	markup.Head
 	Verdict  string
 	Meaning  string

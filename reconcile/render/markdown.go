@@ -141,4 +141,3 @@ func (m *markdown) scopes(r *reconcile.Report) {
 	m.table(slices.Concat([]string{"Scope"}, numbers.titles(), []string{"Verdict"}), rows)
 	m.rest(len(r.Scopes) - len(rows))
 }
-

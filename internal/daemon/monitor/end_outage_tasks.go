@@ -90,7 +90,8 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 	quiet := 2 * max(policy.BackoffMax, policy.Recheck)
 	m.Progress.track(worked)
 	tasks, err := m.stores.Postgres.Tasks(ctx, pgstore.TaskFilter{
-		States: []pgstore.TaskState{pgstore.TaskOpen}, Kinds: []string{reservation.TaskSendBlocked, reservation.TaskEvidenceStuck, reservation.TaskSendRefused},
+		States: []pgstore.TaskState{pgstore.TaskOpen},
+		Kinds:  []string{reservation.TaskSendBlocked, reservation.TaskEvidenceStuck, reservation.TaskSendRefused, reservation.TaskDeadLetter},
 	})
 	if err != nil {
 		return err

@@ -117,7 +117,7 @@ func (k *Keeper) FollowDown(ctx context.Context, v reservation.VersionID) (taken
 	if err != nil || p.Units >= 0 {
 		return 0, err
 	}
-	_, err = k.Book(ctx, p, "the shop has fewer units free than Redis offers, and stock.follow is down")
+	_, err = k.Book(ctx, p, "the shop has fewer units free than Redis offers")
 	return -p.Units, err
 }
 

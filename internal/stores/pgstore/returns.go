@@ -20,19 +20,21 @@ type OrderRef struct {
 }
 
 // CancelledLines lists the orders that have an inactive line. An order that names no version is listed under each
-// version of its SKU.
+// version of its SKU. One whose edit is accepted has the bucket of its reservation, whoever owns it now.
 func (s *Store) CancelledLines(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID][]OrderRef, error) {
 	found := map[reservation.VersionID][]OrderRef{}
 	// Compiling the query would take longer than running it.
 	err := pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: `BEGIN READ ONLY; SET LOCAL jit = off`}, func(tx pgx.Tx) error {
 		// OFFSET 0 forces one look-up for each version. A plain join reads the whole table of orders.
 		rows, err := tx.Query(ctx, `
-			SELECT v.place, o.reservation_id, coalesce(o.user_id, ''), coalesce(o.bucket_id, -1)
+			SELECT v.place, o.reservation_id, coalesce(o.user_id, ''), coalesce(e.bucket_id, o.bucket_id, -1)
 			FROM unnest($1::text[], $2::text[], $3::bigint[]) WITH ORDINALITY AS v (activity_id, sku_id, number, place)
 			CROSS JOIN LATERAL (
 				SELECT reservation_id, user_id, bucket_id FROM seckill.order_evidence AS o
 				WHERE o.activity_id = v.activity_id AND o.sku_id = v.sku_id AND coalesce(o.activity_version, v.number) = v.number
-				  AND o.active IS FALSE AND o.reservation_id IS NOT NULL OFFSET 0) AS o`, versionColumns(versions)...)
+				  AND o.active IS FALSE AND o.reservation_id IS NOT NULL OFFSET 0) AS o
+			LEFT JOIN seckill.accepted_difference AS e ON e.check_id = 'order_scope_mismatch' AND e.subject = o.reservation_id COLLATE "C"
+			     AND (e.activity_id, e.sku_id, e.activity_version) = (v.activity_id, v.sku_id, v.number)`, versionColumns(versions)...)
 		if err != nil {
 			return err
 		}

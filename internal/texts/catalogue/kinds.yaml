@@ -1153,6 +1153,10 @@ orphan_member:
       zh: 批准修复，有订单的恢复记录，没有订单的释放库存：`reconciler task approve {task} --reason "理由"`。
     - en: 'Check whether Redis evicts keys: `reconciler doctor`. Never add stock by hand.'
       zh: 检查 Redis 是否在淘汰键：`reconciler doctor`。切勿手工加库存。
+    - en: >-
+        If the approval says that a request is lost too, give that reservation up: `reconciler task approve {task}
+        --action release --reason "why"`. A task `count_drift` then frees its unit.
+      zh: 如果批准结果提示请求记录也已丢失，请放弃该预占：`reconciler task approve {task} --action release --reason "理由"`。随后的 `count_drift` 任务会回补它的库存。
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。

@@ -602,8 +602,8 @@ approval.deficit:
   en: 'DEFICIT: no unit is left for its order; approve again when one comes free, or cancel an order'
   zh: 库存不足，无法补扣：请等有库存回补后再批准，或取消订单
 approval.no_request:
-  en: its request is lost too, so its buyer is unknown and it cannot be rebuilt
-  zh: 请求记录也已丢失，查不到用户，无法重建
+  en: 'its request is lost too, so its buyer is unknown and it cannot be rebuilt: give it up with `--action release`'
+  zh: 请求记录也已丢失，查不到用户，无法重建：请用 `--action release` 放弃
 approval.no_writes:
   en: Redis accepts no writes in this bucket now
   zh: 该桶所在的 Redis 当前不可写
