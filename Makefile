@@ -105,11 +105,13 @@ test-matrix: $(DEVSTACK) ## other versions and set-ups of the servers; needs mic
 	@.ci/matrix $(PARTS)
 
 HISTORIES ?= 30m
+DAYS      ?= 60
 SEED      ?= $(shell date +%s)
 .PHONY: histories
-histories: $(DEVSTACK) ## random histories of all faults at once, 200 at least (HISTORIES=30m SEED=1)
+histories: $(DEVSTACK) ## random histories of all faults at once, 200 at least, and random days (HISTORIES=30m DAYS=60 SEED=1)
 	@$(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags slow -run '^TestSlowRandomHistories$$' ./transfer -histories 800
 	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandomHistories$$' -histories 200 -duration $(HISTORIES) -seed $(SEED)
+	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandomDays$$' -days $(DAYS) -seed $(SEED)
 
 .PHONY: test-browser
 test-browser: $(DEVSTACK) ## the console in Chromium, also through nginx (TESTFLAGS=-update draws docs/images anew)

@@ -62,15 +62,11 @@ func (d *day) countRefusal(r *purchase) {
 	d.expectf(time.Now().Before(d.refusingUntil), "a buyer is told QUEUED and then refused: %s", r.name)
 }
 
-func (d *day) status(r *purchase) string {
-	return d.redis.HGet(d.ctx, r.scope.ReservationKey(r.id), "status").Val()
-}
-
 // harms lists who is harmed now: buyers without an answer, orders without a unit, and units that no buyer can get.
 func (d *day) harms() (all []string) {
 	verdicts, unsold := d.verdicts(), d.free()-d.offered()
 	for _, r := range d.purchases {
-		v, status := verdicts[r.id], d.status(r)
+		v, status := verdicts[r.id], d.redis.status(r)
 		holds := status != "" && status != "RELEASED"
 		consumed := slices.ContainsFunc(r.messages, func(m *message) bool { return m.state == reservation.MessageConsumed })
 		if holds && v == (verdict{}) && !consumed {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -31,7 +32,7 @@ const twoComparisons = 140 * time.Second
 // events are the steps of a day, beside "wait 90s" and "harmed buyer|unit|order", which says what the count must have seen.
 var events = map[string]event{
 	"refund":     {do: refundWithoutRestocking},
-	"staff":      {do: orderByStaff, ambush: true, refusing: twoComparisons},
+	"staff":      {do: orderByStaff, ambush: true, refusing: 30 * time.Second},
 	"pay":        {do: payAfterTheReturn, ambush: true, refusing: 30 * time.Second},
 	"lower":      {do: lowerTotal, ambush: true, refusing: twoComparisons + 2*personsPace*time.Second, tasks: 1}, // by=5
 	"edit":       {do: editOrder, tasks: 1},
@@ -92,7 +93,7 @@ func orderByStaff(d *day, _ step) string {
 }
 
 func payAfterTheReturn(d *day, s step) string {
-	r := d.oldest("CANCELLED", func(r *purchase) bool { return r.scope.Version == d.version && d.status(r) == "" })
+	r := d.oldest("CANCELLED", func(r *purchase) bool { return r.scope.Version == d.version && d.redis.status(r) == "" })
 	if r == nil {
 		return skipped("no unit has been returned")
 	}
@@ -109,7 +110,7 @@ func editOrder(d *day, _ step) string {
 	if r == nil {
 		return skipped("no order")
 	}
-	d.exec(`UPDATE shop.orders SET user_id = 'friend-of-' || user_id, status = 'PAID' WHERE reservation_id = $1`, r.id)
+	d.exec(`UPDATE shop.orders SET user_id = 'friend-of-' || user_id WHERE reservation_id = $1`, r.id)
 	return r.name
 }
 
@@ -179,12 +180,24 @@ func (d *day) errand(s step, do func() string) string {
 	return "asked for"
 }
 
-// answer is what a person who was called does about a task. Faults end by steps of the day, and their tasks by themselves.
-func (d *day) answer(t task) {
-	if d.faulty || slices.Contains(d.answered, t.ID) {
+// answer is what a person does who was called: compare deeply if the headline says so, and decide each task.
+// Faults end by steps of the day, and their tasks must end by themselves.
+func (d *day) answer() {
+	if d.faulty {
 		return
 	}
-	d.answered = append(d.answered, t.ID)
-	s := stepf("approve %s in=%s", t.Kind, t.Slot)
-	d.notef("person: %s: %s", s, d.approve(s))
+	do := func(s step) { d.notef("person: %s: %s", s, verbs[s.verb()](d.world, s)) }
+	if strings.Contains(fmt.Sprint(d.daemon.Headline(d.ctx).Lines()), "reconcile --deep") {
+		do(step{"pass", daemon.JobReconcileDeep, "by=" + person})
+	}
+	for _, t := range d.tasks() {
+		s := stepf("approve %s in=%s", t.Kind, t.Slot)
+		if t.Kind == reconcile.CheckOrderScopeMismatch { // staff meant the edit
+			s = s.with("action", "accept")
+		}
+		if !slices.Contains(d.answered, t.ID) {
+			d.answered = append(d.answered, t.ID)
+			do(s)
+		}
+	}
 }

@@ -177,9 +177,7 @@ func (d *day) attend(ctx context.Context) {
 			errand()
 		}
 		if d.second()%personsPace == 0 && d.phone.rings() {
-			for _, t := range d.tasks() {
-				d.answer(t)
-			}
+			d.answer()
 		}
 	}
 }

@@ -95,9 +95,9 @@ func (d *day) consumeUnchanged(r *purchase, m *message) (refused bool) {
 	return err == nil && tag.RowsAffected() == 0
 }
 
-// oldest is the oldest purchase whose order has this status and its first owner.
+// oldest is the oldest purchase whose order has this status.
 func (d *day) oldest(status string, fits func(*purchase) bool) *purchase {
-	ids := column[string](d.world, `SELECT reservation_id FROM shop.orders WHERE status = $1 AND 'r' || user_id = request_id`, status)
+	ids := column[string](d.world, `SELECT reservation_id FROM shop.orders WHERE status = $1`, status)
 	return first(d.purchases, func(r *purchase) bool { return slices.Contains(ids, r.id) && (fits == nil || fits(r)) })
 }
 

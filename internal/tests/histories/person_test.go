@@ -49,7 +49,7 @@ func (w *world) approve(s step) string {
 	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
 		t, err := d.Postgres.Task(ctx, open.ID)
 		w.must(err)
-		var selection approval.Selection
+		selection := approval.Selection{Action: approval.Action(s.option("action"))}
 		if t.Kind == reservation.TaskEvidenceStuck {
 			selection.Reservations = []string{slices.Min(t.Sample)}
 		}

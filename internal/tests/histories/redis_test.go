@@ -36,6 +36,8 @@ type write struct {
 	step  int
 	of    *purchase           // the first reservation that it is about, if any
 	taken map[*purchase]int64 // by how much it raised the scope's reserved units, and for whom
+
+	returns bool // it is a return of the unit of its first reservation
 }
 
 func (e write) String() string {
@@ -112,7 +114,7 @@ func (m *master) execute(ctx context.Context, cmds []redis.Cmder, since int) {
 			for _, r := range m.w.purchases {
 				switch {
 				case e.taken[r] >= 0:
-				case e.name == "return":
+				case e.returns && r == e.of:
 					m.w.checkReturn(r, since)
 				default:
 					m.w.checkRelease(r, since)
@@ -131,39 +133,62 @@ var scopedKey = regexp.MustCompile(`^seckill:\{(.+)\}:(?:resv:(.+))?`)
 func (m *master) write(cmd redis.Cmder) write {
 	e := write{name: m.nameOf(cmd), args: slices.Clone(cmd.Args()), at: m.now, step: len(m.w.played)}
 	slot, scope := controlSlot, reservation.Scope{}
-	var others []*purchase // of a group, and not released yet
+	var others []*purchase // of a group or a hand-over
+	was := map[*purchase]string{}
 	for _, arg := range e.args {
 		if match := scopedKey.FindStringSubmatch(fmt.Sprint(arg)); match != nil {
 			scope, _ = reservation.ParseTag(match[1])
 			r := m.w.purchaseWithID(match[2])
 			slot, e.of = slotOf(scope), cmp.Or(e.of, r)
-			if r != nil && r != e.of && !m.released(r) {
-				others = append(others, r)
+			if r != nil && r != e.of && !slices.Contains(others, r) {
+				others, was[r] = append(others, r), m.status(r)
 			}
 		}
 	}
+	frees := e.name
+	if e.name == "hand_over" { // its first argument names the script that frees a unit for the others
+		frees = fmt.Sprint(e.args[3+e.args[2].(int)])
+	}
+	e.returns = frees == "return"
 	pipe := m.Pipeline()
 	before := pipe.HGet(m.w.ctx, scope.StockKey(), "reserved")
 	pipe.Process(m.w.ctx, cmd)
 	after := pipe.HGet(m.w.ctx, scope.StockKey(), "reserved")
 	pipe.Exec(m.w.ctx)
 	if cmd.Err() == nil {
-		was, _ := before.Int64()
-		is, _ := after.Int64()
-		e.taken = map[*purchase]int64{e.of: is - was}
-		for _, r := range others { // whatever their releases do not explain stays with the first
-			if m.released(r) {
-				e.taken[r]--
-				e.taken[e.of]++
-			}
+		from, _ := before.Int64()
+		to, _ := after.Int64()
+		e.taken = map[*purchase]int64{e.of: to - from}
+		for _, r := range others { // whatever their changes do not explain stays with the first
+			moved := m.movedBy(e, r, was[r])
+			e.taken[r], e.taken[e.of] = moved, e.taken[e.of]-moved
 		}
 		m.log[slot] = append(m.log[slot], e)
 	}
 	return e
 }
 
-func (m *master) released(r *purchase) bool {
-	return m.HGet(m.w.ctx, r.scope.ReservationKey(r.id), "status").Val() == "RELEASED"
+// movedBy is what a write has taken for a reservation that is not its first, and that had the given status before.
+func (m *master) movedBy(e write, r *purchase, was string) int64 {
+	switch is := m.status(r); {
+	case is == was:
+		return 0
+	case is == "RELEASED":
+		return -1
+	case e.name == "hand_over" && is == "ORDER_CREATED" && (was == "" || was == "RELEASED"):
+		var holds int64
+		for _, move := range m.moves(r) {
+			holds += move
+		}
+		if holds == 0 || r.nameless { // else only its hash was lost, and it is written again
+			return +1
+		}
+	}
+	return 0
+}
+
+func (m *master) status(r *purchase) string {
+	return m.HGet(m.w.ctx, r.scope.ReservationKey(r.id), "status").Val()
 }
 
 // moves are the changes of reserved that a reservation has made, in the writes in force.
@@ -172,7 +197,7 @@ func (m *master) moves(r *purchase) (moves []int64) {
 	for _, e := range m.log[slotOf(r.scope)] {
 		switch last := len(moves) - 1; {
 		case e.taken[r] == 0:
-		case e.name == "return" && last >= 0 && moves[last] == -e.taken[r]:
+		case e.returns && r == e.of && last >= 0 && moves[last] == -e.taken[r]:
 			moves = moves[:last]
 		default:
 			moves = append(moves, e.taken[r])

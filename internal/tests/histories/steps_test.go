@@ -31,7 +31,7 @@ var verbs = map[string]func(*world, step) string{
 
 	// A person.
 	"sale":     (*world).createSale,    // units=5 buckets=2 [orders=versionless] [unsent=release] [lost_message=release] [returns=on]
-	"approve":  (*world).approve,       // KIND in=v1b0; also the way to a recount
+	"approve":  (*world).approve,       // KIND in=v1b0 [action=accept]; also the way to a recount
 	"state":    ofScopes(changeState),  // v1b0 to=PAUSED
 	"hold":     ofScopes(hold),         // v1b0
 	"unhold":   ofScopes(hold),         // v1b0
