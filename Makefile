@@ -146,7 +146,7 @@ test-up: $(DEVSTACK) ## start the shared test stack and leave it running, for `g
 test-down: $(DEVSTACK) ## end the shared test stack
 	@$(DEVSTACK) down --dir .run/test
 
-BENCH := $(WITH_TEST_STACK) $(GO) -C bench test -timeout 30m -count 1 -v
+BENCH := $(WITH_TEST_STACK) $(GO) -C bench test -timeout 60m -count 1 -v
 
 .PHONY: bench
 bench: $(DEVSTACK) ## measure beside reference loops, asynq and River; fails below what is required; writes docs/performance.md

@@ -153,17 +153,14 @@ func (s *shop) sellInBulk(scope reservation.Scope, n int) {
 	until := time.UnixMilli(must(s.redis.PExpireTime(s.ctx, scope.StockKey()).Result()).Milliseconds())
 	var inserting sync.WaitGroup
 	inserting.Go(func() {
-		must(s.db.Exec(s.ctx, `ALTER TABLE shop.orders DISABLE TRIGGER USER`))
-		must(s.db.Exec(s.ctx, `WITH orders AS (
+		s.withoutTrigger(func() {
+			must(s.db.Exec(s.ctx, `WITH orders AS (
 			INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
 			SELECT id, id, id, $1, $2, $3, 0, id FROM generate_series(1, $4::int) AS i, lpad(i::text, 26, '0') AS id RETURNING *)
 			INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, user_id, order_id, claimed_by)
 			SELECT reservation_id, 'ORDER', activity_id, sku_id, activity_version, bucket_id, user_id, order_id, 'bench' FROM orders`,
-			scope.ActivityID, scope.SKUID, scope.Version, n))
-		triggers := must(s.db.Query(s.ctx, `SELECT tgname FROM pg_trigger WHERE tgrelid = 'shop.orders'::regclass AND NOT tgisinternal`))
-		for _, name := range must(pgx.CollectRows(triggers, pgx.RowTo[string])) {
-			must(s.db.Exec(s.ctx, `ALTER TABLE shop.orders ENABLE ALWAYS TRIGGER `+name))
-		}
+				scope.ActivityID, scope.SKUID, scope.Version, n))
+		})
 		must(s.db.Exec(s.ctx, `UPDATE shop.stock SET sold = total; ANALYZE`))
 	})
 	defer inserting.Wait()

@@ -15,14 +15,21 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// launch runs the real program with the default settings and these.
-func (s *shop) launch(settings ...string) (pid int) {
-	c, cmd := s.config, exec.CommandContext(s.ctx, stacktest.Program(s.t), "run")
+// environment gives a program the shop's addresses, mode act and these settings. All others are the defaults.
+func (s *shop) environment(settings ...string) (env []string) {
+	c := s.config
 	for _, setting := range append(settings, "MODE=act", "ADMIN_LISTEN=127.0.0.1:0", "POSTGRES_URL="+c.Postgres.URL,
 		"REDIS_ADDRS="+strings.Join(c.Redis.Addrs, ","), "ROCKETMQ_NAME_SERVERS="+c.RocketMQ.NameServers[0],
 		"ROCKETMQ_TOPIC="+c.RocketMQ.Topic, "ROCKETMQ_CONSUMER_GROUP="+c.RocketMQ.ConsumerGroup) {
-		cmd.Env = append(cmd.Env, "RECONCILER_"+setting)
+		env = append(env, "RECONCILER_"+setting)
 	}
+	return env
+}
+
+// launch runs the real program with the default settings and these.
+func (s *shop) launch(settings ...string) (pid int) {
+	cmd := exec.CommandContext(s.ctx, stacktest.Program(s.t), "run")
+	cmd.Env = s.environment(settings...)
 	log := s.logFile()
 	cmd.Dir, cmd.Stderr, cmd.SysProcAttr = s.t.TempDir(), log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	check(cmd.Start())
@@ -45,7 +52,7 @@ func (s *shop) start(settings ...string) (pid int) {
 }
 
 func (s *shop) await(what string, done func() bool) {
-	for end := time.Now().Add(stacktest.Patience); !done(); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(3 * stacktest.Patience); !done(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			s.t.Fatal("timed out waiting for " + what)
 		}

@@ -74,13 +74,17 @@ func TestGiveBack(t *testing.T) {
 	})
 }
 
-func TestSettleToAnOrder(t *testing.T) {
-	s := newShop(t)
-	st := stage{s, func(scope reservation.Scope, n int) []string {
+func (s *shop) settling() stage {
+	return stage{s, func(scope reservation.Scope, n int) []string {
 		ids, users := s.reserve(scope, n, time.Millisecond, reservation.StatusEnqueued)
 		s.order(scope, ids, users)
 		return ids
 	}, reservation.StatusOrderCreated}
+}
+
+func TestSettleToAnOrder(t *testing.T) {
+	s := newShop(t)
+	st := s.settling()
 	rates := medians(st.with(many, s.passes(s.daemon(), daemon.JobFencer, reservation.ReservationExpiry)),
 		st.with(few, loop(s.oneByOne)), st.with(many, loop(s.batched)))
 	record(t, result{
@@ -108,8 +112,9 @@ func TestResend(t *testing.T) {
 	rates := mediansOf(11, st.with(few, s.passes(d, daemon.JobScanner, reservation.SendPending)), st.with(few, bare))
 	record(t, result{
 		work: "Re-send", unit: "/s", value: rates[0],
-		does:   "Looks for an order first. Each message has its own acknowledgement. rocketmq.send_rate is lifted.",
-		limit:  "One request to the broker for each message. In production, `rocketmq.send_rate` (5,000 a second by default).",
+		does: "Looks for an order first. Each message has its own acknowledgement. rocketmq.send_rate is lifted.",
+		limit: "One request to the broker for each message. In production, `rocketmq.send_rate` (5,000 a second by default). " +
+			"Each turn also begins at the daemon's share of a busy Redis, until it has seen that the buyers are gone.",
 		beside: []reference{{"bare loop", rates[1], bound{atLeast: 0.9}, "Records, sends and marks. Never asks PostgreSQL."}},
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,7 +26,7 @@ var loadBefore = strings.Fields(string(must(os.ReadFile("/proc/loadavg"))))[0]
 func TestMain(m *testing.M) {
 	began := time.Now()
 	m.Run()
-	terminal := resultTable()
+	terminal := resultTable(slices.Concat(inRealShop, results))
 	terminal.SetColumnConfigs([]table.ColumnConfig{
 		{Number: 1, WidthMax: 36, WidthMaxEnforcer: text.WrapSoft}, {Number: 5, WidthMax: 60, WidthMaxEnforcer: text.WrapSoft},
 	})
@@ -37,7 +38,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-func resultTable() table.Writer {
+func resultTable(results []result) table.Writer {
 	w := table.NewWriter()
 	w.AppendHeader(table.Row{"Work", "Measured", "Ratio", "Required", "What it does and does not do"})
 	for _, r := range results {
@@ -71,10 +72,24 @@ const pageText = `# Performance
 - Machine: %d cores of %s, shared by the daemon, the services and the buyers.
 - Load average before the run: %s.
 - Software: %s, %s.
-- PostgreSQL syncs its commits to disk. Redis keeps no file. All connections are local.
+- PostgreSQL syncs its commits to disk. Redis keeps no file.
 
 A row that begins with ↳ was measured in the same run as the work above it. Its ratio is the reconciler's figure divided
-by its own. Ratios carry over to other machines better than rates do.
+by its own. Counts and ratios carry over to other machines better than times do.
+
+## A busy, old shop
+
+The shop has 10,000 [scopes](concepts.md) that Redis still holds, 100,000 past ones, and 3 million orders. The daemon has its default
+settings, with ` + "`mode: act` and `returns.enabled: true`" + `. Only the release limit is lifted, which would
+halt so many releases at once. A proxy delays each answer of Redis and PostgreSQL by a millisecond, and
+counts the round trips. RocketMQ is not delayed, since clients dial the address that a broker announces.
+The loop and the job queues work through the same proxy and beside the same buyers, in an empty shop.
+
+%s
+
+## Single parts
+
+Here the shop is empty, nobody buys, and all connections are local. So these rows show the cost of the code itself.
 
 %s
 
@@ -90,13 +105,14 @@ func page(began time.Time) string {
 		intro += "\n\n**This was a partial run: some rows are missing.**"
 	}
 	var limits strings.Builder
-	for _, r := range results {
+	for _, r := range slices.Concat(inRealShop, results) {
 		if r.limit != "" {
 			wrapped := text.WrapSoft(fmt.Sprintf("- **%s.** %s", r.work, r.limit), 116)
 			fmt.Fprintln(&limits, regexp.MustCompile(` *\n`).ReplaceAllString(strings.TrimSpace(wrapped), "\n  "))
 		}
 	}
-	return fmt.Sprintf(pageText, intro, runtime.NumCPU(), processor(), loadBefore, services, runtime.Version(), resultTable().RenderMarkdown(), &limits)
+	return fmt.Sprintf(pageText, intro, runtime.NumCPU(), processor(), loadBefore, services, runtime.Version(),
+		resultTable(inRealShop).RenderMarkdown(), resultTable(results).RenderMarkdown(), &limits)
 }
 
 func processor() string {
@@ -109,7 +125,7 @@ func processor() string {
 // updateReadme renews each number that is followed by a comment with the name of its work.
 func updateReadme(path string) {
 	readme := string(must(os.ReadFile(path)))
-	for _, r := range results {
+	for _, r := range inRealShop {
 		mark := "<!-- " + r.work + " -->"
 		readme = regexp.MustCompile(`[\d,.]+`+regexp.QuoteMeta(mark)).ReplaceAllLiteralString(readme, figure(r.value, "")+mark)
 	}

@@ -48,12 +48,18 @@ func (b bound) verdict(v float64) string {
 	return text
 }
 
-var results []result
+// The rows of the two tables.
+var inRealShop, results []result
 
 // record adds a result to the table, and fails the test if it misses a requirement.
 func record(t *testing.T, r result) {
 	t.Helper()
 	results = append(results, r)
+	require(t, r)
+}
+
+func require(t *testing.T, r result) {
+	t.Helper()
 	if !r.want.met(r.value) {
 		t.Errorf("%s: %s, required %s", r.work, figure(r.value, r.unit), r.want.verdict(r.value))
 	}

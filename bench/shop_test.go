@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,7 +34,7 @@ type shop struct {
 	redis   redis.UniversalClient
 	scripts *lua.Runner
 	db      *pgxpool.Pool // as the superuser
-	buyers  int
+	buyers  *atomic.Int64
 }
 
 func newShop(t *testing.T) *shop {
@@ -46,7 +47,7 @@ func newShop(t *testing.T) *shop {
 	c.Postgres.URL = stacktest.LoginURL(t, stack, url, "seckill_daemon")
 	c.RocketMQ.NameServers = []string{stack.NameServer().Addr()}
 	c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup = stacktest.Topic(t, stack, 4)
-	s := &shop{t: t, ctx: t.Context(), stack: stack, config: c, db: must(pgxpool.New(t.Context(), url+"&enable_seqscan=off&jit=off"))} // as in the daemon's sessions
+	s := &shop{t: t, ctx: t.Context(), stack: stack, config: c, buyers: new(atomic.Int64), db: must(pgxpool.New(t.Context(), url+"&enable_seqscan=off&jit=off"))} // as in the daemon's sessions
 	t.Cleanup(s.db.Close)
 	s.useRedis(stack.Redis().Addr())
 	check(compensateScript.Load(s.ctx, s.redis).Err())
@@ -75,8 +76,7 @@ func (s *shop) thousandScopes() {
 
 // request is the purchase of a new buyer, whose user id is also the request id.
 func (s *shop) request(scope reservation.Scope, ttl time.Duration) lua.ReserveArgs {
-	s.buyers++
-	user := fmt.Sprint("buyer", s.buyers)
+	user := fmt.Sprint("buyer", s.buyers.Add(1))
 	id := reservation.NewID([]byte("secret"), scope.ActivityID, scope.SKUID, user, user)
 	return lua.ReserveArgs{RequestID: user, ReservationID: id, UserID: user, TTLMS: ttl.Milliseconds(), SchemaVersion: 1, MessageID: reservation.MessageID(id)}
 }
@@ -108,7 +108,7 @@ func (s *shop) order(scope reservation.Scope, ids, users []string) {
 		INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
 		SELECT 'o-' || id, id, buyer, $3, $4, $5, $6, buyer FROM unnest($1::text[], $2::text[]) AS t (id, buyer)`,
 		ids, users, scope.ActivityID, scope.SKUID, scope.Version, scope.Bucket))
-	must(s.db.Exec(s.ctx, `UPDATE shop.stock SET sold = sold + $1 WHERE activity_id = $2`, len(ids), scope.ActivityID))
+	must(s.db.Exec(s.ctx, `UPDATE shop.stock SET sold = sold + $1 WHERE (activity_id, sku_id) = ($2, $3)`, len(ids), scope.ActivityID, scope.SKUID))
 }
 
 // wantStatus ends the test unless all the reservations have the status: undone work must not count as fast.

@@ -13,6 +13,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -46,6 +47,8 @@ type Proxy struct {
 	ln     net.Listener
 	wg     sync.WaitGroup
 
+	roundTrips, bytesDown atomic.Int64
+
 	mu      sync.Mutex
 	faults  Faults
 	epoch   int           // counts changes of faults
@@ -55,7 +58,10 @@ type Proxy struct {
 }
 
 // pair is one proxied connection.
-type pair struct{ client, server net.Conn }
+type pair struct {
+	client, server net.Conn
+	asking         atomic.Bool // the client has sent something that is not answered yet
+}
 
 // Start listens on a free loopback port and forwards to target, host:port.
 func Start(target string) (*Proxy, error) {
@@ -92,6 +98,11 @@ func (p *Proxy) Reset() {
 	for c := range p.conns {
 		c.reset()
 	}
+}
+
+// Traffic is how often a client has begun to ask and been answered, and how many bytes the answers had.
+func (p *Proxy) Traffic() (roundTrips, bytesDown int64) {
+	return p.roundTrips.Load(), p.bytesDown.Load()
 }
 
 // Conns is the number of open connections.
@@ -183,6 +194,7 @@ func (p *Proxy) up(c *pair) {
 		if !alive || !p.pause(f.lost(), n) {
 			return
 		}
+		c.asking.Store(true)
 		if _, werr := c.server.Write(buf[:n]); werr != nil {
 			_ = c.client.Close()
 			return
@@ -219,6 +231,7 @@ func (p *Proxy) down(c *pair) {
 			out = out[:f.CutAfter-sent]
 		}
 		sent += len(out)
+		p.count(c, len(out))
 		if _, werr := c.client.Write(out); werr != nil {
 			_ = c.server.Close()
 			return
@@ -231,6 +244,13 @@ func (p *Proxy) down(c *pair) {
 			halfClose(c.client, err)
 			return
 		}
+	}
+}
+
+func (p *Proxy) count(c *pair, answered int) {
+	p.bytesDown.Add(int64(answered))
+	if answered > 0 && c.asking.Swap(false) {
+		p.roundTrips.Add(1)
 	}
 }
 

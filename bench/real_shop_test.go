@@ -1,0 +1,187 @@
+package bench
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+// A realShop is busy, old and a millisecond away. docs/performance.md describes it.
+type realShop struct {
+	*shop        // for its own gateways and consumers
+	far   remote // for the reconciler
+	live  int    // scopes within their retention
+	pid   int    // of the daemon
+	rows  []result
+	// verify checks what the timed work has left, once nothing is timed.
+	verify []func()
+}
+
+const returnsOn = "RETURNS_ENABLED=true"
+
+func TestRealShop(t *testing.T) {
+	var others map[string][]reference
+	var tenth, whole []result
+	t.Run("loop and job queues", func(t *testing.T) { others = othersBesideBuyers(t) })
+	t.Run("a tenth", func(t *testing.T) { tenth = measureRealShop(t, 1000) })
+	t.Run("whole", func(t *testing.T) { long(t); whole = measureRealShop(t, 10_000) })
+	if whole == nil {
+		whole, tenth = tenth, nil
+	}
+	for i, r := range whole {
+		if tenth != nil {
+			r.beside = append(r.beside, reference{name: "in a shop a tenth the size", value: tenth[i].value})
+		}
+		r.beside = append(r.beside, others[r.work]...)
+		inRealShop = append(inRealShop, r)
+	}
+}
+
+func measureRealShop(t *testing.T, live int) []result {
+	t.Helper()
+	s := &realShop{shop: newShop(t), live: live}
+	s.config.Postgres.URL = stacktest.LoginURL(t, s.stack, s.config.Postgres.URL, "seckill_daemon", "seckill_operator")
+	s.seed(live)
+	s.far = s.aMillisecondAway()
+	s.measureCommands()
+	s.measureTrigger()
+	commands := s.rows
+	s.rows = nil
+	sales := s.openSales()
+	s.pid = s.far.start(returnsOn, "FENCER_MAX_RELEASE_PERCENT=100")
+	s.measureLostMessages(sales.lost)
+	s.measureIdle()
+	s.measureStuck(sales)
+	s.measureNeverQuiet(sales.unchanged)
+	s.measureSwitchover()
+	s.command("reconcile")
+	return append(s.rows, commands...)
+}
+
+// add notes a row, and fails the test if it misses a requirement.
+func (s *realShop) add(r result) {
+	s.t.Helper()
+	s.t.Logf("%s: %s", r.work, figure(r.value, r.unit))
+	s.rows = append(s.rows, r)
+	require(s.t, r)
+}
+
+// command runs the program, which must exit with 0.
+func (s *realShop) command(args ...string) (roundTrips, seconds float64) {
+	cmd := exec.CommandContext(s.ctx, stacktest.Program(s.t), args...)
+	cmd.Dir, cmd.Env = s.t.TempDir(), s.far.environment(returnsOn)
+	return s.far.cost(func() {
+		if output, err := cmd.CombinedOutput(); err != nil {
+			s.t.Fatalf("%v: %v\n%s", args, err, output[max(0, len(output)-3000):])
+		}
+	})
+}
+
+// measureCommands runs before the daemon, whose round trips would be counted too.
+func (s *realShop) measureCommands() {
+	const unit = "round trips"
+	each := func(work string, n int, most float64, does string, args ...string) {
+		trips, seconds := s.command(args...)
+		s.add(result{work: work, unit: unit, value: trips / float64(n), want: bound{atMost: most}, does: fmt.Sprintf("%s It takes %s.", does, figure(seconds, "s"))})
+	}
+	before := s.registryRowsRead()
+	each("A quick comparison, for each SKU", s.live, 0.5, "`reconcile` over all sales.", "reconcile")
+	s.add(result{work: "Rows of the registry that it reads, for each SKU", value: (s.registryRowsRead() - before) / float64(s.live), want: bound{atMost: 30}})
+	each("`status` with returns on, for each version", s.live, 0.5, "Every sale has cancelled orders.", "status")
+	file, scopes := s.saleFile("today", 100)
+	each("`scope create --file`, for each SKU", len(scopes), 5, "A file of 100 SKUs.", "scope", "create", "--file", file)
+	for _, scope := range scopes {
+		s.sell(scope, 100)
+	}
+	each("A deep comparison, for each small scope", len(scopes), 15, "100 scopes with 100 orders each.", "reconcile", "--deep", "--activity", "today")
+}
+
+// registryRowsRead waits for the program's sessions to end, since only then have they reported what they read.
+func (s *realShop) registryRowsRead() float64 {
+	s.db.Reset()
+	s.await("the end of the other sessions", func() bool {
+		return s.number(`SELECT count(*)::float8 FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend'`) == 1
+	})
+	return s.number(`SELECT sum(pg_stat_get_tuples_returned(oid))::float8 FROM pg_class WHERE relnamespace = 'seckill'::regnamespace AND relname LIKE 'scope%'`)
+}
+
+// measureTrigger times the shop's own statements in transactions that are rolled back.
+func (s *realShop) measureTrigger() {
+	const n = 2000
+	eachRow := func(statement string) string {
+		return fmt.Sprintf("DO $$ BEGIN FOR i IN 1..%d LOOP %s; END LOOP; END $$", n, statement)
+	}
+	insert := eachRow(`INSERT INTO shop.orders VALUES ('t' || i, 't' || i, 'q', 'today', 'sku0', 1, 0, 't' || i)`)
+	pay := eachRow(`UPDATE shop.orders SET status = 'PAID' WHERE order_id = 't' || i`)
+	microseconds := func(trigger bool, before, timed string) func() float64 {
+		return func() float64 {
+			tx := must(s.db.Begin(s.ctx))
+			defer func() { check(tx.Rollback(s.ctx)) }()
+			if !trigger {
+				must(tx.Exec(s.ctx, `ALTER TABLE shop.orders DISABLE TRIGGER USER`))
+			}
+			must(tx.Exec(s.ctx, before))
+			return 1e6 / perSecond(n, func() { must(tx.Exec(s.ctx, timed)) })
+		}
+	}
+	m := mediansOf(5, microseconds(true, insert, pay), microseconds(false, insert, pay), microseconds(true, "SELECT", insert), microseconds(false, "SELECT", insert))
+	s.add(result{
+		work: "The payment of an order", unit: "µs", value: m[0], does: "An UPDATE of the status, which runs no function of ours.",
+		beside: []reference{{name: "without the order trigger", value: m[1], want: bound{atMost: 2}}},
+	})
+	s.add(result{
+		work: "The insert of an order", unit: "µs", value: m[2], does: "The trigger writes the order's claim.",
+		limit:  "The claim is a second row with indexes of its own.",
+		beside: []reference{{name: "without the order trigger", value: m[3]}},
+	})
+}
+
+func (s *realShop) number(query string) (n float64) {
+	check(s.db.QueryRow(s.ctx, query).Scan(&n))
+	return n
+}
+
+func (s *realShop) measureIdle() {
+	const (
+		minutes = 2
+		size    = `SELECT sum(pg_total_relation_size(oid))::float8 FROM pg_class WHERE relnamespace = 'seckill'::regnamespace AND relkind = 'r'`
+		scanned = `SELECT sum(seq_tup_read)::float8 FROM pg_stat_user_tables WHERE schemaname = 'seckill' AND relname LIKE 'scope%'`
+	)
+	sizeBefore, rowsBefore, cpuBefore := s.number(size), s.number(scanned), cpuSeconds(s.pid)
+	time.Sleep(minutes * time.Minute)
+	each := float64(s.live * minutes)
+	s.add(result{
+		work: "Growth of our tables in an idle day, for each scope", unit: "KB", value: (s.number(size) - sizeBefore) / 1000 / each * 24 * 60, want: bound{atMost: 50},
+		does: "Two minutes in which nobody buys, extended to a day. Old reports and samples are deleted later.",
+	})
+	s.add(result{
+		work: "Rows of the registry scanned in an idle minute, for each scope", value: (s.number(scanned) - rowsBefore) / each, want: bound{atMost: 100},
+		does: "By all jobs together, without an index. Past sales would show here.",
+	})
+	s.add(result{work: "The idle daemon", unit: "% of a core", value: 100 * (cpuSeconds(s.pid) - cpuBefore) / (minutes * 60), does: "With its quick comparisons."})
+	s.add(result{work: "Its peak memory", unit: "MiB", value: peakMiB(s.pid), limit: "It grows with the scopes that Redis holds. A quick comparison keeps its report in memory."})
+}
+
+func (s *realShop) measureSwitchover() {
+	trips, seconds := s.far.cost(func() {
+		must(s.db.Exec(s.ctx, `INSERT INTO seckill.manual_task (kind, cause, count) VALUES ('postgres_changed', 'timeline_changed', 1)`))
+		s.await("the end of the halt", func() bool {
+			return s.number(`SELECT count(*)::float8 FROM seckill.manual_task WHERE kind = 'postgres_changed' AND state = 'open'`) == 0
+		})
+	})
+	s.add(result{
+		work: "Going on after a switchover of PostgreSQL, for each scope", unit: "round trips", value: trips / float64(s.live), want: bound{atMost: 1},
+		does:  fmt.Sprintf("From the halt's task to its end, which takes %s. Two scopes have released 10,000 units each.", figure(seconds, "s")),
+		limit: "Scopes that have released units are walked, to fence those reservations again.",
+	})
+}
+
+// bytesFromRocketMQ is what the daemon has read, less the answers of Redis and PostgreSQL.
+func (s *realShop) bytesFromRocketMQ() float64 {
+	_, others := s.far.traffic()
+	return numberAfter(`rchar:\s*`, string(must(os.ReadFile(fmt.Sprintf("/proc/%d/io", s.pid))))) - others
+}

@@ -1,0 +1,58 @@
+package bench
+
+import (
+	"net/url"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/seckill/reconciler/internal/devstack/faultproxy"
+)
+
+// A remote is a shop as seen through proxies that delay each answer of Redis and PostgreSQL, and count them.
+type remote struct {
+	*shop
+	proxies []*faultproxy.Proxy
+}
+
+func (s *shop) aMillisecondAway() remote {
+	far := *s
+	r := remote{shop: &far}
+	through := func(address string) string {
+		proxy := must(faultproxy.Start(address))
+		s.t.Cleanup(proxy.Close)
+		r.proxies = append(r.proxies, proxy)
+		return proxy.Addr()
+	}
+	far.useRedis(through(s.config.Redis.Addrs[0]))
+	daemon, superuser := must(url.Parse(s.config.Postgres.URL)), must(url.Parse(s.db.Config().ConnString()))
+	daemon.Host = through(daemon.Host)
+	superuser.Host = daemon.Host
+	far.config.Postgres.URL, far.db = daemon.String(), must(pgxpool.New(s.ctx, superuser.String()+"&pool_max_conns=20"))
+	s.t.Cleanup(far.db.Close)
+	r.delay(time.Millisecond)
+	return r
+}
+
+func (r remote) delay(d time.Duration) {
+	for _, proxy := range r.proxies {
+		proxy.Set(faultproxy.Faults{Delay: d})
+	}
+}
+
+func (r remote) traffic() (roundTrips, bytes float64) {
+	for _, proxy := range r.proxies {
+		trips, down := proxy.Traffic()
+		roundTrips, bytes = roundTrips+float64(trips), bytes+float64(down)
+	}
+	return roundTrips, bytes
+}
+
+// cost is how many round trips are made during some work, and how long it takes.
+func (r remote) cost(work func()) (roundTrips, seconds float64) {
+	before, _ := r.traffic()
+	began := time.Now()
+	work()
+	after, _ := r.traffic()
+	return after - before, time.Since(began).Seconds()
+}
