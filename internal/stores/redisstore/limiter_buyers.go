@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	busyRate  = 100                    // scripts a second that others run on a node; each purchase is one or more
-	lookEvery = 100 * time.Millisecond // while the process wants more than its share
+	busyRate  = 100                   // scripts a second that others run on a node; each purchase is one or more
+	lookEvery = 50 * time.Millisecond // while the process wants more than its share; so soon is the start or end of a rush noticed
 	// An average over a longer time could hide a rush that has just begun.
 	longestWindow = time.Second
 )
