@@ -76,7 +76,11 @@ func (now situation) next(e Explanation, c config.Config) Next {
 	n.When, n.At = when(e, worker, every)
 	early := e.Input
 	early.NowMS = max(early.NowMS, early.Member.Reservation.UpdatedAtMS+early.Policy.FirstLook.Milliseconds())
-	if a, ok := reservation.DecideEarly(early); ok && a.Verb == e.Action.Verb && early.Member.InExpiry && early.Member.ExpiryScoreMS > early.NowMS {
+	if a, ok := reservation.DecideEarly(early); ok && early.Member.InExpiry && early.Member.ExpiryScoreMS > early.NowMS {
+		if a.Verb == reservation.VerbResend { // the table still says "wait", and this send is not one of the resends
+			e.Action = a
+			n.Does, n.Why = texts.Say("next.send"), why(e)
+		}
 		e.Input.Member.ExpiryScoreMS = early.NowMS
 		n.When, n.At = when(e, pass.JobFirstLook, pass.FirstLookEvery)
 	}
