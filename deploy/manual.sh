@@ -17,4 +17,4 @@ for file in docs/**/*.md docs/*.json docs/images/* CHANGELOG.md config.yaml cont
 done
 
 # Source code is not in the package, so links to it lead to the repository.
-sed -Ei 's#\]\(\.\./(bench|examples|internal|migrations|deploy/compose)#](https://github.com/seckill/reconciler/tree/main/\1#g' "$target"/docs/*.md
+sed -Ei 's#\]\(\.\./(README|CONTRIBUTING|bench|examples|internal|migrations|deploy/compose)#](https://github.com/seckill/reconciler/tree/main/\1#g' "$target"/docs/*.md

@@ -52,15 +52,16 @@ type sale struct {
 	processes []*process
 }
 
-func openSale(t *testing.T, stack *devstack.Stack, redisAddrs []string, units, buckets int64) *sale {
+// openShop prepares the services and the environment of a sale, and creates none.
+func openShop(t *testing.T, stack *devstack.Stack, redisAddrs []string) *sale {
 	t.Helper()
 	database := stacktest.Database(t, stack)
 	consumerURL := stacktest.LoginURL(t, stack, database, "seckill_consumer")
 	login := must(pgx.ParseConfig(consumerURL))
 	topic, group := stacktest.Topic(t, stack, 2)
 	s := &sale{
-		Sale: client.Sale{ActivityID: stacktest.Scope(t).ActivityID, SKUID: sku, Version: 1, Buckets: buckets, Secret: []byte(secret)},
-		t:    t, stack: stack, units: units, topic: topic, gateway: must(stack.FreeAddr()),
+		Sale: client.Sale{ActivityID: stacktest.Scope(t).ActivityID, SKUID: sku, Version: 1, Secret: []byte(secret)},
+		t:    t, stack: stack, topic: topic, gateway: must(stack.FreeAddr()),
 		redis: stacktest.RedisTarget{Addrs: redisAddrs, Cluster: len(redisAddrs) > 1}.Client(t),
 		db:    must(pgxpool.New(t.Context(), database)),
 	}
@@ -76,6 +77,13 @@ func openSale(t *testing.T, stack *devstack.Stack, redisAddrs []string, units, b
 	for _, setting := range []string{"REDIS_DIAL_TIMEOUT", "REDIS_COMMAND_TIMEOUT", "POSTGRES_CONNECT_TIMEOUT", "POSTGRES_STATEMENT_TIMEOUT", "LEASE_TTL"} {
 		s.env = append(s.env, "RECONCILER_"+setting+"="+stacktest.Patience.String())
 	}
+	return s
+}
+
+func openSale(t *testing.T, stack *devstack.Stack, redisAddrs []string, units, buckets int64) *sale {
+	t.Helper()
+	s := openShop(t, stack, redisAddrs)
+	s.units, s.Buckets = units, buckets
 	s.run(stacktest.Program(t), "scope", "create", "--activity", s.ActivityID, "--sku", sku, "--version", "1",
 		"--total", strconv.FormatInt(units, 10), "--buckets", strconv.FormatInt(buckets, 10), "--starts", "now", "--ends", "+2h")
 	return s
