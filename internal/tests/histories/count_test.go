@@ -65,7 +65,7 @@ func (w *world) count(comparison string) []string {
 		c.countVersion(version, sums)
 	}
 	units := column[int64](w, `SELECT sum(total)::bigint FROM shop.stock`)[0]
-	c.expectf(units == w.played[0].number("units")+c.supplied(1, newest), "L2: a roll changed the number of units: the shop has %d", units)
+	c.expectf(units == w.played[0].number("units")+c.suppliedToTheShop(), "L2: a roll changed the number of units: the shop has %d", units)
 	if !c.excused {
 		alarmed := strings.Contains(comparison, "drift=") || strings.Contains(comparison, "incomplete=")
 		c.expectf(!alarmed, "L2: the comparison does not end as consistent: %s", comparison)
@@ -224,7 +224,7 @@ func (c *census) indexed(r *purchase) bool {
 // countVersion checks L2 across the buckets.
 func (c *census) countVersion(version int64, sums books) {
 	undone := c.countSupplies(version, sums)
-	sums.allocated += c.supplied(version, version) + undone
+	sums.allocated += c.supplied(version) + undone
 	c.expectf(sums.initial == sums.allocated, "L2: transfers changed the number of units: v%d has %d of %d", version, sums.initial, sums.allocated)
 	// PostgreSQL may have sold the unit of a cancelled order again, while Redis still holds it.
 	soldAgain := sums.available == 0 && int64(len(sums.deficits))+undone <= sums.idle

@@ -27,16 +27,22 @@ func supply(w *world, s step, scopes []reservation.Scope) string {
 }
 
 // followSupplies makes an adopter who does their part of a supply without delay. The view shows
-// announced units ahead of time, so that a refused supply leaves no trace in the stock.
+// announced units ahead of time, so that a refused supply leaves no trace in the stock. A booking moves Redis alone.
 func (w *world) followSupplies() {
 	w.exec(`
 		CREATE TABLE public.announced AS SELECT 0::bigint AS units;
 		CREATE OR REPLACE VIEW seckill.stock_evidence AS
 			SELECT activity_id, sku_id, activity_version, total + (TABLE public.announced) AS total, sold FROM shop.stock;
 		CREATE FUNCTION public.follow() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN
-			UPDATE shop.stock SET total = total + NEW.added - OLD.added - NEW.withdrawn + OLD.withdrawn WHERE activity_version = NEW.activity_version;
+			UPDATE shop.stock SET total = total + NEW.added - OLD.added - NEW.withdrawn + OLD.withdrawn
+			WHERE activity_version = NEW.activity_version AND current_setting('history.booking', true) IS DISTINCT FROM 'on';
 			RETURN NULL;
 		END $$;
+		CREATE FUNCTION public.booking() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			PERFORM set_config('history.booking', 'on', true);
+			RETURN NULL;
+		END $$;
+		CREATE TRIGGER booking AFTER UPDATE OF bookings ON seckill.scope_allocation FOR EACH ROW EXECUTE FUNCTION public.booking();
 		CREATE TRIGGER follow AFTER UPDATE OF added, withdrawn ON seckill.scope FOR EACH ROW EXECUTE FUNCTION public.follow()`)
 }
 
@@ -47,10 +53,15 @@ func (d *dice) supply() history {
 	return d.by(person, stepf("supply %s units=%d delivery=%d", target, pick(d, -3, -2, -1, -1, 1, 3), d.IntN(2)))
 }
 
-// supplied is by how much the journal says that the versions' units have changed.
-func (c *census) supplied(first, last int64) int64 {
+// supplied is by how much the journal says that a version's units in Redis have changed.
+func (c *census) supplied(version int64) int64 {
 	return column[int64](c.world, `SELECT coalesce(sum(sign(amount) * booked), 0)::bigint FROM seckill.stock_supply
-		WHERE activity_version BETWEEN $1 AND $2`, first, last)[0]
+		WHERE activity_version = $1`, version)[0]
+}
+
+// suppliedToTheShop counts only a person's supplies. The other kinds must leave the sum of the shop's totals alone.
+func (c *census) suppliedToTheShop() int64 {
+	return column[int64](c.world, `SELECT coalesce(sum(sign(amount) * booked), 0)::bigint FROM seckill.stock_supply WHERE kind = 'supply'`)[0]
 }
 
 // countSupplies checks that every supply has ended, and returns the withdrawn units that Redis

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestStatusNamesWhatARollHasLeftAndTheCommandThatSellsIt(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 1)
+	s.run(exitDone, "scope roll $ACTIVITY")
+	s.cancel("zoe")
+	advised := func() (commands []string) {
+		_, stdout, _ := s.program("status")
+		for _, command := range commandsOf(stdout) {
+			if strings.HasPrefix(command, "reconciler scope supply") {
+				commands = append(commands, command)
+			}
+		}
+		return commands
+	}
+	typed(s, advised())
+	s.wantStock(s.at(2, 0), "ACTIVE", 10, 0)
+	if left := advised(); len(left) > 0 {
+		t.Errorf("status still advises %q", left)
+	}
+	s.run(exitFailed, "scope supply $SKU --version 2 --add 1 --from-version 1 --reason again", "version 1 has 0 units left")
+}
+
+func TestSupplyFollowsTheShop(t *testing.T) {
+	t.Parallel()
+	s := newTroubledShop(t, 1)
+	const follow = "scope supply $SKU --version 1 --follow --reason counted"
+	s.sql(`UPDATE shop.stock SET total = 4`)
+	s.run(exitFailed, follow+" --add 1", "works out units and buckets itself")
+	s.run(exitDone, follow+" --dry-run", "would have 4 units, of which 3 are available")
+	s.run(exitDone, follow, "now has 4 units, of which 3 are available")
+	s.run(exitDone, follow, "Nothing to do")
+	s.sql(`DELETE FROM shop.stock`)
+	s.run(exitFailed, follow, "seckill.stock_evidence does not show it")
+}
