@@ -154,6 +154,7 @@ func (f *facts) withoutTask() (all []Problem) {
 			Title: texts.Say("problem.found", "title", e.Title), Step: texts.Say("problem.found_step"),
 			Path: "/reports/" + f.compared.ID, Command: "reconciler report show " + f.compared.ID,
 			kind: id, risk: e.Risk, count: int64(f.findings[id]),
+			silent: e.Risk == texts.NoRisk, // such as a status that lags behind an unchanged consumer
 		})
 	}
 	return all

@@ -27,3 +27,11 @@ func TestWhichProblemsAreTroubles(t *testing.T) {
 		t.Errorf("troubles: %q", keys)
 	}
 }
+
+func TestAFindingThatHarmsNobodyCallsNobody(t *testing.T) {
+	f := &facts{lease: pgstore.LeaseHolder{Held: true}, findings: map[string]int{"status_behind": 5, "lost_reservation": 1}}
+	h := f.headline()
+	if troubles := h.Troubles(); len(h.Todo) != 2 || len(troubles) != 1 || troubles[0].Key != "lost_reservation" {
+		t.Errorf("of %d problems, these call: %+v", len(h.Todo), troubles)
+	}
+}
