@@ -806,7 +806,7 @@ transfer_stranded:
     - en: >-
         Sell them under a new version with `reconciler scope roll --activity {activity}`. Then run `reconciler task
         resolve {task}`.
-      zh: 用 `reconciler scope roll --activity {activity}` 切到新版本继续销售，然后执行 `reconciler task resolve {task}`。
+      zh: 用 `reconciler scope roll --activity {activity}` 切到新版本继续售卖，然后执行 `reconciler task resolve {task}`。
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。
