@@ -75,7 +75,7 @@ func (w *world) chores() (steps history) {
 			steps = append(steps, w.runbook(t)...)
 		}
 	}
-	if w.rolling() {
+	if w.rolling() || w.settings.Returns.Enabled && w.pausedByRoll() {
 		steps = append(steps, step{"roll"})
 	}
 	return steps
@@ -123,4 +123,11 @@ func (w *world) cancelOvertakenOrders(slot string) (steps history) {
 // rolling reports whether a roll has ended a version and not yet opened the next one.
 func (w *world) rolling() bool {
 	return column[bool](w, `SELECT bool_or(state = 'PREPARED') OR bool_and(state = 'CLOSED') FROM seckill.scope`)[0]
+}
+
+// pausedByRoll reports whether a roll has paused a bucket and was left there. Returns wait until a person finishes it.
+func (w *world) pausedByRoll() bool {
+	return column[bool](w, `
+		SELECT EXISTS (SELECT FROM seckill.scope JOIN seckill.scope_allocation USING (activity_id, sku_id, activity_version)
+		               WHERE state = 'PAUSED' AND successor IS NOT NULL)`)[0]
 }
