@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
 )
 
@@ -64,24 +65,29 @@ func examinationVerdict(report doctor.Report) error {
 func printExamination(out *result, report doctor.Report, all bool) error {
 	return out.print(report, func() error {
 		coloured := os.Getenv("NO_COLOR") == "" && isTerminal(out.a.stdout)
+		say := func(t texts.Text) string { return t.In(out.a.language()) }
 		var rows []table.Row
 		for _, r := range report.Rows {
-			state := paint(r.State, coloured)
+			state := paint(r.State, say(stateWord(r.State)), coloured)
 			if r.Note {
-				state = "note"
+				state = styled(say(texts.Say("doctor.note")))
 			}
 			if r.State != doctor.OK || r.Note || all {
-				rows = append(rows, table.Row{state, r.Area, orDash(r.Subject), r.Check, wrapped(r.Why), wrapped(orDash(r.Remedy))})
+				rows = append(rows, table.Row{state, r.Area, orDash(r.Subject), r.Check, wrapped(say(texts.Translate(r.Why))), wrapped(orDash(say(texts.Translate(r.Remedy))))})
 			}
 		}
-		if err := out.table("nothing is broken, and there is no warning", table.Row{"STATE", "AREA", "SUBJECT", "CHECK", "WHY", "REMEDY"}, rows); err != nil {
+		var header table.Row
+		for _, head := range []string{"STATE", "AREA", "SUBJECT", "CHECK", "WHY", "REMEDY"} {
+			header = append(header, say(texts.Label(head)))
+		}
+		if err := out.table(say(texts.Say("doctor.fine")), header, rows); err != nil {
 			return err
 		}
 		if err := printDetails(out, report, all); err != nil {
 			return err
 		}
-		return out.line("\n%d ok, %d warnings, %d broken (%d of them could not be read)",
-			report.Summary[doctor.OK], report.Summary[doctor.Warning], report.Summary[doctor.Broken], report.Unread)
+		return out.line("\n%s", say(texts.Say("doctor.summary",
+			"ok", report.Summary[doctor.OK], "warnings", report.Summary[doctor.Warning], "broken", report.Summary[doctor.Broken], "unread", report.Unread)))
 	})
 }
 
@@ -92,7 +98,7 @@ func printDetails(out *result, report doctor.Report, all bool) error {
 		if key := r.Check + string(r.State); r.Details != "" && (r.State != doctor.OK || all) && !shown[key] {
 			shown[key] = true
 			for line := range strings.Lines("\n" + r.Check + " of " + r.Subject + "\n" + r.Details) {
-				if err := out.line("%s", strings.TrimSuffix(line, "\n")); err != nil {
+				if err := out.line("%s", texts.Translate(strings.TrimSuffix(line, "\n")).In(out.a.language())); err != nil {
 					return err
 				}
 			}
@@ -108,11 +114,15 @@ func wrapped(s string) styled {
 	return styled(text.WrapSoft(tabular.Printable(oneLine(s)), columnWidth))
 }
 
+func stateWord(s doctor.State) texts.Text {
+	return texts.Say(map[doctor.State]string{doctor.OK: "doctor.ok", doctor.Warning: "doctor.warning", doctor.Broken: "doctor.broken"}[s])
+}
+
 // paint colours a state, on terminals only.
-func paint(s doctor.State, coloured bool) styled {
+func paint(s doctor.State, word string, coloured bool) styled {
 	colour := map[doctor.State]text.Color{doctor.OK: text.FgGreen, doctor.Warning: text.FgYellow, doctor.Broken: text.FgRed}[s]
 	if !coloured {
-		return styled(s)
+		return styled(word)
 	}
-	return styled(text.Colors{colour}.EscapeSeq() + string(s) + text.Reset.EscapeSeq())
+	return styled(text.Colors{colour}.EscapeSeq() + word + text.Reset.EscapeSeq())
 }

@@ -136,7 +136,7 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 	runner := runs.Runner{
 		Store: orders, Holder: lockHolder(), Log: slog.Default(),
 		Locks:   c.Postgres,
-		Archive: runs.Archive(c.Reconcile.ReportDir),
+		Archive: runs.Archive(c.Reconcile.ReportDir, c.Language),
 	}
 	redis, err := stores.OpenRedis(ctx, c.Redis)
 	if isUnreachable(err) {

@@ -196,7 +196,7 @@ Exit status: 0 whatever the verdict of the report is, 3 if the run has no report
 			return usageError(cmd, err)
 		}
 		return a.withReport(cmd, args[0], func(r *reconcile.Report) error {
-			return runs.Atomically(file, func(w io.Writer) error { return render.Write(w, format, r) })
+			return runs.Atomically(file, func(w io.Writer) error { return render.WriteIn(w, format, a.current.Config.Language, r) })
 		})
 	}
 	return cmd

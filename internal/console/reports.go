@@ -99,6 +99,11 @@ type reportData struct {
 	Since   *changes.Diff           // nil: there is none before
 	Formats []string
 
+	SalesHeader []string
+	Sales       []render.Sale
+	MoreSales   int
+	Settings    []checkGroup // of the servers
+
 	Unregistered []texts.Text // the sales that were not compared
 	Accepted     []texts.Text
 }
@@ -122,7 +127,12 @@ func (c *Console) report(w http.ResponseWriter, r *http.Request) error {
 		for i, g := range data.Checks {
 			data.Checks[i].More += data.Report.Omitted[g.ID] + data.Report.OmittedRepaired[g.ID]
 		}
-		data.Steps = stepsOf(data.Report)
+		ofSettings := func(g checkGroup) bool { return g.ID == reconcile.CheckEnvironment }
+		data.Settings = only(data.Checks, ofSettings)
+		data.Checks = slices.DeleteFunc(data.Checks, ofSettings)
+		language := string(c.translatorOf(r).lang)
+		data.Sales, data.MoreSales = first(render.Sales(data.Report, language))
+		data.SalesHeader, data.Steps = render.SalesHeader(language), stepsOf(data.Report)
 		data.Unread, data.Unregistered = unreadOf(data.Report), render.UnregisteredTexts(data.Report)
 		data.Accepted = render.AcceptedTexts(data.Report)
 		data.Shown, data.More = first(worstFirst(data.Report.Scopes))

@@ -40,7 +40,7 @@ func (d *Daemon) openComparison(ctx context.Context) (err error) {
 		Sales:      d.discovery,
 		Reconciler: reconciler, Store: postgres,
 		Locks:  d.cfg.Postgres,
-		Holder: holder(), Log: d.log, Archive: runs.Archive(d.cfg.Reconcile.ReportDir),
+		Holder: holder(), Log: d.log, Archive: runs.Archive(d.cfg.Reconcile.ReportDir, d.cfg.Language),
 	}
 	return nil
 }

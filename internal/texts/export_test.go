@@ -23,3 +23,6 @@ func All() map[string]map[string][]Text {
 	}
 	return all
 }
+
+// Diagnoses returns diagnoses.yaml.
+func Diagnoses() map[string]string { return diagnoses() }

@@ -21,7 +21,7 @@ var (
 	quotedValue       = regexp.MustCompile(`\\\{(\w+)\\\}`)
 	diagnosisPatterns = sync.OnceValue(func() (all []diagnosis) {
 		fixed := func(pattern string) int { return len(anyValue.ReplaceAllString(pattern, "")) }
-		// The longest first, so that "{what} took {time}" does not take a sentence that has an item of its own.
+		// The longest first, so that "{n} online" does not take a sentence that has an item of its own.
 		for _, pattern := range slices.SortedFunc(maps.Keys(diagnoses()), func(a, b string) int { return cmp.Or(fixed(b)-fixed(a), cmp.Compare(a, b)) }) {
 			if anyValue.MatchString(pattern) {
 				english := quotedValue.ReplaceAllString(regexp.QuoteMeta(pattern), `(?P<$1>.*?)`)
@@ -34,11 +34,27 @@ var (
 
 // Translate finds the Chinese for a diagnosis that was made or stored in English: a row of doctor, a finding about a
 // server's settings, or why something could not be read. What diagnoses.yaml lacks, such as a server's own error, stays English.
-func Translate(english string) Text { return Text{english, translate(english)} }
+func Translate(english string) Text {
+	for _, kind := range kinds() { // doctor passes on the first step of some tasks
+		if len(kind.Steps) > 0 && kind.Steps[0].EN == english {
+			return kind.Steps[0]
+		}
+	}
+	return Text{english, translate(english)}
+}
 
 func translate(english string) string {
 	if chinese, known := diagnoses()[english]; known {
 		return chinese
+	}
+	list := english
+	if first, rest, several := strings.Cut(english, "; "); several {
+		switch a, b := translate(first), translate(rest); {
+		case a != first && b != rest: // a list of diagnoses, which a single pattern might swallow whole
+			return a + "；" + b
+		case a != first || b != rest:
+			list = a + "；" + b
+		}
 	}
 	for _, d := range diagnosisPatterns() {
 		if values := d.english.FindStringSubmatch(english); values != nil {
@@ -49,10 +65,5 @@ func translate(english string) string {
 			return strings.NewReplacer(pairs...).Replace(d.chinese)
 		}
 	}
-	if first, rest, several := strings.Cut(english, "; "); several {
-		if a, b := translate(first), translate(rest); a != first || b != rest {
-			return a + "；" + b
-		}
-	}
-	return english
+	return list
 }

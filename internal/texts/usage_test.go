@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -86,6 +87,17 @@ func (u *usage) say(id string, args []ast.Expr) {
 	}
 }
 
+// template notes the phrases of a page that stands alone. Unlike the console's own words, their ids have a dot.
+func (u *usage) template(name string) error {
+	content, err := os.ReadFile("../../" + name)
+	for _, m := range regexp.MustCompile(`\bt "(\w+\.\w+)"`).FindAllStringSubmatch(string(content), -1) {
+		if u.literals[m[1]] = true; u.phrases[m[1]] == nil {
+			u.t.Errorf("%s: there is no phrase %s", name, m[1])
+		}
+	}
+	return err
+}
+
 func TestCatalogueAndCodeAgree(t *testing.T) {
 	all := texts.All()
 	u := &usage{t: t, literals: map[string]bool{}, phrases: all["phrases"]}
@@ -95,6 +107,8 @@ func TestCatalogueAndCodeAgree(t *testing.T) {
 			return err
 		case entry.IsDir() && name != "." && (name[0] == '.' || entry.Name() == "testdata"):
 			return fs.SkipDir
+		case strings.HasSuffix(name, ".tmpl"):
+			return u.template(name)
 		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
 			return nil
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -31,10 +32,10 @@ func (c columns) heads() []string {
 }
 
 // titles are the heads for Markdown and HTML.
-func (c columns) titles() []string {
+func (c columns) titles(t tally) []string {
 	titles := c.heads()
 	for i, head := range titles {
-		titles[i] = head[:1] + strings.ToLower(head[1:])
+		titles[i] = t.say(texts.Text{EN: head[:1] + strings.ToLower(head[1:]), ZH: texts.Label(head).ZH})
 	}
 	return titles
 }

@@ -7,7 +7,6 @@ import (
 	"html/template"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/seckill/reconciler/internal/chart"
@@ -26,27 +25,43 @@ const (
 	chartScopes  = 16
 )
 
-var page = template.Must(template.New("page").Parse(pageTemplate))
+var page = template.Must(template.New("page").Funcs(functions(tally{})).Parse(pageTemplate))
+
+// functions give the template the words of one language.
+func functions(t tally) template.FuncMap {
+	return template.FuncMap{
+		"t":     func(id string, args ...any) string { return t.say(texts.Say(id, args...)) },
+		"say":   t.say,
+		"label": t.label,
+		"spans": markup.Spans,
+	}
+}
 
 // pageData is what the template shows. Values are escaped by it; the charts and
 // the style are this program's own.
 type pageData struct {
 	Report *reconcile.Report
 	markup.Head
-	Verdict  string
-	Meaning  string
-	Facts    [][2]string
-	Steps    [][]markup.Span
-	Charts   []pageChart
-	Checks   []pageCheck
-	Columns  []string
-	Scopes   []pageScope
-	MoreRows int // scopes
-	Unread   []pageUnread
-	MoreRead int // incomplete entries
-	NotMade  []notMadeRow
-	Omitted  int
-	Accepted []texts.Text
+	Language    string
+	Title       string
+	Verdict     string
+	Meaning     string
+	Facts       [][2]string
+	Steps       [][]markup.Span
+	Charts      []pageChart
+	Checks      []pageCheck
+	Settings    []pageCheck
+	SalesHeader []string
+	Sales       []Sale
+	MoreSales   int
+	Columns     []string
+	Scopes      []pageScope
+	MoreRows    int // scopes
+	Unread      []pageUnread
+	MoreRead    int // incomplete entries
+	NotMade     []notMadeRow
+	Omitted     int
+	Accepted    []texts.Text
 }
 
 type pageChart struct {
@@ -75,52 +90,55 @@ type pageScope struct {
 type pageUnread struct{ Source, Scope, Reason string }
 
 func writeHTML(w io.Writer, r *reconcile.Report, t tally) error {
-	numbers := columnsOf(r)
+	numbers, sales := columnsOf(r), Sales(r, string(t.language))
 	data := pageData{
 		Report: r, Head: markup.HeadWith(""),
-		Verdict: string(r.Verdict), Meaning: verdictText(r),
-		Facts: [][2]string{
-			{"Run", r.RunID},
-			{"Mode", r.Mode},
-			{"Finished", stamp(r.FinishedAt) + " after " + duration(r).String()},
-			{"Scopes", t.scopesText()},
-			{"Findings", t.findingsText()},
-			{"Incomplete", strconv.Itoa(t.incomplete)},
-		},
-		Charts: charts(r, t), Columns: numbers.titles(), Omitted: t.omitted, NotMade: notMadeRows(r), Accepted: AcceptedTexts(r),
+		Verdict: string(r.Verdict), Meaning: t.say(verdictText(r)), Title: t.title(r), Facts: t.facts(r),
+		Language: t.say(texts.Text{EN: string(texts.English), ZH: string(texts.Chinese)}), SalesHeader: SalesHeader(string(t.language)),
+		Charts: charts(r, t), Columns: numbers.titles(t), Omitted: t.omitted, NotMade: notMadeRows(r), Accepted: AcceptedTexts(r),
+		Sales: sales[:min(len(sales), pageRows)], MoreSales: max(len(sales)-pageRows, 0),
 		MoreRows: max(len(r.Scopes)-pageRows, 0), MoreRead: max(len(r.Incomplete)-pageRows, 0),
 	}
 	for _, step := range nextSteps(r, t) {
 		data.Steps = append(data.Steps, markup.Spans(step))
 	}
 	for _, c := range t.checks {
-		shown, err := pageCheckOf(c)
+		shown, err := pageCheckOf(c, t)
 		if err != nil {
 			return err
 		}
-		data.Checks = append(data.Checks, shown)
+		if c.ofSettings() {
+			data.Settings = append(data.Settings, shown)
+		} else {
+			data.Checks = append(data.Checks, shown)
+		}
 	}
 	for _, s := range worstFirst(r.Scopes)[:min(len(r.Scopes), pageRows)] {
-		row := pageScope{Tag: s.Reservation().Tag(), Verdict: string(s.Verdict), Label: scopeVerdict(s).EN, Numbers: numbers.cells(s)}
+		row := pageScope{Tag: s.Reservation().Tag(), Verdict: string(s.Verdict), Label: t.say(scopeVerdict(s)), Numbers: numbers.cells(s)}
 		data.Scopes = append(data.Scopes, row)
 	}
 	for _, i := range r.Incomplete[:min(len(r.Incomplete), pageRows)] {
-		data.Unread = append(data.Unread, pageUnread{i.Source, ScopeText(i.Scope), i.Reason})
+		data.Unread = append(data.Unread, pageUnread{i.Source, ScopeText(i.Scope), t.say(texts.Translate(i.Reason))})
 	}
-	return page.Execute(w, data)
+	spoken, err := page.Clone()
+	if err != nil {
+		return err
+	}
+	return spoken.Funcs(functions(t)).Execute(w, data)
 }
 
-func pageCheckOf(c checkTally) (pageCheck, error) {
+func pageCheckOf(c checkTally, t tally) (pageCheck, error) {
 	e := c.entry()
 	shown := pageCheck{
 		ID: c.ID, Severity: string(c.Severity), Standing: c.open, Repaired: c.repaired,
-		Title: e.Title.EN, Means: markup.Spans(e.Means.EN), Advice: markup.Spans(texts.Sentences(e.Steps...).EN), Wait: markup.Spans(e.Wait.EN),
+		Title: t.say(e.Title), Means: markup.Spans(t.say(e.Means)), Advice: markup.Spans(t.say(texts.Sentences(e.Steps...))), Wait: markup.Spans(t.say(e.Wait)),
 		More: max(c.open+c.repaired-min(len(c.findings), pageFindings), 0),
 	}
 	for _, f := range c.findings[:min(len(c.findings), pageFindings)] {
+		found, detail := findingText(f)
 		row := pageFinding{
-			Scope: ScopeText(&f.Scope), Subject: f.Subject, Message: f.Message, Rounds: f.Rounds,
-			Repair: repairText(f.Repair), Detail: f.Repair.Detail,
+			Scope: ScopeText(&f.Scope), Subject: f.Subject, Message: t.say(found), Rounds: f.Rounds,
+			Repair: repairText(f.Repair), Detail: t.say(detail),
 		}
 		var err error
 		if row.Evidence, err = pretty(f.Evidence); err != nil {
@@ -136,11 +154,12 @@ func pageCheckOf(c checkTally) (pageCheck, error) {
 	return shown, nil
 }
 
+var verdictOrder = []reconcile.Verdict{reconcile.VerdictDrift, reconcile.VerdictIncomplete, reconcile.VerdictConsistent}
+
 func worstFirst(scopes []reconcile.ScopeReport) []reconcile.ScopeReport {
-	order := []reconcile.Verdict{reconcile.VerdictDrift, reconcile.VerdictIncomplete, reconcile.VerdictConsistent}
 	sorted := slices.Clone(scopes)
 	slices.SortStableFunc(sorted, func(a, b reconcile.ScopeReport) int {
-		return cmp.Compare(slices.Index(order, a.Verdict), slices.Index(order, b.Verdict))
+		return cmp.Compare(slices.Index(verdictOrder, a.Verdict), slices.Index(verdictOrder, b.Verdict))
 	})
 	return sorted
 }
@@ -150,19 +169,20 @@ func charts(r *reconcile.Report, t tally) []pageChart {
 	var all []pageChart
 	add := func(heading, note string, b chart.Bars) {
 		if len(b.Groups) > 0 {
-			b.Title = heading
+			b.Title, b.None = heading, t.word("account.unknown")
+			b.Description = cmp.Or(b.Description, note)
 			all = append(all, pageChart{heading, note, template.HTML(b.SVG())}) //nolint:gosec // the chart escapes its texts
 		}
 	}
-	add("Findings by check", "Red is critical, amber an error; blue is only reported.", findingsChart(t))
+	add(t.word("report.chart_findings"), t.word("report.chart_findings_note"), findingsChart(t))
 	scopes := worstFirst(r.Scopes)
 	note := ""
 	if len(scopes) > chartScopes {
-		note = fmt.Sprintf("The %d scopes that need a look first; the table has %d.", chartScopes, len(scopes))
+		note = t.say(texts.Say("report.chart_first", "shown", chartScopes, "all", len(scopes)))
 		scopes = scopes[:chartScopes]
 	}
-	add("Stock of each bucket", strings.TrimSpace("Reserved should be the orders and what is still undecided. "+note), stockChart(scopes))
-	add("Deviation", "Above zero units are reserved by nobody, below zero reservations are lost. "+note, deviationChart(scopes))
+	add(t.word("report.chart_stock"), strings.TrimSpace(t.word("report.chart_stock_note")+" "+note), stockChart(scopes, t))
+	add(t.word("report.chart_deviation"), strings.TrimSpace(t.word("report.chart_deviation_note")+" "+note), deviationChart(scopes))
 	return all
 }
 
@@ -173,21 +193,19 @@ var chartClass = map[reconcile.Severity]int{
 
 func findingsChart(t tally) chart.Bars {
 	b := chart.Bars{ID: "chart-findings", Description: t.findingsText(), Series: []string{"findings"}}
-	for _, c := range t.checks {
+	sales, _ := t.split()
+	for _, c := range sales {
 		if c.open > 0 {
 			b.Groups = append(b.Groups, chart.Group{
-				Label: fmt.Sprintf("%s (%s)", c.ID, c.Severity), Values: []float64{float64(c.open)}, Class: chartClass[c.Severity],
+				Label: fmt.Sprintf("%s (%s)", c.ID, t.label(c.Severity)), Values: []float64{float64(c.open)}, Class: chartClass[c.Severity],
 			})
 		}
 	}
 	return b
 }
 
-func stockChart(scopes []reconcile.ScopeReport) chart.Bars {
-	b := chart.Bars{
-		ID: "chart-stock", Description: "Units available and reserved in Redis, and active orders in PostgreSQL, of each bucket. The table of scopes has the numbers.",
-		Series: []string{"available", "reserved", "active orders"},
-	}
+func stockChart(scopes []reconcile.ScopeReport, t tally) chart.Bars {
+	b := chart.Bars{ID: "chart-stock", Series: t.words("report.available", "report.reserved", "report.active")}
 	for _, s := range scopes {
 		numbers := map[string]*int64{}
 		for _, n := range s.Numbers() {
@@ -203,10 +221,7 @@ func stockChart(scopes []reconcile.ScopeReport) chart.Bars {
 
 // deviationChart has the scopes that deviate, or of which that is not known.
 func deviationChart(scopes []reconcile.ScopeReport) chart.Bars {
-	b := chart.Bars{
-		ID: "chart-deviation", Description: "Reserved units less those that reservations and orders account for, of each bucket that deviates.",
-		Series: []string{"deviation"}, Signed: true,
-	}
+	b := chart.Bars{ID: "chart-deviation", Series: []string{"deviation"}, Signed: true}
 	for _, s := range scopes {
 		if s.Verdict == reconcile.VerdictIncomplete || s.Deviation != nil && *s.Deviation != 0 {
 			b.Groups = append(b.Groups, chart.Group{Label: s.Reservation().Tag(), Values: []float64{value(s.Deviation)}, Class: 3})

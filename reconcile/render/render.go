@@ -12,7 +12,6 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/texts"
@@ -49,7 +48,7 @@ func Write(w io.Writer, format string, r *reconcile.Report) error {
 	return WriteIn(w, format, string(texts.English), r)
 }
 
-// WriteIn is [Write] with the table in a language, "en" or "zh-Hans". The other formats are always English.
+// WriteIn is [Write] with table, Markdown and page in a language, "en" or "zh-Hans". The formats for programs are always English.
 func WriteIn(w io.Writer, format, language string, r *reconcile.Report) error {
 	write, known := writers[format]
 	if !known {
@@ -57,9 +56,7 @@ func WriteIn(w io.Writer, format, language string, r *reconcile.Report) error {
 	}
 	buffered := bufio.NewWriter(w)
 	t := tallyOf(r)
-	if format == FormatTable {
-		t.language = texts.Language(language)
-	}
+	t.language = texts.Language(language)
 	if err := write(buffered, r, t); err != nil {
 		return fmt.Errorf("write the report as %s: %w", format, err)
 	}
@@ -116,7 +113,7 @@ type tally struct {
 	omitted    int // findings that the report does not contain
 	scopes     map[reconcile.Verdict]int
 	inMotion   int
-	checks     []checkTally // with findings, the gravest first
+	checks     []checkTally // with findings, the gravest first, and that of the servers' settings last
 }
 
 // checkTally is one check with its findings.
@@ -131,6 +128,30 @@ type checkTally struct {
 func (c checkTally) entry() texts.Entry {
 	return texts.Kind(c.ID, texts.About{Scope: onlyScope(c.findings)})
 }
+
+func (c checkTally) ofSettings() bool { return c.ID == reconcile.CheckEnvironment }
+
+// split parts the checks of the sales from that of the servers' settings.
+func (t tally) split() (sales, settings []checkTally) {
+	if n := len(t.checks); n > 0 && t.checks[n-1].ofSettings() {
+		return t.checks[:n-1], t.checks[n-1:]
+	}
+	return t.checks, nil
+}
+
+func (t tally) say(text texts.Text) string { return text.In(t.language) }
+
+// words are phrases that have no placeholder.
+func (t tally) words(ids ...string) (all []string) {
+	for _, id := range ids {
+		all = append(all, t.word(id))
+	}
+	return all
+}
+
+func (t tally) word(id string) string { return t.say(texts.Say(id)) }
+
+func (t tally) label(name any) string { return t.say(texts.Label(fmt.Sprint(name))) }
 
 func tallyOf(r *reconcile.Report) tally {
 	t := tally{incomplete: len(r.Incomplete), resting: r.Resting, scopes: map[reconcile.Verdict]int{}}
@@ -174,13 +195,13 @@ func tallyOf(r *reconcile.Report) tally {
 		t.checks = append(t.checks, *c)
 	}
 	slices.SortFunc(t.checks, func(a, b checkTally) int {
-		return cmp.Or(cmp.Compare(a.Severity.Gravity(), b.Severity.Gravity()), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(rank(!a.ofSettings()), rank(!b.ofSettings())), cmp.Compare(a.Severity.Gravity(), b.Severity.Gravity()), cmp.Compare(a.ID, b.ID))
 	})
 	return t
 }
 
-func rank(stands bool) int {
-	if stands {
+func rank(first bool) int {
+	if first {
 		return 0
 	}
 	return 1
@@ -207,27 +228,44 @@ func (t tally) findingsText() string {
 	return text.In(t.language)
 }
 
+// facts are the run, its time and its counts. Warnings about settings are counted apart from what concerns the sales.
+func (t tally) facts(r *reconcile.Report) [][2]string {
+	findings := t
+	_, settings := t.split()
+	for _, c := range settings {
+		findings.open -= c.open
+	}
+	facts := [][2]string{
+		{t.word("report.run"), r.RunID + " (" + t.word(cmp.Or(map[string]string{reconcile.ModeDeep: "report.deep"}[r.Mode], "report.quick")) + ")"},
+		{t.word("report.finished"), t.say(texts.Say("report.after", "at", stamp(r.FinishedAt), "took", duration(r)))},
+		{t.word("report.scopes_title"), t.scopesText()},
+		{t.word("report.findings_title"), findings.findingsText()},
+		{t.word("report.incomplete"), strconv.Itoa(t.incomplete)},
+	}
+	if n := r.Overdue(); n > 0 {
+		facts = append(facts, [2]string{t.word("report.overdue"), fmt.Sprint(n)})
+	}
+	for _, c := range settings {
+		facts = append(facts, [2]string{t.word("report.settings"), t.say(texts.Say("report.settings_count", "n", c.open))})
+	}
+	return facts
+}
+
 // scopesText is how many scopes have which verdict, in words.
 func (t tally) scopesText() string {
-	total := 0
-	var parts []string
+	var parts []texts.Text
 	for _, v := range []reconcile.Verdict{reconcile.VerdictConsistent, reconcile.VerdictDrift, reconcile.VerdictIncomplete} {
 		if n := t.scopes[v]; n > 0 {
-			total += n
-			parts = append(parts, fmt.Sprintf("%d %s", n, v))
+			parts = append(parts, texts.Say("report.scopes_with", "n", n, "verdict", texts.Label(string(v))))
 		}
 	}
 	if t.inMotion > 0 {
-		parts = append(parts, fmt.Sprintf("%d in motion", t.inMotion))
-	}
-	text := "none"
-	if total > 0 {
-		text = fmt.Sprintf("%d: %s", total, strings.Join(parts, ", "))
+		parts = append(parts, texts.Say("report.scopes_moving", "n", t.inMotion))
 	}
 	if t.resting > 0 {
-		text += fmt.Sprintf("; %d of ended sales stand still and were not compared again", t.resting)
+		parts = append(parts, texts.Say("report.scopes_resting", "n", t.resting))
 	}
-	return text
+	return t.say(cmp.Or(texts.Clauses(parts...), texts.Say("report.none")))
 }
 
 // Steps lists what to do about the report, the most urgent first. Commands are in backquotes.
@@ -238,9 +276,28 @@ func Steps(r *reconcile.Report) []string { return nextSteps(r, tallyOf(r)) }
 func nextSteps(r *reconcile.Report, t tally) []string {
 	var steps []string
 	if t.incomplete > 0 {
-		steps = append(steps, "Part of the evidence could not be read or settled: see what is incomplete, put its source right and run again. "+
-			"Until then nothing here is proven to be all.")
+		steps = append(steps, t.word("report.step_unread"))
 	}
+	steps = append(steps, repairSteps(r, t)...)
+	sales, _ := t.split()
+	for _, c := range sales {
+		if e := c.entry(); c.open > 0 && c.Advice != "" {
+			steps = append(steps, t.say(texts.Say("report.step_check", "title", e.Title, "check", c.ID, "count", c.open, "advice", texts.Sentences(e.Steps...))))
+		}
+	}
+	if t.repaired > 0 {
+		steps = append(steps, t.say(texts.Say("report.step_repaired", "n", t.repaired)))
+	}
+	for _, line := range slices.Concat(overdueTexts(r), UnregisteredTexts(r)) {
+		steps = append(steps, t.say(line))
+	}
+	if len(steps) == 0 {
+		steps = append(steps, t.word("report.step_none"))
+	}
+	return steps
+}
+
+func repairSteps(r *reconcile.Report, t tally) (steps []string) {
 	automatic, failed, pending := 0, 0, 0
 	for _, f := range r.Findings {
 		switch {
@@ -253,53 +310,44 @@ func nextSteps(r *reconcile.Report, t tally) []string {
 		}
 	}
 	if failed > 0 {
-		steps = append(steps, count(failed, "repair")+" failed: the findings say why.")
+		steps = append(steps, t.say(texts.Say("report.step_failed", "n", failed)))
 	}
 	if automatic > 0 {
-		steps = append(steps, count(automatic, "finding")+" can be put right automatically: `reconciler reconcile --deep --repair`")
+		steps = append(steps, t.say(texts.Say("report.step_automatic", "n", automatic)))
 	}
 	if pending > 0 {
-		steps = append(steps, "Waiting for approval: "+count(pending, "repair")+": `reconciler task list`")
-	}
-	for _, c := range t.checks {
-		if c.open > 0 && c.Advice != "" {
-			advice := texts.Sentences(c.entry().Steps...)
-			steps = append(steps, fmt.Sprintf("%s (%d): %s", c.ID, c.open, advice))
-		}
-	}
-	if t.repaired > 0 {
-		steps = append(steps, count(t.repaired, "finding")+" repaired: the values before and after are below and in the audit trail.")
-	}
-	steps = append(steps, unregisteredSteps(r)...)
-	for _, line := range overdueTexts(r) {
-		steps = append(steps, line.EN)
-	}
-	if len(steps) == 0 {
-		steps = append(steps, "Nothing.")
+		steps = append(steps, t.say(texts.Say("report.step_pending", "n", pending)))
 	}
 	return steps
 }
 
 // verdictText says what the report's verdict means.
-func verdictText(r *reconcile.Report) string {
+func verdictText(r *reconcile.Report) texts.Text {
 	switch {
 	case r.Verdict == reconcile.VerdictConsistent && len(r.Scopes) == 0:
-		return texts.Say("report.no_scopes").EN
+		return texts.Say("report.no_scopes")
 	case r.Verdict == reconcile.VerdictConsistent:
-		return "Redis and PostgreSQL agree in everything that was compared."
+		return texts.Say("report.means_consistent")
 	case r.Verdict == reconcile.VerdictDrift:
-		return "Redis and PostgreSQL contradict each other, and did so again in a later round."
+		return texts.Say("report.means_drift")
 	default:
-		return "Not everything could be read or settled. There may be more than is shown."
+		return texts.Say("report.means_incomplete")
 	}
 }
 
-// count is a number with its noun.
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
+func (t tally) title(r *reconcile.Report) string {
+	return t.say(texts.Say("report.title", "verdict", texts.Label(string(r.Verdict))))
+}
+
+// findingText is what was found, and what is or was done about it. Advice that the check gives anyway is left out.
+func findingText(f reconcile.Finding) (found, detail texts.Text) {
+	if found = texts.Finding(f.Message, f.Evidence.Redis, f.Evidence.Postgres); f.Check == reconcile.CheckEnvironment {
+		found = texts.Translate(f.Message)
 	}
-	return fmt.Sprintf("%d %s", n, noun)
+	if !f.DetailIsAdvice() {
+		detail = texts.Translate(f.Repair.Detail)
+	}
+	return found, detail
 }
 
 // ScopeText returns the scope's tag, or "all" for no scope.

@@ -581,3 +581,46 @@ func TestReturnedAndSuppliedUnits(t *testing.T) {
 		shows("deviation returned supplied verdict", "17 +50 consistent", "-2 - -5 drift")
 	}
 }
+
+// A consistent sale on servers with risky settings must not look troubled.
+func TestSalesComeFirstAndSettingsLast(t *testing.T) {
+	r := consistent()
+	r.Scopes = append(r.Scopes, row(1, reconcile.VerdictConsistent, 10, 5, 5))
+	for _, issue := range reconcile.JudgePostgres(reconcile.PostgresServer{Fsync: "off"}) {
+		f := finding(reconcile.CheckEnvironment, reconcile.SeverityWarning, 0, issue.Subject, issue.Message)
+		f.Scope, f.Repair = reconcile.Scope{}, reconcile.Repair{Detail: issue.Remedy}
+		r.Findings = append(r.Findings, f)
+	}
+	settle(r)
+	markup := regexp.MustCompile(`(?s)<style>.*</style>|(<[^>]*>|[|\s])+`)
+	for language, inOrder := range map[string][]string{
+		"en":      {"0 findings", "Redis and the orders agree 115 45 ", "Nothing.", "Deviation", "destroy the whole database"},
+		"zh-Hans": {"对账结论：一致", "Redis 与订单一致 115 45 ", "无需处理。", "偏差", "损毁整个数据库", "并重启"},
+	} {
+		for _, format := range []string{render.FormatMarkdown, render.FormatHTML} {
+			var b strings.Builder
+			if err := render.WriteIn(&b, format, language, r); err != nil {
+				t.Fatal(err)
+			}
+			rest, found := markup.ReplaceAllString(b.String(), " "), false
+			for _, want := range inOrder {
+				if _, rest, found = strings.Cut(rest, want); !found {
+					t.Fatalf("%s in %s lacks %q, or has it too early:\n%s", format, language, want, &b)
+				}
+			}
+		}
+	}
+}
+
+func TestChinesePagesHaveNoEnglishOfTheirOwn(t *testing.T) {
+	notOurs := regexp.MustCompile("(?s)<(style|code|pre)>.*?</(style|code|pre)>|<[^>]*>|`[^`]*`")
+	for _, format := range []string{render.FormatMarkdown, render.FormatHTML} {
+		var b strings.Builder
+		if err := render.WriteIn(&b, format, "zh-Hans", hostile("值")); err != nil {
+			t.Fatal(err)
+		}
+		if found := regexp.MustCompile(`[A-Za-z][a-z]+ [a-z]+`).FindAllString(notOurs.ReplaceAllString(b.String(), "\n"), -1); found != nil {
+			t.Errorf("%s: %q", format, found)
+		}
+	}
+}

@@ -30,9 +30,9 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	if r.Resting > 0 {
 		sheet.Line(texts.Say("report.resting", "n", r.Resting))
 	}
-	addList(sheet, table.Row{"SEVERITY", "CHECK", "SUBJECT", "ROUNDS", "FINDING", "REPAIR"}, r.Findings, findingRow)
+	addList(sheet, table.Row{"SEVERITY", "CHECK", "SUBJECT", "ROUNDS", "FINDING", "REPAIR"}, settingsLast(r.Findings), findingRow)
 	addList(sheet, table.Row{"INCOMPLETE", "SCOPE", "WHY"}, r.Incomplete, func(i reconcile.Incomplete) table.Row {
-		return table.Row{i.Source, ScopeText(i.Scope), i.Reason}
+		return table.Row{i.Source, ScopeText(i.Scope), texts.Translate(i.Reason)}
 	})
 	addList(sheet, table.Row{"NOT MADE", "WHY"}, slices.Sorted(maps.Keys(r.NotMade)), func(check string) table.Row {
 		return table.Row{check, texts.Label(r.NotMade[check])}
@@ -90,12 +90,14 @@ func addList[T any](sheet *tabular.Sheet, header table.Row, items []T, row func(
 	sheet.Gap()
 }
 
+func settingsLast(findings []reconcile.Finding) []reconcile.Finding {
+	return slices.SortedStableFunc(slices.Values(findings), func(a, b reconcile.Finding) int {
+		return rank(a.Check != reconcile.CheckEnvironment) - rank(b.Check != reconcile.CheckEnvironment)
+	})
+}
+
 func findingRow(f reconcile.Finding) table.Row {
-	text := texts.Finding(f.Message, f.Evidence.Redis, f.Evidence.Postgres)
-	if !f.DetailIsAdvice() { // the advice is printed once, below the table
-		text = texts.Clauses(text, texts.Verbatim(f.Repair.Detail))
-	}
-	return table.Row{texts.Label(string(f.Severity)), f.Check, f.Subject, f.Rounds, text, texts.Label(repairText(f.Repair))}
+	return table.Row{texts.Label(string(f.Severity)), f.Check, f.Subject, f.Rounds, texts.Clauses(findingText(f)), texts.Label(repairText(f.Repair))}
 }
 
 // onlyScope returns the tag that all findings share, or "".

@@ -50,10 +50,3 @@ func ourUnregistered(r *reconcile.Report) (ours []reconcile.UnregisteredSale) {
 	}
 	return ours
 }
-
-func unregisteredSteps(r *reconcile.Report) (steps []string) {
-	for _, line := range UnregisteredTexts(r) {
-		steps = append(steps, line.EN)
-	}
-	return steps
-}

@@ -3,3 +3,331 @@
 # What an account could not read
 Redis has lost it before its account was stored: 账单保存之前，Redis 已丢失其数据
 its account was never stored, so only the refusals and releases that still have a claim are listed, without their users: 该版本从未保存账单，只能列出仍有裁决记录的拒单和释放，且没有用户 ID
+
+# Everywhere
+'could not be read: {error}': 无法读取：{error}
+'on': 已开启
+set: 已设置
+none: 无
+limited: 已设上限
+connected: 已连接
+as configured: 与配置一致
+up to date: 已是最新
+for ever: 永久
+run doctor again: 请重新执行 `reconciler doctor`
+run doctor again, with a longer --limit: 请加大 `--limit` 后重新执行 `reconciler doctor`
+'correct the settings: see `reconciler config check`': 请修正配置，参见 `reconciler config check`
+see the rows of Redis: 参见 Redis 各行
+see the other rows of Redis: 参见 Redis 的其他各行
+see the rows of Redis and PostgreSQL: 参见 Redis 和 PostgreSQL 各行
+start it: 请启动它
+
+# The servers' settings
+'redis {addr}: {message}': Redis {addr}：{message}
+'postgres: {message}': PostgreSQL：{message}
+'{group} could not be read, so that its settings are not known: {error}': '{group} 无法读取，相关配置未知：{error}'
+give the daemon's login the right to run it, or see that the server answers: 请授予守护进程账号执行权限，或确认服务器有响应
+the daemon logs in as the user default, which may run every command on every key: 守护进程以 default 用户登录，该用户可对任意键执行任意命令
+make a user of its own with the rights that deploy/redis/README.md lists, and set redis.username: 请按 deploy/redis/README.md 列出的权限单独建一个用户，并配置 redis.username
+'it is a replica: what it shows may be old, and it takes no writes': 这是从节点：数据可能滞后，且不接受写入
+name the master in redis.addrs, or the sentinels and redis.sentinel.master: 请在 redis.addrs 中填写主节点，或填写哨兵地址和 redis.sentinel.master
+'when memory is full it removes keys: reservations and stock are lost without an error': 内存写满时会淘汰键：预占和库存会无声丢失
+CONFIG SET maxmemory to about 70 % of the machine's memory, and the same in redis.conf: 用 CONFIG SET 把 maxmemory 设为机器内存的 70% 左右，并同步修改 redis.conf
+CONFIG SET min-replicas-to-write 1 and min-replicas-max-lag 2, and the same in redis.conf: 用 CONFIG SET 设置 min-replicas-to-write 1 和 min-replicas-max-lag 2，并同步修改 redis.conf
+CONFIG SET maxmemory-policy noeviction, and the same in redis.conf: 执行 CONFIG SET maxmemory-policy noeviction，并同步修改 redis.conf
+CONFIG SET appendonly yes (appendfsync everysec), and the same in redis.conf: 执行 CONFIG SET appendonly yes（appendfsync everysec），并同步修改 redis.conf
+'memory has no limit: the system ends the server when it runs out, instead of one refused write': 内存没有上限：耗尽时系统会直接终止服务器，而不是仅拒绝一次写入
+'no replica is connected: what this server holds is lost with it': 没有从节点：这台服务器故障时数据随之丢失
+add a replica in another failure domain: 请在另一个故障域增加从节点
+a master that is cut off from its replicas goes on taking writes, which a failover then undoes: 主节点与从节点断开后仍会接受写入，这些写入会在主从切换时丢失
+'the append-only file is off: a restart goes back to the last snapshot, or to nothing': 未开启 AOF：重启后会回到上一次快照，或丢失全部数据
+the last write of the append-only file failed: 最近一次 AOF 写入失败
+'see the server''s log: the disk is full or broken': 请查看服务器日志：磁盘已满或损坏
+'it is a standby: it takes no claims, and what it shows may be old': 这是备库：无法写入裁决，数据也可能滞后
+name the primary in postgres.url: 请在 postgres.url 中填写主库
+orders that were confirmed are lost when the server crashes: 服务器崩溃时，已确认的订单会丢失
+ALTER SYSTEM SET synchronous_commit = on, and look for ALTER ROLE or ALTER DATABASE that lower it: 执行 ALTER SYSTEM SET synchronous_commit = on，并检查是否有 ALTER ROLE 或 ALTER DATABASE 调低了它
+a crash of the machine may destroy the whole database: 机器崩溃可能损毁整个数据库
+set fsync = on in postgresql.conf and restart: 请在 postgresql.conf 中设置 fsync = on 并重启
+a crash of the machine may leave torn pages: 机器崩溃可能留下残缺的数据页
+set full_page_writes = on in postgresql.conf: 请在 postgresql.conf 中设置 full_page_writes = on
+
+# Redis
+master: 主节点
+replica: 从节点
+sentinel: 哨兵
+no master answered: 没有主节点响应
+correct redis.addrs, redis.mode and redis.username, or start the servers: 请修正 redis.addrs、redis.mode 和 redis.username，或启动服务器
+'{n} of {all} servers take writes': '{all} 台服务器中有 {n} 台接受写入'
+start it, or find out why it hangs; its scopes wait until then: 请启动它，或排查卡住的原因；在此之前其上的库存桶无人处理
+version {version} is older than 7.0: 版本 {version} 低于 7.0
+upgrade it: 请升级
+connected to its master: 已连接主节点
+it has lost its master and falls behind: 已与主节点断开，数据正在落后
+see its log and the network between the two: 请查看它的日志和主从之间的网络
+'the server does not offer CONFIG GET: see slowlog-log-slower-than and latency-monitor-threshold at its provider': 服务器不提供 CONFIG GET：请在云厂商处查看 slowlog-log-slower-than 和 latency-monitor-threshold
+takes writes: 接受写入
+the last write succeeded: 最近一次写入成功
+a user with limited rights: 权限受限的用户
+'the server does not offer ACL commands: see the rights of the daemon''s login at its provider': 服务器不提供 ACL 命令：请在云厂商处查看守护进程账号的权限
+'{user} with limited rights': '{user}，权限受限'
+'{user} with limited rights; slowlog-log-slower-than and latency-monitor-threshold are not shown to it': '{user}，权限受限；看不到 slowlog-log-slower-than 和 latency-monitor-threshold'
+'the server does not say what the login may do: compare it with deploy/redis/users.acl ({error})': 服务器未告知该账号的权限：请与 deploy/redis/users.acl 核对（{error}）
+the login has what the daemon needs: 账号具备守护进程所需的权限
+'the login lacks {rights}: a job or command fails once it needs one of them, and reservations wait': 账号缺少 {rights}：作业或命令用到时会失败，预占将无人处理
+'the login lacks {rights}: a recount that puts units on sale is refused, and all else works': 账号缺少 {rights}：会回补库存的盘点将被拒绝，其余不受影响
+if the daemon uses this login, run `ACL SETUSER {user}` on every server, and save it (deploy/redis/README.md): 如果守护进程使用该账号，请在每台服务器上执行 `ACL SETUSER {user}` 并保存（deploy/redis/README.md）
+'{n} keys were evicted since the server started: reservations or stock are lost': 服务器启动以来淘汰了 {n} 个键：预占或库存已有丢失
+set maxmemory-policy noeviction, then run `reconciler reconcile --deep`: 请设置 maxmemory-policy noeviction，再执行 `reconciler reconcile --deep`
+'{n} % of maxmemory': 已用 maxmemory 的 {n}%
+'{used}: when it is full, reserving stops': '{used}：写满后将无法预占'
+raise maxmemory if the machine has it, or add masters; closing a version frees nothing, its keys go when its retention ends: 机器内存够用就调大 maxmemory，否则增加主节点；关闭版本不会释放内存，键要到保留期结束才删除
+the last rewrite succeeded: 最近一次重写成功
+'the last rewrite of the append-only file failed: it grows without end': 最近一次 AOF 重写失败：文件会不断增大
+'see the server''s log: disk or memory is short': 请查看服务器日志：磁盘或内存不足
+the last snapshot succeeded: 最近一次快照成功
+the last snapshot failed: 最近一次快照失败
+the last fork stopped the server for {n} ms: 最近一次 fork 使服务器停顿了 {n} 毫秒
+use smaller servers, or turn transparent huge pages off: 请使用更小的实例，或关闭透明大页
+'{n} in sync for min-replicas-to-write': '{n} 个从节点已同步，满足 min-replicas-to-write'
+'min-replicas-to-write wants {needed} replicas, and {n} are in sync: every write is refused (NOREPLICAS)': min-replicas-to-write 要求 {needed} 个从节点，已同步的只有 {n} 个：所有写入都被拒绝（NOREPLICAS）
+start the replicas, or see why they lag: 请启动从节点，或排查其延迟的原因
+'{n} bytes, last acknowledged {seconds} s ago': 落后 {n} 字节，{seconds} 秒前最后一次确认
+the replica is still loading: 从节点仍在加载数据
+wait; a failover now would lose what it lacks: 请等待；此时切换会丢失它尚未同步的数据
+'{lag}: a failover now would lose that much': '{lag}：此时切换会丢失这些数据'
+see the replica's load, its disk and the network: 请查看从节点的负载、磁盘和网络
+'the server does not offer CLUSTER INFO: see the state of the cluster at its provider': 服务器不提供 CLUSTER INFO：请在云厂商处查看集群状态
+allow CLUSTER INFO to the daemon's user (deploy/redis/users.acl): 请允许守护进程的用户执行 CLUSTER INFO（deploy/redis/users.acl）
+'the node counts the cluster as failed: some slots have no master': 该节点认为集群已故障：部分槽位没有主节点
+see `redis-cli --cluster check`: 参见 `redis-cli --cluster check`
+'{n} slots are, or may be, without a master': '{n} 个槽位没有或可能没有主节点'
+see which node is away: 请查看哪个节点掉线
+ok, {n} nodes: 正常，{n} 个节点
+'the server does not offer SLOWLOG GET: see slow commands at its provider': 服务器不提供 SLOWLOG GET：请在云厂商处查看慢命令
+allow SLOWLOG GET to the daemon's user (deploy/redis/users.acl): 请允许守护进程的用户执行 SLOWLOG GET（deploy/redis/users.acl）
+'it is {threshold}: commands that hold up the sale are not in the slow log': 当前为 {threshold}：拖慢秒杀的命令不会进入慢日志
+CONFIG SET slowlog-log-slower-than 2000: 执行 CONFIG SET slowlog-log-slower-than 2000
+nothing in the last 10 minutes, {n} since the start: 最近 10 分钟没有，启动以来共 {n} 条
+'{n} or more slow commands in the last 10 minutes, the slowest {command} with {time}': 最近 10 分钟至少有 {n} 条慢命令，最慢的是 {command}，耗时 {time}
+'see SLOWLOG GET on the server: who runs it, and is it a script of the contract?': 请在服务器上查看 SLOWLOG GET：是谁执行的，是不是数据约定中的脚本？
+'the server does not offer LATENCY LATEST: see its latency at its provider': 服务器不提供 LATENCY LATEST：请在云厂商处查看延迟
+allow LATENCY LATEST to the daemon's user (deploy/redis/users.acl): 请允许守护进程的用户执行 LATENCY LATEST（deploy/redis/users.acl）
+latency events are not recorded: 未记录延迟事件
+CONFIG SET latency-monitor-threshold 5: 执行 CONFIG SET latency-monitor-threshold 5
+'{n} kinds of events, none of 100 ms in the last hour': '{n} 类事件，最近一小时均未达到 100 毫秒'
+'{event} took {time}ms': '{event} 耗时 {time} 毫秒'
+see LATENCY DOCTOR on the server: 请在服务器上查看 LATENCY DOCTOR
+
+# Scripts
+all {n} are loaded, and a reading one ran: '{n} 个脚本均已加载，只读脚本执行正常'
+'a script that only reads fails, so buyers or repairs fail: {error}': 只读脚本执行失败，抢购或修复也会失败：{error}
+'{n} of {all} scripts are refused, such as {name}.lua, so buyers or repairs fail: {error}': '{all} 个脚本中有 {n} 个被拒绝，如 {name}.lua，抢购或修复会失败：{error}'
+allow SCRIPT LOAD, EVALSHA and EVALSHA_RO to the daemon's user, and the commands and keys of deploy/redis/users.acl: 请允许守护进程的用户执行 SCRIPT LOAD、EVALSHA 和 EVALSHA_RO，以及 deploy/redis/users.acl 中的命令和键
+on Alibaba Cloud set the instance's parameter script_check_enable to 0; or give gateways, consumers and redis.addrs the direct address instead of the proxy's: 阿里云请把实例参数 script_check_enable 设为 0；或者让网关、消费者和 redis.addrs 使用直连地址，不走代理
+'it is a node of a cluster, but is used as a single server: sales on the other nodes are not repaired': 这是集群节点，却被当作单机使用：其他节点上的秒杀得不到修复
+set redis.mode to auto or cluster: 请把 redis.mode 设为 auto 或 cluster
+this login may run no scripts, so they were not tried, and the daemon could repair nothing with it: 该账号不能执行脚本，因此未作测试；守护进程用它也无法修复任何数据
+if it is meant only for reading, run this again with the daemon's login; else {remedy}: 如果它本就是只读账号，请改用守护进程的账号重试；否则{remedy}
+see the other rows of this server, then try again: 请参见该服务器的其他各行，然后重试
+
+# Keys and sales
+'{n} live scopes measured, without SCAN and MONITOR': 已测量 {n} 个保留期内的库存桶，未使用 SCAN 和 MONITOR
+'the server does not offer MEMORY USAGE to this login: keys are judged by their members alone': 该账号不能使用 MEMORY USAGE：仅按成员数评估键
+see the rows of the server that holds the scope: 参见该库存桶所在服务器的各行
+an unknown size: 大小未知
+'{n} requests, at most {most} in a shard of {size}': '{n} 个请求，单个分片最多 {most} 个（{size}）'
+'a shard has {n} requests and takes {size}: deleting or moving it stops the server': 某个分片有 {n} 个请求（{size}）：删除或迁移它会阻塞服务器
+limit requests per user at the gateway; use a new version, or more buckets, for the next sale: 请在网关限制每个用户的请求数；下一场秒杀改用新版本或更多库存桶
+'{n} times the average': 为平均值的 {n} 倍
+the biggest shard has {n} times the average: 最大的分片是平均值的 {n} 倍
+'compare the gateway''s hash with docs/contract.md: FNV-1a-32(request_id) mod 256': 请按 docs/contract.md 核对网关的哈希算法：FNV-1a-32(request_id) mod 256
+'{pending} to send, {undecided} to check': 待发送 {pending} 条，待判定 {undecided} 条
+'{pending} to send, {undecided} to check: more than a sale has units': 待发送 {pending} 条，待判定 {undecided} 条：超过了一场秒杀通常的库存量
+'see `reconciler status`: what do they wait for?': 请用 `reconciler status` 查看它们在等什么
+'{n} new requests a second': 每秒 {n} 个新请求
+'{n} new requests a second on one slot: near what one server takes': 单个槽位每秒 {n} 个新请求：接近单台服务器的上限
+more buckets for the next version: 下一个版本请增加库存桶
+'{sale} has orders here and is not registered: nobody settles its stuck reservations or compares its stock': '{sale} 在本库有订单但尚未登记：无人处理其卡住的预占，也未比对库存'
+'run `reconciler scope import {flags}`, or set scopes.discover: import': '请执行 `reconciler scope import {flags}`，或配置 scopes.discover: import'
+every sale in Redis is registered: Redis 中的秒杀均已登记
+'Note: sale {sale} is in Redis, is not registered and has no order here. If it is yours: `reconciler scope import {flags}`.': Redis 中的秒杀 {sale} 未登记，本库也没有它的订单。如果是自己的秒杀：`reconciler scope import {flags}`。
+'Note: sale {sale} is in Redis and is left alone, because another PostgreSQL decides it.': Redis 中的秒杀 {sale} 以另一台 PostgreSQL 为准，不予处理。
+'{n} more sales in Redis are not registered. `reconciler scope import --all` registers yours and lists the others.': Redis 中另有 {n} 场秒杀未登记。`reconciler scope import --all` 会登记自己的秒杀并列出其余的。
+'Note: unregistered sales without recent orders may have been missed: {why}': 近期没有订单的未登记秒杀可能被遗漏：{why}
+
+# PostgreSQL
+start it, or correct postgres.url: 请启动它，或修正 postgres.url
+'the URL leads to a transaction-mode pooler: a lease cannot be held over it': 该地址指向事务模式的连接池：无法通过它持有租约
+use the server's address, or a pooler in session mode: 请使用数据库本身的地址，或会话模式的连接池
+see whether the server takes more connections: 请确认服务器还能接受新连接
+a session of its own: 独占会话
+see whether the login may connect: 请确认该账号可以连接
+it is the primary: 这是主库
+run `reconciler migrate up`, or use the release that belongs to the schema: 请执行 `reconciler migrate up`，或使用与表结构匹配的程序版本
+run the commands that are named, the SQL as the table's owner (docs/adopting.md): 请执行提示中的命令，其中的 SQL 以表的所有者身份执行（docs/adopting.md）
+cannot be checked on a standby: 无法在备库上检查
+see `reconciler migrate status`: 参见 `reconciler migrate status`
+'nothing is released: {problems}': 所有释放已暂停：{problems}
+releases go on, but {warnings}: 释放照常，但是：{warnings}
+installed, enabled and back-filled on every order table: 每张订单表都已安装、启用并完成回填
+'no view over the orders is installed: run "reconciler migrate evidence FILE"': 尚未安装订单视图：请执行 `reconciler migrate evidence FILE`
+'the view seckill.order_evidence is missing: run "reconciler migrate evidence FILE"': 视图 seckill.order_evidence 不存在：请执行 `reconciler migrate evidence FILE`
+index the order table's activity column WHERE the reservation id IS NULL, or count such orders by hand: 请为订单表的活动列建立部分索引（条件为预占 ID IS NULL），或手工统计这类订单
+at least {n}: 至少 {n}
+'{table} has {n} orders of live activities that name no reservation: no fence guards them, and no check sees them': '{table} 中有 {n} 笔保留期内活动的订单没有预占 ID：禁单标记拦不住它们，对账也看不到'
+let the consumer set the reservation id in the transaction that inserts the order (docs/adopting.md): 请让消费者在插入订单的同一事务中写入预占 ID（docs/adopting.md）
+'not counted: {why}': 未统计：{why}
+every order of a live activity names its reservation: 保留期内活动的订单都有预占 ID
+see that the login may read seckill.order_evidence (docs/adopting.md): 请确认该账号可以读取 seckill.order_evidence（docs/adopting.md）
+the query for {query} reads {table} whole: 查询 {query} 会全表扫描 {table}
+every evidence query has its index: 所有订单查询都有索引
+make an index on the reservation id, and one that begins with activity and SKU: 请为预占 ID 建立索引，再建一个以活动和 SKU 开头的索引
+run doctor again, or try the shop's pg_dump: 请重新执行 `reconciler doctor`，或试运行商城的 pg_dump
+every login that may dump the shop's tables may dump ours: 能备份商城表的账号也都能备份本程序的表
+run the grants that are named; later upgrades keep them whole (docs/postgres.md): 请执行提示中的授权语句；以后升级会自动补全（docs/postgres.md）
+the login has what the daemon and the commands need: 账号具备守护进程和命令所需的权限
+'the login lacks {rights}: a job or command fails once it needs one of them': 账号缺少 {rights}：作业或命令用到时会失败
+'grant the role seckill_daemon to the daemon''s login, and seckill_operator to those of people: upgrades keep these roles complete (docs/adopting.md)': 请把角色 seckill_daemon 授予守护进程的账号，把 seckill_operator 授予操作人的账号：升级时会自动补全这两个角色的权限（docs/adopting.md）
+see the other rows, and that the login has seckill_daemon or seckill_operator: 请参见其他各行，并确认账号具有 seckill_daemon 或 seckill_operator 角色
+it takes writes: 接受写入
+'it is the primary, but read-only: nothing can be fenced, so no unit is released': 这是主库，但处于只读状态：无法设置禁单标记，因此不会释放库存
+free disk space if it is full; reset default_transaction_read_only for the server, the database and the login: 磁盘已满则先清理；再重置服务器、数据库和账号的 default_transaction_read_only
+timeline and WAL position can be read: 可以读取时间线和 WAL 位置
+'the server refuses them ({error}): a counter shows restores instead, but a clone looks like its original': 服务器拒绝读取（{error}）：改用计数器识别数据恢复，但无法区分克隆库和原库
+run `reconciler postgres designate` after every move to a clone or a restored snapshot: 每次切到克隆库或恢复的快照之后，请执行 `reconciler postgres designate`
+'{objection}: orders may be missing here, so nothing is released or compared': '{objection}：本库可能缺少订单，因此不作释放，也不作比对'
+'claims of released reservations may be missing: a late message could still become an order, and releases wait': 已释放预占的裁决可能缺失：迟到的消息仍可能成单，释放暂停中
+let the daemon fence them again in mode act, or run `reconciler run --once`: 请让守护进程在 act 模式下补设禁单标记，或执行 `reconciler run --once`
+its claims arrive by logical replication, and a fence made here stops no order on the publisher: 本库的裁决来自逻辑复制，在这里设置禁单标记拦不住发布端的订单
+Redis names {other} for scope {scope}, and this is {server}: Redis 为库存桶 {scope} 记录的数据库是 {other}，而本库是 {server}
+Redis has named another server, and nobody has designated this one since: Redis 曾指向另一台数据库，此后没有人指定以本库为准
+name the publisher in postgres.url, or finish the switch and drop the subscription (docs/postgres.md): 请在 postgres.url 中填写发布端，或完成切换并删除订阅（docs/postgres.md）
+correct postgres.url; only if the shop writes its orders here now, run `reconciler postgres designate {name}`: 请修正 postgres.url；只有商城现在确实把订单写到本库时，才执行 `reconciler postgres designate {name}`
+'this PostgreSQL is not the one that decides: {objection}. Orders may be missing here, so nothing is released or compared: {remedy}': 不应以这台 PostgreSQL 为准：{objection}。本库可能缺少订单，因此不作释放，也不作比对：{remedy}
+Redis names no other server for any live scope: 保留期内的库存桶在 Redis 中都没有指向其他数据库
+grant seckill_daemon SELECT on seckill.stock_evidence: 请授予 seckill_daemon 对 seckill.stock_evidence 的 SELECT 权限
+seckill.stock_evidence shows whether the shop has its stock back: 可通过 seckill.stock_evidence 确认商城是否已退回库存
+nothing shows that a cancellation gives the shop's stock back; if it does not, buyers of returned units are queued and then refused: 无法确认取消订单后商城是否退回库存；如果没有，抢到退回库存的用户会先排队再被拒单
+create the view seckill.stock_evidence (docs/adopting.md): 请创建视图 seckill.stock_evidence（docs/adopting.md）
+see whether the login may read seckill.stock_evidence: 请确认该账号可以读取 seckill.stock_evidence
+'{sale} has {n} units ({added} added, {withdrawn} withdrawn)': '{sale} 共 {n} 件（追加 {added}，撤回 {withdrawn}）'
+'{units}, but a supply is not finished, so Redis sells another number': '{units}，但有一次库存增减尚未完成，Redis 的可售数量与此不同'
+see `reconciler transfer list --open`; the daemon finishes it in mode act: 参见 `reconciler transfer list --open`；守护进程会在 act 模式下完成它
+'{units}; your stock table cannot be compared without seckill.stock_evidence': '{units}；没有 seckill.stock_evidence 就无法比对商城的库存表'
+'{units}, but the shop''s total is {n}: the last buyers will be queued and then refused': '{units}，但商城的总量是 {n}：最后几位用户会先排队再被拒单'
+if the goods exist, raise the shop's total; if not, run `reconciler scope supply --follow`: 确实有货就调高商城的总量；否则请执行 `reconciler scope supply --follow`
+if the goods exist, raise the shop's total; if not, pause the sale, raise it, and run `reconciler scope supply --withdraw`: 确实有货就调高商城的总量；否则请暂停秒杀，调高总量后执行 `reconciler scope supply --withdraw`
+'{units}, but the shop''s total is {n}: after a failover, withdrawn units could be sold': '{units}，但商城的总量是 {n}：主从切换后，已撤回的库存可能被卖出'
+lower the total in your stock table to {n}: 请把库存表中的总量调低到 {n}
+
+# Clocks
+synchronise the clocks of the machines (NTP): 请同步各机器的时钟（NTP）
+'{offset} off PostgreSQL''s, ± {error}': 与 PostgreSQL 相差 {offset}，误差 ± {error}
+'{offset} off PostgreSQL''s, ± {error}: evidence of messages is unknown': 与 PostgreSQL 相差 {offset}，误差 ± {error}：无法判定消息的去向
+
+# RocketMQ
+name server: NameServer
+proxy: Proxy
+'the name server does not answer, others do: {error}': 该 NameServer 无响应，其他的正常：{error}
+start it, or correct rocketmq.name_servers: 请启动它，或修正 rocketmq.name_servers
+no name server answered: 没有 NameServer 响应
+start a name server, or correct rocketmq.name_servers: 请启动 NameServer，或修正 rocketmq.name_servers
+no name server gave its route: 没有 NameServer 返回它的路由
+see the row of each name server: 参见各 NameServer 所在行
+this is a proxy's gRPC port, through which the daemon can neither send nor read: 这是 Proxy 的 gRPC 端口，守护进程无法通过它发送或读取
+'set rocketmq.name_servers to the proxy''s remoting port: its remotingListenPort, by default 8080': 请把 rocketmq.name_servers 设为 Proxy 的 Remoting 端口，即 remotingListenPort，默认 8080
+'the proxy refuses the account, so nothing is sent or settled: {error}': Proxy 拒绝了该账号，无法发送消息，也无法了结预占：{error}
+correct rocketmq.access_key and rocketmq.secret_key, and grant the rights in docs/rocketmq.md: 请修正 rocketmq.access_key 和 rocketmq.secret_key，并按 docs/rocketmq.md 授权
+the name servers have no route for topic {topic}: NameServer 上没有 Topic {topic} 的路由
+create the topic, or correct {setting}: 请创建该 Topic，或修正 {setting}
+'rocketmq.dead_letter_topic has no route: expired reservations wait and keep their units': rocketmq.dead_letter_topic 没有路由：过期预占会一直等待并占用库存
+create the topic, or correct rocketmq.topic: 请创建该 Topic，或修正 rocketmq.topic
+create the topic, or correct rocketmq.dead_letter_topic: 请创建该 Topic，或修正 rocketmq.dead_letter_topic
+the topic in rocketmq.routes: rocketmq.routes 中的 topic
+the consumer_group in rocketmq.routes: rocketmq.routes 中的 consumer_group
+the tag in rocketmq.routes: rocketmq.routes 中的 tag
+'{topic} on {n} brokers': '{topic}，位于 {n} 个 Broker'
+'no broker knows the consumer group {group}: every message looks unread': 所有 Broker 上都没有消费组 {group}：每条消息看起来都未被消费
+start the order consumer, or correct rocketmq.consumer_group: 请启动订单消费者，或修正 rocketmq.consumer_group
+start the order consumer, or correct {setting}: 请启动订单消费者，或修正 {setting}
+see the broker's access control: 请检查 Broker 的访问控制
+'no consumer of the group is online: messages wait': 消费组没有在线的消费者：消息在积压
+start the order consumer: 请启动订单消费者
+'not known: brokers do not list the clients of a proxy': 未知：Broker 不会列出 Proxy 的客户端
+'{n} online': '{n} 个在线'
+clustering: 集群消费
+'the consumers are in mode {mode}: the brokers do not know what they have handled': 消费者处于 {mode} 模式：Broker 不知道它们处理过哪些消息
+use clustering: 请使用集群消费模式
+'{sign}: a passed offset does not mean that a message was handled': '{sign}：位点越过某条消息并不代表它已被处理'
+'set rocketmq.consumer_protocol: pop': '请配置 rocketmq.consumer_protocol: pop'
+'POP consumers could go unnoticed, and their users lose their units: {error}': 可能发现不了 POP 消费者，导致用户丢单：{error}
+'grant the account Get on the cluster and on the group; set rocketmq.consumer_protocol: {value} if they use it': '请授予该账号对集群和消费组的 Get 权限；如果消费者使用 POP，请配置 rocketmq.consumer_protocol: {value}'
+'rocketmq.consumer_protocol is pop, and no broker has seen the consumers use it: reservations may wait needlessly': rocketmq.consumer_protocol 为 pop，但没有 Broker 见到消费者使用它：预占可能白白等待
+'if they do not, set rocketmq.consumer_protocol: remoting': '如果确实没有使用，请配置 rocketmq.consumer_protocol: remoting'
+there is a retry topic of POP consumers, {topic}: 存在 POP 消费者的重试 Topic {topic}
+'the daemon saw POP earlier ({sign}; once that is over, set rocketmq.consumer_protocol: pull)': '守护进程曾发现 POP 消费（{sign}；不再使用后请配置 rocketmq.consumer_protocol: pull）'
+the daemon is behind a proxy: 守护进程经由 Proxy 访问
+'{sign}: an expired reservation''s message is sent again as a probe, and its unit is released {when}': '{sign}：过期预占的消息会重发一次作为探测，其库存{when}释放'
+once a later buyer has an order: 在更晚的用户成单后
+once a later buyer has an order, or after {time}: 在更晚的用户成单后或 {time} 后
+the online consumers of {group} do not subscribe to {topic}: 消费组 {group} 的在线消费者没有订阅 {topic}
+correct the consumer, or rocketmq.topic and rocketmq.consumer_group: 请修正消费者，或 rocketmq.topic 和 rocketmq.consumer_group
+no tag: 空 Tag
+'the consumers select by {type}: whether that takes messages with {tag} is not known here': 消费者按 {type} 过滤：无法确认是否会接收带 {tag} 的消息
+compare it with rocketmq.tag: 请与 rocketmq.tag 核对
+'the consumers take {expression}, and order messages carry {tag}: they are skipped, and count as consumed': 消费者订阅的是 {expression}，而订单消息带的是 {tag}：这些消息会被跳过并视为已消费
+make gateway, consumer and rocketmq.tag agree: 请让网关、消费者和 rocketmq.tag 保持一致
+'{expression} takes messages with {tag}': '{expression} 会接收带 {tag} 的消息'
+all in the route: 均在路由中
+'{brokers} had the topic and are out of the route: expired reservations wait, since their messages may be there': '{brokers} 曾有该 Topic，现已不在路由中：消息可能在上面，因此过期预占只能等待'
+'start them; one that is gone for good: `reconciler broker forget NAME`': 请启动它们；已永久下线的请执行 `reconciler broker forget NAME`
+start it; expired reservations wait until then: 请启动它；在此之前过期预占只能等待
+grant rocketmq.access_key the rights in docs/rocketmq.md; expired reservations wait until then: 请按 docs/rocketmq.md 为 rocketmq.access_key 授权；在此之前过期预占只能等待
+see the proxy's log, and whether the broker runs; expired reservations wait until then: 请查看 Proxy 的日志，并确认 Broker 在运行；在此之前过期预占只能等待
+'{version}, {n} queues': '{version}，{n} 个队列'
+behind a proxy, which hides its version, retention and clock; {n} queues: 位于 Proxy 之后，看不到版本、保留时间和时钟；{n} 个队列
+offsets, order messages, retries and dead letters can be read: 位点、订单消息、重试消息和死信均可读取
+whether a message has failed: 消息是否消费失败
+whether the group has caught up and passed a probe: 消费组是否已追上进度并越过探测消息
+whether a probe was stored: 探测消息是否已存储
+'{reads} cannot be read ({error}). The daemon cannot see {what}. It still sends messages again and confirms orders, but releases no expired reservation by itself': 无法读取 {reads}（{error}）。守护进程无法得知{what}。它仍会重发消息、确认订单，但不会自行释放过期预占
+grant rocketmq.access_key the rights in docs/rocketmq.md, and create rocketmq.reader_group if the service needs that. Where the service forbids a request, let the consumer call reject_reservation, or approve the task evidence_stuck: 请按 docs/rocketmq.md 为 rocketmq.access_key 授权，服务有要求时创建 rocketmq.reader_group。如果服务禁止该请求，请让消费者调用 reject_reservation，或批准 evidence_stuck 任务
+see the broker's log: 请查看 Broker 的日志
+'the account may not read {topics}: expired reservations wait and keep their units ({error})': 该账号无权读取 {topics}：过期预占会一直等待并占用库存（{error}）
+'grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on the group TOOLS_CONSUMER: see docs/rocketmq.md': 请为 rocketmq.access_key 授予这些 Topic、消费组以及 TOOLS_CONSUMER 组的 SUB 权限（ACL 2.0 为 Sub 和 Get），参见 docs/rocketmq.md
+'grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on rocketmq.reader_group (TOOLS_CONSUMER): see docs/rocketmq.md': 请为 rocketmq.access_key 授予这些 Topic、消费组以及 rocketmq.reader_group（TOOLS_CONSUMER）的 SUB 权限（ACL 2.0 为 Sub 和 Get），参见 docs/rocketmq.md
+'nobody may read the write-only {topics}: expired reservations wait and keep their units': '{topics} 是只写的，无法读取：过期预占会一直等待并占用库存'
+the order, retry, delay and dead-letter topics can be read: 订单、重试、延迟和死信 Topic 均可读取
+'the group''s offset lies beyond the end of {queues}: the consumer may skip orders, and their reservations wait': 消费组的位点超出了 {queues} 的末尾：消费者可能漏单，相应的预占只能等待
+'set the group''s offsets back to before the sale: `mqadmin resetOffsetByTime`': 请把位点重置到秒杀开始之前：`mqadmin resetOffsetByTime`
+'retries wait in the timer wheel, which cannot be read: expired reservations wait and keep their units': 重试消息在时间轮中，无法读取：过期预占会一直等待并占用库存
+set the broker's timerInterceptDelayLevel=false: 请为 Broker 配置 timerInterceptDelayLevel=false
+'the last {n} of the delay levels cannot be read: while anybody''s message waits there, expired reservations wait too': 最后 {n} 个延迟级别无法读取：只要其中有任何消息，过期预占就只能等待
+keep the broker's messageDelayLevel to 18 values, or leave the further ones unused: 请把 Broker 的 messageDelayLevel 限制在 18 级以内，或不使用多出的级别
+all can be read: 均可读取
+'messages are kept for {messages}, claims for {claims}: purge cannot keep to that, and where claims go by their age alone (an older daemon, seckill.purge_claims) a late message could make an order for a unit that was given back': 消息保留 {messages}，裁决只保留 {claims}：清理无法按此执行；如果仅按时间删除裁决（旧版守护进程、seckill.purge_claims），迟到的消息可能为已回补的库存成单
+raise purge.claims_after, or lower the broker's fileReservedTime: 请调大 purge.claims_after，或调小 Broker 的 fileReservedTime
+'messages are kept for {messages}, dead letters are held for {held}: they vanish before they are decided': 消息保留 {messages}，死信却要等待 {held}：判定之前死信就已被删除
+raise the broker's fileReservedTime, or lower fencer.dead_letter_after: 请调大 Broker 的 fileReservedTime，或调小 fencer.dead_letter_after
+messages {messages}, claims {claims}, dead letters held for {held}: 消息保留 {messages}，裁决保留 {claims}，死信等待 {held}
+
+# Controls
+this database has the orders that Redis names: Redis 中记录的订单在本库都能查到
+none of {n} reservations that are ORDER_CREATED in Redis has an order in this database: Redis 中 {n} 条已成单的预占，在本库一条订单也查不到
+the orders have their claims: 订单都有对应的裁决
+the order of reservation {id} has no claim, although the back-fill has ended: 回填已结束，但预占 {id} 的订单没有裁决
+'the messages of its orders were found: {where}': 已找到其订单的消息：{where}
+'none of {n} orders has its message where the daemon looks: {where}': '{n} 笔订单的消息都不在守护进程查找的位置：{where}'
+the daemon's message fits the gateway's: 守护进程的消息与网关的一致
+'the consumer has understood a message of the daemon, although it differs: {what}': 守护进程的消息与网关的不同，但消费者已能正确处理：{what}
+'the daemon''s message differs from the gateway''s: {what}': 守护进程的消息与网关的不同：{what}
+'{seen}; a person has overruled this, so releases go on': '{seen}；操作人已确认忽略，释放照常'
+'{seen}: buyers could lose their purchase, so the releases that rest on this wait': '{seen}：用户可能因此丢单，依赖这项检查的释放已暂停'
+use the settings that are shown with the two messages, and restart the daemon: 请采用随两条消息一起给出的配置，然后重启守护进程
+'The gateway sent:': 网关发送的是：
+'The daemon would send:': 守护进程将发送的是：
+'These settings would match (if a route names this activity, the tag belongs there):': 以下配置可与之匹配（如果该活动有单独的路由，Tag 应写在路由中）：
+No key of the gateway's message tells its reservation, so the daemon cannot find it. Let the gateway add the message id as a key.: 网关消息的 Key 都无法对应到预占，守护进程找不到它。请让网关把消息 ID 加为 Key。
+The reservation's hash lacks {fields}. Let the gateway store that there, or write a constant in its place.: 预占记录中缺少 {fields}。请让网关写入这些字段，或在配置中改用常量。
+'Check that these are constants; they had one value in all messages that were read: {fields}.': 请确认以下字段确为常量，它们在读到的所有消息中取值相同：{fields}。

@@ -47,6 +47,10 @@ approved: 已批准
 rejected: 已拒绝
 resolved: 已解决
 
+# doctor
+AREA: 类别
+REMEDY: 处理办法
+
 # show
 FROM: 来源
 what happened: 经过

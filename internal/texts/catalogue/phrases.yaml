@@ -828,6 +828,24 @@ show.inactive:
 show.order_of:
   en: '{order} of reservation {id}'
   zh: '{order}，对应预占 {id}'
+doctor.ok:
+  en: ok
+  zh: 正常
+doctor.warning:
+  en: warning
+  zh: 警告
+doctor.broken:
+  en: broken
+  zh: 故障
+doctor.note:
+  en: note
+  zh: 提示
+doctor.fine:
+  en: nothing is broken, and there is no warning
+  zh: 没有故障，也没有警告
+doctor.summary:
+  en: '{ok} ok, {warnings} warnings, {broken} broken ({unread} of them could not be read)'
+  zh: 正常 {ok} 项，警告 {warnings} 项，故障 {broken} 项（其中 {unread} 项无法读取）
 account.title:
   en: Account of activity {activity}
   zh: 活动 {activity} 的秒杀账单
@@ -1199,6 +1217,230 @@ story.at:
 story.no_time:
   en: at an unknown time
   zh: 于未知时间
+sales.title:
+  en: Sales
+  zh: 各场秒杀
+sales.caption:
+  en: Each version with its buckets summed; - is unknown
+  zh: 每个版本一行，各库存桶已合计；“-”表示未知
+sales.sku:
+  en: SKU
+  zh: SKU
+sales.result:
+  en: Result
+  zh: 结论
+sales.units:
+  en: Units
+  zh: 库存总量
+sales.cancelled:
+  en: Cancelled
+  zh: 已取消
+sales.agree:
+  en: Redis and the orders agree
+  zh: Redis 与订单一致
+sales.differ:
+  en: Redis and the orders differ
+  zh: Redis 与订单不一致
+sales.unread:
+  en: It could not be compared in full
+  zh: 未能完整比对
+report.title:
+  en: 'Reconciliation: {verdict}'
+  zh: 对账结论：{verdict}
+report.means_consistent:
+  en: Redis and PostgreSQL agree in everything that was compared.
+  zh: 在比对过的范围内，Redis 与 PostgreSQL 完全一致。
+report.means_drift:
+  en: Redis and PostgreSQL contradict each other, and did so again in a later round.
+  zh: Redis 与 PostgreSQL 存在差异，复查后依然存在。
+report.means_incomplete:
+  en: Not everything could be read or settled. There may be more than is shown.
+  zh: 部分数据未能读取或未能判定，实际问题可能多于所列。
+report.run:
+  en: Run
+  zh: 对账编号
+report.deep:
+  en: deep
+  zh: 深度
+report.quick:
+  en: quick
+  zh: 快速
+report.finished:
+  en: Finished
+  zh: 完成时间
+report.after:
+  en: '{at} after {took}'
+  zh: '{at}，耗时 {took}'
+report.scopes_title:
+  en: Scopes
+  zh: 库存桶
+report.scopes_note:
+  en: Numbers of each scope; - is unknown
+  zh: 各库存桶的数字；“-”表示未知
+report.scopes_with:
+  en: '{n} {verdict}'
+  zh: '{n} 个{verdict}'
+report.scopes_moving:
+  en: '{n} in motion'
+  zh: '{n} 个变动中'
+report.scopes_resting:
+  en: '{n} of ended sales stand still and were not compared again'
+  zh: '{n} 个属于已结束且无变化的秒杀，未重新比对'
+report.none:
+  en: none
+  zh: 无
+report.findings_title:
+  en: Findings
+  zh: 差异
+report.findings_of:
+  en: Findings of {check}
+  zh: '{check} 的差异明细'
+report.no_finding:
+  en: No finding.
+  zh: 没有差异。
+report.no_finding_read:
+  en: No finding in what could be read.
+  zh: 已读取的数据中没有差异。
+report.incomplete:
+  en: Incomplete
+  zh: 未读全
+report.incomplete_note:
+  en: What could not be read or settled is unknown, and not zero
+  zh: 未能读取或判定的数据是未知，而不是零
+report.overdue:
+  en: Overdue reservations
+  zh: 超时未了结的预占
+report.not_made:
+  en: Checks that were not made
+  zh: 未执行的检查
+report.not_made_note:
+  en: Checks that had nothing to compare
+  zh: 没有可比对内容的检查项
+report.settings:
+  en: Server settings
+  zh: 服务器配置
+report.settings_count:
+  en: '{n} remarks, at the end'
+  one: 1 remark, at the end
+  zh: '{n} 条提醒，见文末'
+report.next:
+  en: What to do next
+  zh: 下一步
+report.step_none:
+  en: Nothing.
+  zh: 无需处理。
+report.step_unread:
+  en: 'Part of the evidence could not be read or settled: see what is incomplete, put its source right and run again. Until then nothing here is proven to be all.'
+  zh: 部分证据未能读取或判定：请查看未读全的内容，修复对应的服务后重新对账。在此之前，这里列出的问题未必是全部。
+report.step_failed:
+  en: '{n} repairs failed: the findings say why.'
+  one: '1 repair failed: the findings say why.'
+  zh: '{n} 项修复失败，原因见差异明细。'
+report.step_automatic:
+  en: '{n} findings can be put right automatically: `reconciler reconcile --deep --repair`'
+  one: '1 finding can be put right automatically: `reconciler reconcile --deep --repair`'
+  zh: '{n} 条差异可以自动修复：`reconciler reconcile --deep --repair`'
+report.step_pending:
+  en: 'Waiting for approval: {n} repairs: `reconciler task list`'
+  one: 'Waiting for approval: 1 repair: `reconciler task list`'
+  zh: '{n} 项修复等待批准：`reconciler task list`'
+report.step_check:
+  en: '{title} (`{check}`, {count}): {advice}'
+  zh: '{title}（`{check}`，{count} 条）：{advice}'
+report.step_repaired:
+  en: '{n} findings repaired: the values before and after are below and in the audit trail.'
+  one: '1 finding repaired: the values before and after are below and in the audit trail.'
+  zh: 已修复 {n} 条差异：修复前后的值见下文和审计记录。
+report.check:
+  en: Check
+  zh: 检查项
+report.severity:
+  en: Severity
+  zh: 级别
+report.stand:
+  en: Stand
+  zh: 未解决
+report.standing:
+  en: '{n} stand'
+  zh: '{n} 条未解决'
+report.repaired_title:
+  en: Repaired
+  zh: 已修复
+report.were_repaired:
+  en: '{n} repaired'
+  zh: '{n} 条已修复'
+report.scope:
+  en: Scope
+  zh: 库存桶
+report.subject:
+  en: Subject
+  zh: 对象
+report.finding:
+  en: Finding
+  zh: 差异
+report.rounds:
+  en: Rounds
+  zh: 轮次
+report.repair:
+  en: Repair
+  zh: 修复
+report.verdict:
+  en: Verdict
+  zh: 结论
+report.why:
+  en: Why
+  zh: 原因
+report.accepted_by:
+  en: Accepted by
+  zh: 操作人
+report.advice:
+  en: 'What to do:'
+  zh: 处理办法：
+report.evidence:
+  en: Evidence
+  zh: 证据
+report.changed:
+  en: 'Changed by the repair:'
+  zh: 修复所作的改动：
+report.rest:
+  en: '… and {n} more: `--output json` has them as far as they are kept.'
+  zh: ……另有 {n} 条，已保存的部分见 `--output json`。
+report.skip:
+  en: Skip to the findings
+  zh: 跳到差异
+report.footer:
+  en: 'Schema {schema}. The same report as data: `reconciler report export {run} --output json --file report.json`'
+  zh: 格式版本 {schema}。导出同一报告的数据：`reconciler report export {run} --output json --file report.json`
+report.chart_findings:
+  en: Findings by check
+  zh: 各检查项的差异
+report.chart_findings_note:
+  en: Red is critical, amber an error; blue is only reported.
+  zh: 红色为严重，黄色为错误，蓝色仅作提示。
+report.chart_stock:
+  en: Stock of each bucket
+  zh: 各库存桶的库存
+report.chart_stock_note:
+  en: Reserved should be the orders and what is still undecided.
+  zh: 已占库存应等于订单数加上待判定的预占数。
+report.chart_deviation:
+  en: Deviation
+  zh: 偏差
+report.chart_deviation_note:
+  en: Above zero units are reserved by nobody, below zero reservations are lost.
+  zh: 大于零表示有库存被无主占用，小于零表示有预占丢失。
+report.chart_first:
+  en: The {shown} scopes that need a look first; the table has {all}.
+  zh: 仅显示最需要关注的 {shown} 个库存桶，表中共 {all} 个。
+report.available:
+  en: available
+  zh: 可用
+report.reserved:
+  en: reserved
+  zh: 已占
+report.active:
+  en: active orders
+  zh: 有效订单
 report.no_scopes:
   en: 'No scope was compared: there is none within its retention.'
   zh: 保留期内没有库存桶，未作比对。

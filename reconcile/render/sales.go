@@ -1,0 +1,82 @@
+package render
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// Sale is one version of a SKU in plain words, with its buckets summed.
+type Sale struct {
+	reservation.VersionID
+	Verdict reconcile.Verdict
+	Result  string
+	// Numbers are its units, active orders, cancelled orders, undecided reservations and available units. "-" is unknown.
+	Numbers []string
+}
+
+// SalesHeader titles a table of [Sales]: activity, SKU, version, result, and the numbers.
+func SalesHeader(language string) []string {
+	return tally{language: texts.Language(language)}.words(
+		"account.activity", "sales.sku", "account.version", "sales.result", "sales.units", "account.sold", "sales.cancelled", "account.waiting", "account.left")
+}
+
+// Sales lists the sales of a report, those that need a look first.
+func Sales(r *reconcile.Report, language string) []Sale {
+	buckets, troubles := map[reservation.VersionID][]reconcile.ScopeReport{}, map[reservation.VersionID][]string{}
+	var sales []Sale
+	for _, s := range r.Scopes {
+		id := s.Reservation().VersionID()
+		if buckets[id] = append(buckets[id], s); len(buckets[id]) == 1 {
+			sales = append(sales, Sale{VersionID: id})
+		}
+	}
+	for _, f := range r.Findings {
+		if id := f.Scope.Reservation().VersionID(); f.Stands() && f.Severity != reconcile.SeverityInfo && !slices.Contains(troubles[id], f.Check) {
+			troubles[id] = append(troubles[id], f.Check)
+		}
+	}
+	for i := range sales {
+		s := &sales[i]
+		s.Verdict = worstFirst(buckets[s.VersionID])[0].Verdict
+		s.Result, s.Numbers = saleResult(s.Verdict, troubles[s.VersionID]).In(texts.Language(language)), saleNumbers(buckets[s.VersionID])
+	}
+	slices.SortStableFunc(sales, func(a, b Sale) int {
+		return cmp.Compare(slices.Index(verdictOrder, a.Verdict), slices.Index(verdictOrder, b.Verdict))
+	})
+	return sales
+}
+
+func saleResult(verdict reconcile.Verdict, checks []string) texts.Text {
+	parts := []texts.Text{texts.Say(cmp.Or(map[reconcile.Verdict]string{reconcile.VerdictConsistent: "sales.agree", reconcile.VerdictDrift: "sales.differ"}[verdict], "sales.unread"))}
+	for _, check := range checks {
+		parts = append(parts, texts.Kind(check, texts.About{}).Title)
+	}
+	if len(parts) == 1 {
+		return parts[0]
+	}
+	return texts.Say("labelled", "label", parts[0], "text", texts.Clauses(parts[1:]...))
+}
+
+func saleNumbers(buckets []reconcile.ScopeReport) (cells []string) {
+	for _, name := range []string{"initial", "active", "cancelled", "reservation_expiry", "available"} {
+		var total int64
+		known := true
+		for _, b := range buckets {
+			numbers := b.Numbers()
+			if n := numbers[slices.IndexFunc(numbers, func(n reconcile.NamedNumber) bool { return n.Name == name })].Value; n != nil {
+				total += *n
+			} else {
+				known = false
+			}
+		}
+		if cells = append(cells, strconv.FormatInt(total, 10)); !known {
+			cells[len(cells)-1] = "-"
+		}
+	}
+	return cells
+}
