@@ -20,7 +20,8 @@ func newDemo(a *app) *cobra.Command {
 to a crowd while processes die, messages get lost and Redis fails over. The daemon brings
 every reservation to an end, moves leftover units to sold-out buckets, and puts the units
 of unpaid orders on sale again. The result is counted independently of the daemon and
-written to report.md and report.json. The services end with the demo.
+written to report.md and report.json. It ends with the account of the sale, which is checked
+against that count and written to account.html. The services end with the demo.
 
 It needs Debian 12 or a relative, and root or sudo if something is missing.
 

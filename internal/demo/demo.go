@@ -138,6 +138,7 @@ func (p *play) run(ctx context.Context) error {
 		{"Sell the last units", p.sellLast},
 		{"Cancel unpaid orders and sell their units again", p.takePayments},
 		{"Stop the daemon and count", p.count},
+		{"Make the account of the sale, and check it", p.closeBooks},
 	} {
 		p.screen.phase(phase.title)
 		began := time.Now()

@@ -10,6 +10,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 
 	"github.com/seckill/reconciler/internal/demo/shop"
+	"github.com/seckill/reconciler/reconcile/render"
 )
 
 // rowMeaning tells what each row of the daemon's decision table is about.
@@ -249,6 +250,9 @@ func (r *Report) Text(colour bool) string {
 		}
 		fmt.Fprintf(&b, "%s\n", s.writer().Render())
 	}
+	if r.Account != nil {
+		fmt.Fprintf(&b, "\n%s", r.accountAs(render.FormatTable))
+	}
 	fmt.Fprintf(&b, "\n%s\n%s\n", r.story(), r.VerdictLine(colour))
 	for _, v := range r.shownViolations() {
 		fmt.Fprintf(&b, "  %s\n", v)
@@ -272,6 +276,9 @@ func (r *Report) Markdown() string {
 			fmt.Fprintf(&b, "%s.\n\n", s.note)
 		}
 		fmt.Fprintf(&b, "%s\n", s.writer().RenderMarkdown())
+	}
+	if r.Account != nil {
+		b.WriteString(strings.ReplaceAll("\n"+r.accountAs(render.FormatMarkdown), "\n#", "\n##"))
 	}
 	if len(r.Notes) > 0 {
 		b.WriteString("\n## Notes\n\n")

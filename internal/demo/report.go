@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/demo/shop"
+	"github.com/seckill/reconciler/internal/runs/account"
+	"github.com/seckill/reconciler/reconcile/render"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -48,6 +50,7 @@ type Report struct {
 	Faults      []FaultReport      `json:"faults"`
 	Rows        []RowCount         `json:"decisions"`
 	Done        []DoneCount        `json:"done"`
+	Account     *account.Account   `json:"account,omitempty"`
 	Violations  []Violation        `json:"violations"`
 	Notes       []string           `json:"notes"`
 	Error       string             `json:"error,omitempty"`
@@ -344,7 +347,11 @@ func (r *Report) Save(dir string) error {
 	if err != nil {
 		return fmt.Errorf("encode the report: %w", err)
 	}
-	for name, content := range map[string][]byte{jsonFile: append(raw, '\n'), markdownFile: []byte(r.Markdown())} {
+	files := map[string][]byte{jsonFile: append(raw, '\n'), markdownFile: []byte(r.Markdown())}
+	if r.Account != nil {
+		files[accountFile] = []byte(r.accountAs(render.FormatHTML))
+	}
+	for name, content := range files {
 		if err := writeFile(filepath.Join(dir, name), content); err != nil {
 			return fmt.Errorf("write the report: %w", err)
 		}

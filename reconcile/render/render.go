@@ -243,7 +243,7 @@ func (t tally) facts(r *reconcile.Report) [][2]string {
 		{t.word("report.incomplete"), strconv.Itoa(t.incomplete)},
 	}
 	if n := r.Overdue(); n > 0 {
-		facts = append(facts, [2]string{t.word("report.overdue"), fmt.Sprint(n)})
+		facts = append(facts, [2]string{t.word("report.overdue"), strconv.Itoa(n)})
 	}
 	for _, c := range settings {
 		facts = append(facts, [2]string{t.word("report.settings"), t.say(texts.Say("report.settings_count", "n", c.open))})

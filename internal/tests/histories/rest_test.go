@@ -36,7 +36,9 @@ func (w *world) comeToRest() {
 		}
 		w.play(chores...)
 	}
-	w.breaks = append(w.breaks, breaks...)
+	if w.breaks = append(w.breaks, breaks...); len(w.breaks) == 0 {
+		w.breaks = w.checkAccount()
+	}
 }
 
 func (w *world) endFaults() {

@@ -1081,9 +1081,9 @@ account.difference:
 account.unread:
   en: What could not be read
   zh: 未能读取的数据
-account.original:
-  en: Original message
-  zh: 原始信息
+account.technical:
+  en: Technical detail
+  zh: 技术细节
 account.comparison_itself:
   en: the comparison
   zh: 对账本身

@@ -51,8 +51,8 @@ type Section struct {
 type Row struct {
 	Style string // empty, sum, part or odd
 	Cells []string
-	// Original, if set, titles the last cell, which is a message that has no translation.
-	Original string
+	// Technical, if set, titles the last cell, which is a message that may be English.
+	Technical string
 }
 
 // The styles of rows.
@@ -190,8 +190,8 @@ func (s *Statement) addUnread(unread []account.Unread) {
 	for _, u := range unread {
 		source := cmp.Or(map[string]string{reconcile.SourceRedis: "Redis", reconcile.SourcePostgres: "PostgreSQL"}[u.Source], s.word("account.comparison_itself"))
 		row := Row{Cells: []string{source, u.Of, s.say(texts.Translate(u.Reason))}}
-		if s.Language == texts.Chinese && row.Cells[2] == u.Reason {
-			row.Original = s.word("account.original")
+		if s.Language == texts.Chinese {
+			row.Technical = s.word("account.technical")
 		}
 		section.Rows = append(section.Rows, row)
 	}

@@ -1,0 +1,128 @@
+package histories
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/seckill/reconciler/internal/runs/account"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// checkAccount compares the account of the sale with a count of keys and tables. Where those do not add up, the account
+// must name exactly that much as unexplained.
+func (w *world) checkAccount() (broken []string) {
+	postgres, err := pgstore.Open(w.ctx, w.settings.Postgres)
+	if w.must(err); err != nil {
+		return nil
+	}
+	defer postgres.Close()
+	redis, err := stores.OpenRedis(w.ctx, w.settings.Redis)
+	if w.must(err); err != nil {
+		return nil
+	}
+	defer redis.Close()
+	reader := &account.Reader{Postgres: postgres, Redis: redis.Store, Config: w.settings}
+	units, buyers := w.ownAccount()
+	for _, everyRequest := range []bool{true, false} {
+		made, err := reader.Account(w.ctx, account.Query{ActivityID: activity, TurnedAway: everyRequest, CompareFor: time.Nanosecond})
+		if w.must(err); err != nil {
+			return nil
+		}
+		u, b := made.Total.Units, made.Total.Buyers
+		if got := (unitCount{u.Offered + u.Added - u.Withdrawn, u.Sold, u.HeldByCancelled, u.HeldForWaiting, u.Left, u.Unexplained}); got != units {
+			broken = append(broken, fmt.Sprintf("account: the units differ from the count: %+v, want %+v", got, units))
+		}
+		got := buyerCount{b.Ordered, b.Cancelled, b.Refused + b.Released, b.Waiting, b.Unexplained}
+		if !everyRequest { // only its request may be left of a reservation that holds no unit
+			got.unexplained = max(got.unexplained, buyers.unexplained)
+			got.gotNothing += min(max(buyers.gotNothing-got.gotNothing, 0), w.refusedWithoutTrace())
+		}
+		if got != buyers {
+			broken = append(broken, fmt.Sprintf("account: the buyers differ from the count: %+v, want %+v", got, buyers))
+		}
+	}
+	return broken
+}
+
+type (
+	unitCount  struct{ toSell, sold, cancelled, waiting, left, unexplained account.Count }
+	buyerCount struct{ ordered, cancelled, gotNothing, waiting, unexplained account.Count }
+)
+
+// refusedWithoutTrace counts the refusals whose claim names no version and whose hash is lost.
+func (w *world) refusedWithoutTrace() (n account.Count) {
+	for _, id := range column[string](w, `SELECT reservation_id FROM seckill.reservation_claim WHERE outcome = 'REJECTED' AND activity_version IS NULL`) {
+		if r := w.purchaseWithID(id); r != nil && w.redis.Exists(w.ctx, r.scope.ReservationKey(id)).Val() == 0 {
+			n++
+		}
+	}
+	return n
+}
+
+func (w *world) ownAccount() (total unitCount, buyers buyerCount) {
+	byVersion := map[int64]*unitCount{}
+	for _, row := range column[[]int64](w, `SELECT ARRAY[activity_version, bucket_id, CASE WHEN confirmed_at IS NULL THEN initial ELSE 0 END] FROM seckill.scope`) {
+		b := reservation.Scope{ActivityID: activity, SKUID: sku, Version: row[0], Bucket: row[1]}
+		if byVersion[b.Version] == nil {
+			byVersion[b.Version] = &unitCount{}
+		}
+		available, err := w.redis.HGet(w.ctx, b.StockKey(), "available").Int64()
+		if err != nil { // a roll has not opened it yet
+			available = row[2]
+		}
+		byVersion[b.Version].left += account.Count(available)
+	}
+	c := &census{world: w, verdicts: w.verdicts()}
+	placed := map[string]bool{}
+	for _, id := range column[string](w, `SELECT reservation_id FROM seckill.reservation_claim WHERE activity_version IS NOT NULL`) {
+		placed[id] = true
+	}
+	for _, r := range w.purchases {
+		if units := byVersion[r.scope.Version]; units != nil {
+			c.countPurchase(r, placed[r.id], units, &buyers)
+		}
+	}
+	for _, v := range column[struct {
+		Version, Total int64
+		Rolled         bool
+	}](w, `SELECT (activity_version, s.total, moved_at IS NOT NULL) FROM seckill.scope_allocation AS a JOIN shop.stock AS s USING (activity_version)`) {
+		units := byVersion[v.Version]
+		if v.Rolled { // what was not sold then has moved on
+			units.left, units.waiting, units.cancelled = 0, 0, min(units.cancelled, max(account.Count(v.Total)-units.sold, 0))
+		}
+		total = unitCount{total.toSell + account.Count(v.Total), total.sold + units.sold, total.cancelled + units.cancelled, total.waiting + units.waiting, total.left + units.left, 0}
+	}
+	total.unexplained = total.toSell - total.sold - total.cancelled - total.waiting - total.left
+	return total, buyers
+}
+
+// countPurchase counts a request if it made a reservation of which some trace names the sale.
+func (c *census) countPurchase(r *purchase, placed bool, units *unitCount, buyers *buyerCount) {
+	v, status := c.verdicts[r.id], reservation.Status(c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "status").Val())
+	holds := status != "" && status != reservation.StatusReleased || status == "" && c.indexed(r)
+	result, _ := reservation.ParseRequestResult(c.redis.HGet(c.ctx, r.scope.RequestKey(r.name), r.name).Val())
+	traced := result.Accepts(r.id) || result.ReservationID == r.id && result.Status == "ORDER_CANCELLED" || c.indexed(r) || placed && v.excluded()
+	switch {
+	case v.active():
+		buyers.ordered++
+		units.sold++
+	case v.cancelled():
+		if buyers.cancelled++; holds {
+			units.cancelled++
+		}
+	case !traced:
+	case status == reservation.StatusOrderCreated || v.claim == "ORDER":
+		buyers.unexplained++
+	case v.excluded() || status == reservation.StatusReleased:
+		if buyers.gotNothing++; holds {
+			units.waiting++
+		}
+	case holds:
+		buyers.waiting++
+		units.waiting++
+	default:
+		buyers.unexplained++
+	}
+}
