@@ -9,7 +9,7 @@ SET lock_timeout = 0;
 DROP INDEX CONCURRENTLY IF EXISTS seckill.reservation_claim_rejected;
 CREATE INDEX CONCURRENTLY reservation_claim_rejected ON seckill.reservation_claim (activity_id, sku_id, activity_version) WHERE outcome = 'REJECTED';
 DROP INDEX CONCURRENTLY IF EXISTS seckill.audit_log_decisions;
-CREATE INDEX CONCURRENTLY audit_log_decisions ON seckill.audit_log (scope) WHERE action IN ('repair_ended', 'task_resolved', 'task_rejected');
+CREATE INDEX CONCURRENTLY audit_log_decisions ON seckill.audit_log (scope) WHERE action IN ('repair_ended', 'task_resolved', 'task_rejected', 'supply_begun');
 SET lock_timeout = '400ms';
 
 -- +goose Down

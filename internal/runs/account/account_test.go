@@ -19,6 +19,7 @@ import (
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
 )
 
 const unknown = account.Unknown
@@ -228,6 +229,24 @@ func TestRolledUnitsAreOfferedOnce(t *testing.T) {
 			same(t, "the units, with one version stored", want, s.account().Total.Units)
 		})
 	}
+}
+
+func TestUnitsThatFollowARollAreNotAdded(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 10)
+	s.buy("ann", "PAID", time.Second)
+	s.buy("bob", "CREATED", time.Second)
+	s.sql(`UPDATE seckill.scope SET state = 'CLOSED'; UPDATE seckill.scope_allocation SET successor = 2, moved_at = now(); UPDATE shop.stock SET total = sold`)
+	s.scope.Version = 2
+	saletest.Open(t, s.owner, s.db, s.scripts, s.scope, 8)
+	s.sql(`UPDATE seckill.scope_allocation SET current_since = now(); SELECT shop.cancel_order('o-bob')`)
+	operator := s.readerAs("seckill_operator")
+	request := transfer.SupplyRequest{ID: "carry", Key: s.scope.VersionID(), Units: 1, From: new(int64(1))}
+	s.must(operator.Postgres.BeginSupply(t.Context(), request, []transfer.Transfer{{
+		ID: "row", Key: request.Key, Donor: transfer.Shop, Amount: 1, Booked: 1, State: transfer.Out, RequestID: request.ID, Kind: transfer.Carried,
+	}}, false))
+	s.must(operator.Redis.MoveUnits(t.Context(), []transfer.Move{{Scope: s.scope, TransferID: "row", Leg: transfer.LegIn, Target: 1}})[0].Err)
+	same(t, "the units", account.Units{Offered: 10, Sold: 1, Left: 9, Paid: unknown, Unpaid: unknown}, s.account().Total.Units)
 }
 
 // A shard of the wrong type shows whether the request results were read.

@@ -54,7 +54,11 @@ func (r *Reader) Account(ctx context.Context, q Query) (*Account, error) {
 		if err != nil {
 			return err
 		}
-		sku, counted := s.sum(decisions)
+		carried, err := r.Postgres.CarriedInto(ctx, s.scopes())
+		if err != nil {
+			return err
+		}
+		sku, counted := s.sum(decisions, carried)
 		total.add(counted)
 		a.SKUs, a.Verdict = append(a.SKUs, sku), worse(a.Verdict, sku.Verdict)
 		return nil

@@ -85,16 +85,12 @@ func thinned(steps []Step) []Step {
 }
 
 // sum adds up the versions of a SKU.
-func (s *skuReading) sum(decisions []pgstore.Decision) (SKU, tally) {
+func (s *skuReading) sum(decisions []pgstore.Decision, carried []pgstore.CarriedUnits) (SKU, tally) {
 	sku := SKU{SKUID: s.versions[0].SKUID, Decisions: []Decision{}}
 	var total tally
 	for _, v := range s.versions {
 		c, b := v.counted, v.buckets[0]
-		c.Units.Offered = Count(b.Total)
-		c.Units.Added, c.Units.Withdrawn = v.supplies()
-		if next := s.numbered(b.Successor); b.Moved && next != nil {
-			c.Units.handOver(Count(next.buckets[0].Total))
-		}
+		s.addStock(&c.Units, v, carried)
 		total.add(c.tally)
 		sku.Verdict = worse(sku.Verdict, c.Comparison.Verdict)
 		sku.Versions = append(sku.Versions, Version{v.Version, b.StartsAt, b.EndsAt, v.source, c.At, v.storedAt, c.InMotion, c.Comparison})
@@ -115,10 +111,28 @@ func (s *skuReading) sum(decisions []pgstore.Decision) (SKU, tally) {
 	return sku, total
 }
 
+// addStock notes what a version had to sell. Units that came from another version are not added: they were offered there.
+func (s *skuReading) addStock(u *Units, v *version, carried []pgstore.CarriedUnits) {
+	var in, out Count
+	for _, c := range carried {
+		if c.To == v.Version {
+			in += Count(c.Units)
+		} else if c.From == v.Version {
+			out += Count(c.Units)
+		}
+	}
+	b := v.buckets[0]
+	u.Added, u.Withdrawn = v.supplies()
+	u.Offered, u.Added = Count(b.Total)+in, u.Added-in
+	if next := s.numbered(b.Successor); b.Moved && next != nil {
+		u.handOver(Count(next.buckets[0].Total) + out)
+	}
+}
+
 // daemonActor is the name under which the daemon ends the tasks that are over.
 const daemonActor = "reconciler"
 
-// handOver takes out of a rolled version the units that its successor began with. They were offered only once.
+// handOver takes out of a rolled version the units that later versions got. They were offered only once.
 //
 // The old version's Redis goes on showing them, as available or as held. So it keeps only what was neither sold nor
 // handed over, and its cancelled orders can hold no more than that.

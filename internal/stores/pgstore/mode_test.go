@@ -129,7 +129,7 @@ var free = []string{
 	// Sessions of the console.
 	"EndSession", "SessionEnded", "SessionSecret",
 	// The accounts of sales.
-	"AccountsDue", "DeleteAccountedSamples", "DecidedAccounts", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersion",
+	"AccountsDue", "CarriedInto", "DeleteAccountedSamples", "DecidedAccounts", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersion",
 	"ReturnedAt", "StoreAccount", "StoredAccounts", "UnorderedClaims",
 
 	// What the daemon has seen, for the headline.

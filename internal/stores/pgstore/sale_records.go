@@ -97,6 +97,16 @@ func (s *Store) Decisions(ctx context.Context, scopes []reservation.Scope) ([]De
 		GROUP BY 1, 2, 3, 4 ORDER BY 6 DESC, 1, 2`, splitScopes(scopes).tags)
 }
 
+// CarriedUnits went from a rolled version to a later one after the roll, as a supply.
+type CarriedUnits struct{ From, To, Units int64 }
+
+// CarriedInto reads those that went into some scopes of one SKU. It goes by the audit trail, since a purge deletes the journal.
+func (s *Store) CarriedInto(ctx context.Context, scopes []reservation.Scope) ([]CarriedUnits, error) {
+	return collect(ctx, s, "read the audit trail", pgx.RowToStructByPos[CarriedUnits], `
+		SELECT (detail ->> 'from_version')::bigint, split_part(scope, ':', 6)::bigint, sum((detail ->> 'units')::bigint)::bigint
+		FROM seckill.audit_log WHERE scope = ANY ($1) AND action = 'supply_begun' AND detail ->> 'kind' = 'carried' GROUP BY 1, 2`, splitScopes(scopes).tags)
+}
+
 // ReturnedAt is when the daemon last set about returning the unit of a reservation's cancelled order. It is zero if it never did.
 func (s *Store) ReturnedAt(ctx context.Context, ref reservation.Ref) (time.Time, error) {
 	var at *time.Time

@@ -22,6 +22,20 @@
   package: reservation
   test: TestDecideEarly
 
+- name: export real user ids to any login
+  file: internal/runs/account/released.go
+  find: list.RealIDs, err = r.Postgres.IsOperator(ctx)
+  replace: list.RealIDs = true
+  package: internal/runs/account
+  test: TestTheAccountOutlivesRedis
+
+- name: let archived orders spoil a stored account
+  file: internal/runs/account/version.go
+  find: c.orders() < v.stored.orders()
+  replace: c.orders() < 0
+  package: internal/runs/account
+  test: TestALossNeverReplacesAStoredAccount
+
 - name: release a lost order without a fence
   file: internal/approval/lost_order.go
   find: a.fence(ctx, w, unclaimed, reasonLostOrder)

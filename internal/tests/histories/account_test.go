@@ -2,6 +2,8 @@ package histories
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/runs/account"
@@ -84,18 +86,26 @@ func (w *world) ownAccount() (total unitCount, buyers buyerCount) {
 			c.countPurchase(r, placed[r.id], units, &buyers)
 		}
 	}
-	for _, v := range column[struct {
-		Version, Total int64
-		Rolled         bool
-	}](w, `SELECT (activity_version, s.total, moved_at IS NOT NULL) FROM seckill.scope_allocation AS a JOIN shop.stock AS s USING (activity_version)`) {
-		units := byVersion[v.Version]
-		if v.Rolled { // what was not sold then has moved on
-			units.left, units.waiting, units.cancelled = 0, 0, min(units.cancelled, max(account.Count(v.Total)-units.sold, 0))
-		}
-		total = unitCount{total.toSell + account.Count(v.Total), total.sold + units.sold, total.cancelled + units.cancelled, total.waiting + units.waiting, total.left + units.left, 0}
+	newest := slices.Max(slices.Collect(maps.Keys(byVersion)))
+	handed := func(version int64) account.Count { // what a version got from those before it
+		return account.Count(column[int64](w, `SELECT coalesce(allocated, total) FROM seckill.scope_allocation WHERE activity_version = $1`, version)[0])
 	}
+	for version, units := range byVersion {
+		if version < newest { // what it has not sold or passed on stays with its cancelled orders
+			stayed := handed(version) + account.Count(c.supplied(version, version)) - handed(version+1) - w.carriedFrom(version) - units.sold
+			units.left, units.waiting, units.cancelled = 0, 0, min(units.cancelled, max(stayed, 0))
+		}
+		total = unitCount{0, total.sold + units.sold, total.cancelled + units.cancelled, total.waiting + units.waiting, total.left + units.left, 0}
+	}
+	total.toSell = account.Count(w.played[0].number("units") + column[int64](w, `
+		SELECT coalesce(sum(sign(amount) * booked), 0)::bigint FROM seckill.stock_supply WHERE kind <> 'carried'`)[0])
 	total.unexplained = total.toSell - total.sold - total.cancelled - total.waiting - total.left
 	return total, buyers
+}
+
+func (w *world) carriedFrom(version int64) account.Count {
+	return account.Count(column[int64](w, `SELECT coalesce(sum((detail ->> 'units')::bigint), 0)::bigint FROM seckill.audit_log
+		WHERE action = 'supply_begun' AND detail -> 'from_version' = to_jsonb($1::bigint)`, version)[0])
 }
 
 // countPurchase counts a request if it made a reservation of which some trace names the sale.

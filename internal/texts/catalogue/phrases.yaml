@@ -1184,6 +1184,9 @@ reason.forced:
 reason.orphan:
   en: its record was lost, and an operator released it
   zh: 预占记录丢失，由操作人释放
+reason.order_lost:
+  en: its order was lost, and an operator released it
+  zh: 订单丢失，由操作人释放
 reason.leaked:
   en: nothing followed it up any more, and an operator released it
   zh: 预占已无人跟进，由操作人释放
