@@ -142,7 +142,7 @@ var refusals = []int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, ht
 // deliver posts one event and reports whether to go on with the next. A failed one backs off by itself, so it
 // cannot block the others.
 func (w *Webhook) deliver(ctx context.Context, e Event) bool {
-	answer := e.signed(w.o.Settings).post(ctx, w.client)
+	answer := e.signed(w.o.Settings, e.body).post(ctx, w.client)
 	if answer.Result == Delivered {
 		w.taken(e, answer)
 		return true

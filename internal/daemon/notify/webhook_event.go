@@ -37,15 +37,34 @@ const (
 	HeaderSignature = "Seckill-Signature"
 )
 
-// Event is the body of a request. It holds no user id.
+// Envelope begins the body of every request. No body holds a user id.
+type Envelope struct {
+	Schema int       `json:"schema"`
+	Event  string    `json:"event"`
+	ID     string    `json:"id"` // Seckill-Delivery
+	SentAt time.Time `json:"sent_at"`
+}
+
+// Event is the body of a request that announces a task.
 type Event struct {
-	Schema   int          `json:"schema"`
-	Event    string       `json:"event"`
-	ID       string       `json:"id"` // Seckill-Delivery
-	SentAt   time.Time    `json:"sent_at"`
-	Task     Task         `json:"task,omitzero"`
-	Advice   texts.Advice `json:"advice,omitzero"`
-	Headline Headline     `json:"headline,omitzero"`
+	Envelope
+
+	Task   Task         `json:"task"`
+	Advice texts.Advice `json:"advice"`
+}
+
+// endEvent is the body of a request that announces the end of a task.
+type endEvent struct {
+	Envelope
+
+	Task Task `json:"task"`
+}
+
+// HeadlineEvent is the body of a call, or of a test.
+type HeadlineEvent struct {
+	Envelope
+
+	Headline Headline `json:"headline"`
 }
 
 // Task is the task that an event announces.
@@ -79,7 +98,7 @@ func taskOf(t pgstore.Task) Task {
 func (t Task) halts() bool { return slices.Contains(inspect.HaltKinds, t.Kind) }
 
 func opened(t pgstore.Task, lang texts.Language) Event {
-	e := Event{Event: EventTask, ID: fmt.Sprintf("task-%d", t.ID), Task: taskOf(t), Advice: texts.Kind(t.Kind, t.About()).In(lang)}
+	e := Event{Envelope{Event: EventTask, ID: fmt.Sprintf("task-%d", t.ID)}, taskOf(t), texts.Kind(t.Kind, t.About()).In(lang)}
 	if e.Task.halts() {
 		e.Event = EventHalt
 	}
@@ -87,17 +106,24 @@ func opened(t pgstore.Task, lang texts.Language) Event {
 }
 
 func closed(t Task) Event {
-	e := Event{Event: EventTaskClosed, ID: fmt.Sprintf("task-%d-closed", t.ID), Task: t}
+	e := Event{Envelope: Envelope{Event: EventTaskClosed, ID: fmt.Sprintf("task-%d-closed", t.ID)}, Task: t}
 	if t.halts() {
 		e.Event = EventHaltClosed
 	}
 	return e
 }
 
-// signed is the request that carries the event now.
-func (e Event) signed(to config.Webhook) request {
+func (e Event) body(stamped Envelope) any {
+	if e.Event == EventTaskClosed || e.Event == EventHaltClosed {
+		return endEvent{stamped, e.Task}
+	}
+	return Event{stamped, e.Task, e.Advice}
+}
+
+// signed is the request that carries the event now. body adds the content to the finished envelope.
+func (e Envelope) signed(to config.Webhook, body func(Envelope) any) request {
 	e.Schema, e.SentAt = Schema, time.Now().UTC()
-	r := request{url: to.URLFile.Current(to.URL), secret: to.SecretFile.Current(to.Secret), header: http.Header{}, body: encode(e)}
+	r := request{url: to.URLFile.Current(to.URL), secret: to.SecretFile.Current(to.Secret), header: http.Header{}, body: encode(body(e))}
 	timestamp := strconv.FormatInt(e.SentAt.Unix(), 10)
 	r.header.Set(HeaderEvent, e.Event)
 	r.header.Set(HeaderDelivery, e.ID)
@@ -119,11 +145,11 @@ func webhookChannel(to config.Webhook) channel {
 	return channel{
 		name: "webhook", client: newClient(to.Timeout, nil),
 		write: func(c call) request {
-			e := Event{Event: EventHeadline, ID: fmt.Sprintf("headline-%d", c.changedAt.UnixMilli()), Headline: Headline{c.level, c.lines(), c.link()}}
+			e := Envelope{Event: EventHeadline, ID: fmt.Sprintf("headline-%d", c.changedAt.UnixMilli())}
 			if c.test {
 				e.Event, e.ID = EventTest, fmt.Sprintf("test-%d", c.changedAt.UnixMilli())
 			}
-			return e.signed(to)
+			return e.signed(to, func(stamped Envelope) any { return HeadlineEvent{stamped, Headline{c.level, c.lines(), c.link()}} })
 		},
 		refuses: func(c call, answer codes) bool { return c.test && answer.ofChatService() },
 	}

@@ -194,7 +194,7 @@ func newPhone(t *testing.T) *phone {
 	p := &phone{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Connection", "close") // an idle connection would keep the clock from jumping
-		var e notify.Event
+		var e notify.HeadlineEvent
 		if json.NewDecoder(r.Body).Decode(&e) == nil && e.Event == notify.EventHeadline {
 			p.mu.Lock()
 			defer p.mu.Unlock()
