@@ -44,6 +44,7 @@ func (p Proxy) caller(r *http.Request) (Caller, error) {
 	caller := Caller{Actor: names[0], Verified: true}
 	for role := range strings.SplitSeq(strings.Join(r.Header.Values(p.RoleHeader), ","), ",") {
 		switch role = strings.TrimSpace(role); {
+		case role == "": // an empty entry in the settings must not match a person who has no role
 		case slices.Contains(p.ChangeRoles, role):
 			caller.Role = RoleChange
 		case slices.Contains(p.ReadRoles, role):

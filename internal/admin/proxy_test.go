@@ -14,7 +14,7 @@ import (
 func behindProxy(o *AuthOptions) {
 	o.Proxy = Proxy{
 		Addresses:  []netip.Prefix{netip.MustParsePrefix("192.0.2.16/28")},
-		UserHeader: "X-User", RoleHeader: "X-Groups", ReadRoles: []string{"support"}, ChangeRoles: []string{"on call"},
+		UserHeader: "X-User", RoleHeader: "X-Groups", ReadRoles: []string{"support"}, ChangeRoles: []string{"on call", ""},
 	}
 }
 
