@@ -147,7 +147,7 @@ func (e entry) countIn(f *account.Figures) {
 	default:
 		b.Unexplained++
 	}
-	if e.sent && len(e.Orders) > 0 {
+	if e.sent && len(e.Orders) > 0 && !e.Cancelled() {
 		f.Daemon.ResentOrdered++
 	}
 }

@@ -81,7 +81,7 @@ type Waits struct {
 
 // Daemon is what the daemon did, and what people decided.
 type Daemon struct {
-	ResentOrdered Count `json:"resent_ordered"` // orders whose message it had sent again
+	ResentOrdered Count `json:"resent_ordered"` // active orders whose message it had sent again
 	Released      Count `json:"units_released"`
 	Returned      Count `json:"units_returned"`
 	// SoldAgain counts the active orders that were reserved after every unit had been taken once.

@@ -1,15 +1,18 @@
 package account_test
 
 import (
+	"context"
 	"errors"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/runs"
@@ -161,6 +164,68 @@ func TestAUsersReleasesAreFoundBeforeAndAfter(t *testing.T) {
 	look("stored")
 	s.forget()
 	look("forgotten")
+}
+
+func TestASaleThatIsExtendedAndClosedIsStoredAgain(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 5)
+	s.end()
+	s.wantStored(1)
+	s.sql(`UPDATE seckill.scope SET ends_at = now() + interval '1 hour'`)
+	s.release("leo", "message_lost")
+	s.sql(`UPDATE seckill.scope SET state = 'CLOSED', updated_at = clock_timestamp()`)
+	if found, err := s.reader.ReleasedOf(t.Context(), "leo", []reservation.Scope{s.scope}); len(found) != 1 {
+		t.Errorf("of a buyer who came after the first end: %+v, %v", found, err)
+	}
+	s.wantStored(1)
+	s.wantStored(0)
+}
+
+func TestResentOrdersAreCountedExactlyOrNotAtAll(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 5)
+	for id, status := range map[string]string{"ann": "PAID", "carl": "CANCELLED", "sam": "PAID"} {
+		s.buy(id, status, time.Second)
+		s.must(s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "resend_count", 1).Err())
+	}
+	same(t, "before a return", 2, s.account().Total.Daemon.ResentOrdered)
+	s.returnUnit("carl")
+	same(t, "after it", 2, s.account().Total.Daemon.ResentOrdered)
+	s.must(s.redis.Del(t.Context(), s.scope.ReservationKey("ann")).Err())
+	same(t, "with a lost reservation", unknown, s.account().Total.Daemon.ResentOrdered)
+}
+
+// reportReads counts the stored reports that a store reads.
+type reportReads struct{ atomic.Int64 }
+
+func (r *reportReads) TraceQueryStart(ctx context.Context, _ *pgx.Conn, query pgx.TraceQueryStartData) context.Context {
+	if strings.HasPrefix(query.SQL, "SELECT report FROM") {
+		r.Add(1)
+	}
+	return ctx
+}
+
+func (*reportReads) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+
+func TestSalesThatEndTogetherShareOneReadOfTheReport(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 5)
+	other := s.scope
+	other.SKUID += "-other"
+	saletest.Open(t, s.owner, s.db, s.scripts, other, 5)
+	var reads reportReads
+	store, err := pgstore.Open(t.Context(), saletest.Postgres(s.owner), func(c *pgx.ConnConfig) { c.Tracer = &reads })
+	s.must(err)
+	defer store.Close()
+	s.must(store.BeginRun(t.Context(), pgstore.NewRun{ID: "nightly", Mode: reconcile.ModeDeep, StartedBy: "test", StartedAt: time.Now()}))
+	report, err := runs.Reconciler(s.reader.Redis, store).Run(t.Context(), reconcile.Options{RunID: "nightly", Deep: true})
+	s.must(err)
+	s.must(store.FinishRun(t.Context(), report))
+	s.reader.Postgres = store
+	s.end()
+	reads.Store(0)
+	s.wantStored(2)
+	same(t, "reads of the report", 1, reads.Load())
 }
 
 func TestWhatWasNotRecordedIsUnknown(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // counted is what is counted of one version. It is stored as JSON, so its names must stay. What the registry and the
@@ -66,9 +67,7 @@ func (c *counted) countPurchase(p Purchase, f *found) {
 		}
 		c.countOrder(*o)
 		c.countWait(p)
-		if r := f.member.Reservation; r.SendCount+r.ResendCount > 0 {
-			c.Daemon.ResentOrdered++
-		}
+		c.countResent(p, f.member)
 		return
 	case Refused:
 		c.Buyers.Refused++
@@ -105,6 +104,17 @@ func (c *counted) countOrder(o pgstore.SaleOrder) {
 	c.Units.Sold += Count(o.Active)
 	if !o.CreatedAt.IsZero() {
 		c.Sales = append(c.Sales, Step{o.CreatedAt, o.Active})
+	}
+}
+
+// countResent counts active orders alone. The return of a cancelled one deletes the record of its sends.
+func (c *counted) countResent(p Purchase, m reservation.Member) {
+	switch {
+	case p.Outcome != Ordered:
+	case m.Missing:
+		c.Daemon.ResentOrdered = Unknown
+	case m.Reservation.SendCount+m.Reservation.ResendCount > 0:
+		c.Daemon.ResentOrdered = sum(c.Daemon.ResentOrdered, 1)
 	}
 }
 

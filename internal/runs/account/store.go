@@ -22,8 +22,9 @@ func (r *Reader) StoreDue(ctx context.Context, patience time.Duration) (stored i
 		return 0, err
 	}
 	var failures []error
+	comparer := r.comparer(0) // the last comparison's report may have thousands of sales, and is read once
 	for _, id := range ready {
-		if err := r.store(ctx, id); err != nil {
+		if err := r.store(ctx, id, comparer); err != nil {
 			failures = append(failures, fmt.Errorf("the account of %s is not stored: %w", id, err))
 		} else {
 			stored++
@@ -63,7 +64,7 @@ func (r *Reader) ready(ctx context.Context) (ready []reservation.VersionID, _ er
 	return ready, nil
 }
 
-func (r *Reader) store(ctx context.Context, id reservation.VersionID) error {
+func (r *Reader) store(ctx context.Context, id reservation.VersionID, comparer *comparer) error {
 	registered, err := r.Postgres.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: id.ActivityID, SKUID: id.SKUID}})
 	if err != nil {
 		return err
@@ -77,7 +78,7 @@ func (r *Reader) store(ctx context.Context, id reservation.VersionID) error {
 	if !v.inRedis() {
 		return errors.Join(errors.New("its keys are not in Redis"), v.away)
 	}
-	if err := r.comparer(0).judge(ctx, v); err != nil {
+	if err := comparer.judge(ctx, v); err != nil {
 		return err
 	}
 	released, err := s.released(ctx, v)

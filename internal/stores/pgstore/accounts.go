@@ -84,9 +84,11 @@ type DueAccount struct {
 	Stored bool // it has an earlier account
 }
 
-// versionsWithAccounts is each version v within its retention, with its account a if that is stored.
+// versionsWithAccounts is each version v within its retention, with its account a if that is stored. A closed
+// version stopped selling at its last change, or before.
 const versionsWithAccounts = `
-	(SELECT activity_id, sku_id, activity_version, max(ends_at) AS ends_at, min(retention_until) AS retention_until, bool_and(state = 'CLOSED') AS closed
+	(SELECT activity_id, sku_id, activity_version, max(ends_at) AS ends_at, min(retention_until) AS retention_until,
+	        max(CASE state WHEN 'CLOSED' THEN least(ends_at, updated_at) ELSE ends_at END) AS sells_until
 	 FROM seckill.scope WHERE retention_until > statement_timestamp() GROUP BY 1, 2, 3) AS v
 	LEFT JOIN LATERAL (SELECT stored_at, decided FROM seckill.version_account
 	                   WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a ON true`
@@ -99,15 +101,14 @@ func (s *Store) AccountsDue(ctx context.Context, lead time.Duration) ([]DueAccou
 		FROM `+versionsWithAccounts+`
 		CROSS JOIN LATERAL (SELECT retention_until - least($1::interval, greatest((retention_until - ends_at) / 2, '1 minute')) AS last_from) AS l
 		WHERE last_from <= statement_timestamp() AND coalesce(stored_at < last_from, true)
-		   OR closed AND stored_at IS NULL
-		   OR NOT closed AND ends_at <= statement_timestamp() AND coalesce(stored_at < ends_at, true)
+		   OR sells_until <= statement_timestamp() AND coalesce(stored_at < sells_until, true)
 		ORDER BY retention_until, 1, 2, 3`, lead)
 }
 
 // DecidedAccounts lists the versions within their retention whose stored account knows how every reservation ended.
 func (s *Store) DecidedAccounts(ctx context.Context) ([]reservation.VersionID, error) {
 	return collect(ctx, s, "list the stored accounts", pgx.RowToStructByPos[reservation.VersionID], `
-		SELECT activity_id, sku_id, activity_version FROM `+versionsWithAccounts+` WHERE decided AND (closed OR stored_at >= ends_at)`)
+		SELECT activity_id, sku_id, activity_version FROM `+versionsWithAccounts+` WHERE decided AND stored_at >= sells_until`)
 }
 
 const releasedSQL = `SELECT activity_id, sku_id, activity_version, bucket_id, reservation_id, coalesce(user_id, ''), outcome, reason,

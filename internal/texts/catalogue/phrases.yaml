@@ -1004,8 +1004,8 @@ account.timed:
   en: Orders that could be timed
   zh: 可计时的订单数
 account.resent:
-  en: Orders after a message was sent again
-  zh: 补发消息后成单
+  en: Active orders after a message was sent again
+  zh: 补发消息后生成的有效订单
 account.units_released:
   en: Units put back after a refusal or release
   zh: 拒单或释放后回补的库存

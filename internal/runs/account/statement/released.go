@@ -43,6 +43,11 @@ func OfReleased(list *account.ReleasedList, lang texts.Language) *Statement {
 		}
 		s.csv = append(s.csv, append(row, markup.TextCell(b.Reason)))
 	}
+	for _, u := range list.Unread { // a spreadsheet has no other place to say that buyers may be missing
+		row := make([]string, len(s.csv[0]))
+		row[0], row[5], row[6] = markup.TextCell(list.ActivityID), s.word("account.unread"), markup.TextCell(u.Of+": "+s.say(texts.Translate(u.Reason)))
+		s.csv = append(s.csv, row)
+	}
 	s.addUnread(list.Unread)
 	if len(section.Rows) > 0 {
 		s.Sections = append(s.Sections, section)

@@ -171,6 +171,16 @@ func TestExcelShowsIdsAsText(t *testing.T) {
 	}
 }
 
+func TestAListThatMayLackBuyersSaysSo(t *testing.T) {
+	list := buyers("ann")
+	list.Unread = []account.Unread{{Source: "redis", Of: "a:1:s:2:v:3", Reason: "away"}}
+	for _, format := range statement.Formats() {
+		if written := write(t, statement.OfReleased(list, texts.English), format); !strings.Contains(written, "a:1:s:2:v:3") {
+			t.Errorf("%s:\n%s", format, written)
+		}
+	}
+}
+
 func TestValuesStayText(t *testing.T) {
 	const hostile = "<script>x</script> | [a](http://x) \x1b[2J\n# `"
 	for _, s := range []*statement.Statement{statement.Of(example(hostile), texts.English), statement.OfReleased(buyers(hostile), texts.English)} {
