@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -68,7 +69,7 @@ Exit status: 0 all carried out, 1 something was not, 3 a dependency cannot be re
 	}
 	f := approveFlags{sel: selectionFlags(cmd), by: actFlags(cmd)}
 	cmd.Flags().StringVar(&f.kind, "kind", "", "all tasks of this `kind`, in the place of an ID")
-	cmd.Flags().StringVar(&f.scope, "scope", "", "with --kind: only the task of this scope, a `tag`")
+	cmd.Flags().StringVar(&f.scope, "scope", "", "with --kind: only the reservations of this scope, a `tag`")
 	cmd.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "print what would be done, change nothing")
 	out := outputFlag(a, cmd)
@@ -161,20 +162,18 @@ func (a *app) tasksToApprove(ctx context.Context, store *pgstore.Store, f approv
 		return []pgstore.Task{t}, err
 	}
 	a.warnOfUnknownKinds(f.kind)
-	filter := pgstore.TaskFilter{Kinds: []string{f.kind}, States: pgstore.Unresolved}
-	if f.scope != "" {
-		filter.Scope = &f.scope
-	}
-	tasks, err := store.Tasks(ctx, filter)
-	if err != nil || len(tasks) > 0 || f.scope == "" {
+	tasks, err := store.Tasks(ctx, pgstore.TaskFilter{Kinds: []string{f.kind}, States: pgstore.Unresolved})
+	if err != nil || f.scope == "" {
 		return tasks, err
 	}
 	scope, err := reservation.ParseTag(f.scope)
 	if err != nil {
 		return nil, fmt.Errorf("--scope: %w", err)
 	}
-	a.explainEmpty(ctx, store, scope.Selection())
-	return nil, nil
+	if tasks = slices.DeleteFunc(tasks, func(t pgstore.Task) bool { return t.Scope != f.scope && !t.Gathered() }); len(tasks) == 0 {
+		a.explainEmpty(ctx, store, scope.Selection())
+	}
+	return tasks, nil
 }
 
 // plansFor plans the named tasks, with the proposals that were shown before. It returns
@@ -187,6 +186,7 @@ func (a *app) plansFor(ctx context.Context, store *pgstore.Store, approver *appr
 	var plans []approval.Plan
 	var errs []error
 	sel := *f.sel
+	sel.Scope = f.scope
 	for _, t := range tasks {
 		if sel.Max <= 0 {
 			break

@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/lua"
@@ -51,8 +52,8 @@ func newApprovals(t *testing.T) *approvals {
 	return a
 }
 
-// orphan makes a reservation whose hash is gone.
-func (a *approvals) orphan(n int) string {
+// reserve makes the reservation of the nth buyer.
+func (a *approvals) reserve(n int) string {
 	a.t.Helper()
 	runner, err := lua.NewRunner(a.redis)
 	if err != nil {
@@ -70,6 +71,13 @@ func (a *approvals) orphan(n int) string {
 	if r, err := reply.Get(); err != nil || r.Code != lua.ReserveAccepted {
 		a.t.Fatalf("reserve: %+v, %v", r, err)
 	}
+	return id
+}
+
+// orphan makes a reservation whose hash is gone.
+func (a *approvals) orphan(n int) string {
+	a.t.Helper()
+	id := a.reserve(n)
 	if err := a.redis.Del(a.t.Context(), a.scope.ReservationKey(id)).Err(); err != nil {
 		a.t.Fatal(err)
 	}
@@ -256,4 +264,36 @@ func TestTaskApproveUsage(t *testing.T) {
 	}
 	task := a.task()
 	a.run(0, []string{"reject", task, "--actor", "bob", "--reason", "load test"}, "rejected", "bob", "load test")
+}
+
+func TestScopeSelectsItsPartOfAGatheredTask(t *testing.T) {
+	t.Parallel()
+	a := newApprovals(t)
+	a.env = append(a.env, "RECONCILER_ROCKETMQ_TOPIC=no-such-topic", "RECONCILER_FENCER_ESCALATE_AFTER=1ms")
+	ctx, id, now := t.Context(), a.reserve(0), time.Now().UnixMilli()
+	own, other := a.scope.Tag(), a.scope.VersionID().Scope(1).Tag()
+	var reports []reservation.TaskReport
+	for _, kind := range []string{reservation.TaskEvidenceStuck, reservation.TaskSendBlocked} {
+		for _, scope := range []string{own, other} {
+			reports = append(reports, reservation.TaskReport{Kind: kind, Scope: scope, Cause: rocketmq.UnknownNoRoute, Count: 1})
+		}
+	}
+	if err := errors.Join(
+		a.redis.HSet(ctx, a.scope.ReservationKey(id), "status", string(reservation.StatusEnqueued),
+			"reserved_at_ms", now-60_000, "updated_at_ms", now-60_000, "expires_at_ms", now).Err(),
+		a.redis.Do(ctx, "zadd", a.scope.IndexKey(reservation.ReservationExpiry), now, id).Err(),
+		a.store.ReportTasks(ctx, reports),
+	); err != nil {
+		t.Fatal(err)
+	}
+	approve := func(kind, scope string) []string {
+		return []string{"approve", "--kind", kind, "--scope", scope, "--max", "5", "--reason", "r", "--yes"}
+	}
+	a.run(1, approve(reservation.TaskSendBlocked, own)) // it has nothing to approve, which is not "no tasks"
+	if a.run(0, approve(reservation.TaskEvidenceStuck, other)); a.reserved() != "1" {
+		t.Fatal("the approval of another scope has released the reservation")
+	}
+	if a.run(0, approve(reservation.TaskEvidenceStuck, own), "applied"); a.reserved() != "0" {
+		t.Errorf("%s reserved after the approval of its scope", a.reserved())
+	}
 }

@@ -140,6 +140,7 @@ type Proposal struct {
 // Selection says which reservations behind a task are looked at.
 type Selection struct {
 	Reservations []string // only these; empty: all of the task's
+	Scope        string   // a tag: of a task that stands for several scopes, only this one; empty: all
 	Max          int      // limit when all are selected; 0: [DefaultMax]
 	Many         bool     // a person has stated Max, so it may be more than one reservation without evidence
 	Action       Action   // one of [Choices]; empty: the task's plain approval

@@ -43,6 +43,13 @@
   package: internal/approval
   test: TestALostOrderIsReleasedOnlyBehindAFence
 
+- name: approve a gathered task beyond the scope that was named
+  file: internal/approval/gathered.go
+  find: "r.Scope.Tag() != only"
+  replace: "false"
+  package: cmd/reconciler
+  test: TestScopeSelectsItsPartOfAGatheredTask
+
 - name: let an accepted edit cover the next one
   file: reservation/accepted_edit.go
   find: " || record.Edit.Digest != record.OwnerDigest()"
