@@ -91,3 +91,15 @@ func TestAWithdrawalDoesNotLowerTheShopTwice(t *testing.T) {
 	s.equal("available", s.available(), int64(7))
 	s.wantClean()
 }
+
+// The shop is told to lower its total to this number.
+func TestARepeatedWithdrawalNamesTheShopsTotalAlsoInADryRun(t *testing.T) {
+	s := newSelling(t, 10)
+	for _, dryRun := range []bool{false, true} {
+		done, err := s.operator().Supply(t.Context(), sales.Supply{
+			SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID(), Units: -3, Actor: "alice"}, DryRun: dryRun,
+		})
+		s.must(err)
+		s.equal("repeated, and the shop's total", []any{done.Repeated, done.ShopTotal}, []any{dryRun, int64(7)})
+	}
+}

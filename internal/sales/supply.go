@@ -113,7 +113,9 @@ func (m *Manager) planSupply(ctx context.Context, s Supply) (Supplied, error) {
 	}
 	result := Supplied{ID: s.ID, OwnStock: !reference}.from(books)
 	if result.Repeated = len(result.Rows) > 0; result.Repeated {
-		return result, errors.Join(s.matches(result.Rows), books.Check())
+		stock, err := m.Registry.ShopStock(ctx, s.Key) // a dry run ends here, and repeats the advice about the shop's total
+		result.ShopTotal = stock.Registered
+		return result, errors.Join(s.matches(result.Rows), books.Check(), err)
 	}
 	if result.Rows, err = m.transfers().Planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
 		return Supplied{}, err
