@@ -3,6 +3,7 @@ package returns_test
 import (
 	"context"
 	"errors"
+	"os"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/sales"
@@ -92,4 +93,18 @@ func TestOversoldCountsOverTheVersionsThatARollJoined(t *testing.T) {
 	_, err := s.operator().Supply(t.Context(), sales.Supply{SupplyRequest: transfer.SupplyRequest{Key: next.VersionID(), Units: 1, Actor: "alice"}})
 	s.must(err)
 	s.equal("with one more unit", oversold(), 0)
+}
+
+func TestARollOfAnEarlierReleaseIsNotOversoldByARaisedTotal(t *testing.T) {
+	s := newSelling(t, 2)
+	s.sell(2)
+	s.sql(`UPDATE shop.stock SET total = 3`)
+	s.buy(s.roll(), "joe")
+	oversold := func() int { return s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold] }
+	s.sql(`UPDATE seckill.scope_allocation SET kept = NULL`) // as such a release left it
+	s.equal("before the upgrade", oversold(), 1)
+	step, err := os.ReadFile("../../migrations/sql/00210_kept_by_earlier_rolls.sql")
+	s.must(err)
+	s.sql(string(step))
+	s.equal("after it", oversold(), 0)
 }
