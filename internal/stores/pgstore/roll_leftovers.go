@@ -28,18 +28,22 @@ type Leftover struct {
 }
 
 // rolledSQL pairs each version on sale with those that were rolled into it, and are within their retention.
+// OFFSET 0 forces one look-up for each of those. A plain join reads the versions of all past sales.
 const rolledSQL = `
-	WITH RECURSIVE joined (activity_id, sku_id, activity_version, last) AS (
-		SELECT DISTINCT activity_id, sku_id, activity_version, activity_version FROM seckill.scope
-		WHERE ` + chosenSKUs + ` AND retention_until > statement_timestamp() AND ends_at > statement_timestamp() AND state IN ('ACTIVE', 'PAUSED')
+	WITH RECURSIVE retained AS (
+		SELECT a.*, v.on_sale FROM (
+			SELECT activity_id, sku_id, activity_version, bool_or(ends_at > statement_timestamp() AND state IN ('ACTIVE', 'PAUSED')) AS on_sale
+			FROM seckill.scope WHERE ` + chosenSKUs + ` AND retention_until > statement_timestamp() GROUP BY 1, 2, 3) AS v
+		CROSS JOIN LATERAL (SELECT * FROM seckill.scope_allocation
+			WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a
+	), joined (activity_id, sku_id, activity_version, last) AS (
+		SELECT activity_id, sku_id, activity_version, activity_version FROM retained WHERE on_sale
 		UNION
-		SELECT a.activity_id, a.sku_id, a.activity_version, j.last FROM joined AS j CROSS JOIN LATERAL (
-			SELECT activity_id, sku_id, activity_version FROM seckill.scope_allocation
-			WHERE (activity_id, sku_id, successor) = (j.activity_id, j.sku_id, j.activity_version) AND moved_at IS NOT NULL OFFSET 0) AS a)
+		SELECT a.activity_id, a.sku_id, a.activity_version, j.last FROM joined AS j JOIN retained AS a
+		ON (a.activity_id, a.sku_id, a.successor) = (j.activity_id, j.sku_id, j.activity_version) AND a.moved_at IS NOT NULL)
 	SELECT a.activity_id, a.sku_id, a.activity_version, j.last, ` + keptByRoll + `, a.withheld, (` + referenceStock + `)
-	FROM joined AS j JOIN seckill.scope_allocation AS a USING (activity_id, sku_id, activity_version)
-	WHERE a.activity_version <> j.last AND EXISTS (SELECT FROM seckill.scope AS s WHERE s.retention_until > statement_timestamp()
-		AND (s.activity_id, s.sku_id, s.activity_version) = (a.activity_id, a.sku_id, a.activity_version))
+	FROM joined AS j JOIN retained AS a USING (activity_id, sku_id, activity_version)
+	WHERE a.activity_version <> j.last
 	ORDER BY 1, 2, 3`
 
 // rolledVersion is a row of rolledSQL.

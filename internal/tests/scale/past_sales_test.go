@@ -1,6 +1,7 @@
 package scale_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -52,6 +53,10 @@ func TestPastSalesAreNotRead(t *testing.T) {
 		s.must(s.db.QueryRow(t.Context(), `SELECT count(*) > 1 FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend'`).Scan(&others))
 	}
 	ctx, store := t.Context(), s.open(1)
+	var onSale []reservation.VersionID
+	for sku := range live {
+		onSale = append(onSale, reservation.VersionID{ActivityID: s.activity, SKUID: fmt.Sprint("s", sku), Version: versions + 1})
+	}
 	for name, work := range map[string]func() error{
 		"SKUs":             func() error { return errOf(stores.RetainedRegistry{Postgres: store, Redis: s.redis}.SKUs(ctx, "", "")) },
 		"scopes":           func() error { return errOf(store.Scopes(ctx, pgstore.ScopeFilter{Live: true})) },
@@ -61,6 +66,8 @@ func TestPastSalesAreNotRead(t *testing.T) {
 		"transfers":        func() error { return errOf(store.Versions(ctx, transfer.Filter{Journalled: true})) },
 		"supplies":         func() error { return errOf(store.SuppliedVersions(ctx)) },
 		"trend":            func() error { return errOf(store.Trend(ctx, reservation.Selection{}, time.Hour)) },
+		"leftovers":        func() error { return errOf(store.Leftovers(ctx)) },
+		"shop's counters":  func() error { return errOf(store.ShopCounters(ctx, onSale)) },
 	} {
 		for run := range 8 { // from the sixth on, PostgreSQL may use a plan that fits all parameters
 			if rows := s.rowsRead(store, work); rows >= 30*live {
