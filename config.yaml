@@ -102,7 +102,7 @@ postgres:
 
 # The brokers between the gateway and the order consumer.
 rocketmq:
-  # Name servers, each host:port.
+  # Name servers, or the remoting ports of proxies, each host:port.
   name_servers: [127.0.0.1:9876]
   # Topic of the order messages, as the gateway has it.
   topic: seckill-order
@@ -122,10 +122,24 @@ rocketmq:
   # [{activities: [10001, 10002], topic: spring, consumer_group: spring-orders, tag: ORDER}].
   # What a route leaves out is as above.
   routes: []
-  # How the order consumer reads. With pop its offsets prove nothing, so
-  # neither "consumed" nor "absent" is ever concluded.
-  # One of: remoting, pop.
+  # How the daemon learns what the order consumer did with a message. remoting: from the group's
+  # offsets; behind a proxy, and once POP was seen, by probes. A probe is the same message, sent
+  # again. pull: as remoting, but POP that was seen earlier no longer counts. probe: always by
+  # probes. pop: never; a person settles those reservations.
+  # One of: remoting, pull, probe, pop.
   consumer_protocol: remoting
+  # Time that the consumer gets to make an order of a probe, or to fail on it.
+  probe_wait: 1m
+  # Longest time for which a consumer can hold a message without an answer. After it, a probed
+  # reservation is released even if no later buyer has got an order. 0s: never.
+  longest_hold: 0s
+  # Topic in which a managed service keeps the group's dead letters, beside %DLQ% with the
+  # group's name; empty for none.
+  dead_letter_topic: ""
+  # Producer group that the daemon sends as.
+  producer_group: seckill-reconciler
+  # Consumer group that the daemon reads as. It commits no offset. Never the order consumer's.
+  reader_group: TOOLS_CONSUMER
   # Access key of the brokers' access control; empty for none.
   access_key: ""
   # Secret key that belongs to it.

@@ -168,6 +168,9 @@ func (in Input) decideByMessage(unsent bool) Action {
 
 func (in Input) decideByState(unsent bool) Action {
 	m := in.Messages
+	if in.probes(unsent) {
+		return in.resend(CauseProbeDue)
+	}
 	// The sweep may have missed a copy that was still on its way to the broker.
 	// The position of an older copy says nothing about that one.
 	settledMS := in.Member.Reservation.LastAttemptMS() + in.Policy.Settle.Milliseconds()
@@ -182,9 +185,25 @@ func (in Input) decideByState(unsent bool) Action {
 	return in.decideSettled(unsent)
 }
 
+// probes reports whether the message is to be sent again as a probe. One that cannot be built waits as UNKNOWN.
+func (in Input) probes(unsent bool) bool {
+	wanted := in.Messages.Probing == ProbeNeeded || in.Messages.Probing == ProbeAllowed && !unsent && in.resendLeft()
+	return wanted && in.unbuildable() == nil
+}
+
+func (in Input) resendLeft() bool {
+	return in.Policy.LostMessage == LostMessageResend && in.Member.Reservation.ResendCount < in.Policy.MaxResends
+}
+
 func (in Input) decideSettled(unsent bool) Action {
 	m := in.Messages
-	waits := func(cause string) Action { return in.wait(11, cause, in.stuckTask(cause)) }
+	waits := func(cause string) Action {
+		a := in.wait(11, cause, in.stuckTask(cause))
+		if m.AgainMS > 0 {
+			a.DeferMS = min(max(m.AgainMS, in.after(in.Policy.BackoffMin)), in.after(in.Policy.BackoffMax))
+		}
+		return a
+	}
 	switch m.State {
 	case MessageAbsent:
 		return in.decideAbsent(unsent)
@@ -193,7 +212,7 @@ func (in Input) decideSettled(unsent bool) Action {
 	case MessageConsumed:
 		return in.act(14, VerbRelease, releasePath(), "consumed_without_claim")
 	case MessagePending:
-		return waits("message_pending")
+		return waits(cmp.Or(m.Cause, "message_pending"))
 	case MessageRetrying:
 		return waits("message_retrying")
 	case MessageUnknown:
@@ -208,7 +227,7 @@ func (in Input) decideAbsent(unsent bool) Action {
 	switch {
 	case unsent:
 		return in.act(9, VerbRelease, releasePath(), "unsent_absent")
-	case in.Policy.LostMessage != LostMessageResend || in.Member.Reservation.ResendCount >= in.Policy.MaxResends:
+	case !in.resendLeft():
 		return in.act(12, VerbRelease, releasePath(), "message_lost")
 	default:
 		return in.resend("message_lost")

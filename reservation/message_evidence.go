@@ -33,14 +33,40 @@ const (
 // OnlyDaemon reports whether copies were found, and the gateway sent none of them.
 func (s Senders) OnlyDaemon() bool { return s != 0 && s&SentByGateway == 0 }
 
+// Probing says whether a probe is the next step. A probe is the reservation's message, sent again to see what the
+// consumer does with it. It is used where a group's offsets do not show what was acknowledged.
+type Probing uint8
+
+// The values of [Probing].
+const (
+	NoProbe      Probing = iota
+	ProbeAllowed         // if the policy has a resend left
+	ProbeNeeded          // whatever the policy says: nothing can be concluded without one
+)
+
 // MessageEvidence is a [MessageState] with its details.
 type MessageEvidence struct {
 	State   MessageState
 	SinceMS int64   // DEAD: the store time of the dead-letter record, on the broker's clock
-	Cause   string  // UNKNOWN: why, a stable name
+	Cause   string  // UNKNOWN, and PENDING after a probe: why, a stable name
 	Detail  string  // for people: broker, queue, offset
 	Senders Senders `json:"-"` // of all copies
+	Probing Probing `json:"-"`
+	AgainMS int64   `json:"-"` // Redis time at which another look will know more; 0: not known
 }
+
+// Unread reports whether the state is UNKNOWN for another reason than that probes have yet to tell.
+func (e MessageEvidence) Unread() bool {
+	return e.State == MessageUnknown && e.Cause != CauseNotProbed && e.Cause != CauseNoLaterOrder
+}
+
+// The causes of waits and resends that only probes give.
+const (
+	CauseProbeDue     = "probe_due"      // of the resend
+	CauseProbeSent    = "probe_sent"     // PENDING: the group has passed the probe, and still has time
+	CauseNotProbed    = "not_probed"     // UNKNOWN: no probe is known to be stored
+	CauseNoLaterOrder = "no_later_order" // UNKNOWN: nothing shows that the consumer has got past the probe
+)
 
 // Stronger picks between the evidence of two copies of a message. The order is UNKNOWN, PENDING,
 // RETRYING, DEAD, CONSUMED, ABSENT. Of two dead copies the younger wins.

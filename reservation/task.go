@@ -83,4 +83,5 @@ type TaskReport struct {
 	Cause  string
 	Count  int
 	Sample []string // some of the subjects, at most ten
+	Detail string   // for people: what a server said about one of them
 }

@@ -202,18 +202,27 @@ func (d *Dispatcher) count(s sent, stored string, tally *pass.Tally) {
 		tally.Did(pass.DoneSendRefused, 1)
 		d.refused(m.ID)
 		if d.TellFirstRefusal {
-			tally.Task(m.Scope, reservation.TaskSendRefused, "message_refused", m.ID)
+			s.report(tally, reservation.TaskSendRefused, "message_refused")
 		}
 	case reservation.SendUnavailable:
 		tally.Did(pass.DoneSendBlocked, 1)
-		tally.Task(m.Scope, TaskSendBlocked, s.Cause, m.ID)
+		s.report(tally, TaskSendBlocked, s.Cause)
 	case reservation.SendWithheld:
 		tally.Failed(s.Err)
 	default:
 		tally.Did(pass.DoneSendUnknown, 1)
 		if s.Input.Stuck() { // none of its sends has ever succeeded
-			tally.Task(m.Scope, TaskSendBlocked, s.Cause, m.ID)
+			s.report(tally, TaskSendBlocked, s.Cause)
 		}
+	}
+}
+
+// report records a task, with the server's words.
+func (s sent) report(tally *pass.Tally, kind, cause string) {
+	m := s.Member()
+	tally.Task(m.Scope, kind, cause, m.ID)
+	if s.Err != nil {
+		tally.Explain(m.Scope, kind, cause, s.Err.Error())
 	}
 }
 

@@ -61,6 +61,9 @@ func taskFacts(t pgstore.Task, findings []reconcile.Finding) (rows []table.Row) 
 	add("KIND", t.Kind)
 	add("SCOPE", orAll(t.Scope))
 	add("CAUSE", causeText(t.Cause))
+	if t.Detail != "" {
+		add("DETAIL", oneLine(t.Detail))
+	}
 	add("STATE", texts.Label(string(t.State)))
 	add("COUNT", texts.Say("task.count", "n", t.Occurrences, "count", t.Count))
 	add("FIRST SEEN", stamp(t.FirstSeenAt))

@@ -38,6 +38,8 @@ const (
 // The values of rocketmq.consumer_protocol.
 const (
 	ProtocolRemoting = "remoting"
+	ProtocolPull     = "pull"
+	ProtocolProbe    = "probe"
 	ProtocolPop      = "pop"
 )
 
@@ -237,7 +239,7 @@ type Postgres struct {
 
 // RocketMQ is how messages are sent and found.
 type RocketMQ struct {
-	// Name servers, each host:port.
+	// Name servers, or the remoting ports of proxies, each host:port.
 	NameServers []string `yaml:"name_servers"`
 	// Topic of the order messages, as the gateway has it.
 	Topic string `yaml:"topic"`
@@ -257,9 +259,23 @@ type RocketMQ struct {
 	// [{activities: [10001, 10002], topic: spring, consumer_group: spring-orders, tag: ORDER}].
 	// What a route leaves out is as above.
 	Routes []Route `yaml:"routes"`
-	// How the order consumer reads. With pop its offsets prove nothing, so
-	// neither "consumed" nor "absent" is ever concluded.
-	ConsumerProtocol string `yaml:"consumer_protocol" oneof:"remoting pop"`
+	// How the daemon learns what the order consumer did with a message. remoting: from the group's
+	// offsets; behind a proxy, and once POP was seen, by probes. A probe is the same message, sent
+	// again. pull: as remoting, but POP that was seen earlier no longer counts. probe: always by
+	// probes. pop: never; a person settles those reservations.
+	ConsumerProtocol string `yaml:"consumer_protocol" oneof:"remoting pull probe pop"`
+	// Time that the consumer gets to make an order of a probe, or to fail on it.
+	ProbeWait time.Duration `yaml:"probe_wait"`
+	// Longest time for which a consumer can hold a message without an answer. After it, a probed
+	// reservation is released even if no later buyer has got an order. 0s: never.
+	LongestHold time.Duration `yaml:"longest_hold"`
+	// Topic in which a managed service keeps the group's dead letters, beside %DLQ% with the
+	// group's name; empty for none.
+	DeadLetterTopic string `yaml:"dead_letter_topic"`
+	// Producer group that the daemon sends as.
+	ProducerGroup string `yaml:"producer_group"`
+	// Consumer group that the daemon reads as. It commits no offset. Never the order consumer's.
+	ReaderGroup string `yaml:"reader_group"`
 	// Access key of the brokers' access control; empty for none.
 	AccessKey string `yaml:"access_key"`
 	// Secret key that belongs to it.

@@ -35,6 +35,9 @@ func Default() Config { //nolint:funlen // one table
 			Key:              reservation.DefaultKey,
 			Body:             reservation.DefaultBody,
 			ConsumerProtocol: ProtocolRemoting,
+			ProbeWait:        time.Minute,
+			ProducerGroup:    "seckill-reconciler",
+			ReaderGroup:      "TOOLS_CONSUMER", // exists on every broker, so that a read creates no group
 			DialTimeout:      time.Second,
 			RequestTimeout:   3 * time.Second,
 			SendTimeout:      3 * time.Second,

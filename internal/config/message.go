@@ -89,6 +89,7 @@ func (k *checker) message(r RocketMQ) {
 		k.errs = append(k.errs, err)
 	}
 	k.destination("rocketmq.", r.Topic, r.ConsumerGroup, r.Tag)
+	k.ownNames(r)
 	named := map[string]bool{}
 	for i, route := range r.Routes {
 		path := fmt.Sprintf("rocketmq.routes: route %d", i+1)
@@ -108,12 +109,31 @@ func (k *checker) message(r RocketMQ) {
 	}
 }
 
-func (k *checker) destination(prefix, topic, group, tag string) {
-	for _, n := range []struct{ path, name string }{{"topic", topic}, {"consumer_group", group}} {
-		if !rocketmqName.MatchString(n.name) {
-			k.failf(prefix+n.path, "%q is not a name: 1 to 127 of letters, digits, _, -, %% and |", n.name)
-		}
+// ownNames checks the groups that the daemon acts as, and the shop's dead-letter topic.
+func (k *checker) ownNames(r RocketMQ) {
+	k.brokerName("rocketmq.producer_group", r.ProducerGroup)
+	k.brokerName("rocketmq.reader_group", r.ReaderGroup)
+	if r.DeadLetterTopic != "" {
+		k.brokerName("rocketmq.dead_letter_topic", r.DeadLetterTopic)
 	}
+	if slices.Contains(r.Topics(), r.DeadLetterTopic) && r.DeadLetterTopic != "" {
+		k.failf("rocketmq.dead_letter_topic", "%q is an order topic: every order message would count as given up", r.DeadLetterTopic)
+	}
+	// A released configuration may name the default reader group as its consumer group, and must still load.
+	if r.ReaderGroup != Default().RocketMQ.ReaderGroup && slices.ContainsFunc(r.Routed(), func(one RocketMQ) bool { return one.ConsumerGroup == r.ReaderGroup }) {
+		k.failf("rocketmq.reader_group", "%q is the order consumer's group, whose offsets a read could move: name another", r.ReaderGroup)
+	}
+}
+
+func (k *checker) brokerName(path, name string) {
+	if !rocketmqName.MatchString(name) {
+		k.failf(path, "%q is not a name: 1 to 127 of letters, digits, _, -, %% and |", name)
+	}
+}
+
+func (k *checker) destination(prefix, topic, group, tag string) {
+	k.brokerName(prefix+"topic", topic)
+	k.brokerName(prefix+"consumer_group", group)
 	if strings.Contains(tag, "|") || strings.TrimSpace(tag) != tag {
 		k.failf(prefix+"tag", "%q is not one tag", tag)
 	}

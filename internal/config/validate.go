@@ -174,6 +174,10 @@ func (k *checker) rocketmq(r RocketMQ) {
 	k.positive("rocketmq.request_timeout", r.RequestTimeout)
 	k.positive("rocketmq.send_timeout", r.SendTimeout)
 	k.positive("rocketmq.sweep_margin", r.SweepMargin)
+	k.positive("rocketmq.probe_wait", r.ProbeWait)
+	if r.LongestHold != 0 && r.LongestHold < r.ProbeWait {
+		k.failf("rocketmq.longest_hold", "%s is below rocketmq.probe_wait %s; 0s means never", r.LongestHold, r.ProbeWait)
+	}
 	if !(r.SendRate > 0) || math.IsInf(r.SendRate, 0) {
 		k.failf("rocketmq.send_rate", "%v is not above 0", r.SendRate)
 	}

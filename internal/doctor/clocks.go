@@ -28,7 +28,7 @@ func Clocks(nodes []probe.RedisNode, p probe.Postgres, m probe.RocketMQ, sweepMa
 	for _, b := range m.Brokers {
 		r := &rows{area: AreaClocks, subject: "broker " + b.Name}
 		switch {
-		case b.Err != nil: // its own row says so
+		case b.Err != nil, b.Proxied: // its own row says so
 		case b.ClockErr != nil:
 			r.unread("clock", b.ClockErr, "see the broker's access control")
 		default:

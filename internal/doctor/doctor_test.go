@@ -161,14 +161,16 @@ func TestRocketMQ(t *testing.T) {
 		change func(*probe.RocketMQ, *Messaging)
 		want   map[string]string
 	}{
-		"one of two name servers": {func(m *probe.RocketMQ, _ *Messaging) { m.NameServers["n2"] = errors.New("refused") }, map[string]string{"n2|answers": ">warning"}},
-		"no topic":                {func(m *probe.RocketMQ, _ *Messaging) { m.TopicExists, m.Brokers = false, nil }, map[string]string{"|topic": "ok>broken", "|group": "ok>", "|consumers": "ok>", "|subscription": "ok>", "|message-model": "ok>", "|consumer-protocol": "ok>", "|known-brokers": "ok>", "b1|answers": "ok>", "b1|retention": "ok>", "b1|read-rights": "ok>", "b1|delay-levels": "ok>"}},
-		"pop by a broker":         {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].PopSign = "popped" }, map[string]string{"|consumer-protocol": "ok>broken"}},
-		"pop by its topic":        {func(m *probe.RocketMQ, _ *Messaging) { m.PopTopic = "%RETRY%g_t" }, map[string]string{"|consumer-protocol": "ok>broken"}},
-		"pop, and configured":     {func(m *probe.RocketMQ, c *Messaging) { m.Brokers[0].PopSign, c.Pop = "popped", true }, map[string]string{}},
-		"configured, and no pop":  {func(_ *probe.RocketMQ, c *Messaging) { c.Pop = true }, map[string]string{"|consumer-protocol": "ok>warning"}},
-		"broadcasting":            {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].Consumers.Model = "BROADCASTING" }, map[string]string{"|message-model": "ok>broken"}},
-		"another topic":           {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].Consumers.Subscribe = nil }, map[string]string{"|subscription": "ok>broken"}},
+		"one of two name servers":              {func(m *probe.RocketMQ, _ *Messaging) { m.NameServers["n2"] = errors.New("refused") }, map[string]string{"n2|answers": ">warning"}},
+		"no topic":                             {func(m *probe.RocketMQ, _ *Messaging) { m.TopicExists, m.Brokers = false, nil }, map[string]string{"|topic": "ok>broken", "|group": "ok>", "|consumers": "ok>", "|subscription": "ok>", "|message-model": "ok>", "|consumer-protocol": "ok>", "|known-brokers": "ok>", "b1|answers": "ok>", "b1|retention": "ok>", "b1|read-rights": "ok>", "b1|delay-levels": "ok>"}},
+		"pop by a broker":                      {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].PopSign = "popped" }, map[string]string{}},
+		"pop by its topic":                     {func(m *probe.RocketMQ, _ *Messaging) { m.PopTopic = "%RETRY%g_t" }, map[string]string{}},
+		"pop seen earlier, clients at a proxy": {func(m *probe.RocketMQ, c *Messaging) { m.Brokers[0].Consumers, c.PopSeen = probe.Consumers{}, "popped" }, map[string]string{"|subscription": "ok>", "|message-model": "ok>"}},
+		"no dead-letter topic":                 {func(m *probe.RocketMQ, _ *Messaging) { m.DeadLetterTopicMissing = true }, map[string]string{"|dead-letter-topic": ">broken"}},
+		"pop, and configured":                  {func(m *probe.RocketMQ, c *Messaging) { m.Brokers[0].PopSign, c.Protocol = "popped", "pop" }, map[string]string{}},
+		"configured, and no pop":               {func(_ *probe.RocketMQ, c *Messaging) { c.Protocol = "pop" }, map[string]string{"|consumer-protocol": "ok>warning"}},
+		"broadcasting":                         {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].Consumers.Model = "BROADCASTING" }, map[string]string{"|message-model": "ok>broken"}},
+		"another topic":                        {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].Consumers.Subscribe = nil }, map[string]string{"|subscription": "ok>broken"}},
 		"selected by SQL": {func(m *probe.RocketMQ, _ *Messaging) {
 			m.Brokers[0].Consumers.Subscribe["t"] = probe.Subscription{Type: "SQL92"}
 		}, map[string]string{"|subscription": "ok>warning"}},
@@ -177,7 +179,6 @@ func TestRocketMQ(t *testing.T) {
 		}, map[string]string{"|subscription": "ok>broken"}},
 		"dead letters vanish": {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].Retention = 24 * time.Hour }, map[string]string{"b1|retention": "ok>warning"}},
 		"claims go first":     {func(_ *probe.RocketMQ, c *Messaging) { c.ClaimsAfter = 72 * time.Hour }, map[string]string{"b1|retention": "ok>broken"}},
-		"timer wheel":         {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].RetriesInTimerWheel = true }, map[string]string{"b1|delay-levels": "ok>broken"}},
 		"a read timed out":    {func(m *probe.RocketMQ, _ *Messaging) { m.Brokers[0].ReadsErr = errors.New("x") }, map[string]string{"b1|read-rights": "ok>unread"}},
 		"claims stay":         {func(_ *probe.RocketMQ, c *Messaging) { c.ClaimsAfter = 0 }, map[string]string{}},
 		"a broker is away": {func(m *probe.RocketMQ, _ *Messaging) {

@@ -22,6 +22,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 	var postgres probe.Postgres
 	routes := c.RocketMQ.Routed()
 	messages, messagesErrs := make([]probe.RocketMQ, len(routes)), make([]error, len(routes))
+	popSeen := make([]string, len(routes))
 	var asking sync.WaitGroup
 	asking.Go(func() { nodes, nodesErr = stores.ExamineRedis(ctx, c.Redis) })
 	asking.Go(func() { scripts = Scripts(stores.ExamineScripts(ctx, c.Redis)) })
@@ -30,6 +31,9 @@ func Examine(ctx context.Context, c config.Config) Report {
 			var controlling sync.WaitGroup
 			defer controlling.Wait()
 			controlling.Go(func() { controlRows = examineControls(ctx, c, store) })
+			for i, route := range routes {
+				popSeen[i], _, _ = store.ConsumerGroup(ctx, route.Topic, route.ConsumerGroup) // PostgreSQL's rows name a failure
+			}
 			keys = examineKeys(ctx, c.Redis, store)
 			keys = append(keys, examineSales(ctx, c, store)...)
 			if c.Returns.Enabled {
@@ -49,7 +53,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 	report.Rows = append(report.Rows, scripts...)
 	report.Rows = append(report.Rows, keys...)
 	report.Rows = append(report.Rows, Postgres(postgres)...)
-	report.Rows = append(report.Rows, everyRoute(c, messages, postgres.Brokers)...)
+	report.Rows = append(report.Rows, everyRoute(c, messages, postgres.Brokers, popSeen)...)
 	report.Rows = append(report.Rows, Clocks(nodes, postgres, allBrokers(messages), c.RocketMQ.SweepMargin)...)
 	for area, err := range map[string]error{AreaRedis: nodesErr, AreaRocketMQ: messagesErrs[0]} {
 		if err != nil {

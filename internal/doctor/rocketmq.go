@@ -9,13 +9,17 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )
 
 // Messaging holds the settings that must agree with the brokers.
 type Messaging struct {
 	Topic, Group, Tag string
-	Pop               bool          // rocketmq.consumer_protocol
+	Protocol          string        // rocketmq.consumer_protocol
+	PopSeen           string        // the sign of POP that the daemon has noted
+	LongestHold       time.Duration // rocketmq.longest_hold
 	ClaimsAfter       time.Duration // purge.claims_after; 0: claims are kept
 	DeadLetterAfter   time.Duration // fencer.dead_letter_after
 	SweepMargin       time.Duration // rocketmq.sweep_margin
@@ -30,8 +34,16 @@ func RocketMQ(m probe.RocketMQ, c Messaging) []Row {
 	for _, addr := range slices.Sorted(maps.Keys(m.NameServers)) {
 		r := &rows{area: AreaRocketMQ, subject: addr}
 		switch err := m.NameServers[addr]; {
+		case err == nil && m.Proxied():
+			r.ok("answers", "proxy")
 		case err == nil:
 			r.ok("answers", "name server")
+		case errors.Is(err, remoting.ErrGRPC):
+			r.add("answers", Broken, "this is a proxy's gRPC port, through which the daemon can neither send nor read",
+				"set rocketmq.name_servers to the proxy's remoting port: its remotingListenPort, by default 8080")
+		case remoting.IsDenied(err):
+			r.add("answers", Broken, "the proxy refuses the account, so nothing is sent or settled: "+err.Error(),
+				"correct rocketmq.access_key and rocketmq.secret_key, and grant the rights in docs/rocketmq.md")
 		case m.Answers():
 			r.add("answers", Warning, "the name server does not answer, others do: "+err.Error(), "start it")
 		default:
@@ -40,7 +52,7 @@ func RocketMQ(m probe.RocketMQ, c Messaging) []Row {
 		list = append(list, r.list...)
 	}
 	if !m.Answers() {
-		all.unread("topic", errors.New("no name server answered"), "start a name server, or correct rocketmq.name_servers")
+		all.unread("topic", errors.New("no name server gave its route"), "see the row of each name server")
 		return append(all.list, list...)
 	}
 	if !m.TopicExists {
@@ -48,6 +60,10 @@ func RocketMQ(m probe.RocketMQ, c Messaging) []Row {
 		return append(all.list, list...)
 	}
 	all.ok("topic", fmt.Sprintf("%s on %d brokers", c.Topic, len(m.Brokers)))
+	if m.DeadLetterTopicMissing {
+		all.add("dead-letter-topic", Broken, "rocketmq.dead_letter_topic has no route: expired reservations wait and keep their units",
+			"create the topic, or correct rocketmq.dead_letter_topic")
+	}
 	all.group(m, c)
 	all.consumers(m, c)
 	all.knownBrokers(m, c)
@@ -77,6 +93,9 @@ func (r *rows) consumers(m probe.RocketMQ, c Messaging) {
 	for i, b := range m.Brokers {
 		if b.Err == nil && b.ConsumersErr != nil {
 			r.unread("consumers", b.ConsumersErr, "see the broker's access control")
+			if m.Proxied() {
+				r.protocol(m, nil, c)
+			}
 			return
 		}
 		online = append(online, b.Consumers.Clients...)
@@ -86,9 +105,13 @@ func (r *rows) consumers(m probe.RocketMQ, c Messaging) {
 	}
 	slices.Sort(online)
 	online = slices.Compact(online)
-	if first == nil {
+	sign, _ := popSign(m)
+	switch {
+	case first == nil && !m.Proxied() && cmp.Or(sign, c.PopSeen) != "":
+		r.note("consumers", "not known: brokers do not list the clients of a proxy")
+	case first == nil:
 		r.add("consumers", Warning, "no consumer of the group is online: messages wait", "start the order consumer")
-	} else {
+	default:
 		r.ok("consumers", fmt.Sprintf("%d online", len(online)))
 		r.subscription(*first, c)
 		r.judge("message-model", first.Model == "CLUSTERING", "clustering", Broken,
@@ -99,19 +122,35 @@ func (r *rows) consumers(m probe.RocketMQ, c Messaging) {
 
 // protocol checks rocketmq.consumer_protocol against what the brokers have seen.
 func (r *rows) protocol(m probe.RocketMQ, first *probe.Consumers, c Messaging) {
+	const check = "consumer-protocol"
 	sign, err := popSign(m)
-	switch {
-	case sign != "" && !c.Pop:
-		r.add("consumer-protocol", Broken, sign+": a passed offset does not mean that a message was handled", "set rocketmq.consumer_protocol: pop")
-	case err != nil && !c.Pop:
-		r.add("consumer-protocol", Warning, "POP consumers could go unnoticed, and their users lose their units: "+err.Error(),
-			"grant the account Get on the cluster and on the group; set rocketmq.consumer_protocol: pop if they use it")
-	case sign == "" && err == nil && first != nil && c.Pop:
-		r.add("consumer-protocol", Warning, "rocketmq.consumer_protocol is pop, and no broker has seen the consumers use it: reservations may wait needlessly",
-			"if they do not, set rocketmq.consumer_protocol: remoting")
-	default:
-		r.ok("consumer-protocol", "as configured")
+	if sign == "" && c.PopSeen != "" && c.Protocol != config.ProtocolPull {
+		sign = "the daemon saw POP earlier (" + c.PopSeen + "; once that is over, set rocketmq.consumer_protocol: pull)"
 	}
+	if m.Proxied() {
+		sign = "the daemon is behind a proxy"
+	}
+	switch {
+	case c.Protocol == config.ProtocolPop && sign == "" && err == nil && first != nil:
+		r.add(check, Warning, "rocketmq.consumer_protocol is pop, and no broker has seen the consumers use it: reservations may wait needlessly",
+			"if they do not, set rocketmq.consumer_protocol: remoting")
+	case c.Protocol == config.ProtocolPop:
+		r.ok(check, "as configured")
+	case sign != "" || c.Protocol == config.ProtocolProbe:
+		r.note(check, cmp.Or(sign, "as configured")+": an expired reservation's message is sent again as a probe, and its unit is released "+probedUntil(c))
+	case err != nil:
+		r.add(check, Warning, "POP consumers could go unnoticed, and their users lose their units: "+err.Error(),
+			"grant the account Get on the cluster and on the group; set rocketmq.consumer_protocol: probe if they use it")
+	default:
+		r.ok(check, "as configured")
+	}
+}
+
+func probedUntil(c Messaging) string {
+	if c.LongestHold == 0 {
+		return "once a later buyer has an order"
+	}
+	return fmt.Sprintf("once a later buyer has an order, or after %s", c.LongestHold)
 }
 
 // popSign returns a sign that the group uses POP, or an error that could hide one.
@@ -164,12 +203,26 @@ func (r *rows) knownBrokers(m probe.RocketMQ, c Messaging) {
 
 func broker(b probe.Broker, c Messaging) []Row {
 	r := &rows{area: AreaRocketMQ, subject: b.Name}
-	if b.Err != nil {
+	switch {
+	case remoting.IsDenied(b.Err):
+		r.unread("answers", b.Err, "grant rocketmq.access_key the rights in docs/rocketmq.md; expired reservations wait until then")
+		return r.list
+	case b.Err != nil && b.Proxied:
+		r.unread("answers", b.Err, "see the proxy's log, and whether the broker runs; expired reservations wait until then")
+		return r.list
+	case b.Err != nil:
 		r.unread("answers", b.Err, "start it; expired reservations wait until then")
+		return r.list
+	case b.Proxied:
+		r.note("answers", fmt.Sprintf("behind a proxy, which hides its version, retention and clock; %d queues", b.Queues))
+		r.probeReads(b, c)
 		return r.list
 	}
 	r.ok("answers", fmt.Sprintf("%s, %d queues", b.Version, b.Queues))
 	r.reads(b)
+	if len(b.FailedReads) > 0 {
+		r.probeReads(b, c)
+	}
 	if b.SettingsErr != nil {
 		r.unread("retention", b.SettingsErr, "see the broker's access control")
 		return r.list
@@ -179,6 +232,33 @@ func broker(b probe.Broker, c Messaging) []Row {
 	return r.list
 }
 
+// probeReads says which steps of the probe rule are left without the requests that failed.
+func (r *rows) probeReads(b probe.Broker, c Messaging) {
+	if len(b.FailedReads) == 0 {
+		r.ok("probe-reads", "offsets, order messages, retries and dead letters can be read")
+		return
+	}
+	var refused, lost []string
+	for _, read := range b.FailedReads {
+		refused = append(refused, read.Request+" of "+read.Topic)
+		step := "whether a message has failed"
+		switch {
+		case read.Topic != c.Topic:
+		case read.Request == probe.ReadOffset || read.Request == probe.ReadEnds:
+			step = "whether the group has caught up and passed a probe"
+		default:
+			step = "whether a probe was stored"
+		}
+		if !slices.Contains(lost, step) {
+			lost = append(lost, step)
+		}
+	}
+	r.add("probe-reads", Broken, fmt.Sprintf("%s cannot be read (%v). The daemon cannot see %s. It still sends messages again and confirms orders, "+
+		"but releases no expired reservation by itself", strings.Join(refused, ", "), b.FailedReads[0].Err, strings.Join(lost, ", or ")),
+		"grant rocketmq.access_key the rights in docs/rocketmq.md, and create rocketmq.reader_group if the service needs that. "+
+			"Where the service forbids a request, let the consumer call reject_reservation, or approve the task evidence_stuck")
+}
+
 func (r *rows) reads(b probe.Broker) {
 	const harm = ": expired reservations wait and keep their units"
 	switch {
@@ -186,7 +266,7 @@ func (r *rows) reads(b probe.Broker) {
 		r.unread("read-rights", b.ReadsErr, "see the broker's log")
 	case len(b.DeniedTopics) > 0:
 		r.add("read-rights", Broken, fmt.Sprintf("the account may not read %s%s (%v)", strings.Join(b.DeniedTopics, ", "), harm, b.Denial),
-			"grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on the group TOOLS_CONSUMER: see docs/rocketmq.md")
+			"grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on rocketmq.reader_group (TOOLS_CONSUMER): see docs/rocketmq.md")
 	case len(b.WriteOnlyTopics) > 0:
 		var commands []string
 		for _, topic := range b.WriteOnlyTopics {
@@ -203,16 +283,9 @@ func (r *rows) reads(b probe.Broker) {
 }
 
 func (r *rows) delayLevels(b probe.Broker) {
-	switch {
-	case b.RetriesInTimerWheel:
-		r.add("delay-levels", Broken, "retries wait in the timer wheel, which cannot be read: expired reservations wait and keep their units",
-			"set the broker's timerInterceptDelayLevel=false")
-	case b.UnreadableLevels > 0:
-		r.add("delay-levels", Warning, fmt.Sprintf("the last %d of the delay levels cannot be read: while anybody's message waits there, expired reservations wait too", b.UnreadableLevels),
-			"keep the broker's messageDelayLevel to 18 values, or leave the further ones unused")
-	default:
-		r.ok("delay-levels", "all can be read")
-	}
+	r.judge("delay-levels", b.UnreadableLevels == 0, "all can be read", Warning,
+		fmt.Sprintf("the last %d of the delay levels cannot be read: while anybody's message waits there, expired reservations wait too", b.UnreadableLevels),
+		"keep the broker's messageDelayLevel to 18 values, or leave the further ones unused")
 }
 
 func (r *rows) retention(b probe.Broker, c Messaging) {

@@ -9,12 +9,12 @@ import (
 )
 
 // everyRoute judges RocketMQ once for each route. found is in the order of [config.RocketMQ.Routed], and known holds
-// the brokers that were ever seen, by topic. A row that an earlier route has too is left out.
-func everyRoute(c config.Config, found []probe.RocketMQ, known map[string][]string) []Row {
+// the brokers that were ever seen, by topic. popSeen has the noted sign of POP for each route. A row that an earlier route has too is left out.
+func everyRoute(c config.Config, found []probe.RocketMQ, known map[string][]string, popSeen []string) []Row {
 	var all, plain []Row
 	for i, route := range c.RocketMQ.Routed() {
 		for _, row := range RocketMQ(found[i], Messaging{
-			Topic: route.Topic, Group: route.ConsumerGroup, Tag: route.Tag, Pop: route.ConsumerProtocol == config.ProtocolPop,
+			Topic: route.Topic, Group: route.ConsumerGroup, Tag: route.Tag, Protocol: route.ConsumerProtocol, PopSeen: popSeen[i], LongestHold: route.LongestHold,
 			ClaimsAfter: c.Purge.ClaimsAfter, DeadLetterAfter: c.Fencer.DeadLetterAfter, SweepMargin: route.SweepMargin,
 			Known: known[route.Topic],
 		}) {

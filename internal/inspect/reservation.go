@@ -169,7 +169,7 @@ func (i *Inspector) decide(ctx context.Context, e *Explanation, m reservation.Me
 	if m.Reservation.MessageID != "" {
 		query := m.InScope().MessageQuery()
 		e.Messages = i.Stores.Evidence.Gather(ctx, now, []reservation.MessageQuery{query})[query.MessageID]
-		if e.Messages.State == reservation.MessageUnknown {
+		if e.Messages.Unread() {
 			addUnread(&e.Unread, SourceRocketMQ, errors.New(joined(e.Messages.Cause, e.Messages.Detail)))
 		}
 		i.readRecord(ctx, e)

@@ -30,6 +30,9 @@ func (c Case) Effects() []reservation.Effect {
 func Decide(in reservation.Input, index reservation.Index, tally *Tally) Case {
 	c := Case{Input: in, Action: reservation.Decide(in), Index: index}
 	tally.Decided(in.Member, c.Action, RestsOnUnknown(in, c.Action))
+	if task := c.Action.Task; task != nil && in.Messages.Unread() && task.Cause == in.Messages.Cause {
+		tally.Explain(in.Member.Scope, task.Kind, task.Cause, in.Messages.Detail)
+	}
 	return c
 }
 
@@ -53,6 +56,9 @@ func RestsOnUnknown(in reservation.Input, a reservation.Action) bool {
 		return in.Orders.State != reservation.OrderContradictory
 	}
 	if !reservation.NeedsMessages(in) {
+		return false
+	}
+	if in.Messages.State == reservation.MessageUnknown && !in.Messages.Unread() {
 		return false
 	}
 	known := []reservation.MessageState{reservation.MessagePending, reservation.MessageRetrying, reservation.MessageDead}

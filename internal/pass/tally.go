@@ -111,6 +111,13 @@ func (t *Tally) Task(s reservation.Scope, kind, cause, subject string) {
 	}
 }
 
+// Explain adds what a server said to a task of the scope that was recorded. The first words of a pass are kept.
+func (t *Tally) Explain(s reservation.Scope, kind, cause, words string) {
+	if report := t.tasks[taskKey{kind, s.Tag(), cause}]; report != nil && report.Detail == "" {
+		report.Detail = fmt.Sprintf("%.500s", words)
+	}
+}
+
 // Tasks are the reports noted, in a fixed order.
 func (t *Tally) Tasks() []reservation.TaskReport {
 	reports := make([]reservation.TaskReport, 0, len(t.tasks))
@@ -136,6 +143,7 @@ func (t *Tally) add(batch *Tally) {
 	for key, report := range batch.tasks {
 		if before := t.tasks[key]; before != nil {
 			sample := slices.Concat(before.Sample, report.Sample)
+			report.Detail = cmp.Or(before.Detail, report.Detail)
 			report.Count, report.Sample = before.Count+report.Count, sample[:min(len(sample), sampleSize)]
 		}
 		t.tasks[key] = report

@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"slices"
 	"strings"
 	"time"
 )
@@ -13,6 +14,13 @@ type RocketMQ struct {
 	// there is none.
 	PopTopic string
 	Brokers  []Broker
+	// DeadLetterTopicMissing is set if rocketmq.dead_letter_topic has no route.
+	DeadLetterTopicMissing bool
+}
+
+// Proxied reports whether a proxy answers for the brokers.
+func (r RocketMQ) Proxied() bool {
+	return slices.ContainsFunc(r.Brokers, func(b Broker) bool { return b.Proxied })
 }
 
 // Answers reports whether any name server answered.
@@ -30,14 +38,15 @@ type Broker struct {
 	Name string
 	Addr string // of its master; "" if the route names none
 	Err  error  // why it could not be asked
+	// Proxied is set if a proxy answers for it. Its version, settings and clock are then not known.
+	Proxied bool
 
-	Version             string
-	Queues              int32
-	GroupKnown          bool
-	Retention           time.Duration // how long it keeps messages; 0: not known
-	UnreadableLevels    int32         // delay levels that cannot be pulled
-	RetriesInTimerWheel bool
-	SettingsErr         error // why the three above are not known
+	Version          string
+	Queues           int32
+	GroupKnown       bool
+	Retention        time.Duration // how long it keeps messages; 0: not known
+	UnreadableLevels int32         // delay levels that cannot be pulled
+	SettingsErr      error         // why the two above are not known
 	// Clock is the broker's time minus that of this process, ± ClockError; the
 	// broker tells whole seconds.
 	Clock      time.Duration
@@ -53,8 +62,24 @@ type Broker struct {
 	DeniedTopics     []string // by the ACL
 	Denial           error    // the broker's words for one of them
 	WriteOnlyTopics  []string
-	OffsetsBeyondEnd []string // queues, in words
-	ReadsErr         error    // any other failure
+	OffsetsBeyondEnd []string     // queues, in words
+	ReadsErr         error        // any other failure
+	FailedReads      []FailedRead // of those that only probes need
+}
+
+// The requests of a [FailedRead].
+const (
+	ReadRoute    = "the route"
+	ReadOffset   = "the group's offset"
+	ReadEnds     = "the ends of the queues"
+	ReadByTime   = "the search by time"
+	ReadMessages = "the messages"
+)
+
+// FailedRead is a request on a topic that was not answered.
+type FailedRead struct {
+	Request, Topic string
+	Err            error
 }
 
 // Consumers is what the members of a consumer group have told a broker.

@@ -70,7 +70,7 @@ func ExamineControls(ctx context.Context, c config.Config, postgres *pgstore.Sto
 		return err
 	}
 	defer redis.Close()
-	messages, err := rocketmq.NewRoutedEvidence(c.RocketMQ, readOnlyQueues{queueRegistry{postgres}}, slog.Default())
+	messages, err := rocketmq.NewRoutedEvidence(c.RocketMQ, readOnlyRegistry{registry{postgres, redis.Store}}, slog.Default())
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,13 @@ func ExamineControls(ctx context.Context, c config.Config, postgres *pgstore.Sto
 	return nil
 }
 
-type readOnlyQueues struct{ queueRegistry }
+type readOnlyRegistry struct{ registry }
 
 // Record is part of [rocketmq.QueueRegistry]. It leaves new queues for the daemon to record.
-func (readOnlyQueues) Record(context.Context, []rocketmq.ExpectedQueue) error { return nil }
+func (readOnlyRegistry) Record(context.Context, []rocketmq.ExpectedQueue) error { return nil }
+
+// NotePOP is part of [rocketmq.GroupRegistry], and notes nothing.
+func (readOnlyRegistry) NotePOP(context.Context, string, string, string) error { return nil }
+
+// NoteProgress is part of [rocketmq.GroupRegistry], and notes nothing.
+func (readOnlyRegistry) NoteProgress(context.Context, string, string, []byte) error { return nil }

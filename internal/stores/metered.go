@@ -80,7 +80,7 @@ func (m MeteredMessages) Gather(ctx context.Context, nowMS int64, queries []rock
 	gathered := m.Evidence.Gather(ctx, nowMS, queries)
 	unknown := map[string]int{}
 	for _, e := range gathered {
-		if e.State == reservation.MessageUnknown {
+		if e.Unread() {
 			unknown[e.Cause]++
 		}
 	}

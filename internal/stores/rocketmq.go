@@ -2,19 +2,22 @@ package stores
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func (s *Stores) openRocketMQ() (err error) {
 	if s.Sender, err = rocketmq.NewOrderSender(s.settings.RocketMQ, s.Permit, s.log); err != nil {
 		return err
 	}
-	s.Evidence, err = rocketmq.NewRoutedEvidence(s.settings.RocketMQ, queueRegistry{s.Postgres}, s.log)
+	s.Evidence, err = rocketmq.NewRoutedEvidence(s.settings.RocketMQ, registry{s.Postgres, s.Redis}, s.log)
 	return err
 }
 
@@ -27,7 +30,7 @@ type Brokers struct {
 
 // OldestMessage returns the age of the oldest order message on any broker.
 func (b Brokers) OldestMessage(ctx context.Context) (time.Duration, error) {
-	evidence, err := rocketmq.NewRoutedEvidence(b.Settings, queueRegistry{b.Store}, slog.Default())
+	evidence, err := rocketmq.NewRoutedEvidence(b.Settings, registry{store: b.Store}, slog.Default())
 	if err != nil {
 		return 0, err
 	}
@@ -35,11 +38,14 @@ func (b Brokers) OldestMessage(ctx context.Context) (time.Duration, error) {
 	return evidence.OldestMessage(ctx)
 }
 
-// queueRegistry keeps the queues that were ever seen in PostgreSQL.
-type queueRegistry struct{ store *pgstore.Store }
+// registry keeps in PostgreSQL what was seen of queues and consumer groups.
+type registry struct {
+	store *pgstore.Store
+	redis *redisstore.Store // nil if it is away
+}
 
 // Record is part of [rocketmq.QueueRegistry].
-func (q queueRegistry) Record(ctx context.Context, queues []rocketmq.ExpectedQueue) error {
+func (q registry) Record(ctx context.Context, queues []rocketmq.ExpectedQueue) error {
 	seen := make([]pgstore.ExpectedQueue, len(queues))
 	for i, k := range queues {
 		seen[i] = pgstore.ExpectedQueue{Broker: k.Broker, Topic: k.Topic, Queues: int(k.Queues)}
@@ -48,12 +54,12 @@ func (q queueRegistry) Record(ctx context.Context, queues []rocketmq.ExpectedQue
 }
 
 // Forgotten is part of [rocketmq.QueueRegistry].
-func (q queueRegistry) Forgotten(ctx context.Context) ([]string, error) {
+func (q registry) Forgotten(ctx context.Context) ([]string, error) {
 	return q.store.ForgottenBrokers(ctx)
 }
 
 // Expected is part of [rocketmq.QueueRegistry].
-func (q queueRegistry) Expected(ctx context.Context, topic string) ([]rocketmq.ExpectedQueue, error) {
+func (q registry) Expected(ctx context.Context, topic string) ([]rocketmq.ExpectedQueue, error) {
 	all, err := q.store.ExpectedQueues(ctx)
 	if err != nil {
 		return nil, err
@@ -65,4 +71,52 @@ func (q queueRegistry) Expected(ctx context.Context, topic string) ([]rocketmq.E
 		}
 	}
 	return expected, nil
+}
+
+// Group is part of [rocketmq.GroupRegistry].
+func (q registry) Group(ctx context.Context, topic, group string) (rocketmq.GroupRecord, error) {
+	sign, progress, err := q.store.ConsumerGroup(ctx, topic, group)
+	return rocketmq.GroupRecord{POPSign: sign, Progress: progress}, err
+}
+
+// NotePOP is part of [rocketmq.GroupRegistry].
+func (q registry) NotePOP(ctx context.Context, topic, group, sign string) error {
+	return q.store.NotePOP(ctx, topic, group, sign)
+}
+
+// NoteProgress is part of [rocketmq.GroupRegistry].
+func (q registry) NoteProgress(ctx context.Context, topic, group string, progress []byte) error {
+	return q.store.NoteGroupProgress(ctx, topic, group, progress)
+}
+
+// NewestClaimed is part of [rocketmq.GroupRegistry]. Only a reservation's hash tells when it was made.
+func (q registry) NewestClaimed(ctx context.Context, fits func(activityID string) bool) (newestMS int64, _ error) {
+	if q.redis == nil {
+		return 0, errors.New("read the newest reservations: Redis is away")
+	}
+	claims, err := q.store.NewestConsumerClaims(ctx)
+	if err != nil {
+		return 0, err
+	}
+	var refs []reservation.Ref
+	var ages []time.Duration
+	for _, c := range claims {
+		if fits(c.Ref.Scope.ActivityID) {
+			refs, ages = append(refs, c.Ref), append(ages, c.Age)
+		}
+	}
+	clocks := map[reservation.Scope]int64{}
+	for i, m := range q.redis.Members(ctx, refs) {
+		if m.Err != nil || m.Missing || m.Malformed != nil || m.Reservation.ReservedAtMS <= newestMS {
+			continue // a node that is away must not hide the reservations of the others
+		}
+		if clocks[m.Scope] == 0 {
+			if clocks[m.Scope], err = q.redis.Now(ctx, m.Scope); err != nil {
+				return newestMS, err
+			}
+		}
+		// A restored hash can be younger than its claim.
+		newestMS = max(newestMS, min(m.Reservation.ReservedAtMS, clocks[m.Scope]-ages[i].Milliseconds()))
+	}
+	return newestMS, nil
 }

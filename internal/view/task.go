@@ -22,6 +22,7 @@ type Task struct {
 	DecidedAt   *time.Time `json:"decided_at"`
 	DecidedBy   string     `json:"decided_by"`
 	Decision    string     `json:"decision"`
+	Detail      string     `json:"detail,omitempty"` // what a server last said about it
 }
 
 // OfTask is a task.
@@ -30,6 +31,6 @@ func OfTask(t pgstore.Task) Task {
 		ID: strconv.FormatInt(t.ID, 10), Kind: t.Kind, Scope: t.Scope, Cause: t.Cause, State: string(t.State),
 		Count: t.Count, Occurrences: t.Occurrences, Sample: NonNil(t.Sample),
 		FirstSeenAt: t.FirstSeenAt, LastSeenAt: t.LastSeenAt,
-		DecidedAt: OrNull(t.DecidedAt), DecidedBy: t.DecidedBy, Decision: t.Decision,
+		DecidedAt: OrNull(t.DecidedAt), DecidedBy: t.DecidedBy, Decision: t.Decision, Detail: t.Detail,
 	}
 }

@@ -68,7 +68,8 @@ func believesNoOrder(c *pass.Case) bool {
 }
 
 func believesNoMessage(c *pass.Case) bool {
-	return believesNoOrder(c) && (c.Input.Messages.State == reservation.MessageAbsent || c.Input.Messages.Senders.OnlyDaemon())
+	m := &c.Input.Messages
+	return believesNoOrder(c) && (m.State == reservation.MessageAbsent || m.Senders.OnlyDaemon() || m.Probing != reservation.NoProbe)
 }
 
 func believesDeclined(c *pass.Case) bool {

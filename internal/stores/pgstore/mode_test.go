@@ -137,6 +137,7 @@ var free = []string{
 
 	// Queues of RocketMQ.
 	"ExpectedQueues", "ForgetBroker", "ForgottenBrokers", "RecordQueues",
+	"ConsumerGroup", "NewestConsumerClaims", "NoteGroupProgress", "NotePOP",
 
 	// Which server decides. When a check restores fences, it goes through Fence.
 	"CompareIdentity", "Designate", "ExamineAuthority", "LiveScopes", "ReadLiveNotes", "NewestFences", "ReadNotes", "ReportOtherServer",

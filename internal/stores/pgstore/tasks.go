@@ -45,6 +45,7 @@ type Task struct {
 	DecidedAt   time.Time
 	DecidedBy   string
 	Decision    string
+	Detail      string // what a server last said about it
 }
 
 // About names the task for the catalogue of texts.
@@ -81,7 +82,7 @@ type TaskFilter struct {
 	Limit  int     // 0: no limit
 }
 
-const taskColumns = `id, kind, scope, cause, count, occurrences, sample, state, first_seen_at, last_seen_at, decided_at, decided_by, decision`
+const taskColumns = `id, kind, scope, cause, count, occurrences, sample, state, first_seen_at, last_seen_at, decided_at, decided_by, decision, detail`
 
 // Tasks lists tasks, the one seen last first.
 func (s *Store) Tasks(ctx context.Context, f TaskFilter) ([]Task, error) {
@@ -104,7 +105,7 @@ func scanTask(row pgx.CollectableRow) (Task, error) {
 	var decidedAt *time.Time
 	var decidedBy, decision *string
 	err := row.Scan(&t.ID, &t.Kind, &t.Scope, &t.Cause, &t.Count, &t.Occurrences, &t.Sample, &t.State,
-		&t.FirstSeenAt, &t.LastSeenAt, &decidedAt, &decidedBy, &decision)
+		&t.FirstSeenAt, &t.LastSeenAt, &decidedAt, &decidedBy, &decision, &t.Detail)
 	t.FirstSeenAt, t.LastSeenAt, t.DecidedAt = t.FirstSeenAt.UTC(), t.LastSeenAt.UTC(), moment(decidedAt)
 	t.DecidedBy, t.Decision = text(decidedBy), text(decision)
 	return t, err

@@ -30,6 +30,7 @@ type taskRow struct {
 	Cause  string   `json:"cause"`
 	Count  int      `json:"count"`
 	Sample []string `json:"sample"`
+	Detail string   `json:"detail"`
 }
 
 func reportTasks(ctx context.Context, tx pgx.Tx, reports []reservation.TaskReport) error {
@@ -42,9 +43,9 @@ func reportTasks(ctx context.Context, tx pgx.Tx, reports []reservation.TaskRepor
 		return fmt.Errorf("encode the reports: %w", err)
 	}
 	_, err = tx.Exec(ctx, `
-		INSERT INTO seckill.manual_task AS t (kind, scope, cause, count, sample)
-		SELECT r.kind, r.scope, r.cause, r.count, r.sample
-		FROM jsonb_to_recordset($1::jsonb) AS r (kind text, scope text, cause text, count bigint, sample text[])
+		INSERT INTO seckill.manual_task AS t (kind, scope, cause, count, sample, detail)
+		SELECT r.kind, r.scope, r.cause, r.count, r.sample, r.detail
+		FROM jsonb_to_recordset($1::jsonb) AS r (kind text, scope text, cause text, count bigint, sample text[], detail text)
 		ORDER BY r.kind, r.scope, r.cause
 		ON CONFLICT (kind, scope, cause) WHERE state IN ('open', 'approved') DO UPDATE SET
 			(count, sample) = (
@@ -52,6 +53,7 @@ func reportTasks(ctx context.Context, tx pgx.Tx, reports []reservation.TaskRepor
 				FROM (SELECT u.subject, min(u.place) AS place
 				      FROM unnest(excluded.sample || t.sample) WITH ORDINALITY AS u (subject, place)
 				      GROUP BY u.subject ORDER BY place LIMIT $2) AS m),
+			detail = coalesce(nullif(excluded.detail, ''), t.detail),
 			occurrences = t.occurrences + 1,
 			last_seen_at = clock_timestamp()`, rows, maxSample)
 	return err
@@ -65,7 +67,7 @@ func mergeReports(reports []reservation.TaskReport) []taskRow {
 		r.Kind, r.Scope, r.Cause = storable(r.Kind), storable(r.Scope), storable(r.Cause)
 		i := slices.IndexFunc(rows, func(t taskRow) bool { return t.Kind == r.Kind && t.Scope == r.Scope && t.Cause == r.Cause })
 		if i < 0 {
-			rows = append(rows, taskRow{Kind: r.Kind, Scope: r.Scope, Cause: r.Cause, Sample: []string{}})
+			rows = append(rows, taskRow{Kind: r.Kind, Scope: r.Scope, Cause: r.Cause, Sample: []string{}, Detail: storable(r.Detail)})
 			i = len(rows) - 1
 		}
 		rows[i].Count += r.Count

@@ -29,6 +29,8 @@ func (p *pass) concludeOne(i int) reservation.MessageEvidence {
 		return p.overall.evidence()
 	case m.final:
 		return m.found
+	case m.probed != nil:
+		return p.distrustPOP(p.concludeProbed(i))
 	}
 	if why := p.incomplete(i); why != nil {
 		return why.evidence()
@@ -45,7 +47,7 @@ func (p *pass) concludeOne(i int) reservation.MessageEvidence {
 
 // leftDelayedUnread reports whether a delayed message waits, and this pass did not read it.
 func (p *pass) leftDelayedUnread() bool {
-	if p.delayed {
+	if p.delayed || p.probing {
 		return false
 	}
 	for _, b := range p.brokers {

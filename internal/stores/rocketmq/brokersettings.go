@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )
 
@@ -34,15 +35,36 @@ func masterSettings(ctx context.Context, peer *remoting.Peer) (brokerSettings, e
 	return settings, nil
 }
 
+// proxyKept is for how long an address counts as a proxy's without another request. A proxy logs each as an error.
+const proxyKept = 10 * time.Minute
+
+// settingsOf is [masterSettings], unless a proxy answers for the broker: a proxy passes no such request on. A managed
+// service may refuse it with any code; rocketmq.consumer_protocol: probe says to go on then.
+func (e *Evidence) settingsOf(ctx context.Context, peer *remoting.Peer) (settings brokerSettings, proxied bool, err error) {
+	seen, _ := e.proxies.Load(peer.Addr())
+	if at, known := seen.(time.Time); known && time.Since(at) < proxyKept {
+		return nil, true, nil
+	}
+	settings, err = masterSettings(ctx, peer)
+	if remoting.IsCode(err, remoting.NotSupported) {
+		e.proxies.Store(peer.Addr(), time.Now())
+		return nil, true, nil
+	}
+	e.proxies.Delete(peer.Addr())
+	_, refused := errors.AsType[*remoting.CodeError](err)
+	if refused && e.cfg.ConsumerProtocol == config.ProtocolProbe && !remoting.IsCode(err, remoting.SystemBusy) {
+		return nil, true, nil
+	}
+	return settings, false, err
+}
+
 func (s brokerSettings) delayLevels() int32 {
 	return int32(len(strings.Fields(s["messageDelayLevel"]))) //nolint:gosec // bounded by the size of a frame
 }
 
-func (s brokerSettings) retriesInTimerWheel() bool {
-	return s["timerInterceptDelayLevel"] == "true" && s["timerWheelEnable"] == "true"
-}
-
 func (s brokerSettings) syncFlush() bool { return s["flushDiskType"] == "SYNC_FLUSH" }
+
+func (s brokerSettings) transientStore() bool { return s["transientStorePoolEnable"] == "true" }
 
 // offersPOP is true from 5.0 on.
 func (s brokerSettings) offersPOP() bool { return s["defaultMessageRequestMode"] != "" }

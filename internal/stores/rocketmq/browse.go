@@ -53,7 +53,7 @@ func (e *RoutedEvidence) Browse(ctx context.Context, activityID string, timesMS 
 		if addr == "" {
 			return 0, fmt.Errorf("broker %s has no master in the route", name)
 		}
-		if err := b.broker(ctx, addr, route.queues[name]); err != nil {
+		if err := b.broker(ctx, name, addr, route.queues[name]); err != nil {
 			return 0, fmt.Errorf("read topic %s on broker %s: %w", reader.cfg.Topic, name, err)
 		}
 	}
@@ -67,8 +67,8 @@ type browsing struct {
 	oldestMS int64
 }
 
-func (b *browsing) broker(ctx context.Context, addr string, queues int32) error {
-	peer := remoting.NewPeer(addr, b.cfg.peerOptions())
+func (b *browsing) broker(ctx context.Context, name, addr string, queues int32) error {
+	peer := b.cfg.brokerPeer(name, addr)
 	defer peer.Close()
 	ranges, err := queueRanges(ctx, peer, b.cfg.Topic, queues)
 	if err != nil {
@@ -86,7 +86,7 @@ func (b *browsing) broker(ctx context.Context, addr string, queues int32) error 
 }
 
 func (b *browsing) queue(ctx context.Context, q queueReader, kept remoting.QueueRange) error {
-	storeMS, err := q.peer.EarliestStoreTime(ctx, q.topic, q.queue)
+	storeMS, err := earliestStoreTime(ctx, q.peer, q.topic, kept)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package rocketmq
 import (
 	"cmp"
 	"crypto/tls"
+	"slices"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
@@ -21,6 +22,8 @@ func newSetup(c config.RocketMQ) (setup, error) {
 	c.SendConcurrency = cmp.Or(c.SendConcurrency, defaults.SendConcurrency)
 	c.SweepMargin = cmp.Or(c.SweepMargin, defaults.SweepMargin)
 	c.MaxSweepMessages = cmp.Or(c.MaxSweepMessages, defaults.MaxSweepMessages)
+	c.ProbeWait = cmp.Or(c.ProbeWait, defaults.ProbeWait)
+	c.ProducerGroup = cmp.Or(c.ProducerGroup, defaults.ProducerGroup)
 	_, err := setup{c}.currentTLS()
 	return setup{c}, err
 }
@@ -31,16 +34,43 @@ func (c setup) currentSecretKey() string         { return c.SecretKeyFile.Curren
 func (c setup) peerOptions() remoting.Options {
 	return remoting.Options{
 		DialTimeout: c.DialTimeout, CallTimeout: c.RequestTimeout,
-		TLS: c.currentTLS, AccessKey: c.AccessKey, SecretKey: c.currentSecretKey,
+		TLS: c.currentTLS, AccessKey: c.AccessKey, SecretKey: c.currentSecretKey, ReaderGroup: c.ReaderGroup,
 	}
+}
+
+// brokerPeer connects to a broker, or to the proxy whose address the route gives for it.
+func (c setup) brokerPeer(name, addr string) *remoting.Peer {
+	options := c.peerOptions()
+	options.Broker = name
+	return remoting.NewPeer(addr, options)
 }
 
 func (c setup) retryTopic() string { return "%RETRY%" + c.ConsumerGroup }
 func (c setup) deadTopic() string  { return "%DLQ%" + c.ConsumerGroup }
 
-// sweptTopics are those in which a copy of an order message can lie.
+// deadTopics are the group's own dead-letter topic, and the one that the shop has named.
+func (c setup) deadTopics() []string {
+	if c.DeadLetterTopic == "" || c.DeadLetterTopic == c.deadTopic() {
+		return []string{c.deadTopic()}
+	}
+	return []string{c.deadTopic(), c.DeadLetterTopic}
+}
+
+func (c setup) isDead(topic string) bool { return topic == c.deadTopic() || topic == c.DeadLetterTopic }
+
+// dispensable reports whether a proxy may refuse the topic: a service that keeps dead letters elsewhere has none there.
+func (c setup) dispensable(topic string) bool {
+	return topic == c.deadTopic() && len(c.deadTopics()) > 1
+}
+
+// sweptTopics are those in which a copy of an order message can lie, if the consumers pull.
 func (c setup) sweptTopics() []string {
-	return []string{c.Topic, c.retryTopic(), c.deadTopic(), scheduleTopic}
+	return slices.Concat([]string{c.Topic, c.retryTopic()}, c.deadTopics(), []string{scheduleTopic})
+}
+
+// groupTopics are the order topic, and then all topics of the group's failed messages.
+func (c setup) groupTopics() []string {
+	return slices.Concat([]string{c.Topic, c.retryTopic()}, c.deadTopics(), c.popRetryTopics())
 }
 
 // popRetryTopics are the two names that brokers give the retry topic of POP consumers.

@@ -17,9 +17,6 @@ import (
 // readOffsets reads what must be read before the sweeps: the group's offsets,
 // the delivered offsets of the delay levels, and the records at the positions.
 func (b *brokerPass) readOffsets(ctx context.Context) error {
-	if err := b.readInfo(ctx); err != nil {
-		return err
-	}
 	cfg := b.p.e.cfg
 	var err error
 	queues := make(map[string]map[int32]remoting.QueueRange)
@@ -43,11 +40,7 @@ func (b *brokerPass) readOffsets(ctx context.Context) error {
 }
 
 // readInfo checks for conditions under which a sweep could miss a message.
-func (b *brokerPass) readInfo(ctx context.Context) error {
-	var err error
-	if b.settings, err = masterSettings(ctx, b.peer); err != nil {
-		return err
-	}
+func (b *brokerPass) readInfo(ctx context.Context) (err error) {
 	cfg, asked := b.p.e.cfg, time.Now()
 	if b.info, err = b.peer.BrokerRuntimeInfo(ctx); err != nil {
 		return err
@@ -59,9 +52,6 @@ func (b *brokerPass) readInfo(ctx context.Context) error {
 	}
 	if b.info.DispatchBehind > maxDispatchBehind {
 		b.p.failSweep(problem{UnknownDispatchBehind, fmt.Sprintf("broker %s: its queues lag %d bytes behind its log", b.name, b.info.DispatchBehind)})
-	}
-	if b.settings.retriesInTimerWheel() {
-		b.p.failSweep(problem{UnknownTimerWheel, "broker " + b.name + " has timerInterceptDelayLevel=true"})
 	}
 	return nil
 }
@@ -92,7 +82,7 @@ func (b *brokerPass) readCommitted(ctx context.Context, topic string, queues []i
 			mu.Lock()
 			defer mu.Unlock()
 			b.committed[queueKey{b.name, topic, queue}] = offset
-			b.hasOffset = b.hasOffset || offset > 0 // 4.9 answers 0 for any group
+			b.hasOffset = b.hasOffset || offset > 0 || b.proxied // 4.9 answers 0 for any group
 			return nil
 		})
 	}

@@ -12,8 +12,17 @@ import (
 // awaitDispatch waits until the queues hold everything stored before the offsets were read. A broker stores a
 // message first and queues it a moment later. Without the wait, a message that has just moved from SCHEDULE to
 // %RETRY% would be seen in neither.
+//
+// With the default timer wheel, a broker walks a million slots for each runtime info. So it is asked once, unless
+// it says that it lags, or has a store of which one reply cannot tell.
 func (b *brokerPass) awaitDispatch(ctx context.Context) error {
-	missing, err := awaitQueues(ctx, b.peer.BrokerRuntimeInfo, b.settings.syncFlush())
+	if err := b.readInfo(ctx); err != nil {
+		return err
+	}
+	if b.info.DispatchBehind == 0 && !b.settings.transientStore() && !b.settings.syncFlush() {
+		return nil
+	}
+	missing, err := awaitQueues(ctx, b.info, b.peer.BrokerRuntimeInfo, b.settings.syncFlush())
 	if missing > 0 {
 		b.p.failSweep(problem{UnknownDispatchBehind, fmt.Sprintf("broker %s: its queues lag %d bytes behind what it has acknowledged", b.name, missing)})
 	}
@@ -21,17 +30,13 @@ func (b *brokerPass) awaitDispatch(ctx context.Context) error {
 }
 
 // awaitQueues reads the runtime info until the queues hold all that was acknowledged
-// before the call. After dispatchLimit it returns how many bytes are missing.
+// before the earlier reply. After dispatchLimit it returns how many bytes are missing.
 //
 // The numbers of one reply are not of one moment. So each sum takes its terms from
 // two replies, in the order in which it can only err towards waiting.
-func awaitQueues(ctx context.Context, read func(context.Context) (remoting.RuntimeInfo, error), syncFlush bool) (missing int64, err error) {
-	earlier, err := read(ctx)
-	if err != nil {
-		return 0, err
-	}
+func awaitQueues(ctx context.Context, earlier remoting.RuntimeInfo, read func(context.Context) (remoting.RuntimeInfo, error), syncFlush bool) (missing int64, err error) {
 	acknowledged := int64(math.MaxInt64)
-	for began := time.Now(); ; {
+	for began, replies := time.Now(), 1; ; replies++ {
 		later, err := read(ctx)
 		if err != nil {
 			return 0, err
@@ -46,7 +51,7 @@ func awaitQueues(ctx context.Context, read func(context.Context) (remoting.Runti
 		if queued >= acknowledged {
 			return 0, nil
 		}
-		if time.Since(began) > dispatchLimit {
+		if time.Since(began) > dispatchLimit && replies >= dispatchReplies {
 			return acknowledged - queued, nil
 		}
 		earlier = later

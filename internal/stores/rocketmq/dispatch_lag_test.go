@@ -28,8 +28,8 @@ func TestTheWaitForTheQueues(t *testing.T) {
 		"not on disk, sync flush":  {replies: replies{{LogEnd: 100, Unflushed: 40}}, syncFlush: true, missing: 40},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			asked, began := 0, time.Now()
-			missing, err := awaitQueues(t.Context(), func(context.Context) (remoting.RuntimeInfo, error) {
+			asked, began := 1, time.Now()
+			missing, err := awaitQueues(t.Context(), tt.replies[0], func(context.Context) (remoting.RuntimeInfo, error) {
 				asked++
 				return tt.replies[min(asked, len(tt.replies))-1], nil
 			}, tt.syncFlush)
@@ -38,4 +38,20 @@ func TestTheWaitForTheQueues(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A broker needs seconds for each reply, and its queues are a moment behind its growing log.
+func TestLateRepliesAreNoLag(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		info := remoting.RuntimeInfo{LogEnd: 1000, DispatchBehind: 10}
+		missing, err := awaitQueues(t.Context(), info, func(context.Context) (remoting.RuntimeInfo, error) {
+			time.Sleep(3 * time.Second)
+			info.LogEnd += 1000
+			return info, nil
+		}, false)
+		if missing != 0 || err != nil {
+			t.Errorf("%d bytes are missing: %v", missing, err)
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/otel"
@@ -37,7 +38,6 @@ const (
 	UnknownInterrupted    = "sweep_interrupted"   // time ran out; the next pass goes on from there
 	UnknownClockSkew      = "clock_skew"          // a broker's clock is off by more than half the margin
 	UnknownDispatchBehind = "dispatch_behind"     // the broker's queues lag behind its log
-	UnknownTimerWheel     = "timer_wheel_retries" // retries wait in the timer wheel, which cannot be read
 	UnknownPOP            = "pop_consumer"        // POP: a passed offset proves nothing
 	UnknownOffsetBeyond   = "offset_beyond_end"   // an offset lies beyond its queue's end, so it does not say what was read
 	UnknownDelayLevel     = "delay_level_unread"  // something waits in a delay level that cannot be pulled
@@ -45,6 +45,10 @@ const (
 
 // UnknownDelayedUnread is a cause that only [WithoutDelayed] gives.
 const UnknownDelayedUnread = "delayed_not_read"
+
+// UnknownTimerWheel is a cause that only releases up to 0.2.0 give. Their tasks may still be stored, and its
+// metric stays, at zero.
+const UnknownTimerWheel = "timer_wheel_retries"
 
 // UnknownCauses lists the causes that the daemon's passes can give.
 func UnknownCauses() []string {
@@ -60,6 +64,8 @@ func UnknownCauses() []string {
 const (
 	// maxDispatchBehind is how many bytes the queues may lag behind the log: about a second at full load.
 	maxDispatchBehind = 16 << 20
+	// dispatchReplies is how many more replies a pass waits for at least. A slow reply is no lag of the queues.
+	dispatchReplies = 4
 	// dispatchLimit is how long a pass waits for the queues to catch up. An idle broker needs a millisecond.
 	dispatchLimit = 2 * time.Second
 	dispatchPause = 5 * time.Millisecond
@@ -76,14 +82,18 @@ type Query = reservation.MessageQuery
 // daemon. It is safe for concurrent use; passes run one at a time.
 type Evidence struct {
 	cfg      setup
-	registry QueueRegistry
+	registry Registry
+	serves   func(activityID string) bool // whether the activity's messages go to this topic and group
 	logger   *slog.Logger
 	servers  *nameServers
 
+	proxies   sync.Map     // address → when it was found to be a proxy's
+	watchedAt atomic.Int64 // when [Evidence.watchPOP] last looked, in Unix nanoseconds
+
 	turn chan struct{} // holds one token: whoever has it owns the fields below
 
-	peers    map[string]*remoting.Peer // by broker address
-	forgetMS int64                     // nothing reserved before is asked for any more; 0: unknown
+	peers    map[brokerAt]*remoting.Peer
+	forgetMS int64 // nothing reserved before is asked for any more; 0: unknown
 
 	indexing sync.Mutex // guards the map: queues are swept side by side
 	indexes  map[queueKey]*queueIndex
@@ -101,6 +111,9 @@ func (e *Evidence) setIndex(key queueKey, x *queueIndex) {
 	e.indexes[key] = x
 }
 
+// brokerAt is a broker with its address. Behind a proxy, all have the same address.
+type brokerAt struct{ name, addr string }
+
 type queueKey struct {
 	broker, topic string
 	queue         int32
@@ -112,15 +125,16 @@ func (k queueKey) String() string {
 
 // NewEvidence makes the gatherer. It fails only on a wrong configuration;
 // RocketMQ need not be up.
-func NewEvidence(c config.RocketMQ, registry QueueRegistry, logger *slog.Logger) (*Evidence, error) {
+func NewEvidence(c config.RocketMQ, registry Registry, logger *slog.Logger) (*Evidence, error) {
 	cfg, err := newSetup(c)
 	if err != nil {
 		return nil, err
 	}
 	e := &Evidence{
 		cfg: cfg, registry: registry, logger: logger, servers: newNameServers(cfg),
-		turn:  make(chan struct{}, 1),
-		peers: make(map[string]*remoting.Peer), indexes: make(map[queueKey]*queueIndex),
+		serves: func(string) bool { return true },
+		turn:   make(chan struct{}, 1),
+		peers:  make(map[brokerAt]*remoting.Peer), indexes: make(map[queueKey]*queueIndex),
 	}
 	e.turn <- struct{}{}
 	return e, nil
@@ -183,6 +197,8 @@ func (e *Evidence) giveBack() { e.turn <- struct{}{} }
 //
 // If a copy lies behind an offset of step 1, its successor is found in step 3. A stale offset can only turn CONSUMED
 // into PENDING, which is safe. fencer.settle covers messages that are stored after the sweep.
+//
+// All this needs brokers that answer directly, and consumers that pull. Otherwise see [pass.runProbing].
 func (e *Evidence) Gather(ctx context.Context, nowMS int64, queries []Query) map[string]reservation.MessageEvidence {
 	return e.gather(ctx, nowMS, queries, true)
 }
@@ -211,11 +227,11 @@ func (e *Evidence) gather(ctx context.Context, nowMS int64, queries []Query, del
 	return p.conclude()
 }
 
-func (e *Evidence) peer(addr string) *remoting.Peer {
-	peer := e.peers[addr]
+func (e *Evidence) peer(at brokerAt) *remoting.Peer {
+	peer := e.peers[at]
 	if peer == nil {
-		peer = remoting.NewPeer(addr, e.cfg.peerOptions())
-		e.peers[addr] = peer
+		peer = e.cfg.brokerPeer(at.name, at.addr)
+		e.peers[at] = peer
 	}
 	return peer
 }
@@ -225,18 +241,18 @@ func (e *Evidence) closeUnused(p *pass) {
 	if len(p.brokers) == 0 {
 		return // the pass knows no brokers: it did not get that far
 	}
-	inUse := make(map[string]bool, len(p.brokers))
+	inUse := make(map[brokerAt]bool, len(p.brokers))
 	names := make(map[string]bool, len(p.brokers))
 	for _, b := range p.brokers {
 		names[b.name] = true
 		if b.peer != nil {
-			inUse[b.peer.Addr()] = true
+			inUse[brokerAt{b.name, b.peer.Addr()}] = true
 		}
 	}
-	for addr, peer := range e.peers {
-		if !inUse[addr] {
+	for at, peer := range e.peers {
+		if !inUse[at] {
 			peer.Close()
-			delete(e.peers, addr)
+			delete(e.peers, at)
 		}
 	}
 	for key := range e.indexes {

@@ -30,12 +30,15 @@ func (e *Evidence) Examine(ctx context.Context) probe.RocketMQ {
 			}
 		})
 	}
+	if named := e.cfg.deadTopics()[1:]; len(named) > 0 {
+		_, err := e.servers.route(ctx, named[0])
+		r.DeadLetterTopicMissing = errors.Is(err, errNoRoute)
+	}
 	var merged topicRoute
 	merged, r.TopicExists, r.NameServers = e.servers.survey(ctx, e.cfg.Topic)
 	for name, addr := range merged.masters {
 		asking.Go(func() {
-			broker := e.examineBroker(ctx, name, addr)
-			broker.Queues = merged.queues[name]
+			broker := e.examineBroker(ctx, name, addr, merged.queues[name])
 			mu.Lock()
 			defer mu.Unlock()
 			r.Brokers = append(r.Brokers, broker)
@@ -46,14 +49,18 @@ func (e *Evidence) Examine(ctx context.Context) probe.RocketMQ {
 	return r
 }
 
-func (e *Evidence) examineBroker(ctx context.Context, name, addr string) probe.Broker {
-	b := probe.Broker{Name: name, Addr: addr}
+func (e *Evidence) examineBroker(ctx context.Context, name, addr string, queues int32) probe.Broker {
+	b := probe.Broker{Name: name, Addr: addr, Queues: queues}
 	if addr == "" {
 		b.Err = fmt.Errorf("broker %s has no master in the route", name)
 		return b
 	}
-	peer := remoting.NewPeer(addr, e.cfg.peerOptions())
+	peer := e.cfg.brokerPeer(name, addr)
 	defer peer.Close()
+	if _, proxied, _ := e.settingsOf(ctx, peer); proxied {
+		e.examineThroughProxy(ctx, peer, &b)
+		return b
+	}
 	groups, err := peer.Groups(ctx)
 	if err != nil {
 		b.Err = err
@@ -65,6 +72,11 @@ func (e *Evidence) examineBroker(ctx context.Context, name, addr string) probe.B
 		return b
 	}
 	e.examineReads(ctx, peer, &b)
+	for _, topic := range e.cfg.popRetryTopics() {
+		if _, err := e.servers.route(ctx, topic); err == nil {
+			e.tryProbeReads(ctx, peer, &b, []string{topic})
+		}
+	}
 	began := time.Now()
 	info, err := peer.BrokerRuntimeInfo(ctx)
 	half := time.Since(began) / 2
@@ -73,6 +85,47 @@ func (e *Evidence) examineBroker(ctx context.Context, name, addr string) probe.B
 		b.Clock = info.Now.Add(time.Second / 2).Sub(began.Add(half))
 		b.ClockError = half + time.Second/2
 	}
+	e.examineConsumers(ctx, peer, &b)
+	return b
+}
+
+// examineThroughProxy tries each request of the probe rule. A managed service may refuse any of them.
+func (e *Evidence) examineThroughProxy(ctx context.Context, peer *remoting.Peer, b *probe.Broker) {
+	b.Proxied = true
+	if _, b.Err = peer.MaxOffset(ctx, e.cfg.Topic, 0); b.Err != nil {
+		return
+	}
+	b.GroupKnown = e.proxyKnowsGroup(ctx, peer, b.Queues)
+	e.examineConsumers(ctx, peer, b)
+	e.tryProbeReads(ctx, peer, b, e.cfg.groupTopics())
+}
+
+// tryProbeReads makes the requests of the probe rule on the topics, and notes those that fail.
+func (e *Evidence) tryProbeReads(ctx context.Context, peer *remoting.Peer, b *probe.Broker, topics []string) {
+	for _, topic := range topics {
+		note := func(request string, err error) {
+			if err != nil && !remoting.IsCode(err, remoting.TopicNotExist) && !e.cfg.dispensable(topic) {
+				b.FailedReads = append(b.FailedReads, probe.FailedRead{Request: request, Topic: topic, Err: err})
+			}
+		}
+		_, err := e.servers.route(ctx, topic)
+		if !errors.Is(err, errNoRoute) {
+			note(probe.ReadRoute, err)
+		}
+		if !e.cfg.isDead(topic) {
+			_, _, err = peer.ConsumerOffset(ctx, e.cfg.ConsumerGroup, topic, 0)
+			note(probe.ReadOffset, err)
+		}
+		kept, err := queueRange(ctx, peer, topic, 0)
+		note(probe.ReadEnds, err)
+		_, err = peer.SearchOffset(ctx, topic, 0, time.Now().UnixMilli())
+		note(probe.ReadByTime, err)
+		_, err = peer.Pull(ctx, topic, 0, kept.Max, 1)
+		note(probe.ReadMessages, err)
+	}
+}
+
+func (e *Evidence) examineConsumers(ctx context.Context, peer *remoting.Peer, b *probe.Broker) {
 	online, err := peer.Consumers(ctx, e.cfg.ConsumerGroup)
 	b.ConsumersErr = err
 	b.Consumers = probe.Consumers{Model: online.MessageModel, Subscribe: map[string]probe.Subscription{}}
@@ -83,7 +136,6 @@ func (e *Evidence) examineBroker(ctx context.Context, name, addr string) probe.B
 	for topic, s := range online.Subscriptions {
 		b.Consumers.Subscribe[topic] = probe.Subscription{Type: s.ExpressionType, Expression: s.SubString}
 	}
-	return b
 }
 
 func (e *Evidence) examineSettings(ctx context.Context, peer *remoting.Peer, b *probe.Broker) {
@@ -97,7 +149,6 @@ func (e *Evidence) examineSettings(ctx context.Context, peer *remoting.Peer, b *
 	}
 	b.Retention, b.SettingsErr = settings.retention()
 	b.UnreadableLevels = max(settings.delayLevels()-pullableDelayLevels, 0)
-	b.RetriesInTimerWheel = settings.retriesInTimerWheel()
 	sign, denied, err := popSign(ctx, peer, e.cfg, settings)
 	b.PopSign, b.PopErr = sign, errors.Join(denied, err)
 }
@@ -131,7 +182,7 @@ func (e *Evidence) tryTopic(ctx context.Context, peer *remoting.Peer, topic stri
 		return nil, err
 	}
 	switch topic {
-	case e.cfg.deadTopic():
+	case e.cfg.deadTopic(), e.cfg.DeadLetterTopic:
 		return nil, nil
 	case scheduleTopic:
 		_, err := peer.AllDelayOffsets(ctx)

@@ -24,7 +24,18 @@ type QueueRegistry interface {
 	Forgotten(ctx context.Context) ([]string, error)
 }
 
-func (p *pass) readExpected(ctx context.Context) {
+// Registry is what the evidence keeps beyond the life of a process.
+type Registry interface {
+	QueueRegistry
+	GroupRegistry
+}
+
+func (p *pass) readRegistry(ctx context.Context) {
+	var err error
+	if p.group, err = p.e.registry.Group(ctx, p.e.cfg.Topic, p.e.cfg.ConsumerGroup); err != nil {
+		p.failSweep(problem{UnknownRegistry, fmt.Sprintf("read what is known of the consumer group: %v", err)})
+		return
+	}
 	p.expected = make(map[string][]ExpectedQueue, 4)
 	for _, topic := range p.e.cfg.sweptTopics() {
 		queues, err := p.e.registry.Expected(ctx, topic)
@@ -69,7 +80,8 @@ func (p *pass) checkExpected(ctx context.Context) {
 	var news []ExpectedQueue
 	for _, b := range p.brokers {
 		for topic := range b.ranges {
-			if n := b.queues(topic); n > known[queueKey{broker: b.name, topic: topic}] {
+			_, watched := p.expected[topic] // a POP retry topic may be deleted once the group pulls
+			if n := b.queues(topic); watched && n > known[queueKey{broker: b.name, topic: topic}] {
 				news = append(news, ExpectedQueue{Broker: b.name, Topic: topic, Queues: n})
 			}
 		}

@@ -33,26 +33,37 @@ func (e *RoutedEvidence) GroupOf(activityID string) int {
 // is. It proves nothing about a single message, and does not wait for a running pass.
 func (e *Evidence) Group(ctx context.Context) workers.Group {
 	r := &groupReading{
-		cfg: e.cfg, unpassed: map[queueKey]remoting.QueueRange{},
-		Group: workers.Group{Name: e.cfg.ConsumerGroup, Topic: e.cfg.Topic, Opaque: e.cfg.ConsumerProtocol == config.ProtocolPop},
+		e: e, cfg: e.cfg, unpassed: map[queueKey]remoting.QueueRange{},
+		Group: workers.Group{Name: e.cfg.ConsumerGroup, Topic: e.cfg.Topic, Opaque: e.knownAsOpaque(ctx)},
 	}
 	r.Awaits = r.awaits
 	if r.Unread = r.read(ctx, e.servers); r.Unread == "" && !r.known {
 		r.Unread, r.Absent = UnknownGroup, true
 	}
-	if r.Online == 0 && (r.Opaque || r.unlisted) { // the clients of a proxy are known only to it
+	if r.Online == 0 && (r.Opaque && !r.proxied || r.unlisted) { // the clients of a proxy are known only to it
 		r.Online = -1
 	}
 	return r.Group
 }
 
+// knownAsOpaque reports whether the settings, or a sign of POP that was noted, say that an offset is no acknowledgement.
+func (e *Evidence) knownAsOpaque(ctx context.Context) bool {
+	if protocol := e.cfg.ConsumerProtocol; protocol == config.ProtocolPop || protocol == config.ProtocolProbe {
+		return true
+	}
+	noted, _ := e.registry.Group(ctx, e.cfg.Topic, e.cfg.ConsumerGroup) // without it, the signs of now are left
+	return noted.POPSign != "" && e.cfg.ConsumerProtocol != config.ProtocolPull
+}
+
 type groupReading struct {
 	workers.Group
 
+	e        *Evidence
 	cfg      setup
 	mu       sync.Mutex
 	known    bool // a broker knows the group, or does not say
 	unlisted bool // a broker does not list its consumers
+	proxied  bool // a proxy answers, which lists its own clients
 	unpassed map[queueKey]remoting.QueueRange
 }
 
@@ -65,9 +76,12 @@ func (r *groupReading) awaits(position string) (awaits, known bool) {
 // read returns the cause if something could not be read.
 func (r *groupReading) read(ctx context.Context, servers *nameServers) string {
 	route, err := servers.route(ctx, r.Topic)
-	if errors.Is(err, errNoRoute) {
+	switch {
+	case errors.Is(err, errNoRoute):
 		return UnknownNoRoute
-	} else if err != nil {
+	case remoting.IsDenied(err):
+		return UnknownRefused
+	case err != nil:
 		return UnknownNameServers
 	}
 	var brokers errgroup.Group
@@ -76,7 +90,7 @@ func (r *groupReading) read(ctx context.Context, servers *nameServers) string {
 			if addr == "" {
 				return errReplica
 			}
-			peer := remoting.NewPeer(addr, r.cfg.peerOptions())
+			peer := r.cfg.brokerPeer(name, addr)
 			defer peer.Close()
 			return r.readBroker(ctx, peer, name, route.queues[name])
 		})
@@ -105,13 +119,15 @@ func (r *groupReading) readBroker(ctx context.Context, peer *remoting.Peer, brok
 	// The rest only adds detail, and an account may lack the right to it.
 	online, onlineErr := peer.Consumers(ctx, r.Name)
 	pop := ""
-	if settings, err := masterSettings(ctx, peer); err == nil {
+	settings, proxied, err := r.e.settingsOf(ctx, peer)
+	if err == nil && !proxied {
 		pop, _, _ = popSign(ctx, peer, r.cfg, settings)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.Online, r.unlisted, r.Opaque = max(r.Online, len(online.Connections)), r.unlisted || onlineErr != nil, r.Opaque || pop != ""
-	if r.known = r.known || r.Passed > 0 || r.Online > 0; !r.known { // 4.9 has the offset 0 for any group
+	r.proxied = r.proxied || proxied
+	r.Online, r.unlisted, r.Opaque = max(r.Online, len(online.Connections)), r.unlisted || onlineErr != nil, r.Opaque || r.proxied || pop != ""
+	if r.known = r.known || r.Passed > 0 || r.Online > 0 || proxied; !r.known { // 4.9 has the offset 0 for any group
 		groups, err := peer.Groups(ctx)
 		r.known = err != nil || groups[r.Name]
 	}

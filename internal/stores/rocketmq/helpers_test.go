@@ -46,12 +46,40 @@ func newPeer(t *testing.T, svc *devstack.Service) *remoting.Peer {
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// memoryRegistry is an in-memory QueueRegistry. A test can forget a broker in it, as an operator would.
+// memoryRegistry is an in-memory Registry. A test can forget a broker in it, as an operator would.
 type memoryRegistry struct {
 	mu        sync.Mutex
 	queues    map[[2]string]int32
 	forgotten []string
 	broken    error
+	group     rocketmq.GroupRecord
+	claimedMS int64 // when the newest reservation with a claim was made
+}
+
+func (r *memoryRegistry) Group(context.Context, string, string) (rocketmq.GroupRecord, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.group, r.broken
+}
+
+func (r *memoryRegistry) NotePOP(_ context.Context, _, _, sign string) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.group.POPSign = sign
+	return r.broken
+}
+
+func (r *memoryRegistry) NoteProgress(_ context.Context, _, _ string, progress []byte) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.group.Progress = progress
+	return r.broken
+}
+
+func (r *memoryRegistry) NewestClaimed(context.Context, func(string) bool) (int64, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.claimedMS, r.broken
 }
 
 func (r *memoryRegistry) Forgotten(context.Context) ([]string, error) {

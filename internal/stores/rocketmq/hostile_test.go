@@ -149,11 +149,6 @@ func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 				setJSON(reply, `"dispatchBehindBytes":`, `"99999999"`)
 			}
 		}, rocketmq.UnknownDispatchBehind},
-		"retries in the timer wheel": {func(request, reply *remoting.Command) {
-			if request.Code == remoting.RequestBrokerConfig {
-				reply.Body = []byte("timerWheelEnable=true\ntimerInterceptDelayLevel=true\n")
-			}
-		}, rocketmq.UnknownTimerWheel},
 		"ACL refuses the delay offsets": {func(request, reply *remoting.Command) {
 			if request.Code == remoting.RequestAllDelayOffset {
 				reply.Code = remoting.NoPermission

@@ -42,6 +42,7 @@ var brokerTests = map[string]func(*testing.T){
 	"AQueueThatIsBeingDrainedIsRead":         TestAQueueThatIsBeingDrainedIsRead,
 	"AWriteOnlyDeadLetterTopicIsNamed":       TestAWriteOnlyDeadLetterTopicIsNamed,
 	"POPIsFoundWhateverTheSettingSays":       TestPOPIsFoundWhateverTheSettingSays,
+	"FewerQueuesAreNoFaultOfTheMessage":      TestFewerQueuesAreNoFaultOfTheMessage,
 	"TheOldestMessageOfAllTopicsCounts":      TestTheOldestMessageOfAllTopicsCounts,
 	"TheOldestMessageNeedsEveryBroker":       TestTheOldestMessageNeedsEveryBroker,
 	"WhatMakesASweepBlindIsUnknown":          TestWhatMakesASweepBlindIsUnknown,
@@ -91,8 +92,16 @@ func TestMatrixPoppedAndNotAcknowledged(t *testing.T) {
 		"invisibleTime": "3600000", "pollTime": "60000", "bornTime": strconv.FormatInt(nowMS(), 10),
 	}, "")
 	b.eventually(reservation.MessageUnknown, popped)
-	b.want(reservation.MessageUnknown, rocketmq.UnknownPOP, popped)
-	b.wantDoctor("consumer-protocol", doctor.Broken, "has popped")
+	b.want(reservation.MessageUnknown, reservation.CauseNotProbed, popped)
+	b.wantDoctor("consumer-protocol", doctor.OK, "has popped")
+
+	// The broker forgets its counters, and the retry is still to come.
+	if err := b.brokerOf(popped).Restart(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	b.passAll()
+	b.evidence = b.newEvidence(b.cfg)
+	b.want(reservation.MessageUnknown, reservation.CauseNotProbed, popped)
 }
 
 // wantUnavailable sends until a broker refuses with code 1 and the text.

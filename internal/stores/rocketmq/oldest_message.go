@@ -19,6 +19,7 @@ func (e *Evidence) OldestMessage(ctx context.Context) (time.Duration, error) {
 	defer e.giveBack()
 	p := &pass{e: e}
 	if p.findBrokers(ctx) {
+		p.each(ctx, (*brokerPass).readSettings)
 		p.each(ctx, (*brokerPass).readOldest)
 		p.knowsGroup() // under a misspelt name the dead letters would be overlooked
 	}
@@ -36,8 +37,8 @@ func (e *Evidence) OldestMessage(ctx context.Context) (time.Duration, error) {
 }
 
 func (b *brokerPass) readOldest(ctx context.Context) (err error) {
-	if b.settings, err = masterSettings(ctx, b.peer); err != nil {
-		return err
+	if b.proxied {
+		return b.readOldestThroughProxy(ctx)
 	}
 	if b.groups, err = b.peer.Groups(ctx); err != nil {
 		return err
@@ -60,15 +61,26 @@ func (b *brokerPass) readOldest(ctx context.Context) (err error) {
 	return err
 }
 
+// readOldestThroughProxy cannot see the delayed messages, nor the broker's clock. The margin of purge covers both.
+func (b *brokerPass) readOldestThroughProxy(ctx context.Context) error {
+	if err := b.readGroup(ctx); err != nil {
+		return err
+	}
+	b.info.Now = time.Now()
+	storeMS, err := b.oldestStoreTime(ctx)
+	b.oldest = b.info.Now.Sub(time.UnixMilli(storeMS))
+	return err
+}
+
 // oldestStoreTime returns when the oldest record in b.ranges was stored, or the broker's time if there is none.
 func (b *brokerPass) oldestStoreTime(ctx context.Context) (int64, error) {
 	oldestMS := b.info.Now.UnixMilli()
 	for topic, ranges := range b.ranges {
-		for queue, kept := range ranges {
+		for _, kept := range ranges {
 			if kept.Min >= kept.Max {
 				continue
 			}
-			storeMS, err := b.peer.EarliestStoreTime(ctx, topic, queue)
+			storeMS, err := earliestStoreTime(ctx, b.peer, topic, kept)
 			if err != nil {
 				return 0, err
 			}

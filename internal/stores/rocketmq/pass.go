@@ -37,7 +37,7 @@ func problemOf(broker string, err error) problem {
 		cause = UnknownMasterMissing
 	case errors.Is(err, errInterrupted):
 		cause = UnknownInterrupted
-	case errors.As(err, &refused):
+	case errors.As(err, &refused) && !proxyLostBroker(refused.Code, refused.Remark):
 		cause = UnknownRefused
 	}
 	return problem{cause, fmt.Sprintf("broker %s: %v", broker, err)}
@@ -52,7 +52,8 @@ type messageState struct {
 	verified bool // the record at the position is the message
 	final    bool // pending at its position: nothing more to read
 	found    reservation.MessageEvidence
-	any      bool // found is set
+	any      bool           // found is set
+	probed   *probedMessage // set if probes decide it
 }
 
 func (m *messageState) add(e reservation.MessageEvidence) {
@@ -82,6 +83,11 @@ type pass struct {
 	overall  *problem                   // makes every message UNKNOWN
 	sweeping *problem                   // makes every message UNKNOWN that needs a sweep
 
+	group   GroupRecord // what earlier passes have noted
+	probing bool        // see [pass.runProbing]
+	look    look        // the queues of a probing pass
+	unnoted *problem    // why the group's progress could not be followed
+
 	byFingerprint map[uint64][]int // queries still open
 	mu            sync.Mutex       // guards messages while brokers work
 }
@@ -106,6 +112,7 @@ type brokerPass struct {
 	name string
 	peer *remoting.Peer // nil if it has no master
 
+	proxied   bool // a proxy answers for it, so it has no settings
 	settings  brokerSettings
 	popSign   string        // what shows that the group uses POP
 	oldest    time.Duration // see [Evidence.OldestMessage]
@@ -143,8 +150,19 @@ func (p *pass) run(ctx context.Context) {
 		return
 	}
 	p.checkPositions(ctx)
+	p.each(ctx, (*brokerPass).readSettings)
+	if !p.needsProbes() {
+		p.runSweep(ctx)
+	}
+	p.rememberPOP(ctx)
+	if p.overall == nil && p.needsProbes() { // also if the sweep has only now met POP
+		p.runProbing(ctx)
+	}
+}
+
+// runSweep reads the evidence for consumers that pull.
+func (p *pass) runSweep(ctx context.Context) {
 	p.each(ctx, (*brokerPass).readOffsets) // on all brokers before any sweep: see Gather
-	p.each(ctx, (*brokerPass).awaitDispatch)
 	if !p.knowsGroup() {
 		return
 	}
@@ -153,15 +171,24 @@ func (p *pass) run(ctx context.Context) {
 	if len(p.byFingerprint) == 0 {
 		return
 	}
+	p.each(ctx, (*brokerPass).lookForPOP)
+	if p.needsProbes() {
+		return
+	}
+	p.each(ctx, (*brokerPass).awaitDispatch)
 	sweepCtx, cancel := p.sweepContext(ctx)
 	p.each(sweepCtx, (*brokerPass).readRanges)
-	p.each(sweepCtx, (*brokerPass).lookForPOP)
 	p.doubtPositions()
 	p.checkExpected(ctx)
 	p.sweep(sweepCtx)
 	cancel()
 	p.each(ctx, (*brokerPass).confirmHits)
 	p.dropStale()
+}
+
+func (b *brokerPass) readSettings(ctx context.Context) (err error) {
+	b.settings, b.proxied, err = b.p.e.settingsOf(ctx, b.peer)
+	return err
 }
 
 // each runs a step concurrently on all brokers that have not failed.
@@ -191,41 +218,54 @@ func (p *pass) sweepContext(ctx context.Context) (context.Context, context.Cance
 
 // findBrokers finds the brokers of the order, retry and dead-letter topics.
 func (p *pass) findBrokers(ctx context.Context) bool {
-	cfg := p.e.cfg
-	topics := append([]string{cfg.Topic, cfg.retryTopic(), cfg.deadTopic()}, cfg.popRetryTopics()...)
+	topics := p.e.cfg.groupTopics()
 	routes, errs := make([]topicRoute, len(topics)), make([]error, len(topics))
 	var asking sync.WaitGroup
 	for i, topic := range topics {
 		asking.Go(func() { routes[i], errs[i] = p.e.servers.route(ctx, topic) })
 	}
-	asking.Go(func() { p.readExpected(ctx) })
+	asking.Go(func() { p.readRegistry(ctx) })
 	asking.Wait()
 
 	p.routes = make(map[string]topicRoute, len(topics))
 	masters := make(map[string]string)
 	for i, err := range errs {
-		switch {
-		case err == nil:
+		if err == nil {
 			p.routes[topics[i]] = routes[i]
 			maps.Copy(masters, routes[i].masters)
-		case !errors.Is(err, errNoRoute):
-			p.fail(problem{UnknownNameServers, err.Error()})
-			return false
-		case i == 0:
-			p.fail(problem{UnknownNoRoute, err.Error()})
+		} else if !p.goesOnWithout(topics[i], err) {
 			return false
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(masters)) {
 		b := p.newBroker(name)
 		if addr := masters[name]; addr != "" {
-			b.peer = p.e.peer(addr)
+			b.peer = p.e.peer(brokerAt{name, addr})
 		} else {
 			b.problem = &problem{UnknownMasterMissing, "broker " + name + " has no master in the route"}
 		}
 		p.brokers = append(p.brokers, b)
 	}
 	return true
+}
+
+// goesOnWithout notes what the lack of a topic's route means, and reports whether the pass can still learn anything.
+func (p *pass) goesOnWithout(topic string, err error) bool {
+	cfg := p.e.cfg
+	switch denied := remoting.IsDenied(err); {
+	case denied && topic == cfg.Topic:
+		p.fail(problem{UnknownRefused, err.Error()})
+	case denied && cfg.dispensable(topic):
+	case denied: // not the same as "no such topic"
+		p.failSweep(problem{UnknownRefused, err.Error()})
+	case !errors.Is(err, errNoRoute):
+		p.fail(problem{UnknownNameServers, err.Error()})
+	case topic == cfg.Topic:
+		p.fail(problem{UnknownNoRoute, err.Error()})
+	case topic == cfg.DeadLetterTopic && topic != cfg.deadTopic():
+		p.failSweep(problem{UnknownNoRoute, "rocketmq.dead_letter_topic: " + err.Error()})
+	}
+	return p.overall == nil
 }
 
 func (p *pass) newBroker(name string) *brokerPass {
@@ -257,7 +297,7 @@ func (p *pass) openQueries() map[uint64][]int {
 	return open
 }
 
-func (m *messageState) needsTopic() bool { return m.problem == nil && !m.verified }
+func (m *messageState) needsTopic() bool { return m.problem == nil && !m.verified && m.probed == nil }
 
 // parseQueries rejects invalid queries. A position is used only if a single copy can exist.
 func (p *pass) parseQueries() {

@@ -21,6 +21,7 @@ type Health struct {
 	TopicExists bool
 	GroupKnown  bool // some broker knows the consumer group
 	Queues      int32
+	Proxied     bool // a proxy answers for the brokers
 }
 
 // Err returns nil if a name server has the topic's route and every broker in it answers. Gone brokers do not
@@ -55,11 +56,11 @@ func (e *Evidence) Probe(ctx context.Context) (Health, error) {
 	var seen []ExpectedQueue
 	for name, addr := range merged.masters {
 		asking.Go(func() {
-			known, err := e.probeBroker(ctx, name, addr)
+			known, proxied, err := e.probeBroker(ctx, name, addr, merged.queues[name])
 			mu.Lock()
 			defer mu.Unlock()
 			h.Brokers[name] = err
-			h.GroupKnown = h.GroupKnown || known
+			h.GroupKnown, h.Proxied = h.GroupKnown || known, h.Proxied || proxied
 			h.Queues += merged.queues[name]
 			if n := merged.queues[name]; n > 0 {
 				seen = append(seen, ExpectedQueue{Broker: name, Topic: e.cfg.Topic, Queues: n})
@@ -84,22 +85,46 @@ func (e *Evidence) Probe(ctx context.Context) (Health, error) {
 			h.Gone = append(h.Gone, queue.Broker)
 		}
 	}
-	return h, nil
+	if h.Proxied || !exists || h.Err() != nil {
+		return h, nil
+	}
+	return h, e.watchPOP(ctx, merged.masters)
 }
 
 // probeBroker uses a connection of its own, because the cached ones belong to the running pass.
-func (e *Evidence) probeBroker(ctx context.Context, name, addr string) (knowsGroup bool, err error) {
+func (e *Evidence) probeBroker(ctx context.Context, name, addr string, queues int32) (knowsGroup, proxied bool, err error) {
 	if addr == "" {
-		return false, fmt.Errorf("broker %s has no master in the route", name)
+		return false, false, fmt.Errorf("broker %s has no master in the route", name)
 	}
-	peer := remoting.NewPeer(addr, e.cfg.peerOptions())
+	peer := e.cfg.brokerPeer(name, addr)
 	defer peer.Close()
-	if _, err := masterSettings(ctx, peer); err != nil && !remoting.IsDenied(err) {
-		return false, fmt.Errorf("broker %s: %w", name, err)
+	if _, proxied, err = e.settingsOf(ctx, peer); proxied {
+		if _, err := peer.MaxOffset(ctx, e.cfg.Topic, 0); err != nil {
+			return false, true, fmt.Errorf("broker %s, behind the proxy: %w", name, err)
+		}
+		return e.proxyKnowsGroup(ctx, peer, queues), true, nil
+	}
+	if err != nil && !remoting.IsDenied(err) {
+		return false, false, fmt.Errorf("broker %s: %w", name, err)
 	}
 	groups, err := peer.Groups(ctx)
 	if err != nil {
-		return false, fmt.Errorf("broker %s: %w", name, err)
+		return false, false, fmt.Errorf("broker %s: %w", name, err)
 	}
-	return groups[e.cfg.ConsumerGroup], nil
+	return groups[e.cfg.ConsumerGroup], false, nil
+}
+
+// proxyKnowsGroup reports whether the group has an offset or is online. A proxy lists no groups.
+func (e *Evidence) proxyKnowsGroup(ctx context.Context, peer *remoting.Peer, queues int32) bool {
+	for queue := range queues {
+		_, found, err := peer.ConsumerOffset(ctx, e.cfg.ConsumerGroup, e.cfg.Topic, queue)
+		if found {
+			return true
+		}
+		if err != nil {
+			break
+		}
+	}
+	online, _ := peer.Consumers(ctx, e.cfg.ConsumerGroup) // `doctor` names a refusal
+	return len(online.Connections) > 0
 }

@@ -11,26 +11,43 @@ import (
 // The answer covers atLeast queues, also where the broker's statistics list fewer.
 func queueRanges(ctx context.Context, peer *remoting.Peer, topic string, atLeast int32) (map[int32]remoting.QueueRange, error) {
 	ranges, err := peer.TopicStats(ctx, topic)
-	if remoting.IsCode(err, remoting.TopicNotExist) {
+	switch {
+	case remoting.IsCode(err, remoting.TopicNotExist):
 		return nil, nil
-	}
-	if err != nil {
+	case remoting.IsCode(err, remoting.NotSupported): // a proxy
+		ranges = map[int32]remoting.QueueRange{}
+	case err != nil:
 		return nil, err
 	}
 	for queue := range atLeast {
 		if _, listed := ranges[queue]; listed {
 			continue
 		}
-		kept := remoting.QueueRange{Queue: queue}
-		if kept.Min, err = peer.MinOffset(ctx, topic, queue); err != nil {
+		if ranges[queue], err = queueRange(ctx, peer, topic, queue); err != nil {
 			return nil, err
 		}
-		if kept.Max, err = peer.MaxOffset(ctx, topic, queue); err != nil {
-			return nil, err
-		}
-		ranges[queue] = kept
 	}
 	return ranges, nil
+}
+
+// queueRange uses only requests that a proxy passes on. A topic that does not exist has empty queues.
+func queueRange(ctx context.Context, peer *remoting.Peer, topic string, queue int32) (kept remoting.QueueRange, err error) {
+	kept.Queue = queue
+	if kept.Min, err = peer.MinOffset(ctx, topic, queue); err != nil {
+		return kept, err
+	}
+	kept.Max, err = peer.MaxOffset(ctx, topic, queue)
+	return kept, err
+}
+
+// earliestStoreTime is when the first record of a queue was stored. Behind a proxy it reads that record.
+func earliestStoreTime(ctx context.Context, peer *remoting.Peer, topic string, kept remoting.QueueRange) (int64, error) {
+	storeMS, err := peer.EarliestStoreTime(ctx, topic, kept.Queue)
+	if !remoting.IsCode(err, remoting.NotSupported) {
+		return storeMS, err
+	}
+	first, err := queueReader{peer: peer, topic: topic, queue: kept.Queue}.record(ctx, kept.Min)
+	return first.StoreMS, err
 }
 
 // stats reads the ranges of all queues that the route names. By itself a 4.9

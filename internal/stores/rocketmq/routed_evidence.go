@@ -28,7 +28,7 @@ type evidenceRoute struct {
 }
 
 // NewRoutedEvidence fails only on a wrong configuration; RocketMQ need not be up.
-func NewRoutedEvidence(c config.RocketMQ, registry QueueRegistry, logger *slog.Logger) (*RoutedEvidence, error) {
+func NewRoutedEvidence(c config.RocketMQ, registry Registry, logger *slog.Logger) (*RoutedEvidence, error) {
 	e := &RoutedEvidence{settings: c}
 	var err error
 	if e.key, e.body, err = c.Templates(); err != nil {
@@ -42,6 +42,7 @@ func NewRoutedEvidence(c config.RocketMQ, registry QueueRegistry, logger *slog.L
 				e.Close()
 				return nil, err
 			}
+			readers[pair].serves = func(activityID string) bool { return e.routes[c.RouteOf(activityID)].reader == readers[pair] }
 			e.readers = append(e.readers, readers[pair])
 		}
 		e.routes = append(e.routes, evidenceRoute{readers[pair], route.Tag, formOf(route)})
@@ -104,6 +105,7 @@ func (e *RoutedEvidence) Probe(ctx context.Context) (Health, error) {
 			all.Topic, all.TopicExists = h.Topic, false
 		}
 		all.GroupKnown, all.Queues = all.GroupKnown && h.GroupKnown, all.Queues+h.Queues
+		all.Proxied = all.Proxied || h.Proxied
 		for name, err := range h.Brokers {
 			all.Brokers[name] = cmp.Or(all.Brokers[name], err)
 		}

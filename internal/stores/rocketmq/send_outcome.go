@@ -37,6 +37,8 @@ const (
 	CauseBrokerBusy       = "broker_busy"       // flow control, a store that takes nothing, too few replicas
 	CauseNoPermission     = "no_permission"     // ACL, or a topic that is not writeable
 	CauseTopicMissing     = "topic_missing"     // code 17: the broker does not have the topic
+	CauseQueueGone        = "queue_gone"        // the topic has fewer queues than the route said
+	CauseTopicType        = "topic_type"        // a proxy takes no message of the daemon for a topic of this type
 	CauseSenderClosed     = "sender_closed"
 	CauseNotSent          = "not_sent"      // the context ended while the message waited for its turn
 	CauseNotPermitted     = "not_permitted" // nothing may be changed now
@@ -118,9 +120,10 @@ func refusedUnsent(err error) bool { return strings.Contains(err.Error(), "route
 // a resend.
 func classifySystemError(text string) (Outcome, string) {
 	switch {
-	case strings.Contains(text, remoting.ACLException):
-		return Unavailable, CauseNoPermission
+	case proxyLostBroker(remoting.SystemError, text) && !strings.Contains(text, "timeout"):
+		return Unavailable, CauseDialFailed
 	case strings.Contains(text, "[PC_SYNCHRONIZED]broker busy"),
+		strings.Contains(text, "broker unable to service"),
 		strings.Contains(text, "in-sync replicas not enough"),
 		strings.Contains(text, "create mapped file failed"):
 		return Unavailable, CauseBrokerBusy
@@ -129,7 +132,35 @@ func classifySystemError(text string) (Outcome, string) {
 	}
 }
 
+// lostBroker is what a proxy says when it cannot reach a broker, or gets no answer in time.
+var lostBroker = regexp.MustCompile(`connect to \S* ?failed|cannot find broker|wait response on the channel \S* timeout`)
+
+func proxyLostBroker(code int, text string) bool {
+	return code == remoting.SystemError && lostBroker.MatchString(text)
+}
+
+// illegalQueue comes with InvalidParameter from 5.3.2 on, and with SystemError before.
+var illegalQueue = regexp.MustCompile(`request queueId\[(\d+)\] is illegal`)
+
+// goneQueue returns the queue that a broker says it does not have.
+func goneQueue(text string) (queue int, gone bool) {
+	match := illegalQueue.FindStringSubmatch(text)
+	if match == nil {
+		return 0, false
+	}
+	queue, err := strconv.Atoi(match[1])
+	return queue, err == nil
+}
+
 func classifyCode(code int, text string) (Outcome, string) {
+	switch { // nothing is wrong with the message, whatever the code says
+	case remoting.Denies(code, text):
+		return Unavailable, CauseNoPermission
+	case illegalQueue.MatchString(text):
+		return Unavailable, CauseQueueGone
+	case typeRefusal.MatchString(text):
+		return Unavailable, CauseTopicType
+	}
 	switch code {
 	case remoting.SystemError:
 		return classifySystemError(text)
@@ -139,8 +170,8 @@ func classifyCode(code int, text string) (Outcome, string) {
 		return Refused, CauseInvalidParameter
 	case remoting.SystemBusy, remoting.ServiceNotAvailable, remoting.FlowControl:
 		return Unavailable, CauseBrokerBusy
-	case remoting.NoPermission:
-		return Unavailable, CauseNoPermission
+	case remoting.NotSupported, remoting.VersionNotSupported, remoting.GroupNotExist:
+		return Unavailable, CauseBrokerError
 	case remoting.TopicNotExist:
 		return Unavailable, CauseTopicMissing
 	default:

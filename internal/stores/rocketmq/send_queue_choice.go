@@ -16,6 +16,9 @@ const (
 	longestRest  = 30 * time.Second
 )
 
+// staleRoute is how long the library may keep a route: it reads it every 30 s, perhaps from a proxy's cache.
+const staleRoute = 90 * time.Second
+
 // attempt is one send that the library is working on.
 type attempt struct {
 	ctx      context.Context //nolint:containedctx // the library does not hand it to a selector
@@ -30,6 +33,9 @@ type brokerState struct {
 	restUntil time.Time
 	restCause string
 	turn      int // picks its queues in turn
+	// goneQueue is one that it has refused. Until shrunkUntil, a route that still has it is stale.
+	goneQueue   int
+	shrunkUntil time.Time
 }
 
 // healthSelector picks the queue of each message, so that a broker that is down
@@ -91,7 +97,7 @@ func (b *brokerState) learn(result SendResult) {
 			b.restUntil = now.Add(min(shortestRest<<min(b.failures, 10), longestRest))
 			b.failures++
 		}
-	case CauseBrokerBusy, CauseNoPermission, CauseTopicMissing:
+	case CauseBrokerBusy, CauseNoPermission, CauseTopicMissing, CauseQueueGone, CauseTopicType:
 		b.proven, b.restCause = true, result.Cause
 		b.restUntil = time.Now().Add(shortestRest)
 	case CauseNotSent, CauseNotPermitted:
@@ -107,6 +113,18 @@ func (s *healthSelector) state(broker string) *brokerState {
 		s.brokers[broker] = state
 	}
 	return state
+}
+
+// noteGone notes that the message's broker lacks a queue of the route.
+func (s *healthSelector) noteGone(msg *primitive.Message, queue int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := s.attempts[msg]
+	if a == nil || a.broker == "" {
+		return
+	}
+	state := s.state(a.broker)
+	state.goneQueue, state.shrunkUntil = queue, time.Now().Add(staleRoute)
 }
 
 func (s *healthSelector) picked(msg *primitive.Message) bool {
@@ -141,7 +159,7 @@ func (s *healthSelector) pick(msg *primitive.Message, queues []*primitive.Messag
 	if a == nil || a.ctx.Err() != nil {
 		return nil, nil, nil // given up meanwhile: a write past its deadline would close the shared connection
 	}
-	if a.broker != "" { // handed over again: nothing was sent to that one
+	if a.broker != "" { // handed over again: that one has stored nothing
 		s.state(a.broker).inFlight--
 		a.broker = ""
 	}
@@ -152,7 +170,7 @@ func (s *healthSelector) pick(msg *primitive.Message, queues []*primitive.Messag
 		state.inFlight++
 		state.turn++
 		a.broker = best
-		return nthOf(queues, best, state.turn), nil, nil
+		return state.next(queues, best), nil, nil
 	case trial:
 		a.heldBack = CauseSendTimeout // if the trial does not end in time
 		return nil, s.changed, a.ctx
@@ -181,15 +199,19 @@ func (s *healthSelector) bestBroker(queues []*primitive.MessageQueue) (best stri
 	return best, trial
 }
 
-// nthOf returns the broker's n-th queue, wrapping around.
-func nthOf(queues []*primitive.MessageQueue, broker string, n int) *primitive.MessageQueue {
+// next returns the broker's queue whose turn it is. While some are gone, that is the first: which of the others are
+// left is not known.
+func (b *brokerState) next(queues []*primitive.MessageQueue, broker string) *primitive.MessageQueue {
 	var own []*primitive.MessageQueue
 	for _, queue := range queues {
 		if queue.BrokerName == broker {
 			own = append(own, queue)
 		}
 	}
-	return own[n%len(own)]
+	if time.Now().Before(b.shrunkUntil) && len(own) > b.goneQueue {
+		return own[0]
+	}
+	return own[b.turn%len(own)]
 }
 
 // heldBack is why the selector gave the message to no broker; "" if it did, or

@@ -21,10 +21,8 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )
-
-// ProducerGroup is the producer group that the daemon sends as.
-const ProducerGroup = "seckill-reconciler"
 
 // libraryIOTimeout is the library's own default for reads and writes without a
 // deadline; every send has one.
@@ -51,6 +49,7 @@ type Sender struct {
 	slots    chan struct{}
 	selector *healthSelector
 	servers  *nameServers
+	typed    typedTopic
 
 	mu       sync.Mutex
 	producer *keyedProducer
@@ -108,7 +107,7 @@ func (s *Sender) newProducer(secretKey string) (*keyedProducer, error) {
 		addrs = append(addrs, "http://"+strings.TrimPrefix(addr, "http://")) // else the library refuses host names
 	}
 	options := []producer.Option{
-		producer.WithGroupName(ProducerGroup),
+		producer.WithGroupName(s.cfg.ProducerGroup),
 		producer.WithInstanceName(fmt.Sprintf("reconciler-%d-%d", os.Getpid(), senders.Add(1))),
 		producer.WithNsResolver(primitive.NewPassthroughResolver(addrs)),
 		producer.WithRetry(0),
@@ -149,6 +148,8 @@ func (s *Sender) Send(ctx context.Context, messages []Outgoing) []SendResult {
 			cause = CauseNoRoute
 		case errors.Is(err, errSenderClosed):
 			cause = CauseSenderClosed
+		case remoting.IsDenied(err):
+			cause = CauseNoPermission
 		}
 		for i, m := range messages {
 			results[i] = notSent(m.MessageID, cause, err)
@@ -294,11 +295,13 @@ const (
 
 // handOver gives the message to the library. For a moment after it learned of a
 // broker, the library picks its queues and does not find its address. What it
-// refuses then has not been sent, and is handed over again.
+// refuses then has not been sent, and is handed over again. So is what a server
+// has refused for a reason that the next try avoids.
 func (s *Sender) handOver(ctx context.Context, through rmq.Producer, msg *primitive.Message) (*primitive.SendResult, error) {
 	for pause := shortestPause; ; pause *= 2 {
+		s.typed.dress(msg)
 		result, err := through.SendSync(ctx, msg)
-		if err == nil || pause > longestPause || !refusedUnsent(err) || !s.selector.picked(msg) {
+		if err == nil || pause > longestPause || !s.mendable(msg, err) {
 			return result, err
 		}
 		select {
@@ -310,6 +313,15 @@ func (s *Sender) handOver(ctx context.Context, through rmq.Producer, msg *primit
 			return result, err
 		}
 	}
+}
+
+// mendable learns from a refusal, and reports whether another try can succeed. Nothing was stored then.
+func (s *Sender) mendable(msg *primitive.Message, err error) bool {
+	if queue, gone := goneQueue(err.Error()); gone {
+		s.selector.noteGone(msg, queue)
+		return queue > 0
+	}
+	return s.typed.learn(msg, err.Error()) || refusedUnsent(err) && s.selector.picked(msg)
 }
 
 // finish reports the result to the selector. If the selector blocked the send, its cause replaces the library's.

@@ -106,8 +106,8 @@ func TestPOPIsFoundWhateverTheSettingSays(t *testing.T) {
 			b.wantDoctor("consumer-protocol", doctor.OK)
 			give(b, unacknowledged)
 			b.passAll()
-			b.want(reservation.MessageUnknown, rocketmq.UnknownPOP, unacknowledged, b.neverSent())
-			b.wantDoctor("consumer-protocol", doctor.Broken, sign)
+			b.want(reservation.MessageUnknown, reservation.CauseNotProbed, unacknowledged, b.neverSent())
+			b.wantDoctor("consumer-protocol", doctor.OK, sign, "probe")
 		})
 	}
 }

@@ -173,10 +173,10 @@ func (b *brokerPass) window(ctx context.Context, q queueReader, key queueKey, ru
 }
 
 // passed returns the offset up to which %RETRY% or SCHEDULE was delivered. Delivered records stay in these topics
-// and must not count.
+// and must not count, except for probes: there a delivery is no acknowledgement.
 func (b *brokerPass) passed(key queueKey) (offset int64, ok bool) {
 	switch {
-	case key.topic != b.p.e.cfg.retryTopic() && key.topic != scheduleTopic:
+	case b.p.probing, key.topic != b.p.e.cfg.retryTopic() && key.topic != scheduleTopic:
 		return 0, false
 	case b.beyondEnd(key) != nil:
 		return 0, true // any copy may be unread
@@ -243,15 +243,18 @@ func (b *brokerPass) confirm(ctx context.Context, key queueKey, h hit) error {
 		if carries(record, keyOf(b.p.queries[i])) {
 			found := b.copyAt(key, record)
 			found.Senders = senderOf(record, b.p.queries[i])
-			b.p.addCopy(i, found)
+			b.p.addCopy(i, key, record, found)
 		}
 	}
 	return nil
 }
 
-func (p *pass) addCopy(i int, e reservation.MessageEvidence) {
+func (p *pass) addCopy(i int, key queueKey, r remoting.Record, e reservation.MessageEvidence) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if probed := p.messages[i].probed; probed != nil && key.topic != p.e.cfg.Topic {
+		probed.failures = append(probed.failures, storedCopy{key, r.QueueOffset, r.StoreMS, r.Properties[remoting.PropertyUnique]})
+	}
 	p.messages[i].add(e)
 }
 
@@ -264,7 +267,7 @@ func (b *brokerPass) copyAt(key queueKey, r remoting.Record) reservation.Message
 	switch key.topic {
 	case b.p.e.cfg.Topic:
 		return b.copyInTopic(key, r.QueueOffset)
-	case b.p.e.cfg.deadTopic():
+	case b.p.e.cfg.deadTopic(), b.p.e.cfg.DeadLetterTopic:
 		e.State, e.SinceMS = reservation.MessageDead, r.StoreMS
 	case scheduleTopic:
 		e.State = reservation.MessageRetrying
@@ -273,6 +276,9 @@ func (b *brokerPass) copyAt(key queueKey, r remoting.Record) reservation.Message
 		}
 	default:
 		e.State = reservation.MessageRetrying
+		if b.p.probing && r.QueueOffset < b.committed[key] {
+			e.State = reservation.MessageConsumed // counts only for a reservation that is decided
+		}
 	}
 	return e
 }

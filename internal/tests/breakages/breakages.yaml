@@ -218,6 +218,41 @@
   package: internal/stores/rocketmq
   test: TestWhatMakesASweepBlindIsUnknown
 
+- name: release after a probe without a later order
+  file: internal/stores/rocketmq/probe_rule.go
+  find: r.progress.WitnessMS <= lastAttemptMS(q) &&
+  replace: r.progress.WitnessMS < lastAttemptMS(q) &&
+  package: internal/stores/rocketmq
+  test: TestAProbeNeedsEveryStep
+
+- name: take the gateway's message for a probe
+  file: internal/stores/rocketmq/probe_reads.go
+  find: form != "" && form == q.Form {
+  replace: (form == "" || form == q.Form) {
+  package: internal/stores/rocketmq
+  test: TestOnlyAStoredProbeCounts
+
+- name: overlook a failed copy of a probed message
+  file: internal/stores/rocketmq/probe_rule.go
+  find: r.retrying(m); is {
+  replace: r.retrying(m); is && false {
+  package: internal/stores/rocketmq
+  test: TestAFailedCopyOutweighsAWitness
+
+- name: take the order of another consumer for a witness
+  file: internal/stores/rocketmq.go
+  find: if fits(c.Ref.Scope.ActivityID) {
+  replace: if fits(c.Ref.Scope.ActivityID) || true {
+  package: internal/daemon
+  test: TestAProbedReservationWaitsForALaterOrderOfItsConsumer
+
+- name: forget POP with the broker's counters
+  file: internal/stores/rocketmq/pop.go
+  find: p.group.POPSign != "" && protocol != config.ProtocolPull
+  replace: "false"
+  package: internal/stores/rocketmq
+  test: TestPOPIsRememberedUntilItIsOver
+
 - name: call consistent what could not be read
   file: reconcile/verdict.go
   find: return VerdictIncomplete

@@ -88,6 +88,33 @@ message_retrying:
   steps:
     - en: Fix the error in the consumer's log. The next retry then creates the order.
       zh: 根据消费者日志修复问题，下次重试即可成单。
+    - en: Behind a proxy, or with POP, a retry that was acknowledged without an order looks the same. If the log shows that, approve the task, or set `rocketmq.longest_hold`.
+      zh: 经过 Proxy 或使用 POP 时，重试后被确认却未出单的消息也显示为此原因。若日志证实如此，请批准该任务，或设置 `rocketmq.longest_hold`。
+probe_due:
+  en: its message is sent again as a probe, to see what the consumer does with it
+  zh: 重发该消息作为探测消息，以观察消费者如何处理
+probe_sent:
+  en: the consumer has received its message again, and has time to make the order
+  zh: 消费者已再次收到该消息，正在等待其出单
+  steps:
+    - en: Wait for `rocketmq.probe_wait` to pass.
+      zh: 等过 `rocketmq.probe_wait` 即可。
+not_probed:
+  en: its message must be sent again to see what the consumer does, and no broker has confirmed that yet
+  zh: 需要重发该消息以观察消费者的处理结果，但尚无 Broker 确认收到
+  steps:
+    - en: See with `reconciler doctor` whether the brokers take messages. The daemon keeps trying.
+      zh: 用 `reconciler doctor` 检查 Broker 能否接收消息。守护进程会持续重试。
+    - en: If the daemon cannot build the message, as with `rocketmq.body` set to `none`, check in the consumer's log that it is done with each message, then approve the task.
+      zh: 如果守护进程无法构造该消息（例如 `rocketmq.body` 为 `none`），先在消费者日志中确认消息已处理完，再批准该任务。
+no_later_order:
+  en: the consumer has received its message, but no later buyer has an order, so the consumer may hang or be behind
+  zh: 消费者已收到该消息，但之后的预占都没有成单，无法排除消费者卡住或积压
+  steps:
+    - en: See whether the order consumer works. If it hangs, restart it, and the orders follow.
+      zh: 检查订单消费者是否正常工作。如果卡住，重启后即可出单。
+    - en: If it works and the sale is sold out, no later order will come. Approve the task, and set `rocketmq.longest_hold` so that the daemon ends such waits itself.
+      zh: 如果消费者正常且已售罄，不会再有后续订单。请批准该任务，并设置 `rocketmq.longest_hold`，让守护进程以后自行结束此类等待。
 messages_not_read:
   en: RocketMQ has not been searched yet
   zh: 尚未查询 RocketMQ
@@ -124,8 +151,8 @@ name_servers_down:
   en: no RocketMQ name server answers
   zh: NameServer 全部无响应
   steps:
-    - en: Start a name server, or correct `rocketmq.name_servers`.
-      zh: 启动 NameServer，或修正 `rocketmq.name_servers`。
+    - en: Start a name server, or correct `rocketmq.name_servers`. Of a proxy it needs the remoting port, not the gRPC port.
+      zh: 启动 NameServer，或修正 `rocketmq.name_servers`。连接 Proxy 时应填 Remoting 端口，而不是 gRPC 端口。
 route_absent:
   en: RocketMQ does not know the order topic
   zh: RocketMQ 中查不到下单 Topic
@@ -231,17 +258,19 @@ dispatch_behind:
     - en: Reduce the broker's load, and check its disk.
       zh: 降低 Broker 负载，并检查其磁盘。
 timer_wheel_retries:
-  en: retries wait in the timer wheel, which cannot be read
-  zh: 重试消息存放在时间轮中，无法读取
+  en: an earlier release stopped for the broker setting `timerInterceptDelayLevel`, which has no effect
+  zh: 旧版守护进程因 Broker 配置 `timerInterceptDelayLevel` 而停止判定，该配置实际不起作用
   steps:
-    - en: Set `timerInterceptDelayLevel=false` on the brokers.
-      zh: 在 Broker 上设置 `timerInterceptDelayLevel=false`。
+    - en: Upgrade all daemons. The task then ends by itself.
+      zh: 升级所有守护进程，任务随后自动关闭。
 pop_consumer:
   en: with POP consumers, offsets do not prove that a message was handled
   zh: POP 消费模式下，位点不能证明消息已处理
   steps:
-    - en: Check in the consumer's log that it is done with each message, then settle the reservation by hand.
-      zh: 先在消费者日志中确认消息已处理完，再逐条人工处理。
+    - en: Set `rocketmq.consumer_protocol` to `probe` and restart the daemon, which then settles these reservations itself.
+      zh: 将 `rocketmq.consumer_protocol` 改为 `probe` 并重启守护进程，这些预占即可自动了结。
+    - en: Or check in the consumer's log that it is done with each message, then settle the reservation by hand.
+      zh: 或者先在消费者日志中确认消息已处理完，再逐条人工处理。
 offset_beyond_end:
   en: the group's offset lies beyond the end of a queue
   zh: 消费位点超出了队列末尾
@@ -290,8 +319,20 @@ no_permission:
   en: the account may not send to the topic
   zh: 账号无权向该 Topic 发送消息
   steps:
-    - en: Grant `rocketmq.access_key` the right to publish, and make the topic writable.
-      zh: 给 `rocketmq.access_key` 授予发送权限，并确认 Topic 可写。
+    - en: Check `rocketmq.access_key` and `rocketmq.secret_key`, grant that account the right to publish, and make the topic writable.
+      zh: 核对 `rocketmq.access_key` 和 `rocketmq.secret_key`，给该账号授予发送权限，并确认 Topic 可写。
+queue_gone:
+  en: the topic has fewer queues than the daemon was told
+  zh: Topic 的队列数少于守护进程获知的数量
+  steps:
+    - en: Wait a minute, until the daemon has read the route again. If this lasts, give the topic a write queue on that broker.
+      zh: 等待约一分钟，守护进程会重新读取路由。如果持续出现，请为该 Broker 上的 Topic 配置写队列。
+topic_type:
+  en: the proxy refuses the daemon's message, because of the topic's message type
+  zh: Proxy 因 Topic 的消息类型而拒收守护进程的消息
+  steps:
+    - en: Upgrade the proxy to 5.5, set its `enableTopicMessageTypeCheck` to false, or set `rocketmq.name_servers` to the name servers.
+      zh: 将 Proxy 升级到 5.5，或把其 `enableTopicMessageTypeCheck` 设为 false，或把 `rocketmq.name_servers` 指向 NameServer。
 topic_missing:
   en: the broker does not have the topic
   zh: Broker 上没有该 Topic

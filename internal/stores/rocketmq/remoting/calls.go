@@ -22,7 +22,7 @@ type Pulled struct {
 // limit. An empty reply is no error: Code says why it is empty.
 func (p *Peer) Pull(ctx context.Context, topic string, queue int32, offset int64, limit int) (Pulled, error) {
 	reply, err := p.Call(ctx, RequestPullMessage, map[string]string{
-		"consumerGroup": pullGroup, "topic": topic, "queueId": itoa(queue), "queueOffset": itoa(offset),
+		"consumerGroup": p.opts.ReaderGroup, "topic": topic, "queueId": itoa(queue), "queueOffset": itoa(offset),
 		"maxMsgNums": itoa(limit), "sysFlag": pullWithSubscription, "commitOffset": "0",
 		"suspendTimeoutMillis": "0", "subscription": "*", "subVersion": "0", "expressionType": "TAG",
 	}, nil)

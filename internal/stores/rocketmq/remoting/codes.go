@@ -28,6 +28,7 @@ const (
 	SystemError          = 1
 	SystemBusy           = 2
 	NotSupported         = 3
+	VersionNotSupported  = 4
 	MessageIllegal       = 13
 	ServiceNotAvailable  = 14
 	NoPermission         = 16
@@ -36,6 +37,7 @@ const (
 	PullRetryImmediately = 20 // nothing at this offset: go on at nextBeginOffset
 	PullOffsetMoved      = 21 // the offset is outside of the queue
 	QueryNotFound        = 22
+	GroupNotExist        = 26
 	InvalidParameter     = 29
 	ConsumerNotOnline    = 206
 	FlowControl          = 215

@@ -19,6 +19,13 @@ const (
 // ErrProtocol means that a server sent what the protocol does not allow.
 var ErrProtocol = errors.New("remoting protocol violated")
 
+// ErrGRPC means that the server speaks HTTP/2. It is an [ErrProtocol].
+var ErrGRPC = fmt.Errorf("%w: this is a gRPC port. Set rocketmq.name_servers to the proxy's remoting port "+
+	"(its remotingListenPort, by default 8080)", ErrProtocol)
+
+// http2Settings is the type of the frame with which an HTTP/2 server begins.
+const http2Settings = 4
+
 const flagResponse = 1
 
 // clientVersion is the remoting version that requests name: 4.9.4, which every
@@ -69,6 +76,8 @@ func ReadFrame(r io.Reader, maxFrame int) (*Command, error) {
 	word := binary.BigEndian.Uint32(prefix[4:])
 	headerLen := int64(word & 0xffffff)
 	switch {
+	case word == 0 && prefix[3] == http2Settings: // no frame of ours lacks a header
+		return nil, ErrGRPC
 	case word>>24 != 0:
 		return nil, fmt.Errorf("%w: serialize type %d, only 0 (JSON) is supported", ErrProtocol, word>>24)
 	case total > int64(maxFrame):

@@ -12,8 +12,8 @@ import (
 	"maps"
 	"net"
 	"os"
+	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,13 +48,19 @@ func IsCode(err error, codes ...int) bool {
 	return errors.As(err, &refused) && slices.Contains(codes, refused.Code)
 }
 
-// ACLException marks a refusal by the ACL of 4.x, which comes with SystemError.
-const ACLException = "AclException"
+// Denies reports whether a reply is a refusal by access control. The ACL of 4.x and a proxy's come with SystemError,
+// and only their words tell them from other errors.
+func Denies(code int, remark string) bool {
+	return code == NoPermission || code == SystemError && denial.MatchString(remark)
+}
+
+var denial = regexp.MustCompile(`AclException|has no permission|check signature failed|User:\S* is (not found|disabled)|` +
+	`[uU]sername cannot be null|[aA]uthentication failed|[aA]uthorization failed|authentication header`)
 
 // IsDenied reports whether err is the server's refusal because a permission is missing.
 func IsDenied(err error) bool {
 	refused, ok := errors.AsType[*CodeError](err)
-	return ok && (refused.Code == NoPermission || refused.Code == SystemError && strings.Contains(refused.Remark, ACLException))
+	return ok && Denies(refused.Code, refused.Remark)
 }
 
 // Options of a [Peer]. The zero value works.
@@ -68,6 +74,10 @@ type Options struct {
 	// With an AccessKey, requests are signed for the broker's ACL. SecretKey is asked for each.
 	AccessKey string
 	SecretKey func() string
+	// Broker is named in every request. A proxy needs that to pass a request on, and a broker ignores it.
+	Broker string
+	// ReaderGroup is the group that pulls; default TOOLS_CONSUMER.
+	ReaderGroup string
 }
 
 func (o Options) withDefaults() Options {
@@ -82,6 +92,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.MaxInFlight <= 0 {
 		o.MaxInFlight = 64
+	}
+	if o.ReaderGroup == "" {
+		o.ReaderGroup = pullGroup
 	}
 	return o
 }
@@ -180,9 +193,18 @@ func (p *Peer) call(ctx context.Context, code int, ext map[string]string, body [
 	}
 	request := &Command{
 		Code: code, Language: "GO", Version: clientVersion, Opaque: p.opaque.Add(1),
-		ExtFields: p.sign(ext, body), Body: body,
+		ExtFields: p.sign(p.addressed(ext), body), Body: body,
 	}
 	return conn.roundTrip(ctx, request, p.opts.CallTimeout/2)
+}
+
+func (p *Peer) addressed(ext map[string]string) map[string]string {
+	if p.opts.Broker == "" {
+		return ext
+	}
+	named := map[string]string{"bname": p.opts.Broker}
+	maps.Copy(named, ext)
+	return named
 }
 
 // sign adds the ACL signature: HMAC-SHA1 over the values of all fields in the

@@ -15,6 +15,7 @@ import (
 const (
 	PropertyKeys      = "KEYS"
 	PropertyTags      = "TAGS"
+	PropertyUnique    = "UNIQ_KEY"   // of one send; the copies that a broker makes of it keep it
 	PropertyRealTopic = "REAL_TOPIC" // of a delayed record: where it goes afterwards
 )
 

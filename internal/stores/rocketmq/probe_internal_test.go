@@ -1,0 +1,63 @@
+package rocketmq
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+)
+
+// The words are those of 5.5 brokers and proxies.
+func TestRefusalsThatAreNoFaultOfTheMessage(t *testing.T) {
+	t.Parallel()
+	for words, want := range map[string]string{
+		"CODE: 29, DESC: request queueId[7] is illegal, TopicConfig [topicName=t]":                           CauseQueueGone,
+		"CODE: 1, DESC: request queueId[7] is illegal, TopicConfig [topicName=t]":                            CauseQueueGone,
+		"CODE: 1, DESC: broker unable to service, until 2026-01-01 00:00:00,000":                             CauseBrokerBusy,
+		"CODE: 1, DESC: User:u has no permission to access Topic:t from 127.0.0.1, no matched policies.":     CauseNoPermission,
+		"CODE: 1, DESC: check signature failed.":                                                             CauseNoPermission,
+		"CODE: 1, DESC: User:u is not found.":                                                                CauseNoPermission,
+		"CODE: 1, DESC: username cannot be null.":                                                            CauseNoPermission,
+		"CODE: 1, DESC: connect to 127.0.0.1:10911 failed":                                                   CauseDialFailed,
+		"CODE: 13, DESC: TopicMessageType validate failed, the expected type is DELAY, but actual type is X": CauseTopicType,
+	} {
+		if outcome, cause := classifyError(errors.New(words)); outcome != Unavailable || cause != want {
+			t.Errorf("%s: %s %s, want unavailable %s", words, outcome, cause, want)
+		}
+	}
+	if outcome, _ := classifyError(errors.New("CODE: 1, DESC: wait response on the channel <127.0.0.1:10911> timeout, 3000(ms)")); outcome != Unknown {
+		t.Errorf("a proxy that got no answer: %s", outcome)
+	}
+}
+
+func TestAGRPCPortIsNamed(t *testing.T) {
+	t.Parallel()
+	const settings = "\x00\x00\x12\x04\x00\x00\x00\x00\x00\x00\x03\x7f\xff\xff\xff"
+	if _, err := remoting.ReadFrame(strings.NewReader(settings), remoting.DefaultMaxFrame); !errors.Is(err, remoting.ErrGRPC) {
+		t.Error(err)
+	}
+}
+
+func TestTheLooksStayFewAndDelayLittle(t *testing.T) {
+	t.Parallel()
+	var g progress
+	const step = 20 * time.Second
+	nowMS := int64(0)
+	for offset := range int64(10 * 24 * time.Hour / step) {
+		nowMS += step.Milliseconds()
+		g.Looks = append(g.Looks, look{AtMS: nowMS, Passed: map[string]int64{"q": offset + 1}})
+		g.thin(nowMS)
+	}
+	if len(g.Looks) > 100 {
+		t.Errorf("%d looks", len(g.Looks))
+	}
+	for _, age := range []time.Duration{time.Minute, time.Hour, 5 * time.Hour, 24 * time.Hour} {
+		passedMS := nowMS - age.Milliseconds()
+		sinceMS := g.reachedSince(map[string]int64{"q": passedMS / step.Milliseconds()})
+		if sinceMS < passedMS || sinceMS > passedMS+age.Milliseconds()/4 {
+			t.Errorf("what was passed %s ago counts as passed %s ago", age, time.Duration(nowMS-sinceMS)*time.Millisecond)
+		}
+	}
+}
