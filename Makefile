@@ -17,8 +17,9 @@ GORELEASER_VERSION := v2.17.0
 DEVSTACK      := .bin/devstack
 RECONCILER    := .bin/reconciler
 
-# make up CLUSTER=1 BROKERS=2
+# make up CLUSTER=1 BROKERS=2 PROXY=1
 CLUSTER ?=
+PROXY   ?=
 BROKERS ?= 1
 # make test PKG=./internal/... TESTFLAGS='-run X -v'
 PKG       ?= ./...
@@ -41,8 +42,8 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z][a-z-]*:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: up
-up: $(DEVSTACK) build ## start Redis, PostgreSQL and RocketMQ, write .run/env (CLUSTER=1, BROKERS=2)
-	@$(DEVSTACK) up $(if $(CLUSTER),--cluster) --brokers $(BROKERS) --binary $(RECONCILER)
+up: $(DEVSTACK) build ## start Redis, PostgreSQL and RocketMQ, write .run/env (CLUSTER=1, BROKERS=2, PROXY=1)
+	@$(DEVSTACK) up $(if $(CLUSTER),--cluster) $(if $(PROXY),--proxy) --brokers $(BROKERS) --binary $(RECONCILER)
 	@. .run/env && $(RECONCILER) migrate up --with-reference >&2
 
 .PHONY: down

@@ -1,6 +1,7 @@
 package devstack
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -81,8 +82,8 @@ func (s *Stack) settings() []setting {
 		one("RECONCILER_POSTGRES_URL", "postgres.url", s.PostgresURL(Database, daemonLogin))
 		one("RECONCILER_POSTGRES_MIGRATE_URL", "postgres.migrate_url", s.PostgresURL(Database, superuser))
 	}
-	if s.NameServer() != nil {
-		out = append(out, setting{env: "RECONCILER_ROCKETMQ_NAME_SERVERS", path: "rocketmq.name_servers", values: []string{s.NameServer().Addr()}, list: true})
+	if entrance := cmp.Or(s.Proxy(), s.NameServer()); entrance != nil {
+		out = append(out, setting{env: "RECONCILER_ROCKETMQ_NAME_SERVERS", path: "rocketmq.name_servers", values: []string{entrance.Addr()}, list: true})
 		one("RECONCILER_ROCKETMQ_TOPIC", "rocketmq.topic", Topic)
 		one("RECONCILER_ROCKETMQ_CONSUMER_GROUP", "rocketmq.consumer_group", ConsumerGroup)
 	}
@@ -113,6 +114,9 @@ func (s *Stack) tools(binary string) []setting {
 		add("PSQL", fmt.Sprintf("%s postgres://%s@%s/%s", s.install.psql, superuser, s.Postgres().Addr(), Database))
 		add("SHOP_POSTGRES_URL", s.PostgresURL(Database, consumerLogin))
 		add("SHOP_JDBC_URL", s.JDBCURL(Database, consumerLogin))
+	}
+	if s.Proxy() != nil {
+		add("SHOP_GRPC_ENDPOINTS", s.ProxyGRPC())
 	}
 	if binary != "" {
 		add("RECONCILER", binary)

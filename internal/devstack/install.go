@@ -67,6 +67,9 @@ func (in *Installer) Ensure(ctx context.Context, p parts) error {
 	if !rocketmqRelease.MatchString(in.rocketmqVersion) {
 		return fmt.Errorf("%q is not a release of RocketMQ: set %s to one like 4.9.7", in.rocketmqVersion, RocketMQVariable)
 	}
+	if err := in.mayStartProxy(p); err != nil {
+		return err
+	}
 	if !in.condaRedis.missing() && !in.condaPostgres.missing() && !in.missingJars(p) && len(in.missingPackages(p)) == 0 {
 		return in.find(ctx, p)
 	}
@@ -78,7 +81,9 @@ func (in *Installer) Ensure(ctx context.Context, p parts) error {
 	})
 }
 
-func (in *Installer) missingJars(p parts) bool { return p.Brokers > 0 && !exists(in.jarDir()) }
+func (in *Installer) missingJars(p parts) bool {
+	return p.Brokers > 0 && !exists(in.jarDir()) || p.Proxy && !exists(in.proxyJarDir())
+}
 
 // locked keeps other processes from installing at the same time.
 func (in *Installer) locked(ctx context.Context, install func() error) error {
@@ -102,6 +107,7 @@ func (in *Installer) find(ctx context.Context, p parts) error {
 		{p.anyRedis(), in.ensureRedis},
 		{p.Postgres, in.ensurePostgres},
 		{p.Brokers > 0, in.ensureRocketMQ},
+		{p.Proxy, in.ensureProxy},
 	}
 	for _, step := range steps {
 		if !step.wanted {
@@ -125,6 +131,7 @@ func (in *Installer) missingPackages(p parts) (missing []string) {
 		{p.anyRedis(), onPath("redis-cli"), "redis-tools"},
 		{p.Postgres, func() bool { return postgresBin() != "" }, "postgresql"}, // its account runs the other versions too
 		{p.Brokers > 0, onPath("java"), "openjdk-17-jre-headless"},
+		{p.Proxy, onPath("javac"), "openjdk-17-jdk-headless"}, // the proxy's starter is run from its source
 		{in.missingJars(p), onPath("mvn"), "maven"},
 	} {
 		if need.wanted && !need.have() {
@@ -325,24 +332,32 @@ func (in *Installer) ensureRocketMQ(ctx context.Context) error {
 		return fmt.Errorf("find the JVM: %w", err)
 	}
 	in.rocketmq = in.jarDir()
-	err = in.fetch(filepath.Dir(in.jarDir()), func(fresh string) error {
-		in.sayf("fetching RocketMQ %s", in.rocketmqVersion)
-		pom := fmt.Appendf(nil, rocketmqPom, in.rocketmqVersion)
-		if err := os.WriteFile(filepath.Join(fresh, "pom.xml"), pom, 0o644); err != nil {
+	return in.fetchJars(ctx, in.jarDir(), "RocketMQ", in.rocketmqVersion, "rocketmq-namesrv", "rocketmq-broker", "rocketmq-tools")
+}
+
+// fetchJars puts artifacts of RocketMQ, with all that they need, into dir. Its last element must be lib.
+func (in *Installer) fetchJars(ctx context.Context, dir, what, version string, artifacts ...string) error {
+	err := in.fetch(filepath.Dir(dir), func(fresh string) error {
+		in.sayf("fetching %s %s", what, version)
+		var dependencies strings.Builder
+		for _, artifact := range artifacts {
+			fmt.Fprintf(&dependencies, mavenDependency, artifact, version)
+		}
+		if err := os.WriteFile(filepath.Join(fresh, "pom.xml"), fmt.Appendf(nil, mavenPom, &dependencies), 0o644); err != nil {
 			return err
 		}
 		return in.run(ctx, fresh, "", "mvn", "-q", "-B", "dependency:copy-dependencies", "-DincludeScope=runtime",
 			"-DoutputDirectory="+filepath.Join(fresh, "lib"))
 	})
 	if err != nil {
-		return fmt.Errorf("install RocketMQ: %w", err)
+		return fmt.Errorf("install %s: %w", what, err)
 	}
 	return nil
 }
 
-const rocketmqPom = `<project><modelVersion>4.0.0</modelVersion>
+const (
+	mavenPom = `<project><modelVersion>4.0.0</modelVersion>
 <groupId>devstack</groupId><artifactId>devstack</artifactId><version>1</version><packaging>pom</packaging><dependencies>
-<dependency><groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-namesrv</artifactId><version>%[1]s</version></dependency>
-<dependency><groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-broker</artifactId><version>%[1]s</version></dependency>
-<dependency><groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-tools</artifactId><version>%[1]s</version></dependency>
-</dependencies></project>`
+%s</dependencies></project>`
+	mavenDependency = "<dependency><groupId>org.apache.rocketmq</groupId><artifactId>%s</artifactId><version>%s</version></dependency>\n"
+)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -52,6 +53,9 @@ var brokerDefaults = []string{
 	"messageDelayLevel=" + strings.TrimSuffix(strings.Repeat("1s ", 18), " "),
 }
 
+// timerWheel is a wheel of the default size. Flushing it every second would take a quarter of a core.
+var timerWheel = []string{"timerWheelEnable=true", "timerFlushIntervalMs=600000", "mappedFileSizeTimerLog=10485760"}
+
 //go:embed logback.xml
 var logback []byte
 
@@ -59,7 +63,7 @@ func (s *Stack) bringUpRocketMQ(ctx context.Context) error {
 	if s.parts.Brokers == 0 {
 		return nil
 	}
-	ns, err := s.service(nameServerName, 1, 0, s.defineNameServer)
+	ns, err := s.service(nameServerName, 2, 0, s.defineNameServer)
 	if err != nil {
 		return err
 	}
@@ -93,7 +97,11 @@ func (s *Stack) RocketMQ4() bool { return strings.HasPrefix(s.NameServer().Versi
 
 func (s *Stack) defineNameServer(rec *record) error {
 	rec.Kind = kindNameServer
-	conf := []string{"listenPort=" + strconv.Itoa(rec.Port), "bindAddress=127.0.0.1", "supportActingMaster=" + strconv.FormatBool(s.opts.BrokerReplica)}
+	conf := []string{"listenPort=" + strconv.Itoa(rec.Port), "bindAddress=127.0.0.1", "supportActingMaster=" + strconv.FormatBool(s.opts.BrokerReplica && !s.opts.BrokerController)}
+	if s.opts.BrokerController {
+		conf = append(conf, "enableControllerInNamesrv=true", "controllerDLegerGroup=g", "controllerDLegerSelfId=n0",
+			"controllerDLegerPeers=n0-"+address(rec.Port+1), "controllerStorePath="+filepath.Join(rec.Dir, "controller"), "mappedFileSize=1048576")
+	}
 	return s.defineJava(rec, "org.apache.rocketmq.namesrv.NamesrvStartup", "logback_namesrv.xml", conf, "-Xms32m", "-Xmx128m")
 }
 
@@ -103,7 +111,20 @@ func (s *Stack) defineBroker(rec *record) error {
 		"brokerName=" + rec.Name, "listenPort=" + strconv.Itoa(rec.Port), "haListenPort=" + strconv.Itoa(rec.Port+1),
 		"namesrvAddr=" + s.NameServer().Addr(), "storePathRootDir=" + filepath.Join(rec.Dir, "store"),
 	}, brokerDefaults...)
-	if s.opts.BrokerReplica {
+	// POP needs the timer wheel. The second broker has it too, as a broker has by default, so that tests meet its cost.
+	if s.parts.Proxy || rec.Name == brokerName+"-1" {
+		conf = append(conf, timerWheel...)
+	}
+	if s.parts.Proxy {
+		conf = append(conf, "popConsumerFSServiceInit=true") // moves the offsets of POP consumers, and makes their retries
+	}
+	if s.opts.ProxyACL {
+		conf = append(conf, accountStores...)
+	}
+	if s.opts.BrokerController {
+		conf = append(conf, "enableControllerMode=true", "controllerAddr="+address(s.NameServer().Port()+1), "allAckInSyncStateSet=true",
+			"syncBrokerMetadataPeriod=1000", "storePathEpochFile="+filepath.Join(rec.Dir, "epoch"), "storePathBrokerIdentity="+filepath.Join(rec.Dir, "identity"))
+	} else if s.opts.BrokerReplica {
 		conf = append(conf, "enableSlaveActingMaster=true", "brokerNotActiveTimeoutMillis=600000")
 	}
 	if s.opts.BrokerACL {
@@ -228,9 +249,14 @@ func ConfigureBroker(ctx context.Context, broker *Service, settings ...string) e
 // CreateTopic creates a topic with so many queues on every broker and returns
 // when the name server routes to all of them. It is safe to repeat.
 func (s *Stack) CreateTopic(ctx context.Context, topic string, queues int) error {
+	return s.CreateTypedTopic(ctx, topic, queues, "NORMAL")
+}
+
+// CreateTypedTopic is [Stack.CreateTopic] with a message type such as FIFO, which only a proxy checks.
+func (s *Stack) CreateTypedTopic(ctx context.Context, topic string, queues int, messageType string) error {
 	fields := map[string]string{
 		"topic": topic, "defaultTopic": "TBW102", "readQueueNums": strconv.Itoa(queues), "writeQueueNums": strconv.Itoa(queues),
-		"perm": "6", "topicFilterType": "SINGLE_TAG", "topicSysFlag": "0", "order": "false", "attributes": "+message.type=NORMAL",
+		"perm": "6", "topicFilterType": "SINGLE_TAG", "topicSysFlag": "0", "order": "false", "attributes": "+message.type=" + messageType,
 	}
 	for _, broker := range s.Brokers() {
 		if err := request(ctx, broker, requestCreateTopic, fields, nil); err != nil {
@@ -262,10 +288,18 @@ func (s *Stack) routed(ctx context.Context, topic string) error {
 // CreateGroup creates a consumer group and its retry topic on every broker.
 // Without the topic a new group's first retry takes 40 s instead of 1 s.
 func (s *Stack) CreateGroup(ctx context.Context, group string) error {
+	return s.CreateGroupWithRetries(ctx, group, 16)
+}
+
+// CreateGroupWithRetries is [Stack.CreateGroup] for a group whose POP consumers give up after so many retries. It also
+// changes a group that exists.
+func (s *Stack) CreateGroupWithRetries(ctx context.Context, group string, retries int) error {
 	body, err := json.Marshal(map[string]any{
 		"groupName": group, "consumeEnable": true, "consumeFromMinEnable": true, "consumeBroadcastEnable": true,
-		"retryQueueNums": 1, "retryMaxTimes": 16, "brokerId": 0, "whichBrokerWhenConsumeSlowly": 1,
+		"retryQueueNums": 1, "retryMaxTimes": retries, "brokerId": 0, "whichBrokerWhenConsumeSlowly": 1,
 		"notifyConsumerIdsChangedEnable": true,
+		// For the clients of a proxy, what messageDelayLevel is for the others.
+		"groupRetryPolicy": map[string]any{"type": "CUSTOMIZED", "customizedRetryPolicy": map[string]any{"next": slices.Repeat([]int{1000}, 18)}},
 	})
 	if err != nil {
 		return fmt.Errorf("encode group %s: %w", group, err)

@@ -28,11 +28,19 @@ type Rights struct {
 	Statistics bool     // to read the brokers' counters; 4.x asks for no right
 }
 
-// DaemonRights are the rights that docs/rocketmq.md tells operators to grant.
+// DaemonRights are the rights that docs/rocketmq.md tells operators to grant on brokers.
 func DaemonRights(topic, group string) Rights {
 	return Rights{
 		Topic: topic, ReadTopics: []string{"SCHEDULE_TOPIC_XXXX", "%DLQ%" + group},
 		Groups: []string{group, "TOOLS_CONSUMER"}, Statistics: true,
+	}
+}
+
+// DaemonRightsAtProxy are those that it tells them to grant at a proxy.
+func DaemonRightsAtProxy(topic, group string) Rights {
+	return Rights{
+		Topic: topic, ReadTopics: []string{"%DLQ%" + group},
+		Groups: []string{group, group + "_" + topic, group + "+" + topic, "TOOLS_CONSUMER"},
 	}
 }
 
@@ -54,20 +62,23 @@ func (s *Stack) defineACL(dir string) ([]string, error) {
 		accounts := fmt.Appendf(nil, "accounts:\n- {accessKey: %s, secretKey: %s, admin: true}\n", admin.AccessKey, admin.SecretKey)
 		return []string{"aclEnable=true"}, os.WriteFile(filepath.Join(dir, "conf", "plain_acl.yml"), accounts, 0o644)
 	}
-	const auth = "org.apache.rocketmq.auth."
-	return []string{
+	return append([]string{
 		"authenticationEnabled=true", "authorizationEnabled=true",
-		"authenticationMetadataProvider=" + auth + "authentication.provider.LocalAuthenticationMetadataProvider",
-		"authorizationMetadataProvider=" + auth + "authorization.provider.LocalAuthorizationMetadataProvider",
 		fmt.Sprintf(`initAuthenticationUser={"username":%q,"password":%q}`, admin.AccessKey, admin.SecretKey),
 		fmt.Sprintf(`innerClientAuthenticationCredentials={"accessKey":%q,"secretKey":%q}`, admin.AccessKey, admin.SecretKey),
-	}, nil
+	}, accountStores...), nil
+}
+
+// accountStores let a broker keep the accounts of ACL 2.0, also for a proxy.
+var accountStores = []string{
+	"authenticationMetadataProvider=org.apache.rocketmq.auth.authentication.provider.LocalAuthenticationMetadataProvider",
+	"authorizationMetadataProvider=org.apache.rocketmq.auth.authorization.provider.LocalAuthorizationMetadataProvider",
 }
 
 // CreateAccount makes an account with these rights and no others on every broker.
-// Without [Options.BrokerACL] none is needed, and it returns the zero value.
+// Without [Options.BrokerACL] or [Options.ProxyACL] none is needed, and it returns the zero value.
 func (s *Stack) CreateAccount(ctx context.Context, rights Rights) (Account, error) {
-	if !s.opts.BrokerACL {
+	if !s.opts.BrokerACL && !s.opts.ProxyACL {
 		return Account{}, nil
 	}
 	account, create := Account{"user-" + rand.Text(), "key-" + rand.Text()}, createUser

@@ -21,6 +21,7 @@ const (
 	kindPostgres   kind = "postgres"
 	kindNameServer kind = "name-server"
 	kindBroker     kind = "broker"
+	kindProxy      kind = "proxy"
 )
 
 // startLimit bounds the wait for one service. A broker takes 6–11 s on two idle cores, and minutes on a busy machine.
@@ -217,6 +218,8 @@ func (s *Service) ready(ctx context.Context) error {
 		return err
 	case kindBroker:
 		return s.stack.brokerReady(ctx, s)
+	case kindProxy:
+		return s.stack.proxyReady(ctx, s)
 	default:
 		return permanent(fmt.Errorf("unknown kind of service %q", s.rec.Kind))
 	}

@@ -33,7 +33,8 @@ type Options struct {
 	Cluster  bool // 3 masters and 3 replicas
 	Sentinel bool // a master, a replica and 3 sentinels
 	Postgres bool
-	Brokers  int // RocketMQ brokers; a name server comes with the first
+	Brokers  int  // RocketMQ brokers; a name server comes with the first
+	Proxy    bool // RocketMQ's proxy, before the brokers
 
 	// RedisVersion is fetched from conda-forge, for example "redis-8.8" or
 	// "valkey-9". "" is [RedisVariable], else the redis-server on the PATH.
@@ -51,6 +52,11 @@ type Options struct {
 	// BrokerReplica gives the first broker of an owned stack a replica. From 5.0
 	// on, the route lists it as the master while its master is away.
 	BrokerReplica bool
+	// BrokerController lets a controller in the name server choose the master among
+	// the first broker and its replica. The controller listens on all addresses.
+	BrokerController bool
+	// ProxyACL makes the proxy of an owned stack check who asks, with the accounts of [Stack.CreateAccount].
+	ProxyACL bool
 
 	// RedisArgs are added to the command line of every Redis server, for
 	// example "--maxmemory", "64mb".
@@ -71,6 +77,7 @@ func (o Options) merge(old parts) parts {
 		Sentinel: o.Sentinel || old.Sentinel,
 		Postgres: o.Postgres || old.Postgres,
 		Brokers:  max(o.Brokers, old.Brokers),
+		Proxy:    o.Proxy || old.Proxy,
 		versions: versions{
 			RedisVersion:    cmp.Or(o.RedisVersion, os.Getenv(RedisVariable)),
 			PostgresVersion: cmp.Or(o.PostgresVersion, os.Getenv(PostgresVariable)),
@@ -88,6 +95,7 @@ type parts struct {
 	Sentinel bool `json:"sentinel"`
 	Postgres bool `json:"postgres"`
 	Brokers  int  `json:"brokers"`
+	Proxy    bool `json:"proxy,omitempty"`
 }
 
 func (p parts) anyRedis() bool { return p.Redis || p.Cluster || p.Sentinel }
@@ -170,6 +178,9 @@ func Up(ctx context.Context, opts Options) (*Stack, error) {
 	}
 	s.adopt(old)
 	s.parts = opts.merge(old.Parts)
+	if s.parts.Proxy && !old.Parts.Proxy && old.Parts.Brokers > 0 {
+		return nil, fmt.Errorf("the brokers in %s were started without the timer wheel that a proxy's consumers need: take the stack down first", s.dir)
+	}
 	if len(old.Services) > 0 && s.parts.versions != old.Parts.versions {
 		return nil, fmt.Errorf("the stack in %s was started with other versions (%+v): take it down first, or use another directory", s.dir, old.Parts.versions)
 	}
@@ -326,7 +337,12 @@ func (s *Stack) bringUp(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.bringUpRedis(ctx) })
 	g.Go(func() error { return s.bringUpPostgres(ctx) })
-	g.Go(func() error { return s.bringUpRocketMQ(ctx) })
+	g.Go(func() error {
+		if err := s.bringUpRocketMQ(ctx); err != nil {
+			return err
+		}
+		return s.bringUpProxy(ctx)
+	})
 	if err := g.Wait(); err != nil {
 		return err
 	}

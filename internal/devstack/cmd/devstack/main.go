@@ -58,6 +58,7 @@ func command() *cobra.Command {
 type stackFlags struct {
 	cluster  bool
 	brokers  int
+	proxy    bool
 	forTests bool
 	binary   string
 }
@@ -65,12 +66,13 @@ type stackFlags struct {
 func (f *stackFlags) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.cluster, "cluster", false, "add a six-node Redis Cluster, which the environment then names")
 	cmd.Flags().IntVar(&f.brokers, "brokers", 1, "number of RocketMQ brokers; 0: no RocketMQ")
+	cmd.Flags().BoolVar(&f.proxy, "proxy", false, "add RocketMQ's proxy, which the environment then names in place of the name server")
 	cmd.Flags().BoolVar(&f.forTests, "for-tests", false, "everything the tests share: Redis standalone and cluster, PostgreSQL, two brokers")
 	cmd.Flags().StringVar(&f.binary, "binary", "", "path that the environment file gives as RECONCILER")
 }
 
 func (f *stackFlags) options(dir string, log io.Writer) devstack.Options {
-	opts := devstack.Options{Dir: dir, Log: log, Redis: true, Postgres: true, Cluster: f.cluster, Brokers: f.brokers}
+	opts := devstack.Options{Dir: dir, Log: log, Redis: true, Postgres: true, Cluster: f.cluster, Brokers: f.brokers, Proxy: f.proxy}
 	if f.forTests {
 		opts.Cluster = true
 		if opts.Brokers > 0 {
