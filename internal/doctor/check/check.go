@@ -158,7 +158,7 @@ func (l *look) addWaiting(ctx context.Context) error {
 	waits := inspect.Waits{Redis: l.redis.Store, Orders: l.orders, Config: l.Config}
 	if len(l.Routes) > 0 && !slices.ContainsFunc(l.Routes, func(r Route) bool { return len(r.Groups) != 1 }) {
 		waits.Config.RocketMQ = Routed(l.Config.RocketMQ, l.Routes)
-		evidence, err := rocketmq.NewRoutedEvidence(waits.Config.RocketMQ, noQueues{}, slog.Default())
+		evidence, err := rocketmq.NewRoutedEvidence(waits.Config.RocketMQ, noRegistry{}, slog.Default())
 		if err != nil {
 			return err
 		}

@@ -104,7 +104,7 @@ func (l *look) browse(ctx context.Context, topics []string, sent []reservation.R
 		browsing.Go(func() error {
 			settings := l.Config.RocketMQ
 			settings.Topic, settings.Routes = topic, nil
-			evidence, err := rocketmq.NewRoutedEvidence(settings, noQueues{}, slog.Default())
+			evidence, err := rocketmq.NewRoutedEvidence(settings, noRegistry{}, slog.Default())
 			if err != nil {
 				return err
 			}
@@ -144,14 +144,28 @@ func Routed(c config.RocketMQ, routes []Route) config.RocketMQ {
 	return c
 }
 
-// noQueues stands in for the record of the queues that were ever seen. A check knows only those that are there now.
-type noQueues struct{}
+// noRegistry stands in for the record of the queues that were ever seen. A check knows only those that are there now.
+type noRegistry struct{}
 
 // Record is part of [rocketmq.QueueRegistry].
-func (noQueues) Record(context.Context, []rocketmq.ExpectedQueue) error { return nil }
+func (noRegistry) Record(context.Context, []rocketmq.ExpectedQueue) error { return nil }
 
 // Expected is part of [rocketmq.QueueRegistry].
-func (noQueues) Expected(context.Context, string) ([]rocketmq.ExpectedQueue, error) { return nil, nil }
+func (noRegistry) Expected(context.Context, string) ([]rocketmq.ExpectedQueue, error) { return nil, nil }
 
 // Forgotten is part of [rocketmq.QueueRegistry].
-func (noQueues) Forgotten(context.Context) ([]string, error) { return nil, nil }
+func (noRegistry) Forgotten(context.Context) ([]string, error) { return nil, nil }
+
+// Group is part of [rocketmq.GroupRegistry].
+func (noRegistry) Group(context.Context, string, string) (rocketmq.GroupRecord, error) {
+	return rocketmq.GroupRecord{}, nil
+}
+
+// NotePOP is part of [rocketmq.GroupRegistry].
+func (noRegistry) NotePOP(context.Context, string, string, string) error { return nil }
+
+// NoteProgress is part of [rocketmq.GroupRegistry].
+func (noRegistry) NoteProgress(context.Context, string, string, []byte) error { return nil }
+
+// NewestClaimed is part of [rocketmq.GroupRegistry].
+func (noRegistry) NewestClaimed(context.Context, func(string) bool) (int64, error) { return 0, nil }
