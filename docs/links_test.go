@@ -51,14 +51,25 @@ func TestCodeCitesPagesThatExist(t *testing.T) {
 	}
 }
 
-func TestBothReadmesLeadToEveryPage(t *testing.T) {
+func TestTheIndexLeadsToEveryPage(t *testing.T) {
 	t.Parallel()
 	pages := filesEndingIn(t, repository, ".md")
 	for name := range pages {
-		for _, readme := range []string{"README.md", "README.zh-CN.md"} {
-			if path.Dir(name) == "docs" && !strings.Contains(pages[readme], "]("+name) {
-				t.Errorf("%s has no link to %s", readme, name)
-			}
+		page, inManual := strings.CutPrefix(name, "docs/")
+		if inManual && path.Dir(page) != "." && !strings.HasPrefix(page, "runbooks/") && !strings.Contains(pages["docs/README.md"], "]("+page+")") {
+			t.Errorf("docs/README.md has no link to %s", page)
+		}
+	}
+}
+
+// Messages, alerts and SQL steps of the releases name these pages directly under docs/.
+func TestReleasedPathsLeadToTheirPages(t *testing.T) {
+	t.Parallel()
+	pages := filesEndingIn(t, repository, ".md")
+	for name := range strings.FieldsSeq(`adopting compatibility console contract installation languages metrics operations postgres
+		returns rocketmq scopes supplies tasks transfers`) {
+		if !strings.Contains(pages["docs/"+name+".md"], "/"+name+".md)") {
+			t.Errorf("docs/%s.md does not lead to its page", name)
 		}
 	}
 }
