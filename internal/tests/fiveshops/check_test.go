@@ -43,12 +43,24 @@ func TestCheckFindsTheOrdersAndWhatIsWrong(t *testing.T) {
 			s.lose(sold[0])
 			report, said = s.check(2, "--cancelled", b.cancelled)
 			s.wantFindings(report, "leaked_reservation "+leaked.ID, "lost_reservation "+sold[0].ID, "cancelled_order_holds_stock "+sold[1].ID)
-			s.wantSaid(said, "1 unit is held for nobody", "1 order has no unit", "7 buyers wait", "Next: send the message", "1 cancelled order still holds")
+			s.wantSaid(said, append(shownInReadme(t), "1 unit is held for nobody", "1 order has no unit", "7 buyers wait", "Next: send the message", "1 cancelled order still holds")...)
 			if report.Overdue() != 7 || len(report.Summary)+len(report.NotMade) != len(reconcile.Checks()) || report.NotMade[reconcile.CheckOrderWithoutClaim] == "" {
 				t.Errorf("%d overdue, made %v, not made %v", report.Overdue(), report.Summary, report.NotMade)
 			}
 		})
 	}
+}
+
+// shownInReadme are the parts of the output of `check` that the README shows.
+func shownInReadme(t *testing.T) []string {
+	t.Helper()
+	readme, err := os.ReadFile("../../../README.md")
+	_, shown, found := strings.Cut(string(readme), "```text\n")
+	if err != nil || !found {
+		t.Fatalf("the README shows no output: %v", err)
+	}
+	shown, _, _ = strings.Cut(shown, "```")
+	return strings.FieldsFunc(shown, func(r rune) bool { return r == '\n' || r == '…' })
 }
 
 func TestCheckFindsAnOrderThatStaffHaveEdited(t *testing.T) {
