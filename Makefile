@@ -150,7 +150,7 @@ test-down: $(DEVSTACK) ## end the shared test stack
 BENCH := $(WITH_TEST_STACK) $(GO) -C bench test -timeout 60m -count 1 -v
 
 .PHONY: bench
-bench: $(DEVSTACK) ## measure beside reference loops, asynq and River; fails below what is required; writes docs/performance.md
+bench: $(DEVSTACK) ## measure beside reference loops, asynq and River; fails below what is required; writes docs/reference/performance.md
 	@$(BENCH) -publish
 
 .PHONY: bench-quick
@@ -160,8 +160,8 @@ bench-quick: $(DEVSTACK) ## the shorter rows of bench; writes nothing (TESTFLAGS
 # make bench-gateway BENCHFLAGS='-requests 5000'
 BENCHFLAGS ?=
 .PHONY: bench-gateway
-bench-gateway: $(DEVSTACK) ## a gateway under load; writes docs/bench-gateway.md and its charts (BENCHFLAGS='-requests 5000')
-	@$(GO) test -timeout 30m -count 1 -tags bench -run '^TestBenchGateway$$' -v ./client -args -table ../docs/bench-gateway.md $(BENCHFLAGS)
+bench-gateway: $(DEVSTACK) ## a gateway under load; writes docs/reference/bench-gateway.md and its charts (BENCHFLAGS='-requests 5000')
+	@$(GO) test -timeout 30m -count 1 -tags bench -run '^TestBenchGateway$$' -v ./client -args -table ../docs/reference/bench-gateway.md $(BENCHFLAGS)
 
 .PHONY: lint
 lint: $(GOLANGCI_LINT) ## run the linters (make lint FIX=1 corrects what it can)

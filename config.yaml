@@ -181,7 +181,7 @@ rocketmq:
   # is unknown.
   max_sweep_messages: 8000000
 
-# Sales that the shop's own tool makes in Redis. See docs/scopes.md.
+# Sales that the shop's own tool makes in Redis. See docs/operate/scopes.md.
 scopes:
   # What happens to a sale that has orders in this database and is not registered.
   # report: it is named in the headline, by doctor and in reports. strict: a comparison
@@ -324,7 +324,7 @@ rebalance:
   # A bucket that took part in a transfer is left alone for so long.
   cool_down: 20s
 
-# Puts the units of cancelled orders on sale again. See docs/returns.md.
+# Puts the units of cancelled orders on sale again. See docs/operate/returns.md.
 returns:
   # Switch this on only if your shop gives its own stock back in the transaction that
   # cancels an order. It needs reconcile.quick and reconcile.repair: auto.
@@ -347,7 +347,7 @@ returns:
     # Taken over by a reload.
     window: 10m
 
-# What happens when somebody changes the shop's stock. See docs/supplies.md.
+# What happens when somebody changes the shop's stock. See docs/operate/supplies.md.
 stock:
   # What to do when Redis offers more units than the shop has free. off: open the task
   # offers_too_many. down: take them out of Redis; this needs reconcile.repair: auto. Adding
@@ -390,7 +390,7 @@ reconcile:
   # look at; empty for none. It must exist.
   report_dir: ""
 
-# Who is told when the headline gets worse, a halt begins or a task opens. See docs/calls.md.
+# Who is told when the headline gets worse, a halt begins or a task opens. See docs/operate/calls.md.
 notify:
   # Pause between two looks at the headline. A call goes out at the third look that finds a
   # trouble, and the trouble is over after twelve looks without it, or more if it flaps.
@@ -515,7 +515,7 @@ admin:
   tls_cert_file: ""
   # PEM file of the certificate's key.
   tls_key_file: ""
-  # The reverse proxy that ends TLS, and may say who is signed in. See docs/console.md.
+  # The reverse proxy that ends TLS, and may say who is signed in. See docs/operate/console.md.
   trusted_proxy:
     # Where its connections come from, such as [10.0.3.7, 10.0.4.0/28]. Unencrypted requests
     # from these may carry tokens. With user_header, whoever connects from them can be anybody.

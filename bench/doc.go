@@ -1,6 +1,6 @@
 // Package bench measures the reconciler beside reference loops and other job queues, on real services.
 // It is a module of its own, so that those do not become dependencies of the product.
 //
-// `make bench` runs it and writes docs/performance.md. Each test records rows of that page, and fails if
+// `make bench` runs it and writes docs/reference/performance.md. Each test records rows of that page, and fails if
 // one misses its requirement. The tests never run in parallel.
 package bench

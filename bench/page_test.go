@@ -16,7 +16,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-var publish = flag.Bool("publish", false, "write docs/performance.md and the figures in the READMEs")
+var publish = flag.Bool("publish", false, "write docs/reference/performance.md and the figures in the READMEs")
 
 // services names the servers that were measured, with their versions.
 var services string
@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 	})
 	fmt.Println(terminal.Render())
 	if *publish {
-		check(os.WriteFile("../docs/performance.md", []byte(page(began)), 0o644))
+		check(os.WriteFile("../docs/reference/performance.md", []byte(page(began)), 0o644))
 		updateReadme("../README.md")
 		updateReadme("../README.zh-CN.md")
 	}
@@ -79,7 +79,7 @@ by its own. Counts and ratios carry over to other machines better than times do.
 
 ## A busy, old shop
 
-The shop has 10,000 [scopes](concepts.md) that Redis still holds, 100,000 past ones, and 3 million orders. The daemon has its default
+The shop has 10,000 [scopes](../learn/concepts.md) that Redis still holds, 100,000 past ones, and 3 million orders. The daemon has its default
 settings, with ` + "`mode: act` and `returns.enabled: true`" + `. Only the release limit is lifted, which would
 halt so many releases at once. A proxy delays each answer of Redis and PostgreSQL by a millisecond, and
 counts the round trips. RocketMQ is not delayed, since clients dial the address that a broker announces.

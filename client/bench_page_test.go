@@ -48,7 +48,7 @@ func (p page) ratios(t *testing.T) {
 
 func (p page) write(t *testing.T, file string) {
 	t.Helper()
-	images := filepath.Join(filepath.Dir(file), "images")
+	images := filepath.Join(filepath.Dir(file), "..", "images")
 	throughput := chart.Bars{
 		ID: "throughput", Title: "Answers per second of each load", Description: "The figures are in the table of the page.", Series: []string{"answers/s"},
 	}
@@ -86,11 +86,11 @@ again %d ms later. During a fault more users come. Client, Redis and its six-nod
 
 Answers per second:
 
-![Answers per second of each load](images/bench-gateway-throughput.svg)
+![Answers per second of each load](../images/bench-gateway-throughput.svg)
 
 Milliseconds that a call took:
 
-![P50 and P99 of each load, in milliseconds](images/bench-gateway-latency.svg)
+![P50 and P99 of each load, in milliseconds](../images/bench-gateway-latency.svg)
 
 | load | answers/s | P50 ms | P95 | P99 | P99.9 | accepted | sold out (local) | time-outs | unknown | busy | pool wait ms | Redis CPU µs | replica behind, bytes | invariant | duplicates | lost |
 |---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|
@@ -107,5 +107,5 @@ The columns, per call:
 - **time-outs**: attempts over budget. **unknown**: a unit may be taken. **busy**: none was.
 - **replica behind**: the most that a failover would have lost.
 - **invariant**: stock, reservations, markers and answers agree. **duplicates**: users with two reservations.
-- **lost**: accepted reservations that a failover took. [A comparison](reconciliation.md) restores those with an order.
+- **lost**: accepted reservations that a failover took. [A comparison](../operate/reconciliation.md) restores those with an order.
 `

@@ -23,7 +23,7 @@ import (
 var (
 	benchRequests = flag.Int("requests", 40_000, "users of each row")
 	benchWorkers  = flag.Int("workers", 32, "requests at once")
-	benchTable    = flag.String("table", "", "page that is written, with its charts beside it, for example ../docs/bench-gateway.md")
+	benchTable    = flag.String("table", "", "page that is written, with its charts beside it, for example ../docs/reference/bench-gateway.md")
 )
 
 // The contract's budget for one attempt, and how long a user waits after SYSTEM_BUSY before asking again.

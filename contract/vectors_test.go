@@ -30,7 +30,7 @@ type object = map[string]any
 func TestVectorsAreWhatTheCodeDoes(t *testing.T) {
 	made := render(t, []section{
 		{"about", []any{
-			"Known answers of docs/contract.md, explained in docs/languages.md. Written by `make vectors`.",
+			"Known answers of docs/reference/contract.md, explained in docs/adopt/languages.md. Written by `make vectors`.",
 			"Texts are UTF-8. Every number is below 2^53.",
 			"A call is a plain Redis command, or a script with its reply. Its now_ms is fixed; a real caller passes 0.",
 		}},

@@ -3,7 +3,7 @@
 #
 #   deploy/manual.sh DIR
 #
-# Paths stay those of the repository, so that docs/tasks.md in a message is found there.
+# Paths stay those of the repository, so that docs/operate/tasks.md in a message is found there.
 set -euo pipefail
 shopt -s globstar
 install -d "${1:?name the directory}"
@@ -17,4 +17,4 @@ for file in docs/**/*.md docs/*.json docs/images/* CHANGELOG.md config.yaml cont
 done
 
 # Source code is not in the package, so links to it lead to the repository.
-sed -Ei 's#\]\(\.\./(README|CONTRIBUTING|bench|examples|internal|migrations|deploy/compose)#](https://github.com/seckill/reconciler/tree/main/\1#g' "$target"/docs/*.md
+sed -Ei 's#\]\(\.\./\.\./(README|CONTRIBUTING|bench|examples|internal|migrations|deploy/compose)#](https://github.com/seckill/reconciler/tree/main/\1#g' "$target"/docs/*/*.md

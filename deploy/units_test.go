@@ -80,7 +80,7 @@ func TestStopFitsTheUnit(t *testing.T) {
 
 // The specifier %d of credentials.conf is the newest feature that the units use.
 func TestManualAndPackageAskForTheSameSystemd(t *testing.T) {
-	for file, want := range map[string]string{"../docs/installation.md": "systemd 251", "nfpm.yaml": "systemd (>= 251)"} {
+	for file, want := range map[string]string{"../docs/adopt/installation.md": "systemd 251", "nfpm.yaml": "systemd (>= 251)"} {
 		if text, err := os.ReadFile(file); err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("%s does not ask for %s: %v", file, want, err)
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestPromisesNameTestsThatExist(t *testing.T) {
-	page, err := os.ReadFile("promises.md")
+	page, err := os.ReadFile("learn/promises.md")
 	if err != nil {
 		t.Fatal(err)
 	}

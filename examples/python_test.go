@@ -19,7 +19,7 @@ import (
 
 const pythonScript = "python/reserve.py"
 
-// The script was written from docs/languages.md and the vectors alone, so this also tests the page.
+// The script was written from docs/adopt/languages.md and the vectors alone, so this also tests the page.
 func TestSlowPythonMakesTheSameMessages(t *testing.T) {
 	t.Parallel()
 	if lines := bytes.Count(must(os.ReadFile(pythonScript)), []byte("\n")); lines >= 60 {

@@ -26,7 +26,7 @@ var (
 )
 
 func readTutorial() (steps []step) {
-	for _, block := range consoleBlock.FindAllStringSubmatch(string(must(os.ReadFile("../docs/tutorial.md"))), -1) {
+	for _, block := range consoleBlock.FindAllStringSubmatch(string(must(os.ReadFile("../docs/learn/tutorial.md"))), -1) {
 		for line := range strings.Lines(block[1]) {
 			if command, is := strings.CutPrefix(line, "$ "); is {
 				steps = append(steps, step{command: strings.TrimSpace(command)})

@@ -1,6 +1,6 @@
 // Package fencer settles expired reservations: the due members of reservation_expiry.
 //
-// It gathers the evidence, applies the decision table of docs/protocol.md, and hands releases to the
+// It gathers the evidence, applies the decision table of docs/learn/protocol.md, and hands releases to the
 // compensator in the same pass. The [Refencer] restores the fences that a failover or restore of PostgreSQL
 // has lost.
 //

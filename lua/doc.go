@@ -1,4 +1,4 @@
-// Package lua holds the Redis scripts of docs/contract.md and runs them with typed arguments, replies and errors.
+// Package lua holds the Redis scripts of docs/reference/contract.md and runs them with typed arguments, replies and errors.
 // Each .lua file is complete, so a program in another language can load it as it is.
 //
 // A [Runner] promises:

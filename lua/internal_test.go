@@ -125,7 +125,7 @@ func TestBadReplies(t *testing.T) {
 	}
 }
 
-// Every code has its own name, as in docs/contract.md.
+// Every code has its own name, as in docs/reference/contract.md.
 func TestCodeNames(t *testing.T) {
 	for _, pair := range [][2]string{
 		{ReserveAccepted.String(), "ACCEPTED"},

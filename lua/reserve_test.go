@@ -87,7 +87,7 @@ func kept(value string) func(*world, *lua.ReserveArgs) {
 	}
 }
 
-// reserveFaults are the checks of reserve.lua in the order of docs/contract.md. The
+// reserveFaults are the checks of reserve.lua in the order of docs/reference/contract.md. The
 // stock is 10 available, 0 reserved.
 var reserveFaults = []reserveFault{
 	{

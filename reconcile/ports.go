@@ -54,7 +54,7 @@ type (
 	Order = counting.Order
 	// SoldCounter is a row of seckill.stock_evidence: the shop's own counter, which it changes in the transaction that creates an order.
 	SoldCounter = counting.SoldCounter
-	// Authority knows whether this PostgreSQL is the one that decides (docs/postgres.md).
+	// Authority knows whether this PostgreSQL is the one that decides (docs/operate/postgres.md).
 	Authority = counting.Authority
 	// Placer keeps the versions of orders in their claims.
 	Placer = counting.Placer

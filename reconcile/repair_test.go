@@ -42,7 +42,7 @@ func wantStates(t *testing.T, r *reconcile.Report, verdict reconcile.Verdict, wa
 }
 
 // A failover undid a slot's last writes. After one run with repairs, reserved equals the orders (promise L2 of
-// docs/protocol.md). Units are given back before others are taken, so that there are some to take.
+// docs/learn/protocol.md). Units are given back before others are taken, so that there are some to take.
 func TestRepairsAfterAFailover(t *testing.T) {
 	t.Parallel()
 	every(t, 2, func(t *testing.T, s *sale) {

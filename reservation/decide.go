@@ -36,7 +36,7 @@ type Input struct {
 	Policy   Policy
 }
 
-// Action is a decision: one row of the decision table in docs/protocol.md.
+// Action is a decision: one row of the decision table in docs/learn/protocol.md.
 type Action struct {
 	Row   int // the row's number, or RowOrphan
 	Verb  Verb
@@ -65,7 +65,7 @@ func NeedsMessages(in Input) bool {
 	}
 }
 
-// Decide is the decision table of docs/protocol.md, in which the first matching row wins. It does
+// Decide is the decision table of docs/learn/protocol.md, in which the first matching row wins. It does
 // no I/O and reads no clock. Nothing else decides what happens to a reservation.
 func Decide(in Input) Action {
 	m, r := in.Member, in.Member.Reservation

@@ -1,6 +1,6 @@
 package reservation
 
-// DecideEarly is the first look of docs/protocol.md: what may be done for an ENQUEUED reservation before it expires.
+// DecideEarly is the first look of docs/learn/protocol.md: what may be done for an ENQUEUED reservation before it expires.
 // It is a part of [Decide] that never fences and asks nobody. ok is false if the reservation is left as it is.
 func DecideEarly(in Input) (a Action, ok bool) {
 	if !in.firstLookDue() {

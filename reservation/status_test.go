@@ -8,7 +8,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// legal is the state machine of docs/contract.md, written down a second time: what transition.lua may do.
+// legal is the state machine of docs/reference/contract.md, written down a second time: what transition.lua may do.
 var legal = map[[2]reservation.Status]bool{
 	{"RESERVED", "SEND_UNKNOWN"}:        true,
 	{"RESERVED", "ENQUEUED"}:            true,

@@ -1,6 +1,6 @@
 // Package scanner sends the order messages that are still unsent: the due members of send_pending.
 //
-// It acts on rows 1, 2, 6 and 9 of the decision table (docs/protocol.md) and leaves the rest to the
+// It acts on rows 1, 2, 6 and 9 of the decision table (docs/learn/protocol.md) and leaves the rest to the
 // fencer. It never releases: a message that cannot be sent waits for as long as it takes.
 //
 // The package is a part of the daemon and no library: its signatures name types that other modules cannot import.

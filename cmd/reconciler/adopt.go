@@ -22,7 +22,7 @@ import (
 
 func newAdopt(a *app) *cobra.Command {
 	cmd := group("adopt", "Install the reconciler beside your shop",
-		"`plan` writes what has to be done into four files, and `apply` does it. See docs/adopting.md.",
+		"`plan` writes what has to be done into four files, and `apply` does it. See docs/adopt/adopting.md.",
 		newAdoptPlan(a), newAdoptApply(a))
 	cmd.Example = "  reconciler adopt plan adoption --redis redis-1:6379 --postgres postgres://reader@db/shop --rocketmq mq-1:9876"
 	return cmd

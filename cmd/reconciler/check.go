@@ -81,7 +81,7 @@ func newCheckFlags(cmd *cobra.Command) *checkFlags {
 	settingFlag(flags, "postgres.url", "postgres", "`URL` of the orders' database")
 	settingFlag(flags, "rocketmq.name_servers", "rocketmq", "`host:port` of RocketMQ's name servers (default: messages are not looked for)")
 	settingFlag(flags, "reconcile.settle", "settle", "`pause` between two rounds")
-	flags.StringVar(&given.orders, "orders", "", "`file` with the SELECT for the orders, as in docs/adopting.md (default: find them)")
+	flags.StringVar(&given.orders, "orders", "", "`file` with the SELECT for the orders, as in docs/adopt/adopting.md (default: find them)")
 	flags.StringArrayVar(&given.cancelled, "cancelled", nil, "`column=values` that mean cancelled, or none; may be repeated (default: ask)")
 	flags.BoolVar(&given.whole, "read-whole-tables", false, "read large tables whole where no index serves")
 	cmd.MarkFlagsMutuallyExclusive("orders", "cancelled")

@@ -12,7 +12,7 @@ import (
 func newNotify(a *app) *cobra.Command {
 	cmd := group("notify", "Try the channels through which the daemon calls people",
 		`The daemon calls DingTalk, Feishu, WeCom, Slack, Alertmanager or a webhook when the
-headline gets worse or a halt begins. See docs/calls.md.`,
+headline gets worse or a halt begins. See docs/operate/calls.md.`,
 		newNotifyTest(a))
 	cmd.Example = "  reconciler notify test"
 	return cmd
@@ -37,7 +37,7 @@ set, and 3 if one cannot be reached.`,
 		answers := notify.Test(cmd.Context(), loaded.Config)
 		if len(answers) == 0 {
 			return errors.New("no channel is set, so nobody is called: set the url of notify.dingtalk, notify.feishu, notify.wecom, " +
-				"notify.slack, notify.alertmanager or notify.webhook (docs/calls.md)")
+				"notify.slack, notify.alertmanager or notify.webhook (docs/operate/calls.md)")
 		}
 		return printAnswers(out, answers)
 	}
@@ -58,7 +58,7 @@ func printAnswers(out *result, answers []notify.Answer) error {
 	case err != nil:
 		return err
 	case results[notify.Refused]:
-		return errors.New("a channel refused the message, so its calls reach nobody: compare its url and secret with what the service shows (docs/calls.md)")
+		return errors.New("a channel refused the message, so its calls reach nobody: compare its url and secret with what the service shows (docs/operate/calls.md)")
 	case results[notify.Failed]:
 		return &verdict{exitIncomplete, errors.New("a channel cannot be reached, so its calls reach nobody: check its url, and the way there from this machine")}
 	default:

@@ -26,7 +26,7 @@ func newRoot(a *app) *cobra.Command {
 		`Drives stuck Redis reservations of a flash sale to an order or to a release,
 exactly once, and compares Redis with PostgreSQL.
 
-Messages name pages such as docs/tasks.md. The Debian package has them in
+Messages name pages such as docs/operate/tasks.md. The Debian package has them in
 /usr/share/doc/reconciler.
 
 Exit status: 0 done or consistent, 1 error, 2 drift confirmed, 3 incomplete

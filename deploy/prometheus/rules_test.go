@@ -71,11 +71,11 @@ func TestRunbooks(t *testing.T) {
 
 var metricName = regexp.MustCompile(`seckill_[a-z_]+`)
 
-// documented returns every metric name in docs/metrics.md. A test of the daemon compares that page with the metrics of
+// documented returns every metric name in docs/reference/metrics.md. A test of the daemon compares that page with the metrics of
 // a running daemon. A histogram has three series.
 func documented(t *testing.T) map[string]bool {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(docs, "metrics.md"))
+	page, err := os.ReadFile(filepath.Join(docs, "reference", "metrics.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestMetricsExist(t *testing.T) {
 		}
 		for _, name := range names {
 			if !known[name] {
-				t.Errorf("%s: %s is not in docs/metrics.md", where, name)
+				t.Errorf("%s: %s is not in docs/reference/metrics.md", where, name)
 			}
 		}
 	}

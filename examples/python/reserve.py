@@ -1,5 +1,5 @@
 """reserve.py HOST:PORT ACTIVITY SKU VERSION BUCKETS SECRET USER REQUEST_ID [MESSAGE_TAG]
-Gateway steps 1 to 3 of docs/languages.md. Prints the answer, and the message if one is to be sent."""
+Gateway steps 1 to 3 of docs/adopt/languages.md. Prints the answer, and the message if one is to be sent."""
 import base64, hmac, json, pathlib, re, sys
 import redis, redis.backoff, redis.retry
 

@@ -217,7 +217,7 @@ func (s *shop) wantStock(available, reserved, released int64) {
 	}
 }
 
-// keepsPromises checks promises S1 and S2 of docs/protocol.md for every reservation made.
+// keepsPromises checks promises S1 and S2 of docs/learn/protocol.md for every reservation made.
 // Each holds one unit, unless it is RELEASED.
 func (s *shop) keepsPromises() {
 	s.t.Helper()

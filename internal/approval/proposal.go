@@ -1,4 +1,4 @@
-// Package approval carries out the repairs that need a person's approval (docs/tasks.md).
+// Package approval carries out the repairs that need a person's approval (docs/operate/tasks.md).
 //
 // [Approver.Propose] finds a task's reservations and proposes an action for each, together with its evidence.
 // [Approver.Apply] reads the evidence again and acts only where it is unchanged. A unit is given back only after

@@ -1,4 +1,4 @@
-// Package authority decides whether this PostgreSQL may be believed now (docs/postgres.md).
+// Package authority decides whether this PostgreSQL may be believed now (docs/operate/postgres.md).
 //
 // A database cannot know that the shop has left it, or that it lacks claims. So Redis keeps a [Note] beside each
 // scope's stock, and the server's last [Identity]. The [Guard] compares them with the server at hand. Workers, repairs,

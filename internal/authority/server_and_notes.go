@@ -42,7 +42,7 @@ func (n ServerAndNotes) Objection() string {
 // Remedy says what a person does about an objection.
 func (n ServerAndNotes) Remedy() string {
 	if n.Subscribed {
-		return "name the publisher in postgres.url, or finish the switch and drop the subscription (docs/postgres.md)"
+		return "name the publisher in postgres.url, or finish the switch and drop the subscription (docs/operate/postgres.md)"
 	}
 	return fmt.Sprintf("correct postgres.url; only if the shop writes its orders here now, run `reconciler postgres designate %s`", n.Name)
 }

@@ -79,7 +79,7 @@ type Config struct {
 	// The brokers between the gateway and the order consumer.
 	RocketMQ RocketMQ `yaml:"rocketmq"`
 
-	// Sales that the shop's own tool makes in Redis. See docs/scopes.md.
+	// Sales that the shop's own tool makes in Redis. See docs/operate/scopes.md.
 	Scopes Scopes `yaml:"scopes"`
 
 	// Sends the order messages that gateways left unsent.
@@ -97,16 +97,16 @@ type Config struct {
 	// Gives sold-out buckets what others have left.
 	Rebalance Rebalance `yaml:"rebalance"`
 
-	// Puts the units of cancelled orders on sale again. See docs/returns.md.
+	// Puts the units of cancelled orders on sale again. See docs/operate/returns.md.
 	Returns Returns `yaml:"returns"`
 
-	// What happens when somebody changes the shop's stock. See docs/supplies.md.
+	// What happens when somebody changes the shop's stock. See docs/operate/supplies.md.
 	Stock Stock `yaml:"stock"`
 
 	// Compares the stock in Redis with the orders in PostgreSQL.
 	Reconcile Reconcile `yaml:"reconcile"`
 
-	// Who is told when the headline gets worse, a halt begins or a task opens. See docs/calls.md.
+	// Who is told when the headline gets worse, a halt begins or a task opens. See docs/operate/calls.md.
 	Notify Notify `yaml:"notify"`
 
 	// Deletes old records. An age of 0 keeps them for ever. In mode observe, claims and
@@ -614,7 +614,7 @@ type Admin struct {
 	TLSCertFile string `yaml:"tls_cert_file"`
 	// PEM file of the certificate's key.
 	TLSKeyFile string `yaml:"tls_key_file"`
-	// The reverse proxy that ends TLS, and may say who is signed in. See docs/console.md.
+	// The reverse proxy that ends TLS, and may say who is signed in. See docs/operate/console.md.
 	TrustedProxy TrustedProxy `yaml:"trusted_proxy"`
 }
 

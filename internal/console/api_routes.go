@@ -160,7 +160,7 @@ func (c *Console) registerAPI(read, change func(string, handler)) {
 		}
 	}
 	read("GET /api/", func(http.ResponseWriter, *http.Request) error {
-		return failedWith(http.StatusNotFound, "there is no such resource: see docs/console.md")
+		return failedWith(http.StatusNotFound, "there is no such resource: see docs/operate/console.md")
 	})
 }
 

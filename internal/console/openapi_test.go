@@ -88,7 +88,7 @@ func describeAPI(t *testing.T) object {
 		"openapi": "3.1.0",
 		"info": object{
 			"title": "Seckill reconciler", "version": "1", "license": object{"name": "Apache License 2.0", "identifier": "Apache-2.0"},
-			"description": "The API of the daemon; see docs/console.md. Later releases may add fields to the answers: ignore those that you do not know.",
+			"description": "The API of the daemon; see docs/operate/console.md. Later releases may add fields to the answers: ignore those that you do not know.",
 		},
 		"servers":  []object{{"url": "{address}/api/v1", "variables": object{"address": object{"default": "http://127.0.0.1:8642", "description": "admin.public_url, or admin.listen"}}}},
 		"security": []object{{"token": []string{}}},

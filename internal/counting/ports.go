@@ -218,7 +218,7 @@ type Order struct {
 	ClaimedAt     time.Time // zero: not known
 }
 
-// Authority knows whether this PostgreSQL is the one that decides (docs/postgres.md). The orders of another
+// Authority knows whether this PostgreSQL is the one that decides (docs/operate/postgres.md). The orders of another
 // server prove nothing, even if the numbers agree.
 type Authority interface {
 	// Decides fails if PostgreSQL is another one, may not show all orders, or cannot be

@@ -184,7 +184,7 @@ func (m *market) repair() (exit int, unrepaired map[string][]finding) {
 	return cmd.ProcessState.ExitCode(), unrepaired
 }
 
-// balanced checks that one repair run makes reserved equal the orders (L2 in docs/protocol.md).
+// balanced checks that one repair run makes reserved equal the orders (L2 in docs/learn/protocol.md).
 func (m *market) balanced() {
 	m.t.Helper()
 	before := m.books()

@@ -269,7 +269,7 @@ func (s *sale) readClaims(ctx context.Context, all map[string]*entry) error {
 	return nil
 }
 
-// promised checks S1 and S2 of docs/protocol.md over the whole scope. They must hold during a sale too, whenever no
+// promised checks S1 and S2 of docs/learn/protocol.md over the whole scope. They must hold during a sale too, whenever no
 // pass is in the middle of a script.
 func (s *sale) promised(all map[string]*entry) error {
 	var errs []error
@@ -303,7 +303,7 @@ func (s *sale) promised(all map[string]*entry) error {
 // units is the stock that [newSale] puts on sale.
 const units = 1000
 
-// settled returns an error until L1 and L2 of docs/protocol.md hold. Then every reservation is decided, Redis shows
+// settled returns an error until L1 and L2 of docs/learn/protocol.md hold. Then every reservation is decided, Redis shows
 // each order, reserved equals the orders, and the indexes are empty.
 func (s *sale) settled() error {
 	// The indexes come first, because tests poll this and the census is costly.

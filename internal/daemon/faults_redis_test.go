@@ -161,7 +161,7 @@ func TestSlowRedisHangs(t *testing.T) {
 	s.wantEnds(byKind)
 }
 
-// Redis is full. The scripts that free stock or only change a status still run (docs/contract.md). So units come back
+// Redis is full. The scripts that free stock or only change a status still run (docs/reference/contract.md). So units come back
 // although no new reservation can be made.
 func TestSlowRedisOutOfMemory(t *testing.T) {
 	t.Parallel()

@@ -84,7 +84,7 @@ func (r *service) address() string {
 	return ""
 }
 
-// TestMetricsPage compares docs/metrics.md with what a running daemon exports,
+// TestMetricsPage compares docs/reference/metrics.md with what a running daemon exports,
 // in both directions: name, type and labels. No label's value is an id.
 func TestMetricsPage(t *testing.T) {
 	page := metricstest.Daemon(t)

@@ -47,7 +47,7 @@ func (s *sale) unmodified(ctx context.Context, pool *pgxpool.Pool, id, request, 
 	return err
 }
 
-// claiming asks for the claim first, as docs/protocol.md lets a consumer do.
+// claiming asks for the claim first, as docs/learn/protocol.md lets a consumer do.
 func (s *sale) claiming(ctx context.Context, pool *pgxpool.Pool, id, request, user string) error {
 	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		var outcome reservation.Outcome

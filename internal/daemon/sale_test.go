@@ -317,7 +317,7 @@ func (s *sale) tasks() map[string]int64 {
 	return tasks
 }
 
-// holdsPromises checks S1 and S2 of docs/protocol.md for the whole scope, straight from Redis and PostgreSQL. ids must
+// holdsPromises checks S1 and S2 of docs/learn/protocol.md for the whole scope, straight from Redis and PostgreSQL. ids must
 // list every reservation that was ever made.
 func (s *sale) holdsPromises(ids []string) {
 	s.t.Helper()

@@ -28,7 +28,7 @@ type Rights struct {
 	Statistics bool     // to read the brokers' counters; 4.x asks for no right
 }
 
-// DaemonRights are the rights that docs/rocketmq.md tells operators to grant on brokers.
+// DaemonRights are the rights that docs/adopt/rocketmq.md tells operators to grant on brokers.
 func DaemonRights(topic, group string) Rights {
 	return Rights{
 		Topic: topic, ReadTopics: []string{"SCHEDULE_TOPIC_XXXX", "%DLQ%" + group},

@@ -45,7 +45,7 @@ func scopeKeys(k probe.KeySizes, rate float64) []Row {
 		fmt.Sprintf("a shard has %d requests and takes %s: deleting or moving it stops the server", k.MaxFields(), size),
 		"limit requests per user at the gateway; use a new version, or more buckets, for the next sale")
 	r.judge("shard-skew", k.Skew() < skewLimit, fmt.Sprintf("%.1f times the average", k.Skew()), Warning,
-		fmt.Sprintf("the biggest shard has %.1f times the average", k.Skew()), "compare the gateway's hash with docs/contract.md: FNV-1a-32(request_id) mod 256")
+		fmt.Sprintf("the biggest shard has %.1f times the average", k.Skew()), "compare the gateway's hash with docs/reference/contract.md: FNV-1a-32(request_id) mod 256")
 	members := max(k.Pending, k.Expiry)
 	r.judge("indexes", members < bigIndex && max(k.PendingBytes, k.ExpiryBytes) < bigKeyBytes,
 		fmt.Sprintf("%d to send, %d to check", k.Pending, k.Expiry), Warning,

@@ -73,7 +73,7 @@ func (r *rows) schema(p probe.Postgres) bool {
 }
 
 func (r *rows) fence(p probe.Postgres) {
-	const remedy = "run the commands that are named, the SQL as the table's owner (docs/adopting.md)"
+	const remedy = "run the commands that are named, the SQL as the table's owner (docs/adopt/adopting.md)"
 	switch {
 	case p.FenceErr != nil && p.Settings.InRecovery:
 		r.add("order-fence", Broken, "cannot be checked on a standby", "name the primary in postgres.url")
@@ -113,7 +113,7 @@ func (r *rows) unreserved(p probe.Postgres) {
 	}
 	switch {
 	case len(orders) > 0:
-		r.add(name, Warning, strings.Join(append(orders, unknown...), "; "), "let the consumer set the reservation id in the transaction that inserts the order (docs/adopting.md)")
+		r.add(name, Warning, strings.Join(append(orders, unknown...), "; "), "let the consumer set the reservation id in the transaction that inserts the order (docs/adopt/adopting.md)")
 	case len(unknown) > 0:
 		r.ok(name, "not counted: "+strings.Join(unknown, "; "))
 	default:
@@ -123,7 +123,7 @@ func (r *rows) unreserved(p probe.Postgres) {
 
 func (r *rows) plans(p probe.Postgres) {
 	if p.ScansErr != nil {
-		r.unread("evidence-indexes", p.ScansErr, "see that the login may read seckill.order_evidence (docs/adopting.md)")
+		r.unread("evidence-indexes", p.ScansErr, "see that the login may read seckill.order_evidence (docs/adopt/adopting.md)")
 		return
 	}
 	var parts []string
@@ -140,7 +140,7 @@ func (r *rows) backups(p probe.Postgres) {
 		return
 	}
 	r.judge("backups", len(p.BackupWarnings) == 0, "every login that may dump the shop's tables may dump ours", Warning,
-		strings.Join(p.BackupWarnings, " Also, "), "run the grants that are named; later upgrades keep them whole (docs/postgres.md)")
+		strings.Join(p.BackupWarnings, " Also, "), "run the grants that are named; later upgrades keep them whole (docs/operate/postgres.md)")
 }
 
 func (r *rows) postgresRights(p probe.Postgres) {
@@ -150,5 +150,5 @@ func (r *rows) postgresRights(p probe.Postgres) {
 	}
 	r.judge("rights", len(p.LackedRights) == 0, "the login has what the daemon and the commands need", Warning,
 		"the login lacks "+strings.Join(p.LackedRights, ", ")+": a job or command fails once it needs one of them",
-		"grant the role seckill_daemon to the daemon's login, and seckill_operator to those of people: upgrades keep these roles complete (docs/adopting.md)")
+		"grant the role seckill_daemon to the daemon's login, and seckill_operator to those of people: upgrades keep these roles complete (docs/adopt/adopting.md)")
 }

@@ -16,6 +16,6 @@ func examineReturns(ctx context.Context, store *pgstore.Store) []Row {
 	}
 	r.judge("returns", visible, "seckill.stock_evidence shows whether the shop has its stock back", Warning,
 		"nothing shows that a cancellation gives the shop's stock back; if it does not, buyers of returned units are queued and then refused",
-		"create the view seckill.stock_evidence (docs/adopting.md)")
+		"create the view seckill.stock_evidence (docs/adopt/adopting.md)")
 	return r.list
 }

@@ -43,7 +43,7 @@ func RocketMQ(m probe.RocketMQ, c Messaging) []Row {
 				"set rocketmq.name_servers to the proxy's remoting port: its remotingListenPort, by default 8080")
 		case remoting.IsDenied(err):
 			r.add("answers", Broken, "the proxy refuses the account, so nothing is sent or settled: "+err.Error(),
-				"correct rocketmq.access_key and rocketmq.secret_key, and grant the rights in docs/rocketmq.md")
+				"correct rocketmq.access_key and rocketmq.secret_key, and grant the rights in docs/adopt/rocketmq.md")
 		case m.Answers():
 			r.add("answers", Warning, "the name server does not answer, others do: "+err.Error(), "start it")
 		default:
@@ -205,7 +205,7 @@ func broker(b probe.Broker, c Messaging) []Row {
 	r := &rows{area: AreaRocketMQ, subject: b.Name}
 	switch {
 	case remoting.IsDenied(b.Err):
-		r.unread("answers", b.Err, "grant rocketmq.access_key the rights in docs/rocketmq.md; expired reservations wait until then")
+		r.unread("answers", b.Err, "grant rocketmq.access_key the rights in docs/adopt/rocketmq.md; expired reservations wait until then")
 		return r.list
 	case b.Err != nil && b.Proxied:
 		r.unread("answers", b.Err, "see the proxy's log, and whether the broker runs; expired reservations wait until then")
@@ -255,7 +255,7 @@ func (r *rows) probeReads(b probe.Broker, c Messaging) {
 	}
 	r.add("probe-reads", Broken, fmt.Sprintf("%s cannot be read (%v). The daemon cannot see %s. It still sends messages again and confirms orders, "+
 		"but releases no expired reservation by itself", strings.Join(refused, ", "), b.FailedReads[0].Err, strings.Join(lost, ", or ")),
-		"grant rocketmq.access_key the rights in docs/rocketmq.md, and create rocketmq.reader_group if the service needs that. "+
+		"grant rocketmq.access_key the rights in docs/adopt/rocketmq.md, and create rocketmq.reader_group if the service needs that. "+
 			"Where the service forbids a request, let the consumer call reject_reservation, or approve the task evidence_stuck")
 }
 
@@ -266,7 +266,7 @@ func (r *rows) reads(b probe.Broker) {
 		r.unread("read-rights", b.ReadsErr, "see the broker's log")
 	case len(b.DeniedTopics) > 0:
 		r.add("read-rights", Broken, fmt.Sprintf("the account may not read %s%s (%v)", strings.Join(b.DeniedTopics, ", "), harm, b.Denial),
-			"grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on rocketmq.reader_group (TOOLS_CONSUMER): see docs/rocketmq.md")
+			"grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on rocketmq.reader_group (TOOLS_CONSUMER): see docs/adopt/rocketmq.md")
 	case len(b.WriteOnlyTopics) > 0:
 		var commands []string
 		for _, topic := range b.WriteOnlyTopics {

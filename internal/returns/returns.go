@@ -1,4 +1,4 @@
-// Package returns puts the units of cancelled orders on sale again (docs/returns.md).
+// Package returns puts the units of cancelled orders on sale again (docs/operate/returns.md).
 //
 //	late payments → the shop's counters → what rolls have left
 //	cancelled orders → their hashes → one snapshot of PostgreSQL → grace → halts → max_return → audit entry → return.lua

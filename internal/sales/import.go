@@ -34,7 +34,7 @@ func (m *Manager) Import(ctx context.Context, activityID, skuID string, number, 
 }
 
 // ImportCounted registers a version that the shop's own tool created in Redis, and changes nothing there.
-// It refuses keys that break docs/contract.md, because the scripts rely on it.
+// It refuses keys that break docs/reference/contract.md, because the scripts rely on it.
 func (m *Manager) ImportCounted(ctx context.Context, id reservation.VersionID, actor string) error {
 	keys, err := m.readBuckets(ctx, id)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package sales creates versions, changes their state and rolls them. See docs/scopes.md.
+// Package sales creates versions, changes their state and rolls them. See docs/operate/scopes.md.
 //
 // A creation can be repeated after a crash because of its order: the registry, every bucket in
 // Redis as PREPARED, the registry's confirmation, every bucket ACTIVE, and last current_version.

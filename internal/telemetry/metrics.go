@@ -13,7 +13,7 @@ import (
 
 const namespace = "seckill"
 
-// Metrics holds the metrics that docs/metrics.md lists. A metric is absent until it is set.
+// Metrics holds the metrics that docs/reference/metrics.md lists. A metric is absent until it is set.
 //
 // No label holds the id of a user, reservation or scope, because their number is unbounded. Jobs are labelled
 // "worker", since Prometheus itself uses "job".

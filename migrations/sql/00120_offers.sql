@@ -1,4 +1,4 @@
--- Redis offers what the shop really has (docs/returns.md, docs/supplies.md).
+-- Redis offers what the shop really has (docs/operate/returns.md, docs/operate/supplies.md).
 
 -- +goose Up
 SET LOCAL seckill.oldest_program = '0.3.0';

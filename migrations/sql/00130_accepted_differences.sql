@@ -1,4 +1,4 @@
--- Differences between Redis and PostgreSQL that a person has accepted (docs/tasks.md).
+-- Differences between Redis and PostgreSQL that a person has accepted (docs/operate/tasks.md).
 
 -- +goose Up
 SET LOCAL seckill.oldest_program = '0.3.0';

@@ -1,4 +1,4 @@
-// Package render writes the report of a reconciliation in the formats of docs/reports.md.
+// Package render writes the report of a reconciliation in the formats of docs/operate/reports.md.
 //
 // All formats take their counts from one tally, so they cannot disagree. Those for people are bounded and say what
 // they leave out; JSON, JSON Lines and CSV have every row. Every format escapes the values, which are untrusted.

@@ -1,4 +1,4 @@
-# See "On Kubernetes" in docs/installation.md.
+# See "On Kubernetes" in docs/adopt/installation.md.
 
 # Where you have pushed the image of the release. Both are needed.
 image:

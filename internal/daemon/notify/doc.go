@@ -2,5 +2,5 @@
 //
 // A [Caller] watches the headline, and calls chat services and Alertmanager when it gets worse, when a halt begins, and
 // when either is over. A [Webhook] posts each task to a program. Neither stores what it has sent: after a restart, what
-// is still wrong is said again. docs/calls.md has the formats.
+// is still wrong is said again. docs/operate/calls.md has the formats.
 package notify

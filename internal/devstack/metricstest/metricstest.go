@@ -1,4 +1,4 @@
-// Package metricstest compares docs/metrics.md with what is exported. It is for
+// Package metricstest compares docs/reference/metrics.md with what is exported. It is for
 // tests alone.
 package metricstest
 
@@ -16,14 +16,14 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 )
 
-// Documented is a row of docs/metrics.md.
+// Documented is a row of docs/reference/metrics.md.
 type Documented struct {
 	Kind   string // counter, gauge or histogram
 	Labels []string
 	Rare   bool // only exported where something applies
 }
 
-// Page is a part of docs/metrics.md, by the metrics' names.
+// Page is a part of docs/reference/metrics.md, by the metrics' names.
 type Page map[string]Documented
 
 // Daemon reads what the page says of the daemon.
@@ -46,13 +46,13 @@ func parts(tb testing.TB) (daemon, client string) {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	text, err := os.ReadFile(filepath.Join(root, "docs", "metrics.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "reference", "metrics.md"))
 	if err != nil {
 		tb.Fatal(err)
 	}
 	daemon, client, found := strings.Cut(string(text), "\n## The client library\n")
 	if !found {
-		tb.Fatal("docs/metrics.md has no part on the client library")
+		tb.Fatal("docs/reference/metrics.md has no part on the client library")
 	}
 	client, _, _ = strings.Cut(client, "\n## ")
 	return daemon, client
@@ -77,7 +77,7 @@ func rows(tb testing.TB, part string) Page {
 		page[m[1]] = d
 	}
 	if len(page) == 0 {
-		tb.Fatal("docs/metrics.md has no rows where they were looked for")
+		tb.Fatal("docs/reference/metrics.md has no rows where they were looked for")
 	}
 	return page
 }

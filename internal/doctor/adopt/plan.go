@@ -96,7 +96,7 @@ func (p Plan) mark(comment string, question texts.Text) string {
 
 func (p Plan) ordersSQL() string {
 	var text strings.Builder
-	text.WriteString("-- How the daemon reads your orders: this SELECT becomes the view seckill.order_evidence (docs/adopting.md).\n")
+	text.WriteString("-- How the daemon reads your orders: this SELECT becomes the view seckill.order_evidence (docs/adopt/adopting.md).\n")
 	query := pgstore.WithoutSemicolon(p.Found.OwnSelect)
 	if query == "" {
 		for _, question := range p.questionsOnOrders() {

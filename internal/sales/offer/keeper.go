@@ -1,4 +1,4 @@
-// Package offer keeps what Redis offers in line with what the shop really has (docs/returns.md, docs/supplies.md).
+// Package offer keeps what Redis offers in line with what the shop really has (docs/operate/returns.md, docs/operate/supplies.md).
 //
 // It changes the units of a version only by rows in the journal of supplies, which package transfer carries out and
 // repeats after a failover. It also stands between those who free a unit and Redis: a unit that an order lacks, or

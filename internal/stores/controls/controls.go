@@ -2,7 +2,7 @@
 //
 // A missing order, claim or message looks the same whether it is really missing or the daemon looks in the wrong place.
 // So before a unit is released for that, a control looks for something that must be there. If it does not find it, the
-// releases that rest on the absence wait, and the task control_failed says what differs. docs/protocol.md lists the
+// releases that rest on the absence wait, and the task control_failed says what differs. docs/learn/protocol.md lists the
 // controls.
 //
 // A control takes a sample of a version, and only when such a release is due. Its finding is kept for a while.

@@ -1,4 +1,4 @@
-// Package adoption_test follows the adopting guide, docs/adopting.md, word for word on a shop with its own tables. It
+// Package adoption_test follows the adopting guide, docs/adopt/adopting.md, word for word on a shop with its own tables. It
 // then puts that shop through every kind of trouble. The package has only tests.
 package adoption_test
 

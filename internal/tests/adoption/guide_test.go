@@ -26,7 +26,7 @@ var (
 // readGuide returns the blocks of the guide's three pages, in order.
 func readGuide(t *testing.T) []block {
 	t.Helper()
-	text := readFile(t, "docs", "adopting.md") + readFile(t, "docs", "schema-changes.md") + readFile(t, "docs", "postgres.md")
+	text := readFile(t, "docs/adopt/adopting.md") + readFile(t, "docs/operate/schema-changes.md") + readFile(t, "docs/operate/postgres.md")
 	headings := titled.FindAllStringSubmatchIndex(text, -1)
 	var blocks []block
 	for _, m := range pieces.FindAllStringSubmatchIndex(text, -1) {

@@ -157,7 +157,7 @@ func TestSlowPlanApplySellUndo(t *testing.T) {
 // guideBlock is the first code block under a heading of the guide.
 func (s *shop) guideBlock(heading string) string {
 	s.t.Helper()
-	guide, err := os.ReadFile("../../../docs/adopting.md")
+	guide, err := os.ReadFile("../../../docs/adopt/adopting.md")
 	s.must(err)
 	_, section, _ := strings.Cut(string(guide), "# "+heading+"\n")
 	return regexp.MustCompile("(?s)```[a-z]+\n(.*?)```").FindStringSubmatch(section)[1]

@@ -9,7 +9,7 @@ import (
 )
 
 // The count reads keys, tables and the log of writes. It uses nothing of the product but the
-// names of the keys. Every exception that it allows is in docs/promises.md.
+// names of the keys. Every exception that it allows is in docs/learn/promises.md.
 
 // checkRelease checks S1 at the moment at which a unit is given back, by a process that has
 // been at work since the given step.

@@ -1,4 +1,4 @@
-// Package histories tests the promises of docs/promises.md on random mixtures of faults.
+// Package histories tests the promises of docs/learn/promises.md on random mixtures of faults.
 // It has only tests.
 //
 // A history is a text with one step in each line:

@@ -1,3 +1,3 @@
 // Package ownshop runs the daemon beside a shop that shares no code with it. The shop, in testdata/shop, is written from
-// docs/contract.md alone.
+// docs/reference/contract.md alone.
 package ownshop

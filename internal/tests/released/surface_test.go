@@ -91,7 +91,7 @@ func (s surface) settings(t *testing.T) (keys []string) {
 // metrics reads the manual's page, which other tests compare with a running daemon and gateway.
 func (s surface) metrics(t *testing.T) (names []string) {
 	t.Helper()
-	for _, row := range metricRow.FindAllStringSubmatch(read(t, filepath.Join(s.root, "docs/metrics.md")), -1) {
+	for _, row := range metricRow.FindAllStringSubmatch(read(t, filepath.Join(s.root, "docs/reference/metrics.md")), -1) {
 		names = append(names, row[1])
 	}
 	return names

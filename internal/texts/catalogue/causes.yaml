@@ -213,8 +213,8 @@ broker_protocol:
   en: a broker sent an invalid reply
   zh: Broker 的响应不符合协议
   steps:
-    - en: Check the TLS settings, any proxy in between, and the broker's version (`docs/compatibility.md`).
-      zh: 检查 TLS 配置、中间的代理以及 Broker 版本（见 `docs/compatibility.md`）。
+    - en: Check the TLS settings, any proxy in between, and the broker's version (`docs/adopt/compatibility.md`).
+      zh: 检查 TLS 配置、中间的代理以及 Broker 版本（见 `docs/adopt/compatibility.md`）。
 queue_changed:
   en: a queue lost messages while it was read
   zh: 读取期间队列内容发生变化

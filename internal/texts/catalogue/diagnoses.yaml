@@ -141,7 +141,7 @@ an unknown size: 大小未知
 limit requests per user at the gateway; use a new version, or more buckets, for the next sale: 请在网关限制每个用户的请求数；下一场秒杀改用新版本或更多库存桶
 '{n} times the average': 为平均值的 {n} 倍
 the biggest shard has {n} times the average: 最大的分片是平均值的 {n} 倍
-'compare the gateway''s hash with docs/contract.md: FNV-1a-32(request_id) mod 256': 请按 docs/contract.md 核对网关的哈希算法：FNV-1a-32(request_id) mod 256
+'compare the gateway''s hash with docs/reference/contract.md: FNV-1a-32(request_id) mod 256': 请按 docs/reference/contract.md 核对网关的哈希算法：FNV-1a-32(request_id) mod 256
 '{pending} to send, {undecided} to check': 待发送 {pending} 条，待判定 {undecided} 条
 '{pending} to send, {undecided} to check: more than a sale has units': 待发送 {pending} 条，待判定 {undecided} 条：超过了一场秒杀通常的库存量
 'see `reconciler status`: what do they wait for?': 请用 `reconciler status` 查看它们在等什么
@@ -165,7 +165,7 @@ a session of its own: 独占会话
 see whether the login may connect: 请确认该账号可以连接
 it is the primary: 这是主库
 run `reconciler migrate up`, or use the release that belongs to the schema: 请执行 `reconciler migrate up`，或使用与表结构匹配的程序版本
-run the commands that are named, the SQL as the table's owner (docs/adopting.md): 请执行提示中的命令，其中的 SQL 以表的所有者身份执行（docs/adopting.md）
+run the commands that are named, the SQL as the table's owner (docs/adopt/adopting.md): 请执行提示中的命令，其中的 SQL 以表的所有者身份执行（docs/adopt/adopting.md）
 cannot be checked on a standby: 无法在备库上检查
 see `reconciler migrate status`: 参见 `reconciler migrate status`
 'nothing is released: {problems}': 所有释放已暂停：{problems}
@@ -176,19 +176,19 @@ installed, enabled and back-filled on every order table: 每张订单表都已�
 index the order table's activity column WHERE the reservation id IS NULL, or count such orders by hand: 请为订单表的活动列建立部分索引（条件为预占 ID IS NULL），或手工统计这类订单
 at least {n}: 至少 {n}
 '{table} has {n} orders of live activities that name no reservation: no fence guards them, and no check sees them': '{table} 中有 {n} 笔保留期内活动的订单没有预占 ID：禁单标记拦不住它们，对账也看不到'
-let the consumer set the reservation id in the transaction that inserts the order (docs/adopting.md): 请让消费者在插入订单的同一事务中写入预占 ID（docs/adopting.md）
+let the consumer set the reservation id in the transaction that inserts the order (docs/adopt/adopting.md): 请让消费者在插入订单的同一事务中写入预占 ID（docs/adopt/adopting.md）
 'not counted: {why}': 未统计：{why}
 every order of a live activity names its reservation: 保留期内活动的订单都有预占 ID
-see that the login may read seckill.order_evidence (docs/adopting.md): 请确认该账号可以读取 seckill.order_evidence（docs/adopting.md）
+see that the login may read seckill.order_evidence (docs/adopt/adopting.md): 请确认该账号可以读取 seckill.order_evidence（docs/adopt/adopting.md）
 the query for {query} reads {table} whole: 查询 {query} 会全表扫描 {table}
 every evidence query has its index: 所有订单查询都有索引
 make an index on the reservation id, and one that begins with activity and SKU: 请为预占 ID 建立索引，再建一个以活动和 SKU 开头的索引
 run doctor again, or try the shop's pg_dump: 请重新执行 `reconciler doctor`，或试运行商城的 pg_dump
 every login that may dump the shop's tables may dump ours: 能备份商城表的账号也都能备份本程序的表
-run the grants that are named; later upgrades keep them whole (docs/postgres.md): 请执行提示中的授权语句；以后升级会自动补全（docs/postgres.md）
+run the grants that are named; later upgrades keep them whole (docs/operate/postgres.md): 请执行提示中的授权语句；以后升级会自动补全（docs/operate/postgres.md）
 the login has what the daemon and the commands need: 账号具备守护进程和命令所需的权限
 'the login lacks {rights}: a job or command fails once it needs one of them': 账号缺少 {rights}：作业或命令用到时会失败
-'grant the role seckill_daemon to the daemon''s login, and seckill_operator to those of people: upgrades keep these roles complete (docs/adopting.md)': 请把角色 seckill_daemon 授予守护进程的账号，把 seckill_operator 授予操作人的账号：升级时会自动补全这两个角色的权限（docs/adopting.md）
+'grant the role seckill_daemon to the daemon''s login, and seckill_operator to those of people: upgrades keep these roles complete (docs/adopt/adopting.md)': 请把角色 seckill_daemon 授予守护进程的账号，把 seckill_operator 授予操作人的账号：升级时会自动补全这两个角色的权限（docs/adopt/adopting.md）
 see the other rows, and that the login has seckill_daemon or seckill_operator: 请参见其他各行，并确认账号具有 seckill_daemon 或 seckill_operator 角色
 it takes writes: 接受写入
 'it is the primary, but read-only: nothing can be fenced, so no unit is released': 这是主库，但处于只读状态：无法设置禁单标记，因此不会释放库存
@@ -202,14 +202,14 @@ let the daemon fence them again in mode act, or run `reconciler run --once`: 请
 its claims arrive by logical replication, and a fence made here stops no order on the publisher: 本库的裁决来自逻辑复制，在这里设置禁单标记拦不住发布端的订单
 Redis names {other} for scope {scope}, and this is {server}: Redis 为库存桶 {scope} 记录的数据库是 {other}，而本库是 {server}
 Redis has named another server, and nobody has designated this one since: Redis 曾指向另一台数据库，此后没有人指定以本库为准
-name the publisher in postgres.url, or finish the switch and drop the subscription (docs/postgres.md): 请在 postgres.url 中填写发布端，或完成切换并删除订阅（docs/postgres.md）
+name the publisher in postgres.url, or finish the switch and drop the subscription (docs/operate/postgres.md): 请在 postgres.url 中填写发布端，或完成切换并删除订阅（docs/operate/postgres.md）
 correct postgres.url; only if the shop writes its orders here now, run `reconciler postgres designate {name}`: 请修正 postgres.url；只有商城现在确实把订单写到本库时，才执行 `reconciler postgres designate {name}`
 'this PostgreSQL is not the one that decides: {objection}. Orders may be missing here, so nothing is released or compared: {remedy}': 不应以这台 PostgreSQL 为准：{objection}。本库可能缺少订单，因此不作释放，也不作比对：{remedy}
 Redis names no other server for any live scope: 保留期内的库存桶在 Redis 中都没有指向其他数据库
 grant seckill_daemon SELECT on seckill.stock_evidence: 请授予 seckill_daemon 对 seckill.stock_evidence 的 SELECT 权限
 seckill.stock_evidence shows whether the shop has its stock back: 可通过 seckill.stock_evidence 确认商城是否已退回库存
 nothing shows that a cancellation gives the shop's stock back; if it does not, buyers of returned units are queued and then refused: 无法确认取消订单后商城是否退回库存；如果没有，抢到退回库存的用户会先排队再被拒单
-create the view seckill.stock_evidence (docs/adopting.md): 请创建视图 seckill.stock_evidence（docs/adopting.md）
+create the view seckill.stock_evidence (docs/adopt/adopting.md): 请创建视图 seckill.stock_evidence（docs/adopt/adopting.md）
 see whether the login may read seckill.stock_evidence: 请确认该账号可以读取 seckill.stock_evidence
 '{sale} has {n} units ({added} added, {withdrawn} withdrawn)': '{sale} 共 {n} 件（追加 {added}，撤回 {withdrawn}）'
 '{units}, but a supply is not finished, so Redis sells another number': '{units}，但有一次库存增减尚未完成，Redis 的可售数量与此不同'
@@ -238,7 +238,7 @@ see the row of each name server: 参见各 NameServer 所在行
 this is a proxy's gRPC port, through which the daemon can neither send nor read: 这是 Proxy 的 gRPC 端口，守护进程无法通过它发送或读取
 'set rocketmq.name_servers to the proxy''s remoting port: its remotingListenPort, by default 8080': 请把 rocketmq.name_servers 设为 Proxy 的 Remoting 端口，即 remotingListenPort，默认 8080
 'the proxy refuses the account, so nothing is sent or settled: {error}': Proxy 拒绝了该账号，无法发送消息，也无法了结预占：{error}
-correct rocketmq.access_key and rocketmq.secret_key, and grant the rights in docs/rocketmq.md: 请修正 rocketmq.access_key 和 rocketmq.secret_key，并按 docs/rocketmq.md 授权
+correct rocketmq.access_key and rocketmq.secret_key, and grant the rights in docs/adopt/rocketmq.md: 请修正 rocketmq.access_key 和 rocketmq.secret_key，并按 docs/adopt/rocketmq.md 授权
 the name servers have no route for topic {topic}: NameServer 上没有 Topic {topic} 的路由
 create the topic, or correct {setting}: 请创建该 Topic，或修正 {setting}
 'rocketmq.dead_letter_topic has no route: expired reservations wait and keep their units': rocketmq.dead_letter_topic 没有路由：过期预占会一直等待并占用库存
@@ -283,7 +283,7 @@ all in the route: 均在路由中
 '{brokers} had the topic and are out of the route: expired reservations wait, since their messages may be there': '{brokers} 曾有该 Topic，现已不在路由中：消息可能在上面，因此过期预占只能等待'
 'start them; one that is gone for good: `reconciler broker forget NAME`': 请启动它们；已永久下线的请执行 `reconciler broker forget NAME`
 start it; expired reservations wait until then: 请启动它；在此之前过期预占只能等待
-grant rocketmq.access_key the rights in docs/rocketmq.md; expired reservations wait until then: 请按 docs/rocketmq.md 为 rocketmq.access_key 授权；在此之前过期预占只能等待
+grant rocketmq.access_key the rights in docs/adopt/rocketmq.md; expired reservations wait until then: 请按 docs/adopt/rocketmq.md 为 rocketmq.access_key 授权；在此之前过期预占只能等待
 see the proxy's log, and whether the broker runs; expired reservations wait until then: 请查看 Proxy 的日志，并确认 Broker 在运行；在此之前过期预占只能等待
 '{version}, {n} queues': '{version}，{n} 个队列'
 behind a proxy, which hides its version, retention and clock; {n} queues: 位于 Proxy 之后，看不到版本、保留时间和时钟；{n} 个队列
@@ -292,11 +292,11 @@ whether a message has failed: 消息是否消费失败
 whether the group has caught up and passed a probe: 消费组是否已追上进度并越过探测消息
 whether a probe was stored: 探测消息是否已存储
 '{reads} cannot be read ({error}). The daemon cannot see {what}. It still sends messages again and confirms orders, but releases no expired reservation by itself': 无法读取 {reads}（{error}）。守护进程无法得知{what}。它仍会重发消息、确认订单，但不会自行释放过期预占
-grant rocketmq.access_key the rights in docs/rocketmq.md, and create rocketmq.reader_group if the service needs that. Where the service forbids a request, let the consumer call reject_reservation, or approve the task evidence_stuck: 请按 docs/rocketmq.md 为 rocketmq.access_key 授权，服务有要求时创建 rocketmq.reader_group。如果服务禁止该请求，请让消费者调用 reject_reservation，或批准 evidence_stuck 任务
+grant rocketmq.access_key the rights in docs/adopt/rocketmq.md, and create rocketmq.reader_group if the service needs that. Where the service forbids a request, let the consumer call reject_reservation, or approve the task evidence_stuck: 请按 docs/adopt/rocketmq.md 为 rocketmq.access_key 授权，服务有要求时创建 rocketmq.reader_group。如果服务禁止该请求，请让消费者调用 reject_reservation，或批准 evidence_stuck 任务
 see the broker's log: 请查看 Broker 的日志
 'the account may not read {topics}: expired reservations wait and keep their units ({error})': 该账号无权读取 {topics}：过期预占会一直等待并占用库存（{error}）
-'grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on the group TOOLS_CONSUMER: see docs/rocketmq.md': 请为 rocketmq.access_key 授予这些 Topic、消费组以及 TOOLS_CONSUMER 组的 SUB 权限（ACL 2.0 为 Sub 和 Get），参见 docs/rocketmq.md
-'grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on rocketmq.reader_group (TOOLS_CONSUMER): see docs/rocketmq.md': 请为 rocketmq.access_key 授予这些 Topic、消费组以及 rocketmq.reader_group（TOOLS_CONSUMER）的 SUB 权限（ACL 2.0 为 Sub 和 Get），参见 docs/rocketmq.md
+'grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on the group TOOLS_CONSUMER: see docs/adopt/rocketmq.md': 请为 rocketmq.access_key 授予这些 Topic、消费组以及 TOOLS_CONSUMER 组的 SUB 权限（ACL 2.0 为 Sub 和 Get），参见 docs/adopt/rocketmq.md
+'grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on rocketmq.reader_group (TOOLS_CONSUMER): see docs/adopt/rocketmq.md': 请为 rocketmq.access_key 授予这些 Topic、消费组以及 rocketmq.reader_group（TOOLS_CONSUMER）的 SUB 权限（ACL 2.0 为 Sub 和 Get），参见 docs/adopt/rocketmq.md
 'nobody may read the write-only {topics}: expired reservations wait and keep their units': '{topics} 是只写的，无法读取：过期预占会一直等待并占用库存'
 the order, retry, delay and dead-letter topics can be read: 订单、重试、延迟和死信 Topic 均可读取
 'the group''s offset lies beyond the end of {queues}: the consumer may skip orders, and their reservations wait': 消费组的位点超出了 {queues} 的末尾：消费者可能漏单，相应的预占只能等待

@@ -789,8 +789,8 @@ transfer_conflict/marker:
     - en: 'See which marker is wrong: `reconciler reconcile {version} --checks transfer_conflict`.'
       zh: 查看是哪个标记有问题：`reconciler reconcile {version} --checks transfer_conflict`。
     - en: >-
-        Stop the program that wrote it, and restore the marker. `docs/transfers.md` explains how transfers are recorded.
-      zh: 停掉写坏它的程序并还原标记。调拨的记账方式见 `docs/transfers.md`。
+        Stop the program that wrote it, and restore the marker. `docs/operate/transfers.md` explains how transfers are recorded.
+      zh: 停掉写坏它的程序并还原标记。调拨的记账方式见 `docs/operate/transfers.md`。
 
 transfer_stranded:
   risk: stock_held
@@ -1249,8 +1249,8 @@ request_result_mismatch:
   steps:
     - en: >-
         Look at it with `reconciler show request REQUEST`, and check the gateway that wrote it against
-        `docs/contract.md`.
-      zh: 用 `reconciler show request REQUEST` 查看，并对照 `docs/contract.md` 检查写入它的网关。
+        `docs/reference/contract.md`.
+      zh: 用 `reconciler show request REQUEST` 查看，并对照 `docs/reference/contract.md` 检查写入它的网关。
     - en: >-
         No script rewrites an answer. Once the gateway is right, accept these: `reconciler task approve {task} --action
         accept --reason "why"`.

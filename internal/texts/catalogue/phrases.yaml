@@ -353,8 +353,8 @@ problem.returns_blocked:
   one: 'The unit of 1 cancelled order has been kept from sale for {time}: {why}'
   zh: '{n} 笔已取消订单的库存无法退回，最长已有 {time}：{why}'
 problem.returns_blocked_step:
-  en: '`reconciler status` lists what each unit waits for, and `docs/returns.md` what ends that wait.'
-  zh: '`reconciler status` 会列出每件库存在等什么，解除办法见 `docs/returns.md`。'
+  en: '`reconciler status` lists what each unit waits for, and `docs/operate/returns.md` what ends that wait.'
+  zh: '`reconciler status` 会列出每件库存在等什么，解除办法见 `docs/operate/returns.md`。'
 problem.overdue:
   en: Reservations have been overdue for more than five minutes
   zh: 有预占逾期五分钟以上仍未处理
@@ -663,8 +663,8 @@ recount.sibling_lost:
 recount.too_many:
   en: >-
     with {n} units here, the buckets would have {sum} of the {allocated} that were allocated: a transfer's row may be
-    lost, see `docs/transfers.md`
-  zh: 该桶按 {n} 件计，各桶合计将达 {sum} 件，超过分配的 {allocated} 件：可能丢失了调拨记录，参见 `docs/transfers.md`
+    lost, see `docs/operate/transfers.md`
+  zh: 该桶按 {n} 件计，各桶合计将达 {sum} 件，超过分配的 {allocated} 件：可能丢失了调拨记录，参见 `docs/operate/transfers.md`
 recount.blocked:
   en: '`{check}` of `{id}` must be repaired first. {step}'
   zh: 须先处理 `{id}` 的 `{check}`。{step}
@@ -1519,9 +1519,9 @@ check.item:
   en: '  {text}'
   zh: '  {text}'
 check.cancelled_hold:
-  en: '{n} cancelled orders still hold their units. The daemon can sell those again (docs/returns.md).'
-  one: 1 cancelled order still holds its unit. The daemon can sell that again (docs/returns.md).
-  zh: '{n} 个已取消的订单仍占用库存。守护进程可以把这些库存重新上架（docs/returns.md）。'
+  en: '{n} cancelled orders still hold their units. The daemon can sell those again (docs/operate/returns.md).'
+  one: 1 cancelled order still holds its unit. The daemon can sell that again (docs/operate/returns.md).
+  zh: '{n} 个已取消的订单仍占用库存。守护进程可以把这些库存重新上架（docs/operate/returns.md）。'
 check.partly:
   en: Not everything could be compared, so more may be wrong than is said here. The report says what is incomplete.
   zh: 有部分内容未能比对，实际问题可能更多。未读全的部分见报告。
@@ -1595,8 +1595,8 @@ check.rights:
   en: 'If Redis refuses the login, set `RECONCILER_REDIS_USERNAME` and `RECONCILER_REDIS_PASSWORD`. The user needs `{rights}`, as `seckill-reader` of deploy/redis/users.acl has.'
   zh: 如果 Redis 拒绝登录，请设置 `RECONCILER_REDIS_USERNAME` 和 `RECONCILER_REDIS_PASSWORD`。该用户需要 `{rights}`，deploy/redis/users.acl 中的 `seckill-reader` 具备这些权限。
 check.next:
-  en: 'Nothing was changed. The other commands that are named above need an installation. To see what that takes, run `reconciler adopt plan DIR` with the same flags (docs/adopting.md).'
-  zh: 未做任何修改。上文提到的其他命令需要先完成接入。用相同的参数执行 `reconciler adopt plan DIR`，可查看接入需要做什么（docs/adopting.md）。
+  en: 'Nothing was changed. The other commands that are named above need an installation. To see what that takes, run `reconciler adopt plan DIR` with the same flags (docs/adopt/adopting.md).'
+  zh: 未做任何修改。上文提到的其他命令需要先完成接入。用相同的参数执行 `reconciler adopt plan DIR`，可查看接入需要做什么（docs/adopt/adopting.md）。
 adopt.planned:
   en: No service was changed. The plan is in {dir}. Read its files, and keep undo.sql.
   zh: 未修改任何服务。接入方案在 {dir} 中。请阅读其中的文件，并保留 undo.sql。

@@ -27,7 +27,7 @@ type NotFoundError struct {
 func (e *NotFoundError) Error() string {
 	return fmt.Sprintf("no table holds any of %d reservation ids that Redis knows, such as %s.\n"+
 		"Tried: every column of text or JSON in %d tables.%s\n"+
-		"See whether this is the database of these sales, or give the SELECT for the orders with --orders FILE (docs/adopting.md)",
+		"See whether this is the database of these sales, or give the SELECT for the orders with --orders FILE (docs/adopt/adopting.md)",
 		len(e.IDs), e.IDs[0], e.Tables, e.Missed)
 }
 
