@@ -29,6 +29,9 @@ type database struct {
 	Name        string // quoted
 	Owner       string // of schema seckill, quoted
 	HasSchema   bool
+	Migrated    bool   // the schema has our tables, and maybe records that are older than the plan
+	View        string // the definition of order_evidence; "" if there is none
+	ViewComment string
 	MayConnect  bool     // the daemon's login
 	NewRoles    []string // of the server
 	Unreachable []string // schemas that Owner may not use
@@ -42,26 +45,38 @@ func readDatabase(ctx context.Context, shop *pgstore.Shop, m *ordertable.Mapping
 	for _, t := range m.Tables() {
 		tables = append(tables, t.OID)
 	}
-	var fenced bool
+	var fenced, inUse bool
 	err := shop.Read(ctx, "look at the roles and rights", func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, `SET LOCAL search_path = pg_catalog`); err != nil { // so that the view's names are qualified
+			return err
+		}
 		return tx.QueryRow(ctx, `
 			WITH ours AS (SELECT oid, pg_get_userbyid(nspowner)::text AS owner FROM pg_namespace WHERE nspname = 'seckill'),
+			contents AS (SELECT c.oid, relname FROM pg_class AS c JOIN ours ON ours.oid = c.relnamespace),
 			owner AS (SELECT name, CASE WHEN name IN (SELECT rolname FROM pg_roles) THEN name ELSE 'public' END AS rights
 			          FROM coalesce((SELECT owner FROM ours), $2) AS name),
 			tables AS (SELECT c.oid, n.oid AS schema, quote_ident(nspname) AS schema_name, format('%I.%I', nspname, relname) AS name
 			           FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace WHERE c.oid = ANY ($3))
 			SELECT quote_ident(current_database()), quote_ident(owner.name), EXISTS (TABLE ours),
+			       EXISTS (SELECT FROM contents AS c JOIN pg_attribute ON attrelid = c.oid WHERE relname = 'schema_version' AND attname = 'is_applied'),
+			       coalesce((SELECT rtrim(pg_get_viewdef(oid), ';') FROM contents WHERE relname = 'order_evidence'), ''),
+			       coalesce((SELECT obj_description(oid, 'pg_class') FROM contents WHERE relname = 'order_evidence'), ''),
+			       EXISTS (SELECT FROM pg_depend JOIN ours ON refobjid = ours.oid WHERE refclassid = 'pg_namespace'::regclass AND deptype = 'n'),
 			       has_database_privilege(coalesce(to_regrole($4)::text, 'public'), current_database(), 'CONNECT'),
 			       ARRAY(SELECT role FROM unnest($1::text[]) AS role WHERE to_regrole(role) IS NULL),
 			       ARRAY(SELECT DISTINCT schema_name FROM tables WHERE NOT has_schema_privilege(rights, schema, 'USAGE') ORDER BY 1),
 			       ARRAY(SELECT t.name FROM tables AS t WHERE NOT has_table_privilege(rights, t.oid, 'SELECT') ORDER BY 1),
 			       EXISTS (SELECT FROM pg_trigger AS g JOIN pg_proc AS p ON p.oid = g.tgfoid JOIN ours ON ours.oid = p.pronamespace WHERE p.proname = 'order_fence')
 			FROM owner`, roles, ownerLogin, tables, daemonLogin).
-			Scan(&db.Name, &db.Owner, &db.HasSchema, &db.MayConnect, &db.NewRoles, &db.Unreachable, &db.Unreadable, &fenced)
+			Scan(&db.Name, &db.Owner, &db.HasSchema, &db.Migrated, &db.View, &db.ViewComment, &inUse, &db.MayConnect, &db.NewRoles, &db.Unreachable, &db.Unreadable, &fenced)
 	})
 	if err == nil && fenced {
 		err = errors.New("this database has been adopted already: an order table has the fence. " +
 			"To finish an interrupted adoption, run `reconciler adopt apply` with its plan. To see whether all is in place, run `reconciler doctor`")
+	}
+	if err == nil && inUse && !db.Migrated {
+		err = errors.New("this database has a schema seckill with contents that are not the reconciler's, which needs that name for itself: " +
+			"rename the schema or move its contents, and run this again")
 	}
 	return db, err
 }

@@ -91,7 +91,7 @@ func (l *look) avoidWholeReads(ctx context.Context) error {
 	since := slices.MinFunc(l.sales, func(a, b *sale) int { return a.since.Compare(b.since) }).since
 	if bounded, err := l.bound(ctx, since); bounded || err != nil {
 		l.whole = false
-		l.Earlier = append(l.Earlier, "(created_at::timestamptz < "+timeLiteral(since)+") IS NOT TRUE")
+		l.Earlier = append(l.Earlier, notBefore(l.Filter, since))
 		l.note(texts.Say("check.bounded", "since", since.UTC().Format(time.RFC3339)))
 		return err
 	}
@@ -134,6 +134,18 @@ func (l *look) bound(ctx context.Context, since time.Time) (bounded bool, err er
 	}
 	l.orders, l.recentKeys = all, ""
 	return false, nil
+}
+
+// notBefore leaves out the older orders of the selected sales alone. Other sales were not looked at, and may have begun earlier.
+func notBefore(selected reservation.Selection, since time.Time) string {
+	var of string
+	if selected.ActivityID != "" {
+		of += "activity_id::text = " + ordertable.Literal(selected.ActivityID) + " AND "
+	}
+	if selected.SKUID != "" {
+		of += "sku_id::text = " + ordertable.Literal(selected.SKUID) + " AND "
+	}
+	return "(" + of + "created_at::timestamptz < " + timeLiteral(since) + ") IS NOT TRUE"
 }
 
 func timeLiteral(at time.Time) string { return ordertable.Literal(at.UTC().Format(time.RFC3339)) }

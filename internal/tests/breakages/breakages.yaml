@@ -71,6 +71,20 @@
   package: internal/tests/fiveshops
   test: TestAdoptionRefusesWhatNobodyHasDecided
 
+- name: undo an adoption together with the shop's own views
+  file: internal/doctor/adopt/undo.sql.tmpl
+  find: IF dependents IS NOT NULL THEN
+  replace: IF false THEN
+  package: internal/tests/fiveshops
+  test: TestAdoptionRefusesWhatNobodyHasDecided
+
+- name: adopt a schema of the shop, which an undo would drop
+  file: internal/doctor/adopt/database.go
+  find: inUse && !db.Migrated {
+  replace: inUse && !db.HasSchema {
+  package: internal/tests/fiveshops
+  test: TestUndoDropsNothingThatWasThereBefore
+
 - name: apply a plan with open questions
   file: internal/doctor/adopt/apply.go
   find: if len(marks) > 0 {
