@@ -23,6 +23,7 @@ type Offer struct {
 	Holding   int64           // units of cancelled orders
 	Elsewhere int64           // other reserved units that no active order of the version and no undecided reservation holds
 	Accepted  int64           // units of orders that staff have moved away, less the orders that they have moved here
+	Lacking   int64           // orders that hold no unit, as far as the count shows
 	OnSale    int64           // available units, and those of reservations without an order
 	Coming    map[int64]int64 // by bucket: reserved units that may come free
 }
@@ -79,6 +80,7 @@ func (k *SKUReading) Offer(v Version, units int64) (_ Offer, known bool) {
 		// A bucket may have been counted before the snapshot. Orders that were cancelled since still hold their units.
 		o.Holding -= s.Cancelled - s.Holding
 		o.Elsewhere += max(s.Deviation(), 0)
+		o.Lacking -= min(s.Deviation(), 0)
 		o.Accepted += s.Accepted
 		undecided := max(s.Stock.Expiry-s.Met, 0)
 		o.OnSale += s.Stock.Available + undecided

@@ -115,7 +115,7 @@ func (d *Daemon) wireWorkers() {
 	d.Limiter.HeldBack = d.metrics.HeldBack
 	d.metrics.HeldBack(0) // so that the first wait shows as an increase
 	scopes, claims := stores.MeteredScopes{Scopes: registry, Metrics: d.metrics}, stores.MeteredClaims{Claims: uncounted, Metrics: d.metrics}
-	actor := &pass.Actor{Effects: d.keeper(d.Stores), Observe: d.Stores.Mode.Observes}
+	actor := &pass.Actor{Effects: d.releasingKeeper(), Observe: d.Stores.Mode.Observes}
 	d.controls = &controls.Controls{
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.Evidence, Settings: d.cfg.RocketMQ,
 		Recheck: func() time.Duration { return d.Config().Fencer.Recheck },

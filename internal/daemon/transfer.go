@@ -33,3 +33,12 @@ func (d *Daemon) keeper(on *stores.Stores) *offer.Keeper {
 		FillDeficit: d.cfg.Transfer.FillDeficit == config.FillAuto, Returns: d.cfg.Returns.Enabled,
 	}
 }
+
+// releasingKeeper is the workers' keeper. Giving a lost order its unit is a repair, so it searches only where those are allowed.
+func (d *Daemon) releasingKeeper() *offer.Keeper {
+	k := d.keeper(d.Stores)
+	if d.cfg.Reconcile.Repair == config.RepairAuto {
+		k.Lost = &offer.LostOrders{}
+	}
+	return k
+}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/sales/offer"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -78,14 +79,31 @@ func TestTheOrderIsReadAgainBeforeItGetsAUnit(t *testing.T) {
 	}
 }
 
-// Two workers pair their units with the same order. The slower one must find the second order.
-func TestOrdersThatAFailoverLostGetTheNextUnits(t *testing.T) {
+// lostInAFailover leaves the orders of ann and bob without reservations. Their units are with eve and joe.
+func lostInAFailover(t *testing.T) *sale {
+	t.Helper()
 	s := newSale(t, "ann", "bob")
 	for _, name := range []string{"ann", "bob"} {
 		s.do("del", s.scope.ReservationKey(name), s.scope.UserKey(name), s.scope.RequestKey(name))
 	}
 	s.do("hset", s.scope.StockKey(), "available", 2, "reserved", 0)
 	s.queue(s.scope, "eve", "joe")
+	return s
+}
+
+func TestAReleaseInASoldOutShopFindsTheLostOrders(t *testing.T) {
+	s := lostInAFailover(t)
+	k := s.keeper()
+	k.Lost = &offer.LostOrders{}
+	s.release(k, s.scope, "eve")
+	s.release(k, s.scope, "joe")
+	s.equal("available", s.available(), int64(0))
+	s.wantClean()
+}
+
+// Two workers pair their units with the same order. The slower one must find the second order.
+func TestOrdersThatAFailoverLostGetTheNextUnits(t *testing.T) {
+	s := lostInAFailover(t)
 	s.equal("deficits", s.repair().Deficits(), []string{"ann", "bob"})
 
 	slow := s.keeper()

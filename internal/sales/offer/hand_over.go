@@ -21,6 +21,7 @@ func (k *Keeper) Apply(ctx context.Context, chains [][]reservation.Effect) [][]r
 			versions = append(versions, id)
 		}
 	}
+	k.noteLostOrders(ctx, versions)
 	for len(versions) > 0 {
 		var err error
 		if versions, err = h.round(ctx, versions); err != nil {

@@ -17,16 +17,16 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// Keeper is a [pass.Effects] and a [transfer.Stocks] that hands freed units over. It remembers nothing, and is safe
-// for concurrent use.
+// Keeper is a [pass.Effects] and a [transfer.Stocks] that hands freed units over. It is safe for concurrent use.
 type Keeper struct {
 	transfer.Stocks              // runs the legs of transfers
 	Effects         pass.Effects // runs the scripts of reservations
 	Redis           *redisstore.Store
 	Postgres        *pgstore.Store
-	Actor           string // for the audit trail
-	FillDeficit     bool   // units may go to another bucket that lacks them
-	Returns         bool   // the units of cancelled orders are sold again
+	Actor           string      // for the audit trail
+	FillDeficit     bool        // units may go to another bucket that lacks them
+	Returns         bool        // the units of cancelled orders are sold again
+	Lost            *LostOrders // nil: only comparisons find the orders that a failover has lost
 }
 
 // New returns a keeper that runs its scripts directly in the store.

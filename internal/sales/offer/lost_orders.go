@@ -1,0 +1,102 @@
+package offer
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// LostOrders lets a [Keeper] find the orders that a failover has left without a unit, before a comparison does. Until
+// then each of their units would be sold, refused and released every second, which soon halts the releases.
+//
+// The sign is a unit that comes free while the shop is sold out. That never happens in a healthy sale. The zero value
+// is ready, and only remembers when it has looked.
+type LostOrders struct {
+	mu       sync.Mutex
+	asked    time.Time
+	searched map[reservation.VersionID]time.Time
+}
+
+const (
+	askEvery    = time.Second      // the shop's counters, so that a backlog of releases is not slowed
+	searchEvery = 30 * time.Second // the orders of one version
+	// mostSearched is the largest version that is searched while releases wait. Larger ones are left to the
+	// comparison, and their limit on releases is high.
+	mostSearched = 50_000
+	searchPage   = 1000
+)
+
+func (l *LostOrders) mayAsk() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.asked) < askEvery {
+		return false
+	}
+	l.asked = time.Now()
+	return true
+}
+
+func (l *LostOrders) maySearch(v reservation.VersionID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.searched, func(_ reservation.VersionID, at time.Time) bool { return time.Since(at) >= searchEvery })
+	if _, recently := l.searched[v]; recently {
+		return false
+	}
+	if l.searched == nil {
+		l.searched = map[reservation.VersionID]time.Time{}
+	}
+	l.searched[v] = time.Now()
+	return true
+}
+
+// noteLostOrders is only a head start on the comparison, which meets and reports whatever fails here.
+func (k *Keeper) noteLostOrders(ctx context.Context, versions []reservation.VersionID) {
+	if k.Lost == nil || len(versions) == 0 || !k.Lost.mayAsk() {
+		return
+	}
+	counters, _ := k.Postgres.ShopCounters(ctx, versions)
+	for v, c := range counters {
+		if c.Sold < c.Total || c.Sold > mostSearched || !k.Lost.maySearch(v) {
+			continue
+		}
+		if o, err := k.counter().Offer(ctx, v); err == nil && o.Lacking > 0 {
+			_ = k.searchOrders(ctx, v, int64(len(o.Coming)))
+		}
+	}
+}
+
+// searchOrders notes the version's active orders that have no reservation.
+func (k *Keeper) searchOrders(ctx context.Context, v reservation.VersionID, buckets int64) error {
+	for read, after := 0, ""; read < 2*mostSearched; read += searchPage { // the SKU's other orders come with them
+		ids, err := k.Postgres.OrderPage(ctx, v.ActivityID, v.SKUID, after, searchPage)
+		if err != nil || len(ids) == 0 {
+			return err
+		}
+		records, err := k.Postgres.Records(ctx, ids)
+		if err != nil {
+			return err
+		}
+		var suspects []reservation.Ref
+		for id, record := range records {
+			if len(record.Orders) == 0 || reservation.ValidateID(id) != nil {
+				continue
+			}
+			bucket := record.Orders[0].Bucket
+			if bucket < 0 {
+				bucket = reservation.BucketOf(v.ActivityID, v.SKUID, record.Orders[0].UserID, buckets)
+			}
+			if scope := v.Scope(bucket); bucket < buckets && restorableHere(scope, record) {
+				suspects = append(suspects, reservation.Ref{Scope: scope, ID: id})
+			}
+		}
+		if err := k.Note(ctx, suspects); err != nil {
+			return err
+		}
+		after = ids[len(ids)-1]
+	}
+	return nil
+}
