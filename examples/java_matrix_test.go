@@ -3,6 +3,7 @@
 package examples
 
 import (
+	"strings"
 	"sync"
 	"testing"
 
@@ -44,4 +45,28 @@ func TestMatrixJavaOnAClusterThatFailsOver(t *testing.T) {
 	s.redis = stacktest.RedisTarget{Addrs: cluster.Addrs(), Cluster: true}.Client(t)
 	s.awaitPromises()
 	s.checkAnswers(told)
+}
+
+// Gateway and consumer are on the gRPC SDK, and the daemon knows only the proxy.
+func TestMatrixJavaOnTheGRPCSDK(t *testing.T) {
+	t.Parallel()
+	const users = 40
+	buildJava(t)
+	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 1, Proxy: true, RocketMQVersion: "5.5.0"})
+	s := openSale(t, stack, []string{stack.Redis().Addr()}, users-10, 3)
+	s.env = append(s.env, "RECONCILER_ROCKETMQ_NAME_SERVERS="+stack.Proxy().Addr(), "SHOP_GRPC_ENDPOINTS="+stack.ProxyGRPC())
+	s.start(stacktest.Program(t), "run")
+	shop := s.startJava("gateway,consumer,grpc", "--spring.data.redis.timeout=1m", "--shop.grpc.timeout=1m")
+	s.awaitLog(shop, "Started Shop")
+	s.refuseForWantOfStock("no-stock")
+
+	var crowd sync.WaitGroup
+	told := make([]string, users)
+	s.rush(&crowd, told, 0, users)
+	crowd.Wait()
+	s.awaitPromises()
+	s.checkAnswers(told)
+	if log := shop.log(); strings.Count(log, "cannot send") > users/2 {
+		t.Errorf("the gateway left its messages to the daemon:\n%s", log)
+	}
 }

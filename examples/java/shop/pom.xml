@@ -31,6 +31,12 @@
       <artifactId>rocketmq-client</artifactId>
       <version>5.5.0</version>
     </dependency>
+    <!-- For the profile grpc. A shop needs only one of the two clients. -->
+    <dependency>
+      <groupId>org.apache.rocketmq</groupId>
+      <artifactId>rocketmq-client-java</artifactId>
+      <version>5.2.0</version>
+    </dependency>
     <dependency>
       <groupId>org.postgresql</groupId>
       <artifactId>postgresql</artifactId>

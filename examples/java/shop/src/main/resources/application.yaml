@@ -45,5 +45,13 @@ spring:
     lettuce.cluster.refresh: {adaptive: true, period: 5s}
 ---
 spring:
+  config.activate.on-profile: grpc
+shop.grpc:
+  # The proxy's gRPC port. The daemon needs its remoting port instead.
+  endpoints: ${SHOP_GRPC_ENDPOINTS}
+  tls: false
+  timeout: 10s
+---
+spring:
   config.activate.on-profile: "!gateway"
   main.web-application-type: none

@@ -23,6 +23,11 @@ public final class Marks {
         transition(message, "ENQUEUED", "", "", broker + "," + queueId + "," + queueOffset + "," + offsetMsgId);
     }
 
+    /** The broker acknowledged the message, and the client does not say where it lies, as with the gRPC SDK. */
+    public void enqueued(OrderMessage message) throws Redis.Failure {
+        transition(message, "ENQUEUED", "", "", "");
+    }
+
     /** The send ended in any other way. The daemon sends again. */
     public void sendUnknown(OrderMessage message, String cause) throws Redis.Failure {
         transition(message, "SEND_UNKNOWN", "", cause, "");

@@ -1,10 +1,7 @@
 package seckill.shop;
 
 import java.util.Map;
-import org.apache.rocketmq.client.producer.DefaultMQProducer;
-import org.apache.rocketmq.client.producer.SendResult;
-import org.apache.rocketmq.client.producer.SendStatus;
-import org.apache.rocketmq.common.message.Message;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.context.annotation.Profile;
@@ -27,14 +24,12 @@ class Gateway {
 
     private final Reservations reservations;
     private final Marks marks;
-    private final DefaultMQProducer producer;
-    private final Shop.Settings settings;
+    private final Sender sender;
 
-    Gateway(Redis redis, DefaultMQProducer producer, Shop.Settings settings) {
+    Gateway(Redis redis, Sender sender, Shop.Settings settings) {
         this.reservations = new Reservations(redis, settings.sale(), settings.reservationTtl());
         this.marks = new Marks(redis);
-        this.producer = producer;
-        this.settings = settings;
+        this.sender = sender;
     }
 
     /** A real shop takes the user from the session. */
@@ -63,29 +58,26 @@ class Gateway {
     }
 
     private void sendAndMark(OrderMessage message) {
-        SendResult sent = send(message);
         try {
-            if (sent != null && sent.getSendStatus() == SendStatus.SEND_OK) {
-                var queue = sent.getMessageQueue();
-                marks.enqueued(message,
-                        queue.getBrokerName(), queue.getQueueId(), sent.getQueueOffset(), sent.getOffsetMsgId());
-            } else {
+            Optional<Sender.Position> position;
+            try {
+                position = sender.send(message);
+            } catch (Exception e) {
+                log.warn("cannot send {}; the daemon sends it again: {}", message, e.toString());
+                if (e instanceof InterruptedException) {
+                    Thread.currentThread().interrupt();
+                }
                 marks.sendUnknown(message, "send_failed");
+                return;
+            }
+            if (position.isEmpty()) {
+                marks.enqueued(message);
+            } else {
+                var at = position.get();
+                marks.enqueued(message, at.broker(), at.queueId(), at.queueOffset(), at.offsetMsgId());
             }
         } catch (Redis.Failure e) {
             log.warn("cannot mark {}; the daemon catches up: {}", message, e.getMessage());
         }
-    }
-
-    /** Returns null if the broker did not acknowledge. The message may still be stored, even later. */
-    private SendResult send(OrderMessage message) {
-        try {
-            return producer.send(new Message(settings.topic(), settings.tag(), message.messageId(), message.body()));
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        } catch (Exception e) {
-            log.warn("cannot send {}; the daemon sends it again: {}", message, e.toString());
-        }
-        return null;
     }
 }

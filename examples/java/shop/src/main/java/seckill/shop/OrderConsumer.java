@@ -1,12 +1,7 @@
 package seckill.shop;
 
 import java.io.IOException;
-import java.util.List;
 import java.util.Locale;
-import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyContext;
-import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
-import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
-import org.apache.rocketmq.common.message.MessageExt;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.context.annotation.Profile;
@@ -19,7 +14,7 @@ import seckill.contract.Redis;
 /** Acknowledges a message once PostgreSQL has decided, for or against its order. */
 @Component
 @Profile("consumer")
-class OrderConsumer implements MessageListenerConcurrently {
+class OrderConsumer {
     private static final Logger log = LoggerFactory.getLogger(OrderConsumer.class);
 
     private final Orders orders;
@@ -30,18 +25,16 @@ class OrderConsumer implements MessageListenerConcurrently {
         this.marks = new Marks(redis);
     }
 
-    @Override
-    public ConsumeConcurrentlyStatus consumeMessage(List<MessageExt> deliveries, ConsumeConcurrentlyContext context) {
-        for (MessageExt delivery : deliveries) {
-            try {
-                OrderMessage message = OrderMessage.parse(delivery.getBody());
-                mark(message, orders.place(message));
-            } catch (IOException | RuntimeException e) {
-                log.warn("cannot handle {}; it is delivered again: {}", delivery.getKeys(), e.toString());
-                return ConsumeConcurrentlyStatus.RECONSUME_LATER;
-            }
+    /** Returns whether to acknowledge the message. */
+    boolean handle(String keys, byte[] body) {
+        try {
+            OrderMessage message = OrderMessage.parse(body);
+            mark(message, orders.place(message));
+            return true;
+        } catch (IOException | RuntimeException e) {
+            log.warn("cannot handle {}; it is delivered again: {}", keys, e.toString());
+            return false;
         }
-        return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
     }
 
     private void mark(OrderMessage message, Claim claim) {
