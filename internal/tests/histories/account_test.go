@@ -92,7 +92,7 @@ func (w *world) ownAccount() (total unitCount, buyers buyerCount) {
 	}
 	for version, units := range byVersion {
 		if version < newest { // what it has not sold or passed on stays with its cancelled orders
-			stayed := handed(version) + account.Count(c.supplied(version, version)) - handed(version+1) - w.carriedFrom(version) - units.sold
+			stayed := handed(version) + account.Count(c.supplied(version)) - handed(version+1) - w.carriedFrom(version) - units.sold
 			units.left, units.waiting, units.cancelled = 0, 0, min(units.cancelled, max(stayed, 0))
 		}
 		total = unitCount{0, total.sold + units.sold, total.cancelled + units.cancelled, total.waiting + units.waiting, total.left + units.left, 0}
