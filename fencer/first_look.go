@@ -3,6 +3,7 @@ package fencer
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
@@ -29,8 +30,9 @@ type FirstLook struct {
 	Settler   Settler
 	Sender    EarlySender
 
-	groups groupWatch
-	buyers map[reservation.Ref]buyer // those without an answer
+	groups   groupWatch
+	buyers   map[reservation.Ref]buyer // those without an answer
+	answered answered
 }
 
 // Pass makes one look.
@@ -58,11 +60,13 @@ type round struct {
 	presumed map[int]int64 // by group: messages that count as queued only for their age
 	asked    bool          // the groups were read
 	complete bool          // every reservation was seen
+	measures func() bool   // the look changes nothing in any scope
 	done     *pass.Tally   // apart from that of the walk: a failed effect hides no buyer
 }
 
 func (l *FirstLook) walk(ctx context.Context, in pass.Workable, tally *pass.Tally) *round {
 	r := &round{FirstLook: l, readOnly: map[reservation.Scope]bool{}, found: map[reservation.Ref]buyer{}, presumed: map[int]int64{}, done: tally}
+	r.measures = sync.OnceValue(func() bool { return l.Policy().FirstLook <= 0 || l.mayNotAct(ctx) })
 	reading := pass.NewTally()
 	var scopes []reservation.Scope
 	for i, list := range [][]reservation.Scope{in.Scopes, in.Held} {
@@ -74,14 +78,26 @@ func (l *FirstLook) walk(ctx context.Context, in pass.Workable, tally *pass.Tall
 			scopes, r.readOnly[s] = append(scopes, s), i > 0
 		}
 	}
-	walk := pass.Walk{Index: reservation.ReservationExpiry, All: true}
+	walk := pass.Walk{Index: reservation.ReservationExpiry, All: true, Skip: r}
 	walk.Each(ctx, l.Pager, scopes, l.Limits, reading, r.look)
+	l.answered.endWalk(reading.Complete)
 	if r.complete = reading.Complete; reading.HasFailed() { // the fencer reports a damaged scope
 		tally.Failed(reading.Err())
 	} else if !r.complete {
 		tally.Failed(fmt.Errorf("more reservations are undecided than can be read in %s", l.Limits.Time))
 	}
 	return r
+}
+
+// Skips is part of [pass.Skipper]. A look that may act reads an answered reservation again, to take it off the index.
+func (r *round) Skips(member reservation.Ref) bool {
+	return r.answered.meet(member) && r.onlyMeasures(member.Scope)
+}
+
+func (r *round) onlyMeasures(scope reservation.Scope) bool { return r.readOnly[scope] || r.measures() }
+
+func (l *FirstLook) mayNotAct(ctx context.Context) bool {
+	return l.Actor.Observe.Now(ctx) || l.Paused(ctx, pass.JobFencer)
 }
 
 func (r *round) look(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
@@ -101,6 +117,11 @@ func (r *round) look(ctx context.Context, pages []reservation.Page, tally *pass.
 	}
 	r.readOrders(ctx, all, tally)
 	r.findMessages(ctx, all, tally)
+	for _, in := range all {
+		if state := in.Orders.State; (state == reservation.OrderExists || state == reservation.OrderRejected) && r.onlyMeasures(in.Member.Scope) {
+			r.answered.add(refOf(in))
+		}
+	}
 	r.act(ctx, inputs, r.done)
 }
 
@@ -150,7 +171,7 @@ func (r *round) act(ctx context.Context, inputs []reservation.Input, tally *pass
 			cases = append(cases, pass.Case{Input: in, Action: a, Index: reservation.ReservationExpiry})
 		}
 	}
-	if len(cases) == 0 || r.Actor.Observe.Now(ctx) || r.Paused(ctx, pass.JobFencer) {
+	if len(cases) == 0 || r.mayNotAct(ctx) {
 		return
 	}
 	if r.Paused(ctx, pass.JobCompensator) {

@@ -26,7 +26,13 @@ type PageRequest struct {
 	Limit int
 	// UntilMS ends the range at what was due then; 0: at what is due now.
 	UntilMS int64
-	All     bool // every member, not only those whose score has passed
+	All     bool    // every member, not only those whose score has passed
+	Skip    Skipper // nil: none is left out
+}
+
+// Skipper names members that are left out of a page before their hashes are read.
+type Skipper interface {
+	Skips(member reservation.Ref) bool
 }
 
 // PageReply is one page, or why it could not be read.
@@ -54,7 +60,8 @@ type Limits struct {
 // at the end of a range. So members that stay due never hide those behind them.
 type Walk struct {
 	Index reservation.Index
-	All   bool // walk every member, due or not
+	All   bool    // walk every member, due or not
+	Skip  Skipper // nil: none is left out
 	// Held, if set, is asked before every batch, so that a hold also stops a long pass.
 	Held func(ctx context.Context) (map[reservation.Scope]bool, error)
 	// Start, if set, lets batches overlap.
@@ -139,7 +146,7 @@ func (w *Walk) requests(open []reservation.Scope, batch int, until map[reservati
 	for left := batch; len(requests) < len(open) && left > 0; left -= share {
 		s := open[len(requests)]
 		requests = append(requests, PageRequest{
-			Scope: s, Index: w.Index, After: w.cursors[s], Limit: min(share, left), UntilMS: until[s], All: w.All,
+			Scope: s, Index: w.Index, After: w.cursors[s], Limit: min(share, left), UntilMS: until[s], All: w.All, Skip: w.Skip,
 		})
 	}
 	return requests

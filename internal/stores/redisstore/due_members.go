@@ -37,6 +37,13 @@ func (s *Store) Pages(ctx context.Context, requests []pass.PageRequest) []pass.P
 	}
 	s.readTimes(ctx, replies)
 	s.readIDs(ctx, requests, replies)
+	for i, r := range requests {
+		if r.Skip != nil {
+			replies[i].Members = slices.DeleteFunc(replies[i].Members, func(m reservation.Member) bool {
+				return r.Skip.Skips(reservation.Ref{Scope: m.Scope, ID: m.ID})
+			})
+		}
+	}
 	s.readHashes(ctx, replies)
 	s.readOtherIndex(ctx, replies)
 	for i := range replies {

@@ -3,8 +3,11 @@ package scale_test
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
@@ -46,5 +49,28 @@ func TestTheFirstLookSharesItsRoundTrips(t *testing.T) {
 		skus, ids = append(skus, scope.SKUID), append(ids, "waits-"+scope.SKUID+"-0")
 	}
 	s.order(skus, ids, "PAID")
+
+	observing := c
+	observing.Mode = config.ModeObserve
+	observer, err := daemon.Open(t.Context(), daemon.Options{Config: observing, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
+	s.must(err)
+	t.Cleanup(func() { observer.Close(context.WithoutCancel(t.Context())) })
+	hashes := 0
+	observer.RedisClients().Reading.AddHook(stacktest.AroundPipelines(func(_ context.Context, cmds []redis.Cmder, send func() error) error {
+		for _, cmd := range cmds {
+			if cmd.Name() == "hgetall" && strings.Contains(cmd.String(), ":resv:") {
+				hashes++
+			}
+		}
+		return send()
+	}))
+	for range 3 {
+		_, err := observer.Step(t.Context(), daemon.JobFirstLook)
+		s.must(err)
+	}
+	if hashes != n {
+		t.Errorf("three looks that only measure read %d hashes of %d reservations with orders; want each once", hashes, n)
+	}
+
 	s.wantEach("first look with an order in each scope", n, 1, look(n))
 }
