@@ -220,7 +220,7 @@ func (a *Approver) placeEdits(ctx context.Context, scope reservation.Scope, page
 // homeOf finds the scope that has a reservation's hash: the one where it was found, or else one of the SKU that its
 // claim names. Without a hash anywhere, it is the former.
 func (a *Approver) homeOf(ctx context.Context, found reservation.Ref, claim *reservation.Claim) (reservation.Scope, error) {
-	refs := []reservation.Ref{found}
+	scopes := []reservation.Scope{found.Scope}
 	if claim != nil {
 		registered, err := a.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true, Selection: reservation.Selection{
 			ActivityID: cmp.Or(claim.ActivityID, found.Scope.ActivityID), SKUID: cmp.Or(claim.SKUID, found.Scope.SKUID),
@@ -228,16 +228,10 @@ func (a *Approver) homeOf(ctx context.Context, found reservation.Ref, claim *res
 		if err != nil {
 			return found.Scope, err
 		}
-		for _, r := range registered {
-			refs = append(refs, reservation.Ref{Scope: r.Scope, ID: found.ID})
-		}
+		scopes = append(scopes, pgstore.ScopesOf(registered)...)
 	}
-	for i, reply := range a.Redis.Held(ctx, refs) {
-		if reply.Err != nil || reply.There {
-			return refs[i].Scope, reply.Err
-		}
-	}
-	return found.Scope, nil
+	at, unread := a.firstWithHash(ctx, found.ID, scopes)
+	return scopes[max(at, 0)], unread
 }
 
 // resolveOtherSide resolves the tasks that accepted edits have opened in other scopes, if nothing else is behind them.

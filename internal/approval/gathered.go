@@ -1,6 +1,7 @@
 package approval
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,20 +63,26 @@ func (a *Approver) proposeWherever(ctx context.Context, plan *Plan, scopes []res
 }
 
 func (a *Approver) scopeWith(ctx context.Context, id string, scopes []reservation.Scope) (reservation.Scope, error) {
+	at, unread := a.firstWithHash(ctx, id, scopes)
+	if at < 0 {
+		return reservation.Scope{}, fmt.Errorf("look for reservation %s in the live sales: %w", id, cmp.Or(unread, pgstore.ErrNotFound))
+	}
+	return scopes[at], nil
+}
+
+// firstWithHash returns the index of the first scope that has the reservation's hash, or -1. unread is why a scope
+// before it could not be read.
+func (a *Approver) firstWithHash(ctx context.Context, id string, scopes []reservation.Scope) (at int, unread error) {
 	refs := make([]reservation.Ref, len(scopes))
 	for i, scope := range scopes {
 		refs[i] = reservation.Ref{Scope: scope, ID: id}
 	}
-	missing := pgstore.ErrNotFound
 	for i, reply := range a.Redis.Held(ctx, refs) {
-		if reply.There {
-			return scopes[i], nil
-		}
-		if reply.Err != nil {
-			missing = reply.Err
+		if unread = cmp.Or(unread, reply.Err); reply.There {
+			return i, unread
 		}
 	}
-	return reservation.Scope{}, fmt.Errorf("look for reservation %s in the live sales: %w", id, missing)
+	return -1, unread
 }
 
 // byScope returns the plan itself, or for a gathered task one plan for each scope.

@@ -40,12 +40,19 @@ func (g RepairGuard) Decides(ctx context.Context, scopes []reservation.Scope) (u
 // AfterRelease reports whether an unresolved task order_after_release names the
 // reservation, or names more than its sample shows.
 func (g RepairGuard) AfterRelease(ctx context.Context, ref reconcile.Ref) (bool, error) {
-	tag := ref.Scope.Tag()
-	tasks, err := g.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reconcile.CheckOrderAfterRelease}, Scope: &tag})
+	concerns, err := g.AfterReleaseIn(ctx, ref.Scope)
+	return err == nil && concerns(ref.ID), err
+}
+
+// AfterReleaseIn is [RepairGuard.AfterRelease] for all reservations of a scope, from one reading.
+func (g RepairGuard) AfterReleaseIn(ctx context.Context, scope reservation.Scope) (concerns func(id string) bool, _ error) {
+	tasks, err := g.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskOrderAfterRelease}, Scope: new(scope.Tag())})
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	return slices.ContainsFunc(tasks, func(t pgstore.Task) bool { return t.MayConcern(ref.ID) }), nil
+	return func(id string) bool {
+		return slices.ContainsFunc(tasks, func(t pgstore.Task) bool { return t.MayConcern(id) })
+	}, nil
 }
 
 var _ reconcile.ClaimCorrector = RepairGuard{}

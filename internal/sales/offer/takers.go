@@ -166,12 +166,12 @@ func restorableHere(scope reservation.Scope, record reservation.Record) bool {
 
 // restoreRules is what every restore in a scope obeys. The zero value allows none.
 type restoreRules struct {
-	now          time.Time      // of the scope's node
-	afterRelease []pgstore.Task // their reservations are left to a person
+	now          time.Time            // of the scope's node
+	afterRelease func(id string) bool // those are left to a person
 }
 
 func (r restoreRules) allow(id string) bool {
-	return !r.now.IsZero() && !slices.ContainsFunc(r.afterRelease, func(t pgstore.Task) bool { return t.MayConcern(id) })
+	return !r.now.IsZero() && !r.afterRelease(id)
 }
 
 // readRestoreRules allows nothing during a halt or an outage. Whoever met that reports it, and the orders stay noted.
@@ -179,12 +179,12 @@ func (k *Keeper) readRestoreRules(ctx context.Context, scope reservation.Scope) 
 	if k.guard().MayMoveStockIn(ctx, []reservation.Scope{scope}) != nil {
 		return restoreRules{}
 	}
-	tasks, err := k.Postgres.Tasks(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskOrderAfterRelease}, Scope: new(scope.Tag())})
+	afterRelease, err := k.guard().AfterReleaseIn(ctx, scope)
 	nowMS, clockErr := k.Redis.Now(ctx, scope)
 	if err != nil || clockErr != nil {
 		return restoreRules{}
 	}
-	return restoreRules{time.UnixMilli(nowMS), tasks}
+	return restoreRules{time.UnixMilli(nowMS), afterRelease}
 }
 
 // Note records those of the reservations whose order is active and has no unit. They get the next free ones.
