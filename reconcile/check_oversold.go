@@ -36,11 +36,16 @@ func oversoldVersions(k *skuReading) (out []contradiction) {
 	return out
 }
 
-// salesOf also returns the bucket that sold most beyond its part, or nil unless every bucket was counted.
+// salesOf also returns the bucket that sold most beyond its part, or nil unless every bucket was counted or is given up.
 func (k *skuReading) salesOf(v Version) (own sales, at *scopeReading) {
 	counted := int64(0)
 	for _, b := range v.Buckets {
 		s := k.ByName[k.SKU.Scope(v, b)]
+		if s != nil && s.GivenUp {
+			counted++
+			own.active += k.Orders[s.Scope].Active
+			continue
+		}
 		if s == nil || !s.Full || !s.Counted || s.Failed() {
 			continue
 		}
@@ -50,10 +55,22 @@ func (k *skuReading) salesOf(v Version) (own sales, at *scopeReading) {
 			at = s
 		}
 	}
-	if own.units = k.total(v) + max(v.Booked.Offset, 0); counted != v.Count {
+	if own.units = k.unitsFor(v); counted != v.Count {
 		return own, nil
 	}
 	return own, at
+}
+
+// unitsFor is how many active orders the version may have. Withheld units count once the shop's counter no longer
+// explains them, as when a refunded order is active again: the job `returns` is about to put them back.
+func (k *skuReading) unitsFor(v Version) int64 {
+	units := k.total(v) + max(v.Booked.Offset, 0)
+	sold, known := k.Sold[v.Number]
+	if !known {
+		return units
+	}
+	due := v.Booked.Withheld - max(sold.Counter.Sold-sold.Orders.Active, 0)
+	return max(units, min(units+due, sold.Counter.Total))
 }
 
 func (s sales) oversold(at *scopeReading, of string) contradiction {

@@ -121,7 +121,7 @@ func stuckTransfers(k *skuReading) []contradiction {
 		}
 		stuck := map[reservation.Scope][]transfer.Pair{}
 		for _, p := range books.Unequal() {
-			if books.Idle(p) > k.stuckAfter {
+			if books.Idle(p) > k.stuckAfter && !needlessAfterEnd(books, p) {
 				scope := p.Transfer.Scope()
 				stuck[scope] = append(stuck[scope], p)
 			}
@@ -134,6 +134,13 @@ func stuckTransfers(k *skuReading) []contradiction {
 		}
 	}
 	return out
+}
+
+// needlessAfterEnd reports whether the pair only waits to keep units from buyers, and the sale has ended. Cancelled orders
+// give no unit back then, so it would wait for good. It goes on if the sale is extended.
+func needlessAfterEnd(books transfer.Books, p transfer.Pair) bool {
+	inRedisAlone := p.Transfer.Kind == transfer.Withheld || p.Transfer.Kind == transfer.Followed
+	return inRedisAlone && p.InTransit() < 0 && p.Donor.Available == 0 && p.Donor.TimeMS >= books.Version.EndsAt.UnixMilli()
 }
 
 func stuckIn(scope reservation.Scope, pairs []transfer.Pair) contradiction {

@@ -12,14 +12,15 @@ import (
 // essentialFields are what Redis must have of a bucket for anybody to work on it.
 var essentialFields = []string{"meta", "meta.state", "stock", "stock.initial", "stock.available", "stock.reserved"}
 
-// noteGivenUp takes the buckets that Redis has lost and a person has closed out of the comparison. Nothing of them is
-// left to compare, and nothing can bring it back.
+// noteGivenUp takes the buckets that Redis has lost and a person has closed out of the comparison. Only their orders
+// are left, which still count in the sums of the version.
 func noteGivenUp(k *skuReading) {
 	for _, s := range k.Scopes {
 		lost := slices.ContainsFunc(s.Missing, func(field string) bool { return slices.Contains(essentialFields, field) }) ||
 			s.Stock != nil && min(s.Stock.Initial, s.Stock.Available, s.Stock.Reserved) == Missing
 		if lost && s.Bucket.State == reservation.ScopeClosed {
 			*s = scopeReading{Scope: s.Scope, Version: s.Version, Bucket: s.Bucket, Asked: s.Asked, Full: s.Full, Sibling: s.Sibling, GivenUp: true}
+			s.LostUnits = k.expected(s.Version, s.Bucket)
 		}
 	}
 }

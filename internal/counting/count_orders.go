@@ -31,6 +31,13 @@ func (c *count) countOrders(ctx context.Context) error {
 		return err
 	}
 	c.readInactive(ctx)
+	for _, k := range skus {
+		for _, s := range k.SKU.Scopes {
+			if k.covers(s.Scope.Version) {
+				k.SKU.Orders[s.Scope] = k.byScope[s.Scope]
+			}
+		}
+	}
 	if !c.Sold || len(skus) == 0 {
 		return nil
 	}
@@ -73,7 +80,9 @@ func (c *count) takeCounts(k *skuCount, counts []OrderCount) {
 			continue
 		}
 		n.Version, n.Bucket = version.Number, max(n.Bucket, 0)
-		if t := c.scopes[k.SKU.SKU.Scope(version, Bucket{ID: n.Bucket})]; t != nil {
+		scope := k.SKU.SKU.Scope(version, Bucket{ID: n.Bucket})
+		k.byScope[scope] = k.byScope[scope].plus(OrderCount{Active: n.Active}) // the others are walked
+		if t := c.scopes[scope]; t != nil {
 			t.active += n.Active
 		}
 		if k.Strays && !version.registered(n.Bucket) && n.Version >= k.walk.Since {
@@ -131,7 +140,7 @@ func (c *count) readSold(ctx context.Context, skus []*skuCount) error {
 	}
 	for i, k := range skus {
 		for _, counter := range counters[i] {
-			if k.walk.Versions == nil || slices.Contains(k.walk.Versions, counter.Version) {
+			if k.covers(counter.Version) {
 				k.SKU.Sold[counter.Version] = SoldReading{counter, k.byVersion[counter.Version]}
 			}
 		}
@@ -157,10 +166,18 @@ func (c *count) noteStockView(ctx context.Context, skus []*skuCount) error {
 	return err
 }
 
+// covers reports whether this count has all orders of the version.
+func (k *skuCount) covers(version int64) bool {
+	return k.walk.Versions == nil || slices.Contains(k.walk.Versions, version)
+}
+
 func (k *skuCount) add(version int64, n OrderCount) {
-	sum := k.byVersion[version]
-	sum.Active, sum.Cancelled, sum.Unknown = sum.Active+n.Active, sum.Cancelled+n.Cancelled, sum.Unknown+n.Unknown
-	k.byVersion[version] = sum
+	k.byVersion[version] = k.byVersion[version].plus(n)
+}
+
+func (n OrderCount) plus(more OrderCount) OrderCount {
+	n.Active, n.Cancelled, n.Unknown = n.Active+more.Active, n.Cancelled+more.Cancelled, n.Unknown+more.Unknown
+	return n
 }
 
 // inactiveOrder is an order that holds a unit only while its reservation does.
@@ -198,12 +215,19 @@ func (c *count) countOrder(k *skuCount, o Order, versionless bool) {
 	if versionless {
 		k.add(o.Version, one(o.Status))
 	}
-	switch {
-	case owner == nil || c.scopes[owner.Scope] == nil:
+	if owner == nil {
+		return
+	}
+	if o.Status == OrderActive && !versionless && (o.Bucket >= 0 || owner.Version.Count <= 1) { // counted already
+		return
+	}
+	k.byScope[owner.Scope] = k.byScope[owner.Scope].plus(one(o.Status))
+	switch t := c.scopes[owner.Scope]; {
+	case t == nil:
 	case o.Status != OrderActive:
 		c.inactive = append(c.inactive, inactiveOrder{o, owner.Scope})
-	case versionless || (o.Bucket < 0 && owner.Version.Count > 1): // the others are counted already
-		c.scopes[owner.Scope].active++
+	default:
+		t.active++
 	}
 }
 

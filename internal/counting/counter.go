@@ -16,6 +16,8 @@ type Counter struct {
 	Orders    Orders
 	Members   Members   // nil: hashes alone tell the versions of orders that name none
 	Authority Authority // nil: not asked
+	// Books lets [Counter.Offer] count a version of which a bucket is given up. nil: such a version has no offer.
+	Books func(context.Context, reservation.VersionID) (transfer.Books, error)
 
 	Batch int  // members or orders in one page; 0 means [DefaultBatch]
 	Tries int  // counts of a scope in motion; 0 means 4

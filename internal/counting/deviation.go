@@ -57,8 +57,9 @@ type count struct {
 type skuCount struct {
 	Ask
 	byVersion map[int64]OrderCount // what was counted of each version
-	walk      OrderWalk            // the orders that must be looked at one by one
-	toWalk    int64                // how many those are at most
+	byScope   map[reservation.Scope]OrderCount
+	walk      OrderWalk // the orders that must be looked at one by one
+	toWalk    int64     // how many those are at most
 }
 
 // tally is one scope's part of a count.
@@ -140,7 +141,7 @@ func (c *Counter) newCount(asks []Ask, frozen Frozen) *count {
 		if a.Scopes = Readable(a.Scopes); len(a.Scopes) == 0 && !a.Strays {
 			continue
 		}
-		k := &skuCount{Ask: a, byVersion: map[int64]OrderCount{}}
+		k := &skuCount{Ask: a, byVersion: map[int64]OrderCount{}, byScope: map[reservation.Scope]OrderCount{}}
 		k.walk = OrderWalk{ActivityID: a.SKU.SKU.ActivityID, SKUID: a.SKU.SKU.SKUID, Since: a.SKU.SKU.Since, Limit: c.batch()}
 		if !a.Strays {
 			k.walk.Versions = k.versions()

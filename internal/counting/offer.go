@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/transfer"
 )
 
 // Offer sets what Redis offers of a version against what the shop's row has free.
@@ -21,7 +22,7 @@ type Offer struct {
 	Total, Sold, Active int64 // of the shop, in one snapshot
 
 	Holding   int64           // units of cancelled orders
-	Elsewhere int64           // other reserved units that no active order of the version and no undecided reservation holds
+	Elsewhere int64           // other reserved units that no active order of the version and no undecided reservation holds, and lost ones
 	Accepted  int64           // units of orders that staff have moved away, less the orders that they have moved here
 	Lacking   int64           // orders that hold no unit, as far as the count shows
 	OnSale    int64           // available units, and those of reservations without an order
@@ -65,7 +66,8 @@ func MayBookUnasked(difference, booked, total int64) bool {
 	return difference >= min(booked, 0) && difference <= max(booked, 5, total/100)
 }
 
-// Offer returns the offer of a version that has so many units. It needs the shop's row, and the count of every bucket.
+// Offer returns the offer of a version that has so many units. It needs the shop's row, and the count of every bucket
+// that is not given up.
 func (k *SKUReading) Offer(v Version, units int64) (_ Offer, known bool) {
 	sold, known := k.Sold[v.Number]
 	o := Offer{
@@ -74,6 +76,13 @@ func (k *SKUReading) Offer(v Version, units int64) (_ Offer, known bool) {
 	}
 	for _, b := range v.Buckets {
 		s := k.ByName[k.SKU.Scope(v, b)]
+		if s != nil && s.GivenUp { // it offers nothing: its units are with its active orders, or lost
+			orders := k.Orders[s.Scope]
+			o.Holding -= orders.Cancelled
+			o.Elsewhere += s.LostUnits - orders.Active
+			o.Coming[b.ID] = 0
+			continue
+		}
 		if s == nil || !s.Counted || s.Failed() || s.Unplaced.Orders > 0 {
 			return o, false
 		}
@@ -107,14 +116,34 @@ func (c Counter) Offer(ctx context.Context, id reservation.VersionID) (Offer, er
 	return Offer{}, fmt.Errorf("%w: %s is not registered: see `reconciler scope list`", ErrNoOffer, id)
 }
 
+// noteGivenUp marks those scopes of one version that Redis has lost and a person has closed.
+func (c Counter) noteGivenUp(ctx context.Context, k *SKUReading) error {
+	if c.Books == nil || !slices.ContainsFunc(k.Scopes, (*ScopeReading).Closed) {
+		return nil
+	}
+	books, err := c.Books(ctx, k.Scopes[0].Scope.VersionID())
+	if err != nil {
+		return err
+	}
+	for _, s := range k.Scopes {
+		if books.Buckets[s.Bucket.ID].State == transfer.StateGivenUp && books.Check() == nil {
+			s.GivenUp, s.LostUnits = true, books.Expected(s.Bucket.ID)
+		}
+	}
+	return nil
+}
+
 func (c Counter) offerOf(ctx context.Context, sku SKU, v Version) (Offer, error) {
 	k, units := NewReading(sku), v.Allocated
 	for _, b := range v.Buckets {
 		k.Add(&ScopeReading{Scope: sku.Scope(v, b), Version: v, Bucket: b})
 		units += b.Supplied
 	}
+	if err := c.noteGivenUp(ctx, k); err != nil {
+		return Offer{}, err
+	}
 	if c.Sold = true; c.ReadAuthority(ctx, k) {
-		c.Count(ctx, Ask{SKU: k, Scopes: k.Scopes})
+		c.Count(ctx, Ask{SKU: k, Scopes: slices.DeleteFunc(slices.Clone(k.Scopes), func(s *ScopeReading) bool { return s.GivenUp })})
 	}
 	if at := slices.IndexFunc(k.Scopes, (*ScopeReading).Failed); at >= 0 {
 		s := k.Scopes[at]

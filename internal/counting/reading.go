@@ -30,13 +30,19 @@ type SKUReading struct {
 	Versionless bool      // Redis had to be asked for the versions of orders
 	others      []Version // in Redis and not registered; looked for only if orders name no version
 
+	// Orders has the orders of each scope of the counted versions, also where Redis has nothing to set against them.
+	// They are of the same snapshot as Sold.
+	Orders map[reservation.Scope]OrderCount
+
 	Sold      map[int64]SoldReading // by version, where stock_evidence has a row
 	StockView bool                  // stock_evidence exists; set only if a counted version has no row there
 }
 
 // NewReading returns a reading without scopes.
 func NewReading(sku SKU) *SKUReading {
-	return &SKUReading{SKU: sku, ByName: map[reservation.Scope]*ScopeReading{}, Sold: map[int64]SoldReading{}}
+	return &SKUReading{
+		SKU: sku, ByName: map[reservation.Scope]*ScopeReading{}, Orders: map[reservation.Scope]OrderCount{}, Sold: map[int64]SoldReading{},
+	}
 }
 
 // Add adds a scope that is to be read.
@@ -63,6 +69,8 @@ type ScopeReading struct {
 	Full    bool // to be read in this round
 	Sibling bool // only its stock is read, for the version's sum
 	GivenUp bool // Redis has lost it and a person has closed it, so nothing of it is compared
+
+	LostUnits int64 // of a bucket that is given up: what it had, sold or not, by registry and journal
 
 	Owner *reservation.OwnerChange // of an imported version, shared by its buckets
 

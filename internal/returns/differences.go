@@ -2,6 +2,7 @@ package returns
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -98,7 +99,7 @@ func (s *sweep) review(ctx context.Context, v *version, c pgstore.ShopCounter, d
 			return nil
 		}
 		_, err := s.book(ctx, v, difference) // the units were not put back yet
-		return err
+		return unlessRefused(err)
 	}
 	u := unbooked{version: v.VersionID, reason: reasonOf(difference, c.Booked.Difference), numbers: texts.SoldCounter(c.Sold, c.Sold-difference)}
 	var err error
@@ -106,6 +107,7 @@ func (s *sweep) review(ctx context.Context, v *version, c pgstore.ShopCounter, d
 		var booked bool
 		if u.needsPerson = !counting.MayBookUnasked(difference, c.Booked.Difference, c.Total); !u.needsPerson {
 			booked, err = s.book(ctx, v, difference)
+			u.needsPerson, err = errors.Is(err, offer.ErrNeedsPerson), unlessRefused(err)
 		}
 		if booked {
 			delete(s.stillStanding, v.VersionID)
@@ -128,10 +130,10 @@ func (s *sweep) book(ctx context.Context, v *version, difference int64) (booked 
 			break
 		}
 		if err == nil {
-			_, err = s.keeper.Book(ctx, plan, reason)
+			err = s.keeper.BookUnasked(ctx, plan, reason)
 		}
 		if err != nil {
-			return booked, unlessRefused(err)
+			return booked, err
 		}
 		if booked = true; plan.Seen.Booked.Withheld <= max(difference, 0) || difference == plan.Seen.Booked.Difference {
 			break // nothing is left to put back

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/runs"
+	"github.com/seckill/reconciler/internal/sales/offer"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/transfer"
 )
 
 func TestARefundIsBookedOnceAndTakenBack(t *testing.T) {
@@ -153,4 +155,57 @@ func TestTheDefaultLimitDoesNotHaltAVersionWhoseCounterAgrees(t *testing.T) {
 
 	s.refund(buyers[24])
 	s.want(s.twice(), "max_return=1", 23)
+}
+
+func TestARefundedOrderThatIsActiveAgainIsNotOversold(t *testing.T) {
+	s := newSelling(t, 2)
+	buyers := s.sell(2)
+	s.refund(buyers[0])
+	s.want(s.twice(), "returned=1", 0)
+	oversold := func() int { return s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold] }
+	s.setStatus("PAID", 0, buyers[:1])
+	s.equal("while its unit is still withheld", oversold(), 0)
+	s.sql(`UPDATE shop.stock SET total = 1, sold = 1`)
+	s.equal("if the shop lacks the unit", oversold(), 1)
+}
+
+func TestAWithdrawalThatWaitsIsNotStuckOnceTheSaleHasEnded(t *testing.T) {
+	s := newSelling(t, 1)
+	s.refund(s.sell(1)...)
+	plan, err := s.keeper().PlanBooking(t.Context(), s.scope.VersionID())
+	s.must(err)
+	s.must(s.keeper().BookUnasked(t.Context(), plan, "test"))
+	stuck := func() []string {
+		return findings(s.compare(reconcile.Options{Checks: []string{reconcile.CheckStuckTransfer}, StuckAfter: time.Nanosecond}))
+	}
+	s.equal("while it sells", stuck(), []string{"error stuck_transfer"})
+	s.sql(`UPDATE seckill.scope SET ends_at = now() - interval '1 second'`)
+	s.want(s.twice(), "", 0)
+	s.equal("after its end", len(stuck()), 0)
+}
+
+func TestUnaskedBookingsLeaveRoomForPeople(t *testing.T) {
+	s := newSelling(t, 5, 0)
+	earlier := make([]transfer.Transfer, offer.MostUnasked-1)
+	for i := range earlier {
+		earlier[i] = transfer.Transfer{
+			ID: transfer.NewID(), Key: s.scope.VersionID(), Receiver: 1, Amount: 1, State: transfer.Planned, Reason: "test", CreatedBy: "test",
+		}
+	}
+	s.must(s.postgres.CreateTransfers(t.Context(), earlier))
+	s.sql(`UPDATE seckill.bucket_transfer SET state = 'CANCELLED'`)
+	s.sql(`UPDATE shop.stock SET sold = 1`)
+	s.want(s.twice(), "", 4)
+	s.sql(`UPDATE shop.stock SET sold = 2`)
+	s.want(s.twice(), "", 4)
+	s.equal("the task", s.text(`SELECT kind || ' ' || cause FROM seckill.manual_task`), "returns_waiting sold_above_orders")
+
+	approved, err := s.keeper().PlanBooking(t.Context(), s.scope.VersionID())
+	s.must(err)
+	_, err = s.keeper().Book(t.Context(), approved, "test")
+	s.must(err)
+	s.sql(`UPDATE shop.stock SET sold = 0`)
+	s.twice()
+	after := s.availableIn(s.scope, s.bucket(1))
+	s.equal("available once the shop has restocked", after[0]+after[1], int64(5))
 }

@@ -103,3 +103,26 @@ func TestARepeatedWithdrawalNamesTheShopsTotalAlsoInADryRun(t *testing.T) {
 		s.equal("repeated, and the shop's total", []any{done.Repeated, done.ShopTotal}, []any{dryRun, int64(7)})
 	}
 }
+
+func TestAVersionIsStillComparedOnceABucketIsGivenUp(t *testing.T) {
+	s := newSelling(t, 4, 3)
+	buyers := s.sell(3)
+	s.buy(s.bucket(1), "joe")
+	s.cancel(buyers[0])
+	s.do("del", s.scope.StockKey(), s.scope.MetaKey())
+	s.sql(`UPDATE seckill.scope SET state = 'CLOSED' WHERE bucket_id = 0`)
+	found := func() []string { return findings(s.compare(reconcile.Options{})) }
+	s.sql(`UPDATE shop.stock SET total = 5`) // 3 are sold, and the other bucket offers 2
+	s.equal("while the shop has them", len(found()), 0)
+
+	s.sql(`UPDATE shop.stock SET total = 4`)
+	s.equal("once it lacks one", found(), []string{"error offers_too_many"})
+	taken, err := s.keeper().FollowDown(t.Context(), s.scope.VersionID())
+	s.must(err)
+	s.equal("taken, and available", []int64{taken, s.availableIn(s.bucket(1))[0]}, []int64{1, 1})
+	s.equal("afterwards", len(found()), 0)
+
+	s.sql(`UPDATE seckill.scope_allocation SET allocated = 3, total_offset = 0`) // 2 units, with the one taken out
+	oversold := s.compare(reconcile.Options{Checks: []string{reconcile.CheckOversold}})
+	s.equal("with more orders than units", findings(oversold), []string{"critical oversold"})
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -111,14 +112,40 @@ func (k *Keeper) Book(ctx context.Context, p Plan, reason string) ([]transfer.Tr
 	return rows, nil
 }
 
+// MostUnasked is the number of a bucket's transfers and supplies from which the daemon takes no more units out by
+// itself. The rest, up to [transfer.MostPerBucket], is left to people and to putting withheld units back.
+const MostUnasked = transfer.MostPerBucket * 4 / 5
+
+// ErrNeedsPerson means that a bucket has reached [MostUnasked].
+var ErrNeedsPerson = fmt.Errorf("%w: a bucket has %d transfers and supplies, so a person must approve more", transfer.ErrSupplyRefused, MostUnasked)
+
+// BookUnasked is [Keeper.Book] for a plan that no person has approved.
+func (k *Keeper) BookUnasked(ctx context.Context, p Plan, reason string) error {
+	if p.Units < 0 {
+		books, err := k.books(ctx, p.Version)
+		if err != nil {
+			return err
+		}
+		rows := map[int64]int{}
+		for _, t := range books.Version.Transfers {
+			rows[t.Donor]++
+			rows[t.Receiver]++
+		}
+		if slices.ContainsFunc(books.Version.Buckets, func(b transfer.Bucket) bool { return rows[b.ID] >= MostUnasked }) {
+			return ErrNeedsPerson
+		}
+	}
+	_, err := k.Book(ctx, p, reason)
+	return err
+}
+
 // FollowDown is part of [reconcile.Follower]. It never adds a unit.
 func (k *Keeper) FollowDown(ctx context.Context, v reservation.VersionID) (taken int64, _ error) {
 	p, err := k.PlanFollow(ctx, v)
 	if err != nil || p.Units >= 0 {
 		return 0, err
 	}
-	_, err = k.Book(ctx, p, "the shop has fewer units free than Redis offers")
-	return -p.Units, err
+	return -p.Units, k.BookUnasked(ctx, p, "the shop has fewer units free than Redis offers")
 }
 
 // Carry moves the units that a rolled version has left to the version on sale, in shop.stock and in Redis.

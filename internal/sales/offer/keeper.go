@@ -39,7 +39,7 @@ func (k *Keeper) guard() stores.RepairGuard {
 }
 
 func (k *Keeper) counter() *counting.Counter {
-	return &counting.Counter{Registry: k.Postgres, Stocks: k.Redis, Orders: k.Postgres, Members: k.Redis, Authority: k.guard()}
+	return &counting.Counter{Registry: k.Postgres, Stocks: k.Redis, Orders: k.Postgres, Members: k.Redis, Authority: k.guard(), Books: k.books}
 }
 
 func (k *Keeper) filler() *transfer.Filler {
