@@ -55,9 +55,9 @@ func measureRealShop(t *testing.T, live int) []result {
 	s.pid = s.far.start(returnsOn, "FENCER_MAX_RELEASE_PERCENT=100")
 	s.measureLostMessages(sales.lost)
 	s.measureIdle()
+	s.measureSwitchover()
 	s.measureStuck(sales)
 	s.measureNeverQuiet(sales.unchanged)
-	s.measureSwitchover()
 	s.command("reconcile")
 	return append(s.rows, commands...)
 }
@@ -175,7 +175,7 @@ func (s *realShop) measureSwitchover() {
 	})
 	s.add(result{
 		work: "Going on after a switchover of PostgreSQL, for each scope", unit: "round trips", value: trips / float64(s.live), want: bound{atMost: 1},
-		does:  fmt.Sprintf("From the halt's task to its end, which takes %s. Two scopes have released 10,000 units each.", figure(seconds, "s")),
+		does:  fmt.Sprintf("From the halt's task to its end, which takes %s. No scope has released a unit yet.", figure(seconds, "s")),
 		limit: "Scopes that have released units are walked, to fence those reservations again.",
 	})
 }

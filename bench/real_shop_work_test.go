@@ -144,7 +144,7 @@ func (s *realShop) measureLostMessages(scope reservation.Scope) {
 		s.wantStatus(scope, ids, reservation.StatusOrderCreated)
 		return seconds, bytes
 	}
-	ordered(few) // unsent, so the daemon sends them
+	ordered(stuck) // unsent, so the daemon sends them
 	first, window := ordered(10, reservation.StatusEnqueued)
 	second, again := ordered(10, reservation.StatusEnqueued)
 	s.add(result{
@@ -153,7 +153,7 @@ func (s *realShop) measureLostMessages(scope reservation.Scope) {
 	})
 	s.add(result{
 		work: "Read from RocketMQ for the next lost messages", unit: "KB", value: again / 1000, does: "Only what has come since the last search is read.",
-		beside: []reference{{name: "for the first, among 3,000 others", value: window / 1000, want: bound{atMost: 0.25}}},
+		beside: []reference{{name: "for the first, among 10,000 others", value: window / 1000, want: bound{atMost: 0.25}}},
 	})
 }
 
