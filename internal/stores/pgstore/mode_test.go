@@ -83,6 +83,9 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	"Book": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.Book(ctx, pgstore.Booking{SupplyRequest: transfer.SupplyRequest{Key: scope.VersionID()}})
 	},
+	"NoteLatePayments": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.NoteLatePayments(ctx, []reservation.Ref{{Scope: scope, ID: "r1"}}, "test")
+	},
 	"NoteOrdersWithoutUnit": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.NoteOrdersWithoutUnit(ctx, []reservation.Ref{{Scope: scope, ID: "r1"}}, "test")
 	},

@@ -4,15 +4,30 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/reservation"
 )
 
-// NoteOrdersWithoutUnit records that the orders of these reservations wait for the next free unit. It also drops the
-// notes of scopes whose retention is over.
+// unitPatience is for how long an order may wait for the next free unit before the headline names it. With the time to
+// notice the payment and to make the call, that stays under two minutes.
+const unitPatience = 80 * time.Second
+
+// NoteLatePayments records that the orders of these reservations have just begun to wait for the next free unit.
+func (s *Store) NoteLatePayments(ctx context.Context, refs []reservation.Ref, actor string) error {
+	return s.noteWaiting(ctx, refs, actor, 0)
+}
+
+// NoteOrdersWithoutUnit is [Store.NoteLatePayments] for orders that a comparison has found. Nobody knows since when they
+// wait, so those that have no note yet count as having waited too long.
 func (s *Store) NoteOrdersWithoutUnit(ctx context.Context, refs []reservation.Ref, actor string) error {
+	return s.noteWaiting(ctx, refs, actor, unitPatience)
+}
+
+// noteWaiting also drops the notes of scopes whose retention is over.
+func (s *Store) noteWaiting(ctx context.Context, refs []reservation.Ref, actor string, waited time.Duration) error {
 	return s.change(ctx, "note the orders that lack a unit", func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, `DELETE FROM seckill.order_without_unit AS o WHERE NOT EXISTS (
 			SELECT FROM seckill.scope AS s WHERE s.retention_until > statement_timestamp()
@@ -21,8 +36,9 @@ func (s *Store) NoteOrdersWithoutUnit(ctx context.Context, refs []reservation.Re
 			return err
 		}
 		return changeNotes(ctx, tx, refs, AuditEntry{Actor: actor, Action: "order_lacks_unit", Reason: "the order is active, and Redis holds no unit for it"}, `
-			INSERT INTO seckill.order_without_unit (activity_id, sku_id, activity_version, bucket_id, reservation_id)
-			SELECT $1, $2, $3, $4, unnest($5::text[]) ON CONFLICT DO NOTHING RETURNING reservation_id`)
+			INSERT INTO seckill.order_without_unit (activity_id, sku_id, activity_version, bucket_id, reservation_id, noted_at)
+			SELECT $1, $2, $3, $4, unnest($5::text[]), clock_timestamp() - make_interval(secs => $6)
+			ON CONFLICT DO NOTHING RETURNING reservation_id`, waited.Seconds())
 	})
 }
 
@@ -38,7 +54,7 @@ func (s *Store) ForgetOrdersWithoutUnit(ctx context.Context, served, others []re
 }
 
 // changeNotes runs the statement for each scope. Unless the entry is empty, it is written with the ids that changed.
-func changeNotes(ctx context.Context, tx pgx.Tx, refs []reservation.Ref, entry AuditEntry, statement string) error {
+func changeNotes(ctx context.Context, tx pgx.Tx, refs []reservation.Ref, entry AuditEntry, statement string, more ...any) error {
 	byTag := map[string][]reservation.Ref{}
 	for _, ref := range refs {
 		byTag[ref.Scope.Tag()] = append(byTag[ref.Scope.Tag()], ref)
@@ -50,7 +66,7 @@ func changeNotes(ctx context.Context, tx pgx.Tx, refs []reservation.Ref, entry A
 		}
 		slices.Sort(ids)
 		scope := byTag[tag][0].Scope
-		changed, err := query(ctx, tx, pgx.RowTo[string], statement, versionArgs(scope.VersionID(), scope.Bucket, ids)...)
+		changed, err := query(ctx, tx, pgx.RowTo[string], statement, append(versionArgs(scope.VersionID(), scope.Bucket, ids), more...)...)
 		if err == nil && len(changed) > 0 && entry.Action != "" {
 			entry.Scope, entry.Detail = tag, map[string]any{"reservations": changed}
 			err = addAudit(ctx, tx, entry)

@@ -41,11 +41,12 @@ var events = map[string]event{
 	"failover":   {do: loseLastPurchase, refusing: twoComparisons},
 	"lose":       {do: loseMessage},
 
-	"consumer": {do: switchConsumer, fault: true}, // down|up
-	"broker":   {do: switchBroker, fault: true},   // down|up
-	"hold":     {do: byPerson, fault: true},       // v1
-	"unhold":   {do: byPerson, fault: true},       // v1
-	"mode":     {do: byPerson, fault: true},       // observe|act
+	"consumer": {do: switchConsumer, fault: true},      // down|up
+	"cancels":  {do: switchCancellations, fault: true}, // down|up
+	"broker":   {do: switchBroker, fault: true},        // down|up
+	"hold":     {do: byPerson, fault: true},            // v1
+	"unhold":   {do: byPerson, fault: true},            // v1
+	"mode":     {do: byPerson, fault: true},            // observe|act
 }
 
 func (d *day) happen(s step) {
@@ -154,6 +155,11 @@ func loseMessage(d *day, _ step) string {
 
 func switchConsumer(d *day, s step) string {
 	d.consumerDown = s.subject() == "down"
+	return "done"
+}
+
+func switchCancellations(d *day, s step) string {
+	d.nobodyCancels = s.subject() == "down"
 	return "done"
 }
 

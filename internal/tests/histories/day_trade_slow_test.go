@@ -18,11 +18,12 @@ type trade struct {
 	unchanged bool  // the consumer knows nothing of Redis or claims
 	unpaid    int64 // orders that are cancelled in each wave
 
-	consumerDown bool
-	fate         string    // of the gateway's sends
-	loseNext     bool      // the broker loses the next message
-	hurryUntil   time.Time // an order is cancelled each second
-	ambush       func()    // it happens when Redis next offers a unit, before a buyer takes it
+	consumerDown  bool
+	nobodyCancels bool      // the shop's job that cancels unpaid orders is down
+	fate          string    // of the gateway's sends
+	loseNext      bool      // the broker loses the next message
+	hurryUntil    time.Time // an order is cancelled each second
+	ambush        func()    // it happens when Redis next offers a unit, before a buyer takes it
 }
 
 // wave is the number of seconds between two runs of the shop's job that cancels unpaid orders.
@@ -36,7 +37,7 @@ func (d *day) openShop(sale step) {
 
 // trading is one second: orders are cancelled, a buyer comes, and the consumer works.
 func (d *day) trading() {
-	if d.second()%wave == wave-1 {
+	if d.second()%wave == wave-1 && !d.nobodyCancels {
 		for range d.unpaid {
 			d.cancelOne(1)
 		}
