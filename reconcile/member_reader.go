@@ -55,6 +55,7 @@ func (r memberReader) views(ctx context.Context, queries []MemberQuery, results 
 	if len(ids) > 0 {
 		records, err = r.claims.Records(ctx, ids)
 	}
+	elsewhere := r.inOtherBuckets(ctx, states, records)
 	return func(yield func(int, view) bool) {
 		for i, query := range queries {
 			var v view
@@ -63,14 +64,53 @@ func (r memberReader) views(ctx context.Context, queries []MemberQuery, results 
 				v.err = counting.FromRedis(state.Err)
 			case err != nil:
 				v.err = err
+			case elsewhere[i].Err != nil:
+				v.err = counting.FromRedis(elsewhere[i].Err)
 			default:
 				v = newView(*state, records[state.ID], r.scopes[query.Scope])
+				if elsewhere[i].There {
+					v.evidence.State, v.evidence.Cause = reservation.OrderContradictory, reservation.CauseOrderScopeMismatch
+				}
 			}
 			if !yield(i, v) {
 				return
 			}
 		}
 	}
+}
+
+// inOtherBuckets looks for reservations that seem lost in the other buckets of their version, by the index of their state.
+// If an order names no bucket, its user tells it, and staff may have changed the user. A restore would then take a second unit.
+func (r memberReader) inOtherBuckets(ctx context.Context, states []MemberState, records map[string]reservation.Record) map[int]HeldReply {
+	var queries []MemberQuery
+	var of []int
+	for i := range states {
+		s := &states[i]
+		if s.Err != nil || !s.Missing || !placedByUser(s.Scope, records[s.ID]) {
+			continue
+		}
+		for bucket := range r.scopes[s.Scope].Version.Count {
+			if bucket != s.Scope.Bucket {
+				queries, of = append(queries, MemberQuery{Ref: Ref{Scope: s.Scope.VersionID().Scope(bucket), ID: s.ID}}), append(of, i)
+			}
+		}
+	}
+	if len(queries) == 0 {
+		return nil
+	}
+	found := map[int]HeldReply{}
+	for k, other := range r.redis.MemberStates(ctx, queries) {
+		if !found[of[k]].There && (other.Err != nil || !other.Missing) {
+			found[of[k]] = HeldReply{There: other.Err == nil, Err: other.Err}
+		}
+	}
+	return found
+}
+
+// placedByUser reports whether the record is an active order that only its user puts into this bucket.
+func placedByUser(s reservation.Scope, record reservation.Record) bool {
+	e := reservation.ClassifyOrders(s, "", record)
+	return e.State == reservation.OrderExists && e.Active && record.Orders[0].Bucket < 0
 }
 
 func newView(state MemberState, record reservation.Record, scope *scopeReading) view {

@@ -33,6 +33,14 @@ var waysOutOfOrders = []wayOut{
 			s.wantStock(s.at(1, 1), "ACTIVE", 10, 0)
 		}),
 	}},
+	{kind: "order_scope_mismatch", name: "an owner of another bucket and a claim without user", buckets: 2, stage: func(s *troubledShop) {
+		s.changeOwnerAndBucket()
+		s.loseClaims("zoe")
+		s.sql(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, order_id) VALUES ('zoe', 'ORDER', 'o-zoe')`)
+	}, steps: []step{typed, typedThen(func(s *troubledShop) {
+		s.wantStock(s.sale, "ACTIVE", 9, 1)
+		s.wantStock(s.at(1, 1), "ACTIVE", 10, 0)
+	})}},
 	{kind: "order_scope_mismatch", name: "corrected", stage: (*troubledShop).changeOwner, steps: []step{
 		typed, skipped, byHand(func(s *troubledShop) { s.sql(`UPDATE shop.orders SET user_id = 'zoe'`) }),
 	}},

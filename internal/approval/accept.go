@@ -218,18 +218,16 @@ func (a *Approver) placeEdits(ctx context.Context, scope reservation.Scope, page
 }
 
 // homeOf finds the scope that has a reservation's hash: the one where it was found, or else one of the SKU that its
-// claim names. Without a hash anywhere, it is the former.
+// claim names, by default the same SKU. Without a hash anywhere, it is the former.
 func (a *Approver) homeOf(ctx context.Context, found reservation.Ref, claim *reservation.Claim) (reservation.Scope, error) {
-	scopes := []reservation.Scope{found.Scope}
-	if claim != nil {
-		registered, err := a.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true, Selection: reservation.Selection{
-			ActivityID: cmp.Or(claim.ActivityID, found.Scope.ActivityID), SKUID: cmp.Or(claim.SKUID, found.Scope.SKUID),
-		}})
-		if err != nil {
-			return found.Scope, err
-		}
-		scopes = append(scopes, pgstore.ScopesOf(registered)...)
+	claim = cmp.Or(claim, &reservation.Claim{})
+	registered, err := a.Postgres.Scopes(ctx, pgstore.ScopeFilter{Live: true, Selection: reservation.Selection{
+		ActivityID: cmp.Or(claim.ActivityID, found.Scope.ActivityID), SKUID: cmp.Or(claim.SKUID, found.Scope.SKUID),
+	}})
+	if err != nil {
+		return found.Scope, err
 	}
+	scopes := append([]reservation.Scope{found.Scope}, pgstore.ScopesOf(registered)...)
 	at, unread := a.firstWithHash(ctx, found.ID, scopes)
 	return scopes[max(at, 0)], unread
 }

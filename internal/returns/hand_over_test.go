@@ -1,6 +1,7 @@
 package returns_test
 
 import (
+	"strconv"
 	"sync"
 	"testing"
 
@@ -157,4 +158,23 @@ func TestALatePaymentOfAnUnknownVersionTakesNoUnitElsewhere(t *testing.T) {
 	s.observe = false
 	s.want(s.sweep(), "", 0)
 	s.equal("notes", s.text(`SELECT count(*) FROM seckill.order_without_unit`), "0")
+}
+
+// The view names no bucket and the claim no user, so only Redis knows that the order has its unit in the first bucket.
+func TestAnOrderWithAnOwnerOfAnotherBucketTakesNoSecondUnit(t *testing.T) {
+	s := newSelling(t, 2, 2)
+	s.buy(s.scope, "ann")
+	s.view("activity_version", "status <> 'CANCELLED'")
+	s.unguarded(`UPDATE seckill.reservation_claim SET bucket_id = NULL, user_id = NULL`)
+	friend := "friend"
+	for n := 0; reservation.BucketOf(s.scope.ActivityID, s.scope.SKUID, friend, 2) != 1; n++ {
+		friend = "friend" + strconv.Itoa(n)
+	}
+	s.sql(`UPDATE shop.orders SET user_id = $1`, friend)
+	s.repair()
+	s.equal("available after a repair", s.availableIn(s.scope, s.bucket(1)), []int64{1, 2})
+
+	s.must(s.keeper().Note(t.Context(), []reservation.Ref{{Scope: s.bucket(1), ID: "ann"}}))
+	s.sweep()
+	s.equal("available after a late payment", s.availableIn(s.scope, s.bucket(1)), []int64{1, 2})
 }

@@ -192,18 +192,50 @@ func (k *Keeper) Note(ctx context.Context, suspects []reservation.Ref) error {
 	const page = 500
 	for some := range slices.Chunk(suspects, page) {
 		lacking, _, _, err := k.readOrders(ctx, some, restorableHere)
-		refs := make([]reservation.Ref, len(lacking))
-		for i, r := range lacking {
-			refs[i] = r.Ref
+		var refs []reservation.Ref
+		if err == nil {
+			refs, err = k.inNoOtherBucket(ctx, lacking)
 		}
 		if err == nil && len(refs) > 0 {
-			err = k.Postgres.NoteOrdersWithoutUnit(ctx, refs, k.Actor)
+			err = k.Postgres.NoteLatePayments(ctx, refs, k.Actor)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// inNoOtherBucket drops the orders whose reservation is in another bucket, or may be. If an order names no bucket, its
+// user tells it, and staff may have changed the user. The comparison reports those.
+func (k *Keeper) inNoOtherBucket(ctx context.Context, lacking []reservation.RestoreRequest) (refs []reservation.Ref, _ error) {
+	buckets := map[reservation.VersionID]int64{}
+	var elsewhere []reservation.Ref
+	for _, r := range lacking {
+		if refs = append(refs, r.Ref); r.Order.Bucket >= 0 {
+			continue
+		}
+		id := r.Scope.VersionID()
+		if _, read := buckets[id]; !read {
+			live, err := k.Postgres.Versions(ctx, transfer.FilterOf(id))
+			if err != nil {
+				return nil, err
+			}
+			if buckets[id] = 0; len(live) > 0 {
+				buckets[id] = live[0].Count
+			}
+		}
+		for bucket := range buckets[id] {
+			elsewhere = append(elsewhere, reservation.Ref{Scope: id.Scope(bucket), ID: r.ID})
+		}
+	}
+	there := map[string]bool{}
+	for i, reply := range k.Redis.Held(ctx, elsewhere) {
+		if reply.There || reply.Err != nil {
+			there[elsewhere[i].ID] = true
+		}
+	}
+	return slices.DeleteFunc(refs, func(r reservation.Ref) bool { return there[r.ID] }), nil
 }
 
 // Serve gives the noted orders of the versions the units that are available.

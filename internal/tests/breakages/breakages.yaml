@@ -477,6 +477,13 @@
   package: internal/returns
   test: TestTheOrderIsReadAgainBeforeItGetsAUnit
 
+- name: restore an order whose reservation is in another bucket
+  file: reconcile/member_reader.go
+  find: "if elsewhere[i].There {"
+  replace: "if false {"
+  package: internal/returns
+  test: TestAnOrderWithAnOwnerOfAnotherBucketTakesNoSecondUnit
+
 - name: book on numbers that were booked since
   file: internal/stores/pgstore/bookings.go
   find: "AND bookings = $6"

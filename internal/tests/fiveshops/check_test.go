@@ -71,8 +71,12 @@ func TestCheckFindsAnOrderThatStaffHaveEdited(t *testing.T) {
 	s.exec(`UPDATE t_order SET user_id = $2 WHERE reservation_id = $1`, sold[0].ID, neighbour.UserID)
 	s.exec(`UPDATE t_order SET sku_id = 9 WHERE reservation_id = $1`, sold[1].ID)
 	s.exec(`DELETE FROM t_order WHERE reservation_id = $1`, sold[2].ID)
+	// An order whose new user belongs to another bucket is not lost.
+	stranger := sold[slices.IndexFunc(sold, func(r reservation.Reservation) bool { return r.Bucket != neighbour.Bucket })]
+	s.exec(`UPDATE t_order SET user_id = $2 WHERE reservation_id = $1`, neighbour.ID, stranger.UserID)
 	report, _ := s.check(2)
-	s.wantFindings(report, "order_scope_mismatch "+sold[0].ID, "order_scope_mismatch "+sold[1].ID, "order_created_without_order "+sold[2].ID)
+	s.wantFindings(report, "order_scope_mismatch "+neighbour.ID,
+		"order_scope_mismatch "+sold[0].ID, "order_scope_mismatch "+sold[1].ID, "order_created_without_order "+sold[2].ID)
 }
 
 func TestCheckOnACluster(t *testing.T) {
