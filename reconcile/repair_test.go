@@ -240,7 +240,7 @@ func TestRefusedRepairs(t *testing.T) {
 		"a marker of a released one": {
 			func(s *sale, all []booking) {
 				s.do("set", all[55].scope.UserKey(all[55].user), all[55].id, "PX", 100_000_000)
-			}, "user_marker_mismatch none", "Delete a marker that names a released reservation",
+			}, "user_marker_mismatch none", "Delete a user's key that names a released reservation",
 		},
 		"confirm is manual": {
 			func(s *sale, all []booking) {

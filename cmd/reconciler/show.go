@@ -24,7 +24,7 @@ func newShow(a *app) *cobra.Command {
 	cmd := group("show", "Show everything that is known of one thing",
 		`Gathers what Redis, PostgreSQL and RocketMQ say, and tells what the daemon does
 next, when, and why. It changes nothing and needs no daemon that runs. A source
-that does not answer is named, and the exit status is 3. Users appear as hashes.`,
+that does not answer is named, and the exit status is 3. Users appear under pseudonyms.`,
 		newShowReservation(a), newShowRequest(a), newShowUser(a))
 	cmd.Example = "  reconciler show reservation uekb4ncu7j4dst4xyjqugyamc3"
 	return cmd

@@ -139,7 +139,7 @@ func TestTaskApprove(t *testing.T) {
 	id := a.orphan(1)
 	task := a.task()
 
-	a.run(0, []string{"show", task}, "orphan_member", id, "adopt", "(hash gone)", "NONE", "block any order")
+	a.run(0, []string{"show", task}, "orphan_member", id, "adopt", "(record lost)", "NONE", "block any order")
 	var shown struct {
 		Proposals []view.Proposal `json:"proposals"`
 	}

@@ -165,7 +165,7 @@ func statusOf(w approval.World) texts.Text {
 	if w.Difference != "" || w.Offer != nil {
 		return texts.Verbatim(orDash(string(w.Status)))
 	}
-	return cmp.Or(texts.Verbatim(string(w.Status)), texts.Label("(hash gone)"))
+	return cmp.Or(texts.Verbatim(string(w.Status)), texts.Label("(record lost)"))
 }
 
 func orAll(scope string) texts.Text { return cmp.Or(texts.Verbatim(scope), texts.Label("(all)")) }

@@ -54,12 +54,12 @@ func newTransferCreate(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create",
 		Short: "Move units from one bucket to another",
-		Long: `Records a transfer between two buckets of one version in the journal. The daemon carries
+		Long: `Records a transfer between two buckets of one version in PostgreSQL. The daemon carries
 it out; with --wait this command does too, and ends when it is done. All units move or
-none: if the donor has too few by then, the transfer is cancelled.
+none: if the giving bucket has too few by then, the transfer is cancelled.
 
 Both buckets must be ACTIVE or PAUSED and not held, and the version's numbers must add up.
-CLOSED buckets move only the units that the receiver's orders lack (a deficit).
+CLOSED buckets move only the units that the receiving bucket's orders lack (a deficit).
 A bucket that has lost reservations gives nothing: they need its units.
 With the setting mode: observe it only checks. It is refused while the mode is switched
 to observe.
@@ -350,7 +350,7 @@ func newTransferCancel(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cancel ID",
 		Short: "Stop a transfer that has not begun",
-		Long: `Stops a transfer of which no unit has left the donor's bucket. One that has begun is
+		Long: `Stops a transfer of which no unit has left the giving bucket. One that has begun is
 carried through: move the units back by another one.`,
 		Example: `  reconciler transfer cancel 20260301T100000Z-abcdefghij --reason "wrong bucket"`,
 		Args:    args("ID"),

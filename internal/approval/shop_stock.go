@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/internal/returns"
 	"github.com/seckill/reconciler/internal/sales/offer"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -43,6 +44,14 @@ func (a *Approver) keeper(actor string) *offer.Keeper {
 	return k
 }
 
+// refusalOfOffer words an error for which [offer.Refused] holds.
+func refusalOfOffer(err error, scope reservation.Scope) texts.Text {
+	if errors.Is(err, counting.ErrNoOffer) {
+		return texts.Say("offer.not_compared", "flags", texts.VersionFlags(scope.VersionID()))
+	}
+	return texts.Say("approval.error", "error", err)
+}
+
 // planOffer counts the task's version. It returns no proposal if nothing is left to do.
 func (a *Approver) planOffer(ctx context.Context, plan Plan) (offer.Plan, *Proposal, error) {
 	p := &Proposal{Scope: plan.Scope, ID: plan.Scope.Tag(), Action: offerAction(plan.Task)}
@@ -53,7 +62,7 @@ func (a *Approver) planOffer(ctx context.Context, plan Plan) (offer.Plan, *Propo
 	change, err := count(ctx, plan.Scope.VersionID())
 	switch {
 	case offer.Refused(err):
-		p.Action, p.Why, p.Expected.Offer = None, texts.Say("approval.error", "error", err), &OfferChange{}
+		p.Action, p.Why, p.Expected.Offer = None, refusalOfOffer(err, plan.Scope), &OfferChange{}
 		return change, p, nil
 	case err != nil:
 		return change, nil, err
@@ -110,7 +119,7 @@ func (a *Approver) bookOffer(ctx context.Context, plan Plan, r *Result, by Act) 
 		case errors.Is(err, pgstore.ErrBookedMeanwhile):
 			r.set(Moved, texts.Say("approval.faster"))
 		case offer.Refused(err):
-			r.set(Refused, texts.Say("approval.error", "error", err))
+			r.set(Refused, refusalOfOffer(err, r.Scope))
 		case err != nil:
 			r.failed(err)
 		default:

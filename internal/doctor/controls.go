@@ -123,7 +123,7 @@ func proposed(p *controls.Proposal) string {
 		text += "No key of the gateway's message tells its reservation, so the daemon cannot find it. Let the gateway add the message id as a key.\n"
 	}
 	if len(p.ToStore) > 0 {
-		text += "The reservation's hash lacks " + strings.Join(p.ToStore, ", ") + ". Let the gateway store that there, or write a constant in its place.\n"
+		text += "The reservation in Redis lacks " + strings.Join(p.ToStore, ", ") + ". Let the gateway store that there, or write a constant in its place.\n"
 	}
 	if len(p.Constants) > 0 {
 		text += "Check that these are constants; they had one value in all messages that were read: " + strings.Join(p.Constants, ", ") + ".\n"

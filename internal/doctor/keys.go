@@ -21,7 +21,7 @@ func Keys(sizes []probe.KeySizes, rates []float64) []Row {
 	all := &rows{area: AreaKeys}
 	all.ok("scopes", fmt.Sprintf("%d live scopes measured, without SCAN and MONITOR", len(sizes)))
 	if slices.ContainsFunc(sizes, func(k probe.KeySizes) bool { return k.BytesUnknown }) {
-		all.note("memory", "the server does not offer MEMORY USAGE to this login: keys are judged by their members alone")
+		all.note("memory", "the server does not offer MEMORY USAGE to this login: keys are judged by their number of entries alone")
 	}
 	list := all.list
 	for i, k := range sizes {

@@ -62,7 +62,7 @@ func (s *setup) render(file string) (string, error) {
 func (p Plan) newSetup(db database) (*setup, error) {
 	m := p.Found.Mapping
 	if !m.Fields[ordertable.OrderID].Found() {
-		return nil, fmt.Errorf("%s has neither a primary key nor the order numbers that Redis knows, and the fence needs one: follow the steps by hand in docs/adopt/adopting.md", m.Table.Name)
+		return nil, fmt.Errorf("%s has neither a primary key nor the order numbers that Redis knows, and the order trigger needs one: follow the steps by hand in docs/adopt/adopting.md", m.Table.Name)
 	}
 	s := &setup{DB: db, Roles: roles, Table: m.Table, Lookups: m.Tables()[1:], ID: m.Fields[ordertable.ReservationID]}
 	if p.Found.OwnSelect != "" {

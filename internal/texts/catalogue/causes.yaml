@@ -145,7 +145,7 @@ key_unusable:
   en: the reservation lacks a field of `rocketmq.key`, so its message cannot be searched for
   zh: 预占缺少 `rocketmq.key` 所需的字段，无法查找其消息
   steps:
-    - en: Correct `rocketmq.key`, or let the gateway store that field in the reservation's hash.
+    - en: Correct `rocketmq.key`, or let the gateway store that field in the reservation in Redis.
       zh: 修正 `rocketmq.key`，或让网关把该字段写入预占记录。
 name_servers_down:
   en: no RocketMQ name server answers
@@ -417,8 +417,8 @@ negative:
   en: a stock number is negative
   zh: 库存出现负数
 marker:
-  en: a transfer's marker is invalid
-  zh: 调拨标记不合法
+  en: a bucket's record of a transfer is invalid
+  zh: 库存桶的调拨记录不合法
 given_up:
   en: the bucket was lost and then closed
   zh: 库存桶丢失后已被关闭
@@ -450,8 +450,8 @@ active:
   en: the orders concerned are active
   zh: 涉及的订单仍然有效
 of_released:
-  en: the marker names a released reservation
-  zh: 标记指向已释放的预占
+  en: the user's key names a released reservation
+  zh: 限购键指向已释放的预占
 none:
   en: the entry is missing
   zh: 记录缺失

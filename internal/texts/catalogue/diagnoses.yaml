@@ -133,7 +133,7 @@ see the other rows of this server, then try again: 请参见该服务器的其�
 
 # Keys and sales
 '{n} live scopes measured, without SCAN and MONITOR': 已测量 {n} 个保留期内的库存桶，未使用 SCAN 和 MONITOR
-'the server does not offer MEMORY USAGE to this login: keys are judged by their members alone': 该账号不能使用 MEMORY USAGE：仅按成员数评估键
+'the server does not offer MEMORY USAGE to this login: keys are judged by their number of entries alone': 该账号不能使用 MEMORY USAGE：仅按条目数评估键
 see the rows of the server that holds the scope: 参见该库存桶所在服务器的各行
 an unknown size: 大小未知
 '{n} requests, at most {most} in a shard of {size}': '{n} 个请求，单个分片最多 {most} 个（{size}）'
@@ -329,5 +329,5 @@ use the settings that are shown with the two messages, and restart the daemon: �
 'The daemon would send:': 守护进程将发送的是：
 'These settings would match (if a route names this activity, the tag belongs there):': 以下配置可与之匹配（如果该活动有单独的路由，Tag 应写在路由中）：
 No key of the gateway's message tells its reservation, so the daemon cannot find it. Let the gateway add the message id as a key.: 网关消息的 Key 都无法对应到预占，守护进程找不到它。请让网关把消息 ID 加为 Key。
-The reservation's hash lacks {fields}. Let the gateway store that there, or write a constant in its place.: 预占记录中缺少 {fields}。请让网关写入这些字段，或在配置中改用常量。
+The reservation in Redis lacks {fields}. Let the gateway store that there, or write a constant in its place.: 预占记录中缺少 {fields}。请让网关写入这些字段，或在配置中改用常量。
 'Check that these are constants; they had one value in all messages that were read: {fields}.': 请确认以下字段确为常量，它们在读到的所有消息中取值相同：{fields}。

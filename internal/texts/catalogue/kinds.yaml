@@ -284,7 +284,7 @@ send_refused/field_unusable:
     zh: '`rocketmq.body` 或 `rocketmq.key` 需要原因中指明的字段，而这些预占没有该字段，或该字段在模板中未加引号、值却不是数字。用户占着库存，却一直出不了单。'
   steps:
     - en: >-
-        Correct the template and restart the daemon, or write the field into the reservations' hashes. The messages are
+        Correct the template and restart the daemon, or write the field into the reservations in Redis. The messages are
         then sent, and the task ends by itself. `reconciler doctor` prints the template that matches the gateway.
       zh: 修正模板并重启守护进程，或把该字段写入预占记录。之后消息会自动发出，任务自动关闭。`reconciler doctor` 会给出与网关一致的模板。
     - en: 'Or release those that have expired; their buyers lose the purchase: `reconciler task approve {task} --reason "why"`.'
@@ -766,9 +766,9 @@ transfer_conflict:
     zh: 调拨记录与库存矛盾
   means:
     en: >-
-      Someone changed a bucket's stock or a transfer's marker. Units may be counted twice or not at all, so the
-      version's transfers have stopped.
-    zh: 某个桶的库存或调拨标记被改动过，库存可能多算或漏算，该版本的调拨已全部停止。
+      Someone changed a bucket's stock, or its record of a transfer in Redis. Units may be counted twice or not at all,
+      so the version's transfers have stopped.
+    zh: 某个桶的库存或它在 Redis 中的调拨记录被改动过，库存可能多算或漏算，该版本的调拨已全部停止。
   steps:
     - en: 'Pause the sale: `reconciler scope pause {version}`.'
       zh: 暂停秒杀：`reconciler scope pause {version}`。
@@ -783,14 +783,15 @@ transfer_conflict:
 
 transfer_conflict/marker:
   title:
-    en: A transfer's marker is damaged
-    zh: 调拨标记损坏
+    en: A bucket's record of a transfer is damaged
+    zh: 库存桶的调拨记录损坏
   steps:
-    - en: 'See which marker is wrong: `reconciler reconcile {version} --checks transfer_conflict`.'
-      zh: 查看是哪个标记有问题：`reconciler reconcile {version} --checks transfer_conflict`。
+    - en: 'See which transfer it is: `reconciler reconcile {version} --checks transfer_conflict`.'
+      zh: 查看是哪笔调拨有问题：`reconciler reconcile {version} --checks transfer_conflict`。
     - en: >-
-        Stop the program that wrote it, and restore the marker. `docs/operate/transfers.md` explains how transfers are recorded.
-      zh: 停掉写坏它的程序并还原标记。调拨的记账方式见 `docs/operate/transfers.md`。
+        Stop the program that changed the bucket's key `transfer:<id>` in Redis, and write back what the key held. Its
+        `amount` is the number of units that this bucket has given or received. `docs/operate/transfers.md` explains it.
+      zh: 停掉改动该桶 Redis 键 `transfer:<id>` 的程序，并写回原值。其中 `amount` 是该桶已调出或调入的件数。调拨的记账方式见 `docs/operate/transfers.md`。
 
 transfer_stranded:
   risk: stock_held
@@ -1219,8 +1220,8 @@ leftover_member:
 user_marker_mismatch:
   risk: none
   title:
-    en: A buyer's one-per-person marker is wrong
-    zh: 用户限购标记有误
+    en: The key that limits a buyer to one unit is wrong
+    zh: 用户的限购键有误
   means:
     en: This buyer may be able to reserve twice, or may be refused without cause. The stock is right.
     zh: 该用户可能重复抢购，也可能被误拦。库存数量不受影响。
@@ -1231,9 +1232,9 @@ user_marker_mismatch:
         For the rest, see which reservation counts: `reconciler show reservation RESERVATION`.
       zh: 其余情况先确认以哪条预占为准：`reconciler show reservation RESERVATION`。
     - en: >-
-        Delete a marker that names a released reservation, so that its buyer can buy again. Or leave it: `reconciler
+        Delete a user's key that names a released reservation, so that its buyer can buy again. Or leave it: `reconciler
         task approve {task} --action accept --reason "why"`.
-      zh: 指向已释放预占的标记可以删除，该用户即可再次购买。也可以保持原样：`reconciler task approve {task} --action accept --reason "理由"`。
+      zh: 指向已释放预占的限购键可以删除，该用户即可再次购买。也可以保持原样：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Waiting is safe. Only these buyers are affected.
     zh: 可以等，只影响这几位用户。

@@ -40,7 +40,7 @@ OUTCOME: 结果
 BEFORE: 之前
 AFTER: 之后
 DETAIL: 详情
-(hash gone): （记录丢失）
+(record lost): （记录丢失）
 (all): （全局）
 open: 待处理
 approved: 已批准

@@ -187,8 +187,8 @@ field.request_id:
   en: request
   zh: 请求
 field.user_marker:
-  en: buyer's marker
-  zh: 限购标记
+  en: user's key
+  zh: 限购键
 field.unit_deducted:
   en: unit deducted
   zh: 已扣库存

@@ -535,14 +535,14 @@ approval.newer:
     released
   zh: 该用户又有了新的预占 `{newer}`：请在商城取消订单 `{order}`，或等新预占释放后再批准
 approval.releasing:
-  en: its hash is lost, and while the bucket releases units nobody can tell whether it was released. Approve again later
+  en: Redis has lost its record, and while the bucket releases units nobody can tell whether it was released. Approve again later
   zh: 它的记录已丢失，而该桶正在释放库存，无法判断它是否释放过。请稍后再批准
 approval.maybe_released:
   en: >-
-    more hashes are lost than releases, so it may still hold its unit. Decide the others, resolve this task, and run
-    `reconciler reconcile {flags} --deep --repair`. A recount then corrects any difference
+    Redis has lost more reservations than this bucket has released, so this one may still hold its unit. Decide the
+    others, resolve this task, and run `reconciler reconcile {flags} --deep --repair`. A recount then corrects any difference
   zh: >-
-    丢失的记录多于释放次数，它可能仍占着库存。请先处理其余预占并结束本任务，再执行
+    Redis 丢失的预占多于该桶释放过的预占，因此这条预占可能仍占着库存。请先处理其余预占并结束本任务，再执行
     `reconciler reconcile {flags} --deep --repair`；如有差额，再重新盘点
 approval.not_needed:
   en: 'no approval applies; the daemon will {action}: {cause}'
@@ -764,6 +764,11 @@ offer.book:
     book {difference} as the difference between the shop's counter and its active orders, and withhold {units} units in
     Redis; returns then go on, and the shop's stock stays as it is
   zh: 将商城已售计数与有效订单数之差 {difference} 入账，并在 Redis 中扣留 {units} 件；之后库存退回继续进行，商城库存不变
+offer.not_compared:
+  en: >-
+    the sale cannot be compared with the shop's stock now. `reconciler reconcile {flags}` says why. Remove that cause, and
+    approve again
+  zh: 目前无法将该秒杀与商城库存比对。请用 `reconciler reconcile {flags}` 查看原因，排除后再批准
 offer.follow:
   en: take {units} units out of Redis, so that it offers what the shop has free; the shop's stock stays as it is
   zh: 从 Redis 撤回 {units} 件，使其可售数量与商城剩余库存一致；商城库存不变
@@ -1128,8 +1133,8 @@ buyers.lead:
   one: 1 reservation was told "queued" and ended without an order.
   zh: '{n} 条预占收到“排队中”后未能成单。'
 buyers.hashed:
-  en: Users appear as hashes. Their real ids need a login with the role `seckill_operator`.
-  zh: 用户以哈希值显示。查看真实 ID 需要具有 `seckill_operator` 角色的数据库账号。
+  en: Users appear under pseudonyms. Their real ids need a login with the role `seckill_operator`.
+  zh: 用户以化名显示。查看真实 ID 需要具有 `seckill_operator` 角色的数据库账号。
 buyers.heading:
   en: Buyers
   zh: 用户
@@ -1137,8 +1142,8 @@ buyers.user:
   en: User
   zh: 用户 ID
 buyers.user_hash:
-  en: User (hash)
-  zh: 用户（哈希）
+  en: User (pseudonym)
+  zh: 用户（化名）
 buyers.reservation:
   en: Reservation
   zh: 预占
@@ -1254,7 +1259,7 @@ report.means_consistent:
   en: Redis and PostgreSQL agree in everything that was compared.
   zh: 在比对过的范围内，Redis 与 PostgreSQL 完全一致。
 report.means_drift:
-  en: Redis and PostgreSQL contradict each other, and did so again in a later round.
+  en: Redis and PostgreSQL contradict each other, and still did when they were read again.
   zh: Redis 与 PostgreSQL 存在差异，复查后依然存在。
 report.means_incomplete:
   en: Not everything could be read or settled. There may be more than is shown.
@@ -1382,8 +1387,8 @@ report.finding:
   en: Finding
   zh: 差异
 report.rounds:
-  en: Rounds
-  zh: 轮次
+  en: Times seen
+  zh: 发现次数
 report.repair:
   en: Repair
   zh: 修复
@@ -1653,8 +1658,8 @@ adopt.mark_key:
   en: No key of the gateway's message tells its reservation, so the daemon cannot find it. Let the gateway add the message id as a key.
   zh: 网关消息的键都无法对应到预占，守护进程因此找不到消息。请让网关把消息号加为键。
 adopt.mark_to_store:
-  en: The message has {fields}, which the reservation's hash lacks. Let the gateway store that there, or write a constant in its place in body.
-  zh: 消息中有 {fields}，而预占的哈希中没有。请让网关把它们写入哈希，或在 body 中改用常量。
+  en: The message has {fields}, which the reservation in Redis lacks. Let the gateway store that there, or write a constant in its place in body.
+  zh: 消息中有 {fields}，而 Redis 的预占记录中没有。请让网关把它们写入预占记录，或在 body 中改用常量。
 adopt.mark_constants:
   en: 'These had one value in all messages that were read, which body keeps. Is it the same for every sale? {fields}'
   zh: 这些字段在读到的所有消息中取值相同，body 中保留了该值。它们对每个秒杀都一样吗？{fields}
