@@ -556,7 +556,7 @@ func TestServersInTrouble(t *testing.T) {
 func TestOutOfMemory(t *testing.T) {
 	allowed := map[string]bool{
 		"compensate": true, "transition": true, "confirm": true, "defer": true, "record_send": true, "unindex": true, "renumber": true,
-		"snapshot": true, "return": true,
+		"snapshot": true, "return": true, "unconfirm": true,
 	}
 	onOwn(t, func(w *world, _ *devstack.Service) {
 		config := func(value string) { w.must(w.client.ConfigSet(w.ctx(), "maxmemory", value).Err()) }

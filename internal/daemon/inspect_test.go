@@ -68,7 +68,7 @@ func TestInspect(t *testing.T) {
 		row           int
 	}{
 		{young, "waits and looks again", "row 9", 9},
-		{sent, "waits and looks again", "row 10", 10},
+		{sent, "sends its order message", "row 12", 10}, // the table waits, but the first look will find no message
 		{lost, "sends its lost order message again (resend 1 of 3)", "row 12", 12},
 		{behind, "marks it as ordered", "row 6", 6},
 		{done, "it is finished (`ORDER_CREATED`)", "row 1", 1},

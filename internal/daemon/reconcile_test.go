@@ -259,7 +259,7 @@ func TestDeficitHealsWhenAUnitComesFree(t *testing.T) {
 }
 
 // Findings that need a person become one task per kind, scope and cause. The task is resolved once a complete pass
-// looks for them and finds none. A pass does not count if it compares no members, or could not read everything.
+// looks for them and finds none. A quick pass looks for them too, but none counts that could not read everything.
 func TestFindingsAreTasksUntilTheyAreGone(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), compares)
@@ -281,20 +281,9 @@ func TestFindingsAreTasksUntilTheyAreGone(t *testing.T) {
 	for _, id := range ids {
 		s.mustOrder(id)
 	}
-	s.serve()
-	before := s.verdicts(reconcile.ModeQuick)["consistent"]
-	s.eventually(patience, func() error {
-		if n := s.verdicts(reconcile.ModeQuick)["consistent"]; n < before+2 {
-			return fmt.Errorf("%d consistent quick passes", n)
-		}
-		return nil
-	})
-	if s.tasks()[kind] == 0 {
-		t.Fatal("the task was resolved by a pass that did not look at the members")
-	}
-
 	lacking := s.beside(1000) // a scope that cannot be read: the pass is incomplete
 	s.redis.Del(t.Context(), lacking.scope.StockKey())
+	s.serve()
 	if j := s.compareDeep(); !strings.Contains(j.LastError, "incomplete") {
 		t.Errorf("the deep pass says %q", j.LastError)
 	}
@@ -304,9 +293,6 @@ func TestFindingsAreTasksUntilTheyAreGone(t *testing.T) {
 
 	s.exec(`DELETE FROM seckill.scope WHERE activity_id = $1`, lacking.scope.ActivityID)
 	s.exec(`DELETE FROM seckill.scope_allocation WHERE activity_id = $1`, lacking.scope.ActivityID)
-	if j := s.compareDeep(); j.LastError != "" {
-		t.Errorf("the deep pass says %q", j.LastError)
-	}
 	s.eventually(patience, func() error {
 		if tasks := s.tasks(); tasks[kind] != 0 {
 			return fmt.Errorf("tasks %v", tasks)

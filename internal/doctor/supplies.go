@@ -23,7 +23,7 @@ func (r *rows) supplies(p probe.Postgres) {
 			r.ok(name, has+"; your stock table cannot be compared without seckill.stock_evidence")
 		case v.InShop < v.Total:
 			r.add(name, Warning, fmt.Sprintf("%s, but the shop's total is %d: the last buyers will be queued and then refused", has, v.InShop),
-				"if the goods exist, raise the shop's total; if not, run `reconciler scope supply --follow`")
+				"if the goods exist, raise the shop's total; if not, run `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`")
 		case v.InShop > v.Total && v.Withdrawn > 0:
 			r.add(name, Warning, fmt.Sprintf("%s, but the shop's total is %d: after a failover, withdrawn units could be sold", has, v.InShop),
 				fmt.Sprintf("lower the total in your stock table to %d", v.Total))

@@ -9,8 +9,7 @@ CREATE TABLE seckill.observation (
     seen_at timestamptz NOT NULL,
     value   jsonb NOT NULL
 );
-GRANT SELECT ON seckill.observation TO seckill_daemon, seckill_operator;
-GRANT INSERT, UPDATE ON seckill.observation TO seckill_daemon;
+GRANT SELECT, INSERT, UPDATE ON seckill.observation TO seckill_daemon, seckill_operator; -- an operator may run a job by hand
 
 -- +goose Down
 DROP TABLE seckill.observation;

@@ -27,20 +27,20 @@ func TestASweepSkipsWhatCameBetweenTwoWindows(t *testing.T) {
 func TestDelayedMessagesAreNotPulledUnasked(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 1)
-	failed := b.send(1)[0]
-	const tenMinutes = 14
-	b.sendBack(failed, tenMinutes)
+	sent := b.send(2)
+	failed, passed := sent[0], sent[1] // only the delayed messages could tell that the second did not fail too
+	b.sendBack(failed, 1)
 	b.passAll()
 	b.eventually(reservation.MessageRetrying, failed)
 	pending := unplaced(b.send(1))[0]
 
 	fresh := b.newEvidence(b.cfg)
 	var found map[string]reservation.MessageEvidence
-	for found == nil || found[failed.MessageID].Cause == rocketmq.UnknownDispatchBehind {
-		found = fresh.GatherWithoutDelayed(t.Context(), nowMS(), []rocketmq.Query{failed, pending})
+	for found == nil || found[passed.MessageID].Cause == rocketmq.UnknownDispatchBehind {
+		found = fresh.GatherWithoutDelayed(t.Context(), nowMS(), []rocketmq.Query{passed, pending})
 	}
-	if e := found[failed.MessageID]; e.State != reservation.MessageUnknown || e.Cause != rocketmq.UnknownDelayedUnread {
-		t.Errorf("a message that waits for its retry is %+v", e)
+	if e := found[passed.MessageID]; e.State != reservation.MessageUnknown || e.Cause != rocketmq.UnknownDelayedUnread {
+		t.Errorf("a message that may wait for its retry is %+v", e)
 	}
 	if e := found[pending.MessageID]; e.State != reservation.MessagePending {
 		t.Errorf("a pending message is %+v", e)

@@ -216,8 +216,7 @@ see whether the login may read seckill.stock_evidence: 请确认该账号可以�
 see `reconciler transfer list --open`; the daemon finishes it in mode act: 参见 `reconciler transfer list --open`；守护进程会在 act 模式下完成它
 '{units}; your stock table cannot be compared without seckill.stock_evidence': '{units}；没有 seckill.stock_evidence 就无法比对商城的库存表'
 '{units}, but the shop''s total is {n}: the last buyers will be queued and then refused': '{units}，但商城的总量是 {n}：最后几位用户会先排队再被拒单'
-if the goods exist, raise the shop's total; if not, run `reconciler scope supply --follow`: 确实有货就调高商城的总量；否则请执行 `reconciler scope supply --follow`
-if the goods exist, raise the shop's total; if not, pause the sale, raise it, and run `reconciler scope supply --withdraw`: 确实有货就调高商城的总量；否则请暂停秒杀，调高总量后执行 `reconciler scope supply --withdraw`
+if the goods exist, raise the shop's total; if not, run `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`: 确实有货就调高商城的总量；否则请执行 `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`
 '{units}, but the shop''s total is {n}: after a failover, withdrawn units could be sold': '{units}，但商城的总量是 {n}：主从切换后，已撤回的库存可能被卖出'
 lower the total in your stock table to {n}: 请把库存表中的总量调低到 {n}
 
