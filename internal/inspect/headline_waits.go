@@ -42,7 +42,7 @@ func (f *facts) explain(w pass.Wait) waiting {
 	case pass.WaitUnsent:
 		return waiting{w, Bad, texts.Say("wait.unsent"), f.unlessObserving(texts.Say("wait.unsent_step")), sends}
 	case pass.WaitLost:
-		return waiting{w, Warn, texts.Say("wait.lost"), f.unlessObserving(texts.Say("wait.lost_step")), append(sends, reservation.TaskControlFailed)}
+		return waiting{w, Warn, texts.Say("wait.lost"), f.unlessObserving(texts.Say("wait.lost_step")), append(sends, reservation.TaskControlFailed, reservation.TaskReleaseStorm)}
 	case pass.WaitRetrying:
 		return waiting{w, Warn, texts.Say("wait.retrying"), remedy("message_retrying"), stuck}
 	case pass.WaitDead:
@@ -136,7 +136,8 @@ func (f *facts) withWaits(line Line) Line {
 func (f *facts) waitProblems(known []Problem) (all []Problem) {
 	for _, w := range f.waiting() {
 		same := func(p Problem) bool { return slices.Contains(w.tasks, p.kind) }
-		if f.RocketMQErr != nil || slices.ContainsFunc(known, same) {
+		switchedOff := f.Mode.Switched() && (w.Cause == pass.WaitUnsent || w.Cause == pass.WaitLost) // idleWork names who did it
+		if f.RocketMQErr != nil || switchedOff || slices.ContainsFunc(known, same) {
 			continue
 		}
 		all = append(all, Problem{
