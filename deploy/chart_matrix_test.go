@@ -128,7 +128,7 @@ func (c *cluster) runInstances(deployment workload) {
 	for range deployment.Spec.Replicas {
 		addr := stacktest.FreeAddr(c.t) // a pod has an address of its own
 		server := stacktest.StartServer(c.t, p.command(c.t, "RECONCILER_ADMIN_LISTEN="+addr))
-		defer server.Stop()
+		defer server.Stop() //nolint:revive // all instances run until the function ends
 		for _, probe := range []probe{container.StartupProbe, container.ReadinessProbe, container.LivenessProbe} {
 			url := strings.ToLower(probe.HTTPGet.Scheme) + "://" + addr + probe.HTTPGet.Path
 			server.Await(url+" answers", func() bool { return c.status(url) == http.StatusOK })
@@ -140,7 +140,7 @@ func (c *cluster) runInstances(deployment workload) {
 		for _, base := range bases {
 			var ready struct{ Lease struct{ State string } }
 			_, answer := c.send(http.MethodGet, base+"/readyz", nil)
-			_ = json.Unmarshal(answer, &ready) // the state stays empty
+			_ = json.Unmarshal(answer, &ready) //nolint:musttag // names match without tags; on an error the state stays empty
 			states = append(states, ready.Lease.State)
 		}
 		slices.Sort(states)

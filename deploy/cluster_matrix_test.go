@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -199,7 +200,7 @@ func (c *cluster) prepare(w workload) pod {
 	c.t.Helper()
 	c.must(http.MethodPost, inCore+"/pods?dryRun=All", object{"metadata": object{"name": "trial"}, "spec": w.Spec.Template.Spec})
 	p := pod{root: c.t.TempDir()}
-	if err := json.Unmarshal(w.Spec.Template.Spec, &p.podSpec); err != nil {
+	if err := json.Unmarshal(w.Spec.Template.Spec, &p.podSpec); err != nil { //nolint:musttag // another program's JSON, whose names match without tags
 		c.t.Fatal(err)
 	}
 	container, mounted := p.Containers[0], map[string]string{}
@@ -239,6 +240,6 @@ func (c *cluster) prepare(w workload) pod {
 func (p pod) command(t *testing.T, env ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.Command(stacktest.Program(t), p.args...)
-	cmd.Dir, cmd.Env = p.root, append(env, p.env...)
+	cmd.Dir, cmd.Env = p.root, slices.Concat(env, p.env)
 	return cmd
 }

@@ -71,7 +71,7 @@ func TestMatrixImage(t *testing.T) {
 			}
 		}
 	}
-	if err := json.Unmarshal([]byte(buildah("inspect", container)), &image); err != nil {
+	if err := json.Unmarshal([]byte(buildah("inspect", container)), &image); err != nil { //nolint:musttag // another program's JSON, whose names match without tags
 		t.Fatal(err)
 	}
 	start := image.OCIv1.Config

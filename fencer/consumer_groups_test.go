@@ -11,10 +11,10 @@ func TestAGroupIsFollowedOverTime(t *testing.T) {
 	var h groupHistory
 	began := time.Now()
 	for _, step := range []struct {
-		second           time.Duration
+		second           int
 		passed, oldestMS int64
 		perSecond        float64
-		stuck            time.Duration
+		stuck            int
 		online           int
 	}{
 		{0, 1000, 1, 0, 0, 0},
@@ -24,8 +24,8 @@ func TestAGroupIsFollowedOverTime(t *testing.T) {
 		{90, 1200, 2, 0, 80, 0},
 	} {
 		g := pass.Group{Lag: 50, Passed: step.passed, OldestMS: step.oldestMS}
-		h.follow(&g, began.Add(step.second*time.Second))
-		if g.PerSecond != step.perSecond || g.Stuck != step.stuck*time.Second || g.Online != step.online {
+		h.follow(&g, began.Add(time.Duration(step.second)*time.Second))
+		if g.PerSecond != step.perSecond || g.Stuck != time.Duration(step.stuck)*time.Second || g.Online != step.online {
 			t.Errorf("second %d: %+v", step.second, g)
 		}
 	}

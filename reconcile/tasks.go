@@ -124,7 +124,6 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 	if !made || !r.Complete() {
 		return false
 	}
-	compared := slices.ContainsFunc(r.Scopes, func(row ScopeReport) bool { return row.Scope == at })
 	switch {
 	case kind == CheckDeficit && r.found(CheckLostReservation, at): // nobody tried to restore it
 		return false
@@ -137,6 +136,15 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 		return searched && s.Version >= since
 	case kind == CheckConfigMissing && r.Accepts(kind, at): // given up
 		return true
+	default:
+		return r.comparedFor(kind, check, at)
+	}
+}
+
+// comparedFor reports whether the run has read as much of the scope as the check needs.
+func (r *Report) comparedFor(kind, check string, at Scope) bool {
+	compared := slices.ContainsFunc(r.Scopes, func(row ScopeReport) bool { return row.Scope == at })
+	switch {
 	case kind == CheckCountDrift && r.closed[at]: // only its members tell a surplus from archived orders
 		return compared && r.members[at] && r.Mode == ModeDeep
 	case check == CheckOrderMissing && r.closed[at]: // not looked for: old orders may be archived

@@ -58,24 +58,23 @@ func newSessions(store SessionStore, patience time.Duration) *sessions {
 	return &sessions{store: store, patience: patience, secret: rand.Text(), ended: map[string]time.Time{}}
 }
 
-// ask calls the store, unless it has failed a moment ago. It reports whether the call succeeded.
-func (s *sessions) ask(ctx context.Context, call func(context.Context) error) bool {
+// ask calls the store, unless it has failed a moment ago.
+func (s *sessions) ask(ctx context.Context, call func(context.Context) error) {
 	s.mu.Lock()
 	resting := time.Since(s.failed) < storeRest
 	s.mu.Unlock()
 	if resting {
-		return false
+		return
 	}
 	// A caller who hangs up must not make the store look as if it were away.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.patience)
 	defer cancel()
 	if call(ctx) == nil {
-		return true
+		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.failed = time.Now()
-	return false
 }
 
 func (s *sessions) knownSecret() (secret string, shared bool) {

@@ -65,7 +65,7 @@ func checkChoice(t pgstore.Task, chosen Action) error {
 	}
 	offers := fmt.Sprintf("it has no action %s", chosen)
 	if len(choices) > 0 {
-		offers += fmt.Sprintf(", only %s", strings.Trim(fmt.Sprint(choices), "[]"))
+		offers += ", only " + strings.Trim(fmt.Sprint(choices), "[]")
 	}
 	return &NoActionError{t.Kind, offers + ". " + advice(t)}
 }

@@ -112,7 +112,7 @@ func (i *instance) lease() string {
 	}
 	defer answer.Body.Close()
 	var ready struct{ Lease struct{ State string } }
-	_ = json.NewDecoder(answer.Body).Decode(&ready) // the state stays empty
+	_ = json.NewDecoder(answer.Body).Decode(&ready) //nolint:musttag // names match without tags; on an error the state stays empty
 	return ready.Lease.State
 }
 

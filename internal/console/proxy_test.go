@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -47,7 +48,7 @@ func TestEverythingStaysUnderThePublicPath(t *testing.T) {
 	reads(t, v.press(page, "pause", `see href="/wiki"`), "Paused.", `see href="/wiki"`)
 
 	queue := []string{public + "/", public + newSale(s, "2", "7").page(), public + s.versionPath() + "/reschedule?ends=now", public + s.versionPath() + "/supply?action=add&units=5"}
-	for i := 0; i < len(queue); i++ { //nolint:intrange // the queue grows
+	for i := 0; i < len(queue); i++ { // the queue grows
 		for _, root := range elements(v.page(queue[i]), "html") {
 			for n := range root.Descendants() {
 				for _, name := range []string{"href", "src", "action", "formaction"} {
@@ -163,7 +164,7 @@ func TestTheReadingRoleChangesNothingOnAnyRoute(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, asOperator(t), trusting("127.0.0.1"))
 	_, task := s.orphan()
-	fill := strings.NewReplacer("{$}", "", "{activity}", s.spec.ActivityID, "{sku}", s.spec.SKUID, "{version}", "7", "{id}", fmt.Sprint(task), "{name}", "fencer")
+	fill := strings.NewReplacer("{$}", "", "{activity}", s.spec.ActivityID, "{sku}", s.spec.SKUID, "{version}", "7", "{id}", strconv.FormatInt(task, 10), "{name}", "fencer")
 	changeNothing := []string{"POST /login", "POST /logout", "POST /language", "POST /reservations"}
 	entries := func() (n int) {
 		if err := s.db.QueryRow(t.Context(), `SELECT count(*) FROM seckill.audit_log`).Scan(&n); err != nil {

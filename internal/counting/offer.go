@@ -103,7 +103,7 @@ func (k *SKUReading) Offer(v Version, units int64) (_ Offer, known bool) {
 var ErrNoOffer = errors.New("the version cannot be compared with the shop's stock")
 
 // Offer counts one version.
-func (c Counter) Offer(ctx context.Context, id reservation.VersionID) (Offer, error) {
+func (c *Counter) Offer(ctx context.Context, id reservation.VersionID) (Offer, error) {
 	skus, err := c.Registry.SKUs(ctx, id.ActivityID, id.SKUID)
 	if err != nil {
 		return Offer{}, err
@@ -117,7 +117,7 @@ func (c Counter) Offer(ctx context.Context, id reservation.VersionID) (Offer, er
 }
 
 // noteGivenUp marks those scopes of one version that Redis has lost and a person has closed.
-func (c Counter) noteGivenUp(ctx context.Context, k *SKUReading) error {
+func (c *Counter) noteGivenUp(ctx context.Context, k *SKUReading) error {
 	if c.Books == nil || !slices.ContainsFunc(k.Scopes, (*ScopeReading).Closed) {
 		return nil
 	}
@@ -133,7 +133,7 @@ func (c Counter) noteGivenUp(ctx context.Context, k *SKUReading) error {
 	return nil
 }
 
-func (c Counter) offerOf(ctx context.Context, sku SKU, v Version) (Offer, error) {
+func (c *Counter) offerOf(ctx context.Context, sku SKU, v Version) (Offer, error) {
 	k, units := NewReading(sku), v.Allocated
 	for _, b := range v.Buckets {
 		k.Add(&ScopeReading{Scope: sku.Scope(v, b), Version: v, Bucket: b})

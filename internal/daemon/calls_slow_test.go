@@ -31,7 +31,7 @@ func newPhone(t *testing.T) *phone {
 	p := &phone{}
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var message struct{ Text string }
-		if json.NewDecoder(r.Body).Decode(&message) == nil {
+		if json.NewDecoder(r.Body).Decode(&message) == nil { //nolint:musttag // another program's JSON, whose names match without tags
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			p.calls = append(p.calls, message.Text)

@@ -38,7 +38,8 @@ func (d *Daemon) Run(ctx context.Context) error {
 			}
 		}()
 	}
-	defer d.startCalls(ctx)()
+	stopCalls := d.startCalls(ctx)
+	defer stopCalls()
 	d.log.Info("waiting for the lease", "mode", d.cfg.Mode)
 	d.supervisor.Status("waiting for the lease")
 	logged := &rate.Sometimes{Interval: logInterval}

@@ -53,7 +53,8 @@ func (d *Daemon) RunIntercepted(ctx context.Context) error {
 		return err
 	}
 	d.heldLast.Store(true)
-	defer d.startCalls(ctx)()
+	stopCalls := d.startCalls(ctx)
+	defer stopCalls()
 	journal.write(ctx)
 	return scheduler.Stop(context.WithoutCancel(ctx))
 }

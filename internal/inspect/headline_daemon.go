@@ -20,14 +20,7 @@ func (f *facts) helplessDaemon(known []Problem) []Problem {
 	if !f.lease.Held || f.postgresAway || slices.ContainsFunc(known, func(p Problem) bool { return p.outage || p.halts() }) {
 		return nil
 	}
-	var failing []string
-	looks := true
-	for _, j := range f.jobs {
-		looks = looks && (j.Name != pass.JobFirstLook || !j.Paused)
-		if slices.Contains(workingJobs, j.Name) && !j.Paused && f.failsFor(j) >= pass.LongWait {
-			failing = append(failing, j.Name)
-		}
-	}
+	failing, looks := f.failingJobs()
 	p := Problem{Path: "/jobs", Command: "reconciler job list", kind: kindDaemonFails, risk: texts.BuyersWait}
 	switch {
 	case len(failing) > 0:
@@ -38,6 +31,18 @@ func (f *facts) helplessDaemon(known []Problem) []Problem {
 		return nil
 	}
 	return []Problem{p}
+}
+
+// failingJobs returns the working jobs that have failed for long, and whether the first look is meant to run.
+func (f *facts) failingJobs() (failing []string, looks bool) {
+	looks = true
+	for _, j := range f.jobs {
+		looks = looks && (j.Name != pass.JobFirstLook || !j.Paused)
+		if slices.Contains(workingJobs, j.Name) && !j.Paused && f.failsFor(j) >= pass.LongWait {
+			failing = append(failing, j.Name)
+		}
+	}
+	return failing, looks
 }
 
 // failsFor is for how long a job has only failed under this holder of the lease.

@@ -91,10 +91,11 @@ func TestHeadlineOfWhatBuyersSuffer(t *testing.T) {
 		f := healthy()
 		c.change(f)
 		h := f.headline()
-		says := texts.Sentences(h.Selling.Short, h.Selling.Detail, h.Money.Short, h.Money.Detail, h.Next.Short, h.Next.Detail).EN
+		parts := []string{texts.Sentences(h.Selling.Short, h.Selling.Detail, h.Money.Short, h.Money.Detail, h.Next.Short, h.Next.Detail).EN}
 		for _, p := range h.Todo {
-			says += " " + p.Title.EN
+			parts = append(parts, p.Title.EN)
 		}
+		says := strings.Join(parts, " ")
 		if h.Level != c.level || !strings.Contains(says, c.says) || len(h.Todo) != c.things {
 			t.Errorf("%s: %s: %s", c.name, h.Level, says)
 		}

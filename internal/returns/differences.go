@@ -123,7 +123,8 @@ func (s *sweep) book(ctx context.Context, v *version, difference int64) (booked 
 	if may, err := s.mayChangeStock(ctx, v.VersionID); !may {
 		return false, err
 	}
-	defer s.timeWriting()()
+	written := s.timeWriting()
+	defer written()
 	for _, reason := range []string{"the shop's counter differs from its active orders", "the shop no longer counts these units as sold"} {
 		plan, err := s.keeper.PlanBooking(ctx, v.VersionID)
 		if err == nil && plan.Difference != difference {

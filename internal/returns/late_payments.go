@@ -29,7 +29,8 @@ func (s *sweep) serveLatePayments(ctx context.Context, versions []*version) erro
 		s.cancelledLines = now
 		return nil
 	}
-	defer s.timeWriting()()
+	written := s.timeWriting()
+	defer written()
 	if err := s.keeper.Note(ctx, suspects); err != nil {
 		return err // the next pass finds them again
 	}

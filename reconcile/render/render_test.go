@@ -602,8 +602,9 @@ func TestSalesComeFirstAndSettingsLast(t *testing.T) {
 			if err := render.WriteIn(&b, format, language, r); err != nil {
 				t.Fatal(err)
 			}
-			rest, found := markup.ReplaceAllString(b.String(), " "), false
+			rest := markup.ReplaceAllString(b.String(), " ")
 			for _, want := range inOrder {
+				var found bool
 				if _, rest, found = strings.Cut(rest, want); !found {
 					t.Fatalf("%s in %s lacks %q, or has it too early:\n%s", format, language, want, &b)
 				}

@@ -64,7 +64,7 @@ func TestSlowAlertmanagerPassesCallsOn(t *testing.T) {
 				Labels, Annotations  map[string]string
 			}
 		}
-		json.NewDecoder(r.Body).Decode(&group)
+		json.NewDecoder(r.Body).Decode(&group) //nolint:musttag // another program's JSON, whose names match without tags
 		for _, a := range group.Alerts {
 			passedOn.Store(strings.Join([]string{a.Status, a.Labels["alertname"], a.Labels["severity"], a.Labels["trouble"]}, " "), a.GeneratorURL+" "+a.Annotations["description"])
 		}

@@ -2,9 +2,9 @@ package notify
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -20,7 +20,7 @@ import (
 func readingOf(letters string) reading {
 	r := reading{Headline: inspect.Headline{Level: inspect.Good, PostgresAway: strings.Contains(letters, "p")}}
 	r.Headline.Selling.Short = texts.Verbatim("seen:" + letters)
-	for _, l := range strings.Split(letters, "") {
+	for l := range strings.SplitSeq(letters, "") {
 		r.Headline.Level = inspect.Warn
 		if l != "s" {
 			r.troubles = append(r.troubles, inspect.Trouble{Key: l, Title: texts.Verbatim(l), Halt: l == "h", Outage: l == "r" || l == "p", Money: l == "m"})
@@ -148,7 +148,7 @@ func TestAFloodOfHaltsKeepsEachServicesRate(t *testing.T) {
 			ch.client.Transport = s
 		}
 		caller.read = func(context.Context) reading {
-			return reading{troubles: []inspect.Trouble{{Key: fmt.Sprint(time.Now().UnixMilli()), Halt: true}}}
+			return reading{troubles: []inspect.Trouble{{Key: strconv.FormatInt(time.Now().UnixMilli(), 10), Halt: true}}}
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 		defer cancel()

@@ -23,8 +23,8 @@ const (
 
 // Pauses between two messages. They use half of a service's rate, since two instances may call at once.
 const (
-	twentyAMinute = 6 * time.Second // DingTalk and WeCom. Beyond it, DingTalk refuses everything for ten minutes.
-	oneASecond    = 2 * time.Second // Slack. Feishu takes a hundred a minute.
+	slowChatPause = 6 * time.Second // DingTalk and WeCom take twenty a minute. Beyond that, DingTalk refuses everything for ten minutes.
+	fastChatPause = 2 * time.Second // Slack takes one a second, and Feishu a hundred a minute.
 )
 
 type object = map[string]any
@@ -41,7 +41,7 @@ func lacksErrCodeZero(_ call, answer codes) bool {
 
 // https://open.dingtalk.com/document/group/custom-robot-access
 func dingTalk(to config.SignedRobot) channel {
-	return chat("dingtalk", twentyAMinute, func(c call) request {
+	return chat("dingtalk", slowChatPause, func(c call) request {
 		r := request{
 			url: to.URLFile.Current(to.URL), secret: to.SecretFile.Current(to.Secret),
 			body: encode(object{"msgtype": "text", "text": object{"content": c.text(chatLength)}}),
@@ -59,7 +59,7 @@ func dingTalk(to config.SignedRobot) channel {
 
 // https://open.feishu.cn/document/client-docs/bot-v3/add-custom-bot
 func feishu(to config.SignedRobot) channel {
-	return chat("feishu", oneASecond, func(c call) request {
+	return chat("feishu", fastChatPause, func(c call) request {
 		body := object{"msg_type": "text", "content": object{"text": c.text(chatLength)}}
 		secret := to.SecretFile.Current(to.Secret)
 		if secret != "" {
@@ -75,14 +75,14 @@ func feishu(to config.SignedRobot) channel {
 
 // https://developer.work.weixin.qq.com/document/path/91770
 func weCom(to config.Robot) channel {
-	return chat("wecom", twentyAMinute, func(c call) request {
+	return chat("wecom", slowChatPause, func(c call) request {
 		return request{url: to.URLFile.Current(to.URL), body: encode(object{"msgtype": "text", "text": object{"content": c.text(weComLength)}})}
 	}, lacksErrCodeZero)
 }
 
 // https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks
 func slack(to config.Robot) channel {
-	return chat("slack", oneASecond, func(c call) request {
+	return chat("slack", fastChatPause, func(c call) request {
 		return request{url: to.URLFile.Current(to.URL), body: encode(object{"text": c.text(chatLength), "mrkdwn": false, "unfurl_links": false})}
 	}, func(_ call, answer codes) bool { return answer.ofChatService() }) // Slack itself refuses by status
 }

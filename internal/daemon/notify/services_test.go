@@ -109,7 +109,7 @@ func textMessage(body []byte) string {
 		Type string `json:"msgtype"`
 		Text struct{ Content string }
 	}
-	if json.Unmarshal(body, &m) != nil || m.Type != "text" {
+	if json.Unmarshal(body, &m) != nil || m.Type != "text" { //nolint:musttag // another program's JSON, whose names match without tags
 		return ""
 	}
 	return m.Text.Content
@@ -139,7 +139,7 @@ func (s *services) feishu(r *http.Request, body []byte) (text, answer string) {
 		Timestamp, Sign string
 		Content         struct{ Text string }
 	}
-	switch err := json.Unmarshal(body, &m); {
+	switch err := json.Unmarshal(body, &m); { //nolint:musttag // another program's JSON, whose names match without tags
 	case !strings.HasSuffix(r.URL.Path, "/t0kent0ken"):
 		return "", `{"code":19001,"data":{},"msg":"param invalid: incoming webhook access token invalid"}`
 	case err != nil || len(body) > 20000:
@@ -173,7 +173,7 @@ func (s *services) slack(r *http.Request, body []byte) (text, answer string) {
 	switch {
 	case !strings.HasSuffix(r.URL.Path, "/t0kent0ken"):
 		return "", "no_service"
-	case json.Unmarshal(body, &m) != nil || m.Text == "":
+	case json.Unmarshal(body, &m) != nil || m.Text == "": //nolint:musttag // another program's JSON, whose names match without tags
 		return "", "no_text"
 	case s.exceeds("slack", 1, time.Second):
 		return "", "rate_limited"

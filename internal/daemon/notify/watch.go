@@ -112,10 +112,19 @@ func (w *watch) miss(r reading, found map[string]inspect.Trouble) (ended bool) {
 	return ended
 }
 
+// inOutage reports whether a service is away, or was until a moment ago.
+func (w *watch) inOutage() bool {
+	for _, known := range w.records {
+		if known.Outage && (known.missed == 0 || known.told && known.missed < looksToEnd) {
+			return true
+		}
+	}
+	return false
+}
+
 // meet counts the troubles of a reading, and reports whether one has begun.
 func (w *watch) meet(found map[string]inspect.Trouble, onDuty bool) (began bool) {
 	var fresh []*record
-	outage := false
 	for key, t := range found {
 		known := cmp.Or(w.records[key], &record{calm: looksToEnd})
 		w.records[key] = known
@@ -127,9 +136,7 @@ func (w *watch) meet(found map[string]inspect.Trouble, onDuty bool) (began bool)
 			fresh = append(fresh, known)
 		}
 	}
-	for _, known := range w.records {
-		outage = outage || known.Outage && (known.missed == 0 || known.told && known.missed < looksToEnd)
-	}
+	outage := w.inOutage()
 	// An outage makes buyers wait and opens tasks. That is news only if it outlasts the outage.
 	fresh = slices.DeleteFunc(fresh, func(r *record) bool { return outage && !r.Outage && !r.Halt && !r.Money && r.Key != badKey })
 	if !slices.ContainsFunc(fresh, func(r *record) bool { return r.Halt || r.seen >= looksToBegin }) {

@@ -108,6 +108,7 @@ func (p Plan) ordersSQL() string {
 		query = p.Found.Mapping.SQL(ordertable.Select{Cancelled: p.Found.Cancelled, AllLines: true})
 	}
 	if len(p.Found.Earlier) > 0 {
+		//nolint:unqueryvet // the inner query names the columns
 		query = "SELECT * FROM (\n" + query + "\n) AS orders\n-- Orders of sales that Redis no longer holds would be taken for those of today's.\nWHERE " +
 			strings.Join(p.Found.Earlier, "\n  AND ")
 	}

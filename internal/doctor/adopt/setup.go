@@ -127,7 +127,12 @@ func (s *setup) chooseIndexes(m *ordertable.Mapping) {
 	if len(keys) > 0 && !serves(keys[0]) {
 		s.addIndex("sale", keys[0].Table, keys...)
 	}
-	for _, j := range m.Joins {
+	s.indexJoins(m.Joins, keys)
+}
+
+// indexJoins lets each join be followed from the order, and towards it from the table that has the keys of the sale.
+func (s *setup) indexJoins(joins []ordertable.Join, keys []ordertable.Value) {
+	for _, j := range joins {
 		for side, needed := range []bool{len(keys) > 0 && keys[0].Table == j.Table, true} {
 			if needed && !slices.ContainsFunc(j.On, func(pair [2]ordertable.Value) bool { return pair[side].Indexed() }) {
 				key := j.On[0][side]

@@ -151,7 +151,9 @@ type noRegistry struct{}
 func (noRegistry) Record(context.Context, []rocketmq.ExpectedQueue) error { return nil }
 
 // Expected is part of [rocketmq.QueueRegistry].
-func (noRegistry) Expected(context.Context, string) ([]rocketmq.ExpectedQueue, error) { return nil, nil }
+func (noRegistry) Expected(context.Context, string) ([]rocketmq.ExpectedQueue, error) {
+	return nil, nil
+}
 
 // Forgotten is part of [rocketmq.QueueRegistry].
 func (noRegistry) Forgotten(context.Context) ([]string, error) { return nil, nil }

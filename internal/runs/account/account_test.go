@@ -372,9 +372,9 @@ func TestSamplesStayUntilTheAccountIsStored(t *testing.T) {
 	}
 	// The first is of an earlier release.
 	s.sql(`UPDATE seckill.version_sample SET at = now() - (10 - available) * interval '1 day', routine = routine AND available > 0`)
-	left := func(keepDays time.Duration, want string) {
+	left := func(keepDays int, want string) {
 		t.Helper()
-		_, err := s.reader.Postgres.DeleteAccountedSamples(t.Context(), keepDays*24*time.Hour+time.Hour)
+		_, err := s.reader.Postgres.DeleteAccountedSamples(t.Context(), time.Duration(keepDays)*24*time.Hour+time.Hour)
 		s.must(err)
 		var got string
 		s.must(s.db.QueryRow(t.Context(), `SELECT string_agg(available::text, ' ' ORDER BY at) FROM seckill.version_sample`).Scan(&got))

@@ -22,7 +22,7 @@ const (
 )
 
 // Purchase is one reservation, and how it ended. A time that is not known is zero.
-type Purchase struct {
+type Purchase struct { //nolint:recvcheck // templates call its methods on values
 	reservation.Ref
 	UserID     string
 	Outcome    Outcome

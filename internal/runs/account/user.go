@@ -35,7 +35,7 @@ func (r *Reader) ReleasedOf(ctx context.Context, userID string, buckets []reserv
 		})
 	}
 	if r.RedisErr != nil {
-		return all, nil
+		return all, nil //nolint:nilerr // the caller knows that Redis is away, and shows what PostgreSQL has
 	}
 	versions, err := r.Postgres.DecidedAccounts(ctx)
 	decided := make(map[reservation.VersionID]bool, len(versions))

@@ -62,10 +62,12 @@ func (s *Store) NewestConsumerClaims(ctx context.Context) ([]ConsumerClaim, erro
 	}, `WITH recent AS (
 			SELECT reservation_id, activity_id, sku_id, activity_version, bucket_id, claimed_at,
 			       row_number() OVER (PARTITION BY activity_id ORDER BY claimed_at DESC) AS place
-			FROM ((SELECT * FROM seckill.reservation_claim WHERE outcome = 'ORDER' ORDER BY claimed_at DESC LIMIT $1)
+			FROM ((SELECT reservation_id, activity_id, sku_id, activity_version, bucket_id, claimed_at
+			       FROM seckill.reservation_claim WHERE outcome = 'ORDER' ORDER BY claimed_at DESC LIMIT $1)
 			      UNION ALL
-			      (SELECT * FROM seckill.reservation_claim WHERE outcome = 'REJECTED' ORDER BY claimed_at DESC LIMIT $1)) AS c),
-		live AS MATERIALIZED (SELECT * FROM seckill.scope WHERE retention_until > statement_timestamp())
+			      (SELECT reservation_id, activity_id, sku_id, activity_version, bucket_id, claimed_at
+			       FROM seckill.reservation_claim WHERE outcome = 'REJECTED' ORDER BY claimed_at DESC LIMIT $1)) AS c),
+		live AS MATERIALIZED (SELECT activity_id, sku_id, activity_version, bucket_id, starts_at, ends_at FROM seckill.scope WHERE retention_until > statement_timestamp())
 		SELECT c.reservation_id, s.activity_id, s.sku_id, s.activity_version, s.bucket_id, clock_timestamp() - c.claimed_at
 		FROM recent AS c JOIN live AS s
 		  ON (s.activity_id, s.sku_id, s.activity_version, s.bucket_id) = (coalesce(c.activity_id, s.activity_id), coalesce(c.sku_id, s.sku_id),

@@ -21,6 +21,8 @@ func (s *Store) FindingCounts(ctx context.Context, runID string) (counts map[str
 
 // passingDeficits counts a run's deficits whose order has only just begun to wait for a unit or has got one since, and
 // the count drifts of their scopes. A drift that the deficits do not explain has a task or another finding beside it.
+//
+//nolint:gosec // a query, not a password
 const passingDeficits = `
 	WITH found AS (
 		SELECT f.check_id, f.activity_id, f.sku_id, f.activity_version, f.bucket_id, f.subject, r.started_at

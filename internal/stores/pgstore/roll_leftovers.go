@@ -29,6 +29,8 @@ type Leftover struct {
 
 // rolledSQL pairs each version on sale with those that were rolled into it, and are within their retention.
 // OFFSET 0 forces one look-up for each of those. A plain join reads the versions of all past sales.
+//
+//nolint:unqueryvet // the outer query names the columns
 const rolledSQL = `
 	WITH RECURSIVE retained AS (
 		SELECT a.*, v.on_sale FROM (

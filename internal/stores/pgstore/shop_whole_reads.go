@@ -18,6 +18,7 @@ func (o *ShopOrders) ReadWhole(ctx context.Context, of reservation.VersionID, id
 		if err != nil {
 			return err
 		}
+		//nolint:unqueryvet // only its plan is read
 		byID, err := o.wholeReads(ctx, tx, o.byID(`SELECT * FROM order_evidence WHERE reservation_id = ANY ($1::text[])`), ids)
 		if err != nil {
 			return err

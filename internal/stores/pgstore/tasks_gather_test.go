@@ -3,6 +3,7 @@ package pgstore_test
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 
@@ -48,7 +49,7 @@ func TestOneOutageIsOneTask(t *testing.T) {
 
 	var workers sync.WaitGroup
 	for i := range 8 {
-		workers.Go(func() { report("evidence_stuck", "broker_missing", fmt.Sprint(i)) })
+		workers.Go(func() { report("evidence_stuck", "broker_missing", strconv.Itoa(i)) })
 	}
 	workers.Wait()
 	report("evidence_stuck", "message_pending", "a")

@@ -86,7 +86,7 @@ func (e *Evidence) Probe(ctx context.Context) (Health, error) {
 		}
 	}
 	if h.Proxied || !exists || h.Err() != nil {
-		return h, nil
+		return h, nil //nolint:nilerr // the error is part of the health that is returned
 	}
 	return h, e.watchPOP(ctx, merged.masters)
 }

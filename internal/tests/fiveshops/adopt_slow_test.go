@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -58,7 +59,7 @@ func (s *shop) daemon(do func()) {
 	for _, setting := range []string{
 		"MODE=act", "FENCER_SETTLE=200ms", "FENCER_RECHECK=200ms", "FENCER_BACKOFF_MIN=100ms", "FENCER_BACKOFF_MAX=300ms", "ADMIN_LISTEN=127.0.0.1:0",
 	} {
-		cmd.Env = append(cmd.Env[:len(cmd.Env):len(cmd.Env)], "RECONCILER_"+setting)
+		cmd.Env = append(slices.Clip(cmd.Env), "RECONCILER_"+setting)
 	}
 	var log bytes.Buffer
 	cmd.Stderr = &log

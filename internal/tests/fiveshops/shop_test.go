@@ -200,7 +200,7 @@ func (s *shop) insert(all ...reservation.Reservation) error {
 			"number": numberOf(r), "reservation": r.ID, "request": r.RequestID, "buyer": r.UserID, "activity": r.ActivityID, "sku": r.SKUID,
 		})
 	}
-	with := `WITH message AS (SELECT * FROM jsonb_to_recordset($1) AS m (number text, reservation text, request text, buyer text, activity text, sku text))`
+	with := `WITH message AS (SELECT * FROM jsonb_to_recordset($1) AS m (number text, reservation text, request text, buyer text, activity text, sku text))` //nolint:unqueryvet // the record names the columns
 	sql := with + " " + s.orderSQL
 	if rest, found := strings.CutPrefix(s.orderSQL, "WITH"); found {
 		sql = with + "," + rest

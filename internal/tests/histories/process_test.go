@@ -141,7 +141,8 @@ func (p *process) call(name string, changes bool, parts int, execute func(n int)
 func (p *process) callRedis(_ context.Context, cmds []redis.Cmder) error {
 	m, since := p.w.redis, p.work.since
 	if m.beforeCall != nil {
-		defer m.beforeCall()()
+		afterCall := m.beforeCall()
+		defer afterCall()
 	}
 	m.prepare(cmds)
 	name := m.nameOf(cmds[len(cmds)-1])

@@ -186,10 +186,11 @@ func (v Value) In(row string) string {
 		return sql
 	}
 	last := len(keys) - 1
+	steps := []string{sql}
 	for _, key := range keys[:last] {
-		sql += " -> " + Literal(key)
+		steps = append(steps, Literal(key))
 	}
-	return "(" + sql + " ->> " + Literal(keys[last]) + ")"
+	return "(" + strings.Join(steps, " -> ") + " ->> " + Literal(keys[last]) + ")"
 }
 
 // Plain reports whether the value is a column of its own.
