@@ -87,12 +87,12 @@ func (s *shop) seedRedis() {
 
 // saleFile writes a file for `scope create --file`, and returns the scopes that it describes.
 func (s *shop) saleFile(activity string, skus int) (path string, scopes []reservation.Scope) {
-	text := "versions:\n"
+	text := []byte("versions:\n")
 	for i := range skus {
 		scopes = append(scopes, reservation.Scope{ActivityID: activity, SKUID: fmt.Sprint("sku", i), Version: 1})
-		text += fmt.Sprintf("  - {activity: %s, sku: sku%d, version: 1, total: 1000, starts: now, ends: +2h}\n", activity, i)
+		text = fmt.Appendf(text, "  - {activity: %s, sku: sku%d, version: 1, total: 1000, starts: now, ends: +2h}\n", activity, i)
 	}
 	path = filepath.Join(s.t.TempDir(), "sale.yaml")
-	check(os.WriteFile(path, []byte(text), 0o600))
+	check(os.WriteFile(path, text, 0o600))
 	return path, scopes
 }
