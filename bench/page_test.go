@@ -44,7 +44,7 @@ func resultTable(results []result) table.Writer {
 	for _, r := range results {
 		w.AppendRow(table.Row{r.work, figure(r.value, r.unit), "", r.want.verdict(r.value), r.does})
 		for _, ref := range r.beside {
-			ratio := r.value / ref.value
+			ratio := r.against(ref)
 			w.AppendRow(table.Row{"↳ " + ref.name, figure(ref.value, r.unit), fmt.Sprintf("%.2f", ratio), ref.want.verdict(ratio), ref.does})
 		}
 		w.AppendSeparator()

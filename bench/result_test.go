@@ -20,6 +20,14 @@ type result struct {
 	beside []reference
 }
 
+// against is the result's ratio to a reference. Two counts of zero are equal.
+func (r result) against(ref reference) float64 {
+	if r.value == ref.value {
+		return 1
+	}
+	return r.value / ref.value
+}
+
 // A reference is something else that was measured in the same run.
 type reference struct {
 	name  string
@@ -64,7 +72,7 @@ func require(t *testing.T, r result) {
 		t.Errorf("%s: %s, required %s", r.work, figure(r.value, r.unit), r.want.verdict(r.value))
 	}
 	for _, ref := range r.beside {
-		if ratio := r.value / ref.value; !ref.want.met(ratio) {
+		if ratio := r.against(ref); !ref.want.met(ratio) {
 			t.Errorf("%s, against %s: ratio %.2f, required %s", r.work, ref.name, ratio, ref.want.verdict(ratio))
 		}
 	}
