@@ -307,13 +307,6 @@ func (f *facts) warnings(s sales) (all []Problem) {
 			add(Problem{Title: g, Step: remedy(rocketmq.UnknownGroup), Command: "reconciler doctor", kind: rocketmq.UnknownGroup})
 		}
 	}
-	for _, b := range f.seen.Returns {
-		if !slices.ContainsFunc(f.tasks, func(t pgstore.Task) bool { return blocksReturns(t, b) }) {
-			title := texts.Say("problem.returns_blocked", "n", b.Units, "time", span(b.Longest), "why", texts.Named(texts.Cause(b.Reason), b.Reason))
-			step := append(texts.Remedy(b.Reason), texts.Say("problem.returns_blocked_step"))[0]
-			add(Problem{Title: in(title, b.Sale), Step: step, Path: salePath(b.Sale), kind: kindReturnsBlocked, version: b.Sale, risk: texts.StockHeld})
-		}
-	}
 	for _, v := range f.unregistered {
 		p := ofKind(reservation.TaskUnregisteredScope, texts.About{Scope: v.Scope(0).Tag()}, false)
 		p.Title, p.version, p.calls = in(p.Title, v), v, silent
@@ -326,12 +319,6 @@ func (f *facts) warnings(s sales) (all []Problem) {
 }
 
 const kindPaused, kindBrokerDisk, kindReturnsBlocked = "paused", "broker_disk", "returns_blocked"
-
-// blocksReturns reports whether a task stands for the same trouble as the blocked returns.
-func blocksReturns(t pgstore.Task, b pgstore.BlockedReturns) bool {
-	same := t.Kind == b.Reason || t.Kind == reservation.TaskReturnsWaiting || t.Kind == reservation.TaskReturnStorm
-	return same && t.Of(b.Sale) || b.Reason == "halted" && kind.Of(t.Kind).Halts()
-}
 
 // remedy is the first step that removes a cause.
 func remedy(cause string) texts.Text {

@@ -90,9 +90,6 @@ func (f *facts) conditions(s sales, symptoms []symptom) (all []Condition) {
 				c.Status = "unknown"
 			}
 		}
-		if c.Status == "false" && (name == BuyersStuck && f.seen.Waits == nil || name == UnitsUnsold && f.seen.Stock == nil) {
-			c.Status = "unknown" // a daemon that has just begun is no problem, but has not looked either
-		}
 		if lasted > 0 {
 			c.Since = new(f.now.Add(-lasted).Truncate(time.Second).UTC())
 		}
@@ -230,6 +227,11 @@ func (f *facts) stockHarms(s sales) (all []symptom) {
 			})
 		}
 	}
+	for _, b := range f.seen.Returns { // by itself it calls nobody: the shop may not have these units free
+		title := texts.Say("problem.returns_blocked", "n", b.Units, "time", span(b.Longest), "why", texts.Named(texts.Cause(b.Reason), b.Reason))
+		step := texts.Kind(reservation.TaskReturnsWaiting, texts.About{Cause: b.Reason, Scope: b.Sale.Scope(0).Tag()}).Steps[0]
+		add("", pgstore.SaleHarm{Sale: b.Sale}, kindReturnsBlocked, texts.StockHeld, title, step)
+	}
 	for _, h := range f.withoutUnit {
 		add(OrdersWithoutStock, h, "orders_without_unit", texts.DoubleSale,
 			texts.Say("harm.without_unit", "n", h.Units), texts.Say("harm.without_unit_step", "flags", texts.VersionFlags(h.Sale)))
@@ -263,10 +265,13 @@ func (f *facts) doubts() (all []symptom) {
 	if add(f.postgresAway, measured, stopsWork, Problem{}); f.postgresAway {
 		return all
 	}
-	begun := f.lease.Held && f.lease.HeartbeatAt.Sub(f.lease.AcquiredAt) <= pgstore.ObservationLasts
 	looking := Problem{Title: texts.Say("problem.not_looking"), Step: texts.Say("problem.not_looking_step"), Path: "/jobs", rank: rankDaemon, kind: "daemon_fails"}
-	add(f.seen.Waits == nil && !begun, []string{BuyersStuck}, stopsWork, looking)
-	add(f.seen.Stock == nil && !begun, []string{UnitsUnsold}, stopsWork, looking)
+	if f.lease.Held && f.lease.HeartbeatAt.Sub(f.lease.AcquiredAt) <= pgstore.ObservationLasts { // it ends before a doubt calls
+		looking = Problem{Title: texts.Say("problem.just_begun"), Step: texts.Say("problem.just_begun_step"), kind: "daemon_fails"}
+	}
+	explained := func(c Problem) bool { return stopsWork(c) || c.kind == looking.kind }
+	add(f.seen.Waits == nil, []string{BuyersStuck}, explained, looking)
+	add(f.seen.Stock == nil, []string{UnitsUnsold}, explained, looking)
 	add(f.comparisonOverdue(), ofOrders, func(c Problem) bool { return stopsWork(c) || c.kind == "job_paused" },
 		Problem{Title: texts.Say("problem.not_comparing"), Step: texts.Say("problem.jobs_fail_step"), Path: "/jobs", kind: "not_comparing"})
 	add(f.seen.Evictions.At.After(f.comparedDeeply), measured, func(Problem) bool { return false },

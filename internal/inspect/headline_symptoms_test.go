@@ -80,6 +80,15 @@ func TestHeadlineOfWhatBuyersSuffer(t *testing.T) {
 			blocked(f)
 			f.addTask("returns_waiting", "sold_above_orders", 3)
 		}},
+		{"a held return names its sale", Warn, "Then run `reconciler scope unhold --activity a --sku s --version 1`", 1, func(f *facts) {
+			blocked(f)
+			f.seen.Returns[0].Reason = "scope_held"
+		}},
+		{"an unclear order and the task that a comparison opens for it", Bad, "task show 1", 1, func(f *facts) {
+			blocked(f)
+			f.seen.Returns[0].Reason = "unclear_order"
+			f.addTask("order_scope_mismatch", "order_scope_mismatch", 1)
+		}},
 		{"a job keeps failing", Warn, "no run of `fencer` has succeeded", 1, func(f *facts) { f.addFailingJob("fencer", 2*time.Minute) }},
 		{"a job hangs", Warn, "no run of `fencer` has succeeded", 1, func(f *facts) {
 			f.jobs = []pgstore.Job{{Name: "fencer", LastFinishedAt: f.now.Add(-2 * time.Minute), LastSuccessAt: f.now.Add(-2 * time.Minute)}}
@@ -91,7 +100,7 @@ func TestHeadlineOfWhatBuyersSuffer(t *testing.T) {
 			f.holdLease(time.Second)
 		}},
 		{"a daemon that does not look", Warn, "has not checked lately", 1, func(f *facts) { f.seen = pgstore.Observations{} }},
-		{"a daemon that has just begun", Good, "", 0, func(f *facts) {
+		{"a daemon that has just begun", Warn, "Look again in a minute", 1, func(f *facts) {
 			f.seen = pgstore.Observations{}
 			f.holdLease(time.Second)
 		}},

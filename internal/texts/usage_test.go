@@ -67,7 +67,8 @@ func (u *usage) constant(name, typ string, value ast.Node) {
 	switch dir := path.Base(path.Dir(u.path)); {
 	case strings.HasPrefix(name, "Cause"):
 		u.needs("cause", texts.Cause, value)
-	case dir == "rocketmq" && strings.HasPrefix(name, "Unknown"):
+	case dir == "rocketmq" && strings.HasPrefix(name, "Unknown"),
+		dir == "returns" && typ == "Reason" && name != "ReasonDue" && name != "ReasonGrace": // time ends those two
 		u.needs("remedy for", func(cause string) texts.Text { return texts.Sentences(texts.Remedy(cause)...) }, value)
 	case dir == "reservation" && typ == "Verb", dir == "approval" && typ == "Action":
 		u.needs("action", texts.Action, value)

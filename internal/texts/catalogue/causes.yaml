@@ -623,12 +623,21 @@ sold_out:
 status_lags:
   en: Redis does not show the order yet
   zh: Redis 中尚未标记为已成单
+  steps:
+    - en: 'The daemon marks it unless releases are halted. If this lasts, run `reconciler reconcile --deep --repair`, and follow the task that it opens.'
+      zh: 只要释放未被暂停，守护进程就会补上标记。如果持续出现，请运行 `reconciler reconcile --deep --repair`，再按它创建的任务处理。
 unclear_order:
-  en: order, claim and reservation do not fit together; run `reconciler reconcile --deep`
-  zh: 订单、裁决记录与预占互相矛盾，请运行 `reconciler reconcile --deep`
+  en: order, claim and reservation do not fit together
+  zh: 订单、裁决记录与预占互相矛盾
+  steps:
+    - en: Run `reconciler reconcile --deep --repair`, and follow the task that it opens.
+      zh: 请运行 `reconciler reconcile --deep --repair`，再按它创建的任务处理。
 no_version:
   en: PostgreSQL does not name the order's version yet
   zh: PostgreSQL 中还没有该订单的版本号
+  steps:
+    - en: 'End any long transaction of the shop on these orders, so that the daemon can record their version. If there is none, run `reconciler reconcile --deep --repair`, and follow the task that it opens.'
+      zh: 请结束商城中涉及这些订单的长事务，以便守护进程记录其版本号。如果没有长事务，请运行 `reconciler reconcile --deep --repair`，再按它创建的任务处理。
 sold_below_orders:
   en: the shop's sold counter is below its active orders
   zh: 商城已售计数低于有效订单数
@@ -697,15 +706,30 @@ no_stock_row:
 scope_held:
   en: a person holds the bucket
   zh: 该库存桶已被人工暂停自动修复
+  steps:
+    - en: 'Ask whoever holds it whether the hold may end. Then run `reconciler scope unhold {version}`.'
+      zh: 先与操作人确认可以恢复自动修复，再执行 `reconciler scope unhold {version}`。
 being_counted:
-  en: the bucket is paused for a roll or a recount; finish that, or resume it
-  zh: 该库存桶因换版或重新盘点而暂停；请完成该操作，或恢复售卖
+  en: the bucket is paused for a roll or a recount
+  zh: 该库存桶因换版或重新盘点而暂停
+  steps:
+    - en: 'Finish the roll or the recount. If nobody is at it any more, run `reconciler scope resume {version}`.'
+      zh: 请完成换版或重新盘点。如果已无人处理，请执行 `reconciler scope resume {version}`。
 halted:
   en: no stock may move now
   zh: 当前禁止变动库存
+  steps:
+    - en: Do what the rows `order-fence` and `decides` of `reconciler doctor` say.
+      zh: 请按 `reconciler doctor` 中 `order-fence` 和 `decides` 两行的提示处理。
 max_return:
   en: the limit `returns.max_return` was reached
   zh: 达到 `returns.max_return` 上限
+  steps:
+    - en: 'Follow the task `return_storm`: `reconciler task list --kind return_storm`.'
+      zh: 请处理 `return_storm` 任务：`reconciler task list --kind return_storm`。
 redis_refused:
-  en: the data in Redis is damaged; run `reconciler reconcile --deep`
-  zh: Redis 中的数据已损坏，请运行 `reconciler reconcile --deep`
+  en: the data in Redis is damaged
+  zh: Redis 中的数据已损坏
+  steps:
+    - en: Run `reconciler reconcile --deep`, and repair the damaged key that it names. The units then come back.
+      zh: 请运行 `reconciler reconcile --deep`，并修复它指出的损坏的键，库存随后即可退回。

@@ -1403,8 +1403,6 @@ returns_waiting:
   steps:
     - en: '`reconciler status` shows both numbers. Correct the one that is wrong, and the task ends by itself.'
       zh: 用 `reconciler status` 查看两边的数字。修正错误的一方后，任务会自动结束。
-    - en: For `redis_refused`, run `reconciler reconcile --deep` and repair the damaged key. The task then ends by itself.
-      zh: 若原因是 `redis_refused`，请运行 `reconciler reconcile --deep` 并修复损坏的键，之后任务会自动结束。
   wait:
     en: These units stay unsold. If the counter is below the orders, the shop can also oversell.
     zh: 这部分库存会少卖；若计数低于订单数，商城还可能超卖。

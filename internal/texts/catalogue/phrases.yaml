@@ -391,6 +391,12 @@ problem.jobs_fail:
 problem.jobs_fail_step:
   en: 'Read the error, and remove its cause: `reconciler job list`. A job without an error hangs: restart the daemon.'
   zh: 查看错误并排除原因：`reconciler job list`。没有报错的作业是卡住了，请重启守护进程。
+problem.just_begun:
+  en: The daemon has just started, and has not checked yet whether buyers wait or units stay unsold
+  zh: 守护进程刚刚启动，尚未检查是否有用户在等待、是否有库存卖不出去
+problem.just_begun_step:
+  en: Look again in a minute. The daemon has just started, and has not checked yet whether buyers wait or units stay unsold.
+  zh: 请一分钟后再看。守护进程刚刚启动，尚未检查是否有用户在等待、是否有库存卖不出去。
 problem.not_looking:
   en: The daemon has not checked lately whether buyers wait or units stay unsold
   zh: 守护进程近期没有检查是否有用户在等待、是否有库存卖不出去
@@ -401,9 +407,6 @@ problem.returns_blocked:
   en: 'The units of {n} cancelled orders have been kept from sale for up to {time}: {why}'
   one: 'The unit of 1 cancelled order has been kept from sale for {time}: {why}'
   zh: '{n} 笔已取消订单的库存无法退回，最长已有 {time}：{why}'
-problem.returns_blocked_step:
-  en: '`reconciler status` lists what each unit waits for, and `docs/operate/returns.md` what ends that wait.'
-  zh: '`reconciler status` 会列出每件库存在等什么，解除办法见 `docs/operate/returns.md`。'
 
 # What the daemon does next with a reservation
 next.unread:
