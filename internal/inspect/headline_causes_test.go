@@ -85,7 +85,7 @@ func TestHarmDecidesWhoIsCalled(t *testing.T) {
 		"units that the shop lacks":         {changes{func(f *facts) { f.seen.Stock.Lacking = harm }}, Bad, "ffft", "units_lacking"},
 		"a paused look":                     {changes{lookPaused}, Warn, "fuff", "job_paused?"},
 		"a paused look, and no sale":        {changes{lookPaused, ended}, Warn, "fuff", ""},
-		"a start":                           {changes{func(f *facts) { f.seen = pgstore.Observations{}; f.holdLease(time.Second) }}, Warn, "fuuf", "daemon_fails?"},
+		"a start":                           {changes{func(f *facts) { f.seen = pgstore.Observations{}; f.holdLease(time.Second) }}, Warn, "fuuf", ""},
 		"a restart with fresh measurements": {changes{func(f *facts) { f.holdLease(time.Second) }}, Good, "ffff", ""},
 		"a paused purge":                    {changes{func(f *facts) { f.jobs = []pgstore.Job{{Name: "purge", Paused: true}} }}, Warn, "ffff", ""},
 		"no comparisons":                    {changes{func(f *facts) { f.compared.FinishedAt = f.now.Add(-5 * time.Minute) }}, Warn, "fffu", "not_comparing?"},

@@ -47,7 +47,7 @@ func (f *facts) diagnose(s sales, symptoms []symptom) []Problem {
 	for _, sym := range symptoms {
 		if sym.harms != "" {
 			sym.calls = atOnce
-		} else if atStake && len(sym.hides) > 0 && sym.kind != kindUnwatched {
+		} else if atStake && len(sym.hides) > 0 && sym.kind != kindUnwatched && sym.kind != kindJustBegun {
 			sym.calls = ifItLasts
 		}
 		explains := func(c Problem) bool {
@@ -250,7 +250,8 @@ func (f *facts) stockHarms(s sales) (all []symptom) {
 	return all
 }
 
-const kindUnwatched = "unwatched"
+// These doubts do not call by lasting.
+const kindUnwatched, kindJustBegun = "unwatched", "just_begun"
 
 // doubts returns the reasons why a condition cannot be ruled out.
 func (f *facts) doubts() (all []symptom) {
@@ -266,8 +267,8 @@ func (f *facts) doubts() (all []symptom) {
 		return all
 	}
 	looking := Problem{Title: texts.Say("problem.not_looking"), Step: texts.Say("problem.not_looking_step"), Path: "/jobs", rank: rankDaemon, kind: "daemon_fails"}
-	if f.lease.Held && f.lease.HeartbeatAt.Sub(f.lease.AcquiredAt) <= pgstore.ObservationLasts { // it ends before a doubt calls
-		looking = Problem{Title: texts.Say("problem.just_begun"), Step: texts.Say("problem.just_begun_step"), kind: "daemon_fails"}
+	if f.lease.Held && f.lease.HeartbeatAt.Sub(f.lease.AcquiredAt) <= pgstore.ObservationLasts {
+		looking = Problem{Title: texts.Say("problem.just_begun"), Step: texts.Say("problem.just_begun_step"), kind: kindJustBegun}
 	}
 	explained := func(c Problem) bool { return stopsWork(c) || c.kind == looking.kind }
 	add(f.seen.Waits == nil, []string{BuyersStuck}, explained, looking)

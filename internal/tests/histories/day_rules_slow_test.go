@@ -107,7 +107,8 @@ func (d *day) look() {
 	d.judgeDecision()
 	d.expectf(t.offered == 0 || !t.selling || t.taken+t.pending+t.offered <= d.ledger.granted+d.unasked,
 		"stock: Redis offers units that nobody has granted: %d are granted and %d taken; %s", d.ledger.granted, t.taken, t)
-	d.expectf(h.Level == good || d.explained(shown) || recent(d.taskAt), "calls: the headline of a healthy shop is not good: %s", h)
+	unmeasured := d.second() == 0 // the daemon's jobs have not run yet
+	d.expectf(h.Level == good || unmeasured || d.explained(shown) || recent(d.taskAt), "calls: the headline of a healthy shop is not good: %s", h)
 }
 
 // bookedUnasked is by how much the counter may be above the orders without a task, with returns on.
