@@ -25,8 +25,8 @@ func newDoctor(a *app) *cobra.Command {
 		Long: `Asks every Redis server, PostgreSQL, every name server and broker how it is set up,
 and says of each thing whether it is ok, a risk (warning) or broken, why, and what to
 do. It loads the scripts on each master and runs one that only reads. It changes no
-data and uses neither SCAN nor MONITOR. What a managed service does not offer is a
-note, and counts as ok.
+data. To find sales that are not registered, it scans Redis for ten seconds at most.
+What a managed service does not offer is a note, and counts as ok.
 
 Exit status: 0 nothing is broken, 1 something is, 3 something could not be read.`,
 		Example: "  reconciler doctor\n  reconciler doctor --all --output json",

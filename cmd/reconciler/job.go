@@ -34,7 +34,7 @@ func newJobList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the jobs with their last run",
-		Long: `Lists the jobs with their last run, in UTC. Standard error gets the next run of each job that
+		Long: `Lists the jobs with their last run. Standard error gets the next run of each job that
 runs by the clock, in the time zone of this machine or of the variable TZ. That comes from this
 command's settings, so give it the daemon's.`,
 		Example: "  reconciler job list --output json",

@@ -97,12 +97,14 @@ func Kind(kind string, about About) Entry {
 	if e.PauseStep > 0 {
 		e.PauseStep += len(first)
 	}
-	args := about.args()
 	for i, step := range e.Steps {
-		e.Steps[i], e.NamesTask = step.fill(args...), e.NamesTask || strings.Contains(step.EN, "{task}")
+		e.Steps[i], e.NamesTask = about.Fill(step), e.NamesTask || strings.Contains(step.EN, "{task}")
 	}
 	return e
 }
+
+// Fill puts the task and its sale into a step. What is not known becomes a word in capitals.
+func (a About) Fill(step Text) Text { return step.fill(a.args()...) }
 
 func (a About) args() []any {
 	activity, sku := "ACTIVITY", "SKU"

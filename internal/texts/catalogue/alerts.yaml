@@ -105,8 +105,8 @@ SeckillJobHalted:
   steps:
     - en: 'See which halt it is: `reconciler status`.'
       zh: 查看熔断原因：`reconciler status`。
-    - en: Follow `release_storm`, `postgres_changed` or `fence_not_ready`.
-      zh: 按 `release_storm`、`postgres_changed` 或 `fence_not_ready` 的步骤处理。
+    - en: Follow `release_storm`, `control_failed`, `postgres_changed` or `fence_not_ready`.
+      zh: 按 `release_storm`、`control_failed`、`postgres_changed` 或 `fence_not_ready` 的步骤处理。
   wait:
     en: Staying halted is safe. If you cannot explain the halt, leave it and call the order team.
     zh: 保持熔断是安全的。查不清原因就不要解除，请联系订单团队。
@@ -406,8 +406,8 @@ SeckillReconcileIncomplete:
   steps:
     - en: 'See what is missing: `reconciler report show latest`. Then run `reconciler doctor`.'
       zh: 查看缺了什么：`reconciler report show latest`，再执行 `reconciler doctor`。
-    - en: If it names only lost buckets that you have closed, silence the alert until their retention ends.
-      zh: 如果只涉及丢失后已关闭的桶，可屏蔽告警直到其保留期结束。
+    - en: If Redis has lost a bucket, follow `config_missing`.
+      zh: 如果 Redis 丢失了库存桶，按 `config_missing` 的步骤处理。
   wait:
     en: Escalate after two hours.
     zh: 持续两小时请升级处理。

@@ -747,8 +747,8 @@ offers_too_many:
     zh: Redis 的可售数量多于商城库存
   means:
     en: >-
-      Somebody has lowered the shop's total, or sold units past Redis. Buyers of the missing units are told that they are
-      queued, and are then refused, again and again. A shop without a stock check of its own oversells.
+      Somebody has lowered the shop's total, or sold units without asking Redis. Buyers of the missing units are told that
+      they are queued, and are then refused, again and again. A shop without a stock check of its own oversells.
     zh: 有人调低了商城的库存总量，或绕过 Redis 卖出了商品。抢到这些库存的用户会先看到排队中，随后被拒绝，并且不断重复。商城若没有自己的库存校验，就会超卖。
   steps:
     - en: >-
@@ -996,8 +996,8 @@ status_behind:
     - en: To catch up now, run `reconciler reconcile --deep --repair`.
       zh: 如需立即同步，执行 `reconciler reconcile --deep --repair`。
   wait:
-    en: Waiting is safe. The daemon catches up when the reservation expires.
-    zh: 可以等，预占到期后守护进程会自动同步。
+    en: Waiting is safe. In mode `act` the daemon catches up by itself, at the latest when the reservation expires.
+    zh: 可以等，在 `act` 模式下，守护进程最迟在预占到期时自动同步。
 
 order_after_release_pending:
   risk: none
@@ -1416,8 +1416,8 @@ returns_waiting/sold_above_orders:
     zh: 商城的已售计数多于有效订单数，常见原因是退款未归还库存，或员工手工下单。差额超出了守护进程自动入账的范围。在此期间该版本不退回任何库存，Redis 还可能放出商城没有的库存。
   steps:
     - en: >-
-        If the counter is right, book the difference: `reconciler task approve {task} --reason "why"`. So many units are
-        withheld in Redis, and returns go on.
+        If the counter is right, book the difference: `reconciler task approve {task} --reason "why"`. The daemon then takes
+        that many units out of Redis, and returns go on.
       zh: 如果计数是对的，请将差额入账：`reconciler task approve {task} --reason "理由"`。Redis 会扣留相应件数，库存退回随即恢复。
     - en: If it is wrong, correct it. The task then ends by itself.
       zh: 如果计数有误，请修正，任务随后会自动结束。

@@ -4,10 +4,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/texts"
 )
+
+var placeholder = regexp.MustCompile(`\{[a-z]+\}`)
 
 func TestRunbooksAreUpToDate(t *testing.T) {
 	const root = "../../.."
@@ -24,6 +27,9 @@ func TestRunbooksAreUpToDate(t *testing.T) {
 	for name, want := range pages {
 		if got, _ := fs.ReadFile(written, name); string(got) != want {
 			t.Errorf("%s is out of date: run `go generate ./internal/texts`", name)
+		}
+		if left := placeholder.FindString(want); left != "" {
+			t.Errorf("%s shows the placeholder %s", name, left)
 		}
 	}
 	err = fs.WalkDir(written, ".", func(name string, entry fs.DirEntry, err error) error {

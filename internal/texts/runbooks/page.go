@@ -79,7 +79,7 @@ func (p *page) kinds() {
 		} else {
 			p.printf("\n## %s\n", kind)
 		}
-		if e.ByCause {
+		if e.ByCause && !special { // a special entry has the steps of its cause already
 			e.Steps = slices.Insert(e.Steps, 0, texts.Say("runbook.by_cause"))
 		}
 		p.printf("\n**%s**\n\n%s\n\n", e.Title, e.Means)
@@ -92,6 +92,6 @@ func (p *page) causes() {
 	p.head(texts.Say("runbook.causes"))
 	p.printf("\n%s\n|---|---|---|\n", texts.Say("runbook.cause_columns"))
 	for _, name := range texts.Causes() {
-		p.printf("| `%s` | %s | %s |\n", name, texts.Cause(name), texts.Sentences(texts.Remedy(name)...))
+		p.printf("| `%s` | %s | %s |\n", name, texts.Cause(name), texts.About{}.Fill(texts.Sentences(texts.Remedy(name)...)))
 	}
 }
