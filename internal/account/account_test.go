@@ -468,6 +468,16 @@ func TestUnitsThatFollowARollAreNotAdded(t *testing.T) {
 	}
 }
 
+func TestWhatARollFindsInTheShopsRowIsAdded(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 10)
+	s.buy("ann", "PAID", time.Second)
+	s.sql(`UPDATE seckill.scope SET state = 'CLOSED'; UPDATE seckill.scope_allocation SET successor = 2, moved_at = now(), kept = 1; UPDATE shop.stock SET total = sold`)
+	s.scope.Version = 2
+	saletest.Open(t, s.owner, s.db, s.scripts, s.scope, 14) // the row had 15
+	same(t, "the units", account.Units{Offered: 10, Added: 5, Sold: 1, Left: 14, Paid: unknown, Unpaid: unknown}, s.account().Total.Units)
+}
+
 // A shard of the wrong type shows whether the request results were read.
 func TestRefusalsAreReadOnlyOnRequest(t *testing.T) {
 	t.Parallel()

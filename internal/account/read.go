@@ -132,8 +132,9 @@ type skuReading struct {
 	*Reader
 	versions     []*version       // the oldest first
 	supplies     []pgstore.Supply // of the same instant as the versions' buckets
-	everyRequest bool             // read the request results, even if the counters say that no reservation is missing
-	turnedAway   bool             // show how many requests got no reservation
+	kept         []pgstore.KeptUnits
+	everyRequest bool // read the request results, even if the counters say that no reservation is missing
+	turnedAway   bool // show how many requests got no reservation
 
 	hasPaid bool
 	ordered map[string]bool // the reservations that have an order, in the versions that Redis holds
@@ -152,7 +153,7 @@ func (r *Reader) newReading(ctx context.Context, activityID, skuID string) (s *s
 		if err != nil {
 			return nil, err
 		}
-		s = &skuReading{Reader: r, supplies: stock.Supplies, ordered: map[string]bool{}, served: map[string]bool{}}
+		s = &skuReading{Reader: r, supplies: stock.Supplies, kept: stock.Kept, ordered: map[string]bool{}, served: map[string]bool{}}
 		var recent []*version
 		for _, v := range versionsOf(stock.Scopes) {
 			v.moving = slices.Contains(stock.Moving, v.Version)

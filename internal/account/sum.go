@@ -103,8 +103,11 @@ func (s *skuReading) sum(decisions []pgstore.Decision, counters map[reservation.
 		}
 		c.Daemon.SoldAgain = v.counted.soldBeyond(fresh)
 		if next := s.numbered(b.Successor); b.Moved && next != nil {
-			c.handOver(Count(next.buckets[0].Total) + s.carriedFrom(v))
-			neverTaken[next.Version] = max(fresh-max(c.reservations(), 0), 0)
+			handedOver := Count(next.buckets[0].Total) + s.carriedFrom(v)
+			surplus := s.surplusAtRoll(v, handedOver-c.Units.SoldWithoutOrder)
+			c.Units.Added += surplus
+			c.handOver(handedOver)
+			neverTaken[next.Version] = max(fresh+surplus-max(c.reservations(), 0), 0)
 		}
 		total.add(c.tally)
 		sku.Verdict = worse(sku.Verdict, c.Comparison.Verdict)
@@ -156,6 +159,16 @@ func (s *skuReading) supplied(v *version, kind transfer.SupplyKind) (in, out Cou
 		}
 	}
 	return in, out
+}
+
+// surplusAtRoll is by how much the version's row in shop.stock exceeded its units. A roll hands on the whole row, and so adds them.
+func (s *skuReading) surplusAtRoll(v *version, handedOver Count) Count {
+	for _, kept := range s.kept {
+		if kept.Version == v.Version {
+			return max(Count(kept.Units)+handedOver-v.units(), 0)
+		}
+	}
+	return 0
 }
 
 // carriedFrom counts the units that went from a rolled version to later ones after the roll.

@@ -269,7 +269,11 @@ type SKUStock struct {
 	Scopes   []RegisteredScope
 	Supplies []Supply // the oldest first
 	Moving   []int64  // the versions that have an unfinished supply or transfer
+	Kept     []KeptUnits
 }
+
+// KeptUnits is the total of a rolled version in shop.stock: what was sold at the roll, less what was carried since.
+type KeptUnits struct{ Version, Units int64 }
 
 // Supply is one supply by a person, or the sum of alike ones that keep Redis in line with the shop.
 type Supply struct {
@@ -288,6 +292,12 @@ func (s Accounts) StockOfSKU(ctx context.Context, activityID, skuID string) (sto
 	err = pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		if stock.Scopes, err = query(ctx, tx, scanScope, filter.sql(), filter.args()...); err != nil {
 			return err
+		}
+		if slices.ContainsFunc(stock.Scopes, func(r RegisteredScope) bool { return r.Moved }) {
+			if stock.Kept, err = query(ctx, tx, pgx.RowToStructByPos[KeptUnits], `SELECT activity_version, kept FROM seckill.scope_allocation
+				WHERE activity_id = $1 AND sku_id = $2 AND kept IS NOT NULL AND (`+referenceStock+`)`, activityID, skuID); err != nil {
+				return err
+			}
 		}
 		if !slices.ContainsFunc(stock.Scopes, func(r RegisteredScope) bool { return r.Buckets > 1 || r.Added+r.Withdrawn > 0 }) {
 			return nil
