@@ -217,7 +217,11 @@ func unexpected(books transfer.Books) map[string]any {
 	return out
 }
 
+// waiting counts the transfers that a recount of the version would let go on.
 func waiting(b transfer.Books) (n int) {
+	if b.Closed() {
+		return 0
+	}
 	for _, p := range b.Pairs() {
 		if p.Unfinished() {
 			n++

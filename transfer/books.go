@@ -175,6 +175,12 @@ func (b Books) Over() bool {
 	return false
 }
 
+// Closed reports whether the registry has every bucket as closed. The stock of such a version is never recounted, so
+// transfers do not wait for that: a wrong sum is then the finding allocation_mismatch, which a person can accept.
+func (b Books) Closed() bool {
+	return !slices.ContainsFunc(b.Version.Buckets, func(bucket Bucket) bool { return bucket.State != reservation.ScopeClosed })
+}
+
 // Pairs are the transfers with their markers, the oldest first.
 func (b Books) Pairs() []Pair {
 	held := map[int64]bool{}

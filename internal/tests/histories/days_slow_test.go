@@ -43,21 +43,12 @@ func TestSlowDays(t *testing.T) {
 	}
 }
 
-// knownFaults are the fixed seeds whose day breaks a rule by a fault of the product that is not mended yet. Any other break still counts.
-var knownFaults = map[uint64]struct{ rule, fault string }{
-	8: {"step: ", "units that were added by hand are reserved, so the recount is refused; its task transfer_conflict cannot be accepted, even once the bucket is closed"},
-}
-
 func TestSlowRandomDays(t *testing.T) {
 	redisAddr := ownRedis(t)
 	for seed := *firstSeed; seed < *firstSeed+*days; seed++ {
 		kept := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			h := randomDay(seed)
 			d := liveThrough(t, redisAddr, h, "")
-			if known, listed := knownFaults[seed]; listed {
-				t.Log("known fault: " + known.fault)
-				d.breaks = slices.DeleteFunc(d.breaks, func(broken string) bool { return strings.HasPrefix(broken, known.rule) })
-			}
 			if t.Logf("%q\n%s", h.String(), d.figures()); len(d.breaks) == 0 {
 				return
 			}

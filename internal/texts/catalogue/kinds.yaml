@@ -850,6 +850,10 @@ transfer_conflict:
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
     - en: 'Resume the sale: `reconciler scope resume {version}`.'
       zh: 恢复秒杀：`reconciler scope resume {version}`。
+    - en: >-
+        If the recount is refused and you keep the orders, end the sale: `reconciler scope close {version}`. The task
+        `allocation_mismatch` then replaces this one, and you can accept it.
+      zh: 如果盘点被拒绝而你要保留订单，请结束秒杀：`reconciler scope close {version}`。随后本任务会被 `allocation_mismatch` 任务取代，届时可接受该差异。
   wait:
     en: Safe while the sale is paused.
     zh: 暂停秒杀后可以等。

@@ -684,8 +684,8 @@ recount.moving:
   en: 'the numbers changed or could not be compared: look again'
   zh: 数据仍在变动或未能比对：请重新查看
 recount.oversold:
-  en: '{n} units are held, but the bucket has only {initial}: cancel orders first'
-  zh: 已占用 {n} 件，而该桶只有 {initial} 件：请先取消超卖的订单
+  en: '{n} units are held, but the bucket has only {initial}: cancel orders first, or close the sale and accept the difference'
+  zh: 已占用 {n} 件，而该桶只有 {initial} 件：请先取消超卖的订单，或关闭秒杀后接受该差异
 recount.closed:
   en: a `CLOSED` bucket cannot be recounted, since its orders may be archived
   zh: 已关闭的桶不能盘点，其订单可能已归档
