@@ -67,7 +67,8 @@ func (w *world) count(comparison string) []string {
 		}
 	}
 	units := column[int64](w, `SELECT sum(total)::bigint FROM shop.stock`)[0]
-	c.expectf(units == w.played[0].number("units")+c.suppliedToTheShop(), "L2: a roll changed the number of units: the shop has %d", units)
+	c.expectf(units >= w.ledger.granted-w.ledger.maybeWithdrawn && units <= w.ledger.granted+w.ledger.maybeAdded,
+		"L2: the shop has other units than people have granted: it has %d, and the ledger %+v", units, w.ledger)
 	if !c.excused {
 		alarmed := strings.Contains(comparison, "drift=") || strings.Contains(comparison, "incomplete=")
 		c.expectf(!alarmed, "L2: the comparison does not end as consistent: %s", comparison)

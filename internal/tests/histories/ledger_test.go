@@ -14,6 +14,8 @@ import (
 type ledger struct {
 	first   int64 // the oldest version whose units rolls have handed on to the one on sale
 	granted int64 // to that version and all since
+	// A command that was cut off may or may not be carried out. So the grant may be higher or lower by so many units.
+	maybeAdded, maybeWithdrawn int64
 }
 
 // A shelf is one version in the shop's own tables.

@@ -17,6 +17,12 @@ func supply(w *world, s step, scopes []reservation.Scope) string {
 		request.Bucket = &scopes[0].Bucket
 	}
 	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
+		maybe := &w.ledger.maybeAdded
+		if request.Units < 0 {
+			maybe = &w.ledger.maybeWithdrawn
+		}
+		units := max(request.Units, -request.Units)
+		*maybe += units
 		if w.played[0].option("orders") != "" {
 			w.exec(`UPDATE public.announced SET units = $1`, max(request.Units, 0))
 			defer w.exec(`UPDATE public.announced SET units = 0`)
@@ -31,6 +37,9 @@ func supply(w *world, s step, scopes []reservation.Scope) string {
 		ownPart(done.Units - max(request.Units, 0))
 		if !done.Repeated {
 			w.ledger.granted += done.Units
+		}
+		if err == nil {
+			*maybe -= units
 		}
 		return fmt.Sprintf("%+d units, repeated: %v", done.Units, done.Repeated), err
 	})
@@ -63,15 +72,11 @@ func (d *dice) supply() history {
 	return d.by(person, stepf("supply %s units=%d delivery=%d", target, pick(d, -3, -2, -1, -1, 1, 3), d.IntN(2)))
 }
 
-// supplied is by how much the journal says that a version's units in Redis have changed.
+// supplied is by how much the journal says that a version's units in Redis have changed. Redis must agree with it.
+// Whether it is right is for the ledger and the shop's tables to say.
 func (c *census) supplied(version int64) int64 {
 	return column[int64](c.world, `SELECT coalesce(sum(sign(amount) * booked), 0)::bigint FROM seckill.stock_supply
 		WHERE activity_version = $1`, version)[0]
-}
-
-// suppliedToTheShop counts only a person's supplies. The other kinds must leave the sum of the shop's totals alone.
-func (c *census) suppliedToTheShop() int64 {
-	return column[int64](c.world, `SELECT coalesce(sum(sign(amount) * booked), 0)::bigint FROM seckill.stock_supply WHERE kind = 'supply'`)[0]
 }
 
 // countSupplies checks that every supply has ended, and returns by how many units Redis is above the
