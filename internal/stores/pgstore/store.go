@@ -100,6 +100,10 @@ func (s database) mayChange(ctx context.Context) error {
 	return s.permit(ctx)
 }
 
+// ConnLifetime is how long a connection is used. After a switch by name, the old server may live on: a busy connection
+// would stay there, where nothing has changed and no consumer writes. Only a test on a simulated clock changes it.
+var ConnLifetime = time.Minute
+
 // Open prepares a pool. The first call makes the first connection.
 func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, error) {
 	defaults := config.Default().Postgres
@@ -113,9 +117,7 @@ func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, er
 	config.MaxConns = int32(min(c.MaxConns, 1000)) //nolint:gosec // bounded
 	config.MinConns = 0
 	config.MaxConnIdleTime = 5 * time.Minute
-	// After a switch by name, the old server may live on: a busy connection would
-	// stay there, where nothing has changed and no consumer writes.
-	config.MaxConnLifetime, config.MaxConnLifetimeJitter = time.Minute, 10*time.Second
+	config.MaxConnLifetime, config.MaxConnLifetimeJitter = ConnLifetime, 10*time.Second
 	config.ConnConfig.ConnectTimeout = c.ConnectTimeout
 	config.ConnConfig.DialFunc = withReadTimeout(config.ConnConfig.DialFunc, replyLimit(c.StatementTimeout))
 	config.ConnConfig.RuntimeParams["application_name"] = "reconciler"

@@ -44,6 +44,9 @@ type day struct {
 // The shop and the person act at odd times. No timer of the daemon falls on them, so they never run beside a job.
 const shopsOffset, personsOffset = 137*time.Millisecond + 1, 411*time.Millisecond + 3
 
+// A simulated minute takes a moment, and PostgreSQL would spend a third of a day on warming up new connections.
+func init() { pgstore.ConnLifetime = forever }
+
 // liveThrough plays a day, and returns it with the rules that it broke. It ends early once it breaks the rule until, if one is given.
 func liveThrough(t *testing.T, redisAddr string, h history, until string) (d *day) {
 	t.Helper()
@@ -97,12 +100,13 @@ func daySettings(phone string) config.Config {
 }
 
 // shareClock makes Redis and this one database read the day's clock. In between two settings PostgreSQL's creeps on by a
-// thousandth of the real time, so that one statement is still later than another.
+// thousandth of the real time, so that one statement is still later than another. The tables are tiny, so each statement is planned only once.
 func (d *day) shareClock() {
 	d.exec(`
 		CREATE UNLOGGED SEQUENCE public.clock;
 		GRANT SELECT ON public.clock TO PUBLIC;
 		DO $$ DECLARE name text; column_default record; BEGIN
+			EXECUTE format('ALTER DATABASE %I SET plan_cache_mode = force_generic_plan', current_database());
 			FOREACH name IN ARRAY ARRAY['now', 'clock_timestamp', 'statement_timestamp'] LOOP
 				EXECUTE format('ALTER FUNCTION pg_catalog.%I() RENAME TO %I', name, 'real_' || name);
 				EXECUTE format($f$CREATE FUNCTION pg_catalog.%I() RETURNS timestamptz LANGUAGE sql %s SECURITY DEFINER
