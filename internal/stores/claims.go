@@ -96,11 +96,12 @@ func (c Claims) LiftChanged(ctx context.Context, tasks map[int64]time.Time, refe
 
 // ReleaseUse is part of [compensator.ClaimStore].
 func (c Claims) ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error) {
-	fenced, err := c.Store.DaemonFences(ctx, scopes, window)
+	// The halts are read first. If one were lifted after the count, its used budget would halt the scope again.
+	halts, err := c.Store.Tasks.List(ctx, pgstore.TaskFilter{Kinds: []string{reservation.TaskReleaseStorm}, States: pgstore.Unresolved})
 	if err != nil {
 		return nil, err
 	}
-	halts, err := c.Store.Tasks.List(ctx, pgstore.TaskFilter{Kinds: []string{reservation.TaskReleaseStorm}, States: pgstore.Unresolved})
+	fenced, err := c.Store.DaemonFences(ctx, scopes, window)
 	if err != nil {
 		return nil, err
 	}
