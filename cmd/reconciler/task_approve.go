@@ -55,7 +55,8 @@ The task is resolved once none of its reservations is left.
 Some tasks offer a choice, which their advice names. --action resend sends the order messages
 again. --action release gives the units back; the buyers lose their purchase. --action accept
 records a difference, so that it is no finding while it stays the same; it moves no unit.
-A task evidence_stuck is approved for one --reservation, or for as many as --max states.
+A task evidence_stuck or release_storm is approved for one --reservation, or for as many as
+--max states.
 
 It asks first, unless you add --yes. It only prints the plan with --dry-run, with the
 setting mode: observe, or with neither a terminal nor --yes. It is refused while the mode
@@ -188,10 +189,7 @@ func (a *app) plansFor(ctx context.Context, store *pgstore.Store, approver *appr
 			errs = append(errs, fmt.Errorf("task %d: %w", t.ID, why))
 			continue
 		}
-		plan, err := approver.Propose(ctx, t, sel)
-		if err == nil {
-			plan, err = approver.Recall(ctx, plan)
-		}
+		plan, err := planFor(ctx, approver, t, sel)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("task %d: %w", t.ID, err))
 			continue
@@ -203,6 +201,17 @@ func (a *app) plansFor(ctx context.Context, store *pgstore.Store, approver *appr
 		errs = append(errs[:mostListed], fmt.Errorf("and %d more tasks", more))
 	}
 	return plans, errors.Join(errs...)
+}
+
+func planFor(ctx context.Context, approver *approval.Approver, t pgstore.Task, sel approval.Selection) (approval.Plan, error) {
+	if err := approval.CheckUnseen(t, sel); err != nil {
+		return approval.Plan{}, err
+	}
+	plan, err := approver.Propose(ctx, t, sel)
+	if err != nil {
+		return plan, err
+	}
+	return approver.Recall(ctx, plan)
 }
 
 // confirmed shows the plans and asks.

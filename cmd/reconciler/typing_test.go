@@ -138,7 +138,8 @@ func TestAPersonIsAskedAboutSlips(t *testing.T) {
 	}
 	s.wantSale("not_current", "not_current", "on_sale")
 
-	s.sql(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('release_storm', $1, '', 1)`, s.scope.Tag())
+	s.sql(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('release_storm', $1, 'max_release', 1)`, s.scope.Tag())
+	s.run(exitFailed, "task approve 1 --reason x --yes", "by --max N")
 	answer("task resolve 1", "What did you find", "", exitFailed)
 	answer("task resolve 1", "What did you find", "wrong group", exitDone)
 	s.run(exitDone, "task show 1", "wrong group")

@@ -75,5 +75,15 @@ func Check(t pgstore.Task, sel Selection) error {
 	}
 }
 
+// CheckUnseen is [Check] for an approval that names no plan which was shown. That passes the limit on releases only if
+// it says how far, so that a script which approves every open task lifts no halt.
+func CheckUnseen(t pgstore.Task, sel Selection) error {
+	err := Check(t, sel)
+	if err == nil && remedyOf(t).beyondLimit && len(sel.Reservations) == 0 && !sel.Many {
+		return ErrNoReservation
+	}
+	return err
+}
+
 // advice says what a person does about a task without an action.
 func advice(t pgstore.Task) string { return texts.Sentences(texts.Kind(t.Kind, t.About()).Steps...).EN }
