@@ -340,8 +340,8 @@ func (r *run) suspected(ctx context.Context) map[reservation.Scope]bool {
 		aboutShop := key.check == CheckOffersTooMany || key.check == CheckOffersTooFew // no member explains it
 		drift[key.scope] = drift[key.scope] || st.settled() && !aboutShop
 	}
-	for s, reading := range r.latest { // an order of unknown status stops all bookings, so a person must hear of it
-		drift[s] = drift[s] || reading.Unknown > 0 && !reading.Closed() && time.Now().Before(reading.Version.EndsAt)
+	for s, reading := range r.latest { // an order of unknown status stops the bookings of returns, so a person must hear of it
+		drift[s] = drift[s] || r.options.Returns && reading.Unknown > 0 && !reading.Closed() && time.Now().Before(reading.Version.EndsAt)
 	}
 	for _, s := range r.options.Recheck {
 		if reading := r.latest[s]; reading != nil && reading.Stock != nil && reading.Stock.Reserved+reading.Stock.ReleasedTotal <= mostRechecked {

@@ -54,11 +54,14 @@ func TestAnOrderOfUnknownStatusChangesNoStock(t *testing.T) {
 	s.cancel(buyers[1])
 	s.want(s.twice(), "returned=1", 3)
 	s.equal("what a quick comparison asks", kindsAndCauses(s.repair()), []string{"unknown_order_status unknown_order_status"})
+	withoutReturns, err := s.reconciler().Run(t.Context(), reconcile.Options{})
+	s.must(err)
+	s.equal("a quick comparison with returns off", withoutReturns.Verdict, reconcile.VerdictConsistent)
 
 	s.refund(buyers[2])
 	s.want(s.twice(), "unknown_order_status=1", 3)
 	s.sql(`UPDATE shop.stock SET total = 4`)
-	_, err := s.keeper().FollowDown(t.Context(), s.scope.VersionID())
+	_, err = s.keeper().FollowDown(t.Context(), s.scope.VersionID())
 	s.equal("following is refused", offer.Refused(err), true)
 	s.equal("supplies and tasks", []any{s.supplies(), len(s.tasks())}, []any{"", 0})
 
