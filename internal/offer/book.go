@@ -15,8 +15,8 @@ import (
 // Reading is a version's offer, with what keeps more units from going on sale.
 type Reading struct {
 	counting.Offer
-	// Short are the buckets that lack more units than orders are noted as waiting for one. Somebody else may have given
-	// units back there, and they must not be added a second time.
+	// Short are the buckets that lack more units than orders are noted as waiting for one, or have more than the journal
+	// gives them. Somebody else may have given units back there, and they must not be added a second time.
 	Short []int64
 	// Unreachable means that a withdrawal waits in a bucket to which no unit can be moved.
 	Unreachable bool
@@ -35,7 +35,21 @@ func (k *Keeper) Read(ctx context.Context, counter *counting.Counter, v reservat
 		return owes(p) && (p.Held || !books.Version.MayTransfer(p.Transfer.Donor, p.Transfer.Donor))
 	})
 	r.Short, err = k.shortBuckets(ctx, v, r.Offer)
+	r.Short = append(r.Short, withSurplus(books)...)
 	return r, err
+}
+
+// withSurplus returns the buckets whose initial stock somebody has raised. The count does not see that.
+func withSurplus(books transfer.Books) (buckets []int64) {
+	if books.Check() != nil || books.Difference() <= 0 {
+		return nil
+	}
+	for id, b := range books.Buckets {
+		if b.Initial > books.Expected(id) && b.Initial == b.Available+b.Reserved { // otherwise Redis refuses by itself
+			buckets = append(buckets, id)
+		}
+	}
+	return buckets
 }
 
 func (k *Keeper) shortBuckets(ctx context.Context, v reservation.VersionID, o counting.Offer) (short []int64, _ error) {

@@ -111,6 +111,18 @@ func TestNoUnitIsAddedToABucketThatIsShort(t *testing.T) {
 	s.want(s.twice(), "bucket_short=1", 1)
 }
 
+func TestNoUnitIsAddedToAStockThatSomebodyHasRaised(t *testing.T) {
+	s := newSelling(t, 3, 1)
+	buyers := s.sell(3)
+	s.buy(s.bucket(1), "joe")
+	s.cancel(buyers[0], "joe")
+	s.do("hset", s.scope.StockKey(), "initial", 4, "available", 1) // the shop's own job
+	s.want(s.twice(), "returned=1 bucket_short=1", 1)
+	s.do("hset", s.scope.StockKey(), "initial", 3, "available", 0)
+	s.want(s.twice(), "returned=1", 1)
+	s.wantClean()
+}
+
 func TestAnOrderThatWaitsForAPersonDoesNotStopReturns(t *testing.T) {
 	s := newSelling(t, 2)
 	buyers := s.sell(2)

@@ -676,8 +676,8 @@ unknown_order_status:
     - en: 'Add the status to your view and install it: `reconciler migrate evidence FILE`.'
       zh: 在视图中补上该状态并重新安装：`reconciler migrate evidence FILE`。
 bucket_short:
-  en: the bucket has reserved fewer units than its orders hold, so somebody may have given these back already
-  zh: 该库存桶的已预占数少于订单占用数，这些库存可能已被别的程序退回过
+  en: the bucket has more units available than its orders leave, so somebody may have given these back already
+  zh: 该库存桶的可用库存多于扣除订单后应剩的数量，这些库存可能已被别的程序退回过
   steps:
     - en: >-
         Run `reconciler reconcile --deep --repair`, and follow the task that it opens. If a job of your own adds the units
