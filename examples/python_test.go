@@ -12,10 +12,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 )
+
+// python is Debian's interpreter, which sees the libraries that apt installs.
+const python = "/usr/bin/python3"
 
 const pythonScript = "python/reserve.py"
 
@@ -61,7 +63,7 @@ func TestSlowPythonMakesTheSameMessages(t *testing.T) {
 
 func (s *sale) python(redis, user, request string) (code string, message rocketmq.Outgoing) {
 	s.t.Helper()
-	out := s.run(devstack.Python, pythonScript, redis, s.ActivityID, sku, "1", strconv.FormatInt(s.Buckets, 10), secret, user, request, tag)
+	out := s.run(python, pythonScript, redis, s.ActivityID, sku, "1", strconv.FormatInt(s.Buckets, 10), secret, user, request, tag)
 	var printed map[string]string
 	if err := json.Unmarshal(out, &printed); err != nil {
 		s.t.Fatalf("%v: %s", err, out)

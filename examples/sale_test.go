@@ -98,7 +98,8 @@ func must[T any](value T, err error) T {
 
 func installLanguages(t *testing.T) {
 	t.Helper()
-	if err := must(devstack.NewInstaller("", t.Output())).EnsureLanguages(t.Context()); err != nil {
+	languages := devstack.Packages{"openjdk-17-jdk-headless": "javac", "maven": "mvn", "python3-redis": "/usr/lib/python3/dist-packages/redis"}
+	if err := must(devstack.NewInstaller("", t.Output())).EnsurePackages(t.Context(), languages); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -74,7 +75,7 @@ func (in *Installer) Ensure(ctx context.Context, p parts) error {
 		return in.find(ctx, p)
 	}
 	return in.locked(ctx, func() error {
-		if err := in.ensurePackages(ctx, p); err != nil {
+		if err := in.install(ctx, in.missingPackages(p)); err != nil {
 			return err
 		}
 		return in.find(ctx, p)
@@ -141,8 +142,28 @@ func (in *Installer) missingPackages(p parts) (missing []string) {
 	return missing
 }
 
-func (in *Installer) ensurePackages(ctx context.Context, p parts) error {
-	missing := in.missingPackages(p)
+// Packages maps Debian packages to what shows that they are installed: a program on the PATH, or a file.
+type Packages map[string]string
+
+func (p Packages) missing() (names []string) {
+	for _, name := range slices.Sorted(maps.Keys(p)) {
+		if sign := p[name]; !onPath(sign)() && (!filepath.IsAbs(sign) || !exists(sign)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// EnsurePackages installs those that are missing. It starts no service.
+func (in *Installer) EnsurePackages(ctx context.Context, p Packages) error {
+	if len(p.missing()) == 0 { // another installation may hold the lock for minutes
+		return nil
+	}
+	return in.locked(ctx, func() error { return in.install(ctx, p.missing()) })
+}
+
+// install needs the lock.
+func (in *Installer) install(ctx context.Context, missing []string) error {
 	if len(missing) == 0 {
 		return nil
 	}
@@ -198,7 +219,7 @@ func (in *Installer) keepFromBoot(ctx context.Context, packages []string) error 
 	}
 	var units []string
 	for _, pkg := range packages {
-		if slices.Contains([]string{"redis-server", "postgresql", "nginx", alertmanager}, pkg) {
+		if slices.Contains([]string{"redis-server", "postgresql", "nginx", "prometheus-alertmanager"}, pkg) {
 			units = append(units, pkg+".service")
 		}
 	}

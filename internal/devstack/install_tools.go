@@ -5,37 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 )
 
 // axeVersion pins axe-core, the accessibility checker.
 const axeVersion = "4.14.1"
-
-// cjkFont is what Chinese pages are drawn with.
-const cjkFont = "/usr/share/fonts/opentype/noto/NotoSansCJK-Regular.ttc"
-
-// EnsureBrowser finds Chromium, and installs it and a Chinese font if they are
-// missing.
-func (in *Installer) EnsureBrowser(ctx context.Context) (path string, err error) {
-	err = in.locked(ctx, func() error {
-		var missing []string
-		if !onPath("chromium")() {
-			missing = append(missing, "chromium")
-		}
-		if !exists(cjkFont) {
-			missing = append(missing, "fonts-noto-cjk")
-		}
-		if len(missing) > 0 {
-			if err := in.aptInstall(ctx, missing); err != nil {
-				return fmt.Errorf("install a browser: %w (to do it by hand: sudo apt-get install chromium fonts-noto-cjk)", err)
-			}
-		}
-		path, err = exec.LookPath("chromium")
-		return err
-	})
-	return path, err
-}
 
 // EnsureAxe fetches axe-core with npm and returns its script.
 func (in *Installer) EnsureAxe(ctx context.Context) (script []byte, err error) {
@@ -45,10 +19,8 @@ func (in *Installer) EnsureAxe(ctx context.Context) (script []byte, err error) {
 		if script, err = os.ReadFile(file); !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
-		if !onPath("npm")() {
-			if err := in.aptInstall(ctx, []string{"npm"}); err != nil {
-				return err
-			}
+		if err := in.install(ctx, Packages{"npm": "npm"}.missing()); err != nil {
+			return err
 		}
 		in.sayf("fetching axe-core %s", axeVersion)
 		if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -66,34 +38,21 @@ func (in *Installer) EnsureAxe(ctx context.Context) (script []byte, err error) {
 	return script, nil
 }
 
-// alertmanager is Debian's name for the package, its program and its service.
-const alertmanager = "prometheus-alertmanager"
+// Kubernetes has the paths of the programs that installing a chart takes.
+type Kubernetes struct{ Etcd, APIServer, Helm string }
 
-// EnsureAlertmanager finds Debian's Alertmanager, and installs it if it is missing. Unpacking it is not enough: it reads its
-// templates from a fixed place.
-func (in *Installer) EnsureAlertmanager(ctx context.Context) (path string, err error) {
-	err = in.locked(ctx, func() error {
-		if onPath(alertmanager)() {
-			return nil
+// EnsureKubernetes fetches an API server, its store and Helm from conda-forge.
+func (in *Installer) EnsureKubernetes(ctx context.Context) (Kubernetes, error) {
+	etcd := newCondaPackage(in.cache, "etcd", "3.4")
+	server := newCondaPackage(in.cache, "kubernetes-server", "1.34")
+	helm := newCondaPackage(in.cache, "kubernetes-helm", "4.2")
+	err := in.locked(ctx, func() error {
+		for _, c := range []condaPackage{etcd, server, helm} {
+			if err := in.ensureConda(ctx, c); err != nil {
+				return err
+			}
 		}
-		if err := in.aptInstall(ctx, []string{alertmanager}); err != nil {
-			return fmt.Errorf("install Alertmanager: %w (to do it by hand: sudo apt-get install %s)", err, alertmanager)
-		}
-		return in.keepFromBoot(ctx, []string{alertmanager})
-	})
-	if err != nil {
-		return "", err
-	}
-	return exec.LookPath(alertmanager)
-}
-
-// EnsureCompiler installs the C compiler that Go's race detector needs, if it is missing.
-func (in *Installer) EnsureCompiler(ctx context.Context) error {
-	if onPath("gcc")() && exists("/usr/include/stdlib.h") {
 		return nil
-	}
-	if err := in.locked(ctx, func() error { return in.aptInstall(ctx, []string{"gcc", "libc6-dev"}) }); err != nil {
-		return fmt.Errorf("install a C compiler for the race detector: %w (to do it by hand: sudo apt-get install gcc libc6-dev)", err)
-	}
-	return nil
+	})
+	return Kubernetes{filepath.Join(etcd.bin(), "etcd"), filepath.Join(server.bin(), "kube-apiserver"), filepath.Join(helm.bin(), "helm")}, err
 }

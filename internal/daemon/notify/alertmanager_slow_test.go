@@ -19,21 +19,13 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
 // startAlertmanager runs Debian's Alertmanager, alone and on loopback. It passes each alert on to receiver.
 func startAlertmanager(t *testing.T, receiver string) (url string) {
 	t.Helper()
-	installer, err := devstack.NewInstaller("", t.Output())
-	if err != nil {
-		t.Fatal(err)
-	}
-	program, err := installer.EnsureAlertmanager(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := stacktest.Tool(t, "prometheus-alertmanager", "prometheus-alertmanager")
 	dir := t.TempDir()
 	address, err := stacktest.Shared(t).FreeAddr()
 	if err != nil {

@@ -33,14 +33,15 @@ func install[T any](tb testing.TB, ensure func(*devstack.Installer, context.Cont
 // they are missing.
 func Browser(tb testing.TB) (chromium, axe string) {
 	tb.Helper()
-	return install(tb, (*devstack.Installer).EnsureBrowser), string(install(tb, (*devstack.Installer).EnsureAxe))
+	Tool(tb, "/usr/share/fonts/opentype/noto/NotoSansCJK-Regular.ttc", "fonts-noto-cjk") // for the Chinese pages
+	return Tool(tb, "chromium", "chromium"), string(install(tb, (*devstack.Installer).EnsureAxe))
 }
 
-// Tool returns the path of a program, and installs its Debian package if it is missing.
+// Tool returns the path or name of a program as it is given, and installs its Debian package if it is missing.
 func Tool(tb testing.TB, path, pkg string) string {
 	tb.Helper()
 	return install(tb, func(in *devstack.Installer, ctx context.Context) (string, error) {
-		return path, in.EnsureProgram(ctx, path, pkg)
+		return path, in.EnsurePackages(ctx, devstack.Packages{pkg: path})
 	})
 }
 

@@ -177,7 +177,7 @@ func installCompilerCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return installer.EnsureCompiler(cmd.Context())
+			return installer.EnsurePackages(cmd.Context(), devstack.Packages{"gcc": "gcc", "libc6-dev": "/usr/include/stdlib.h"})
 		},
 	}
 }
