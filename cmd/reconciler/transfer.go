@@ -11,8 +11,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/offer"
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -37,7 +37,7 @@ type mover struct {
 	redis     *redisstore.Store
 	cfg       config.Config
 	mode      *mode.Switch
-	transfers runs.Transfers
+	transfers *transfer.Filler
 }
 
 // withTransfers runs do with PostgreSQL and Redis, and with what moves units.
@@ -45,7 +45,7 @@ func (a *app) withTransfers(cmd *cobra.Command, do func(context.Context, mover) 
 	return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
 		s := mover{cfg: c, mode: a.mode(m.Postgres)}
 		s.postgres, s.redis = m.Postgres.Guarded(s.mode.Permit), m.Redis.Guarded(s.mode.Permit)
-		s.transfers = runs.NewTransfers(s.redis, s.postgres, loginName())
+		s.transfers = offer.New(s.redis, s.postgres, loginName()).Filler()
 		return do(ctx, s)
 	})
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/purge"
 	"github.com/seckill/reconciler/internal/returns"
-	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -333,9 +332,8 @@ type transfers struct {
 }
 
 func (d *Daemon) newTransfers() transfers {
-	parts := runs.NewTransfers(d.Redis, d.Postgres, actor)
-	parts.Worker.Observe, parts.Worker.Stocks = d.Stores.Mode.Observes, d.keeper(d.Stores)
-	parts.Worker.Journal = stores.CheckedJournal{Store: d.Postgres, Redis: d.Redis}
+	parts := d.keeper(d.Stores).Filler()
+	parts.Worker.Observe, parts.Worker.Journal = d.Stores.Mode.Observes, stores.CheckedJournal{Store: d.Postgres, Redis: d.Redis}
 	r := d.cfg.Rebalance
 	return transfers{parts.Worker, &transfer.Rebalancer{
 		Planner: parts.Planner, Demand: d.Redis, Actor: actor, Observe: d.Stores.Mode.Observes,

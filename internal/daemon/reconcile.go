@@ -31,10 +31,8 @@ func (d *Daemon) openComparison(ctx context.Context) (err error) {
 	}
 	redis, postgres := d.comparing.Redis, d.comparing.Postgres
 	reconciler, repairing := runs.Reconciler(redis, postgres), d.LogChanges(redis)
-	transfers := runs.NewTransfers(redis, postgres, actor)
 	keeper := d.keeper(d.comparing)
-	transfers.Worker.Stocks = keeper
-	reconciler.Mender, reconciler.Mover = runs.HandingOver(repairing, keeper), transfers.Filler
+	reconciler.Mender, reconciler.Mover = runs.HandingOver(repairing, keeper), keeper.Filler()
 	d.accounts = account.ReaderOf(d.comparing, d.cfg)
 	d.gauges = &runs.Gauges{Metrics: d.metrics}
 	d.discovery = &sales.Discovery{Manager: &sales.Manager{Redis: redis, Postgres: postgres}, Policy: d.cfg.Scopes.Discover, Actor: actor}

@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/offer"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -187,7 +188,7 @@ func TestTwoWorkersDriveOneTransfer(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy)
 	b := s.buckets(2, 200)
-	parts := runs.NewTransfers(b.redis, b.postgres, "test")
+	parts := offer.New(b.redis, b.postgres, "test").Filler()
 	key := transfer.Key{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2}
 	for n := range int64(20) {
 		row, _, err := parts.Planner.Plan(t.Context(), transfer.Request{

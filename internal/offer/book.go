@@ -24,7 +24,7 @@ type Reading struct {
 
 // Read counts a version with the given counter. records are those of [counting.Counter.Offer].
 func (k *Keeper) Read(ctx context.Context, counter *counting.Counter, v reservation.VersionID, records []string) (r Reading, _ error) {
-	books, err := k.books(ctx, v)
+	books, err := k.Books(ctx, v)
 	if err != nil {
 		return r, err
 	}
@@ -125,7 +125,7 @@ func (k *Keeper) Rows(ctx context.Context, p Plan, r transfer.SupplyRequest) (ro
 	if p.Units() == 0 {
 		return nil, nil
 	}
-	books, err := k.books(ctx, p.Version)
+	books, err := k.Books(ctx, p.Version)
 	if err != nil {
 		return nil, err
 	}
@@ -149,13 +149,17 @@ func (k *Keeper) Rows(ctx context.Context, p Plan, r transfer.SupplyRequest) (ro
 	return rows, nil
 }
 
-func (k *Keeper) books(ctx context.Context, v reservation.VersionID) (transfer.Books, error) {
+// ErrNotLive means that a version has no books.
+var ErrNotLive = errors.New("is not registered, or its retention is over: see `reconciler scope list`")
+
+// Books reads a version's journal, stocks and markers. Without the version, it refuses with [ErrNotLive].
+func (k *Keeper) Books(ctx context.Context, v reservation.VersionID) (transfer.Books, error) {
 	live, err := k.Postgres.Versions(ctx, transfer.FilterOf(v))
 	if err != nil {
 		return transfer.Books{}, err
 	}
 	if len(live) == 0 {
-		return transfer.Books{}, fmt.Errorf("%w: %s is not registered, or its retention is over: see `reconciler scope list`", transfer.ErrSupplyRefused, v)
+		return transfer.Books{}, fmt.Errorf("%w: version %s %w", transfer.ErrSupplyRefused, v, ErrNotLive)
 	}
 	return transfer.Reader{Journal: k.Postgres, Stocks: k}.Books(ctx, live)[0], nil
 }
@@ -197,7 +201,7 @@ func (k *Keeper) BookUnasked(ctx context.Context, p Plan) error {
 		reason = "the shop's counter differs from its active orders"
 	}
 	if p.Units() < 0 {
-		books, err := k.books(ctx, p.Version)
+		books, err := k.Books(ctx, p.Version)
 		if err != nil {
 			return err
 		}
@@ -225,7 +229,7 @@ func (k *Keeper) FollowDown(ctx context.Context, v reservation.VersionID) (taken
 
 // Carry moves the units that a rolled version has left to the version on sale, in shop.stock and in Redis.
 func (k *Keeper) Carry(ctx context.Context, l pgstore.Leftover) error {
-	books, err := k.books(ctx, l.To)
+	books, err := k.Books(ctx, l.To)
 	if err != nil {
 		return err
 	}
@@ -233,7 +237,7 @@ func (k *Keeper) Carry(ctx context.Context, l pgstore.Leftover) error {
 		Key: l.To, Units: l.Units, From: &l.From.Version, ID: transfer.NewID(), Actor: k.Actor,
 		Reason: fmt.Sprintf("orders of version %d were cancelled after its roll", l.From.Version),
 	}
-	rows, err := k.filler().Planner.ProposeSupply(ctx, books, r)
+	rows, err := k.Filler().Planner.ProposeSupply(ctx, books, r)
 	if err == nil {
 		err = k.Postgres.BeginSupply(ctx, r, rows, false)
 	}

@@ -78,7 +78,7 @@ func (h *handOver) round(ctx context.Context, versions []reservation.VersionID) 
 	h.run(ctx, pairs)
 	for _, id := range again {
 		if slices.ContainsFunc(transfers, func(t transfer.Transfer) bool { return t.Key == id }) {
-			_, _ = h.filler().Worker.Drive(ctx, transfer.FilterOf(id)) // the job `transfer` repeats and reports what fails
+			_, _ = h.Filler().Worker.Drive(ctx, transfer.FilterOf(id)) // the job `transfer` repeats and reports what fails
 		}
 	}
 	return again, nil

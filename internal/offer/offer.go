@@ -56,7 +56,8 @@ func (r retained) SKUs(ctx context.Context, activityID, skuID string) ([]countin
 	return r.Registry.RetainedSKUs(ctx, activityID, skuID, time.Now())
 }
 
-func (k *Keeper) filler() *transfer.Filler {
+// Filler wires the planner and the worker of transfers. A counter of their own tells them whether a donor can spare its units.
+func (k *Keeper) Filler() *transfer.Filler {
 	drift := k.Counter()
 	drift.Authority = k.guard()
 	return &transfer.Filler{
@@ -68,7 +69,7 @@ func (k *Keeper) filler() *transfer.Filler {
 
 // finish carries out the version's supplies, as far as units are available.
 func (k *Keeper) finish(ctx context.Context, v reservation.VersionID) error {
-	return k.filler().FinishTransfers(ctx, []reservation.Scope{v.Scope(0)}, k.FillDeficit)
+	return k.Filler().FinishTransfers(ctx, []reservation.Scope{v.Scope(0)}, k.FillDeficit)
 }
 
 // taker is an order that lacks a unit, or a booked withdrawal whose units are not all out.
@@ -356,7 +357,7 @@ func (k *Keeper) serve(ctx context.Context, q *queue) (err error) {
 		return err
 	}
 	for scope, units := range short {
-		_, fillErr := k.filler().FillDeficit(ctx, scope, units)
+		_, fillErr := k.Filler().FillDeficit(ctx, scope, units)
 		err = errors.Join(err, fillErr)
 	}
 	return err

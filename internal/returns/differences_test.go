@@ -8,7 +8,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/internal/offer"
-	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/transfer"
@@ -77,7 +76,7 @@ func TestAFailoverDoesNotPutAWithheldUnitOnSale(t *testing.T) {
 	promote()
 	s.do("del", s.scope.TransferKey(s.text(`SELECT supply_id FROM seckill.stock_supply`)))
 	s.want(s.twice(), "returned=1", 0)
-	_, err := runs.NewTransfers(s.redis, s.postgres, "test").Worker.Pass(t.Context())
+	_, err := offer.New(s.redis, s.postgres, "test").Filler().Worker.Pass(t.Context())
 	s.must(err)
 	s.equal("the row", s.text(`SELECT state FROM seckill.stock_supply`), "DONE")
 	s.wantClean()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/offer"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -23,11 +24,11 @@ func (m *Manager) driveSupplies(ctx context.Context, r Roll, v reservation.Versi
 	if r.Permit != nil {
 		guarded = &Manager{Redis: m.Redis.Guarded(r.Permit), Postgres: m.Postgres.Guarded(r.Permit)}
 	}
-	worker := guarded.transfers().Worker
+	worker := guarded.keeper().Filler().Worker
 	worker.Only = supplyUnderWay
 	for drives := 0; ; drives++ {
-		books, err := m.books(ctx, v)
-		if errors.Is(err, errNotLive) {
+		books, err := m.keeper().Books(ctx, v)
+		if errors.Is(err, offer.ErrNotLive) {
 			return transfer.Books{Version: transfer.Version{Key: v, Transfers: rows}}, nil
 		}
 		if err != nil || drives == maxDrives || !slices.ContainsFunc(books.Pairs(), supplyUnderWay) {
@@ -91,9 +92,9 @@ func (m *Manager) cancelSupplies(ctx context.Context, r Roll, books transfer.Boo
 func (c closing) proveMoves(ctx context.Context, v ending, present numbers) (owed int64, _ error) {
 	books, err := c.driveSupplies(ctx, c.roll, v.last.VersionID)
 	if err == nil && len(books.Version.Transfers) == 0 { // it has no supplies, but may have transfers
-		books, err = c.books(ctx, v.last.VersionID)
+		books, err = c.keeper().Books(ctx, v.last.VersionID)
 	}
-	if err != nil && !errors.Is(err, errNotLive) {
+	if err != nil && !errors.Is(err, offer.ErrNotLive) {
 		return 0, err
 	}
 	for _, p := range books.Pairs() {

@@ -11,7 +11,6 @@ import (
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/internal/offer"
-	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -102,10 +101,7 @@ func (s Supply) requestID() string {
 
 // planSupply finds the rows of an earlier call, or proposes new ones.
 func (m *Manager) planSupply(ctx context.Context, s Supply) (Supplied, error) {
-	books, err := m.books(ctx, s.Key)
-	if errors.Is(err, errNotLive) {
-		err = fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, err)
-	}
+	books, err := m.keeper().Books(ctx, s.Key)
 	if err != nil {
 		return Supplied{}, err
 	}
@@ -119,7 +115,7 @@ func (m *Manager) planSupply(ctx context.Context, s Supply) (Supplied, error) {
 		result.ShopTotal = stock.Registered
 		return result, errors.Join(s.matches(result.Rows), books.Check(), err)
 	}
-	if result.Rows, err = m.transfers().Planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
+	if result.Rows, err = m.keeper().Filler().Planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
 		return Supplied{}, err
 	}
 	if err := m.Postgres.CheckSupply(ctx, s.SupplyRequest, s.TotalRaised); err != nil {
@@ -160,8 +156,8 @@ func (s Supplied) from(b transfer.Books) Supplied {
 func (m *Manager) carryOut(ctx context.Context, s Supply, result Supplied) (Supplied, error) {
 	var obstacle error
 	for range maxDrives {
-		_, driveErr := m.transfers().Worker.Drive(ctx, transfer.FilterOf(s.Key))
-		books, err := m.books(ctx, s.Key)
+		_, driveErr := m.keeper().Filler().Worker.Drive(ctx, transfer.FilterOf(s.Key))
+		books, err := m.keeper().Books(ctx, s.Key)
 		if err == nil {
 			result, err = result.from(books), books.Check()
 		}
@@ -185,22 +181,7 @@ func waitsFor(p transfer.Pair) error {
 	return fmt.Errorf("%s (`reconciler transfer show %s`)", p.Step().Why, p.Transfer.ID)
 }
 
-func (m *Manager) transfers() runs.Transfers {
-	return runs.NewTransfers(m.Redis, m.Postgres, "")
-}
-
-var errNotLive = errors.New("is not registered, or its retention is over: see `reconciler scope list`")
-
-func (m *Manager) books(ctx context.Context, v reservation.VersionID) (transfer.Books, error) {
-	versions, err := m.Postgres.Versions(ctx, transfer.FilterOf(v))
-	if err != nil {
-		return transfer.Books{}, err
-	}
-	if len(versions) == 0 {
-		return transfer.Books{}, fmt.Errorf("version %s %w", v, errNotLive)
-	}
-	return transfer.Reader{Journal: m.Postgres, Stocks: m.Redis}.Books(ctx, versions)[0], nil
-}
+func (m *Manager) keeper() *offer.Keeper { return offer.New(m.Redis, m.Postgres, "") }
 
 // FollowShop makes Redis offer what the shop's row of a version has free, and leaves that row alone. The request's
 // units and bucket are ignored. Repeating it finds nothing to do.
@@ -225,7 +206,7 @@ func (m *Manager) FollowShop(ctx context.Context, keeper *offer.Keeper, s Supply
 		return Supplied{}, err
 	}
 	result := Supplied{Rows: rows, Units: plan.Units()}
-	books, readErr := m.books(ctx, s.Key)
+	books, readErr := m.keeper().Books(ctx, s.Key)
 	if err = errors.Join(err, readErr); err != nil {
 		return result, fmt.Errorf("%w: %w", ErrSupplyUnfinished, err)
 	}

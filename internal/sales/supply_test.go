@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/doctor"
+	"github.com/seckill/reconciler/internal/offer"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -99,7 +100,7 @@ func (b bench) asDaemon() bench {
 // transferJob is one pass of the daemon's job.
 func (b bench) transferJob() {
 	b.t.Helper()
-	_, err := runs.NewTransfers(b.Redis, b.Postgres, "test").Worker.Pass(b.t.Context())
+	_, err := offer.New(b.Redis, b.Postgres, "test").Filler().Worker.Pass(b.t.Context())
 	b.succeeds(err)
 }
 

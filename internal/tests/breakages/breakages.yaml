@@ -681,9 +681,9 @@
   test: TestRecountCountsAnUnindexedReservation
 
 - name: count donors through the comparison that asked for the transfer
-  file: internal/runs/wiring.go
-  find: "Drift: drift}"
-  replace: "Drift: &reconcile.Reconciler{Registry: postgres, Stocks: redis, Orders: postgres}}"
+  file: internal/daemon/reconcile.go
+  find: "keeper.Filler()"
+  replace: "func() reconcile.Mover { f := keeper.Filler(); f.Planner.Drift, f.Worker.Drift = reconciler, reconciler; return f }()"
   package: internal/daemon
   test: TestNoWalkCallsBackUp
 

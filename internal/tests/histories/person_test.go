@@ -8,6 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/offer"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/lua"
@@ -81,7 +82,7 @@ func hold(w *world, s step, scopes []reservation.Scope) string {
 
 func planTransfer(w *world, s step, donor []reservation.Scope) string {
 	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
-		planner := runs.NewTransfers(d.Redis, d.Postgres, person).Planner
+		planner := offer.New(d.Redis, d.Postgres, person).Filler().Planner
 		_, _, err := planner.Plan(ctx, transfer.Request{
 			Key: transfer.KeyOf(donor[0]), Donor: donor[0].Bucket, Receiver: s.number("to"), Amount: s.number("units"), Actor: person, Reason: reason,
 		})
