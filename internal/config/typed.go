@@ -159,10 +159,8 @@ func guessDuration(text string) (string, bool) {
 // yearFirst matches a date with the year first, then a time of day and the rest.
 var yearFirst = regexp.MustCompile(`^(\d{4})[-/.](\d\d?)[-/.](\d\d?)(?:[T ] *(\d\d?):(\d\d)(:\d\d(?:[.,]\d+)?)?)? *(.*)$`)
 
-// Time reads a time with its zone: RFC 3339, also with a blank for the T or without seconds.
-func Time(text string) (time.Time, error) { return TimeIn(text, nil) }
-
-// TimeIn is [Time], and reads a day and hour without a zone in the given one, if that is not nil.
+// TimeIn reads a time with its zone: RFC 3339, also with a blank for the T or without seconds. It reads a day and hour
+// without a zone in the given one, if that is not nil.
 func TimeIn(text string, assumed *time.Location) (time.Time, error) {
 	parts := yearFirst.FindStringSubmatch(strings.ToUpper(plain(text)))
 	if parts == nil {

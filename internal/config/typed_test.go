@@ -50,7 +50,7 @@ func TestDuration(t *testing.T) {
 func TestTime(t *testing.T) {
 	const noon, example = "2026-11-01T12:00:00Z", "!such as 2026-11-11T20:00:00+08:00"
 	check(t, func(text string) (string, error) {
-		at, err := Time(text)
+		at, err := TimeIn(text, nil)
 		return at.UTC().Format(time.RFC3339Nano), err
 	}, map[string]string{
 		noon: noon, "2026-11-01 20:00+08:00": noon, "2026/11/1 20：00：00 +0800": noon, "2026-11-01 07:00:00-05": noon,
@@ -92,7 +92,7 @@ func FuzzTypedValue(f *testing.F) {
 		readsBack(t, text, Int, func(n int64) string { return strconv.FormatInt(n, 10) })
 		readsBack(t, text, Float, func(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) })
 		readsBack(t, text, Duration, FormatDuration)
-		readsBack(t, text, Time, func(at time.Time) string { return at.Format(time.RFC3339Nano) })
+		readsBack(t, text, func(text string) (time.Time, error) { return TimeIn(text, nil) }, func(at time.Time) string { return at.Format(time.RFC3339Nano) })
 		readsBack(t, text, Bool, strconv.FormatBool)
 	})
 }

@@ -165,11 +165,9 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, stopped fu
 }
 
 func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
-	case <-timer.C:
+	case <-time.After(d):
 	}
 }
 

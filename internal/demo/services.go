@@ -30,7 +30,6 @@ type stage struct {
 	daemon *daemon
 
 	client   redis.UniversalClient
-	scripts  *lua.Runner
 	owner    *pgxpool.Pool // for the check: sees everything
 	shop     *pgxpool.Pool // the consumers', as their login
 	sender   *rocketmq.Sender
@@ -126,9 +125,6 @@ func (s *stage) connect(ctx context.Context) (err error) {
 	s.client = redis.NewUniversalClient(lua.ClientOptions(&redis.UniversalOptions{
 		Addrs: []string{s.stack.Redis().Addr()}, ReadTimeout: 5 * time.Second, WriteTimeout: 5 * time.Second,
 	}))
-	if s.scripts, err = lua.NewRunner(s.client); err != nil {
-		return err
-	}
 	if s.owner, err = pgxpool.New(ctx, s.stack.PostgresURL(devstack.Database, ownerLogin)); err != nil {
 		return fmt.Errorf("connect to PostgreSQL: %w", err)
 	}

@@ -23,7 +23,6 @@ type Messaging struct {
 	LongestHold       time.Duration // rocketmq.longest_hold
 	ClaimsAfter       time.Duration // purge.claims_after; 0: claims are kept
 	DeadLetterAfter   time.Duration // fencer.dead_letter_after
-	SweepMargin       time.Duration // rocketmq.sweep_margin
 	// Known are the brokers that were ever seen with the topic.
 	Known []string
 }
@@ -342,7 +341,7 @@ func everyRoute(c config.Config, found []probe.RocketMQ, known map[string][]stri
 	for i, route := range c.RocketMQ.Routed() {
 		for _, row := range RocketMQ(found[i], Messaging{
 			Topic: route.Topic, Group: route.ConsumerGroup, Tag: route.Tag, Protocol: route.ConsumerProtocol, PopSeen: popSeen[i], LongestHold: route.LongestHold,
-			ClaimsAfter: c.Purge.ClaimsAfter, DeadLetterAfter: c.Fencer.DeadLetterAfter, SweepMargin: route.SweepMargin,
+			ClaimsAfter: c.Purge.ClaimsAfter, DeadLetterAfter: c.Fencer.DeadLetterAfter,
 			Known: known[route.Topic],
 		}) {
 			if slices.Contains(plain, row) && row.Subject != "" {

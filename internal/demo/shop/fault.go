@@ -94,9 +94,6 @@ func Evenly(seed uint64, share float64, faults ...Fault) Faults {
 	return f
 }
 
-// Only gives every reservation the same fault.
-func Only(fault Fault) Faults { return Faults{Share: map[Fault]float64{fault: 1}} }
-
 // Of is the fault of a reservation. It depends on the seed, the shares and the
 // id alone.
 func (f Faults) Of(reservationID string) Fault {

@@ -61,7 +61,7 @@ func TestFaultsOf(t *testing.T) {
 	if differ == 0 {
 		t.Error("another seed gives the same faults")
 	}
-	if got := shop.Only(shop.Delayed).Of("x"); got != shop.Delayed {
+	if got := (shop.Faults{Share: map[shop.Fault]float64{shop.Delayed: 1}}).Of("x"); got != shop.Delayed {
 		t.Errorf("Only gave %s", got)
 	}
 }
@@ -141,7 +141,7 @@ func (s *fixture) throughAllFaults(kind shop.Kind) {
 			users = append(users, fmt.Sprintf("%s-%d", fault, i))
 		}
 		made := s.reserve(users...)
-		more, err := s.gateway.Deliver(t.Context(), fault, shop.Only(fault), shop.Delays{}, made)
+		more, err := s.gateway.Deliver(t.Context(), fault, shop.Faults{Share: map[shop.Fault]float64{fault: 1}}, shop.Delays{}, made)
 		if err != nil {
 			t.Fatalf("%s: %v", fault, err)
 		}

@@ -26,9 +26,6 @@ type Gateway struct {
 	Secret   []byte        // of the reservation ids; pinned per activity version
 	TTL      time.Duration // of a reservation
 	Timeout  time.Duration // of one round trip to Redis; default 2s
-	// RetryAfter is when the daemon is to look at a send of unknown outcome,
-	// counted from the reservation; default 1s.
-	RetryAfter time.Duration
 
 	Redis  redis.UniversalClient // with [client.RedisOptions]
 	Sender Sender
@@ -56,7 +53,7 @@ func (g *Gateway) client() (*client.Gateway, error) {
 			return
 		}
 		g.own, g.err = client.NewGateway(g.Redis, catalog, client.Options{
-			ReservationTTL: g.TTL, Budget: g.timeout(), Timeout: g.timeout(), RetryAfter: g.RetryAfter, SoldOutTTL: -1,
+			ReservationTTL: g.TTL, Budget: g.timeout(), Timeout: g.timeout(), SoldOutTTL: -1,
 		})
 	})
 	return g.own, g.err

@@ -171,33 +171,23 @@ type VersionStanding struct {
 
 // Standings has an entry for each version.
 func (s *Store) Standings(ctx context.Context, versions []reservation.VersionID) ([]VersionStanding, error) {
-	p := splitVersions(versions)
 	return collect(ctx, s, "look for versions in the registry", pgx.RowToStructByPos[VersionStanding], `
 		SELECT coalesce(s.activity_version = v.number, false), coalesce(s.imported, false)
 		FROM unnest($1::text[], $2::text[], $3::bigint[]) WITH ORDINALITY AS v (activity_id, sku_id, number, place)
 		LEFT JOIN LATERAL (SELECT activity_version, imported FROM seckill.scope
 		                   WHERE activity_id = v.activity_id AND sku_id = v.sku_id AND activity_version <= v.number
 		                   ORDER BY activity_version DESC LIMIT 1) AS s ON true
-		ORDER BY v.place`, p.activities, p.skus, p.versions)
+		ORDER BY v.place`, versionColumns(versions)...)
 }
 
 // WithOrders returns those of the versions whose SKU has an order of any version. Without an index by activity
 // it reads the order table, but only once.
 func (s *Store) WithOrders(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {
-	p := splitVersions(versions)
 	return collect(ctx, s, "look for orders of unregistered sales", pgx.RowToStructByPos[reservation.VersionID], `
 		SELECT activity_id, sku_id, number FROM unnest($1::text[], $2::text[], $3::bigint[]) AS v (activity_id, sku_id, number)
 		WHERE (activity_id, sku_id) IN (
 			SELECT activity_id, sku_id FROM seckill.order_evidence WHERE activity_id = ANY ($1) AND reservation_id IS NOT NULL)`,
-		p.activities, p.skus, p.versions)
-}
-
-func splitVersions(versions []reservation.VersionID) scopeParts {
-	scopes := make([]reservation.Scope, len(versions))
-	for i, v := range versions {
-		scopes[i] = v.Scope(0)
-	}
-	return splitScopes(scopes)
+		versionColumns(versions)...)
 }
 
 const (

@@ -234,7 +234,6 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]r
 // already keeps its kind.
 func (s Registry) ImportVersion(ctx context.Context, v reservation.Version, buckets []reservation.Bucket, actor string) error {
 	return s.write(ctx, "register the version", func(tx pgx.Tx) error {
-		const ofVersion = `(activity_id, sku_id, activity_version) = ($1, $2, $3)`
 		var known bool
 		err := tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.scope_allocation WHERE `+ofVersion+`)`, v.ActivityID, v.SKUID, v.Version).Scan(&known)
 		if err != nil {
@@ -260,12 +259,11 @@ func (s Registry) NoteDropped(ctx context.Context, versions []reservation.Versio
 	if len(versions) == 0 {
 		return nil
 	}
-	p := splitVersions(versions)
 	return s.write(ctx, "note which sales Redis has dropped", func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, `
 			UPDATE seckill.scope SET dropped = $4 WHERE imported AND dropped <> $4 AND retention_until <= statement_timestamp()
 			AND (activity_id, sku_id, activity_version) IN (SELECT unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]))`,
-			p.activities, p.skus, p.versions, dropped)
+			append(versionColumns(versions), dropped)...)
 		return err
 	})
 }
@@ -307,10 +305,7 @@ func (s Registry) ImportedVersions(ctx context.Context, activityID, skuID string
 // FollowOwner takes over what the shop's tool has changed, and audits it. It leaves out what one of our own commands
 // or another process has set since v was read.
 func (s Registry) FollowOwner(ctx context.Context, v reservation.ImportedVersion, c reservation.OwnerChange, actor string) error {
-	const (
-		reason    = "changed in Redis by the shop's own tool"
-		ofVersion = `(activity_id, sku_id, activity_version) = ($1, $2, $3)`
-	)
+	const reason = "changed in Redis by the shop's own tool"
 	return s.write(ctx, "follow the owner of "+v.String(), func(tx pgx.Tx) error {
 		changed, err := query(ctx, tx, pgx.RowToStructByPos[reservation.Scope], `
 			UPDATE seckill.scope SET state = $5, owner_state = $5, updated_at = clock_timestamp()

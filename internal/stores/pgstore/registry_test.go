@@ -202,7 +202,11 @@ func TestTasksAreOnePerCause(t *testing.T) {
 		t.Errorf("orphans: %+v, %v", orphans, err)
 	}
 
-	open, err := db.store.Tasks.CountOpen(ctx)
+	ages, err := db.store.Tasks.Ages(ctx)
+	open := map[string]int64{}
+	for _, a := range ages {
+		open[a.Kind] = int64(a.Count)
+	}
 	if diff := cmp.Diff(map[string]int64{"evidence_stuck": 2, "send_blocked": 1, "orphan_member": 1}, open); diff != "" || err != nil {
 		t.Errorf("open tasks: %v (-want +got):\n%s", err, diff)
 	}

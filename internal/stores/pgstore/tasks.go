@@ -143,16 +143,6 @@ func scanTask(row pgx.CollectableRow) (Task, error) {
 	return t, err
 }
 
-// CountOpen counts the unresolved tasks by kind.
-func (s Tasks) CountOpen(ctx context.Context) (map[string]int64, error) {
-	ages, err := s.Ages(ctx)
-	counts := map[string]int64{}
-	for _, a := range ages {
-		counts[a.Kind] = int64(a.Count)
-	}
-	return counts, err
-}
-
 // Halts lists the open tasks that hold releases back.
 func (s Tasks) Halts(ctx context.Context) ([]Task, error) {
 	return s.List(ctx, TaskFilter{States: Unresolved, Kinds: kind.Where(kind.Traits.HoldsReleases)})
