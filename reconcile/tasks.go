@@ -130,7 +130,7 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 	case kind == CheckUnregisteredScope: // such a scope has no row in the report
 		since, searched := r.strays[skuName{s.ActivityID, s.SKUID}]
 		return searched && s.Version >= since
-	case kind == CheckConfigMissing && r.Accepts(kind, at): // given up
+	case (kind == CheckConfigMissing || kind == CheckCountDrift) && r.Accepts(kind, at): // given up
 		return true
 	default:
 		return r.comparedFor(kind, check, at)

@@ -1,6 +1,7 @@
 package runs_test
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"slices"
@@ -65,6 +66,31 @@ func TestTasksWithoutAnArchive(t *testing.T) {
 	if err != nil || len(open) != 1 {
 		t.Errorf("%v: tasks %+v", err, open)
 	}
+}
+
+// A person ends a task while a run that has already seen its difference is still at work.
+func TestARunDoesNotReopenWhatWasDecidedMeanwhile(t *testing.T) {
+	t.Parallel()
+	runner, fault := started(t)
+	fault()
+	run := func(wantOpen int) []pgstore.Task {
+		t.Helper()
+		_, err := runner.Run(t.Context(), request(reconcile.Options{}))
+		open, errList := runner.Store.Tasks.List(t.Context(), pgstore.TaskFilter{States: pgstore.Unresolved})
+		if err != nil || errList != nil || len(open) != wantOpen {
+			t.Fatalf("%v, %v: want %d open tasks: %+v", err, errList, wantOpen, open)
+		}
+		return open
+	}
+	task := run(1)[0]
+	runner.Overdue = func(ctx context.Context, _ *reconcile.Report) { // it is called once the run has read everything
+		if n, err := runner.Store.Tasks.ResolveOver(ctx, []int64{task.ID}, time.Now().Add(time.Hour), "alice", "repaired"); n != 1 {
+			t.Errorf("the task is not resolved: %v", err)
+		}
+	}
+	run(0)
+	runner.Overdue = nil
+	run(1) // the difference is still there
 }
 
 // An interrupted deep pass is continued even hours after it began. If it ran other checks, a new pass begins instead.

@@ -24,7 +24,9 @@ func (r *Runner) tasks(ctx context.Context, q Request, began time.Time, out *Out
 			return err
 		}
 	}
-	reports = r.drift.lasting(q, out.Report, reports, unresolved)
+	if reports, err = r.undecided(ctx, r.drift.lasting(q, out.Report, reports, unresolved), began); err != nil {
+		return err
+	}
 	if err := r.Store.ReportTasks(ctx, reports); err != nil {
 		return err
 	}
@@ -51,6 +53,24 @@ func (r *Runner) tasks(ctx context.Context, q Request, began time.Time, out *Out
 	}
 	out.Resolved, err = r.Store.Tasks.ResolveOver(ctx, over, began, q.Actor, fmt.Sprintf("reconciliation %s no longer finds it", out.Report.RunID))
 	return err
+}
+
+// undecided leaves out the tasks that somebody has ended during the run. The run may have read what was there before
+// their repair or acceptance. If the difference still stands, the next run opens the task again.
+func (r *Runner) undecided(ctx context.Context, reports []reservation.TaskReport, began time.Time) ([]reservation.TaskReport, error) {
+	if len(reports) == 0 {
+		return nil, nil
+	}
+	scopes := make([]string, len(reports))
+	for i, t := range reports {
+		scopes[i] = t.Scope
+	}
+	ended, err := r.Store.Tasks.DecidedSince(ctx, scopes, began)
+	decided := map[[3]string]bool{}
+	for _, t := range ended {
+		decided[[3]string{t.Kind, t.Scope, t.Cause}] = true
+	}
+	return slices.DeleteFunc(reports, func(t reservation.TaskReport) bool { return decided[[3]string{t.Kind, t.Scope, t.Cause}] }), err
 }
 
 // toRecheck lists the scopes whose open tasks the count cannot disprove. Otherwise such a task would stay until the

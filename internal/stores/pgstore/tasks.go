@@ -123,6 +123,13 @@ func (s Tasks) List(ctx context.Context, f TaskFilter) ([]Task, error) {
 	return tasks, err
 }
 
+// DecidedSince lists the tasks of those scopes that have been ended since then, by the server's clock.
+func (s Tasks) DecidedSince(ctx context.Context, scopes []string, since time.Time) ([]Task, error) {
+	return collect(ctx, s, "list the tasks that were just decided", scanTask, `
+		SELECT `+taskColumns+` FROM seckill.manual_task
+		WHERE scope = ANY ($1) AND state IN ('resolved', 'rejected') AND decided_at BETWEEN $2 AND clock_timestamp()`, scopes, since)
+}
+
 // Get is one task, or [ErrNotFound].
 func (s Tasks) Get(ctx context.Context, id int64) (Task, error) {
 	tasks, err := collect(ctx, s, "read a task", scanTask, `SELECT `+taskColumns+` FROM seckill.manual_task WHERE id = $1`, id)
