@@ -46,6 +46,8 @@ type saleStock struct {
 	holders   int64 // decided reservations that hold a unit
 	cameBack  int64 // units that were ever released or returned
 
+	closed map[int64]int64 // the holders of each closed bucket. There a cancelled order keeps its unit
+
 	shop    pgstore.ShopCounter
 	visible bool // the shop's counter is
 }
@@ -133,6 +135,12 @@ func sumBuckets(scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapsho
 		if b.State == lua.StateActive {
 			open[id], s.offered = true, s.offered+b.Available
 		}
+		if b.State == lua.StateClosed {
+			if s.closed == nil {
+				s.closed = map[int64]int64{}
+			}
+			s.closed[r.Scope.Bucket] = b.Reserved - b.Expiry
+		}
 	}
 	maps.DeleteFunc(sales, func(id reservation.VersionID, _ *saleStock) bool { return unread[id] || !open[id] })
 	return sales
@@ -203,7 +211,7 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 		}
 	}
 	m.harms.stranded = followed
-	if err := m.countOrders(ctx, uncounted); err != nil {
+	if err := m.countOrders(ctx, uncounted, sales); err != nil {
 		return nil, err
 	}
 	for _, id := range lasting {
@@ -216,7 +224,7 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 	return inOrder(harms), nil
 }
 
-func (m *Monitor) countOrders(ctx context.Context, ids []reservation.VersionID) error {
+func (m *Monitor) countOrders(ctx context.Context, ids []reservation.VersionID, sales map[reservation.VersionID]*saleStock) error {
 	if len(ids) == 0 {
 		return nil
 	}
@@ -224,10 +232,19 @@ func (m *Monitor) countOrders(ctx context.Context, ids []reservation.VersionID) 
 	if err != nil {
 		return err
 	}
-	for i, n := range counts {
-		u := m.harms.stranded[ids[i]]
-		if u.orders, u.countedAt = n.Active+n.Unknown, time.Now(); !m.cfg.Returns.Enabled {
-			u.orders += n.Cancelled
+	for i, id := range ids {
+		u, closed := m.harms.stranded[id], sales[id].closed
+		u.orders, u.countedAt = 0, time.Now()
+		for _, holders := range closed {
+			u.orders += holders
+		}
+		for _, n := range counts[i] {
+			if _, counted := closed[n.Bucket]; counted {
+				continue
+			}
+			if u.orders += n.Active + n.Unknown; !m.cfg.Returns.Enabled {
+				u.orders += n.Cancelled
+			}
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@ package pgstore
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -135,26 +136,22 @@ func (s *Store) TakenOffSale(ctx context.Context, versions []reservation.Version
 	return taken, failed("read the units that were taken off sale", err)
 }
 
-// CountOrders counts the orders of each version, with those of its SKU that name no version.
-func (s *Store) CountOrders(ctx context.Context, versions []reservation.VersionID) ([]counting.OrderCount, error) {
+// CountOrders counts the orders of each version by bucket, with those of its SKU that name no version.
+func (s *Store) CountOrders(ctx context.Context, versions []reservation.VersionID) ([][]counting.OrderCount, error) {
 	snapshot, err := s.freeze(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer snapshot.Close()
-	walks, sums := make([]counting.OrderWalk, len(versions)), make([]counting.OrderCount, len(versions))
+	walks := make([]counting.OrderWalk, len(versions))
 	for i, v := range versions {
 		walks[i] = counting.OrderWalk{ActivityID: v.ActivityID, SKUID: v.SKUID, Versions: []int64{v.Version}, Since: v.Version}
 	}
 	counts, err := snapshot.CountEach(ctx, walks)
 	for i := range counts {
-		for _, n := range counts[i] {
-			if sum := &sums[i]; n.Version == versions[i].Version || n.Version < 0 {
-				sum.Active, sum.Cancelled, sum.Unknown = sum.Active+n.Active, sum.Cancelled+n.Cancelled, sum.Unknown+n.Unknown
-			}
-		}
+		counts[i] = slices.DeleteFunc(counts[i], func(n counting.OrderCount) bool { return n.Version >= 0 && n.Version != versions[i].Version })
 	}
-	return sums, err
+	return counts, err
 }
 
 // Pause is who has paused a sale, and why.
