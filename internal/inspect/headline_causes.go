@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -239,6 +240,9 @@ func ofKind(id string, about texts.About, paused bool) Problem {
 	p := Problem{Title: e.Title, Step: e.Steps[0], rank: rankOf(e.Risk), calls: atOnce, kind: id, cause: about.Cause, scope: about.Scope, risk: e.Risk, needsPause: e.PauseStep > 0}
 	if kind.Of(id).Halts() {
 		p.rank = min(p.rank, rankHalt)
+	}
+	if id == reconcile.CheckOffersTooMany { // the shop refuses its buyers, and their releases may be what has caused a halt
+		p.rank = rankBuyers
 	}
 	if paused && e.PauseStep == 1 {
 		p.Step = texts.Say("problem.found_step") // which opens the task
