@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -52,6 +53,8 @@ type Group struct {
 	Decision   Decision
 	ActivityID string // if set, tasks that reach beyond this activity are left out
 	Max        int    // reservations of all tasks together; 0: [DefaultMax] for each task
+	// Patience, if set, is the time after which a preview begins no further task. One that needs a comparison takes seconds.
+	Patience time.Duration
 }
 
 // Excludes returns why the task is not decided with the group, or nil.
@@ -75,11 +78,14 @@ type GroupItem struct {
 }
 
 // PreviewGroup says what the decision would do with each task. It changes nothing. A decision that only ends tasks
-// needs no store but PostgreSQL.
+// needs no store but PostgreSQL. The tasks for which the group's patience does not last get no item.
 func (a *Approver) PreviewGroup(ctx context.Context, tasks []pgstore.Task, g Group) ([]GroupItem, error) {
 	items := make([]GroupItem, len(tasks))
-	left := g.Max
+	left, began := g.Max, time.Now()
 	for i, t := range tasks {
+		if i > 0 && g.Patience > 0 && time.Since(began) > g.Patience {
+			return items[:i], ctx.Err()
+		}
 		item := &items[i]
 		switch item.Task, item.LeftOut = t, g.Excludes(t); {
 		case item.LeftOut != nil:

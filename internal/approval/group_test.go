@@ -79,6 +79,17 @@ func TestAGroupEndsOnlyTheTasksThatWereShown(t *testing.T) {
 	}
 }
 
+func TestAPreviewThatTakesTooLongCoversFewerTasks(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.orphan(s.reserve("ENQUEUED"))
+	task := s.task(reservation.TaskOrphanMember)
+	items, err := s.approver.PreviewGroup(t.Context(), []pgstore.Task{task, task}, approval.Group{Decision: approval.Approve, Patience: 1})
+	if err != nil || len(items) != 1 || items[0].Fingerprint == "" {
+		t.Errorf("%v: %+v", err, items)
+	}
+}
+
 func TestAGroupApprovesOnlyTheReservationsThatWereShown(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

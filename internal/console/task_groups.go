@@ -138,7 +138,7 @@ type groupData struct {
 	Chosen   approval.Decision
 	Covered  []coveredTask
 	LeftOut  []unfinishedTask
-	Deferred int // tasks beyond mostTasksAtOnce
+	Deferred int // tasks that do not fit into one decision
 }
 
 // coveredTask is a task that the decision covers, and what that does.
@@ -229,8 +229,10 @@ func (c *Console) decisions(ctx context.Context, t pgstore.Task) (all []approval
 }
 
 func (c *Console) previewGroup(ctx context.Context, tasks []pgstore.Task, data *groupData) error {
-	tasks, data.Deferred = firstN(tasks, mostTasksAtOnce)
-	items, err := c.Daemon.Approver().PreviewGroup(ctx, tasks, approval.Group{Decision: data.Chosen, ActivityID: data.Filter.Activity, Max: mostAtOnce})
+	// The decision reads each task twice more, and has to end within its request too.
+	group := approval.Group{Decision: data.Chosen, ActivityID: data.Filter.Activity, Max: mostAtOnce, Patience: 2 * c.Patience}
+	items, err := c.Daemon.Approver().PreviewGroup(ctx, tasks[:min(len(tasks), mostTasksAtOnce)], group)
+	data.Deferred = len(tasks) - len(items)
 	for _, item := range items {
 		if item.LeftOut != nil {
 			data.LeftOut = append(data.LeftOut, unfinishedTask{taskRow: rowOfTask(item.Task), Why: new(describeError(item.LeftOut))})
