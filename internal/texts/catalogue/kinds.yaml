@@ -379,8 +379,8 @@ config_missing:
       zh: 能恢复 Redis 数据就先恢复，再执行 `reconciler reconcile {version} --deep --repair`。
     - en: >-
         Otherwise run `reconciler scope close {version} --reason "why"`. Cap the version's total in the shop at what was
-        sold, and sell the rest as a new version. To close all lost buckets of the activity at once, leave out `--sku` and add `--lost`.
-      zh: 无法恢复则执行 `reconciler scope close {version} --reason "理由"`，把商城中该版本的总量调成已售数量，剩余库存另建新版本售卖。如要一次关闭该活动所有丢失的库存桶，请去掉 `--sku` 并加上 `--lost`。
+        sold, and open the next version for the rest with `scope create`. To close all lost buckets of the activity at once, leave out `--sku` and add `--lost`.
+      zh: 无法恢复则执行 `reconciler scope close {version} --reason "理由"`，把商城中该版本的总量调成已售数量，再用 `scope create` 为剩余库存新建下一个版本。如要一次关闭该活动所有丢失的库存桶，请去掉 `--sku` 并加上 `--lost`。
   wait:
     en: Nothing is oversold, but the bucket sells nothing until you act.
     zh: 不会超卖，但处理之前该桶一件也卖不出去。
@@ -1213,8 +1213,8 @@ unknown_order_status:
     - en: 'Add the status to your view and install it: `reconciler migrate evidence FILE`.'
       zh: 在视图中补上该状态并重新安装：`reconciler migrate evidence FILE`。
   wait:
-    en: Waiting is safe.
-    zh: 可以等。
+    en: Nothing is oversold. But with returns on, the units of this version's cancelled orders may stay off sale meanwhile.
+    zh: 不会超卖。但开启回补后，该版本已取消订单的库存在此期间可能无法重新上架。
 
 orphan_member:
   risk: stock_held
