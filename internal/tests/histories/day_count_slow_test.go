@@ -74,7 +74,7 @@ type tally struct {
 	onItsWay  int64 // freed so lately that the daemon need not have put it on sale yet
 	expired   int64 // the consumer has made no order, and only a release can free the unit
 
-	taken   int64 // of the grant: active orders, and those that the shop has deleted
+	taken   int64 // of the grant: active orders, and deleted ones of which Redis still knows
 	room    int64 // what Redis may offer at most
 	due     int64 // what it must offer at least
 	current shelf
@@ -133,6 +133,7 @@ func (d *day) count() tally {
 			delete(d.evicted, r)
 		}
 		switch deleted := v.claim == "ORDER" && !v.ordered(); {
+		case deleted && !holds: // see "Out of reach": nothing is left that would keep its unit
 		case v.active() || deleted:
 			if r.scope.Version >= d.ledger.first {
 				t.taken++
@@ -140,7 +141,7 @@ func (d *day) count() tally {
 			if here {
 				takenHere++
 			}
-			if !holds && !deleted && !d.evicted[r] && open[r.scope] {
+			if !holds && !d.evicted[r] && open[r.scope] {
 				t.lacking = append(t.lacking, r)
 			}
 		case !holds && !d.evicted[r]:
