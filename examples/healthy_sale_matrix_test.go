@@ -59,7 +59,7 @@ func TestMatrixAHealthySaleCallsNobody(t *testing.T) {
 		s.buy(fmt.Sprint("buyer", i))
 	}
 	until("the first orders", "shop.orders", units/6)
-	must(s.db.Exec(t.Context(), `SELECT shop.cancel_order(order_id) FROM (SELECT order_id FROM shop.orders LIMIT 5) AS some`))
+	must(s.db.Exec(t.Context(), `SELECT shop.cancel_order(order_id) FROM (SELECT order_id FROM shop.orders LIMIT 5) AS unpaid`))
 	until("half of the orders", "shop.orders", units/2)
 	s.run(program, "job", "run", "reconcile-deep")
 	s.awaitLog(s.start(consumer), "waiting for order messages")

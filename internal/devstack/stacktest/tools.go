@@ -66,6 +66,9 @@ func Promtool(tb testing.TB) string {
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
+	if err := os.MkdirAll(cache, 0o755); err != nil {
+		tb.Fatal(err)
+	}
 	fresh, err := os.MkdirTemp(cache, "prometheus-") //nolint:usetesting // a rename needs the same file system
 	if err != nil {
 		tb.Fatal(err)
