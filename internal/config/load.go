@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -55,6 +56,7 @@ func Load(opts Options) (Loaded, error) {
 		if err := l.addFile(name); err != nil {
 			return Loaded{}, fmt.Errorf("configuration file %s: %w", name, pathCause(err))
 		}
+		l.addCredentials(filepath.Join(filepath.Dir(name), "credentials"))
 	}
 	l.addEnvironment(opts.Environ)
 	for _, flag := range opts.Flags {
@@ -172,6 +174,24 @@ func (l *loader) readSection(into layer, file, prefix string, section map[string
 			l.failf("%s: %s: is given in lines %d and %d: remove one", file, path, into[path].node.Line, node.Line)
 		default:
 			into[path] = given{node: node, origin: file}
+		}
+	}
+}
+
+// addCredentials reads the secrets that the file leaves at their defaults from the folder beside it, as postgres.url from
+// postgres_url. systemd hands these files to the daemon, and a command that root runs needs the same. Others may not
+// read the folder, which is no error.
+func (l *loader) addCredentials(folder string) {
+	defaults := reflect.ValueOf(Default())
+	for _, f := range fields {
+		if set := l.values[f.path].node; f.secret == "" || set != nil && set.Value != defaults.FieldByIndex(f.index).String() {
+			continue
+		}
+		name := filepath.Join(folder, strings.ReplaceAll(f.path, ".", "_"))
+		if secret, err := readSecret(name); err == nil {
+			value := givenText(secret, name)
+			value.file = SecretFile(name)
+			l.values[f.path] = value
 		}
 	}
 }

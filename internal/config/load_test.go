@@ -283,6 +283,29 @@ func TestSecretFiles(t *testing.T) {
 	}
 }
 
+// Advice that is pasted into a shell names no secret's file.
+func TestCredentialsBesideTheFileFillWhatIsNotSet(t *testing.T) {
+	file := write(t, "config.yaml", "redis: {password: plain}\npostgres: {url: '"+Default().Postgres.URL+"'}\n")
+	folder := filepath.Join(filepath.Dir(file), "credentials")
+	if err := os.Mkdir(folder, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range map[string]string{"postgres_url": "postgres://db/shop\n", "redis_password": "old", "observe_user_hash_key": "old", "mode": "act"} {
+		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l, err := Load(Options{File: file, Environ: []string{"RECONCILER_OBSERVE_USER_HASH_KEY=given"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := l.Config
+	got := []string{c.Postgres.URL, c.Redis.Password, c.UserIDs.UserHashKey, c.Mode}
+	if diff := cmp.Diff([]string{"postgres://db/shop", "plain", "given", ModeObserve}, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
 // TestNoSecretIsShown sets every secret. No listing or error may show one.
 func TestNoSecretIsShown(t *testing.T) {
 	const secret = "hunter2://x@y" // looks like a URL, but must be masked all the same
