@@ -66,10 +66,10 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	asked.Go(func() { from.Scopes, data.KnownAt, data.Away = c.Daemon.Monitor.LiveScopes(asking) })
 	asked.Go(func() { from.Mode = c.modeFor(r, admin.CallerOf(r.Context())) })
 	asked.Wait()
-	asked.Go(func() { from.Snapshots = c.snapshots(r.Context(), from.Scopes) })
+	asked.Go(func() { from.Snapshots = c.Daemon.Monitor.Snapshots(r.Context(), from.Scopes, c.Patience) })
 	if data.Away == nil {
 		from.Postgres = c.Daemon.Postgres
-		data.Known, data.Away = c.known(r.Context(), c.translatorOf(r))
+		data.Known, data.Away = c.known(r.Context())
 	}
 	asked.Wait()
 	from.PostgresErr = data.Away
@@ -77,6 +77,9 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	if data.Away == nil {
 		last = data.Known.Compared
 		scopes := withUndecided(from)
+		asked.Go(func() {
+			data.Known.Trends = c.trends(r.Context(), c.translatorOf(r), reservation.Selection{}, overviewTrend, soldSeries, backlogSeries, waitSeries)
+		})
 		asked.Go(func() {
 			counting, cancel := c.withPatience(r.Context())
 			defer cancel()
@@ -111,7 +114,7 @@ func withUndecided(from inspect.Sources) (scopes []reservation.Scope) {
 	return scopes
 }
 
-func (c *Console) known(ctx context.Context, words translator) (*knownData, error) {
+func (c *Console) known(ctx context.Context) (*knownData, error) {
 	store := c.Daemon.Postgres
 	known := knownData{NotReady: store.FenceReady(ctx)}
 	var err error
@@ -129,6 +132,5 @@ func (c *Console) known(ctx context.Context, words translator) (*knownData, erro
 	if known.Compared, err = c.comparedAll(ctx, pgstore.RunSelection{}); err != nil {
 		return nil, err
 	}
-	known.Trends = c.trends(ctx, words, reservation.Selection{}, overviewTrend, soldSeries, backlogSeries, waitSeries)
 	return &known, nil
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -43,14 +42,10 @@ type bucketRow struct {
 	lost       bool // Redis answers, and has no keys of it
 }
 
-func (c *Console) snapshots(ctx context.Context, scopes []pgstore.RegisteredScope) []redisstore.Snapshot {
-	return c.Daemon.Redis.SnapshotsWithin(ctx, pgstore.ScopesOf(scopes), c.Patience)
-}
-
 // readSales reads the versions of from.Scopes, and the headline that rests on the same numbers.
 func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versionRow, inspect.Headline) {
 	if from.Snapshots == nil {
-		from.Snapshots = c.snapshots(ctx, from.Scopes)
+		from.Snapshots = c.Daemon.Redis.SnapshotsWithin(ctx, pgstore.ScopesOf(from.Scopes), c.Patience)
 	}
 	from.Redis, from.Config = c.Daemon.Redis, c.Daemon.Config()
 	judging, cancel := c.withPatience(ctx)

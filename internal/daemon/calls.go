@@ -7,7 +7,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon/notify"
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -55,7 +54,7 @@ func (d *Daemon) Headline(ctx context.Context) inspect.Headline {
 	if from.Scopes, from.PostgresErr = scopes, err; err == nil {
 		from.Postgres, from.Mode = d.Postgres, d.Mode(asking)
 	}
-	from.Snapshots = d.Redis.SnapshotsWithin(ctx, pgstore.ScopesOf(scopes), headlinePatience)
+	from.Snapshots = d.Monitor.Snapshots(ctx, scopes, headlinePatience)
 	asked.Wait()
 
 	judging, cancel := context.WithTimeout(ctx, headlinePatience)

@@ -12,7 +12,6 @@ import (
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pass"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -274,7 +273,7 @@ func ReadHeadline(ctx context.Context, from Sources) Headline {
 		f.PostgresErr = cmp.Or(f.readPostgres(ctx), f.PostgresErr)
 	}
 	reading.Wait()
-	f.readBoth(ctx)
+	f.readBoth(ctx, notesOfEnded)
 	return f.headline()
 }
 
@@ -338,15 +337,27 @@ func (f *facts) readLastComparison(ctx context.Context) error {
 	return err
 }
 
+// notesOfEnded is how many ended scopes are asked which PostgreSQL decides. The job refence asks all, and opens a task.
+const notesOfEnded = 200
+
 // readBoth reads what takes both services. It does not wait again for the scopes whose nodes did not answer.
-func (f *facts) readBoth(ctx context.Context) {
+func (f *facts) readBoth(ctx context.Context, mostEnded int) {
 	if f.postgresAway {
 		return
 	}
 	var paused []string
+	var asked []reservation.Scope
 	for i, s := range f.Scopes {
-		if string(f.Snapshots[i].State) == reservation.ScopePaused && !f.bucket(i).Ended() {
+		b := f.Snapshots[i]
+		if f.bucket(i).Ended() && b.Expiry == 0 {
+			if mostEnded--; mostEnded < 0 {
+				continue
+			}
+		} else if string(b.State) == reservation.ScopePaused {
 			paused = append(paused, s.Scope.Tag())
+		}
+		if !b.Unreachable() {
+			asked = append(asked, s.Scope)
 		}
 	}
 	if len(paused) > 0 {
@@ -354,7 +365,7 @@ func (f *facts) readBoth(ctx context.Context) {
 	}
 	f.PostgresErr = f.readOrdersWithoutUnit(ctx)
 	f.postgresAway = f.PostgresErr != nil
-	notes, err := f.Postgres.ReadNotes(ctx, f.Redis, stores.Answering(pgstore.ScopesOf(f.Scopes), f.Snapshots))
+	notes, err := f.Postgres.ReadNotes(ctx, f.Redis, asked)
 	f.authorityErr = cmp.Or(err, notes.Err())
 	for i, note := range notes.Readings {
 		if note.NeverFenced() {

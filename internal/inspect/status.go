@@ -86,7 +86,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 	f.redisErr = s.RedisErr
 	f.readRedis(ctx)
 	if s.RedisErr == nil && s.PostgresErr == nil {
-		f.readBoth(ctx)
+		f.readBoth(ctx, len(s.Scopes))
 		i.countWaiting(ctx, s.Scopes, most, &s)
 		i.readReturns(ctx, &s)
 		i.findUnregistered(ctx, f, &s)
