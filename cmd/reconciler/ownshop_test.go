@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
@@ -26,7 +27,11 @@ type ownShop struct {
 // newOwnShop puts version 1 on sale, with 10 units in each bucket.
 func newOwnShop(t *testing.T, buckets int) *ownShop {
 	t.Helper()
-	stack := stacktest.Shared(t)
+	return newOwnShopOn(t, stacktest.Shared(t), buckets)
+}
+
+func newOwnShopOn(t *testing.T, stack *devstack.Stack, buckets int) *ownShop {
+	t.Helper()
 	owner := stacktest.Database(t, stack)
 	db, err := pgxpool.New(t.Context(), owner)
 	if err != nil {

@@ -3,11 +3,14 @@
 package main
 
 import (
+	"context"
 	"html"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,6 +18,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
@@ -25,6 +29,9 @@ type stagedFault struct {
 	name  string
 	stage func(*ownShop) // before the daemon starts
 	away  string         // the address variable of a service that fails once the daemon runs
+
+	own  devstack.Options                             // the services that it needs for itself
+	fail func(*ownShop, *devstack.Stack) (now func()) // prepares a fault that strikes once the daemon runs
 
 	selling, risk, cause string
 	next                 string // the same in both languages
@@ -111,6 +118,14 @@ var stagedFaults = []stagedFault{
 		name: "RocketMQ away", away: "RECONCILER_ROCKETMQ_NAME_SERVERS",
 		selling: noOrders, risk: buyersWait, cause: "RocketMQ cannot be read", next: "reconciler doctor",
 	},
+	{
+		name: "the address leads to a replica", own: devstack.Options{Postgres: true}, fail: (*ownShop).leadToReplica,
+		selling: noOrders, risk: unchecked, cause: "it is a replica, which takes no writes", next: "PostgreSQL",
+	},
+	{
+		name: "Redis cannot write its disk", own: devstack.Options{Redis: true}, fail: (*ownShop).failSnapshots,
+		selling: stopped, risk: buyersWait, cause: "Free space on the server's disk", next: "MISCONF",
+	},
 }
 
 // TestSlowStagedFaults reads the first three lines of `status` and the top of the overview, beside a running daemon. Each fault
@@ -121,12 +136,19 @@ func TestSlowStagedFaults(t *testing.T) {
 	for _, f := range stagedFaults {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
-			s := newOwnShop(t, 1)
+			stack := stacktest.Shared(t)
+			if f.fail != nil {
+				stack = stacktest.PartlyOwn(t, f.own)
+			}
+			s := newOwnShopOn(t, stack, 1)
 			s.env = append(s.env, "RECONCILER_ROCKETMQ_TOPIC="+topic, "RECONCILER_ROCKETMQ_CONSUMER_GROUP="+group)
 			fail := func() {}
-			if f.away != "" {
+			switch {
+			case f.away != "":
 				fail = s.behindProxy(f.away)
-			} else {
+			case f.fail != nil:
+				fail = f.fail(s, stack)
+			default:
 				f.stage(s)
 			}
 			calls := s.takeCalls()
@@ -212,6 +234,15 @@ var localAddress = regexp.MustCompile(`127\.0\.0\.1:\d+`)
 // behindProxy routes the service in the variable through a proxy, so that it can fail for this shop alone.
 func (s *ownShop) behindProxy(variable string) (fail func()) {
 	s.t.Helper()
+	proxy := s.proxyFor(variable)
+	return func() {
+		proxy.Set(faultproxy.Faults{Refuse: true})
+		proxy.Reset()
+	}
+}
+
+func (s *ownShop) proxyFor(variable string) *faultproxy.Proxy {
+	s.t.Helper()
 	value := s.getenv(variable)
 	proxy, err := faultproxy.Start(localAddress.FindString(value))
 	if err != nil {
@@ -219,9 +250,32 @@ func (s *ownShop) behindProxy(variable string) (fail func()) {
 	}
 	s.t.Cleanup(proxy.Close)
 	s.env = append(s.env, variable+"="+localAddress.ReplaceAllString(value, proxy.Addr()))
+	return proxy
+}
+
+// leadToReplica lets PostgreSQL's address lead to a standby, as a name does that a failover has left behind.
+func (s *ownShop) leadToReplica(stack *devstack.Stack) (now func()) {
+	proxy := s.proxyFor("RECONCILER_POSTGRES_URL")
+	standby, err := stack.StartStandby(s.t.Context())
+	if err != nil {
+		s.t.Fatal(err)
+	}
 	return func() {
-		proxy.Set(faultproxy.Faults{Refuse: true})
+		proxy.MoveTo(standby.Addr())
 		proxy.Reset()
+	}
+}
+
+// failSnapshots puts a folder in the place of Redis's snapshot. Redis then answers as it does when its disk is full.
+func (s *ownShop) failSnapshots(*devstack.Stack) (now func()) {
+	return func() {
+		setting := func(name string) string { return s.redis.ConfigGet(s.t.Context(), name).Val()[name] }
+		if err := os.Mkdir(filepath.Join(setting("dir"), setting("dbfilename")), 0o700); err != nil {
+			s.t.Fatal(err)
+		}
+		s.inRedis("config", "set", "save", "3600 1", "stop-writes-on-bgsave-error", "yes")
+		s.inRedis("bgsave")
+		s.t.Cleanup(func() { s.redis.ConfigSet(context.WithoutCancel(s.t.Context()), "save", "") }) // or it would refuse to stop
 	}
 }
 

@@ -243,6 +243,9 @@ func TestAReadOnlyPostgresIsNoStandby(t *testing.T) {
 	s.exec(`ALTER DATABASE ` + s.db.Config().ConnConfig.Database + ` SET default_transaction_read_only = on`)
 	d := s.open()
 	s.doctorFinds(d, "writable", doctor.Broken, "read-only")
+	if next := d.Headline(t.Context()).Next.Detail.EN; !strings.Contains(next, "default_transaction_read_only") {
+		t.Errorf("the next step: %s", next)
+	}
 	err := s.passes(d, 1).Err()
 	if err == nil || !strings.Contains(err.Error(), pgstore.ErrReadOnly.Error()) || strings.Contains(err.Error(), "standby") {
 		t.Errorf("the pass: %v", err)

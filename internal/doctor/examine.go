@@ -57,7 +57,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 	report.Rows = append(report.Rows, scripts...)
 	report.Rows = append(report.Rows, keys...)
 	report.Rows = append(report.Rows, Postgres(postgres)...)
-	report.Rows = append(report.Rows, everyRoute(c, messages, postgres.Brokers, popSeen)...)
+	report.Rows = append(report.Rows, everyRoute(c, messages, postgres, popSeen)...)
 	report.Rows = append(report.Rows, Clocks(nodes, postgres, allBrokers(messages), c.RocketMQ.SweepMargin)...)
 	report.Rows = append(report.Rows, examineCertificates(ctx, c, nodes, postgres, messages)...)
 	for area, err := range map[string]error{AreaRedis: nodesErr, AreaRocketMQ: messagesErrs[0]} {

@@ -166,8 +166,7 @@ func Authority(a probe.Authority) []Row {
 		return r.list
 	}
 	r.judge("writable", !a.ReadOnly, "it takes writes", Broken,
-		"it is the primary, but read-only: nothing can be fenced, so no unit is released",
-		"free disk space if it is full; reset default_transaction_read_only for the server, the database and the login")
+		"it is the primary, but read-only: nothing can be fenced, so no unit is released", remedy(probe.CauseReadOnly))
 	r.judge("wal-functions", a.WALRefusal == "", "timeline and WAL position can be read", Warning,
 		"the server refuses them ("+a.WALRefusal+"): a counter shows restores instead, but a clone looks like its original",
 		"run `reconciler postgres designate` after every move to a clone or a restored snapshot")

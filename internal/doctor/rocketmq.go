@@ -24,7 +24,8 @@ type Messaging struct {
 	ClaimsAfter       time.Duration // purge.claims_after; 0: claims are kept
 	DeadLetterAfter   time.Duration // fencer.dead_letter_after
 	// Known are the brokers that were ever seen with the topic.
-	Known []string
+	Known    []string
+	KnownErr error // why they could not be read
 }
 
 // RocketMQ judges the name servers, the topic, the brokers and the consumers.
@@ -193,6 +194,9 @@ func (r *rows) subscription(online probe.Consumers, c Messaging) {
 }
 
 func (r *rows) knownBrokers(m probe.RocketMQ, c Messaging) {
+	if c.KnownErr != nil { // PostgreSQL's rows name the failure
+		return
+	}
 	var missing []string
 	for _, name := range c.Known {
 		if !slices.ContainsFunc(m.Brokers, func(b probe.Broker) bool { return b.Name == name }) && !slices.Contains(missing, name) {
@@ -336,13 +340,13 @@ func kept(d time.Duration) string {
 
 // everyRoute judges RocketMQ once for each route. found is in the order of [config.RocketMQ.Routed], and known holds
 // the brokers that were ever seen, by topic. popSeen has the noted sign of POP for each route. A row that an earlier route has too is left out.
-func everyRoute(c config.Config, found []probe.RocketMQ, known map[string][]string, popSeen []string) []Row {
+func everyRoute(c config.Config, found []probe.RocketMQ, postgres probe.Postgres, popSeen []string) []Row {
 	var all, plain []Row
 	for i, route := range c.RocketMQ.Routed() {
 		for _, row := range RocketMQ(found[i], Messaging{
 			Topic: route.Topic, Group: route.ConsumerGroup, Tag: route.Tag, Protocol: route.ConsumerProtocol, PopSeen: popSeen[i], LongestHold: route.LongestHold,
 			ClaimsAfter: c.Purge.ClaimsAfter, DeadLetterAfter: c.Fencer.DeadLetterAfter,
-			Known: known[route.Topic],
+			Known: postgres.Brokers[route.Topic], KnownErr: cmp.Or(postgres.Err, postgres.BrokersErr),
 		}) {
 			if slices.Contains(plain, row) && row.Subject != "" {
 				continue

@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/probe"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
@@ -163,7 +164,11 @@ func (f *facts) idleDaemon() (all []Problem) {
 		all = append(all, Problem{Title: title, Step: step, Path: path, rank: r, kind: name, risk: texts.NoRisk})
 	}
 	if !f.lease.Held && !f.postgresAway {
-		add(rankDaemon, "no_daemon", "", texts.Say("problem.no_daemon"), texts.Say("problem.no_daemon_step"))
+		step := texts.Say("problem.no_daemon_step")
+		if f.lease.ReadOnly { // starting one would not help
+			step = outage("PostgreSQL", probe.CauseReadOnly).Step
+		}
+		add(rankDaemon, "no_daemon", "", texts.Say("problem.no_daemon"), step)
 	}
 	if by := f.Mode.Switch.By; f.Mode.Switched() {
 		add(rankDaemon, "observe", "", texts.Say("problem.switched", "by", by), texts.Say("problem.switched_step", "by", by))

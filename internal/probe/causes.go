@@ -19,6 +19,7 @@ const (
 	CauseMemoryFull     = "memory_full"
 	CauseDiskFull       = "disk_full"
 	CauseReplica        = "replica"
+	CauseReadOnly       = "read_only"
 	CauseTooFewReplicas = "too_few_replicas"
 	CauseRefused        = "refused" // it answers, with an error that none of the others fits
 )

@@ -43,7 +43,7 @@ type Faults struct {
 
 // Proxy forwards connections to one target.
 type Proxy struct {
-	target string
+	target atomic.Pointer[string]
 	ln     net.Listener
 	wg     sync.WaitGroup
 
@@ -70,10 +70,14 @@ func Start(target string) (*Proxy, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start a fault proxy: %w", err)
 	}
-	p := &Proxy{target: target, ln: ln, changed: make(chan struct{}), conns: map[*pair]struct{}{}}
+	p := &Proxy{ln: ln, changed: make(chan struct{}), conns: map[*pair]struct{}{}}
+	p.MoveTo(target)
 	p.wg.Go(p.accept)
 	return p, nil
 }
+
+// MoveTo sends new connections to another target, as a DNS name does that has moved. Open ones stay where they are.
+func (p *Proxy) MoveTo(target string) { p.target.Store(&target) }
 
 // Addr is where clients connect.
 func (p *Proxy) Addr() string { return p.ln.Addr().String() }
@@ -158,7 +162,7 @@ func (p *Proxy) accept() {
 
 func (p *Proxy) serve(client net.Conn) {
 	var d net.Dialer
-	server, err := d.DialContext(context.Background(), "tcp", p.target) // loopback answers at once
+	server, err := d.DialContext(context.Background(), "tcp", *p.target.Load()) // loopback answers at once
 	if err != nil {
 		(&pair{client: client, server: client}).reset()
 		return

@@ -23,7 +23,7 @@ var (
 	ErrUnavailable = errors.New("PostgreSQL is unavailable")
 	// ErrInRecovery: the server is a standby. Nothing can be fenced on it, and
 	// its evidence may be old.
-	ErrInRecovery = errors.New("PostgreSQL is in recovery: a standby, not the primary")
+	ErrInRecovery = errors.New("PostgreSQL is in recovery: a standby, not the primary; name the primary in postgres.url")
 	// ErrReadOnly: the server refused a write. Managed servers do so when their
 	// disk is full, so this does not mean a standby.
 	ErrReadOnly = errors.New("PostgreSQL is read-only, so no unit is released: see whether its disk is full, and run `reconciler doctor`")
@@ -42,7 +42,7 @@ func failed(action string, err error) error {
 		return fmt.Errorf("%s: %w", action, err)
 	case sqlState(err) == stateInRecovery:
 		return fmt.Errorf("%s: %w: %w", action, ErrInRecovery, err)
-	case sqlState(err) == "25006": // read_only_sql_transaction
+	case sqlState(err) == stateReadOnly:
 		return fmt.Errorf("%s: %w: %w", action, ErrReadOnly, err)
 	case sequenceBehind(err):
 		return fmt.Errorf("%s: a sequence is behind its table, as after logical replication: run `reconciler migrate up`: %w", action, err)
@@ -59,6 +59,7 @@ const (
 	stateInRecovery    = "SK011"
 	stateNoEvidence    = "SK013"
 	stateLockTimeout   = "55P03"
+	stateReadOnly      = "25006"
 )
 
 func sqlState(err error) string {
@@ -84,6 +85,7 @@ var stateCauses = map[string]string{
 	"28000": probe.CauseLoginRefused, "28P01": probe.CauseLoginRefused, "3D000": probe.CauseLoginRefused, "42501": probe.CauseLoginRefused,
 	"53100": probe.CauseDiskFull, "53200": probe.CauseMemoryFull, "53300": probe.CauseNoConnection,
 	"57014": probe.CauseSlow, stateLockTimeout: probe.CauseSlow, "57P03": probe.CauseStarting,
+	stateReadOnly: probe.CauseReadOnly,
 }
 
 // LacksRight reports whether the server refused a statement because the login may not make it.

@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/probe"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reservation"
@@ -317,12 +318,19 @@ func TestStandbyAndPromotion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	standby := open(t, config.Postgres{URL: "postgres://test_seckill_daemon@" + service.Addr() + "/postgres?sslmode=disable"})
+	standbyURL := "postgres://test_seckill_daemon@" + service.Addr() + "/postgres?sslmode=disable"
+	standby := open(t, config.Postgres{URL: standbyURL})
 	if results, err := standby.Fence(t.Context(), "x", requests(scope, "r2")); !errors.Is(err, pgstore.ErrInRecovery) || results[0].Known {
 		t.Errorf("fence on the standby: %+v, %v", results, err)
 	}
 	if err := standby.FenceReady(t.Context()); !errors.Is(err, pgstore.ErrInRecovery) {
 		t.Errorf("FenceReady on the standby: %v", err)
+	}
+	if err := standby.ReportTasks(t.Context(), []reservation.TaskReport{{Kind: reservation.TaskDeadLetter, Count: 1}}); pgstore.Cause(err) != probe.CauseReplica {
+		t.Errorf("a write on the standby: %v", err)
+	}
+	if _, err := pgstore.AcquireLease(t.Context(), pgstore.LeaseOptions{URL: standbyURL}); !errors.Is(err, pgstore.ErrInRecovery) {
+		t.Errorf("the lease on the standby: %v", err)
 	}
 	if _, err := (&authority.Guard{Postgres: standby, Redis: &witness{}, Observes: observing}).Check(t.Context(), nil); !errors.Is(err, pgstore.ErrInRecovery) {
 		t.Errorf("a check on the standby: %v", err)

@@ -126,7 +126,7 @@ func AcquireLease(ctx context.Context, o LeaseOptions) (*Lease, error) {
 		return nil, failed(action, err)
 	}
 	l := &Lease{options: o, conn: conn, started: time.Now(), lost: make(chan struct{}), done: make(chan struct{})}
-	if err := l.acquire(ctx, config); err != nil {
+	if err := tellStandby(ctx, conn, l.acquire(ctx, config)); err != nil {
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 		return nil, errors.Join(failed(action, err), conn.Close(closing))
@@ -405,6 +405,7 @@ type LeaseHolder struct {
 	AcquiredAt  time.Time
 	HeartbeatAt time.Time
 	ReleasedAt  time.Time // zero: not given back
+	ReadOnly    bool      // the session that asked cannot write, and could not take the lease
 }
 
 // LeaseHolder reads who holds a lease; a lease that nobody ever had has an
@@ -419,13 +420,13 @@ func leaseHolder(ctx context.Context, db querier, name string) (LeaseHolder, err
 	var holder *string
 	var acquired, heartbeat, released *time.Time
 	err := db.QueryRow(ctx, `
-		SELECT k.pid, l.holder, l.acquired_at, l.heartbeat_at, l.released_at
+		SELECT k.pid, l.holder, l.acquired_at, l.heartbeat_at, l.released_at, current_setting('transaction_read_only')::boolean
 		FROM (SELECT coalesce(max(pid), 0) AS pid FROM pg_locks
 		      WHERE locktype = 'advisory' AND granted AND objsubid = 2
 		        AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
 		        AND classid = $2::bigint::oid AND objid = $3::bigint::oid) AS k
 		LEFT JOIN seckill.lease AS l ON l.name = $1`,
-		name, int64(leaseClass), int64(lockKey(name))).Scan(&h.BackendPID, &holder, &acquired, &heartbeat, &released)
+		name, int64(leaseClass), int64(lockKey(name))).Scan(&h.BackendPID, &holder, &acquired, &heartbeat, &released, &h.ReadOnly)
 	h.Held, h.Holder = h.BackendPID != 0, text(holder)
 	h.AcquiredAt, h.HeartbeatAt, h.ReleasedAt = moment(acquired), moment(heartbeat), moment(released)
 	return h, err

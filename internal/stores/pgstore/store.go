@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -164,7 +165,7 @@ func (s *Store) Ping(ctx context.Context) error {
 
 // write runs do in one transaction; its commit is durable.
 func (s database) write(ctx context.Context, action string, do func(pgx.Tx) error) error {
-	return failed(action, pgx.BeginFunc(ctx, s.pool, do))
+	return failed(action, tellStandby(ctx, s.pool, pgx.BeginFunc(ctx, s.pool, do)))
 }
 
 // change is write, but refused in mode observe.
@@ -204,6 +205,15 @@ func mustBePrimary(ctx context.Context, db querier) error {
 		return err
 	}
 	return ErrInRecovery
+}
+
+// tellStandby adds [ErrInRecovery] to a write that a standby has refused. Its SQLSTATE is the same as that of a primary
+// that is read-only, which needs another remedy.
+func tellStandby(ctx context.Context, db querier, err error) error {
+	if sqlState(err) == stateReadOnly && errors.Is(mustBePrimary(ctx, db), ErrInRecovery) {
+		return fmt.Errorf("%w: %w", ErrInRecovery, err)
+	}
+	return err
 }
 
 // query runs a query and reads each row with scan.

@@ -189,6 +189,12 @@ replica:
   steps:
     - en: Name the primary in the settings. If a failover is under way, wait for it or finish it.
       zh: 在配置中改用主节点。如果正在主从切换，请等待或完成切换。
+read_only:
+  en: it is the primary, but takes no writes
+  zh: 这是主库，但不接受写入
+  steps:
+    - en: Free disk space if it is full. Then reset `default_transaction_read_only` for the server, the database and the login.
+      zh: 磁盘已满则先清理，再重置服务器、数据库和账号的 `default_transaction_read_only`。
 too_few_replicas:
   en: too few of its replicas are in sync
   zh: 同步中的从节点不足

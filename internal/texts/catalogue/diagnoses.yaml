@@ -221,7 +221,6 @@ the login has what the daemon and the commands need: 账号具备守护进程和
 see the other rows, and that the login has seckill_daemon or seckill_operator: 请参见其他各行，并确认账号具有 seckill_daemon 或 seckill_operator 角色
 it takes writes: 接受写入
 'it is the primary, but read-only: nothing can be fenced, so no unit is released': 这是主库，但处于只读状态：无法设置禁单标记，因此不会释放库存
-free disk space if it is full; reset default_transaction_read_only for the server, the database and the login: 磁盘已满则先清理；再重置服务器、数据库和账号的 default_transaction_read_only
 timeline and WAL position can be read: 可以读取时间线和 WAL 位置
 'the server refuses them ({error}): a counter shows restores instead, but a clone looks like its original': 服务器拒绝读取（{error}）：改用计数器识别数据恢复，但无法区分克隆库和原库
 run `reconciler postgres designate` after every move to a clone or a restored snapshot: 每次切到克隆库或恢复的快照之后，请执行 `reconciler postgres designate`
