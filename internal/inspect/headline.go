@@ -72,7 +72,7 @@ func (h Headline) Summary() texts.Text {
 func (f *facts) headline() Headline {
 	sales := f.sales()
 	waits := f.waiting()
-	symptoms := slices.Concat(stuckBuyers(waits), f.stockHarms(sales), f.doubts())
+	symptoms := slices.Concat(stuckBuyers(waits), f.stockHarms(sales), f.doubts(sales))
 	h := Headline{Level: Good, Conditions: f.conditions(sales, symptoms), Todo: f.diagnose(sales, symptoms), Stopped: sales.stopped, Sales: sales.status}
 	h.Selling, h.Money, h.Next = f.withWaits(f.selling(sales), waits, len(h.Todo) > 0), f.money(h, symptoms), next(h.Chores())
 	h.PostgresAway = f.postgresAway

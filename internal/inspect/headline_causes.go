@@ -96,21 +96,53 @@ func byRank(a, b Problem) int {
 	return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.risk.Rank(), b.risk.Rank()))
 }
 
-// causes returns what stands in the way whether or not anybody is harmed yet, in the order of its ranks.
-func (f *facts) causes(s sales) []Problem {
-	all := slices.Concat(f.outages(s), f.idleDaemon(), f.openTasks(), f.warnings(s))
-	for _, live := range append(f.haltsWithoutTask(), s.problems...) {
-		// The task knows more. Above all, nobody should resume a sale that is paused for a repair.
-		i := slices.IndexFunc(all, func(task Problem) bool {
-			return task.version == live.version && (task.kind == live.kind || live.kind == kindPaused && task.needsPause)
-		})
-		if i < 0 {
-			all = append(all, live)
-		} else if live.stops {
-			all[i].stops, all[i].rank, all[i].calls = true, rankGrave, atOnce
+// problems finds those of one sale without going through all: one loss can hit thousands of sales.
+type problems struct {
+	all    []*Problem
+	bySale map[reservation.VersionID][]*Problem
+}
+
+func problemsOf(list []Problem) *problems {
+	l := &problems{bySale: map[reservation.VersionID][]*Problem{}}
+	for _, p := range list {
+		l.add(p)
+	}
+	return l
+}
+
+func (l *problems) add(p Problem) *Problem {
+	l.all, l.bySale[p.version] = append(l.all, &p), append(l.bySale[p.version], &p)
+	return &p
+}
+
+// first returns the most urgent problem that fits, and can be about the sale. The zero version stands for all.
+func (l *problems) first(id reservation.VersionID, fits func(Problem) bool) (found *Problem) {
+	among := l.all
+	if everywhere := (reservation.VersionID{}); id != everywhere {
+		among = slices.Concat(l.bySale[everywhere], l.bySale[id])
+	}
+	for _, p := range among {
+		if fits(*p) && (found == nil || byRank(*p, *found) < 0) {
+			found = p
 		}
 	}
-	slices.SortStableFunc(all, byRank)
+	return found
+}
+
+// causes returns what stands in the way whether or not anybody is harmed yet.
+func (f *facts) causes(s sales) *problems {
+	all := problemsOf(slices.Concat(f.outages(s), f.idleDaemon(), f.openTasks(), f.warnings(s)))
+	for _, live := range append(f.haltsWithoutTask(), s.problems...) {
+		// The task knows more. Above all, nobody should resume a sale that is paused for a repair.
+		task := all.first(live.version, func(task Problem) bool {
+			return task.version == live.version && (task.kind == live.kind || live.kind == kindPaused && task.needsPause)
+		})
+		if task == nil {
+			all.add(live)
+		} else if live.stops {
+			task.stops, task.rank, task.calls = true, rankGrave, atOnce
+		}
+	}
 	return all
 }
 

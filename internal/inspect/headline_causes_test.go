@@ -87,6 +87,7 @@ func TestHarmDecidesWhoIsCalled(t *testing.T) {
 		"a paused look, and no sale":        {changes{lookPaused, ended}, Warn, "fuff", ""},
 		"a start":                           {changes{func(f *facts) { f.seen = pgstore.Observations{}; f.holdLease(time.Second) }}, Warn, "fuuf", ""},
 		"a restart with fresh measurements": {changes{func(f *facts) { f.holdLease(time.Second) }}, Good, "ffff", ""},
+		"a start after a long stop":         {changes{func(f *facts) { f.compared.FinishedAt = f.now.Add(-time.Hour); f.holdLease(time.Second) }}, Warn, "fffu", ""},
 		"a paused purge":                    {changes{func(f *facts) { f.jobs = []pgstore.Job{{Name: "purge", Paused: true}} }}, Warn, "ffff", ""},
 		"no comparisons":                    {changes{func(f *facts) { f.compared.FinishedAt = f.now.Add(-5 * time.Minute) }}, Warn, "fffu", "not_comparing?"},
 		"evictions":                         {changes{evicted}, Warn, "fuuu", "redis_evicts?"},
@@ -109,6 +110,19 @@ func TestHarmDecidesWhoIsCalled(t *testing.T) {
 		if h.Level != c.level || string(statuses) != c.conditions || calls(h) != c.calls {
 			t.Errorf("%s: %s, conditions %s, calls %q: %s", name, h.Level, statuses, calls(h), h.Summary())
 		}
+	}
+}
+
+// One loss can give thousands of sales a task each. A symptom must not be set against them all.
+func TestACauseIsSoughtAmongThoseOfItsSale(t *testing.T) {
+	all := []Problem{{rank: rankHalt}}
+	for version := range int64(1000) {
+		all = append(all, Problem{rank: rankGrave, version: reservation.VersionID{Version: version + 1}})
+	}
+	asked := 0
+	found := problemsOf(all).first(all[7].version, func(Problem) bool { asked++; return true })
+	if found.version != all[7].version || asked != 2 {
+		t.Errorf("found %+v after %d questions", found, asked)
 	}
 }
 

@@ -42,34 +42,27 @@ type symptom struct {
 }
 
 // diagnose lets each symptom call through its first cause. It returns the problems, the most urgent first.
-func (f *facts) diagnose(s sales, symptoms []symptom) []Problem {
-	all, chosen, atStake := f.causes(s), f.chosenIdleness(), f.atStake(s)
+func (f *facts) diagnose(s sales, symptoms []symptom) (todo []Problem) {
+	causes, chosen := f.causes(s), problemsOf(f.chosenIdleness())
 	for _, sym := range symptoms {
 		if sym.harms != "" {
 			sym.calls = atOnce
-		} else if atStake && len(sym.hides) > 0 && sym.kind != kindUnwatched && sym.kind != kindJustBegun {
-			sym.calls = ifItLasts
 		}
-		explains := func(c Problem) bool {
-			return overlap(c.version, sym.version) && sym.explains(c)
+		cause := causes.first(sym.version, sym.explains)
+		if choice := chosen.first(sym.version, sym.explains); choice != nil && sym.harms != "" && (cause == nil || cause.rank > rankDaemon) {
+			cause = causes.add(*choice)
+		} else if cause == nil {
+			cause = causes.add(sym.Problem)
 		}
-		i := slices.IndexFunc(all, explains)
-		if k := slices.IndexFunc(chosen, explains); k >= 0 && sym.harms != "" && (i < 0 || all[i].rank > rankDaemon) {
-			i, all = 0, slices.Insert(all, 0, chosen[k])
-		} else if i < 0 {
-			i, all = len(all), append(all, sym.Problem)
-		}
-		if all[i].calls = max(all[i].calls, sym.calls); sym.harms == BuyersStuck {
-			all[i].rank = min(all[i].rank, rankBuyers)
+		if cause.calls = max(cause.calls, sym.calls); sym.harms == BuyersStuck {
+			cause.rank = min(cause.rank, rankBuyers)
 		}
 	}
-	slices.SortStableFunc(all, byRank)
-	return all
-}
-
-// overlap reports whether two problems can be about the same sale. The zero version stands for all.
-func overlap(a, b reservation.VersionID) bool {
-	return a == b || a == reservation.VersionID{} || b == reservation.VersionID{}
+	for _, p := range causes.all {
+		todo = append(todo, *p)
+	}
+	slices.SortStableFunc(todo, byRank)
+	return todo
 }
 
 // atStake reports whether a harm could be done now: a sale is on, or reservations are undecided.
@@ -216,15 +209,13 @@ func stuckBuyers(waits []waiting) (all []symptom) {
 // stockHarms returns the units and orders that have long been on the wrong side. Any task of their sale may be why.
 func (f *facts) stockHarms(s sales) (all []symptom) {
 	add := func(condition string, h pgstore.SaleHarm, name string, risk texts.Risk, title, step texts.Text) {
+		p := Problem{Title: in(title, h.Sale), Step: step, Path: salePath(h.Sale), rank: rankOf(risk), kind: name, version: h.Sale, risk: risk, count: h.Units}
+		explains := func(c Problem) bool {
+			return stopsWork(c) || c.calls == atOnce && c.risk != texts.NoRisk && (c.version == h.Sale || c.rank <= rankHalt && c.rank != rankBuyers) ||
+				condition == UnitsUnsold && c.kind == kindReturnsBlocked
+		}
 		if f.covers(h.Sale) {
-			all = append(all, symptom{
-				Problem: Problem{Title: in(title, h.Sale), Step: step, Path: salePath(h.Sale), rank: rankOf(risk), kind: name, version: h.Sale, risk: risk, count: h.Units},
-				harms:   condition, lasted: h.Lasted,
-				explains: func(c Problem) bool {
-					return stopsWork(c) || c.calls == atOnce && c.risk != texts.NoRisk && (c.version == h.Sale || c.rank <= rankHalt && c.rank != rankBuyers) ||
-						condition == UnitsUnsold && c.kind == kindReturnsBlocked
-				},
-			})
+			all = append(all, symptom{Problem: p, harms: condition, lasted: h.Lasted, explains: explains})
 		}
 	}
 	for _, b := range f.seen.Returns { // by itself it calls nobody: the shop may not have these units free
@@ -250,13 +241,16 @@ func (f *facts) stockHarms(s sales) (all []symptom) {
 	return all
 }
 
-// These doubts do not call by lasting.
-const kindUnwatched, kindJustBegun = "unwatched", "just_begun"
+// addDoubt adds a reason why some conditions cannot be ruled out, if it applies.
+type addDoubt func(applies bool, hides []string, explains func(Problem) bool, p Problem)
 
-// doubts returns the reasons why a condition cannot be ruled out.
-func (f *facts) doubts() (all []symptom) {
-	measured, ofOrders := []string{BuyersStuck, UnitsUnsold, OrdersWithoutStock}, []string{OrdersWithoutStock}
+// doubts returns the sources that are not fresh. Unless it says otherwise, each calls if it lasts while something is at stake.
+func (f *facts) doubts(s sales) (all []symptom) {
+	measured, atStake := []string{BuyersStuck, UnitsUnsold, OrdersWithoutStock}, f.atStake(s)
 	add := func(applies bool, hides []string, explains func(Problem) bool, p Problem) {
+		if atStake && len(hides) > 0 && p.kind != kindUnwatched && p.kind != kindJustBegun {
+			p.calls = ifItLasts
+		}
 		if p.rank, p.risk = cmp.Or(p.rank, rankRest), texts.NoRisk; applies && f.covers(p.version) {
 			all = append(all, symptom{Problem: p, hides: hides, explains: explains})
 		}
@@ -266,63 +260,73 @@ func (f *facts) doubts() (all []symptom) {
 	if add(f.postgresAway, measured, stopsWork, Problem{}); f.postgresAway {
 		return all
 	}
-	looking := Problem{Title: texts.Say("problem.not_looking"), Step: texts.Say("problem.not_looking_step"), Path: "/jobs", rank: rankDaemon, kind: "daemon_fails"}
-	if f.lease.Held && f.lease.HeartbeatAt.Sub(f.lease.AcquiredAt) <= pgstore.ObservationLasts {
-		looking = Problem{Title: texts.Say("problem.just_begun"), Step: texts.Say("problem.just_begun_step"), kind: kindJustBegun}
-	}
-	explained := func(c Problem) bool { return stopsWork(c) || c.kind == looking.kind }
-	add(f.seen.Waits == nil, []string{BuyersStuck}, explained, looking)
-	add(f.seen.Stock == nil, []string{UnitsUnsold}, explained, looking)
-	add(f.comparisonOverdue(), ofOrders, func(c Problem) bool { return stopsWork(c) || c.kind == "job_paused" },
-		Problem{Title: texts.Say("problem.not_comparing"), Step: texts.Say("problem.jobs_fail_step"), Path: "/jobs", kind: "not_comparing"})
+	f.doubtJobs(add)
 	add(f.seen.Evictions.At.After(f.comparedDeeply), measured, func(Problem) bool { return false },
 		Problem{Title: texts.Say("problem.evicts"), Step: texts.Say("problem.evicts_step"), Command: "reconciler doctor", rank: rankHalt, kind: "redis_evicts"})
-
 	for _, h := range cmp.Or(f.seen.Stock, &pgstore.StockHarms{}).Unwatched {
 		p := ofKind(reservation.TaskUnregisteredScope, texts.About{Scope: h.Sale.Scope(0).Tag()}, false)
-		p.Title, p.kind, p.version, p.calls = in(p.Title, h.Sale), kindUnwatched, h.Sale, map[bool]urgency{true: atOnce}[h.Overdue]
-		registered := slices.ContainsFunc(f.Scopes, func(s pgstore.RegisteredScope) bool { return s.Scope.VersionID() == h.Sale })
+		if p.Title, p.kind, p.version = in(p.Title, h.Sale), kindUnwatched, h.Sale; !h.Overdue {
+			p.calls = silent
+		}
+		_, registered := s.status[h.Sale]
 		add(!registered, measured, func(c Problem) bool { return c.kind == reservation.TaskUnregisteredScope }, p)
 	}
-
 	f.doubtComparison(add)
 	return all
 }
 
+const kindUnwatched, kindJustBegun = "unwatched", "just_begun"
+
+// doubtJobs adds what the daemon has not looked at lately. One that has just begun is not good yet, and calls nobody.
+func (f *facts) doubtJobs(add addDoubt) {
+	p := Problem{Title: texts.Say("problem.not_looking"), Step: texts.Say("problem.not_looking_step"), Path: "/jobs", rank: rankDaemon, kind: "daemon_fails"}
+	begun := f.lease.Held && f.lease.HeartbeatAt.Sub(f.lease.AcquiredAt) <= pgstore.ObservationLasts
+	if begun {
+		p = Problem{Title: texts.Say("problem.just_begun"), Step: texts.Say("problem.just_begun_step"), kind: kindJustBegun}
+	}
+	explains := func(c Problem) bool { return stopsWork(c) || c.kind == p.kind }
+	add(f.seen.Waits == nil, []string{BuyersStuck}, explains, p)
+	add(f.seen.Stock == nil, []string{UnitsUnsold}, explains, p)
+	add(begun && f.compared.ID != "" && f.comparisonOverdue(time.Time{}), []string{OrdersWithoutStock}, explains, p)
+	add(f.comparisonOverdue(f.lease.AcquiredAt), []string{OrdersWithoutStock}, func(c Problem) bool { return stopsWork(c) || c.kind == "job_paused" },
+		Problem{Title: texts.Say("problem.not_comparing"), Step: texts.Say("problem.jobs_fail_step"), Path: "/jobs", kind: "not_comparing"})
+}
+
 // doubtComparison adds what the last comparison has left open. A finding is no cause: the daemon repairs it, or opens a
 // task. Until then nothing is certain.
-func (f *facts) doubtComparison(add func(applies bool, hides []string, explains func(Problem) bool, p Problem)) {
-	ofOrders := []string{OrdersWithoutStock}
+func (f *facts) doubtComparison(add addDoubt) {
 	report := Problem{Path: "/reports/" + f.compared.ID, Command: "reconciler report show " + f.compared.ID, kind: "comparison"}
 	report.Title, report.Step = texts.Say("problem.incomplete"), texts.Say("problem.incomplete_step", "run", f.compared.ID)
-	add(f.compared.Verdict == reconcile.VerdictIncomplete || f.otherServer(), ofOrders, func(c Problem) bool {
+	add(f.compared.Verdict == reconcile.VerdictIncomplete || f.otherServer(), []string{OrdersWithoutStock}, func(c Problem) bool {
 		return c.rank == rankService || c.kind == reservation.TaskConfigMissing || c.kind == reservation.TaskPostgresChanged
 	}, report)
+	hasTask := map[reservation.VersionID]bool{}
+	for _, t := range f.tasks {
+		if scope, err := reservation.ParseTag(t.Scope); err == nil {
+			hasTask[scope.VersionID()] = true
+		}
+	}
 	for _, d := range f.drifts {
-		e := texts.Kind(d.Check, texts.About{})
-		report.version, report.Step = d.Scope.VersionID(), texts.Say("problem.drift_step", "run", f.compared.ID)
-		report.Title = in(texts.Say("problem.drift"), report.version)
-		add(e.Risk != texts.NoRisk, map[bool][]string{true: ofOrders}[e.Risk.Money() && !f.hasTask(report.version)],
-			func(c Problem) bool {
-				return c.version == d.Scope.VersionID() && (c.calls == atOnce || c.kind == report.kind)
-			}, report)
+		id, risk := d.Scope.VersionID(), texts.Kind(d.Check, texts.About{}).Risk
+		report.version, report.Title, report.Step = id, in(texts.Say("problem.drift"), id), texts.Say("problem.drift_step", "run", f.compared.ID)
+		var hides []string
+		if risk.Money() && !hasTask[id] {
+			hides = []string{OrdersWithoutStock}
+		}
+		add(risk != texts.NoRisk, hides, func(c Problem) bool { return c.version == id && (c.calls == atOnce || c.kind == report.kind) }, report)
 	}
 }
 
-func (f *facts) hasTask(id reservation.VersionID) bool {
-	return slices.ContainsFunc(f.tasks, func(t pgstore.Task) bool { return t.Of(id) })
-}
-
-// comparisonOverdue reports whether three quick comparisons in a row have not taken place. One that steps aside for
-// another run counts.
-func (f *facts) comparisonOverdue() bool {
+// comparisonOverdue reports whether three quick comparisons in a row have not taken place, of those that a working daemon
+// has owed since that time. One that steps aside for another run counts.
+func (f *facts) comparisonOverdue(since time.Time) bool {
 	when, err := schedule.ParseSchedule(f.Config.Reconcile.Quick)
 	if err != nil { // it is switched off
 		return false
 	}
 	last, now := f.compared.FinishedAt, f.now
 	if f.lease.Held {
-		last, now = latest(last, f.lease.AcquiredAt), daemonsTime(f.lease, f.jobs)
+		last, now = latest(last, since), daemonsTime(f.lease, f.jobs)
 	}
 	if i := slices.IndexFunc(f.jobs, func(j pgstore.Job) bool { return j.Name == "reconcile-quick" }); i >= 0 {
 		last = latest(last, f.jobs[i].LastSuccessAt)

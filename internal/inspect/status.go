@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/pass"
@@ -167,31 +166,22 @@ func (i *Inspector) readLeftovers(ctx context.Context, s *Status) {
 	}
 }
 
-// countWaiting decides all members of reservation_expiry, which holds every undecided reservation.
+// countWaiting counts what the daemon would do with the undecided reservations.
 func (i *Inspector) countWaiting(ctx context.Context, scopes []reservation.Scope, most int, s *Status) {
-	reader := fencer.Fencer{
-		Worker:   pass.Worker{Claims: i.Stores.Postgres, Policy: i.Config.Policy},
-		Messages: i.Stores.Evidence, Resender: cmp.Or(i.Sends, &scanner.Dispatcher{}),
-	}
+	const index = reservation.ReservationExpiry
+	waits, tally := Waits{Redis: i.Stores.Redis, Orders: i.Stores.Postgres, Messages: i.Stores.Evidence, Config: i.Config}, pass.NewTally()
 	if i.SkipDelayed {
-		reader.Messages = rocketmq.WithoutDelayed{Evidence: i.Stores.Evidence}
+		waits.Messages = rocketmq.WithoutDelayed{Evidence: i.Stores.Evidence}
 	}
-	walk := pass.Walk{Index: reservation.ReservationExpiry, All: true}
-	tally := pass.NewTally()
-	limits := pass.Limits{Batch: i.Config.Fencer.Batch, Items: most, Time: statusLimit}
-	undecided := i.Stores.Redis.WithMembers(ctx, walk.Index, scopes) // a walk takes a round trip for every few scopes
+	undecided := i.Stores.Redis.WithMembers(ctx, index, scopes) // a walk takes a round trip for every few scopes
 	scopes = slices.DeleteFunc(slices.Clone(scopes), func(scope reservation.Scope) bool {
 		err, has := undecided[scope]
 		if err != nil {
-			tally.Unread(scope, fmt.Errorf("read %s of %s: %w", walk.Index, scope, err), false)
+			tally.Unread(scope, fmt.Errorf("read %s of %s: %w", index, scope, err), false)
 		}
 		return !has || err != nil
 	})
-	walk.Each(ctx, i.Stores.Redis, scopes, limits, tally, func(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
-		for _, in := range reader.Inputs(ctx, pages, tally) {
-			pass.Decide(in, reservation.ReservationExpiry, tally)
-		}
-	})
+	waits.each(ctx, cmp.Or(i.Sends, &scanner.Dispatcher{}), scopes, most, tally, func(in reservation.Input, tally *pass.Tally) { pass.Decide(in, index, tally) })
 	if err := tally.Err(); err != nil {
 		s.Incomplete = append(s.Incomplete, err.Error())
 	}

@@ -43,25 +43,28 @@ func (w Waits) AddAll(ctx context.Context, report *reconcile.Report) {
 			scopes = append(scopes, s.Reservation())
 		}
 	}
-	reader := fencer.Fencer{
-		Worker: pass.Worker{Claims: w.Orders, Policy: w.Config.Policy}, Messages: w.Messages, Resender: &scanner.Dispatcher{},
-	}
 	if w.Messages == nil {
-		reader.Messages = noMessages{}
+		w.Messages = noMessages{}
 	}
-	walk, tally := pass.Walk{Index: reservation.ReservationExpiry, All: true}, pass.NewTally()
-	limits := pass.Limits{Batch: w.Config.Fencer.Batch, Items: mostWaiting, Time: statusLimit}
-	walk.Each(ctx, w.Redis, scopes, limits, tally, func(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
-		for _, in := range reader.Inputs(ctx, pages, tally) {
-			report.Waiting = withWaiting(report.Waiting, in)
-		}
-	})
+	tally := pass.NewTally()
+	w.each(ctx, &scanner.Dispatcher{}, scopes, mostWaiting, tally, func(in reservation.Input, _ *pass.Tally) { report.Waiting = withWaiting(report.Waiting, in) })
 	slices.SortFunc(report.Waiting, func(a, b reconcile.Waiting) int { return cmp.Compare(b.LongestMS, a.LongestMS) })
 	if err := tally.Err(); err != nil {
 		report.WaitingUnread = err.Error()
 	} else if !tally.Complete {
 		report.WaitingUnread = fmt.Sprintf("a report looks at %d of them, for %s at most", mostWaiting, statusLimit)
 	}
+}
+
+// each gathers the evidence of the undecided reservations, as the fencer would. reservation_expiry holds them all.
+func (w Waits) each(ctx context.Context, sends *scanner.Dispatcher, scopes []reservation.Scope, most int, tally *pass.Tally, do func(reservation.Input, *pass.Tally)) {
+	reader := fencer.Fencer{Worker: pass.Worker{Claims: w.Orders, Policy: w.Config.Policy}, Messages: w.Messages, Resender: sends}
+	walk, limits := pass.Walk{Index: reservation.ReservationExpiry, All: true}, pass.Limits{Batch: w.Config.Fencer.Batch, Items: most, Time: statusLimit}
+	walk.Each(ctx, w.Redis, scopes, limits, tally, func(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
+		for _, in := range reader.Inputs(ctx, pages, tally) {
+			do(in, tally)
+		}
+	})
 }
 
 // withWaiting counts a reservation in its group. One that is damaged or decided is a finding instead.

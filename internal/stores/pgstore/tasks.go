@@ -78,12 +78,6 @@ func (t Task) Covers(s reservation.Scope) bool {
 	return t.Scope == "" || t.Scope == s.Tag() || t.ofVersion() && t.Scope == s.VersionID().Scope(0).Tag()
 }
 
-// Of reports whether the task names a bucket of the version.
-func (t Task) Of(v reservation.VersionID) bool {
-	scope, err := reservation.ParseTag(t.Scope)
-	return err == nil && scope.VersionID() == v
-}
-
 // MayConcern reports whether the task's sample has the id, or is incomplete.
 func (t Task) MayConcern(id string) bool { return slices.Contains(t.Sample, id) || t.BeyondSample() }
 

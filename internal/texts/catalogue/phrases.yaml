@@ -392,11 +392,11 @@ problem.jobs_fail_step:
   en: 'Read the error, and remove its cause: `reconciler job list`. A job without an error hangs: restart the daemon.'
   zh: 查看错误并排除原因：`reconciler job list`。没有报错的作业是卡住了，请重启守护进程。
 problem.just_begun:
-  en: The daemon has just started, and has not checked yet whether buyers wait or units stay unsold
-  zh: 守护进程刚刚启动，尚未检查是否有用户在等待、是否有库存卖不出去
+  en: The daemon has just started, and has not checked everything yet
+  zh: 守护进程刚刚启动，尚未完成全部检查
 problem.just_begun_step:
-  en: Look again in a minute. The daemon has just started, and has not checked yet whether buyers wait or units stay unsold.
-  zh: 请一分钟后再看。守护进程刚刚启动，尚未检查是否有用户在等待、是否有库存卖不出去。
+  en: Look again in a minute. The daemon has just started, and has not checked everything yet.
+  zh: 请一分钟后再看。守护进程刚刚启动，尚未完成全部检查。
 problem.not_looking:
   en: The daemon has not checked lately whether buyers wait or units stay unsold
   zh: 守护进程近期没有检查是否有用户在等待、是否有库存卖不出去
