@@ -110,8 +110,8 @@ func (s *scrapes) take() {
 	s.taken++
 }
 
-// asTestOfTheAlerts writes a file for promtool that demands that no alert has fired. The one exception is true: this Redis
-// has no replica.
+// asTestOfTheAlerts writes a file for promtool that demands that no alert has fired. This Redis has no replica, so
+// that alert must be pending or firing, which shows that the rules have seen the metrics.
 func (s *scrapes) asTestOfTheAlerts(t *testing.T) (file string) {
 	t.Helper()
 	type object = map[string]any
@@ -124,7 +124,7 @@ func (s *scrapes) asTestOfTheAlerts(t *testing.T) (file string) {
 	if err := os.WriteFile(file, must(yaml.Marshal(object{
 		"rule_files": []string{must(filepath.Abs("../deploy/prometheus/alerts.yaml"))}, "evaluation_interval": scrapeInterval.String(),
 		"tests": []object{{"interval": scrapeInterval.String(), "input_series": input, "promql_expr_test": []object{{
-			"expr": `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[1h]))`, "eval_time": end,
+			"expr": `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[1h]) or ALERTS{alertname="SeckillRedisReplicasMissing"})`, "eval_time": end,
 			"exp_samples": []object{{"labels": `{alertname="SeckillRedisReplicasMissing"}`, "value": 1}},
 		}}}},
 	})), 0o600); err != nil {

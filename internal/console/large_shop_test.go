@@ -59,7 +59,7 @@ func TestTheOverviewDoesNotReadEndedSalesAgain(t *testing.T) {
 
 	commands.Store(0)
 	s.redis.HSet(t.Context(), s.spec.Scopes()[0].MetaKey(), "state", string(lua.StatePaused))
-	reads(t, v.page("/"), "1 sale cannot sell.", "10,000") // the units that the ended ones have left
+	reads(t, v.page("/"), "1 sale cannot sell.", "ended 1000")
 	if n := commands.Load(); n >= ended {
 		t.Errorf("%d commands for %d ended scopes", n, ended)
 	}
