@@ -120,7 +120,7 @@ var stagedFaults = []stagedFault{
 	},
 	{
 		name: "the address leads to a replica", own: devstack.Options{Postgres: true}, fail: (*ownShop).leadToReplica,
-		selling: noOrders, risk: unchecked, cause: "it is a replica, which takes no writes", next: "PostgreSQL",
+		selling: noOrders, risk: unchecked, cause: "it is a replica, which takes no writes", alone: true, next: "PostgreSQL",
 	},
 	{
 		name: "Redis cannot write its disk", own: devstack.Options{Redis: true}, fail: (*ownShop).failSnapshots,

@@ -167,7 +167,7 @@ func (s *Stores) Answers(ctx context.Context) []Answer {
 	}
 	asking.Wait()
 	// The brokers' ping writes to PostgreSQL. If that fails, it is not their fault.
-	if mq := &answers[2]; errors.Is(mq.Err, pgstore.ErrUnavailable) {
+	if mq := &answers[2]; errors.Is(mq.Err, pgstore.ErrUnavailable) || errors.Is(mq.Err, pgstore.ErrInRecovery) || errors.Is(mq.Err, pgstore.ErrReadOnly) {
 		mq.Err = nil
 	}
 	return answers
