@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/seckill/reconciler/internal/authority"
@@ -251,10 +250,8 @@ func (m *Manager) activate(ctx context.Context, actor string, versions ...reserv
 			states[s.State] = append(states[s.State], scopes[i])
 		}
 	}
-	for _, opening := range slices.CompactFunc(slices.Clone(prepared), func(a, b reservation.Scope) bool { return a.VersionID() == b.VersionID() }) {
-		if err := m.placeOrders(ctx, opening.VersionID()); err != nil {
-			return err
-		}
+	if err := m.placeOrders(ctx, versionIDs(prepared)); err != nil {
+		return err
 	}
 	if err := m.setState(ctx, prepared, lua.StatePrepared, lua.StateActive); err != nil {
 		return err
@@ -269,13 +266,18 @@ func (m *Manager) activate(ctx context.Context, actor string, versions ...reserv
 
 // placeOrders writes the version into the claims of a SKU's orders before the next version opens.
 // Afterwards only Redis could tell which version an order belongs to.
-func (m *Manager) placeOrders(ctx context.Context, next reservation.VersionID) error {
-	versions, err := m.Postgres.Registry.PartValues(ctx, reservation.Selection{ActivityID: next.ActivityID, SKUID: next.SKUID}, pgstore.PartVersion, 2)
-	if err != nil || !slices.ContainsFunc(versions, func(v string) bool { return v != strconv.FormatInt(next.Version, 10) }) {
+func (m *Manager) placeOrders(ctx context.Context, next []reservation.VersionID) error {
+	next, err := m.Postgres.AfterVersionlessClaims(ctx, next)
+	if err != nil {
 		return err
 	}
 	r := &reconcile.Reconciler{Registry: m.Postgres.Registry, Stocks: m.Redis, Orders: m.Postgres, Members: m.Redis}
-	return r.PlaceOrders(ctx, m.Postgres, next.ActivityID, next.SKUID)
+	for _, v := range next {
+		if err := r.PlaceOrders(ctx, m.Postgres, v.ActivityID, v.SKUID); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // setCurrent makes the version the one in force for its activity, unless a

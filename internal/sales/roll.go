@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -89,14 +90,14 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 	if err != nil {
 		return nil, err
 	}
+	_, left, err := m.presentBuckets(ctx, r, old)
+	if err != nil {
+		return nil, err
+	}
 	steps := make([]pgstore.RollStep, len(old))
 	for i, v := range old {
-		if err := m.mayEnd(ctx, r, v); err != nil {
+		if err := r.mayEnd(v, left[i]); err != nil {
 			return nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
-		}
-		// Most of this work is done here, while the old version still sells.
-		if err := m.placeOrders(ctx, r.after(v)); err != nil {
-			return nil, err
 		}
 		steps[i] = pgstore.RollStep{
 			VersionID: v.last.VersionID, To: r.To,
@@ -104,6 +105,10 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 				return r.successor(v.last, left).registration()
 			},
 		}
+	}
+	// Most of this work is done here, while the old versions still sell.
+	if err := m.placeOrders(ctx, r.after(old)); err != nil {
+		return nil, err
 	}
 	if err := m.compareWhileSelling(ctx, r, old); err != nil {
 		return nil, err
@@ -141,14 +146,14 @@ func (m *Manager) PlanRoll(ctx context.Context, r Roll) ([]PlannedSKU, error) {
 	if err != nil {
 		return nil, err
 	}
+	_, left, err := m.presentBuckets(ctx, r, old)
+	if err != nil {
+		return nil, err
+	}
 	planned := make([]PlannedSKU, len(old))
 	for i, v := range old {
-		_, left, err := m.presentBuckets(ctx, r, v)
-		next := r.successor(v.last, left)
-		if err == nil && !v.moved {
-			err = next.Validate()
-		}
-		if err != nil {
+		next := r.successor(v.last, left[i])
+		if err := next.Validate(); err != nil && !v.moved {
 			return nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 		planned[i] = PlannedSKU{v.last.Version, next, notAllClosed(v.buckets) && v.last.EndsAt.After(time.Now())}
@@ -173,9 +178,13 @@ func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, step
 	return m.Postgres.Registry.BeginRoll(ctx, steps)
 }
 
-// after names the version that follows v.
-func (r Roll) after(v ending) reservation.VersionID {
-	return reservation.VersionID{ActivityID: r.ActivityID, SKUID: v.last.SKUID, Version: r.To}
+// after names the versions that follow the old ones.
+func (r Roll) after(old []ending) []reservation.VersionID {
+	next := make([]reservation.VersionID, len(old))
+	for i, v := range old {
+		next[i] = reservation.VersionID{ActivityID: r.ActivityID, SKUID: v.last.SKUID, Version: r.To}
+	}
+	return next
 }
 
 func (r Roll) notef(format string, args ...any) {
@@ -329,13 +338,12 @@ func (r Roll) continuing(last map[string]*ending) ([]ending, error) {
 }
 
 // mayEnd looks for obstacles while the old version still sells.
-func (m *Manager) mayEnd(ctx context.Context, r Roll, v ending) error {
-	_, left, err := m.presentBuckets(ctx, r, v)
-	if err != nil || v.moved {
-		if v.moved && (r.Starts != nil || r.Ends != nil || r.Retention > 0 || r.Buckets > 0) {
+func (r Roll) mayEnd(v ending, left int64) error {
+	if v.moved {
+		if r.Starts != nil || r.Ends != nil || r.Retention > 0 || r.Buckets > 0 {
 			r.notef("SKU %s: version %d was begun before and keeps its times and buckets; roll again for others", v.last.SKUID, r.To)
 		}
-		return err
+		return nil
 	}
 	next := r.successor(v.last, left)
 	if err := next.Validate(); err != nil {
@@ -350,14 +358,26 @@ func (m *Manager) mayEnd(ctx context.Context, r Roll, v ending) error {
 	return nil
 }
 
-// presentBuckets returns the buckets that Redis still has, and their available units. A lost
-// bucket stops the roll until a person gives it up by closing it. If the roll has closed it
-// already, that takes LeaveLost.
-func (m *Manager) presentBuckets(ctx context.Context, r Roll, v ending) (scopes []reservation.Scope, left int64, err error) {
+// presentBuckets returns, for each version, the buckets that Redis still has and their available units.
+func (m *Manager) presentBuckets(ctx context.Context, r Roll, versions []ending) (scopes [][]reservation.Scope, left []int64, err error) {
+	scopes, left = make([][]reservation.Scope, len(versions)), make([]int64, len(versions))
+	snapshots := m.Redis.Snapshots(ctx, scopesOf(versions))
+	for i, v := range versions {
+		if scopes[i], left[i], err = r.present(v, snapshots[:len(v.buckets)]); err != nil {
+			return nil, nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
+		}
+		snapshots = snapshots[len(v.buckets):]
+	}
+	return scopes, left, nil
+}
+
+// present is [Manager.presentBuckets] for one version. A lost bucket stops the roll until a person gives it up by
+// closing it. If the roll has closed it already, that takes LeaveLost.
+func (r Roll) present(v ending, snapshots []redisstore.Snapshot) (scopes []reservation.Scope, left int64, err error) {
 	closedByRoll := v.begun && !v.moved && !notAllClosed(v.buckets)
 	all := pgstore.ScopesOf(v.buckets)
 	var lost []reservation.Scope
-	for i, s := range m.Redis.Snapshots(ctx, all) {
+	for i, s := range snapshots {
 		switch {
 		case s.Err != nil:
 			return nil, 0, s.Err
@@ -448,33 +468,25 @@ func (m *Manager) moveStock(ctx context.Context, r Roll, old []ending, steps []p
 
 // begin opens the new versions as they are registered, and makes them current.
 func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgstore.Rolled, actor string) ([]RolledSKU, error) {
+	ids := r.after(old)
+	registered, err := m.bucketsOf(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
 	out := make([]RolledSKU, len(old))
 	var last reservation.Version
 	for i, v := range old {
-		found, err := m.registered(ctx, r.after(v))
-		if err != nil {
-			return nil, err
-		}
-		if len(found) == 0 {
-			return nil, fmt.Errorf("version %d of SKU %s is not registered", r.To, v.last.SKUID)
-		}
-		next := found[0].Version()
-		if err := m.provision(ctx, next.VersionID); err != nil {
-			return nil, err
-		}
-		if last.SKUID == "" || next.EndsAt.After(last.EndsAt) {
+		next := registered[i][0].Version()
+		if next.EndsAt.After(last.EndsAt) {
 			last = next
 		}
 		out[i] = RolledSKU{SKUID: v.last.SKUID, From: v.last.Version, To: r.To, Sold: rolled[i].Sold, Left: rolled[i].Left, Buckets: next.Buckets, Open: !r.Prepare}
-		if r.Prepare {
-			continue
-		}
-		if err := m.activate(ctx, actor, next.VersionID); err != nil {
-			return nil, err
-		}
 	}
-	if r.Prepare {
-		return out, nil
+	if err := m.provision(ctx, ids...); err != nil || r.Prepare {
+		return out, err
+	}
+	if err := m.activate(ctx, actor, ids...); err != nil {
+		return nil, err
 	}
 	return out, m.setCurrent(ctx, last)
 }

@@ -73,15 +73,15 @@ func (m *Manager) compareWhileSelling(ctx context.Context, r Roll, versions []en
 	if ours, err := m.Postgres.HasReferenceStock(ctx); err != nil || ours || r.Sound == nil {
 		return err
 	}
-	for _, v := range versions {
+	present, _, err := m.presentBuckets(ctx, r, versions)
+	if err != nil || !slices.ContainsFunc(versions, ending.sells) {
+		return err
+	}
+	for i, v := range versions {
 		if v.moved {
 			continue
 		}
-		present, _, err := m.presentBuckets(ctx, r, v)
-		if err == nil && slices.ContainsFunc(versions, ending.sells) {
-			err = v.compare(ctx, present, r.Sound)
-		}
-		if err != nil {
+		if err := v.compare(ctx, present[i], r.Sound); err != nil {
 			return fmt.Errorf("what is left of version %d of SKU %s cannot be said: %w. Put it right, then roll again. Nothing was paused", v.last.Version, v.last.SKUID, err)
 		}
 	}
@@ -90,13 +90,16 @@ func (m *Manager) compareWhileSelling(ctx context.Context, r Roll, versions []en
 
 func (v ending) sells() bool { return slices.ContainsFunc(v.buckets, inState(reservation.ScopeActive)) }
 
-// closeAll closes the versions, with the lost buckets that were given up.
-func (c closing) closeAll(ctx context.Context, versions []ending) error {
-	var scopes []reservation.Scope
+func scopesOf(versions []ending) (scopes []reservation.Scope) {
 	for _, v := range versions {
 		scopes = append(scopes, pgstore.ScopesOf(v.buckets)...)
 	}
-	if _, err := c.closeScopes(ctx, scopes, c.actor, c.reason); err != nil {
+	return scopes
+}
+
+// closeAll closes the versions, with the lost buckets that were given up.
+func (c closing) closeAll(ctx context.Context, versions []ending) error {
+	if _, err := c.closeScopes(ctx, scopesOf(versions), c.actor, c.reason); err != nil {
 		return fmt.Errorf("close the old version: %w", err)
 	}
 	return nil
@@ -160,37 +163,36 @@ func (c closing) awaitDecided(ctx context.Context, versions []ending, timeUp <-c
 // stop makes sure that the versions sell nothing, and then reads their numbers. Every step calls
 // it, because a failover may undo a pause or a close.
 func (c closing) stop(ctx context.Context, versions []ending) (numbers, error) {
+	present, _, err := c.presentBuckets(ctx, c.roll, versions)
+	if err != nil {
+		return nil, err
+	}
+	scopes := slices.Concat(present...)
+	if err := c.stopBuckets(ctx, versions, scopes); err != nil {
+		return nil, err
+	}
 	all := numbers{}
-	for _, v := range versions {
-		present, _, err := c.presentBuckets(ctx, c.roll, v)
-		if err == nil {
-			err = c.stopBuckets(ctx, v.last.VersionID, present)
+	for i, s := range c.Redis.Snapshots(ctx, scopes) {
+		if s.Err != nil {
+			return nil, s.Err
 		}
-		if err != nil {
-			return nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
-		}
-		for i, s := range c.Redis.Snapshots(ctx, present) {
-			if s.Err != nil {
-				return nil, s.Err
-			}
-			all[present[i]] = bucketNumbers{s.Initial, s.Available, s.Reserved, s.ReleasedTotal, s.Pending + s.Expiry}
-		}
+		all[scopes[i]] = bucketNumbers{s.Initial, s.Available, s.Reserved, s.ReleasedTotal, s.Pending + s.Expiry}
 	}
 	return all, nil
 }
 
 // stopBuckets pauses the buckets that sell, and closes those that only one side has as closed.
-func (c closing) stopBuckets(ctx context.Context, version reservation.VersionID, scopes []reservation.Scope) error {
+func (c closing) stopBuckets(ctx context.Context, versions []ending, scopes []reservation.Scope) error {
 	// Read Redis first. A resume calls off the roll in the registry before it changes Redis.
 	snapshots := c.Redis.Snapshots(ctx, scopes)
-	buckets, err := c.registered(ctx, version)
+	buckets, err := c.registered(ctx, versionIDs(scopesOf(versions))...)
 	if err != nil {
 		return err
 	}
 	registered := map[reservation.Scope]lua.State{}
 	for _, b := range buckets {
 		if b.Successor == 0 {
-			return pgstore.ErrRollCalledOff
+			return fmt.Errorf("SKU %s: %w", b.Scope.SKUID, pgstore.ErrRollCalledOff)
 		}
 		registered[b.Scope] = lua.State(b.State)
 	}

@@ -122,14 +122,18 @@ func (m *Manager) setState(ctx context.Context, scopes []reservation.Scope, expe
 
 // versionsOf reads all buckets of the scopes' versions.
 func (m *Manager) versionsOf(ctx context.Context, scopes []reservation.Scope) ([][]pgstore.RegisteredScope, error) {
-	var ids []reservation.VersionID
+	return m.bucketsOf(ctx, versionIDs(scopes))
+}
+
+// versionIDs names the version of each scope once.
+func versionIDs(scopes []reservation.Scope) (ids []reservation.VersionID) {
 	seen := map[reservation.VersionID]bool{}
 	for _, s := range scopes {
 		if v := s.VersionID(); !seen[v] {
 			ids, seen[v] = append(ids, v), true
 		}
 	}
-	return m.bucketsOf(ctx, ids)
+	return ids
 }
 
 // bucketsOf reads the buckets of each version, in one round trip.

@@ -117,7 +117,7 @@ var free = []string{
 
 	// Checks of the fence, clocks and orders.
 	"DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
-	"LiftChanged", "HasVersionlessClaims", "OrderPage", "OrderRows", "OrdersWithoutReservation", "Records",
+	"LiftChanged", "HasVersionlessClaims", "AfterVersionlessClaims", "OrderPage", "OrderRows", "OrdersWithoutReservation", "Records",
 
 	// The registry of activities and scopes, which a person changes.
 	"BeginRoll", "CallOffRoll", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "Reschedule", "RegisterVersion", "SKUs",

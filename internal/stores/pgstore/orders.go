@@ -3,6 +3,7 @@ package pgstore
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -104,19 +105,29 @@ func orderRows(ctx context.Context, db querier, activityID, skuID, after string,
 // HasVersionlessClaims reports whether a SKU has an order whose version neither the view nor the
 // claim names. It is false while there is no usable view.
 func (s *Store) HasVersionlessClaims(ctx context.Context, activityID, skuID string) (bool, error) {
+	found, err := s.AfterVersionlessClaims(ctx, []reservation.VersionID{{ActivityID: activityID, SKUID: skuID, Version: -1}})
+	return len(found) > 0, err
+}
+
+// AfterVersionlessClaims returns those of the versions whose SKU has another version, and orders as
+// [Store.HasVersionlessClaims] looks for.
+func (s *Store) AfterVersionlessClaims(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {
 	const action = "look for orders without a version"
-	var found bool
-	if err := s.pool.QueryRow(ctx, `SELECT to_regclass('seckill.order_evidence') IS NOT NULL`).Scan(&found); err != nil || !found {
-		return false, failed(action, err)
+	var hasView bool
+	if err := s.pool.QueryRow(ctx, `SELECT to_regclass('seckill.order_evidence') IS NOT NULL`).Scan(&hasView); err != nil || !hasView {
+		return nil, failed(action, err)
 	}
-	err := s.pool.QueryRow(ctx, `SELECT EXISTS (
-		SELECT FROM seckill.order_evidence AS o WHERE o.activity_id = $1 AND o.sku_id = $2 AND o.activity_version IS NULL
-		AND (SELECT c.outcome = 'ORDER' AND c.activity_version IS NULL FROM seckill.reservation_claim AS c
-		     WHERE c.reservation_id = o.reservation_id COLLATE "C"))`, activityID, skuID).Scan(&found)
+	found, err := forEach(ctx, s.runBatch, versions, `
+		SELECT $1::text, $2::text, $3::bigint
+		WHERE CASE WHEN EXISTS (SELECT FROM seckill.scope_allocation WHERE activity_id = $1 AND sku_id = $2 AND activity_version <> $3) THEN EXISTS (
+			SELECT FROM seckill.order_evidence AS o WHERE o.activity_id = $1 AND o.sku_id = $2 AND o.activity_version IS NULL
+			AND (SELECT c.outcome = 'ORDER' AND c.activity_version IS NULL FROM seckill.reservation_claim AS c
+			     WHERE c.reservation_id = o.reservation_id COLLATE "C")) END`,
+		func(v reservation.VersionID) []any { return versionArgs(v) }, pgx.RowToStructByPos[reservation.VersionID])
 	if sqlState(err) == stateNoEvidence {
-		return false, nil
+		return nil, nil
 	}
-	return found, failed(action, err)
+	return slices.Concat(found...), failed(action, err)
 }
 
 // PlaceClaims writes a version into those claims of a SKU's orders that have none.

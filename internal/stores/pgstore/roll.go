@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -66,17 +67,17 @@ func (s Registry) BeginRoll(ctx context.Context, steps []RollStep) error {
 		if err := tx.QueryRow(ctx, referenceStock).Scan(&ours); err != nil {
 			return err
 		}
+		var batch pgx.Batch
 		for _, step := range steps {
-			_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET successor = $4
-				WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 AND moved_at IS NULL`,
-				step.ActivityID, step.SKUID, step.Version, step.To)
-			if err == nil && ours {
-				err = tryStock(ctx, tx, step)
-			} else if err == nil {
-				_, err = lockForRoll(ctx, tx, step)
-			}
-			if err != nil {
-				return step.failed(err)
+			batch.Queue(`UPDATE seckill.scope_allocation SET successor = $4 WHERE `+ofVersion+` AND moved_at IS NULL`, versionArgs(step.VersionID, step.To)...)
+			(&rolling{RollStep: step}).queueLock(&batch)
+		}
+		if err := tx.SendBatch(ctx, &batch).Close(); err != nil || !ours {
+			return err
+		}
+		for _, step := range steps {
+			if err := tryStock(ctx, tx, step); err != nil {
+				return err
 			}
 		}
 		return nil
@@ -103,155 +104,167 @@ func tryStock(ctx context.Context, tx pgx.Tx, step RollStep) error {
 	if err != nil {
 		return err
 	}
-	_, err = rollStock(ctx, trial, step, "", "")
+	_, err = rollStock(ctx, trial, []RollStep{step}, "", "")
 	return errors.Join(err, trial.Rollback(ctx))
 }
 
-func (step RollStep) failed(err error) error {
-	return fmt.Errorf("SKU %s from version %d to %d: %w", step.SKUID, step.Version, step.To, err)
+// rolling is a step with what its transaction has read. Buyers wait during a roll, so the statements of all SKUs are
+// queued, and share their round trips.
+type rolling struct {
+	RollStep
+	Rolled
+	moved bool // the successor had its units before
 }
 
-// lockForRoll locks the old version's row, since the lock of [Store.LockRoll] can be lost. It
-// refuses a successor that was not noted, and reports whether the units have moved.
-func lockForRoll(ctx context.Context, tx pgx.Tx, step RollStep) (moved bool, err error) {
+// read makes the errors of a queued query name the SKU.
+func (r *rolling) read(query *pgx.QueuedQuery, scan func(pgx.Row) error) {
+	query.QueryRow(func(row pgx.Row) error { return r.named(scan(row)) })
+}
+
+func (r *rolling) named(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("SKU %s from version %d to %d: %w", r.SKUID, r.Version, r.To, err)
+}
+
+// queueLock locks the old version's row, since the lock of [Store.LockRoll] can be lost. It refuses a successor that
+// was not noted, and an open supply. If the units have moved, it reads how many they were.
+func (r *rolling) queueLock(batch *pgx.Batch) {
 	var successor *int64
-	err = tx.QueryRow(ctx, `SELECT successor, moved_at IS NOT NULL FROM seckill.scope_allocation
-		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 FOR UPDATE`,
-		step.ActivityID, step.SKUID, step.Version).Scan(&successor, &moved)
-	if err != nil {
-		return false, err
-	}
-	if successor == nil {
-		return false, ErrRollCalledOff
-	}
-	var other bool
-	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.scope_allocation
-		WHERE activity_id = $1 AND sku_id = $2 AND activity_version > $3 AND (activity_version <> $4 OR NOT $5))`,
-		step.ActivityID, step.SKUID, step.Version, step.To, moved).Scan(&other)
-	if err == nil && (other || *successor != step.To) {
-		err = ErrRolledMeanwhile
-	}
-	if err == nil && !moved {
-		err = refuseOpenSupplies(ctx, tx, step.VersionID)
-	}
-	return moved, err
+	r.read(batch.Queue(`SELECT successor, moved_at IS NOT NULL FROM seckill.scope_allocation WHERE `+ofVersion+` FOR UPDATE`, versionArgs(r.VersionID)...),
+		func(row pgx.Row) error { return row.Scan(&successor, &r.moved) })
+	// A statement of its own, to see what was committed while the lock was waited for. Refunds and rows of other kinds
+	// do not change the shop's total.
+	r.read(batch.Queue(`
+		SELECT count(*) FILTER (WHERE activity_version <> $4) > 0, min(coalesce(allocated, total)) FILTER (WHERE activity_version = $4),
+		       (SELECT min(supply_id) FROM seckill.stock_supply
+		        WHERE `+ofVersion+` AND state IN ('PLANNED', 'OUT') AND refund_of IS NULL AND kind = 'supply')
+		FROM seckill.scope_allocation WHERE activity_id = $1 AND sku_id = $2 AND activity_version > $3`, versionArgs(r.VersionID, r.To)...),
+		func(row pgx.Row) error {
+			var otherVersion bool
+			var units *int64
+			var openSupply *string
+			switch err := row.Scan(&otherVersion, &units, &openSupply); {
+			case err != nil:
+				return err
+			case successor == nil:
+				return ErrRollCalledOff
+			case otherVersion || *successor != r.To || r.moved != (units != nil):
+				return ErrRolledMeanwhile
+			case r.moved:
+				r.Left = *units
+			case openSupply != nil:
+				return fmt.Errorf("%w: see `reconciler transfer show %s`, then roll again", ErrSupplyOpen, *openSupply)
+			}
+			return nil
+		})
 }
 
-// begin registers the new version with its units.
-func (step RollStep) begin(ctx context.Context, tx pgx.Tx, left int64, actor string) error {
-	version, buckets := step.Registration(left)
-	if err := registerVersions(ctx, tx, []Registration{{version, buckets}}, actor); err != nil {
-		return err
-	}
-	_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET moved_at = clock_timestamp()
-		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`, step.ActivityID, step.SKUID, step.Version)
-	return err
-}
-
-// units are those that the new version has.
-func (step RollStep) units(ctx context.Context, tx pgx.Tx) (total int64, err error) {
-	err = tx.QueryRow(ctx, `SELECT coalesce(allocated, total) FROM seckill.scope_allocation
-		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`, step.ActivityID, step.SKUID, step.To).Scan(&total)
-	return total, err
+// queueMoved notes that the successor has its units, and describes it.
+func (r *rolling) queueMoved(batch *pgx.Batch) Registration {
+	batch.Queue(`UPDATE seckill.scope_allocation SET moved_at = clock_timestamp() WHERE `+ofVersion, versionArgs(r.VersionID)...)
+	version, buckets := r.Registration(r.Left)
+	return Registration{version, buckets}
 }
 
 // RegisterSuccessor registers the new version where the stock table is an adopter's, and returns
 // its units. One that is registered already keeps its own. Errors: [ErrRolledMeanwhile].
 func (s Registry) RegisterSuccessor(ctx context.Context, step RollStep, left int64, actor string) (units int64, err error) {
+	r := &rolling{RollStep: step, Rolled: Rolled{Left: left}}
 	err = s.write(ctx, "register the new version", func(tx pgx.Tx) error {
-		moved, err := lockForRoll(ctx, tx, step)
-		if err == nil && !moved {
-			err = step.begin(ctx, tx, left, actor)
+		var reads, writes pgx.Batch
+		r.queueLock(&reads)
+		if err := tx.SendBatch(ctx, &reads).Close(); err != nil || r.moved {
+			return err
 		}
-		if err == nil {
-			units, err = step.units(ctx, tx)
+		next := r.queueMoved(&writes)
+		if err := tx.SendBatch(ctx, &writes).Close(); err != nil {
+			return err
 		}
-		if err != nil {
-			return step.failed(err)
-		}
-		return nil
+		return r.named(registerVersions(ctx, tx, []Registration{next}, actor))
 	})
-	return units, err
+	return r.Left, err
 }
 
 // RollReferenceStock moves the unsold units to the new versions, in shop.stock and the registry,
 // in one transaction. The old total becomes what was sold, so late orders find no stock. It can be
 // repeated.
-func (s *Store) RollReferenceStock(ctx context.Context, steps []RollStep, actor, reason string) ([]Rolled, error) {
-	var all []Rolled
-	err := s.write(ctx, "roll the stock", func(tx pgx.Tx) error {
-		all = nil
-		for _, step := range steps {
-			rolled, err := rollStock(ctx, tx, step, actor, reason)
-			if err != nil {
-				return step.failed(err)
-			}
-			all = append(all, rolled)
-		}
-		return nil
+func (s *Store) RollReferenceStock(ctx context.Context, steps []RollStep, actor, reason string) (all []Rolled, err error) {
+	err = s.write(ctx, "roll the stock", func(tx pgx.Tx) error {
+		all, err = rollStock(ctx, tx, steps, actor, reason)
+		return err
 	})
 	return all, err
 }
 
-// coversOrders refuses a counter of sold units that is below the active orders:
-// the difference to the total would be sold again. The row is locked, so that no
-// order of the version comes in between.
-func coversOrders(ctx context.Context, tx pgx.Tx, step RollStep, sold int64) error {
-	var active int64
-	err := tx.QueryRow(ctx, `SELECT count(*) FROM seckill.order_evidence
-		WHERE activity_id = $1 AND sku_id = $2 AND `+ofVersionOrNone("$3")+` AND active IS NOT FALSE`,
-		step.ActivityID, step.SKUID, step.Version).Scan(&active)
-	if err != nil {
-		return err
+func rollStock(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason string) ([]Rolled, error) {
+	var reads, writes pgx.Batch
+	all := make([]rolling, len(steps))
+	for i, step := range steps {
+		all[i].RollStep = step
+		all[i].queueLock(&reads)
+		all[i].queueStock(&reads)
 	}
-	if active > sold {
-		return fmt.Errorf("shop.stock has sold %d, and there are %d orders: put the counter right first (sold_mismatch in `reconciler reconcile`)", sold, active)
+	if err := tx.SendBatch(ctx, &reads).Close(); err != nil {
+		return nil, err
 	}
-	return nil
+	rolled := make([]Rolled, len(steps))
+	var next []Registration
+	var entries []AuditEntry
+	for i, r := range all {
+		if rolled[i] = r.Rolled; r.moved {
+			continue
+		}
+		r.queueMove(&writes)
+		next = append(next, r.queueMoved(&writes))
+		entries = append(entries, AuditEntry{
+			Actor: actor, Action: "version_rolled", Reason: reason, Subject: r.String(),
+			Detail: map[string]any{"to": r.To, "total_before": r.Sold + r.Left, "sold": r.Sold, "left": r.Left},
+		})
+	}
+	if err := tx.SendBatch(ctx, &writes).Close(); err != nil {
+		return nil, err
+	}
+	if err := registerVersions(ctx, tx, next, actor); err != nil {
+		return nil, err
+	}
+	return rolled, addAudit(ctx, tx, entries...)
 }
 
-func rollStock(ctx context.Context, tx pgx.Tx, step RollStep, actor, reason string) (Rolled, error) {
-	moved, err := lockForRoll(ctx, tx, step)
-	if err != nil {
-		return Rolled{}, err
-	}
-	var total, sold int64
-	err = tx.QueryRow(ctx, `SELECT total, sold FROM shop.stock
-		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 FOR UPDATE`,
-		step.ActivityID, step.SKUID, step.Version).Scan(&total, &sold)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return Rolled{}, ErrNoStockRow
-	}
-	if err != nil {
-		return Rolled{}, err
-	}
-	if moved {
-		units, err := step.units(ctx, tx)
-		return Rolled{Sold: sold, Left: units}, err
-	}
-	if err := coversOrders(ctx, tx, step, sold); err != nil {
-		return Rolled{}, err
-	}
-	left := total - sold
-	if _, err := tx.Exec(ctx, `UPDATE shop.stock SET total = sold
-		WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3`,
-		step.ActivityID, step.SKUID, step.Version); err != nil {
-		return Rolled{}, err
-	}
-	if _, err := tx.Exec(ctx, `INSERT INTO shop.stock (activity_id, sku_id, activity_version, total) VALUES ($1, $2, $3, $4)`,
-		step.ActivityID, step.SKUID, step.To, left); err != nil {
-		return Rolled{}, fmt.Errorf("there is stock of the new version that nobody registered: %w", err)
-	}
-	if err := step.begin(ctx, tx, left, actor); err != nil {
-		return Rolled{}, err
-	}
-	if _, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET kept = $4 WHERE `+ofVersion, versionArgs(step.VersionID, sold)...); err != nil {
-		return Rolled{}, err
-	}
-	return Rolled{Sold: sold, Left: left}, addAudit(ctx, tx, AuditEntry{
-		Actor: actor, Action: "version_rolled", Reason: reason, Subject: step.String(),
-		Detail: map[string]any{"to": step.To, "total_before": total, "sold": sold, "left": left},
+// queueStock locks and reads the old version's row of shop.stock, so that no order comes in between. It refuses a
+// counter of sold units that is below the active orders: the difference to the total would be sold again.
+func (r *rolling) queueStock(batch *pgx.Batch) {
+	var total, active int64
+	r.read(batch.Queue(`SELECT total, sold FROM shop.stock WHERE `+ofVersion+` FOR UPDATE`, versionArgs(r.VersionID)...), func(row pgx.Row) error {
+		if err := row.Scan(&total, &r.Sold); !errors.Is(err, pgx.ErrNoRows) {
+			return err
+		}
+		return ErrNoStockRow
 	})
+	r.read(batch.Queue(`SELECT count(*) FROM seckill.order_evidence
+		WHERE activity_id = $1 AND sku_id = $2 AND `+ofVersionOrNone("$3")+` AND active IS NOT FALSE`, versionArgs(r.VersionID)...), func(row pgx.Row) error {
+		if err := row.Scan(&active); err != nil || r.moved {
+			return err
+		}
+		if r.Left = total - r.Sold; active > r.Sold {
+			return fmt.Errorf("shop.stock has sold %d, and there are %d orders: put the counter right first (sold_mismatch in `reconciler reconcile`)", r.Sold, active)
+		}
+		return nil
+	})
+}
+
+// queueMove caps the old row of shop.stock, and gives a new one what is left.
+func (r *rolling) queueMove(batch *pgx.Batch) {
+	batch.Queue(`UPDATE shop.stock SET total = sold WHERE `+ofVersion, versionArgs(r.VersionID)...)
+	batch.Queue(`INSERT INTO shop.stock (activity_id, sku_id, activity_version, total) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING`,
+		r.ActivityID, r.SKUID, r.To, r.Left).Exec(func(inserted pgconn.CommandTag) error {
+		if inserted.RowsAffected() == 0 {
+			return r.named(errors.New("there is stock of the new version that nobody registered"))
+		}
+		return nil
+	})
+	batch.Queue(`UPDATE seckill.scope_allocation SET kept = $4 WHERE `+ofVersion, versionArgs(r.VersionID, r.Sold)...)
 }
 
 // keptByRoll is the units that a roll left with the version a, or NULL if it was not rolled. Unless they were noted,

@@ -219,16 +219,6 @@ func refundOf(w transfer.Transfer, units int64) transfer.Transfer {
 // sale again in the new version.
 var ErrSupplyOpen = errors.New("a supply of the old version is not finished")
 
-// refuseOpenSupplies ignores refunds and other rows that will not change the shop's total.
-func refuseOpenSupplies(ctx context.Context, tx pgx.Tx, v reservation.VersionID) error {
-	open, err := query(ctx, tx, pgx.RowTo[string], `SELECT supply_id FROM seckill.stock_supply
-		WHERE `+ofVersion+` AND state IN ('PLANNED', 'OUT') AND refund_of IS NULL AND kind = 'supply' LIMIT 1`, versionArgs(v)...)
-	if len(open) > 0 {
-		return fmt.Errorf("%w: see `reconciler transfer show %s`, then roll again", ErrSupplyOpen, open[0])
-	}
-	return err
-}
-
 // SuppliedUnits sums up all supplies that were ever booked.
 func (s *Store) SuppliedUnits(ctx context.Context) (added, withdrawn float64, err error) {
 	err = s.pool.QueryRow(ctx, `SELECT coalesce(sum(added), 0)::float8, coalesce(sum(withdrawn), 0)::float8 FROM seckill.scope

@@ -338,9 +338,9 @@
   test: TestFirstSupplyLocksOlderReleasesOut
 
 - name: roll beside an open supply
-  file: internal/stores/pgstore/supplies.go
-  find: "if len(open) > 0 {"
-  replace: "if false {"
+  file: internal/stores/pgstore/roll.go
+  find: "case openSupply != nil:"
+  replace: "case false:"
   package: internal/sales
   test: TestRollIsRefusedBesideUnbookedUnits
 

@@ -48,7 +48,7 @@ func TestTheFirstLookSharesItsRoundTrips(t *testing.T) {
 	for _, scope := range scopes {
 		skus, ids = append(skus, scope.SKUID), append(ids, "waits-"+scope.SKUID+"-0")
 	}
-	s.order(skus, ids, "PAID")
+	s.order(1, skus, ids, "PAID")
 
 	observing := c
 	observing.Mode = config.ModeObserve

@@ -149,7 +149,7 @@ func TestOrdersOfPastVersionsAreNoFinding(t *testing.T) {
 		t.Errorf("without a live sale: %s, not made: %v", r.Verdict, r.NotMade)
 	}
 	s.create(1, 4)
-	s.order([]string{"s0"}, []string{"of-version-1"}, "PAID")
+	s.order(1, []string{"s0"}, []string{"of-version-1"}, "PAID")
 	s.exec(`ALTER TABLE shop.orders ALTER activity_version DROP NOT NULL`)
 	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, claimed_at) VALUES ('of-none', 'ORDER', now() - interval '11 days 23 hours')`)
 	s.exec(`INSERT INTO shop.orders VALUES ('of-none', 'of-none', 'q', $1, 's0', NULL, 0, 'u')`, s.activity)

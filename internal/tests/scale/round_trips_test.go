@@ -40,7 +40,7 @@ func TestManySKUsShareTheirRoundTrips(t *testing.T) {
 	s.wantEach("quick comparison, with orders that name no version", n, 0.5, quick)
 	s.exec(`UPDATE shop.orders SET activity_version = 1`)
 	s.skus = 0
-	s.wantEach("scope create of the next version", n, 5, func() { s.create(n, 2) })
+	s.wantEach("scope create of the next version", n, 2, func() { s.create(n, 2) })
 }
 
 func TestADeepComparisonOfSmallScopes(t *testing.T) {

@@ -27,6 +27,7 @@ type shop struct {
 	activity string
 	url      string
 	redis    *redisstore.Store
+	writing  redis.UniversalClient // the pool of redis that changes data
 	postgres *pgstore.Store
 	db       *pgx.Conn // as the superuser
 	trips    trips
@@ -43,6 +44,7 @@ func newShop(t *testing.T) *shop {
 	clients.Limit(redisstore.NewLimiter(100)) // it cuts long pipelines into several round trips, and never waits
 	clients.Reading.AddHook(&s.trips)
 	clients.Mutating.AddHook(&s.trips)
+	s.writing = clients.Mutating
 	s.postgres = s.open(0)
 	var err error
 	s.db, err = pgx.Connect(t.Context(), s.url)
@@ -115,15 +117,15 @@ func (s *shop) reserve(scopes []reservation.Scope, name string, n int, path ...r
 	}
 	s.must(batch.Run(s.t.Context()))
 	if len(path) > 0 && path[len(path)-1] == reservation.StatusOrderCreated {
-		s.order(skus, ids, "PAID")
+		s.order(scopes[0].Version, skus, ids, "PAID")
 		s.exec(`UPDATE shop.stock SET sold = sold + $2 WHERE sku_id = ANY ($1)`, skus, n)
 	}
 }
 
-func (s *shop) order(skus, ids []string, status string) {
+func (s *shop) order(version int64, skus, ids []string, status string) {
 	s.t.Helper()
 	s.exec(`INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status)
-		SELECT id, id, id, $1, sku, 1, 0, id, $4 FROM unnest($2::text[], $3::text[]) AS o (sku, id)`, s.activity, skus, ids, status)
+		SELECT id, id, id, $1, sku, $5, 0, id, $4 FROM unnest($2::text[], $3::text[]) AS o (sku, id)`, s.activity, skus, ids, status, version)
 }
 
 // returned gives each scope a cancelled order whose unit is on sale again.
@@ -133,7 +135,7 @@ func (s *shop) returned(scopes []reservation.Scope) {
 	for _, scope := range scopes {
 		skus, ids = append(skus, scope.SKUID), append(ids, "returned-"+scope.SKUID)
 	}
-	s.order(skus, ids, "CANCELLED")
+	s.order(scopes[0].Version, skus, ids, "CANCELLED")
 }
 
 // wantEach fails unless work takes fewer round trips than most for each of n things.
