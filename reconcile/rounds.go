@@ -148,6 +148,9 @@ func (r *run) prepare(skus []SKU) (readings []*skuReading, asked int) {
 	live := map[reservation.Scope]bool{}
 	for _, sku := range skus {
 		k := &skuReading{SKUReading: counting.NewReading(sku), wantsStrays: r.wantsStrays(sku), returns: r.options.Returns, repairs: r.options.Repair != nil}
+		if r.round == 1 && !r.walksAll() { // a finding takes a second round, and so rests on all orders
+			k.SkipPastOrders()
+		}
 		work := r.retrySKU[nameOf(sku)]
 		for _, v := range sku.Versions {
 			for _, s := range r.prepareVersion(sku, v) {

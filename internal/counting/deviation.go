@@ -80,7 +80,12 @@ type tally struct {
 
 // Count counts the scopes until their deviations are exact, or the tries are used up. Only scopes in motion are
 // counted again, so later tries are short and their ranges narrow.
-func (c *Counter) Count(ctx context.Context, open ...Ask) {
+func (c *Counter) Count(ctx context.Context, asks ...Ask) {
+	c.countUntilExact(ctx, asks)
+	c.countUntilExact(ctx, withPastOrders(asks))
+}
+
+func (c *Counter) countUntilExact(ctx context.Context, open []Ask) {
 	for try := 0; try < c.tries() && len(open) > 0; try++ {
 		if err := c.compare(ctx, open); err != nil {
 			for _, a := range open {
@@ -163,7 +168,7 @@ func (c *Counter) newCount(asks []Ask, frozen Frozen) *count {
 			continue
 		}
 		k := &skuCount{Ask: a, byVersion: map[int64]OrderCount{}, byScope: map[reservation.Scope]OrderCount{}}
-		k.walk = OrderWalk{ActivityID: a.SKU.SKU.ActivityID, SKUID: a.SKU.SKU.SKUID, Since: a.SKU.SKU.Since, Limit: c.batch()}
+		k.walk = OrderWalk{ActivityID: a.SKU.SKU.ActivityID, SKUID: a.SKU.SKU.SKUID, Since: a.SKU.SKU.Since, CreatedSince: a.SKU.ordersSince, Limit: c.batch()}
 		if !a.Strays {
 			k.walk.Versions = k.versions()
 		}

@@ -58,6 +58,35 @@ func (k *SKUReading) begun(o Order) []Version {
 	return begun
 }
 
+// shopClockError is how far the time that a shop gives an order may lie before the true one. It covers a column that
+// holds only the date, in any time zone.
+const shopClockError = 48 * time.Hour
+
+// SkipPastOrders lets a count leave out the orders that name no version and were created before the versions after
+// [SKU].Since began. The shop's times prove nothing, so it is only for counts on which no change of stock rests.
+func (k *SKUReading) SkipPastOrders() {
+	if k.SKU.Since != 0 && len(k.SKU.Versions) > 1 {
+		first := slices.MinFunc(k.SKU.Versions[1:], func(a, b Version) int { return a.StartsAt.Compare(b.StartsAt) })
+		k.ordersSince = first.StartsAt.Add(-shopClockError)
+	}
+}
+
+// withPastOrders returns the asks to count again with all orders: a unit that is reserved for nobody may belong to
+// one that was skipped.
+func withPastOrders(asks []Ask) (again []Ask) {
+	for _, a := range asks {
+		scopes := Readable(a.Scopes)
+		if a.SKU.ordersSince.IsZero() || !slices.ContainsFunc(scopes, func(s *ScopeReading) bool { return s.Counted && s.Lo > 0 }) {
+			continue
+		}
+		for _, s := range scopes {
+			s.Counted = false
+		}
+		a.SKU.ordersSince, again = time.Time{}, append(again, Ask{SKU: a.SKU, Scopes: scopes})
+	}
+	return again
+}
+
 // over reports whether all buckets are past their retention.
 func (v Version) over() bool {
 	return !slices.ContainsFunc(v.Buckets, func(b Bucket) bool { return !b.Expired })

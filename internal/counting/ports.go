@@ -186,6 +186,8 @@ type OrderWalk struct {
 	// Versionless adds the orders that name no version, and whose claims do not.
 	Versionless bool
 	Limit       int // orders in one page
+	// CreatedSince, if set, lets older orders that name no version be left out.
+	CreatedSince time.Time
 }
 
 // OrderCount counts the orders that name a version and a bucket.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/seckill/reconciler/reservation"
 )
@@ -29,6 +30,7 @@ type SKUReading struct {
 
 	Versionless bool      // Redis had to be asked for the versions of orders
 	others      []Version // in Redis and not registered; looked for only if orders name no version
+	ordersSince time.Time // see [SKUReading.SkipPastOrders]
 
 	// Orders has the orders of each scope of the counted versions, also where Redis has nothing to set against them.
 	// They are of the same snapshot as Sold.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/seckill/reconciler/internal/counting"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
@@ -82,7 +83,7 @@ const orderStatus = `CASE WHEN bool_or(active) THEN 'active' WHEN bool_or(active
 // ofSKU selects a SKU's orders of some versions, and those that name none. Its parameters are [skuArgs].
 const ofSKU = `activity_id = $1 AND sku_id = $2 AND reservation_id IS NOT NULL
 	AND ($3::bigint[] IS NULL OR activity_version = ANY ($3) OR activity_version IS NULL)
-	AND (activity_version >= $4 OR activity_version IS NULL)`
+	AND (activity_version >= $4 OR activity_version IS NULL AND (created_at >= $5 OR created_at IS NULL))`
 
 // ofVersionOrNone selects the orders that name a version, and those that name none. An index serves this.
 // With coalesce, the orders of all versions that a SKU ever had would be read.
@@ -91,7 +92,11 @@ func ofVersionOrNone(version string) string {
 }
 
 func skuArgs(w reconcile.OrderWalk) []any {
-	return []any{w.ActivityID, w.SKUID, w.Versions, cmp.Or(w.Since, math.MinInt64)}
+	createdSince := pgtype.Timestamptz{Time: w.CreatedSince, Valid: true}
+	if w.CreatedSince.IsZero() {
+		createdSince.InfinityModifier = pgtype.NegativeInfinity
+	}
+	return []any{w.ActivityID, w.SKUID, w.Versions, cmp.Or(w.Since, math.MinInt64), createdSince}
 }
 
 // Count counts a SKU's orders by the version and bucket that they name.
@@ -153,7 +158,7 @@ func (f *frozenOrders) Records(ctx context.Context, ids []string) (map[string]re
 
 // walkSQL selects the orders of a walk. Its parameters are [walkArgs].
 const walkSQL = `SELECT ` + oneOrder + ` FROM seckill.order_evidence AS o WHERE ` + ofSKU + `
-	GROUP BY ` + orderKey + ` HAVING bool_or(active) IS NOT TRUE OR ($5 AND bucket_id IS NULL) OR ($6 AND ` + orderVersion + ` IS NULL)`
+	GROUP BY ` + orderKey + ` HAVING bool_or(active) IS NOT TRUE OR ($6 AND bucket_id IS NULL) OR ($7 AND ` + orderVersion + ` IS NULL)`
 
 func walkArgs(w reconcile.OrderWalk) []any { return append(skuArgs(w), w.Bucketless, w.Versionless) }
 

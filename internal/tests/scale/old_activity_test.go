@@ -7,6 +7,8 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/returns"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -33,6 +35,40 @@ func TestTheYearsOfAnActivityAreNotRead(t *testing.T) {
 	})
 	want("roll", "scope%", roll)
 	want("roll", "orders%", roll)
+}
+
+// Without a version column, only their times tell the orders of past versions from today's.
+func TestTheYearsOfOrdersThatNameNoVersionAreNotRead(t *testing.T) {
+	s := newShop(t)
+	const versions, ordersEach = 300, 10
+	s.addPast(1, versions)
+	scopes := s.create(1, versions+1)
+	s.exec(`ALTER TABLE shop.orders ALTER activity_version DROP NOT NULL; CREATE INDEX orders_by_time ON shop.orders (activity_id, sku_id, created_at)`)
+	s.exec(`INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status, created_at)
+		SELECT id, id, id, activity_id, sku_id, activity_version, 0, id, 'PAID', starts_at
+		FROM seckill.scope, generate_series(1, $2::int) AS n, concat(activity_version, '-', n) AS id WHERE activity_version <= $1`, versions, ordersEach)
+	s.reserve(scopes, "sold", ordersEach, ordered...)
+	s.exec(`CREATE OR REPLACE VIEW seckill.order_evidence AS
+		SELECT reservation_id, order_id, request_id, activity_id, sku_id, NULL::bigint AS activity_version, bucket_id, user_id,
+		       status <> 'CANCELLED' AS active, created_at, status = 'PAID' AS paid FROM shop.orders`)
+	s.exec(`ANALYZE shop.orders`)
+	s.postgres = s.onlySession()
+	rowsRead := func(o reconcile.Options) int64 {
+		return s.rowsReadOf("orders%", s.postgres, func() error { s.compare(o, 1); return nil })
+	}
+	for run := range 8 { // from the sixth on, PostgreSQL may use a plan that fits all parameters
+		if rows := rowsRead(reconcile.Options{}); rows >= 10*ordersEach {
+			t.Fatalf("run %d: %d rows, with %d orders of past versions", run, rows, versions*ordersEach)
+		}
+	}
+
+	// An order with a wrong time still counts. In a closed bucket its unit would pass for that of an archived order.
+	s.exec(`UPDATE shop.orders SET created_at = '1970-01-01' WHERE order_id = 'sold-s0-0'`)
+	s.exec(`SELECT pg_stat_force_next_flush()`)
+	s.must((&sales.Manager{Redis: s.redis, Postgres: s.postgres}).Change(t.Context(), scopes, lua.StateClosed, "test", "over"))
+	if rows := rowsRead(reconcile.Options{}); rows < versions*ordersEach {
+		t.Errorf("%d rows: an order with a wrong time was not looked for", rows)
+	}
 }
 
 func TestBudgetsReadOnlyTheTasksOfTheirScopes(t *testing.T) {
