@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/reservation"
@@ -38,6 +39,8 @@ type Compensator struct {
 
 	Gate   Gate
 	Events Events
+
+	settling sync.Map // the reservations that a call of Settle has taken
 }
 
 // Settle releases, compensates or confirms. A case that loses its fence is decided again.
@@ -45,6 +48,8 @@ func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass
 	if len(cases) == 0 || c.Actor.Observe.Now(ctx) {
 		return
 	}
+	cases, done := c.take(cases)
+	defer done()
 	for decisions := 1; len(cases) > 0; decisions++ {
 		if slices.ContainsFunc(cases, pass.Case.Releases) {
 			if err := c.ready(ctx, cases); err != nil {
@@ -60,6 +65,25 @@ func (c *Compensator) Settle(ctx context.Context, cases []pass.Case, tally *pass
 			return
 		}
 		cases = c.decideAgain(ctx, fenced.Lost, tally)
+	}
+}
+
+// take leaves out the cases that another call is settling. The fencer and [Compensator.Pass] walk the same index, and a
+// second release of a reservation, though harmless, costs Redis four times as much as the first.
+func (c *Compensator) take(cases []pass.Case) (taken []pass.Case, done func()) {
+	var refs []reservation.Ref
+	taken = slices.DeleteFunc(slices.Clone(cases), func(k pass.Case) bool {
+		ref := reservation.Ref{Scope: k.Input.Member.Scope, ID: k.Input.Member.ID}
+		_, busy := c.settling.LoadOrStore(ref, nil)
+		if !busy {
+			refs = append(refs, ref)
+		}
+		return busy
+	})
+	return taken, func() {
+		for _, ref := range refs {
+			c.settling.Delete(ref)
+		}
 	}
 }
 

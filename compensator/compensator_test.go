@@ -17,6 +17,8 @@ import (
 type shop struct {
 	did     []string
 	changed error
+	// whileApplying, if set, is called once, before the first effects are run.
+	whileApplying func()
 }
 
 func (s *shop) Ready(context.Context) error { return s.changed }
@@ -38,6 +40,10 @@ func (s *shop) Records(_ context.Context, ids []string) (map[string]reservation.
 }
 
 func (s *shop) Apply(_ context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
+	if call := s.whileApplying; call != nil {
+		s.whileApplying = nil
+		call()
+	}
 	results := make([][]reservation.Applied, len(chains))
 	for i, chain := range chains {
 		for _, e := range chain {
@@ -50,23 +56,39 @@ func (s *shop) Apply(_ context.Context, chains [][]reservation.Effect) [][]reser
 	return results
 }
 
+// settled decides a reservation in RELEASE_PENDING.
+func settled(id string, records map[string]reservation.Record) pass.Case {
+	scope := reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1}
+	in := reservation.Input{
+		Member: reservation.Member{Scope: scope, ID: id, Reservation: reservation.Reservation{
+			ID: id, Status: reservation.StatusReleasePending, ExpiresAtMS: 1,
+		}},
+		NowMS: 2, Policy: reservation.DefaultPolicy(),
+	}
+	in.Orders = reservation.ClassifyOrders(scope, "", records[id])
+	return pass.Decide(in, reservation.ReservationExpiry, pass.NewTally())
+}
+
+func TestTwoWorkersDoNotReleaseAReservationAtOnce(t *testing.T) {
+	s := &shop{}
+	c := &Compensator{Gate: s, Events: s}
+	c.Actor, c.Claims = &pass.Actor{Effects: s}, s
+	records, _ := s.Records(t.Context(), []string{"both", "second"})
+	both := settled("both", records)
+	s.whileApplying = func() { c.Settle(t.Context(), []pass.Case{both, settled("second", records)}, pass.NewTally()) }
+	c.Settle(t.Context(), []pass.Case{both}, pass.NewTally())
+	c.Settle(t.Context(), []pass.Case{both}, pass.NewTally()) // as after a failover of Redis
+	if want := []string{"release second", "release both", "release both"}; !slices.Equal(s.did, want) {
+		t.Errorf("did %q, want %q", s.did, want)
+	}
+}
+
 // Reservations that already have a claim are released first, because fencing may take long. A claim that was read after
 // PostgreSQL changed releases nothing.
 func TestSettleReleasesOnlyByClaimsThatReadySpeaksFor(t *testing.T) {
 	s := &shop{}
 	c := &Compensator{Gate: s, Events: s}
 	c.Actor, c.Claims = &pass.Actor{Effects: s}, s
-	scope := reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1}
-	settled := func(id string, records map[string]reservation.Record) pass.Case {
-		in := reservation.Input{
-			Member: reservation.Member{Scope: scope, ID: id, Reservation: reservation.Reservation{
-				ID: id, Status: reservation.StatusReleasePending, ExpiresAtMS: 1,
-			}},
-			NowMS: 2, Policy: reservation.DefaultPolicy(),
-		}
-		in.Orders = reservation.ClassifyOrders(scope, "", records[id])
-		return pass.Decide(in, reservation.ReservationExpiry, pass.NewTally())
-	}
 	records, _ := s.Records(t.Context(), []string{"rejected"})
 	tally := pass.NewTally()
 	c.Settle(t.Context(), []pass.Case{settled("unclaimed", nil), settled("rejected", records)}, tally)
