@@ -24,7 +24,7 @@ type crowd struct {
 	ids, users []string  // those that wait for their order
 }
 
-// buyDuring lets the crowd buy from a second before work until its end, and returns the P99 of their purchases.
+// buyDuring lets the crowd buy from a second before work until its end, and returns the P99 of the purchases during work.
 func (c *crowd) buyDuring(work func()) (p99 float64) {
 	done := make(chan struct{})
 	var running sync.WaitGroup
@@ -35,6 +35,9 @@ func (c *crowd) buyDuring(work func()) (p99 float64) {
 		}
 	})
 	time.Sleep(time.Second)
+	c.mu.Lock()
+	c.took = nil
+	c.mu.Unlock()
 	work()
 	close(done)
 	running.Wait()

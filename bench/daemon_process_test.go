@@ -48,11 +48,23 @@ func (s *shop) launch(settings ...string) (pid int) {
 
 // start launches the program and waits until it works.
 func (s *shop) start(settings ...string) (pid int) {
+	began := time.Now()
 	pid = s.launch(settings...)
 	s.await("the workers' first passes", func() bool {
-		return must(s.db.Exec(s.ctx, `SELECT FROM seckill.job WHERE name IN ('scanner', 'fencer', 'compensator') AND last_success_at IS NOT NULL`)).RowsAffected() == 3
+		return must(s.db.Exec(s.ctx, `SELECT FROM seckill.job WHERE name IN ('scanner', 'fencer', 'compensator') AND last_success_at > $1`, began)).RowsAffected() == 3
 	})
 	return pid
+}
+
+// stop ends the program as a service manager does, so that it gives up its lease.
+func (s *shop) stop(pid int) {
+	check(syscall.Kill(pid, syscall.SIGTERM))
+	s.await("the end of the daemon", func() bool { return hasEnded(pid) })
+}
+
+// hasEnded is for a child that nobody has waited for yet.
+func hasEnded(pid int) bool {
+	return strings.Contains(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)))), ") Z ")
 }
 
 func (s *shop) await(what string, done func() bool) {

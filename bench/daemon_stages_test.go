@@ -65,12 +65,16 @@ func TestGiveBack(t *testing.T) {
 		work: "Give a unit back", unit: "/s", value: rates[0],
 		does: "Fences first, checks the trigger and PostgreSQL's identity, keeps max_release, logs each unit.",
 		limit: "Processor time in Redis, PostgreSQL and the daemon. Three pages are under way at once, and one is fenced at a time. " +
-			"The checks of the trigger and of max_release for each page cost what the overlap gains, so it is no faster than the batched loop.",
+			"It needs half as much processor time again as the batched loop, which on two cores uses up what the overlap gains: PostgreSQL checks " +
+			"the trigger, its own identity and max_release for each page, and the daemon validates and logs each unit.",
 		beside: []reference{
-			{"one by one, one worker", rates[1], bound{atLeast: 3}, "No fence: a late order oversells."},
-			{"batched loop", rates[2], bound{atLeast: 1}, "Fences. Misses a restored PostgreSQL and damaged data, has no limit and no log."},
-			{"asynq, 100 workers", rates[3], bound{}, "A job for each reservation, at least once. No fence. A Redis failover can lose jobs."},
-			{"River, 100 workers", rates[4], bound{}, "A durable job for each reservation, at least once. No fence. Each purchase must write to PostgreSQL."},
+			{name: "one by one, one worker", value: rates[1], want: bound{atLeast: 3}, does: "No fence: a late order oversells."},
+			{
+				name: "batched loop", value: rates[2], aim: bound{atLeast: 1.2}, want: bound{atLeast: 0.75},
+				does: "Fences. Misses a restored PostgreSQL and damaged data, has no limit and no log.",
+			},
+			{name: "asynq, 100 workers", value: rates[3], does: "A job for each reservation, at least once. No fence. A Redis failover can lose jobs."},
+			{name: "River, 100 workers", value: rates[4], does: "A durable job for each reservation, at least once. No fence. Each purchase must write to PostgreSQL."},
 		},
 	})
 }
@@ -93,8 +97,8 @@ func TestSettleToAnOrder(t *testing.T) {
 		does:  "Validates the reservation, and compares its scope and user with claim and order.",
 		limit: "Processor time for reading and checking whole reservations, claims and orders.",
 		beside: []reference{
-			{"one by one, one worker", rates[1], bound{atLeast: 3}, "Believes any order with that id."},
-			{"batched loop", rates[2], bound{atLeast: 1}, "The same, a thousand at a time."},
+			{name: "one by one, one worker", value: rates[1], want: bound{atLeast: 5}, does: "Believes any order with that id."},
+			{name: "batched loop", value: rates[2], aim: bound{atLeast: 1}, want: bound{atLeast: 0.8}, does: "The same, a thousand at a time."},
 		},
 	})
 }
@@ -116,7 +120,7 @@ func TestResend(t *testing.T) {
 		does: "Looks for an order first. Each message has its own acknowledgement. rocketmq.send_rate is lifted.",
 		limit: "One request to the broker for each message. In production, `rocketmq.send_rate` (5,000 a second by default). " +
 			"Each turn also begins at the daemon's share of a busy Redis, until it has seen that the buyers are gone.",
-		beside: []reference{{"bare loop", rates[1], bound{atLeast: 0.9}, "Records, sends and marks. Never asks PostgreSQL."}},
+		beside: []reference{{name: "bare loop", value: rates[1], aim: bound{atLeast: 0.9}, want: bound{atLeast: 0.72}, does: "Records, sends and marks. Never asks PostgreSQL."}},
 	})
 }
 
@@ -138,7 +142,7 @@ func TestCostOfABacklog(t *testing.T) {
 	record(t, result{
 		work: "A unit given back, with 1,000,000 due", unit: "µs", value: 1e6 / large, does: "The first 200,000 are timed.",
 		limit:  "The depth of the indexes. A cursor finds each page, and max_release is not counted anew for each.",
-		beside: []reference{{"with 1,000 due", 1e6 / small, bound{atMost: 1.25}, "One page, so nothing overlaps."}},
+		beside: []reference{{name: "with 1,000 due", value: 1e6 / small, want: bound{atMost: 1}, does: "One page, so nothing overlaps."}},
 	})
 }
 

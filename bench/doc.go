@@ -2,5 +2,5 @@
 // It is a module of its own, so that those do not become dependencies of the product.
 //
 // `make bench` runs it and writes docs/reference/performance.md. Each test records rows of that page, and fails if
-// one misses its requirement. The tests never run in parallel.
+// one breaks its bound. Only the tests that mostly wait run in parallel, after all others.
 package bench

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 	terminal := resultTable(slices.Concat(inRealShop, results))
 	terminal.SetColumnConfigs([]table.ColumnConfig{
-		{Number: 1, WidthMax: 36, WidthMaxEnforcer: text.WrapSoft}, {Number: 5, WidthMax: 60, WidthMaxEnforcer: text.WrapSoft},
+		{Number: 1, WidthMax: 36, WidthMaxEnforcer: text.WrapSoft}, {Number: 6, WidthMax: 60, WidthMaxEnforcer: text.WrapSoft},
 	})
 	fmt.Println(terminal.Render())
 	if *publish {
@@ -40,16 +40,25 @@ func TestMain(m *testing.M) {
 
 func resultTable(results []result) table.Writer {
 	w := table.NewWriter()
-	w.AppendHeader(table.Row{"Work", "Measured", "Ratio", "Required", "What it does and does not do"})
+	w.AppendHeader(table.Row{"Work", "Measured", "Ratio", "Aim", "Required", "What it does and does not do"})
 	for _, r := range results {
-		w.AppendRow(table.Row{r.work, figure(r.value, r.unit), "", r.want.verdict(r.value), r.does})
+		w.AppendRow(table.Row{r.work, withRange(r.value, r.turns, r.unit), "", r.aim.verdict(r.value, "missed"), r.want.verdict(r.value, "BROKEN"), r.does})
 		for _, ref := range r.beside {
 			ratio := r.against(ref)
-			w.AppendRow(table.Row{"↳ " + ref.name, figure(ref.value, r.unit), fmt.Sprintf("%.2f", ratio), ref.want.verdict(ratio), ref.does})
+			w.AppendRow(table.Row{
+				"↳ " + ref.name, withRange(ref.value, ref.turns, r.unit), fmt.Sprintf("%.2f", ratio), ref.aim.verdict(ratio, "missed"), ref.want.verdict(ratio, "BROKEN"), ref.does,
+			})
 		}
 		w.AppendSeparator()
 	}
 	return w
+}
+
+func withRange(median float64, turns []float64, unit string) string {
+	if len(turns) == 0 {
+		return figure(median, unit)
+	}
+	return fmt.Sprintf("%s (%s to %s)", figure(median, unit), figure(slices.Min(turns), ""), figure(slices.Max(turns), ""))
 }
 
 // figure shows three significant digits. A second run would not repeat more.
@@ -75,7 +84,11 @@ const pageText = `# Performance
 - PostgreSQL syncs its commits to disk. Redis keeps no file.
 
 A row that begins with ↳ was measured in the same run as the work above it. Its ratio is the reconciler's figure divided
-by its own. Counts and ratios carry over to other machines better than times do.
+by its own. Counts and ratios carry over to other machines better than times do. A figure with a range is the median of three turns.
+
+An *aim* is what we would like to reach. It is only reported, and [the last section](#what-limits-each) says why one is missed.
+What is *required* catches a regression. It stands at least a fifth away from what is usually measured, so that noise does not break it.
+For a time it leaves more room, since a virtual machine may be half as fast on another day.
 
 ## A busy, old shop
 
@@ -98,7 +111,7 @@ Here the shop is empty, nobody buys, and all connections are local. So these row
 %s`
 
 func page(began time.Time) string {
-	intro := fmt.Sprintf("`make bench` wrote this page on %s, in %.0f minutes. It fails if a row misses what is required.\n"+
+	intro := fmt.Sprintf("`make bench` wrote this page on %s, in %.0f minutes. It fails if a row breaks what is required.\n"+
 		"`make bench-quick` prints the shorter rows. For a gateway under load, see [its own page](bench-gateway.md).",
 		began.UTC().Format(time.DateOnly), time.Since(began).Minutes())
 	if only := flag.Lookup("test.run").Value.String(); only != "" || *quick {

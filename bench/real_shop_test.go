@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"testing"
 	"time"
 
@@ -17,25 +18,27 @@ type realShop struct {
 	live  int    // scopes within their retention
 	pid   int    // of the daemon
 	rows  []result
-	// verify checks what the timed work has left, once nothing is timed.
-	verify []func()
 }
 
-const returnsOn = "RETURNS_ENABLED=true"
+const (
+	returnsOn      = "RETURNS_ENABLED=true"
+	noReleaseLimit = "FENCER_MAX_RELEASE_PERCENT=100"
+	wholeShop      = 10_000 // scopes within their retention
+)
 
 func TestRealShop(t *testing.T) {
 	var others map[string][]reference
 	var tenth, whole []result
 	t.Run("loop and job queues", func(t *testing.T) { others = othersBesideBuyers(t) })
-	t.Run("a tenth", func(t *testing.T) { tenth = measureRealShop(t, 1000) })
-	t.Run("whole", func(t *testing.T) { long(t); whole = measureRealShop(t, 10_000) })
+	t.Run("a tenth", func(t *testing.T) { tenth = measureRealShop(t, wholeShop/10) })
+	t.Run("whole", func(t *testing.T) { long(t); whole = measureRealShop(t, wholeShop) })
 	if whole == nil {
 		*publish = false // the page and the READMEs would give the small shop's figures as the large one's
 		whole, tenth = tenth, nil
 	}
-	for i, r := range whole {
-		if tenth != nil {
-			r.beside = append(r.beside, reference{name: "in a shop a tenth the size", value: tenth[i].value})
+	for _, r := range whole {
+		if i := slices.IndexFunc(tenth, func(small result) bool { return small.work == r.work }); i >= 0 {
+			r.beside = append(r.beside, reference{name: "in a shop a tenth the size", value: tenth[i].value, turns: tenth[i].turns})
 		}
 		r.beside = append(r.beside, others[r.work]...)
 		inRealShop = append(inRealShop, r)
@@ -53,20 +56,25 @@ func measureRealShop(t *testing.T, live int) []result {
 	commands := s.rows
 	s.rows = nil
 	sales := s.openSales()
-	s.pid = s.far.start(returnsOn, "FENCER_MAX_RELEASE_PERCENT=100")
-	s.measureLostMessages(sales.lost)
-	s.measureIdle()
+	s.pid = s.far.start(returnsOn, noReleaseLimit)
+	if live == wholeShop { // these take minutes of waiting
+		s.measureLostMessages(sales.lost)
+		s.measureIdle()
+	}
 	s.measureSwitchover()
-	s.measureStuck(sales)
 	s.measureNeverQuiet(sales.unchanged)
+	s.measureStuck(sales)
+	s.stop(s.pid)
 	s.command("reconcile")
+	s.measureOverview()
+	s.measureRoll()
 	return append(s.rows, commands...)
 }
 
-// add notes a row, and fails the test if it misses a requirement.
+// add notes a row, and fails the test if it breaks a bound.
 func (s *realShop) add(r result) {
 	s.t.Helper()
-	s.t.Logf("%s: %s", r.work, figure(r.value, r.unit))
+	s.t.Logf("%s: %s", r.work, withRange(r.value, r.turns, r.unit))
 	s.rows = append(s.rows, r)
 	require(s.t, r)
 }
@@ -90,20 +98,21 @@ func (s *realShop) measureCommands() {
 		s.add(result{work: work, unit: unit, value: trips / float64(n), want: bound{atMost: most}, does: fmt.Sprintf("%s It takes %s.", does, figure(seconds, "s"))})
 	}
 	before := s.registryRowsRead()
-	each("A quick comparison, for each SKU", s.live, 0.5, "`reconcile` over all sales.", "reconcile")
-	s.add(result{work: "Rows of the registry that it reads, for each SKU", value: (s.registryRowsRead() - before) / float64(s.live), want: bound{atMost: 30}})
-	each("`status` with returns on, for each version", s.live, 0.5, "Every sale has cancelled orders.", "status")
+	each("A quick comparison, for each SKU", s.live, 0.37, "`reconcile` over all sales.", "reconcile")
+	s.add(result{work: "Rows of the registry that it reads, for each SKU", value: (s.registryRowsRead() - before) / float64(s.live), want: bound{atMost: 7.3}})
+	each("`status` with returns on, for each version", s.live, 0.2, "Every sale has cancelled orders.", "status")
 	file, scopes := s.saleFile("today", 100)
-	each("`scope create --file`, for each SKU", len(scopes), 5, "A file of 100 SKUs.", "scope", "create", "--file", file)
+	each("`scope create --file`, for each SKU", len(scopes), 2.5, "A file of 100 SKUs.", "scope", "create", "--file", file)
 	for _, scope := range scopes {
 		s.sell(scope, 100)
 	}
-	each("A deep comparison, for each small scope", len(scopes), 15, "100 scopes with 100 orders each.", "reconcile", "--deep", "--activity", "today")
+	each("A deep comparison, for each small scope", len(scopes), 14.3, "100 scopes with 100 orders each.", "reconcile", "--deep", "--activity", "today")
 }
 
 // registryRowsRead waits for the program's sessions to end, since only then have they reported what they read.
 func (s *realShop) registryRowsRead() float64 {
 	s.db.Reset()
+	s.far.db.Reset()
 	s.await("the end of the other sessions", func() bool {
 		return s.number(`SELECT count(*)::float8 FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend'`) == 1
 	})
@@ -163,8 +172,14 @@ func (s *realShop) measureIdle() {
 		work: "Rows of the registry scanned in an idle minute, for each scope", value: (s.number(scanned) - rowsBefore) / each, want: bound{atMost: 100},
 		does: "By all jobs together, without an index. Past sales would show here.",
 	})
-	s.add(result{work: "The idle daemon", unit: "% of a core", value: 100 * (cpuSeconds(s.pid) - cpuBefore) / (minutes * 60), does: "With its quick comparisons."})
-	s.add(result{work: "Its peak memory", unit: "MiB", value: peakMiB(s.pid), limit: "It grows with the scopes that Redis holds. A quick comparison keeps its report in memory."})
+	s.add(result{
+		work: "The idle daemon", unit: "% of a core", value: 100 * (cpuSeconds(s.pid) - cpuBefore) / (minutes * 60), want: bound{atMost: 15},
+		does: "With its quick comparisons.",
+	})
+	s.add(result{
+		work: "Its peak memory", unit: "MiB", value: peakMiB(s.pid), want: bound{atMost: 300},
+		limit: "It grows with the scopes that Redis holds. A quick comparison keeps its report in memory.",
+	})
 }
 
 func (s *realShop) measureSwitchover() {

@@ -3,6 +3,7 @@ package bench
 import (
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"testing"
@@ -21,11 +22,15 @@ const (
 const (
 	stuck     = 10_000
 	largeSale = 500_000 // no crowd buys it empty
+	turns     = 3       // of the work beside buyers
+	// A second value of redis.busy_percent, for shops that would rather have their units back sooner.
+	largerShare     = "60"
+	withLargerShare = ", with `redis.busy_percent: " + largerShare + "`"
 )
 
 // workSales are the scopes in which the daemon gets work.
 type workSales struct {
-	selling, quiet, givingBack, settling, unchanged, lost reservation.Scope
+	selling, stuck, unchanged, lost reservation.Scope
 }
 
 func (s *realShop) openSales() workSales {
@@ -34,7 +39,7 @@ func (s *realShop) openSales() workSales {
 		check(s.redis.Set(s.ctx, reservation.CurrentVersionKey(scope.ActivityID), scope.Version, 0).Err())
 		return scope
 	}
-	return workSales{open(), open(), open(), open(), open(), open()}
+	return workSales{open(), open(), open(), open()}
 }
 
 func (s *shop) rush(scope reservation.Scope) *crowd {
@@ -46,73 +51,111 @@ func (s *shop) rush(scope reservation.Scope) *crowd {
 func othersBesideBuyers(t *testing.T) map[string][]reference {
 	t.Helper()
 	s := newShop(t)
-	far, selling, rows := s.aMillisecondAway(), s.sale(1, largeSale), map[string][]reference{}
+	far, selling := s.aMillisecondAway(), s.sale(1, largeSale)
 	s.divideCores()
-	rows[workP99] = []reference{{name: "with nobody at work", value: s.rush(selling).buyDuring(func() { time.Sleep(10 * time.Second) })}}
+	beside := func(st stage, n int, work contender) (rate, p99 float64) {
+		st.with(n, func(scope reservation.Scope, ids []string) float64 {
+			p99 = s.rush(selling).buyDuring(func() { rate = work(scope, ids) })
+			return rate
+		})()
+		return rate, p99
+	}
+	rows := map[string][]reference{}
+	var alone []float64
+	for range turns {
+		alone = append(alone, s.rush(selling).buyDuring(func() { time.Sleep(4 * time.Second) }))
+	}
+	undisturbed := medianOf("with nobody at work", alone)
+	undisturbed.aim = bound{atMost: 3}
+	rows[workP99] = []reference{undisturbed}
 	for _, other := range []struct {
 		name string
 		n    int
 		work contender
-	}{{"one by one, one worker", 1000, loop(far.oneByOne)}, {"asynq, 100 workers", few, far.withAsynq}, {"River, 100 workers", few, far.withRiver}} {
-		for work, st := range map[string]stage{workGiveBack: s.givingBack(), workSettle: s.settling()} {
-			var rate, p99 float64
-			st.with(other.n, func(scope reservation.Scope, ids []string) float64 {
-				p99 = s.rush(selling).buyDuring(func() { rate = other.work(scope, ids) })
-				return rate
-			})()
-			rows[work] = append(rows[work], reference{name: other.name, value: rate})
-			if work == workGiveBack {
-				rows[workP99] = append(rows[workP99], reference{name: "beside " + other.name, value: p99})
-			}
+	}{{"one by one, one worker", 500, loop(far.oneByOne)}, {"asynq, 100 workers", 1000, far.withAsynq}, {"River, 100 workers", stuck, far.withRiver}} {
+		rates, p99s := make([]float64, turns), make([]float64, turns)
+		for i := range turns {
+			rates[i], p99s[i] = beside(s.givingBack(), other.n, other.work)
 		}
+		settled, _ := beside(s.settling(), other.n, other.work)
+		rows[workGiveBack] = append(rows[workGiveBack], medianOf(other.name, rates))
+		rows[workP99] = append(rows[workP99], medianOf("beside "+other.name, p99s))
+		rows[workSettle] = append(rows[workSettle], reference{name: other.name, value: settled})
 	}
+	for _, r := range slices.Concat(rows[workGiveBack], rows[workP99]) {
+		t.Logf("%s: %s", r.name, withRange(r.value, r.turns, ""))
+	}
+	// The aim is to be faster than River, at a P99 that is no higher.
+	rate, p99 := rows[workGiveBack][len(rows[workGiveBack])-1], rows[workP99][len(rows[workP99])-1]
+	rate.aim, p99.aim = bound{atLeast: 1}, bound{atMost: 1}
+	rows[workGiveBack+withLargerShare], rows[workP99+withLargerShare] = []reference{rate}, []reference{p99}
 	return rows
 }
 
-// leaveStuck fills a scope while a hold keeps the daemon out. The returned function lets it in, and waits until it is done.
-func (s *realShop) leaveStuck(st stage, scope reservation.Scope) (settle func()) {
+// settleStuck fills a scope while a hold keeps the daemon out. Then around lets it in and waits until it is done, by
+// calling settle.
+func (s *realShop) settleStuck(st stage, scope reservation.Scope, around func(settle func())) (rate, roundTrips float64) {
 	hold := func(by any) {
 		must(s.db.Exec(s.ctx, `UPDATE seckill.scope SET held_by = $2, held_reason = $2, held_at = CASE WHEN $2::text IS NOT NULL THEN now() END
 			WHERE activity_id = $1`, scope.ActivityID, by))
 	}
 	hold("bench")
 	ids := st.fill(scope, stuck)
-	s.verify = append(s.verify, func() { s.wantStatus(scope, ids, st.ends) })
-	return func() {
-		hold(nil)
-		s.await("the stuck reservations", func() bool { return s.members(scope, reservation.ReservationExpiry) == 0 })
+	var seconds float64
+	around(func() {
+		roundTrips, seconds = s.far.cost(func() {
+			hold(nil)
+			s.await("the stuck reservations", func() bool { return s.members(scope, reservation.ReservationExpiry) == 0 })
+		})
+	})
+	s.wantStatus(scope, ids, st.ends)
+	return stuck / seconds, roundTrips
+}
+
+// givingBackBesideBuyers has the figures of each turn.
+func (s *realShop) givingBackBesideBuyers(sales workSales) (rates, p99s, roundTrips []float64) {
+	rates, p99s, roundTrips = make([]float64, turns), make([]float64, turns), make([]float64, turns)
+	for i := range turns {
+		rates[i], roundTrips[i] = s.settleStuck(s.givingBack(), sales.stuck, func(settle func()) { p99s[i] = s.rush(sales.selling).buyDuring(settle) })
 	}
+	return rates, p99s, roundTrips
 }
 
 func (s *realShop) measureStuck(sales workSales) {
 	place := s.divideCores()
 	place(s.pid)
-	tripsAlone, _ := s.far.cost(s.leaveStuck(s.givingBack(), sales.quiet))
-	giveBack, settle := s.leaveStuck(s.givingBack(), sales.givingBack), s.leaveStuck(s.settling(), sales.settling)
-
-	var trips, givingBack, settling float64
-	beside := s.rush(sales.selling).buyDuring(func() {
-		trips, givingBack = s.far.cost(giveBack)
-		_, settling = s.far.cost(settle)
-	})
-	for _, verify := range s.verify {
-		verify()
-	}
+	_, tripsAlone := s.settleStuck(s.givingBack(), sales.stuck, func(settle func()) { settle() })
+	rates, p99s, trips := s.givingBackBesideBuyers(sales)
+	settled, _ := s.settleStuck(s.settling(), sales.stuck, func(settle func()) { s.rush(sales.selling).buyDuring(settle) })
 	s.add(result{
-		work: workGiveBack, unit: "/s", value: stuck / givingBack,
-		does:  "10,000 stuck units, beside 1,000 purchases a second on the same Redis, with the wait for the next pass. The aim is 15 s; it takes " + figure(givingBack, "s") + ".",
-		limit: "`redis.busy_percent`: while buyers are busy, the daemon takes a fifth of Redis's time. Its other jobs use that share too.",
-	})
-	s.add(result{work: workSettle, unit: "/s", value: stuck / settling, does: "10,000 expired reservations that have their orders, in the same way."})
-	s.add(result{
-		work: workP99, unit: "µs", value: beside,
-		does:  "Over the whole of both. Redis, the proxy and the buyers have half of the cores, all else the other half. The aim is a ratio of 3.",
-		limit: "Redis has one thread, so a purchase waits for the daemon's round trip ahead of it.",
+		work: workGiveBack, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: 800},
+		does: "10,000 stuck units, beside 1,000 purchases a second on the same Redis, with the wait for the next pass.",
+		limit: "`redis.busy_percent`: while buyers are busy, the daemon takes a fifth of Redis's time. Its other jobs use that share too. " +
+			"On two cores the daemon and PostgreSQL have only one, and that runs out first when the machine is slow.",
 	})
 	s.add(result{
-		work: "Giving back beside buyers, in all", unit: "round trips", value: trips,
+		work: workP99, unit: "µs", value: quantile(p99s, 0.5), turns: p99s,
+		does: "Redis, the proxy and the buyers have half of the cores, all else the other half.",
+		limit: "Redis has one thread, so a purchase waits for the daemon's round trip ahead of it. " +
+			"A wide range comes from the machine: Redis, the proxy and the buyers share a core, which the host of a virtual machine takes away at times.",
+	})
+	s.add(result{
+		work: "Giving back beside buyers, in all", unit: "round trips", value: quantile(trips, 0.5), turns: trips,
 		beside: []reference{{name: "without buyers", value: tripsAlone, want: bound{atMost: 3}}},
 	})
+	s.add(result{work: workSettle, unit: "/s", value: settled, does: "10,000 expired reservations that have their orders, in the same way."})
+
+	s.stop(s.pid)
+	s.pid = s.far.start(returnsOn, noReleaseLimit, "REDIS_BUSY_PERCENT="+largerShare)
+	place(s.pid)
+	rates, p99s, _ = s.givingBackBesideBuyers(sales)
+	s.add(result{
+		work: workGiveBack + withLargerShare, unit: "/s", value: quantile(rates, 0.5), turns: rates,
+		does: "The aim is to be faster than River while the buyers' P99 is no higher.",
+		limit: "The core that the daemon shares with PostgreSQL, which writes a claim for each unit. " +
+			"River's jobs fence nothing, and its time does not include a wait for the next pass.",
+	})
+	s.add(result{work: workP99 + withLargerShare, unit: "µs", value: quantile(p99s, 0.5), turns: p99s})
 }
 
 // measureNeverQuiet has a consumer that leaves every reservation to the fencer.

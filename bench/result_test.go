@@ -2,8 +2,8 @@ package bench
 
 import (
 	"flag"
-	"fmt"
 	"slices"
+	"sync"
 	"testing"
 )
 
@@ -14,9 +14,11 @@ type result struct {
 	work   string
 	unit   string // of value and of the references' values, such as "/s" or "MiB"
 	value  float64
-	want   bound  // for the value itself
-	does   string // what it guarantees, or how it was measured
-	limit  string // what keeps it from being better
+	turns  []float64 // the measurements of which value is the median, if their range is to be shown
+	aim    bound     // is only reported
+	want   bound     // is required; it stands at least a fifth away from what is measured, so that noise does not break it
+	does   string    // what it guarantees, or how it was measured
+	limit  string    // what keeps it from being better, and so why an aim is missed
 	beside []reference
 }
 
@@ -30,38 +32,49 @@ func (r result) against(ref reference) float64 {
 
 // A reference is something else that was measured in the same run.
 type reference struct {
-	name  string
-	value float64
-	want  bound // for the result's value divided by this one
-	does  string
+	name      string
+	value     float64
+	turns     []float64
+	aim, want bound // for the result's value divided by this one
+	does      string
 }
 
-// A bound is a requirement. The zero bound requires nothing.
+// medianOf is a reference that was measured several times.
+func medianOf(name string, turns []float64) reference {
+	return reference{name: name, value: quantile(turns, 0.5), turns: turns}
+}
+
+// A bound is a least or a greatest value. The zero bound allows any.
 type bound struct{ atLeast, atMost float64 }
 
 func (b bound) met(v float64) bool { return v >= b.atLeast && (b.atMost == 0 || v <= b.atMost) }
 
-// verdict is the requirement as the table shows it.
-func (b bound) verdict(v float64) string {
+// verdict is the bound as the table shows it, with a remark if the value does not meet it.
+func (b bound) verdict(v float64, remark string) string {
 	var text string
 	switch {
 	case b.atLeast > 0:
-		text = fmt.Sprintf("≥ %g", b.atLeast)
+		text = "≥ " + figure(b.atLeast, "")
 	case b.atMost > 0:
-		text = fmt.Sprintf("≤ %g", b.atMost)
+		text = "≤ " + figure(b.atMost, "")
 	}
 	if !b.met(v) {
-		text += " MISSED"
+		text += " " + remark
 	}
 	return text
 }
 
 // The rows of the two tables.
-var inRealShop, results []result
+var (
+	inRealShop, results []result
+	recording           sync.Mutex
+)
 
-// record adds a result to the table, and fails the test if it misses a requirement.
+// record adds a result to the table, and fails the test if it breaks a bound.
 func record(t *testing.T, r result) {
 	t.Helper()
+	recording.Lock()
+	defer recording.Unlock()
 	results = append(results, r)
 	require(t, r)
 }
@@ -69,11 +82,11 @@ func record(t *testing.T, r result) {
 func require(t *testing.T, r result) {
 	t.Helper()
 	if !r.want.met(r.value) {
-		t.Errorf("%s: %s, required %s", r.work, figure(r.value, r.unit), r.want.verdict(r.value))
+		t.Errorf("%s: %s, %s", r.work, figure(r.value, r.unit), r.want.verdict(r.value, "is required"))
 	}
 	for _, ref := range r.beside {
 		if ratio := r.against(ref); !ref.want.met(ratio) {
-			t.Errorf("%s, against %s: ratio %.2f, required %s", r.work, ref.name, ratio, ref.want.verdict(ratio))
+			t.Errorf("%s, against %s: ratio %.2f, %s", r.work, ref.name, ratio, ref.want.verdict(ratio, "is required"))
 		}
 	}
 }

@@ -102,13 +102,13 @@ func (s *shop) reserve(scope reservation.Scope, n int, ttl time.Duration, path .
 	return ids, users
 }
 
-// order creates the reservations' orders, in PostgreSQL only.
+// order creates the reservations' orders, in PostgreSQL only. A consumer may have been faster, if the daemon sent a message.
 func (s *shop) order(scope reservation.Scope, ids, users []string) {
-	must(s.db.Exec(s.ctx, `
+	created := must(s.db.Exec(s.ctx, `
 		INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
-		SELECT 'o-' || id, id, buyer, $3, $4, $5, $6, buyer FROM unnest($1::text[], $2::text[]) AS t (id, buyer)`,
+		SELECT 'o-' || id, id, buyer, $3, $4, $5, $6, buyer FROM unnest($1::text[], $2::text[]) AS t (id, buyer) ON CONFLICT DO NOTHING`,
 		ids, users, scope.ActivityID, scope.SKUID, scope.Version, scope.Bucket))
-	must(s.db.Exec(s.ctx, `UPDATE shop.stock SET sold = sold + $1 WHERE (activity_id, sku_id) = ($2, $3)`, len(ids), scope.ActivityID, scope.SKUID))
+	must(s.db.Exec(s.ctx, `UPDATE shop.stock SET sold = sold + $1 WHERE (activity_id, sku_id) = ($2, $3)`, created.RowsAffected(), scope.ActivityID, scope.SKUID))
 }
 
 // wantStatus ends the test unless all the reservations have the status: undone work must not count as fast.

@@ -1,0 +1,85 @@
+package bench
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"time"
+
+	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/console"
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// measureOverview asks the console of a daemon whose jobs stand still, so that their reads are not counted.
+func (s *realShop) measureOverview() {
+	token, hashed := admin.NewToken()
+	far := *s.far.shop
+	far.config.Returns.Enabled, far.config.Admin.ReadTokenSHA256 = true, hashed.String()
+	d, pages := far.daemon(), http.NewServeMux()
+	must(console.New(console.Options{Daemon: d, Auth: must(console.NewAuth(far.config.Admin, d.Postgres)), Hasher: d.Users})).Register(pages)
+	open := func() {
+		request, reply := httptest.NewRequestWithContext(s.ctx, http.MethodGet, "http://127.0.0.1/", nil), httptest.NewRecorder()
+		request.RemoteAddr = "127.0.0.1:1"
+		request.Header.Set("Authorization", "Bearer "+token)
+		if pages.ServeHTTP(reply, request); reply.Code != http.StatusOK {
+			s.t.Fatalf("the overview: status %d: %s", reply.Code, reply.Body)
+		}
+	}
+	rowsRead := func() float64 {
+		d.Postgres.Pool().Reset()
+		return s.registryRowsRead()
+	}
+	must(d.Step(s.ctx, daemon.JobSamples)) // as in any daemon that has run for a minute
+	open()
+	trips, seconds := make([]float64, turns), make([]float64, turns)
+	for i := range turns {
+		trips[i], seconds[i] = s.far.cost(open)
+	}
+	before := rowsRead()
+	open()
+	rows := rowsRead() - before
+	s.add(result{
+		work: "The console's overview", unit: "s", value: quantile(seconds, 0.5), turns: seconds, aim: bound{atMost: 1}, want: bound{atMost: 4},
+		does:  "The first page of a daemon that has been running. Its jobs stand still meanwhile.",
+		limit: "It reads every live scope from the registry, and from Redis those of the sales that have not long ended.",
+	})
+	s.add(result{work: "Its round trips", value: quantile(trips, 0.5)})
+	s.add(result{work: "Rows of the registry that it reads, for each scope", value: rows / float64(s.live), want: bound{atMost: 8}})
+}
+
+// measureRoll rolls an activity with the reference stock table, and watches it as a gateway would.
+func (s *realShop) measureRoll() {
+	const activity, skus = "rolled", 200
+	file, scopes := s.saleFile(activity, skus)
+	s.command("scope", "create", "--file", file)
+	for _, scope := range scopes {
+		s.sell(scope, 100)
+	}
+	var tripsOut, secondsOut float64
+	watched := make(chan struct{})
+	go func() {
+		defer close(watched)
+		for s.redis.HGet(s.ctx, scopes[0].MetaKey(), "state").Val() == string(lua.StateActive) {
+			time.Sleep(2 * time.Millisecond)
+		}
+		tripsOut, secondsOut = s.far.cost(func() {
+			for s.redis.Get(s.ctx, reservation.CurrentVersionKey(activity)).Val() == "1" {
+				time.Sleep(2 * time.Millisecond)
+			}
+		})
+	}()
+	before := s.registryRowsRead()
+	trips, seconds := s.command("scope", "roll", "--activity", activity)
+	<-watched
+	s.add(result{
+		work: "Buyers kept out by a roll of 200 SKUs", unit: "s", value: secondsOut, aim: bound{atMost: 3}, want: bound{atMost: 2},
+		does: "From the close of the old version until the new one is current. Each SKU has 100 orders. The whole command takes " + figure(seconds, "s") + ".",
+		limit: "PostgreSQL writes the new versions in one transaction. With a stock table of your own it takes far longer: " +
+			"the roll waits for undecided reservations, compares each SKU deeply, and then waits for you.",
+	})
+	s.add(result{work: "Round trips while they are out", value: tripsOut, want: bound{atMost: 65}})
+	s.add(result{work: "Round trips of the whole roll, for each SKU", value: trips / skus, want: bound{atMost: 15}})
+	s.add(result{work: "Rows of the registry that the roll reads, for each SKU", value: (s.registryRowsRead() - before) / skus})
+}
