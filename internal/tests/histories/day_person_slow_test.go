@@ -118,6 +118,8 @@ func (d *day) answer() {
 				acted = d.followTask(id) || acted
 			}
 		}
+	} else if query, isGroup := strings.CutPrefix(next.Path, "/tasks/group?"); isGroup {
+		acted = d.followGroup(query)
 	} else {
 		acted = d.follow(next.Detail, func() bool { return true })
 	}
@@ -151,6 +153,18 @@ func (d *day) inConsole(path string, fields map[string]string, into any) string 
 		}
 		return "done", json.Unmarshal([]byte(text), into)
 	})
+}
+
+// followGroup follows each of the tasks that the headline has joined into one step.
+func (d *day) followGroup(query string) (acted bool) {
+	group, err := url.ParseQuery(query)
+	d.must(err)
+	for _, t := range d.tasks() {
+		if t.Kind == group.Get("kind") && t.Cause == group.Get("cause") {
+			acted = d.followTask(strconv.FormatInt(t.ID, 10)) || acted
+		}
+	}
+	return acted
 }
 
 func (d *day) followTask(id string) (acted bool) {
