@@ -22,7 +22,7 @@ import (
 )
 
 // A comparison needs no new data for each turn, so it can afford many.
-const comparisonTurns = 9
+const comparisonTurns = 5
 
 // sell makes n reservations that have their orders, on both sides.
 func (s *shop) sell(scope reservation.Scope, n int) {

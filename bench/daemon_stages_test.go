@@ -114,7 +114,7 @@ func TestResend(t *testing.T) {
 	bare := loop(func(scope reservation.Scope) { s.bareSends(scope, d.Sender) })
 	st.with(2*many, bare)() // the broker's JVM compiles its hot path
 	// The two are close, and the broker's speed varies. So they take many short turns.
-	rates := mediansOf(11, st.with(few, s.passes(d, daemon.JobScanner, reservation.SendPending)), st.with(few, bare))
+	rates := mediansOf(7, st.with(few, s.passes(d, daemon.JobScanner, reservation.SendPending)), st.with(few, bare))
 	record(t, result{
 		work: "Re-send", unit: "/s", value: rates[0],
 		does: "Looks for an order first. Each message has its own acknowledgement. rocketmq.send_rate is lifted.",

@@ -96,7 +96,8 @@ The shop has 10,000 [scopes](../learn/concepts.md) that Redis still holds, 100,0
 settings, with ` + "`mode: act` and `returns.enabled: true`" + `. Only the release limit is lifted, which would
 halt so many releases at once. A proxy delays each answer of Redis and PostgreSQL by a millisecond, and
 counts the round trips. RocketMQ is not delayed, since clients dial the address that a broker announces.
-The loop and the job queues work through the same proxy and beside the same buyers, in an empty shop.
+The loop and the job queues work through the same proxy and beside the same buyers, in an empty shop. They run in
+the buyers' process, and so share a core with them, which the daemon does not.
 
 %s
 

@@ -13,11 +13,12 @@ import (
 
 // A realShop is busy, old and a millisecond away. docs/reference/performance.md describes it.
 type realShop struct {
-	*shop        // for its own gateways and consumers
-	far   remote // for the reconciler
-	live  int    // scopes within their retention
-	pid   int    // of the daemon
-	rows  []result
+	*shop                // for its own gateways and consumers
+	far      remote      // for the reconciler
+	live     int         // scopes within their retention
+	pid      int         // of the daemon
+	consumer *os.Process // nil until it is started
+	rows     []result
 }
 
 const (
@@ -65,6 +66,9 @@ func measureRealShop(t *testing.T, live int) []result {
 	s.measureNeverQuiet(sales.unchanged)
 	s.measureStuck(sales)
 	s.stop(s.pid)
+	if s.consumer != nil { // rows can be counted only once all sessions have ended
+		check(s.consumer.Kill())
+	}
 	s.command("reconcile")
 	s.measureOverview()
 	s.measureRoll()

@@ -72,7 +72,7 @@ func othersBesideBuyers(t *testing.T) map[string][]reference {
 		name string
 		n    int
 		work contender
-	}{{"one by one, one worker", 500, loop(far.oneByOne)}, {"asynq, 100 workers", 1000, far.withAsynq}, {"River, 100 workers", stuck, far.withRiver}} {
+	}{{"one by one, one worker", 500, loop(far.oneByOne)}, {"asynq, 100 workers", 1000, far.withAsynq}, {"River, 100 workers", few, far.withRiver}} {
 		rates, p99s := make([]float64, turns), make([]float64, turns)
 		for i := range turns {
 			rates[i], p99s[i] = beside(s.givingBack(), other.n, other.work)
@@ -145,6 +145,9 @@ func (s *realShop) measureStuck(sales workSales) {
 	})
 	s.add(result{work: workSettle, unit: "/s", value: settled, does: "10,000 expired reservations that have their orders, in the same way."})
 
+	if s.live < wholeShop {
+		return
+	}
 	s.stop(s.pid)
 	s.pid = s.far.start(returnsOn, noReleaseLimit, "REDIS_BUSY_PERCENT="+largerShare)
 	place(s.pid)
@@ -210,5 +213,6 @@ func (s *realShop) startConsumer() {
 	cmd.Env = append(s.environment(), "HOME="+cmd.Dir, "SHOP_POSTGRES_URL="+s.db.Config().ConnString())
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	check(cmd.Start())
+	s.consumer = cmd.Process
 	s.t.Cleanup(func() { _ = cmd.Wait() }) // the test's context has killed it
 }

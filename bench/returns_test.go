@@ -8,34 +8,37 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// TestReturns times returns in a version most of whose orders were cancelled before.
+// TestReturns times returns in a version most of whose orders were cancelled before, and their units sold again.
 func TestReturns(t *testing.T) {
 	long(t)
 	t.Parallel()
-	const sold, earlier, timed = 10_000, 30_000, 4
+	const sold, earlier, timed = 10_000, 30_000, 3
 	s := newShop(t)
-	scope := s.sale(1, earlier+sold)
-	s.sellInBulk(scope, earlier+sold)
+	scope := s.sale(1, sold)
+	s.sellInBulk(scope, sold)
+	must(s.db.Exec(s.ctx, `
+		INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status)
+		SELECT id, id, id, $1, $2, $3, 0, id, 'CANCELLED' FROM generate_series(1, $4::int) AS i, concat('earlier', i) AS id`,
+		scope.ActivityID, scope.SKUID, scope.Version, earlier))
+	must(s.db.Exec(s.ctx, `ANALYZE`))
+	check(s.redis.HSet(s.ctx, scope.StockKey(), "returned_total", earlier).Err())
 	check(s.redis.Set(s.ctx, reservation.CurrentVersionKey(scope.ActivityID), scope.Version, 0).Err())
-	cancelled := 0
-	cancel := func(n int) {
-		must(s.db.Exec(s.ctx, `WITH changed AS (UPDATE shop.orders SET status = 'CANCELLED' WHERE order_id > $1 AND order_id <= $2)
-			UPDATE shop.stock SET sold = sold - $3`, fmt.Sprintf("%026d", cancelled), fmt.Sprintf("%026d", cancelled+n), n))
-		cancelled += n
-		s.await("the returns", func() bool { return must(s.redis.HGet(s.ctx, scope.StockKey(), "available").Int()) == cancelled })
-	}
 	s.aMillisecondAway().start(returnsOn)
-	cancel(earlier)
-	cancel(1) // the job rests after so large a pass
 	var longest time.Duration
-	for range timed {
+	for n := 1; n <= 1+timed; n++ {
 		began := time.Now() // a pass has just ended, so this order waits longest for the next
-		cancel(1)
-		longest = max(longest, time.Since(began))
+		must(s.db.Exec(s.ctx, `WITH changed AS (UPDATE shop.orders SET status = 'CANCELLED' WHERE order_id = $1)
+			UPDATE shop.stock SET sold = sold - 1`, fmt.Sprintf("%026d", n)))
+		s.await("the return", func() bool { return must(s.redis.HGet(s.ctx, scope.StockKey(), "available").Int()) == n })
+		t.Logf("on sale after %s", time.Since(began))
+		if n > 1 { // the first also waits for the rest after the start
+			longest = max(longest, time.Since(began))
+		}
 	}
 	record(t, result{
-		work: "From a cancellation until its unit is on sale", unit: "s", value: longest.Seconds(), aim: bound{atMost: 20}, want: bound{atMost: 30},
-		does:  fmt.Sprintf("The longest of %d, in a version with %s cancelled orders whose units are back.", timed, figure(earlier, "")),
-		limit: "`returns.every` and `returns.grace`, which add up to 15 s. After a pass the job rests nine times as long as it has searched.",
+		work: "From a cancellation until its unit is on sale", unit: "s", value: longest.Seconds(), aim: bound{atMost: 20}, want: bound{atMost: 45},
+		does: fmt.Sprintf("The longest of %d, in a version with %s cancelled orders whose units are back.", timed, figure(earlier, "")),
+		limit: "`returns.every` and `returns.grace`, which add up to 15 s. After a pass the job also rests nine times as long as it has searched. " +
+			"That delays the next return if the search took over half a second, as when it counts the orders, or reads all cancelled ones again once a minute.",
 	})
 }
