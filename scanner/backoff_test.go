@@ -33,6 +33,19 @@ func (w *slowWorld) Apply(_ context.Context, chains [][]reservation.Effect) [][]
 	return applied
 }
 
+func TestAMessageThatNoBrokerTookIsTriedAgainSoon(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := &slowWorld{outcome: reservation.SendUnavailable}
+		d := &scanner.Dispatcher{Effects: w, Sender: w, Actor: &pass.Actor{Effects: w}}
+		tried := reservation.Member{ID: "r", Reservation: reservation.Reservation{RetryCount: 20}}
+		d.Send(t.Context(), []pass.Case{{Input: reservation.Input{Member: tried, Policy: reservation.DefaultPolicy()}}}, pass.NewTally())
+		if pause := w.dueMS - 60_000; pause < 15_000 || pause > 30_000 {
+			t.Errorf("it is due %d ms after the send ended", pause)
+		}
+	})
+}
+
 func TestBackoffCountsFromTheEndOfTheSend(t *testing.T) {
 	t.Parallel()
 	for _, outcome := range []reservation.SendOutcome{reservation.SendUnknown, reservation.SendUnavailable, reservation.SendRefused} {

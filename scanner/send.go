@@ -73,7 +73,7 @@ type sent struct {
 // unknown outcome SEND_UNKNOWN. It returns false if RocketMQ was unavailable for all of them.
 func (d *Dispatcher) Send(ctx context.Context, cases []pass.Case, tally *pass.Tally) (available bool) {
 	var chains [][]reservation.Effect
-	var waiting []pass.Case
+	var waiting []sent
 	results := d.send(ctx, cases, tally)
 	for _, s := range results {
 		m := s.Member()
@@ -85,7 +85,7 @@ func (d *Dispatcher) Send(ctx context.Context, cases []pass.Case, tally *pass.Ta
 			transition.To, transition.Position = reservation.StatusEnqueued, s.Position
 			chains = append(chains, []reservation.Effect{transition})
 		case reservation.SendRefused, reservation.SendUnavailable:
-			waiting = append(waiting, s.Case)
+			waiting = append(waiting, s)
 		case reservation.SendWithheld:
 		default:
 			transition.To, transition.ErrorCode = reservation.StatusSendUnknown, s.Cause
@@ -104,13 +104,13 @@ func (d *Dispatcher) Send(ctx context.Context, cases []pass.Case, tally *pass.Ta
 // extra resend.
 func (d *Dispatcher) Resend(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
 	var chains [][]reservation.Effect
-	var waiting []pass.Case
+	var waiting []sent
 	for _, s := range d.send(ctx, cases, tally) {
 		d.count(s, pass.DoneResent, tally)
 		if s.Outcome == reservation.SendWithheld {
 			continue
 		}
-		waiting = append(waiting, s.Case)
+		waiting = append(waiting, s)
 		if s.Outcome == reservation.SendUnavailable || s.Outcome == reservation.SendRefused {
 			continue
 		}
@@ -245,10 +245,19 @@ func (d *Dispatcher) apply(ctx context.Context, chains [][]reservation.Effect, t
 	}
 }
 
+// longestWhileAway bounds the backoff of a message that no broker has taken. Otherwise its buyer would wait for
+// minutes after the outage has ended.
+const longestWhileAway = 30 * time.Second
+
 // wait defers the cases with backoff.
-func (d *Dispatcher) wait(ctx context.Context, cases []pass.Case, tally *pass.Tally) {
-	for i := range cases {
-		in := cases[i].Input
+func (d *Dispatcher) wait(ctx context.Context, sends []sent, tally *pass.Tally) {
+	cases := make([]pass.Case, len(sends))
+	for i, s := range sends {
+		in := s.Input
+		if s.Outcome == reservation.SendUnavailable {
+			in.Policy.BackoffMax = min(in.Policy.BackoffMax, max(longestWhileAway, in.Policy.BackoffMin))
+		}
+		cases[i] = s.Case
 		cases[i].Action.DeferMS = retryAt(in, in.Member.Reservation.RetryCount, tally)
 	}
 	d.Actor.Defer(ctx, cases, tally)
