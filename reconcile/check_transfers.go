@@ -121,7 +121,7 @@ func stuckTransfers(k *skuReading) []contradiction {
 		}
 		stuck := map[reservation.Scope][]transfer.Pair{}
 		for _, p := range books.Unequal() {
-			if books.Idle(p) > k.stuckAfter && !k.needlessAfterEnd(books, p) {
+			if books.Idle(p) > k.stuckAfter && !k.mayWait(books, p) {
 				scope := p.Transfer.Scope()
 				stuck[scope] = append(stuck[scope], p)
 			}
@@ -136,13 +136,17 @@ func stuckTransfers(k *skuReading) []contradiction {
 	return out
 }
 
-// needlessAfterEnd reports whether the pair only waits to keep units from buyers, and the sale has ended, is closed or is
-// being rolled. It may then wait for good, and a roll allows for its units. It goes on if the sale does.
-func (k *skuReading) needlessAfterEnd(books transfer.Books, p transfer.Pair) bool {
+// mayWait reports whether the pair only waits to keep units from buyers, and no buyer can get one meanwhile: the sale is
+// sold out, has ended, is closed or is being rolled. It may then wait for good, and a roll allows for its units.
+// It goes on when a unit comes free.
+func (k *skuReading) mayWait(books transfer.Books, p transfer.Pair) bool {
 	rolled := slices.ContainsFunc(k.SKU.Versions, func(v Version) bool { return v.Number == books.Version.Key.Version && v.Successor != 0 })
 	inRedisAlone := p.Transfer.Kind == transfer.Withheld || p.Transfer.Kind == transfer.Followed
 	over := p.Donor.State == reservation.ScopeClosed || p.Donor.TimeMS >= books.Version.EndsAt.UnixMilli()
-	return p.Starved() && (rolled || inRedisAlone && over)
+	offered := slices.ContainsFunc(books.Version.Buckets, func(b transfer.Bucket) bool {
+		return b.State != reservation.ScopeClosed && books.Buckets[b.ID].Available > 0
+	})
+	return p.Starved() && (rolled || inRedisAlone && (over || !offered))
 }
 
 func stuckIn(scope reservation.Scope, pairs []transfer.Pair) contradiction {

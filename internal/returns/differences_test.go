@@ -172,7 +172,7 @@ func TestARefundedOrderThatIsActiveAgainIsNotOversold(t *testing.T) {
 	s.equal("if the shop lacks the unit", oversold(), 1)
 }
 
-func TestAWithdrawalThatWaitsIsNotStuckOnceTheSaleHasEnded(t *testing.T) {
+func TestAWithdrawalThatWaitsForAUnitIsNotStuck(t *testing.T) {
 	s := newSelling(t, 1)
 	s.refund(s.sell(1)...)
 	plan, err := s.keeper().Plan(t.Context(), s.scope.VersionID(), counting.Permission{Book: true})
@@ -181,7 +181,7 @@ func TestAWithdrawalThatWaitsIsNotStuckOnceTheSaleHasEnded(t *testing.T) {
 	stuck := func() []string {
 		return findings(s.compare(reconcile.Options{Checks: []string{reconcile.CheckStuckTransfer}, StuckAfter: time.Nanosecond}))
 	}
-	s.equal("while it sells", stuck(), []string{"error stuck_transfer"})
+	s.equal("while it is sold out", len(stuck()), 0)
 	s.sql(`UPDATE seckill.scope SET ends_at = now() - interval '1 second'`)
 	s.want(s.twice(), "", 0)
 	s.equal("after its end", len(stuck()), 0)

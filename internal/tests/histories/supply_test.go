@@ -83,9 +83,9 @@ func (c *census) supplied(version int64) int64 {
 // journal. That happens to withdrawn units: a failover can put them back on sale. If no unit is free by then, a person is asked.
 func (c *census) countSupplies(version int64, sums books) (undone int64) {
 	for _, row := range column[struct {
-		ID, State              string
+		ID, State, Kind        string
 		Bucket, Amount, Booked int64
-	}](c.world, `SELECT (supply_id, state, bucket_id, amount, booked) FROM seckill.stock_supply WHERE activity_version = $1`, version) {
+	}](c.world, `SELECT (supply_id, state, kind, bucket_id, amount, booked) FROM seckill.stock_supply WHERE activity_version = $1`, version) {
 		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: version, Bucket: row.Bucket}
 		moved, _ := c.redis.HGet(c.ctx, scope.TransferKey(row.ID), "amount").Int64()
 		// A withdrawal does not begin while the bucket's own orders lack units.
@@ -97,7 +97,8 @@ func (c *census) countSupplies(version int64, sums books) (undone int64) {
 				short = -short
 			}
 			undone += short
-			noUnitIsFree := c.excuse(row.Amount < 0 && short > 0 && sums.available == 0 && undone <= sums.idle && c.asks(scope, "stuck_transfer"))
+			told := c.asks(scope, "stuck_transfer") || row.Kind == "withheld" || row.Kind == "followed" // these wait for a unit by design
+			noUnitIsFree := c.excuse(row.Amount < 0 && short > 0 && sums.available == 0 && undone <= sums.idle && told)
 			// A closed bucket sells nothing. A roll has left its withdrawn units behind, or a person has been told of its damage.
 			closed := c.redis.HGet(c.ctx, scope.MetaKey(), "state").Val() == "CLOSED"
 			known := noUnitIsFree || closed && (short > 0 || c.excuse(c.damaged[slotOf(scope)] && c.asks(scope, recounted...)))
