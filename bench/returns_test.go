@@ -12,7 +12,7 @@ import (
 func TestReturns(t *testing.T) {
 	long(t)
 	t.Parallel()
-	const sold, earlier, timed = 10_000, 30_000, 3
+	const sold, earlier, timed = 10_000, 30_000, 5
 	s := newShop(t)
 	scope := s.sale(1, sold)
 	s.sellInBulk(scope, sold)
@@ -25,20 +25,17 @@ func TestReturns(t *testing.T) {
 	check(s.redis.Set(s.ctx, reservation.CurrentVersionKey(scope.ActivityID), scope.Version, 0).Err())
 	s.aMillisecondAway().start(returnsOn)
 	var longest time.Duration
-	for n := 1; n <= 1+timed; n++ {
+	for n := 1; n <= timed; n++ {
 		began := time.Now() // a pass has just ended, so this order waits longest for the next
 		must(s.db.Exec(s.ctx, `WITH changed AS (UPDATE shop.orders SET status = 'CANCELLED' WHERE order_id = $1)
 			UPDATE shop.stock SET sold = sold - 1`, fmt.Sprintf("%026d", n)))
 		s.await("the return", func() bool { return must(s.redis.HGet(s.ctx, scope.StockKey(), "available").Int()) == n })
 		t.Logf("on sale after %s", time.Since(began))
-		if n > 1 { // the first also waits for the rest after the start
-			longest = max(longest, time.Since(began))
-		}
+		longest = max(longest, time.Since(began))
 	}
 	record(t, result{
-		work: "From a cancellation until its unit is on sale", unit: "s", value: longest.Seconds(), aim: bound{atMost: 20}, want: bound{atMost: 45},
+		work: "From a cancellation until its unit is on sale", unit: "s", value: longest.Seconds(), aim: bound{atMost: 20}, want: bound{atMost: 24},
 		does: fmt.Sprintf("The longest of %d, in a version with %s cancelled orders whose units are back.", timed, figure(earlier, "")),
-		limit: "`returns.every` and `returns.grace`, which add up to 15 s. After a pass the job also rests nine times as long as it has searched. " +
-			"That delays the next return if the search took over half a second, as when it counts the orders, or reads all cancelled ones again once a minute.",
+		limit: "`returns.every` and `returns.grace`, which add up to 15 s, and one count of the version's orders.",
 	})
 }

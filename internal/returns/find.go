@@ -107,6 +107,7 @@ func (s sparingSettled) Held(ctx context.Context, refs []reservation.Ref) []coun
 }
 
 // rereadAfter is how long an order counts as settled. A repair or a repeated request can give it a hash again.
+// A pass rereads only the oldest page of a scope, so that tens of thousands do not hold up a return.
 const rereadAfter = time.Minute
 
 // versionsAtOnce is how many versions share the round trips in which their hashes are read.
@@ -151,15 +152,22 @@ func (s *sweep) mayHold(ctx context.Context, versions []*version) (refs []reserv
 func (s *sweep) unsettled(scope reservation.Scope, returnedTotal int64, refs []reservation.Ref) (open []reservation.Ref) {
 	before, now := s.settled[scope], settledOrders{map[string]time.Time{}, returnedTotal}
 	failedOver := returnedTotal < before.returnedTotal
+	var old []reservation.Ref
 	for _, ref := range refs {
-		if at := before.readAt[ref.ID]; !failedOver && time.Since(at) < rereadAfter {
-			now.readAt[ref.ID] = at
-		} else if s.only == nil || s.only[ref] {
+		at, settled := before.readAt[ref.ID]
+		if !settled || failedOver {
 			open = append(open, ref)
+		} else if now.readAt[ref.ID] = at; time.Since(at) >= rereadAfter {
+			old = append(old, ref)
 		}
 	}
+	slices.SortFunc(old, func(a, b reservation.Ref) int { return now.readAt[a.ID].Compare(now.readAt[b.ID]) })
+	for _, ref := range old[:min(len(old), pageSize)] {
+		delete(now.readAt, ref.ID)
+		open = append(open, ref)
+	}
 	s.stillSettled[scope] = now
-	return open
+	return slices.DeleteFunc(open, func(ref reservation.Ref) bool { return s.only != nil && !s.only[ref] })
 }
 
 // Unsold counts the cancelled orders that still hold a unit, in some versions with so many buckets each. Unlike [Look],

@@ -57,7 +57,7 @@ func Look(ctx context.Context, redis *redisstore.Store, postgres *pgstore.Store,
 	return s.out
 }
 
-// Pass is a scheduled pass. Searching takes at most a tenth of the time: after a long search, the next calls only
+// Pass is a scheduled pass. Searching takes at most a tenth of the time: after long searches, the next calls only
 // repeat what waits.
 func (r *Returner) Pass(ctx context.Context) Outcome {
 	if time.Now().Before(r.restUntil) {
@@ -67,12 +67,17 @@ func (r *Returner) Pass(ctx context.Context) Outcome {
 	r.awaitGrace(ctx, r.Settings().Returns.Every/5)
 	began := time.Now()
 	s := r.sweep(ctx, nil)
-	rest := 9 * (time.Since(began) - s.writing)
-	if s.out.Err != nil {
-		rest = min(rest, restAfterFailure)
+	r.restUntil, r.last = restUntil(r.restUntil, began, time.Since(began)-s.writing), Outcome{Waiting: s.out.Waiting, Err: s.out.Err}
+	if s.out.Err != nil && time.Until(r.restUntil) > restAfterFailure {
+		r.restUntil = time.Now().Add(restAfterFailure)
 	}
-	r.restUntil, r.last = time.Now().Add(rest), Outcome{Waiting: s.out.Waiting, Err: s.out.Err}
 	return s.out
+}
+
+// restUntil adds ten times a search to the end of the last rest. Up to a minute without searching is credited, so that one
+// long search, such as the first after a start, delays no return.
+func restUntil(last, began time.Time, searched time.Duration) time.Time {
+	return began.Add(10*searched - min(began.Sub(last), time.Minute))
 }
 
 // restAfterFailure keeps a time-out from delaying returns long after the outage.
@@ -192,9 +197,11 @@ func (s *sweep) run(ctx context.Context) {
 		// The hashes come first. A hash read after the snapshot could hold a unit that the order has taken since.
 		holders := s.readHolders(ctx, some)
 		for _, v := range some {
+			done := s.timeWriting() // a count that lets units go back is part of returning them
 			due, err := s.decide(ctx, v, holders[v.VersionID])
-			s.fail(err)
-			done := s.timeWriting()
+			if s.fail(err); len(due) == 0 {
+				continue
+			}
 			for _, scope := range v.scopes {
 				s.fail(s.giveBack(ctx, v, scope, due[scope]))
 			}
