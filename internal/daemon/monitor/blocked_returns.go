@@ -30,7 +30,7 @@ func (m *Monitor) Returned(ctx context.Context, out returns.Outcome) error {
 		units[b.Sale] += int64(b.Units)
 	}
 	m.harms.mu.Lock()
-	m.harms.blocked = units
+	m.harms.blocked, m.harms.swept = units, time.Now()
 	m.harms.mu.Unlock()
 	if len(blocked) == 0 && m.returns.cleared {
 		return nil

@@ -34,6 +34,7 @@ type stockWatch struct {
 	mu      sync.Mutex                      // other jobs write these:
 	expired map[reservation.VersionID]int64 // see [fencer.Seen.Unreleased]
 	blocked map[reservation.VersionID]int64 // cancelled orders whose return has long been blocked
+	swept   time.Time                       // when the job returns last saw the cancelled orders
 }
 
 // saleStock is the numbers of one version that is on sale.
@@ -192,10 +193,14 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 	if returns.Enabled {
 		patience = max(patience, returns.Grace+3*returns.Every)
 	}
+	m.harms.mu.Lock()
+	unswept := now.Sub(m.harms.swept) > returns.Grace+3*returns.Every
+	m.harms.mu.Unlock()
 	followed := map[reservation.VersionID]*strandedUnits{}
 	var lasting, uncounted []reservation.VersionID
 	for id, s := range sales {
-		if returns.Enabled && s.visible { // otherwise a cancelled order keeps its unit, or the counter cannot tell of one
+		// With returns off a cancelled order keeps its unit. Without the shop's counter only the job returns tells of one, or else a count.
+		if returns.Enabled && (s.visible || unswept) {
 			s.holders = 0
 		}
 		units := s.stranded(s.holders)
