@@ -282,6 +282,10 @@ func (d *day) approveTask(id, action string, all bool) string {
 	}
 	var shown proposal
 	if outcome := d.inConsole("tasks/"+id+"?"+query.Encode(), nil, &shown); failed(outcome) || shown.Fingerprint == "" {
+		// The API has nothing to confirm then. The command ends the task, since no difference is left.
+		if t := first(d.tasks(), func(t task) bool { return strconv.FormatInt(t.ID, 10) == id }); action == "accept" && shown.NotProposed == "" && t.ID != 0 {
+			return d.byHand(stepf("approve %s in=%s action=accept", t.Kind, t.Slot))
+		}
 		d.refusedApproval = true
 		return skipped(fmt.Sprint(outcome, " ", shown.NotProposed, shown.Proposals))
 	}

@@ -25,7 +25,9 @@ func replay(t *testing.T, redisAddr string, h history) *world {
 }
 
 func (w *world) report() string {
-	return fmt.Sprintf("%s\nopen tasks: %v", strings.Join(w.breaks, "\n"), w.tasks())
+	journal := column[string](w, `SELECT format('v%sb%s %s %s, %s booked, %s', activity_version, bucket_id, kind, amount, booked, state)
+		FROM seckill.stock_supply ORDER BY created_at`)
+	return fmt.Sprintf("%s\nopen tasks: %v\nsupplies: %q\nthe shop: %+v", strings.Join(w.breaks, "\n"), w.tasks(), journal, w.shelves())
 }
 
 // expectPlayedAsWritten keeps a regression from passing only because its faults no longer happen.
