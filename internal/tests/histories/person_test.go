@@ -95,7 +95,9 @@ func (w *world) roll(s step) string {
 	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
 		prepared := column[int64](w, `SELECT DISTINCT activity_version FROM seckill.scope WHERE state = 'PREPARED'`)
 		for _, version := range prepared {
-			w.moveOwnStock(version-1, version)
+			if w.has("orders", "versionless") || w.has("table", "own") {
+				w.moveOwnStock(version-1, version)
+			}
 		}
 		rolled, err := manager(d).Roll(ctx, sales.Roll{
 			ActivityID: activity, Buckets: s.number("buckets"), Wait: w.span(cmp.Or(s.option("wait"), "1ns")), OldCapped: len(prepared) > 0 && w.has("view", "none"),
