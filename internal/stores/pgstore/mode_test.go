@@ -163,7 +163,7 @@ var free = []string{
 	"ControlOverruled", "EndControlTask", "MessagesSeen", "NoteMessagesSeen", "UnclaimedOrders",
 
 	// Tasks.
-	"Halts", "LiftChanged", "Tasks.Reject", "ReportTasks", "ResolveOver", "Tasks.Resolve", "Tasks.Get", "Tasks.Ages", "Tasks.List",
+	"Halts", "LiftChanged", "Tasks.Reject", "ReportTasks", "ResolveOver", "Tasks.Resolve", "Tasks.Get", "Tasks.Ages", "Tasks.List", "Tasks.DecidedSince",
 	"Acceptances", "DropAcceptances", "TasksOf", "UnresolvedIDs",
 
 	// Runs of comparisons, reports and proposals.
