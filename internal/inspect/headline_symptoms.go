@@ -211,8 +211,7 @@ func (f *facts) stockHarms(s sales) (all []symptom) {
 	add := func(condition string, h pgstore.SaleHarm, name string, risk texts.Risk, title, step texts.Text) {
 		p := Problem{Title: in(title, h.Sale), Step: step, Path: salePath(h.Sale), rank: rankOf(risk), kind: name, version: h.Sale, risk: risk, count: h.Units}
 		explains := func(c Problem) bool {
-			return stopsWork(c) || c.calls == atOnce && c.risk != texts.NoRisk && (c.version == h.Sale || c.rank <= rankHalt && c.rank != rankBuyers) ||
-				condition == UnitsUnsold && c.kind == kindReturnsBlocked
+			return mayHarmStock(c, h.Sale) || condition == UnitsUnsold && c.kind == kindReturnsBlocked
 		}
 		if f.covers(h.Sale) {
 			all = append(all, symptom{Problem: p, harms: condition, lasted: h.Lasted, explains: explains})
@@ -239,6 +238,11 @@ func (f *facts) stockHarms(s sales) (all []symptom) {
 		}
 	}
 	return all
+}
+
+// mayHarmStock reports whether a cause can leave a sale's units or orders on the wrong side.
+func mayHarmStock(c Problem, sale reservation.VersionID) bool {
+	return stopsWork(c) || c.calls == atOnce && c.risk != texts.NoRisk && (c.version == sale || c.rank <= rankHalt && c.rank != rankBuyers)
 }
 
 // addDoubt adds a reason why some conditions cannot be ruled out, if it applies.

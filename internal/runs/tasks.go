@@ -14,17 +14,8 @@ import (
 // tasks opens the report's tasks, and resolves those that it disproves. began is PostgreSQL's time before the
 // run.
 func (r *Runner) tasks(ctx context.Context, q Request, began time.Time, out *Outcome) error {
-	reports, err := r.escalated(ctx, q, out.Report)
+	reports, err := r.toOpen(ctx, q, began, out.Report)
 	if err != nil {
-		return err
-	}
-	var unresolved []pgstore.Task
-	if out.Report.Drift() {
-		if unresolved, err = r.Store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {
-			return err
-		}
-	}
-	if reports, err = r.undecided(ctx, r.drift.lasting(q, out.Report, reports, unresolved), began); err != nil {
 		return err
 	}
 	if err := r.Store.ReportTasks(ctx, reports); err != nil {
@@ -53,6 +44,21 @@ func (r *Runner) tasks(ctx context.Context, q Request, began time.Time, out *Out
 	}
 	out.Resolved, err = r.Store.Tasks.ResolveOver(ctx, over, began, q.Actor, fmt.Sprintf("reconciliation %s no longer finds it", out.Report.RunID))
 	return err
+}
+
+// toOpen returns the tasks that the report calls for, with those for drift that has lasted.
+func (r *Runner) toOpen(ctx context.Context, q Request, began time.Time, report *reconcile.Report) ([]reservation.TaskReport, error) {
+	reports, err := r.escalated(ctx, q, report)
+	if err != nil {
+		return nil, err
+	}
+	var unresolved []pgstore.Task
+	if report.Drift() {
+		if unresolved, err = r.Store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {
+			return nil, err
+		}
+	}
+	return r.undecided(ctx, r.drift.lasting(q, report, reports, unresolved), began)
 }
 
 // undecided leaves out the tasks that somebody has ended during the run. The run may have read what was there before
