@@ -35,7 +35,7 @@ func TestReturns(t *testing.T) {
 	}
 	record(t, result{
 		work: "From a cancellation until its unit is on sale", unit: "s", value: longest.Seconds(), aim: bound{atMost: 20}, want: bound{atMost: 24},
-		does: fmt.Sprintf("The longest of %d, in a version with %s cancelled orders whose units are back.", timed, figure(earlier, "")),
+		does:  fmt.Sprintf("The longest of %d, in a version with %s cancelled orders whose units are back.", timed, figure(earlier, "")),
 		limit: "`returns.every` and `returns.grace`, which add up to 15 s, and one count of the version's orders.",
 	})
 }
