@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
@@ -65,7 +66,8 @@ func TestSlowTheLastHolderCallsWithoutPostgres(t *testing.T) {
 	s := newSale(t, stack, func(c *config.Config) {
 		c.Notify.Slack.URL, c.Notify.Every, c.Admin.PublicURL = holder.url, 300*time.Millisecond, "https://ops.example.com/seckill"
 	})
-	s.serve().awaitLog(1, logHolding)
+	// An outage calls only if a sale is on, and the daemon knows that from its first look.
+	s.serve(func(d *daemon.Daemon) { d.Headline(t.Context()) }).awaitLog(1, logHolding)
 	s.config.Notify.Slack.URL = standby.url
 	s.serve().awaitLog(1, "standing by")
 
