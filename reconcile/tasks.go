@@ -15,8 +15,8 @@ import (
 const taskRestoreImpossible = reservation.TaskRestoreImpossible
 
 // Tasks returns the tasks for findings that need a person, one for each kind, scope and cause. Workers use the
-// same kinds and causes, so both report one task. A deficit is included only if overdue says so; overdue may
-// be nil.
+// same kinds and causes, so both report one task. A deficit is included only if overdue says so, or if its
+// bucket is closed, since no stock can be added there. overdue may be nil.
 func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 	type key struct{ kind, scope, cause string }
 	tasks := map[key]*reservation.TaskReport{}
@@ -25,7 +25,7 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 		if drift := r.unexplained(f); drift != "" {
 			kind, cause, asks = f.Check, drift, true
 		}
-		if !asks || (kind == CheckDeficit && (overdue == nil || !overdue(f.Subject))) {
+		if !asks || (kind == CheckDeficit && !r.closed[f.Scope] && (overdue == nil || !overdue(f.Subject))) {
 			continue
 		}
 		at := key{kind, f.Scope.Reservation().Tag(), cause}

@@ -121,6 +121,22 @@ func (e *notRecountableError) Error() string { return e.why.EN }
 
 func notNow(why texts.Text) error { return &notRecountableError{why: why} }
 
+// errMoving means that the bucket changed while it was counted.
+var errMoving = notNow(texts.Say("recount.moving"))
+
+// countTries allows for the last reservations before a pause, which are decided within seconds.
+const countTries = 3
+
+// countAtRest is [Approver.count], repeated while the bucket changes.
+func (a *Approver) countAtRest(ctx context.Context, scope reservation.Scope) (r Recounting, err error) {
+	for range countTries {
+		if r, err = a.count(ctx, scope); !errors.Is(err, errMoving) {
+			break
+		}
+	}
+	return r, err
+}
+
 // count computes the right stock from a complete comparison.
 func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounting, error) {
 	var r Recounting
@@ -151,7 +167,7 @@ func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounti
 		return r, err
 	}
 	if state != r.State || stock != r.Seen {
-		return r, notNow(texts.Say("recount.moving"))
+		return r, errMoving
 	}
 	r.Becomes = Stock{Initial: initial, Reserved: r.Held - r.ToBeTaken}
 	r.Becomes.Available = initial - r.Becomes.Reserved
@@ -250,11 +266,11 @@ func fits(books transfer.Books, scope reservation.Scope, initial int64) error {
 // take counts the held units from a complete report.
 func (r *Recounting) take(report *reconcile.Report) error {
 	if len(report.Scopes) != 1 || report.Scopes[0].Deviation == nil || report.Scopes[0].Redis == nil {
-		return notNow(texts.Say("recount.moving"))
+		return errMoving
 	}
 	row := report.Scopes[0]
 	if !report.Exact(row.Scope) { // orders may change meanwhile: a cancelled one still holds its unit
-		return notNow(texts.Say("recount.moving"))
+		return errMoving
 	}
 	r.Undecided = *row.Redis.ReservationExpiry
 	r.Held = *row.Redis.Reserved - *row.Deviation

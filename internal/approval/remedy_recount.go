@@ -61,7 +61,7 @@ func (a *Approver) differing(ctx context.Context, scope reservation.Scope) (rese
 // recount does not count towards max_release: it frees no unit that a known reservation could still claim.
 func (a *Approver) proposeRecount(ctx context.Context, scope reservation.Scope) (*Proposal, error) {
 	p := &Proposal{Scope: scope, ID: scope.Tag(), Action: None}
-	counted, err := a.count(ctx, scope)
+	counted, err := a.countAtRest(ctx, scope)
 	if why, not := errors.AsType[*notRecountableError](err); not {
 		p.Why, p.NeedsPause = why.why, why.needsPause
 		p.Expected.Recount = &counted

@@ -23,8 +23,8 @@ func TestMatrixAnInstanceThatHangsLetsTheStandbyWork(t *testing.T) {
 	s.config.Run.StopTimeout, s.config.Compensator.PassLimit, s.config.Fencer.PassLimit = time.Second, 5*time.Second, 5*time.Second
 	var hangs atomic.Bool
 	first := s.serve(impatient, func(d *daemon.Daemon) {
-		d.RedisClients().Mutating.AddHook(stacktest.AroundPipelines(func(_ context.Context, _ []redis.Cmder, send func() error) error {
-			if hangs.Load() {
+		d.RedisClients().Reading.AddHook(stacktest.AroundPipelines(func(_ context.Context, cmds []redis.Cmder, send func() error) error {
+			if hangs.Load() && cmds[0].Name() != "hello" && !strings.HasPrefix(cmds[0].Name(), "eval") { // a job can abandon a script
 				<-t.Context().Done() // whatever becomes of the job's context
 			}
 			return send()

@@ -43,7 +43,8 @@ func TestOnlyWhatWasWithheldIsPutBack(t *testing.T) {
 	s.refund(s.sell(4)[:2]...)
 	s.want(s.twice(), "returned=2", 2)
 	s.sql(`UPDATE shop.stock SET sold = sold - 2`)
-	s.want(s.twice(), "", 2)
+	s.want(s.twice(), "", 2) // it books the difference
+	s.want(s.twice(), "", 2) // and only now could it put units back
 	s.equal("supplies", s.supplies(), "")
 }
 

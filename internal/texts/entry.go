@@ -71,6 +71,7 @@ type About struct {
 	Cause string
 	Scope string // a tag
 	Task  string // an id
+	Past  bool   // the retention of the task's sale is over
 }
 
 // Kind explains a kind of task or finding. A kind from a newer release gets a cautious general entry.
@@ -96,6 +97,10 @@ func Kind(kind string, about About) Entry {
 	e.Steps = slices.Concat(first, e.Steps)
 	if e.PauseStep > 0 {
 		e.PauseStep += len(first)
+	}
+	if about.Past { // the usual steps need the sale in Redis
+		e.Steps, e.PauseStep = []Text{Say("past.step", "task", about.Task)}, 0
+		e.NamesTask = true
 	}
 	for i, step := range e.Steps {
 		e.Steps[i], e.NamesTask = about.Fill(step), e.NamesTask || strings.Contains(step.EN, "{task}")

@@ -46,6 +46,7 @@ type saleStock struct {
 	overdue   int64 // those of them that should have been decided
 	holders   int64 // decided reservations that hold a unit
 	cameBack  int64 // units that were ever released or returned
+	returned  int64 // those of them that cancelled orders had held
 
 	closed map[int64]int64 // the holders of each closed bucket. There a cancelled order keeps its unit
 
@@ -71,12 +72,13 @@ type strandedUnits struct {
 }
 
 type strandedAt struct {
-	at              time.Time
-	units, cameBack int64
+	at                time.Time
+	units, cameBack   int64
+	decided, returned int64 // the part of each that is not about releases
 }
 
 // lasting adds a sample. It reports whether some unit has been stranded for all of the patience: in a busy sale there are
-// always a few on their way back, but never more than soon arrive.
+// always a few on their way back, but never more than soon arrive. Releases must not hide returns that stand still.
 func (u *strandedUnits) lasting(now strandedAt, patience time.Duration) bool {
 	u.samples = append(u.samples, now)
 	recent := slices.IndexFunc(u.samples, func(s strandedAt) bool { return !lasted(s.at, now.at, patience) })
@@ -84,8 +86,11 @@ func (u *strandedUnits) lasting(now strandedAt, patience time.Duration) bool {
 		return false
 	}
 	u.samples = u.samples[recent-1:]
-	least := slices.MinFunc(u.samples, func(a, b strandedAt) int { return cmp.Compare(a.units, b.units) })
-	return least.units > now.cameBack-u.samples[0].cameBack
+	units, decided, first := now.units, now.decided, u.samples[0]
+	for _, s := range u.samples {
+		units, decided = min(units, s.units), min(decided, s.decided)
+	}
+	return units > now.cameBack-first.cameBack || decided > now.returned-first.returned
 }
 
 // lasted allows for the runs not being exactly [HarmsEvery] apart.
@@ -132,7 +137,7 @@ func sumBuckets(scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapsho
 		s := cmp.Or(sales[id], &saleStock{})
 		sales[id] = s
 		s.granted, s.available, s.undecided = s.granted+b.Initial, s.available+b.Available, s.undecided+b.Expiry
-		s.holders, s.cameBack = s.holders+b.Reserved-b.Expiry, s.cameBack+b.Purchases()-b.Reserved
+		s.holders, s.cameBack, s.returned = s.holders+b.Reserved-b.Expiry, s.cameBack+b.Purchases()-b.Reserved, s.returned+max(b.ReturnedTotal, 0)
 		if b.State == lua.StateActive {
 			open[id], s.offered = true, s.offered+b.Available
 		}
@@ -208,7 +213,7 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 			continue
 		}
 		u := cmp.Or(m.harms.stranded[id], &strandedUnits{since: now})
-		if followed[id] = u; !u.lasting(strandedAt{now, units, s.cameBack}, patience) {
+		if followed[id] = u; !u.lasting(strandedAt{now, units, s.cameBack, units - min(s.overdue, s.undecided), s.returned}, patience) {
 			continue
 		}
 		if lasting = append(lasting, id); lasted(u.countedAt, now, pass.LongWait) {

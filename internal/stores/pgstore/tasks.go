@@ -56,11 +56,12 @@ type Task struct {
 	DecidedBy   string
 	Decision    string
 	Detail      string // what a server last said about it
+	Past        bool   // its sale's retention is over, so nothing is left to compare or repair
 }
 
 // About names the task for the catalogue of texts.
 func (t Task) About() texts.About {
-	return texts.About{Cause: t.Cause, Scope: t.Scope, Task: strconv.FormatInt(t.ID, 10)}
+	return texts.About{Cause: t.Cause, Scope: t.Scope, Task: strconv.FormatInt(t.ID, 10), Past: t.Past && !t.EndsOnlyItself()}
 }
 
 // LiftedByHand reports whether the task is a halt that a person lifts by resolving it.
@@ -96,7 +97,10 @@ type TaskFilter struct {
 	Severities []reconcile.Severity
 }
 
-const taskColumns = `id, kind, scope, scopes, cause, count, occurrences, sample, state, first_seen_at, last_seen_at, decided_at, decided_by, decision, detail`
+const taskColumns = `id, kind, scope, scopes, cause, count, occurrences, sample, state, first_seen_at, last_seen_at, decided_at, decided_by, decision, detail,
+	coalesce((SELECT s.retention_until <= statement_timestamp() AND NOT (` + followed + `) FROM seckill.scope s
+		WHERE (s.activity_id, s.sku_id, s.activity_version::text, s.bucket_id::text)
+			= (split_part(manual_task.scope, ':', 2), split_part(manual_task.scope, ':', 4), split_part(manual_task.scope, ':', 6), split_part(manual_task.scope, ':', 8))), false)`
 
 // List lists tasks, the one seen last first.
 func (s Tasks) List(ctx context.Context, f TaskFilter) ([]Task, error) {
@@ -135,7 +139,7 @@ func scanTask(row pgx.CollectableRow) (Task, error) {
 	var decidedAt *time.Time
 	var decidedBy, decision *string
 	err := row.Scan(&t.ID, &t.Kind, &t.Scope, &t.Scopes, &t.Cause, &t.Count, &t.Occurrences, &t.Sample, &t.State,
-		&t.FirstSeenAt, &t.LastSeenAt, &decidedAt, &decidedBy, &decision, &t.Detail)
+		&t.FirstSeenAt, &t.LastSeenAt, &decidedAt, &decidedBy, &decision, &t.Detail, &t.Past)
 	t.FirstSeenAt, t.LastSeenAt, t.DecidedAt = t.FirstSeenAt.UTC(), t.LastSeenAt.UTC(), moment(decidedAt)
 	t.DecidedBy, t.Decision = text(decidedBy), text(decision)
 	if len(t.Scopes) == 0 {

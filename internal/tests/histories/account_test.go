@@ -1,34 +1,31 @@
 package histories
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/account"
-	"github.com/seckill/reconciler/internal/stores"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // checkAccount compares the account of the sale with a count of keys and tables. Where those do not add up, the account
 // must name exactly that much as unexplained.
 func (w *world) checkAccount() (broken []string) {
-	postgres, err := pgstore.Open(w.ctx, w.settings.Postgres)
-	if w.must(err); err != nil {
-		return nil
-	}
-	defer postgres.Close()
-	redis, err := stores.OpenRedis(w.ctx, w.settings.Redis)
-	if w.must(err); err != nil {
-		return nil
-	}
-	defer redis.Close()
-	reader := &account.Reader{Postgres: postgres, Redis: redis.Store, Config: w.settings}
+	w.inDaemon(person, step{"account"}, func(ctx context.Context, cli *daemon.Daemon) (any, error) { // whose Redis reads the history's clock
+		broken = w.compareAccount(ctx, &account.Reader{Postgres: cli.Postgres, Redis: cli.Redis, Config: w.settings})
+		return "read", nil
+	})
+	return broken
+}
+
+func (w *world) compareAccount(ctx context.Context, reader *account.Reader) (broken []string) {
 	units, buyers := w.ownAccount()
 	for _, everyRequest := range []bool{true, false} {
-		made, err := reader.Account(w.ctx, account.Query{ActivityID: activity, TurnedAway: everyRequest, CompareFor: time.Nanosecond})
+		made, err := reader.Account(ctx, account.Query{ActivityID: activity, TurnedAway: everyRequest, CompareFor: time.Nanosecond})
 		if w.must(err); err != nil {
 			return nil
 		}

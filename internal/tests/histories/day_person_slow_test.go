@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -27,6 +28,8 @@ type operator struct {
 	advice          string // the next step that was last followed
 	refusedApproval bool   // at the last visit or this one
 	followed        int    // how often in a row, with nothing else left to mend
+
+	acceptedDifference map[int64]int64 // between the shop's counter and its orders, by version
 
 	decidedAt time.Time   // of the last halt of releases
 	decided   []*purchase // those who waited for it
@@ -183,11 +186,22 @@ func (d *day) followTask(id string) (acted bool) {
 	}
 	for _, text := range shown.Advice.Steps {
 		acted = d.follow(text, open) || acted
+		if strings.Contains(text, "create the view `seckill.stock_evidence`") && d.has("view", "none") && recent(d.refusalAt) {
+			d.showStock()
+		}
 	}
 	if !open() {
 		d.helpedAt = time.Now()
 	}
 	return acted
+}
+
+// showStock gives the shop the view that it has lacked.
+func (d *day) showStock() {
+	d.exec(`ALTER VIEW seckill.hidden_stock RENAME TO stock_evidence`)
+	d.played[0] = d.played[0].with("view", "")
+	d.notef("person: creates the view")
+	d.helpedAt, d.watchUntil = time.Now(), time.Now().Add(twoComparisons)
 }
 
 // follow runs the commands in a piece of advice. Once they are not needed any more, it only resumes what it has paused.
@@ -296,6 +310,9 @@ func (d *day) approveTask(id, action string, all bool) string {
 	}
 	outcome := d.inConsole("tasks/"+id, map[string]string{"action": action, "reason": reason, "fingerprint": shown.Fingerprint}, &done)
 	d.lastCommand = time.Now()
+	if shown.Task.Kind == reconcile.CheckSoldMismatch && action == "accept" && !failed(outcome) {
+		d.acceptedDifference[d.version] = d.count().current.difference()
+	}
 	return fmt.Sprintf("%s %v", outcome, slices.Compact(done.Report.Proposals))
 }
 

@@ -127,6 +127,7 @@ func (d *day) noteCauses(t tally) {
 	note(outage, len(d.faults) > 0 || t.paused || t.late)
 	note(decision, difference != 0 && !books || slices.ContainsFunc(t.older, func(s shelf) bool { return s.difference() != 0 }))
 	note(decision, t.expired > 0 || t.taken > d.ledger.granted)
+	note(decision, d.has("view", "none") && recent(d.refusalAt)) // the daemon cannot see why the shop refuses
 	note(shown, len(t.lacking)+len(t.waiting) > 0 || len(d.backlog()) > 0 || t.excess() > 0)
 }
 
@@ -238,7 +239,8 @@ func (d *day) judgeCalls() {
 func (d *day) judgeDrift(t tally) {
 	var seen []string
 	if difference := t.current.difference(); t.selling && !d.has("view", "none") && !d.stands("hang") {
-		if difference < 0 || difference > t.current.Cancelled && !d.settings.Returns.Enabled { // such a shop need not restock
+		accepted := d.acceptedDifference[d.version]
+		if difference < min(accepted, 0) || difference > t.current.Cancelled+max(accepted, 0) && !d.settings.Returns.Enabled { // such a shop need not restock
 			seen = append(seen, "the counter differs from the orders")
 		}
 		if t.excess() > 0 && t.offered > 0 {
@@ -375,7 +377,7 @@ func (d *day) evening() {
 func (d *day) settle() {
 	const most = 12 * time.Minute
 	calm := func() bool {
-		quiet := d.level == good && !d.phone.rings() && time.Since(d.taskAt) > lookEvery*time.Second
+		quiet := d.level == good && !d.phone.rings() && min(time.Since(d.taskAt), time.Since(d.lastCommand)) > lookEvery*time.Second
 		return quiet && len(d.harms)+len(d.drifts)+len(d.errands)+len(d.planned) == 0 && time.Now().After(d.watchUntil)
 	}
 	for end := time.Now().Add(most); !calm() && !d.cutShort() && (len(d.breaks) == 0 || d.until != "" || time.Now().Before(d.watchUntil)); d.pass(time.Second) {

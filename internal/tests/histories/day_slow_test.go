@@ -61,6 +61,7 @@ func liveThrough(t *testing.T, redisAddr string, h history, until string) (d *da
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(morning))
 		d = &day{world: site.world(t, daySettings(phone.url)), outputs: outputs{phone: phone}, began: time.Now(), until: until}
+		d.acceptedDifference = map[int64]int64{}
 		d.shareClock()
 		d.openShop(h[0])
 		d.startDaemon()

@@ -81,7 +81,7 @@ func (w *world) createSale(s step) string {
 			w.exec(`DELETE FROM seckill.reference_version`)
 		}
 		if w.has("view", "none") {
-			w.exec(`DROP VIEW seckill.stock_evidence`)
+			w.exec(`ALTER VIEW seckill.stock_evidence RENAME TO hidden_stock`)
 		}
 		return "done", nil
 	})

@@ -34,6 +34,10 @@ release_storm:
         Otherwise, and only when you know why the orders are missing, allow another batch of releases: `reconciler task resolve {task}
         --reason "what you found"`.
       zh: 查明未成单的原因后，再解除熔断、放行下一批：`reconciler task resolve {task} --reason "排查结论"`。
+    - en: >-
+        If the consumer declines because the shop has run out of stock, the halt will come again until the daemon can see that stock:
+        create the view `seckill.stock_evidence`, if it is missing.
+      zh: 如果消费者是因为商城库存售罄而拒单，在守护进程能看到商城库存之前，熔断会反复出现：如尚未创建视图 `seckill.stock_evidence`，请创建。
   wait:
     en: Staying halted is safe. The sale goes on; only the units of expired reservations stay off sale.
     zh: 保持熔断是安全的。秒杀照常进行，只是过期预占的库存暂不回补。
