@@ -132,7 +132,11 @@ func (d *day) count() tally {
 		if holds {
 			delete(d.evicted, r)
 		}
-		switch deleted := v.claim == "ORDER" && !v.ordered(); {
+		deleted := v.claim == "ORDER" && !v.ordered()
+		if (deleted || d.evicted[r] && v.cancelled()) && here && d.looksUndecided(r) {
+			t.onItsWay++
+		}
+		switch {
 		case deleted && !holds: // see "Out of reach": nothing is left that would keep its unit
 		case v.active() || deleted:
 			if r.scope.Version >= d.ledger.first {
@@ -168,6 +172,11 @@ func (d *day) count() tally {
 	}
 	d.countStock(&t, takenHere+keptBack)
 	return t
+}
+
+// looksUndecided reports whether the daemon has not seen a reservation's order yet, and is not overdue with it. See "Out of reach".
+func (d *day) looksUndecided(r *purchase) bool {
+	return time.Since(r.at) < d.expiry() && (&census{world: d.world}).indexed(r)
 }
 
 // countUndecided counts a reservation that has a unit and no order. place is that of its message in the queue, or -1.
