@@ -55,7 +55,7 @@ var setChecks = []Check{
 	},
 	{
 		ID: CheckOrderMissing, Severity: SeverityError, Level: LevelSet,
-		Compares: "each claim ORDER with its order, in versions that are not CLOSED",
+		Compares: "each claim ORDER with its order; in a CLOSED version only if its reservation is undecided",
 		Cost:     costScanned, Repair: RepairManual,
 	},
 	{

@@ -51,7 +51,8 @@ func judgeOrders(v view) (found []contradiction, alone bool) {
 	switch {
 	case !known || v.evidence.State != reservation.OrderContradictory:
 		return nil, false
-	case check == CheckOrderMissing && v.closed: // old orders may be archived
+	// Old orders may be archived. About an undecided reservation the workers open a task, which needs this finding to be accepted.
+	case check == CheckOrderMissing && v.closed && (v.state.Missing || v.state.Reservation.Status.Terminal()):
 		return nil, true
 	default:
 		c := v.found(check, check, texts.Clauses(texts.Verbatim(v.contradictory(check)), texts.Mismatches(v.state.Member, v.record)).EN)

@@ -30,7 +30,10 @@ func (m *Monitor) Returned(ctx context.Context, out returns.Outcome) error {
 		units[b.Sale] += int64(b.Units)
 	}
 	m.harms.mu.Lock()
-	m.harms.blocked, m.harms.swept = units, time.Now()
+	m.harms.blocked = units
+	if !slices.ContainsFunc(out.Waiting, func(w returns.Wait) bool { return w.Reason == returns.ReasonDue }) { // it only looks
+		m.harms.swept = time.Now()
+	}
 	m.harms.mu.Unlock()
 	if len(blocked) == 0 && m.returns.cleared {
 		return nil

@@ -370,8 +370,10 @@ func addUnitsByHand(d *day, s step) string {
 func restartDaemon(d *day, s step) string {
 	away := d.span(s.option("after"))
 	for away > time.Minute && len(d.faults)+len(d.errands)+len(d.planned)+len(d.backlog()) > 0 && !d.cutShort() {
+		d.closing = true // or there would always be an order to restock
 		d.pass(time.Second)
 	}
+	d.closing = false
 	d.mend("hang")
 	d.stopDaemon()
 	d.phone.hangUp()

@@ -101,13 +101,12 @@ func daySettings(phone string) config.Config {
 }
 
 // shareClock makes Redis and this one database read the day's clock. In between two settings PostgreSQL's creeps on by a
-// thousandth of the real time, so that one statement is still later than another. The tables are tiny, so each statement is planned only once.
+// thousandth of the real time, so that one statement is still later than another.
 func (d *day) shareClock() {
 	d.exec(`
 		CREATE UNLOGGED SEQUENCE public.clock;
 		GRANT SELECT ON public.clock TO PUBLIC;
 		DO $$ DECLARE name text; column_default record; BEGIN
-			EXECUTE format('ALTER DATABASE %I SET plan_cache_mode = force_generic_plan', current_database());
 			FOREACH name IN ARRAY ARRAY['now', 'clock_timestamp', 'statement_timestamp'] LOOP
 				EXECUTE format('ALTER FUNCTION pg_catalog.%I() RENAME TO %I', name, 'real_' || name);
 				EXECUTE format($f$CREATE FUNCTION pg_catalog.%I() RETURNS timestamptz LANGUAGE sql %s SECURITY DEFINER

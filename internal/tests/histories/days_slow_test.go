@@ -24,6 +24,7 @@ var (
 
 // Each file in testdata is a day whose events all happen: one that once broke a rule, or that a shop must get through.
 func TestSlowDays(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob(*dayFiles)
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no days match %s: %v", *dayFiles, err)
@@ -44,6 +45,7 @@ func TestSlowDays(t *testing.T) {
 }
 
 func TestSlowRandomDays(t *testing.T) {
+	t.Parallel()
 	redisAddr := ownRedis(t)
 	for seed := *firstSeed; seed < *firstSeed+*days; seed++ {
 		kept := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

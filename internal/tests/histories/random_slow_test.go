@@ -22,6 +22,7 @@ var (
 )
 
 func TestSlowRandomHistories(t *testing.T) {
+	t.Parallel()
 	redisAddr := ownRedis(t)
 	began := time.Now()
 	for n := uint64(0); n < *atLeast || time.Since(began) < *duration; n++ {

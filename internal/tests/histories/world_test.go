@@ -86,6 +86,13 @@ func newSite(t *testing.T, redisAddr string) site {
 	t.Helper()
 	stack := stacktest.Shared(t)
 	url := stacktest.Database(t, stack)
+	// The tables are tiny, so each statement is planned only once.
+	const planOnce = `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET plan_cache_mode = force_generic_plan', current_database()); END $$`
+	setup := openPool(t, url)
+	defer setup.Close()
+	if _, err := setup.Exec(t.Context(), planOnce); err != nil {
+		t.Fatal(err)
+	}
 	return site{
 		redis: redisAddr, nameServer: stacktest.DeadAddr(t), superuser: url,
 		shop: stacktest.LoginURL(t, stack, url, "seckill_consumer"), daemon: stacktest.LoginURL(t, stack, url, "seckill_daemon", "seckill_operator"),
