@@ -329,6 +329,10 @@ func (d *day) judgeAccount() {
 		SELECT ARRAY[count(*) FILTER (WHERE status IN ('CREATED', 'PAID')), count(*) FILTER (WHERE status <> 'CANCELLED'), count(*) FILTER (WHERE status = 'CANCELLED')]
 		FROM shop.orders WHERE reservation_id IS NOT NULL`)[0]
 	known, active, cancelled := orders[0], orders[1], orders[2] // an order of unknown status may count as sold or not
+	if !after.selling {                                         // the account of an ended sale keeps the orders that the shop archives
+		active += column[int64](d.world, `SELECT count(*) FROM seckill.reservation_claim
+			WHERE outcome = 'ORDER' AND reservation_id NOT IN (SELECT reservation_id FROM shop.orders WHERE reservation_id IS NOT NULL)`)[0]
+	}
 	d.expectf(known <= units.Sold && units.Sold <= active && buyers.Ordered == units.Sold && buyers.Cancelled == cancelled,
 		"account: it differs from the orders: %+v, and there are %d active and %d cancelled", made.Total, active, cancelled)
 	d.expectf(units.Added >= 0 && units.Withdrawn >= 0, "account: a number is negative: %+v", units)
