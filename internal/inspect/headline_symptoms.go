@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/returns"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -217,16 +218,21 @@ func (f *facts) stockHarms(s sales) (all []symptom) {
 			all = append(all, symptom{Problem: p, harms: condition, lasted: h.Lasted, explains: explains})
 		}
 	}
-	for _, b := range f.seen.Returns { // by itself it calls nobody: the shop may not have these units free
+	stock := cmp.Or(f.seen.Stock, &pgstore.StockHarms{})
+	for _, b := range f.seen.Returns {
 		title := texts.Say("problem.returns_blocked", "n", b.Units, "time", span(b.Longest), "why", texts.Named(texts.Cause(b.Reason), b.Reason))
 		step := texts.Kind(reservation.TaskReturnsWaiting, texts.About{Cause: b.Reason, Scope: b.Sale.Scope(0).Tag()}).Steps[0]
-		add("", pgstore.SaleHarm{Sale: b.Sale}, kindReturnsBlocked, texts.StockHeld, title, step)
+		// Most causes call only if the shop is measured to have the units free. An unclear order is lost among the other returns.
+		var condition string
+		if b.Reason == string(returns.ReasonUnclear) && !slices.ContainsFunc(stock.Unsold, func(h pgstore.SaleHarm) bool { return h.Sale == b.Sale }) {
+			condition = UnitsUnsold
+		}
+		add(condition, pgstore.SaleHarm{Sale: b.Sale, Units: int64(b.Units), Lasted: b.Longest}, kindReturnsBlocked, texts.StockHeld, title, step)
 	}
 	for _, h := range f.withoutUnit {
 		add(OrdersWithoutStock, h, "orders_without_unit", texts.DoubleSale,
 			texts.Say("harm.without_unit", "n", h.Units), texts.Say("harm.without_unit_step", "flags", texts.VersionFlags(h.Sale)))
 	}
-	stock := cmp.Or(f.seen.Stock, &pgstore.StockHarms{})
 	for _, h := range stock.Lacking {
 		if s.status[h.Sale] == SaleSelling {
 			add(OrdersWithoutStock, h, "units_lacking", texts.BuyersWait, texts.Say("harm.lacking", "n", h.Units, "time", span(h.Lasted)), texts.Say("harm.doctor_step"))

@@ -47,7 +47,6 @@ type saleStock struct {
 	holders   int64 // decided reservations that hold a unit
 	cameBack  int64 // units that were ever released or returned
 	returned  int64 // those of them that cancelled orders had held
-	blocked   int64 // cancelled orders whose return has long been blocked
 
 	closed map[int64]int64 // the holders of each closed bucket. There a cancelled order keeps its unit
 
@@ -76,12 +75,10 @@ type strandedAt struct {
 	at                time.Time
 	units, cameBack   int64
 	decided, returned int64 // the part of each that is not about releases
-	blocked           int64 // returns that are known to stand still
 }
 
 // lasting adds a sample. It reports whether some unit has been stranded for all of the patience: in a busy sale there are
-// always a few on their way back, but never more than soon arrive. Neither releases nor other returns
-// may hide returns that stand still.
+// always a few on their way back, but never more than soon arrive. Releases must not hide returns that stand still.
 func (u *strandedUnits) lasting(now strandedAt, patience time.Duration) bool {
 	u.samples = append(u.samples, now)
 	recent := slices.IndexFunc(u.samples, func(s strandedAt) bool { return !lasted(s.at, now.at, patience) })
@@ -93,7 +90,7 @@ func (u *strandedUnits) lasting(now strandedAt, patience time.Duration) bool {
 	for _, s := range u.samples {
 		units, decided = min(units, s.units), min(decided, s.decided)
 	}
-	return units > now.cameBack-first.cameBack || decided > now.returned-first.returned || now.blocked > 0 && decided >= now.blocked
+	return units > now.cameBack-first.cameBack || decided > now.returned-first.returned
 }
 
 // lasted allows for the runs not being exactly [HarmsEvery] apart.
@@ -183,8 +180,7 @@ func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScop
 	m.harms.mu.Lock()
 	for id, s := range sales {
 		s.shop, s.visible = counters[id]
-		s.blocked = m.harms.blocked[id]
-		s.granted, s.overdue, s.holders = s.granted+taken[id], max(s.overdue, m.harms.expired[id]), s.holders-s.blocked
+		s.granted, s.overdue, s.holders = s.granted+taken[id], max(s.overdue, m.harms.expired[id]), s.holders-m.harms.blocked[id]
 	}
 	m.harms.mu.Unlock()
 	accepted, err := store.Registry.Acceptances(ctx, "")
@@ -217,7 +213,7 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 			continue
 		}
 		u := cmp.Or(m.harms.stranded[id], &strandedUnits{since: now})
-		if followed[id] = u; !u.lasting(strandedAt{now, units, s.cameBack, units - min(s.overdue, s.undecided), s.returned, s.blocked}, patience) {
+		if followed[id] = u; !u.lasting(strandedAt{now, units, s.cameBack, units - min(s.overdue, s.undecided), s.returned}, patience) {
 			continue
 		}
 		if lasting = append(lasting, id); lasted(u.countedAt, now, pass.LongWait) {

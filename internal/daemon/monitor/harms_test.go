@@ -24,7 +24,7 @@ func TestUnitsAreStrandedOnlyIfMoreStayThanComeBack(t *testing.T) {
 		var u strandedUnits
 		lasting, now := false, time.Now()
 		for i, units := range c.units {
-			lasting = u.lasting(strandedAt{now.Add(time.Duration(i) * HarmsEvery), units, c.cameBack[i], units, c.cameBack[i], 0}, time.Minute)
+			lasting = u.lasting(strandedAt{now.Add(time.Duration(i) * HarmsEvery), units, c.cameBack[i], units, c.cameBack[i]}, time.Minute)
 		}
 		if lasting != c.lasting {
 			t.Errorf("%s: lasting is %t", name, lasting)

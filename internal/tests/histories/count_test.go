@@ -62,7 +62,7 @@ func (w *world) count(comparison string) []string {
 				c.expectf(version == newest || state == "CLOSED", "L2: two versions sell the same units: %s is %s", slotOf(b.Scope), state)
 			}
 		}
-		if c.countVersion(version, sums); version == newest && !c.excused && !w.rolling() {
+		if c.countVersion(version, sums); version == newest && !c.excused && !w.rolling() && !w.pausedByRoll() {
 			c.countOffer(version, sums)
 		}
 	}

@@ -117,6 +117,7 @@ func (d *day) strike(e event, s step) {
 		return
 	}
 	after := d.count()
+	d.behindRedisAt = time.Now()
 	d.unasked += max(after.taken+after.undecided+after.offered-before.taken-before.undecided-before.offered, 0)
 	if s.verb() == "failover" {
 		d.unasked++ // the lost reservation's message may still become an order

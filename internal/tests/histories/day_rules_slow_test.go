@@ -44,6 +44,7 @@ type judge struct {
 	helpedAt      time.Time             // when a task was last decided, or a fault mended
 	refusalAt     time.Time
 	refusingUntil time.Time // so long buyers may be told QUEUED and then be refused
+	behindRedisAt time.Time // when units were last taken or offered behind its back
 	watchUntil    time.Time // what an event does may take so long to show
 
 	harms, drifts lasting
@@ -308,7 +309,8 @@ func (d *day) judgeRefusal(r *purchase) {
 	}
 	d.refusalAt = time.Now()
 	unknowable := d.has("view", "none") && recent(d.causeAt[shown])
-	d.expectf(r.at.Before(d.refusingUntil) || recent(d.taskAt) || recent(d.causeAt[outage]) || unknowable || d.count().pending > 0 && recent(d.causeAt[decision]),
+	unsettled := recent(d.causeAt[decision]) && (recent(d.behindRedisAt) || d.count().pending > 0) // a difference that keeps changing is not booked
+	d.expectf(r.at.Before(d.refusingUntil) || recent(d.taskAt) || recent(d.causeAt[outage]) || unknowable || unsettled,
 		"stock: a buyer is told QUEUED and then refused: %s; %s", r.name, d.last)
 }
 

@@ -37,7 +37,8 @@ type write struct {
 	of    *purchase           // the first reservation that it is about, if any
 	taken map[*purchase]int64 // by how much it raised the scope's reserved units, and for whom
 
-	returns bool // it is a return of the unit of its first reservation
+	returns bool      // it is a return of the unit of its first reservation
+	donor   *purchase // whose unit its first reservation has got in place of a new one
 }
 
 func (e write) String() string {
@@ -150,6 +151,7 @@ func (m *master) write(cmd redis.Cmder) write {
 		frees = fmt.Sprint(e.args[3+e.args[2].(int)])
 	}
 	e.returns = frees == "return"
+	lost := e.name == "restore" && e.of != nil && m.status(e.of) == "" && m.holds(e.of) == 0
 	pipe := m.Pipeline()
 	before := pipe.HGet(m.w.ctx, scope.StockKey(), "reserved")
 	pipe.Process(m.w.ctx, cmd)
@@ -163,9 +165,29 @@ func (m *master) write(cmd redis.Cmder) write {
 			moved := m.movedBy(e, r, was[r])
 			e.taken[r], e.taken[e.of] = moved, e.taken[e.of]-moved
 		}
+		if lost && to == from && m.status(e.of) != "" {
+			m.inherit(&e)
+		}
 		m.log[slot] = append(m.log[slot], e)
 	}
 	return e
+}
+
+// inherit explains a restore that has taken no unit for a reservation that has none. That is right only in a bucket with
+// a reserved unit that nothing names: the two losses cancel out in its count. See "Out of reach".
+func (m *master) inherit(e *write) {
+	e.donor = first(m.w.purchases, func(r *purchase) bool { return r.scope == e.of.scope && m.status(r) == "" && m.holds(r) > 0 })
+	if e.donor != nil || m.w.damaged[slotOf(e.of.scope)] {
+		e.taken[e.of] = +1
+	}
+}
+
+// holds is how many units a reservation has, by the writes in force.
+func (m *master) holds(r *purchase) (units int64) {
+	for _, move := range m.moves(r) {
+		units += move
+	}
+	return units
 }
 
 // writeByHand is a write of some other program than the product.
@@ -183,11 +205,7 @@ func (m *master) movedBy(e write, r *purchase, was string) int64 {
 	case is == "RELEASED":
 		return -1
 	case e.name == "hand_over" && is == "ORDER_CREATED" && (was == "" || was == "RELEASED"):
-		var holds int64
-		for _, move := range m.moves(r) {
-			holds += move
-		}
-		if holds == 0 || r.nameless { // else only its hash was lost, and it is written again
+		if m.holds(r) == 0 || r.nameless { // else only its hash was lost, and it is written again
 			return +1
 		}
 	}
@@ -203,6 +221,8 @@ func (m *master) status(r *purchase) string {
 func (m *master) moves(r *purchase) (moves []int64) {
 	for _, e := range m.log[slotOf(r.scope)] {
 		switch last := len(moves) - 1; {
+		case r == e.donor && last >= 0:
+			moves = moves[:last]
 		case e.taken[r] == 0:
 		case e.returns && r == e.of && last >= 0 && moves[last] == -e.taken[r]:
 			moves = moves[:last]
