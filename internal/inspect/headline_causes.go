@@ -131,7 +131,7 @@ func (l *problems) first(id reservation.VersionID, fits func(Problem) bool) (fou
 
 // causes returns what stands in the way whether or not anybody is harmed yet.
 func (f *facts) causes(s sales) *problems {
-	all := problemsOf(slices.Concat(f.outages(s), f.idleDaemon(), f.openTasks(), f.warnings(s)))
+	all := problemsOf(slices.Concat(f.outages(s), f.idleDaemon(s), f.openTasks(), f.warnings(s)))
 	for _, live := range append(f.haltsWithoutTask(), s.problems...) {
 		// The task knows more. Above all, nobody should resume a sale that is paused for a repair.
 		task := all.first(live.version, func(task Problem) bool {
@@ -191,7 +191,7 @@ func ofBrokers(task string) bool {
 }
 
 // idleDaemon returns the reasons why the daemon does not do all its work.
-func (f *facts) idleDaemon() (all []Problem) {
+func (f *facts) idleDaemon(s sales) (all []Problem) {
 	add := func(r rank, name, path string, title, step texts.Text) {
 		all = append(all, Problem{Title: title, Step: step, Path: path, rank: r, kind: name, risk: texts.NoRisk})
 	}
@@ -216,6 +216,9 @@ func (f *facts) idleDaemon() (all []Problem) {
 	halted := f.fenceErr != nil || f.authorityErr != nil || slices.ContainsFunc(f.tasks, func(t pgstore.Task) bool { return kind.Of(t.Kind).Halts() })
 	if stale := StaleJobs(f.Config, f.lease, f.jobs); len(stale) > 0 && !halted && cmp.Or(f.redisErr, f.RocketMQErr) == nil && len(f.refused) == 0 {
 		add(rankDaemon, "daemon_fails", "/jobs", texts.Say("problem.jobs_fail", "jobs", strings.Join(stale, ", ")), texts.Say("problem.jobs_fail_step"))
+		if f.atStake(s) { // what those jobs leave undecided hides harm from the measurements
+			all[len(all)-1].calls = atOnce
+		}
 	}
 	return all
 }

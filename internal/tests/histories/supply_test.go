@@ -88,6 +88,10 @@ func (c *census) countSupplies(version int64, sums books) (undone int64) {
 	}](c.world, `SELECT (supply_id, state, kind, bucket_id, amount, booked) FROM seckill.stock_supply WHERE activity_version = $1`, version) {
 		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: version, Bucket: row.Bucket}
 		moved, _ := c.redis.HGet(c.ctx, scope.TransferKey(row.ID), "amount").Int64()
+		if row.State == "OUT" && c.excuse(c.asks(scope, "invariant_broken")) { // no script changes a damaged stock
+			undone -= max(row.Booked-moved, 0)
+			continue
+		}
 		// A withdrawal does not begin while the bucket's own orders lack units.
 		heldBack := row.State == "PLANNED" && slices.ContainsFunc(sums.deficits, func(r *purchase) bool { return r.scope == scope })
 		c.expectf(row.State == "DONE" || row.State == "CANCELLED" || heldBack, "L1: a supply stays open: %+v", row)
