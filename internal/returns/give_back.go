@@ -192,7 +192,12 @@ func (s *sweep) beingCounted(ctx context.Context, scope reservation.Scope) (bool
 	if registered.Successor != 0 {
 		// A roll may wait for minutes before it counts. What comes back until then moves to the new version.
 		stock := s.Redis.Snapshots(ctx, []reservation.Scope{scope})[0]
-		return stock.Pending+stock.Expiry == 0, stock.Err
+		if stock.Err != nil || stock.Pending+stock.Expiry > 0 {
+			return false, stock.Err
+		}
+		// Nor can it count while an order waits for a unit, which only a return may give it.
+		owed, err := s.Postgres.Owed(ctx, []reservation.VersionID{scope.VersionID()})
+		return len(owed[scope.VersionID()].Orders) == 0, err
 	}
 	recounted := kind.Where(func(t kind.Traits) bool { return t.Remedy == kind.Recount })
 	tasks, err := s.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: recounted})

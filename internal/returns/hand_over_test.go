@@ -53,6 +53,15 @@ func TestAReturnedOrAddedUnitGoesToTheOrderThatLacksOne(t *testing.T) {
 		s.want(s.twice(), "returned=1", 0)
 		s.equal("ann", s.status(s.scope, "ann"), "ORDER_CREATED")
 	})
+	t.Run("returned while a roll waits for that", func(t *testing.T) {
+		s := paidLate(t)
+		s.do("zremrangebyrank", s.scope.IndexKey(reservation.ReservationExpiry), 0, -1)
+		s.do("zremrangebyrank", s.scope.IndexKey(reservation.SendPending), 0, -1)
+		s.sql(`UPDATE seckill.scope SET state = 'PAUSED'; UPDATE seckill.scope_allocation SET successor = 99`)
+		s.cancel("bob")
+		s.twice()
+		s.equal("ann", s.status(s.scope, "ann"), "ORDER_CREATED")
+	})
 	t.Run("added", func(t *testing.T) {
 		s := paidLate(t)
 		_, err := s.operator().Supply(t.Context(), sales.Supply{SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID(), Units: 3, Actor: "alice"}})

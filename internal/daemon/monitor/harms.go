@@ -52,6 +52,8 @@ type saleStock struct {
 
 	shop    pgstore.ShopCounter
 	visible bool // the shop's counter is
+
+	accepted bool // a person has accepted that the numbers do not add up, and no blocked return gives another reason
 }
 
 // stranded is how many units the shop has free and no buyer can get, if so many are sold.
@@ -152,8 +154,7 @@ func sumBuckets(scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapsho
 	return sales
 }
 
-// readStock reads the shop after Redis, so that an order that is made in between strands nothing. It leaves out the
-// versions in whose books a person has accepted a difference: their numbers are not meant to add up.
+// readStock reads the shop after Redis, so that an order that is made in between strands nothing.
 func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) (map[reservation.VersionID]*saleStock, error) {
 	sales, store := sumBuckets(scopes, snapshots), m.stores.Postgres
 	if len(sales) == 0 {
@@ -177,15 +178,17 @@ func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScop
 	if err != nil {
 		return nil, err
 	}
+	accepted, err := store.Registry.Acceptances(ctx, "")
 	m.harms.mu.Lock()
+	defer m.harms.mu.Unlock()
 	for id, s := range sales {
 		s.shop, s.visible = counters[id]
 		s.granted, s.overdue, s.holders = s.granted+taken[id], max(s.overdue, m.harms.expired[id]), s.holders-m.harms.blocked[id]
 	}
-	m.harms.mu.Unlock()
-	accepted, err := store.Registry.Acceptances(ctx, "")
 	for _, a := range accepted {
-		delete(sales, a.Scope.VersionID())
+		if id := a.Scope.VersionID(); sales[id] != nil {
+			sales[id].accepted = m.harms.blocked[id] == 0
+		}
 	}
 	return sales, err
 }
@@ -193,34 +196,25 @@ func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScop
 // unsoldUnits returns the sales with units that have long been stranded. Orders are counted only before it says so: a
 // shop's counter may be missing, or too low.
 func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.VersionID]*saleStock) (harms []pgstore.SaleHarm, _ error) {
-	returns, now := m.cfg.Returns, time.Now()
-	patience := max(pass.LongWait, 3*m.cfg.Fencer.Every)
-	if returns.Enabled {
+	patience, now := max(pass.LongWait, 3*m.cfg.Fencer.Every), time.Now()
+	if returns := m.cfg.Returns; returns.Enabled {
 		patience = max(patience, returns.Grace+3*returns.Every)
 	}
-	m.harms.mu.Lock()
-	unswept := now.Sub(m.harms.swept) > returns.Grace+3*returns.Every
-	m.harms.mu.Unlock()
-	followed := map[reservation.VersionID]*strandedUnits{}
+	if err := m.followStranded(ctx, sales, now); err != nil {
+		return nil, err
+	}
+	followed := m.harms.stranded
 	var lasting, uncounted []reservation.VersionID
-	for id, s := range sales {
-		// With returns off a cancelled order keeps its unit. Without the shop's counter only the job returns tells of one, or else a count.
-		if returns.Enabled && (s.visible || unswept) {
-			s.holders = 0
-		}
+	for id, u := range followed {
+		s := sales[id]
 		units := s.stranded(s.holders)
-		if units <= 0 {
-			continue
-		}
-		u := cmp.Or(m.harms.stranded[id], &strandedUnits{since: now})
-		if followed[id] = u; !u.lasting(strandedAt{now, units, s.cameBack, units - min(s.overdue, s.undecided), s.returned}, patience) {
+		if !u.lasting(strandedAt{now, units, s.cameBack, units - min(s.overdue, s.undecided), s.returned}, patience) || s.accepted {
 			continue
 		}
 		if lasting = append(lasting, id); lasted(u.countedAt, now, pass.LongWait) {
 			uncounted = append(uncounted, id)
 		}
 	}
-	m.harms.stranded = followed
 	if err := m.countOrders(ctx, uncounted, sales); err != nil {
 		return nil, err
 	}
@@ -232,6 +226,37 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 		}
 	}
 	return inOrder(harms), nil
+}
+
+// followStranded goes on with the sales that have stranded units now, and leaves each with the holders that are not stranded.
+func (m *Monitor) followStranded(ctx context.Context, sales map[reservation.VersionID]*saleStock, now time.Time) error {
+	returns := m.cfg.Returns
+	m.harms.mu.Lock()
+	unswept := now.Sub(m.harms.swept) > returns.Grace+3*returns.Every
+	m.harms.mu.Unlock()
+	followed := map[reservation.VersionID]*strandedUnits{}
+	var partlyClosed []reservation.VersionID // only a count tells how many of their units cancelled orders keep for good
+	for id, s := range sales {
+		// With returns off a cancelled order keeps its unit. Without the shop's counter only the job returns tells of one, or else a count.
+		if returns.Enabled && (s.visible || unswept) {
+			s.holders = 0
+		}
+		if s.stranded(s.holders) <= 0 {
+			continue
+		}
+		if followed[id] = cmp.Or(m.harms.stranded[id], &strandedUnits{since: now}); len(s.closed) > 0 {
+			partlyClosed = append(partlyClosed, id)
+		}
+	}
+	m.harms.stranded = followed
+	err := m.countOrders(ctx, partlyClosed, sales)
+	for _, id := range partlyClosed {
+		s := sales[id]
+		if s.holders = max(s.holders, followed[id].orders); s.stranded(s.holders) <= 0 {
+			delete(followed, id)
+		}
+	}
+	return err
 }
 
 func (m *Monitor) countOrders(ctx context.Context, ids []reservation.VersionID, sales map[reservation.VersionID]*saleStock) error {
@@ -268,7 +293,7 @@ func (m *Monitor) lackingUnits(ctx context.Context, scopes []pgstore.RegisteredS
 	}
 	suspects := slices.DeleteFunc(slices.Clone(scopes), func(r pgstore.RegisteredScope) bool {
 		s := sales[r.Scope.VersionID()]
-		return s == nil || !s.visible || tooMany(r.Scope.VersionID(), s.offered) <= 0
+		return s == nil || !s.visible || s.accepted || tooMany(r.Scope.VersionID(), s.offered) <= 0
 	})
 	since, now := map[reservation.VersionID]time.Time{}, time.Now()
 	for id, again := range sumBuckets(suspects, m.stores.Redis.Snapshots(ctx, pgstore.ScopesOf(suspects))) {

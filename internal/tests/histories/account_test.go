@@ -71,7 +71,7 @@ func (w *world) ownAccount() (total unitCount, buyers buyerCount) {
 		if err != nil { // a roll has not opened it yet
 			available = row[2]
 		}
-		byVersion[b.Version].left += account.Count(available)
+		byVersion[b.Version].left += account.Count(available + w.onTheirWayTo(b))
 	}
 	c := &census{world: w, verdicts: w.verdicts()}
 	placed := map[string]bool{}
@@ -98,6 +98,18 @@ func (w *world) ownAccount() (total unitCount, buyers buyerCount) {
 		SELECT coalesce(sum(sign(amount) * booked), 0)::bigint FROM seckill.stock_supply WHERE kind <> 'carried'`)[0])
 	total.unexplained = total.toSell - total.sold - total.cancelled - total.waiting - total.left
 	return total, buyers
+}
+
+// onTheirWayTo counts the added units that a bucket has yet to take.
+func (w *world) onTheirWayTo(b reservation.Scope) (units int64) {
+	for _, row := range column[struct {
+		ID     string
+		Booked int64
+	}](w, `SELECT (supply_id, booked) FROM seckill.stock_supply WHERE (activity_version, bucket_id, state) = ($1, $2, 'OUT') AND amount > 0`, b.Version, b.Bucket) {
+		moved, _ := w.redis.HGet(w.ctx, b.TransferKey(row.ID), "amount").Int64()
+		units += row.Booked - moved
+	}
+	return units
 }
 
 func (w *world) carriedFrom(version int64) account.Count {

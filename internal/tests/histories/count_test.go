@@ -169,7 +169,8 @@ func (c *census) holdsUnit(r *purchase, sums *books, frozen bool) bool {
 	marked := c.redis.Get(c.ctx, r.scope.UserKey(r.user)).Val() == r.id
 	requestLost := status != "" && status != "RELEASED" && !c.redis.HExists(c.ctx, r.scope.RequestKey(r.name), r.name).Val()
 	c.excuse(requestLost && c.damaged[slotOf(r.scope)] && c.asks(r.scope, "request_result_mismatch"))
-	if c.excuse(c.indexed(r) && (c.waitsForAPerson(r, status) || frozen && v.excluded())) {
+	halfReleased := frozen && v.excluded() && (c.indexed(r) || status != "" && !reservation.Status(status).Terminal())
+	if c.excuse(c.indexed(r) && c.waitsForAPerson(r, status) || halfReleased) {
 		sums.idle++
 		return true
 	}
