@@ -53,7 +53,8 @@ type saleStock struct {
 	shop    pgstore.ShopCounter
 	visible bool // the shop's counter is
 
-	accepted bool // a person has accepted that the numbers do not add up, and no blocked return gives another reason
+	accepted bool  // a person has accepted that the numbers do not add up
+	blocked  int64 // cancelled orders whose return has long been blocked
 }
 
 // stranded is how many units the shop has free and no buyer can get, if so many are sold.
@@ -183,11 +184,12 @@ func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScop
 	defer m.harms.mu.Unlock()
 	for id, s := range sales {
 		s.shop, s.visible = counters[id]
-		s.granted, s.overdue, s.holders = s.granted+taken[id], max(s.overdue, m.harms.expired[id]), s.holders-m.harms.blocked[id]
+		s.blocked = m.harms.blocked[id]
+		s.granted, s.overdue, s.holders = s.granted+taken[id], max(s.overdue, m.harms.expired[id]), s.holders-s.blocked
 	}
 	for _, a := range accepted {
 		if id := a.Scope.VersionID(); sales[id] != nil {
-			sales[id].accepted = m.harms.blocked[id] == 0
+			sales[id].accepted = true
 		}
 	}
 	return sales, err
@@ -208,7 +210,9 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 	for id, u := range followed {
 		s := sales[id]
 		units := s.stranded(s.holders)
-		if !u.lasting(strandedAt{now, units, s.cameBack, units - min(s.overdue, s.undecided), s.returned}, patience) || s.accepted {
+		long := u.lasting(strandedAt{now, units, s.cameBack, units - min(s.overdue, s.undecided), s.returned}, patience)
+		// Without the shop's counter, a blocked return shows here only once it has lasted.
+		if long = long || s.blocked > 0 && !s.visible; !long || s.accepted && s.blocked == 0 {
 			continue
 		}
 		if lasting = append(lasting, id); lasted(u.countedAt, now, pass.LongWait) {

@@ -145,7 +145,9 @@ func (c *census) countBucket(b bucket, sums *books) {
 	refused := b.State == "CLOSED" || unnamed || c.restored && c.asks(b.Scope, "order_created_without_order")
 	beyondRepair := c.excuse(refused && c.damaged[slot] && c.asks(b.Scope, recounted...))
 	if !beyondRepair {
-		c.countReturns(b)
+		if !c.excuse(c.pausedByRoll() && len(c.tasks) > 0) { // returns wait for the roll, and that for a person
+			c.countReturns(b)
+		}
 		sums.available += s.Available
 	}
 	var held int64
