@@ -145,7 +145,7 @@ func (d *day) count() tally {
 			if here {
 				takenHere++
 			}
-			if !holds && !d.evicted[r] && open[r.scope] {
+			if _, unclosed := open[r.scope]; !holds && !d.evicted[r] && unclosed && !t.endsAt.IsZero() { // also after the end of the sale
 				t.lacking = append(t.lacking, r)
 			}
 		case !holds && !d.evicted[r]:
