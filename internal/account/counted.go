@@ -167,11 +167,17 @@ func (c *counted) soldBeyond(units Count) Count {
 }
 
 // withOrdersOf brings a stored count up to date with orders that were read after Redis lost the sale. If there are fewer
-// than before, the shop has archived some, and the stored count is the better one.
+// than before, the shop has archived some. The stored count is then the better one, but for the orders that were cancelled since.
 func (c *counted) withOrdersOf(now *counted) counted {
 	updated := *c
 	if now.orders() < c.orders() || now.orders() == 0 {
-		return updated
+		since := now.Buyers.Cancelled - c.Buyers.Cancelled
+		if since <= 0 {
+			return updated
+		}
+		now = new(*c)
+		now.Buyers.Ordered, now.Buyers.Cancelled = c.Buyers.Ordered-since, c.Buyers.Cancelled+since
+		now.Units.Sold, now.Units.Paid, now.Units.Unpaid = c.Units.Sold-since, Unknown, Unknown
 	}
 	u, b := &updated.Units, &updated.Buyers
 	u.Sold, u.Paid, u.Unpaid, updated.Sales = now.Units.Sold, now.Units.Paid, now.Units.Unpaid, now.Sales
