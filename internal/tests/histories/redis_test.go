@@ -165,7 +165,7 @@ func (m *master) write(cmd redis.Cmder) write {
 			moved := m.movedBy(e, r, was[r])
 			e.taken[r], e.taken[e.of] = moved, e.taken[e.of]-moved
 		}
-		if lost && to == from && m.status(e.of) != "" {
+		if lost && to == from && !slices.Contains([]string{"", "RELEASED"}, m.status(e.of)) {
 			m.inherit(&e)
 		}
 		m.log[slot] = append(m.log[slot], e)

@@ -31,7 +31,7 @@ past.step:
   en: >-
     The sale's retention is over, so Redis has dropped it and the daemon can no longer compare or repair it. Settle in the shop what the
     task describes. Then run `reconciler task resolve {task} --reason "what you did"`.
-  zh: 该场次已过保留期，Redis 已不再保存其数据，守护进程无法再对账或修复。请先在商城侧处理任务所述的问题，再运行 `reconciler task resolve {task} --reason "处理结果"`。
+  zh: 该秒杀已过保留期，Redis 已不再保存其数据，守护进程无法再对账或修复。请先在商城侧处理任务所述的问题，再运行 `reconciler task resolve {task} --reason "处理结果"`。
 unknown.step:
   en: Look at it with the release that the daemon runs.
   zh: 请使用与守护进程相同的版本查看。
