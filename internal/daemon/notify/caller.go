@@ -96,7 +96,7 @@ func (c *Caller) serve(ctx context.Context, ch channel, looked <-chan struct{}) 
 		sentAt time.Time
 		warned = &rate.Sometimes{Interval: warnInterval}
 	)
-	for {
+	for ctx.Err() == nil { // a stop cuts the gap short, and select might then take a look that is waiting
 		select {
 		case <-ctx.Done():
 			return
