@@ -263,6 +263,9 @@ func TestRefusedRepairs(t *testing.T) {
 			if f := r.Findings[len(r.Findings)-1]; !strings.Contains(f.Repair.Detail, c.detail) {
 				t.Errorf("repair %+v, want %q", f.Repair, c.detail)
 			}
+			if over := r.Disproves(reservation.TaskConfirmPending, all[0].scope); over == strings.HasPrefix(name, "confirm") {
+				t.Errorf("a task that asks for a confirmation is over: %t", over)
+			}
 			if diff := cmp.Diff(before, s.dump()); diff != "" {
 				t.Errorf("Redis was changed:\n%s", diff)
 			}

@@ -15,8 +15,8 @@ import (
 const taskRestoreImpossible = reservation.TaskRestoreImpossible
 
 // Tasks returns the tasks for findings that need a person, one for each kind, scope and cause. Workers use the
-// same kinds and causes, so both report one task. A deficit is included only if overdue says so, or if its
-// bucket is closed, since no stock can be added there. overdue may be nil.
+// same kinds and causes, so both report one task. A deficit is included only if overdue says so; overdue may
+// be nil.
 func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 	type key struct{ kind, scope, cause string }
 	tasks := map[key]*reservation.TaskReport{}
@@ -25,7 +25,7 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 		if drift := r.unexplained(f); drift != "" {
 			kind, cause, asks = f.Check, drift, true
 		}
-		if !asks || (kind == CheckDeficit && !r.closed[f.Scope] && (overdue == nil || !overdue(f.Subject))) {
+		if !asks || (kind == CheckDeficit && (overdue == nil || !overdue(f.Subject))) {
 			continue
 		}
 		at := key{kind, f.Scope.Reservation().Tag(), cause}
@@ -87,6 +87,9 @@ func (r *Report) Deficits() []string {
 	return ids
 }
 
+// Closed reports whether the run found the bucket closed.
+func (r *Report) Closed(s Scope) bool { return r.closed[s] }
+
 // task is the kind and cause of the task that a finding makes.
 func (f *Finding) task() (id, cause string, asks bool) {
 	manual := f.Repair.Kind == RepairManual && (f.Severity.Drift() || f.cause == CauseFreeAgain) && !f.ofReturns && !kind.Of(f.Check).OnlyReported
@@ -122,6 +125,8 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 	}
 	switch {
 	case kind == CheckDeficit && r.found(CheckLostReservation, at): // nobody tried to restore it
+		return false
+	case kind == CheckOrderAfterReleasePending && r.found(kind, at): // only a worker reports its task
 		return false
 	case kind == CheckOrderAfterRelease && r.found(CheckLostReservation, at):
 		// The task's reservation may be the lost one.

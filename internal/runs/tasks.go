@@ -102,7 +102,8 @@ func workersOnly(t pgstore.Task) bool {
 		t.Kind == reservation.TaskMalformed && (t.Cause == "wrong_data" || t.Cause == "id_conflict")
 }
 
-// escalated returns the report's tasks. A deficit becomes one only after it was retried for EscalateAfter.
+// escalated returns the report's tasks. A deficit becomes one only after it was retried for EscalateAfter, or at once
+// in a closed bucket, to which no stock can be added.
 func (r *Runner) escalated(ctx context.Context, q Request, report *reconcile.Report) ([]reservation.TaskReport, error) {
 	deficits := report.Deficits()
 	if len(deficits) == 0 {
@@ -113,8 +114,12 @@ func (r *Runner) escalated(ctx context.Context, q Request, report *reconcile.Rep
 	if err != nil {
 		return nil, err
 	}
-	return report.Tasks(func(id string) bool {
-		at, known := first[id]
-		return known && report.FinishedAt.Sub(at) >= q.EscalateAfter
-	}), nil
+	overdue := map[string]bool{}
+	for _, f := range report.Findings {
+		at, known := first[f.Subject]
+		if f.Check == reconcile.CheckDeficit && (report.Closed(f.Scope) || known && report.FinishedAt.Sub(at) >= q.EscalateAfter) {
+			overdue[f.Subject] = true
+		}
+	}
+	return report.Tasks(func(id string) bool { return overdue[id] }), nil
 }
