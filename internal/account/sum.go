@@ -104,8 +104,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, counters map[reservation.
 		c.Daemon.SoldAgain = v.counted.soldBeyond(fresh)
 		if next := s.numbered(b.Successor); b.Moved && next != nil {
 			handedOver := Count(next.buckets[0].Total) + s.carriedFrom(v)
-			surplus := s.surplusAtRoll(v, handedOver-c.Units.SoldWithoutOrder)
-			c.Units.Added += surplus
+			surplus := s.followRolledRow(&c.Units, v, handedOver)
 			c.handOver(handedOver)
 			neverTaken[next.Version] = max(fresh+surplus-max(c.reservations(), 0), 0)
 		}
@@ -161,14 +160,19 @@ func (s *skuReading) supplied(v *version, kind transfer.SupplyKind) (in, out Cou
 	return in, out
 }
 
-// surplusAtRoll is by how much the version's row in shop.stock exceeded its units. A roll hands on the whole row, and so adds them.
-func (s *skuReading) surplusAtRoll(v *version, handedOver Count) Count {
-	for _, kept := range s.kept {
-		if kept.Version == v.Version {
-			return max(Count(kept.Units)+handedOver-v.units(), 0)
-		}
+// followRolledRow corrects a rolled version's units by what its row in shop.stock has kept. A roll hands on the whole row, and
+// so adds the surplus that it had beyond the sale. And nothing is put back after a roll, so only the row shows that a
+// withheld unit has got its order, or was restocked.
+func (s *skuReading) followRolledRow(u *Units, v *version, handedOver Count) (surplus Count) {
+	i := slices.IndexFunc(s.kept, func(k pgstore.KeptUnits) bool { return k.Version == v.Version })
+	if i < 0 {
+		return 0
 	}
-	return 0
+	kept := Count(s.kept[i].Units)
+	surplus = max(kept+handedOver-u.SoldWithoutOrder-v.units(), 0)
+	back := max(u.SoldWithoutOrder-max(kept-u.Sold, 0), 0)
+	u.Added, u.Withdrawn, u.SoldWithoutOrder = u.Added+surplus, u.Withdrawn-back, u.SoldWithoutOrder-back
+	return surplus
 }
 
 // carriedFrom counts the units that went from a rolled version to later ones after the roll.
