@@ -137,7 +137,7 @@ func sumBuckets(scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapsho
 	for i, r := range scopes {
 		id, b := r.Scope.VersionID(), snapshots[i]
 		unread[id] = unread[id] || b.Err != nil || !b.Configured() || r.Successor != 0
-		s := cmp.Or(sales[id], &saleStock{})
+		s := cmp.Or(sales[id], &saleStock{closed: map[int64]int64{}})
 		sales[id] = s
 		s.granted, s.available, s.undecided = s.granted+b.Initial, s.available+b.Available, s.undecided+b.Expiry
 		s.holders, s.cameBack, s.returned = s.holders+b.Reserved-b.Expiry, s.cameBack+b.Purchases()-b.Reserved, s.returned+max(b.ReturnedTotal, 0)
@@ -145,9 +145,6 @@ func sumBuckets(scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapsho
 			open[id], s.offered = true, s.offered+b.Available
 		}
 		if b.State == lua.StateClosed {
-			if s.closed == nil {
-				s.closed = map[int64]int64{}
-			}
 			s.closed[r.Scope.Bucket] = b.Reserved - b.Expiry
 		}
 	}
@@ -161,14 +158,8 @@ func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScop
 	if len(sales) == 0 {
 		return sales, nil
 	}
-	var due []reservation.Scope
-	for i, b := range snapshots {
-		if sales[scopes[i].Scope.VersionID()] != nil && b.Expiry > 0 && b.ExpiryOldestMS <= b.TimeMS {
-			due = append(due, scopes[i].Scope)
-		}
-	}
-	for _, b := range m.stores.Redis.Backlogs(ctx, due) {
-		sales[b.Scope.VersionID()].overdue += b.ExpiryDue
+	if err := m.readUndecided(ctx, scopes, snapshots, sales); err != nil {
+		return nil, err
 	}
 	ids := slices.Collect(maps.Keys(sales))
 	counters, err := store.ShopCounters(ctx, ids)
@@ -193,6 +184,53 @@ func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScop
 		}
 	}
 	return sales, err
+}
+
+// mostUndecided bounds the undecided reservations that one run looks up in PostgreSQL.
+const mostUndecided = 2000
+
+// readUndecided counts the overdue reservations, and takes those that have an order for decided. Until Redis learns of
+// such an order, its unit would count as both sold and reserved, and so hide one that is stranded.
+func (m *Monitor) readUndecided(ctx context.Context, scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapshot, sales map[reservation.VersionID]*saleStock) error {
+	var due []reservation.Scope
+	var requests []pass.PageRequest
+	room := int64(mostUndecided)
+	for i, b := range snapshots {
+		switch scope := scopes[i].Scope; {
+		case sales[scope.VersionID()] == nil || b.Expiry <= 0:
+		case b.Expiry <= room:
+			room -= b.Expiry
+			requests = append(requests, pass.PageRequest{Scope: scope, Index: reservation.ReservationExpiry, Limit: int(b.Expiry), All: true})
+		case b.ExpiryOldestMS <= b.TimeMS:
+			due = append(due, scope)
+		}
+	}
+	for _, b := range m.stores.Redis.Backlogs(ctx, due) {
+		sales[b.Scope.VersionID()].overdue += b.ExpiryDue
+	}
+	var ids []string
+	pages := m.stores.Redis.Pages(ctx, requests)
+	for _, page := range pages {
+		ids = append(ids, page.NeedOrders()...)
+	}
+	records, err := m.stores.Postgres.Records(ctx, ids)
+	for _, page := range pages {
+		sales[page.Scope.VersionID()].sortOut(page.Page, records)
+	}
+	return err
+}
+
+func (s *saleStock) sortOut(undecided reservation.Page, records map[string]reservation.Record) {
+	for _, member := range undecided.Members {
+		if len(records[member.ID].Orders) > 0 {
+			s.undecided, s.holders = s.undecided-1, s.holders+1
+			if _, closed := s.closed[member.Scope.Bucket]; closed {
+				s.closed[member.Scope.Bucket]++
+			}
+		} else if member.ExpiryScoreMS <= undecided.NowMS {
+			s.overdue++
+		}
+	}
 }
 
 // unsoldUnits returns the sales with units that have long been stranded. Orders are counted only before it says so: a
