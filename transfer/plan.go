@@ -166,7 +166,7 @@ func (r Request) check(b Books, fillsDeficit bool) error {
 		return err
 	}
 	if b.Difference() != 0 {
-		return r.refuse("%v: %d units, %+d in transit, %d allocated; run `reconciler reconcile` first",
+		return r.refuse("%v: %d units, %+d in transit, %d allocated; "+mendTheSum,
 			errSum, b.Initial(), b.InTransit(), b.Version.Total())
 	}
 	return nil

@@ -188,6 +188,9 @@ func (p *Planner) ProposeSupply(ctx context.Context, b Books, r SupplyRequest) (
 	return rows, nil
 }
 
+// mendTheSum is the advice for buckets that do not add up. Accepting that ends its task, but corrects no number.
+const mendTheSum = "run `reconciler reconcile` first. If the difference is accepted, this version's stock stays as it is: close the sale, and sell more under a new version"
+
 func (r SupplyRequest) check(b Books) error {
 	if err := b.Check(); err != nil {
 		return err
@@ -198,7 +201,7 @@ func (r SupplyRequest) check(b Books) error {
 	case r.From != nil && r.Units < 0:
 		return refuseSupply("units of a rolled version can only be added")
 	case b.Difference() != 0:
-		return refuseSupply("the buckets have %d units and should have %d: run `reconciler reconcile` first", b.Initial(), b.Initial()-b.Difference())
+		return refuseSupply("the buckets have %d units and should have %d: "+mendTheSum, b.Initial(), b.Initial()-b.Difference())
 	}
 	return nil
 }

@@ -145,7 +145,8 @@ func (c *census) countBucket(b bucket, sums *books) {
 	refused := b.State == "CLOSED" || s.Reserved > s.Initial || unnamed || c.restored && c.asks(b.Scope, "order_created_without_order")
 	beyondRepair := c.excuse(refused && c.damaged[slot] && c.asks(b.Scope, recounted...))
 	if !beyondRepair {
-		if !c.excuse(c.pausedByRoll() && len(c.tasks) > 0) { // returns wait for the roll, and that for a person
+		// Returns wait for the roll, and that for a person. But a deficit is what a return would end.
+		if !c.excuse(c.pausedByRoll() && slices.ContainsFunc(c.tasks, func(t task) bool { return t.Kind != "deficit" })) {
 			c.countReturns(b)
 		}
 		sums.available += s.Available

@@ -137,7 +137,10 @@ func (d *day) count() tally {
 			t.onItsWay++
 		}
 		switch {
-		case deleted && !holds: // see "Out of reach": nothing is left that would keep its unit
+		case deleted && !holds: // see "Out of reach": its unit stays reserved, but a recount may free it
+			if here && d.evicted[r] {
+				keptBack++
+			}
 		case v.active() || deleted:
 			if r.scope.Version >= d.ledger.first {
 				t.taken++

@@ -206,7 +206,7 @@ func (d *day) showStock() {
 
 // follow runs the commands in a piece of advice. Once they are not needed any more, it only resumes what it has paused.
 func (d *day) follow(advice string, needed func() bool) (acted bool) {
-	if lastResort.MatchString(advice) {
+	if lastResort.MatchString(advice) && !strings.HasPrefix(advice, "If either is `CLOSED`") {
 		return false
 	}
 	for _, match := range commandInText.FindAllStringSubmatch(advice, -1) {
@@ -265,6 +265,8 @@ func (d *day) run(words []string) string {
 		return d.setState(target, "PAUSED")
 	case command == "scope resume":
 		return d.setState(target, "ACTIVE")
+	case command == "scope close" && d.redis.HGet(d.ctx, d.scopes(target)[0].MetaKey(), "state").Val() == "CLOSED":
+		return d.byHand(step{"state", target, "to=CLOSED"})
 	case command == "scope unhold":
 		return d.byHand(step{"unhold", target})
 	case command == "mode act":
@@ -278,7 +280,11 @@ func (d *day) run(words []string) string {
 	case command == "scope supply" && flag("add") == "N":
 		t := d.count()
 		if units := max(int64(len(t.lacking)), t.taken-d.ledger.granted, t.current.Orders-t.current.Total); units > 0 {
-			return d.byHand(stepf("supply %s units=%d delivery=%d", target, units, d.second()))
+			outcome := d.byHand(stepf("supply %s units=%d delivery=%d", target, units, d.second()))
+			if strings.Contains(outcome, "If the difference is accepted") && len(d.tasks()) == 0 {
+				d.closeAll()
+			}
+			return outcome
 		}
 	}
 	return ""
