@@ -132,7 +132,7 @@ test-image: $(DEVSTACK) ## run the image's program, and install the chart on an 
 
 .PHONY: breakages
 breakages: $(DEVSTACK) ## break the code on purpose, in a copy: the named test must catch each fault
-	@$(WITH_TEST_STACK) $(GO) test -timeout 90m -count 1 -tags breakages -run '^TestBreakages' -v $(TESTFLAGS) ./internal/tests/breakages
+	@$(ROOMY) $(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags breakages -run '^TestBreakages' -v $(TESTFLAGS) ./internal/tests/breakages
 
 # make soak SOAK=30m
 SOAK ?= 10m

@@ -15,9 +15,14 @@ import (
 func TestBreakagesAreCaught(t *testing.T) {
 	t.Setenv(stacktest.DirVariable, stacktest.Shared(t).Dir())
 	root := copyCheckout(t)
+	sound := map[[2]string]string{} // the output of each test without a breakage; many catch several
 	for _, b := range list(t) {
 		t.Run(b.Name, func(t *testing.T) {
-			if out := b.runTest(t, root); !strings.Contains(out, "--- PASS: "+b.Test+" ") {
+			test := [2]string{b.Package, b.Test}
+			if sound[test] == "" {
+				sound[test] = b.runTest(t, root)
+			}
+			if out := sound[test]; !strings.Contains(out, "--- PASS: "+b.Test+" ") {
 				t.Fatalf("%s does not pass without the breakage, so its failure would prove nothing:\n%s", b.Test, out)
 			}
 			b.plant(t, root)
