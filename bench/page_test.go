@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 	terminal := resultTable(slices.Concat(inRealShop, results))
 	terminal.SetColumnConfigs([]table.ColumnConfig{
-		{Number: 1, WidthMax: 36, WidthMaxEnforcer: text.WrapSoft}, {Number: 6, WidthMax: 60, WidthMaxEnforcer: text.WrapSoft},
+		{Number: 1, WidthMax: 36, WidthMaxEnforcer: text.WrapSoft}, {Number: 7, WidthMax: 60, WidthMaxEnforcer: text.WrapSoft},
 	})
 	fmt.Println(terminal.Render())
 	if *publish {
@@ -40,13 +40,14 @@ func TestMain(m *testing.M) {
 
 func resultTable(results []result) table.Writer {
 	w := table.NewWriter()
-	w.AppendHeader(table.Row{"Work", "Measured", "Ratio", "Aim", "Required", "What it does and does not do"})
+	w.SuppressEmptyColumns()
+	w.AppendHeader(table.Row{"Work", "Measured", "At a tenth the size", "Ratio", "Aim", "Required", "What it does and does not do"})
 	for _, r := range results {
-		w.AppendRow(table.Row{r.work, withRange(r.value, r.turns, r.unit), "", r.aim.verdict(r.value, "missed"), r.want.verdict(r.value, "BROKEN"), r.does})
+		w.AppendRow(table.Row{r.work, withRange(r.value, r.turns, r.unit), r.tenth, "", r.aim.verdict(r.value, "missed"), r.want.verdict(r.value, "BROKEN"), r.does})
 		for _, ref := range r.beside {
 			ratio := r.against(ref)
 			w.AppendRow(table.Row{
-				"↳ " + ref.name, withRange(ref.value, ref.turns, r.unit), fmt.Sprintf("%.2f", ratio), ref.aim.verdict(ratio, "missed"), ref.want.verdict(ratio, "BROKEN"), ref.does,
+				"↳ " + ref.name, withRange(ref.value, ref.turns, r.unit), "", fmt.Sprintf("%.2f", ratio), ref.aim.verdict(ratio, "missed"), ref.want.verdict(ratio, "BROKEN"), ref.does,
 			})
 		}
 		w.AppendSeparator()

@@ -39,7 +39,7 @@ func TestRealShop(t *testing.T) {
 	}
 	for _, r := range whole {
 		if i := slices.IndexFunc(tenth, func(small result) bool { return small.work == r.work }); i >= 0 {
-			r.beside = append(r.beside, reference{name: "in a shop a tenth the size", value: tenth[i].value, turns: tenth[i].turns})
+			r.tenth = withRange(tenth[i].value, tenth[i].turns, "")
 		}
 		r.beside = append(r.beside, others[r.work]...)
 		inRealShop = append(inRealShop, r)

@@ -19,6 +19,7 @@ type result struct {
 	want   bound     // is required; it stands at least a fifth away from what is measured, so that noise does not break it
 	does   string    // what it guarantees, or how it was measured
 	limit  string    // what keeps it from being better, and so why an aim is missed
+	tenth  string    // the same figure in a shop a tenth the size
 	beside []reference
 }
 
