@@ -42,7 +42,7 @@ func (v *version) count() {
 	}
 	c.Units.Left += Count(v.numbers.available)
 	if v.moving { // units on their way are unsold too
-		c.Units.Left, c.InMotion = max(c.Units.Left+v.notInRedis(), 0), true
+		c.Units.Left, c.InMotion = c.Units.Left+v.notInRedis(), true
 	}
 	c.Daemon.Released, c.Daemon.Returned = Count(v.numbers.released), Count(v.numbers.returned)
 	var all []Purchase
@@ -59,6 +59,10 @@ func (v *version) count() {
 		if all = append(all, p); p.GotNothing() {
 			v.gotNothing = append(v.gotNothing, p)
 		}
+	}
+	if u := &c.Units; v.moving && u.Left < 0 { // a withdrawal waits for held units, which are counted as withdrawn already
+		ofCancelled := min(-u.Left, u.HeldByCancelled)
+		u.HeldByCancelled, u.HeldForWaiting, u.Left = u.HeldByCancelled-ofCancelled, max(u.HeldForWaiting+u.Left+ofCancelled, 0), 0
 	}
 	c.NotOrdered = placesWithoutOrder(all)
 	c.Daemon.SoldAgain = min(c.soldBeyond(v.units()), c.Daemon.Released+c.Daemon.Returned) // for releases that read no places

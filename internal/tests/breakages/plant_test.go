@@ -15,7 +15,7 @@ import (
 func TestBreakagesAreCaught(t *testing.T) {
 	t.Setenv(stacktest.DirVariable, stacktest.Shared(t).Dir())
 	root := copyCheckout(t)
-	sound := map[[2]string]string{} // the output of each test without a breakage; many catch several
+	sound := map[[2]string]string{} // the output of each test without a breakage; some catch several
 	for _, b := range list(t) {
 		t.Run(b.Name, func(t *testing.T) {
 			test := [2]string{b.Package, b.Test}
