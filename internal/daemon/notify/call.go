@@ -65,6 +65,12 @@ func (c call) news() bool {
 		slices.ContainsFunc(c.ended(), func(r record) bool { return r.Halt != 0 || r.Outage })
 }
 
+// awaitsAllClear reports whether some troubles have ended while the others are gone too, but not for long enough. A call
+// would then say both that only a part is over and that nothing is wrong.
+func (c call) awaitsAllClear() bool {
+	return !c.worse() && c.level != inspect.Good && c.headline.Level == inspect.Good
+}
+
 // namedTroubles is how many troubles of one sort a call names.
 const namedTroubles = 3
 

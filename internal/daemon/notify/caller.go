@@ -106,7 +106,10 @@ func (c *Caller) serve(ctx context.Context, ch channel, looked <-chan struct{}) 
 		if now == nil {
 			continue
 		}
-		if next.situation = *now; !ch.wants(next, sentAt) {
+		if next.situation = *now; ch.refresh == 0 && next.awaitsAllClear() {
+			continue
+		}
+		if !ch.wants(next, sentAt) {
 			next.before = *now
 			continue
 		}

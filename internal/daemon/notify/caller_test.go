@@ -93,6 +93,7 @@ func TestWhenACallGoesOut(t *testing.T) {
 		"an old task hides no other": {[]phase{{"w", 500}, {"wv", 9}, {"w", 20}}, "worse seen:w, worse seen:wv"},
 		"a halt is said at once":     {[]phase{{"h", 1}, {"", 20}}, "worse halt seen:h, over lifted seen:"},
 		"a halt ends beside a task":  {[]phase{{"w", 9}, {"wh", 9}, {"w", 20}}, "worse seen:w, worse halt seen:wh, better lifted seen:w"},
+		"two ends are one call":      {[]phase{{"wh", 9}, {"w", 3}, {"", 20}}, "worse halt seen:wh, over lifted seen:"},
 		"each halt is said":          {[]phase{{"h", 5}, {"", 1}, {"H", 5}, {"", 20}}, "worse halt seen:h, worse halt seen:H, over lifted seen:"},
 		"short doubts":               {slices.Repeat([]phase{{"d", 20}, {"", 2}}, 5), ""},
 		"a doubt that lasts":         {[]phase{{"d", 26}, {"", 20}}, "worse seen:d, over seen:"},
