@@ -11,8 +11,8 @@ import (
 func TestOnlyLastingSearchesDelayReturns(t *testing.T) {
 	t.Parallel()
 	now, until := time.Now(), time.Time{}
-	if until = restUntil(until, now, 5*time.Second); until.After(now) {
-		t.Errorf("one search of five seconds is followed by a rest of %s", until.Sub(now))
+	if until = restUntil(until, now, 30*time.Second); until.After(now) {
+		t.Errorf("one search of half a minute is followed by a rest of %s", until.Sub(now))
 	}
 	began, searched := now, time.Duration(0)
 	for ; now.Sub(began) < time.Hour; now = now.Add(5 * time.Second) {

@@ -57,7 +57,7 @@ func Look(ctx context.Context, redis *redisstore.Store, postgres *pgstore.Store,
 	return s.out
 }
 
-// Pass is a scheduled pass. Searching takes at most a tenth of the time: after long searches, the next calls only
+// Pass is a scheduled pass. Searching should take a tenth of the time: after long searches, the next calls only
 // repeat what waits.
 func (r *Returner) Pass(ctx context.Context) Outcome {
 	if time.Now().Before(r.restUntil) {
@@ -74,10 +74,10 @@ func (r *Returner) Pass(ctx context.Context) Outcome {
 	return s.out
 }
 
-// restUntil adds ten times a search to the end of the last rest. Up to a minute without searching is credited, so that one
-// long search, such as the first after a start, delays no return.
+// restUntil adds ten times a search, but a minute at most, to the end of the last rest. As much time without searching is
+// credited, so that one long search, such as the first after a start or one that a service has stalled, delays no return.
 func restUntil(last, began time.Time, searched time.Duration) time.Time {
-	return began.Add(10*searched - min(began.Sub(last), time.Minute))
+	return began.Add(min(10*searched, time.Minute) - min(began.Sub(last), time.Minute))
 }
 
 // restAfterFailure keeps a time-out from delaying returns long after the outage.

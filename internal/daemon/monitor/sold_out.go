@@ -25,7 +25,7 @@ func (m *Monitor) tellOfUnsold(ctx context.Context, registered []pgstore.Registe
 		if began.Before(m.unsoldRest) || slices.ContainsFunc(snapshots, redisstore.Snapshot.Unreachable) {
 			return nil // nothing new is known, so the tasks stay as they are
 		}
-		defer func() { m.unsoldRest = began.Add(30 * time.Since(began)) }() // a warning that calls nobody must cost little
+		defer func() { m.unsoldRest = began.Add(min(30*time.Since(began), 5*time.Minute)) }() // a warning that calls nobody must cost little
 		var err error
 		if reports, err = m.unsold(ctx, soldOut(registered, snapshots)); err != nil {
 			return err
