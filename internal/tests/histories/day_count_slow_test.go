@@ -75,6 +75,7 @@ type tally struct {
 	expired   int64 // the consumer has made no order, and only a release can free the unit
 
 	taken   int64 // of the grant: active orders, and deleted ones of which Redis still knows
+	masking int64 // the deleted ones in a damaged bucket, which may cancel the damage out. See "Out of reach"
 	room    int64 // what Redis may offer at most
 	due     int64 // what it must offer at least
 	current shelf
@@ -148,6 +149,9 @@ func (d *day) count() tally {
 			if here {
 				takenHere++
 			}
+			if deleted && d.damaged[slotOf(r.scope)] {
+				t.masking++
+			}
 			if _, unclosed := open[r.scope]; !holds && !d.evicted[r] && unclosed && !t.endsAt.IsZero() { // also after the end of the sale
 				t.lacking = append(t.lacking, r)
 			}
@@ -218,7 +222,7 @@ func (d *day) countStock(t *tally, gone int64) {
 		}
 	}
 	restocked += d.soldBefore
-	t.room = max(d.ledger.granted-t.taken, 0)
+	t.room = max(d.ledger.granted-t.taken+t.masking, 0)
 	if !d.has("view", "none") { // without it the daemon cannot know what the shop has
 		t.room = min(t.room, t.current.free())
 	}

@@ -316,7 +316,8 @@ func (d *day) approveTask(id, action string, all bool) string {
 	}
 	outcome := d.inConsole("tasks/"+id, map[string]string{"action": action, "reason": reason, "fingerprint": shown.Fingerprint}, &done)
 	d.lastCommand = time.Now()
-	if shown.Task.Kind == reconcile.CheckSoldMismatch && action == "accept" && !failed(outcome) {
+	books := shown.Task.Kind == reservation.TaskReturnsWaiting
+	if (books || shown.Task.Kind == reconcile.CheckSoldMismatch && action == "accept") && !failed(outcome) {
 		d.acceptedDifference[d.version] = d.count().current.difference()
 	}
 	return fmt.Sprintf("%s %v", outcome, slices.Compact(done.Report.Proposals))
