@@ -121,7 +121,7 @@ func stuckTransfers(k *skuReading) []contradiction {
 		}
 		stuck := map[reservation.Scope][]transfer.Pair{}
 		for _, p := range books.Unequal() {
-			if books.Idle(p) > k.stuckAfter && !k.mayWait(books, p) {
+			if books.Idle(p) > k.stuckAfter && !k.mayWait(books, p) && (p.InTransit() < 0 || !p.Frozen()) { // a closed bucket would not sell them
 				scope := p.Transfer.Scope()
 				stuck[scope] = append(stuck[scope], p)
 			}

@@ -41,6 +41,23 @@ func (p Pair) InTransit() int64 { return p.Out().Amount - p.In().Amount }
 // Unfinished reports whether the markers differ or the row is open.
 func (p Pair) Unfinished() bool { return p.InTransit() != 0 || p.Transfer.Open() }
 
+// Frozen reports whether the next leg is in a closed bucket whose stock does not add up. No script changes such a
+// stock, and it cannot be recounted, so the pair stays as it is.
+func (p Pair) Frozen() bool {
+	_, bucket, damaged := p.damagedLeg()
+	return damaged && bucket.State == reservation.ScopeClosed
+}
+
+// damagedLeg returns the bucket of the next leg, and whether its stock does not add up.
+func (p Pair) damagedLeg() (_ reservation.Scope, _ Reading, damaged bool) {
+	move, moves := p.Step().Move(p.Transfer)
+	bucket := p.Receiver
+	if move.Leg == LegOut {
+		bucket = p.Donor
+	}
+	return move.Scope, bucket, moves && bucket.Initial != bucket.Available+bucket.Reserved
+}
+
 // Step is a decision, and why.
 type Step struct {
 	Verb   Verb

@@ -300,9 +300,15 @@ func (r *cycle) moved(p Pair, s Step, o Outcome) {
 	case o.Err != nil:
 		r.tally.Did(pass.DoneFailed, 1)
 		r.tally.Failed(fmt.Errorf("%s transfer %s: %w", s.Verb, p.Transfer.ID, o.Err))
+	case o.Contradicts && p.Frozen(): // comparisons report the damage until a person accepts it
+		r.tally.Did(DoneWaiting, 1)
 	case o.Contradicts:
 		r.tally.Did(pass.DoneRefused, 1)
-		r.tally.Task(p.Transfer.Key.Scope(0), TaskConflict, CauseMarker, p.Transfer.ID)
+		if scope, _, damaged := p.damagedLeg(); damaged {
+			r.tally.Task(scope, reservation.TaskInvariantBroken, CauseSum, "")
+		} else {
+			r.tally.Task(p.Transfer.Key.Scope(0), TaskConflict, CauseMarker, p.Transfer.ID)
+		}
 		r.tally.Failed(fmt.Errorf("%s transfer %s: the script refused with %s", s.Verb, p.Transfer.ID, o.Code))
 	case o.Insufficient:
 		r.tally.Did(DoneInsufficient, 1)

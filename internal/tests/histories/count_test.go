@@ -150,6 +150,8 @@ func (c *census) countBucket(b bucket, sums *books) {
 			c.countReturns(b)
 		}
 		sums.available += s.Available
+	} else if s.Initial != s.Available+s.Reserved {
+		sums.initial += c.unitsKeptOutOf(b)
 	}
 	var held int64
 	for _, r := range c.purchases {
@@ -162,6 +164,20 @@ func (c *census) countBucket(b bucket, sums *books) {
 	}
 	c.expectf(s.Reserved == held, "L2: reserved is not what the orders hold: %s has %+v, they hold %d", slot, s, held)
 	c.expectf(s.Initial == s.Available+s.Reserved && s.Available >= 0, "L2: the stock does not add up: %s has %+v", slot, s)
+}
+
+// unitsKeptOutOf counts the units that have left other buckets for this one, whose damaged stock takes none.
+func (c *census) unitsKeptOutOf(b bucket) (units int64) {
+	for _, t := range column[struct {
+		ID    string
+		Donor int64
+	}](c.world, `SELECT (transfer_id, donor_bucket) FROM seckill.bucket_transfer WHERE activity_version = $1 AND receiver_bucket = $2`, b.Version, b.Bucket) {
+		out, _ := c.redis.HGet(c.ctx, b.VersionID().Scope(t.Donor).TransferKey(t.ID), "amount").Int64()
+		in, _ := c.redis.HGet(c.ctx, b.TransferKey(t.ID), "amount").Int64()
+		units += max(out-in, 0)
+	}
+	c.expectf(!c.asks(b.VersionID().Scope(0), "marker"), "L1: a task blames a transfer's record for a damaged stock: %s", slotOf(b.Scope))
+	return units
 }
 
 // holdsUnit checks one reservation, and reports whether it accounts for a reserved unit. No unit moves in a bucket whose
