@@ -87,17 +87,27 @@ func (w *world) ownAccount() (total unitCount, buyers buyerCount) {
 	handed := func(version int64) account.Count { // what a version got from those before it
 		return account.Count(column[int64](w, `SELECT coalesce(allocated, total) FROM seckill.scope_allocation WHERE activity_version = $1`, version)[0])
 	}
+	var restocked account.Count
 	for version, units := range byVersion {
 		if version < newest { // what it has not sold or passed on stays with its cancelled orders
-			stayed := handed(version) + account.Count(c.supplied(version)) - handed(version+1) - w.carriedFrom(version) - units.sold
+			back := w.withheldNoLonger(version, units.sold)
+			restocked += back
+			stayed := handed(version) + back + account.Count(c.supplied(version)) - handed(version+1) - w.carriedFrom(version) - units.sold
 			units.left, units.waiting, units.cancelled = 0, 0, min(units.cancelled, max(stayed, 0))
 		}
 		total = unitCount{0, total.sold + units.sold, total.cancelled + units.cancelled, total.waiting + units.waiting, total.left + units.left, 0}
 	}
-	total.toSell = account.Count(w.played[0].number("units") + column[int64](w, `
+	total.toSell = restocked + account.Count(w.played[0].number("units") + column[int64](w, `
 		SELECT coalesce(sum(sign(amount) * booked), 0)::bigint FROM seckill.stock_supply WHERE kind <> 'carried'`)[0])
 	total.unexplained = total.toSell - total.sold - total.cancelled - total.waiting - total.left
 	return total, buyers
+}
+
+// withheldNoLonger counts the withheld units of a rolled version that its row in the reference shop has sold or passed on.
+func (w *world) withheldNoLonger(version int64, sold account.Count) account.Count {
+	return account.Count(column[int64](w, `
+		SELECT greatest(-sum(sign(amount) * booked) - greatest((SELECT total FROM shop.stock WHERE activity_version = $1) - $2, 0), 0)::bigint
+		FROM seckill.stock_supply WHERE activity_version = $1 AND kind = 'withheld' AND EXISTS (TABLE seckill.reference_version)`, version, int64(sold))[0])
 }
 
 // onTheirWayTo counts the added units that a bucket has yet to take.
