@@ -97,7 +97,7 @@ func (w *world) ownAccount() (total unitCount, buyers buyerCount) {
 		}
 		total = unitCount{0, total.sold + units.sold, total.cancelled + units.cancelled, total.waiting + units.waiting, total.left + units.left, 0}
 	}
-	total.toSell = restocked + account.Count(w.played[0].number("units") + column[int64](w, `
+	total.toSell = restocked + account.Count(w.played[0].number("units")+column[int64](w, `
 		SELECT coalesce(sum(sign(amount) * booked), 0)::bigint FROM seckill.stock_supply WHERE kind <> 'carried'`)[0])
 	total.unexplained = total.toSell - total.sold - total.cancelled - total.waiting - total.left
 	return total, buyers
