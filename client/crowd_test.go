@@ -325,6 +325,8 @@ func (c *crowd) killOwner() (victim *devstack.Service, hit []int64) {
 			hit = append(hit, bucket)
 		}
 	}
+	// A new replica gets its first writes up to a second late. Without them it would take over without the sale.
+	c.must(c.nodes.AwaitReplicas(c.t.Context()))
 	c.must(victim.Kill())
 	return victim, hit
 }
