@@ -65,7 +65,7 @@ func (m *Monitor) Backlog(ctx context.Context, scopes *stores.Scopes, policy res
 	}
 	tally.Failed(m.resolveOutages(ctx, policy, read))
 	if !oldestStart.IsZero() {
-		tally.Failed(m.stores.Evidence.Forget(ctx, oldestStart.UnixMilli()))
+		m.stores.Evidence.Forget(oldestStart.UnixMilli())
 	}
 	return nil, tally.Err()
 }

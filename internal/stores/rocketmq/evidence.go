@@ -92,11 +92,11 @@ type Evidence struct {
 
 	proxies   sync.Map     // address → when it was found to be a proxy's
 	watchedAt atomic.Int64 // when [Evidence.watchPOP] last looked, in Unix nanoseconds
+	forgetMS  atomic.Int64 // nothing reserved before is asked for any more; 0: unknown
 
 	turn chan struct{} // holds one token: whoever has it owns the fields below
 
-	peers    map[brokerAt]*remoting.Peer
-	forgetMS int64 // nothing reserved before is asked for any more; 0: unknown
+	peers map[brokerAt]*remoting.Peer
 
 	indexing sync.Mutex // guards the map: queues are swept side by side
 	indexes  map[queueKey]*queueIndex
@@ -155,15 +155,8 @@ func (e *Evidence) Close() {
 }
 
 // Forget lets the next pass drop cached messages that were reserved before oldestLiveMS (Redis time). A later
-// query for such a message reads its window again.
-func (e *Evidence) Forget(ctx context.Context, oldestLiveMS int64) error {
-	if err := e.take(ctx); err != nil {
-		return fmt.Errorf("forget swept messages: %w", err)
-	}
-	defer e.giveBack()
-	e.forgetMS = oldestLiveMS
-	return nil
-}
+// query for such a message reads its window again. It does not wait for a pass under way, which may take minutes.
+func (e *Evidence) Forget(oldestLiveMS int64) { e.forgetMS.Store(oldestLiveMS) }
 
 func (e *Evidence) take(ctx context.Context) error {
 	select {

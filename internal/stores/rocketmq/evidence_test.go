@@ -299,9 +299,7 @@ func TestMessagesSweptBeforeTheyWereAskedFor(t *testing.T) {
 	older := first[7]
 	older.ReservedAtMS -= 3_600_000 // an earlier start extends the sweep backwards
 	b.want(reservation.MessagePending, "", older)
-	if err := b.evidence.Forget(t.Context(), nowMS()+config.Default().RocketMQ.SweepMargin.Milliseconds()+60_000); err != nil {
-		t.Fatal(err)
-	}
+	b.evidence.Forget(nowMS() + config.Default().RocketMQ.SweepMargin.Milliseconds() + 60_000)
 	b.want(reservation.MessagePending, "", append(first, second...)...) // forgotten, and read again
 }
 

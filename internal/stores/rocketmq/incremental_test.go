@@ -33,10 +33,7 @@ func TestAnIncrementalSweepEqualsAFreshOne(t *testing.T) {
 			case 2:
 				b.commit(stack.Brokers()[random.IntN(2)], random.Int64N(60))
 			case 3:
-				before := all[0].ReservedAtMS + random.Int64N(600_000)
-				if err := kept.Forget(t.Context(), before); err != nil {
-					t.Fatal(err)
-				}
+				kept.Forget(all[0].ReservedAtMS + random.Int64N(600_000))
 			}
 			asked := unplaced(all[random.IntN(len(all)):])
 			random.Shuffle(len(asked), func(i, j int) { asked[i], asked[j] = asked[j], asked[i] })

@@ -130,12 +130,10 @@ func (e *RoutedEvidence) OldestMessage(ctx context.Context) (time.Duration, erro
 }
 
 // Forget is [Evidence.Forget] on all routes.
-func (e *RoutedEvidence) Forget(ctx context.Context, oldestLiveMS int64) error {
-	var errs []error
+func (e *RoutedEvidence) Forget(oldestLiveMS int64) {
 	for _, reader := range e.readers {
-		errs = append(errs, reader.Forget(ctx, oldestLiveMS))
+		reader.Forget(oldestLiveMS)
 	}
-	return errors.Join(errs...)
 }
 
 // Close ends all connections.

@@ -164,7 +164,7 @@ func (b *brokerPass) window(ctx context.Context, q queueReader, key queueKey, ru
 	if run.crowded {
 		w.keepFrom = w.start
 	}
-	if forgetMS := b.p.e.forgetMS - b.p.e.cfg.SweepMargin.Milliseconds(); forgetMS > 0 {
+	if forgetMS := b.p.e.forgetMS.Load() - b.p.e.cfg.SweepMargin.Milliseconds(); forgetMS > 0 {
 		before, err := q.peer.SearchOffset(ctx, q.topic, q.queue, min(forgetMS, run.startMS))
 		if err != nil {
 			return w, err
