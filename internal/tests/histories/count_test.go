@@ -200,6 +200,9 @@ func (c *census) holdsUnit(r *purchase, sums *books, frozen bool) bool {
 	}
 	switch status {
 	case "ORDER_CREATED":
+		if c.namedByNothing(r) && len(c.redis.moves(r)) == 0 {
+			return false // its unit serves an order whose reservation a failover lost, so no count shows either loss
+		}
 		known := c.excuse(r.orderLost && !v.ordered() && (frozen || c.asks(r.scope, "order_created_without_order")))
 		c.expectf(v.ordered() || known, "L2: a unit is held for no order: %s, %+v", r.name, v)
 		if !v.active() {

@@ -74,12 +74,13 @@ type tally struct {
 	onItsWay  int64 // freed so lately that the daemon need not have put it on sale yet
 	expired   int64 // the consumer has made no order, and only a release can free the unit
 
-	taken   int64 // of the grant: active orders, and deleted ones of which Redis still knows
-	masking int64 // the deleted ones in a damaged bucket, which may cancel the damage out. See "Out of reach"
-	room    int64 // what Redis may offer at most
-	due     int64 // what it must offer at least
-	current shelf
-	older   []shelf
+	taken    int64 // of the grant: active orders, and deleted ones of which Redis still knows
+	masking  int64 // the deleted ones in a damaged bucket, which may cancel the damage out. See "Out of reach"
+	unserved int64 // active orders without a unit in a bucket that a person has closed: the account must name them
+	room     int64 // what Redis may offer at most
+	due      int64 // what it must offer at least
+	current  shelf
+	older    []shelf
 
 	waiting, lacking []*purchase // buyers without an answer; orders without a unit
 	late             bool        // a buyer waits in a queue that may not drain before the reservation expires
@@ -154,6 +155,9 @@ func (d *day) count() tally {
 			}
 			if _, unclosed := open[r.scope]; !holds && !d.evicted[r] && unclosed && !t.endsAt.IsZero() { // also after the end of the sale
 				t.lacking = append(t.lacking, r)
+			}
+			if here && !holds && !d.evicted[r] && d.closed[slotOf(r.scope)] {
+				t.unserved++
 			}
 		case !holds && !d.evicted[r]:
 		case v.cancelled():

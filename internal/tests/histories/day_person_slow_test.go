@@ -132,7 +132,9 @@ func (d *day) answer() {
 	if len(d.faults) > 0 && (again || !acted) {
 		d.mend(d.faults[0].name)
 	}
-	if len(d.faults)+len(d.planned)+len(d.backlog()) > 0 || recent(d.causeAt[outage]) && d.lastingCause < outage {
+	toldToWait := strings.Contains(next.Detail, "when they expire") &&
+		slices.ContainsFunc(d.last.waiting, func(r *purchase) bool { return time.Since(r.at) < d.expiry() })
+	if toldToWait || len(d.faults)+len(d.planned)+len(d.backlog()) > 0 || recent(d.causeAt[outage]) && d.lastingCause < outage {
 		d.followed = min(d.followed, 1)
 	}
 	d.expectf(d.followed <= inCircles, "step: following the next step does not change it: %s", next.Detail)
@@ -283,6 +285,9 @@ func (d *day) run(words []string) string {
 			outcome := d.byHand(stepf("supply %s units=%d delivery=%d", target, units, d.second()))
 			if strings.Contains(outcome, "If the difference is accepted") && len(d.tasks()) == 0 {
 				d.closeAll()
+			}
+			if !failed(outcome) {
+				d.helpedAt = time.Now()
 			}
 			return outcome
 		}

@@ -41,7 +41,7 @@ type judge struct {
 	lastingCause  cause                 // of something that the count cannot see end
 	harmAt        time.Time             // when a harm last was worth a call
 	taskAt        time.Time             // when a task was last open
-	helpedAt      time.Time             // when a task was last decided, or a fault mended
+	helpedAt      time.Time             // when a task was last decided, a fault mended, or stock added on advice
 	refusalAt     time.Time
 	refusingUntil time.Time // so long buyers may be told QUEUED and then be refused
 	behindRedisAt time.Time // when units were last taken or offered behind its back
@@ -344,7 +344,7 @@ func (d *day) judgeAccount() {
 	d.expectf(units.Offered == d.sale.number("units") && units.Offered+units.Added-units.Withdrawn <= d.ledger.granted+d.unasked,
 		"account: it differs from what people have granted: %+v, and they granted %d", units, d.ledger.granted)
 	if !d.explained(shown) && !recent(d.taskAt) {
-		d.expectf(units.Unexplained == 0 && made.Verdict != "drift", "account: a healthy shop's does not add up: %+v", made)
+		d.expectf(units.Unexplained == -after.unserved && made.Verdict != "drift", "account: a healthy shop's does not add up: %+v", made)
 		d.expectf(min(before.available, after.available) <= units.Left && units.Left <= max(before.available, after.available)+max(before.due-before.offered, 0),
 			"account: it differs from what is left: %+v; %s", units, after)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
@@ -100,6 +101,7 @@ func (w *world) roll(s step) string {
 			}
 		}
 		rolled, err := manager(d).Roll(ctx, sales.Roll{
+			Reopen:     strings.Fields(s.option("reopen")),
 			ActivityID: activity, Buckets: s.number("buckets"), Wait: w.span(cmp.Or(s.option("wait"), "1ns")), OldCapped: len(prepared) > 0 && w.has("view", "none"),
 			Consistent: func(ctx context.Context, v reservation.Version, bucket *int64) error {
 				return w.compare(ctx, d, reconcile.Filter{ActivityID: activity, SKUID: sku, Version: &v.Version, Bucket: bucket})

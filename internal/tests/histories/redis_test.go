@@ -177,6 +177,10 @@ func (m *master) write(cmd redis.Cmder) write {
 // a reserved unit that nothing names: the two losses cancel out in its count. See "Out of reach".
 func (m *master) inherit(e *write) {
 	e.donor = first(m.w.purchases, func(r *purchase) bool { return r.scope == e.of.scope && m.status(r) == "" && m.holds(r) > 0 })
+	if e.donor == nil {
+		c := &census{world: m.w, verdicts: m.w.verdicts()}
+		e.donor = first(m.w.purchases, func(r *purchase) bool { return r.scope == e.of.scope && m.holds(r) > 0 && c.namedByNothing(r) })
+	}
 	if e.donor != nil || m.w.damaged[slotOf(e.of.scope)] {
 		e.taken[e.of] = +1
 	}

@@ -79,7 +79,12 @@ func (w *world) chores() (steps history) {
 		}
 	}
 	if w.rolling() || w.settings.Returns.Enabled && w.pausedByRoll() {
-		steps = append(steps, step{"roll"})
+		roll := step{"roll"}
+		// A roll does not reopen what a person has closed, unless that person says so.
+		if slices.ContainsFunc(w.played, func(s step) bool { return s.verb() == "state" && s.option("to") == "CLOSED" }) {
+			roll = roll.with("reopen", sku)
+		}
+		steps = append(steps, roll)
 	}
 	return steps
 }

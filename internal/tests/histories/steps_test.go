@@ -35,7 +35,7 @@ var verbs = map[string]func(*world, step) string{
 	"unhold":   ofScopes(hold),         // v1b0
 	"transfer": ofScopes(planTransfer), // v1b0 to=1 units=2
 	"supply":   ofScopes(supply),       // v1 units=-2 [delivery=1]; the same words again repeat it
-	"roll":     (*world).roll,          // [buckets=2]
+	"roll":     (*world).roll,          // [buckets=2] [reopen=sku]
 	"place":    (*world).placeOrders,   // v1b0: names the versions that its task order_without_version asks for
 	"mode":     (*world).switchMode,    // observe|act
 
