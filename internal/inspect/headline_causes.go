@@ -302,8 +302,7 @@ func (f *facts) openTasks() (all []Problem) {
 			paused[s.Scope.Tag()] = true
 		}
 	}
-	// The oldest first: the order must not change whenever a task is reported again.
-	for _, t := range slices.SortedFunc(slices.Values(f.tasks), func(a, b pgstore.Task) int { return cmp.Compare(a.ID, b.ID) }) {
+	for _, t := range inTurn(f.tasks) {
 		if f.RocketMQErr != nil && ofBrokers(t.Kind) || blocked && t.Kind == reservation.TaskSendBlocked {
 			continue
 		}
@@ -322,6 +321,27 @@ func (f *facts) openTasks() (all []Problem) {
 		}
 	}
 	return all
+}
+
+// inTurn puts the oldest task first, so that the order does not change whenever a task is reported again. But a shop's
+// counter cannot be raised beyond its total, so the task of the counter follows that of an oversold version.
+func inTurn(tasks []pgstore.Task) []pgstore.Task {
+	oversold := map[reservation.VersionID]int64{}
+	for _, t := range tasks {
+		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.Kind == reconcile.CheckOversold {
+			oversold[scope.VersionID()] = max(oversold[scope.VersionID()], t.ID)
+		}
+	}
+	place := func(t pgstore.Task) int64 {
+		if t.Kind == reconcile.CheckSoldMismatch {
+			scope, _ := reservation.ParseTag(t.Scope) // a tag that is none matches no oversold version
+			return max(t.ID, oversold[scope.VersionID()]+1)
+		}
+		return t.ID
+	}
+	return slices.SortedFunc(slices.Values(tasks), func(a, b pgstore.Task) int {
+		return cmp.Or(cmp.Compare(place(a), place(b)), cmp.Compare(a.ID, b.ID))
+	})
 }
 
 // haltsWithoutTask returns the halts that the reading has met itself. No task may have been opened for them.

@@ -455,12 +455,13 @@ func hangJobs(d *day, s step) string {
 }
 
 // stopCounter is a shop that makes orders without counting them. In the end it raises the counter to the orders.
-func stopCounter(d *day, s step) string {
-	return d.begin(s, func() {
-		for _, row := range d.shelves() {
-			d.moveCounter(row.Version, max(min(row.Orders+row.ByStaff, row.Total)-row.Sold, 0))
-		}
-	})
+func stopCounter(d *day, s step) string { return d.begin(s, d.raiseCounters) }
+
+// raiseCounters sets each counter to its orders, as far as the total allows.
+func (d *day) raiseCounters() {
+	for _, row := range d.shelves() {
+		d.moveCounter(row.Version, max(min(row.Orders+row.ByStaff, row.Total)-row.Sold, 0))
+	}
 }
 
 // inventStatus gives orders a status that the view does not map.

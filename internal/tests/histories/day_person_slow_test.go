@@ -191,6 +191,9 @@ func (d *day) followTask(id string) (acted bool) {
 		if strings.Contains(text, "create the view `seckill.stock_evidence`") && d.has("view", "none") && recent(d.refusalAt) {
 			d.showStock()
 		}
+		if strings.Contains(text, "raise the counter to the number of active orders") && len(d.faults) == 0 {
+			d.raiseCounters()
+		}
 	}
 	if !open() {
 		d.helpedAt = time.Now()

@@ -228,10 +228,12 @@ func (d *day) judgeTasks() {
 
 func (d *day) judgeCalls() {
 	calls := d.phone.heard()
+	// A late payment may hide from the count that the unit of an edited order is kept from sale.
+	unitKept := d.explained(decision) && slices.ContainsFunc(slices.Collect(maps.Values(d.freed)), func(since time.Time) bool { return time.Since(since) >= worthACall })
 	for _, c := range calls[d.callsJudged:] {
 		said := strings.Join(c.Lines, " | ")
 		d.notef("call %s: %s", c.Level, said)
-		d.expectf(c.Level == good || d.explained(outage) || recent(d.taskAt), "calls: somebody is called although nobody is harmed and no decision waits: %s", said)
+		d.expectf(c.Level == good || d.explained(outage) || recent(d.taskAt) || unitKept, "calls: somebody is called although nobody is harmed and no decision waits: %s", said)
 	}
 	d.callsJudged = len(calls)
 }
