@@ -339,7 +339,12 @@ func loseLastPurchase(d *day, _ step) string {
 	if at < 0 || !d.inVersionOnSale(r) || r.at.Before(d.lastCommand) || time.Since(r.at) > wave*time.Second {
 		return skipped("it is not the last thing that has happened to the sale")
 	}
+	end := func() string { return d.redis.HGet(d.ctx, r.scope.MetaKey(), "ends_at_ms").Val() }
+	wanted := end()
 	d.redis.failOver(slot, len(d.redis.log[slot])-at)
+	if end() != wanted { // Only a person can say which of the two ends holds.
+		d.lastingCause = max(d.lastingCause, decision)
+	}
 	return r.name
 }
 

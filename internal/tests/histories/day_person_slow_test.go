@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -281,6 +282,11 @@ func (d *day) run(words []string) string {
 	case command == "scope import":
 		return d.inDaemon(person, words, func(ctx context.Context, cli *daemon.Daemon) (any, error) {
 			return "done", manager(cli).ImportCounted(ctx, d.onSale[0].VersionID(), person)
+		})
+	case command == "scope reschedule":
+		return d.inDaemon(person, words, func(ctx context.Context, cli *daemon.Daemon) (any, error) {
+			_, err := manager(cli).SetTimes(ctx, []reservation.VersionID{d.scopes(target)[0].VersionID()}, sales.Times{}, person, reason)
+			return "done", err
 		})
 	case command == "scope supply" && flag("add") == "N":
 		t := d.count()
