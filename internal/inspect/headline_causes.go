@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/probe"
+	"github.com/seckill/reconciler/internal/returns"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
@@ -281,7 +282,8 @@ func ofKind(id string, about texts.About, paused bool) Problem {
 	if kind.Of(id).Halts() {
 		p.rank = min(p.rank, rankHalt)
 	}
-	if id == reconcile.CheckOffersTooMany { // the shop refuses its buyers, and their releases may be what has caused a halt
+	// With too low a total or too high a counter the shop refuses its buyers, and their releases may be what has caused a halt.
+	if id == reconcile.CheckOffersTooMany || id == reservation.TaskReturnsWaiting && about.Cause == string(returns.ReasonSoldAbove) {
 		p.rank = rankBuyers
 	}
 	if paused && e.PauseStep == 1 {
