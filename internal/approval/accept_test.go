@@ -171,24 +171,48 @@ func TestAnOrderOfAnotherSizeIsAcceptedOnce(t *testing.T) {
 	}
 }
 
+// loseUnseenOrder deletes the order of an undecided reservation. The workers would ask about that for ever.
+func (s *shop) loseUnseenOrder() string {
+	s.t.Helper()
+	id := s.reserve("ENQUEUED")
+	s.mustOrder(id)
+	s.exec(`DELETE FROM shop.orders WHERE reservation_id = $1`, id)
+	return id
+}
+
+func TestAnAcceptedLossEndsAnOrphanWhoseBuyerNobodyKnows(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	id := s.loseUnseenOrder()
+	s.redis.Del(t.Context(), s.scope.RequestKey(s.orphan(id)["request_id"]))
+	s.wantDrift(true, reconcile.CheckOrderMissing)
+	s.mustAccept(s.openTasks(reconcile.CheckOrderMissing)[0])
+	if undecided := s.redis.ZRange(t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), 0, -1).Val(); len(undecided) > 0 {
+		t.Errorf("still undecided: %v", undecided)
+	}
+}
+
 // The accepted difference accounts for its own unit, and for no other: a leak beside it is found and recounted.
 func TestAnAcceptedLossLeavesTheCountExact(t *testing.T) {
 	t.Parallel()
-	for kind, lose := range map[string]func(*shop) string{
-		reconcile.CheckOrderCreatedWithoutOrder: func(s *shop) string { return s.reserve("ENQUEUED", "ORDER_CREATED") },
-		reconcile.CheckOrderMissing: func(s *shop) string {
-			id := s.reserve("ENQUEUED") // the workers would ask about it for ever
-			s.mustOrder(id)
-			s.exec(`DELETE FROM shop.orders WHERE reservation_id = $1`, id)
+	for name, c := range map[string]struct {
+		kind string
+		lose func(*shop) string
+	}{
+		"order and claim": {reconcile.CheckOrderCreatedWithoutOrder, func(s *shop) string { return s.reserve("ENQUEUED", "ORDER_CREATED") }},
+		"order":           {reconcile.CheckOrderMissing, (*shop).loseUnseenOrder},
+		"order and hash": {reconcile.CheckOrderMissing, func(s *shop) string {
+			id := s.loseUnseenOrder()
+			s.orphan(id)
 			return id
-		},
+		}},
 	} {
-		t.Run(kind, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newShop(t)
 			s.sellOne()
-			id := lose(s)
-			s.wantDrift(true, kind)
+			id := c.lose(s)
+			s.wantDrift(true, c.kind)
 			s.mustAccept(s.openTasks()[0])
 			s.wantStatus(id, reservation.StatusOrderCreated)
 			s.wantAccepted(id)

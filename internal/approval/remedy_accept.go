@@ -178,7 +178,11 @@ func (a *Approver) record(ctx context.Context, plan Plan, due []reconcile.Accept
 // settleAccepted makes undecided reservations ORDER_CREATED: they had an order, so they keep their units for good.
 // Otherwise the workers would ask about them again in every pass.
 func (a *Approver) settleAccepted(ctx context.Context, scope reservation.Scope, page []reconcile.Acceptance) error {
+	var withoutHash []string
 	for i, d := range page {
+		if d.Status == "" && d.Check == reconcile.CheckOrderMissing {
+			withoutHash = append(withoutHash, d.Subject)
+		}
 		if d.Status == "" || d.Status.Terminal() {
 			continue
 		}
@@ -189,7 +193,13 @@ func (a *Approver) settleAccepted(ctx context.Context, scope reservation.Scope, 
 		}
 		page[i].Status = reservation.StatusOrderCreated
 	}
-	return nil
+	restored, err := a.settleOrphans(ctx, scope, withoutHash)
+	for i, d := range page {
+		if restored[d.Subject] {
+			page[i].Status = reservation.StatusOrderCreated
+		}
+	}
+	return err
 }
 
 // placeEdits notes where each edited order is now, and where its reservation is. An order that was moved is a finding

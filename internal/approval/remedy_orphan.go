@@ -3,6 +3,7 @@ package approval
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/seckill/reconciler/internal/kind"
@@ -157,4 +158,59 @@ func (a *Approver) giveUp(ctx context.Context, results []*Result) {
 			r.set(Applied, texts.Say("approval.fenced"))
 		}
 	}
+}
+
+// settleOrphans ends the orphans among reservations whose orders are gone for good. No other remedy fits them, since they
+// can be neither restored from an order nor released. It rebuilds their hashes from claim and request result, and
+// gives up those whose buyers nobody knows.
+func (a *Approver) settleOrphans(ctx context.Context, scope reservation.Scope, ids []string) (restored map[string]bool, err error) {
+	if ids, err = a.orphansAmong(ctx, scope, ids); err != nil || len(ids) == 0 {
+		return nil, err
+	}
+	records, err := a.Postgres.Records(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	requests, err := a.Redis.FindRequests(ctx, scope, ids)
+	if err != nil {
+		return nil, err
+	}
+	var named []reservation.RestoreRequest
+	var nameless, results []*Result
+	for _, id := range ids {
+		request, found := requests[id]
+		if claim := records[id].Claim; found && claim != nil && claim.OrderID != "" {
+			// The order does not count as active, so the script takes no unit.
+			order := reservation.Order{OrderID: claim.OrderID, RequestID: request.RequestID, UserID: request.UserID, CreatedAt: claim.ClaimedAt}
+			named = append(named, reservation.RestoreRequest{Ref: reservation.Ref{Scope: scope, ID: id}, Order: order})
+		} else {
+			nameless = append(nameless, &Result{Proposal: Proposal{Scope: scope, ID: id}})
+		}
+	}
+	restored = map[string]bool{}
+	for i, reply := range (redisstore.Mender{Mendable: a.Redis}).Restore(ctx, named) {
+		r := &Result{Proposal: Proposal{ID: named[i].ID}}
+		r.restored(reply)
+		results, restored[r.ID] = append(results, r), true
+	}
+	a.giveUp(ctx, nameless)
+	for _, r := range append(results, nameless...) {
+		if r.Outcome != Applied {
+			return nil, fmt.Errorf("settle reservation %s, whose record is gone: %s", r.ID, r.Detail.EN)
+		}
+	}
+	return restored, nil
+}
+
+func (a *Approver) orphansAmong(ctx context.Context, scope reservation.Scope, ids []string) (orphans []string, err error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	page, err := a.read(ctx, scope, ids)
+	for _, m := range page.Members {
+		if m.Missing && (m.InPending || m.InExpiry) {
+			orphans = append(orphans, m.ID)
+		}
+	}
+	return orphans, err
 }
