@@ -342,6 +342,7 @@ func loseLastPurchase(d *day, _ step) string {
 	end := func() string { return d.redis.HGet(d.ctx, r.scope.MetaKey(), "ends_at_ms").Val() }
 	wanted := end()
 	d.redis.failOver(slot, len(d.redis.log[slot])-at)
+	d.failedOver = append(d.failedOver, r)
 	if end() != wanted { // Only a person can say which of the two ends holds.
 		d.lastingCause = max(d.lastingCause, decision)
 	}

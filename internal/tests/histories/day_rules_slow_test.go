@@ -53,7 +53,8 @@ type judge struct {
 	last          tally
 	level         string // of the last headline
 	callsJudged   int
-	tasksJudged   int64 // the highest id
+	failedOver    []*purchase // that a failover has lost
+	tasksJudged   int64       // the highest id
 	runsJudged    []string
 	opened        []string // all tasks of the day
 	driftSince    time.Time
@@ -106,7 +107,7 @@ func (d *day) look() {
 	d.judgeDrift(t)
 	d.judgeCalls()
 	d.judgeDecision()
-	d.expectf(t.offered == 0 || !t.selling || t.taken+t.pending+t.offered <= d.ledger.granted+d.unasked,
+	d.expectf(t.offered == 0 || !t.selling || t.taken+t.pending+t.offered <= d.ledger.granted+d.unasked+t.masking,
 		"stock: Redis offers units that nobody has granted: %d are granted and %d taken; %s", d.ledger.granted, t.taken, t)
 	unmeasured := d.second() == 0 // the daemon's jobs have not run yet
 	d.expectf(h.Level == good || unmeasured || d.explained(shown) || recent(d.taskAt), "calls: the headline of a healthy shop is not good: %s", h)
@@ -230,10 +231,12 @@ func (d *day) judgeCalls() {
 	calls := d.phone.heard()
 	// A late payment may hide from the count that the unit of an edited order is kept from sale.
 	unitKept := d.explained(decision) && slices.ContainsFunc(slices.Collect(maps.Values(d.freed)), func(since time.Time) bool { return time.Since(since) >= worthACall })
+	// Nobody knows since when an order that a failover has lost lacks its unit, so it is worth a call at once.
+	orderLost := slices.ContainsFunc(d.last.lacking, func(r *purchase) bool { return slices.Contains(d.failedOver, r) })
 	for _, c := range calls[d.callsJudged:] {
 		said := strings.Join(c.Lines, " | ")
 		d.notef("call %s: %s", c.Level, said)
-		d.expectf(c.Level == good || d.explained(outage) || recent(d.taskAt) || unitKept, "calls: somebody is called although nobody is harmed and no decision waits: %s", said)
+		d.expectf(c.Level == good || d.explained(outage) || recent(d.taskAt) || unitKept || orderLost, "calls: somebody is called although nobody is harmed and no decision waits: %s", said)
 	}
 	d.callsJudged = len(calls)
 }
