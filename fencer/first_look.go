@@ -17,6 +17,11 @@ type EarlySender interface {
 	Refusals(id string) int64
 }
 
+// blockedSends is an optional part of an [EarlySender]. Without it, a message that no broker took waits for the expiry.
+type blockedSends interface {
+	EarlySendBlocked(id string) bool
+}
+
 // FirstLook walks all undecided reservations, expired or not. It finds out what their buyers wait for, and does what
 // [reservation.DecideEarly] allows. It stores no task. Its memory only saves questions, so a new one is always safe.
 // Passes must not overlap.
@@ -105,11 +110,14 @@ func (l *FirstLook) mayNotAct(ctx context.Context) bool {
 func (r *round) look(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
 	var inputs []reservation.Input
 	policy := r.Policy()
+	sends, knowsBlocked := r.Sender.(blockedSends)
 	for _, page := range pages {
 		for _, m := range page.Members {
 			open := m.Reservation.Status == reservation.StatusEnqueued || m.Reservation.Status.Unsent()
 			if open && m.Malformed == nil && page.NowMS >= m.Reservation.ReservedAtMS+CountedFrom(policy).Milliseconds() {
-				inputs = append(inputs, reservation.Input{Member: m, NowMS: page.NowMS, Refusals: r.Sender.Refusals(m.ID), Policy: policy})
+				inputs = append(inputs, reservation.Input{
+					Member: m, NowMS: page.NowMS, Refusals: r.Sender.Refusals(m.ID), Policy: policy, EarlySendBlocked: knowsBlocked && sends.EarlySendBlocked(m.ID),
+				})
 			}
 		}
 	}

@@ -34,6 +34,9 @@ type Input struct {
 	NowMS    int64           // Redis TIME of the scope's node, read before the evidence
 	Refusals int64           // how often the broker refused the message itself
 	Policy   Policy
+
+	// EarlySendBlocked says that no broker took the early send of its message, which therefore does not count.
+	EarlySendBlocked bool
 }
 
 // Action is a decision: one row of the decision table in docs/learn/protocol.md.
@@ -381,5 +384,5 @@ func (in Input) firstLookDue() bool {
 func (in Input) maySendEarly() bool {
 	r, p := in.Member.Reservation, in.Policy
 	return (in.Messages.State == MessageAbsent || in.Messages.Deleted()) && in.NowMS >= r.LastAttemptMS()+p.Settle.Milliseconds() &&
-		p.LostMessage == LostMessageResend && p.MaxResends > 0 && r.LastSentAtMS <= r.UpdatedAtMS
+		p.LostMessage == LostMessageResend && p.MaxResends > 0 && (r.LastSentAtMS <= r.UpdatedAtMS || in.EarlySendBlocked)
 }

@@ -45,6 +45,9 @@ func TestDecideEarly(t *testing.T) {
 		"unsent":                {"", func(in *input) { in.Member.Reservation.Status = reservation.StatusSendUnknown }},
 		"sent by the scanner":   {reservation.VerbResend, func(in *input) { in.Member.Reservation.SendCount, in.Member.Reservation.LastSentAtMS = 1, sentMS-5 }},
 		"sent early before":     {"", func(in *input) { in.Member.Reservation.SendCount, in.Member.Reservation.LastSentAtMS = 1, sentMS+5 }},
+		"no broker took that": {reservation.VerbResend, func(in *input) {
+			in.Member.Reservation.SendCount, in.Member.Reservation.LastSentAtMS, in.EarlySendBlocked = 1, sentMS+5, true
+		}},
 		"the fencer has a task": {"", func(in *input) {
 			in.Orders.State, in.Orders.Cause = reservation.OrderExists, reservation.CauseOrderWithoutClaim
 		}},

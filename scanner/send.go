@@ -30,6 +30,7 @@ type Dispatcher struct {
 
 	mu       sync.Mutex
 	refusals map[string]refusal
+	blocked  map[string]bool // early sends that no broker took
 }
 
 // refusal is how often a message was refused, and when last.
@@ -38,8 +39,8 @@ type refusal struct {
 	last  time.Time
 }
 
-// maxRefusalsKept bounds the memory for refusals. Forgetting them, as a restart also does, only costs some
-// more refused sends.
+// maxRefusalsKept bounds the memory for refusals and for blocked early sends. Forgetting them, as a restart also does,
+// only costs some more refused sends, or a wait until the expiry.
 const maxRefusalsKept = 100_000
 
 // Refusals is how often the broker has recently refused this message.
@@ -61,6 +62,26 @@ func (d *Dispatcher) refused(id string) {
 		d.refusals = map[string]refusal{}
 	}
 	d.refusals[id] = refusal{d.refusals[id].count + 1, time.Now()}
+}
+
+// EarlySendBlocked reports whether no broker took the last early send of this message.
+func (d *Dispatcher) EarlySendBlocked(id string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.blocked[id]
+}
+
+func (d *Dispatcher) noteEarlySend(s sent) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if s.Outcome != reservation.SendUnavailable {
+		delete(d.blocked, s.Member().ID)
+		return
+	}
+	if d.blocked == nil || len(d.blocked) >= maxRefusalsKept {
+		d.blocked = map[string]bool{}
+	}
+	d.blocked[s.Member().ID] = true
 }
 
 // sent is a case whose send was recorded, with its result.
@@ -141,6 +162,7 @@ func (d *Dispatcher) SendEarly(ctx context.Context, cases []pass.Case, tally *pa
 	var chains [][]reservation.Effect
 	for _, s := range d.send(ctx, cases, tally) {
 		d.count(s, pass.DoneSentEarly, tally)
+		d.noteEarlySend(s)
 		if m := s.Member(); s.Outcome == reservation.SendStored {
 			chains = append(chains, []reservation.Effect{{
 				Op: reservation.OpRecordSend, Scope: m.Scope, ID: m.ID,
