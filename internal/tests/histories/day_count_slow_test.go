@@ -75,7 +75,7 @@ type tally struct {
 	expired   int64 // the consumer has made no order, and only a release can free the unit
 
 	taken    int64 // of the grant: active orders, and deleted ones of which Redis still knows
-	masking  int64 // the deleted ones in a damaged bucket, which may cancel the damage out. See "Out of reach"
+	masking  int64 // the deleted ones that may cancel out a damage of their bucket, or a failover's loss. See "Out of reach"
 	unserved int64 // active orders without a unit in a bucket that a person has closed: the account must name them
 	room     int64 // what Redis may offer at most
 	due      int64 // what it must offer at least
@@ -153,7 +153,9 @@ func (d *day) count() tally {
 			if deleted && d.damaged[slotOf(r.scope)] {
 				t.masking++
 			}
-			if _, unclosed := open[r.scope]; !holds && !d.evicted[r] && unclosed && !t.endsAt.IsZero() { // also after the end of the sale
+			if !holds && d.hiddenByDeletedOrder(r, verdicts) {
+				t.masking++
+			} else if _, unclosed := open[r.scope]; !holds && !d.evicted[r] && unclosed && !t.endsAt.IsZero() { // also after the end of the sale
 				t.lacking = append(t.lacking, r)
 			}
 			if here && !holds && !d.evicted[r] && d.closed[slotOf(r.scope)] {
@@ -183,6 +185,15 @@ func (d *day) count() tally {
 	}
 	d.countStock(&t, takenHere+keptBack)
 	return t
+}
+
+// hiddenByDeletedOrder reports whether a failover has lost the reservation, while a deleted order keeps the count of its
+// bucket right, and no comparison has named that order yet. See "Out of reach".
+func (d *day) hiddenByDeletedOrder(lost *purchase, verdicts map[string]verdict) bool {
+	return slices.Contains(d.failedOver, lost) && !slices.Contains(d.opened, "order_missing(order_missing)") &&
+		slices.ContainsFunc(d.purchases, func(r *purchase) bool {
+			return r.scope == lost.scope && verdicts[r.id].claim == "ORDER" && !verdicts[r.id].ordered()
+		})
 }
 
 // looksUndecided reports whether the daemon has not seen a reservation's order yet, and is not overdue with it. See "Out of reach".

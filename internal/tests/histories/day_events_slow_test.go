@@ -465,9 +465,8 @@ func stopCounter(d *day, s step) string { return d.begin(s, d.raiseCounters) }
 
 // raiseCounters sets each counter to its orders, as far as the total allows.
 func (d *day) raiseCounters() {
-	for _, row := range d.shelves() {
-		d.moveCounter(row.Version, max(min(row.Orders+row.ByStaff, row.Total)-row.Sold, 0))
-	}
+	d.exec(`UPDATE shop.stock AS s SET sold = greatest(sold, least(total,
+		(SELECT count(*) FROM shop.orders AS o WHERE o.activity_version = s.activity_version AND status <> 'CANCELLED')))`)
 }
 
 // inventStatus gives orders a status that the view does not map.
