@@ -2,6 +2,7 @@ package runs
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -39,7 +40,7 @@ const (
 // driftMemory follows drift from one routine comparison to the next. After a restart it merely begins anew.
 type driftMemory struct {
 	mu   sync.Mutex
-	seen map[findingName]int // by how many comparisons in a row
+	seen map[findingName]int // by how many comparisons in a row, while its sale had no task
 
 	deep string          // the last deep comparison, if it found drift
 	left []pgstore.Drift // what no routine one has disproved of that
@@ -64,9 +65,12 @@ func (m *driftMemory) lasting(q Request, report *reconcile.Report, tasks []reser
 			asked[scope.VersionID()] = true
 		}
 	}
+	askedBefore := maps.Clone(asked)
 	for _, f := range harmfulDrift(report) {
 		scope, name := f.Scope.Reservation(), findingName{f.Scope, f.Check, f.Subject}
-		seen[name] = m.seen[name] + 1
+		if !askedBefore[scope.VersionID()] { // after a decision, the job whose task it was gets its time to ask again
+			seen[name] = m.seen[name] + 1
+		}
 		own := reservation.TaskReport{Kind: f.Check, Scope: scope.Tag(), Cause: CauseLasting, Count: 1}
 		if f.Subject != own.Scope {
 			own.Sample = []string{f.Subject}

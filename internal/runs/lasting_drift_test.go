@@ -29,6 +29,9 @@ func TestLastingDriftOpensOneTaskForItsSale(t *testing.T) {
 	if tasks := m.lasting(routine, report, nil, []pgstore.Task{{Kind: reconcile.CheckOrderMissing, Scope: tag}}); len(tasks) > 0 {
 		t.Errorf("beside another task of the sale: %v", tasks)
 	}
+	if tasks := m.lasting(routine, report, nil, nil); len(tasks) > 0 {
+		t.Errorf("the first comparison after that task opens %v", tasks)
+	}
 	open := []pgstore.Task{{Kind: reconcile.CheckLostReservation, Scope: tag, Cause: CauseLasting}}
 	if tasks := new(driftMemory).lasting(Request{}, report, nil, open); len(tasks) != 1 {
 		t.Errorf("a person's comparison would end the task while its drift stands: %v", tasks)
