@@ -17,8 +17,8 @@ type EarlySender interface {
 	Refusals(id string) int64
 }
 
-// blockedSends is an optional part of an [EarlySender]. Without it, a message that no broker took waits for the expiry.
-type blockedSends interface {
+// BlockedSends is an optional part of an [EarlySender]. Without it, a message that no broker took waits for the expiry.
+type BlockedSends interface {
 	EarlySendBlocked(id string) bool
 }
 
@@ -110,7 +110,7 @@ func (l *FirstLook) mayNotAct(ctx context.Context) bool {
 func (r *round) look(ctx context.Context, pages []reservation.Page, tally *pass.Tally) {
 	var inputs []reservation.Input
 	policy := r.Policy()
-	sends, knowsBlocked := r.Sender.(blockedSends)
+	sends, knowsBlocked := r.Sender.(BlockedSends)
 	for _, page := range pages {
 		for _, m := range page.Members {
 			open := m.Reservation.Status == reservation.StatusEnqueued || m.Reservation.Status.Unsent()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/account"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon/monitor"
@@ -19,10 +20,14 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/scanner"
 	"github.com/seckill/reconciler/transfer"
 )
 
-var _ schedule.Skipping = (*pass.SkippedError)(nil)
+var (
+	_ schedule.Skipping   = (*pass.SkippedError)(nil)
+	_ fencer.BlockedSends = (*scanner.Dispatcher)(nil)
+)
 
 // The names of the jobs.
 const (

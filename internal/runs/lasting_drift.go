@@ -56,15 +56,10 @@ type findingName struct {
 func (m *driftMemory) lasting(q Request, report *reconcile.Report, tasks []reservation.TaskReport, open []pgstore.Task) []reservation.TaskReport {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	asked, seen := map[reservation.VersionID]bool{}, map[findingName]int{}
 	for _, t := range tasks {
 		open = append(open, pgstore.Task{Scope: t.Scope, Cause: t.Cause})
 	}
-	for _, t := range open {
-		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.CallsSomebody() {
-			asked[scope.VersionID()] = true
-		}
-	}
+	asked, seen := salesThatAsk(open), map[findingName]int{}
 	askedBefore := maps.Clone(asked)
 	for _, f := range harmfulDrift(report) {
 		scope, name := f.Scope.Reservation(), findingName{f.Scope, f.Check, f.Subject}
@@ -90,6 +85,16 @@ func (m *driftMemory) lasting(q Request, report *reconcile.Report, tasks []reser
 		m.seen = seen
 	}
 	return tasks
+}
+
+func salesThatAsk(open []pgstore.Task) map[reservation.VersionID]bool {
+	asked := map[reservation.VersionID]bool{}
+	for _, t := range open {
+		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.CallsSomebody() {
+			asked[scope.VersionID()] = true
+		}
+	}
+	return asked
 }
 
 // harmfulDrift lists the findings that may become such a task. A count that differs comes last, since another finding

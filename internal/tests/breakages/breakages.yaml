@@ -17,7 +17,7 @@
 
 - name: send a lost message early again and again
   file: reservation/decide.go
-  find: " && r.LastSentAtMS <= r.UpdatedAtMS"
+  find: " && (r.LastSentAtMS <= r.UpdatedAtMS || in.EarlySendBlocked)"
   replace: ""
   package: reservation
   test: TestDecideEarly

@@ -677,18 +677,11 @@ sold_mismatch:
         Find out which is right before you change anything. Never lower the counter just to match: orders may be
         archived or hidden from `seckill.order_evidence`.
       zh: 先查清哪边正确再动手。切勿为了对平而调低计数：订单可能已归档，或被 `seckill.order_evidence` 视图过滤掉了。
+    - en: If it is too low, raise the counter to the number of active orders, in one transaction that locks its row.
+      zh: 如果计数偏低，请在一个事务中锁住该行，把计数调高到有效订单数。
   wait:
     en: Safe if the counter is above the orders and within the total. Otherwise pause the sale.
     zh: 计数高于订单数且未超过总量时可以等，否则请暂停秒杀。
-
-sold_mismatch/lasting:
-  steps:
-    - en: 'Compare the counter with the orders: `reconciler reconcile {version} --checks sold_mismatch`.'
-      zh: 查看两边的数字：`reconciler reconcile {version} --checks sold_mismatch`。
-    - en: If it is too low, raise the counter to the number of active orders, in one transaction that locks its row.
-      zh: 如果计数偏低，请在一个事务中锁住该行，把计数调高到有效订单数。
-    - en: If it is too high, lower it only once you are sure that `seckill.order_evidence` shows every active order.
-      zh: 如果计数偏高，请先确认 `seckill.order_evidence` 包含所有有效订单，再调低计数。
 
 sold_mismatch/above:
   risk: stock_held
