@@ -12,7 +12,7 @@
 // [InstallEvidence].
 package migrations
 
-//go:generate go run ./internal/schema
+//go:generate go test ./internal/schema -update
 
 import (
 	"context"
