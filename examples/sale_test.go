@@ -98,7 +98,7 @@ func must[T any](value T, err error) T {
 
 func installLanguages(t *testing.T) {
 	t.Helper()
-	languages := devstack.Packages{"openjdk-17-jdk-headless": "javac", "maven": "mvn", "python3-redis": "/usr/lib/python3/dist-packages/redis"}
+	languages := devstack.Packages{"default-jdk-headless": "javac", "maven": "mvn", "python3-redis": "/usr/lib/python3/dist-packages/redis"}
 	if err := must(devstack.NewInstaller("", t.Output())).EnsurePackages(t.Context(), languages); err != nil {
 		t.Fatal(err)
 	}

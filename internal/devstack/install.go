@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,8 +14,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-
-	"golang.org/x/term"
 )
 
 // RocketMQVariable names the version of RocketMQ where [Options] name none.
@@ -130,9 +127,9 @@ func (in *Installer) missingPackages(p parts) (missing []string) {
 	}{
 		{p.anyRedis() && !in.condaRedis.chosen(), onPath("redis-server"), "redis-server"},
 		{p.anyRedis(), onPath("redis-cli"), "redis-tools"},
-		{p.Postgres, func() bool { return postgresBin() != "" }, "postgresql"}, // its account runs the other versions too
-		{p.Brokers > 0, onPath("java"), "openjdk-17-jre-headless"},
-		{p.Proxy, onPath("javac"), "openjdk-17-jdk-headless"}, // the proxy's starter is run from its source
+		{p.Postgres && !in.condaPostgres.chosen(), func() bool { return len(postgresDirs()) > 0 }, "postgresql"},
+		{p.Brokers > 0, onPath("java"), "default-jre-headless"},
+		{p.Proxy, onPath("javac"), "default-jdk-headless"}, // the proxy's starter is run from its source
 		{in.missingJars(p), onPath("mvn"), "maven"},
 	} {
 		if need.wanted && !need.have() {
@@ -142,108 +139,11 @@ func (in *Installer) missingPackages(p parts) (missing []string) {
 	return missing
 }
 
-// Packages maps Debian packages to what shows that they are installed: a program on the PATH, or a file.
-type Packages map[string]string
-
-func (p Packages) missing() (names []string) {
-	for _, name := range slices.Sorted(maps.Keys(p)) {
-		if sign := p[name]; !onPath(sign)() && (!filepath.IsAbs(sign) || !exists(sign)) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// EnsurePackages installs those that are missing. It starts no service.
-func (in *Installer) EnsurePackages(ctx context.Context, p Packages) error {
-	if len(p.missing()) == 0 { // another installation may hold the lock for minutes
-		return nil
-	}
-	return in.locked(ctx, func() error { return in.install(ctx, p.missing()) })
-}
-
-// install needs the lock.
-func (in *Installer) install(ctx context.Context, missing []string) error {
-	if len(missing) == 0 {
-		return nil
-	}
-	if err := mustHaveApt(missing); err != nil {
-		return err
-	}
-	if err := in.aptInstall(ctx, missing); err != nil {
-		names := strings.Join(missing, " ")
-		return fmt.Errorf("install %s: %w (to do it by hand: sudo apt-get install %s)", names, err, names)
-	}
-	return in.keepFromBoot(ctx, missing)
-}
-
 func onPath(name string) func() bool {
 	return func() bool { _, err := exec.LookPath(name); return err == nil }
 }
 
 func exists(path string) bool { _, err := os.Stat(path); return err == nil }
-
-// policyFile tells Debian's package scripts whether they may start services.
-const policyFile = "/usr/sbin/policy-rc.d"
-
-// policy forbids it, so that no system service runs because of us.
-const policy = "#!/bin/sh\n# Written by devstack while it installs packages.\nexit 101\n"
-
-func (in *Installer) aptInstall(ctx context.Context, packages []string) error {
-	in.sayf("installing %s", strings.Join(packages, " "))
-	if !exists(policyFile) {
-		if err := in.asRoot(ctx, policy, "install", "-m", "755", "/dev/stdin", policyFile); err != nil {
-			return fmt.Errorf("keep the new packages from starting services: %w", err)
-		}
-		defer func() {
-			if err := in.asRoot(context.WithoutCancel(ctx), "", "rm", "-f", policyFile); err != nil {
-				in.sayf("could not remove %s, please do: %v", policyFile, err)
-			}
-		}()
-	}
-	install := append([]string{"env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-y", "-q", "install", "--no-install-recommends"}, packages...)
-	if err := in.asRoot(ctx, "", install...); err == nil {
-		return nil
-	}
-	in.sayf("updating the package lists first")
-	if err := in.asRoot(ctx, "", "apt-get", "-q", "update"); err != nil {
-		return err
-	}
-	return in.asRoot(ctx, "", install...)
-}
-
-// keepFromBoot disables the system services of the packages that were just installed.
-func (in *Installer) keepFromBoot(ctx context.Context, packages []string) error {
-	if !onPath("systemctl")() {
-		return nil // nothing starts them
-	}
-	var units []string
-	for _, pkg := range packages {
-		if slices.Contains([]string{"redis-server", "postgresql", "nginx", "prometheus-alertmanager"}, pkg) {
-			units = append(units, pkg+".service")
-		}
-	}
-	if len(units) == 0 {
-		return nil
-	}
-	if err := in.asRoot(ctx, "", append([]string{"systemctl", "disable"}, units...)...); err != nil {
-		return fmt.Errorf("keep the new services from starting with the machine: %w", err)
-	}
-	return nil
-}
-
-// asRoot runs a command, through sudo unless we are root. Without a terminal
-// sudo may not ask for a password: it would wait for ever.
-func (in *Installer) asRoot(ctx context.Context, stdin string, command ...string) error {
-	if os.Geteuid() != 0 {
-		sudo := []string{"sudo"}
-		if !term.IsTerminal(int(os.Stdin.Fd())) {
-			sudo = append(sudo, "-n")
-		}
-		command = append(sudo, command...)
-	}
-	return in.run(ctx, "", stdin, command...)
-}
 
 // run runs a command and shows its output only if it fails.
 func (in *Installer) run(ctx context.Context, dir, stdin string, command ...string) error {
@@ -313,13 +213,20 @@ func versionOf(ctx context.Context, pattern *regexp.Regexp, command ...string) (
 	return string(m[1]), nil
 }
 
-// postgresBin is the directory of the newest PostgreSQL's programs; "" if none.
-func postgresBin() string {
-	dirs, err := filepath.Glob("/usr/lib/postgresql/[1-9][0-9]/bin/postgres")
-	if err != nil || len(dirs) == 0 {
-		return ""
+// postgresDirs lists the directories with a PostgreSQL server: the one on the PATH, then Debian's, newest first.
+func postgresDirs() (dirs []string) {
+	servers, _ := filepath.Glob("/usr/lib/postgresql/[1-9][0-9]/bin/postgres") // two digits each: text order is number order
+	if server, err := exec.LookPath("postgres"); err == nil {
+		servers = append(servers, server)
 	}
-	return filepath.Dir(slices.Max(dirs)) // two digits each: text order is number order
+	for _, server := range slices.Backward(servers) {
+		target, err := filepath.EvalSymlinks(server)
+		dir := filepath.Dir(target)
+		if err == nil && exists(filepath.Join(dir, "initdb")) && (postgresAccount() == "" || traversable(dir)) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
 }
 
 var postgresVersion = regexp.MustCompile(`\(PostgreSQL\) (\d+\.\d+)`)
@@ -328,13 +235,21 @@ func (in *Installer) ensurePostgres(ctx context.Context) error {
 	if err := in.ensureConda(ctx, in.condaPostgres); err != nil {
 		return err
 	}
-	dir := postgresBin()
 	if in.condaPostgres.chosen() {
-		dir = in.condaPostgres.bin()
+		return in.usePostgres(ctx, in.condaPostgres.bin())
 	}
-	if dir == "" {
-		return errors.New("find PostgreSQL: no server under /usr/lib/postgresql")
+	var first error
+	for _, dir := range postgresDirs() {
+		err := in.usePostgres(ctx, dir)
+		if err == nil {
+			return nil
+		}
+		first = cmp.Or(first, err)
 	}
+	return cmp.Or(first, errors.New("find PostgreSQL: no server on the PATH or under /usr/lib/postgresql"))
+}
+
+func (in *Installer) usePostgres(ctx context.Context, dir string) error {
 	version, err := versionOf(ctx, postgresVersion, filepath.Join(dir, "postgres"), "--version")
 	in.postgres = program{path: dir, version: version}
 	in.psql = filepath.Join(dir, "psql")
@@ -347,10 +262,16 @@ func (in *Installer) jarDir() string {
 	return filepath.Join(in.cache, "rocketmq-"+in.rocketmqVersion, "lib")
 }
 
+var javaVersion = regexp.MustCompile(`version "(\d+(?:\.\d+)?)`)
+
 func (in *Installer) ensureRocketMQ(ctx context.Context) error {
 	var err error
 	if in.java, err = exec.LookPath("java"); err != nil {
 		return fmt.Errorf("find the JVM: %w", err)
+	}
+	version, err := versionOf(ctx, javaVersion, in.java, "-version")
+	if err := cmp.Or(err, javaRequirement.check(program{in.java, version})); err != nil {
+		return err
 	}
 	in.rocketmq = in.jarDir()
 	return in.fetchJars(ctx, in.jarDir(), "RocketMQ", in.rocketmqVersion, "rocketmq-namesrv", "rocketmq-broker", "rocketmq-tools")

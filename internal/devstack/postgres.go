@@ -7,8 +7,10 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"os/user"
 	"path/filepath"
 	"strconv"
+	"syscall"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -17,8 +19,10 @@ import (
 const (
 	postgresName = "postgres"
 	superuser    = "postgres"
-	// account runs PostgreSQL when we are root, since it refuses to run as root.
-	account = "postgres"
+
+	tmpfs = "/dev/shm"
+	// tmpfsRoom holds max_wal_size and the databases of a test run. A container often has only 64 MB there.
+	tmpfsRoom = 6 << 30
 )
 
 // postgresSettings: commits are real (synchronous_commit on, the default), but
@@ -73,21 +77,31 @@ func (s *Stack) definePostgres(rec *record) error {
 	return nil
 }
 
-// postgresAccount is the account to run as; "" is our own.
+// postgresAccount is the account to run as; "" is our own. PostgreSQL refuses to run as root, and only a
+// distribution's package creates an account for it.
 func postgresAccount() string {
-	if os.Geteuid() == 0 {
-		return account
+	if os.Geteuid() != 0 {
+		return ""
 	}
-	return ""
+	if _, err := user.Lookup("postgres"); err != nil {
+		return "nobody"
+	}
+	return "postgres"
 }
 
-// choosePostgresDir moves the data out of a directory that PostgreSQL's account
+// choosePostgresDir moves the data to tmpfs if asked, or out of a directory that PostgreSQL's account
 // cannot reach, such as a checkout under /root.
 func (s *Stack) choosePostgresDir() error {
-	if s.postgresDir != "" || postgresAccount() == "" || traversable(s.dir) {
+	parent := os.TempDir()
+	switch {
+	case s.postgresDir != "":
+		return os.MkdirAll(s.postgresDir, 0o700) // a reboot may have removed it
+	case s.opts.PostgresInMemory && freeBytes(tmpfs) >= tmpfsRoom:
+		parent = tmpfs
+	case postgresAccount() == "" || traversable(s.dir):
 		return nil
 	}
-	dir, err := os.MkdirTemp("", "devstack-postgres-")
+	dir, err := os.MkdirTemp(parent, "devstack-postgres-")
 	if err != nil {
 		return fmt.Errorf("create a directory for PostgreSQL: %w", err)
 	}
@@ -95,6 +109,15 @@ func (s *Stack) choosePostgresDir() error {
 	defer s.mu.Unlock()
 	s.postgresDir = dir
 	return nil
+}
+
+// freeBytes is 0 if the directory cannot be read.
+func freeBytes(dir string) float64 {
+	var stat syscall.Statfs_t
+	if err := syscall.Statfs(dir, &stat); err != nil {
+		return 0
+	}
+	return float64(stat.Bavail) * float64(stat.Bsize)
 }
 
 // traversable reports whether every account may pass through dir.

@@ -1,6 +1,7 @@
 package devstack
 
 import (
+	"context"
 	"io"
 	"os"
 	"path/filepath"
@@ -27,6 +28,8 @@ func TestAMachineThatCannotRunAStackIsToldWhatItNeeds(t *testing.T) {
 	for want, err := range map[string]error{
 		"needs Linux, and this is darwin":                  mustBeLinux("darwin"),
 		"lacks redis-server, redis-tools":                  withoutApt,
+		"-c conda-forge redis-server && export PATH=":      withoutApt,
+		"Java 1.8 in /bin is too old":                      javaRequirement.check(program{"/bin", "1.8"}),
 		"Redis 6.0.16 in " + path:                          ensureRedis(),
 		"PostgreSQL 14.12 in /bin is too old: 15 or later": postgresRequirement.check(program{"/bin", "14.12"}),
 	} {
@@ -36,5 +39,45 @@ func TestAMachineThatCannotRunAStackIsToldWhatItNeeds(t *testing.T) {
 	}
 	if err := postgresRequirement.check(program{"/bin", "15.0"}); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestPostgresOnThePathIsUsedUnlessItIsTooOld(t *testing.T) {
+	for version, used := range map[string]bool{"16.4": true, "14.2": false} {
+		programs, links := t.TempDir(), t.TempDir()
+		if err := os.Chmod(filepath.Dir(programs), 0o755); err != nil { // for PostgreSQL's account
+			t.Fatal(err)
+		}
+		for _, name := range []string{"postgres", "initdb"} {
+			if err := os.WriteFile(filepath.Join(programs, name), []byte("#!/bin/sh\necho 'postgres (PostgreSQL) "+version+"'\n"), 0o755); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := os.Symlink(filepath.Join(programs, "postgres"), filepath.Join(links, "postgres")); err != nil {
+			t.Fatal(err)
+		}
+		t.Setenv("PATH", links)
+		in := &Installer{cache: t.TempDir(), log: io.Discard}
+		err := in.Ensure(t.Context(), parts{Postgres: true})
+		if got := err == nil && in.postgres.version == version; got != used {
+			t.Errorf("with %s on the PATH, it chose %+v: %v", version, in.postgres, err)
+		}
+	}
+}
+
+func TestSudoNeedsAYes(t *testing.T) {
+	for answer, want := range map[string]bool{"y\n": true, " Yes\r\n": true, "\n": false, "no\n": false, "": false} {
+		var screen strings.Builder
+		got := confirmSudo(t.Context(), strings.NewReader(answer), &screen, []string{"maven"})
+		if got != want || !strings.Contains(screen.String(), "sudo apt-get install maven") {
+			t.Errorf("%q to %q gives %t", answer, &screen, got)
+		}
+	}
+	silent, keyboard := io.Pipe()
+	defer keyboard.Close()
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
+	if confirmSudo(interrupted, silent, io.Discard, []string{"maven"}) {
+		t.Error("Ctrl-C counts as a yes")
 	}
 }

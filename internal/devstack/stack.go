@@ -40,7 +40,7 @@ type Options struct {
 	// "valkey-9". "" is [RedisVariable], else the redis-server on the PATH.
 	RedisVersion string
 	// PostgresVersion is fetched from conda-forge, for example "18". "" is
-	// [PostgresVariable], else Debian's.
+	// [PostgresVariable], else the one on the PATH, else Debian's.
 	PostgresVersion string
 	// RocketMQVersion is fetched by Maven, for example "4.9.7". "" is
 	// [RocketMQVariable], else 5.5.0.
@@ -64,6 +64,8 @@ type Options struct {
 	// PostgresSettings are added to PostgreSQL's, for example
 	// "deadlock_timeout=200ms".
 	PostgresSettings []string
+	// PostgresInMemory keeps PostgreSQL's data on tmpfs, if there is enough room.
+	PostgresInMemory bool
 	// BrokerSettings are added to every broker's, for example
 	// "messageDelayLevel=…" or "maxMessageSize=1024".
 	BrokerSettings []string
@@ -110,7 +112,7 @@ type versions struct {
 // state is the content of the state file.
 type state struct {
 	Parts parts `json:"parts"`
-	// PostgresDir is set if PostgreSQL could not keep its data under Dir.
+	// PostgresDir is set if PostgreSQL does not keep its data under Dir.
 	PostgresDir string   `json:"postgres_dir,omitempty"`
 	Services    []record `json:"services"`
 }

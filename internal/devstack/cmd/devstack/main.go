@@ -60,6 +60,7 @@ type stackFlags struct {
 	brokers  int
 	proxy    bool
 	forTests bool
+	untuned  bool
 	binary   string
 }
 
@@ -68,6 +69,7 @@ func (f *stackFlags) register(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&f.brokers, "brokers", 1, "number of RocketMQ brokers; 0: no RocketMQ")
 	cmd.Flags().BoolVar(&f.proxy, "proxy", false, "add RocketMQ's proxy, which the environment then names in place of the name server")
 	cmd.Flags().BoolVar(&f.forTests, "for-tests", false, "everything the tests share: Redis standalone and cluster, PostgreSQL, two brokers")
+	cmd.Flags().BoolVar(&f.untuned, "untuned", false, "with --for-tests: keep autovacuum, JIT, data on disk and a timer wheel, as measurements need")
 	cmd.Flags().StringVar(&f.binary, "binary", "", "path that the environment file gives as RECONCILER")
 }
 
@@ -77,6 +79,13 @@ func (f *stackFlags) options(dir string, log io.Writer) devstack.Options {
 		opts.Cluster = true
 		if opts.Brokers > 0 {
 			opts.Brokers = max(opts.Brokers, 2)
+		}
+	}
+	if f.forTests && !f.untuned {
+		opts.PostgresInMemory = true
+		opts.PostgresSettings = []string{"autovacuum=off", "jit=off"}
+		if !f.proxy {
+			opts.BrokerSettings = []string{"timerWheelEnable=false"}
 		}
 	}
 	return opts
