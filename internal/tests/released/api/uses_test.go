@@ -49,6 +49,7 @@ func _() {
 	var _ reservation.HandedOver = new(reservation.Applied).Handed
 	var _ map[reservation.Applied]bool
 	var _ func() bool = new(reservation.Applied).Done
+	var _ func(cause string) bool = reservation.AsksAtOnce
 	var _ int64 = new(reservation.Bucket).ID
 	var _ int64 = new(reservation.Bucket).Initial
 	var _ bool = new(reservation.Bucket).Confirmed
@@ -62,6 +63,7 @@ func _() {
 	var _ func(from reservation.Status, to reservation.Status) bool = reservation.CanTransition
 	_ = reservation.CauseBodyNone
 	_ = reservation.CauseBucketsDisagree
+	_ = reservation.CauseControlNotMade
 	_ = reservation.CauseDiscovered
 	_ = reservation.CauseDuplicateOrder
 	_ = reservation.CauseEndOutOfRange
@@ -69,6 +71,7 @@ func _() {
 	_ = reservation.CauseMessageDiffers
 	_ = reservation.CauseNoLaterOrder
 	_ = reservation.CauseNoMessagesHere
+	_ = reservation.CauseNoOrderYet
 	_ = reservation.CauseNoOrdersHere
 	_ = reservation.CauseNotProbed
 	_ = reservation.CauseOnSale
@@ -82,6 +85,7 @@ func _() {
 	_ = reservation.CauseRedisLostIt
 	_ = reservation.CauseRescheduleUndone
 	_ = reservation.CauseRetentionChanged
+	_ = reservation.CauseRetentionPassed
 	_ = reservation.CauseSoldOut
 	_ = reservation.CauseUnknownOrderStatus
 	var _ reservation.Result = reservation.Changed
@@ -154,8 +158,10 @@ func _() {
 	var _ []reservation.ImportedBucket = new(reservation.ImportedVersion).Buckets
 	var _ bool = new(reservation.ImportedVersion).Rescheduled
 	var _ bool = new(reservation.ImportedVersion).NoOwner
+	var _ bool = new(reservation.ImportedVersion).LongerAccepted
 	var _ reservation.ImportedVersion
 	var _ func(metas []reservation.Meta, now time.Time) reservation.OwnerChange = new(reservation.ImportedVersion).Follow
+	var _ func(now time.Time) bool = new(reservation.ImportedVersion).NearsItsRetention
 	var _ func(bucket int64) reservation.Scope = new(reservation.ImportedVersion).Scope
 	var _ func() []reservation.Scope = new(reservation.ImportedVersion).Scopes
 	var _ func() reservation.Selection = new(reservation.ImportedVersion).Selection
@@ -167,6 +173,7 @@ func _() {
 	var _ int64 = new(reservation.Input).NowMS
 	var _ int64 = new(reservation.Input).Refusals
 	var _ reservation.Policy = new(reservation.Input).Policy
+	var _ bool = new(reservation.Input).EarlySendBlocked
 	var _ map[reservation.Input]bool
 	var _ func() bool = new(reservation.Input).Stuck
 	var _ map[reservation.Keyspace]bool
@@ -222,7 +229,9 @@ func _() {
 	var _ reservation.Senders = new(reservation.MessageEvidence).Senders
 	var _ reservation.Probing = new(reservation.MessageEvidence).Probing
 	var _ int64 = new(reservation.MessageEvidence).AgainMS
+	var _ bool = new(reservation.MessageEvidence).OlderDeleted
 	var _ map[reservation.MessageEvidence]bool
+	var _ func() bool = new(reservation.MessageEvidence).Deleted
 	var _ func(other reservation.MessageEvidence) reservation.MessageEvidence = new(reservation.MessageEvidence).Stronger
 	var _ func() bool = new(reservation.MessageEvidence).Unread
 	var _ func(reservationID string) string = reservation.MessageID
@@ -234,6 +243,7 @@ func _() {
 	var _ reservation.Reservation = new(reservation.MessageQuery).Of
 	var _ string = new(reservation.MessageQuery).Key
 	var _ string = new(reservation.MessageQuery).Form
+	var _ bool = new(reservation.MessageQuery).WhoSent
 	var _ map[reservation.MessageQuery]bool
 	var _ reservation.MessageState = reservation.MessageRetrying
 	var _ map[reservation.MessageState]bool
@@ -316,6 +326,8 @@ func _() {
 	var _ []int64 = new(reservation.OwnerChange).Buckets
 	var _ int64 = new(reservation.OwnerChange).StartsMS
 	var _ int64 = new(reservation.OwnerChange).EndsMS
+	var _ int64 = new(reservation.OwnerChange).RetentionMS
+	var _ bool = new(reservation.OwnerChange).Dropped
 	var _ string = new(reservation.OwnerChange).Fault
 	var _ string = new(reservation.OwnerChange).Why
 	var _ reservation.OwnerChange
@@ -425,8 +437,10 @@ func _() {
 	var _ map[reservation.RestoreReply]bool
 	var _ reservation.Ref = new(reservation.RestoreRequest).Ref
 	var _ reservation.Order = new(reservation.RestoreRequest).Order
+	var _ bool = new(reservation.RestoreRequest).Counted
 	var _ map[reservation.RestoreRequest]bool
 	var _ map[reservation.Result]bool
+	var _ func(nowMS int64, registeredMS int64, inRedisMS int64) bool = reservation.RetentionOver
 	_ = reservation.RowOrphan
 	var _ string = new(reservation.Scope).ActivityID
 	var _ string = new(reservation.Scope).SKUID
@@ -500,6 +514,7 @@ func _() {
 	var _ string = new(reservation.Task).Kind
 	var _ string = new(reservation.Task).Cause
 	var _ map[reservation.Task]bool
+	var _ func() bool = new(reservation.Task).OfVersion
 	_ = reservation.TaskAllocationMismatch
 	_ = reservation.TaskConfigMissing
 	_ = reservation.TaskConfirmPending
@@ -670,6 +685,8 @@ func _() {
 	var _ lua.ConfirmCode = new(lua.ConfirmReply).Code
 	var _ reservation.Status = new(lua.ConfirmReply).Status
 	var _ map[lua.ConfirmReply]bool
+	var _ interface{ Cost() time.Duration } = *new(lua.Costed)
+	var _ lua.Costed = interface{ Cost() time.Duration }(nil)
 	var _ string = new(lua.DeferArgs).ReservationID
 	var _ reservation.Index = new(lua.DeferArgs).Index
 	var _ reservation.Status = new(lua.DeferArgs).Expected
@@ -873,6 +890,7 @@ func _() {
 	var _ lua.RestoreMode = lua.RestoreCancelled
 	var _ map[lua.RestoreCode]bool
 	var _ func() string = new(lua.RestoreCode).String
+	var _ lua.RestoreMode = lua.RestoreCounted
 	var _ lua.RestoreCode = lua.RestoreDeficit
 	var _ lua.RestoreCode = lua.RestoreExists
 	var _ lua.RestoreCode = lua.RestoreHashOnly
@@ -1280,85 +1298,12 @@ func _() {
 	}(nil)
 	var _ []byte = docs.AccountSchema
 	var _ []byte = docs.ReportSchema
-	var _ interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	} = *new(compensator.ClaimStore)
-	var _ compensator.ClaimStore = interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	}(nil)
-	_ = new(compensator.Compensator).Worker
-	var _ compensator.Gate = new(compensator.Compensator).Gate
-	var _ compensator.Events = new(compensator.Compensator).Events
-	var _ compensator.Compensator
-	_ = new(compensator.Compensator).Controlled
-	_ = new(compensator.Compensator).Fence
-	_ = new(compensator.Compensator).GiveBack
-	_ = new(compensator.Compensator).Pass
-	_ = new(compensator.Compensator).Settle
-	_ = new(compensator.Compensator).Through
-	var _ interface {
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(compensator.Events)
-	var _ compensator.Events = interface {
-		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	var _ compensator.ClaimStore = new(compensator.FenceGate).Claims
-	var _ compensator.Stock = new(compensator.FenceGate).Stock
-	_ = new(compensator.FenceGate).Tasks
-	var _ compensator.MaxRelease = new(compensator.FenceGate).Max
-	var _ compensator.FenceGate
-	_ = new(compensator.FenceGate).Fence
-	_ = new(compensator.FenceGate).FenceFor
-	var _ func(ctx context.Context) error = new(compensator.FenceGate).Ready
-	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(compensator.FenceGate).ReadyIn
-	var _ func(m compensator.MaxRelease) = new(compensator.FenceGate).SetMax
-	_ = new(compensator.Fenced).Won
-	_ = new(compensator.Fenced).Lost
-	_ = new(compensator.Fenced).Unknown
-	_ = new(compensator.Fenced).Halted
-	var _ compensator.Fenced
-	_ = *new(compensator.Gate)
-	var _ float64 = new(compensator.MaxRelease).Percent
-	var _ int64 = new(compensator.MaxRelease).Min
-	var _ time.Duration = new(compensator.MaxRelease).Window
-	var _ map[compensator.MaxRelease]bool
-	var _ func(reserved int64, givenBack int64) int64 = new(compensator.MaxRelease).Allows
-	var _ string = new(compensator.NotReadyError).Kind
-	var _ error = new(compensator.NotReadyError).Err
-	var _ []reservation.Scope = new(compensator.NotReadyError).Only
-	var _ compensator.NotReadyError
-	var _ func() string = new(compensator.NotReadyError).Error
-	var _ func() error = new(compensator.NotReadyError).Unwrap
-	var _ int64 = new(compensator.ReleaseUse).Fenced
-	var _ bool = new(compensator.ReleaseUse).Halted
-	var _ map[compensator.ReleaseUse]bool
-	var _ int64 = new(compensator.Reserved).Units
-	var _ error = new(compensator.Reserved).Err
-	var _ bool = new(compensator.Reserved).Broken
-	var _ map[compensator.Reserved]bool
-	var _ interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(compensator.ScopedClaimStore)
-	var _ compensator.ScopedClaimStore = interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	var _ interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	} = *new(compensator.Stock)
-	var _ compensator.Stock = interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	}(nil)
 	var _ transfer.Verb = transfer.Begin
 	var _ transfer.Version = new(transfer.Books).Version
 	var _ map[int64]transfer.Reading = new(transfer.Books).Buckets
 	var _ transfer.Books
 	var _ func() error = new(transfer.Books).Check
+	var _ func() bool = new(transfer.Books).Closed
 	var _ func() int64 = new(transfer.Books).Difference
 	var _ func(bucket int64) int64 = new(transfer.Books).Expected
 	var _ func(p transfer.Pair) time.Duration = new(transfer.Books).Idle
@@ -1496,6 +1441,7 @@ func _() {
 	var _ transfer.Reading = new(transfer.Pair).Receiver
 	var _ bool = new(transfer.Pair).Held
 	var _ transfer.Pair
+	var _ func() bool = new(transfer.Pair).Frozen
 	var _ func() transfer.Marker = new(transfer.Pair).In
 	var _ func() int64 = new(transfer.Pair).InTransit
 	var _ func() transfer.Marker = new(transfer.Pair).Out
@@ -1656,6 +1602,239 @@ func _() {
 	var _ transfer.Worker
 	_ = new(transfer.Worker).Drive
 	_ = new(transfer.Worker).Pass
+	var _ interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	} = *new(compensator.ClaimStore)
+	var _ compensator.ClaimStore = interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	}(nil)
+	_ = new(compensator.Compensator).Worker
+	var _ compensator.Gate = new(compensator.Compensator).Gate
+	var _ compensator.Events = new(compensator.Compensator).Events
+	var _ compensator.Compensator
+	_ = new(compensator.Compensator).Controlled
+	_ = new(compensator.Compensator).Fence
+	_ = new(compensator.Compensator).GiveBack
+	_ = new(compensator.Compensator).Pass
+	_ = new(compensator.Compensator).Settle
+	_ = new(compensator.Compensator).Through
+	var _ interface {
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(compensator.Events)
+	var _ compensator.Events = interface {
+		PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	var _ compensator.ClaimStore = new(compensator.FenceGate).Claims
+	var _ compensator.Stock = new(compensator.FenceGate).Stock
+	_ = new(compensator.FenceGate).Tasks
+	var _ compensator.MaxRelease = new(compensator.FenceGate).Max
+	var _ compensator.FenceGate
+	_ = new(compensator.FenceGate).Fence
+	_ = new(compensator.FenceGate).FenceFor
+	var _ func(ctx context.Context) error = new(compensator.FenceGate).Ready
+	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(compensator.FenceGate).ReadyIn
+	var _ func(m compensator.MaxRelease) = new(compensator.FenceGate).SetMax
+	_ = new(compensator.Fenced).Won
+	_ = new(compensator.Fenced).Lost
+	_ = new(compensator.Fenced).Unknown
+	_ = new(compensator.Fenced).Halted
+	var _ compensator.Fenced
+	_ = *new(compensator.Gate)
+	var _ float64 = new(compensator.MaxRelease).Percent
+	var _ int64 = new(compensator.MaxRelease).Min
+	var _ time.Duration = new(compensator.MaxRelease).Window
+	var _ map[compensator.MaxRelease]bool
+	var _ func(reserved int64, givenBack int64) int64 = new(compensator.MaxRelease).Allows
+	var _ string = new(compensator.NotReadyError).Kind
+	var _ error = new(compensator.NotReadyError).Err
+	var _ []reservation.Scope = new(compensator.NotReadyError).Only
+	var _ compensator.NotReadyError
+	var _ func() string = new(compensator.NotReadyError).Error
+	var _ func() error = new(compensator.NotReadyError).Unwrap
+	var _ int64 = new(compensator.ReleaseUse).Fenced
+	var _ bool = new(compensator.ReleaseUse).Halted
+	var _ bool = new(compensator.ReleaseUse).ByLimit
+	var _ map[compensator.ReleaseUse]bool
+	var _ int64 = new(compensator.Reserved).Units
+	var _ error = new(compensator.Reserved).Err
+	var _ bool = new(compensator.Reserved).Broken
+	var _ map[compensator.Reserved]bool
+	var _ interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(compensator.ScopedClaimStore)
+	var _ compensator.ScopedClaimStore = interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	var _ interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	} = *new(compensator.Stock)
+	var _ compensator.Stock = interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	}(nil)
+	var _ interface{ EarlySendBlocked(id string) bool } = *new(fencer.BlockedSends)
+	var _ fencer.BlockedSends = interface{ EarlySendBlocked(id string) bool }(nil)
+	var _ interface {
+		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
+		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
+	} = *new(fencer.ChangedPostgres)
+	var _ fencer.ChangedPostgres = interface {
+		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
+		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
+	}(nil)
+	var _ interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	} = *new(fencer.ClaimStore)
+	var _ fencer.ClaimStore = interface {
+		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+		ReadyToRelease(ctx context.Context) error
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
+	}(nil)
+	_ = *new(fencer.Consumers)
+	var _ func(p reservation.Policy) time.Duration = fencer.CountedFrom
+	_ = fencer.DoneRefenced
+	_ = *new(fencer.EarlySender)
+	_ = new(fencer.Fenced).Won
+	_ = new(fencer.Fenced).Lost
+	_ = new(fencer.Fenced).Unknown
+	_ = new(fencer.Fenced).Halted
+	var _ fencer.Fenced
+	_ = new(fencer.Fencer).Worker
+	var _ fencer.Messages = new(fencer.Fencer).Messages
+	var _ fencer.Settler = new(fencer.Fencer).Settler
+	var _ fencer.Resender = new(fencer.Fencer).Resender
+	var _ fencer.Fencer
+	_ = new(fencer.Fencer).Controlled
+	_ = new(fencer.Fencer).Inputs
+	_ = new(fencer.Fencer).Pass
+	_ = new(fencer.Fencer).Through
+	_ = new(fencer.FirstLook).Worker
+	_ = new(fencer.FirstLook).Undecided
+	var _ func(ctx context.Context, job string) bool = new(fencer.FirstLook).Paused
+	var _ fencer.Messages = new(fencer.FirstLook).Messages
+	var _ fencer.Consumers = new(fencer.FirstLook).Consumers
+	var _ fencer.Settler = new(fencer.FirstLook).Settler
+	var _ fencer.EarlySender = new(fencer.FirstLook).Sender
+	var _ fencer.FirstLook
+	_ = new(fencer.FirstLook).Controlled
+	_ = new(fencer.FirstLook).Pass
+	_ = new(fencer.FirstLook).Through
+	var _ compensator.ClaimStore = new(fencer.Gate).Claims
+	var _ compensator.Stock = new(fencer.Gate).Stock
+	_ = new(fencer.Gate).Tasks
+	var _ compensator.MaxRelease = new(fencer.Gate).Max
+	var _ fencer.Gate
+	_ = new(fencer.Gate).Fence
+	_ = new(fencer.Gate).FenceFor
+	var _ func(ctx context.Context) error = new(fencer.Gate).Ready
+	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(fencer.Gate).ReadyIn
+	var _ func(m compensator.MaxRelease) = new(fencer.Gate).SetMax
+	var _ float64 = new(fencer.MaxRelease).Percent
+	var _ int64 = new(fencer.MaxRelease).Min
+	var _ time.Duration = new(fencer.MaxRelease).Window
+	var _ map[fencer.MaxRelease]bool
+	var _ func(reserved int64, givenBack int64) int64 = new(fencer.MaxRelease).Allows
+	var _ interface {
+		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
+	} = *new(fencer.Messages)
+	var _ fencer.Messages = interface {
+		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
+	}(nil)
+	var _ string = new(fencer.NotReadyError).Kind
+	var _ error = new(fencer.NotReadyError).Err
+	var _ []reservation.Scope = new(fencer.NotReadyError).Only
+	var _ fencer.NotReadyError
+	var _ func() string = new(fencer.NotReadyError).Error
+	var _ func() error = new(fencer.NotReadyError).Unwrap
+	_ = fencer.NotRefenced
+	_ = new(fencer.Refencer).Observe
+	var _ fencer.Refencing = new(fencer.Refencer).Claims
+	var _ fencer.ChangedPostgres = new(fencer.Refencer).Changed
+	var _ fencer.Released = new(fencer.Refencer).Released
+	var _ fencer.Registered = new(fencer.Refencer).Registered
+	_ = new(fencer.Refencer).Scopes
+	_ = new(fencer.Refencer).Tasks
+	var _ int = new(fencer.Refencer).Lanes
+	var _ fencer.Refencer
+	var _ func(ctx context.Context, scope reservation.Scope) error = new(fencer.Refencer).FenceAgain
+	_ = new(fencer.Refencer).Pass
+	var _ func(changes map[int64]time.Time, scopes []reservation.Scope) []reservation.Scope = new(fencer.Refencer).Waiting
+	var _ interface {
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+	} = *new(fencer.Refencing)
+	var _ fencer.Refencing = interface {
+		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
+		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
+	}(nil)
+	var _ interface {
+		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
+	} = *new(fencer.Registered)
+	var _ fencer.Registered = interface {
+		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
+	}(nil)
+	var _ interface {
+		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
+	} = *new(fencer.ReleaseAccounts)
+	var _ fencer.ReleaseAccounts = interface {
+		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
+	}(nil)
+	var _ interface {
+		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
+	} = *new(fencer.ReleaseCounters)
+	var _ fencer.ReleaseCounters = interface {
+		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
+	}(nil)
+	var _ int64 = new(fencer.ReleaseUse).Fenced
+	var _ bool = new(fencer.ReleaseUse).Halted
+	var _ bool = new(fencer.ReleaseUse).ByLimit
+	var _ map[fencer.ReleaseUse]bool
+	var _ interface {
+		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+	} = *new(fencer.Released)
+	var _ fencer.Released = interface {
+		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+	}(nil)
+	_ = *new(fencer.Resender)
+	var _ int64 = new(fencer.Reserved).Units
+	var _ error = new(fencer.Reserved).Err
+	var _ bool = new(fencer.Reserved).Broken
+	var _ map[fencer.Reserved]bool
+	var _ interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	} = *new(fencer.ScopedClaimStore)
+	var _ fencer.ScopedClaimStore = interface {
+		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	}(nil)
+	_ = new(fencer.Seen).Waits
+	var _ bool = new(fencer.Seen).Complete
+	var _ []time.Duration = new(fencer.Seen).Ended
+	var _ map[reservation.Scope]bool = new(fencer.Seen).Unsent
+	var _ map[reservation.Scope]bool = new(fencer.Seen).Expired
+	var _ map[reservation.Scope]bool = new(fencer.Seen).Stuck
+	var _ map[reservation.VersionID]int64 = new(fencer.Seen).Unreleased
+	var _ fencer.Seen
+	_ = *new(fencer.Settler)
+	var _ interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	} = *new(fencer.Stock)
+	var _ fencer.Stock = interface {
+		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
+	}(nil)
+	_ = fencer.TaskFenceNotReady
+	_ = fencer.TaskInvariantBroken
+	_ = fencer.TaskOrderAfterRelease
+	_ = fencer.TaskPostgresChanged
+	_ = fencer.TaskReleaseStorm
 	var _ string = new(reconcile.Acceptance).Check
 	var _ reservation.Scope = new(reconcile.Acceptance).Scope
 	var _ string = new(reconcile.Acceptance).Subject
@@ -1688,6 +1867,12 @@ func _() {
 	var _ reconcile.Scope = new(reconcile.Beyond).Scope
 	var _ int = new(reconcile.Beyond).Count
 	var _ map[reconcile.Beyond]bool
+	var _ int64 = new(reconcile.Booked).Difference
+	var _ int64 = new(reconcile.Booked).Withheld
+	var _ int64 = new(reconcile.Booked).Offset
+	var _ int64 = new(reconcile.Booked).Revision
+	var _ int64 = new(reconcile.Booked).Followed
+	var _ map[reconcile.Booked]bool
 	var _ int64 = new(reconcile.Bucket).ID
 	var _ int64 = new(reconcile.Bucket).Initial
 	var _ bool = new(reconcile.Bucket).Confirmed
@@ -1698,6 +1883,7 @@ func _() {
 	var _ int64 = new(reconcile.Bucket).Supplied
 	var _ map[reconcile.Bucket]bool
 	_ = reconcile.CauseBesideDeficit
+	_ = reconcile.CauseFreeAgain
 	_ = reconcile.CauseNoStockRow
 	_ = reconcile.CauseOrdersNameIt
 	_ = reconcile.CauseShopHasFewer
@@ -1781,6 +1967,12 @@ func _() {
 	var _ bool = new(reconcile.Cursor).End
 	var _ map[reconcile.Cursor]bool
 	var _ func(server string, position uint64) (next reconcile.Cursor, usable bool, err error) = new(reconcile.Cursor).Next
+	var _ interface {
+		NoteOrdersWithoutUnit(ctx context.Context, refs []reconcile.Ref, actor string) error
+	} = *new(reconcile.DeficitRecorder)
+	var _ reconcile.DeficitRecorder = interface {
+		NoteOrdersWithoutUnit(ctx context.Context, refs []reconcile.Ref, actor string) error
+	}(nil)
 	var _ func(ctx context.Context, nodes reconcile.Nodes, server reconcile.Server) []reconcile.EnvironmentIssue = reconcile.Environment
 	var _ string = new(reconcile.EnvironmentIssue).Subject
 	var _ string = new(reconcile.EnvironmentIssue).Message
@@ -1796,7 +1988,10 @@ func _() {
 	var _ map[string]any = new(reconcile.Evidence).Postgres
 	var _ map[string]any = new(reconcile.Evidence).MQ
 	var _ reconcile.Evidence
+	var _ func() bool = new(reconcile.Evidence).Claimed
+	var _ func() (listed bool, known bool) = new(reconcile.Evidence).InExpiryIndex
 	var _ func() ([]byte, error) = new(reconcile.Evidence).MarshalJSON
+	var _ func() (deducted bool, known bool) = new(reconcile.Evidence).UnitDeducted
 	var _ []string = new(reconcile.FieldsReply).Missing
 	var _ error = new(reconcile.FieldsReply).Err
 	var _ reconcile.FieldsReply
@@ -1807,6 +2002,7 @@ func _() {
 	var _ map[reconcile.Filter]bool
 	var _ func() bool = new(reconcile.Filter).All
 	var _ func(s reservation.Scope) bool = new(reconcile.Filter).Matches
+	var _ func(id string) (reconcile.Check, bool) = reconcile.FindCheck
 	var _ string = new(reconcile.Finding).Check
 	var _ reconcile.Severity = new(reconcile.Finding).Severity
 	var _ reconcile.Scope = new(reconcile.Finding).Scope
@@ -1819,6 +2015,7 @@ func _() {
 	var _ func() string = new(reconcile.Finding).Cause
 	var _ func() bool = new(reconcile.Finding).DetailIsAdvice
 	var _ func() reconcile.Acceptance = new(reconcile.Finding).Difference
+	var _ func() bool = new(reconcile.Finding).LacksUnit
 	var _ func() bool = new(reconcile.Finding).Stands
 	var _ interface {
 		FollowDown(ctx context.Context, v reservation.VersionID) (taken int64, err error)
@@ -1860,6 +2057,12 @@ func _() {
 	var _ bool = new(reconcile.HeldReply).Held
 	var _ error = new(reconcile.HeldReply).Err
 	var _ map[reconcile.HeldReply]bool
+	var _ interface {
+		ImportedVersions(ctx context.Context, activityID string, skuID string) ([]reservation.ImportedVersion, error)
+	} = *new(reconcile.ImportRegistry)
+	var _ reconcile.ImportRegistry = interface {
+		ImportedVersions(ctx context.Context, activityID string, skuID string) ([]reservation.ImportedVersion, error)
+	}(nil)
 	var _ string = new(reconcile.Incomplete).Source
 	var _ *reconcile.Scope = new(reconcile.Incomplete).Scope
 	var _ string = new(reconcile.Incomplete).Reason
@@ -1948,6 +2151,12 @@ func _() {
 	var _ reconcile.Check = new(reconcile.NotACheckError).Kind
 	var _ reconcile.NotACheckError
 	var _ func() string = new(reconcile.NotACheckError).Error
+	var _ interface {
+		NumbersMostlyDiffer(ctx context.Context, v reservation.VersionID) (bool, error)
+	} = *new(reconcile.NumberGuard)
+	var _ reconcile.NumberGuard = interface {
+		NumbersMostlyDiffer(ctx context.Context, v reservation.VersionID) (bool, error)
+	}(nil)
 	var _ string = new(reconcile.Options).RunID
 	var _ reconcile.Filter = new(reconcile.Options).Filter
 	var _ []string = new(reconcile.Options).Checks
@@ -1960,6 +2169,7 @@ func _() {
 	var _ bool = new(reconcile.Options).Returns
 	var _ bool = new(reconcile.Options).RestEnded
 	var _ bool = new(reconcile.Options).NewVersions
+	var _ func(reservation.Reservation) bool = new(reconcile.Options).InProgress
 	var _ []reservation.Scope = new(reconcile.Options).Recheck
 	var _ bool = new(reconcile.Options).Deep
 	var _ int = new(reconcile.Options).Rate
@@ -2003,6 +2213,7 @@ func _() {
 	var _ bool = new(reconcile.OrderWalk).Bucketless
 	var _ bool = new(reconcile.OrderWalk).Versionless
 	var _ int = new(reconcile.OrderWalk).Limit
+	var _ time.Time = new(reconcile.OrderWalk).CreatedSince
 	var _ reconcile.OrderWalk
 	var _ interface {
 		Freeze(ctx context.Context) (reconcile.Frozen, error)
@@ -2014,6 +2225,12 @@ func _() {
 	var _ int64 = new(reconcile.OrdersCount).Cancelled
 	var _ map[reconcile.OrdersCount]bool
 	_ = reconcile.OtherPostgres
+	var _ interface {
+		OwnerChanges(ctx context.Context, versions []reservation.ImportedVersion) ([]reservation.OwnerChange, []error)
+	} = *new(reconcile.OwnerReader)
+	var _ reconcile.OwnerReader = interface {
+		OwnerChanges(ctx context.Context, versions []reservation.ImportedVersion) ([]reservation.OwnerChange, []error)
+	}(nil)
 	var _ []string = new(reconcile.PageReply).IDs
 	var _ reconcile.Cursor = new(reconcile.PageReply).Cursor
 	var _ error = new(reconcile.PageReply).Err
@@ -2093,6 +2310,12 @@ func _() {
 	var _ reconcile.Registry = interface {
 		SKUs(ctx context.Context, activityID string, skuID string) ([]reconcile.SKU, error)
 	}(nil)
+	var _ interface {
+		MayRelease(ctx context.Context) error
+	} = *new(reconcile.ReleaseGuard)
+	var _ reconcile.ReleaseGuard = interface {
+		MayRelease(ctx context.Context) error
+	}(nil)
 	var _ reconcile.RepairKind = new(reconcile.Repair).Kind
 	var _ reconcile.RepairState = new(reconcile.Repair).State
 	var _ string = new(reconcile.Repair).Detail
@@ -2158,11 +2381,13 @@ func _() {
 	var _ func(check string, scope reconcile.Scope) bool = new(reconcile.Report).Accepts
 	var _ func() = new(reconcile.Report).AwaitApproval
 	var _ func(limit int) *reconcile.Report = new(reconcile.Report).Bounded
+	var _ func(s reconcile.Scope) bool = new(reconcile.Report).Closed
 	var _ func() bool = new(reconcile.Report).Complete
 	var _ func() []string = new(reconcile.Report).Deficits
 	var _ func(kind string, s reservation.Scope) bool = new(reconcile.Report).Disproves
 	var _ func(kind string, cause string, scope reservation.Scope) bool = new(reconcile.Report).DisprovesCause
 	var _ func() bool = new(reconcile.Report).Drift
+	var _ func(s reconcile.Scope) bool = new(reconcile.Report).Exact
 	var _ func(sales []reservation.VersionID, source string, reason string) = new(reconcile.Report).NoteLeftOut
 	var _ func(check string, why string) = new(reconcile.Report).NoteNotMade
 	var _ func(sales []reconcile.UnregisteredSale, unsearched error) = new(reconcile.Report).NoteUnregistered
@@ -2188,6 +2413,7 @@ func _() {
 	var _ map[reconcile.RestoreReply]bool
 	var _ reservation.Ref = new(reconcile.RestoreRequest).Ref
 	var _ reservation.Order = new(reconcile.RestoreRequest).Order
+	var _ bool = new(reconcile.RestoreRequest).Counted
 	var _ map[reconcile.RestoreRequest]bool
 	var _ reconcile.RequestResult = new(reconcile.ResultReply).RequestResult
 	var _ error = new(reconcile.ResultReply).Err
@@ -2368,7 +2594,7 @@ func _() {
 	var _ time.Time = new(reconcile.Version).StartsAt
 	var _ time.Time = new(reconcile.Version).EndsAt
 	var _ []reconcile.Bucket = new(reconcile.Version).Buckets
-	var _ = new(reconcile.Version).Booked
+	var _ reconcile.Booked = new(reconcile.Version).Booked
 	var _ int64 = new(reconcile.Version).Successor
 	var _ *int64 = new(reconcile.Version).Kept
 	var _ reconcile.Version
@@ -2416,160 +2642,9 @@ func _() {
 	var _ func(ctx context.Context, url string) ([]migrations.Migration, error) = migrations.Status
 	var _ func(ctx context.Context, url string) (migrations.EvidenceResult, error) = migrations.SuspendEvidence
 	var _ func(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) = migrations.Up
-	var _ interface {
-		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
-		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
-	} = *new(fencer.ChangedPostgres)
-	var _ fencer.ChangedPostgres = interface {
-		ChangedTasks(ctx context.Context) (map[int64]time.Time, error)
-		LiftChanged(ctx context.Context, tasks map[int64]time.Time, refenced int) error
-	}(nil)
-	var _ interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	} = *new(fencer.ClaimStore)
-	var _ fencer.ClaimStore = interface {
-		Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-		ReadyToRelease(ctx context.Context) error
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]compensator.ReleaseUse, error)
-	}(nil)
-	_ = *new(fencer.Consumers)
-	var _ func(p reservation.Policy) time.Duration = fencer.CountedFrom
-	_ = fencer.DoneRefenced
-	_ = *new(fencer.EarlySender)
-	_ = new(fencer.Fenced).Won
-	_ = new(fencer.Fenced).Lost
-	_ = new(fencer.Fenced).Unknown
-	_ = new(fencer.Fenced).Halted
-	var _ fencer.Fenced
-	_ = new(fencer.Fencer).Worker
-	var _ fencer.Messages = new(fencer.Fencer).Messages
-	var _ fencer.Settler = new(fencer.Fencer).Settler
-	var _ fencer.Resender = new(fencer.Fencer).Resender
-	var _ fencer.Fencer
-	_ = new(fencer.Fencer).Controlled
-	_ = new(fencer.Fencer).Inputs
-	_ = new(fencer.Fencer).Pass
-	_ = new(fencer.Fencer).Through
-	_ = new(fencer.FirstLook).Worker
-	_ = new(fencer.FirstLook).Undecided
-	var _ func(ctx context.Context, job string) bool = new(fencer.FirstLook).Paused
-	var _ fencer.Messages = new(fencer.FirstLook).Messages
-	var _ fencer.Consumers = new(fencer.FirstLook).Consumers
-	var _ fencer.Settler = new(fencer.FirstLook).Settler
-	var _ fencer.EarlySender = new(fencer.FirstLook).Sender
-	var _ fencer.FirstLook
-	_ = new(fencer.FirstLook).Controlled
-	_ = new(fencer.FirstLook).Pass
-	_ = new(fencer.FirstLook).Through
-	var _ compensator.ClaimStore = new(fencer.Gate).Claims
-	var _ compensator.Stock = new(fencer.Gate).Stock
-	_ = new(fencer.Gate).Tasks
-	var _ compensator.MaxRelease = new(fencer.Gate).Max
-	var _ fencer.Gate
-	_ = new(fencer.Gate).Fence
-	_ = new(fencer.Gate).FenceFor
-	var _ func(ctx context.Context) error = new(fencer.Gate).Ready
-	var _ func(ctx context.Context, scopes []reservation.Scope) error = new(fencer.Gate).ReadyIn
-	var _ func(m compensator.MaxRelease) = new(fencer.Gate).SetMax
-	var _ float64 = new(fencer.MaxRelease).Percent
-	var _ int64 = new(fencer.MaxRelease).Min
-	var _ time.Duration = new(fencer.MaxRelease).Window
-	var _ map[fencer.MaxRelease]bool
-	var _ func(reserved int64, givenBack int64) int64 = new(fencer.MaxRelease).Allows
-	var _ interface {
-		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
-	} = *new(fencer.Messages)
-	var _ fencer.Messages = interface {
-		Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
-	}(nil)
-	var _ string = new(fencer.NotReadyError).Kind
-	var _ error = new(fencer.NotReadyError).Err
-	var _ []reservation.Scope = new(fencer.NotReadyError).Only
-	var _ fencer.NotReadyError
-	var _ func() string = new(fencer.NotReadyError).Error
-	var _ func() error = new(fencer.NotReadyError).Unwrap
-	_ = fencer.NotRefenced
-	_ = new(fencer.Refencer).Observe
-	var _ fencer.Refencing = new(fencer.Refencer).Claims
-	var _ fencer.ChangedPostgres = new(fencer.Refencer).Changed
-	var _ fencer.Released = new(fencer.Refencer).Released
-	var _ fencer.Registered = new(fencer.Refencer).Registered
-	_ = new(fencer.Refencer).Scopes
-	_ = new(fencer.Refencer).Tasks
-	var _ int = new(fencer.Refencer).Lanes
-	var _ fencer.Refencer
-	var _ func(ctx context.Context, scope reservation.Scope) error = new(fencer.Refencer).FenceAgain
-	_ = new(fencer.Refencer).Pass
-	var _ func(changes map[int64]time.Time, scopes []reservation.Scope) []reservation.Scope = new(fencer.Refencer).Waiting
-	var _ interface {
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	} = *new(fencer.Refencing)
-	var _ fencer.Refencing = interface {
-		Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-		Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	}(nil)
-	var _ interface {
-		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
-	} = *new(fencer.Registered)
-	var _ fencer.Registered = interface {
-		Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
-	}(nil)
-	var _ interface {
-		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
-	} = *new(fencer.ReleaseAccounts)
-	var _ fencer.ReleaseAccounts = interface {
-		AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
-	}(nil)
-	var _ interface {
-		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
-	} = *new(fencer.ReleaseCounters)
-	var _ fencer.ReleaseCounters = interface {
-		NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
-	}(nil)
-	var _ int64 = new(fencer.ReleaseUse).Fenced
-	var _ bool = new(fencer.ReleaseUse).Halted
-	var _ map[fencer.ReleaseUse]bool
-	var _ interface {
-		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
-	} = *new(fencer.Released)
-	var _ fencer.Released = interface {
-		EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
-	}(nil)
-	_ = *new(fencer.Resender)
-	var _ int64 = new(fencer.Reserved).Units
-	var _ error = new(fencer.Reserved).Err
-	var _ bool = new(fencer.Reserved).Broken
-	var _ map[fencer.Reserved]bool
-	var _ interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	} = *new(fencer.ScopedClaimStore)
-	var _ fencer.ScopedClaimStore = interface {
-		ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
-	}(nil)
-	_ = new(fencer.Seen).Waits
-	var _ bool = new(fencer.Seen).Complete
-	var _ []time.Duration = new(fencer.Seen).Ended
-	var _ map[reservation.Scope]bool = new(fencer.Seen).Unsent
-	var _ map[reservation.Scope]bool = new(fencer.Seen).Stuck
-	var _ fencer.Seen
-	_ = *new(fencer.Settler)
-	var _ interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	} = *new(fencer.Stock)
-	var _ fencer.Stock = interface {
-		Reserved(ctx context.Context, scopes []reservation.Scope) []compensator.Reserved
-	}(nil)
-	_ = fencer.TaskFenceNotReady
-	_ = fencer.TaskInvariantBroken
-	_ = fencer.TaskOrderAfterRelease
-	_ = fencer.TaskPostgresChanged
-	_ = fencer.TaskReleaseStorm
 	_ = render.AcceptedTexts
+	_ = render.AcceptedTextsIn
+	_ = render.FirstSteps
 	_ = render.FormatCSV
 	_ = render.FormatHTML
 	_ = render.FormatJSON
@@ -2577,6 +2652,15 @@ func _() {
 	_ = render.FormatMarkdown
 	_ = render.FormatTable
 	var _ func() []string = render.Formats
+	var _ reconcile.Check = new(render.Group).Check
+	var _ int = new(render.Group).Open
+	var _ int = new(render.Group).Repaired
+	var _ []reconcile.Finding = new(render.Group).Findings
+	var _ render.Group
+	_ = new(render.Group).Entry
+	var _ func() string = new(render.Group).Scope
+	var _ func(r *reconcile.Report) (sales []render.Group, settings []render.Group) = render.Groups
+	var _ func(r *reconcile.Report, version reservation.VersionID) []render.Group = render.GroupsOf
 	_ = render.PresumedTexts
 	var _ reservation.VersionID = new(render.Sale).VersionID
 	var _ reconcile.Verdict = new(render.Sale).Verdict
@@ -2594,14 +2678,18 @@ func _() {
 	_ = render.UnregisteredTexts
 	var _ func(r *reconcile.Report) error = render.Verify
 	_ = render.WaitingText
+	var _ func(scopes []reconcile.ScopeReport) []reconcile.ScopeReport = render.WorstFirst
 	var _ func(w io.Writer, format string, r *reconcile.Report) error = render.Write
+	var _ func(w io.Writer, language string, width int, r *reconcile.Report) error = render.WriteBrief
 	var _ func(w io.Writer, format string, language string, r *reconcile.Report) error = render.WriteIn
+	var _ func(w io.Writer, format string, language string, zone *time.Location, r *reconcile.Report) error = render.WriteInZone
 	_ = new(scanner.Dispatcher).Effects
 	var _ scanner.Sender = new(scanner.Dispatcher).Sender
 	_ = new(scanner.Dispatcher).Actor
 	var _ time.Duration = new(scanner.Dispatcher).RefusalsKept
 	var _ bool = new(scanner.Dispatcher).TellFirstRefusal
 	var _ scanner.Dispatcher
+	var _ func(id string) bool = new(scanner.Dispatcher).EarlySendBlocked
 	var _ func(id string) int64 = new(scanner.Dispatcher).Refusals
 	_ = new(scanner.Dispatcher).Resend
 	_ = new(scanner.Dispatcher).Send
