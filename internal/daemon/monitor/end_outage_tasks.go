@@ -20,6 +20,7 @@ import (
 type Progress struct {
 	mu     sync.Mutex
 	since  map[string]time.Time // by job; absent if its last pass left something
+	latest map[string]time.Time // by job: when its last complete pass began
 	scopes map[reservation.Scope]time.Time
 }
 
@@ -27,7 +28,9 @@ type Progress struct {
 func (s *Progress) Reset() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.since, s.scopes = map[string]time.Time{}, map[reservation.Scope]time.Time{}
+	s.since = map[string]time.Time{}
+	s.latest = map[string]time.Time{}
+	s.scopes = map[reservation.Scope]time.Time{}
 }
 
 // Passed records a pass of a worker.
@@ -38,11 +41,20 @@ func (s *Progress) Passed(job string, began time.Time, acting bool, tally *pass.
 func (s *Progress) record(job string, began time.Time, complete bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, known := s.since[job]; !complete {
+	if !complete || s.since == nil {
 		delete(s.since, job)
-	} else if !known && s.since != nil {
-		s.since[job] = began
+		return
 	}
+	s.since[job] = cmp.Or(s.since[job], began)
+	s.latest[job] = began
+}
+
+// reportedUntil is the time up to which both scanner and fencer have reported what was due. A running pass has
+// reported nothing yet, however long it takes.
+func (s *Progress) reportedUntil() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.MinFunc([]time.Time{s.latest[pass.JobScanner], s.latest[pass.JobFencer]}, time.Time.Compare)
 }
 
 // JobStarted is part of [schedule.Recorder].
@@ -72,16 +84,16 @@ func (s *Progress) track(worked []reservation.Scope) {
 	s.scopes = scopes
 }
 
-// keptUp reports whether scanner and fencer have handled all that was due in a scope for at least d. The zero
+// keptUp reports whether scanner and fencer have handled all that was due in a scope since from. The zero
 // scope stands for whichever they have worked on.
-func (s *Progress) keptUp(scope reservation.Scope, d time.Duration) bool {
+func (s *Progress) keptUp(scope reservation.Scope, from time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	times := []time.Time{s.since[pass.JobScanner], s.since[pass.JobFencer]}
 	if scope != (reservation.Scope{}) {
 		times = append(times, s.scopes[scope])
 	}
-	return !slices.ContainsFunc(times, func(since time.Time) bool { return since.IsZero() || time.Since(since) < d })
+	return !slices.ContainsFunc(times, func(since time.Time) bool { return since.IsZero() || since.After(from) })
 }
 
 // resolveOutages resolves the tasks of outages that are over. A task names only a sample, so this goes by
@@ -90,6 +102,7 @@ func (s *Progress) keptUp(scope reservation.Scope, d time.Duration) bool {
 func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy, worked []reservation.Scope) error {
 	quiet := 2 * max(policy.BackoffMax, policy.Recheck)
 	m.Progress.track(worked)
+	quietFrom := m.Progress.reportedUntil().Add(-quiet) // read first, so that the tasks include those reports
 	tasks, err := m.stores.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
 		States: []pgstore.TaskState{pgstore.TaskOpen},
 		Kinds:  kind.Where(func(t kind.Traits) bool { return t.EndsWhenQuiet }),
@@ -98,20 +111,18 @@ func (m *Monitor) resolveOutages(ctx context.Context, policy reservation.Policy,
 		return err
 	}
 	reason := fmt.Sprintf("over: no reservation has waited for this in the last %s", quiet)
-	var errs []error
+	var over []int64
 	for _, t := range tasks {
 		if t.Kind == reservation.TaskSendRefused && !reservation.Unbuildable(t.Cause) {
 			continue // the broker's refusals are forgotten from time to time, so silence proves nothing
 		}
-		if scope, err := reservation.ParseTag(t.Scope); err != nil && !t.Gathered() || time.Since(t.LastSeenAt) < quiet || !m.Progress.keptUp(scope, quiet) {
+		if scope, err := reservation.ParseTag(t.Scope); err != nil && !t.Gathered() || t.LastSeenAt.After(quietFrom) || !m.Progress.keptUp(scope, quietFrom) {
 			continue
 		}
-		err := m.stores.Postgres.Tasks.Resolve(ctx, t.ID, "reconciler", reason)
-		if _, decided := errors.AsType[*pgstore.TaskDecidedError](err); !decided { // else somebody was faster
-			errs = append(errs, err)
-		}
+		over = append(over, t.ID)
 	}
-	return errors.Join(errs...)
+	_, err = m.stores.Postgres.Tasks.ResolveOver(ctx, over, quietFrom, "reconciler", reason)
+	return err
 }
 
 // leftNothing reports whether a pass handled all that was due and RocketMQ took every message.

@@ -1,0 +1,50 @@
+package monitor
+
+import (
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestATaskOutlastsASlowPass(t *testing.T) {
+	t.Parallel()
+	store, err := pgstore.Open(t.Context(), saletest.Postgres(stacktest.Database(t, stacktest.Shared(t))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(store.Close)
+	scope := stacktest.Scope(t)
+	m := &Monitor{stores: &stores.Stores{Postgres: store}}
+	m.Progress.Reset()
+	openAfterPass := func(job string) int {
+		m.Progress.Passed(job, time.Now(), true, &pass.Tally{Complete: true}, nil)
+		if err := m.resolveOutages(t.Context(), reservation.Policy{Recheck: time.Nanosecond}, []reservation.Scope{scope}); err != nil {
+			t.Fatal(err)
+		}
+		open, err := store.Tasks.List(t.Context(), pgstore.TaskFilter{States: pgstore.Unresolved})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(open)
+	}
+	openAfterPass(pass.JobScanner)
+	openAfterPass(pass.JobFencer)
+
+	for quick, slow := range map[string]string{pass.JobScanner: pass.JobFencer, pass.JobFencer: pass.JobScanner} {
+		if err := store.ReportTasks(t.Context(), []reservation.TaskReport{{Kind: reservation.TaskDeadLetter, Scope: scope.Tag(), Count: 1}}); err != nil {
+			t.Fatal(err)
+		}
+		if openAfterPass(quick) != 1 {
+			t.Errorf("the task was resolved before the %s finished its pass", slow)
+		}
+		if openAfterPass(slow) != 0 {
+			t.Errorf("the task is still open after the %s passed without reporting it", slow)
+		}
+	}
+}
