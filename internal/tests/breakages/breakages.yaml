@@ -22,6 +22,41 @@
   package: reservation
   test: TestDecideEarly
 
+- name: book a difference of 10 % without asking
+  file: internal/counting/offer_change.go
+  find: total/100
+  replace: total/10
+  package: internal/counting
+  test: TestMayBookUnasked
+
+- name: believe a counter that is below the orders
+  file: internal/counting/offer_change.go
+  find: max(o.Sold, o.Active)
+  replace: o.Sold
+  package: internal/counting
+  test: TestOfferChange
+
+- name: put units back after an unsteady reading
+  file: internal/counting/offer_change.go
+  find: "case o.Unsteady:"
+  replace: "case false:"
+  package: internal/counting
+  test: TestOfferChange
+
+- name: ignore the unsold units of a sold-out sale
+  file: internal/inspect/headline_symptoms.go
+  find: " || s.status[h.Sale] == SaleSoldOut"
+  replace: ""
+  package: internal/inspect
+  test: TestStockHarms
+
+- name: resolve a task while the pass that reports it still runs
+  file: internal/daemon/monitor/end_outage_tasks.go
+  find: m.Progress.reportedUntil()
+  replace: time.Now()
+  package: internal/daemon/monitor
+  test: TestATaskOutlastsASlowPass
+
 - name: begin with the account that has failed
   file: internal/account/store.go
   find: failedAt[a.VersionID].Compare(failedAt[b.VersionID])

@@ -1,0 +1,58 @@
+package inspect
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/returns"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestStockHarms(t *testing.T) {
+	sale := healthy().Scopes[0].Scope.VersionID()
+	three := []pgstore.SaleHarm{{Sale: sale, Units: 3, Lasted: 5 * time.Minute}}
+	type given []func(*facts)
+	unsold := func(f *facts) { f.seen.Stock.Unsold = three }
+	lacking := func(f *facts) { f.seen.Stock.Lacking = three }
+	withoutUnit := func(f *facts) { f.withoutUnit = three }
+	unmeasured := func(f *facts) { f.seen.Stock = nil }
+	filtered := func(f *facts) { f.Only = func(reservation.VersionID) bool { return false } }
+	blocked := func(reason string) func(*facts) {
+		return func(f *facts) { f.seen.Returns = []pgstore.BlockedReturns{{Sale: sale, Units: 2, Reason: reason}} }
+	}
+	unclear := blocked(string(returns.ReasonUnclear))
+	for _, c := range []struct {
+		name, status string
+		given        given
+		want         string // each symptom as "count kind:condition"
+	}{
+		{"healthy", SaleSelling, nil, ""},
+		{"not measured", SaleSelling, given{unmeasured}, ""},
+		{"unsold while selling", SaleSelling, given{unsold}, "3 units_unsold:" + UnitsUnsold},
+		{"unsold while sold out", SaleSoldOut, given{unsold}, "3 units_unsold:" + UnitsUnsold},
+		{"unsold while stopped", SaleStopped, given{unsold}, ""},
+		{"unsold after the end", SaleEnded, given{unsold}, ""},
+		{"lacking while selling", SaleSelling, given{lacking}, "3 units_lacking:" + OrdersWithoutStock},
+		{"lacking while sold out", SaleSoldOut, given{lacking}, ""},
+		{"orders without a unit after the end", SaleEnded, given{withoutUnit}, "3 orders_without_unit:" + OrdersWithoutStock},
+		{"a blocked return alone raises no condition", SaleSelling, given{blocked("sold_above_orders")}, "2 " + kindReturnsBlocked + ":"},
+		{"an unclear order does", SaleSelling, given{unclear}, "2 " + kindReturnsBlocked + ":" + UnitsUnsold},
+		{"its units count once", SaleSelling, given{unclear, unsold}, "2 " + kindReturnsBlocked + ":, 3 units_unsold:" + UnitsUnsold},
+		{"another sale was asked for", SaleSelling, given{unsold, lacking, withoutUnit, unclear, filtered}, ""},
+	} {
+		f := healthy()
+		for _, change := range c.given {
+			change(f)
+		}
+		var symptoms []string
+		for _, s := range f.stockHarms(sales{status: map[reservation.VersionID]string{sale: c.status}}) {
+			symptoms = append(symptoms, fmt.Sprintf("%d %s:%s", s.count, s.kind, s.harms))
+		}
+		if got := strings.Join(symptoms, ", "); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
