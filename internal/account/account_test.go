@@ -54,7 +54,7 @@ func TestEveryUnitAndBuyerIsCounted(t *testing.T) {
 			RefusedBy: map[string]account.Count{"risk_control": 2, "NO_ADDRESS": 1}, ReleasedBy: map[string]account.Count{"message_lost": 1},
 		},
 		Waits:  account.Waits{Orders: 5, MedianMS: 300, P99MS: 40_000, LongestMS: 40_000},
-		Daemon: account.Daemon{ResentOrdered: 1, Released: 4, Returned: 1, SoldAgain: 3, Repairs: 1, Decided: 1},
+		Daemon: account.Daemon{ResentOrdered: 1, Released: 4, Returned: 1, SoldAgain: 3, Repairs: 1, Decided: 1, Restored: 1},
 	}
 	got := s.account()
 	same(t, "the total", want, got.Total, cmpopts.IgnoreFields(want, "Sales"))

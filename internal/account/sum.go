@@ -25,7 +25,7 @@ func (t *tally) counts() []*Count {
 	return []*Count{
 		&u.Offered, &u.Added, &u.Withdrawn, &u.Sold, &u.HeldByCancelled, &u.HeldForWaiting, &u.Left, &u.Paid, &u.Unpaid, &u.SoldWithoutOrder,
 		&b.Ordered, &b.Cancelled, &b.Refused, &b.Released, &b.Waiting, &b.Unexplained, &b.TurnedAway,
-		&d.ResentOrdered, &d.Released, &d.Returned, &d.SoldAgain, &d.Repairs, &d.Decided,
+		&d.ResentOrdered, &d.Released, &d.Returned, &d.SoldAgain, &d.Repairs, &d.Decided, &d.Restored,
 	}
 }
 
@@ -123,7 +123,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, counters map[reservation.
 	}
 	for _, d := range decisions {
 		if d.Action == "repaired" {
-			total.Daemon.Repairs += Count(d.Count)
+			total.Daemon.addRepairs(d)
 		} else if d.Actor != daemonActor {
 			d.Last = d.Last.UTC()
 			total.Daemon.Decided += Count(d.Count)
@@ -132,6 +132,13 @@ func (s *skuReading) sum(decisions []pgstore.Decision, counters map[reservation.
 	}
 	sku.Figures = total.figures()
 	return sku, total
+}
+
+func (d *Daemon) addRepairs(repairs pgstore.Decision) {
+	d.Repairs += Count(repairs.Count)
+	if repairs.Kind == reconcile.CheckLostReservation {
+		d.Restored += Count(repairs.Count)
+	}
 }
 
 // addStock notes what a version had to sell. Units that came from another version are not added: they were offered there.

@@ -115,8 +115,9 @@ func (p *play) ownFigures(ctx context.Context, s *State) (account.Figures, error
 	f.Units.Unexplained = f.Units.Offered - f.Units.Sold - f.Units.Left - f.Units.HeldByCancelled - f.Units.HeldForWaiting
 	err = p.stage.owner.QueryRow(ctx, `
 		SELECT count(*) FILTER (WHERE detail ->> 'outcome' ^@ 'done'),
-		       count(*) FILTER (WHERE actor <> 'reconciler' AND (detail ->> 'outcome' = 'applied' OR action ^@ 'task_'))
-		FROM seckill.audit_log WHERE scope <> ''`).Scan((*int64)(&f.Daemon.Repairs), (*int64)(&f.Daemon.Decided))
+		       count(*) FILTER (WHERE actor <> 'reconciler' AND (detail ->> 'outcome' = 'applied' OR action ^@ 'task_')),
+		       count(*) FILTER (WHERE action = 'repair_ended' AND detail ->> 'check' = 'lost_reservation' AND detail ->> 'outcome' LIKE 'done:%')
+		FROM seckill.audit_log WHERE scope <> ''`).Scan((*int64)(&f.Daemon.Repairs), (*int64)(&f.Daemon.Decided), (*int64)(&f.Daemon.Restored))
 	return f, err
 }
 

@@ -53,6 +53,17 @@ func (s *Statement) addLead(a *account.Account) {
 	if b.Waiting > 0 {
 		sold = texts.Sentences(sold, texts.Say("account.lead_waiting", "n", s.number(b.Waiting)))
 	}
+	books, mood := s.completeness(a)
+	s.Lead, s.Mood = []string{s.say(sold), s.say(books), s.say(verdictText(a)), s.say(s.standing(a))}, mood
+	if a.Verdict == reconcile.VerdictDrift {
+		s.Mood = "bad"
+	} else if a.Verdict != reconcile.VerdictConsistent && mood == "good" {
+		s.Mood = "warn"
+	}
+}
+
+// completeness says whether the records explain every unit and every buyer.
+func (s *Statement) completeness(a *account.Account) (books texts.Text, mood string) {
 	// One SKU's surplus must not hide another's shortage.
 	var units, buyers account.Count
 	var moving bool
@@ -62,24 +73,24 @@ func (s *Statement) addLead(a *account.Account) {
 		}
 		moving = moving || slices.ContainsFunc(sku.Versions, func(v account.Version) bool { return v.InMotion })
 	}
-	books, mood := texts.Say("account.lead_clear"), "good"
+	books, mood = texts.Say("account.lead_clear"), "good"
 	switch {
 	case units+buyers > 0:
 		books, mood = texts.Say("account.lead_unexplained", "units", s.number(units), "buyers", s.number(buyers)), "bad"
-	case u.Unexplained == account.Unknown:
+	case a.Total.Units.Unexplained == account.Unknown:
 		books, mood = texts.Say("account.lead_unknown"), "warn"
 	case len(a.Unread) > 0:
 		books, mood = texts.Say("account.lead_unread"), "warn"
+	case a.Total.Daemon.Restored > 0:
+		books, mood = texts.Say("account.lead_units_clear"), "warn"
+	}
+	if restored := a.Total.Daemon.Restored; restored > 0 {
+		books = texts.Sentences(books, texts.Say("account.lead_restored", "n", s.number(restored)))
 	}
 	if moving {
 		books, mood = texts.Sentences(books, texts.Say("account.lead_moving")), "warn"
 	}
-	s.Lead, s.Mood = []string{s.say(sold), s.say(books), s.say(verdictText(a)), s.say(s.standing(a))}, mood
-	if a.Verdict == reconcile.VerdictDrift {
-		s.Mood = "bad"
-	} else if a.Verdict != reconcile.VerdictConsistent && mood == "good" {
-		s.Mood = "warn"
-	}
+	return books, mood
 }
 
 // standing says as of when the account is, and whether it can still change.

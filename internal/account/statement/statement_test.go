@@ -137,7 +137,9 @@ func TestTheLeadPromisesOnlyWhatIsKnown(t *testing.T) {
 	for says, change := range map[string]func(*account.Account){
 		"Units: 6.":        func(a *account.Account) { a.SKUs[0].Units.Unexplained, a.SKUs[1].Units.Unexplained = 3, -3 },
 		"shown as unknown": func(a *account.Account) { a.Total.Units.Unexplained = account.Unknown },
-		"may be missing":   func(a *account.Account) { a.Unread = []account.Unread{{Source: "redis"}} },
+		"Every unit is accounted for. Redis lost reservations, and 7 were restored": func(a *account.Account) { a.Total.Daemon.Restored = 7 },
+
+		"may be missing": func(a *account.Account) { a.Unread = []account.Unread{{Source: "redis"}} },
 	} {
 		a := example("x")
 		change(a)
