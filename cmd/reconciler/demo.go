@@ -23,7 +23,8 @@ of unpaid orders on sale again. The result is counted independently of the daemo
 written to report.md and report.json. It ends with the account of the sale, which is checked
 against that count and written to account.html. The services end with the demo.
 
-It needs Debian 12 or a relative, and root or sudo if something is missing.
+It needs Linux, and uses Redis, PostgreSQL, Java and Maven from the PATH. It installs missing
+ones with apt-get, or prints a micromamba command that installs them without root.
 The services listen on 127.0.0.1. Only the broker's replication port is open on all
 addresses, which RocketMQ cannot be told otherwise: it shows the demo's messages to anybody.
 
@@ -41,6 +42,7 @@ Exit status: 0 every promise was kept, 2 one was broken, 1 the demo itself faile
 	f.Float64Var(&o.Share, "share", o.Share, fmt.Sprintf("`part` of the reservations that each fault hits, 0 to %g", demo.MaxShare()))
 	f.Float64Var(&o.Unpaid, "unpaid", o.Unpaid, fmt.Sprintf("`part` of the users who do not pay in time, 0 to %g", demo.MaxUnpaid))
 	f.DurationVar(&o.Limit, "limit", o.Limit, "`time` that each phase of the recovery may take")
+	f.BoolVar(&o.Verbose, "verbose", false, "show every command and counter, and print the whole report instead of a summary")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := o.Validate(); err != nil {
@@ -56,7 +58,11 @@ Exit status: 0 every promise was kept, 2 one was broken, 1 the demo itself faile
 		report, err := demo.Run(cmd.Context(), o)
 		err = errors.Join(err, report.Save(o.Dir))
 		printErr := out.print(report, func() error {
-			return out.line("%s\nreport: %s", styled(report.Text(isTerminal(a.stdout) && !plain)), filepath.Join(o.Dir, "report.md"))
+			text := report.Summary
+			if o.Verbose {
+				text = report.Text
+			}
+			return out.line("%s\nreport: %s", styled(text(isTerminal(a.stdout) && !plain)), filepath.Join(o.Dir, "report.md"))
 		})
 		if err := errors.Join(err, printErr); err != nil {
 			return err

@@ -33,6 +33,7 @@ type Options struct {
 	Progress io.Writer // receives the progress
 	Terminal bool      // Progress is a terminal: one picture instead of many lines
 	Colour   bool      // titles are bold
+	Verbose  bool      // the progress includes commands, counters and timings
 }
 
 // Default is the demo at full size.

@@ -307,7 +307,8 @@ func (r *Report) shownViolations() []string {
 func (r *Report) story() string {
 	failover := ""
 	if b := r.Rollback; b.Scope != "" {
-		failover = fmt.Sprintf("a failover undid %d reservations of one bucket, and the %d of them with an order were put back; ", b.Reservations, b.Orders)
+		failover = fmt.Sprintf("a failover undid %d reservations of one bucket, and the %d of them with an order were put back, "+
+			"while %d buyers who were told \"queued\" got no order; ", b.Reservations, b.Orders, r.erasedBuyers())
 	}
 	return fmt.Sprintf("%d users, %d units; %d requests accepted, %d with an unknown outcome; %d deliveries made an order; "+
 		"%sthe broker was stopped for a while, the daemon killed (kills: %d); %d reservations whose hash was deleted were given back "+
@@ -327,7 +328,7 @@ func (r *Report) VerdictLine(colour bool) string {
 		for _, s := range r.Scopes {
 			person += s.After.Person
 		}
-		line = "KEPT: every promise held. Nothing was sold twice, nothing was lost, and the books agree"
+		line = "KEPT: every promise held. No unit was oversold or lost, and Redis and PostgreSQL agree"
 		if person > 0 {
 			line += fmt.Sprintf("; %d reservations whose hash was deleted wait for a person, and make up all of the difference", person)
 		}

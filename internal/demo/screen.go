@@ -15,10 +15,12 @@ import (
 )
 
 // screen shows the progress. On a terminal each picture replaces the one before. Elsewhere each picture is one line.
+// Unless it is verbose, it keeps only the titles of the phases.
 type screen struct {
 	out      io.Writer
 	terminal bool
 	colour   bool
+	verbose  bool
 	began    time.Time
 
 	mu    sync.Mutex
@@ -28,7 +30,7 @@ type screen struct {
 }
 
 func newScreen(o Options) *screen {
-	s := &screen{out: o.Progress, terminal: o.Terminal, colour: o.Colour, began: time.Now()}
+	s := &screen{out: o.Progress, terminal: o.Terminal, colour: o.Colour, verbose: o.Verbose, began: time.Now()}
 	if s.out == nil {
 		s.out = io.Discard
 	}
@@ -48,18 +50,21 @@ const detailEvery = 5
 func (s *screen) phase(title string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !s.verbose {
+		s.erase()
+		s.printf("%s  %s\n", s.clock(), title)
+		return
+	}
 	s.keep()
 	s.printf("\n%s\n", s.bold(title))
 }
 
-func (s *screen) done(took time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.keep()
-	s.printf("  done in %.1f s\n", took.Seconds())
-}
+func (s *screen) done(took time.Duration) { s.sayf("done in %.1f s", took.Seconds()) }
 
 func (s *screen) sayf(format string, args ...any) {
+	if !s.verbose {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.keep()
@@ -77,7 +82,9 @@ func (s *screen) Write(p []byte) (int, error) {
 			return len(p), nil
 		}
 		s.parts = []byte(rest)
-		s.printf("  %s\n", line)
+		if s.verbose || !strings.HasPrefix(line, "starting ") { // an installation is always shown
+			s.printf("  %s\n", line)
+		}
 	}
 }
 
@@ -85,8 +92,15 @@ func (s *screen) Write(p []byte) (int, error) {
 func (s *screen) draw(p picture) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at := time.Since(s.began)
-	clock := fmt.Sprintf("%02d:%02d", int(at.Minutes()), int(at.Seconds())%60)
+	clock := s.clock()
+	if !s.verbose {
+		if s.terminal {
+			s.erase()
+			s.printf("%s\n", text.Trim("       "+p.line, liveWidth))
+			s.drawn = 1
+		}
+		return
+	}
 	if !s.terminal {
 		s.printf("  %s  %s\n", clock, p.line)
 		if s.draws++; s.draws%detailEvery == 0 {
@@ -96,14 +110,27 @@ func (s *screen) draw(p picture) {
 		}
 		return
 	}
-	if s.drawn > 0 {
-		s.printf("\x1b[%dA\x1b[J", s.drawn) // up, and clear to the end
-	}
+	s.erase()
 	block := append([]string{clock + "  " + p.title}, p.detail...)
 	for _, line := range block {
 		s.printf("  %s\n", line)
 	}
 	s.drawn = len(block)
+}
+
+// liveWidth keeps the live line from wrapping, after which it could not be erased.
+const liveWidth = 79
+
+func (s *screen) clock() string {
+	at := time.Since(s.began)
+	return fmt.Sprintf("%02d:%02d", int(at.Minutes()), int(at.Seconds())%60)
+}
+
+func (s *screen) erase() {
+	if s.drawn > 0 {
+		s.printf("\x1b[%dA\x1b[J", s.drawn) // up, and clear to the end
+	}
+	s.drawn = 0
 }
 
 // keep leaves the picture where it is: what follows comes below it.
@@ -146,7 +173,7 @@ func (p *play) picture(s *State) picture {
 		shown = append(shown, fmt.Sprintf("%s: %d", r.Row, r.Count))
 	}
 	requests := fmt.Sprintf("requests %d/%d, accepted %d", tally.Requests, p.o.Users, tally.Accepted)
-	open := fmt.Sprintf("undecided %d, waiting for a person %d", s.Open(), orphans)
+	open := fmt.Sprintf("undecided %d, need approval %d", s.Open(), orphans)
 	return picture{
 		line:  requests + " | " + open,
 		title: requests + "  " + bar(tally.Requests, p.o.Users) + "  " + open,

@@ -65,6 +65,7 @@ func TestSlowDemo(t *testing.T) {
 	if restored < b.Orders || restored > b.Orders+deleted.After.Ordered || b.After.Deviation != 0 || b.Passes[len(b.Passes)-1].Deficits != 0 {
 		t.Errorf("%d reservations restored, %d orders were lost: %+v", restored, b.Orders, b)
 	}
+	checkFitsAScreen(t, progress.String()+report.Summary(false))
 	checkLastUnits(t, o, report)
 	checkPayments(t, o, report.Payments)
 	if err := report.Save(o.Dir); err != nil {
