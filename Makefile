@@ -29,22 +29,24 @@ DEMOFLAGS ?=
 
 # Without paths in what is compiled, all checkouts of a machine share one build cache.
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
-# Compiler and linter are faster when they collect garbage less often.
+# Compiler, linter and tests are faster when they collect garbage less often.
 ROOMY := GOGC=400
 
-SUITE           := $(GO) run ./internal/devstack/cmd/suite
+SUITE           := env $(ROOMY) $(GO) run ./internal/devstack/cmd/suite
 WITH_TEST_STACK := $(DEVSTACK) with --dir .run/test --for-tests --
+# Benchmarks and long runs need servers that behave as in production.
+WITH_UNTUNED_STACK := DEVSTACK_TEST_DIR='$(CURDIR)/.run/untuned' $(DEVSTACK) with --dir .run/untuned --for-tests --untuned --
 # Most tests wait for a service, so more of them run at a time than two cores would suggest.
 SIDE_BY_SIDE    := -p 3 -parallel 4 -timeout 60m
 
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z][a-z-]*:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z][a-z-]*:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: up
 up: $(DEVSTACK) build ## start Redis, PostgreSQL and RocketMQ, write .run/env (CLUSTER=1, BROKERS=2, PROXY=1)
 	@$(DEVSTACK) up $(if $(CLUSTER),--cluster) $(if $(PROXY),--proxy) --brokers $(BROKERS) --binary $(RECONCILER)
-	@. .run/env && $(RECONCILER) migrate up --with-reference >&2
+	@. .run/env && $(RECONCILER) migrate up --with-reference >/dev/null && echo 'the database schema is up to date' >&2
 
 .PHONY: down
 down: $(DEVSTACK) ## end what `make up` started and remove its data
@@ -56,7 +58,7 @@ demo: build ## break a whole flash sale and watch the daemon repair it; leaves .
 
 .PHONY: build
 build: ## build the daemon, .bin/reconciler
-	@$(GO) build -o $(RECONCILER) ./cmd/reconciler
+	@$(ROOMY) $(GO) build -o $(RECONCILER) ./cmd/reconciler
 
 .PHONY: vectors
 vectors: ## write contract/vectors.json anew, from the Go code and a real Redis
@@ -87,14 +89,27 @@ build-macos: ## check that the program compiles for macOS
 	@CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 $(ROOMY) $(GO) build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' -o /dev/null ./cmd/reconciler
 
 .PHONY: test
-test: lint $(DEVSTACK) ## lint, then test on real services (PKG=./lua/..., TESTFLAGS='-run X')
+test: $(DEVSTACK) ## test on real services (PKG=./lua/..., TESTFLAGS='-run X')
 	@$(WITH_TEST_STACK) $(SUITE) $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
 
 # Nearly all of its time is the compiler's, so that does not optimize.
+RACE := -race -gcflags 'all=-N -l -dwarf=false' -timeout 60m
+# The packages that have concurrent tests without a service.
+RACE_PKG := ./compensator ./fencer ./scanner ./internal/admin ./internal/daemon/monitor ./internal/daemon/notify ./internal/daemon/systemd \
+	./internal/pass ./internal/schedule ./internal/stores/mode ./internal/stores/redisstore ./internal/stores/rocketmq/... ./internal/telemetry
+RACE_DAEMON := EveryRowIsDriven|TwoDaemons|OrdersRaceTheFence|ModeIsSwitched|DaemonRestores|ApprovedBeside|LastUnits|Lease|RotatedSecrets
+
 .PHONY: test-race
-test-race: $(DEVSTACK) ## the tests that need no service, under the race detector
+test-race: export CGO_ENABLED := 1
+test-race: $(DEVSTACK) ## the race detector on concurrent unit tests, and on the client and the daemon with real services
 	@$(DEVSTACK) install-compiler
-	@CGO_ENABLED=1 $(ROOMY) $(SUITE) $(PKG) -- -race -gcflags 'all=-N -l -dwarf=false' -short -timeout 60m $(TESTFLAGS)
+ifeq ($(PKG),./...)
+	@$(SUITE) $(RACE_PKG) -- $(RACE) -short $(TESTFLAGS)
+	@$(WITH_TEST_STACK) $(SUITE) ./client -- $(RACE) $(TESTFLAGS)
+	@$(WITH_TEST_STACK) $(SUITE) ./internal/daemon -- $(RACE) -run '$(RACE_DAEMON)' $(TESTFLAGS)
+else
+	@$(WITH_TEST_STACK) $(SUITE) $(PKG) -- $(RACE) $(TESTFLAGS)
+endif
 
 .PHONY: test-slow
 test-slow: $(DEVSTACK) ## the slow tests: crashes, failovers, the demo, fixed random histories
@@ -138,10 +153,15 @@ breakages: $(DEVSTACK) ## break the code on purpose, in a copy: the named test m
 SOAK ?= 10m
 .PHONY: soak
 soak: $(DEVSTACK) ## restarts and a hot scope under load, ten minutes each, and 50 kills (SOAK=30m)
-	@$(WITH_TEST_STACK) $(GO) test -timeout 3h -count 1 -parallel 1 -tags slow,matrix -run 'RestartsUnderLoad|HotScope|KilledAgain' -v ./internal/daemon -restarts $(SOAK) -soak $(SOAK) -soak-rate 1000 -kills 50
+	@$(WITH_UNTUNED_STACK) $(GO) test -timeout 3h -count 1 -parallel 1 -tags slow,matrix -run 'RestartsUnderLoad|HotScope|KilledAgain' -v ./internal/daemon -restarts $(SOAK) -soak $(SOAK) -soak-rate 1000 -kills 50
 
 .PHONY: test-all
-test-all: test test-race test-slow ## test, test-race and test-slow
+test-all: lint test test-race test-slow ## lint, test, test-race and test-slow
+
+STEPS ?=
+.PHONY: release-check
+release-check: ## everything that CI leaves out; takes hours, needs micromamba and root (STEPS='browser package')
+	@.ci/release-check $(STEPS)
 
 .PHONY: test-up
 test-up: $(DEVSTACK) ## start the shared test stack and leave it running, for `go test` by hand
@@ -151,7 +171,7 @@ test-up: $(DEVSTACK) ## start the shared test stack and leave it running, for `g
 test-down: $(DEVSTACK) ## end the shared test stack
 	@$(DEVSTACK) down --dir .run/test
 
-BENCH := $(WITH_TEST_STACK) $(GO) -C bench test -timeout 60m -count 1 -v
+BENCH := $(WITH_UNTUNED_STACK) $(GO) -C bench test -timeout 60m -count 1 -v
 
 .PHONY: bench
 bench: $(DEVSTACK) ## measure beside reference loops, asynq and River; fails below what is required; writes docs/reference/performance.md
