@@ -209,7 +209,7 @@ func (r *run) confirmExpired(ctx context.Context) {
 		for _, v := range sku.Versions {
 			for i := range v.Buckets {
 				b := &v.Buckets[i]
-				if scope := sku.Scope(v, *b); b.Expired && !r.over[scope] && r.options.Filter.Matches(scope) {
+				if scope := sku.Scope(v, *b); b.Expired && !r.over[scope] && r.options.selects(scope) {
 					asked, scopes = append(asked, b), append(scopes, scope)
 				}
 			}

@@ -72,6 +72,10 @@ type Options struct {
 	// behind PostgreSQL is then no finding.
 	InProgress func(reservation.Reservation) bool
 
+	// Only, if set, narrows Filter, so that any set of sales can share one run and its waits between rounds.
+	// Checkpoints do not record it.
+	Only func(reservation.Scope) bool
+
 	// Recheck are scopes whose members a quick run compares even without drift, unless they are large.
 	Recheck []reservation.Scope
 
@@ -104,6 +108,12 @@ func (o Options) limited(ctx context.Context) bool {
 	_, limited := ctx.Deadline()
 	return limited && !o.Deep
 }
+
+func (o Options) selects(s reservation.Scope) bool {
+	return o.Filter.Matches(s) && (o.Only == nil || o.Only(s))
+}
+
+func (o Options) selectsAll() bool { return o.Filter.All() && o.Only == nil }
 
 // Filter selects scopes; what is not set selects all.
 type Filter = reservation.Selection

@@ -67,7 +67,7 @@ func (r *run) latestOf(sku SKU) (scopes []*scopeReading) {
 	return scopes
 }
 
-func (o Options) mayRest() bool { return o.RestEnded && o.Filter.All() && len(o.Checks) == 0 }
+func (o Options) mayRest() bool { return o.RestEnded && o.selectsAll() && len(o.Checks) == 0 }
 
 // withoutResting drops the SKUs that were consistent a short while ago, and of which Redis and the registry still show
 // the same. That costs no read of their orders.

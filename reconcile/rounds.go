@@ -56,7 +56,7 @@ func newRun(r *Reconciler, checks []Check, o Options) *run {
 	if o.Deep {
 		started.report.Mode = ModeDeep
 	}
-	started.report.unfiltered = o.Filter.All()
+	started.report.unfiltered = o.selectsAll()
 	if o.Resume != nil {
 		started.report.resumed = true
 		started.report.RunID, started.report.StartedAt = o.Resume.RunID, o.Resume.StartedAt.UTC()
@@ -99,7 +99,7 @@ func (r *run) oneRound(ctx context.Context) error {
 	r.confirmExpired(ctx)
 	r.readTransfers(ctx)
 	readings, asked := r.prepare(skus)
-	if r.round == 1 && asked == 0 && r.expiryErr == nil && !r.options.Filter.All() {
+	if r.round == 1 && asked == 0 && r.expiryErr == nil && !r.options.selectsAll() {
 		return ErrNoScope
 	}
 	r.readOwners(ctx, readings)
@@ -185,7 +185,7 @@ func (r *run) prepareVersion(sku SKU, v Version) []*scopeReading {
 			continue
 		}
 		s := &scopeReading{Scope: sku.Scope(v, b), Version: v, Bucket: b}
-		s.Asked = r.options.Filter.Matches(s.Scope)
+		s.Asked = r.options.selects(s.Scope)
 		s.Full = s.Asked && (r.round == 1 || r.retry[s.Scope])
 		work = work || s.Full
 		all = append(all, s)

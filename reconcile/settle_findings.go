@@ -51,7 +51,7 @@ func (r *run) updateStreaks(k *skuReading) {
 			continue
 		}
 		for _, c := range check.compare(k) {
-			if r.options.Filter.Matches(c.scope) && !r.accepted.cover(c) {
+			if r.options.selects(c.scope) && !r.accepted.cover(c) {
 				seen[checkIn{c.check, c.scope}] = c
 			}
 		}

@@ -13,15 +13,11 @@ import (
 
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/kind"
 	"github.com/seckill/reconciler/internal/sales"
-	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 func newScopeRoll(a *app) *cobra.Command {
@@ -78,7 +74,7 @@ At a terminal it shows what it will do, and asks.`,
 			if err := a.checkRoll(ctx, m, out, r, agreed); err != nil || agreed.dryRun {
 				return err
 			}
-			r.Consistent, r.Sound = proveConsistent(m, c.Reconcile, false), proveConsistent(m, c.Reconcile, true)
+			r.Reconcile = c.Reconcile
 			r.Permit = mode.New(m.Postgres, c, false, slog.Default()).Permit
 			r.Undecided = a.tellUndecided()
 			r.Note = func(text string) { a.warn(text) }
@@ -94,48 +90,6 @@ At a terminal it shows what it will do, and asks.`,
 		})
 	}
 	return cmd
-}
-
-// proveConsistent compares one version, or one bucket of it, deeply. While it sells, findings that may be mere lag pass.
-func proveConsistent(m *sales.Manager, c config.Reconcile, selling bool) func(ctx context.Context, v reservation.Version, bucket *int64) error {
-	return func(ctx context.Context, v reservation.Version, bucket *int64) error {
-		comparison := &reconcile.Reconciler{
-			Authority: stores.RepairGuard{Store: m.Postgres, Witness: m.Redis},
-			Registry:  m.Postgres.Registry, Stocks: m.Redis, Orders: m.Postgres, Members: m.Redis, Claims: m.Postgres,
-		}
-		if bucket == nil { // the sum of the buckets must allow for a withdrawal that still waits
-			comparison.Transfers = &transfer.Reader{Journal: m.Postgres, Stocks: m.Redis}
-		}
-		o := reconcile.Options{
-			Filter: reconcile.Filter{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: &v.Version, Bucket: bucket},
-			Settle: c.Settle, Batch: c.Batch, Deep: true,
-		}
-		if selling {
-			o.Rate = c.Rate
-		}
-		report, err := comparison.Run(ctx, o)
-		if err != nil {
-			return err
-		}
-		if report.Verdict != reconcile.VerdictConsistent && (!selling || beyondLag(report)) {
-			return fmt.Errorf("its comparison ends as %s: see `reconciler reconcile --deep --repair --activity %s --sku %s --version %d`, then `reconciler task list`",
-				report.Verdict, v.ActivityID, v.SKUID, v.Version)
-		}
-		return nil
-	}
-}
-
-// beyondLag reports whether the comparison of a version that sells has found what a pause will not end.
-func beyondLag(r *reconcile.Report) bool {
-	busy := slices.ContainsFunc(r.Scopes, func(s reconcile.ScopeReport) bool { return s.InMotion })
-	return len(r.Incomplete) > 0 || slices.ContainsFunc(r.Findings, func(f reconcile.Finding) bool {
-		switch kind.Of(f.Check).Turn {
-		case kind.StatusTurn, kind.TransferTurn, kind.FollowTurn: // the workers settle these, and a rolled version offers nothing
-			return false
-		default: // a shop may count a sale before or after it writes the order
-			return f.Severity.Drift() && (!busy || f.Check != reconcile.CheckSoldMismatch)
-		}
-	})
 }
 
 // checkRoll looks for typing errors in a roll, and asks. A dry run prints the plan.

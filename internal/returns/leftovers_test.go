@@ -1,7 +1,6 @@
 package returns_test
 
 import (
-	"context"
 	"errors"
 	"os"
 	"testing"
@@ -17,7 +16,6 @@ func (s *sale) roll() reservation.Scope {
 	s.t.Helper()
 	rolled, err := s.operator().Roll(s.t.Context(), sales.Roll{
 		ActivityID: s.scope.ActivityID, Retention: sales.DefaultRetention, OldCapped: true,
-		Consistent: func(context.Context, reservation.Version, *int64) error { return nil },
 	}, "alice", "test")
 	s.must(err)
 	next := s.scope

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
@@ -34,10 +35,8 @@ type Roll struct {
 
 	// Wait bounds the wait for undecided reservations, with an adopter's stock table; 0: no bound.
 	Wait time.Duration
-	// Consistent returns an error if a version, or the given bucket of it, has lost or leaked reservations.
-	Consistent func(ctx context.Context, v reservation.Version, bucket *int64) error
-	// Sound is Consistent for a version that still sells. It passes over what the daemon is about to settle. It may be nil.
-	Sound func(ctx context.Context, v reservation.Version, bucket *int64) error
+	// Reconcile paces the deep reconciliations that an adopter's stock table requires.
+	Reconcile config.Reconcile
 	// Permit returns an error if no supply may be finished now, as in mode observe. It may be nil.
 	Permit func(context.Context) error
 	// Undecided is told how many reservations are waited for; it may be nil.
@@ -90,7 +89,7 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 	if err != nil {
 		return nil, err
 	}
-	_, left, err := m.presentBuckets(ctx, r, old)
+	present, left, err := m.presentBuckets(ctx, r, old)
 	if err != nil {
 		return nil, err
 	}
@@ -105,6 +104,9 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 				return r.successor(v.last, left).registration()
 			},
 		}
+	}
+	if err := m.giveUpLost(ctx, old, present, actor, reason); err != nil {
+		return nil, err
 	}
 	// Most of this work is done here, while the old versions still sell.
 	if err := m.placeOrders(ctx, r.after(old)); err != nil {
@@ -395,6 +397,20 @@ func (r Roll) present(v ending, snapshots []redisstore.Snapshot) (scopes []reser
 		return nil, 0, fmt.Errorf("%w; `reconciler scope close` gives them up", &ConfigMissingError{lost})
 	}
 	return scopes, left, nil
+}
+
+// giveUpLost closes the buckets that [Roll].LeaveLost has left out. Until then they make every reconciliation incomplete.
+func (m *Manager) giveUpLost(ctx context.Context, versions []ending, present [][]reservation.Scope, actor, reason string) error {
+	var lost []reservation.Scope
+	for i, v := range versions {
+		for _, b := range v.buckets {
+			if b.State != reservation.ScopeClosed && !slices.Contains(present[i], b.Scope) {
+				lost = append(lost, b.Scope)
+			}
+		}
+	}
+	_, err := m.closeScopes(ctx, lost, actor, reason)
+	return err
 }
 
 // successor describes the version after old, of the units that are left.

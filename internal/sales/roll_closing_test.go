@@ -3,10 +3,16 @@ package sales_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
@@ -22,13 +28,39 @@ func newAdoptersBench(t *testing.T) bench {
 	return b
 }
 
-// rollProving rolls with a proof that receives the number of its call, starting at 1.
-func (b bench) rollProving(proof func(n int) error) ([]sales.RolledSKU, error) {
+// proofHook runs a function near the end of each deep reconciliation, which alone asks for the TTL of a given key.
+type proofHook struct {
+	key string
+	run func()
+}
+
+func (*proofHook) DialHook(next redis.DialHook) redis.DialHook          { return next }
+func (*proofHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
+
+func (h *proofHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, commands []redis.Cmder) error {
+		err := next(ctx, commands)
+		if slices.ContainsFunc(commands, func(c redis.Cmder) bool { return c.Name() == "pttl" && c.Args()[1] == h.key }) {
+			h.run()
+		}
+		return err
+	}
+}
+
+// duringProofs calls do in each reconciliation of the stopped sale, with its number from 1 on.
+func (b bench) duringProofs(do func(n int)) {
 	n := 0
-	return b.Roll(b.t.Context(), sales.Roll{
-		ActivityID: b.spec.ActivityID, OldCapped: true,
-		Consistent: func(context.Context, reservation.Version, *int64) error { n++; return proof(n) },
-	}, "test", "")
+	b.proofs.key = b.Redis.Keys().SoldOut(b.spec.Scopes()[0])
+	b.proofs.run = func() {
+		if inRedis, _ := b.states(); inRedis[0] != lua.StateActive {
+			n++
+			do(n)
+		}
+	}
+}
+
+func (b bench) roll() ([]sales.RolledSKU, error) {
+	return b.Roll(b.t.Context(), sales.Roll{ActivityID: b.spec.ActivityID, OldCapped: true}, "test", "")
 }
 
 func (b bench) change(target lua.State) {
@@ -38,48 +70,82 @@ func (b bench) change(target lua.State) {
 	}
 }
 
-// takeUnit changes the stock as the restore of a lost reservation does.
-func (b bench) takeUnit() {
-	key := b.spec.Scopes()[0].StockKey()
-	b.redis.HIncrBy(b.t.Context(), key, "available", -1)
-	b.redis.HIncrBy(b.t.Context(), key, "reserved", 1)
+// purchase is the one that [bench.reserve] makes.
+func purchase(spec sales.Spec, user string) saletest.Purchase {
+	return saletest.Purchase{Scope: spec.Scopes()[0], ID: "r-" + user, UserID: user, RequestID: "q-" + user}
 }
 
-var errDrift = errors.New("drift")
+func (b bench) consume(p saletest.Purchase) {
+	b.t.Helper()
+	b.succeeds(p.Sell(b.t.Context(), b.owner))
+	saletest.Take(b.t, b.Redis.Writer(), p.ID, saletest.Walking(p.Scope, reservation.StatusEnqueued, reservation.StatusOrderCreated)...)
+}
+
+// takeUnit sells a unit whatever the state, as the restore of a lost reservation does.
+func (b bench) takeUnit() {
+	ctx, meta := b.t.Context(), b.spec.Scopes()[0].MetaKey()
+	state := b.redis.HGet(ctx, meta, "state").Val()
+	user := "user" + b.redis.HGet(ctx, b.spec.Scopes()[0].StockKey(), "reserved").Val()
+	b.redis.HSet(ctx, meta, "state", "ACTIVE")
+	b.reserve(b.spec, user)
+	b.redis.HSet(ctx, meta, "state", state)
+	b.consume(purchase(b.spec, user))
+}
+
+// leak reserves units for nobody.
+func (b bench) leak(spec sales.Spec, units int64) {
+	key := spec.Scopes()[0].StockKey()
+	b.redis.HIncrBy(b.t.Context(), key, "available", -units)
+	b.redis.HIncrBy(b.t.Context(), key, "reserved", units)
+}
 
 func TestRollClosesNoSKUWhileOneIsInDoubt(t *testing.T) {
 	t.Parallel()
 	b := newAdoptersBench(t)
-	if err := b.createOnly(b.second()); err != nil {
-		t.Fatal(err)
-	}
-	secondDrifts := func(n int) error { return map[int]error{2: errDrift}[n] }
-	if _, err := b.rollProving(secondDrifts); !errors.Is(err, errDrift) {
+	b.succeeds(b.createOnly(b.second()))
+	b.duringProofs(func(n int) {
+		if n == 1 {
+			b.leak(b.second(), 1)
+		}
+	})
+	if _, err := b.roll(); !errors.Is(err, sales.ErrInconsistent) || !strings.Contains(err.Error(), b.second().SKUID) {
 		t.Fatal(err)
 	}
 	b.wantAllStates(7, reservation.ScopePaused)
 	if _, err := b.Close(t.Context(), b.second().Scopes(), "test", "given up"); err != nil {
 		t.Fatal(err)
 	}
-	if rolled, err := b.rollProving(secondDrifts); err != nil || len(rolled) != 1 {
+	if rolled, err := b.roll(); err != nil || len(rolled) != 1 {
 		t.Fatalf("once a person has closed the second SKU: %+v, %v; want the first alone", rolled, err)
 	}
 	b.wantAllStates(7, reservation.ScopeClosed)
-	if rolled, err := b.rollProving(func(int) error { return errDrift }); err != nil || !rolled[0].Open {
+	b.leak(b.spec, 1)
+	if rolled, err := b.roll(); err != nil || !rolled[0].Open {
 		t.Errorf("later drift in the closed version keeps the new one shut: %+v, %v", rolled, err)
 	}
+}
+
+func TestACancelledOrderDoesNotDelayARoll(t *testing.T) {
+	t.Parallel()
+	b := newAdoptersBench(t)
+	b.takeUnit()
+	b.exec(`UPDATE shop.orders SET status = 'CANCELLED'`)
+	ctx, cancel := context.WithTimeout(t.Context(), stacktest.Patience)
+	defer cancel()
+	_, err := b.Roll(ctx, sales.Roll{ActivityID: b.spec.ActivityID, Reconcile: config.Reconcile{Settle: time.Hour}}, "test", "")
+	b.succeeds(err)
 }
 
 func TestResumeCallsOffARoll(t *testing.T) {
 	t.Parallel()
 	b := newAdoptersBench(t)
-	resume := func(int) error { b.change(lua.StateActive); return nil }
-	if _, err := b.rollProving(resume); !errors.Is(err, pgstore.ErrRollCalledOff) {
+	b.duringProofs(func(int) { b.change(lua.StateActive) })
+	if _, err := b.roll(); !errors.Is(err, pgstore.ErrRollCalledOff) {
 		t.Errorf("resumed during the proof: %v", err)
 	}
 	b.wantStates("ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE")
 	b.change(lua.StatePaused)
-	if _, err := b.rollProving(resume); err == nil || !strings.Contains(err.Error(), "is paused") {
+	if _, err := b.roll(); err == nil || !strings.Contains(err.Error(), "is paused") {
 		t.Errorf("a person's pause was taken for the roll's: %v", err)
 	}
 }
@@ -87,19 +153,20 @@ func TestResumeCallsOffARoll(t *testing.T) {
 func TestRollProvesAgainWhatChangedDuringTheProof(t *testing.T) {
 	t.Parallel()
 	b := newAdoptersBench(t)
-	if _, err := b.rollProving(func(int) error { b.takeUnit(); return nil }); !errors.Is(err, sales.ErrUndecided) {
+	b.duringProofs(func(int) { b.takeUnit() })
+	if _, err := b.roll(); !errors.Is(err, sales.ErrUndecided) {
 		t.Fatalf("with numbers that never rest: %v", err)
 	}
 	proofs := 0
-	rolled, err := b.rollProving(func(n int) error {
+	b.duringProofs(func(n int) {
 		b.wantStates("PAUSED", "PAUSED", "PAUSED", "PAUSED")
-		if proofs = n; n == 1 { // a failover takes the pause back, and a unit is sold
+		proofs = n
+		if n == 1 { // a failover takes the pause back, and a unit is sold
 			b.redis.HSet(t.Context(), b.spec.Scopes()[0].MetaKey(), "state", "ACTIVE")
 			b.takeUnit()
 		}
-		return nil
 	})
-	if err != nil || proofs != 2 || rolled[0].Left != 995 {
+	if rolled, err := b.roll(); err != nil || proofs != 2 || rolled[0].Left != 995 {
 		t.Errorf("%+v, %v after %d proofs; want 995 units after 2", rolled, err, proofs)
 	}
 }
@@ -108,13 +175,13 @@ func TestRollProvesAgainWhatChangedDuringTheClose(t *testing.T) {
 	t.Parallel()
 	b := newAdoptersBench(t)
 	proofs := 0
-	rolled, err := b.rollProving(func(n int) error {
-		if proofs = n; n == 1 {
+	b.duringProofs(func(n int) {
+		proofs = n
+		if n == 1 {
 			b.takeUnitDuringClose()
 		}
-		return nil
 	})
-	if err != nil || proofs != 2 || rolled[0].Left != 1000 {
+	if rolled, err := b.roll(); err != nil || proofs != 2 || rolled[0].Left != 1000 {
 		t.Errorf("%+v, %v after %d proofs; want 1000 units after 2", rolled, err, proofs)
 	}
 }
@@ -124,13 +191,11 @@ func TestRollWaitsOnceForAllProofs(t *testing.T) {
 	b := newAdoptersBench(t)
 	const wait = time.Second
 	looks := 0
-	_, err := b.Roll(t.Context(), sales.Roll{
-		ActivityID: b.spec.ActivityID, Wait: wait, Undecided: func(int64) { looks++ },
-		Consistent: func(ctx context.Context, _ reservation.Version, _ *int64) error {
-			<-time.After(wait) // the proof uses up the time
-			return b.redis.Do(ctx, "zadd", b.spec.Scopes()[0].IndexKey(reservation.ReservationExpiry), 1, "late").Err()
-		},
-	}, "test", "")
+	b.duringProofs(func(int) {
+		<-time.After(wait) // the proof uses up the time
+		b.redis.Do(t.Context(), "zadd", b.spec.Scopes()[0].IndexKey(reservation.ReservationExpiry), 1, "late")
+	})
+	_, err := b.Roll(t.Context(), sales.Roll{ActivityID: b.spec.ActivityID, Wait: wait, Undecided: func(int64) { looks++ }}, "test", "")
 	if !errors.Is(err, sales.ErrUndecided) || looks != 1 {
 		t.Errorf("%v after %d looks, want ErrUndecided after the first", err, looks)
 	}

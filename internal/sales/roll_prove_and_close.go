@@ -67,27 +67,6 @@ type limit struct {
 	most int64 // see [closing.unheld]
 }
 
-// compareWhileSelling refuses a roll whose proof would fail, before any buyer is locked out. With the reference schema
-// there is no proof.
-func (m *Manager) compareWhileSelling(ctx context.Context, r Roll, versions []ending) error {
-	if ours, err := m.Postgres.HasReferenceStock(ctx); err != nil || ours || r.Sound == nil {
-		return err
-	}
-	present, _, err := m.presentBuckets(ctx, r, versions)
-	if err != nil || !slices.ContainsFunc(versions, ending.sells) {
-		return err
-	}
-	for i, v := range versions {
-		if v.moved {
-			continue
-		}
-		if err := v.compare(ctx, present[i], r.Sound); err != nil {
-			return fmt.Errorf("what is left of version %d of SKU %s cannot be said: %w. Put it right, then roll again. Nothing was paused", v.last.Version, v.last.SKUID, err)
-		}
-	}
-	return nil
-}
-
 func (v ending) sells() bool { return slices.ContainsFunc(v.buckets, inState(reservation.ScopeActive)) }
 
 func scopesOf(versions []ending) (scopes []reservation.Scope) {
@@ -118,15 +97,15 @@ func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, e
 		if err != nil {
 			return proof{}, err
 		}
-		limits, unproved := c.prove(ctx, versions, before)
+		limits, failure := c.prove(ctx, versions, before)
 		after, err := c.stop(ctx, versions)
 		switch {
 		case err != nil:
 			return proof{}, err
 		case !maps.Equal(before, after):
 			continue
-		case unproved != nil:
-			return proof{}, unproved
+		case failure != nil:
+			return proof{}, fmt.Errorf("%w. Put it right, then roll again. %s", failure, c.wayOut(ctx, versions[0]))
 		}
 		if err := c.closeAll(ctx, versions); err != nil {
 			return proof{}, err
@@ -231,47 +210,36 @@ func stoppedState(inRedis, registered lua.State) (target lua.State, due bool) {
 // before. It cannot be recounted any more, so later drift must not keep its successor closed.
 func (c closing) prove(ctx context.Context, versions []ending, present numbers) (map[string]limit, error) {
 	limits := map[string]limit{}
-	for _, v := range versions {
-		l, err := limit{most: reservation.MaxNumber}, error(nil)
-		if !v.moved {
-			l, err = c.proveVersion(ctx, v, present)
+	scopes := make([][]reservation.Scope, len(versions))
+	for i, v := range versions {
+		limits[v.last.SKUID] = limit{most: reservation.MaxNumber}
+		if v.moved {
+			continue
 		}
+		owed, err := c.proveMoves(ctx, v, present)
 		if err != nil {
-			return nil, fmt.Errorf("what is left of version %d of SKU %s cannot be said: %w. Put it right, then roll again. %s",
-				v.last.Version, v.last.SKUID, err, c.wayOut(ctx, v))
+			return nil, unproved(v.last.VersionID, err)
 		}
-		limits[v.last.SKUID] = l
+		limits[v.last.SKUID] = limit{owed: owed}
+		scopes[i] = slices.DeleteFunc(pgstore.ScopesOf(v.buckets), present.lacks)
+		if lost := len(v.buckets) - len(scopes[i]); lost > 0 {
+			c.roll.notef("SKU %s: Redis has lost %d of %d buckets of version %d; their units are not moved", v.last.SKUID, lost, len(v.buckets), v.last.Version)
+		}
+	}
+	if err := c.proveConsistent(ctx, c.roll, versions, scopes, false); err != nil {
+		return nil, err
+	}
+	for i, v := range versions {
+		if len(scopes[i]) == 0 {
+			continue
+		}
+		most, err := c.unheld(ctx, v.last.VersionID, scopes[i])
+		if err != nil {
+			return nil, unproved(v.last.VersionID, err)
+		}
+		limits[v.last.SKUID] = limit{owed: limits[v.last.SKUID].owed, most: most}
 	}
 	return limits, nil
-}
-
-// proveVersion leaves the units of lost buckets behind, because they are unknown.
-func (c closing) proveVersion(ctx context.Context, v ending, present numbers) (l limit, err error) {
-	if l.owed, err = c.proveMoves(ctx, v, present); err != nil {
-		return l, err
-	}
-	scopes := slices.DeleteFunc(pgstore.ScopesOf(v.buckets), present.lacks)
-	if len(scopes) < len(v.buckets) {
-		c.roll.notef("SKU %s: Redis has lost %d of %d buckets of version %d; their units are not moved",
-			v.last.SKUID, len(v.buckets)-len(scopes), len(v.buckets), v.last.Version)
-	}
-	if err = v.compare(ctx, scopes, c.roll.Consistent); err == nil && len(scopes) > 0 {
-		l.most, err = c.unheld(ctx, v.last.VersionID, scopes)
-	}
-	return l, err
-}
-
-// compare compares the whole version, or each of the buckets that are present if some are lost.
-func (v ending) compare(ctx context.Context, present []reservation.Scope, compare func(context.Context, reservation.Version, *int64) error) error {
-	if len(present) == len(v.buckets) {
-		return compare(ctx, v.last, nil)
-	}
-	for _, s := range present {
-		if err := compare(ctx, v.last, &s.Bucket); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // unheld is how many units the buckets have by registry and journal, less those that orders hold. A comparison passes

@@ -13,8 +13,6 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-func proved(int) error { return nil }
-
 func (b bench) hold() {
 	b.t.Helper()
 	b.succeeds(b.Postgres.Registry.HoldScopes(b.t.Context(), b.spec.Scopes(), "ann", "test"))
@@ -42,7 +40,7 @@ func TestRollEndsOpenSupplies(t *testing.T) {
 			t.Parallel()
 			b := newSupplyBench(t, 2)
 			c.prepare(b)
-			rolled, err := b.rollProving(proved)
+			rolled, err := b.roll()
 			if err != nil || rolled[0].Left != c.left || rolled[0].Sold != 0 {
 				t.Errorf("%+v, %v; want %d left", rolled, err, c.left)
 			}
@@ -55,7 +53,7 @@ func TestRollIsRefusedBesideUnbookedUnits(t *testing.T) {
 	b := newSupplyBench(t, 1)
 	b.interrupted(b.request(-4), movedInRedis)
 	b.hold()
-	if _, err := b.rollProving(proved); !errors.Is(err, pgstore.ErrSupplyOpen) {
+	if _, err := b.roll(); !errors.Is(err, pgstore.ErrSupplyOpen) {
 		t.Errorf("got %v", err)
 	}
 	b.wantStates("ACTIVE")
@@ -67,7 +65,7 @@ func TestRollOfAnOwnTableWaitsForAnUndoneWithdrawal(t *testing.T) {
 	b.adoptStock()
 	b.failOver(b.supply(-4).Rows[0])
 	b.hold()
-	if _, err := b.rollProving(proved); !errors.Is(err, pgstore.ErrSupplyOpen) {
+	if _, err := b.roll(); !errors.Is(err, pgstore.ErrSupplyOpen) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -91,9 +89,11 @@ func TestRollAllowsForAWithdrawalThatFindsNoUnit(t *testing.T) {
 			for range 10 {
 				b.takeUnit()
 			}
+			b.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE order_id IN (SELECT order_id FROM shop.orders OFFSET $1)`, c.soldInShop)
 			b.exec(`UPDATE shop.stock SET sold = $1`, c.soldInShop)
 			b.wantSumFindings(reconcile.CheckStuckTransfer)
-			rolled, err := b.rollProving(func(int) error { b.wantSumFindings(); return nil })
+			b.duringProofs(func(int) { b.wantSumFindings() })
+			rolled, err := b.roll()
 			if err != nil || rolled[0].Left != c.left {
 				t.Errorf("%+v, %v; want %d left", rolled, err, c.left)
 			}
@@ -111,11 +111,11 @@ func TestRollOfAnOwnTableWaitsForUnitsInTransit(t *testing.T) {
 	b.transferJob()
 	moving.Receiver = transfer.Shop // so that only the donor's leg is undone
 	b.failOver(moving)
-	if _, err := b.rollProving(proved); err == nil || !strings.Contains(err.Error(), "a transfer is not finished") {
+	if _, err := b.roll(); err == nil || !strings.Contains(err.Error(), "a transfer is not finished") {
 		t.Fatalf("got %v", err)
 	}
 	b.transferJob()
-	if rolled, err := b.rollProving(proved); err != nil || rolled[0].Left != 20 {
+	if rolled, err := b.roll(); err != nil || rolled[0].Left != 20 {
 		t.Errorf("%+v, %v; want 20 left", rolled, err)
 	}
 }
@@ -124,10 +124,16 @@ func TestNoSupplyBeginsDuringARoll(t *testing.T) {
 	t.Parallel()
 	b := newSupplyBench(t, 1)
 	b.adoptStock()
-	_, err := b.rollProving(func(int) error {
-		_, err := b.Supply(t.Context(), b.request(-1))
-		return err
+	var err error
+	b.duringProofs(func(n int) {
+		if n == 1 {
+			_, err = b.Supply(t.Context(), b.request(-1))
+			b.leak(b.spec, 1)
+		}
 	})
+	if _, failed := b.roll(); !errors.Is(failed, sales.ErrInconsistent) {
+		t.Fatal(failed)
+	}
 	if !errors.Is(err, pgstore.ErrRolling) {
 		t.Errorf("while the roll has its lock: %v", err)
 	}
@@ -140,7 +146,7 @@ func TestRollLeavesTransfersAlone(t *testing.T) {
 	b.interrupted(b.request(4), recorded)
 	planned := transfer.Transfer{ID: transfer.NewID(), Key: b.spec.ID(), Receiver: 1, Amount: 3, State: transfer.Planned, CreatedBy: "ann", Reason: "test"}
 	b.succeeds(b.Postgres.CreateTransfers(t.Context(), []transfer.Transfer{planned}))
-	_, err := b.rollProving(proved)
+	_, err := b.roll()
 	b.succeeds(err)
 	if donor := b.Redis.Snapshots(t.Context(), b.spec.Scopes())[0]; donor.Initial != 12 {
 		t.Errorf("the donor has %d units, want its 10 and 2 added ones", donor.Initial)
@@ -167,7 +173,7 @@ func TestRollMovesNoSupplyInModeObserve(t *testing.T) {
 	}
 }
 
-// The proof passes, as it does once a person has accepted the damage.
+// The proof passes once an operator has accepted the damage.
 func TestRollHandsOnNoUnitThatNeverExisted(t *testing.T) {
 	t.Parallel()
 	b := newSupplyBench(t, 2)
@@ -175,8 +181,15 @@ func TestRollHandsOnNoUnitThatNeverExisted(t *testing.T) {
 	for _, field := range []string{"initial", "available"} {
 		b.redis.HIncrBy(t.Context(), b.spec.Scopes()[0].StockKey(), field, 50)
 	}
-	b.exec(`INSERT INTO shop.orders VALUES ('o', 'r', 'q', $1, $2, $3, 1, 'ann')`, b.spec.ActivityID, b.spec.SKUID, b.spec.Version)
-	if rolled, err := b.rollProving(proved); err != nil || rolled[0].Left != 19 {
+	b.takeUnit()
+	report, err := (&reconcile.Reconciler{Registry: b.Postgres.Registry, Stocks: b.Redis, Orders: b.Postgres}).Run(t.Context(), reconcile.Options{})
+	b.succeeds(err)
+	for _, f := range report.Findings {
+		accepted := f.Difference()
+		accepted.By, accepted.Reason = "ann", "test"
+		b.succeeds(b.Postgres.Accept(t.Context(), []reconcile.Acceptance{accepted}))
+	}
+	if rolled, err := b.roll(); err != nil || rolled[0].Left != 19 {
 		t.Errorf("%+v, %v; want 19 left", rolled, err)
 	}
 }
@@ -186,13 +199,13 @@ func TestRollIgnoresTheAbandonedSuccessorOfAPastVersion(t *testing.T) {
 	b := newSupplyBench(t, 1)
 	first := b.spec.Version
 	for range 2 {
-		_, err := b.rollProving(proved)
+		_, err := b.roll()
 		b.succeeds(err)
 	}
 	b.exec(`UPDATE seckill.scope_allocation SET successor = $1 + 9, moved_at = NULL WHERE activity_version = $1`, first)
 	b.exec(`UPDATE seckill.scope SET starts_at = now() - interval '3 days', ends_at = now() - interval '2 days', retention_until = now() - interval '1 day'
 		WHERE activity_version = $1`, first)
-	if rolled, err := b.rollProving(proved); err != nil || rolled[0].To != first+3 {
+	if rolled, err := b.roll(); err != nil || rolled[0].To != first+3 {
 		t.Errorf("%+v, %v; want version %d", rolled, err, first+3)
 	}
 }

@@ -179,12 +179,10 @@ func TestRollWaitsForAnAdoptersOrders(t *testing.T) {
 	if reply := b.reserve(b.spec, "buyer"); reply.Code != lua.ReserveAccepted {
 		t.Fatalf("reserve: %s", reply.Code)
 	}
-	proof := errors.New("not consistent")
 	var told int64
 	r := sales.Roll{
 		ActivityID: b.spec.ActivityID, Wait: time.Millisecond,
-		Consistent: func(context.Context, reservation.Version, *int64) error { return proof },
-		Undecided:  func(left int64) { told = left },
+		Undecided: func(left int64) { told = left },
 	}
 	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, sales.ErrUndecided) || told != 2 {
 		t.Errorf("with an undecided reservation: %v, told of %d; want ErrUndecided and its 2 places", err, told)
@@ -198,10 +196,10 @@ func TestRollWaitsForAnAdoptersOrders(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.Wait = time.Minute
-	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, proof) {
-		t.Errorf("without the proof: %v, want it refused", err)
+	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, sales.ErrInconsistent) {
+		t.Errorf("without its order: %v, want it refused", err)
 	}
-	proof = nil
+	b.succeeds(purchase(b.spec, "buyer").Sell(t.Context(), b.owner))
 	rolled, err := b.Roll(t.Context(), r, "test", "")
 	if err != nil || len(rolled) != 1 || rolled[0].Left != 1000 || rolled[0].Sold != 1 || rolled[0].Open {
 		t.Errorf("rolled %+v, %v; want 1000 left and 1 sold, and not open: the new version has no row yet", rolled, err)
@@ -423,25 +421,18 @@ func TestRollLeavesOutWhatWasStopped(t *testing.T) {
 // Only shop.stock knows how many units that bucket had left.
 func TestRollWithALostBucket(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct{ left, proofs int64 }{"shop.stock": {1001, 0}, "an adopter's": {751, 3}} {
+	for name, left := range map[string]int64{"shop.stock": 1001, "an adopter's": 751} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := newBench(t)
 			b.create()
-			if c.proofs > 0 {
+			if name != "shop.stock" {
 				b.exec(`DELETE FROM seckill.reference_version; DROP VIEW seckill.stock_evidence`)
 			}
 			lost := b.spec.Scopes()[1]
 			b.redis.Del(t.Context(), lost.MetaKey())
 			b.redis.Del(t.Context(), lost.StockKey())
-			var proofs int64
-			r := sales.Roll{ActivityID: b.spec.ActivityID, Consistent: func(_ context.Context, _ reservation.Version, bucket *int64) error {
-				if bucket == nil {
-					return errors.New("a version with a lost bucket is never consistent")
-				}
-				proofs++
-				return nil
-			}}
+			r := sales.Roll{ActivityID: b.spec.ActivityID}
 			if _, err := b.Roll(t.Context(), r, "test", ""); !errors.As(err, new(*sales.ConfigMissingError)) {
 				t.Errorf("with a lost bucket: %v, want ConfigMissingError", err)
 			}
@@ -449,8 +440,15 @@ func TestRollWithALostBucket(t *testing.T) {
 			if _, err := b.Close(t.Context(), []reservation.Scope{lost}, "test", "the server is gone"); err != nil {
 				t.Fatal(err)
 			}
-			if rolled, err := b.Roll(t.Context(), r, "test", ""); err != nil || rolled[0].Left != c.left || proofs != c.proofs {
-				t.Errorf("once it is given up: %+v, %v after %d proofs; want %d units after %d", rolled, err, proofs, c.left, c.proofs)
+			if name != "shop.stock" { // the other buckets are still reconciled
+				b.leak(b.spec, 1)
+				if _, err := b.roll(); !errors.Is(err, sales.ErrInconsistent) {
+					t.Errorf("with drift in a remaining bucket: %v", err)
+				}
+				b.leak(b.spec, -1)
+			}
+			if rolled, err := b.Roll(t.Context(), r, "test", ""); err != nil || rolled[0].Left != left {
+				t.Errorf("once it is given up: %+v, %v; want %d units", rolled, err, left)
 			}
 		})
 	}
@@ -466,19 +464,18 @@ func TestRollGoesOnAfterItsOwnPause(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.exec(`DELETE FROM seckill.reference_version; DROP VIEW seckill.stock_evidence`)
-	lost, undecided := b.spec.Scopes()[1], b.spec.Scopes()[0]
+	lost := b.spec.Scopes()[1]
 	if reply := b.reserve(b.spec, "buyer"); reply.Code != lua.ReserveAccepted {
 		t.Fatalf("reserve: %s", reply.Code)
 	}
 	r := sales.Roll{
 		ActivityID: b.spec.ActivityID, Wait: time.Millisecond,
-		Consistent: func(context.Context, reservation.Version, *int64) error { return nil },
 	}
 	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, sales.ErrUndecided) {
 		t.Fatalf("with an undecided reservation: %v, want ErrUndecided", err)
 	}
 	b.redis.Del(t.Context(), lost.MetaKey(), lost.StockKey())
-	b.redis.Del(t.Context(), undecided.IndexKey(reservation.SendPending), undecided.IndexKey(reservation.ReservationExpiry))
+	b.consume(purchase(b.spec, "buyer"))
 	b.exec(`UPDATE seckill.scope SET starts_at = now() - interval '2 hours', ends_at = now() - interval '1 hour' WHERE sku_id = $1`, second.SKUID)
 	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.As(err, new(*sales.ConfigMissingError)) || !strings.Contains(err.Error(), "--leave-lost") {
 		t.Errorf("with a bucket that was lost since: %v, want ConfigMissingError", err)

@@ -20,10 +20,11 @@ import (
 
 type bench struct {
 	*sales.Manager
-	t     *testing.T
-	redis redis.UniversalClient
-	owner *pgxpool.Pool // of the database
-	spec  sales.Spec
+	t      *testing.T
+	redis  redis.UniversalClient
+	owner  *pgxpool.Pool // of the database
+	spec   sales.Spec
+	proofs *proofHook
 }
 
 // newBench makes a manager with minimal rights in PostgreSQL. It uses a Redis cluster, so buckets are on several nodes.
@@ -45,7 +46,10 @@ func newBench(t *testing.T) bench {
 	store, clients := saletest.Store(t, saletest.Redis(stack.Cluster().Addrs()...), stacktest.Patience)
 	scope := stacktest.Scope(t)
 	now := time.Now()
+	proofs := &proofHook{}
+	clients.Reading.AddHook(proofs)
 	return bench{
+		proofs:  proofs,
 		Manager: &sales.Manager{Redis: store, Postgres: registry}, t: t, redis: clients.Reading, owner: owner,
 		spec: sales.Spec{
 			ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 7, Total: 1001, Buckets: 4,

@@ -674,9 +674,9 @@
   test: TestRollHandsOnNoUnitThatNeverExisted
 
 - name: pause before a roll has compared
-  file: internal/sales/roll_prove_and_close.go
-  find: "ours || r.Sound == nil"
-  replace: "ours || r.Sound != nil"
+  file: internal/sales/roll_reconcile.go
+  find: "!selling || beyondLag(part)"
+  replace: "!selling"
   package: cmd/reconciler
   test: TestARollIsRefusedBeforeAnybodyIsPaused
 

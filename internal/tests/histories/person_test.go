@@ -10,10 +10,8 @@ import (
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/offer"
-	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -103,21 +101,10 @@ func (w *world) roll(s step) string {
 		rolled, err := manager(d).Roll(ctx, sales.Roll{
 			Reopen:     strings.Fields(s.option("reopen")),
 			ActivityID: activity, Buckets: s.number("buckets"), Wait: w.span(cmp.Or(s.option("wait"), "1ns")), OldCapped: len(prepared) > 0 && w.has("view", "none"),
-			Consistent: func(ctx context.Context, v reservation.Version, bucket *int64) error {
-				return w.compare(ctx, d, reconcile.Filter{ActivityID: activity, SKUID: sku, Version: &v.Version, Bucket: bucket})
-			},
+			Reconcile: w.settings.Reconcile,
 		}, person, reason)
 		return fmt.Sprintf("%+v", rolled), err
 	})
-}
-
-// compare is `reconciler reconcile --deep`. It returns nil for the verdict "consistent".
-func (w *world) compare(ctx context.Context, d *daemon.Daemon, filter reconcile.Filter) error {
-	report, err := runs.Reconciler(d.Redis, d.Postgres).Run(ctx, reconcile.Options{Filter: filter, Settle: w.settings.Reconcile.Settle, Deep: true})
-	if err != nil || report.Verdict == reconcile.VerdictConsistent {
-		return err
-	}
-	return fmt.Errorf("the comparison ends as %s: %v %v", report.Verdict, report.Summary, report.Incomplete)
 }
 
 // switchMode turns the switch in every daemon, since each believes its last reading for a moment.
