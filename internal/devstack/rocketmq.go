@@ -50,6 +50,7 @@ var brokerDefaults = []string{
 	"autoCreateTopicEnable=false", "autoCreateSubscriptionGroup=true", "registerNameServerPeriod=10000",
 	"flushConsumerOffsetInterval=1000", "diskMaxUsedSpaceRatio=95", "popConsumerFSServiceInit=false",
 	"recoverThreadPoolNums=2", "brokerFastFailureEnable=false", "osPageCacheBusyTimeOutMills=600000",
+	"transactionMetricFlushInterval=1000", // its thread spins on a core for the whole first interval, 10 s by default
 	"messageDelayLevel=" + strings.TrimSuffix(strings.Repeat("1s ", 18), " "),
 }
 
