@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -21,7 +22,7 @@ func atOnce[R any](w *world, n int, add func(b *lua.Batch, i int) *lua.Result[R]
 	var all sync.WaitGroup
 	for c := range clients {
 		all.Go(func() {
-			const page = 1000
+			page := stacktest.Bulk(1000)
 			for from := c; from < n; from += clients * page {
 				b := w.runner.Batch()
 				results := map[int]*lua.Result[R]{}
@@ -75,7 +76,7 @@ func (w *world) forget() {
 
 func TestScenario1OneUnitForManyUsers(t *testing.T) {
 	onEach(t, func(w *world) {
-		const users = 100_000
+		users := stacktest.Bulk(100_000)
 		w.sale(1, 0)
 		replies := atOnce(w, users, func(b *lua.Batch, i int) *lua.Result[lua.ReserveReply] {
 			return b.Reserve(w.scope, w.numbered(i))
@@ -92,7 +93,7 @@ func TestScenario1OneUnitForManyUsers(t *testing.T) {
 
 func TestScenario2OneRequestManyTimes(t *testing.T) {
 	onEach(t, func(w *world) {
-		const times = 100_000
+		times := stacktest.Bulk(100_000)
 		w.sale(10, 0)
 		replies := atOnce(w, times, func(b *lua.Batch, _ int) *lua.Result[lua.ReserveReply] {
 			return b.Reserve(w.scope, w.reserveArgs())
@@ -114,7 +115,7 @@ func TestScenario2OneRequestManyTimes(t *testing.T) {
 
 func TestScenario3OneUserManyRequests(t *testing.T) {
 	onEach(t, func(w *world) {
-		const requests = 10_000
+		requests := stacktest.Bulk(10_000)
 		w.sale(100, 0)
 		replies := atOnce(w, requests, func(b *lua.Batch, i int) *lua.Result[lua.ReserveReply] {
 			a := w.numbered(i)
@@ -138,7 +139,7 @@ func TestScenario3OneUserManyRequests(t *testing.T) {
 
 func TestScenario4OneReservationManyCompensations(t *testing.T) {
 	onEach(t, func(w *world) {
-		const times = 10_000
+		times := stacktest.Bulk(10_000)
 		w.reserved(reservation.StatusReleasePending)
 		replies := atOnce(w, times, func(b *lua.Batch, _ int) *lua.Result[lua.CompensateReply] {
 			return b.Compensate(w.scope, lua.CompensateArgs{ReservationID: rid, UserID: user, Reason: "fenced"})

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/seckill/reconciler/internal/authority"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -305,13 +306,14 @@ func TestOneCorruptHashAmongMany(t *testing.T) {
 	s := one(t, 1)
 	s.do("hset", s.scopes[0].StockKey(), "initial", 20_000, "available", 20_000)
 	s.exec(`UPDATE seckill.scope_allocation SET total = 20000 WHERE activity_id = $1`, s.scopes[0].ActivityID)
-	all := s.reserve(10_000)
-	s.do("hset", all[5000].scope.ReservationKey(all[5000].id), "expires_at_ms", "soon")
+	all := s.reserve(stacktest.Bulk(10_000))
+	corrupt := all[len(all)/2]
+	s.do("hset", corrupt.scope.ReservationKey(corrupt.id), "expires_at_ms", "soon")
 	o := s.repairing(0)
-	o.Batch = 1000
+	o.Batch = len(all) / 10
 	r := s.run(o)
 	wantStates(t, r, reconcile.VerdictDrift, map[string]int{"malformed_reservation none": 1})
-	if f := r.Findings[0]; f.Subject != all[5000].id || r.Summary[reconcile.CheckMalformedReservation] != 1 {
+	if f := r.Findings[0]; f.Subject != corrupt.id || r.Summary[reconcile.CheckMalformedReservation] != 1 {
 		t.Errorf("%+v", f)
 	}
 }

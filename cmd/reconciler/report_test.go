@@ -111,7 +111,7 @@ func reportSchema(t *testing.T) *jsonschema.Schema {
 // In every format, the exit status follows the verdict and standard output holds only the report. The test makes real
 // runs that are consistent, have drift, were repaired, or could not read everything. The JSON must match both the
 // schema and the stored report.
-func TestEveryFormatOfEveryVerdict(t *testing.T) {
+func TestEveryVerdictAndEveryFormat(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.Shared(t))
 	files := t.TempDir()
@@ -120,7 +120,11 @@ func TestEveryFormatOfEveryVerdict(t *testing.T) {
 	runs := 0
 	every := func(name string, status int, verdict reconcile.Verdict, args ...string) {
 		t.Helper()
-		for _, format := range render.Formats() {
+		formats := []string{render.FormatJSON} // package render tests each format with each verdict
+		if verdict == reconcile.VerdictDrift {
+			formats = render.Formats()
+		}
+		for _, format := range formats {
 			if name == "repaired" {
 				r.order(fmt.Sprint("user", runs))
 			}

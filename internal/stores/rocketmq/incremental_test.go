@@ -20,7 +20,7 @@ func TestAnIncrementalSweepEqualsAFreshOne(t *testing.T) {
 	topic, group := stacktest.Topic(t, stack, 3)
 	b := newBench(t, stack, topic, group)
 	all := b.send(1)
-	for seed := range uint64(12) {
+	for seed := range uint64(stacktest.Bulk(30)) {
 		t.Logf("seed %d", seed)
 		random := rand.New(rand.NewPCG(seed, 0))
 		kept := b.newEvidence(b.cfg)
