@@ -13,13 +13,11 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/inspect"
-	"github.com/seckill/reconciler/internal/returns"
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
-	"github.com/seckill/reconciler/reservation"
 )
 
 type reconcileFlags struct {
@@ -128,17 +126,13 @@ func (f reconcileFlags) validate() error {
 // reconcile runs one comparison. An unreachable source gives an incomplete report, not an
 // error.
 func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Options, given reconcileFlags) (*reconcile.Report, error) {
-	o.Settle, o.Batch, o.StuckAfter = c.Reconcile.Settle, c.Reconcile.Batch, c.Transfer.StuckAfter
+	c.Reconcile.Rate = o.Rate
 	orders, err := stores.OpenPostgres(ctx, c.Postgres, "reconciler reconcile")
 	if err != nil {
 		return unreachable(reconcile.SourcePostgres, err)
 	}
 	defer orders.Close()
-	runner := runs.Runner{
-		Store: orders, Holder: lockHolder(), Log: slog.Default(),
-		Locks:   c.Postgres,
-		Archive: runs.Archive(c.Reconcile.ReportDir, c.Language, c.Zone()),
-	}
+	runner := runs.NewRunner(orders, c, lockHolder(), slog.Default())
 	redis, err := stores.OpenRedis(ctx, c.Redis)
 	if isUnreachable(err) {
 		return stored(runner.Unreachable(ctx, runs.Request{Options: o, NoStore: given.noStore}, reconcile.SourceRedis, err)), nil
@@ -154,30 +148,17 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 	stocks, orders := redis.Guarded(switched.Permit), orders.Guarded(switched.Permit)
 	progress := a.newProgress()
 	defer progress.end()
-	o.Progress, o.Returns = progress.report(), c.Returns.Enabled
-	o.InProgress = runs.InProgress(c.Policy())
-	if given.repair {
-		began := time.Now() // whoever asks for repairs gets all that is there by now, without waiting for the daemon
-		o.InProgress = func(r reservation.Reservation) bool { return r.UpdatedAtMS > began.UnixMilli() }
-		o.Repair = &reconcile.RepairOptions{
-			Actor: given.actor, Max: given.maxRepairs, Policy: c.Policy(), FillDeficit: c.Transfer.FillDeficit == config.FillAuto,
-			Returner: &returns.Returner{
-				Redis: stocks, Postgres: orders, Effects: stocks, Settings: func() config.Config { return c }, Observe: switched.Observes, Actor: given.actor,
-			},
-			Approve: func(planned int) bool {
-				progress.end()
-				return a.approveRepairs(ctx, planned, given.yes, c.Mode)
-			},
-			Follower: followerOf(c, stocks, orders, given.actor), OnlyEditsFollowed: c.Stock.Follow != config.FollowDown,
-		}
-	}
-	runner.Reconciler = runs.Reconciler(stocks, orders)
 	runner.Sales = &sales.Discovery{Manager: &sales.Manager{Redis: stocks, Postgres: orders}, Policy: c.Scopes.Discover}
 	runner.Overdue = inspect.Waits{Redis: stocks, Orders: orders, Config: c}.AddOverdue
-	outcome, err := runner.Run(ctx, runs.Request{
-		Options: o, Resume: given.resume, Wait: given.wait, LockRepairs: true, NoStore: given.noStore,
-		Tasks: given.repair, Actor: given.actor, EscalateAfter: c.Fencer.EscalateAfter,
-	})
+	outcome, err := runs.Manual{
+		Redis: stocks, Postgres: orders, Observe: switched.Observes, Config: c, Actor: given.actor,
+		Filter: o.Filter, Checks: o.Checks, Deep: o.Deep, Progress: progress.report(),
+		Resume: given.resume, Wait: given.wait, NoStore: given.noStore, Repair: given.repair, MaxRepairs: given.maxRepairs,
+		Approve: func(planned int) bool {
+			progress.end()
+			return a.approveRepairs(ctx, planned, given.yes, c.Mode)
+		},
+	}.Run(ctx, runner)
 	if err != nil {
 		return unreachable(reconcile.SourcePostgres, err)
 	}

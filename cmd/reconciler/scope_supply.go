@@ -10,13 +10,10 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/offer"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/view"
-	"github.com/seckill/reconciler/reconcile"
 )
 
 func newScopeSupply(a *app) *cobra.Command {
@@ -75,7 +72,7 @@ cannot be reached, or it is not finished yet.`,
 			change := manager.Supply
 			if follow {
 				change = func(ctx context.Context, s sales.Supply) (sales.Supplied, error) {
-					return manager.FollowShop(ctx, keeperOf(m.cfg, m.redis, m.postgres, s.Actor), s)
+					return manager.FollowShop(ctx, offer.New(m.redis, m.postgres, m.cfg, s.Actor), s)
 				}
 			}
 			return a.supply(ctx, manager, change, s, out)
@@ -96,20 +93,6 @@ func checkSupplyFlags(cmd *cobra.Command, follow bool, units int64) error {
 	default:
 		return nil
 	}
-}
-
-func keeperOf(c config.Config, redis *redisstore.Store, postgres *pgstore.Store, actor string) *offer.Keeper {
-	k := offer.New(redis, postgres, actor)
-	k.Returns, k.FillDeficit, k.FollowsDown = c.Returns.Enabled, c.Transfer.FillDeficit == config.FillAuto, c.Stock.Follow == config.FollowDown
-	return k
-}
-
-// followerOf is nil unless stock.follow or returns.enabled lets a repair lower Redis.
-func followerOf(c config.Config, redis *redisstore.Store, postgres *pgstore.Store, actor string) reconcile.Follower {
-	if c.Stock.Follow != config.FollowDown && !c.Returns.Enabled {
-		return nil
-	}
-	return keeperOf(c, redis, postgres, actor)
 }
 
 func (a *app) supply(ctx context.Context, m *sales.Manager, change func(context.Context, sales.Supply) (sales.Supplied, error), s sales.Supply, out *result) error {

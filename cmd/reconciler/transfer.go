@@ -45,7 +45,7 @@ func (a *app) withTransfers(cmd *cobra.Command, do func(context.Context, mover) 
 	return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
 		s := mover{cfg: c, mode: a.mode(m.Postgres)}
 		s.postgres, s.redis = m.Postgres.Guarded(s.mode.Permit), m.Redis.Guarded(s.mode.Permit)
-		s.transfers = offer.New(s.redis, s.postgres, loginName()).Filler()
+		s.transfers = offer.NewFiller(s.redis, s.postgres, loginName())
 		return do(ctx, s)
 	})
 }

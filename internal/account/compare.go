@@ -117,10 +117,7 @@ func (c *comparer) compare(ctx context.Context, v *version) error {
 		limited, cancel = context.WithDeadline(ctx, c.until)
 		defer cancel()
 	}
-	o := reconcile.Options{
-		Filter: v.Selection(), Deep: true, Settle: c.Config.Reconcile.Settle, Batch: c.Config.Reconcile.Batch, Rate: c.Config.Reconcile.Rate,
-		StuckAfter: c.Config.Transfer.StuckAfter, Returns: c.Config.Returns.Enabled, InProgress: runs.InProgress(c.Config.Policy()),
-	}
+	o := runs.Options(c.Config, v.Selection(), true)
 	for _, check := range reconcile.Checks() {
 		if check.ID != reconcile.CheckEnvironment { // the servers' settings say nothing of a sale
 			o.Checks = append(o.Checks, check.ID)

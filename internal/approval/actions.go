@@ -190,7 +190,7 @@ func (a *Approver) giveBack(ctx context.Context, results []*Result, cases []pass
 }
 
 func (a *Approver) compensator() *compensator.Compensator {
-	return &compensator.Compensator{Worker: pass.Worker{Actor: &pass.Actor{Effects: a.keeper("reconciler")}}, Gate: a.Gate, Events: a.Redis}
+	return &compensator.Compensator{Worker: pass.Worker{Actor: &pass.Actor{Effects: a.keeper()}}, Gate: a.Gate, Events: a.Redis}
 }
 
 func refusal(script string, code any) texts.Text {

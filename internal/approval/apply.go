@@ -31,7 +31,9 @@ func (a *Approver) Apply(ctx context.Context, plan Plan, by Act) (Report, error)
 	if by.Actor == "" || by.Reason == "" {
 		return report, errors.New("an approval needs a named person and a reason")
 	}
-	if a = a.forTask(plan.Task, plan.Selection); a.chosen == Accept {
+	a = a.forTask(plan.Task, plan.Selection)
+	a.actor = by.Actor
+	if a.chosen == Accept {
 		err := a.accept(ctx, &report, by)
 		return report, err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/compensator"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -38,8 +39,10 @@ type Approver struct {
 	Policy   reservation.Policy
 	// Settle is the time between two looks at what contradicts.
 	Settle time.Duration
-	// Returns and FillDeficit are those of [offer.Keeper].
-	Returns, FillDeficit bool
+	// Config decides who gets the units that an approval frees.
+	Config config.Config
+
+	actor string // set by [Approver.Apply]
 
 	// Both are set by [Approver.forTask].
 	chosen Action

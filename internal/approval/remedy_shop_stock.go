@@ -51,11 +51,7 @@ func offerAction(t pgstore.Task) Action {
 	return Book
 }
 
-func (a *Approver) keeper(actor string) *offer.Keeper {
-	k := offer.New(a.Redis, a.Postgres, actor)
-	k.Returns, k.FillDeficit = a.Returns, a.FillDeficit
-	return k
-}
+func (a *Approver) keeper() *offer.Keeper { return offer.New(a.Redis, a.Postgres, a.Config, a.actor) }
 
 // refusalOfOffer words an error for which [offer.Refused] holds.
 func refusalOfOffer(err error, scope reservation.Scope) texts.Text {
@@ -69,8 +65,9 @@ func refusalOfOffer(err error, scope reservation.Scope) texts.Text {
 func (a *Approver) planOffer(ctx context.Context, plan Plan) (offer.Plan, *Proposal, error) {
 	p := &Proposal{Scope: plan.Scope, ID: plan.Scope.Tag(), Action: offerAction(plan.Task)}
 	raises := plan.Task.Kind == reconcile.CheckOffersTooFew
-	keeper := a.keeper("")
-	keeper.Returns = keeper.Returns || p.Action == Book // the daemon that opened the task has them on
+	c := a.Config
+	c.Returns.Enabled = c.Returns.Enabled || p.Action == Book // the daemon that opened the task has them on
+	keeper := offer.New(a.Redis, a.Postgres, c, a.actor)
 	change, err := keeper.Plan(ctx, plan.Scope.VersionID(), counting.Permission{Book: p.Action == Book, Lower: !raises, Raise: raises})
 	switch {
 	case offer.Refused(err):
@@ -127,7 +124,7 @@ func (a *Approver) bookOffer(ctx context.Context, plan Plan, r *Result, by Act) 
 	case r.Expected.Offer == nil || *now.Expected.Offer != *r.Expected.Offer:
 		r.set(Moved, now.Does)
 	default:
-		switch _, err := a.keeper(by.Actor).Book(ctx, change, by.Reason); {
+		switch _, err := a.keeper().Book(ctx, change, by.Reason); {
 		case errors.Is(err, pgstore.ErrBookedMeanwhile):
 			r.set(Moved, texts.Say("approval.faster"))
 		case offer.Refused(err):

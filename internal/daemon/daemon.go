@@ -182,7 +182,6 @@ func (d *Daemon) Approver() *approval.Approver {
 	c := d.Config()
 	return &approval.Approver{
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.messages, Policy: c.Policy(), Settle: c.Reconcile.Settle,
-		Gate: d.gate, Controls: d.fencer.Controls, Resender: d.dispatch,
-		Returns: c.Returns.Enabled, FillDeficit: c.Transfer.FillDeficit == config.FillAuto,
+		Gate: d.gate, Controls: d.fencer.Controls, Resender: d.dispatch, Config: c,
 	}
 }

@@ -349,10 +349,9 @@ func (d *Daemon) newTransfers() transfers {
 // keeper hands freed units over on the given connections, and logs what it changes.
 func (d *Daemon) keeper(on *stores.Stores) *offer.Keeper {
 	logged := d.LogChanges(on.Redis)
-	return &offer.Keeper{
-		Stocks: logged, Effects: logged, Redis: on.Redis, Postgres: on.Postgres, Actor: actor,
-		FillDeficit: d.cfg.Transfer.FillDeficit == config.FillAuto, Returns: d.cfg.Returns.Enabled, FollowsDown: d.cfg.Stock.Follow == config.FollowDown,
-	}
+	k := offer.New(on.Redis, on.Postgres, d.cfg, actor)
+	k.Stocks, k.Effects = logged, logged
+	return k
 }
 
 // releasingKeeper is the workers' keeper. Giving a lost order its unit is a repair, so it searches only where those are allowed.

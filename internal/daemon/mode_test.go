@@ -117,7 +117,7 @@ func (s *sale) gone(index reservation.Index, id string) func() error {
 func (s *sale) planned() func() error {
 	s.t.Helper()
 	b := s.buckets(2, 200)
-	row, _, err := offer.New(b.redis, b.postgres, "test").Filler().Planner.Plan(s.t.Context(), transfer.Request{
+	row, _, err := offer.NewFiller(b.redis, b.postgres, "test").Planner.Plan(s.t.Context(), transfer.Request{
 		Key:   transfer.Key{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2},
 		Donor: 0, Receiver: 1, Amount: 7, Reason: "test", Actor: "test",
 	})

@@ -30,18 +30,12 @@ func (d *Daemon) openComparison(ctx context.Context) (err error) {
 		return err
 	}
 	redis, postgres := d.comparing.Redis, d.comparing.Postgres
-	reconciler, repairing := runs.Reconciler(redis, postgres), d.LogChanges(redis)
-	keeper := d.keeper(d.comparing)
-	reconciler.Mender, reconciler.Mover = runs.HandingOver(repairing, keeper), keeper.Filler()
 	d.accounts = account.ReaderOf(d.comparing, d.cfg)
 	d.gauges = &runs.Gauges{Metrics: d.metrics}
 	d.discovery = &sales.Discovery{Manager: &sales.Manager{Redis: redis, Postgres: postgres}, Policy: d.cfg.Scopes.Discover, Actor: actor}
-	d.runner = &runs.Runner{
-		Sales:      d.discovery,
-		Reconciler: reconciler, Store: postgres,
-		Locks:  d.cfg.Postgres,
-		Holder: holder(), Log: d.log, Archive: runs.Archive(d.cfg.Reconcile.ReportDir, d.cfg.Language, d.cfg.Zone()),
-	}
+	d.runner = runs.NewRunner(postgres, d.cfg, holder(), d.log)
+	d.runner.Reconciler = runs.Repairer(redis, postgres, d.LogChanges(redis), d.keeper(d.comparing))
+	d.runner.Sales = d.discovery
 	d.Monitor.DriftIsOver = d.runner.DriftIsOver
 	return nil
 }
@@ -109,22 +103,12 @@ func limit(ctx context.Context, c *comparison) (context.Context, context.CancelF
 
 // request is a pass of the daemon: all scopes, all checks, its own repairs.
 func (d *Daemon) request(ctx context.Context, deep bool) runs.Request {
-	r := d.cfg.Reconcile
+	c := d.Config()
 	q := runs.Request{
-		Options: reconcile.Options{
-			Settle: r.Settle, Batch: r.Batch, Rate: r.Rate, Deep: deep, StuckAfter: d.cfg.Transfer.StuckAfter, Returns: d.cfg.Returns.Enabled,
-			InProgress: runs.InProgress(d.policy()),
-		},
-		ResumeIfAny: true, Tasks: true, Actor: actor, EscalateAfter: d.policy().EscalateAfter,
+		Options: runs.Options(c, reconcile.Filter{}, deep), ResumeIfAny: true, Tasks: true, Actor: actor, EscalateAfter: c.Fencer.EscalateAfter,
 	}
-	if r.Repair == config.RepairAuto && !d.Stores.Mode.Observes(ctx) {
-		q.Options.Repair = &reconcile.RepairOptions{
-			Actor: actor, Max: r.MaxRepairs, Policy: d.policy(), Approve: func(int) bool { return true },
-			FillDeficit: d.cfg.Transfer.FillDeficit == config.FillAuto,
-		}
-		if down := d.cfg.Stock.Follow == config.FollowDown; down || d.cfg.Returns.Enabled {
-			q.Options.Repair.Follower, q.Options.Repair.OnlyEditsFollowed = d.keeper(d.comparing), !down
-		}
+	if c.Reconcile.Repair == config.RepairAuto && !d.Stores.Mode.Observes(ctx) {
+		q.Options.Repair = runs.RepairOptions(c, d.keeper(d.comparing), actor, c.Reconcile.MaxRepairs, func(int) bool { return true })
 	}
 	return q
 }

@@ -188,7 +188,7 @@ func TestTwoWorkersDriveOneTransfer(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy)
 	b := s.buckets(2, 200)
-	parts := offer.New(b.redis, b.postgres, "test").Filler()
+	parts := offer.NewFiller(b.redis, b.postgres, "test")
 	key := transfer.Key{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2}
 	for n := range int64(20) {
 		row, _, err := parts.Planner.Plan(t.Context(), transfer.Request{

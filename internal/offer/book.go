@@ -12,84 +12,6 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-// Reading is a version's offer, with what keeps more units from going on sale.
-type Reading struct {
-	counting.Offer
-	// Short are the buckets that lack more units than orders are noted as waiting for one, or have more than the journal
-	// gives them. Somebody else may have given units back there, and they must not be added a second time.
-	Short []int64
-	// Unreachable means that a withdrawal waits in a bucket to which no unit can be moved.
-	Unreachable bool
-}
-
-// Read counts a version with the given counter. records are those of [counting.Counter.Offer].
-func (k *Keeper) Read(ctx context.Context, counter *counting.Counter, v reservation.VersionID, records []string) (r Reading, _ error) {
-	books, err := k.Books(ctx, v)
-	if err != nil {
-		return r, err
-	}
-	if r.Offer, err = counter.Offer(ctx, v, books, records); err != nil {
-		return r, err
-	}
-	r.Unreachable = books.Check() == nil && books.Version.Count > 1 && slices.ContainsFunc(books.Pairs(), func(p transfer.Pair) bool {
-		return owes(p) && (p.Held || !books.Version.MayTransfer(p.Transfer.Donor, p.Transfer.Donor))
-	})
-	r.Short, err = k.shortBuckets(ctx, v, r.Offer)
-	r.Short = append(r.Short, withSurplus(books)...)
-	return r, err
-}
-
-// withSurplus returns the buckets whose initial stock somebody has raised. The count does not see that.
-func withSurplus(books transfer.Books) (buckets []int64) {
-	if books.Check() != nil || books.Difference() <= 0 {
-		return nil
-	}
-	for id, b := range books.Buckets {
-		if b.Initial > books.Expected(id) && b.Initial == b.Available+b.Reserved { // otherwise Redis refuses by itself
-			buckets = append(buckets, id)
-		}
-	}
-	return buckets
-}
-
-func (k *Keeper) shortBuckets(ctx context.Context, v reservation.VersionID, o counting.Offer) (short []int64, _ error) {
-	unexplained := map[int64]int64{}
-	for id, b := range o.Buckets {
-		if b.Lacking > 0 {
-			unexplained[id] = b.Lacking
-		}
-	}
-	if len(unexplained) == 0 {
-		return nil, nil
-	}
-	owed, err := k.Postgres.Owed(ctx, []reservation.VersionID{v})
-	if err != nil || len(owed[v].Orders) == pgstore.OwedAtOnce { // more wait than are listed, and only freed units can serve them
-		return nil, err
-	}
-	waiting, _, _, err := k.readOrders(ctx, owed[v].Orders, restorable)
-	if err != nil {
-		return nil, err
-	}
-	for _, order := range waiting {
-		unexplained[order.Scope.Bucket]--
-	}
-	// The orders of these tasks wait for a unit too, which a person must give them.
-	tasks, err := k.Postgres.Tasks.List(ctx, pgstore.TaskFilter{
-		States: pgstore.Unresolved, Kinds: []string{reservation.TaskOrderAfterRelease, reservation.TaskRestoreImpossible},
-	})
-	for _, t := range tasks {
-		if scope, err := reservation.ParseTag(t.Scope); err == nil && scope.VersionID() == v {
-			unexplained[scope.Bucket] -= t.Count
-		}
-	}
-	for id, units := range unexplained {
-		if units > 0 {
-			short = append(short, id)
-		}
-	}
-	return short, err
-}
-
 // Plan is a change of Redis alone, with the reading that it rests on.
 type Plan struct {
 	counting.Change
@@ -113,7 +35,7 @@ func (k *Keeper) Plan(ctx context.Context, v reservation.VersionID, may counting
 	if err != nil {
 		return Plan{}, err
 	}
-	p := Plan{r.Change(k.Returns, may), v, r.Offer}
+	p := Plan{r.Change(k.returns, may), v, r.Offer}
 	if len(r.Short) > 0 {
 		p.Withheld = min(p.Withheld, 0)
 	}
@@ -149,31 +71,16 @@ func (k *Keeper) Rows(ctx context.Context, p Plan, r transfer.SupplyRequest) (ro
 	return rows, nil
 }
 
-// ErrNotLive means that a version has no books.
-var ErrNotLive = errors.New("is not registered, or its retention is over: see `reconciler scope list`")
-
-// Books reads a version's journal, stocks and markers. Without the version, it refuses with [ErrNotLive].
-func (k *Keeper) Books(ctx context.Context, v reservation.VersionID) (transfer.Books, error) {
-	live, err := k.Postgres.Versions(ctx, transfer.FilterOf(v))
-	if err != nil {
-		return transfer.Books{}, err
-	}
-	if len(live) == 0 {
-		return transfer.Books{}, fmt.Errorf("%w: version %s %w", transfer.ErrSupplyRefused, v, ErrNotLive)
-	}
-	return transfer.Reader{Journal: k.Postgres, Stocks: k}.Books(ctx, live)[0], nil
-}
-
 // Book records a plan, and moves the units that are available. Those that are not are taken as they come free.
 // It returns the new rows. A plan that is out of date is [pgstore.ErrBookedMeanwhile].
 func (k *Keeper) Book(ctx context.Context, p Plan, reason string) ([]transfer.Transfer, error) {
 	if p.Units() == 0 && p.Difference == p.Seen.Booked.Difference {
 		return nil, nil
 	}
-	r := transfer.SupplyRequest{Key: p.Version, Units: p.Units(), ID: transfer.NewID(), Actor: k.Actor, Reason: reason}
+	r := transfer.SupplyRequest{Key: p.Version, Units: p.Units(), ID: transfer.NewID(), Actor: k.actor, Reason: reason}
 	rows, err := k.Rows(ctx, p, r)
 	if err == nil {
-		err = k.Postgres.Book(ctx, pgstore.Booking{SupplyRequest: r, Seen: p.Seen, Change: p.Change, Rows: rows})
+		err = k.postgres.Book(ctx, pgstore.Booking{SupplyRequest: r, Seen: p.Seen, Change: p.Change, Rows: rows})
 	}
 	if err != nil || len(rows) == 0 {
 		return nil, err
@@ -220,7 +127,7 @@ func (k *Keeper) BookUnasked(ctx context.Context, p Plan) error {
 
 // FollowDown is part of [reconcile.Follower]. It never adds a unit.
 func (k *Keeper) FollowDown(ctx context.Context, v reservation.VersionID) (taken int64, _ error) {
-	p, err := k.Plan(ctx, v, counting.Permission{Lower: k.FollowsDown})
+	p, err := k.Plan(ctx, v, counting.Permission{Lower: k.followsDown})
 	if err != nil || p.Units() >= 0 {
 		return 0, err
 	}
@@ -234,12 +141,12 @@ func (k *Keeper) Carry(ctx context.Context, l pgstore.Leftover) error {
 		return err
 	}
 	r := transfer.SupplyRequest{
-		Key: l.To, Units: l.Units, From: &l.From.Version, ID: transfer.NewID(), Actor: k.Actor,
+		Key: l.To, Units: l.Units, From: &l.From.Version, ID: transfer.NewID(), Actor: k.actor,
 		Reason: fmt.Sprintf("orders of version %d were cancelled after its roll", l.From.Version),
 	}
 	rows, err := k.Filler().Planner.ProposeSupply(ctx, books, r)
 	if err == nil {
-		err = k.Postgres.BeginSupply(ctx, r, rows, false)
+		err = k.postgres.BeginSupply(ctx, r, rows, false)
 	}
 	if err != nil {
 		return err

@@ -71,7 +71,7 @@ func (h *handOver) round(ctx context.Context, versions []reservation.VersionID) 
 	}
 	transfers := h.routeAcrossBuckets(pairs)
 	if len(transfers) > 0 {
-		if err := h.Postgres.CreateTransfers(ctx, transfers); err != nil {
+		if err := h.postgres.CreateTransfers(ctx, transfers); err != nil {
 			return nil, err
 		}
 	}
@@ -95,7 +95,7 @@ func (h *handOver) pair(id reservation.VersionID, q *queue) (pairs []pairing) {
 			}
 			from := chain[0].Scope
 			at := slices.IndexFunc(takers, func(t taker) bool {
-				return t.scope == from || across && q.reaches(from, t, h.FillDeficit)
+				return t.scope == from || across && q.reaches(from, t, h.fillDeficit)
 			})
 			if at < 0 {
 				continue
@@ -134,7 +134,7 @@ func (h *handOver) routeAcrossBuckets(pairs []pairing) (transfers []transfer.Tra
 func (k *Keeper) route(from, to reservation.Scope, units int64) transfer.Transfer {
 	return transfer.Transfer{
 		ID: transfer.NewID(), Key: from.VersionID(), Donor: from.Bucket, Receiver: to.Bucket, Amount: units,
-		State: transfer.Planned, Reason: transfer.ReasonDeficit, CreatedBy: k.Actor,
+		State: transfer.Planned, Reason: transfer.ReasonDeficit, CreatedBy: k.actor,
 	}
 }
 
@@ -284,7 +284,7 @@ func (k *Keeper) takersOf(ctx context.Context, m transfer.Move, spent map[name]b
 		return nil, in, nil
 	}
 	route := k.route(m.Scope, to, min(lacks, m.Target-in))
-	return []taker{legOf(route)}, in, k.Postgres.CreateTransfers(ctx, []transfer.Transfer{route})
+	return []taker{legOf(route)}, in, k.postgres.CreateTransfers(ctx, []transfer.Transfer{route})
 }
 
 // unservedElsewhere finds another bucket whose takers lack more units than it has, or has on their way to it.

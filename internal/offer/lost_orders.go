@@ -59,7 +59,7 @@ func (k *Keeper) noteLostOrders(ctx context.Context, versions []reservation.Vers
 	if k.Lost == nil || len(versions) == 0 || !k.Lost.mayAsk() {
 		return
 	}
-	counters, _ := k.Postgres.ShopCounters(ctx, versions)
+	counters, _ := k.postgres.ShopCounters(ctx, versions)
 	for v, c := range counters {
 		if c.Sold < c.Total || c.Sold > mostSearched || !k.Lost.maySearch(v) {
 			continue
@@ -91,11 +91,11 @@ func (k *Keeper) noteLacking(ctx context.Context, v reservation.VersionID) error
 // searchOrders finds the version's active orders that have no reservation.
 func (k *Keeper) searchOrders(ctx context.Context, v reservation.VersionID, buckets int64) (lost []reservation.Ref, _ error) {
 	for read, after := 0, ""; read < 2*mostSearched; read += searchPage { // the SKU's other orders come with them
-		ids, err := k.Postgres.OrderPage(ctx, v.ActivityID, v.SKUID, after, searchPage)
+		ids, err := k.postgres.OrderPage(ctx, v.ActivityID, v.SKUID, after, searchPage)
 		if err != nil || len(ids) == 0 {
 			return lost, err
 		}
-		records, err := k.Postgres.Records(ctx, ids)
+		records, err := k.postgres.Records(ctx, ids)
 		if err != nil {
 			return nil, err
 		}

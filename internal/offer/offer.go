@@ -13,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/counting"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -24,36 +24,36 @@ import (
 
 // Keeper is a [pass.Effects] and a [transfer.Stocks] that hands freed units over. It is safe for concurrent use.
 type Keeper struct {
+	*reader
 	transfer.Stocks              // runs the legs of transfers
 	Effects         pass.Effects // runs the scripts of reservations
-	Redis           *redisstore.Store
-	Postgres        *pgstore.Store
-	Actor           string      // for the audit trail
-	FillDeficit     bool        // freed and available units may go to the orders of another bucket
-	Returns         bool        // the units of cancelled orders are sold again
-	FollowsDown     bool        // stock.follow is down
-	Lost            *LostOrders // nil: only comparisons find the orders that a failover has lost
+	Lost            *LostOrders  // nil: only comparisons find the orders that a failover has lost
+
+	actor       string // for the audit trail
+	fillDeficit bool   // freed and available units may go to the orders of another bucket
+	returns     bool   // the units of cancelled orders are sold again
+	followsDown bool   // stock.follow is down
 }
 
-// New returns a keeper that runs its scripts directly in the store.
-func New(redis *redisstore.Store, postgres *pgstore.Store, actor string) *Keeper {
-	return &Keeper{Stocks: redis, Effects: redis, Redis: redis, Postgres: postgres, Actor: actor}
+// reader embeds a [Reader] in an unexported field, so that only [New] can connect a keeper to the stores.
+type reader = Reader
+
+// New returns a keeper that runs its scripts directly in the store, and names actor in the audit trail.
+func New(redis *redisstore.Store, postgres *pgstore.Store, c config.Config, actor string) *Keeper {
+	return &Keeper{
+		reader: NewReader(redis, postgres), Stocks: redis, Effects: redis, actor: actor,
+		fillDeficit: c.Transfer.FillDeficit == config.FillAuto, returns: c.Returns.Enabled, followsDown: c.Stock.Follow == config.FollowDown,
+	}
+}
+
+// NewFiller is [Keeper.Filler] for callers that only carry out transfers and stock adjustments. No setting applies to
+// those: units that enter a bucket always go to waiting orders first.
+func NewFiller(redis *redisstore.Store, postgres *pgstore.Store, actor string) *transfer.Filler {
+	return New(redis, postgres, config.Config{}, actor).Filler()
 }
 
 func (k *Keeper) guard() stores.RepairGuard {
-	return stores.RepairGuard{Store: k.Postgres, Witness: k.Redis}
-}
-
-// Counter returns a counter that does not ask whether this PostgreSQL is the one that decides.
-func (k *Keeper) Counter() *counting.Counter {
-	return &counting.Counter{Registry: retained{k.Postgres}, Stocks: k.Redis, Orders: k.Postgres, Members: k.Redis}
-}
-
-// retained is the registry without the past versions of a SKU, which may be thousands.
-type retained struct{ *pgstore.Store }
-
-func (r retained) SKUs(ctx context.Context, activityID, skuID string) ([]counting.SKU, error) {
-	return r.Registry.RetainedSKUs(ctx, activityID, skuID, time.Now())
+	return stores.RepairGuard{Store: k.postgres, Witness: k.redis}
 }
 
 // Filler wires the planner and the worker of transfers. A counter of their own tells them whether a donor can spare its units.
@@ -61,15 +61,15 @@ func (k *Keeper) Filler() *transfer.Filler {
 	drift := k.Counter()
 	drift.Authority = k.guard()
 	return &transfer.Filler{
-		Planner: &transfer.Planner{Journal: k.Postgres, Stocks: k, Drift: drift},
-		Worker:  &transfer.Worker{Journal: k.Postgres, Stocks: k, Drift: drift, Tasks: k.Postgres},
-		Actor:   k.Actor,
+		Planner: &transfer.Planner{Journal: k.postgres, Stocks: k, Drift: drift},
+		Worker:  &transfer.Worker{Journal: k.postgres, Stocks: k, Drift: drift, Tasks: k.postgres},
+		Actor:   k.actor,
 	}
 }
 
 // finish carries out the version's supplies, as far as units are available.
 func (k *Keeper) finish(ctx context.Context, v reservation.VersionID) error {
-	return k.Filler().FinishTransfers(ctx, []reservation.Scope{v.Scope(0)}, k.FillDeficit)
+	return k.Filler().FinishTransfers(ctx, []reservation.Scope{v.Scope(0)}, k.fillDeficit)
 }
 
 // taker is an order that lacks a unit, or a booked withdrawal whose units are not all out.
@@ -114,13 +114,13 @@ func (q *queue) reaches(from reservation.Scope, t taker, fill bool) bool {
 
 // readQueues reads the takers of the versions afresh. Where nothing is owed, that is one query for all.
 func (k *Keeper) readQueues(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]*queue, error) {
-	owed, err := k.Postgres.Owed(ctx, versions)
+	owed, err := k.postgres.Owed(ctx, versions)
 	if err != nil {
 		return nil, err
 	}
 	queues := map[reservation.VersionID]*queue{}
 	for id, o := range owed {
-		live, err := k.Postgres.Versions(ctx, transfer.FilterOf(id))
+		live, err := k.postgres.Versions(ctx, transfer.FilterOf(id))
 		if err != nil {
 			return nil, err
 		}
@@ -166,7 +166,7 @@ func owes(p transfer.Pair) bool {
 func (k *Keeper) lackingOrders(ctx context.Context, noted []reservation.Ref) (takers []taker, _ error) {
 	lacking, served, others, err := k.readOrders(ctx, noted, restorable)
 	if err == nil && len(served)+len(others) > 0 {
-		err = k.Postgres.ForgetOrdersWithoutUnit(ctx, served, others, k.Actor)
+		err = k.postgres.ForgetOrdersWithoutUnit(ctx, served, others, k.actor)
 	}
 	if err != nil {
 		return nil, err
@@ -182,38 +182,6 @@ func (k *Keeper) lackingOrders(ctx context.Context, noted []reservation.Ref) (ta
 		}
 	}
 	return takers, nil
-}
-
-// readOrders sorts reservations into those whose active order lacks a unit, those that have a hash, and the others.
-// One whose hash cannot be read is in none of them.
-func (k *Keeper) readOrders(
-	ctx context.Context, refs []reservation.Ref, fits func(reservation.Scope, reservation.Record) bool,
-) (lacking []reservation.RestoreRequest, served, others []reservation.Ref, _ error) {
-	if len(refs) == 0 {
-		return nil, nil, nil, nil
-	}
-	ids := make([]string, len(refs))
-	for i, ref := range refs {
-		ids[i] = ref.ID
-	}
-	hashes := k.Redis.Held(ctx, refs)
-	records, err := k.Postgres.Records(ctx, ids)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	for i, ref := range refs {
-		switch record := records[ref.ID]; {
-		case hashes[i].Err != nil:
-		case hashes[i].Held:
-			served = append(served, ref)
-		case !hashes[i].There && fits(ref.Scope, record):
-			lacking = append(lacking, reservation.RestoreRequest{Ref: ref, Order: record.Orders[0]})
-			lacking[len(lacking)-1].Order.Active = true // its first line may be a cancelled one
-		default:
-			others = append(others, ref)
-		}
-	}
-	return lacking, served, others, nil
 }
 
 // restorable reports whether the record is an active order of the scope that names its user and request.
@@ -248,7 +216,7 @@ func (k *Keeper) readRestoreRules(ctx context.Context, scope reservation.Scope) 
 		return restoreRules{}
 	}
 	afterRelease, err := k.guard().AfterReleaseIn(ctx, scope)
-	nowMS, clockErr := k.Redis.Now(ctx, scope)
+	nowMS, clockErr := k.redis.Now(ctx, scope)
 	if err != nil || clockErr != nil {
 		return restoreRules{}
 	}
@@ -261,7 +229,7 @@ func (k *Keeper) Note(ctx context.Context, suspects []reservation.Ref) error {
 	if err != nil || len(refs) == 0 {
 		return err
 	}
-	return k.Postgres.NoteLatePayments(ctx, refs, k.Actor)
+	return k.postgres.NoteLatePayments(ctx, refs, k.actor)
 }
 
 // withoutHash keeps the reservations whose order is active, and of which Redis has no hash.
@@ -291,7 +259,7 @@ func (k *Keeper) inNoOtherBucket(ctx context.Context, lacking []reservation.Rest
 		}
 		id := r.Scope.VersionID()
 		if _, read := buckets[id]; !read {
-			live, err := k.Postgres.Versions(ctx, transfer.FilterOf(id))
+			live, err := k.postgres.Versions(ctx, transfer.FilterOf(id))
 			if err != nil {
 				return nil, err
 			}
@@ -304,7 +272,7 @@ func (k *Keeper) inNoOtherBucket(ctx context.Context, lacking []reservation.Rest
 		}
 	}
 	there := map[string]bool{}
-	for i, reply := range k.Redis.Held(ctx, elsewhere) {
+	for i, reply := range k.redis.Held(ctx, elsewhere) {
 		if reply.There || reply.Err != nil {
 			there[elsewhere[i].ID] = true
 		}
@@ -314,7 +282,7 @@ func (k *Keeper) inNoOtherBucket(ctx context.Context, lacking []reservation.Rest
 
 // Serve gives the noted orders of the versions the units that are available.
 func (k *Keeper) Serve(ctx context.Context, versions []reservation.VersionID) error {
-	owed, err := k.Postgres.Owed(ctx, versions)
+	owed, err := k.postgres.Owed(ctx, versions)
 	maps.DeleteFunc(owed, func(_ reservation.VersionID, o pgstore.Owed) bool { return len(o.Orders) == 0 })
 	if err != nil || len(owed) == 0 {
 		return err
@@ -340,7 +308,7 @@ func (k *Keeper) serve(ctx context.Context, q *queue) (err error) {
 	}
 	short := map[reservation.Scope]int64{}
 	var refused []reservation.Ref
-	for i, reply := range (redisstore.Mender{Mendable: k.Redis}).RestoreOrders(ctx, requests) {
+	for i, reply := range (redisstore.Mender{Mendable: k.redis}).RestoreOrders(ctx, requests) {
 		switch {
 		case reply.Err != nil:
 			err = reply.Err
@@ -351,9 +319,9 @@ func (k *Keeper) serve(ctx context.Context, q *queue) (err error) {
 		}
 	}
 	if len(refused) > 0 {
-		err = errors.Join(err, k.Postgres.ForgetOrdersWithoutUnit(ctx, nil, refused, k.Actor))
+		err = errors.Join(err, k.postgres.ForgetOrdersWithoutUnit(ctx, nil, refused, k.actor))
 	}
-	if !k.FillDeficit || q.version.Count == 1 {
+	if !k.fillDeficit || q.version.Count == 1 {
 		return err
 	}
 	for scope, units := range short {

@@ -55,7 +55,7 @@ func (s *sweep) readRecords(ctx context.Context, v *version, holders []reservati
 		found, err := s.Postgres.Records(ctx, page)
 		if err == nil && !placed && slices.ContainsFunc(page, func(id string) bool { return lacksVersion(found[id]) }) {
 			placed = true
-			s.fail(s.keeper.Counter().PlaceOrders(ctx, s.Postgres, v.ActivityID, v.SKUID))
+			s.fail(s.reader.Counter().PlaceOrders(ctx, s.Postgres, v.ActivityID, v.SKUID))
 			found, err = s.Postgres.Records(ctx, page)
 		}
 		if err != nil {

@@ -15,9 +15,9 @@ import (
 func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Member) (*offer.Reading, error) {
 	written := s.timeWriting()
 	defer written()
-	counter := s.keeper.Counter()
+	counter := s.reader.Counter()
 	counter.Stocks, counter.Tries = sparingSettled{s.Redis, s.stillSettled}, 2
-	r, err := s.keeper.Read(ctx, counter, v.VersionID, idsOf(holders))
+	r, err := s.reader.Read(ctx, counter, v.VersionID, idsOf(holders))
 	if err == nil && r.Unknown == 0 && r.Unread != nil && counting.SourceOf(r.Unread) == counting.SourcePostgres {
 		err = r.Unread
 	}

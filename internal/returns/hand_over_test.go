@@ -123,7 +123,9 @@ func TestOrdersThatAFailoverLostGetTheNextUnits(t *testing.T) {
 	s.wantClean()
 }
 
-func TestAUnitOfAnotherBucketGoesToTheOrderThatLacksOne(t *testing.T) {
+// paidLateInAnotherBucket is [paidLate] with eve in bucket 1.
+func paidLateInAnotherBucket(t *testing.T) *sale {
+	t.Helper()
 	s := newSelling(t, 1, 2)
 	s.buy(s.scope, "ann")
 	s.buy(s.bucket(1), "bob")
@@ -133,7 +135,11 @@ func TestAUnitOfAnotherBucketGoesToTheOrderThatLacksOne(t *testing.T) {
 	s.queue(s.bucket(1), "eve")
 	s.pay("ann")
 	s.want(s.sweep(), "", 0)
+	return s
+}
 
+func TestAUnitOfAnotherBucketGoesToTheOrderThatLacksOne(t *testing.T) {
+	s := paidLateInAnotherBucket(t)
 	s.release(s.keeper(), s.bucket(1), "eve")
 	s.equal("available", s.availableIn(s.scope, s.bucket(1)), []int64{0, 0})
 	s.equal("ann", s.status(s.scope, "ann"), "ORDER_CREATED")

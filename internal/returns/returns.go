@@ -52,7 +52,7 @@ type hashVersion struct {
 // Look finds the cancelled orders that hold a unit, and what each waits for. It changes nothing and ignores the grace.
 func Look(ctx context.Context, redis *redisstore.Store, postgres *pgstore.Store, c config.Config, in reservation.Selection) Outcome {
 	c.Returns.Grace = 0
-	s := &sweep{Returner: &Returner{Redis: redis, Postgres: postgres}, policy: c.Returns, in: in, keeper: offer.New(redis, postgres, "")}
+	s := &sweep{Returner: &Returner{Redis: redis, Postgres: postgres}, policy: c.Returns, in: in, reader: offer.NewReader(redis, postgres)}
 	s.run(ctx)
 	return s.out
 }
@@ -151,8 +151,11 @@ func (r *Returner) awaitGrace(ctx context.Context, limit time.Duration) {
 
 func (r *Returner) sweep(ctx context.Context, only map[reservation.Ref]bool) *sweep {
 	s := &sweep{Returner: r, policy: r.Settings().Returns, act: !r.Observe.Now(ctx), only: only, whole: only == nil}
-	s.keeper = offer.New(r.Redis, r.Postgres, r.Actor)
-	s.keeper.Effects, s.keeper.Returns, s.keeper.FillDeficit = r.Effects, true, r.Settings().Transfer.FillDeficit == config.FillAuto
+	c := r.Settings()
+	c.Returns.Enabled = true // an operator can ask for returns while the job is off
+	s.reader = offer.NewReader(r.Redis, r.Postgres)
+	s.keeper = offer.New(r.Redis, r.Postgres, c, r.Actor)
+	s.keeper.Effects = r.Effects
 	s.run(ctx)
 	// An order that this sweep did not see cancelled, for whatever reason, starts its grace again.
 	r.cancelledSince, r.settled, r.standing = s.stillCancelled, s.stillSettled, s.stillStanding
@@ -170,7 +173,8 @@ type sweep struct {
 	in     reservation.Selection
 	only   map[reservation.Ref]bool // nil: all reservations
 	whole  bool                     // it also sees to late payments, counters and tasks
-	keeper *offer.Keeper
+	reader *offer.Reader
+	keeper *offer.Keeper // nil in a [Look]
 
 	began          time.Time // by PostgreSQL's clock
 	writing        time.Duration

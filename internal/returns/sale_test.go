@@ -197,7 +197,7 @@ func (s *sale) look() returns.Outcome {
 }
 
 func (s *sale) reconciler() *reconcile.Reconciler {
-	r := runs.Reconciler(s.redis, s.postgres)
+	r := runs.Repairer(s.redis, s.postgres, redisstore.Mender{Mendable: s.redis}, s.keeper())
 	r.Nodes, r.Server = nil, nil
 	return r
 }

@@ -41,9 +41,9 @@ func (s *sale) sell(n int) (buyers []string) {
 func (s *sale) refund(names ...string) { s.t.Helper(); s.setStatus("CANCELLED", 0, names) }
 
 func (s *sale) keeper() *offer.Keeper {
-	k := offer.New(s.redis, s.postgres, "test")
-	k.Returns, k.FillDeficit, k.FollowsDown = s.settings.Returns.Enabled, s.settings.Transfer.FillDeficit == config.FillAuto, true
-	return k
+	c := s.settings
+	c.Stock.Follow = config.FollowDown
+	return offer.New(s.redis, s.postgres, c, "test")
 }
 
 // approve does what a person's approval does.

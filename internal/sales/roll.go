@@ -43,6 +43,8 @@ type Roll struct {
 	Undecided func(left int64)
 	// Note receives warnings; it may be nil.
 	Note func(text string)
+
+	actor string // set by [Manager.Roll]
 }
 
 // RolledSKU is what became of one SKU.
@@ -69,6 +71,7 @@ var ErrUndecided = errors.New("reservations of the old version are still undecid
 // adopter's table. There the old version is paused, and closed once its remaining units are
 // proved.
 func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]RolledSKU, error) {
+	r.actor = actor
 	if err := reservation.ValidateSaleID(r.ActivityID); err != nil { // to the registry an empty one is every activity
 		return nil, fmt.Errorf("activity: %w", err)
 	}

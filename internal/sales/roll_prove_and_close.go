@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/offer"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -245,8 +244,8 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 // unheld is how many units the buckets have by registry and journal, less those that orders hold. A comparison passes
 // over damage that a person has accepted, so the available units may be more.
 func (c closing) unheld(ctx context.Context, v reservation.VersionID, scopes []reservation.Scope) (units int64, _ error) {
-	keeper := offer.New(c.Redis, c.Postgres, c.actor)
-	r, err := keeper.Read(ctx, keeper.Counter(), v, nil)
+	reader := c.reader()
+	r, err := reader.Read(ctx, reader.Counter(), v, nil)
 	for _, s := range scopes {
 		units, err = units+r.Buckets[s.Bucket].Unheld, cmp.Or(err, r.Buckets[s.Bucket].Unread)
 	}

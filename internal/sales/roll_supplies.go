@@ -24,10 +24,10 @@ func (m *Manager) driveSupplies(ctx context.Context, r Roll, v reservation.Versi
 	if r.Permit != nil {
 		guarded = &Manager{Redis: m.Redis.Guarded(r.Permit), Postgres: m.Postgres.Guarded(r.Permit)}
 	}
-	worker := guarded.keeper().Filler().Worker
+	worker := offer.NewFiller(guarded.Redis, guarded.Postgres, r.actor).Worker
 	worker.Only = supplyUnderWay
 	for drives := 0; ; drives++ {
-		books, err := m.keeper().Books(ctx, v)
+		books, err := m.reader().Books(ctx, v)
 		if errors.Is(err, offer.ErrNotLive) {
 			return transfer.Books{Version: transfer.Version{Key: v, Transfers: rows}}, nil
 		}
@@ -92,7 +92,7 @@ func (m *Manager) cancelSupplies(ctx context.Context, r Roll, books transfer.Boo
 func (c closing) proveMoves(ctx context.Context, v ending, present numbers) (owed int64, _ error) {
 	books, err := c.driveSupplies(ctx, c.roll, v.last.VersionID)
 	if err == nil && len(books.Version.Transfers) == 0 { // it has no supplies, but may have transfers
-		books, err = c.keeper().Books(ctx, v.last.VersionID)
+		books, err = c.reader().Books(ctx, v.last.VersionID)
 	}
 	if err != nil && !errors.Is(err, offer.ErrNotLive) {
 		return 0, err

@@ -101,7 +101,7 @@ func (s Supply) requestID() string {
 
 // planSupply finds the rows of an earlier call, or proposes new ones.
 func (m *Manager) planSupply(ctx context.Context, s Supply) (Supplied, error) {
-	books, err := m.keeper().Books(ctx, s.Key)
+	books, err := m.reader().Books(ctx, s.Key)
 	if err != nil {
 		return Supplied{}, err
 	}
@@ -115,7 +115,7 @@ func (m *Manager) planSupply(ctx context.Context, s Supply) (Supplied, error) {
 		result.ShopTotal = stock.Registered
 		return result, errors.Join(s.matches(result.Rows), books.Check(), err)
 	}
-	if result.Rows, err = m.keeper().Filler().Planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
+	if result.Rows, err = offer.NewFiller(m.Redis, m.Postgres, s.Actor).Planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
 		return Supplied{}, err
 	}
 	if err := m.Postgres.CheckSupply(ctx, s.SupplyRequest, s.TotalRaised); err != nil {
@@ -156,8 +156,8 @@ func (s Supplied) from(b transfer.Books) Supplied {
 func (m *Manager) carryOut(ctx context.Context, s Supply, result Supplied) (Supplied, error) {
 	var obstacle error
 	for range maxDrives {
-		_, driveErr := m.keeper().Filler().Worker.Drive(ctx, transfer.FilterOf(s.Key))
-		books, err := m.keeper().Books(ctx, s.Key)
+		_, driveErr := offer.NewFiller(m.Redis, m.Postgres, s.Actor).Worker.Drive(ctx, transfer.FilterOf(s.Key))
+		books, err := m.reader().Books(ctx, s.Key)
 		if err == nil {
 			result, err = result.from(books), books.Check()
 		}
@@ -181,7 +181,7 @@ func waitsFor(p transfer.Pair) error {
 	return fmt.Errorf("%s (`reconciler transfer show %s`)", p.Step().Why, p.Transfer.ID)
 }
 
-func (m *Manager) keeper() *offer.Keeper { return offer.New(m.Redis, m.Postgres, "") }
+func (m *Manager) reader() *offer.Reader { return offer.NewReader(m.Redis, m.Postgres) }
 
 // FollowShop makes Redis offer what the shop's row of a version has free, and leaves that row alone. The request's
 // units and bucket are ignored. Repeating it finds nothing to do.
@@ -206,7 +206,7 @@ func (m *Manager) FollowShop(ctx context.Context, keeper *offer.Keeper, s Supply
 		return Supplied{}, err
 	}
 	result := Supplied{Rows: rows, Units: plan.Units()}
-	books, readErr := m.keeper().Books(ctx, s.Key)
+	books, readErr := m.reader().Books(ctx, s.Key)
 	if err = errors.Join(err, readErr); err != nil {
 		return result, fmt.Errorf("%w: %w", ErrSupplyUnfinished, err)
 	}

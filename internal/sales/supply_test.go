@@ -100,7 +100,7 @@ func (b bench) asDaemon() bench {
 // transferJob is one pass of the daemon's job.
 func (b bench) transferJob() {
 	b.t.Helper()
-	_, err := offer.New(b.Redis, b.Postgres, "test").Filler().Worker.Pass(b.t.Context())
+	_, err := offer.NewFiller(b.Redis, b.Postgres, "test").Worker.Pass(b.t.Context())
 	b.succeeds(err)
 }
 

@@ -716,7 +716,7 @@
   test: TestRecountCountsAnUnindexedReservation
 
 - name: count donors through the comparison that asked for the transfer
-  file: internal/daemon/reconcile.go
+  file: internal/runs/wiring.go
   find: "keeper.Filler()"
   replace: "func() reconcile.Mover { f := keeper.Filler(); f.Planner.Drift, f.Worker.Drift = reconciler, reconciler; return f }()"
   package: internal/daemon

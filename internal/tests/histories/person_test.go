@@ -81,7 +81,7 @@ func hold(w *world, s step, scopes []reservation.Scope) string {
 
 func planTransfer(w *world, s step, donor []reservation.Scope) string {
 	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
-		planner := offer.New(d.Redis, d.Postgres, person).Filler().Planner
+		planner := offer.NewFiller(d.Redis, d.Postgres, person).Planner
 		_, _, err := planner.Plan(ctx, transfer.Request{
 			Key: transfer.KeyOf(donor[0]), Donor: donor[0].Bucket, Receiver: s.number("to"), Amount: s.number("units"), Actor: person, Reason: reason,
 		})
