@@ -681,7 +681,7 @@ END $$;
 -- consumer needs none on schema seckill. TG_ARGV: the reservation and the order
 -- column; the columns of activity, SKU, version, bucket and user, '' where there
 -- is none; the placeholder, if the table has one.
--- In force since 00111_cheap_order_trigger.sql.
+-- In force since 00370_unnumbered_orders.sql.
 CREATE OR REPLACE FUNCTION seckill.order_fence() RETURNS trigger
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off SET enable_seqscan = off SET jit = off AS $$
 DECLARE
@@ -725,15 +725,12 @@ BEGIN
         RETURN NEW;
     END IF;
 
-    IF mapped[2] IS NULL THEN
-        PERFORM column_texts(NEW, TG_ARGV[1:1]); -- which fails if the column is gone
-        RAISE EXCEPTION 'the order of reservation % has no %', reservation, TG_ARGV[1]
-            USING ERRCODE = 'not_null_violation',
-                  HINT = 'Insert it with a temporary number, or name a column that is always set in seckill.install_order_fence().';
-    END IF;
     claim.reservation_id := reservation;
     claim.outcome := 'ORDER';
     claim.order_id := mapped[2];
+    IF claim.order_id IS NULL THEN
+        claim.order_id := order_fence_key(NEW, TG_RELID, TG_ARGV[1], reservation);
+    END IF;
     claim.activity_id := mapped[3];
     claim.sku_id := mapped[4];
     claim.activity_version := number_or_null(mapped[5]);
@@ -969,6 +966,26 @@ BEGIN
         ('zzz_seckill_order_update', 17, 'AFTER UPDATE', CASE WHEN wide THEN wide_after ELSE changed END, ARRAY[changed, wide_after, rebooked]),
         ('zzz_seckill_order_change', 19, 'BEFORE UPDATE', CASE WHEN wide THEN wide_before WHEN generated THEN rebooked ELSE changed END,
          ARRAY[changed, wide_before, rebooked]);
+END $$;
+
+-- What the claim names until the order has a number: its primary key. With NULL, two such orders would pass as one.
+-- The prefix keeps one order's key apart from another's number.
+-- In force since 00370_unnumbered_orders.sql.
+CREATE FUNCTION seckill.order_fence_key(order_row anyelement, relation oid, order_column text, reservation text) RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    key_columns CONSTANT text[] := ARRAY(
+        SELECT a.attname::text FROM pg_constraint AS k JOIN pg_attribute AS a ON a.attrelid = k.conrelid AND a.attnum = ANY (k.conkey)
+        WHERE k.conrelid = relation AND k.contype = 'p' ORDER BY array_position(k.conkey, a.attnum));
+    -- The number comes first, so that this fails if its column is gone.
+    texts CONSTANT text[] := column_texts(order_row, order_column || key_columns);
+BEGIN
+    IF cardinality(key_columns) = 0 THEN
+        RAISE EXCEPTION 'the order of reservation % has no %, and its table has no primary key', reservation, order_column
+            USING ERRCODE = 'not_null_violation',
+                  HINT = 'Add a primary key, insert the order with a temporary number, or name a column that is always set in seckill.install_order_fence().';
+    END IF;
+    RETURN 'pk-' || array_to_string(texts[2:], '-');
 END $$;
 
 -- ======== The fence ========

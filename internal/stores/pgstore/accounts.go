@@ -208,7 +208,7 @@ func (s Accounts) EachSaleOrder(ctx context.Context, activityID, skuID string, v
 			SELECT o.reservation_id, coalesce(o.user_id, ''), coalesce(o.version, c.activity_version, -1), coalesce(o.bucket, c.bucket_id, -1),
 			       o.active, o.cancelled, o.paid, o.created_at, c.claimed_at
 			FROM (SELECT reservation_id, min(user_id) AS user_id, min(activity_version) AS version, min(bucket_id) AS bucket,
-			             count(DISTINCT order_id) FILTER (WHERE active) AS active, bool_and(active IS FALSE) AS cancelled,
+			             count(DISTINCT coalesce(order_id, '')) FILTER (WHERE active) AS active, bool_and(active IS FALSE) AS cancelled,
 			             bool_and(`+paid+`) FILTER (WHERE active) AS paid, min(created_at) AS created_at
 			      FROM seckill.order_evidence
 			      WHERE activity_id = $1 AND sku_id = $2 AND reservation_id IS NOT NULL AND (activity_version = ANY ($3) OR activity_version IS NULL)
