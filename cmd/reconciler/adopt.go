@@ -41,7 +41,8 @@ func newAdoptPlan(a *app) *cobra.Command {
 
 It changes no service. What only you know is asked, or marked with a comment line in the file.
 So is the choice of the order table, unless the data prove it. With --orders FILE, your SELECT
-decides: the trigger goes on a table that it reads.
+decides: the trigger goes on a table that it reads. The output ends with what will change for
+your own programs.
 
 Exit status: 0 the files are written, whatever the check has found; 3 something could not be found.`,
 		Example: "  reconciler adopt plan adoption --redis redis-1:6379 --postgres postgres://reader@db/shop --rocketmq mq-1:9876 --cancelled status=40",
@@ -73,7 +74,8 @@ Exit status: 0 the files are written, whatever the check has found; 3 something 
 		for _, mark := range marks {
 			a.printLines(a.stdout, texts.Verbatim("  "+mark))
 		}
-		a.printLines(a.stdout, texts.Say("adopt.next_apply", "dir", dir))
+		a.printLines(a.stdout, texts.Say("adopt.next_apply", "dir", dir), texts.Text{})
+		a.printLines(a.stdout, adopt.Plan{Found: found}.Impact()...)
 		return nil
 	}
 	return cmd

@@ -38,9 +38,20 @@ type database struct {
 	Unreadable  []string // tables that it may not read
 	Zone        string   // in which its sessions begin
 	SearchPath  string   // the schemas in which the plan's login finds names, quoted
+
+	ShopTriggers string // the names of those on the order table
+	Publications string // the names of those that would publish the new tables or columns
 }
 
 func (db database) lacks(role string) bool { return slices.Contains(db.NewRoles, role) }
+
+// dependentsSQL takes the order table, and whether columns are added to it.
+const dependentsSQL = `
+WITH tree (oid) AS (SELECT $1::oid UNION SELECT relid FROM pg_partition_tree($1::oid))
+SELECT array_to_string(ARRAY(SELECT DISTINCT tgname FROM pg_trigger
+           WHERE tgrelid IN (TABLE tree) AND NOT tgisinternal AND tgname !~ '^zzz_seckill_' ORDER BY 1), ', '),
+       array_to_string(ARRAY(SELECT pubname FROM pg_publication AS p
+           WHERE puballtables OR $2 AND EXISTS (SELECT FROM pg_get_publication_tables(p.pubname::text) WHERE relid IN (TABLE tree)) ORDER BY 1), ', ')`
 
 func readDatabase(ctx context.Context, shop *pgstore.Shop, m *ordertable.Mapping) (db database, _ error) {
 	var tables []uint32
@@ -52,6 +63,9 @@ func readDatabase(ctx context.Context, shop *pgstore.Shop, m *ordertable.Mapping
 		err := tx.QueryRow(ctx, `SELECT reset_val, array_to_string(ARRAY(SELECT quote_ident(unnest(current_schemas(false)))), ',')
 			FROM pg_settings WHERE name = 'TimeZone'`).Scan(&db.Zone, &db.SearchPath)
 		if err != nil {
+			return err
+		}
+		if err := tx.QueryRow(ctx, dependentsSQL, m.Table.OID, len(addedColumns(m)) > 0).Scan(&db.ShopTriggers, &db.Publications); err != nil {
 			return err
 		}
 		if _, err := tx.Exec(ctx, `SET LOCAL search_path = pg_catalog`); err != nil { // so that the view's names are qualified

@@ -2,7 +2,6 @@ package adopt
 
 import (
 	"embed"
-	"encoding/json"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -18,16 +17,11 @@ var templateFiles embed.FS
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{"literal": ordertable.Literal, "join": strings.Join}).ParseFS(templateFiles, "*.tmpl"))
 
-// Columns that are added where the fence cannot take the shop's own.
-const (
-	addedReservation = "seckill_reservation_id"
-	addedOrder       = "seckill_order_id"
-)
-
 // setup is what setup.sql and undo.sql are written from. Its names are quoted.
 type setup struct {
 	DB       database
 	Marks    string
+	Impact   []string
 	Roles    []string
 	Verifier string // of the daemon's password; "" if its login exists
 
@@ -43,8 +37,6 @@ type setup struct {
 	Added                          []addedColumn
 	ID                             ordertable.Value
 }
-
-type addedColumn struct{ Name, Value string } // Value is in terms of the row NEW
 
 // index is one of a table, or of a partition.
 type index struct {
@@ -73,8 +65,11 @@ func (p Plan) newSetup(db database) (*setup, error) {
 	if p.Found.OwnSelect != "" && db.SearchPath != "public" {
 		s.SearchPath = db.SearchPath
 	}
-	for _, question := range p.questionsOnTrigger() {
+	for _, question := range slices.Concat(p.questionsOnTrigger(), questionsOnWrites(m, db)) {
 		s.Marks += p.mark("--", question)
+	}
+	for _, line := range p.Impact() {
+		s.Impact = append(s.Impact, line.In(texts.Language(p.Settings.Config.Language)))
 	}
 	s.chooseIndexes(m)
 	return s, s.chooseFenceColumns(m)
@@ -82,7 +77,6 @@ func (p Plan) newSetup(db database) (*setup, error) {
 
 func (p Plan) questionsOnTrigger() (questions []texts.Text) {
 	m, own := p.Found.Mapping, p.Found.OwnSelect != ""
-	id := m.Fields[ordertable.ReservationID].String()
 	switch why := texts.Clauses(m.Unproved...); {
 	case len(m.Unproved) > 0 && own:
 		questions = append(questions, texts.Say("adopt.mark_own_tables", "table", m.Table.Name, "why", why))
@@ -92,49 +86,7 @@ func (p Plan) questionsOnTrigger() (questions []texts.Text) {
 	if own && !p.Found.OtherNumbers.IsZero() {
 		questions = append(questions, p.Found.OtherNumbers)
 	}
-	if len(m.Placeholders) > 1 {
-		questions = append(questions, texts.Say("adopt.mark_placeholders", "column", id, "values", strings.Join(m.Placeholders, ", ")))
-	}
-	if m.SharedColumn {
-		questions = append(questions, texts.Say("adopt.mark_shared_column", "column", id))
-	}
-	if m.OtherValuesUnread {
-		questions = append(questions, texts.Say("adopt.mark_values_unread", "column", id))
-	}
 	return questions
-}
-
-func (s *setup) chooseFenceColumns(m *ordertable.Mapping) error {
-	number, id := m.Fields[ordertable.OrderID], s.ID.In("NEW")+"::text"
-	s.ReservationColumn, s.OrderColumn = s.ID.Column.Name, number.Column.Name
-	if !s.ID.Plain() || !s.ID.IsText() {
-		s.ReservationColumn = addedReservation
-		s.Added = append(s.Added, addedColumn{addedReservation, id})
-	}
-	if number.Table != m.Table || !number.NumbersOrders() {
-		value := number.In("NEW") + "::text"
-		if at := slices.IndexFunc(m.Joins, func(j ordertable.Join) bool { return j.Table == number.Table }); at >= 0 {
-			value = fmt.Sprintf("(SELECT %s::text FROM %s AS t WHERE %s LIMIT 1)", number.In("t"), number.Table.Name, m.Joins[at].Condition("NEW", "t"))
-		}
-		// An order must not fail for lack of a number. A deep comparison corrects the claim once there is one.
-		s.OrderColumn = addedOrder
-		s.Added = append(s.Added, addedColumn{addedOrder, "coalesce(" + value + ", " + id + ")"})
-	}
-	columns := map[string]string{}
-	for _, name := range []string{ordertable.ActivityID, ordertable.SKUID, ordertable.Version, ordertable.Bucket, ordertable.UserID} {
-		if v := m.Fields[name]; v.Table == m.Table && v.Plain() && !v.Column.Generated {
-			columns[name] = v.Column.Name
-		}
-	}
-	if s.ReservationColumn == addedReservation { // existing orders leave it empty, and doctor would count them as unfenced
-		delete(columns, ordertable.ActivityID)
-	}
-	if len(m.Placeholders) > 0 {
-		columns["placeholder"] = m.Placeholders[0]
-	}
-	encoded, err := json.Marshal(columns)
-	s.Columns = string(encoded)
-	return err
 }
 
 // chooseIndexes serves the daemon's two questions: the orders of some reservations, and those of a SKU. The view casts

@@ -37,7 +37,6 @@ type Table struct {
 	Columns     []*Column    `json:"columns"` // those that the login may read, of the kinds that are known here
 	Indexes     []Index      `json:"indexes"`
 	Keys        []ForeignKey `json:"keys"`
-	Readable    bool         `json:"readable"` // as a whole, and not only some columns
 }
 
 // Part is a relation with rows of its own.
@@ -75,9 +74,6 @@ const (
 	kindJSON    = "json"
 )
 
-// writerColumn is PostgreSQL's own column with the id of the transaction that wrote a row last.
-var writerColumn = &Column{Name: "xmin", Quoted: "xmin"}
-
 // Index is a valid b-tree.
 type Index struct {
 	Keys      []string `json:"keys"` // quoted columns, or expressions
@@ -109,7 +105,7 @@ ORDER BY n.nspname, t.relname`
 const describeSQL = `
 SELECT jsonb_build_object(
   'oid', t.oid::bigint, 'schema', quote_ident(n.nspname), 'name', format('%I.%I', n.nspname, t.relname),
-  'owner', t.relowner::regrole::text, 'partitioned', t.relkind = 'p', 'readable', has_table_privilege(t.oid, 'SELECT'),
+  'owner', t.relowner::regrole::text, 'partitioned', t.relkind = 'p',
   'parts', (WITH RECURSIVE tree (oid) AS (SELECT t.oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = tree.oid)
     SELECT jsonb_agg(jsonb_build_object(
       'oid', p.oid::bigint, 'schema', quote_ident(s.nspname), 'name', format('%I.%I', s.nspname, p.relname),
@@ -191,9 +187,6 @@ func describe(ctx context.Context, tx pgx.Tx, r Relation) (t *Table, _ error) {
 			return nil, nil
 		}
 		return nil, err
-	}
-	if t.Readable {
-		t.Columns = append(t.Columns, writerColumn)
 	}
 	return t, nil
 }

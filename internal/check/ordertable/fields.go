@@ -83,7 +83,7 @@ func (f *finder) mapping(ctx context.Context, t *Table, rows []row) *Mapping {
 	held := map[Value]byID{}
 	for _, r := range rows {
 		for v, text := range r {
-			if _, sampled := f.sample[text]; sampled && v.Column != writerColumn {
+			if _, sampled := f.sample[text]; sampled {
 				held[v] = held[v].with(text, r)
 			}
 		}
@@ -182,7 +182,7 @@ func equalTo(want string, rows []row) map[Value]bool {
 	equal := map[Value]bool{}
 	for _, r := range rows {
 		for v, text := range r {
-			if text == want && v.Column != writerColumn {
+			if text == want {
 				equal[v] = true
 			}
 		}

@@ -13,7 +13,7 @@ type Join struct {
 	On    [][2]Value // pairs of a column of that table and one of this
 	Lines bool       // the key leads from this table, so an order may have several rows here
 	Mixed bool       // some of those rows have another SKU than the reservation
-	// Guessed: no foreign key proves the join, and neither does a transaction that wrote both rows.
+	// Guessed: no foreign key proves the join.
 	Guessed bool
 	Others  []string // further joins that fit the sample
 }
@@ -101,12 +101,10 @@ func (f *finder) joinByValues(ctx context.Context, m *Mapping, others []*Mapping
 		}
 		slices.SortStableFunc(fits, func(a, b fit) int { return slices.Compare(b.merits, a.merits) })
 		best := fits[0]
-		// A table that has the reservation id itself may be a log, whatever wrote it.
-		best.Guessed = !m.writtenWith(best.Table, best.rows) || slices.ContainsFunc(others, func(o *Mapping) bool { return o.Table == best.Table })
+		best.Guessed = true
 		for _, other := range fits[1:] {
 			if other.Table != best.Table {
 				best.Others = append(best.Others, other.String())
-				best.Guessed = best.Guessed || m.writtenWith(other.Table, other.rows)
 			}
 		}
 		f.join(m, best.Join, best.rows)
@@ -126,7 +124,7 @@ func (f *finder) fits(ctx context.Context, m *Mapping, others []*Mapping) (fits 
 			}
 			lines := !on[1].unique() && !slices.Contains(given, UserID) && !slices.Contains(given, OrderID)
 			named := strings.Contains(strings.ToLower(t.Name+on[1].name()), "order")
-			merits := []int{one(m.writtenWith(t, rows)), len(rows), one(on[0] != m.Fields[ReservationID]), len(given), one(named), one(on[0].IsText()), one(on[1].Indexed())}
+			merits := []int{len(rows), one(on[0] != m.Fields[ReservationID]), len(given), one(named), one(on[0].IsText()), one(on[1].Indexed())}
 			fits = append(fits, fit{Join{Table: t, On: [][2]Value{on}, Lines: lines}, rows, merits})
 		}
 		for _, on := range m.possibleKeys(t) {

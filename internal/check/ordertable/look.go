@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -30,15 +29,6 @@ const (
 
 // row holds what a row has, as text. NULL is left out.
 type row map[Value]string
-
-// writer is the id of the transaction that wrote the row of that table last, or 0 if it is not known.
-func (r row) writer(t *Table) uint64 {
-	const firstOrdinary = 3 // lower ids stand for "long ago"
-	if id, _ := strconv.ParseUint(r[Value{Table: t, Column: writerColumn}], 10, 64); id >= firstOrdinary {
-		return id
-	}
-	return 0
-}
 
 // looker reads the rows that hold given ids, and remembers where it could not look.
 type looker struct {

@@ -124,7 +124,7 @@ func (f *finder) unproved(ctx context.Context, best *Mapping, others []*Mapping)
 	if !number.Found() && len(f.values(numberOf)) > 0 {
 		reasons = append(reasons, texts.Say("check.unproved_numbers"))
 	}
-	if apart := f.writtenApart(ctx, best, others); len(apart) > 0 {
+	if apart := f.possibleOrders(ctx, best, others); len(apart) > 0 {
 		reasons = append(reasons, texts.Say("check.unproved_apart", "tables", some(apart)))
 	}
 	if unsearched := f.unsearched(best); len(unsearched) > 0 {
@@ -196,13 +196,13 @@ func (f *finder) copies(other, best *Mapping) bool {
 		(!copied.Plain() || !other.hasOneRowEach() || original.madeHere() || other.Table.refersTo(best.Table) && !original.Column.Nullable)
 }
 
-// writtenApart names the tables without the reservation id that may have the real orders, and whose rows were written by
-// other transactions than those of the best table. An order's line shares its transaction with the head. A log does not.
-func (f *finder) writtenApart(ctx context.Context, best *Mapping, others []*Mapping) (names []string) {
+// possibleOrders names the tables without the reservation id that may have the real orders. The best table is then safe
+// only if one transaction inserts both rows. Stored rows cannot show that: a later update of both gives them one xmin.
+func (f *finder) possibleOrders(ctx context.Context, best *Mapping, others []*Mapping) (names []string) {
 	number, head := f.number(best), best.head()
 	for _, j := range best.Joins {
 		isOrder := j.Table == number.Table || head != nil && j.Table == head.Table && number.Table != best.Table
-		if isOrder && !best.writtenWith(j.Table, best.rows[j.Table]) {
+		if isOrder {
 			names = append(names, j.Table.Name)
 		}
 	}
@@ -214,33 +214,16 @@ func (f *finder) writtenApart(ctx context.Context, best *Mapping, others []*Mapp
 			names = append(names, h.Table.Name)
 		}
 	}
-	return names
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // mayPrecede reports whether the holder may have the orders, of which the best table then is a log. Payments have the
-// numbers too, but not those of unpaid orders. They come later, and name no SKU.
+// numbers too, but not those of unpaid orders. Orders can lack some as well, if they were deleted or archived.
 func (f *finder) mayPrecede(h holder, best *Mapping) bool {
-	earlier := false
-	for id, own := range best.rows[best.Table] {
-		if h.rows[id] == nil && numberOf(f.sample[id]) != "" {
-			return false
-		}
-		earlier = earlier || h.rows[id] != nil && h.rows[id][0].writer(h.Table) < own[0].writer(best.Table)
-	}
+	missing := f.count(best, func(r reservation.Reservation) bool { return numberOf(r) != "" && h.rows[r.ID] == nil })
 	skus, _ := f.hits(h.rows, func(r reservation.Reservation) string { return r.SKUID })
-	likeOrders := earlier || h.madeHere() || len(skus) > 0 || !f.number(best).identifies()
-	return likeOrders && h.rows.oneEach() && !best.writtenWith(h.Table, h.rows)
-}
-
-// writtenWith reports whether one transaction wrote both a row with the reservation id and its row in another table.
-// One such pair is enough, since every update, such as a payment, gives a row another writer.
-func (m *Mapping) writtenWith(t *Table, rows byID) bool {
-	for id, own := range m.rows[m.Table] {
-		if writer := own[0].writer(m.Table); writer != 0 && slices.ContainsFunc(rows[id], func(r row) bool { return r.writer(t) == writer }) {
-			return true
-		}
-	}
-	return false
+	return h.rows.oneEach() && (5*missing <= len(h.rows) || h.madeHere() || len(skus) > 0)
 }
 
 // holder is a column that has most of Redis's order numbers.
@@ -261,7 +244,7 @@ func (f *finder) numberHolders(ctx context.Context, tables []*Table) (holders []
 		held := map[Value]byID{}
 		for _, found := range f.aside().holding(ctx, t, numbers, allMatch(numberForm, numbers)) {
 			for v, text := range found {
-				if r, known := numbered[text]; known && v.Column != writerColumn && found.standsFor(r) {
+				if r, known := numbered[text]; known && found.standsFor(r) {
 					held[v] = held[v].with(r.ID, found)
 				}
 			}

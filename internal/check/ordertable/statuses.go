@@ -45,7 +45,7 @@ func (m *Mapping) columns() (all []*Status) {
 	for _, t := range tables {
 		for _, c := range t.Columns {
 			v := Value{Table: t, Column: c}
-			if c == writerColumn || m.uses(v) || m.joinsBy(v) || v.unique() || slices.Contains([]string{kindJSON, kindUUID, kindNumeric}, c.Kind) || c.Kind == kindTime && !c.Nullable {
+			if m.uses(v) || m.joinsBy(v) || v.unique() || slices.Contains([]string{kindJSON, kindUUID, kindNumeric}, c.Kind) || c.Kind == kindTime && !c.Nullable {
 				continue
 			}
 			name := c.Name

@@ -112,8 +112,8 @@ func TestSlowPlanApplySellUndo(t *testing.T) {
 			s.wantSaid(s.planned("config.yaml"), "mode: observe", "discover: import", "consumer_group: '"+group, "tag: 'CREATE_ORDER'",
 				"key: 'order-${reservation_id}'", "body: '"+gatewayBody+"'")
 			s.wantStructure(before)
-			if b.asks != "" {
-				s.wantQuestions(b.asks)
+			if len(b.asks) > 0 {
+				s.wantQuestions(b.asks...)
 				s.decide()
 			}
 			out, _ := s.run(0, "adopt", "apply", "adoption", "--postgres", s.url)

@@ -55,9 +55,9 @@ func (s *shop) install() {
 }
 
 const (
-	ordersAndLog = `CREATE TABLE orders (id bigserial PRIMARY KEY, no text UNIQUE, buyer text, hold text);
+	ordersAndLog = `CREATE TABLE orders (id bigserial PRIMARY KEY, no text NOT NULL UNIQUE, buyer text, hold text);
 		CREATE TABLE lines (id bigserial PRIMARY KEY, head bigint, activity_id bigint, sku_id bigint);
-		CREATE TABLE journal (id bigserial PRIMARY KEY, no text UNIQUE, hold text, buyer text, activity_id bigint, sku_id bigint);`
+		CREATE TABLE journal (id bigserial PRIMARY KEY, no text NOT NULL UNIQUE, hold text, buyer text, activity_id bigint, sku_id bigint);`
 	orderWithLine = `WITH head AS (INSERT INTO orders (no, buyer, hold) SELECT number, buyer, reservation FROM message RETURNING id, hold)
 		INSERT INTO lines (head, activity_id, sku_id) SELECT id, activity::bigint, sku::bigint FROM head JOIN message ON hold = reservation`
 	logLater = `INSERT INTO journal (no, hold, buyer, activity_id, sku_id) SELECT number, reservation, buyer, activity::bigint, sku::bigint FROM message`
@@ -71,7 +71,14 @@ func TestThePlanProvesItsTableOrAsks(t *testing.T) {
 		change, trigger string
 		asks            []string
 	}{
-		"only the orders have the numbers": {`ALTER TABLE journal DROP no`, "public.orders", nil},
+		"only the orders have the numbers": {`ALTER TABLE journal DROP no; ALTER TABLE lines ADD FOREIGN KEY (head) REFERENCES orders`, "public.orders", nil},
+		"no key leads to the lines":        {`ALTER TABLE journal DROP no`, "public.orders", []string{"The join public.lines.head = public.orders.id"}},
+		"a payment updates both rows": {
+			`ALTER TABLE orders DROP hold; UPDATE orders SET buyer = buyer; UPDATE journal SET buyer = buyer`, "public.journal", []string{"the orders may be in public.orders"},
+		},
+		"the orders were updated last, and one deleted": {
+			`ALTER TABLE orders DROP hold; UPDATE orders SET buyer = buyer; DELETE FROM orders WHERE id = 1`, "public.journal", []string{"the orders may be in public.orders"},
+		},
 		"the log has them too": {``, "", []string{
 			"public.journal.hold has 6 of 6 sampled ids, in 6 rows. Redis knows an order for 6 of them. 6 order numbers of Redis are in the unique column public.journal.no.",
 		}},

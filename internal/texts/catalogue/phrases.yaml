@@ -148,8 +148,11 @@ wait.stuck:
   en: Group `{group}` has not got past its oldest message for {time}, and its backlog is {lag}
   zh: 消费组 `{group}` 卡在最早的一条消息上已有 {time}，积压 {lag} 条
 wait.stuck_step:
-  en: Look at the log of the order consumer of group `{group}`. Start it, or restart it if it hangs; its messages are safe.
-  zh: 查看消费组 `{group}` 的订单消费者日志。未运行则启动，卡住则重启；消息不会丢。
+  en: >-
+    Check the log of the order consumer of group `{group}`. If it repeats SQLSTATE `SK001` or `SK002` ("no order can be created", "claimed by another order"),
+    deploy a consumer that acknowledges these errors: an orderly consumer retries them forever, even after a restart.
+    Otherwise start it, or restart it if it hangs; its messages are safe.
+  zh: 查看消费组 `{group}` 的订单消费者日志。如果反复出现 SQLSTATE `SK001` 或 `SK002`（`no order can be created`、`claimed by another order`），请修改消费者，遇到这两种错误时确认消息：顺序消费者会无限重试，重启也无效。否则，未运行则启动，卡住则重启；消息不会丢。
 wait.behind:
   en: Group `{group}` is {n} messages behind
   one: Group `{group}` is 1 message behind
@@ -1742,8 +1745,8 @@ check.unproved_numbers:
   en: it does not have the order numbers that Redis has
   zh: 该表没有 Redis 中的订单号
 check.unproved_apart:
-  en: the orders may be in {tables}, and nothing shows that one transaction writes both such a row and the reservation id
-  zh: 订单可能在 {tables} 中，而且无法证明其中的行与预占号是在同一个事务中写入的
+  en: the orders may be in {tables}, which is safe only if the transaction that inserts such an order also stores the reservation id (check your consumer's code)
+  zh: 订单可能在 {tables} 中，此时只有插入订单的事务同时写入预占号才是安全的（请检查消费者的代码）
 check.unproved_unsearched:
   en: the orders may be in a table that was not searched, or only in part ({tables})
   zh: 订单可能在未查找或只查找了一部分的表中（{tables}）
@@ -1865,6 +1868,39 @@ adopt.marks:
 adopt.next_apply:
   en: 'Then run `reconciler adopt apply {dir} --postgres URL`, with a login that owns the order table and may create roles and schemas.'
   zh: 然后执行 `reconciler adopt apply {dir} --postgres URL`，所用账号须拥有订单表，并且可以创建角色和模式。
+adopt.impact:
+  en: 'What will change for your own programs, even while the daemon is stopped:'
+  zh: 接入后你的程序会受到以下影响（即使守护进程未运行）：
+adopt.impact_refusals:
+  en: >-
+    - An order for a released reservation fails with SQLSTATE SK001. A second order for a reservation fails with SK002, even if the first was deleted.
+    Your consumer must acknowledge both, and retry a failed batch one message at a time. An orderly consumer otherwise retries forever and blocks its queue:
+  zh: '- 为已释放的预占下单会失败（SQLSTATE SK001）。同一预占的第二个订单也会失败（SK002），即使第一个已被删除。消费者遇到这两种错误必须确认消息，批量失败时逐条重试；否则顺序消费者会无限重试并阻塞队列：'
+adopt.impact_id:
+  en: '- Once set, {column} must not be changed or cleared (SK003), even by a cancellation. A value over 2 kB can fail too.'
+  zh: '- {column} 写入后不得修改或清空（SK003），取消订单时也不例外。超过 2 kB 的值也可能失败。'
+adopt.impact_transactions:
+  en: >-
+    - Concurrent orders for one reservation wait for each other: retry on 40001 and 40P01.
+    Flash-sale orders commit with `synchronous_commit` at least `on`, so they wait for a synchronous standby.
+  zh: '- 同一预占的并发订单会互相等待：遇到 40001 和 40P01 请重试。秒杀订单提交时 `synchronous_commit` 至少为 `on`，因此会等待同步备库。'
+adopt.impact_schema:
+  en: >-
+    - The columns in orders.sql cannot be dropped or given a type, even the same one. An ORM that re-applies column types at startup, such as Sequelize with
+    `sync({ alter: true })`, will not start: turn that off first. Renaming the reservation id or order number column fails orders until the trigger is reinstalled.
+    For migrations, see `reconciler migrate evidence --suspend` in docs/operate/schema-changes.md.
+  zh: '- orders.sql 用到的列不能删除，也不能重设类型（即使类型不变）。启动时重设列类型的 ORM（如 Sequelize 的 `sync({ alter: true })`）将无法启动：请先关闭该功能。重命名预占号列或订单号列后须重装触发器，否则下单会失败。变更表结构请参见 docs/operate/schema-changes.md 中的 `reconciler migrate evidence --suspend`。'
+adopt.impact_columns:
+  en: >-
+    - {table} gets new columns. `COPY` without a column list and `INSERT … SELECT *` can fail: name the columns.
+    A prepared `SELECT *` or `RETURNING *` fails until it is prepared again, so apply this plan outside a sale.
+  zh: '- {table} 会新增列。不带列清单的 `COPY` 和 `INSERT … SELECT *` 可能失败：请写明列名。已预编译的 `SELECT *` 或 `RETURNING *` 在重新预编译前会失败，因此请避开秒杀执行本方案。'
+adopt.impact_json:
+  en: '- The JSON in {columns} is parsed on every write, so any order with `\u0000` or an unpaired surrogate there can fail. Remove those before the insert.'
+  zh: '- 每次写入都会解析 {columns} 中的 JSON，其中含 `\u0000` 或不成对代理字符的任何订单都可能失败。请在插入前去除。'
+adopt.impact_cost:
+  en: '- The trigger adds about {insert} µs to the insert of a flash-sale order and {update} µs to a payment, as measured in docs/reference/performance.md.'
+  zh: '- 触发器使每个秒杀订单的插入增加约 {insert} µs，每次支付增加约 {update} µs（测量方法见 docs/reference/performance.md）。'
 adopt.applied:
   en: >-
     Installed. Copy {file} to /etc/reconciler/config.yaml, and run `systemctl enable --now reconciler`.
@@ -1894,6 +1930,31 @@ adopt.mark_own_tables:
     Is {table} the only table of your SELECT in which orders are created? It alone gets the trigger, but {why}. An order in a table without the trigger
     can be accepted for a released unit. For each further one, repeat the calls of step 5 and delete its row of seckill.lookup_table in step 4.
   zh: 你的查询中只有 {table} 会创建订单吗？触发器只装在该表上，但{why}。没有触发器的表可能接受库存已释放的订单。每多一个订单表，都要为它重复第 5 步的调用，并删除第 4 步中它在 seckill.lookup_table 的那一行。
+adopt.mark_nullable_number:
+  en: >-
+    The order number {column} is nullable. May the trigger identify an order by its primary key ({key}) until it has a number? That is right if each row is one order
+    and keeps its key, or if the insert always sets the number. If one order has several rows for a reservation, number them at the insert, or the second fails with SK002.
+  zh: 订单号 {column} 允许为空。订单获得编号之前，触发器可以用主键（{key}）来识别它吗？如果每行就是一个订单且主键不变，或插入时总会写入订单号，则可以。如果一个订单在同一预占下有多行，请在插入时写入订单号，否则第二行会以 SK002 失败。
+adopt.mark_number_without_key:
+  en: >-
+    The order number {column} is nullable, and no primary key covers all rows of its table. Does every insert set the number?
+    If not, add a primary key first, or those flash-sale orders will fail with SQLSTATE 23502.
+  zh: 订单号 {column} 允许为空，且没有覆盖该表所有行的主键。每次插入都会写入订单号吗？如果不是，请先添加主键，否则这些秒杀订单会以 SQLSTATE 23502 失败。
+adopt.mark_several_orders:
+  en: >-
+    {table} has several orders for {count} of the sampled reservations. Are those duplicates? The trigger will refuse a second order with SK002.
+    If your shop creates them on purpose, as split orders or refunds, store the reservation id only in the first.
+  zh: 抽样的预占中有 {count} 个在 {table} 中对应多个订单。它们是重复订单吗？触发器会以 SK002 拒绝第二个订单。如果是有意创建的（如拆单或退款单），请只在第一个订单中保存预占号。
+adopt.mark_shop_triggers:
+  en: >-
+    Step 5 adds columns to {table}. Does one of its triggers ({triggers}) copy whole rows, as in `INSERT INTO history SELECT NEW.*`?
+    Then name the columns there first, or every order will fail.
+  zh: 第 5 步会给 {table} 新增列。它的触发器（{triggers}）是否会整行复制，例如 `INSERT INTO history SELECT NEW.*`？如果是，请先在其中写明列名，否则所有订单都会失败。
+adopt.mark_publications:
+  en: >-
+    These publications will include the tables or columns that this plan adds: {publications}. A PostgreSQL subscriber stops replicating at the first one that it lacks.
+    If you have one, create them there too, or publish only your own tables and columns.
+  zh: 以下发布会包含本方案新增的表或列：{publications}。PostgreSQL 订阅端遇到自己没有的表或列就会停止复制。如果有订阅端，请在那里同样创建，或只发布你自己的表和列。
 adopt.mark_values_unread:
   en: >-
     What ordinary orders have in {column} could not be read. If it is not NULL but a value such as 0, the trigger would refuse the second such order:

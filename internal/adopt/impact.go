@@ -1,0 +1,92 @@
+package adopt
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/check/ordertable"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// No write that works before adoption may fail afterwards, unless the plan has said so. What holds for every shop is
+// listed by [Plan.Impact]. What this shop's schema or data make likely is a question, which blocks `adopt apply`.
+
+// What the trigger adds to a statement, in microseconds. A plan only reads, so these are the benchmark's figures.
+const (
+	insertCost = 140
+	updateCost = 25
+)
+
+// acknowledgeRefusals is for a RocketMQ MessageListenerOrderly.
+const acknowledgeRefusals = `    try { createOrder(message); } catch (SQLException e) {
+        if (!"SK001".equals(e.getSQLState()) && !"SK002".equals(e.getSQLState()))
+            return ConsumeOrderlyStatus.SUSPEND_CURRENT_QUEUE_A_MOMENT;
+    }`
+
+// Impact lists what will change for the shop's own programs, line by line.
+func (p Plan) Impact() []texts.Text {
+	m := p.Found.Mapping
+	id := m.Fields[ordertable.ReservationID]
+	lines := []texts.Text{texts.Say("adopt.impact"), texts.Say("adopt.impact_refusals")}
+	for code := range strings.SplitSeq(acknowledgeRefusals, "\n") {
+		lines = append(lines, texts.Verbatim(code))
+	}
+	lines = append(lines,
+		texts.Say("adopt.impact_id", "column", id.String()),
+		texts.Say("adopt.impact_transactions"),
+		texts.Say("adopt.impact_schema"))
+	if len(addedColumns(m)) > 0 {
+		lines = append(lines, texts.Say("adopt.impact_columns", "table", m.Table.Name))
+	}
+	if columns := unparsedJSON(m); columns != "" {
+		lines = append(lines, texts.Say("adopt.impact_json", "columns", columns))
+	}
+	return append(lines, texts.Say("adopt.impact_cost", "insert", insertCost, "update", updateCost))
+}
+
+// unparsedJSON names the columns of type json that the plan reads. Unlike jsonb, it stores text that its operators reject.
+func unparsedJSON(m *ordertable.Mapping) string {
+	var names []string
+	for _, v := range m.Fields {
+		if v.Column.Type == "json" {
+			names = append(names, v.Table.Name+"."+v.Column.Name)
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), ", ")
+}
+
+// questionsOnWrites asks about writes that the shop can make today, and that the installation may refuse.
+func questionsOnWrites(m *ordertable.Mapping, db database) (questions []texts.Text) {
+	id := m.Fields[ordertable.ReservationID].String()
+	if number := m.Fields[ordertable.OrderID]; readsNumberDirectly(m) && number.Column.Nullable && number != m.Fields[ordertable.ReservationID] {
+		questions = append(questions, nullableNumberQuestion(number))
+	}
+	if n := m.WithSeveralOrders(); n > 0 {
+		questions = append(questions, texts.Say("adopt.mark_several_orders", "count", n, "table", m.Table.Name))
+	}
+	if len(m.Placeholders) > 1 {
+		questions = append(questions, texts.Say("adopt.mark_placeholders", "column", id, "values", strings.Join(m.Placeholders, ", ")))
+	}
+	if m.SharedColumn {
+		questions = append(questions, texts.Say("adopt.mark_shared_column", "column", id))
+	}
+	if m.OtherValuesUnread {
+		questions = append(questions, texts.Say("adopt.mark_values_unread", "column", id))
+	}
+	if len(addedColumns(m)) > 0 && db.ShopTriggers != "" {
+		questions = append(questions, texts.Say("adopt.mark_shop_triggers", "table", m.Table.Name, "triggers", db.ShopTriggers))
+	}
+	if db.Publications != "" {
+		questions = append(questions, texts.Say("adopt.mark_publications", "publications", db.Publications))
+	}
+	return questions
+}
+
+func nullableNumberQuestion(number ordertable.Value) texts.Text {
+	key := number.Table.RowKey()
+	if len(key) == 0 {
+		return texts.Say("adopt.mark_number_without_key", "column", number.String())
+	}
+	return texts.Say("adopt.mark_nullable_number", "column", number.String(), "key", strings.Join(key, ", "))
+}

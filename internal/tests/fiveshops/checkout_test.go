@@ -1,0 +1,78 @@
+package fiveshops_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func TestOrdersMayBeNumberedAfterTheInsert(t *testing.T) {
+	t.Parallel()
+	s := open(t, stacktest.Shared(t), plain, 100)
+	s.haveRoles()
+	s.exec(`ALTER TABLE t_order ALTER order_no DROP NOT NULL`)
+	s.sell(6)
+	_, impact, _ := strings.Cut(s.plan(0, "--cancelled", "none"), "What will change")
+	for _, text := range []string{impact, s.planned("setup.sql")} {
+		s.wantSaid(text, "orderly consumer", `"SK001".equals`, "SK003", "An ORM", "--suspend", "µs")
+	}
+	s.wantQuestions("by its primary key (id)")
+	s.install()
+
+	s.orderSQL = strings.Replace(s.orderSQL, "SELECT number", "SELECT NULL", 1)
+	numbered := s.sell(2)[0] // the other one has no number yet
+	s.exec(`UPDATE t_order SET order_no = $1 WHERE reservation_id = $2`, numberOf(numbered), numbered.ID)
+	s.run(0, "scope", "import", "--all", "--config", "adoption/config.yaml")
+	s.set("ROCKETMQ_NAME_SERVERS=" + s.stack.NameServer().Addr())
+	report, _ := s.report(0, "reconcile", "--deep", "--config", "adoption/config.yaml")
+	s.wantFindings(report)
+}
+
+func TestAnUnreadableOrderNumberFailsNoOrderAndHidesNoDuplicate(t *testing.T) {
+	t.Parallel()
+	s := open(t, stacktest.Shared(t), builds[1], 100)
+	s.sell(6)
+	s.plan(0, "--cancelled", "none")
+	s.install()
+	s.exec(`REVOKE SELECT ON store."Order" FROM seckill_owner`)
+	r := s.reserve(1, reservation.StatusEnqueued)[0]
+	s.must(s.insert(r))
+	if _, err := s.db.Exec(t.Context(), `INSERT INTO store.line (head, variant, hold) VALUES (1, 1, $1)`, r.ID); sqlState(err) != "SK002" {
+		t.Errorf("a second order: %v", err)
+	}
+}
+
+func TestThePlanAnnouncesWritesThatWillFail(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		build      build
+		change     string
+		asks, says []string
+	}{
+		"split orders without a key": {
+			build: plain,
+			change: `ALTER TABLE t_order DROP id, ALTER order_no DROP NOT NULL, DROP CONSTRAINT t_order_reservation_id_key;
+				INSERT INTO t_order SELECT order_no || '-2', reservation_id, request_id, activity_id, sku_id, user_id FROM t_order WHERE reservation_id > '' LIMIT 1;
+				CREATE PUBLICATION everything FOR ALL TABLES; CREATE PUBLICATION unaffected FOR TABLE t_order`,
+			asks: []string{"add a primary key first", "several orders for 1 of", "adds: everything."},
+		},
+		"added columns": {
+			build: builds[2],
+			change: `ALTER TABLE "order" ALTER metadata TYPE json; CREATE PUBLICATION orders FOR TABLE "order";
+				CREATE TRIGGER history BEFORE UPDATE ON "order" FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()`,
+			asks: []string{"its triggers (history)", "adds: orders."},
+			says: []string{"gets new columns", `The JSON in public."order".metadata is`},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := open(t, stacktest.Shared(t), c.build, 100)
+			s.sell(6)
+			s.exec(c.change)
+			s.wantSaid(s.plan(0, "--cancelled", "none"), c.says...)
+			s.wantQuestions(c.asks...)
+		})
+	}
+}
