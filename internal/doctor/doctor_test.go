@@ -254,6 +254,12 @@ func TestOnlyAServerThatIsAwayIsToBeStarted(t *testing.T) {
 	for want, err := range map[string]error{
 		"start it":              &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED},
 		"Renew the certificate": &tls.CertificateVerificationError{Err: x509.CertificateInvalidError{Reason: x509.Expired}},
+		"correct its address":   &net.DNSError{Err: "no such host", Name: "db-tls"},
+		"correct the authority": x509.UnknownAuthorityError{},
+		"TLS settings match":    &net.OpError{Op: "dial", Err: tls.RecordHeaderError{Msg: "no handshake"}},
+		"connection limit":      syscall.ECONNRESET,
+		"Look for its error":    &pgconn.PgError{Code: "08P01", Message: "no more connections allowed"},
+		"remove the cause":      errors.New("unheard of"),
 		"overloaded":            context.DeadlineExceeded,
 		"End connections":       &pgconn.PgError{Code: "53300"},
 		"Correct the user":      &pgconn.PgError{Code: "28P01"},
@@ -261,7 +267,7 @@ func TestOnlyAServerThatIsAwayIsToBeStarted(t *testing.T) {
 		"The server runs":       &pgconn.PgError{Code: "XX000"},
 	} {
 		got := Postgres(probe.Postgres{Err: fmt.Errorf("connect: %w", err)})[0].Remedy
-		if !strings.Contains(got, want) || strings.Contains(got, "start it") != (want == "start it") || texts.Translate(got).ZH == got {
+		if !strings.Contains(got, want) || strings.Contains(got, "start it") != (want == "start it" || want == "correct its address") || texts.Translate(got).ZH == got {
 			t.Errorf("%T: %s", err, got)
 		}
 	}

@@ -74,7 +74,9 @@ func Cause(err error) string {
 	switch code := sqlState(err); {
 	case errors.Is(err, ErrInRecovery):
 		return probe.CauseReplica
-	case code == "" || strings.HasPrefix(code, "08") || code == "57P01": // the connection broke, or the server shut down
+	case code == "57P01", err != nil && connectionClosed(err): // the server has ended the session
+		return probe.CauseDropped
+	case code == "":
 		return probe.CauseOnTheWire(err)
 	default:
 		return cmp.Or(stateCauses[code], probe.CauseRefused)
@@ -109,5 +111,8 @@ func unreachable(err error) bool {
 	return errors.As(err, &connect) || errors.As(err, &network) ||
 		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) ||
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) ||
-		strings.Contains(err.Error(), "conn closed") // pgconn has no exported error for it
+		connectionClosed(err)
 }
+
+// connectionClosed matches the text, since pgconn has no exported error for it.
+func connectionClosed(err error) bool { return strings.Contains(err.Error(), "conn closed") }

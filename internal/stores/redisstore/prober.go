@@ -105,9 +105,12 @@ func (p *Prober) Nodes(ctx context.Context, depth Depth) []probe.RedisNode {
 		asking.Go(func() {
 			if n.Role == probe.RoleSentinel {
 				nodes[i] = p.sentinel(ctx, n)
-				return
+			} else {
+				nodes[i] = p.node(ctx, n, depth)
 			}
-			nodes[i] = p.node(ctx, n, depth)
+			if Cause(nodes[i].Err) == probe.CauseDropped {
+				nodes[i].Err = cmp.Or(p.rejection(ctx, n.Addr), nodes[i].Err)
+			}
 		})
 	}
 	asking.Wait()

@@ -149,7 +149,14 @@ func Cause(err error) string {
 	if _, answered := errors.AsType[redis.Error](err); answered {
 		return probe.CauseRefused
 	}
-	return probe.CauseOnTheWire(err)
+	switch cause := probe.CauseOnTheWire(err); {
+	case errors.Is(err, redis.ErrPoolTimeout):
+		return probe.CauseSlow
+	case cause == probe.CauseRefused && errors.Is(err, lua.ErrUnreachable):
+		return probe.CauseUnreachable
+	default:
+		return cause
+	}
 }
 
 // CauseOfCode is [Cause] for a code of [Store.RefusedWrites].

@@ -53,7 +53,7 @@ func (e *Evidence) Examine(ctx context.Context) probe.RocketMQ {
 func (e *Evidence) examineBroker(ctx context.Context, name, addr string, queues int32) probe.Broker {
 	b := probe.Broker{Name: name, Addr: addr, Queues: queues}
 	if addr == "" {
-		b.Err = fmt.Errorf("broker %s has no master in the route", name)
+		b.Err = fmt.Errorf("broker %s has %w", name, errNoMaster)
 		return b
 	}
 	peer := e.cfg.brokerPeer(name, addr)

@@ -44,12 +44,16 @@ func (h Health) Err() error {
 	return errors.Join(errs...)
 }
 
+var errNoMaster = errors.New("no master in the route")
+
 // Cause says why a request has failed, as a cause of package probe, or as [UnknownNoRoute].
 func Cause(err error) string {
 	_, answered := errors.AsType[*remoting.CodeError](err)
 	switch {
 	case errors.Is(err, errNoRoute):
 		return UnknownNoRoute
+	case errors.Is(err, errNoMaster):
+		return probe.CauseUnreachable
 	case errors.Is(err, errReplica):
 		return probe.CauseReplica
 	case remoting.IsDenied(err):
@@ -58,6 +62,8 @@ func Cause(err error) string {
 		return probe.CauseSlow
 	case answered, errors.Is(err, remoting.ErrProtocol), errors.Is(err, remoting.ErrGRPC):
 		return probe.CauseRefused
+	case errors.Is(err, remoting.ErrLost) && probe.CauseOnTheWire(err) == probe.CauseRefused: // we closed a silent connection
+		return probe.CauseSlow
 	default:
 		return probe.CauseOnTheWire(err)
 	}
@@ -131,7 +137,7 @@ func (e *Evidence) Probe(ctx context.Context) (Health, error) {
 // probeBroker uses a connection of its own, because the cached ones belong to the running pass.
 func (e *Evidence) probeBroker(ctx context.Context, name, addr string, queues int32) (knowsGroup, proxied bool, err error) {
 	if addr == "" {
-		return false, false, fmt.Errorf("broker %s has no master in the route", name)
+		return false, false, fmt.Errorf("broker %s has %w", name, errNoMaster)
 	}
 	peer := e.cfg.brokerPeer(name, addr)
 	defer peer.Close()

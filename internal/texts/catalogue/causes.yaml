@@ -82,6 +82,8 @@ message_pending:
   steps:
     - en: Start the order consumer, or add more of them. The messages are safe, so do not release these units.
       zh: 启动或扩容订单消费者。消息没有丢，不要释放这些库存。
+    - en: If the consumer's log repeats SQLSTATE `SK001` or `SK002`, make it acknowledge these errors. An orderly consumer retries them forever and blocks its queue.
+      zh: 如果消费者日志反复出现 SQLSTATE `SK001` 或 `SK002`，请让它遇到这两种错误时确认消息。顺序消费者会无限重试并阻塞队列。
 message_retrying:
   en: the consumer failed on its message, which will be retried
   zh: 消费失败，消息等待重试
@@ -159,6 +161,12 @@ certificate:
   steps:
     - en: Renew the certificate if it has expired. Otherwise correct the authority, the server's name or the client's certificate in the TLS settings.
       zh: 证书已过期则更新证书；否则请修正 TLS 配置中的 CA、服务器名称或客户端证书。
+connection_dropped:
+  en: it accepts the connection, but closes it or disagrees about TLS
+  zh: 连接建立后被关闭，或 TLS 协商失败
+  steps:
+    - en: Check that the port and the TLS settings match the server's, and that it is below its connection limit. Its log, or that of a proxy in front of it, gives the reason.
+      zh: 请确认端口和 TLS 配置与服务端一致，且连接数未达上限。具体原因见服务端或其前置代理的日志。
 login_refused:
   en: it refuses the login
   zh: 登录被拒绝
