@@ -14,6 +14,59 @@ tests:
             exp_annotations:
               summary: 'No reconciler is scraped'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReconcilerDown.md
+  - name: A new label and a later redeployment do not alert, but a later outage does
+    interval: 1m
+    input_series:
+      - {series: 'seckill_lease_held{instance="a"}', values: '1x14 stale'}
+      - {series: 'seckill_lease_held{instance="a",env="production"}', values: '_x15 1x19 stale'}
+      - {series: 'seckill_lease_held{instance="b",env="production"}', values: '_x35 1x19 stale'}
+    promql_expr_test:
+      - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: []
+      - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
+        eval_time: 50m
+        exp_samples: []
+      - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
+        eval_time: 70m
+        exp_samples: [{labels: '{env="production"}', value: 1}]
+  - name: A new label after a restart of Prometheus, which marks nothing stale
+    interval: 1m
+    input_series:
+      - {series: 'seckill_lease_held{instance="a"}', values: '1x14'}
+      - {series: 'seckill_lease_held{instance="a",env="production"}', values: '_x16 1x30'}
+    promql_expr_test:
+      - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
+        eval_time: 23m
+        exp_samples: []
+      - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: []
+  - name: A label that is changed back still alerts for a later outage
+    interval: 1m
+    input_series:
+      - {series: 'seckill_lease_held{instance="a",env="production"}', values: '1x14 stale _x14 1x19 stale'}
+      - {series: 'seckill_lease_held{instance="a",env="staging"}', values: '_x15 1x14 stale'}
+    promql_expr_test:
+      - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: []
+      - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
+        eval_time: 70m
+        exp_samples: [{labels: '{env="production"}', value: 1}]
+  - name: A new installation hides no outage
+    interval: 1m
+    input_series:
+      - {series: 'seckill_lease_held{instance="a",env="production"}', values: '1x14 stale'}
+      - {series: 'seckill_lease_held{instance="b",env="staging"}', values: '_x15 1x45'}
+      - {series: 'seckill_lease_held{instance="a",env="staging"}', values: '_x40 1x20'}
+    promql_expr_test:
+      - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
+        eval_time: 18m
+        exp_samples: [{labels: '{env="production"}', value: 1}]
+      - expr: 'count by (env) (ALERTS{alertname="SeckillReconcilerDown",alertstate="firing"})'
+        eval_time: 55m
+        exp_samples: [{labels: '{env="production"}', value: 1}]
   - name: SeckillNobodyWorks
     interval: 1m
     input_series:

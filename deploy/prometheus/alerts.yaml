@@ -9,8 +9,20 @@ groups:
   - name: seckill-daemon
     rules:
       - alert: SeckillReconcilerDown
-        # The first term remembers each installation for a day.
-        expr: '(group by (cluster, namespace, job, env, environment, installation) (last_over_time(seckill_lease_held[1d])) unless group by (cluster, namespace, job, env, environment, installation) (seckill_lease_held)) or on () absent(seckill_lease_held)'
+        # The subquery remembers each installation's last state for a day: 1 if it was scraped, 0 if it was
+        # relabeled, that is, if its series ended while a new one began for the same instance.
+        expr: |-
+          (
+            last_over_time((
+              group by (cluster, namespace, job, env, environment, installation) (seckill_lease_held)
+              or 0 * group by (cluster, namespace, job, env, environment, installation) (
+                (seckill_lease_held offset 10m unless seckill_lease_held)
+                and on (instance) (seckill_lease_held unless last_over_time(seckill_lease_held[2m] offset 10m))
+              )
+            )[1d:1m]) == 1
+            unless group by (cluster, namespace, job, env, environment, installation) (seckill_lease_held)
+          )
+          or on () absent(seckill_lease_held)
         for: 2m
         labels:
           severity: critical

@@ -15,6 +15,8 @@ SeckillReconcilerDown:
       zh: 进程还在，就检查 Prometheus 抓取的地址是否为 `admin.listen`；不在就启动它，多起一个实例也无妨。
     - en: If it exits with 3, run `reconciler doctor`. If it exits with 1, run `reconciler config check`.
       zh: 退出码为 3 时执行 `reconciler doctor`，为 1 时执行 `reconciler config check`。
+    - en: If you removed this installation, or changed its labels and its addresses at once, silence the alert with these exact labels. It ends after a day.
+      zh: 如果已下线该部署，或同时更改了它的标签和地址，请按这组标签精确静默该告警，一天后它会自动结束。
   wait:
     en: Safe between sales. During a sale, escalate after ten minutes.
     zh: 没有秒杀时可以等。秒杀期间十分钟未恢复请升级处理。
@@ -225,6 +227,8 @@ SeckillBuyersWaiting:
       zh: 执行 `reconciler status`。开头几行会说明有多少人在等、原因和处理办法。
     - en: If no consumer is online, start the order consumer. If it is behind, add more of them. The messages are safe.
       zh: 没有在线消费者时，启动订单消费者；消费积压时，增加消费者。消息不会丢。
+    - en: If the consumer's log repeats SQLSTATE `SK001` or `SK002`, make it acknowledge these errors. An orderly consumer retries them forever and blocks its queue.
+      zh: 如果消费者日志反复出现 SQLSTATE `SK001` 或 `SK002`，请让它遇到这两种错误时确认消息。顺序消费者会无限重试并阻塞队列。
   wait:
     en: No money is at risk, but buyers wait for as long as you do, and their units stay off sale.
     zh: 没有资损风险，但故障持续多久，用户就要等多久，库存也一直被占用。
