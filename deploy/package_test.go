@@ -6,7 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,9 +21,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // The two packages: one that is installed first, and one to upgrade to.
@@ -107,6 +112,7 @@ func TestMatrixPackage(t *testing.T) {
 		}},
 		{"install", install},
 		{"units", checkUnits},
+		{"notification", notifyFromTheService},
 		{"stand by, then work", startBehindAnother},
 		{"runs by hand", runByHand},
 		{"reload", reload},
@@ -244,6 +250,45 @@ func checkUnits(m *machine, _ *site) {
 	for _, name := range []string{"reconciler.service", "reconciler@.service"} {
 		m.run("systemd-analyze", "security", "--no-pager", "--offline=yes", "--threshold=13", "/lib/systemd/system/"+name)
 	}
+}
+
+// notifyFromTheService uses no drop-in. The service must notify through the channel that root's `notify test` reaches.
+func notifyFromTheService(m *machine, s *site) {
+	var received console
+	chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(&received, r.Body)
+		fmt.Fprint(w, `{"errcode":0}`)
+	}))
+	defer chat.Close()
+	database := stacktest.Database(m.t, stacktest.Shared(m.t))
+	store, err := pgstore.Open(m.t.Context(), config.Postgres{URL: database, ConnectTimeout: stacktest.Patience})
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	defer store.Close()
+	scope := stacktest.Scope(m.t)
+	halt := reservation.TaskReport{Kind: reservation.TaskReleaseStorm, Scope: scope.Tag(), Cause: "max_release", Count: 1}
+	if err := store.ReportTasks(m.t.Context(), []reservation.TaskReport{halt}); err != nil {
+		m.t.Fatal(err)
+	}
+
+	const folder = "/etc/reconciler/credentials/"
+	m.write("/etc/reconciler/config.yaml", regexp.MustCompile(`url: "[^"]*", `).ReplaceAllString(s.config, ""), 0o640)
+	m.write(folder+"postgres_url", database, 0o600)
+	m.write(folder+"postgres_migrate_url", s.database, 0o600)
+	m.write("/root/robot", chat.URL, 0o600)
+	m.run("ln", "--symbolic", "/root/robot", folder+"notify_dingtalk_url")
+	m.run("reconciler", "notify", "test")
+	m.run("systemctl", "start", "reconciler")
+	m.await("the service's notification", bootLimit, func() (string, bool) {
+		text := received.String()
+		return text, strings.Contains(text, scope.ActivityID)
+	})
+	if names := m.run("ls", "/run/credentials/reconciler.service"); strings.Contains(names, "migrate") {
+		m.t.Errorf("the service has the owner's login:\n%s", names)
+	}
+	m.run("systemctl", "stop", "reconciler")
+	m.run("rm", folder+"notify_dingtalk_url", folder+"postgres_migrate_url")
 }
 
 // startBehindAnother configures and starts the service while another instance holds the lease. The service must become

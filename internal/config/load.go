@@ -48,6 +48,9 @@ type Loaded struct {
 // wrong, one line each.
 func Load(opts Options) (Loaded, error) {
 	l := loader{known: names(), values: layer{}, origins: map[string]string{}}
+	if opts.Environ == nil {
+		opts.Environ = os.Environ()
+	}
 	name, err := findFile(opts)
 	if err != nil {
 		return Loaded{}, err
@@ -56,7 +59,7 @@ func Load(opts Options) (Loaded, error) {
 		if err := l.addFile(name); err != nil {
 			return Loaded{}, fmt.Errorf("configuration file %s: %w", name, pathCause(err))
 		}
-		l.addCredentials(filepath.Join(filepath.Dir(name), "credentials"))
+		l.addCredentials(filepath.Join(filepath.Dir(name), "credentials"), opts.Environ)
 	}
 	l.addEnvironment(opts.Environ)
 	for _, flag := range opts.Flags {
@@ -178,29 +181,8 @@ func (l *loader) readSection(into layer, file, prefix string, section map[string
 	}
 }
 
-// addCredentials reads the secrets that the file leaves at their defaults from the folder beside it, as postgres.url from
-// postgres_url. systemd hands these files to the daemon, and a command that root runs needs the same. Others may not
-// read the folder, which is no error.
-func (l *loader) addCredentials(folder string) {
-	defaults := reflect.ValueOf(Default())
-	for _, f := range fields {
-		if set := l.values[f.path].node; f.secret == "" || set != nil && set.Value != defaults.FieldByIndex(f.index).String() {
-			continue
-		}
-		name := filepath.Join(folder, strings.ReplaceAll(f.path, ".", "_"))
-		if secret, err := readSecret(name); err == nil {
-			value := givenText(secret, name)
-			value.file = SecretFile(name)
-			l.values[f.path] = value
-		}
-	}
-}
-
 // addEnvironment reads RECONCILER_*. An empty variable empties a text, and leaves other settings alone.
 func (l *loader) addEnvironment(environ []string) {
-	if environ == nil {
-		environ = os.Environ()
-	}
 	values := layer{}
 	for _, variable := range environ {
 		name, value, _ := strings.Cut(variable, "=")
