@@ -438,6 +438,9 @@ notify:
     # Instead of it, url_file may name a file that holds it.
     # A running daemon follows that file.
     url: ""
+    # The label "installation" of the alerts, such as production. It must be the same on all
+    # instances of one installation. Empty: the database's name and a hash of its identity.
+    installation: ""
   # A program of your own. New tasks and halts are posted to it as JSON.
   webhook:
     # Where to post to, http or https; empty: nowhere. Redirects are refused, and

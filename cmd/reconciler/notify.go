@@ -1,12 +1,15 @@
 package main
 
 import (
+	"context"
 	"errors"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon/notify"
+	"github.com/seckill/reconciler/internal/stores"
 )
 
 func newNotify(a *app) *cobra.Command {
@@ -24,7 +27,7 @@ func newNotifyTest(a *app) *cobra.Command {
 		Short: "Send one message to each channel, and show the answer",
 		Long: `Sends one test message to each channel that is set under notify. It needs no daemon
 and none of the three services. The exit status is 1 if a channel refuses or none is
-set, and 3 if one cannot be reached.`,
+set, and 3 if one cannot be reached. A running daemon uses a new channel only after a restart.`,
 		Example: "  reconciler notify test",
 		Args:    args(),
 	}
@@ -34,7 +37,13 @@ set, and 3 if one cannot be reached.`,
 		if err != nil {
 			return err
 		}
-		answers := notify.Test(cmd.Context(), loaded.Config)
+		c := loaded.Config
+		if notify.NeedsInstallation(c) {
+			if c.Notify.Alertmanager.Installation, err = readInstallation(cmd.Context(), c); err != nil {
+				a.warn(`the test alert lacks the label "installation", so Alertmanager may route it differently from the daemon's: ` + err.Error())
+			}
+		}
+		answers := notify.Test(cmd.Context(), c)
 		if len(answers) == 0 {
 			return errors.New("no channel is set, so nobody is called: set the url of notify.dingtalk, notify.feishu, notify.wecom, " +
 				"notify.slack, notify.alertmanager or notify.webhook (docs/operate/calls.md)")
@@ -42,6 +51,15 @@ set, and 3 if one cannot be reached.`,
 		return printAnswers(out, answers)
 	}
 	return cmd
+}
+
+func readInstallation(ctx context.Context, c config.Config) (string, error) {
+	postgres, err := stores.OpenPostgres(ctx, c.Postgres, "reconciler notify")
+	if err != nil {
+		return "", err
+	}
+	defer postgres.Close()
+	return notify.DefaultInstallation(ctx, c, postgres)
 }
 
 func printAnswers(out *result, answers []notify.Answer) error {

@@ -183,6 +183,8 @@ func (a *app) serve(cmd *cobra.Command, o daemon.Options) error {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
+	// Go otherwise exits when the log's reader is gone, and systemd does not restart after SIGPIPE.
+	signal.Ignore(syscall.SIGPIPE)
 
 	loaded, err := a.settings(cmd)
 	if err != nil {

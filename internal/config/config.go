@@ -557,6 +557,9 @@ type Alertmanager struct {
 	// empty: no calls. For a cluster, name every member, with commas between them.
 	URL     string     `yaml:"url" secret:"text"`
 	URLFile SecretFile `yaml:"-"`
+	// The label "installation" of the alerts, such as production. It must be the same on all
+	// instances of one installation. Empty: the database's name and a hash of its identity.
+	Installation string `yaml:"installation"`
 }
 
 // nextMember matches what stands between two addresses. A comma alone may be part of a password.

@@ -21,10 +21,17 @@ func (d *Daemon) newWebhook() *notify.Webhook {
 	})
 }
 
-func (d *Daemon) newCaller() *notify.Caller {
+// newCaller names the installation at startup, so that its alerts keep their labels while PostgreSQL is down.
+func (d *Daemon) newCaller(ctx context.Context) (_ *notify.Caller, err error) {
+	c := d.cfg
+	if notify.NeedsInstallation(c) {
+		if c.Notify.Alertmanager.Installation, err = notify.DefaultInstallation(ctx, c, d.Postgres); err != nil {
+			return nil, err
+		}
+	}
 	return notify.NewCaller(notify.CallerOptions{
-		Config: d.cfg, Read: d.Headline, OnDuty: d.heldLast.Load, Log: d.log, Answered: d.metrics.CallAnswered,
-	})
+		Config: c, Read: d.Headline, OnDuty: d.heldLast.Load, Log: d.log, Answered: d.metrics.CallAnswered,
+	}), nil
 }
 
 // startCalls runs the caller apart from the lease, which is lost just when a call is needed most: without PostgreSQL.

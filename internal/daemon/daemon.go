@@ -102,13 +102,16 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 	if d.Monitor, err = monitor.Open(ctx, d.Stores, d.cfg, d.log, d.metrics); err == nil {
 		err = d.openComparison(ctx)
 	}
+	if err == nil {
+		d.caller, err = d.newCaller(ctx)
+	}
 	if err != nil {
 		d.Close(context.WithoutCancel(ctx))
 		return nil, err
 	}
 	d.wireWorkers()
 	d.messages, d.rocketMQErr = d.Evidence, d.probeRocketMQ
-	d.webhook, d.caller = d.newWebhook(), d.newCaller()
+	d.webhook = d.newWebhook()
 	return d, nil
 }
 

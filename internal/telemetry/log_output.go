@@ -15,7 +15,7 @@ const logPatience = 5 * time.Second
 // ones are dropped until that one is out. It is safe for concurrent use.
 type LogOutput struct {
 	To io.Writer
-	// Dropped is called for each line that is dropped.
+	// Dropped is called for each line that is dropped or cannot be written.
 	Dropped func()
 	// Resumed is called once the log takes lines again, if any were dropped. It may write to the log.
 	Resumed func(dropped int)
@@ -41,6 +41,9 @@ func (o *LogOutput) Write(line []byte) (int, error) {
 	}()
 	select {
 	case <-written:
+		if err != nil {
+			o.Dropped()
+		}
 		return len(line), err
 	case <-time.After(logPatience):
 	}

@@ -92,7 +92,10 @@ func (s sender) alertsOf(in situation, end time.Time) map[string]alert {
 
 func (s sender) alert(labels map[string]string, summary string, lines []string, start, end time.Time) alert {
 	if s.console != "" {
-		labels["console"] = s.console // tells installations apart
+		labels["console"] = s.console
+	}
+	if s.installation != "" {
+		labels["installation"] = s.installation
 	}
 	annotations := map[string]string{"summary": cut(plain(summary), chatLength), "description": cut(strings.Join(lines, "\n"), chatLength)}
 	return alert{Labels: labels, Annotations: annotations, StartsAt: start, EndsAt: end, GeneratorURL: s.link()}

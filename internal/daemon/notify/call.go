@@ -26,10 +26,12 @@ type sender struct {
 	language texts.Language
 	console  string // admin.public_url, without a slash at its end
 	host     string
+
+	installation string
 }
 
 func senderOf(c config.Config) sender {
-	s := sender{language: texts.Language(c.Language)}
+	s := sender{language: texts.Language(c.Language), installation: c.Notify.Alertmanager.Installation}
 	if u, err := c.Admin.Public(); err == nil && u != nil {
 		s.console = u.String()
 	}

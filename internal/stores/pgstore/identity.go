@@ -146,6 +146,12 @@ func (s *Store) ServerTime(ctx context.Context) (time.Time, error) {
 	return now.UTC(), failed("read PostgreSQL's clock", err)
 }
 
+// Database returns the database's name and its cluster's system identifier. A failover changes neither.
+func (s *Store) Database(ctx context.Context) (name string, system int64, err error) {
+	err = s.pool.QueryRow(ctx, `SELECT current_database(), system_identifier FROM pg_control_system()`).Scan(&name, &system)
+	return name, system, failed("ask which database this is", err)
+}
+
 // errServerSwapped says that two statements of one check met different servers.
 var errServerSwapped = fmt.Errorf("%w: another server answered in the middle of a check; the check will be repeated", ErrUnavailable)
 
