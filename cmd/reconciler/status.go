@@ -125,6 +125,9 @@ func addProblems(sheet *tabular.Sheet, h inspect.Headline, all bool) {
 		next = texts.Sentences(next, texts.Say("status.details", "command", h.Next.Command))
 	}
 	sheet.Line(next)
+	for _, notice := range h.Notices {
+		sheet.Line(notice)
+	}
 	sheet.Gap()
 	if len(h.Todo) < 2 {
 		return

@@ -33,17 +33,24 @@ var statuses = []string{
 	inspect.SaleSelling, inspect.SaleSoldOut, inspect.SaleStopped, inspect.SaleUnknown, inspect.SaleUpcoming, inspect.SaleStandby, inspect.SaleEnded,
 }
 
+func sumOf(sales []*versionRow) *versionRow {
+	sum := &versionRow{}
+	for _, v := range sales {
+		for _, b := range v.Buckets {
+			sum.add(b)
+		}
+	}
+	return sum
+}
+
 func sumUp(sales []*versionRow) activityRow {
 	a := activityRow{
-		ActivityID: sales[0].ActivityID, Version: sales[0].Version, Sales: sales, Sum: &versionRow{},
+		ActivityID: sales[0].ActivityID, Version: sales[0].Version, Sales: sales, Sum: sumOf(sales),
 		StartsAt: slices.MinFunc(sales, salesOrders["starts"]).StartsAt, EndsAt: slices.MaxFunc(sales, salesOrders["ends"]).EndsAt,
 	}
 	count := map[string]int{}
 	for _, v := range sales {
 		count[v.Status]++
-		for _, b := range v.Buckets {
-			a.Sum.add(b)
-		}
 	}
 	for _, status := range statuses {
 		if count[status] > 0 {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -41,7 +42,7 @@ type command struct {
 }
 
 // consoleFlags are the flags that a page can stand for. A command with any other stays a command.
-var consoleFlags = []string{"activity", "sku", "version", "bucket", "kind", "cause", "action", "reason", "lang", "add", "max", "reservation", "deep"}
+var consoleFlags = []string{"activity", "sku", "version", "bucket", "kind", "cause", "action", "reason", "lang", "add", "max", "reservation", "deep", "ends"}
 
 func parseCommand(code string) (c command, ok bool) {
 	call, ours := strings.CutPrefix(code, "reconciler ")
@@ -75,7 +76,7 @@ func buttonFor(code string) button {
 	c, ok := parseCommand(code)
 	group, verb, _ := strings.Cut(c.name, " ")
 	switch {
-	case !ok:
+	case !ok, c.flags.Has("ends") && verb != "reschedule":
 		return button{}
 	case group == "task":
 		return c.taskButton(verb)
@@ -138,13 +139,23 @@ func (c command) saleButton(verb string) button {
 		return button{"sales", page, false}
 	case "pause", "resume", "close", "hold", "unhold":
 		return button{verb, withQuery(page+"/"+verb, query), true}
-	case "reschedule": // without times, it writes the registered ones to Redis again
-		query.Set("again", "true")
-		return button{"again", withQuery(page+"/reschedule", query), true}
+	case "reschedule":
+		return c.rescheduleButton(page+"/reschedule", query)
 	case "supply":
 		if !query.Has("bucket") { // the form spreads the units over all buckets
 			return button{verb, page + "#supply", true}
 		}
 	}
 	return button{}
+}
+
+func (c command) rescheduleButton(page string, query url.Values) button {
+	if !c.flags.Has("ends") { // without times, it writes the registered ones to Redis again
+		query.Set("again", "true")
+		return button{"again", withQuery(page, query), true}
+	}
+	if ends := c.flags.Get("ends"); new(sales.Instant).Set(ends) == nil { // otherwise a placeholder
+		query.Set("ends", ends)
+	}
+	return button{"reschedule", withQuery(page, query), true}
 }

@@ -23,6 +23,7 @@ func TestButtonsOfCommands(t *testing.T) {
 		"scope supply" + version + " --add N":                  "/scopes/1/b.2/3#supply",
 		"scope supply" + version + " --add N --bucket 1":       "",
 		"scope supply" + version + " --follow":                 "",
+		"scope reschedule" + version + " --ends +1h":           "/scopes/1/b.2/3/reschedule?ends=%2B1h",
 		"scope roll --activity 1":                              "",
 		"reconcile --deep":                                     "/jobs#job-reconcile-deep",
 		"reconcile --deep --repair":                            "",

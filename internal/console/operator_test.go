@@ -117,18 +117,37 @@ func TestChartsShowWhatTheDaemonSampled(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	v := s.browser(readToken)
-	reads(t, v.page("/"), "Sold per minute –", "No data yet")
+	reads(t, v.page("/"), "Sold per minute 0 in total")
 	id, scope := s.reserveFor("u1", time.Hour), s.scopeOf("u1")
 	s.redis.ZAdd(t.Context(), scope.IndexKey(reservation.ReservationExpiry), redis.Z{Score: float64(time.Now().Add(-190 * time.Minute).UnixMilli()), Member: id})
 	s.redis.HSet(t.Context(), scope.StockKey(), "available", 90, "reserved", 10, "returned_total", 4)
-	s.exec(`UPDATE seckill.scope SET starts_at = now()`)
+	s.exec(`UPDATE seckill.scope SET starts_at = now() - interval '1 day'`)
+	reads(t, v.page("/"), "Sold per minute 13 in total") // before the first sample
 	if _, err := s.daemon.Monitor.Samples(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	reads(t, v.page("/"), "Sold per minute 13", "Backlog 1", "Oldest wait 3 h")
 	reads(t, v.page(s.versionPath()), "Available 190", "Came back 4")
 	s.exec(`UPDATE seckill.version_sample SET at = at - interval '10 minutes'; UPDATE seckill.sample_round SET at = at - interval '10 minutes'`)
-	reads(t, v.page("/"), "Backlog –") // a stale number must not be shown as current
+	s.redis.ZRem(t.Context(), scope.IndexKey(reservation.ReservationExpiry), id)
+	reads(t, v.page("/"), "Sold per minute 14 in total", "Backlog 0") // a stale number must not be shown as current
 	s.exec(`REVOKE SELECT ON seckill.version_sample FROM seckill_daemon`)
 	reads(t, v.page("/"), "The charts could not be read", "!PostgreSQL cannot be read")
+}
+
+func TestUnitsLeftAfterTheEndLeadToTheExtension(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	ended := s.sellToo("ended")[0]
+	s.redis.HSet(t.Context(), ended.StockKey(), "available", 17, "reserved", 33, "released_total", 17)
+	s.program(changeToken).answers(versionPath(ended)+"/reschedule", fields{"ends": "now", "reason": "over"}, http.StatusOK)
+	v := s.browser(changeToken)
+	page := v.page("/")
+	reads(t, page, "17 units came back")
+	for _, a := range elements(page, "a") {
+		if textOf(a) == "Reschedule…" {
+			v.press(v.page(attribute(a, "href")), "reschedule", "sell the rest")
+		}
+	}
+	reads(t, v.page("/"), "2 sales are open", "!came back")
 }

@@ -78,9 +78,6 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 		last = data.Known.Compared
 		scopes := withUndecided(from)
 		asked.Go(func() {
-			data.Known.Trends = c.trends(r.Context(), c.translatorOf(r), reservation.Selection{}, overviewTrend, soldSeries, backlogSeries, waitSeries)
-		})
-		asked.Go(func() {
 			counting, cancel := c.withPatience(r.Context())
 			defer cancel()
 			data.Known.Waiting = c.Daemon.Inspector().Waiting(counting, scopes, overviewWaiting)
@@ -92,6 +89,9 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	rows, h := c.readSales(r.Context(), from)
+	if data.Away == nil {
+		data.Known.Trends = c.trends(r.Context(), c.translatorOf(r), reservation.Selection{}, rows, overviewTrend, soldSeries, backlogSeries, waitSeries)
+	}
 	asked.Wait()
 	for _, v := range rows {
 		v.Verdict = last.verdict(v)

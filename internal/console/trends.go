@@ -4,6 +4,7 @@ import (
 	"context"
 	"html/template"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/chart"
@@ -19,8 +20,8 @@ type trends struct {
 }
 
 type trendChart struct {
-	Title, Note, Now string
-	SVG              template.HTML
+	Title, Note, Caption string
+	SVG                  template.HTML
 }
 
 type trendRow struct {
@@ -43,11 +44,8 @@ var (
 	waitSeries    = series{"wait", 2, func(p pgstore.TrendPoint) *float64 { return p.OldestWait }, true}
 )
 
-const (
-	// The daemon takes a sample every minute. After sampleGap without one, nothing is known.
-	sampleGap = 3 * time.Minute
-	trendRows = 30
-)
+// The daemon takes a sample every minute. After sampleGap without one, nothing is known.
+const sampleGap = 3 * time.Minute
 
 func (s series) text(words translator, value *float64) string {
 	switch {
@@ -60,18 +58,49 @@ func (s series) text(words translator, value *float64) string {
 	}
 }
 
-// trends never fails: the rest of a page matters more than its charts.
-func (c *Console) trends(ctx context.Context, words translator, of reservation.Selection, last time.Duration, all ...series) trends {
+// liveSamples converts the page's own reading, so that the charts end at the numbers of its tables. Sales that ended
+// before the period and have no backlog keep their stored sample: a large shop has thousands of them.
+func liveSamples(rows []*versionRow, since time.Time) (samples []pgstore.VersionSample) {
+	for _, v := range rows {
+		if v.EndsAt.After(since) || v.Undecided > 0 {
+			samples = append(samples, pgstore.VersionSample{
+				ActivityID: v.ActivityID, SKUID: v.SKUID, Version: v.Version, BucketsRead: int64(len(v.Buckets) - v.Unread),
+				Available: v.Available, Reserved: v.Reserved, Undecided: v.Undecided, ReturnedTotal: v.Returned, OldestWaitMS: v.OldestWait.Milliseconds(),
+			})
+		}
+	}
+	return samples
+}
+
+// caption is the number next to a chart's title: the sum of the points for units sold, otherwise the current value.
+func (s series) caption(words translator, points []chart.Point, sum *versionRow) string {
+	current := s.value(pgstore.TrendPoint{Available: new(float64(sum.Available)), Undecided: new(float64(sum.Undecided)), OldestWait: new(sum.OldestWait.Seconds())})
+	if current != nil {
+		return sum.AtLeast(s.text(words, current))
+	}
+	var total float64
+	for _, p := range points {
+		total += p.Value
+	}
+	text := sum.AtLeast(s.text(words, &total))
+	if len(points) == 0 || text == dash {
+		return dash
+	}
+	return words.must("chart_total", "units", text)
+}
+
+// trends draws the sales in rows. It never fails: the rest of a page matters more than its charts.
+func (c *Console) trends(ctx context.Context, words translator, of reservation.Selection, rows []*versionRow, last time.Duration, all ...series) trends {
 	ctx, cancel := c.withPatience(ctx)
 	defer cancel()
-	points, err := c.Daemon.Postgres.Samples.Trend(ctx, of, last)
+	points, err := c.Daemon.Postgres.Samples.Trend(ctx, of, last, liveSamples(rows, time.Now().Add(-last))...)
 	if err != nil {
 		return trends{Unread: err}
 	}
 	var t trends
-	now := time.Now()
+	now, sum := time.Now(), sumOf(rows)
 	for _, s := range all {
-		one := trendChart{Title: words.state("chart", s.name), Note: words.state("chart", s.name+"_note"), Now: dash}
+		one := trendChart{Title: words.state("chart", s.name), Note: words.state("chart", s.name+"_note")}
 		line := chart.Line{
 			ID: "trend-" + s.name, Title: one.Title, Description: words.must("trend_description"), None: words.must("no_samples"),
 			From: now.Add(-last), To: now, Gap: sampleGap, Class: s.colour, Format: func(v float64) string { return s.text(words, &v) },
@@ -80,17 +109,15 @@ func (c *Console) trends(ctx context.Context, words translator, of reservation.S
 			if v := s.value(p); v != nil {
 				line.Points = append(line.Points, chart.Point{At: p.At, Value: *v})
 			}
-			if now.Sub(p.At) < sampleGap {
-				one.Now = s.text(words, s.value(p))
-			}
 		}
+		one.Caption = s.caption(words, line.Points, sum)
 		one.SVG = template.HTML(line.SVG()) //nolint:gosec // the chart escapes its texts
 		t.Charts = append(t.Charts, one)
 	}
-	for i := len(points) - 1; i >= 0; i -= (len(points) + trendRows - 1) / trendRows {
-		row := trendRow{At: points[i].At}
+	for _, p := range slices.Backward(points) {
+		row := trendRow{At: p.At}
 		for _, s := range all {
-			row.Values = append(row.Values, s.text(words, s.value(points[i])))
+			row.Values = append(row.Values, s.text(words, s.value(p)))
 		}
 		t.Rows = append(t.Rows, row)
 	}

@@ -90,7 +90,7 @@ func (c *Console) addReturns(ctx context.Context, d *versionData) {
 func (c *Console) addHistory(ctx context.Context, words translator, d *versionData) error {
 	store := c.Daemon.Postgres
 	span := min(max(time.Since(d.StartsAt), 15*time.Minute), 6*time.Hour) // a young sale fills its charts
-	d.Trends = c.trends(ctx, words, d.Selection(), span, soldSeries, leftSeries, backlogSeries)
+	d.Trends = c.trends(ctx, words, d.Selection(), []*versionRow{d.versionRow}, span, soldSeries, leftSeries, backlogSeries)
 	tasks, err := c.taskRows(ctx, pgstore.TaskFilter{States: pgstore.Unresolved})
 	if err != nil {
 		return err

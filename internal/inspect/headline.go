@@ -38,6 +38,8 @@ type Headline struct {
 	Stopped    []Stopped   `json:"-"`
 	Todo       []Problem   `json:"-"` // the most urgent first
 
+	Notices []texts.Text `json:"notices,omitempty"` // information that needs no action
+
 	PostgresAway bool `json:"-"` // so tasks and halts are unknown
 
 	Sales map[reservation.VersionID]string `json:"-"` // the status of each version, such as SaleSelling
@@ -76,6 +78,7 @@ func (f *facts) headline() Headline {
 	h := Headline{Level: Good, Conditions: f.conditions(sales, symptoms), Todo: f.diagnose(sales, symptoms), Stopped: sales.stopped, Sales: sales.status}
 	h.Selling, h.Money, h.Next = f.withWaits(f.selling(sales), waits, len(h.Todo) > 0), f.money(h, symptoms), next(h.Chores())
 	h.PostgresAway = f.postgresAway
+	h.Notices = f.unsoldNotices()
 	if f.seen.Waits != nil {
 		h.Waits = f.seen.Waits.Scopes
 	}

@@ -3,6 +3,7 @@ package pgstore
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -87,7 +88,7 @@ func (s Samples) DeleteAccounted(ctx context.Context, keep time.Duration) (delet
 // TrendPoint sums the samples of one minute. Nil is unknown.
 type TrendPoint struct {
 	At         time.Time
-	Sold       *float64 // units a minute that got their order
+	Sold       *float64 // units that got their order since the previous point
 	Available  *float64
 	Undecided  *float64
 	OldestWait *float64 // seconds
@@ -97,43 +98,55 @@ type TrendPoint struct {
 // were taken. A sample counts until its version's next one, or until the retention ends. One that lacks a bucket counts
 // as none, since it would look like a change.
 //
-// Sales are counted for each version first, so a version that appears or goes makes no jump. A version that has
-// just started counts from zero: it may sell out before its first sample.
-func (s Samples) Trend(ctx context.Context, of reservation.Selection, last time.Duration) ([]TrendPoint, error) {
+// Each sold unit counts once, at the first point that shows it. A version's first sample counts from zero, unless the
+// version ended before the period or its earlier samples have been purged. The live samples, if any, form the last point.
+func (s Samples) Trend(ctx context.Context, of reservation.Selection, last time.Duration, live ...VersionSample) ([]TrendPoint, error) {
+	byVersion := make(map[string]VersionSample, len(live))
+	for _, v := range live {
+		byVersion[fmt.Sprintf("%s/%s/%d", v.ActivityID, v.SKUID, v.Version)] = v
+	}
+	encoded, err := json.Marshal(byVersion)
+	if err != nil {
+		return nil, failed("encode samples", err)
+	}
+	const numbers = `buckets_read, reserved - undecided + returned_total AS sold, available, undecided, oldest_wait_ms`
+	const stored = `SELECT date_trunc('minute', at) AS minute, at, ` + numbers + ` FROM ` + samplesOfVersion
 	//nolint:unqueryvet // the outer query names the columns
 	return collect(ctx, s, "read samples", pgx.RowToStructByPos[TrendPoint], `
 		WITH versions AS (
 			SELECT row_number() OVER () AS version, activity_id, sku_id, activity_version, buckets,
-			       min(starts_at) AS starts_at, date_trunc('minute', max(retention_until)) + interval '1 minute' AS gone
+			       date_trunc('minute', max(retention_until)) + interval '1 minute' AS gone,
+			       max(ends_at) > now() - $4::interval AND min(greatest(starts_at, created_at)) >
+			           (SELECT coalesce(max(at), '-infinity') FROM seckill.sample_round WHERE at <= now() - $4::interval) AS from_zero
 			FROM `+scopesWithVersions+`
 			WHERE `+chosenSKUs(of.ActivityID, of.SKUID)+` AND `+onlyIf(of.Version != nil, `activity_version = $3`)+` AND retention_until > now() - $4::interval
 			GROUP BY activity_id, sku_id, activity_version, buckets
 		), samples AS (
-			SELECT DISTINCT ON (version, minute) version, date_trunc('minute', at) AS minute, at, gone, buckets_read = buckets AS whole,
-			       starts_at > at - interval '90 seconds' AS young, reserved - undecided + returned_total AS sold, available, undecided, oldest_wait_ms
+			SELECT version, gone, from_zero, buckets_read = buckets AS whole, v.*
 			FROM versions AS k CROSS JOIN LATERAL (
-				(SELECT * FROM `+samplesOfVersion+` AND at <= now() - $4::interval ORDER BY at DESC LIMIT 1)
-				UNION ALL SELECT * FROM `+samplesOfVersion+` AND at > now() - $4::interval) AS v
-			ORDER BY version, minute, whole DESC, at DESC
+				(`+stored+` AND at <= now() - $4::interval ORDER BY at DESC LIMIT 1)
+				UNION ALL (`+stored+` AND at <= now() - $4::interval AND buckets_read = k.buckets ORDER BY at DESC LIMIT 1)
+				UNION ALL `+stored+` AND at > now() - $4::interval
+				UNION ALL SELECT now(), now(), `+numbers+`
+				FROM jsonb_populate_record(NULL::seckill.version_sample, $5::jsonb -> concat_ws('/', k.activity_id, k.sku_id, k.activity_version))
+				WHERE buckets_read IS NOT NULL) AS v
 		), spans AS (
-			SELECT *, greatest(minute, coalesce(lead(minute) OVER (PARTITION BY version ORDER BY minute), gone)) AS until,
-			       sold - coalesce(lag(sold) OVER (PARTITION BY version, whole ORDER BY minute), CASE WHEN young THEN 0 END) AS gained
-			FROM samples
+			SELECT *, greatest(minute, coalesce(lead(minute) OVER (PARTITION BY version ORDER BY minute, whole, at), gone)) AS until,
+			       sold - coalesce(max(sold) OVER earlier, CASE WHEN from_zero THEN 0 END) AS gained
+			FROM samples WINDOW earlier AS (PARTITION BY version, whole ORDER BY at ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)
 		), changes AS (
-			SELECT minute, at, 1 AS versions, available, undecided, greatest(gained, 0) AS gained, young, oldest_wait_ms FROM spans WHERE whole
-			UNION ALL SELECT until, NULL, -1, -available, -undecided, 0, false, NULL FROM spans WHERE whole
-			UNION ALL SELECT date_trunc('minute', at), at, 0, 0, 0, 0, false, 0 FROM seckill.sample_round WHERE at > now() - $4::interval
+			SELECT minute, at, 1 AS versions, available, undecided, greatest(gained, 0) AS gained, oldest_wait_ms FROM spans WHERE whole
+			UNION ALL SELECT until, NULL, -1, -available, -undecided, 0, NULL FROM spans WHERE whole
+			UNION ALL SELECT date_trunc('minute', at), at, 0, 0, 0, 0, 0 FROM seckill.sample_round WHERE at > now() - $4::interval
 		), minutes AS (
 			SELECT max(at) AS at, sum(sum(versions)) OVER so_far AS versions, sum(sum(available)) OVER so_far AS available,
-			       sum(sum(undecided)) OVER so_far AS undecided, sum(gained) AS gained, sum(gained) FILTER (WHERE young) AS from_zero,
+			       sum(sum(undecided)) OVER so_far AS undecided, sum(gained) FILTER (WHERE at > now() - $4::interval) AS gained,
 			       max(oldest_wait_ms) AS oldest_wait_ms
 			FROM changes GROUP BY minute WINDOW so_far AS (ORDER BY minute)
 		)
-		SELECT at, CASE WHEN lag(at) OVER points IS NULL THEN from_zero::float8
-		                ELSE gained::float8 / greatest(date_part('epoch', at - lag(at) OVER points) / 60, 1) END,
-		       available::float8, undecided::float8, oldest_wait_ms / 1000::float8
-		FROM minutes WHERE at > now() - $4::interval AND versions > 0 WINDOW points AS (ORDER BY at) ORDER BY at`,
-		of.ActivityID, of.SKUID, of.Version, last)
+		SELECT at, gained::float8, available::float8, undecided::float8, oldest_wait_ms / 1000::float8
+		FROM minutes WHERE at > now() - $4::interval AND versions > 0 ORDER BY at`,
+		of.ActivityID, of.SKUID, of.Version, last, encoded)
 }
 
 // samplesOfVersion is the samples v of the version k.

@@ -59,7 +59,7 @@ func TestSamples(t *testing.T) {
 			(at, activity_id, sku_id, activity_version, buckets_read, available, reserved, released_total, send_pending, undecided, returned_total)
 		SELECT now() - ago * interval '1 minute', activity_id, sku_id, activity_version, 1, 0, reserved, 0, 0, 0, returned
 		FROM seckill.scope_allocation,
-		     (VALUES (90, 1, 0), (9, 100, 0), (8, 130, 0), (8, 130, 0), (6, 150, 0), (5, 115, 40), (4, 90, 40)) AS s (ago, reserved, returned)`)
+		     (VALUES (90, 1, 0), (9, 100, 0), (8, 130, 0), (8, 130, 0), (6, 150, 0), (5, 115, 40), (4, 90, 40), (3, 117, 40)) AS s (ago, reserved, returned)`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,15 +67,36 @@ func TestSamples(t *testing.T) {
 		return pgstore.TrendPoint{Sold: n, Available: new(0.0), Undecided: new(0.0)}
 	}
 	trend(
-		sold(nil),       // nothing to compare with
+		sold(new(99.0)), // since the last sample before the period
 		sold(new(30.0)), // two samples in a minute count once
-		sold(new(10.0)), // 20 in two minutes
+		sold(new(20.0)), // a missed sample loses nothing
 		sold(new(5.0)),  // returns hide no sale
 		sold(new(0.0)),  // a failover sells no negative amount
+		sold(new(2.0)),  // and restored units do not count twice
 	)
 	if plan := purged(t, db, pgstore.PurgeSamples, time.Hour, 1000); plan.Count != 1 {
 		t.Errorf("%d samples older than an hour, want 1", plan.Count)
 	}
+
+	// The first sample counts from zero, however long ago the sale started. A live reading adds what has sold since.
+	total := func(want float64, live ...pgstore.VersionSample) {
+		t.Helper()
+		points, err := db.store.Samples.Trend(t.Context(), reservation.Selection{}, time.Hour, live...)
+		var sum float64
+		for _, p := range points {
+			sum += *p.Sold
+		}
+		if sum != want || err != nil {
+			t.Errorf("the chart adds up to %g, want %g: %v", sum, want, err)
+		}
+	}
+	total(157)
+	live := s
+	live.Reserved = 278
+	total(277, live)
+	// A round that saw the version before the period means that its earlier samples were purged.
+	exec(t, conn, `UPDATE seckill.scope SET created_at = starts_at; INSERT INTO seckill.sample_round VALUES (now() - interval '3 hours')`)
+	total(57)
 
 	// A version that stands still has one sample, however old, and a point in each round.
 	exec(t, conn, `DELETE FROM seckill.version_sample`)
@@ -95,8 +116,6 @@ func TestSamples(t *testing.T) {
 	if err != nil || samples != 1 || rounds != 2 {
 		t.Errorf("%d samples and %d rounds, want 1 and 2: %v", samples, rounds, err)
 	}
-	still := pgstore.TrendPoint{Available: new(3.0), Undecided: new(2.0), OldestWait: new(0.0)}
-	later := still
-	later.Sold = new(0.0)
-	trend(still, later)
+	still := pgstore.TrendPoint{Sold: new(0.0), Available: new(3.0), Undecided: new(2.0), OldestWait: new(0.0)}
+	trend(still, still)
 }

@@ -275,14 +275,17 @@ chart_sold:
   en: Sold per minute
   zh: 每分钟售出
 chart_sold_note:
-  en: Units that got their order
-  zh: 已成单的件数
+  en: Units ordered in this period, even if cancelled later
+  zh: 此时段内成单的件数，含之后取消的
+chart_total:
+  en: '{units} in total'
+  zh: 共 {units}
 chart_wait:
   en: Oldest wait
   zh: 最长等待
 chart_wait_note:
-  en: How long a buyer has waited for an order, or due work for the daemon
-  zh: 用户等待出单的时长，或到期的预占等了守护进程多久
+  en: Of a buyer for an order, or of overdue work
+  zh: 用户等待出单，或到期预占等待处理的时长
 choose_action:
   en: Choose what to do
   zh: 选择处理方式

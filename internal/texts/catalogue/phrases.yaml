@@ -801,6 +801,23 @@ status.returns:
 status.supplied:
   en: 'Stock of {name}: {added} added, {withdrawn} withdrawn, now {total} in all.'
   zh: '{name} 的库存：已追加 {added} 件，已撤回 {withdrawn} 件，现共 {total} 件。'
+unsold.sale:
+  en: '{n} units came back to a sold-out sale that has ended, and remain unsold'
+  one: 1 unit came back to a sold-out sale that has ended, and remains unsold
+  zh: 已售罄并结束的秒杀有 {n} 件库存退回，尚未售出
+unsold.activity:
+  en: '{n} units came back to {skus} sold-out SKUs of activity {activity} that have ended, and remain unsold.'
+  zh: 活动 {activity} 中 {skus} 个已售罄并结束的 SKU 共有 {n} 件库存退回，尚未售出。
+unsold.extend_sku:
+  en: 'To sell SKU {sku} for another hour: `reconciler scope reschedule {flags} --ends +1h --reason "sell the remaining units"`'
+  zh: 如需让 SKU {sku} 再售卖一小时：`reconciler scope reschedule {flags} --ends +1h --reason "售卖剩余库存"`
+unsold.extend_activity:
+  en: 'To sell all SKUs of the activity for another hour: `reconciler scope reschedule --activity {activity} --version {version} --ends +1h --reason "sell the remaining units"`'
+  zh: 如需让该活动的全部 SKU 再售卖一小时：`reconciler scope reschedule --activity {activity} --version {version} --ends +1h --reason "售卖剩余库存"`
+unsold.more:
+  en: Other activities have {n} such units. Their console pages have the details.
+  one: Another activity has 1 such unit. Its console page has the details.
+  zh: 其他活动还有 {n} 件此类库存，详见控制台中各活动的页面。
 status.leftover:
   en: '{name} was rolled, and has {units} units of cancelled orders that nobody can buy there.'
   zh: '{name} 已切换到新版本，其中还留有 {units} 件已取消订单的库存，无人能够购买。'
