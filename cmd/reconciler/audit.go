@@ -44,6 +44,7 @@ LOGIN is the role in PostgreSQL that wrote the entry.`,
 	f.StringVar(&filter.Actor, "by", "", "only entries under this `name`")
 	f.StringVar(&filter.Action, "action", "", "only entries of this `action`, as the list shows it")
 	f.StringVar(&filter.ActivityID, "activity", "", "only entries about scopes of this `activity`")
+	f.StringVar(&filter.SKUID, "sku", "", "only entries about scopes of this `SKU`")
 	f.DurationVar(&since, "since", 0, "only entries of the last `duration`, such as 24h")
 	f.Int64Var(&filter.Before, "before", 0, "only entries below this `id`, to go on where a list ended")
 	f.IntVar(&filter.Limit, "limit", 50, "most entries to list, up to 100000")

@@ -181,7 +181,9 @@ func addBacklog(sheet *tabular.Sheet, s inspect.Status, all bool) {
 	}
 	oldest := func(i int) time.Duration { return max(s.Backlogs[i].PendingAge, s.Backlogs[i].ExpiryAge) }
 	if !all { // the rows that are cut off must be the least urgent
-		slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(oldest(b), oldest(a)) })
+		slices.SortStableFunc(order, func(a, b int) int {
+			return cmp.Or(cmp.Compare(oldest(b), oldest(a)), cmp.Compare(s.Stocks[b].Expiry, s.Stocks[a].Expiry))
+		})
 	}
 	var rows []table.Row
 	for _, i := range order {
@@ -190,11 +192,11 @@ func addBacklog(sheet *tabular.Sheet, s inspect.Status, all bool) {
 		switch {
 		case b.Err != nil || stock.Err != nil || !stock.Configured():
 			rows = append(rows, table.Row{b.Scope.Tag(), texts.Label("unreadable")})
-		case all || s.PostgresErr != nil || b.Pending+b.ExpiryDue > 0:
-			rows = append(rows, append(row, string(stock.State), stock.Available, stock.Reserved))
+		case all || s.PostgresErr != nil || b.Pending+b.ExpiryDue+stock.Expiry > 0:
+			rows = append(rows, append(row, string(stock.State), stock.Available, stock.Reserved, stock.Expiry))
 		}
 	}
-	addCapped(sheet, table.Row{"SCOPE", "TO SEND", "OLDEST", "DUE", "OLDEST", "STATE", "AVAILABLE", "RESERVED"}, rows, all, "--all")
+	addCapped(sheet, table.Row{"SCOPE", "TO SEND", "OLDEST", "DUE", "OLDEST", "STATE", "AVAILABLE", "RESERVED", "BACKLOG"}, rows, all, "--all")
 	if idle := len(s.Backlogs) - len(rows); idle > 0 {
 		sheet.Line(texts.Say("status.idle", "n", idle))
 	}

@@ -92,7 +92,10 @@ func (c *Console) readingRoutes() []route {
 		{id: "getRequest", pattern: "GET /api/v1/requests/{id}", summary: "A buyer's request, as `reconciler show request`", serve: c.apiRequest, answer: view.RequestFinding{}},
 		{
 			id: "listAudit", pattern: "GET /api/v1/audit", summary: "100 entries of the audit trail, the newest first",
-			serve: c.apiAudit, answer: view.AuditList{}, query: []field{optional("before", "Only entries below this id.")},
+			serve: c.apiAudit, answer: view.AuditList{}, query: []field{
+				optional("before", "Only entries below this id."), optional("by", "Only entries under this name."), optional("action", "Only entries of this action."),
+				optional("activity", "Only entries about this activity."), optional("sku", "Only entries about this SKU."),
+			},
 		},
 	}
 }

@@ -2,10 +2,13 @@ package console
 
 import (
 	"net/http"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
 )
 
@@ -20,7 +23,10 @@ func (c *Console) auditOf(r *http.Request) (entries []pgstore.AuditRecord, older
 			return nil, 0, failedWith(http.StatusBadRequest, "before: %q is not the number of an entry", text)
 		}
 	}
-	entries, err = c.Daemon.Postgres.AuditTrail(r.Context(), pgstore.AuditFilter{Before: before, Limit: auditPage})
+	filter := &form{r: r}
+	entries, err = c.Daemon.Postgres.AuditTrail(r.Context(), pgstore.AuditFilter{
+		Actor: filter.text("by"), Action: filter.text("action"), ActivityID: filter.text("activity"), SKUID: filter.text("sku"), Before: before, Limit: auditPage,
+	})
 	if len(entries) == auditPage {
 		older = entries[auditPage-1].ID
 	}
@@ -49,8 +55,31 @@ func (c *Console) audit(w http.ResponseWriter, r *http.Request) error {
 			rows[i].About = named("", e.Subject)
 		}
 	}
-	c.render(w, r, http.StatusOK, "audit", map[string]any{"Entries": rows, "Older": older})
+	data := auditData{Entries: rows, Filter: r.URL.Query()}
+	if older > 0 {
+		next := r.URL.Query()
+		next.Set("before", strconv.FormatInt(older, 10))
+		data.Older = withQuery("/audit", next)
+	}
+	c.render(w, r, http.StatusOK, "audit", data)
 	return nil
+}
+
+type auditData struct {
+	Entries []auditRow
+	Filter  url.Values
+	Older   string // the address of the next page, with the same filter
+}
+
+// Actions lists the actions that the filter offers.
+func (auditData) Actions() (actions []string) {
+	for _, word := range texts.Words() {
+		if action, ok := strings.CutPrefix(word, "audited_"); ok {
+			actions = append(actions, action)
+		}
+	}
+	slices.Sort(actions)
+	return actions
 }
 
 func (c *Console) apiAudit(w http.ResponseWriter, r *http.Request) error {

@@ -144,7 +144,7 @@ func commandElement(code string) string {
 }
 
 // writtenTime finds a time with its zone in a sentence.
-var writtenTime = regexp.MustCompile(`(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:\.\d+)?(?:Z| UTC|([+-]\d\d:\d\d))`)
+var writtenTime = regexp.MustCompile(`(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:\.\d+)?(?:Z| UTC|（UTC）|([+-]\d\d:\d\d))`)
 
 // withTimes escapes a sentence and marks its times, so that the page's script puts them into the reader's zone too.
 func withTimes(sentence string) string {

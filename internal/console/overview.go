@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,6 +25,14 @@ type overviewData struct {
 	MoreCampaigns int
 	Problems      []unread
 	Known         *knownData // nil if PostgreSQL cannot be read
+}
+
+// Pausable returns the first activities that are on sale. They get a pause button at the top of the page.
+func (d overviewData) Pausable() []activityRow {
+	onSale := only(d.Campaigns, func(a activityRow) bool {
+		return slices.ContainsFunc(a.Statuses, func(s statusCount) bool { return s.Status == inspect.SaleSelling || s.Status == inspect.SaleSoldOut })
+	})
+	return onSale[:min(len(onSale), overviewCampaigns)]
 }
 
 // postgresOutage is why a page shows only what Redis knows.

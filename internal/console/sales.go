@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/inspect"
 	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -61,7 +62,7 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versi
 			rows = append(rows, byID[id])
 		}
 		live := from.Snapshots[i]
-		byID[id].add(bucketRow{view.OfLiveScope(s, live), live.OldestWait(h.Waits[s.Scope.Tag()]), live.Err == nil && !live.Configured()})
+		byID[id].add(bucketRow{view.OfLiveScope(s, live), oldestWait(live, h.Waits[s.Scope.Tag()]), live.Err == nil && !live.Configured()})
 	}
 	for _, stopped := range h.Stopped {
 		byID[stopped.Version].Stopped = &stopped
@@ -70,6 +71,14 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources) ([]*versi
 		v.Status = h.Sales[v.VersionID]
 	}
 	return rows, h
+}
+
+// oldestWait prefers the wait that the status summary names to Redis's own, which is a few seconds newer.
+func oldestWait(live redisstore.Snapshot, ofBuyers time.Duration) time.Duration {
+	if ofBuyers >= pass.LongWait && live.Expiry > 0 {
+		return ofBuyers
+	}
+	return live.OldestWait(ofBuyers)
 }
 
 // readChosen is [Console.readSales] for a page about some sales. Its headline speaks only of those. Give it all versions
@@ -131,11 +140,14 @@ func (v *versionRow) Lost() bool {
 	return slices.ContainsFunc(v.Buckets, func(b bucketRow) bool { return b.lost && b.ConfirmedAt != nil && b.State != reservation.ScopeClosed })
 }
 
-// troubles are the reasons to look at a sale, the worst first.
+// WaitsLong reports whether a reservation has waited long enough to count as trouble.
+func (v *versionRow) WaitsLong() bool { return v.OldestWait >= pass.LongWait }
+
+// troubles are the reasons to look at a sale, the worst first. Each needs a badge in the sale's row.
 func (v *versionRow) troubles() []bool {
 	return []bool{
 		v.Stopped != nil, v.Unread > 0, v.Verdict == reconcile.VerdictDrift, v.Verdict == reconcile.VerdictIncomplete,
-		v.OldestWait > pass.LongWait, v.Held,
+		v.WaitsLong(), v.Held,
 	}
 }
 
@@ -162,7 +174,7 @@ func (b bucketRow) AddsUp() bool {
 
 func (b bucketRow) urgency() int {
 	selling := b.AddsUp() && b.Redis.State == reservation.ScopeActive
-	return slices.Index([]bool{!selling, b.OldestWait > pass.LongWait, b.Hold != nil, true}, true)
+	return slices.Index([]bool{!selling, b.OldestWait >= pass.LongWait, b.Hold != nil, true}, true)
 }
 
 func unreadBuckets(rows []*versionRow) []unread {
@@ -202,6 +214,7 @@ var salesTabs = []struct {
 	{"all", func(*versionRow) bool { return true }},
 	{"trouble", (*versionRow).troubled},
 	{"selling", func(v *versionRow) bool { return v.Status == inspect.SaleSelling }},
+	{"sold_out", func(v *versionRow) bool { return v.Status == inspect.SaleSoldOut }},
 	{"upcoming", (*versionRow).upcoming},
 	{"idle", (*versionRow).idle},
 }

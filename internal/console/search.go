@@ -30,6 +30,8 @@ type search struct {
 	Earlier       []view.Story // a user's reservations beyond those
 	Unread        []unread
 	BuyersSkipped bool
+
+	inspector *inspect.Inspector // writes times in the reader's zone
 }
 
 // Empty reports whether nothing was found.
@@ -73,10 +75,12 @@ func (c *Console) search(w http.ResponseWriter, r *http.Request, kind, id string
 	if len(id) > maxSearchBytes {
 		return fmt.Errorf("more than %d bytes: %w", maxSearchBytes, reservation.ErrInvalidID)
 	}
+	inspector := c.Daemon.Inspector()
+	inspector.Zone = readersZone(r)
 	// Ids are pasted from logs, or typed with a Chinese keyboard.
-	s := &search{ID: strings.Trim(width.Fold.String(id), " \t\r\n\"'`{},#")}
+	s := &search{ID: strings.Trim(width.Fold.String(id), " \t\r\n\"'`{},#"), inspector: inspector}
 	if s.ID != id && kind != "reservation" && reservation.ValidateBuyerID(id) == nil { // a buyer's id may hold just those characters
-		typed := &search{ID: id}
+		typed := &search{ID: id, inspector: inspector}
 		if c.runFinders(r.Context(), typed, cmp.Or(kind, "buyer")); len(typed.Found) > 0 {
 			c.render(w, r, http.StatusOK, "search", typed)
 			return nil
@@ -163,7 +167,7 @@ func (c *Console) findReservation(ctx context.Context, s *search) error {
 }
 
 func (c *Console) explain(ctx context.Context, s *search, id string) error {
-	e, err := c.Daemon.Inspector().Reservation(ctx, id, inspect.In{})
+	e, err := s.inspector.Reservation(ctx, id, inspect.In{})
 	if err != nil {
 		return err
 	}
@@ -176,7 +180,7 @@ func (c *Console) explain(ctx context.Context, s *search, id string) error {
 }
 
 func (c *Console) findRequest(ctx context.Context, s *search) error {
-	f, err := c.Daemon.Inspector().Request(ctx, s.ID, inspect.In{})
+	f, err := s.inspector.Request(ctx, s.ID, inspect.In{})
 	v := view.OfRequest(f, c.Hasher)
 	s.Results = v.Results
 	s.add(v.Reservations, v.Unread...)
@@ -194,7 +198,7 @@ func (c *Console) findOrder(ctx context.Context, s *search) error {
 
 // findUser must run last, because it takes the id off the page.
 func (c *Console) findUser(ctx context.Context, s *search) error {
-	f, err := c.Daemon.Inspector().User(ctx, s.ID, inspect.In{})
+	f, err := s.inspector.User(ctx, s.ID, inspect.In{})
 	v := view.OfUser(s.ID, f, c.Hasher)
 	s.add(v.Reservations, v.Unread...)
 	s.Earlier = only(v.Stories, func(story view.Story) bool {

@@ -184,10 +184,14 @@ func span(d time.Duration) texts.Text {
 }
 
 func waited(buyers int, longest time.Duration, known bool) texts.Text {
-	if !known { // some of them may have been refused
-		return texts.Say("wait.no_answer", "n", buyers, "time", span(longest))
+	lasted := span(longest)
+	if longest < 2*time.Minute { // the precision of the console's tables
+		lasted = texts.Say("span.seconds", "n", int(longest.Seconds()))
 	}
-	return texts.Say("wait.buyers", "n", buyers, "time", span(longest))
+	if !known { // some of them may have been refused
+		return texts.Say("wait.no_answer", "n", buyers, "time", lasted)
+	}
+	return texts.Say("wait.buyers", "n", buyers, "time", lasted)
 }
 
 func stuckBuyers(waits []waiting) (all []symptom) {

@@ -75,6 +75,7 @@ type AuditFilter struct {
 	Before                    int64 // an id
 	Since                     time.Time
 	Actor, Action, ActivityID string
+	SKUID                     string
 	Limit                     int
 }
 
@@ -87,7 +88,8 @@ func (s *Store) AuditTrail(ctx context.Context, f AuditFilter) ([]AuditRecord, e
 		return r, err
 	}, `SELECT id, at, login, actor, action, scope, subject, reason, detail, detail -> '`+verifiedKey+`' = 'true' FROM seckill.audit_log
 	    WHERE id < $1 AND at >= $2 AND $3 IN ('', actor) AND $4 IN ('', action) AND ($5 = '' OR starts_with(scope, 'a:' || $5 || ':'))
-	    ORDER BY id DESC LIMIT $6`, cmp.Or(f.Before, math.MaxInt64), f.Since, f.Actor, f.Action, f.ActivityID, f.Limit)
+	      AND $7 IN ('', split_part(scope, ':', 4))
+	    ORDER BY id DESC LIMIT $6`, cmp.Or(f.Before, math.MaxInt64), f.Since, f.Actor, f.Action, f.ActivityID, f.Limit, f.SKUID)
 }
 
 func addAudit(ctx context.Context, tx pgx.Tx, entries ...AuditEntry) error {

@@ -803,6 +803,9 @@ no_action:
 no_answer:
   en: no answer
   zh: 无响应
+no_audit_entries:
+  en: No entry matches.
+  zh: 没有符合条件的记录。
 no_charts:
   en: The charts could not be read.
   zh: 无法读取图表数据。
@@ -822,8 +825,8 @@ no_task_matches:
   en: No open task matches the filter.
   zh: 没有符合筛选条件的待处理任务。
 no_tasks:
-  en: Nothing waits for a person.
-  zh: 没有等待人工处理的事项。
+  en: No task is open. Problems that need no decision here, such as a stopped consumer, are shown on the overview.
+  zh: 没有待处理的任务。消费者停止等无需在此审批的问题，显示在总览页。
 no_tokens:
   en: No token is configured, so nobody can sign in. Make one with
   zh: 尚未配置令牌，因此无人能登录。请先生成：
@@ -968,6 +971,9 @@ pages:
 pause:
   en: Pause
   zh: 暂停
+pause_activity:
+  en: Pause activity
+  zh: 暂停活动
 pause_bucket:
   en: Pause this bucket and see the recount
   zh: 暂停该桶并查看盘点结果
@@ -1343,6 +1349,9 @@ show_many:
 show_selling:
   en: Selling
   zh: 在售
+show_sold_out:
+  en: Sold out
+  zh: 已售罄
 show_trouble:
   en: In trouble
   zh: 有异常
@@ -1465,8 +1474,8 @@ tasks:
   en: Tasks
   zh: 任务
 tasks_note:
-  en: What needs a person, the most severe first.
-  zh: 需要人工处理的事项，最严重的在前。
+  en: Decisions that the daemon leaves to an operator, the most severe first.
+  zh: 守护进程留给人工决定的事项，最严重的在前。
 technical:
   en: Technical detail
   zh: 技术细节（英文原文）
@@ -1614,6 +1623,9 @@ waiting_for_order:
 waits:
   en: Waits
   zh: 等待次数
+waits_long:
+  en: no order for
+  zh: 等待出单
 went_wrong:
   en: That did not work
   zh: 请求未能完成

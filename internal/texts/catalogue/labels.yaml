@@ -29,6 +29,7 @@ TO SEND: 待发送
 OLDEST: 最久
 DUE: 已到期
 STATE: 状态
+BACKLOG: 积压
 AVAILABLE: 可用
 RESERVED: 已占
 COUNT: 数量

@@ -109,6 +109,9 @@ selling.more:
   zh: 另有 {n} 场
 
 # The first line: buyers who wait
+span.seconds:
+  en: '{n} s'
+  zh: '{n} 秒'
 span.minutes:
   en: '{n} minutes'
   one: a minute
