@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -43,19 +42,25 @@ With --file it creates all versions of a YAML file, whose keys are the names of 
     - {sku: "88001", total: 10000, buckets: 4}
     - {sku: "88002", total: 500}
 
+With --file and --activity, the file is a SKU list as a spreadsheet saves it: CSV or
+tab-separated, up to 1 MiB. It gives the SKUs and their units, and the flags give the rest.
+--total is the default for rows without units. More than two columns need a header, such
+as SKU,name,units. If a row is bad or ambiguous, nothing is created.
+
 One bucket is right until a single Redis slot is measured to be the limit.`,
 		Example: `  reconciler scope create --activity 10001 --sku 88001 --version 7 --total 10000 --starts now --ends +1h
   reconciler scope create --activity 10001 --sku 88001 --version 8 --total 10000 --buckets 4 \
       --starts 2026-11-11T00:00:00Z --ends 2026-11-11T02:00:00Z --retention 168h
-  reconciler scope create --file sale.yaml --dry-run`,
-		Args: args(),
+  reconciler scope create --file sale.yaml --dry-run
+  reconciler scope create --file skus.csv --activity 10001 --version 7 --starts now --ends +1h`,
+		Args: cobra.MatchAll(args(), requireCreationFlags),
 	}
 	var spec sales.Spec
 	var starts, ends sales.Instant
 	var file string
 	agreed := consentFlags(cmd, forceUsage)
 	f := cmd.Flags()
-	f.StringVar(&file, "file", "", "YAML `file` of versions (- for standard input)")
+	f.StringVar(&file, "file", "", "YAML `file` of versions, or CSV file of SKUs (- for standard input)")
 	f.StringVar(&spec.ActivityID, "activity", "", "activity `id`")
 	f.StringVar(&spec.SKUID, "sku", "", "SKU `id`")
 	f.Int64Var(&spec.Version, "version", 0, "activity `version`")
@@ -65,12 +70,8 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 	f.Var(&ends, "ends", "end of the sale: +1h or RFC 3339")
 	f.DurationVar(&spec.Retention, "retention", sales.DefaultRetention, "how long keys are kept after the end; never extended later")
 	f.BoolVar(&spec.AllowSmall, "allow-small", false, fmt.Sprintf("permit fewer than %d units in a bucket", sales.MinPerBucket))
-	described := []string{"activity", "sku", "version", "total", "starts", "ends"}
-	cmd.MarkFlagsRequiredTogether(described...)
 	cmd.MarkFlagsOneRequired("file", "activity")
-	for _, name := range append(described, "buckets", "retention", "allow-small") {
-		cmd.MarkFlagsMutuallyExclusive("file", name)
-	}
+	cmd.MarkFlagsMutuallyExclusive("file", "sku")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -78,7 +79,7 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 		specs := []sales.Spec{spec}
 		if file != "" {
 			var err error
-			if specs, err = a.readVersions(file); err != nil {
+			if specs, err = a.readVersions(cmd, file, spec); err != nil {
 				return err
 			}
 		}
@@ -96,23 +97,6 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 		})
 	}
 	return cmd
-}
-
-func (a *app) readVersions(name string) ([]sales.Spec, error) {
-	in := a.stdin
-	if name != "-" {
-		file, err := os.Open(name)
-		if err != nil {
-			return nil, err
-		}
-		defer func() { _ = file.Close() }() // it was only read
-		in = file
-	}
-	specs, err := sales.ReadFile(in)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return specs, nil
 }
 
 // createScopes creates the versions. Progress goes to standard error.

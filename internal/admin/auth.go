@@ -171,10 +171,15 @@ func (a *Auth) SameOrigin(next http.Handler, deny func(w http.ResponseWriter, r 
 
 // readForm refuses a form that is too large. Without that, all its fields would seem to be empty.
 func readForm(r *http.Request) error {
-	if r.Method != http.MethodPost || !hasType(r, "application/x-www-form-urlencoded") {
-		return nil
+	var err error
+	switch {
+	case r.Method != http.MethodPost:
+	case hasType(r, "application/x-www-form-urlencoded"):
+		err = r.ParseForm()
+	case hasType(r, "multipart/form-data"):
+		err = r.ParseMultipartForm(maxBodyBytes) // the server's body limit, so no upload reaches the disk
 	}
-	if _, tooLarge := errors.AsType[*http.MaxBytesError](r.ParseForm()); tooLarge {
+	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
 		return ErrTooLarge
 	}
 	return nil

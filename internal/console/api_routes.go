@@ -134,7 +134,7 @@ func (c *Console) saleRoutes() []route {
 		{
 			id: "createVersion", pattern: "POST /api/v1/scopes", summary: "Create a version, as `reconciler scope create`; it can be repeated",
 			serve: c.apiCreate, answer: view.Creation{}, body: []field{
-				required("activity", "The activity's id."), required("sku", "The SKU's id. For several, one in each line, which may end with a blank and that SKU's own units."), required("version", "The version's number."),
+				required("activity", "The activity's id."), required("sku", "The SKU's id. For several, one in each line, optionally with its units, or the text of a CSV file."), required("version", "The version's number."),
 				optional("total", "The units to sell, for each SKU that has none of its own."), required("starts", "The start: "+aTime+"."), required("ends", "The end: "+aTime+"."),
 				optional("buckets", "The number of stock buckets, by default 1."), optional("retention", "How long keys are kept after the end, by default 168h."),
 				optional("allow_small", "Permit fewer than 10 units in a bucket.", "true", "false"),

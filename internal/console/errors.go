@@ -19,6 +19,7 @@ import (
 	"github.com/seckill/reconciler/internal/approval"
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/sales/skulist"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -57,6 +58,7 @@ var refusals = []refusal{
 	{one(transfer.ErrSupplyRefused), http.StatusConflict, "supply", false},
 	{one(errUnits), http.StatusBadRequest, "units", true},
 
+	{isA[*skulist.Error], http.StatusBadRequest, "list", true},
 	{one(errNumber), http.StatusBadRequest, "number", false},
 	{one(errTime), http.StatusBadRequest, "time", true},
 	{one(errLooksWrong), http.StatusConflict, "doubts", true},
@@ -143,7 +145,10 @@ func statusOf(err error) int {
 }
 
 // pageError is the name of a translated sentence, the error's own English text, and the field of the form that is wrong.
-type pageError struct{ Word, Detail, Field string }
+type pageError struct {
+	Word, Detail, Field string
+	Rows                []texts.Text // the problems of a SKU list
+}
 
 func describeError(err error) pageError {
 	r, _ := refusalOf(err)
@@ -154,6 +159,9 @@ func describeError(err error) pageError {
 	}
 	if wrong, is := errors.AsType[fieldError](err); is {
 		described.Field = wrong.field
+	}
+	if list, is := errors.AsType[*skulist.Error](err); is {
+		described.Rows = list.Problems
 	}
 	return described
 }

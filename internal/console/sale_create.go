@@ -4,13 +4,15 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/seckill/reconciler/internal/authority"
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/sales/skulist"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -23,6 +25,7 @@ type creation struct {
 	Specs    []sales.Spec // one for each SKU
 	Force    bool
 	Warnings []string
+	Notes    []texts.Text // how the SKU list was read
 }
 
 // Doubts are what needs a second confirmation.
@@ -60,6 +63,9 @@ func (c *Console) apiCreate(w http.ResponseWriter, r *http.Request) error {
 	}
 	answer := view.OfCreation(data.Preview, data.DryRun)
 	answer.Warnings = data.Warnings
+	for _, note := range data.Notes {
+		answer.Warnings = append(answer.Warnings, note.EN)
+	}
 	writeJSON(w, http.StatusOK, answer)
 	return nil
 }
@@ -109,16 +115,16 @@ func (d *creation) read(f *form) error {
 	}
 	starts, ends := neededInstant(f, "starts"), neededInstant(f, "ends")
 	common.StartsAt, common.StartsRelative, common.EndsAt, common.EndsRelative = starts.At, starts.Relative, ends.At, ends.Relative
-	if d.Specs = specsOfLines(f, common); f.err != nil {
+	list := readSKUs(f)
+	if f.err != nil {
 		return f.err
 	}
-	for _, spec := range d.Specs {
-		err := spec.Validate()
-		if wrong, is := errors.AsType[*sales.SpecError](err); is {
-			return fieldError{wrong.Field, &problem{http.StatusBadRequest, err}}
-		}
-		f.check("version", nil, err) // the ids are checked already
+	specs, err := sales.SpecsOfList(list, common)
+	if wrong, is := errors.AsType[*sales.SpecError](err); is {
+		return fieldError{wrong.Field, &problem{http.StatusBadRequest, err}}
 	}
+	f.check("version", nil, err) // the ids are checked already
+	d.Specs, d.Notes = specs, list.Notes
 	return f.err
 }
 
@@ -131,34 +137,26 @@ func neededInstant(f *form, name string) sales.Instant {
 	return *at
 }
 
-// specsOfLines reads one SKU from each line of the field, with its own units or else with those of the field "total".
-// That is the form in which two columns of a spreadsheet are pasted.
-func specsOfLines(f *form, common sales.Spec) (specs []sales.Spec) {
-	seen := map[string]bool{}
-	for line := range strings.Lines(f.text("sku")) {
-		words := strings.Fields(line)
-		if len(words) == 0 {
-			continue
-		}
-		spec := common
-		spec.SKUID = words[0]
-		err := reservation.ValidateSaleID(spec.SKUID)
-		switch {
-		case err != nil:
-		case seen[spec.SKUID]:
-			err = fmt.Errorf("%s is listed twice", spec.SKUID)
-		case len(words) > 2:
-			err = fmt.Errorf("the line of %s has more than its units: write one SKU in each line", spec.SKUID)
-		case len(words) == 2:
-			spec.Total, err = config.Int(words[1])
-		default:
-			spec.Total = f.number("total", "")
-		}
-		f.check("sku", nil, err)
-		specs, seen[spec.SKUID] = append(specs, spec), true
+// readSKUs reads the uploaded file, or else the pasted text. SKUs without units get those of the field "total".
+func readSKUs(f *form) skulist.List {
+	field := "sku"
+	var in io.Reader = strings.NewReader(f.r.FormValue(field)) // untrimmed: an outer tab is an empty cell
+	if upload, _, err := f.r.FormFile("file"); err == nil {
+		defer func() { _ = upload.Close() }() // it was only read
+		field, in = "file", upload
 	}
-	if len(specs) == 0 || len(specs) > mostSKUsAtOnce {
-		f.check("sku", nil, fmt.Errorf("name 1 to %d SKUs; `reconciler scope create --file` takes more", mostSKUsAtOnce))
+	list, err := skulist.Read(in)
+	if len(list.Items) > mostSKUsAtOnce {
+		err = fmt.Errorf("name 1 to %d SKUs; `reconciler scope create --file` takes more", mostSKUsAtOnce)
 	}
-	return specs
+	f.check(field, nil, err)
+	if err == nil && field == "file" { // a page cannot send a file again, so its forms carry the list as text
+		f.r.Form.Set("sku", list.Text())
+	}
+	var fallback *int64
+	if f.text("total") != "" && slices.ContainsFunc(list.Items, func(item skulist.Item) bool { return !item.HasUnits }) {
+		fallback = new(f.number("total", ""))
+	}
+	f.check("total", nil, list.FillUnits(fallback))
+	return list
 }

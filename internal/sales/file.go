@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/sales/skulist"
 )
 
 // The keys of a version in a file are the flags of `scope create`.
@@ -57,6 +58,24 @@ func ReadFile(r io.Reader) ([]Spec, error) {
 		specs = append(specs, e.spec)
 	}
 	return specs, errors.Join(errs...)
+}
+
+// SpecsOfList describes one version for each SKU of a list. All other values come from common.
+func SpecsOfList(list skulist.List, common Spec) ([]Spec, error) {
+	specs := make([]Spec, len(list.Items))
+	for i, item := range list.Items {
+		spec := common
+		spec.SKUID, spec.Total = item.SKU, item.Units
+		err := spec.Validate()
+		if wrong, ok := errors.AsType[*SpecError](err); ok && wrong.Field == "buckets" { // the one rule that depends on the row
+			err = fmt.Errorf("line %d, SKU %q: %w", item.Line, item.SKU, err)
+		}
+		if err != nil {
+			return nil, err
+		}
+		specs[i] = spec
+	}
+	return specs, nil
 }
 
 // entry is a version as far as the file has described it.

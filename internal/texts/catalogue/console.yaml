@@ -667,6 +667,9 @@ label_buckets:
 label_ends:
   en: Ends
   zh: 结束时间
+label_file:
+  en: Or a CSV file, which replaces the text above (up to 1,000 SKUs and 1 MiB)
+  zh: 或上传 CSV 文件，取代上面的内容（最多 1,000 个 SKU、1 MiB）
 label_longer_by:
   en: Longer by, such as 90m
   zh: 延长时长，如 90m
@@ -674,8 +677,8 @@ label_reason:
   en: Why, for the audit trail
   zh: 理由（写入审计记录）
 label_sku:
-  en: SKUs, one in each line. A line may end with that SKU's own units.
-  zh: SKU，每行一个；可在行尾写上该 SKU 自己的数量。
+  en: 'SKUs: one per line, optionally with units, or cells pasted from a spreadsheet'
+  zh: SKU：每行一个，可带数量；也可直接粘贴表格中的单元格
 label_starts:
   en: Starts
   zh: 开始时间
@@ -1065,11 +1068,14 @@ refused_id:
   en: That is not a valid id. Check that you copied only the id.
   zh: 这不是有效的编号，请检查是否多复制了内容。
 refused_large:
-  en: The request is larger than 1 MiB, so nothing was changed. Shorten what you have typed or pasted.
-  zh: 请求超过 1 MiB，未做任何更改。请缩短输入或粘贴的内容。
+  en: The request is larger than 1 MiB, so nothing was changed. Shorten the text or the file.
+  zh: 请求超过 1 MiB，未做任何更改。请缩减文本或文件。
 refused_lifted:
   en: Only the daemon can end this halt. The task's steps say whether it needs you first.
   zh: 此熔断只能由守护进程解除。是否需要先人工介入，见任务中的处理步骤。
+refused_list:
+  en: The SKU list needs a correction. Nothing was created.
+  zh: SKU 清单需要更正，未创建任何秒杀。
 refused_long:
   en: The text is longer than 10,000 characters, so nothing was changed. Shorten it.
   zh: 文字超过 10,000 个字符，未做任何更改。请缩短后重试。
@@ -1656,6 +1662,9 @@ wrong_buckets:
 wrong_ends:
   en: 'Pick a day and an hour after the start, or write them: `2026-11-11 22:00`.'
   zh: 请选择或填写晚于开始时间的日期和时刻：`2026-11-11 22:00`。
+wrong_file:
+  en: Correct the file and choose it again. The limit is 1,000 SKUs.
+  zh: 请更正文件后重新选择。最多 1,000 个 SKU。
 wrong_longer_by:
   en: Write a time with its unit, such as `90m`, and leave the end empty. The new end must be a day before the keys expire.
   zh: 请填写带单位的时长，如 `90m`，并将结束时间留空。新的结束时间须比键的过期时间早一天。

@@ -858,6 +858,76 @@ status.truncated:
 problem.more_alike:
   en: '{first}, and {n} more like it'
   zh: '{first}，另有 {n} 项同类问题'
+list.row:
+  en: 'line {line}, SKU {sku}: {why}'
+  zh: 第 {line} 行，SKU {sku}：{why}
+list.row_without_sku:
+  en: 'line {line} ({text}): {why}'
+  zh: 第 {line} 行（{text}）：{why}
+list.quotes:
+  en: 'line {line} ({text}): a quotation mark is not closed or is misplaced. Remove it, or save the sheet as CSV again.'
+  zh: 第 {line} 行（{text}）：引号未闭合或位置有误。请删除该引号，或重新另存为 CSV。
+list.two_columns:
+  en: 'line {line}: the columns {first} and {second} mean the same. Delete or rename the one that does not apply.'
+  zh: 第 {line} 行：{first} 与 {second} 两列含义相同。请删除或重命名不需要的一列。
+list.not_text:
+  en: The file is a workbook or another binary file. Save it as CSV.
+  zh: 该文件是工作簿或其他二进制文件。请另存为 CSV。
+list.too_large:
+  en: The list is larger than {mib} MiB. Delete all columns except SKU and units, or split it.
+  zh: 清单超过 {mib} MiB。请只保留 SKU 和数量两列，或拆分清单。
+list.empty:
+  en: The list has no SKU. Write one per row.
+  zh: 清单中没有 SKU。请每行填写一个。
+list.unchecked:
+  en: The rows from line {line} on were not checked.
+  zh: 第 {line} 行及之后的内容尚未检查。
+list.no_units:
+  en: it has no units. Fill them in, or give a default total.
+  zh: 缺少数量。请补上，或指定默认数量。
+list.no_sku:
+  en: the SKU is missing. Give each SKU one row without merged cells, or delete the row.
+  zh: 缺少 SKU。每个 SKU 请单独占一行且不要合并单元格，或删除该行。
+list.bad_units:
+  en: cannot read {units} as units. Write a whole number in plain digits, such as 1000. A header must name the columns "SKU" and "units".
+  zh: 无法把 {units} 识别为数量。请只用数字填写整数，如 1000。表头的列名应为“SKU”和“数量”。
+list.bad_sku:
+  en: a SKU has only ASCII letters, digits, ".", "_" and "-", at most 128. Correct it, or delete the row if it is a title or a note.
+  zh: SKU 只能包含英文字母、数字、“.”、“_”和“-”，最多 128 个字符。请更正；若是标题或备注，请删除该行。
+list.scientific:
+  en: the spreadsheet has shortened it to scientific notation. Format the column as text, and enter the SKU again.
+  zh: 该值已被表格软件改成科学计数法。请把该列设为文本格式，并重新填写 SKU。
+list.duplicate:
+  en: it is listed twice, first in line {line}. Combine the rows.
+  zh: 与第 {line} 行重复。请合为一行。
+list.wrong_total:
+  en: the total is {units}, but the rows above add up to {sum}. Check for missing rows, then correct or delete the total.
+  zh: 合计为 {units}，但上方各行之和为 {sum}。请检查是否漏行，再更正或删除合计行。
+list.second_header:
+  en: this looks like a second header. Delete the row, or add its units if it is a SKU.
+  zh: 该行像是又一个表头。请删除；若确为 SKU，请填写数量。
+list.above_header:
+  en: it is above the header in line {line}. Move it below the header, or delete it if it is a title.
+  zh: 位于第 {line} 行的表头之上。请移到表头之下；若是标题，请删除。
+list.needs_header:
+  en: the list has more than two columns. Add a header row that names the columns "SKU" and "units".
+  zh: 清单多于两列。请添加表头，标明“SKU”列和“数量”列。
+list.too_many_cells:
+  en: the row has more cells than the header. Name every column, and put values that contain the delimiter in quotes.
+  zh: 该行的单元格比表头多。请为每一列命名，并给含分隔符的值加上引号。
+list.unknown_column:
+  en: the column {column} may hold the units. Rename it to "units" if so, or delete it.
+  zh: '{column} 列可能是数量。若是，请改名为“数量”；否则请删除该列。'
+list.ignored_columns:
+  en: 'Ignored columns: {columns}.'
+  zh: 已忽略的列：{columns}。
+list.skipped:
+  en: 'Lines skipped as a title, total or repeated header: {lines}.'
+  zh: 作为标题、合计或重复表头而跳过的行：{lines}。
+list.default_used:
+  en: '{n} SKUs have no units and get the default of {units}. The first is {sku} in line {line}.'
+  one: SKU {sku} in line {line} has no units and gets the default of {units}.
+  zh: '{n} 个 SKU 未填数量，使用默认数量 {units}。第一个是第 {line} 行的 {sku}。'
 table.more:
   en: and {n} more (`{flag}` lists them)
   one: and 1 more (`{flag}` lists it)

@@ -1,0 +1,117 @@
+package skulist
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// entry is the two cells of a row that matter.
+type entry struct{ sku, units string }
+
+// layout finds them. If it is not certain, it also returns the reason.
+type layout interface {
+	entry(r row) (e entry, problem texts.Text)
+}
+
+// namedColumns is the layout of a list with a header.
+type namedColumns struct {
+	header     row
+	sku, units int
+	mayBeUnits []bool // by column, if none is known to hold the units
+}
+
+func newNamedColumns(header row) (c namedColumns, err error) {
+	c.header = header
+	if c.sku, err = skuNames.column(header); err != nil {
+		return c, err
+	}
+	if c.units, err = unitsNames.column(header); err != nil {
+		return c, err
+	}
+	for i, name := range header.cells {
+		c.mayBeUnits = append(c.mayBeUnits, c.units < 0 && i != c.sku && !skuNames.has(name) && !notUnits.MatchString(normalize(name)))
+	}
+	return c, nil
+}
+
+func (c namedColumns) entry(r row) (entry, texts.Text) {
+	e := entry{r.cell(c.sku), r.cell(c.units)}
+	for i, cell := range r.cells {
+		switch {
+		case i < len(c.header.cells):
+			if c.mayBeUnits[i] && numeric(cell) {
+				return e, texts.Say("list.unknown_column", "column", quote(c.header.cells[i]))
+			}
+		case cell != "", threeDigits.MatchString(r.cell(c.units + 1)): // an unquoted 1,000 shifts the cells
+			return e, texts.Say("list.too_many_cells")
+		}
+	}
+	return e, texts.Text{}
+}
+
+// isTitle reports whether a row above the header cannot be meant as a SKU.
+func (c namedColumns) isTitle(r row) bool {
+	if !validSKU(r.cell(c.sku)) {
+		return true
+	}
+	_, hasUnits := parseUnits(r.cell(c.units), ',')
+	return len(c.header.cells) > 1 && !hasUnits
+}
+
+func (c namedColumns) ignored() (notes []texts.Text) {
+	var ignored []string
+	for i, name := range c.header.cells {
+		if name != "" && i != c.sku && i != c.units {
+			ignored = append(ignored, quote(name))
+		}
+	}
+	if len(ignored) == 0 {
+		return nil
+	}
+	return []texts.Text{texts.Say("list.ignored_columns", "columns", enumerate(ignored))}
+}
+
+func enumerate(items []string) string {
+	const most = 20
+	if len(items) > most {
+		return strings.Join(items[:most], ", ") + ", …"
+	}
+	return strings.Join(items, ", ")
+}
+
+// plainColumns is the layout of a list without a header: a SKU, and optionally its units.
+type plainColumns struct {
+	used []int // the columns that have a filled cell, in order
+	grid bool  // all rows are equally wide, as in a spreadsheet; in typed text, tabs only align
+}
+
+func newPlainColumns(rows []row) plainColumns {
+	c := plainColumns{grid: true}
+	for _, r := range rows {
+		c.grid = c.grid && len(r.cells) == len(rows[0].cells)
+		for i, cell := range r.cells {
+			if cell != "" {
+				c.used = append(c.used, i)
+			}
+		}
+	}
+	slices.Sort(c.used)
+	c.used = slices.Compact(c.used)
+	return c
+}
+
+func (c plainColumns) entry(r row) (entry, texts.Text) {
+	filled := r.filled()
+	switch {
+	case len(filled) > 2, c.grid && len(c.used) > 2:
+		return entry{sku: filled[0]}, texts.Say("list.needs_header")
+	case len(filled) == 2:
+		return entry{filled[0], filled[1]}, texts.Text{}
+	case r.cell(c.used[0]) == "" && (c.grid || numeric(filled[0])):
+		return entry{units: filled[0]}, texts.Text{}
+	default:
+		return entry{sku: filled[0]}, texts.Text{}
+	}
+}

@@ -1,0 +1,138 @@
+package skulist
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// collector sorts rows into items, skipped lines and problems.
+type collector struct {
+	delimiter rune
+	list      List
+	lineOf    map[string]int // by SKU
+	skipped   []string       // line numbers
+	problems  []texts.Text
+
+	total, subtotal int64 // the units of all items, and of those since the last total row
+}
+
+func (t table) list() (List, error) {
+	c := &collector{delimiter: t.delimiter, lineOf: map[string]int{}}
+	columns, err := c.readHeader(t)
+	if err != nil {
+		return List{}, err
+	}
+	body := t.rows[t.header+1:]
+	for i, r := range body {
+		if len(c.problems) >= maxProblems {
+			c.problems = append(c.problems, texts.Say("list.unchecked", "line", r.line))
+			break
+		}
+		if t.header >= 0 && slices.Equal(r.cells, t.rows[t.header].cells) { // two exports were joined
+			c.skip(r)
+			continue
+		}
+		e, problem := columns.entry(r)
+		if problem.IsZero() {
+			problem = c.addRow(r, e, i == len(body)-1)
+		}
+		c.report(r, e, problem)
+	}
+	switch {
+	case len(c.problems) > 0:
+		return List{}, refuse(c.problems...)
+	case len(c.list.Items) == 0:
+		return List{}, refuse(texts.Say("list.empty"))
+	case len(c.skipped) > 0:
+		c.list.Notes = append(c.list.Notes, texts.Say("list.skipped", "lines", enumerate(c.skipped)))
+	}
+	return c.list, nil
+}
+
+func (c *collector) readHeader(t table) (layout, error) {
+	if t.header < 0 {
+		return newPlainColumns(t.rows), nil
+	}
+	columns, err := newNamedColumns(t.rows[t.header])
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range t.rows[:t.header] {
+		if !columns.isTitle(r) {
+			return nil, refuse(rowProblem(r.line, r.cell(columns.sku), texts.Say("list.above_header", "line", columns.header.line)))
+		}
+		c.skip(r)
+	}
+	c.list.Notes = columns.ignored()
+	return columns, nil
+}
+
+func (c *collector) skip(r row) { c.skipped = append(c.skipped, strconv.Itoa(r.line)) }
+
+func (c *collector) report(r row, e entry, problem texts.Text) {
+	switch {
+	case problem.IsZero():
+	case e.sku == "":
+		c.problems = append(c.problems, texts.Say("list.row_without_sku", "line", r.line, "text", quote(strings.Join(r.filled(), " ")), "why", problem))
+	default:
+		c.problems = append(c.problems, rowProblem(r.line, e.sku, problem))
+	}
+}
+
+func (c *collector) addRow(r row, e entry, last bool) (problem texts.Text) {
+	units, valid := parseUnits(e.units, c.delimiter)
+	switch {
+	case e.units != "" && !valid:
+		return texts.Say("list.bad_units", "units", quote(e.units))
+	case labelledTotal(r, e):
+		return c.addTotal(r, units, valid)
+	case strings.Trim(e.sku, "-") != "":
+		return c.addItem(Item{r.line, e.sku, units, valid})
+	case last && valid && c.isBareSum(r, units):
+		return c.addTotal(r, units, valid)
+	default:
+		return texts.Say("list.no_sku")
+	}
+}
+
+// labelledTotal reports whether the label is in place of the SKU, or starts the row, or stands in a row without a SKU.
+func labelledTotal(r row, e entry) bool {
+	return totalLabels.has(e.sku) || totalLabels.has(r.filled()[0]) || strings.Trim(e.sku, "-") == "" && slices.ContainsFunc(r.cells, totalLabels.has)
+}
+
+// isBareSum recognizes a total without a label. Below a single SKU, it could as well be the second row of a merged cell.
+func (c *collector) isBareSum(r row, units int64) bool {
+	hasText := slices.ContainsFunc(r.filled(), func(cell string) bool { return !numeric(cell) })
+	return units == c.total && len(c.list.Items) > 1 && !hasText
+}
+
+// addTotal uses a total row as a checksum. A mismatch means missing rows, or a SKU that is named like a label.
+func (c *collector) addTotal(r row, units int64, hasUnits bool) (problem texts.Text) {
+	if hasUnits && units != c.total && units != c.subtotal && len(c.problems) == 0 {
+		return texts.Say("list.wrong_total", "units", units, "sum", c.total)
+	}
+	c.subtotal = 0
+	c.skip(r)
+	return texts.Text{}
+}
+
+func (c *collector) addItem(item Item) (problem texts.Text) {
+	switch {
+	case scientific.MatchString(item.SKU):
+		return texts.Say("list.scientific")
+	case !validSKU(item.SKU):
+		return texts.Say("list.bad_sku")
+	case !item.HasUnits && skuNames.has(item.SKU):
+		return texts.Say("list.second_header")
+	case c.lineOf[item.SKU] > 0:
+		return texts.Say("list.duplicate", "line", c.lineOf[item.SKU])
+	}
+	c.lineOf[item.SKU] = item.Line
+	c.list.Items = append(c.list.Items, item)
+	c.total += item.Units
+	c.subtotal += item.Units
+	return texts.Text{}
+}

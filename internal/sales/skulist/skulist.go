@@ -1,0 +1,104 @@
+// Package skulist reads SKUs and their units from a CSV file or from cells pasted from a spreadsheet.
+//
+// A wrong guess would put wrong stock on sale, so one bad or ambiguous row fails the whole list.
+package skulist
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// MaxBytes is the size limit of a list.
+const MaxBytes = 1 << 20
+
+const maxProblems = 10
+
+// Item is one SKU of a list.
+type Item struct {
+	Line     int
+	SKU      string
+	Units    int64
+	HasUnits bool // false if the row leaves its units to a default
+}
+
+// List is the SKUs in their original order.
+type List struct {
+	Items []Item
+	Notes []texts.Text // what was skipped or filled in
+}
+
+// Error lists the first problems of a list.
+type Error struct{ Problems []texts.Text }
+
+func (e *Error) Error() string {
+	lines := make([]string, len(e.Problems))
+	for i, p := range e.Problems {
+		lines[i] = p.EN
+	}
+	return strings.Join(lines, "\n")
+}
+
+func refuse(problems ...texts.Text) error { return &Error{problems} }
+
+func rowProblem(line int, sku string, why texts.Text) texts.Text {
+	return texts.Say("list.row", "line", line, "sku", quote(sku), "why", why)
+}
+
+// quote shortens a cell and escapes its control characters.
+func quote(cell string) string { return fmt.Sprintf("%.60q", cell) }
+
+// Read parses a list of at least one SKU. Invalid content gives an [*Error].
+func Read(r io.Reader) (List, error) {
+	text, err := decode(r)
+	if err != nil {
+		return List{}, err
+	}
+	// A single id is literal, so that API clients can create a SKU named "sku" or "total".
+	if id := strings.Trim(text, " "); validSKU(id) {
+		return List{Items: []Item{{Line: 1, SKU: id}}}, nil
+	}
+	t, err := parseTable(text)
+	if err != nil {
+		return List{}, err
+	}
+	return t.list()
+}
+
+// FillUnits gives the default to the SKUs without units. If there is such a SKU and the default is nil, it fails.
+func (l *List) FillUnits(fallback *int64) error {
+	var filled []Item
+	for i, item := range l.Items {
+		if item.HasUnits {
+			continue
+		}
+		if fallback == nil {
+			return refuse(rowProblem(item.Line, item.SKU, texts.Say("list.no_units")))
+		}
+		l.Items[i].Units = *fallback
+		filled = append(filled, item)
+	}
+	if len(filled) > 0 && len(filled) < len(l.Items) { // a cell may have been forgotten
+		l.Notes = append(l.Notes, texts.Say("list.default_used", "n", len(filled), "units", *fallback, "sku", filled[0].SKU, "line", filled[0].Line))
+	}
+	return nil
+}
+
+// Text formats the list so that [Read] returns the same SKUs and units.
+func (l *List) Text() string {
+	if len(l.Items) == 1 && !l.Items[0].HasUnits {
+		return l.Items[0].SKU
+	}
+	var text strings.Builder
+	text.WriteString("SKU\tunits\n")
+	for _, item := range l.Items {
+		if item.HasUnits {
+			fmt.Fprintf(&text, "%s\t%d\n", item.SKU, item.Units)
+		} else {
+			fmt.Fprintln(&text, item.SKU)
+		}
+	}
+	return text.String()
+}

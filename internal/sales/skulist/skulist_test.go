@@ -1,0 +1,165 @@
+package skulist_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/seckill/reconciler/internal/sales/skulist"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// read returns "SKU=units" for each item, with a default of 50 units.
+func read(text string) (string, error) {
+	list, err := skulist.Read(strings.NewReader(text))
+	if err == nil {
+		err = list.FillUnits(new(int64(50)))
+	}
+	var items []string
+	for _, item := range list.Items {
+		items = append(items, fmt.Sprintf("%s=%d", item.SKU, item.Units))
+	}
+	return strings.Join(items, " "), err
+}
+
+var accepted = []struct{ name, text, want string }{
+	{"typed", "a\r\nb\t70\r\n\r\n  c   1_000\nd\t\t0\n\te\t5", "a=50 b=70 c=1000 d=0 e=5"},
+	{"one literal id", "total", "total=50"},
+	{"a SKU named like a column", "sku 5\nitem 6", "sku=5 item=6"},
+	{"SKUs stay text", "0017\t1\n90.750\t2\n=\"007\"\t3", "0017=1 90.750=2 007=3"},
+	{"one column with header", "SKU ID\na\nb\n", "a=50 b=50"},
+	{"typed header", "sku qty\na 1", "a=1"},
+	{"title and extra columns", "Autumn; final,,,\n,,,\nNo.,Qty (pcs),Name,SKU\n1,7,\"Tee, red\nXL\",a\n2,8,Cap,b\nTotal,15,,\n", "a=7 b=8"},
+	{"a title that names SKUs", "SKUs\nSKU,units\na,1", "a=1"},
+	{"the more specific column", "商品,SKU,库存,秒杀库存\nx,a,900,9", "a=9"},
+	{"a price is not units", "SKU,Price\na,99", "a=50"},
+	{"semicolons", "sep=;\nSKU;Price;Stock\na;9,99;1 200\nb;1,50;3,00", "a=1200 b=3"},
+	{"formatted numbers", "a\t1,000\nb\t100.0000\nc\t１２", "a=1000 b=100 c=12"},
+	{"empty columns", "\ta\t1\t\n\tb\t\t\n", "a=1 b=50"},
+	{"tabs that protect long numbers", "SKU,qty\n\t6901234567890,1", "6901234567890=1"},
+	{"an inch mark", "SKU\tName\tQty\na\t27\" monitor\t1", "a=1"},
+	{"bare sum", "a\t100\nb\t20\n\t120\n", "a=100 b=20"},
+	{"subtotals", "a,1\nSubtotal,1\nb,2\nSubtotal,2\nGrand total:,3", "a=1 b=2"},
+	{"repeated header", "SKU,qty\na,1\nSKU,qty\nb,2", "a=1 b=2"},
+}
+
+var refused = []struct{ name, text, want string }{
+	{"empty", " \n,,\n", "no SKU"},
+	{"only a header", "SKU\n", "no SKU"},
+	{"merged cell", "a\t100\n\t300\nb\t20", `line 2 ("300"): the SKU is missing`},
+	{"merged cell or sum", "a\t100\n\t100", "line 2"},
+	{"wrong total", "a,1\nb,2\nTotal,4", `line 3, SKU "Total": the total is 4, but the rows above add up to 3`},
+	{"space in a SKU", "a\t1\nRUNNER 90\t", `line 2, SKU "RUNNER 90"`},
+	{"shortened barcode", "6.90123E+12\t1", "scientific notation"},
+	{"duplicate", "a,1\n\na,2", `line 3, SKU "a": it is listed twice, first in line 1`},
+	{"thousands or decimals", "a\t1.000", `"1.000"`},
+	{"decimal comma", "a;1,000", `"1,000"`},
+	{"groups of four", "a\t1,0000", `"1,0000"`},
+	{"negative", "a,-1", `"-1"`},
+	{"unquoted thousands", "SKU,qty,note\na,1,000,", "more cells"},
+	{"three columns", "a,99,5", "header row"},
+	{"three sparse columns", "a,99,\nb,,5", "header row"},
+	{"two units columns", "SKU,Qty,Stock\na,1,2", `"Qty" and "Stock"`},
+	{"unknown units column", "SKU,库存（万）\na,1", `"库存（万）"`},
+	{"data above the header", "a,1\nSKU,qty\nb,2", `line 1, SKU "a"`},
+	{"unclosed quote", "SKU,qty,name\na,1,5\" disk\nb,2,\"x\nc,3,y", "line 3"},
+	{"line after a multiline cell", "SKU,name,qty\na,\"x\ny\",1\nb,z,#N/A", `line 4, SKU "b"`},
+	{"many problems", strings.Repeat("?\n", 99), "from line 11 on"},
+	{"workbook", "PK\x03\x04", "Save it as CSV"},
+}
+
+func TestRead(t *testing.T) {
+	t.Parallel()
+	for _, c := range accepted {
+		if got, err := read(c.text); got != c.want || err != nil {
+			t.Errorf("%s: %q, %v; want %q", c.name, got, err, c.want)
+		}
+	}
+	for _, c := range refused {
+		if got, err := read(c.text); got != "" || !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: %q, %v; want an error with %q", c.name, got, err, c.want)
+		}
+	}
+}
+
+func TestEncodings(t *testing.T) {
+	t.Parallel()
+	for _, e := range []encoding.Encoding{
+		unicode.UTF8, unicode.UTF8BOM, simplifiedchinese.GBK,
+		unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+		unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
+	} {
+		for _, delimiter := range []string{",", ";", "\t"} {
+			text, err := e.NewEncoder().String(strings.ReplaceAll("双十一,,\r\n商品编码,名称,数量（件）\r\n0017,手机,100\r\n合计,,100\r\n", ",", delimiter))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, err := read(text); got != "0017=100" {
+				t.Errorf("%v with %q: %q, %v", e, delimiter, got, err)
+			}
+		}
+	}
+}
+
+func TestSizeLimit(t *testing.T) {
+	t.Parallel()
+	largest := "a" + strings.Repeat("\n", skulist.MaxBytes-1)
+	if _, err := read(largest); err != nil {
+		t.Error(err)
+	}
+	if _, err := read(largest + "b"); !strings.Contains(fmt.Sprint(err), "1 MiB") {
+		t.Errorf("one byte more: %v", err)
+	}
+}
+
+func TestNotesAndMissingUnits(t *testing.T) {
+	t.Parallel()
+	list, err := skulist.Read(strings.NewReader("Autumn sale\nSKU,starts,qty\na,20:00,1\nb,21:00,\nTotal,,1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := list.FillUnits(nil); !strings.Contains(fmt.Sprint(err), `line 4, SKU "b"`) {
+		t.Errorf("without a default: %v", err)
+	}
+	if err := list.FillUnits(new(int64(9))); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`"starts"`, "1, 5", "default of 9"} {
+		if notes := texts.Sentences(list.Notes...).EN; !strings.Contains(notes, want) {
+			t.Errorf("%q lacks %q", notes, want)
+		}
+	}
+}
+
+// Any input is either refused with a reason, or yields valid, distinct SKUs that survive the console's confirmation form.
+func FuzzRead(f *testing.F) {
+	for _, c := range append(accepted, refused...) {
+		f.Add(c.text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		list, err := skulist.Read(strings.NewReader(text))
+		if err != nil {
+			if _, explained := errors.AsType[*skulist.Error](err); !explained || err.Error() == "" {
+				t.Fatalf("unexplained error: %v", err)
+			}
+			return
+		}
+		seen := map[string]bool{}
+		for _, item := range list.Items {
+			if reservation.ValidateSaleID(item.SKU) != nil || item.Units < 0 || seen[item.SKU] {
+				t.Fatalf("accepted %+v", item)
+			}
+			seen[item.SKU] = true
+		}
+		want, _ := read(text)
+		if got, err := read(list.Text()); got != want || err != nil {
+			t.Errorf("%q reads as %q, %v; want %q", list.Text(), got, err, want)
+		}
+	})
+}
