@@ -96,7 +96,7 @@ func TestAuditTrail(t *testing.T) {
 	_, newest, _ := v.get("/audit")
 	older := regexp.MustCompile(`/audit\?before=\d+`).FindString(newest)
 	_, oldest, _ := v.get(older)
-	for text, want := range map[string]string{"for &lt;120&gt;": newest, "for &lt;21&gt;": newest, "for &lt;20&gt;": oldest, "version_registered": oldest} {
+	for text, want := range map[string]string{"for &lt;120&gt;": newest, "for &lt;21&gt;": newest, "for &lt;20&gt;": oldest, "<code>version_registered": oldest} {
 		if !strings.Contains(want, text) || strings.Contains(newest, text) == strings.Contains(oldest, text) {
 			t.Errorf("%q is not on its page alone", text)
 		}

@@ -91,7 +91,7 @@ func TestASaleIsCreatedAfterItsPreview(t *testing.T) {
 		{newSale(s, "milk", "7").with("ends", ""), 400, "time cannot be read"},
 		{newSale(s, "milk", "7").with("starts", "+3h"), 400, "not after the start"},
 		{newSale(s, "milk", "7").with("buckets", "99999999999"), 400, "buckets:"},
-		{newSale(s, "<b>:", "7"), 400, "not a valid id"},
+		{newSale(s, "<b>:", "7"), 400, `line 1, SKU "<b>:"`},
 		{newSale(s, "bread", "7").with("total", "301"), 409, "This version exists"},
 	} {
 		status, page, _ := v.get(c.form.page())

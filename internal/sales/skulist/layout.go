@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -53,7 +55,7 @@ func (c namedColumns) entry(r row) (entry, texts.Text) {
 
 // isTitle reports whether a row above the header cannot be meant as a SKU.
 func (c namedColumns) isTitle(r row) bool {
-	if !validSKU(r.cell(c.sku)) {
+	if !validSKU(r.cell(c.sku)) || r.typed && !c.header.typed && len(c.header.cells) > 1 { // such as "Autumn 2026"
 		return true
 	}
 	_, hasUnits := parseUnits(r.cell(c.units), ',')
@@ -104,6 +106,9 @@ func newPlainColumns(rows []row) plainColumns {
 
 func (c plainColumns) entry(r row) (entry, texts.Text) {
 	filled := r.filled()
+	if r.cells[len(r.cells)-1] != "" && !spaceGrouped.MatchString(norm.NFKC.String(filled[0])) { // a typed line may be indented with tabs
+		filled = splitTyped(filled)
+	}
 	switch {
 	case len(filled) > 2, c.grid && len(c.used) > 2:
 		return entry{sku: filled[0]}, texts.Say("list.needs_header")

@@ -29,7 +29,7 @@ func read(text string) (string, error) {
 }
 
 var accepted = []struct{ name, text, want string }{
-	{"typed", "a\r\nb\t70\r\n\r\n  c   1_000\nd\t\t0\n\te\t5", "a=50 b=70 c=1000 d=0 e=5"},
+	{"typed", "a\r\nb\t70\r\n\r\n  c   1_000\nd\t\t0\n\te 5", "a=50 b=70 c=1000 d=0 e=5"},
 	{"one literal id", "total", "total=50"},
 	{"a SKU named like a column", "sku 5\nitem 6", "sku=5 item=6"},
 	{"SKUs stay text", "0017\t1\n90.750\t2\n=\"007\"\t3", "0017=1 90.750=2 007=3"},
@@ -37,6 +37,7 @@ var accepted = []struct{ name, text, want string }{
 	{"typed header", "sku qty\na 1", "a=1"},
 	{"title and extra columns", "Autumn; final,,,\n,,,\nNo.,Qty (pcs),Name,SKU\n1,7,\"Tee, red\nXL\",a\n2,8,Cap,b\nTotal,15,,\n", "a=7 b=8"},
 	{"a title that names SKUs", "SKUs\nSKU,units\na,1", "a=1"},
+	{"a title with a year", "Autumn 2026\nSKU,units\na,1", "a=1"},
 	{"the more specific column", "商品,SKU,库存,秒杀库存\nx,a,900,9", "a=9"},
 	{"a price is not units", "SKU,Price\na,99", "a=50"},
 	{"semicolons", "sep=;\nSKU;Price;Stock\na;9,99;1 200\nb;1,50;3,00", "a=1200 b=3"},
@@ -54,6 +55,7 @@ var refused = []struct{ name, text, want string }{
 	{"only a header", "SKU\n", "no SKU"},
 	{"merged cell", "a\t100\n\t300\nb\t20", `line 2 ("300"): the SKU is missing`},
 	{"merged cell or sum", "a\t100\n\t100", "line 2"},
+	{"merged cell with thousands", "a\t100\n\t1 200", "line 2"},
 	{"wrong total", "a,1\nb,2\nTotal,4", `line 3, SKU "Total": the total is 4, but the rows above add up to 3`},
 	{"space in a SKU", "a\t1\nRUNNER 90\t", `line 2, SKU "RUNNER 90"`},
 	{"shortened barcode", "6.90123E+12\t1", "scientific notation"},

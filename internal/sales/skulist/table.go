@@ -15,6 +15,7 @@ import (
 type row struct {
 	line  int
 	cells []string
+	typed bool // spaces separate the cells
 }
 
 func (r row) cell(column int) string {
@@ -93,7 +94,9 @@ func readCSV(text string, delimiter rune, lazyQuotes bool) (rows []row, _ error)
 			}
 			cells[i] = cleanCell(cell)
 		}
-		if r := (row{line, splitTyped(cells)}); len(r.filled()) > 0 {
+		r := row{line: line, cells: splitTyped(cells)}
+		r.typed = len(r.cells) > len(cells)
+		if len(r.filled()) > 0 {
 			rows = append(rows, r)
 		}
 	}
