@@ -52,7 +52,6 @@ func Subscribe(s Subscription, consumers ...*Consumer) (*Subscriber, error) {
 	if len(consumers) == 0 {
 		return nil, errors.New("subscribe to order messages: there is no consumer to take them")
 	}
-	routeLibraryLog(s.Logger)
 	sub := &Subscriber{consumers: consumers, log: s.Logger}
 	if err := sub.start(s); err != nil {
 		return nil, fmt.Errorf("subscribe to order messages of %s: %w", s.Topic, err)

@@ -1,6 +1,6 @@
 // Package rocketmq sends order messages and finds out what became of them.
 //
-// [Sender] sends them. A send that timed out can still be stored at any later time, so an unknown
+// [Sender] sends them through the official client. A send that timed out can still be stored at any later time, so an unknown
 // outcome never turns into "not sent".
 //
 // [Evidence] locates messages; [Evidence.Gather] explains how. It sweeps the queues instead of querying by key,

@@ -3,7 +3,6 @@ package rocketmq_test
 import (
 	"testing"
 
-	"github.com/apache/rocketmq-client-go/v2/rlog"
 	"go.uber.org/goleak"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -13,7 +12,6 @@ import (
 // of closed connections exit only once they notice. Both run inside WithRecover. One of its caches lives as long as the
 // process. The tests' own consumers leave their workers, and a PULL that waits at the broker.
 func TestMain(m *testing.M) {
-	rlog.SetLogLevel("fatal")
 	stacktest.RunWithoutLeaks(m,
 		goleak.IgnoreAnyFunction("github.com/apache/rocketmq-client-go/v2/primitive.WithRecover"),
 		goleak.IgnoreAnyFunction("github.com/apache/rocketmq-client-go/v2/consumer.(*pushConsumer).pullMessage"),

@@ -44,6 +44,7 @@ func TestMatrixProxy(t *testing.T) {
 	for _, messageType := range []string{"NORMAL", "FIFO", "TRANSACTION"} {
 		t.Run(messageType, func(t *testing.T) {
 			b := open(t, messageType, documented)
+			b.send(1) // without TLS, the official client sends
 			secure := b.cfg
 			secure.TLS = config.TLS{Enabled: true, CAFile: stack.ProxyCertificate()}
 			b.sender = b.newSender(secure)

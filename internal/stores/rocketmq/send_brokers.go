@@ -107,14 +107,13 @@ func (s *sendBrokers) follow(route topicRoute) {
 			b = s.all[i]
 			s.all = slices.Delete(s.all, i, i+1)
 		} else {
-			options := s.cfg.peerOptions()
-			options.Broker, options.CallTimeout, options.MaxInFlight = name, s.cfg.SendTimeout, s.cfg.SendConcurrency
-			b = &sendBroker{name: name, addr: addr, peer: remoting.NewPeer(addr, options)}
+			b = &sendBroker{name: name, addr: addr, peer: s.cfg.connect(brokerAt{name, addr})}
 		}
 		b.queues, now = route.writable[name], append(now, b)
 	}
 	for _, b := range s.all {
-		if b.left = true; b.inFlight == 0 {
+		b.left = true
+		if b.inFlight == 0 {
 			b.peer.Close()
 		}
 	}

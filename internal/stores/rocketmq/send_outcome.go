@@ -75,17 +75,26 @@ func classifyError(err error) (Outcome, string) {
 	if refused, ok := errors.AsType[*remoting.CodeError](err); ok {
 		return classifyCode(refused.Code, refused.Remark)
 	}
-	var op *net.OpError
 	switch {
 	case errors.Is(err, remoting.ErrProperty):
 		return Refused, CauseMessageIllegal
-	case errors.As(err, &op) && op.Op == "dial", errors.Is(err, remoting.ErrLocalProxy):
+	case isDialError(err), errors.Is(err, remoting.ErrLocalProxy):
 		return Unavailable, CauseDialFailed
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return Unknown, CauseSendTimeout
 	default:
 		return Unknown, CauseConnectionLost
 	}
+}
+
+func isDialError(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial"
+}
+
+func isRefusal(err error) bool {
+	_, refused := errors.AsType[*remoting.CodeError](err)
+	return refused
 }
 
 // classifySystemError recognises a broker's own trouble behind the generic error code. Such a send must not use up

@@ -21,13 +21,23 @@ type Message struct {
 // ErrProperty means that a property holds one of the two characters that separate properties. Nothing was sent.
 var ErrProperty = errors.New("a property of the message holds a control character")
 
-// Send hands one message to a broker. It returns the fields of the acknowledgement: queueId, queueOffset and msgId.
-func (p *Peer) Send(ctx context.Context, m Message) (map[string]string, error) {
-	var properties strings.Builder
+// Validate returns [ErrProperty] if the properties cannot be encoded.
+func (m Message) Validate() error {
 	for name, value := range m.Properties {
 		if strings.ContainsAny(name+value, "\x01\x02") {
-			return nil, ErrProperty
+			return ErrProperty
 		}
+	}
+	return nil
+}
+
+// Send hands one message to a broker. It returns the fields of the acknowledgement: queueId, queueOffset and msgId.
+func (p *Peer) Send(ctx context.Context, m Message) (map[string]string, error) {
+	if err := m.Validate(); err != nil {
+		return nil, err
+	}
+	var properties strings.Builder
+	for name, value := range m.Properties {
 		if value != "" {
 			properties.WriteString(name + "\x01" + value + "\x02")
 		}

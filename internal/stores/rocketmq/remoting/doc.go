@@ -1,5 +1,5 @@
 // Package remoting implements the requests of RocketMQ that the daemon makes. The official client library lacks those
-// that read a broker's state. For sending, it neither verifies a broker's certificate nor follows a DNS name that moves.
+// that read a broker's state. It also verifies no certificate, so sends over TLS use this package too.
 //
 // A frame is
 //

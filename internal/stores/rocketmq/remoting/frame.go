@@ -52,6 +52,11 @@ type Command struct {
 // IsResponse reports whether the command answers a request.
 func (c *Command) IsResponse() bool { return c.Flag&flagResponse != 0 }
 
+// Reply returns the successful response to a request.
+func (c *Command) Reply(body []byte) *Command {
+	return &Command{Language: "GO", Version: clientVersion, Opaque: c.Opaque, Flag: flagResponse, Body: body}
+}
+
 // AppendFrame appends the command as a frame. It fails only if the header
 // cannot be encoded or is too long.
 func AppendFrame(dst []byte, c *Command) ([]byte, error) {

@@ -63,6 +63,9 @@ func IsDenied(err error) bool {
 	return ok && Denies(refused.Code, refused.Remark)
 }
 
+// DefaultMaxAge is the default of Options.MaxAge.
+const DefaultMaxAge = 20 * time.Second
+
 // Options of a [Peer]. The zero value works.
 type Options struct {
 	DialTimeout time.Duration // default 1s
@@ -91,7 +94,7 @@ func (o Options) withDefaults() Options {
 		o.CallTimeout = 3 * time.Second
 	}
 	if o.MaxAge <= 0 {
-		o.MaxAge = 20 * time.Second
+		o.MaxAge = DefaultMaxAge
 	}
 	if o.MaxFrame <= 0 {
 		o.MaxFrame = DefaultMaxFrame
@@ -151,14 +154,21 @@ func (p *Peer) Close() {
 
 const tracerName = "github.com/seckill/reconciler/internal/rocketmq/remoting"
 
+// StartSpan starts the trace span of one request.
+//
+//nolint:spancheck // the caller ends it
+func StartSpan(ctx context.Context, code int, addr string) (context.Context, trace.Span) {
+	return otel.Tracer(tracerName).Start(ctx, "rocketmq request", trace.WithSpanKind(trace.SpanKindClient),
+		trace.WithAttributes(attribute.Int("rocketmq.request_code", code), attribute.String("server.address", addr)))
+}
+
 // Call sends a request and waits for its reply, whatever code that has. It is
 // bounded by ctx and by Options.CallTimeout, dialling and the wait for a free
 // slot included. Nothing is sent twice.
 func (p *Peer) Call(ctx context.Context, code int, ext map[string]string, body []byte) (*Command, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.CallTimeout)
 	defer cancel()
-	ctx, span := otel.Tracer(tracerName).Start(ctx, "rocketmq request", trace.WithSpanKind(trace.SpanKindClient),
-		trace.WithAttributes(attribute.Int("rocketmq.request_code", code), attribute.String("server.address", p.addr)))
+	ctx, span := StartSpan(ctx, code, p.addr)
 	defer span.End()
 	reply, err := p.call(ctx, code, ext, body)
 	if p.opts.Broker != "" && errors.Is(err, ErrGRPC) {
