@@ -20,7 +20,7 @@ var messageRank = map[MessageState]int{
 }
 
 // Senders says who sent the copies of a message that were found. Each copy that the daemon sends carries a mark of
-// its form: its tag and the templates of its key and body.
+// its form: its tag and the templates of its key, body and user properties.
 type Senders uint8
 
 // The bits of [Senders].

@@ -28,7 +28,7 @@ const (
 // maxTemplate bounds a template, in bytes.
 const maxTemplate = 64 << 10
 
-// Template is the body or the key of a shop's order message. In it, ${name} stands for that field of a reservation's hash.
+// Template is the body, the key or a user property of a shop's order message. In it, ${name} stands for that field of a reservation's hash.
 type Template struct {
 	parts []part
 	tail  string // the text after the last placeholder
@@ -92,6 +92,15 @@ func splitTemplate(text string) (*Template, error) {
 		text = text[at+len(found[0]):]
 	}
 	t.tail = text
+	return t, nil
+}
+
+// splitIdentifying also requires that the text differs between reservations.
+func splitIdentifying(text string) (*Template, error) {
+	t, err := splitTemplate(text)
+	if err != nil {
+		return nil, err
+	}
 	if !slices.ContainsFunc(t.parts, func(p part) bool { return !slices.Contains(sharedFields, p.field) }) {
 		return nil, errors.New("does not tell one reservation from another: use a placeholder such as ${reservation_id}; in a shell, put the text in 'single quotes'")
 	}
@@ -100,7 +109,7 @@ func splitTemplate(text string) (*Template, error) {
 
 // ParseKey reads the template of a message's key.
 func ParseKey(text string) (*Template, error) {
-	t, err := splitTemplate(text)
+	t, err := splitIdentifying(text)
 	if err != nil {
 		return nil, err
 	}
@@ -115,6 +124,17 @@ func ParseKey(text string) (*Template, error) {
 	return t, nil
 }
 
+// ParseProperty reads the template of a user property's value, which may be a constant.
+func ParseProperty(text string) (*Template, error) {
+	if strings.TrimSpace(text) == "" {
+		return nil, errors.New("is empty: give a value or remove the property; in a shell, put ${name} in 'single quotes'")
+	}
+	if strings.ContainsFunc(text, unicode.IsControl) {
+		return nil, errors.New("has a control character, such as a line break: remove it")
+	}
+	return splitTemplate(text)
+}
+
 // ParseBody reads the template of a message's body: a JSON object or array, or [NoBody]. A placeholder stands within
 // a string, or in place of a number, true or false.
 func ParseBody(text string) (*Template, error) {
@@ -124,7 +144,7 @@ func ParseBody(text string) (*Template, error) {
 	if start := strings.TrimSpace(text); !strings.HasPrefix(start, "{") && !strings.HasPrefix(start, "[") {
 		return nil, errors.New("is neither a JSON object or array nor the word none")
 	}
-	t, err := splitTemplate(text)
+	t, err := splitIdentifying(text)
 	if err != nil {
 		return nil, err
 	}

@@ -56,10 +56,8 @@ func (p Plan) configYAML(password, databaseZone string) (string, error) {
 	}
 	m := c.RocketMQ
 	fmt.Fprintf(&y, "  topic: %s\n  consumer_group: %s\n  tag: %s\n  key: %s\n  body: %s\n", quoted(m.Topic), quoted(m.ConsumerGroup), quoted(m.Tag), quoted(m.Key), quoted(m.Body))
-	if len(m.Routes) > 0 {
-		y.WriteString("  routes: " + flow(m.Routes) + "\n")
-	}
-	y.WriteString(p.given("rocketmq", "name_servers", "topic", "consumer_group", "tag", "key", "body", "routes"))
+	y.WriteString(p.propertiesAndRoutes(m))
+	y.WriteString(p.given("rocketmq", "name_servers", "topic", "consumer_group", "tag", "key", "body", "properties", "routes"))
 	return y.String(), nil
 }
 
@@ -113,7 +111,7 @@ func quoted(text string) string {
 }
 
 // flow is a value in JSON, which is YAML too.
-func flow[T string | []string | []config.Route](value T) string {
+func flow[T string | []string](value T) string {
 	text, _ := json.Marshal(value) //nolint:errchkjson // these types always can be
 	return string(text)
 }

@@ -29,7 +29,8 @@ type Route struct {
 	Topic      string
 	Groups     []string // that consume it
 	Activities []string
-	Proposal   *controls.Proposal // nil: the settings describe the messages already
+	Proposal   *controls.Proposal                    // nil: the settings describe the messages already
+	Properties map[string]*controls.PropertyProposal // by activity; nil where the user properties fit
 }
 
 // findRoutes looks on the configured topic first, and on all others for the activities that it has nothing of.
@@ -70,7 +71,7 @@ func (l *checkRun) searchTopics(ctx context.Context, topics []string, sent []res
 	found, err := l.browse(ctx, topics, sent)
 	slices.SortFunc(found, func(a, b onTopic) int { return cmp.Or(cmp.Compare(a.Delay, b.Delay), cmp.Compare(a.topic, b.topic)) })
 	for _, f := range found {
-		route := Route{Topic: f.topic, Proposal: f.Proposal}
+		route := Route{Topic: f.topic, Proposal: f.Proposal, Properties: f.Properties}
 		sent = slices.DeleteFunc(sent, func(r reservation.Reservation) bool {
 			here := slices.Contains(f.Activities, r.ActivityID)
 			if here && !slices.Contains(route.Activities, r.ActivityID) {
@@ -109,7 +110,7 @@ func (l *checkRun) browse(ctx context.Context, topics []string, sent []reservati
 				return err
 			}
 			defer evidence.Close()
-			sighting, err := controls.Sight(ctx, evidence, sent)
+			sighting, err := controls.Sight(ctx, settings, evidence, sent)
 			mu.Lock()
 			defer mu.Unlock()
 			if len(sighting.Activities) > 0 {

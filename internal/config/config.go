@@ -261,7 +261,10 @@ type RocketMQ struct {
 	// `reconciler doctor` prints the template that matches your gateway. none: the message
 	// cannot be rebuilt, so the daemon never sends, and a task names who waits.
 	Body string `yaml:"body"`
-	// Activities whose messages have another topic, group or tag than those above, such as
+	// User properties of an order message, as the gateway sets them, such as {tenant-id: '${tenant_id}'}.
+	// A value is a constant, or has ${name} as in key. A property whose field the hash lacks is omitted.
+	Properties Properties `yaml:"properties"`
+	// Activities whose messages have another topic, group, tag or properties than those above, such as
 	// [{activities: [10001, 10002], topic: spring, consumer_group: spring-orders, tag: ORDER}].
 	// What a route leaves out is as above.
 	Routes []Route `yaml:"routes"`

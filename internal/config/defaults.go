@@ -35,6 +35,7 @@ func Default() Config { //nolint:funlen // one table
 			ConsumerGroup:    "seckill-order-consumer",
 			Key:              reservation.DefaultKey,
 			Body:             reservation.DefaultBody,
+			Properties:       Properties{},
 			ConsumerProtocol: ProtocolRemoting,
 			ProbeWait:        time.Minute,
 			ProducerGroup:    "seckill-reconciler",

@@ -114,6 +114,9 @@ func (f field) parse(node *yaml.Node) (any, error) {
 	if f.typ == reflect.TypeFor[[]Route]() {
 		return parseRoutes(node)
 	}
+	if f.typ == reflect.TypeFor[Properties]() {
+		return parseProperties(node)
+	}
 	if f.typ.Kind() == reflect.Slice {
 		return parseList(node)
 	}

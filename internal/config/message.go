@@ -17,13 +17,20 @@ import (
 
 // Route is where the order messages of some activities go.
 type Route struct {
-	Activities    []string `json:"activities"`
-	Topic         string   `json:"topic,omitempty"`          // "": rocketmq.topic
-	ConsumerGroup string   `json:"consumer_group,omitempty"` // "": rocketmq.consumer_group
-	Tag           *string  `json:"tag,omitempty"`            // nil: rocketmq.tag
+	Activities    []string   `json:"activities"`
+	Topic         string     `json:"topic,omitempty"`          // "": rocketmq.topic
+	ConsumerGroup string     `json:"consumer_group,omitempty"` // "": rocketmq.consumer_group
+	Tag           *string    `json:"tag,omitempty"`            // nil: rocketmq.tag
+	Properties    Properties `json:"properties,omitzero"`      // replaces rocketmq.properties, unless it is nil
 }
 
-// Routed returns the settings once for each route, with its topic, group and tag. The first are those of the
+// String returns JSON, which rocketmq.routes accepts as an item.
+func (r Route) String() string {
+	text, _ := json.Marshal(r) //nolint:errchkjson // strings always can be
+	return string(text)
+}
+
+// Routed returns the settings once for each route, with its topic, group, tag and properties. The first are those of the
 // activities that no route names.
 func (r RocketMQ) Routed() []RocketMQ {
 	routes := r.Routes
@@ -33,6 +40,9 @@ func (r RocketMQ) Routed() []RocketMQ {
 		one := r
 		one.Topic, one.ConsumerGroup = cmp.Or(route.Topic, r.Topic), cmp.Or(route.ConsumerGroup, r.ConsumerGroup)
 		one.Tag = *cmp.Or(route.Tag, &r.Tag)
+		if route.Properties != nil {
+			one.Properties = route.Properties
+		}
 		all = append(all, one)
 	}
 	return all
@@ -89,12 +99,14 @@ func (k *checker) message(r RocketMQ) {
 		k.errs = append(k.errs, err)
 	}
 	k.destination("rocketmq.", r.Topic, r.ConsumerGroup, r.Tag)
+	k.properties("rocketmq.properties", r.Properties)
 	k.ownNames(r)
 	named := map[string]bool{}
 	for i, route := range r.Routes {
 		path := fmt.Sprintf("rocketmq.routes: route %d", i+1)
 		// What a route leaves out was checked above.
 		k.destination(path+": ", cmp.Or(route.Topic, "-"), cmp.Or(route.ConsumerGroup, "-"), *cmp.Or(route.Tag, new(string)))
+		k.properties(path+": properties", route.Properties)
 		if len(route.Activities) == 0 {
 			k.failf(path, "names no activities")
 		}
@@ -141,15 +153,18 @@ func (k *checker) destination(prefix, topic, group, tag string) {
 
 var errNoRoutes = errors.New("want a list such as [{activities: [10001], topic: spring, consumer_group: spring-orders}]")
 
-// parseRoutes reads a list of routes. In an environment variable, it is written as in the file.
-func parseRoutes(node *yaml.Node) ([]Route, error) {
-	if node.Kind == yaml.ScalarNode {
-		var document yaml.Node
-		if err := yaml.Unmarshal([]byte(node.Value), &document); err != nil || len(document.Content) == 0 {
-			return nil, errNoRoutes
-		}
-		node = document.Content[0]
+// inlineYAML parses the text of an environment variable, which has a list or a mapping as the file would. It returns
+// any other node unchanged.
+func inlineYAML(node *yaml.Node) *yaml.Node {
+	var document yaml.Node
+	if node.Kind != yaml.ScalarNode || yaml.Unmarshal([]byte(node.Value), &document) != nil || len(document.Content) == 0 {
+		return node
 	}
+	return document.Content[0]
+}
+
+func parseRoutes(node *yaml.Node) ([]Route, error) {
+	node = inlineYAML(node)
 	if node.Kind != yaml.SequenceNode {
 		return nil, errNoRoutes
 	}
@@ -189,8 +204,12 @@ func parseRoute(node *yaml.Node) (Route, error) {
 				route.Tag = new(string)
 				*route.Tag, err = Scalar(value)
 			}
+		case "properties":
+			if !IsEmpty(values[name]) {
+				route.Properties, err = parseProperties(value)
+			}
 		default:
-			err = errors.New("unknown setting; " + Suggest(name, []string{"activities", "topic", "consumer_group", "tag"}))
+			err = errors.New("unknown setting; " + Suggest(name, []string{"activities", "topic", "consumer_group", "tag", "properties"}))
 		}
 		if err != nil {
 			return route, fmt.Errorf("%s: %w", name, err)

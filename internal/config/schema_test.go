@@ -84,10 +84,13 @@ func valueSchema(t *testing.T, v reflect.Value) object {
 		}
 	case []string:
 		return object{"type": orNull("array", "string"), "items": text, "default": append([]string{}, value...)}
+	case Properties:
+		return object{"type": orNull("object"), "additionalProperties": object{"type": []string{"string", "number", "boolean"}}}
 	case []Route:
 		return object{"type": orNull("array"), "default": []any{}, "items": object{
 			"type": "object", "required": []string{"activities"}, "additionalProperties": false, "properties": object{
 				"activities": object{"type": []string{"array", "string", "number"}, "items": text}, "topic": text, "consumer_group": text, "tag": text,
+				"properties": valueSchema(t, reflect.ValueOf(Properties{})),
 			},
 		}}
 	case string:
@@ -123,6 +126,8 @@ func TestTheSchemaAgreesWithTheProgram(t *testing.T) {
 		"redis: {password_file: " + secret + "}":   true,
 		"rocketmq: {routes: [{activities: [10001], topic: spring, consumer_group: spring-orders, tag: ORDER}]}": true,
 		"rocketmq: {routes: [{activities: [10001], topics: spring}]}":                                           false,
+		"rocketmq: {properties: {a.b: 7, test: true}, routes: [{activities: [1], properties: {}}]}":             true,
+		"rocketmq: {properties: {tenant: [7]}, routes: [{activities: [1], properties: {}}]}":                    false,
 		"scaner: {every: 1s}":                false,
 		"scanner: {evry: 1s}":                false,
 		"scanner: {every: 5}":                false,

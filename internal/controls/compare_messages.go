@@ -20,20 +20,34 @@ func (c *Controls) compareMessages(ctx context.Context, v reservation.VersionID)
 	if err != nil || len(pairs) == 0 {
 		return Finding{}, err
 	}
-	nearest := slices.MinFunc(pairs, func(a, b pair) int { return len(c.differences(a)) - len(c.differences(b)) })
+	nearest := c.nearest(pairs)
 	differences, example := c.differences(nearest), c.example(nearest)
+	var named []string // doctor names every property, and a task only the first few
+	if len(differences) > 0 {
+		example.Proposal = propose(nearest, pairs)
+		named = append(named, summary(differences))
+	}
+	example.Properties = c.proposeProperties(pairs)
+	if example.Properties != nil {
+		differences = append(differences, example.Properties.Differences...)
+		named = append(named, example.Properties.Differences...)
+	}
 	if len(differences) == 0 {
 		return Finding{Result: Passed, Seen: "the daemon's message fits the gateway's", Example: example}, nil
 	}
-	example.Proposal = propose(nearest, pairs)
-	differs := summary(differences)
+	differs := strings.Join(named, ", ")
 	understood, err := c.judgeSample(ctx, v, wanted{fits: decidedAfterOurSend, size: smallSample}, func(sample []reservation.Reservation) (Finding, error) {
 		return c.lookForClaimOfOurs(ctx, sample)
 	})
-	if err != nil || understood.Result == Passed {
-		return Finding{Result: Passed, Seen: "the consumer has understood a message of the daemon, although it differs: " + differs, Example: example}, err
+	if understood.Result == Passed {
+		return Finding{Result: Passed, Seen: "the consumer has understood a message of the daemon, although it differs: " + differs, Example: example}, nil
 	}
-	return Finding{Result: Failed, Differs: differs, Seen: "the daemon's message differs from the gateway's: " + differs, Example: example}, nil
+	return Finding{Result: Failed, Differs: summary(differences), Seen: "the daemon's message differs from the gateway's: " + differs, Example: example}, err
+}
+
+// nearest returns the message whose key, tag and body are most like ours.
+func (c *Controls) nearest(pairs []pair) pair {
+	return slices.MinFunc(pairs, func(a, b pair) int { return len(c.differences(a)) - len(c.differences(b)) })
 }
 
 func decidedAfterOurSend(r reservation.Reservation) bool {
@@ -51,11 +65,11 @@ func (c *Controls) lookForClaimOfOurs(ctx context.Context, sample []reservation.
 	if err != nil || len(claimed) == 0 {
 		return Finding{}, err
 	}
-	evidence, err := c.gather(ctx, claimed)
-	for _, e := range evidence {
-		if e.State != reservation.MessageUnknown && e.Senders.OnlyDaemon() && e.Senders&reservation.SentByDaemon != 0 {
-			return Finding{Result: Passed}, nil
-		}
+	_, understood, err := c.gatherUntil(ctx, claimed, func(e reservation.MessageEvidence) bool {
+		return e.State != reservation.MessageUnknown && e.Senders.OnlyDaemon() && e.Senders&reservation.SentByDaemon != 0
+	})
+	if understood {
+		return Finding{Result: Passed}, nil
 	}
 	return Finding{}, err
 }
@@ -65,7 +79,7 @@ func (c *Controls) hasOurKey(p pair) bool {
 	return ours.Keys != "" && p.message.Carries(ours.Keys)
 }
 
-// differences lists what the gateway's message has and ours lacks.
+// differences lists what the gateway's key, tag and body have and ours lack.
 func (c *Controls) differences(p pair) (found []string) {
 	if !c.hasOurKey(p) {
 		found = append(found, "the key")
@@ -119,7 +133,13 @@ func summary(differences []string) string {
 // id is hidden in both.
 type Example struct {
 	Gateway, Daemon rocketmq.Message
-	Proposal        *Proposal // nil if they fit
+	Proposal        *Proposal         // nil if key, tag and body fit
+	Properties      *PropertyProposal // nil if the user properties fit
+}
+
+// OnlyPropertiesDiffer reports whether the messages differ in user properties and in nothing else. e may be nil.
+func (e *Example) OnlyPropertiesDiffer() bool {
+	return e != nil && e.Proposal == nil && e.Properties != nil
 }
 
 func (c *Controls) example(p pair) *Example {
@@ -148,7 +168,10 @@ func shown(m rocketmq.Message, userID string) rocketmq.Message {
 	} else {
 		m.Body = hide(m.Body)
 	}
-	return rocketmq.Message{Tag: printable(m.Tag), Keys: printable(hide(m.Keys)), Body: printable(fmt.Sprintf("%.2000s", m.Body))}
+	return rocketmq.Message{
+		Tag: printable(m.Tag), Keys: printable(hide(m.Keys)), Body: printable(fmt.Sprintf("%.2000s", m.Body)),
+		Properties: shownProperties(m.Properties, hide),
+	}
 }
 
 // document is a JSON object or array without white space, with the places of its values.

@@ -63,12 +63,11 @@ func (c *Controls) searchMessages(ctx context.Context, v reservation.VersionID, 
 	if len(younger) < enough {
 		return false, 0, nil
 	}
-	evidence, err := c.gather(ctx, younger)
+	evidence, found, err := c.gatherUntil(ctx, younger, func(e reservation.MessageEvidence) bool { return e.Senders != 0 })
 	for _, e := range evidence {
 		if e.State == reservation.MessageAbsent {
 			absent++
 		}
-		found = found || e.Senders != 0
 	}
 	return found, absent, err
 }
@@ -91,8 +90,7 @@ func (c *Controls) lookWithoutOrders(ctx context.Context, v reservation.VersionI
 	} else if found {
 		return foundAt(where), nil
 	}
-	evidence, err := c.gather(ctx, missed)
-	absent, found := countAbsent(missed, evidence)
+	absent, found, err := c.searchMissed(ctx, v, missed)
 	if found {
 		return foundAt(where), nil
 	}
@@ -101,6 +99,27 @@ func (c *Controls) lookWithoutOrders(ctx context.Context, v reservation.VersionI
 		f.Seen = "no message of the gateway was ever found where the daemon looks, and buyers wait for theirs: " + where
 	}
 	return f, err
+}
+
+// searchMissed counts the reservations whose message from the gateway is missing, unless it finds one of those.
+//
+// It sweeps only for the undecided ones. A sweep reads from its oldest reservation to the end of the topic, and a
+// decided one may be hours old. The daemon had to send or release that itself, so a few reads near its time are enough.
+func (c *Controls) searchMissed(ctx context.Context, v reservation.VersionID, missed []reservation.Reservation) (absent int, found bool, _ error) {
+	undecided := slices.DeleteFunc(slices.Clone(missed), func(r reservation.Reservation) bool { return r.Status != reservation.StatusEnqueued })
+	decided := missed[len(undecided):]
+	evidence, err := c.gather(ctx, undecided)
+	absent, found = countAbsent(undecided, evidence)
+	if err != nil || found || len(decided) == 0 {
+		return absent, found, err
+	}
+	for _, e := range evidence {
+		if e.OlderDeleted || e.State == reservation.MessageUnknown { // then the absence of older messages proves nothing
+			return absent, false, nil
+		}
+	}
+	pairs, _, err := c.gatewayMessages(ctx, v, decided)
+	return absent + len(decided), slices.ContainsFunc(pairs, c.hasOurKey), err
 }
 
 // countAbsent counts the reservations whose message from the gateway is missing, unless it finds one of those.
@@ -167,6 +186,16 @@ func (c *Controls) anyGatewayMessageOfActivity(ctx context.Context, v reservatio
 		pairs, err = c.messagesOfOthers(ctx, func(other reservation.VersionID) bool { return other != v && other.ActivityID == v.ActivityID })
 	}
 	return slices.ContainsFunc(pairs, c.hasOurKey), err
+}
+
+// gatherUntil reports whether the evidence of some reservation suffices. It tries the first, which is the youngest,
+// alone: that usually suffices, and its sweep is the shortest.
+func (c *Controls) gatherUntil(ctx context.Context, sample []reservation.Reservation, suffices func(reservation.MessageEvidence) bool) (map[string]reservation.MessageEvidence, bool, error) {
+	evidence, err := c.gather(ctx, sample[:1])
+	if err == nil && len(sample) > 1 && !suffices(evidence[sample[0].MessageID]) {
+		evidence, err = c.gather(ctx, sample)
+	}
+	return evidence, slices.ContainsFunc(slices.Collect(maps.Values(evidence)), suffices), err
 }
 
 // gather looks for the messages of the first few reservations. It fails if a later look could know more.
@@ -289,14 +318,16 @@ func NewestVersions(ctx context.Context, registry *pgstore.Store, most int, fits
 
 // Sighting is what a topic shows of some reservations.
 type Sighting struct {
-	Activities []string      // that have messages there
-	Delay      time.Duration // the shortest between a reservation and its message
-	Proposal   *Proposal     // nil if the daemon's message fits the gateway's already
+	Activities []string                     // that have messages there
+	Delay      time.Duration                // the shortest between a reservation and its message
+	Proposal   *Proposal                    // nil if the daemon's key, tag and body fit the gateway's already
+	Properties map[string]*PropertyProposal // by activity; nil where the user properties fit
 }
 
 // Sight looks for the gateway's messages of a sample on the one topic that the evidence reads. It needs no installation.
-func Sight(ctx context.Context, messages *rocketmq.RoutedEvidence, sample []reservation.Reservation) (s Sighting, _ error) {
-	c := &Controls{Messages: messages}
+func Sight(ctx context.Context, settings config.RocketMQ, messages *rocketmq.RoutedEvidence, sample []reservation.Reservation) (s Sighting, _ error) {
+	c := &Controls{Messages: messages, Settings: settings}
+	s.Properties = map[string]*PropertyProposal{}
 	byActivity := map[string][]reservation.Reservation{}
 	for _, r := range sample {
 		byActivity[r.ActivityID] = append(byActivity[r.ActivityID], r)
@@ -310,6 +341,7 @@ func Sight(ctx context.Context, messages *rocketmq.RoutedEvidence, sample []rese
 		}
 		if len(pairs) > 0 {
 			s.Activities, all = append(s.Activities, activity), append(all, pairs...)
+			s.Properties[activity] = c.proposeProperties(pairs)
 		}
 	}
 	if len(all) == 0 {
@@ -318,7 +350,7 @@ func Sight(ctx context.Context, messages *rocketmq.RoutedEvidence, sample []rese
 	delay := func(p pair) int64 { return p.message.StoreMS - p.of.ReservedAtMS }
 	slices.SortFunc(all, func(a, b pair) int { return cmp.Compare(delay(a), delay(b)) })
 	s.Delay = time.Duration(delay(all[0])) * time.Millisecond
-	if nearest := slices.MinFunc(all, func(a, b pair) int { return len(c.differences(a)) - len(c.differences(b)) }); len(c.differences(nearest)) > 0 {
+	if nearest := c.nearest(all); len(c.differences(nearest)) > 0 {
 		s.Proposal = propose(nearest, all)
 	}
 	return s, nil

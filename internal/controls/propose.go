@@ -85,8 +85,7 @@ func (p *Proposal) template(v value, r reservation.Reservation, all []document) 
 	if text := withPlaceholders(v.text, r); text != v.text && v.kind == "string" {
 		return text
 	}
-	// The gateway's own reading of the clock, for which the time of the reservation will do.
-	if ms, err := strconv.ParseInt(v.text, 10, 64); err == nil && (time.Duration(ms-r.ReservedAtMS)*time.Millisecond).Abs() < time.Minute {
+	if isSendTime(v.text, r) {
 		return "${reserved_at_ms}"
 	}
 	lacks := func(d document) bool {
@@ -96,12 +95,24 @@ func (p *Proposal) template(v value, r reservation.Reservation, all []document) 
 		p.Constants = append(p.Constants, printable(v.field))
 		return ""
 	}
-	name := snakeCase(v.name)
-	if _, taken := r.Field(name); taken || slices.Contains(reservation.Fields, name) {
-		name = "shop_" + name
-	}
+	name := newField(v.name, r)
 	p.ToStore = append(p.ToStore, name)
 	return "${" + name + "}"
+}
+
+// isSendTime reports whether the text is the gateway's own reading of the clock, for which the time of the reservation will do.
+func isSendTime(text string, r reservation.Reservation) bool {
+	ms, err := strconv.ParseInt(text, 10, 64)
+	return err == nil && ms > r.ReservedAtMS-time.Minute.Milliseconds() && ms < r.ReservedAtMS+time.Minute.Milliseconds()
+}
+
+// newField names a field of the hash in which the gateway could store a value of its message.
+func newField(name string, r reservation.Reservation) string {
+	name = snakeCase(name)
+	if _, taken := r.Field(name); taken || slices.Contains(reservation.Fields, name) {
+		return "shop_" + name
+	}
+	return name
 }
 
 // candidates are the fields of a hash that a message may hold, each with a word of its name.

@@ -47,7 +47,7 @@ func (s *sale) gatewaySends(route config.RocketMQ, ids ...string) {
 		h := s.hash(id)
 		body := fmt.Sprintf(`{"reservationId": %q, "userId": %q, "version": %d, "addressId": %s}`, id, h["user_id"], s.scope.Version, h["address_id"])
 		s.eventually(patience, func() error {
-			return sender.Send(s.t.Context(), []rocketmq.Outgoing{{MessageID: id, Key: "order-" + id, Body: []byte(body)}})[0].Err
+			return sender.Send(s.t.Context(), []rocketmq.Outgoing{{MessageID: id, Key: "order-" + id, Body: []byte(body), Properties: route.Properties}})[0].Err
 		})
 		s.walk(id, reservation.Path(s.status(id), reservation.StatusEnqueued)...)
 	}

@@ -82,6 +82,8 @@ func Controls(v reservation.VersionID, examined []controls.Examined) []Row {
 			remedy = "use the settings that are shown with the two messages, and restart the daemon"
 		}
 		switch {
+		case e.Result == controls.Failed && !e.Overruled && e.Example.OnlyPropertiesDiffer(): // most consumers read none
+			r.add(name.check, Warning, e.Seen+"; the daemon still sends, but holds those buyers' releases until one of its messages leads to a claim", remedy)
 		case e.Err != nil:
 			r.unread(name.check, e.Err, "run doctor again, with a longer --limit")
 		case e.Result == controls.NothingToSample:
@@ -105,11 +107,18 @@ func sideBySide(e *controls.Example) string {
 		return ""
 	}
 	message := func(whose string, m rocketmq.Message) string {
-		return fmt.Sprintf("%s\n  tag   %s\n  key   %s\n  body  %s\n", whose, cmp.Or(m.Tag, "(none)"), cmp.Or(m.Keys, "(none)"), m.Body)
+		text := fmt.Sprintf("%s\n  tag   %s\n  key   %s\n  body  %s\n", whose, cmp.Or(m.Tag, "(none)"), cmp.Or(m.Keys, "(none)"), m.Body)
+		if len(m.Properties) > 0 || e.Properties != nil {
+			text += "  properties  " + config.Properties(m.Properties).String() + "\n"
+		}
+		return text
 	}
 	text := message("The gateway sent:", e.Gateway) + message("The daemon would send:", e.Daemon)
 	if e.Proposal != nil {
 		text += proposed(e.Proposal)
+	}
+	if e.Properties != nil {
+		text += proposedProperties(e.Properties)
 	}
 	return text
 }
@@ -124,13 +133,26 @@ func proposed(p *controls.Proposal) string {
 	if p.Key == "" {
 		text += "No key of the gateway's message tells its reservation, so the daemon cannot find it. Let the gateway add the message id as a key.\n"
 	}
-	if len(p.ToStore) > 0 {
-		text += "The reservation in Redis lacks " + strings.Join(p.ToStore, ", ") + ". Let the gateway store that there, or write a constant in its place.\n"
-	}
+	text += toStore(p.ToStore)
 	if len(p.Constants) > 0 {
 		text += "Check that these are constants; they had one value in all messages that were read: " + strings.Join(p.Constants, ", ") + ".\n"
 	}
 	return text
+}
+
+func proposedProperties(p *controls.PropertyProposal) string {
+	text := "This route would match the user properties. Remove its activity from any other route:\n  rocketmq:\n    routes:\n      - " + p.Route.String() + "\n"
+	if len(p.Constants) > 0 {
+		text += "Confirm these values first, since each may be one tenant's id or a load-test flag: " + strings.Join(p.Constants, ", ") + ".\n"
+	}
+	return text + toStore(p.ToStore)
+}
+
+func toStore(fields []string) string {
+	if len(fields) == 0 {
+		return ""
+	}
+	return "The reservation in Redis lacks " + strings.Join(fields, ", ") + ". Let the gateway store that there, or write a constant in its place.\n"
 }
 
 // unexplained leaves out the controls that could not be made while another row is broken, which then says why.

@@ -13,10 +13,11 @@ import (
 
 // Message is an order message as its consumer sees it.
 type Message struct {
-	Tag     string
-	Keys    string // with spaces between them
-	Body    string
-	StoreMS int64
+	Tag        string
+	Keys       string // with spaces between them
+	Body       string
+	Properties map[string]string // user properties only
+	StoreMS    int64
 }
 
 // Carries reports whether the message has the key.
@@ -29,7 +30,8 @@ func (e *RoutedEvidence) Build(r reservation.Reservation) (Message, *reservation
 	key, keyErr := e.key.Render(r)
 	body, bodyErr := e.body.Render(r)
 	why, _ := errors.AsType[*reservation.UnbuildableError](errors.Join(bodyErr, keyErr))
-	return Message{Tag: e.routes[e.settings.RouteOf(r.ActivityID)].tag, Keys: key, Body: body}, why
+	route := e.routes[e.settings.RouteOf(r.ActivityID)]
+	return Message{Tag: route.tag, Keys: key, Body: body, Properties: route.properties.render(r)}, why
 }
 
 const (
@@ -122,7 +124,10 @@ func (b *browsing) records(ctx context.Context, q queueReader, from, to int64) (
 		for _, r := range pulled.Records {
 			// A body in a compression that is not known here says nothing.
 			if body, err := r.Text(); err == nil && r.Properties[FormProperty] == "" {
-				b.show(Message{Tag: r.Properties[remoting.PropertyTags], Keys: r.Properties[remoting.PropertyKeys], Body: string(body), StoreMS: r.StoreMS})
+				b.show(Message{
+					Tag: r.Properties[remoting.PropertyTags], Keys: r.Properties[remoting.PropertyKeys], Body: string(body),
+					Properties: userProperties(r), StoreMS: r.StoreMS,
+				})
 			}
 		}
 		from += int64(len(pulled.Records))

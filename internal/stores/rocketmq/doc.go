@@ -8,7 +8,7 @@
 // goes by probes instead: probe.go has that rule.
 //
 // Both serve one topic. [OrderSender] and [RoutedEvidence] choose the one of a reservation's activity, and give its
-// message the shop's key and body.
+// message the shop's key, body and user properties.
 //
 // Fields named …MS are Unix milliseconds. Reservations use the clock of their Redis node, and records that of
 // their broker. The sweep margin covers the difference.

@@ -20,9 +20,10 @@ import (
 
 // OrderSender builds the order messages of reservations, and sends each on the route of its activity.
 type OrderSender struct {
-	settings  config.RocketMQ
-	key, body *reservation.Template
-	routes    []*Sender // in the order of [config.RocketMQ.Routed]
+	settings   config.RocketMQ
+	key, body  *reservation.Template
+	routes     []*Sender           // in the order of [config.RocketMQ.Routed]
+	properties []propertyTemplates // of each route
 }
 
 // NewOrderSender makes a [Sender] for each route, so that a topic that takes nothing holds up no other. They share
@@ -34,12 +35,18 @@ func NewOrderSender(c config.RocketMQ, permit func(context.Context) error) (*Ord
 		return nil, err
 	}
 	for _, route := range c.Routed() {
+		properties, err := route.Properties.Templates()
+		if err != nil {
+			return nil, errors.Join(err, s.Close(context.Background()))
+		}
+		s.properties = append(s.properties, properties)
 		sender, err := NewSender(route)
 		if err != nil {
 			return nil, errors.Join(err, s.Close(context.Background()))
 		}
 		s.routes = append(s.routes, sender)
-		sender.Permit, sender.limiter, sender.slots = permit, s.routes[0].limiter, s.routes[0].slots
+		sender.Permit = permit
+		sender.limiter, sender.slots = s.routes[0].limiter, s.routes[0].slots
 	}
 	return s, nil
 }
@@ -54,15 +61,16 @@ func (s *OrderSender) Send(ctx context.Context, reservations []reservation.Reser
 	}
 	var sending sync.WaitGroup
 	for route, places := range places {
-		sending.Go(func() { s.sendOn(ctx, s.routes[route], reservations, places, results) })
+		sending.Go(func() { s.sendOn(ctx, route, reservations, places, results) })
 	}
 	sending.Wait()
 	return results
 }
 
 // sendOn sends the reservations at some places, and writes their results to the same places.
-func (s *OrderSender) sendOn(ctx context.Context, sender *Sender, reservations []reservation.Reservation, places []int, results []reservation.SendResult) {
-	mark := map[string]string{FormProperty: formOf(sender.cfg.RocketMQ)}
+func (s *OrderSender) sendOn(ctx context.Context, route int, reservations []reservation.Reservation, places []int, results []reservation.SendResult) {
+	sender := s.routes[route]
+	form := formOf(sender.cfg.RocketMQ)
 	outgoing, built := make([]Outgoing, 0, len(places)), make([]int, 0, len(places))
 	for _, i := range places {
 		key, keyErr := s.key.Render(reservations[i])
@@ -71,7 +79,9 @@ func (s *OrderSender) sendOn(ctx context.Context, sender *Sender, reservations [
 			results[i] = reservation.SendResult{Outcome: Refused, Cause: CauseMessageIllegal, Err: err}
 			continue
 		}
-		outgoing = append(outgoing, Outgoing{MessageID: reservations[i].MessageID, Key: key, Body: []byte(body), Properties: mark})
+		properties := s.properties[route].render(reservations[i])
+		properties[FormProperty] = form
+		outgoing = append(outgoing, Outgoing{MessageID: reservations[i].MessageID, Key: key, Body: []byte(body), Properties: properties})
 		built = append(built, i)
 	}
 	for k, sent := range sender.Send(ctx, outgoing) {
@@ -93,10 +103,14 @@ func (s *OrderSender) Close(ctx context.Context) error {
 
 // FormProperty is the user property that marks a message as the daemon's. Its value changes with the tag and the
 // templates, so it also tells which messages were sent before those were put right.
-const FormProperty = "seckill_form"
+const FormProperty = config.FormProperty
 
 func formOf(c config.RocketMQ) string {
-	sum := sha256.Sum256([]byte(c.Tag + "\x00" + cmp.Or(c.Key, reservation.DefaultKey) + "\x00" + cmp.Or(c.Body, reservation.DefaultBody)))
+	form := c.Tag + "\x00" + cmp.Or(c.Key, reservation.DefaultKey) + "\x00" + cmp.Or(c.Body, reservation.DefaultBody)
+	if len(c.Properties) > 0 { // without any, the mark stays that of earlier releases
+		form += "\x00" + c.Properties.String()
+	}
+	sum := sha256.Sum256([]byte(form))
 	return hex.EncodeToString(sum[:8])
 }
 

@@ -23,8 +23,9 @@ type RoutedEvidence struct {
 }
 
 type evidenceRoute struct {
-	reader    *Evidence
-	tag, form string
+	reader     *Evidence
+	tag, form  string
+	properties propertyTemplates
 }
 
 // NewRoutedEvidence fails only on a wrong configuration; RocketMQ need not be up.
@@ -36,6 +37,11 @@ func NewRoutedEvidence(c config.RocketMQ, registry Registry, logger *slog.Logger
 	}
 	readers := map[[2]string]*Evidence{}
 	for _, route := range c.Routed() {
+		properties, err := route.Properties.Templates()
+		if err != nil {
+			e.Close()
+			return nil, err
+		}
 		pair := [2]string{route.Topic, route.ConsumerGroup}
 		if readers[pair] == nil {
 			if readers[pair], err = NewEvidence(route, registry, logger); err != nil {
@@ -45,7 +51,7 @@ func NewRoutedEvidence(c config.RocketMQ, registry Registry, logger *slog.Logger
 			readers[pair].serves = func(activityID string) bool { return e.routes[c.RouteOf(activityID)].reader == readers[pair] }
 			e.readers = append(e.readers, readers[pair])
 		}
-		e.routes = append(e.routes, evidenceRoute{readers[pair], route.Tag, formOf(route)})
+		e.routes = append(e.routes, evidenceRoute{readers[pair], route.Tag, formOf(route), properties})
 	}
 	return e, nil
 }

@@ -773,8 +773,8 @@
 
 - name: believe that there is no message on a topic that the sale does not use
   file: internal/controls/messages.go
-  find: found = found || e.Senders != 0
-  replace: found = true
+  find: return e.Senders != 0
+  replace: return true
   package: internal/daemon
   test: TestNoMessageCountsAsAbsentOnATopicThatTheSaleDoesNotUse
 

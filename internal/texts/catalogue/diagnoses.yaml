@@ -353,6 +353,9 @@ the daemon's message fits the gateway's: 守护进程的消息与网关的一致
 '{seen}; a person has overruled this, so releases go on': '{seen}；操作人已确认忽略，释放照常'
 '{seen}: buyers could lose their purchase, so the releases that rest on this wait': '{seen}：用户可能因此丢单，依赖这项检查的释放已暂停'
 use the settings that are shown with the two messages, and restart the daemon: 请采用随两条消息一起给出的配置，然后重启守护进程
+'{seen}; the daemon still sends, but holds those buyers'' releases until one of its messages leads to a claim': '{seen}；守护进程照常补发，但在其消息产生裁决之前，不会释放这些用户的库存'
+'This route would match the user properties. Remove its activity from any other route:': 以下路由可使用户属性一致。请同时把该活动从其他路由中移除：
+'Confirm these values first, since each may be one tenant''s id or a load-test flag: {names}.': 请先确认这些取值，它们可能只是某个租户的编号或压测标记：{names}。
 'The gateway sent:': 网关发送的是：
 'The daemon would send:': 守护进程将发送的是：
 'These settings would match (if a route names this activity, the tag belongs there):': 以下配置可与之匹配（如果该活动有单独的路由，Tag 应写在路由中）：

@@ -225,9 +225,9 @@ control_failed/message_differs:
     zh: 这些用户的消息由守护进程补发，但没有成单。补发的消息与网关的不一致（见原因），而且从未有一条成单。用户仍占着库存，正在等待。
   steps:
     - en: >-
-        Take `rocketmq.tag`, `rocketmq.key` and `rocketmq.body` from what `reconciler doctor` prints, and restart the
+        Take `rocketmq.tag`, `rocketmq.key`, `rocketmq.body` and the user properties from what `reconciler doctor` prints, and restart the
         daemon. The buyers who wait then get their message again.
-      zh: 按 `reconciler doctor` 的输出设置 `rocketmq.tag`、`rocketmq.key` 和 `rocketmq.body`，然后重启守护进程。等待中的用户会自动得到补发。
+      zh: 按 `reconciler doctor` 的输出设置 `rocketmq.tag`、`rocketmq.key`、`rocketmq.body` 和用户属性，然后重启守护进程。等待中的用户会自动得到补发。
     - en: >-
         Only if the consumer needs nothing of what differs, overrule the check for this version: `reconciler task resolve {task}
         --reason "what you found"`. Otherwise the task ends by itself once the check passes.

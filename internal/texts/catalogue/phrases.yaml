@@ -2079,6 +2079,14 @@ adopt.mark_key:
 adopt.mark_to_store:
   en: The message has {fields}, which the reservation in Redis lacks. Let the gateway store that there, or write a constant in its place in body.
   zh: 消息中有 {fields}，而 Redis 的预占记录中没有。请让网关把它们写入预占记录，或在 body 中改用常量。
+adopt.mark_properties:
+  en: >-
+    For activity {activity}, the daemon's message would differ from the gateway's: {what}. Uncomment the properties below if they are right for
+    every buyer of this activity. A constant may be one tenant's id or a load-test flag.
+  zh: 活动 {activity} 中，守护进程的消息会与网关的不同：{what}。若下面的 properties 适用于该活动的所有用户，请取消注释。常量可能只是某个租户的编号或压测标记。
+adopt.mark_property_fields:
+  en: The properties below need {fields}, which the reservation in Redis lacks. Let the gateway store that there, or write a constant in its place.
+  zh: 下面的 properties 需要 {fields}，而 Redis 的预占记录中没有。请让网关把它们写入预占记录，或改用常量。
 adopt.mark_constants:
   en: 'These had one value in all messages that were read, which body keeps. Is it the same for every sale? {fields}'
   zh: 这些字段在读到的所有消息中取值相同，body 中保留了该值。它们对每个秒杀都一样吗？{fields}
