@@ -122,7 +122,10 @@ rocketmq:
   # `reconciler doctor` prints the template that matches your gateway. none: the message
   # cannot be rebuilt, so the daemon never sends, and a task names who waits.
   body: '{"schema_version":1,"message_id":"${message_id}","reservation_id":"${reservation_id}","request_id":"${request_id}","activity_id":"${activity_id}","sku_id":"${sku_id}","user_id":"${user_id}","activity_version":${activity_version},"bucket_id":${bucket_id},"reserved_at_ms":${reserved_at_ms}}'
-  # Activities whose messages have another topic, group or tag than those above, such as
+  # User properties of an order message, as the gateway sets them, such as {tenant-id: '${tenant_id}'}.
+  # A value is a constant, or has ${name} as in key. A property whose field the hash lacks is omitted.
+  properties: {}
+  # Activities whose messages have another topic, group, tag or properties than those above, such as
   # [{activities: [10001, 10002], topic: spring, consumer_group: spring-orders, tag: ORDER}].
   # What a route leaves out is as above.
   routes: []

@@ -505,7 +505,17 @@ tests:
     input_series:
       - {series: 'seckill_evicted_keys_total{node="r1"}', values: '0 5 5'}
       - {series: 'seckill_evicted_keys_total{node="r2"}', values: '0x3'}
+      - {series: 'seckill_evicted_keys_total{node="r3"}', values: '7x30'} # from before it was monitored
+      - {series: 'seckill_evictions_unreconciled{node="r1"}', values: '0 1x24 0x5'}
     alert_rule_test:
+      - {alertname: SeckillRedisEvicts, eval_time: 30m, exp_alerts: []}
+      - alertname: SeckillRedisEvicts
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, node: r1}
+            exp_annotations:
+              summary: 'Redis server r1 has removed keys for want of memory'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisEvicts.md
       - alertname: SeckillRedisEvicts
         eval_time: 2m
         exp_alerts:

@@ -256,7 +256,7 @@ groups:
           summary: 'Node {{ $labels.node }} counts the cluster as failed'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisClusterDown.md
       - alert: SeckillRedisEvicts
-        expr: 'seckill_evicted_keys_total > 0'
+        expr: 'increase(seckill_evicted_keys_total[15m]) > 0 or seckill_evictions_unreconciled > 0'
         labels:
           severity: critical
         annotations:

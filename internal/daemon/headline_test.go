@@ -37,11 +37,29 @@ func TestEvictionsStandUntilTheNextDeepComparison(t *testing.T) {
 	d := s.open()
 	s.redis.FlushAll(t.Context()) // this server is the test's own, and the sale is not what is to be evicted
 	s.exec(`UPDATE seckill.scope SET starts_at = now() - interval '30 days', ends_at = now() - interval '20 days', retention_until = now() - interval '10 days'`)
-	s.redis.Set(t.Context(), "cache", "x", 0)
-	for _, setting := range [][2]string{{"maxmemory-policy", "allkeys-random"}, {"maxmemory", "1"}, {"maxmemory", "0"}} {
-		s.redis.ConfigSet(t.Context(), setting[0], setting[1])
+	evict := func() {
+		s.redis.Set(t.Context(), "cache", "x", 0)
+		for _, setting := range [][2]string{{"maxmemory-policy", "allkeys-random"}, {"maxmemory", "1"}, {"maxmemory", "0"}} {
+			s.redis.ConfigSet(t.Context(), setting[0], setting[1])
+		}
 	}
-	if s.steps(d, daemon.JobProbe, daemon.JobReconcileQuick); !s.headlineNames(d, "has evicted keys") {
+	wantRequests := func(of *daemon.Daemon, want string) {
+		t.Helper()
+		s.steps(of, daemon.JobProbe)
+		if jobs, err := d.Postgres.Jobs.TakeRunRequests(t.Context()); err != nil || strings.Join(jobs, " ") != want || s.headlineNames(d, "has evicted keys") {
+			t.Errorf("requested %v, %v; want %q, and no new evictions in the status", jobs, err, want)
+		}
+	}
+	evict()
+	wantRequests(d, daemon.JobReconcileDeep)
+	wantRequests(d, "")
+	wantRequests(s.open(), daemon.JobReconcileDeep) // a restart has interrupted it
+	s.steps(d, daemon.JobReconcileDeep)
+	wantRequests(s.open(), "")
+
+	evict()
+	s.steps(s.open(), daemon.JobProbe, daemon.JobReconcileQuick)
+	if !s.headlineNames(d, "has evicted keys") {
 		t.Error("the headline does not name the evictions")
 	}
 	s.steps(d, daemon.JobReconcileDeep)

@@ -35,8 +35,9 @@ type Problem struct {
 	task        int64
 	risk        texts.Risk
 	count       int64
-	stops       bool // it keeps a sale from selling
-	needsPause  bool // its repair pauses the sale
+	harmed      byActivity // by the symptoms that it explains
+	stops       bool       // it keeps a sale from selling
+	needsPause  bool       // its repair pauses the sale
 }
 
 // Chores is [Headline.Todo] with one entry for each kind and cause, however many sales it has hit.
@@ -400,12 +401,15 @@ type Trouble struct {
 	Outage bool  // a service is away
 	Money  bool  // the shop may take money for what it cannot deliver
 	Doubt  bool  // no harm is known, and none can be ruled out: it calls only if it lasts
+
+	// Affected counts buyers, units or orders by activity. The key "" holds those of no single activity.
+	Affected map[string]int64
 }
 
 // Troubles returns the problems that call somebody, the most urgent first. Those of one kind count as one, unless each
 // halts a scope or stops a sale.
 func (h Headline) Troubles() (all []Trouble) {
-	seen := map[string]bool{}
+	byKey := map[string][]Problem{}
 	for _, p := range h.Todo {
 		t := Trouble{Key: p.kind, Title: p.Title, Outage: p.rank == rankService, Money: p.risk.Money(), Doubt: p.calls == ifItLasts}
 		switch {
@@ -416,10 +420,16 @@ func (h Headline) Troubles() (all []Trouble) {
 		case p.stops:
 			t.Key = "stopped " + p.version.String()
 		}
-		if p.calls != silent && !seen[t.Key] {
-			seen[t.Key] = true
+		if p.calls == silent {
+			continue
+		}
+		if byKey[t.Key] == nil {
 			all = append(all, t)
 		}
+		byKey[t.Key] = append(byKey[t.Key], p)
+	}
+	for i := range all {
+		all[i].Affected = affectedBy(byKey[all[i].Key])
 	}
 	return all
 }

@@ -91,6 +91,7 @@ func TestHarmDecidesWhoIsCalled(t *testing.T) {
 		"a paused purge":                    {changes{func(f *facts) { f.jobs = []pgstore.Job{{Name: "purge", Paused: true}} }}, Warn, "ffff", ""},
 		"no comparisons":                    {changes{func(f *facts) { f.compared.FinishedAt = f.now.Add(-5 * time.Minute) }}, Warn, "fffu", "not_comparing?"},
 		"evictions":                         {changes{evicted}, Warn, "fuuu", "redis_evicts?"},
+		"evictions of unknown age":          {changes{func(f *facts) { f.seen.Evictions.UndatedAt = f.now }}, Warn, "fuuu", ""},
 		"evictions, compared since":         {changes{evicted, func(f *facts) { f.comparedDeeply = f.now }}, Good, "ffff", ""},
 		"an unwatched version":              {changes{unwatched(false)}, Warn, "fuuu", ""},
 		"one that is overdue":               {changes{unwatched(true)}, Warn, "fuuu", "unwatched"},

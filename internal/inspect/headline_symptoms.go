@@ -39,6 +39,7 @@ type symptom struct {
 	harms    string   // the condition that it makes true
 	hides    []string // or those that it makes unknown
 	lasted   time.Duration
+	buyers   byActivity // set if it sums up several sales
 	explains func(cause Problem) bool
 }
 
@@ -55,7 +56,11 @@ func (f *facts) diagnose(s sales, symptoms []symptom) (todo []Problem) {
 		} else if cause == nil {
 			cause = causes.add(sym.Problem)
 		}
-		if cause.calls = max(cause.calls, sym.calls); sym.harms == BuyersStuck {
+		cause.calls = max(cause.calls, sym.calls)
+		if sym.harms != "" {
+			cause.harmed = cause.harmed.plus(sym.affected())
+		}
+		if sym.harms == BuyersStuck {
 			cause.rank = min(cause.rank, rankBuyers)
 		}
 	}
@@ -104,6 +109,7 @@ type waiting struct {
 	draining     bool // their queue moves, and will be worked off before they expire
 	reason, step texts.Text
 	kinds        []string // of the causes that stand for the same trouble
+	buyers       byActivity
 }
 
 // waiting sums up the long waits of the sales, the longest first.
@@ -113,8 +119,10 @@ func (f *facts) waiting() (all []waiting) {
 			continue
 		}
 		one := f.explain(w)
+		one.buyers = byActivity{w.Sale.ActivityID: int64(w.Buyers)}
 		if i := slices.IndexFunc(all, func(known waiting) bool { return known.reason == one.reason && known.draining == one.draining }); i >= 0 {
 			all[i].Buyers += w.Buyers
+			all[i].buyers = all[i].buyers.plus(one.buyers)
 		} else {
 			all = append(all, one)
 		}
@@ -202,7 +210,7 @@ func stuckBuyers(waits []waiting) (all []symptom) {
 				Title: texts.Say("labelled", "label", waited(w.Buyers, w.Longest, w.Cause != pass.WaitUnknown), "text", w.reason), Step: w.step,
 				Path: salePath(w.Sale), rank: rankBuyers, kind: "buyers_" + w.Cause, version: w.Sale, risk: texts.BuyersWait, count: int64(w.Buyers),
 			},
-			harms: BuyersStuck, lasted: w.Longest,
+			harms: BuyersStuck, lasted: w.Longest, buyers: w.buyers,
 			explains: func(c Problem) bool {
 				return c.rank == rankService || daemonSends && stopsWork(c) || slices.Contains(w.kinds, c.kind)
 			},
@@ -262,7 +270,7 @@ type addDoubt func(applies bool, hides []string, explains func(Problem) bool, p 
 func (f *facts) doubts(s sales) (all []symptom) {
 	measured, atStake := []string{BuyersStuck, UnitsUnsold, OrdersWithoutStock}, f.atStake(s)
 	add := func(applies bool, hides []string, explains func(Problem) bool, p Problem) {
-		if atStake && len(hides) > 0 && p.kind != kindUnwatched && p.kind != kindJustBegun {
+		if atStake && len(hides) > 0 && !slices.Contains([]string{kindUnwatched, kindJustBegun, kindOldEvictions}, p.kind) {
 			p.calls = ifItLasts
 		}
 		if p.rank, p.risk = cmp.Or(p.rank, rankRest), texts.NoRisk; applies && f.covers(p.version) {
@@ -277,6 +285,8 @@ func (f *facts) doubts(s sales) (all []symptom) {
 	f.doubtJobs(add)
 	add(f.seen.Evictions.At.After(f.comparedDeeply), measured, func(Problem) bool { return false },
 		Problem{Title: texts.Say("problem.evicts"), Step: texts.Say("problem.evicts_step"), Command: "reconciler doctor", rank: rankHalt, kind: "redis_evicts"})
+	add(f.seen.Evictions.UndatedAt.After(f.comparedDeeply), measured, func(c Problem) bool { return c.kind == "redis_evicts" },
+		Problem{Title: texts.Say("problem.old_evictions"), Step: texts.Say("problem.old_evictions_step"), Path: "/jobs", kind: kindOldEvictions})
 	for _, h := range cmp.Or(f.seen.Stock, &pgstore.StockHarms{}).Unwatched {
 		p := ofKind(reservation.TaskUnregisteredScope, texts.About{Scope: h.Sale.Scope(0).Tag()}, false)
 		if p.Title, p.kind, p.version = in(p.Title, h.Sale), kindUnwatched, h.Sale; !h.Overdue {
@@ -289,7 +299,11 @@ func (f *facts) doubts(s sales) (all []symptom) {
 	return all
 }
 
-const kindUnwatched, kindJustBegun = "unwatched", "just_begun"
+const (
+	kindUnwatched    = "unwatched"
+	kindJustBegun    = "just_begun"
+	kindOldEvictions = "old_evictions"
+)
 
 // doubtJobs adds what the daemon has not looked at lately. One that has just begun is not good yet, and calls nobody.
 func (f *facts) doubtJobs(add addDoubt) {

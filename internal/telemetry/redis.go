@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/probe"
@@ -14,6 +15,7 @@ var redisMetrics = []metric{
 	{name: "redis_commands_per_second", help: "Commands a second that the Redis server ran at the last check.", labels: []string{"node"}},
 	{name: "redis_server_cpu_seconds_total", help: "CPU time of the Redis server.", labels: []string{"node", "mode"}, counter: true},
 	{name: "evicted_keys_total", help: "Keys that Redis evicted: reservations and stock are lost with them.", labels: []string{"node"}, counter: true},
+	{name: "evictions_unreconciled", help: "Whether the Redis server was seen to evict keys since the last complete deep reconciliation.", labels: []string{"node"}},
 	{name: "used_memory_bytes", help: "Memory that Redis has allocated.", labels: []string{"node"}},
 	{name: "maxmemory_bytes", help: "Limit of the memory that Redis may allocate; absent where there is none.", labels: []string{"node"}},
 	{name: "connected_replicas", help: "Replicas that are connected to the master.", labels: []string{"node"}},
@@ -47,6 +49,20 @@ func (m *Metrics) SetRedis(nodes []probe.RedisNode, postgres time.Duration, know
 		}
 	}
 	m.board.show(groupRedis, s)
+}
+
+// SetEvictions records which servers have evicted keys since the last deep reconciliation.
+func (m *Metrics) SetEvictions(nodes []probe.RedisNode, risen []string) {
+	s := m.board.sample()
+	for _, addr := range risen {
+		s.flag("evictions_unreconciled", true, addr)
+	}
+	for _, n := range nodes {
+		if n.Err == nil && n.Role != probe.RoleSentinel && !slices.Contains(risen, n.Addr) {
+			s.flag("evictions_unreconciled", false, n.Addr)
+		}
+	}
+	m.board.show(groupEvictions, s)
 }
 
 func (s *samples) redisNode(n probe.RedisNode) {

@@ -9,6 +9,7 @@ import (
 // Groups of samples.
 const (
 	groupRedis     = "redis"
+	groupEvictions = "evictions"
 	groupStock     = "stock"
 	groupKeys      = "keys"
 	groupTransfers = "transfers"

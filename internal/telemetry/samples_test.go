@@ -43,6 +43,7 @@ func sampled() *Metrics {
 		{Addr: "r3", Role: probe.RoleUnknown, Err: errors.New("refused")},
 		{Addr: "s1", Role: probe.RoleSentinel},
 	}, 400*time.Millisecond, true)
+	m.SetEvictions(nil, []string{"r1"})
 	m.SetStock(Stock{States: map[string]int{"ACTIVE": 2, "missing": 1}, SoldOut: 1, Deviating: 1, MostVariance: 2.5, MostSpread: 4, SoldOutUneven: time.Minute})
 	m.SetKeys(Keys{MaxFields: 10, Skew: 1.5, Pending: 1, Expiry: 2, ShardBytes: 3, PendingBytes: 4, ExpiryBytes: 5, HottestRate: 6})
 	m.SetSupplied(5, 3)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,9 @@ type Monitor struct {
 	returns blockedReturns
 	harms   stockWatch
 	halts   map[int64]bool // the tasks that the log has named
+
+	probing         sync.Mutex // guards all that follows
+	deepRequestedAt time.Time
 
 	// Only the probe uses the rest. It has its own connections, so that no worker waits for it.
 	prober  *redisstore.Prober

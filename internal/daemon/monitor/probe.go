@@ -23,6 +23,8 @@ import (
 
 // Probe exports the health of each service. One that is down does not hide the others.
 func (m *Monitor) Probe(ctx context.Context, scopes *stores.Scopes) (schedule.Result, error) {
+	m.probing.Lock()
+	defer m.probing.Unlock()
 	var services telemetry.Services
 	services.Up = map[string]bool{}
 
@@ -44,25 +46,6 @@ func (m *Monitor) Probe(ctx context.Context, scopes *stores.Scopes) (schedule.Re
 		return nil, errors.Join(postgresErr, brokersErr) // what follows would fail the same way
 	}
 	return nil, errors.Join(brokersErr, m.noteEvictions(ctx, nodes), m.noteDisks(ctx, health), m.sampleScopes(ctx, scopes), m.sampleWork(ctx))
-}
-
-// noteEvictions stores when a master was last seen to have evicted keys. The counts are stored too, so that a daemon
-// that starts does not take old evictions for new ones.
-func (m *Monitor) noteEvictions(ctx context.Context, nodes []probe.RedisNode) error {
-	evicted := slices.DeleteFunc(slices.Clone(nodes), func(n probe.RedisNode) bool { return n.Err != nil || n.Role != probe.RoleMaster || n.EvictedKeys == 0 })
-	if len(evicted) == 0 {
-		return nil
-	}
-	seen, err := m.stores.Postgres.Observations(ctx)
-	if err != nil || !slices.ContainsFunc(evicted, func(n probe.RedisNode) bool { return n.EvictedKeys != seen.Evictions.Keys[n.Addr] }) {
-		return err
-	}
-	now := pgstore.Evictions{Keys: map[string]int64{}, At: time.Now()}
-	maps.Copy(now.Keys, seen.Evictions.Keys) // a master may be away just now
-	for _, n := range evicted {
-		now.Keys[n.Addr] = n.EvictedKeys
-	}
-	return m.stores.Postgres.NoteEvictions(ctx, now)
 }
 
 // noteDisks stores which brokers' disks are filling up.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -85,6 +86,11 @@ func (s sender) alertsOf(in situation, end time.Time) map[string]alert {
 		}
 		if r.Key != badKey {
 			all[fmt.Sprint(labels)] = s.alert(labels, r.Title.In(s.language), lines, r.since, end)
+		}
+		if r.escalation > 0 { // Alertmanager notifies again only for new labels
+			labels = maps.Clone(labels)
+			labels["escalation"] = strconv.Itoa(r.escalation)
+			all[fmt.Sprint(labels)] = s.alert(labels, r.spreadText().In(s.language), lines, r.since, end)
 		}
 	}
 	return all

@@ -43,11 +43,12 @@ func testCall(c config.Config) call {
 	return call{situation: situation{level: inspect.Good, changedAt: time.Now()}, sender: senderOf(c), test: true}
 }
 
-// begun returns the troubles that the channel has not been told of. A scope that is halted anew is one of them.
+// begun returns the troubles that the channel has not been told of. A scope that is halted anew is one of them, and so
+// is a trouble that has spread.
 func (c call) begun() []record {
 	return slices.DeleteFunc(slices.Clone(c.troubles), func(r record) bool {
 		told, found := c.before.find(r.Key)
-		return found && (r.Halt == 0 || told.since.Equal(r.since))
+		return found && (r.Halt == 0 || told.since.Equal(r.since)) && r.escalation <= told.escalation
 	})
 }
 
@@ -87,11 +88,14 @@ func (c call) lines() []string {
 	} else if c.level == inspect.Good {
 		said[0] = texts.Say("call.over")
 	}
-	var halts, lifted, others, three []texts.Text
+	var spread, halts, lifted, others, three []texts.Text
 	for _, line := range c.headline.Lines() {
 		three = append(three, texts.Sentences(line.Short, line.Detail))
 	}
 	for _, r := range c.begun() {
+		if r.escalation > 0 {
+			spread = append(spread, r.spreadText())
+		}
 		if r.Halt != 0 {
 			halts = append(halts, texts.Say("call.halt", "what", r.Title))
 		} else if !c.inHeadline(r.Title) {
@@ -104,7 +108,7 @@ func (c call) lines() []string {
 		}
 	}
 	var lines []string
-	for _, text := range slices.Concat(said, few(halts), few(lifted), three, few(others)) {
+	for _, text := range slices.Concat(said, few(spread), few(halts), few(lifted), three, few(others)) {
 		lines = append(lines, text.In(c.language))
 	}
 	return lines

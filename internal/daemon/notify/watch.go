@@ -36,6 +36,9 @@ type record struct {
 	seen   int       // looks that found it, since it last was over
 	missed int       // looks since the last that found it
 	calm   int       // so many missed looks end it
+
+	extent     extent // only the watch may use it
+	escalation int    // how often it was reported again for having spread
 }
 
 // situation is what people should know.
@@ -59,6 +62,8 @@ type watch struct {
 	every   time.Duration // the pause between two looks
 	records map[string]*record
 	now     situation
+	quiet   int // polls since a trouble last began or escalated
+	pause   int // polls between that and the next escalation
 }
 
 // look takes in a reading. Unless onDuty, it only follows the known troubles to their end.
@@ -72,6 +77,9 @@ func (w *watch) look(r reading, onDuty bool) situation {
 	}
 	ended := w.miss(r, found)
 	began := w.meet(found, onDuty)
+	if onDuty && w.escalate(began) {
+		began = true
+	}
 
 	w.now.level, w.now.troubles = inspect.Good, nil
 	for _, key := range slices.Sorted(maps.Keys(w.records)) {
@@ -140,16 +148,20 @@ func (w *watch) meet(found map[string]inspect.Trouble, onDuty bool) (began bool)
 		}
 	}
 	outage := w.inOutage()
-	// An outage makes buyers wait and opens tasks. That is news only if it outlasts the outage.
-	fresh = slices.DeleteFunc(fresh, func(r *record) bool { return outage && !r.Outage && r.Halt == 0 && !r.Money && r.Key != badKey })
+	fresh = slices.DeleteFunc(fresh, func(r *record) bool { return outage && !r.newsInOutage() })
 	if !slices.ContainsFunc(fresh, w.due) {
 		return false
 	}
 	for _, known := range fresh { // the call names all of them, so they need none of their own
 		known.since, known.told = time.Now(), true
+		known.extent, known.escalation = extent{}, 0
+		known.extent.report(known.Affected)
 	}
 	return true
 }
+
+// newsInOutage is false for what an outage causes, such as waiting buyers and tasks. That is news only if it outlasts the outage.
+func (r *record) newsInOutage() bool { return r.Outage || r.Halt != 0 || r.Money || r.Key == badKey }
 
 // found counts a look that has found the trouble.
 func (r *record) found(t inspect.Trouble) {
@@ -162,7 +174,9 @@ func (r *record) found(t inspect.Trouble) {
 	if r.seen == 0 || t.Doubt && r.missed > 0 {
 		r.met = time.Now()
 	}
-	r.Trouble, r.seen, r.missed = t, r.seen+1, 0
+	r.Trouble, r.missed = t, 0
+	r.seen++
+	r.extent.observe(t.Affected)
 }
 
 // due reports whether a trouble has lasted long enough to call. A doubt goes by the clock, since looks are slow while a

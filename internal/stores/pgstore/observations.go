@@ -44,8 +44,12 @@ type SaleHarm struct {
 
 // Evictions are the keys that Redis has removed for want of memory.
 type Evictions struct {
-	Keys map[string]int64 `json:"keys"` // by master, since it started
+	Keys map[string]int64 `json:"keys"` // by node, since it started
 	At   time.Time        `json:"at"`   // when a number was last seen to grow
+	// Risen are the nodes whose number has grown since the last deep reconciliation.
+	Risen []string `json:"risen,omitempty"`
+	// UndatedAt is when a node's first reading was not zero. Those evictions may be older than every sale.
+	UndatedAt time.Time `json:"undated_at,omitzero"`
 }
 
 // BlockedReturns are the cancelled orders of one sale whose units have long been kept from sale for one reason.

@@ -506,8 +506,8 @@ SeckillRedisEvicts:
       zh: 执行 `CONFIG SET maxmemory-policy noeviction` 并写入 `redis.conf`，同时调大 `maxmemory`。
     - en: 'Repair the losses: `reconciler reconcile --deep --repair`.'
       zh: 修复丢失的数据：`reconciler reconcile --deep --repair`。
-    - en: The alert stays until the server restarts. Silence it once the comparison is clean.
-      zh: 告警会持续到该节点重启，对账一致后可以屏蔽。
+    - en: The alert ends once a deep reconciliation has completed and no key was evicted for 15 minutes.
+      zh: 深度对账完成且 15 分钟内没有新的淘汰后，告警自动恢复。
   wait:
     en: Do not wait. Tell the sale's owner.
     zh: 不能等，请通知秒杀负责人。

@@ -258,6 +258,12 @@ todo.first:
 call.worse:
   en: The flash sale needs you.
   zh: 秒杀需要人工处理。
+call.spread:
+  en: 'The incident has spread. Affected buyers or units: {n}. Activities: {activities}.'
+  zh: 影响范围已扩大。受影响的用户或库存数：{n}。涉及活动：{activities}。
+call.grown:
+  en: 'The incident has grown. Affected buyers or units: {n}.'
+  zh: 影响范围已扩大。受影响的用户或库存数：{n}。
 call.better:
   en: Part of the trouble is over.
   zh: 部分问题已恢复。
@@ -333,6 +339,12 @@ problem.evicts:
 problem.evicts_step:
   en: 'Redis has evicted keys. Set its `maxmemory-policy` to `noeviction`, then restore what was lost: `reconciler reconcile --deep --repair`.'
   zh: Redis 淘汰过键。请将其 `maxmemory-policy` 设为 `noeviction`，再恢复丢失的数据：`reconciler reconcile --deep --repair`。
+problem.old_evictions:
+  en: Redis evicted keys before it was first monitored, and no deep reconciliation has checked the sales since
+  zh: Redis 在纳入监控之前淘汰过键，此后尚未完成深度对账
+problem.old_evictions_step:
+  en: 'The daemon checks earlier Redis evictions with a deep reconciliation. If that job is off, paused or failing, run `reconciler reconcile --deep --repair`.'
+  zh: 守护进程会通过深度对账核查 Redis 此前的键淘汰。若深度对账已关闭、暂停或失败，请执行 `reconciler reconcile --deep --repair`。
 problem.broker_disk:
   en: The disk of broker `{broker}` is {percent} % full. Above 85 % a broker deletes unread messages, and above 90 % it takes none
   zh: Broker `{broker}` 的磁盘已用 {percent}%。超过 85% 时 Broker 会删除未消费的消息，超过 90% 时不再接收消息

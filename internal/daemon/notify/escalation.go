@@ -1,0 +1,115 @@
+package notify
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+// growthToEscalate is the factor by which a reported incident must grow to be reported again.
+const growthToEscalate = 10
+
+// extent compares an incident with what was reported of it. Its maps hold counts by activity.
+type extent struct {
+	reported map[string]int64
+	peak     map[string]int64 // within the current window
+	polls    int              // in that window
+	exceeded int              // consecutive polls that found it beyond what was reported
+}
+
+// report takes the counts as known to the operators.
+func (e *extent) report(affected map[string]int64) {
+	e.reported = larger(e.reported, affected)
+	e.exceeded = 0
+}
+
+// observe takes in one poll. What has stayed smaller for a whole window lowers the baseline, so a relapse is news again.
+func (e *extent) observe(affected map[string]int64) {
+	if len(e.reported) == 0 { // it was reported without a count, as concerning everybody
+		e.report(affected)
+	}
+	if e.exceededBy(affected) {
+		e.exceeded++
+	} else {
+		e.exceeded = 0
+	}
+	e.peak = larger(e.peak, affected)
+	e.polls++
+	if e.polls < looksToKeep {
+		return
+	}
+	for activity, n := range e.reported {
+		e.reported[activity] = min(n, e.peak[activity])
+	}
+	e.peak, e.polls = nil, 0
+}
+
+func (e *extent) exceededBy(affected map[string]int64) bool {
+	for activity := range affected {
+		if activity != "" && e.reported[activity] == 0 {
+			return true
+		}
+	}
+	return total(affected) >= growthToEscalate*max(total(e.reported), 1)
+}
+
+func larger(a, b map[string]int64) map[string]int64 {
+	both := map[string]int64{}
+	maps.Copy(both, a)
+	for activity, n := range b {
+		both[activity] = max(both[activity], n)
+	}
+	return both
+}
+
+func total(affected map[string]int64) (sum int64) {
+	for _, n := range affected {
+		sum += n
+	}
+	return sum
+}
+
+// escalate marks the reported incidents that have spread, and reports whether there is one. They share one
+// notification, and the pause before the next doubles each time.
+func (w *watch) escalate(began bool) bool {
+	w.quiet++
+	if w.quiet > 2*looksToKeep || len(w.now.troubles) == 0 {
+		w.pause = looksToEnd
+	}
+	if began {
+		w.quiet = 0
+	}
+	var spread []*record
+	outage := w.inOutage()
+	for _, known := range w.records {
+		if !known.since.IsZero() && known.missed == 0 && known.extent.exceeded >= looksToBegin && (!outage || known.newsInOutage()) {
+			spread = append(spread, known)
+		}
+	}
+	if len(spread) == 0 || !began && w.quiet < w.pause { // a notification that goes out anyway takes them along
+		return false
+	}
+	for _, known := range spread {
+		known.extent.report(known.Affected)
+		known.escalation++
+	}
+	w.quiet, w.pause = 0, min(2*w.pause, looksToKeep)
+	return true
+}
+
+// namedActivities is how many activities a notification names.
+const namedActivities = 10
+
+// spreadText says whom an escalated incident affects now.
+func (r *record) spreadText() texts.Text {
+	activities := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Affected)), func(id string) bool { return id == "" })
+	if len(activities) == 0 {
+		return texts.Say("call.grown", "n", total(r.Affected))
+	}
+	if len(activities) > namedActivities {
+		activities = append(activities[:namedActivities], "…")
+	}
+	return texts.Say("call.spread", "n", total(r.Affected), "activities", strings.Join(activities, ", "))
+}

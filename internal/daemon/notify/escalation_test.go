@@ -1,0 +1,70 @@
+package notify
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/texts"
+)
+
+type counts = map[string]int64
+
+func polls(n int, affected counts) []counts { return slices.Repeat([]counts{affected}, n) }
+
+// notified returns the notifications about one incident that has these counts, poll by poll.
+func notified(script ...[]counts) (sent []call) {
+	w := watch{records: map[string]*record{}}
+	next := call{sender: sender{language: texts.English}, before: situation{level: inspect.Good}}
+	for _, affected := range slices.Concat(script...) {
+		r := readingOf("b")
+		r.troubles[0].Affected = affected
+		next.situation = w.look(r, true)
+		if next.news() {
+			sent = append(sent, next)
+		}
+		next.before = next.situation
+	}
+	return sent
+}
+
+func TestAnIncidentThatSpreadsNotifiesAgain(t *testing.T) {
+	t.Parallel()
+	one, two := polls(20, counts{"a": 1}), polls(20, counts{"a": 1, "b": 1})
+	var creeping []counts
+	for activity := range 100 {
+		creeping = append(creeping, polls(4, counts{strconv.Itoa(activity): 1})...)
+	}
+	for name, c := range map[string]struct {
+		sent []call
+		want int
+	}{
+		"another activity":         {notified(one, two), 2},
+		"ninefold":                 {notified(one, polls(500, counts{"a": 9})), 1},
+		"tenfold, step by step":    {notified(one, polls(300, counts{"a": 5}), polls(500, counts{"a": 10})), 2},
+		"a spike":                  {notified(one, polls(2, counts{"b": 99}), one), 1},
+		"a quick rise":             {notified(one[:3], polls(4, counts{"a": 10}), polls(4, counts{"a": 100}), polls(99, counts{"a": 1000})), 2},
+		"an activity that flaps":   {notified(slices.Repeat(slices.Concat(one, two), 20)), 2},
+		"a relapse much later":     {notified(two, slices.Repeat(one, 13), two), 2},
+		"the first count":          {notified(polls(20, nil), two), 1},
+		"100 activities in 33 min": {notified(creeping), 6},
+	} {
+		if len(c.sent) != c.want {
+			t.Errorf("%s: %d notifications, want %d", name, len(c.sent), c.want)
+		}
+	}
+}
+
+func TestAnEscalationNamesTheActivitiesAndIsANewAlert(t *testing.T) {
+	t.Parallel()
+	second := notified(polls(20, counts{"a": 1}), polls(20, counts{"a": 1, "b": 200}))[1]
+	if text := strings.Join(second.lines(), "\n"); !strings.Contains(text, "201") || !strings.Contains(text, "a, b") {
+		t.Error(text)
+	}
+	if firing, ended := second.alerts(time.Now()), second.overLately(time.Now()); len(firing) != 2 || len(ended) != 0 {
+		t.Errorf("firing %v, ended %v", firing, ended)
+	}
+}
