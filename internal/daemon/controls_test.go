@@ -385,3 +385,19 @@ func TestAMessageThatDiffersPassesOnceItHasLedToAnOrder(t *testing.T) {
 	})
 	s.endsAs(d, reservation.StatusReleased, declined)
 }
+
+// More messages follow the two decided reservations than a sweep may read, so only a check that skips them concludes.
+func TestTheTopicCheckDoesNotSweepFromDecidedReservations(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t), ownMessage)
+	neighbour := s.beside(units)
+	s.doubtTopic()
+	for range 2 {
+		s.walk(s.lost(), reservation.StatusOrderCreated)
+	}
+	neighbour.sells(s.config.RocketMQ, 3)
+	later := time.Now().Add(time.Hour).UnixMilli()
+	s.redis.HSet(t.Context(), s.scope.ReservationKey(s.lost()), "reserved_at_ms", later, "expires_at_ms", later+1)
+	s.config.RocketMQ.MaxSweepMessages = 1
+	s.doctorSays("messages-here", doctor.Broken)
+}

@@ -471,9 +471,9 @@ func TestMatrixRestartsUnderLoad(t *testing.T) {
 	s.accounts(selling)
 	after := s.quiet(p, address)
 	t.Logf("after %v and %d restarts:%v", time.Since(began).Round(time.Second), restarts, after)
-	if err := leaked(before, after); err != nil {
-		t.Errorf("the daemon holds more than before:\n%v", err)
-	}
+	s.eventually(patience, func() error { // a producer outlives its last send by up to 20 s
+		return leaked(before, s.quiet(p, address))
+	})
 	s.eventually(patience, func() error { // a task may stay open until the next deep pass
 		open := s.tasks()
 		delete(open, "send_blocked") // expected: a person should know that RocketMQ was down
