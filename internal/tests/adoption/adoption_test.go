@@ -58,13 +58,13 @@ func TestAdoption(t *testing.T) {
 func (l *laden) leastRights() {
 	for role, statements := range map[string][]string{
 		"seckill_reconciler": {
-			`SELECT FROM laden.bestellung`, `SELECT FROM laden.position`, `INSERT INTO seckill.reservation_claim (reservation_id, outcome) VALUES ('x', 'ORDER')`,
+			`SELECT FROM store.orders`, `SELECT FROM store.order_lines`, `INSERT INTO seckill.reservation_claim (reservation_id, outcome) VALUES ('x', 'ORDER')`,
 			`CREATE OR REPLACE VIEW seckill.order_evidence AS SELECT 1`, `SELECT seckill.remove_order_fence('16384')`,
 		},
-		"laden_consumer": {
+		"store_consumer": {
 			`SELECT FROM seckill.reservation_claim`, `SELECT FROM seckill.order_evidence`, `SELECT seckill.fence_reservations('{x}', 'x', NULL)`,
 		},
-		"laden_owner": {`SELECT FROM seckill.reservation_claim`, `SELECT FROM seckill.order_evidence`},
+		"store_owner": {`SELECT FROM seckill.reservation_claim`, `SELECT FROM seckill.order_evidence`},
 	} {
 		conn := l.connect(role)
 		for _, sql := range statements {
@@ -91,20 +91,20 @@ func (l *laden) stuckReservationsSettle() {
 	crashed := ordered(l.reserve(enqueued))            // the consumer died before it told Redis
 	releasing := ordered(l.reserve(enqueued, pending)) // marked for release, but the order came first
 	cancelled := ordered(l.reserve(enqueued))
-	l.changed(cancelled, `status = 'storniert'`)
+	l.changed(cancelled, `status = 'cancelled'`)
 	deleted := ordered(l.reserve(enqueued))
-	l.changed(deleted, `geloescht_am = now()`)
+	l.changed(deleted, `deleted_at = now()`)
 	halfCancelled := ordered(l.reserve(enqueued))
-	l.exec(l.super, `UPDATE laden.position SET storniert = true WHERE zeile = 1 AND bestell_nr = (SELECT bestell_nr FROM laden.bestellung WHERE vormerkung = $1)`, halfCancelled.ReservationID)
+	l.exec(l.super, `UPDATE store.order_lines SET cancelled = true WHERE line_no = 1 AND order_no = (SELECT order_no FROM store.orders WHERE reservation = $1)`, halfCancelled.ReservationID)
 	lost := l.reserve(enqueued)
 	unguarded := l.reserve(enqueued) // an order of an old consumer comes too late
 	for _, m := range []reservation.OrderMessage{lost, unguarded} {
 		l.redis.HSet(l.t.Context(), m.Scope().ReservationKey(m.ReservationID), "resend_count", "3")
 	}
 	soldOut := l.reserve(enqueued)
-	l.exec(l.super, `UPDATE laden.kontingent SET verkauft = menge WHERE aktion = $1`, l.activity)
+	l.exec(l.super, `UPDATE store.inventory SET units_sold = quantity WHERE campaign = $1`, l.activity)
 	l.order(rejected, soldOut)
-	l.exec(l.super, `UPDATE laden.kontingent SET verkauft = (SELECT count(*) FROM laden.bestellung WHERE aktion = $1) WHERE aktion = $1`, l.activity)
+	l.exec(l.super, `UPDATE store.inventory SET units_sold = (SELECT count(*) FROM store.orders WHERE campaign = $1) WHERE campaign = $1`, l.activity)
 
 	stop := l.run()
 	l.becomes(enqueued, unsent) // the daemon sent its message
@@ -115,12 +115,12 @@ func (l *laden) stuckReservationsSettle() {
 
 	l.order(fenced, lost)
 	l.order(existed, crashed)
-	_, err := l.consumer.Exec(l.t.Context(), `INSERT INTO laden.bestellung (kunde_nr, aktion, vormerkung, anfrage) VALUES ($1::bigint, $2, $3, $4)`,
+	_, err := l.consumer.Exec(l.t.Context(), `INSERT INTO store.orders (customer_no, campaign, reservation, request) VALUES ($1::bigint, $2, $3, $4)`,
 		unguarded.UserID, l.activity, unguarded.ReservationID, unguarded.RequestID)
 	if sqlState(err) != "SK001" {
 		l.t.Errorf("a late order without a claim: %v, want SK001", err)
 	}
-	_, err = l.consumer.Exec(l.t.Context(), `INSERT INTO laden.bestellung (kunde_nr, aktion, vormerkung, anfrage) VALUES ($1::bigint, $2, $3, $4)`,
+	_, err = l.consumer.Exec(l.t.Context(), `INSERT INTO store.orders (customer_no, campaign, reservation, request) VALUES ($1::bigint, $2, $3, $4)`,
 		crashed.UserID, l.activity, crashed.ReservationID, crashed.RequestID)
 	if sqlState(err) != "SK002" {
 		l.t.Errorf("a second order of one reservation: %v, want SK002", err)
@@ -144,13 +144,13 @@ func (l *laden) agree(active, cancelled int64) {
 
 // unknownStatusIsHeld checks that the daemon does not guess at an order status that the view does not map.
 func (l *laden) unknownStatusIsHeld() {
-	l.exec(l.connect("laden_owner"), `ALTER TYPE laden.bestellstatus ADD VALUE 'in_klaerung'`)
+	l.exec(l.connect("store_owner"), `ALTER TYPE store.order_status ADD VALUE 'disputed'`)
 	held := l.reserve(enqueued)
 	l.order(created, held)
-	l.changed(held, `status = 'in_klaerung'`)
+	l.changed(held, `status = 'disputed'`)
 	releasing := l.reserve(enqueued, pending)
 	l.order(created, releasing)
-	l.changed(releasing, `status = 'in_klaerung'`)
+	l.changed(releasing, `status = 'disputed'`)
 
 	stop := l.run()
 	l.eventually("a task", func() string {
@@ -170,7 +170,7 @@ func (l *laden) unknownStatusIsHeld() {
 		l.t.Errorf("findings (-want +got):\n%s", diff)
 	}
 
-	l.write("orders.sql", strings.Replace(l.file("orders.sql"), "'versandt')", "'versandt', 'in_klaerung')", 1))
+	l.write("orders.sql", strings.Replace(l.file("orders.sql"), "'shipped')", "'shipped', 'disputed')", 1))
 	l.want(0, "migrate", "evidence", "orders.sql")
 	stop = l.run()
 	l.becomes(orderCreated, held, releasing)
@@ -210,7 +210,7 @@ func (l *laden) drift() {
 // their claims.
 func (l *laden) newPartitions() {
 	l.follow("New partitions")
-	insert := `INSERT INTO laden.bestellung (angelegt_am, kunde_nr, aktion, vormerkung, anfrage) VALUES ('2090-07-01', $1::bigint, $2, $3, $4)`
+	insert := `INSERT INTO store.orders (created_at, customer_no, campaign, reservation, request) VALUES ('2090-07-01', $1::bigint, $2, $3, $4)`
 	args := func(m reservation.OrderMessage) []any {
 		return []any{m.UserID, l.activity, m.ReservationID, m.RequestID}
 	}
@@ -219,7 +219,7 @@ func (l *laden) newPartitions() {
 	if _, err := l.consumer.Exec(l.t.Context(), insert, args(late)...); err != nil {
 		l.t.Fatal(err)
 	}
-	l.exec(l.super, `INSERT INTO laden.position SELECT bestell_nr, angelegt_am, 1, 'A-100', 1, true FROM laden.bestellung WHERE vormerkung = $1`, late.ReservationID)
+	l.exec(l.super, `INSERT INTO store.order_lines SELECT order_no, created_at, 1, 'A-100', 1, true FROM store.orders WHERE reservation = $1`, late.ReservationID)
 	if got := one[string](l, `SELECT outcome FROM seckill.reservation_claim WHERE reservation_id = $1`, late.ReservationID); got != "ORDER" {
 		l.t.Errorf("the claim of an order in the new partition: %s", got)
 	}
@@ -233,19 +233,19 @@ func (l *laden) newPartitions() {
 
 	// This partition is attached with an order in it, so no trigger has seen that order.
 	m := l.reserve(enqueued)
-	owner := l.connect("laden_owner")
-	l.exec(owner, `CREATE TABLE laden.archiv (LIKE laden.bestellung INCLUDING DEFAULTS)`)
-	l.exec(owner, `INSERT INTO laden.archiv (bestell_nr, angelegt_am, kunde_nr, aktion, vormerkung, anfrage) VALUES (900, '2092-07-01', $1::bigint, $2, $3, $4)`, args(m)...)
-	l.exec(owner, `ALTER TABLE laden.bestellung ATTACH PARTITION laden.archiv FOR VALUES FROM ('2092-01-01') TO ('2093-01-01')`)
-	l.exec(owner, `INSERT INTO laden.position VALUES (900, '2092-07-01', 1, 'A-100', 1, true)`)
+	owner := l.connect("store_owner")
+	l.exec(owner, `CREATE TABLE store.archive (LIKE store.orders INCLUDING DEFAULTS)`)
+	l.exec(owner, `INSERT INTO store.archive (order_no, created_at, customer_no, campaign, reservation, request) VALUES (900, '2092-07-01', $1::bigint, $2, $3, $4)`, args(m)...)
+	l.exec(owner, `ALTER TABLE store.orders ATTACH PARTITION store.archive FOR VALUES FROM ('2092-01-01') TO ('2093-01-01')`)
+	l.exec(owner, `INSERT INTO store.order_lines VALUES (900, '2092-07-01', 1, 'A-100', 1, true)`)
 	if _, found := l.reconcile(2, "--deep"); !slices.Contains(found, "order_without_claim "+m.ReservationID) {
 		l.t.Errorf("an order that no trigger saw: %v", found)
 	}
-	l.exec(owner, `SELECT seckill.restart_backfill('laden.bestellung')`)
+	l.exec(owner, `SELECT seckill.restart_backfill('store.orders')`)
 	if got := one[int](l, `SELECT count(*)::int FROM seckill.fence_problems()`); got != 1 {
 		l.t.Errorf("%d problems during the back-fill, want 1", got)
 	}
-	l.exec(owner, `CALL seckill.backfill_order_fence('laden.bestellung')`)
+	l.exec(owner, `CALL seckill.backfill_order_fence('store.orders')`)
 	if got := one[int](l, `SELECT count(*)::int FROM seckill.fence_problems()`); got != 0 {
 		l.t.Errorf("%d problems after the back-fill", got)
 	}
@@ -258,7 +258,7 @@ func (l *laden) newPartitions() {
 // backOut checks that the shop is back in its old state, and that its original consumer works.
 func (l *laden) backOut() {
 	l.follow("Backing out")
-	if _, err := l.consumer.Exec(l.t.Context(), `INSERT INTO laden.bestellung (kunde_nr, aktion) VALUES (1, 'x')`); err != nil {
+	if _, err := l.consumer.Exec(l.t.Context(), `INSERT INTO store.orders (customer_no, campaign) VALUES (1, 'x')`); err != nil {
 		l.t.Error(err)
 	}
 	if got := one[int](l, `SELECT count(*)::int FROM pg_trigger WHERE tgname LIKE '%seckill%'`); got != 0 {

@@ -37,18 +37,18 @@ func TestSlowLaterChangesOnAManagedServer(t *testing.T) {
 	l.swapUnprepared()
 
 	l.follow("Partitioning later")
-	owner := l.connect("laden_owner")
-	l.exec(owner, `ALTER TABLE laden.bestellung ALTER angelegt_am SET DEFAULT '2090-07-01'`) // orders go to the new partition
+	owner := l.connect("store_owner")
+	l.exec(owner, `ALTER TABLE store.orders ALTER created_at SET DEFAULT '2090-07-01'`) // orders go to the new partition
 	l.saleGoesOn()
 
-	l.exec(owner, `ALTER TABLE laden.bestellung ALTER vormerkung SET DEFAULT '0'`)
-	l.doctorSays("releases go on, but column vormerkung")
+	l.exec(owner, `ALTER TABLE store.orders ALTER reservation SET DEFAULT '0'`)
+	l.doctorSays("releases go on, but column reservation")
 	l.follow("A placeholder")
-	l.exec(l.consumer, `INSERT INTO laden.bestellung (kunde_nr) VALUES (1), (2)`)
+	l.exec(l.consumer, `INSERT INTO store.orders (customer_no) VALUES (1), (2)`)
 
-	l.exec(owner, `ALTER TABLE laden.bestellung ENABLE ROW LEVEL SECURITY; CREATE POLICY shop ON laden.bestellung TO laden_consumer USING (true)`)
-	l.doctorSays("row security on laden.bestellung")
-	l.write("orders.sql", strings.Replace(l.file("orders.sql"), "laden.bestellung AS", "laden.aktionsbestellung AS", 1))
+	l.exec(owner, `ALTER TABLE store.orders ENABLE ROW LEVEL SECURITY; CREATE POLICY shop ON store.orders TO store_consumer USING (true)`)
+	l.doctorSays("row security on store.orders")
+	l.write("orders.sql", strings.Replace(l.file("orders.sql"), "store.orders AS", "store.flash_orders AS", 1))
 	l.follow("Row security")
 	l.saleGoesOn()
 	l.doctorSays("installed, enabled and back-filled")
@@ -57,22 +57,22 @@ func TestSlowLaterChangesOnAManagedServer(t *testing.T) {
 
 // copyOrders does what an online schema change tool does before its swap.
 func (l *laden) copyOrders() {
-	l.exec(l.connect("laden_owner"), `
-		CREATE TABLE laden.bestellung_neu (LIKE laden.bestellung INCLUDING DEFAULTS INCLUDING INDEXES);
-		CREATE SEQUENCE IF NOT EXISTS laden.nummer START 1000;
-		ALTER TABLE laden.bestellung_neu ALTER bestell_nr SET DEFAULT nextval('laden.nummer');
-		INSERT INTO laden.bestellung_neu TABLE laden.bestellung;
-		GRANT ALL ON laden.bestellung_neu, laden.nummer TO laden_consumer;
-		ALTER TABLE laden.position DROP CONSTRAINT IF EXISTS position_bestell_nr_angelegt_am_fkey`)
+	l.exec(l.connect("store_owner"), `
+		CREATE TABLE store.orders_new (LIKE store.orders INCLUDING DEFAULTS INCLUDING INDEXES);
+		CREATE SEQUENCE IF NOT EXISTS store.order_numbers START 1000;
+		ALTER TABLE store.orders_new ALTER order_no SET DEFAULT nextval('store.order_numbers');
+		INSERT INTO store.orders_new TABLE store.orders;
+		GRANT ALL ON store.orders_new, store.order_numbers TO store_consumer;
+		ALTER TABLE store.order_lines DROP CONSTRAINT IF EXISTS order_lines_order_no_created_at_fkey`)
 }
 
 // swapUnprepared swaps the order table without preparation, so the daemon cannot see new orders. It must not release
 // their units, and run, reconcile and doctor must all complain.
 func (l *laden) swapUnprepared() {
 	l.copyOrders()
-	owner := l.connect("laden_owner")
-	l.exec(owner, `ALTER TABLE laden.bestellung RENAME TO ersetzt; ALTER TABLE laden.bestellung_neu RENAME TO bestellung;
-		GRANT SELECT ON laden.bestellung TO seckill_owner`)
+	owner := l.connect("store_owner")
+	l.exec(owner, `ALTER TABLE store.orders RENAME TO replaced; ALTER TABLE store.orders_new RENAME TO orders;
+		GRANT SELECT ON store.orders TO seckill_owner`)
 	unseen := l.reserve(enqueued, pending)
 	if err := l.insertUnclaimed(unseen); err != nil {
 		l.t.Fatal(err)
@@ -82,12 +82,12 @@ func (l *laden) swapUnprepared() {
 		l.t.Fatalf("a reservation whose order is in the new table is %s", got)
 	}
 	l.reconcile(3)
-	l.doctorSays("laden.bestellung is no longer the table that was fenced")
+	l.doctorSays("store.orders is no longer the table that was fenced")
 
-	l.exec(owner, `SELECT seckill.install_order_fence('laden.bestellung', 'vormerkung', 'bestell_nr')`)
-	l.exec(owner, `CALL seckill.backfill_order_fence('laden.bestellung')`)
+	l.exec(owner, `SELECT seckill.install_order_fence('store.orders', 'reservation', 'order_no')`)
+	l.exec(owner, `CALL seckill.backfill_order_fence('store.orders')`)
 	l.want(0, "migrate", "evidence", "orders.sql")
-	l.exec(owner, `SELECT seckill.remove_order_fence('laden.ersetzt')`)
+	l.exec(owner, `SELECT seckill.remove_order_fence('store.replaced')`)
 	stop := l.run()
 	defer stop()
 	l.becomes(orderCreated, unseen)

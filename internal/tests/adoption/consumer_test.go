@@ -69,19 +69,19 @@ func consume(ctx context.Context, db *pgx.Conn, m reservation.OrderMessage) (res
 func insertOrder(ctx context.Context, tx pgx.Tx, m reservation.OrderMessage) error {
 	_, err := tx.Exec(ctx, `
 		WITH b AS (
-			INSERT INTO laden.bestellung (kunde_nr, aktion, vormerkung, anfrage)
-			VALUES ($1::bigint, $2, $3, $4) RETURNING bestell_nr, angelegt_am
+			INSERT INTO store.orders (customer_no, campaign, reservation, request)
+			VALUES ($1::bigint, $2, $3, $4) RETURNING order_no, created_at
 		)
-		INSERT INTO laden.position (bestell_nr, angelegt_am, zeile, artikel, aktionsware)
-		SELECT bestell_nr, angelegt_am, zeile, artikel, zeile < 3
-		FROM b, (VALUES (1, $5), (2, $5), (3, 'geschenkpapier')) AS z (zeile, artikel)`,
+		INSERT INTO store.order_lines (order_no, created_at, line_no, product, flash_sale)
+		SELECT order_no, created_at, line_no, product, line_no < 3
+		FROM b, (VALUES (1, $5), (2, $5), (3, 'gift_wrap')) AS z (line_no, product)`,
 		m.UserID, m.ActivityID, m.ReservationID, m.RequestID, m.SKUID)
 	if err != nil {
 		return err
 	}
 	deducted, err := tx.Exec(ctx, `
-		UPDATE laden.kontingent SET verkauft = verkauft + 1
-		WHERE aktion = $1 AND artikel = $2 AND verkauft < menge`, m.ActivityID, m.SKUID)
+		UPDATE store.inventory SET units_sold = units_sold + 1
+		WHERE campaign = $1 AND product = $2 AND units_sold < quantity`, m.ActivityID, m.SKUID)
 	if err == nil && deducted.RowsAffected() == 0 {
 		err = errSoldOut
 	}

@@ -184,7 +184,7 @@ func TestSlowGuideOnAManagedServer(t *testing.T) {
 	for line := range strings.Lines(strings.NewReplacer(
 		"redis-1:6379", s.stack.Redis().Addr(), "mq-1:9876", s.stack.NameServer().Addr(),
 		"postgres://reader@db/shop", strings.Replace(s.url, "postgres@", "reader@", 1), "postgres://admin@db/shop", admin,
-	).Replace(s.guideBlock("Adopting guide"))) {
+	).Replace(s.guideBlock("Adoption guide"))) {
 		commands = append(commands, strings.Fields(line)[1:])
 	}
 	out, _ := s.run(0, commands[0]...)
@@ -246,7 +246,7 @@ func (s *shop) orderIsMadeAgain(r reservation.Reservation) {
 	if _, err := s.db.Exec(s.t.Context(), again, r.ID, r.UserID); sqlState(err) != "SK002" {
 		s.t.Errorf("an order that is made again with another number: %v", err)
 	}
-	s.exec(`SET ROLE seckill_owner;` + strings.ReplaceAll(s.guideBlock("Living with an ORM"), "RESERVATION_ID", r.ID) + `RESET ROLE; RESET search_path`)
+	s.exec(`SET ROLE seckill_owner;` + strings.ReplaceAll(s.guideBlock("Working with an ORM"), "RESERVATION_ID", r.ID) + `RESET ROLE; RESET search_path`)
 	s.exec(again, r.ID, r.UserID)
 }
 
