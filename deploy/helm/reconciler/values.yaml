@@ -46,7 +46,7 @@ alertRules:
   enabled: false
   labels: {}
 
-# Enough for 10,000 recent sales: see "How large the daemon must be" in docs/adopt/installation.md.
+# Enough for 10,000 recent sales: see "Resource requirements" in docs/adopt/installation.md.
 resources:
   requests: {cpu: 100m, memory: 256Mi}
 

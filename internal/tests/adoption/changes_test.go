@@ -36,7 +36,7 @@ func TestSlowLaterChangesOnAManagedServer(t *testing.T) {
 	l.saleGoesOn()
 	l.swapUnprepared()
 
-	l.follow("Partitioning later")
+	l.follow("Partitioning an existing table")
 	owner := l.connect("store_owner")
 	l.exec(owner, `ALTER TABLE store.orders ALTER created_at SET DEFAULT '2090-07-01'`) // orders go to the new partition
 	l.saleGoesOn()

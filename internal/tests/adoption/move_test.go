@@ -104,7 +104,7 @@ func (m *move) serverName() string {
 func (m *move) nameTheServer() {
 	m.t.Helper()
 	m.decidesNothing()
-	m.shell(strings.ReplaceAll(m.commands("Naming the server"), guideServer, m.serverName()))
+	m.shell(strings.ReplaceAll(m.commands("Designating the server"), guideServer, m.serverName()))
 }
 
 // decidesNothing checks that the commands refuse the server and name the remedy.

@@ -15,7 +15,7 @@ func TestSlowRestoreFromADump(t *testing.T) {
 	postgres := stacktest.PartlyOwn(t, devstack.Options{Postgres: true})
 	m := beginSale(t, postgres)
 	oldURL, newURL := m.url, stacktest.EmptyDatabase(t, postgres)
-	m.shell(m.commands("A dump"), "OLD="+oldURL, "NEW="+newURL)
+	m.shell(m.commands("From a dump"), "OLD="+oldURL, "NEW="+newURL)
 	m.unsold = append(m.unsold, m.reserve(enqueued, pending))
 	m.want(0, "run", "--once") // a release that the dump lacks
 	m.becomes(released, m.unsold...)
@@ -69,13 +69,13 @@ func TestSlowMoveByAMigrationService(t *testing.T) {
 	}
 
 	urls := []string{"OLD=" + oldURL, "NEW=" + newURL}
-	m.shell(m.commands("By a migration service"), urls...)
+	m.shell(m.commands("With a migration service"), urls...)
 	m.trade()
 	m.want(0, "run", "--once")
 	m.trade() // undecided at the switch
 	fences := m.fences()
 	m.shell(`pg_dump --data-only --exclude-schema=seckill`+asService, urls...)
-	m.shell(m.commands("The switch after a migration service"), urls...)
+	m.shell(m.commands("Cutover after a migration service"), urls...)
 
 	m.switchTo(newURL)
 	if got := m.fences(); got != fences || got == 0 {

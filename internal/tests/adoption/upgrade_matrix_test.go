@@ -58,7 +58,7 @@ func TestMatrixUpgradeByLogicalReplication(t *testing.T) {
 	m.shell(`pg_dumpall --roles-only --dbname="$OLD" | psql "$NEW"`, urls...)
 
 	stop := m.run()
-	m.shell(m.commands("By logical replication"), urls...)
+	m.shell(m.commands("With logical replication"), urls...)
 	m.trade() // during the first copy
 	m.switchTo(newURL)
 	m.holds("the first copy ends", `SELECT bool_and(srsubstate = 'r') FROM pg_subscription_rel`)
@@ -79,7 +79,7 @@ func TestMatrixUpgradeByLogicalReplication(t *testing.T) {
 	if n := one[int](m.laden, `SELECT apply_error_count + sync_error_count FROM pg_stat_subscription_stats`); n != 0 {
 		t.Errorf("the subscription failed %d times", n)
 	}
-	m.shell(m.commands("The switch to the subscriber"), urls...)
+	m.shell(m.commands("Cutover to the subscriber"), urls...)
 	if _, exit, log := m.command("postgres", "designate", m.serverName()); exit != 1 || !strings.Contains(log, "migrate up") {
 		t.Fatalf("designating before the sequences are set: exit status %d\n%s", exit, log)
 	}
@@ -102,7 +102,7 @@ func TestMatrixUpgradeByPgUpgrade(t *testing.T) {
 	if err := to.Postgres().Kill(); err != nil {
 		t.Fatal(err)
 	}
-	m.shell(`cd "$NEW_DATA/.."; rm -r "$NEW_DATA"; `+asServer, "UPGRADE="+m.commands("By pg_upgrade"),
+	m.shell(`cd "$NEW_DATA/.."; rm -r "$NEW_DATA"; `+asServer, "UPGRADE="+m.commands("With pg_upgrade"),
 		"OLD_BIN="+from.PostgresPrograms(), "OLD_DATA="+filepath.Join(from.Postgres().Dir(), "data"),
 		"NEW_BIN="+to.PostgresPrograms(), "NEW_DATA="+filepath.Join(to.Postgres().Dir(), "data"))
 	for _, stack := range []*devstack.Stack{to, from} { // the old one by mistake

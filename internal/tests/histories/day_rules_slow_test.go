@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The rules of a day are those of docs/learn/promises.md. Each break reads "rule: what is wrong: details".
+// The rules of a day are those of docs/contribute/testing.md. Each break reads "rule: what is wrong: details".
 
 const (
 	// tooLong is for how long somebody may be harmed before the headline must say so, and a call must have gone out.

@@ -9,18 +9,18 @@ import (
 )
 
 func TestPromisesNameTestsThatExist(t *testing.T) {
-	page, err := os.ReadFile("learn/promises.md")
+	page, err := os.ReadFile("contribute/testing.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	named := regexp.MustCompile("`(Test[^`]+)`").FindAllSubmatch(page, -1)
 	if len(named) == 0 {
-		t.Fatal("promises.md names no test")
+		t.Fatal("testing.md names no test")
 	}
 	tests := testsOfTheModule(t)
 	for _, match := range named {
 		if !tests[string(match[1])] {
-			t.Errorf("promises.md names %s, and there is no such test", match[1])
+			t.Errorf("testing.md names %s, and there is no such test", match[1])
 		}
 	}
 }
