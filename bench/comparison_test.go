@@ -56,12 +56,12 @@ func TestQuickComparison(t *testing.T) {
 	}
 	m := mediansOf(comparisonTurns, rate(func() { s.compare(d, reconcile.Options{}) }), rate(func() { s.bareSnapshots(d, scope) }))
 	record(t, result{
-		work: "Quick comparison", unit: "/s", value: m[0],
-		does:  "Every check of the numbers, for 60,000 reservations of which half have orders.",
-		limit: "PostgreSQL. It looks up every undecided reservation while Redis is scanned, and then counts each order once however many rows it has.",
+		work: "Quick reconciliation", unit: "/s", value: m[0],
+		does:  "All count checks on 60,000 reservations, half of them with orders.",
+		limit: "PostgreSQL. It looks up every undecided reservation while Redis is scanned, and then counts each order once, regardless of its row count.",
 		beside: []reference{{
 			name: "bare snapshots", value: m[1], aim: bound{atLeast: 0.85}, want: bound{atLeast: 0.75},
-			does: "Reads the stock and the index, and counts rows of orders. Compares nothing.",
+			does: "Reads the stock and the index, and counts order rows. Compares nothing.",
 		}},
 	})
 }
@@ -90,14 +90,14 @@ func TestDeepComparison(t *testing.T) {
 		func() float64 { return perSecond(n, func() { s.compareByKey(scope, n) }) },
 	)
 	record(t, result{
-		work: "Deep comparison", unit: "/s", value: m[0],
-		does: "Every check, from both sides: order, claim, hash, indexes, marker, request result, expiries. Without `reconcile.rate`.",
-		limit: "Processor time, in about equal parts in Redis, PostgreSQL and the daemon. " +
-			"The checks need several Redis commands and two rows for each reservation, " +
-			"and a walk over the orders for those that Redis does not know.",
+		work: "Deep reconciliation", unit: "/s", value: m[0],
+		does: "Every check, from both sides: order, claim, hash, indexes, user key, request result, expiries. Without `reconcile.rate`.",
+		limit: "CPU time, split about equally between Redis, PostgreSQL and the daemon. " +
+			"The checks need several Redis commands and two rows per reservation, " +
+			"plus a scan for orders that are missing from Redis.",
 		beside: []reference{{
 			name: "reference by key", value: m[1], aim: bound{atLeast: 0.2}, want: bound{atLeast: 0.18},
-			does: "Pages of orders against four fields of their hashes. Misses whatever has no order.",
+			does: "Compares orders with four fields of their hashes. Misses reservations without an order.",
 		}},
 	})
 }
@@ -143,9 +143,9 @@ func TestDeepComparisonMemory(t *testing.T) {
 		t.Fatalf("%v\n%s", err, &output)
 	}
 	record(t, result{
-		work: "Deep comparison of a million", unit: "MiB", value: peakKiB / 1024, aim: bound{atMost: 64}, want: bound{atMost: 80},
-		does:  "Peak resident memory of `reconciler reconcile --deep`, with all reservations in one scope.",
-		limit: "About half of it are pages of the program file. The heap holds a few pages of reservations, however many there are.",
+		work: "Deep reconciliation of a million reservations", unit: "MiB", value: peakKiB / 1024, aim: bound{atMost: 64}, want: bound{atMost: 80},
+		does:  "Peak resident memory of `reconciler reconcile --deep`, with all reservations in one bucket.",
+		limit: "About half is the mapped binary. The heap holds only a few pages of reservations at a time.",
 	})
 }
 

@@ -62,19 +62,19 @@ func TestGiveBack(t *testing.T) {
 	rates := medians(own.givingBack().with(many, own.passes(own.daemon(), daemon.JobCompensator, reservation.ReservationExpiry)),
 		st.with(few, loop(s.oneByOne)), st.with(many, loop(s.batched)), st.with(few, s.withAsynq), st.with(few, s.withRiver))
 	record(t, result{
-		work: "Give a unit back", unit: "/s", value: rates[0],
-		does: "Fences first, checks the trigger and PostgreSQL's identity, keeps max_release, logs each unit.",
-		limit: "Processor time in Redis, PostgreSQL and the daemon. Three pages are under way at once, and one is fenced at a time. " +
-			"It needs half as much processor time again as the batched loop, which on two cores uses up what the overlap gains: PostgreSQL checks " +
+		work: "Release throughput", unit: "/s", value: rates[0],
+		does: "Fences first, checks the trigger and PostgreSQL's identity, enforces max_release, logs each unit.",
+		limit: "CPU time in Redis, PostgreSQL and the daemon. Three pages are in flight, and one is fenced at a time. " +
+			"It uses 50% more CPU than the batched loop, which cancels out the pipelining on two cores: PostgreSQL checks " +
 			"the trigger, its own identity and max_release for each page, and the daemon validates and logs each unit.",
 		beside: []reference{
-			{name: "one by one, one worker", value: rates[1], want: bound{atLeast: 3}, does: "No fence: a late order oversells."},
+			{name: "sequential loop", value: rates[1], want: bound{atLeast: 3}, does: "No fence: a late order oversells."},
 			{
 				name: "batched loop", value: rates[2], aim: bound{atLeast: 1.2}, want: bound{atLeast: 0.75},
-				does: "Fences. Misses a restored PostgreSQL and damaged data, has no limit and no log.",
+				does: "Fences, but does not detect restores or corrupt data. No release limit or logging.",
 			},
-			{name: "asynq, 100 workers", value: rates[3], does: "A job for each reservation, at least once. No fence. A Redis failover can lose jobs."},
-			{name: "River, 100 workers", value: rates[4], does: "A durable job for each reservation, at least once. No fence. Each purchase must write to PostgreSQL."},
+			{name: "asynq, 100 workers", value: rates[3], does: "A job per reservation, run at least once. No fence. A Redis failover can lose jobs."},
+			{name: "River, 100 workers", value: rates[4], does: "A durable job per reservation, run at least once. No fence. Each purchase must write to PostgreSQL."},
 		},
 	})
 }
@@ -93,12 +93,12 @@ func TestSettleToAnOrder(t *testing.T) {
 	rates := medians(st.with(many, s.passes(s.daemon(), daemon.JobFencer, reservation.ReservationExpiry)),
 		st.with(few, loop(s.oneByOne)), st.with(many, loop(s.batched)))
 	record(t, result{
-		work: "Settle to an order", unit: "/s", value: rates[0],
-		does:  "Validates the reservation, and compares its scope and user with claim and order.",
-		limit: "Processor time for reading and checking whole reservations, claims and orders.",
+		work: "Confirmation throughput", unit: "/s", value: rates[0],
+		does:  "Validates the reservation, and compares its bucket and user with the claim and order.",
+		limit: "CPU time for reading and checking whole reservations, claims and orders.",
 		beside: []reference{
-			{name: "one by one, one worker", value: rates[1], want: bound{atLeast: 5}, does: "Believes any order with that id."},
-			{name: "batched loop", value: rates[2], aim: bound{atLeast: 1}, want: bound{atLeast: 0.8}, does: "The same, a thousand at a time."},
+			{name: "sequential loop", value: rates[1], want: bound{atLeast: 5}, does: "Trusts any order with that id."},
+			{name: "batched loop", value: rates[2], aim: bound{atLeast: 1}, want: bound{atLeast: 0.8}, does: "The same, in batches of 1,000."},
 		},
 	})
 }
@@ -116,11 +116,11 @@ func TestResend(t *testing.T) {
 	// The two are close, and the broker's speed varies. So they take many short turns.
 	rates := mediansOf(7, st.with(few, s.passes(d, daemon.JobScanner, reservation.SendPending)), st.with(few, bare))
 	record(t, result{
-		work: "Re-send", unit: "/s", value: rates[0],
-		does: "Looks for an order first. Each message has its own acknowledgement. rocketmq.send_rate is lifted.",
-		limit: "One request to the broker for each message. In production, `rocketmq.send_rate` (5,000 a second by default). " +
-			"Each turn also begins at the daemon's share of a busy Redis, until it has seen that the buyers are gone.",
-		beside: []reference{{name: "bare loop", value: rates[1], aim: bound{atLeast: 0.9}, want: bound{atLeast: 0.72}, does: "Records, sends and marks. Never asks PostgreSQL."}},
+		work: "Resend throughput", unit: "/s", value: rates[0],
+		does: "Checks for an order first. Messages are acknowledged individually, without the rocketmq.send_rate limit.",
+		limit: "One broker request per message. In production, `rocketmq.send_rate` (5,000 per second by default). " +
+			"Each trial also starts rate limited, until the daemon detects that Redis is quiet.",
+		beside: []reference{{name: "bare loop", value: rates[1], aim: bound{atLeast: 0.9}, want: bound{atLeast: 0.72}, does: "Records, sends and marks. Never queries PostgreSQL."}},
 	})
 }
 
@@ -140,8 +140,8 @@ func TestCostOfABacklog(t *testing.T) {
 	})
 	s.wantStatus(scope, ids, reservation.StatusReleased)
 	record(t, result{
-		work: "A unit given back, with 1,000,000 due", unit: "µs", value: 1e6 / large, does: "The first 200,000 are timed.",
-		limit:  "The depth of the indexes. A cursor finds each page, and max_release is not counted anew for each.",
+		work: "Time per release, with 1,000,000 due", unit: "µs", value: 1e6 / large, does: "The first 200,000 are timed.",
+		limit:  "Index depth. A cursor finds each page, and max_release is not recounted per page.",
 		beside: []reference{{name: "with 1,000 due", value: 1e6 / small, want: bound{atMost: 1}, does: "One page, so nothing overlaps."}},
 	})
 }

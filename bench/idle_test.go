@@ -15,22 +15,22 @@ import (
 func TestIdle(t *testing.T) {
 	long(t)
 	t.Parallel()
-	const work, unit = "Idle with 1,000 scopes on ", "% of a core"
-	const does = "The daemon's process over one minute, with its quick comparison."
+	const work, unit = "Idle CPU with 1,000 buckets on ", "% of a core"
+	const does = "The daemon's process over one minute, including quick reconciliation."
 	single, clustered := idleShop(t, false), idleShop(t, true)
 	pids := []int{single.start(), clustered.start()}
 	percent := shareOfACore(pids...)
 	record(t, result{
 		work: work + "one Redis", unit: unit, value: percent[0], want: bound{atMost: 5}, does: does,
-		limit: "The quick comparison and the probe read every scope. Each pass asks PostgreSQL for pauses and changed scopes, and Redis for indexes that are not empty.",
+		limit: "Quick reconciliation and the probe job read every bucket. Each pass polls PostgreSQL for pauses and changed buckets, and Redis for non-empty indexes.",
 	})
 	record(t, result{
 		work: work + "a cluster", unit: unit, value: percent[1], want: bound{atMost: 6}, does: does,
-		limit: "The same, but a cluster needs one command for each index.",
+		limit: "The same, but a cluster needs one command per index.",
 	})
 	record(t, result{
 		work: "Memory while idle", unit: "MiB", value: max(peakMiB(pids[0]), peakMiB(pids[1])), aim: bound{atMost: 60}, want: bound{atMost: 76}, does: "The higher peak of the two.",
-		limit: "About 35 MiB are pages of the program file, which the kernel can drop. The heap peaks when the quick comparison stores its report.",
+		limit: "About 35 MiB is the mapped binary, which the kernel can reclaim. The heap peaks when quick reconciliation stores its report.",
 	})
 }
 

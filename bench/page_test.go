@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 func resultTable(results []result) table.Writer {
 	w := table.NewWriter()
 	w.SuppressEmptyColumns()
-	w.AppendHeader(table.Row{"Work", "Measured", "At a tenth the size", "Ratio", "Aim", "Required", "What it does and does not do"})
+	w.AppendHeader(table.Row{"Benchmark", "Measured", "At 1/10 scale", "Ratio", "Target", "Required", "Notes"})
 	for _, r := range results {
 		w.AppendRow(table.Row{r.work, withRange(r.value, r.turns, r.unit), r.tenth, "", r.aim.verdict(r.value, "missed"), r.want.verdict(r.value, "BROKEN"), r.does})
 		for _, ref := range r.beside {
@@ -77,44 +77,49 @@ func figure(v float64, unit string) string {
 
 const pageText = `# Performance
 
+These are the key throughput, latency and overhead figures for [a large shop](#a-large-shop-under-load). "Under load" means 1,000 purchases per second.
+
+%s
+## Method
+
 %s
 
 - Machine: %d cores of %s, shared by the daemon, the services and the buyers.
 - Load average before the run: %s.
 - Software: %s, %s.
-- PostgreSQL syncs its commits to disk. Redis keeps no file.
+- PostgreSQL syncs its commits to disk. Redis persistence is off.
 
-A row that begins with ↳ was measured in the same run as the work above it. Its ratio is the reconciler's figure divided
-by its own. Counts and ratios carry over to other machines better than times do. A figure with a range is the median of three turns.
+Rows marked ↳ are baselines from the same run. The ratio is the reconciler's result divided by the baseline.
+Counts and ratios are more portable across machines than times. A result with a range is the median of three trials.
 
-An *aim* is what we would like to reach. It is only reported, and [the last section](#what-limits-each) says why one is missed.
-What is *required* catches a regression. It stands at least a fifth away from what is usually measured, so that noise does not break it.
-For a time it leaves more room, since a virtual machine may be half as fast on another day.
+A *target* is informational, and [Bottlenecks](#bottlenecks) explains any misses.
+A *required* bound catches regressions. It allows a margin of at least a fifth for noise,
+and more for times, because a virtual machine's speed can vary by a factor of two.
 
-## A busy, old shop
+## A large shop under load
 
-The shop has 10,000 [scopes](../learn/concepts.md) that Redis still holds, 100,000 past ones, and 3 million orders. The daemon has its default
-settings, with ` + "`mode: act` and `returns.enabled: true`" + `. Only the release limit is lifted, which would
-halt so many releases at once. A proxy delays each answer of Redis and PostgreSQL by a millisecond, and
-counts the round trips. RocketMQ is not delayed, since clients dial the address that a broker announces.
-The loop and the job queues work through the same proxy and beside the same buyers, in an empty shop. They run in
-the buyers' process, and so share a core with them, which the daemon does not.
-
-%s
-
-## Single parts
-
-Here the shop is empty, nobody buys, and all connections are local. So these rows show the cost of the code itself.
+The shop has 10,000 live [buckets](../learn/concepts.md), 100,000 expired ones, and 3 million orders. The daemon uses default
+settings, with ` + "`mode: act` and `returns.enabled: true`" + `. The release limit is disabled, because it would
+halt this many releases. A proxy adds 1 ms to every Redis and PostgreSQL response and
+counts round trips. RocketMQ is not delayed, because clients connect to the broker's advertised address.
+The baseline loop and job queues use the same proxy and load, but an empty shop. Unlike the daemon, they run in
+the load generator's process and share its core.
 
 %s
 
-## What limits each
+## Microbenchmarks
+
+These measure the code alone, with an empty shop, no load and local connections.
+
+%s
+
+## Bottlenecks
 
 %s`
 
 func page(began time.Time) string {
-	intro := fmt.Sprintf("`make bench` wrote this page on %s, in %.0f minutes. It fails if a row breaks what is required.\n"+
-		"`make bench-quick` prints the shorter rows. For a gateway under load, see [its own page](bench-gateway.md).",
+	intro := fmt.Sprintf("`make bench` wrote this page on %s, in %.0f minutes. It fails if a result violates its required bound.\n"+
+		"`make bench-quick` runs only the short benchmarks. See also [the gateway benchmark](bench-gateway.md).",
 		began.UTC().Format(time.DateOnly), time.Since(began).Minutes())
 	if only := flag.Lookup("test.run").Value.String(); only != "" || *quick {
 		intro += "\n\n**This was a partial run: some rows are missing.**"
@@ -126,8 +131,26 @@ func page(began time.Time) string {
 			fmt.Fprintln(&limits, regexp.MustCompile(` *\n`).ReplaceAllString(strings.TrimSpace(wrapped), "\n  "))
 		}
 	}
-	return fmt.Sprintf(pageText, intro, runtime.NumCPU(), processor(), loadBefore, services, runtime.Version(),
+	return fmt.Sprintf(pageText, keyFigures(inRealShop), intro, runtime.NumCPU(), processor(), loadBefore, services, runtime.Version(),
 		resultTable(inRealShop).RenderMarkdown(), resultTable(results).RenderMarkdown(), &limits)
+}
+
+// keyFigures lists the results that matter most in an evaluation, each with its first baseline.
+func keyFigures(results []result) string {
+	var list strings.Builder
+	for _, work := range []string{workGiveBack, workSettle, workP99, workLostMessage, workOrderInsert, workIdleCPU, workPeakMemory} {
+		i := slices.IndexFunc(results, func(r result) bool { return r.work == work })
+		if i < 0 { // a partial run
+			continue
+		}
+		r := results[i]
+		fmt.Fprintf(&list, "- %s: **%s**", work, figure(r.value, r.unit))
+		if len(r.beside) > 0 {
+			fmt.Fprintf(&list, " (%s: %s)", r.beside[0].name, figure(r.beside[0].value, r.unit))
+		}
+		fmt.Fprintln(&list)
+	}
+	return list.String()
 }
 
 func processor() string {

@@ -41,12 +41,12 @@ func (s *realShop) measureOverview() {
 	open()
 	rows := rowsRead() - before
 	s.add(result{
-		work: "The console's overview", unit: "s", value: quantile(seconds, 0.5), turns: seconds, aim: bound{atMost: 1}, want: bound{atMost: 4},
-		does:  "The first page of a daemon that has been running. Its jobs stand still meanwhile.",
-		limit: "It reads every live scope from the registry, and from Redis those of the sales that have not long ended.",
+		work: "Console overview load time", unit: "s", value: quantile(seconds, 0.5), turns: seconds, aim: bound{atMost: 1}, want: bound{atMost: 4},
+		does:  "The first page load on a warm daemon, with its jobs paused.",
+		limit: "It reads every live bucket from the registry, and all but long-ended sales from Redis.",
 	})
-	s.add(result{work: "Its round trips", value: quantile(trips, 0.5)})
-	s.add(result{work: "Rows of the registry that it reads, for each scope", value: rows / float64(s.live), want: bound{atMost: 8}})
+	s.add(result{work: "Round trips for the overview", value: quantile(trips, 0.5)})
+	s.add(result{work: "Registry rows read by the overview, per bucket", value: rows / float64(s.live), want: bound{atMost: 8}})
 }
 
 // measureRoll rolls an activity with the reference stock table, and watches it as a gateway would.
@@ -74,12 +74,12 @@ func (s *realShop) measureRoll() {
 	trips, seconds := s.command("scope", "roll", "--activity", activity)
 	<-watched
 	s.add(result{
-		work: "Buyers kept out by a roll of 200 SKUs", unit: "s", value: secondsOut, aim: bound{atMost: 3}, want: bound{atMost: 2},
+		work: "Downtime during a roll of 200 SKUs", unit: "s", value: secondsOut, aim: bound{atMost: 3}, want: bound{atMost: 2},
 		does: "From the close of the old version until the new one is current. Each SKU has 100 orders. The whole command takes " + figure(seconds, "s") + ".",
-		limit: "PostgreSQL writes the new versions in one transaction. With a stock table of your own it takes far longer: " +
-			"the roll waits for undecided reservations, compares each SKU deeply, and then waits for you.",
+		limit: "PostgreSQL writes the new versions in one transaction. With your own stock table it takes far longer: " +
+			"the roll waits for undecided reservations, runs a deep reconciliation of each SKU, and then waits for the operator.",
 	})
-	s.add(result{work: "Round trips while they are out", value: tripsOut, want: bound{atMost: 65}})
-	s.add(result{work: "Round trips of the whole roll, for each SKU", value: trips / skus, want: bound{atMost: 15}})
-	s.add(result{work: "Rows of the registry that the roll reads, for each SKU", value: (s.registryRowsRead() - before) / skus})
+	s.add(result{work: "Round trips during that downtime", value: tripsOut, want: bound{atMost: 65}})
+	s.add(result{work: "Round trips for the whole roll, per SKU", value: trips / skus, want: bound{atMost: 15}})
+	s.add(result{work: "Registry rows read by the roll, per SKU", value: (s.registryRowsRead() - before) / skus})
 }

@@ -102,15 +102,15 @@ func (s *realShop) measureCommands() {
 		s.add(result{work: work, unit: unit, value: trips / float64(n), want: bound{atMost: most}, does: fmt.Sprintf("%s It takes %s.", does, figure(seconds, "s"))})
 	}
 	before := s.registryRowsRead()
-	each("A quick comparison, for each SKU", s.live, 0.37, "`reconcile` over all sales.", "reconcile")
-	s.add(result{work: "Rows of the registry that it reads, for each SKU", value: (s.registryRowsRead() - before) / float64(s.live), want: bound{atMost: 7.3}})
-	each("`status` with returns on, for each version", s.live, 0.2, "Every sale has cancelled orders.", "status")
+	each("Quick reconciliation, per SKU", s.live, 0.37, "`reconcile` over all sales.", "reconcile")
+	s.add(result{work: "Registry rows read by quick reconciliation, per SKU", value: (s.registryRowsRead() - before) / float64(s.live), want: bound{atMost: 7.3}})
+	each("`status` with reselling enabled, per version", s.live, 0.2, "Every sale has cancelled orders.", "status")
 	file, scopes := s.saleFile("today", 100)
-	each("`scope create --file`, for each SKU", len(scopes), 2.5, "A file of 100 SKUs.", "scope", "create", "--file", file)
+	each("`scope create --file`, per SKU", len(scopes), 2.5, "A file of 100 SKUs.", "scope", "create", "--file", file)
 	for _, scope := range scopes {
 		s.sell(scope, 100)
 	}
-	each("A deep comparison, for each small scope", len(scopes), 14.3, "100 scopes with 100 orders each.", "reconcile", "--deep", "--activity", "today")
+	each("Deep reconciliation, per small bucket", len(scopes), 14.3, "100 buckets with 100 orders each.", "reconcile", "--deep", "--activity", "today")
 }
 
 // registryRowsRead waits for the program's sessions to end, since only then have they reported what they read.
@@ -144,12 +144,12 @@ func (s *realShop) measureTrigger() {
 	}
 	m := mediansOf(5, microseconds(true, insert, pay), microseconds(false, insert, pay), microseconds(true, "SELECT", insert), microseconds(false, "SELECT", insert))
 	s.add(result{
-		work: "The payment of an order", unit: "µs", value: m[0], does: "An UPDATE of the status, which runs no function of ours.",
+		work: "Order payment update", unit: "µs", value: m[0], does: "An UPDATE of the status, which runs no trigger function.",
 		beside: []reference{{name: "without the order trigger", value: m[1], want: bound{atMost: 2}}},
 	})
 	s.add(result{
-		work: "The insert of an order", unit: "µs", value: m[2], does: "The trigger writes the order's claim.",
-		limit:  "The claim is a second row with indexes of its own.",
+		work: workOrderInsert, unit: "µs", value: m[2], does: "The trigger writes the order's claim.",
+		limit:  "The claim is a second row with its own indexes.",
 		beside: []reference{{name: "without the order trigger", value: m[3]}},
 	})
 }
@@ -169,20 +169,20 @@ func (s *realShop) measureIdle() {
 	time.Sleep(minutes * time.Minute)
 	each := float64(s.live * minutes)
 	s.add(result{
-		work: "Growth of our tables in an idle day, for each scope", unit: "KB", value: (s.number(size) - sizeBefore) / 1000 / each * 24 * 60, want: bound{atMost: 50},
-		does: "Two minutes in which nobody buys, extended to a day. Old reports and samples are deleted later.",
+		work: "Table growth per idle day, per bucket", unit: "KB", value: (s.number(size) - sizeBefore) / 1000 / each * 24 * 60, want: bound{atMost: 50},
+		does: "Extrapolated from two idle minutes. Old reports and samples are deleted later.",
 	})
 	s.add(result{
-		work: "Rows of the registry scanned in an idle minute, for each scope", value: (s.number(scanned) - rowsBefore) / each, want: bound{atMost: 100},
-		does: "By all jobs together, without an index. Past sales would show here.",
+		work: "Registry rows scanned per idle minute, per bucket", value: (s.number(scanned) - rowsBefore) / each, want: bound{atMost: 100},
+		does: "Sequential scans by all jobs. Detects reads of past sales.",
 	})
 	s.add(result{
-		work: "The idle daemon", unit: "% of a core", value: 100 * (cpuSeconds(s.pid) - cpuBefore) / (minutes * 60), want: bound{atMost: 15},
-		does: "With its quick comparisons.",
+		work: workIdleCPU, unit: "% of a core", value: 100 * (cpuSeconds(s.pid) - cpuBefore) / (minutes * 60), want: bound{atMost: 15},
+		does: "Including quick reconciliation.",
 	})
 	s.add(result{
-		work: "Its peak memory", unit: "MiB", value: peakMiB(s.pid), want: bound{atMost: 300},
-		limit: "It grows with the scopes that Redis holds. A quick comparison keeps its report in memory.",
+		work: workPeakMemory, unit: "MiB", value: peakMiB(s.pid), want: bound{atMost: 300},
+		limit: "It grows with the number of buckets in Redis. Quick reconciliation keeps its report in memory.",
 	})
 }
 
@@ -194,9 +194,9 @@ func (s *realShop) measureSwitchover() {
 		})
 	})
 	s.add(result{
-		work: "Going on after a switchover of PostgreSQL, for each scope", unit: "round trips", value: trips / float64(s.live), want: bound{atMost: 1},
-		does:  fmt.Sprintf("From the halt's task to its end, which takes %s. No scope has released a unit yet.", figure(seconds, "s")),
-		limit: "Scopes that have released units are walked, to fence those reservations again.",
+		work: "Recovery after a PostgreSQL switchover, per bucket", unit: "round trips", value: trips / float64(s.live), want: bound{atMost: 1},
+		does:  fmt.Sprintf("Measured over the halt, which lasts %s. No bucket has released a unit yet.", figure(seconds, "s")),
+		limit: "Buckets with released units must be scanned and re-fenced.",
 	})
 }
 

@@ -12,11 +12,15 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The rows beside which the loop and the job queues stand. The README quotes the first two.
+// The key figures of the page. The loop and the job queues are baselines for the first three.
 const (
-	workGiveBack = "Giving back beside buyers"
-	workSettle   = "Settling beside buyers"
-	workP99      = "The buyers' P99 meanwhile"
+	workGiveBack    = "Release throughput under load"
+	workSettle      = "Confirmation throughput under load"
+	workP99         = "Purchase P99 latency during releases"
+	workLostMessage = "Lost message recovery time"
+	workOrderInsert = "Order insert"
+	workIdleCPU     = "Idle CPU usage"
+	workPeakMemory  = "Peak memory"
 )
 
 const (
@@ -65,21 +69,21 @@ func othersBesideBuyers(t *testing.T) map[string][]reference {
 	for range turns {
 		alone = append(alone, s.rush(selling).buyDuring(func() { time.Sleep(4 * time.Second) }))
 	}
-	undisturbed := medianOf("with nobody at work", alone)
+	undisturbed := medianOf("baseline without releases", alone)
 	undisturbed.aim = bound{atMost: 3}
 	rows[workP99] = []reference{undisturbed}
 	for _, other := range []struct {
 		name string
 		n    int
 		work contender
-	}{{"one by one, one worker", 500, loop(far.oneByOne)}, {"asynq, 100 workers", 1000, far.withAsynq}, {"River, 100 workers", few, far.withRiver}} {
+	}{{"sequential loop", 500, loop(far.oneByOne)}, {"asynq, 100 workers", 1000, far.withAsynq}, {"River, 100 workers", few, far.withRiver}} {
 		rates, p99s := make([]float64, turns), make([]float64, turns)
 		for i := range turns {
 			rates[i], p99s[i] = beside(s.givingBack(), other.n, other.work)
 		}
 		settled, _ := beside(s.settling(), other.n, other.work)
 		rows[workGiveBack] = append(rows[workGiveBack], medianOf(other.name, rates))
-		rows[workP99] = append(rows[workP99], medianOf("beside "+other.name, p99s))
+		rows[workP99] = append(rows[workP99], medianOf("with "+other.name, p99s))
 		rows[workSettle] = append(rows[workSettle], reference{name: other.name, value: settled})
 	}
 	for _, r := range slices.Concat(rows[workGiveBack], rows[workP99]) {
@@ -129,21 +133,21 @@ func (s *realShop) measureStuck(sales workSales) {
 	settled, _ := s.settleStuck(s.settling(), sales.stuck, func(settle func()) { s.rush(sales.selling).buyDuring(settle) })
 	s.add(result{
 		work: workGiveBack, unit: "/s", value: quantile(rates, 0.5), turns: rates, want: bound{atLeast: 800},
-		does: "10,000 stuck units, beside 1,000 purchases a second on the same Redis, with the wait for the next pass.",
-		limit: "`redis.busy_percent`: while buyers are busy, the daemon takes a fifth of Redis's time. Its other jobs use that share too. " +
-			"On two cores the daemon and PostgreSQL have only one, and that runs out first when the machine is slow.",
+		does: "10,000 stuck units, under a load of 1,000 purchases per second on the same Redis. Includes the wait for the next pass.",
+		limit: "`redis.busy_percent`: under load, all of the daemon's jobs share a fifth of Redis's time. " +
+			"On two cores the daemon and PostgreSQL share one, which saturates first on a slow machine.",
 	})
 	s.add(result{
 		work: workP99, unit: "µs", value: quantile(p99s, 0.5), turns: p99s,
-		does: "Redis, the proxy and the buyers have half of the cores, all else the other half.",
-		limit: "Redis has one thread, so a purchase waits for the daemon's round trip ahead of it. " +
-			"A wide range comes from the machine: Redis, the proxy and the buyers share a core, which the host of a virtual machine takes away at times.",
+		does: "Redis, the proxy and the buyers use half of the cores; everything else uses the other half.",
+		limit: "Redis is single-threaded, so purchases queue behind the daemon's commands. " +
+			"The variance comes from the machine: Redis, the proxy and the buyers share a virtual core that is subject to CPU steal.",
 	})
 	s.add(result{
-		work: "Giving back beside buyers, in all", unit: "round trips", value: quantile(trips, 0.5), turns: trips,
+		work: "Round trips for all releases under load", unit: "round trips", value: quantile(trips, 0.5), turns: trips,
 		beside: []reference{{name: "without buyers", value: tripsAlone, want: bound{atMost: 3}}},
 	})
-	s.add(result{work: workSettle, unit: "/s", value: settled, does: "10,000 expired reservations that have their orders, in the same way."})
+	s.add(result{work: workSettle, unit: "/s", value: settled, does: "10,000 expired reservations with orders, under the same load."})
 
 	if s.live < wholeShop {
 		return
@@ -154,7 +158,7 @@ func (s *realShop) measureStuck(sales workSales) {
 	rates, p99s, _ = s.givingBackBesideBuyers(sales)
 	s.add(result{
 		work: workGiveBack + withLargerShare, unit: "/s", value: quantile(rates, 0.5), turns: rates,
-		does: "The aim is to be faster than River while the buyers' P99 is no higher.",
+		does: "The target is higher throughput than River without higher purchase latency.",
 		limit: "The core that the daemon shares with PostgreSQL, which writes a claim for each unit. " +
 			"River's jobs fence nothing, and its time does not include a wait for the next pass.",
 	})
@@ -174,8 +178,8 @@ func (s *realShop) measureNeverQuiet(scope reservation.Scope) {
 		overdue = must(s.redis.ZCount(s.ctx, scope.IndexKey(reservation.ReservationExpiry), "-inf", strconv.FormatInt(time.Now().UnixMilli(), 10)).Result())
 	})
 	s.add(result{
-		work: "Expired and unsettled in a shop that is never quiet", unit: "reservations", value: float64(overdue), want: bound{atMost: 2 * rate},
-		does: "After 20 s of 300 purchases a second that the daemon must all settle, at 2 ms. It began with 2,000.", limit: "`fencer.every`.",
+		work: "Expired backlog under sustained load", unit: "reservations", value: float64(overdue), want: bound{atMost: 2 * rate},
+		does: "After 20 s of 300 purchases per second, all confirmed by the daemon, at 2 ms latency. The initial backlog is 2,000.", limit: "`fencer.every`.",
 	})
 }
 
@@ -194,12 +198,12 @@ func (s *realShop) measureLostMessages(scope reservation.Scope) {
 	first, window := ordered(10, reservation.StatusEnqueued)
 	second, again := ordered(10, reservation.StatusEnqueued)
 	s.add(result{
-		work: "From a lost message to its order", unit: "s", value: max(first, second), want: bound{atMost: 60},
-		does: "The slowest of 20 buyers whose message the broker acknowledged and does not have.", limit: "`fencer.first_look`.",
+		work: workLostMessage, unit: "s", value: max(first, second), want: bound{atMost: 60},
+		does: "The slowest of 20 buyers whose message the broker acknowledged and then lost.", limit: "`fencer.first_look`.",
 	})
 	s.add(result{
-		work: "Read from RocketMQ for the next lost messages", unit: "KB", value: again / 1000, does: "Only what has come since the last search is read.",
-		beside: []reference{{name: "for the first, among 10,000 others", value: window / 1000, want: bound{atMost: 0.25}}},
+		work: "RocketMQ data read by a repeat search", unit: "KB", value: again / 1000, does: "Only messages newer than the last search are read.",
+		beside: []reference{{name: "first search, among 10,000 messages", value: window / 1000, want: bound{atMost: 0.25}}},
 	})
 }
 

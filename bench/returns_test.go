@@ -34,8 +34,8 @@ func TestReturns(t *testing.T) {
 		longest = max(longest, time.Since(began))
 	}
 	record(t, result{
-		work: "From a cancellation until its unit is on sale", unit: "s", value: longest.Seconds(), aim: bound{atMost: 20}, want: bound{atMost: 24},
-		does:  fmt.Sprintf("The longest of %d, in a version with %s cancelled orders whose units are back.", timed, figure(earlier, "")),
+		work: "Reselling delay after a cancellation", unit: "s", value: longest.Seconds(), aim: bound{atMost: 20}, want: bound{atMost: 24},
+		does:  fmt.Sprintf("The longest of %d, in a version with %s cancelled orders already returned.", timed, figure(earlier, "")),
 		limit: "`returns.every` and `returns.grace`, which add up to 15 s, and one count of the version's orders.",
 	})
 }

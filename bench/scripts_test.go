@@ -40,8 +40,8 @@ var scriptRows = []scriptRow{
 	{
 		work: "reserve.lua, sold out", script: "reserve", floor: "soldout", code: 15, atMost: 1.71,
 		units: allCalls, reserved: allCalls, path: []reservation.Status{reservation.StatusEnqueued},
-		limit: "It makes all the checks of an accepted call, of eleven arguments, " +
-			"eight keys and seven stored numbers, beside far fewer writes. The checks stay.",
+		limit: "It validates as much as an accepted call: eleven arguments, " +
+			"eight keys and seven stored numbers. With far fewer writes, that required validation dominates.",
 	},
 	{work: "reserve.lua, accepted", script: "reserve", floor: "reserve", units: 10 * allCalls, atMost: 1.46},
 	{work: "transition.lua", script: "transition", floor: "transition", units: 10 * allCalls, reserved: allCalls, atMost: 1.53},
@@ -60,7 +60,7 @@ func TestScripts(t *testing.T) {
 			does: "One call in the server, counted by callgrind.", limit: row.limit,
 			beside: []reference{{
 				name: "floor", value: s.instructions(counts, row, "testdata/floor_"+row.floor+".lua"), aim: bound{atMost: 1.3}, want: bound{atMost: row.atMost},
-				does: "The reads and writes of the contract, without any check.",
+				does: "The reads and writes of the contract, without validation.",
 			}},
 		})
 	}
@@ -140,7 +140,7 @@ func TestGroupTime(t *testing.T) {
 	} {
 		record(t, result{
 			work: row.work, unit: "µs", value: s.groupTime(row.size, row.path), aim: bound{atMost: 300}, want: bound{atMost: 400},
-			does: fmt.Sprintf("Median time in the server for a full group of %d, the most that the daemon sends.", row.size),
+			does: fmt.Sprintf("Median time in the server for a full batch of %d, the most that the daemon sends.", row.size),
 		})
 	}
 }
