@@ -58,13 +58,13 @@ func TestAdoption(t *testing.T) {
 func (l *laden) leastRights() {
 	for role, statements := range map[string][]string{
 		"seckill_reconciler": {
-			`SELECT FROM store.orders`, `SELECT FROM store.order_lines`, `INSERT INTO seckill.reservation_claim (reservation_id, outcome) VALUES ('x', 'ORDER')`,
+			`SELECT FROM retail.orders`, `SELECT FROM retail.order_lines`, `INSERT INTO seckill.reservation_claim (reservation_id, outcome) VALUES ('x', 'ORDER')`,
 			`CREATE OR REPLACE VIEW seckill.order_evidence AS SELECT 1`, `SELECT seckill.remove_order_fence('16384')`,
 		},
-		"store_consumer": {
+		"retail_consumer": {
 			`SELECT FROM seckill.reservation_claim`, `SELECT FROM seckill.order_evidence`, `SELECT seckill.fence_reservations('{x}', 'x', NULL)`,
 		},
-		"store_owner": {`SELECT FROM seckill.reservation_claim`, `SELECT FROM seckill.order_evidence`},
+		"retail_owner": {`SELECT FROM seckill.reservation_claim`, `SELECT FROM seckill.order_evidence`},
 	} {
 		conn := l.connect(role)
 		for _, sql := range statements {
@@ -95,16 +95,16 @@ func (l *laden) stuckReservationsSettle() {
 	deleted := ordered(l.reserve(enqueued))
 	l.changed(deleted, `deleted_at = now()`)
 	halfCancelled := ordered(l.reserve(enqueued))
-	l.exec(l.super, `UPDATE store.order_lines SET cancelled = true WHERE line_no = 1 AND order_no = (SELECT order_no FROM store.orders WHERE reservation = $1)`, halfCancelled.ReservationID)
+	l.exec(l.super, `UPDATE retail.order_lines SET cancelled = true WHERE line_no = 1 AND order_no = (SELECT order_no FROM retail.orders WHERE reservation = $1)`, halfCancelled.ReservationID)
 	lost := l.reserve(enqueued)
 	unguarded := l.reserve(enqueued) // an order of an old consumer comes too late
 	for _, m := range []reservation.OrderMessage{lost, unguarded} {
 		l.redis.HSet(l.t.Context(), m.Scope().ReservationKey(m.ReservationID), "resend_count", "3")
 	}
 	soldOut := l.reserve(enqueued)
-	l.exec(l.super, `UPDATE store.inventory SET units_sold = quantity WHERE campaign = $1`, l.activity)
+	l.exec(l.super, `UPDATE retail.inventory SET units_sold = quantity WHERE campaign = $1`, l.activity)
 	l.order(rejected, soldOut)
-	l.exec(l.super, `UPDATE store.inventory SET units_sold = (SELECT count(*) FROM store.orders WHERE campaign = $1) WHERE campaign = $1`, l.activity)
+	l.exec(l.super, `UPDATE retail.inventory SET units_sold = (SELECT count(*) FROM retail.orders WHERE campaign = $1) WHERE campaign = $1`, l.activity)
 
 	stop := l.run()
 	l.becomes(enqueued, unsent) // the daemon sent its message
@@ -115,12 +115,12 @@ func (l *laden) stuckReservationsSettle() {
 
 	l.order(fenced, lost)
 	l.order(existed, crashed)
-	_, err := l.consumer.Exec(l.t.Context(), `INSERT INTO store.orders (customer_no, campaign, reservation, request) VALUES ($1::bigint, $2, $3, $4)`,
+	_, err := l.consumer.Exec(l.t.Context(), `INSERT INTO retail.orders (customer_no, campaign, reservation, request) VALUES ($1::bigint, $2, $3, $4)`,
 		unguarded.UserID, l.activity, unguarded.ReservationID, unguarded.RequestID)
 	if sqlState(err) != "SK001" {
 		l.t.Errorf("a late order without a claim: %v, want SK001", err)
 	}
-	_, err = l.consumer.Exec(l.t.Context(), `INSERT INTO store.orders (customer_no, campaign, reservation, request) VALUES ($1::bigint, $2, $3, $4)`,
+	_, err = l.consumer.Exec(l.t.Context(), `INSERT INTO retail.orders (customer_no, campaign, reservation, request) VALUES ($1::bigint, $2, $3, $4)`,
 		crashed.UserID, l.activity, crashed.ReservationID, crashed.RequestID)
 	if sqlState(err) != "SK002" {
 		l.t.Errorf("a second order of one reservation: %v, want SK002", err)
@@ -144,7 +144,7 @@ func (l *laden) agree(active, cancelled int64) {
 
 // unknownStatusIsHeld checks that the daemon does not guess at an order status that the view does not map.
 func (l *laden) unknownStatusIsHeld() {
-	l.exec(l.connect("store_owner"), `ALTER TYPE store.order_status ADD VALUE 'disputed'`)
+	l.exec(l.connect("retail_owner"), `ALTER TYPE retail.order_status ADD VALUE 'disputed'`)
 	held := l.reserve(enqueued)
 	l.order(created, held)
 	l.changed(held, `status = 'disputed'`)
@@ -210,7 +210,7 @@ func (l *laden) drift() {
 // their claims.
 func (l *laden) newPartitions() {
 	l.follow("New partitions")
-	insert := `INSERT INTO store.orders (created_at, customer_no, campaign, reservation, request) VALUES ('2090-07-01', $1::bigint, $2, $3, $4)`
+	insert := `INSERT INTO retail.orders (created_at, customer_no, campaign, reservation, request) VALUES ('2090-07-01', $1::bigint, $2, $3, $4)`
 	args := func(m reservation.OrderMessage) []any {
 		return []any{m.UserID, l.activity, m.ReservationID, m.RequestID}
 	}
@@ -219,7 +219,7 @@ func (l *laden) newPartitions() {
 	if _, err := l.consumer.Exec(l.t.Context(), insert, args(late)...); err != nil {
 		l.t.Fatal(err)
 	}
-	l.exec(l.super, `INSERT INTO store.order_lines SELECT order_no, created_at, 1, 'A-100', 1, true FROM store.orders WHERE reservation = $1`, late.ReservationID)
+	l.exec(l.super, `INSERT INTO retail.order_lines SELECT order_no, created_at, 1, 'A-100', 1, true FROM retail.orders WHERE reservation = $1`, late.ReservationID)
 	if got := one[string](l, `SELECT outcome FROM seckill.reservation_claim WHERE reservation_id = $1`, late.ReservationID); got != "ORDER" {
 		l.t.Errorf("the claim of an order in the new partition: %s", got)
 	}
@@ -233,19 +233,19 @@ func (l *laden) newPartitions() {
 
 	// This partition is attached with an order in it, so no trigger has seen that order.
 	m := l.reserve(enqueued)
-	owner := l.connect("store_owner")
-	l.exec(owner, `CREATE TABLE store.archive (LIKE store.orders INCLUDING DEFAULTS)`)
-	l.exec(owner, `INSERT INTO store.archive (order_no, created_at, customer_no, campaign, reservation, request) VALUES (900, '2092-07-01', $1::bigint, $2, $3, $4)`, args(m)...)
-	l.exec(owner, `ALTER TABLE store.orders ATTACH PARTITION store.archive FOR VALUES FROM ('2092-01-01') TO ('2093-01-01')`)
-	l.exec(owner, `INSERT INTO store.order_lines VALUES (900, '2092-07-01', 1, 'A-100', 1, true)`)
+	owner := l.connect("retail_owner")
+	l.exec(owner, `CREATE TABLE retail.archive (LIKE retail.orders INCLUDING DEFAULTS)`)
+	l.exec(owner, `INSERT INTO retail.archive (order_no, created_at, customer_no, campaign, reservation, request) VALUES (900, '2092-07-01', $1::bigint, $2, $3, $4)`, args(m)...)
+	l.exec(owner, `ALTER TABLE retail.orders ATTACH PARTITION retail.archive FOR VALUES FROM ('2092-01-01') TO ('2093-01-01')`)
+	l.exec(owner, `INSERT INTO retail.order_lines VALUES (900, '2092-07-01', 1, 'A-100', 1, true)`)
 	if _, found := l.reconcile(2, "--deep"); !slices.Contains(found, "order_without_claim "+m.ReservationID) {
 		l.t.Errorf("an order that no trigger saw: %v", found)
 	}
-	l.exec(owner, `SELECT seckill.restart_backfill('store.orders')`)
+	l.exec(owner, `SELECT seckill.restart_backfill('retail.orders')`)
 	if got := one[int](l, `SELECT count(*)::int FROM seckill.fence_problems()`); got != 1 {
 		l.t.Errorf("%d problems during the back-fill, want 1", got)
 	}
-	l.exec(owner, `CALL seckill.backfill_order_fence('store.orders')`)
+	l.exec(owner, `CALL seckill.backfill_order_fence('retail.orders')`)
 	if got := one[int](l, `SELECT count(*)::int FROM seckill.fence_problems()`); got != 0 {
 		l.t.Errorf("%d problems after the back-fill", got)
 	}
@@ -258,7 +258,7 @@ func (l *laden) newPartitions() {
 // backOut checks that the shop is back in its old state, and that its original consumer works.
 func (l *laden) backOut() {
 	l.follow("Backing out")
-	if _, err := l.consumer.Exec(l.t.Context(), `INSERT INTO store.orders (customer_no, campaign) VALUES (1, 'x')`); err != nil {
+	if _, err := l.consumer.Exec(l.t.Context(), `INSERT INTO retail.orders (customer_no, campaign) VALUES (1, 'x')`); err != nil {
 		l.t.Error(err)
 	}
 	if got := one[int](l, `SELECT count(*)::int FROM pg_trigger WHERE tgname LIKE '%seckill%'`); got != 0 {

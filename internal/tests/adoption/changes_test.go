@@ -37,18 +37,18 @@ func TestSlowLaterChangesOnAManagedServer(t *testing.T) {
 	l.swapUnprepared()
 
 	l.follow("Partitioning an existing table")
-	owner := l.connect("store_owner")
-	l.exec(owner, `ALTER TABLE store.orders ALTER created_at SET DEFAULT '2090-07-01'`) // orders go to the new partition
+	owner := l.connect("retail_owner")
+	l.exec(owner, `ALTER TABLE retail.orders ALTER created_at SET DEFAULT '2090-07-01'`) // orders go to the new partition
 	l.saleGoesOn()
 
-	l.exec(owner, `ALTER TABLE store.orders ALTER reservation SET DEFAULT '0'`)
+	l.exec(owner, `ALTER TABLE retail.orders ALTER reservation SET DEFAULT '0'`)
 	l.doctorSays("releases go on, but column reservation")
 	l.follow("A placeholder")
-	l.exec(l.consumer, `INSERT INTO store.orders (customer_no) VALUES (1), (2)`)
+	l.exec(l.consumer, `INSERT INTO retail.orders (customer_no) VALUES (1), (2)`)
 
-	l.exec(owner, `ALTER TABLE store.orders ENABLE ROW LEVEL SECURITY; CREATE POLICY shop ON store.orders TO store_consumer USING (true)`)
-	l.doctorSays("row security on store.orders")
-	l.write("orders.sql", strings.Replace(l.file("orders.sql"), "store.orders AS", "store.flash_orders AS", 1))
+	l.exec(owner, `ALTER TABLE retail.orders ENABLE ROW LEVEL SECURITY; CREATE POLICY shop ON retail.orders TO retail_consumer USING (true)`)
+	l.doctorSays("row security on retail.orders")
+	l.write("orders.sql", strings.Replace(l.file("orders.sql"), "retail.orders AS", "retail.flash_orders AS", 1))
 	l.follow("Row security")
 	l.saleGoesOn()
 	l.doctorSays("installed, enabled and back-filled")
@@ -57,22 +57,22 @@ func TestSlowLaterChangesOnAManagedServer(t *testing.T) {
 
 // copyOrders does what an online schema change tool does before its swap.
 func (l *laden) copyOrders() {
-	l.exec(l.connect("store_owner"), `
-		CREATE TABLE store.orders_new (LIKE store.orders INCLUDING DEFAULTS INCLUDING INDEXES);
-		CREATE SEQUENCE IF NOT EXISTS store.order_numbers START 1000;
-		ALTER TABLE store.orders_new ALTER order_no SET DEFAULT nextval('store.order_numbers');
-		INSERT INTO store.orders_new TABLE store.orders;
-		GRANT ALL ON store.orders_new, store.order_numbers TO store_consumer;
-		ALTER TABLE store.order_lines DROP CONSTRAINT IF EXISTS order_lines_order_no_created_at_fkey`)
+	l.exec(l.connect("retail_owner"), `
+		CREATE TABLE retail.orders_new (LIKE retail.orders INCLUDING DEFAULTS INCLUDING INDEXES);
+		CREATE SEQUENCE IF NOT EXISTS retail.order_numbers START 1000;
+		ALTER TABLE retail.orders_new ALTER order_no SET DEFAULT nextval('retail.order_numbers');
+		INSERT INTO retail.orders_new TABLE retail.orders;
+		GRANT ALL ON retail.orders_new, retail.order_numbers TO retail_consumer;
+		ALTER TABLE retail.order_lines DROP CONSTRAINT IF EXISTS order_lines_order_no_created_at_fkey`)
 }
 
 // swapUnprepared swaps the order table without preparation, so the daemon cannot see new orders. It must not release
 // their units, and run, reconcile and doctor must all complain.
 func (l *laden) swapUnprepared() {
 	l.copyOrders()
-	owner := l.connect("store_owner")
-	l.exec(owner, `ALTER TABLE store.orders RENAME TO replaced; ALTER TABLE store.orders_new RENAME TO orders;
-		GRANT SELECT ON store.orders TO seckill_owner`)
+	owner := l.connect("retail_owner")
+	l.exec(owner, `ALTER TABLE retail.orders RENAME TO replaced; ALTER TABLE retail.orders_new RENAME TO orders;
+		GRANT SELECT ON retail.orders TO seckill_owner`)
 	unseen := l.reserve(enqueued, pending)
 	if err := l.insertUnclaimed(unseen); err != nil {
 		l.t.Fatal(err)
@@ -82,12 +82,12 @@ func (l *laden) swapUnprepared() {
 		l.t.Fatalf("a reservation whose order is in the new table is %s", got)
 	}
 	l.reconcile(3)
-	l.doctorSays("store.orders is no longer the table that was fenced")
+	l.doctorSays("retail.orders is no longer the table that was fenced")
 
-	l.exec(owner, `SELECT seckill.install_order_fence('store.orders', 'reservation', 'order_no')`)
-	l.exec(owner, `CALL seckill.backfill_order_fence('store.orders')`)
+	l.exec(owner, `SELECT seckill.install_order_fence('retail.orders', 'reservation', 'order_no')`)
+	l.exec(owner, `CALL seckill.backfill_order_fence('retail.orders')`)
 	l.want(0, "migrate", "evidence", "orders.sql")
-	l.exec(owner, `SELECT seckill.remove_order_fence('store.replaced')`)
+	l.exec(owner, `SELECT seckill.remove_order_fence('retail.replaced')`)
 	stop := l.run()
 	defer stop()
 	l.becomes(orderCreated, unseen)

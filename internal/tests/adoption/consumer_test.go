@@ -69,10 +69,10 @@ func consume(ctx context.Context, db *pgx.Conn, m reservation.OrderMessage) (res
 func insertOrder(ctx context.Context, tx pgx.Tx, m reservation.OrderMessage) error {
 	_, err := tx.Exec(ctx, `
 		WITH b AS (
-			INSERT INTO store.orders (customer_no, campaign, reservation, request)
+			INSERT INTO retail.orders (customer_no, campaign, reservation, request)
 			VALUES ($1::bigint, $2, $3, $4) RETURNING order_no, created_at
 		)
-		INSERT INTO store.order_lines (order_no, created_at, line_no, product, flash_sale)
+		INSERT INTO retail.order_lines (order_no, created_at, line_no, product, flash_sale)
 		SELECT order_no, created_at, line_no, product, line_no < 3
 		FROM b, (VALUES (1, $5), (2, $5), (3, 'gift_wrap')) AS z (line_no, product)`,
 		m.UserID, m.ActivityID, m.ReservationID, m.RequestID, m.SKUID)
@@ -80,7 +80,7 @@ func insertOrder(ctx context.Context, tx pgx.Tx, m reservation.OrderMessage) err
 		return err
 	}
 	deducted, err := tx.Exec(ctx, `
-		UPDATE store.inventory SET units_sold = units_sold + 1
+		UPDATE retail.inventory SET units_sold = units_sold + 1
 		WHERE campaign = $1 AND product = $2 AND units_sold < quantity`, m.ActivityID, m.SKUID)
 	if err == nil && deducted.RowsAffected() == 0 {
 		err = errSoldOut

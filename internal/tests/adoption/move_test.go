@@ -16,7 +16,7 @@ import (
 )
 
 // guideServer is the name of the server in the guide.
-const guideServer = "7423150918264403512/store"
+const guideServer = "7423150918264403512/retail"
 
 // move is a shop whose database moves to another server in the middle of a sale.
 type move struct {
@@ -84,7 +84,7 @@ func (m *move) shell(commands string, variables ...string) string {
 func (m *move) switchTo(url string) {
 	m.t.Helper()
 	m.url = url
-	m.super, m.consumer = m.connect("postgres"), m.connect("store_consumer")
+	m.super, m.consumer = m.connect("postgres"), m.connect("retail_consumer")
 	m.env = append(m.env, "RECONCILER_POSTGRES_URL="+m.login("seckill_reconciler"), "RECONCILER_POSTGRES_MIGRATE_URL="+m.login("seckill_owner"))
 }
 
@@ -161,12 +161,12 @@ func (m *move) promisesHeld() {
 	m.becomes(orderCreated, m.sold...) // L1
 	m.becomes(released, m.unsold...)
 	for _, late := range m.unsold { // S1
-		_, err := m.consumer.Exec(m.t.Context(), `INSERT INTO store.orders (customer_no, campaign, reservation) VALUES (1, $1, $2)`, m.activity, late.ReservationID)
+		_, err := m.consumer.Exec(m.t.Context(), `INSERT INTO retail.orders (customer_no, campaign, reservation) VALUES (1, $1, $2)`, m.activity, late.ReservationID)
 		if sqlState(err) != "SK001" {
 			m.t.Errorf("a late order of the released %s: %v, want SK001", late.ReservationID, err)
 		}
 	}
-	orders := one[int](m.laden, `SELECT count(*) FROM store.orders WHERE reservation IS NOT NULL`)
+	orders := one[int](m.laden, `SELECT count(*) FROM retail.orders WHERE reservation IS NOT NULL`)
 	got := [4]int{orders, m.stockOfAll("reserved"), m.stockOfAll("available"), m.stockOfAll("released_total")}
 	if want := [4]int{len(m.sold), len(m.sold), buckets*perBucket - len(m.sold), len(m.unsold)}; got != want { // S2, L2
 		m.t.Errorf("orders, reserved, available and released are %v, want %v", got, want)

@@ -31,10 +31,10 @@ func TestSlowRestoreFromADump(t *testing.T) {
 func TestSlowRestoreOfDataOnly(t *testing.T) {
 	t.Parallel()
 	m := beginSale(t, stacktest.PartlyOwn(t, devstack.Options{Postgres: true}))
-	const emptied = `pg_dump --format=custom --file=store.dump "$NEW"
+	const emptied = `pg_dump --format=custom --file=retail.dump "$NEW"
 		pg_dump --format=custom --data-only --file=data.dump "$NEW"
-		psql "$NEW" --command="DROP SCHEMA seckill, store CASCADE"
-		pg_restore --exit-on-error --schema-only --dbname="$NEW" store.dump
+		psql "$NEW" --command="DROP SCHEMA seckill, retail CASCADE"
+		pg_restore --exit-on-error --schema-only --dbname="$NEW" retail.dump
 	`
 	m.shell(emptied+m.commands("Data only"), "NEW="+m.url)
 	if got := m.fences(); got != len(m.unsold) {

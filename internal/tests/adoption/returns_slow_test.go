@@ -26,7 +26,7 @@ func TestSlowCancelledOrdersAreSoldAgain(t *testing.T) {
 		}
 	}
 	number := func(m reservation.OrderMessage) int64 {
-		return one[int64](l, `SELECT order_no FROM store.orders WHERE reservation = $1`, m.ReservationID)
+		return one[int64](l, `SELECT order_no FROM retail.orders WHERE reservation = $1`, m.ReservationID)
 	}
 	cancelled := func() reservation.OrderMessage {
 		m := l.reserve(enqueued)

@@ -31,7 +31,7 @@ import (
 
 // Names that the guide uses.
 const (
-	guideDatabase = "DATABASE store "
+	guideDatabase = "DATABASE retail "
 	guideActivity = "winter26"
 	guideSKU      = "A-100"
 	buckets       = 2
@@ -68,17 +68,17 @@ func openLaden(t *testing.T, stack *devstack.Stack) *laden {
 	}
 	l.url = stacktest.EmptyDatabase(t, l.stack)
 	l.super = l.connect("postgres")
-	for _, role := range []string{"store_owner", "store_consumer"} {
+	for _, role := range []string{"retail_owner", "retail_consumer"} {
 		if err := devstack.EnsureRole(t.Context(), l.super, role, "LOGIN"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	name := l.super.Config().Database
-	l.exec(l.super, `GRANT CREATE ON DATABASE `+name+` TO store_owner`)
-	owner := l.connect("store_owner")
-	l.exec(owner, readFile(t, "internal", "tests", "adoption", "testdata", "store.sql"))
-	l.exec(owner, `INSERT INTO store.inventory (campaign, product, quantity) VALUES ($1, $2, $3)`, l.activity, guideSKU, buckets*perBucket)
-	l.consumer = l.connect("store_consumer")
+	l.exec(l.super, `GRANT CREATE ON DATABASE `+name+` TO retail_owner`)
+	owner := l.connect("retail_owner")
+	l.exec(owner, readFile(t, "internal", "tests", "adoption", "testdata", "retail.sql"))
+	l.exec(owner, `INSERT INTO retail.inventory (campaign, product, quantity) VALUES ($1, $2, $3)`, l.activity, guideSKU, buckets*perBucket)
+	l.consumer = l.connect("retail_consumer")
 
 	l.redis = stacktest.RedisTarget{Addrs: []string{l.stack.Redis().Addr()}}.Client(t)
 	var err error
@@ -433,7 +433,7 @@ func (l *laden) order(want outcome, m reservation.OrderMessage) {
 // changed applies the SET clause to the reservation's order.
 func (l *laden) changed(m reservation.OrderMessage, set string) {
 	l.t.Helper()
-	l.exec(l.super, `UPDATE store.orders AS b SET `+set+` WHERE b.reservation = $1`, m.ReservationID)
+	l.exec(l.super, `UPDATE retail.orders AS b SET `+set+` WHERE b.reservation = $1`, m.ReservationID)
 }
 
 func (l *laden) status(m reservation.OrderMessage) reservation.Status {
