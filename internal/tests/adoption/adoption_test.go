@@ -58,7 +58,7 @@ func TestAdoption(t *testing.T) {
 func (l *laden) leastRights() {
 	for role, statements := range map[string][]string{
 		"seckill_reconciler": {
-			`SELECT FROM retail.orders`, `SELECT FROM retail.order_lines`, `INSERT INTO seckill.reservation_claim (reservation_id, outcome) VALUES ('x', 'ORDER')`,
+			`SELECT FROM retail.orders`, `SELECT FROM retail.purchase_lines`, `INSERT INTO seckill.reservation_claim (reservation_id, outcome) VALUES ('x', 'ORDER')`,
 			`CREATE OR REPLACE VIEW seckill.order_evidence AS SELECT 1`, `SELECT seckill.remove_order_fence('16384')`,
 		},
 		"retail_consumer": {
@@ -95,7 +95,7 @@ func (l *laden) stuckReservationsSettle() {
 	deleted := ordered(l.reserve(enqueued))
 	l.changed(deleted, `deleted_at = now()`)
 	halfCancelled := ordered(l.reserve(enqueued))
-	l.exec(l.super, `UPDATE retail.order_lines SET cancelled = true WHERE line_no = 1 AND order_no = (SELECT order_no FROM retail.orders WHERE reservation = $1)`, halfCancelled.ReservationID)
+	l.exec(l.super, `UPDATE retail.purchase_lines SET cancelled = true WHERE line_no = 1 AND order_no = (SELECT order_no FROM retail.orders WHERE reservation = $1)`, halfCancelled.ReservationID)
 	lost := l.reserve(enqueued)
 	unguarded := l.reserve(enqueued) // an order of an old consumer comes too late
 	for _, m := range []reservation.OrderMessage{lost, unguarded} {
@@ -219,7 +219,7 @@ func (l *laden) newPartitions() {
 	if _, err := l.consumer.Exec(l.t.Context(), insert, args(late)...); err != nil {
 		l.t.Fatal(err)
 	}
-	l.exec(l.super, `INSERT INTO retail.order_lines SELECT order_no, created_at, 1, 'A-100', 1, true FROM retail.orders WHERE reservation = $1`, late.ReservationID)
+	l.exec(l.super, `INSERT INTO retail.purchase_lines SELECT order_no, created_at, 1, 'A-100', 1, true FROM retail.orders WHERE reservation = $1`, late.ReservationID)
 	if got := one[string](l, `SELECT outcome FROM seckill.reservation_claim WHERE reservation_id = $1`, late.ReservationID); got != "ORDER" {
 		l.t.Errorf("the claim of an order in the new partition: %s", got)
 	}
@@ -237,7 +237,7 @@ func (l *laden) newPartitions() {
 	l.exec(owner, `CREATE TABLE retail.archive (LIKE retail.orders INCLUDING DEFAULTS)`)
 	l.exec(owner, `INSERT INTO retail.archive (order_no, created_at, customer_no, campaign, reservation, request) VALUES (900, '2092-07-01', $1::bigint, $2, $3, $4)`, args(m)...)
 	l.exec(owner, `ALTER TABLE retail.orders ATTACH PARTITION retail.archive FOR VALUES FROM ('2092-01-01') TO ('2093-01-01')`)
-	l.exec(owner, `INSERT INTO retail.order_lines VALUES (900, '2092-07-01', 1, 'A-100', 1, true)`)
+	l.exec(owner, `INSERT INTO retail.purchase_lines VALUES (900, '2092-07-01', 1, 'A-100', 1, true)`)
 	if _, found := l.reconcile(2, "--deep"); !slices.Contains(found, "order_without_claim "+m.ReservationID) {
 		l.t.Errorf("an order that no trigger saw: %v", found)
 	}

@@ -63,7 +63,7 @@ func (l *laden) copyOrders() {
 		ALTER TABLE retail.orders_new ALTER order_no SET DEFAULT nextval('retail.order_numbers');
 		INSERT INTO retail.orders_new TABLE retail.orders;
 		GRANT ALL ON retail.orders_new, retail.order_numbers TO retail_consumer;
-		ALTER TABLE retail.order_lines DROP CONSTRAINT IF EXISTS order_lines_order_no_created_at_fkey`)
+		ALTER TABLE retail.purchase_lines DROP CONSTRAINT IF EXISTS purchase_lines_order_no_created_at_fkey`)
 }
 
 // swapUnprepared swaps the order table without preparation, so the daemon cannot see new orders. It must not release

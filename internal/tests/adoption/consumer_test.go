@@ -72,7 +72,7 @@ func insertOrder(ctx context.Context, tx pgx.Tx, m reservation.OrderMessage) err
 			INSERT INTO retail.orders (customer_no, campaign, reservation, request)
 			VALUES ($1::bigint, $2, $3, $4) RETURNING order_no, created_at
 		)
-		INSERT INTO retail.order_lines (order_no, created_at, line_no, product, flash_sale)
+		INSERT INTO retail.purchase_lines (order_no, created_at, line_no, product, flash_sale)
 		SELECT order_no, created_at, line_no, product, line_no < 3
 		FROM b, (VALUES (1, $5), (2, $5), (3, 'gift_wrap')) AS z (line_no, product)`,
 		m.UserID, m.ActivityID, m.ReservationID, m.RequestID, m.SKUID)

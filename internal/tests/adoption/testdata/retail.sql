@@ -1,7 +1,7 @@
 -- A shop that knows nothing of the reconciler: its own names, an order header
 -- with several lines, statuses of its own, soft deletes, orders partitioned by
 -- date, and no column for activity version, bucket, reservation or request.
--- The schema sorts before "seckill", so a plain data-only restore loads orders before claims.
+-- A plain data-only restore loads tables by name. A test needs orders first, then their lines, then seckill.
 CREATE SCHEMA retail;
 
 CREATE TYPE retail.order_status AS ENUM ('new', 'paid', 'shipped', 'cancelled');
@@ -19,7 +19,7 @@ CREATE TABLE retail.orders (
 CREATE TABLE retail.orders_early PARTITION OF retail.orders FOR VALUES FROM (MINVALUE) TO ('2026-01-01');
 CREATE TABLE retail.orders_2026 PARTITION OF retail.orders FOR VALUES FROM ('2026-01-01') TO ('2040-01-01');
 
-CREATE TABLE retail.order_lines (
+CREATE TABLE retail.purchase_lines (
     order_no    bigint NOT NULL,
     created_at  timestamptz NOT NULL,
     line_no     int NOT NULL,
