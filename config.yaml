@@ -274,10 +274,11 @@ fencer:
   # Longest such wait.
   # Taken over by a reload.
   backoff_max: 5m
-  # Limit on releases. Beyond it a scope's releases halt, and a task release_storm is
-  # opened.
+  # Limit on the releases that the daemon infers. If they exceed it, or silent reservations
+  # would at their expiry, the bucket's releases halt and the task release_storm opens.
   max_release:
-    # Percent of the units that the scope had reserved at the window's start.
+    # Percent of the units that the scope had reserved at the window's start. Above 50, it
+    # is also the share of an activity's reservations that may be silent.
     # Taken over by a reload.
     percent: 5
     # Releases that are always allowed, however few units are reserved.

@@ -78,9 +78,9 @@ func (g *FenceGate) fenceWithinBudget(ctx context.Context, cases []pass.Case, ta
 	}
 	// One call for each reason: it is written into the claim.
 	for len(admitted) > 0 {
-		reason := admitted[0].Action.Cause
+		reason := claimReason(&admitted[0])
 		var alike []pass.Case
-		alike, admitted = pass.Split(admitted, func(c *pass.Case) bool { return c.Action.Cause == reason })
+		alike, admitted = pass.Split(admitted, func(c *pass.Case) bool { return claimReason(c) == reason })
 		g.fence(ctx, reason, alike, &fenced, tally)
 	}
 	if givenBack != nil {

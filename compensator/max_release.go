@@ -52,6 +52,24 @@ func (g *FenceGate) SetMax(m MaxRelease) {
 	g.Max, g.credits = m, nil
 }
 
+func rejected(c *pass.Case) bool {
+	return c.Input.Member.Reservation.Status == reservation.StatusRejected
+}
+
+// inferred reports whether a release counts toward the limit: neither the consumer nor an operator has asked for it.
+func inferred(c pass.Case) bool { return !c.BeyondLimit && !rejected(&c) }
+
+// claimReason marks the fences of rejections, so that they are not counted later either.
+func claimReason(c *pass.Case) string {
+	if rejected(c) {
+		return reservation.CauseRejectedInRedis
+	}
+	return c.Action.Cause
+}
+
+// exempts reports whether a release needs no budget, and no other cause halts it.
+func (u ReleaseUse) exempts(c pass.Case) bool { return !inferred(c) && (u.ByLimit || !u.Halted) }
+
 // admit returns the cases within the budget. If any exceed it, it opens the task that halts the scope.
 func (g *FenceGate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced, tally *pass.Tally) ([]pass.Case, error) {
 	scopes := pass.ScopesOf(cases)
@@ -59,7 +77,11 @@ func (g *FenceGate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced
 		return cases, nil
 	}
 	g.underWay = slices.DeleteFunc(g.underWay, release.ended)
-	use, err := g.Claims.ReleaseUse(ctx, scopes, g.Max.Window)
+	window := g.Max.Window
+	if !slices.ContainsFunc(cases, inferred) {
+		window = 0 // only the halts matter
+	}
+	use, err := g.Claims.ReleaseUse(ctx, scopes, window)
 	if err != nil {
 		return nil, fmt.Errorf("read how much was released lately: %w", err)
 	}
@@ -78,7 +100,7 @@ func (g *FenceGate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced
 		switch budget, known := left[s]; {
 		case !known:
 			fenced.Unknown = append(fenced.Unknown, c)
-		case c.BeyondLimit && use[s].ByLimit:
+		case use[s].exempts(c):
 			admitted = append(admitted, c)
 		case budget > 0:
 			left[s]--
@@ -102,7 +124,9 @@ func (g *FenceGate) admit(ctx context.Context, cases []pass.Case, fenced *Fenced
 func (g *FenceGate) undecided(ctx context.Context, cases []pass.Case, left map[reservation.Scope]int64, fenced *Fenced, tally *pass.Tally) []pass.Case {
 	wanted := map[reservation.Scope]int64{}
 	for _, c := range cases {
-		wanted[c.Member().Scope]++
+		if inferred(c) {
+			wanted[c.Member().Scope]++
+		}
 	}
 	short := func(c pass.Case) bool {
 		budget, known := left[c.Member().Scope]

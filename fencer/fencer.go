@@ -34,6 +34,8 @@ type Fencer struct {
 	Messages Messages
 	Settler  Settler
 	Resender Resender
+	// Silence, if set, checks for a faulty consumer before row 14 releases anything.
+	Silence pass.Controls
 }
 
 // Pass settles the due members of reservation_expiry.
@@ -49,6 +51,12 @@ func (f *Fencer) settle(ctx context.Context, inputs []reservation.Input, tally *
 		cases[i] = pass.Decide(inputs[i], reservation.ReservationExpiry, tally)
 	}
 	cases = f.Controlled(ctx, cases, tally) // also in mode observe, so that a wrong set-up shows before it does harm
+	if f.Silence != nil {
+		var unchecked []pass.Case
+		cases, unchecked = f.Silence.Hold(ctx, cases, tally)
+		tally.Did(pass.DoneHalted, len(unchecked))
+		f.Actor.Defer(ctx, unchecked, tally)
+	}
 	// A hold may have begun while the evidence was gathered.
 	held, err := f.Scopes.Held(ctx)
 	if err != nil {

@@ -33,6 +33,7 @@ type buyer struct {
 	waited     time.Duration
 	left       time.Duration // until the reservation expires
 	stuck      bool          // see [reservation.Input.Stuck]
+	unanswered pass.Unanswered
 
 	// The result of a search holds until untilMS, and only while the message is not sent again.
 	untilMS, attemptMS int64
@@ -48,6 +49,11 @@ func refOf(in *reservation.Input) reservation.Ref {
 func (r *round) note(in *reservation.Input, b buyer) {
 	b.waited, b.stuck = time.Duration(in.NowMS-in.Member.Reservation.ReservedAtMS)*time.Millisecond, in.Stuck()
 	b.left = time.Duration(in.Member.Reservation.ExpiresAtMS-in.NowMS) * time.Millisecond
+	b.unanswered = pass.UnansweredOf(in)
+	// The input lacks message evidence unless this round has searched for it.
+	b.unanswered.Consumed = b.cause == declined
+	b.unanswered.Queued = b.cause == pass.WaitQueued
+	b.unanswered.Unread = b.cause == pass.WaitUnknown
 	r.found[refOf(in)] = b
 }
 
@@ -137,6 +143,8 @@ type Seen struct {
 	Unsent, Expired, Stuck map[reservation.Scope]bool
 	// Unreleased counts by sale the reservations that the consumer has declined, and that hold a unit beyond their expiry.
 	Unreleased map[reservation.VersionID]int64
+	// Unanswered lists the reservations without a claim, from the age of [CountedFrom].
+	Unanswered map[reservation.Scope][]pass.Unanswered
 }
 
 // sumUp also replaces the memory. After an incomplete round, nothing is said to have ended.
@@ -144,7 +152,7 @@ func (l *FirstLook) sumUp(r *round) Seen {
 	s := Seen{
 		Waits:    pass.Waits{Groups: l.groups.last, Scopes: map[string]time.Duration{}},
 		Complete: r.complete, Unsent: map[reservation.Scope]bool{}, Expired: map[reservation.Scope]bool{}, Stuck: map[reservation.Scope]bool{},
-		Unreleased: map[reservation.VersionID]int64{},
+		Unreleased: map[reservation.VersionID]int64{}, Unanswered: map[reservation.Scope][]pass.Unanswered{},
 	}
 	waits := map[pass.Wait]pass.Wait{}
 	for ref, b := range r.found {
@@ -165,6 +173,7 @@ func (l *FirstLook) sumUp(r *round) Seen {
 }
 
 func (s *Seen) add(waits map[pass.Wait]pass.Wait, scope reservation.Scope, b buyer) {
+	s.Unanswered[scope] = append(s.Unanswered[scope], b.unanswered)
 	if b.left <= 0 {
 		s.Expired[scope] = true
 	}

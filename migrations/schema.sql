@@ -25,6 +25,17 @@ CREATE UNIQUE INDEX accepted_difference_edit ON seckill.accepted_difference USIN
 GRANT DELETE, INSERT, SELECT ON seckill.accepted_difference TO seckill_daemon;
 GRANT DELETE, INSERT, SELECT ON seckill.accepted_difference TO seckill_operator;
 
+CREATE TABLE seckill.approved_release (
+    reservation_id text COLLATE "C" NOT NULL,
+    task_id bigint NOT NULL,
+    cutoff_ms bigint NOT NULL,
+    CONSTRAINT approved_release_pkey PRIMARY KEY (reservation_id),
+    CONSTRAINT approved_release_task_id_fkey FOREIGN KEY (task_id) REFERENCES seckill.manual_task(id) ON DELETE CASCADE
+);
+CREATE INDEX approved_release_task ON seckill.approved_release USING btree (task_id);
+GRANT INSERT, SELECT, UPDATE ON seckill.approved_release TO seckill_daemon;
+GRANT INSERT, SELECT, UPDATE ON seckill.approved_release TO seckill_operator;
+
 CREATE TABLE seckill.audit_log (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),

@@ -28,7 +28,11 @@ var taskKinds = []Check{
 	},
 	{
 		ID: reservation.TaskReleaseStorm, Severity: SeverityCritical, Source: RaisedByWorkers, Repair: RepairManual,
-		Compares: "gate: the releases of a scope with fencer.max_release; refence (not_refenced): a scope that could not be fenced again",
+		Compares: "gate, first-look: releases and silent reservations with fencer.max_release; refence (not_refenced): a scope that could not be fenced again",
+	},
+	{
+		ID: reservation.TaskRejectionStorm, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,
+		Compares: "first-look: an activity's Redis-only rejections with all its reservations",
 	},
 	{
 		ID: reservation.TaskReturnStorm, Severity: SeverityError, Source: RaisedByWorkers, Repair: RepairManual,

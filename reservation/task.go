@@ -16,6 +16,12 @@ const (
 	CauseMessageDiffers  = "message_differs"  // in a version: the consumer may be unable to read the daemon's message
 )
 
+// TaskRejectionStorm reports an activity whose consumer rejects most buyers without writing claims. It halts nothing.
+const TaskRejectionStorm = "rejection_storm"
+
+// CauseRejectedInRedis is the cause of [TaskRejectionStorm], and the reason in the fence of such a rejection.
+const CauseRejectedInRedis = "rejected_in_redis"
+
 // CauseControlNotMade is that of a [TaskEvidenceStuck] whose reservations wait because a control gets no answer.
 const CauseControlNotMade = "control_not_made"
 

@@ -85,7 +85,7 @@ var stagedFaults = []stagedFault{
 			s.env = append(s.env, "RECONCILER_FENCER_MAX_RELEASE_MIN=1", "RECONCILER_FENCER_LOST_MESSAGE=release")
 			s.loseMessages("ann", "bob") // three would put the topic in doubt
 		},
-		selling: stillOpen, risk: "No double sale is known, but", cause: "Too many releases", next: "reconciler doctor",
+		selling: stillOpen, risk: "No double sale is known, but", cause: "Too many buyers have no order", next: "reconciler doctor",
 	},
 	{
 		name: "broker gone", stage: func(s *ownShop) {

@@ -26,7 +26,8 @@ func newTask(a *app) *cobra.Command {
 	cmd := group("task", "See, approve and end the tasks that wait for a person",
 		`There is one task for each kind, scope and cause, however many reservations it concerns.
 show explains it and proposes repairs; approve carries them out. With --kind, approve, resolve
-and reject decide a whole group of tasks at once, but never a halt.`,
+and reject decide a whole group of tasks at once. Halts are decided one by one, except that
+approve takes the release_storm tasks of one --activity together.`,
 		newTaskList(a), newTaskShow(a), newTaskApprove(a), newTaskReject(a), newTaskResolve(a))
 	cmd.Example = "  reconciler task list"
 	return cmd
@@ -349,6 +350,15 @@ func addResults(sheet *tabular.Sheet, r approval.Report) {
 	if len(r.Plan.Proposals) == 0 {
 		sheet.Line(texts.Say("task.no_reservations"))
 	}
+	if r.Counts()[approval.Applied] > 0 {
+		addInFlight(sheet, r.Plan)
+	}
+	if r.AwaitsOrders() {
+		sheet.Line(texts.Say("task.awaits_orders"))
+	}
+	if r.Plan.Truncated && !r.Resolved {
+		sheet.Line(texts.Say("task.truncated", "max", r.Plan.Selection.Max))
+	}
 	if r.Resolved {
 		sheet.Line(texts.Say("task.resolved"))
 	}
@@ -366,11 +376,18 @@ func addPlan(sheet *tabular.Sheet, plan approval.Plan) {
 	if len(rows) == 0 {
 		sheet.Line(texts.Say("task.no_reservations"))
 	}
+	addInFlight(sheet, plan)
 	if plan.Truncated {
 		sheet.Line(texts.Say("task.truncated", "max", plan.Selection.Max))
 	}
 	if plan.Unclear > 0 {
 		sheet.Line(texts.Say("task.unclear", "n", plan.Unclear))
+	}
+}
+
+func addInFlight(sheet *tabular.Sheet, plan approval.Plan) {
+	if n := len(plan.InFlight); n > 0 {
+		sheet.Line(texts.Say("task.in_flight", "n", n))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -58,6 +59,10 @@ records a difference, so that it is no finding while it stays the same; it moves
 A task evidence_stuck or release_storm is approved for one --reservation, or for as many as
 --max states.
 
+--kind release_storm --activity ACTIVITY decides an activity's halts together. Releases wait
+for each reservation's expiry. --action resend covers all buyers unless you set --max, and the
+tasks close automatically when the orders arrive.
+
 It asks first, unless you add --yes. It only prints the plan with --dry-run, with the
 setting mode: observe, or with neither a terminal nor --yes. It is refused while the mode
 is switched to observe.
@@ -66,6 +71,7 @@ Exit status: 0 all was carried out, or the plan was only printed; 1 something fa
 3 a dependency cannot be reached.`,
 		Example: `  reconciler task approve 12 --actor alice --reason "the gateway lost them in the failover"
   reconciler task approve 13 --action resend --max 5000 --reason "the consumer is mended"
+  reconciler task approve --kind release_storm --activity 10001 --action resend --reason "wrong tag"
   reconciler task approve 14 --action accept --reason "support changed the size"
   reconciler task approve 15 --reservation uekb4ncu7j4dst4xyjqugyamc3 --reason "consumer is gone" --yes
   reconciler task approve --kind orphan_member --activity 10001 --max 5000 --reason "failover"
@@ -180,6 +186,9 @@ func (a *app) plansFor(ctx context.Context, store *pgstore.Store, approver *appr
 	var errs []error
 	sel := *f.sel
 	sel.Scope = f.scope
+	if !sel.Many && slices.ContainsFunc(tasks, sel.ResendsSilent) {
+		sel.Max = math.MaxInt32
+	}
 	for i, t := range tasks {
 		if sel.Max <= 0 {
 			a.warn(texts.Say("task.beyond_max", "n", len(tasks)-i, "max", f.sel.Max).In(a.language()))
@@ -197,6 +206,7 @@ func (a *app) plansFor(ctx context.Context, store *pgstore.Store, approver *appr
 		sel.Max -= len(plan.Proposals)
 		plans = append(plans, plan)
 	}
+	approval.ShareMax(plans, f.sel.Max)
 	if more := len(errs) - mostListed; more > 0 {
 		errs = append(errs[:mostListed], fmt.Errorf("and %d more tasks", more))
 	}

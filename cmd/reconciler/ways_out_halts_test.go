@@ -1,6 +1,8 @@
 package main
 
 import (
+	"time"
+
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -9,14 +11,24 @@ var waysOutOfHalts = []wayOut{
 	{kind: "release_storm", cause: "max_release", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.set("FENCER_MAX_RELEASE_MIN=1")
 		s.dueForRelease("ann", "bob")
-	}, steps: []step{typed, skipped, skipped, typed}},
+	}, steps: []step{either(1), skipped, skipped, typed}},
 	{kind: "release_storm", cause: "max_release", name: "declined", raisedBy: theDaemon, stage: func(s *troubledShop) {
-		s.set("FENCER_MAX_RELEASE_MIN=1")
-		s.fill["N"] = "4"
-		for _, user := range buyers(5) {
-			s.expire(user, reservation.StatusEnqueued, reservation.StatusRejected)
-		}
+		s.fill["N"] = "3"
+		s.dropMessages(buyers(3))
 	}, steps: []step{skipped, skipped, typed}},
+	{kind: "release_storm", cause: "max_release", name: "dropped", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.dropMessages(buyers(3))
+	}, steps: []step{byHand((*troubledShop).startConsumer), byHand(func(s *troubledShop) {
+		for _, user := range buyers(3) {
+			s.awaitOrder(user)
+		}
+	})}},
+	{kind: "rejection_storm", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.set("FENCER_MAX_RELEASE_MIN=1")
+		for _, user := range buyers(5) {
+			s.reserve(s.sale, user, reservation.StatusEnqueued, reservation.StatusRejected)
+		}
+	}, steps: []step{skipped, typed}},
 	{kind: "release_storm", cause: "not_refenced", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.failOverPostgres()
 		s.inRedis("hdel", s.sale.RequestKey("ann"), "ann")
@@ -90,6 +102,20 @@ var waysOutOfHalts = []wayOut{
 		s.set("RETURNS_ENABLED=true")
 		s.sql(`UPDATE shop.stock SET sold = sold + 6`)
 	}, steps: []step{skipped, typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) })}},
+}
+
+// dropMessages leaves more expired reservations than the limit allows, whose messages the consumer has acknowledged unread.
+func (s *troubledShop) dropMessages(users []string) {
+	s.set("FENCER_MAX_RELEASE_MIN=1")
+	sentAt := time.Now().Add(-2 * time.Minute).UnixMilli()
+	for _, user := range users {
+		s.expire(user, reservation.StatusEnqueued)
+		s.inRedis("hset", s.sale.ReservationKey(user), "reserved_at_ms", sentAt, "updated_at_ms", sentAt)
+		s.send(s.route.topic, "reservation_id", user)
+	}
+	dropped := 0
+	s.consumes = func([]byte) { dropped++ }
+	s.await(func() error { return saletest.Replied(dropped, nil, dropped >= len(users)) })
 }
 
 // dueForRelease leaves reservations that the daemon will fence and release.

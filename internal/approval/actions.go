@@ -94,8 +94,8 @@ func (r *Result) restored(reply redisstore.Restored) {
 	}
 }
 
-// releaseStep fences reservations and gives their units back. It counts towards max_release, and a halt
-// stops it. The reason is stored with each fence and each release.
+// releaseStep fences reservations and gives their units back. Unless the remedy exempts it, it counts toward
+// max_release. The reason is stored with each fence and each release.
 func releaseStep(reason string) step {
 	return step{Release, func(a *Approver, ctx context.Context, w *work, results []*Result) {
 		fenced := a.fence(ctx, w, results, reason)
@@ -127,7 +127,8 @@ func (a *Approver) controlled(ctx context.Context, w *work, results []*Result) [
 	}
 	cases := make([]pass.Case, len(results))
 	for i, r := range results {
-		if cases[i] = releaseCase(w.subjects[r.ID], nil, ""); a.remedy.beyondLimit { // these rest on their messages too
+		cases[i] = releaseCase(w.subjects[r.ID], nil, "")
+		if a.remedy.beyondLimit && r.Action == Release { // these rest on their messages too
 			cases[i].Input.Messages = w.subjects[r.ID].messages
 		}
 	}
@@ -147,7 +148,12 @@ func (a *Approver) controlled(ctx context.Context, w *work, results []*Result) [
 
 // fence returns the results whose fence stands. An order that was faster wins.
 func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason string) []*Result {
-	if results = a.controlled(ctx, w, results); len(results) == 0 {
+	results = a.controlled(ctx, w, results)
+	exempt := a.remedy.beyondLimit || a.remedy.exemptWithMax && w.plan.Selection.Many
+	if exempt {
+		results = a.exempt(ctx, w, results)
+	}
+	if len(results) == 0 {
 		return nil
 	}
 	byID := map[string]*Result{}
@@ -155,7 +161,7 @@ func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason
 	for i, r := range results {
 		byID[r.ID] = r
 		cases[i] = releaseCase(w.subjects[r.ID], nil, reason)
-		cases[i].BeyondLimit = a.remedy.beyondLimit
+		cases[i].BeyondLimit = exempt
 		r.set(Refused, texts.Say("approval.no_writes"))
 	}
 	tally := pass.NewTally()

@@ -116,7 +116,8 @@ func (a *Approver) mayApply(ctx context.Context, plan Plan, proposals []Proposal
 	if err != nil {
 		return err
 	}
-	if err := Check(t, plan.Selection); err != nil {
+	// The first orders of a resend can close its task. The remaining buyers still need their messages.
+	if err := Check(t, plan.Selection); err != nil && !t.Recovered() {
 		return err
 	}
 	held, err := a.Postgres.Registry.HeldScopes(ctx)
@@ -260,15 +261,15 @@ func (a *Approver) finishOne(ctx context.Context, plan Plan, r *Result, now *Pro
 func (a *Approver) resolve(ctx context.Context, report Report, by Act) (bool, error) {
 	counts := report.Counts()
 	done := counts[Applied] + counts[Already]
-	if done == 0 || done < len(report.Results) || report.Plan.Truncated {
+	if done == 0 || done < len(report.Results) {
 		return false, nil
+	}
+	if a.remedy.beyondLimit {
+		return a.liftHalt(ctx, report.Plan, by)
 	}
 	t, sel := report.Plan.Task, report.Plan.Selection
-	if a.remedy.blind && len(sel.Reservations) > 0 { // searching the others would ask RocketMQ
+	if report.Plan.Truncated || a.remedy.blind && len(sel.Reservations) > 0 { // searching the others would ask RocketMQ
 		return false, nil
-	}
-	if a.remedy.beyondLimit && len(sel.Reservations) == 0 && report.Plan.Unclear == 0 { // those that came since meet the limit
-		return a.resolveTask(ctx, t, by)
 	}
 	sent := map[string]bool{} // their orders are still to come; if none does, the task is opened again
 	for _, r := range report.Results {

@@ -82,7 +82,7 @@ func Check(t pgstore.Task, sel Selection) error {
 // it says how far, so that a script which approves every open task lifts no halt.
 func CheckUnseen(t pgstore.Task, sel Selection) error {
 	err := Check(t, sel)
-	if err == nil && remedyOf(t).beyondLimit && len(sel.Reservations) == 0 && !sel.Many {
+	if err == nil && remedyOf(t).beyondLimit && len(sel.Reservations) == 0 && !sel.Many && !sel.ResendsSilent(t) {
 		return ErrNoReservation
 	}
 	return err

@@ -24,6 +24,7 @@ type subject struct {
 	wasReleased     bool       // its lost hash was RELEASED
 	releaseUnknown  texts.Text // why it is not known whether its lost hash was RELEASED
 	traceless       bool       // Redis has nothing of it: it was returned, or lost as a whole
+	approved        bool       // an operator has approved its release at the expiry
 }
 
 // read reads reservations by name, after the time of their node.

@@ -42,10 +42,11 @@ func (d Decision) Action() Action {
 
 // Reasons why a task is not decided with its group.
 var (
-	ErrHaltInGroup      = errors.New("a halt is never decided with a group: look at its task, and decide it by itself")
-	ErrBeyondActivity   = errors.New("it may also concern other activities: decide it by itself")
-	ErrBeyondMax        = errors.New("the limit of reservations for one decision is reached: decide it in the next one")
-	ErrNothingToApprove = errors.New("nothing is proposed for it now: its task says why")
+	ErrHaltInGroup       = errors.New("a halt is never decided with a group: look at its task, and decide it by itself")
+	ErrHaltNeedsActivity = errors.New("these halts are approved for one activity at a time: add --activity")
+	ErrBeyondActivity    = errors.New("it may also concern other activities: decide it by itself")
+	ErrBeyondMax         = errors.New("the limit of reservations for one decision is reached: decide it in the next one")
+	ErrNothingToApprove  = errors.New("nothing is proposed for it now: its task says why")
 )
 
 // Group says how several tasks are to be decided at once.
@@ -59,8 +60,10 @@ type Group struct {
 
 // Excludes returns why the task is not decided with the group, or nil.
 func (g Group) Excludes(t pgstore.Task) error {
-	switch {
-	case kind.Of(t.Kind).Halts():
+	switch together := t.HaltsByLimit() && !g.Decision.Ends(); {
+	case together && g.ActivityID == "":
+		return ErrHaltNeedsActivity
+	case kind.Of(t.Kind).Halts() && !together:
 		return ErrHaltInGroup
 	case g.ActivityID != "" && !slices.Equal(t.Activities(), []string{g.ActivityID}):
 		return ErrBeyondActivity
@@ -146,8 +149,8 @@ func (a *Approver) DecideGroup(ctx context.Context, d Decision, seen []Seen, by 
 }
 
 func (a *Approver) decideSeen(ctx context.Context, d Decision, t pgstore.Task, fingerprint string, by Act) (Report, error) {
-	switch err := (Group{}).Excludes(t); {
-	case err != nil:
+	switch err := (Group{Decision: d}).Excludes(t); {
+	case errors.Is(err, ErrHaltInGroup): // the preview has checked the activity
 		return Report{}, err
 	case fingerprint == "", d.Ends() && fingerprint != fingerprintOf(t):
 		return Report{}, ErrChanged

@@ -59,7 +59,10 @@ const (
 	Import Action = "import"
 )
 
-func (p Proposal) text() texts.Text {
+func (p Proposal) text(r remedy) texts.Text {
+	if r.describe != nil && p.Action != None {
+		return r.describe(p.Action)
+	}
 	if p.Action == Recount && p.Expected.Recount != nil {
 		return p.Expected.Recount.does()
 	}
@@ -164,6 +167,8 @@ type Plan struct {
 	Truncated bool // the task has more reservations
 	// Unclear counts reservations whose evidence is missing.
 	Unclear int
+	// InFlight uses what the proposals leave of a stated Max.
+	InFlight []InFlight
 }
 
 // Act is who approves, and why.

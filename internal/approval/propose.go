@@ -71,7 +71,7 @@ func (a *Approver) propose(s subject) Proposal {
 	} else {
 		p.Action, p.Why = a.remedy.propose(a, s)
 	}
-	p.Does = p.text()
+	p.Does = p.text(a.remedy)
 	return p
 }
 

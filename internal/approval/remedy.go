@@ -24,6 +24,8 @@ type remedy struct {
 	blind bool
 	// beyondLimit: it makes the releases that the daemon would make but for max_release, and then lifts that halt.
 	beyondLimit bool
+	// exemptWithMax: its releases do not count toward max_release if the operator has stated how many they may be.
+	exemptWithMax bool
 
 	// find fills the plan with a proposal for all that stands behind its task.
 	find func(*Approver, context.Context, *Plan) error
@@ -35,6 +37,8 @@ type remedy struct {
 	// propose returns the action for one, or [None] and why. nil: the remedy is not about single reservations.
 	propose func(*Approver, subject) (Action, texts.Text)
 	steps   []step // one for each action that it proposes, in the order in which they run
+	// describe replaces the general description of its actions.
+	describe func(Action) texts.Text
 
 	// apply carries out a plan with proposals about a whole bucket or version. nil: [Approver.applyPages].
 	apply func(*Approver, context.Context, *Report, Act) error

@@ -13,6 +13,7 @@ import (
 func init() {
 	remedies[kind.DeadLetter] = remedy{
 		choices: []Action{Resend, Release}, plain: Release,
+		exemptWithMax: true,
 		find:          (*Approver).findDeadLetters,
 		readsMessages: true,
 		propose:       (*Approver).deadLetter,

@@ -4,55 +4,56 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strconv"
 
 	"github.com/seckill/reconciler/internal/kind"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The consumer has declined more buyers than max_release allows. The person confirms that it meant to. Reservations
-// whose message is lost or dead are left to the limit: nothing shows that the consumer has seen those.
+// The consumer has left more buyers without an answer than max_release allows. The operator confirms that it meant to,
+// or resends their messages. Lost and dead messages are left to the limit: nothing shows that the consumer declined those.
 func init() {
 	remedies[kind.Declined] = remedy{
-		helps:         func(cause string) bool { return cause == pgstore.CauseMaxRelease },
+		helps:   func(cause string) bool { return cause == pgstore.CauseMaxRelease },
+		choices: []Action{Resend, Release}, plain: Release,
 		beyondLimit:   true,
 		find:          (*Approver).findDeclined,
 		readsMessages: true,
+		readMore:      (*Approver).readApprovals,
 		propose:       (*Approver).declined,
-		steps:         []step{releaseStep("consumed_without_claim")},
+		describe:      describeDeclined,
+		steps:         []step{{Resend, (*Approver).resend}, {Release, (*Approver).releaseDeclined}},
+		apply:         (*Approver).applyDeclined,
 	}
 }
 
-// findDeclined takes the oldest first. The index has them in another order at each look, and an approval of as many as
-// were shown must cover those, and none that has expired since.
-func (a *Approver) findDeclined(ctx context.Context, plan *Plan) error {
-	type candidate struct {
-		id          string
-		expiresAtMS int64
+func describeDeclined(action Action) texts.Text {
+	if action == Resend {
+		return texts.Say("approval.resend_silent")
 	}
-	var all []candidate
-	listing := search{approver: a, plan: plan, narrow: membersWhere(func(m reservation.Member, nowMS int64) bool {
-		if expired(m, nowMS) || readable(m) && m.Reservation.Status == reservation.StatusRejected {
-			all = append(all, candidate{m.ID, m.Reservation.ExpiresAtMS})
-		}
-		return false
-	})}
-	if err := listing.walk(ctx); err != nil {
+	return texts.Say("approval.release_silent")
+}
+
+// findDeclined takes the reservations in the order of their last send. So an approval of as many as were shown covers
+// those and no newer ones, and a second resend continues where the first stopped.
+func (a *Approver) findDeclined(ctx context.Context, plan *Plan) error {
+	ids, err := a.idsBySendTime(ctx, plan)
+	if err != nil {
 		return err
 	}
-	slices.SortFunc(all, func(x, y candidate) int {
-		return cmp.Or(cmp.Compare(x.expiresAtMS, y.expiresAtMS), cmp.Compare(x.id, y.id))
-	})
+	defer func() { plan.trimInFlight(plan.Selection.Max - len(plan.Proposals)) }()
 	f := search{approver: a, plan: plan, belongs: func(s subject, p Proposal) (bool, bool) {
-		return p.Action != None, p.Action != None || s.orders.State != reservation.OrderNone || !s.messages.Unread()
-	}}
-	for candidates := range slices.Chunk(all, findPage) {
-		ids := make([]string, len(candidates))
-		for i, c := range candidates {
-			ids[i] = c.id
+		if a.chosen != Resend && plan.Selection.Many && s.inFlight() {
+			plan.InFlight = append(plan.InFlight, InFlight{s.ID, s.cutoffMS()})
 		}
-		page, err := a.read(ctx, plan.Scope, ids)
+		belongs := p.Action != None || a.chosen == Resend && s.awaitsDecision() // even if it cannot be resent
+		return belongs, belongs || s.orders.State != reservation.OrderNone || !s.messages.Unread()
+	}}
+	for batch := range slices.Chunk(ids, findPage) {
+		page, err := a.read(ctx, plan.Scope, batch)
 		if err == nil {
 			err = f.take(ctx, page)
 		}
@@ -63,12 +64,123 @@ func (a *Approver) findDeclined(ctx context.Context, plan *Plan) error {
 	return nil
 }
 
-// declined releases what the consumer has acknowledged without an order, or has marked REJECTED in Redis.
-func (a *Approver) declined(s subject) (Action, texts.Text) {
-	action := reservation.Decide(a.input(s))
-	consumed := action.Cause == "consumed_without_claim" || s.Reservation.Status == reservation.StatusRejected
-	if action.Verb != reservation.VerbRelease || !consumed {
-		return s.notNeeded(action)
+func (a *Approver) idsBySendTime(ctx context.Context, plan *Plan) ([]string, error) {
+	var ids []string
+	sentAtMS := map[string]int64{}
+	listing := search{approver: a, plan: plan, narrow: membersWhere(func(m reservation.Member, nowMS int64) bool {
+		if expired(m, nowMS) || readable(m) && !m.Reservation.Status.Unsent() {
+			ids = append(ids, m.ID)
+			sentAtMS[m.ID] = m.Reservation.LastAttemptMS()
+		}
+		return false
+	})}
+	err := listing.walk(ctx)
+	slices.SortFunc(ids, func(x, y string) int { return cmp.Or(cmp.Compare(sentAtMS[x], sentAtMS[y]), cmp.Compare(x, y)) })
+	return ids, err
+}
+
+func (a *Approver) readApprovals(ctx context.Context, _ pgstore.Task, _ reservation.Scope, subjects []subject) error {
+	ids := make([]string, len(subjects))
+	for i := range subjects {
+		ids[i] = subjects[i].ID
 	}
-	return Release, texts.Text{}
+	approvals, err := a.Postgres.Tasks.ApprovedReleases(ctx, ids)
+	for i, id := range ids {
+		subjects[i].approved = approvals.Cover(id, subjects[i].Reservation.LastAttemptMS())
+	}
+	return err
+}
+
+func (s subject) unanswered() bool {
+	open := s.Reservation.Status == reservation.StatusEnqueued || s.Reservation.Status.Unsent()
+	return readable(s.Member) && open && s.orders.State == reservation.OrderNone && !s.approved
+}
+
+func (s subject) awaitsDecision() bool {
+	return s.unanswered() && s.messages.State == reservation.MessageConsumed
+}
+
+func (s subject) inFlight() bool {
+	return s.unanswered() && !s.messages.Unread() &&
+		!slices.Contains([]reservation.MessageState{reservation.MessageConsumed, reservation.MessageAbsent, reservation.MessageDead}, s.messages.State)
+}
+
+// releaseDue is false while the buyer may still get an order.
+func (s subject) releaseDue() bool {
+	return expired(s.Member, s.nowMS) || s.Reservation.Status == reservation.StatusRejected
+}
+
+// declined proposes for what the consumer has acknowledged without an order. It also releases what is REJECTED in Redis,
+// which an older daemon holds back during the halt.
+func (a *Approver) declined(s subject) (Action, texts.Text) {
+	atExpiry := a.input(s)
+	atExpiry.NowMS = max(s.nowMS, s.Reservation.ExpiresAtMS)
+	action := reservation.Decide(atExpiry)
+	consumed := action.Cause == pass.CauseConsumed || s.Reservation.Status == reservation.StatusRejected
+	switch {
+	case a.chosen == Resend && s.awaitsDecision():
+		return a.resendable(s)
+	case s.approved && !s.releaseDue():
+		return None, texts.Say("approval.at_expiry")
+	case a.chosen == Resend, action.Verb != reservation.VerbRelease || !consumed:
+		return s.notNeeded(reservation.Decide(a.input(s)))
+	default:
+		return Release, texts.Text{}
+	}
+}
+
+// releaseDeclined releases the expired reservations, and leaves the others to the daemon.
+func (a *Approver) releaseDeclined(ctx context.Context, w *work, results []*Result) {
+	var due, later []*Result
+	for _, r := range results {
+		if w.subjects[r.ID].releaseDue() {
+			due = append(due, r)
+		} else {
+			later = append(later, r)
+		}
+	}
+	for _, r := range a.exempt(ctx, w, later) {
+		r.set(Applied, texts.Say("approval.at_expiry"))
+	}
+	releaseStep(pass.CauseConsumed).run(a, ctx, w, due)
+}
+
+func (a *Approver) applyDeclined(ctx context.Context, report *Report, by Act) error {
+	plan := report.Plan
+	if err := a.applyPages(ctx, report, by); err != nil || len(plan.InFlight) == 0 || report.Counts()[Applied] == 0 {
+		return err
+	}
+	approvals := pgstore.Approvals{}
+	for _, r := range plan.InFlight {
+		approvals[r.ID] = r.CutoffMS
+	}
+	err := a.Postgres.AuditEach(ctx, []pgstore.AuditEntry{{
+		Actor: by.Actor, Action: "releases_approved", Scope: plan.Scope.Tag(), Subject: strconv.FormatInt(plan.Task.ID, 10), Reason: by.Reason,
+		Detail: map[string]any{"in_flight": len(approvals), "cutoff_ms": plan.InFlight[0].CutoffMS},
+	}})
+	if err != nil {
+		return err
+	}
+	return a.Postgres.Tasks.ApproveReleases(ctx, plan.Task.ID, approvals)
+}
+
+// liftHalt resolves the task once no silent reservation is left undecided. Newer ones are counted again. After a resend
+// the halt stays until the orders arrive, since the consumer may still be faulty.
+func (a *Approver) liftHalt(ctx context.Context, plan Plan, by Act) (bool, error) {
+	if a.chosen == Resend {
+		return false, nil
+	}
+	if len(plan.Selection.Reservations) > 0 || plan.Truncated || plan.Unclear > 0 {
+		left, err := a.Propose(ctx, plan.Task, Selection{Max: 1})
+		if err != nil || left.Unclear > 0 {
+			return false, err
+		}
+		for _, oldest := range left.Proposals {
+			subjects, err := a.subjects(ctx, plan.Task, plan.Scope, []string{oldest.ID})
+			if err != nil || pass.UnansweredOf(new(a.input(subjects[0]))).Overdue {
+				return false, err
+			}
+		}
+	}
+	return a.resolveTask(ctx, plan.Task, by)
 }

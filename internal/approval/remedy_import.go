@@ -36,7 +36,7 @@ func (a *Approver) findUnregistered(ctx context.Context, plan *Plan) error {
 	if found.Sales[i].NotOurs == reconcile.OtherPostgres {
 		p.Action, p.Why = None, texts.Cause("other_server")
 	}
-	p.Does = p.text()
+	p.Does = p.text(a.remedy)
 	plan.Proposals = []Proposal{p}
 	return nil
 }

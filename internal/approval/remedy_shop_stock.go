@@ -79,7 +79,7 @@ func (a *Approver) planOffer(ctx context.Context, plan Plan) (offer.Plan, *Propo
 		return change, nil, nil
 	}
 	p.Expected.Offer = &OfferChange{change.Units(), change.Difference}
-	p.Does = p.text()
+	p.Does = p.text(a.remedy)
 	return change, p, nil
 }
 

@@ -114,7 +114,7 @@ func (a *Approver) Recall(ctx context.Context, plan Plan) (Plan, error) {
 		if err := json.Unmarshal(k.Expected, &p.Expected); err != nil {
 			return plan, fmt.Errorf("read the proposal for %s: %w", p.ID, err)
 		}
-		p.Does = p.text()
+		p.Does = p.text(remedyOf(plan.Task))
 		switch i := slices.IndexFunc(plan.Proposals, func(q Proposal) bool { return q.ID == p.ID }); {
 		case i < 0 && plan.Task.Gathered(): // only the search knows its scope
 		case i < 0:

@@ -371,14 +371,15 @@ type Fencer struct {
 	BackoffMin time.Duration `yaml:"backoff_min" reload:"yes"`
 	// Longest such wait.
 	BackoffMax time.Duration `yaml:"backoff_max" reload:"yes"`
-	// Limit on releases. Beyond it a scope's releases halt, and a task release_storm is
-	// opened.
+	// Limit on the releases that the daemon infers. If they exceed it, or silent reservations
+	// would at their expiry, the bucket's releases halt and the task release_storm opens.
 	MaxRelease MaxRelease `yaml:"max_release"`
 }
 
 // MaxRelease bounds the releases of one scope in a window.
 type MaxRelease struct {
-	// Percent of the units that the scope had reserved at the window's start.
+	// Percent of the units that the scope had reserved at the window's start. Above 50, it
+	// is also the share of an activity's reservations that may be silent.
 	Percent float64 `yaml:"percent" reload:"yes"`
 	// Releases that are always allowed, however few units are reserved.
 	Min int64 `yaml:"min" reload:"yes"`

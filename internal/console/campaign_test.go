@@ -171,6 +171,9 @@ func TestAGroupOfTasksIsDecidedAsItWasShown(t *testing.T) {
 		t.Errorf("the API lists %v, want each of three tasks", list)
 	}
 	reads(t, v.page("/tasks/group?kind=release_storm&cause=max_release&action=resolve"), "never decided with a group", "!Nothing has changed")
+	reads(t, v.page("/tasks/group?kind=release_storm&action=resend"), "Decide them together", "!never decided with a group", "!add --activity")
+	s.ask(reservation.Scope{ActivityID: "third", SKUID: "a"}, "release_storm", "max_release")
+	reads(t, v.page("/tasks/group?kind=release_storm"), "Activity third")
 
 	group := "/tasks/group?kind=config_missing&activity=" + s.spec.ActivityID
 	preview := v.page(group + "&action=resolve")

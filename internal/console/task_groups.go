@@ -134,11 +134,15 @@ type groupData struct {
 	Tasks     []taskRow
 	More      int
 	Decisions []approval.Decision // none: they are halts
+	// ChooseActivity lists the activities of halts that are approved for one activity at a time.
+	ChooseActivity []string
 
-	Chosen   approval.Decision
-	Covered  []coveredTask
-	LeftOut  []unfinishedTask
-	Deferred int // tasks that do not fit into one decision
+	Chosen    approval.Decision
+	Effect    texts.Text // what the chosen action does to the buyers behind a halt
+	Covered   []coveredTask
+	LeftOut   []unfinishedTask
+	Deferred  int  // tasks that do not fit into one decision
+	Truncated bool // a covered task has more reservations than fit
 }
 
 // coveredTask is a task that the decision covers, and what that does.
@@ -172,8 +176,7 @@ func (c *Console) taskGroup(w http.ResponseWriter, r *http.Request) error {
 		return c.seeOther(w, r, filter.On("/tasks"), "")
 	}
 	g := groups[i]
-	data := groupData{taskRow: rowOfGroup(g, filter.Activity), Filter: filter, Decisions: c.decisions(r.Context(), g.Tasks[0])}
-	data.Entry = adviceForGroup(g, filter.Activity)
+	data := c.describeGroup(r.Context(), g, filter)
 	shown := g.Tasks
 	if r.FormValue("all") == "" {
 		shown, data.More = firstN(g.Tasks, overviewTasks)
@@ -193,6 +196,21 @@ func (c *Console) taskGroup(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+func (c *Console) describeGroup(ctx context.Context, g pgstore.TaskGroup, filter taskFilter) groupData {
+	data := groupData{taskRow: rowOfGroup(g, filter.Activity), Filter: filter}
+	data.Entry = adviceForGroup(g, filter.Activity)
+	switch activities := g.Activities(); {
+	case !g.Tasks[0].HaltsByLimit():
+		data.Decisions = c.decisions(ctx, g.Tasks[0])
+	case len(activities) == 1:
+		data.Filter.Activity = activities[0]
+		data.Decisions = []approval.Decision{approval.Decision(approval.Resend), approval.Decision(approval.Release)}
+	default:
+		data.ChooseActivity = activities
+	}
+	return data
+}
+
 // adviceForGroup has commands, and thus buttons, that name the group in the place of one task, and its activity if it has only one.
 func adviceForGroup(g pgstore.TaskGroup, filtered string) texts.Entry {
 	about := g.About()
@@ -202,6 +220,9 @@ func adviceForGroup(g pgstore.TaskGroup, filtered string) texts.Entry {
 	}
 	if filtered != "" {
 		about.Task += " --activity " + filtered
+	}
+	if g.Tasks[0].HaltsByLimit() { // they are resolved one by one
+		about.Task = g.About().Task
 	}
 	entry := texts.Kind(g.Kind, about)
 	if activities := g.Activities(); len(activities) == 1 {
@@ -219,7 +240,7 @@ func (c *Console) decisions(ctx context.Context, t pgstore.Task) (all []approval
 		return nil
 	}
 	// The plain approval of dead letters cancels purchases, so it is offered only under its name.
-	if approval.Check(t, approval.Selection{}) == nil && t.Kind != reservation.TaskDeadLetter {
+	if approval.Check(t, approval.Selection{}) == nil && !resendComesFirst(t) {
 		all = append(all, approval.Approve)
 	}
 	for _, action := range c.choices(ctx, t) {
@@ -237,6 +258,12 @@ func (c *Console) previewGroup(ctx context.Context, tasks []pgstore.Task, data *
 		if item.LeftOut != nil {
 			data.LeftOut = append(data.LeftOut, unfinishedTask{taskRow: rowOfTask(item.Task), Why: new(describeError(item.LeftOut))})
 			continue
+		}
+		if item.Task.HaltsByLimit() {
+			data.Effect = item.Plan.Proposals[0].Does
+		}
+		if item.Plan.Truncated {
+			data.Truncated = true
 		}
 		actions := groupBy(item.Plan.Proposals, func(p approval.Proposal) approval.Action { return p.Action })
 		data.Covered = append(data.Covered, coveredTask{rowOfTask(item.Task), item.Fingerprint, actions})
@@ -256,8 +283,13 @@ func (c *Console) decideGroup(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	status, done := http.StatusOK, 0
+	resent := 0
 	var unfinished []unfinishedTask
 	for _, result := range c.Daemon.Approver().DecideGroup(r.Context(), decision, seen, approval.Act{Actor: actorOf(r), Reason: reason}) {
+		if result.Err == nil && result.Report.AwaitsOrders() {
+			resent++
+			continue
+		}
 		row := unfinishedTask{taskRow: rowOfTask(result.Task), StillPaused: scopeOf(view.OfApproval(result.Report, false).StillPaused)}
 		if row.Open = result.Err != nil || !decision.Ends() && !result.Report.Resolved; !row.Open {
 			done++
@@ -269,7 +301,7 @@ func (c *Console) decideGroup(w http.ResponseWriter, r *http.Request) error {
 			unfinished = append(unfinished, row)
 		}
 	}
-	c.render(w, r, status, "decided", map[string]any{"Done": done, "Open": len(seen) - done, "Unfinished": unfinished})
+	c.render(w, r, status, "decided", map[string]any{"Done": done, "Resent": resent, "Open": len(seen) - done - resent, "Unfinished": unfinished})
 	return nil
 }
 

@@ -136,9 +136,14 @@ func (c *Console) task(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// resendComesFirst reports whether the task's plain approval cancels purchases that a resend could save.
+func resendComesFirst(t pgstore.Task) bool {
+	return t.Kind == reservation.TaskDeadLetter || t.HaltsByLimit()
+}
+
 // propose adds the choices and the proposals to a task's page.
 func (c *Console) propose(ctx context.Context, t pgstore.Task, sel approval.Selection, data *taskData) error {
-	if t.Kind == reservation.TaskDeadLetter && sel.Action == "" { // the first button must not cancel purchases
+	if resendComesFirst(t) && sel.Action == "" { // the first button must not cancel purchases
 		sel.Action = approval.Resend
 	}
 	data.Selected, data.Chosen, data.MostAtOnce = strings.Join(sel.Reservations, ""), string(sel.Action), mostAtOnce

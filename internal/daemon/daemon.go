@@ -25,6 +25,7 @@ import (
 	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/silence"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/scanner"
@@ -75,6 +76,7 @@ type Daemon struct {
 	scanner     *scanner.Scanner
 	fencer      *fencer.Fencer
 	firstLook   *fencer.FirstLook
+	silence     *silence.Detector
 	compensator *compensator.Compensator
 	refencer    *fencer.Refencer
 	transfers   transfers
@@ -143,6 +145,11 @@ func (d *Daemon) wireWorkers() {
 		Worker: worker(d.cfg.Fencer.Pass), Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics},
 		Settler: d.compensator, Resender: d.dispatch,
 	}
+	d.silence = &silence.Detector{
+		Redis: d.Redis, Postgres: d.Postgres, Scopes: registry, Fencer: d.fencer,
+		Limit: func() compensator.MaxRelease { return compensator.MaxRelease(d.Config().Fencer.MaxRelease) },
+	}
+	d.fencer.Silence = d.silence
 	d.firstLook = &fencer.FirstLook{
 		Worker:    worker(config.Pass{Batch: d.cfg.Fencer.Batch, PassItems: math.MaxInt, PassLimit: firstLookLimit}),
 		Undecided: registry.Undecided, Paused: d.paused, Settler: d.compensator, Sender: d.dispatch,

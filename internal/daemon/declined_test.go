@@ -80,7 +80,7 @@ func TestOneApprovalReleasesAllDeclinedBuyersThatWait(t *testing.T) {
 		t.Error(err)
 	}
 	s.passesUntil(d, func(daemon.Verdict) error { return s.isHalted() })
-	if released := s.stock()[3]; released != 1+5+1 {
+	if released := s.stock()[3]; released != 1+5 {
 		t.Errorf("%d were released: the later ones have not met the limit", released)
 	}
 }

@@ -112,8 +112,8 @@ func TestNothingIsReleasedWithoutTheOrderTrigger(t *testing.T) {
 }
 
 // The daemon is configured with the wrong consumer group. That group reads the same topic and is far ahead of the order
-// consumer, so every message looks consumed without an order. max_release limits the harm and opens a task. Only a
-// person can grant another budget.
+// consumer, so every message looks consumed without an order. The daemon halts before any release. Resolving the task
+// grants one budget.
 func TestWrongConsumerGroupIsStoppedByMaxRelease(t *testing.T) {
 	t.Parallel()
 	const sold, budget = 20, 5
@@ -123,19 +123,13 @@ func TestWrongConsumerGroupIsStoppedByMaxRelease(t *testing.T) {
 	right := s.config.RocketMQ.ConsumerGroup
 	_, wrong := stacktest.Topic(t, s.stack, 1)
 	ids := s.sendAll(sold)
-	consumed := s.subscribe(shop.Subscription{Group: wrong}, func(string) shop.Fault { return shop.Dropped })
 	s.config.RocketMQ.ConsumerGroup = wrong
+	s.messages() // waits until the queues have them
+	s.takeAllMessages()
+	due()
 	d := s.open()
-	// Wait until the group has consumed everything and its offsets are stored.
-	s.passesUntil(d, func(v daemon.Verdict) error {
-		if n := decided(v, daemon.JobFencer, 14, "consumed_without_claim"); n != sold-budget {
-			return fmt.Errorf("%d are to be released: %+v", n, v.Jobs)
-		}
-		return s.isHalted()
-	})
-	s.unsubscribe(consumed)
-	s.passes(d, 4)
-	s.wantReleased(ids, budget)
+	s.passesUntil(d, func(daemon.Verdict) error { return s.isHalted() })
+	s.wantReleased(ids, 0)
 	tasks := s.tasksOf("release_storm")
 	if len(tasks) != 1 || tasks[0].Scope != s.scope.Tag() {
 		t.Fatalf("tasks release_storm: %+v, want one of the scope", tasks)
@@ -144,20 +138,20 @@ func TestWrongConsumerGroupIsStoppedByMaxRelease(t *testing.T) {
 	// A restart gives no new budget; the person's decision does, once.
 	d = s.open()
 	s.passes(d, 2)
-	s.wantReleased(ids, budget)
+	s.wantReleased(ids, 0)
 	s.resolve(tasks[0])
 	s.passesUntil(d, func(daemon.Verdict) error { return s.isHalted() })
 	s.passes(d, 2)
-	s.wantReleased(ids, 2*budget)
+	s.wantReleased(ids, budget)
 
 	// With the right group, the remaining reservations wait for the consumer and get their orders.
 	s.config.RocketMQ.ConsumerGroup = right
 	d = s.open()
 	s.passes(d, 2)
-	s.wantReleased(ids, 2*budget)
+	s.wantReleased(ids, budget)
 	s.subscribe(shop.Subscription{}, nil)
 	s.passesUntil(d, func(daemon.Verdict) error { return s.settled() })
-	s.wantReleased(ids, 2*budget)
+	s.wantReleased(ids, budget)
 	s.keepsPromises()
 }
 

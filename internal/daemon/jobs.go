@@ -242,6 +242,7 @@ func (d *Daemon) firstLookJob() schedule.Job {
 func (d *Daemon) lookAtBuyers(ctx context.Context) (schedule.Result, error) {
 	began := time.Now()
 	seen, tally := d.firstLook.Pass(ctx)
+	tally.Failed(d.silence.Review(ctx, seen))
 	d.Monitor.Decided(tally)
 	if err := d.Monitor.Looked(ctx, began, seen, d.policy()); err != nil {
 		return tally.Counts(), errors.Join(tally.Err(), err)
@@ -251,7 +252,8 @@ func (d *Daemon) lookAtBuyers(ctx context.Context) (schedule.Result, error) {
 
 // firstLookOnce is listed only if it has changed something. What it fails to do is done when the reservation expires.
 func (d *Daemon) firstLookOnce(ctx context.Context) []JobVerdict {
-	_, tally := d.firstLook.Pass(ctx)
+	seen, tally := d.firstLook.Pass(ctx)
+	tally.Failed(d.silence.Review(ctx, seen))
 	d.Monitor.Decided(tally)
 	if tally.HasFailed() {
 		d.log.Warn("the first look at reservations that have not expired failed", "error", tally.Err())

@@ -397,17 +397,18 @@ type Trouble struct {
 	Key   string // stays the same while the trouble lasts, however its numbers change
 	Title texts.Text
 
-	Halt   int64 // the task that holds back releases or returns; -1 for a halt without one
-	Outage bool  // a service is away
-	Money  bool  // the shop may take money for what it cannot deliver
-	Doubt  bool  // no harm is known, and none can be ruled out: it calls only if it lasts
+	Halt     int64 // the task that holds back releases or returns; -1 for a halt without one
+	LastHalt int64 // the newest task, if the trouble stands for several halts
+	Outage   bool  // a service is away
+	Money    bool  // the shop may take money for what it cannot deliver
+	Doubt    bool  // no harm is known, and none can be ruled out: it calls only if it lasts
 
 	// Affected counts buyers, units or orders by activity. The key "" holds those of no single activity.
 	Affected map[string]int64
 }
 
 // Troubles returns the problems that call somebody, the most urgent first. Those of one kind count as one, unless each
-// halts a scope or stops a sale.
+// halts a scope or stops a sale. The release limit's halts count as one for each activity.
 func (h Headline) Troubles() (all []Trouble) {
 	byKey := map[string][]Problem{}
 	for _, p := range h.Todo {
@@ -415,6 +416,9 @@ func (h Headline) Troubles() (all []Trouble) {
 		switch {
 		case t.Outage:
 			t.Key = p.Title.EN
+		case pgstore.Task{Kind: p.kind, Cause: p.cause}.HaltsByLimit():
+			t.Key, t.Halt = p.kind+" a:"+p.version.ActivityID, p.task
+			t.Title = texts.Say("problem.in_activity", "what", texts.Kind(p.kind, texts.About{}).Title, "activity", p.version.ActivityID)
 		case kind.Of(p.kind).Halts():
 			t.Key, t.Halt = strings.TrimSpace(p.kind+" "+p.scope), cmp.Or(p.task, -1)
 		case p.stops:
@@ -430,6 +434,11 @@ func (h Headline) Troubles() (all []Trouble) {
 	}
 	for i := range all {
 		all[i].Affected = affectedBy(byKey[all[i].Key])
+		for _, p := range byKey[all[i].Key] {
+			if all[i].Halt > 0 {
+				all[i].LastHalt = max(all[i].LastHalt, p.task)
+			}
+		}
 	}
 	return all
 }

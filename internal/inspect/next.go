@@ -225,6 +225,9 @@ func (now situation) heldBack(e Explanation, worker string) (back []texts.Text) 
 	}
 	releases := e.Action.Verb == reservation.VerbRelease || e.Action.Verb == reservation.VerbCompensate
 	for _, t := range now.halts {
+		if t.HaltsByLimit() && e.Input.Member.Reservation.Status == reservation.StatusRejected {
+			continue
+		}
 		add((releases || e.Action.Verb == reservation.VerbResend && t.Kind == reservation.TaskControlFailed) && t.Covers(e.Scope), texts.Say("held.halt", "task", t.ID))
 	}
 	add(releases && now.notReady, texts.Say("held.fence"))

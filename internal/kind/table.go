@@ -10,10 +10,11 @@ var table = map[string]Traits{
 	"return_storm":     {Halt: HoldsReturns, LiftedByHand: true},
 
 	// Messages.
-	"dead_letter":    {EndsWhenQuiet: true, Remedy: DeadLetter},
-	"evidence_stuck": {Gathered: true, EndsWhenQuiet: true, Remedy: Stuck},
-	"send_blocked":   {Gathered: true, EndsWhenQuiet: true},
-	"send_refused":   {EndsWhenQuiet: true, Remedy: Unsent, SomeCauses: true},
+	"dead_letter":     {EndsWhenQuiet: true, Remedy: DeadLetter},
+	"evidence_stuck":  {Gathered: true, EndsWhenQuiet: true, Remedy: Stuck},
+	"rejection_storm": {},
+	"send_blocked":    {Gathered: true, EndsWhenQuiet: true},
+	"send_refused":    {EndsWhenQuiet: true, Remedy: Unsent, SomeCauses: true},
 
 	// Sales, and the servers.
 	"config_missing":     {},

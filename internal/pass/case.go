@@ -13,7 +13,7 @@ type Case struct {
 	Index  reservation.Index // the index through which it was found
 
 	Uncounted   bool // a resend that does not count towards max_resends
-	BeyondLimit bool // a release that a person has approved although max_release has halted its scope
+	BeyondLimit bool // a release that an operator has exempted from max_release
 }
 
 // Member is the case's reservation.

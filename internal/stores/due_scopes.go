@@ -160,6 +160,18 @@ func (v *survey) unsettled() (scopes []reservation.Scope) {
 	return scopes
 }
 
+// UnsettledActivities lists the activities in which passes look for work.
+func (s *Scopes) UnsettledActivities(ctx context.Context) (ids []string, _ error) {
+	v, err := s.survey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, scope := range v.unsettled() {
+		ids = append(ids, scope.ActivityID)
+	}
+	return slices.Compact(ids), nil
+}
+
 // patrolSize is how many idle scopes one patrol checks.
 const patrolSize = 100
 

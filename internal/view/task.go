@@ -73,6 +73,8 @@ type Approval struct {
 	Truncated bool       `json:"truncated"` // more reservations stand behind the task
 	Unclear   int        `json:"unclear"`   // evidence is missing
 	Resolved  bool       `json:"resolved"`  // nothing is left behind the task
+	// InFlight counts further reservations that are released at their expiry if the consumer leaves them unanswered.
+	InFlight int `json:"in_flight,omitempty"`
 	// StillPaused is the scope that was recounted. It sells nothing until a person resumes it.
 	StillPaused string `json:"still_paused,omitempty"`
 }
@@ -81,7 +83,7 @@ type Approval struct {
 func OfApproval(r approval.Report, dryRun bool) Approval {
 	v := Approval{
 		Task: OfTask(r.Plan.Task), Proposals: []Proposal{},
-		Truncated: r.Plan.Truncated, Unclear: r.Plan.Unclear, Resolved: r.Resolved,
+		Truncated: r.Plan.Truncated, Unclear: r.Plan.Unclear, Resolved: r.Resolved, InFlight: len(r.Plan.InFlight),
 	}
 	if r.StillPaused() {
 		v.StillPaused = r.Plan.Scope.Tag()

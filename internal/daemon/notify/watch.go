@@ -168,7 +168,8 @@ func (r *record) found(t inspect.Trouble) {
 	if r.told {
 		r.calm = max(r.calm, min(r.missed, looksToKeep)+looksToEnd)
 	}
-	if t.Halt != r.Halt && t.Halt > 0 && r.Halt > 0 { // the same scope is halted anew
+	continues := t.Halt >= r.Halt && t.Halt <= max(r.Halt, r.LastHalt) // one of its known tasks is still open
+	if !continues && t.Halt > 0 && r.Halt > 0 {                        // the same scope is halted anew
 		r.since = time.Time{}
 	}
 	if r.seen == 0 || t.Doubt && r.missed > 0 {

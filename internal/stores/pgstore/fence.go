@@ -123,8 +123,9 @@ func fenceError(err error) error {
 }
 
 // DaemonFences counts what each scope has used of max_release: its fences within the window, but
-// not those before its last decided release_storm of that cause. A decision in the future, after
-// the clock was put back, is ignored. Otherwise nothing would count until then.
+// not those before an operator last decided its release_storm of that cause, nor those of rejections
+// and approved releases. A decision in the future, after the clock was put back, is ignored.
+// Otherwise nothing would count until then.
 func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]int64, error) {
 	const action = "count the fences of the window"
 	parts := splitScopes(scopes)
@@ -135,17 +136,18 @@ func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, wi
 		           greatest(clock_timestamp() - $5 * interval '1 microsecond',
 		              (SELECT max(t.decided_at) FROM seckill.manual_task AS t
 		               WHERE t.kind = $6 AND t.cause = $9 AND t.scope = u.tag AND t.state IN ('rejected', 'resolved')
-		                 AND t.decided_at <= clock_timestamp())) AS since
+		                 AND t.decided_at <= clock_timestamp() AND t.decided_by IS DISTINCT FROM $10)) AS since
 		    FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $8::text[])
 		         AS u (activity_id, sku_id, activity_version, bucket_id, tag))
 		SELECT s.activity_id, s.sku_id, s.activity_version, s.bucket_id,
 		       (SELECT count(*) FROM seckill.reservation_claim AS c
 		        WHERE c.outcome = 'FENCED' AND c.activity_id = s.activity_id AND c.sku_id = s.sku_id
 		          AND c.activity_version = s.activity_version AND c.bucket_id = s.bucket_id
-		          AND c.claimed_at > s.since AND c.reason IS DISTINCT FROM $7)
+		          AND c.claimed_at > s.since AND c.reason IS DISTINCT FROM $7 AND c.reason IS DISTINCT FROM $11
+		          AND NOT EXISTS (SELECT FROM seckill.approved_release AS a WHERE a.reservation_id = c.reservation_id))
 		FROM s`,
 		parts.activities, parts.skus, parts.versions, parts.buckets, window.Microseconds(), reservation.TaskReleaseStorm, ReasonRefence, parts.tags,
-		CauseMaxRelease)
+		CauseMaxRelease, limitActor, reservation.CauseRejectedInRedis)
 	if err != nil {
 		return nil, failed(action, err)
 	}

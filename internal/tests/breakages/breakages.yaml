@@ -822,10 +822,17 @@
 
 - name: let an approval beyond the limit pass every halt
   file: compensator/max_release.go
-  find: c.BeyondLimit && use[s].ByLimit
-  replace: c.BeyondLimit
+  find: " && (u.ByLimit || !u.Halted)"
+  replace: ""
   package: internal/daemon
   test: TestOneApprovalReleasesAllDeclinedBuyersThatWait
+
+- name: release silent buyers without counting their activity
+  file: internal/silence/before_release.go
+  find: c.BeyondLimit || d.wasChecked(c)
+  replace: "true"
+  package: internal/daemon
+  test: TestOneResendSavesTheSilentBuyersOfSmallSKUs
 
 - name: release lost messages with the declined ones
   file: internal/approval/remedy_declined.go

@@ -73,6 +73,7 @@ type tally struct {
 	undecided int64 // reserved there without an order, and not overdue
 	onItsWay  int64 // freed so lately that the daemon need not have put it on sale yet
 	expired   int64 // the consumer has made no order, and only a release can free the unit
+	silent    int64 // consumed, and without an answer for a minute
 
 	taken    int64 // of the grant: active orders, and deleted ones of which Redis still knows
 	masking  int64 // the deleted ones that may cancel out a damage of their bucket, or a failover's loss. See "Out of reach"
@@ -216,6 +217,9 @@ func (d *day) countUndecided(t *tally, r *purchase, open bool, v verdict, place 
 	}
 	if !unanswered && !v.excluded() && left < lookEvery*time.Second {
 		t.expired++
+	}
+	if consumed && v == (verdict{}) && time.Since(r.at) >= time.Minute {
+		t.silent++
 	}
 	if open && unanswered && !d.ordering[r] {
 		t.pending++

@@ -256,6 +256,8 @@ func (d *day) run(words []string) string {
 		return "compared " + d.byHand(step{"pass", daemon.JobReconcileDeep, "by=" + person})
 	case words[0] == "reconcile":
 		return "compared " + d.byHand(step{"pass", daemon.JobReconcileQuick, "by=" + person})
+	case command == "task approve" && flag("kind") != "":
+		return d.approveHalts(flag("action"))
 	case command == "task approve":
 		outcome := d.approveTask(words[2], flag("action"), flag("max") != "")
 		for i := 0; i < reloads && strings.Contains(outcome, "reload the task"); i++ {
@@ -302,6 +304,17 @@ func (d *day) run(words []string) string {
 		}
 	}
 	return ""
+}
+
+// approveHalts approves the release limit's halts in all buckets.
+func (d *day) approveHalts(action string) string {
+	var outcomes []string
+	for _, t := range d.tasks() {
+		if t.Kind == reservation.TaskReleaseStorm && t.Cause == "max_release" {
+			outcomes = append(outcomes, d.run([]string{"task", "approve", strconv.FormatInt(t.ID, 10), "--max", "N", "--action", action}))
+		}
+	}
+	return strings.Join(outcomes, "; ")
 }
 
 func (d *day) approveTask(id, action string, all bool) string {

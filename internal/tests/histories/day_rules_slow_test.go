@@ -128,6 +128,7 @@ func (d *day) noteCauses(t tally) {
 	d.allow(d.lastingCause)
 	note(outage, len(d.faults) > 0 || t.paused || t.late)
 	note(decision, difference != 0 && !books || slices.ContainsFunc(t.older, func(s shelf) bool { return s.difference() != 0 }))
+	note(decision, t.silent > d.settings.Fencer.MaxRelease.Min)
 	note(decision, t.expired > 0 || t.taken > d.ledger.granted)
 	note(decision, d.has("view", "none") && recent(d.refusalAt)) // the daemon cannot see why the shop refuses
 	note(shown, len(t.lacking)+len(t.waiting) > 0 || len(d.backlog()) > 0 || t.excess() > 0)

@@ -591,8 +591,11 @@ beyond_total:
 
 # Halts
 max_release:
-  en: the limit `fencer.max_release` was reached
-  zh: 达到 `fencer.max_release` 上限
+  en: the limit `fencer.max_release` was reached, or would be at the expiry
+  zh: 已达到或在过期时将达到 `fencer.max_release` 上限
+rejected_in_redis:
+  en: the consumer marked it `REJECTED` in Redis and wrote no claim
+  zh: 消费者仅在 Redis 中将其标记为 `REJECTED`，未写入 PostgreSQL
 not_refenced:
   en: some released reservations could not be fenced again
   zh: 部分已释放预占未能补设禁单标记

@@ -536,6 +536,9 @@ group_done:
 group_note:
   en: You see the tasks first. The decision covers only those, and each gets its own entry in the audit trail.
   zh: 会先列出任务供你核对。只处理列出的任务，每个任务各有一条审计记录。
+group_resent:
+  en: The messages were resent. Their tasks close automatically when the orders arrive.
+  zh: 消息已重发。订单生成后，相关任务会自动关闭。
 group_open:
   en: '{n} tasks are not finished'
   one: 1 task is not finished

@@ -12,24 +12,29 @@
 # the flags that select the version or the bucket.
 
 release_storm:
-  risk: stock_held
+  risk: buyers_wait
   title:
-    en: 'Too many releases: releasing is halted'
-    zh: 释放量异常，已熔断
+    en: 'Too many buyers have no order: releasing is halted'
+    zh: 大量用户未成单，释放已熔断
   means:
     en: >-
-      More reservations ended without an order than `fencer.max_release` allows. A wrong topic, a wrong group or a
-      broken consumer looks exactly like this. Then every further release cancels a real buyer's purchase.
-    zh: 未成单的预占数量超过了 `fencer.max_release`。Topic 或消费组配错、消费者故障都会导致这种现象；此时每多释放一条，就有一位抢购成功的用户丢单。
+      More reservations have neither an order nor a rejection than `fencer.max_release` allows. The consumer may have declined
+      them, but a wrong tag, topic or group, a swallowed error or a skipped backlog looks the same. A resend can save these buyers
+      until they are released.
+    zh: 既未成单也未被明确拒绝的预占数量超过了 `fencer.max_release`。可能是消费者有意拒单，但 Tag、Topic 或消费组配错、异常被吞掉、堆积消息被跳过也会有同样的现象。释放之前，重发消息仍可挽回这些用户。
   steps:
-    - en: 'Check topic, consumer group and consumer first: `reconciler doctor`.'
-      zh: 先排查 Topic、消费组和消费者：`reconciler doctor`。
-    - en: Check that new orders arrive in the shop, and that the consumer does not acknowledge messages on errors.
-      zh: 确认商城仍有新订单落库，且消费者没有在出错时照样确认消息。
     - en: >-
-        If the consumer has declined these buyers on purpose, release all N that wait: `reconciler task approve {task} --max N
-        --reason "what you found"`. With the same `--max`, `task show` lists them, and says if there are more.
-      zh: 如果消费者是有意拒绝这些用户，可一次释放正在等待的全部 N 条：`reconciler task approve {task} --max N --reason "排查结论"`。给 `task show` 加上同样的 `--max` 可以列出它们，还有更多时会提示。
+        Check topic, consumer group and consumer first: `reconciler doctor`. If messages were skipped or dropped, fix the consumer and resend them:
+        `reconciler task approve --kind release_storm --activity {activity} --action resend --reason "what you found"`.
+      zh: 先排查 Topic、消费组和消费者：`reconciler doctor`。如果消息被跳过或丢弃，请修复消费者后重发：`reconciler task approve --kind release_storm --activity {activity} --action resend --reason "排查结论"`。
+    - en: >-
+        The tasks close automatically when the orders arrive. If none do, check that all members of the group subscribe to the same tag, and that
+        the consumer does not acknowledge messages on errors.
+      zh: 订单生成后任务会自动关闭。若仍无订单，请确认消费组内所有实例订阅的 Tag 一致，且消费者没有在出错时照样确认消息。
+    - en: >-
+        If the consumer declined these buyers deliberately, release up to N of them at their expiry:
+        `reconciler task approve --kind release_storm --activity {activity} --max N --reason "what you found"`. Add `--dry-run` to list them first.
+      zh: 如果消费者是有意拒绝这些用户，可批准在过期时释放至多 N 条：`reconciler task approve --kind release_storm --activity {activity} --max N --reason "排查结论"`。加上 `--dry-run` 可先查看清单。
     - en: >-
         Otherwise, and only when you know why the orders are missing, allow another batch of releases: `reconciler task resolve {task}
         --reason "what you found"`.
@@ -39,8 +44,8 @@ release_storm:
         create the view `seckill.stock_evidence`, if it is missing.
       zh: 如果消费者是因为商城库存售罄而拒单，在守护进程能看到商城库存之前，熔断会反复出现：如尚未创建视图 `seckill.stock_evidence`，请创建。
   wait:
-    en: Staying halted is safe. The sale goes on; only the units of expired reservations stay off sale.
-    zh: 保持熔断是安全的。秒杀照常进行，只是过期预占的库存暂不回补。
+    en: Staying halted is safe. The sale goes on, but these buyers keep waiting and their units stay off sale.
+    zh: 保持熔断是安全的。秒杀照常进行，但这些用户会继续等待，其库存暂不回补。
   ask:
     en: What did you find when you checked topic, consumer group and consumer?
     zh: Topic、消费组和消费者的排查结论是什么？
@@ -70,6 +75,29 @@ release_storm/not_refenced:
   ask:
     en: How did you make sure that no old message can still become an order?
     zh: 如何确认旧消息不会再成单？
+
+rejection_storm:
+  risk: buyers_wait
+  title:
+    en: The consumer rejects most buyers of an activity
+    zh: 消费者拒绝了该活动的大多数用户
+  means:
+    en: >-
+      The consumer has marked most of this activity's recent reservations `REJECTED` in Redis. Nothing is halted: their units go back on
+      sale. If it treats an error as a refusal, genuine buyers are losing their purchases.
+    zh: 消费者在 Redis 中把该活动近期的大多数预占标记为 `REJECTED`。释放未熔断，其库存会照常回补。如果消费者把异常当成了拒单，正常用户正在丢单。
+  steps:
+    - en: Check the consumer's log for why it rejects these buyers. If that is a fault, fix it or roll it back.
+      zh: 查看消费者日志，确认拒单原因。如属故障，请修复或回滚。
+    - en: >-
+        The task closes automatically one `fencer.max_release.window` after the rejections stop. To close it now and mute it for one window, run
+        `reconciler task resolve {task} --reason "what you found"`.
+      zh: 拒单停止后再过一个 `fencer.max_release.window`，任务会自动关闭。如需立即关闭并在一个窗口内不再提醒，执行 `reconciler task resolve {task} --reason "排查结论"`。
+    - en: If so many rejections are normal in your shop, have the consumer call `seckill.reject_reservation`. Those rejections notify nobody.
+      zh: 如果大量拒单属于正常情况，请让消费者调用 `seckill.reject_reservation`，这类拒单不会触发通知。
+  wait:
+    en: Nothing is oversold, but rejected buyers have to buy again.
+    zh: 不会超卖，但被拒绝的用户需要重新抢购。
 
 postgres_changed:
   risk: oversell

@@ -622,6 +622,15 @@ approval.already:
 approval.ordered:
   en: it has its order now
   zh: 现已成单
+approval.resend_silent:
+  en: resend the order message under the same id; a buyer who was declined deliberately gets another try
+  zh: 用原消息 ID 重发下单消息；被有意拒绝的用户也会再获得一次下单机会
+approval.release_silent:
+  en: once the reservation has expired, block any order for it and release its unit; the buyer loses the purchase
+  zh: 预占过期后设禁单标记并回补库存；该用户将失去本次购买
+approval.at_expiry:
+  en: approved; the daemon releases it at its expiry unless an order arrives
+  zh: 已批准；若仍未成单，守护进程将在过期时释放
 approval.sent:
   en: RocketMQ has the message; the consumer makes the order
   zh: 消息已写入 RocketMQ，等待消费者出单
@@ -867,6 +876,9 @@ status.nothing_waits:
 status.truncated:
   en: 'only the first {n} were looked at: see `--most`'
   zh: 只统计了前 {n} 条：参见 `--most`
+problem.in_activity:
+  en: '{what} (activity {activity})'
+  zh: '{what}（活动 {activity}）'
 problem.more_alike:
   en: '{first}, and {n} more like it'
   zh: '{first}，另有 {n} 项同类问题'
@@ -1036,6 +1048,12 @@ task.no_reservations:
 task.resolved:
   en: 'nothing is left in the task: it is resolved'
   zh: 已全部处理完，任务关闭
+task.awaits_orders:
+  en: the task closes automatically when the orders arrive; if it stays open, check the consumer again
+  zh: 订单生成后任务会自动关闭；若仍未关闭，请再次排查消费者
+task.in_flight:
+  en: '`--max` also covers {n} with a message in flight: released at the expiry if the consumer takes it and makes no order'
+  zh: '`--max` 还涵盖 {n} 条消息尚在途中的预占：若被消费却未成单，将在过期时释放'
 task.truncated:
   en: 'the task has more reservations: `--max` is {max}'
   zh: 该任务下还有更多预占：当前 `--max` 为 {max}

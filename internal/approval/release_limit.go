@@ -1,0 +1,62 @@
+package approval
+
+import (
+	"context"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+)
+
+// InFlight is a reservation that was sent before an approval's cut-off, and whose message is not consumed yet. The
+// approval covers it if it turns out to be silent.
+type InFlight struct {
+	ID       string
+	CutoffMS int64
+}
+
+func (p *Plan) trimInFlight(spare int) {
+	if len(p.Proposals) == 0 {
+		spare = 0
+	}
+	p.InFlight = p.InFlight[:min(len(p.InFlight), max(spare, 0))]
+}
+
+// ShareMax makes plans that are approved together cover at most so many reservations. Those in flight come last.
+func ShareMax(plans []Plan, most int) {
+	for i := range plans {
+		most -= len(plans[i].Proposals)
+	}
+	for i := range plans {
+		plans[i].trimInFlight(most)
+		most -= len(plans[i].InFlight)
+	}
+}
+
+// ResendsSilent reports whether the selection resends the messages behind a halt. That cancels no purchase, so it needs
+// no bound.
+func (sel Selection) ResendsSilent(t pgstore.Task) bool {
+	return sel.Action == Resend && t.HaltsByLimit()
+}
+
+// AwaitsOrders reports whether such a resend has succeeded. Its task stays open until the orders arrive.
+func (r Report) AwaitsOrders() bool {
+	counts := r.Counts()
+	return r.Plan.Selection.ResendsSilent(r.Plan.Task) && counts[Applied] > 0 && counts[Applied]+counts[Already] == len(r.Plan.Proposals)
+}
+
+// cutoffMS is the time of the evidence, or of the last send if the node's clock has gone back.
+func (s subject) cutoffMS() int64 { return max(s.nowMS, s.Reservation.LastAttemptMS()) }
+
+// exempt records that the results' releases do not count toward max_release. It returns none if that fails.
+func (a *Approver) exempt(ctx context.Context, w *work, results []*Result) []*Result {
+	approvals := pgstore.Approvals{}
+	for _, r := range results {
+		approvals[r.ID] = w.subjects[r.ID].cutoffMS()
+	}
+	if err := a.Postgres.Tasks.ApproveReleases(ctx, w.plan.Task.ID, approvals); err != nil {
+		for _, r := range results {
+			r.failed(err)
+		}
+		return nil
+	}
+	return results
+}

@@ -1,0 +1,265 @@
+package daemon_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/approval"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// silentShop is an activity of three SKUs with a release limit of two. Its broker is scripted, so that each pass has one
+// possible outcome. The ways out of release_storm use the real one.
+type silentShop struct {
+	*sale
+
+	skus   []*sale
+	daemon *daemon.Daemon
+	states sync.Map // by message id; without an entry a message is consumed
+}
+
+func newSilentShop(t *testing.T, percent float64) *silentShop {
+	t.Helper()
+	s := &silentShop{sale: newSale(t, stacktest.Shared(t), func(c *config.Config) {
+		c.Fencer.MaxRelease.Min, c.Fencer.MaxRelease.Percent = 2, percent
+	})}
+	s.skus = []*sale{s.sale}
+	for i := 1; i < 3; i++ {
+		other := *s.sale
+		other.scope.SKUID, other.users = fmt.Sprint("more", i), 100*i
+		saletest.Open(t, s.db.Config().ConnString(), s.db, s.runner, other.scope, s.units)
+		s.skus = append(s.skus, &other)
+	}
+	s.restart()
+	return s
+}
+
+func (s *silentShop) restart() {
+	s.daemon = s.open()
+	s.daemon.Intercept(&stackRecorder{ways: map[string]bool{}}, s)
+	s.step(daemon.JobRefence)
+}
+
+func (s *silentShop) Send(_ context.Context, all []reservation.Reservation) (results []reservation.SendResult) {
+	for _, r := range all {
+		s.messageIs(reservation.MessagePending, r.ID)
+		results = append(results, reservation.SendResult{Outcome: reservation.SendStored})
+	}
+	return results
+}
+
+func (s *silentShop) Gather(_ context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
+	found := map[string]reservation.MessageEvidence{}
+	for _, q := range queries {
+		state, _ := s.states.LoadOrStore(q.MessageID, reservation.MessageConsumed)
+		found[q.MessageID] = reservation.MessageEvidence{State: state.(reservation.MessageState), SinceMS: nowMS}
+	}
+	return found
+}
+
+func (s *silentShop) messageIs(state reservation.MessageState, ids ...string) {
+	for _, id := range ids {
+		s.states.Store(reservation.MessageID(id), state)
+	}
+}
+
+func (s *silentShop) step(jobs ...string) {
+	s.t.Helper()
+	for _, job := range jobs {
+		if _, err := s.daemon.Step(s.t.Context(), job); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+}
+
+// wantAfterPass runs the fencer and the early check, and then counts the halts and all fences.
+func (s *silentShop) wantAfterPass(halts, fences int) {
+	s.t.Helper()
+	s.step(daemon.JobFencer, daemon.JobFirstLook)
+	if open := s.tasksOf(reservation.TaskReleaseStorm); len(open) != halts || s.fences() != fences {
+		s.t.Fatalf("%d halts and %d fences, want %d and %d", len(open), s.fences(), halts, fences)
+	}
+}
+
+func (s *silentShop) approve(kind string, most int) approval.Report {
+	s.t.Helper()
+	plan, err := s.daemon.Approver().Propose(s.t.Context(), s.tasksOf(kind)[0], approval.Selection{Max: most, Many: true})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return s.applied(s.daemon, plan)
+}
+
+// decideTogether does what the console's button does.
+func (s *silentShop) decideTogether(action approval.Action) {
+	s.t.Helper()
+	group := approval.Group{Decision: approval.Decision(action), ActivityID: s.scope.ActivityID}
+	items, err := s.daemon.Approver().PreviewGroup(s.t.Context(), s.tasksOf(reservation.TaskReleaseStorm), group)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	var seen []approval.Seen
+	for _, item := range items {
+		seen = append(seen, approval.Seen{TaskID: item.Task.ID, Fingerprint: item.Fingerprint})
+	}
+	for _, r := range s.daemon.Approver().DecideGroup(s.t.Context(), group.Decision, seen, approval.Act{Actor: "alice", Reason: "checked"}) {
+		if r.Err != nil || !r.Report.Resolved && !r.Report.AwaitsOrders() {
+			s.t.Fatalf("%v: %+v", r.Err, r.Report.Results)
+		}
+	}
+}
+
+func (s *sale) sentAgo(n int, ago time.Duration) (ids []string) {
+	for range n {
+		ids = append(ids, s.enqueued(ago))
+	}
+	return ids
+}
+
+func (s *sale) orderAll(ids []string) {
+	for _, id := range ids {
+		s.mustOrder(id)
+	}
+}
+
+func (s *sale) expireNow(ids []string) {
+	for _, id := range ids {
+		s.redis.HSet(s.t.Context(), s.scope.ReservationKey(id), "expires_at_ms", time.Now().UnixMilli()-1000)
+		s.redis.ZAddXX(s.t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), z(id, 1))
+	}
+}
+
+func TestWhenSilentReservationsHalt(t *testing.T) {
+	t.Parallel()
+	const old, older, oldest = 2 * time.Minute, 3 * time.Minute, 4 * time.Minute
+	for name, c := range map[string]struct {
+		percent         float64
+		silent          [3]int
+		age, orderedAge time.Duration
+		ordered, halts  int
+	}{
+		"a few":                           {silent: [3]int{1, 1}, age: older},
+		"half of the activity":            {silent: [3]int{2, 2}, age: older, ordered: 4, orderedAge: old},
+		"more than half":                  {silent: [3]int{2, 2}, age: older, ordered: 3, orderedAge: old, halts: 2},
+		"a raised share":                  {percent: 60, silent: [3]int{2, 2}, age: older, ordered: 3, orderedAge: old},
+		"late orders of earlier buyers":   {silent: [3]int{2, 2}, age: older, ordered: 10, orderedAge: oldest, halts: 2},
+		"one bucket would pass its limit": {silent: [3]int{3, 1}, age: older, ordered: 10, orderedAge: old, halts: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSilentShop(t, max(c.percent, 5))
+			s.skus[2].orderAll(s.skus[2].sentAgo(c.ordered, c.orderedAge))
+			for i, n := range c.silent {
+				s.skus[i].sentAgo(n, c.age)
+			}
+			s.wantAfterPass(c.halts, 0)
+		})
+	}
+}
+
+func TestOneResendSavesTheSilentBuyersOfSmallSKUs(t *testing.T) {
+	t.Parallel()
+	s := newSilentShop(t, 5)
+	var ids [3][]string
+	for i, sku := range s.skus {
+		ids[i] = sku.sentAgo(2, 2*time.Minute)
+	}
+	s.expireNow(ids[0])
+	s.messageIs(reservation.MessageUnknown, slices.Concat(ids[1], ids[2])...)
+	if _, err := s.daemon.Step(t.Context(), daemon.JobFencer); err == nil || s.fences() > 0 {
+		t.Fatalf("%d released without knowing of the other buyers, error %v", s.fences(), err)
+	}
+	s.states.Clear()
+	s.expireNow(ids[0])
+	s.wantAfterPass(3, 0)
+	if halts := slices.DeleteFunc(s.daemon.Headline(t.Context()).Troubles(), func(t inspect.Trouble) bool { return t.Halt == 0 }); len(halts) != 1 {
+		t.Errorf("notified of %+v, want one halt", halts)
+	}
+
+	s.skus[2].orderAll(s.skus[2].sentAgo(10, time.Minute)) // other buyers' orders save none of these
+	s.wantAfterPass(3, 0)
+	s.decideTogether(approval.Resend)
+	s.wantAfterPass(3, 0)
+	for i, sku := range s.skus {
+		for _, id := range ids[i] {
+			if state, _ := s.states.Load(reservation.MessageID(id)); state == reservation.MessagePending {
+				sku.mustOrder(id)
+			}
+		}
+	}
+	s.wantAfterPass(0, 0)
+}
+
+func TestApprovedSilentBuyersAreReleasedAtTheirExpiry(t *testing.T) {
+	t.Parallel()
+	s := newSilentShop(t, 5)
+	silent := s.sentAgo(6, 3*time.Minute)
+	inFlight := s.sentAgo(3, 2*time.Minute)
+	beyondMax := s.sentAgo(3, 90*time.Second)
+	s.messageIs(reservation.MessagePending, slices.Concat(inFlight, beyondMax)...)
+	s.wantAfterPass(1, 0)
+	s.approve(reservation.TaskReleaseStorm, 5)
+	s.wantAfterPass(1, 0)
+	s.approve(reservation.TaskReleaseStorm, 1+len(inFlight))
+
+	s.restart()
+	s.messageIs(reservation.MessageConsumed, inFlight...)
+	s.wantAfterPass(0, 0)
+	s.mustOrder(silent[0])
+	s.expireNow(silent)
+	s.wantAfterPass(0, 5)
+	s.expired(reservation.StatusReleasePending) // the budget is untouched
+	s.wantAfterPass(0, 6)
+
+	s.states.Clear()
+	s.expireNow(slices.Concat(inFlight, beyondMax))
+	s.wantAfterPass(1, 9)
+	s.decideTogether(approval.Release)
+	s.wantAfterPass(0, 12)
+}
+
+func TestRejectionsAndApprovedDeadLettersUseNoBudget(t *testing.T) {
+	t.Parallel()
+	s := newSilentShop(t, 5)
+	reject := func(n int, ago time.Duration) {
+		for _, id := range s.sentAgo(n, ago) {
+			s.walk(id, reservation.StatusRejected)
+		}
+	}
+	wantReports := func(want int) {
+		t.Helper()
+		if got := len(s.tasksOf(reservation.TaskRejectionStorm)); got != want {
+			t.Fatalf("%d tasks rejection_storm, want %d", got, want)
+		}
+	}
+	dead := s.sentAgo(3, 5*time.Minute)
+	s.messageIs(reservation.MessageDead, dead...)
+	s.expireNow(dead)
+	reject(3, 2*time.Minute)
+	s.orderAll(s.sentAgo(3, time.Minute))
+	s.wantAfterPass(0, 3)
+	wantReports(0)
+	s.approve(reservation.TaskDeadLetter, 3)
+	s.wantAfterPass(0, 6)
+	for range 3 {
+		s.expired(reservation.StatusReleasePending)
+	}
+	s.wantAfterPass(1, 8)
+
+	reject(4, 0)
+	s.wantAfterPass(1, 12)
+	wantReports(1)
+	s.config.Fencer.MaxRelease.Window = time.Millisecond
+	s.restart()
+	s.wantAfterPass(1, 12)
+	wantReports(0)
+}

@@ -1,0 +1,117 @@
+package pgstore
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// limitActor closes the tasks of the release limit automatically. Unlike an operator's decision, that renews no budget.
+const limitActor = "reconciler (release limit)"
+
+// HaltsByLimit reports whether the task is a halt of the release limit. An activity's are approved together.
+func (t Task) HaltsByLimit() bool {
+	return t.Kind == reservation.TaskReleaseStorm && t.Cause == CauseMaxRelease
+}
+
+// Recovered reports whether [Tasks.CloseRecovered] has closed the task.
+func (t Task) Recovered() bool { return t.DecidedBy == limitActor }
+
+// CloseRecovered resolves open tasks whose consumer works again.
+func (s Tasks) CloseRecovered(ctx context.Context, tasks []Task, reason string) error {
+	var ids []int64
+	var lastSeen time.Time
+	for _, t := range tasks {
+		ids = append(ids, t.ID)
+		if t.LastSeenAt.After(lastSeen) {
+			lastSeen = t.LastSeenAt
+		}
+	}
+	_, err := s.ResolveOver(ctx, ids, lastSeen.Add(time.Microsecond), limitActor, reason)
+	return err
+}
+
+// RaiseCounts updates the unresolved tasks of the reports. It opens none, since an operator may just have decided one.
+func (s Tasks) RaiseCounts(ctx context.Context, reports []reservation.TaskReport) error {
+	if len(reports) == 0 {
+		return nil
+	}
+	rows, err := encodeJSON(mergeReports(reports, nil))
+	if err != nil {
+		return err
+	}
+	return s.write(ctx, "update task counts", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `
+			UPDATE seckill.manual_task AS t SET count = r.count, sample = r.sample, occurrences = t.occurrences + 1, last_seen_at = clock_timestamp()
+			FROM jsonb_to_recordset($1::jsonb) AS r (kind text, scope text, cause text, count bigint, sample text[])
+			WHERE (t.kind, t.scope, t.cause) = (r.kind, r.scope, r.cause) AND t.state IN ('open', 'approved') AND t.count < r.count`, rows)
+		return err
+	})
+}
+
+// DismissedAgo returns, by scope tag, how long ago an operator last closed such a task without approving any release.
+func (s Tasks) DismissedAgo(ctx context.Context, of reservation.Task, scopes []reservation.Scope) (map[string]time.Duration, error) {
+	ago := map[string]time.Duration{}
+	rows, err := s.pool.Query(ctx, `
+		SELECT scope, (extract(epoch FROM clock_timestamp() - max(decided_at)) * 1000)::bigint FROM seckill.manual_task AS t
+		WHERE scope = ANY ($1) AND kind = $2 AND cause = $3 AND state IN ('rejected', 'resolved') AND decided_at <= clock_timestamp()
+		  AND decided_by IS DISTINCT FROM $4 AND NOT EXISTS (SELECT FROM seckill.approved_release AS a WHERE a.task_id = t.id)
+		GROUP BY scope`, splitScopes(scopes).tags, of.Kind, of.Cause, limitActor)
+	if err == nil {
+		var tag string
+		var ms int64
+		_, err = pgx.ForEachRow(rows, []any{&tag, &ms}, func() error {
+			ago[tag] = time.Duration(ms) * time.Millisecond
+			return nil
+		})
+	}
+	return ago, failed("read when tasks were dismissed", err)
+}
+
+// Approvals holds the cut-off times of approved releases by reservation id, on the clock of the bucket's Redis node.
+type Approvals map[string]int64
+
+// Cover reports whether the release of a reservation that was last sent at that time is approved.
+func (a Approvals) Cover(id string, sentAtMS int64) bool {
+	cutoffMS, approved := a[id]
+	return approved && sentAtMS <= cutoffMS
+}
+
+// ApproveReleases exempts the reservations from the release limit. The records are purged with their task.
+func (s Tasks) ApproveReleases(ctx context.Context, task int64, approvals Approvals) error {
+	if len(approvals) == 0 {
+		return nil
+	}
+	cutoffs, err := encodeJSON(approvals)
+	if err != nil {
+		return err
+	}
+	return s.write(ctx, "record approved releases", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `
+			INSERT INTO seckill.approved_release (reservation_id, task_id, cutoff_ms)
+			SELECT key, $1, value::bigint FROM jsonb_each_text($2::jsonb) ORDER BY key
+			ON CONFLICT (reservation_id) DO UPDATE SET task_id = excluded.task_id, cutoff_ms = excluded.cutoff_ms`, task, cutoffs)
+		return err
+	})
+}
+
+// ApprovedReleases reads the approvals of the reservations.
+func (s Tasks) ApprovedReleases(ctx context.Context, ids []string) (Approvals, error) {
+	approvals := Approvals{}
+	if len(ids) == 0 {
+		return approvals, nil
+	}
+	rows, err := s.pool.Query(ctx, `SELECT reservation_id, cutoff_ms FROM seckill.approved_release WHERE reservation_id = ANY ($1)`, ids)
+	if err == nil {
+		var id string
+		var cutoffMS int64
+		_, err = pgx.ForEachRow(rows, []any{&id, &cutoffMS}, func() error {
+			approvals[id] = cutoffMS
+			return nil
+		})
+	}
+	return approvals, failed("read approved releases", err)
+}
