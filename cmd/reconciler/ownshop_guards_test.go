@@ -41,7 +41,7 @@ func TestNothingIsProvedBesideASwappedTable(t *testing.T) {
 		s.run(exitIncomplete, line, "public.retired")
 	}
 	s.run(exitFailed, moveUnits+"1", "public.retired")
-	s.run(exitFailed, "scope roll $ACTIVITY", "ends as incomplete")
+	s.run(exitFailed, "scope roll $ACTIVITY", "reconciliation failed (incomplete)")
 }
 
 func TestASecondVersionIsCreatedWhileTheViewIsSuspended(t *testing.T) {

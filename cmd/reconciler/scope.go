@@ -39,6 +39,7 @@ type selector struct {
 	sku      string
 	version  int64
 	bucket   int64
+	toPause  bool // see [sales.Choice]
 }
 
 // saleFlags adds --activity --sku --version.
@@ -75,7 +76,7 @@ func (s *selector) exact() bool { return s.sku != "" && s.flags.Changed("version
 // choose reads the selected sales.
 func (s *selector) choose(ctx context.Context, m *sales.Manager) (sales.Chosen, error) {
 	f := s.filter()
-	choice := sales.Choice{ActivityID: s.activity, Version: f.Version, Bucket: f.Bucket}
+	choice := sales.Choice{ActivityID: s.activity, Version: f.Version, Bucket: f.Bucket, ToPause: s.toPause}
 	if s.sku != "" {
 		choice.SKUs = []string{s.sku}
 	}

@@ -41,7 +41,12 @@ func TestAWholeActivityIsRunAtOnce(t *testing.T) {
 	s.run(exitDone, "sale close $ACTIVITY --sku more1")
 	s.run(exitDone, "sale pause $ACTIVITY", "SKU more1: left out")
 	s.wantStock(own, "PAUSED", 10, 0)
-	s.run(exitDone, "sale resume $ACTIVITY")
+	s.run(exitDone, "sale pause $ACTIVITY --sku more0 --actor ann --reason price")
+	s.run(exitDone, "sale resume $ACTIVITY --dry-run", "paused by ann: price", "nothing was changed")
+	s.wantStock(own, "PAUSED", 10, 0)
+	s.run(exitDone, "sale resume $ACTIVITY", "paused by ann: price")
+	s.wantStock(more[0], "PAUSED", 10, 0)
+	s.run(exitDone, "sale resume $ACTIVITY --sku more0")
 	s.run(exitDone, "sale show $ACTIVITY --zone Asia/Shanghai", "more0", "more1", "+08:00")
 
 	ownEnd, otherEnd := s.endOf(own), s.endOf(more[0])

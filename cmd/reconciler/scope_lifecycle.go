@@ -34,7 +34,7 @@ func newScopeShow(a *app) *cobra.Command {
 	sel := selectorFlags(cmd, false).orWholeActivity(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
+		return a.withScopesIf(cmd, (*stores.Redis).PingAny, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
 			chosen, err := sel.choose(ctx, m)
 			if err != nil {
 				return err
@@ -52,7 +52,8 @@ func newScopePause(a *app) *cobra.Command {
 		Use:   "pause",
 		Short: "Stop a sale, or a whole activity, for a while",
 		Long: `Gateways turn everybody away until it is resumed. Stuck reservations are worked on all the same.
-It never asks. Without --sku it pauses every SKU that can be paused, and names the others.`,
+It never asks. Without --sku it pauses every SKU that can be paused, and names the others.
+If a Redis node is down, it pauses what it can reach, lists the rest, and exits with 3.`,
 		Example: `  reconciler scope pause --activity 10001 --reason "wrong prices"
   reconciler scope pause --activity 10001 --sku 88001 --version 7 --reason "wrong price"`,
 	})
@@ -62,7 +63,10 @@ func newScopeResume(a *app) *cobra.Command {
 	return scopeMove(a, lua.StateActive, &cobra.Command{
 		Use:   "resume",
 		Short: "Let a paused sale, or a whole activity, go on",
-		Long:  "A sale that a roll has paused is resumed only if --sku and --version both name it. That calls off its roll.",
+		Long: `Without --sku it undoes only the pause of the activity: SKUs that were paused by name stay
+paused, and are listed. If the activity was never paused as a whole, it resumes every SKU.
+A sale that a roll has paused is resumed only if --sku and --version both name it. That calls
+off its roll.`,
 		Example: `  reconciler scope resume --activity 10001
   reconciler scope resume --activity 10001 --sku 88001 --version 7`,
 	})
@@ -98,12 +102,19 @@ type move struct {
 func scopeMove(a *app, target lua.State, cmd *cobra.Command) *cobra.Command {
 	cmd.Args = args()
 	mv := &move{target: target, sel: selectorFlags(cmd, false).orWholeActivity(cmd), consent: &consent{}, by: actFlags(cmd), out: outputFlag(a, cmd)}
-	if target == lua.StateClosed {
+	ping := (*stores.Redis).PingAny
+	switch target {
+	case lua.StatePaused:
+		mv.sel.toPause = true
+	case lua.StateActive:
+		cmd.Flags().BoolVar(&mv.consent.dryRun, "dry-run", false, "show which pauses it would end, and change nothing")
+	default:
+		ping = (*stores.Redis).Ping
 		mv.consent = consentFlags(cmd, "close although another PostgreSQL decides the sale, and do not ask about one SKU")
 		cmd.Flags().BoolVar(&mv.onlyLost, "lost", false, "only the buckets that Redis has lost")
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error { return mv.run(ctx, a, m) })
+		return a.withScopesIf(cmd, ping, func(ctx context.Context, m *sales.Manager, _ config.Config) error { return mv.run(ctx, a, m) })
 	}
 	return cmd
 }
@@ -119,10 +130,12 @@ func (mv *move) run(ctx context.Context, a *app, m *sales.Manager) error {
 			return showScopes(ctx, m, mv.out)
 		}
 	}
-	if !mv.sel.exact() {
-		if chosen, err = chosen.ForState(mv.target); err != nil {
-			return err
-		}
+	version := chosen.IDs()[0].Version
+	if chosen, err = m.PlanChange(ctx, chosen, mv.target, mv.sel.exact()); err != nil {
+		return err
+	}
+	if mv.sel.sku == "" || mv.consent.dryRun {
+		a.tellLifted(chosen)
 	}
 	leftOut := a.tellLeftOut(chosen)
 	if mv.target == lua.StateClosed {
@@ -135,17 +148,36 @@ func (mv *move) run(ctx context.Context, a *app, m *sales.Manager) error {
 		}
 	}
 	if mv.consent.dryRun {
-		return errors.Join(printClosing(mv.out, chosen, true), leftOut)
+		return errors.Join(mv.preview(ctx, m, chosen), leftOut)
 	}
-	if err := a.moveScopes(ctx, m, chosen.Scopes(), mv.target, mv.by, mv.consent.force); err != nil {
+	if err := a.moveScopes(ctx, m, chosen, mv.target, mv.by, mv.consent.force); err != nil {
 		return err
 	}
-	a.warnIfNotCurrent(ctx, m, mv.sel.activity, chosen.IDs()[0].Version)
+	a.warnIfNotCurrent(ctx, m, mv.sel.activity, version)
+	return errors.Join(showChosen(ctx, m, mv.out, chosen), leftOut)
+}
+
+func (mv *move) preview(ctx context.Context, m *sales.Manager, chosen sales.Chosen) error {
+	if mv.target == lua.StateClosed {
+		return printClosing(mv.out, chosen, true)
+	}
+	mv.out.a.sayf("%s", texts.Say("ask.dry_run").In(mv.out.a.language()))
+	return showChosen(ctx, m, mv.out, chosen)
+}
+
+func showChosen(ctx context.Context, m *sales.Manager, out *result, chosen sales.Chosen) error {
 	var filters []pgstore.ScopeFilter
 	for _, scope := range chosen.Scopes() {
 		filters = append(filters, pgstore.ScopeFilter{Selection: scope.Selection()})
 	}
-	return errors.Join(showScopes(ctx, m, mv.out, filters...), leftOut)
+	return showScopes(ctx, m, out, filters...)
+}
+
+// tellLifted says whose pauses a resume ends.
+func (a *app) tellLifted(chosen sales.Chosen) {
+	for _, p := range chosen.Lifted {
+		a.warn(texts.Say("resume.lifts", "sku", p.SKUID, "why", p.Why).In(a.language()))
+	}
 }
 
 // tellLeftOut warns of the sales that a change leaves out. It returns an error if one of them needed the change.
@@ -163,9 +195,10 @@ func (a *app) tellLeftOut(chosen sales.Chosen) error {
 	}
 	var lines []string
 	for _, why := range reasons {
-		lines = append(lines, texts.Say("left_out.line", "skus", strings.Join(capped(skus[why]), ", "), "why", why).In(a.language()))
+		lines = append(lines, texts.Say("left_out.line", "skus", strings.Join(skus[why], ", "), "why", why).In(a.language()))
 	}
-	if a.warn(capped(lines)...); failed > 0 {
+	a.warn(lines...)
+	if failed > 0 {
 		return &verdict{exitIncomplete, fmt.Errorf("%d of the sales were left out although they needed the change: see the warnings", failed)}
 	}
 	return nil
@@ -212,7 +245,11 @@ func addPreview(sheet *tabular.Sheet, header table.Row, rows []table.Row, effect
 }
 
 // moveScopes moves the scopes, and says which of them Redis has lost.
-func (a *app) moveScopes(ctx context.Context, m *sales.Manager, scopes []reservation.Scope, target lua.State, by *act, force bool) error {
+func (a *app) moveScopes(ctx context.Context, m *sales.Manager, chosen sales.Chosen, target lua.State, by *act, force bool) error {
+	if target == lua.StatePaused {
+		return m.Pause(ctx, chosen, by.actor, by.reason)
+	}
+	scopes := chosen.Scopes()
 	if target != lua.StateClosed {
 		return m.Change(ctx, scopes, target, by.actor, by.reason)
 	}

@@ -54,8 +54,8 @@ var stagedFaults = []stagedFault{
 		selling: stillOpen, risk: "No risk to money is known.", cause: "Nothing needs you.",
 	},
 	{
-		name: "paused", stage: func(s *ownShop) { s.run(exitDone, "scope pause $SKU --version 1 --actor dana --reason prices") },
-		selling: stopped, risk: unsold, cause: "paused by dana: prices", next: "reconciler scope resume $SKU --version 1",
+		name: "paused by hand", stage: func(s *ownShop) { s.redis.HSet(s.t.Context(), s.at(1, 0).MetaKey(), "state", "PAUSED") },
+		selling: stopped, risk: unsold, cause: "The sale is paused", next: "reconciler scope resume $SKU --version 1",
 	},
 	{
 		name: "stock edited by hand", stage: func(s *ownShop) { s.shift(s.at(1, 0), 5, 0) },

@@ -75,13 +75,18 @@ func (a *app) withStore(cmd *cobra.Command, do func(context.Context, *pgstore.St
 // withScopes runs do with PostgreSQL and Redis. They are not guarded: a person may
 // create, pause and close scopes in either mode.
 func (a *app) withScopes(cmd *cobra.Command, do func(context.Context, *sales.Manager, config.Config) error) error {
+	return a.withScopesIf(cmd, (*stores.Redis).Ping, do)
+}
+
+// withScopesIf is [app.withScopes] with another check of Redis, for commands that work while a node is down.
+func (a *app) withScopesIf(cmd *cobra.Command, ping func(*stores.Redis, context.Context) error, do func(context.Context, *sales.Manager, config.Config) error) error {
 	return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
 		redis, err := stores.OpenRedis(ctx, a.current.Config.Redis)
 		if err != nil {
 			return err
 		}
 		defer redis.Close()
-		if err := redis.Ping(ctx); err != nil {
+		if err := ping(redis, ctx); err != nil {
 			return err
 		}
 		return do(ctx, &sales.Manager{Redis: redis.Store, Postgres: store}, a.current.Config)

@@ -219,6 +219,19 @@ tests:
             exp_annotations:
               summary: 'Buyers have waited up to 2m 30s for their order'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillBuyersWaiting.md
+  - name: SeckillSalePaused
+    interval: 1m
+    input_series:
+      - {series: 'seckill_sales_paused{instance="a"}', values: '200x20'}
+    alert_rule_test:
+      - {alertname: SeckillSalePaused, eval_time: 14m, exp_alerts: []}
+      - alertname: SeckillSalePaused
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: 'Sales that are still paused: 200'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillSalePaused.md
   - name: SeckillHarm, and a queue that drains
     interval: 1m
     input_series:

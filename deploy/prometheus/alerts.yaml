@@ -118,6 +118,14 @@ groups:
         annotations:
           summary: 'A sale does harm: {{ $labels.type }}'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillHarm.md
+      - alert: SeckillSalePaused
+        expr: 'seckill_sales_paused > 0'
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Sales that are still paused: {{ $value }}'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillSalePaused.md
       - alert: SeckillBuyersWaiting
         # A queue that drains in time pages nobody.
         expr: 'max by (instance, cluster, namespace, job, env, environment, installation) (seckill_buyer_longest_wait_seconds) > 60 unless on (instance, cluster, namespace, job, env, environment, installation) seckill_condition{type="BuyersStuck", status="false"} == 1'

@@ -30,7 +30,7 @@ type statusCount struct {
 
 // statuses are ordered by how much they say that a version is the one that people mean.
 var statuses = []string{
-	inspect.SaleSelling, inspect.SaleSoldOut, inspect.SaleStopped, inspect.SaleUnknown, inspect.SaleUpcoming, inspect.SaleStandby, inspect.SaleEnded,
+	inspect.SaleSelling, inspect.SaleSoldOut, inspect.SalePaused, inspect.SaleStopped, inspect.SaleUnknown, inspect.SaleUpcoming, inspect.SaleStandby, inspect.SaleEnded,
 }
 
 func sumOf(sales []*versionRow) *versionRow {

@@ -71,6 +71,17 @@ func TestAnActivityIsChangedWholeOrInPart(t *testing.T) {
 	reads(t, v.press(preview("resume", url.Values{}), "resume", "right prices"), "Resumed.")
 	s.wantScope("milk", 7, lua.StateActive)
 
+	v.press(preview("pause", url.Values{"sku": {"milk"}}), "pause", "sour")
+	reads(t, preview("resume", url.Values{}), "This ends the following pauses", "sour")
+	v.press(preview("pause", url.Values{}), "pause", "deployment")
+	resume := preview("resume", url.Values{})
+	reads(t, resume, "For 2 SKUs", "sour. It stays paused")
+	v.press(resume, "resume", "deployed")
+	s.wantScope("bread", 7, lua.StateActive)
+	s.wantScope("milk", 7, lua.StatePaused)
+	v.press(preview("resume", url.Values{"sku": {"milk"}}), "resume", "fresh")
+	s.wantScope("milk", 7, lua.StateActive)
+
 	longer := preview("reschedule", url.Values{"longer_by": {"2h"}})
 	reads(t, longer, "For 3 SKUs", "1 is left out", "!shortens")
 	reads(t, v.press(longer, "reschedule", "a good day"), "It is done")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/view"
 	"github.com/seckill/reconciler/lua"
 )
@@ -29,6 +30,8 @@ type saleChange struct {
 	Single   bool // the address names the sale, so nothing is left out
 	OnlyLost bool // of a closing: only the buckets that Redis has lost
 	Ready    bool // the preview has found nothing against it
+
+	version int64 // of the sales
 
 	Plans []sales.Rescheduled
 	Slips []string
@@ -59,6 +62,7 @@ func (c *Console) applyChange(r *http.Request, d *saleChange) (err error) {
 	if d.Chosen, err = c.manager().Choose(r.Context(), d.Choice); err != nil {
 		return err
 	}
+	d.version = d.Sales[0].Version.Version
 	if d.Action == "reschedule" {
 		return c.applyTimes(f, d)
 	}
@@ -67,22 +71,48 @@ func (c *Console) applyChange(r *http.Request, d *saleChange) (err error) {
 			return fmt.Errorf("%w: Redis has lost none of them", sales.ErrNothingLeft)
 		}
 	}
-	if target, known := stateAfter[d.Action]; known && !d.Single {
-		if d.Chosen, err = d.ForState(target); err != nil {
+	if target, known := stateAfter[d.Action]; known {
+		if d.Chosen, err = c.manager().PlanChange(r.Context(), d.Chosen, target, d.Single); err != nil {
 			return err
 		}
 	}
-	if d.Ready = true; d.DryRun {
+	d.Ready = len(d.Sales) > 0
+	if d.DryRun {
 		return nil
 	}
-	if err := c.applyToScopes(r, d.Scopes(), d.Action); err != nil {
+	if err := c.applyToChosen(r, d); err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(d.LeftOut, func(l sales.LeftOut) bool { return l.Failed }); i >= 0 {
-		d.Ready = false
-		return fmt.Errorf("%w. SKU %s: %s", errNotAll, d.LeftOut[i].SKUID, d.LeftOut[i].Why)
+	err = notAll(d.Chosen)
+	d.Ready = err == nil
+	return err
+}
+
+func (c *Console) applyToChosen(r *http.Request, d *saleChange) error {
+	if d.Action != "pause" || d.Single {
+		return c.applyToScopes(r, d.Scopes(), d.Action)
 	}
-	return nil
+	reason, err := reasonOf(r)
+	if err != nil {
+		return err
+	}
+	return c.manager().Pause(r.Context(), d.Chosen, actorOf(r), reason)
+}
+
+// notAll names the SKUs that needed a change and did not get it, if there are any.
+func notAll(chosen sales.Chosen) error {
+	var skus []string
+	var why texts.Text
+	for _, out := range chosen.LeftOut {
+		if out.Failed {
+			skus = append(skus, out.SKUID)
+			why = cmp.Or(why, out.Why)
+		}
+	}
+	if skus == nil {
+		return nil
+	}
+	return fmt.Errorf("%w. SKU %s: %s", errNotAll, strings.Join(skus, ", "), why)
 }
 
 var errNotAll = errors.New("the change was made for all SKUs but some, whose buyers may still meet the old state")
@@ -90,6 +120,7 @@ var errNotAll = errors.New("the change was made for all SKUs but some, whose buy
 // read takes the sales from the address, or from the form: those that are ticked, or else those that were listed.
 func (d *saleChange) read(f *form) error {
 	d.DryRun, d.Choice.ActivityID, d.Single = f.dryRun(), f.r.PathValue("activity"), f.r.PathValue("sku") != ""
+	d.Choice.ToPause = d.Action == "pause"
 	d.OnlyLost = d.Action == "close" && f.flag("lost")
 	if f.text("bucket") != "" && d.Action != "reschedule" {
 		d.Choice.Bucket = new(f.number("bucket", ""))
@@ -162,6 +193,11 @@ func (d *saleChange) SKUs() []string {
 		skus[i] = s.SKUID
 	}
 	return skus
+}
+
+// OfActivity reports whether the activity is paused or resumed as a whole. Its form must then name no SKU.
+func (d *saleChange) OfActivity() bool {
+	return len(d.Choice.SKUs) == 0 && (d.Action == "pause" || d.Action == "resume")
 }
 
 // Confirmable reports whether there is something to confirm. A form for new times is shown empty first.
@@ -255,7 +291,10 @@ type leftOutSale struct {
 }
 
 func activityChangeOf(d *saleChange) any {
-	answer := activityChange{Schema: 1, DryRun: d.DryRun, Version: d.Sales[0].Version.Version, LeftOut: []leftOutSale{}, Warnings: d.Slips}
+	answer := activityChange{Schema: 1, DryRun: d.DryRun, Version: d.version, Sales: []changedSale{}, LeftOut: []leftOutSale{}, Warnings: d.Slips}
+	for _, p := range d.Lifted {
+		answer.Warnings = append(answer.Warnings, texts.Say("resume.lifts", "sku", p.SKUID, "why", p.Why).EN)
+	}
 	for i, s := range d.Sales {
 		after := s.Version
 		if d.Plans != nil {

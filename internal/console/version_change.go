@@ -8,6 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/inspect"
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -36,7 +37,22 @@ func (c *Console) applyToVersion(r *http.Request) (reservation.VersionID, error)
 		}
 		selected.Bucket = &bucket
 	}
+	if r.PostFormValue("action") == "pause" {
+		return id, c.pauseVersion(r, sales.Choice{ActivityID: id.ActivityID, SKUs: []string{id.SKUID}, Version: &id.Version, Bucket: selected.Bucket})
+	}
 	return id, c.changeScopes(r, pgstore.ScopeFilter{Selection: selected}, r.PostFormValue("action"))
+}
+
+// pauseVersion pauses the buckets that can be reached, and fails if there are others.
+func (c *Console) pauseVersion(r *http.Request, choice sales.Choice) error {
+	chosen, err := c.manager().Choose(r.Context(), choice)
+	if err != nil {
+		return err
+	}
+	if chosen, err = c.manager().PlanChange(r.Context(), chosen, lua.StatePaused, true); err != nil {
+		return err
+	}
+	return cmp.Or(c.applyToScopes(r, chosen.Scopes(), "pause"), notAll(chosen))
 }
 
 // changeActivity holds all scopes of an activity, or lets go of them.

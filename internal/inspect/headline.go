@@ -60,6 +60,7 @@ type Stopped struct {
 	Version       reservation.VersionID
 	Why           texts.Text
 	Path, Command string
+	Deliberate    bool // an operator has paused it, or is rolling it
 }
 
 // Lines returns the answers in their order.
@@ -75,7 +76,7 @@ func (f *facts) headline() Headline {
 	sales := f.sales()
 	waits := f.waiting()
 	symptoms := slices.Concat(stuckBuyers(waits), f.stockHarms(sales), f.doubts(sales))
-	h := Headline{Level: Good, Conditions: f.conditions(sales, symptoms), Todo: f.diagnose(sales, symptoms), Stopped: sales.stopped, Sales: sales.status}
+	h := Headline{Level: Good, Conditions: f.conditions(sales, symptoms), Todo: f.diagnose(sales, symptoms), Stopped: slices.Concat(sales.stopped, sales.paused), Sales: sales.status}
 	h.Selling, h.Money, h.Next = f.withWaits(f.selling(sales), waits, len(h.Todo) > 0), f.money(h, symptoms), next(h.Chores())
 	h.PostgresAway = f.postgresAway
 	h.Notices = f.unsoldNotices()
@@ -93,31 +94,38 @@ func (f *facts) headline() Headline {
 // namedSales is how many stopped sales the line names.
 const namedSales = 2
 
+func nameStopped(stopped []Stopped) texts.Text {
+	var named []texts.Text
+	for _, one := range stopped[:min(len(stopped), namedSales)] {
+		named = append(named, in(one.Why, one.Version))
+	}
+	if more := len(stopped) - namedSales; more > 0 {
+		named = append(named, texts.Say("selling.more", "n", more))
+	}
+	return sentence(texts.Clauses(named...))
+}
+
 func (f *facts) selling(s sales) Line {
 	if len(s.stopped) > 0 {
-		var named []texts.Text
-		for _, one := range s.stopped[:min(len(s.stopped), namedSales)] {
-			named = append(named, in(one.Why, one.Version))
-		}
-		if more := len(s.stopped) - namedSales; more > 0 {
-			named = append(named, texts.Say("selling.more", "n", more))
-		}
-		short := texts.Sentences(counted("selling.stopped", len(s.stopped)-s.unread), counted("selling.unread", s.unread))
-		return Line{Bad, short, sentence(texts.Clauses(named...)), s.stopped[0].Path, s.stopped[0].Command}
+		short := texts.Sentences(counted("selling.stopped", len(s.stopped)-s.unread), counted("selling.unread", s.unread), counted("selling.paused", len(s.paused)))
+		return Line{Bad, short, nameStopped(s.stopped), s.stopped[0].Path, s.stopped[0].Command}
 	}
 	if f.postgresAway || f.RocketMQErr != nil && s.open+s.soldOut > 0 {
 		outage := f.outages(s)[0]
 		return Line{Bad, texts.Say("selling.no_orders"), sentence(outage.Title), "", outage.Command}
 	}
 	short := texts.Sentences(counted("selling.open", s.open), counted("selling.sold_out", s.soldOut))
+	if len(s.paused) > 0 {
+		return Line{Warn, texts.Sentences(short, counted("selling.paused", len(s.paused))), nameStopped(s.paused), s.paused[0].Path, s.paused[0].Command}
+	}
 	return Line{Level: Good, Short: cmp.Or(short, texts.Say("selling.none"))}
 }
 
 // withWaits adds the buyers who wait to the line that says whether people can buy.
 func (f *facts) withWaits(line Line, all []waiting, troubled bool) Line {
 	if len(all) == 0 {
-		if w := f.seen.Waits; w != nil && line.Level == Good && f.Only == nil { // these are not counted by sale
-			line.Detail = texts.Sentences(counted(map[bool]string{true: "wait.declined", false: "wait.come_back"}[troubled], w.Declined), counted("wait.delivered", w.Delivered))
+		if w := f.seen.Waits; w != nil && line.Level != Bad && f.Only == nil { // these are not counted by sale
+			line.Detail = texts.Sentences(line.Detail, counted(map[bool]string{true: "wait.declined", false: "wait.come_back"}[troubled], w.Declined), counted("wait.delivered", w.Delivered))
 		}
 		return line
 	}
@@ -127,10 +135,12 @@ func (f *facts) withWaits(line Line, all []waiting, troubled bool) Line {
 	}
 	worst := all[max(slices.IndexFunc(all, func(w waiting) bool { return !w.draining }), 0)]
 	line.Short = texts.Sentences(line.Short, sentence(waited(buyers, all[0].Longest, known)))
-	if f.RocketMQErr == nil || line.Level == Good {
+	if line.Level != Bad { // the buyers come before a deliberate pause
+		line.Detail = texts.Sentences(sentence(worst.reason), line.Detail)
+	} else if f.RocketMQErr == nil {
 		line.Detail = texts.Sentences(line.Detail, sentence(worst.reason))
 	}
-	if line.Level == Good && !worst.draining {
+	if line.Level != Bad && !worst.draining {
 		line.Level, line.Path, line.Command = Bad, salePath(worst.Sale), "reconciler doctor"
 	}
 	return line
@@ -177,7 +187,7 @@ func (f *facts) money(h Headline, symptoms []symptom) Line {
 		line.Level = Bad
 	case orders == "unknown":
 		line = Line{Level: Warn, Short: texts.Say("money.unknown"), Detail: texts.Say("money.unknown_detail")}
-		if i := slices.IndexFunc(h.Todo, func(p Problem) bool { return p.rank > rankDaemon && p.risk == texts.NoRisk }); i >= 0 {
+		if i := slices.IndexFunc(h.Todo, func(p Problem) bool { return p.rank > rankDaemon && !p.deliberate() && p.risk == texts.NoRisk }); i >= 0 {
 			line.Detail = texts.Sentences(sentence(h.Todo[i].Title), line.Detail)
 		}
 	case worst.risk == texts.NoRisk:
@@ -249,7 +259,8 @@ type facts struct {
 	jobs           []pgstore.Job
 	lease          pgstore.LeaseHolder
 	seen           pgstore.Observations
-	pauses         []pgstore.Pause
+	pauses         map[reservation.Scope]pgstore.Pauses
+	rolls          map[reservation.VersionID]unfinishedRoll
 	fenceErr       error              // why the order fence holds releases back
 	authorityErr   error              // why this PostgreSQL may not be the one that decides
 	compared       pgstore.RunSummary // the newest comparison of everything
@@ -348,7 +359,7 @@ func (f *facts) readBoth(ctx context.Context, mostEnded int) {
 	if f.postgresAway {
 		return
 	}
-	var paused []string
+	var paused []pgstore.RegisteredScope
 	var asked []reservation.Scope
 	for i, s := range f.Scopes {
 		b := f.Snapshots[i]
@@ -357,16 +368,14 @@ func (f *facts) readBoth(ctx context.Context, mostEnded int) {
 				continue
 			}
 		} else if string(b.State) == reservation.ScopePaused {
-			paused = append(paused, s.Scope.Tag())
+			paused = append(paused, s)
 		}
 		if !b.Unreachable() {
 			asked = append(asked, s.Scope)
 		}
 	}
-	if len(paused) > 0 {
-		f.pauses, _ = f.Postgres.Pauses(ctx, paused) // without them, the advice is to ask around
-	}
-	f.PostgresErr = f.readOrdersWithoutUnit(ctx)
+	f.pauses, _ = f.Postgres.Registry.Pauses(ctx, paused) // without them, every pause is of unknown origin
+	f.PostgresErr = cmp.Or(f.readOrdersWithoutUnit(ctx), f.readRolls(ctx))
 	f.postgresAway = f.PostgresErr != nil
 	notes, err := f.Postgres.ReadNotes(ctx, f.Redis, asked)
 	f.authorityErr = cmp.Or(err, notes.Err())

@@ -38,6 +38,7 @@ type Problem struct {
 	harmed      byActivity // by the symptoms that it explains
 	stops       bool       // it keeps a sale from selling
 	needsPause  bool       // its repair pauses the sale
+	reminder    string     // the key of its reminder, once that is due
 }
 
 // Chores is [Headline.Todo] with one entry for each kind and cause, however many sales it has hit.
@@ -76,6 +77,7 @@ const (
 	rankHalt
 	rankTask
 	rankRest
+	rankDeliberate // an operator's pause, which outranks no fault
 )
 
 func rankOf(risk texts.Risk) rank {
@@ -95,7 +97,7 @@ const (
 )
 
 func byRank(a, b Problem) int {
-	return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.risk.Rank(), b.risk.Rank()))
+	return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.risk.Rank(), b.risk.Rank()), activityPausesFirst(a, b))
 }
 
 // problems finds those of one sale without going through all: one loss can hit thousands of sales.
@@ -137,11 +139,11 @@ func (f *facts) causes(s sales) *problems {
 	for _, live := range append(f.haltsWithoutTask(), s.problems...) {
 		// The task knows more. Above all, nobody should resume a sale that is paused for a repair.
 		task := all.first(live.version, func(task Problem) bool {
-			return task.version == live.version && (task.kind == live.kind || live.kind == kindPaused && task.needsPause)
+			return task.version == live.version && (task.kind == live.kind || live.isPause() && task.needsPause)
 		})
 		if task == nil {
 			all.add(live)
-		} else if live.stops {
+		} else if live.stops || live.isPause() {
 			task.stops, task.rank, task.calls = true, rankGrave, atOnce
 		}
 	}
@@ -403,6 +405,8 @@ type Trouble struct {
 	Money    bool  // the shop may take money for what it cannot deliver
 	Doubt    bool  // no harm is known, and none can be ruled out: it calls only if it lasts
 
+	Reminder bool // of a deliberate pause, so it is never critical
+
 	// Affected counts buyers, units or orders by activity. The key "" holds those of no single activity.
 	Affected map[string]int64
 }
@@ -421,10 +425,14 @@ func (h Headline) Troubles() (all []Trouble) {
 			t.Title = texts.Say("problem.in_activity", "what", texts.Kind(p.kind, texts.About{}).Title, "activity", p.version.ActivityID)
 		case kind.Of(p.kind).Halts():
 			t.Key, t.Halt = strings.TrimSpace(p.kind+" "+p.scope), cmp.Or(p.task, -1)
+		case p.reminder != "":
+			t.Key, t.Reminder = p.reminder, true
+		case p.kind == kindRollUnfinished:
+			t.Key += " " + p.version.ActivityID
 		case p.stops:
 			t.Key = "stopped " + p.version.String()
 		}
-		if p.calls == silent {
+		if p.calls == silent && !t.Reminder {
 			continue
 		}
 		if byKey[t.Key] == nil {

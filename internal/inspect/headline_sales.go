@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/stores"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
@@ -16,6 +15,7 @@ import (
 // The status of a sale sums up the [stores.Availability] of its buckets.
 const (
 	SaleStopped  = "stopped"
+	SalePaused   = "paused" // on purpose
 	SaleUnknown  = "unknown"
 	SaleSelling  = "selling"
 	SaleSoldOut  = "sold_out"
@@ -29,6 +29,7 @@ type sales struct {
 	status        map[reservation.VersionID]string
 	open, soldOut int
 	stopped       []Stopped
+	paused        []Stopped // on purpose, so they are not among the stopped
 	unread        int       // of the stopped ones
 	problems      []Problem // what stops them
 }
@@ -49,7 +50,7 @@ func (f *facts) sales() sales {
 	versions := map[reservation.VersionID][]stores.LiveBucket{}
 	for i, s := range f.Scopes {
 		id, b := s.Scope.VersionID(), f.bucket(i)
-		if s.State == reservation.ScopeClosed || b.Ended() || endedByOwner(b) {
+		if s.State == reservation.ScopeClosed && !f.closedByRoll(id) || b.Ended() || endedByOwner(b) {
 			all.status[id] = SaleEnded // unless another bucket is left
 			continue
 		}
@@ -66,12 +67,12 @@ func (f *facts) sales() sales {
 		inUse.Version = versions[id][0].Current
 		switch {
 		case !f.covers(id):
-		case !started(id):
+		case !started(id) && !f.strandedByRoll(versions[id]):
 			all.status[id] = SaleUpcoming
 		case inUse != id && started(inUse):
 			all.status[id] = SaleStandby
 		default:
-			all.status[id] = all.add(id, versions[id], f.pauses)
+			all.status[id] = all.add(id, versions[id], f.faultOf)
 		}
 	}
 	return all
@@ -82,27 +83,33 @@ func endedByOwner(b stores.LiveBucket) bool {
 	return b.Imported && (string(b.Redis.State) == reservation.ScopeClosed || b.Current > b.Scope.Version)
 }
 
-func (s *sales) add(id reservation.VersionID, buckets []stores.LiveBucket, pauses []pgstore.Pause) (status string) {
+func (s *sales) add(id reservation.VersionID, buckets []stores.LiveBucket, faultOf func(stores.LiveBucket) Problem) (status string) {
 	var faults []Problem
 	count := map[stores.Availability]int{}
 	for _, b := range buckets {
 		count[b.Availability()]++
-		if fault := faultOf(b, pauses); !fault.Title.IsZero() {
+		if fault := faultOf(b); !fault.Title.IsZero() {
 			faults = append(faults, fault)
 		}
 	}
 	switch {
 	case len(faults) > 0:
 		// Damage outranks a pause, which is the first step of its repair.
-		worst := faults[max(slices.IndexFunc(faults, func(p Problem) bool { return p.kind != kindPaused }), 0)]
+		worst := slices.MinFunc(faults, func(a, b Problem) int { return cmp.Compare(a.mildness(), b.mildness()) })
 		if alike := slices.DeleteFunc(faults, func(p Problem) bool { return p.Title != worst.Title }); len(alike) < len(buckets) {
 			worst.Title = texts.Say("selling.some_buckets", "n", len(alike), "all", len(buckets), "why", worst.Title)
 		}
 		s.stop(id, worst)
-		if count[stores.Unknown] > 0 {
+		switch {
+		case count[stores.Unknown] > 0:
 			return SaleUnknown
+		case !worst.deliberate():
+			return SaleStopped
+		case count[stores.OnSale] > 0: // the other buckets are still checked for customer impact
+			return SaleSelling
+		default:
+			return SalePaused
 		}
-		return SaleStopped
 	case count[stores.SoldOut] == len(buckets):
 		s.soldOut++
 		return SaleSoldOut
@@ -119,19 +126,33 @@ func salePath(id reservation.VersionID) string {
 func (s *sales) stop(id reservation.VersionID, p Problem) {
 	p.Path = salePath(id)
 	p.Command = cmp.Or(p.Command, "reconciler scope show "+texts.VersionFlags(id))
-	s.stopped = append(s.stopped, Stopped{id, p.Title, p.Path, p.Command})
+	stopped := Stopped{id, p.Title, p.Path, p.Command, p.deliberate()}
+	p.Title, p.version = in(p.Title, id), id
+	if p.deliberate() {
+		p.risk = texts.NoRisk
+		s.paused = append(s.paused, stopped)
+		s.problems = append(s.problems, p)
+		return
+	}
+	s.stopped = append(s.stopped, stopped)
 	if p.rank == rankService { // an outage is one problem, however many sales it stops
 		if !p.stops {
 			s.unread++
 		}
 		return
 	}
-	p.Title, p.version, p.stops, p.rank, p.calls, p.risk = in(p.Title, id), id, true, rankSale, atOnce, texts.StockHeld
+	p.stops = true
+	p.rank = rankSale
+	p.calls = atOnce
+	p.risk = texts.StockHeld
 	s.problems = append(s.problems, p)
 }
 
 // faultOf explains the availability of a bucket that is meant to be selling. It is zero if nothing is wrong.
-func faultOf(b stores.LiveBucket, pauses []pgstore.Pause) Problem {
+func (f *facts) faultOf(b stores.LiveBucket) Problem {
+	if p := f.stoppedByRoll(b); !p.Title.IsZero() {
+		return p
+	}
 	switch b.Availability() {
 	case stores.Unknown:
 		return outage("Redis", redisstore.Cause(b.Redis.Err))
@@ -143,16 +164,7 @@ func faultOf(b stores.LiveBucket, pauses []pgstore.Pause) Problem {
 			rank: rankSale, kind: "replaced",
 		}
 	case stores.Paused:
-		flags := texts.VersionFlags(b.Scope.VersionID())
-		p := Problem{Title: texts.Say("problem.paused"), Step: texts.Say("problem.paused_step", "flags", flags), rank: rankSale, kind: kindPaused}
-		if i := slices.IndexFunc(pauses, func(p pgstore.Pause) bool { return p.Scope == b.Scope.Tag() }); i >= 0 {
-			p.Title = texts.Say("problem.paused_by", "by", pauses[i].By)
-			if pauses[i].Reason != "" {
-				p.Title = texts.Say("labelled", "label", p.Title, "text", pauses[i].Reason)
-			}
-			p.Step = texts.Say("problem.paused_by_step", "by", pauses[i].By, "flags", flags)
-		}
-		return p
+		return f.pauseOf(b)
 	case stores.Damaged, stores.NotOpened, stores.Closed:
 		return faultInKeys(b)
 	case stores.OnSale, stores.NoCurrentVersion, stores.SoldOut, stores.NotStarted, stores.Ended:

@@ -73,7 +73,7 @@ func (f *facts) diagnose(s sales, symptoms []symptom) (todo []Problem) {
 
 // atStake reports whether a harm could be done now: a sale is on, or reservations are undecided.
 func (f *facts) atStake(s sales) bool {
-	return s.open+len(s.stopped) > 0 || slices.ContainsFunc(f.Snapshots, func(b redisstore.Snapshot) bool { return b.Expiry > 0 })
+	return s.open+len(s.stopped)+len(s.paused) > 0 || slices.ContainsFunc(f.Snapshots, func(b redisstore.Snapshot) bool { return b.Expiry > 0 })
 }
 
 func (f *facts) conditions(s sales, symptoms []symptom) (all []Condition) {

@@ -104,9 +104,6 @@ func TestHeadline(t *testing.T) {
 			f.addTask("order_after_release", "RELEASED/ORDER", 1)
 			f.addWait(pass.WaitQueued, "", time.Hour, pass.Group{Lag: 80})
 		}},
-		{"a planned pause", Bad, "The sale was paused by dana: new prices", "Ask dana", func(f *facts) {
-			f.Snapshots[0].State, f.pauses = lua.StatePaused, []pgstore.Pause{{Scope: f.Scopes[0].Scope.Tag(), By: "dana", Reason: "new prices"}}
-		}},
 		{"a full disk is no dead server", Bad, "refuses writes with `MISCONF`", "Free space", func(f *facts) {
 			f.refused = map[reservation.Scope]string{f.Scopes[0].Scope: "MISCONF"}
 		}},

@@ -22,12 +22,15 @@ type Choice struct {
 	SKUs       []string // none: all
 	Version    *int64   // nil: the current one
 	Bucket     *int64   // nil: all
+	// ToPause lets the registry name the current version while the Redis node that holds it is down.
+	ToPause bool
 }
 
 // Chosen is the sales that a [Choice] names, by SKU. They all have the same version number.
 type Chosen struct {
 	Sales   []Sale
 	LeftOut []LeftOut
+	Lifted  []SKUPause // those that a resume ends
 
 	named bool // the person named the SKUs
 }
@@ -75,7 +78,7 @@ func (m *Manager) Choose(ctx context.Context, c Choice) (Chosen, error) {
 
 func (m *Manager) chosenScopes(ctx context.Context, c Choice) ([]pgstore.RegisteredScope, error) {
 	if c.Version == nil {
-		current, err := m.unambiguousVersion(ctx, c.ActivityID)
+		current, err := m.unambiguousVersion(ctx, c.ActivityID, c.ToPause)
 		if err != nil {
 			return nil, err
 		}
@@ -111,9 +114,9 @@ func (m *Manager) chosenScopes(ctx context.Context, c Choice) ([]pgstore.Registe
 
 // unambiguousVersion is the version that gateways sell. If Redis names none, it is the one that the registry has as
 // current, or else the only one that is open.
-func (m *Manager) unambiguousVersion(ctx context.Context, activityID string) (int64, error) {
+func (m *Manager) unambiguousVersion(ctx context.Context, activityID string, evenIfUnread bool) (int64, error) {
 	inRedis, err := m.currentVersion(ctx, activityID)
-	if err != nil {
+	if err != nil && !evenIfUnread {
 		return 0, fmt.Errorf("read the current version of activity %s: %w", activityID, err)
 	}
 	scopes, err := m.Postgres.Registry.RecentScopes(ctx, activityID, time.Now(), inRedis)
@@ -188,10 +191,9 @@ func (c Chosen) Scopes() (scopes []reservation.Scope) {
 // Error: [ErrNothingLeft].
 func (c Chosen) ForState(target lua.State) (Chosen, error) {
 	return c.leaveOut(func(b stores.LiveBucket) LeftOut {
-		flags := texts.VersionFlags(b.Scope.VersionID())
 		switch state := b.Redis.State; {
 		case b.Redis.Err != nil:
-			return LeftOut{Why: texts.Say("left_out.unread", "error", b.Redis.Err), Failed: true}
+			return cmp.Or(unreachable(b), LeftOut{Why: texts.Say("left_out.unread", "error", b.Redis.Err), Failed: true})
 		case state == "" && b.ConfirmedAt.IsZero(), state == lua.StatePrepared && target != lua.StateClosed:
 			return LeftOut{Why: texts.Say("left_out.unopened")}
 		case target == lua.StateClosed:
@@ -202,7 +204,7 @@ func (c Chosen) ForState(target lua.State) (Chosen, error) {
 		case state == "":
 			return LeftOut{Why: texts.Say("left_out.lost")}
 		case target == lua.StateActive && b.Successor != 0:
-			return LeftOut{Why: texts.Say("left_out.rolling", "activity", b.Scope.ActivityID, "flags", flags)}
+			return LeftOut{Why: texts.Say("left_out.rolling", "activity", b.Scope.ActivityID, "command", b.RollCommand())}
 		}
 		return LeftOut{}
 	})
@@ -246,7 +248,7 @@ func (c Chosen) ForTimes(t Times) (Chosen, error) {
 
 // leaveOut drops the buckets for which why gives a reason, and notes each reason once for each sale.
 func (c Chosen) leaveOut(why func(stores.LiveBucket) LeftOut) (Chosen, error) {
-	rest := Chosen{named: c.named}
+	rest := Chosen{named: c.named, LeftOut: slices.Clone(c.LeftOut)}
 	var unread error
 	for _, s := range c.Sales {
 		var kept []stores.LiveBucket

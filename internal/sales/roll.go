@@ -102,7 +102,7 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 			return nil, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 		steps[i] = pgstore.RollStep{
-			VersionID: v.last.VersionID, To: r.To,
+			VersionID: v.last.VersionID, To: r.To, Flags: r.flags(),
 			Registration: func(left int64) (reservation.Version, []reservation.Bucket) {
 				return r.successor(v.last, left).registration()
 			},

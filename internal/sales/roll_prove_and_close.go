@@ -184,7 +184,7 @@ func (c closing) stopBuckets(ctx context.Context, versions []ending, scopes []re
 		}
 	}
 	for target, group := range changes {
-		if err := c.Change(ctx, group, target, c.actor, c.reason); err != nil {
+		if err := c.change(ctx, group, target, pgstore.PauseOfRoll, c.actor, c.reason); err != nil {
 			return fmt.Errorf("stop the old version: %w", err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -32,6 +33,14 @@ func (e *StateError) Error() string { return fmt.Sprintf("scope %s %s", e.Scope,
 // ahead always means that Redis went back (state_regressed). A scope that is CLOSED in the
 // registry stays closed. Resuming a version that a roll has paused calls off that roll.
 func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target lua.State, actor, reason string) error {
+	return m.change(ctx, scopes, target, pgstore.PauseOfSKU, actor, reason)
+}
+
+// change is [Manager.Change] with the origin that a pause is recorded with.
+func (m *Manager) change(ctx context.Context, scopes []reservation.Scope, target lua.State, origin pgstore.PauseOrigin, actor, reason string) error {
+	if len(scopes) == 0 {
+		return nil
+	}
 	// Stopping a sale is always safe. An outdated registry may not know that it was closed.
 	if target == lua.StateActive {
 		if err := authority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
@@ -42,24 +51,9 @@ func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target
 	if err != nil {
 		return err
 	}
-	versions, err := m.versionsOf(ctx, scopes)
+	resumed, err := m.checkRegistered(ctx, scopes, target)
 	if err != nil {
 		return err
-	}
-	named := map[reservation.Scope]bool{}
-	for _, s := range scopes {
-		named[s] = true
-	}
-	var resumed [][]pgstore.RegisteredScope
-	for _, buckets := range versions {
-		chosen := slices.DeleteFunc(slices.Clone(buckets), func(b pgstore.RegisteredScope) bool { return !named[b.Scope] })
-		if i := slices.IndexFunc(chosen, inState(reservation.ScopeClosed)); i >= 0 && target != lua.StateClosed {
-			return &StateError{chosen[i].Scope, fmt.Sprintf("was closed for good and cannot become %s. Redis has lost that, and may sell units "+
-				"that belong to a newer version: run `reconciler scope close` again", target)}
-		}
-		if target == lua.StateActive && slices.ContainsFunc(chosen, inState(reservation.ScopePaused)) {
-			resumed = append(resumed, buckets)
-		}
 	}
 	// This comes before Redis. Otherwise a waiting roll would mistake the change for a failover, and pause again.
 	if err := m.callOffRolls(ctx, resumed); err != nil {
@@ -70,7 +64,30 @@ func (m *Manager) Change(ctx context.Context, scopes []reservation.Scope, target
 			return err
 		}
 	}
+	if target == lua.StatePaused {
+		return m.Postgres.Registry.PauseScopes(ctx, scopes, origin, actor, reason)
+	}
 	return m.Postgres.Registry.SetScopeState(ctx, scopes, string(target), actor, reason)
+}
+
+// checkRegistered refuses to reopen a closed scope. It returns the buckets of the versions that the change resumes.
+func (m *Manager) checkRegistered(ctx context.Context, scopes []reservation.Scope, target lua.State) (resumed [][]pgstore.RegisteredScope, _ error) {
+	versions, err := m.versionsOf(ctx, scopes)
+	if err != nil {
+		return nil, err
+	}
+	named := setOf(scopes)
+	for _, buckets := range versions {
+		chosen := slices.DeleteFunc(slices.Clone(buckets), func(b pgstore.RegisteredScope) bool { return !named[b.Scope] })
+		if i := slices.IndexFunc(chosen, inState(reservation.ScopeClosed)); i >= 0 && target != lua.StateClosed {
+			return nil, &StateError{chosen[i].Scope, fmt.Sprintf("was closed for good and cannot become %s. Redis has lost that, and may sell units "+
+				"that belong to a newer version: run `reconciler scope close %s` again", target, texts.BucketFlags(chosen[i].Scope))}
+		}
+		if target == lua.StateActive && slices.ContainsFunc(chosen, inState(reservation.ScopePaused)) {
+			resumed = append(resumed, buckets)
+		}
+	}
+	return resumed, nil
 }
 
 // movable groups the scopes that are not at the target by their state in Redis, or says
@@ -87,7 +104,7 @@ func (m *Manager) movable(ctx context.Context, scopes []reservation.Scope, targe
 		case s.State == target:
 		case s.State == lua.StatePrepared && target == lua.StatePaused:
 			errs = append(errs, &StateError{scopes[i], "is PREPARED and cannot become PAUSED. It sells nothing. If a failover took it back there, " +
-				"run `reconciler scope resume` and pause it at once; it sells in between"})
+				"run `reconciler scope resume " + texts.BucketFlags(scopes[i]) + "` and pause it at once; it sells in between"})
 		case !slices.Contains(allowed[target], s.State):
 			errs = append(errs, &StateError{scopes[i], fmt.Sprintf("is %s and cannot become %s", s.State, target)})
 		default:
@@ -166,14 +183,13 @@ func notAllClosed(buckets []pgstore.RegisteredScope) bool {
 // callOffRolls ends unfinished rolls after a person resumed or closed the version. Otherwise the
 // next roll would mistake that person's pause or close for its own.
 func (m *Manager) callOffRolls(ctx context.Context, versions [][]pgstore.RegisteredScope) error {
+	var rolling []reservation.VersionID
 	for _, buckets := range versions {
 		if b := buckets[0]; b.Successor != 0 && !b.Moved {
-			if err := m.Postgres.Registry.CallOffRoll(ctx, b.Scope.VersionID()); err != nil {
-				return err
-			}
+			rolling = append(rolling, b.Scope.VersionID())
 		}
 	}
-	return nil
+	return m.Postgres.Registry.CallOffRolls(ctx, rolling)
 }
 
 // Close is [Manager.ForceClose] for sales that this database decides. A copy of production's database knows
@@ -185,7 +201,7 @@ func (m *Manager) Close(ctx context.Context, scopes []reservation.Scope, actor, 
 	}
 	if objection := notes.Objection(); objection != "" {
 		return nil, fmt.Errorf("%w: %s. The sale may be another environment's, and closing would end it for its buyers for good, so nothing was changed. "+
-			"Correct postgres.url, or pause the sale; if you do mean it, run `reconciler scope close` with --force", authority.ErrOtherServer, objection)
+			"Correct postgres.url, or pause the sale; if you do mean it, repeat your `scope close` command with --force", authority.ErrOtherServer, objection)
 	}
 	return m.ForceClose(ctx, scopes, actor, reason)
 }

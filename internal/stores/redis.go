@@ -44,6 +44,9 @@ func OpenRedisUnder(ctx context.Context, c config.Redis, limiter *redisstore.Lim
 // Ping checks that every master answers.
 func (r *Redis) Ping(ctx context.Context) error { return r.clients.Ping(ctx) }
 
+// PingAny checks that some master answers.
+func (r *Redis) PingAny(ctx context.Context) error { return r.clients.PingAny(ctx) }
+
 // Close ends the pools. Nothing may be in flight, so an error would mean nothing.
 func (r *Redis) Close() { _ = r.clients.Close() }
 

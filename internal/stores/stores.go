@@ -50,13 +50,13 @@ type Stores struct {
 }
 
 // Open connects to Redis and PostgreSQL, which must both answer, and checks the
-// schema's version. RocketMQ may be away: whatever needs it waits.
+// schema's version. RocketMQ and some nodes of a Redis Cluster may be down: whatever needs them waits.
 func Open(ctx context.Context, c config.Config, o Options) (*Stores, error) {
 	return open(ctx, c, o, func(ctx context.Context, s *Stores) error {
 		if err := s.openRedis(ctx); err != nil {
 			return err
 		}
-		if err := s.PingRedis(ctx); err != nil {
+		if err := s.redis.PingAny(ctx); err != nil {
 			return err
 		}
 		return s.checkPostgres(ctx)

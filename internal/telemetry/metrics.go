@@ -228,6 +228,7 @@ func (m *Metrics) Returned(units, holding int, complete bool) {
 const groupWaits = "waits"
 
 var waitMetrics = []metric{
+	{name: "sales_paused", help: "Running sales that an operator has paused."},
 	{name: "condition", help: "1 for the status that each condition of the headline has, and 0 for the other two.", labels: []string{"type", "status"}},
 	{name: "buyers_waiting", help: "Buyers who have had no answer for half a minute, by what they wait for.", labels: []string{"cause"}},
 	{name: "buyer_longest_wait_seconds", help: "The longest time since their reservation among the buyers who have had no answer for half a minute.", labels: []string{"cause"}},
@@ -271,9 +272,10 @@ func (m *Metrics) SetWaits(now pass.Waits, ended []time.Duration) {
 	m.board.show(groupWaits, s)
 }
 
-// SetConditions shows the status of each condition of the headline, by its type.
-func (m *Metrics) SetConditions(conditions map[string]string) {
+// SetConditions shows the status of each condition of the headline, by its type, and how many sales are paused on purpose.
+func (m *Metrics) SetConditions(conditions map[string]string, paused int) {
 	s := m.board.sample()
+	s.set("sales_paused", float64(paused))
 	for name, now := range conditions {
 		for _, status := range []string{"true", "false", "unknown"} {
 			s.flag("condition", status == now, name, status)

@@ -126,6 +126,14 @@ func VersionFlags(v reservation.VersionID) string {
 	return fmt.Sprintf("--activity %s --sku %s --version %d", v.ActivityID, v.SKUID, v.Version)
 }
 
+// RollCommand rolls an activity to a version, or to the next one if that is 0.
+func RollCommand(activityID string, version int64, flags string) string {
+	if version != 0 {
+		flags = fmt.Sprintf("--version %d %s", version, flags)
+	}
+	return strings.TrimSpace("reconciler scope roll --activity " + activityID + " " + flags)
+}
+
 // BucketFlags select a bucket on the command line.
 func BucketFlags(s reservation.Scope) string {
 	return fmt.Sprintf("%s --bucket %d", VersionFlags(s.VersionID()), s.Bucket)

@@ -112,10 +112,11 @@ func (m *Monitor) Harms(ctx context.Context, scopes *stores.Scopes) (schedule.Re
 		err = m.noteStock(ctx, registered, from)
 	}
 	conditions := map[string]string{}
-	for _, c := range inspect.ReadHeadline(ctx, from).Conditions {
+	headline := inspect.ReadHeadline(ctx, from)
+	for _, c := range headline.Conditions {
 		conditions[c.Type] = c.Status
 	}
-	m.metrics.SetConditions(conditions)
+	m.metrics.SetConditions(conditions, headline.Paused())
 	return nil, err
 }
 

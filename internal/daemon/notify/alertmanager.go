@@ -81,7 +81,7 @@ func (s sender) alertsOf(in situation, end time.Time) map[string]alert {
 		if r.Halt != 0 {
 			labels["alertname"] = "SeckillHalt"
 		}
-		if r.Halt != 0 || in.level == inspect.Bad {
+		if r.Halt != 0 || in.level == inspect.Bad && !r.Reminder {
 			labels["severity"] = "critical"
 		}
 		if r.Key != badKey {

@@ -62,9 +62,27 @@ func (c call) ended() []record {
 
 func (c call) worse() bool { return len(c.begun()) > 0 }
 
+func onlyReminders(troubles []record) bool {
+	return !slices.ContainsFunc(troubles, func(r record) bool { return !r.Reminder })
+}
+
+// opening is the first line. A pause that goes on does not hold back the all-clear of a fault.
+func (c call) opening() texts.Text {
+	switch {
+	case !onlyReminders(c.begun()):
+		return texts.Say("call.worse")
+	case c.worse():
+		return texts.Say("call.reminder")
+	case onlyReminders(c.troubles):
+		return texts.Say("call.over")
+	default:
+		return texts.Say("call.better")
+	}
+}
+
 // news is false if merely one of several warnings has gone.
 func (c call) news() bool {
-	return c.worse() || c.level != c.before.level ||
+	return c.worse() || c.level != c.before.level || onlyReminders(c.troubles) && !onlyReminders(c.before.troubles) ||
 		slices.ContainsFunc(c.ended(), func(r record) bool { return r.Halt != 0 || r.Outage })
 }
 
@@ -82,12 +100,7 @@ func (c call) lines() []string {
 	if c.test {
 		return []string{texts.Say("call.test").In(c.language)}
 	}
-	said := []texts.Text{texts.Say("call.better")}
-	if c.worse() {
-		said[0] = texts.Say("call.worse")
-	} else if c.level == inspect.Good {
-		said[0] = texts.Say("call.over")
-	}
+	said := []texts.Text{c.opening()}
 	var spread, halts, lifted, others, three []texts.Text
 	for _, line := range c.headline.Lines() {
 		three = append(three, texts.Sentences(line.Short, line.Detail))

@@ -17,6 +17,7 @@ import (
 
 // readingOf makes a reading with a trouble for each letter: w and v warn, b is bad, m risks money, h halts, r is an outage
 // of RocketMQ, p is one of PostgreSQL, and s is a warning that calls nobody. d is a doubt, and H the halt h under a new task.
+// z is the reminder of a pause.
 func readingOf(letters string) reading {
 	r := reading{Headline: inspect.Headline{Level: inspect.Good, PostgresAway: strings.Contains(letters, "p")}}
 	r.Headline.Selling.Short = texts.Verbatim("seen:" + letters)
@@ -25,6 +26,7 @@ func readingOf(letters string) reading {
 		if l != "s" {
 			r.troubles = append(r.troubles, inspect.Trouble{
 				Key: strings.ToLower(l), Title: texts.Verbatim(strings.ToLower(l)), Halt: map[string]int64{"h": 1, "H": 2}[l], Outage: l == "r" || l == "p", Money: l == "m", Doubt: l == "d",
+				Reminder: l == "z",
 			})
 		}
 	}
@@ -72,7 +74,7 @@ func always() bool { return true }
 // gist shortens messages to their first word, their halts, and the reading that they show.
 func gist(messages []string) string {
 	short := strings.NewReplacer(keyword, "", "The flash sale needs you.", "worse", "Part of the trouble is over.", "better", "The trouble is over.", "over",
-		"Halt: h.", "halt", "Halt lifted: h.", "lifted", "https://ops.example.com/seckill/", "")
+		"Reminder: a sale is still paused.", "reminder", "Halt: h.", "halt", "Halt lifted: h.", "lifted", "https://ops.example.com/seckill/", "")
 	var all []string
 	for _, m := range messages {
 		all = append(all, strings.Join(strings.Fields(short.Replace(m)), " "))
@@ -95,6 +97,8 @@ func TestWhenACallGoesOut(t *testing.T) {
 		"a halt ends beside a task":  {[]phase{{"w", 9}, {"wh", 9}, {"w", 20}}, "worse seen:w, worse halt seen:wh, better lifted seen:w"},
 		"two ends are one call":      {[]phase{{"wh", 9}, {"w", 3}, {"", 20}}, "worse halt seen:wh, over lifted seen:"},
 		"each halt is said":          {[]phase{{"h", 5}, {"", 1}, {"H", 5}, {"", 20}}, "worse halt seen:h, worse halt seen:H, over lifted seen:"},
+		"one reminder":               {[]phase{{"s", 180}, {"z", 2000}}, "reminder seen:z"},
+		"a fault during a pause":     {[]phase{{"z", 9}, {"zw", 9}, {"z", 20}}, "reminder seen:z, worse seen:zw, over seen:z"},
 		"short doubts":               {slices.Repeat([]phase{{"d", 20}, {"", 2}}, 5), ""},
 		"a doubt that lasts":         {[]phase{{"d", 26}, {"", 20}}, "worse seen:d, over seen:"},
 		"a quick flap":               {slices.Repeat([]phase{{"b", 1}, {"", 3}}, 100), "worse seen:b"},

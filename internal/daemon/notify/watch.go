@@ -72,7 +72,7 @@ func (w *watch) look(r reading, onDuty bool) situation {
 	for _, t := range r.troubles {
 		found[t.Key] = t
 	}
-	if r.Headline.Level == inspect.Bad && slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Doubt }) {
+	if r.Headline.Level == inspect.Bad && slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Doubt && !t.Reminder }) {
 		found[badKey] = inspect.Trouble{Key: badKey}
 	}
 	ended := w.miss(r, found)

@@ -157,17 +157,3 @@ func (s *Store) CountOrders(ctx context.Context, versions []reservation.VersionI
 	}
 	return counts, err
 }
-
-// Pause is who has paused a sale, and why.
-type Pause struct{ Scope, By, Reason string }
-
-// Pauses finds the pauses of those scopes in the audit trail. It reads only the newest entries, so that it stays cheap in
-// an old shop.
-func (s *Store) Pauses(ctx context.Context, tags []string) ([]Pause, error) {
-	return collect(ctx, s, "read who has paused a sale", pgx.RowToStructByPos[Pause], `
-		SELECT scope, actor, reason FROM (
-			SELECT DISTINCT ON (scope) scope, actor, reason, detail FROM seckill.audit_log
-			WHERE id > (SELECT max(id) - 50000 FROM seckill.audit_log) AND action = 'scope_state' AND scope = ANY ($1)
-			ORDER BY scope, id DESC) AS last
-		WHERE detail ->> 'state' = $2`, tags, reservation.ScopePaused)
-}

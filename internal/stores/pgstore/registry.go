@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -36,8 +37,14 @@ type RegisteredScope struct {
 	CurrentSince   time.Time // of the whole version; zero: it was never the activity's current one
 	CreatedAt      time.Time
 	UpdatedAt      time.Time
-	Imported       bool // the shop's own tool made it
-	Rescheduled    bool // its times were moved in place
+	Imported       bool   // the shop's own tool made it
+	Rescheduled    bool   // its times were moved in place
+	RollFlags      string // those that an unfinished roll was started with
+}
+
+// RollCommand finishes the roll that has begun after the scope's version.
+func (r RegisteredScope) RollCommand() string {
+	return texts.RollCommand(r.Scope.ActivityID, r.Successor, r.RollFlags)
 }
 
 // Version returns the version that the scope is a bucket of.
@@ -163,12 +170,12 @@ type ScopeFilter struct {
 const scopeColumns = `s.activity_id, s.sku_id, s.activity_version, s.bucket_id, s.initial, s.state,
 	s.starts_at, s.ends_at, s.retention_until, s.confirmed_at, s.held_by, s.held_reason, s.held_at,
 	coalesce(a.allocated, a.total), a.buckets, coalesce(a.successor, 0), a.moved_at IS NOT NULL, a.current_since, s.created_at, s.updated_at,
-	s.added, s.withdrawn, s.imported, s.rescheduled`
+	s.added, s.withdrawn, s.imported, s.rescheduled, coalesce(a.roll_flags, '')`
 
 // scopesWithVersions is each scope s with its version a. OFFSET 0 forces one look-up for each scope that is wanted.
 // A plain join reads the versions of all past sales.
 const scopesWithVersions = `seckill.scope AS s CROSS JOIN LATERAL (
-	SELECT total, allocated, buckets, successor, moved_at, current_since FROM seckill.scope_allocation
+	SELECT total, allocated, buckets, successor, moved_at, current_since, roll_flags FROM seckill.scope_allocation
 	WHERE (activity_id, sku_id, activity_version) = (s.activity_id, s.sku_id, s.activity_version) OFFSET 0) AS a`
 
 // Scopes lists the registered scopes in the order of their names.
@@ -231,7 +238,7 @@ func scanScope(row pgx.CollectableRow) (RegisteredScope, error) {
 	var heldBy, heldReason *string
 	err := row.Scan(&r.Scope.ActivityID, &r.Scope.SKUID, &r.Scope.Version, &r.Scope.Bucket, &r.Initial, &r.State,
 		&r.StartsAt, &r.EndsAt, &r.RetentionUntil, &confirmedAt, &heldBy, &heldReason, &heldAt,
-		&r.Total, &r.Buckets, &r.Successor, &r.Moved, &currentSince, &r.CreatedAt, &r.UpdatedAt, &r.Added, &r.Withdrawn, &r.Imported, &r.Rescheduled)
+		&r.Total, &r.Buckets, &r.Successor, &r.Moved, &currentSince, &r.CreatedAt, &r.UpdatedAt, &r.Added, &r.Withdrawn, &r.Imported, &r.Rescheduled, &r.RollFlags)
 	r.StartsAt, r.EndsAt, r.RetentionUntil = r.StartsAt.UTC(), r.EndsAt.UTC(), r.RetentionUntil.UTC()
 	r.CreatedAt, r.UpdatedAt, r.ConfirmedAt, r.CurrentSince = r.CreatedAt.UTC(), r.UpdatedAt.UTC(), moment(confirmedAt), moment(currentSince)
 	if heldAt != nil {

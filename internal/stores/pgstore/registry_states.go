@@ -26,6 +26,11 @@ func (s Registry) ConfirmScopes(ctx context.Context, scopes []reservation.Scope)
 // the audit trail. A scope that is not registered is [ErrNotFound], one that
 // would leave CLOSED is [ErrClosed], and none is changed.
 func (s Registry) SetScopeState(ctx context.Context, scopes []reservation.Scope, state string, actor, reason string) error {
+	return s.setScopeState(ctx, scopes, state, AuditEntry{Actor: actor, Reason: reason, Detail: map[string]any{"state": state}})
+}
+
+func (s Registry) setScopeState(ctx context.Context, scopes []reservation.Scope, state string, entry AuditEntry) error {
+	entry.Action = "scope_state"
 	return s.write(ctx, "note the state of scopes", func(tx pgx.Tx) error {
 		if state != reservation.ScopeClosed {
 			if err := lockUnclosed(ctx, tx, scopes); err != nil {
@@ -35,9 +40,7 @@ func (s Registry) SetScopeState(ctx context.Context, scopes []reservation.Scope,
 		if err := updateScopes(ctx, tx, scopes, `state = $6, owner_state = NULL`, state); err != nil {
 			return err
 		}
-		return auditScopes(ctx, tx, scopes, AuditEntry{
-			Actor: actor, Action: "scope_state", Reason: reason, Detail: map[string]any{"state": state},
-		})
+		return auditScopes(ctx, tx, scopes, entry)
 	})
 }
 
@@ -302,10 +305,13 @@ func (s Registry) ImportedVersions(ctx context.Context, activityID, skuID string
 	return versions, err
 }
 
+// changedByOwner identifies stored audit entries, so its wording must stay.
+const changedByOwner = "changed in Redis by the shop's own tool"
+
 // FollowOwner takes over what the shop's tool has changed, and audits it. It leaves out what one of our own commands
 // or another process has set since v was read.
 func (s Registry) FollowOwner(ctx context.Context, v reservation.ImportedVersion, c reservation.OwnerChange, actor string) error {
-	const reason = "changed in Redis by the shop's own tool"
+	const reason = changedByOwner
 	return s.write(ctx, "follow the owner of "+v.String(), func(tx pgx.Tx) error {
 		changed, err := query(ctx, tx, pgx.RowToStructByPos[reservation.Scope], `
 			UPDATE seckill.scope SET state = $5, owner_state = $5, updated_at = clock_timestamp()

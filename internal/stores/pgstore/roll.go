@@ -16,8 +16,9 @@ import (
 
 // RollStep is one SKU's part in rolling an activity to a new version.
 type RollStep struct {
-	reservation.VersionID       // the version that ends
-	To                    int64 // the one that begins
+	reservation.VersionID        // the version that ends
+	To                    int64  // the one that begins
+	Flags                 string // see [RegisteredScope].RollFlags
 	// Registration describes the new version when so many units are left.
 	Registration func(left int64) (reservation.Version, []reservation.Bucket)
 }
@@ -41,9 +42,20 @@ func (s *Store) LockSupply(ctx context.Context, activityID string) (unlock func(
 	return s.lockActivity(ctx, activityID, "scope supply", 2*time.Second)
 }
 
+const rollLock = "roll:"
+
+// RollRunning reports whether a process holds the lock of [Store.LockRoll].
+func (s *Store) RollRunning(ctx context.Context, activityID string) (running bool, err error) {
+	err = s.pool.QueryRow(ctx, `
+		SELECT EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory' AND granted AND objsubid = 2
+			AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+			AND classid = $1::bigint::oid AND objid = $2::bigint::oid)`, int64(runLockClass), int64(lockKey(rollLock+activityID))).Scan(&running)
+	return running, failed("look for a running roll", err)
+}
+
 func (s *Store) lockActivity(ctx context.Context, activityID, holder string, wait time.Duration) (unlock func(), err error) {
 	locks, err := LockRuns(ctx, RunLockOptions{
-		URL: s.settings.CurrentURL(), Names: []string{"roll:" + activityID}, Holder: holder, Wait: wait, ConnectTimeout: s.settings.ConnectTimeout,
+		URL: s.settings.CurrentURL(), Names: []string{rollLock + activityID}, Holder: holder, Wait: wait, ConnectTimeout: s.settings.ConnectTimeout,
 	})
 	if _, locked := errors.AsType[*RunLockedError](err); locked {
 		return nil, fmt.Errorf("activity %s: %w", activityID, ErrRolling)
@@ -69,7 +81,7 @@ func (s Registry) BeginRoll(ctx context.Context, steps []RollStep) error {
 		}
 		var batch pgx.Batch
 		for _, step := range steps {
-			batch.Queue(`UPDATE seckill.scope_allocation SET successor = $4 WHERE `+ofVersion+` AND moved_at IS NULL`, versionArgs(step.VersionID, step.To)...)
+			batch.Queue(`UPDATE seckill.scope_allocation SET successor = $4, roll_flags = $5 WHERE `+ofVersion+` AND moved_at IS NULL`, versionArgs(step.VersionID, step.To, step.Flags)...)
 			(&rolling{RollStep: step}).queueLock(&batch)
 		}
 		if err := tx.SendBatch(ctx, &batch).Close(); err != nil || !ours {
@@ -88,12 +100,14 @@ func (s Registry) BeginRoll(ctx context.Context, steps []RollStep) error {
 var ErrRollCalledOff = errors.New("somebody resumed or closed the old version, which calls off its roll: " +
 	"see `reconciler scope list`, and roll again if it is to go on (with --reopen if it is closed)")
 
-// CallOffRoll forgets the successor that was noted for a version, unless that has its
-// units already.
-func (s Registry) CallOffRoll(ctx context.Context, v reservation.VersionID) error {
+// CallOffRolls forgets the successors that were noted for the versions, unless they have their units already.
+func (s Registry) CallOffRolls(ctx context.Context, versions []reservation.VersionID) error {
+	if len(versions) == 0 {
+		return nil
+	}
 	return s.write(ctx, "call off the roll", func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET successor = NULL
-			WHERE activity_id = $1 AND sku_id = $2 AND activity_version = $3 AND moved_at IS NULL`, v.ActivityID, v.SKUID, v.Version)
+		_, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET successor = NULL, roll_flags = NULL WHERE moved_at IS NULL
+			AND (activity_id, sku_id, activity_version) IN (SELECT unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]))`, versionColumns(versions)...)
 		return err
 	})
 }
@@ -163,7 +177,7 @@ func (r *rolling) queueLock(batch *pgx.Batch) {
 
 // queueMoved notes that the successor has its units, and describes it.
 func (r *rolling) queueMoved(batch *pgx.Batch) Registration {
-	batch.Queue(`UPDATE seckill.scope_allocation SET moved_at = clock_timestamp() WHERE `+ofVersion, versionArgs(r.VersionID)...)
+	batch.Queue(`UPDATE seckill.scope_allocation SET moved_at = clock_timestamp(), roll_flags = NULL WHERE `+ofVersion, versionArgs(r.VersionID)...)
 	version, buckets := r.Registration(r.Left)
 	return Registration{version, buckets}
 }

@@ -103,6 +103,7 @@ func (d *day) look() {
 	d.noteCauses(t)
 	d.judgeTasks()
 	d.judgeHarms(t, h)
+	d.judgePause(t, h)
 	d.judgeConditions(h)
 	d.judgeDrift(t)
 	d.judgeCalls()
@@ -143,6 +144,7 @@ func (d *day) harmsIn(t tally) (all []string) {
 		all = append(all, orderHarm(r))
 	}
 	switch {
+	case t.paused && d.pausedOnPurpose(): // see judgePause
 	case t.paused:
 		all = append(all, "sale is paused")
 	case !t.selling:
@@ -152,6 +154,21 @@ func (d *day) harmsIn(t tally) (all []string) {
 		all = append(all, "offer is more than there is")
 	}
 	return all
+}
+
+// pausedOnPurpose reports whether an operator has paused every bucket on sale that does not sell.
+func (d *day) pausedOnPurpose() bool {
+	paused := column[int64](d.world, `SELECT bucket_id FROM seckill.scope WHERE activity_version = $1 AND state = 'PAUSED'`, d.version)
+	return len(paused) > 0 && !d.pausedByRoll() && !slices.ContainsFunc(d.onSale, func(s reservation.Scope) bool {
+		return !d.closed[slotOf(s)] && !slices.Contains(paused, s.Bucket) && d.redis.HGet(d.ctx, s.MetaKey(), "state").Val() != "ACTIVE"
+	})
+}
+
+// judgePause checks that a deliberate pause is shown, although it is no incident.
+func (d *day) judgePause(t tally, h headline) {
+	if t.paused && h.Level == good && time.Since(d.lastCommand) > worthACall {
+		d.expectf(!d.pausedOnPurpose(), "outputs: the headline hides a pause: %s", h)
+	}
 }
 
 func orderHarm(r *purchase) string { return "order " + r.name + " has no unit" }

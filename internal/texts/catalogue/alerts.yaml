@@ -199,6 +199,19 @@ SeckillEvidenceFailing:
     en: Nothing is sold twice. Escalate after an hour.
     zh: 不会超卖。持续一小时请升级处理。
 
+SeckillSalePaused:
+  title:
+    en: A sale is still paused
+    zh: 秒杀仍处于暂停状态
+  means:
+    en: An operator paused a running sale more than 15 minutes ago. This is a reminder, not a fault.
+    zh: 操作员在 15 分钟前暂停了进行中的秒杀。这只是提醒，不是故障。
+  steps:
+    - en: Run `reconciler status`. It says who paused the sale, why, and how to resume it.
+      zh: 执行 `reconciler status`，查看暂停人、原因和恢复方法。
+  wait:
+    en: Nobody can buy the paused SKUs until they are resumed.
+    zh: 恢复之前，用户无法购买已暂停的 SKU。
 SeckillHarm:
   title:
     en: A sale harms somebody

@@ -712,6 +712,9 @@ last_success:
 last_switched:
   en: Last switched by
   zh: 上次切换：
+lifts_pauses:
+  en: This ends the following pauses
+  zh: 此操作将解除以下暂停
 left_out:
   en: '{n} are left out'
   one: 1 is left out
@@ -1274,6 +1277,9 @@ sale_sold_out:
 sale_standby:
   en: not current
   zh: 非当前版本
+sale_paused:
+  en: paused
+  zh: 已暂停
 sale_stopped:
   en: cannot sell
   zh: 无法下单

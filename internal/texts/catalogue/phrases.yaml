@@ -80,6 +80,10 @@ selling.stopped:
   en: '{n} sales cannot sell.'
   one: 1 sale cannot sell.
   zh: '{n} 场秒杀无法下单。'
+selling.paused:
+  en: '{n} sales are paused.'
+  one: 1 sale is paused.
+  zh: '{n} 场秒杀已暂停。'
 selling.unread:
   en: '{n} sales may be unable to sell.'
   one: 1 sale may be unable to sell.
@@ -264,6 +268,9 @@ call.spread:
 call.grown:
   en: 'The incident has grown. Affected buyers or units: {n}.'
   zh: 影响范围已扩大。受影响的用户或库存数：{n}。
+call.reminder:
+  en: 'Reminder: a sale is still paused.'
+  zh: 提醒：有秒杀仍处于暂停状态。
 call.better:
   en: Part of the trouble is over.
   zh: 部分问题已恢复。
@@ -303,6 +310,27 @@ problem.paused:
 problem.paused_step:
   en: Ask whoever paused the sale whether it may go on. Then run `reconciler scope resume {flags}`.
   zh: 先与暂停人确认可以恢复，再执行 `reconciler scope resume {flags}`。
+problem.rolling:
+  en: A roll is in progress
+  zh: 正在切换版本
+problem.rolling_step:
+  en: Wait for the roll to finish.
+  zh: 等待版本切换完成。
+problem.roll_unfinished:
+  en: An unfinished roll has stopped the sale
+  zh: 版本切换未完成，秒杀已停售
+problem.roll_step:
+  en: 'Finish the roll: `{command}`.'
+  zh: 完成版本切换：`{command}`。
+problem.roll_own_table:
+  en: If you have your own stock table, first move the unsold units to the new version there.
+  zh: 如使用自有库存表，请先在表中将未售库存转入新版本。
+problem.roll_abort:
+  en: To resume the old version instead, run `reconciler scope roll --activity {activity} --abort`.
+  zh: 如需恢复旧版本，请改为执行 `reconciler scope roll --activity {activity} --abort`。
+problem.roll_slow:
+  en: The roll is still running, so check its terminal first, and stop it if it is stuck.
+  zh: 版本切换仍在运行，请先查看其终端；若已卡住，将其终止。
 problem.not_opened:
   en: The sale was never opened
   zh: 秒杀尚未开放
@@ -1021,8 +1049,17 @@ left_out.reopened:
   en: 'It was closed for good, but Redis has lost that and may sell again. Close it once more: `reconciler scope close {flags}`'
   zh: 该秒杀已永久关闭，但 Redis 丢失了这一状态，可能仍在售卖。请再次关闭：`reconciler scope close {flags}`
 left_out.rolling:
-  en: 'A roll has paused it. Finish that with `reconciler scope roll --activity {activity}`, or call it off with `reconciler scope resume {flags}`'
-  zh: 版本切换已将其暂停。用 `reconciler scope roll --activity {activity}` 完成切换，或用 `reconciler scope resume {flags}` 取消切换。
+  en: 'A roll has paused it. Finish that with `{command}`, or call it off with `reconciler scope roll --activity {activity} --abort`'
+  zh: 版本切换已将其暂停。用 `{command}` 完成切换，或用 `reconciler scope roll --activity {activity} --abort` 取消切换。
+left_out.paused:
+  en: '{why}. It stays paused until you run `reconciler scope resume {flags}`'
+  zh: '{why}。它将保持暂停，直到执行 `reconciler scope resume {flags}`'
+left_out.pause_lost:
+  en: '{why}. Redis has lost that pause, so it is selling. Pause it again with `reconciler scope pause {flags}`'
+  zh: '{why}。但 Redis 丢失了这次暂停，它仍在售卖。请再次暂停：`reconciler scope pause {flags}`'
+resume.lifts:
+  en: 'SKU {sku} goes on sale again. {why}'
+  zh: SKU {sku} 将恢复售卖。{why}
 left_out.unread:
   en: 'It cannot be read, and may still be as it was. Try again once Redis answers: {error}'
   zh: 无法读取，状态可能未改变。请在 Redis 恢复响应后重试：{error}

@@ -1,0 +1,106 @@
+package sales
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// SKUPause is a pause that concerns one sale, and not its whole activity.
+type SKUPause struct {
+	reservation.VersionID
+	Why texts.Text // who paused it, and the reason
+}
+
+// PausedBy says who has paused a sale, and why.
+func PausedBy(p pgstore.Pause) texts.Text {
+	by := texts.Say("problem.paused_by", "by", p.By)
+	if p.Reason == "" {
+		return by
+	}
+	return texts.Say("labelled", "label", by, "text", strings.ReplaceAll(p.Reason, "`", "'")) // or it would pass for a suggested command
+}
+
+// PlanChange leaves out the buckets that cannot take the state, or must not get it without being named. If exact is set,
+// the operator has named SKU and version, and only a pause leaves anything out: the buckets that it cannot reach.
+//
+// Resuming an activity undoes only the pause of the activity, which may leave no sale. Error: [ErrNothingLeft].
+func (m *Manager) PlanChange(ctx context.Context, c Chosen, target lua.State, exact bool) (_ Chosen, err error) {
+	all := c.Scopes()
+	switch {
+	case !exact:
+		c, err = c.ForState(target)
+	case target == lua.StatePaused:
+		if reachable, _ := c.leaveOut(unreachable); len(reachable.Sales) > 0 { // otherwise the pause reports the outage
+			c = reachable
+		}
+	}
+	if err != nil || target != lua.StateActive {
+		return c, err
+	}
+	var registered []pgstore.RegisteredScope
+	for _, s := range c.Sales {
+		for _, b := range s.Live {
+			registered = append(registered, b.RegisteredScope)
+		}
+	}
+	pauses, err := m.Postgres.Registry.Pauses(ctx, registered)
+	if err != nil {
+		return c, err
+	}
+	if !c.named {
+		wasPaused, err := m.Postgres.Registry.EverPausedAsActivity(ctx, all)
+		if err != nil || wasPaused {
+			return c.withoutSKUPauses(pauses), err
+		}
+	}
+	for _, b := range registered {
+		if p, found := pauses[b.Scope].Newest(ownPauses...); found {
+			c.Lifted = append(c.Lifted, SKUPause{b.Scope.VersionID(), PausedBy(p)})
+		}
+	}
+	c.Lifted = slices.Compact(c.Lifted)
+	return c, nil
+}
+
+// ownPauses are the origins of the pauses that outlast a pause of the activity.
+var ownPauses = []pgstore.PauseOrigin{pgstore.PauseOfSKU, pgstore.PauseOfOwner}
+
+func (c Chosen) withoutSKUPauses(pauses map[reservation.Scope]pgstore.Pauses) Chosen {
+	rest, _ := c.leaveOut(func(b stores.LiveBucket) LeftOut { // it is no error if all of them stay paused
+		flags := texts.VersionFlags(b.Scope.VersionID())
+		switch p, found := pauses[b.Scope].Newest(ownPauses...); {
+		case !found:
+			return LeftOut{}
+		case b.Redis.State != lua.StatePaused:
+			return LeftOut{Why: texts.Say("left_out.pause_lost", "why", PausedBy(p), "flags", flags), Failed: true}
+		default:
+			return LeftOut{Why: texts.Say("left_out.paused", "why", PausedBy(p), "flags", flags)}
+		}
+	})
+	return rest
+}
+
+// unreachable gives all buckets of a failed node the same reason, so that they are listed together.
+func unreachable(b stores.LiveBucket) LeftOut {
+	if !b.Redis.Unreachable() {
+		return LeftOut{}
+	}
+	return LeftOut{Why: texts.Say("left_out.unread", "error", texts.Cause(redisstore.Cause(b.Redis.Err))), Failed: true}
+}
+
+// Pause pauses the chosen buckets, and records whether the operator named their SKUs.
+func (m *Manager) Pause(ctx context.Context, c Chosen, actor, reason string) error {
+	origin := pgstore.PauseOfActivity
+	if c.named {
+		origin = pgstore.PauseOfSKU
+	}
+	return m.change(ctx, c.Scopes(), lua.StatePaused, origin, actor, reason)
+}

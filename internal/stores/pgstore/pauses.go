@@ -1,0 +1,92 @@
+package pgstore
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// PauseOrigin says what kind of request paused a bucket. The audit trail stores it.
+type PauseOrigin string
+
+// The origins of a pause. Releases before 0.5.0 recorded none.
+const (
+	PauseOfSKU      PauseOrigin = "sku"      // an operator named the SKU
+	PauseOfActivity PauseOrigin = "activity" // an operator paused the whole activity
+	PauseOfRoll     PauseOrigin = "roll"
+	PauseOfOwner    PauseOrigin = "owner" // found in Redis, in an imported sale
+)
+
+// Pause is one request to pause a bucket.
+type Pause struct {
+	Origin     PauseOrigin
+	By, Reason string
+	At         time.Time
+}
+
+// Pauses are the requests since a bucket last sold, the newest first.
+type Pauses []Pause
+
+// Newest returns the last request with one of the origins.
+func (all Pauses) Newest(origins ...PauseOrigin) (_ Pause, found bool) {
+	for _, p := range all {
+		if slices.Contains(origins, p.Origin) {
+			return p, true
+		}
+	}
+	return Pause{}, false
+}
+
+// PauseScopes is [Registry.SetScopeState] for a pause.
+func (s Registry) PauseScopes(ctx context.Context, scopes []reservation.Scope, origin PauseOrigin, actor, reason string) error {
+	return s.setScopeState(ctx, scopes, reservation.ScopePaused, AuditEntry{
+		Actor: actor, Reason: reason, Detail: map[string]any{"state": reservation.ScopePaused, "origin": origin},
+	})
+}
+
+// Pauses reads the standing pauses of the scopes. They come from the audit trail, which older releases write too.
+func (s Registry) Pauses(ctx context.Context, scopes []RegisteredScope) (map[reservation.Scope]Pauses, error) {
+	paused := slices.DeleteFunc(slices.Clone(scopes), func(r RegisteredScope) bool { return r.State != reservation.ScopePaused })
+	if len(paused) == 0 {
+		return nil, nil
+	}
+	type entry struct {
+		Position int
+		Pause
+	}
+	entries, err := collect(ctx, s, "read who has paused a sale", pgx.RowToStructByPos[entry], `
+		SELECT w.position - 1, coalesce(e.detail ->> 'origin', ''), e.actor, e.reason, e.at
+		FROM unnest($1::text[]) WITH ORDINALITY AS w (tag, position) CROSS JOIN LATERAL (
+			SELECT id, detail, actor, reason, at FROM seckill.audit_log
+			WHERE action = 'scope_state' AND scope = w.tag AND id > (
+				SELECT coalesce(max(id), 0) FROM seckill.audit_log
+				WHERE action = 'scope_state' AND scope = w.tag AND detail ->> 'state' <> 'PAUSED') OFFSET 0) AS e
+		ORDER BY e.id DESC`, splitScopes(ScopesOf(paused)).tags)
+	all := map[reservation.Scope]Pauses{}
+	for _, e := range entries {
+		r := paused[e.Position]
+		switch {
+		case e.Origin != "":
+		case e.Reason == changedByOwner:
+			e.Origin = PauseOfOwner
+		case r.Successor != 0:
+			e.Origin = PauseOfRoll
+		default:
+			e.Origin = PauseOfSKU
+		}
+		all[r.Scope] = append(all[r.Scope], e.Pause)
+	}
+	return all, err
+}
+
+// EverPausedAsActivity reports whether a pause of the whole activity has ever covered one of the scopes.
+func (s Registry) EverPausedAsActivity(ctx context.Context, scopes []reservation.Scope) (ever bool, err error) {
+	err = s.pool.QueryRow(ctx, `
+		SELECT count(*) > 0 FROM seckill.audit_log WHERE action = 'scope_state' AND scope = ANY ($1) AND detail ->> 'origin' = $2`,
+		splitScopes(scopes).tags, PauseOfActivity).Scan(&ever)
+	return ever, failed("read who has paused a sale", err)
+}
