@@ -72,6 +72,7 @@ func measureRealShop(t *testing.T, live int) []result {
 	s.command("reconcile")
 	s.measureOverview()
 	s.measureRoll()
+	s.measureCampaign()
 	return append(s.rows, commands...)
 }
 

@@ -51,6 +51,7 @@ CREATE TABLE seckill.audit_log (
 CREATE INDEX audit_log_decisions ON seckill.audit_log USING btree (scope) WHERE action = ANY (ARRAY['repair_ended'::text, 'task_resolved'::text, 'task_rejected'::text, 'supply_begun'::text]);
 CREATE INDEX audit_log_purges ON seckill.audit_log USING btree (id) WHERE action = 'purge_ended'::text;
 CREATE INDEX audit_log_returns ON seckill.audit_log USING btree (scope, at) WHERE action = 'return'::text;
+CREATE INDEX audit_log_states ON seckill.audit_log USING btree (scope, id) WHERE action = 'scope_state'::text;
 GRANT INSERT, SELECT ON seckill.audit_log TO seckill_daemon;
 GRANT INSERT, SELECT ON seckill.audit_log TO seckill_operator;
 
@@ -454,6 +455,7 @@ CREATE TABLE seckill.scope_allocation (
     total_offset bigint NOT NULL DEFAULT 0,
     bookings bigint NOT NULL DEFAULT 0,
     kept bigint,
+    roll_flags text,
     CONSTRAINT scope_allocation_pkey PRIMARY KEY (activity_id, sku_id, activity_version),
     CONSTRAINT scope_allocation_activity_version_check CHECK (activity_version >= 0 AND activity_version <= '9007199254740991'::bigint),
     CONSTRAINT scope_allocation_allocated_check CHECK (allocated >= 0),

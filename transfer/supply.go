@@ -221,7 +221,7 @@ func (r SupplyRequest) scopes(b Books) ([]reservation.Scope, error) {
 		case !takesPart(state, false):
 			obstacle = fmt.Sprintf("bucket %d is %s in Redis, and must be ACTIVE or PAUSED", bucket.ID, state)
 		case rows >= MostPerBucket:
-			obstacle = fmt.Sprintf("bucket %d has reached the limit of %d transfers and supplies: `reconciler scope roll` starts anew", bucket.ID, MostPerBucket)
+			obstacle = fmt.Sprintf("bucket %d has reached the limit of %d transfers and supplies: `reconciler scope roll --activity %s` starts anew", bucket.ID, MostPerBucket, r.Key.ActivityID)
 		default:
 			scopes = append(scopes, r.Key.Scope(bucket.ID))
 		}
@@ -245,7 +245,8 @@ func (p *Planner) refuseAfterEnd(ctx context.Context, b Books, scopes []reservat
 			return d.Err
 		}
 	}
-	return refuseSupply("the sale has ended, so nobody could buy the units: `reconciler scope roll --reopen` continues it")
+	return refuseSupply("the sale has ended, so nobody could buy the units: first give it a new end with `reconciler scope reschedule --activity %s --sku %s --version %d --ends TIME`",
+		scopes[0].ActivityID, scopes[0].SKUID, scopes[0].Version)
 }
 
 // withdrawable divides a withdrawal among the scopes, sparing units that their orders may need.

@@ -80,7 +80,7 @@ func TestRollLeavesRoomForARecount(t *testing.T) {
 			s.shift(s.scope, c.available, c.reserved)
 			s.run(exitFailed, "scope roll $ACTIVITY", "Nothing was paused")
 			s.run(exitDone, "scope pause $SKU --version 1")
-			s.run(exitFailed, "scope roll $ACTIVITY --reopen "+s.scope.SKUID, "stays PAUSED", "scope resume")
+			s.run(exitFailed, "scope roll $ACTIVITY --reopen "+s.scope.SKUID, "stays PAUSED", "--abort")
 			s.run(exitDrift, repairAll)
 			s.run(exitDone, "task list", c.kind, c.cause)
 			s.run(exitDone, approveKind+c.kind, "applied")

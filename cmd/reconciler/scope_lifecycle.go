@@ -154,7 +154,7 @@ func (mv *move) run(ctx context.Context, a *app, m *sales.Manager) error {
 		return err
 	}
 	a.warnIfNotCurrent(ctx, m, mv.sel.activity, version)
-	return errors.Join(showChosen(ctx, m, mv.out, chosen), leftOut)
+	return errors.Join(showBuckets(ctx, m, mv.out, chosen.Scopes()), leftOut)
 }
 
 func (mv *move) preview(ctx context.Context, m *sales.Manager, chosen sales.Chosen) error {
@@ -162,12 +162,12 @@ func (mv *move) preview(ctx context.Context, m *sales.Manager, chosen sales.Chos
 		return printClosing(mv.out, chosen, true)
 	}
 	mv.out.a.sayf("%s", texts.Say("ask.dry_run").In(mv.out.a.language()))
-	return showChosen(ctx, m, mv.out, chosen)
+	return showBuckets(ctx, m, mv.out, chosen.Scopes())
 }
 
-func showChosen(ctx context.Context, m *sales.Manager, out *result, chosen sales.Chosen) error {
+func showBuckets(ctx context.Context, m *sales.Manager, out *result, scopes []reservation.Scope) error {
 	var filters []pgstore.ScopeFilter
-	for _, scope := range chosen.Scopes() {
+	for _, scope := range scopes {
 		filters = append(filters, pgstore.ScopeFilter{Selection: scope.Selection()})
 	}
 	return showScopes(ctx, m, out, filters...)

@@ -29,12 +29,14 @@ units that are left. Use it to change the number of buckets or the retention. So
 with the old version, whose stuck reservations are still settled. New times go to every SKU,
 unless --sku names some. To move only times, "scope reschedule" needs no new version.
 
-With the reference schema, one transaction caps the old version at what was sold.
+With the reference schema, one transaction caps the old version at what was sold. If buyers
+are queued, the roll first pauses the sale and lets the queue drain. If some are left, a
+terminal asks whether to drop them, and a script gets a warning.
 With a stock table of your own:
-  1. Roll. It compares the old version deeply, pauses it, waits until the daemon has decided
-     its reservations, and compares again. Then it closes the old version and prepares the
-     new one. If only the second comparison fails, the version stays paused: repair it and
-     roll again, or resume it.
+  1. Roll. While the sale goes on, it waits for reservations older than 30 seconds and
+     reconciles the old version. Then it pauses the sale, waits for the other reservations,
+     reconciles again, closes the old version and prepares the new one. If it fails after
+     the pause, the sale stays paused: roll again, or resume it with --abort.
   2. In one transaction, set the old version's total to what was sold, and add the new
      version's row.
   3. Roll again to open it. Add --old-stock-capped unless your view
@@ -55,41 +57,64 @@ At a terminal it shows what it will do, and asks.`,
 	f.Int64Var(&r.Buckets, "buckets", 0, "`number` of stock buckets, or fewer where few units are left (default: as before)")
 	f.Var(optionalInstant{&r.Starts}, "starts", "start of the sale: now, +10m or RFC 3339 (default: now, or as before if that is later)")
 	f.Var(optionalInstant{&r.Ends}, "ends", "end of the sale: +1h or RFC 3339 (default: as before)")
+	f.DurationVar(&r.LongerBy, "longer-by", 0, "`duration` that is added to each SKU's own end")
 	f.DurationVar(&r.Retention, "retention", 0, "how long keys are kept after the end (default: as before)")
-	f.StringSliceVar(&r.TimesOf, "sku", nil, "`SKUs` that get --starts, --ends and --retention (default: all); the others roll with their own times")
+	f.StringSliceVar(&r.TimesOf, "sku", nil, "`SKUs` that get the new times and retention (default: all); the others roll with their own times")
 	f.StringSliceVar(&r.Reopen, "reopen", nil, "`SKUs` that go on although their sale was paused or closed, or has ended")
 	f.BoolVar(&r.LeaveLost, "leave-lost", false, "give up buckets that Redis has lost since the roll began")
 	f.BoolVar(&r.Prepare, "prepare", false, "stop before the new version is opened")
 	f.BoolVar(&r.OldCapped, "old-stock-capped", false, "your stock table sells nothing of the old version any more: its total is what was sold")
-	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (0: until they are decided)")
+	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (default: 30s with shop.stock, otherwise until they are decided)")
+	abort := f.Bool("abort", false, "call off an interrupted roll, and resume what it has paused")
 	agreed := consentFlags(cmd, forceUsage)
 	require(cmd, "activity")
+	cmd.MarkFlagsMutuallyExclusive("ends", "longer-by")
+	cmd.MarkFlagsMutuallyExclusive("abort", "dry-run")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, c config.Config) error {
+		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error {
 			if err := authority.New(m.Postgres, m.Redis).MayChange(ctx); err != nil {
 				return err
+			}
+			if *abort {
+				return abortRoll(ctx, m, out, r.ActivityID, by)
 			}
 			if err := a.checkRoll(ctx, m, out, r, agreed); err != nil || agreed.dryRun {
 				return err
 			}
-			r.Reconcile = c.Reconcile
-			r.Permit = mode.New(m.Postgres, c, false, slog.Default()).Permit
-			r.Undecided = a.tellUndecided()
-			r.Note = func(text string) { a.warn(text) }
-			rolled, err := m.Roll(ctx, r, by.actor, by.reason)
-			if errors.Is(err, sales.ErrUndecided) {
-				return &verdict{exitIncomplete, err}
-			}
-			if err != nil {
-				return err
-			}
-			a.warn(m.AwaitDurability(ctx, c.Redis, rolledScopes(r.ActivityID, rolled))...)
-			return printRolled(out, r, rolled)
+			return a.roll(ctx, m, out, r, agreed, by)
 		})
 	}
 	return cmd
+}
+
+func (a *app) roll(ctx context.Context, m *sales.Manager, out *result, r sales.Roll, agreed *consent, by *act) error {
+	c := a.current.Config
+	r.Reconcile = c.Reconcile
+	r.Permit = mode.New(m.Postgres, c, false, slog.Default()).Permit
+	r.Waiting = a.tellWaiting()
+	if a.asks(agreed) {
+		r.MayDrop = func(buyers int) bool { return a.agreed(ctx, texts.Say("ask.drop", "n", buyers).In(a.language())) }
+	}
+	r.Note = func(text string) { a.warn(text) }
+	rolled, err := m.Roll(ctx, r, by.actor, by.reason)
+	if errors.Is(err, sales.ErrUndecided) {
+		return &verdict{exitIncomplete, err}
+	}
+	if err != nil {
+		return err
+	}
+	a.warn(m.AwaitDurability(ctx, c.Redis, rolledScopes(r.ActivityID, rolled))...)
+	return printRolled(out, r, rolled)
+}
+
+func abortRoll(ctx context.Context, m *sales.Manager, out *result, activityID string, by *act) error {
+	scopes, err := m.AbortRoll(ctx, activityID, by.actor, by.reason)
+	if err != nil {
+		return err
+	}
+	return showBuckets(ctx, m, out, scopes)
 }
 
 // checkRoll looks for typing errors in a roll, and asks. A dry run prints the plan.
@@ -111,10 +136,10 @@ func (a *app) checkRoll(ctx context.Context, m *sales.Manager, out *result, r sa
 	}
 	err = a.confirm(ctx, c, question{
 		slips: preview.Slips, cutsShort: slices.ContainsFunc(planned, func(p sales.PlannedSKU) bool { return p.Selling }),
-		show: func(out *result) error { return printPlannedRoll(out, planned, false) },
+		show: func(out *result) error { return printPlannedRoll(out, r, planned, false) },
 	})
 	if err == nil && c.dryRun {
-		err = printPlannedRoll(out, planned, true)
+		err = printPlannedRoll(out, r, planned, true)
 	}
 	return err
 }
@@ -128,38 +153,48 @@ type plannedView struct {
 	Buckets     int64     `json:"buckets"`
 	StartsAt    time.Time `json:"starts_at"`
 	EndsAt      time.Time `json:"ends_at"`
+	Queued      int       `json:"queued"` // buyers whom a roll of shop.stock may drop
 }
 
-func printPlannedRoll(out *result, planned []sales.PlannedSKU, dryRun bool) error {
+func printPlannedRoll(out *result, r sales.Roll, planned []sales.PlannedSKU, dryRun bool) error {
 	var views []plannedView
 	var rows []table.Row
+	var queued, stragglers int
 	for _, p := range planned {
+		queued += p.Queued
+		stragglers += p.Stragglers
 		n := p.Next
-		views = append(views, plannedView{n.SKUID, p.From, n.Version, n.Total, n.Buckets, n.StartsAt.UTC(), n.EndsAt.UTC()})
+		views = append(views, plannedView{n.SKUID, p.From, n.Version, n.Total, n.Buckets, n.StartsAt.UTC(), n.EndsAt.UTC(), p.Queued})
 		rows = append(rows, table.Row{n.SKUID, p.From, n.Version, n.Total, n.Buckets, out.a.stamp(n.StartsAt), out.a.stamp(n.EndsAt)})
 	}
 	next := planned[0].Next
+	effect := texts.Say("ask.roll", "n", len(rows), "version", next.Version)
+	if queued > 0 {
+		effect = texts.Sentences(effect, texts.Say("ask.roll_queued", "n", queued, "time", r.DrainLimit().String()))
+	}
+	if stragglers > 0 {
+		effect = texts.Sentences(effect, texts.Say("roll.waits_selling", "n", stragglers))
+	}
 	return out.printSheet(struct {
 		Schema     int           `json:"schema"`
 		DryRun     bool          `json:"dry_run"`
 		ActivityID string        `json:"activity_id"`
 		SKUs       []plannedView `json:"skus"`
 	}{1, dryRun, next.ActivityID, views}, func(sheet *tabular.Sheet) {
-		addPreview(sheet, table.Row{"SKU", "VERSION", "NEW VERSION", "AVAILABLE", "BUCKETS", "STARTS", "ENDS"}, rows,
-			texts.Say("ask.roll", "n", len(rows), "version", next.Version), dryRun)
+		addPreview(sheet, table.Row{"SKU", "VERSION", "NEW VERSION", "AVAILABLE", "BUCKETS", "STARTS", "ENDS"}, rows, effect, dryRun)
 	})
 }
 
 // tellEvery is how often a wait says that it is still waiting.
 const tellEvery = 10 * time.Second
 
-// tellUndecided says on standard error what is waited for.
-func (a *app) tellUndecided() func(int64) {
+// tellWaiting says on standard error what is waited for.
+func (a *app) tellWaiting() func(texts.Text) {
 	var last time.Time
-	return func(left int64) {
+	return func(what texts.Text) {
 		if time.Since(last) >= tellEvery {
 			last = time.Now()
-			fmt.Fprintf(a.stderr, "waiting for the daemon to settle what is undecided: %d in the indexes\n", left)
+			fmt.Fprintln(a.stderr, what.In(a.language()))
 		}
 	}
 }

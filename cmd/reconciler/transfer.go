@@ -132,7 +132,7 @@ func (a *app) sayWhoDrives(ctx context.Context, store *pgstore.Store) {
 	holder, err := store.LeaseHolder(ctx, pgstore.LeaseDaemon)
 	switch {
 	case err != nil || !holder.Held:
-		a.sayf("no daemon is at work now: the transfer is carried out when one is, or by `reconciler transfer create --wait`")
+		a.sayf("no daemon is at work now: the transfer is carried out when one is. Repeating this command would plan a second one")
 	default:
 		a.sayf("the daemon's job transfer carries it out: see `reconciler transfer show`")
 	}

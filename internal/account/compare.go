@@ -11,6 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // numbers are the sums of a version on both sides. A comparison still holds while they are the same.
@@ -46,25 +47,40 @@ func (r *Reader) comparer(limit time.Duration) *comparer {
 	return c
 }
 
-// judge takes an earlier comparison if that was consistent and saw the same numbers. Otherwise it makes one, which reads
-// every reservation and every request.
-func (c *comparer) judge(ctx context.Context, v *version) error {
-	if !v.inRedis() || v.source == Stored && !v.whole() {
+// judge gives versions of one activity their verdicts. Those that need a new comparison share one, which would otherwise
+// wait reconcile.settle for each of them.
+func (c *comparer) judge(ctx context.Context, versions []*version) error {
+	var open []*version
+	for _, v := range versions {
+		judged, err := c.reuse(ctx, v)
+		if err != nil {
+			return err
+		}
+		if !judged {
+			open = append(open, v)
+		}
+	}
+	if len(open) == 0 {
 		return nil
+	}
+	return c.compare(ctx, open)
+}
+
+// reuse takes an earlier comparison if that was consistent and saw the same numbers.
+func (c *comparer) reuse(ctx context.Context, v *version) (judged bool, _ error) {
+	if !v.inRedis() || v.source == Stored && !v.whole() {
+		return true, nil
 	}
 	if s := v.stored; s != nil && s.Comparison.Verdict == reconcile.VerdictConsistent && s.Numbers == v.numbers.String() {
 		v.counted.Comparison = s.Comparison
-		return nil
+		return true, nil
 	}
 	report, err := c.lastReport(ctx, v)
-	if err != nil {
-		return err
+	if err != nil || report == nil || !v.whole() || !v.agreesWith(report) {
+		return false, err
 	}
-	if report != nil && v.whole() && v.agreesWith(report) {
-		v.counted.Comparison = v.comparisonIn(report)
-		return nil
-	}
-	return c.compare(ctx, v)
+	v.counted.Comparison = v.comparisonIn(report)
+	return true, nil
 }
 
 // lastReport is that of the newest deep comparison that covered the version, or nil.
@@ -108,16 +124,25 @@ func known(n *int64) int64 {
 	return *n
 }
 
-// compare makes a deep comparison of the version. It repairs nothing, takes no lock and stores no report.
-func (c *comparer) compare(ctx context.Context, v *version) error {
-	v.counted.Comparison = noComparison()
+// compare makes a deep comparison of the versions. It repairs nothing, takes no lock and stores no report.
+func (c *comparer) compare(ctx context.Context, versions []*version) error {
+	filter := versions[0].Selection()
+	if len(versions) > 1 {
+		filter = reconcile.Filter{ActivityID: filter.ActivityID}
+	}
+	wanted := map[reservation.VersionID]bool{}
+	for _, v := range versions {
+		v.counted.Comparison = noComparison()
+		wanted[v.VersionID] = true
+	}
 	limited := ctx
 	if !c.until.IsZero() {
 		var cancel context.CancelFunc
 		limited, cancel = context.WithDeadline(ctx, c.until)
 		defer cancel()
 	}
-	o := runs.Options(c.Config, v.Selection(), true)
+	o := runs.Options(c.Config, filter, true)
+	o.Only = func(s reservation.Scope) bool { return wanted[s.VersionID()] }
 	for _, check := range reconcile.Checks() {
 		if check.ID != reconcile.CheckEnvironment { // the servers' settings say nothing of a sale
 			o.Checks = append(o.Checks, check.ID)
@@ -130,12 +155,20 @@ func (c *comparer) compare(ctx context.Context, v *version) error {
 	case err != nil:
 		return err
 	}
+	for _, v := range versions {
+		if own := report.OfVersion(v.VersionID); own != nil {
+			v.takeVerdict(own)
+		}
+	}
+	return nil
+}
+
+func (v *version) takeVerdict(report *reconcile.Report) {
 	v.counted.Comparison = v.comparisonIn(report)
 	v.counted.Comparison.Verdict = report.Verdict
 	for _, gap := range report.Incomplete[:min(len(report.Incomplete), mostGaps)] {
 		v.counted.Unread = append(v.counted.Unread, Unread{gap.Source, v.String(), gap.Reason})
 	}
-	return nil
 }
 
 // mostGaps is how many of a comparison's reasons for being incomplete are named.

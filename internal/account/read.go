@@ -37,7 +37,7 @@ type Query struct {
 	SKUID      string // empty: all
 	// TurnedAway counts the requests that got no reservation, which reads every one of them.
 	TurnedAway bool
-	// CompareFor bounds the time for new deep comparisons. Versions that it does not reach are [NotCompared]. 0 is no limit.
+	// CompareFor bounds the time for a new deep comparison. If it runs out, the versions are [NotCompared]. 0 is no limit.
 	CompareFor time.Duration
 }
 
@@ -49,32 +49,40 @@ func (r *Reader) Account(ctx context.Context, q Query) (*Account, error) {
 	now := time.Now().UTC()
 	a := &Account{Schema: 1, ActivityID: q.ActivityID, MadeAt: now, AsOf: now, Final: true, Unread: []Unread{}}
 	comparer := r.comparer(q.CompareFor)
-	var total tally
+	var readings []*skuReading
+	var versions []*version
 	err := r.eachSKU(ctx, q, func(s *skuReading) error {
+		s.dropPurchases()
+		readings = append(readings, s)
+		versions = append(versions, s.versions...)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := comparer.judge(ctx, versions); err != nil {
+		return nil, err
+	}
+	var total tally
+	for _, s := range readings {
 		for _, v := range s.versions {
-			if err := comparer.judge(ctx, v); err != nil {
-				return err
-			}
 			a.Unread = append(append(a.Unread, v.unread...), v.counted.Unread...)
-			if a.Final = a.Final && v.final(); v.counted.At.Before(a.AsOf) {
+			a.Final = a.Final && v.final()
+			if v.counted.At.Before(a.AsOf) {
 				a.AsOf = v.counted.At
 			}
 		}
 		decisions, err := r.Postgres.Accounts.Decisions(ctx, s.scopes())
 		if err != nil {
-			return err
+			return nil, err
 		}
 		counters, err := s.shopCounters(ctx)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		sku, counted := s.sum(decisions, counters)
 		total.add(counted)
 		a.SKUs, a.Verdict = append(a.SKUs, sku), worse(a.Verdict, sku.Verdict)
-		return nil
-	})
-	if err != nil {
-		return nil, err
 	}
 	a.Total = total.figures()
 	return a, nil
@@ -139,6 +147,14 @@ type skuReading struct {
 	hasPaid bool
 	ordered map[string]bool // the reservations that have an order, in the versions that Redis holds
 	served  map[string]bool // the users who have an active one
+}
+
+// dropPurchases frees what the sums do not need.
+func (s *skuReading) dropPurchases() {
+	s.ordered, s.served = nil, nil
+	for _, v := range s.versions {
+		v.gotNothing = nil
+	}
 }
 
 // stockReads bounds how often a SKU's stock is read while supplies keep changing it.

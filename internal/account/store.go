@@ -35,16 +35,14 @@ func (r *Reader) StoreDue(ctx context.Context, patience time.Duration) (stored i
 		if err != nil {
 			return stored, errors.Join(append(failures, err)...)
 		}
-		for _, next := range ready {
-			if err := r.store(ctx, next, comparer); err != nil {
-				r.failedAt[next.VersionID] = time.Now()
-				failures = append(failures, fmt.Errorf("the account of %s is not stored: %w", next.VersionID, err))
-				if len(failures) == 1 && ctx.Err() == nil {
-					began = time.Now()
-					continue
-				}
-			} else {
-				stored++
+		for rest := ready; len(rest) > 0; {
+			tried, failed := r.storeSome(ctx, rest, comparer, began.Add(patience))
+			rest = rest[tried:]
+			stored += tried - len(failed)
+			failures = append(failures, failed...)
+			if len(failed) > 0 && len(failed) == len(failures) && ctx.Err() == nil {
+				began = time.Now()
+				continue
 			}
 			if time.Since(began) > patience || ctx.Err() != nil {
 				return stored, errors.Join(failures...)
@@ -125,28 +123,68 @@ func (v *version) mustWait(d pgstore.DueAccount) bool {
 	}
 }
 
-func (r *Reader) store(ctx context.Context, d pgstore.DueAccount, comparer *comparer) error {
+// reservationsAtOnce bounds the accounts that are held in memory for one comparison.
+const reservationsAtOnce = 100_000
+
+// unsaved is an account that waits for its verdict.
+type unsaved struct {
+	*version
+	released []pgstore.ReleasedReservation
+}
+
+// storeSome stores the first due account, and those after it that can share its comparison. One that has failed before
+// is stored alone, so that it cannot fail the others.
+func (r *Reader) storeSome(ctx context.Context, due []pgstore.DueAccount, comparer *comparer, until time.Time) (tried int, failures []error) {
+	fail := func(v reservation.VersionID, err error) {
+		r.failedAt[v] = time.Now()
+		failures = append(failures, fmt.Errorf("the account of %s is not stored: %w", v, err))
+	}
+	var accounts []unsaved
+	var versions []*version
+	var reservations int64
+	for _, d := range due {
+		_, failedBefore := r.failedAt[d.VersionID]
+		if tried > 0 && (failedBefore || d.ActivityID != due[0].ActivityID || reservations >= reservationsAtOnce || time.Now().After(until)) {
+			break
+		}
+		tried++
+		a, err := r.countDue(ctx, d)
+		if err != nil {
+			fail(d.VersionID, err)
+			break
+		}
+		accounts = append(accounts, a)
+		versions = append(versions, a.version)
+		reservations += a.numbers.reserved + a.numbers.released
+	}
+	unjudged := comparer.judge(ctx, versions)
+	for _, a := range accounts {
+		if unjudged != nil {
+			fail(a.VersionID, unjudged)
+		} else if err := r.Postgres.Accounts.Save(ctx, a.VersionID, a.counted, a.counted.Buyers.Waiting == 0, a.released); err != nil {
+			fail(a.VersionID, err)
+		}
+	}
+	return tried, failures
+}
+
+func (r *Reader) countDue(ctx context.Context, d pgstore.DueAccount) (unsaved, error) {
 	s, err := r.newReading(ctx, d.ActivityID, d.SKUID)
 	if err != nil {
-		return err
+		return unsaved{}, err
 	}
 	s.everyRequest = true
 	v := s.numbered(d.Version)
 	if err := s.read(ctx, []*version{v}); err != nil {
-		return err
+		return unsaved{}, err
 	}
 	if v.source == OrdersOnly {
-		return errors.Join(errors.New("its keys are not in Redis"), v.away)
+		return unsaved{}, errors.Join(errors.New("its keys are not in Redis"), v.away)
 	}
-	if v.counted.SeenOrders, v.counted.SeenStock = d.SeenOrders, ""; v.whole() && !v.counted.InMotion {
+	v.counted.SeenOrders, v.counted.SeenStock = d.SeenOrders, ""
+	if v.whole() && !v.counted.InMotion {
 		v.counted.SeenStock = v.stockMark()
 	}
-	if err := comparer.judge(ctx, v); err != nil {
-		return err
-	}
 	released, err := s.released(ctx, v)
-	if err != nil {
-		return err
-	}
-	return r.Postgres.Accounts.Save(ctx, d.VersionID, v.counted, v.counted.Buyers.Waiting == 0, released)
+	return unsaved{v, released}, err
 }

@@ -150,7 +150,7 @@ func (f *facts) awaitsRoll(b stores.LiveBucket, roll unfinishedRoll) bool {
 // pauseOf explains a paused bucket. A pause that no operator has recorded is an incident.
 func (f *facts) pauseOf(b stores.LiveBucket) Problem {
 	flags := texts.VersionFlags(b.Scope.VersionID())
-	pauses := f.pauses[b.Scope]
+	pauses := f.pauses[b.Scope].WithoutRolls()
 	if len(pauses) == 0 {
 		return Problem{Title: texts.Say("problem.paused"), Step: texts.Say("problem.paused_step", "flags", flags), rank: rankSale, kind: kindPaused}
 	}

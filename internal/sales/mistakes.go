@@ -122,6 +122,9 @@ func (m *Manager) PreviewRoll(ctx context.Context, r Roll) (Preview, error) {
 	if r.Starts != nil || r.Ends != nil {
 		r.previewTimes(a, &p)
 	}
+	if err := m.previewInterrupted(ctx, r, &p); err != nil {
+		return p, err
+	}
 	return p, m.previewUnits(ctx, a, &p)
 }
 

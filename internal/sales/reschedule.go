@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/authority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -83,11 +84,15 @@ func (m *Manager) PreviewTimes(ctx context.Context, ids []reservation.VersionID,
 	if err != nil {
 		return nil, err
 	}
+	instead, err := m.alternatives(ctx, versions, t)
+	if err != nil {
+		return nil, err
+	}
 	plans := make([]Rescheduled, len(versions))
 	var open []reservation.Scope
 	for i, buckets := range versions {
 		plans[i] = t.plan(buckets[0].Version(), versions[0][0].Version())
-		if plans[i].open, err = reschedulable(buckets); err != nil {
+		if plans[i].open, err = reschedulable(buckets, instead); err != nil {
 			return plans, err
 		}
 		open = append(open, plans[i].open...)
@@ -100,7 +105,7 @@ func (m *Manager) PreviewTimes(ctx context.Context, ids []reservation.VersionID,
 		return plans, err
 	}
 	for _, p := range plans {
-		if err := p.validate(purchases[p.After.VersionID]); err != nil {
+		if err := p.validate(purchases[p.After.VersionID], instead); err != nil {
 			if len(plans) > 1 {
 				err = fmt.Errorf("SKU %s: %w", p.After.SKUID, err)
 			}
@@ -146,16 +151,17 @@ func shortens(before, after reservation.Version, now time.Time) bool {
 func apart(a, b time.Time) bool { return a.Sub(b).Abs() > time.Minute }
 
 // reschedulable returns the buckets whose times can move.
-func reschedulable(buckets []pgstore.RegisteredScope) ([]reservation.Scope, error) {
+func reschedulable(buckets []pgstore.RegisteredScope, instead alternatives) ([]reservation.Scope, error) {
 	first := buckets[0]
 	open := slices.DeleteFunc(slices.Clone(buckets), inState(reservation.ScopeClosed))
 	switch {
 	case first.Moved:
 		return nil, refuseTimes("version %s was rolled: reschedule version %d, which has its units", first.Scope.VersionID(), first.Successor)
 	case first.Successor != 0:
-		return nil, refuseTimes("version %s is being rolled: finish that with `reconciler scope roll`, or call it off with `reconciler scope resume`", first.Scope.VersionID())
+		return nil, refuseTimes("version %s is being rolled: finish that with `%s`, or call it off with `reconciler scope roll --activity %s --abort`",
+			first.Scope.VersionID(), first.RollCommand(), first.Scope.ActivityID)
 	case len(open) == 0, !first.RetentionUntil.After(time.Now()):
-		return nil, refuseTimes("version %s is closed for good: `reconciler scope roll --reopen %s` sells what is left of it, or create a new one", first.Scope.VersionID(), first.Scope.SKUID)
+		return nil, refuseTimes("version %s is closed for good: `%s` sells what is left of it, or create a new one", first.Scope.VersionID(), instead.roll)
 	case slices.ContainsFunc(open, func(b pgstore.RegisteredScope) bool { return b.ConfirmedAt.IsZero() }):
 		return nil, refuseTimes("the creation of version %s is unfinished: run that command again first", first.Scope.VersionID())
 	default:
@@ -171,16 +177,16 @@ func (m *Manager) purchases(ctx context.Context, scopes []reservation.Scope) (ma
 		case s.Err != nil:
 			return nil, s.Err
 		case !s.Configured():
-			return nil, fmt.Errorf("%w; `reconciler scope close --bucket %d` gives it up", &ConfigMissingError{scopes[i : i+1]}, scopes[i].Bucket)
+			return nil, fmt.Errorf("%w; `reconciler scope close %s` gives it up", &ConfigMissingError{scopes[i : i+1]}, texts.BucketFlags(scopes[i]))
 		case s.State == lua.StateClosed:
-			return nil, &StateError{scopes[i], "is closed for good in Redis: run `reconciler scope close`, so that the registry has it too"}
+			return nil, &StateError{scopes[i], "is closed for good in Redis: run `reconciler scope close " + texts.BucketFlags(scopes[i]) + "`, so that the registry has it too"}
 		}
 		units[scopes[i].VersionID()] += s.Purchases()
 	}
 	return units, nil
 }
 
-func (p Rescheduled) validate(purchases int64) error {
+func (p Rescheduled) validate(purchases int64, instead alternatives) error {
 	before, after := p.Before, p.After
 	at := func(t time.Time) string { return t.Format(time.RFC3339) }
 	latest := before.RetentionUntil.Add(-shortRetention)
@@ -189,9 +195,10 @@ func (p Rescheduled) validate(purchases int64) error {
 		return refuseTimes("the end %s is not after the start %s: check the zones; +1h counts from now, not from the start", at(after.EndsAt), at(after.StartsAt))
 	case after.EndsAt.After(before.EndsAt) && after.EndsAt.After(latest):
 		return refuseTimes("the end can move to %s at most: the sale's keys expire at %s, and its last reservations need a day to be settled. "+
-			"To sell for longer, use `reconciler scope roll --activity %s --sku %s --ends %s`", at(latest), at(before.RetentionUntil), after.ActivityID, after.SKUID, at(after.EndsAt))
+			"For these times, roll to a new version: `%s`", at(latest), at(before.RetentionUntil), instead.roll)
 	case after.StartsAt.After(before.StartsAt) && purchases > 0: // the start helps to tell the version of an order
-		return refuseTimes("the sale began at %s and has buyers, so its start cannot move later: use `reconciler scope pause`, and resume it then", at(before.StartsAt))
+		return refuseTimes("the sale began at %s and has buyers, so its start cannot move later: roll to a new version with `%s`, or run %s and resume it at the new time",
+			at(before.StartsAt), instead.roll, instead.pause)
 	default:
 		return nil
 	}

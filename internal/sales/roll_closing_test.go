@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -195,7 +196,7 @@ func TestRollWaitsOnceForAllProofs(t *testing.T) {
 		<-time.After(wait) // the proof uses up the time
 		b.redis.Do(t.Context(), "zadd", b.spec.Scopes()[0].IndexKey(reservation.ReservationExpiry), 1, "late")
 	})
-	_, err := b.Roll(t.Context(), sales.Roll{ActivityID: b.spec.ActivityID, Wait: wait, Undecided: func(int64) { looks++ }}, "test", "")
+	_, err := b.Roll(t.Context(), sales.Roll{ActivityID: b.spec.ActivityID, Wait: wait, Waiting: func(texts.Text) { looks++ }}, "test", "")
 	if !errors.Is(err, sales.ErrUndecided) || looks != 1 {
 		t.Errorf("%v after %d looks, want ErrUndecided after the first", err, looks)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -25,6 +26,7 @@ type closing struct {
 	*Manager
 	roll          Roll
 	actor, reason string
+	pausesBefore  map[reservation.Scope]pgstore.Pauses
 }
 
 // bucketNumbers are what the proof of a bucket rests on.
@@ -77,6 +79,9 @@ func scopesOf(versions []ending) (scopes []reservation.Scope) {
 
 // closeAll closes the versions, with the lost buckets that were given up.
 func (c closing) closeAll(ctx context.Context, versions []ending) error {
+	if err := c.refuseNewPause(ctx, versions); err != nil {
+		return err
+	}
 	if _, err := c.closeScopes(ctx, scopesOf(versions), c.actor, c.reason); err != nil {
 		return fmt.Errorf("close the old version: %w", err)
 	}
@@ -87,10 +92,7 @@ func (c closing) closeAll(ctx context.Context, versions []ending) error {
 // and only then closes them. A paused version can be recounted and resumed, a closed one
 // cannot. It returns numbers that were the same before the proof and after the close.
 func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, error) {
-	var timeUp <-chan time.Time
-	if c.roll.Wait > 0 {
-		timeUp = time.After(c.roll.Wait)
-	}
+	timeUp := c.roll.timeUp()
 	for range maxProofs {
 		before, err := c.awaitDecided(ctx, versions, timeUp)
 		if err != nil {
@@ -104,7 +106,7 @@ func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, e
 		case !maps.Equal(before, after):
 			continue
 		case failure != nil:
-			return proof{}, fmt.Errorf("%w. Put it right, then roll again. %s", failure, c.wayOut(ctx, versions[0]))
+			return proof{}, fmt.Errorf("%w. Put it right first", failure)
 		}
 		if err := c.closeAll(ctx, versions); err != nil {
 			return proof{}, err
@@ -113,8 +115,7 @@ func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, e
 			return proof{after, limits}, err
 		}
 	}
-	return proof{}, fmt.Errorf("%w: its stock changed during each of %d comparisons; let the daemon finish its repairs and transfers, then roll again. %s",
-		ErrUndecided, maxProofs, c.wayOut(ctx, versions[0]))
+	return proof{}, fmt.Errorf("%w: its stock changed during each of %d comparisons; let the daemon finish its repairs and transfers", ErrUndecided, maxProofs)
 }
 
 // awaitDecided keeps the versions stopped until none of their reservations is undecided.
@@ -124,16 +125,9 @@ func (c closing) awaitDecided(ctx context.Context, versions []ending, timeUp <-c
 		if err != nil || now.undecided() == 0 {
 			return now, err
 		}
-		if c.roll.Undecided != nil {
-			c.roll.Undecided(now.undecided())
-		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-timeUp:
-			return nil, fmt.Errorf("%w: the indexes hold %d; let the daemon settle them, then roll again. %s",
-				ErrUndecided, now.undecided(), c.wayOut(ctx, versions[0]))
-		case <-time.After(pollInterval):
+		c.roll.waiting(texts.Say("roll.waits_paused", "n", now.undecided()))
+		if inTime, err := nextPoll(ctx, timeUp); !inTime {
+			return nil, cmp.Or(err, fmt.Errorf("%w: the indexes hold %d; let the daemon settle them", ErrUndecided, now.undecided()))
 		}
 	}
 }
@@ -250,13 +244,4 @@ func (c closing) unheld(ctx context.Context, v reservation.VersionID, scopes []r
 		units, err = units+r.Buckets[s.Bucket].Unheld, cmp.Or(err, r.Buckets[s.Bucket].Unread)
 	}
 	return max(min(units, r.Grant()-r.Active), 0), err
-}
-
-// wayOut tells a person in what state a failed roll leaves the sale, and what to do.
-func (c closing) wayOut(ctx context.Context, v ending) string {
-	if buckets, err := c.registered(ctx, v.last.VersionID); err == nil && !notAllClosed(buckets) {
-		return "Until then nothing is sold: the version is CLOSED. If it cannot be put right, `reconciler scope create` a newer one with the units that your stock table has left"
-	}
-	return fmt.Sprintf("Until then the activity stays PAUSED. To sell on without the roll, resume each SKU: `reconciler scope resume --activity %s --sku %s --version %d`",
-		v.last.ActivityID, v.last.SKUID, v.last.Version)
 }

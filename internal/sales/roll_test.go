@@ -17,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -126,7 +127,7 @@ func TestRollMovesWhatIsLeft(t *testing.T) {
 	// Rolling again makes another version.
 	var notes []string
 	again, err := b.Roll(t.Context(), sales.Roll{
-		ActivityID: b.spec.ActivityID, Buckets: 2, Note: func(text string) { notes = append(notes, text) },
+		ActivityID: b.spec.ActivityID, Buckets: 2, Wait: time.Millisecond, Note: func(text string) { notes = append(notes, text) },
 	}, "test", "")
 	if err != nil || again[0].To != 9 || again[0].Left != 996 || again[0].Buckets != 2 || again[1].Buckets != 1 {
 		t.Errorf("rolled again: %+v, %v; want version 9 with 996 units in 2 buckets, and 7 in one", again, err)
@@ -179,13 +180,13 @@ func TestRollWaitsForAnAdoptersOrders(t *testing.T) {
 	if reply := b.reserve(b.spec, "buyer"); reply.Code != lua.ReserveAccepted {
 		t.Fatalf("reserve: %s", reply.Code)
 	}
-	var told int64
+	var told string
 	r := sales.Roll{
 		ActivityID: b.spec.ActivityID, Wait: time.Millisecond,
-		Undecided: func(left int64) { told = left },
+		Waiting: func(what texts.Text) { told = what.EN },
 	}
-	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, sales.ErrUndecided) || told != 2 {
-		t.Errorf("with an undecided reservation: %v, told of %d; want ErrUndecided and its 2 places", err, told)
+	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, sales.ErrUndecided) || !strings.Contains(told, "2 in the indexes") {
+		t.Errorf("with an undecided reservation: %v, told %q; want ErrUndecided and its 2 places", err, told)
 	}
 	scope := b.spec.Scopes()[0]
 	batch := b.Redis.Writer().Batch()

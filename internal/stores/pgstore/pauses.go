@@ -41,6 +41,11 @@ func (all Pauses) Newest(origins ...PauseOrigin) (_ Pause, found bool) {
 	return Pause{}, false
 }
 
+// WithoutRolls returns the requests that no roll has made.
+func (all Pauses) WithoutRolls() Pauses {
+	return slices.DeleteFunc(slices.Clone(all), func(p Pause) bool { return p.Origin == PauseOfRoll })
+}
+
 // PauseScopes is [Registry.SetScopeState] for a pause.
 func (s Registry) PauseScopes(ctx context.Context, scopes []reservation.Scope, origin PauseOrigin, actor, reason string) error {
 	return s.setScopeState(ctx, scopes, reservation.ScopePaused, AuditEntry{

@@ -279,7 +279,11 @@ func (d *day) run(words []string) string {
 		return d.byHand(step{"unhold", target})
 	case command == "mode act":
 		return d.byHand(step{"mode", "act"})
-	case command == "scope roll" && d.rolling():
+	case command == "scope roll" && slices.Contains(words, "--abort") && d.pausedByRoll():
+		return d.inDaemon(person, words, func(ctx context.Context, cli *daemon.Daemon) (any, error) {
+			return manager(cli).AbortRoll(ctx, activity, person, reason)
+		})
+	case command == "scope roll" && (d.rolling() || d.pausedByRoll()):
 		return d.rollThrough(step{"roll"})
 	case command == "scope import":
 		return d.inDaemon(person, words, func(ctx context.Context, cli *daemon.Daemon) (any, error) {

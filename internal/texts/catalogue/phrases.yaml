@@ -1016,6 +1016,29 @@ ask.roll:
   en: This closes {n} sales for good, and goes on with what is left of them in version {version}. To move only times, use `scope reschedule`.
   one: This closes 1 sale for good, and goes on with what is left of it in version {version}. To move only times, use `scope reschedule`.
   zh: 此操作将永久关闭 {n} 个秒杀，剩余库存转入版本 {version} 继续售卖。如只需调整时间，请用 `scope reschedule`。
+ask.roll_queued:
+  en: '{n} buyers are queued. The roll pauses the sale for up to {time} so that they get their orders. Any who are left lose their purchase.'
+  one: 1 buyer is queued. The roll pauses the sale for up to {time}, and the buyer loses the purchase if no order is created by then.
+  zh: 有 {n} 位用户正在排队。版本切换会先暂停秒杀，最多等待 {time} 让其成单；届时仍在排队的用户将购买失败。
+ask.drop:
+  en: '{n} buyers are still queued and would lose their purchase. "No" resumes the sale. Roll anyway?'
+  one: 1 buyer is still queued and would lose the purchase. "No" resumes the sale. Roll anyway?
+  zh: 仍有 {n} 位用户在排队，继续切换将导致其购买失败。选择“否”将恢复售卖。仍要切换吗？
+roll.drains:
+  en: The sale is stopped. Waiting for the orders of {n} queued buyers.
+  one: The sale is stopped. Waiting for the order of 1 queued buyer.
+  zh: 秒杀已停售，正在等待 {n} 位排队用户成单。
+roll.drops:
+  en: '{n} queued buyers lose their purchase and must buy again. Check the consumer, and allow a longer --wait next time.'
+  one: 1 queued buyer loses the purchase and must buy again. Check the consumer, and allow a longer --wait next time.
+  zh: '{n} 位排队用户购买失败，需要重新下单。请检查消费者，下次可调大 --wait。'
+roll.waits_selling:
+  en: The sale goes on while the roll waits for the daemon to decide {n} older reservations. That can take until they expire.
+  one: The sale goes on while the roll waits for the daemon to decide 1 older reservation. That can take until it expires.
+  zh: 秒杀照常进行，版本切换先等待守护进程处理完 {n} 个较早的预占，最长可能等到其过期。
+roll.waits_paused:
+  en: 'The sale is paused. Waiting for the daemon to settle what is undecided: {n} in the indexes.'
+  zh: 秒杀已暂停，正在等待守护进程处理未决预占：索引中还有 {n} 条。
 ask.replace:
   en: The new version ends the current one for good, and gets none of its units.
   zh: 新版本会永久结束当前版本，且不会继承其库存。

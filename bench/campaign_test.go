@@ -1,0 +1,35 @@
+package bench
+
+import (
+	"testing"
+)
+
+// TestCampaign measures the campaign of the real shop alone, which takes a minute. It publishes nothing.
+func TestCampaign(t *testing.T) {
+	s := &realShop{shop: newShop(t)}
+	s.far = s.aMillisecondAway()
+	s.measureCampaign()
+}
+
+// measureCampaign reports on a campaign and rolls it. It comes last, because it turns shop.stock into the shop's own table.
+func (s *realShop) measureCampaign() {
+	const (
+		activity, skus = "campaign", 200
+		setting        = "Each SKU has 100 orders, of which 10 are cancelled, and the stock table is the shop's own."
+	)
+	file, scopes := s.saleFile(activity, skus)
+	s.command("scope", "create", "--file", file)
+	for _, scope := range scopes {
+		s.sell(scope, 100)
+	}
+	must(s.db.Exec(s.ctx, `SELECT count(shop.cancel_order(order_id)) FROM (
+		SELECT order_id, row_number() OVER (PARTITION BY sku_id) AS n FROM shop.orders WHERE activity_id = $1) AS o WHERE n <= 10`, activity))
+	must(s.db.Exec(s.ctx, `ALTER TABLE shop.stock RENAME TO quota; ANALYZE`))
+	measure := func(work string, mostTrips float64, args ...string) {
+		trips, seconds := s.command(append(args, "--activity", activity)...)
+		s.add(result{work: work, unit: "s", value: seconds, aim: bound{atMost: 20}, does: setting})
+		s.add(result{work: work + ": round trips for each SKU", value: trips / skus, want: bound{atMost: mostTrips}})
+	}
+	measure("Sale report of 200 SKUs", 100, "report", "sale")
+	measure("First step of a roll of 200 SKUs", 100, "scope", "roll", "--buckets", "2")
+}
