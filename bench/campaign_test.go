@@ -28,7 +28,7 @@ func (s *realShop) measureCampaign() {
 	measure := func(work string, mostTrips float64, args ...string) {
 		trips, seconds := s.command(append(args, "--activity", activity)...)
 		s.add(result{work: work, unit: "s", value: seconds, aim: bound{atMost: 20}, does: setting})
-		s.add(result{work: work + ": round trips for each SKU", value: trips / skus, want: bound{atMost: mostTrips}})
+		s.add(result{work: work + ": round trips per SKU", value: trips / skus, want: bound{atMost: mostTrips}})
 	}
 	measure("Sale report of 200 SKUs", 100, "report", "sale")
 	measure("First step of a roll of 200 SKUs", 100, "scope", "roll", "--buckets", "2")

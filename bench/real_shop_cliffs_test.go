@@ -75,9 +75,8 @@ func (s *realShop) measureRoll() {
 	<-watched
 	s.add(result{
 		work: "Downtime during a roll of 200 SKUs", unit: "s", value: secondsOut, aim: bound{atMost: 3}, want: bound{atMost: 2},
-		does: "From the close of the old version until the new one is current. Each SKU has 100 orders. The whole command takes " + figure(seconds, "s") + ".",
-		limit: "PostgreSQL writes the new versions in one transaction. With your own stock table it takes far longer: " +
-			"the roll waits for undecided reservations, runs a deep reconciliation of each SKU, and then waits for the operator.",
+		does:  "From the close of the old version until the new one is current. Each SKU has 100 orders. The whole command takes " + figure(seconds, "s") + ".",
+		limit: "PostgreSQL writes the new versions in one transaction. If buyers are queued, the roll also waits for their orders.",
 	})
 	s.add(result{work: "Round trips during that downtime", value: tripsOut, want: bound{atMost: 65}})
 	s.add(result{work: "Round trips for the whole roll, per SKU", value: trips / skus, want: bound{atMost: 15}})

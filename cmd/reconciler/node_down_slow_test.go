@@ -35,6 +35,7 @@ func TestSlowPauseAndDaemonWorkWithARedisNodeDown(t *testing.T) {
 	s.redis = stacktest.RedisTarget{Addrs: cluster.Addrs()}.Client(t)
 	s.env = append(s.env, "RECONCILER_REDIS_ADDRS="+strings.Join(cluster.Addrs(), ","))
 	s.run(exitDone, "scope create $SKU --version 1 --total 80 --buckets 8 --starts now --ends +1h")
+	s.program("run", "--once") // as before any restart, a daemon has saved PostgreSQL's identity
 	dead, err := cluster.Owner(ctx, reservation.CurrentVersionKey(s.scope.ActivityID))
 	if err != nil {
 		t.Fatal(err)
@@ -57,6 +58,9 @@ func TestSlowPauseAndDaemonWorkWithARedisNodeDown(t *testing.T) {
 		s.run(exitIncomplete, "scope resume $ACTIVITY --version 1")
 	}
 
+	if status, _, _ := s.program("run", "--once"); status == exitDone {
+		t.Error("a pass that could not read a node reports success")
+	}
 	s.run(exitDone, "scope resume "+texts.BucketFlags(healthy[0]))
 	id := saletest.NewPurchase(healthy[0], "ann", "click").Reserve(t, saletest.Scripts(t, s.redis), time.Millisecond, reservation.StatusEnqueued, reservation.StatusRejected)
 	s.startDaemon()

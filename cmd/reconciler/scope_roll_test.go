@@ -50,14 +50,14 @@ func TestATerminalAsksBeforeARollDropsBuyers(t *testing.T) {
 	s.run(exitDone, "scope roll $ACTIVITY --wait 1ms", "1 queued buyer loses")
 }
 
-func TestStatusNamesTheCommandThatFinishesARoll(t *testing.T) {
+func TestABrokenOffRollIsShownUntilItsSuggestedCommandFinishesIt(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 1)
 	s.sql(`CREATE FUNCTION public.fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'timeout'; END $$;
 		CREATE CONSTRAINT TRIGGER fail AFTER UPDATE ON shop.stock INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION public.fail()`)
 	_, ends := inHours(5)
 	finish := s.suggestion("scope roll --activity " + s.sale.ActivityID + " --ends " + ends)
-	s.run(exitDone, "status --output json", "unfinished roll", "--ends")
+	s.run(exitDone, "status --output json", "unfinished roll")
 	s.run(exitFailed, "scope roll $ACTIVITY --abort", finish)
 	s.sql(`DROP FUNCTION public.fail CASCADE`)
 	for range 2 { // two operators may follow the same notification

@@ -359,7 +359,7 @@ func (f *facts) readBoth(ctx context.Context, mostEnded int) {
 	if f.postgresAway {
 		return
 	}
-	var paused []pgstore.RegisteredScope
+	var anyPaused bool
 	var asked []reservation.Scope
 	for i, s := range f.Scopes {
 		b := f.Snapshots[i]
@@ -368,13 +368,15 @@ func (f *facts) readBoth(ctx context.Context, mostEnded int) {
 				continue
 			}
 		} else if string(b.State) == reservation.ScopePaused {
-			paused = append(paused, s)
+			anyPaused = true
 		}
 		if !b.Unreachable() {
 			asked = append(asked, s.Scope)
 		}
 	}
-	f.pauses, _ = f.Postgres.Registry.Pauses(ctx, paused) // without them, every pause is of unknown origin
+	if anyPaused {
+		f.pauses, _ = f.Postgres.Registry.Pauses(ctx, f.Scopes) // without them, every pause is of unknown origin
+	}
 	f.PostgresErr = cmp.Or(f.readOrdersWithoutUnit(ctx), f.readRolls(ctx))
 	f.postgresAway = f.PostgresErr != nil
 	notes, err := f.Postgres.ReadNotes(ctx, f.Redis, asked)

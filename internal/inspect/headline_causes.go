@@ -39,6 +39,7 @@ type Problem struct {
 	stops       bool       // it keeps a sale from selling
 	needsPause  bool       // its repair pauses the sale
 	reminder    string     // the key of its reminder, once that is due
+	finish      string     // the command that finishes its roll
 }
 
 // Chores is [Headline.Todo] with one entry for each kind and cause, however many sales it has hit.
@@ -429,6 +430,7 @@ func (h Headline) Troubles() (all []Trouble) {
 			t.Key, t.Reminder = p.reminder, true
 		case p.kind == kindRollUnfinished:
 			t.Key += " " + p.version.ActivityID
+			t.Title = h.rollTitle(p)
 		case p.stops:
 			t.Key = "stopped " + p.version.String()
 		}

@@ -115,7 +115,7 @@ func (f *facts) stoppedByRoll(b stores.LiveBucket) Problem {
 	activity := b.Scope.ActivityID
 	p := Problem{
 		Title: texts.Say("problem.roll_unfinished"), Step: texts.Say("problem.roll_step", "command", roll.command),
-		rank: rankSale, kind: kindRollUnfinished, cause: activity,
+		rank: rankSale, kind: kindRollUnfinished, cause: activity, finish: roll.command,
 	}
 	switch {
 	case roll.running && f.now.Sub(roll.stoppedAt) < rollPatience:
@@ -151,11 +151,11 @@ func (f *facts) awaitsRoll(b stores.LiveBucket, roll unfinishedRoll) bool {
 func (f *facts) pauseOf(b stores.LiveBucket) Problem {
 	flags := texts.VersionFlags(b.Scope.VersionID())
 	pauses := f.pauses[b.Scope].WithoutRolls()
-	if len(pauses) == 0 {
+	pause, named := pauses.Newest(pgstore.PauseOfSKU)
+	if _, unknown := pauses.Newest(pgstore.PauseUnknown); len(pauses) == 0 || unknown && !named {
 		return Problem{Title: texts.Say("problem.paused"), Step: texts.Say("problem.paused_step", "flags", flags), rank: rankSale, kind: kindPaused}
 	}
-	pause, found := pauses.Newest(pgstore.PauseOfSKU)
-	if !found {
+	if !named {
 		pause = pauses[len(pauses)-1]
 	}
 	p := Problem{Title: salesfinder.PausedBy(pause), rank: rankDeliberate, kind: kindPausedByOperator}
@@ -181,6 +181,14 @@ func activityPausesFirst(a, b Problem) int {
 		return 0
 	}
 	return cmp.Compare(b.cause, a.cause)
+}
+
+// rollTitle names the command that finishes a roll, unless the next step does.
+func (h Headline) rollTitle(p Problem) texts.Text {
+	if h.Todo[0].finish == p.finish {
+		return p.Title
+	}
+	return texts.Say("labelled", "label", p.Title, "text", "`"+p.finish+"`")
 }
 
 // Paused counts the sales that are stopped on purpose.

@@ -21,6 +21,9 @@ type SKUPause struct {
 
 // PausedBy says who has paused a sale, and why.
 func PausedBy(p pgstore.Pause) texts.Text {
+	if p.Origin == pgstore.PauseUnknown {
+		return texts.Say("problem.paused_unrecorded")
+	}
 	by := texts.Say("problem.paused_by", "by", p.By)
 	if p.Reason == "" {
 		return by
@@ -71,7 +74,7 @@ func (m *Manager) PlanChange(ctx context.Context, c Chosen, target lua.State, ex
 }
 
 // ownPauses are the origins of the pauses that outlast a pause of the activity.
-var ownPauses = []pgstore.PauseOrigin{pgstore.PauseOfSKU, pgstore.PauseOfOwner}
+var ownPauses = []pgstore.PauseOrigin{pgstore.PauseOfSKU, pgstore.PauseOfOwner, pgstore.PauseUnknown}
 
 func (c Chosen) withoutSKUPauses(pauses map[reservation.Scope]pgstore.Pauses) Chosen {
 	rest, _ := c.leaveOut(func(b stores.LiveBucket) LeftOut { // it is no error if all of them stay paused
@@ -98,9 +101,30 @@ func unreachable(b stores.LiveBucket) LeftOut {
 
 // Pause pauses the chosen buckets, and records whether the operator named their SKUs.
 func (m *Manager) Pause(ctx context.Context, c Chosen, actor, reason string) error {
-	origin := pgstore.PauseOfActivity
 	if c.named {
-		origin = pgstore.PauseOfSKU
+		return m.Change(ctx, c.Scopes(), lua.StatePaused, actor, reason)
 	}
-	return m.change(ctx, c.Scopes(), lua.StatePaused, origin, actor, reason)
+	err := m.change(ctx, c.Scopes(), lua.StatePaused, pgstore.PauseOfActivity, actor, reason)
+	if unrecorded := c.unrecordedPauses(); err == nil && len(unrecorded) > 0 {
+		return m.Postgres.Registry.PauseScopes(ctx, unrecorded, pgstore.PauseUnknown, actor, "found paused in Redis")
+	}
+	return err
+}
+
+// unrecordedPauses lists the buckets that only Redis had as paused. If nothing was selling, it lists none: that is what
+// an interrupted pause of the activity leaves.
+func (c Chosen) unrecordedPauses() (scopes []reservation.Scope) {
+	selling := false
+	for _, s := range c.Sales {
+		for _, b := range s.Live {
+			selling = selling || b.Redis.State == lua.StateActive
+			if b.Redis.State == lua.StatePaused && b.State != reservation.ScopePaused {
+				scopes = append(scopes, b.Scope)
+			}
+		}
+	}
+	if !selling {
+		return nil
+	}
+	return scopes
 }

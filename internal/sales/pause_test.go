@@ -1,6 +1,7 @@
 package sales_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -70,6 +71,15 @@ func TestResumingAnActivityUndoesOnlyItsOwnPause(t *testing.T) {
 		b.wantState(pulled, lua.StateActive)
 	}
 
+	b.redis.HSet(t.Context(), pulled.Scopes()[0].MetaKey(), "state", "PAUSED")
+	whole()
+	if left := b.operate(lua.StateActive, "bob").LeftOut; len(left) != 1 || !strings.Contains(left[0].Why.EN, "no record") {
+		t.Errorf("after a pause of unknown origin it leaves out %v", left)
+	}
+	b.operate(lua.StateActive, "ann", pulled.SKUID)
+
+	all := slices.Concat(b.spec.Scopes(), pulled.Scopes())
+	b.succeeds(b.Postgres.Registry.SetScopeState(t.Context(), all, reservation.ScopePaused, "bob", "an older release pauses the activity"))
 	whole()
 	b.operate(lua.StateActive, "bob")
 	b.wantState(pulled, lua.StateActive)

@@ -34,7 +34,7 @@ type Roll struct {
 	// OldCapped asserts that the adopter's old stock row is capped, where no view shows it.
 	OldCapped bool
 
-	// Wait bounds each wait for reservations. 0 means no bound with an adopter's stock table, and 30 s with shop.stock.
+	// Wait bounds all waits for reservations. 0 means no bound with an adopter's stock table, and 30 s with shop.stock.
 	Wait time.Duration
 	// Reconcile paces the deep reconciliations that an adopter's stock table requires.
 	Reconcile config.Reconcile
@@ -91,8 +91,12 @@ func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]Rol
 		return m.rollAsPlanned(ctx, r, plan, actor, reason)
 	}
 	unlock() // the wait can take minutes, in which stock and times must stay adjustable
+	began := time.Now()
 	if err := m.awaitStragglers(ctx, r, stragglers); err != nil {
 		return nil, err
+	}
+	if r.Wait > 0 {
+		r.Wait = max(r.Wait-time.Since(began), time.Nanosecond)
 	}
 	if unlock, err = m.lockRoll(ctx, r.ActivityID); err != nil {
 		return nil, err

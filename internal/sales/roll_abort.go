@@ -7,10 +7,10 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -136,11 +136,27 @@ func (m *Manager) previewInterrupted(ctx context.Context, r Roll, p *Preview) er
 	if rolling[0].RollFlags != "" && r.flags() == "" {
 		p.slip(fmt.Sprintf("the interrupted roll had flags that this one lacks: `%s`", rolling[0].RollCommand()))
 	}
-	pauses, err := m.Postgres.Registry.Pauses(ctx, rolling)
-	for _, b := range rolling {
-		if own := pauses[b.Scope].WithoutRolls(); len(own) > 0 && !slices.Contains(r.Reopen, b.Scope.SKUID) {
-			p.slip(texts.Say("resume.lifts", "sku", b.Scope.SKUID, "why", PausedBy(own[0])).EN)
+	return nil
+}
+
+// refusePausedSince keeps an interrupted roll from reopening a SKU that an operator has paused since.
+func (r Roll) refusePausedSince(plan rollPlan) error {
+	var skus []string
+	for _, v := range plan.old {
+		reopened := slices.Contains(slices.Concat(r.Reopen, reopenedBy(v.buckets[0].RollFlags)), v.last.SKUID)
+		wouldSell := slices.ContainsFunc(v.buckets, func(b pgstore.RegisteredScope) bool {
+			return b.State != reservation.ScopeClosed && len(plan.pauses[b.Scope].WithoutRolls()) == 0
+		})
+		if v.begun && notAllClosed(v.buckets) && !wouldSell && !reopened {
+			skus = append(skus, v.last.SKUID)
 		}
 	}
-	return err
+	return refusePaused(skus)
+}
+
+func refusePaused(skus []string) error {
+	if len(skus) == 0 {
+		return nil
+	}
+	return fmt.Errorf("SKU %s is paused, and the new version would sell it: resume or close it first, or add --reopen %s", strings.Join(skus, ", "), strings.Join(skus, ","))
 }

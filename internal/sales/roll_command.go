@@ -37,6 +37,13 @@ func (r Roll) flags() string {
 	return strings.Join(flags, " ")
 }
 
+// reopenedBy reads [Roll].Reopen from the result of [Roll.flags].
+func reopenedBy(flags string) []string {
+	_, rest, _ := strings.Cut(flags, "--reopen ")
+	skus, _, _ := strings.Cut(rest, " ")
+	return strings.Split(skus, ",")
+}
+
 // command returns the command that makes the roll, or finishes it.
 func (r Roll) command() string { return texts.RollCommand(r.ActivityID, r.To, r.flags()) }
 

@@ -1,11 +1,11 @@
 package sales
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -43,7 +43,7 @@ func (m *Manager) readPlan(ctx context.Context, r *Roll) (p rollPlan, err error)
 		}
 	}
 	p.pauses, err = m.Postgres.Registry.Pauses(ctx, p.registered)
-	return p, err
+	return p, cmp.Or(err, r.refusePausedSince(p))
 }
 
 // PlannedSKU is what a roll would do with one SKU.
@@ -62,11 +62,11 @@ func (m *Manager) PlanRoll(ctx context.Context, r Roll) ([]PlannedSKU, error) {
 		return nil, err
 	}
 	stragglers, err := m.stragglers(ctx, plan.old)
-	if err == nil {
-		err = m.refuseHeld(ctx, r, stragglers)
-	}
 	if err != nil {
 		return nil, err
+	}
+	if err := m.refuseHeld(ctx, r, stragglers); err != nil {
+		r.notef("the roll would be refused: %v", err)
 	}
 	var queued []reservation.Ref
 	ours, err := m.Postgres.HasReferenceStock(ctx)
@@ -207,8 +207,8 @@ func (r Roll) continuing(last map[string]*ending) ([]ending, error) {
 		}
 		versions = append(versions, *v)
 	}
-	if len(paused) > 0 {
-		return nil, fmt.Errorf("SKU %s is paused, and the new version would sell it: resume or close it first, or add --reopen %s", strings.Join(paused, ", "), strings.Join(paused, ","))
+	if err := refusePaused(paused); err != nil {
+		return nil, err
 	}
 	if len(versions) == 0 {
 		return nil, fmt.Errorf("the sale of every SKU of activity %s is closed or has ended: name those that are sold again by --reopen", r.ActivityID)

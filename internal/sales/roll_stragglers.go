@@ -95,6 +95,12 @@ func (m *Manager) refuseHeld(ctx context.Context, r Roll, refs []reservation.Ref
 	return nil
 }
 
+// kindsOfUndecided are the tasks whose subjects are all undecided, also those beyond the sample.
+var kindsOfUndecided = []string{
+	reservation.TaskDeadLetter, reservation.TaskEvidenceStuck, reservation.TaskSendBlocked, reservation.TaskSendRefused,
+	reservation.TaskOrphanMember, reservation.TaskConfirmPending,
+}
+
 func holds(t pgstore.Task, scope reservation.Scope, ids []string) bool {
 	if !t.Covers(scope) {
 		return false
@@ -103,5 +109,6 @@ func holds(t pgstore.Task, scope reservation.Scope, ids []string) bool {
 		return true
 	}
 	ofScope := t.Scope != "" || slices.Contains(t.Scopes, scope.Tag())
-	return ofScope && len(t.Sample) > 0 && t.BeyondSample() || slices.ContainsFunc(ids, func(id string) bool { return slices.Contains(t.Sample, id) })
+	return ofScope && t.BeyondSample() && slices.Contains(kindsOfUndecided, t.Kind) ||
+		slices.ContainsFunc(ids, func(id string) bool { return slices.Contains(t.Sample, id) })
 }

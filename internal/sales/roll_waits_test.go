@@ -111,3 +111,21 @@ func TestAbortResumesWhatARollLeftPaused(t *testing.T) {
 		b.wantStates("ACTIVE", "ACTIVE", "ACTIVE", "PAUSED")
 	}
 }
+
+func TestAnInterruptedRollDoesNotReopenASKUThatWasPausedSince(t *testing.T) {
+	t.Parallel()
+	b := newAdoptersBench(t)
+	b.reserve(b.spec, "ann")
+	r := sales.Roll{ActivityID: b.spec.ActivityID, Wait: time.Nanosecond}
+	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, sales.ErrUndecided) {
+		t.Fatal(err)
+	}
+	b.consume(purchase(b.spec, "ann"))
+	b.change(lua.StatePaused)
+	if _, err := b.roll(); err == nil || !strings.Contains(err.Error(), "--reopen "+b.spec.SKUID) {
+		t.Fatal(err)
+	}
+	r.Reopen = []string{b.spec.SKUID}
+	_, err := b.Roll(t.Context(), r, "test", "")
+	b.succeeds(err)
+}

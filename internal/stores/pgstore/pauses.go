@@ -18,7 +18,8 @@ const (
 	PauseOfSKU      PauseOrigin = "sku"      // an operator named the SKU
 	PauseOfActivity PauseOrigin = "activity" // an operator paused the whole activity
 	PauseOfRoll     PauseOrigin = "roll"
-	PauseOfOwner    PauseOrigin = "owner" // found in Redis, in an imported sale
+	PauseOfOwner    PauseOrigin = "owner"   // found in Redis, in an imported sale
+	PauseUnknown    PauseOrigin = "unknown" // found in Redis by a pause of the activity
 )
 
 // Pause is one request to pause a bucket.
@@ -60,17 +61,25 @@ func (s Registry) Pauses(ctx context.Context, scopes []RegisteredScope) (map[res
 		return nil, nil
 	}
 	type entry struct {
-		Position int
+		Position    int
+		Transaction string
 		Pause
 	}
 	entries, err := collect(ctx, s, "read who has paused a sale", pgx.RowToStructByPos[entry], `
-		SELECT w.position - 1, coalesce(e.detail ->> 'origin', ''), e.actor, e.reason, e.at
+		SELECT w.position - 1, e.tx, coalesce(e.detail ->> 'origin', ''), e.actor, e.reason, e.at
 		FROM unnest($1::text[]) WITH ORDINALITY AS w (tag, position) CROSS JOIN LATERAL (
-			SELECT id, detail, actor, reason, at FROM seckill.audit_log
+			SELECT id, xmin::text AS tx, detail, actor, reason, at FROM seckill.audit_log
 			WHERE action = 'scope_state' AND scope = w.tag AND id > (
 				SELECT coalesce(max(id), 0) FROM seckill.audit_log
 				WHERE action = 'scope_state' AND scope = w.tag AND detail ->> 'state' <> 'PAUSED') OFFSET 0) AS e
 		ORDER BY e.id DESC`, splitScopes(ScopesOf(paused)).tags)
+	// An older release paused an activity if one request covered all its open buckets, of several SKUs.
+	covered := map[[3]string][]reservation.Scope{}
+	for _, e := range entries {
+		request := [3]string{e.Transaction, e.By, e.Reason}
+		covered[request] = append(covered[request], paused[e.Position].Scope)
+	}
+	open := openBuckets(scopes)
 	all := map[reservation.Scope]Pauses{}
 	for _, e := range entries {
 		r := paused[e.Position]
@@ -80,12 +89,33 @@ func (s Registry) Pauses(ctx context.Context, scopes []RegisteredScope) (map[res
 			e.Origin = PauseOfOwner
 		case r.Successor != 0:
 			e.Origin = PauseOfRoll
+		case coversActivity(covered[[3]string{e.Transaction, e.By, e.Reason}], open):
+			e.Origin = PauseOfActivity
 		default:
 			e.Origin = PauseOfSKU
 		}
 		all[r.Scope] = append(all[r.Scope], e.Pause)
 	}
 	return all, err
+}
+
+func activityVersion(s reservation.Scope) reservation.VersionID {
+	return reservation.VersionID{ActivityID: s.ActivityID, Version: s.Version}
+}
+
+// openBuckets counts the buckets that can be paused, by [activityVersion].
+func openBuckets(scopes []RegisteredScope) map[reservation.VersionID]int {
+	open := map[reservation.VersionID]int{}
+	for _, r := range scopes {
+		if r.State == reservation.ScopeActive || r.State == reservation.ScopePaused {
+			open[activityVersion(r.Scope)]++
+		}
+	}
+	return open
+}
+
+func coversActivity(paused []reservation.Scope, open map[reservation.VersionID]int) bool {
+	return len(paused) == open[activityVersion(paused[0])] && paused[0].SKUID != paused[len(paused)-1].SKUID
 }
 
 // EverPausedAsActivity reports whether a pause of the whole activity has ever covered one of the scopes.

@@ -307,6 +307,9 @@ problem.damaged:
 problem.paused:
   en: The sale is paused
   zh: 秒杀已暂停
+problem.paused_unrecorded:
+  en: The sale was paused in Redis, and there is no record of who did it
+  zh: 秒杀已在 Redis 中被暂停，但没有暂停人的记录
 problem.paused_step:
   en: Ask whoever paused the sale whether it may go on. Then run `reconciler scope resume {flags}`.
   zh: 先与暂停人确认可以恢复，再执行 `reconciler scope resume {flags}`。
@@ -1038,7 +1041,7 @@ roll.waits_selling:
   zh: 秒杀照常进行，版本切换先等待守护进程处理完 {n} 个较早的预占，最长可能等到其过期。
 roll.waits_paused:
   en: 'The sale is paused. Waiting for the daemon to settle what is undecided: {n} in the indexes.'
-  zh: 秒杀已暂停，正在等待守护进程处理未决预占：索引中还有 {n} 条。
+  zh: 秒杀已暂停，正在等待守护进程处理待判定的预占：索引中还有 {n} 条。
 ask.replace:
   en: The new version ends the current one for good, and gets none of its units.
   zh: 新版本会永久结束当前版本，且不会继承其库存。
