@@ -1,0 +1,39 @@
+package adopt
+
+import (
+	"math"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+func page(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile("../../docs/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func TestThePlanQuotesTheBenchmark(t *testing.T) {
+	for row, quoted := range map[string]float64{"Order insert": insertCost, "Order payment update": updateCost} {
+		found := regexp.MustCompile(`\| ` + row + ` \| ([\d.]+) µs.*\n.*without the order trigger \| ([\d.]+) µs`).FindStringSubmatch(page(t, "reference/performance.md"))
+		if found == nil {
+			t.Fatalf("performance.md has no row %q", row)
+		}
+		with, _ := strconv.ParseFloat(found[1], 64)
+		without, _ := strconv.ParseFloat(found[2], 64)
+		if math.Abs(with-without-quoted) > with/4 { // runs differ by that much
+			t.Errorf("%s: the trigger adds %.0f µs, but impact.go says %.0f", row, with-without, quoted)
+		}
+	}
+}
+
+func TestThePlanAndTheGuideShowTheSameConsumer(t *testing.T) {
+	if !strings.Contains(page(t, "adopt/adopting.md"), acknowledgeRefusals) {
+		t.Errorf("adopting.md lacks:\n%s", acknowledgeRefusals)
+	}
+}
