@@ -39,7 +39,9 @@ func TestEveryUnitAndBuyerIsCounted(t *testing.T) {
 	s := newShop(t, 6)
 	s.sellOut()
 	for _, entry := range []pgstore.AuditEntry{
-		{Actor: "reconciler", Action: "repair_ended", Detail: map[string]any{"check": "lost_reservation", "outcome": "done: restored"}},
+		{Actor: "reconciler", Action: "repair_ended", Subject: "lost", Detail: map[string]any{"check": "lost_reservation", "outcome": "done: restored"}},
+		{Actor: "reconciler", Action: "return", Detail: map[string]any{"reservations": []string{"lost", "paid-late"}}},
+		{Actor: "reconciler", Action: "repair_ended", Subject: "paid-late", Detail: map[string]any{"check": "lost_reservation", "outcome": "done: restored"}},
 		{Actor: "reconciler", Action: "repair_ended", Detail: map[string]any{"check": "deficit", "outcome": "failed: no unit"}},
 		{Actor: "reconciler", Action: "task_resolved", Detail: map[string]any{"kind": "deficit"}},
 		{Actor: "olga", Action: "repair_ended", Reason: "checked", Detail: map[string]any{"task": "1", "kind": "dead_letter", "outcome": "applied"}},
@@ -54,7 +56,7 @@ func TestEveryUnitAndBuyerIsCounted(t *testing.T) {
 			RefusedBy: map[string]account.Count{"risk_control": 2, "NO_ADDRESS": 1}, ReleasedBy: map[string]account.Count{"message_lost": 1},
 		},
 		Waits:  account.Waits{Orders: 5, MedianMS: 300, P99MS: 40_000, LongestMS: 40_000},
-		Daemon: account.Daemon{ResentOrdered: 1, Released: 4, Returned: 1, SoldAgain: 3, Repairs: 1, Decided: 1, Restored: 1},
+		Daemon: account.Daemon{ResentOrdered: 1, Released: 4, Returned: 1, SoldAgain: 3, Repairs: 2, Decided: 1, Restored: 1},
 	}
 	got := s.account()
 	same(t, "the total", want, got.Total, cmpopts.IgnoreFields(want, "Sales"))

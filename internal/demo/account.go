@@ -116,8 +116,9 @@ func (p *play) ownFigures(ctx context.Context, s *State) (account.Figures, error
 	err = p.stage.owner.QueryRow(ctx, `
 		SELECT count(*) FILTER (WHERE detail ->> 'outcome' ^@ 'done'),
 		       count(*) FILTER (WHERE actor <> 'reconciler' AND (detail ->> 'outcome' = 'applied' OR action ^@ 'task_')),
-		       count(*) FILTER (WHERE action = 'repair_ended' AND detail ->> 'check' = 'lost_reservation' AND detail ->> 'outcome' LIKE 'done:%')
-		FROM seckill.audit_log WHERE scope <> ''`).Scan((*int64)(&f.Daemon.Repairs), (*int64)(&f.Daemon.Decided), (*int64)(&f.Daemon.Restored))
+		       count(*) FILTER (WHERE detail ->> 'check' = 'lost_reservation' AND detail ->> 'outcome' ^@ 'done' AND NOT EXISTS (
+		           SELECT FROM seckill.audit_log WHERE action = 'return' AND id < entry.id AND detail -> 'reservations' ? entry.subject))
+		FROM seckill.audit_log AS entry WHERE scope <> ''`).Scan((*int64)(&f.Daemon.Repairs), (*int64)(&f.Daemon.Decided), (*int64)(&f.Daemon.Restored))
 	return f, err
 }
 

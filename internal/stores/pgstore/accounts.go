@@ -246,7 +246,7 @@ func (s Accounts) UnorderedClaims(ctx context.Context, v reservation.VersionID) 
 // Decision counts alike entries of the audit trail: repairs that were carried out, and tasks that were ended.
 type Decision struct {
 	Action string // repaired, approved, resolved or rejected
-	Kind   string // of the task, or the check
+	Kind   string // of the task, or the check; late_payment for a restored reservation that a return had deleted
 	Actor  string
 	Reason string // empty for a repair
 	Count  int64
@@ -257,8 +257,11 @@ type Decision struct {
 func (s Accounts) Decisions(ctx context.Context, scopes []reservation.Scope) ([]Decision, error) {
 	return collect(ctx, s, "read the audit trail", pgx.RowToStructByPos[Decision], `
 		SELECT CASE WHEN action <> 'repair_ended' THEN substr(action, length('task_') + 1) WHEN detail ? 'task' THEN 'approved' ELSE 'repaired' END,
-		       coalesce(detail ->> 'kind', detail ->> 'check', ''), actor, CASE WHEN detail ? 'check' THEN '' ELSE reason END, count(*), max(at)
-		FROM seckill.audit_log
+		       CASE WHEN detail ->> 'check' = 'lost_reservation' AND EXISTS (
+		                SELECT FROM seckill.audit_log AS r WHERE r.action = 'return' AND r.scope = e.scope AND r.at <= e.at AND r.detail -> 'reservations' ? e.subject)
+		            THEN 'late_payment' ELSE coalesce(detail ->> 'kind', detail ->> 'check', '') END,
+		       actor, CASE WHEN detail ? 'check' THEN '' ELSE reason END, count(*), max(at)
+		FROM seckill.audit_log AS e
 		WHERE scope = ANY ($1) AND action IN ('repair_ended', 'task_resolved', 'task_rejected')
 		  AND (action <> 'repair_ended' OR detail ->> 'outcome' = 'applied' OR detail ->> 'outcome' LIKE 'done:%')
 		GROUP BY 1, 2, 3, 4 ORDER BY 6 DESC, 1, 2`, splitScopes(scopes).tags)
