@@ -45,6 +45,7 @@ const (
 	KindInvariant     = "invariant"      // code 19: the scope's data contradict each other
 	KindNotRead       = "not_read"       // reserved, but the reservation could not be read back
 	KindCanceled      = "canceled"       // the caller's context had ended: Redis was not asked
+	KindOverloaded    = "overloaded"     // shed by the queue, or by the limit on lookups: nothing was reserved
 )
 
 // BusyError means that the request has no result yet. Repeat it with the same request_id, since another one could

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ type Options struct {
 	Timeout        time.Duration // of a mark, and of each source of a look-up; 0: 2 s
 	RetryAfter     time.Duration // when the daemon looks at a send of unknown outcome, counted from the reservation; 0: 1 s
 	// SoldOutTTL is how long a SOLD_OUT is believed without asking Redis, ± one
-	// third; 0 means 300 ms, which is also the most. Negative: never.
+	// third; 0 means 300 ms, which is also the most. Negative: never, and no refusal is shared either.
 	SoldOutTTL time.Duration
 	Cooldown   time.Duration // until a stopped SKU lets one request through; 0: 3 s
 	// Orders is PostgreSQL for [Gateway.Lookup], with the right to read
@@ -35,9 +36,16 @@ type Options struct {
 	Logger *slog.Logger // logs stopped SKUs; may be nil
 	// KeyPrefix is the daemon's redis.key_prefix; empty: "seckill:".
 	KeyPrefix string
+	// QueueWait is how long a request of [Gateway.Reserve] may wait in its bucket's queue; 0: 1 s. If only Budget is
+	// set, the wait is one Budget, and counts toward the worst case of three. Negative: no queue or shared refusals.
+	QueueWait time.Duration
+	// MaxLookups limits the concurrent queries of [Gateway.Lookup] to Orders; 0: 16. Negative: no limit.
+	MaxLookups int
 }
 
 func (o Options) withDefaults() (Options, error) {
+	o.QueueWait = cmp.Or(o.QueueWait, o.Budget, time.Second)
+	o.MaxLookups = cmp.Or(o.MaxLookups, 16)
 	for _, d := range []struct {
 		value    *time.Duration
 		name     string
@@ -80,19 +88,26 @@ type Gateway struct {
 	metrics *metrics
 	notices *notices // nil without local hints
 
+	admission *admission
+	lookups   chan struct{} // one element for each query to Orders; nil without a limit
+
 	mu    sync.RWMutex
 	sales map[skuKey]*saleState
 }
 
 var _ prometheus.Collector = (*Gateway)(nil)
 
-// maxInFlight is so high that requests wait in the connection pool instead, where the wait is measured.
+// maxInFlight disables the runner's own limit, whose wait would use up the budget.
 const maxInFlight = 1 << 16
 
 // NewGateway makes a gateway on a client from [Connect], or on a *redis.Client or *redis.ClusterClient with
 // [RedisOptions]; another is refused with [lua.ErrUnsafeClient]. Redis need not answer yet. The client stays the
 // caller's.
 func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gateway, error) {
+	var worstCase time.Duration
+	if o.QueueWait == 0 {
+		worstCase = (reserveAttempts + 1) * o.Budget
+	}
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)
@@ -109,6 +124,10 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 	g := &Gateway{
 		redis: rdb, keys: keys, scripts: scripts, source: source, o: o, started: time.Now(), metrics: newMetrics(),
 		sales: map[skuKey]*saleState{},
+	}
+	g.admission = &admission{g: g, worstCase: worstCase, nodes: map[string]*node{}}
+	if o.MaxLookups > 0 {
+		g.lookups = make(chan struct{}, o.MaxLookups)
 	}
 	if o.SoldOutTTL > 0 {
 		g.notices = newNotices(rdb, o, g.onNotice)

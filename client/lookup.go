@@ -62,7 +62,8 @@ type Found struct {
 
 // Lookup finds what became of a request or a reservation. It asks Redis, and then PostgreSQL if [Options].Orders
 // is set. If a store does not answer, the error is a [*BusyError], never [ErrNotFound]. Each store gets
-// [Options].Timeout, and Redis at most half of the time left in ctx.
+// [Options].Timeout, and Redis at most half of the time left in ctx. Beyond [Options].MaxLookups queries to
+// PostgreSQL, the error is a [*BusyError] too.
 func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 	places, err := g.places(q)
 	if err != nil {
@@ -78,7 +79,11 @@ func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 	if err == nil || errors.Is(err, ErrNotFound) {
 		return found, err
 	}
-	return Found{}, &BusyError{RequestID: q.RequestID, Scope: places[0].scope, ReservationID: places[0].id, Kind: KindNotRead, Err: err}
+	kind := KindNotRead
+	if errors.Is(err, errLookupLimit) {
+		kind = KindOverloaded
+	}
+	return Found{}, &BusyError{RequestID: q.RequestID, Scope: places[0].scope, ReservationID: places[0].id, Kind: kind, Err: err}
 }
 
 // place is a scope to search, with the id that the reservation would have there.
@@ -241,6 +246,27 @@ func stateOf(s reservation.Status) State {
 	}
 }
 
+// lookupWait lets a short burst of lookups pass the limit one after another.
+const lookupWait = 100 * time.Millisecond
+
+var errLookupLimit = errors.New("not read: Options.MaxLookups queries to PostgreSQL are running; repeat the lookup")
+
+// readClaims keeps a polling crowd from taking PostgreSQL away from the order consumer.
+func (g *Gateway) readClaims(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
+	if g.lookups != nil {
+		select {
+		case g.lookups <- struct{}{}:
+			defer func() { <-g.lookups }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(lookupWait):
+			g.metrics.shed.WithLabelValues(shedLookup).Inc()
+			return nil, errLookupLimit
+		}
+	}
+	return claims.Read(ctx, g.o.Orders, ids)
+}
+
 // lookupPostgres looks for an order, or for a claim that excludes one.
 func (g *Gateway) lookupPostgres(ctx context.Context, places []place, q Query) (Found, error) {
 	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
@@ -251,7 +277,7 @@ func (g *Gateway) lookupPostgres(ctx context.Context, places []place, q Query) (
 			ids = append(ids, p.id)
 		}
 	}
-	records, err := claims.Read(ctx, g.o.Orders, ids)
+	records, err := g.readClaims(ctx, ids)
 	if err != nil {
 		return Found{}, err
 	}

@@ -29,6 +29,9 @@ type metrics struct {
 	falseSoldOut prometheus.Counter
 	invalidation *prometheus.HistogramVec
 	trips        *prometheus.CounterVec
+
+	shed           *prometheus.CounterVec
+	sharedRefusals prometheus.Counter
 }
 
 const namespace = "seckill"
@@ -39,6 +42,10 @@ func newMetrics() *metrics {
 	}
 	vec := func(name, help string, labels ...string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help}, labels)
+	}
+	shed := vec("requests_shed_total", "Requests that the gateway answered with SYSTEM_BUSY without sending them.", "reason")
+	for _, reason := range []string{shedQueueFull, shedQueueTimeout, shedUnreachable, shedLookup} {
+		shed.WithLabelValues(reason) // increase() misses a series that first appears during a short sale
 	}
 	return &metrics{
 		duration: prometheus.NewHistogram(prometheus.HistogramOpts{
@@ -58,12 +65,16 @@ func newMetrics() *metrics {
 			Buckets: []float64{.01, .05, .1, .2, .3, .4, .5, 1, 5, 30},
 		}, []string{"by"}),
 		trips: vec("sku_stopped_total", "Times that the gateway stopped selling a SKU, by kind of failure.", "kind"),
+
+		shed:           shed,
+		sharedRefusals: counter("shared_refusal_total", "Requests that shared another request's refusal while their bucket was not selling."),
 	}
 }
 
 func (m *metrics) collectors() []prometheus.Collector {
 	return []prometheus.Collector{
 		m.duration, m.codes, m.failures, m.timeouts, m.unknown, m.localRejects, m.soldOut, m.falseSoldOut, m.invalidation, m.trips,
+		m.shed, m.sharedRefusals,
 	}
 }
 
@@ -160,6 +171,7 @@ var latencyBounds = [...]time.Duration{
 type scopeState struct {
 	scope reservation.Scope
 	hint  hint
+	queue queue
 
 	requests, accepted, soldOut, local, failures atomic.Int64
 	available                                    atomic.Int64

@@ -38,8 +38,9 @@ func TestMetricsPage(t *testing.T) {
 	if missing := page.Missing(exported, func(metricstest.Documented) bool { return true }); len(missing) > 0 {
 		t.Errorf("documented and not exported: %v", missing)
 	}
+	needsCrowd := regexp.MustCompile(`pool_wait|requests_shed|shared_refusal`) // internal/tests/rush counts the last two
 	for name, family := range exported {
-		if waits := strings.HasPrefix(name, "seckill_redis_pool_wait"); sum(family) == 0 && !waits {
+		if sum(family) == 0 && !needsCrowd.MatchString(name) {
 			t.Errorf("%s is still 0", name)
 		}
 	}

@@ -23,7 +23,7 @@ type Request struct {
 	UserID     string
 	RequestID  string
 	// Retry: this RequestID may have been sent before. It may have a reservation, so Redis is asked even while the
-	// local sold-out hint is set.
+	// local sold-out hint is set or a crowd shares a refusal.
 	Retry bool
 }
 
@@ -35,8 +35,8 @@ type Result struct {
 	lua.ReserveReply
 	Request Request
 	Scope   reservation.Scope
-	// Local: the local sold-out hint answered, and Redis was not asked. Such a
-	// SOLD_OUT is not final: the same request may be made again, with Retry.
+	// Local: this request did not reach Redis. The sold-out hint answered it, or it shares another request's refusal
+	// (codes 11 to 14). Such an answer is not final: the same request may be made again, with Retry.
 	Local bool
 	// Reservation is set when the request was accepted.
 	Reservation reservation.Reservation
@@ -91,15 +91,28 @@ const reserveAttempts = 2
 // Reserve takes one unit for a user. Codes 0 and 10 to 15 are results; all else is a [*BusyError] or a
 // [*RefusedError].
 //
-// A new request is one round trip. The worst case is three times [Options].Budget: two attempts, and reading the
-// reservation of a replay. It does not start if ctx has ended. Once started it ignores ctx, because a unit may be
-// taken and its message must still be sent.
+// A new request is one round trip. In a crowd it first waits in its bucket's queue, for [Options].QueueWait at most,
+// and shares a pipeline with others. After that the worst case is three times [Options].Budget: two attempts, and
+// reading the reservation of a replay.
+//
+// ctx ends only the wait, and a request that was not sent has reserved nothing. A sent request ignores ctx, because
+// a unit may be taken and its message must still be sent.
 func (g *Gateway) Reserve(ctx context.Context, r Request) (Result, error) {
-	answer := g.ReserveAll(ctx, []Request{r})[0]
+	answer := &Answer{Result: Result{Request: r, ReserveReply: lua.ReserveReply{Code: noCode}}}
+	t := &try{answer: answer}
+	if !g.begin(ctx, t) {
+		return answer.Result, answer.Err
+	}
+	if g.o.QueueWait < 0 {
+		g.askRedis(context.WithoutCancel(ctx), []*try{t})
+	} else {
+		g.admission.reserve(ctx, t)
+	}
 	return answer.Result, answer.Err
 }
 
 // ReserveAll is [Gateway.Reserve] for several requests in one pipeline. Answers are in the order of the requests.
+// It bypasses the queues, so the caller must limit its own concurrency.
 func (g *Gateway) ReserveAll(ctx context.Context, requests []Request) []Answer {
 	answers := make([]Answer, len(requests))
 	tries := make([]try, len(requests))
@@ -111,8 +124,13 @@ func (g *Gateway) ReserveAll(ctx context.Context, requests []Request) []Answer {
 			open = append(open, &tries[i])
 		}
 	}
-	ctx = context.WithoutCancel(ctx)
-	asked := open
+	g.askRedis(context.WithoutCancel(ctx), open)
+	return answers
+}
+
+// askRedis sends the tries in one pipeline and sets their answers.
+func (g *Gateway) askRedis(ctx context.Context, asked []*try) {
+	open := asked
 	for range reserveAttempts {
 		if len(open) == 0 {
 			break
@@ -123,7 +141,6 @@ func (g *Gateway) ReserveAll(ctx context.Context, requests []Request) []Answer {
 		g.conclude(ctx, t)
 	}
 	g.readBack(ctx, asked)
-	return answers
 }
 
 // try is a request in progress.
@@ -194,29 +211,44 @@ func (g *Gateway) begin(ctx context.Context, t *try) bool {
 		t.answer.Err = t.busy(KindScopeUnknown, err)
 		return false
 	}
-	t.answer.Scope, t.id = sale.ScopeOf(r.UserID), sale.ReservationID(r.UserID, r.RequestID)
+	t.answer.Scope = sale.ScopeOf(r.UserID)
 	if ctx.Err() != nil {
+		t.id = sale.ReservationID(r.UserID, r.RequestID)
 		t.answer.Err = t.busy(KindCanceled, context.Cause(ctx))
 		return false
 	}
 	t.sale = g.state(sale)
 	t.scope = g.scopeState(t.sale, t.answer.Scope)
 	t.scope.seen(g.now())
-	return g.admit(t)
+	if !g.passHint(t) {
+		return false
+	}
+	t.id = sale.ReservationID(r.UserID, r.RequestID) // after the hint, which spares most of a crowd the HMAC
+	return t.passBreaker()
 }
 
-// admit asks the local hint and the breaker.
-func (g *Gateway) admit(t *try) bool {
+// passHint reports whether the sold-out hint lets the request pass; if not, it has set the answer.
+func (g *Gateway) passHint(t *try) bool {
 	t.epoch = t.scope.hint.epoch.Load()
 	if g.notices != nil && !t.answer.Request.Retry {
-		if t.look = t.scope.hint.look(g.now()); t.look == rejected {
-			t.scope.local.Add(1)
-			g.metrics.localRejects.Inc()
-			t.answer.ReserveReply = lua.ReserveReply{Code: lua.ReserveSoldOut, Status: lua.ReserveSoldOut.String()}
-			t.answer.Local = true
+		t.look = t.scope.hint.look(g.now())
+		if t.look == rejected {
+			g.answerSoldOut(t)
 			return false
 		}
 	}
+	return true
+}
+
+func (g *Gateway) answerSoldOut(t *try) {
+	t.scope.local.Add(1)
+	g.metrics.localRejects.Inc()
+	t.answer.ReserveReply = lua.ReserveReply{Code: lua.ReserveSoldOut, Status: lua.ReserveSoldOut.String()}
+	t.answer.Local = true
+}
+
+// passBreaker reports whether the request may go to Redis; if not, it has set the answer.
+func (t *try) passBreaker() bool {
 	admitted, probe, kind := t.sale.breaker.admit(time.Now(), t.answer.Scope.Bucket)
 	if !admitted {
 		t.scope.failures.Add(1)

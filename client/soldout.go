@@ -59,6 +59,9 @@ func activeAt(until int64, now time.Duration) bool {
 // active reports whether the hint may turn a request away.
 func (m *hint) active(now time.Duration) bool { return activeAt(m.until.Load(), now) }
 
+// unexpired reports whether the hint is set and needs no re-check yet.
+func (m *hint) unexpired(now time.Duration) bool { return int64(now) < m.until.Load() }
+
 // set starts the hint, or renews it, unless units came free since epoch.
 func (m *hint) set(now, ttl time.Duration, epoch uint64) {
 	if m.epoch.Load() != epoch {

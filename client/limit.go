@@ -1,0 +1,82 @@
+package client
+
+import "time"
+
+const (
+	// ordinaryGap is the mean time between requests to one node at the highest rate that bypasses the queues.
+	ordinaryGap = time.Second / 80
+	maxBurst    = 32
+	maxCalls    = 1024
+	// targetShare is the part of the budget, less the network's round trip, that a call should spend waiting in Redis.
+	targetShare = 0.25
+	// relearnAfter is how long replies may stay slow despite a falling limit. Then the network has become slower.
+	relearnAfter = 500 * time.Millisecond
+	// forgetAfter is how long an unused limit stays valid. The next crowd may come through more gateways.
+	forgetAfter = 5 * time.Second
+)
+
+// callLimit is the adaptive limit on a gateway's calls in flight to one Redis node. A gateway does not know how many
+// others share the node, so it steers by latency. Times are counted from the gateway's start.
+type callLimit struct {
+	budget    time.Duration
+	calls     float64
+	roundTrip time.Duration // the lowest latency seen; 0 while unknown
+	lastQuick time.Duration // when a reply last met the target
+	lastUsed  time.Duration // when half of the limit was last in use
+	paidUntil time.Duration // when the arrivals so far would have ended at the ordinary rate
+}
+
+func newCallLimit(budget time.Duration) callLimit {
+	l := callLimit{budget: budget}
+	l.calls = float64(l.burst())
+	return l
+}
+
+// burst is the initial limit: what each of about 150 gateways can send at once to a node without a timeout.
+func (l *callLimit) burst() int { return int(min(max(l.budget/ordinaryGap, 1), maxBurst)) }
+
+// arrive counts a request, and reports whether requests come at an ordinary rate.
+func (l *callLimit) arrive(now time.Duration) (ordinary bool) {
+	if now-l.lastUsed > forgetAfter {
+		l.calls = float64(l.burst())
+		l.lastUsed = now
+	}
+	if l.paidUntil < now-relearnAfter { // idle time is no evidence of a slow network
+		l.lastQuick = now
+	}
+	credit := time.Duration(l.burst()) * ordinaryGap
+	l.paidUntil = min(max(l.paidUntil, now)+ordinaryGap, now+2*credit)
+	return l.paidUntil <= now+credit
+}
+
+// replied adapts the limit to the latency of a pipeline of calls. demand counts the calls in flight and waiting.
+// Within one round trip the limit at most doubles or halves.
+func (l *callLimit) replied(now, took time.Duration, calls, demand int) {
+	// In a crowd, even the first reply has waited in Redis.
+	first := l.roundTrip == 0 && demand <= 2*l.burst()
+	if took < l.budget && (first || took < l.roundTrip || now-l.lastQuick > relearnAfter) {
+		l.roundTrip = took
+	}
+	target := float64(l.roundTrip) + targetShare*float64(l.budget-l.roundTrip)
+	headroom := 1 - float64(took)/target
+	used := float64(2*demand) >= l.calls
+	if used {
+		l.lastUsed = now
+	}
+	var step float64
+	switch {
+	case headroom >= 0:
+		l.lastQuick = now
+		if used { // Growth slows near the target, because the winners' marks are still to come.
+			step = headroom * (target - float64(took)) / (target - float64(l.roundTrip))
+		}
+	case took >= l.budget || now-l.lastQuick > l.budget:
+		// A backlog in Redis delays every reply. Slow ones among quick ones are jitter, which fewer calls do not cure.
+		step = max(headroom, -0.5)
+	}
+	l.calls = min(max(l.calls+float64(calls)*step, 1), maxCalls)
+}
+
+// pipelines is how many pipelines of one bucket may be in flight. Few pipelines are large, and so cheap. A distant
+// node gets more, so that one can leave about every millisecond.
+func (l *callLimit) pipelines() int { return 2 + int(l.roundTrip/time.Millisecond) }

@@ -1,0 +1,264 @@
+package rush
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/client"
+)
+
+const (
+	budget   = 40 * time.Millisecond
+	shedName = "seckill_requests_shed_total"
+)
+
+func equal[T comparable](s *shop, what string, got, want T) {
+	s.t.Helper()
+	if got != want {
+		s.t.Errorf("%s: %v, want %v", what, got, want)
+	}
+}
+
+func atMost[T cmp.Ordered](s *shop, what string, got, limit T) {
+	s.t.Helper()
+	if got > limit {
+		s.t.Errorf("%s: %v, want at most %v", what, got, limit)
+	}
+}
+
+// unsent counts the buyers who were told that their request was never sent.
+func (c crowd) unsent(kind string) int {
+	return c.count(func(b *buyer) bool {
+		e, ok := errors.AsType[*client.BusyError](b.err)
+		return ok && e.Kind == kind && e.Attempts == 0 && !e.OutcomeUnknown
+	})
+}
+
+func isLocal(b *buyer) bool { return b.local }
+
+// The first second of a million buyers, at a thirtieth of the size.
+func TestEveryBuyerGetsAnAnswer(t *testing.T) {
+	for name, c := range map[string]struct{ gateways, skus int }{"one SKU": {1, 1}, "large fleet": {5, 1}, "many SKUs on a node": {1, 50}} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 30, func(s *shop) {
+				s.open(c.skus, 250/c.skus)
+				for range c.gateways {
+					s.addGateway(client.Options{})
+				}
+				buyers := s.arrive(s.buy, time.Second, 10_000)
+				equal(s, "winners", buyers.told(client.StateQueued), 250)
+				equal(s, "units reserved", s.reserved(), 250)
+				equal(s, "buyers without an answer", buyers.unanswered(), 0)
+				atMost(s, "P99", buyers.percentile(99), time.Second)
+				for _, alerting := range []string{shedName, "seckill_redis_timeout_total", "seckill_redis_outcome_unknown_total"} {
+					equal(s, alerting, s.counter(alerting), 0)
+				}
+			})
+		})
+	}
+}
+
+func TestEarlyCrowdSharesFreshRefusals(t *testing.T) {
+	simulate(t, 30, func(s *shop) {
+		s.open(1, 20)
+		s.addGateway(client.Options{})
+		start := time.Now().Add(1500 * time.Millisecond).Truncate(time.Millisecond)
+		s.setMeta("starts_at_ms", start.UnixMilli())
+		buyers := s.arrive(s.askOnce, 2*time.Second, 8000)
+		const early = "ACTIVITY_NOT_STARTED"
+		equal(s, "refused after the start", buyers.count(func(b *buyer) bool { return b.state == early && !b.arrived.Before(start) }), 0)
+		equal(s, "buyers without an answer", buyers.unanswered(), 0)
+		equal(s, "winners", buyers.told(client.StateQueued), 20)
+		shared := buyers.count(func(b *buyer) bool { return b.state == early && b.local })
+		equal(s, "counted as shared", s.counter("seckill_shared_refusal_total"), shared)
+		atMost(s, "early requests in Redis", buyers.told(early)-shared, buyers.told(early)/50)
+	})
+}
+
+func TestRefusalsAreNotShared(t *testing.T) {
+	for name, c := range map[string]struct {
+		options client.Options
+		period  time.Duration
+	}{
+		"at an ordinary rate": {period: 3 * time.Second},
+		"without the hint":    {options: client.Options{SoldOutTTL: -1}},
+		"without the queue":   {client.Options{QueueWait: -1}, 50 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, func(s *shop) {
+				s.open(1, 1)
+				s.setMeta("state", "PAUSED")
+				s.addGateway(c.options)
+				buyers := s.arrive(s.askOnce, c.period, 300)
+				equal(s, "refused", buyers.told("ACTIVITY_NOT_ACTIVE"), 300)
+				equal(s, "local answers", buyers.count(isLocal), 0)
+			})
+		})
+	}
+}
+
+func TestOneCallerInALoopIsNoCrowd(t *testing.T) {
+	simulate(t, 1, func(s *shop) {
+		s.open(1, 1)
+		s.setMeta("state", "PAUSED")
+		s.addGateway(client.Options{})
+		for range 150 {
+			atMost(s, "latency", s.arrive(s.askOnce, 0, 1)[0].took, 2*time.Millisecond)
+		}
+	})
+}
+
+func TestWinnerWithRetryPassesARefusedCrowd(t *testing.T) {
+	for _, state := range []string{"ACTIVE", "PAUSED"} {
+		simulate(t, 1, func(s *shop) {
+			s.open(1, 1)
+			s.addGateway(client.Options{})
+			winner := s.arrive(s.buy, 0, 1)[0].request
+			winner.Retry = true
+			s.setMeta("state", state)
+			time.Sleep(time.Second) // the hint expires
+			var n atomic.Int64
+			buyers := s.arrive(func(b *buyer) {
+				if n.Add(1)%20 == 0 {
+					b.request = winner
+				}
+				s.askOnce(b)
+			}, 5*time.Millisecond, 1000)
+			equal(s, state+": repeats told QUEUED", buyers.told(client.StateQueued), 50)
+			atMost(s, state+": answers from Redis", len(buyers)-buyers.count(isLocal), 150)
+		})
+	}
+}
+
+func TestOrdinaryLoadTakesOneRoundTrip(t *testing.T) {
+	for _, perSecond := range []int{40, 400} {
+		simulate(t, 1, func(s *shop) {
+			s.open(1, 10_000)
+			s.addGateway(client.Options{})
+			for _, roundTrip := range []time.Duration{time.Millisecond, 18 * time.Millisecond} { // a failover to another region
+				s.server.roundTrip.Store(int64(roundTrip))
+				buyers := s.arrive(s.askOnce, time.Second, perSecond, perSecond, perSecond)
+				equal(s, "buyers without an answer", buyers.unanswered(), 0)
+				atMost(s, "P90", buyers[2*perSecond:].percentile(90), roundTrip+time.Millisecond/2)
+			}
+		})
+	}
+}
+
+func TestQueuedRequestsShareAPipeline(t *testing.T) {
+	simulate(t, 1, func(s *shop) {
+		s.open(1, 500)
+		s.addGateway(client.Options{})
+		equal(s, "winners", s.arrive(s.askOnce, 0, 500).told(client.StateQueued), 500)
+		equal(s, "scripts", s.server.reserves.Load(), 500)
+		atMost(s, "pipelines", s.server.pipelines.Load(), 50)
+	})
+}
+
+func TestWaitIsBoundedAndReservesNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		options         client.Options
+		wait, worstCase time.Duration
+	}{
+		"default":   {client.Options{}, time.Second, time.Second + 3*budget},
+		"Budget":    {client.Options{Budget: budget}, budget, 3 * budget},
+		"QueueWait": {client.Options{Budget: budget, QueueWait: 5 * budget}, 5 * budget, 8 * budget},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 100, func(s *shop) {
+				s.open(1, 1000)
+				s.addGateway(c.options)
+				buyers := s.arrive(s.askOnce, 0, 1000)
+				equal(s, "median wait", buyers.percentile(50), c.wait)
+				atMost(s, "longest call", buyers.percentile(100), c.worstCase)
+				equal(s, "shed", buyers.unsent(client.KindOverloaded), 1000-s.reserved())
+				equal(s, "counted as shed", s.counter(shedName), buyers.unanswered())
+			})
+		})
+	}
+}
+
+func TestSmallBurstIsNotShedWithinABudget(t *testing.T) {
+	simulate(t, 1, func(s *shop) {
+		s.open(1, 30)
+		s.addGateway(client.Options{Budget: budget})
+		s.server.roundTrip.Store(int64(15 * time.Millisecond))
+		buyers := s.arrive(s.askOnce, 0, 30)
+		equal(s, "winners", buyers.told(client.StateQueued), 30)
+		atMost(s, "longest call", buyers.percentile(100), 3*budget)
+	})
+}
+
+func TestCancellationEndsOnlyTheCallersOwnWait(t *testing.T) {
+	simulate(t, 30, func(s *shop) {
+		s.open(1, 400)
+		s.addGateway(client.Options{})
+		impatient, cancel := context.WithTimeout(s.t.Context(), 100*time.Millisecond)
+		defer cancel()
+		var n atomic.Int64
+		buyers := s.arrive(func(b *buyer) {
+			if n.Add(1)%4 == 0 {
+				s.askOnce(b)
+				equal(s, "a patient buyer", b.state, client.StateQueued)
+				return
+			}
+			s.reserve(impatient, b)
+			atMost(s, "an impatient buyer's call", b.took, 100*time.Millisecond+budget)
+		}, 0, 400)
+		equal(s, "winners", buyers.told(client.StateQueued), s.reserved())
+		equal(s, "canceled", buyers.unsent(client.KindCanceled), 400-s.reserved())
+	})
+}
+
+func TestHangingRedisFailsFastAndRecovers(t *testing.T) {
+	for _, skus := range []int{1, 50} {
+		simulate(t, 1, func(s *shop) {
+			s.open(skus, 1000)
+			s.addGateway(client.Options{})
+			s.arrive(s.askOnce, 0, 20)
+			s.server.stall(2 * time.Second)
+			buyers := s.arrive(s.askOnce, time.Second, 2000)
+			equal(s, "buyers told SYSTEM_BUSY", buyers.unanswered(), 2000)
+			atMost(s, "longest call", buyers.percentile(100), 3*budget)
+			time.Sleep(2 * time.Second)
+			equal(s, "winners afterwards", s.arrive(s.askOnce, 0, 200).told(client.StateQueued), 200)
+		})
+	}
+}
+
+// hangingOrders counts queries, and answers none.
+type hangingOrders struct {
+	client.Querier
+	queries atomic.Int64
+}
+
+func (o *hangingOrders) Query(ctx context.Context, _ string, _ ...any) (pgx.Rows, error) {
+	o.queries.Add(1)
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestLookupsBeyondTheLimitAreBusy(t *testing.T) {
+	for option, limit := range map[int]int{0: 16, 3: 3, -1: 50} {
+		simulate(t, 1, func(s *shop) {
+			s.open(1, 1)
+			orders := &hangingOrders{}
+			g := s.addGateway(client.Options{Orders: orders, MaxLookups: option})
+			for range 2 { // failed queries free their places
+				buyers := s.arrive(func(b *buyer) {
+					r := b.request
+					_, b.err = g.Lookup(s.t.Context(), client.Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID})
+					equal(s, "response", client.ResponseTo(b.err, r.RequestID).Code, client.CodeSystemBusy)
+				}, 0, 50)
+				equal(s, "queries", int(orders.queries.Swap(0)), limit)
+				equal(s, "shed", buyers.unsent(client.KindOverloaded), 50-limit)
+			}
+		})
+	}
+}
