@@ -645,6 +645,52 @@ tests:
             exp_annotations:
               summary: 'P99 of reserve.lua is 11.86ms'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReserveSlow.md
+  - name: ten seconds of overload
+    interval: 15s
+    input_series:
+      - {series: 'seckill_redis_timeout_total{instance="g1"}', values: '0x20 500x40'}
+      - {series: 'seckill_redis_outcome_unknown_total{instance="g1"}', values: '0x20 500x40'}
+      - {series: 'seckill_requests_shed_total{instance="g1",reason="queue_timeout"}', values: '0x20 500x40'}
+    alert_rule_test:
+      - alertname: SeckillGatewayTimeouts
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: 'Gateway calls to Redis time out'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayTimeouts.md
+      - {alertname: SeckillGatewayTimeouts, eval_time: 9m, exp_alerts: []}
+      - alertname: SeckillGatewayOutcomesUnknown
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: 'Gateways cannot tell whether some buyers reserved a unit'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayOutcomesUnknown.md
+      - {alertname: SeckillGatewayOutcomesUnknown, eval_time: 9m, exp_alerts: []}
+      - alertname: SeckillGatewayShedding
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: 'Gateways answer SYSTEM_BUSY without asking Redis'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayShedding.md
+      - {alertname: SeckillGatewayShedding, eval_time: 9m, exp_alerts: []}
+  - name: a healthy rush, with one lost pipeline and many lookups
+    interval: 15s
+    input_series:
+      - {series: 'seckill_redis_timeout_total{instance="g1"}', values: '0x20 64x40'}
+      - {series: 'seckill_redis_outcome_unknown_total{instance="g1"}', values: '0x20 64x40'}
+      - {series: 'seckill_requests_shed_total{instance="g1",reason="queue_timeout"}', values: '0x61'}
+      - {series: 'seckill_requests_shed_total{instance="g1",reason="lookup_limit"}', values: '0x20 9000x40'}
+      - {series: 'seckill_reserve_lua_duration_seconds_bucket{le="0.005"}', values: '0x61'}
+      - {series: 'seckill_reserve_lua_duration_seconds_bucket{le="0.02"}', values: '0x19 5000 11000x40'}
+      - {series: 'seckill_reserve_lua_duration_seconds_bucket{le="+Inf"}', values: '0x19 5000 11000x40'}
+    alert_rule_test:
+      - {alertname: SeckillReserveSlow, eval_time: 10m, exp_alerts: []}
+      - {alertname: SeckillGatewayTimeouts, eval_time: 6m, exp_alerts: []}
+      - {alertname: SeckillGatewayOutcomesUnknown, eval_time: 6m, exp_alerts: []}
+      - {alertname: SeckillGatewayShedding, eval_time: 6m, exp_alerts: []}
   - name: SeckillSKUStopped
     interval: 1m
     input_series:

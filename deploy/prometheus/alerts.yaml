@@ -325,13 +325,36 @@ groups:
           summary: 'Many slow commands on {{ $labels.node }}'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisSlowCommands.md
       - alert: SeckillReserveSlow
-        expr: 'histogram_quantile(0.99, sum by (le, cluster, namespace, job, env, environment, installation) (rate(seckill_reserve_lua_duration_seconds_bucket[5m]))) > 0.005'
+        # The window is shorter than `for`, because a healthy rush is slow for some seconds.
+        expr: 'histogram_quantile(0.99, sum by (le, cluster, namespace, job, env, environment, installation) (rate(seckill_reserve_lua_duration_seconds_bucket[3m]))) > 0.005'
         for: 5m
         labels:
           severity: warning
         annotations:
           summary: 'P99 of reserve.lua is {{ $value | humanizeDuration }}'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReserveSlow.md
+      # A sale may end between two scrapes, so the next three fire at once. One lost packet can fail a pipeline of 64 calls.
+      - alert: SeckillGatewayTimeouts
+        expr: 'sum by (cluster, namespace, job, env, environment, installation) (increase(seckill_redis_timeout_total[3m])) > 100'
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Gateway calls to Redis time out'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayTimeouts.md
+      - alert: SeckillGatewayOutcomesUnknown
+        expr: 'sum by (cluster, namespace, job, env, environment, installation) (increase(seckill_redis_outcome_unknown_total[3m])) > 100'
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Gateways cannot tell whether some buyers reserved a unit'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayOutcomesUnknown.md
+      - alert: SeckillGatewayShedding
+        expr: 'sum by (cluster, namespace, job, env, environment, installation) (increase(seckill_requests_shed_total{reason!="lookup_limit"}[3m])) > 0'
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Gateways answer SYSTEM_BUSY without asking Redis'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayShedding.md
       - alert: SeckillSKUStopped
         expr: 'seckill_sku_stopped > 0'
         for: 1m

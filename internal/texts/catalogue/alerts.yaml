@@ -655,6 +655,60 @@ SeckillReserveSlow:
     en: During a sale, escalate above 50 ms.
     zh: 秒杀期间超过 50 毫秒请升级处理。
 
+SeckillGatewayTimeouts:
+  title:
+    en: Gateway calls to Redis time out
+    zh: 网关调用 Redis 超时
+  means:
+    en: Calls exceeded the gateway's `Budget`. Each is retried once; if that fails too, the buyer gets `SYSTEM_BUSY`.
+    zh: 调用超过了网关的 `Budget`。每次调用会重试一次，仍失败则用户收到 `SYSTEM_BUSY`。
+  steps:
+    - en: If `seckill_redis_timeout_total` rose on only some gateways, check their CPU limits and network.
+      zh: 如果只有部分网关的 `seckill_redis_timeout_total` 上升，检查这些网关的 CPU 限额和网络。
+    - en: Otherwise run `reconciler doctor`, and look for a Redis failover or for `SeckillRedisSlowCommands`.
+      zh: 否则执行 `reconciler doctor`，并确认是否发生了 Redis 主从切换或触发了 `SeckillRedisSlowCommands`。
+    - en: If Redis was at full CPU, check that no gateway has a negative `QueueWait`, and spread the next sale's buckets over more nodes.
+      zh: 如果 Redis 的 CPU 已跑满，确认没有网关把 `QueueWait` 设为负数，并把下一场活动的桶分散到更多节点。
+  wait:
+    en: Nothing is oversold. Escalate if it continues during a sale.
+    zh: 不会超卖。秒杀期间持续出现请升级处理。
+
+SeckillGatewayOutcomesUnknown:
+  title:
+    en: Gateways lose replies from Redis
+    zh: 网关收不到 Redis 的响应
+  means:
+    en: Calls were sent but not answered. Some buyers who saw `SYSTEM_BUSY` may hold a unit, and will get an order.
+    zh: 请求已发出但没有响应。部分收到 `SYSTEM_BUSY` 的用户可能已预占库存，随后会生成订单。
+  steps:
+    - en: Run `reconciler status` to check that the daemon is sending the missing order messages.
+      zh: 执行 `reconciler status`，确认守护进程正在补发下单消息。
+    - en: If `SeckillGatewayTimeouts` fires too, follow it. Otherwise look for connection resets in the logs of Redis and its proxy.
+      zh: 如果同时触发了 `SeckillGatewayTimeouts`，按其步骤处理。否则在 Redis 及其代理的日志中排查连接重置。
+    - en: Remind the buyers of unpaid orders, since they may not know that they won.
+      zh: 提醒未支付订单的用户，他们可能不知道自己已抢到。
+  wait:
+    en: No unit is lost. Remind the buyers before their payment deadline.
+    zh: 库存不会丢。请在支付截止前提醒用户。
+
+SeckillGatewayShedding:
+  title:
+    en: Gateways shed requests
+    zh: 网关正在限流丢弃请求
+  means:
+    en: Buyers got `SYSTEM_BUSY` from a gateway's queue. Their requests were not sent and reserved nothing.
+    zh: 用户在网关排队时收到 `SYSTEM_BUSY`。这些请求没有发出，也没有预占库存。
+  steps:
+    - en: Read the label `reason` of `seckill_requests_shed_total`. For `unreachable`, see `SeckillRedisNodeDown`.
+      zh: 查看 `seckill_requests_shed_total` 的 `reason` 标签。`unreachable`：参见 `SeckillRedisNodeDown`。
+    - en: For `queue_timeout`, set the gateways' `QueueWait` above the time that the stock takes to sell out, or spread the buckets over more Redis nodes.
+      zh: '`queue_timeout`：把网关的 `QueueWait` 调到大于售罄所需的时间，或把桶分散到更多 Redis 节点。'
+    - en: For `queue_full`, add gateways.
+      zh: '`queue_full`：增加网关实例。'
+  wait:
+    en: Nothing is oversold. Fix it before the next sale.
+    zh: 不会超卖。请在下一场活动前解决。
+
 SeckillSKUStopped:
   title:
     en: A gateway has stopped selling a SKU
