@@ -50,7 +50,9 @@ func command() *cobra.Command {
 		SilenceUsage: true, SilenceErrors: true,
 	}
 	dir := root.PersistentFlags().String("dir", ".run", "the stack's directory")
-	root.AddCommand(upCommand(dir), downCommand(dir), statusCommand(dir), withCommand(dir), installCompilerCommand())
+	root.AddCommand(upCommand(dir), downCommand(dir), statusCommand(dir), withCommand(dir),
+		installCommand("compiler", "the C compiler that the race detector needs", devstack.Packages{"gcc": "gcc", "libc6-dev": "/usr/include/stdlib.h"}),
+		installCommand("maven", "Maven for Checkstyle", devstack.Packages{"openjdk-17-jdk-headless": "javac", "maven": "mvn"}))
 	return root
 }
 
@@ -178,15 +180,15 @@ func statusCommand(dir *string) *cobra.Command {
 	}
 }
 
-func installCompilerCommand() *cobra.Command {
+func installCommand(name, what string, packages devstack.Packages) *cobra.Command {
 	return &cobra.Command{
-		Use: "install-compiler", Short: "Install the C compiler that the race detector needs, if it is missing", Args: cobra.NoArgs,
+		Use: "install-" + name, Short: "Install " + what + ", if it is missing", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			installer, err := devstack.NewInstaller("", cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
-			return installer.EnsurePackages(cmd.Context(), devstack.Packages{"gcc": "gcc", "libc6-dev": "/usr/include/stdlib.h"})
+			return installer.EnsurePackages(cmd.Context(), packages)
 		},
 	}
 }

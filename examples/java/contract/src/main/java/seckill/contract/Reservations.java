@@ -6,6 +6,7 @@ import java.util.Optional;
 
 /** Takes units of one sale. It never gives one back: only the daemon may. Safe for concurrent use. */
 public final class Reservations {
+    private static final long SOLD_OUT = 15;
     private static final long CONFIG_MISSING = 17;
     private static final long INVARIANT_VIOLATION = 19;
 
@@ -14,8 +15,13 @@ public final class Reservations {
      *
      * @param code QUEUED, ORDER_CREATED, RELEASING, RELEASED, or a refusal such as SOLD_OUT or ORDER_CANCELLED
      * @param unsent the message to send now; only the call that took the unit has one
+     * @param staleSoldOut whether reserve replayed an earlier SOLD_OUT, which says nothing about the stock now
      */
-    public record Answer(String code, String reservationId, Optional<OrderMessage> unsent) {
+    public record Answer(String code, String reservationId, Optional<OrderMessage> unsent, boolean staleSoldOut) {
+        public Answer(String code, String reservationId, Optional<OrderMessage> unsent) {
+            this(code, reservationId, unsent, false);
+        }
+
         Answer(String code, String reservationId) {
             this(code, reservationId, Optional.empty());
         }
@@ -76,6 +82,9 @@ public final class Reservations {
         if (result.code() == RequestResult.ACCEPTED && !replay) {
             long reservedAtMs = (Long) reply.get(5);
             return new Answer("QUEUED", id, Optional.of(OrderMessage.of(scope, id, user, request, reservedAtMs)));
+        }
+        if (result.code() == SOLD_OUT) {
+            return new Answer(result.status(), "", Optional.empty(), replay);
         }
         return presentState(result, request, replyWasLost);
     }

@@ -1,9 +1,11 @@
 package seckill.shop;
 
+import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.annotation.Value;
 import org.springframework.context.annotation.Profile;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.bind.annotation.ExceptionHandler;
@@ -11,6 +13,7 @@ import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
+import seckill.contract.Admission;
 import seckill.contract.Marks;
 import seckill.contract.OrderMessage;
 import seckill.contract.Redis;
@@ -23,21 +26,26 @@ class Gateway {
     private static final Logger log = LoggerFactory.getLogger(Gateway.class);
 
     private final Reservations reservations;
+    private final Admission admission;
     private final Marks marks;
     private final Sender sender;
 
-    Gateway(Redis redis, Sender sender, Shop.Settings settings) {
+    Gateway(Redis redis, Sender sender, Shop.Settings settings,
+            @Value("${spring.data.redis.timeout}") Duration redisTimeout) {
         this.reservations = new Reservations(redis, settings.sale(), settings.reservationTtl());
+        this.admission = new Admission(reservations::reserve, settings.sale(), new Admission.Limits(redisTimeout));
         this.marks = new Marks(redis);
         this.sender = sender;
     }
 
-    /** A real shop takes the user from the session. */
+    /** A real shop takes the user from the session. The buyer's app adds retry=1 when it repeats a request. */
     @PostMapping("/buy")
-    Map<String, ?> buy(@RequestParam String user, @RequestParam("request_id") String request) throws Redis.Failure {
-        Reservations.Answer answer = reservations.reserve(user, request);
+    Map<String, ?> buy(@RequestParam String user, @RequestParam("request_id") String request,
+            @RequestParam(defaultValue = "") String retry) throws Redis.Failure {
+        Admission.Outcome outcome = admission.reserve(user, request, !retry.isEmpty());
+        Reservations.Answer answer = outcome.answer();
         answer.unsent().ifPresent(this::sendAndMark);
-        return response(answer);
+        return Map.of("code", answer.code(), "reservation_id", answer.reservationId(), "final", !outcome.local());
     }
 
     /** A POST, which keeps the user out of access logs. */
