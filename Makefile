@@ -181,17 +181,27 @@ bench: $(DEVSTACK) ## measure beside reference loops, asynq and River; fails bel
 bench-quick: $(DEVSTACK) ## the shorter rows of bench; writes nothing (TESTFLAGS='-run GiveBack')
 	@$(BENCH) $(TESTFLAGS) -quick
 
-# make bench-gateway BENCHFLAGS='-requests 5000'
+# Each part writes its own section, and has its own flags: make bench-gateway BENCHPARTS=sale BENCHFLAGS='-thousands 100'
+BENCHPARTS ?= cost sale faults crowd
 BENCHFLAGS ?=
+bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 1 -tags bench -run '^$2$$' -v $3 -args -publish $(BENCHFLAGS))
 .PHONY: bench-gateway
-bench-gateway: $(DEVSTACK) ## a gateway under load; writes docs/reference/bench-gateway.md and its charts (BENCHFLAGS='-requests 5000')
-	@$(GO) test -timeout 30m -count 1 -tags bench -run '^TestBenchGateway$$' -v ./client -args -table ../docs/reference/bench-gateway.md $(BENCHFLAGS)
+bench-gateway: $(DEVSTACK) ## gateways under load; writes docs/reference/bench-gateway.md (BENCHPARTS='cost sale faults crowd')
+	@$(call bench_part,cost,TestBenchCost,./internal/tests/rush)
+	@$(call bench_part,sale,TestBenchSale,./examples,$(WITH_TEST_STACK))
+	@$(call bench_part,faults,TestBenchGateway,./client)
+	@$(call bench_part,crowd,TestBenchCrowd,./internal/tests/rush)
 
 .PHONY: lint
-lint: $(GOLANGCI_LINT) ## run the linters (make lint FIX=1 corrects what it can)
+lint: $(GOLANGCI_LINT) lint-java ## run the linters (make lint FIX=1 corrects what it can)
 	$(GOLANGCI_LINT) config verify
 	$(ROOMY) $(GOLANGCI_LINT) run $(if $(FIX),--fix) ./...
 	cd bench && $(ROOMY) $(abspath $(GOLANGCI_LINT)) run $(if $(FIX),--fix) ./...
+
+.PHONY: lint-java
+lint-java: $(DEVSTACK)
+	@$(DEVSTACK) install-maven
+	mvn -q -B -f examples/java -pl contract checkstyle:check
 
 .PHONY: vuln
 vuln: $(GOVULNCHECK) ## look for known vulnerabilities in what the daemon calls

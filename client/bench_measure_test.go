@@ -4,7 +4,6 @@ package client_test
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -173,14 +172,4 @@ func (m measured) line() string {
 		m.name, m.perSecond(), m.quantile(.5), m.quantile(.95), m.quantile(.99), m.quantile(.999),
 		m.accepted, m.soldOut, m.local, percent(m.timeouts), percent(float64(m.unknown)), percent(float64(m.busy)),
 		float64(m.waited.Microseconds())/1000/m.calls(), m.cpuPerCall(), lag, invariant, m.duplicates, len(m.lost))
-}
-
-// loadAverage returns the system's load average over the last minute.
-func loadAverage() string {
-	text, err := os.ReadFile("/proc/loadavg")
-	average, _, ok := strings.Cut(string(text), " ")
-	if err != nil || !ok {
-		return "not known"
-	}
-	return average
 }

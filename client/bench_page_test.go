@@ -5,20 +5,18 @@ package client_test
 import (
 	"fmt"
 	"math"
-	"os"
-	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/chart"
+	"github.com/seckill/reconciler/internal/devstack/benchpage"
 )
 
 // page documents a run with a table, an account of the faults, and charts.
 type page struct {
 	n    int
-	busy string
+	host string
 	rows []measured
 }
 
@@ -46,9 +44,8 @@ func (p page) ratios(t *testing.T) {
 	}
 }
 
-func (p page) write(t *testing.T, file string) {
+func (p page) write(t *testing.T) {
 	t.Helper()
-	images := filepath.Join(filepath.Dir(file), "..", "images")
 	throughput := chart.Bars{
 		ID: "throughput", Title: "Answers per second of each load", Description: "The figures are in the table of the page.", Series: []string{"answers/s"},
 	}
@@ -66,46 +63,21 @@ func (p page) write(t *testing.T, file string) {
 			stories = append(stories, "- **"+m.name+"**: "+m.story)
 		}
 	}
-	for name, text := range map[string]string{
-		file: fmt.Sprintf(pageText, p.n, *benchWorkers, benchBudget.Milliseconds(), benchAgain.Milliseconds(), runtime.NumCPU(), p.busy,
-			strings.Join(table, "\n"), strings.Join(stories, "\n"), crowded**benchWorkers, netDelay.Milliseconds()),
-		filepath.Join(images, "bench-gateway-throughput.svg"): throughput.File(),
-		filepath.Join(images, "bench-gateway-latency.svg"):    latency.File(),
-	} {
-		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
+	benchpage.Publish(t, "faults", fmt.Sprintf(pageText, benchpage.Number(p.n), *benchWorkers, benchBudget.Milliseconds(), p.host,
+		strings.Join(table, "\n"), strings.Join(stories, "\n"), crowded**benchWorkers, netDelay.Milliseconds()))
+	benchpage.Replace(t, "docs/images/bench-gateway-throughput.svg", "(?s).+", throughput.File())
+	benchpage.Replace(t, "docs/images/bench-gateway-latency.svg", "(?s).+", latency.File())
 }
 
-const pageText = `# Gateway under load
+const pageText = `%s buyers, %d concurrent requests, a budget of %d ms. Client, Redis and a six-node cluster share %s.
 
-%d users, %d requests at once, one ` + "`Gateway.Reserve`" + ` each with a budget of %d ms. After SYSTEM_BUSY a user asks
-again %d ms later. During a fault more users come. Client, Redis and its six-node cluster share %d cores
-(load average before: %s). ` + "`make bench-gateway`" + ` writes this page.
-
-Answers per second:
-
-![Answers per second of each load](../images/bench-gateway-throughput.svg)
-
-Milliseconds that a call took:
-
-![P50 and P99 of each load, in milliseconds](../images/bench-gateway-latency.svg)
-
-| load | answers/s | P50 ms | P95 | P99 | P99.9 | accepted | sold out (local) | time-outs | unknown | busy | pool wait ms | Redis CPU µs | replica behind, bytes | invariant | duplicates | lost |
+| load | answers/s | P50 ms | P95 | P99 | P99.9 | accepted | sold out (local) | timeouts | unknown | busy | pool wait ms | Redis CPU µs | replica lag, bytes | invariant | duplicates | lost |
 |---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|
 %s
 
-What went wrong:
+The injected faults:
 
 %s
-- **pool exhausted**: %d requests at once for 4 connections.
-- **slow network**: each reply came %d ms late.
-
-The columns, per call:
-
-- **time-outs**: attempts over budget. **unknown**: a unit may be taken. **busy**: none was.
-- **replica behind**: the most that a failover would have lost.
-- **invariant**: stock, reservations, markers and answers agree. **duplicates**: users with two reservations.
-- **lost**: accepted reservations that a failover took. [A comparison](../operate/reconciliation.md) restores those with an order.
+- **pool exhausted**: %d concurrent requests, with a pool size of 1.
+- **slow network**: each reply was delayed by %d ms.
 `

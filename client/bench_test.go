@@ -16,6 +16,7 @@ import (
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/benchpage"
 	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
@@ -23,10 +24,9 @@ import (
 var (
 	benchRequests = flag.Int("requests", 40_000, "users of each row")
 	benchWorkers  = flag.Int("workers", 32, "requests at once")
-	benchTable    = flag.String("table", "", "page that is written, with its charts beside it, for example ../docs/reference/bench-gateway.md")
 )
 
-// The contract's budget for one attempt, and how long a user waits after SYSTEM_BUSY before asking again.
+// The default budget for one attempt, and how long a user waits after SYSTEM_BUSY before asking again.
 const (
 	benchBudget = 40 * time.Millisecond
 	benchAgain  = 500 * time.Millisecond
@@ -86,13 +86,13 @@ func TestBenchGateway(t *testing.T) {
 		},
 		{name: "AOF rewrites", buckets: 1, click: fresh, prepare: (*row).fill, fault: (*row).rewrites},
 		{name: "out of memory", buckets: 1, click: fresh, fault: (*row).outOfMemory},
-		{name: "pool exhausted", buckets: 1, click: fresh, workers: crowded * *benchWorkers, pool: 4},
+		{name: "pool exhausted", buckets: 1, click: fresh, workers: crowded * *benchWorkers, pool: 1},
 		{name: "slow network", buckets: 1, click: fresh, network: faultproxy.Faults{Delay: netDelay}},
 		{name: "lossy network", buckets: 1, click: fresh, network: faultproxy.Faults{Loss: netLoss, Resend: netResend}, fault: (*row).resets},
 		{name: "slot migration", nodes: stack.Cluster(), buckets: 16, click: fresh, fault: (*row).slotMoves},
 		{name: "failover", nodes: stack.Cluster(), buckets: 16, click: fresh, fault: (*row).masterDies, loses: true}, // last: kills a node
 	}
-	p := page{n: *benchRequests, busy: loadAverage()}
+	p := page{n: *benchRequests, host: benchpage.Host()}
 	for _, l := range loads {
 		addrs := l.nodes.Addrs()
 		if l.nodes == nil {
@@ -106,9 +106,7 @@ func TestBenchGateway(t *testing.T) {
 		}
 	}
 	p.ratios(t)
-	if *benchTable != "" {
-		p.write(t, *benchTable)
-	}
+	p.write(t)
 }
 
 // run lets the users come and measures.
@@ -160,7 +158,7 @@ func (l load) open(t *testing.T, addrs []string, n int) (r *row, units int64) {
 		}
 	})
 	s.wire.set(l.network)
-	o := client.Options{Budget: benchBudget, SoldOutTTL: -1}
+	o := client.Options{SoldOutTTL: -1}
 	if l.local {
 		o.SoldOutTTL = 0
 	}

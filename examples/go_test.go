@@ -3,7 +3,6 @@
 package examples
 
 import (
-	"path/filepath"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -29,11 +28,4 @@ func TestSlowAPurchaseEndsInAnOrder(t *testing.T) {
 	s.awaitStatus("bob", "RELEASED")
 	s.refuseForWantOfStock("carol")
 	s.awaitPromises()
-}
-
-func (s *sale) build(example string) (program string) {
-	s.t.Helper()
-	program = filepath.Join(s.t.TempDir(), example)
-	s.run("go", "build", "-ldflags", "-w", "-o", program, "./"+example)
-	return program
 }

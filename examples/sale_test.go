@@ -1,4 +1,4 @@
-//go:build slow
+//go:build slow || bench
 
 package examples
 
@@ -114,6 +114,13 @@ func (s *sale) run(program string, args ...string) []byte {
 		s.t.Fatalf("%s: %v\n%s", cmd, err, out)
 	}
 	return out
+}
+
+func (s *sale) build(example string) (program string) {
+	s.t.Helper()
+	program = filepath.Join(s.t.TempDir(), example)
+	s.run("go", "build", "-ldflags", "-w", "-o", program, "./"+example)
+	return program
 }
 
 type process struct {

@@ -1,0 +1,122 @@
+//go:build bench
+
+package examples
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/account"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/benchpage"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+var crowdSizes = flag.String("thousands", "1000,300,100,30,15", "crowds to try in turn, until one is generated on time and fully answered")
+
+const (
+	rushUnits    = 10_000
+	rushGateways = 3
+	maxLag       = 250 * time.Millisecond // of the load generator
+)
+
+type saleResult struct {
+	buyers, won, soldOut, busy, orders, resent int
+	lag, p99, lastOrder                time.Duration
+}
+
+func TestBenchSale(t *testing.T) {
+	var table strings.Builder
+	table.WriteString("Load generator, gateways, consumer, daemon and all three servers share " + benchpage.Host() + ".\n\n" +
+		"| buyers | generator lag, P99 | told they won | told SOLD_OUT | only SYSTEM_BUSY | P99 until the last reply | orders | of these, after a resend | last order after |\n" +
+		"|---|---|---|---|---|---|---|---|---|\n")
+	number := benchpage.Number
+	var r saleResult
+	for size := range strings.SplitSeq(*crowdSizes, ",") {
+		if !t.Run(size, func(t *testing.T) { r = wholeSale(t, 1000*must(strconv.Atoi(size))) }) {
+			break
+		}
+		fmt.Fprintf(&table, "| %s | %.2f s | %s | %s | %s | %.2f s | %s | %s | %.1f s |\n", number(r.buyers), r.lag.Seconds(),
+			number(r.won), number(r.soldOut), number(r.busy), r.p99.Seconds(), number(r.orders), number(r.resent), r.lastOrder.Seconds())
+		if r.lag <= maxLag && r.busy == 0 {
+			break
+		}
+	}
+	benchpage.Publish(t, "sale", table.String())
+	benchpage.Headline(t, "rush buyers", number(r.buyers))
+	benchpage.Headline(t, "rush unanswered", number(r.busy))
+	benchpage.Headline(t, "rush last order", fmt.Sprintf("%.0f", r.lastOrder.Seconds()))
+}
+
+func wholeSale(t *testing.T, buyers int) saleResult {
+	t.Helper()
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true, PostgresSettings: []string{"fsync=on", "full_page_writes=on"}})
+	s := openSale(t, stack, []string{stack.Redis().Addr()}, rushUnits, 1)
+	testTimings := regexp.MustCompile(`^RECONCILER_(FENCER_|RECONCILE_|LEASE_|\w+_TIMEOUT=)`)
+	s.env = slices.DeleteFunc(s.env, testTimings.MatchString)
+	s.awaitLog(s.start(s.build("consumer")), "waiting for order messages")
+	s.start(stacktest.Program(t), "run")
+	s.await("the daemon", func() bool { return s.count(`seckill.job WHERE name = 'scanner' AND last_success_at IS NOT NULL`) > 0 })
+	crowd := &openCrowd{visitors: make([]visitor, buyers)}
+	for i := range rushGateways {
+		addr, doomed := must(stack.FreeAddr()), i == 0
+		gateway := s.start(must(os.Executable()), "gateway", s.ActivityID, addr, strconv.FormatBool(doomed))
+		s.awaitLog(gateway, "listening")
+		gateway.killed = doomed
+		crowd.connect(t.Context(), addr)
+	}
+
+	crowd.run()
+	r := saleResult{
+		buyers: buyers,
+		lag:    crowd.p99(func(v visitor) time.Duration { return v.sent - v.due }),
+		p99:    crowd.p99(func(v visitor) time.Duration { return v.answered - v.due }),
+	}
+	s.awaitPromises()
+	var lastOrder time.Time
+	must(0, s.db.QueryRow(t.Context(), `SELECT max(created_at) FROM shop.orders`).Scan(&lastOrder))
+	r.lastOrder = lastOrder.Sub(crowd.began)
+	ordered := map[int]bool{}
+	for _, user := range must(pgx.CollectRows(must(s.db.Query(t.Context(), `SELECT user_id::int FROM shop.orders`)), pgx.RowTo[int])) {
+		ordered[user] = true
+	}
+	for user, v := range crowd.visitors {
+		switch {
+		case v.code == client.CodeSystemBusy:
+			r.busy++
+		case v.code == "SOLD_OUT" && !ordered[user]:
+			r.soldOut++
+		case (v.code == "QUEUED" || v.code == "ORDER_CREATED") && ordered[user]:
+			r.won++
+		default:
+			t.Fatalf("buyer %d was told %s; has an order: %t", user, v.code, ordered[user])
+		}
+	}
+	var report account.Account
+	must(0, json.Unmarshal(s.run(stacktest.Program(t), "report", "sale", "--activity", s.ActivityID, "--output", "json"), &report))
+	total := report.Total
+	r.orders = len(ordered)
+	if r.soldOut > 0 && r.orders != rushUnits {
+		t.Errorf("buyers were told SOLD_OUT, but only %d have an order", r.orders)
+	}
+	sold := account.Count(r.orders)
+	if total.Units.Sold != sold || total.Buyers.Ordered != sold || total.Units.Left != rushUnits-sold || total.Units.Unexplained != 0 {
+		t.Errorf("%d buyers have an order, and the sale report says %+v, %+v; %+v", len(ordered), total.Units, total.Buyers, r)
+	}
+	r.resent = int(total.Daemon.ResentOrdered)
+	if r.resent < unsentAtKill {
+		t.Errorf("%d orders after a resend, but the killed gateway should have held %d", r.resent, unsentAtKill)
+	}
+	return r
+}

@@ -1,0 +1,81 @@
+// Package benchpage lets each part of `make bench-gateway` write its own section of the results page.
+package benchpage
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"testing"
+
+	"golang.org/x/text/language"
+	"golang.org/x/text/message"
+
+	"github.com/seckill/reconciler/internal/devstack"
+)
+
+var publish = flag.Bool("publish", false, "write the results into the documentation")
+
+// Publish logs a section, and puts it between its markers on the page.
+func Publish(tb testing.TB, section, text string) {
+	tb.Helper()
+	tb.Log("\n" + text)
+	begin, end := "<!-- begin "+section+" -->", "<!-- end "+section+" -->"
+	Replace(tb, "docs/reference/bench-gateway.md", "(?s)"+begin+".*"+end, begin+"\n\n"+text+"\n"+end)
+}
+
+// Headline updates the figure before a marker in both READMEs.
+func Headline(tb testing.TB, name, figure string) {
+	tb.Helper()
+	marker := "<!-- " + name + " -->"
+	for _, file := range []string{"README.md", "README.zh-CN.md"} {
+		Replace(tb, file, `[\d,.]+`+marker, figure+marker)
+	}
+}
+
+// Replace replaces a pattern in a file of the module. It does nothing without -publish, or after a failure.
+func Replace(tb testing.TB, file, pattern, text string) {
+	tb.Helper()
+	if !*publish || tb.Failed() {
+		return
+	}
+	root, err := devstack.ModuleRoot()
+	if err != nil {
+		tb.Fatal(err)
+	}
+	path := filepath.Join(root, file)
+	old, err := os.ReadFile(path)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	place := regexp.MustCompile(pattern)
+	if !place.Match(old) {
+		tb.Fatalf("%s has no place for the result: %s", file, pattern)
+	}
+	if err := os.WriteFile(path, place.ReplaceAllLiteral(old, []byte(text)), 0o644); err != nil {
+		tb.Fatal(err)
+	}
+}
+
+// Host describes the machine and its load. Call it before measuring.
+func Host() string {
+	load := "unknown"
+	if text, err := os.ReadFile("/proc/loadavg"); err == nil {
+		load, _, _ = strings.Cut(string(text), " ")
+	}
+	return fmt.Sprintf("%d cores (load average before the run: %s)", runtime.NumCPU(), load)
+}
+
+// Number formats n with thousands separators.
+func Number(n int) string { return message.NewPrinter(language.English).Sprint(n) }
+
+// Arrivals spreads buyers over the ten seconds of the sale that the page describes.
+func Arrivals(buyers int) (perSecond []int) {
+	for _, perMille := range []int{300, 210, 150, 105, 75, 55, 40, 30, 20, 15} {
+		perSecond = append(perSecond, buyers*perMille/1000)
+	}
+	return perSecond
+}

@@ -1,0 +1,94 @@
+//go:build bench
+
+package rush
+
+import (
+	"fmt"
+	"runtime"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/benchpage"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+const (
+	costRounds    = 9
+	costPurchases = 8000
+	costCallers   = 64
+)
+
+// costs are microseconds of CPU time per purchase, one for each round.
+type costs struct{ redis, gateway []float64 }
+
+func TestBenchCost(t *testing.T) {
+	addr := stacktest.Own(t, devstack.Options{Redis: true}).Redis().Addr()
+	rdb := redis.NewClient(client.RedisOptions(&redis.UniversalOptions{Addrs: []string{addr}, PoolSize: costCallers}).Simple())
+	defer rdb.Close()
+	sale := client.Sale{ActivityID: "10001", SKUID: "88001", Version: 1, Secret: []byte("secret")}
+	g := must(client.NewGateway(rdb, must(client.NewCatalog(sale)), client.Options{}))
+	defer g.Close()
+	host := benchpage.Host()
+	var ours, plain costs
+	for range costRounds {
+		ours.measure(t, rdb, g, sale)
+		plain.measure(t, rdb, newBaseline(rdb, sale), sale)
+	}
+	benchpage.Publish(t, "cost", fmt.Sprintf(`Medians of %d alternating rounds of %s purchases by %d concurrent callers, on %s.
+
+| | gateway | baseline | ratio | target |
+|---|---|---|---|---|
+| purchases per second of Redis CPU | %s | %s | %.2f | 1.1 or more |
+| gateway CPU per purchase | %.1f µs | %.1f µs | %.2f | 0.6 or less |
+`, costRounds, benchpage.Number(costPurchases), costCallers, host,
+		benchpage.Number(int(1e6/median(ours.redis))), benchpage.Number(int(1e6/median(plain.redis))), median(plain.redis)/median(ours.redis),
+		median(ours.gateway), median(plain.gateway), median(ours.gateway)/median(plain.gateway)))
+}
+
+func (c *costs) measure(t *testing.T, rdb *redis.Client, g gateway, sale client.Sale) {
+	t.Helper()
+	ctx := t.Context()
+	check(rdb.FlushAll(ctx).Err())
+	saletest.Provision(t, saletest.Scripts(t, rdb), sale.ScopeOf(""), 2*costPurchases)
+	requests := make([]client.Request, costPurchases)
+	for i := range requests {
+		requests[i] = requestOf(sale, i)
+	}
+	cpu := func() (inRedis, here float64) {
+		info := must(rdb.InfoMap(ctx, "cpu").Result())["CPU"]
+		var usage syscall.Rusage
+		check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+		seconds := must(strconv.ParseFloat(info["used_cpu_user"], 64)) + must(strconv.ParseFloat(info["used_cpu_sys"], 64))
+		return seconds * 1e6, float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e3
+	}
+	runtime.GC()
+	redisBefore, gatewayBefore := cpu()
+	var next atomic.Int64
+	var callers sync.WaitGroup
+	for range costCallers {
+		callers.Go(func() {
+			for i := next.Add(1); i <= costPurchases; i = next.Add(1) {
+				g.Reserve(ctx, requests[i-1]) // the stock shows how many succeeded
+			}
+		})
+	}
+	callers.Wait()
+	redisAfter, gatewayAfter := cpu()
+	sold := must(rdb.HGet(ctx, sale.ScopeOf("").StockKey(), "reserved").Float64())
+	if sold < costPurchases/2 {
+		t.Fatalf("only %.0f of %d purchases reached Redis: repeat on an idle machine", sold, costPurchases)
+	}
+	c.redis = append(c.redis, (redisAfter-redisBefore)/sold)
+	c.gateway = append(c.gateway, (gatewayAfter-gatewayBefore)/sold)
+}
+
+func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }

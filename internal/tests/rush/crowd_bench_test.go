@@ -1,0 +1,79 @@
+//go:build bench
+
+package rush
+
+import (
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/benchpage"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+)
+
+var (
+	scale    = flag.Int("scale", 1, "divides buyers, units, gateways and the speed of Redis")
+	gateways = flag.Int("gateways", 30, "gateways at full size")
+)
+
+type scenario struct {
+	name     string
+	skus     int
+	baseline bool
+	closedBy string // the field of meta that keeps the sale from selling
+	offset   time.Duration
+}
+
+func TestBenchCrowd(t *testing.T) {
+	logging.Disable()
+	addr := stacktest.Own(t, devstack.Options{Redis: true}).Redis().Addr()
+	units, fleet := 10_000 / *scale, max(*gateways / *scale, 1)
+	var table strings.Builder
+	fmt.Fprintf(&table, "Simulated: %s buyers, %s units, %d gateways.\n\n", benchpage.Number(1_000_000 / *scale), benchpage.Number(units), fleet)
+	table.WriteString("| scenario | only SYSTEM_BUSY | units reserved | winners never told | P99 until the last reply | script calls per 100 buyers |\n|---|---|---|---|---|---|\n")
+	for _, c := range []scenario{
+		{name: "one slot", skus: 1},
+		{name: "one slot, baseline", skus: 1, baseline: true},
+		{name: "before the start", skus: 1, closedBy: "starts_at_ms", offset: time.Minute},
+		{name: "after the end", skus: 1, closedBy: "ends_at_ms"},
+		{name: "200 SKUs on one node", skus: 200},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			simulateOn(t, addr, *scale, func(s *shop) { table.WriteString(c.play(s, units, fleet)) })
+		})
+	}
+	benchpage.Publish(t, "crowd", table.String())
+}
+
+func (c scenario) play(s *shop, units, fleet int) (row string) {
+	s.open(c.skus, units/c.skus)
+	if c.closedBy != "" {
+		s.setMeta(c.closedBy, time.Now().Add(c.offset).UnixMilli())
+	}
+	for range fleet {
+		if c.baseline {
+			s.gateways = append(s.gateways, newBaseline(s.connect(), s.sales[0]))
+		} else {
+			s.addGateway(client.Options{})
+		}
+	}
+	buyers := s.arrive(s.buy, time.Second, benchpage.Arrivals(1_000_000 / *scale)...)
+	reserved := s.reserved()
+	untold := reserved - buyers.told(client.StateQueued)
+	calls := 100 * float64(s.server.reserves.Load()) / float64(len(buyers))
+	if !c.baseline && c.skus == 1 {
+		equal(s, "buyers without an answer", buyers.unanswered(), 0)
+		equal(s, "winners never told", untold, 0)
+		equal(s, "timeouts", s.counter("seckill_redis_timeout_total"), 0)
+		atMost(s, "P99", buyers.percentile(99), time.Second)
+		atMost(s, "script calls per 100 buyers", calls, 2)
+	}
+	return fmt.Sprintf("| %s | %s | %s | %s | %.2f s | %.1f |\n", c.name, benchpage.Number(buyers.unanswered()),
+		benchpage.Number(reserved), benchpage.Number(untold), buyers.percentile(99).Seconds(), calls)
+}
