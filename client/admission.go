@@ -34,7 +34,7 @@ type admission struct {
 	replied   atomic.Bool // Redis has replied, so a cluster's topology is loaded
 
 	mu    sync.Mutex // never held during I/O
-	nodes map[string]*node
+	nodes map[nodeKey]*node
 }
 
 // flight is one pipeline of a bucket.
@@ -91,10 +91,11 @@ func (a *admission) enter(ctx context.Context, t *try, address string) (*flight,
 
 // assign puts a queue under the limit of its node, which changes with a failover or a slot migration.
 func (a *admission) assign(q *queue, address string, now time.Duration) {
-	n := a.nodes[address]
+	key := nodeKey{address, q.silent}
+	n := a.nodes[key]
 	if n == nil {
-		n = &node{limit: newCallLimit(a.g.o.Budget)}
-		a.nodes[address] = n
+		n = &node{nodeKey: key, limit: newCallLimit(a.g.o.Budget)}
+		a.nodes[key] = n
 	}
 	if old := q.node; old != n {
 		q.moveTo(n)
@@ -176,24 +177,32 @@ func (a *admission) serve(q *queue, now time.Duration) {
 		q.dismiss(w)
 	}
 	for q.len() > 0 && q.room() > 0 {
-		p := a.gather(q, now)
-		if len(p.tries) == 0 {
+		if !a.launch(q, q.room(), now) {
 			break
 		}
-		p.depart(now)
-		q.moveTo(q.node)
-		go a.send(p.waiters[0].ctx, &p)
 	}
 	if q.len() == 0 && q.calls == 0 {
 		q.moveTo(nil)
 	}
 }
 
+// launch sends up to room queued requests, and reports whether there were any to send.
+func (a *admission) launch(q *queue, room int, now time.Duration) bool {
+	p := a.gather(q, room, now)
+	if len(p.tries) == 0 {
+		return false
+	}
+	p.depart(now)
+	q.moveTo(q.node)
+	go a.send(p.waiters[0].ctx, &p)
+	return true
+}
+
 // gather takes the requests for one pipeline out of the queue.
-func (a *admission) gather(q *queue, now time.Duration) flight {
+func (a *admission) gather(q *queue, room int, now time.Duration) flight {
 	p := flight{queue: q}
 	sharing := q.sharing(now)
-	for room := q.room(); len(p.tries) < room; {
+	for len(p.tries) < room {
 		w := q.oldest()
 		poll := sharing && a.pollDue(q, now)
 		if poll {
@@ -241,11 +250,13 @@ func (a *admission) send(ctx context.Context, p *flight) {
 		ctx, cancel = context.WithTimeout(ctx, a.worstCase-(a.g.now()-oldest))
 		defer cancel()
 	}
+	defer func() { // also after a panic in the caller's logger
+		a.finish(p)
+		for _, w := range p.waiters {
+			close(w.done)
+		}
+	}()
 	a.g.askRedis(ctx, p.tries)
-	a.finish(p)
-	for _, w := range p.waiters {
-		close(w.done)
-	}
 }
 
 // finish learns from a pipeline's outcome, and gives its room to the next requests.
@@ -260,37 +271,52 @@ func (a *admission) finish(p *flight) {
 	}
 	took := last.took
 	if slices.ContainsFunc(p.tries, (*try).gotReply) {
+		q.silent = false
 		q.lastReply = now
 		n.lastReply = now
 	} else {
 		took = a.g.o.Budget // a refused connection is quick, but no reason to send more
-		a.failFast(p)
+		a.failFast(p, now)
 	}
 	demand := n.calls
 	if !q.sharing(now) { // that crowd would raise the limit without ever testing it
 		demand += q.len()
 	}
-	n.limit.replied(now, took, len(p.tries), demand)
+	var waited time.Duration
+	if w := q.oldest(); w != nil {
+		waited = now - w.arrived
+	}
+	n.limit.replied(now, took, waited, len(p.tries), demand)
 	a.shareRefusal(p, now)
 	q.pipelines--
 	q.calls -= len(p.tries)
 	n.calls -= len(p.tries)
-	a.serveAll(n, now)
+	a.assign(q, n.address, now)
+	a.serveAll(q.node, now)
 }
 
 func (t *try) gotReply() bool {
 	return !errors.Is(t.err, lua.ErrUnreachable) && !errors.Is(t.err, lua.ErrOutcomeUnknown)
 }
 
-// failFast sheds the requests that wait for a bucket, or a whole node, that was silent during both attempts of p.
-func (a *admission) failFast(p *flight) {
+// failFast sheds the requests of a bucket that was silent during both attempts of p. If its whole node was, the other
+// buckets each send one call beyond the limit, because they may be on healthy servers behind the same address.
+func (a *admission) failFast(p *flight, now time.Duration) {
+	if p.queue.lastReply > p.sent {
+		return
+	}
+	p.queue.silent = true
 	n := p.queue.node
-	for _, q := range n.queues {
-		silent := n.lastReply <= p.sent || q == p.queue && q.lastReply <= p.sent
-		for silent && q.len() > 0 {
-			w := q.oldest()
-			a.shed(w.try, shedUnreachable, lua.KindName(lua.ErrUnreachable), lua.ErrUnreachable)
-			q.dismiss(w)
+	for _, q := range slices.Clone(n.queues) { // launch reorders them
+		switch {
+		case q != p.queue && n.lastReply > p.sent:
+		case q.silent:
+			for w := q.oldest(); w != nil; w = q.oldest() {
+				a.shed(w.try, shedUnreachable, lua.KindName(lua.ErrUnreachable), lua.ErrUnreachable)
+				q.dismiss(w)
+			}
+		case q.calls == 0:
+			a.launch(q, 1, now)
 		}
 	}
 }

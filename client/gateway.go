@@ -125,7 +125,7 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 		redis: rdb, keys: keys, scripts: scripts, source: source, o: o, started: time.Now(), metrics: newMetrics(),
 		sales: map[skuKey]*saleState{},
 	}
-	g.admission = &admission{g: g, worstCase: worstCase, nodes: map[string]*node{}}
+	g.admission = &admission{g: g, worstCase: worstCase, nodes: map[nodeKey]*node{}}
 	if o.MaxLookups > 0 {
 		g.lookups = make(chan struct{}, o.MaxLookups)
 	}

@@ -31,6 +31,7 @@ type queue struct {
 
 	node                *node // nil while nothing waits or is in flight
 	calls, pipelines    int   // in flight
+	silent              bool  // its last pipeline got no reply
 	lastReply, lastShed time.Duration
 }
 
@@ -87,7 +88,7 @@ func (q *queue) sharing(now time.Duration) bool {
 	return q.refusals.perWindow() > crowdSize || first != nil && now-first.arrived >= crowdWait
 }
 
-// room is how many calls the bucket's next pipeline may have. A bucket always gets its share of the node's limit,
+// room is how many calls the bucket's next pipeline may have. A bucket may use an equal share of the node's limit,
 // even while another holds all of it: behind a proxy, that one may be waiting for a different server.
 func (q *queue) room() int {
 	n := q.node
@@ -97,7 +98,7 @@ func (q *queue) room() int {
 	limit := int(n.limit.calls)
 	share := limit / len(n.queues)
 	if len(n.queues) == 2 {
-		share = max(share, 1)
+		share = max(share, 1) // rounding up for more buckets would defeat the limit
 	}
 	return min(max(limit-n.calls, share-q.calls), maxPipeline)
 }
@@ -115,9 +116,16 @@ func (q *queue) moveTo(n *node) {
 	}
 }
 
+// nodeKey gives the silent buckets of an address a limit of their own, so that they cannot hold up the others.
+type nodeKey struct {
+	address string
+	silent  bool
+}
+
 // node is a Redis server. Its buckets share one limit, since even one call for each of 200 SKUs, from each gateway,
 // would overload it.
 type node struct {
+	nodeKey
 	limit     callLimit
 	calls     int      // in flight
 	queues    []*queue // that are in use, in order of service

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"regexp"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -62,6 +64,18 @@ func TestEveryBuyerGetsAnAnswer(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The stock takes longer to sell than a request may wait, so buyers are shed and retry.
+func TestLastingOverloadLosesNoWinner(t *testing.T) {
+	simulate(t, 30, func(s *shop) {
+		s.open(1, 1200)
+		for range 3 {
+			s.addGateway(client.Options{})
+		}
+		equal(s, "winners", s.arrive(s.buy, time.Second, 2500).told(client.StateQueued), 1200)
+		atMost(s, "timeouts", s.counter("seckill_redis_timeout_total"), 25)
+	})
 }
 
 func TestEarlyCrowdSharesFreshRefusals(t *testing.T) {
@@ -217,7 +231,7 @@ func TestCancellationEndsOnlyTheCallersOwnWait(t *testing.T) {
 }
 
 func TestHangingRedisFailsFastAndRecovers(t *testing.T) {
-	for _, skus := range []int{1, 50} {
+	for skus, worstCase := range map[int]time.Duration{1: 3 * budget, 50: 4 * budget} {
 		simulate(t, 1, func(s *shop) {
 			s.open(skus, 1000)
 			s.addGateway(client.Options{})
@@ -225,11 +239,23 @@ func TestHangingRedisFailsFastAndRecovers(t *testing.T) {
 			s.server.stall(2 * time.Second)
 			buyers := s.arrive(s.askOnce, time.Second, 2000)
 			equal(s, "buyers told SYSTEM_BUSY", buyers.unanswered(), 2000)
-			atMost(s, "longest call", buyers.percentile(100), 3*budget)
+			atMost(s, "longest call", buyers.percentile(100), worstCase)
 			time.Sleep(2 * time.Second)
 			equal(s, "winners afterwards", s.arrive(s.askOnce, 0, 200).told(client.StateQueued), 200)
 		})
 	}
+}
+
+// Behind a proxy, or before a cluster's topology is known, several servers share one address.
+func TestHangingShardSparesTheOthers(t *testing.T) {
+	simulate(t, 1, func(s *shop) {
+		s.server.hangs = regexp.MustCompile(`:s:[0-4]:`).MatchString
+		s.open(8, 1000)
+		s.addGateway(client.Options{})
+		healthy := slices.DeleteFunc(s.arrive(s.askOnce, time.Second, 2000), func(b *buyer) bool { return b.request.SKUID < "5" })
+		equal(s, "buyers without an answer", healthy.unanswered(), 0)
+		atMost(s, "P99 once the hang is known", healthy[len(healthy)/3:].percentile(99), 3*time.Millisecond)
+	})
 }
 
 // hangingOrders counts queries, and answers none.

@@ -31,6 +31,7 @@ const nowArgument = 21
 // server has a real Redis execute each command, and delays the reply as a single-threaded server would. It delivers
 // no Pub/Sub messages, so each gateway must discover the sellout itself.
 type server struct {
+	hangs     func(key string) bool // whether a script on this key gets no reply; may be nil
 	slowdown  time.Duration
 	roundTrip atomic.Int64 // in nanoseconds
 	reserves  atomic.Int64 // calls of reserve.lua
@@ -73,7 +74,7 @@ func (s *server) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 			if readValue(in, io.Discard, &command) != nil {
 				return
 			}
-			if strings.HasSuffix(command[0], "subscribe") {
+			if strings.HasSuffix(command[0], "subscribe") || s.hangs != nil && isReserve(command) && s.hangs(command[3]) {
 				continue
 			}
 			pipeline = append(pipeline, command)
