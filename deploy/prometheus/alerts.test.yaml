@@ -645,12 +645,13 @@ tests:
             exp_annotations:
               summary: 'P99 of reserve.lua is 11.86ms'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReserveSlow.md
-  - name: ten seconds of overload
+  - name: ten seconds of overload in a small sale
     interval: 15s
     input_series:
-      - {series: 'seckill_redis_timeout_total{instance="g1"}', values: '0x20 500x40'}
-      - {series: 'seckill_redis_outcome_unknown_total{instance="g1"}', values: '0x20 500x40'}
-      - {series: 'seckill_requests_shed_total{instance="g1",reason="queue_timeout"}', values: '0x20 500x40'}
+      - {series: 'seckill_reserve_lua_duration_seconds_count{instance="g1"}', values: '0x20 200x40'}
+      - {series: 'seckill_redis_timeout_total{instance="g1"}', values: '0x20 20x40'}
+      - {series: 'seckill_redis_outcome_unknown_total{instance="g1"}', values: '0x20 20x40'}
+      - {series: 'seckill_requests_shed_total{instance="g1",reason="queue_timeout"}', values: '0x20 20x40'}
     alert_rule_test:
       - alertname: SeckillGatewayTimeouts
         eval_time: 6m
@@ -679,6 +680,7 @@ tests:
   - name: a healthy rush, with one lost pipeline and many lookups
     interval: 15s
     input_series:
+      - {series: 'seckill_reserve_lua_duration_seconds_count{instance="g1"}', values: '0x20 11000x40'}
       - {series: 'seckill_redis_timeout_total{instance="g1"}', values: '0x20 64x40'}
       - {series: 'seckill_redis_outcome_unknown_total{instance="g1"}', values: '0x20 64x40'}
       - {series: 'seckill_requests_shed_total{instance="g1",reason="queue_timeout"}', values: '0x61'}

@@ -333,16 +333,17 @@ groups:
         annotations:
           summary: 'P99 of reserve.lua is {{ $value | humanizeDuration }}'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReserveSlow.md
-      # A sale may end between two scrapes, so the next three fire at once. One lost packet can fail a pipeline of 64 calls.
+      # A sale may end between two scrapes, so the next three fire at once. Failed calls are tolerated up to 1% of
+      # all calls, but at least 2 and at most 100: one lost packet can fail a pipeline of 64.
       - alert: SeckillGatewayTimeouts
-        expr: 'sum by (cluster, namespace, job, env, environment, installation) (increase(seckill_redis_timeout_total[3m])) > 100'
+        expr: 'sum by (cluster, namespace, job, env, environment, installation) (increase(seckill_redis_timeout_total[3m])) > clamp(0.01 * sum by (cluster, namespace, job, env, environment, installation) (increase(seckill_reserve_lua_duration_seconds_count[3m])), 2, 100)'
         labels:
           severity: warning
         annotations:
           summary: 'Gateway calls to Redis time out'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayTimeouts.md
       - alert: SeckillGatewayOutcomesUnknown
-        expr: 'sum by (cluster, namespace, job, env, environment, installation) (increase(seckill_redis_outcome_unknown_total[3m])) > 100'
+        expr: 'sum by (cluster, namespace, job, env, environment, installation) (increase(seckill_redis_outcome_unknown_total[3m])) > clamp(0.01 * sum by (cluster, namespace, job, env, environment, installation) (increase(seckill_reserve_lua_duration_seconds_count[3m])), 2, 100)'
         labels:
           severity: warning
         annotations:
