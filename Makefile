@@ -188,7 +188,7 @@ bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 
 .PHONY: bench-gateway
 bench-gateway: $(DEVSTACK) ## gateways under load; writes docs/reference/bench-gateway.md (BENCHPARTS='cost sale faults crowd')
 	@$(call bench_part,cost,TestBenchCost,./internal/tests/rush)
-	@$(call bench_part,sale,TestBenchSale,./examples,$(WITH_TEST_STACK))
+	@$(call bench_part,sale,TestBenchSale,./examples,$(WITH_UNTUNED_STACK))
 	@$(call bench_part,faults,TestBenchGateway,./client)
 	@$(call bench_part,crowd,TestBenchCrowd,./internal/tests/rush)
 

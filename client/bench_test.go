@@ -158,7 +158,7 @@ func (l load) open(t *testing.T, addrs []string, n int) (r *row, units int64) {
 		}
 	})
 	s.wire.set(l.network)
-	o := client.Options{SoldOutTTL: -1}
+	o := client.Options{Budget: benchBudget, QueueWait: time.Second, SoldOutTTL: -1}
 	if l.local {
 		o.SoldOutTTL = 0
 	}

@@ -17,6 +17,9 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 )
 
+// Page is the results page.
+const Page = "docs/reference/bench-gateway.md"
+
 var publish = flag.Bool("publish", false, "write the results into the documentation")
 
 // Publish logs a section, and puts it between its markers on the page.
@@ -24,7 +27,7 @@ func Publish(tb testing.TB, section, text string) {
 	tb.Helper()
 	tb.Log("\n" + text)
 	begin, end := "<!-- begin "+section+" -->", "<!-- end "+section+" -->"
-	Replace(tb, "docs/reference/bench-gateway.md", "(?s)"+begin+".*"+end, begin+"\n\n"+text+"\n"+end)
+	Replace(tb, Page, "(?s)"+begin+".*"+end, begin+"\n\n"+text+"\n"+end)
 }
 
 // Headline updates the figure before a marker in both READMEs.

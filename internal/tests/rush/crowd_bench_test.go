@@ -5,7 +5,6 @@ package rush
 import (
 	"flag"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -34,21 +33,20 @@ func TestBenchCrowd(t *testing.T) {
 	logging.Disable()
 	addr := stacktest.Own(t, devstack.Options{Redis: true}).Redis().Addr()
 	units, fleet := 10_000 / *scale, max(*gateways / *scale, 1)
-	var table strings.Builder
-	fmt.Fprintf(&table, "Simulated: %s buyers, %s units, %d gateways.\n\n", benchpage.Number(1_000_000 / *scale), benchpage.Number(units), fleet)
-	table.WriteString("| scenario | only SYSTEM_BUSY | units reserved | winners never told | P99 until the last reply | script calls per 100 buyers |\n|---|---|---|---|---|---|\n")
 	for _, c := range []scenario{
-		{name: "one slot", skus: 1},
-		{name: "one slot, baseline", skus: 1, baseline: true},
+		{name: "rush", skus: 1},
+		{name: "baseline rush", skus: 1, baseline: true},
 		{name: "before the start", skus: 1, closedBy: "starts_at_ms", offset: time.Minute},
 		{name: "after the end", skus: 1, closedBy: "ends_at_ms"},
 		{name: "200 SKUs on one node", skus: 200},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			simulateOn(t, addr, *scale, func(s *shop) { table.WriteString(c.play(s, units, fleet)) })
+			var row string
+			simulateOn(t, addr, *scale, func(s *shop) { row = c.play(s, units, fleet) })
+			t.Log(row)
+			benchpage.Replace(t, benchpage.Page, `(?m)^\| `+c.name+` \|.*`, row)
 		})
 	}
-	benchpage.Publish(t, "crowd", table.String())
 }
 
 func (c scenario) play(s *shop, units, fleet int) (row string) {
@@ -74,6 +72,6 @@ func (c scenario) play(s *shop, units, fleet int) (row string) {
 		atMost(s, "P99", buyers.percentile(99), time.Second)
 		atMost(s, "script calls per 100 buyers", calls, 2)
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s | %.2f s | %.1f |\n", c.name, benchpage.Number(buyers.unanswered()),
+	return fmt.Sprintf("| %s | %s | %d | %s | %s | %s | %.2f s | %.1f |", c.name, benchpage.Number(len(buyers)), fleet, benchpage.Number(buyers.unanswered()),
 		benchpage.Number(reserved), benchpage.Number(untold), buyers.percentile(99).Seconds(), calls)
 }
