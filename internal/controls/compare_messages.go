@@ -27,7 +27,11 @@ func (c *Controls) compareMessages(ctx context.Context, v reservation.VersionID)
 		example.Proposal = propose(nearest, pairs)
 		named = append(named, summary(differences))
 	}
-	example.Properties = c.proposeProperties(pairs)
+	unfilled, err := c.unfilledProperties(ctx, v, pairs)
+	if err != nil {
+		return Finding{}, err
+	}
+	example.Properties = c.proposeProperties(v.ActivityID, pairs, unfilled)
 	if example.Properties != nil {
 		differences = append(differences, example.Properties.Differences...)
 		named = append(named, example.Properties.Differences...)
@@ -36,7 +40,11 @@ func (c *Controls) compareMessages(ctx context.Context, v reservation.VersionID)
 		return Finding{Result: Passed, Seen: "the daemon's message fits the gateway's", Example: example}, nil
 	}
 	differs := strings.Join(named, ", ")
-	understood, err := c.judgeSample(ctx, v, wanted{fits: decidedAfterOurSend, size: smallSample}, func(sample []reservation.Reservation) (Finding, error) {
+	// A message that had a property does not show that the consumer can do without it.
+	proves := func(r reservation.Reservation) bool {
+		return decidedAfterOurSend(r) && len(c.omitted(r, unfilled)) == len(unfilled)
+	}
+	understood, err := c.judgeSample(ctx, v, wanted{fits: proves, size: smallSample}, func(sample []reservation.Reservation) (Finding, error) {
 		return c.lookForClaimOfOurs(ctx, sample)
 	})
 	if understood.Result == Passed {

@@ -2,6 +2,7 @@ package controls
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"regexp"
@@ -37,33 +38,79 @@ type PropertyProposal struct {
 	ToStore     []string // placeholders that the gateway has yet to write into the hash
 }
 
-// proposeProperties compares the user properties of one activity's messages with ours, and returns nil if they match.
+// unfilledProperties returns the configured properties that all of the gateway's messages have, but that ours lacked for
+// some waiting buyer, such as one who reserved before the gateway began to store the field.
+func (c *Controls) unfilledProperties(ctx context.Context, v reservation.VersionID, pairs []pair) ([]string, error) {
+	var needed []string
+	for name, template := range c.routeOf(v).Properties {
+		optional := slices.ContainsFunc(pairs, func(p pair) bool { return p.message.Properties[name] == "" })
+		if strings.Contains(template, "${") && !optional && !ignoredProperty(name) {
+			needed = append(needed, name)
+		}
+	}
+	if len(needed) == 0 {
+		return nil, nil
+	}
+	waiting, err := c.sample(ctx, v, wanted{size: 1, fits: func(r reservation.Reservation) bool {
+		return r.Status == reservation.StatusEnqueued && sentByDaemon(r) && len(c.omitted(r, needed)) > 0
+	}})
+	if len(waiting) == 0 {
+		return nil, err
+	}
+	return c.omitted(waiting[0], needed), nil
+}
+
+// omitted returns those of the properties that our message for the reservation lacks.
+func (c *Controls) omitted(r reservation.Reservation, names []string) []string {
+	ours, _ := c.Messages.Build(r)
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return ours.Properties[name] != "" })
+}
+
+// proposeProperties compares the user properties of the gateway's messages with an activity's, and returns nil if they match.
 // Every message counts, since only some may have a flag, or belong to a second tenant.
-func (c *Controls) proposeProperties(pairs []pair) *PropertyProposal {
+func (c *Controls) proposeProperties(activityID string, pairs []pair, unfilled []string) *PropertyProposal {
 	if strings.TrimSpace(c.Settings.Body) == reservation.NoBody {
 		return nil // the daemon never sends
 	}
 	fewest := len(c.differences(c.nearest(pairs))) // the other messages may be other events about the same orders
 	pairs = slices.DeleteFunc(slices.Clone(pairs), func(p pair) bool { return len(c.differences(p)) > fewest })
+	proposal := &PropertyProposal{Route: c.ownRoute(activityID)}
 	differing := map[string]string{}
+	for _, name := range unfilled {
+		differing[name] = "has no field in some reservations"
+	}
 	for _, p := range pairs {
-		ours, _ := c.Messages.Build(p.of)
-		for name, how := range propertyDifferences(p, ours.Properties) {
+		for name, how := range propertyDifferences(p, c.ourProperties(p, proposal.Route)) {
 			differing[name] = max(differing[name], how) // whatever the order of the sample
 		}
 	}
 	if len(differing) == 0 {
 		return nil
 	}
-	proposal := &PropertyProposal{Route: c.ownRoute(pairs[0].of.ActivityID)}
 	for _, name := range slices.Sorted(maps.Keys(differing)) {
 		proposal.Differences = append(proposal.Differences, printable(fmt.Sprintf("property %.60s %s", name, differing[name])))
+		if slices.Contains(unfilled, name) {
+			proposal.suggestConstant(name, pairs)
+			continue
+		}
 		delete(proposal.Route.Properties, name)
 		if template := proposal.template(name, pairs); template != "" {
 			proposal.Route.Properties[printable(name)] = template
 		}
 	}
 	return proposal
+}
+
+// ourProperties returns what to compare a message's properties with. Another activity may belong to another tenant, so
+// its message only tells which names the route needs.
+func (c *Controls) ourProperties(p pair, route config.Route) map[string]string {
+	if slices.Contains(route.Activities, p.of.ActivityID) {
+		ours, _ := c.Messages.Build(p.of)
+		return ours.Properties
+	}
+	configured := maps.Clone(p.message.Properties)
+	maps.DeleteFunc(configured, func(name, _ string) bool { return route.Properties[name] == "" })
+	return configured
 }
 
 // propertyDifferences says how our message differs, by property.
@@ -109,7 +156,7 @@ func (p *PropertyProposal) template(name string, pairs []pair) string {
 	}
 	text, r := pairs[at].message.Properties[name], pairs[at].of
 	guesses := []string{"${" + cmp.Or(fieldOf(value{name: name, text: text}, r), "reserved_at_ms") + "}"}
-	if len(pairs) > 1 && !secretName.MatchString(name) {
+	if p.maySuggestValue(name, pairs) {
 		guesses = append(guesses, printable(withPlaceholders(text, r)))
 	}
 	for _, guess := range guesses {
@@ -124,6 +171,21 @@ func (p *PropertyProposal) template(name string, pairs []pair) string {
 	field := newField(name, r)
 	p.ToStore = append(p.ToStore, field)
 	return "${" + field + "}"
+}
+
+func (p *PropertyProposal) maySuggestValue(name string, pairs []pair) bool {
+	return len(pairs) > 1 && !secretName.MatchString(name) && slices.Contains(p.Route.Activities, pairs[0].of.ActivityID)
+}
+
+// suggestConstant replaces a template that some reservations cannot fill, if all messages have one value.
+func (p *PropertyProposal) suggestConstant(name string, pairs []pair) {
+	text := printable(pairs[0].message.Properties[name])
+	if p.maySuggestValue(name, pairs) && reproduces(text, name, pairs) {
+		p.Route.Properties[name] = text
+		p.Constants = append(p.Constants, name)
+	} else {
+		p.ToStore = append(p.ToStore, p.Route.Properties[name])
+	}
 }
 
 // reproduces reports whether the template gives the gateway's property, or its absence, for every message.

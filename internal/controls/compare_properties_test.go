@@ -47,7 +47,7 @@ func TestUserPropertiesAreComparedAndProposed(t *testing.T) {
 			pairs := []pair{sentAs(2, "RID", "{}"), sentAs(3, "RID", "{}")}
 			pairs[0].message.Properties, pairs[1].message.Properties = propertiesOf(c.first), propertiesOf(c.second)
 			var got result
-			if p := (&Controls{Messages: messages, Settings: settings}).proposeProperties(pairs); p != nil {
+			if p := (&Controls{Messages: messages, Settings: settings}).proposeProperties("10001", pairs, nil); p != nil {
 				got = result{summary(p.Differences), p.Route.Properties.String(), summary(p.Constants), summary(p.ToStore)}
 			}
 			if diff := cmp.Diff(c.want, got); diff != "" {

@@ -261,14 +261,20 @@ func (c *Controls) gatewayMessages(ctx context.Context, v reservation.VersionID,
 // otherSales is how many other sales may lend their messages.
 const otherSales = 3
 
-// anyGatewayMessages returns messages of the version, or else of the newest other sales on its route. A gateway that
-// was broken from the start of a sale has sent nothing for it.
+// anyGatewayMessages returns messages of the version, or else of its activity, or else of the newest other sales with
+// its topic, group and tag. A gateway that was broken from the start of a sale has sent nothing for it.
 func (c *Controls) anyGatewayMessages(ctx context.Context, v reservation.VersionID) ([]pair, error) {
 	if pairs, err := c.messagesOf(ctx, v); err != nil || len(pairs) > 0 {
 		return pairs, err
 	}
+	pairs, err := c.messagesOfOthers(ctx, func(other reservation.VersionID) bool { return other != v && other.ActivityID == v.ActivityID })
+	if err != nil || len(pairs) > 0 {
+		return pairs, err
+	}
+	own := c.routeOf(v)
 	return c.messagesOfOthers(ctx, func(other reservation.VersionID) bool {
-		return other != v && c.Settings.RouteOf(other.ActivityID) == c.Settings.RouteOf(v.ActivityID)
+		route := c.routeOf(other)
+		return other.ActivityID != v.ActivityID && route.Topic == own.Topic && route.ConsumerGroup == own.ConsumerGroup && route.Tag == own.Tag
 	})
 }
 
@@ -341,7 +347,7 @@ func Sight(ctx context.Context, settings config.RocketMQ, messages *rocketmq.Rou
 		}
 		if len(pairs) > 0 {
 			s.Activities, all = append(s.Activities, activity), append(all, pairs...)
-			s.Properties[activity] = c.proposeProperties(pairs)
+			s.Properties[activity] = c.proposeProperties(activity, pairs, nil)
 		}
 	}
 	if len(all) == 0 {

@@ -41,3 +41,39 @@ func TestAMissingPropertyHoldsTheReleaseUntilItIsConfigured(t *testing.T) {
 	})
 	s.endsAs(d, reservation.StatusOrderCreated, buyer)
 }
+
+// The sale's own gateway has sent nothing, and the neighbour's tenant may not be its own.
+func TestAnotherActivityTellsWhichPropertiesAreNeeded(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t), ownMessage)
+	neighbour := s.beside(units)
+	s.config.RocketMQ.Routes = []config.Route{{Activities: []string{neighbour.scope.ActivityID}, Properties: config.Properties{"tenant": "7"}}}
+	neighbour.sells(s.config.RocketMQ.Routed()[1], 2)
+	route := config.Route{Activities: []string{s.scope.ActivityID}, Properties: config.Properties{"tenant": "${tenant}"}}
+	if details := s.doctorSays("message", doctor.Warning).Details; !strings.Contains(details, route.String()) {
+		t.Errorf("doctor does not suggest %s:\n%s", route, details)
+	}
+	route.Properties["tenant"] = "8"
+	s.config.RocketMQ.Routes = append(s.config.RocketMQ.Routes, route)
+	s.doctorSays("message", doctor.OK)
+}
+
+func TestABuyerWhoseReservationLacksAPropertysFieldKeepsTheUnit(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t), ownMessage)
+	gateway := s.config.RocketMQ
+	gateway.Properties, s.config.RocketMQ.Properties = config.Properties{"tenant": "7"}, config.Properties{"tenant": "${tenant}"}
+	sent, unsent := s.addressed(time.Hour), s.addressed(time.Hour)
+	for _, id := range []string{sent, unsent} {
+		s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "tenant", "7")
+	}
+	s.gatewaySends(gateway, sent)
+	d := s.open()
+	s.passesUntil(d, func(daemon.Verdict) error {
+		s.ownConsumer(gateway, "")
+		return s.is(reservation.StatusOrderCreated, sent, unsent)
+	})
+	buyer := s.addressed(time.Millisecond)
+	s.unreadBy(d, buyer)
+	s.heldBy(d, "message_differs: property tenant has no field", buyer)
+}

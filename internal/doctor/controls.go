@@ -145,7 +145,10 @@ func proposedProperties(p *controls.PropertyProposal) string {
 	if len(p.Constants) > 0 {
 		text += "Confirm these values first, since each may be one tenant's id or a load-test flag: " + strings.Join(p.Constants, ", ") + ".\n"
 	}
-	return text + toStore(p.ToStore)
+	if len(p.ToStore) > 0 {
+		text += toStore(p.ToStore) + "Buyers who already wait need the constant, or the field added to their reservations before the restart.\n"
+	}
+	return text
 }
 
 func toStore(fields []string) string {

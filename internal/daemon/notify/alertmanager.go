@@ -87,9 +87,9 @@ func (s sender) alertsOf(in situation, end time.Time) map[string]alert {
 		if r.Key != badKey {
 			all[fmt.Sprint(labels)] = s.alert(labels, r.Title.In(s.language), lines, r.since, end)
 		}
-		if r.escalation > 0 { // Alertmanager notifies again only for new labels
+		for earlier := range r.escalation { // Alertmanager notifies again only for new labels, and none may resolve early
 			labels = maps.Clone(labels)
-			labels["escalation"] = strconv.Itoa(r.escalation)
+			labels["escalation"] = strconv.Itoa(earlier + 1)
 			all[fmt.Sprint(labels)] = s.alert(labels, r.spreadText().In(s.language), lines, r.since, end)
 		}
 	}

@@ -81,6 +81,7 @@ func (w *watch) escalate(began bool) bool {
 	if began {
 		w.quiet = 0
 	}
+	w.inheritFromLiftedHalts()
 	var spread []*record
 	outage := w.inOutage()
 	for _, known := range w.records {
@@ -97,6 +98,22 @@ func (w *watch) escalate(began bool) bool {
 	}
 	w.quiet, w.pause = 0, min(2*w.pause, looksToKeep)
 	return true
+}
+
+// inheritFromLiftedHalts keeps an incident that shrinks from escalating. Waiting buyers are attributed to one halt, and
+// move to the next when that is lifted.
+func (w *watch) inheritFromLiftedHalts() {
+	var lifted map[string]int64
+	for _, known := range w.records {
+		if known.Halt != 0 && known.missed == 1 {
+			lifted = larger(lifted, known.extent.reported)
+		}
+	}
+	for _, known := range w.records {
+		if lifted != nil && known.Halt != 0 && known.extent.exceeded > 0 {
+			known.extent.report(lifted)
+		}
+	}
 }
 
 // namedActivities is how many activities a notification names.

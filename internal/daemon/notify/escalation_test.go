@@ -60,11 +60,23 @@ func TestAnIncidentThatSpreadsNotifiesAgain(t *testing.T) {
 
 func TestAnEscalationNamesTheActivitiesAndIsANewAlert(t *testing.T) {
 	t.Parallel()
-	second := notified(polls(20, counts{"a": 1}), polls(20, counts{"a": 1, "b": 200}))[1]
-	if text := strings.Join(second.lines(), "\n"); !strings.Contains(text, "201") || !strings.Contains(text, "a, b") {
+	third := notified(polls(20, counts{"a": 1}), polls(30, counts{"a": 10}), polls(20, counts{"a": 1, "b": 200}))[2]
+	if text := strings.Join(third.lines(), "\n"); !strings.Contains(text, "201") || !strings.Contains(text, "a, b") {
 		t.Error(text)
 	}
-	if firing, ended := second.alerts(time.Now()), second.overLately(time.Now()); len(firing) != 2 || len(ended) != 0 {
+	if firing, ended := third.alerts(time.Now()), third.overLately(time.Now()); len(firing) != 3 || len(ended) != 0 {
 		t.Errorf("firing %v, ended %v", firing, ended)
+	}
+}
+
+func TestBuyersWhoMoveToTheNextHaltAreNoEscalation(t *testing.T) {
+	t.Parallel()
+	w := watch{records: map[string]*record{}}
+	w.look(reading{troubles: []inspect.Trouble{{Key: "1", Halt: 1, Affected: counts{"a": 2000}}, {Key: "2", Halt: 2, Affected: counts{"a": 20}}}}, true)
+	for range 50 {
+		w.look(reading{troubles: []inspect.Trouble{{Key: "2", Halt: 2, Affected: counts{"a": 1980}}}}, true)
+	}
+	if n := w.records["2"].escalation; n != 0 {
+		t.Errorf("%d escalations", n)
 	}
 }

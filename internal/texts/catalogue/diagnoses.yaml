@@ -356,6 +356,7 @@ use the settings that are shown with the two messages, and restart the daemon: �
 '{seen}; the daemon still sends, but holds those buyers'' releases until one of its messages leads to a claim': '{seen}；守护进程照常补发，但在其消息产生裁决之前，不会释放这些用户的库存'
 'This route would match the user properties. Remove its activity from any other route:': 以下路由可使用户属性一致。请同时把该活动从其他路由中移除：
 'Confirm these values first, since each may be one tenant''s id or a load-test flag: {names}.': 请先确认这些取值，它们可能只是某个租户的编号或压测标记：{names}。
+Buyers who already wait need the constant, or the field added to their reservations before the restart.: 已在等待的用户需要改用常量，或在重启前把该字段补写进他们的预占记录。
 'The gateway sent:': 网关发送的是：
 'The daemon would send:': 守护进程将发送的是：
 'These settings would match (if a route names this activity, the tag belongs there):': 以下配置可与之匹配（如果该活动有单独的路由，Tag 应写在路由中）：
