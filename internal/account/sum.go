@@ -124,7 +124,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, counters map[reservation.
 	for _, d := range decisions {
 		if d.Action == "repaired" {
 			total.Daemon.addRepairs(d)
-		} else if d.Actor != daemonActor {
+		} else if !pgstore.ClosedByDaemon(d.Actor) {
 			d.Last = d.Last.UTC()
 			total.Daemon.Decided += Count(d.Count)
 			sku.Decisions = append(sku.Decisions, Decision(d))
@@ -230,9 +230,6 @@ func (s *skuReading) sellsUntil(v *version) time.Time {
 	}
 	return slices.MaxFunc([]time.Time{first.StartsAt, slices.MinFunc(stops, time.Time.Compare)}, time.Time.Compare)
 }
-
-// daemonActor is the name under which the daemon ends the tasks that are over.
-const daemonActor = "reconciler"
 
 // handOver takes out of a rolled version the units that later versions got. They were offered only once.
 //

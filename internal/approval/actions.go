@@ -149,7 +149,7 @@ func (a *Approver) controlled(ctx context.Context, w *work, results []*Result) [
 // fence returns the results whose fence stands. An order that was faster wins.
 func (a *Approver) fence(ctx context.Context, w *work, results []*Result, reason string) []*Result {
 	results = a.controlled(ctx, w, results)
-	exempt := a.remedy.beyondLimit || a.remedy.exemptWithMax && w.plan.Selection.Many
+	exempt := a.remedy.beyondLimit || w.plan.exemptByMax()
 	if exempt {
 		results = a.exempt(ctx, w, results)
 	}

@@ -13,12 +13,14 @@ type InFlight struct {
 	CutoffMS int64
 }
 
-func (p *Plan) trimInFlight(spare int) {
+func trimInFlight(p *Plan, spare int) {
 	if len(p.Proposals) == 0 {
 		spare = 0
 	}
 	p.InFlight = p.InFlight[:min(len(p.InFlight), max(spare, 0))]
 }
+
+func (p Plan) exemptByMax() bool { return remedyOf(p.Task).exemptWithMax && p.Selection.Many }
 
 // ShareMax makes plans that are approved together cover at most so many reservations. Those in flight come last.
 func ShareMax(plans []Plan, most int) {
@@ -26,7 +28,7 @@ func ShareMax(plans []Plan, most int) {
 		most -= len(plans[i].Proposals)
 	}
 	for i := range plans {
-		plans[i].trimInFlight(most)
+		trimInFlight(&plans[i], most)
 		most -= len(plans[i].InFlight)
 	}
 }

@@ -44,7 +44,7 @@ func (a *Approver) findDeclined(ctx context.Context, plan *Plan) error {
 	if err != nil {
 		return err
 	}
-	defer func() { plan.trimInFlight(plan.Selection.Max - len(plan.Proposals)) }()
+	defer func() { trimInFlight(plan, plan.Selection.Max-len(plan.Proposals)) }()
 	f := search{approver: a, plan: plan, belongs: func(s subject, p Proposal) (bool, bool) {
 		if a.chosen != Resend && plan.Selection.Many && s.inFlight() {
 			plan.InFlight = append(plan.InFlight, InFlight{s.ID, s.cutoffMS()})

@@ -27,6 +27,9 @@ func (p Plan) Fingerprint() (string, error) {
 	}
 	slices.SortFunc(due, func(a, b Proposal) int { return strings.Compare(a.ID, b.ID) })
 	sum := sha256.New()
+	if p.exemptByMax() {
+		fmt.Fprintln(sum, "max")
+	}
 	shown := make([]string, 1, len(due)+1)
 	for _, p := range due {
 		expected, err := json.Marshal(p.Expected)
@@ -60,6 +63,10 @@ func (a *Approver) Shown(ctx context.Context, t pgstore.Task, action Action, fin
 		return plan, err
 	}
 	now, err := plan.Fingerprint()
+	if err == nil && now != fingerprint && remedyOf(t).exemptWithMax { // only the hash tells whether a max was stated
+		plan.Selection.Many = !plan.Selection.Many
+		now, err = plan.Fingerprint()
+	}
 	if err == nil && now != fingerprint {
 		err = ErrChanged
 	}

@@ -2,6 +2,7 @@ package daemon_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -262,4 +263,24 @@ func TestRejectionsAndApprovedDeadLettersUseNoBudget(t *testing.T) {
 	s.restart()
 	s.wantAfterPass(1, 12)
 	wantReports(0)
+}
+
+func TestDeadLettersApprovedOverHTTPCountUnlessAMaxWasStated(t *testing.T) {
+	t.Parallel()
+	for stated, released := range map[bool]int{false: 2, true: 3} {
+		s := newSilentShop(t, 5)
+		dead := s.sentAgo(3, time.Minute)
+		s.messageIs(reservation.MessageDead, dead...)
+		s.expireNow(dead)
+		s.wantAfterPass(0, 0)
+		approver, task := s.daemon.Approver(), s.tasksOf(reservation.TaskDeadLetter)[0]
+		plan, errPropose := approver.Propose(t.Context(), task, approval.Selection{Many: stated})
+		fingerprint, errFingerprint := plan.Fingerprint()
+		plan, errShown := approver.Shown(t.Context(), task, "", fingerprint)
+		if err := errors.Join(errPropose, errFingerprint, errShown); err != nil {
+			t.Fatal(err)
+		}
+		s.applied(s.daemon, plan)
+		s.wantAfterPass(len(dead)-released, released)
+	}
 }

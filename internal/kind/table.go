@@ -12,7 +12,7 @@ var table = map[string]Traits{
 	// Messages.
 	"dead_letter":     {EndsWhenQuiet: true, Remedy: DeadLetter},
 	"evidence_stuck":  {Gathered: true, EndsWhenQuiet: true, Remedy: Stuck},
-	"rejection_storm": {},
+	"rejection_storm": {AllowsRecount: true},
 	"send_blocked":    {Gathered: true, EndsWhenQuiet: true},
 	"send_refused":    {EndsWhenQuiet: true, Remedy: Unsent, SomeCauses: true},
 

@@ -11,6 +11,22 @@ CREATE TABLE seckill.approved_release (
 );
 CREATE INDEX approved_release_task ON seckill.approved_release (task_id);
 GRANT SELECT, INSERT, UPDATE ON seckill.approved_release TO seckill_daemon, seckill_operator;
+-- Logins that were granted access to tasks directly keep working.
+-- +goose StatementBegin
+DO $$
+DECLARE
+    privilege text;
+    login     text;
+BEGIN
+    FOR privilege, login IN
+        SELECT a.privilege_type, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END
+        FROM pg_class CROSS JOIN aclexplode(relacl) AS a
+        WHERE oid = 'seckill.manual_task'::regclass AND a.privilege_type IN ('SELECT', 'INSERT', 'UPDATE')
+    LOOP
+        EXECUTE format('GRANT %s ON seckill.approved_release TO %s', privilege, login);
+    END LOOP;
+END $$;
+-- +goose StatementEnd
 
 -- +goose Down
 DROP TABLE seckill.approved_release;

@@ -20,7 +20,7 @@ const recentClaimColumns = `reservation_id, coalesce(sku_id, ''), coalesce(activ
 // RecentClaims lists an activity's claims within the period, newest first. It includes those that name no activity.
 func (s *Store) RecentClaims(ctx context.Context, activityID string, period time.Duration, limit int) ([]RecentClaim, error) {
 	const (
-		claims = `SELECT * FROM seckill.reservation_claim WHERE claimed_at >= (SELECT clock_timestamp() - $2::interval) AND `
+		claims = `SELECT * FROM seckill.reservation_claim WHERE claimed_at >= statement_timestamp() - $2::interval AND `
 		newest = ` ORDER BY claimed_at DESC LIMIT $3`
 	)
 	// Each outcome has its own index.
@@ -32,7 +32,7 @@ func (s *Store) RecentClaims(ctx context.Context, activityID string, period time
 }
 
 const redisRejections = ` FROM seckill.reservation_claim
-	WHERE outcome = 'FENCED' AND reason = '` + reservation.CauseRejectedInRedis + `' AND claimed_at > (SELECT clock_timestamp() - $2::interval) `
+	WHERE outcome = 'FENCED' AND reason = '` + reservation.CauseRejectedInRedis + `' AND claimed_at > statement_timestamp() - $2::interval `
 
 // RedisRejections is how many reservations of an activity were fenced because the consumer rejected them only in Redis.
 type RedisRejections struct {

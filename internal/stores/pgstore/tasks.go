@@ -420,6 +420,11 @@ func whyNotDecided(ctx context.Context, tx pgx.Tx, id int64) error {
 	return &decided
 }
 
+// ClosedByDaemon reports whether the actor is one under which the daemon closes tasks automatically.
+func ClosedByDaemon(actor string) bool {
+	return actor == "reconciler" || actor == controlActor || actor == limitActor
+}
+
 // ResolveOver resolves those of the open tasks that were last seen before notSince, by the
 // server's clock. It returns how many.
 func (s Tasks) ResolveOver(ctx context.Context, ids []int64, notSince time.Time, actor, reason string) (resolved int, err error) {

@@ -88,3 +88,19 @@ func TestBudgetsReadOnlyTheTasksOfTheirScopes(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSilenceCheckReadsOnlyRecentClaims(t *testing.T) {
+	s := newShop(t)
+	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, claimed_at)
+		SELECT n, (ARRAY['FENCED', 'REJECTED', 'ORDER'])[least(n % 10, 2) + 1], 'old' || n % 51, now() - interval '1 day' FROM generate_series(1, 20000) AS n`)
+	s.exec(`ANALYZE seckill.reservation_claim`)
+	ctx, store := t.Context(), s.onlySession()
+	for name, work := range map[string]func() error{
+		"claims":     func() error { return errOf(store.RecentClaims(ctx, "new", time.Hour, 2000)) },
+		"rejections": func() error { return errOf(store.CountRedisRejections(ctx, []string{"new"}, time.Hour, 20)) },
+	} {
+		if rows := s.rowsReadOf("reservation_claim%", store, work); rows >= 30 {
+			t.Errorf("%s: %d rows of old claims", name, rows)
+		}
+	}
+}

@@ -14,11 +14,12 @@ import (
 // jobWaits are the waits outside the decision table. They need real services, so each names the test that stages it.
 var jobWaits = map[string]struct{ end, folder, test string }{
 	// Releases.
-	"release_storm":    {"its task asks at once", "internal/daemon", "TestReleaseStormIsLiftedByAPerson"},
-	"control_failed":   {"its task asks at once, and ends when the control passes", "internal/daemon", "TestNoMessageCountsAsAbsentOnATopicThatTheSaleDoesNotUse"},
-	"control_not_made": {"evidence_stuck asks after escalate_after", "internal/daemon", "TestAControlThatGetsNoAnswerAsksInTheEnd"},
-	"fence_not_ready":  {"its task asks at once", "internal/daemon", "TestNothingIsReleasedWithoutTheOrderTrigger"},
-	"postgres_changed": {"the job refence ends it", "internal/daemon", "TestChangedPostgresHaltsUntilEverythingIsFencedAgain"},
+	"release_storm":     {"its task asks at once", "internal/daemon", "TestReleaseStormIsLiftedByAPerson"},
+	"control_failed":    {"its task asks at once, and ends when the control passes", "internal/daemon", "TestNoMessageCountsAsAbsentOnATopicThatTheSaleDoesNotUse"},
+	"control_not_made":  {"evidence_stuck asks after escalate_after", "internal/daemon", "TestAControlThatGetsNoAnswerAsksInTheEnd"},
+	"silent, uncounted": {"the fencer fails, which notifies, until RocketMQ answers", "internal/daemon", "TestOneResendSavesTheSilentBuyersOfSmallSKUs"},
+	"fence_not_ready":   {"its task asks at once", "internal/daemon", "TestNothingIsReleasedWithoutTheOrderTrigger"},
+	"postgres_changed":  {"the job refence ends it", "internal/daemon", "TestChangedPostgresHaltsUntilEverythingIsFencedAgain"},
 
 	// Sends and sales.
 	"send_blocked": {"its task asks at once", "internal/daemon", "TestATaskKeepsTheServersWords"},
