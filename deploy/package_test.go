@@ -199,11 +199,11 @@ func checkScripts(m *machine, _ *site) {
 		if errors.Is(err, fs.ErrNotExist) { // another test has removed it
 			return nil
 		}
-		if err != nil || !shell.Match(text) {
+		if err != nil || !shell.Match(text) && filepath.Ext(path) != ".sh" {
 			return err
 		}
-		name := "/root/scripts/" + strings.ReplaceAll(strings.TrimPrefix(path, "../"), "/", "_")
-		m.write(name, string(text), 0o644)
+		name := strings.TrimPrefix(path, "../") // as other scripts source it
+		m.write("/root/scripts/"+name, string(text), 0o644)
 		names = append(names, name)
 		return nil
 	})
@@ -213,7 +213,7 @@ func checkScripts(m *machine, _ *site) {
 	if len(names) < 6 {
 		m.t.Errorf("only %d scripts were found: %q", len(names), names)
 	}
-	m.run(append([]string{"shellcheck"}, names...)...)
+	m.run(append([]string{"env", "--chdir=/root/scripts", "shellcheck"}, names...)...)
 }
 
 var shell = regexp.MustCompile(`\A#!(/usr)?/bin/(env )?(ba)?sh\b`)
