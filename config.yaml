@@ -444,6 +444,7 @@ notify:
     url: ""
     # The label "installation" of the alerts, such as production. It must be the same on all
     # instances of one installation. Empty: the database's name and a hash of its identity.
+    # Set it if staging runs on a snapshot of production, which has the same identity.
     installation: ""
   # A program of your own. New tasks and halts are posted to it as JSON.
   webhook:

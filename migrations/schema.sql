@@ -1267,15 +1267,15 @@ END $$;
 
 -- One page of the back-fill: a claim for each existing order, but for those of
 -- versions that are closed and past their retention.
--- In force since 00003_order_fence.sql.
-CREATE FUNCTION seckill.claim_existing_orders("table" regclass, orders jsonb, last_position text, done boolean) RETURNS void
+-- In force since 00370_unnumbered_orders.sql.
+CREATE OR REPLACE FUNCTION seckill.claim_existing_orders("table" regclass, orders jsonb, last_position text, done boolean) RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off AS $$
 #variable_conflict use_column
 BEGIN
     PERFORM commit_durably();
     INSERT INTO reservation_claim AS c (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, user_id, order_id, reason)
     SELECT o.reservation_id, 'ORDER', o.activity_id, o.sku_id, v.version, substring(o.bucket_id FROM '^[0-9]{1,18}$')::bigint,
-           o.user_id, o.order_id, 'existing_order'
+           o.user_id, coalesce(o.order_id, o.reservation_id), 'existing_order' -- a second order could take over a claim with NULL
     FROM jsonb_to_recordset(orders) AS o (reservation_id text, order_id text, activity_id text, sku_id text,
                                           activity_version text, bucket_id text, user_id text)
     CROSS JOIN LATERAL (SELECT substring(o.activity_version FROM '^[0-9]{1,18}$')::bigint) AS v (version)

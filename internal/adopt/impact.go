@@ -59,9 +59,7 @@ func unparsedJSON(m *ordertable.Mapping) string {
 // questionsOnWrites asks about writes that the shop can make today, and that the installation may refuse.
 func questionsOnWrites(m *ordertable.Mapping, db database) (questions []texts.Text) {
 	id := m.Fields[ordertable.ReservationID].String()
-	if number := m.Fields[ordertable.OrderID]; readsNumberDirectly(m) && number.Column.Nullable && number != m.Fields[ordertable.ReservationID] {
-		questions = append(questions, nullableNumberQuestion(number))
-	}
+	questions = questionsOnNumber(m)
 	if n := m.WithSeveralOrders(); n > 0 {
 		questions = append(questions, texts.Say("adopt.mark_several_orders", "count", n, "table", m.Table.Name))
 	}
@@ -83,10 +81,13 @@ func questionsOnWrites(m *ordertable.Mapping, db database) (questions []texts.Te
 	return questions
 }
 
-func nullableNumberQuestion(number ordertable.Value) texts.Text {
-	key := number.Table.RowKey()
-	if len(key) == 0 {
-		return texts.Say("adopt.mark_number_without_key", "column", number.String())
+func questionsOnNumber(m *ordertable.Mapping) []texts.Text {
+	number := m.Fields[ordertable.OrderID]
+	if !number.Column.Nullable || number == m.Fields[ordertable.ReservationID] {
+		return nil
 	}
-	return texts.Say("adopt.mark_nullable_number", "column", number.String(), "key", strings.Join(key, ", "))
+	if key := number.Table.RowKey(); len(key) > 0 {
+		return []texts.Text{texts.Say("adopt.mark_nullable_number", "column", number.String(), "key", strings.Join(key, ", "))}
+	}
+	return []texts.Text{texts.Say("adopt.mark_number_without_key", "column", number.String())}
 }

@@ -563,6 +563,7 @@ type Alertmanager struct {
 	URLFile SecretFile `yaml:"-"`
 	// The label "installation" of the alerts, such as production. It must be the same on all
 	// instances of one installation. Empty: the database's name and a hash of its identity.
+	// Set it if staging runs on a snapshot of production, which has the same identity.
 	Installation string `yaml:"installation"`
 }
 

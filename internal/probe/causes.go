@@ -23,6 +23,7 @@ const (
 	CauseReplica        = "replica"
 	CauseReadOnly       = "read_only"
 	CauseTooFewReplicas = "too_few_replicas"
+	CauseClusterDown    = "cluster_down"
 	CauseRefused        = "refused" // it answers, with an error that none of the others fits
 )
 

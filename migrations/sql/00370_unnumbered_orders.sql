@@ -86,8 +86,57 @@ BEGIN
 END $$;
 -- +goose StatementEnd
 
+-- +goose StatementBegin
+CREATE OR REPLACE FUNCTION seckill.claim_existing_orders("table" regclass, orders jsonb, last_position text, done boolean) RETURNS void
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off AS $$
+#variable_conflict use_column
+BEGIN
+    PERFORM commit_durably();
+    INSERT INTO reservation_claim AS c (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, user_id, order_id, reason)
+    SELECT o.reservation_id, 'ORDER', o.activity_id, o.sku_id, v.version, substring(o.bucket_id FROM '^[0-9]{1,18}$')::bigint,
+           o.user_id, coalesce(o.order_id, o.reservation_id), 'existing_order' -- a second order could take over a claim with NULL
+    FROM jsonb_to_recordset(orders) AS o (reservation_id text, order_id text, activity_id text, sku_id text,
+                                          activity_version text, bucket_id text, user_id text)
+    CROSS JOIN LATERAL (SELECT substring(o.activity_version FROM '^[0-9]{1,18}$')::bigint) AS v (version)
+    WHERE NOT EXISTS (SELECT FROM scope AS s
+                      WHERE s.activity_id = o.activity_id AND s.sku_id = o.sku_id AND s.activity_version = v.version
+                      HAVING bool_and(s.state = 'CLOSED' AND s.retention_until < clock_timestamp()))
+    ORDER BY o.reservation_id COLLATE "C", o.order_id
+    ON CONFLICT (reservation_id) DO NOTHING;
+    UPDATE order_table SET
+        backfill_position = coalesce(last_position, backfill_position),
+        backfilled_rows = backfilled_rows + jsonb_array_length(orders),
+        backfilled_at = CASE WHEN done THEN clock_timestamp() END
+    WHERE relation = "table";
+END $$;
+-- +goose StatementEnd
+
 -- +goose Down
 
+-- +goose StatementBegin
+CREATE OR REPLACE FUNCTION seckill.claim_existing_orders("table" regclass, orders jsonb, last_position text, done boolean) RETURNS void
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off AS $$
+#variable_conflict use_column
+BEGIN
+    PERFORM commit_durably();
+    INSERT INTO reservation_claim AS c (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, user_id, order_id, reason)
+    SELECT o.reservation_id, 'ORDER', o.activity_id, o.sku_id, v.version, substring(o.bucket_id FROM '^[0-9]{1,18}$')::bigint,
+           o.user_id, o.order_id, 'existing_order'
+    FROM jsonb_to_recordset(orders) AS o (reservation_id text, order_id text, activity_id text, sku_id text,
+                                          activity_version text, bucket_id text, user_id text)
+    CROSS JOIN LATERAL (SELECT substring(o.activity_version FROM '^[0-9]{1,18}$')::bigint) AS v (version)
+    WHERE NOT EXISTS (SELECT FROM scope AS s
+                      WHERE s.activity_id = o.activity_id AND s.sku_id = o.sku_id AND s.activity_version = v.version
+                      HAVING bool_and(s.state = 'CLOSED' AND s.retention_until < clock_timestamp()))
+    ORDER BY o.reservation_id COLLATE "C", o.order_id
+    ON CONFLICT (reservation_id) DO NOTHING;
+    UPDATE order_table SET
+        backfill_position = coalesce(last_position, backfill_position),
+        backfilled_rows = backfilled_rows + jsonb_array_length(orders),
+        backfilled_at = CASE WHEN done THEN clock_timestamp() END
+    WHERE relation = "table";
+END $$;
+-- +goose StatementEnd
 -- +goose StatementBegin
 CREATE OR REPLACE FUNCTION seckill.order_fence() RETURNS trigger
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off SET enable_seqscan = off SET jit = off AS $$

@@ -1,6 +1,7 @@
 package redisstore
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -113,7 +114,8 @@ func (m Mender) restore(ctx context.Context, requests []reservation.RestoreReque
 
 func restoreArgs(r reservation.RestoreRequest, createdAtMS int64, mode lua.RestoreMode) lua.RestoreArgs {
 	return lua.RestoreArgs{
-		ReservationID: r.ID, RequestID: r.Order.RequestID, UserID: r.Order.UserID, OrderID: r.Order.OrderID, MessageID: reservation.MessageID(r.ID),
+		ReservationID: r.ID, RequestID: r.Order.RequestID, UserID: r.Order.UserID, MessageID: reservation.MessageID(r.ID),
+		OrderID:      cmp.Or(r.Order.OrderID, r.ID), // the script needs one; a deep reconciliation corrects it once the order has a number
 		ReservedAtMS: createdAtMS, ExpiresAtMS: createdAtMS + restoredTTL.Milliseconds(), SchemaVersion: SchemaVersion, Mode: mode,
 	}
 }

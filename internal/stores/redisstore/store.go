@@ -130,7 +130,7 @@ var refusals = []struct{ code, cause string }{
 	{"MASTERDOWN", probe.CauseReplica},
 	{"LOADING", probe.CauseStarting},
 	{"BUSY", probe.CauseSlow},
-	{"CLUSTERDOWN", probe.CauseUnreachable},
+	{"CLUSTERDOWN", probe.CauseClusterDown},
 	{"NOAUTH", probe.CauseLoginRefused},
 	{"WRONGPASS", probe.CauseLoginRefused},
 	{"NOPERM", probe.CauseLoginRefused},

@@ -22,19 +22,28 @@ func TestOrdersMayBeNumberedAfterTheInsert(t *testing.T) {
 	s.install()
 
 	s.orderSQL = strings.Replace(s.orderSQL, "SELECT number", "SELECT NULL", 1)
-	numbered := s.sell(2)[0] // the other one has no number yet
+	sold := s.sell(2)
+	numbered, unnumbered := sold[0], sold[1]
 	s.exec(`UPDATE t_order SET order_no = $1 WHERE reservation_id = $2`, numberOf(numbered), numbered.ID)
 	s.run(0, "scope", "import", "--all", "--config", "adoption/config.yaml")
 	s.set("ROCKETMQ_NAME_SERVERS=" + s.stack.NameServer().Addr())
 	report, _ := s.report(0, "reconcile", "--deep", "--config", "adoption/config.yaml")
 	s.wantFindings(report)
+
+	s.lose(unnumbered)
+	s.set("MODE=act")
+	report, _ = s.report(0, "reconcile", "--deep", "--repair", "--yes", "--config", "adoption/config.yaml")
+	s.wantFindings(report, "lost_reservation "+unnumbered.ID)
 }
 
 func TestAnUnreadableOrderNumberFailsNoOrderAndHidesNoDuplicate(t *testing.T) {
 	t.Parallel()
 	s := open(t, stacktest.Shared(t), builds[1], 100)
 	s.sell(6)
+	s.haveRoles()
+	s.exec(`ALTER TABLE store."Order" ALTER number DROP NOT NULL`)
 	s.plan(0, "--cancelled", "none")
+	s.wantQuestions("the orders may be in", "number is nullable")
 	s.install()
 	s.exec(`REVOKE SELECT ON store."Order" FROM seckill_owner`)
 	r := s.reserve(1, reservation.StatusEnqueued)[0]

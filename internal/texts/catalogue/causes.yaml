@@ -209,6 +209,12 @@ too_few_replicas:
   steps:
     - en: Bring the replicas back, or see why they lag. Keep the master running.
       zh: 恢复从节点，或排查其延迟的原因。不要重启主节点。
+cluster_down:
+  en: it reports that its cluster is down
+  zh: 该节点报告集群不可用
+  steps:
+    - en: Find the failed master or the unassigned slots with `CLUSTER NODES`. Bring that master back, or fail over to its replica.
+      zh: 用 `CLUSTER NODES` 找出故障的主节点或未分配的槽。恢复该主节点，或切换到它的从节点。
 refused:
   en: it answers with an error
   zh: 服务返回错误

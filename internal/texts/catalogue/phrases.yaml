@@ -2121,8 +2121,8 @@ adopt.mark_nullable_number:
 adopt.mark_number_without_key:
   en: >-
     The order number {column} is nullable, and no primary key covers all rows of its table. Does every insert set the number?
-    If not, add a primary key first, or those flash-sale orders will fail with SQLSTATE 23502.
-  zh: 订单号 {column} 允许为空，且没有覆盖该表所有行的主键。每次插入都会写入订单号吗？如果不是，请先添加主键，否则这些秒杀订单会以 SQLSTATE 23502 失败。
+    If not, add a primary key first, or the trigger cannot tell those orders apart and can refuse them (SQLSTATE 23502).
+  zh: 订单号 {column} 允许为空，且没有覆盖该表所有行的主键。每次插入都会写入订单号吗？如果不是，请先添加主键，否则触发器无法区分这些订单，可能拒绝它们（SQLSTATE 23502）。
 adopt.mark_several_orders:
   en: >-
     {table} has several orders for {count} of the sampled reservations. Are those duplicates? The trigger will refuse a second order with SK002.
