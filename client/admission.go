@@ -282,11 +282,7 @@ func (a *admission) finish(p *flight) {
 	if !q.sharing(now) { // that crowd would raise the limit without ever testing it
 		demand += q.len()
 	}
-	var waited time.Duration
-	if w := q.oldest(); w != nil {
-		waited = now - w.arrived
-	}
-	n.limit.replied(now, took, waited, len(p.tries), demand)
+	n.limit.replied(now, took, len(p.tries), demand)
 	a.shareRefusal(p, now)
 	q.pipelines--
 	q.calls -= len(p.tries)

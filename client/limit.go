@@ -9,10 +9,6 @@ const (
 	maxCalls    = 1024
 	// targetShare is the part of the budget, less the network's round trip, that a call should spend waiting in Redis.
 	targetShare = 0.25
-	// On a host that is short of CPU, replies are slow however few calls there are. So before requests are shed, a
-	// small limit may grow toward a higher target.
-	urgentWait  = 750 * time.Millisecond
-	urgentShare = 0.6
 	// relearnAfter is how long replies may stay slow despite a falling limit. Then the network has become slower.
 	relearnAfter = 500 * time.Millisecond
 	// forgetAfter is how long an unused limit stays valid. The next crowd may come through more gateways.
@@ -53,19 +49,15 @@ func (l *callLimit) arrive(now time.Duration) (ordinary bool) {
 	return l.paidUntil <= now+credit
 }
 
-// replied adapts the limit to the latency of a pipeline of calls. demand counts the calls in flight and waiting,
-// and waited is the age of the queue. Within one round trip the limit at most doubles or halves.
-func (l *callLimit) replied(now, took, waited time.Duration, calls, demand int) {
+// replied adapts the limit to the latency of a pipeline of calls. demand counts the calls in flight and waiting.
+// Within one round trip the limit at most doubles or halves.
+func (l *callLimit) replied(now, took time.Duration, calls, demand int) {
 	// In a crowd, even the first reply has waited in Redis.
 	first := l.roundTrip == 0 && demand <= 2*l.burst()
 	if took < l.budget && (first || took < l.roundTrip || now-l.lastQuick > relearnAfter) {
 		l.roundTrip = took
 	}
-	share := targetShare
-	if waited > urgentWait && l.calls < maxPipeline {
-		share = urgentShare
-	}
-	target := float64(l.roundTrip) + share*float64(l.budget-l.roundTrip)
+	target := float64(l.roundTrip) + targetShare*float64(l.budget-l.roundTrip)
 	headroom := 1 - float64(took)/target
 	used := float64(2*demand) >= l.calls
 	if used {
