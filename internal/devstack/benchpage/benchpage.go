@@ -65,11 +65,17 @@ func Replace(tb testing.TB, file, pattern, text string) {
 
 // Host describes the machine and its load. Call it before measuring.
 func Host() string {
-	load := "unknown"
-	if text, err := os.ReadFile("/proc/loadavg"); err == nil {
-		load, _, _ = strings.Cut(string(text), " ")
+	return fmt.Sprintf("%d cores (load average before the run: %s)", runtime.NumCPU(), Load())
+}
+
+// Load is the load average of the last minute.
+func Load() string {
+	text, err := os.ReadFile("/proc/loadavg")
+	if err != nil {
+		return "unknown"
 	}
-	return fmt.Sprintf("%d cores (load average before the run: %s)", runtime.NumCPU(), load)
+	load, _, _ := strings.Cut(string(text), " ")
+	return load
 }
 
 // Number formats n with thousands separators.
