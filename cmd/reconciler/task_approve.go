@@ -113,8 +113,11 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 	if err := d.Refusal(ctx); err != nil && !f.dryRun {
 		return err
 	}
-	approver := d.Approver()
-	plans, unplanned := a.plansFor(ctx, d.Postgres, approver, f, id)
+	tasks, err := a.tasksToApprove(ctx, d.Postgres, f, id)
+	if err != nil {
+		return err
+	}
+	plans, unplanned := a.plansFor(ctx, d.Approver().Together(tasks), tasks, f)
 	if len(plans) == 0 && unplanned != nil {
 		return unplanned
 	}
@@ -140,7 +143,7 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 	if ask && actions > 0 && !a.confirmed(ctx, plans, actions) {
 		return errors.New("nothing was carried out")
 	}
-	return errors.Join(carryOut(ctx, approver, out, plans, approval.Act{Actor: f.by.actor, Reason: f.by.reason}), unplanned)
+	return errors.Join(carryOut(ctx, d.Approver().Together(tasks), out, plans, approval.Act{Actor: f.by.actor, Reason: f.by.reason}), unplanned)
 }
 
 // onlyPlanned returns why the plans are only printed, or "" if they are carried out.
@@ -177,11 +180,7 @@ func (a *app) tasksToApprove(ctx context.Context, store *pgstore.Store, f approv
 
 // plansFor plans the named tasks, with the proposals that were shown before. It returns
 // the plans that succeeded together with the errors of the others.
-func (a *app) plansFor(ctx context.Context, store *pgstore.Store, approver *approval.Approver, f approveFlags, id int64) ([]approval.Plan, error) {
-	tasks, err := a.tasksToApprove(ctx, store, f, id)
-	if err != nil {
-		return nil, err
-	}
+func (a *app) plansFor(ctx context.Context, approver *approval.Approver, tasks []pgstore.Task, f approveFlags) ([]approval.Plan, error) {
 	var plans []approval.Plan
 	var errs []error
 	sel := *f.sel

@@ -203,7 +203,11 @@ func (a *Approver) readAfter(ctx context.Context, w *work, due []*Result) {
 	for i, r := range due {
 		ids[i] = r.ID
 	}
-	subjects, err := a.subjects(ctx, w.plan.Task, w.plan.Scope, ids)
+	reader := *a
+	if w.plan.Selection.ResendsSilent(w.plan.Task) { // the broker's acknowledgement says enough, and saves a search per bucket
+		reader.remedy.readsMessages = false
+	}
+	subjects, err := reader.subjects(ctx, w.plan.Task, w.plan.Scope, ids)
 	stock := a.stock(ctx, w.plan.Scope)
 	for i, r := range due {
 		r.After = Values{Stock: stock}

@@ -83,6 +83,7 @@ type GroupItem struct {
 // PreviewGroup says what the decision would do with each task. It changes nothing. A decision that only ends tasks
 // needs no store but PostgreSQL. The tasks for which the group's patience does not last get no item.
 func (a *Approver) PreviewGroup(ctx context.Context, tasks []pgstore.Task, g Group) ([]GroupItem, error) {
+	a = a.Together(tasks)
 	items := make([]GroupItem, len(tasks))
 	left, began := g.Max, time.Now()
 	for i, t := range tasks {
@@ -138,6 +139,12 @@ type GroupResult struct {
 // that fails does not stop the others.
 func (a *Approver) DecideGroup(ctx context.Context, d Decision, seen []Seen, by Act) []GroupResult {
 	results := make([]GroupResult, len(seen))
+	if !d.Ends() {
+		halts, _ := a.Postgres.Tasks.Halts(ctx) // without them, each task makes its own search
+		a = a.Together(slices.DeleteFunc(halts, func(t pgstore.Task) bool {
+			return !slices.ContainsFunc(seen, func(s Seen) bool { return s.TaskID == t.ID })
+		}))
+	}
 	for i, s := range seen {
 		r := &results[i]
 		if r.Task, r.Err = a.Postgres.Tasks.Get(ctx, s.TaskID); r.Err == nil {

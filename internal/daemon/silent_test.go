@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,9 +24,10 @@ import (
 type silentShop struct {
 	*sale
 
-	skus   []*sale
-	daemon *daemon.Daemon
-	states sync.Map // by message id; without an entry a message is consumed
+	skus     []*sale
+	daemon   *daemon.Daemon
+	states   sync.Map // by message id; without an entry a message is consumed
+	searches atomic.Int64
 }
 
 func newSilentShop(t *testing.T, percent float64) *silentShop {
@@ -59,6 +61,9 @@ func (s *silentShop) Send(_ context.Context, all []reservation.Reservation) (res
 }
 
 func (s *silentShop) Gather(_ context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
+	if len(queries) > 0 {
+		s.searches.Add(1)
+	}
 	found := map[string]reservation.MessageEvidence{}
 	for _, q := range queries {
 		state, _ := s.states.LoadOrStore(q.MessageID, reservation.MessageConsumed)
@@ -188,7 +193,11 @@ func TestOneResendSavesTheSilentBuyersOfSmallSKUs(t *testing.T) {
 
 	s.skus[2].orderAll(s.skus[2].sentAgo(10, time.Minute)) // other buyers' orders save none of these
 	s.wantAfterPass(3, 0)
+	s.searches.Store(0)
 	s.decideTogether(approval.Resend)
+	if n := s.searches.Load(); n >= int64(2*len(s.skus)) {
+		t.Errorf("%d searches of RocketMQ: the buckets do not share them", n)
+	}
 	s.wantAfterPass(3, 0)
 	for i, sku := range s.skus {
 		for _, id := range ids[i] {

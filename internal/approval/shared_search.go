@@ -1,0 +1,88 @@
+package approval
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const (
+	sharedSearchSize  = 20_000           // reservations; the others are searched for by their own task
+	sharedSearchLasts = 10 * time.Second // after which it is repeated
+)
+
+// Together returns an approver for one decision on the tasks. Their halts share a search of RocketMQ, which would
+// otherwise be made several times per bucket. Hashes and orders are still read for each page. It is not for concurrent use.
+func (a *Approver) Together(tasks []pgstore.Task) *Approver {
+	var scopes []reservation.Scope
+	for _, t := range tasks {
+		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.HaltsByLimit() {
+			scopes = append(scopes, scope)
+		}
+	}
+	if len(scopes) < 2 {
+		return a
+	}
+	with := *a
+	with.Messages = &sharedSearch{source: a.Messages, pager: a.Redis, scopes: scopes}
+	return &with
+}
+
+type sharedSearch struct {
+	source Messages
+	pager  pass.Pager
+	scopes []reservation.Scope
+
+	at    time.Time
+	found map[string]reservation.MessageEvidence
+	sends map[string]int64 // by message id; a later send outdates what was found
+}
+
+// Gather is part of [Messages].
+func (s *sharedSearch) Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
+	if time.Since(s.at) > sharedSearchLasts {
+		s.search(ctx)
+	}
+	answer := make(map[string]reservation.MessageEvidence, len(queries))
+	var others []reservation.MessageQuery
+	for _, q := range queries {
+		if e, known := s.found[q.MessageID]; known && !e.Unread() && s.sends[q.MessageID] == q.Sends {
+			answer[q.MessageID] = e
+		} else {
+			others = append(others, q)
+		}
+	}
+	maps.Copy(answer, s.source.Gather(ctx, nowMS, others))
+	return answer
+}
+
+// search skips what it cannot read: the bucket's own task reports that.
+func (s *sharedSearch) search(ctx context.Context) {
+	share := min(max(sharedSearchSize/len(s.scopes), 1), findPage)
+	requests := make([]pass.PageRequest, len(s.scopes))
+	for i, scope := range s.scopes {
+		requests[i] = pass.PageRequest{Scope: scope, Index: reservation.ReservationExpiry, Limit: share, All: true}
+	}
+	var queries []reservation.MessageQuery
+	var nowMS int64
+	s.sends = map[string]int64{}
+	for batch := range slices.Chunk(requests, findPage/share) {
+		for _, page := range s.pager.Pages(ctx, batch) {
+			nowMS = max(nowMS, page.NowMS)
+			for _, m := range page.Members {
+				if readable(m) {
+					q := m.InScope().MessageQuery()
+					s.sends[q.MessageID] = q.Sends
+					queries = append(queries, q)
+				}
+			}
+		}
+	}
+	s.found = s.source.Gather(ctx, nowMS, queries)
+	s.at = time.Now()
+}
