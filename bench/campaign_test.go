@@ -2,11 +2,14 @@ package bench
 
 import (
 	"testing"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
 // TestCampaign measures the campaign of the real shop alone, which takes a minute. It publishes nothing.
 func TestCampaign(t *testing.T) {
 	s := &realShop{shop: newShop(t)}
+	s.config.Postgres.URL = stacktest.LoginURL(t, s.stack, s.config.Postgres.URL, "seckill_daemon", "seckill_operator")
 	s.far = s.aMillisecondAway()
 	s.measureCampaign()
 }
@@ -30,6 +33,6 @@ func (s *realShop) measureCampaign() {
 		s.add(result{work: work, unit: "s", value: seconds, aim: bound{atMost: 20}, does: setting})
 		s.add(result{work: work + ": round trips per SKU", value: trips / skus, want: bound{atMost: mostTrips}})
 	}
-	measure("Sale report of 200 SKUs", 100, "report", "sale")
-	measure("First step of a roll of 200 SKUs", 100, "scope", "roll", "--buckets", "2")
+	measure("Sale report of 200 SKUs", 35, "report", "sale")
+	measure("First step of a roll of 200 SKUs", 70, "scope", "roll", "--buckets", "2")
 }
