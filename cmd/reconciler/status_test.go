@@ -7,6 +7,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // A Redis that answers reads and refuses writes sells nothing, however healthy its numbers look.
@@ -45,5 +46,15 @@ func TestStatusShowsAReturnStormAsAHalt(t *testing.T) {
 	}
 	if err := json.Unmarshal([]byte(out), &status); err != nil || len(status.Halts) != 1 || status.Halts[0].Kind != "return_storm" {
 		t.Errorf("halts %v, %v", status.Halts, err)
+	}
+}
+
+// A buyer whose message is queued is neither due nor unsent, but is backlog, as in the console.
+func TestStatusCountsQueuedBuyersAsBacklog(t *testing.T) {
+	t.Parallel()
+	r := newReconciled(t, stacktest.Shared(t))
+	r.redis.ZRem(t.Context(), r.scope.IndexKey(reservation.SendPending), r.reserve("queued", 3_600_000))
+	if _, out, _ := r.program("status"); !strings.Contains(out, "BACKLOG") || strings.Contains(out, "no backlog") {
+		t.Errorf("want a backlog:\n%s", out)
 	}
 }

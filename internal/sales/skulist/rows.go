@@ -49,6 +49,9 @@ func (t table) list() (List, error) {
 	case len(c.skipped) > 0:
 		c.list.Notes = append(c.list.Notes, texts.Say("list.skipped", "lines", enumerate(c.skipped)))
 	}
+	if i := slices.IndexFunc(c.list.Items, func(item Item) bool { return converted.MatchString(item.SKU) }); i >= 0 {
+		c.list.Notes = append(c.list.Notes, rowProblem(c.list.Items[i].Line, c.list.Items[i].SKU, texts.Say("list.converted")))
+	}
 	return c.list, nil
 }
 

@@ -122,7 +122,7 @@ func TestSizeLimit(t *testing.T) {
 
 func TestNotesAndMissingUnits(t *testing.T) {
 	t.Parallel()
-	list, err := skulist.Read(strings.NewReader("Autumn sale\nSKU,starts,qty\na,20:00,1\nb,21:00,\nTotal,,1"))
+	list, err := skulist.Read(strings.NewReader("Autumn sale\nSKU,starts,qty\n88001.0,20:00,1\nb,21:00,\nTotal,,1"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +132,7 @@ func TestNotesAndMissingUnits(t *testing.T) {
 	if err := list.FillUnits(new(int64(9))); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{`"starts"`, "1, 5", "default of 9"} {
+	for _, want := range []string{`"starts"`, "1, 5", `"88001.0"`, "default of 9"} {
 		if notes := texts.Sentences(list.Notes...).EN; !strings.Contains(notes, want) {
 			t.Errorf("%q lacks %q", notes, want)
 		}

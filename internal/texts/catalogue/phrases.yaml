@@ -952,6 +952,9 @@ list.bad_sku:
 list.scientific:
   en: the spreadsheet has shortened it to scientific notation. Format the column as text, and enter the SKU again.
   zh: 该值已被表格软件改成科学计数法。请把该列设为文本格式，并重新填写 SKU。
+list.converted:
+  en: the export may have changed this SKU. It is used exactly as written, so check the column.
+  zh: 该 SKU 可能在导出时被改写。系统会按原样使用，请核对该列。
 list.duplicate:
   en: it is listed twice, first in line {line}. Combine the rows.
   zh: 与第 {line} 行重复。请合为一行。
