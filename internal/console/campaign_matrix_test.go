@@ -4,6 +4,8 @@ package console_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,6 +14,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/texts"
@@ -51,7 +55,7 @@ func TestMatrixConsoleCampaign(t *testing.T) {
 			c.b.signIn(changeToken, "/")
 			c.create()
 			c.extend()
-			c.pause()
+			c.surviveOutage()
 			c.decideGroup()
 			c.end()
 			c.readAccount()
@@ -125,29 +129,48 @@ func (c *campaign) wantInRedis(state lua.State, want int) {
 
 func (c *campaign) create() {
 	c.follow(`a[href="/scopes/new"]`)
-	var skus []string
-	for i := range campaignSKUs {
-		skus = append(skus, c.scope(i).SKUID)
-	}
-	starts := time.Now().Add(-time.Minute).Truncate(time.Second)
+	starts := time.Now().Add(-10 * time.Minute).Truncate(time.Second)
 	c.ends = starts.Add(3 * time.Hour).Truncate(time.Minute)
-	evaluate[string](c.b, fmt.Sprintf(`document.querySelector("#sku").value = %q`, strings.Join(skus, "\n"))) // pasted
 	c.b.do(chromedp.SendKeys(chromedp.CSS("#activity"), c.activity), chromedp.SendKeys(chromedp.CSS("#starts"), c.local(starts)))
 	// The picker's own window is not part of the page, so its choice is made here.
 	evaluate[bool](c.b, fmt.Sprintf(`(HTMLInputElement.prototype.showPicker = function () {
 		this.value = %q; this.dispatchEvent(new Event("input", {bubbles: true})) }, true)`, c.ends.In(c.shanghai).Format("2006-01-02T15:04")))
 	c.b.do(chromedp.Click(chromedp.CSS("#ends + button")))
-	c.follow("#total", "many")
-	c.b.until(`document.activeElement.matches("#total[aria-invalid]")`)
+	c.upload("#N/A")
+	c.b.until(`document.activeElement.matches("#file[aria-invalid]")`)
 	c.b.heard() // discard the browser's own complaint about the HTTP status
-	c.sees("wrong", "Asia/Shanghai")
-	evaluate[string](c.b, `document.querySelector("#total").value = ""`)
-	c.follow("#total", "100")
+	c.sees("wrong", "Asia/Shanghai", "#N/A", c.scope(0).SKUID)
+	c.upload("100")
 	c.sees("create", c.word("skus", "n", campaignSKUs), "20\u202f000", c.local(starts), c.local(c.ends))
 	c.follow(`button[value="create"]`)
 	c.wantInRedis(lua.StateActive, campaignSKUs)
 	c.follow(`main a.button[href^="/activities/"]`)
 	c.sees("activity", c.word("sale_selling")+" 200", c.local(c.ends), "+150")
+}
+
+// upload previews a sheet as Excel saves it: in UTF-8 with a BOM, or in GBK on Chinese Windows.
+func (c *campaign) upload(firstUnits string) {
+	head, total := "Autumn sale,,,\r\nSKU,Name,Price,Qty", "Total"
+	encoder := unicode.UTF8BOM.NewEncoder()
+	if c.words == texts.Chinese {
+		head, total = "秋季秒杀,,,\r\n商品编码,名称,价格,数量", "合计"
+		encoder = simplifiedchinese.GBK.NewEncoder()
+	}
+	rows, units := []string{head}, firstUnits
+	for i := range campaignSKUs {
+		rows = append(rows, c.scope(i).SKUID+`,"Monitor, 27""","1,299.00",`+units)
+		units = "100"
+	}
+	content, err := encoder.String(strings.Join(append(rows, ",,,", total+`,,,"20,000"`, ""), "\r\n"))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	file := filepath.Join(c.t.TempDir(), "skus.csv")
+	if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+		c.t.Fatal(err)
+	}
+	c.b.do(chromedp.SetUploadFiles(chromedp.CSS("#file"), []string{file}))
+	c.follow(`button[name="dry_run"]`)
 }
 
 func (c *campaign) extend() {
@@ -159,24 +182,6 @@ func (c *campaign) extend() {
 	c.follow("#reason", "a good evening")
 	c.wantInRedis(lua.StateActive, campaignSKUs)
 	c.follow(`main p > a[href^="/activities/"]`)
-}
-
-func (c *campaign) pause() {
-	c.b.do(chromedp.Click(chromedp.CSS(`input[value="88003"]`)), chromedp.Click(chromedp.CSS(`input[value="88007"]`)))
-	if evaluate[int](c.b, `(document.activeElement.blur(), window.tick().then(() => document.querySelectorAll(":checked").length))`) != 2 {
-		c.t.Error("the refresh has taken the ticks away")
-	}
-	c.follow(`button[formaction$="/pause"]`)
-	c.follow("#reason", "wrong prices")
-	c.wantInRedis(lua.StatePaused, 2)
-	c.follow(`button[formaction$="/pause"]`)
-	c.sees("pause", c.word("for_skus", "n", campaignSKUs))
-	c.follow("#reason", "all prices are wrong")
-	c.wantInRedis(lua.StatePaused, campaignSKUs)
-	c.sees("paused", c.word("sale_stopped")+" 200")
-	c.follow(`button[formaction$="/resume"]`)
-	c.follow("#reason", "corrected")
-	c.wantInRedis(lua.StateActive, campaignSKUs)
 }
 
 // decideGroup lets Redis lose one reservation of each SKU but for its place in the indexes, and gives the units back.
@@ -207,7 +212,7 @@ func (c *campaign) decideGroup() {
 func (c *campaign) end() {
 	c.b.visit("/activities/" + c.activity)
 	c.follow(`button[formaction$="/close"]`)
-	c.sees("close", c.word("close_warning"), "20\u202f000")
+	c.sees("close", c.word("close_warning"), "19\u202f856")
 	c.wantInRedis(lua.StateActive, campaignSKUs)
 	c.follow("#reason", "the evening is over")
 	c.wantInRedis(lua.StateClosed, campaignSKUs)
