@@ -109,7 +109,7 @@ func (s Samples) Trend(ctx context.Context, of reservation.Selection, last time.
 	if err != nil {
 		return nil, failed("encode samples", err)
 	}
-	const numbers = `buckets_read, reserved - undecided + returned_total AS sold, available, undecided, oldest_wait_ms`
+	const numbers = `buckets_read, greatest(reserved - undecided, 0) + returned_total AS sold, available, undecided, oldest_wait_ms`
 	const stored = `SELECT date_trunc('minute', at) AS minute, at, ` + numbers + ` FROM ` + samplesOfVersion
 	//nolint:unqueryvet // the outer query names the columns
 	return collect(ctx, s, "read samples", pgx.RowToStructByPos[TrendPoint], `
