@@ -146,8 +146,8 @@ func (v *versionRow) WaitsLong() bool { return v.OldestWait >= pass.LongWait }
 // troubles are the reasons to look at a sale, the worst first. Each needs a badge in the sale's row.
 func (v *versionRow) troubles() []bool {
 	return []bool{
-		v.Stopped != nil, v.Unread > 0, v.Verdict == reconcile.VerdictDrift, v.Verdict == reconcile.VerdictIncomplete,
-		v.WaitsLong(), v.Held,
+		v.Stopped != nil && !v.Stopped.Deliberate, v.Unread > 0, v.Verdict == reconcile.VerdictDrift, v.Verdict == reconcile.VerdictIncomplete,
+		v.WaitsLong(), v.Held, v.Stopped != nil,
 	}
 }
 

@@ -18,8 +18,9 @@ const (
 
 // unsoldSale is a sale that ended with units that had been reserved and came back.
 type unsoldSale struct {
-	id    reservation.VersionID
-	units int64
+	id      reservation.VersionID
+	units   int64
+	endedAt time.Time
 }
 
 // unsoldNotices reports the units that came back to sold-out sales which have ended, one notice per activity. Healthy
@@ -78,7 +79,7 @@ func unsoldSales(buckets []stores.LiveBucket) (sales []unsoldSale) {
 		}
 		id := b.Scope.VersionID()
 		if len(sales) == 0 || sales[len(sales)-1].id != id {
-			sales = append(sales, unsoldSale{id: id})
+			sales = append(sales, unsoldSale{id: id, endedAt: b.EndsAt})
 		}
 		sales[len(sales)-1].units += b.Redis.Available
 		neverReserved[id] += b.Redis.Initial - b.Redis.Purchases()
@@ -94,15 +95,17 @@ func endTogether(buckets []stores.LiveBucket) bool {
 }
 
 func unsoldNotice(sales []unsoldSale, wholeActivity bool) texts.Text {
-	largest := slices.MaxFunc(sales, func(a, b unsoldSale) int { return cmp.Compare(a.units, b.units) })
-	extend := texts.Say("unsold.extend_sku", "sku", largest.id.SKUID, "flags", texts.VersionFlags(largest.id))
+	// A SKU that ended before the others may have been pulled, so the advice starts with the last one.
+	last := slices.MaxFunc(sales, func(a, b unsoldSale) int { return cmp.Or(a.endedAt.Compare(b.endedAt), cmp.Compare(a.units, b.units)) })
+	extend := texts.Say("unsold.extend_sku", "sku", last.id.SKUID, "flags", texts.VersionFlags(last.id))
 	if len(sales) == 1 {
-		return texts.Sentences(sentence(in(texts.Say("unsold.sale", "n", largest.units), largest.id)), extend)
+		return texts.Sentences(sentence(in(texts.Say("unsold.sale", "n", last.units), last.id)), extend)
 	}
+	extend = texts.Sentences(texts.Say("unsold.one_by_one"), extend)
 	if wholeActivity {
-		extend = texts.Say("unsold.extend_activity", "activity", largest.id.ActivityID, "version", largest.id.Version)
+		extend = texts.Say("unsold.extend_activity", "activity", last.id.ActivityID, "version", last.id.Version)
 	}
-	return texts.Sentences(texts.Say("unsold.activity", "n", sumUnits(sales), "skus", len(sales), "activity", largest.id.ActivityID), extend)
+	return texts.Sentences(texts.Say("unsold.activity", "n", sumUnits(sales), "skus", len(sales), "activity", last.id.ActivityID), extend)
 }
 
 func sumUnits(sales []unsoldSale) (units int64) {

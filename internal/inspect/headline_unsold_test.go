@@ -34,6 +34,10 @@ func TestUnitsThatCameBackAfterTheEnd(t *testing.T) {
 		"paused":               {"", "", func(f *facts) { f.Snapshots[0].State = lua.StatePaused }},
 		"closed":               {"", "", func(f *facts) { f.Scopes[0].State = reservation.ScopeClosed }},
 		"page of another sale": {"", "", func(f *facts) { f.Only = func(reservation.VersionID) bool { return false } }},
+		"the pulled SKU has the most": {"14 units", one, func(f *facts) {
+			addEnded(f, "t", time.Hour, 10)
+			f.Snapshots[1].Available, f.Snapshots[1].Reserved = 10, 0
+		}},
 		"replaced": {"", "", func(f *facts) {
 			f.addBucket("s", 2, 0)
 			f.current["a"] = 2

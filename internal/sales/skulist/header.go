@@ -40,6 +40,10 @@ var (
 
 	// notUnits matches the numeric columns that are known not to hold units.
 	notUnits = regexp.MustCompile(`price|cost|name|date|^(no|id)$|价|名称|日期|时间|序号`)
+	// likeUnits and likeSKU match unknown names that may be the right column, such as "Promo qty" next to "Stock".
+	likeUnits     = regexp.MustCompile(`qty|quantity|units|stock|quota|allocat|库存|数量|件数|配额|名额`)
+	likeSKU       = regexp.MustCompile(`sku|^id$|编号`)
+	purchaseLimit = regexp.MustCompile(`limit|peruser|perbuyer|限购`)
 	// remark leaves out "(万)" and "(boxes)", which change the meaning of the numbers.
 	remark = regexp.MustCompile(`\((pcs|units|required|件|个|台|必填)\)`)
 )
@@ -58,8 +62,9 @@ func normalize(cell string) string {
 	}, remark.ReplaceAllString(strings.ToLower(width.Fold.String(cell)), ""))
 }
 
-// column returns the header's column of the highest rank, or -1. A tie is an error.
-func (n names) column(header row) (int, error) {
+// column returns the header's column of the highest rank, or -1. A tie is an error, and so is a generic name
+// next to a rival.
+func (n names) column(header row, rival func(normalized string) bool) (int, error) {
 	ranks := make([]int, len(header.cells))
 	for i, cell := range header.cells {
 		ranks[i] = n.rank(cell)
@@ -69,10 +74,16 @@ func (n names) column(header row) (int, error) {
 		return -1, nil
 	}
 	first := slices.Index(ranks, highest)
-	if next := slices.Index(ranks[first+1:], highest); next >= 0 {
-		return -1, refuse(texts.Say("list.two_columns", "line", header.line, "first", quote(header.cells[first]), "second", quote(header.cells[first+1+next])))
+	for i, cell := range header.cells {
+		if i != first && (ranks[i] == highest || highest == 1 && rival(normalize(cell))) {
+			return -1, refuse(texts.Say("list.two_columns", "line", header.line, "first", quote(header.cells[first]), "second", quote(cell)))
+		}
 	}
 	return first, nil
+}
+
+func suggestsUnits(normalized string) bool {
+	return likeUnits.MatchString(normalized) && !purchaseLimit.MatchString(normalized)
 }
 
 // headerWithin is the number of rows that are searched for a header.

@@ -26,14 +26,15 @@ type namedColumns struct {
 
 func newNamedColumns(header row) (c namedColumns, err error) {
 	c.header = header
-	if c.sku, err = skuNames.column(header); err != nil {
+	if c.sku, err = skuNames.column(header, likeSKU.MatchString); err != nil {
 		return c, err
 	}
-	if c.units, err = unitsNames.column(header); err != nil {
+	if c.units, err = unitsNames.column(header, suggestsUnits); err != nil {
 		return c, err
 	}
 	for i, name := range header.cells {
-		c.mayBeUnits = append(c.mayBeUnits, c.units < 0 && i != c.sku && !skuNames.has(name) && !notUnits.MatchString(normalize(name)))
+		known := skuNames.has(name) || notUnits.MatchString(normalize(name)) && !suggestsUnits(normalize(name))
+		c.mayBeUnits = append(c.mayBeUnits, c.units < 0 && i != c.sku && !known)
 	}
 	return c, nil
 }

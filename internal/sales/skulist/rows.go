@@ -57,7 +57,7 @@ func (t table) list() (List, error) {
 
 func (c *collector) readHeader(t table) (layout, error) {
 	if t.header < 0 {
-		return newPlainColumns(t.rows), nil
+		return newPlainColumns(t.rows), c.checkFirstRow(t.rows)
 	}
 	columns, err := newNamedColumns(t.rows[t.header])
 	if err != nil {
@@ -71,6 +71,28 @@ func (c *collector) readHeader(t table) (layout, error) {
 	}
 	c.list.Notes = columns.ignored()
 	return columns, nil
+}
+
+// checkFirstRow looks for a title in a list without a header: a first row whose shape differs from all others.
+func (c *collector) checkFirstRow(rows []row) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	first, others := rows[0], rows[1:]
+	cells := first.filled()
+	if len(others) == 0 && c.delimiter != '\t' && len(cells) == 2 && numeric(cells[0]) { // "88001,88002" may be two SKUs
+		return refuse(rowProblem(first.line, cells[0], texts.Say("list.needs_header")))
+	}
+	irregular := func(r row) bool { return r.typed || len(r.filled()) < 2 }
+	if len(others) == 0 || !irregular(first) || numeric(cells[0]) || slices.ContainsFunc(others, irregular) {
+		return nil
+	}
+	doubt := rowProblem(first.line, cells[0], texts.Say("list.maybe_title"))
+	if !slices.ContainsFunc(others, func(r row) bool { return !numeric(r.filled()[0]) && !totalLabels.has(r.filled()[0]) }) {
+		return refuse(doubt)
+	}
+	c.list.Notes = append(c.list.Notes, doubt) // among other names, it may well be a SKU
+	return nil
 }
 
 func (c *collector) skip(r row) { c.skipped = append(c.skipped, strconv.Itoa(r.line)) }

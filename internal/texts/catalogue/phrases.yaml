@@ -869,6 +869,9 @@ unsold.extend_sku:
 unsold.extend_activity:
   en: 'To sell all SKUs of the activity for another hour: `reconciler scope reschedule --activity {activity} --version {version} --ends +1h --reason "sell the remaining units"`'
   zh: 如需让该活动的全部 SKU 再售卖一小时：`reconciler scope reschedule --activity {activity} --version {version} --ends +1h --reason "售卖剩余库存"`
+unsold.one_by_one:
+  en: Its SKUs have different end times, so extend them one by one, except any that were ended on purpose.
+  zh: 各 SKU 的结束时间不同，请逐个延长，有意提前结束的除外。
 unsold.more:
   en: Other activities have {n} such units. Their console pages have the details.
   one: Another activity has 1 such unit. Its console page has the details.
@@ -923,8 +926,8 @@ list.quotes:
   en: 'line {line} ({text}): a quotation mark is not closed or is misplaced. Remove it, or save the sheet as CSV again.'
   zh: 第 {line} 行（{text}）：引号未闭合或位置有误。请删除该引号，或重新另存为 CSV。
 list.two_columns:
-  en: 'line {line}: the columns {first} and {second} mean the same. Delete or rename the one that does not apply.'
-  zh: 第 {line} 行：{first} 与 {second} 两列含义相同。请删除或重命名不需要的一列。
+  en: 'line {line}: the columns {first} and {second} may mean the same. Delete or rename the one that does not apply.'
+  zh: 第 {line} 行：{first} 与 {second} 两列含义可能相同。请删除或重命名不需要的一列。
 list.not_text:
   en: The file is a workbook or another binary file. Save it as CSV.
   zh: 该文件是工作簿或其他二进制文件。请另存为 CSV。
@@ -955,6 +958,9 @@ list.scientific:
 list.converted:
   en: the export may have changed this SKU. It is used exactly as written, so check the column.
   zh: 该 SKU 可能在导出时被改写。系统会按原样使用，请核对该列。
+list.maybe_title:
+  en: this row may be a title. If so, delete it. If it is a SKU, write it like the other rows.
+  zh: 该行可能是标题。若是，请删除；若确为 SKU，请按其他行的格式填写。
 list.duplicate:
   en: it is listed twice, first in line {line}. Combine the rows.
   zh: 与第 {line} 行重复。请合为一行。
@@ -968,8 +974,8 @@ list.above_header:
   en: it is above the header in line {line}. Move it below the header, or delete it if it is a title.
   zh: 位于第 {line} 行的表头之上。请移到表头之下；若是标题，请删除。
 list.needs_header:
-  en: the list has more than two columns. Add a header row that names the columns "SKU" and "units".
-  zh: 清单多于两列。请添加表头，标明“SKU”列和“数量”列。
+  en: it is unclear which cells are SKUs and units. Add a header row that names the columns "SKU" and "units".
+  zh: 无法确定哪些是 SKU、哪些是数量。请添加表头，标明“SKU”列和“数量”列。
 list.too_many_cells:
   en: the row has more cells than the header. Name every column, and put values that contain the delimiter in quotes.
   zh: 该行的单元格比表头多。请为每一列命名，并给含分隔符的值加上引号。
