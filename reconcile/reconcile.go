@@ -76,6 +76,10 @@ type Options struct {
 	// Checkpoints do not record it.
 	Only func(reservation.Scope) bool
 
+	// AwaitLatePayments reports a late payment that has just begun to wait for a unit with severity info. It needs a
+	// Guard that is a [LatePayments].
+	AwaitLatePayments bool
+
 	// Recheck are scopes whose members a quick run compares even without drift, unless they are large.
 	Recheck []reservation.Scope
 
@@ -153,7 +157,7 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 	}
 	r.left.keep(ctx, o, found.positions, found.turns)
 	if o.Repair == nil || !r.repairs() || cancelled(ctx) || (len(found.queries) == 0 && found.report.Summary[CheckStuckTransfer]+found.report.Summary[CheckOffersTooMany] == 0) {
-		return found.report, nil
+		return r.recheck(ctx, o, found, found.queries), nil
 	}
 	p := &repairer{
 		members: found.members, queries: found.queries, report: found.report, options: *o.Repair, batch: o.Batch,
@@ -161,8 +165,11 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 		counter: r.counter(), stillCounted: map[Ref]bool{},
 		keptNumbers: map[reservation.VersionID]bool{}, renumberAll: slices.Contains(o.Checks, CheckOrderRenumbered),
 	}
+	if o.AwaitLatePayments {
+		p.paidLate = found.paidLate
+	}
 	if p.repair(ctx); !p.tried {
-		return found.report, nil
+		return r.recheck(ctx, o, found, found.queries), nil
 	}
 	if cancelled(ctx) {
 		return p.cutOff(), nil
@@ -172,7 +179,8 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.merge(after.report), nil
+	after.report = p.merge(after.report)
+	return r.recheck(ctx, o, after, found.queries), nil
 }
 
 // possible drops the checks whose sources are not set.
@@ -200,6 +208,7 @@ type comparison struct {
 	queries   map[findingKey]MemberQuery // how to read the member of each finding again
 	positions map[skuName]position       // where walks ran out of time; nil if no set pass began
 	turns     map[skuName]turn           // nil if the run was stopped
+	paidLate  map[Ref]bool               // see [setPass]
 }
 
 // compare compares first the numbers and then the members. A run that is stopped reports what it has found so far.
@@ -225,7 +234,7 @@ func (r *Reconciler) compare(ctx context.Context, checks []Check, o Options) (co
 	run.environment(ctx)
 	run.noteChecksNotMade()
 	report := run.result()
-	return comparison{report, pass.members, queries, pass.positions(), run.nextTurns()}, nil
+	return comparison{report, pass.members, queries, pass.positions(), run.nextTurns(), pass.paidLate}, nil
 }
 
 func orDefault[N int | time.Duration](n, fallback N) N {

@@ -56,6 +56,7 @@ type repairer struct {
 	deficit      map[Ref]bool
 	counter      *counting.Counter
 	stillCounted map[Ref]bool // lost orders whose bucket has not lost their units
+	paidLate     map[Ref]bool // orders whose wait for a unit has only just begun, unless it is recorded already
 	gaps         []Incomplete // of the audit trail
 	tried        bool
 

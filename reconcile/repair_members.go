@@ -219,6 +219,12 @@ func (p *repairer) noteDeficits(ctx context.Context, requests []RestoreRequest, 
 	if !can || len(refs) == 0 {
 		return again
 	}
+	late := slices.DeleteFunc(slices.Clone(refs), func(ref Ref) bool { return !p.paidLate[ref] })
+	if payments, can := p.guard.(LatePayments); can && len(late) > 0 {
+		if err := payments.NoteLatePayments(ctx, late, p.options.Actor); err != nil {
+			return again + "; " + err.Error()
+		}
+	}
 	if err := notes.NoteOrdersWithoutUnit(ctx, refs, p.options.Actor); err != nil {
 		return again + "; " + err.Error()
 	}

@@ -62,6 +62,8 @@ type Report struct {
 	closed     map[Scope]bool // scopes whose version takes no reservations any more
 	exact      map[Scope]bool // scopes whose deviation is known to the unit
 
+	unconfirmed map[Scope]bool // scopes whose difference a second count did not confirm: no task opens or ends for it
+
 	strays map[skuName]int64 // SKUs that were fully searched for unregistered scopes, and from which version on
 
 	versionless map[skuName]bool         // SKUs with orders whose version Redis was asked for
@@ -139,6 +141,8 @@ type Finding struct {
 	cause     string // tells findings of one check apart, for [Report.Tasks]
 	ofReturns bool   // the job `returns` opens the task for it
 	unasked   bool   // a repair withholds its units without anybody's approval
+
+	inProgress bool // it is due to a late payment that is not overdue
 
 	// See [Finding.Difference].
 	facts  string

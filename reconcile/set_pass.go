@@ -71,6 +71,7 @@ type setPass struct {
 	mu       sync.Mutex // lanes hold it to change the targets and what follows
 	accepted acceptances
 	archived map[reservation.Scope]int64 // orders of closed buckets that are gone, and whose units are reserved
+	paidLate map[Ref]bool                // late payments that were without a unit in any round
 	suspects map[origin]*suspects
 	noTTL    []contradiction // keys of the scopes themselves that never expire
 	kept     map[checkIn]int // suspects of the first round
@@ -87,7 +88,7 @@ func newSetPass(source *Reconciler, checks []Check, o Options, scopes []scopeRea
 		source: source, options: o, selection: o.selection(checks), checks: map[string]Check{}, counter: source.counter(),
 		limiter: rate.NewLimiter(rate.Inf, 0), targets: map[reservation.Scope]*scopeReading{}, suspects: map[origin]*suspects{},
 		kept: map[checkIn]int{}, beyond: map[checkIn]int{}, walked: newWalked(o.CheckpointEvery), cut: map[skuName]bool{},
-		archived: map[reservation.Scope]int64{},
+		archived: map[reservation.Scope]int64{}, paidLate: map[Ref]bool{},
 	}
 	p.members = memberReader{source.Members, source.Claims, p.targets}
 	for _, c := range checks {
@@ -148,6 +149,9 @@ func (p *setPass) read(ctx context.Context, queries []MemberQuery, results []str
 		}
 		if v.archived() {
 			p.archived[v.state.Scope]++
+		}
+		if v.paidLate() {
+			p.paidLate[queries[i].Ref] = true
 		}
 		contradictions := judge(v)
 		if inProgress := p.options.InProgress; inProgress != nil && inProgress(v.state.Reservation) {

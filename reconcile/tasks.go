@@ -146,6 +146,8 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 func (r *Report) comparedFor(kind, check string, at Scope) bool {
 	compared := slices.ContainsFunc(r.Scopes, func(row ScopeReport) bool { return row.Scope == at })
 	switch {
+	case kind == CheckCountDrift && r.unconfirmed[at]:
+		return false
 	case kind == CheckCountDrift && r.closed[at]: // only its members tell a surplus from archived orders
 		return compared && r.members[at] && r.Mode == ModeDeep
 	case check == CheckOrderMissing && r.closed[at]: // not looked for: old orders may be archived
@@ -164,7 +166,7 @@ func (r *Report) found(check string, at Scope) bool {
 // unexplained returns the task's cause for a count drift that no member explains, or "". Only an approved
 // recount repairs such a drift.
 func (r *Report) unexplained(drift Finding) string {
-	if drift.Check != CheckCountDrift || !r.members[drift.Scope] {
+	if drift.Check != CheckCountDrift || !r.members[drift.Scope] || r.unconfirmed[drift.Scope] {
 		return ""
 	}
 	i := slices.IndexFunc(r.Scopes, func(s ScopeReport) bool { return s.Scope == drift.Scope && s.Deviation != nil && *s.Deviation != 0 })
@@ -199,7 +201,7 @@ func (r *Report) driftsBesideDeficits() (tasks []reservation.TaskReport) {
 
 // driftBesideDeficit judges one scope. That needs its exact deviation, and all its members.
 func (r *Report) driftBesideDeficit(s ScopeReport) (found, judged bool) {
-	if !r.members[s.Scope] || s.Deviation == nil {
+	if !r.members[s.Scope] || s.Deviation == nil || r.unconfirmed[s.Scope] {
 		return false, false
 	}
 	e := r.explain(s.Scope)
@@ -249,7 +251,10 @@ func (e explanation) deviation() int64 { return e.surplus - e.lacking }
 func (r *Report) explain(scope Scope) (e explanation) {
 	for _, f := range r.Findings {
 		switch {
-		case f.Scope != scope || !f.Severity.Drift() || !f.Stands() || kind.Of(f.Check).ExplainsNoDrift:
+		case f.Scope != scope || !f.Stands() || kind.Of(f.Check).ExplainsNoDrift:
+		case f.inProgress:
+			e.lacking++
+		case !f.Severity.Drift():
 		case f.Check == CheckDeficit, f.Check == CheckOrderAfterRelease:
 			e.lacking++
 		case f.Check != CheckOrderCreatedWithoutOrder && f.Check != CheckOrphanMember:

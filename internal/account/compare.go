@@ -143,6 +143,7 @@ func (c *comparer) compare(ctx context.Context, versions []*version) error {
 	}
 	o := runs.Options(c.Config, filter, true)
 	o.Only = func(s reservation.Scope) bool { return wanted[s.VersionID()] }
+	o.AwaitLatePayments = false // a sale report may be stored as final
 	for _, check := range reconcile.Checks() {
 		if check.ID != reconcile.CheckEnvironment { // the servers' settings say nothing of a sale
 			o.Checks = append(o.Checks, check.ID)

@@ -47,6 +47,7 @@ func (m Manual) Run(ctx context.Context, runner *Runner) (Outcome, error) {
 	if m.Repair {
 		began := time.Now()
 		o.InProgress = func(r reservation.Reservation) bool { return r.UpdatedAtMS > began.UnixMilli() }
+		o.AwaitLatePayments = false
 		o.Repair = RepairOptions(m.Config, keeper, m.Actor, m.MaxRepairs, m.Approve)
 		o.Repair.Returner = &returns.Returner{
 			Redis: m.Redis, Postgres: m.Postgres, Effects: m.Redis, Observe: m.Observe, Actor: m.Actor,

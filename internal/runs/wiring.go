@@ -42,7 +42,7 @@ func Repairer(redis *redisstore.Store, postgres *pgstore.Store, mender reconcile
 func Options(c config.Config, in reconcile.Filter, deep bool) reconcile.Options {
 	return reconcile.Options{
 		Filter: in, Deep: deep, Settle: c.Reconcile.Settle, Batch: c.Reconcile.Batch, Rate: c.Reconcile.Rate,
-		StuckAfter: c.Transfer.StuckAfter, Returns: c.Returns.Enabled, InProgress: InProgress(c.Policy()),
+		StuckAfter: c.Transfer.StuckAfter, Returns: c.Returns.Enabled, InProgress: InProgress(c.Policy()), AwaitLatePayments: c.Returns.Enabled,
 	}
 }
 

@@ -38,6 +38,16 @@ func (g RepairGuard) NoteOrdersWithoutUnit(ctx context.Context, refs []reconcile
 	return g.Store.NoteOrdersWithoutUnit(ctx, refs, actor)
 }
 
+// NoteLatePayments is part of [reconcile.LatePayments].
+func (g RepairGuard) NoteLatePayments(ctx context.Context, refs []reconcile.Ref, actor string) error {
+	return g.Store.NoteLatePayments(ctx, refs, actor)
+}
+
+// RecentLatePayments is part of [reconcile.LatePayments].
+func (g RepairGuard) RecentLatePayments(ctx context.Context) ([]reconcile.Ref, error) {
+	return g.Store.RecentLatePayments(ctx)
+}
+
 // CorrectOrderNumbers is part of [reconcile.ClaimCorrector].
 func (g RepairGuard) CorrectOrderNumbers(ctx context.Context, reservationIDs []string) ([]string, error) {
 	return g.Store.CorrectOrderNumbers(ctx, reservationIDs)

@@ -21,6 +21,7 @@ var (
 
 	_ reconcile.ScopedGuard     = RepairGuard{}
 	_ reconcile.ReleaseGuard    = RepairGuard{}
+	_ reconcile.LatePayments    = RepairGuard{}
 	_ reconcile.DeficitRecorder = RepairGuard{}
 	_ reconcile.ClaimCorrector  = RepairGuard{}
 	_ reconcile.NumberGuard     = RepairGuard{}

@@ -1,0 +1,154 @@
+package reconcile
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/reservation"
+)
+
+// LatePayments is a [Guard] that tracks orders which were paid after their unit had been resold.
+type LatePayments interface {
+	// NoteLatePayments records that the orders have just begun to wait for a unit.
+	NoteLatePayments(ctx context.Context, refs []Ref, actor string) error
+	// RecentLatePayments lists the recorded orders that are not overdue yet.
+	RecentLatePayments(ctx context.Context) ([]Ref, error)
+}
+
+// paidLate reports whether the reservation's unit was returned, and its order is active again.
+func (v view) paidLate() bool {
+	if !v.state.Missing || v.evidence.State != reservation.OrderExists || !v.evidence.Active {
+		return false
+	}
+	result, _ := reservation.ParseRequestResult(v.state.Request)
+	return result.ReservationID == v.state.ID && !result.Accepts(v.state.ID)
+}
+
+// recheck is the last step of a run. Counts and members are read seconds apart, and an order that gets its unit in
+// between leaves a difference that no member explains. noted holds the findings from before the repairs.
+func (r *Reconciler) recheck(ctx context.Context, o Options, last comparison, noted map[findingKey]MemberQuery) *Report {
+	report := last.report
+	if cancelled(ctx) || !report.Drift() {
+		return report
+	}
+	late := map[Scope]lateOrders{}
+	if payments, can := r.Guard.(LatePayments); can && o.AwaitLatePayments {
+		late = last.recheckLatePayments(ctx, payments, noted)
+	}
+	drifting := map[Scope]*Finding{}
+	for i, f := range report.Findings {
+		if f.Check == CheckCountDrift {
+			drifting[f.Scope] = &report.Findings[i]
+		}
+	}
+	report.unconfirmed = map[Scope]bool{}
+	gone := map[Scope]bool{}
+	for i, row := range report.Scopes {
+		if report.members[row.Scope] && row.Verdict == VerdictDrift && row.Deviation != nil && !report.closed[row.Scope] {
+			gone[row.Scope] = r.recount(ctx, report, &report.Scopes[i], drifting[row.Scope], late[row.Scope])
+		}
+	}
+	report.Findings = slices.DeleteFunc(report.Findings, func(f Finding) bool { return f.Check == CheckCountDrift && gone[f.Scope] })
+	report.finish(time.Now())
+	return report
+}
+
+// lateOrders counts the late payments of one bucket that are not overdue.
+type lateOrders struct {
+	seen    int64 // without a unit when the members were compared
+	waiting int64 // recorded as waiting at the end of the run
+}
+
+// recheckLatePayments drops the findings of orders that have got their unit since, and marks those that have just
+// begun to wait as work in progress.
+func (c comparison) recheckLatePayments(ctx context.Context, payments LatePayments, noted map[findingKey]MemberQuery) map[Scope]lateOrders {
+	refs, err := payments.RecentLatePayments(ctx)
+	if err != nil {
+		return nil // the findings stand
+	}
+	late := map[Scope]lateOrders{}
+	recent := map[Ref]bool{}
+	for _, ref := range refs {
+		recent[ref] = true
+		late[jsonScope(ref.Scope)] = lateOrders{waiting: late[jsonScope(ref.Scope)].waiting + 1}
+	}
+	onTime := maps.Clone(c.paidLate)
+	served := map[findingKey]bool{}
+	findings, queries := c.lateFindings()
+	for i, v := range c.members.read(ctx, queries) {
+		f, ref := findings[i], queries[i].Ref
+		_, beforeRepairs := noted[findingKey{CheckLostReservation, ref.Scope, ref.ID}]
+		switch {
+		case v.err == nil && len(judge(v)) == 0:
+			served[keyOf(*f)] = true
+		case v.paidLate() && !v.closed && (recent[ref] || !beforeRepairs):
+			f.markInProgress()
+		default:
+			delete(onTime, ref)
+		}
+	}
+	c.report.Findings = slices.DeleteFunc(c.report.Findings, func(f Finding) bool { return served[keyOf(f)] })
+	for ref := range onTime {
+		n := late[jsonScope(ref.Scope)]
+		n.seen++
+		late[jsonScope(ref.Scope)] = n
+	}
+	return late
+}
+
+// lateFindings returns the standing findings about late payments, and how to read each again.
+func (c comparison) lateFindings() (findings []*Finding, queries []MemberQuery) {
+	for i, f := range c.report.Findings {
+		query := c.queries[findingKey{CheckLostReservation, f.Scope.Reservation(), f.Subject}]
+		if c.paidLate[query.Ref] && f.Stands() && (f.Check == CheckLostReservation || f.Check == CheckDeficit) {
+			findings = append(findings, &c.report.Findings[i])
+			queries = append(queries, query)
+		}
+	}
+	return findings, queries
+}
+
+func (f *Finding) markInProgress() {
+	f.inProgress = true
+	f.Severity = SeverityInfo
+	f.Message += "; a late payment has just begun to wait for the next free unit"
+}
+
+// recount counts a bucket again if its members leave a difference unexplained, and reports whether that difference is
+// gone. drift is nil if waiting orders and surplus units cancel out.
+func (r *Reconciler) recount(ctx context.Context, report *Report, row *ScopeReport, drift *Finding, late lateOrders) (gone bool) {
+	e, before := report.explain(row.Scope), *row.Deviation
+	if e.other {
+		return false
+	}
+	excused := before+late.seen >= 0
+	if before != e.deviation() {
+		again, err := r.counter().CountScope(ctx, row.Scope.Reservation())
+		if err != nil {
+			report.unconfirmed[row.Scope] = true
+			return false
+		}
+		report.unconfirmed[row.Scope] = !confirms(again, *row, e)
+		if _, drifts := deviation(again); !drifts && (before < again.Lo || before > again.Hi) {
+			*row = rowOf(again, true)
+			return true
+		}
+		excused = excused || late.waiting > 0 && again.Hi+late.waiting >= 0
+	}
+	if drift != nil && before < 0 && excused {
+		drift.markInProgress()
+		report.unconfirmed[row.Scope] = true
+	}
+	return false
+}
+
+// confirms reports whether a second count differs from the members in the same direction as the first.
+func confirms(again *scopeReading, first ScopeReport, e explanation) bool {
+	if *first.Deviation > e.deviation() {
+		return again.Lo > e.deviation()
+	}
+	// After a return, one late payment may have been served and another may have taken its place.
+	return again.Hi < e.deviation() && again.Stock.ReturnedTotal == first.Redis.ReturnedTotal
+}
