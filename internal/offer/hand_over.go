@@ -13,21 +13,49 @@ import (
 // It works in rounds, and reads the takers afresh for each. A unit goes on sale only once a reading shows nobody who
 // comes first: a taker that somebody else has served meanwhile may have been followed by another.
 func (k *Keeper) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
-	h := &handOver{Keeper: k, chains: chains, results: make([][]reservation.Applied, len(chains)), spent: map[name]bool{}}
+	h := k.newHandOver(chains, false)
+	h.runPaired(ctx)
+	return h.runRest(ctx)
+}
+
+// ApplyForOrders runs only the chains whose unit goes to a waiting order. The results of the others are nil.
+func (k *Keeper) ApplyForOrders(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
+	h := k.newHandOver(chains, true)
+	h.runPaired(ctx)
+	return h.results
+}
+
+// NeededByOrders returns the indexes of a version's chains that [Keeper.ApplyForOrders] would run now.
+func (k *Keeper) NeededByOrders(ctx context.Context, v reservation.VersionID, chains [][]reservation.Effect) (needed []int, _ error) {
+	queues, err := k.readQueues(ctx, []reservation.VersionID{v})
+	if err != nil || queues[v] == nil {
+		return nil, err
+	}
+	for _, p := range k.newHandOver(chains, true).pair(v, queues[v]) {
+		needed = append(needed, p.chain)
+	}
+	return needed, nil
+}
+
+func (k *Keeper) newHandOver(chains [][]reservation.Effect, onlyOrders bool) *handOver {
+	return &handOver{Keeper: k, chains: chains, onlyOrders: onlyOrders, results: make([][]reservation.Applied, len(chains)), spent: map[name]bool{}}
+}
+
+// runPaired runs the chains for which there is a taker.
+func (h *handOver) runPaired(ctx context.Context) {
 	var versions []reservation.VersionID
-	for _, chain := range chains {
+	for _, chain := range h.chains {
 		if id, frees := freesIn(chain); frees && !slices.Contains(versions, id) {
 			versions = append(versions, id)
 		}
 	}
-	k.noteLostOrders(ctx, versions)
+	h.noteLostOrders(ctx, versions)
 	for len(versions) > 0 {
 		var err error
 		if versions, err = h.round(ctx, versions); err != nil {
 			h.failFreeing(err, func(reservation.VersionID) bool { return true })
 		}
 	}
-	return h.runRest(ctx)
 }
 
 // freesIn returns the version in which the chain frees a unit.
@@ -45,6 +73,8 @@ type handOver struct {
 	chains  [][]reservation.Effect
 	results [][]reservation.Applied // nil: the chain is still to be run
 	spent   map[name]bool           // takers that were tried and need no more
+
+	onlyOrders bool // withdrawals get no unit
 }
 
 // pairing is a chain with the taker of its unit.
@@ -86,7 +116,7 @@ func (h *handOver) round(ctx context.Context, versions []reservation.VersionID) 
 
 // pair gives each open chain of the version a taker, from its own bucket if there is one.
 func (h *handOver) pair(id reservation.VersionID, q *queue) (pairs []pairing) {
-	takers := slices.DeleteFunc(q.takers, func(t taker) bool { return h.spent[t.name()] })
+	takers := slices.DeleteFunc(q.takers, func(t taker) bool { return h.skips(t) })
 	paired := map[int]bool{}
 	for _, across := range []bool{false, true} {
 		for i, chain := range h.chains {
@@ -108,6 +138,8 @@ func (h *handOver) pair(id reservation.VersionID, q *queue) (pairs []pairing) {
 	}
 	return pairs
 }
+
+func (h *handOver) skips(t taker) bool { return h.spent[t.name()] || h.onlyOrders && !t.isOrder() }
 
 // routeAcrossBuckets plans one transfer for each two buckets between which units are handed over.
 func (h *handOver) routeAcrossBuckets(pairs []pairing) (transfers []transfer.Transfer) {

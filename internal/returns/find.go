@@ -18,10 +18,11 @@ const pageSize = 500
 // onSale are the states in which somebody can still buy a returned unit.
 var onSale = []string{reservation.ScopeActive, reservation.ScopePaused}
 
-// version is a version that is on sale.
+// version is a version that is not closed.
 type version struct {
 	reservation.VersionID
 	buckets   int64
+	ended     bool                // its units are returned only to waiting orders
 	selling   []reservation.Scope // its scopes that are on sale
 	scopes    []reservation.Scope // those of them that have cancelled orders
 	cancelled map[reservation.Scope][]reservation.Ref
@@ -53,14 +54,16 @@ func (s *sweep) versionsOnSale(ctx context.Context) (versions []*version, err er
 		return nil, err
 	}
 	registered, err := s.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: s.in, States: onSale, Live: true})
-	registered = slices.DeleteFunc(registered, func(r pgstore.RegisteredScope) bool { return !r.EndsAt.After(s.began) })
+	if err == nil {
+		registered, err = s.withoutPast(ctx, registered)
+	}
 	if err != nil || len(registered) == 0 {
 		return nil, err
 	}
 	var ids []reservation.VersionID
 	for _, r := range registered { // sorted by version
 		if id := r.Scope.VersionID(); len(ids) == 0 || ids[len(ids)-1] != id {
-			ids, versions = append(ids, id), append(versions, &version{VersionID: id, buckets: r.Buckets})
+			ids, versions = append(ids, id), append(versions, &version{VersionID: id, buckets: r.Buckets, ended: s.hasEnded(r)})
 		}
 		v := versions[len(versions)-1]
 		v.selling = append(v.selling, r.Scope)

@@ -38,7 +38,7 @@ func (s *sweep) giveBack(ctx context.Context, v *version, scope reservation.Scop
 		}
 		if !s.act {
 			s.wait(ReasonDue, "", page...)
-		} else if err := s.runScripts(ctx, scope, page); err != nil {
+		} else if err := s.runScripts(ctx, v, scope, page); err != nil {
 			return err
 		}
 	}
@@ -107,15 +107,22 @@ func (s *sweep) withoutRefused(ctx context.Context, members []reservation.Member
 }
 
 // runScripts writes the audit entry, runs return.lua and tells the gateways.
-func (s *sweep) runScripts(ctx context.Context, scope reservation.Scope, members []reservation.Member) error {
+func (s *sweep) runScripts(ctx context.Context, v *version, scope reservation.Scope, members []reservation.Member) error {
 	if len(members) == 0 {
 		return nil
 	}
 	if err := s.Postgres.NoteReturns(ctx, scope, idsOf(members), s.Actor); err != nil {
 		return err
 	}
+	apply := s.keeper.Apply
+	if v.ended {
+		apply = s.keeper.ApplyForOrders
+	}
 	var failure error
-	for i, chain := range s.keeper.Apply(ctx, returnsOf(members)) {
+	for i, chain := range apply(ctx, returnsOf(members)) {
+		if chain == nil { // its order was served meanwhile
+			continue
+		}
 		switch m, applied := members[i], chain[0]; {
 		case applied.Result == reservation.Changed:
 			s.out.Returned = append(s.out.Returned, reservation.Ref{Scope: scope, ID: m.ID})

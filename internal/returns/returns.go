@@ -181,6 +181,7 @@ type sweep struct {
 	stillCancelled map[hashVersion]time.Time
 	stillSettled   map[reservation.Scope]settledOrders
 	stillStanding  map[reservation.VersionID]standing
+	awaited        []reservation.VersionID // with orders that wait for a unit; read only if a sale has ended
 	unbooked       []unbooked
 	out            Outcome
 }
@@ -191,12 +192,15 @@ func (s *sweep) run(ctx context.Context) {
 	versions, err := s.versionsOnSale(ctx)
 	if s.fail(err); err == nil && s.whole {
 		s.fail(s.serveLatePayments(ctx, versions))
-		if s.policy.Enabled && len(versions) > 0 {
-			s.fail(s.reviewCounters(ctx, versions))
-			s.fail(s.carryLeftovers(ctx, versions))
+		running := slices.DeleteFunc(slices.Clone(versions), func(v *version) bool { return v.ended })
+		if s.policy.Enabled && len(running) > 0 {
+			s.fail(s.reviewCounters(ctx, running))
+			s.fail(s.carryLeftovers(ctx, running))
 		}
 	}
-	versions = slices.DeleteFunc(versions, func(v *version) bool { return len(v.scopes) == 0 })
+	versions = slices.DeleteFunc(versions, func(v *version) bool {
+		return len(v.scopes) == 0 || v.ended && !slices.Contains(s.awaited, v.VersionID)
+	})
 	for some := range slices.Chunk(versions, versionsAtOnce) {
 		// The hashes come first. A hash read after the snapshot could hold a unit that the order has taken since.
 		holders := s.readHolders(ctx, some)
@@ -205,6 +209,9 @@ func (s *sweep) run(ctx context.Context) {
 			due, err := s.decide(ctx, v, holders[v.VersionID])
 			if s.fail(err); len(due) == 0 {
 				continue
+			}
+			if v.ended {
+				due = s.neededByOrders(ctx, v, due)
 			}
 			for _, scope := range v.scopes {
 				s.fail(s.giveBack(ctx, v, scope, due[scope]))
@@ -312,38 +319,6 @@ func (s *sweep) carryLeftovers(ctx context.Context, versions []*version) error {
 		}
 	}
 	return err
-}
-
-// serveLatePayments finds the orders that were cancelled in the last pass and are not any more. If their unit was
-// returned, they get one that is available, or else the next that comes free.
-//
-// What a restart misses here is found by the next quick comparison.
-func (s *sweep) serveLatePayments(ctx context.Context, versions []*version) error {
-	now := map[reservation.VersionID]map[reservation.Ref]int{}
-	var suspects []reservation.Ref
-	for _, v := range versions {
-		lines := map[reservation.Ref]int{} // counted, because one active line is enough to need a unit
-		for _, o := range v.lines {
-			lines[reservation.Ref{Scope: v.scopeOf(o), ID: o.ReservationID}]++
-		}
-		for ref, before := range s.cancelledLines[v.VersionID] {
-			if lines[ref] < before && reservation.ValidateID(ref.ID) == nil {
-				suspects = append(suspects, ref)
-			}
-		}
-		now[v.VersionID] = lines
-	}
-	if !s.act || len(versions) == 0 {
-		s.cancelledLines = now
-		return nil
-	}
-	written := s.timeWriting()
-	defer written()
-	if err := s.keeper.Note(ctx, suspects); err != nil {
-		return err // the next pass finds them again
-	}
-	s.cancelledLines = now
-	return s.keeper.Serve(ctx, idsOfVersions(versions))
 }
 
 func idsOfVersions(versions []*version) []reservation.VersionID {
