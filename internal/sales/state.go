@@ -213,6 +213,9 @@ func (m *Manager) ForceClose(ctx context.Context, scopes []reservation.Scope, ac
 	if lost, err = m.closeScopes(ctx, scopes, actor, reason); err != nil {
 		return nil, err
 	}
+	if len(lost) > 0 {
+		m.Postgres.Jobs.RequestFollowUp(ctx, actor)
+	}
 	versions, err := m.versionsOf(ctx, scopes)
 	if err != nil {
 		return nil, err

@@ -382,7 +382,7 @@ func (s Tasks) Reject(ctx context.Context, id int64, actor, reason string) error
 }
 
 func (s Tasks) decide(ctx context.Context, id int64, as TaskState, actor, reason string) error {
-	return s.write(ctx, "end a task", func(tx pgx.Tx) error {
+	err := s.write(ctx, "end a task", func(tx pgx.Tx) error {
 		var t Task
 		err := tx.QueryRow(ctx, `
 			UPDATE seckill.manual_task SET state = $4, decided_at = clock_timestamp(), decided_by = $2, decision = $3
@@ -405,6 +405,10 @@ func (s Tasks) decide(ctx context.Context, id int64, as TaskState, actor, reason
 			Detail: map[string]any{"kind": t.Kind, "cause": t.Cause},
 		})
 	})
+	if err == nil {
+		Jobs(s).RequestFollowUp(ctx, actor)
+	}
+	return err
 }
 
 func whyNotDecided(ctx context.Context, tx pgx.Tx, id int64) error {
