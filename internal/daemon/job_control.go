@@ -61,7 +61,7 @@ func (d *Daemon) runRequested(ctx context.Context, s *schedule.Scheduler, gate *
 					pause(ctx, requestInterval)
 					_, err = s.Run(ctx, name)
 				}
-				if err != nil {
+				if err != nil && ctx.Err() == nil {
 					d.log.Warn("a job run by hand failed", "job", name, "error", err)
 				}
 			})

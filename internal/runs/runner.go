@@ -324,6 +324,9 @@ var ErrNothingToResume = errors.New("there is nothing to resume: no deep run of 
 func (r *Runner) continueOrBegin(ctx context.Context, q Request, o *reconcile.Options, out *Outcome) (*reconcile.Report, error) {
 	stored := !q.NoStore && out.NotStored == nil
 	report, err := r.reconcile(ctx, *o, stored)
+	if q.Routine && errors.Is(ctx.Err(), context.Canceled) { // its incomplete report would be the status after the restart
+		return nil, context.Cause(ctx)
+	}
 	if q.Resume || !errors.Is(err, reconcile.ErrOtherSelection) {
 		return report, err
 	}

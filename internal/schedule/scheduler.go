@@ -231,6 +231,9 @@ func (s *Scheduler) try(ctx context.Context, e *entry, manual bool) (Run, error)
 
 	if s.opts.Gate != nil {
 		if err := s.opts.Gate(ctx, e.job.Name, manual); err != nil {
+			if s.base.Err() != nil { // the shutdown has cancelled the gate's query
+				err = ErrStopped
+			}
 			return Run{}, err
 		}
 	}

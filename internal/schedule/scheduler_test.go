@@ -450,3 +450,20 @@ func FuzzParseSchedule(f *testing.F) {
 		}
 	})
 }
+
+func TestAShutdownDuringTheGateIsNoFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		s := New(Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Gate: func(ctx context.Context, _ string, _ bool) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}})
+		add(t, s, Job{Name: "scanner", Schedule: "@every 1s", Run: func(context.Context) (Result, error) { return nil, nil }})
+		start(t, s)
+		time.Sleep(time.Millisecond)
+		stop(t, s)
+		if strings.Contains(log.String(), "WARN") {
+			t.Error(log.String())
+		}
+	})
+}
