@@ -111,7 +111,7 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, stopped fu
 		}
 	}()
 	journal := newJournal(d.Postgres, d.log)
-	d.Monitor.Progress.Reset()
+	d.Monitor.BeginLeading()
 	gate := &jobGate{store: d.Postgres, lease: lease}
 	scheduler := schedule.New(schedule.Options{Logger: d.log, Recorder: recorders{d.metrics, journal, &d.Monitor.Progress}, Gate: gate.Enter})
 	for _, job := range d.jobs() {

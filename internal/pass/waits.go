@@ -62,8 +62,8 @@ type Group struct {
 	Online int   `json:"online"`
 	Lag    int64 `json:"lag"` // messages that it has not passed
 
-	Passed   int64 `json:"-"` // the sum of its offsets
-	OldestMS int64 `json:"-"` // when the oldest message that it has not passed was stored
+	Passed   int64 `json:"-"`         // the sum of its offsets
+	OldestMS int64 `json:"oldest_ms"` // when the oldest message that it has not passed was stored
 	// Opaque says that a passed offset is a delivery and no acknowledgement, as under POP.
 	Opaque bool `json:"-"`
 	// Awaits reports whether the group has yet to pass an mq_position. known is false if that names none of its queues.

@@ -72,6 +72,7 @@ type strandedUnits struct {
 	samples   []strandedAt // those within the patience, and one before it
 	orders    int64        // that hold a unit, as last counted
 	countedAt time.Time
+	inherited bool // the previous leader has waited out the patience
 }
 
 type strandedAt struct {
@@ -85,10 +86,10 @@ type strandedAt struct {
 func (u *strandedUnits) lasting(now strandedAt, patience time.Duration) bool {
 	u.samples = append(u.samples, now)
 	recent := slices.IndexFunc(u.samples, func(s strandedAt) bool { return !lasted(s.at, now.at, patience) })
-	if recent == 0 {
+	if recent == 0 && !u.inherited {
 		return false
 	}
-	u.samples = u.samples[recent-1:]
+	u.samples = u.samples[max(recent-1, 0):]
 	units, decided, first := now.units, now.decided, u.samples[0]
 	for _, s := range u.samples {
 		units, decided = min(units, s.units), min(decided, s.decided)
@@ -121,6 +122,9 @@ func (m *Monitor) Harms(ctx context.Context, scopes *stores.Scopes) (schedule.Re
 }
 
 func (m *Monitor) noteStock(ctx context.Context, registered []pgstore.RegisteredScope, on inspect.Sources) error {
+	if err := m.inherit(ctx); err != nil {
+		return err
+	}
 	sales, err := m.readStock(ctx, on.Scopes, on.Snapshots)
 	if err != nil {
 		return err
@@ -263,7 +267,7 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 	}
 	for _, id := range lasting {
 		if units := sales[id].stranded(max(sales[id].holders, followed[id].orders)); units > 0 {
-			harms = append(harms, pgstore.SaleHarm{Sale: id, Units: units, Lasted: now.Sub(followed[id].since)})
+			harms = append(harms, pgstore.SaleHarm{Sale: id, Units: units, Lasted: now.Sub(followed[id].since), Expired: sales[id].overdue})
 		} else {
 			delete(followed, id)
 		}

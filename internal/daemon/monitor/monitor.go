@@ -37,6 +37,8 @@ type Monitor struct {
 	harms   stockWatch
 	halts   map[int64]bool // the tasks that the log has named
 
+	inherited inheritance
+
 	probing         sync.Mutex // guards all that follows
 	deepRequestedAt time.Time
 

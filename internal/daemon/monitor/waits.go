@@ -37,6 +37,10 @@ func (m *Monitor) Looked(ctx context.Context, began time.Time, seen fencer.Seen,
 		m.metrics.WaitsUnknown()
 		return nil
 	}
+	if err := m.inherit(ctx); err != nil {
+		return err
+	}
+	seen.Groups = m.inherited.continueGroups(seen.Groups, time.Now())
 	m.metrics.SetWaits(seen.Waits, seen.Ended)
 	m.harms.mu.Lock()
 	m.harms.expired = seen.Unreleased

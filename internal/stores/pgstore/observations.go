@@ -40,6 +40,7 @@ type SaleHarm struct {
 	Units   int64                 `json:"units"`
 	Lasted  time.Duration         `json:"lasted"`
 	Overdue bool                  `json:"overdue"` // of an unwatched version: its reservations need a daemon
+	Expired int64                 `json:"expired"` // of unsold units: the overdue reservations
 }
 
 // Evictions are the keys that Redis has removed for want of memory.
@@ -104,9 +105,18 @@ func (s *Store) observe(ctx context.Context, subject string, value any) error {
 }
 
 // Observations reads what the daemon has noted.
-func (s *Store) Observations(ctx context.Context) (o Observations, err error) {
+func (s *Store) Observations(ctx context.Context) (Observations, error) {
+	return s.observationsWithin(ctx, ObservationLasts)
+}
+
+// LastObservations also reads those that no longer count. A new leader starts from them.
+func (s *Store) LastObservations(ctx context.Context) (Observations, error) {
+	return s.observationsWithin(ctx, 365*24*time.Hour)
+}
+
+func (s *Store) observationsWithin(ctx context.Context, age time.Duration) (o Observations, err error) {
 	rows, err := s.pool.Query(ctx, `SELECT subject, value::text FROM seckill.observation WHERE seen_at > clock_timestamp() - $1::interval OR subject = $2`,
-		ObservationLasts, subjectEvictions)
+		age, subjectEvictions)
 	if err == nil {
 		var subject, value string
 		into := map[string]any{

@@ -1,0 +1,91 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/seckill/reconciler/internal/pass"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// inheritance is what a new leader takes over from the stored observations. Most conditions need a minute of
+// measurements, and would otherwise read as false for that long after each restart.
+type inheritance struct {
+	mu     sync.Mutex
+	at     time.Time // zero: not read yet under this lease
+	groups []pass.Group
+}
+
+// BeginLeading makes the next measurements start from the stored ones. No job may be running.
+func (m *Monitor) BeginLeading() {
+	m.Progress.Reset()
+	m.inherited = inheritance{}
+}
+
+// inherit reads the stored observations once. Each job that overwrites one calls it first.
+func (m *Monitor) inherit(ctx context.Context) error {
+	m.inherited.mu.Lock()
+	defer m.inherited.mu.Unlock()
+	if !m.inherited.at.IsZero() {
+		return nil
+	}
+	seen, err := m.stores.Postgres.LastObservations(ctx)
+	if err != nil {
+		return err
+	}
+	now := time.Now()
+	m.inherited.at = now
+	m.inherited.groups = cmp.Or(seen.Waits, &pass.Waits{}).Groups
+	m.harms.inherit(*cmp.Or(seen.Stock, &pgstore.StockHarms{}), now)
+	if c := m.cfg.Returns; c.Enabled {
+		m.returns = blockedReturns{inherited: seen.Returns, inheritedAt: now, startup: c.Grace + 3*c.Every}
+		m.harms.blocked = unitsBySale(seen.Returns)
+	}
+	return nil
+}
+
+func (w *stockWatch) inherit(stored pgstore.StockHarms, now time.Time) {
+	*w = stockWatch{
+		stranded: map[reservation.VersionID]*strandedUnits{}, lacking: map[reservation.VersionID]time.Time{},
+		unwatched: map[reservation.VersionID]bool{}, expired: map[reservation.VersionID]int64{},
+	}
+	for _, h := range stored.Unsold {
+		w.stranded[h.Sale] = &strandedUnits{since: now.Add(-h.Lasted), inherited: true}
+		w.expired[h.Sale] = h.Expired
+	}
+	for _, h := range stored.Lacking {
+		w.lacking[h.Sale] = now.Add(-h.Lasted)
+	}
+	for _, h := range stored.Unwatched {
+		w.unwatched[h.Sale] = true
+	}
+}
+
+// speedKnownAfter is how long a new leader needs to see a working consumer commit its offsets.
+const speedKnownAfter = 20 * time.Second
+
+// continueGroups adds what takes several readings: a consumer group's speed, and how long it has been stuck.
+func (h *inheritance) continueGroups(groups []pass.Group, now time.Time) []pass.Group {
+	groups = slices.Clone(groups)
+	for i, g := range groups {
+		at := slices.IndexFunc(h.groups, func(old pass.Group) bool { return old.Name == g.Name && old.Topic == g.Topic })
+		if at < 0 || g.Lag == 0 {
+			continue
+		}
+		old := &h.groups[at]
+		if old.Lag > 0 {
+			old.OldestMS = cmp.Or(old.OldestMS, g.OldestMS) // 0.4.0 did not store it
+		}
+		if old.OldestMS == g.OldestMS {
+			groups[i].Stuck = max(g.Stuck, old.Stuck+now.Sub(h.at))
+		}
+		if g.PerSecond == 0 && now.Sub(h.at) < speedKnownAfter {
+			groups[i].PerSecond = old.PerSecond
+		}
+	}
+	return groups
+}
