@@ -149,6 +149,6 @@ func confirms(again *scopeReading, first ScopeReport, e explanation) bool {
 	if *first.Deviation > e.deviation() {
 		return again.Lo > e.deviation()
 	}
-	// After a return, one late payment may have been served and another may have taken its place.
-	return again.Hi < e.deviation() && again.Stock.ReturnedTotal == first.Redis.ReturnedTotal
+	// With each return, one late payment may have been served and another may have taken its place.
+	return again.Hi+max(again.Stock.ReturnedTotal-first.Redis.ReturnedTotal, 0) < e.deviation()
 }
