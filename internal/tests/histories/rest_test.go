@@ -34,6 +34,9 @@ func (w *world) comeToRest() {
 		if breaks = w.count(comparison); len(breaks) == 0 && (len(chores) == 0 || round > 0) {
 			break
 		}
+		if round > 1 {
+			chores = append(w.releaseLostOrders(), chores...)
+		}
 		w.play(chores...)
 	}
 	if w.breaks = append(w.breaks, breaks...); len(w.breaks) == 0 {
@@ -85,6 +88,17 @@ func (w *world) chores() (steps history) {
 			roll = roll.with("reopen", sku)
 		}
 		steps = append(steps, roll)
+	}
+	return steps
+}
+
+// releaseLostOrders is the operator's last resort: a recount is refused until its bucket's lost orders are decided.
+func (w *world) releaseLostOrders() (steps history) {
+	c := &census{tasks: w.tasks()}
+	for _, b := range w.buckets() {
+		if c.asks(b.Scope, recounted...) && c.asks(b.Scope, reconcile.CheckOrderCreatedWithoutOrder) {
+			steps = append(steps, stepf("approve %s in=%s action=release", reconcile.CheckOrderCreatedWithoutOrder, slotOf(b.Scope)))
+		}
 	}
 	return steps
 }
