@@ -127,7 +127,7 @@ SEED      ?= $(shell date +%s)
 histories: $(DEVSTACK) ## random histories of all faults at once, 200 at least, and random days (HISTORIES=30m DAYS=60 SEED=1)
 	@$(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags slow -run '^TestSlowRandomHistories$$' ./transfer -histories 800
 	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandomHistories$$' -histories 200 -duration $(HISTORIES) -seed $(SEED) -shrink 3m
-	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandomDays$$' -days $(DAYS) -seed $(SEED) -shrink 10m
+	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandom(Days|Campaigns)$$' -days $(DAYS) -campaigns $(DAYS) -seed $(SEED) -shrink 10m
 
 .PHONY: model
 model: ## explore the models of the protocol in their large configurations; needs a few GB of memory

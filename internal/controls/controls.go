@@ -31,7 +31,7 @@ import (
 type Controls struct {
 	Redis    *redisstore.Store
 	Postgres *pgstore.Store
-	Messages *rocketmq.RoutedEvidence
+	Messages Topic
 	Settings config.RocketMQ
 	// Recheck is how long a finding is kept, unless the control has passed.
 	Recheck func() time.Duration
@@ -40,6 +40,13 @@ type Controls struct {
 
 	mu   sync.Mutex
 	kept map[subject]*keptFinding
+}
+
+// Topic is what the controls ask of RocketMQ. See [rocketmq.RoutedEvidence].
+type Topic interface {
+	Build(r reservation.Reservation) (rocketmq.Message, *reservation.UnbuildableError)
+	Browse(ctx context.Context, activityID string, timesMS []int64, show func(rocketmq.Message)) (oldestMS int64, _ error)
+	Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
 }
 
 // A control guards one belief.

@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"sync"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/internal/controls"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/scanner"
@@ -39,12 +40,23 @@ func (d *Daemon) Intercept(hook redis.Hook, broker Broker) {
 	d.scanner.Start, d.fencer.Start, d.compensator.Start = last, last, last
 }
 
+// InterceptTopic switches the sanity checks back on after [Daemon.Intercept], and lets them read the given topic.
+func (d *Daemon) InterceptTopic(topic controls.Topic) {
+	d.controls.Messages = topic
+	d.fencer.Controls = d.controls
+	d.compensator.Controls = d.controls
+	d.firstLook.Controls = d.controls
+}
+
 // RunIntercepted runs the jobs on their schedules, and the calls, until ctx ends. Package histories uses it to live through
 // a day on a clock of its own. It leaves out what waits on a connection: the lease, and the probe of the real RocketMQ.
 func (d *Daemon) RunIntercepted(ctx context.Context) error {
 	journal := newJournal(d.Postgres, d.log)
 	scheduler := schedule.New(schedule.Options{Logger: d.log, Recorder: recorders{d.metrics, journal, &d.Monitor.Progress}})
-	for _, job := range slices.DeleteFunc(d.jobs(), func(j schedule.Job) bool { return j.Name == JobProbe }) {
+	for _, job := range d.jobs() {
+		if job.Name == JobProbe {
+			job.Run = func(ctx context.Context) (schedule.Result, error) { return nil, d.controls.Review(ctx) }
+		}
 		if err := scheduler.Add(job); err != nil {
 			return err
 		}
@@ -55,7 +67,11 @@ func (d *Daemon) RunIntercepted(ctx context.Context) error {
 	d.heldLast.Store(true)
 	stopCalls := d.startCalls(ctx)
 	defer stopCalls()
-	journal.write(ctx)
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { journal.write(ctx) })
+	background.Go(func() { d.runRequested(ctx, scheduler, &jobGate{store: d.Postgres}) })
+	<-ctx.Done()
 	return scheduler.Stop(context.WithoutCancel(ctx))
 }
 

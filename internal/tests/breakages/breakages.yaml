@@ -715,6 +715,34 @@
   package: internal/approval
   test: TestRecountCountsAnUnindexedReservation
 
+- name: let a manual repair wait for the daemon
+  file: internal/runs/manual.go
+  find: "r.UpdatedAtMS > began.UnixMilli()"
+  replace: "r.UpdatedAtMS < began.UnixMilli()"
+  package: internal/tests/histories
+  test: TestSlowDays/operator_commands
+
+- name: refuse a roll for a status that only lags
+  file: internal/sales/roll_reconcile.go
+  find: "case kind.StatusTurn, kind.TransferTurn,"
+  replace: "case kind.TransferTurn,"
+  package: internal/tests/histories
+  test: TestSlowDays/operator_commands
+
+- name: let a sanity check overlook the orders
+  file: internal/controls/orders.go
+  find: 'Result: Passed, Seen: "this database'
+  replace: 'Result: Failed, Seen: "this database'
+  package: internal/tests/histories
+  test: TestSlowDays/rejected_only_in_redis
+
+- name: forget unsold units in a restart
+  file: internal/daemon/monitor/inherit.go
+  find: "inherited: true"
+  replace: "inherited: false"
+  package: internal/tests/histories
+  test: TestSlowDays/observing_without_the_view
+
 - name: count donors through the comparison that asked for the transfer
   file: internal/runs/wiring.go
   find: "keeper.Filler()"

@@ -63,7 +63,8 @@ func TestTheListFitsTheCode(t *testing.T) {
 	for _, b := range list(t) {
 		t.Run(b.Name, func(t *testing.T) {
 			lastWith(t, filepath.Join(checkout, b.File), b.Find)
-			lastWith(t, filepath.Join(checkout, b.Package, "*_test.go"), "func "+b.Test+"(")
+			function, _, _ := strings.Cut(b.Test, "/")
+			lastWith(t, filepath.Join(checkout, b.Package, "*_test.go"), "func "+function+"(")
 		})
 	}
 }

@@ -9,10 +9,11 @@ import (
 
 // A message is one copy of an order message in the model of RocketMQ.
 type message struct {
-	body     []byte
-	state    reservation.MessageState // absent while it is on its way to the broker
-	attempts int32
-	deadAtMS int64
+	body        []byte
+	state       reservation.MessageState // absent while it is on its way to the broker
+	attempts    int32
+	deadAtMS    int64
+	fromGateway bool
 }
 
 // maxAttempts is after how many failed deliveries a message is a dead letter.
@@ -39,7 +40,7 @@ func (p *process) Send(_ context.Context, reservations []reservation.Reservation
 			body, err := reservation.NewOrderMessage(r).Marshal()
 			p.w.must(err)
 			if of := p.w.purchaseWithID(r.ID); fate.state != "" {
-				of.messages = append(of.messages, &message{body: body, state: fate.state})
+				of.messages = append(of.messages, &message{body: body, state: fate.state, fromGateway: p.name == gateway})
 			}
 		}
 	})

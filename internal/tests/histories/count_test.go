@@ -142,7 +142,7 @@ func (c *census) countBucket(b bucket, sums *books) {
 
 	// Damage stays with a person where the recount is refused: in a closed or overdrawn bucket, and beside a lost order.
 	unnamed := slices.ContainsFunc(c.purchases, func(r *purchase) bool { return r.scope == b.Scope && c.namedByNothing(r) })
-	refused := b.State == "CLOSED" || s.Reserved > s.Initial || unnamed || c.restored && c.asks(b.Scope, "order_created_without_order")
+	refused := b.State == "CLOSED" || s.Reserved > s.Initial || unnamed || s.Available == 0 && len(c.restoredAfterRelease(b)) > 0 || c.restored && c.asks(b.Scope, "order_created_without_order")
 	beyondRepair := c.excuse(refused && c.damaged[slot] && c.asks(b.Scope, recounted...))
 	if !beyondRepair {
 		// Returns wait for the roll, and that for a person. But a deficit is what a return would end.
@@ -162,8 +162,26 @@ func (c *census) countBucket(b bucket, sums *books) {
 	if beyondRepair {
 		return
 	}
-	c.expectf(s.Reserved == held, "L2: reserved is not what the orders hold: %s has %+v, they hold %d", slot, s, held)
+	c.expectf(s.Reserved <= held && s.Reserved >= held-c.lostTwice(b), "L2: reserved is not what the orders hold: %s has %+v, they hold %d", slot, s, held)
 	c.expectf(s.Initial == s.Available+s.Reserved && s.Available >= 0, "L2: the stock does not add up: %s has %+v", slot, s)
+}
+
+// restoredAfterRelease lists the released reservations that lost both fence and record, and were then restored for a late
+// order without taking a unit. docs/learn/promises.md lists this limit.
+func (c *census) restoredAfterRelease(b bucket) []*purchase {
+	return slices.DeleteFunc(slices.Clone(c.purchases), func(r *purchase) bool {
+		return r.scope != b.Scope || !r.restoredWithoutUnit || r.fenceLostAt == 0
+	})
+}
+
+// lostTwice counts those of them that have lost that order too. The stock is right without a unit for them.
+func (c *census) lostTwice(b bucket) (n int64) {
+	for _, r := range c.restoredAfterRelease(b) {
+		if !c.verdicts[r.id].ordered() && c.asks(b.Scope, "order_created_without_order") {
+			n++
+		}
+	}
+	return n
 }
 
 // unitsKeptOutOf counts the units that have left other buckets for this one, whose damaged stock takes none.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/sales"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -30,7 +31,7 @@ type event struct {
 
 const faultTimes = "for=40s|200s|300s"
 
-// events are the steps of a day, beside "wait 90s" and "harmed KIND", which says what the count must have seen.
+// events are the steps of a day, beside "wait 90s", and "harmed KIND" and "reported CONDITION", which say what must have been seen.
 var events = map[string]event{
 	// Trade.
 	"rush":   {do: rush, draws: []string{"n=30|200"}},
@@ -55,6 +56,7 @@ var events = map[string]event{
 	"end":     {do: moveEnd},
 	"next":    {do: openNextVersion, draws: []string{"units=10|60"}, cause: shown},
 	"compare": {do: compareDeeply},
+	"repair":  {do: repairByHand},
 	"account": {do: func(d *day, _ step) string { d.judgeAccount(); return "read" }},
 
 	// Data is lost, or time passes.
@@ -62,10 +64,12 @@ var events = map[string]event{
 	"failover": {do: loseLastPurchase, cause: shown, behindRedis: true},
 	"evict":    {do: evictKeys, draws: []string{"n=2|30", "keys=hash|hash,marker|hash,request"}, cause: outage, lasting: true},
 	"miscount": {do: addUnitsByHand, draws: []string{"n=1|5"}, cause: decision, lasting: true, behindRedis: true},
-	"restart":  {do: restartDaemon, draws: []string{"after=1s|1000h"}, cause: shown},
+	"restart":  {do: restartDaemon, draws: []string{"after=1s|1s|1000h", "killed=|1|3"}, cause: shown},
 
 	// Faults. Each ends after its time, or when the person looks into it.
 	"consumer":  {do: func(d *day, s step) string { return d.begin(s, func() {}) }, draws: []string{faultTimes}},
+	"skip":      {do: skipMessages, draws: []string{"fault=dropped_by_consumer|reject_without_claim", "for=10s|40s"}},
+	"unopen":    {do: revertState, draws: []string{faultTimes}},
 	"broker":    {do: stopBroker, draws: []string{faultTimes}},
 	"hang":      {do: hangJobs, draws: []string{faultTimes}},
 	"uncounted": {do: stopCounter, draws: []string{faultTimes}},
@@ -83,6 +87,8 @@ func (d *day) happen(s step) {
 		d.pass(d.span(s.subject()))
 	case s.verb() == "harmed":
 		d.expectf(slices.Contains(d.harmed, s.subject()), "day: it is not as it was meant: no %s has been harmed", s.subject())
+	case s.verb() == "reported":
+		d.expectReported(s.subject())
 	case !known:
 		d.t.Fatalf("%q is no step of a day: see day_events_slow_test.go", s)
 	case e.ambush && d.sale.number("unpaid") > 0:
@@ -322,6 +328,40 @@ func compareDeeply(d *day, s step) string {
 	return d.errand(s, func() string { return d.byHand(step{"pass", daemon.JobReconcileDeep, "by=" + person}) })
 }
 
+// repairByHand checks that `reconcile --repair` leaves no earlier order for the daemon to confirm.
+func repairByHand(d *day, s step) string {
+	return d.errand(s, func() string {
+		ordered := d.oldest(int64(len(d.purchases)), "CREATED", nil)
+		outcome := d.reconcileByHand(reconcile.Filter{}, true, true)
+		behind := slices.ContainsFunc(ordered, func(r *purchase) bool { return d.redis.status(r) == "ENQUEUED" })
+		d.expectf(!behind || d.explained(shown), "step: a repair leaves an order unconfirmed: %s", outcome)
+		return outcome
+	})
+}
+
+// skipMessages is a faulty release of the consumer, which acknowledges messages without writing to PostgreSQL.
+func skipMessages(d *day, s step) string {
+	d.skipping = s.option("fault")
+	return d.begin(s, func() { d.skipping = "" })
+}
+
+// revertState puts an open bucket back to PREPARED, in Redis alone.
+func revertState(d *day, s step) string {
+	key := d.onSale[0].MetaKey()
+	change := func(from, to string) bool {
+		if d.redis.HGet(d.ctx, key, "state").Val() != from {
+			return false
+		}
+		d.redis.writeByHand("hset", key, "state", to)
+		d.lastCommand = time.Now()
+		return true
+	}
+	if !change("ACTIVE", "PREPARED") {
+		return skipped("it is not open")
+	}
+	return d.begin(s, func() { change("PREPARED", "ACTIVE") })
+}
+
 // loseMessage has the broker acknowledge the next message, and lose it.
 func loseMessage(d *day, _ step) string {
 	d.loseNext = true
@@ -371,37 +411,6 @@ func addUnitsByHand(d *day, s step) string {
 	d.damage(scope, "hincrby", scope.StockKey(), "available", howMany(s))
 	d.damage(scope, "hincrby", scope.StockKey(), "initial", howMany(s))
 	return slotOf(scope)
-}
-
-// restartDaemon stops the daemon for a time in which nothing else happens. Redis drops the keys whose retention ends meanwhile.
-func restartDaemon(d *day, s step) string {
-	away := d.span(s.option("after"))
-	for away > time.Minute && len(d.faults)+len(d.errands)+len(d.planned)+len(d.backlog()) > 0 && !d.cutShort() {
-		d.closing = true // or there would always be an order to restock
-		d.pass(time.Second)
-	}
-	d.closing = false
-	d.mend("hang")
-	d.stopDaemon()
-	d.phone.hangUp()
-	d.asleepUntil = time.Now().Add(away)
-	time.Sleep(away - time.Second)
-	sleepUntilOffset(0)
-	for _, key := range d.redis.Keys(d.ctx, "seckill:{*").Val() {
-		if at := d.redis.PExpireTime(d.ctx, key).Val(); at > 0 && time.Unix(0, 0).Add(at).Before(time.Now()) {
-			d.must(d.redis.Del(d.ctx, key).Err())
-		}
-	}
-	d.startDaemon()
-	time.Sleep(shopsOffset)
-	// What was wrong before is still there, and the new daemon gets its time to find it.
-	for c := shown; c <= outage; c++ {
-		if recent(d.causeAt[c].Add(away)) || recent(d.harmAt.Add(away)) {
-			d.allow(c)
-		}
-	}
-	d.harms, d.drifts, d.conditions, d.last, d.daemonStoppedAt = nil, nil, nil, d.count(), time.Now()
-	return "done"
 }
 
 // A fault is something that is wrong until somebody mends it.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"net/url"
 	"regexp"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/runs"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -43,6 +45,9 @@ func (d *day) attend(ctx context.Context) {
 		pace = 150 * time.Second
 	}
 	for seen := time.Now(); ctx.Err() == nil; sleepUntilOffset(personsOffset) {
+		if d.killed.Load() {
+			continue
+		}
 		if time.Now().Before(d.asleepUntil.Add(time.Second)) {
 			time.Sleep(time.Until(d.asleepUntil.Add(time.Second)))
 			continue
@@ -252,10 +257,15 @@ func (d *day) run(words []string) string {
 		target += "b" + flag("bucket")
 	}
 	switch command := strings.Join(words[:min(2, len(words))], " "); {
-	case words[0] == "reconcile" && slices.Contains(words, "--deep"):
-		return "compared " + d.byHand(step{"pass", daemon.JobReconcileDeep, "by=" + person})
 	case words[0] == "reconcile":
-		return "compared " + d.byHand(step{"pass", daemon.JobReconcileQuick, "by=" + person})
+		number := func(name string) *int64 {
+			if n, err := strconv.ParseInt(flag(name), 10, 64); err == nil {
+				return &n
+			}
+			return nil
+		}
+		in := reconcile.Filter{ActivityID: flag("activity"), SKUID: flag("sku"), Version: number("version"), Bucket: number("bucket")}
+		return d.reconcileByHand(in, slices.Contains(words, "--deep"), slices.Contains(words, "--repair"))
 	case command == "task approve" && flag("kind") != "":
 		return d.approveHalts(flag("action"))
 	case command == "task approve":
@@ -319,6 +329,24 @@ func (d *day) approveHalts(action string) string {
 		}
 	}
 	return strings.Join(outcomes, "; ")
+}
+
+// reconcileByHand is `reconciler reconcile`.
+func (d *day) reconcileByHand(in reconcile.Filter, deep, repair bool) string {
+	defer func() { d.lastCommand = time.Now() }()
+	d.setClocks()
+	return d.inDaemon(person, step{"reconcile"}, func(ctx context.Context, cli *daemon.Daemon) (any, error) {
+		runner := runs.NewRunner(cli.Postgres, d.settings, person, slog.New(slog.DiscardHandler))
+		runner.Sales = &sales.Discovery{Manager: manager(cli), Policy: d.settings.Scopes.Discover}
+		out, err := runs.Manual{
+			Redis: cli.Redis, Postgres: cli.Postgres, Observe: cli.Stores.Mode.Observes, Config: d.settings, Actor: person,
+			Filter: in, Deep: deep, Repair: repair, Approve: func(int) bool { return true },
+		}.Run(ctx, runner)
+		if err != nil {
+			return "not compared", err
+		}
+		return out.Report.Verdict, out.NotStored
+	})
 }
 
 func (d *day) approveTask(id, action string, all bool) string {

@@ -48,8 +48,9 @@ type judge struct {
 	watchUntil    time.Time // what an event does may take so long to show
 
 	harms, drifts lasting
-	conditions    lasting  // of the headline, that are true
-	harmed        []string // the kinds of harm that have lasted too long
+	conditions    lasting           // of the headline, that are true
+	harmed        []string          // the kinds of harm that have lasted too long
+	reported      map[string]string // harms from before the last restart, with their conditions
 	last          tally
 	level         string // of the last headline
 	callsJudged   int
@@ -105,6 +106,7 @@ func (d *day) look() {
 	d.judgeHarms(t, h)
 	d.judgePause(t, h)
 	d.judgeConditions(h)
+	d.judgeRestart(h)
 	d.judgeDrift(t)
 	d.judgeCalls()
 	d.judgeDecision()

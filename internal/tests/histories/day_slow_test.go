@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,6 +33,8 @@ type day struct {
 
 	outputs
 	stopDaemon func()
+	killed     atomic.Bool  // the daemon has crashed, and is not replaced yet
+	warnings   atomic.Int64 // lines that it has logged
 	began      time.Time
 
 	until   string // a rule at whose break the day ends
@@ -62,7 +65,12 @@ func liveThrough(t *testing.T, redisAddr string, h history, until string) (d *da
 		time.Sleep(time.Until(morning))
 		d = &day{world: site.world(t, daySettings(phone.url)), outputs: outputs{phone: phone}, began: time.Now(), until: until}
 		d.acceptedDifference = map[int64]int64{}
+		d.intercept = d.connect
 		d.shareClock()
+		if h[0].verb() == "campaign" {
+			playCampaign(d, h)
+			return
+		}
 		d.openShop(h[0])
 		d.startDaemon()
 		defer func() { d.stopDaemon() }()
@@ -144,12 +152,21 @@ func (d *day) startDaemon() {
 	}
 	p := d.processes["A"]
 	p.daemon, p.work = running, &work{step: step{"run"}.with("send", d.fate), calls: map[string]int{}}
-	running.Intercept(p, queue{p, d})
+	d.connect(p)
 	d.daemon, d.console, d.metrics = running, d.consoleOf(running), metrics.Handler()
-	stop := d.inBackground(func(ctx context.Context) { d.must(running.RunIntercepted(ctx)) })
+	stop := d.inBackground(func(ctx context.Context) {
+		ctx, kill := context.WithCancel(ctx)
+		defer kill()
+		p.work.cancel = func() {
+			d.killed.Store(true)
+			kill()
+		}
+		d.must(running.RunIntercepted(ctx))
+	})
 	d.stopDaemon = func() {
 		stop()
 		p.stop()
+		d.killed.Store(false)
 	}
 }
 
@@ -158,7 +175,10 @@ type diaryWriter struct{ *day }
 
 func (w diaryWriter) Write(line []byte) (int, error) {
 	_, text, _ := strings.Cut(strings.TrimSpace(string(line)), " ")
-	w.notef("daemon: %s", text)
+	if !w.killed.Load() {
+		w.warnings.Add(1)
+		w.notef("daemon: %s", text)
+	}
 	return len(line), nil
 }
 
@@ -185,7 +205,7 @@ func (d *day) pass(span time.Duration) {
 		d.played = append(d.played, step{"second"})
 		d.trading()
 		d.processes["A"].work.since = len(d.played) + 1 // a pass takes no time, so none has begun before what has just happened
-		if d.second()%lookEvery == 0 {
+		if d.second()%lookEvery == 0 && !d.killed.Load() {
 			d.exec(`UPDATE seckill.lease SET heartbeat_at = now()`)
 			d.look()
 		}

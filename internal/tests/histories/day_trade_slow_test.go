@@ -18,6 +18,7 @@ type trade struct {
 	sale step // with the shop's variants
 
 	fate       string    // of all sends
+	skipping   string    // the consumer's fault with every message
 	loseNext   bool      // the broker loses the next message
 	lullUntil  time.Time // no buyer comes
 	hurryUntil time.Time // an order is cancelled each second
@@ -111,6 +112,8 @@ func (d *day) backlog() []*purchase {
 func (d *day) consume(r *purchase) {
 	d.consumed++
 	switch declined := d.consumed%10 < d.sale.number("declines") && !d.closing; {
+	case d.skipping != "":
+		deliver(d.world, stepf("deliver %s to=%s fault=%s", r.name, shop.Unmodified, d.skipping), r)
 	case declined && d.has("consumer", "unchanged"):
 		deliver(d.world, stepf("deliver %s to=%s fault=%s", r.name, shop.Unmodified, shop.Dropped), r)
 	case declined:
@@ -200,7 +203,7 @@ func (q queue) Groups(context.Context) []pass.Group {
 	if d.stands("consumer") {
 		g.Online = 0
 	}
-	d.must(q.call("offsets", false, 1, func(int) {
+	err := q.call("offsets", false, 1, func(int) {
 		for i, r := range d.purchases {
 			if r.queued() {
 				if g.Lag++; g.Lag == 1 { // the buyers of a rush come at one instant, and a broker stores them one after the other
@@ -208,7 +211,10 @@ func (q queue) Groups(context.Context) []pass.Group {
 				}
 			}
 		}
-	}))
+	})
+	if err != nil {
+		g.Unread = "broker_missing"
+	}
 	return []pass.Group{g}
 }
 

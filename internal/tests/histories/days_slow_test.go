@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	days     = flag.Uint64("days", 20, "how many random days to play")
+	days     = flag.Uint64("days", 10, "how many random days to play")
 	dayFiles = flag.String("files", "testdata/*.day", "the written days to play")
 )
 
@@ -46,10 +46,15 @@ func TestSlowDays(t *testing.T) {
 
 func TestSlowRandomDays(t *testing.T) {
 	t.Parallel()
+	playRandom(t, *days, randomDay)
+}
+
+func playRandom(t *testing.T, n uint64, draw func(seed uint64) history) {
+	t.Helper()
 	redisAddr := ownRedis(t)
-	for seed := *firstSeed; seed < *firstSeed+*days; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+n; seed++ {
 		kept := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			h := randomDay(seed)
+			h := draw(seed)
 			d := liveThrough(t, redisAddr, h, "")
 			if t.Logf("%q\n%s", h.String(), d.figures()); len(d.breaks) == 0 {
 				return

@@ -42,4 +42,6 @@
 //
 //	go test ./internal/tests/histories -v -tags slow -run 'TestSlowDays/NAME'            plays a file, with its diary
 //	go test ./internal/tests/histories -v -tags slow -run RandomDays -seed 7 -days 1 -shrink 3m   plays one seed
+//
+// A day whose first step is "campaign" has two activities and many SKUs. Its steps and rules are in campaign_slow_test.go.
 package histories

@@ -52,6 +52,8 @@ type work struct {
 	cancel context.CancelFunc
 	yield  chan string   // gets the outcome, or where the process stalls
 	wake   chan struct{} // ends a stall
+
+	writesLeft int64 // if set, the process dies before the last of them
 }
 
 // do runs a step in the process until it ends or stalls.
@@ -61,6 +63,7 @@ func (p *process) do(s step, run func(context.Context) (any, error)) string {
 	}
 	ctx, cancel := context.WithCancel(p.w.ctx)
 	k := &work{step: s, since: len(p.w.played), calls: map[string]int{}, cancel: cancel, yield: make(chan string), wake: make(chan struct{})}
+	k.writesLeft = s.number("killed")
 	p.work = k
 	go func() {
 		result, err := run(ctx)

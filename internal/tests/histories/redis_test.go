@@ -181,6 +181,7 @@ func (m *master) inherit(e *write) {
 		c := &census{world: m.w, verdicts: m.w.verdicts()}
 		e.donor = first(m.w.purchases, func(r *purchase) bool { return r.scope == e.of.scope && m.holds(r) > 0 && c.namedByNothing(r) })
 	}
+	e.of.restoredWithoutUnit = e.donor == nil
 	if e.donor != nil || m.w.damaged[slotOf(e.of.scope)] {
 		e.taken[e.of] = +1
 	}

@@ -53,7 +53,8 @@ func (w *world) has(option, value string) bool { return w.played[0].option(optio
 // expiry is how long the gateway lets a reservation live.
 func (w *world) expiry() time.Duration { return w.span(cmp.Or(w.played[0].option("expiry"), "15m")) }
 
-func (w *world) createSale(s step) string {
+// configure applies the variants that are settings.
+func (w *world) configure(s step) {
 	w.settings.Returns.Enabled = w.has("returns", "on")
 	w.settings.Stock.Follow = cmp.Or(s.option("follow"), w.settings.Stock.Follow)
 	w.settings.Transfer.FillDeficit = cmp.Or(s.option("fill"), config.FillAuto)
@@ -63,6 +64,10 @@ func (w *world) createSale(s step) string {
 		c, pause := &w.settings, w.span(s.option("polls"))
 		c.Scanner.Every, c.Fencer.Every, c.Compensator.Every, c.Transfer.Every = pause, pause, pause, pause
 	}
+}
+
+func (w *world) createSale(s step) string {
+	w.configure(s)
 	spec := saleOf(1, s.number("units"), s.number("buckets"))
 	return w.inDaemon(person, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
 		if w.has("maker", "tool") {

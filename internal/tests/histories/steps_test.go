@@ -80,6 +80,7 @@ func (w *world) reserve(s step) string {
 		return skipped("no such version")
 	}
 	p := w.processes[gateway]
+	activity, sku := cmp.Or(s.option("activity"), activity), cmp.Or(s.option("sku"), sku)
 	g := &shop.Gateway{
 		Activity: shop.Activity{ActivityID: activity, SKUID: sku, Version: s.number("version"), Buckets: buckets},
 		Secret:   []byte("the same secret in every history"), TTL: w.expiry(), Timeout: forever, Redis: p.redisClient(),
@@ -124,7 +125,7 @@ func redeliver(_ *world, _ step, r *purchase) string {
 		return skipped("no such message")
 	}
 	was := m.state
-	*m = message{body: m.body, state: reservation.MessagePending}
+	*m = message{body: m.body, fromGateway: m.fromGateway, state: reservation.MessagePending}
 	return fmt.Sprint("was ", was)
 }
 

@@ -48,7 +48,8 @@ type world struct {
 	db        *pgxpool.Pool // as the superuser
 	shop      *pgxpool.Pool // as a consumer
 	processes map[string]*process
-	dice      *dice // nil in a replay
+	dice      *dice          // nil in a replay
+	intercept func(*process) // connects its daemon to the simulation
 
 	ledger    ledger
 	purchases []*purchase
@@ -76,6 +77,8 @@ type purchase struct {
 	orderLost     bool
 	nameless      bool // Redis has lost both its hash and its request, and with them whose it was
 	forgotten     int  // how often that has happened. Each time it may take a unit once more.
+
+	restoredWithoutUnit bool
 }
 
 // A site is where a world's services are. Making one leaves no connection open. No name server answers, since RocketMQ is a model.
@@ -112,6 +115,7 @@ func (s site) world(t *testing.T, c config.Config) *world {
 		t: t, ctx: context.WithoutCancel(t.Context()), mode: config.ModeAct, db: openPool(t, s.superuser), shop: openPool(t, s.shop),
 		settings: c, processes: map[string]*process{}, damaged: map[string]bool{},
 	}
+	w.intercept = func(p *process) { p.daemon.Intercept(p, p) }
 	w.redis = &master{Client: w.redisClient(), w: w, scripts: map[string]script{}, log: map[string][]write{}}
 	w.redis.beforeCall = func() func() { return func() {} }
 	w.must(w.redis.FlushAll(w.ctx).Err())
@@ -172,8 +176,8 @@ func (w *world) inDaemon(name string, s step, run func(context.Context, *daemon.
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		d.Intercept(p, p)
 		p.daemon = d
+		w.intercept(p)
 	}
 	return p.do(s, func(ctx context.Context) (any, error) { return run(ctx, p.daemon) })
 }
@@ -204,6 +208,12 @@ func skipped(why string) string { return skippedPrefix + why }
 
 // mishapAt says what goes wrong at a call. What the dice decide is written into the step.
 func (w *world) mishapAt(k *work, name string, changes bool) string {
+	if changes && k.writesLeft > 0 {
+		k.writesLeft--
+		if k.writesLeft == 0 {
+			return dies
+		}
+	}
 	k.calls[name]++
 	call := nth(name, k.calls[name])
 	if w.dice != nil {
