@@ -34,7 +34,10 @@ func (m *Monitor) Returned(ctx context.Context, out returns.Outcome) error {
 	blocked := m.returns.follow(out.Waiting, time.Now())
 	m.harms.mu.Lock()
 	m.harms.blocked = unitsBySale(blocked)
-	if !slices.ContainsFunc(out.Waiting, func(w returns.Wait) bool { return w.Reason == returns.ReasonDue }) { // it only looks
+	onlyLooks := out.Count(returns.ReasonDue) > 0
+	// After a restart every order is in its grace, which does not show that returns work.
+	unproven := m.harms.swept.IsZero() && len(out.Returned) == 0 && out.Count(returns.ReasonGrace) > 0
+	if !onlyLooks && !unproven {
 		m.harms.swept = time.Now()
 	}
 	m.harms.mu.Unlock()
