@@ -62,7 +62,7 @@ func inferred(c pass.Case) bool { return !c.BeyondLimit && !rejected(&c) }
 // claimReason marks the fences of rejections, so that they are not counted later either.
 func claimReason(c *pass.Case) string {
 	if rejected(c) {
-		return reservation.CauseRejectedInRedis
+		return reservation.RejectionPrefix + c.Action.Cause
 	}
 	return c.Action.Cause
 }

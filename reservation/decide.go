@@ -96,7 +96,6 @@ func Decide(in Input) Action {
 
 // decideReleasing is rows 3 to 5: REJECTED and RELEASE_PENDING.
 func (in Input) decideReleasing() Action {
-	reason := cmp.Or(plainReason(in.Member.Reservation.ReleaseReason), "release_pending")
 	switch in.Orders.State {
 	case OrderExists:
 		if in.Policy.Confirm == ConfirmManual {
@@ -104,11 +103,8 @@ func (in Input) decideReleasing() Action {
 		}
 		return in.act(3, VerbConfirm, nil, "order_exists")
 	case OrderNone:
-		return in.act(4, VerbRelease, nil, reason)
+		return in.act(4, VerbRelease, nil, cmp.Or(plainReason(in.Member.Reservation.ReleaseReason), "release_pending"))
 	default:
-		if in.Orders.Reason == CauseRejectedInRedis { // row 4 was interrupted after its fence
-			return in.act(5, VerbCompensate, nil, reason)
-		}
 		return in.act(5, VerbCompensate, nil, cmp.Or(in.Orders.Reason, "claim_final"))
 	}
 }

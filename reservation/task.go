@@ -19,8 +19,11 @@ const (
 // TaskRejectionStorm reports an activity whose consumer rejects most buyers without writing claims. It halts nothing.
 const TaskRejectionStorm = "rejection_storm"
 
-// CauseRejectedInRedis is the cause of [TaskRejectionStorm], and the reason in the fence of such a rejection.
+// CauseRejectedInRedis is the cause of [TaskRejectionStorm].
 const CauseRejectedInRedis = "rejected_in_redis"
+
+// RejectionPrefix precedes the stored reason in the fence of such a rejection. [Claim].Reason omits it.
+const RejectionPrefix = CauseRejectedInRedis + ":"
 
 // CauseControlNotMade is that of a [TaskEvidenceStuck] whose reservations wait because a control gets no answer.
 const CauseControlNotMade = "control_not_made"

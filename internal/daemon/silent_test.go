@@ -274,6 +274,20 @@ func TestRejectionsAndApprovedDeadLettersUseNoBudget(t *testing.T) {
 	wantReports(0)
 }
 
+// Once the sale has expired from Redis, the claim is the only record of that reason.
+func TestTheFenceOfARejectionKeepsTheShopsReason(t *testing.T) {
+	t.Parallel()
+	s := newSilentShop(t, 5)
+	ids := s.sentAgo(1, time.Minute)
+	s.walk(ids[0], reservation.StatusRejected)
+	s.redis.HSet(t.Context(), s.scope.ReservationKey(ids[0]), "release_reason", "no_address")
+	s.wantAfterPass(0, 1)
+	records, err := s.operator().Records(t.Context(), ids)
+	if claim := records[ids[0]].Claim; err != nil || claim.Reason != "no_address" || !claim.RejectedInRedis {
+		t.Errorf("claim %+v: %v", claim, err)
+	}
+}
+
 func TestDeadLettersApprovedOverHTTPCountUnlessAMaxWasStated(t *testing.T) {
 	t.Parallel()
 	for stated, released := range map[bool]int{false: 2, true: 3} {

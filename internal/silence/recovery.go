@@ -42,7 +42,7 @@ func (s *sample) add(claim *reservation.Claim) {
 		return
 	}
 	s.claimed++
-	if claim.Outcome != reservation.OutcomeFenced || claim.Reason == reservation.CauseRejectedInRedis {
+	if claim.Outcome != reservation.OutcomeFenced || claim.RejectedInRedis {
 		s.answered++
 	}
 }

@@ -32,7 +32,7 @@ func (s *Store) RecentClaims(ctx context.Context, activityID string, period time
 }
 
 const redisRejections = ` FROM seckill.reservation_claim
-	WHERE outcome = 'FENCED' AND reason = '` + reservation.CauseRejectedInRedis + `' AND claimed_at > statement_timestamp() - $2::interval `
+	WHERE outcome = 'FENCED' AND starts_with(reason, '` + reservation.RejectionPrefix + `') AND claimed_at > statement_timestamp() - $2::interval `
 
 // RedisRejections is how many reservations of an activity were fenced because the consumer rejected them only in Redis.
 type RedisRejections struct {
