@@ -87,8 +87,8 @@ func (s *Store) AuditTrail(ctx context.Context, f AuditFilter) ([]AuditRecord, e
 		r.At = r.At.UTC()
 		return r, err
 	}, `SELECT id, at, login, actor, action, scope, subject, reason, detail, detail -> '`+verifiedKey+`' = 'true' FROM seckill.audit_log
-	    WHERE id < $1 AND at >= $2 AND $3 IN ('', actor) AND $4 IN ('', action) AND ($5 = '' OR starts_with(scope, 'a:' || $5 || ':'))
-	      AND $7 IN ('', split_part(scope, ':', 4))
+	    WHERE id < $1 AND at >= $2 AND $3 IN ('', actor) AND $4 IN ('', action) AND ($5 = '' OR starts_with(coalesce(nullif(scope, ''), subject), 'a:' || $5 || ':'))
+	      AND $7 IN ('', split_part(coalesce(nullif(scope, ''), subject), ':', 4))
 	    ORDER BY id DESC LIMIT $6`, cmp.Or(f.Before, math.MaxInt64), f.Since, f.Actor, f.Action, f.ActivityID, f.Limit, f.SKUID)
 }
 
