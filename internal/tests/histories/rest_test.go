@@ -83,8 +83,8 @@ func (w *world) chores() (steps history) {
 	}
 	if w.rolling() || w.settings.Returns.Enabled && w.pausedByRoll() {
 		roll := step{"roll"}
-		// A roll does not reopen what a person has closed, unless that person says so.
-		if slices.ContainsFunc(w.played, func(s step) bool { return s.verb() == "state" && s.option("to") == "CLOSED" }) {
+		// A roll does not reopen what a person has closed or paused, unless that person says so.
+		if slices.ContainsFunc(w.played, func(s step) bool { return s.verb() == "state" && s.option("to") != "ACTIVE" }) {
 			roll = roll.with("reopen", sku)
 		}
 		steps = append(steps, roll)
