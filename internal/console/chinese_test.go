@@ -18,7 +18,7 @@ import (
 var (
 	latinWord = regexp.MustCompile(`\w[\w-]+`)
 	// Chinese engineers write these in Latin letters. Ids have digits.
-	untranslated = regexp.MustCompile(`(?i)^(Redis|PostgreSQL|RocketMQ|SKU|SQL|CSV|MiB|UTC|ID|Topic|Broker|NameServer|English|alice|.*\d.*)$`)
+	untranslated = regexp.MustCompile(`(?i)^(Redis|PostgreSQL|RocketMQ|SKU|SQL|CSV|MiB|UTC|ID|TLS|Topic|Tag|Broker|NameServer|English|alice|.*\d.*)$`)
 	threeWords   = regexp.MustCompile(`(?i)\b[a-z]+ [a-z]+ [a-z]+\b`)
 	command      = regexp.MustCompile(`^(reconciler|systemctl|journalctl|redis-cli|mqadmin|[A-Z]+) `)
 )

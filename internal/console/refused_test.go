@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -44,8 +45,11 @@ func TestNothingWithoutAToken(t *testing.T) {
 		t.Errorf("signing in with a guess: %d", status)
 	}
 	// Pages offer a reader no action that they may not take.
+	auditFilter := regexp.MustCompile(`(?s)<form class="[^"]*" action="/audit">.*?</form>`) // a GET form
 	for _, page := range pages {
-		if _, body, _ := reader.get(page); strings.Contains(body, `name="action"`) || strings.Contains(body, `name="mode"`) {
+		_, body, _ := reader.get(page)
+		body = auditFilter.ReplaceAllString(body, "")
+		if strings.Contains(body, `name="action"`) || strings.Contains(body, `name="mode"`) {
 			t.Errorf("%s offers a reader a change", page)
 		}
 	}

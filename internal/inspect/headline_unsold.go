@@ -103,7 +103,7 @@ func unsoldNotice(sales []unsoldSale, wholeActivity bool) texts.Text {
 	}
 	extend = texts.Sentences(texts.Say("unsold.one_by_one"), extend)
 	if wholeActivity {
-		extend = texts.Say("unsold.extend_activity", "activity", last.id.ActivityID, "version", last.id.Version)
+		extend = texts.Say("unsold.extend_activity", "activity", last.id.ActivityID, "number", last.id.Version)
 	}
 	return texts.Sentences(texts.Say("unsold.activity", "n", sumUnits(sales), "skus", len(sales), "activity", last.id.ActivityID), extend)
 }

@@ -867,8 +867,8 @@ unsold.extend_sku:
   en: 'To sell SKU {sku} for another hour: `reconciler scope reschedule {flags} --ends +1h --reason "sell the remaining units"`'
   zh: 如需让 SKU {sku} 再售卖一小时：`reconciler scope reschedule {flags} --ends +1h --reason "售卖剩余库存"`
 unsold.extend_activity:
-  en: 'To sell all SKUs of the activity for another hour: `reconciler scope reschedule --activity {activity} --version {version} --ends +1h --reason "sell the remaining units"`'
-  zh: 如需让该活动的全部 SKU 再售卖一小时：`reconciler scope reschedule --activity {activity} --version {version} --ends +1h --reason "售卖剩余库存"`
+  en: 'To sell all SKUs of the activity for another hour: `reconciler scope reschedule --activity {activity} --version {number} --ends +1h --reason "sell the remaining units"`'
+  zh: 如需让该活动的全部 SKU 再售卖一小时：`reconciler scope reschedule --activity {activity} --version {number} --ends +1h --reason "售卖剩余库存"`
 unsold.one_by_one:
   en: Its SKUs have different end times, so extend them one by one, except any that were ended on purpose.
   zh: 各 SKU 的结束时间不同，请逐个延长，有意提前结束的除外。
