@@ -33,7 +33,8 @@ const (
 
 type saleResult struct {
 	buyers, won, soldOut, busy, orders, resent int
-	lag, p99, lastOrder                        time.Duration
+
+	lag, p99, lastOrder time.Duration
 }
 
 func TestBenchSale(t *testing.T) {

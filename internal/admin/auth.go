@@ -177,7 +177,7 @@ func readForm(r *http.Request) error {
 	case hasType(r, "application/x-www-form-urlencoded"):
 		err = r.ParseForm()
 	case hasType(r, "multipart/form-data"):
-		err = r.ParseMultipartForm(maxBodyBytes) // the server's body limit, so no upload reaches the disk
+		err = r.ParseMultipartForm(maxBodyBytes) //nolint:gosec // the server limits bodies to this size, so no upload reaches the disk
 	}
 	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
 		return ErrTooLarge

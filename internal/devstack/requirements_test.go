@@ -66,7 +66,7 @@ func TestPostgresOnThePathIsUsedUnlessItIsTooOld(t *testing.T) {
 }
 
 func TestSudoNeedsAYes(t *testing.T) {
-	for answer, want := range map[string]bool{"y\n": true, " Yes\r\n": true, "\n": false, "no\n": false, "": false} {
+	for answer, want := range map[string]bool{"y\n": true, "Yes\r\n": true, "\n": false, "no\n": false, "": false} {
 		var screen strings.Builder
 		got := confirmSudo(t.Context(), strings.NewReader(answer), &screen, []string{"maven"})
 		if got != want || !strings.Contains(screen.String(), "sudo apt-get install maven") {

@@ -125,8 +125,8 @@ func (a *activity) reservationTimes(ctx context.Context, claims []pgstore.Recent
 			if reply.Err != nil && !redisstore.Damaged(reply.Err) {
 				return nil, reply.Err
 			}
-			if atMS := reply.Member.Reservation.ReservedAtMS; atMS > 0 {
-				times[reply.Member.ID] = atMS
+			if atMS := reply.Reservation.ReservedAtMS; atMS > 0 {
+				times[reply.ID] = atMS
 			}
 		}
 	}

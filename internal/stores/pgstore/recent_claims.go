@@ -20,7 +20,8 @@ const recentClaimColumns = `reservation_id, coalesce(sku_id, ''), coalesce(activ
 // RecentClaims lists an activity's claims within the period, newest first. It includes those that name no activity.
 func (s *Store) RecentClaims(ctx context.Context, activityID string, period time.Duration, limit int) ([]RecentClaim, error) {
 	const (
-		claims = `SELECT * FROM seckill.reservation_claim WHERE claimed_at >= statement_timestamp() - $2::interval AND `
+		claims = `SELECT reservation_id, sku_id, activity_version, bucket_id, claimed_at FROM seckill.reservation_claim
+			WHERE claimed_at >= statement_timestamp() - $2::interval AND `
 		newest = ` ORDER BY claimed_at DESC LIMIT $3`
 	)
 	// Each outcome has its own index.

@@ -32,7 +32,7 @@ const nowArgument = 21
 // no Pub/Sub messages, so each gateway must discover the sellout itself.
 type server struct {
 	hangs     func(key string) bool // whether a script on this key gets no reply; may be nil
-	slowdown  time.Duration
+	slowdown  int
 	roundTrip atomic.Int64 // in nanoseconds
 	reserves  atomic.Int64 // calls of reserve.lua
 	pipelines atomic.Int64 // that contained any
@@ -94,7 +94,7 @@ func (s *server) accept() bool {
 	for len(s.backlog) > 0 && !s.backlog[0].After(time.Now()) {
 		s.backlog = s.backlog[1:]
 	}
-	if len(s.backlog) >= tcpBacklog/int(s.slowdown) {
+	if len(s.backlog) >= tcpBacklog/s.slowdown {
 		return false
 	}
 	s.backlog = append(s.backlog, s.busyUntil)
@@ -139,7 +139,7 @@ func (s *server) execute(pipeline [][]string) delivery {
 		check(readValue(s.redis.Reader, &replies, new([]string)))
 		work += serviceTime(command, replies.Bytes()[from:])
 	}
-	s.busyUntil = s.busyUntil.Add(work * s.slowdown)
+	s.busyUntil = s.busyUntil.Add(work * time.Duration(s.slowdown))
 	return delivery{s.busyUntil.Add(time.Duration(s.roundTrip.Load())), replies.Bytes()}
 }
 

@@ -61,7 +61,7 @@ func simulateOn(t *testing.T, addr string, slowdown int, test func(*shop)) {
 	conn := must(net.Dial("tcp", addr))
 	defer conn.Close()
 	s := &shop{activity: stacktest.Scope(t).ActivityID, random: seeded.Rand(t)}
-	s.server = &server{slowdown: time.Duration(slowdown), redis: bufio.NewReadWriter(bufio.NewReader(conn), bufio.NewWriter(conn))}
+	s.server = &server{slowdown: slowdown, redis: bufio.NewReadWriter(bufio.NewReader(conn), bufio.NewWriter(conn))}
 	s.server.roundTrip.Store(int64(500 * time.Microsecond))
 	realTime := time.Now().Truncate(time.Second)
 	synctest.Test(t, func(t *testing.T) {
