@@ -54,7 +54,10 @@ var stagedFaults = []stagedFault{
 		selling: stillOpen, risk: "No risk to money is known.", cause: "Nothing needs you.",
 	},
 	{
-		name: "paused by hand", stage: func(s *ownShop) { s.redis.HSet(s.t.Context(), s.at(1, 0).MetaKey(), "state", "PAUSED") },
+		name: "pause of unknown origin", stage: func(s *ownShop) {
+			s.redis.HSet(s.t.Context(), s.at(1, 0).MetaKey(), "state", "PAUSED")
+			s.sql(`UPDATE seckill.scope SET state = 'PAUSED'`) // a difference would be another fault, state_regressed
+		},
 		selling: stopped, risk: unsold, cause: "The sale is paused", next: "reconciler scope resume $SKU --version 1",
 	},
 	{
