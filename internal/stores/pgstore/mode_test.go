@@ -113,15 +113,16 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 // A new method that changes claims or the journal of transfers belongs in heldBack, and must call MayChange.
 var free = []string{
 	// The connection and the server.
-	"Close", "Guarded", "MayChange", "Ping", "Pool", "Server", "ServerTime", "UserHashKey", "LackedRights",
+	"Close", "Database", "Guarded", "MayChange", "Ping", "Pool", "Server", "ServerTime", "UserHashKey", "LackedRights",
 
 	// Checks of the fence, clocks and orders.
 	"DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
 	"LiftChanged", "HasVersionlessClaims", "AfterVersionlessClaims", "OrderPage", "OrderRows", "OrdersWithoutReservation", "Records",
 
 	// The registry of activities and scopes, which a person changes.
-	"BeginRoll", "CallOffRoll", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "Reschedule", "RegisterVersion", "SKUs",
+	"BeginRoll", "CallOffRolls", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessor", "Reschedule", "RegisterVersion", "SKUs",
 	"Scope", "Scopes", "SetScopeState", "UnholdScopes", "Versions", "FollowOwner", "ImportVersion", "ImportedVersions", "RecentlyOrdered", "Standings", "WithOrders",
+	"EverPausedAsActivity", "PauseScopes", "RollRunning",
 
 	// The same, for many versions at once and without past sales.
 	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
@@ -136,7 +137,7 @@ var free = []string{
 	"ReturnedAt", "Accounts.Save", "Accounts.List", "UnorderedClaims",
 
 	// What the daemon has seen, for the headline.
-	"NoteBlockedReturns", "NoteWaits", "Observations",
+	"NoteBlockedReturns", "NoteWaits", "Observations", "LastObservations",
 	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteStockHarms", "Pauses", "TakenOffSale",
 
 	// Queues of RocketMQ.
@@ -154,7 +155,7 @@ var free = []string{
 
 	// Jobs, the lease and the mode.
 	"Jobs.Control", "Registry.Revision", "Jobs.List", "Runs.Last", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
-	"TakeRunRequests",
+	"RequestFollowUp", "TakeRunRequests",
 
 	// Which imported sales Redis still holds.
 	"LatelyImported", "NoteDropped",
@@ -166,6 +167,9 @@ var free = []string{
 	"Halts", "LiftChanged", "Tasks.Reject", "ReportTasks", "ResolveOver", "Tasks.Resolve", "Tasks.Get", "Tasks.Ages", "Tasks.List", "Tasks.DecidedSince",
 	"Acceptances", "DropAcceptances", "TasksOf", "UnresolvedIDs",
 
+	// The release limit. An approved release still goes through Fence.
+	"ApproveReleases", "ApprovedReleases", "CloseRecovered", "CountRedisRejections", "DismissedAgo", "OldestRedisRejections", "RaiseCounts", "RecentClaims",
+
 	// Runs of comparisons, reports and proposals.
 	"Runs.Begin", "DropProposals", "Runs.Fail", "Runs.Finish", "Drifts", "FirstFound", "TaskFindings", "Interrupted", "NoteRepairs", "Runs.Previous",
 	"ProposedIDs", "Proposals", "Runs.RecordProgress", "Report", "Runs.Get", "Runs.List", "SaveProposals", "ScopeReports",
@@ -175,6 +179,7 @@ var free = []string{
 
 	// Reads for returns and supplies.
 	"CancelledLines", "CheckSupply", "HasStockView", "LockSupply", "ReturnUse", "ShopStock", "SuppliedUnits", "SuppliedVersions",
+	"RecentLatePayments", "Returned", "VersionsWithWaitingOrders",
 
 	// Records kept for people.
 	"Audit", "AuditEach", "AuditTrail", "Purge.Plan", "Samples.Record", "Trend",
