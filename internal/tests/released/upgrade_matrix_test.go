@@ -36,8 +36,11 @@ func TestMatrixUpgrade(t *testing.T) {
 			compare(t, from, before.outcomes, after.outcomes)
 
 			after.newPromises()
-			if out, status := before.execute("scope list"); status != 1 || !strings.Contains(out.stderr, "use the newer binary") {
-				t.Errorf("the upgrade steps say that release %s refuses the new schema, but it exits with %d: %s", from.version, status, out.stderr)
+			out, status := before.execute("scope list")
+			refuses := status == 1 && strings.Contains(out.stderr, "use the newer binary")
+			tooOld := from.version == "0.1.0" || from.version == "0.2.0"
+			if tooOld && !refuses || !tooOld && status != 0 {
+				t.Errorf("the upgrade steps say that only releases before 0.3.0 refuse the new schema, but %s exits with %d: %s", from.version, status, out.stderr)
 			}
 		})
 	}
