@@ -125,7 +125,7 @@ func (r *Reconciler) recount(ctx context.Context, report *Report, row *ScopeRepo
 	}
 	excused := before+late.seen >= 0
 	if before != e.deviation() {
-		again, err := r.counter().CountScope(ctx, row.Scope.Reservation())
+		again, err := r.counter().CountScope(ctx, row.Reservation())
 		if err != nil {
 			report.unconfirmed[row.Scope] = true
 			return false

@@ -121,17 +121,7 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 	if len(plans) == 0 && unplanned != nil {
 		return unplanned
 	}
-	var actions int
-	reports := make([]approval.Report, len(plans))
-	for i, plan := range plans {
-		reports[i].Plan = plan
-		for _, p := range plan.Proposals {
-			if p.Action != approval.None {
-				actions++
-			}
-			reports[i].Results = append(reports[i].Results, approval.Result{Proposal: p})
-		}
-	}
+	reports, actions := previewOf(plans)
 	ask := !f.yes && isTerminal(a.stdin)
 	if why := onlyPlanned(d.MayChange(ctx), f.yes || ask); why != "" {
 		err := printReports(out, reports, true)
@@ -144,6 +134,21 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 		return errors.New("nothing was carried out")
 	}
 	return errors.Join(carryOut(ctx, d.Approver().Together(tasks), out, plans, approval.Act{Actor: f.by.actor, Reason: f.by.reason}), unplanned)
+}
+
+// previewOf turns plans into reports without outcomes, and counts the actions that they propose.
+func previewOf(plans []approval.Plan) (reports []approval.Report, actions int) {
+	reports = make([]approval.Report, len(plans))
+	for i, plan := range plans {
+		reports[i].Plan = plan
+		for _, p := range plan.Proposals {
+			if p.Action != approval.None {
+				actions++
+			}
+			reports[i].Results = append(reports[i].Results, approval.Result{Proposal: p})
+		}
+	}
+	return reports, actions
 }
 
 // onlyPlanned returns why the plans are only printed, or "" if they are carried out.

@@ -53,7 +53,8 @@ func (c *campaign) surviveOutage() {
 	c.sees("paused", c.word("sale_paused")+" 200")
 	c.awaitNextStep(group) // a pause does not outrank the outage
 
-	defer c.startConsumer()()
+	stopRestarted := c.startConsumer()
+	defer stopRestarted()
 	c.awaitOrders(earlyBuyers + lateBuyers)
 	c.awaitNextStep("alice")
 	for _, stillPaused := range []int{1, 0} { // the activity, then the pulled SKU
