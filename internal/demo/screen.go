@@ -82,7 +82,7 @@ func (s *screen) Write(p []byte) (int, error) {
 			return len(p), nil
 		}
 		s.parts = []byte(rest)
-		if s.verbose || !strings.HasPrefix(line, "starting ") { // an installation is always shown
+		if s.verbose || !strings.HasPrefix(line, "starting ") && !strings.HasPrefix(line, "stopping ") { // an installation is always shown
 			s.printf("  %s\n", line)
 		}
 	}
