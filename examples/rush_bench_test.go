@@ -42,7 +42,6 @@ func TestBenchSale(t *testing.T) {
 	table.WriteString("Load generator, gateways, consumer, daemon and all three servers share " + benchpage.Host() + ".\n\n" +
 		"| buyers | generator lag, P99 | told they won | told SOLD_OUT | only SYSTEM_BUSY | P99 until the last reply | orders | of these, after a resend | last order after |\n" +
 		"|---|---|---|---|---|---|---|---|---|\n")
-	load := benchpage.Load()
 	number := benchpage.Number
 	var r saleResult
 	for size := range strings.SplitSeq(*crowdSizes, ",") {
@@ -56,7 +55,6 @@ func TestBenchSale(t *testing.T) {
 		}
 	}
 	benchpage.Publish(t, "sale", table.String())
-	benchpage.Headline(t, "rush load", load)
 	benchpage.Headline(t, "rush buyers", number(r.buyers))
 	benchpage.Headline(t, "rush unanswered", number(r.busy))
 	benchpage.Headline(t, "rush last order", fmt.Sprintf("%.0f", r.lastOrder.Seconds()))
