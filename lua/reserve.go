@@ -88,10 +88,10 @@ func (b *Batch) reserveCall(scope reservation.Scope, a ReserveArgs) (keys []stri
 		b.keys.Reservation(scope, a.ReservationID), b.keys.Index(scope, reservation.SendPending),
 		b.keys.Index(scope, reservation.ReservationExpiry), b.keys.SoldOut(scope),
 	}
-	argv = []any{
+	argv = append(make([]any, 0, 12), // with room for the optional argument
 		a.RequestID, a.ReservationID, scope.ActivityID, scope.SKUID, a.UserID, decimal(scope.Version),
 		decimal(a.TTLMS), decimal(a.SchemaVersion), decimal(scope.Bucket), a.MessageID, decimal(a.NowMS),
-	}
+	)
 	return keys, argv
 }
 

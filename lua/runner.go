@@ -177,10 +177,14 @@ func (f *flight) report(outcomes []outcome) {
 // dispatch gives each node a goroutine, so that a stalled node delays no other.
 func (f *flight) dispatch(ctx context.Context, calls []outcome) {
 	groups, failed := f.runner.group(ctx, calls)
-	for to, group := range groups {
-		go f.runNode(ctx, to, group)
-	}
 	f.report(failed)
+	for to, group := range groups {
+		if len(groups) == 1 {
+			f.runNode(ctx, to, group)
+		} else {
+			go f.runNode(ctx, to, group)
+		}
+	}
 }
 
 // runNode sends the calls of one node in pipelines, one after the other.

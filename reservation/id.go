@@ -80,14 +80,15 @@ func ValidateMessageID(id string) error {
 	return nil
 }
 
+var idEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
+
 // NewID derives the reservation_id of a request: the same request always gets
 // the same id, so that asking again after an unknown outcome is safe. secret is
 // pinned per activity version.
 func NewID(secret []byte, activityID, skuID, userID, requestID string) string {
 	mac := hmac.New(sha256.New, secret)
 	_, _ = mac.Write([]byte(activityID + "\x00" + skuID + "\x00" + userID + "\x00" + requestID))
-	sum := base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(mac.Sum(nil))
-	return strings.ToLower(sum)[:IDLength]
+	return idEncoding.EncodeToString(mac.Sum(nil))[:IDLength]
 }
 
 // MessageID is the key of the reservation's order message. It never changes,
