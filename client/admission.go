@@ -89,6 +89,13 @@ func (a *admission) enter(ctx context.Context, t *try, address string) (*flight,
 	return nil, w
 }
 
+// backlogged reports whether a crowd waits in q.
+func (a *admission) backlogged(q *queue) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return q.len() > crowdSize
+}
+
 // assign puts a queue under the limit of its node, which changes with a failover or a slot migration.
 func (a *admission) assign(q *queue, address string, now time.Duration) {
 	key := nodeKey{address, q.silent}

@@ -5,8 +5,11 @@ import "time"
 const (
 	// ordinaryGap is the mean time between requests to one node at the highest rate that bypasses the queues.
 	ordinaryGap = time.Second / 80
-	maxBurst    = 32
-	maxCalls    = 1024
+	// fleetRound is how long a node needs for one purchase from each of about 150 gateways, with its mark and the
+	// new connections that both need at the start of a sale.
+	fleetRound = 20 * time.Millisecond
+	maxBurst   = 32
+	maxCalls   = 1024
 	// targetShare is the part of the budget, less the network's round trip, that a call should spend waiting in Redis.
 	targetShare = 0.25
 	// relearnAfter is how long replies may stay slow despite a falling limit. Then the network has become slower.
@@ -32,8 +35,8 @@ func newCallLimit(budget time.Duration) callLimit {
 	return l
 }
 
-// burst is the initial limit: what each of about 150 gateways can send at once to a node without a timeout.
-func (l *callLimit) burst() int { return int(min(max(l.budget/ordinaryGap, 1), maxBurst)) }
+// burst is the initial limit.
+func (l *callLimit) burst() int { return int(min(max(l.budget/fleetRound, 1), maxBurst)) }
 
 // arrive counts a request, and reports whether requests come at an ordinary rate.
 func (l *callLimit) arrive(now time.Duration) (ordinary bool) {

@@ -38,8 +38,16 @@ func (g *Gateway) MarkSendUnknown(ctx context.Context, r reservation.Reservation
 func (g *Gateway) Mark(ctx context.Context, sent []Sent) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), g.o.Timeout)
 	defer cancel()
+	if batcher := g.batcherFor(sent); batcher != nil {
+		var marks []mark
+		batcher.run(ctx, g.scripts, min(markLinger, g.o.Timeout/10), func(b *lua.Batch) { marks = g.addMarks(b, sent) })
+		return markErrors(marks)
+	}
 	batch := g.scripts.Batch()
-	var marks []mark
+	return runMarks(ctx, batch, g.addMarks(batch, sent))
+}
+
+func (g *Gateway) addMarks(batch *lua.Batch, sent []Sent) (marks []mark) {
 	for _, s := range sent {
 		args := lua.TransitionArgs{ReservationID: s.Reservation.ID, MessageID: s.Reservation.MessageID}
 		switch s.Outcome {
@@ -53,7 +61,7 @@ func (g *Gateway) Mark(ctx context.Context, sent []Sent) error {
 		}
 		marks = append(marks, addMark(batch, s.Reservation.Scope(), args))
 	}
-	return runMarks(ctx, batch, marks)
+	return marks
 }
 
 type mark struct {
@@ -72,6 +80,10 @@ func runMarks(ctx context.Context, b *lua.Batch, marks []mark) error {
 		return nil
 	}
 	_ = b.Run(ctx) // each call has its own error
+	return markErrors(marks)
+}
+
+func markErrors(marks []mark) error {
 	var errs []error
 	for _, m := range marks {
 		_, err := m.reply()

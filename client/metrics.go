@@ -172,6 +172,7 @@ type scopeState struct {
 	scope reservation.Scope
 	hint  hint
 	queue queue
+	marks markBatcher
 
 	requests, accepted, soldOut, local, failures atomic.Int64
 	available                                    atomic.Int64

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const (
@@ -172,6 +173,42 @@ func TestQueuedRequestsShareAPipeline(t *testing.T) {
 		equal(s, "winners", s.arrive(s.askOnce, 0, 500).told(client.StateQueued), 500)
 		equal(s, "scripts", s.server.reserves.Load(), 500)
 		atMost(s, "pipelines", s.server.pipelines.Load(), 50)
+	})
+}
+
+// The last requests of a crowd leave no backlog, so only the first winners mark here.
+func TestMarksInACrowdShareConnections(t *testing.T) {
+	simulate(t, 1, func(s *shop) {
+		s.open(1, 1500)
+		g := s.addGateway(client.Options{})
+		var winners atomic.Int64
+		s.arrive(func(b *buyer) {
+			r := s.reserve(s.t.Context(), b).Reservation
+			n := winners.Add(1)
+			if n > 500 {
+				return
+			}
+			wrong := n%100 == 0
+			if wrong {
+				r.MessageID = "another"
+			}
+			equal(s, "the mark failed", g.MarkEnqueued(s.t.Context(), r, "") != nil, wrong)
+		}, 0, 1500)
+		unmarked := must(s.admin.ZCard(s.t.Context(), s.sales[0].ScopeOf("").IndexKey(reservation.SendPending)).Result())
+		equal(s, "unmarked reservations", unmarked, 1005)
+		atMost(s, "connections", s.server.dials.Load(), 15)
+	})
+}
+
+// Every gateway opens its first connections at the same instant.
+func TestColdFleetStartsWithoutTimeouts(t *testing.T) {
+	simulate(t, 30, func(s *shop) {
+		s.open(1, 100)
+		for range 6 {
+			s.addGateway(client.Options{})
+		}
+		equal(s, "winners", s.arrive(s.buy, 0, 600).told(client.StateQueued), 100)
+		equal(s, "timeouts", s.counter("seckill_redis_timeout_total"), 0)
 	})
 }
 

@@ -36,6 +36,7 @@ type server struct {
 	roundTrip atomic.Int64 // in nanoseconds
 	reserves  atomic.Int64 // calls of reserve.lua
 	pipelines atomic.Int64 // that contained any
+	dials     atomic.Int64
 
 	mu        sync.Mutex
 	redis     *bufio.ReadWriter
@@ -57,6 +58,7 @@ func (s *server) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 		case <-time.After(time.Second): // TCP's retransmission
 		}
 	}
+	s.dials.Add(1)
 	near, far := net.Pipe()
 	deliveries := make(chan delivery, 16)
 	go func() {
