@@ -23,7 +23,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-var crowdSizes = flag.String("thousands", "1000,300,100,30,15", "crowds to try in turn, until one is generated on time and fully answered")
+var crowdSizes = flag.String("thousands", "15,30,100,300,1000", "crowds to try in turn, until the load generator falls behind")
 
 const (
 	rushUnits    = 10_000
@@ -43,21 +43,26 @@ func TestBenchSale(t *testing.T) {
 		"| buyers | generator lag, P99 | told they won | told SOLD_OUT | only SYSTEM_BUSY | P99 until the last reply | orders | of these, after a resend | last order after |\n" +
 		"|---|---|---|---|---|---|---|---|---|\n")
 	number := benchpage.Number
-	var r saleResult
+	var largest saleResult // that was generated on time
 	for size := range strings.SplitSeq(*crowdSizes, ",") {
+		var r saleResult
 		if !t.Run(size, func(t *testing.T) { r = wholeSale(t, 1000*must(strconv.Atoi(size))) }) {
 			break
 		}
 		fmt.Fprintf(&table, "| %s | %.2f s | %s | %s | %s | %.2f s | %s | %s | %.1f s |\n", number(r.buyers), r.lag.Seconds(),
 			number(r.won), number(r.soldOut), number(r.busy), r.p99.Seconds(), number(r.orders), number(r.resent), r.lastOrder.Seconds())
-		if r.lag <= maxLag && r.busy == 0 {
+		if r.lag > maxLag {
 			break
 		}
+		largest = r
+	}
+	if largest.buyers == 0 {
+		t.Error("no crowd was generated on time: repeat on an idle machine, or with fewer -thousands")
 	}
 	benchpage.Publish(t, "sale", table.String())
-	benchpage.Headline(t, "rush buyers", number(r.buyers))
-	benchpage.Headline(t, "rush unanswered", number(r.busy))
-	benchpage.Headline(t, "rush last order", fmt.Sprintf("%.0f", r.lastOrder.Seconds()))
+	benchpage.Headline(t, "rush buyers", number(largest.buyers))
+	benchpage.Headline(t, "rush unanswered", number(largest.busy))
+	benchpage.Headline(t, "rush last order", fmt.Sprintf("%.0f", largest.lastOrder.Seconds()))
 }
 
 func wholeSale(t *testing.T, buyers int) saleResult {

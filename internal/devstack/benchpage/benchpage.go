@@ -65,11 +65,10 @@ func Replace(tb testing.TB, file, pattern, text string) {
 
 // Host describes the machine and its load. Call it before measuring.
 func Host() string {
-	return fmt.Sprintf("%d cores (load average before the run: %s)", runtime.NumCPU(), Load())
+	return fmt.Sprintf("%d cores (load average before the run: %s)", runtime.NumCPU(), loadAverage())
 }
 
-// Load is the load average of the last minute.
-func Load() string {
+func loadAverage() string {
 	text, err := os.ReadFile("/proc/loadavg")
 	if err != nil {
 		return "unknown"
