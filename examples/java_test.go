@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -100,7 +101,7 @@ func TestSlowJavaBehindAProxy(t *testing.T) {
 	t.Parallel()
 	buildJava(t)
 	stack := stacktest.Shared(t)
-	s := openSale(t, stack, []string{stack.Redis().Addr()}, 100, 1)
+	s := openSale(t, stack, []string{stack.Redis().Addr()}, 1, 1)
 	proxy, answerOnce := s.errorProxy()
 	gateway := s.startJava("gateway", "--spring.data.redis.timeout=1m", "--spring.data.redis.url=redis://"+proxy)
 	s.awaitLog(gateway, "Started Shop")
@@ -108,6 +109,10 @@ func TestSlowJavaBehindAProxy(t *testing.T) {
 	answerOnce("ERR Connection timed out")
 	if code := s.ask("/buy", "alice", requestOf("alice")); code != "QUEUED" || s.field("alice", "status") == "RESERVED" {
 		t.Errorf("after the proxy's time-out: told %s, and the reservation is %s", code, s.field("alice", "status"))
+	}
+	s.buy("sets-the-sold-out-hint")
+	if code := s.post("/buy", url.Values{"user": {"alice"}, "request_id": {requestOf("alice")}}); code != "QUEUED" {
+		t.Errorf("a winner who repeats the request without saying so is told %s", code)
 	}
 	answerOnce("MOVED 1 " + stacktest.DeadAddr(t))
 	if code := s.ask("/buy", "bob", requestOf("bob")); code != "SYSTEM_BUSY" {

@@ -204,7 +204,11 @@ func (s *sale) awaitStatus(user, status string) {
 
 // ask posts one request. An unreachable gateway counts as busy.
 func (s *sale) ask(path, user, request string) (code string) {
-	response, err := http.PostForm("http://"+s.gateway+path, url.Values{"user": {user}, "request_id": {request}, "retry": {"1"}})
+	return s.post(path, url.Values{"user": {user}, "request_id": {request}, "retry": {"1"}})
+}
+
+func (s *sale) post(path string, form url.Values) (code string) {
+	response, err := http.PostForm("http://"+s.gateway+path, form)
 	if err != nil {
 		return client.CodeSystemBusy
 	}

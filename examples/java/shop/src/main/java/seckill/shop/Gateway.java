@@ -38,11 +38,14 @@ class Gateway {
         this.sender = sender;
     }
 
-    /** A real shop takes the user from the session. The buyer's app adds retry=1 when it repeats a request. */
+    /**
+     * A real shop takes the user from the session. The buyer's app adds retry=0 to a request's first attempt, which lets
+     * the sold-out hint answer it. Any other request may hold a unit already, so it goes to Redis.
+     */
     @PostMapping("/buy")
     Map<String, ?> buy(@RequestParam String user, @RequestParam("request_id") String request,
             @RequestParam(defaultValue = "") String retry) throws Redis.Failure {
-        Admission.Outcome outcome = admission.reserve(user, request, !retry.isEmpty());
+        Admission.Outcome outcome = admission.reserve(user, request, !"0".equals(retry));
         Reservations.Answer answer = outcome.answer();
         answer.unsent().ifPresent(this::sendAndMark);
         return Map.of("code", answer.code(), "reservation_id", answer.reservationId(), "final", !outcome.local());
