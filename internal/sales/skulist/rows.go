@@ -1,6 +1,7 @@
 package skulist
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,6 +58,9 @@ func (t table) list() (List, error) {
 
 func (c *collector) readHeader(t table) (layout, error) {
 	if t.header < 0 {
+		if startsWithDatedTitle(t.rows) {
+			return nil, refuse(rowProblem(t.rows[0].line, t.rows[0].filled()[0], texts.Say("list.dated_title")))
+		}
 		return newPlainColumns(t.rows), c.checkFirstRow(t.rows)
 	}
 	columns, err := newNamedColumns(t.rows[t.header])
@@ -71,6 +75,16 @@ func (c *collector) readHeader(t table) (layout, error) {
 	}
 	c.list.Notes = columns.ignored()
 	return columns, nil
+}
+
+var wordAndYear = regexp.MustCompile(`^\pL{3,} 20[23]\d$`)
+
+// startsWithDatedTitle recognizes a first row such as "Autumn 2026", unless another row is typed like it.
+func startsWithDatedTitle(rows []row) bool {
+	if len(rows) < 2 || !rows[0].typed || !wordAndYear.MatchString(strings.Join(rows[0].cells, " ")) {
+		return false
+	}
+	return !slices.ContainsFunc(rows[1:], func(r row) bool { return r.typed && !strings.ContainsAny(r.cells[0], "0123456789") })
 }
 
 // checkFirstRow looks for a title in a list without a header: a first row whose shape differs from all others.

@@ -30,6 +30,7 @@ func read(text string) (string, error) {
 
 var accepted = []struct{ name, text, want string }{
 	{"typed", "a\r\nb\t70\r\n\r\n  c   1_000\nd\t\t0\n\te 5", "a=50 b=70 c=1000 d=0 e=5"},
+	{"units like a year", "tee 2026\ncap 5", "tee=2026 cap=5"},
 	{"one literal id", "total", "total=50"},
 	{"a SKU named like a column", "sku 5\nitem 6", "sku=5 item=6"},
 	{"SKUs stay text", "0017\t1\n90.750\t2\n=\"007\"\t3", "0017=1 90.750=2 007=3"},
@@ -73,6 +74,9 @@ var refused = []struct{ name, text, want string }{
 	{"product names", "ID,Product,Qty\n88001,Tee,5", `"Product" and "ID"`},
 	{"units named like a price", "SKU,特价库存\na,1", `"特价库存"`},
 	{"dated title without a header", "Autumn 2026\n88001\t5", "may be a title"},
+	{"dated title above names", "Autumn 2026\ntee\t5\ncap\t6", "may be a title"},
+	{"dated title above bare SKUs", "Autumn 2026\n88001\n88002", "may be a title"},
+	{"dated title above typed rows", "Autumn 2026\nA-1 5", "may be a title"},
 	{"one-word title without a header", "Double11\t\n88001\t5", "may be a title"},
 	{"two SKUs in a line", "88001,88002", "header row"},
 	{"unknown units column", "SKU,库存（万）\na,1", `"库存（万）"`},

@@ -958,6 +958,9 @@ list.scientific:
 list.converted:
   en: the export may have changed this SKU. It is used exactly as written, so check the column.
   zh: 该 SKU 可能在导出时被改写。系统会按原样使用，请核对该列。
+list.dated_title:
+  en: this row may be a title with a year. If so, delete it. If it is a SKU and its units, move it below another row.
+  zh: 该行可能是带年份的标题。若是，请删除；若确为 SKU 及其数量，请将它移到其他行之后。
 list.maybe_title:
   en: this row may be a title. If so, delete it. If it is a SKU, write it like the other rows.
   zh: 该行可能是标题。若是，请删除；若确为 SKU，请按其他行的格式填写。
@@ -2142,6 +2145,9 @@ adopt.mark_shop_triggers:
     Step 5 adds columns to {table}. Does one of its triggers ({triggers}) copy whole rows, as in `INSERT INTO history SELECT NEW.*`?
     Then name the columns there first, or every order will fail.
   zh: 第 5 步会给 {table} 新增列。它的触发器（{triggers}）是否会整行复制，例如 `INSERT INTO history SELECT NEW.*`？如果是，请先在其中写明列名，否则所有订单都会失败。
+adopt.warning:
+  en: "Warning: {text}"
+  zh: 警告：{text}
 adopt.mark_publications:
   en: >-
     These publications will include the tables or columns that this plan adds: {publications}. A PostgreSQL subscriber stops replicating at the first one that it lacks.
