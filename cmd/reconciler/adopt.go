@@ -67,7 +67,14 @@ Exit status: 0 the files are written, whatever the check has found; 3 something 
 		if err != nil {
 			return err
 		}
+		warnings, err := adopt.Warnings(dir)
+		if err != nil {
+			return err
+		}
 		a.printLines(a.stdout, texts.Text{}, texts.Say("adopt.planned", "dir", dir))
+		for _, warning := range warnings {
+			a.printLines(a.stdout, texts.Say("adopt.warning", "text", warning))
+		}
 		if len(marks) > 0 {
 			a.printLines(a.stdout, texts.Say("adopt.marks", "n", len(marks)))
 		}

@@ -39,17 +39,19 @@ type database struct {
 	Zone        string   // in which its sessions begin
 	SearchPath  string   // the schemas in which the plan's login finds names, quoted
 
-	ShopTriggers string // the names of those on the order table
-	Publications string // the names of those that would publish the new tables or columns
+	ShopTriggers       string // the names of those on the order table
+	TriggersExpandRows bool   // the source of one has NEW.*, SELECT * or the like
+	Publications       string // the names of those that would publish the new tables or columns
 }
 
 func (db database) lacks(role string) bool { return slices.Contains(db.NewRoles, role) }
 
 // dependentsSQL takes the order table, and whether columns are added to it.
 const dependentsSQL = `
-WITH tree (oid) AS (SELECT $1::oid UNION SELECT relid FROM pg_partition_tree($1::oid))
-SELECT array_to_string(ARRAY(SELECT DISTINCT tgname FROM pg_trigger
-           WHERE tgrelid IN (TABLE tree) AND NOT tgisinternal AND tgname !~ '^zzz_seckill_' ORDER BY 1), ', '),
+WITH tree (oid) AS (SELECT $1::oid UNION SELECT relid FROM pg_partition_tree($1::oid)),
+     own AS (SELECT tgname, tgfoid FROM pg_trigger WHERE tgrelid IN (TABLE tree) AND NOT tgisinternal AND tgname !~ '^zzz_seckill_')
+SELECT array_to_string(ARRAY(SELECT DISTINCT tgname FROM own ORDER BY 1), ', '),
+       EXISTS (SELECT FROM own JOIN pg_proc AS f ON f.oid = tgfoid WHERE prosrc ~* '([.,]|select)[[:space:]]*[*]'),
        array_to_string(ARRAY(SELECT pubname FROM pg_publication AS p
            WHERE puballtables OR $2 AND EXISTS (SELECT FROM pg_get_publication_tables(p.pubname::text) WHERE relid IN (TABLE tree)) ORDER BY 1), ', ')`
 
@@ -65,7 +67,7 @@ func readDatabase(ctx context.Context, shop *pgstore.Shop, m *ordertable.Mapping
 		if err != nil {
 			return err
 		}
-		if err := tx.QueryRow(ctx, dependentsSQL, m.Table.OID, len(addedColumns(m)) > 0).Scan(&db.ShopTriggers, &db.Publications); err != nil {
+		if err := tx.QueryRow(ctx, dependentsSQL, m.Table.OID, len(addedColumns(m)) > 0).Scan(&db.ShopTriggers, &db.TriggersExpandRows, &db.Publications); err != nil {
 			return err
 		}
 		if _, err := tx.Exec(ctx, `SET LOCAL search_path = pg_catalog`); err != nil { // so that the view's names are qualified

@@ -10,6 +10,7 @@ import (
 
 // No write that works before adoption may fail afterwards, unless the plan has said so. What holds for every shop is
 // listed by [Plan.Impact]. What this shop's schema or data make likely is a question, which blocks `adopt apply`.
+// What they only make possible is a warning, so that unattended installations keep working.
 
 // What the trigger adds to a statement, in microseconds. A plan only reads, so these are the benchmark's figures.
 const (
@@ -72,13 +73,24 @@ func questionsOnWrites(m *ordertable.Mapping, db database) (questions []texts.Te
 	if m.OtherValuesUnread {
 		questions = append(questions, texts.Say("adopt.mark_values_unread", "column", id))
 	}
-	if len(addedColumns(m)) > 0 && db.ShopTriggers != "" {
-		questions = append(questions, texts.Say("adopt.mark_shop_triggers", "table", m.Table.Name, "triggers", db.ShopTriggers))
-	}
-	if db.Publications != "" {
-		questions = append(questions, texts.Say("adopt.mark_publications", "publications", db.Publications))
+	if len(addedColumns(m)) > 0 && db.TriggersExpandRows {
+		questions = append(questions, aboutShopTriggers(m, db))
 	}
 	return questions
+}
+
+func warningsOnWrites(m *ordertable.Mapping, db database) (warnings []texts.Text) {
+	if len(addedColumns(m)) > 0 && db.ShopTriggers != "" && !db.TriggersExpandRows {
+		warnings = append(warnings, aboutShopTriggers(m, db))
+	}
+	if db.Publications != "" {
+		warnings = append(warnings, texts.Say("adopt.mark_publications", "publications", db.Publications))
+	}
+	return warnings
+}
+
+func aboutShopTriggers(m *ordertable.Mapping, db database) texts.Text {
+	return texts.Say("adopt.mark_shop_triggers", "table", m.Table.Name, "triggers", db.ShopTriggers)
 }
 
 func questionsOnNumber(m *ordertable.Mapping) []texts.Text {

@@ -12,7 +12,7 @@ import (
 )
 
 // propertiesAndRoutes writes rocketmq.properties and rocketmq.routes. Properties that need an operator's confirmation
-// stand as a comment in a route of their activity, so they take no effect if the question is merely deleted.
+// stand as a comment in a route of their activity, so they take no effect in an unattended installation.
 func (p Plan) propertiesAndRoutes(m config.RocketMQ) string {
 	proposals := map[string]*controls.PropertyProposal{}
 	for _, r := range p.Found.Routes {
@@ -65,8 +65,8 @@ func (p Plan) routeToConfirm(m config.RocketMQ, activity string, proposal *contr
 		text += fmt.Sprintf("      topic: %s\n      consumer_group: %s\n      tag: %s\n", quoted(own.Topic), quoted(own.ConsumerGroup), quoted(own.Tag))
 	}
 	if len(proposal.ToStore) > 0 {
-		text += p.mark(comment, texts.Say("adopt.mark_property_fields", "fields", strings.Join(proposal.ToStore, ", ")))
+		text += p.warning(comment, texts.Say("adopt.mark_property_fields", "fields", strings.Join(proposal.ToStore, ", ")))
 	}
-	text += p.mark(comment, texts.Say("adopt.mark_properties", "activity", activity, "what", strings.Join(proposal.Differences, ", ")))
+	text += p.warning(comment, texts.Say("adopt.mark_properties", "activity", activity, "what", strings.Join(proposal.Differences, ", ")))
 	return text + comment + " properties: " + proposal.Route.Properties.String() + "\n"
 }

@@ -39,8 +39,8 @@ func TestConstantPropertiesApplyOnlyOnceConfirmed(t *testing.T) {
 
 	constant := &controls.PropertyProposal{Route: config.Route{Properties: config.Properties{"t": "7"}}, Constants: []string{"t"}, Differences: []string{"property t is missing"}}
 	text := plan(map[string]*controls.PropertyProposal{"1": constant, "2": constant})
-	if strings.Count(text, markWord) != 2 || !strings.Contains(text, "property t is missing") {
-		t.Errorf("want one question for each activity:\n%s", text)
+	if strings.Count(text, warningWord) != 2 || strings.Contains(text, markWord) || !strings.Contains(text, "property t is missing") {
+		t.Errorf("want one warning for each activity, and no question:\n%s", text)
 	}
 	wantLoaded(text, "main{} other{} other{}")
 	wantLoaded(strings.ReplaceAll(text, "# properties", "properties"), `main{"t":"7"} other{"t":"7"} other{}`)

@@ -33,6 +33,9 @@ var files = []string{ConfigFile, OrdersFile, SetupFile, UndoFile}
 // markWord begins a comment that says what a person has yet to decide.
 const markWord = "DECIDE:"
 
+// warningWord begins a comment that a person should read. It does not block `adopt apply`.
+const warningWord = "WARNING:"
+
 // Plan is what a plan is made from.
 type Plan struct {
 	Found    *check.Result
@@ -91,7 +94,15 @@ func (p Plan) Write(ctx context.Context, dir string, shop *pgstore.Shop) error {
 
 // mark is a comment line, in the language of the settings.
 func (p Plan) mark(comment string, question texts.Text) string {
-	return comment + " " + markWord + " " + strings.Join(strings.Fields(question.In(texts.Language(p.Settings.Config.Language))), " ") + "\n"
+	return p.line(comment+" "+markWord, question)
+}
+
+func (p Plan) warning(comment string, text texts.Text) string {
+	return p.line(comment+" "+warningWord, text)
+}
+
+func (p Plan) line(prefix string, text texts.Text) string {
+	return prefix + " " + strings.Join(strings.Fields(text.In(texts.Language(p.Settings.Config.Language))), " ") + "\n"
 }
 
 func (p Plan) ordersSQL() string {
@@ -138,7 +149,12 @@ func (p Plan) questionsOnOrders() (questions []texts.Text) {
 }
 
 // Marks lists what is still to be decided in a plan, each as "file:line: question".
-func Marks(dir string) (marks []string, _ error) {
+func Marks(dir string) ([]string, error) { return linesWith(dir, markWord) }
+
+// Warnings lists a plan's warnings in the same form.
+func Warnings(dir string) ([]string, error) { return linesWith(dir, warningWord) }
+
+func linesWith(dir, word string) (marks []string, _ error) {
 	for _, name := range files {
 		path := filepath.Join(dir, name)
 		text, err := read(path)
@@ -146,7 +162,7 @@ func Marks(dir string) (marks []string, _ error) {
 			return nil, err
 		}
 		for i, line := range strings.Split(text, "\n") {
-			if _, question, marked := strings.Cut(line, markWord); marked {
+			if _, question, marked := strings.Cut(line, word); marked {
 				marks = append(marks, fmt.Sprintf("%s:%d: %s", path, i+1, strings.TrimSpace(question)))
 			}
 		}

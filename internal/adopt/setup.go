@@ -68,6 +68,9 @@ func (p Plan) newSetup(db database) (*setup, error) {
 	for _, question := range slices.Concat(p.questionsOnTrigger(), questionsOnWrites(m, db)) {
 		s.Marks += p.mark("--", question)
 	}
+	for _, warning := range warningsOnWrites(m, db) {
+		s.Marks += p.warning("--", warning)
+	}
 	for _, line := range p.Impact() {
 		s.Impact = append(s.Impact, line.In(texts.Language(p.Settings.Config.Language)))
 	}

@@ -65,14 +65,21 @@ func TestThePlanAnnouncesWritesThatWillFail(t *testing.T) {
 			change: `ALTER TABLE t_order DROP id, ALTER order_no DROP NOT NULL, DROP CONSTRAINT t_order_reservation_id_key;
 				INSERT INTO t_order SELECT order_no || '-2', reservation_id, request_id, activity_id, sku_id, user_id FROM t_order WHERE reservation_id > '' LIMIT 1;
 				CREATE PUBLICATION everything FOR ALL TABLES; CREATE PUBLICATION unaffected FOR TABLE t_order`,
-			asks: []string{"add a primary key first", "several orders for 1 of", "adds: everything."},
+			asks: []string{"add a primary key first", "several orders for 1 of"},
+			says: []string{"adds: everything."},
+		},
+		"a trigger that copies rows": {
+			build: builds[2],
+			change: `CREATE TABLE copies (LIKE "order");
+				CREATE FUNCTION copy_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO copies SELECT NEW.*; RETURN NEW; END';
+				CREATE TRIGGER history AFTER INSERT ON "order" FOR EACH ROW EXECUTE FUNCTION copy_row()`,
+			asks: []string{"its triggers (history)"},
 		},
 		"added columns": {
 			build: builds[2],
 			change: `ALTER TABLE "order" ALTER metadata TYPE json; CREATE PUBLICATION orders FOR TABLE "order";
 				CREATE TRIGGER history BEFORE UPDATE ON "order" FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()`,
-			asks: []string{"its triggers (history)", "adds: orders."},
-			says: []string{"gets new columns", `The JSON in public."order".metadata is`},
+			says: []string{"its triggers (history)", "adds: orders.", "gets new columns", `The JSON in public."order".metadata is`},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
