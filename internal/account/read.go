@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -88,7 +89,7 @@ func (r *Reader) Account(ctx context.Context, q Query) (*Account, error) {
 	return a, nil
 }
 
-// eachSKU reads one SKU at a time, so that only its reservations are in memory.
+// eachSKU reads a few SKUs at a time, so that only their reservations are in memory. It calls do sequentially, in order.
 func (r *Reader) eachSKU(ctx context.Context, q Query, do func(*skuReading) error) error {
 	if err := reservation.ValidateSaleID(q.ActivityID); err != nil {
 		return fmt.Errorf("the activity: %w", err)
@@ -103,20 +104,32 @@ func (r *Reader) eachSKU(ctx context.Context, q Query, do func(*skuReading) erro
 	if len(registered) == 0 {
 		return fmt.Errorf("activity %s: %w", q.ActivityID, ErrNoSale)
 	}
-	for _, buckets := range split(registered, func(s reservation.Scope) string { return s.SKUID }) {
-		s, err := r.newReading(ctx, q.ActivityID, buckets[0].Scope.SKUID)
+	skus := split(registered, func(s reservation.Scope) string { return s.SKUID })
+	for some := range slices.Chunk(skus, r.Postgres.Concurrency()) {
+		readings := make([]*skuReading, len(some))
+		err := pass.Each(len(some), len(some), func(i int) (err error) {
+			readings[i], err = r.readSKU(ctx, q, some[i][0].Scope.SKUID)
+			return err
+		})
 		if err != nil {
 			return err
 		}
-		s.everyRequest, s.turnedAway = q.TurnedAway, q.TurnedAway
-		if err := s.read(ctx, s.versions); err != nil {
-			return err
-		}
-		if err := do(s); err != nil {
-			return err
+		for _, s := range readings {
+			if err := do(s); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+func (r *Reader) readSKU(ctx context.Context, q Query, skuID string) (*skuReading, error) {
+	s, err := r.newReading(ctx, q.ActivityID, skuID)
+	if err != nil {
+		return nil, err
+	}
+	s.everyRequest, s.turnedAway = q.TurnedAway, q.TurnedAway
+	return s, s.read(ctx, s.versions)
 }
 
 // split cuts the registry's list, which is sorted, wherever the key changes.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/pass"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -158,11 +159,14 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 // noteSuccessors ends the supplies of the old versions, and keeps new ones from beginning.
 func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, steps []pgstore.RollStep, actor string) error {
 	books := make([]transfer.Books, len(old))
-	for i, v := range old { // all of them first, so that a refusal here cancels nothing
-		var err error
+	err := m.eachSKU(old, func(i int, v ending) (err error) { // all of them first, so that a refusal here cancels nothing
 		if books[i], err = m.driveSupplies(ctx, r, v.last.VersionID); err != nil {
 			return fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	for i, v := range old {
 		if err := m.cancelSupplies(ctx, r, books[i], actor); err != nil {
@@ -170,6 +174,11 @@ func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, step
 		}
 	}
 	return m.Postgres.Registry.BeginRoll(ctx, steps)
+}
+
+// eachSKU works on several SKUs concurrently, because buyers wait for a roll's round trips.
+func (m *Manager) eachSKU(versions []ending, do func(i int, v ending) error) error {
+	return pass.Each(len(versions), m.Postgres.Concurrency(), func(i int) error { return do(i, versions[i]) })
 }
 
 // after names the versions that follow the old ones.
@@ -246,17 +255,21 @@ func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.Ro
 		return nil, err
 	}
 	rolled := make([]pgstore.Rolled, len(steps))
-	for i, step := range steps {
+	var noting sync.Mutex
+	err = c.eachSKU(old, func(i int, _ ending) error {
+		step := steps[i]
 		stock, err := c.Postgres.ShopStock(ctx, step.VersionID)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		available := proved.available(step.SKUID)
 		now := min(unitsToMove(available, proved.limits[step.SKUID].owed, stock), proved.limits[step.SKUID].most)
 		left, err := c.Postgres.Registry.RegisterSuccessor(ctx, step, now, c.actor)
 		if err != nil {
-			return nil, err
+			return err
 		}
+		noting.Lock()
+		defer noting.Unlock()
 		if now < available {
 			c.roll.notef("SKU %s: %d available units of version %d are not moved, because a withdrawal or orders still waited for them, or its stock is damaged", step.SKUID, available-now, step.Version)
 		}
@@ -265,8 +278,9 @@ func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.Ro
 				step.SKUID, step.To, left, step.Version, now)
 		}
 		rolled[i] = pgstore.Rolled{Sold: stock.Registered - left, Left: left}
-	}
-	return rolled, nil
+		return nil
+	})
+	return rolled, err
 }
 
 // begin opens the new versions as they are registered, and makes them current.

@@ -202,18 +202,22 @@ func stoppedState(inRedis, registered lua.State) (target lua.State, due bool) {
 // prove checks every version before any is closed. A version whose units have moved was proved
 // before. It cannot be recounted any more, so later drift must not keep its successor closed.
 func (c closing) prove(ctx context.Context, versions []ending, present numbers) (map[string]limit, error) {
-	limits := map[string]limit{}
+	limits := make([]limit, len(versions))
+	err := c.eachSKU(versions, func(i int, v ending) (err error) {
+		if !v.moved {
+			limits[i].owed, err = c.proveMoves(ctx, v, present)
+		}
+		return unproved(v.last.VersionID, err)
+	})
+	if err != nil {
+		return nil, err
+	}
 	scopes := make([][]reservation.Scope, len(versions))
 	for i, v := range versions {
-		limits[v.last.SKUID] = limit{most: reservation.MaxNumber}
 		if v.moved {
+			limits[i].most = reservation.MaxNumber
 			continue
 		}
-		owed, err := c.proveMoves(ctx, v, present)
-		if err != nil {
-			return nil, unproved(v.last.VersionID, err)
-		}
-		limits[v.last.SKUID] = limit{owed: owed}
 		scopes[i] = slices.DeleteFunc(pgstore.ScopesOf(v.buckets), present.lacks)
 		if lost := len(v.buckets) - len(scopes[i]); lost > 0 {
 			c.roll.notef("SKU %s: Redis has lost %d of %d buckets of version %d; their units are not moved", v.last.SKUID, lost, len(v.buckets), v.last.Version)
@@ -222,17 +226,17 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 	if err := c.proveConsistent(ctx, c.roll, versions, scopes, false); err != nil {
 		return nil, err
 	}
+	err = c.eachSKU(versions, func(i int, v ending) (err error) {
+		if len(scopes[i]) > 0 {
+			limits[i].most, err = c.unheld(ctx, v.last.VersionID, scopes[i])
+		}
+		return unproved(v.last.VersionID, err)
+	})
+	bySKU := map[string]limit{}
 	for i, v := range versions {
-		if len(scopes[i]) == 0 {
-			continue
-		}
-		most, err := c.unheld(ctx, v.last.VersionID, scopes[i])
-		if err != nil {
-			return nil, unproved(v.last.VersionID, err)
-		}
-		limits[v.last.SKUID] = limit{owed: limits[v.last.SKUID].owed, most: most}
+		bySKU[v.last.SKUID] = limits[i]
 	}
-	return limits, nil
+	return bySKU, err
 }
 
 // unheld is how many units the buckets have by registry and journal, less those that orders hold. A comparison passes

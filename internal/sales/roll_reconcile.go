@@ -91,6 +91,9 @@ func (m *Manager) reconcileBuckets(ctx context.Context, r Roll, scopes []reserva
 }
 
 func unproved(v reservation.VersionID, why error) error {
+	if why == nil {
+		return nil
+	}
 	return fmt.Errorf("what is left of version %d of SKU %s cannot be said: %w", v.Version, v.SKUID, why)
 }
 

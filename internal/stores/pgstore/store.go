@@ -158,6 +158,9 @@ func (s *Store) Close() { s.pool.Close() }
 // Pool is for the schema check and the health check.
 func (s *Store) Pool() *pgxpool.Pool { return s.pool }
 
+// Concurrency is how many SKUs one operation may work on at a time. It leaves half of the pool to others.
+func (s *Store) Concurrency() int { return min(max(s.settings.MaxConns/2, 1), 4) }
+
 // Ping makes one round trip.
 func (s *Store) Ping(ctx context.Context) error {
 	return failed("ping PostgreSQL", s.pool.Ping(ctx))
