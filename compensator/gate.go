@@ -76,11 +76,14 @@ func (g *FenceGate) fenceWithinBudget(ctx context.Context, cases []pass.Case, ta
 		fenced.Unknown = append(fenced.Unknown, cases...)
 		return fenced
 	}
+	if err := g.recordRejections(ctx, admitted); err != nil {
+		tally.Failed(err) // their fences then count toward the limit, which is safe
+	}
 	// One call for each reason: it is written into the claim.
 	for len(admitted) > 0 {
-		reason := claimReason(&admitted[0])
+		reason := admitted[0].Action.Cause
 		var alike []pass.Case
-		alike, admitted = pass.Split(admitted, func(c *pass.Case) bool { return claimReason(c) == reason })
+		alike, admitted = pass.Split(admitted, func(c *pass.Case) bool { return c.Action.Cause == reason })
 		g.fence(ctx, reason, alike, &fenced, tally)
 	}
 	if givenBack != nil {

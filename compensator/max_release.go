@@ -59,12 +59,25 @@ func rejected(c *pass.Case) bool {
 // inferred reports whether a release counts toward the limit: neither the consumer nor an operator has asked for it.
 func inferred(c pass.Case) bool { return !c.BeyondLimit && !rejected(&c) }
 
-// claimReason marks the fences of rejections, so that they are not counted later either.
-func claimReason(c *pass.Case) string {
-	if rejected(c) {
-		return reservation.RejectionPrefix + c.Action.Cause
+// RejectionStore is a [ClaimStore] that leaves the fences of rejected reservations out of its [ReleaseUse].
+type RejectionStore interface {
+	// RecordRejections remembers the reservations for at least the window.
+	RecordRejections(ctx context.Context, ids []string, window time.Duration) error
+}
+
+// recordRejections precedes the fence, so that a crash in between cannot make a rejection count.
+func (g *FenceGate) recordRejections(ctx context.Context, cases []pass.Case) error {
+	var ids []string
+	for i := range cases {
+		if rejected(&cases[i]) {
+			ids = append(ids, cases[i].Member().ID)
+		}
 	}
-	return c.Action.Cause
+	store, ok := g.Claims.(RejectionStore)
+	if !ok || len(ids) == 0 {
+		return nil
+	}
+	return store.RecordRejections(ctx, ids, g.Max.Window)
 }
 
 // exempts reports whether a release needs no budget, and no other cause halts it.

@@ -317,6 +317,15 @@ CREATE INDEX reconcile_run_started ON seckill.reconcile_run USING btree (started
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.reconcile_run TO seckill_daemon;
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.reconcile_run TO seckill_operator;
 
+CREATE TABLE seckill.redis_rejection (
+    reservation_id text COLLATE "C" NOT NULL,
+    recorded_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+    CONSTRAINT redis_rejection_pkey PRIMARY KEY (reservation_id)
+);
+CREATE INDEX redis_rejection_age ON seckill.redis_rejection USING btree (recorded_at);
+GRANT DELETE, INSERT, SELECT ON seckill.redis_rejection TO seckill_daemon;
+GRANT DELETE, INSERT, SELECT ON seckill.redis_rejection TO seckill_operator;
+
 /* VIEW seckill.released_buyer (
     activity_id text,
     sku_id text,

@@ -46,8 +46,6 @@ type Claim struct {
 	Reason     string
 	ClaimedBy  string
 	ClaimedAt  time.Time
-
-	RejectedInRedis bool // it is the fence of a reservation that the consumer rejected only in Redis
 }
 
 // Order is one order of order_evidence, all its lines taken together. Version

@@ -22,9 +22,6 @@ const TaskRejectionStorm = "rejection_storm"
 // CauseRejectedInRedis is the cause of [TaskRejectionStorm].
 const CauseRejectedInRedis = "rejected_in_redis"
 
-// RejectionPrefix precedes the stored reason in the fence of such a rejection. [Claim].Reason omits it.
-const RejectionPrefix = CauseRejectedInRedis + ":"
-
 // CauseControlNotMade is that of a [TaskEvidenceStuck] whose reservations wait because a control gets no answer.
 const CauseControlNotMade = "control_not_made"
 

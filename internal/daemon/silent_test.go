@@ -281,10 +281,16 @@ func TestTheFenceOfARejectionKeepsTheShopsReason(t *testing.T) {
 	ids := s.sentAgo(1, time.Minute)
 	s.walk(ids[0], reservation.StatusRejected)
 	s.redis.HSet(t.Context(), s.scope.ReservationKey(ids[0]), "release_reason", "no_address")
+	s.exec(`INSERT INTO seckill.redis_rejection VALUES ('old', now() - interval '2 days'), ('recent', now() - interval '1 hour')`)
 	s.wantAfterPass(0, 1)
-	records, err := s.operator().Records(t.Context(), ids)
-	if claim := records[ids[0]].Claim; err != nil || claim.Reason != "no_address" || !claim.RejectedInRedis {
-		t.Errorf("claim %+v: %v", claim, err)
+	var reason string
+	err := s.db.QueryRow(t.Context(), `SELECT reason FROM seckill.reservation_claim WHERE reservation_id = $1`, ids[0]).Scan(&reason)
+	if err != nil || reason != "no_address" {
+		t.Errorf("reason %q: %v", reason, err)
+	}
+	recorded, err := s.operator().RecordedRejections(t.Context(), []string{ids[0], "old", "recent"})
+	if err != nil || len(recorded) != 2 || recorded["old"] {
+		t.Errorf("recorded %v, want all but the old one: %v", recorded, err)
 	}
 }
 

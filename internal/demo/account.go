@@ -202,7 +202,7 @@ func (p *play) readEntries(ctx context.Context, s *State) (entries []entry, turn
 		}
 	}
 	rows, _ := p.stage.owner.Query(ctx, `
-		SELECT reservation_id, regexp_replace(coalesce(reason, ''), '^rejected_in_redis:', ''),
+		SELECT reservation_id, coalesce(reason, ''),
 		       floor(extract(epoch FROM claimed_at) * 1000)::bigint, coalesce(floor(extract(epoch FROM created_at) * 1000), 0)::bigint
 		FROM seckill.reservation_claim LEFT JOIN shop.orders USING (reservation_id)`)
 	var read entry

@@ -36,13 +36,13 @@ func (a *activity) closeRecovered(ctx context.Context) error {
 // sample counts what became of the reservations that tasks name.
 type sample struct{ size, claimed, answered int }
 
-func (s *sample) add(claim *reservation.Claim) {
+func (s *sample) add(claim *reservation.Claim, rejectedInRedis bool) {
 	s.size++
 	if claim == nil {
 		return
 	}
 	s.claimed++
-	if claim.Outcome != reservation.OutcomeFenced || claim.RejectedInRedis {
+	if claim.Outcome != reservation.OutcomeFenced || rejectedInRedis {
 		s.answered++
 	}
 }
@@ -72,12 +72,16 @@ func (a *activity) readSamples(ctx context.Context) (byBucket map[reservation.Sc
 		return nil, overall, nil
 	}
 	records, err := a.Postgres.Records(ctx, ids)
+	if err != nil {
+		return nil, overall, err
+	}
+	rejected, err := a.Postgres.RecordedRejections(ctx, ids)
 	byBucket = map[reservation.Scope]*sample{}
 	for s, t := range a.halts {
 		byBucket[s] = &sample{}
 		for _, id := range t.Sample {
-			byBucket[s].add(records[id].Claim)
-			overall.add(records[id].Claim)
+			byBucket[s].add(records[id].Claim, rejected[id])
+			overall.add(records[id].Claim, rejected[id])
 		}
 	}
 	return byBucket, overall, err

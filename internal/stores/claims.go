@@ -47,6 +47,11 @@ func (c Claims) Fence(ctx context.Context, reason string, requests []reservation
 	return results, notReady(err)
 }
 
+// RecordRejections is part of [compensator.RejectionStore].
+func (c Claims) RecordRejections(ctx context.Context, ids []string, window time.Duration) error {
+	return c.Store.RecordRejections(ctx, ids, window)
+}
+
 // Refence is part of [fencer.Refencing].
 func (c Claims) Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
 	results, err := c.Store.Refence(ctx, requests)

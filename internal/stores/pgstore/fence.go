@@ -143,11 +143,11 @@ func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, wi
 		       (SELECT count(*) FROM seckill.reservation_claim AS c
 		        WHERE c.outcome = 'FENCED' AND c.activity_id = s.activity_id AND c.sku_id = s.sku_id
 		          AND c.activity_version = s.activity_version AND c.bucket_id = s.bucket_id
-		          AND c.claimed_at > s.since AND c.reason IS DISTINCT FROM $7 AND starts_with(c.reason, $11) IS NOT TRUE
+		          AND c.claimed_at > s.since AND c.reason IS DISTINCT FROM $7 AND NOT `+rejectedInRedis+`
 		          AND NOT EXISTS (SELECT FROM seckill.approved_release AS a WHERE a.reservation_id = c.reservation_id))
 		FROM s`,
 		parts.activities, parts.skus, parts.versions, parts.buckets, window.Microseconds(), reservation.TaskReleaseStorm, ReasonRefence, parts.tags,
-		CauseMaxRelease, limitActor, reservation.RejectionPrefix)
+		CauseMaxRelease, limitActor)
 	if err != nil {
 		return nil, failed(action, err)
 	}

@@ -113,7 +113,7 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 // A new method that changes claims or the journal of transfers belongs in heldBack, and must call MayChange.
 var free = []string{
 	// The connection and the server.
-	"Close", "Database", "Guarded", "MayChange", "Ping", "Pool", "Server", "ServerTime", "UserHashKey", "LackedRights",
+	"Close", "Concurrency", "Database", "Guarded", "MayChange", "Ping", "Pool", "Server", "ServerTime", "UserHashKey", "LackedRights",
 
 	// Checks of the fence, clocks and orders.
 	"DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
@@ -169,6 +169,7 @@ var free = []string{
 
 	// The release limit. An approved release still goes through Fence.
 	"ApproveReleases", "ApprovedReleases", "CloseRecovered", "CountRedisRejections", "DismissedAgo", "OldestRedisRejections", "RaiseCounts", "RecentClaims",
+	"RecordRejections", "RecordedRejections",
 
 	// Runs of comparisons, reports and proposals.
 	"Runs.Begin", "DropProposals", "Runs.Fail", "Runs.Finish", "Drifts", "FirstFound", "TaskFindings", "Interrupted", "NoteRepairs", "Runs.Previous",

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/seckill/reconciler/reservation"
 )
 
 // RecentClaim locates a claimed reservation. What the claim does not name is empty, or -1.
@@ -30,28 +28,4 @@ func (s *Store) RecentClaims(ctx context.Context, activityID string, period time
 			(`+claims+`outcome = 'ORDER' AND coalesce(activity_id, $1) = $1`+newest+`) UNION ALL
 			(`+claims+`outcome = 'REJECTED' AND coalesce(activity_id, $1) = $1`+newest+`) UNION ALL
 			(`+claims+`outcome = 'FENCED' AND activity_id = $1`+newest+`)) AS c`+newest, activityID, period, limit)
-}
-
-const redisRejections = ` FROM seckill.reservation_claim
-	WHERE outcome = 'FENCED' AND starts_with(reason, '` + reservation.RejectionPrefix + `') AND claimed_at > statement_timestamp() - $2::interval `
-
-// RedisRejections is how many reservations of an activity were fenced because the consumer rejected them only in Redis.
-type RedisRejections struct {
-	ActivityID string
-	Count      int
-}
-
-// CountRedisRejections lists those of the activities that had more such rejections within the period than allowed.
-func (s *Store) CountRedisRejections(ctx context.Context, activityIDs []string, period time.Duration, allowed int64) ([]RedisRejections, error) {
-	if len(activityIDs) == 0 {
-		return nil, nil
-	}
-	return collect(ctx, s, "count recent rejections", pgx.RowToStructByPos[RedisRejections],
-		`SELECT activity_id, count(*)`+redisRejections+`AND activity_id = ANY ($1) GROUP BY 1 HAVING count(*) > $3 ORDER BY 1`, activityIDs, period, allowed)
-}
-
-// OldestRedisRejections lists the first of those rejections.
-func (s *Store) OldestRedisRejections(ctx context.Context, activityID string, period time.Duration, limit int) ([]RecentClaim, error) {
-	return collect(ctx, s, "list recent rejections", pgx.RowToStructByPos[RecentClaim],
-		`SELECT `+recentClaimColumns+redisRejections+`AND activity_id = $1 ORDER BY claimed_at LIMIT $3`, activityID, period, limit)
 }

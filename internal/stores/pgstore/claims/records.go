@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -104,9 +103,8 @@ func (l *recordLine) addTo(record reservation.Record) reservation.Record {
 		record.Claim = &reservation.Claim{
 			Outcome: reservation.Outcome(l.outcome.String), ActivityID: l.claimActivity.String, SKUID: l.claimSKU.String,
 			Version: number(l.claimVersion), Bucket: number(l.claimBucket), UserID: l.claimUser.String,
-			OrderID: l.claimOrder.String, ClaimedBy: l.claimedBy.String, ClaimedAt: l.claimedAt.Time.UTC(),
+			OrderID: l.claimOrder.String, Reason: l.reason.String, ClaimedBy: l.claimedBy.String, ClaimedAt: l.claimedAt.Time.UTC(),
 		}
-		record.Claim.Reason, record.Claim.RejectedInRedis = strings.CutPrefix(l.reason.String, reservation.RejectionPrefix)
 	}
 	if l.editHome.Valid {
 		if home, err := reservation.ParseTag(l.editHome.String); err == nil {
