@@ -119,7 +119,11 @@ func (s *sweep) runScripts(ctx context.Context, v *version, scope reservation.Sc
 		apply = s.keeper.ApplyForOrders
 	}
 	var failure error
+	var skipped []string
 	for i, chain := range apply(ctx, returnsOf(members)) {
+		if wasSkipped(chain) {
+			skipped = append(skipped, members[i].ID)
+		}
 		if chain == nil { // its order was served meanwhile
 			continue
 		}
@@ -137,7 +141,12 @@ func (s *sweep) runScripts(ctx context.Context, v *version, scope reservation.Sc
 	}
 	// Also after a lost reply. A gateway that misses the notice asks Redis again by itself.
 	_ = s.Redis.PublishAvailable(ctx, []reservation.Scope{scope})
-	return failure
+	return errors.Join(failure, s.Postgres.NoteSkippedReturns(ctx, scope, skipped, s.Actor))
+}
+
+// wasSkipped reports whether a return certainly changed nothing. One that failed may have run.
+func wasSkipped(chain []reservation.Applied) bool {
+	return chain == nil || chain[0].Result != reservation.Changed && chain[0].Result != reservation.Failed
 }
 
 func returnsOf(members []reservation.Member) [][]reservation.Effect {

@@ -47,6 +47,17 @@ func TestAfterTheEndOnlyWaitingOrdersGetReturnedUnits(t *testing.T) {
 	}
 }
 
+func TestASkippedReturnIsAudited(t *testing.T) {
+	s := resold(t)
+	s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ends_at = now() - interval '1 second'`)
+	s.cancel("bob")
+	s.pay("ann")
+	s.job.Effects = delayed{s.redis, sync.OnceFunc(func() { s.want(s.returner().Twice(t.Context()), "returned=1", 0) })}
+	s.want(s.twice(), "", 0)
+	s.equal("the audit log", s.text(`SELECT string_agg(action, ' ' ORDER BY id) FROM seckill.audit_log WHERE action LIKE 'return%'`),
+		"return return return return_skipped")
+}
+
 func TestAPaymentDuringARestartIsServed(t *testing.T) {
 	s := resold(t)
 	s.cancel("bob")

@@ -95,6 +95,9 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 	"NoteReturns": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.NoteReturns(ctx, scope, []string{"r1"}, "test")
 	},
+	"NoteSkippedReturns": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
+		return s.NoteSkippedReturns(ctx, scope, []string{"r1"}, "test")
+	},
 	"Purge.Page": func(ctx context.Context, s *pgstore.Store, _ reservation.Scope) error {
 		_, _, claims := s.Purge.Page(ctx, pgstore.PurgeClaims, time.Nanosecond, 10, "")
 		_, _, journal := s.Purge.Page(ctx, pgstore.PurgeTransfers, time.Nanosecond, 10, "")

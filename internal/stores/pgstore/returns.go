@@ -55,6 +55,18 @@ func (s *Store) NoteReturns(ctx context.Context, scope reservation.Scope, ids []
 	})
 }
 
+// NoteSkippedReturns corrects an entry of [Store.NoteReturns], which is written first so that a crash hides no return.
+func (s *Store) NoteSkippedReturns(ctx context.Context, scope reservation.Scope, ids []string, actor string) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	return s.change(ctx, "write the audit trail", func(tx pgx.Tx) error {
+		return addAudit(ctx, tx, AuditEntry{
+			Actor: actor, Action: "return_skipped", Scope: scope.Tag(), Detail: map[string]any{"reservations": ids},
+		})
+	})
+}
+
 // ReturnUse is how much of returns.max_return a scope has used.
 type ReturnUse struct {
 	Noted  int64    // distinct reservations in the window, since the last halt was lifted

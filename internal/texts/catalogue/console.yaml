@@ -148,6 +148,9 @@ audited_repair_started:
 audited_return:
   en: Units of cancelled orders returned
   zh: 退回已取消订单的库存
+audited_return_skipped:
+  en: Return skipped
+  zh: 已跳过库存退回
 audited_scope_hold:
   en: Bucket held
   zh: 暂停库存桶的自动修复
