@@ -295,6 +295,27 @@ func TestChange(t *testing.T) {
 	}
 }
 
+func TestClosingALostBucketRequestsAReconciliation(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.create()
+	ctx, scopes := t.Context(), b.spec.Scopes()
+	b.redis.Del(ctx, scopes[1].MetaKey())
+	b.exec(`INSERT INTO seckill.job (name) VALUES ('reconcile-quick')`)
+	err := b.Postgres.ReportTasks(ctx, []reservation.TaskReport{{Kind: reservation.TaskConfigMissing, Scope: scopes[1].Tag(), Count: 1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for bucket, want := range []int{0, 1} { // only the second is lost
+		if _, err := b.Close(ctx, scopes[bucket:bucket+1], "test", "the server is gone"); err != nil {
+			t.Fatal(err)
+		}
+		if jobs, err := b.Postgres.Jobs.TakeRunRequests(ctx); err != nil || len(jobs) != want {
+			t.Errorf("closing bucket %d requested %v, %v", bucket, jobs, err)
+		}
+	}
+}
+
 // Close can give up a bucket that Redis has lost. If meta is gone, only the registry changes.
 // No other call closes such a bucket, and none refills it.
 func TestCloseOfWhatIsLost(t *testing.T) {
