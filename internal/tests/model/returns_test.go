@@ -16,7 +16,9 @@ func TestReturns(t *testing.T) {
 		"a lost key":               {model: m{stock: 1, cancels: 2, payments: 1, losses: 1, restocksLate: true}},
 		"only a counter is known":  {model: m{stock: 2, cancels: 2, payments: 1, restocksLate: true, byCounter: true}},
 		"the claim names versions": {model: m{stock: 1, cancels: 2, payments: 1, versions: true}},
+		"the sale ends":            {model: m{stock: 1, cancels: 2, payments: 1, ends: true}},
 
+		"the end and a failover":   {large: true, model: m{stock: 1, cancels: 2, payments: 1, failovers: 1, restocksLate: true, ends: true}},
 		"a counter and a failover": {large: true, model: m{stock: 2, cancels: 2, payments: 1, failovers: 1, restocksLate: true, byCounter: true}},
 		"versions and a failover":  {large: true, model: m{stock: 2, cancels: 2, payments: 2, failovers: 1, restocksLate: true, versions: true}},
 		"PostgreSQL fails over":    {large: true, model: m{stock: 2, cancels: 2, payments: 1, promotions: 1, restocksLate: true}},
@@ -32,6 +34,8 @@ func TestReturns(t *testing.T) {
 		"a restore takes no unit":        {breaks: "L2", model: m{stock: 1, cancels: 1, payments: 1, restoresForFree: true}},
 		"the claim does not learn first": {breaks: "version", model: m{stock: 1, cancels: 1, versions: true, unnamed: true}},
 		"the record becomes RELEASED":    {breaks: "S1", model: m{stock: 1, cancels: 1, payments: 1, marksReleased: true}},
+		"returns stop at the end":        {breaks: "no unit at rest", model: m{stock: 1, cancels: 2, payments: 1, ends: true, stopsAtEnd: true}},
+		"the order is not checked again": {breaks: "after the end", model: m{stock: 1, cancels: 2, payments: 1, ends: true, trustsWait: true}},
 	})
 }
 
@@ -42,9 +46,11 @@ type returnRules struct {
 	off, restocksLate             bool
 	byCounter                     bool // only the shop's counter tells whether it has restocked
 	versions                      bool // two versions sell, and the shop's orders name none
+	ends                          bool // the sale may end
 
 	bareIncrement, keepsAnswer, keepsMarker, unguarded, postgresFirst bool // planted faults
 	early, noted, restoresForFree, unnamed, marksReleased             bool
+	stopsAtEnd, trustsWait                                            bool
 }
 
 const returnBuyers = 3
@@ -57,7 +63,8 @@ type returnRecord struct {
 	holds   bool // a unit; for the checks only
 	credit  bool // a cancellation that no return has used yet; for the checks only
 	// A return is decided for the record as it is now. Each write changes updated_at_ms, which return.lua compares.
-	returnDecided bool
+	returnDecided   bool
+	handOverDecided bool // the same after the end, when only a waiting order may get the unit
 }
 
 type returnBucket struct {
@@ -88,6 +95,7 @@ type shop struct {
 	seenLost, seenCancelled        [returnBuyers]bool // by somebody who may act on that at any time
 	notedAsReturned                [returnBuyers]bool
 	disturbed                      bool // by a fault or a late payment
+	ended                          bool
 	misstep                        misstep
 
 	cancels, payments, forced, failovers, losses, promotions int8 // how many are left
@@ -100,6 +108,7 @@ const (
 	takesTwo misstep = iota + 1
 	givesUnheld
 	returnsTwice
+	returnsForNobody
 )
 
 func (m returnRules) start() shop {
@@ -112,6 +121,7 @@ func (m returnRules) start() shop {
 func (w *shop) write(i int, to status, indexed bool) {
 	r := &w.redis.records[i]
 	r.status, r.indexed, r.returnDecided, w.sameOnReplica[i] = to, indexed, false, false
+	r.handOverDecided = false
 }
 
 func (w *shop) take(i int) {
@@ -147,7 +157,7 @@ func (w *shop) reserve(i int) {
 	case r.answer == refused:
 		return
 	case r.answer == accepted, r.status != noRecord:
-	case w.redis.markers[userOf[i]] != 0, w.redis.available == 0:
+	case w.redis.markers[userOf[i]] != 0, w.redis.available == 0, w.ended:
 		r.answer = refused
 		return
 	default:
@@ -267,6 +277,54 @@ func (m returnRules) giveBack(w *shop, i int) {
 	}
 }
 
+// handOver is hand_over.lua: it returns the unit only if the order still needs one, and gives it to that order.
+func (m returnRules) handOver(w *shop, from, to int) {
+	needed := w.redis.records[to].status == noRecord && !w.traced(to)
+	if m.stopsAtEnd || w.redis.records[from].status != orderCreated || !needed && !m.trustsWait {
+		return
+	}
+	before := w.redis.available
+	m.giveBack(w, from)
+	m.restore(w, to, true)
+	if w.redis.available > before {
+		w.misstep = returnsForNobody
+	}
+}
+
+func (m returnRules) endSale(s *steps[shop]) {
+	now := &s.from
+	if m.ends && !now.ended {
+		s.try("the sale ends", "", func(w *shop) { w.ended = true })
+	}
+	for i, r := range now.redis.records {
+		if now.ended && r.status == orderCreated && m.returnable(now, i) {
+			s.try("a hand-over is decided for", names[i], func(w *shop) {
+				w.redis.records[i].handOverDecided = true
+				w.replica.records[i].handOverDecided = w.replica.records[i].handOverDecided || w.sameOnReplica[i]
+			})
+		}
+		for to, waited := range now.seenLost {
+			if r.handOverDecided && waited && to != i {
+				s.try("hand_over.lua serves", names[to], func(w *shop) { m.handOver(w, i, to) })
+			}
+		}
+	}
+}
+
+// returnAnew decides and runs a return from the current state.
+func (m returnRules) returnAnew(w *shop, i int) {
+	w.redis.records[i].credit = true
+	if !w.ended {
+		m.giveBack(w, i)
+		return
+	}
+	for to, o := range w.postgres.orders {
+		if o.order == active {
+			m.handOver(w, i, to)
+		}
+	}
+}
+
 func (m returnRules) next(s *steps[shop]) {
 	now := &s.from
 	for i := range returnBuyers {
@@ -288,7 +346,7 @@ func (m returnRules) next(s *steps[shop]) {
 
 		when(true, "the claim learns the version of", func(w *shop) { m.nameVersion(w, i) })
 		when((m.postgresFirst || m.unguarded) && m.returnable(now, i), "PostgreSQL is read for", func(w *shop) { w.seenCancelled[i] = true })
-		when(r.status == orderCreated && (m.returnable(now, i) || m.postgresFirst && now.seenCancelled[i]), "a return is decided for", func(w *shop) {
+		when(!now.ended && r.status == orderCreated && (m.returnable(now, i) || m.postgresFirst && now.seenCancelled[i]), "a return is decided for", func(w *shop) {
 			w.redis.records[i].returnDecided = true
 			w.replica.records[i].returnDecided = w.replica.records[i].returnDecided || w.sameOnReplica[i]
 		})
@@ -318,6 +376,7 @@ func (m returnRules) next(s *steps[shop]) {
 		lose(r.indexed, "Redis loses the index member of", func(b *returnBucket) { b.records[i].indexed = false })
 		lose(now.redis.markers[userOf[i]] == markerOf(i), "Redis loses the marker of", func(b *returnBucket) { b.markers[userOf[i]] = 0 })
 	}
+	m.endSale(s)
 	m.failOver(s)
 }
 
@@ -365,7 +424,7 @@ func (m returnRules) unsafe(w *shop) string {
 	if w.misstep != 0 {
 		return map[misstep]string{
 			takesTwo: "S2: a reservation takes a second unit", givesUnheld: "S2: a reservation gives a unit that it does not hold",
-			returnsTwice: "a unit is returned twice for one cancellation",
+			returnsTwice: "a unit is returned twice for one cancellation", returnsForNobody: "after the end, a unit is returned that no order takes",
 		}[w.misstep]
 	}
 	var held, undecided int8
@@ -415,8 +474,7 @@ func (m returnRules) rest(w shop, consumes, backwards, restocks bool) string {
 			w.mark(i, o.order == active)
 			w.reindex(i)
 			if m.nameVersion(&w, i); m.returnable(&w, i) && r.status == orderCreated {
-				r.credit = true // it is decided anew
-				m.giveBack(&w, i)
+				m.returnAnew(&w, i)
 			}
 		}
 	}) {
@@ -448,12 +506,12 @@ func (m returnRules) atRest(w *shop, restocks bool) string {
 			return "a user with an order can buy again"
 		case ordered && !r.holds && (w.redis.available > 0 || !oversoldByShop && !m.off && (restocks || !m.byCounter)):
 			return "L2: an order has no unit at rest"
-		case !ordered && r.holds && !m.off && restocks && (!m.byCounter || !oversoldByShop): // else the counter is wrong, and a task says so
+		case !ordered && r.holds && !m.off && !w.ended && restocks && (!m.byCounter || !oversoldByShop): // else the counter is wrong, and a task says so
 			return "the unit of a cancelled order is never sold again"
 		}
 	}
 	switch {
-	case w.postgres.count(isUnrestocked) == 0 && !oversoldByShop && !m.off && w.redis.available != m.stock-w.postgres.sold:
+	case w.postgres.count(isUnrestocked) == 0 && !oversoldByShop && !m.off && !w.ended && w.redis.available != m.stock-w.postgres.sold:
 		return "at rest, Redis does not offer what the shop has left"
 	case mayBuy[0] && w.redis.markers[0] != 0, mayBuy[1] && w.redis.markers[1] != 0:
 		return "a user without an order can never buy again"
