@@ -70,6 +70,7 @@ func (d *Daemon) RunIntercepted(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() { journal.write(ctx) })
+	background.Go(func() { d.Monitor.ReadEvictions(ctx) })
 	background.Go(func() { d.runRequested(ctx, scheduler, &jobGate{store: d.Postgres}) })
 	<-ctx.Done()
 	return scheduler.Stop(context.WithoutCancel(ctx))

@@ -21,18 +21,23 @@ import (
 
 var campaigns = flag.Uint64("campaigns", 2, "how many random campaigns to play")
 
-// A campaign is a day of two activities whose SKUs share one consumer. Nothing in it needs an operator, so any
-// notification, task or warning breaks a rule.
+// A campaign is a day of two activities whose SKUs share one consumer. Outside an incident nothing in it needs an
+// operator, so any notification, task or warning breaks a rule.
 type campaign struct {
 	*day
-	articles []*article
-	ended    map[string]bool // by activity
+	articles       []*article
+	ended          map[string]bool    // by activity
+	declined       map[*purchase]bool // by the consumer, for good
+	paidAt         time.Time          // of the last late payment
+	lockout        time.Duration      // for which the last roll stopped its activity
+	warningsJudged int64
 }
 
 // An article is one SKU, with its own ledger.
 type article struct {
 	activity, sku string
 	granted       int64
+	pauses
 }
 
 // campaignEvents apply to all SKUs, unless the option activity or sku narrows them.
@@ -42,9 +47,16 @@ var campaignEvents = map[string]func(*campaign, step){
 	"cancel":  eachArticle(func(c *campaign, a *article, _ step) { c.cancelOne(a) }),
 	"pay":     eachArticle((*campaign).payLate),
 	"supply":  eachArticle((*campaign).addStock), // units=3 [killed=1]
-	"roll":    (*campaign).rollActivity,          // activity=a0 [killed=3]
-	"end":     (*campaign).endActivity,           // activity=a0
 	"restart": (*campaign).restart,               // after=1s [killed=1]
+	"outage":  (*campaign).stopConsumer,          // first=a0 then=a1
+
+	// These need the option activity.
+	"pause":   (*campaign).pause,
+	"resume":  (*campaign).resume,
+	"roll":    (*campaign).rollActivity, // [queued=8] [killed=3] [abandoned=1]
+	"end":     (*campaign).endActivity,
+	"decline": (*campaign).declineFew, // fault=dropped_by_consumer|reject_without_claim
+	"skip":    (*campaign).skipMany,
 }
 
 func TestSlowRandomCampaigns(t *testing.T) {
@@ -52,26 +64,46 @@ func TestSlowRandomCampaigns(t *testing.T) {
 	playRandom(t, *campaigns, randomCampaign)
 }
 
+var campaignVariants = []variant{
+	{"consumer", []string{"", "unchanged"}},
+	{"table", []string{"", "", "own"}},
+	{"evicted", []string{"", "", "before"}}, // Redis evicted a key before the sales were created
+}
+
 func randomCampaign(seed uint64) history {
 	d := &dice{Rand: rand.New(rand.NewPCG(seed, 2))}
 	skus := pick(d, 4, 7)
-	shop := stepf("campaign skus=%d pace=%d polls=5s", skus, pick(d, 2, 40)).with("consumer", pick(d, "", "unchanged"))
-	h := history{shop, {"rush"}}
+	h := history{d.vary(stepf("campaign skus=%d pace=%d polls=5s", skus, pick(d, 2, 40)), campaignVariants), {"rush"}}
 	for range 4 + d.IntN(4) {
 		h = append(h, stepf("wait %ds", 1+d.IntN(25)))
-		h = append(h, pick(d,
-			parse("cancel\nwait 25s\nrush"), parse("cancel\nwait 25s\nrush\nwait 5s\npay"), parse("pay"),
-			history{stepf("supply sku=s%d units=3 killed=%d", d.IntN(skus), d.IntN(2))},
-			history{stepf("roll activity=a%d killed=%d", d.IntN(2), d.IntN(7))},
-			history{stepf("end activity=a%d", d.IntN(2))},
-			history{stepf("restart after=%s killed=%d", pick(d, "1s", "1s", "2h"), d.IntN(3))},
-		)...)
+		h = append(h, d.campaignSteps(d.IntN(skus))...)
 	}
 	return h
 }
 
+// campaignSteps draws what happens next to a SKU or its activity.
+func (d *dice) campaignSteps(sku int) history {
+	whole := fmt.Sprint(" activity=a", sku%2)
+	one := fmt.Sprint(whole, " sku=s", sku)
+	decline := "decline" + whole + " fault=" + pick(d, "dropped_by_consumer", "reject_without_claim")
+	roll := pick(d, "", "cancel", decline) + "\nroll" + whole + pick(d, "", " queued=8")
+	var switches string
+	for range 2 + d.IntN(5) {
+		switches += pick(d, "pause", "resume") + pick(d, one, whole) + "\n"
+	}
+	return parse(pick(d,
+		"cancel\nwait 25s\nrush", "cancel\nwait 25s\nrush\nwait 5s\npay", "pay",
+		fmt.Sprint("supply", one, " units=3 killed=", d.IntN(2)),
+		fmt.Sprint(roll, " killed=", d.IntN(7)), roll+pick(d, "", " abandoned=1"),
+		"end"+whole+pick(d, "", "\npay"),
+		fmt.Sprintf("restart after=%s killed=%d", pick(d, "1s", "1s", "2h"), d.IntN(3)),
+		switches, "pause"+one+"\n"+switches, decline,
+		pick(d, "skip"+whole, fmt.Sprintf("outage first=a%d then=a%d", sku%2, 1-sku%2)),
+	))
+}
+
 func playCampaign(d *day, h history) {
-	c := &campaign{day: d, ended: map[string]bool{}}
+	c := &campaign{day: d, ended: map[string]bool{}, declined: map[*purchase]bool{}}
 	c.open(h[0])
 	d.startDaemon()
 	defer func() { d.stopDaemon() }()
@@ -80,8 +112,13 @@ func playCampaign(d *day, h history) {
 		d.notef("%s", s)
 		d.setClocks()
 		campaignEvents[s.verb()](c, s)
+		c.judgeStates()
+		if len(c.breaks) > 0 {
+			return
+		}
 	}
 	c.pass(twoComparisons)
+	c.resumeAll(step{"resume"})
 	c.judgeAtRest()
 }
 
@@ -90,6 +127,9 @@ func (c *campaign) open(s step) {
 	c.sale = s
 	c.configure(s)
 	c.settings.Returns.Enabled = true
+	if c.has("evicted", "before") {
+		c.evictForeignKey()
+	}
 	specs := map[string][]sales.Spec{}
 	for i := range s.number("skus") {
 		a := &article{activity: fmt.Sprint("a", i%2), sku: fmt.Sprint("s", i), granted: 3 + i%5}
@@ -99,20 +139,50 @@ func (c *campaign) open(s step) {
 		specs[a.activity] = append(specs[a.activity], spec)
 	}
 	for _, ofActivity := range specs {
-		c.command(s, func(ctx context.Context, m *sales.Manager) error { return m.CreateAll(ctx, ofActivity, person, nil) })
+		outcome := c.invoke(s, func(ctx context.Context, m *sales.Manager) error { return m.CreateAll(ctx, ofActivity, person, nil) })
+		c.expectf(!failed(outcome), "step: a sale cannot be created: %s", outcome)
+	}
+	if c.has("table", "own") {
+		c.exec(`DELETE FROM seckill.reference_version`)
 	}
 }
 
-// command runs an operator's command. One that is killed halfway is run again, and must then succeed.
-func (c *campaign) command(s step, run func(context.Context, *sales.Manager) error) {
-	attempt := func(s step) string {
-		return c.inDaemon(person, s, func(ctx context.Context, cli *daemon.Daemon) (any, error) { return "done", run(ctx, manager(cli)) })
+func (c *campaign) evictForeignKey() {
+	c.must(c.redis.Set(c.ctx, "cached", "page", time.Hour).Err())
+	c.must(c.redis.Do(c.ctx, "config", "set", "maxmemory-policy", "volatile-ttl", "maxmemory", 1).Err())
+	c.expectf(c.redis.Exists(c.ctx, "cached").Val() == 0, "day: Redis has evicted nothing")
+	c.must(c.redis.Do(c.ctx, "config", "set", "maxmemory-policy", "noeviction", "maxmemory", 0).Err())
+}
+
+type operation func(context.Context, *sales.Manager) error
+
+func (c *campaign) invoke(s step, run operation) string {
+	c.setClocks()
+	return c.inDaemon(person, s, func(ctx context.Context, cli *daemon.Daemon) (any, error) { return "done", run(ctx, manager(cli)) })
+}
+
+// attempt runs an operator's command while the consumer works.
+func (c *campaign) attempt(s step, run operation) string {
+	outcome := make(chan string, 1)
+	time.AfterFunc(personsOffset-shopsOffset, func() { outcome <- c.invoke(s, run) })
+	sleepUntilOffset(shopsOffset)
+	for len(outcome) == 0 {
+		if c.stopped(s) {
+			c.lockout += time.Second
+		}
+		c.pass(time.Second)
 	}
-	outcome := attempt(s)
+	c.setClocks()
+	return <-outcome
+}
+
+// command is an attempt that must succeed. One that is killed halfway is run again.
+func (c *campaign) command(s step, run operation) {
+	outcome := c.attempt(s, run)
 	if failed(outcome) && c.processes[person].daemon == nil {
 		c.notef("killed: %s", outcome)
-		c.pass(2 * time.Second)
-		outcome = attempt(s.with("killed", ""))
+		c.pass(time.Second)
+		outcome = c.attempt(s.with("killed", ""), run)
 	}
 	c.expectf(!failed(outcome), "step: a command fails in a healthy shop: %s: %s", s, outcome)
 }
@@ -124,7 +194,9 @@ func (c *campaign) pass(span time.Duration) {
 		c.played = append(c.played, step{"second"})
 		backlog := c.backlog()
 		for _, r := range backlog[:min(len(backlog), int(c.sale.number("pace")))] {
-			c.consume(r)
+			if !c.stands("consumer") {
+				c.consume(r)
+			}
 		}
 		if c.second()%lookEvery == 0 {
 			c.exec(`UPDATE seckill.lease SET heartbeat_at = now()`)
@@ -132,12 +204,16 @@ func (c *campaign) pass(span time.Duration) {
 	}
 }
 
+func (c *campaign) chosen(s step) []*article {
+	return slices.DeleteFunc(slices.Clone(c.articles), func(a *article) bool {
+		return cmp.Or(s.option("activity"), a.activity) != a.activity || cmp.Or(s.option("sku"), a.sku) != a.sku
+	})
+}
+
 func eachArticle(do func(*campaign, *article, step)) func(*campaign, step) {
 	return func(c *campaign, s step) {
-		for _, a := range c.articles {
-			if cmp.Or(s.option("activity"), a.activity) == a.activity && cmp.Or(s.option("sku"), a.sku) == a.sku {
-				do(c, a, s)
-			}
+		for _, a := range c.chosen(s) {
+			do(c, a, s)
 		}
 	}
 }
@@ -159,12 +235,12 @@ func (c *campaign) available(v reservation.VersionID) (units, buckets int64) {
 	}
 }
 
-func (c *campaign) sellOut(a *article, _ step) {
+func (c *campaign) sellOut(a *article, s step) {
 	v := c.current(a)
 	units, buckets := c.available(v)
-	for tries := 0; units > 0 && tries < 40 && !c.ended[a.activity]; tries++ {
+	for tries := 0; units > 0 && tries < 80 && c.onOffer(a); tries++ {
 		c.buyers++
-		answer := c.reserve(stepf("reserve r%[1]d user=%[1]d activity=%s sku=%s version=%d buckets=%d", c.buyers, a.activity, a.sku, v.Version, buckets))
+		answer := c.reserve(stepf("reserve r%[1]d user=%[1]d activity=%s sku=%s version=%d buckets=%d", c.buyers, a.activity, a.sku, v.Version, buckets).with("expiry", s.option("expiry")))
 		if strings.HasPrefix(answer, "QUEUED") {
 			c.queued++
 			units--
@@ -187,6 +263,7 @@ func (c *campaign) cancelOne(a *article) bool { return c.changeOne(a, "cancel_or
 func (c *campaign) payLate(a *article, _ step) {
 	if c.cancelOne(a) {
 		c.changeOne(a, "pay_order", "CANCELLED")
+		c.paidAt = time.Now()
 	}
 }
 
@@ -196,21 +273,26 @@ func (c *campaign) addStock(a *article, s step) {
 	}
 	request := transfer.SupplyRequest{Key: c.current(a), Units: s.number("units"), Actor: person, Reason: fmt.Sprint("delivery ", c.second())}
 	a.granted += request.Units
+	if c.has("table", "own") {
+		c.exec(`UPDATE shop.stock SET total = total + $3 WHERE sku_id = $1 AND activity_version = $2`, a.sku, request.Key.Version, request.Units)
+	}
 	c.command(s, func(ctx context.Context, m *sales.Manager) error {
 		_, err := m.Supply(ctx, sales.Supply{SupplyRequest: request})
 		return err
 	})
 }
 
-func (c *campaign) rollActivity(s step) {
-	if c.ended[s.option("activity")] {
-		return
+// crowd spreads about that many new units over the chosen SKUs that are on offer, and returns the buyers who queue for them.
+func (c *campaign) crowd(s step, units int) []*purchase {
+	open := slices.DeleteFunc(c.chosen(s), func(a *article) bool { return !c.onOffer(a) })
+	before := len(c.purchases)
+	for _, a := range open {
+		c.addStock(a, stepf("supply units=%d", max(units/len(open), 1)))
 	}
-	c.pass(backOnSale) // an order that still waits for a unit when its version closes needs an operator
-	c.command(s, func(ctx context.Context, m *sales.Manager) error {
-		_, err := m.Roll(ctx, sales.Roll{ActivityID: s.option("activity"), Reconcile: c.settings.Reconcile}, person, reason)
-		return err
-	})
+	for _, a := range open {
+		c.sellOut(a, s)
+	}
+	return slices.Clone(c.purchases[before:])
 }
 
 func (c *campaign) endActivity(s step) {
@@ -230,17 +312,18 @@ func (c *campaign) restart(s step) {
 	away := c.span(s.option("after"))
 	if away > time.Minute {
 		c.pass(time.Minute) // or buyers and orders would really wait that long
+		c.awaitAnswers()
+		c.judgeQuiet()
 	}
 	c.awaitCrash(s, c.pass)
 	c.replaceDaemon(away)
+	if away > time.Minute && slices.ContainsFunc(c.articles, c.heldBack) {
+		c.expectReminder()
+	}
 }
 
 func (c *campaign) judgeAtRest() {
-	c.opened = column[string](c.world, `SELECT concat_ws(' ', kind, cause, scope) FROM seckill.manual_task`)
-	calls := slices.DeleteFunc(c.phone.heard(), func(one call) bool { return one.Level == good })
-	c.expectf(len(c.opened) == 0, "calls: a task opens in a healthy campaign: %v", c.opened)
-	c.expectf(len(calls) == 0, "calls: a healthy campaign sends a notification: %v", calls)
-	c.expectf(c.warnings.Load() == 0, "calls: a healthy campaign logs warnings: %d", c.warnings.Load())
+	c.judgeQuiet()
 	h := c.headline()
 	c.expectf(h.Level == good, "calls: the status of a healthy campaign is not good: %s", h)
 
@@ -248,6 +331,7 @@ func (c *campaign) judgeAtRest() {
 	for _, r := range c.purchases {
 		v, status := verdicts[r.id], c.redis.status(r)
 		c.expectf(v.ordered() || status == "RELEASED", "stock: a reservation stays undecided: %s is %s", r.name, status)
+		c.expectf(v.ordered() || c.declined[r], "queue: a queued buyer loses the purchase: %s in %s", r.name, r.scope)
 		if v.active() {
 			sold[r.scope.SKUID]++
 			c.expectf(status == "ORDER_CREATED", "stock: an order has no unit: %s in %s", r.name, r.scope)

@@ -18,7 +18,7 @@ import (
 // A step of a process may also name mishaps.
 var verbs = map[string]func(*world, step) string{
 	// The shop.
-	"reserve":   (*world).reserve,        // r1 user=1 version=1 [send=FATE]; the same name again repeats the request
+	"reserve":   (*world).reserve,        // r1 user=1 version=1 [send=FATE] [expiry=2m]; the same name again repeats the request
 	"deliver":   ofPurchase(deliver),     // r1 to=claiming|unmodified [fault=FAULT]
 	"redeliver": ofPurchase(redeliver),   // r1: a delayed, dead or consumed message is due
 	"cancel":    ofPurchase(cancelOrder), // r1 restock=0|1
@@ -84,6 +84,9 @@ func (w *world) reserve(s step) string {
 	g := &shop.Gateway{
 		Activity: shop.Activity{ActivityID: activity, SKUID: sku, Version: s.number("version"), Buckets: buckets},
 		Secret:   []byte("the same secret in every history"), TTL: w.expiry(), Timeout: forever, Redis: p.redisClient(),
+	}
+	if s.option("expiry") != "" {
+		g.TTL = w.span(s.option("expiry"))
 	}
 	name, user := s.subject(), s.option("user")
 	if w.purchase(name) == nil {

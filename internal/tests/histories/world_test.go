@@ -119,6 +119,7 @@ func (s site) world(t *testing.T, c config.Config) *world {
 	w.redis = &master{Client: w.redisClient(), w: w, scripts: map[string]script{}, log: map[string][]write{}}
 	w.redis.beforeCall = func() func() { return func() {} }
 	w.must(w.redis.FlushAll(w.ctx).Err())
+	w.must(w.redis.ConfigResetStat(w.ctx).Err())
 	w.must(w.redis.ScriptFlush(w.ctx).Err())
 	w.redis.setClock(time.Now().Add(24 * time.Hour).Truncate(time.Second)) // whatever starts "now" has started
 	for _, name := range everybody {

@@ -1,0 +1,133 @@
+//go:build slow
+
+package histories
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/internal/demo/shop"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// warning is the level of a status or a notification that is no incident.
+const warning = "warn"
+
+// settled is how long the status may lag behind a command.
+const settled = 15 * time.Second
+
+// within lets time pass until the condition holds, and reports whether it did so in time.
+func (c *campaign) within(limit time.Duration, holds func() bool) bool {
+	for end := time.Now().Add(limit); !holds(); c.pass(lookEvery * time.Second) {
+		if time.Now().After(end) {
+			return false
+		}
+	}
+	return true
+}
+
+// newCalls lists the notifications that no incident accounts for yet, without the all-clears.
+func (c *campaign) newCalls() []call {
+	return slices.DeleteFunc(c.phone.heard()[c.callsJudged:], func(one call) bool { return one.Level == good })
+}
+
+func (c *campaign) allTasks() []string {
+	return column[string](c.world, `SELECT concat_ws(' ', kind, cause, scope) FROM seckill.manual_task ORDER BY id`)
+}
+
+// judgeQuiet checks the time since the last incident.
+func (c *campaign) judgeQuiet() {
+	tasks := c.allTasks()[len(c.opened):]
+	c.expectf(len(tasks) == 0, "calls: a task opens in a healthy campaign: %v", tasks)
+	c.expectf(len(c.newCalls()) == 0, "calls: a healthy campaign sends a notification: %v", c.newCalls())
+	c.expectf(c.warnings.Load() == c.warningsJudged, "calls: a healthy campaign logs warnings: %d", c.warnings.Load()-c.warningsJudged)
+}
+
+func (c *campaign) awaitCall(limit time.Duration, about string) call {
+	if !c.within(limit, func() bool { return len(c.newCalls()) > 0 }) {
+		c.expectf(false, "calls: nobody is notified of an incident: %s; %s", about, c.headline())
+		return call{}
+	}
+	calls := c.newCalls()
+	c.notef("call: %v", calls)
+	c.callsJudged = len(c.phone.heard())
+	return calls[0]
+}
+
+// unanswered lists the buyers who have no order and still hold a unit.
+func (c *campaign) unanswered() []*purchase {
+	verdicts := c.verdicts()
+	return slices.DeleteFunc(slices.Clone(c.purchases), func(r *purchase) bool { return verdicts[r.id].ordered() || c.redis.status(r) == "RELEASED" })
+}
+
+func (c *campaign) awaitAnswers() {
+	c.expectf(c.within(tooLong, func() bool { return len(c.unanswered()) == 0 }), "queue: buyers get no answer")
+}
+
+// awaitRecovery ends an incident whose cause is gone: its tasks must close, and an all-clear must follow.
+func (c *campaign) awaitRecovery() {
+	const limit = 12 * time.Minute // the all-clear of a recurring incident is delayed
+	over := c.within(limit, func() bool { return len(c.tasks()) == 0 && !c.phone.rings() })
+	c.expectf(over, "step: an incident outlasts its cause: %v; %s", c.tasks(), c.headline())
+	c.notef("recovered: %v", c.phone.heard()[c.callsJudged:])
+	c.opened = c.allTasks()
+	c.warningsJudged = c.warnings.Load()
+}
+
+// stopConsumer leaves buyers waiting in one activity, and then in the other. Each needs a notification.
+func (c *campaign) stopConsumer(s step) {
+	if !slices.ContainsFunc(c.articles, c.onOffer) {
+		return
+	}
+	c.awaitAnswers()
+	c.judgeQuiet()
+	c.faults = []fault{{name: "consumer"}}
+	for _, id := range []string{s.option("first"), s.option("then")} {
+		if len(c.crowd(stepf("rush activity=%s", id), 1)) == 0 {
+			continue
+		}
+		c.awaitCall(tooLong, "waiting buyers in "+id)
+		next := c.headline().Next.Detail
+		c.expectf(strings.Contains(next, c.settings.RocketMQ.ConsumerGroup), "step: the next step is not about the stopped consumer: %s", next)
+	}
+	c.faults = nil
+	c.awaitRecovery()
+}
+
+func (c *campaign) mishandle(r *purchase, fault shop.Fault) {
+	deliver(c.world, stepf("deliver %s to=%s fault=%s", r.name, shop.Unmodified, fault), r)
+}
+
+// declineFew leaves two buyers without an order or a claim. Their units must come back without an operator.
+func (c *campaign) declineFew(s step) {
+	buyers := c.crowd(s.with("expiry", "90s"), 2)
+	for _, r := range buyers[:min(len(buyers), 2)] {
+		c.mishandle(r, shop.Fault(s.option("fault")))
+		c.declined[r] = true
+	}
+	if c.has("table", "own") { // a roll would stay paused for a younger reservation, as docs/operate/scopes.md says
+		c.pass(31 * time.Second)
+	}
+}
+
+// skipMany acknowledges the messages of more buyers than the release limit allows. One resend must save them all.
+func (c *campaign) skipMany(s step) {
+	c.awaitAnswers()
+	c.judgeQuiet()
+	buyers := c.crowd(s, 24)
+	if len(buyers) == 0 {
+		return
+	}
+	for _, r := range buyers {
+		c.mishandle(r, shop.Dropped)
+	}
+	c.awaitCall(tooLong, "skipped messages")
+	for _, t := range c.tasks() {
+		c.expectf(t.Kind == reservation.TaskReleaseStorm, "calls: skipped messages open another task than a halt: %s", t)
+		c.notef("resend: %s", c.approveTask(fmt.Sprint(t.ID), "resend", true))
+	}
+	c.awaitAnswers()
+	c.awaitRecovery()
+}

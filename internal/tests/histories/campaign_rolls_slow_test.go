@@ -1,0 +1,92 @@
+//go:build slow
+
+package histories
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/seckill/reconciler/internal/sales"
+)
+
+const (
+	// rollOverhead is how long a roll may lock buyers out once the queue is empty, however many SKUs it has.
+	rollOverhead = 10 * time.Second
+	// drainLimit is how long a roll of shop.stock waits for a buyer who gets no answer.
+	drainLimit = 30 * time.Second
+)
+
+func (c *campaign) rollActivity(s step) {
+	if c.ended[s.option("activity")] {
+		return
+	}
+	roll := func(ctx context.Context, m *sales.Manager) error {
+		_, err := m.Roll(ctx, sales.Roll{ActivityID: s.option("activity"), Reconcile: c.settings.Reconcile}, person, reason)
+		return err
+	}
+	c.pass(backOnSale - time.Since(c.paidAt)) // an order that still waits for a unit when its version closes needs an operator
+	if slices.ContainsFunc(c.chosen(s), func(a *article) bool { return a.byName }) {
+		c.expectf(failed(c.attempt(s.with("killed", ""), roll)), "pause: a roll reopens a paused SKU: %s", s)
+		c.judgeStates()
+	}
+	c.resumeAll(s)
+	if queued := s.number("queued"); queued > 0 {
+		c.crowd(s, int(queued))
+	}
+	allowed := c.allowedLockout()
+	c.lockout = 0
+	if c.has("table", "own") {
+		c.command(s, roll)
+		eachArticle((*campaign).moveStockRow)(c, s)
+	}
+	if s.option("abandoned") != "" {
+		c.abandonRoll(s, roll)
+	} else {
+		c.command(s, roll)
+		c.notef("locked out for %s", c.lockout)
+		c.expectf(c.lockout <= allowed, "roll: buyers are locked out too long: %s instead of %s", c.lockout, allowed)
+	}
+	for _, a := range c.chosen(s) {
+		a.pauses = pauses{}
+	}
+}
+
+func (c *campaign) allowedLockout() time.Duration {
+	if !c.has("table", "own") && slices.ContainsFunc(c.unanswered(), func(r *purchase) bool { return c.declined[r] }) {
+		return rollOverhead + drainLimit
+	}
+	return rollOverhead + time.Duration(int64(len(c.backlog()))/c.sale.number("pace"))*time.Second
+}
+
+// moveStockRow is the shop's part of a roll. Units that cancelled orders still hold stay with the old version.
+func (c *campaign) moveStockRow(a *article, _ step) {
+	old, verdicts := c.current(a), c.verdicts()
+	for _, r := range c.purchases {
+		if r.scope.VersionID() == old && verdicts[r.id].cancelled() && c.redis.status(r) != "" {
+			a.granted--
+		}
+	}
+	c.exec(`
+		WITH capped AS (UPDATE shop.stock SET total = sold WHERE sku_id = $1 AND activity_version = $2)
+		INSERT INTO shop.stock SELECT activity_id, sku_id, $2 + 1, total - sold FROM shop.stock WHERE sku_id = $1 AND activity_version = $2`,
+		a.sku, old.Version)
+}
+
+// abandonRoll leaves the old version closed until somebody is notified: PostgreSQL refuses the new stock rows, or the
+// operator forgets the second step.
+func (c *campaign) abandonRoll(s step, roll operation) {
+	c.judgeQuiet()
+	if !c.has("table", "own") {
+		old := c.current(c.chosen(s)[0])
+		c.exec(fmt.Sprintf(`ALTER TABLE shop.stock ADD CONSTRAINT refused CHECK (activity_id <> '%s' OR activity_version <= %d)`, old.ActivityID, old.Version))
+		c.notef("abandoned: %s", c.attempt(s, roll))
+		c.exec(`ALTER TABLE shop.stock DROP CONSTRAINT refused`)
+	}
+	said := strings.Join(c.awaitCall(time.Minute, "an abandoned roll").Lines, " ")
+	c.expectf(strings.Contains(said, "scope roll --activity "+s.option("activity")), "roll: the notification lacks the command that finishes it: %s", said)
+	c.command(s, roll)
+	c.awaitRecovery()
+}
