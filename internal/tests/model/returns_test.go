@@ -16,7 +16,7 @@ func TestReturns(t *testing.T) {
 		"a lost key":               {model: m{stock: 1, cancels: 2, payments: 1, losses: 1, restocksLate: true}},
 		"only a counter is known":  {model: m{stock: 2, cancels: 2, payments: 1, restocksLate: true, byCounter: true}},
 		"the claim names versions": {model: m{stock: 1, cancels: 2, payments: 1, versions: true}},
-		"the sale ends":            {model: m{stock: 1, cancels: 2, payments: 1, ends: true}},
+		"the sale ends":            {model: m{stock: 2, cancels: 2, payments: 1, ends: true}},
 
 		"the end and a failover":   {large: true, model: m{stock: 1, cancels: 2, payments: 1, failovers: 1, restocksLate: true, ends: true}},
 		"a counter and a failover": {large: true, model: m{stock: 2, cancels: 2, payments: 1, failovers: 1, restocksLate: true, byCounter: true}},
@@ -35,7 +35,7 @@ func TestReturns(t *testing.T) {
 		"the claim does not learn first": {breaks: "version", model: m{stock: 1, cancels: 1, versions: true, unnamed: true}},
 		"the record becomes RELEASED":    {breaks: "S1", model: m{stock: 1, cancels: 1, payments: 1, marksReleased: true}},
 		"returns stop at the end":        {breaks: "no unit at rest", model: m{stock: 1, cancels: 2, payments: 1, ends: true, stopsAtEnd: true}},
-		"the order is not checked again": {breaks: "after the end", model: m{stock: 1, cancels: 2, payments: 1, ends: true, trustsWait: true}},
+		"the order is not checked again": {breaks: "after the end", model: m{stock: 2, cancels: 2, payments: 1, ends: true, trustsWait: true}},
 	})
 }
 
