@@ -99,6 +99,24 @@ func TestALargeOrNegativeDifferenceIsATaskAtOnce(t *testing.T) {
 	s.equal("supplies", s.supplies(), "withheld -5")
 }
 
+func TestLateRestockingDoesNotOpenATaskPerBatch(t *testing.T) {
+	s := newSelling(t, 12)
+	buyers := s.sell(12)
+	tasksAfter := func(wait time.Duration) int {
+		s.sweep()
+		s.job.Age(wait)
+		s.must(s.sweep().Err)
+		return len(s.tasks())
+	}
+	s.refund(buyers[:6]...)
+	s.equal("tasks for the first batch", tasksAfter(time.Minute), 1)
+	s.sql(`UPDATE shop.stock SET sold = 6`)
+	s.equal("once it is restocked", tasksAfter(time.Minute), 0)
+	s.refund(buyers[6:]...)
+	s.equal("for the second batch", tasksAfter(time.Minute), 0)
+	s.equal("if that is never restocked", tasksAfter(time.Minute), 1)
+}
+
 func TestOnePercentIsBookedUnasked(t *testing.T) {
 	s := newSelling(t, 1000)
 	s.sql(`UPDATE shop.stock SET sold = 10`)

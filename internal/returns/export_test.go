@@ -12,6 +12,7 @@ func (r *Returner) Sweep(ctx context.Context) Outcome { return r.sweep(ctx, nil)
 func (r *Returner) Age(by time.Duration) {
 	age(r.cancelledSince, by)
 	age(r.mismatchSince, by)
+	age(r.caughtUpAt, by)
 	for _, s := range r.settled {
 		age(s.readAt, by)
 	}

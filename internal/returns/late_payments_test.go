@@ -52,6 +52,7 @@ func TestASkippedReturnIsAudited(t *testing.T) {
 	s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ends_at = now() - interval '1 second'`)
 	s.cancel("bob")
 	s.pay("ann")
+	s.sweep()
 	s.job.Effects = delayed{s.redis, sync.OnceFunc(func() { s.want(s.returner().Twice(t.Context()), "returned=1", 0) })}
 	s.want(s.twice(), "", 0)
 	s.equal("the audit log", s.text(`SELECT string_agg(action, ' ' ORDER BY id) FROM seckill.audit_log WHERE action LIKE 'return%'`),

@@ -34,6 +34,7 @@ type Returner struct {
 
 	cancelledSince map[hashVersion]time.Time
 	mismatchSince  map[reservation.VersionID]time.Time
+	caughtUpAt     map[reservation.VersionID]time.Time // see [sweep.mayCatchUp]
 	settled        map[reservation.Scope]settledOrders
 	cancelledLines map[reservation.VersionID]map[reservation.Ref]int
 	agreed         map[reservation.VersionID]agreement
@@ -88,6 +89,7 @@ func (r *Returner) Twice(ctx context.Context) Outcome { return r.twice(ctx, nil)
 
 func (r *Returner) twice(ctx context.Context, only map[reservation.Ref]bool) Outcome {
 	r.settled, r.agreed, r.restUntil = nil, nil, time.Time{}
+	r.caughtUpAt = nil
 	out := r.sweep(ctx, only).out
 	// These two waits end by themselves, in this order.
 	for _, reason := range []Reason{ReasonStatusLags, ReasonGrace} {

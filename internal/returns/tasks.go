@@ -22,13 +22,14 @@ func (s *sweep) updateTasks(ctx context.Context) error {
 	for _, u := range s.mismatches() {
 		tag := u.version.Scope(0).Tag()
 		since[u.version], causes[tag] = cmp.Or(s.mismatchSince[u.version], time.Now()), u.reason
-		if u.needsPerson || time.Since(since[u.version]) >= s.Settings().Fencer.EscalateAfter {
+		if u.needsPerson && !s.mayCatchUp(u, since[u.version]) || time.Since(since[u.version]) >= s.Settings().Fencer.EscalateAfter {
 			reports = append(reports, reservation.TaskReport{
 				Kind: reservation.TaskReturnsWaiting, Scope: tag, Cause: string(u.reason), Count: max(u.waiting, 1), Sample: []string{u.detail},
 			})
 		}
 	}
 	s.mismatchSince = since
+	maps.DeleteFunc(s.caughtUpAt, func(_ reservation.VersionID, at time.Time) bool { return time.Since(at) >= catchUpRemembered })
 	if err := s.Postgres.ReportTasks(ctx, reports); err != nil || s.out.Err != nil {
 		return err
 	}
@@ -40,10 +41,34 @@ func (s *sweep) updateTasks(ctx context.Context) error {
 	for _, t := range open {
 		if string(causes[t.Scope]) != t.Cause && !s.stillRefused(t) {
 			over = append(over, t.ID)
+			s.noteCatchUp(t)
 		}
 	}
 	_, err = s.Postgres.Tasks.ResolveOver(ctx, over, s.began, s.Actor, "returns no longer wait for this")
 	return err
+}
+
+const (
+	catchUpPatience   = 90 * time.Second
+	catchUpRemembered = time.Hour
+)
+
+// mayCatchUp reports whether a high counter gets time to come down, because its last task ended by itself. A shop that
+// restocks late would otherwise get a short-lived task for each batch of cancellations.
+func (s *sweep) mayCatchUp(u unbooked, since time.Time) bool {
+	_, caughtUp := s.caughtUpAt[u.version]
+	return caughtUp && u.reason == ReasonSoldAbove && u.waiting > 0 && time.Since(since) < catchUpPatience
+}
+
+func (s *sweep) noteCatchUp(over pgstore.Task) {
+	scope, err := reservation.ParseTag(over.Scope)
+	if err != nil || over.Cause != string(ReasonSoldAbove) {
+		return
+	}
+	if s.caughtUpAt == nil {
+		s.caughtUpAt = map[reservation.VersionID]time.Time{}
+	}
+	s.caughtUpAt[scope.VersionID()] = time.Now()
 }
 
 // mismatches lists each version once whose counter is not as booked, with the orders that wait for it.
