@@ -4,7 +4,6 @@ package histories
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,8 @@ const (
 	rollOverhead = 10 * time.Second
 	// drainLimit is how long a roll of shop.stock waits for a buyer who gets no answer.
 	drainLimit = 30 * time.Second
+	// earlyCheck is how long the daemon takes to confirm an order that the consumer did not mark in Redis.
+	earlyCheck = 30 * time.Second
 )
 
 func (c *campaign) rollActivity(s step) {
@@ -58,7 +59,12 @@ func (c *campaign) allowedLockout() time.Duration {
 	if !c.has("table", "own") && slices.ContainsFunc(c.unanswered(), func(r *purchase) bool { return c.declined[r] }) {
 		return rollOverhead + drainLimit
 	}
-	return rollOverhead + time.Duration(int64(len(c.backlog()))/c.sale.number("pace"))*time.Second
+	queue := time.Duration(int64(len(c.backlog()))/c.sale.number("pace")) * time.Second
+	unmarked := func(r *purchase) bool { return !c.declined[r] && c.redis.status(r) == "ENQUEUED" }
+	if c.has("table", "own") && c.has("consumer", "unchanged") && slices.ContainsFunc(c.purchases, unmarked) {
+		queue = max(queue, earlyCheck)
+	}
+	return rollOverhead + queue
 }
 
 // moveStockRow is the shop's part of a roll. Units that cancelled orders still hold stay with the old version.
@@ -75,15 +81,19 @@ func (c *campaign) moveStockRow(a *article, _ step) {
 		a.sku, old.Version)
 }
 
-// abandonRoll leaves the old version closed until somebody is notified: PostgreSQL refuses the new stock rows, or the
+// abandonRoll leaves the old version closed until somebody is notified: PostgreSQL fails to move the stock, or the
 // operator forgets the second step.
 func (c *campaign) abandonRoll(s step, roll operation) {
 	c.judgeQuiet()
 	if !c.has("table", "own") {
-		old := c.current(c.chosen(s)[0])
-		c.exec(fmt.Sprintf(`ALTER TABLE shop.stock ADD CONSTRAINT refused CHECK (activity_id <> '%s' OR activity_version <= %d)`, old.ActivityID, old.Version))
+		c.exec(`
+			CREATE FUNCTION shop.time_out() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN
+				ASSERT EXISTS (SELECT FROM seckill.scope WHERE activity_id = NEW.activity_id AND state <> 'CLOSED'), 'timeout';
+				RETURN NEW;
+			END $$;
+			CREATE TRIGGER time_out BEFORE INSERT OR UPDATE OF total ON shop.stock FOR EACH ROW EXECUTE FUNCTION shop.time_out()`)
 		c.notef("abandoned: %s", c.attempt(s, roll))
-		c.exec(`ALTER TABLE shop.stock DROP CONSTRAINT refused`)
+		c.exec(`DROP FUNCTION shop.time_out CASCADE`)
 	}
 	said := strings.Join(c.awaitCall(time.Minute, "an abandoned roll").Lines, " ")
 	c.expectf(strings.Contains(said, "scope roll --activity "+s.option("activity")), "roll: the notification lacks the command that finishes it: %s", said)
