@@ -17,7 +17,9 @@ import (
 // silently switch a check off.
 var (
 	_ compensator.ScopedClaimStore = Claims{}
+	_ compensator.RejectionStore   = Claims{}
 	_ compensator.ScopedClaimStore = MeteredClaims{}
+	_ compensator.RejectionStore   = MeteredClaims{}
 
 	_ reconcile.ScopedGuard     = RepairGuard{}
 	_ reconcile.ReleaseGuard    = RepairGuard{}
