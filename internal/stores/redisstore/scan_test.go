@@ -76,6 +76,8 @@ func (a *address) change() {
 	defer a.mu.Unlock()
 	a.targets = append(a.targets[1:], a.targets[0])
 	for _, conn := range a.conns {
+		// Close alone is delayed while a child process of a parallel test holds the descriptor, between fork and exec.
+		_ = conn.(*net.TCPConn).CloseWrite()
 		_ = conn.Close()
 	}
 	a.conns = nil
