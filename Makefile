@@ -49,11 +49,11 @@ up: $(DEVSTACK) build ## start Redis, PostgreSQL and RocketMQ, write .run/env (C
 	@. .run/env && $(RECONCILER) migrate up --with-reference >/dev/null && echo 'the database schema is up to date' >&2
 
 .PHONY: down
-down: $(DEVSTACK) ## end what `make up` started and remove its data
+down: $(DEVSTACK) ## stop what `make up` started and remove its data
 	@$(DEVSTACK) down
 
 .PHONY: demo
-demo: build ## break a whole flash sale and watch the daemon repair it; leaves .run/demo/report.md (DEMOFLAGS='--seed 7')
+demo: build ## inject faults into a flash sale and watch it recover; writes .run/demo/report.md (DEMOFLAGS='--seed 7')
 	@$(RECONCILER) demo $(DEMOFLAGS)
 
 .PHONY: build
@@ -61,7 +61,7 @@ build: ## build the daemon, .bin/reconciler
 	@$(ROOMY) $(GO) build -o $(RECONCILER) ./cmd/reconciler
 
 .PHONY: vectors
-vectors: ## write contract/vectors.json anew, from the Go code and a real Redis
+vectors: ## regenerate contract/vectors.json from the Go code and a real Redis
 	@$(GO) test -count 1 -run '^TestVectors' ./contract -update
 
 # make package VERSION=1.2.0 ARCH=arm64
@@ -101,7 +101,7 @@ RACE_DAEMON := EveryRowIsDriven|TwoDaemons|OrdersRaceTheFence|ModeIsSwitched|Dae
 
 .PHONY: test-race
 test-race: export CGO_ENABLED := 1
-test-race: $(DEVSTACK) ## the race detector on concurrent unit tests, and on the client and the daemon with real services
+test-race: $(DEVSTACK) ## run the race detector on concurrent unit tests, and on the client and the daemon with real services
 	@$(DEVSTACK) install-compiler
 ifeq ($(PKG),./...)
 	@$(SUITE) $(RACE_PKG) -- $(RACE) -short $(TESTFLAGS)
@@ -112,33 +112,33 @@ else
 endif
 
 .PHONY: test-slow
-test-slow: $(DEVSTACK) ## the slow tests: crashes, failovers, the demo, fixed random histories
+test-slow: $(DEVSTACK) ## run the slow tests: crashes, failovers, the demo, seeded fault injection
 	@$(WITH_TEST_STACK) $(SUITE) -tier slow $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
 
 PARTS ?= postgres redis setups
 .PHONY: test-matrix
-test-matrix: $(DEVSTACK) ## other versions and set-ups of the servers; needs micromamba and root (PARTS=redis)
+test-matrix: $(DEVSTACK) ## test other server versions and topologies; needs micromamba and root (PARTS=redis)
 	@.ci/matrix $(PARTS)
 
 HISTORIES ?= 30m
 DAYS      ?= 60
 SEED      ?= $(shell date +%s)
 .PHONY: histories
-histories: $(DEVSTACK) ## random histories of all faults at once, 200 at least, and random days (HISTORIES=30m DAYS=60 SEED=1)
+histories: $(DEVSTACK) ## run at least 200 random fault-injection tests with all faults, plus simulations (HISTORIES=30m DAYS=60 SEED=1)
 	@$(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags slow -run '^TestSlowRandomHistories$$' ./transfer -histories 800
 	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandomHistories$$' -histories 200 -duration $(HISTORIES) -seed $(SEED) -shrink 3m
 	@$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandom(Days|Campaigns)$$' -days $(DAYS) -campaigns $(DAYS) -seed $(SEED) -shrink 10m
 
 .PHONY: model
-model: ## explore the models of the protocol in their large configurations; needs a few GB of memory
+model: ## model-check the protocol with large configurations; needs a few GB of memory
 	@$(GO) test -timeout 0 -count 1 -parallel 2 -v ./internal/tests/model -large $(TESTFLAGS)
 
 .PHONY: test-browser
-test-browser: $(DEVSTACK) ## the console in Chromium, also through nginx (TESTFLAGS=-update draws docs/images anew)
+test-browser: $(DEVSTACK) ## test the console in Chromium, also through nginx (TESTFLAGS=-update regenerates docs/images)
 	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./internal/console -- -timeout 60m $(TESTFLAGS)
 
 .PHONY: test-package
-test-package: $(DEVSTACK) ## install, upgrade and purge the package on a Debian 12 that systemd runs (as root)
+test-package: $(DEVSTACK) ## install, upgrade and purge the package on Debian 12 with systemd (as root)
 	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./deploy -- -timeout 90m -v -run 'TestMatrix(Package|ComposeFile)' $(TESTFLAGS)
 
 .PHONY: test-image
@@ -146,39 +146,39 @@ test-image: $(DEVSTACK) ## run the image's program, and install the chart on an 
 	@$(WITH_TEST_STACK) $(SUITE) -tier matrix ./deploy -- -timeout 90m -v -run 'TestMatrix(Image|Chart)' $(TESTFLAGS)
 
 .PHONY: breakages
-breakages: $(DEVSTACK) ## break the code on purpose, in a copy: the named test must catch each fault
+breakages: $(DEVSTACK) ## run mutation tests on a copy of the code: the named test must catch each fault
 	@$(ROOMY) $(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags breakages -run '^TestBreakages' -v $(TESTFLAGS) ./internal/tests/breakages
 
 # make soak SOAK=30m
 SOAK ?= 10m
 .PHONY: soak
-soak: $(DEVSTACK) ## restarts and a hot scope under load, ten minutes each, and 50 kills (SOAK=30m)
+soak: $(DEVSTACK) ## soak test: restarts and a hot bucket under load, ten minutes each, and 50 kills (SOAK=30m)
 	@$(WITH_UNTUNED_STACK) $(GO) test -timeout 3h -count 1 -parallel 1 -tags slow,matrix -run 'RestartsUnderLoad|HotScope|KilledAgain' -v ./internal/daemon -restarts $(SOAK) -soak $(SOAK) -soak-rate 1000 -kills 50
 
 .PHONY: test-all
-test-all: lint test test-race test-slow ## lint, test, test-race and test-slow
+test-all: lint test test-race test-slow ## run lint, test, test-race and test-slow
 
 STEPS ?=
 .PHONY: release-check
-release-check: ## everything that CI leaves out; takes hours, needs micromamba and root (STEPS='browser package')
+release-check: ## run everything that CI skips; takes hours, needs micromamba and root (STEPS='browser package')
 	@.ci/release-check $(STEPS)
 
 .PHONY: test-up
-test-up: $(DEVSTACK) ## start the shared test stack and leave it running, for `go test` by hand
+test-up: $(DEVSTACK) ## start the shared test stack and leave it running, for manual `go test` runs
 	@$(DEVSTACK) up --dir .run/test --for-tests
 
 .PHONY: test-down
-test-down: $(DEVSTACK) ## end the shared test stack
+test-down: $(DEVSTACK) ## stop the shared test stack
 	@$(DEVSTACK) down --dir .run/test
 
 BENCH := $(WITH_UNTUNED_STACK) $(GO) -C bench test -timeout 60m -count 1 -v
 
 .PHONY: bench
-bench: $(DEVSTACK) ## measure beside reference loops, asynq and River; fails below what is required; writes docs/reference/performance.md
+bench: $(DEVSTACK) ## benchmark against reference loops, asynq and River; fails on a missed target; writes docs/reference/performance.md
 	@$(BENCH) -publish
 
 .PHONY: bench-quick
-bench-quick: $(DEVSTACK) ## the shorter rows of bench; writes nothing (TESTFLAGS='-run GiveBack')
+bench-quick: $(DEVSTACK) ## run the shorter benchmarks; writes nothing (TESTFLAGS='-run GiveBack')
 	@$(BENCH) $(TESTFLAGS) -quick
 
 # Each part writes its own section, and has its own flags: make bench-gateway BENCHPARTS=sale BENCHFLAGS='-thousands 100'
@@ -186,7 +186,7 @@ BENCHPARTS ?= cost sale faults crowd
 BENCHFLAGS ?=
 bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 1 -tags bench -run '^$2$$' -v $3 -args -publish $(BENCHFLAGS))
 .PHONY: bench-gateway
-bench-gateway: $(DEVSTACK) ## gateways under load; writes docs/reference/bench-gateway.md (BENCHPARTS='cost sale faults crowd')
+bench-gateway: $(DEVSTACK) ## load-test the gateways; writes docs/reference/bench-gateway.md (BENCHPARTS='cost sale faults crowd')
 	@$(call bench_part,cost,TestBenchCost,./internal/tests/rush)
 	@$(call bench_part,sale,TestBenchSale,./examples,$(WITH_UNTUNED_STACK))
 	@$(call bench_part,faults,TestBenchGateway,./client)
@@ -204,7 +204,7 @@ lint-java: $(DEVSTACK)
 	mvn -q -B -f examples/java -pl contract checkstyle:check
 
 .PHONY: vuln
-vuln: $(GOVULNCHECK) ## look for known vulnerabilities in what the daemon calls
+vuln: $(GOVULNCHECK) ## scan for known vulnerabilities in code that the daemon calls
 	@db=$$($(GO) mod download -json golang.org/x/vulndb@$(VULNDB_VERSION) | sed -n 's/^\t"Dir": "\(.*\)",$$/\1/p'); \
 	$(GOVULNCHECK) -db "file://$$db/data/osv" ./cmd/reconciler
 
@@ -214,7 +214,7 @@ cover: $(DEVSTACK) ## test with coverage of all packages, written to coverage.ou
 	$(GO) tool cover -func coverage.out | tail -1
 
 .PHONY: clean
-clean: down test-down ## end all stacks and remove what was built and fetched
+clean: down test-down ## stop all stacks and remove build outputs and downloads
 	rm -rf .bin .run dist coverage.out examples/java/*/target
 
 # Compiling them again is a cache hit if nothing changed.

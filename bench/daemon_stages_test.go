@@ -120,7 +120,7 @@ func TestResend(t *testing.T) {
 		does: "Checks for an order first. Messages are acknowledged individually, without the rocketmq.send_rate limit.",
 		limit: "One broker request per message. In production, `rocketmq.send_rate` (5,000 per second by default). " +
 			"Each trial also starts rate limited, until the daemon detects that Redis is quiet.",
-		beside: []reference{{name: "bare loop", value: rates[1], aim: bound{atLeast: 0.9}, want: bound{atLeast: 0.72}, does: "Records, sends and marks. Never queries PostgreSQL."}},
+		beside: []reference{{name: "minimal loop", value: rates[1], aim: bound{atLeast: 0.9}, want: bound{atLeast: 0.72}, does: "Records, sends and marks. Never queries PostgreSQL."}},
 	})
 }
 

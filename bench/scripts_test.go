@@ -59,7 +59,7 @@ func TestScripts(t *testing.T) {
 			work: row.work, unit: "instructions", value: s.instructions(counts, row, "../lua/"+row.script+".lua"),
 			does: "One call in the server, counted by callgrind.", limit: row.limit,
 			beside: []reference{{
-				name: "floor", value: s.instructions(counts, row, "testdata/floor_"+row.floor+".lua"), aim: bound{atMost: 1.3}, want: bound{atMost: row.atMost},
+				name: "minimal script", value: s.instructions(counts, row, "testdata/floor_"+row.floor+".lua"), aim: bound{atMost: 1.3}, want: bound{atMost: row.atMost},
 				does: "The reads and writes of the contract, without validation.",
 			}},
 		})

@@ -7,7 +7,7 @@ RUN go mod download
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=${VERSION}" -o /reconciler ./cmd/reconciler
 
-# No shell and no root: the program, certificates and time zones.
+# Non-root image without a shell: only the binary, CA certificates and time zone data.
 FROM gcr.io/distroless/static-debian12:nonroot
 COPY --from=build /reconciler /usr/bin/reconciler
 COPY config.yaml /etc/reconciler/config.yaml

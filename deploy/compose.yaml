@@ -1,4 +1,4 @@
-# The reconciler with the services that it needs, for trying it out:
+# A local trial of the reconciler and the services it needs:
 #
 #   docker compose -f deploy/compose.yaml run --rm --build --no-deps reconciler config token
 #   export RECONCILER_ADMIN_CHANGE_TOKEN_SHA256=…            # the hash that it printed
@@ -6,10 +6,10 @@
 #   docker compose -f deploy/compose.yaml run --rm reconciler status
 #
 # The console is at http://127.0.0.1:8642; sign in with the token itself.
-# Without a token everything runs, and nobody can sign in.
+# Without a token everything runs, but nobody can sign in.
 #
 # Ports are published on loopback only. Do not use it in production: its
-# passwords are known, each service runs once, and the daemon is the database's owner.
+# passwords are public, nothing is replicated, and the daemon connects as the database owner.
 name: seckill
 
 x-reconciler: &reconciler
@@ -36,11 +36,11 @@ services:
     environment:
       <<: *settings
       RECONCILER_ADMIN_CHANGE_TOKEN_SHA256: ${RECONCILER_ADMIN_CHANGE_TOKEN_SHA256:-}
-    # A token on an address that others reach needs TLS, so the daemon listens on
-    # loopback only, and the service console, in the same network, passes on to it.
+    # Token sign-in on a non-loopback address needs TLS, so the daemon listens on
+    # loopback only. The console service shares its network namespace and forwards to it.
     ports: ["127.0.0.1:8642:8643"]
     restart: unless-stopped
-    stop_grace_period: 45s # run.stop_timeout, and what comes after it
+    stop_grace_period: 45s # run.stop_timeout plus cleanup
     depends_on:
       redis: {condition: service_healthy}
       migrate: {condition: service_completed_successfully}
@@ -56,7 +56,7 @@ services:
     security_opt: ["no-new-privileges:true"]
     restart: unless-stopped
 
-  # Schema seckill, and shop, the reference order side.
+  # Creates the seckill schema and the reference shop's schema, shop.
   migrate:
     <<: *reconciler
     command: [migrate, up, --with-reference]
@@ -83,7 +83,7 @@ services:
     ports: ["127.0.0.1:5432:5432"]
     volumes: ["postgres:/var/lib/postgresql/data"]
     healthcheck:
-      # Over TCP: the server that initializes the volume listens on no port.
+      # Check over TCP, which the temporary server that initializes the volume does not listen on.
       test: [CMD, pg_isready, -h, 127.0.0.1, -U, seckill, -d, seckill]
       interval: 2s
       timeout: 2s
@@ -110,7 +110,7 @@ services:
     depends_on:
       namesrv: {condition: service_healthy}
 
-  # The topic of the order messages and the consumers' group.
+  # Creates the order topic and the consumer group.
   topics:
     <<: *rocketmq
     command:

@@ -8,13 +8,12 @@ section: admin
 priority: optional
 maintainer: ${MAINTAINER}
 description: |-
-  drive stuck flash-sale reservations to an order or a release
+  inventory reconciliation daemon for flash sales
   In a flash sale, a gateway reserves stock in Redis and sends an order message
   through RocketMQ; a consumer turns it into an order in PostgreSQL. This daemon
-  finds the reservations that were left half done and drives each to its end,
-  exactly once: to the order that exists, to another send of its message, or to
-  the release of its unit. It also compares both sides and repairs what is
-  provably safe to repair.
+  recovers each stuck reservation by confirming its order, resending its message
+  or releasing its unit exactly once. It also reconciles Redis with PostgreSQL
+  and applies provably safe repairs.
 homepage: https://github.com/seckill/reconciler
 license: Apache-2.0
 depends: [procps, systemd (>= 251)] # credentials.conf uses %d

@@ -231,7 +231,7 @@ func TestRefusedRepairs(t *testing.T) {
 			func(s *sale, all []booking) {
 				s.lose(all[0], false)
 				s.unguarded(`UPDATE shop.orders SET request_id = '' WHERE reservation_id = $1`, all[0].id)
-			}, "lost_reservation none", "Restore it from the order",
+			}, "lost_reservation none", "Restore the reservation from the order",
 		},
 		"a marker that names another live order": {
 			func(s *sale, all []booking) {
@@ -241,7 +241,7 @@ func TestRefusedRepairs(t *testing.T) {
 		"a marker of a released one": {
 			func(s *sale, all []booking) {
 				s.do("set", all[55].scope.UserKey(all[55].user), all[55].id, "PX", 100_000_000)
-			}, "user_marker_mismatch none", "Delete a user's key that names a released reservation",
+			}, "user_marker_mismatch none", "If a buyer's key points to a released reservation",
 		},
 		"confirm is manual": {
 			func(s *sale, all []booking) {

@@ -21,8 +21,8 @@ import (
 )
 
 func newAdopt(a *app) *cobra.Command {
-	cmd := group("adopt", "Install the reconciler beside your shop",
-		"`plan` writes what has to be done into four files, and `apply` does it. See docs/adopt/adopting.md.",
+	cmd := group("adopt", "Install the reconciler in an existing shop",
+		"`plan` writes the installation plan to four files, and `apply` runs it. See docs/adopt/adopting.md.",
 		newAdoptPlan(a), newAdoptApply(a))
 	cmd.Example = "  reconciler adopt plan adoption --redis redis-1:6379 --postgres postgres://reader@db/shop --rocketmq mq-1:9876"
 	return cmd
@@ -31,20 +31,20 @@ func newAdopt(a *app) *cobra.Command {
 func newAdoptPlan(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan DIR",
-		Short: "Check the shop, and write the files that would install the reconciler",
-		Long: `Does what ` + "`reconciler check`" + ` does, with the same rights, and writes into DIR:
+		Short: "Check the shop and generate the installation files",
+		Long: `Runs ` + "`reconciler check`" + `, with the same permissions, and writes these files to DIR:
 
-  config.yaml  the daemon's settings, with the topic, group and form of the gateway's messages
+  config.yaml  the daemon's settings, with the topic, group and format of the gateway's messages
   orders.sql   the SELECT through which the daemon reads your orders
   setup.sql    roles, indexes, grants and the trigger on your order table
-  undo.sql     takes setup.sql back
+  undo.sql     reverts setup.sql
 
-It changes no service. What only you know is asked, or marked with a comment line in the file.
-So is the choice of the order table, unless the data prove it. With --orders FILE, your SELECT
-decides: the trigger goes on a table that it reads. The output ends with what will change for
-your own programs.
+No service is modified. It prompts for anything that it cannot detect, or marks it with a
+comment in the file. This includes the order table, unless the data identifies it. With
+--orders FILE, the trigger is installed on a table that your SELECT reads. The output ends
+with what will change for your applications.
 
-Exit status: 0 the files are written, whatever the check has found; 3 something could not be found.`,
+Exit status: 0 files written, regardless of findings; 3 something could not be found.`,
 		Example: "  reconciler adopt plan adoption --redis redis-1:6379 --postgres postgres://reader@db/shop --rocketmq mq-1:9876 --cancelled status=40",
 		Args:    args("DIR"),
 	}
@@ -91,13 +91,14 @@ Exit status: 0 the files are written, whatever the check has found; 3 something 
 func newAdoptApply(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "apply DIR",
-		Short: "Carry out a plan, and check the result",
-		Long: `Runs DIR/setup.sql with one privileged login: a superuser, or one that owns the order
-table and may create roles and schemas. It waits for no lock longer than 0.4 s at a
-time, so a sale may go on. After any interruption, run it again.
+		Short: "Apply a plan and verify the result",
+		Long: `Runs DIR/setup.sql with one privileged login: a superuser, or a role that owns the order
+table and can create roles and schemas. Each lock wait is limited to 0.4 s, so it can run
+during a sale. If it is interrupted, run it again.
 
-Then it uses DIR/config.yaml, as the daemon will: it registers the sales that have
-orders, and runs doctor and a deep comparison. It starts no daemon and releases nothing.
+It then uses DIR/config.yaml, as the daemon will, to register the sales that have orders
+and run doctor and a deep reconciliation. It does not start the daemon or release
+anything.
 
 Exit status: 0 installed and consistent, 1 not installed or something is broken,
 2 installed, and there is drift for the daemon to repair, 3 something could not be read.`,

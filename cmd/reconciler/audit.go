@@ -17,8 +17,8 @@ import (
 
 func newAudit(a *app) *cobra.Command {
 	cmd := group("audit", "See who changed what, and why",
-		`The audit trail has an entry for each change that a person made, and for the daemon's repairs.
-Nobody can change or delete an entry.`, newAuditList(a))
+		`The audit trail records every operator change and the daemon's repairs. Entries cannot be
+edited or deleted.`, newAuditList(a))
 	cmd.Example = "  reconciler audit list"
 	return cmd
 }
@@ -29,10 +29,10 @@ const maxAuditEntries = 100_000
 func newAuditList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the audit trail, the newest entry first",
-		Long: `Lists the audit trail, the newest entry first. A name is marked as unverified unless the
-proxy of admin.trusted_proxy gave it: with a token or a command, people name themselves.
-LOGIN is the role in PostgreSQL that wrote the entry.`,
+		Short: "List the audit trail, newest first",
+		Long: `Lists the audit trail, newest first. Names given with a token or a command are
+self-reported, so a name is marked as unverified unless it came from admin.trusted_proxy.
+LOGIN is the PostgreSQL role that wrote the entry.`,
 		Example: `  reconciler audit list --since 24h
   reconciler audit list --by alice --activity 10001 --output json
   reconciler audit list --action mode_switched --before 5200`,
@@ -43,11 +43,11 @@ LOGIN is the role in PostgreSQL that wrote the entry.`,
 	f := cmd.Flags()
 	f.StringVar(&filter.Actor, "by", "", "only entries under this `name`")
 	f.StringVar(&filter.Action, "action", "", "only entries of this `action`, as the list shows it")
-	f.StringVar(&filter.ActivityID, "activity", "", "only entries about scopes of this `activity`")
-	f.StringVar(&filter.SKUID, "sku", "", "only entries about scopes of this `SKU`")
-	f.DurationVar(&since, "since", 0, "only entries of the last `duration`, such as 24h")
-	f.Int64Var(&filter.Before, "before", 0, "only entries below this `id`, to go on where a list ended")
-	f.IntVar(&filter.Limit, "limit", 50, "most entries to list, up to 100000")
+	f.StringVar(&filter.ActivityID, "activity", "", "only entries for this `activity`")
+	f.StringVar(&filter.SKUID, "sku", "", "only entries for this `SKU`")
+	f.DurationVar(&since, "since", 0, "only entries from the last `duration`, such as 24h")
+	f.Int64Var(&filter.Before, "before", 0, "only entries below this `id`, to get the next page")
+	f.IntVar(&filter.Limit, "limit", 50, "maximum number of entries, up to 100000")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if filter.Limit < 1 || filter.Limit > maxAuditEntries || since < 0 || filter.Before < 0 {

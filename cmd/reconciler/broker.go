@@ -11,10 +11,10 @@ import (
 )
 
 func newBroker(a *app) *cobra.Command {
-	cmd := group("broker", "See and forget the brokers that messages may be on",
-		`Every broker ever seen with the order topic must be read before a message counts
-as absent. One that is gone for good keeps its messages waiting until it is
-forgotten.`,
+	cmd := group("broker", "List or forget the brokers that may hold order messages",
+		`A message counts as absent only after every broker that ever hosted the order topic has
+been read. If a broker is permanently gone, its messages stay undecided until you forget
+it.`,
 		newBrokerList(a), newBrokerForget(a))
 	cmd.Example = "  reconciler broker list"
 	return cmd
@@ -30,7 +30,7 @@ type queueView struct {
 func newBrokerList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list",
-		Short:   "List the brokers that are expected, with their topics and queues",
+		Short:   "List the expected brokers with their topics and queues",
 		Example: "  reconciler broker list",
 		Args:    args(),
 	}
@@ -65,19 +65,19 @@ func printQueues(out *result, none string, queues []pgstore.ExpectedQueue) error
 func newBrokerForget(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "forget NAME",
-		Short: "Give up a broker that will not come back",
-		Long: `Takes a broker off the list of those that must be read. Messages that only it
-holds count as lost from then on. A broker that is seen again is expected again.
-Shows the brokers that are left.
+		Short: "Forget a broker that is permanently gone",
+		Long: `Removes a broker from the list of brokers that must be read, and prints the remaining
+ones. Messages stored only on that broker then count as lost. If it reappears, it is added
+back.
 
-A broker that answers is refused. If the name was never seen, or no name server answers, a
-terminal asks; a script gets a warning and goes on.`,
+You cannot forget a broker that still responds. If the name is unknown or no name server
+responds, the command prompts on a terminal; in a script it warns and continues.`,
 		Example: `  reconciler broker forget broker-b --reason "disk destroyed"`,
 		Args:    args("NAME"),
 	}
 	var f stores.Forgetting
-	force := cmd.Flags().Bool("force", false, "do not ask if the broker is not in the list, or no name server answers")
-	cmd.Flags().BoolVar(&f.LostQueues, "lost-queues", false, "the broker answers: give up only the queues that it no longer has")
+	force := cmd.Flags().Bool("force", false, "do not prompt if the broker is not listed or no name server responds")
+	cmd.Flags().BoolVar(&f.LostQueues, "lost-queues", false, "for a running broker, forget only the queues that it no longer has")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

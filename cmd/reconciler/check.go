@@ -24,19 +24,19 @@ func newCheck(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Compare Redis with your orders, without installing or changing anything",
-		Long: `Finds the sales in Redis, and your order table by the ids that Redis knows. Then it makes
-every check of ` + "`reconcile --deep`" + ` that needs no installation, and says which units are held
-for nobody, which orders have no unit and which buyers wait. It may run during a sale.
+		Long: `Finds the sales in Redis, and uses the ids stored there to find your order table. It then runs
+every check of ` + "`reconcile --deep`" + ` that needs no installation, and reports units reserved
+for no buyer, orders without a unit, and waiting buyers. It is safe to run during a sale.
 
-It needs no configuration file, and only these rights:
+It needs no configuration file, and only these permissions:
 
-  PostgreSQL  SELECT on the tables of the orders. The server may be a hot standby.
+  PostgreSQL  SELECT on the order tables. The server may be a hot standby.
   Redis       those of seckill-reader in deploy/redis/users.acl, which include
               ` + check.RedisRights + `
   RocketMQ    optional: to list topics and read their messages
 
-Give passwords as RECONCILER_REDIS_USERNAME, RECONCILER_REDIS_PASSWORD and PGPASSWORD.
-With another format than table, the report alone goes to standard output.
+Pass credentials in RECONCILER_REDIS_USERNAME, RECONCILER_REDIS_PASSWORD and PGPASSWORD.
+In formats other than table, only the report goes to standard output.
 
 Exit status: 0 consistent, 2 drift confirmed, 3 something could not be found, read or settled.`,
 		Example: `  reconciler check --redis redis-1:6379 --postgres postgres://reader@db/shop
@@ -80,13 +80,13 @@ type checkFlags struct {
 
 func newCheckFlags(cmd *cobra.Command) *checkFlags {
 	given, flags := &checkFlags{selected: selectorFlags(cmd, false)}, cmd.Flags()
-	settingFlag(flags, "redis.addrs", "redis", "`host:port` of Redis, or of some nodes of its cluster, with commas between them")
-	settingFlag(flags, "postgres.url", "postgres", "`URL` of the orders' database")
-	settingFlag(flags, "rocketmq.name_servers", "rocketmq", "`host:port` of RocketMQ's name servers (default: messages are not looked for)")
-	settingFlag(flags, "reconcile.settle", "settle", "`pause` between two rounds")
+	settingFlag(flags, "redis.addrs", "redis", "`host:port` of Redis, or a comma-separated list of cluster nodes")
+	settingFlag(flags, "postgres.url", "postgres", "`URL` of the order database")
+	settingFlag(flags, "rocketmq.name_servers", "rocketmq", "`host:port` of RocketMQ's name servers (default: messages are not checked)")
+	settingFlag(flags, "reconcile.settle", "settle", "`pause` between rounds")
 	flags.StringVar(&given.orders, "orders", "", "`file` with the SELECT for the orders, as in docs/adopt/adopting.md (default: find them)")
 	flags.StringArrayVar(&given.cancelled, "cancelled", nil, "`column=values` that mean cancelled, or none; may be repeated (default: ask)")
-	flags.BoolVar(&given.whole, "read-whole-tables", false, "read large tables whole where no index serves")
+	flags.BoolVar(&given.whole, "read-whole-tables", false, "allow full scans of large tables that have no suitable index")
 	cmd.MarkFlagsMutuallyExclusive("orders", "cancelled")
 	return given
 }

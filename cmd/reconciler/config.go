@@ -22,8 +22,8 @@ func newConfigCheck(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Check the settings without connecting to anything",
-		Long: `Reads the file, the environment and the flags, and names every setting that is
-unknown, of the wrong kind, out of range or in contradiction to another one.`,
+		Long: `Reads the file, the environment and the flags, and reports every setting that is unknown,
+has the wrong type, is out of range or conflicts with another.`,
 		Example: "  reconciler config check --config /etc/reconciler/config.yaml",
 		Args:    args(),
 	}
@@ -47,8 +47,8 @@ unknown, of the wrong kind, out of range or in contradiction to another one.`,
 func newConfigShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show",
-		Short: "Show the settings in force and where each comes from",
-		Long:  "Lists every setting. Secrets are masked, passwords inside connection strings too.",
+		Short: "Show the effective settings and their sources",
+		Long:  "Lists every setting. Secrets are masked, including passwords in connection strings.",
 		Example: `  reconciler config show
   RECONCILER_MODE=act reconciler config show --output json`,
 		Args: args(),
@@ -78,9 +78,10 @@ func newConfigShow(a *app) *cobra.Command {
 func newConfigToken(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "token",
-		Short: "Draw a token for the console and the API",
-		Long: `Prints a new token and its hash. The hash goes into admin.read_token_sha256 or
-admin.change_token_sha256; the token goes to the person or program, and is kept nowhere.`,
+		Short: "Generate a token for the console and the API",
+		Long: `Prints a new token and its hash. Put the hash in admin.read_token_sha256 or
+admin.change_token_sha256, and give the token to the user or program. The token is not
+stored.`,
 		Example: "  reconciler config token",
 		Args:    args(),
 	}

@@ -15,33 +15,34 @@ func newDemo(a *app) *cobra.Command {
 	o := demo.Default()
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Break a whole flash sale on real services and watch the daemon repair it",
-		Long: `Starts its own Redis, PostgreSQL and RocketMQ, and installs what is missing. Then it sells
-to a crowd while processes die, messages get lost and Redis fails over. The daemon brings
-every reservation to an end, moves leftover units to sold-out buckets, and puts the units
-of unpaid orders on sale again. The result is counted independently of the daemon and
-written to report.md and report.json. It ends with the account of the sale, which is checked
-against that count and written to account.html. The services end with the demo.
+		Short: "Inject faults into a flash sale on real services and watch it recover",
+		Long: `Starts its own Redis, PostgreSQL and RocketMQ, then runs a sale while processes crash,
+messages are lost and Redis fails over. The daemon decides every reservation, moves spare
+units to sold-out buckets, and resells the units of unpaid orders. The result is counted
+independently of the daemon and written to report.md and report.json. Finally, the sale
+report is checked against that count and written to account.html. The services stop when
+the demo exits.
 
-It needs Linux, and uses Redis, PostgreSQL, Java and Maven from the PATH. It installs missing
-ones with apt-get, or prints a micromamba command that installs them without root.
-The services listen on 127.0.0.1. Only the broker's replication port is open on all
-addresses, which RocketMQ cannot be told otherwise: it shows the demo's messages to anybody.
+It requires Linux, and uses Redis, PostgreSQL, Java and Maven from the PATH. It installs
+missing ones with apt-get, or prints a micromamba command that installs them without root.
+The services listen on 127.0.0.1, except for the broker's replication port. RocketMQ
+always opens that port on all interfaces, so anyone who can reach it can read the demo's
+messages.
 
-Exit status: 0 every promise was kept, 2 one was broken, 1 the demo itself failed.`,
+Exit status: 0 all guarantees held, 2 a guarantee was violated, 1 the demo itself failed.`,
 		Example: "  reconciler demo\n  reconciler demo --users 3000 --units 1000 --seed 7",
 		Args:    args(),
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.Dir, "dir", o.Dir, "`directory` for services, settings, logs and reports")
-	f.IntVar(&o.Users, "users", o.Users, "`number` of users of the rush, each of whom tries once; those who are turned away ask again at the end")
+	f.IntVar(&o.Users, "users", o.Users, "`number` of buyers; each tries once, and those turned away retry at the end")
 	f.Int64Var(&o.Units, "units", o.Units, "`number` of units to sell")
 	f.Int64Var(&o.Buckets, "buckets", o.Buckets, "`number` of stock buckets")
 	f.Float64Var(&o.Rate, "rate", o.Rate, "`requests` per second")
 	f.Uint64Var(&o.Seed, "seed", o.Seed, "`number` that seeds the random faults")
-	f.Float64Var(&o.Share, "share", o.Share, fmt.Sprintf("`part` of the reservations that each fault hits, 0 to %g", demo.MaxShare()))
-	f.Float64Var(&o.Unpaid, "unpaid", o.Unpaid, fmt.Sprintf("`part` of the users who do not pay in time, 0 to %g", demo.MaxUnpaid))
-	f.DurationVar(&o.Limit, "limit", o.Limit, "`time` that each phase of the recovery may take")
+	f.Float64Var(&o.Share, "share", o.Share, fmt.Sprintf("`fraction` of reservations affected by each fault, 0 to %g", demo.MaxShare()))
+	f.Float64Var(&o.Unpaid, "unpaid", o.Unpaid, fmt.Sprintf("`fraction` of buyers who do not pay in time, 0 to %g", demo.MaxUnpaid))
+	f.DurationVar(&o.Limit, "limit", o.Limit, "`time` limit for each recovery phase")
 	f.BoolVar(&o.Verbose, "verbose", false, "show every command and counter, and print the whole report instead of a summary")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

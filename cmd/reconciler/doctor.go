@@ -21,19 +21,19 @@ func newDoctor(a *app) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Examine Redis, PostgreSQL and RocketMQ, and say what to put right",
-		Long: `Asks every Redis server, PostgreSQL, every name server and broker how it is set up,
-and says of each thing whether it is ok, a risk (warning) or broken, why, and what to
-do. It loads the scripts on each master and runs one that only reads. It changes no
-data. To find sales that are not registered, it scans Redis for ten seconds at most.
-What a managed service does not offer is a note, and counts as ok.
+		Short: "Check Redis, PostgreSQL and RocketMQ, and suggest fixes",
+		Long: `Checks the configuration of PostgreSQL and of every Redis server, name server and broker.
+Each item is reported as ok, a risk (warning) or broken, with the reason and the fix. It
+loads the scripts on each master and runs a read-only one; no data is changed. It scans
+Redis for up to ten seconds to find unregistered sales. A feature that a managed service
+does not offer is reported as a note and counts as ok.
 
 Exit status: 0 nothing is broken, 1 something is, 3 something could not be read.`,
 		Example: "  reconciler doctor\n  reconciler doctor --all --output json",
 		Args:    args(),
 	}
-	cmd.Flags().DurationVar(&limit, "limit", 20*time.Second, "longest time of the whole examination")
-	cmd.Flags().BoolVar(&all, "all", false, "show what is ok too (JSON always does)")
+	cmd.Flags().DurationVar(&limit, "limit", 20*time.Second, "timeout for the whole run")
+	cmd.Flags().BoolVar(&all, "all", false, "also show passing checks (JSON always does)")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		loaded, err := a.settings(cmd)

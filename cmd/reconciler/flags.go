@@ -65,8 +65,8 @@ type act struct{ actor, reason string }
 // actFlags adds --actor and --reason.
 func actFlags(cmd *cobra.Command) *act {
 	var by act
-	cmd.Flags().StringVar(&by.actor, "actor", loginName(), "who does it, for the audit trail")
-	cmd.Flags().StringVar(&by.reason, "reason", "", "why, for the audit trail")
+	cmd.Flags().StringVar(&by.actor, "actor", loginName(), "operator name for the audit trail")
+	cmd.Flags().StringVar(&by.reason, "reason", "", "reason to record in the audit trail")
 	return &by
 }
 

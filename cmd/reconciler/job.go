@@ -21,10 +21,10 @@ import (
 var jobNames = daemon.JobNames()
 
 func newJob(a *app) *cobra.Command {
-	cmd := group("job", "See, pause and run the daemon's jobs",
+	cmd := group("job", "List, pause and run the daemon's jobs",
 		`The jobs are
   `+strings.Join(jobNames, "\n  ")+`
-A pause outlasts a restart of the daemon. A run by hand is made by the daemon that holds the lease.`,
+A pause persists across daemon restarts. Manual runs execute on the leader.`,
 		newJobList(a), newJobPause(a), newJobResume(a), newJobRun(a))
 	cmd.Example = "  reconciler job list"
 	return cmd
@@ -34,9 +34,9 @@ func newJobList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the jobs with their last run",
-		Long: `Lists the jobs with their last run. Standard error gets the next run of each job that
-runs by the clock, in the time zone of this machine or of the variable TZ. That comes from this
-command's settings, so give it the daemon's.`,
+		Long: `Lists the jobs with their last run. The next run of each cron job is printed to standard
+error, in the local time zone or that of TZ. It is calculated from this command's
+settings, so use the same settings as the daemon.`,
 		Example: "  reconciler job list --output json",
 		Args:    args(),
 	}
@@ -102,7 +102,7 @@ func firstLine(s string) string {
 func newJobPause(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "pause NAME",
-		Short:   "Keep a job from being run by the schedule, also after a restart",
+		Short:   "Pause a job's scheduled runs, even across restarts",
 		Example: `  reconciler job pause fencer --reason "consumer is being replaced"`,
 	}
 	return jobChange(a, cmd, pgstore.Jobs.Pause)
@@ -111,7 +111,7 @@ func newJobPause(a *app) *cobra.Command {
 func newJobResume(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "resume NAME",
-		Short:   "Let a paused job run again",
+		Short:   "Resume a paused job",
 		Example: "  reconciler job resume fencer",
 	}
 	return jobChange(a, cmd, pgstore.Jobs.Resume)
@@ -140,15 +140,15 @@ func newJobRun(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run NAME",
 		Short: "Ask the daemon to run a job now",
-		Long: `Asks the daemon that holds the lease to run a job now, besides its schedule, and
-also if it is paused. With --wait it waits for the run and shows it; the exit
-status is 1 if the run failed, 3 if it did not end in time or no daemon runs.`,
+		Long: `Asks the leader to run a job now, in addition to its schedule, even if it is paused. With
+--wait it waits for the run and prints the result. The exit status is then 1 if the run
+failed, and 3 if it timed out or no daemon is running.`,
 		Example: `  reconciler job run scanner
   reconciler job run fencer --wait 30s`,
 		Args: args("NAME"),
 	}
 	var wait time.Duration
-	cmd.Flags().DurationVar(&wait, "wait", 0, "wait so long for the end of the run")
+	cmd.Flags().DurationVar(&wait, "wait", 0, "how long to wait for the run to finish")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -49,7 +49,7 @@ func TestRedisWithoutAdministrativeCommands(t *testing.T) {
 				}
 			}
 			if !slices.ContainsFunc(report.Rows, func(row doctor.Row) bool { return row.Check == "scripts" }) {
-				t.Error("the scripts were not tried")
+				t.Error("the scripts were not tested")
 			}
 			if status == exitIncomplete || !slices.Equal(notes, tt.notes) {
 				t.Errorf("status %d with notes %v, want notes %v\n%s", status, notes, tt.notes, stderr)
@@ -95,11 +95,11 @@ func TestDoctorTriesTheScripts(t *testing.T) {
 		state            doctor.State
 		says             string
 	}{
-		"a cluster":          {addr: cluster, masters: 3, state: doctor.OK, says: "a reading one ran"},
+		"a cluster":          {addr: cluster, masters: 3, state: doctor.OK, says: "a read-only script ran"},
 		"one node of it":     {addr: cluster, mode: config.RedisStandalone, state: doctor.Broken, says: "set redis.mode"},
 		"a checking proxy":   {addr: refusing("script", "unpack", "bad lua script for redis cluster, x"), state: doctor.Broken, says: "script_check_enable"},
 		"no reading scripts": {addr: refusing("evalsha_ro", "", "unknown command 'evalsha_ro'"), state: doctor.Broken, says: "direct address"},
-		"a reader":           {addr: server, user: "reader", state: doctor.Warning, says: "were not tried"},
+		"a reader":           {addr: server, user: "reader", state: doctor.Warning, says: "were not tested"},
 		"no right to load":   {addr: server, user: "no-load", state: doctor.Broken, says: "allow SCRIPT LOAD"},
 		"no right inside":    {addr: server, user: "no-time", state: doctor.Broken, says: "users.acl"},
 		"nobody there":       {addr: stacktest.DeadAddr(t), mode: config.RedisStandalone, state: doctor.Broken, says: "could not be read"},

@@ -18,9 +18,9 @@ import (
 )
 
 func newMigrate(a *app) *cobra.Command {
-	cmd := group("migrate", "Create and change the database's schema seckill",
-		`Applies the numbered steps of schema seckill, which holds the claims. It connects
-with postgres.migrate_url if that is set, else with postgres.url.`,
+	cmd := group("migrate", "Create and migrate the seckill database schema",
+		`Applies the numbered migrations of schema seckill, which holds the claims. It connects
+with postgres.migrate_url if set, otherwise with postgres.url.`,
 		newMigrateUp(a), newMigrateDown(a), newMigrateStatus(a), newMigrateEvidence(a))
 	cmd.Example = "  reconciler migrate up"
 	return cmd
@@ -29,14 +29,16 @@ with postgres.migrate_url if that is set, else with postgres.url.`,
 func newMigrateUp(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "up",
-		Short: "Apply what is missing",
-		Long: `Applies the missing steps. After logical replication it also sets the sequences of schema seckill.
+		Short: "Apply pending migrations",
+		Long: `Applies pending migrations. After logical replication it also sets the sequences of schema
+seckill.
 
-pg_dump must read every table. So the database's owner, and each role that could read all
-of schema seckill, may read the new tables too. A warning names every other login that can
-read the shop's tables and not ours, with the grants that it needs.`,
+Because pg_dump must read every table, read access to new tables is granted to the
+database owner and to each role that could read all of schema seckill. A warning lists any
+other login that can read the shop's tables but not the reconciler's, with the grants it
+needs.`,
 		Example: `  reconciler migrate up
-  reconciler migrate up --with-reference   # and schema shop, the reference order side`,
+  reconciler migrate up --with-reference   # include the reference schema, shop`,
 		Args: args(),
 	}
 	return migrateSteps(a, cmd, "nothing to apply", a.upAndCheckBackups)
@@ -59,12 +61,12 @@ func (a *app) upAndCheckBackups(ctx context.Context, url string, o migrations.Op
 func newMigrateDown(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "down",
-		Short: "Roll the newest step back",
-		Long: `Rolls back one step, the newest. It refuses to drop claims or orders, the order
-fence while an order table carries it, and anything of schema seckill while mode is
-switched to observe: an older program does not know the switch.`,
+		Short: "Roll back the latest migration",
+		Long: `Rolls back the latest migration only. It refuses to drop claims or orders, or the order
+trigger while an order table uses it. It also refuses to drop anything in schema seckill
+while the mode is switched to observe, because an older binary would ignore the switch.`,
 		Example: `  reconciler migrate down
-  reconciler migrate down --with-reference   # the newest step of schema shop`,
+  reconciler migrate down --with-reference   # the latest migration of schema shop`,
 		Args: args(),
 	}
 	return migrateSteps(a, cmd, "nothing to roll back", downUnlessSwitched)
@@ -94,7 +96,7 @@ type migrateFunc func(ctx context.Context, url string, o migrations.Options) ([]
 // when a later one failed.
 func migrateSteps(a *app, cmd *cobra.Command, none string, run migrateFunc) *cobra.Command {
 	var opts migrations.Options
-	cmd.Flags().BoolVar(&opts.WithReference, "with-reference", false, "include schema shop, the reference order side")
+	cmd.Flags().BoolVar(&opts.WithReference, "with-reference", false, "include the reference schema, shop")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		url, err := a.migrateURL(cmd)
@@ -113,7 +115,7 @@ func migrateSteps(a *app, cmd *cobra.Command, none string, run migrateFunc) *cob
 func newMigrateStatus(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "status",
-		Short:   "List all steps and which of them are applied",
+		Short:   "List all migrations and whether they are applied",
 		Example: "  reconciler migrate status --output json",
 		Args:    args(),
 	}
@@ -152,15 +154,15 @@ func newMigrateEvidence(a *app) *cobra.Command {
 	var suspend, resume bool
 	cmd := &cobra.Command{
 		Use:   "evidence FILE",
-		Short: "Install a view of your own over your order tables",
-		Long: `Makes the query in FILE ("-" is standard input) the view order_evidence, through
-which orders are found: one SELECT with the columns reservation_id, order_id, request_id,
-activity_id, sku_id, activity_version, bucket_id, user_id, active and created_at.
-It replaces the view in force in one transaction, or changes nothing.
+		Short: "Install a custom view over your order tables",
+		Long: `Installs the query in FILE ("-" for standard input) as the order_evidence view, which is
+used to find orders. It must be one SELECT with the columns reservation_id, order_id,
+request_id, activity_id, sku_id, activity_version, bucket_id, user_id, active and created_at.
+The current view is replaced atomically.
 
-PostgreSQL does not change the type of a column that a view reads. --suspend takes the
-view off your tables, and --resume puts it back; neither takes a FILE. Meanwhile orders
-are taken as always, and nothing is released.`,
+PostgreSQL cannot change the type of a column that a view uses. --suspend detaches the
+view from your tables, and --resume restores it; neither takes a FILE. While it is
+suspended, orders are accepted as usual, but nothing is released.`,
 		Example: `  reconciler migrate evidence orders.sql
   reconciler migrate evidence --suspend   # then ALTER TABLE, then --resume`,
 		Args: func(cmd *cobra.Command, got []string) error {
@@ -170,8 +172,8 @@ are taken as always, and nothing is released.`,
 			return args("FILE")(cmd, got)
 		},
 	}
-	cmd.Flags().BoolVar(&suspend, "suspend", false, "take the view off your tables; releases stop")
-	cmd.Flags().BoolVar(&resume, "resume", false, "put back the view that --suspend took off")
+	cmd.Flags().BoolVar(&suspend, "suspend", false, "detach the view from your tables; releases stop")
+	cmd.Flags().BoolVar(&resume, "resume", false, "restore the view that --suspend detached")
 	cmd.MarkFlagsMutuallyExclusive("suspend", "resume")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

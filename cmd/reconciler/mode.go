@@ -14,10 +14,10 @@ import (
 )
 
 func newMode(a *app) *cobra.Command {
-	cmd := group("mode", "See whether anything may be changed, and switch it off at once",
-		`With the setting mode: act, a switch in PostgreSQL stops all changes at once: in every
-instance, by hand, and across restarts. The same switch allows them again. It cannot
-override the setting mode: observe.`,
+	cmd := group("mode", "Show the mode, or switch between observe and act",
+		`With the setting mode: act, a switch in PostgreSQL immediately stops or re-enables all
+changes. It applies to every instance and to manual changes, and persists across restarts.
+It cannot override the setting mode: observe.`,
 		newModeShow(a), newModeSet(a, config.ModeObserve), newModeSet(a, config.ModeAct))
 	cmd.Example = `  reconciler mode observe --reason "the numbers look wrong"`
 	return cmd
@@ -26,7 +26,7 @@ override the setting mode: observe.`,
 func newModeShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "show",
-		Short:   "Show the mode in force, and who switched it",
+		Short:   "Show the current mode and who set it",
 		Example: "  reconciler mode show --output json",
 		Args:    args(),
 	}
@@ -46,18 +46,18 @@ func newModeShow(a *app) *cobra.Command {
 // modeWords is the help of the command that turns the switch to a mode.
 var modeWords = map[string]struct{ short, long, example string }{
 	config.ModeObserve: {
-		short: "Hands off, keep watching: nothing is changed any more",
-		long: `Every instance keeps deciding, comparing and reporting, but sends nothing and changes
-nothing in Redis, claims or transfers. Only calls already on the wire take effect;
-unfinished work is picked up later. Changes by hand (reconcile --repair, task approve,
-rebalance --apply, transfer create) are refused. The sale goes on and orders are made.
-Scopes can still be paused, closed and held.`,
+		short: "Stop making changes, but keep monitoring",
+		long: `Every instance keeps deciding, reconciling and reporting, but sends no order messages and
+changes nothing in Redis, claims or transfers. Only requests already in flight take
+effect; unfinished work resumes later. Manual changes (reconcile --repair, task approve,
+rebalance --apply, transfer create) are refused. Sales continue and orders are still
+created. You can still pause, close and hold buckets.`,
 		example: `  reconciler mode observe --reason "the numbers look wrong"`,
 	},
 	config.ModeAct: {
-		short: "Let changes be made again",
-		long: `Every instance acts again and finishes what was left. Refused if the setting mode is
-observe.`,
+		short: "Allow changes again",
+		long: `Every instance resumes making changes and completes unfinished work. Refused with the
+setting mode: observe.`,
 		example: `  reconciler mode act --reason "compared by hand, all is well"`,
 	},
 }

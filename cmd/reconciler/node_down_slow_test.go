@@ -51,7 +51,7 @@ func TestSlowPauseAndDaemonWorkWithARedisNodeDown(t *testing.T) {
 	}
 
 	for _, named := range []string{"$ACTIVITY", "$SKU --version 1"} {
-		s.run(exitIncomplete, "scope pause "+named, "SKU "+s.scope.SKUID+": left out")
+		s.run(exitIncomplete, "scope pause "+named, "SKU "+s.scope.SKUID+": skipped")
 		for _, scope := range healthy {
 			s.wantStock(scope, "PAUSED", 10, 0)
 		}

@@ -13,9 +13,9 @@ import (
 )
 
 func newNotify(a *app) *cobra.Command {
-	cmd := group("notify", "Try the channels through which the daemon calls people",
-		`The daemon calls DingTalk, Feishu, WeCom, Slack, Alertmanager or a webhook when the
-headline gets worse or a halt begins. See docs/operate/calls.md.`,
+	cmd := group("notify", "Test the notification channels",
+		`The daemon notifies DingTalk, Feishu, WeCom, Slack, Alertmanager or a webhook when the
+status summary gets worse or a halt begins. See docs/operate/calls.md.`,
 		newNotifyTest(a))
 	cmd.Example = "  reconciler notify test"
 	return cmd
@@ -24,10 +24,11 @@ headline gets worse or a halt begins. See docs/operate/calls.md.`,
 func newNotifyTest(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "test",
-		Short: "Send one message to each channel, and show the answer",
-		Long: `Sends one test message to each channel that is set under notify. It needs no daemon
-and none of the three services. The exit status is 1 if a channel refuses or none is
-set, and 3 if one cannot be reached. A running daemon uses a new channel only after a restart.`,
+		Short: "Send a test message to each channel and show the response",
+		Long: `Sends one test message to each channel configured under notify. It works without the
+daemon, Redis, PostgreSQL or RocketMQ. The exit status is 1 if a channel rejects the
+message or none is configured, and 3 if one is unreachable. Restart a running daemon to
+use a new channel.`,
 		Example: "  reconciler notify test",
 		Args:    args(),
 	}

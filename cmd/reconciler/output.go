@@ -30,14 +30,14 @@ type result struct {
 // outputFlag adds --output table|json.
 func outputFlag(a *app, cmd *cobra.Command) *result {
 	r := &result{a: a, format: choice{value: "table", accepts: []string{"table", "json"}}}
-	cmd.Flags().VarP(&r.format, "output", "o", "how the result is printed")
+	cmd.Flags().VarP(&r.format, "output", "o", "output format")
 	return r
 }
 
 // reportFlag adds --output with the formats of a report.
 func reportFlag(a *app, cmd *cobra.Command) *result {
 	r := &result{a: a, format: choice{value: render.FormatTable, accepts: render.Formats()}}
-	cmd.Flags().VarP(&r.format, "output", "o", "how the result is printed")
+	cmd.Flags().VarP(&r.format, "output", "o", "output format")
 	return r
 }
 
@@ -168,8 +168,8 @@ type consent struct{ dryRun, yes, force bool }
 
 func consentFlags(cmd *cobra.Command, forceUsage string) *consent {
 	var c consent
-	cmd.Flags().BoolVar(&c.dryRun, "dry-run", false, "check and show what it would do, and change nothing")
-	cmd.Flags().BoolVar(&c.yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&c.dryRun, "dry-run", false, "validate and show the plan without applying it")
+	cmd.Flags().BoolVar(&c.yes, "yes", false, "skip the confirmation prompt")
 	cmd.Flags().BoolVar(&c.force, "force", false, forceUsage)
 	return &c
 }

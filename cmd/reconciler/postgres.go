@@ -13,10 +13,10 @@ import (
 )
 
 func newPostgres(a *app) *cobra.Command {
-	cmd := group("postgres", "See and name the PostgreSQL that decides",
-		`Redis notes for each scope which PostgreSQL holds its claims. After a failover the
-daemon goes on by itself. On any other server or database, and on an earlier timeline,
-it does nothing until a person says that this is where the orders are.`,
+	cmd := group("postgres", "Show or set the authoritative PostgreSQL server",
+		`Redis records which PostgreSQL server holds each bucket's claims. After a failover the
+daemon resumes automatically. On any other server or database, or on an earlier timeline,
+it does nothing until an operator confirms that the orders are there.`,
 		newPostgresShow(a), newPostgresDesignate(a))
 	cmd.Example = "  reconciler postgres show"
 	return cmd
@@ -25,10 +25,11 @@ it does nothing until a person says that this is where the orders are.`,
 func newPostgresShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show",
-		Short: "Compare the server of postgres.url with the one that Redis names",
-		Long: `Shows the server's name, and which server Redis names for each live scope. It changes nothing.
+		Short: "Compare the server at postgres.url with the one recorded in Redis",
+		Long: `Shows the server's name, and the server recorded in Redis for each live bucket. It changes
+nothing.
 
-Exit status: 0 this server decides, 3 it does not, or a scope could not be read.`,
+Exit status: 0 this server is authoritative, 3 it is not, or a bucket could not be read.`,
 		Example: "  reconciler postgres show",
 		Args:    args(),
 	}
@@ -44,14 +45,15 @@ Exit status: 0 this server decides, 3 it does not, or a scope could not be read.
 func newPostgresDesignate(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "designate NAME",
-		Short: "Say that the shop's orders are in this PostgreSQL now",
-		Long: `Run it after a move, an upgrade or a restore, once no consumer writes to the old server.
-NAME is the server of postgres.url as "reconciler postgres show" prints it. Units whose
-orders this server lacks will be released and sold again, so be sure.
+		Short: "Confirm that this PostgreSQL server now holds the shop's orders",
+		Long: `Run this after a move, upgrade or restore, once no consumer writes to the old server. NAME
+is the server at postgres.url, as printed by "reconciler postgres show". Check carefully:
+units whose orders are missing from this server will be released and sold again.
 
-Every other server, and every earlier copy of this one, stops deciding at once. Releases go
-on here when the daemon has fenced the released reservations again. It needs the role
-seckill_operator, works in either mode, and may be repeated.`,
+All other servers, and all earlier copies of this one, immediately stop being
+authoritative. Releases resume once the daemon has re-fenced the released reservations.
+The command requires the role seckill_operator, works in either mode, and is safe to
+repeat.`,
 		Example: `  reconciler postgres designate 7423150918264403512/shop --reason "upgrade to 18"`,
 		Args:    args("NAME"),
 	}

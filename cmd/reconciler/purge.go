@@ -20,24 +20,24 @@ import (
 func newPurge(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "purge",
-		Short: "Delete what has been kept for long enough",
-		Long: `Deletes what the settings purge.* and reconcile.retention no longer keep: claims of closed
-versions past their retention, the journal of their transfers, decided tasks, reports,
-the samples behind the charts, jobs that do not run any more, and, if purge.buyers_after is
-set, the lists of released buyers. A claim whose order exists stays, as does what is undecided
-or under way. In mode observe claims and the journal stay.
+		Short: "Delete records that are past their retention",
+		Long: `Deletes records that have expired under purge.* and reconcile.retention: claims of closed
+versions past their retention, their transfer journal, closed tasks, reports, chart
+samples, obsolete jobs and, if purge.buyers_after is set, the lists of released buyers. It
+keeps claims whose orders exist and anything undecided or in progress. In observe mode it
+keeps all claims and the journal.
 
-A claim also stays until it is a day older than the oldest message that the brokers hold.
-If one of them cannot be asked, no claim goes: a warning says so, and the rest is purged.
+A claim is also kept until it is a day older than the oldest message on the brokers. If a
+broker cannot be queried, the command warns, keeps all claims and purges the rest.
 
---plan says what would go and deletes nothing. Otherwise it asks on a terminal, unless
---yes is given; without a terminal it needs --yes.`,
+--plan only shows what would be deleted. Otherwise the command prompts for confirmation
+unless you pass --yes, which is required without a terminal.`,
 		Example: `  reconciler purge --plan
   reconciler purge --yes --reason "nightly"`,
 		Args: args(),
 	}
 	var plan, yes bool
-	cmd.Flags().BoolVar(&plan, "plan", false, "say what would be deleted, and delete nothing")
+	cmd.Flags().BoolVar(&plan, "plan", false, "only show what would be deleted")
 	cmd.Flags().BoolVar(&yes, "yes", false, "delete without asking")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)

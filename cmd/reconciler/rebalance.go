@@ -24,13 +24,13 @@ type rebalanceFlags struct {
 func newRebalance(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rebalance",
-		Short: "Give sold-out buckets that are still asked for what others have left",
+		Short: "Move spare stock to sold-out buckets that still have demand",
 		Long: `Counts each bucket's requests during --watch. A sold-out bucket with requests gets a share
 of the other buckets' spare units. Each of those keeps as many units as it had requests,
 and at least rebalance.keep.
 
---plan prints what each bucket would give or get, and why. --apply makes the transfers.
-The daemon does it by itself, again and again, if rebalance.enabled is set.
+--plan prints what each bucket would send or receive, and why. --apply makes the
+transfers. With rebalance.enabled, the daemon rebalances automatically.
 
 Exit status: 0, or 3 if not everything could be read or moved.`,
 		Example: `  reconciler rebalance --plan
@@ -40,12 +40,12 @@ Exit status: 0, or 3 if not everything could be read or moved.`,
 	}
 	var given rebalanceFlags
 	flags := cmd.Flags()
-	flags.BoolVar(&given.plan, "plan", false, "print what would be moved, change nothing")
-	flags.BoolVar(&given.apply, "apply", false, "move it")
-	flags.DurationVar(&given.watch, "watch", 2*time.Second, "`time` between the two looks")
-	settingFlag(flags, "rebalance.keep", "keep", "`units` that a bucket keeps at least")
-	settingFlag(flags, "rebalance.share_percent", "share", "`percent` of its spare units that a bucket gives")
-	settingFlag(flags, "rebalance.max_units", "max-units", "most `units` that are moved in one version")
+	flags.BoolVar(&given.plan, "plan", false, "only show what would be moved")
+	flags.BoolVar(&given.apply, "apply", false, "make the transfers")
+	flags.DurationVar(&given.watch, "watch", 2*time.Second, "`time` over which to measure demand")
+	settingFlag(flags, "rebalance.keep", "keep", "minimum `units` that a bucket keeps")
+	settingFlag(flags, "rebalance.share_percent", "share", "`percent` of a bucket's spare units to move")
+	settingFlag(flags, "rebalance.max_units", "max-units", "maximum `units` to move per version")
 	selected := selectorFlags(cmd, false)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

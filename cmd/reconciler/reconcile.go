@@ -39,23 +39,24 @@ func newReconcile(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reconcile",
 		Short: "Compare the stock in Redis with the orders in PostgreSQL",
-		Long: `Checks that each scope's numbers add up, that the buckets hold what was allocated, and
-that reserved units match reservations and orders. In scopes with drift, or in all with
---deep, it compares orders, reservations and claims one by one to find the cause.
+		Long: `Checks that each bucket's counters add up, that the buckets hold what was allocated, and
+that reserved units match reservations and orders. In buckets with drift, or in all
+buckets with --deep, it compares individual orders, reservations and claims to find the
+cause.
 
-A difference counts only if it is still there after reconcile.settle. A scope whose
-numbers changed meanwhile is marked as in motion, which is not a fault. Overdue
-reservations are listed too. They contradict nothing, so they leave the exit status as it is.
+A difference counts only if it persists after reconcile.settle. A bucket whose counters
+changed in that time is marked as changing, which is not an error. Overdue reservations
+are also listed, but they are not drift and do not affect the exit status.
 
-Nothing is changed without --repair, which makes the repairs that are provably safe. It
-asks on a terminal; elsewhere it needs --yes. The report shows the state after the repairs.
+Nothing is changed without --repair, which applies provably safe repairs. It prompts on a
+terminal and otherwise requires --yes. The report shows the state after the repairs.
 
-Each run is stored. A deep one that was cut off, by a signal or a crash, is continued
-by --resume with the same selection. A signal ends a run after the page under way,
-with a report of what was done by then; a second one ends the process at once.
+Every run is stored. To continue a deep run after a signal or crash, use --resume with the
+same selection. A signal stops the run after the current page and produces a partial
+report; a second signal exits immediately.
 
-Exit status: 0 consistent, 2 drift confirmed, 3 something could not be read or settled,
-whether or not there is drift too, 4 another run of --deep or --repair is at work.`,
+Exit status: 0 consistent, 2 drift confirmed, 3 something could not be read or settled
+(with or without drift), 4 another --deep or --repair run is in progress.`,
 		Example: `  reconciler reconcile
   reconciler reconcile --activity 10001 --sku 88001 --output json
   reconciler reconcile --deep --output markdown
@@ -68,18 +69,18 @@ whether or not there is drift too, 4 another run of --deep or --repair is at wor
 	}
 	selected := selectorFlags(cmd, false)
 	flags := cmd.Flags()
-	flags.StringSliceVar(&given.checks, "checks", nil, "`ids` of the checks to make (default: all)")
-	flags.BoolVar(&given.listChecks, "list-checks", false, "list the checks and end")
-	flags.BoolVar(&given.deep, "deep", false, "compare every order and every reservation of all scopes")
-	flags.IntVar(&given.rate, "rate", config.Default().Reconcile.Rate, "most `reservations` a second that are read one by one (0: no limit)")
-	flags.BoolVar(&given.resume, "resume", false, "continue the --deep run of the same selection that was cut off")
-	flags.StringVar(&given.actor, "actor", loginName(), "who repairs, for the audit trail")
-	flags.BoolVar(&given.repair, "repair", false, "put right what is provably safe")
+	flags.StringSliceVar(&given.checks, "checks", nil, "`ids` of the checks to run (default: all)")
+	flags.BoolVar(&given.listChecks, "list-checks", false, "list the checks and exit")
+	flags.BoolVar(&given.deep, "deep", false, "compare every order and reservation in all buckets")
+	flags.IntVar(&given.rate, "rate", config.Default().Reconcile.Rate, "maximum `reservations` read individually per second (0: no limit)")
+	flags.BoolVar(&given.resume, "resume", false, "continue an interrupted --deep run with the same selection")
+	flags.StringVar(&given.actor, "actor", loginName(), "operator name to record with repairs in the audit trail")
+	flags.BoolVar(&given.repair, "repair", false, "apply provably safe repairs")
 	flags.BoolVar(&given.yes, "yes", false, "repair without asking")
-	flags.IntVar(&given.maxRepairs, "max-repairs", 0, "most `repairs` of one run (0: no limit)")
+	flags.IntVar(&given.maxRepairs, "max-repairs", 0, "maximum `repairs` per run (0: no limit)")
 	flags.DurationVar(&given.wait, "wait", 0, "`duration` to wait for another run of --deep or --repair")
-	settingFlag(flags, "reconcile.settle", "settle", "`pause` between two rounds")
-	flags.BoolVar(&given.noStore, "no-store", false, "keep the report out of PostgreSQL and reconcile.report_dir")
+	settingFlag(flags, "reconcile.settle", "settle", "`pause` between rounds")
+	flags.BoolVar(&given.noStore, "no-store", false, "do not store the report in PostgreSQL or reconcile.report_dir")
 	out := reportFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if given.listChecks {

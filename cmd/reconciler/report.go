@@ -24,15 +24,14 @@ import (
 )
 
 func newReport(a *app) *cobra.Command {
-	cmd := group("report", "Make the account of a sale; see, export and compare the reports of reconciliations",
-		`report sale is for finance and customer service. The other commands are about comparisons.
+	cmd := group("report", "Generate sale reports; view, export and diff reconciliation reports",
+		`report sale is for finance and customer service. The other commands cover reconciliations.
 
-Every reconciliation is stored with its report, those of the daemon too. Reports are
-kept for reconcile.retention; the newest one of each mode and selection stays. A run
-that did not finish has no report and no verdict: it is shown as running, failed or
-interrupted.
+Every reconciliation, including the daemon's, is stored with its report. Reports are kept
+for reconcile.retention; the newest for each mode and selection is always kept. An
+unfinished run has no report or verdict, and is shown as running, failed or interrupted.
 
-A run is named by its id, or is the latest one.`,
+Refer to a run by its id, or use latest.`,
 		newReportSale(a), newReportList(a), newReportShow(a), newReportExport(a), newReportDiff(a), newReportSchema(a))
 	cmd.Example = "  reconciler report list"
 	return cmd
@@ -58,8 +57,8 @@ func listFlags(cmd *cobra.Command) *runFilterFlags {
 	flags.StringVar(&f.activity, "activity", "", "only runs that selected this `activity`")
 	flags.StringSliceVar(&f.verdicts, "verdict", nil, "only runs with these `verdicts`: consistent, drift, incomplete")
 	flags.StringSliceVar(&f.states, "state", nil, "only runs in these `states`: running, finished, failed, interrupted")
-	flags.DurationVar(&f.since, "since", 0, "only runs of the last `duration`, such as 24h")
-	flags.IntVar(&f.limit, "limit", 50, "most rows to list (0: no limit)")
+	flags.DurationVar(&f.since, "since", 0, "only runs from the last `duration`, such as 24h")
+	flags.IntVar(&f.limit, "limit", 50, "maximum rows to list (0: no limit)")
 	return f
 }
 
@@ -95,7 +94,7 @@ func knownWords[W ~string](flag string, given []string, known ...W) ([]W, error)
 func newReportList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the stored runs, the newest first",
+		Short: "List stored runs, newest first",
 		Example: `  reconciler report list
   reconciler report list --mode deep --verdict drift,incomplete --since 168h
   reconciler report list --state interrupted,failed --output json`,
@@ -159,10 +158,11 @@ func newReportShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show ID|latest",
 		Short: "Print a stored report",
-		Long: `Prints a stored report in any of the formats of reconcile. latest is the newest run that
-is not under way; if that one did not finish, it says so instead of showing an older one.
+		Long: `Prints a stored report in any format that reconcile supports. latest is the newest run
+that is not in progress. If that run did not finish, the command says so instead of
+showing an older one.
 
-Exit status: 0 whatever the verdict of the report is, 3 if the run has no report.`,
+Exit status: 0 regardless of the verdict, 3 if the run has no report.`,
 		Example: `  reconciler report show latest
   reconciler report show 20260102T030405Z-abcdefgh --output markdown`,
 		Args: args("ID"),
@@ -180,11 +180,11 @@ func newReportExport(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export ID|latest --file FILE",
 		Short: "Write a stored report to a file",
-		Long: `Writes a stored report to a file, which is replaced as a whole: it is never there in part.
-The format follows from the ending of FILE (.json, .jsonl, .csv, .md, .html, .txt) unless
---output says otherwise. The file can be read by its owner alone.
+		Long: `Writes a stored report to a file, replacing it atomically. The extension of FILE (.json,
+.jsonl, .csv, .md, .html, .txt) selects the format unless you set --output. The file is
+readable only by its owner.
 
-Exit status: 0 whatever the verdict of the report is, 3 if the run has no report.`,
+Exit status: 0 regardless of the verdict, 3 if the run has no report.`,
 		Example: `  reconciler report export latest --file report.html
   reconciler report export 20260102T030405Z-abcdefgh --output csv --file findings.csv`,
 		Args: args("ID"),
@@ -230,7 +230,7 @@ func newReportSchema(a *app) *cobra.Command {
 		Example: "  reconciler report schema\n  reconciler report schema --sale",
 		Args:    args(),
 	}
-	sale := cmd.Flags().Bool("sale", false, "that of report sale")
+	sale := cmd.Flags().Bool("sale", false, "print the schema of the sale report")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		schema := docs.ReportSchema
 		if *sale {
@@ -292,14 +292,14 @@ func readReport(ctx context.Context, store *pgstore.Store, run pgstore.StoredRun
 func newReportDiff(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "diff [OLD] [NEW]",
-		Short: "Tell what changed between two reports",
-		Long: `Compares two stored reports: findings that are new, gone or persist, by check, scope and
-subject, and scopes whose numbers or verdict changed. A finding is gone only if the later
-run looked there again; else it is unclear. Without OLD it is the newest finished run
-before NEW with the same mode and selection; without NEW, the latest run.
+		Short: "Show what changed between two reports",
+		Long: `Compares two stored reports. It lists new, gone and persisting findings by check, bucket
+and subject, and buckets whose counters or verdict changed. A finding is gone only if the
+later run rechecked it; otherwise it is unclear. NEW defaults to the latest run, and OLD
+to the newest finished run before NEW with the same mode and selection.
 
-Exit status: 0 nothing new that is drift, 2 new findings that are drift, 3 the later run
-is incomplete or one of the two has no report.`,
+Exit status: 0 no new drift, 2 new drift, 3 the later run is incomplete or either run has
+no report.`,
 		Example: `  reconciler report diff
   reconciler report diff 20260101T030405Z-abcdefgh
   reconciler report diff 20260101T030405Z-abcdefgh latest --output json`,

@@ -29,17 +29,17 @@ type saleReport struct {
 func newReportSale(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sale --activity A",
-		Short: "Make the account of a sale: its units, its buyers, and what the daemon did",
-		Long: `Says for each SKU and in total where every unit went, what became of every buyer who
-was told "queued", how long they waited, what the daemon did, and whether a deep comparison
-finds Redis and PostgreSQL consistent. Once Redis has forgotten the sale, it shows the account
-that the daemon has stored. What does not add up is shown as unexplained, and what was never
-recorded as unknown.
+		Short: "Generate a sale report: units, buyers and the daemon's actions",
+		Long: `Reports, per SKU and in total, where every unit went, what happened to every buyer who saw
+"queued", how long they waited, what the daemon did, and whether a deep reconciliation
+finds Redis and PostgreSQL consistent. After the sale expires from Redis, it shows the
+report that the daemon stored. Discrepancies are shown as unexplained, and data that was
+never recorded as unknown.
 
 --released lists the buyers who got no order, with the reason. A login with the role
-seckill_operator gets their real ids, and the audit trail records that. Others get hashes.
+seckill_operator sees their real ids, and this access is audited. Other logins see hashes.
 
-Exit status: 0 whatever the verdict is, 3 if something could not be read.`,
+Exit status: 0 regardless of the verdict, 3 if something could not be read.`,
 		Example: `  reconciler report sale --activity 10001
   reconciler report sale --activity 10001 --lang zh-Hans --file account.html
   reconciler report sale --activity 10001 --sku 88001 --released --file buyers.csv --reason "to send a voucher"`,
@@ -49,10 +49,10 @@ Exit status: 0 whatever the verdict is, 3 if something could not be read.`,
 	flags := cmd.Flags()
 	flags.StringVar(&r.query.ActivityID, "activity", "", "the `activity`")
 	flags.StringVar(&r.query.SKUID, "sku", "", "only this `SKU`")
-	flags.BoolVar(&r.query.TurnedAway, "turned-away", false, "also count the requests that got no reservation, which reads every one")
+	flags.BoolVar(&r.query.TurnedAway, "turned-away", false, "also count requests that got no reservation (reads every request)")
 	flags.BoolVar(&r.released, "released", false, "list the buyers who got no order")
-	flags.StringVar(&r.file, "file", "", "write to this `path`, for its owner alone; its ending chooses the format")
-	flags.VarP(&r.format, "output", "o", "how the result is printed")
+	flags.StringVar(&r.file, "file", "", "write to this `path`, readable only by its owner; the extension selects the format")
+	flags.VarP(&r.format, "output", "o", "output format")
 	require(cmd, "activity")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := r.check(cmd); err != nil {

@@ -31,11 +31,11 @@ type app struct {
 }
 
 func newRoot(a *app) *cobra.Command {
-	root := group("reconciler", "Finish what a flash sale left half done",
-		`Drives stuck Redis reservations of a flash sale to an order or to a release,
-exactly once, and compares Redis with PostgreSQL.
+	root := group("reconciler", "Recover and reconcile flash-sale inventory",
+		`Resolves each stuck Redis reservation of a flash sale to an order or a release, exactly
+once, and reconciles Redis with PostgreSQL.
 
-Messages name pages such as docs/operate/tasks.md. The Debian package has them in
+Messages refer to pages such as docs/operate/tasks.md. The Debian package installs them in
 /usr/share/doc/reconciler.
 
 Exit status: 0 done or consistent, 1 error, 2 drift confirmed, 3 incomplete
@@ -50,10 +50,10 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 
 	flags := root.PersistentFlags()
 	flags.StringVar(&a.configFile, "config", "", "configuration `file` (default config.yaml, then the Helm chart's, then /etc/reconciler/config.yaml)")
-	settingFlag(root.PersistentFlags(), "language", "lang", "explanations and advice in `en|zh`")
-	settingFlag(root.PersistentFlags(), "time_zone", "zone", "times for people in this `zone`, such as Asia/Shanghai (default UTC)")
-	settingFlag(root.PersistentFlags(), "log.level", "log-level", "least `level` that is logged: debug, info, warn, error")
-	settingFlag(root.PersistentFlags(), "log.format", "log-format", "log lines as `text|json`")
+	settingFlag(root.PersistentFlags(), "language", "lang", "language of explanations and advice: `en|zh`")
+	settingFlag(root.PersistentFlags(), "time_zone", "zone", "display times in this `zone`, such as Asia/Shanghai (default UTC)")
+	settingFlag(root.PersistentFlags(), "log.level", "log-level", "minimum log `level`: debug, info, warn, error")
+	settingFlag(root.PersistentFlags(), "log.format", "log-format", "log format: `text|json`")
 
 	for _, g := range []struct {
 		title    string
@@ -62,8 +62,8 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 		{"Available Commands:\n\nStart here:", []*cobra.Command{
 			newDemo(a), newCheck(a), newAdopt(a), newDoctor(a), newRun(a), newStatus(a), newScope(a), newTask(a), newReconcile(a), newReport(a),
 		}},
-		{"Look closer, or step in:", []*cobra.Command{newShow(a), newAudit(a), newMode(a), newJob(a), newTransfer(a), newRebalance(a)}},
-		{"Keep the installation:", []*cobra.Command{newConfig(a), newMigrate(a), newNotify(a), newBroker(a), newPostgres(a), newPurge(a)}},
+		{"Inspect and intervene:", []*cobra.Command{newShow(a), newAudit(a), newMode(a), newJob(a), newTransfer(a), newRebalance(a)}},
+		{"Maintenance:", []*cobra.Command{newConfig(a), newMigrate(a), newNotify(a), newBroker(a), newPostgres(a), newPurge(a)}},
 		{"About this program:", []*cobra.Command{newVersion(a), newMan()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
@@ -153,7 +153,7 @@ func readBuild() build {
 func newMan() *cobra.Command {
 	return &cobra.Command{
 		Use:     "man DIR",
-		Short:   "Write the manual pages of all commands into a directory",
+		Short:   "Write man pages for all commands to a directory",
 		Example: "  reconciler man /usr/local/share/man/man8",
 		Args:    args("DIR"),
 		Hidden:  true,

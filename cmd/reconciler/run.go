@@ -31,22 +31,22 @@ func newRun(a *app) *cobra.Command {
 	var once, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "run",
-		Short: "Run the daemon, or one pass of it",
-		Long: `Runs the workers until it is told to stop (SIGTERM, SIGINT; a second one ends it at
-once). One instance works at a time: another one waits for the lease. SIGHUP reloads the
-settings that a running daemon can take over; the log names those that need a restart.
+		Short: "Run the daemon, or a single pass",
+		Long: `Runs the workers until SIGTERM or SIGINT; a second signal exits immediately. One instance
+is the leader, and standbys wait for the lease. SIGHUP applies the reloadable settings and
+logs those that need a restart.
 
-With --once it runs one pass of every worker, compares both sides as reconcile does, and
-exits: 0 done and consistent, 2 drift confirmed, 3 a decision or the comparison rested on
-evidence that could not be read, 4 another instance holds the lease.
+With --once it runs one pass of every worker, reconciles Redis with PostgreSQL, and exits:
+0 done and consistent, 2 drift confirmed, 3 evidence for a decision or the reconciliation
+could not be read, 4 another instance holds the lease.
 
-In mode observe, the default, and with --dry-run everything is decided, counted and
-reported, and nothing is changed.`,
+In observe mode (the default) or with --dry-run, it decides, counts and reports, but
+changes nothing.`,
 		Example: "  reconciler run\n  reconciler run --once --dry-run --output json",
 		Args:    args(),
 	}
-	cmd.Flags().BoolVar(&once, "once", false, "one pass of every worker, then exit with the verdict")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "decide and report, change nothing")
+	cmd.Flags().BoolVar(&once, "once", false, "run one pass of every worker, then exit with the verdict")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "decide and report without changing anything")
 	settingFlag(cmd.Flags(), "mode", "mode", "`observe|act`")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -22,9 +22,9 @@ import (
 )
 
 func newScope(a *app) *cobra.Command {
-	cmd := group("scope", "Create, see, pause and end sales (also: reconciler sale)",
-		`A sale is one version of one SKU of an activity. Its stock lies in one or more buckets, and a
-scope is the full name of one bucket. "reconciler sale" is the same command.`,
+	cmd := group("scope", "Create, list, pause and end sales (also: reconciler sale)",
+		`A sale is one version of one SKU in an activity. Its stock is held in one or more buckets,
+and a scope is a bucket's id. "reconciler sale" is an alias of this command.`,
 		newScopeCreate(a), newScopeImport(a), newScopeList(a), newScopeShow(a),
 		newScopePause(a), newScopeResume(a), newScopeClose(a), newScopeReschedule(a), newScopeRoll(a),
 		newScopeSupply(a), newScopeHold(a), newScopeUnhold(a))
@@ -116,14 +116,14 @@ func (s *selector) find(ctx context.Context, store *pgstore.Store) ([]reservatio
 func newScopeList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the registered scopes, and which of them are on sale",
+		Short: "List the registered buckets and whether they are on sale",
 		Example: `  reconciler scope list
   reconciler scope list --activity 10001 --output json`,
 		Args: args(),
 	}
 	chosen := selectorFlags(cmd, false)
 	var all bool
-	cmd.Flags().BoolVar(&all, "all", false, "also those past their retention, whose keys have expired")
+	cmd.Flags().BoolVar(&all, "all", false, "include buckets past their retention, whose keys have expired")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		filter := chosen.filter()
@@ -171,9 +171,9 @@ func printScopes(ctx context.Context, store *pgstore.Store, out *result, filter 
 func newScopeHold(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "hold",
-		Short: "Keep every worker from changing a scope",
-		Long: `No worker changes anything in a held scope, so its stuck reservations stay stuck.
-The sale itself goes on.`,
+		Short: "Stop the daemon from changing a bucket",
+		Long: `Workers change nothing in a held bucket, so its stuck reservations stay stuck. The sale
+itself continues.`,
 		Example: `  reconciler scope hold --activity 10001 --sku 88001 --version 7 --reason "stock recount"
   reconciler scope hold --activity 10001 --sku 88001 --version 7 --bucket 0`,
 		Args: args(),
@@ -184,7 +184,7 @@ The sale itself goes on.`,
 func newScopeUnhold(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "unhold",
-		Short:   "Let workers change a held scope again",
+		Short:   "Let the daemon change a held bucket again",
 		Example: "  reconciler scope unhold --activity 10001 --sku 88001 --version 7",
 		Args:    args(),
 	}
@@ -217,19 +217,20 @@ func scopeChange(a *app, cmd *cobra.Command,
 func newScopeImport(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import",
-		Short: "Register an activity version that another tool made in Redis",
-		Long: `Reads times, state and stock of the version's buckets from Redis and registers them.
-From then on the daemon works on it, and follows what the tool changes. Nothing in Redis is changed.
+		Short: "Register an activity version that another tool created in Redis",
+		Long: `Reads the schedule, state and stock of the version's buckets from Redis and registers
+them. The daemon then manages the version and tracks the tool's changes. Redis is not
+modified.
 
-With --all it scans Redis and registers every sale that has an order in this database. It only
-names the others, since they may be another environment's.`,
+With --all it scans Redis and registers every sale that has an order in this database.
+Other sales are only listed, because they may belong to another environment.`,
 		Example: "  reconciler scope import --activity 10001 --sku 88001 --version 7\n  reconciler scope import --all",
 		Args:    args(),
 	}
 	chosen := selectorFlags(cmd, false)
 	var buckets int64
 	var all bool
-	cmd.Flags().Int64Var(&buckets, "buckets", 0, "refuse unless there is this `number` of stock buckets (default: count them)")
+	cmd.Flags().Int64Var(&buckets, "buckets", 0, "require this `number` of stock buckets (default: detect)")
 	cmd.Flags().BoolVar(&all, "all", false, "find and register all sales that have orders in this database")
 	cmd.MarkFlagsRequiredTogether("activity", "sku", "version")
 	cmd.MarkFlagsOneRequired("all", "activity")

@@ -39,7 +39,7 @@ func TestAWholeActivityIsRunAtOnce(t *testing.T) {
 	s, more := newCampaign(t, 2)
 	own := s.at(1, 0)
 	s.run(exitDone, "sale close $ACTIVITY --sku more1")
-	s.run(exitDone, "sale pause $ACTIVITY", "SKU more1: left out")
+	s.run(exitDone, "sale pause $ACTIVITY", "SKU more1: skipped")
 	s.wantStock(own, "PAUSED", 10, 0)
 	s.run(exitDone, "sale pause $ACTIVITY --sku more0 --actor ann --reason price")
 	s.run(exitDone, "sale resume $ACTIVITY --dry-run", "paused by ann: price", "nothing was changed")
@@ -54,7 +54,7 @@ func TestAWholeActivityIsRunAtOnce(t *testing.T) {
 		s.run(exitFailed, "sale "+line+" $ACTIVITY", "add --yes")
 	}
 	s.run(exitDone, "sale close $ACTIVITY --dry-run", "closes 3 sales", "nothing was changed")
-	s.run(exitDone, "sale roll $ACTIVITY --dry-run", "in version 2", "nothing was changed")
+	s.run(exitDone, "sale roll $ACTIVITY --dry-run", "to version 2", "nothing was changed")
 	s.run(exitFailed, "sale pause $ACTIVITY --reason "+strings.Repeat("因", texts.MaxTyped+1), "10001 characters")
 	s.wantStock(own, "ACTIVE", 10, 0)
 	s.run(exitDone, "sale reschedule $ACTIVITY --longer-by 1h --yes --reason "+strings.Repeat("因", texts.MaxTyped))
@@ -71,11 +71,11 @@ func TestAPersonIsAskedBeforeASaleIsCutShort(t *testing.T) {
 	sale := activity + " --sku " + s.scope.SKUID + " --version 1"
 	end := s.endOf(s.at(1, 0))
 	for line, shows := range map[string]string{
-		"close" + sale: "stay unsold: 10", "roll" + activity: "in version 2", "reschedule --ends +10m" + sale: "--longer-by 1h",
-		"create" + sale + " --version 2 --total 10 --starts now --ends +1h": "ends the current one for good",
+		"close" + sale: "stay unsold: 10", "roll" + activity: "to version 2", "reschedule --ends +10m" + sale: "--longer-by 1h",
+		"create" + sale + " --version 2 --total 10 --starts now --ends +1h": "ends the current one permanently",
 	} {
 		x := s.onTerminal(strings.Fields("scope " + line)...)
-		x.awaits("Go on? [y/N]")
+		x.awaits("Continue? [y/N]")
 		if x.types("n\n"); x.exits() != exitFailed || !strings.Contains(x.screen(), shows) || x.stdout.Len() > 0 {
 			t.Errorf("%s:\n%s%s", line, x.screen(), &x.stdout)
 		}

@@ -27,27 +27,28 @@ func newScopeCreate(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create",
 		Short: "Create activity versions with their stock",
-		Long: `Registers a version, writes its stock to Redis bucket by bucket, opens it and makes
-it the activity's current version. Running it again with the same values completes what
-was begun; it never refills a bucket that was there before.
+		Long: `Registers a version, writes each bucket's stock to Redis, opens it and makes it the
+activity's current version. Rerunning with the same values completes an interrupted run;
+it never refills an existing bucket.
 
-The new version replaces the current one at once. It is refused if a running sale would
-stop and the new one would not sell. A terminal asks before it replaces a sale that still
-sells, and about past dates and a skipped or lower version number; a script goes on.
+The new version replaces the current one immediately. It is refused if a running sale
+would stop and the new one would not be on sale. On a terminal, the command asks you to
+confirm replacing a running sale, past dates, and a skipped or lower version number; in a
+script it continues.
 
-With --file it creates all versions of a YAML file, whose keys are the names of the flags:
+With --file it creates every version in a YAML file, whose keys are the flag names:
 
   defaults: {activity: "10001", version: 7, starts: 2026-11-11T00:00:00Z, ends: 2026-11-11T02:00:00Z}
   versions:
     - {sku: "88001", total: 10000, buckets: 4}
     - {sku: "88002", total: 500}
 
-With --file and --activity, the file is a SKU list as a spreadsheet saves it: CSV or
-tab-separated, up to 1 MiB. It gives the SKUs and their units, and the flags give the rest.
---total is the default for rows without units. More than two columns need a header, such
-as SKU,name,units. If a row is bad or ambiguous, nothing is created.
+With --file and --activity, the file is a SKU list exported from a spreadsheet: CSV or
+tab-separated, up to 1 MiB. It provides the SKUs and their units, and the flags set the
+rest. --total is the default for rows without units. More than two columns require a
+header, such as SKU,name,units. If any row is invalid or ambiguous, nothing is created.
 
-One bucket is right until a single Redis slot is measured to be the limit.`,
+Use one bucket unless measurements show that a single Redis slot is the bottleneck.`,
 		Example: `  reconciler scope create --activity 10001 --sku 88001 --version 7 --total 10000 --starts now --ends +1h
   reconciler scope create --activity 10001 --sku 88001 --version 8 --total 10000 --buckets 4 \
       --starts 2026-11-11T00:00:00Z --ends 2026-11-11T02:00:00Z --retention 168h
@@ -64,7 +65,7 @@ One bucket is right until a single Redis slot is measured to be the limit.`,
 	f.StringVar(&spec.ActivityID, "activity", "", "activity `id`")
 	f.StringVar(&spec.SKUID, "sku", "", "SKU `id`")
 	f.Int64Var(&spec.Version, "version", 0, "activity `version`")
-	f.Int64Var(&spec.Total, "total", 0, "`units` to sell over all buckets")
+	f.Int64Var(&spec.Total, "total", 0, "`units` to sell across all buckets")
 	f.Int64Var(&spec.Buckets, "buckets", 1, "`number` of stock buckets")
 	f.Var(&starts, "starts", "start of the sale: now, +10m or RFC 3339")
 	f.Var(&ends, "ends", "end of the sale: +1h or RFC 3339")
@@ -127,7 +128,7 @@ func filtersOf(specs []sales.Spec) []pgstore.ScopeFilter {
 	return filters
 }
 
-const forceUsage = "go ahead although the dates or the version number look mistyped, or the sale on offer is not this database's"
+const forceUsage = "proceed even if the dates or version number look mistyped, or the current sale belongs to another database"
 
 // checkCreation makes every check that comes before a creation. A dry run also prints the preview.
 func (a *app) checkCreation(ctx context.Context, m *sales.Manager, out *result, specs []sales.Spec, c *consent) error {

@@ -26,7 +26,7 @@ import (
 func newScopeShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show",
-		Short: "Show the live numbers of a sale, or of a whole activity",
+		Short: "Show live counters for a sale or a whole activity",
 		Example: `  reconciler scope show --activity 10001
   reconciler scope show --activity 10001 --sku 88001 --version 7`,
 		Args: args(),
@@ -50,10 +50,11 @@ func newScopeShow(a *app) *cobra.Command {
 func newScopePause(a *app) *cobra.Command {
 	return scopeMove(a, lua.StatePaused, &cobra.Command{
 		Use:   "pause",
-		Short: "Stop a sale, or a whole activity, for a while",
-		Long: `Gateways turn everybody away until it is resumed. Stuck reservations are worked on all the same.
-It never asks. Without --sku it pauses every SKU that can be paused, and names the others.
-If a Redis node is down, it pauses what it can reach, lists the rest, and exits with 3.`,
+		Short: "Pause a sale or a whole activity",
+		Long: `Gateways reject all purchases until the sale is resumed. Stuck reservations are still
+recovered. The command never prompts. Without --sku it pauses every SKU that can be paused
+and lists the others. If a Redis node is down, it pauses what it can reach, lists the
+rest, and exits with 3.`,
 		Example: `  reconciler scope pause --activity 10001 --reason "wrong prices"
   reconciler scope pause --activity 10001 --sku 88001 --version 7 --reason "wrong price"`,
 	})
@@ -62,11 +63,10 @@ If a Redis node is down, it pauses what it can reach, lists the rest, and exits 
 func newScopeResume(a *app) *cobra.Command {
 	return scopeMove(a, lua.StateActive, &cobra.Command{
 		Use:   "resume",
-		Short: "Let a paused sale, or a whole activity, go on",
-		Long: `Without --sku it undoes only the pause of the activity: SKUs that were paused by name stay
-paused, and are listed. If the activity was never paused as a whole, it resumes every SKU.
-A sale that a roll has paused is resumed only if --sku and --version both name it. That calls
-off its roll.`,
+		Short: "Resume a paused sale or a whole activity",
+		Long: `Without --sku it undoes only the activity-wide pause: individually paused SKUs stay paused
+and are listed. If the activity was never paused as a whole, it resumes every SKU. To
+resume a sale that a roll paused, pass both --sku and --version. This aborts its roll.`,
 		Example: `  reconciler scope resume --activity 10001
   reconciler scope resume --activity 10001 --sku 88001 --version 7`,
 	})
@@ -75,13 +75,13 @@ off its roll.`,
 func newScopeClose(a *app) *cobra.Command {
 	return scopeMove(a, lua.StateClosed, &cobra.Command{
 		Use:   "close",
-		Short: "End a sale, or a whole activity, for good",
-		Long: `A closed version cannot be opened again. The daemon still settles its stuck reservations
-until the retention ends. If Redis has lost a scope's meta or stock, closing gives that
-scope up: the daemon stops working on it and opens no more tasks for it.
+		Short: "Permanently close a sale or a whole activity",
+		Long: `A closed version cannot be reopened. The daemon still recovers its stuck reservations
+until the retention ends. If Redis has lost a bucket's meta or stock key, closing abandons
+that bucket: the daemon stops managing it and opens no more tasks for it.
 
-At a terminal it asks before it ends a sale that still sells. Without --sku it always asks,
-and a script must add --yes.`,
+On a terminal it prompts before closing a running sale. Without --sku it always needs
+confirmation, so scripts must pass --yes.`,
 		Example: `  reconciler scope close --activity 10001 --sku 88001 --version 7
   reconciler scope close --activity 10001 --dry-run
   reconciler scope close --activity 10001 --lost --yes --reason "the node is gone"`,
@@ -107,10 +107,10 @@ func scopeMove(a *app, target lua.State, cmd *cobra.Command) *cobra.Command {
 	case lua.StatePaused:
 		mv.sel.toPause = true
 	case lua.StateActive:
-		cmd.Flags().BoolVar(&mv.consent.dryRun, "dry-run", false, "show which pauses it would end, and change nothing")
+		cmd.Flags().BoolVar(&mv.consent.dryRun, "dry-run", false, "only show what would be resumed")
 	default:
 		ping = (*stores.Redis).Ping
-		mv.consent = consentFlags(cmd, "close although another PostgreSQL decides the sale, and do not ask about one SKU")
+		mv.consent = consentFlags(cmd, "close even if another PostgreSQL server is authoritative, and do not prompt for a single SKU")
 		cmd.Flags().BoolVar(&mv.onlyLost, "lost", false, "only the buckets that Redis has lost")
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -318,17 +318,18 @@ func printReturned(out *result, scopes []reservation.Scope, live []view.LiveScop
 func newScopeReschedule(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reschedule",
-		Short: "Move the start or the end of a sale, or of a whole activity",
-		Long: `Changes times in place, and buyers keep their reservations. --longer-by 1h adds an hour to
-each sale's own end; --ends +1h is an hour from now. The retention never moves, and the end
-stays a day before it. A sale that has buyers cannot begin later: pause it instead.
+		Short: "Change the start or end time of a sale or a whole activity",
+		Long: `Changes the schedule in place; buyers keep their reservations. --longer-by 1h extends each
+sale by an hour, while --ends +1h means an hour from now. The retention never changes, and
+a sale must end at least a day before it. You cannot postpone a sale that has buyers:
+pause it instead.
 
-At a terminal it asks before it shortens a sale. Without --sku it always asks, and a script
-must add --yes. It then changes all SKUs or none, except those that are closed or lost, and
-those that have ended while others still sell.
+On a terminal it prompts before shortening a sale. Without --sku it always needs
+confirmation, so scripts must pass --yes. It then changes all SKUs or none, skipping those
+that are closed or lost, or that have ended while others are still on sale.
 
-Without any time it writes the registered times to Redis again, as is needed after a crash
-or a failover.`,
+With no times given, it rewrites the registered schedule to Redis. Use this after a crash
+or failover.`,
 		Example: `  reconciler scope reschedule --activity 10001 --longer-by 1h --reason "one more hour"
   reconciler scope reschedule --activity 10001 --sku 88001 --version 7 --ends +2h --dry-run
   reconciler scope reschedule --activity 10001 --sku 88001 --ends now --reason "ended early"`,
@@ -336,12 +337,12 @@ or a failover.`,
 	}
 	r := &rescheduling{
 		sel: saleFlags(cmd).orWholeActivity(cmd), by: actFlags(cmd), out: outputFlag(a, cmd),
-		consent: consentFlags(cmd, "go ahead although a date looks mistyped, and do not ask about one SKU"),
+		consent: consentFlags(cmd, "proceed even if a date looks mistyped, and do not prompt for a single SKU"),
 	}
 	f := cmd.Flags()
-	f.Var(optionalInstant{&r.times.Starts}, "starts", "start of the sale: now, +10m or RFC 3339 (default: as before)")
-	f.Var(optionalInstant{&r.times.Ends}, "ends", "end of the sale: now, +1h (from now) or RFC 3339 (default: as before)")
-	f.DurationVar(&r.times.LongerBy, "longer-by", 0, "`duration` that is added to the present end")
+	f.Var(optionalInstant{&r.times.Starts}, "starts", "start of the sale: now, +10m or RFC 3339 (default: unchanged)")
+	f.Var(optionalInstant{&r.times.Ends}, "ends", "end of the sale: now, +1h (from now) or RFC 3339 (default: unchanged)")
+	f.DurationVar(&r.times.LongerBy, "longer-by", 0, "`duration` to add to the current end time")
 	cmd.MarkFlagsMutuallyExclusive("ends", "longer-by")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.withScopes(cmd, func(ctx context.Context, m *sales.Manager, _ config.Config) error { return r.run(ctx, a, m) })

@@ -23,28 +23,30 @@ import (
 func newScopeRoll(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "roll",
-		Short: "Go on with an activity under a new version",
-		Long: `Closes the current version of every SKU of the activity, and opens a new one with the
-units that are left. Use it to change the number of buckets or the retention. Sold units stay
-with the old version, whose stuck reservations are still settled. New times go to every SKU,
-unless --sku names some. To move only times, "scope reschedule" needs no new version.
+		Short: "Move an activity's remaining stock to a new version",
+		Long: `Closes the current version of every SKU in the activity and opens a new one with the
+remaining units. Use it to change the number of buckets or the retention. Sold units stay
+with the old version, whose stuck reservations are still recovered. New times apply to
+every SKU unless you set --sku. To change only the times, use "scope reschedule", which
+needs no new version.
 
-With the reference schema, one transaction caps the old version at what was sold. If buyers
-are queued, the roll first pauses the sale and lets the queue drain. If some are left, a
-terminal asks whether to drop them, and a script gets a warning.
-With a stock table of your own:
-  1. Roll. While the sale goes on, it waits for reservations older than 30 seconds and
-     reconciles the old version. Then it pauses the sale, waits for the other reservations,
-     reconciles again, closes the old version and prepares the new one. If it fails after
-     the pause, the sale stays paused: roll again, or resume it with --abort.
-  2. In one transaction, set the old version's total to what was sold, and add the new
+With the reference schema, one transaction caps the old version at the units sold. If
+buyers are queued, the roll first pauses the sale and lets the queue drain. If any remain,
+it asks on a terminal whether to drop them; in a script it warns.
+With your own stock table:
+  1. Roll. While the sale continues, it waits for reservations older than 30 seconds and
+     reconciles the old version. Then it pauses the sale, waits for the other
+     reservations, reconciles again, closes the old version and prepares the new one. If
+     it fails after the pause, the sale stays paused: roll again, or resume it with
+     --abort.
+  2. In one transaction, set the old version's total to the units sold, and add the new
      version's row.
-  3. Roll again to open it. Add --old-stock-capped unless your view
-     seckill.stock_evidence shows the cap.
+  3. Roll again to open it. Add --old-stock-capped unless your seckill.stock_evidence view
+     shows the cap.
 
-A SKU that is closed or has ended is left out, unless --reopen names it. The checks come
-first, so a refused roll leaves the sale as it was. An interrupted roll can be run again.
-At a terminal it shows what it will do, and asks.`,
+Closed or ended SKUs are skipped unless listed in --reopen. Checks run first, so a refused
+roll leaves the sale unchanged. An interrupted roll can be rerun. On a terminal it shows
+the plan and prompts for confirmation.`,
 		Example: `  reconciler scope roll --activity 10001 --sku 88001 --ends +240h --reason "ten more days"
   reconciler scope roll --activity 10001 --buckets 8 --dry-run
   reconciler scope roll --activity 10001 --prepare --wait 30m`,
@@ -54,18 +56,18 @@ At a terminal it shows what it will do, and asks.`,
 	f := cmd.Flags()
 	f.StringVar(&r.ActivityID, "activity", "", "activity `id`")
 	f.Int64Var(&r.To, "version", 0, "the new `version` (default: the next)")
-	f.Int64Var(&r.Buckets, "buckets", 0, "`number` of stock buckets, or fewer where few units are left (default: as before)")
-	f.Var(optionalInstant{&r.Starts}, "starts", "start of the sale: now, +10m or RFC 3339 (default: now, or as before if that is later)")
-	f.Var(optionalInstant{&r.Ends}, "ends", "end of the sale: +1h or RFC 3339 (default: as before)")
-	f.DurationVar(&r.LongerBy, "longer-by", 0, "`duration` that is added to each SKU's own end")
-	f.DurationVar(&r.Retention, "retention", 0, "how long keys are kept after the end (default: as before)")
+	f.Int64Var(&r.Buckets, "buckets", 0, "`number` of stock buckets, reduced if few units are left (default: unchanged)")
+	f.Var(optionalInstant{&r.Starts}, "starts", "start of the sale: now, +10m or RFC 3339 (default: now, or the current start if later)")
+	f.Var(optionalInstant{&r.Ends}, "ends", "end of the sale: +1h or RFC 3339 (default: unchanged)")
+	f.DurationVar(&r.LongerBy, "longer-by", 0, "`duration` to add to each SKU's end time")
+	f.DurationVar(&r.Retention, "retention", 0, "how long keys are kept after the end (default: unchanged)")
 	f.StringSliceVar(&r.TimesOf, "sku", nil, "`SKUs` that get the new times and retention (default: all); the others roll with their own times")
-	f.StringSliceVar(&r.Reopen, "reopen", nil, "`SKUs` that go on although their sale was paused or closed, or has ended")
-	f.BoolVar(&r.LeaveLost, "leave-lost", false, "give up buckets that Redis has lost since the roll began")
+	f.StringSliceVar(&r.Reopen, "reopen", nil, "`SKUs` to reopen even if their sale is paused, closed or ended")
+	f.BoolVar(&r.LeaveLost, "leave-lost", false, "abandon buckets that Redis has lost since the roll began")
 	f.BoolVar(&r.Prepare, "prepare", false, "stop before the new version is opened")
-	f.BoolVar(&r.OldCapped, "old-stock-capped", false, "your stock table sells nothing of the old version any more: its total is what was sold")
+	f.BoolVar(&r.OldCapped, "old-stock-capped", false, "confirm that your stock table caps the old version's total at the units sold")
 	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (default: 30s with shop.stock, otherwise until they are decided)")
-	abort := f.Bool("abort", false, "call off an interrupted roll, and resume what it has paused")
+	abort := f.Bool("abort", false, "abort an interrupted roll and resume the sales that it paused")
 	agreed := consentFlags(cmd, forceUsage)
 	require(cmd, "activity")
 	cmd.MarkFlagsMutuallyExclusive("ends", "longer-by")

@@ -38,7 +38,7 @@ func TestATerminalAsksBeforeARollDropsBuyers(t *testing.T) {
 	saletest.NewPurchase(s.sale, "ann", "click").Reserve(t, saletest.Scripts(t, s.redis), time.Hour, reservation.StatusEnqueued)
 	s.run(exitDone, "scope roll $ACTIVITY --dry-run", "1 buyer is queued")
 	x := s.onTerminal("scope", "roll", "--activity", s.sale.ActivityID, "--wait", "1ms")
-	x.awaits("Go on? [y/N]")
+	x.awaits("Continue? [y/N]")
 	x.types("y\n")
 	x.awaits("Roll anyway? [y/N]")
 	s.wantStock(s.sale, "PAUSED", 8, 2)

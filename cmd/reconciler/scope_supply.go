@@ -19,23 +19,23 @@ import (
 func newScopeSupply(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "supply",
-		Short: "Add stock to a running version, or withdraw some",
-		Long: `Changes the stock of a version while it sells. Added units are divided evenly among the
-buckets that are ACTIVE or PAUSED and not held. Withdrawn units come from the fullest ones.
-Only available units can be withdrawn. It needs mode act.
+		Short: "Add or withdraw stock during a sale",
+		Long: `Adjusts the stock of a running version. Added units are split evenly among the buckets
+that are ACTIVE or PAUSED and not held. Withdrawn units come from the fullest buckets, and
+only available units can be withdrawn. Requires act mode.
 
-With the reference schema, shop.stock changes too. With a stock table of your own, raise
+With the reference schema, shop.stock is also updated. With your own stock table, raise
 its total before you add, and lower it after you withdraw.
 
-If somebody else has changed the shop's stock, --follow makes Redis offer what the shop has
-free, and leaves the shop's total alone. --from-version adds units whose orders were cancelled
-in a version that was rolled; "reconciler status" shows how many there are.
+If the shop's stock was changed elsewhere, --follow makes Redis match the shop's available
+stock without changing the shop's total. --from-version adds units from cancelled orders
+of a rolled version; "reconciler status" shows how many there are.
 
-Running the same command again is safe: it finishes the supply and never counts it twice.
-For a second supply of the same size, give another --reason or --id.
+Rerunning the same command is safe: it completes the adjustment and never applies it
+twice. For a second adjustment of the same size, use a different --reason or --id.
 
-Exit status: 0 done; 1 refused, or fewer units were withdrawn than asked for; 3 a dependency
-cannot be reached, or it is not finished yet.`,
+Exit status: 0 done; 1 refused, or fewer units were withdrawn than requested; 3 a
+dependency is unreachable, or the adjustment has not finished yet.`,
 		Example: `  reconciler scope supply --activity 10001 --sku 88001 --version 7 --add 500 --reason "delivery 4711"
   reconciler scope supply --activity 10001 --sku 88001 --version 7 --withdraw 200 --reason "water damage" --dry-run
   reconciler scope supply --activity 10001 --sku 88001 --version 7 --follow --reason "the warehouse has counted"`,
@@ -48,11 +48,11 @@ cannot be reached, or it is not finished yet.`,
 	f := cmd.Flags()
 	f.Int64Var(&add, "add", 0, "`units` to add")
 	f.Int64Var(&withdraw, "withdraw", 0, "`units` to withdraw")
-	f.BoolVar(&follow, "follow", false, "change Redis alone, so that it offers what the shop has free")
+	f.BoolVar(&follow, "follow", false, "change only Redis, to match the shop's available stock")
 	f.Int64Var(&from, "from-version", 0, "with --add: the rolled `version` whose cancelled orders had the units")
-	f.StringVar(&s.ID, "id", "", "`name` by which a repetition is recognised (default: by units, bucket and reason)")
-	f.BoolVar(&s.TotalRaised, "total-raised", false, "your stock table has the added units; needed without the view seckill.stock_evidence")
-	f.BoolVar(&s.DryRun, "dry-run", false, "check and show the plan, and change nothing")
+	f.StringVar(&s.ID, "id", "", "`name` to use as the idempotency key (default: derived from units, bucket and reason)")
+	f.BoolVar(&s.TotalRaised, "total-raised", false, "confirm that your stock table includes the added units; required without the seckill.stock_evidence view")
+	f.BoolVar(&s.DryRun, "dry-run", false, "validate and show the plan without applying it")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

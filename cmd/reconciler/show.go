@@ -21,10 +21,10 @@ import (
 )
 
 func newShow(a *app) *cobra.Command {
-	cmd := group("show", "Show everything that is known of one thing",
-		`Gathers what Redis, PostgreSQL and RocketMQ say, and tells what the daemon does
-next, when, and why. It changes nothing and needs no daemon that runs. A source
-that does not answer is named, and the exit status is 3. Users appear under pseudonyms.`,
+	cmd := group("show", "Inspect a reservation, request or user",
+		`Collects data from Redis, PostgreSQL and RocketMQ, and explains what the daemon will do
+next, when and why. It is read-only and does not need a running daemon. If a source is
+unreachable, it reports which one and exits with 3. User ids are pseudonymized.`,
 		newShowReservation(a), newShowRequest(a), newShowUser(a))
 	cmd.Example = "  reconciler show reservation uekb4ncu7j4dst4xyjqugyamc3"
 	return cmd
@@ -34,8 +34,8 @@ func newShowReservation(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reservation ID",
 		Short: "Explain one reservation",
-		Long: `Looks for the reservation in every registered scope, gathers its evidence as the
-daemon would, and decides as it would.`,
+		Long: `Searches every registered bucket for the reservation, then collects and evaluates its
+evidence as the daemon would.`,
 		Example: `  reconciler show reservation uekb4ncu7j4dst4xyjqugyamc3 --output json
   reconciler show reservation uekb4ncu7j4dst4xyjqugyamc3 --scope a:10001:s:88001:v:7:b:0`,
 	}
@@ -52,10 +52,9 @@ daemon would, and decides as it would.`,
 func newShowRequest(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "request ID",
-		Short: "Explain what became of one request",
-		Long: `Looks for the result that Redis keeps of the request, in the one shard of each
-registered scope that may have it, and for its orders in PostgreSQL, and explains
-every reservation that either names.`,
+		Short: "Explain what happened to one request",
+		Long: `Looks up the request result in the matching Redis shard of each registered bucket, and the
+request's orders in PostgreSQL. It explains every reservation that either refers to.`,
 		Example: "  reconciler show request q-20261111-77 --activity 10001",
 	}
 	return a.inspecting(cmd, "ID", func(ctx context.Context, i *inspect.Inspector, id string, in inspect.In, hasher telemetry.UserHasher, out *result) ([]inspect.Unread, error) {
@@ -85,9 +84,9 @@ func newShowUser(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "user ID",
 		Short: "Explain the reservations and orders of one user",
-		Long: `Finds the user's reservations: live ones, those with an order, and those that were
-refused or released, also after Redis has forgotten their sale. It says in a sentence
-what happened to each and when, and then shows the evidence. The id itself is not printed.`,
+		Long: `Finds the user's live, ordered, rejected and released reservations, even after their sale
+has expired from Redis. It summarizes what happened to each and when, then shows the
+evidence. The user id is not printed.`,
 		Example: "  reconciler show user 4711 --activity 10001 --sku 88001",
 	}
 	return a.inspecting(cmd, "ID", func(ctx context.Context, i *inspect.Inspector, id string, in inspect.In, hasher telemetry.UserHasher, out *result) ([]inspect.Unread, error) {
@@ -126,9 +125,9 @@ func (a *app) inspecting(cmd *cobra.Command, what string,
 	out := outputFlag(a, cmd)
 	var in inspect.In
 	var scopes []string
-	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "look in this `scope` only (a:…:s:…:v:…:b:…); needs no registry")
-	cmd.Flags().StringVar(&in.ActivityID, "activity", "", "look in the scopes of this activity only")
-	cmd.Flags().StringVar(&in.SKUID, "sku", "", "look in the scopes of this SKU only")
+	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "search this `scope` only (a:…:s:…:v:…:b:…); works without the registry")
+	cmd.Flags().StringVar(&in.ActivityID, "activity", "", "search this activity only")
+	cmd.Flags().StringVar(&in.SKUID, "sku", "", "search this SKU only")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if in.Scopes, err = parseScopes(cmd, scopes); err != nil {
 			return err

@@ -43,7 +43,7 @@ const (
 	stopped    = "1 sale cannot sell."
 	stillOpen  = "1 sale is open."
 	noOrders   = "Buyers may be getting no orders."
-	unsold     = "units stay unsold."
+	unsold     = "units remain unsold."
 	buyersWait = "buyers may be waiting."
 	unchecked  = "The risk to money cannot be checked."
 )
@@ -88,7 +88,7 @@ var stagedFaults = []stagedFault{
 			s.env = append(s.env, "RECONCILER_FENCER_MAX_RELEASE_MIN=1", "RECONCILER_FENCER_LOST_MESSAGE=release")
 			s.loseMessages("ann", "bob") // three would put the topic in doubt
 		},
-		selling: stillOpen, risk: "No double sale is known, but", cause: "Too many buyers have no order", next: "reconciler doctor",
+		selling: stillOpen, risk: "No overselling detected, but", cause: "Too many buyers have no order", next: "reconciler doctor",
 	},
 	{
 		name: "broker gone", stage: func(s *ownShop) {
@@ -123,11 +123,11 @@ var stagedFaults = []stagedFault{
 	},
 	{
 		name: "the address leads to a replica", own: devstack.Options{Postgres: true}, fail: (*ownShop).leadToReplica,
-		selling: noOrders, risk: unchecked, cause: "it is a replica, which takes no writes", alone: true, next: "PostgreSQL",
+		selling: noOrders, risk: unchecked, cause: "it is a read-only replica", alone: true, next: "PostgreSQL",
 	},
 	{
 		name: "Redis cannot write its disk", own: devstack.Options{Redis: true}, fail: (*ownShop).failSnapshots,
-		selling: stopped, risk: buyersWait, cause: "Free space on the server's disk", next: "MISCONF",
+		selling: stopped, risk: buyersWait, cause: "Free up space on the server's disk", next: "MISCONF",
 	},
 }
 

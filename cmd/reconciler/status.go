@@ -32,22 +32,22 @@ type statusFlags struct {
 func newStatus(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Say whether people can buy, whether money is at risk, and what to do",
-		Long: `The first three lines name what cannot sell, the worst risk and the next step. Then come
-the other things that need you, the daemon, the backlog, and what reservations wait for.
-Everything is read live, and nothing is changed.
+		Short: "Show whether customers can buy, whether money is at risk, and what to do",
+		Long: `The first three lines show what cannot be sold, the worst risk and the next step. They are
+followed by other problems that need attention, the daemon's state, the backlog, and what
+reservations are waiting for. All data is read live, and nothing is changed.
 
-If Redis or PostgreSQL is away, it shows what the other knows and exits with 3.`,
+If Redis or PostgreSQL is down, it shows the data from the other and exits with 3.`,
 		Example: "  reconciler status\n  reconciler status --watch --lang zh-Hans",
 		Args:    args(),
 	}
 	var f statusFlags
 	var tags []string
-	cmd.Flags().BoolVar(&f.watch, "watch", false, "print it again and again, until interrupted")
-	cmd.Flags().DurationVar(&f.every, "every", 2*time.Second, "pause between two prints of --watch")
-	cmd.Flags().IntVar(&f.most, "most", 20_000, "most undecided reservations to look at")
-	cmd.Flags().BoolVar(&f.all, "all", false, "list every row, and also buckets without a backlog")
-	cmd.Flags().BoolVar(&f.delayed, "delayed", false, "also search the delayed messages of the brokers, which pulls those of every application")
+	cmd.Flags().BoolVar(&f.watch, "watch", false, "refresh until interrupted")
+	cmd.Flags().DurationVar(&f.every, "every", 2*time.Second, "refresh interval for --watch")
+	cmd.Flags().IntVar(&f.most, "most", 20_000, "maximum number of undecided reservations to inspect")
+	cmd.Flags().BoolVar(&f.all, "all", false, "list every row, including buckets without a backlog")
+	cmd.Flags().BoolVar(&f.delayed, "delayed", false, "also search the brokers' delayed messages (reads those of every application)")
 	cmd.Flags().StringSliceVar(&tags, "scope", nil, "a `scope` to read from Redis while PostgreSQL cannot list them (a:…:s:…:v:…:b:…)")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {

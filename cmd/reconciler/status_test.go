@@ -35,7 +35,7 @@ func TestStatusShowsAReturnStormAsAHalt(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, out, _ := r.program("status")
-	if !strings.Contains(out, "HALTED: 1 task holds back the units of cancelled orders") || strings.Contains(out, "back releases") {
+	if !strings.Contains(out, "HALTED: 1 task is blocking the resale of cancelled orders") || strings.Contains(out, "blocking releases") {
 		t.Errorf("want returns halted, and releases not:\n%s", out)
 	}
 	_, out, _ = r.program("status", "--output", "json")

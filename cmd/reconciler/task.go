@@ -23,11 +23,11 @@ import (
 )
 
 func newTask(a *app) *cobra.Command {
-	cmd := group("task", "See, approve and end the tasks that wait for a person",
-		`There is one task for each kind, scope and cause, however many reservations it concerns.
-show explains it and proposes repairs; approve carries them out. With --kind, approve, resolve
-and reject decide a whole group of tasks at once. Halts are decided one by one, except that
-approve takes the release_storm tasks of one --activity together.`,
+	cmd := group("task", "List, approve and close tasks that need an operator",
+		`There is one task per kind, bucket and cause, however many reservations are affected. show
+explains a task and proposes repairs; approve applies them. With --kind, approve, resolve
+and reject act on a group of tasks. Halts must be handled individually, except that
+approve accepts all release_storm tasks of one --activity.`,
 		newTaskList(a), newTaskShow(a), newTaskApprove(a), newTaskReject(a), newTaskResolve(a))
 	cmd.Example = "  reconciler task list"
 	return cmd
@@ -46,9 +46,9 @@ func newTaskList(a *app) *cobra.Command {
 	var all, grouped bool
 	filter := taskFilterFlags(cmd)
 	cmd.Flags().StringSliceVar(&filter.Kinds, "kind", nil, "only tasks of these `kinds`")
-	cmd.Flags().BoolVar(&grouped, "grouped", false, "one row for each kind and cause, the worst first")
-	cmd.Flags().BoolVar(&all, "all", false, "also those that were rejected or resolved")
-	cmd.Flags().IntVar(&filter.Limit, "limit", 0, "most rows to list (0: no limit)")
+	cmd.Flags().BoolVar(&grouped, "grouped", false, "one row per kind and cause, most severe first")
+	cmd.Flags().BoolVar(&all, "all", false, "include rejected and resolved tasks")
+	cmd.Flags().IntVar(&filter.Limit, "limit", 0, "maximum rows to list (0: no limit)")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		a.warnOfUnknownKinds(filter.Kinds...)
@@ -80,7 +80,7 @@ func newTaskList(a *app) *cobra.Command {
 func newTaskShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show ID",
-		Short: "Show one task and what could be approved for its reservations",
+		Short: "Show a task and its proposed repairs",
 		Long: `Shows what a task means for buyers and money, what to do, and whether it can wait. For kinds
 that can be approved, it also proposes an action for each reservation. The proposals are
 saved, so that approve does exactly what you saw. Nothing else is changed.`,
@@ -137,9 +137,9 @@ func (a *app) propose(cmd *cobra.Command, t pgstore.Task, sel approval.Selection
 func newTaskReject(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reject [ID]",
-		Short: "End a task without doing what it proposes",
-		Long: `Ends a task: nothing is done for its reservations. If the cause is still there, a
-later pass opens another task. A halt is not rejected: it is resolved or stays.`,
+		Short: "Close a task without applying its proposed repairs",
+		Long: `Closes a task without changing its reservations. If the cause persists, a later pass opens
+a new task. A halt cannot be rejected, only resolved.`,
 		Example: `  reconciler task reject 12 --reason "the data is from a load test"
   reconciler task reject --kind dead_letter --activity 10001 --reason "a load test" --dry-run`,
 	}
@@ -150,12 +150,12 @@ later pass opens another task. A halt is not rejected: it is resolved or stays.`
 func newTaskResolve(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "resolve [ID]",
-		Short: "End a task: what it asked for is done",
-		Long: `Ends a task. If its cause remains, a new one is opened.
+		Short: "Close a task after fixing its cause",
+		Long: `Closes a task. If the cause persists, a new task is opened.
 
-Resolving release_storm lets releases go on, so a terminal asks what you found. A script
-answers with --reason; without it, the audit trail says that no reason was given. Staying
-halted is safe. Only the daemon can end postgres_changed.`,
+Resolving release_storm resumes releases, so on a terminal the command asks what you
+found. In a script, pass --reason; otherwise the audit trail records that no reason was
+given. It is safe to leave the halt in place. Only the daemon can close postgres_changed.`,
 		Example: `  reconciler task resolve 12 --reason "consumer group corrected"
   reconciler task resolve --kind config_missing --activity 10001 --reason "Redis is restored"`,
 	}

@@ -22,7 +22,7 @@ func selectionFlags(cmd *cobra.Command) *approval.Selection {
 	var sel approval.Selection
 	cmd.Flags().StringVar((*string)(&sel.Action), "action", "", "the `action` that the task's advice offers: accept, resend or release")
 	cmd.Flags().StringSliceVar(&sel.Reservations, "reservation", nil, "only these `ids`")
-	cmd.Flags().IntVar(&sel.Max, "max", approval.DefaultMax, "at most so many reservations")
+	cmd.Flags().IntVar(&sel.Max, "max", approval.DefaultMax, "maximum number of reservations")
 	return &sel
 }
 
@@ -46,29 +46,29 @@ type approveFlags struct {
 func newTaskApprove(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "approve [ID]",
-		Short: "Carry out what is proposed for a task's reservations",
-		Long: `Carries out what task show proposes, for one task or for all tasks of a kind, and for at
-most --max reservations. Redis and PostgreSQL are read again first. A reservation that has
-changed since it was shown is skipped and needs a new approval. Units are released only
-through the fence. The audit trail gets actor, reason and the values before and after.
-The task is resolved once none of its reservations is left.
+		Short: "Apply a task's proposed repairs",
+		Long: `Applies the repairs proposed by task show, for one task or all tasks of a kind, to at most
+--max reservations. It rereads Redis and PostgreSQL first. A reservation that has changed
+since it was shown is skipped and needs a new approval. Units are released only through
+the fence. The audit trail records the actor, the reason, and the old and new values. The
+task is resolved when no reservations remain.
 
-Some tasks offer a choice, which their advice names. --action resend sends the order messages
-again. --action release gives the units back; the buyers lose their purchase. --action accept
-records a difference, so that it is no finding while it stays the same; it moves no unit.
-A task evidence_stuck or release_storm is approved for one --reservation, or for as many as
---max states.
+Some tasks offer a choice of actions, listed in their advice. --action resend resends the
+order messages. --action release releases the units; the buyers lose their purchase.
+--action accept records a difference so that it is not reported again unless it changes;
+no units move. For evidence_stuck and release_storm tasks, approve one --reservation or
+give a count with --max.
 
 --kind release_storm --activity ACTIVITY decides an activity's halts together. Releases wait
 for each reservation's expiry. --action resend covers all buyers unless you set --max, and the
 tasks close automatically when the orders arrive.
 
-It asks first, unless you add --yes. It only prints the plan with --dry-run, with the
-setting mode: observe, or with neither a terminal nor --yes. It is refused while the mode
-is switched to observe.
+It prompts for confirmation unless you pass --yes. It only prints the plan with --dry-run,
+with the setting mode: observe, or with neither a terminal nor --yes. It is refused while
+the mode is switched to observe.
 
-Exit status: 0 all was carried out, or the plan was only printed; 1 something failed or was skipped;
-3 a dependency cannot be reached.`,
+Exit status: 0 everything was applied, or the plan was only printed; 1 something failed or
+was skipped; 3 a dependency is unreachable.`,
 		Example: `  reconciler task approve 12 --actor alice --reason "the gateway lost them in the failover"
   reconciler task approve 13 --action resend --max 5000 --reason "the consumer is mended"
   reconciler task approve --kind release_storm --activity 10001 --action resend --reason "wrong tag"
@@ -78,7 +78,7 @@ Exit status: 0 all was carried out, or the plan was only printed; 1 something fa
   reconciler task approve --kind orphan_member --scope a:10001:s:88001:v:7:b:0 --max 50 --reason "failover" --dry-run`,
 	}
 	f := approveFlags{taskGroup: groupFlags(cmd), sel: selectionFlags(cmd), by: actFlags(cmd)}
-	cmd.Flags().StringVar(&f.scope, "scope", "", "with --kind: only the reservations of this scope, a `tag`")
+	cmd.Flags().StringVar(&f.scope, "scope", "", "with --kind: only reservations in the bucket with this `tag`")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		id, err := f.check(cmd, args)

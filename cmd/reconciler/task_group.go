@@ -22,9 +22,9 @@ import (
 // taskFilterFlags adds --activity, --cause and --severity.
 func taskFilterFlags(cmd *cobra.Command) *pgstore.TaskFilter {
 	var f pgstore.TaskFilter
-	cmd.Flags().StringVar(&f.ActivityID, "activity", "", "only tasks that concern this `activity`")
-	cmd.Flags().StringVar(&f.Cause, "cause", "", "only tasks of this `cause`")
-	cmd.Flags().Var(severities{&f.Severities}, "severity", "only tasks of these `severities`: critical, error, warning, info")
+	cmd.Flags().StringVar(&f.ActivityID, "activity", "", "only tasks for this `activity`")
+	cmd.Flags().StringVar(&f.Cause, "cause", "", "only tasks with this `cause`")
+	cmd.Flags().Var(severities{&f.Severities}, "severity", "only tasks with these `severities`: critical, error, warning, info")
 	return &f
 }
 
@@ -56,9 +56,9 @@ type taskGroup struct {
 // groupFlags adds them, and makes the command take either an ID or --kind.
 func groupFlags(cmd *cobra.Command) *taskGroup {
 	g := &taskGroup{filter: taskFilterFlags(cmd)}
-	cmd.Flags().StringVar(&g.kind, "kind", "", "all tasks of this `kind`, in the place of an ID")
-	cmd.Flags().BoolVar(&g.yes, "yes", false, "do not ask")
-	cmd.Flags().BoolVar(&g.dryRun, "dry-run", false, "print what would be done, change nothing")
+	cmd.Flags().StringVar(&g.kind, "kind", "", "all tasks of this `kind`, instead of an ID")
+	cmd.Flags().BoolVar(&g.yes, "yes", false, "skip the confirmation prompt")
+	cmd.Flags().BoolVar(&g.dryRun, "dry-run", false, "only show what would be done")
 	cmd.Args = func(cmd *cobra.Command, got []string) error {
 		switch {
 		case g.kind != "" && len(got) > 0:

@@ -218,7 +218,7 @@ func TestTaskApproveAsks(t *testing.T) {
 		if got := a.confirmed(t.Context(), plans, 1); got != want {
 			t.Errorf("%q is taken as %t", answer, got)
 		}
-		for _, text := range []string{"task 7: ", "(`orphan_member`), a:1:s:1:v:1:b:0", "rid1", "fence it", "Carry out these 1? [y/N]"} {
+		for _, text := range []string{"task 7: ", "(`orphan_member`), a:1:s:1:v:1:b:0", "rid1", "fence it", "Apply these 1? [y/N]"} {
 			if !strings.Contains(asked.String(), text) {
 				t.Errorf("it does not show %q:\n%s", text, asked.String())
 			}

@@ -23,9 +23,9 @@ import (
 
 func newTransfer(a *app) *cobra.Command {
 	cmd := group("transfer", "Move units between the buckets of a version",
-		`A transfer moves units from one bucket to another of the same version. Units on the way
-cannot be sold and are never lost: after a failover or a crash the daemon repeats the
-missing step, as long as the version's keys exist.`,
+		`A transfer moves units between two buckets of the same version. Units in transit cannot be
+sold and are never lost: after a failover or crash the daemon retries the missing step, as
+long as the version's keys exist.`,
 		newTransferCreate(a), newTransferList(a), newTransferShow(a), newTransferCancel(a))
 	cmd.Example = "  reconciler transfer list --open"
 	return cmd
@@ -54,18 +54,19 @@ func newTransferCreate(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create",
 		Short: "Move units from one bucket to another",
-		Long: `Records a transfer between two buckets of one version in PostgreSQL. The daemon carries
-it out; with --wait this command does too, and ends when it is done. All units move or
-none: if the giving bucket has too few by then, the transfer is cancelled.
+		Long: `Records a transfer between two buckets of one version in PostgreSQL, for the daemon to
+execute. With --wait this command also executes it, and exits when it completes. Transfers
+are all or nothing: if the source bucket has too few units by then, the transfer is
+cancelled.
 
-Both buckets must be ACTIVE or PAUSED and not held, and the version's numbers must add up.
-CLOSED buckets move only the units that the receiving bucket's orders lack (a deficit).
-A bucket that has lost reservations gives nothing: they need its units.
-With the setting mode: observe it only checks. It is refused while the mode is switched
+Both buckets must be ACTIVE or PAUSED and not held, and the version's counters must add
+up. CLOSED buckets move units only to cover a deficit in the destination bucket. A bucket
+that has lost reservations cannot be a source, because they need its units. With the
+setting mode: observe the command only validates. It is refused while the mode is switched
 to observe.
 
-Exit status: 0 journalled, or with --wait done; 1 refused or cancelled; 3 a dependency
-cannot be reached, or it is not done yet.`,
+Exit status: 0 recorded (completed, with --wait); 1 refused or cancelled; 3 a dependency
+is unreachable, or the transfer has not finished yet.`,
 		Example: `  reconciler transfer create --activity 10001 --sku 88001 --version 7 --from 0 --to 3 --units 50 --reason "bucket 3 sells faster"
   reconciler transfer create --activity 10001 --sku 88001 --version 7 --from 0 --to 3 --units 50 --reason "last units" --wait`,
 		Args: args(),
@@ -77,11 +78,11 @@ cannot be reached, or it is not done yet.`,
 	flags.StringVar(&r.Key.ActivityID, "activity", "", "activity `id`")
 	flags.StringVar(&r.Key.SKUID, "sku", "", "SKU `id`")
 	flags.Int64Var(&r.Key.Version, "version", 0, "activity `version`")
-	flags.Int64Var(&r.Donor, "from", 0, "`bucket` that gives")
-	flags.Int64Var(&r.Receiver, "to", 0, "`bucket` that gets")
+	flags.Int64Var(&r.Donor, "from", 0, "source `bucket`")
+	flags.Int64Var(&r.Receiver, "to", 0, "destination `bucket`")
 	flags.Int64Var(&r.Amount, "units", 0, "`number` of units")
-	flags.BoolVar(&wait, "wait", false, "carry it out here, and end when it is done")
-	flags.DurationVar(&patience, "patience", 30*time.Second, "with --wait: for what `duration` to try")
+	flags.BoolVar(&wait, "wait", false, "execute the transfer and wait for it to complete")
+	flags.DurationVar(&patience, "patience", 30*time.Second, "with --wait: maximum `duration` to keep trying")
 	require(cmd, "activity", "sku", "version", "from", "to", "units")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
@@ -182,19 +183,20 @@ func (s mover) drive(ctx context.Context, id string, patience time.Duration) err
 func newTransferList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the transfers in the journal, the newest first",
-		Long: `Lists the journal. A row says what was seen last; transfer show reads what the buckets
-say now. Supplies appear as transfers from or to the shop, which is bucket -1 in JSON.`,
+		Short: "List the transfers in the journal, newest first",
+		Long: `Lists the journal. Each row shows the last known state; use transfer show for the live
+state. Stock adjustments appear as transfers from or to the shop, which is bucket -1 in
+JSON.`,
 		Example: "  reconciler transfer list --open\n  reconciler transfer list --activity 10001 --limit 20 --output json",
 		Args:    args(),
 	}
 	var f pgstore.TransferFilter
 	var version int64
-	cmd.Flags().StringVar(&f.ActivityID, "activity", "", "only of this activity `id`")
-	cmd.Flags().StringVar(&f.SKUID, "sku", "", "only of this SKU `id`")
-	cmd.Flags().Int64Var(&version, "version", 0, "only of this activity `version`")
-	cmd.Flags().BoolVar(&f.Open, "open", false, "only those that are not finished")
-	cmd.Flags().IntVar(&f.Limit, "limit", 0, "most rows to list (0: no limit)")
+	cmd.Flags().StringVar(&f.ActivityID, "activity", "", "filter by activity `id`")
+	cmd.Flags().StringVar(&f.SKUID, "sku", "", "filter by SKU `id`")
+	cmd.Flags().Int64Var(&version, "version", 0, "filter by activity `version`")
+	cmd.Flags().BoolVar(&f.Open, "open", false, "only unfinished transfers")
+	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum rows to list (0: no limit)")
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Changed("version") {
@@ -236,12 +238,12 @@ func printTransfers(out *result, transfers []transfer.Transfer) error {
 func newTransferShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show ID",
-		Short: "Show a transfer as both buckets have it now, and what comes next",
-		Long: `Reads the journal, and from Redis both buckets with their markers: how many units went
-out of the one and came into the other, what is to be done about it, and why. It changes
+		Short: "Show a transfer's live state and next step",
+		Long: `Reads the journal, and both buckets and their markers in Redis. It shows how many units
+left the source and reached the destination, what must happen next, and why. It changes
 nothing.
 
-Exit status: 0, or 3 if not all of the version could be read.`,
+Exit status: 0, or 3 if part of the version could not be read.`,
 		Example: "  reconciler transfer show 20260301T100000Z-abcdefghij",
 		Args:    args("ID"),
 	}
@@ -349,9 +351,9 @@ func (a *app) sideText(s *view.TransferSide) string {
 func newTransferCancel(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cancel ID",
-		Short: "Stop a transfer that has not begun",
-		Long: `Stops a transfer of which no unit has left the giving bucket. One that has begun is
-carried through: move the units back by another one.`,
+		Short: "Cancel a transfer that has not started",
+		Long: `Cancels a transfer if no units have left the source bucket. A transfer that has started
+always completes; create another one to move the units back.`,
 		Example: `  reconciler transfer cancel 20260301T100000Z-abcdefghij --reason "wrong bucket"`,
 		Args:    args("ID"),
 	}

@@ -127,7 +127,7 @@ func TestAPersonIsAskedAboutSlips(t *testing.T) {
 			t.Errorf("%s, answered with %q: status %d\n%s", line, answer, got, x.screen())
 		}
 	}
-	const question = "Go on anyway? [y/N]"
+	const question = "Continue anyway? [y/N]"
 	for _, line := range []string{create + " --version 20", "scope roll --version 20" + sale, "broker forget borker-a"} {
 		answer(line, question, "", exitFailed)
 	}

@@ -12,7 +12,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: 'No reconciler is scraped'
+              summary: 'No reconciler is being scraped'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReconcilerDown.md
   - name: A new label and a later redeployment do not alert, but a later outage does
     interval: 1m
@@ -78,7 +78,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: 'Every reconciler stands by'
+              summary: 'No leader: every reconciler is on standby'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillNobodyWorks.md
   - name: SeckillLeaseLost
     interval: 1m
@@ -91,7 +91,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: 'A reconciler lost its lease while it worked'
+              summary: 'The reconciler leader lost its lease'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillLeaseLost.md
   - name: SeckillJobNotSucceeding
     interval: 1m
@@ -123,7 +123,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: 'Jobs leave out 2 scopes that need a person'
+              summary: 'Jobs are skipping 2 buckets that need an operator'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillScopesSkipped.md
   - name: SeckillJobHalted
     interval: 1m
@@ -135,7 +135,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a, worker: compensator}
             exp_annotations:
-              summary: 'Releases are halted in 2 scopes'
+              summary: 'Releases are halted in 2 buckets'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillJobHalted.md
   - name: SeckillReturnsHalted
     interval: 1m
@@ -148,7 +148,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kind: return_storm}
             exp_annotations:
-              summary: 'Returns are halted in 2 scopes'
+              summary: 'Reselling is halted in 2 buckets'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReturnsHalted.md
       - {alertname: SeckillReturnsHalted, eval_time: 2m, exp_alerts: []}
   - name: SeckillDependencyDown
@@ -162,7 +162,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a, dependency: postgres}
             exp_annotations:
-              summary: 'postgres cannot be used'
+              summary: 'postgres is unavailable'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillDependencyDown.md
   - name: SeckillBrokerDown
     interval: 1m
@@ -175,7 +175,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, broker: b1}
             exp_annotations:
-              summary: 'Broker b1 does not answer'
+              summary: 'Broker b1 is not responding'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillBrokerDown.md
   - name: SeckillConsumerGroupUnknown
     interval: 1m
@@ -188,7 +188,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: 'No broker knows the order consumer''s group'
+              summary: 'The order consumer group was not found on any broker'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillConsumerGroupUnknown.md
   - name: SeckillEvidenceFailing
     interval: 1m
@@ -203,7 +203,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, source: rocketmq}
             exp_annotations:
-              summary: 'Most questions to rocketmq give no evidence'
+              summary: 'Most evidence lookups in rocketmq are failing'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillEvidenceFailing.md
   - name: SeckillBuyersWaiting
     interval: 1m
@@ -247,7 +247,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a, type: UnitsUnsold, status: 'true'}
             exp_annotations:
-              summary: 'A sale does harm: UnitsUnsold'
+              summary: 'A problem in a sale is affecting customers: UnitsUnsold'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillHarm.md
   - name: A drift that is over
     interval: 1m
@@ -270,21 +270,21 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, namespace: production}
             exp_annotations:
-              summary: 'Every reconciler stands by'
+              summary: 'No leader: every reconciler is on standby'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillNobodyWorks.md
       - alertname: SeckillReconcilerDown
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: critical, namespace: production}
             exp_annotations:
-              summary: 'No reconciler is scraped'
+              summary: 'No reconciler is being scraped'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReconcilerDown.md
       - alertname: SeckillEvidenceFailing
         eval_time: 35m
         exp_alerts:
           - exp_labels: {severity: warning, namespace: production, source: rocketmq}
             exp_annotations:
-              summary: 'Most questions to rocketmq give no evidence'
+              summary: 'Most evidence lookups in rocketmq are failing'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillEvidenceFailing.md
   - name: SeckillSendPendingOld
     interval: 1m
@@ -308,7 +308,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: 'The oldest reservation to settle has been due for 10m 0s'
+              summary: 'The oldest expired reservation has been due for 10m 0s'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReservationsOverdue.md
   - name: SeckillScopesUnreadable
     interval: 1m
@@ -321,7 +321,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, state: unreadable}
             exp_annotations:
-              summary: 'What waits in 3 live scopes is not known'
+              summary: '3 live buckets cannot be read, so their backlog is unknown'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillScopesUnreadable.md
   - name: SeckillLostMessages
     interval: 1m
@@ -367,7 +367,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, kind: dead_letter}
             exp_annotations:
-              summary: 'A task dead_letter has waited for a person for 2h 0m 0s'
+              summary: 'A task of kind dead_letter has needed an operator for 2h 0m 0s'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillTasksWaiting.md
   - name: SeckillTransferStuck
     interval: 1m
@@ -379,7 +379,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: 'A transfer between buckets is not finished after 2h 0m 0s'
+              summary: 'A transfer between buckets has been pending for 2h 0m 0s'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillTransferStuck.md
   - name: SeckillStockDeviation
     interval: 1m
@@ -416,7 +416,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, state: missing}
             exp_annotations:
-              summary: '1 live scopes have lost meta or stock in Redis'
+              summary: '1 live buckets are missing their meta or stock key in Redis'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillScopeMissing.md
   - name: SeckillReconcileDrift
     interval: 1m
@@ -447,7 +447,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, mode: deep, verdict: incomplete}
             exp_annotations:
-              summary: 'The last deep reconciliation could not read everything'
+              summary: 'The last deep reconciliation could not read all data'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReconcileIncomplete.md
   - name: SeckillReconcileStale
     interval: 1m
@@ -460,7 +460,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, mode: quick}
             exp_annotations:
-              summary: 'The quick reconciliation has been due for 20m 0s'
+              summary: 'The quick reconciliation is overdue by 20m 0s'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReconcileStale.md
   - name: SeckillReportsPilingUp
     interval: 1m
@@ -473,7 +473,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, place: report_dir}
             exp_annotations:
-              summary: 'Reports in report_dir have outlived their retention by 10d 0h 0m 0s'
+              summary: 'Reports in report_dir are 10d 0h 0m 0s past their retention'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReportsPilingUp.md
   - name: SeckillBucketsUneven
     interval: 1m
@@ -485,7 +485,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: info}
             exp_annotations:
-              summary: 'A bucket is sold out while another of its version has units'
+              summary: 'A bucket is sold out while another in the same sale has stock'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillBucketsUneven.md
   - name: SeckillRedisNodeDown
     interval: 1m
@@ -498,7 +498,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, node: r1}
             exp_annotations:
-              summary: 'Redis server r1 does not answer'
+              summary: 'Redis server r1 is not responding'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisNodeDown.md
   - name: SeckillRedisClusterDown
     interval: 1m
@@ -511,7 +511,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, node: r1}
             exp_annotations:
-              summary: 'Node r1 counts the cluster as failed'
+              summary: 'Redis node r1 reports that the cluster is down'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisClusterDown.md
   - name: SeckillRedisEvicts
     interval: 1m
@@ -527,14 +527,14 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, node: r1}
             exp_annotations:
-              summary: 'Redis server r1 has removed keys for want of memory'
+              summary: 'Redis server r1 ran out of memory and evicted keys'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisEvicts.md
       - alertname: SeckillRedisEvicts
         eval_time: 2m
         exp_alerts:
           - exp_labels: {severity: critical, node: r1}
             exp_annotations:
-              summary: 'Redis server r1 has removed keys for want of memory'
+              summary: 'Redis server r1 ran out of memory and evicted keys'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisEvicts.md
   - name: SeckillRedisMemoryHigh
     interval: 1m
@@ -549,7 +549,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, node: r1}
             exp_annotations:
-              summary: 'Redis server r1 uses 75% of its memory'
+              summary: 'Redis server r1 is using 75% of its memory'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisMemoryHigh.md
   - name: SeckillRedisMemoryFull
     interval: 1m
@@ -564,7 +564,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, node: r1}
             exp_annotations:
-              summary: 'Redis server r1 uses 85% of its memory'
+              summary: 'Redis server r1 is using 85% of its memory'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisMemoryFull.md
   - name: SeckillRedisReplicasMissing
     interval: 1m
@@ -590,7 +590,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, node: r1}
             exp_annotations:
-              summary: 'A replica of r1 lags'
+              summary: 'A replica of r1 is lagging'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisReplicationLag.md
   - name: SeckillRedisAofFailing
     interval: 1m
@@ -616,7 +616,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, node: r1}
             exp_annotations:
-              summary: 'The clock of r1 is 2 s off PostgreSQL''s'
+              summary: 'Clock skew between r1 and PostgreSQL is 2 s'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisClockSkew.md
   - name: SeckillRedisSlowCommands
     interval: 1m
@@ -643,7 +643,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: 'P99 of reserve.lua is 11.86ms'
+              summary: 'P99 latency of reserve.lua is 11.86ms'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReserveSlow.md
   - name: ten seconds of overload in a small sale
     interval: 15s
@@ -658,7 +658,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: 'Gateway calls to Redis time out'
+              summary: 'Gateway calls to Redis are timing out'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayTimeouts.md
       - {alertname: SeckillGatewayTimeouts, eval_time: 9m, exp_alerts: []}
       - alertname: SeckillGatewayOutcomesUnknown
@@ -674,7 +674,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: 'Gateways answer SYSTEM_BUSY without asking Redis'
+              summary: 'Gateways are returning SYSTEM_BUSY without calling Redis'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayShedding.md
       - {alertname: SeckillGatewayShedding, eval_time: 9m, exp_alerts: []}
   - name: a healthy rush, with one lost pipeline and many lookups
@@ -704,7 +704,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: gateway-1}
             exp_annotations:
-              summary: 'Gateway gateway-1 sells nothing of 2 SKUs'
+              summary: 'Gateway gateway-1 has stopped selling 2 SKUs'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillSKUStopped.md
       - {alertname: SeckillSKUStopped, eval_time: 1m, exp_alerts: []}
   - name: SeckillBigKeys
@@ -717,7 +717,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: 'A key has grown big'
+              summary: 'A Redis key has grown large'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillBigKeys.md
   - name: SeckillRequestShardSkew
     interval: 1m
@@ -729,7 +729,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: 'Request ids do not spread over the 256 shards'
+              summary: 'Request ids are unevenly distributed across the 256 shards'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRequestShardSkew.md
   - name: healthy
     interval: 1m

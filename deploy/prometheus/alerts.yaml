@@ -27,7 +27,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'No reconciler is scraped'
+          summary: 'No reconciler is being scraped'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReconcilerDown.md
       - alert: SeckillNobodyWorks
         expr: 'sum by (cluster, namespace, job, env, environment, installation) (seckill_lease_held) == 0'
@@ -35,14 +35,14 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Every reconciler stands by'
+          summary: 'No leader: every reconciler is on standby'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillNobodyWorks.md
       - alert: SeckillLeaseLost
         expr: 'increase(seckill_lease_losses_total[15m]) > 0'
         labels:
           severity: warning
         annotations:
-          summary: 'A reconciler lost its lease while it worked'
+          summary: 'The reconciler leader lost its lease'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillLeaseLost.md
       - alert: SeckillJobNotSucceeding
         expr: 'time() - seckill_job_last_success_timestamp_seconds{worker!~"purge|rebalance|reconcile-.*"} > 300 and on (instance, cluster, namespace, job, env, environment, installation) seckill_lease_held == 1'
@@ -58,21 +58,21 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Jobs leave out {{ $value }} scopes that need a person'
+          summary: 'Jobs are skipping {{ $value }} buckets that need an operator'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillScopesSkipped.md
       - alert: SeckillJobHalted
         expr: 'seckill_job_halted > 0'
         labels:
           severity: critical
         annotations:
-          summary: 'Releases are halted in {{ $value }} scopes'
+          summary: 'Releases are halted in {{ $value }} buckets'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillJobHalted.md
       - alert: SeckillReturnsHalted
         expr: 'seckill_tasks_open{kind="return_storm"} > 0'
         labels:
           severity: warning
         annotations:
-          summary: 'Returns are halted in {{ $value }} scopes'
+          summary: 'Reselling is halted in {{ $value }} buckets'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReturnsHalted.md
   - name: seckill-services
     rules:
@@ -82,7 +82,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.dependency }} cannot be used'
+          summary: '{{ $labels.dependency }} is unavailable'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillDependencyDown.md
       - alert: SeckillBrokerDown
         expr: 'seckill_rocketmq_broker_up == 0'
@@ -90,7 +90,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Broker {{ $labels.broker }} does not answer'
+          summary: 'Broker {{ $labels.broker }} is not responding'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillBrokerDown.md
       - alert: SeckillConsumerGroupUnknown
         expr: 'seckill_rocketmq_group_known == 0 and on (instance, cluster, namespace, job, env, environment, installation) seckill_dependency_up{dependency="rocketmq"} == 1'
@@ -98,7 +98,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'No broker knows the order consumer''s group'
+          summary: 'The order consumer group was not found on any broker'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillConsumerGroupUnknown.md
       - alert: SeckillEvidenceFailing
         expr: 'sum by (source, cluster, namespace, job, env, environment, installation) (rate(seckill_evidence_failures_total[10m])) / sum by (source, cluster, namespace, job, env, environment, installation) (rate(seckill_evidence_queries_total[10m])) > 0.5'
@@ -106,7 +106,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Most questions to {{ $labels.source }} give no evidence'
+          summary: 'Most evidence lookups in {{ $labels.source }} are failing'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillEvidenceFailing.md
   - name: seckill-backlog
     rules:
@@ -116,7 +116,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'A sale does harm: {{ $labels.type }}'
+          summary: 'A problem in a sale is affecting customers: {{ $labels.type }}'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillHarm.md
       - alert: SeckillSalePaused
         expr: 'seckill_sales_paused > 0'
@@ -149,7 +149,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The oldest reservation to settle has been due for {{ $value | humanizeDuration }}'
+          summary: 'The oldest expired reservation has been due for {{ $value | humanizeDuration }}'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReservationsOverdue.md
       - alert: SeckillScopesUnreadable
         expr: 'seckill_scopes{state="unreadable"} > 0'
@@ -157,7 +157,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'What waits in {{ $value }} live scopes is not known'
+          summary: '{{ $value }} live buckets cannot be read, so their backlog is unknown'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillScopesUnreadable.md
       - alert: SeckillLostMessages
         # The second term counts what a new process met before its first scrape.
@@ -172,14 +172,14 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'A task {{ $labels.kind }} has waited for a person for {{ $value | humanizeDuration }}'
+          summary: 'A task of kind {{ $labels.kind }} has needed an operator for {{ $value | humanizeDuration }}'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillTasksWaiting.md
       - alert: SeckillTransferStuck
         expr: 'seckill_bucket_transfer_oldest_age_seconds > 3600'
         labels:
           severity: warning
         annotations:
-          summary: 'A transfer between buckets is not finished after {{ $value | humanizeDuration }}'
+          summary: 'A transfer between buckets has been pending for {{ $value | humanizeDuration }}'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillTransferStuck.md
   - name: seckill-stock
     rules:
@@ -205,7 +205,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $value }} live scopes have lost meta or stock in Redis'
+          summary: '{{ $value }} live buckets are missing their meta or stock key in Redis'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillScopeMissing.md
       - alert: SeckillReconcileDrift
         expr: 'seckill_reconcile_verdict{verdict="drift"} == 1 or (seckill_reconcile_scopes{verdict="drift"} > 0 unless ignoring (verdict) seckill_reconcile_verdict{verdict="consistent"} == 1)'
@@ -221,7 +221,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The last {{ $labels.mode }} reconciliation could not read everything'
+          summary: 'The last {{ $labels.mode }} reconciliation could not read all data'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReconcileIncomplete.md
       - alert: SeckillReconcileStale
         expr: 'seckill_reconcile_overdue_seconds{mode="quick"} > 900 or seckill_reconcile_overdue_seconds{mode="deep"} > 86400'
@@ -229,21 +229,21 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The {{ $labels.mode }} reconciliation has been due for {{ $value | humanizeDuration }}'
+          summary: 'The {{ $labels.mode }} reconciliation is overdue by {{ $value | humanizeDuration }}'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReconcileStale.md
       - alert: SeckillReportsPilingUp
         expr: 'seckill_reports_overdue_seconds > 691200'
         labels:
           severity: warning
         annotations:
-          summary: 'Reports in {{ $labels.place }} have outlived their retention by {{ $value | humanizeDuration }}'
+          summary: 'Reports in {{ $labels.place }} are {{ $value | humanizeDuration }} past their retention'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReportsPilingUp.md
       - alert: SeckillBucketsUneven
         expr: 'seckill_bucket_soldout_uneven_seconds > 300'
         labels:
           severity: info
         annotations:
-          summary: 'A bucket is sold out while another of its version has units'
+          summary: 'A bucket is sold out while another in the same sale has stock'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillBucketsUneven.md
   - name: seckill-redis
     rules:
@@ -253,7 +253,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Redis server {{ $labels.node }} does not answer'
+          summary: 'Redis server {{ $labels.node }} is not responding'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisNodeDown.md
       - alert: SeckillRedisClusterDown
         expr: 'seckill_cluster_state == 0'
@@ -261,14 +261,14 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Node {{ $labels.node }} counts the cluster as failed'
+          summary: 'Redis node {{ $labels.node }} reports that the cluster is down'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisClusterDown.md
       - alert: SeckillRedisEvicts
         expr: 'increase(seckill_evicted_keys_total[15m]) > 0 or seckill_evictions_unreconciled > 0'
         labels:
           severity: critical
         annotations:
-          summary: 'Redis server {{ $labels.node }} has removed keys for want of memory'
+          summary: 'Redis server {{ $labels.node }} ran out of memory and evicted keys'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisEvicts.md
       - alert: SeckillRedisMemoryHigh
         expr: 'seckill_used_memory_bytes / seckill_maxmemory_bytes > 0.7'
@@ -276,7 +276,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Redis server {{ $labels.node }} uses {{ $value | humanizePercentage }} of its memory'
+          summary: 'Redis server {{ $labels.node }} is using {{ $value | humanizePercentage }} of its memory'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisMemoryHigh.md
       - alert: SeckillRedisMemoryFull
         expr: 'seckill_used_memory_bytes / seckill_maxmemory_bytes > 0.8'
@@ -284,7 +284,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Redis server {{ $labels.node }} uses {{ $value | humanizePercentage }} of its memory'
+          summary: 'Redis server {{ $labels.node }} is using {{ $value | humanizePercentage }} of its memory'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisMemoryFull.md
       - alert: SeckillRedisReplicasMissing
         expr: 'seckill_connected_replicas < 1 or seckill_redis_good_replicas < 1'
@@ -300,7 +300,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'A replica of {{ $labels.node }} lags'
+          summary: 'A replica of {{ $labels.node }} is lagging'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisReplicationLag.md
       - alert: SeckillRedisAofFailing
         expr: 'seckill_redis_aof_last_write_ok == 0'
@@ -315,7 +315,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The clock of {{ $labels.node }} is {{ $value }} s off PostgreSQL''s'
+          summary: 'Clock skew between {{ $labels.node }} and PostgreSQL is {{ $value }} s'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRedisClockSkew.md
       - alert: SeckillRedisSlowCommands
         expr: 'increase(seckill_redis_slowlog_entries_total[10m]) > 100'
@@ -331,7 +331,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'P99 of reserve.lua is {{ $value | humanizeDuration }}'
+          summary: 'P99 latency of reserve.lua is {{ $value | humanizeDuration }}'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillReserveSlow.md
       # A sale may end between two scrapes, so the next three fire at once. Failed calls are tolerated up to 1% of
       # all calls, but at least 2 and at most 100: one lost packet can fail a pipeline of 64.
@@ -340,7 +340,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Gateway calls to Redis time out'
+          summary: 'Gateway calls to Redis are timing out'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayTimeouts.md
       - alert: SeckillGatewayOutcomesUnknown
         expr: 'sum by (cluster, namespace, job, env, environment, installation) (increase(seckill_redis_outcome_unknown_total[3m])) > clamp(0.01 * sum by (cluster, namespace, job, env, environment, installation) (increase(seckill_reserve_lua_duration_seconds_count[3m])), 2, 100)'
@@ -354,7 +354,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Gateways answer SYSTEM_BUSY without asking Redis'
+          summary: 'Gateways are returning SYSTEM_BUSY without calling Redis'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayShedding.md
       - alert: SeckillSKUStopped
         expr: 'seckill_sku_stopped > 0'
@@ -362,7 +362,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Gateway {{ $labels.instance }} sells nothing of {{ $value }} SKUs'
+          summary: 'Gateway {{ $labels.instance }} has stopped selling {{ $value }} SKUs'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillSKUStopped.md
       - alert: SeckillBigKeys
         expr: 'seckill_big_key_max_bytes > 16777216 or seckill_request_shard_max_fields > 50000'
@@ -370,7 +370,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'A key has grown big'
+          summary: 'A Redis key has grown large'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillBigKeys.md
       - alert: SeckillRequestShardSkew
         expr: 'seckill_request_shard_skew_ratio > 2'
@@ -378,5 +378,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Request ids do not spread over the 256 shards'
+          summary: 'Request ids are unevenly distributed across the 256 shards'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillRequestShardSkew.md

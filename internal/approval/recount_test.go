@@ -503,7 +503,7 @@ func TestKindsThatAreExplained(t *testing.T) {
 			id := s.reserve()
 			s.redis.HSet(s.t.Context(), s.scope.ReservationKey(id), "status", "ODD")
 			return id
-		}, []string{"its status is not a known one"}},
+		}, []string{"its status is not recognised"}},
 		reconcile.CheckOrderScopeMismatch: {func(s *shop) string {
 			id := s.reserve("ENQUEUED")
 			s.exec(`INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)

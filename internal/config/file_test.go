@@ -71,13 +71,13 @@ func TestConfigFileIsDefault(t *testing.T) {
 func generate(t *testing.T) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	b.WriteString(`# Every setting of the reconciler with its default. Settings are overridden by
-# environment variables (the path in capitals: scanner.send_grace is
-# RECONCILER_SCANNER_SEND_GRACE; lists with commas) and those by flags.
-# Durations are written with their unit: 300ms, 3s, 10m, 24h.
-# A running daemon takes over what is marked so when it is reloaded (SIGHUP,
-# systemctl reload); everything else needs a restart.
-# ` + "`reconciler config check`" + ` finds mistakes, ` + "`reconciler config show`" + ` tells what is in force.
+	b.WriteString(`# All settings, with their defaults. Flags override environment variables, which
+# override this file. A variable's name is the path in upper case: scanner.send_grace
+# is RECONCILER_SCANNER_SEND_GRACE. Lists in variables are comma-separated.
+# Durations need a unit: 300ms, 3s, 10m, 24h.
+# Settings marked "Reloadable" take effect on SIGHUP (systemctl reload).
+# All others need a restart.
+# ` + "`reconciler config check`" + ` validates the settings; ` + "`reconciler config show`" + ` prints the effective values.
 # For editors, docs/config.schema.json describes this file as a JSON Schema.
 `)
 	writeStruct(t, &b, comments(t), reflect.ValueOf(Default()), "", 0)
@@ -108,13 +108,13 @@ func writeStruct(t *testing.T, b *bytes.Buffer, docs map[string]string, v reflec
 			doc += "\nOne of: " + strings.Join(strings.Fields(oneOf), ", ") + "."
 		}
 		if sf.Tag.Get("secret") != "" {
-			doc += "\nInstead of it, " + name + fileSuffix + " may name a file that holds it."
+			doc += "\nTo read it from a file, set " + name + fileSuffix + " instead."
 		}
 		if fileIndex(v.Type(), sf.Name, nil) != nil {
-			doc += "\nA running daemon follows that file."
+			doc += "\nA running daemon picks up changes to that file."
 		}
 		if sf.Tag.Get("reload") != "" {
-			doc += "\nTaken over by a reload."
+			doc += "\nReloadable."
 		}
 		for line := range strings.SplitSeq(doc, "\n") {
 			fmt.Fprintf(b, "%s# %s\n", indent, line)

@@ -25,7 +25,7 @@ func generateSchema(t *testing.T) []byte {
 	schema["$schema"] = "https://json-schema.org/draft/2020-12/schema"
 	schema["$id"] = "https://github.com/seckill/reconciler/docs/config.schema.json"
 	schema["title"] = "Settings of the seckill reconciler"
-	schema["description"] = "Names and kinds of the settings, as config.yaml writes them. A key without a value leaves the default. " +
+	schema["description"] = "Names and types of the settings in config.yaml. A key without a value keeps its default. " +
 		"`reconciler config check` also checks ranges, and settings that depend on each other."
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
@@ -66,7 +66,7 @@ func sectionSchema(t *testing.T, docs map[string]string, v reflect.Value) object
 			schema["enum"] = append(choices, nil)
 		}
 		if sf.Tag.Get("secret") != "" {
-			properties[name+fileSuffix] = object{"type": orNull("string"), "description": "A file that holds " + name + ", in place of it."}
+			properties[name+fileSuffix] = object{"type": orNull("string"), "description": "File to read " + name + " from, instead of setting it directly."}
 		}
 		properties[name] = schema
 	}

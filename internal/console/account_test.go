@@ -52,7 +52,7 @@ func TestAccountAndCustomerService(t *testing.T) {
 	if _, body := changer.submit(page, "/account/released", export); !strings.Contains(body, user) {
 		t.Errorf("the export:\n%s", body)
 	}
-	if _, body, _ := reader.get("/audit"); !strings.Contains(body, "Exported the buyers") {
+	if _, body, _ := reader.get("/audit"); !strings.Contains(body, "Buyers without an order exported") {
 		t.Error("the export is not in the audit trail")
 	}
 }

@@ -24,8 +24,8 @@ func TestAPageUsesOneReading(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := s.browser(changeToken)
-	reads(t, v.page("/"), "has waited 111 s", "Create a sale", "Pause activity", "Hands off",
-		"Backlog 1", "Oldest wait 111 s", "In trouble 1", "selling no order for 111 s", "199 1 1 111 s")
+	reads(t, v.page("/"), "has waited 111 s", "Create a sale", "Pause activity", "Emergency stop",
+		"Backlog 1", "Longest wait 111 s", "With problems 1", "selling no order for 111 s", "199 1 1 111 s")
 	reads(t, v.page(s.activityPath()+"?show=sold_out"), "Sold out 1", "gone sold out", "!sku selling")
 }
 
@@ -38,7 +38,7 @@ func TestTheAuditTrailIsFiltered(t *testing.T) {
 	for _, query := range []string{"by=ann", "action=scope_state", "activity=1", "sku=tee"} {
 		reads(t, v.page("/audit?"+query), "wrong price", "!deployment")
 	}
-	reads(t, v.page("/audit?by=ann&sku=tee2"), "No entry matches")
+	reads(t, v.page("/audit?by=ann&sku=tee2"), "No matching entries")
 	links := elements(v.page("/audit?by=bob"), "a")
 	reads(t, v.page(attribute(links[len(links)-1], "href")), "deployment", "!wrong price")
 }

@@ -78,8 +78,8 @@ func (c *Console) readingRoutes() []route {
 				optional("max", "Propose for at most so many reservations: 100 by default, and up to 5000."),
 			},
 		},
-		{id: "listReports", pattern: "GET /api/v1/reports", summary: "The newest comparisons, as `reconciler report list`", serve: c.apiReports, answer: runList{}},
-		{id: "getReport", pattern: "GET /api/v1/reports/{id}", summary: "The report of a comparison", serve: c.apiReport, answer: reconcile.Report{}},
+		{id: "listReports", pattern: "GET /api/v1/reports", summary: "List recent reconciliations, as `reconciler report list`", serve: c.apiReports, answer: runList{}},
+		{id: "getReport", pattern: "GET /api/v1/reports/{id}", summary: "Get a reconciliation report", serve: c.apiReport, answer: reconcile.Report{}},
 		{
 			id: "getAccount", pattern: "GET /api/v1/accounts/{activity}", summary: "The account of a sale, as `reconciler report sale`",
 			serve: c.apiAccount, answer: account.Account{},
@@ -146,7 +146,7 @@ func (c *Console) saleRoutes() []route {
 			serve: c.apiChange("reschedule", rescheduledOf), answer: view.Rescheduled{}, body: slices.Concat(timeFields, previewFields),
 		},
 		{
-			id: "closeVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/close", summary: "End a version's sale for good, and say what that leaves unsold",
+			id: "closeVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/close", summary: "Close a version permanently and report its unsold stock",
 			serve: c.apiChange("close", closingOf), answer: closing{}, body: previewFields,
 		},
 		{
@@ -173,7 +173,7 @@ func (c *Console) activityRoutes() []route {
 		change("POST /api/v1/activities/{activity}/pause", "Pause the sales of an activity"),
 		change("POST /api/v1/activities/{activity}/resume", "Resume them, except those that a roll has paused"),
 		change("POST /api/v1/activities/{activity}/reschedule", "Move their starts or ends, all or none", timeFields...),
-		change("POST /api/v1/activities/{activity}/close", "End them for good", optional("lost", "Only the buckets that Redis has lost.", "true", "false")),
+		change("POST /api/v1/activities/{activity}/close", "Close an activity's sales permanently", optional("lost", "Only the buckets that Redis has lost.", "true", "false")),
 	}
 }
 

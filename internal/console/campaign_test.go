@@ -51,7 +51,7 @@ func TestAnActivityIsChangedWholeOrInPart(t *testing.T) {
 	s.redis.Del(t.Context(), lost.MetaKey(), lost.StockKey())
 	v, page := s.browser(changeToken), s.activityPath()
 	reads(t, v.page("/"), "Activities with several SKUs", "selling 3 cannot sell 1 ≥ 0 ≥ 299")
-	reads(t, v.page(page), "1 sale cannot sell", "End the lost ones", "for all 4", "lost cannot sell", "– –", "sku selling 0 199")
+	reads(t, v.page(page), "1 sale cannot sell", "Close lost buckets", "to all 4", "lost cannot sell", "– –", "sku selling 0 199")
 	reads(t, s.browser(readToken).page(page), "bread selling", "!Pause")
 	preview := func(action string, form url.Values) string {
 		form.Set("dry_run", "true")
@@ -72,7 +72,7 @@ func TestAnActivityIsChangedWholeOrInPart(t *testing.T) {
 	s.wantScope("milk", 7, lua.StateActive)
 
 	v.press(preview("pause", url.Values{"sku": {"milk"}}), "pause", "sour")
-	reads(t, preview("resume", url.Values{}), "This ends the following pauses", "sour")
+	reads(t, preview("resume", url.Values{}), "This lifts the following pauses", "sour")
 	v.press(preview("pause", url.Values{}), "pause", "deployment")
 	resume := preview("resume", url.Values{})
 	reads(t, resume, "For 2 SKUs", "sour. It stays paused")
@@ -83,18 +83,18 @@ func TestAnActivityIsChangedWholeOrInPart(t *testing.T) {
 	s.wantScope("milk", 7, lua.StateActive)
 
 	longer := preview("reschedule", url.Values{"longer_by": {"2h"}})
-	reads(t, longer, "For 3 SKUs", "1 is left out", "!shortens")
-	reads(t, v.press(longer, "reschedule", "a good day"), "It is done")
-	reads(t, v.press(longer, "reschedule", "a good day"), "not taken again")
+	reads(t, longer, "For 3 SKUs", "1 skipped", "!shortens")
+	reads(t, v.press(longer, "reschedule", "a good day"), "Change applied")
+	reads(t, v.press(longer, "reschedule", "a good day"), "cannot be submitted twice")
 	if left := s.hoursLeft(); left != 3 {
 		t.Errorf("a form that was sent twice leaves %d hours, want 3", left)
 	}
 	reads(t, preview("reschedule", url.Values{"ends": {"+1h"}}), "This shortens the sale", "Shorten the sale")
 
-	reads(t, v.press(preview("close", url.Values{"lost": {"true"}}), "close", "given up"), "The sale is closed", "!End the lost ones")
+	reads(t, v.press(preview("close", url.Values{"lost": {"true"}}), "close", "given up"), "The sale is closed", "!Close lost buckets")
 	s.wantScope("bread", 7, lua.StateActive)
 	end := preview("close", url.Values{})
-	reads(t, end, "For 4 SKUs", "stay unsold ≥ 299", "cannot be opened again")
+	reads(t, end, "For 4 SKUs", "left unsold ≥ 299", "cannot be reopened")
 	s.sellToo("late")
 	reads(t, v.press(end, "close", "over"), "The sale is closed")
 	s.wantScope("bread", 7, lua.StateClosed)
@@ -157,7 +157,7 @@ func TestSeveralSKUsAreCreatedInTheBrowsersZone(t *testing.T) {
 	}
 	preview := v.page(sale().page())
 	reads(t, preview, "4 SKUs", "Units 970", "a 300 b 70")
-	reads(t, v.press(preview, "create", ""), "It is done", "Open the activity")
+	reads(t, v.press(preview, "create", ""), "Change applied", "View the activity")
 	if n := s.count(`seckill.scope WHERE starts_at = $1 AND ends_at = $1 + interval '1 hour'`, starts); n != 4 {
 		t.Errorf("%d SKUs have the times that were typed, want 4", n)
 	}
@@ -181,18 +181,18 @@ func TestAGroupOfTasksIsDecidedAsItWasShown(t *testing.T) {
 	if _, list := s.program(readToken).call(http.MethodGet, "/api/v1/tasks?kind=config_missing&activity="+s.spec.ActivityID, nil); len(list["tasks"].([]any)) != 3 {
 		t.Errorf("the API lists %v, want each of three tasks", list)
 	}
-	reads(t, v.page("/tasks/group?kind=release_storm&cause=max_release&action=resolve"), "never decided with a group", "!Nothing has changed")
-	reads(t, v.page("/tasks/group?kind=release_storm&action=resend"), "Decide them together", "!never decided with a group", "!add --activity")
+	reads(t, v.page("/tasks/group?kind=release_storm&cause=max_release&action=resolve"), "cannot be decided in bulk", "!Nothing has changed")
+	reads(t, v.page("/tasks/group?kind=release_storm&action=resend"), "Decide in bulk", "!cannot be decided in bulk", "!add --activity")
 	s.ask(reservation.Scope{ActivityID: "third", SKUID: "a"}, "release_storm", "max_release")
 	reads(t, v.page("/tasks/group?kind=release_storm"), "Activity third")
 
 	group := "/tasks/group?kind=config_missing&activity=" + s.spec.ActivityID
 	preview := v.page(group + "&action=resolve")
-	reads(t, preview, "repairs nothing", "Resolve: 3 tasks")
+	reads(t, preview, "does not repair anything", "Resolve: 3 tasks")
 	later := ask(scopes[3])
 	s.exec(`UPDATE seckill.manual_task SET count = 9 WHERE id = $1`, grown)
-	reads(t, v.press(preview, "resolve", ""), "Say why")
-	reads(t, v.press(preview, "resolve", "restored"), "2 tasks are decided", "1 task is not finished", "has changed since you saw it")
+	reads(t, v.press(preview, "resolve", ""), "Enter a reason")
+	reads(t, v.press(preview, "resolve", "restored"), "2 tasks decided", "1 task is not finished", "has changed since you saw it")
 	if open := s.count(`seckill.manual_task WHERE state = 'open' AND id = ANY ($1)`, []int64{grown, elsewhere, later}); open != 3 {
 		t.Errorf("%d of the three tasks that were not shown as they are stay open", open)
 	}
@@ -229,11 +229,11 @@ func TestAdviceIsAButton(t *testing.T) {
 	lost := s.sellToo("lost")[0]
 	s.redis.Del(t.Context(), lost.MetaKey(), lost.StockKey())
 	task, v := fmt.Sprint("/tasks/", s.ask(lost, "config_missing", "")), s.browser(changeToken)
-	reads(t, s.browser(readToken).page(task), "reconciler scope close", "!End for good")
+	reads(t, s.browser(readToken).page(task), "reconciler scope close", "!End permanently")
 	page := v.page(task)
 	reads(t, page, "reconciler doctor", "!reconciler scope close")
 	for _, a := range elements(page, "a") {
-		if textOf(a) == "End for good…" {
+		if textOf(a) == "End permanently…" {
 			reads(t, v.press(v.page(attribute(a, "href")), "close", "given up"), "The sale is closed")
 		}
 	}

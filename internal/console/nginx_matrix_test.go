@@ -199,14 +199,14 @@ func TestMatrixConsoleBehindNginx(t *testing.T) {
 	working.Await("it works", func() bool { return working.lease() == "held" }) // it was started first
 	working.Kill()                                                              // between the preview and its confirmation
 	b.click(`button[value="create"]`)
-	b.shows("It is done")
+	b.shows("Change applied")
 	standby.Await("the standby has taken over", func() bool { return standby.lease() == "held" })
 	b.click("main a.button")
 	b.shows("Reschedule or end")
 	b.write("#ends", "+3h"+kb.Enter)
 	b.shows("in 3 h")
 	b.write("#reason", "a good day"+kb.Enter)
-	b.shows("It is done")
+	b.shows("Change applied")
 
 	f.start(working)
 	standby.Kill() // the session now rests on a process that was started after it

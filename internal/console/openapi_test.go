@@ -57,16 +57,16 @@ var failures = []struct {
 	status, name, means string
 	post                bool
 }{
-	{"400", "BadRequest", "The request is wrong, or has no reason or no actor.", false},
+	{"400", "BadRequest", "The request is invalid, or has no reason or no actor.", false},
 	{"401", "Unauthorized", "The token is missing or wrong.", false},
-	{"403", "Forbidden", "The role may not do this, or the request came from another site or went round the proxy.", false},
-	{"404", "NotFound", "There is no such thing.", false},
-	{"409", "Conflict", "It is refused in the present state or mode.", false},
+	{"403", "Forbidden", "The role may not do this, or the request came from another site or bypassed the proxy.", false},
+	{"404", "NotFound", "The resource does not exist.", false},
+	{"409", "Conflict", "The request is not allowed in the current state or mode.", false},
 	{"413", "TooLarge", "The body is over 1 MiB.", true},
 	{"415", "NotJSON", "The body is not JSON.", true},
 	{"429", "TooManyRequests", "There were too many wrong tokens.", false},
 	{"500", "Failed", "Something unexpected failed.", false},
-	{"503", "Unavailable", "Redis or PostgreSQL is away or slow. A change may have been made nevertheless.", false},
+	{"503", "Unavailable", "Redis or PostgreSQL is down or slow. A change may still have been applied.", false},
 }
 
 func describeAPI(t *testing.T) object {

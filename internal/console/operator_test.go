@@ -72,8 +72,8 @@ func TestSearchFindsAnyID(t *testing.T) {
 	for typed, want := range map[string]string{
 		id: id, ` "` + id + `",`: id, "o-" + id: id, "q-1": id, reservation.MessageID(id): id, "u-2": other,
 		s.spec.ActivityID: "/ sku · v7", "sku": "/ sku · v7", "{" + s.scopeOf("1").Tag() + "}": "/ sku · v7",
-		"#1": "orphan_member", "\uff11": "orphan_member", runs[0].ID: "books differ",
-		"nobody": "Nothing has this id", "<b> \x00": "Nothing has this id", strings.Repeat("x", 401): "not a valid id",
+		"#1": "orphan_member", "\uff11": "orphan_member", runs[0].ID: "drift",
+		"nobody": "No match for this id", "<b> \x00": "No match for this id", strings.Repeat("x", 401): "not a valid id",
 	} {
 		reads(t, v.search(typed), want)
 	}
@@ -103,14 +103,14 @@ func TestWhatTheOtherServiceKnowsIsShown(t *testing.T) {
 	s.reserveFor("u1", time.Hour)
 	s.ask(s.spec.Scopes()[0], "dead_letter", "dead_letter")
 	v := s.browser(readToken)
-	reads(t, v.page("/"), "selling not compared 199 1 1", "What reservations wait for", "!no answer")
+	reads(t, v.page("/"), "selling not reconciled 199 1 1", "What reservations are waiting for", "!no response")
 	cut(wires.postgres)
-	reads(t, v.page("/"), "PostgreSQL cannot be read", "199 1 1", "PostgreSQL: no answer", "!Redis: no answer")
+	reads(t, v.page("/"), "PostgreSQL cannot be read", "199 1 1", "PostgreSQL: no response", "!Redis: no response")
 	reads(t, v.page(s.versionPath()), "PostgreSQL cannot be read", "Available 199")
-	reads(t, v.search("nobody"), "the search is incomplete", "!Nothing has this id")
+	reads(t, v.search("nobody"), "the search is incomplete", "!No match for this id")
 	wires.postgres.Set(faultproxy.Faults{})
 	cut(wires.redis)
-	reads(t, v.page("/"), "Redis: no answer", "/ sku · v7 unknown", "dead_letter", "!sold out")
+	reads(t, v.page("/"), "Redis: no response", "/ sku · v7 unknown", "dead_letter", "!sold out")
 }
 
 func TestChartsShowWhatTheDaemonSampled(t *testing.T) {
@@ -126,8 +126,8 @@ func TestChartsShowWhatTheDaemonSampled(t *testing.T) {
 	if _, err := s.daemon.Monitor.Samples(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	reads(t, v.page("/"), "Sold per minute 13", "Backlog 1", "Oldest wait 3 h")
-	reads(t, v.page(s.versionPath()), "Available 190", "Came back 4")
+	reads(t, v.page("/"), "Sold per minute 13", "Backlog 1", "Longest wait 3 h")
+	reads(t, v.page(s.versionPath()), "Available 190", "Returned 4")
 	s.exec(`UPDATE seckill.version_sample SET at = at - interval '10 minutes'; UPDATE seckill.sample_round SET at = at - interval '10 minutes'`)
 	s.redis.ZRem(t.Context(), scope.IndexKey(reservation.ReservationExpiry), id)
 	reads(t, v.page("/"), "Sold per minute 14 in total", "Backlog 0") // a stale number must not be shown as current

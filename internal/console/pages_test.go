@@ -35,12 +35,12 @@ func TestPages(t *testing.T) {
 		s.versionPath():                {"Buckets", "库存桶"},
 		"/tasks":                       {"orphan_member", "orphan_member"},
 		"/tasks?all=1":                 {"Open for", "已持续"},
-		fmt.Sprintf("/tasks/%d", task): {"What is proposed", "建议的处理"},
-		"/reports":                     {"Comparison", "对账"},
+		fmt.Sprintf("/tasks/%d", task): {"Proposed actions", "建议的处理"},
+		"/reports":                     {"Reconciliation", "对账"},
 		"/reports/" + runs[0].ID:       {"Download", "下载"},
 		"/reservations?id=" + id:       {"What happens next", "接下来会怎样"},
 		"/jobs":                        {"Run now", "立即运行"},
-		"/audit":                       {"Nobody can change", "任何人都不能修改"},
+		"/audit":                       {"Entries cannot be edited", "任何人都不能修改"},
 	} {
 		for i, language := range []string{"en-GB,en;q=0.9", "zh-CN,zh;q=0.9"} {
 			v.header.Set("Accept-Language", language)
@@ -117,7 +117,7 @@ func TestTaskThatHalts(t *testing.T) {
 	s := newShop(t)
 	_, body, _ := s.browser(changeToken).get(fmt.Sprintf("/tasks/%d", s.ask(s.spec.Scopes()[0], "release_storm", "max_release")))
 	for text, want := range map[string]bool{
-		"Resolving this task lifts the halt": true, "Staying halted is safe": true, "What did you find": true, "What to do": true,
+		"Resolving this task lifts the halt": true, "It is safe to stay halted": true, "What did you find": true, "What to do": true,
 		`value="resolve"`: true, `value="reject"`: false, `value="approve"`: false,
 	} {
 		if strings.Contains(body, text) != want {
@@ -169,12 +169,12 @@ func TestVerdicts(t *testing.T) {
 	later := s.sell(stacktest.Scope(t), 1, 20, 1)
 	v := s.browser(readToken)
 	v.header.Set("Accept-Language", "en")
-	reads(t, v.page("/"), s.spec.ActivityID+" / sku · v7 selling books differ", later.ActivityID+" / sku · v1 selling not compared", "Last comparison books differ")
-	reads(t, v.page("/reports"), "checks=oversold books agree")
+	reads(t, v.page("/"), s.spec.ActivityID+" / sku · v7 selling drift", later.ActivityID+" / sku · v1 selling not reconciled", "Last reconciliation drift")
+	reads(t, v.page("/reports"), "checks=oversold consistent")
 	if _, page, _ := v.get(s.versionPath()); !strings.Contains(page, "<code>orphan_member</code>") {
 		t.Errorf("the findings of the version are not those of the comparison that looked at it:\n%s", page)
 	}
-	if _, page, _ := v.get(versionPath(later.Scopes()[0])); !strings.Contains(page, "not compared") || strings.Contains(page, "books agree") {
+	if _, page, _ := v.get(versionPath(later.Scopes()[0])); !strings.Contains(page, "not reconciled") || strings.Contains(page, "consistent") {
 		t.Errorf("a version that nobody compared:\n%s", page)
 	}
 	_, runs := s.program(readToken).call(http.MethodGet, "/api/v1/reports", nil)
@@ -216,7 +216,7 @@ func TestApprove(t *testing.T) {
 	_, task := s.orphan()
 	page := fmt.Sprintf("/tasks/%d", task)
 	v := s.browser(changeToken)
-	if status, body := v.submit(page, page, url.Values{"action": {"approve"}}); status != http.StatusBadRequest || !strings.Contains(body, "Say why") {
+	if status, body := v.submit(page, page, url.Values{"action": {"approve"}}); status != http.StatusBadRequest || !strings.Contains(body, "Enter a reason") {
 		t.Errorf("without a reason: %d", status)
 	}
 	if status, _, _ := v.post(page, url.Values{"action": {"approve"}, "reason": {"x"}, "fingerprint": {"0"}}); status != http.StatusForbidden {
@@ -318,7 +318,7 @@ func TestApprovalThatStops(t *testing.T) {
 	}
 	page := fmt.Sprintf("/tasks/%d", task)
 	status, body := s.browser(changeToken).submit(page, page, url.Values{"action": {"approve"}, "reason": {"lost in a failover"}})
-	for _, want := range []string{id, texts.Outcome("applied").EN, "It stopped before its end", "the disk is full"} {
+	for _, want := range []string{id, texts.Outcome("applied").EN, "Stopped early", "the disk is full"} {
 		if status != http.StatusInternalServerError || !strings.Contains(body, want) || strings.Contains(body, "Not done") {
 			t.Errorf("%d, want %q in\n%s", status, want, body)
 		}
@@ -474,7 +474,7 @@ func TestModeIsSwitched(t *testing.T) {
 		}
 	}
 	status, body := turn("observe", "odd <numbers>")
-	if status != http.StatusOK || !strings.Contains(body, "Hands off") || !strings.Contains(body, "alice") || !strings.Contains(body, "odd &lt;numbers&gt;") {
+	if status != http.StatusOK || !strings.Contains(body, "Emergency stop") || !strings.Contains(body, "alice") || !strings.Contains(body, "odd &lt;numbers&gt;") {
 		t.Errorf("observe: %d\n%s", status, body)
 	}
 	if !s.audited("mode_switched", "alice") {
@@ -500,7 +500,7 @@ func TestModeIsSwitched(t *testing.T) {
 	if status, answer := changing.call(http.MethodPost, "/api/v1/mode", map[string]string{"mode": "act", "reason": "all is well"}); status != http.StatusOK {
 		t.Errorf("act: %d %v", status, answer)
 	}
-	if status, body, _ := v.get("/"); status != http.StatusOK || strings.Contains(body, "Hands off: mode is switched") || !strings.Contains(body, "all is well") {
+	if status, body, _ := v.get("/"); status != http.StatusOK || strings.Contains(body, "Emergency stop: switched") || !strings.Contains(body, "all is well") {
 		t.Errorf("act again: %d", status)
 	}
 }
@@ -510,7 +510,7 @@ func TestTheSettingsAreTheCeiling(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, func(c *config.Config) { c.Mode = config.ModeObserve })
 	v := s.browser(changeToken)
-	if _, body, _ := v.get("/"); !strings.Contains(body, "The settings say observe") || strings.Contains(body, `action="/mode"`) {
+	if _, body, _ := v.get("/"); !strings.Contains(body, "Observe mode is set in the configuration") || strings.Contains(body, `action="/mode"`) {
 		t.Errorf("the overview does not say it:\n%s", body)
 	}
 	if status, body := v.submit("/jobs", "/mode", url.Values{"mode": {"act"}, "reason": {"x"}}); status != http.StatusConflict || !strings.Contains(body, "the switch can only narrow") {
@@ -564,7 +564,7 @@ func TestLookUpOfAUser(t *testing.T) {
 	if status, body := v.submit("/reservations", "/reservations", url.Values{"kind": {"request"}, "id": {"q-user-0815"}}); status != http.StatusOK || !strings.Contains(body, id) {
 		t.Errorf("looking for a request: %d", status)
 	}
-	if status, body, _ := v.get("/reservations?id=nothing"); status != http.StatusOK || !strings.Contains(body, "Nothing has this id") {
+	if status, body, _ := v.get("/reservations?id=nothing"); status != http.StatusOK || !strings.Contains(body, "No match for this id") {
 		t.Errorf("looking for nothing: %d", status)
 	}
 }

@@ -41,7 +41,7 @@ func TestNothingWithoutAToken(t *testing.T) {
 			t.Errorf("a reading program's change of %s: %d %v", to, status, answer)
 		}
 	}
-	if status, body, _ := stranger.post("/login", url.Values{"token": {"guess"}, "actor": {"eve"}}); status != http.StatusUnauthorized || !strings.Contains(body, "The token is wrong") || strings.Contains(body, "guess") {
+	if status, body, _ := stranger.post("/login", url.Values{"token": {"guess"}, "actor": {"eve"}}); status != http.StatusUnauthorized || !strings.Contains(body, "Invalid token") || strings.Contains(body, "guess") {
 		t.Errorf("signing in with a guess: %d", status)
 	}
 	// Pages offer a reader no action that they may not take.

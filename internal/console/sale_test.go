@@ -74,7 +74,7 @@ func TestASaleIsCreatedAfterItsPreview(t *testing.T) {
 	reads(t, preview, "Nothing has changed yet", "bread · v7 on sale Units 300", "now", "in 2 h", "!mistake")
 	s.wantScope("bread", 7, "")
 	for range 2 {
-		reads(t, v.press(preview, "create", ""), "It is done", "Open the sale")
+		reads(t, v.press(preview, "create", ""), "Change applied", "View the sale")
 	}
 	s.wantScope("bread", 7, lua.StateActive)
 	if !s.audited("version_registered", "alice") {
@@ -87,12 +87,12 @@ func TestASaleIsCreatedAfterItsPreview(t *testing.T) {
 		says   string
 	}{
 		{newSale(s, "milk", "7").with("total", "10k"), 400, "whole numbers"},
-		{newSale(s, "milk", "7").with("ends", "2026-11-11 20:00"), 400, "time cannot be read"},
-		{newSale(s, "milk", "7").with("ends", ""), 400, "time cannot be read"},
+		{newSale(s, "milk", "7").with("ends", "2026-11-11 20:00"), 400, "Invalid time format"},
+		{newSale(s, "milk", "7").with("ends", ""), 400, "Invalid time format"},
 		{newSale(s, "milk", "7").with("starts", "+3h"), 400, "not after the start"},
 		{newSale(s, "milk", "7").with("buckets", "99999999999"), 400, "buckets:"},
 		{newSale(s, "<b>:", "7"), 400, `line 1, SKU "<b>:"`},
-		{newSale(s, "bread", "7").with("total", "301"), 409, "This version exists"},
+		{newSale(s, "bread", "7").with("total", "301"), 409, "This version already exists"},
 	} {
 		status, page, _ := v.get(c.form.page())
 		if reads(t, page, c.says); status != c.status || strings.Contains(page, `value="create"`) || !strings.Contains(page, `value="`+c.form["total"]+`"`) {
@@ -102,10 +102,10 @@ func TestASaleIsCreatedAfterItsPreview(t *testing.T) {
 
 	harmful := newSale(s, "bread", "8").with("starts", "+1h")
 	preview = v.page(harmful.page())
-	reads(t, preview, "on sale → not sold", "looks like a mistake", "would stop at once", "I do mean it")
+	reads(t, preview, "on sale → not on sale", "looks like a mistake", "would stop at once", "Create anyway")
 	reads(t, v.press(strings.ReplaceAll(preview, `name="force"`, `name="action"`), "true", ""), "Nothing was changed")
 	s.wantScope("bread", 8, "")
-	reads(t, v.press(preview, "true", ""), "It is done")
+	reads(t, v.press(preview, "true", ""), "Change applied")
 	s.wantScope("bread", 8, lua.StateActive)
 }
 
@@ -128,11 +128,11 @@ func TestASaleIsRescheduledAndEnded(t *testing.T) {
 	v := s.browser(changeToken)
 	preview := v.page(s.versionPath() + "/reschedule?starts=&ends=now")
 	reads(t, preview, "Nothing has changed yet", "Ends", "in ", "now")
-	reads(t, v.press(preview, "reschedule", " "), "Say why")
+	reads(t, v.press(preview, "reschedule", " "), "Enter a reason")
 	if left := s.hoursLeft(); left != 1 {
 		t.Fatalf("the preview has moved the end: %d h", left)
 	}
-	reads(t, v.press(preview, "reschedule", "sold enough"), "It is done")
+	reads(t, v.press(preview, "reschedule", "sold enough"), "Change applied")
 	if left := s.hoursLeft(); left != 0 || !s.audited("version_times", "alice") {
 		t.Errorf("%d h are left, or the audit trail does not name alice", left)
 	}
@@ -143,7 +143,7 @@ func TestASaleIsRescheduledAndEnded(t *testing.T) {
 	}
 
 	preview = v.page(s.versionPath() + "/close")
-	reads(t, preview, "stay unsold 199", "still settled 1", "cannot be opened again")
+	reads(t, preview, "left unsold 199", "still be processed 1", "cannot be reopened")
 	s.wantScope(s.spec.SKUID, 7, lua.StateActive)
 	reads(t, v.press(preview, "close", "over"), "The sale is closed", "!Reschedule")
 	s.wantScope(s.spec.SKUID, 7, lua.StateClosed)

@@ -15,11 +15,11 @@ func TestStockIsAddedAndWithdrawn(t *testing.T) {
 	v, form := s.browser(changeToken), s.versionPath()+"/supply?action="
 	preview := v.page(form + "add&units=050")
 	reads(t, preview, "Add stock: 50", "Nothing has changed yet", "Available afterwards 250")
-	reads(t, v.press(preview, "add", " "), "Say why")
+	reads(t, v.press(preview, "add", " "), "Enter a reason")
 	reads(t, v.page(s.versionPath()), "Available 200")
-	reads(t, v.press(preview, "add", "a second delivery"), "The stock is changed")
-	reads(t, v.press(preview, "add", "a second delivery"), "changed only once")
-	reads(t, v.press(v.page(form+"withdraw&units=20"), "withdraw", "damaged"), "The stock is changed")
+	reads(t, v.press(preview, "add", "a second delivery"), "Stock adjusted")
+	reads(t, v.press(preview, "add", "a second delivery"), "adjusted only once")
+	reads(t, v.press(v.page(form+"withdraw&units=20"), "withdraw", "damaged"), "Stock adjusted")
 	reads(t, v.page(s.versionPath()), "Available 230", "-10", "alice damaged", "+25", "alice a second delivery")
 	var total int
 	if err := s.db.QueryRow(t.Context(), `SELECT total FROM shop.stock`).Scan(&total); total != 230 {
@@ -39,7 +39,7 @@ func TestStockIsAddedAndWithdrawn(t *testing.T) {
 	}
 	preview = v.page(form + "add&units=1")
 	v.press(v.page("/"), "observe", "looking")
-	reads(t, v.press(preview, "add", "x"), "mode is observe")
+	reads(t, v.press(preview, "add", "x"), "disabled in observe mode")
 	reads(t, v.page(s.versionPath()), "Available 230")
 }
 
@@ -50,7 +50,7 @@ func TestShopWithItsOwnStockTableIsToldWhatToDo(t *testing.T) {
 	v, form := s.browser(changeToken), s.versionPath()+"/supply?action="
 	_, refused, _ := v.get(form + "add&units=10")
 	reads(t, refused, "First raise the total", "I have raised")
-	reads(t, v.press(v.page(form+"add&units=10&total_raised=1"), "add", "x"), "The stock is changed", "210")
+	reads(t, v.press(v.page(form+"add&units=10&total_raised=1"), "add", "x"), "Stock adjusted", "210")
 	reads(t, v.press(v.page(form+"withdraw&units=4"), "withdraw", "x"), "206", "lower the total")
 }
 
@@ -71,7 +71,7 @@ func TestASupplyWhoseReplyIsLostIsMadeOnce(t *testing.T) {
 	}()
 	for range 2 { // the second time, PostgreSQL is still away
 		page = v.press(page, "add", "a delivery")
-		reads(t, page, "It is not known whether the stock was changed")
+		reads(t, page, "The stock may or may not have changed")
 	}
 	s.exec(`INSERT INTO public.gate DEFAULT VALUES`)
 	s.exec(untilFound(`shop.stock WHERE total = 250`))

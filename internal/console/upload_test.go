@@ -41,7 +41,7 @@ func TestSKUsAreUploaded(t *testing.T) {
 	}
 	_, page = v.upload(sale, "\ufeffSKU,Price,Qty\r\na,9.90,70\r\nb,5,20\r\nTotal,,90\r\n")
 	reads(t, page, "2 SKUs", "a 70 b 20", `Ignored columns: "Price"`)
-	reads(t, v.press(page, "create", ""), "It is done")
+	reads(t, v.press(page, "create", ""), "Change applied")
 	if s.count(`shop.stock WHERE (sku_id, total) IN (('a', 70), ('b', 20))`) != 2 || s.count(`shop.stock`) != 3 {
 		t.Error("the stock differs from the preview")
 	}

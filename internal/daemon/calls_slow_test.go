@@ -81,7 +81,7 @@ func TestSlowTheLastHolderCallsWithoutPostgres(t *testing.T) {
 	if err := stack.Postgres().Start(context.WithoutCancel(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	s.eventually(patience, holder.hears("The trouble is over."))
+	s.eventually(patience, holder.hears("The incident is resolved."))
 	if heard := holder.heard(); !strings.HasSuffix(heard[0], "\nhttps://ops.example.com/seckill/") {
 		t.Errorf("no link: %q", heard)
 	}

@@ -179,7 +179,7 @@ func TestTheFirstLookOnlyMeasuresWhereItMayNotAct(t *testing.T) {
 			if err := s.is(reservation.StatusEnqueued, lost, ordered); err != nil || s.messages() != 0 {
 				t.Errorf("%v, %d messages", err, s.messages())
 			}
-			s.firstLineSays(d, inspect.Bad, "nowhere in RocketMQ")
+			s.firstLineSays(d, inspect.Bad, "not found in RocketMQ")
 		})
 	}
 }

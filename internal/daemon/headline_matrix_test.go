@@ -24,7 +24,7 @@ func TestMatrixANameServerThatMovesIsNamedAndFollowed(t *testing.T) {
 	s := newSale(t, stack)
 	s.config.RocketMQ.NameServers = []string{name.Addr()}
 	d := s.open()
-	if next := d.Headline(t.Context()).Next.Detail.EN; !strings.Contains(next, "RocketMQ does not know the order topic") {
+	if next := d.Headline(t.Context()).Next.Detail.EN; !strings.Contains(next, "order topic was not found in RocketMQ") {
 		t.Errorf("at the old name server: %s", next)
 	}
 	name.MoveTo(stack.NameServer().Addr())

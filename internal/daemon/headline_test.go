@@ -79,7 +79,7 @@ func TestARedisThatCannotWriteItsDiskStillAnswers(t *testing.T) {
 	})
 	s := newSale(t, stack)
 	s.config.Redis.Addrs = []string{full}
-	if h := s.open().Headline(t.Context()); !strings.Contains(h.Selling.Detail.EN, "MISCONF") || !strings.Contains(h.Next.Detail.EN, "Free space") {
+	if h := s.open().Headline(t.Context()); !strings.Contains(h.Selling.Detail.EN, "MISCONF") || !strings.Contains(h.Next.Detail.EN, "Free up space") {
 		t.Errorf("%s %s", h.Selling.Detail, h.Next.Detail)
 	}
 }

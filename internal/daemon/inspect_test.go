@@ -67,9 +67,9 @@ func TestInspect(t *testing.T) {
 		id, does, why string
 		row           int
 	}{
-		{young, "waits and looks again", "row 9", 9},
+		{young, "waits and checks again", "row 9", 9},
 		{sent, "sends its order message", "row 12", 10}, // the table waits, but the first look will find no message
-		{lost, "sends its lost order message again (resend 1 of 3)", "row 12", 12},
+		{lost, "resends its lost order message (resend 1 of 3)", "row 12", 12},
 		{behind, "marks it as ordered", "row 6", 6},
 		{done, "it is finished (`ORDER_CREATED`)", "row 1", 1},
 		{storm, "blocks any order", "row 4", 4},
@@ -132,7 +132,7 @@ func TestInspectWhatOnlyPostgresHas(t *testing.T) {
 		{released, s.scope, "CONTRADICTION: An order exists for a released unit", "task list --kind order_after_release"},
 		{unclaimed, s.scope, "CONTRADICTION: A released reservation is not fenced", "reconcile --deep --repair"},
 		{ofGone, gone.scope, "Redis has lost the bucket", "--kind config_missing"},
-		{ofPast, reservation.Scope{}, "PostgreSQL alone knows it", "-"},
+		{ofPast, reservation.Scope{}, "it exists only in PostgreSQL", "-"},
 	} {
 		e, err := i.Reservation(ctx, test.id, inspect.In{})
 		if err != nil || e.Scope != test.scope || !strings.Contains(e.Next.Does.EN, test.does) || !strings.Contains(e.Next.When.EN, test.when) {

@@ -66,7 +66,7 @@ func (p *play) closeBooks(ctx context.Context) error {
 func CheckAccount(a *account.Account, own account.Figures) (found []Violation) {
 	differs := func(what string, theirs, ours any) {
 		if got, want := fmt.Sprintf("%+v", theirs), fmt.Sprintf("%+v", ours); got != want {
-			found = append(found, Violation{Promise: "account", Subject: what, Message: "the account says " + got + ", and the demo has counted " + want})
+			found = append(found, Violation{Promise: "account", Subject: what, Message: "the sale report says " + got + ", but the demo counted " + want})
 		}
 	}
 	differs("units", a.Total.Units, own.Units)

@@ -115,7 +115,7 @@ func (c *checker) rest() {
 		c.brokenf("L1", "", "%d reservations are undecided", open)
 	}
 	if d := s.Deviation(); d != 0 {
-		c.brokenf("L2", "", "reserved is %d: %d orders and %d that wait for a person differ from it by %d",
+		c.brokenf("L2", "", "reserved is %d: %d orders and %d that wait for an operator differ from it by %d",
 			s.Reserved, s.Orders(), s.count((*Reservation).Orphan), d)
 	}
 	for id, r := range s.Reservations {
@@ -160,7 +160,7 @@ func (s *State) checkTransfers(atRest bool) []Violation {
 		case max(t.Out, t.In) > t.Amount || min(t.Out, t.In) < 0:
 			brokenf(t.ID, "it is for %d units, but %d went out and %d came in", t.Amount, t.Out, t.In)
 		case atRest && t.Out > t.In:
-			brokenf(t.ID, "%d units went out and %d came in: some are lost on the way", t.Out, t.In)
+			brokenf(t.ID, "%d units went out and %d came in: some are lost in transit", t.Out, t.In)
 		case atRest && t.Out < t.In:
 			brokenf(t.ID, "%d units came in and %d went out: some are in two buckets", t.In, t.Out)
 		case atRest && !t.Finished():
@@ -168,7 +168,7 @@ func (s *State) checkTransfers(atRest bool) []Violation {
 		}
 	}
 	if units+inTransit != s.Activity.Total {
-		brokenf("", "%d units in the buckets and %d on their way are not the %d that were allocated", units, inTransit, s.Activity.Total)
+		brokenf("", "%d units in the buckets and %d in transit do not add up to the %d that were allocated", units, inTransit, s.Activity.Total)
 	}
 	return found
 }
@@ -212,12 +212,12 @@ func (s *State) checkOrphans(expected []string) []Violation {
 	got := s.Orphans()
 	for _, id := range got {
 		if !slices.Contains(expected, id) {
-			found = append(found, Violation{Promise: "L1", Subject: id, Message: "its hash is gone: nobody deleted it, or its approval did not end it"})
+			found = append(found, Violation{Promise: "L1", Subject: id, Message: "its hash is missing: the demo did not delete it, or approval did not resolve it"})
 		}
 	}
 	for _, id := range expected {
 		if !slices.Contains(got, id) {
-			found = append(found, Violation{Promise: "L1", Subject: id, Message: "its hash was deleted, and it does not wait for a person"})
+			found = append(found, Violation{Promise: "L1", Subject: id, Message: "its hash was deleted, but it is not waiting for an operator"})
 		}
 	}
 	for i := range s.Scopes {
@@ -225,7 +225,7 @@ func (s *State) checkOrphans(expected []string) []Violation {
 		if n := scope.count((*Reservation).Orphan); n > 0 && scope.OrphanTasks == 0 {
 			found = append(found, Violation{
 				Promise: "L1", Scope: scope.Scope.Tag(),
-				Message: fmt.Sprintf("%d reservations wait for a person, and no orphan_member task says so", n),
+				Message: fmt.Sprintf("%d reservations are waiting for an operator without an orphan_member task", n),
 			})
 		}
 	}

@@ -228,7 +228,7 @@ func TestTampering(t *testing.T) {
 			func(b *books) { b.units(0, 1) },
 			[]string{
 				"S2: initial is 18: 20 were registered, transfers brought 0 and took 3",
-				"transfer: 41 units in the buckets and 0 on their way are not the 40",
+				"transfer: 41 units in the buckets and 0 in transit do not add up to the 40",
 			},
 		},
 		"stock below nothing": {
@@ -295,7 +295,7 @@ func TestTampering(t *testing.T) {
 		},
 		"nobody is asked about the orphan": {
 			func(b *books) { b.sql(`UPDATE seckill.manual_task SET state = 'resolved'`) },
-			[]string{"L1: 1 reservations wait for a person, and no"},
+			[]string{"L1: 1 reservations are waiting for an operator without"},
 		},
 		"the orphan's member is gone too": {
 			func(b *books) {
@@ -303,13 +303,13 @@ func TestTampering(t *testing.T) {
 					b.redis("zrem", b.scope(b.orphan).IndexKey(index), b.orphan.ID)
 				}
 			},
-			[]string{"L1: its hash was deleted, and it does not wait", "L2: reserved is"},
+			[]string{"L1: its hash was deleted, but it is not waiting", "L2: reserved is"},
 		},
 		"another orphan": {
 			func(b *books) {
 				b.redis("zadd", b.scope(b.orphan).IndexKey(reservation.SendPending), 1, "another")
 			},
-			[]string{"L1: its hash is gone: nobody deleted it", "L2: reserved is"},
+			[]string{"L1: its hash is missing: the demo did not delete it", "L2: reserved is"},
 		},
 		"a claim for nothing": {
 			func(b *books) {
@@ -329,13 +329,13 @@ func TestTampering(t *testing.T) {
 		},
 		"a unit is on its way for good": {
 			func(b *books) { b.units(1, -1); b.marker(1, 2) },
-			[]string{"transfer: 3 units went out and 2 came in: some are lost on the way (t-1)"},
+			[]string{"transfer: 3 units went out and 2 came in: some are lost in transit (t-1)"},
 		},
 		"a unit that left one bucket never came into the other": {
 			func(b *books) { b.units(1, -1) },
 			[]string{
 				"S2: initial is 22: 20 were registered, transfers brought 3 and took 0",
-				"transfer: 39 units in the buckets and 0 on their way are not the 40",
+				"transfer: 39 units in the buckets and 0 in transit do not add up to the 40",
 			},
 		},
 		"a transfer is not noted as done": {
@@ -366,14 +366,14 @@ func TestTampering(t *testing.T) {
 			func(b *books) { b.redis("del", b.activity.Scope(0).TransferKey(moved)) },
 			[]string{
 				"S2: initial is 17: 20 were registered, transfers brought 0 and took 0",
-				"transfer: 3 units came in and 0 went out", "transfer: 40 units in the buckets and -3 on their way are not the 40",
+				"transfer: 3 units came in and 0 went out", "transfer: 40 units in the buckets and -3 in transit do not add up to the 40",
 			},
 		},
 		"a marker is of the wrong leg": {
 			func(b *books) { b.redis("hset", b.activity.Scope(1).TransferKey(moved), "leg", "out") },
 			[]string{
 				"S2: initial is 23: 20 were registered, transfers brought 0 and took 0",
-				"transfer: 3 units went out and 0 came in", "transfer: 40 units in the buckets and 3 on their way are not the 40",
+				"transfer: 3 units went out and 0 came in", "transfer: 40 units in the buckets and 3 in transit do not add up to the 40",
 			},
 		},
 		"the journal forgets a transfer": {
@@ -425,7 +425,7 @@ func TestUnitsOnTheirWay(t *testing.T) {
 		t.Errorf("in motion: %v", got)
 	}
 	b.units(1, -1)
-	if got := look(); len(got) != 2 || got[1].Promise != "transfer" || !strings.HasPrefix(got[1].Message, "38 units in the buckets and 1 on their way") {
+	if got := look(); len(got) != 2 || got[1].Promise != "transfer" || !strings.HasPrefix(got[1].Message, "38 units in the buckets and 1 in transit") {
 		t.Errorf("a unit is lost in motion: %v", got)
 	}
 }
@@ -435,7 +435,7 @@ func TestReportSaysBroken(t *testing.T) {
 	t.Parallel()
 	report := demo.Report{Verdict: demo.Broken, Violations: []demo.Violation{{Promise: "S1", Scope: "a:1:s:2:v:3:b:0", Subject: "r", Message: "RELEASED, but its claim is none"}}}
 	for name, text := range map[string]string{"text": report.Text(false), "markdown": report.Markdown()} {
-		for _, want := range []string{"BROKEN: 1 violations", "S1: RELEASED, but its claim is none (r) in a:1:s:2:v:3:b:0"} {
+		for _, want := range []string{"BROKEN: 1 guarantee violations", "S1: RELEASED, but its claim is none (r) in a:1:s:2:v:3:b:0"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s does not say %q:\n%s", name, want, text)
 			}

@@ -132,14 +132,14 @@ func (p *play) run(ctx context.Context) error {
 		{"Start Redis, PostgreSQL and RocketMQ", p.setStage},
 		{"Create the schema and the activity", p.createActivity},
 		{"Start the daemon", p.startDaemon},
-		{"Sell, and break things", p.sell},
-		{"Let the daemon finish", p.recover},
-		{"Repair what the failover took", p.repair},
-		{"Approve what waits for a person", p.approve},
+		{"Run the sale and inject faults", p.sell},
+		{"Wait for recovery", p.recover},
+		{"Repair the failover's data loss", p.repair},
+		{"Approve tasks that need an operator", p.approve},
 		{"Sell the last units", p.sellLast},
-		{"Cancel unpaid orders and sell their units again", p.takePayments},
-		{"Stop the daemon and count", p.count},
-		{"Make the account of the sale, and check it", p.closeBooks},
+		{"Cancel unpaid orders and resell their units", p.takePayments},
+		{"Stop the daemon and verify the result", p.count},
+		{"Generate and verify the sale report", p.closeBooks},
 	} {
 		p.screen.phase(phase.title)
 		began := time.Now()
@@ -178,7 +178,7 @@ func (p *play) createActivity(ctx context.Context) error {
 			"--starts", "now", "--ends", "+30m", "--retention", "1h", "--allow-small",
 		},
 		{"job", "pause", rebalancing, "--actor", jobActor, "--reason", "until the rush is over"},
-		{"job", "pause", quickCount, "--actor", jobActor, "--reason", "the first repair is shown by hand"},
+		{"job", "pause", quickCount, "--actor", jobActor, "--reason", "the first repair is run manually"},
 	} {
 		if err := p.command(ctx, command...); err != nil {
 			return err
@@ -304,7 +304,7 @@ func (p *play) repair(ctx context.Context) error {
 		return nil
 	}
 	if p.sale.Rollback.Lost() == nil {
-		p.report.Notes = append(p.report.Notes, "no bucket lost its writes: the sale was over before")
+		p.report.Notes = append(p.report.Notes, "no bucket lost writes: the sale ended before the failover")
 		return nil
 	}
 	before, err := p.look(ctx)
@@ -352,7 +352,7 @@ func (p *play) approve(ctx context.Context) error {
 	if err := p.stage.daemon.run(ctx, command...); err == nil {
 		p.report.Approved = orphans
 	} else {
-		p.report.Notes = append(p.report.Notes, "the approval of the deleted hashes: "+err.Error())
+		p.report.Notes = append(p.report.Notes, "approving the deleted reservations: "+err.Error())
 	}
 	return p.heal(ctx)
 }
@@ -399,7 +399,7 @@ func (p *play) count(ctx context.Context) error {
 	p.report.after(after, p.waiting(after))
 	p.report.counters(s.daemon.counters())
 	if err := errors.Join(p.saleErr, p.lateErr); err != nil {
-		p.report.Notes = append(p.report.Notes, "failed calls of the gateway on the way: "+err.Error())
+		p.report.Notes = append(p.report.Notes, "failed gateway requests: "+err.Error())
 	}
 	return nil
 }

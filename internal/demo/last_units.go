@@ -51,7 +51,7 @@ func (p *play) sellLast(ctx context.Context) error {
 		fullest := slices.MaxFunc(before.Scopes, func(a, b ScopeState) int { return cmp.Compare(a.Available, b.Available) }).Scope
 		users := p.whoAskAgain(fullest)
 		if len(users) == 0 || before.Available() == 0 {
-			p.report.Notes = append(p.report.Notes, "the last units: nothing is left, or nobody was turned away who could have it")
+			p.report.Notes = append(p.report.Notes, "the last units: no stock is left, or no eligible buyer was turned away")
 			return nil
 		}
 		if err := p.rebalance(ctx, fullest, users); err != nil {
@@ -88,7 +88,7 @@ func (p *play) rebalance(ctx context.Context, donor reservation.Scope, users []s
 		return err
 	}
 	if !slices.ContainsFunc(p.report.Last.Plan, func(r PlanRole) bool { return r.Gives > 0 }) {
-		p.report.Notes = append(p.report.Notes, "the last units: nothing was to be moved")
+		p.report.Notes = append(p.report.Notes, "the last units: nothing to move")
 		return nil
 	}
 	if err := p.breakTransfers(ctx, dump, ended); err != nil {
@@ -103,7 +103,7 @@ func (p *play) rebalance(ctx context.Context, donor reservation.Scope, users []s
 
 // askAgain lets users ask in the background, until all have a reservation or stop is called.
 func (p *play) askAgain(ctx context.Context, users []string) (ended <-chan struct{}, stop func()) {
-	p.screen.sayf("%d users who were told SOLD_OUT ask again, each time with a new request", len(users))
+	p.screen.sayf("%d buyers who got SOLD_OUT retry, each time with a new request", len(users))
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {
@@ -181,7 +181,7 @@ func (p *play) breakTransfers(ctx context.Context, dump *shop.Dump, ended <-chan
 	for _, t := range s.Transfers {
 		p.report.Last.Doubled += max(t.In-t.Out, 0)
 	}
-	p.screen.sayf("a failover undoes what %s gave: %d units are in two buckets", dump.Scope, p.report.Last.Doubled)
+	p.screen.sayf("a failover undoes transfers from %s: %d units are in two buckets", dump.Scope, p.report.Last.Doubled)
 	return nil
 }
 
@@ -192,7 +192,7 @@ func (p *play) killedMeanwhile(ctx context.Context) error {
 		return err
 	}
 	p.report.Last.Interrupted = s.Unfinished()
-	p.screen.sayf("kill -9 of the daemon, with %d transfers journalled and not finished", s.Unfinished())
+	p.screen.sayf("kill -9 of the daemon, with %d unfinished transfers", s.Unfinished())
 	return nil
 }
 
@@ -204,13 +204,13 @@ func (p *play) lastPicture(s *State) picture {
 		left = append(left, strconv.FormatInt(scope.Available, 10))
 		moved = append(moved, fmt.Sprintf("%+d", scope.In-scope.Out))
 	}
-	asked := fmt.Sprintf("asked again %d times, accepted %d", tally.Requests, tally.Accepted)
+	asked := fmt.Sprintf("retries %d, accepted %d", tally.Requests, tally.Accepted)
 	units := "units left, by bucket: " + strings.Join(left, " ")
 	return picture{
 		line: asked + " | " + units, title: asked + "  " + units,
 		detail: []string{
 			"moved, by bucket:  " + strings.Join(moved, "  "),
-			fmt.Sprintf("transfers: %d, of which unfinished %d", len(s.Transfers), s.Unfinished()),
+			fmt.Sprintf("transfers: %d, unfinished %d", len(s.Transfers), s.Unfinished()),
 		},
 	}
 }

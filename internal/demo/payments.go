@@ -158,7 +158,7 @@ func (s *State) wrongReturns(paysInTime func(userID string) bool) (found []Viola
 	for _, scope := range s.Scopes {
 		for id, r := range scope.Reservations {
 			if r.Returned && (len(r.Orders) == 0 || paysInTime(r.UserID)) {
-				found = append(found, Violation{"S1", scope.Scope.Tag(), id, "its unit was returned, but no order of it was cancelled"})
+				found = append(found, Violation{"S1", scope.Scope.Tag(), id, "its unit was returned, but it has no cancelled order"})
 			}
 		}
 	}
@@ -185,7 +185,7 @@ func (p *play) paymentsPicture(s *State) picture {
 
 func (r *Report) paymentsSection() section {
 	s := section{
-		title:  "Unpaid orders: cancelled by the shop, and their units sold again",
+		title:  "Unpaid orders: cancelled by the shop and resold",
 		header: table.Row{"cancelled", "paid late", "refunded", "units returned", "returns undone by a failover", "→ paid", "on sale"},
 	}
 	if p := r.Payments; p != (Payments{}) {

@@ -15,20 +15,20 @@ import (
 
 // rowMeaning tells what each row of the daemon's decision table is about.
 var rowMeaning = map[string]string{
-	"orphan": "its hash is gone: a person is asked", "-1": "its hash is gone: a person is asked",
-	"0":  "its hash makes no sense: a person is asked",
-	"1":  "decided: leftover index members go",
-	"2":  "PostgreSQL is silent or contradicts itself: wait",
-	"3":  "to be released, but it has an order: keep it",
-	"4":  "to be released, nothing claimed yet: fence first",
-	"5":  "to be released, no order can come: give the unit back",
-	"6":  "it has an order: show it as such",
-	"7":  "the consumer refused it: give the unit back",
-	"8":  "fenced before: give the unit back",
-	"9":  "not sent, or nobody knows: send",
+	"orphan": "hash missing: ask an operator", "-1": "hash missing: ask an operator",
+	"0":  "hash invalid: ask an operator",
+	"1":  "decided: remove leftover index members",
+	"2":  "PostgreSQL unavailable or inconsistent: wait",
+	"3":  "release pending, but it has an order: keep it",
+	"4":  "release pending, no claim yet: fence first",
+	"5":  "release pending, order ruled out: release",
+	"6":  "order exists: mark as ordered",
+	"7":  "rejected by the consumer: release",
+	"8":  "already fenced: release",
+	"9":  "unsent, or send outcome unknown: send",
 	"10": "sent, not expired: wait",
 	"11": "expired, message pending, retrying or unknown: wait",
-	"12": "expired, message lost: send again",
+	"12": "expired, message lost: resend",
 	"13": "expired, dead letter: hold, then release",
 	"14": "expired, acknowledged without an order: release",
 }
@@ -51,10 +51,10 @@ func (r *Report) sections() []section {
 
 func (r *Report) scopeSection() section {
 	s := section{
-		title: "Buckets, when the last request was made and at the end",
-		note:  "deviation = reserved − orders − those that wait for a person; 0 at rest is the promise L2",
+		title: "Buckets, after the last request and at the end",
+		note:  "deviation = reserved − orders − manual (awaiting an operator); guarantee L2 requires 0 once idle",
 		header: table.Row{
-			"bucket", "units", "reserved", "orders", "undecided", "deviation", "→ units", "reserved", "orders", "person", "available", "released", "deviation",
+			"bucket", "units", "reserved", "orders", "undecided", "deviation", "→ units", "reserved", "orders", "manual", "available", "released", "deviation",
 		},
 	}
 	var sum ScopeReport
@@ -87,9 +87,9 @@ func (c ScopeCounts) plus(o ScopeCounts) ScopeCounts {
 func (r *Report) rollbackSection() section {
 	b := r.Rollback
 	s := section{
-		title: "The bucket whose failover undid its last writes",
+		title: "The bucket that lost writes in a failover",
 		note: fmt.Sprintf("%s: %d reservations vanished from Redis, of which %d have an order in PostgreSQL; "+
-			"one without an order holds no unit, and its user was never told more than \"queued\"", b.Scope, b.Reservations, b.Orders),
+			"one without an order holds no unit, and its buyer only ever saw \"queued\"", b.Scope, b.Reservations, b.Orders),
 		header: table.Row{"when", "reserved", "orders", "deviation", "repaired", "standing"},
 	}
 	if b.Scope == "" {
@@ -97,21 +97,20 @@ func (r *Report) rollbackSection() section {
 	}
 	s.rows = append(s.rows,
 		table.Row{"before the failover", b.Reserved, "", "", "", ""},
-		table.Row{"after it", b.Left, "", "", "", ""},
-		table.Row{"when all else was at rest", b.Before.Reserved, b.Before.Orders, b.Before.Deviation, "", ""})
+		table.Row{"after the failover", b.Left, "", "", "", ""},
+		table.Row{"after all other recovery", b.Before.Reserved, b.Before.Orders, b.Before.Deviation, "", ""})
 	for i, pass := range b.Passes {
 		s.rows = append(s.rows, table.Row{fmt.Sprintf("reconcile --repair, pass %d", i+1), "", "", "", counted(pass.Repaired), counted(pass.Standing)})
 	}
-	s.rows = append(s.rows, table.Row{"when all was sold", b.After.Reserved, b.After.Orders, b.After.Deviation, "", ""})
+	s.rows = append(s.rows, table.Row{"after selling out", b.After.Reserved, b.After.Orders, b.After.Deviation, "", ""})
 	return s
 }
 
 // planSection is what `rebalance --plan` said before anything was moved.
 func (r *Report) planSection() section {
 	s := section{
-		title: "What `reconciler rebalance --plan` said when the rush was over",
-		note: "users keep their bucket: where few people ask, units are left; where many ask, everything is sold, " +
-			"and those who were told so ask again",
+		title:  "Output of `reconciler rebalance --plan` after the rush",
+		note:   "buyers stay in one bucket: quiet buckets have units left, while busy ones sell out and buyers retry",
 		header: table.Row{"bucket", "available", "asked", "gives", "gets", "why"},
 	}
 	for _, role := range r.Last.Plan {
@@ -124,12 +123,12 @@ func (r *Report) planSection() section {
 func (r *Report) lastSection() section {
 	l := r.Last
 	s := section{
-		title: "The last units: moved to where somebody asks for them",
-		note: fmt.Sprintf("%d transfers brought %d units to where they were asked for, and %d of them were sold; the daemon was killed when "+
-			"the journal had %d unfinished; then a failover undid what one bucket had given, so that %d units were in two buckets until the "+
-			"daemon took them back",
+		title: "The last units: moved to buckets with demand",
+		note: fmt.Sprintf("%d transfers moved %d units to buckets with demand, and %d of them were sold; the daemon was killed when "+
+			"the journal had %d unfinished; then a failover undid one bucket's outgoing transfers, so that %d units were in two buckets until the "+
+			"daemon removed the duplicates",
 			l.Transfers, l.Moved, l.Sold, l.Interrupted, l.Doubled),
-		header: table.Row{"bucket", "asked in the rush", "told SOLD_OUT", "units left", "asked again", "given", "got", "sold to those who asked again", "left"},
+		header: table.Row{"bucket", "rush requests", "told SOLD_OUT", "units left", "retries", "sent", "received", "sold on retry", "left"},
 	}
 	var sum LastBucket
 	for _, b := range l.Buckets {
@@ -145,8 +144,8 @@ func (r *Report) lastSection() section {
 
 func (r *Report) faultSection() section {
 	s := section{
-		title:  "Reservations of the rush by what went wrong with them, when the last request was made and at the end",
-		header: table.Row{"fault", "reservations", "undecided", "ordered", "released", "→ undecided", "ordered", "released", "person", "gone"},
+		title:  "Reservations by fault, after the last request and at the end",
+		header: table.Row{"fault", "reservations", "undecided", "ordered", "released", "→ undecided", "ordered", "released", "manual", "gone"},
 	}
 	var n int
 	var b, a Ends
@@ -168,8 +167,8 @@ func (e Ends) plus(o Ends) Ends {
 
 func (r *Report) rowSection() section {
 	s := section{
-		title:  "What the daemon decided, by row of its table",
-		note:   "a reservation that waits is decided again at each look",
+		title:  "The daemon's decisions, by decision table row",
+		note:   "a waiting reservation is re-evaluated at every check",
 		header: table.Row{"row", "means", "decisions", "of them"},
 	}
 	for _, row := range r.Rows {
@@ -183,7 +182,7 @@ func (r *Report) rowSection() section {
 }
 
 func (r *Report) doneSection() section {
-	s := section{title: "What its workers did", header: table.Row{"worker", "did", "times"}}
+	s := section{title: "Worker activity", header: table.Row{"worker", "did", "times"}}
 	for _, d := range r.Done {
 		s.rows = append(s.rows, table.Row{d.Worker, d.Result, d.Count})
 	}
@@ -192,7 +191,7 @@ func (r *Report) doneSection() section {
 
 func (r *Report) deliverySection() section {
 	s := section{
-		title:  "What became of the deliveries to the order consumers",
+		title:  "Outcomes of deliveries to the order consumers",
 		header: table.Row{"delivery", "means", "times"},
 	}
 	for _, e := range slices.Sorted(maps.Keys(r.Consumers)) {
@@ -204,13 +203,13 @@ func (r *Report) deliverySection() section {
 // eventMeaning tells what each event of a delivery is.
 var eventMeaning = map[shop.Event]string{
 	shop.EventOrdered:   "an order was created",
-	shop.EventDuplicate: "the order was there before",
-	shop.EventRejected:  "refused for good",
-	shop.EventFenced:    "the claim forbade an order: the reservation was released, or is about to be",
-	shop.EventDropped:   "acknowledged without doing anything",
-	shop.EventCrashed:   "the consumer died half way; delivered again",
-	shop.EventFailed:    "an error; delivered again, at last to the dead letters",
-	shop.EventMalformed: "no order message",
+	shop.EventDuplicate: "the order already existed",
+	shop.EventRejected:  "permanently rejected",
+	shop.EventFenced:    "the claim blocked the order: the reservation was released, or is about to be",
+	shop.EventDropped:   "acknowledged without processing",
+	shop.EventCrashed:   "the consumer crashed midway; redelivered",
+	shop.EventFailed:    "an error; redelivered, and eventually dead-lettered",
+	shop.EventMalformed: "not an order message",
 }
 
 func (r *Report) phaseSection() section {
@@ -307,13 +306,13 @@ func (r *Report) shownViolations() []string {
 func (r *Report) story() string {
 	failover := ""
 	if b := r.Rollback; b.Scope != "" {
-		failover = fmt.Sprintf("a failover undid %d reservations of one bucket, and the %d of them with an order were put back, "+
+		failover = fmt.Sprintf("a failover undid %d reservations of one bucket, and the %d of them with an order were restored, "+
 			"while %d buyers who were told \"queued\" got no order; ", b.Reservations, b.Orders, r.erasedBuyers())
 	}
-	return fmt.Sprintf("%d users, %d units; %d requests accepted, %d with an unknown outcome; %d deliveries made an order; "+
-		"%sthe broker was stopped for a while, the daemon killed (kills: %d); %d reservations whose hash was deleted were given back "+
-		"when a person approved it; %d units that nobody wanted where they were went to other buckets, and %d of them were sold; "+
-		"%d unpaid orders were cancelled, and in the end %d units are paid for and %d on sale; %d looks at both sides on the way. Seed %d.",
+	return fmt.Sprintf("%d buyers, %d units; %d requests accepted, %d with an unknown outcome; %d deliveries created an order; "+
+		"%sthe broker was stopped temporarily, the daemon killed (kills: %d); %d reservations whose hash was deleted were released "+
+		"after operator approval; %d spare units moved to other buckets, and %d of them were sold; "+
+		"%d unpaid orders were cancelled, and in the end %d units are paid for and %d on sale; %d consistency checks during the run. Seed %d.",
 		r.Users, r.Units, r.Sale.Accepted, r.Sale.Unknown, r.Consumers[shop.EventOrdered], failover, r.DaemonKills, r.Approved, r.Last.Moved, r.Last.Sold,
 		r.Payments.Cancelled, r.Payments.Paid, r.Payments.OnSale, r.Looks, r.Seed)
 }
@@ -330,13 +329,13 @@ func (r *Report) VerdictLine(colour bool) string {
 		}
 		line = "KEPT: every promise held. No unit was oversold or lost, and Redis and PostgreSQL agree"
 		if person > 0 {
-			line += fmt.Sprintf("; %d reservations whose hash was deleted wait for a person, and make up all of the difference", person)
+			line += fmt.Sprintf("; %d reservations whose hash was deleted are waiting for an operator, which explains the whole difference", person)
 		}
 		line, colours = line+".", text.Colors{text.FgGreen, text.Bold}
 	case Broken:
-		line = fmt.Sprintf("BROKEN: %d violations of the promises.", len(r.Violations))
+		line = fmt.Sprintf("BROKEN: %d guarantee violations.", len(r.Violations))
 		if r.TimedOut {
-			line += " A phase ran out of time, so L1 and L2 were counted before the daemon was done. On a slow machine, raise --limit."
+			line += " A phase timed out, so L1 and L2 were checked before the daemon was done. On a slow machine, raise --limit."
 		}
 		colours = text.Colors{text.FgRed, text.Bold}
 	default:

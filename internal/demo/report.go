@@ -102,7 +102,7 @@ type RepairPass struct {
 }
 
 func (p RepairPass) String() string {
-	return fmt.Sprintf("%s; repaired: %s; standing: %s", p.Verdict, counted(p.Repaired), counted(p.Standing))
+	return fmt.Sprintf("%s; repaired: %s; remaining: %s", p.Verdict, counted(p.Repaired), counted(p.Standing))
 }
 
 // counted is a list such as "deficit 3, lost_reservation 20".

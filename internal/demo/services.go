@@ -145,8 +145,8 @@ func (s *stage) connect(ctx context.Context) (err error) {
 
 // configTemplate is the demo's daemon. Its waits are seconds where a real
 // sale's are minutes or hours, so that all of it is seen in one sitting.
-var configTemplate = template.Must(template.New(configFile).Parse(`# The daemon of the demo. Compare with config.yaml of the repository: the waits are
-# seconds here where a real sale's are minutes or hours.
+var configTemplate = template.Must(template.New(configFile).Parse(`# Daemon settings for the demo. Compared with the repository's config.yaml, waits are
+# shortened from minutes or hours to seconds.
 mode: act
 redis:
   addrs: [{{ .Redis }}]
@@ -173,11 +173,11 @@ fencer:
   escalate_after: 60s
   backoff_min: 500ms
   backoff_max: 3s
-  # The faults of this demo are one in three: an ordinary limit would, rightly, stop it.
+  # One in three reservations has a fault, so a normal limit would halt releases.
   max_release: {percent: 100, min: {{ .Units }}, window: 10m}
 compensator:
   every: 500ms
-# The demo pauses the quick count until the payments begin, to show a repair by hand first.
+# The demo pauses quick reconciliation until the payments begin, to show a manual repair first.
 reconcile:
   settle: 500ms
   quick: "*/3 * * * * *"

@@ -84,7 +84,7 @@ func (r *Report) totals() (lines []string) {
 		addf(`Buyers who were told "queued" and got no order because of it: %d. Their units stayed on sale.`, erased)
 	}
 	addf("The broker was stopped once, and the daemon was killed %d times.", r.DaemonKills)
-	addf("It moved %d spare units to sold-out buckets, and put %d of cancelled orders back on sale.", r.Last.Moved, r.Payments.Returned)
+	addf("It moved %d spare units to sold-out buckets, and put %d cancelled units back on sale.", r.Last.Moved, r.Payments.Returned)
 	addf("Total: %d buyers, %d units, %d paid orders, %d units left.", r.Users, r.Units, r.Payments.Paid, r.Payments.OnSale)
 	return lines
 }

@@ -39,7 +39,7 @@ func (w *trigger) Write(p []byte) (int, error) {
 func TestMatrixDemoFindsATamperedUnit(t *testing.T) {
 	t.Parallel()
 	o := small(t)
-	w := &trigger{text: "Let the daemon finish"}
+	w := &trigger{text: "Wait for recovery"}
 	w.do = func() {
 		settings, err := os.ReadFile(filepath.Join(o.Dir, "config.yaml"))
 		addr := regexp.MustCompile(`addrs: \[(.*)\]`).FindSubmatch(settings)

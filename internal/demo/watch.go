@@ -118,7 +118,7 @@ func (p *play) limited(ctx context.Context, part func(context.Context) error) er
 	defer cancel()
 	err := part(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
-		p.screen.sayf("not at rest after %s", p.o.Limit)
+		p.screen.sayf("not settled after %s", p.o.Limit)
 		p.report.TimedOut = true
 		return nil
 	}

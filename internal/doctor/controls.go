@@ -91,9 +91,9 @@ func Controls(v reservation.VersionID, examined []controls.Examined) []Row {
 		case e.Result == controls.Passed:
 			r.ok(name.check, e.Seen)
 		case e.Overruled:
-			r.add(name.check, Warning, e.Seen+"; a person has overruled this, so releases go on", remedy)
+			r.add(name.check, Warning, e.Seen+"; an operator has overridden this, so releases continue", remedy)
 		default:
-			r.add(name.check, Broken, e.Seen+": buyers could lose their purchase, so the releases that rest on this wait", remedy)
+			r.add(name.check, Broken, e.Seen+": buyers could lose their purchase, so releases that depend on this sanity check are blocked", remedy)
 		}
 		r.list[0].Details = sideBySide(e.Example)
 		list = append(list, r.list...)
@@ -131,7 +131,7 @@ func proposed(p *controls.Proposal) string {
 	}
 	text += "    body: " + inYAML(p.Body) + "\n"
 	if p.Key == "" {
-		text += "No key of the gateway's message tells its reservation, so the daemon cannot find it. Let the gateway add the message id as a key.\n"
+		text += "No key of the gateway's message identifies its reservation, so the daemon cannot find it. Let the gateway add the message id as a key.\n"
 	}
 	text += toStore(p.ToStore)
 	if len(p.Constants) > 0 {
@@ -146,7 +146,7 @@ func proposedProperties(p *controls.PropertyProposal) string {
 		text += "Confirm these values first, since each may be one tenant's id or a load-test flag: " + strings.Join(p.Constants, ", ") + ".\n"
 	}
 	if len(p.ToStore) > 0 {
-		text += toStore(p.ToStore) + "Buyers who already wait need the constant, or the field added to their reservations before the restart.\n"
+		text += toStore(p.ToStore) + "Buyers who are already waiting need the constant, or the field added to their reservations before the restart.\n"
 	}
 	return text
 }
@@ -155,7 +155,7 @@ func toStore(fields []string) string {
 	if len(fields) == 0 {
 		return ""
 	}
-	return "The reservation in Redis lacks " + strings.Join(fields, ", ") + ". Let the gateway store that there, or write a constant in its place.\n"
+	return "The reservation in Redis is missing " + strings.Join(fields, ", ") + ". Have the gateway store that in the reservation, or use a constant instead.\n"
 }
 
 // unexplained leaves out the controls that could not be made while another row is broken, which then says why.

@@ -252,22 +252,22 @@ func TestComplete(t *testing.T) {
 
 func TestOnlyAServerThatIsAwayIsToBeStarted(t *testing.T) {
 	for want, err := range map[string]error{
-		"start it":              &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED},
-		"Renew the certificate": &tls.CertificateVerificationError{Err: x509.CertificateInvalidError{Reason: x509.Expired}},
-		"correct its address":   &net.DNSError{Err: "no such host", Name: "db-tls"},
-		"correct the authority": x509.UnknownAuthorityError{},
-		"TLS settings match":    &net.OpError{Op: "dial", Err: tls.RecordHeaderError{Msg: "no handshake"}},
-		"connection limit":      syscall.ECONNRESET,
-		"Look for its error":    &pgconn.PgError{Code: "08P01", Message: "no more connections allowed"},
-		"remove the cause":      errors.New("unheard of"),
-		"overloaded":            context.DeadlineExceeded,
-		"End connections":       &pgconn.PgError{Code: "53300"},
-		"Correct the user":      &pgconn.PgError{Code: "28P01"},
-		"has loaded its data":   &pgconn.PgError{Code: "57P03"},
-		"The server runs":       &pgconn.PgError{Code: "XX000"},
+		"start it":                     &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED},
+		"Renew the certificate":        &tls.CertificateVerificationError{Err: x509.CertificateInvalidError{Reason: x509.Expired}},
+		"check its configured address": &net.DNSError{Err: "no such host", Name: "db-tls"},
+		"correct the CA":               x509.UnknownAuthorityError{},
+		"TLS settings match":           &net.OpError{Op: "dial", Err: tls.RecordHeaderError{Msg: "no handshake"}},
+		"connection limit":             syscall.ECONNRESET,
+		"Find the error":               &pgconn.PgError{Code: "08P01", Message: "no more connections allowed"},
+		"fix the cause":                errors.New("unheard of"),
+		"overloaded":                   context.DeadlineExceeded,
+		"idle connections":             &pgconn.PgError{Code: "53300"},
+		"Correct the configured user":  &pgconn.PgError{Code: "28P01"},
+		"has loaded its data":          &pgconn.PgError{Code: "57P03"},
+		"The server is running":        &pgconn.PgError{Code: "XX000"},
 	} {
 		got := Postgres(probe.Postgres{Err: fmt.Errorf("connect: %w", err)})[0].Remedy
-		if !strings.Contains(got, want) || strings.Contains(got, "start it") != (want == "start it" || want == "correct its address") || texts.Translate(got).ZH == got {
+		if !strings.Contains(got, want) || strings.Contains(got, "start it") != (want == "start it" || want == "check its configured address") || texts.Translate(got).ZH == got {
 			t.Errorf("%T: %s", err, got)
 		}
 	}

@@ -85,7 +85,7 @@ func examineKeys(ctx context.Context, c config.Redis, registry *pgstore.Store) [
 	unread := func(err error) []Row {
 		return []Row{{
 			Area: AreaKeys, Check: "scopes", State: Broken, Why: "could not be read: " + err.Error(), Unread: true,
-			Remedy: "see the rows of Redis and PostgreSQL",
+			Remedy: "see the Redis and PostgreSQL rows",
 		}}
 	}
 	registered, err := registry.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
@@ -175,7 +175,7 @@ func (r *rows) clock(offset, uncertain, blind time.Duration) {
 	why := fmt.Sprintf("%s off PostgreSQL's, ± %s", offset.Round(time.Millisecond), uncertain.Round(time.Millisecond))
 	switch {
 	case blind > 0 && certain > blind:
-		r.add("clock", Broken, why+": evidence of messages is unknown", syncClock)
+		r.add("clock", Broken, why+": the state of messages cannot be determined", syncClock)
 	case certain > skewWarning:
 		r.add("clock", Warning, why, syncClock)
 	default:
@@ -191,7 +191,7 @@ func examineDaemon(ctx context.Context, c config.Config, store *pgstore.Store) (
 	stale := inspect.StaleJobs(c, lease, jobs)
 	for _, j := range jobs {
 		if r := (&rows{area: AreaDaemon, subject: j.Name}); slices.Contains(stale, j.Name) {
-			r.add("job", Warning, "no run has succeeded for over a minute: "+cmp.Or(j.LastError, "it hangs"), "remove the cause, or else restart the daemon")
+			r.add("job", Warning, "no run has succeeded for over a minute: "+cmp.Or(j.LastError, "it hangs"), "fix the cause, or restart the daemon")
 			list = append(list, r.list...)
 		}
 	}

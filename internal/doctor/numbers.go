@@ -29,7 +29,7 @@ func examineNumbers(ctx context.Context, c config.Postgres, all *controls.Contro
 			continue
 		}
 		r.subject = v.String()
-		why := fmt.Sprintf("%d of %d sampled orders have another number in the view than in Redis. If the view and the trigger are not on your orders, "+
+		why := fmt.Sprintf("%d of %d sampled orders have a different number in the view than in Redis. If the view and the trigger are not on your orders, "+
 			"a unit can be released although its order exists. The daemon overwrites none of these numbers", len(n.Differing), n.Compared)
 		remedy := "run `reconciler check` with a login that may read your tables: it names the one with Redis's numbers. Then see \"If the order numbers differ\" in docs/adopt/adopting.md"
 		if columns := whereNumbersAre(ctx, c, n.Differing); columns != "" {

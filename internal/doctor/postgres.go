@@ -34,9 +34,9 @@ func Postgres(p probe.Postgres) []Row {
 	case p.TransactionPooler:
 		r.add("pooler", Broken, "the URL leads to a transaction-mode pooler: a lease cannot be held over it", "use the server's address, or a pooler in session mode")
 	case p.PoolerErr != nil:
-		r.unread("pooler", p.PoolerErr, "see whether the server takes more connections")
+		r.unread("pooler", p.PoolerErr, "check that the server accepts new connections")
 	default:
-		r.ok("pooler", "a session of its own")
+		r.ok("pooler", "a dedicated session")
 	}
 	return r.list
 }
@@ -88,9 +88,9 @@ func (r *rows) fence(p probe.Postgres) {
 	case p.FenceWarningsErr != nil:
 		r.unread("order-fence", p.FenceWarningsErr, "see `reconciler migrate status`")
 	case len(p.FenceWarnings) > 0:
-		r.add("order-fence", Warning, "releases go on, but "+strings.Join(p.FenceWarnings, "; "), remedy)
+		r.add("order-fence", Warning, "releases continue, but "+strings.Join(p.FenceWarnings, "; "), remedy)
 	default:
-		r.ok("order-fence", "installed, enabled and back-filled on every order table")
+		r.ok("order-fence", "installed, enabled and backfilled on every order table")
 	}
 }
 
@@ -99,7 +99,7 @@ func (r *rows) unreserved(p probe.Postgres) {
 	const name = "order-reservations"
 	if p.UnreservedErr != nil {
 		r.add(name, Warning, p.UnreservedErr.Error(),
-			"index the order table's activity column WHERE the reservation id IS NULL, or count such orders by hand")
+			"index the order table's activity column WHERE the reservation id IS NULL, or count such orders manually")
 		return
 	}
 	var orders, unknown []string
@@ -112,7 +112,7 @@ func (r *rows) unreserved(p probe.Postgres) {
 		case u.Problem != "":
 			unknown = append(unknown, u.Table+": "+u.Problem)
 		case u.Count > 0:
-			orders = append(orders, fmt.Sprintf("%s has %s orders of live activities that name no reservation: no fence guards them, and no check sees them", u.Table, count))
+			orders = append(orders, fmt.Sprintf("%s has %s orders of live activities without a reservation id: fences cannot block them, and reconciliation cannot see them", u.Table, count))
 		}
 	}
 	switch {
@@ -121,7 +121,7 @@ func (r *rows) unreserved(p probe.Postgres) {
 	case len(unknown) > 0:
 		r.ok(name, "not counted: "+strings.Join(unknown, "; "))
 	default:
-		r.ok(name, "every order of a live activity names its reservation")
+		r.ok(name, "every order of a live activity has a reservation id")
 	}
 }
 
@@ -144,7 +144,7 @@ func (r *rows) backups(p probe.Postgres) {
 		return
 	}
 	r.judge("backups", len(p.BackupWarnings) == 0, "every login that may dump the shop's tables may dump ours", Warning,
-		strings.Join(p.BackupWarnings, " Also, "), "run the grants that are named; later upgrades keep them whole (docs/operate/postgres.md)")
+		strings.Join(p.BackupWarnings, " Also, "), "run the listed grants; later upgrades keep them up to date (docs/operate/postgres.md)")
 }
 
 func (r *rows) postgresRights(p probe.Postgres) {
@@ -152,9 +152,9 @@ func (r *rows) postgresRights(p probe.Postgres) {
 		r.add("rights", Warning, p.RightsErr.Error(), "run doctor again")
 		return
 	}
-	r.judge("rights", len(p.LackedRights) == 0, "the login has what the daemon and the commands need", Warning,
-		"the login lacks "+strings.Join(p.LackedRights, ", ")+": a job or command fails once it needs one of them",
-		"grant the role seckill_daemon to the daemon's login, and seckill_operator to those of people: upgrades keep these roles complete (docs/adopt/adopting.md)")
+	r.judge("rights", len(p.LackedRights) == 0, "the login has the permissions that the daemon and the commands need", Warning,
+		"the login is missing "+strings.Join(p.LackedRights, ", ")+": a job or command fails once it needs one of them",
+		"grant the role seckill_daemon to the daemon's login, and seckill_operator to operators' logins: upgrades keep these roles up to date (docs/adopt/adopting.md)")
 }
 
 // Authority judges whether this PostgreSQL is writable and is the one that decides.
@@ -168,18 +168,18 @@ func Authority(a probe.Authority) []Row {
 	r.judge("writable", !a.ReadOnly, "it takes writes", Broken,
 		"it is the primary, but read-only: nothing can be fenced, so no unit is released", remedy(probe.CauseReadOnly))
 	r.judge("wal-functions", a.WALRefusal == "", "timeline and WAL position can be read", Warning,
-		"the server refuses them ("+a.WALRefusal+"): a counter shows restores instead, but a clone looks like its original",
+		"the server refuses them ("+a.WALRefusal+"): a counter detects restores instead, but cannot distinguish a clone from its original",
 		"run `reconciler postgres designate` after every move to a clone or a restored snapshot")
 	switch {
 	case a.Objection != "":
 		r.add(decides, Broken, a.Objection+": orders may be missing here, so nothing is released or compared", a.Remedy)
 	case a.NotesErr != nil:
-		r.unread(decides, a.NotesErr, "see the rows of Redis")
+		r.unread(decides, a.NotesErr, "see the Redis rows")
 	case a.Unfenced:
 		r.add(decides, Warning, "claims of released reservations may be missing: a late message could still become an order, and releases wait",
 			"let the daemon fence them again in mode act, or run `reconciler run --once`")
 	default:
-		r.ok(decides, "Redis names no other server for any live scope")
+		r.ok(decides, "Redis names no other server for any live bucket")
 	}
 	return r.list
 }

@@ -64,7 +64,7 @@ func redisNode(n probe.RedisNode, now time.Time) []Row {
 	v, err := strconv.Atoi(major)
 	r.judge("version", err == nil && v >= oldestVersion, n.Version, Broken, "version "+n.Version+" is older than 7.0", "upgrade it")
 	if n.WriteErr != nil {
-		r.add("writes", Broken, "it takes no writes, so nobody can buy: "+n.WriteErr.Error(), remedy(redisstore.Cause(n.WriteErr)))
+		r.add("writes", Broken, "it rejects writes, so nobody can buy: "+n.WriteErr.Error(), remedy(redisstore.Cause(n.WriteErr)))
 	}
 	r.settings(n)
 	r.redisRights(n)
@@ -73,7 +73,7 @@ func redisNode(n probe.RedisNode, now time.Time) []Row {
 	if n.Role == probe.RoleMaster {
 		r.replication(n)
 	} else {
-		r.judge("replica-link", n.LinkUp, "connected to its master", Broken, "it has lost its master and falls behind", "see its log and the network between the two")
+		r.judge("replica-link", n.LinkUp, "connected to its master", Broken, "it is disconnected from its master and falling behind", "see its log and the network between the two")
 	}
 	if n.ClusterEnabled {
 		r.cluster(n)
@@ -100,7 +100,7 @@ var settingChecks = []struct {
 	{"min-replicas-to-write", false, "set", true},
 	{"appendonly", false, "on", false},
 	{"aof-write", true, "the last write succeeded", false},
-	{"acl-user", false, "a user with limited rights", false},
+	{"acl-user", false, "a user with limited permissions", false},
 }
 
 func (r *rows) settings(n probe.RedisNode) {
@@ -156,10 +156,10 @@ func (r *rows) aclUser(n probe.RedisNode) {
 		return
 	}
 	if n.Settings.NoACL {
-		r.note("acl-user", "the server does not offer ACL commands: see the rights of the daemon's login at its provider")
+		r.note("acl-user", "the server does not offer ACL commands: check the permissions of the daemon's login with your provider")
 		return
 	}
-	why := n.Settings.User + " with limited rights"
+	why := n.Settings.User + " with limited permissions"
 	if n.Refused["CONFIG GET"] != nil {
 		why += "; slowlog-log-slower-than and latency-monitor-threshold are not shown to it"
 	}
@@ -172,14 +172,14 @@ func (r *rows) redisRights(n probe.RedisNode) {
 		return
 	}
 	if n.RightsErr != nil {
-		r.note("rights", "the server does not say what the login may do: compare it with deploy/redis/users.acl ("+n.RightsErr.Error()+")")
+		r.note("rights", "the server does not report the login's permissions: compare them with deploy/redis/users.acl ("+n.RightsErr.Error()+")")
 		return
 	}
 	lacked, harm := strings.Join(n.LackedRights, " "), "a job or command fails once it needs one of them, and reservations wait"
 	if lacked == "+scan" {
 		harm = "a recount that puts units on sale is refused, and all else works"
 	}
-	r.judge("rights", lacked == "", "the login has what the daemon needs", Warning, "the login lacks "+lacked+": "+harm,
+	r.judge("rights", lacked == "", "the login has the permissions that the daemon needs", Warning, "the login is missing "+lacked+": "+harm,
 		fmt.Sprintf("if the daemon uses this login, run `ACL SETUSER %s %s` on every server, and save it (deploy/redis/README.md)", cmp.Or(n.Settings.User, "NAME"), lacked))
 }
 
@@ -195,14 +195,14 @@ func (r *rows) memory(n probe.RedisNode) {
 	if used >= memoryBroken {
 		state = Broken
 	}
-	r.judge("memory-use", used < memoryWarning, why, state, why+": when it is full, reserving stops", "raise maxmemory if the machine has it, or add masters; closing a version frees nothing, its keys go when its retention ends")
+	r.judge("memory-use", used < memoryWarning, why, state, why+": when it is full, reserving stops", "raise maxmemory if the machine has spare memory, or add masters; closing a version frees nothing, since its keys expire only when its retention ends")
 }
 
 func (r *rows) persistence(n probe.RedisNode) {
 	if n.AOFEnabled {
-		r.judge("aof-rewrite", n.AOFRewriteOK, "the last rewrite succeeded", Warning, "the last rewrite of the append-only file failed: it grows without end", "see the server's log: disk or memory is short")
+		r.judge("aof-rewrite", n.AOFRewriteOK, "the last rewrite succeeded", Warning, "the last rewrite of the append-only file failed: the file will keep growing", "check the server's log: it is low on disk space or memory")
 	}
-	r.judge("snapshot", n.SnapshotOK, "the last snapshot succeeded", Warning, "the last snapshot failed", "see the server's log: disk or memory is short")
+	r.judge("snapshot", n.SnapshotOK, "the last snapshot succeeded", Warning, "the last snapshot failed", "check the server's log: it is low on disk space or memory")
 	r.judge("fork-time", n.ForkSeconds < forkLimit, fmt.Sprintf("%.1f ms", n.ForkSeconds*1000), Warning,
 		fmt.Sprintf("the last fork stopped the server for %.0f ms", n.ForkSeconds*1000), "use smaller servers, or turn transparent huge pages off")
 }
@@ -222,7 +222,7 @@ func (r *rows) replication(n probe.RedisNode) {
 		why := fmt.Sprintf("%d bytes, last acknowledged %d s ago", replica.BehindBytes, replica.AckSeconds)
 		switch {
 		case !replica.Online:
-			r.add(check, Warning, "the replica is still loading", "wait; a failover now would lose what it lacks")
+			r.add(check, Warning, "the replica is still loading", "wait; a failover now would lose the data that is not yet replicated")
 		case replica.AckSeconds > lagSeconds || replica.BehindBytes > lagBytes:
 			r.add(check, Warning, why+": a failover now would lose that much", "see the replica's load, its disk and the network")
 		default:
@@ -244,7 +244,7 @@ func (r *rows) cluster(n probe.RedisNode) {
 	case !n.Cluster.OK:
 		r.add("cluster-state", Broken, "the node counts the cluster as failed: some slots have no master", "see `redis-cli --cluster check`")
 	case n.Cluster.SlotsFail > 0:
-		r.add("cluster-state", Warning, fmt.Sprintf("%d slots are, or may be, without a master", n.Cluster.SlotsFail), "see which node is away")
+		r.add("cluster-state", Warning, fmt.Sprintf("%d slots are, or may be, without a master", n.Cluster.SlotsFail), "check which node is down")
 	default:
 		r.ok("cluster-state", fmt.Sprintf("ok, %d nodes", n.Cluster.KnownNodes))
 	}
@@ -276,7 +276,7 @@ func (r *rows) slowLog(n probe.RedisNode, now time.Time) {
 	}
 	r.judge("slow-log", count == 0, fmt.Sprintf("nothing in the last 10 minutes, %d since the start", n.SlowTotal), Warning,
 		fmt.Sprintf("%d or more slow commands in the last 10 minutes, the slowest %s with %s", count, slowest.Command, slowest.Took),
-		"see SLOWLOG GET on the server: who runs it, and is it a script of the contract?")
+		"run SLOWLOG GET on the server to find the client, and check whether the command is one of the data contract's scripts")
 }
 
 func (r *rows) latency(n probe.RedisNode, now time.Time) {
@@ -313,7 +313,7 @@ const (
 func Scripts(masters []probe.Scripts, err error) []Row {
 	all := &rows{area: AreaRedis}
 	if err != nil {
-		all.unread(scriptsCheck, err, "see the other rows of Redis")
+		all.unread(scriptsCheck, err, "see the other Redis rows")
 	}
 	for _, m := range masters {
 		r := &rows{area: AreaRedis, subject: m.Addr}
@@ -326,7 +326,7 @@ func Scripts(masters []probe.Scripts, err error) []Row {
 func (r *rows) scripts(m probe.Scripts) {
 	failure := cmp.Or(m.LoadErr, m.RunErr)
 	if failure == nil {
-		r.ok(scriptsCheck, fmt.Sprintf("all %d are loaded, and a reading one ran", m.Total))
+		r.ok(scriptsCheck, fmt.Sprintf("all %d are loaded, and a read-only script ran", m.Total))
 		return
 	}
 	why := "a script that only reads fails" + scriptsHarm + failure.Error()
@@ -338,7 +338,7 @@ func (r *rows) scripts(m probe.Scripts) {
 		r.add(scriptsCheck, Broken, "it is a node of a cluster, but is used as a single server: sales on the other nodes are not repaired",
 			"set redis.mode to auto or cluster")
 	case lacksRight(m.LoadErr, "script") && lacksRight(m.RunErr, "evalsha"):
-		r.add(scriptsCheck, Warning, "this login may run no scripts, so they were not tried, and the daemon could repair nothing with it",
+		r.add(scriptsCheck, Warning, "this login has no permission to run scripts, so they were not tested, and the daemon cannot repair anything with it",
 			"if it is meant only for reading, run this again with the daemon's login; else "+scriptRights)
 	case lacksRight(failure, "") || errors.Is(m.RunErr, lua.ErrScriptFailed):
 		r.add(scriptsCheck, Broken, why, scriptRights)
@@ -376,7 +376,7 @@ const (
 // Keys judges the sizes of the scopes' keys. rates[i] is the new requests per second of sizes[i].
 func Keys(sizes []probe.KeySizes, rates []float64) []Row {
 	all := &rows{area: AreaKeys}
-	all.ok("scopes", fmt.Sprintf("%d live scopes measured, without SCAN and MONITOR", len(sizes)))
+	all.ok("scopes", fmt.Sprintf("%d live buckets measured, without SCAN or MONITOR", len(sizes)))
 	if slices.ContainsFunc(sizes, func(k probe.KeySizes) bool { return k.BytesUnknown }) {
 		all.note("memory", "the server does not offer MEMORY USAGE to this login: keys are judged by their number of entries alone")
 	}
@@ -390,7 +390,7 @@ func Keys(sizes []probe.KeySizes, rates []float64) []Row {
 func scopeKeys(k probe.KeySizes, rate float64) []Row {
 	r := &rows{area: AreaKeys, subject: k.Scope.Tag()}
 	if k.Err != nil {
-		r.unread("sizes", k.Err, "see the rows of the server that holds the scope")
+		r.unread("sizes", k.Err, "see the rows of the server that holds the bucket")
 		return r.list
 	}
 	size := bytes(k.ShardBytes)
@@ -399,16 +399,16 @@ func scopeKeys(k probe.KeySizes, rate float64) []Row {
 	}
 	r.judge("request-shards", k.MaxFields() < bigShardFields && k.ShardBytes < bigKeyBytes,
 		fmt.Sprintf("%d requests, at most %d in a shard of %s", k.Requests(), k.MaxFields(), size), Warning,
-		fmt.Sprintf("a shard has %d requests and takes %s: deleting or moving it stops the server", k.MaxFields(), size),
+		fmt.Sprintf("a shard has %d requests and takes %s: deleting or moving it blocks the server", k.MaxFields(), size),
 		"limit requests per user at the gateway; use a new version, or more buckets, for the next sale")
 	r.judge("shard-skew", k.Skew() < skewLimit, fmt.Sprintf("%.1f times the average", k.Skew()), Warning,
 		fmt.Sprintf("the biggest shard has %.1f times the average", k.Skew()), "compare the gateway's hash with docs/reference/contract.md: FNV-1a-32(request_id) mod 256")
 	members := max(k.Pending, k.Expiry)
 	r.judge("indexes", members < bigIndex && max(k.PendingBytes, k.ExpiryBytes) < bigKeyBytes,
 		fmt.Sprintf("%d to send, %d to check", k.Pending, k.Expiry), Warning,
-		fmt.Sprintf("%d to send, %d to check: more than a sale has units", k.Pending, k.Expiry), "see `reconciler status`: what do they wait for?")
+		fmt.Sprintf("%d to send, %d to check: more than a sale has units", k.Pending, k.Expiry), "run `reconciler status` to see what they are waiting for")
 	r.judge("heat", rate < hotRate, fmt.Sprintf("%.0f new requests a second", rate), Warning,
-		fmt.Sprintf("%.0f new requests a second on one slot: near what one server takes", rate), "more buckets for the next version")
+		fmt.Sprintf("%.0f new requests a second on one slot: close to the limit of one server", rate), "more buckets for the next version")
 	return r.list
 }
 

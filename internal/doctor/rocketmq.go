@@ -44,7 +44,7 @@ func RocketMQ(m probe.RocketMQ, c Messaging) []Row {
 				"set rocketmq.name_servers to the proxy's remoting port: its remotingListenPort, by default 8080")
 		case remoting.IsDenied(err):
 			r.add("answers", Broken, "the proxy refuses the account, so nothing is sent or settled: "+err.Error(),
-				"correct rocketmq.access_key and rocketmq.secret_key, and grant the rights in docs/adopt/rocketmq.md")
+				"correct rocketmq.access_key and rocketmq.secret_key, and grant the permissions in docs/adopt/rocketmq.md")
 		case m.Answers():
 			r.add("answers", Warning, "the name server does not answer, others do: "+err.Error(), remedy(rocketmq.Cause(err)))
 		default:
@@ -66,7 +66,7 @@ func RocketMQ(m probe.RocketMQ, c Messaging) []Row {
 			"create the topic, or correct rocketmq.dead_letter_topic")
 	}
 	if len(m.Brokers) > 0 && !slices.ContainsFunc(m.Brokers, func(b probe.Broker) bool { return !b.ReadOnly }) {
-		all.add("writable", Broken, "no broker takes order messages, so no buyer gets an order", "see the row of each broker")
+		all.add("writable", Broken, "no broker accepts order messages, so no buyer gets an order", "see the row of each broker")
 	}
 	all.group(m, c)
 	all.consumers(m, c)
@@ -184,12 +184,12 @@ func (r *rows) subscription(online probe.Consumers, c Messaging) {
 	}
 	switch {
 	case !known:
-		r.add("subscription", Warning, fmt.Sprintf("the consumers select by %s: whether that takes messages with %s is not known here", s.Type, tag), "compare it with rocketmq.tag")
+		r.add("subscription", Warning, fmt.Sprintf("the consumers select by %s: whether that matches messages with %s is not known here", s.Type, tag), "compare it with rocketmq.tag")
 	case !takes:
-		r.add("subscription", Broken, fmt.Sprintf("the consumers take %q, and order messages carry %s: they are skipped, and count as consumed", s.Expression, tag),
+		r.add("subscription", Broken, fmt.Sprintf("the consumers subscribe to %q, and order messages carry %s: they are skipped, and count as consumed", s.Expression, tag),
 			"make gateway, consumer and rocketmq.tag agree")
 	default:
-		r.ok("subscription", fmt.Sprintf("%q takes messages with %s", s.Expression, tag))
+		r.ok("subscription", fmt.Sprintf("%q matches messages with %s", s.Expression, tag))
 	}
 }
 
@@ -205,14 +205,14 @@ func (r *rows) knownBrokers(m probe.RocketMQ, c Messaging) {
 	}
 	slices.Sort(missing)
 	r.judge("known-brokers", len(missing) == 0, "all in the route", Broken, fmt.Sprintf("%v had the topic and are out of the route: expired reservations wait, since their messages may be there", missing),
-		"start them; one that is gone for good: `reconciler broker forget NAME`")
+		"start them; if one was removed permanently, run `reconciler broker forget NAME`")
 }
 
 func broker(b probe.Broker, c Messaging) []Row {
 	r := &rows{area: AreaRocketMQ, subject: b.Name}
 	switch {
 	case remoting.IsDenied(b.Err):
-		r.unread("answers", b.Err, "grant rocketmq.access_key the rights in docs/adopt/rocketmq.md; expired reservations wait until then")
+		r.unread("answers", b.Err, "grant rocketmq.access_key the permissions in docs/adopt/rocketmq.md; expired reservations wait until then")
 		return r.list
 	case errors.Is(b.Err, remoting.ErrLocalProxy):
 		r.add("answers", Broken, "the proxy runs in local mode, in which the daemon can neither send nor read through it",
@@ -266,20 +266,20 @@ func (r *rows) probeReads(b probe.Broker, c Messaging) {
 		}
 	}
 	r.add("probe-reads", Broken, fmt.Sprintf("%s cannot be read (%v). The daemon cannot see %s. It still sends messages again and confirms orders, "+
-		"but releases no expired reservation by itself", strings.Join(refused, ", "), b.FailedReads[0].Err, strings.Join(lost, ", or ")),
-		"grant rocketmq.access_key the rights in docs/adopt/rocketmq.md, and create rocketmq.reader_group if the service needs that. "+
+		"but does not release expired reservations automatically", strings.Join(refused, ", "), b.FailedReads[0].Err, strings.Join(lost, ", or ")),
+		"grant rocketmq.access_key the permissions in docs/adopt/rocketmq.md, and create rocketmq.reader_group if the service needs that. "+
 			"Where the service forbids a request, let the consumer call reject_reservation, or approve the task evidence_stuck")
 }
 
 // writes judges whether the broker keeps the messages that it has, and takes more.
 func (r *rows) writes(b probe.Broker) {
 	if b.ReadOnly {
-		r.add("writable", Warning, "the broker or its order topic is read-only, and takes no message", "give both the permission 6, unless the broker is being drained")
+		r.add("writable", Warning, "the broker or its order topic is read-only and rejects messages", "set the permission of both to 6, unless the broker is being drained")
 	}
 	used := fmt.Sprintf("its disk is %.0f %% full", b.DiskUsed*100)
 	switch {
 	case b.DiskUsed > probe.DiskRefusing:
-		r.add("disk", Broken, used+": it takes no message, and deletes unread ones", remedy(probe.CauseDiskFull))
+		r.add("disk", Broken, used+": it rejects new messages and deletes unread ones", remedy(probe.CauseDiskFull))
 	case b.DiskUsed > probe.DiskDeleting:
 		r.add("disk", Broken, used+": it deletes its oldest messages, read or not", remedy(probe.CauseDiskFull))
 	case b.DiskUsed >= probe.DiskFilling:
@@ -314,14 +314,14 @@ func (r *rows) reads(b probe.Broker) {
 
 func (r *rows) delayLevels(b probe.Broker) {
 	r.judge("delay-levels", b.UnreadableLevels == 0, "all can be read", Warning,
-		fmt.Sprintf("the last %d of the delay levels cannot be read: while anybody's message waits there, expired reservations wait too", b.UnreadableLevels),
+		fmt.Sprintf("the last %d of the delay levels cannot be read: while any message waits there, expired reservations wait too", b.UnreadableLevels),
 		"keep the broker's messageDelayLevel to 18 values, or leave the further ones unused")
 }
 
 func (r *rows) retention(b probe.Broker, c Messaging) {
 	switch {
 	case c.ClaimsAfter > 0 && b.Retention >= c.ClaimsAfter:
-		r.add("retention", Broken, fmt.Sprintf("messages are kept for %s, claims for %s: purge cannot keep to that, and where claims go by their age alone (an older daemon, seckill.purge_claims) a late message could make an order for a unit that was given back", b.Retention, c.ClaimsAfter),
+		r.add("retention", Broken, fmt.Sprintf("messages are kept for %s, claims for %s: purge cannot honour that, and if claims are deleted by age alone (an older daemon, seckill.purge_claims) a late message could create an order for a released unit", b.Retention, c.ClaimsAfter),
 			"raise purge.claims_after, or lower the broker's fileReservedTime")
 	case b.Retention <= c.DeadLetterAfter:
 		r.add("retention", Warning, fmt.Sprintf("messages are kept for %s, dead letters are held for %s: they vanish before they are decided", b.Retention, c.DeadLetterAfter),
@@ -333,7 +333,7 @@ func (r *rows) retention(b probe.Broker, c Messaging) {
 
 func kept(d time.Duration) string {
 	if d == 0 {
-		return "for ever"
+		return "forever"
 	}
 	return d.String()
 }

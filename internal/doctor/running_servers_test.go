@@ -41,10 +41,10 @@ func TestARunningRedisIsQuotedAndNotToBeStarted(t *testing.T) {
 	}
 	want(stacktest.DeadAddr(t), config.TLS{}, "refused", "start it")
 	want(secure, config.TLS{}, "", "TLS settings match")
-	want(secure, config.TLS{Enabled: true}, "unknown authority", "correct the authority")
-	want(secure, config.TLS{Enabled: true, CAFile: cert}, "certificate required", "client's certificate")
+	want(secure, config.TLS{Enabled: true}, "unknown authority", "correct the CA")
+	want(secure, config.TLS{Enabled: true, CAFile: cert}, "certificate required", "client certificate")
 	if err := admin.ConfigSet(t.Context(), "maxclients", "1").Err(); err != nil {
 		t.Fatal(err)
 	}
-	want(plain, config.TLS{}, "max number of clients reached", "raise the limit")
+	want(plain, config.TLS{}, "max number of clients reached", "raise the connection limit")
 }

@@ -37,7 +37,7 @@ func examineSales(ctx context.Context, c config.Config, registry *pgstore.Store)
 	others := 0
 	for _, sale := range found.Sales {
 		if id := sale.VersionID(); sale.Ours {
-			r.add(check, Warning, fmt.Sprintf("%s has orders here and is not registered: nobody settles its stuck reservations or compares its stock", id),
+			r.add(check, Warning, fmt.Sprintf("%s has orders here and is not registered: its stuck reservations are not recovered and its stock is not reconciled", id),
 				"run `reconciler scope import "+texts.VersionFlags(id)+"`, or set scopes.discover: import")
 		} else if others++; others <= otherSalesNamed {
 			r.note(check, render.SaleText(sale.UnregisteredSale).EN)
@@ -63,8 +63,8 @@ func examineReturns(ctx context.Context, store *pgstore.Store) []Row {
 		r.unread("returns", err, "grant seckill_daemon SELECT on seckill.stock_evidence")
 		return r.list
 	}
-	r.judge("returns", visible, "seckill.stock_evidence shows whether the shop has its stock back", Warning,
-		"nothing shows that a cancellation gives the shop's stock back; if it does not, buyers of returned units are queued and then refused",
+	r.judge("returns", visible, "seckill.stock_evidence shows whether the shop has restocked", Warning,
+		"cannot verify that the shop restocks after a cancellation; if it does not, buyers of returned units are queued and then refused",
 		"create the view seckill.stock_evidence (docs/adopt/adopting.md)")
 	return r.list
 }
@@ -80,7 +80,7 @@ func (r *rows) supplies(p probe.Postgres) {
 		has := fmt.Sprintf("%s has %d units (%d added, %d withdrawn)", v.VersionID, v.Total, v.Added, v.Withdrawn)
 		switch {
 		case v.Unfinished > 0:
-			r.add(name, Warning, has+", but a supply is not finished, so Redis sells another number",
+			r.add(name, Warning, has+", but a stock adjustment is unfinished, so Redis offers a different quantity",
 				"see `reconciler transfer list --open`; the daemon finishes it in mode act")
 		case !v.Visible:
 			r.ok(name, has+"; your stock table cannot be compared without seckill.stock_evidence")

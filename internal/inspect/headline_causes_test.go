@@ -133,7 +133,7 @@ func TestTheHeadlineOfOneSale(t *testing.T) {
 	f.addWait(pass.WaitQueued, "", 12*time.Minute, pass.Group{Lag: 80})
 	f.addTask("dead_letter", "dead_letter_held", 1)
 	for sku, want := range map[string]string{
-		"s": "1 sale is open. 80 buyers have waited up to 12 minutes for their order. No double sale is known, but buyers may be waiting. 2 things need you.",
+		"s": "1 sale is open. 80 buyers have waited up to 12 minutes for their order. No overselling detected, but buyers may be waiting. 2 things need you.",
 		"t": "1 sale is open. No risk to money is known. Nothing needs you.",
 	} {
 		f.Only = func(id reservation.VersionID) bool { return id.SKUID == sku }

@@ -38,12 +38,12 @@ func TestHeadlineOfWhatBuyersSuffer(t *testing.T) {
 		change            func(*facts)
 	}{
 		{"killed consumer", Bad, "80 buyers have waited up to 37 minutes for their order. No consumer of group `orders` is online.", 1, queued(pass.Group{Lag: 80})},
-		{"hung consumer", Bad, "has not got past its oldest message for 2 minutes", 1, queued(pass.Group{Online: 2, Lag: 80, Stuck: 2 * time.Minute})},
-		{"consumers that cannot be seen", Bad, "has not got past", 1, queued(pass.Group{Online: -1, Lag: 80, Stuck: time.Hour})},
+		{"hung consumer", Bad, "has been stuck on its oldest message for 2 minutes", 1, queued(pass.Group{Online: 2, Lag: 80, Stuck: 2 * time.Minute})},
+		{"consumers that cannot be seen", Bad, "has been stuck on", 1, queued(pass.Group{Online: -1, Lag: 80, Stuck: time.Hour})},
 		{"a backlog that outlasts its reservations", Bad, "6000 messages behind with 2 consumers online, which will take about 10 minutes", 1, queued(pass.Group{Online: 2, Lag: 6000, PerSecond: 10})},
 		{"a short wait", Good, "Nothing needs you.", 0, func(f *facts) { f.addWait(pass.WaitLost, "", 45*time.Second, pass.Group{}) }},
-		{"declined", Good, "made no order for 15 buyers; their units come back", 0, func(f *facts) { f.seen.Waits = &pass.Waits{Declined: 15} }},
-		{"no promise during a halt", Warn, "made no order for 15 buyers. ", 1, func(f *facts) {
+		{"declined", Good, "created no order for 15 buyers; their units come back", 0, func(f *facts) { f.seen.Waits = &pass.Waits{Declined: 15} }},
+		{"no promise during a halt", Warn, "created no order for 15 buyers. ", 1, func(f *facts) {
 			f.seen.Waits = &pass.Waits{Declined: 15}
 			f.addTask("release_storm", "max_release", 20)
 		}},
@@ -67,7 +67,7 @@ func TestHeadlineOfWhatBuyersSuffer(t *testing.T) {
 			f.addTask("evidence_stuck", "name_servers_down", 3)
 			f.RocketMQErr = errors.New("refused")
 		}},
-		{"one outage with two causes", Warn, "accepts no order messages", 1, func(f *facts) {
+		{"one outage with two causes", Warn, "is not accepting order messages", 1, func(f *facts) {
 			f.addTask("send_blocked", "no_route", 80)
 			f.addTask("send_blocked", "send_timeout", 3)
 		}},
@@ -76,11 +76,11 @@ func TestHeadlineOfWhatBuyersSuffer(t *testing.T) {
 			f.Snapshots[0].Pending = 80
 		}},
 		{"blocked returns", Warn, "3 cancelled orders have been kept from sale for up to 2 minutes", 1, blocked},
-		{"blocked returns and their task", Warn, "units stay unsold", 1, func(f *facts) {
+		{"blocked returns and their task", Warn, "units remain unsold", 1, func(f *facts) {
 			blocked(f)
 			f.addTask("returns_waiting", "sold_above_orders", 3)
 		}},
-		{"a held return names its sale", Warn, "Then run `reconciler scope unhold --activity a --sku s --version 1`", 1, func(f *facts) {
+		{"a held return names its sale", Warn, "run `reconciler scope unhold --activity a --sku s --version 1`", 1, func(f *facts) {
 			blocked(f)
 			f.seen.Returns[0].Reason = "scope_held"
 		}},
@@ -99,12 +99,12 @@ func TestHeadlineOfWhatBuyersSuffer(t *testing.T) {
 			f.addFailingJob("fencer", time.Hour)
 			f.holdLease(time.Second)
 		}},
-		{"a daemon that does not look", Warn, "has not checked lately", 1, func(f *facts) { f.seen = pgstore.Observations{} }},
-		{"a daemon that has just begun", Warn, "Look again in a minute", 1, func(f *facts) {
+		{"a daemon that does not look", Warn, "has not recently checked", 1, func(f *facts) { f.seen = pgstore.Observations{} }},
+		{"a daemon that has just begun", Warn, "Check again in a minute", 1, func(f *facts) {
 			f.seen = pgstore.Observations{}
 			f.holdLease(time.Second)
 		}},
-		{"the search for sales fails", Warn, "not registered", 1, func(f *facts) { f.unsearched = true }},
+		{"the search for sales fails", Warn, "unregistered sales", 1, func(f *facts) { f.unsearched = true }},
 	} {
 		f := healthy()
 		c.change(f)

@@ -104,7 +104,7 @@ func TestHeadline(t *testing.T) {
 			f.addTask("order_after_release", "RELEASED/ORDER", 1)
 			f.addWait(pass.WaitQueued, "", time.Hour, pass.Group{Lag: 80})
 		}},
-		{"a full disk is no dead server", Bad, "refuses writes with `MISCONF`", "Free space", func(f *facts) {
+		{"a full disk is no dead server", Bad, "refuses writes with `MISCONF`", "Free up space", func(f *facts) {
 			f.refused = map[reservation.Scope]string{f.Scopes[0].Scope: "MISCONF"}
 		}},
 		{"an incomplete comparison proves nothing", Warn, "cannot be checked", "report show r1", func(f *facts) {
@@ -113,11 +113,11 @@ func TestHeadline(t *testing.T) {
 		{"a lost sale is why the comparison is incomplete", Bad, "1 thing needs you.", "doctor", func(f *facts) {
 			f.Snapshots[0].State, f.compared.Verdict = "", reconcile.VerdictIncomplete
 		}},
-		{"a known risk survives an outage", Bad, "1 sale may be unable to sell. 1 order may be a double sale.", "Redis: nothing answers", func(f *facts) {
+		{"a known risk survives an outage", Bad, "1 sale may be unable to sell. 1 order may be a double sale.", "Redis: it is unreachable", func(f *facts) {
 			f.Snapshots[0].Err, f.redisErr = lua.ErrUnreachable, lua.ErrUnreachable
 			f.addTask("duplicate_order", "duplicate_order", 1)
 		}},
-		{"without PostgreSQL the lease is unknown", Bad, "cannot be checked. 1 thing needs you.", "PostgreSQL: nothing answers", func(f *facts) {
+		{"without PostgreSQL the lease is unknown", Bad, "cannot be checked. 1 thing needs you.", "PostgreSQL: it is unreachable", func(f *facts) {
 			f.postgresAway, f.lease.Held = true, false
 		}},
 		{"without a daemon nothing is measured", Warn, "1 thing needs you.", "Start the daemon", func(f *facts) {

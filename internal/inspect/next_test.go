@@ -110,7 +110,7 @@ func TestHeldBack(t *testing.T) {
 		halts: []pgstore.Task{{ID: 7, Kind: "release_storm", Scope: scope.Tag()}, {ID: 8, Kind: "postgres_changed"}, {ID: 9, Kind: "release_storm", Scope: "other"}},
 	}
 	got := fmt.Sprint(now.next(e, config.Default()).HeldBack)
-	for _, want := range []string{"scope is held", "switched to observe by carol", "(odd numbers)", "no daemon", "job `fencer` is paused by dora (new consumer)", "task 7", "task 8", "order fence"} {
+	for _, want := range []string{"bucket is held", "switched to observe by carol", "(odd numbers)", "no daemon", "job `fencer` is paused by dora (new consumer)", "task 7", "task 8", "order trigger"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not said:\n%s", want, got)
 		}
@@ -122,10 +122,10 @@ func TestHeldBack(t *testing.T) {
 		t.Errorf("another scope's halt is said:\n%s", got)
 	}
 	e.Action = reservation.Action{Row: 10, Verb: reservation.VerbWait, Cause: "not_expired"}
-	if got := fmt.Sprint(now.next(e, config.Default()).HeldBack); strings.Contains(got, "halted") || strings.Contains(got, "order fence") {
+	if got := fmt.Sprint(now.next(e, config.Default()).HeldBack); strings.Contains(got, "halted") || strings.Contains(got, "order trigger") {
 		t.Errorf("a halt of releases holds nothing else back:\n%s", got)
 	}
-	if got := (situation{mode: mode.State{Configured: config.ModeAct}}).next(e, config.Default()).HeldBack; !strings.Contains(fmt.Sprint(got), "PostgreSQL does not answer") {
+	if got := (situation{mode: mode.State{Configured: config.ModeAct}}).next(e, config.Default()).HeldBack; !strings.Contains(fmt.Sprint(got), "PostgreSQL is unreachable") {
 		t.Errorf("without PostgreSQL: %q", got)
 	}
 }

@@ -336,7 +336,7 @@ func TestSupplyWithAnOwnStockTable(t *testing.T) {
 	b.wantUnits(12, 17)
 	b.wantDoctor(doctor.OK, "cannot be compared")
 	b.interrupted(b.request(-1), recorded)
-	b.wantDoctor(doctor.Warning, "not finished")
+	b.wantDoctor(doctor.Warning, "is unfinished")
 	if open, _, err := b.Postgres.OpenTransfers(t.Context()); open != 1 {
 		t.Errorf("the metric counts %d open rows, %v", open, err)
 	}

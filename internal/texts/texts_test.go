@@ -75,12 +75,12 @@ func TestAdviceIsSafe(t *testing.T) {
 	for _, c := range []struct{ kind, cause, first, never string }{
 		{"release_storm", "max_release", "topic, consumer group and consumer first", "reject"},
 		{"postgres_changed", "other_server", "postgres show", "task resolve"},
-		{"evidence_stuck", "message_pending", "Start the order consumer", "broker forget"},
-		{"evidence_stuck", "broker_unreachable", "Bring the broker back", "broker forget"},
-		{"evidence_stuck", "broker_missing", "Bring the broker back", "consumer"},
+		{"evidence_stuck", "message_pending", "Start or scale up the order consumer", "broker forget"},
+		{"evidence_stuck", "broker_unreachable", "Identify the broker", "broker forget"},
+		{"evidence_stuck", "broker_missing", "Identify the broker", "consumer"},
 		{"evidence_stuck", "group_absent", "rocketmq.consumer_group", "broker forget"},
-		{"sold_mismatch", "above", "Leave the counter alone", "number of active orders"},
-		{"sold_mismatch", "beyond_total", "Leave the counter alone", "number of active orders"},
+		{"sold_mismatch", "above", "Do not change the counter", "number of active orders"},
+		{"sold_mismatch", "beyond_total", "Do not change the counter", "number of active orders"},
 		{"from_a_newer_release", "", "release that the daemon runs", "resolve"},
 	} {
 		steps := texts.Kind(c.kind, texts.About{Cause: c.cause}).Steps

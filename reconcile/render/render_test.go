@@ -310,7 +310,7 @@ var readers = map[string]func(t rapid.TB, written string, r *reconcile.Report) s
 	render.FormatHTML: func(t rapid.TB, written string, _ *reconcile.Report) seen {
 		s := seen{open: map[string]int{}, verdict: reconcile.Verdict(match(t, written, `<h1>Reconciliation: (\w+)</h1>`))}
 		_, _ = fmt.Sscan(match(t, written, `<dt>Incomplete</dt><dd>(\d+)</dd>`), &s.incomplete)
-		for _, m := range regexp.MustCompile(`<code>([a-z_]+)</code> <span class="count">(\d+) stand`).FindAllStringSubmatch(written, -1) {
+		for _, m := range regexp.MustCompile(`<code>([a-z_]+)</code> <span class="count">(\d+) unresolved`).FindAllStringSubmatch(written, -1) {
 			s.open[m[1]], _ = strconv.Atoi(m[2])
 		}
 		return s
@@ -551,7 +551,7 @@ func TestPageIsBounded(t *testing.T) {
 	if len(page) > 1<<20 {
 		t.Errorf("the page has %d bytes", len(page))
 	}
-	for _, want := range []string{"10000 stand", "and 9800 more", "and 9500 more"} {
+	for _, want := range []string{"10000 unresolved", "and 9800 more", "and 9500 more"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)
 		}

@@ -1,42 +1,42 @@
 # See "On Kubernetes" in docs/adopt/installation.md.
 
-# Where you have pushed the image of the release. Both are needed. Quote the tag: YAML reads 1.10 as the number 1.1.
+# The release image in your registry. Repository and tag are required. Quote the tag: YAML reads 1.10 as the number 1.1.
 image:
   repository: ""
   tag: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# The lease lets one instance work. The others stand by, and serve the console too.
+# One replica is the leader. The others are standbys, which also serve the console.
 replicas: 2
 
-# The content of config.yaml, without secrets. A change restarts the instances, one after the other.
+# The content of config.yaml, without secrets. A change triggers a rolling restart.
 # The chart sets admin.listen and admin.allow_remote, and adds the Service's names to admin.allowed_hosts.
 settings: {}
 
-# Environment variables of the instances, such as HTTPS_PROXY for calls to chat services. envFrom is as in a pod.
+# Environment variables for the daemon, such as HTTPS_PROXY for chat notifications. envFrom uses the pod spec syntax.
 env: {}
 envFrom: []
 
-# A Secret of yours. Each key is named after the setting that it holds, and reaches the daemon as a file.
+# An existing Secret. Each key is named after its setting and mounted as a file.
 secret:
   name: reconciler
   settings: [postgres.url]
 
-# `reconciler migrate up`, before each installation and upgrade. If it fails, the instances stay as they are.
+# Runs `reconciler migrate up` before each install and upgrade. If it fails, running pods are unchanged.
 migration:
   enabled: true
-  # A Secret with the key postgres.migrate_url: the login of the schema's owner. The instances never get it.
+  # A Secret with the key postgres.migrate_url: the schema owner's login. The daemon's pods never receive it.
   secretName: reconciler-owner
-  # Also schema shop, the reference order side.
+  # Also create the reference shop's schema, shop.
   withReference: false
 
-# A Secret of the type kubernetes.io/tls, if the daemon itself is to speak TLS. A renewal needs no restart.
+# A kubernetes.io/tls Secret, to terminate TLS in the daemon. Certificate renewal needs no restart.
 # Tokens need either this or settings.admin.trusted_proxy.
 tls:
   secretName: ""
 
-# These two need the Prometheus Operator. Its selectors may ask for labels.
+# These two need the Prometheus Operator. Its selectors may require labels.
 serviceMonitor:
   enabled: false
   labels: {}
@@ -50,12 +50,12 @@ alertRules:
 resources:
   requests: {cpu: 100m, memory: 256Mi}
 
-# For the instances and the migration, such as the certificate of PostgreSQL's authority.
+# Extra volumes for the daemon and the migration Job, for example for PostgreSQL's CA certificate.
 extraVolumes: []
 extraVolumeMounts: []
 nodeSelector: {}
 tolerations: []
 
 podAnnotations: {}
-# Longer than run.stop_timeout and the 30 s that may follow it.
+# Must exceed run.stop_timeout plus up to 30 s of cleanup.
 terminationGracePeriodSeconds: 60

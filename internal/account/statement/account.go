@@ -294,7 +294,7 @@ func (s *Statement) addVersions(a *account.Account) {
 // fillCSV makes a row for each SKU and one for the total. The columns of the reasons come last, since they vary.
 func (s *Statement) fillCSV(a *account.Account) {
 	totals := csvFigures(a.Total)
-	header := slices.Concat(s.words("account.activity"), []string{"SKU"}, s.words("account.comparison"))
+	header := slices.Concat(s.words("account.activity"), []string{"SKU"}, s.words("account.comparison_column"))
 	var reasonColumns []string
 	for _, f := range totals {
 		label := texts.Say(f.label)

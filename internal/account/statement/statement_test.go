@@ -139,7 +139,7 @@ func TestTheLeadPromisesOnlyWhatIsKnown(t *testing.T) {
 		"shown as unknown": func(a *account.Account) { a.Total.Units.Unexplained = account.Unknown },
 		"Every unit is accounted for. Redis lost reservations, and 7 were restored": func(a *account.Account) { a.Total.Daemon.Restored = 7 },
 
-		"may be missing": func(a *account.Account) { a.Unread = []account.Unread{{Source: "redis"}} },
+		"may be incomplete": func(a *account.Account) { a.Unread = []account.Unread{{Source: "redis"}} },
 	} {
 		a := example("x")
 		change(a)

@@ -73,7 +73,7 @@ func always() bool { return true }
 
 // gist shortens messages to their first word, their halts, and the reading that they show.
 func gist(messages []string) string {
-	short := strings.NewReplacer(keyword, "", "The flash sale needs you.", "worse", "Part of the trouble is over.", "better", "The trouble is over.", "over",
+	short := strings.NewReplacer(keyword, "", "The flash sale needs you.", "worse", "Some problems are resolved.", "better", "The incident is resolved.", "over",
 		"Reminder: a sale is still paused.", "reminder", "Halt: h.", "halt", "Halt lifted: h.", "lifted", "https://ops.example.com/seckill/", "")
 	var all []string
 	for _, m := range messages {

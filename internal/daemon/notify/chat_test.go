@@ -91,7 +91,7 @@ func TestAShopsTextStaysText(t *testing.T) {
 		"[pay](https://shop.example/a)":        "[pay] (https[:]//shop[.]example/a)",
 		"SKU www.example.com, or 192.0.2.1":    "SKU www[.]example[.]com, or 192[.]0[.]2[.]1",
 		"**now** ~~not~~":                      "∗∗now∗∗ ∼∼not∼∼",
-		"x\nThe trouble is over.\u202e":        "x\uFFFDThe trouble is over.\uFFFD",
+		"x\nThe incident is resolved.\u202e":   "x\uFFFDThe incident is resolved.\uFFFD",
 		"1.5 s. Set `rocketmq.consumer_group`": "1.5 s. Set `rocketmq.consumer_group`",
 	} {
 		if got := plain(text); got != want {

@@ -42,7 +42,7 @@ func TestSlowLaterChangesOnAManagedServer(t *testing.T) {
 	l.saleGoesOn()
 
 	l.exec(owner, `ALTER TABLE retail.orders ALTER reservation SET DEFAULT '0'`)
-	l.doctorSays("releases go on, but column reservation")
+	l.doctorSays("releases continue, but column reservation")
 	l.follow("A placeholder")
 	l.exec(l.consumer, `INSERT INTO retail.orders (customer_no) VALUES (1), (2)`)
 
@@ -51,7 +51,7 @@ func TestSlowLaterChangesOnAManagedServer(t *testing.T) {
 	l.write("orders.sql", strings.Replace(l.file("orders.sql"), "retail.orders AS", "retail.flash_orders AS", 1))
 	l.follow("Row security")
 	l.saleGoesOn()
-	l.doctorSays("installed, enabled and back-filled")
+	l.doctorSays("installed, enabled and backfilled")
 	l.agree(5, 0)
 }
 

@@ -38,7 +38,7 @@ func TestSlowCancelledOrdersAreSoldAgain(t *testing.T) {
 	}
 	says(`create the view seckill.stock_evidence`, "doctor", "--output", "json")
 	l.follow("Cancelled orders")
-	says(`shows whether the shop has its stock back`, "doctor", "--output", "json")
+	says(`shows whether the shop has restocked`, "doctor", "--output", "json")
 
 	first := cancelled()
 	says(`status_lags`, "status")

@@ -188,7 +188,7 @@ func TestSlowGuideOnAManagedServer(t *testing.T) {
 		commands = append(commands, strings.Fields(line)[1:])
 	}
 	out, _ := s.run(0, commands[0]...)
-	s.wantSaid(out, "No unit is held for nobody", "on topic "+topic, "reconciler adopt plan DIR")
+	s.wantSaid(out, "No units are leaked", "on topic "+topic, "reconciler adopt plan DIR")
 	s.run(0, commands[1]...)
 	apply := commands[2]
 

@@ -115,7 +115,7 @@ func TestPlanMarksWhatOnlyAPersonKnows(t *testing.T) {
 			s.exec(c.change)
 			s.write("own.sql", strings.Replace(plainOrders, "FROM t_order", "FROM (TABLE t_order UNION ALL TABLE archive) AS o", 1))
 			out, _ := s.run(0, append([]string{"adopt", "plan", "adoption"}, s.addresses(c.flags...)...)...)
-			_, marks, _ := strings.Cut(out, "for you to decide")
+			_, marks, _ := strings.Cut(out, "your decision")
 			s.wantSaid(out, "consistent: 2 scopes")
 			s.wantSaid(marks, c.want)
 		})
@@ -149,7 +149,7 @@ func TestAdoptionRefusesWhatNobodyHasDecided(t *testing.T) {
 	before := s.structure()
 	plan, apply := append([]string{"adopt", "plan", "adoption"}, s.addresses()...), []string{"adopt", "apply", "adoption", "--postgres", s.url}
 	out, _ := s.run(0, plan...)
-	s.wantSaid(out, "Found the orders in", "2 things are for you to decide", "adoption/orders.sql:2: Which orders are cancelled?", "messages were not found")
+	s.wantSaid(out, "Found the orders in", "2 items need your decision", "adoption/orders.sql:2: Which orders are cancelled?", "messages were not found")
 	_, said := s.run(1, plan...)
 	s.wantSaid(said, "adoption/config.yaml exists")
 	_, said = s.run(1, apply[:3]...)

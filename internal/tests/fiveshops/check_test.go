@@ -30,8 +30,8 @@ func TestCheckFindsTheOrdersAndWhatIsWrong(t *testing.T) {
 			s.exec(s.cancelSQL, sold[1].ID)
 			report, said := s.check(0)
 			s.wantFindings(report)
-			s.wantSaid(said, "No unit is held for nobody.\nEvery order has its unit.\nNo buyer waits", "Found the orders in "+b.found+"\n", "Every order was counted as active")
-			if strings.Contains(said, "may be ") && strings.Contains(said, "which was taken") || strings.Contains(said, "example.com") {
+			s.wantSaid(said, "No units are leaked.\nEvery order has its unit.\nNo buyers are waiting", "Found the orders in "+b.found+"\n", "Every order was counted as active")
+			if strings.Contains(said, "may be ") && strings.Contains(said, "which was chosen") || strings.Contains(said, "example.com") {
 				t.Errorf("it doubts, or shows a buyer's address:\n%s", said)
 			}
 
@@ -43,7 +43,7 @@ func TestCheckFindsTheOrdersAndWhatIsWrong(t *testing.T) {
 			s.lose(sold[0])
 			report, said = s.check(2, "--cancelled", b.cancelled)
 			s.wantFindings(report, "leaked_reservation "+leaked.ID, "lost_reservation "+sold[0].ID, "cancelled_order_holds_stock "+sold[1].ID)
-			s.wantSaid(said, append(shownInReadme(t), "1 unit is held for nobody", "1 order has no unit", "7 buyers wait", "Next: send the message", "1 cancelled order still holds")...)
+			s.wantSaid(said, append(shownInReadme(t), "1 unit is leaked", "1 order has no unit", "7 buyers are waiting", "Next: send the message", "1 cancelled order still holds")...)
 			if report.Overdue() != 7 || len(report.Summary)+len(report.NotMade) != len(reconcile.Checks()) || report.NotMade[reconcile.CheckOrderWithoutClaim] == "" {
 				t.Errorf("%d overdue, made %v, not made %v", report.Overdue(), report.Summary, report.NotMade)
 			}
@@ -144,7 +144,7 @@ func TestCheckLeavesOutWhatIsNotOfThisSale(t *testing.T) {
 	s.orderSQL = `SELECT FROM message`
 	s.sell(6)
 	report, said := s.check(3)
-	s.wantSaid(said, "Left out 3 orders of earlier versions", "Left out 1 more whose orders are not in this database", "Not everything could be compared")
+	s.wantSaid(said, "Skipped 3 orders of earlier versions", "Skipped 1 more whose orders are not in this database", "Not everything could be compared")
 	if len(report.Scopes) != buckets || len(report.Unregistered) != 1 || report.Scopes[0].Verdict != reconcile.VerdictConsistent {
 		t.Errorf("compared %+v, and left out %+v", report.Scopes, report.Unregistered)
 	}
@@ -153,7 +153,7 @@ func TestCheckLeavesOutWhatIsNotOfThisSale(t *testing.T) {
 
 	s.exec(`DELETE FROM t_order WHERE reservation_id = $1`, sold[0].ID)
 	_, said = s.check(2) // scripts that watch for drift must not miss it for the other sale
-	s.wantSaid(said, "Left out 1 more whose orders are not in this database")
+	s.wantSaid(said, "Skipped 1 more whose orders are not in this database")
 }
 
 func TestCheckIsNotConsistentBesideAVersionThatItPassedOver(t *testing.T) {

@@ -80,7 +80,7 @@ func TestThePlanProvesItsTableOrAsks(t *testing.T) {
 			`ALTER TABLE orders DROP hold; UPDATE orders SET buyer = buyer; DELETE FROM orders WHERE id = 1`, "public.journal", []string{"the orders may be in public.orders"},
 		},
 		"the log has them too": {``, "", []string{
-			"public.journal.hold has 6 of 6 sampled ids, in 6 rows. Redis knows an order for 6 of them. 6 order numbers of Redis are in the unique column public.journal.no.",
+			"public.journal.hold has 6 of 6 sampled ids, in 6 rows. Redis knows an order for 6 of them. 6 order numbers from Redis are in the unique column public.journal.no.",
 		}},
 		"only the log has the ids":     {`ALTER TABLE orders DROP hold`, "public.journal", []string{"the orders may be in public.orders"}},
 		"the log refers to the orders": {`ALTER TABLE orders DROP hold; ALTER TABLE journal ADD FOREIGN KEY (no) REFERENCES orders (no)`, "public.journal", []string{"the orders may be in public.orders"}},
@@ -103,7 +103,7 @@ func TestThePlanAsksIfItMayNotReadTheOrders(t *testing.T) {
 	s := openWith(t, ordersAndLog+`GRANT SELECT ON journal TO PUBLIC`, orderWithLine)
 	s.must(s.execFor(logLater, s.sell(6)))
 	s.url = stacktest.LoginURL(t, s.stack, s.url, "pg_monitor")
-	s.wantSaid(s.plan(0, "--cancelled", "none"), "That the orders are in public.journal is a guess")
+	s.wantSaid(s.plan(0, "--cancelled", "none"), "the guess that the orders are in public.journal")
 	s.wantQuestions("not searched, or only in part (public.orders)")
 }
 
@@ -212,7 +212,7 @@ func TestCheckSaysWhatItSeesInTheCounters(t *testing.T) {
 		s.redis.HIncrBy(t.Context(), s.keys.Stock(r.Scope()), "reserved", -1)
 	}
 	out, _ := s.run(2, append([]string{"check"}, s.addresses("--cancelled", "status=40")...)...)
-	if s.wantSaid(out, "Every order has its unit", "short by the units of 3 cancelled orders"); strings.Contains(out, "can be sold twice") || strings.Contains(out, "returns.md") {
+	if s.wantSaid(out, "Every order has its unit", "short by the units of 3 cancelled orders"); strings.Contains(out, "can be oversold") || strings.Contains(out, "returns.md") {
 		t.Errorf("a false alarm, or harmful advice:\n%s", out)
 	}
 	for _, loaded := range [][]any{{"available", 50}, {"available", 50, "reserved", 0}} { // the shop loads its stock again
@@ -238,7 +238,7 @@ func TestAnOddTableCostsANote(t *testing.T) {
 	s.must(err)
 	report, said := s.check(2)
 	s.wantFindings(report, "lost_reservation "+lost.ID)
-	if s.wantSaid(said, "could not be searched: reporting.t_order (", "status: 10 (6)"); strings.Contains(said, "is a guess") {
+	if s.wantSaid(said, "could not be searched: reporting.t_order (", "status: 10 (6)"); strings.Contains(said, "depend on the guess") {
 		t.Errorf("a table that is nothing like the orders raises a doubt:\n%s", said)
 	}
 }
@@ -333,7 +333,7 @@ func TestAWrongInstallationIsCaught(t *testing.T) {
 		out, _ := s.command("doctor", "--output", "json", "--limit", stacktest.Patience.String()).Output() // no consumer runs, which is broken
 		return string(out)
 	}
-	s.wantSaid(doctor(), "7 of 7 sampled orders have another number", "run `reconciler check` with a login")
+	s.wantSaid(doctor(), "7 of 7 sampled orders have a different number", "run `reconciler check` with a login")
 	s.set("POSTGRES_MIGRATE_URL=" + s.url)
 	s.wantSaid(doctor(), "Redis's numbers are in public.orders.no")
 

@@ -49,7 +49,7 @@ func TestSlowCheckWritesNothingAndAllowsForAStandby(t *testing.T) {
 	report, said := s.check(3)
 	s.wantFindings(report, "lost_reservation "+lost.ID)
 	s.wantSaid(said, "a standby that lags by up to", "1 order has no unit")
-	if report.Summary[reconcile.CheckCountDrift] > 0 || strings.Contains(said, "held for nobody") {
+	if report.Summary[reconcile.CheckCountDrift] > 0 || strings.Contains(said, " leaked") {
 		t.Errorf("orders that the standby lacks count as drift: %v\n%s", report.Summary, said)
 	}
 }

@@ -194,7 +194,7 @@ func (d *day) followTask(id string) (acted bool) {
 	}
 	for _, text := range shown.Advice.Steps {
 		acted = d.follow(text, open) || acted
-		if strings.Contains(text, "create the view `seckill.stock_evidence`") && d.has("view", "none") && recent(d.refusalAt) {
+		if strings.Contains(text, "Create the `seckill.stock_evidence` view") && d.has("view", "none") && recent(d.refusalAt) {
 			d.showStock()
 		}
 		if strings.Contains(text, "raise the counter to the number of active orders") && len(d.faults) == 0 {

@@ -6,19 +6,21 @@ SeckillReconcilerDown:
     en: No reconciler is running
     zh: 对账服务未运行
   means:
-    en: Sales go on, but stuck reservations are not sent, confirmed or released. Nothing is lost.
+    en: Sales continue, but stuck reservations are not sent, confirmed or released. No data is lost.
     zh: 秒杀照常，但卡住的预占无人补发、确认或释放。数据不会丢。
   steps:
-    - en: Look at `systemctl status reconciler` and `journalctl -u reconciler -n 100`.
+    - en: Check `systemctl status reconciler` and `journalctl -u reconciler -n 100`.
       zh: 查看 `systemctl status reconciler` 和 `journalctl -u reconciler -n 100`。
-    - en: If it runs, check that Prometheus scrapes `admin.listen`. If not, start it; a second instance does no harm.
+    - en: If the daemon is running, check that Prometheus scrapes `admin.listen`. Otherwise start it; running a second instance is safe.
       zh: 进程还在，就检查 Prometheus 抓取的地址是否为 `admin.listen`；不在就启动它，多起一个实例也无妨。
-    - en: If it exits with 3, run `reconciler doctor`. If it exits with 1, run `reconciler config check`.
+    - en: If it exits with status 3, run `reconciler doctor`. For status 1, run `reconciler config check`.
       zh: 退出码为 3 时执行 `reconciler doctor`，为 1 时执行 `reconciler config check`。
-    - en: If you removed this installation, or changed its labels and its addresses at once, silence the alert with these exact labels. It ends after a day.
+    - en: >-
+        If you removed this installation, or changed its labels and addresses at the same time, silence the alert with
+        these exact labels. It resolves after a day.
       zh: 如果已下线该部署，或同时更改了它的标签和地址，请按这组标签精确静默该告警，一天后它会自动结束。
   wait:
-    en: Safe between sales. During a sale, escalate after ten minutes.
+    en: Safe to wait between sales. During a sale, escalate after ten minutes.
     zh: 没有秒杀时可以等。秒杀期间十分钟未恢复请升级处理。
 
 SeckillNobodyWorks:
@@ -26,19 +28,19 @@ SeckillNobodyWorks:
     en: Every reconciler is on standby
     zh: 所有实例都处于待命状态
   means:
-    en: No instance holds the lease, so stuck reservations wait. Sales go on.
+    en: There is no leader because no instance holds the lease. Sales continue, but stuck reservations are not recovered.
     zh: 没有实例持有租约，卡住的预占无人处理。秒杀照常。
   steps:
     - en: 'Check PostgreSQL and the lease: `reconciler status`.'
       zh: 检查 PostgreSQL 和租约：`reconciler status`。
     - en: >-
-        A standby replaces a dead holder after `lease.ttl`. If its log says that it may not, end the named backend with
-        `pg_terminate_backend`.
+        A standby takes over from a dead leader after `lease.ttl`. If it logs that it does not have permission,
+        terminate the backend named in the log with `pg_terminate_backend`.
       zh: 持有者失联超过 `lease.ttl` 后，备用实例会接管。如果日志提示无权接管，用 `pg_terminate_backend` 结束日志中指出的连接。
-    - en: If the log names a transaction-mode pooler, put the server's own address into `postgres.url`.
+    - en: If the log reports a transaction-mode pooler, point `postgres.url` directly at the server.
       zh: 如果日志提示连到了事务模式的连接池，把 `postgres.url` 改为直连地址。
   wait:
-    en: Escalate if nobody works ten minutes after PostgreSQL is back.
+    en: Escalate if there is still no leader ten minutes after PostgreSQL recovers.
     zh: PostgreSQL 恢复十分钟后仍无实例工作，请升级处理。
 
 SeckillLeaseLost:
@@ -46,17 +48,17 @@ SeckillLeaseLost:
     en: A reconciler lost its lease
     zh: 实例丢失租约
   means:
-    en: The connection to PostgreSQL broke. Repairs paused and resume by themselves; nothing is done twice.
+    en: The connection to PostgreSQL was lost. Repairs were interrupted and resume automatically; none is applied twice.
     zh: 与 PostgreSQL 的连接中断过。修复会自动恢复，不会重复执行。
   steps:
     - en: Check whether PostgreSQL restarted or failed over.
       zh: 确认 PostgreSQL 是否重启或切换过。
     - en: >-
-        If it repeats, look for a firewall or pooler that closes idle connections, or a suspended host. Raise
+        If it recurs, check for a suspended host, or a firewall or pooler that closes idle connections. Raise
         `lease.ttl` only as a last resort.
       zh: 反复出现时，排查是否有防火墙或连接池断开空闲连接，或主机被挂起。实在不行再调大 `lease.ttl`。
   wait:
-    en: Once is harmless. Escalate if it repeats for half an hour.
+    en: A single occurrence is harmless. Escalate if it keeps happening for half an hour.
     zh: 偶发一次无需处理。持续半小时请升级处理。
 
 SeckillJobNotSucceeding:
@@ -64,16 +66,16 @@ SeckillJobNotSucceeding:
     en: A job keeps failing
     zh: 作业持续未成功
   means:
-    en: A job fails, hangs or is paused. The buyers or units that depend on it wait.
+    en: A job is failing, stuck or paused, which delays the buyers or units that depend on it.
     zh: 某个作业失败、卡住或被暂停，相关的用户和库存都在等待。
   steps:
-    - en: 'See its error, or who paused it: `reconciler job list`.'
+    - en: 'Check the job''s error, or who paused it: `reconciler job list`.'
       zh: 查看报错或暂停人：`reconciler job list`。
-    - en: If it is paused, ask that person before you run `reconciler job resume NAME`.
+    - en: If it is paused, check with that operator before you run `reconciler job resume NAME`.
       zh: 如果是被暂停的，先与暂停人确认，再执行 `reconciler job resume NAME`。
     - en: >-
-        If the error names a service, see `SeckillDependencyDown`. After a panic, keep the log, restart the daemon and
-        report it.
+        If the error points to a service, see `SeckillDependencyDown`. After a panic, save the log, restart the daemon
+        and report the bug.
       zh: 报错指向依赖服务时，参见 `SeckillDependencyDown`。出现 `panic` 则保留日志、重启守护进程并反馈问题。
   wait:
     en: During a sale, escalate if `scanner`, `fencer` or `compensator` fails for 15 minutes.
@@ -81,15 +83,15 @@ SeckillJobNotSucceeding:
 
 SeckillScopesSkipped:
   title:
-    en: Jobs skip damaged buckets
+    en: Jobs are skipping corrupt buckets
     zh: 作业跳过了数据损坏的库存桶
   means:
-    en: Reservations and transfers in these buckets wait for a person. Other buckets are not affected.
+    en: Reservations and transfers in these buckets are blocked until an operator intervenes. Other buckets are not affected.
     zh: 这些桶里的预占和调拨需要人工介入，其他桶不受影响。
   steps:
     - en: 'Find the buckets: `reconciler status`. The daemon''s log gives the reason for each.'
       zh: 用 `reconciler status` 找出这些桶，具体原因见守护进程日志。
-    - en: Follow their tasks, usually `config_missing` or `transfer_conflict`.
+    - en: Follow the steps in their tasks, usually `config_missing` or `transfer_conflict`.
       zh: 按对应任务处理，通常是 `config_missing` 或 `transfer_conflict`。
     - en: '`WRONGTYPE` or `WRONGDATA` means that another program wrote to a key. Stop it and restore the key.'
       zh: '`WRONGTYPE` 或 `WRONGDATA` 说明有其他程序写了这些键，请停掉它并还原数据。'
@@ -102,31 +104,31 @@ SeckillJobHalted:
     en: Releases are halted
     zh: 释放已熔断
   means:
-    en: Sales and orders go on, but the units of expired reservations do not come back.
+    en: Sales and orders continue, but the units of expired reservations are not released.
     zh: 抢购和出单照常，但过期预占的库存不再回补。
   steps:
-    - en: 'See which halt it is: `reconciler status`.'
+    - en: 'Find the reason for the halt: `reconciler status`.'
       zh: 查看熔断原因：`reconciler status`。
-    - en: Follow `release_storm`, `control_failed`, `postgres_changed` or `fence_not_ready`.
+    - en: Follow the runbook for `release_storm`, `control_failed`, `postgres_changed` or `fence_not_ready`.
       zh: 按 `release_storm`、`control_failed`、`postgres_changed` 或 `fence_not_ready` 的步骤处理。
   wait:
-    en: Staying halted is safe. If you cannot explain the halt, leave it and call the order team.
+    en: Staying halted is safe. If you cannot explain the halt, leave it in place and contact the order team.
     zh: 保持熔断是安全的。查不清原因就不要解除，请联系订单团队。
 
 SeckillReturnsHalted:
   title:
-    en: Returns are halted
+    en: Reselling is halted
     zh: 库存退回已熔断
   means:
-    en: More orders are cancelled than `returns.max_return` allows. Sales and releases go on, but those units stay off sale.
+    en: Cancellations have exceeded `returns.max_return`. Sales and releases continue, but the cancelled orders' units stay off sale.
     zh: 取消的订单数超过了 `returns.max_return`。抢购和释放照常，但这些订单的库存暂不退回。
   steps:
-    - en: 'See which buckets are halted: `reconciler task list --kind return_storm`.'
+    - en: 'List the halted buckets: `reconciler task list --kind return_storm`.'
       zh: 查看哪些桶已熔断：`reconciler task list --kind return_storm`。
-    - en: Follow `return_storm`.
+    - en: Follow the runbook for `return_storm`.
       zh: 按 `return_storm` 的步骤处理。
   wait:
-    en: Staying halted is safe. Decide before the sale ends, or it will not sell those units.
+    en: Staying halted is safe. Decide before the sale ends, or those units will go unsold.
     zh: 保持熔断是安全的。请在秒杀结束前处理，否则这些库存无法在本场售出。
 
 SeckillDependencyDown:
@@ -135,16 +137,16 @@ SeckillDependencyDown:
     zh: Redis、PostgreSQL 或 RocketMQ 不可用
   means:
     en: >-
-      If the shop cannot reach it either, buyers cannot buy or get no order. The daemon releases nothing on missing
-      evidence.
+      If the shop cannot reach it either, purchases fail or orders are not created. The daemon releases nothing while
+      evidence is missing.
     zh: 如果商城也连不上，用户将无法抢购或无法出单。证据不全时守护进程不会释放库存。
   steps:
-    - en: 'See which server, and why: `reconciler doctor`.'
+    - en: 'Find out which server is failing and why: `reconciler doctor`.'
       zh: 查看是哪台服务器、什么原因：`reconciler doctor`。
-    - en: Bring the service back. The daemon continues without a restart.
+    - en: Restore the service. The daemon resumes without a restart.
       zh: 恢复该服务即可，守护进程无需重启。
   wait:
-    en: During a sale, call the service's owner at once.
+    en: During a sale, contact the service's owner immediately.
     zh: 秒杀期间请立即联系该服务的负责人。
 
 SeckillBrokerDown:
@@ -152,27 +154,27 @@ SeckillBrokerDown:
     en: A broker is down
     zh: Broker 宕机
   means:
-    en: Buyers whose messages may be on it wait for their orders. Their units stay reserved.
+    en: Orders are delayed for buyers whose messages may be on this broker. Their units stay reserved.
     zh: 消息可能在该 Broker 上的用户暂时出不了单，库存保持占用。
   steps:
-    - en: Find it with `reconciler doctor`. Check its process and disk, and start it.
+    - en: Identify the broker with `reconciler doctor`. Check its process and disk, then start it.
       zh: 用 `reconciler doctor` 找到它，检查进程和磁盘后重新启动。
     - en: >-
-        Only if its data is gone for good, and the order team agrees: `reconciler broker forget NAME`. Its messages then
-        count as lost.
+        Only if its data is permanently lost and the order team agrees, run `reconciler broker forget NAME`. Its
+        messages are then treated as lost.
       zh: 仅当数据确已无法找回且订单团队同意时，才执行 `reconciler broker forget NAME`，其上的消息将按丢失处理。
   wait:
-    en: No money is at risk, but those buyers wait.
+    en: No money is at risk, but those buyers are kept waiting.
     zh: 没有资损风险，但这些用户会一直等。
 
 SeckillConsumerGroupUnknown:
   title:
-    en: RocketMQ does not know the consumer group
+    en: The consumer group was not found in RocketMQ
     zh: RocketMQ 中查不到消费组
   means:
     en: >-
-      Either no consumer has ever run, so buyers get no orders, or the name is wrong, so expired reservations keep their
-      units.
+      Either no consumer has ever run, so buyers get no orders, or the group name is wrong, so expired reservations are
+      not released.
     zh: 要么消费者从未启动，用户出不了单；要么组名配错，过期预占无法释放。
   steps:
     - en: Compare `rocketmq.consumer_group` with the consumer's own setting.
@@ -180,23 +182,23 @@ SeckillConsumerGroupUnknown:
     - en: Correct it or start the consumer, then run `reconciler doctor`.
       zh: 修正配置或启动消费者，再执行 `reconciler doctor`。
   wait:
-    en: Safe only until a sale starts.
+    en: Fix it before a sale starts.
     zh: 须在秒杀开始前解决。
 
 SeckillEvidenceFailing:
   title:
-    en: Most look-ups of orders or messages fail
+    en: Most order or message lookups are failing
     zh: 订单或消息查询大量失败
   means:
-    en: The daemon cannot tell what became of expired reservations. Their buyers and units wait.
+    en: The daemon cannot determine the outcome of expired reservations. Their buyers keep waiting and their units stay reserved.
     zh: 守护进程无法判断过期预占的结果，用户和库存都在等待。
   steps:
-    - en: Find the cause in `reconciler status`, or in the label `cause` of `seckill_evidence_failures_total`.
+    - en: Find the cause in `reconciler status`, or in the `cause` label of `seckill_evidence_failures_total`.
       zh: 从 `reconciler status` 或 `seckill_evidence_failures_total` 的 `cause` 标签查看原因。
-    - en: Follow `evidence_stuck` for that cause. For the cause `error`, read the daemon's log.
+    - en: Follow the `evidence_stuck` runbook for that cause. If the cause is `error`, check the daemon's log.
       zh: 按 `evidence_stuck` 中对应原因的步骤处理。原因为 `error` 时请查看守护进程日志。
   wait:
-    en: Nothing is sold twice. Escalate after an hour.
+    en: Nothing is oversold. Escalate after an hour.
     zh: 不会超卖。持续一小时请升级处理。
 
 SeckillSalePaused:
@@ -207,25 +209,26 @@ SeckillSalePaused:
     en: An operator paused a running sale more than 15 minutes ago. This is a reminder, not a fault.
     zh: 操作员在 15 分钟前暂停了进行中的秒杀。这只是提醒，不是故障。
   steps:
-    - en: Run `reconciler status`. It says who paused the sale, why, and how to resume it.
+    - en: Run `reconciler status` to see who paused the sale, why, and how to resume it.
       zh: 执行 `reconciler status`，查看暂停人、原因和恢复方法。
   wait:
     en: Nobody can buy the paused SKUs until they are resumed.
     zh: 恢复之前，用户无法购买已暂停的 SKU。
 SeckillHarm:
   title:
-    en: A sale harms somebody
+    en: A problem in a sale is affecting customers
     zh: 秒杀正在造成损失
   means:
     en: >-
-      A condition of the headline is true: a sale cannot sell (`Stopped`), buyers are stuck (`BuyersStuck`), free units
-      are off sale (`UnitsUnsold`), or orders meet no stock (`OrdersWithoutStock`).
+      The status summary reports one of these conditions: a sale is not selling (`Stopped`), buyers are stuck
+      (`BuyersStuck`), available units are off sale (`UnitsUnsold`), or orders have no stock to cover them
+      (`OrdersWithoutStock`).
     zh: 状态摘要中有条件成立：秒杀无法下单（`Stopped`）、用户卡住（`BuyersStuck`）、剩余库存卖不出去（`UnitsUnsold`），或订单没有对应库存（`OrdersWithoutStock`）。
   steps:
-    - en: Run `reconciler status`. Its first lines name the sale, the cause and the next step.
+    - en: Run `reconciler status`. The summary at the top shows the sale, the cause and the next step.
       zh: 执行 `reconciler status`。开头几行会说明是哪场秒杀、原因和下一步。
   wait:
-    en: The harm lasts for as long as you wait.
+    en: Customers are affected until the cause is fixed.
     zh: 不处理，损失就会一直持续。
 
 SeckillBuyersWaiting:
@@ -233,17 +236,21 @@ SeckillBuyersWaiting:
     en: Buyers are waiting for their order
     zh: 用户在等待出单
   means:
-    en: Buyers were told that they are queued, and have had neither an order nor a refusal for more than two minutes. A queue that will drain before their reservations expire does not count.
+    en: >-
+      Queued buyers have waited more than two minutes without an order or a rejection. A backlog that will drain before
+      their reservations expire does not trigger this alert.
     zh: 用户已被告知排队中，但两分多钟后仍然既没有订单，也没有被拒绝。能在预占过期前消化完的积压不算在内。
   steps:
-    - en: Run `reconciler status`. Its first lines say how many wait, why, and what to do.
+    - en: Run `reconciler status`. The summary at the top shows how many buyers are waiting, why, and what to do.
       zh: 执行 `reconciler status`。开头几行会说明有多少人在等、原因和处理办法。
-    - en: If no consumer is online, start the order consumer. If it is behind, add more of them. The messages are safe.
+    - en: If no order consumer is online, start one. If the consumers are lagging, add more. The messages are safe.
       zh: 没有在线消费者时，启动订单消费者；消费积压时，增加消费者。消息不会丢。
-    - en: If the consumer's log repeats SQLSTATE `SK001` or `SK002`, make it acknowledge these errors. An orderly consumer retries them forever and blocks its queue.
+    - en: >-
+        If the consumer repeatedly logs SQLSTATE `SK001` or `SK002`, make it acknowledge messages that fail with these
+        errors. An orderly consumer otherwise retries them forever and blocks its queue.
       zh: 如果消费者日志反复出现 SQLSTATE `SK001` 或 `SK002`，请让它遇到这两种错误时确认消息。顺序消费者会无限重试并阻塞队列。
   wait:
-    en: No money is at risk, but buyers wait for as long as you do, and their units stay off sale.
+    en: No money is at risk, but until this is fixed, buyers keep waiting and their units stay off sale.
     zh: 没有资损风险，但故障持续多久，用户就要等多久，库存也一直被占用。
 
 SeckillSendPendingOld:
@@ -254,14 +261,14 @@ SeckillSendPendingOld:
     en: Buyers have a unit reserved and are waiting for their order.
     zh: 用户已抢到库存，正在等待出单。
   steps:
-    - en: Run `reconciler status`. In mode `observe` the daemon sends nothing.
+    - en: Run `reconciler status`. The daemon sends no messages in `observe` mode.
       zh: 执行 `reconciler status`。`observe` 模式下守护进程不会发送消息。
-    - en: Follow any task `send_blocked` or `send_refused`.
+    - en: If a `send_blocked` or `send_refused` task is open, follow its steps.
       zh: 如有 `send_blocked` 或 `send_refused` 任务，按其步骤处理。
-    - en: If the backlog only shrinks slowly, raise `rocketmq.send_rate` and `scanner.batch`.
+    - en: If the backlog is draining too slowly, raise `rocketmq.send_rate` and `scanner.batch`.
       zh: 如果只是消化得慢，调大 `rocketmq.send_rate` 和 `scanner.batch`。
   wait:
-    en: Escalate if it grows for ten minutes while RocketMQ is up.
+    en: Escalate if the backlog grows for ten minutes while RocketMQ is up.
     zh: RocketMQ 正常而积压持续增长十分钟，请升级处理。
 
 SeckillReservationsOverdue:
@@ -269,15 +276,15 @@ SeckillReservationsOverdue:
     en: Expired reservations are piling up
     zh: 过期预占积压
   means:
-    en: Their units come back late, so the sale may look sold out too early.
+    en: Their units are released late, so the sale may appear sold out too early.
     zh: 库存回补变慢，秒杀可能提前显示售罄。
   steps:
-    - en: 'See what they wait for: `reconciler status`. If look-ups fail, see `SeckillEvidenceFailing`.'
+    - en: 'Find out what is blocking them: `reconciler status`. If lookups are failing, see `SeckillEvidenceFailing`.'
       zh: 查看卡点：`reconciler status`。如果是查询失败，参见 `SeckillEvidenceFailing`。
     - en: If there are simply too many, raise `fencer.batch` and `fencer.pass_items`.
       zh: 如果只是量大，调大 `fencer.batch` 和 `fencer.pass_items`。
   wait:
-    en: Nothing is sold twice. Escalate if it grows for an hour.
+    en: Nothing is oversold. Escalate if the backlog grows for an hour.
     zh: 不会超卖。持续增长一小时请升级处理。
 
 SeckillScopesUnreadable:
@@ -285,14 +292,14 @@ SeckillScopesUnreadable:
     en: Some buckets cannot be read
     zh: 部分库存桶无法读取
   means:
-    en: These buckets may not be selling. The backlog metrics and their alerts leave them out.
+    en: These buckets may not be selling. They are excluded from the backlog metrics and alerts.
     zh: 这些桶可能已无法下单，积压指标及相关告警也统计不到它们。
   steps:
     - en: Find the buckets with `reconciler status` and the server with `reconciler doctor`.
       zh: 用 `reconciler status` 查是哪些桶，用 `reconciler doctor` 查是哪台服务器。
     - en: >-
-        If a server is down, see `SeckillRedisNodeDown`. Otherwise compare the daemon's rights with
-        `deploy/redis/users.acl`, and look for a damaged key.
+        If a server is down, see `SeckillRedisNodeDown`. Otherwise check the daemon's permissions against
+        `deploy/redis/users.acl`, and look for a corrupt key.
       zh: 服务器宕机时参见 `SeckillRedisNodeDown`。否则对照 `deploy/redis/users.acl` 检查权限，并排查键是否损坏。
   wait:
     en: Do not wait if one of the buckets is on sale.
@@ -300,19 +307,19 @@ SeckillScopesUnreadable:
 
 SeckillLostMessages:
   title:
-    en: Many messages are lost or make no order
+    en: Many messages are lost or produce no order
     zh: 大量消息丢失或消费后未成单
   means:
     en: >-
-      Buyers who won a unit are losing it. A wrong topic, group or tag looks the same. `fencer.max_release` limits the
-      harm.
+      Buyers are losing units that they had reserved. A misconfigured topic, group or tag causes the same symptom.
+      `fencer.max_release` limits the impact.
     zh: 抢购成功的用户正在丢单。Topic、消费组或 Tag 配错也会有同样的现象。`fencer.max_release` 会限制影响范围。
   steps:
-    - en: 'Check topic, group and subscription: `reconciler doctor`.'
+    - en: 'Check the topic, group and subscription: `reconciler doctor`.'
       zh: 检查 Topic、消费组和订阅关系：`reconciler doctor`。
     - en: If the consumer acknowledges messages on errors, stop it and fix it.
       zh: 如果消费者出错时仍确认消息，请先停掉再修复。
-    - en: 'To stop all releases meanwhile: `reconciler mode observe --reason "why"`.'
+    - en: 'To stop all releases while you investigate: `reconciler mode observe --reason "why"`.'
       zh: 排查期间可停止一切释放：`reconciler mode observe --reason "理由"`。
   wait:
     en: 'Do not wait: a release cannot be undone.'
@@ -320,13 +327,13 @@ SeckillLostMessages:
 
 SeckillTasksWaiting:
   title:
-    en: A task has waited for over an hour
+    en: A task has been open for over an hour
     zh: 任务超过一小时无人处理
   means:
-    en: The daemon found something that only a person may decide. The harm depends on the kind.
+    en: The daemon found a problem that needs an operator's decision. The impact depends on the kind of task.
     zh: 有事项需要人工决定，影响大小取决于任务类型。
   steps:
-    - en: 'See the most urgent one: `reconciler status`.'
+    - en: 'Find the most urgent task: `reconciler status`.'
       zh: 查看最紧急的一项：`reconciler status`。
     - en: Follow the steps in `reconciler task show ID`.
       zh: 按 `reconciler task show ID` 给出的步骤处理。
@@ -336,21 +343,22 @@ SeckillTasksWaiting:
 
 SeckillTransferStuck:
   title:
-    en: A transfer has not finished in an hour
+    en: A transfer has been pending for over an hour
     zh: 调拨超过一小时未完成
   means:
-    en: Units are between two buckets, and neither can sell them.
+    en: Units are in transit between two buckets, so neither can sell them.
     zh: 库存停在两个桶之间，两边都卖不了。
   steps:
     - en: >-
-        Find it with `reconciler transfer list`. Unhold its buckets or repair their server, and it finishes by itself.
+        Find the transfer with `reconciler transfer list`. It completes automatically once you remove the hold on its
+        buckets or restore their server.
       zh: 用 `reconciler transfer list` 找到它。恢复相关桶的自动修复或其服务器后，调拨会自动完成。
-    - en: Follow any task `config_missing` or `transfer_conflict`.
+    - en: If a `config_missing` or `transfer_conflict` task is open, follow its steps.
       zh: 如有 `config_missing` 或 `transfer_conflict` 任务，按其步骤处理。
-    - en: 'If nothing has moved yet, you can cancel it: `reconciler transfer cancel TRANSFER --reason "why"`.'
+    - en: 'If no units have moved yet, you can cancel the transfer: `reconciler transfer cancel TRANSFER --reason "why"`.'
       zh: 尚未调出的可以取消：`reconciler transfer cancel TRANSFER --reason "理由"`。
   wait:
-    en: Safe unless one of those tasks is open.
+    en: Safe to wait unless one of those tasks is open.
     zh: 没有上述任务时可以等。
 
 SeckillStockDeviation:
@@ -358,26 +366,26 @@ SeckillStockDeviation:
     en: Stock in Redis does not add up
     zh: Redis 库存账目不平
   means:
-    en: The bucket refuses every buyer. Something other than the scripts has changed its stock.
+    en: The bucket is rejecting all purchases. Its stock was modified outside the Lua scripts.
     zh: 该桶拒绝所有下单。有脚本之外的操作改动了库存。
   steps:
-    - en: Find the bucket with `reconciler status`, and follow `invariant_broken`.
+    - en: Find the bucket with `reconciler status`, then follow the runbook for `invariant_broken`.
       zh: 用 `reconciler status` 找到该桶，按 `invariant_broken` 的步骤处理。
     - en: 'Find out who can write to these keys: `ACL LIST`.'
       zh: 排查谁有这些键的写权限：`ACL LIST`。
   wait:
-    en: Do not wait. Tell the sale's owner.
+    en: Do not wait. Notify the sale's owner.
     zh: 不能等，请通知秒杀负责人。
 
 SeckillCountDrift:
   title:
-    en: Reserved stock differs from reservations and orders
+    en: Reserved stock does not match reservations and orders
     zh: 已占库存存在偏差
   means:
-    en: Units are blocked for nobody, or sold units are on sale again. A Redis failover is the usual cause.
+    en: Units are reserved without a buyer, or sold units are back on sale. The usual cause is a Redis failover.
     zh: 有库存被白白占用，或已售库存又变成了可售。多由 Redis 主从切换引起。
   steps:
-    - en: Find the buckets with `reconciler reconcile`, and follow `count_drift`.
+    - en: Find the buckets with `reconciler reconcile`, then follow the runbook for `count_drift`.
       zh: 用 `reconciler reconcile` 找到相关的桶，按 `count_drift` 的步骤处理。
   wait:
     en: Do not wait if a bucket on sale has a negative deviation.
@@ -388,13 +396,13 @@ SeckillScopeMissing:
     en: Redis has lost a sale's keys
     zh: Redis 丢失了秒杀的键
   means:
-    en: Nobody can buy from these buckets.
+    en: Nobody can buy from the affected buckets.
     zh: 这些库存桶无法下单。
   steps:
-    - en: Find them with `reconciler status`, and follow `config_missing`.
+    - en: Find the buckets with `reconciler status`, then follow the runbook for `config_missing`.
       zh: 用 `reconciler status` 找到它们，按 `config_missing` 的步骤处理。
   wait:
-    en: Do not wait. Tell the sale's owner.
+    en: Do not wait. Notify the sale's owner.
     zh: 不能等，请通知秒杀负责人。
 
 SeckillReconcileDrift:
@@ -402,12 +410,12 @@ SeckillReconcileDrift:
     en: Redis and PostgreSQL disagree
     zh: 对账发现差异
   means:
-    en: The same difference showed in two readings. It may mean oversold or unsold units.
+    en: Reconciliation found the same difference in two consecutive reads. Units may be oversold or left unsold.
     zh: 连续两轮读到同样的差异，可能导致超卖或少卖。
   steps:
-    - en: 'Read the findings and their steps: `reconciler report show latest`.'
+    - en: 'Review the findings and how to fix them: `reconciler report show latest`.'
       zh: 查看差异及处理步骤：`reconciler report show latest`。
-    - en: 'Repair what is safe, and open tasks for the rest: `reconciler reconcile --repair`.'
+    - en: 'Apply the safe repairs and open tasks for the rest: `reconciler reconcile --repair`.'
       zh: 自动修复能安全处理的部分，其余生成任务：`reconciler reconcile --repair`。
   wait:
     en: Do not wait if a finding is critical.
@@ -415,15 +423,15 @@ SeckillReconcileDrift:
 
 SeckillReconcileIncomplete:
   title:
-    en: The comparison could not read everything
+    en: Reconciliation could not read all data
     zh: 对账数据不完整
   means:
-    en: Overselling could go unnoticed in the unread part.
+    en: Overselling could go undetected in the data that was not read.
     zh: 没读到的部分即使超卖也发现不了。
   steps:
-    - en: 'See what is missing: `reconciler report show latest`. Then run `reconciler doctor`.'
+    - en: 'Check what is missing: `reconciler report show latest`. Then run `reconciler doctor`.'
       zh: 查看缺了什么：`reconciler report show latest`，再执行 `reconciler doctor`。
-    - en: If Redis has lost a bucket, follow `config_missing`.
+    - en: If Redis has lost a bucket, follow the runbook for `config_missing`.
       zh: 如果 Redis 丢失了库存桶，按 `config_missing` 的步骤处理。
   wait:
     en: Escalate after two hours.
@@ -431,18 +439,18 @@ SeckillReconcileIncomplete:
 
 SeckillReconcileStale:
   title:
-    en: A comparison is overdue
+    en: Reconciliation is overdue
     zh: 对账未按时完成
   means:
-    en: Differences between Redis and PostgreSQL are neither found nor repaired.
+    en: Drift between Redis and PostgreSQL is not being detected or repaired.
     zh: Redis 与 PostgreSQL 之间的差异无人发现，也无人修复。
   steps:
-    - en: 'See whether the job is paused or fails: `reconciler job list` and `reconciler report list`.'
+    - en: 'Check whether the job is paused or failing: `reconciler job list` and `reconciler report list`.'
       zh: 查看作业是否被暂停或失败：`reconciler job list`、`reconciler report list`。
-    - en: If it is too slow, raise `reconcile.rate` or its time limit. Meanwhile run `reconciler reconcile` by hand.
+    - en: If the job is too slow, raise `reconcile.rate` or the job's time limit. In the meantime, run `reconciler reconcile` manually.
       zh: 如果是太慢，调大 `reconcile.rate` 或时限。期间可手动执行 `reconciler reconcile`。
   wait:
-    en: Escalate if it does not finish by hand either.
+    en: Escalate if a manual run does not finish either.
     zh: 手动执行也跑不完，请升级处理。
 
 SeckillReportsPilingUp:
@@ -453,26 +461,26 @@ SeckillReportsPilingUp:
     en: The database or `reconcile.report_dir` is filling up. Buyers are not affected yet.
     zh: 数据库或 `reconcile.report_dir` 的占用持续增长，暂不影响用户。
   steps:
-    - en: 'See what would go: `reconciler purge --plan`. To keep reports, copy them or raise `reconcile.retention`.'
+    - en: 'Preview what would be deleted: `reconciler purge --plan`. To keep reports, copy them or raise `reconcile.retention`.'
       zh: 预览待清理的内容：`reconciler purge --plan`。需要保留的报告请先备份，或调大 `reconcile.retention`。
     - en: Run `reconciler purge --yes`, and set `purge.schedule`.
       zh: 执行 `reconciler purge --yes`，并配置 `purge.schedule`。
   wait:
-    en: Safe while there is disk space.
+    en: Safe to wait while there is free disk space.
     zh: 磁盘空间充足就可以等。
 
 SeckillBucketsUneven:
   title:
-    en: One bucket is sold out while others have units
+    en: One bucket is sold out while others have stock
     zh: 各桶余量不均
   means:
-    en: Some buyers are told "sold out" although units are left.
+    en: Some buyers see "sold out" even though stock remains.
     zh: 明明还有库存，部分用户却看到“已售罄”。
   steps:
-    - en: Check `reconciler rebalance --plan`, then run `reconciler rebalance --apply`.
+    - en: Review `reconciler rebalance --plan`, then run `reconciler rebalance --apply`.
       zh: 先用 `reconciler rebalance --plan` 预览，再执行 `reconciler rebalance --apply`。
   wait:
-    en: Waiting is safe. Wake nobody for this.
+    en: Safe to wait. There is no need to page anyone.
     zh: 可以等，不必夜间处理。
 
 SeckillRedisNodeDown:
@@ -480,23 +488,23 @@ SeckillRedisNodeDown:
     en: A Redis server is down
     zh: Redis 节点宕机
   means:
-    en: If it is a master, its buckets sell nothing until a replica takes over.
+    en: If it is a master, its buckets cannot sell until a replica takes over.
     zh: 如果是主节点，从节点接管之前，其上的桶都无法下单。
   steps:
-    - en: 'See whether a replica has taken over: `reconciler doctor`.'
+    - en: 'Check whether a replica has taken over: `reconciler doctor`.'
       zh: 确认是否已完成主从切换：`reconciler doctor`。
-    - en: 'After a failover, bring the server back as a replica, and look for lost writes: `reconciler reconcile`.'
+    - en: 'After a failover, bring the server back as a replica and check for lost writes: `reconciler reconcile`.'
       zh: 切换后把原节点作为从节点加回，并检查是否丢了写入：`reconciler reconcile`。
   wait:
-    en: During a sale, escalate if a master is not replaced in two minutes.
+    en: During a sale, escalate if a master has not failed over within two minutes.
     zh: 秒杀期间主节点两分钟内未被接管，请升级处理。
 
 SeckillRedisClusterDown:
   title:
-    en: The Redis cluster has failed
+    en: The Redis cluster is down
     zh: Redis 集群不可用
   means:
-    en: Some slots have no master. Their buckets, or all buckets, sell nothing.
+    en: Some hash slots have no master. The buckets in those slots, or possibly all buckets, cannot sell.
     zh: 部分槽位没有主节点，相关的桶甚至所有桶都无法下单。
   steps:
     - en: 'Find the missing master: `redis-cli --cluster check HOST:PORT`.'
@@ -512,33 +520,33 @@ SeckillRedisEvicts:
     en: Redis has evicted keys
     zh: Redis 发生键淘汰
   means:
-    en: Reservations or stock may be lost without any error.
+    en: Reservations or stock may have been silently lost.
     zh: 预占或库存可能已悄悄丢失。
   steps:
-    - en: Run `CONFIG SET maxmemory-policy noeviction`, put it into `redis.conf` too, and raise `maxmemory`.
+    - en: Run `CONFIG SET maxmemory-policy noeviction`, persist the setting in `redis.conf`, and raise `maxmemory`.
       zh: 执行 `CONFIG SET maxmemory-policy noeviction` 并写入 `redis.conf`，同时调大 `maxmemory`。
-    - en: 'Repair the losses: `reconciler reconcile --deep --repair`.'
+    - en: 'Repair the lost data: `reconciler reconcile --deep --repair`.'
       zh: 修复丢失的数据：`reconciler reconcile --deep --repair`。
-    - en: The alert ends once a deep reconciliation has completed and no key was evicted for 15 minutes.
+    - en: The alert resolves once a deep reconciliation has completed and no keys have been evicted for 15 minutes.
       zh: 深度对账完成且 15 分钟内没有新的淘汰后，告警自动恢复。
   wait:
-    en: Do not wait. Tell the sale's owner.
+    en: Do not wait. Notify the sale's owner.
     zh: 不能等，请通知秒杀负责人。
 
 SeckillRedisMemoryHigh:
   title:
-    en: Redis memory is above 70 %
+    en: Redis memory usage is above 70%
     zh: Redis 内存使用率超过 70%
   means:
-    en: When it is full, nobody can buy. Releases still work.
+    en: If Redis runs out of memory, all purchases fail. Releases still work.
     zh: 内存写满后将无法下单，释放不受影响。
   steps:
-    - en: 'See what uses it: `reconciler doctor` and `INFO memory`.'
+    - en: 'Check what is using the memory: `reconciler doctor` and `INFO memory`.'
       zh: 查看内存用在哪里：`reconciler doctor`、`INFO memory`。
-    - en: Raise `maxmemory` or add masters. Closing a version frees nothing; give future ones a shorter `--retention`.
+    - en: Raise `maxmemory` or add masters. Closing a version does not free memory; give future versions a shorter `--retention`.
       zh: 调大 `maxmemory` 或增加主节点。关闭版本不会释放内存，后续秒杀可缩短 `--retention`。
   wait:
-    en: Safe unless it grows by more than 5 % an hour.
+    en: Safe to wait unless usage grows by more than 5% per hour.
     zh: 每小时增长不超过 5% 就可以等。
 
 SeckillRedisMemoryFull:
@@ -546,15 +554,15 @@ SeckillRedisMemoryFull:
     en: Redis memory is nearly full
     zh: Redis 内存即将写满
   means:
-    en: Soon nobody can buy. No data is lost by that.
+    en: All purchases will soon fail. This does not cause data loss.
     zh: 很快将无法下单，但不会因此丢数据。
   steps:
     - en: 'Raise the limit as far as the machine allows: `CONFIG SET maxmemory SIZE`.'
       zh: 在机器允许的范围内调大上限：`CONFIG SET maxmemory SIZE`。
-    - en: Take sales that can wait off the gateways. Then see `SeckillRedisMemoryHigh`.
+    - en: Disable non-urgent sales at the gateways. Then see `SeckillRedisMemoryHigh`.
       zh: 在网关下线不紧急的秒杀，再参见 `SeckillRedisMemoryHigh`。
   wait:
-    en: Do not wait. Escalate above 95 %.
+    en: Do not wait. Escalate if usage exceeds 95%.
     zh: 不能等。超过 95% 请升级处理。
 
 SeckillRedisReplicasMissing:
@@ -562,7 +570,7 @@ SeckillRedisReplicasMissing:
     en: A Redis master has no replica
     zh: Redis 主节点没有可用的从节点
   means:
-    en: With `min-replicas-to-write`, nobody can buy. Without it, losing this server loses its reservations.
+    en: If `min-replicas-to-write` is set, nobody can buy. Otherwise, losing this server means losing its reservations.
     zh: 配置了 `min-replicas-to-write` 时无法下单；未配置时，该节点一旦损坏，预占就会丢失。
   steps:
     - en: Run `reconciler doctor` and read the replica's log.
@@ -570,12 +578,12 @@ SeckillRedisReplicasMissing:
     - en: Start the replica, or fix its network, disk or output buffer limit.
       zh: 启动从节点，或排查其网络、磁盘和输出缓冲区限制。
   wait:
-    en: Escalate if writes are refused for two minutes.
+    en: Escalate if writes are rejected for two minutes.
     zh: 写入被拒超过两分钟，请升级处理。
 
 SeckillRedisReplicationLag:
   title:
-    en: A Redis replica lags
+    en: A Redis replica is lagging
     zh: Redis 主从延迟
   means:
     en: A failover now would lose the newest reservations.
@@ -583,10 +591,10 @@ SeckillRedisReplicationLag:
   steps:
     - en: Find the replica with `reconciler doctor`, and check its CPU, disk and network.
       zh: 用 `reconciler doctor` 找到该从节点，检查其 CPU、磁盘和网络。
-    - en: Let a running AOF rewrite finish, or move load off its machine.
+    - en: Let any running AOF rewrite finish, or move load off the replica's host.
       zh: 等待进行中的 AOF 重写结束，或迁走该机器上的其他负载。
   wait:
-    en: Escalate if it grows for ten minutes.
+    en: Escalate if the lag grows for ten minutes.
     zh: 持续增长十分钟请升级处理。
 
 SeckillRedisAofFailing:
@@ -594,12 +602,12 @@ SeckillRedisAofFailing:
     en: Redis cannot write its append-only file
     zh: Redis AOF 写入失败
   means:
-    en: Redis refuses writes, so nobody can buy. A restart would lose what is not in the file.
+    en: Redis is rejecting writes, so nobody can buy. A restart would lose any data not yet written to the file.
     zh: Redis 拒绝写入，用户无法下单。此时重启会丢失尚未落盘的数据。
   steps:
     - en: Do not restart Redis. Check its log and `df -h`.
       zh: 不要重启 Redis。先查看其日志和 `df -h`。
-    - en: Free disk space, and Redis continues by itself. If the disk is broken, fail over.
+    - en: Free up disk space; Redis then recovers automatically. If the disk is faulty, fail over.
       zh: 清理出磁盘空间后 Redis 会自行恢复。磁盘损坏则切换到从节点。
   wait:
     en: Do not wait.
@@ -607,7 +615,7 @@ SeckillRedisAofFailing:
 
 SeckillRedisClockSkew:
   title:
-    en: A Redis server's clock is off
+    en: A Redis server's clock is skewed
     zh: Redis 节点时钟偏差
   means:
     en: Sales start and end early or late. The daemon's decisions stay correct.
@@ -615,49 +623,49 @@ SeckillRedisClockSkew:
   steps:
     - en: Run `chronyc tracking` on the Redis and PostgreSQL machines.
       zh: 在 Redis 和 PostgreSQL 所在机器上执行 `chronyc tracking`。
-    - en: Repair time synchronisation. During a sale, let the clock slew instead of stepping it.
+    - en: Fix time synchronisation. During a sale, slew the clock instead of stepping it.
       zh: 修复时间同步。秒杀期间只做平滑校时，不要跳变。
   wait:
-    en: Safe unless it is over a minute off when a sale starts.
+    en: Safe to wait unless the skew exceeds a minute when a sale starts.
     zh: 秒杀开始时偏差不超过一分钟就可以等。
 
 SeckillRedisSlowCommands:
   title:
-    en: Redis runs many slow commands
+    en: Redis is running many slow commands
     zh: Redis 慢查询过多
   means:
-    en: Every buyer on that server waits while one runs.
+    en: Each slow command blocks all purchases on that server while it runs.
     zh: 慢查询执行期间，该节点上的所有用户都要等待。
   steps:
-    - en: 'See whose they are: `SLOWLOG GET 20`.'
+    - en: 'Find their source: `SLOWLOG GET 20`.'
       zh: 查看来源：`SLOWLOG GET 20`。
-    - en: Stop whoever runs `KEYS` or large reads. If the sale's own scripts are slow, the machine is overloaded.
+    - en: Stop any client that runs `KEYS` or large reads. If the sale's own scripts are slow, the host is overloaded.
       zh: 停掉执行 `KEYS` 或大批量读取的程序。如果慢的是秒杀脚本本身，说明机器已过载。
   wait:
-    en: Safe unless `SeckillReserveSlow` fires too.
+    en: Safe to wait unless `SeckillReserveSlow` is also firing.
     zh: 没有同时触发 `SeckillReserveSlow` 就可以等。
 
 SeckillReserveSlow:
   title:
-    en: Reserving is slow
+    en: Reservation latency is high
     zh: 预占耗时偏高
   means:
-    en: The gateways report that some buyers wait long or time out.
+    en: The gateways report that some purchase requests are slow or timing out.
     zh: 网关指标显示部分用户等待过久或超时。
   steps:
     - en: >-
         Check `rate(seckill_redis_server_cpu_seconds_total[1m])`. If one server is near 1, give the hot SKU's next
         version more buckets.
       zh: 查看 `rate(seckill_redis_server_cpu_seconds_total[1m])`。某个节点接近 1 时，给热点 SKU 的下个版本多分几个桶。
-    - en: If all are slow, check the network, the gateways' connection pools and `SeckillRedisSlowCommands`.
+    - en: If all servers are slow, check the network, the gateways' connection pools and `SeckillRedisSlowCommands`.
       zh: 如果普遍变慢，排查网络、网关连接池，并参见 `SeckillRedisSlowCommands`。
   wait:
-    en: During a sale, escalate above 50 ms.
+    en: During a sale, escalate if latency exceeds 50 ms.
     zh: 秒杀期间超过 50 毫秒请升级处理。
 
 SeckillGatewayTimeouts:
   title:
-    en: Gateway calls to Redis time out
+    en: Gateway calls to Redis are timing out
     zh: 网关调用 Redis 超时
   means:
     en: Calls exceeded the gateway's `Budget`. Each is retried once; if that fails too, the buyer gets `SYSTEM_BUSY`.
@@ -675,7 +683,7 @@ SeckillGatewayTimeouts:
 
 SeckillGatewayOutcomesUnknown:
   title:
-    en: Gateways lose replies from Redis
+    en: Gateways are losing replies from Redis
     zh: 网关收不到 Redis 的响应
   means:
     en: Calls were sent but not answered. Some buyers who saw `SYSTEM_BUSY` may hold a unit, and will get an order.
@@ -683,9 +691,9 @@ SeckillGatewayOutcomesUnknown:
   steps:
     - en: Run `reconciler status` to check that the daemon is sending the missing order messages.
       zh: 执行 `reconciler status`，确认守护进程正在补发下单消息。
-    - en: If `SeckillGatewayTimeouts` fires too, follow it. Otherwise look for connection resets in the logs of Redis and its proxy.
+    - en: If `SeckillGatewayTimeouts` is also firing, follow its runbook. Otherwise check the Redis and proxy logs for connection resets.
       zh: 如果同时触发了 `SeckillGatewayTimeouts`，按其步骤处理。否则在 Redis 及其代理的日志中排查连接重置。
-    - en: Remind the buyers of unpaid orders, since they may not know that they won.
+    - en: Send a reminder to buyers with unpaid orders, since they may not know that their purchase succeeded.
       zh: 提醒未支付订单的用户，他们可能不知道自己已抢到。
   wait:
     en: No unit is lost. Remind the buyers before their payment deadline.
@@ -693,13 +701,13 @@ SeckillGatewayOutcomesUnknown:
 
 SeckillGatewayShedding:
   title:
-    en: Gateways shed requests
+    en: Gateways are shedding requests
     zh: 网关正在限流丢弃请求
   means:
     en: Buyers got `SYSTEM_BUSY` from a gateway's queue. Their requests were not sent and reserved nothing.
     zh: 用户在网关排队时收到 `SYSTEM_BUSY`。这些请求没有发出，也没有预占库存。
   steps:
-    - en: Read the label `reason` of `seckill_requests_shed_total`. For `unreachable`, see `SeckillRedisNodeDown`.
+    - en: Check the `reason` label of `seckill_requests_shed_total`. For `unreachable`, see `SeckillRedisNodeDown`.
       zh: 查看 `seckill_requests_shed_total` 的 `reason` 标签。`unreachable`：参见 `SeckillRedisNodeDown`。
     - en: For `queue_timeout`, set the gateways' `QueueWait` above the time that the stock takes to sell out, or spread the buckets over more Redis nodes.
       zh: '`queue_timeout`：把网关的 `QueueWait` 调到大于售罄所需的时间，或把桶分散到更多 Redis 节点。'
@@ -714,10 +722,10 @@ SeckillSKUStopped:
     en: A gateway has stopped selling a SKU
     zh: 网关已停售某个 SKU
   means:
-    en: Every buyer gets `SYSTEM_BUSY`. No unit is lost, and the gateway resumes by itself once the fault is gone.
+    en: Every buyer gets `SYSTEM_BUSY`. No unit is lost, and the gateway resumes automatically once the fault clears.
     zh: 所有用户都收到 `SYSTEM_BUSY`。库存不会丢，故障消除后网关自动恢复。
   steps:
-    - en: Find `SKU stopped` in the gateway's log, and read its `kind`.
+    - en: Search the gateway's log for `SKU stopped` and check the `kind` field.
       zh: 在网关日志中搜索 `SKU stopped`，查看 `kind` 字段。
     - en: >-
         For `no_permission` or `script_failed`, load `deploy/redis/users.acl` on every server. Then run `reconciler
@@ -729,8 +737,8 @@ SeckillSKUStopped:
         For `not_enough_replicas`, see `SeckillRedisReplicasMissing`. For `persistence`, see `SeckillRedisAofFailing`.
       zh: '`not_enough_replicas`：参见 `SeckillRedisReplicasMissing`。`persistence`：参见 `SeckillRedisAofFailing`。'
     - en: >-
-        For `cross_slot`, correct the gateway's Redis client or proxy. If `loading`, `busy` or `read_only` lasts, see
-        `SeckillRedisNodeDown`.
+        For `cross_slot`, fix the gateway's Redis client or proxy configuration. If `loading`, `busy` or `read_only`
+        persists, see `SeckillRedisNodeDown`.
       zh: '`cross_slot`：修正网关的 Redis 客户端或代理配置。`loading`、`busy`、`read_only` 持续不退：参见 `SeckillRedisNodeDown`。'
   wait:
     en: 'Do not wait: nobody can buy.'
@@ -738,36 +746,36 @@ SeckillSKUStopped:
 
 SeckillBigKeys:
   title:
-    en: A key has grown large
+    en: A Redis key has grown large
     zh: 出现大 Key
   means:
-    en: Deleting or moving it stalls its server, and all buyers on it, for a moment.
+    en: Deleting or migrating the key briefly blocks its server and all purchases on it.
     zh: 删除或迁移它会让所在节点短暂卡顿，影响该节点上的所有用户。
   steps:
     - en: 'Find the bucket: `reconciler doctor`.'
       zh: 定位库存桶：`reconciler doctor`。
     - en: >-
-        For a request shard, limit requests per user at the gateway. For an index, see what it waits for: `reconciler
-        status`.
+        If the key is a request shard, add a per-user rate limit at the gateway. If it is an index, find the cause of
+        the backlog: `reconciler status`.
       zh: 如果是请求分片，在网关按用户限流；如果是索引，查看积压原因：`reconciler status`。
   wait:
-    en: Safe until that server is resharded or failed over.
+    en: Fix it before that server is resharded or failed over.
     zh: 在该节点迁槽或切换之前处理即可。
 
 SeckillRequestShardSkew:
   title:
-    en: Requests are spread unevenly over the shards
+    en: Requests are unevenly distributed across shards
     zh: 请求分片倾斜
   means:
     en: >-
-      A gateway may compute shards wrongly, so repeated requests go unrecognised. Each buyer is still limited to one
-      unit.
+      A gateway may be computing shards incorrectly, so duplicate requests go undetected. Each buyer is still limited to
+      one unit.
     zh: 可能有网关算错了分片，导致重复请求识别不出来。每人限购一件仍然有效。
   steps:
-    - en: Find the bucket with `reconciler doctor`, and check which gateway version is new.
+    - en: Find the bucket with `reconciler doctor`, and check which gateway version was recently deployed.
       zh: 用 `reconciler doctor` 定位库存桶，并确认最近发布了哪个网关版本。
-    - en: Correct its hash to `FNV-1a-32(request_id) mod 256`.
+    - en: Change its shard function to `FNV-1a-32(request_id) mod 256`.
       zh: 把分片算法改正为 `FNV-1a-32(request_id) mod 256`。
   wait:
-    en: Escalate if two gateway versions disagree during a sale.
+    en: Escalate if two gateway versions compute shards differently during a sale.
     zh: 秒杀期间两个网关版本算法不一致，请升级处理。

@@ -3,16 +3,16 @@
 # PREFIX_NAME is the word for a machine's name, such as sale_selling for the status "selling".
 
 account:
-  en: Account of this sale
+  en: Sale report
   zh: 本场账单
 account_of:
-  en: The account of a sale, also a past one
+  en: Sale report for a current or past sale
   zh: 秒杀账单（含已过保留期的秒杀）
 account_of_activity:
-  en: Account of this activity
+  en: Sale report for this activity
   zh: 活动账单
 acting_note:
-  en: 'The daemon makes repairs. In an emergency, switch it to observe: it stops changing anything, and sales go on.'
+  en: 'The daemon repairs automatically. In an emergency, switch to observe mode: the daemon stops making changes, and sales continue.'
   zh: 守护进程会自动修复。紧急时可切换为只观察：它不再改动任何数据，秒杀照常进行。
 action:
   en: Action
@@ -49,7 +49,7 @@ all_sales:
   en: all sales
   zh: 全部秒杀
 all_steps:
-  en: Everything that needs you, in order
+  en: All next steps, by priority
   zh: 按轻重缓急列出全部待办
 all_tasks:
   en: all tasks
@@ -77,28 +77,28 @@ as_table:
   en: Charts as a table
   zh: 以表格查看走势
 ask_doctor:
-  en: Run `reconciler doctor` for the cause and the remedy.
+  en: Run `reconciler doctor` to find the cause and the fix.
   zh: 运行 `reconciler doctor` 查看原因和处理办法。
 at_most:
-  en: At most so many reservations
+  en: Maximum reservations
   zh: 最多处理多少条预占
 audit:
   en: Audit trail
   zh: 审计记录
 audit_note:
-  en: Who changed what, and why. Nobody can change or delete an entry.
+  en: Who changed what, and why. Entries cannot be edited or deleted.
   zh: 谁在何时因何作了哪些修改。任何人都不能修改或删除记录。
 audited_broker_forgotten:
   en: Broker forgotten
   zh: 移除 Broker 记录
 audited_buyers_exported:
-  en: Exported the buyers who got no order
+  en: Buyers without an order exported
   zh: 导出未成单用户
 audited_difference_accepted:
   en: Difference accepted
   zh: 接受差异
 audited_difference_booked:
-  en: Difference of the shop's counter booked
+  en: Shop counter difference recorded
   zh: 已售计数差额入账
 audited_evidence_installed:
   en: Order view installed
@@ -116,19 +116,19 @@ audited_job_resumed:
   en: Job resumed
   zh: 恢复作业
 audited_job_run_requested:
-  en: Job started by hand
+  en: Job started manually
   zh: 手动运行作业
 audited_mode_switched:
   en: Mode switched
   zh: 切换模式
 audited_order_got_unit:
-  en: Order got its unit
+  en: Unit allocated to order
   zh: 订单已补扣库存
 audited_order_lacks_unit:
-  en: Order waits for a unit
+  en: Order waiting for a unit
   zh: 订单等待库存
 audited_postgres_changed_lifted:
-  en: Halt after a database change lifted
+  en: Halt lifted after a database change
   zh: 解除数据库切换熔断
 audited_postgres_designated:
   en: Database designated
@@ -152,16 +152,16 @@ audited_return_skipped:
   en: Return skipped
   zh: 已跳过库存退回
 audited_scope_hold:
-  en: Bucket held
+  en: Bucket put on hold
   zh: 暂停库存桶的自动修复
 audited_scope_state:
-  en: Bucket's state changed
+  en: Bucket state changed
   zh: 变更库存桶状态
 audited_scope_unhold:
-  en: Hold ended
+  en: Hold lifted
   zh: 恢复自动修复
 audited_supply_begun:
-  en: Stock change begun
+  en: Stock adjustment started
   zh: 发起库存调整
 audited_task_approved:
   en: Task approved
@@ -185,10 +185,10 @@ audited_version_rolled:
   en: Rolled to a new version
   zh: 切换到新版本
 audited_version_times:
-  en: Times of a sale changed
+  en: Sale rescheduled
   zh: 修改秒杀时间
 audited_withdrawal_booked:
-  en: Withdrawal booked
+  en: Withdrawal recorded
   zh: 库存撤回已入账
 available_after:
   en: Available afterwards
@@ -197,7 +197,7 @@ away:
   en: PostgreSQL cannot be read
   zh: 无法读取 PostgreSQL
 away_note:
-  en: The numbers from Redis are live. Tasks, charts and comparisons are missing. The list of sales is from
+  en: Redis figures are live. Tasks, charts and reconciliations are unavailable. Sales are listed as of
   zh: Redis 的数字仍是实时的；任务、图表和对账暂时无法显示。秒杀列表的读取时间：
 because_created:
   en: created
@@ -206,7 +206,7 @@ before:
   en: Before
   zh: 之前
 both_sides:
-  en: What the comparison found on each side
+  en: What reconciliation found on each side
   zh: 对账时两边的数据
 bucket:
   en: Bucket
@@ -236,13 +236,13 @@ change:
   en: Change
   zh: 操作
 change_close:
-  en: End the sale for good
+  en: End the sale permanently
   zh: 永久结束秒杀
 change_done:
-  en: It is done.
+  en: Change applied.
   zh: 已生效。
 change_hold:
-  en: Keep the daemon away
+  en: Put repairs on hold
   zh: 暂停自动修复
 change_pause:
   en: Pause the sale
@@ -254,25 +254,25 @@ change_resume:
   en: Resume the sale
   zh: 恢复秒杀
 change_stock:
-  en: Change the stock
+  en: Adjust stock
   zh: 调整库存
 change_stock_note:
-  en: You see the result before anything changes.
+  en: You will see a preview before anything changes.
   zh: 先预览结果，确认后才会生效。
 change_unhold:
-  en: End the hold
+  en: Lift the hold
   zh: 恢复自动修复
 chart_backlog:
   en: Backlog
   zh: 积压
 chart_backlog_note:
-  en: Reservations that wait for their order
+  en: Reservations waiting for an order
   zh: 尚在等待成单的预占
 chart_left:
   en: Available
   zh: 可用库存
 chart_left_note:
-  en: Units that buyers can still get
+  en: Units still available to buyers
   zh: 用户还能抢到的件数
 chart_sold:
   en: Sold per minute
@@ -284,10 +284,10 @@ chart_total:
   en: '{units} in total'
   zh: 共 {units}
 chart_wait:
-  en: Oldest wait
+  en: Longest wait
   zh: 最长等待
 chart_wait_note:
-  en: Of a buyer for an order, or of overdue work
+  en: Among buyers waiting for an order and overdue reservations
   zh: 用户等待出单，或到期预占等待处理的时长
 choose_action:
   en: Choose what to do
@@ -299,16 +299,16 @@ clear_filter:
   en: Clear the filter
   zh: 清除筛选
 close_lost:
-  en: End the lost ones…
+  en: Close lost buckets…
   zh: 结束已丢失的库存桶…
 close_undecided:
-  en: Reservations that are still settled
+  en: Reservations that will still be processed
   zh: 仍会继续处理的预占
 close_unsold:
-  en: Units that stay unsold
+  en: Units left unsold
   zh: 不再出售的件数
 close_warning:
-  en: Buyers are turned away at once, and this version cannot be opened again. Orders stay. To keep the way back, pause the sale or move its end instead.
+  en: Selling stops immediately, and this version cannot be reopened. Existing orders are kept. If you may want to reopen the sale, pause it or change its end time instead.
   zh: 买家将立即无法下单，此版本也无法重新开启。已有订单不受影响。如果以后还想恢复，请改为暂停秒杀或调整结束时间。
 colon:
   en: ': '
@@ -341,25 +341,25 @@ column_status:
   en: Status
   zh: 状态
 column_wait:
-  en: Oldest wait
+  en: Longest wait
   zh: 最长等待
 comparison:
-  en: Comparison
+  en: Reconciliation
   zh: 对账
 correct:
-  en: Correct it
+  en: Edit
   zh: 修改
 count:
   en: Count
   zh: 数量
 count_turned_away:
-  en: Count those who were turned away, too
+  en: Also count requests that got no reservation
   zh: 同时统计未抢到的请求
 create_anyway:
-  en: 'I do mean it: create it'
+  en: Create anyway
   zh: 确认无误，仍然创建
 create_note:
-  en: Gateways sell only the highest version of an activity. Give all its SKUs the same version; a higher one replaces them at once. One bucket is right for most sales.
+  en: Gateways sell only the highest version of an activity. Use the same version for all its SKUs; a higher version replaces them immediately. Most sales need only one bucket.
   zh: 网关只出售活动的最高版本。同一活动的各个 SKU 请使用相同的版本；更高的版本会立即取代它们。多数秒杀用一个库存桶即可。
 create_sale:
   en: Create a sale
@@ -368,38 +368,38 @@ decide:
   en: Decide
   zh: 作出决定
 decide_group:
-  en: Decide them together
+  en: Decide in bulk
   zh: 批量处理
 decide_note:
-  en: Approving carries out exactly what is shown, and checks it again first. Resolving and rejecting change no stock.
+  en: Approving rechecks the actions shown, then applies exactly those. Resolving or rejecting does not change stock.
   zh: 批准会严格执行上面所示的内容，并在执行前再次核对。标记已解决与拒绝都不改动库存。
 decided_tasks:
   en: Decided
   zh: 已处理
 deferred:
-  en: '{n} more tasks do not fit into one decision. Decide again afterwards.'
-  one: 1 more task does not fit into one decision. Decide again afterwards.
+  en: '{n} more tasks exceed the batch limit. Decide them in the next batch.'
+  one: 1 more task exceeds the batch limit. Decide it in the next batch.
   zh: 另有 {n} 个任务超出单次上限，请在本次处理后再处理一次。
 deviation:
   en: Deviation
   zh: 偏差
 do_act:
-  en: Act again…
+  en: Switch to act mode…
   zh: 恢复执行…
 do_again:
-  en: Write the times again…
+  en: Reapply the schedule…
   zh: 重新写入时间…
 do_approve:
   en: Approve…
   zh: 批准…
 do_close:
-  en: End for good…
+  en: End permanently…
   zh: 永久结束…
 do_create:
   en: Create a sale…
   zh: 创建秒杀…
 do_deep:
-  en: Deep comparison…
+  en: Deep reconciliation…
   zh: 深度对账…
 do_hold:
   en: Hold…
@@ -417,7 +417,7 @@ do_pause:
   en: Pause…
   zh: 暂停秒杀…
 do_quick:
-  en: Quick comparison…
+  en: Quick reconciliation…
   zh: 快速对账…
 do_reject:
   en: Reject…
@@ -432,7 +432,7 @@ do_resume:
   en: Resume…
   zh: 恢复秒杀…
 do_sales:
-  en: Open the sales
+  en: View sales
   zh: 查看秒杀
 do_search:
   en: Search
@@ -441,13 +441,13 @@ do_supply:
   en: Add stock…
   zh: 追加库存…
 do_task:
-  en: See what is proposed
+  en: View the proposal
   zh: 查看建议的处理
 do_tasks:
   en: Tasks
   zh: 任务
 do_unhold:
-  en: End the hold…
+  en: Lift the hold…
   zh: 恢复自动修复…
 do_waiting:
   en: Overview
@@ -456,31 +456,31 @@ done_close:
   en: The sale is closed.
   zh: 秒杀已关闭。
 done_hold:
-  en: 'It is held: every worker keeps away.'
+  en: 'The hold is in place: no job will change the held buckets.'
   zh: 已暂停自动修复：所有作业都不会改动它。
 done_mode_act:
-  en: Mode is act again.
+  en: Switched to act mode.
   zh: 模式已恢复为执行。
 done_mode_observe:
-  en: 'Mode is observe: nothing is changed any more.'
+  en: 'Switched to observe mode: no further changes will be made.'
   zh: 模式为只观察：不再改动任何数据。
 done_pause:
   en: Paused.
   zh: 已暂停。
 done_reject:
-  en: The task is rejected.
+  en: Task rejected.
   zh: 任务已拒绝。
 done_resolve:
-  en: The task is resolved.
+  en: Task resolved.
   zh: 任务已标记为解决。
 done_resume:
   en: Resumed.
   zh: 已恢复。
 done_run:
-  en: A run is requested; the daemon that holds the lease makes it.
+  en: Run requested. The leader will start it.
   zh: 已请求运行，由持有租约的实例执行。
 done_unhold:
-  en: The hold has ended.
+  en: Hold lifted.
   zh: 已恢复自动修复。
 download:
   en: Download
@@ -489,7 +489,7 @@ earlier_reservations:
   en: Earlier reservations
   zh: 更早的预占
 ends_no_repair:
-  en: This only ends the tasks. It repairs nothing and changes no stock.
+  en: This only closes the tasks. It does not repair anything or change stock.
   zh: 此操作只关闭任务，不做修复，也不改动库存。
 everything:
   en: everything
@@ -507,7 +507,7 @@ failed:
   en: failed
   zh: 失败
 fence_not_ready:
-  en: Releases wait for the order fence
+  en: Releases are blocked until the order trigger is ready
   zh: 释放在等待禁单标记机制就绪
 filter:
   en: Filter
@@ -533,11 +533,11 @@ for_skus:
   one: For 1 SKU
   zh: 涉及 {n} 个 SKU
 group_done:
-  en: '{n} tasks are decided.'
-  one: 1 task is decided.
+  en: '{n} tasks decided.'
+  one: 1 task decided.
   zh: 已处理 {n} 个任务。
 group_note:
-  en: You see the tasks first. The decision covers only those, and each gets its own entry in the audit trail.
+  en: You will review the tasks first. The decision applies only to those listed, and each gets its own audit trail entry.
   zh: 会先列出任务供你核对。只处理列出的任务，每个任务各有一条审计记录。
 group_resent:
   en: The messages were resent. Their tasks close automatically when the orders arrive.
@@ -550,10 +550,10 @@ halt_note:
   en: Resolving this task lifts the halt. If in doubt, leave it open.
   zh: 标记已解决即解除熔断。没有把握时，请保持待处理。
 hash_gone:
-  en: The record is gone, or could not be read.
+  en: The record no longer exists or could not be read.
   zh: 记录已不存在，或无法读取。
 held:
-  en: held
+  en: on hold
   zh: 已暂停自动修复
 hold:
   en: Hold
@@ -562,17 +562,17 @@ hold_activity:
   en: Hold the activity
   zh: 暂停整个活动的自动修复
 hold_note:
-  en: A hold stops repairs. The sale goes on.
+  en: A hold stops repairs. The sale continues.
   zh: 只暂停自动修复，秒杀照常进行。
 idle_sales:
-  en: '{n} idle sales: no buyers, no trouble'
-  one: '1 idle sale: no buyers, no trouble'
+  en: '{n} idle sales: no buyers, no problems'
+  one: '1 idle sale: no buyers, no problems'
   zh: '{n} 场秒杀空闲：无人抢购，也无异常'
 in_all:
-  en: in all
+  en: total
   zh: 共计
 in_motion:
-  en: in motion
+  en: still changing
   zh: 变动中
 incomplete:
   en: Incomplete
@@ -602,25 +602,25 @@ job_scheduled:
   en: scheduled
   zh: 按计划
 jobname_accounts:
-  en: Store the accounts of ended sales
+  en: Store the reports of ended sales
   zh: 保存已结束秒杀的账单
 jobname_backlog:
   en: Measure the backlog
   zh: 统计积压
 jobname_compensator:
-  en: Give released units back
+  en: Finish pending releases
   zh: 回补库存
 jobname_fencer:
-  en: Settle expired reservations
+  en: Decide expired reservations
   zh: 处理过期预占
 jobname_first-look:
-  en: Look at new reservations, and measure the buyers' wait
+  en: Check new reservations and measure buyer wait times
   zh: 提前检查新预占，统计用户等待时长
 jobname_harms:
-  en: Measure harm to stock
+  en: Measure unsold and missing stock
   zh: 监测库存损失
 jobname_probe:
-  en: Measure the services
+  en: Monitor the services
   zh: 探测依赖服务
 jobname_purge:
   en: Delete old records
@@ -629,22 +629,22 @@ jobname_rebalance:
   en: Refill sold-out buckets
   zh: 均衡各桶库存
 jobname_reconcile-deep:
-  en: Deep comparison
+  en: Deep reconciliation
   zh: 深度对账
 jobname_reconcile-quick:
-  en: Quick comparison
+  en: Quick reconciliation
   zh: 快速对账
 jobname_refence:
-  en: Secure releases after a database change
+  en: Re-fence released reservations after a database change
   zh: 数据库切换后补设禁单标记
 jobname_returns:
   en: Resell units of cancelled orders
   zh: 退回已取消订单的库存
 jobname_sales:
-  en: Find and follow the shop's own sales
+  en: Discover and sync the shop's own sales
   zh: 发现并跟随自建秒杀
 jobname_samples:
-  en: Record the charts
+  en: Record chart data
   zh: 图表采样
 jobname_scanner:
   en: Send unsent messages
@@ -659,10 +659,10 @@ jobs_fine:
   en: None paused or failing
   zh: 没有暂停或失败的作业
 jobs_note:
-  en: What the daemon does in the background. A pause outlasts a restart.
+  en: The daemon's background jobs. A paused job stays paused after a restart.
   zh: 守护进程的后台作业。暂停在重启后仍然有效。
 keep_away:
-  en: Keep the daemon away
+  en: Put repairs on hold
   zh: 暂停自动修复
 label_activity:
   en: Activity
@@ -677,10 +677,10 @@ label_file:
   en: Or a CSV file, which replaces the text above (up to 1,000 SKUs and 1 MiB)
   zh: 或上传 CSV 文件，取代上面的内容（最多 1,000 个 SKU、1 MiB）
 label_longer_by:
-  en: Longer by, such as 90m
+  en: Extend by, such as 90m
   zh: 延长时长，如 90m
 label_reason:
-  en: Why, for the audit trail
+  en: Reason, for the audit trail
   zh: 理由（写入审计记录）
 label_sku:
   en: 'SKUs: one per line, optionally with units, or cells pasted from a spreadsheet'
@@ -689,7 +689,7 @@ label_starts:
   en: Starts
   zh: 开始时间
 label_total:
-  en: Units of each SKU that has none of its own
+  en: Default units per SKU
   zh: 每个 SKU 的数量（未单独填写的）
 label_units:
   en: Units
@@ -698,7 +698,7 @@ label_version:
   en: Version
   zh: 版本
 last_comparison:
-  en: Last comparison
+  en: Last reconciliation
   zh: 最近一次对账
 last_error:
   en: Last error
@@ -716,11 +716,11 @@ last_switched:
   en: Last switched by
   zh: 上次切换：
 lifts_pauses:
-  en: This ends the following pauses
+  en: This lifts the following pauses
   zh: 此操作将解除以下暂停
 left_out:
-  en: '{n} are left out'
-  one: 1 is left out
+  en: '{n} skipped'
+  one: 1 skipped
   zh: '{n} 项不在此次范围内'
 level_deep:
   en: deep
@@ -729,16 +729,16 @@ level_quick:
   en: quick
   zh: 快速
 longer_note:
-  en: 'It is added to each SKU''s own end: `30m`, `2h`, `1h30m`. Or set new times below.'
+  en: 'Added to each SKU''s end time: `30m`, `2h`, `1h30m`. Or set new times below.'
   zh: 在每个 SKU 各自的结束时间上顺延：`30m`、`2h`、`1h30m`。也可以在下面设置新的时间。
 look_otherwise:
-  en: Ids must be complete, and capitals matter. Redis forgets a sale after its retention. Try the order number or the buyer's user id.
+  en: Ids must be complete and are case-sensitive. Redis deletes a sale when its retention ends. Try the order number or the buyer's user id.
   zh: 编号须完整，且区分大小写。秒杀过了保留期，Redis 中就不再有记录。可改用订单号或用户编号再试。
 look_up:
   en: Look up
   zh: 查询
 looks_wrong:
-  en: This looks like a mistake, and cannot be taken back
+  en: This looks like a mistake and cannot be undone
   zh: 这看起来有误，而且无法撤销
 lower_total:
   en: After the withdrawal, lower the total in your shop's stock table by the same number.
@@ -753,7 +753,7 @@ means_drift:
   en: Redis and PostgreSQL differ
   zh: Redis 与 PostgreSQL 账目不符
 means_incomplete:
-  en: Not everything could be compared
+  en: Some data could not be reconciled
   zh: 有部分数据未能对账
 message_ABSENT:
   en: There is no message
@@ -765,13 +765,13 @@ message_DEAD:
   en: The message is a dead letter
   zh: 消息已进入死信队列
 message_PENDING:
-  en: The message waits for the consumer
+  en: The message is waiting for the consumer
   zh: 消息等待消费
 message_RETRYING:
-  en: The consumer will try again
+  en: The consumer will retry
   zh: 消息等待重试
 message_UNKNOWN:
-  en: Not known where the message is
+  en: The message's state is unknown
   zh: 消息去向未知
 mind:
   en: Please note
@@ -783,19 +783,19 @@ mode_act:
   en: act
   zh: 执行
 mode_ceiling:
-  en: 'The settings say observe: the daemon reports what it would do and changes nothing. To let it act, set `mode: act` in `config.yaml` and restart.'
+  en: 'Observe mode is set in the configuration: the daemon only reports what it would do. To allow changes, set `mode: act` in `config.yaml` and restart.'
   zh: '配置为只观察：守护进程只报告，不改动任何数据。要允许执行，请在 `config.yaml` 中设置 `mode: act` 并重启。'
 mode_observe:
   en: observe
   zh: 只观察
 mode_unread:
-  en: The mode switch cannot be read, so the daemon changes nothing
+  en: The mode switch cannot be read, so the daemon is making no changes
   zh: 无法读取模式开关，因此不改动任何数据
 more_behind:
   en: More reservations are affected. Approve these, or show more at once.
   zh: 还有更多受影响的预占。可以先批准这些，也可以一次列出更多。
 more_in_download:
-  en: see a download
+  en: download the full report
   zh: 见下载文件
 more_lines:
   en: '{n} more'
@@ -810,49 +810,49 @@ next_run:
   en: Next run
   zh: 下次运行
 no_action:
-  en: There is nothing to approve here. Remove the cause, then resolve the task.
+  en: There is nothing to approve. Fix the cause, then resolve the task.
   zh: 此类任务没有可批准的操作：请先消除原因，再标记已解决。
 no_answer:
-  en: no answer
+  en: no response
   zh: 无响应
 no_audit_entries:
-  en: No entry matches.
+  en: No matching entries.
   zh: 没有符合条件的记录。
 no_charts:
   en: The charts could not be read.
   zh: 无法读取图表数据。
 no_match:
-  en: No sale matches.
+  en: No matching sales.
   zh: 没有符合条件的秒杀。
 no_runs:
-  en: Nothing has been compared yet.
+  en: No reconciliation has run yet.
   zh: 还没有对账记录。
 no_sales:
-  en: There is no sale yet.
+  en: No sales yet.
   zh: 还没有秒杀。
 no_samples:
-  en: No data yet. It is measured every minute.
+  en: No data yet. Samples are taken every minute.
   zh: 暂无数据，每分钟采样一次。
 no_task_matches:
   en: No open task matches the filter.
   zh: 没有符合筛选条件的待处理任务。
 no_tasks:
-  en: No task is open. Problems that need no decision here, such as a stopped consumer, are shown on the overview.
+  en: No open tasks. Problems that need no decision, such as a stopped consumer, appear on the overview.
   zh: 没有待处理的任务。消费者停止等无需在此审批的问题，显示在总览页。
 no_tokens:
-  en: No token is configured, so nobody can sign in. Make one with
+  en: No token is configured, so nobody can sign in. Generate one with
   zh: 尚未配置令牌，因此无人能登录。请先生成：
 nobody:
   en: none
   zh: 无
 not_asked:
-  en: Not asked
+  en: Not queried
   zh: 未查询
 not_compared:
-  en: not compared
+  en: not reconciled
   zh: 未对账
 not_compared_here:
-  en: No comparison has looked at all of this version yet.
+  en: No reconciliation has covered all buckets of this version yet.
   zh: 还没有覆盖该版本全部库存桶的对账。
 not_done:
   en: Not done
@@ -861,7 +861,7 @@ not_found:
   en: Not found
   zh: 未找到
 not_proposed:
-  en: Nothing can be proposed right now
+  en: No proposal is available right now
   zh: 暂时无法给出处理建议
 not_read:
   en: Could not be read
@@ -870,10 +870,10 @@ nothing_behind:
   en: No reservation is affected any more.
   zh: 已没有受影响的预占。
 nothing_compared:
-  en: There was no sale to compare
+  en: There were no sales to reconcile
   zh: 没有可对账的秒杀
 nothing_found:
-  en: Nothing has this id
+  en: No match for this id
   zh: 没有找到这个编号
 nothing_left:
   en: 'All done: the task is resolved.'
@@ -894,7 +894,7 @@ offer_no_current_version:
   en: no current version
   zh: 没有当前版本
 offer_not_current:
-  en: 'not sold: a higher version replaces it'
+  en: 'not on sale: replaced by a higher version'
   zh: 不出售：已被更高版本取代
 offer_not_opened:
   en: not opened
@@ -915,13 +915,13 @@ offer_unknown:
   en: unknown
   zh: 状态未知
 offer_writes_refused:
-  en: Redis takes no reservation
+  en: Redis is rejecting reservations
   zh: Redis 拒绝预占
 older:
   en: Older entries
   zh: 更早的记录
 older_runs:
-  en: 'Older ones:'
+  en: 'Older reports:'
   zh: 更早的对账：
 only_lost:
   en: only the buckets that Redis has lost
@@ -930,16 +930,16 @@ only_open:
   en: Open
   zh: 待处理
 open_account:
-  en: Open the account
+  en: View the sale report
   zh: 查看账单
 open_activity:
-  en: Open the activity
+  en: View the activity
   zh: 打开活动
 open_for:
   en: Open for
   zh: 已持续
 open_sale:
-  en: Open the sale
+  en: View the sale
   zh: 查看该秒杀
 open_tasks:
   en: Open tasks
@@ -954,7 +954,7 @@ orders_CONTRADICTORY:
   en: The records contradict each other
   zh: 记录互相矛盾
 orders_FENCED:
-  en: No order can be created any more
+  en: An order can no longer be created
   zh: 已设禁单标记，不会再成单
 orders_NONE:
   en: No order yet
@@ -963,7 +963,7 @@ orders_ORDER:
   en: There is an order
   zh: 已有订单
 orders_REJECTED:
-  en: The shop refused the order
+  en: The shop rejected the order
   zh: 商城已拒单
 orders_UNKNOWN:
   en: Could not be read
@@ -987,10 +987,10 @@ pause_activity:
   en: Pause activity
   zh: 暂停活动
 pause_bucket:
-  en: Pause this bucket and see the recount
+  en: Pause this bucket and preview the recount
   zh: 暂停该桶并查看盘点结果
 pause_note:
-  en: A pause stops the sale. Repairs go on.
+  en: A pause stops the sale. Repairs continue.
   zh: 暂停后用户无法抢购，修复照常进行。
 pause_or_resume:
   en: Pause or resume
@@ -1008,70 +1008,70 @@ product:
   en: Seckill reconciler
   zh: 秒杀对账
 proposals:
-  en: What is proposed
+  en: Proposed actions
   zh: 建议的处理
 proxy_only:
-  en: No token is configured, and your company's sign-in did not name you. Open the console at `admin.public_url`. If you did, the proxy's address or header differs from `admin.trusted_proxy`.
+  en: No token is configured, and single sign-on did not identify you. Open the console at `admin.public_url`. If you already did, the proxy's address or header does not match `admin.trusted_proxy`.
   zh: 未配置令牌，公司的统一登录也没有提供你的身份。请通过 `admin.public_url` 打开控制台。如果已经如此，说明代理的地址或请求头与 `admin.trusted_proxy` 不符。
 reads_only:
-  en: reads only
+  en: read-only
   zh: 只读
 reason:
   en: Reason
   zh: 理由
 refund:
-  en: Gives back what could not be withdrawn
+  en: Restores the units that could not be withdrawn
   zh: 退还未能撤回的部分
 refused_action:
   en: There is nothing to approve in this task.
   zh: 此任务没有可批准的操作。
 refused_away:
-  en: A service does not answer. The overview shows which one. Check the audit trail before you repeat a change.
+  en: A service is not responding. The overview shows which one. Check the audit trail before you retry a change.
   zh: 有服务未响应，详情见总览。重试修改之前，请先查看审计记录。
 refused_bypassed:
   en: This connection is not encrypted and does not come from `admin.trusted_proxy.addresses`. Open the console at `admin.public_url`.
   zh: 此连接未加密，也不是来自 `admin.trusted_proxy.addresses`。请通过 `admin.public_url` 打开控制台。
 refused_ceiling:
-  en: Mode is observe in the settings, which the switch cannot open.
+  en: Observe mode is set in the configuration, and this switch cannot override it.
   zh: 配置中的模式为只观察，开关无法放开。
 refused_decided:
-  en: Somebody has decided the task already.
+  en: This task has already been decided.
   zh: 此任务已有人作出决定。
 refused_doubts:
-  en: Nothing was changed, since something looks wrong that the preview did not show. Read it below before you go on.
+  en: Nothing was changed, because there is a warning that the preview did not show. Review it below before you continue.
   zh: 出现了预览时没有的疑点，因此未作任何修改。请先阅读下方说明再继续。
 refused_error:
-  en: An unexpected error occurred. Check the audit trail before you repeat a change.
+  en: An unexpected error occurred. Check the audit trail before you retry a change.
   zh: 发生意外错误。重试修改之前，请先查看审计记录。
 refused_exists:
-  en: This version exists with other units, buckets or times. Use a new version, or change the existing one on its page.
+  en: This version already exists with different units, buckets or times. Use a new version, or edit the existing one on its page.
   zh: 此版本已存在，且件数、库存桶数或时间不同。请使用新的版本，或在该版本的页面上修改。
 refused_fence:
-  en: 'No unit may be moved now: the order fence is not ready, or PostgreSQL has changed.'
+  en: 'Stock cannot be moved right now: the order trigger is not ready, or PostgreSQL has changed.'
   zh: 现在不能移动库存：禁单标记机制尚未就绪，或 PostgreSQL 已发生变化。
 refused_form:
-  en: The form belongs to another session. Load the page again.
+  en: The form belongs to another session. Reload the page.
   zh: 该表单不属于你的会话：请重新打开页面。
 refused_group:
-  en: The roles of your sign-in do not permit this. Ask for one of `admin.trusted_proxy.read_roles`, or of `change_roles` to change things.
+  en: Your roles do not permit this. Request a role from `admin.trusted_proxy.read_roles` to view, or from `change_roles` to make changes.
   zh: 你登录所用的角色无权执行此操作。查看请申请 `admin.trusted_proxy.read_roles` 中的角色，修改请申请 `change_roles` 中的角色。
 refused_group_activity:
-  en: It may also concern other activities. Decide it by itself.
+  en: This task may also affect other activities. Decide it individually.
   zh: 它可能还涉及其他活动，请单独处理。
 refused_group_halt:
-  en: A halt is never decided with a group. Open each task, and decide it by itself.
+  en: Halts cannot be decided in bulk. Open each task and decide it individually.
   zh: 熔断任务不能批量处理，请逐个打开并单独处理。
 refused_group_max:
-  en: This decision covers as many reservations as it can. Decide again afterwards.
+  en: This batch has reached its reservation limit. Decide the rest in the next batch.
   zh: 本次处理的预占数已达上限，请在本次处理后再处理一次。
 refused_group_nothing:
-  en: Nothing is proposed for it now. Its page says why.
+  en: This task has no proposed action right now. Its page explains why.
   zh: 目前没有可批准的处理，原因见该任务的页面。
 refused_halt:
   en: A halt cannot be rejected. Resolve it, or leave it open.
   zh: 熔断任务不能拒绝，只能标记已解决或保持待处理。
 refused_held:
-  en: The bucket is held. End the hold on the sale's page first.
+  en: The bucket is on hold. Lift the hold on the sale's page first.
   zh: 该库存桶已暂停自动修复，请先在秒杀页面恢复。
 refused_id:
   en: That is not a valid id. Check that you copied only the id.
@@ -1080,10 +1080,10 @@ refused_large:
   en: The request is larger than 1 MiB, so nothing was changed. Shorten the text or the file.
   zh: 请求超过 1 MiB，未做任何更改。请缩减文本或文件。
 refused_lifted:
-  en: Only the daemon can end this halt. The task's steps say whether it needs you first.
+  en: Only the daemon can lift this halt. The task's steps say whether you need to act first.
   zh: 此熔断只能由守护进程解除。是否需要先人工介入，见任务中的处理步骤。
 refused_list:
-  en: The SKU list needs a correction. Nothing was created.
+  en: The SKU list contains an error. Nothing was created.
   zh: SKU 清单需要更正，未创建任何秒杀。
 refused_long:
   en: The text is longer than 10,000 characters, so nothing was changed. Shorten it.
@@ -1095,76 +1095,76 @@ refused_missing:
   en: The address may be mistyped, or the record is old and was deleted.
   zh: 地址可能有误，或记录已过期被清理。
 refused_name:
-  en: 'Say who you are: a name of at most 128 characters.'
+  en: Enter your name, up to 128 characters.
   zh: 请填写操作人，最多 128 个字符。
 refused_not_all:
-  en: 'The change was made, but not for all SKUs. Buyers of some may still meet the old state: see which are left out, and why.'
+  en: The change was not applied to every SKU, so some buyers may still see the old state. Check which SKUs were skipped, and why.
   zh: 更改已执行，但未覆盖全部 SKU，部分 SKU 的用户可能仍处于原状态。请查看哪些不在此次范围内及其原因。
 refused_nothing_left:
-  en: 'Nothing was changed: none of these sales can take this change.'
+  en: 'Nothing was changed: this change cannot be applied to any of these sales.'
   zh: 未做任何更改：所选秒杀都不能执行此操作。
 refused_number:
-  en: Write version, units and buckets as whole numbers, with digits only. Nothing was changed.
+  en: Enter the version, units and buckets as whole numbers, using digits only. Nothing was changed.
   zh: 版本、件数和库存桶数请填写整数，只用数字。未作任何修改。
 refused_observe:
-  en: Nothing is changed while mode is observe.
+  en: Changes are disabled in observe mode.
   zh: 模式为只观察时不作任何修改。
 refused_often:
-  en: 'Too many wrong tokens: wait a while.'
+  en: Too many invalid tokens. Try again later.
   zh: 错误令牌过多：请稍候再试。
 refused_operator:
-  en: 'Nothing was created: the daemon''s login may not write `shop.stock`. Grant it `seckill_operator`, or use `reconciler scope create`.'
+  en: 'Nothing was created: the daemon''s login has no write permission on `shop.stock`. Grant it `seckill_operator`, or use `reconciler scope create`.'
   zh: 未创建：守护进程的数据库账号无权写入 `shop.stock`。请授予它 `seckill_operator` 角色，或改用 `reconciler scope create`。
 refused_origin:
-  en: A request from another site is refused.
+  en: Cross-site requests are not allowed.
   zh: 来自其他网站的请求被拒绝。
 refused_proxy:
-  en: The proxy sent no usable name, or sent the roles twice. It must set `admin.trusted_proxy.user_header` to one name of at most 128 characters, and `role_header` to one line, in place of what the browser sent.
+  en: The proxy sent no valid user name, or sent the roles twice. It must set `admin.trusted_proxy.user_header` to one name of at most 128 characters, and `role_header` to one line, overwriting any values from the browser.
   zh: 代理没有提供可用的操作人，或重复发送了角色。代理必须把 `admin.trusted_proxy.user_header` 设为一个不超过 128 个字符的名字，把 `role_header` 设为一行，并覆盖浏览器发来的值。
 refused_reason:
-  en: 'Say why: the reason goes into the audit trail.'
+  en: Enter a reason for the audit trail.
   zh: 请写明理由：它会写入审计记录。
 refused_request:
-  en: Something in the request is wrong. Nothing was changed.
+  en: The request is invalid. Nothing was changed.
   zh: 请求内容有误，未作任何修改。
 refused_role:
   en: Your token is read-only. Sign in with the change token.
   zh: 你的令牌只能读取，请改用可修改的令牌登录。
 refused_rolling:
-  en: Another change of this activity is under way. Try again when it has finished.
+  en: Another change to this activity is in progress. Try again when it has finished.
   zh: 该秒杀有另一项变更正在进行，请等它完成后再试。
 refused_session:
-  en: 'You are not signed in, or your session has ended: sign in again.'
+  en: You are not signed in, or your session has expired. Sign in again.
   zh: 你尚未登录，或会话已结束：请重新登录。
 refused_short:
-  en: 'Buyers were faster: fewer units were withdrawn than you asked for.'
+  en: Fewer units were withdrawn than you requested, because buyers reserved some first.
   zh: 部分库存已被抢走，实际撤回的件数少于申请的件数。
 refused_shown:
   en: The proposal has changed since you saw it, so nothing was done. Open the task again.
   zh: 将要执行的操作已不是你所看到的：请重新打开任务并核对。
 refused_single:
-  en: Choose one reservation, or say how many buyers may lose their purchase.
+  en: Choose one reservation, or enter how many buyers may lose their purchase.
   zh: 请选择一条预占，或指定最多允许多少位用户失去购买资格。
 refused_state:
-  en: That is not possible in the present state. Load the page again to see it.
+  en: That is not possible in the current state. Reload the page to see the latest state.
   zh: 当前状态不允许此操作，请刷新页面查看。
 refused_supply:
-  en: The stock was not changed. Check that the sale is running and not held, that enough units are available, and that the daemon's login has `seckill_operator`.
+  en: The stock was not changed. Check that the sale is running and not on hold, that enough units are available, and that the daemon's login has `seckill_operator`.
   zh: 库存未调整。请确认秒杀正在进行且未暂停自动修复、可用库存足够，并且守护进程的数据库账号具有 `seckill_operator` 角色。
 refused_supply_unknown:
-  en: 'It is not known whether the stock was changed. Send the form below again: it changes the stock only once. Do not start a new form, which could change it twice.'
+  en: 'The stock may or may not have changed. Resubmit the form below: it adjusts the stock only once. Do not start a new form, which could adjust it twice.'
   zh: 无法确定库存是否已调整。请再次提交下方表单，库存只会调整一次。请勿另填新表单，否则可能重复调整。
 refused_text:
   en: The text contains invalid characters. Type it again.
   zh: 内容含有无效字符，请重新输入。
 refused_time:
-  en: A time cannot be read. Nothing was changed.
+  en: Invalid time format. Nothing was changed.
   zh: 时间无法识别，未做任何更改。
 refused_times:
-  en: The times were not changed. The end must be after the start, and a day before the keys expire. A sale with buyers cannot begin later, and a closed or rolled one cannot move. A form that was sent before is not taken again.
+  en: The schedule was not changed. The end must be after the start and at least a day before the keys expire. A sale with buyers cannot be postponed, and a closed or rolled sale cannot be rescheduled. A form cannot be submitted twice.
   zh: 时间未修改。结束时间必须晚于开始时间，并且比数据过期至少早一天。已有买家的秒杀不能推迟开始；已关闭或已换版的秒杀不能调整。已提交过的表单不会再次生效。
 refused_token:
-  en: The token is wrong.
+  en: Invalid token.
   zh: 令牌错误。
 refused_total:
   en: First raise the total in your shop's stock table. Otherwise buyers would get a reservation and no order.
@@ -1176,7 +1176,7 @@ refused_units:
   en: Enter a whole number above 0 in plain digits, such as 10000.
   zh: 请输入大于 0 的整数，只用数字，例如 10000。
 refused_version:
-  en: It is not clear which version is meant. Open the activity's page and choose one.
+  en: The version is ambiguous. Open the activity's page and choose one.
   zh: 无法确定是哪个版本。请打开活动页面选择版本。
 reject:
   en: Reject
@@ -1185,10 +1185,10 @@ released:
   en: Released
   zh: 已释放
 released_buyers:
-  en: The buyers who got no order
+  en: Buyers without an order
   zh: 未成单的用户
 released_buyers_note:
-  en: A CSV file with the reasons. It has the real user ids if the daemon's login has the role `seckill_operator`, and the audit trail then records the export.
+  en: A CSV file with the reasons. If the daemon's login has the `seckill_operator` role, it includes real user ids and the export is recorded in the audit trail.
   zh: 表格文件，含原因。守护进程的数据库账号具有 `seckill_operator` 角色时包含真实用户 ID，并写入审计记录。
 released_note:
   en: reservations that got no order
@@ -1203,7 +1203,7 @@ repair_failed:
   en: failed
   zh: 失败
 repair_pending_approval:
-  en: waits for approval
+  en: awaiting approval
   zh: 待批准
 repair_planned:
   en: planned
@@ -1230,7 +1230,7 @@ resolve:
   en: Resolve
   zh: 标记已解决
 results:
-  en: Results of the request
+  en: Request results
   zh: 请求结果
 resume:
   en: Resume
@@ -1239,7 +1239,7 @@ resume_sale:
   en: Resume the sale
   zh: 恢复秒杀
 returned:
-  en: Came back
+  en: Returned
   zh: 取消退回
 returned_note:
   en: from cancelled orders
@@ -1317,10 +1317,10 @@ search:
   en: Search
   zh: 搜索
 search_buyers:
-  en: Look for an order, request or user with this id
+  en: Search for an order, request or user with this id
   zh: 按此编号查找订单、请求或用户
 search_note:
-  en: Finds a reservation, order, request, message, user, activity, SKU, task, report or transfer by its whole id.
+  en: Find a reservation, order, request, message, user, activity, SKU, task, report or transfer by its full id.
   zh: 输入完整编号，可查找预占、订单、请求、消息、用户、活动、SKU、任务、报告或调拨。
 sends:
   en: Sends + resends
@@ -1353,7 +1353,7 @@ shortens:
   en: This shortens the sale
   zh: 这会缩短秒杀时间
 shortens_note:
-  en: 'Buyers lose time in which they could have bought. `+1h` counts from now: for one hour more, use "Longer by".'
+  en: Buyers will have less time to buy. `+1h` means one hour from now. To add an hour, use "Extend by".
   zh: 用户可购买的时间将变少。`+1h` 是从现在算起；要再延长一小时，请填写“延长时长”。
 show_all:
   en: All
@@ -1371,7 +1371,7 @@ show_sold_out:
   en: Sold out
   zh: 已售罄
 show_trouble:
-  en: In trouble
+  en: With problems
   zh: 有异常
 show_upcoming:
   en: Upcoming
@@ -1380,7 +1380,7 @@ sign_in:
   en: Sign in
   zh: 登录
 sign_in_note:
-  en: One token may read, another may also change. Both are in the settings as hashes only.
+  en: One token is read-only; the other also allows changes. The configuration stores only their hashes.
   zh: 读取与修改使用不同的令牌；配置中只保存它们的哈希。
 sign_out:
   en: Sign out
@@ -1389,20 +1389,20 @@ since:
   en: Since
   zh: 自
 since_last:
-  en: Since the last one
+  en: Since the last run
   zh: 相比上次
 single_note:
-  en: Each release here cancels a purchase without evidence. Choose one reservation, or say how many may be released.
+  en: Each release here cancels a purchase without evidence. Choose one reservation, or enter the maximum number to release.
   zh: 这里的每次释放都是在证据不全时取消一笔购买。请选择一条预占，或指定最多释放多少条。
 skip:
-  en: Skip to the content
+  en: Skip to content
   zh: 跳到正文
 skus:
   en: '{n} SKUs'
   one: 1 SKU
   zh: '{n} 个 SKU'
 something_left:
-  en: The task stays open, because something may be left to do.
+  en: The task stays open because there may be more to do.
   zh: 可能还有未处理的内容，任务保持待处理。
 source_postgres:
   en: PostgreSQL
@@ -1423,7 +1423,7 @@ status_ORDER_CREATED:
   en: Ordered
   zh: 已成单
 status_REJECTED:
-  en: Refused by the shop
+  en: Rejected by the shop
   zh: 商城已拒单
 status_RELEASED:
   en: Released
@@ -1435,7 +1435,7 @@ status_RESERVED:
   en: Reserved, message not sent yet
   zh: 已预占，消息未发送
 status_SEND_UNKNOWN:
-  en: Unsure whether the message was sent
+  en: Message may not have been sent
   zh: 消息发送结果未知
 still_paused:
   en: The sale is still paused
@@ -1444,31 +1444,31 @@ still_paused_note:
   en: The recount is done, but nobody can buy from this bucket until you resume it.
   zh: 盘点已完成，但恢复秒杀之前，该桶的用户仍无法抢购。
 stopped:
-  en: 'It stopped before its end. What was done until then:'
+  en: 'Stopped early. Completed so far:'
   zh: 中途停止。此前已完成的内容：
 subject:
   en: Subject
   zh: 对象
 supplies:
-  en: Latest changes of stock
+  en: Recent stock adjustments
   zh: 最近的库存调整
 supply_done:
-  en: The stock is changed.
+  en: Stock adjusted.
   zh: 库存已调整。
 supply_repeated:
-  en: This form was sent before. The stock is changed only once.
+  en: This form was already submitted. The stock was adjusted only once.
   zh: 此表单已提交过，库存只调整了一次。
 switch_act:
-  en: Act again
+  en: Switch to act mode
   zh: 恢复执行
 switch_observe:
-  en: 'Hands off: switch to observe'
+  en: 'Emergency stop: switch to observe mode'
   zh: 紧急停止：切换为只观察
 switched:
-  en: 'Hands off: mode is switched to observe'
+  en: 'Emergency stop: switched to observe mode'
   zh: 已紧急停止：模式已切换为只观察
 switched_note:
-  en: Every instance goes on deciding and comparing, and changes nothing. Changes by hand are refused too.
+  en: All instances keep evaluating and reconciling, but make no changes. Manual changes are also rejected.
   zh: 所有实例继续判断与对账，但不改动任何数据；人工改动同样会被拒绝。
 system:
   en: System
@@ -1492,13 +1492,13 @@ tasks:
   en: Tasks
   zh: 任务
 tasks_note:
-  en: Decisions that the daemon leaves to an operator, the most severe first.
+  en: Problems that need an operator's decision, most severe first.
   zh: 守护进程留给人工决定的事项，最严重的在前。
 technical:
   en: Technical detail
   zh: 技术细节（英文原文）
 ticked_or_all:
-  en: For those that you tick, or else for all {n}. You see a preview first.
+  en: Applies to the selected SKUs, or to all {n} if none is selected. You will see a preview first.
   zh: 作用于勾选的 SKU；未勾选时作用于全部 {n} 个。会先显示预览。
 time:
   en: Time
@@ -1516,22 +1516,22 @@ time_zone:
   en: Time zone
   zh: 时区
 times_after:
-  en: Afterwards
+  en: After
   zh: 修改后
 times_before:
   en: Before
   zh: 修改前
 times_kept:
-  en: A time that you leave empty stays as it is.
+  en: Leave a time empty to keep it unchanged.
   zh: 留空的时间保持不变。
 times_note:
-  en: Write `2026-11-11 20:00`, `now`, or `+2h` from now.
+  en: Enter `2026-11-11 20:00`, `now`, or `+2h` (relative to now).
   zh: 可填写 `2026-11-11 20:00`、`now`，或从现在算起的 `+2h`。
 times_now:
-  en: At present
+  en: Current
   zh: 当前
 to_account:
-  en: Open its account
+  en: View its sale report
   zh: 查看账单
 to_activity:
   en: Back to the activity
@@ -1570,22 +1570,22 @@ total_raised:
   en: I have raised the shop's total
   zh: 我已调高商城的总量
 trend_description:
-  en: The number over time, without sales that could not be read. The table below has the values.
+  en: The value over time, excluding sales that could not be read. The table below lists the values.
   zh: 数值随时间的变化，不含无法读取的秒杀。具体数字见下表。
 unclear_behind:
-  en: Left out because evidence is missing
+  en: Skipped because evidence is missing
   zh: 证据不足而无法判断
 undecided:
-  en: Without an order yet
+  en: No order yet
   zh: 其中尚未成单
 under_way:
-  en: under way
+  en: in progress
   zh: 进行中
 unhold:
-  en: End the hold
+  en: Lift the hold
   zh: 恢复自动修复
 unhold_activity:
-  en: End the hold of the activity
+  en: Lift the activity's hold
   zh: 恢复整个活动的自动修复
 unit_d:
   en: d
@@ -1603,7 +1603,7 @@ units:
   en: Units
   zh: 件数
 units_of_each:
-  en: Units of each SKU
+  en: Units per SKU
   zh: 各 SKU 的数量
 unreadable:
   en: unreadable
@@ -1621,22 +1621,22 @@ verdict:
   en: Verdict
   zh: 结论
 verdict_consistent:
-  en: books agree
+  en: consistent
   zh: 账目一致
 verdict_drift:
-  en: books differ
+  en: drift
   zh: 账目不符
 verdict_incomplete:
-  en: partly compared
+  en: incomplete
   zh: 对账不完整
 version:
   en: Version
   zh: 版本
 waiting:
-  en: What reservations wait for
+  en: What reservations are waiting for
   zh: 预占在等待什么
 waiting_for_order:
-  en: More that wait for their order
+  en: Still waiting for an order
   zh: 另有等待成单
 waits:
   en: Waits
@@ -1645,7 +1645,7 @@ waits_long:
   en: no order for
   zh: 等待出单
 went_wrong:
-  en: That did not work
+  en: The request failed
   zh: 请求未能完成
 what_it_does:
   en: What it does
@@ -1657,46 +1657,46 @@ what_was_done:
   en: What was done
   zh: 已执行的内容
 whole_report:
-  en: the whole report
+  en: the full report
   zh: 完整报告
 withdraw_stock:
   en: Withdraw stock
   zh: 撤回库存
 working:
-  en: Active daemon
+  en: Leader
   zh: 当前守护进程
 wrong_activity:
-  en: Use up to 128 letters, digits, `_`, `-` and `.`, without blanks.
+  en: Use up to 128 letters, digits, `_`, `-` and `.`, with no spaces.
   zh: 最多 128 个字母、数字、`_`、`-` 和 `.`，不能有空格。
 wrong_buckets:
-  en: Write a whole number from 1, which leaves at least 10 units in each bucket.
+  en: Enter a whole number, 1 or more, that leaves at least 10 units in each bucket.
   zh: 请填写不小于 1 的整数，且每个桶至少 10 件。
 wrong_ends:
-  en: 'Pick a day and an hour after the start, or write them: `2026-11-11 22:00`.'
+  en: 'Pick or enter a date and time after the start: `2026-11-11 22:00`.'
   zh: 请选择或填写晚于开始时间的日期和时刻：`2026-11-11 22:00`。
 wrong_file:
   en: Correct the file and choose it again. The limit is 1,000 SKUs.
   zh: 请更正文件后重新选择。最多 1,000 个 SKU。
 wrong_longer_by:
-  en: Write a time with its unit, such as `90m`, and leave the end empty. The new end must be a day before the keys expire.
+  en: Enter a duration with a unit, such as `90m`, and leave the end empty. The new end must be at least a day before the keys expire.
   zh: 请填写带单位的时长，如 `90m`，并将结束时间留空。新的结束时间须比键的过期时间早一天。
 wrong_reason:
-  en: Say why, in at most 10,000 characters.
+  en: Enter a reason, up to 10,000 characters.
   zh: 请写明理由，不超过 10,000 个字符。
 wrong_sku:
-  en: 'Write each SKU once, in a line of its own: `88001`, or with its units `88001 500`. At most 1,000.'
+  en: 'List each SKU once, one per line: `88001`, or `88001 500` with its units. The limit is 1,000 SKUs.'
   zh: 每个 SKU 写一次，单独一行：`88001`，或带数量 `88001 500`。最多 1,000 个。
 wrong_starts:
-  en: 'Pick a day and an hour before the end, or write them: `2026-11-11 20:00`.'
+  en: 'Pick or enter a date and time before the end: `2026-11-11 20:00`.'
   zh: 请选择或填写早于结束时间的日期和时刻：`2026-11-11 20:00`。
 wrong_total:
-  en: Write a whole number in plain digits, such as `500`.
+  en: Enter a whole number using digits only, such as `500`.
   zh: 请填写整数，只用数字，如 `500`。
 wrong_units:
-  en: Write a whole number above 0, such as `500`.
+  en: Enter a whole number above 0, such as `500`.
   zh: 请填写大于 0 的整数，如 `500`。
 wrong_version:
-  en: Write a whole number, such as `1`.
+  en: Enter a whole number, such as `1`.
   zh: 请填写整数，如 `1`。
 your_name:
   en: Your name, for the audit trail

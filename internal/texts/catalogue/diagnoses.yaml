@@ -8,13 +8,13 @@ its list of buyers who got no order was deleted, as by purge.buyers_after; the a
 # Disks, certificates and the daemon's jobs
 see the row of each server, and check redis.addrs and redis.mode: 请查看各服务器的检查结果，并核对 redis.addrs 和 redis.mode
 see the row of each broker: 请查看各 Broker 的检查结果
-'it takes no writes, so nobody can buy: {error}': 不接受写入，用户无法下单：{error}
+'it rejects writes, so nobody can buy: {error}': 不接受写入，用户无法下单：{error}
 'its disk is full, so no order can be made: {error}': 磁盘已满，无法创建订单：{error}
-the broker or its order topic is read-only, and takes no message: 该 Broker 或其下单 Topic 为只读，不接收消息
-give both the permission 6, unless the broker is being drained: 除非正在下线该 Broker，否则请把两者的权限设为 6
-no broker takes order messages, so no buyer gets an order: 没有 Broker 接收下单消息，用户无法出单
+the broker or its order topic is read-only and rejects messages: 该 Broker 或其下单 Topic 为只读，不接收消息
+set the permission of both to 6, unless the broker is being drained: 除非正在下线该 Broker，否则请把两者的权限设为 6
+no broker accepts order messages, so no buyer gets an order: 没有 Broker 接收下单消息，用户无法出单
 its disk is {n} % full: 磁盘已用 {n}%
-'its disk is {n} % full: it takes no message, and deletes unread ones': 磁盘已用 {n}%：不再接收消息，并会删除未消费的消息
+'its disk is {n} % full: it rejects new messages and deletes unread ones': 磁盘已用 {n}%：不再接收消息，并会删除未消费的消息
 'its disk is {n} % full: it deletes its oldest messages, read or not': 磁盘已用 {n}%：会删除最早的消息，无论是否已消费
 'its disk is {n} % full: above 85 % it deletes unread messages': 磁盘已用 {n}%：超过 85% 时会删除未消费的消息
 '{name} is valid until {time}': '{name} 有效期至 {time}'
@@ -23,7 +23,7 @@ its disk is {n} % full: 磁盘已用 {n}%
 renew the certificate: 请更新证书
 'no run has succeeded for over a minute: {error}': 已超过一分钟没有成功运行：{error}
 it hangs: 作业卡住
-remove the cause, or else restart the daemon: 请排除原因，否则重启守护进程
+fix the cause, or restart the daemon: 请排除原因，否则重启守护进程
 
 # Everywhere
 'could not be read: {error}': 无法读取：{error}
@@ -34,13 +34,13 @@ limited: 已设上限
 connected: 已连接
 as configured: 与配置一致
 up to date: 已是最新
-for ever: 永久
+forever: 永久
 run doctor again: 请重新执行 `reconciler doctor`
 run doctor again, with a longer --limit: 请加大 `--limit` 后重新执行 `reconciler doctor`
 'correct the settings: see `reconciler config check`': 请修正配置，参见 `reconciler config check`
-see the rows of Redis: 参见 Redis 各行
-see the other rows of Redis: 参见 Redis 的其他各行
-see the rows of Redis and PostgreSQL: 参见 Redis 和 PostgreSQL 各行
+see the Redis rows: 参见 Redis 各行
+see the other Redis rows: 参见 Redis 的其他各行
+see the Redis and PostgreSQL rows: 参见 Redis 和 PostgreSQL 各行
 
 # The servers' settings
 'redis {addr}: {message}': Redis {addr}：{message}
@@ -74,7 +74,7 @@ set full_page_writes = on in postgresql.conf: 请在 postgresql.conf 中设置 f
 
 # Order numbers
 the view has the order numbers that Redis has: 视图中的订单号与 Redis 中的一致
-? '{differing} of {compared} sampled orders have another number in the view than in Redis. If the view and the trigger are not on your orders, a unit can be released although its order exists. The daemon overwrites none of these numbers'
+? '{differing} of {compared} sampled orders have a different number in the view than in Redis. If the view and the trigger are not on your orders, a unit can be released although its order exists. The daemon overwrites none of these numbers'
 : 抽样的 {compared} 个订单中，有 {differing} 个在视图中的订单号与 Redis 中的不同。如果视图和触发器不在订单表上，已有订单的库存可能被释放。守护进程不会覆盖这些订单号
 ? 'run `reconciler check` with a login that may read your tables: it names the one with Redis''s numbers. Then see "If the order numbers differ" in docs/adopt/adopting.md'
 : 请用能读取业务表的账号执行 `reconciler check`，它会指出 Redis 的订单号在哪个表中。然后参见 docs/adopt/adopting.md 的 `If the order numbers differ` 一节
@@ -90,28 +90,28 @@ no master answered: 没有主节点响应
 version {version} is older than 7.0: 版本 {version} 低于 7.0
 upgrade it: 请升级
 connected to its master: 已连接主节点
-it has lost its master and falls behind: 已与主节点断开，数据正在落后
+it is disconnected from its master and falling behind: 已与主节点断开，数据正在落后
 see its log and the network between the two: 请查看它的日志和主从之间的网络
 'the server does not offer CONFIG GET: see slowlog-log-slower-than and latency-monitor-threshold at its provider': 服务器不提供 CONFIG GET：请在云厂商处查看 slowlog-log-slower-than 和 latency-monitor-threshold
 takes writes: 接受写入
 the last write succeeded: 最近一次写入成功
-a user with limited rights: 权限受限的用户
-'the server does not offer ACL commands: see the rights of the daemon''s login at its provider': 服务器不提供 ACL 命令：请在云厂商处查看守护进程账号的权限
-'{user} with limited rights': '{user}，权限受限'
-'{user} with limited rights; slowlog-log-slower-than and latency-monitor-threshold are not shown to it': '{user}，权限受限；看不到 slowlog-log-slower-than 和 latency-monitor-threshold'
-'the server does not say what the login may do: compare it with deploy/redis/users.acl ({error})': 服务器未告知该账号的权限：请与 deploy/redis/users.acl 核对（{error}）
-the login has what the daemon needs: 账号具备守护进程所需的权限
-'the login lacks {rights}: a job or command fails once it needs one of them, and reservations wait': 账号缺少 {rights}：作业或命令用到时会失败，预占将无人处理
-'the login lacks {rights}: a recount that puts units on sale is refused, and all else works': 账号缺少 {rights}：会回补库存的盘点将被拒绝，其余不受影响
+a user with limited permissions: 权限受限的用户
+'the server does not offer ACL commands: check the permissions of the daemon''s login with your provider': 服务器不提供 ACL 命令：请在云厂商处查看守护进程账号的权限
+'{user} with limited permissions': '{user}，权限受限'
+'{user} with limited permissions; slowlog-log-slower-than and latency-monitor-threshold are not shown to it': '{user}，权限受限；看不到 slowlog-log-slower-than 和 latency-monitor-threshold'
+'the server does not report the login''s permissions: compare them with deploy/redis/users.acl ({error})': 服务器未告知该账号的权限：请与 deploy/redis/users.acl 核对（{error}）
+the login has the permissions that the daemon needs: 账号具备守护进程所需的权限
+'the login is missing {rights}: a job or command fails once it needs one of them, and reservations wait': 账号缺少 {rights}：作业或命令用到时会失败，预占将无人处理
+'the login is missing {rights}: a recount that puts units on sale is refused, and all else works': 账号缺少 {rights}：会回补库存的盘点将被拒绝，其余不受影响
 if the daemon uses this login, run `ACL SETUSER {user}` on every server, and save it (deploy/redis/README.md): 如果守护进程使用该账号，请在每台服务器上执行 `ACL SETUSER {user}` 并保存（deploy/redis/README.md）
 '{n} keys were evicted since the server started: reservations or stock are lost': 服务器启动以来淘汰了 {n} 个键：预占或库存已有丢失
 set maxmemory-policy noeviction, then run `reconciler reconcile --deep`: 请设置 maxmemory-policy noeviction，再执行 `reconciler reconcile --deep`
 '{n} % of maxmemory': 已用 maxmemory 的 {n}%
 '{used}: when it is full, reserving stops': '{used}：写满后将无法预占'
-raise maxmemory if the machine has it, or add masters; closing a version frees nothing, its keys go when its retention ends: 机器内存够用就调大 maxmemory，否则增加主节点；关闭版本不会释放内存，键要到保留期结束才删除
+raise maxmemory if the machine has spare memory, or add masters; closing a version frees nothing, since its keys expire only when its retention ends: 机器内存够用就调大 maxmemory，否则增加主节点；关闭版本不会释放内存，键要到保留期结束才删除
 the last rewrite succeeded: 最近一次重写成功
-'the last rewrite of the append-only file failed: it grows without end': 最近一次 AOF 重写失败：文件会不断增大
-'see the server''s log: disk or memory is short': 请查看服务器日志：磁盘或内存不足
+'the last rewrite of the append-only file failed: the file will keep growing': 最近一次 AOF 重写失败：文件会不断增大
+'check the server''s log: it is low on disk space or memory': 请查看服务器日志：磁盘或内存不足
 the last snapshot succeeded: 最近一次快照成功
 the last snapshot failed: 最近一次快照失败
 the last fork stopped the server for {n} ms: 最近一次 fork 使服务器停顿了 {n} 毫秒
@@ -121,7 +121,7 @@ use smaller servers, or turn transparent huge pages off: 请使用更小的实�
 start the replicas, or see why they lag: 请启动从节点，或排查其延迟的原因
 '{n} bytes, last acknowledged {seconds} s ago': 落后 {n} 字节，{seconds} 秒前最后一次确认
 the replica is still loading: 从节点仍在加载数据
-wait; a failover now would lose what it lacks: 请等待；此时切换会丢失它尚未同步的数据
+wait; a failover now would lose the data that is not yet replicated: 请等待；此时切换会丢失它尚未同步的数据
 '{lag}: a failover now would lose that much': '{lag}：此时切换会丢失这些数据'
 see the replica's load, its disk and the network: 请查看从节点的负载、磁盘和网络
 'the server does not offer CLUSTER INFO: see the state of the cluster at its provider': 服务器不提供 CLUSTER INFO：请在云厂商处查看集群状态
@@ -129,7 +129,7 @@ allow CLUSTER INFO to the daemon's user (deploy/redis/users.acl): 请允许守�
 'the node counts the cluster as failed: some slots have no master': 该节点认为集群已故障：部分槽位没有主节点
 see `redis-cli --cluster check`: 参见 `redis-cli --cluster check`
 '{n} slots are, or may be, without a master': '{n} 个槽位没有或可能没有主节点'
-see which node is away: 请查看哪个节点掉线
+check which node is down: 请查看哪个节点掉线
 ok, {n} nodes: 正常，{n} 个节点
 'the server does not offer SLOWLOG GET: see slow commands at its provider': 服务器不提供 SLOWLOG GET：请在云厂商处查看慢命令
 allow SLOWLOG GET to the daemon's user (deploy/redis/users.acl): 请允许守护进程的用户执行 SLOWLOG GET（deploy/redis/users.acl）
@@ -137,7 +137,7 @@ allow SLOWLOG GET to the daemon's user (deploy/redis/users.acl): 请允许守护
 CONFIG SET slowlog-log-slower-than 2000: 执行 CONFIG SET slowlog-log-slower-than 2000
 nothing in the last 10 minutes, {n} since the start: 最近 10 分钟没有，启动以来共 {n} 条
 '{n} or more slow commands in the last 10 minutes, the slowest {command} with {time}': 最近 10 分钟至少有 {n} 条慢命令，最慢的是 {command}，耗时 {time}
-'see SLOWLOG GET on the server: who runs it, and is it a script of the contract?': 请在服务器上查看 SLOWLOG GET：是谁执行的，是不是数据约定中的脚本？
+'run SLOWLOG GET on the server to find the client, and check whether the command is one of the data contract''s scripts': 请在服务器上查看 SLOWLOG GET：是谁执行的，是不是数据约定中的脚本？
 'the server does not offer LATENCY LATEST: see its latency at its provider': 服务器不提供 LATENCY LATEST：请在云厂商处查看延迟
 allow LATENCY LATEST to the daemon's user (deploy/redis/users.acl): 请允许守护进程的用户执行 LATENCY LATEST（deploy/redis/users.acl）
 latency events are not recorded: 未记录延迟事件
@@ -147,50 +147,50 @@ CONFIG SET latency-monitor-threshold 5: 执行 CONFIG SET latency-monitor-thresh
 see LATENCY DOCTOR on the server: 请在服务器上查看 LATENCY DOCTOR
 
 # Scripts
-all {n} are loaded, and a reading one ran: '{n} 个脚本均已加载，只读脚本执行正常'
+all {n} are loaded, and a read-only script ran: '{n} 个脚本均已加载，只读脚本执行正常'
 'a script that only reads fails, so buyers or repairs fail: {error}': 只读脚本执行失败，抢购或修复也会失败：{error}
 '{n} of {all} scripts are refused, such as {name}.lua, so buyers or repairs fail: {error}': '{all} 个脚本中有 {n} 个被拒绝，如 {name}.lua，抢购或修复会失败：{error}'
 allow SCRIPT LOAD, EVALSHA and EVALSHA_RO to the daemon's user, and the commands and keys of deploy/redis/users.acl: 请允许守护进程的用户执行 SCRIPT LOAD、EVALSHA 和 EVALSHA_RO，以及 deploy/redis/users.acl 中的命令和键
 on Alibaba Cloud set the instance's parameter script_check_enable to 0; or give gateways, consumers and redis.addrs the direct address instead of the proxy's: 阿里云请把实例参数 script_check_enable 设为 0；或者让网关、消费者和 redis.addrs 使用直连地址，不走代理
 'it is a node of a cluster, but is used as a single server: sales on the other nodes are not repaired': 这是集群节点，却被当作单机使用：其他节点上的秒杀得不到修复
 set redis.mode to auto or cluster: 请把 redis.mode 设为 auto 或 cluster
-this login may run no scripts, so they were not tried, and the daemon could repair nothing with it: 该账号不能执行脚本，因此未作测试；守护进程用它也无法修复任何数据
+this login has no permission to run scripts, so they were not tested, and the daemon cannot repair anything with it: 该账号不能执行脚本，因此未作测试；守护进程用它也无法修复任何数据
 if it is meant only for reading, run this again with the daemon's login; else {remedy}: 如果它本就是只读账号，请改用守护进程的账号重试；否则{remedy}
 see the other rows of this server, then try again: 请参见该服务器的其他各行，然后重试
 
 # Keys and sales
-'{n} live scopes measured, without SCAN and MONITOR': 已测量 {n} 个保留期内的库存桶，未使用 SCAN 和 MONITOR
+'{n} live buckets measured, without SCAN or MONITOR': 已测量 {n} 个保留期内的库存桶，未使用 SCAN 和 MONITOR
 'the server does not offer MEMORY USAGE to this login: keys are judged by their number of entries alone': 该账号不能使用 MEMORY USAGE：仅按条目数评估键
-see the rows of the server that holds the scope: 参见该库存桶所在服务器的各行
+see the rows of the server that holds the bucket: 参见该库存桶所在服务器的各行
 an unknown size: 大小未知
 '{n} requests, at most {most} in a shard of {size}': '{n} 个请求，单个分片最多 {most} 个（{size}）'
-'a shard has {n} requests and takes {size}: deleting or moving it stops the server': 某个分片有 {n} 个请求（{size}）：删除或迁移它会阻塞服务器
+'a shard has {n} requests and takes {size}: deleting or moving it blocks the server': 某个分片有 {n} 个请求（{size}）：删除或迁移它会阻塞服务器
 limit requests per user at the gateway; use a new version, or more buckets, for the next sale: 请在网关限制每个用户的请求数；下一场秒杀改用新版本或更多库存桶
 '{n} times the average': 为平均值的 {n} 倍
 the biggest shard has {n} times the average: 最大的分片是平均值的 {n} 倍
 'compare the gateway''s hash with docs/reference/contract.md: FNV-1a-32(request_id) mod 256': 请按 docs/reference/contract.md 核对网关的哈希算法：FNV-1a-32(request_id) mod 256
 '{pending} to send, {undecided} to check': 待发送 {pending} 条，待判定 {undecided} 条
 '{pending} to send, {undecided} to check: more than a sale has units': 待发送 {pending} 条，待判定 {undecided} 条：超过了一场秒杀通常的库存量
-'see `reconciler status`: what do they wait for?': 请用 `reconciler status` 查看它们在等什么
+'run `reconciler status` to see what they are waiting for': 请用 `reconciler status` 查看它们在等什么
 '{n} new requests a second': 每秒 {n} 个新请求
-'{n} new requests a second on one slot: near what one server takes': 单个槽位每秒 {n} 个新请求：接近单台服务器的上限
+'{n} new requests a second on one slot: close to the limit of one server': 单个槽位每秒 {n} 个新请求：接近单台服务器的上限
 more buckets for the next version: 下一个版本请增加库存桶
 'no order of this sale was found here, so it was not compared. If it is yours, name it with --activity. If it is not, name yours': '本库没有找到这个秒杀的订单，因此未作比对。如果是自己的秒杀，请用 --activity 指定它；如果不是，请指定自己的秒杀'
 'Redis holds this older version too, and it was not compared: name it with --version': 'Redis 中还有这个较早的版本，未作比对：请用 --version 指定它'
 'its retention is over and its keys are still there, so it was not compared: delete them, or name the other sales with --activity and --version': '保留期已过，但它的键还在，因此未作比对：请删除这些键，或用 --activity 和 --version 指定其他秒杀'
-'{sale} has orders here and is not registered: nobody settles its stuck reservations or compares its stock': '{sale} 在本库有订单但尚未登记：无人处理其卡住的预占，也未比对库存'
+'{sale} has orders here and is not registered: its stuck reservations are not recovered and its stock is not reconciled': '{sale} 在本库有订单但尚未登记：无人处理其卡住的预占，也未比对库存'
 'run `reconciler scope import {flags}`, or set scopes.discover: import': '请执行 `reconciler scope import {flags}`，或配置 scopes.discover: import'
 every sale in Redis is registered: Redis 中的秒杀均已登记
 'Note: sale {sale} is in Redis, is not registered and has no order here. If it is yours: `reconciler scope import {flags}`.': Redis 中的秒杀 {sale} 未登记，本库也没有它的订单。如果是自己的秒杀：`reconciler scope import {flags}`。
-'Note: sale {sale} is in Redis and is left alone, because another PostgreSQL decides it.': Redis 中的秒杀 {sale} 以另一台 PostgreSQL 为准，不予处理。
+'Note: sale {sale} is in Redis and is ignored, because another PostgreSQL is authoritative for it.': Redis 中的秒杀 {sale} 以另一台 PostgreSQL 为准，不予处理。
 '{n} more sales in Redis are not registered. `reconciler scope import --all` registers yours and lists the others.': Redis 中另有 {n} 场秒杀未登记。`reconciler scope import --all` 会登记自己的秒杀并列出其余的。
 'Note: unregistered sales without recent orders may have been missed: {why}': 近期没有订单的未登记秒杀可能被遗漏：{why}
 
 # PostgreSQL
 'the URL leads to a transaction-mode pooler: a lease cannot be held over it': 该地址指向事务模式的连接池：无法通过它持有租约
 use the server's address, or a pooler in session mode: 请使用数据库本身的地址，或会话模式的连接池
-see whether the server takes more connections: 请确认服务器还能接受新连接
-a session of its own: 独占会话
+check that the server accepts new connections: 请确认服务器还能接受新连接
+a dedicated session: 独占会话
 see whether the login may connect: 请确认该账号可以连接
 it is the primary: 这是主库
 run `reconciler migrate up`, or use the release that belongs to the schema: 请执行 `reconciler migrate up`，或使用与表结构匹配的程序版本
@@ -198,31 +198,31 @@ run the commands that are named, the SQL as the table's owner (docs/adopt/adopti
 cannot be checked on a standby: 无法在备库上检查
 see `reconciler migrate status`: 参见 `reconciler migrate status`
 'nothing is released: {problems}': 所有释放已暂停：{problems}
-releases go on, but {warnings}: 释放照常，但是：{warnings}
-installed, enabled and back-filled on every order table: 每张订单表都已安装、启用并完成回填
+releases continue, but {warnings}: 释放照常，但是：{warnings}
+installed, enabled and backfilled on every order table: 每张订单表都已安装、启用并完成回填
 'no view over the orders is installed: run "reconciler migrate evidence FILE"': 尚未安装订单视图：请执行 `reconciler migrate evidence FILE`
 'the view seckill.order_evidence is missing: run "reconciler migrate evidence FILE"': 视图 seckill.order_evidence 不存在：请执行 `reconciler migrate evidence FILE`
-index the order table's activity column WHERE the reservation id IS NULL, or count such orders by hand: 请为订单表的活动列建立部分索引（条件为预占 ID IS NULL），或手工统计这类订单
+index the order table's activity column WHERE the reservation id IS NULL, or count such orders manually: 请为订单表的活动列建立部分索引（条件为预占 ID IS NULL），或手工统计这类订单
 at least {n}: 至少 {n}
-'{table} has {n} orders of live activities that name no reservation: no fence guards them, and no check sees them': '{table} 中有 {n} 笔保留期内活动的订单没有预占 ID：禁单标记拦不住它们，对账也看不到'
+'{table} has {n} orders of live activities without a reservation id: fences cannot block them, and reconciliation cannot see them': '{table} 中有 {n} 笔保留期内活动的订单没有预占 ID：禁单标记拦不住它们，对账也看不到'
 let the consumer set the reservation id in the transaction that inserts the order (docs/adopt/adopting.md): 请让消费者在插入订单的同一事务中写入预占 ID（docs/adopt/adopting.md）
 'not counted: {why}': 未统计：{why}
-every order of a live activity names its reservation: 保留期内活动的订单都有预占 ID
+every order of a live activity has a reservation id: 保留期内活动的订单都有预占 ID
 see that the login may read seckill.order_evidence (docs/adopt/adopting.md): 请确认该账号可以读取 seckill.order_evidence（docs/adopt/adopting.md）
 the query for {query} reads {table} whole: 查询 {query} 会全表扫描 {table}
 every evidence query has its index: 所有订单查询都有索引
 make an index on the reservation id, and one that begins with activity and SKU: 请为预占 ID 建立索引，再建一个以活动和 SKU 开头的索引
 run doctor again, or try the shop's pg_dump: 请重新执行 `reconciler doctor`，或试运行商城的 pg_dump
 every login that may dump the shop's tables may dump ours: 能备份商城表的账号也都能备份本程序的表
-run the grants that are named; later upgrades keep them whole (docs/operate/postgres.md): 请执行提示中的授权语句；以后升级会自动补全（docs/operate/postgres.md）
-the login has what the daemon and the commands need: 账号具备守护进程和命令所需的权限
-'the login lacks {rights}: a job or command fails once it needs one of them': 账号缺少 {rights}：作业或命令用到时会失败
-'grant the role seckill_daemon to the daemon''s login, and seckill_operator to those of people: upgrades keep these roles complete (docs/adopt/adopting.md)': 请把角色 seckill_daemon 授予守护进程的账号，把 seckill_operator 授予操作人的账号：升级时会自动补全这两个角色的权限（docs/adopt/adopting.md）
+run the listed grants; later upgrades keep them up to date (docs/operate/postgres.md): 请执行提示中的授权语句；以后升级会自动补全（docs/operate/postgres.md）
+the login has the permissions that the daemon and the commands need: 账号具备守护进程和命令所需的权限
+'the login is missing {rights}: a job or command fails once it needs one of them': 账号缺少 {rights}：作业或命令用到时会失败
+'grant the role seckill_daemon to the daemon''s login, and seckill_operator to operators'' logins: upgrades keep these roles up to date (docs/adopt/adopting.md)': 请把角色 seckill_daemon 授予守护进程的账号，把 seckill_operator 授予操作人的账号：升级时会自动补全这两个角色的权限（docs/adopt/adopting.md）
 see the other rows, and that the login has seckill_daemon or seckill_operator: 请参见其他各行，并确认账号具有 seckill_daemon 或 seckill_operator 角色
 it takes writes: 接受写入
 'it is the primary, but read-only: nothing can be fenced, so no unit is released': 这是主库，但处于只读状态：无法设置禁单标记，因此不会释放库存
 timeline and WAL position can be read: 可以读取时间线和 WAL 位置
-'the server refuses them ({error}): a counter shows restores instead, but a clone looks like its original': 服务器拒绝读取（{error}）：改用计数器识别数据恢复，但无法区分克隆库和原库
+'the server refuses them ({error}): a counter detects restores instead, but cannot distinguish a clone from its original': 服务器拒绝读取（{error}）：改用计数器识别数据恢复，但无法区分克隆库和原库
 run `reconciler postgres designate` after every move to a clone or a restored snapshot: 每次切到克隆库或恢复的快照之后，请执行 `reconciler postgres designate`
 '{objection}: orders may be missing here, so nothing is released or compared': '{objection}：本库可能缺少订单，因此不作释放，也不作比对'
 'claims of released reservations may be missing: a late message could still become an order, and releases wait': 已释放预占的裁决可能缺失：迟到的消息仍可能成单，释放暂停中
@@ -233,14 +233,14 @@ Redis has named another server, and nobody has designated this one since: Redis 
 name the publisher in postgres.url, or finish the switch and drop the subscription (docs/operate/postgres.md): 请在 postgres.url 中填写发布端，或完成切换并删除订阅（docs/operate/postgres.md）
 correct postgres.url; only if the shop writes its orders here now, run `reconciler postgres designate {name}`: 请修正 postgres.url；只有商城现在确实把订单写到本库时，才执行 `reconciler postgres designate {name}`
 'this PostgreSQL is not the one that decides: {objection}. Orders may be missing here, so nothing is released or compared: {remedy}': 不应以这台 PostgreSQL 为准：{objection}。本库可能缺少订单，因此不作释放，也不作比对：{remedy}
-Redis names no other server for any live scope: 保留期内的库存桶在 Redis 中都没有指向其他数据库
+Redis names no other server for any live bucket: 保留期内的库存桶在 Redis 中都没有指向其他数据库
 grant seckill_daemon SELECT on seckill.stock_evidence: 请授予 seckill_daemon 对 seckill.stock_evidence 的 SELECT 权限
-seckill.stock_evidence shows whether the shop has its stock back: 可通过 seckill.stock_evidence 确认商城是否已退回库存
-nothing shows that a cancellation gives the shop's stock back; if it does not, buyers of returned units are queued and then refused: 无法确认取消订单后商城是否退回库存；如果没有，抢到退回库存的用户会先排队再被拒单
+seckill.stock_evidence shows whether the shop has restocked: 可通过 seckill.stock_evidence 确认商城是否已退回库存
+cannot verify that the shop restocks after a cancellation; if it does not, buyers of returned units are queued and then refused: 无法确认取消订单后商城是否退回库存；如果没有，抢到退回库存的用户会先排队再被拒单
 create the view seckill.stock_evidence (docs/adopt/adopting.md): 请创建视图 seckill.stock_evidence（docs/adopt/adopting.md）
 see whether the login may read seckill.stock_evidence: 请确认该账号可以读取 seckill.stock_evidence
 '{sale} has {n} units ({added} added, {withdrawn} withdrawn)': '{sale} 共 {n} 件（追加 {added}，撤回 {withdrawn}）'
-'{units}, but a supply is not finished, so Redis sells another number': '{units}，但有一次库存增减尚未完成，Redis 的可售数量与此不同'
+'{units}, but a stock adjustment is unfinished, so Redis offers a different quantity': '{units}，但有一次库存增减尚未完成，Redis 的可售数量与此不同'
 see `reconciler transfer list --open`; the daemon finishes it in mode act: 参见 `reconciler transfer list --open`；守护进程会在 act 模式下完成它
 '{units}; your stock table cannot be compared without seckill.stock_evidence': '{units}；没有 seckill.stock_evidence 就无法比对商城的库存表'
 '{units}, but the shop''s total is {n}: the last buyers will be queued and then refused': '{units}，但商城的总量是 {n}：最后几位用户会先排队再被拒单'
@@ -251,7 +251,7 @@ lower the total in your stock table to {n}: 请把库存表中的总量调低到
 # Clocks
 synchronise the clocks of the machines (NTP): 请同步各机器的时钟（NTP）
 '{offset} off PostgreSQL''s, ± {error}': 与 PostgreSQL 相差 {offset}，误差 ± {error}
-'{offset} off PostgreSQL''s, ± {error}: evidence of messages is unknown': 与 PostgreSQL 相差 {offset}，误差 ± {error}：无法判定消息的去向
+'{offset} off PostgreSQL''s, ± {error}: the state of messages cannot be determined': 与 PostgreSQL 相差 {offset}，误差 ± {error}：无法判定消息的去向
 
 # RocketMQ
 name server: NameServer
@@ -266,7 +266,7 @@ set rocketmq.name_servers to the name servers (by default port 9876), or run the
 this is a proxy's gRPC port, through which the daemon can neither send nor read: 这是 Proxy 的 gRPC 端口，守护进程无法通过它发送或读取
 'set rocketmq.name_servers to the proxy''s remoting port: its remotingListenPort, by default 8080': 请把 rocketmq.name_servers 设为 Proxy 的 Remoting 端口，即 remotingListenPort，默认 8080
 'the proxy refuses the account, so nothing is sent or settled: {error}': Proxy 拒绝了该账号，无法发送消息，也无法了结预占：{error}
-correct rocketmq.access_key and rocketmq.secret_key, and grant the rights in docs/adopt/rocketmq.md: 请修正 rocketmq.access_key 和 rocketmq.secret_key，并按 docs/adopt/rocketmq.md 授权
+correct rocketmq.access_key and rocketmq.secret_key, and grant the permissions in docs/adopt/rocketmq.md: 请修正 rocketmq.access_key 和 rocketmq.secret_key，并按 docs/adopt/rocketmq.md 授权
 the name servers have no route for topic {topic}: NameServer 上没有 Topic {topic} 的路由
 create the topic, or correct {setting}: 请创建该 Topic，或修正 {setting}
 'rocketmq.dead_letter_topic has no route: expired reservations wait and keep their units': rocketmq.dead_letter_topic 没有路由：过期预占会一直等待并占用库存
@@ -302,15 +302,15 @@ once a later buyer has an order, or after {time}: 在更晚的用户成单后或
 the online consumers of {group} do not subscribe to {topic}: 消费组 {group} 的在线消费者没有订阅 {topic}
 correct the consumer, or rocketmq.topic and rocketmq.consumer_group: 请修正消费者，或 rocketmq.topic 和 rocketmq.consumer_group
 no tag: 空 Tag
-'the consumers select by {type}: whether that takes messages with {tag} is not known here': 消费者按 {type} 过滤：无法确认是否会接收带 {tag} 的消息
+'the consumers select by {type}: whether that matches messages with {tag} is not known here': 消费者按 {type} 过滤：无法确认是否会接收带 {tag} 的消息
 compare it with rocketmq.tag: 请与 rocketmq.tag 核对
-'the consumers take {expression}, and order messages carry {tag}: they are skipped, and count as consumed': 消费者订阅的是 {expression}，而订单消息带的是 {tag}：这些消息会被跳过并视为已消费
+'the consumers subscribe to {expression}, and order messages carry {tag}: they are skipped, and count as consumed': 消费者订阅的是 {expression}，而订单消息带的是 {tag}：这些消息会被跳过并视为已消费
 make gateway, consumer and rocketmq.tag agree: 请让网关、消费者和 rocketmq.tag 保持一致
-'{expression} takes messages with {tag}': '{expression} 会接收带 {tag} 的消息'
+'{expression} matches messages with {tag}': '{expression} 会接收带 {tag} 的消息'
 all in the route: 均在路由中
 '{brokers} had the topic and are out of the route: expired reservations wait, since their messages may be there': '{brokers} 曾有该 Topic，现已不在路由中：消息可能在上面，因此过期预占只能等待'
-'start them; one that is gone for good: `reconciler broker forget NAME`': 请启动它们；已永久下线的请执行 `reconciler broker forget NAME`
-grant rocketmq.access_key the rights in docs/adopt/rocketmq.md; expired reservations wait until then: 请按 docs/adopt/rocketmq.md 为 rocketmq.access_key 授权；在此之前过期预占只能等待
+'start them; if one was removed permanently, run `reconciler broker forget NAME`': 请启动它们；已永久下线的请执行 `reconciler broker forget NAME`
+grant rocketmq.access_key the permissions in docs/adopt/rocketmq.md; expired reservations wait until then: 请按 docs/adopt/rocketmq.md 为 rocketmq.access_key 授权；在此之前过期预占只能等待
 see the proxy's log, and whether the broker runs; expired reservations wait until then: 请查看 Proxy 的日志，并确认 Broker 在运行；在此之前过期预占只能等待
 '{version}, {n} queues': '{version}，{n} 个队列'
 behind a proxy, which hides its version, retention and clock; {n} queues: 位于 Proxy 之后，看不到版本、保留时间和时钟；{n} 个队列
@@ -318,8 +318,8 @@ offsets, order messages, retries and dead letters can be read: 位点、订单�
 whether a message has failed: 消息是否消费失败
 whether the group has caught up and passed a probe: 消费组是否已追上进度并越过探测消息
 whether a probe was stored: 探测消息是否已存储
-'{reads} cannot be read ({error}). The daemon cannot see {what}. It still sends messages again and confirms orders, but releases no expired reservation by itself': 无法读取 {reads}（{error}）。守护进程无法得知{what}。它仍会重发消息、确认订单，但不会自行释放过期预占
-grant rocketmq.access_key the rights in docs/adopt/rocketmq.md, and create rocketmq.reader_group if the service needs that. Where the service forbids a request, let the consumer call reject_reservation, or approve the task evidence_stuck: 请按 docs/adopt/rocketmq.md 为 rocketmq.access_key 授权，服务有要求时创建 rocketmq.reader_group。如果服务禁止该请求，请让消费者调用 reject_reservation，或批准 evidence_stuck 任务
+'{reads} cannot be read ({error}). The daemon cannot see {what}. It still sends messages again and confirms orders, but does not release expired reservations automatically': 无法读取 {reads}（{error}）。守护进程无法得知{what}。它仍会重发消息、确认订单，但不会自行释放过期预占
+grant rocketmq.access_key the permissions in docs/adopt/rocketmq.md, and create rocketmq.reader_group if the service needs that. Where the service forbids a request, let the consumer call reject_reservation, or approve the task evidence_stuck: 请按 docs/adopt/rocketmq.md 为 rocketmq.access_key 授权，服务有要求时创建 rocketmq.reader_group。如果服务禁止该请求，请让消费者调用 reject_reservation，或批准 evidence_stuck 任务
 see the broker's log: 请查看 Broker 的日志
 'the account may not read {topics}: expired reservations wait and keep their units ({error})': 该账号无权读取 {topics}：过期预占会一直等待并占用库存（{error}）
 'grant rocketmq.access_key SUB (ACL 2.0: Sub and Get) on these topics, on the consumer group and on the group TOOLS_CONSUMER: see docs/adopt/rocketmq.md': 请为 rocketmq.access_key 授予这些 Topic、消费组以及 TOOLS_CONSUMER 组的 SUB 权限（ACL 2.0 为 Sub 和 Get），参见 docs/adopt/rocketmq.md
@@ -330,10 +330,10 @@ the order, retry, delay and dead-letter topics can be read: 订单、重试、�
 'set the group''s offsets back to before the sale: `mqadmin resetOffsetByTime`': 请把位点重置到秒杀开始之前：`mqadmin resetOffsetByTime`
 'retries wait in the timer wheel, which cannot be read: expired reservations wait and keep their units': 重试消息在时间轮中，无法读取：过期预占会一直等待并占用库存
 set the broker's timerInterceptDelayLevel=false: 请为 Broker 配置 timerInterceptDelayLevel=false
-'the last {n} of the delay levels cannot be read: while anybody''s message waits there, expired reservations wait too': 最后 {n} 个延迟级别无法读取：只要其中有任何消息，过期预占就只能等待
+'the last {n} of the delay levels cannot be read: while any message waits there, expired reservations wait too': 最后 {n} 个延迟级别无法读取：只要其中有任何消息，过期预占就只能等待
 keep the broker's messageDelayLevel to 18 values, or leave the further ones unused: 请把 Broker 的 messageDelayLevel 限制在 18 级以内，或不使用多出的级别
 all can be read: 均可读取
-'messages are kept for {messages}, claims for {claims}: purge cannot keep to that, and where claims go by their age alone (an older daemon, seckill.purge_claims) a late message could make an order for a unit that was given back': 消息保留 {messages}，裁决只保留 {claims}：清理无法按此执行；如果仅按时间删除裁决（旧版守护进程、seckill.purge_claims），迟到的消息可能为已回补的库存成单
+'messages are kept for {messages}, claims for {claims}: purge cannot honour that, and if claims are deleted by age alone (an older daemon, seckill.purge_claims) a late message could create an order for a released unit': 消息保留 {messages}，裁决只保留 {claims}：清理无法按此执行；如果仅按时间删除裁决（旧版守护进程、seckill.purge_claims），迟到的消息可能为已回补的库存成单
 raise purge.claims_after, or lower the broker's fileReservedTime: 请调大 purge.claims_after，或调小 Broker 的 fileReservedTime
 'messages are kept for {messages}, dead letters are held for {held}: they vanish before they are decided': 消息保留 {messages}，死信却要等待 {held}：判定之前死信就已被删除
 raise the broker's fileReservedTime, or lower fencer.dead_letter_after: 请调大 Broker 的 fileReservedTime，或调小 fencer.dead_letter_after
@@ -350,16 +350,16 @@ the order of reservation {id} has no claim, although the back-fill has ended: �
 the daemon's message fits the gateway's: 守护进程的消息与网关的一致
 'the consumer has understood a message of the daemon, although it differs: {what}': 守护进程的消息与网关的不同，但消费者已能正确处理：{what}
 'the daemon''s message differs from the gateway''s: {what}': 守护进程的消息与网关的不同：{what}
-'{seen}; a person has overruled this, so releases go on': '{seen}；操作人已确认忽略，释放照常'
-'{seen}: buyers could lose their purchase, so the releases that rest on this wait': '{seen}：用户可能因此丢单，依赖这项检查的释放已暂停'
+'{seen}; an operator has overridden this, so releases continue': '{seen}；操作人已确认忽略，释放照常'
+'{seen}: buyers could lose their purchase, so releases that depend on this sanity check are blocked': '{seen}：用户可能因此丢单，依赖这项检查的释放已暂停'
 use the settings that are shown with the two messages, and restart the daemon: 请采用随两条消息一起给出的配置，然后重启守护进程
 '{seen}; the daemon still sends, but holds those buyers'' releases until one of its messages leads to a claim': '{seen}；守护进程照常补发，但在其消息产生裁决之前，不会释放这些用户的库存'
 'This route would match the user properties. Remove its activity from any other route:': 以下路由可使用户属性一致。请同时把该活动从其他路由中移除：
 'Confirm these values first, since each may be one tenant''s id or a load-test flag: {names}.': 请先确认这些取值，它们可能只是某个租户的编号或压测标记：{names}。
-Buyers who already wait need the constant, or the field added to their reservations before the restart.: 已在等待的用户需要改用常量，或在重启前把该字段补写进他们的预占记录。
+Buyers who are already waiting need the constant, or the field added to their reservations before the restart.: 已在等待的用户需要改用常量，或在重启前把该字段补写进他们的预占记录。
 'The gateway sent:': 网关发送的是：
 'The daemon would send:': 守护进程将发送的是：
 'These settings would match (if a route names this activity, the tag belongs there):': 以下配置可与之匹配（如果该活动有单独的路由，Tag 应写在路由中）：
-No key of the gateway's message tells its reservation, so the daemon cannot find it. Let the gateway add the message id as a key.: 网关消息的 Key 都无法对应到预占，守护进程找不到它。请让网关把消息 ID 加为 Key。
-The reservation in Redis lacks {fields}. Let the gateway store that there, or write a constant in its place.: 预占记录中缺少 {fields}。请让网关写入这些字段，或在配置中改用常量。
+No key of the gateway's message identifies its reservation, so the daemon cannot find it. Let the gateway add the message id as a key.: 网关消息的 Key 都无法对应到预占，守护进程找不到它。请让网关把消息 ID 加为 Key。
+The reservation in Redis is missing {fields}. Have the gateway store that in the reservation, or use a constant instead.: 预占记录中缺少 {fields}。请让网关写入这些字段，或在配置中改用常量。
 'Check that these are constants; they had one value in all messages that were read: {fields}.': 请确认以下字段确为常量，它们在读到的所有消息中取值相同：{fields}。

@@ -10,6 +10,7 @@
 #
 # KIND/CAUSE replaces parts of KIND for one cause. {task}, {activity} and {sku} are ids. {version} and {bucket} are
 # the flags that select the version or the bucket.
+# The English title of a halt is a log message, so it must not change.
 
 release_storm:
   risk: buyers_wait
@@ -18,36 +19,38 @@ release_storm:
     zh: 大量用户未成单，释放已熔断
   means:
     en: >-
-      More reservations have neither an order nor a rejection than `fencer.max_release` allows. The consumer may have declined
-      them, but a wrong tag, topic or group, a swallowed error or a skipped backlog looks the same. A resend can save these buyers
-      until they are released.
+      The number of reservations with neither an order nor a rejection exceeds `fencer.max_release`. The consumer may
+      have declined them, but a wrong tag, topic or group, a swallowed error or a skipped backlog has the same symptoms.
+      Resending can recover these purchases until the reservations are released.
     zh: 既未成单也未被明确拒绝的预占数量超过了 `fencer.max_release`。可能是消费者有意拒单，但 Tag、Topic 或消费组配错、异常被吞掉、堆积消息被跳过也会有同样的现象。释放之前，重发消息仍可挽回这些用户。
   steps:
     - en: >-
-        Check topic, consumer group and consumer first: `reconciler doctor`. If messages were skipped or dropped, fix the consumer and resend them:
-        `reconciler task approve --kind release_storm --activity {activity} --action resend --reason "what you found"`.
+        Check the topic, consumer group and consumer first: `reconciler doctor`. If messages were skipped or dropped,
+        fix the consumer and resend them: `reconciler task approve --kind release_storm --activity {activity} --action
+        resend --reason "what you found"`.
       zh: 先排查 Topic、消费组和消费者：`reconciler doctor`。如果消息被跳过或丢弃，请修复消费者后重发：`reconciler task approve --kind release_storm --activity {activity} --action resend --reason "排查结论"`。
     - en: >-
         The tasks close automatically when the orders arrive. If none do, check that all members of the group subscribe to the same tag, and that
         the consumer does not acknowledge messages on errors.
       zh: 订单生成后任务会自动关闭。若仍无订单，请确认消费组内所有实例订阅的 Tag 一致，且消费者没有在出错时照样确认消息。
     - en: >-
-        If the consumer declined these buyers deliberately, release up to N of them at their expiry:
-        `reconciler task approve --kind release_storm --activity {activity} --max N --reason "what you found"`. Add `--dry-run` to list them first.
+        If the consumer declined these buyers deliberately, release up to N reservations as they expire: `reconciler
+        task approve --kind release_storm --activity {activity} --max N --reason "what you found"`. Add `--dry-run` to
+        list them first.
       zh: 如果消费者是有意拒绝这些用户，可批准在过期时释放至多 N 条：`reconciler task approve --kind release_storm --activity {activity} --max N --reason "排查结论"`。加上 `--dry-run` 可先查看清单。
     - en: >-
         Otherwise, and only when you know why the orders are missing, allow another batch of releases: `reconciler task resolve {task}
         --reason "what you found"`.
       zh: 查明未成单的原因后，再解除熔断、放行下一批：`reconciler task resolve {task} --reason "排查结论"`。
     - en: >-
-        If the consumer declines because the shop has run out of stock, the halt will come again until the daemon can see that stock:
-        create the view `seckill.stock_evidence`, if it is missing.
+        If the consumer declines orders because the shop is out of stock, the halt will recur until the daemon can read
+        the shop's stock. Create the `seckill.stock_evidence` view if it is missing.
       zh: 如果消费者是因为商城库存售罄而拒单，在守护进程能看到商城库存之前，熔断会反复出现：如尚未创建视图 `seckill.stock_evidence`，请创建。
   wait:
-    en: Staying halted is safe. The sale goes on, but these buyers keep waiting and their units stay off sale.
+    en: It is safe to stay halted. The sale continues, but these buyers keep waiting and their units stay off sale.
     zh: 保持熔断是安全的。秒杀照常进行，但这些用户会继续等待，其库存暂不回补。
   ask:
-    en: What did you find when you checked topic, consumer group and consumer?
+    en: What did you find when you checked the topic, consumer group and consumer?
     zh: Topic、消费组和消费者的排查结论是什么？
 
 release_storm/not_refenced:
@@ -57,43 +60,45 @@ release_storm/not_refenced:
     zh: 历史释放未能补设禁单标记，已熔断
   means:
     en: >-
-      PostgreSQL changed, and Redis has lost some of this bucket's released reservations. They cannot be fenced again,
-      so a late message could still become an order for a unit that was sold to someone else.
+      PostgreSQL failed over or was restored, and Redis has lost some of this bucket's released reservations. They
+      cannot be fenced again, so a late message could still create an order for a unit that was sold to someone else.
     zh: PostgreSQL 发生过切换或恢复，而 Redis 丢失了该桶的部分已释放预占，无法为其补设禁单标记。迟到的消息仍可能成单，而对应库存已经卖给了别人。
   steps:
-    - en: Repair the key that the task names, restore Redis, or close the bucket.
+    - en: Repair the key listed in the task, restore Redis, or close the bucket.
       zh: 修复任务中列出的键，或恢复 Redis 数据，或关闭该桶。
-    - en: 'Fence what can be found: `reconciler reconcile {bucket} --deep --repair`.'
+    - en: 'Fence the reservations that can still be found: `reconciler reconcile {bucket} --deep --repair`.'
       zh: 为还能找到的预占补设禁单标记：`reconciler reconcile {bucket} --deep --repair`。
     - en: >-
-        Wait until no old message can be delivered any more. Then run `reconciler task resolve {task} --reason "what you
+        Wait until old messages can no longer be delivered. Then run `reconciler task resolve {task} --reason "what you
         found"`.
       zh: 确认不会再有旧消息投递后，执行 `reconciler task resolve {task} --reason "排查结论"`。
   wait:
-    en: Staying halted is safe. Do not replay old messages meanwhile.
+    en: It is safe to stay halted. Do not replay old messages in the meantime.
     zh: 保持熔断是安全的。期间不要重放旧消息。
   ask:
-    en: How did you make sure that no old message can still become an order?
+    en: How did you verify that old messages can no longer create orders?
     zh: 如何确认旧消息不会再成单？
 
 rejection_storm:
   risk: buyers_wait
   title:
-    en: The consumer rejects most buyers of an activity
+    en: The consumer is rejecting most buyers in an activity
     zh: 消费者拒绝了该活动的大多数用户
   means:
     en: >-
-      The consumer has marked most of this activity's recent reservations `REJECTED` in Redis. Nothing is halted: their units go back on
-      sale. If it treats an error as a refusal, genuine buyers are losing their purchases.
+      The consumer has marked most of this activity's recent reservations `REJECTED` in Redis. Nothing is halted: their
+      units go back on sale. If the consumer treats errors as rejections, legitimate buyers are losing their purchases.
     zh: 消费者在 Redis 中把该活动近期的大多数预占标记为 `REJECTED`。释放未熔断，其库存会照常回补。如果消费者把异常当成了拒单，正常用户正在丢单。
   steps:
-    - en: Check the consumer's log for why it rejects these buyers. If that is a fault, fix it or roll it back.
+    - en: Check the consumer's log to see why it is rejecting these buyers. If it is faulty, fix it or roll it back.
       zh: 查看消费者日志，确认拒单原因。如属故障，请修复或回滚。
     - en: >-
         The task closes automatically one `fencer.max_release.window` after the rejections stop. To close it now and mute it for one window, run
         `reconciler task resolve {task} --reason "what you found"`.
       zh: 拒单停止后再过一个 `fencer.max_release.window`，任务会自动关闭。如需立即关闭并在一个窗口内不再提醒，执行 `reconciler task resolve {task} --reason "排查结论"`。
-    - en: If so many rejections are normal in your shop, have the consumer call `seckill.reject_reservation`. Those rejections notify nobody.
+    - en: >-
+        If this rejection rate is normal for your shop, have the consumer call `seckill.reject_reservation`. Those
+        rejections do not trigger notifications.
       zh: 如果大量拒单属于正常情况，请让消费者调用 `seckill.reject_reservation`，这类拒单不会触发通知。
   wait:
     en: Nothing is oversold, but rejected buyers have to buy again.
@@ -106,16 +111,18 @@ postgres_changed:
     zh: PostgreSQL 发生切换或恢复，释放已熔断
   means:
     en: >-
-      The newest fences may be lost. Until the daemon has set them again, a late message could become an order for a
-      unit that was already released.
+      The most recent fences may have been lost. Until the daemon restores them, a late message could create an order
+      for a unit that was already released.
     zh: 最近写入的禁单标记可能已丢失。在守护进程补设完成之前，已释放的预占仍可能因迟到的消息而成单。
   steps:
-    - en: 'Let the job `refence` finish; it lifts the halt by itself. See what holds it up: `reconciler job list`.'
+    - en: >-
+        Wait for the `refence` job, which lifts the halt automatically. Check what is blocking it: `reconciler job
+        list`.
       zh: 等待 `refence` 作业跑完，熔断会自动解除。查看进度或卡点：`reconciler job list`。
-    - en: 'Afterwards look for lost or double orders: `reconciler reconcile --deep`.'
+    - en: 'Then check for lost orders and overselling: `reconciler reconcile --deep`.'
       zh: 完成后检查是否丢单或一货两卖：`reconciler reconcile --deep`。
   wait:
-    en: Safe while a daemon runs in mode `act`. This task cannot be resolved by hand.
+    en: It is safe to wait while a daemon is running in `act` mode. This task cannot be resolved manually.
     zh: 只要守护进程以 `act` 模式运行，就可以等。此任务不能手动关闭。
 
 postgres_changed/other_server:
@@ -125,8 +132,8 @@ postgres_changed/other_server:
     zh: 连接的 PostgreSQL 与记录不符，修复已全部停止
   means:
     en: >-
-      Redis names another server as the one with the orders. Orders may be missing here, so nothing is sent, released or
-      compared.
+      According to Redis, the orders are on a different server. This one may be missing orders, so sending, releasing
+      and reconciliation have stopped.
     zh: Redis 中记录的订单库不是当前连接的这一台。当前库可能缺少订单，因此补发、释放和对账都已停止。
   steps:
     - en: 'Compare the two servers: `reconciler postgres show`.'
@@ -136,7 +143,7 @@ postgres_changed/other_server:
     - en: 'Only if the shop has moved to this server: `reconciler postgres designate NAME`.'
       zh: 仅当商城确已迁到当前这台时，才执行 `reconciler postgres designate NAME`。
   wait:
-    en: Staying halted is safe. Designating the wrong server can sell units twice.
+    en: It is safe to stay halted. Designating the wrong server can cause overselling.
     zh: 保持现状是安全的。指定错了服务器会导致一货两卖。
 
 fence_not_ready:
@@ -146,20 +153,22 @@ fence_not_ready:
     zh: 禁单标记机制未就绪，释放已熔断
   means:
     en: >-
-      Without the trigger, nothing stops an order for a released unit. So no further unit is released, and expired
-      reservations keep their stock.
+      Without the trigger, nothing blocks an order for a released unit. No more units are released, so expired
+      reservations continue to hold stock.
     zh: 订单表上的触发器不生效，就拦不住已释放预占的订单。因此暂停一切释放，过期预占继续占用库存。
   steps:
-    - en: 'Find the table and the SQL that repairs it: `reconciler doctor`.'
+    - en: 'Find the affected table and the SQL to repair it: `reconciler doctor`.'
       zh: 查出是哪张表以及修复用的 SQL：`reconciler doctor`。
-    - en: Run that SQL as the table's owner. Releases then continue, unless a new task asks for a back-fill.
+    - en: Run that SQL as the table's owner. Releases then resume, unless a new task asks for a backfill.
       zh: 以表属主身份执行该 SQL，释放会自动恢复；如有漏网订单，新任务会提示回填。
     - en: >-
-        Look for orders that slipped through with `reconciler reconcile --deep`. Then run `reconciler task resolve
-        {task}`.
+        Run `reconciler reconcile --deep` to check for orders that bypassed the trigger. Then run `reconciler task
+        resolve {task}`.
       zh: 用 `reconciler reconcile --deep` 排查漏网的订单，然后执行 `reconciler task resolve {task}`。
   wait:
-    en: Safe if nothing was ever released. Otherwise repair it now, and replay no messages until then.
+    en: >-
+      It is safe to wait if nothing has ever been released. Otherwise, fix the trigger now, and do not replay messages
+      until it is fixed.
     zh: 如果从未释放过库存，可以等。否则请立即修复，修好之前不要重放消息。
 
 control_failed:
@@ -169,17 +178,19 @@ control_failed:
     zh: 守护进程可能查错了地方，释放已暂停
   means:
     en: >-
-      Before the daemon believes that an order or a message is missing, it looks for some that must be there. It has not
-      found them, so a release could cancel a real buyer's purchase.
+      Before treating an order or message as missing, the daemon runs a sanity check: it looks up some that must exist.
+      It did not find them, so a release could cancel a legitimate purchase.
     zh: 在认定订单或消息不存在之前，守护进程会先查找一些必定存在的样本。这次没有找到，此时释放可能让抢购成功的用户丢单。
   steps:
-    - en: 'See what differs, and put it right: `reconciler doctor`. The task then ends by itself.'
+    - en: 'Find the mismatch and fix it: `reconciler doctor`. The task then closes automatically.'
       zh: 查看哪里不一致并加以修正：`reconciler doctor`。之后任务自动关闭。
   wait:
-    en: Waiting is safe. Orders are still confirmed and unsent messages are sent; expired reservations keep their units.
+    en: >-
+      It is safe to wait. Orders are still confirmed and unsent messages are still sent. Expired reservations continue
+      to hold stock.
     zh: 可以等。订单照常确认，未发送的消息照常补发；过期预占继续占用库存。
   ask:
-    en: Resolving overrules the check, and releases go on in this version. Why is that safe?
+    en: Resolving this task overrides the sanity check and resumes releases for this version. Why is that safe?
     zh: 关闭任务即跳过此项校验，该版本将恢复释放。为什么这样做是安全的？
 
 control_failed/no_orders_here:
@@ -188,17 +199,19 @@ control_failed/no_orders_here:
     zh: 当前数据库没有该秒杀的订单，释放已暂停
   means:
     en: >-
-      Redis says that five or more reservations have an order, and none of those is in this database. The daemon may
-      work on another environment's Redis, or the view may miss the orders. It would then release units that are sold.
+      Redis shows orders for five or more reservations, but none of those orders is in this database. The daemon may be
+      connected to another environment's Redis, or the view may omit the orders. In either case, it would release sold
+      units.
     zh: Redis 显示至少五条预占已成单，但当前数据库中一条也查不到。守护进程可能连到了其他环境的 Redis，或者视图漏掉了这些订单。此时释放会把已售出的库存放回去。
   steps:
     - en: >-
-        Check that `redis.addrs` and `postgres.url` belong to one environment, and that the view
-        `seckill.order_evidence` shows the sale's orders with their reservation ids.
+        Check that `redis.addrs` and `postgres.url` point to the same environment, and that the `seckill.order_evidence`
+        view returns the sale's orders with their reservation ids.
       zh: 确认 `redis.addrs` 和 `postgres.url` 属于同一环境，且 `seckill.order_evidence` 视图能查到该秒杀的订单及其预占 ID。
     - en: >-
-        Only if this is the right database and those orders are gone for good, overrule the check for this version: `reconciler task resolve {task}
-        --reason "what you found"`. Otherwise the task ends by itself once the check passes.
+        Override the check for this version only if this is the right database and those orders are permanently gone:
+        `reconciler task resolve {task} --reason "what you found"`. Otherwise, the task closes automatically once the
+        check passes.
       zh: 仅当确认数据库无误、且这些订单确已不存在时，可对该版本跳过此项校验：`reconciler task resolve {task} --reason "排查结论"`。否则校验通过后任务自动关闭。
 
 control_failed/orders_unclaimed:
@@ -208,18 +221,23 @@ control_failed/orders_unclaimed:
     zh: 有订单未经过触发器，释放已暂停
   means:
     en: >-
-      The view shows orders that the trigger has not claimed. It was off, or it watches another column than the view
-      reads. It would then not refuse a late order for a released unit either, so no sale releases.
+      The view returns orders that the trigger has not claimed. Either the trigger was disabled, or it and the view use
+      different columns. It would also fail to block a late order for a released unit, so releasing is halted for all
+      sales.
     zh: 视图中有订单没有被触发器登记。可能是触发器曾被关闭，或它监视的列与视图读取的不是同一列。这样它也拦不住已释放预占的迟到订单，因此所有秒杀都暂停释放。
   steps:
     - en: >-
-        Make sure that every order has its reservation id in the column that `seckill.order_table` names, old orders too.
-        Then run `SELECT seckill.restart_backfill('TABLE')` and `CALL seckill.backfill_order_fence('TABLE')`.
+        Make sure that all orders, including old ones, have their reservation id in the column registered in
+        `seckill.order_table`. Then run `SELECT seckill.restart_backfill('TABLE')` and `CALL
+        seckill.backfill_order_fence('TABLE')`.
       zh: 确保所有订单（包括历史订单）都把预占 ID 写在 `seckill.order_table` 登记的列中，然后依次执行 `SELECT seckill.restart_backfill('TABLE')` 和 `CALL seckill.backfill_order_fence('TABLE')`。
-    - en: 'The task then ends by itself. Look for orders that slipped through: `reconciler reconcile --deep`.'
+    - en: >-
+        The task then closes automatically. Check for orders that bypassed the trigger: `reconciler reconcile --deep`.
       zh: 之后任务自动关闭。再检查是否有漏网订单：`reconciler reconcile --deep`。
   wait:
-    en: Safe if nothing was ever released. Otherwise repair it now, and replay no messages until then.
+    en: >-
+      It is safe to wait if nothing has ever been released. Otherwise, fix the trigger now, and do not replay messages
+      until it is fixed.
     zh: 如果从未释放过库存，可以等。否则请立即修复，修好之前不要重放消息。
 
 control_failed/no_messages_here:
@@ -228,18 +246,19 @@ control_failed/no_messages_here:
     zh: 该秒杀的消息不在当前 Topic 上，释放已暂停
   means:
     en: >-
-      Several of the gateway's messages for this sale are missing on the topic and under the key that the cause names, and
-      none was ever found there. The gateway may use another topic. A message that still waits there would count as lost,
-      and its buyer would lose the purchase.
+      Several of the gateway's messages for this sale were not found under the topic and key shown in the cause, and
+      none has ever been found there. The gateway may be using another topic. A message still queued on that topic would
+      be treated as lost, and its buyer would lose the purchase.
     zh: 按原因中给出的 Topic 和消息键，网关为该秒杀发送的多条消息都找不到，而且从未找到过一条。网关可能使用了别的 Topic。在那里排队的消息会被当作丢失，用户随之丢单。
   steps:
     - en: >-
-        Set `rocketmq.topic` and `rocketmq.key` as the gateway has them, or give this activity its own topic in
-        `rocketmq.routes`. Then restart the daemon. It sends the messages that are missing there again.
+        Set `rocketmq.topic` and `rocketmq.key` to match the gateway, or give this activity its own topic in
+        `rocketmq.routes`. Then restart the daemon, which resends any messages missing from that topic.
       zh: 按网关的实际配置修改 `rocketmq.topic` 和 `rocketmq.key`，或在 `rocketmq.routes` 中为该活动单独指定 Topic，然后重启守护进程。该 Topic 上缺失的消息会自动补发。
     - en: >-
-        Only if topic and key are right and those messages were lost or never sent, overrule the check for this version: `reconciler task resolve {task}
-        --reason "what you found"`. Otherwise the task ends by itself once the check passes.
+        Override the check for this version only if the topic and key are correct and those messages were lost or never
+        sent: `reconciler task resolve {task} --reason "what you found"`. Otherwise, the task closes automatically once
+        the check passes.
       zh: 仅当确认 Topic 和消息键无误、且这些消息确已丢失或从未发出时，可对该版本跳过此项校验：`reconciler task resolve {task} --reason "排查结论"`。否则校验通过后任务自动关闭。
 
 control_failed/message_differs:
@@ -248,47 +267,49 @@ control_failed/message_differs:
     zh: 消费者可能无法识别守护进程的消息，释放已暂停
   means:
     en: >-
-      The daemon sent these buyers' messages, and no order came. Its message differs from the gateway's, as the cause
-      says, and none has ever led to an order. The buyers keep their units and wait.
+      The daemon sent these buyers' messages, but no orders were created. Its messages differ from the gateway's (see
+      the cause), and none has ever produced an order. The buyers still hold their units and are waiting.
     zh: 这些用户的消息由守护进程补发，但没有成单。补发的消息与网关的不一致（见原因），而且从未有一条成单。用户仍占着库存，正在等待。
   steps:
     - en: >-
-        Take `rocketmq.tag`, `rocketmq.key`, `rocketmq.body` and the user properties from what `reconciler doctor` prints, and restart the
-        daemon. The buyers who wait then get their message again.
+        Copy `rocketmq.tag`, `rocketmq.key`, `rocketmq.body` and the user properties from the output of `reconciler
+        doctor`, and restart the daemon. It then resends the waiting buyers' messages.
       zh: 按 `reconciler doctor` 的输出设置 `rocketmq.tag`、`rocketmq.key`、`rocketmq.body` 和用户属性，然后重启守护进程。等待中的用户会自动得到补发。
     - en: >-
-        Only if the consumer needs nothing of what differs, overrule the check for this version: `reconciler task resolve {task}
-        --reason "what you found"`. Otherwise the task ends by itself once the check passes.
+        Override the check for this version only if none of the differences affects the consumer: `reconciler task
+        resolve {task} --reason "what you found"`. Otherwise, the task closes automatically once the check passes.
       zh: 仅当确认消费者不依赖这些差异时，可对该版本跳过此项校验：`reconciler task resolve {task} --reason "排查结论"`。否则校验通过后任务自动关闭。
 
 send_blocked:
   risk: buyers_wait
   by_cause: true
   title:
-    en: RocketMQ accepts no order messages
+    en: RocketMQ is not accepting order messages
     zh: 下单消息发不进 RocketMQ
   means:
     en: 'Buyers have a unit reserved and are waiting for their order. Nothing is lost: the daemon keeps retrying.'
     zh: 用户已抢到库存，正在等待出单。数据不会丢，守护进程会持续重试。
   steps:
-    - en: 'Confirm that RocketMQ works again: `reconciler doctor`. The task ends by itself once everything is sent.'
+    - en: >-
+        Confirm that RocketMQ has recovered: `reconciler doctor`. The task closes automatically once all messages are
+        sent.
       zh: 确认 RocketMQ 已恢复：`reconciler doctor`。积压发完后任务自动关闭。
   wait:
-    en: No money is at risk, but buyers wait for as long as you do.
+    en: No money is at risk, but buyers keep waiting until this is fixed.
     zh: 没有资损风险，但故障持续多久，用户就要等多久。
 
 send_refused:
   risk: buyers_wait
   title:
-    en: RocketMQ rejects an order message
+    en: RocketMQ rejected an order message
     zh: 下单消息被 RocketMQ 拒收
   means:
-    en: The broker finds the message too large or invalid. Its buyer keeps the unit and gets no order.
+    en: The broker rejected the message as too large or invalid. The buyer still holds the unit but has no order.
     zh: Broker 认为消息过大或不合法。用户占着库存，却一直出不了单。
   steps:
-    - en: Compare the broker's `maxMessageSize` and the topic's settings with the message, and correct them.
+    - en: Check the broker's `maxMessageSize` and the topic's settings against the message, and correct them.
       zh: 对照消息检查 Broker 的 `maxMessageSize` 和 Topic 配置，并加以修正。
-    - en: Restart the daemon so that it tries again. Then run `reconciler task resolve {task}`.
+    - en: Restart the daemon to retry. Then run `reconciler task resolve {task}`.
       zh: 重启守护进程以重新发送，然后执行 `reconciler task resolve {task}`。
   wait:
     en: No money is at risk, but these buyers wait until you act.
@@ -296,19 +317,21 @@ send_refused:
 
 send_refused/body_none:
   title:
-    en: Buyers wait for a message that only the gateway can send
+    en: Buyers are waiting for a message that only the gateway can send
     zh: 用户在等待只有网关才能发送的消息
   means:
     en: >-
-      The gateway did not send these messages, or they were lost. With `rocketmq.body: none` the daemon sends none. The
-      buyers keep their units and get no order.
+      The gateway did not send these messages, or they were lost. With `rocketmq.body: none`, the daemon does not send
+      messages. The buyers still hold their units but have no orders.
     zh: '网关没有发出这些消息，或消息已丢失。配置为 `rocketmq.body: none` 时守护进程不会补发。用户占着库存，却一直出不了单。'
   steps:
-    - en: 'See who waits, and let the shop send their messages again or create their orders: `reconciler task show {task}`.'
+    - en: >-
+        List the waiting buyers: `reconciler task show {task}`. Have the shop resend their messages or create their
+        orders.
       zh: 查看哪些预占在等待，由商城补发消息或补建订单：`reconciler task show {task}`。
     - en: >-
-        Or release those that have expired; their buyers lose the purchase: `reconciler task approve {task} --reason "why"`.
-        The task ends by itself once nobody waits.
+        Or release the expired reservations (their buyers lose the purchase): `reconciler task approve {task} --reason
+        "why"`. The task closes automatically once no buyers are waiting.
       zh: 也可以释放已过期的预占，这些用户将失去购买资格：`reconciler task approve {task} --reason "理由"`。无人等待后任务自动关闭。
 
 send_refused/field_unusable:
@@ -317,15 +340,18 @@ send_refused/field_unusable:
     zh: 无法生成下单消息
   means:
     en: >-
-      `rocketmq.body` or `rocketmq.key` needs the field that the cause names. These reservations lack it, or it stands
-      without quotes and is no number. Their buyers keep their units and get no order.
+      `rocketmq.body` or `rocketmq.key` requires the field shown in the cause. Either it is missing from these
+      reservations, or it is unquoted in the template and its value is not a number. The buyers still hold their units
+      but have no orders.
     zh: '`rocketmq.body` 或 `rocketmq.key` 需要原因中指明的字段，而这些预占没有该字段，或该字段在模板中未加引号、值却不是数字。用户占着库存，却一直出不了单。'
   steps:
     - en: >-
-        Correct the template and restart the daemon, or write the field into the reservations in Redis. The messages are
-        then sent, and the task ends by itself. `reconciler doctor` prints the template that matches the gateway.
+        Fix the template and restart the daemon, or set the field on the reservations in Redis. The messages are then
+        sent, and the task closes automatically. `reconciler doctor` prints the template that matches the gateway.
       zh: 修正模板并重启守护进程，或把该字段写入预占记录。之后消息会自动发出，任务自动关闭。`reconciler doctor` 会给出与网关一致的模板。
-    - en: 'Or release those that have expired; their buyers lose the purchase: `reconciler task approve {task} --reason "why"`.'
+    - en: >-
+        Or release the expired reservations (their buyers lose the purchase): `reconciler task approve {task} --reason
+        "why"`.
       zh: 也可以释放已过期的预占，这些用户将失去购买资格：`reconciler task approve {task} --reason "理由"`。
 
 evidence_stuck:
@@ -336,10 +362,11 @@ evidence_stuck:
     zh: 过期预占迟迟无法了结
   means:
     en: >-
-      The daemon cannot tell whether an order is still coming. The buyers have no answer, and their units stay off sale.
+      The daemon cannot tell whether orders will still arrive. The buyers are waiting for a result, and their units stay
+      off sale.
     zh: 守护进程无法确定这些预占是否还会成单。用户等不到结果，库存也一直被占用。
   steps:
-    - en: Watch `reconciler status`. The task ends by itself once the cause is gone.
+    - en: Monitor `reconciler status`. The task closes automatically once the cause is fixed.
       zh: 通过 `reconciler status` 观察。原因消除后任务自动关闭。
     - en: >-
         As a last resort, release one reservation; its buyer loses the purchase: `reconciler task approve {task}
@@ -349,26 +376,28 @@ evidence_stuck:
         Or release up to N of them at once: `reconciler task approve {task} --max N --reason "why"`.
       zh: 也可以一次最多释放 N 条：`reconciler task approve {task} --max N --reason "理由"`。
   wait:
-    en: 'Waiting is safe: nothing is released or sold twice.'
+    en: 'It is safe to wait: nothing is released or oversold.'
     zh: 可以等：不会误释放，也不会超卖。
 
 evidence_stuck/no_later_order:
   risk: stock_held
   title:
-    en: The consumer has made no order for some buyers, and their units wait for you
+    en: 'The consumer created no order for some buyers: releasing their units needs approval'
     zh: 消费者没有为部分用户成单，这些库存等待人工确认
   means:
     en: >-
-      The consumer has received these buyers' messages, also when they were sent again, and has made no order. Most likely it
-      has declined them. With POP only a later buyer's order shows that it does not hang, and a sold-out sale has none.
+      The consumer received these buyers' messages, including the resends, but created no orders. It most likely
+      declined them. In POP mode, only a later buyer's order proves that the consumer is not stuck, and a sold-out sale
+      has no later orders.
     zh: 消费者收到了这些用户的消息（包括补发的），但没有成单，多半是拒绝了他们。在这种消费模式下，只有后续用户成单才能证明消费者没有卡住，而售罄后不会再有后续订单。
   steps:
     - en: >-
-        Release up to N of them: `reconciler task approve {task} --max N --reason "why"`. The risk: a buyer whose message the
-        consumer still holds loses the purchase, since that order is then refused. No unit can be sold twice.
+        Release up to N reservations: `reconciler task approve {task} --max N --reason "why"`. If the consumer still
+        holds a buyer's message, that order will be rejected and the buyer will lose the purchase. There is no risk of
+        overselling.
       zh: 释放其中最多 N 条：`reconciler task approve {task} --max N --reason "原因"`。风险：如果消费者仍持有某位用户的消息，其订单随后会被拒绝，该用户将丢单。不会重复售卖。
   wait:
-    en: Waiting is safe, but these units stay off sale. The task ends by itself if a later buyer gets an order.
+    en: It is safe to wait, but these units stay off sale. The task closes automatically if a later buyer gets an order.
     zh: 等待是安全的，但这些库存无法再售。如果有后续用户成单，任务会自动关闭。
 
 dead_letter:
@@ -377,20 +406,23 @@ dead_letter:
     en: Order messages are in the dead-letter queue
     zh: 下单消息进入死信队列
   means:
-    en: The consumer failed on these messages until RocketMQ gave up. The buyers won a unit and have no order.
+    en: >-
+      The consumer failed to process these messages, and RocketMQ has stopped retrying. The buyers reserved units but
+      have no orders.
     zh: 消费者反复处理失败，RocketMQ 已停止重试。用户抢到了库存，却没有订单。
   steps:
     - en: >-
-        Find the error in the consumer's log and fix it. Then send the messages again: `reconciler task approve {task}
+        Find the error in the consumer's log and fix it. Then resend the messages: `reconciler task approve {task}
         --action resend --reason "why"`. Add `--max N` for more than 100.
       zh: 根据消费者日志定位并修复问题，然后重发消息：`reconciler task approve {task} --action resend --reason "理由"`。超过 100 条时加上 `--max N`。
     - en: >-
-        Only if these buyers are not to get an order, release their units now: `reconciler task approve {task} --action
+        Release the units now only if these buyers should not get an order: `reconciler task approve {task} --action
         release --reason "why"`.
       zh: 只有决定不再给这些用户出单时，才立即释放库存：`reconciler task approve {task} --action release --reason "理由"`。
   wait:
     en: >-
-      Safe until `fencer.dead_letter_after` has passed. Then the units are released and the buyers lose their purchase.
+      It is safe to wait until `fencer.dead_letter_after` elapses. The units are then released, and the buyers lose
+      their purchases.
     zh: 在 `fencer.dead_letter_after` 到期前可以等。到期后库存自动释放，用户失去购买资格。
 
 config_missing:
@@ -400,21 +432,25 @@ config_missing:
     zh: Redis 中的库存数据丢失
   means:
     en: >-
-      Nobody can buy from this bucket. Its keys are never refilled automatically, because that could sell every unit
-      again.
+      Nobody can buy from this bucket. Its keys are never recreated automatically, because every unit could then be sold
+      a second time.
     zh: 该库存桶无法下单。系统不会自动重建这些键，否则已售库存可能被再卖一遍。
   steps:
     - en: >-
-        Find out whether Redis restarted empty or evicted keys: `reconciler doctor`. Do not recreate the keys by hand.
+        Check whether Redis restarted without its data or evicted keys: `reconciler doctor`. Do not recreate the keys
+        manually.
       zh: 排查 Redis 是否重启丢数据或淘汰了键：`reconciler doctor`。不要手工重建这些键。
-    - en: If you can restore Redis, do so and run `reconciler reconcile {version} --deep --repair`.
-      zh: 能恢复 Redis 数据就先恢复，再执行 `reconciler reconcile {version} --deep --repair`。
     - en: >-
-        Otherwise run `reconciler scope close {version} --reason "why"`. Cap the version's total in the shop at what was
-        sold, and open the next version for the rest with `scope create`. To close all lost buckets of the activity at once, leave out `--sku` and add `--lost`.
+        If you can restore Redis, stop the gateways, restore it, and run `reconciler reconcile {version} --deep --repair`.
+        Keep the gateways stopped until it reports consistent.
+      zh: 如能恢复 Redis 数据，先停止网关再恢复，然后执行 `reconciler reconcile {version} --deep --repair`。对账结果一致之前，不要启动网关。
+    - en: >-
+        Otherwise, run `reconciler scope close {version} --reason "why"`. In the shop, cap the version's total at the
+        number of units sold, then open the next version for the remaining stock with `scope create`. To close all of
+        the activity's lost buckets at once, omit `--sku` and add `--lost`.
       zh: 无法恢复则执行 `reconciler scope close {version} --reason "理由"`，把商城中该版本的总量调成已售数量，再用 `scope create` 为剩余库存新建下一个版本。如要一次关闭该活动所有丢失的库存桶，请去掉 `--sku` 并加上 `--lost`。
   wait:
-    en: Nothing is oversold, but the bucket sells nothing until you act.
+    en: Nothing is oversold, but nobody can buy from this bucket until you act.
     zh: 不会超卖，但处理之前该桶一件也卖不出去。
 
 invariant_broken:
@@ -424,8 +460,8 @@ invariant_broken:
     zh: 库存账目不平
   means:
     en: >-
-      In Redis, `initial` is not `available` plus `reserved`. Every purchase and release in this bucket is refused.
-      Usually someone edited the stock by hand.
+      In Redis, `initial` does not equal `available` plus `reserved`. All purchases and releases in this bucket are
+      rejected. The usual cause is a manual edit of the stock.
     zh: Redis 中 `initial` 不等于 `available` 与 `reserved` 之和，该桶的下单和释放全部被拒绝。常见原因是有人手工改了库存。
   pause_step: 1
   steps:
@@ -437,11 +473,11 @@ invariant_broken:
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
       zh: 恢复秒杀：`reconciler scope resume {bucket}`。
     - en: >-
-        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
+        If the bucket is closed, this can no longer be repaired. Accept the difference instead: `reconciler task approve {task}
         --action accept --reason "why"`.
       zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
-    en: Nothing is oversold, but the bucket sells nothing until you act.
+    en: Nothing is oversold, but nobody can buy from this bucket until you act.
     zh: 不会超卖，但处理之前该桶一件也卖不出去。
 
 allocation_mismatch:
@@ -450,7 +486,9 @@ allocation_mismatch:
     en: The buckets do not add up to the sale's total
     zh: 各桶库存之和与总量不符
   means:
-    en: The buckets hold more or fewer units than the version was given. More can oversell; fewer leaves units unsold.
+    en: >-
+      The buckets hold more or fewer units than were allocated to the version. A surplus can cause overselling; a
+      shortfall leaves units unsold.
     zh: 各桶初始库存之和与该版本分配的总量不一致。多了可能超卖，少了则会少卖。
   pause_step: 1
   steps:
@@ -459,16 +497,16 @@ allocation_mismatch:
     - en: >-
         Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
-    - en: If PostgreSQL was restored, repeat the supplies that `reconciler transfer list {version}` no longer shows.
+    - en: If PostgreSQL was restored, repeat any stock adjustments missing from `reconciler transfer list {version}`.
       zh: 如果 PostgreSQL 做过恢复，请重做 `reconciler transfer list {version}` 中已丢失的库存增减。
     - en: 'Resume the sale: `reconciler scope resume {version}`.'
       zh: 恢复秒杀：`reconciler scope resume {version}`。
     - en: >-
-        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
-        --action accept --reason "why"`.
+        If the bucket is closed, this can no longer be repaired. Accept the difference instead: `reconciler task approve
+        {task} --action accept --reason "why"`.
       zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
-    en: Safe only while the sale is paused, or if the buckets hold too few.
+    en: Safe only while the sale is paused, or if the buckets hold too few units.
     zh: 只有秒杀已暂停，或各桶之和偏少时才可以等。
 
 count_drift:
@@ -477,11 +515,14 @@ count_drift:
     en: Reserved stock does not match reservations and orders
     zh: 已占库存与预占、订单对不上
   means:
-    en: With a positive deviation, units are blocked for nobody. With a negative one, sold units are on sale again.
+    en: >-
+      A positive deviation means that units are held without a reservation or order. A negative one means that sold
+      units are on sale again.
     zh: 偏差为正，说明有库存被白白占用；偏差为负，说明已售库存又回到了可售状态。
   pause_step: 2
   steps:
-    - en: 'Repair what single reservations explain: `reconciler reconcile {bucket} --deep --repair`.'
+    - en: >-
+        Repair the drift that can be traced to individual reservations: `reconciler reconcile {bucket} --deep --repair`.
       zh: 先修复能定位到具体预占的差异：`reconciler reconcile {bucket} --deep --repair`。
     - en: >-
         If a difference remains, run `reconciler scope pause {bucket}` and approve the recount: `reconciler task approve
@@ -490,8 +531,8 @@ count_drift:
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
       zh: 恢复秒杀：`reconciler scope resume {bucket}`。
     - en: >-
-        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
-        --action accept --reason "why"`.
+        If the bucket is closed, this can no longer be repaired. Accept the difference instead: `reconciler task approve
+        {task} --action accept --reason "why"`.
       zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Safe if the deviation is positive. If it is negative, pause the bucket now.
@@ -500,10 +541,10 @@ count_drift:
 count_drift/units_held_by_nobody:
   risk: stock_held
   title:
-    en: Units are reserved for nobody
+    en: Reserved units have no buyer
     zh: 有库存被白白占用
   means:
-    en: Redis counts more units as reserved than reservations and orders hold. Nobody can buy them.
+    en: Redis counts more reserved units than reservations and orders account for. The extra units cannot be sold.
     zh: Redis 的已占库存多于预占和订单实际占用的数量，多出的部分卖不出去。
   wait:
     en: Waiting is safe. These units stay unsold.
@@ -512,23 +553,23 @@ count_drift/units_held_by_nobody:
 count_drift/beside_deficit:
   risk: stock_held
   title:
-    en: Orders wait for units that nobody holds
+    en: Orders need stock while reserved units have no buyer
     zh: 订单缺库存，却有库存被白白占用
   means:
-    en: Some orders have no unit, and some units are reserved for nobody. The two cancel out in the deviation.
+    en: Some orders have no unit, and some reserved units have no buyer. The two errors cancel out in the deviation.
     zh: 有订单没有库存，又有库存被白白占用，两者在偏差中相互抵消。
   pause_step: 1
   steps:
     - en: 'Run `reconciler scope pause {bucket}` and approve the recount: `reconciler task approve {task} --reason "why"`.'
       zh: 执行 `reconciler scope pause {bucket}`，再批准重新盘点：`reconciler task approve {task} --reason "理由"`。
     - en: >-
-        Give the freed units to the orders: run `reconciler reconcile {bucket} --deep --repair`, and approve any task
-        `order_after_release`.
+        Assign the freed units to the orders: run `reconciler reconcile {bucket} --deep --repair`, and approve any
+        `order_after_release` tasks.
       zh: 把腾出的库存分给这些订单：执行 `reconciler reconcile {bucket} --deep --repair`，并批准 `order_after_release` 任务（如有）。
     - en: 'Only then resume the sale: `reconciler scope resume {bucket}`.'
       zh: 之后再恢复秒杀：`reconciler scope resume {bucket}`。
   wait:
-    en: Waiting is safe. Do this before you cancel an order for lack of stock.
+    en: Waiting is safe, but handle this task before you cancel any order as out of stock.
     zh: 可以等，但请先处理本任务，再因缺货取消订单。
 
 count_drift/held_units_for_sale:
@@ -537,7 +578,8 @@ count_drift/held_units_for_sale:
     zh: 已售库存又变成了可售
   means:
     en: >-
-      Redis counts fewer units as reserved than reservations and orders hold. Buyers can win units that do not exist.
+      Redis counts fewer reserved units than reservations and orders account for. Buyers can reserve units that do not
+      exist.
     zh: Redis 的已占库存少于预占和订单实际占用的数量，用户可能抢到并不存在的库存。
   pause_step: 1
   steps:
@@ -549,8 +591,8 @@ count_drift/held_units_for_sale:
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
       zh: 恢复秒杀：`reconciler scope resume {bucket}`。
     - en: >-
-        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
-        --action accept --reason "why"`.
+        If the bucket is closed, this can no longer be repaired. Accept the difference instead: `reconciler task approve
+        {task} --action accept --reason "why"`.
       zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Safe only while the bucket is paused.
@@ -562,38 +604,41 @@ unregistered_scope:
     en: A sale is not registered
     zh: 存在未登记的秒杀版本
   means:
-    en: >-
-      Orders or Redis name a version or bucket that the reconciler does not know. Nobody repairs its stuck reservations.
+    en: Orders or Redis keys refer to an unregistered version or bucket. Its stuck reservations are not being recovered.
     zh: 订单或 Redis 中出现了未登记的版本或库存桶，其中卡住的预占无人处理。
   steps:
     - en: 'If the sale is yours, register it: `reconciler scope import {version}`.'
       zh: 如果是正常秒杀，请登记：`reconciler scope import {version}`。
     - en: >-
-        Otherwise find the gateway that sells under this version. If Redis does not hold it and only old or hand-made
-        orders name it: `reconciler task approve {task} --action accept --reason "why"`.
+        Otherwise, find the gateway that is selling this version. If the version is not in Redis and only old or
+        manually created orders refer to it: `reconciler task approve {task} --action accept --reason "why"`.
       zh: 否则请查明是哪个网关在用这个版本售卖。如果 Redis 中没有该版本，只是旧订单或手工订单写了它：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
-    en: Safe if that sale is over. After a restore of PostgreSQL, all releases wait for the import.
+    en: Safe if that sale is over. After a PostgreSQL restore, all releases are blocked until it is imported.
     zh: 秒杀已结束则可以等。如果 PostgreSQL 刚做过恢复，登记之前所有释放都会停着。
 
 unregistered_scope/no_order_yet:
   risk: buyers_wait
   title:
-    en: Buyers wait in a new version that is not registered
+    en: Buyers are waiting in a new, unregistered version
     zh: 未登记的新版本中有用户在等待
   means:
     en: >-
-      The next version of an imported sale has overdue reservations and no order, as after an outage of RocketMQ. The daemon
-      sends their messages only once the version is registered. Without an order it cannot tell whether the version is
-      yours, or that of another environment on the same Redis.
+      The next version of an imported sale has overdue reservations and no orders, for example after a RocketMQ outage.
+      The daemon does not send their messages until the version is registered. Without an order, it cannot tell whether
+      the version is yours or belongs to another environment on the same Redis.
     zh: 已导入秒杀的下一个版本中有逾期的预占，却没有订单，RocketMQ 故障后常会如此。版本登记之后，守护进程才会补发这些消息。没有订单，它就无法判断该版本属于本环境，还是属于共用同一 Redis 的其他环境。
   steps:
-    - en: 'If your own tool has opened this version, register it: `reconciler task approve {task} --reason "why"`. The daemon then sends the messages.'
+    - en: >-
+        If your own tool opened this version, register it: `reconciler task approve {task} --reason "why"`. The daemon
+        then sends the messages.
       zh: 如果该版本由本环境的工具开启，请登记：`reconciler task approve {task} --reason "原因"`。守护进程随后会补发消息。
-    - en: 'If it belongs to another environment: `reconciler task reject {task} --reason "whose it is"`. The daemon then does not ask again.'
+    - en: >-
+        If it belongs to another environment: `reconciler task reject {task} --reason "whose it is"`. The daemon will
+        not ask again.
       zh: 如果它属于其他环境：`reconciler task reject {task} --reason "所属环境"`。守护进程不会再询问。
   wait:
-    en: The buyers stay queued for as long as you wait.
+    en: Buyers stay queued until you act.
     zh: 不处理，这些用户就会一直排队。
 
 oversold:
@@ -602,7 +647,7 @@ oversold:
     en: More orders than units
     zh: 已超卖
   means:
-    en: The version has more active orders than units. Some buyers cannot be supplied.
+    en: 'The version is oversold: it has more active orders than units. Some orders cannot be fulfilled.'
     zh: 该版本的有效订单数超过了库存总量，部分订单将无货可发。
   pause_step: 1
   steps:
@@ -610,15 +655,15 @@ oversold:
       zh: 先停售：`reconciler scope pause {version}`。
     - en: Ask the sale's owner to find more stock or to cancel the surplus orders in the shop.
       zh: 请秒杀负责人决定：补货，或在商城取消多出的订单。
-    - en: 'If the goods exist, add them: `reconciler scope supply {version} --add N --reason "why"`.'
+    - en: 'If more stock is available, add it: `reconciler scope supply {version} --add N --reason "why"`.'
       zh: 确有货源则追加库存：`reconciler scope supply {version} --add N --reason "理由"`。
     - en: >-
         Check the result with `reconciler reconcile {version}`. Then resume the sale: `reconciler scope resume
         {version}`.
       zh: 用 `reconciler reconcile {version}` 核对结果，然后恢复售卖：`reconciler scope resume {version}`。
     - en: >-
-        If the sale is closed and you supply the surplus orders from other stock: `reconciler task approve {task}
-        --action accept --reason "why"`.
+        If the sale is closed and you are fulfilling the surplus orders from other stock: `reconciler task approve
+        {task} --action accept --reason "why"`.
       zh: 如果秒杀已关闭，且多出的订单已另行调货履约：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Do not wait. Decide before the orders ship.
@@ -631,46 +676,48 @@ state_regressed:
     zh: 暂停、恢复或关闭操作丢失
   means:
     en: >-
-      Redis and the registry disagree on the sale's state, usually after a failover. Buyers get what Redis says, so a
-      stopped sale may be selling.
+      Redis and the registry disagree on the sale's state, usually after a failover. Purchases follow the state in
+      Redis, so a stopped sale may still be selling.
     zh: Redis 与登记表中的秒杀状态不一致，多由主从切换引起。下单以 Redis 为准，已停售的秒杀可能仍在售卖。
   pause_step: 3
   steps:
-    - en: 'See both states: `reconciler scope show {bucket}`.'
+    - en: 'Compare the two states: `reconciler scope show {bucket}`.'
       zh: 查看两边的状态：`reconciler scope show {bucket}`。
     - en: 'If either is `CLOSED`, close it again: `reconciler scope close {bucket}`.'
       zh: 只要有一边是 `CLOSED`，就再关闭一次：`reconciler scope close {bucket}`。
-    - en: 'Otherwise repeat what was intended: `reconciler scope pause {bucket}` or `reconciler scope resume {bucket}`.'
+    - en: >-
+        Otherwise, rerun the intended command: `reconciler scope pause {bucket}` or `reconciler scope resume {bucket}`.
       zh: 否则按原意重做一次：`reconciler scope pause {bucket}` 或 `reconciler scope resume {bucket}`。
   wait:
-    en: Do not wait if Redis says `ACTIVE`.
+    en: Do not wait if the state in Redis is `ACTIVE`.
     zh: Redis 中为 `ACTIVE` 时不能等。
 
 times_changed:
   risk: stock_held
   by_cause: true
   title:
-    en: A sale has other times in Redis than in the registry
+    en: A sale's schedule differs between Redis and the registry
     zh: 秒杀在 Redis 中的时间与登记的不同
   means:
     en: >-
-      A failover has undone a `scope reschedule`. Or the shop's own tool has changed the retention, moved the end out of range,
-      or given the buckets different times. Buyers meet the times in Redis, and the reconciler goes by the registered ones.
-      Keys may vanish while the sale runs.
+      Either a failover rolled back a `scope reschedule`, or the shop's own tool changed the retention, moved the end
+      time out of range, or gave the buckets different schedules. Purchases follow the schedule in Redis, while the
+      reconciler uses the registered one. Keys may expire during the sale.
     zh: 故障切换撤销了一次 `scope reschedule`；或自建工具修改了保留期、把结束时间改到了范围之外、使各库存桶的时间不一致。买家遇到的是 Redis 中的时间，对账程序依据的是登记的时间。键可能在售卖期间过期。
   steps:
-    - en: 'See what differs: `reconciler reconcile {version}`.'
+    - en: 'List the differences: `reconciler reconcile {version}`.'
       zh: 查看差异：`reconciler reconcile {version}`。
     - en: >-
-        If your own tool made the change, let it give every bucket the registered retention again, in `meta` and as the expiry
-        of its keys, and one end before it. To sell for longer, open a new version.
+        If your own tool made the change, use it to restore the registered retention on every bucket, both in `meta` and
+        as the key expiry. Give all buckets the same end time, before retention ends. To extend the sale, open a new
+        version.
       zh: 如果是自建工具改的，请用它把每个库存桶的保留期（`meta` 字段和各键的过期时间）改回登记值，并设置一个早于保留期的相同结束时间。如需延长售卖，请开新版本。
     - en: >-
-        If your tool keeps the sale longer on purpose, and all its keys with it, register that retention: `reconciler task approve
-        {task} --action accept --reason "why"`.
+        If your tool intentionally extended the retention of the sale and all its keys, register the new retention:
+        `reconciler task approve {task} --action accept --reason "why"`.
       zh: 如果是你的工具有意延长了该秒杀及其所有键的保留期，请登记新的保留期：`reconciler task approve {task} --action accept --reason "原因"`。
   wait:
-    en: Safe until the registered end. After it, cancelled units may not be sold again.
+    en: Safe until the registered end time. After that, units from cancelled orders might not be resold.
     zh: 登记的结束时间之前可以等。之后已取消订单的库存可能不再回售。
 
 retention_risk:
@@ -679,13 +726,13 @@ retention_risk:
     en: Open reservations are about to be deleted
     zh: 待判定预占即将过保留期
   means:
-    en: The sale's keys expire within six hours. Reservations that are still open then can no longer be repaired.
+    en: The sale's keys expire within six hours. After that, any reservations still open cannot be recovered.
     zh: 该秒杀的键将在六小时内过期，届时仍未了结的预占将无法再修复。
   steps:
-    - en: 'See what they wait for, and remove that cause: `reconciler status`.'
+    - en: 'Find out what is blocking them, and fix it: `reconciler status`.'
       zh: 查看它们卡在哪里并消除原因：`reconciler status`。
   wait:
-    en: Safe only until the retention ends.
+    en: Safe only until the retention period ends.
     zh: 须在保留期结束前处理。
 
 sold_mismatch:
@@ -695,20 +742,21 @@ sold_mismatch:
     zh: 商城已售计数与订单数不符
   means:
     en: >-
-      Either the counter is wrong, or the reconciler does not see the orders as they are. A counter that is too low lets
-      the shop oversell.
+      Either the counter is wrong, or the reconciler's view of the orders is inaccurate. If the counter is too low, the
+      shop can oversell.
     zh: 可能是计数有误，也可能是对账看到的订单不全。计数偏低会导致超卖。
   steps:
-    - en: 'See both numbers, and the steps for this case: `reconciler task show {task}`.'
+    - en: 'Show both numbers and the steps for this case: `reconciler task show {task}`.'
       zh: 查看两边的数字及对应的处理步骤：`reconciler task show {task}`。
     - en: >-
         Find out which is right before you change anything. Never lower the counter just to match: orders may be
         archived or hidden from `seckill.order_evidence`.
       zh: 先查清哪边正确再动手。切勿为了对平而调低计数：订单可能已归档，或被 `seckill.order_evidence` 视图过滤掉了。
-    - en: If it is too low, raise the counter to the number of active orders, in one transaction that locks its row.
+    - en: >-
+        If it is too low, raise the counter to the number of active orders, in a single transaction that locks its row.
       zh: 如果计数偏低，请在一个事务中锁住该行，把计数调高到有效订单数。
   wait:
-    en: Safe if the counter is above the orders and within the total. Otherwise pause the sale.
+    en: Safe if the counter is above the order count and does not exceed the total. Otherwise, pause the sale.
     zh: 计数高于订单数且未超过总量时可以等，否则请暂停秒杀。
 
 sold_mismatch/above:
@@ -718,17 +766,17 @@ sold_mismatch/above:
     zh: 商城已售计数多于订单数
   means:
     en: >-
-      The counter may well be right: orders may be archived, deleted, hidden from the view or sold through another
-      channel. Lowering it would then sell their units twice.
+      The counter may well be correct: orders may have been archived, deleted, hidden from the view or placed through
+      another channel. In that case, lowering it would cause overselling.
     zh: 计数很可能是对的：订单可能已归档、被误删、被视图过滤，或来自其他渠道。这时调低计数会导致一货两卖。
   steps:
-    - en: 'Leave the counter alone, and look for missing orders: `reconciler reconcile {version} --deep`.'
+    - en: 'Do not change the counter. Check for missing orders: `reconciler reconcile {version} --deep`.'
       zh: 先不要动计数，查找缺失的订单：`reconciler reconcile {version} --deep`。
-    - en: Restore those orders, or make `seckill.order_evidence` show them.
+    - en: Restore those orders, or update `seckill.order_evidence` to include them.
       zh: 恢复这些订单，或调整 `seckill.order_evidence` 视图使其可见。
     - en: >-
-        If none is missing and the counter is right, as after a sale through another channel: `reconciler task approve
-        {task} --action accept --reason "why"`.
+        If no orders are missing and the counter is correct, for example after a sale through another channel:
+        `reconciler task approve {task} --action accept --reason "why"`.
       zh: 如果订单没有缺失且计数正确（例如通过其他渠道售出）：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Waiting is safe. At worst a few units stay unsold.
@@ -739,19 +787,19 @@ sold_mismatch/below:
     en: The shop counts fewer sold units than orders
     zh: 商城已售计数少于订单数
   means:
-    en: Some orders did not deduct stock, so the shop's own check would allow too many.
+    en: Some orders did not deduct stock, so the shop's own stock check would allow too many orders.
     zh: 有订单没有扣减库存，商城自身的防超卖校验会多放行。
   steps:
     - en: >-
-        Check when the shop deducts. If it does so at payment, the counter is right: add unpaid orders to `sold` in
-        `seckill.stock_evidence`.
+        Check when the shop deducts stock. If it does so at payment, the counter is correct: add unpaid orders to `sold`
+        in `seckill.stock_evidence`.
       zh: 先确认商城何时扣库存。如果是支付后扣减，计数没有错，应在 `seckill.stock_evidence` 视图的 `sold` 中计入未支付订单。
-    - en: Otherwise raise the counter to the number of active orders, in one transaction that locks its row.
+    - en: Otherwise, raise the counter to the number of active orders, in a single transaction that locks its row.
       zh: 否则在一个事务中锁住该行，把计数调高到有效订单数。
     - en: 'Check the result: `reconciler reconcile {version} --checks sold_mismatch`.'
       zh: 复核结果：`reconciler reconcile {version} --checks sold_mismatch`。
   wait:
-    en: Redis still limits the sale. Correct this before you roll the version.
+    en: Redis still enforces the stock limit. Fix this before you roll to a new version.
     zh: Redis 仍在限量，短时间可以等；但切换版本之前必须修正。
 
 sold_mismatch/beyond_total:
@@ -759,11 +807,11 @@ sold_mismatch/beyond_total:
     en: The shop has sold more than its total
     zh: 商城已售计数超过总量
   means:
-    en: The counter agrees with the orders, so it is right. Either the total was lowered or the sale is oversold.
+    en: The counter matches the orders, so it is correct. Either the total was lowered or the sale is oversold.
     zh: 计数与订单一致，本身没有错。要么总量被调低过，要么确实超卖了。
   pause_step: 1
   steps:
-    - en: 'Leave the counter alone, and stop selling: `reconciler scope pause {version}`.'
+    - en: 'Do not change the counter. Stop selling: `reconciler scope pause {version}`.'
       zh: 不要动计数，先停售：`reconciler scope pause {version}`。
     - en: Ask the sale's owner to correct the total or to cancel the surplus orders.
       zh: 请秒杀负责人修正总量，或取消多出的订单。
@@ -777,57 +825,60 @@ sold_mismatch/beyond_total:
 offers_too_many:
   risk: buyers_wait
   title:
-    en: Redis offers units that the shop lacks
+    en: Redis offers more units than the shop has
     zh: Redis 的可售数量多于商城库存
   means:
     en: >-
-      Somebody has lowered the shop's total, or sold units without asking Redis. Buyers of the missing units are told that
-      they are queued, and are then refused, again and again. A shop without a stock check of its own oversells.
+      The shop's total was lowered, or units were sold without going through Redis. Buyers keep being queued for the
+      missing units and then rejected. A shop without its own stock check will oversell.
     zh: 有人调低了商城的库存总量，或绕过 Redis 卖出了商品。抢到这些库存的用户会先看到排队中，随后被拒绝，并且不断重复。商城若没有自己的库存校验，就会超卖。
   steps:
     - en: >-
-        If the shop's number is right, take the units out of Redis: `reconciler task approve {task} --reason "why"`. The
-        shop's stock stays as it is.
+        If the shop's stock is correct, withdraw the extra units from Redis: `reconciler task approve {task} --reason
+        "why"`. This does not change the shop's stock.
       zh: 如果商城的数字是对的，请从 Redis 撤回这些库存：`reconciler task approve {task} --reason "理由"`。商城库存不会改动。
-    - en: If it is wrong, correct the shop's stock table. The task then ends with the next comparison.
+    - en: If it is wrong, correct the shop's stock table. The task then closes after the next reconciliation.
       zh: 如果商城的数字有误，请修正库存表，任务会在下一次对账后自动结束。
-    - en: 'To have the daemon lower Redis by itself in future, set `stock.follow: down`.'
+    - en: 'To have the daemon lower the stock in Redis automatically from now on, set `stock.follow: down`.'
       zh: '如果希望今后由守护进程自动调低 Redis，请设置 `stock.follow: down`。'
   wait:
-    en: Do not wait while buyers come. Each of them is disappointed.
+    en: Do not wait while buyers are still arriving. Anyone who reserves a missing unit is rejected.
     zh: 仍有用户在抢购时不能等，抢到的用户都会被拒绝。
 
 offers_too_few:
   risk: stock_held
   title:
-    en: Redis does not offer what the shop's stock shows
+    en: Stock in Redis does not match the shop's stock
     zh: Redis 的可售数量与商城库存不符
   means:
     en: >-
-      The shop's total is higher than what Redis was given, so nobody can buy the rest. Or `seckill.stock_evidence` has no
-      row for the version: then the shop may refuse every buyer, and nothing checks its stock.
+      The shop's total is higher than the stock allocated to Redis, so the remainder cannot be sold. Alternatively,
+      `seckill.stock_evidence` has no row for the version, so the shop may reject every buyer and its stock cannot be
+      checked.
     zh: 商城的库存总量高于放入 Redis 的数量，多出的部分无人能买到。或者 `seckill.stock_evidence` 中没有该版本的记录：此时商城可能拒绝所有用户，其库存也无法核对。
   steps:
-    - en: 'If the goods exist, put them on sale: `reconciler scope supply {version} --follow --reason "why"`.'
+    - en: 'If the units are in stock, put them on sale: `reconciler scope supply {version} --follow --reason "why"`.'
       zh: 确有货源则放出售卖：`reconciler scope supply {version} --follow --reason "理由"`。
-    - en: If they do not, as after a withdrawal, lower the total in your stock table.
+    - en: If they are not, for example after a withdrawal, lower the total in your stock table.
       zh: 如果没有货（例如刚撤回过库存），请调低库存表中的总量。
-    - en: If the row is missing, add it to your stock table, or make `seckill.stock_evidence` show it.
+    - en: If the row is missing, add it to your stock table, or update `seckill.stock_evidence` to include it.
       zh: 如果缺少记录，请在库存表中补上，或修改 `seckill.stock_evidence` 使其可见。
   wait:
-    en: With a higher total, waiting is safe and the rest stays unsold. Add a missing row before the sale begins.
+    en: >-
+      Safe if the shop's total is higher; the remainder stays unsold. If the row is missing, add it before the sale
+      starts.
     zh: 总量偏高时可以等，只是多出的部分卖不出去。缺少的记录须在秒杀开始前补上。
 
 offers_too_few/followed_units_free:
   means:
     en: >-
-      Units were taken off sale when the shop had too few. Now it has them free again, as after a total that was too low
-      for a moment. Nobody can buy them, and only a person may put them back.
+      Units were taken off sale when the shop ran short. The shop now has them available again, for example because its
+      total was only briefly too low. They cannot be sold until an operator puts them back on sale.
     zh: 商城库存不足时撤回过一部分库存，现在商城又有剩余了，例如库存总量曾短暂偏低。这部分库存无人能买到，只有人工才能重新放出。
   steps:
-    - en: 'If the goods exist, put them on sale again: `reconciler task approve {task} --reason "why"`.'
+    - en: 'If the units are in stock, put them back on sale: `reconciler task approve {task} --reason "why"`.'
       zh: 确有货源则重新放出售卖：`reconciler task approve {task} --reason "理由"`。
-    - en: If they do not, lower the total in your stock table. The task then ends with the next comparison.
+    - en: If they are not, lower the total in your stock table. The task then closes after the next reconciliation.
       zh: 如果没有货，请调低库存表中的总量，任务会在下一次对账后自动结束。
   wait:
     en: Waiting is safe, and these units stay unsold.
@@ -839,10 +890,10 @@ environment:
     en: A server setting puts data at risk
     zh: 服务端配置存在隐患
   means:
-    en: With this setting, a crash or full memory could lose reservations or orders.
+    en: With this setting, reservations or orders could be lost if the server crashes or runs out of memory.
     zh: 按当前配置，一旦宕机或内存写满，可能丢失预占或订单。
   steps:
-    - en: 'See the setting and its remedy: `reconciler doctor`.'
+    - en: 'Show the setting and the recommended fix: `reconciler doctor`.'
       zh: 查看具体配置项和修改建议：`reconciler doctor`。
   wait:
     en: Correct it before the next sale.
@@ -851,29 +902,29 @@ environment:
 stuck_transfer:
   risk: stock_held
   title:
-    en: A transfer or supply is stuck
+    en: A transfer or stock adjustment is stuck
     zh: 调拨或库存增减卡住
   means:
     en: Two buckets, or a bucket and the shop, disagree on how many units moved. Units in transit cannot be sold.
     zh: 调出方和调入方（库存桶或商城）记录的数量不一致，在途库存无法售卖。
   steps:
-    - en: 'Finish it: `reconciler reconcile {version} --repair`.'
+    - en: 'Complete it: `reconciler reconcile {version} --repair`.'
       zh: 完成调拨：`reconciler reconcile {version} --repair`。
-    - en: 'If it stays, see what it waits for: `reconciler transfer show TRANSFER`.'
+    - en: 'If it is still stuck, check what is blocking it: `reconciler transfer show TRANSFER`.'
       zh: 仍未完成则查看卡点：`reconciler transfer show TRANSFER`。
   wait:
-    en: Safe unless more units arrived than left. Then Redis offers units that it should not have.
+    en: Safe unless more units were received than sent, in which case Redis is offering too many.
     zh: 一般可以等；但调入多于调出时，Redis 会多卖出这部分库存。
 
 transfer_conflict:
   risk: oversell
   title:
-    en: Transfers contradict the stock
+    en: Transfer records do not match the stock
     zh: 调拨记录与库存矛盾
   means:
     en: >-
-      Someone changed a bucket's stock, or its record of a transfer in Redis. Units may be counted twice or not at all,
-      so the version's transfers have stopped.
+      A bucket's stock or one of its transfer records was modified in Redis. Units may be counted twice or not at all,
+      so all transfers for this version have stopped.
     zh: 某个桶的库存或它在 Redis 中的调拨记录被改动过，库存可能多算或漏算，该版本的调拨已全部停止。
   pause_step: 1
   steps:
@@ -885,8 +936,8 @@ transfer_conflict:
     - en: 'Resume the sale: `reconciler scope resume {version}`.'
       zh: 恢复秒杀：`reconciler scope resume {version}`。
     - en: >-
-        If the recount is refused and you keep the orders, end the sale: `reconciler scope close {version}`. The task
-        `allocation_mismatch` then replaces this one, and you can accept it.
+        If the recount is refused and you want to keep the orders, close the sale: `reconciler scope close {version}`.
+        This task is then replaced by an `allocation_mismatch` task, which you can accept.
       zh: 如果盘点被拒绝而你要保留订单，请结束秒杀：`reconciler scope close {version}`。随后本任务会被 `allocation_mismatch` 任务取代，届时可接受该差异。
   wait:
     en: Safe while the sale is paused.
@@ -894,26 +945,26 @@ transfer_conflict:
 
 transfer_conflict/marker:
   title:
-    en: A bucket's record of a transfer is damaged
+    en: A bucket's transfer record is corrupt
     zh: 库存桶的调拨记录损坏
   steps:
-    - en: 'See which transfer it is: `reconciler reconcile {version} --checks transfer_conflict`.'
+    - en: 'Identify the transfer: `reconciler reconcile {version} --checks transfer_conflict`.'
       zh: 查看是哪笔调拨有问题：`reconciler reconcile {version} --checks transfer_conflict`。
     - en: >-
-        Stop the program that changed the bucket's key `transfer:<id>` in Redis, and write back what the key held. Its
-        `amount` is the number of units that this bucket has given or received. `docs/operate/transfers.md` explains it.
+        Stop the program that modified the bucket's `transfer:<id>` key in Redis, and restore the original value. Its
+        `amount` is the number of units that this bucket sent or received. See `docs/operate/transfers.md`.
       zh: 停掉改动该桶 Redis 键 `transfer:<id>` 的程序，并写回原值。其中 `amount` 是该桶已调出或调入的件数。调拨的记账方式见 `docs/operate/transfers.md`。
 
 transfer_stranded:
   risk: stock_held
   title:
-    en: Units were in transit when a bucket was given up
+    en: Units were in transit when a bucket was abandoned
     zh: 库存桶废弃时仍有在途库存
   means:
     en: No bucket of this version can sell these units.
     zh: 这些库存在当前版本的任何桶里都卖不出去。
   steps:
-    - en: 'See how many: `reconciler transfer show TRANSFER`.'
+    - en: 'Check how many units are affected: `reconciler transfer show TRANSFER`.'
       zh: 查看数量：`reconciler transfer show TRANSFER`。
     - en: >-
         Sell them under a new version with `reconciler scope roll --activity {activity}`. Then run `reconciler task
@@ -926,37 +977,37 @@ transfer_stranded:
 malformed_reservation:
   risk: buyers_wait
   title:
-    en: A reservation's record is damaged
+    en: A reservation record is malformed
     zh: 预占记录损坏
   means:
     en: >-
-      The record in Redis breaks the data contract, so the daemon leaves it alone. Its buyer may be waiting, and its
-      unit stays reserved.
+      The record in Redis violates the data contract, so the daemon skips it. The buyer may be waiting, and the unit
+      stays reserved.
     zh: Redis 中的记录不符合数据约定，守护进程不会碰它。用户可能还在等待，库存也一直被占用。
   steps:
-    - en: 'See which field is wrong: `reconciler show reservation RESERVATION`.'
+    - en: 'Find the invalid field: `reconciler show reservation RESERVATION`.'
       zh: 查看是哪个字段有误：`reconciler show reservation RESERVATION`。
     - en: >-
-        Fix the program that wrote it. Correct the field, or delete the record and handle the `orphan_member` task that
-        follows.
+        Fix the program that wrote it. Then correct the field, or delete the record and handle the resulting
+        `orphan_member` task.
       zh: 修复写入它的程序。然后改正该字段，或删除这条记录并处理随后出现的 `orphan_member` 任务。
   wait:
-    en: Safe, unless their number grows.
+    en: Safe unless the number of malformed records is growing.
     zh: 数量不再增长就可以等。
 
 lost_reservation:
   risk: oversell
   title:
-    en: Redis has lost the reservation of an order
+    en: Redis has lost an order's reservation
     zh: 订单对应的预占在 Redis 中丢失
   means:
     en: The order is safe, but its unit may be on sale again. This usually follows a Redis failover.
     zh: 订单本身没有问题，但它的库存可能又变成了可售。多见于 Redis 主从切换之后。
   steps:
-    - en: 'Restore it from the order: `reconciler reconcile --deep --repair`.'
+    - en: 'Restore the reservation from the order: `reconciler reconcile --deep --repair`.'
       zh: 根据订单恢复预占：`reconciler reconcile --deep --repair`。
   wait:
-    en: 'Safe with `reconcile.repair: auto` in mode `act`. Otherwise repair it now.'
+    en: 'Safe with `reconcile.repair: auto` in `act` mode. Otherwise, repair it now.'
     zh: '`act` 模式下开启了 `reconcile.repair: auto` 就可以等，否则请立即修复。'
 
 deficit:
@@ -966,22 +1017,23 @@ deficit:
     zh: 已有订单无库存可扣
   means:
     en: >-
-      The order was paid after its unit was returned, or Redis lost its reservation. Another buyer has the unit now. The
-      next unit that comes free goes to this order, before any buyer sees it.
+      The order was paid after its unit was returned, or Redis lost its reservation. Another buyer now has the unit. The
+      next available unit is assigned to this order before it can go on sale.
     zh: 该订单在库存退回之后才支付，或 Redis 丢失了它的预占，这件库存现已被别的用户占用。下一件回补的库存会先给该订单，不会放出售卖。
   steps:
-    - en: 'Try again; a unit may have come free: `reconciler reconcile {bucket} --repair`.'
+    - en: 'Retry, in case a unit has become available: `reconciler reconcile {bucket} --repair`.'
       zh: 可能已有库存回补，先重试：`reconciler reconcile {bucket} --repair`。
-    - en: If none comes free, ask the sale's owner to add stock or to cancel the order.
+    - en: If none becomes available, ask the sale's owner to add stock or cancel the order.
       zh: 一直没有库存的话，请秒杀负责人补货或取消该订单。
-    - en: 'If the goods exist, add them: `reconciler scope supply {bucket} --add N --reason "why"`.'
+    - en: >-
+        If more inventory exists, make a stock adjustment: `reconciler scope supply {bucket} --add N --reason "why"`.
       zh: 确有货源则追加库存：`reconciler scope supply {bucket} --add N --reason "理由"`。
     - en: >-
-        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
-        --action accept --reason "why"`.
+        If the bucket is closed, repair is no longer possible. Accept the finding instead: `reconciler task approve
+        {task} --action accept --reason "why"`.
       zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
-    en: Safe while open reservations may still free a unit. Decide before the order ships.
+    en: Waiting is safe while open reservations may still free up a unit. Decide before the order ships.
     zh: 还有待判定预占可能释放库存时可以等，但须在发货前处理。
 
 restore_impossible:
@@ -990,36 +1042,36 @@ restore_impossible:
     en: A lost reservation cannot be rebuilt
     zh: 丢失的预占无法重建
   means:
-    en: Its order names no user or no request. Until it is rebuilt, its unit may be on sale again.
+    en: Its order is missing the user id or request id. Until the reservation is rebuilt, its unit may be back on sale.
     zh: 订单缺少用户 ID 或请求 ID。重建之前，这件库存可能被再次卖出。
   steps:
-    - en: Make `seckill.order_evidence` show the order's `user_id` and `request_id`.
+    - en: Make sure that `seckill.order_evidence` returns the order's `user_id` and `request_id`.
       zh: 补全 `seckill.order_evidence` 中该订单的 `user_id` 和 `request_id`。
-    - en: 'Restore it: `reconciler reconcile {bucket} --repair`.'
+    - en: 'Restore the reservation: `reconciler reconcile {bucket} --repair`.'
       zh: 恢复预占：`reconciler reconcile {bucket} --repair`。
   wait:
-    en: Safe only while the bucket is not selling.
+    en: Waiting is safe only while the bucket is not on sale.
     zh: 该桶不在售卖时才可以等。
 
 order_without_version:
   risk: oversell
   title:
-    en: An order belongs to no known version
+    en: An order's version is unknown
     zh: 订单无法确定所属版本
   means:
-    en: The order names no version, and Redis has lost its reservation. Its unit may be sold twice.
+    en: The order has no version, and Redis has lost its reservation. Its unit may be oversold.
     zh: 订单没有记录版本，Redis 又丢失了它的预占，这件库存可能被重复卖出。
   steps:
     - en: Find the version in the order message or in the gateway's log.
       zh: 从下单消息或网关日志中查出版本号。
     - en: >-
-        Record it; this cannot be undone: `SELECT seckill.place_claims(ARRAY['RESERVATION'], '{activity}', '{sku}',
-        VERSION)`.
+        Record the version (this cannot be undone): `SELECT seckill.place_claims(ARRAY['RESERVATION'], '{activity}',
+        '{sku}', VERSION)`.
       zh: 写入版本号（不可撤销）：`SELECT seckill.place_claims(ARRAY['RESERVATION'], '{activity}', '{sku}', VERSION)`。
     - en: 'Restore the reservation: `reconciler reconcile --deep --repair`.'
       zh: 恢复预占：`reconciler reconcile --deep --repair`。
   wait:
-    en: Safe only while the SKU is not selling.
+    en: Waiting is safe only while the SKU is not on sale.
     zh: 该 SKU 不在售卖时才可以等。
 
 status_behind:
@@ -1031,16 +1083,18 @@ status_behind:
     en: The outcome is final in PostgreSQL, but the buyer may still see "queued".
     zh: PostgreSQL 中已有最终结果，但用户可能仍看到“排队中”。
   steps:
-    - en: To catch up now, run `reconciler reconcile --deep --repair`.
+    - en: To update Redis now, run `reconciler reconcile --deep --repair`.
       zh: 如需立即同步，执行 `reconciler reconcile --deep --repair`。
   wait:
-    en: Waiting is safe. In mode `act` the daemon catches up by itself, at the latest when the reservation expires.
+    en: >-
+      Waiting is safe. In `act` mode, the daemon updates Redis automatically, at the latest when the reservation
+      expires.
     zh: 可以等，在 `act` 模式下，守护进程最迟在预占到期时自动同步。
 
 order_after_release_pending:
   risk: none
   title:
-    en: An order arrived just before its release
+    en: An order arrived while a release was pending
     zh: 预占即将释放时订单到达
   means:
     en: The order is valid and still has its unit. Only the status in Redis is wrong.
@@ -1049,15 +1103,15 @@ order_after_release_pending:
     - en: 'Confirm the order: `reconciler reconcile --deep --repair`.'
       zh: 确认成单：`reconciler reconcile --deep --repair`。
   wait:
-    en: Waiting is safe. The unit is not released.
+    en: Waiting is safe. The unit will not be released.
     zh: 可以等，这件库存不会被释放。
 
 order_after_release_pending/confirm_manual:
   title:
-    en: A late order waits for your confirmation
+    en: A late order needs your confirmation
     zh: 迟到的订单等待人工确认
   steps:
-    - en: 'Confirm the order; no stock moves: `reconciler task approve {task} --reason "why"`.'
+    - en: 'Confirm the order (stock is unchanged): `reconciler task approve {task} --reason "why"`.'
       zh: 确认成单（不改动库存）：`reconciler task approve {task} --reason "理由"`。
 
 order_after_release:
@@ -1066,19 +1120,21 @@ order_after_release:
     en: An order exists for a released unit
     zh: 库存已释放，订单却存在
   means:
-    en: The unit went back on sale, and its first buyer got an order anyway. Two buyers may pay for one unit.
+    en: >-
+      The unit went back on sale, but an order was still created for the original buyer. Two buyers may pay for the same
+      unit.
     zh: 库存已经回补，原用户却仍然成了单，可能出现一货两卖。
   steps:
-    - en: 'To keep the order, take another unit for it: `reconciler task approve {task} --reason "why"`.'
+    - en: 'To keep the order, allocate another unit to it: `reconciler task approve {task} --reason "why"`.'
       zh: 要保留订单，就为它重新扣一件库存：`reconciler task approve {task} --reason "理由"`。
-    - en: If no unit is left, cancel the order in the shop and tell the buyer.
+    - en: If no stock is left, cancel the order in the shop and notify the buyer.
       zh: 如果已无库存，请在商城取消订单并通知用户。
     - en: >-
-        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
-        --action accept --reason "why"`.
+        If the bucket is closed, repair is no longer possible. Accept the finding instead: `reconciler task approve
+        {task} --action accept --reason "why"`.
       zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
-    en: 'Do not wait: the last units may sell meanwhile.'
+    en: Do not wait. The remaining stock may sell out.
     zh: 不能等，剩余库存随时可能售罄。
 
 release_without_claim:
@@ -1087,13 +1143,13 @@ release_without_claim:
     en: A released reservation is not fenced
     zh: 已释放的预占缺少禁单标记
   means:
-    en: The unit is on sale again, but a late message could still create its order.
+    en: The unit is back on sale, but a late message could still create an order for the reservation.
     zh: 库存已经回补，但迟到的消息仍可能成单。
   steps:
-    - en: 'Fence it again: `reconciler reconcile --deep --repair`.'
+    - en: 'Restore the fence: `reconciler reconcile --deep --repair`.'
       zh: 补设禁单标记：`reconciler reconcile --deep --repair`。
   wait:
-    en: Repair it now. The repair moves no stock.
+    en: Repair it now. The repair does not change stock.
     zh: 请立即修复，此操作不改动库存。
 
 order_created_without_order:
@@ -1103,44 +1159,42 @@ order_created_without_order:
     zh: 已告知成单，订单却不存在
   means:
     en: >-
-      Redis told the buyer that the order exists, and the buyer may have paid. A PostgreSQL failover or restore may have
-      lost it.
+      Redis reported the order as created, and the buyer may have paid. The order may have been lost in a PostgreSQL
+      failover or restore.
     zh: Redis 已告知用户下单成功，用户可能已经付款。订单可能在 PostgreSQL 切换或恢复时丢失了。
   steps:
-    - en: >-
-        Check the payment records. If a backup has the orders, restore them; the task then ends by itself.
+    - en: Check the payment records. If the orders are in a backup, restore them. The task then closes automatically.
       zh: 核对支付流水。如果备份中有这些订单，请恢复，任务随后自动结束。
     - en: >-
-        Otherwise let the consumer make the orders again, as new ones: `reconciler task approve {task} --action resend
+        Otherwise, have the consumer recreate them as new orders: `reconciler task approve {task} --action resend
         --reason "why"`.
       zh: 否则让消费者重新出单：`reconciler task approve {task} --action resend --reason "理由"`。
     - en: >-
-        If the buyers have not paid and are not to get an order, put the units on sale again: `reconciler task approve
-        {task} --action release --reason "why"`.
+        If the buyers have not paid and should not get an order, release the units: `reconciler task approve {task}
+        --action release --reason "why"`.
       zh: 如果用户未付款且不再给他们出单，可将库存退回可售：`reconciler task approve {task} --action release --reason "理由"`。
     - en: >-
-        If you supply them without an order, keep the units reserved: `reconciler task approve {task} --action accept
-        --reason "why"`.
+        If you ship to these buyers without an order, keep the units reserved: `reconciler task approve {task} --action
+        accept --reason "why"`.
       zh: 如果不补订单而直接履约，请保持库存占用：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
-    en: The unit is not sold again, but tell the order team today.
+    en: The unit will not be resold, but notify the order team today.
     zh: 这件库存不会被再次卖出，但请当天通知订单团队。
 
 order_after_fence:
   risk: double_sale
   title:
-    en: An order got past the fence
+    en: An order bypassed the fence
     zh: 订单绕过了禁单标记
   means:
-    en: The order was created although its reservation had been given up. Its unit may belong to another buyer by now.
+    en: The order was created even though its reservation was fenced. Its unit may now belong to another buyer.
     zh: 预占已经作废，订单却仍被创建，这件库存可能已卖给了别人。
   steps:
-    - en: 'Check the order trigger, which should have refused it: `reconciler doctor`.'
+    - en: 'Check the order trigger, which should have rejected the order: `reconciler doctor`.'
       zh: 检查本应拦下它的订单触发器：`reconciler doctor`。
-    - en: Cancel the order in the shop, or supply it from other stock. Never edit the claim.
+    - en: Cancel the order in the shop, or fulfil it from other stock. Never edit the claim.
       zh: 在商城取消该订单，或另行调货履约。切勿修改裁决记录。
-    - en: >-
-        Then record that it is dealt with: `reconciler task approve {task} --action accept --reason "why"`.
+    - en: 'Then mark the finding as handled: `reconciler task approve {task} --action accept --reason "why"`.'
       zh: 然后记录已处理完毕：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Do not wait. Decide before the order ships.
@@ -1152,23 +1206,23 @@ order_missing:
     en: An order has disappeared
     zh: 订单记录消失
   means:
-    en: The order was created, but its row is gone or hidden. The buyer may have paid.
+    en: The order was created, but its row is missing or not visible. The buyer may have paid.
     zh: 订单确实创建过，现在却查不到，用户可能已经付款。
   steps:
     - en: If it was archived, make `seckill.order_evidence` include the archive.
       zh: 如果订单已归档，让 `seckill.order_evidence` 视图包含归档表。
-    - en: If it was deleted, restore its row. Cancel orders by their status instead of deleting them.
+    - en: If it was deleted, restore the row. Cancel orders by changing their status, not by deleting them.
       zh: 如果被删除了，请恢复该行。取消订单应改状态，不要删行。
     - en: >-
-        If the sale is over and its orders are archived for good, run `reconciler scope close {version} --reason "why"`
-        and `reconciler task resolve {task}`.
+        If the sale has ended and its orders are permanently archived, run `reconciler scope close {version} --reason
+        "why"` and `reconciler task resolve {task}`.
       zh: 如果秒杀已结束且订单已永久归档，请执行 `reconciler scope close {version} --reason "理由"` 和 `reconciler task resolve {task}`。
     - en: >-
-        If single orders are gone for good, keep their units reserved: `reconciler task approve {task} --action accept
-        --reason "why"`.
+        If individual orders are permanently lost, keep their units reserved: `reconciler task approve {task} --action
+        accept --reason "why"`.
       zh: 如果只是个别订单无法找回，请保持其库存占用：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
-    en: The unit is not sold again, but tell the order team today.
+    en: The unit will not be resold, but notify the order team today.
     zh: 这件库存不会被再次卖出，但请当天通知订单团队。
 
 order_without_claim:
@@ -1177,7 +1231,7 @@ order_without_claim:
     en: An order bypassed the order trigger
     zh: 订单未经过触发器
   means:
-    en: The order is valid and keeps its unit. But the trigger was off when it was written.
+    en: The order is valid and keeps its unit, but it was written while the trigger was inactive.
     zh: 订单有效，库存也保留着，但写入时触发器没有生效。
   steps:
     - en: 'Check the trigger: `reconciler doctor`.'
@@ -1187,25 +1241,23 @@ order_without_claim:
         table.
       zh: 对订单表依次执行 `SELECT seckill.restart_backfill('TABLE')` 和 `CALL seckill.backfill_order_fence('TABLE')`。
   wait:
-    en: Safe once the trigger is back, but no unit is released until the order has its claim.
+    en: Waiting is safe once the trigger is restored, but no units are released until the order has a claim.
     zh: 触发器恢复后没有资损风险，但在该订单补上裁决记录之前不会释放任何库存。
 
 duplicate_order:
   risk: double_sale
   title:
-    en: One reservation has several orders
+    en: A reservation has duplicate orders
     zh: 同一预占重复下单
   means:
-    en: One unit was deducted, but the buyer may pay and be supplied twice.
+    en: Only one unit was deducted, but the buyer may pay for and receive the item twice.
     zh: 库存只扣了一件，用户却可能重复付款、重复收货。
   steps:
     - en: Keep one order. Cancel the others in the shop, and refund them if paid.
       zh: 保留一笔订单，其余在商城取消，已付款的要退款。
-    - en: >-
-        Check the order trigger, which should have refused them: `reconciler doctor`.
+    - en: 'Check the order trigger, which should have rejected the duplicates: `reconciler doctor`.'
       zh: 检查本应拦下它们的订单触发器：`reconciler doctor`。
-    - en: >-
-        Then record that it is dealt with: `reconciler task approve {task} --action accept --reason "why"`.
+    - en: 'Then mark the finding as handled: `reconciler task approve {task} --action accept --reason "why"`.'
       zh: 然后记录已处理完毕：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Do not wait. Decide before the orders ship.
@@ -1218,17 +1270,17 @@ order_scope_mismatch:
     zh: 订单与预占信息不符
   means:
     en: >-
-      They name a different activity, SKU, version, bucket or user. The wrong item may ship, or go to the wrong buyer.
+      The activity, SKU, version, bucket or user differs. The shop may ship the wrong item, or ship to the wrong buyer.
     zh: 两者的活动、SKU、版本、库存桶或用户不一致，可能发错货或发错人。
   steps:
-    - en: 'See both values: `reconciler task show {task}`.'
+    - en: 'Compare the values: `reconciler task show {task}`.'
       zh: 查看两边的值：`reconciler task show {task}`。
     - en: >-
-        If staff changed the order on purpose, record that; no unit moves: `reconciler task approve {task} --action
-        accept --reason "why"`.
+        If staff changed the order intentionally, accept the finding (stock is unchanged): `reconciler task approve
+        {task} --action accept --reason "why"`.
       zh: 如果是工作人员有意修改了订单，请记录下来，库存不会变动：`reconciler task approve {task} --action accept --reason "理由"`。
     - en: >-
-        Otherwise find out from the order message which is right. Correct the order, or the columns of
+        Otherwise, check the order message to see which is correct. Fix the order or the column mapping in
         `seckill.order_evidence`.
       zh: 否则请对照下单消息确认哪边正确，再修正订单或 `seckill.order_evidence` 的字段映射。
   wait:
@@ -1241,33 +1293,35 @@ unknown_order_status:
     en: An order has an unknown status
     zh: 订单状态无法识别
   means:
-    en: The view does not say whether this status means active or cancelled. The unit stays reserved.
+    en: The view does not map this status to active or cancelled. The unit stays reserved.
     zh: 视图没有说明该状态算有效还是已取消，库存保持占用。
   steps:
-    - en: 'Add the status to your view and install it: `reconciler migrate evidence FILE`.'
+    - en: 'Add the status to your view and reinstall the view: `reconciler migrate evidence FILE`.'
       zh: 在视图中补上该状态并重新安装：`reconciler migrate evidence FILE`。
   wait:
-    en: Nothing is oversold. But with returns on, the units of this version's cancelled orders may stay off sale meanwhile.
+    en: >-
+      Nothing is oversold. However, if returns are enabled, units from this version's cancelled orders may stay off sale
+      until this is fixed.
     zh: 不会超卖。但开启回补后，该版本已取消订单的库存在此期间可能无法重新上架。
 
 orphan_member:
   risk: stock_held
   title:
-    en: A reservation's record is gone, but its unit is still held
+    en: A reservation's record is missing, but its unit is still held
     zh: 预占记录丢失，库存仍被占用
   means:
-    en: Redis still lists the reservation but has lost its details. Nobody else can buy the unit.
+    en: The reservation is still indexed in Redis, but its record is missing. Nobody else can buy the unit.
     zh: Redis 索引里还有这条预占，记录本身却丢了，这件库存别人也买不到。
   steps:
     - en: >-
-        Approve the repair. It keeps any order and releases the other units: `reconciler task approve {task} --reason
-        "why"`.
+        Approve the repair, which keeps existing orders and releases the other units: `reconciler task approve {task}
+        --reason "why"`.
       zh: 批准修复，有订单的恢复记录，没有订单的释放库存：`reconciler task approve {task} --reason "理由"`。
-    - en: 'Check whether Redis evicts keys: `reconciler doctor`. Never add stock by hand.'
+    - en: 'Check whether Redis is evicting keys: `reconciler doctor`. Never add stock manually.'
       zh: 检查 Redis 是否在淘汰键：`reconciler doctor`。切勿手工加库存。
     - en: >-
-        If the approval says that a request is lost too, give that reservation up: `reconciler task approve {task}
-        --action release --reason "why"`. A task `count_drift` then frees its unit.
+        If the approval reports that a request record is also missing, abandon that reservation: `reconciler task
+        approve {task} --action release --reason "why"`. A `count_drift` task then releases its unit.
       zh: 如果批准结果提示请求记录也已丢失，请放弃该预占：`reconciler task approve {task} --action release --reason "理由"`。随后的 `count_drift` 任务会回补它的库存。
   wait:
     en: Waiting is safe. These units stay unsold.
@@ -1276,24 +1330,24 @@ orphan_member:
 leaked_reservation:
   risk: stock_held
   title:
-    en: An accepted request has neither reservation nor order
+    en: An accepted request has no reservation or order
     zh: 请求已受理，预占和订单却都不存在
   means:
-    en: The buyer was told "queued", and Redis then lost the reservation. Its unit may still be deducted.
+    en: Redis lost the reservation after the buyer saw "queued". Its unit may still be deducted from stock.
     zh: 用户收到了“排队中”，随后 Redis 丢失了预占，库存可能仍处于已扣状态。
   pause_step: 2
   steps:
-    - en: 'Block late orders for it: `reconciler task approve {task} --reason "why"`.'
+    - en: 'Fence the reservation to block late orders: `reconciler task approve {task} --reason "why"`.'
       zh: 先设禁单标记，防止迟到的消息成单：`reconciler task approve {task} --reason "理由"`。
     - en: >-
-        Run `reconciler scope pause {bucket}`, and approve the recount that gives the unit back: `reconciler task
-        approve {task} --reason "why"`.
+        Run `reconciler scope pause {bucket}`, then approve the recount to release the unit: `reconciler task approve
+        {task} --reason "why"`.
       zh: 执行 `reconciler scope pause {bucket}`，再批准重新盘点以回补库存：`reconciler task approve {task} --reason "理由"`。
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
       zh: 恢复秒杀：`reconciler scope resume {bucket}`。
     - en: >-
-        If the bucket is closed, this can no longer be repaired. Record it instead: `reconciler task approve {task}
-        --action accept --reason "why"`.
+        If the bucket is closed, repair is no longer possible. Accept the finding instead: `reconciler task approve
+        {task} --action accept --reason "why"`.
       zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Waiting is safe. These units stay unsold.
@@ -1302,22 +1356,22 @@ leaked_reservation:
 unindexed_reservation:
   risk: buyers_wait
   title:
-    en: A reservation is missing from the work lists
+    en: A reservation is missing from the pending indexes
     zh: 预占不在待处理索引中
   means:
-    en: No job will find it, so it is neither sent nor released.
+    en: No job can find it, so its message will not be sent and its unit will not be released.
     zh: 各作业都扫不到它，既不会补发，也不会释放。
   steps:
-    - en: 'Put it back: `reconciler reconcile --deep --repair`.'
+    - en: 'Reindex the reservation: `reconciler reconcile --deep --repair`.'
       zh: 补回索引：`reconciler reconcile --deep --repair`。
   wait:
-    en: No money is at risk, but its buyer waits until it is repaired.
+    en: There is no financial risk, but the buyer is kept waiting until this is repaired.
     zh: 没有资损风险，但修复之前用户会一直等。
 
 leftover_member:
   risk: none
   title:
-    en: A finished reservation is still on a work list
+    en: A decided reservation is still in a pending index
     zh: 已了结的预占仍留在索引中
   means:
     en: Neither buyers nor stock are affected.
@@ -1326,26 +1380,25 @@ leftover_member:
     - en: To remove it now, run `reconciler reconcile --deep --repair`.
       zh: 如需立即清理，执行 `reconciler reconcile --deep --repair`。
   wait:
-    en: Waiting is safe. The daemon removes it when it is due.
+    en: Waiting is safe. The daemon removes the entry when it is due.
     zh: 可以等，到期后守护进程会自动清理。
 
 user_marker_mismatch:
   risk: none
   title:
-    en: The key that limits a buyer to one unit is wrong
+    en: A buyer's purchase limit key is incorrect
     zh: 用户的限购键有误
   means:
-    en: This buyer may be able to reserve twice, or may be refused without cause. The stock is right.
+    en: This buyer may be able to reserve a second unit, or may be wrongly rejected. Stock is not affected.
     zh: 该用户可能重复抢购，也可能被误拦。库存数量不受影响。
   steps:
-    - en: 'Repair the clear cases: `reconciler reconcile --deep --repair`.'
+    - en: 'Repair the unambiguous cases: `reconciler reconcile --deep --repair`.'
       zh: 先自动修复能确定的部分：`reconciler reconcile --deep --repair`。
-    - en: >-
-        For the rest, see which reservation counts: `reconciler show reservation RESERVATION`.
+    - en: 'For the rest, check which reservation is valid: `reconciler show reservation RESERVATION`.'
       zh: 其余情况先确认以哪条预占为准：`reconciler show reservation RESERVATION`。
     - en: >-
-        Delete a user's key that names a released reservation, so that its buyer can buy again. Or leave it: `reconciler
-        task approve {task} --action accept --reason "why"`.
+        If a buyer's key points to a released reservation, delete the key so that they can buy again. Or leave it and
+        accept the finding: `reconciler task approve {task} --action accept --reason "why"`.
       zh: 指向已释放预占的限购键可以删除，该用户即可再次购买。也可以保持原样：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Waiting is safe. Only these buyers are affected.
@@ -1354,19 +1407,19 @@ user_marker_mismatch:
 request_result_mismatch:
   risk: none
   title:
-    en: A request's saved answer is wrong or missing
+    en: A request's stored result is incorrect or missing
     zh: 请求的幂等结果缺失或有误
   means:
-    en: A buyer who repeats the request may get a wrong answer. The stock is right.
+    en: A buyer who retries the request may get an incorrect response. Stock is not affected.
     zh: 用户重试该请求时可能得到错误的结果。库存数量不受影响。
   steps:
     - en: >-
-        Look at it with `reconciler show request REQUEST`, and check the gateway that wrote it against
+        Inspect the result with `reconciler show request REQUEST`, and check that the gateway that wrote it follows
         `docs/reference/contract.md`.
       zh: 用 `reconciler show request REQUEST` 查看，并对照 `docs/reference/contract.md` 检查写入它的网关。
     - en: >-
-        No script rewrites an answer. Once the gateway is right, accept these: `reconciler task approve {task} --action
-        accept --reason "why"`.
+        Stored results are never rewritten. Once the gateway is fixed, accept these findings: `reconciler task approve
+        {task} --action accept --reason "why"`.
       zh: 已保存的应答不会被改写。修好网关后，接受这些差异即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Waiting is safe.
@@ -1375,13 +1428,13 @@ request_result_mismatch:
 missing_ttl:
   risk: none
   title:
-    en: A key never expires
+    en: A key has no TTL
     zh: 键未设置过期时间
   means:
-    en: It will use Redis memory for ever. Buyers are not affected.
+    en: The key will use Redis memory indefinitely. Buyers are not affected.
     zh: 会一直占用 Redis 内存，对用户没有影响。
   steps:
-    - en: 'Give it the sale''s retention: `PEXPIREAT KEY RETENTION_UNTIL_MS`.'
+    - en: 'Set it to expire at the end of the sale''s retention period: `PEXPIREAT KEY RETENTION_UNTIL_MS`.'
       zh: 按秒杀的保留期补设过期时间：`PEXPIREAT KEY RETENTION_UNTIL_MS`。
   wait:
     en: Waiting is safe.
@@ -1390,13 +1443,15 @@ missing_ttl:
 order_renumbered:
   risk: none
   title:
-    en: An order's number has changed
+    en: An order number has changed
     zh: 订单号已变更
   means:
-    en: A buyer who asks may be told the old number. The stock is right.
+    en: A buyer who looks up the order may see the old number. Stock is not affected.
     zh: 用户查询时可能看到旧订单号。库存数量不受影响。
   steps:
-    - en: 'Update the number: `reconciler reconcile --deep --repair`. If most numbers differ, they are left alone: the view may be wrong, and doctor says what to do.'
+    - en: >-
+        Update the order number: `reconciler reconcile --deep --repair`. If most numbers differ, none are updated,
+        because the view may be wrong. In that case, run doctor for instructions.
       zh: 同步订单号：`reconciler reconcile --deep --repair`。如果大多数订单号都不一致，则不会改动：视图可能有误，请按 doctor 的提示处理。
   wait:
     en: Waiting is safe.
@@ -1409,18 +1464,18 @@ return_storm:
     zh: 取消订单过多，库存退回已熔断
   means:
     en: >-
-      More orders are cancelled than `returns.max_return` allows. A view that shows paid orders as cancelled looks
-      exactly like this. Then their units would be offered a second time.
+      More orders have been cancelled than `returns.max_return` allows. A view that reports paid orders as cancelled
+      causes the same symptom, and returning those units would risk overselling.
     zh: 取消的订单数超过了 `returns.max_return`。如果视图把已支付的订单显示为已取消，也会出现这种现象，此时这些库存会被再次售卖。
   steps:
-    - en: 'Check in the shop that these orders are really cancelled: `reconciler task show {task}`.'
+    - en: 'Verify in the shop that these orders are really cancelled: `reconciler task show {task}`.'
       zh: 到商城核实这些订单确已取消：`reconciler task show {task}`。
     - en: 'If they are, allow another batch of returns: `reconciler task resolve {task} --reason "what you found"`.'
       zh: 核实无误后解除熔断、放行下一批：`reconciler task resolve {task} --reason "排查结论"`。
-    - en: If so many cancellations are normal for you, raise `returns.max_return.percent`.
+    - en: If this cancellation rate is normal for your shop, raise `returns.max_return.percent`.
       zh: 如果这样的取消比例属于常态，请调高 `returns.max_return.percent`。
   wait:
-    en: Staying halted is safe. The sale goes on; only the units of cancelled orders stay off sale.
+    en: It is safe to leave returns halted. The sale continues; only units from cancelled orders stay off sale.
     zh: 保持熔断是安全的。秒杀照常进行，只是已取消订单的库存暂不退回。
   ask:
     en: How did you check that these orders are really cancelled?
@@ -1430,48 +1485,48 @@ returns_waiting:
   risk: stock_held
   by_cause: true
   title:
-    en: Units of cancelled orders cannot be returned
+    en: Units from cancelled orders cannot be returned
     zh: 已取消订单的库存无法退回
   means:
     en: >-
-      The shop's sold counter does not equal its active orders, so it might refuse whoever buys a returned unit. No
-      unit of this version is returned until the two agree. With the cause `redis_refused`, data in Redis is damaged
-      instead, and only the affected reservations keep their units.
+      The shop's sold counter does not match its active order count, so it might reject an order for a returned unit. No
+      units of this version are returned until the two match. If the cause is `redis_refused`, the problem is corrupt
+      Redis data instead, and only the affected reservations keep their units.
     zh: 商城的已售计数与有效订单数不一致，退回的库存即使被抢到也可能无法成单。两者对平之前，该版本不退回任何库存。若原因是 `redis_refused`，则是 Redis 数据损坏，只有受影响的库存无法退回。
   steps:
-    - en: '`reconciler status` shows both numbers. Correct the one that is wrong, and the task ends by itself.'
+    - en: '`reconciler status` shows both numbers. Fix the incorrect one, and the task closes automatically.'
       zh: 用 `reconciler status` 查看两边的数字。修正错误的一方后，任务会自动结束。
   wait:
-    en: These units stay unsold. If the counter is below the orders, the shop can also oversell.
+    en: These units stay unsold. If the counter is below the order count, the shop can also oversell.
     zh: 这部分库存会少卖；若计数低于订单数，商城还可能超卖。
 
 returns_waiting/sold_above_orders:
   means:
     en: >-
-      The shop counts more units as sold than it has active orders, as after refunds without restocking or orders by
-      staff. That is more than the daemon books by itself. No unit of this version is returned meanwhile, and Redis may
-      offer units that the shop lacks.
+      The shop's sold counter is above its active order count, for example after staff orders or refunds without
+      restocking. The difference is too large for the daemon to record automatically. Until it is resolved, no units of
+      this version are returned, and Redis may offer stock that the shop does not have.
     zh: 商城的已售计数多于有效订单数，常见原因是退款未归还库存，或员工手工下单。差额超出了守护进程自动入账的范围。在此期间该版本不退回任何库存，Redis 还可能放出商城没有的库存。
   steps:
     - en: >-
-        If the counter is right, book the difference: `reconciler task approve {task} --reason "why"`. The daemon then takes
-        that many units out of Redis, and returns go on.
+        If the counter is correct, record the difference: `reconciler task approve {task} --reason "why"`. The daemon
+        then deducts that many units from Redis, and returns resume.
       zh: 如果计数是对的，请将差额入账：`reconciler task approve {task} --reason "理由"`。Redis 会扣留相应件数，库存退回随即恢复。
-    - en: If it is wrong, correct it. The task then ends by itself.
+    - en: Otherwise, fix the counter. The task then closes automatically.
       zh: 如果计数有误，请修正，任务随后会自动结束。
 
 returns_waiting/sold_below_orders:
   means:
     en: >-
-      The shop counts fewer units as sold than it has active orders, so its own check would allow too many. No unit of
-      this version is returned meanwhile.
+      The shop's sold counter is below its active order count, so its own stock check would allow too many orders. Until
+      this is resolved, no units of this version are returned.
     zh: 商城的已售计数少于有效订单数，其自身的库存校验会多放行。在此期间该版本不退回任何库存。
   steps:
     - en: >-
-        If those orders rightly took no stock, book the difference: `reconciler task approve {task} --reason "why"`.
-        Returns go on, and Redis gets no unit for it.
+        If those orders were not meant to deduct stock, record the difference: `reconciler task approve {task} --reason
+        "why"`. Returns resume, and the difference is not added to the stock in Redis.
       zh: 如果这些订单本就不应扣库存，请将差额入账：`reconciler task approve {task} --reason "理由"`。库存退回随即恢复，Redis 不会因此增加库存。
-    - en: Otherwise raise the counter. The task then ends by itself.
+    - en: Otherwise, raise the counter. The task then closes automatically.
       zh: 否则请调高计数，任务随后会自动结束。
 
 cancelled_order_holds_stock:
@@ -1483,11 +1538,13 @@ cancelled_order_holds_stock:
     en: Nobody can buy this unit.
     zh: 这件库存目前无法售卖。
   steps:
-    - en: With `returns.enabled`, the daemon puts it on sale again. `reconciler status` shows what it waits for.
+    - en: >-
+        If `returns.enabled` is on, the daemon puts the unit back on sale. `reconciler status` shows what it is waiting
+        for.
       zh: 开启 `returns.enabled` 后，守护进程会将其退回可售；用 `reconciler status` 查看它在等什么。
-    - en: 'Otherwise sell such units under a new version: `reconciler scope roll`.'
+    - en: 'Otherwise, resell these units under a new version: `reconciler scope roll`.'
       zh: 未开启时，可切到新版本继续售卖这些库存：`reconciler scope roll`。
-    - en: If the version was rolled already, `reconciler status` shows the command that sells them.
+    - en: If the version has already been rolled, `reconciler status` shows the command to resell them.
       zh: 如果该版本已经切换过，`reconciler status` 会给出继续售卖这些库存的命令。
   wait:
     en: Waiting is safe. These units stay unsold.
@@ -1495,18 +1552,20 @@ cancelled_order_holds_stock:
 
 cancelled_order_holds_stock/sold_out:
   title:
-    en: The sale is sold out, although cancelled orders hold some of its units
+    en: The sale is sold out, but cancelled orders still hold stock
     zh: 秒杀已售罄，但有库存仍被已取消的订单占用
   means:
-    en: Buyers are told "sold out" while these units stay unsold, because `returns.enabled` is off. Nobody is called for this.
+    en: >-
+      Buyers see "sold out" while these units stay unsold, because `returns.enabled` is off. This task does not send a
+      notification.
     zh: 由于未开启 `returns.enabled`，这些库存卖不出去，用户却看到“已售罄”。此任务不会发出通知。
   steps:
     - en: >-
-        To sell these units again, set `returns.enabled: true` and restart the daemon. To leave them unsold, run
-        `reconciler task approve {task} --action accept --reason "why"`. Both need mode `act`.
+        To resell these units, set `returns.enabled: true` and restart the daemon. To leave them unsold, run `reconciler
+        task approve {task} --action accept --reason "why"`. Both require `act` mode.
       zh: >-
         要重新售卖这些库存，请设置 `returns.enabled: true` 并重启守护进程；不打算再卖，则执行
         `reconciler task approve {task} --action accept --reason "理由"`。两者都需要 `act` 模式。
   wait:
-    en: Waiting is safe. The task ends with the sale, and these units then stay unsold.
+    en: Waiting is safe. The task closes when the sale ends, and these units then stay unsold.
     zh: 可以等。秒杀结束时任务自动关闭，这部分库存不再售出。

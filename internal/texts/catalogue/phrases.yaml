@@ -1,4 +1,6 @@
 # Sentences that the code puts together with texts.Say. `one` replaces `en` if {n} is 1.
+# Programs read some of the English, so it must not change: the `account.*`, `buyers.*` and `reason.*` texts that head
+# CSV columns, and `problem.away`, which is an Alertmanager label.
 
 named:
   en: '{text} (`{name}`)'
@@ -29,11 +31,11 @@ unknown.means:
   zh: 由更新的版本上报，当前版本无法判断其风险。
 past.step:
   en: >-
-    The sale's retention is over, so Redis has dropped it and the daemon can no longer compare or repair it. Settle in the shop what the
-    task describes. Then run `reconciler task resolve {task} --reason "what you did"`.
+    The sale's retention has expired, so Redis has dropped it and the daemon can no longer reconcile or repair it. Fix the
+    problem in the shop. Then run `reconciler task resolve {task} --reason "what you did"`.
   zh: 该秒杀已过保留期，Redis 已不再保存其数据，守护进程无法再对账或修复。请先在商城侧处理任务所述的问题，再运行 `reconciler task resolve {task} --reason "处理结果"`。
 unknown.step:
-  en: Look at it with the release that the daemon runs.
+  en: View it with the release that the daemon runs.
   zh: 请使用与守护进程相同的版本查看。
 unknown.wait:
   en: Do not assume that it can wait.
@@ -132,12 +134,12 @@ wait.no_answer:
   one: 1 buyer has had no answer for {time}
   zh: '{n} 位用户尚无结果，最长已有 {time}'
 wait.declined:
-  en: The consumer has made no order for {n} buyers.
-  one: The consumer has made no order for 1 buyer.
+  en: The consumer created no order for {n} buyers.
+  one: The consumer created no order for 1 buyer.
   zh: 消费者未给 {n} 位用户建单。
 wait.come_back:
-  en: The consumer has made no order for {n} buyers; their units come back when the reservations expire.
-  one: The consumer has made no order for 1 buyer; the unit comes back when the reservation expires.
+  en: The consumer created no order for {n} buyers; their units come back when the reservations expire.
+  one: The consumer created no order for 1 buyer; the unit comes back when the reservation expires.
   zh: 消费者未给 {n} 位用户建单，其库存将在预占过期后释放。
 wait.delivered:
   en: '{n} messages were delivered and have no order; RocketMQ does not tell whether the consumer has finished with them.'
@@ -152,7 +154,7 @@ wait.offline_step:
     `rocketmq.consumer_group` if not.
   zh: 启动订单消费者，消息不会丢。如果它已在运行，请确认其消费组是 `{group}`，否则修正 `rocketmq.consumer_group`。
 wait.stuck:
-  en: Group `{group}` has not got past its oldest message for {time}, and its backlog is {lag}
+  en: Group `{group}` has been stuck on its oldest message for {time}, and its backlog is {lag}
   zh: 消费组 `{group}` 卡在最早的一条消息上已有 {time}，积压 {lag} 条
 wait.stuck_step:
   en: >-
@@ -172,7 +174,7 @@ wait.will_take:
   en: '{behind}, which will take about {time}'
   zh: '{behind}，预计还需约 {time}'
 wait.behind_step:
-  en: Check that the order consumers of group `{group}` run, and add more if the buyers should not wait that long.
+  en: Check that the order consumers of group `{group}` are running, and add more if the buyers should not wait that long.
   zh: 确认消费组 `{group}` 的订单消费者在运行；如不希望用户等这么久，请增加消费者。
 wait.queued:
   en: The consumer has not read their messages yet
@@ -181,10 +183,12 @@ wait.unsent:
   en: Their order messages have not been sent
   zh: 这些下单消息尚未发出
 wait.unsent_step:
-  en: 'Check that RocketMQ takes messages, that the sale is not held, and that the job `scanner` succeeds: `reconciler doctor`, `reconciler job list`.'
+  en: >-
+    Check that RocketMQ accepts messages, that the sale is not held, and that the job `scanner` succeeds: `reconciler
+    doctor`, `reconciler job list`.
   zh: 确认 RocketMQ 能接收消息、该秒杀未暂停自动修复，且作业 `scanner` 运行正常：`reconciler doctor`、`reconciler job list`。
 wait.lost:
-  en: Their order messages are nowhere in RocketMQ
+  en: Their order messages were not found in RocketMQ
   zh: RocketMQ 中找不到这些下单消息
 wait.lost_step:
   en: >-
@@ -192,10 +196,10 @@ wait.lost_step:
     `fencer.lost_message` settles these reservations when they expire.
   zh: 确认 `rocketmq.topic` 和 `rocketmq.key` 与网关一致：`reconciler doctor`。若一致，这些预占过期后将按 `fencer.lost_message` 处理。
 wait.retrying:
-  en: The consumer fails on their messages
+  en: The consumer is failing to process their messages
   zh: 消费者处理这些消息时失败
 wait.dead:
-  en: The consumer has failed on their messages until RocketMQ gave up
+  en: The consumer failed on their messages, and RocketMQ has stopped retrying
   zh: 消费者反复处理失败，RocketMQ 已停止重试
 wait.dead_step:
   en: Fix the error in the consumer's log. Once the reservations have expired, a task `dead_letter` offers to send the messages again.
@@ -204,7 +208,7 @@ wait.unknown:
   en: 'Their messages cannot be located: {why}'
   zh: 无法确定这些消息的去向：{why}
 wait.doctor_step:
-  en: 'Find out what keeps the daemon from reading RocketMQ: `reconciler doctor`.'
+  en: 'Find out why the daemon cannot read RocketMQ: `reconciler doctor`.'
   zh: 排查守护进程为何读不到 RocketMQ：`reconciler doctor`。
 wait.group_absent:
   en: No broker knows the consumer group `{group}`
@@ -223,10 +227,10 @@ money.order_in_doubt:
   one: 1 order may be lost or wrong.
   zh: '{n} 笔订单可能丢失或有误。'
 money.buyers_wait:
-  en: No double sale is known, but buyers may be waiting.
+  en: No overselling detected, but buyers may be waiting.
   zh: 未发现超卖，但可能有用户在等待出单。
 money.stock_held:
-  en: No double sale is known, but units stay unsold.
+  en: No overselling detected, but units remain unsold.
   zh: 未发现超卖，但有库存卖不出去。
 money.unknown:
   en: The risk to money cannot be checked.
@@ -238,14 +242,14 @@ money.none:
   en: No risk to money is known.
   zh: 未发现资损风险。
 money.compared:
-  en: Redis and PostgreSQL were last compared {n} minutes ago.
-  one: Redis and PostgreSQL were last compared a minute ago.
+  en: Redis and PostgreSQL were last reconciled {n} minutes ago.
+  one: Redis and PostgreSQL were last reconciled a minute ago.
   zh: 最近一次对账在 {n} 分钟前。
 money.just_compared:
-  en: Redis and PostgreSQL were compared just now.
+  en: Redis and PostgreSQL were reconciled just now.
   zh: 刚刚完成对账。
 money.not_compared:
-  en: Redis and PostgreSQL have not been compared yet.
+  en: Redis and PostgreSQL have not been reconciled yet.
   zh: 尚未进行过对账。
 
 # The first line: what do I do?
@@ -272,10 +276,10 @@ call.reminder:
   en: 'Reminder: a sale is still paused.'
   zh: 提醒：有秒杀仍处于暂停状态。
 call.better:
-  en: Part of the trouble is over.
+  en: Some problems are resolved.
   zh: 部分问题已恢复。
 call.over:
-  en: The trouble is over.
+  en: The incident is resolved.
   zh: 问题已恢复。
 call.halt:
   en: 'Halt: {what}.'
@@ -287,10 +291,10 @@ call.more:
   en: And {n} more.
   zh: 另有 {n} 项。
 call.test:
-  en: This is a test from `reconciler notify test`. Calls about the flash sale will arrive here.
+  en: This is a test from `reconciler notify test`. Notifications about the flash sale will arrive here.
   zh: 这是 `reconciler notify test` 发出的测试消息。秒杀的告警会发到这里。
 call.sender:
-  en: Sent by {instance}. `reconciler status` says more.
+  en: Sent by {instance}. Run `reconciler status` for details.
   zh: 来自 {instance}。详情见 `reconciler status`。
 problem.away:
   en: '{service} cannot be read'
@@ -311,7 +315,7 @@ problem.paused_unrecorded:
   en: The sale was paused in Redis, and there is no record of who did it
   zh: 秒杀已在 Redis 中被暂停，但没有暂停人的记录
 problem.paused_step:
-  en: Ask whoever paused the sale whether it may go on. Then run `reconciler scope resume {flags}`.
+  en: Ask whoever paused the sale whether it can resume. Then run `reconciler scope resume {flags}`.
   zh: 先与暂停人确认可以恢复，再执行 `reconciler scope resume {flags}`。
 problem.rolling:
   en: A roll is in progress
@@ -347,25 +351,27 @@ problem.replaced_step:
   en: 'Check the versions: `reconciler scope list --activity {activity}`. Close this one only if it is not meant to sell.'
   zh: 核对各版本：`reconciler scope list --activity {activity}`。确认本版本不应售卖后，再将其关闭。
 problem.drift:
-  en: The last comparison found a difference between Redis and PostgreSQL
+  en: The last reconciliation found a difference between Redis and PostgreSQL
   zh: 最近一次对账发现 Redis 与 PostgreSQL 不一致
 problem.drift_step:
-  en: 'See the difference: `reconciler report show {run}`. Unless it goes away, a daemon opens a task for it within three comparisons.'
+  en: >-
+    See the difference: `reconciler report show {run}`. Unless it clears, a daemon opens a task for it within three
+    reconciliations.
   zh: 查看差异：`reconciler report show {run}`。如果差异没有消失，守护进程会在三次对账内为其生成任务。
 problem.found_step:
-  en: 'Compare again, repair what is safe and open tasks for the rest: `reconciler reconcile --deep --repair`.'
+  en: 'Reconcile again, repair what is safe and open tasks for the rest: `reconciler reconcile --deep --repair`.'
   zh: 重新对账，自动修复能安全处理的部分，其余生成任务：`reconciler reconcile --deep --repair`。
 problem.incomplete:
-  en: The last comparison could not read everything
+  en: The last reconciliation could not read everything
   zh: 最近一次对账数据不完整
 problem.incomplete_step:
-  en: 'See what the last comparison could not read, and remove the cause: `reconciler report show {run}`.'
+  en: 'See what the last reconciliation could not read, and fix the cause: `reconciler report show {run}`.'
   zh: 查看最近一次对账哪些数据读不到，并排除原因：`reconciler report show {run}`。
 problem.not_comparing:
-  en: The last three quick comparisons have not taken place
+  en: The last three quick reconciliations did not run
   zh: 最近三次快速对账都没有执行
 problem.evicts:
-  en: Redis has evicted keys since the last deep comparison, so reservations may be lost
+  en: Redis has evicted keys since the last deep reconciliation, so reservations may be lost
   zh: 上次深度对账之后 Redis 淘汰过键，可能有预占丢失
 problem.evicts_step:
   en: 'Redis has evicted keys. Set its `maxmemory-policy` to `noeviction`, then restore what was lost: `reconciler reconcile --deep --repair`.'
@@ -377,46 +383,54 @@ problem.old_evictions_step:
   en: 'The daemon checks earlier Redis evictions with a deep reconciliation. If that job is off, paused or failing, run `reconciler reconcile --deep --repair`.'
   zh: 守护进程会通过深度对账核查 Redis 此前的键淘汰。若深度对账已关闭、暂停或失败，请执行 `reconciler reconcile --deep --repair`。
 problem.broker_disk:
-  en: The disk of broker `{broker}` is {percent} % full. Above 85 % a broker deletes unread messages, and above 90 % it takes none
+  en: >-
+    The disk of broker `{broker}` is {percent} % full. Above 85 % a broker deletes unread messages, and above 90 % it
+    rejects new ones
   zh: Broker `{broker}` 的磁盘已用 {percent}%。超过 85% 时 Broker 会删除未消费的消息，超过 90% 时不再接收消息
 problem.observes:
-  en: The daemon is in mode `observe`, and mends nothing
+  en: The daemon is in `observe` mode and makes no repairs
   zh: 守护进程处于 `observe` 模式，不做任何修复
 problem.observes_step:
-  en: In mode `observe` the daemon mends nothing. Mend this yourself, or let it act; `reconciler mode show` says what keeps it from that.
+  en: >-
+    The daemon makes no repairs in `observe` mode. Fix this manually or switch to act mode; `reconciler mode show` shows
+    what set the mode.
   zh: '`observe` 模式下守护进程不做任何修复。请自行处理，或切换到 `act` 模式；`reconciler mode show` 会说明当前模式的来源。'
 problem.held:
-  en: 'The sale is held by {by}, so the daemon mends nothing there: {reason}'
+  en: 'The sale is held by {by}, so the daemon is not repairing it: {reason}'
   zh: '{by} 已暂停该秒杀的自动修复：{reason}'
 problem.held_step:
-  en: Ask {by} whether the hold may end. Then run `reconciler scope unhold {flags}`.
+  en: Ask {by} whether the hold can be lifted. Then run `reconciler scope unhold {flags}`.
   zh: 先与 {by} 确认可以恢复自动修复，再执行 `reconciler scope unhold {flags}`。
 problem.paused_by:
   en: The sale was paused by {by}
   zh: 秒杀已被 {by} 暂停
 problem.paused_by_step:
-  en: Ask {by} whether the sale may go on. Then run `reconciler scope resume {flags}`.
+  en: Ask {by} whether the sale can resume. Then run `reconciler scope resume {flags}`.
   zh: 先与 {by} 确认可以恢复，再执行 `reconciler scope resume {flags}`。
 harm.without_unit:
   en: '{n} active orders have no unit in Redis'
   one: 1 active order has no unit in Redis
   zh: '{n} 笔有效订单在 Redis 中没有对应库存'
 harm.without_unit_step:
-  en: 'Such an order gets the next unit that comes free. If none will, cancel the order, or add stock: `reconciler scope supply {flags} --add N --reason "why"`.'
+  en: >-
+    Such an order gets the next unit that becomes available. If none will, cancel the order, or add stock: `reconciler scope
+    supply {flags} --add N --reason "why"`.
   zh: 这类订单会优先获得下一件释放的库存。如果不会再有库存释放，请取消订单，或追加库存：`reconciler scope supply {flags} --add N --reason "理由"`。
 harm.lacking:
-  en: For {time}, Redis has offered {n} units that the shop lacks, so their buyers will be refused
-  one: For {time}, Redis has offered 1 unit that the shop lacks, so its buyer will be refused
+  en: For {time}, Redis has offered {n} units that the shop does not have, so their buyers will be rejected
+  one: For {time}, Redis has offered 1 unit that the shop does not have, so its buyer will be rejected
   zh: Redis 比商城多出 {n} 件可售库存，已有 {time}，抢到的用户将无法出单
 harm.unsold:
-  en: '{n} units that the shop has free have been off sale for {time}'
-  one: 1 unit that the shop has free has been off sale for {time}
+  en: '{n} units available in the shop have been off sale for {time}'
+  one: 1 unit available in the shop has been off sale for {time}
   zh: 商城有 {n} 件剩余库存无法售卖，已有 {time}
 harm.doctor_step:
-  en: No cause is known. Run `reconciler doctor`, and see below the headline of `reconciler status` what the units wait for.
+  en: >-
+    The cause is unknown. Run `reconciler doctor`, and check below the summary in `reconciler status` for what is blocking
+    the units.
   zh: 原因不明。请运行 `reconciler doctor`，并在 `reconciler status` 的输出中查看这些库存在等什么。
 problem.no_daemon:
-  en: No daemon is working
+  en: No daemon is active
   zh: 没有守护进程在工作
 problem.no_daemon_step:
   en: 'Start the daemon, or stuck reservations stay stuck: `systemctl start reconciler` or `reconciler run`.'
@@ -425,37 +439,39 @@ problem.switched:
   en: Repairs were switched off by {by}
   zh: '{by} 已切换为只观察模式'
 problem.switched_step:
-  en: Ask {by} whether repairs may go on. Then run `reconciler mode act --reason "why"`.
+  en: Ask {by} whether repairs can resume. Then run `reconciler mode act --reason "why"`.
   zh: 先与 {by} 确认可以恢复，再执行 `reconciler mode act --reason "理由"`。
 problem.job_paused:
   en: Job `{job}` was paused by {by}
   zh: 作业 `{job}` 已被 {by} 暂停
 problem.job_paused_step:
-  en: Ask {by} whether the job may go on. Then run `reconciler job resume {job}`.
+  en: Ask {by} whether the job can resume. Then run `reconciler job resume {job}`.
   zh: 先与 {by} 确认可以恢复，再执行 `reconciler job resume {job}`。
 problem.unsearched:
-  en: The search for sales that are not registered has failed, so one may go unwatched
+  en: The search for unregistered sales failed, so a sale may be unmonitored
   zh: 查找未登记的秒杀失败，可能有秒杀无人看护
 problem.unsearched_step:
-  en: Remove the cause of the error that `reconciler status` ends with. To do without this search, set `scopes.discover` to `off`.
+  en: Fix the error shown at the end of `reconciler status`. To disable this search, set `scopes.discover` to `off`.
   zh: 排除 `reconciler status` 最后给出的错误。如不需要这项查找，将 `scopes.discover` 设为 `off`。
 problem.jobs_fail:
   en: 'The daemon cannot work: for over a minute, no run of `{jobs}` has succeeded'
   zh: 守护进程无法工作：`{jobs}` 已超过一分钟没有成功运行
 problem.jobs_fail_step:
-  en: 'Read the error, and remove its cause: `reconciler job list`. A job without an error hangs: restart the daemon.'
+  en: 'Find and fix the error: `reconciler job list`. If the job shows no error, it is hung: restart the daemon.'
   zh: 查看错误并排除原因：`reconciler job list`。没有报错的作业是卡住了，请重启守护进程。
 problem.just_begun:
   en: The daemon has just started, and has not checked everything yet
   zh: 守护进程刚刚启动，尚未完成全部检查
 problem.just_begun_step:
-  en: Look again in a minute. The daemon has just started, and has not checked everything yet.
+  en: Check again in a minute. The daemon has just started, and has not checked everything yet.
   zh: 请一分钟后再看。守护进程刚刚启动，尚未完成全部检查。
 problem.not_looking:
-  en: The daemon has not checked lately whether buyers wait or units stay unsold
+  en: The daemon has not recently checked for waiting buyers or unsold units
   zh: 守护进程近期没有检查是否有用户在等待、是否有库存卖不出去
 problem.not_looking_step:
-  en: 'See whether the jobs `first-look` and `harms` run: `reconciler job list`. Upgrade a daemon that lacks one, and restart one that hangs.'
+  en: >-
+    Check that the jobs `first-look` and `harms` are running: `reconciler job list`. Upgrade the daemon if one is missing,
+    or restart it if one is hung.
   zh: 查看作业 `first-look` 和 `harms` 是否在运行：`reconciler job list`。缺少作业的守护进程需要升级，卡住的需要重启。
 problem.returns_blocked:
   en: 'The units of {n} cancelled orders have been kept from sale for up to {time}: {why}'
@@ -467,19 +483,19 @@ next.unread:
   en: 'nothing: the reservation cannot be read'
   zh: 不处理：无法读取该预占
 next.unread_when:
-  en: once Redis answers again
+  en: once Redis is reachable again
   zh: Redis 恢复后
 next.scope_lost:
   en: 'nothing: Redis has lost the bucket'
   zh: 不处理：Redis 已丢失该库存桶
 next.postgres_only:
-  en: 'nothing: PostgreSQL alone knows it, and its outcome is final'
+  en: 'nothing: it exists only in PostgreSQL, and its outcome is final'
   zh: 不处理：仅 PostgreSQL 中有记录，结果已确定
 next.postgres_only_why:
   en: its sale is past its retention, is not registered, or was not searched
   zh: 所属秒杀已过保留期、未登记，或不在本次查询范围内
 next.unknown:
-  en: nothing is known of it
+  en: no record found
   zh: 未查到任何记录
 next.unknown_why:
   en: not every service answered
@@ -503,42 +519,42 @@ next.gone_when:
   en: '`reconciler reconcile --deep` tells whether a unit is still held for it'
   zh: 可用 `reconciler reconcile --deep` 确认它是否仍占用库存
 next.contradiction:
-  en: 'nothing by itself. CONTRADICTION: {what}'
+  en: 'nothing automatically. CONTRADICTION: {what}'
   zh: 不会自动处理。两边数据矛盾：{what}
 next.by_repair:
   en: 'with the next repair: `reconciler reconcile --deep --repair`'
   zh: 下次对账修复时：`reconciler reconcile --deep --repair`
 next.by_person:
   en: >-
-    once a person has decided: `reconciler task list --kind {kind}`; if there is no task yet, `reconciler reconcile
+    once an operator has decided: `reconciler task list --kind {kind}`; if there is no task yet, `reconciler reconcile
     --deep --repair` opens it
   zh: 等待人工决定：`reconciler task list --kind {kind}`；还没有任务时，用 `reconciler reconcile --deep --repair` 生成
 next.finished:
   en: 'nothing: it is finished (`{status}`)'
   zh: 无需处理：已了结（`{status}`）
 next.unindex:
-  en: 'takes it off the work lists: it is finished (`{status}`)'
+  en: 'removes it from the indexes: it is finished (`{status}`)'
   zh: 从索引中清除：已了结（`{status}`）
 next.ordered:
   en: marks it as ordered; no stock moves
   zh: 标记为已成单，库存不变
 next.compensate:
-  en: gives its unit back; no order can come any more
+  en: releases its unit; an order can no longer be created
   zh: 回补库存，该预占不会再成单
 next.release:
-  en: blocks any order for it, then gives its unit back; an order that is faster wins
+  en: blocks any order for it, then releases its unit; an order that commits first wins
   zh: 先设禁单标记，再回补库存；若订单抢先落库则以订单为准
 next.send:
   en: sends its order message
   zh: 补发下单消息
 next.resend:
-  en: sends its lost order message again (resend {n} of {most})
+  en: resends its lost order message (resend {n} of {most})
   zh: 重发丢失的下单消息（第 {n} 次，最多 {most} 次）
 next.asks:
-  en: 'waits for a person: {what}'
+  en: 'waits for an operator: {what}'
   zh: 等待人工处理：{what}
 next.waits:
-  en: waits and looks again
+  en: waits and checks again
   zh: 暂不处理，稍后再检查
 next.why:
   en: '{cause} (row {row} of the decision table)'
@@ -547,7 +563,7 @@ next.other_cause:
   en: the recorded reason is `{cause}`
   zh: 记录的原因为 `{cause}`
 next.unindexed:
-  en: never, since it is on no work list; `reconciler reconcile --deep --repair` puts it back
+  en: never, since it is not in any index; `reconciler reconcile --deep --repair` reindexes it
   zh: 不在任何索引中，不会被处理；可用 `reconciler reconcile --deep --repair` 补回
 next.soon:
   en: in the next pass of `{job}`, within {every}
@@ -559,13 +575,13 @@ next.again:
   en: if nothing has changed by then, again {after} later
   zh: 届时仍无变化，则再过 {after} 重新检查
 held.scope:
-  en: 'the scope is held: no job touches it until `reconciler scope unhold`'
+  en: 'the bucket is held: no job touches it until `reconciler scope unhold`'
   zh: 库存桶已暂停自动修复：执行 `reconciler scope unhold` 之前不会处理
 held.mode:
   en: '{mode}: nothing is changed'
   zh: '{mode}：不会改动任何数据'
 held.postgres:
-  en: 'PostgreSQL does not answer: nothing is sent, marked or released'
+  en: 'PostgreSQL is unreachable: nothing is sent, marked or released'
   zh: PostgreSQL 无响应：补发、标记和释放都已停止
 held.no_daemon:
   en: 'no daemon holds the lease: nothing happens until one runs'
@@ -577,7 +593,7 @@ held.halt:
   en: 'releases are halted by task {task}: `reconciler task show {task}`'
   zh: 释放已因任务 {task} 熔断：`reconciler task show {task}`
 held.fence:
-  en: 'releases wait for the order fence: `reconciler doctor`'
+  en: 'releases are waiting for the order trigger: `reconciler doctor`'
   zh: 禁单标记机制未就绪，释放暂停：`reconciler doctor`
 mode.act:
   en: mode is act
@@ -612,10 +628,10 @@ approval.orphan:
   en: 'its record is gone: see the task `orphan_member`'
   zh: 记录已丢失：参见 `orphan_member` 任务
 approval.unlisted:
-  en: it is on no work list any more
+  en: it is no longer in any index
   zh: 已不在任何索引中
 approval.fenced:
-  en: no order can come any more; its unit comes back with the recount
+  en: an order can no longer be created; the recount will recover its unit
   zh: 已不会再成单，库存待重新盘点时回补
 approval.has_order:
   en: 'it has an order: `reconciler reconcile {flags} --repair` restores it'
@@ -663,25 +679,25 @@ approval.at_expiry:
   en: approved; the daemon releases it at its expiry unless an order arrives
   zh: 已批准；若仍未成单，守护进程将在过期时释放
 approval.sent:
-  en: RocketMQ has the message; the consumer makes the order
+  en: RocketMQ has the message; the consumer will create the order
   zh: 消息已写入 RocketMQ，等待消费者出单
 approval.not_sent:
   en: 'RocketMQ did not confirm the message, so approve again: {why}'
   zh: RocketMQ 未确认收到消息，请再次批准：{why}
 approval.unbuildable:
-  en: 'the daemon cannot build its message, so let the shop send it: {why}'
+  en: 'the daemon cannot build its message, so the shop must send it: {why}'
   zh: 守护进程无法构造这条消息，请由商城发送：{why}
 approval.no_order_possible:
-  en: 'its claim forbids an order: give its unit back with `--action release`'
+  en: 'its claim forbids an order: release its unit with `--action release`'
   zh: 裁决记录已禁止成单：请用 `--action release` 回补库存
 approval.no_difference:
-  en: it is accepted already, or gone
+  en: it was already accepted or no longer exists
   zh: 该差异已被接受或已消失
 approval.other_difference:
-  en: 'the difference is another one now, so check it and approve again: `{now}`'
+  en: 'the difference has changed, so check it and approve again: `{now}`'
   zh: 差异已经变了，请核对后再次批准：`{now}`
 approval.faster:
-  en: somebody else was faster
+  en: already handled by another operator or the daemon
   zh: 已由其他人或守护进程处理
 approval.changed:
   en: '`{what}` was `{was}`, is `{now}`'
@@ -708,10 +724,10 @@ approval.still_deducted:
   en: 'its unit was still deducted: no stock moved'
   zh: 库存仍处于已扣状态，未作改动
 approval.deficit:
-  en: 'DEFICIT: no unit is left for its order; approve again when one comes free, or cancel an order'
+  en: 'DEFICIT: no unit is left for its order; approve again when one becomes available, or cancel an order'
   zh: 库存不足，无法补扣：请等有库存回补后再批准，或取消订单
 approval.no_request:
-  en: 'its request is lost too, so its buyer is unknown and it cannot be rebuilt: give it up with `--action release`'
+  en: 'its request is lost too, so its buyer is unknown and it cannot be rebuilt: abandon it with `--action release`'
   zh: 请求记录也已丢失，查不到用户，无法重建：请用 `--action release` 放弃
 approval.no_writes:
   en: Redis accepts no writes in this bucket now
@@ -744,7 +760,7 @@ recount.result_changed:
   en: the recount gave {was}, and now gives {now}
   zh: 盘点结果由［{was}］变为［{now}］
 recount.moving:
-  en: 'the numbers changed or could not be compared: look again'
+  en: 'the numbers changed or could not be compared: check again'
   zh: 数据仍在变动或未能比对：请重新查看
 recount.oversold:
   en: '{n} units are held, but the bucket has only {initial}: cancel orders first, or close the sale and accept the difference'
@@ -753,7 +769,7 @@ recount.closed:
   en: a `CLOSED` bucket cannot be recounted, since its orders may be archived
   zh: 已关闭的桶不能盘点，其订单可能已归档
 recount.pause:
-  en: 'the bucket is `{state}`: pause it first with `reconciler scope pause {flags}`, then look again'
+  en: 'the bucket is `{state}`: pause it first with `reconciler scope pause {flags}`, then check again'
   zh: 该桶状态为 `{state}`：请先执行 `reconciler scope pause {flags}`，再重新查看
 recount.unregistered:
   en: the bucket is not registered, or is past its retention
@@ -778,18 +794,18 @@ recount.blocked:
   en: '`{check}` of `{id}` must be repaired first. {step}'
   zh: 须先处理 `{id}` 的 `{check}`。{step}
 recount.orphan:
-  en: 'the unit of `{id}` would be given back twice: approve its task `orphan_member` first'
+  en: 'the unit of `{id}` would be released twice: approve its task `orphan_member` first'
   zh: '`{id}` 的库存会被回补两次：请先批准其 `orphan_member` 任务'
 recount.leaked:
-  en: 'an order could still come for `{id}`: approve its fence in the task `leaked_reservation` first'
+  en: 'an order could still be created for `{id}`: approve its fence in the task `leaked_reservation` first'
   zh: '`{id}` 仍可能成单：请先在 `leaked_reservation` 任务中批准设置禁单标记'
 recount.lost:
   en: 'the lost reservation `{id}` of a cancelled order still holds a unit: run `reconciler reconcile --repair` first'
   zh: 已取消订单的预占 `{id}` 丢失但仍占用库存：请先执行 `reconciler reconcile --repair`
 recount.reindexed:
   en: >-
-    undecided reservations that no index knew hold {n} of these units, such as `{id}`. They are indexed again, and the
-    stock is unchanged. Approve what is left of the task, then run `reconciler scope resume {flags}`
+    undecided reservations missing from the indexes hold {n} of these units, such as `{id}`. They have been reindexed, and
+    the stock is unchanged. Approve what is left of the task, then run `reconciler scope resume {flags}`
   zh: 其中 {n} 件被不在索引中的待判定预占占用，例如 `{id}`。已重建索引，库存未改动。请批准任务中剩余的修复，再执行 `reconciler scope resume {flags}`
 recount.malformed:
   en: >-
@@ -802,7 +818,7 @@ recount.no_scan:
     Add `+scan` to the reconciler's Redis user, and approve again
   zh: Redis 拒绝 SCAN，可能漏掉仍占用这些库存的预占，因此暂不回补。请为对账程序的 Redis 用户添加 `+scan`，再重新批准
 recount.right:
-  en: the stock is already right
+  en: the stock is already correct
   zh: 库存已经是正确的
 
 # The commands
@@ -813,17 +829,19 @@ status.lease:
   en: lease held by {holder} since {since}
   zh: 租约持有者 {holder}，自 {since} 起
 status.no_lease:
-  en: 'nobody holds the lease: no daemon is working'
+  en: 'no leader: no daemon holds the lease'
   zh: 无实例持有租约：没有守护进程在工作
 status.halted:
   en: 'HALTED: {why}'
   zh: 已熔断：{why}
 status.halts:
-  en: 'HALTED: {n} tasks hold back releases'
-  one: 'HALTED: 1 task holds back releases'
+  en: 'HALTED: {n} tasks are blocking releases'
+  one: 'HALTED: 1 task is blocking releases'
   zh: 已熔断：{n} 个任务阻止了释放
 status.held_back:
-  en: 'Buyers are busy, so the daemon takes only its share of Redis, and a backlog drains more slowly ({jobs}). If it keeps growing, raise redis.busy_percent.'
+  en: >-
+    Buyer traffic is high, so the daemon is throttling its Redis usage, and a backlog drains more slowly ({jobs}). If it
+    keeps growing, raise redis.busy_percent.
   zh: 买家正忙，守护进程只占用 Redis 的一部分时间，积压处理得较慢（{jobs}）。如果积压持续增长，请调高 redis.busy_percent。
 status.never_fenced:
   en: >-
@@ -835,8 +853,8 @@ status.more_never_fenced:
   one: So do those of 1 more bucket.
   zh: 另有 {n} 个桶同样在等待。
 status.return_halts:
-  en: 'HALTED: {n} tasks hold back the units of cancelled orders'
-  one: 'HALTED: 1 task holds back the units of cancelled orders'
+  en: 'HALTED: {n} tasks are blocking the resale of cancelled orders'
+  one: 'HALTED: 1 task is blocking the resale of cancelled orders'
   zh: 已熔断：{n} 个任务阻止了已取消订单的库存退回
 status.idle:
   en: '{n} buckets have no backlog (`--all` lists them)'
@@ -844,7 +862,7 @@ status.idle:
   zh: '{n} 个库存桶没有积压（用 `--all` 列出）'
 status.no_registry:
   en: >-
-    Redis answers, but only PostgreSQL lists the sales. To see a bucket, add `--scope
+    Redis is reachable, but only PostgreSQL lists the sales. To see a bucket, add `--scope
     a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`.
   zh: Redis 正常，但秒杀列表保存在 PostgreSQL 中。要查看某个桶，请加上 `--scope a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`。
 returns.counter:
@@ -880,35 +898,37 @@ status.leftover:
   en: '{name} was rolled, and has {units} units of cancelled orders that nobody can buy there.'
   zh: '{name} 已切换到新版本，其中还留有 {units} 件已取消订单的库存，无人能够购买。'
 status.leftover_own:
-  en: If your shop has them back, first move {units} units in your stock table from the total of version {from} to that of version {to}.
+  en: >-
+    If your shop has restocked them, first move {units} units in your stock table from the total of version {from} to that
+    of version {to}.
   zh: 如果商城已收回这些库存，请先在库存表中把 {units} 件从版本 {from} 的总量移到版本 {to}。
 status.leftover_supply:
   en: 'To sell them: `reconciler scope supply {flags} --add {units} --from-version {from} --reason "cancelled after the roll"`'
   zh: 要继续售卖，请运行：`reconciler scope supply {flags} --add {units} --from-version {from} --reason "切换版本后取消的订单"`
 offer.book:
   en: >-
-    book {difference} as the difference between the shop's counter and its active orders, and withhold {units} units in
-    Redis; returns then go on, and the shop's stock stays as it is
+    record {difference} as the difference between the shop's counter and its active orders, and withhold {units} units in
+    Redis; reselling then resumes, and the shop's stock is unchanged
   zh: 将商城已售计数与有效订单数之差 {difference} 入账，并在 Redis 中扣留 {units} 件；之后库存退回继续进行，商城库存不变
 offer.not_compared:
   en: >-
-    the sale cannot be compared with the shop's stock now. `reconciler reconcile {flags}` says why. Remove that cause, and
-    approve again
+    the sale cannot be compared with the shop's stock now. `reconciler reconcile {flags}` says why. Fix that, and approve
+    again
   zh: 目前无法将该秒杀与商城库存比对。请用 `reconciler reconcile {flags}` 查看原因，排除后再批准
 offer.again:
-  en: put {units} units on sale again that were taken out to follow the shop; the shop's stock stays as it is
+  en: put {units} units back on sale that were withdrawn to match the shop; the shop's stock is unchanged
   zh: 将此前为跟随商城而撤回的 {units} 件重新放出售卖；商城库存不变
 offer.follow:
-  en: take {units} units out of Redis, so that it offers what the shop has free; the shop's stock stays as it is
+  en: withdraw {units} units from Redis to match the shop's available stock; the shop's stock is unchanged
   zh: 从 Redis 撤回 {units} 件，使其可售数量与商城剩余库存一致；商城库存不变
 status.supply_open:
-  en: 'A supply is not finished: see `reconciler transfer list --open`.'
+  en: 'A stock adjustment is unfinished: see `reconciler transfer list --open`.'
   zh: 有库存增减尚未完成，见 `reconciler transfer list --open`。
 status.nothing_waits:
   en: no reservation is undecided
   zh: 没有待判定的预占
 status.truncated:
-  en: 'only the first {n} were looked at: see `--most`'
+  en: 'only the first {n} were checked: see `--most`'
   zh: 只统计了前 {n} 条：参见 `--most`
 problem.in_activity:
   en: '{what} (activity {activity})'
@@ -1000,10 +1020,10 @@ table.more:
   one: and 1 more (`{flag}` lists it)
   zh: 另有 {n} 项（`{flag}` 可全部列出）
 ask.go_on:
-  en: Go on?
+  en: Continue?
   zh: 是否继续？
 ask.anyway:
-  en: Go on anyway?
+  en: Continue anyway?
   zh: 仍要继续吗？
 ask.dry_run:
   en: 'dry run: nothing was changed'
@@ -1013,11 +1033,11 @@ ask.not_created:
   zh: 试运行：未创建任何内容
 ask.close:
   en: >-
-    This closes {n} sales of activity {activity} for good. Units that stay unsold: {unsold}. Reservations that the daemon still
-    settles: {undecided}. To stop only for a while, use `scope pause`.
+    This closes {n} sales of activity {activity} permanently. Units that stay unsold: {unsold}. Reservations that the daemon
+    will still decide: {undecided}. To stop temporarily, use `scope pause`.
   one: >-
-    This closes 1 sale of activity {activity} for good. Units that stay unsold: {unsold}. Reservations that the daemon still
-    settles: {undecided}. To stop only for a while, use `scope pause`.
+    This closes 1 sale of activity {activity} permanently. Units that stay unsold: {unsold}. Reservations that the daemon
+    will still decide: {undecided}. To stop temporarily, use `scope pause`.
   zh: 此操作将永久关闭活动 {activity} 的 {n} 个秒杀。不再售出的库存：{unsold} 件。守护进程仍会处理的预占：{undecided} 条。如只需暂时停止，请用 `scope pause`。
 ask.reschedule:
   en: This sets the times of {n} sales.
@@ -1028,8 +1048,12 @@ ask.shorten:
   one: This shortens 1 sale by {time}. `--ends +1h` counts from now; to add an hour, use `--longer-by 1h`.
   zh: 此操作将缩短 {n} 个秒杀，最多缩短 {time}。`--ends +1h` 从现在算起；如要延长一小时，请用 `--longer-by 1h`。
 ask.roll:
-  en: This closes {n} sales for good, and goes on with what is left of them in version {version}. To move only times, use `scope reschedule`.
-  one: This closes 1 sale for good, and goes on with what is left of it in version {version}. To move only times, use `scope reschedule`.
+  en: >-
+    This closes {n} sales permanently and moves their remaining stock to version {version}. To change only the schedule, use
+    `scope reschedule`.
+  one: >-
+    This closes 1 sale permanently and moves its remaining stock to version {version}. To change only the schedule, use
+    `scope reschedule`.
   zh: 此操作将永久关闭 {n} 个秒杀，剩余库存转入版本 {version} 继续售卖。如只需调整时间，请用 `scope reschedule`。
 ask.roll_queued:
   en: '{n} buyers are queued. The roll pauses the sale for up to {time} so that they get their orders. Any who are left lose their purchase.'
@@ -1048,17 +1072,19 @@ roll.drops:
   one: 1 queued buyer loses the purchase and must buy again. Check the consumer, and allow a longer --wait next time.
   zh: '{n} 位排队用户购买失败，需要重新下单。请检查消费者，下次可调大 --wait。'
 roll.waits_selling:
-  en: The sale goes on while the roll waits for the daemon to decide {n} older reservations. That can take until they expire.
-  one: The sale goes on while the roll waits for the daemon to decide 1 older reservation. That can take until it expires.
+  en: >-
+    The sale stays open while the roll waits for the daemon to decide {n} older reservations. That can take until they
+    expire.
+  one: The sale stays open while the roll waits for the daemon to decide 1 older reservation. That can take until it expires.
   zh: 秒杀照常进行，版本切换先等待守护进程处理完 {n} 个较早的预占，最长可能等到其过期。
 roll.waits_paused:
-  en: 'The sale is paused. Waiting for the daemon to settle what is undecided: {n} in the indexes.'
+  en: 'The sale is paused. Waiting for the daemon to settle undecided reservations: {n} in the indexes.'
   zh: 秒杀已暂停，正在等待守护进程处理待判定的预占：索引中还有 {n} 条。
 ask.replace:
-  en: The new version ends the current one for good, and gets none of its units.
+  en: The new version ends the current one permanently, and gets none of its units.
   zh: 新版本会永久结束当前版本，且不会继承其库存。
 left_out.line:
-  en: 'SKU {skus}: left out. {why}'
+  en: 'SKU {skus}: skipped. {why}'
   zh: 已跳过 SKU {skus}。{why}
 task.try_grouped:
   en: 'Tasks: {tasks}. Kinds and causes: {groups}. `--grouped` shows one row for each of those.'
@@ -1068,26 +1094,30 @@ task.beyond_max:
   one: 1 more task is not in this plan, since `--max` is {max}. Raise it, or run the command again.
   zh: 因 `--max` 为 {max}，另有 {n} 个任务未列入本次计划。请调大该值，或再次运行命令。
 task.confirm_end:
-  en: End these {n} tasks?
-  one: End this task?
+  en: Close these {n} tasks?
+  one: Close this task?
   zh: 确认结束以上 {n} 个任务？
 left_out.closed:
-  en: It is closed for good.
+  en: It is closed permanently.
   zh: 已永久关闭。
 left_out.ended:
   en: It has ended. To sell it again, name this SKU.
   zh: 已结束。如需重新售卖，请单独指定该 SKU。
 left_out.lost:
-  en: Redis has lost a bucket of it, which sells nothing. Restore Redis, or give the bucket up by closing it.
+  en: Redis has lost one of its buckets, which cannot sell. Restore Redis, or abandon the bucket by closing it.
   zh: Redis 已丢失其库存桶，该桶无法售卖。请恢复 Redis，或关闭该桶以放弃它。
 left_out.unopened:
   en: Its creation or roll is unfinished, so it does not sell yet. Run that command again.
   zh: 其创建或版本切换尚未完成，还未开始售卖。请重新运行该命令。
 left_out.reopened:
-  en: 'It was closed for good, but Redis has lost that and may sell again. Close it once more: `reconciler scope close {flags}`'
+  en: >-
+    It was closed permanently, but Redis has lost that and may sell again. Close it once more: `reconciler scope close
+    {flags}`
   zh: 该秒杀已永久关闭，但 Redis 丢失了这一状态，可能仍在售卖。请再次关闭：`reconciler scope close {flags}`
 left_out.rolling:
-  en: 'A roll has paused it. Finish that with `{command}`, or call it off with `reconciler scope roll --activity {activity} --abort`'
+  en: >-
+    A roll has paused it. Finish that with `{command}`, or abort it with `reconciler scope roll --activity {activity}
+    --abort`
   zh: 版本切换已将其暂停。用 `{command}` 完成切换，或用 `reconciler scope roll --activity {activity} --abort` 取消切换。
 left_out.paused:
   en: '{why}. It stays paused until you run `reconciler scope resume {flags}`'
@@ -1099,7 +1129,7 @@ resume.lifts:
   en: 'SKU {sku} goes on sale again. {why}'
   zh: SKU {sku} 将恢复售卖。{why}
 left_out.unread:
-  en: 'It cannot be read, and may still be as it was. Try again once Redis answers: {error}'
+  en: 'It cannot be read, and may be unchanged. Try again once Redis is reachable: {error}'
   zh: 无法读取，状态可能未改变。请在 Redis 恢复响应后重试：{error}
 task.none:
   en: no tasks
@@ -1136,7 +1166,7 @@ task.unclear:
   en: '{n} more may belong to it: evidence is missing'
   zh: 另有 {n} 条因证据不足无法判断
 task.confirm:
-  en: Carry out these {n}?
+  en: Apply these {n}?
   zh: 确认执行以上 {n} 项？
 task.still_paused:
   en: 'The sale is still paused. To sell again: `reconciler scope resume {flags}`'
@@ -1172,19 +1202,19 @@ doctor.note:
   en: note
   zh: 提示
 doctor.fine:
-  en: nothing is broken, and there is no warning
+  en: nothing is broken, and there are no warnings
   zh: 没有故障，也没有警告
 doctor.summary:
   en: '{ok} ok, {warnings} warnings, {broken} broken ({unread} of them could not be read)'
   zh: 正常 {ok} 项，警告 {warnings} 项，故障 {broken} 项（其中 {unread} 项无法读取）
 account.title:
-  en: Account of activity {activity}
+  en: Sale report for activity {activity}
   zh: 活动 {activity} 的秒杀账单
 account.title_sku:
-  en: Account of activity {activity}, SKU {sku}
+  en: Sale report for activity {activity}, SKU {sku}
   zh: 活动 {activity} / SKU {sku} 的秒杀账单
 account.footer:
-  en: Made at {at}. All times are {zone}.
+  en: Generated at {at}. All times are {zone}.
   zh: 生成于 {at}。所有时间均为 {zone}。
 account.lead_sold:
   en: '{sold} of {units} units are sold.'
@@ -1193,8 +1223,8 @@ account.lead_buyers:
   en: Of {queued} buyers who were told "queued", {nothing} got no order.
   zh: '{queued} 人次收到“排队中”，其中 {nothing} 人次未成单。'
 account.lead_waiting:
-  en: '{n} still wait.'
-  one: 1 still waits.
+  en: '{n} are still waiting.'
+  one: 1 is still waiting.
   zh: '{n} 人次仍在等待。'
 account.lead_clear:
   en: Every unit and every such buyer is accounted for.
@@ -1210,25 +1240,27 @@ account.lead_unexplained:
   en: 'The records do not explain everything. Units: {units}. Buyers: {buyers}.'
   zh: 有记录无法解释的差额：库存 {units} 件，用户 {buyers} 人次。
 account.lead_unknown:
-  en: Redis does not show a part of this sale, and no account of that part was stored. What only Redis knew is shown as unknown.
+  en: Part of this sale is unavailable in Redis and has no stored report. Figures that only Redis held are shown as unknown.
   zh: Redis 中已查不到本场的部分数据，且该部分未保存账单。只有 Redis 记录过的数字显示为“未知”。
 account.lead_unread:
-  en: Not everything could be read, so something may be missing here. The list below says what.
+  en: Some data could not be read, so this report may be incomplete. See the list below.
   zh: 部分数据未能读取，内容可能不全，详见下方列表。
 account.lead_moving:
-  en: The sale went on while it was counted, which can leave a small remainder.
+  en: The sale was active while it was counted, which can leave a small discrepancy.
   zh: 统计期间秒杀仍在进行，可能留下少量差额。
 account.lead_consistent:
-  en: A deep comparison found Redis and PostgreSQL consistent.
+  en: A deep reconciliation found Redis and PostgreSQL consistent.
   zh: 深度对账确认 Redis 与 PostgreSQL 一致。
 account.lead_drift:
-  en: A deep comparison found that Redis and PostgreSQL differ. While Redis holds the sale, `reconciler reconcile --deep --activity {activity}` says what to do.
+  en: >-
+    A deep reconciliation found that Redis and PostgreSQL differ. While Redis holds the sale, `reconciler reconcile --deep
+    --activity {activity}` says what to do.
   zh: 深度对账发现 Redis 与 PostgreSQL 有差异。Redis 仍保留该秒杀时，可用 `reconciler reconcile --deep --activity {activity}` 查看处理办法。
 account.lead_incomplete:
-  en: The deep comparison could not read everything, so it proves nothing.
+  en: The deep reconciliation could not read everything, so it is inconclusive.
   zh: 深度对账未能读全数据，不能证明两边一致。
 account.lead_not_compared:
-  en: Not every version has had a deep comparison. The last table says which.
+  en: Not every version has had a deep reconciliation. The last table says which.
   zh: 部分版本没有深度对账结论，详见最后一张表。
 account.lead_without_order:
   en: The shop counts {n} more as sold without an order of this sale.
@@ -1246,7 +1278,7 @@ account.sold_without_order:
   en: Counted as sold without an order
   zh: 计为已售但无订单
 account.supplies:
-  en: Changes of the stock
+  en: Stock adjustments
   zh: 库存增减记录
 account.supply:
   en: Change
@@ -1264,7 +1296,7 @@ account.supply_carried:
   en: put back from an earlier version
   zh: 从旧版本转入
 account.from_stored_and_orders:
-  en: the account stored at {at}, and the orders now
+  en: the report stored at {at} and current orders
   zh: '{at} 保存的账单，以及当前的订单'
 account.not_compared:
   en: not compared
@@ -1285,7 +1317,7 @@ account.buyers:
   en: Buyers
   zh: 用户
 account.waits:
-  en: Wait for the order
+  en: Order wait time
   zh: 等待成单的时间
 account.daemon:
   en: What the daemon did
@@ -1303,7 +1335,7 @@ account.unit_time:
   en: Value
   zh: 数值
 account.unit_count:
-  en: Number
+  en: Count
   zh: 数量
 account.offered:
   en: Offered
@@ -1432,7 +1464,7 @@ account.reason:
   en: Reason
   zh: 原因
 account.decisions:
-  en: What people decided
+  en: Operator decision log
   zh: 人工处理记录
 account.task:
   en: Task
@@ -1459,13 +1491,13 @@ account.technical:
   en: Technical detail
   zh: 技术细节
 account.comparison_itself:
-  en: the comparison
+  en: the reconciliation
   zh: 对账本身
 account.source:
   en: Source
   zh: 来源
 account.of:
-  en: Of
+  en: Applies to
   zh: 范围
 account.versions:
   en: How it was counted
@@ -1480,6 +1512,9 @@ account.counted_from:
   en: Counted from
   zh: 数据来源
 account.comparison:
+  en: Deep reconciliation
+  zh: 深度对账
+account.comparison_column:
   en: Deep comparison
   zh: 深度对账
 account.compared:
@@ -1489,7 +1524,7 @@ account.from_live:
   en: Redis and PostgreSQL, now
   zh: Redis 与 PostgreSQL 的当前数据
 account.from_stored:
-  en: the account stored at {at}
+  en: the report stored at {at}
   zh: '{at} 保存的账单'
 account.from_orders:
   en: the orders alone
@@ -1568,10 +1603,10 @@ story.began:
   en: The buyer was told "queued" {at}.
   zh: 用户{at}收到“排队中”。
 story.ordered:
-  en: Order {order} was made {at}.
+  en: Order {order} was created {at}.
   zh: 订单 {order} {at}生成。
 story.cancelled:
-  en: Order {order} was made {at}, and later cancelled.
+  en: Order {order} was created {at}, and later cancelled.
   zh: 订单 {order} {at}生成，之后被取消。
 story.returned:
   en: Its unit went back on sale {at}.
@@ -1628,7 +1663,7 @@ report.means_consistent:
   en: Redis and PostgreSQL agree in everything that was compared.
   zh: 在比对过的范围内，Redis 与 PostgreSQL 完全一致。
 report.means_drift:
-  en: Redis and PostgreSQL contradict each other, and still did when they were read again.
+  en: Redis and PostgreSQL differ, and a recheck confirmed it.
   zh: Redis 与 PostgreSQL 存在差异，复查后依然存在。
 report.means_incomplete:
   en: Not everything could be read or settled. There may be more than is shown.
@@ -1649,19 +1684,19 @@ report.after:
   en: '{at} after {took}'
   zh: '{at}，耗时 {took}'
 report.scopes_title:
-  en: Scopes
+  en: Buckets
   zh: 库存桶
 report.scopes_note:
-  en: Numbers of each scope; - is unknown
+  en: Counts per bucket; - is unknown
   zh: 各库存桶的数字；“-”表示未知
 report.scopes_with:
   en: '{n} {verdict}'
   zh: '{n} 个{verdict}'
 report.scopes_moving:
-  en: '{n} in motion'
+  en: '{n} changing'
   zh: '{n} 个变动中'
 report.scopes_resting:
-  en: '{n} of ended sales stand still and were not compared again'
+  en: '{n} unchanged in ended sales and not rechecked'
   zh: '{n} 个属于已结束且无变化的秒杀，未重新比对'
 report.none:
   en: none
@@ -1670,13 +1705,13 @@ report.findings_title:
   en: Findings
   zh: 差异
 report.findings_of:
-  en: Findings of {check}
+  en: Findings for {check}
   zh: '{check} 的差异明细'
 report.no_finding:
-  en: No finding.
+  en: No findings.
   zh: 没有差异。
 report.no_finding_read:
-  en: No finding in what could be read.
+  en: No findings in the data that could be read.
   zh: 已读取的数据中没有差异。
 report.incomplete:
   en: Incomplete
@@ -1688,7 +1723,7 @@ report.overdue:
   en: Overdue reservations
   zh: 超时未了结的预占
 report.not_made:
-  en: Checks that were not made
+  en: Skipped checks
   zh: 未执行的检查
 report.not_made_note:
   en: Checks that had nothing to compare
@@ -1697,8 +1732,8 @@ report.settings:
   en: Server settings
   zh: 服务器配置
 report.settings_count:
-  en: '{n} remarks, at the end'
-  one: 1 remark, at the end
+  en: '{n} notes, at the end'
+  one: 1 note, at the end
   zh: '{n} 条提醒，见文末'
 report.next:
   en: What to do next
@@ -1707,15 +1742,17 @@ report.step_none:
   en: Nothing.
   zh: 无需处理。
 report.step_unread:
-  en: 'Part of the evidence could not be read or settled: see what is incomplete, put its source right and run again. Until then nothing here is proven to be all.'
+  en: >-
+    Some evidence was unreadable or inconclusive. Check what is incomplete, fix its source and run again. Until then, there
+    may be more findings.
   zh: 部分证据未能读取或判定：请查看未读全的内容，修复对应的服务后重新对账。在此之前，这里列出的问题未必是全部。
 report.step_failed:
   en: '{n} repairs failed: the findings say why.'
   one: '1 repair failed: the findings say why.'
   zh: '{n} 项修复失败，原因见差异明细。'
 report.step_automatic:
-  en: '{n} findings can be put right automatically: `reconciler reconcile --deep --repair`'
-  one: '1 finding can be put right automatically: `reconciler reconcile --deep --repair`'
+  en: '{n} findings can be repaired automatically: `reconciler reconcile --deep --repair`'
+  one: '1 finding can be repaired automatically: `reconciler reconcile --deep --repair`'
   zh: '{n} 条差异可以自动修复：`reconciler reconcile --deep --repair`'
 report.step_pending:
   en: 'Waiting for approval: {n} repairs: `reconciler task list`'
@@ -1735,10 +1772,10 @@ report.severity:
   en: Severity
   zh: 级别
 report.stand:
-  en: Stand
+  en: Unresolved
   zh: 未解决
 report.standing:
-  en: '{n} stand'
+  en: '{n} unresolved'
   zh: '{n} 条未解决'
 report.repaired_title:
   en: Repaired
@@ -1747,7 +1784,7 @@ report.were_repaired:
   en: '{n} repaired'
   zh: '{n} 条已修复'
 report.scope:
-  en: Scope
+  en: Bucket
   zh: 库存桶
 report.subject:
   en: Subject
@@ -1780,7 +1817,7 @@ report.changed:
   en: 'Changed by the repair:'
   zh: 修复所作的改动：
 report.rest:
-  en: '… and {n} more: `--output json` has them as far as they are kept.'
+  en: '… and {n} more: `--output json` lists those that were stored.'
   zh: ……另有 {n} 条，已保存的部分见 `--output json`。
 report.skip:
   en: Skip to the findings
@@ -1798,16 +1835,16 @@ report.chart_stock:
   en: Stock of each bucket
   zh: 各库存桶的库存
 report.chart_stock_note:
-  en: Reserved should be the orders and what is still undecided.
+  en: Reserved should equal orders plus undecided reservations.
   zh: 已占库存应等于订单数加上待判定的预占数。
 report.chart_deviation:
   en: Deviation
   zh: 偏差
 report.chart_deviation_note:
-  en: Above zero units are reserved by nobody, below zero reservations are lost.
+  en: Positive values are leaked units; negative values are lost reservations.
   zh: 大于零表示有库存被无主占用，小于零表示有预占丢失。
 report.chart_first:
-  en: The {shown} scopes that need a look first; the table has {all}.
+  en: The {shown} buckets that most need attention; the table has {all}.
   zh: 仅显示最需要关注的 {shown} 个库存桶，表中共 {all} 个。
 report.available:
   en: available
@@ -1819,33 +1856,37 @@ report.active:
   en: active orders
   zh: 有效订单
 report.no_scopes:
-  en: 'No scope was compared: there is none within its retention.'
+  en: 'No buckets were reconciled: none is within retention.'
   zh: 保留期内没有库存桶，未作比对。
 report.presumed_archived:
   en: 'Not examined: {n} reserved units of closed buckets have no order. That is normal if you have archived their orders. `reconciler reconcile --deep` tells whether any is lost.'
   one: 'Not examined: 1 reserved unit of a closed bucket has no order. That is normal if you have archived its order. `reconciler reconcile --deep` tells whether it is lost.'
   zh: 未核查：已关闭的库存桶中有 {n} 件已预占的库存没有订单。如果订单已归档，这是正常的。`reconciler reconcile --deep` 可以查明是否有订单丢失。
 report.resting:
-  en: '{n} scopes of ended sales stand still and were consistent within the last hour. `reconciler reconcile` compares them now.'
-  one: '1 scope of an ended sale stands still and was consistent within the last hour. `reconciler reconcile` compares it now.'
+  en: >-
+    {n} buckets of ended sales are unchanged and were consistent within the last hour. `reconciler reconcile` compares them
+    now.
+  one: 1 bucket of an ended sale is unchanged and was consistent within the last hour. `reconciler reconcile` compares it now.
   zh: 已结束秒杀的 {n} 个库存桶没有变化，且最近一小时内比对一致。如需立即比对，请执行 `reconciler reconcile`。
 report.unread:
-  en: no scope could be read
+  en: no bucket could be read
   zh: 所有库存桶都无法读取
 unregistered.ours:
-  en: 'Sale {sale} has orders here and is not registered, so nobody settles or compares it. Register it: `reconciler scope import {flags}`.'
+  en: >-
+    Sale {sale} has orders here and is not registered, so it is not being recovered or reconciled. Register it: `reconciler
+    scope import {flags}`.
   zh: 秒杀 {sale} 在本库有订单但尚未登记，无人处理其预占，也未作比对。请登记：`reconciler scope import {flags}`。
 unregistered.no_order:
   en: 'Note: sale {sale} is in Redis, is not registered and has no order here. If it is yours: `reconciler scope import {flags}`.'
   zh: 提示：Redis 中的秒杀 {sale} 未登记，本库也没有它的订单。如果是自己的秒杀：`reconciler scope import {flags}`。
 unregistered.other_postgres:
-  en: 'Note: sale {sale} is in Redis and is left alone, because another PostgreSQL decides it.'
+  en: 'Note: sale {sale} is in Redis and is ignored, because another PostgreSQL is authoritative for it.'
   zh: 提示：Redis 中的秒杀 {sale} 以另一台 PostgreSQL 为准，不予处理。
 accepted.line:
   en: 'Accepted by {by} at {at}: {what}, {subject}. Reason: {reason}'
   zh: 已接受的差异：{what}，{subject}。操作人 {by}，时间 {at}，理由：{reason}
 accepted.given_up:
-  en: '{scope} is given up: Redis has lost it, and it was closed. It sells nothing and is not compared.'
+  en: '{scope} is given up: Redis has lost it, and it was closed. It sells nothing and is not reconciled.'
   zh: '{scope} 已放弃：Redis 中的数据已丢失，且已关闭。它不再售卖，也不再参与对账。'
 accepted.more:
   en: '{n} more differences are accepted.'
@@ -1873,25 +1914,29 @@ waiting.summary:
   one: 1 reservation is overdue
   zh: '{n} 条预占已超时'
 check.held:
-  en: '{n} units are held for nobody, so nobody can buy them. The daemon would show you the evidence, and put them on sale again once you approve.'
-  one: 1 unit is held for nobody, so nobody can buy it. The daemon would show you the evidence, and put it on sale again once you approve.
+  en: >-
+    {n} units are leaked (reserved without a buyer), so nobody can buy them. The daemon would show you the evidence, and put
+    them on sale again once you approve.
+  one: >-
+    1 unit is leaked (reserved without a buyer), so nobody can buy it. The daemon would show you the evidence, and put it on
+    sale again once you approve.
   zh: '{n} 件库存被占用却不属于任何人，因此无人能买。守护进程会列出证据，经你批准后重新上架。'
 check.none_held:
-  en: No unit is held for nobody.
+  en: No units are leaked.
   zh: 没有无主占用的库存。
 check.without_unit:
-  en: '{n} orders have no unit in Redis, so their units can be sold twice. The daemon would take a unit for each, or ask you.'
-  one: 1 order has no unit in Redis, so its unit can be sold twice. The daemon would take a unit for it, or ask you.
+  en: '{n} orders have no unit in Redis, so their units can be oversold. The daemon would deduct a unit for each, or ask you.'
+  one: 1 order has no unit in Redis, so its unit can be oversold. The daemon would deduct a unit for it, or ask you.
   zh: '{n} 个订单在 Redis 中没有对应的库存，可能超卖。守护进程会为其补扣库存，或请你处理。'
 check.none_without_unit:
   en: Every order has its unit.
   zh: 每个订单都有对应的库存。
 check.buyers:
-  en: '{n} buyers wait for an order, the longest for {longest}. What the daemon would do:'
+  en: '{n} buyers are waiting for an order, the longest for {longest}. What the daemon would do:'
   one: '1 buyer has waited {longest} for an order. What the daemon would do:'
   zh: '{n} 位买家在等待订单，最久已等 {longest}。守护进程会这样处理：'
 check.no_buyers:
-  en: No buyer waits for an order.
+  en: No buyers are waiting for an order.
   zh: 没有买家在等待订单。
 check.item:
   en: '  {text}'
@@ -1902,24 +1947,26 @@ check.cancelled_hold:
   zh: '{n} 个已取消的订单仍占用库存。守护进程可以把这些库存重新上架（docs/operate/returns.md）。'
 check.cancelled_on_sale:
   en: >-
-    Redis's counter is short by the units of {n} cancelled orders, as if your shop had put them on sale again itself. That sells nothing twice.
-    Do not let the daemon give the same units back: leave `returns.enabled` off while your shop does that.
+    Redis's counter is short by the units of {n} cancelled orders, as if your shop had put them on sale again itself. That
+    does not oversell. Do not let the daemon return the same units: leave `returns.enabled` off while your shop does that.
   one: >-
-    Redis's counter is short by the unit of 1 cancelled order, as if your shop had put it on sale again itself. That sells nothing twice.
-    Do not let the daemon give the same unit back: leave `returns.enabled` off while your shop does that.
+    Redis's counter is short by the unit of 1 cancelled order, as if your shop had put it on sale again itself. That does
+    not oversell. Do not let the daemon return the same unit: leave `returns.enabled` off while your shop does that.
   zh: Redis 的已占用数少了 {n} 个已取消订单的库存，看来商城已自行把它们重新上架。这不会造成超卖。只要商城还在自行退回，就不要开启 `returns.enabled`，以免重复退回。
 check.other_drift:
-  en: But Redis and the orders differ in other ways, which the findings below name.
+  en: But Redis and the orders differ in other ways; see the findings below.
   zh: 但 Redis 与订单还有其他差异，见下文。
 check.partly:
-  en: Not everything could be compared, so more may be wrong than is said here. The report says what is incomplete.
+  en: Not everything could be compared, so there may be more problems. The report says what is incomplete.
   zh: 有部分内容未能比对，实际问题可能更多。未读全的部分见报告。
 check.sales:
   en: 'Found {n} sales in Redis: {names}'
   one: 'Found 1 sale in Redis: {names}'
   zh: 在 Redis 中找到 {n} 个秒杀：{names}
 check.foreign:
-  en: 'Left out {n} more whose orders are not in this database: {names}. If they should be, name them with `--activity`. If not, name your own sales with it.'
+  en: >-
+    Skipped {n} more whose orders are not in this database: {names}. If they should be, name them with `--activity`. If not,
+    name your own sales with it.
   zh: 另有 {n} 个的订单不在此数据库中，未作比对：{names}。如果订单本应在这里，请用 `--activity` 指定它们；否则请用它指定自己的秒杀。
 check.orders:
   en: 'Found the orders in {table}: {columns}'
@@ -1928,10 +1975,12 @@ check.traced:
   en: 'Your SELECT has its orders in {table}, which gets the trigger: {columns}'
   zh: 你的查询从 {table} 读取订单，触发器将装在该表上：{columns}
 check.proved:
-  en: 'Several tables hold reservation ids. {table} was taken, since the order numbers in Redis are its own:'
+  en: 'Several tables hold reservation ids. {table} was chosen because its order numbers match Redis:'
   zh: 多个表都有预占号。Redis 中的订单号出自 {table}，因此采用该表：
 check.unproved:
-  en: 'That the orders are in {table} is a guess, and all that is said here rests on it: {why}. If it is wrong, give `--orders FILE`. The evidence:'
+  en: >-
+    All results depend on the guess that the orders are in {table}: {why}. If it is wrong, pass `--orders FILE`. The
+    evidence:
   zh: 订单在 {table} 中只是推测，这里的所有结论都以此为前提：{why}。如果推测有误，请使用 `--orders FILE`。依据如下：
 check.unproved_rivals:
   en: the order numbers in Redis do not rule out {tables}
@@ -1952,13 +2001,13 @@ check.candidate:
   en: '{column} has {ids} of {sampled} sampled ids, in {rows} rows. Redis knows an order for {ordered} of them. {numbers}'
   zh: '{column} 有 {sampled} 个抽样预占号中的 {ids} 个，共 {rows} 行，其中 {ordered} 个在 Redis 中已下单。{numbers}'
 check.numbers_as_key:
-  en: '{count} order numbers of Redis are in the unique column {column}.'
+  en: '{count} order numbers from Redis are in the unique column {column}.'
   zh: Redis 的订单号有 {count} 个在唯一列 {column} 中。
 check.numbers:
-  en: '{count} order numbers of Redis are in {column}.'
+  en: '{count} order numbers from Redis are in {column}.'
   zh: Redis 的订单号有 {count} 个在 {column} 中。
 check.no_numbers:
-  en: It has no order number of Redis.
+  en: It has no order number from Redis.
   zh: 该表没有 Redis 中的任何订单号。
 check.guessed_join:
   en: 'The join {join} fits the sample, but no foreign key proves it. If it does not lead to a part of the order, correct the SELECT and give it with `--orders FILE`.'
@@ -1972,7 +2021,9 @@ check.trigger_elsewhere:
     set `mode: observe`, and see "If the order numbers differ" in docs/adopt/adopting.md.
   zh: '订单触发器装在 {fenced} 上，而不是 {table}。如果订单在后者中，守护进程可能释放已有订单的库存：请设置 `mode: observe`，并参见 docs/adopt/adopting.md 的 `If the order numbers differ` 一节。'
 check.numbers_differ:
-  en: '{count} of {compared} sampled orders have another number in the SELECT than in Redis, so the SELECT may show something else than your orders.'
+  en: >-
+    {count} of {compared} sampled orders have a different number in the SELECT than in Redis, so the SELECT may show
+    something other than your orders.
   zh: 抽样的 {compared} 个订单中，有 {count} 个在查询中的订单号与 Redis 中的不同，查询读到的可能不是订单。
 check.numbers_are_in:
   en: Redis's numbers are in {columns}. If those are the orders, take order_id from there, with `--orders FILE`.
@@ -1982,9 +2033,9 @@ check.numbers_nowhere:
   zh: 此账号能读的表中都没有 Redis 的订单号。请检查消费者写入 Redis 的 order_id 是什么。
 check.no_sale:
   en: >-
-    no key {key} is in database {db} of Redis. If your sales are elsewhere, set RECONCILER_REDIS_KEY_PREFIX or RECONCILER_REDIS_DB.
-    Or your gateway does not keep the data contract: stock in a plain key cannot be checked or repaired.
-    See "Coming from a plain counter", docs/adopt/plain-counter.md
+    no key {key} is in database {db} of Redis. If your sales are elsewhere, set RECONCILER_REDIS_KEY_PREFIX or
+    RECONCILER_REDIS_DB. Or your gateway does not follow the data contract: stock in a plain key cannot be checked or
+    repaired. See "Coming from a plain counter", docs/adopt/plain-counter.md
   zh: >-
     Redis 的数据库 {db} 中没有键 {key}。如果秒杀在别处，请设置 RECONCILER_REDIS_KEY_PREFIX 或 RECONCILER_REDIS_DB。
     也可能是网关没有遵守数据约定：用普通键计数的库存无法检查或修复。参见 `Coming from a plain counter`（docs/adopt/plain-counter.md）
@@ -1992,7 +2043,7 @@ check.statuses_unread:
   en: 'The columns that may be the status could not be read: {why}'
   zh: 无法读取可能表示订单状态的列：{why}
 check.doubt:
-  en: '{column} may be {taken}, which was taken, or {other}. If it is the latter, give `--orders FILE`.'
+  en: '{column} may be {taken}, which was chosen, or {other}. If it is the latter, pass `--orders FILE`.'
   zh: '{column} 可能是 {taken}（已采用），也可能是 {other}。如果是后者，请使用 `--orders FILE`。'
 check.large:
   en: '{n} large tables, such as {table}, were searched only by index and at their end. If the orders are in one of them, add `--read-whole-tables`.'
@@ -2002,10 +2053,10 @@ check.unsearched:
   en: 'Some tables could not be searched: {why}'
   zh: 部分表未能查找：{why}
 check.bounded:
-  en: No index leads to a sale's orders, so only orders since {since} were read. That is a day before the first sale began.
+  en: No index covers a sale's orders, so only orders since {since} were read. That is a day before the first sale began.
   zh: 没有索引能直接找到某个秒杀的订单，因此只读取了 {since}（最早的秒杀开始前一天）之后的订单。
 check.ask_whole:
-  en: No index leads to a sale's orders. Read {tables} ({mb} MB) whole, several times? That can slow the shop down. [y/N]
+  en: No index covers a sale's orders. Read {tables} ({mb} MB) in full, several times? That can slow the shop down. [y/N]
   zh: 没有索引能直接找到某个秒杀的订单。是否多次全表读取 {tables}（{mb} MB）？这可能拖慢商城。[y/N]
 check.statuses:
   en: 'Columns that may be the status, with the number of orders for each value:'
@@ -2020,20 +2071,22 @@ check.cancelled:
   en: 'Counted as cancelled: {answer}'
   zh: 按已取消统计：{answer}
 check.earlier:
-  en: Left out {n} orders of earlier versions, which Redis no longer holds.
-  one: Left out 1 order of an earlier version, which Redis no longer holds.
+  en: Skipped {n} orders of earlier versions, which Redis no longer holds.
+  one: Skipped 1 order of an earlier version, which Redis no longer holds.
   zh: 有 {n} 个订单属于 Redis 中已不存在的早期版本，未作比对。
 check.standby:
   en: PostgreSQL is a standby. Each reading waited until it had caught up.
   zh: PostgreSQL 是备库。每次读取都等到它追上主库之后才进行。
 check.standby_behind:
-  en: 'PostgreSQL is a standby that lags by up to {lag}: its last commit is of {until}. A buyer who seems to wait may have a newer order.'
+  en: >-
+    PostgreSQL is a standby that lags by up to {lag}: its last commit was at {until}. A buyer who appears to be waiting may
+    have a newer order.
   zh: PostgreSQL 是备库，最多落后 {lag}：最后一次提交在 {until}。看似在等待的买家可能已有更新的订单。
 check.standby_behind_unknown:
-  en: PostgreSQL is a standby that lags by an unknown time. A buyer who seems to wait may have a newer order.
+  en: PostgreSQL is a standby that lags by an unknown time. A buyer who appears to be waiting may have a newer order.
   zh: PostgreSQL 是备库，落后时间未知。看似在等待的买家可能已有更新的订单。
 check.no_rocketmq:
-  en: Messages were not looked for. Add `--rocketmq HOST:PORT` to learn what became of those of waiting buyers.
+  en: Messages were not searched. Add `--rocketmq HOST:PORT` to trace the messages of waiting buyers.
   zh: 未查找消息。加上 `--rocketmq HOST:PORT` 可以查看等待中买家的消息去向。
 check.topic:
   en: 'Found the gateway''s messages on topic {topic}. Its consumer groups: {groups}'
@@ -2057,8 +2110,8 @@ adopt.planned:
   en: No service was changed. The plan is in {dir}. Read its files, and keep undo.sql.
   zh: 未修改任何服务。接入方案在 {dir} 中。请阅读其中的文件，并保留 undo.sql。
 adopt.marks:
-  en: '{n} things are for you to decide. Settle each, and delete its line:'
-  one: '1 thing is for you to decide. Settle it, and delete its line:'
+  en: '{n} items need your decision. Resolve each, and delete its line:'
+  one: '1 item needs your decision. Resolve it, and delete its line:'
   zh: 有 {n} 处需要你决定。请逐一处理，并删除对应的行：
 adopt.next_apply:
   en: 'Then run `reconciler adopt apply {dir} --postgres URL`, with a login that owns the order table and may create roles and schemas.'
@@ -2107,7 +2160,7 @@ adopt.mark_cancelled:
     or plan again with `--cancelled`. As it is, every order counts as active.
   zh: 哪些订单算已取消？请把 `true AS active` 改成 CASE 表达式（已取消为假，其他已知状态为真），或加上 `--cancelled` 重新生成方案。目前所有订单都按有效订单统计。
 adopt.mark_doubt:
-  en: '{column} may be {taken}, which was taken, or {other}. If it is the latter, correct it here and in setup.sql.'
+  en: '{column} may be {taken}, which was chosen, or {other}. If it is the latter, correct it here and in setup.sql.'
   zh: '{column} 可能是 {taken}（已采用），也可能是 {other}。如果是后者，请在此处和 setup.sql 中改正。'
 adopt.mark_activity:
   en: No column has the activity, so this SELECT knows it only for today's SKUs. Take it from your tables, or the daemon will miss the next sale.
@@ -2117,8 +2170,9 @@ adopt.mark_lines:
   zh: 订单在 {table} 中还有其他商品的明细行。请把现有商品的列表换成能识别秒杀明细行的条件，否则守护进程会漏掉下一个秒杀。
 adopt.mark_table:
   en: >-
-    Is {table} the table of your orders? The trigger goes there. On a cart or a log, it would let the daemon release a unit whose order exists.
-    The data do not settle it: {why}. The candidates: {candidates} If the orders are in another table, or in several, correct orders.sql and plan again with `--orders FILE`.
+    Is {table} the table of your orders? The trigger goes there. On a cart or a log, it would let the daemon release a unit
+    whose order exists. The data is inconclusive: {why}. The candidates: {candidates} If the orders are in another table, or
+    in several, correct orders.sql and plan again with `--orders FILE`.
   zh: '{table} 是订单表吗？触发器将装在该表上。如果装在购物车表或日志表上，守护进程可能释放已有订单的库存。数据无法确定：{why}。候选表：{candidates}如果订单在别的表或多个表中，请改正 orders.sql，再用 `--orders FILE` 重新生成方案。'
 adopt.mark_own_tables:
   en: >-
@@ -2162,12 +2216,14 @@ adopt.mark_no_sale:
   en: Redis has no sale under the prefix {prefix} in database {db}, so nothing was compared. That is right before your first sale. Otherwise correct key_prefix or db.
   zh: Redis 的数据库 {db} 中没有前缀为 {prefix} 的秒杀，因此未作比对。首次秒杀之前这是正常的，否则请改正 key_prefix 或 db。
 adopt.mark_placeholders:
-  en: 'Several orders share each of these values in {column}: {values}. The fence passes over the first alone, and would refuse orders with the others. Let your shop write NULL instead.'
+  en: >-
+    Several orders share each of these values in {column}: {values}. The trigger ignores only the first, and would refuse
+    orders with the others. Have your shop write NULL instead.
   zh: '{column} 中有多个订单共用这些值：{values}。禁单标记只会跳过第一个值，带其他值的订单会被拒绝。请让商城改写为 NULL。'
 adopt.mark_shared_column:
   en: >-
-    Some orders have a value in {column} that does not look like a reservation id. The fence will refuse to change it, and refuse a second
-    order with it. If your shop does either, give the reservation id a column of its own first.
+    Some orders have a value in {column} that does not look like a reservation id. The trigger will refuse to change it, and
+    refuse a second order with it. If your shop does either, give the reservation id a column of its own first.
   zh: 部分订单在 {column} 中的值不像预占号。安装后该值不能再修改，也不能有第二个订单使用它。如果商城有这类操作，请先为预占号单独建一列。
 adopt.mark_redis_user:
   en: This user can only read. Name the daemon's own, such as seckill-daemon of deploy/redis/users.acl, and give its password.
@@ -2179,13 +2235,17 @@ adopt.mark_messages:
   en: The gateway's messages were not found, so nothing below was verified. Write the name servers, topic, group and tag, or plan again with `--rocketmq`.
   zh: 未找到网关的消息，以下设置均未经验证。请填写名称服务器、主题、消费组和标签，或加上 `--rocketmq` 重新生成方案。
 adopt.mark_group:
-  en: 'Which group makes the orders from topic {topic}? Write it as consumer_group. The brokers know these: {groups}'
+  en: 'Which group creates the orders from topic {topic}? Set it as consumer_group. The brokers know these: {groups}'
   zh: 哪个消费组根据主题 {topic} 创建订单？请填入 consumer_group。消息服务器上已知的有：{groups}
 adopt.mark_key:
-  en: No key of the gateway's message tells its reservation, so the daemon cannot find it. Let the gateway add the message id as a key.
+  en: >-
+    No key of the gateway's message identifies its reservation, so the daemon cannot find it. Have the gateway add the
+    message id as a key.
   zh: 网关消息的键都无法对应到预占，守护进程因此找不到消息。请让网关把消息号加为键。
 adopt.mark_to_store:
-  en: The message has {fields}, which the reservation in Redis lacks. Let the gateway store that there, or write a constant in its place in body.
+  en: >-
+    The message has {fields}, which the reservation in Redis does not have. Have the gateway store that there, or write a
+    constant in its place in body.
   zh: 消息中有 {fields}，而 Redis 的预占记录中没有。请让网关把它们写入预占记录，或在 body 中改用常量。
 adopt.mark_properties:
   en: >-
@@ -2193,20 +2253,24 @@ adopt.mark_properties:
     every buyer of this activity. A constant may be one tenant's id or a load-test flag.
   zh: 活动 {activity} 中，守护进程的消息会与网关的不同：{what}。若下面的 properties 适用于该活动的所有用户，请取消注释。常量可能只是某个租户的编号或压测标记。
 adopt.mark_property_fields:
-  en: The properties below need {fields}, which the reservation in Redis lacks. Let the gateway store that there, or write a constant in its place.
+  en: >-
+    The properties below need {fields}, which the reservation in Redis does not have. Have the gateway store that there, or
+    write a constant in its place.
   zh: 下面的 properties 需要 {fields}，而 Redis 的预占记录中没有。请让网关把它们写入预占记录，或改用常量。
 adopt.mark_constants:
-  en: 'These had one value in all messages that were read, which body keeps. Is it the same for every sale? {fields}'
+  en: >-
+    These fields had the same value in every message read, so body uses it as a constant. Is it the same for every sale?
+    {fields}
   zh: 这些字段在读到的所有消息中取值相同，body 中保留了该值。它们对每个秒杀都一样吗？{fields}
 report.omitted:
-  en: The report does not contain {n} findings more.
-  one: The report does not contain 1 finding more.
+  en: The report omits {n} more findings.
+  one: The report omits 1 more finding.
   zh: 另有 {n} 条差异未收入报告。
 report.meaning:
   en: '{check}: {means}'
   zh: '{check}：{means}'
 report.not_made_count:
-  en: '{n} checks were not made: they need an installation, or had nothing to compare. `--output json` lists them.'
+  en: '{n} checks were skipped: they need an installation, or had nothing to compare. `--output json` lists them.'
   zh: 有 {n} 项检查未执行：它们需要先完成接入，或没有可比对的内容。`--output json` 会逐项列出。
 report.more:
   en: 'and {n} more: see --output json'
@@ -2229,5 +2293,5 @@ report.repaired:
   en: '{findings}, {n} repaired'
   zh: '{findings}，已修复 {n} 条'
 report.in_motion:
-  en: '{verdict}, in motion'
+  en: '{verdict}, changing'
   zh: '{verdict}（变动中）'

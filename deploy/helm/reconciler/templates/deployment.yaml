@@ -41,7 +41,7 @@ spec:
             httpGet: {path: /servingz, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 2
             failureThreshold: 60
-          {{- /* Not /readyz: it would take the console out of the Service while Redis, PostgreSQL or RocketMQ is away. */}}
+          {{- /* Not /readyz: it would take the console out of the Service while Redis, PostgreSQL or RocketMQ is down. */}}
           readinessProbe:
             httpGet: {path: /servingz, port: admin, scheme: {{ $scheme }}}
             timeoutSeconds: 5
