@@ -255,7 +255,7 @@ func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.Ro
 		return nil, err
 	}
 	rolled := make([]pgstore.Rolled, len(steps))
-	var noting sync.Mutex
+	warnings := make([][]string, len(steps))
 	err = c.eachSKU(old, func(i int, _ ending) error {
 		step := steps[i]
 		stock, err := c.Postgres.ShopStock(ctx, step.VersionID)
@@ -268,18 +268,20 @@ func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.Ro
 		if err != nil {
 			return err
 		}
-		noting.Lock()
-		defer noting.Unlock()
 		if now < available {
-			c.roll.notef("SKU %s: %d available units of version %d are not moved, because a withdrawal or orders still waited for them, or its stock is damaged", step.SKUID, available-now, step.Version)
+			warnings[i] = append(warnings[i], fmt.Sprintf("SKU %s: %d available units of version %d are not moved, because a withdrawal or orders still waited for them, or its stock is damaged",
+				step.SKUID, available-now, step.Version))
 		}
 		if now < left {
-			c.roll.notef("SKU %s: version %d was given %d units, and version %d shows only %d as left by now. Give the new row of your stock table no more than the old one had left",
-				step.SKUID, step.To, left, step.Version, now)
+			warnings[i] = append(warnings[i], fmt.Sprintf("SKU %s: version %d was given %d units, and version %d shows only %d as left by now. Give the new row of your stock table no more than the old one had left",
+				step.SKUID, step.To, left, step.Version, now))
 		}
 		rolled[i] = pgstore.Rolled{Sold: stock.Registered - left, Left: left}
 		return nil
 	})
+	for _, warning := range slices.Concat(warnings...) {
+		c.roll.notef("%s", warning)
+	}
 	return rolled, err
 }
 
