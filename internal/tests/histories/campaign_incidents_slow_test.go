@@ -12,8 +12,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// warning is the level of a status or a notification that is no incident.
-const warning = "warn"
+// The levels of a status or a notification, beside [good].
+const warning, critical = "warn", "bad"
 
 // settled is how long the status may lag behind a command.
 const settled = 15 * time.Second
@@ -45,15 +45,18 @@ func (c *campaign) judgeQuiet() {
 	c.expectf(c.warnings.Load() == c.warningsJudged, "calls: a healthy campaign logs warnings: %d", c.warnings.Load()-c.warningsJudged)
 }
 
-func (c *campaign) awaitCall(limit time.Duration, about string) call {
+// awaitCall expects a notification of that level which contains the given text.
+func (c *campaign) awaitCall(limit time.Duration, level, about string) {
 	if !c.within(limit, func() bool { return len(c.newCalls()) > 0 }) {
 		c.expectf(false, "calls: nobody is notified of an incident: %s; %s", about, c.headline())
-		return call{}
+		return
 	}
 	calls := c.newCalls()
 	c.notef("call: %v", calls)
 	c.callsJudged = len(c.phone.heard())
-	return calls[0]
+	for _, one := range calls {
+		c.expectf(one.Level == level && strings.Contains(strings.Join(one.Lines, " "), about), "calls: a notification misses its incident: want %s about %q, got %v", level, about, one)
+	}
 }
 
 // unanswered lists the buyers who have no order and still hold a unit.
@@ -66,13 +69,17 @@ func (c *campaign) awaitAnswers() {
 	c.expectf(c.within(tooLong, func() bool { return len(c.unanswered()) == 0 }), "queue: buyers get no answer")
 }
 
-// awaitRecovery ends an incident whose cause is gone: its tasks must close, and an all-clear must follow.
-func (c *campaign) awaitRecovery() {
+// awaitRecovery ends an incident whose cause is gone: its tasks must close, and an all-clear must follow. It may
+// have opened only tasks of the given kinds.
+func (c *campaign) awaitRecovery(kinds ...string) {
 	const limit = 12 * time.Minute // the all-clear of a recurring incident is delayed
 	over := c.within(limit, func() bool { return len(c.tasks()) == 0 && !c.phone.rings() })
 	c.expectf(over, "step: an incident outlasts its cause: %v; %s", c.tasks(), c.headline())
 	c.notef("recovered: %v", c.phone.heard()[c.callsJudged:])
-	c.opened = c.allTasks()
+	for _, t := range c.allTasks()[len(c.opened):] {
+		c.expectf(slices.Contains(kinds, strings.Fields(t)[0]), "calls: an incident opens an unrelated task: %s", t)
+		c.opened = append(c.opened, t)
+	}
 	c.warningsJudged = c.warnings.Load()
 }
 
@@ -84,11 +91,13 @@ func (c *campaign) stopConsumer(s step) {
 	c.awaitAnswers()
 	c.judgeQuiet()
 	c.faults = []fault{{name: "consumer"}}
+	about := c.settings.RocketMQ.ConsumerGroup
 	for _, id := range []string{s.option("first"), s.option("then")} {
 		if len(c.crowd(stepf("rush activity=%s", id), 1)) == 0 {
 			continue
 		}
-		c.awaitCall(tooLong, "waiting buyers in "+id)
+		c.awaitCall(tooLong, critical, about)
+		about = "a0, a1"
 		next := c.headline().Next.Detail
 		c.expectf(strings.Contains(next, c.settings.RocketMQ.ConsumerGroup), "step: the next step is not about the stopped consumer: %s", next)
 	}
@@ -123,11 +132,10 @@ func (c *campaign) skipMany(s step) {
 	for _, r := range buyers {
 		c.mishandle(r, shop.Dropped)
 	}
-	c.awaitCall(tooLong, "skipped messages")
+	c.awaitCall(tooLong, warning, s.option("activity"))
 	for _, t := range c.tasks() {
-		c.expectf(t.Kind == reservation.TaskReleaseStorm, "calls: skipped messages open another task than a halt: %s", t)
 		c.notef("resend: %s", c.approveTask(fmt.Sprint(t.ID), "resend", true))
 	}
 	c.awaitAnswers()
-	c.awaitRecovery()
+	c.awaitRecovery(reservation.TaskReleaseStorm)
 }

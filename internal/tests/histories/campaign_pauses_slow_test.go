@@ -98,7 +98,6 @@ func (c *campaign) judgeStates() {
 
 // expectReminder follows a long pause.
 func (c *campaign) expectReminder() {
-	reminder := c.awaitCall(time.Minute, "a long pause")
-	c.expectf(reminder.Level == warning, "pause: its reminder is not a warning: %v", reminder)
+	c.awaitCall(time.Minute, warning, reason)
 	c.resumeAll(step{"resume"})
 }

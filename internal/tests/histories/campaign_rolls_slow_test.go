@@ -30,33 +30,45 @@ func (c *campaign) rollActivity(s step) {
 	}
 	c.pass(backOnSale - time.Since(c.paidAt)) // an order that still waits for a unit when its version closes needs an operator
 	if slices.ContainsFunc(c.chosen(s), func(a *article) bool { return a.byName }) {
-		c.expectf(failed(c.attempt(s.with("killed", ""), roll)), "pause: a roll reopens a paused SKU: %s", s)
+		outcome := c.attempt(s.with("killed", ""), roll)
+		c.expectf(strings.Contains(outcome, "--reopen "), "pause: a roll does not refuse a paused SKU: %s", outcome)
 		c.judgeStates()
 	}
 	c.resumeAll(s)
 	if queued := s.number("queued"); queued > 0 {
 		c.crowd(s, int(queued))
 	}
-	allowed := c.allowedLockout()
-	c.lockout = 0
 	if c.has("table", "own") {
-		c.command(s, roll)
+		c.timeRoll(s, roll)
 		eachArticle((*campaign).moveStockRow)(c, s)
 	}
 	if s.option("abandoned") != "" {
 		c.abandonRoll(s, roll)
 	} else {
-		c.command(s, roll)
-		c.notef("locked out for %s", c.lockout)
-		c.expectf(c.lockout <= allowed, "roll: buyers are locked out too long: %s instead of %s", c.lockout, allowed)
+		c.timeRoll(s, roll)
 	}
 	for _, a := range c.chosen(s) {
 		a.pauses = pauses{}
 	}
 }
 
+// timeRoll runs one step of a roll. Before it pauses the sale, it may wait for declined buyers and confirm findings once.
+func (c *campaign) timeRoll(s step, roll operation) {
+	allowed, awaitsExpiry := c.allowedLockout(), c.hasDeclined()
+	began := time.Now()
+	c.lockout = 0
+	c.command(s, roll)
+	took := time.Since(began)
+	c.expectf(c.lockout <= allowed, "roll: buyers are locked out too long: %s instead of %s", c.lockout, allowed)
+	c.expectf(awaitsExpiry || took <= allowed+c.settings.Reconcile.Settle, "roll: it takes too long: %s", took)
+}
+
+func (c *campaign) hasDeclined() bool {
+	return slices.ContainsFunc(c.unanswered(), func(r *purchase) bool { return c.declined[r] })
+}
+
 func (c *campaign) allowedLockout() time.Duration {
-	if !c.has("table", "own") && slices.ContainsFunc(c.unanswered(), func(r *purchase) bool { return c.declined[r] }) {
+	if !c.has("table", "own") && c.hasDeclined() {
 		return rollOverhead + drainLimit
 	}
 	queue := time.Duration(int64(len(c.backlog()))/c.sale.number("pace")) * time.Second
@@ -95,8 +107,7 @@ func (c *campaign) abandonRoll(s step, roll operation) {
 		c.notef("abandoned: %s", c.attempt(s, roll))
 		c.exec(`DROP FUNCTION shop.time_out CASCADE`)
 	}
-	said := strings.Join(c.awaitCall(time.Minute, "an abandoned roll").Lines, " ")
-	c.expectf(strings.Contains(said, "scope roll --activity "+s.option("activity")), "roll: the notification lacks the command that finishes it: %s", said)
+	c.awaitCall(time.Minute, critical, "scope roll --activity "+s.option("activity"))
 	c.command(s, roll)
 	c.awaitRecovery()
 }

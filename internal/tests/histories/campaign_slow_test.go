@@ -181,6 +181,7 @@ func (c *campaign) command(s step, run operation) {
 	outcome := c.attempt(s, run)
 	if failed(outcome) && c.processes[person].daemon == nil {
 		c.notef("killed: %s", outcome)
+		c.lockout = 0 // the limits apply to each run of a command
 		c.pass(time.Second)
 		outcome = c.attempt(s.with("killed", ""), run)
 	}
