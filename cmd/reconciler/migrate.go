@@ -83,7 +83,7 @@ func downUnlessSwitched(ctx context.Context, url string, o migrations.Options) (
 		case now.Observes():
 			return nil, fmt.Errorf("mode was switched to observe by %s (%s), and an older program does not know the switch: "+
 				"set mode: observe in the settings of every instance and restart them, then open the switch by "+
-				"`RECONCILER_MODE=act reconciler mode act`, and roll back", now.By, now.Reason)
+				"`RECONCILER_MODE=act reconciler mode act --reason rollback`, and roll back", now.By, now.Reason)
 		}
 	}
 	return migrations.Down(ctx, url, o)
