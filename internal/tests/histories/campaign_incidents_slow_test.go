@@ -3,8 +3,8 @@
 package histories
 
 import (
-	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -134,7 +134,7 @@ func (c *campaign) skipMany(s step) {
 	}
 	c.awaitCall(tooLong, warning, s.option("activity"))
 	for _, t := range c.tasks() {
-		c.notef("resend: %s", c.approveTask(fmt.Sprint(t.ID), "resend", true))
+		c.notef("resend: %s", c.approveTask(strconv.FormatInt(t.ID, 10), "resend", true))
 	}
 	c.awaitAnswers()
 	c.awaitRecovery(reservation.TaskReleaseStorm)

@@ -87,9 +87,9 @@ func (d *dice) campaignSteps(sku int) history {
 	one := fmt.Sprint(whole, " sku=s", sku)
 	decline := "decline" + whole + " fault=" + pick(d, "dropped_by_consumer", "reject_without_claim")
 	roll := pick(d, "", "cancel", decline) + "\nroll" + whole + pick(d, "", " queued=8")
-	var switches string
+	var switches strings.Builder
 	for range 2 + d.IntN(5) {
-		switches += pick(d, "pause", "resume") + pick(d, one, whole) + "\n"
+		switches.WriteString(pick(d, "pause", "resume") + pick(d, one, whole) + "\n")
 	}
 	return parse(pick(d,
 		"cancel\nwait 25s\nrush", "cancel\nwait 25s\nrush\nwait 5s\npay", "pay",
@@ -97,7 +97,7 @@ func (d *dice) campaignSteps(sku int) history {
 		fmt.Sprint(roll, " killed=", d.IntN(7)), roll+pick(d, "", " abandoned=1"),
 		"end"+whole+pick(d, "", "\npay"),
 		fmt.Sprintf("restart after=%s killed=%d", pick(d, "1s", "1s", "2h"), d.IntN(3)),
-		switches, "pause"+one+"\n"+switches, decline,
+		switches.String(), "pause"+one+"\n"+switches.String(), decline,
 		pick(d, "skip"+whole, fmt.Sprintf("outage first=a%d then=a%d", sku%2, 1-sku%2)),
 	))
 }
