@@ -215,11 +215,13 @@ func versionsOf(registered []pgstore.RegisteredScope) (versions []*version) {
 	return versions
 }
 
-// shopCounters reads the shop's stock rows of the versions that were lowered to follow them.
+// shopCounters reads the shop's stock rows of the versions that were lowered to follow them, or ended with withheld units.
 func (s *skuReading) shopCounters(ctx context.Context) (map[reservation.VersionID]pgstore.ShopCounter, error) {
 	var followed []reservation.VersionID
 	for _, v := range s.versions {
-		if _, out := s.supplied(v, transfer.Followed); out > 0 {
+		_, lowered := s.supplied(v, transfer.Followed)
+		putBack, withheld := s.supplied(v, transfer.Withheld)
+		if lowered > 0 || withheld > putBack && v.ended() {
 			followed = append(followed, v.VersionID)
 		}
 	}

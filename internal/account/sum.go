@@ -107,6 +107,8 @@ func (s *skuReading) sum(decisions []pgstore.Decision, counters map[reservation.
 			surplus := s.followRolledRow(&c.Units, v, handedOver)
 			c.handOver(handedOver)
 			neverTaken[next.Version] = max(fresh+surplus-max(c.reservations(), 0), 0)
+		} else if row, read := counters[v.VersionID]; read && v.ended() {
+			v.dropObsoleteWithholding(&c.Units, row)
 		}
 		total.add(c.tally)
 		sku.Verdict = worse(sku.Verdict, c.Comparison.Verdict)
@@ -180,6 +182,19 @@ func (s *skuReading) followRolledRow(u *Units, v *version, handedOver Count) (su
 	back := max(u.SoldWithoutOrder-max(kept-u.Sold, 0), 0)
 	u.Added, u.Withdrawn, u.SoldWithoutOrder = u.Added+surplus, u.Withdrawn-back, u.SoldWithoutOrder-back
 	return surplus
+}
+
+// dropObsoleteWithholding corrects an ended version whose shop counted units as sold before it wrote their orders. The
+// withdrawal found no available unit, and nothing reverts it after the end, so those units would be counted twice.
+func (v *version) dropObsoleteWithholding(u *Units, row pgstore.ShopCounter) {
+	countedTwice := u.Sold - (u.Offered + u.Added - u.Withdrawn)
+	if v.whole() {
+		countedTwice = min(countedTwice, -v.notInRedis())
+	}
+	stillWithoutOrder := max(Count(row.Sold)-u.Sold, 0)
+	obsolete := max(min(countedTwice, u.SoldWithoutOrder-stillWithoutOrder), 0)
+	u.Withdrawn -= obsolete
+	u.SoldWithoutOrder -= obsolete
 }
 
 // carriedFrom counts the units that went from a rolled version to later ones after the roll.
