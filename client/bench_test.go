@@ -86,7 +86,7 @@ func TestBenchGateway(t *testing.T) {
 		},
 		{name: "AOF rewrites", buckets: 1, click: fresh, prepare: (*row).fill, fault: (*row).rewrites},
 		{name: "out of memory", buckets: 1, click: fresh, fault: (*row).outOfMemory},
-		{name: "pool exhausted", buckets: 1, click: fresh, workers: crowded * *benchWorkers, pool: 1},
+		{name: "small pool", buckets: 1, click: fresh, workers: crowded * *benchWorkers, pool: 1},
 		{name: "slow network", buckets: 1, click: fresh, network: faultproxy.Faults{Delay: netDelay}},
 		{name: "lossy network", buckets: 1, click: fresh, network: faultproxy.Faults{Loss: netLoss, Resend: netResend}, fault: (*row).resets},
 		{name: "slot migration", nodes: stack.Cluster(), buckets: 16, click: fresh, fault: (*row).slotMoves},
