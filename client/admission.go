@@ -243,6 +243,8 @@ func (p *flight) depart(now time.Duration) {
 	q.pipelines++
 	q.calls += len(p.tries)
 	q.node.calls += len(p.tries)
+	q.node.pipelines++
+	q.node.peakPipelines = max(q.node.peakPipelines, q.node.pipelines)
 }
 
 // send runs a pipeline and wakes its callers. Only the values of ctx are used.
@@ -294,6 +296,7 @@ func (a *admission) finish(p *flight) {
 	q.pipelines--
 	q.calls -= len(p.tries)
 	n.calls -= len(p.tries)
+	n.pipelines--
 	a.assign(q, n.address, now)
 	a.serveAll(q.node, now)
 }

@@ -23,6 +23,7 @@ const (
 type callLimit struct {
 	budget    time.Duration
 	calls     float64
+	loaded    bool          // the last reply waited in Redis for over half of the target
 	roundTrip time.Duration // the lowest latency seen; 0 while unknown
 	lastQuick time.Duration // when a reply last met the target
 	lastUsed  time.Duration // when half of the limit was last in use
@@ -46,6 +47,7 @@ func (l *callLimit) arrive(now time.Duration) (ordinary bool) {
 	}
 	if l.paidUntil < now-relearnAfter { // idle time is no evidence of a slow network
 		l.lastQuick = now
+		l.loaded = false
 	}
 	credit := time.Duration(l.burst()) * ordinaryGap
 	l.paidUntil = min(max(l.paidUntil, now)+ordinaryGap, now+2*credit)
@@ -62,6 +64,7 @@ func (l *callLimit) replied(now, took time.Duration, calls, demand int) {
 	}
 	target := float64(l.roundTrip) + targetShare*float64(l.budget-l.roundTrip)
 	headroom := 1 - float64(took)/target
+	l.loaded = took < l.budget && float64(took) > (target+float64(l.roundTrip))/2
 	used := float64(2*demand) >= l.calls
 	if used {
 		l.lastUsed = now

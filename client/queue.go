@@ -92,7 +92,7 @@ func (q *queue) sharing(now time.Duration) bool {
 // even while another holds all of it: behind a proxy, that one may be waiting for a different server.
 func (q *queue) room() int {
 	n := q.node
-	if q.pipelines >= n.limit.pipelines() {
+	if q.pipelines >= n.limit.pipelines() || n.tooSlowToConnect() {
 		return 0
 	}
 	limit := int(n.limit.calls)
@@ -108,11 +108,13 @@ func (q *queue) moveTo(n *node) {
 	if old := q.node; old != nil {
 		old.queues = slices.DeleteFunc(old.queues, func(other *queue) bool { return other == q })
 		old.calls -= q.calls
+		old.pipelines -= q.pipelines
 	}
 	q.node = n
 	if n != nil {
 		n.queues = append(n.queues, q)
 		n.calls += q.calls
+		n.pipelines += q.pipelines
 	}
 }
 
@@ -126,8 +128,15 @@ type nodeKey struct {
 // would overload it.
 type node struct {
 	nodeKey
-	limit     callLimit
-	calls     int      // in flight
-	queues    []*queue // that are in use, in order of service
-	lastReply time.Duration
+	limit            callLimit
+	calls, pipelines int      // in flight
+	peakPipelines    int      // an estimate of the open connections
+	queues           []*queue // that are in use, in order of service
+	lastReply        time.Duration
+}
+
+// tooSlowToConnect reports whether another pipeline would need a new connection while the node is loaded. Its handshake
+// waits in Redis twice before the calls do, all within one budget.
+func (n *node) tooSlowToConnect() bool {
+	return n.limit.loaded && n.pipelines >= max(n.peakPipelines, 2)
 }

@@ -20,3 +20,21 @@ func TestFullQueueShedsAtOnce(t *testing.T) {
 		t.Errorf("%d queued: %v", queued, request.answer.Err)
 	}
 }
+
+func TestLoadedNodeGetsNoNewConnection(t *testing.T) {
+	t.Parallel()
+	for latency, want := range map[time.Duration]bool{2 * time.Millisecond: true, 12 * time.Millisecond: false} {
+		n := &node{limit: newCallLimit(40 * time.Millisecond)}
+		n.limit.calls = 20
+		var first, second queue
+		first.moveTo(n)
+		second.moveTo(n)
+		for range 2 {
+			(&flight{queue: &first, tries: []*try{{}}}).depart(0)
+		}
+		n.limit.replied(0, latency, 1, 20)
+		if got := second.room() > 0; got != want {
+			t.Errorf("at a latency of %s, a third pipeline may leave: %t, want %t", latency, got, want)
+		}
+	}
+}
