@@ -29,7 +29,7 @@ const (
 	routedByChart = "20261111001" // Helm writes such a number with an exponent, unless a template takes care
 )
 
-// TestMatrixChart installs and upgrades the chart on a real API server, and runs the program as its pods would.
+// TestMatrixChart installs, upgrades and rolls back the chart on a real API server, and runs the program as its pods would.
 func TestMatrixChart(t *testing.T) {
 	stack, c := stacktest.Shared(t), startCluster(t)
 	database := stacktest.EmptyDatabase(t, stack)
@@ -74,6 +74,15 @@ settings:
 	}
 	c.runInstances(upgraded)
 	c.checkMonitoring()
+
+	// Nothing runs jobs here, so a migration hook would make the rollback time out.
+	output(t, c.helmCommand("rollback", "reconciler", "1", "--timeout", "1m"))
+	var restored workload
+	c.get(deploymentAt, &restored)
+	if diff := cmp.Diff(installed.Spec, restored.Spec); diff != "" {
+		t.Errorf("the Deployment after a rollback (-installed +restored):\n%s", diff)
+	}
+	c.runInstances(restored)
 }
 
 // deploy runs Helm and, in a node's place, its migration. It returns the Deployment.
